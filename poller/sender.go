@@ -83,7 +83,10 @@ func (s *sender) run(ctx context.Context) error {
 		case r := <-s.p.resends:
 			err = s.resend(ctx, r)
 		case <-tick.C:
-			err = s.onTick(ctx)
+			// While the destination is away a tick lasts until the next one is due. What was read must not wait for several.
+			if s.fails == 0 || len(next) == 0 {
+				err = s.onTick(ctx)
+			}
 		}
 		if err != nil {
 			return err
