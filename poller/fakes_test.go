@@ -6,7 +6,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +28,7 @@ func id(n int) alert.ID {
 type fakeSCOM struct {
 	mu       sync.Mutex
 	alerts   map[alert.ID][]*change
+	byTime   []*change     // all that there ever were, by LastModified: the database's index
 	skew     time.Duration // of the console's and the database's clock against ours
 	ahead    time.Duration // of the console's clock against the database's
 	noDate   bool
@@ -41,7 +44,7 @@ type fakeSCOM struct {
 	cut      int                               // rows shown before fault's error
 	polls    []alert.Query                     // completely read ones, in order
 	asked    int                               // all polls
-	shown    []alert.Version                   // versions of completely read answers in this term
+	shown    map[alert.Version]bool            // versions of completely read answers in this term
 	pollsAt  []time.Time
 }
 
@@ -50,7 +53,9 @@ type change struct {
 	visible time.Time // our clock
 }
 
-func newSCOM() *fakeSCOM { return &fakeSCOM{alerts: make(map[alert.ID][]*change)} }
+func newSCOM() *fakeSCOM {
+	return &fakeSCOM{alerts: make(map[alert.ID][]*change), shown: map[alert.Version]bool{}}
+}
 
 func (s *fakeSCOM) now() time.Time { return time.Now().UTC().Add(s.skew) }
 
@@ -73,7 +78,9 @@ func (s *fakeSCOM) put(a alert.Alert, late time.Duration) alert.Version {
 			a.LastModified = last.Add(4 * time.Millisecond)
 		}
 	}
-	s.alerts[a.ID] = append(s.alerts[a.ID], &change{a: a, visible: time.Now().Add(late)})
+	c := &change{a: a, visible: time.Now().Add(late)}
+	s.alerts[a.ID] = append(s.alerts[a.ID], c)
+	s.byTime = slices.Insert(s.byTime, s.firstFrom(alert.MillisOf(a.LastModified)+1), c)
 	return a.Version()
 }
 
@@ -88,7 +95,7 @@ func (s *fakeSCOM) last() map[alert.ID]alert.Version {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := make(map[alert.ID]alert.Version)
-	for _, a := range s.visible(nil, func(*alert.Alert) bool { return true }) {
+	for _, a := range s.answer(alert.Query{}) {
 		m[a.ID] = a.Version()
 	}
 	return m
@@ -108,44 +115,51 @@ func (s *fakeSCOM) change(set func(s *fakeSCOM)) {
 	set(s)
 }
 
-// visible are the alerts that SCOM shows now; only those with these ids, if there are any.
-func (s *fakeSCOM) visible(ids []alert.ID, wanted func(*alert.Alert) bool) []*alert.Alert {
+// newestOf is the version of an alert that SCOM shows now; nil: none.
+func (s *fakeSCOM) newestOf(id alert.ID) (newest *alert.Alert) {
+	now := time.Now()
+	for _, c := range s.alerts[id] {
+		if !c.visible.After(now) && (newest == nil || !c.a.LastModified.Before(newest.LastModified)) {
+			newest = &c.a
+		}
+	}
+	return newest
+}
+
+// firstFrom is the place in byTime of the first change that is not before m.
+func (s *fakeSCOM) firstFrom(m alert.Millis) int {
+	return sort.Search(len(s.byTime), func(i int) bool { return alert.MillisOf(s.byTime[i].a.LastModified) >= m })
+}
+
+// answer is what a question finds now, in no order.
+func (s *fakeSCOM) answer(q alert.Query) (all []*alert.Alert) {
 	if s.blind {
 		return nil
 	}
-	now := time.Now()
-	var all []*alert.Alert
-	see := func(changes []*change) {
-		var newest *alert.Alert
-		for _, c := range changes {
-			if !c.visible.After(now) && (newest == nil || !c.a.LastModified.Before(newest.LastModified)) {
-				newest = &c.a
+	if len(q.IDs) > 0 {
+		for _, id := range q.IDs {
+			if a := s.newestOf(id); a != nil {
+				all = append(all, a)
 			}
 		}
-		if newest != nil && wanted(newest) {
-			all = append(all, newest)
+		return all
+	}
+	from, to := 0, len(s.byTime)
+	if !q.OpenOr {
+		if from = s.firstFrom(q.From / 1000 * 1000); q.To != 0 {
+			to = max(from, s.firstFrom(q.To))
 		}
 	}
-	if len(ids) == 0 {
-		for _, changes := range s.alerts {
-			see(changes)
+	for _, c := range s.byTime[from:to] {
+		if a := &c.a; matches(q, a) && s.newestOf(a.ID) == a {
+			all = append(all, a)
 		}
 	}
-	for _, id := range ids {
-		see(s.alerts[id])
-	}
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all
 }
 
-// answer is what a question finds now.
-func (s *fakeSCOM) answer(q alert.Query) []*alert.Alert {
-	return s.visible(q.IDs, func(a *alert.Alert) bool { return matches(q, a) })
-}
-
 func matches(q alert.Query, a *alert.Alert) bool {
-	if len(q.IDs) > 0 {
-		return true
-	}
 	m := alert.MillisOf(a.LastModified)
 	changed := m >= q.From/1000*1000 && (q.To == 0 || m < q.To)
 	if q.Open && q.OpenOr {
@@ -189,10 +203,8 @@ func (s *fakeSCOM) Poll(ctx context.Context, q alert.Query, row func(alert.Row) 
 		}
 		return row(r)
 	}
-	shown := make([]alert.Version, 0, len(rows))
-	var now alert.Alert      // valid until the next one, as in a real answer
-	for _, a := range rows { // in the map's order: none
-		shown = append(shown, a.Version())
+	var now alert.Alert // valid until the next one, as in a real answer
+	for _, a := range rows {
 		for range 1 + min(1, n%3)*boolInt(twice) {
 			now = *a
 			if err := show(alert.Row{Alert: &now, ID: a.ID}); err != nil {
@@ -226,7 +238,9 @@ func (s *fakeSCOM) Poll(ctx context.Context, q alert.Query, row func(alert.Row) 
 	}
 	s.mu.Lock()
 	s.polls, s.pollsAt = append(s.polls, q), append(s.pollsAt, began)
-	s.shown = append(s.shown, shown...)
+	for _, a := range rows {
+		s.shown[a.Version()] = true
+	}
 	s.mu.Unlock()
 	ans := alert.Answer{ServerDate: alert.MillisOf(date), Rows: n, Duration: time.Since(began), Console: "scom1"}
 	if s.noDate {

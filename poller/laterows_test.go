@@ -108,3 +108,45 @@ func TestARowFromTheFarFutureStopsNothing(t *testing.T) {
 		r.delivered()
 	})
 }
+
+func TestAStormThatIsOverIsNotReadWithEveryPoll(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.Reconcile, c.MinCycle = 0, time.Second })
+		r.begin()
+		r.pass(time.Minute)
+		for n := range 100 {
+			r.scom.set(n, 0, 0)
+		}
+		r.pass(10 * time.Second)
+		rows := 0
+		r.scom.setFault(func(q alert.Query) error {
+			rows += len(r.scom.answer(q))
+			return nil
+		})
+		r.pass(20 * fullEvery)
+		r.end()
+		if rows > 20*100 {
+			t.Errorf("%d rows were read, want at most the 100 of each of 20 full reads", rows)
+		}
+	})
+}
+
+// A row that is a few seconds late waits for no full read, however long after the row before it comes, and whatever the clocks say.
+func TestFastPollsFindWhatIsALittleLate(t *testing.T) {
+	for _, ahead := range []time.Duration{0, 20 * time.Second, -20 * time.Second} {
+		bubble(t, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.Reconcile, c.MinCycle = 0, time.Second })
+			r.scom.ahead = ahead
+			r.begin()
+			r.pass(time.Minute)
+			for n := range 60 {
+				r.scom.set(2*n, 0, 0)
+				r.pass(time.Duration(n) * 230 * time.Millisecond)
+				r.scom.setAt(2*n+1, 0, r.scom.now().Add(-hintBack), 0)
+				r.pass(1100 * time.Millisecond)
+				r.delivered()
+			}
+			r.end()
+		})
+	}
+}

@@ -112,7 +112,7 @@ func (r *rig) all() {
 		}
 		last[x.v.ID], seen[x.v] = x.v, true
 	}
-	for _, v := range r.scom.shown {
+	for v := range r.scom.shown {
 		if !seen[v] {
 			r.t.Errorf("alert %s: %s was shown in a completely read answer and never taken", v.ID, show(v))
 		}

@@ -12,7 +12,7 @@ const (
 	fullEvery = 15 * time.Second
 	// heldRest is how many times as long as a full read the next one waits, while there is no room for all of its rows.
 	heldRest = 20
-	// hintBack is how far before the newest known change a fast poll begins.
+	// hintBack is how far before the newest known change a fast poll begins at first.
 	hintBack = 5 * time.Second
 	// leastSpan is the shortest time that a question covers: SCOM compares whole seconds.
 	leastSpan = time.Second
@@ -80,6 +80,7 @@ type window struct {
 	seenAt   time.Time    // when it was shown
 	calm     bool         // no row up to seen can still appear late
 	newest   alert.Millis // the same without rows from the future; fast polls begin there
+	newestAt time.Time    // when that was first shown
 	date     alert.Millis // the console's last date; zero: it sends none
 	slice    time.Duration
 	catching bool
@@ -159,7 +160,15 @@ func (w *window) next(now time.Time, server alert.Millis) plan {
 	case full:
 		return plan{kind: readFull, q: alert.Query{From: from}}
 	}
-	return plan{kind: readFast, q: alert.Query{From: max(from, w.newest.Add(-hintBack))}}
+	return plan{kind: readFast, q: alert.Query{From: max(from, w.fastFrom())}}
+}
+
+// fastFrom is where a fast poll begins. It looks for rows that are up to hintBack late, so while nothing newer is shown it moves on with
+// time, until it has passed the newest row. Otherwise the end of a storm would be read with every poll, and each long answer delays the
+// next question. It goes no further, and uses no clock of SCOM's, so that it stays before whatever comes next.
+func (w *window) fastFrom() alert.Millis {
+	quiet := max(w.lastRead.Sub(w.newestAt), 0)
+	return w.newest.Add(min(quiet-hintBack, leastSpan))
 }
 
 // No alert has this id, so the answer is empty. Only its date matters, or that there is an answer.
@@ -290,7 +299,9 @@ func (w *window) lastWord(p plan, date alert.Millis) alert.Millis {
 // reached widens or ends the catch-up after an answer.
 func (w *window) reached(p plan, s shown, at time.Time) {
 	server := cmp.Or(s.date, s.local)
-	w.newest = max(w.newest, s.hint)
+	if s.hint > w.newest {
+		w.newest, w.newestAt = s.hint, s.end
+	}
 	end := server
 	if p.q.To != 0 {
 		end = min(end, p.q.To)
