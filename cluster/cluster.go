@@ -81,7 +81,8 @@ const (
 // Peers is the way to the other members, over the same port as everything between nodes.
 type Peers interface {
 	// Ask sends a request to the member's own answering function and returns what that says. It waits
-	// until ctx ends. The error says in an operator's words why there is no answer.
+	// until ctx ends. The error says in an operator's words why there is no answer. If a connection breaks,
+	// the member may get the request twice.
 	Ask(ctx context.Context, nodeID string, request []byte) ([]byte, error)
 }
 

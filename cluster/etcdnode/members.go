@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -99,20 +100,23 @@ func (m *members) watch(ctx context.Context, p *peer.Contact) {
 	})
 }
 
-// ask sends one request over a connection of its own.
+// ask sends one request.
 func (m *members) ask(ctx context.Context, nodeID string, r peer.Request) (peer.Response, error) {
 	p := m.others[nodeID]
 	if p == nil {
 		return peer.Response{}, errors.Join(peer.ErrNotSent, peer.ErrNoMember)
 	}
-	conn, theirs, err := m.port.Call(ctx, peer.KindCall, p.Member)
-	if err != nil {
-		return peer.Response{}, errors.Join(peer.ErrNotSent, err)
+	connect := func() (net.Conn, error) {
+		conn, theirs, err := m.port.Call(ctx, peer.KindCall, p.Member)
+		if err == nil {
+			m.greeted(p, theirs)
+		}
+		return conn, err
 	}
-	defer conn.Close()
-	m.greeted(p, theirs)
-	r.Timeout = peer.Patience(ctx)
-	return peer.Exchange[peer.Response](ctx, conn, r, r.Timeout)
+	return p.Call(ctx, r.Op, connect, func(conn net.Conn) (peer.Response, error) {
+		r.Timeout = peer.Patience(ctx)
+		return peer.Exchange[peer.Response](ctx, conn, r, r.Timeout)
+	})
 }
 
 // allKnow refuses a command with parts that a member could not read: that member would have to stop. For one that this process has not

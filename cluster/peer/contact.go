@@ -20,6 +20,7 @@ type Contact struct {
 	said    string // the fault that was logged last
 	saidAt  time.Time
 	changed chan struct{} // closed and replaced at each news
+	kept    kept
 }
 
 // Known is how a member was by its newest answer.

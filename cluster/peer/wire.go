@@ -1,13 +1,19 @@
 package peer
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
+
+	jsonv2 "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
@@ -123,22 +129,38 @@ func RefusalFromWire(s string) error {
 	return errors.New(s)
 }
 
+// frames are buffers: nodes at rest exchange some ten frames a second.
+var frames = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func release(b *bytes.Buffer) {
+	if b.Reset(); b.Cap() <= 16<<10 { // larger frames are rare
+		frames.Put(b)
+	}
+}
+
 // WriteFrame writes v, after prefix, in one Write: it is one packet, and a caller that ends leaves
 // no half frame.
 func WriteFrame(w io.Writer, prefix []byte, v any) error {
-	body, err := json.Marshal(v)
-	if err != nil {
+	b := frames.Get().(*bytes.Buffer)
+	defer release(b)
+	var head [4]byte
+	b.Write(prefix)
+	b.Write(head[:])
+	if err := json.NewEncoder(b).Encode(v); err != nil {
 		return err
 	}
-	if len(body) > maxFrame {
-		return fmt.Errorf("a frame of %d bytes is above the limit of %d", len(body), maxFrame)
+	b.Truncate(b.Len() - 1) // the encoder's newline
+	n := b.Len() - len(prefix) - len(head)
+	if n > maxFrame {
+		return fmt.Errorf("a frame of %d bytes is above the limit of %d", n, maxFrame)
 	}
-	buf := make([]byte, 0, len(prefix)+4+len(body))
-	buf = append(buf, prefix...)
-	buf = binary.BigEndian.AppendUint32(buf, uint32(len(body)))
-	_, err = w.Write(append(buf, body...))
+	binary.BigEndian.PutUint32(b.Bytes()[len(prefix):], uint32(n))
+	_, err := w.Write(b.Bytes())
 	return err
 }
+
+// asWritten has the decoder that needs one pass read what encoding/json writes.
+var asWritten = jsonv2.JoinOptions(jsonv1.FormatDurationAsNano(true), jsontext.AllowDuplicateNames(true))
 
 // ReadFrame reads what WriteFrame wrote.
 func ReadFrame(r io.Reader, v any) error {
@@ -151,12 +173,13 @@ func ReadFrame(r io.Reader, v any) error {
 		return fmt.Errorf("a frame of %d bytes is above the limit of %d", n, maxFrame)
 	}
 	// The body is read as it comes, so that a length alone allocates nothing.
-	body, err := io.ReadAll(io.LimitReader(r, int64(n)))
-	if err != nil {
+	b := frames.Get().(*bytes.Buffer)
+	defer release(b)
+	if _, err := b.ReadFrom(io.LimitReader(r, int64(n))); err != nil {
 		return err
 	}
-	if len(body) != int(n) {
+	if b.Len() != int(n) {
 		return io.ErrUnexpectedEOF
 	}
-	return json.Unmarshal(body, v)
+	return jsonv2.Unmarshal(b.Bytes(), v, asWritten)
 }

@@ -3,6 +3,8 @@ package peer
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
+	"math"
 	"reflect"
 	"testing"
 	"time"
@@ -37,8 +39,24 @@ func TestWhatAReleasedVersionSendsIsReadAndWrittenAsItWas(t *testing.T) {
 			t.Errorf("got  %s, %v\nwant %s", b.Bytes(), err, released)
 		}
 		read := reflect.New(reflect.TypeOf(now))
-		if err := json.Unmarshal([]byte(released), read.Interface()); err != nil || !reflect.DeepEqual(read.Elem().Interface(), now) {
+		if err := ReadFrame(&b, read.Interface()); err != nil || !reflect.DeepEqual(read.Elem().Interface(), now) {
 			t.Errorf("read %s: got %+v, %v", released, read.Elem(), err)
 		}
+	}
+}
+
+// Frames are written and read by two libraries, which must agree on every kind of field.
+func TestAFrameIsReadAsEncodingJSONReadsIt(t *testing.T) {
+	g := greeting()
+	g.Serial, g.Space, g.Older, g.Standstill = math.MaxUint64, "<\xff\u2028>", []string{"a"}, Standstill{"text", "do"}
+	g.Slow = cluster.Slowness{Text: "slow", Do: "wait"}
+	var b bytes.Buffer
+	err := WriteFrame(&b, nil, struct {
+		Response
+		OfALaterVersion []int
+	}{Response{Greeting: g, Body: make([]byte, 100_000), Term: 1, Resigned: -1}, []int{1}})
+	var got, want Response
+	if err := errors.Join(err, json.Unmarshal(b.Bytes()[4:], &want), ReadFrame(&b, &got)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v, want %+v", got.Greeting, err, want.Greeting)
 	}
 }

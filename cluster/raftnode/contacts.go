@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -44,26 +45,33 @@ func (c *contacts) settled(p *remote) bool {
 	return k.Epoch == c.ident().Epoch && c.raft.votes(p.NodeID)
 }
 
-// ask sends one request over a connection of its own: a pooled one may have died unnoticed, and a
-// proposal sent into it would have an unknown outcome without need.
+// ask sends one request.
 func (c *contacts) ask(ctx context.Context, m cluster.Member, r request) (response, error) {
-	conn, theirs, err := c.port.Call(ctx, peer.KindCall, m)
-	if theirs.NodeID != "" {
-		c.meet(theirs)
+	var contact *peer.Contact // there is none for a member that only raft's configuration has
+	if p := c.peers[m.NodeID]; p != nil {
+		contact = p.Contact
 	}
-	if err != nil {
-		return response{}, errors.Join(peer.ErrNotSent, err)
-	}
-	defer conn.Close()
-	if theirs.ClusterID != "" && c.foreign(theirs) {
-		return response{}, errors.Join(peer.ErrNotSent, errForeign)
-	}
-	r.Timeout = peer.Patience(ctx)
-	resp, err := peer.Exchange[response](ctx, conn, r, r.Timeout)
+	resp, err := contact.Call(ctx, r.Op, func() (net.Conn, error) { return c.connect(ctx, m) }, func(conn net.Conn) (response, error) {
+		r.Timeout = peer.Patience(ctx)
+		return peer.Exchange[response](ctx, conn, r, r.Timeout)
+	})
 	if resp.Greeting.NodeID != "" {
 		c.meet(resp.Greeting)
 	}
 	return resp, err
+}
+
+// connect opens a connection for requests, unless the member belongs to another cluster.
+func (c *contacts) connect(ctx context.Context, m cluster.Member) (net.Conn, error) {
+	conn, theirs, err := c.port.Call(ctx, peer.KindCall, m)
+	if theirs.NodeID != "" {
+		c.meet(theirs)
+	}
+	if err == nil && c.foreign(theirs) {
+		conn.Close()
+		return nil, errForeign
+	}
+	return conn, err
 }
 
 // meet records what a member answered. A call that came in is not recorded: that the member reaches
@@ -158,6 +166,9 @@ func (c *contacts) alarm(alarms map[string]string, nodeID, text string) (changed
 func (c *contacts) faults() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(c.alarms)+len(c.unlike) == 0 {
+		return nil
+	}
 	return slices.Concat(slices.Sorted(maps.Values(c.alarms)), slices.Sorted(maps.Values(c.unlike)))
 }
 
