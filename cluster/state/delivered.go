@@ -19,9 +19,10 @@ import (
 // The zero value is empty.
 type delivered struct {
 	shards shards
-	// shared slices belong to a snapshot, too: they are copied before they are changed.
-	shared [len(shards{})]bool
-	n      int // entries
+	// own has a bit for each slice of a shard that was copied since the last snapshot. The others, and a shard without any bit, may
+	// belong to a snapshot, too: they are copied before they are changed.
+	own [Shards]uint16
+	n   int // entries
 	// closed lists, by the 10 s in which they were last modified, the ids of closed versions, so
 	// that forgetting costs what it forgets. An id whose version has changed since may still be
 	// listed: what is there decides. Which ids are stale has no effect on the state.
@@ -29,10 +30,32 @@ type delivered struct {
 	order  []int64 // the keys of closed, sorted
 }
 
-// shards are all slices, those of one shard after the other.
-type shards [Shards * perShard][]entry
+// shards hold all slices, which are numbered one shard after the other. A shard that never had an entry is nil, so that a small map
+// and its snapshots are small.
+type shards [Shards]*[perShard][]entry
 
 const perShard = 16
+
+func (a *shards) slice(s int) []entry {
+	if shard := a[s/perShard]; shard != nil {
+		return shard[s%perShard]
+	}
+	return nil
+}
+
+// all yields the slices that have entries, with their numbers.
+func (a *shards) all(yield func(int, []entry) bool) {
+	for i, shard := range a {
+		if shard == nil {
+			continue
+		}
+		for j, list := range shard {
+			if len(list) > 0 && !yield(i*perShard+j, list) {
+				return
+			}
+		}
+	}
+}
 
 // entry is one version: last modified and resolution state share a word.
 type entry struct {
@@ -106,7 +129,7 @@ func find(list []entry, id alert.ID) (int, bool) {
 }
 
 func (d *delivered) get(id alert.ID) (alert.Version, bool) {
-	shard := d.shards[sliceOf(id)]
+	shard := d.shards.slice(sliceOf(id))
 	i, ok := find(shard, id)
 	if !ok {
 		return alert.Version{}, false
@@ -117,15 +140,15 @@ func (d *delivered) get(id alert.ID) (alert.Version, bool) {
 // put records v unless the version that is there is v itself or newer; it reports whether it did.
 func (d *delivered) put(v alert.Version) bool {
 	s := sliceOf(v.ID)
-	i, known := find(d.shards[s], v.ID)
-	if known && !v.Supersedes(d.shards[s][i].version()) {
+	i, known := find(d.shards.slice(s), v.ID)
+	if known && !v.Supersedes(d.shards.slice(s)[i].version()) {
 		return false
 	}
 	shard := d.writable(s)
 	if known {
 		shard[i] = newEntry(v)
 	} else {
-		d.shards[s] = slices.Insert(roomy(shard), i, newEntry(v))
+		d.set(s, slices.Insert(roomy(shard), i, newEntry(v)))
 		d.n++
 	}
 	if v.State == alert.StateClosed {
@@ -134,13 +157,28 @@ func (d *delivered) put(v alert.Version) bool {
 	return true
 }
 
-// writable is the shard, copied if a snapshot has it, too.
+// writable is the slice, copied if a snapshot has it, too.
 func (d *delivered) writable(s int) []entry {
-	if d.shared[s] {
-		d.shards[s] = append(make([]entry, 0, withRoom(len(d.shards[s]))), d.shards[s]...)
-		d.shared[s] = false
+	list := d.shards.slice(s)
+	if d.own[s/perShard]&(1<<(s%perShard)) == 0 {
+		list = append(make([]entry, 0, withRoom(len(list))), list...)
+		d.set(s, list)
 	}
-	return d.shards[s]
+	return list
+}
+
+// set replaces a slice by one that no snapshot has.
+func (d *delivered) set(s int, list []entry) {
+	i, j := s/perShard, s%perShard
+	if d.own[i] == 0 {
+		shard := new([perShard][]entry)
+		if d.shards[i] != nil {
+			*shard = *d.shards[i]
+		}
+		d.shards[i] = shard
+	}
+	d.shards[i][j] = list
+	d.own[i] |= 1 << j
 }
 
 // roomy grows a full shard by an eighth: append would double it, and most shards stay as they are.
@@ -208,11 +246,11 @@ func forgetBound(before alert.Millis) alert.Millis {
 func (d *delivered) removeForgettable(ids []alert.ID, bound alert.Millis) {
 	for _, id := range ids {
 		s := sliceOf(id)
-		i, known := find(d.shards[s], id)
-		if !known || !d.shards[s][i].forgettable(bound) {
+		i, known := find(d.shards.slice(s), id)
+		if !known || !d.shards.slice(s)[i].forgettable(bound) {
 			continue
 		}
-		d.shards[s] = slices.Delete(d.writable(s), i, i+1)
+		d.set(s, slices.Delete(d.writable(s), i, i+1))
 		d.n--
 	}
 }
@@ -220,7 +258,7 @@ func (d *delivered) removeForgettable(ids []alert.ID, bound alert.Millis) {
 // removeIf leaves a shard as it is if nothing in it is dropped, and gives back the memory of the
 // others.
 func (d *delivered) removeIf(drop func(entry) bool) {
-	for s, shard := range d.shards {
+	for s, shard := range d.shards.all {
 		gone := 0
 		for _, e := range shard {
 			if drop(e) {
@@ -236,7 +274,7 @@ func (d *delivered) removeIf(drop func(entry) bool) {
 				left = append(left, e)
 			}
 		}
-		d.shards[s], d.shared[s] = left, false
+		d.set(s, left)
 		d.n -= gone
 	}
 }
@@ -250,8 +288,8 @@ func (d *delivered) rewind(to alert.Millis) {
 // relist makes the list of closed versions again from what is there.
 func (d *delivered) relist() {
 	d.closed, d.order = nil, nil
-	for s := range d.shards {
-		for _, e := range d.shards[s] {
+	for _, list := range d.shards.all {
+		for _, e := range list {
 			if e.isClosed() {
 				d.listClosed(e.version())
 			}
@@ -284,8 +322,8 @@ func (d *delivered) fits(before alert.Millis, sent, handled []alert.Version) boo
 			n++
 		}
 	}
-	for s := range d.shards {
-		for _, e := range d.shards[s] {
+	for _, list := range d.shards.all {
+		for _, e := range list {
 			if _, replaced := after[e.id]; !replaced && !e.forgettable(bound) {
 				n++
 			}
@@ -296,8 +334,8 @@ func (d *delivered) fits(before alert.Millis, sent, handled []alert.Version) boo
 
 // each calls f for each version, in the one order of shard and id.
 func (d *delivered) each(f func(alert.Version)) {
-	for s := range d.shards {
-		for _, e := range d.shards[s] {
+	for _, list := range d.shards.all {
+		for _, e := range list {
 			f(e.version())
 		}
 	}
@@ -305,9 +343,7 @@ func (d *delivered) each(f func(alert.Version)) {
 
 // share is a copy of the shards for a snapshot; what it refers to is not changed any more.
 func (d *delivered) share() *shards {
-	for s := range d.shared {
-		d.shared[s] = true
-	}
+	clear(d.own[:])
 	all := d.shards
 	return &all
 }

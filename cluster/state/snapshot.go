@@ -140,7 +140,7 @@ func (p *pipeSnapshot) write(o *recordWriter, version byte) {
 func (p *pipeSnapshot) writeVersions(o *recordWriter) {
 	b, n := o.body(), 0
 	var prev alert.Millis
-	for _, shard := range p.shards {
+	for _, shard := range p.shards.all {
 		for _, e := range shard {
 			v := e.version()
 			b = appendVersion(b, v, prev)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -79,8 +80,9 @@ func mustRefuse(t testing.TB, s *State, term uint64, op Op, want error) {
 
 func snapshotBytes(t testing.TB, s *State) []byte {
 	t.Helper()
-	var b bytes.Buffer
-	n, err := s.Snapshot().WriteTo(&b)
+	size, _ := s.Snapshot().WriteTo(io.Discard) // a buffer that grows to tens of megabytes costs more than this
+	b := bytes.NewBuffer(make([]byte, 0, size))
+	n, err := s.Snapshot().WriteTo(b)
 	if err != nil || n != int64(b.Len()) {
 		t.Fatalf("write snapshot: %d bytes and %v, want %d and no error", n, err, b.Len())
 	}

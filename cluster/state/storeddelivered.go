@@ -44,10 +44,10 @@ func (s *State) Shard(pipeline string, shard uint8) []byte {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	p := s.pipes[pipeline]
-	if p == nil {
+	if p == nil || p.delivered.shards[shard] == nil {
 		return nil
 	}
-	all := p.delivered.shards[int(shard)*perShard:][:perShard]
+	all := p.delivered.shards[shard]
 	n := 0
 	for _, list := range all {
 		n += len(list)
