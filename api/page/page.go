@@ -11,6 +11,7 @@ import (
 	"encoding/base64"
 	"html/template"
 	"strings"
+	"sync"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -53,10 +54,10 @@ func styleHash() string {
 // Pages are the templates of a node's pages, with the time zone that they show next to UTC.
 type Pages struct {
 	zone                                             *time.Location
-	status, maintenance, act, settings, search, past *template.Template
+	status, maintenance, act, settings, search, past func() *template.Template
 }
 
-// New parses the templates; a nil zone is the machine's.
+// New returns the pages; a nil zone is the machine's. Each template is parsed when it is first shown: on most nodes most never are.
 func New(zone *time.Location) *Pages {
 	if zone == nil {
 		zone = time.Local
@@ -65,10 +66,16 @@ func New(zone *time.Location) *Pages {
 	parse := func(name, text string) *template.Template {
 		return template.Must(template.New(name).Funcs(p.words()).Parse(text))
 	}
-	p.status, p.maintenance = parse("status", statusHTML), parse("maintenance", maintenanceHTML)
-	p.act, p.settings = parse("act", actHTML), parse("settings", settingsHTML)
-	p.search, p.past = parse("alerts", alertsHTML), parse("history", pastHTML)
-	template.Must(p.status.AddParseTree("past", p.past.Lookup("past").Tree))
+	later := func(name, text string) func() *template.Template {
+		return sync.OnceValue(func() *template.Template { return parse(name, text) })
+	}
+	p.maintenance, p.act, p.settings = later("maintenance", maintenanceHTML), later("act", actHTML), later("settings", settingsHTML)
+	p.search, p.past = later("alerts", alertsHTML), later("history", pastHTML)
+	p.status = sync.OnceValue(func() *template.Template {
+		t := parse("status", statusHTML)
+		template.Must(t.AddParseTree("past", parse("history", pastHTML).Lookup("past").Tree)) // a tree of its own, since escaping changes it
+		return t
+	})
 	return p
 }
 
@@ -134,9 +141,9 @@ type Settings struct {
 // Settings is the page of the settings in use, or of an earlier version.
 func (p *Pages) Settings(s Settings) (string, error) { return render(p.settings, "settings", s) }
 
-func render(t *template.Template, part string, view any) (string, error) {
+func render(t func() *template.Template, part string, view any) (string, error) {
 	var out bytes.Buffer
-	err := t.ExecuteTemplate(&out, part, view)
+	err := t().ExecuteTemplate(&out, part, view)
 	return unturn.Replace(out.String()), err
 }
 

@@ -136,7 +136,7 @@ func (a *Authority) vouch(nodeID, host string, public crypto.PublicKey, now time
 	if !idPattern.MatchString(nodeID) {
 		return nil, fmt.Errorf("%q is no NodeID: 1 to 64 of the characters A-Z a-z 0-9 . _ -", nodeID)
 	}
-	if host != "" && net.ParseIP(host) == nil && (!idPattern.MatchString(host) && !hostPattern.MatchString(host)) {
+	if host != "" && net.ParseIP(host) == nil && (len(host) > maxHost || !hostPattern.MatchString(host)) {
 		return nil, fmt.Errorf("%q is no host name: give the name or the IP address alone, without port", host)
 	}
 	now = now.UTC()
@@ -166,8 +166,10 @@ func (a *Authority) vouch(nodeID, host string, public crypto.PublicKey, now time
 	return cert, nil
 }
 
-// hostPattern is a DNS name of up to 253 characters.
-var hostPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,253}$`)
+// maxHost is the length of a DNS name. In hostPattern it would add milliseconds to the start of every command.
+const maxHost = 253
+
+var hostPattern = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
 func addName(t *x509.Certificate, name string) {
 	if ip := net.ParseIP(name); ip != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -165,11 +166,14 @@ func (e *engine) servers() []raft.Server {
 	return i.raft.GetConfiguration().Configuration().Servers
 }
 
-// known lists the members of the file, then those that only raft's configuration has.
-func (e *engine) known() []cluster.Member {
-	list := append([]cluster.Member(nil), e.cfg.Members...)
-	for _, s := range e.servers() {
-		if _, ok := e.cfg.member(string(s.ID)); !ok {
+// known lists the members of the file, then those that only raft's configuration has. The list must not be changed.
+func (e *engine) known() []cluster.Member { return e.cfg.with(e.servers()) }
+
+// with is Members, and then the servers that are not among them.
+func (c *Config) with(servers []raft.Server) []cluster.Member {
+	list := slices.Clip(c.Members)
+	for _, s := range servers {
+		if _, ok := c.member(string(s.ID)); !ok {
 			list = append(list, cluster.Member{NodeID: string(s.ID), ClusterAddress: string(s.Address)})
 		}
 	}

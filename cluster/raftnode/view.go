@@ -19,20 +19,23 @@ func (n *Node) View() cluster.View {
 	}
 	v.Archives = n.folder.Archives()
 	waiting := n.status.now().Standstill
-	v.Start, v.CleanStart = n.ident().Start, n.cleanStart
+	id := n.ident()
+	v.Start, v.CleanStart = id.Start, n.cleanStart
 	alarms := n.others.faults()
 	for _, p := range n.peers {
 		if p.twin() {
 			alarms = append(alarms, p.NodeID+": two processes of that name are running: stop the one that was cloned")
 		}
 	}
-	if why := n.standstill(n.describe(n.ident())); why.Text != "" {
+	if why := n.standstill(n.describe(id)); why.Text != "" {
 		waiting = why
 	}
 	v.Waiting, v.Do = waiting.Text, waiting.Do
 	v.Outlook = n.outlook()
 	servers := n.raft.servers()
-	for _, m := range n.raft.known() {
+	members := n.cfg.with(servers)
+	v.Members = make([]cluster.MemberView, 0, len(members))
+	for _, m := range members {
 		mv := n.memberView(m, suffrage(servers, m.NodeID))
 		if mv.Space != "" {
 			alarms = append(alarms, m.NodeID+": "+mv.Space+"; when it is full that node stops")

@@ -31,6 +31,25 @@ func (s *State) Config() ConfigVersion {
 	return s.configs.current().clone()
 }
 
+// ConfigVersions is ConfigHistory without the texts, which are too large to be copied for each status.
+func (s *State) ConfigVersions() []ConfigVersion {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	out := make([]ConfigVersion, 0, len(s.configs))
+	for _, c := range slices.Backward(s.configs) {
+		c.Text = nil
+		out = append(out, c)
+	}
+	return out
+}
+
+// ConfigNumber is Config().Version.
+func (s *State) ConfigNumber() uint64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.configs.current().Version
+}
+
 // ConfigHistory lists the versions that are kept, newest first.
 func (s *State) ConfigHistory() []ConfigVersion {
 	s.mu.RLock()

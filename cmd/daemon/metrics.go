@@ -74,7 +74,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	gauge(descCommitAge, age(health.LastCommit))
-	version := view.State.Config().Version
+	version := view.State.ConfigNumber()
 	gauge(descConfig, float64(version))
 	parked := len(view.State.ParkedRequests())
 	cursors := g.node.newCursors(version)

@@ -148,6 +148,6 @@ func (m Migration) load(st *state.State, epoch state.Epoch, doubts []string) Car
 	waiting, _, _ := st.OutboxInfo()
 	return Cargo{
 		Token: st.Token(), Leader: st.Leader(), Epoch: state.Epoch{Number: epoch.Number + 1, Node: m.Node.NodeID},
-		Pipelines: st.Pipelines(), Outbox: waiting, ParkedRequests: len(st.ParkedRequests()), Settings: st.Config().Version, Doubts: doubts,
+		Pipelines: st.Pipelines(), Outbox: waiting, ParkedRequests: len(st.ParkedRequests()), Settings: st.ConfigNumber(), Doubts: doubts,
 	}
 }

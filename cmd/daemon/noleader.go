@@ -169,7 +169,7 @@ const cleared = "The connector has a leader again; what has changed since is bei
 
 // usable are the settings in use; before there are any, those of this node's own file. nil: none that this node understands.
 func (a *noLeader) usable() *settings.Cluster {
-	if a.cluster.View().State.Config().Version > 0 {
+	if a.cluster.View().State.ConfigNumber() > 0 {
 		cfg, err := a.settings.now()
 		if err != nil {
 			return nil

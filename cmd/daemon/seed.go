@@ -32,7 +32,7 @@ func (n *node) seed(ctx context.Context) {
 	for {
 		v := n.coord.View()
 		switch {
-		case v.State.Config().Version > 0:
+		case v.State.ConfigNumber() > 0:
 			n.compareFile(v.State.Config())
 			return
 		case v.Leader == "":

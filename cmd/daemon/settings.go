@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"bytes"
 	"errors"
 	"sync"
 
@@ -17,7 +18,7 @@ type settingsInUse struct {
 	mu      sync.Mutex        // guards what follows
 	cfg     *settings.Cluster // of the version that was read last
 	version uint64
-	sum     uint64
+	text    []byte
 }
 
 // of returns the settings in use, which must have this version.
@@ -29,14 +30,14 @@ func (s *settingsInUse) of(version uint64) (*settings.Cluster, error) {
 		return nil, errors.New("the settings have just changed")
 	}
 	// A node that has joined another epoch may find another text under the same number.
-	if s.cfg != nil && s.version == version && s.sum == c.Sum() {
+	if s.cfg != nil && s.version == version && bytes.Equal(s.text, c.Text) {
 		return s.cfg, nil
 	}
 	cfg, faults := settings.ParseCluster(settings.InUse, c.Text, settings.Options{Dir: s.dir})
 	if err := faults.Err(); err != nil {
 		return nil, err
 	}
-	s.cfg, s.version, s.sum = cfg, version, c.Sum()
+	s.cfg, s.version, s.text = cfg, version, c.Text
 	s.onNew(cfg)
 	return cfg, nil
 }
@@ -44,12 +45,12 @@ func (s *settingsInUse) of(version uint64) (*settings.Cluster, error) {
 // now returns the settings in use.
 func (s *settingsInUse) now() (*settings.Cluster, error) {
 	for {
-		version := s.state.Config().Version
+		version := s.state.ConfigNumber()
 		if version == 0 {
 			return nil, errors.New("this cluster has no settings yet")
 		}
 		cfg, err := s.of(version)
-		if err == nil || s.state.Config().Version == version {
+		if err == nil || s.state.ConfigNumber() == version {
 			return cfg, err
 		}
 	}

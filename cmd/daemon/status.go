@@ -105,7 +105,7 @@ func (n *node) unready() []string {
 	if view.Stall.Text != "" {
 		why = append(why, view.Stall.Text)
 	}
-	if n.live.Config().Version == 0 {
+	if n.live.ConfigNumber() == 0 {
 		why = append(why, "this node knows no settings yet")
 	}
 	return why

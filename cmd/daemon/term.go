@@ -20,7 +20,7 @@ type basis struct {
 }
 
 func (n *node) basis() basis {
-	return basis{n.live.Config().Version, n.live.RewindVersion()}
+	return basis{n.live.ConfigNumber(), n.live.RewindVersion()}
 }
 
 // lead runs one term: pipelines for the settings in use, and others whenever these change or a cursor is rewound. It returns when
@@ -73,7 +73,7 @@ const (
 // goesOn logs what is in use from now on.
 func (n *node) goesOn(what string, was basis) {
 	if what == otherSettings {
-		n.changes().Info(what, "version", n.live.Config().Version, "was", was.version)
+		n.changes().Info(what, "version", n.live.ConfigNumber(), "was", was.version)
 		return
 	}
 	n.changes().Info(what)
@@ -106,7 +106,7 @@ func (n *node) untilChanged(ctx context.Context, at basis) (what string) {
 			}
 		}
 	}
-	if n.live.Config().Version == at.version {
+	if n.live.ConfigNumber() == at.version {
 		return otherCursor
 	}
 	return otherSettings

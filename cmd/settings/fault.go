@@ -2,8 +2,8 @@ package settings
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -22,21 +22,19 @@ const InUse = "settings in use"
 
 // String is one line: `file:line: key: message (accepted: range)`.
 func (f Fault) String() string {
-	var b strings.Builder
-	b.WriteString(f.File)
+	var line, key, accepted string
 	if strings.HasSuffix(f.File, InUse) && f.Line > 0 {
-		fmt.Fprintf(&b, ", line %d", f.Line)
+		line = ", line " + strconv.Itoa(f.Line)
 	} else if f.Line > 0 {
-		fmt.Fprintf(&b, ":%d", f.Line)
+		line = ":" + strconv.Itoa(f.Line)
 	}
 	if f.Key != "" {
-		b.WriteString(": " + f.Key)
+		key = ": " + f.Key
 	}
-	b.WriteString(": " + f.Message)
 	if f.Accepted != "" {
-		b.WriteString(" (accepted: " + f.Accepted + ")")
+		accepted = " (accepted: " + f.Accepted + ")"
 	}
-	return b.String()
+	return f.File + line + key + ": " + f.Message + accepted
 }
 
 // Faults are all faults of one file, in the order of

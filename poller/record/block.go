@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"sync"
 
 	"scomconnector/poller/alert"
 )
@@ -63,9 +64,7 @@ func (e *Entry) span() (from, to alert.Millis) {
 
 // packer makes blocks. It keeps its buffers.
 type packer struct {
-	z     *flate.Writer
-	loose *flate.Writer // does not compress
-	storm bool          // time matters more than space
+	storm bool // time matters more than space
 	plain []byte
 	words map[string]uint64
 	rows  [][7]uint64 // the texts of each entry
@@ -73,9 +72,7 @@ type packer struct {
 
 // pack appends a block of these entries to dst.
 func (p *packer) pack(dst []byte, entries []Entry, first uint64) []byte {
-	if p.z == nil {
-		p.z, _ = flate.NewWriter(io.Discard, flate.BestSpeed) // the levels are valid
-		p.loose, _ = flate.NewWriter(io.Discard, flate.NoCompression)
+	if p.words == nil {
 		p.words = map[string]uint64{}
 	}
 	start := len(dst)
@@ -141,13 +138,22 @@ func (h *head) write(b []byte) {
 	le.PutUint32(b[8:], crc32.Checksum(b[12:h.size], checksums))
 }
 
+// deflaters are writers by their level. Each takes a megabyte, so all packers share them.
+var deflaters [flate.BestSpeed + 1]sync.Pool
+
 // deflate appends p.plain, compressed.
 func (p *packer) deflate(dst []byte) []byte {
-	out, z := bytes.NewBuffer(dst), p.z
+	out, level := bytes.NewBuffer(dst), flate.BestSpeed
 	if p.storm {
-		z = p.loose
+		level = flate.NoCompression
 	}
-	z.Reset(out)
+	z, used := deflaters[level].Get().(*flate.Writer)
+	if used {
+		z.Reset(out)
+	} else {
+		z, _ = flate.NewWriter(out, level) // the level is valid
+	}
+	defer deflaters[level].Put(z)
 	_, _ = z.Write(p.plain) // a Buffer takes everything
 	_ = z.Close()
 	return out.Bytes()

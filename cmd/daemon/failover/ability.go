@@ -78,7 +78,7 @@ type prober struct {
 	at   time.Time
 }
 
-func (c *Controller) version() uint64 { return c.cfg.Cluster.View().State.Config().Version }
+func (c *Controller) version() uint64 { return c.cfg.Cluster.View().State.ConfigNumber() }
 
 // Ability finds out what this node could do with the settings in use.
 func (c *Controller) Ability(ctx context.Context) Ability {

@@ -30,7 +30,7 @@ type failback struct {
 // checkFailback hands over to the Primary once it has been well for long enough.
 func (c *Controller) checkFailback(ctx context.Context, v cluster.View, f *failback) Return {
 	to := c.cfg.Node.Primary()
-	cfg, err := c.cfg.Settings(v.State.Config().Version)
+	cfg, err := c.cfg.Settings(v.State.ConfigNumber())
 	if to == v.NodeID || err != nil {
 		return Return{}
 	}

@@ -47,11 +47,11 @@ func (in *Snapshot) certificateWarnings(now time.Time) []string {
 
 // Alarm tells Moogsoft before the certificate ends, which is the first of the node's to end.
 func (c Certificate) Alarm(kind, node string, now time.Time) poller.Alarm {
-	return poller.Alarm{
-		Kind: kind, Raised: c.What != "" && c.End.Sub(now) < alarmBeforeEnd,
-		Text:    fmt.Sprintf("On %s, %s. After that nobody can connect to this node. To do: %s", node, c.ends(now), c.howToRenew()),
-		Cleared: "The certificates of " + node + " were renewed.",
+	a := poller.Alarm{Kind: kind, Raised: c.What != "" && c.End.Sub(now) < alarmBeforeEnd, Cleared: "The certificates of " + node + " were renewed."}
+	if a.Raised {
+		a.Text = fmt.Sprintf("On %s, %s. After that nobody can connect to this node. To do: %s", node, c.ends(now), c.howToRenew())
 	}
+	return a
 }
 
 // ends says when.

@@ -32,7 +32,7 @@ func receivers(cfg *settings.Cluster) string {
 // sideline lowers what stops only destinations that are no LAM, as long as others are delivered to:
 // the page turns amber, and nobody is woken.
 func sideline(cfg *settings.Cluster, found []finding) []finding {
-	if cfg == nil {
+	if cfg == nil || len(found) == 0 {
 		return found
 	}
 	all, stopped := cfg.OfAlerts(), map[string]bool{}

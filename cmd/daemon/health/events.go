@@ -37,10 +37,13 @@ func byStream(all []poller.Status) (main, events []poller.Status) {
 
 // leading are the running pipelines without those of events, as byStream has them.
 func (in *Snapshot) leading() []Pipeline {
-	if !slices.ContainsFunc(in.Pipelines, func(p Pipeline) bool { return p.Stream != poller.StreamEvents }) {
-		return in.Pipelines
+	ofEvents := func(p Pipeline) bool { return p.Stream == poller.StreamEvents }
+	if slices.ContainsFunc(in.Pipelines, ofEvents) {
+		if main := slices.DeleteFunc(slices.Clone(in.Pipelines), ofEvents); len(main) > 0 {
+			return main
+		}
 	}
-	return slices.DeleteFunc(slices.Clone(in.Pipelines), func(p Pipeline) bool { return p.Stream == poller.StreamEvents })
+	return in.Pipelines
 }
 
 // destinationOf is the name of a pipeline's destination.

@@ -24,11 +24,11 @@ const (
 
 // filterUse says since when the Filter is in use, and which kept version has another one.
 type filterUse struct {
-	version, sum uint64 // of the settings in use
-	text         string // of all selections; empty: everything is sent
-	cfg          *settings.Cluster
-	since        time.Time
-	before       uint64 // 0: none is kept
+	version uint64 // of the settings in use
+	text    string // of all selections; empty: everything is sent
+	cfg     *settings.Cluster
+	since   time.Time
+	before  uint64 // 0: none is kept
 }
 
 // of is what selects alerts for one pipeline.
@@ -54,17 +54,20 @@ func selections(cfg *settings.Cluster) string {
 
 // filterInUse reads the kept settings once for each version.
 func (m *Monitor) filterInUse(dir string, cfg *settings.Cluster, st *state.State) filterUse {
-	all := st.ConfigHistory()
-	if cfg == nil || len(all) == 0 {
+	version := st.ConfigNumber()
+	if cfg == nil {
 		return filterUse{}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	known := m.filter
-	if known.version == all[0].Version && known.sum == all[0].Sum() {
-		return known
+	if m.filter.version == version && m.filter.cfg == cfg { // another text under the same number comes with another cfg
+		return m.filter
 	}
-	use := filterUse{version: all[0].Version, sum: all[0].Sum(), text: selections(cfg), cfg: cfg}
+	all := st.ConfigHistory()
+	if len(all) == 0 {
+		return filterUse{}
+	}
+	use := filterUse{version: all[0].Version, text: selections(cfg), cfg: cfg}
 	use.since, use.before = since(all, func(c state.ConfigVersion) bool {
 		old, _ := settings.ParseCluster(settings.InUse, c.Text, settings.Options{Dir: dir})
 		return old != nil && selections(old) == use.text

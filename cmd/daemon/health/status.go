@@ -195,7 +195,7 @@ func InMaintenance(st *state.State) []string {
 
 // Versions are those of the settings that are kept, newest first.
 func Versions(st *state.State) []v1.SettingsVersion {
-	return each(st.ConfigHistory(), func(c state.ConfigVersion) v1.SettingsVersion {
+	return each(st.ConfigVersions(), func(c state.ConfigVersion) v1.SettingsVersion {
 		return v1.SettingsVersion{Version: c.Version, Author: c.Author, At: c.At}
 	})
 }

@@ -90,14 +90,15 @@ func (m *Monitor) verdict(s *v1.Status, in judged) v1.Verdict {
 	defer m.mu.Unlock()
 	m.sawLeader = m.sawLeader || in.View.Leader != ""
 	findings := m.findings(s, in)
-	worst := allIsWell(in)
+	well := allIsWell(in)
+	worst := well
 	for _, f := range findings {
 		if rank[f.level] > rank[worst.level] {
 			worst = f
 		}
 	}
 	m.found = Found{
-		Cause: worst.cause, Text: worst.says(false), leading: in.View.Leading, leader: in.View.Leader, calm: calm(in),
+		Cause: worst.cause, Text: worst.says(false), leading: in.View.Leading, leader: in.View.Leader, calm: calm(well, in),
 		findings: append(findings, linkFindings(s, in.View)...), over: overAgain(s, in.pipes, in.events), before: m.before,
 	}
 	since := m.remember(findings, worst)
@@ -206,9 +207,8 @@ func allIsWell(in judged) finding {
 	return finding{level: v1.OK, cause: cause, text: text + notice}
 }
 
-// calm is the same for this node's own log: what another node does is in the log of that node.
-func calm(in judged) finding {
-	f := allIsWell(in)
+// calm rewords what allIsWell has found for this node's own log: what another node does is in the log of that node.
+func calm(f finding, in judged) finding {
 	if !in.View.Leading {
 		f.cause = "standing by " + in.View.Leader
 		if in.View.Leader == in.View.NodeID {

@@ -1,10 +1,14 @@
 package history
 
 import (
+	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"hash/fnv"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,8 +18,9 @@ import (
 
 const (
 	// Days are how far back the history goes.
-	Days  = 32
-	slots = Days * 24 * 60
+	Days     = 32
+	daySlots = 24 * 60
+	slots    = Days * daySlots
 	// rowBytes are a row's fields and its checksum.
 	rowBytes = 36
 	// maxTexts bounds the names of nodes and the causes that one ring knows, maxText each of them in bytes.
@@ -60,8 +65,8 @@ func readRow(b []byte) (r row) {
 // ring is the last 32 days of one node, in memory as in its file. A minute has its place, so an old one is overwritten by the
 // one 32 days later.
 type ring struct {
-	path   string // without the endings; empty: it is kept in memory only
-	rows   []byte
+	path   string       // without the endings; empty: it is kept in memory only
+	days   [Days][]byte // the rows of each; nil: it has none
 	newest uint32
 	texts  map[uint32]string
 	order  []uint32 // of texts
@@ -70,19 +75,14 @@ type ring struct {
 }
 
 func openRing(dir, node string) *ring {
-	r := &ring{rows: make([]byte, slots*rowBytes), texts: map[uint32]string{}, dirty: map[int]bool{}}
+	r := &ring{texts: map[uint32]string{}, dirty: map[int]bool{}}
 	if dir == "" {
 		return r
 	}
 	r.path = filepath.Join(dir, node)
 	if f, err := os.Open(r.path + ringSuffix); err == nil {
 		defer f.Close()
-		_, _ = f.ReadAt(r.rows, 0) // what cannot be read is missing
-	}
-	for i := range slots {
-		if at := readRow(r.rows[i*rowBytes:]).minute; int(at%slots) == i {
-			r.newest = max(r.newest, at)
-		}
+		r.load(bufio.NewReaderSize(f, daySlots*rowBytes))
 	}
 	text, _ := os.ReadFile(r.path + textSuffix) // without it the causes are missing
 	for line := range strings.Lines(string(text)) {
@@ -92,6 +92,29 @@ func openRing(dir, node string) *ring {
 	}
 	r.wrote = len(r.order)
 	return r
+}
+
+// load reads the rows of a file. What cannot be read is missing.
+func (r *ring) load(file io.Reader) {
+	b := make([]byte, rowBytes)
+	for i := range slots {
+		if _, err := io.ReadFull(file, b); err != nil {
+			return
+		}
+		if at := readRow(b).minute; at != 0 && int(at%slots) == i {
+			copy(r.place(i), b)
+			r.newest = max(r.newest, at)
+		}
+	}
+}
+
+// place is the memory of a row.
+func (r *ring) place(i int) []byte {
+	day := &r.days[i/daySlots]
+	if *day == nil {
+		*day = make([]byte, daySlots*rowBytes)
+	}
+	return (*day)[i%daySlots*rowBytes:][:rowBytes]
 }
 
 const ringSuffix, textSuffix = ".minutes", ".texts"
@@ -125,7 +148,10 @@ func (r *ring) text(s string) uint32 {
 
 func (r *ring) at(minute uint32) row {
 	i := int(minute % slots)
-	if one := readRow(r.rows[i*rowBytes : (i+1)*rowBytes]); one.minute == minute {
+	if r.days[i/daySlots] == nil {
+		return row{}
+	}
+	if one := readRow(r.place(i)); one.minute == minute {
 		return one
 	}
 	return row{}
@@ -133,7 +159,7 @@ func (r *ring) at(minute uint32) row {
 
 func (r *ring) put(one row) {
 	i := int(one.minute % slots)
-	copy(r.rows[i*rowBytes:], one.append(make([]byte, 0, rowBytes)))
+	one.append(r.place(i)[:0])
 	r.newest = max(r.newest, one.minute)
 	r.dirty[i] = true
 }
@@ -149,7 +175,7 @@ type changes struct {
 func (r *ring) changes() changes {
 	c := changes{path: r.path, rows: map[int][]byte{}, whole: r.wrote == 0}
 	for i := range r.dirty {
-		c.rows[i] = append([]byte(nil), r.rows[i*rowBytes:(i+1)*rowBytes]...)
+		c.rows[i] = bytes.Clone(r.place(i))
 	}
 	for _, sum := range r.order[r.wrote:] {
 		c.texts += r.texts[sum] + "\n"
@@ -171,9 +197,16 @@ func (c changes) save() error {
 	if c.path == "" || len(c.rows) == 0 && c.texts == "" {
 		return nil
 	}
+	if err := c.write(); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	if err := os.MkdirAll(filepath.Dir(c.path), 0o700); err != nil {
 		return err
 	}
+	return c.write()
+}
+
+func (c changes) write() error {
 	if c.texts != "" {
 		mode := os.O_APPEND
 		if c.whole {

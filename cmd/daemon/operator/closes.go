@@ -156,12 +156,16 @@ func (c Closes) Newest(waiting, settled int) v1.OutboxList {
 	requests := c.State.Outbox(waiting)
 	progress, fault, known := c.Progress(requests)
 	list.Error = fault
+	waits := ""
+	if !known && len(requests) > 0 {
+		waits = "waiting for " + c.closer()
+	}
 	for i, r := range requests {
 		e := outboxEntry(r)
 		if known {
 			e.Stands = progress[i]
 		} else {
-			e.Stands = "waiting for " + c.closer()
+			e.Stands = waits
 		}
 		list.Entries = append(list.Entries, e)
 	}

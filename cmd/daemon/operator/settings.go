@@ -105,7 +105,7 @@ func stale(current, expected uint64) error {
 // awaitVersion gives this node time to learn of a version that the client knows already, from another node or from the
 // answer to a proposal: a follower applies it a little later than the leader.
 func (s Settings) awaitVersion(ctx context.Context, version uint64) {
-	awaitHere(ctx, func() bool { return s.State.Config().Version >= version })
+	awaitHere(ctx, func() bool { return s.State.ConfigNumber() >= version })
 }
 
 func changedKeys(old, text []byte) []string {
