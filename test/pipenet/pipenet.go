@@ -10,10 +10,8 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"sync"
-	"time"
 )
 
 // Net is a network. The zero value is not usable; call New.
@@ -24,6 +22,7 @@ type Net struct {
 	frozen    map[string]bool    // hosts
 	changed   chan struct{}      // closed and replaced whenever cut or frozen changes
 	conns     map[*conn]struct{}
+	unheard   []*conn // closed behind a cut link: their far ends learn of it at the next change
 }
 
 // New makes a network without hosts; hosts come into being by being named.
@@ -62,8 +61,7 @@ func (n *Net) Dialer(from string) func(ctx context.Context, network, addr string
 		if l == nil {
 			return nil, fmt.Errorf("dial %s: connection refused", addr)
 		}
-		a, b := net.Pipe()
-		near, far := n.conn(a, from, to, pipeAddr(from+":0"), l.addr), n.conn(b, to, from, l.addr, pipeAddr(from+":0"))
+		near, far := n.connect(from, to, l.addr)
 		select {
 		case l.queue <- far:
 			return near, nil
@@ -142,13 +140,25 @@ func (n *Net) set(cut bool, links ...[2]string) {
 func (n *Net) tell() {
 	close(n.changed)
 	n.changed = make(chan struct{})
+	for c := range n.conns {
+		c.out.change(func() { c.out.cut = n.drops(c.from, c.to) })
+	}
+	for _, c := range n.unheard {
+		c.hangUp()
+	}
+	n.unheard = nil
+}
+
+// drops reports whether what from sends to to is lost. n.mu is held.
+func (n *Net) drops(from, to string) bool {
+	return n.cut[[2]string{from, to}] || n.frozen[from] || n.frozen[to]
 }
 
 // whole reports whether what from sends reaches to, and otherwise what to wait for.
 func (n *Net) whole(from, to string) (bool, <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return !n.cut[[2]string{from, to}] && !n.frozen[from] && !n.frozen[to], n.changed
+	return !n.drops(from, to), n.changed
 }
 
 // await returns once the link from-to is whole, or with ctx's error.
@@ -167,12 +177,30 @@ func (n *Net) await(ctx context.Context, from, to string) error {
 	}
 }
 
-func (n *Net) conn(c net.Conn, from, to string, local, remote net.Addr) *conn {
-	w := &conn{Conn: c, net: n, from: from, to: to, local: local, remote: remote, closed: make(chan struct{}), deadlineSet: make(chan struct{})}
+func (n *Net) connect(from, to string, addr net.Addr) (near, far *conn) {
+	near = &conn{net: n, from: from, to: to, local: pipeAddr(from + ":0"), remote: addr, in: newStream(), out: newStream()}
+	far = &conn{net: n, from: to, to: from, local: addr, remote: near.local, in: near.out, out: near.in}
 	n.mu.Lock()
-	n.conns[w] = struct{}{}
-	n.mu.Unlock()
-	return w
+	defer n.mu.Unlock()
+	for _, c := range []*conn{near, far} {
+		n.conns[c], c.out.cut = struct{}{}, n.drops(c.from, c.to)
+	}
+	return near, far
+}
+
+// closed forgets c, and tells its far end if that can be reached.
+func (n *Net) closed(c *conn) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if _, open := n.conns[c]; !open {
+		return
+	}
+	delete(n.conns, c)
+	if n.drops(c.from, c.to) {
+		n.unheard = append(n.unheard, c)
+		return
+	}
+	c.hangUp()
 }
 
 func hostOf(addr string) string {
@@ -215,92 +243,3 @@ func (l *listener) Close() error {
 }
 
 func (l *listener) Addr() net.Addr { return l.addr }
-
-// conn is one end of a connection: its writes wait while the link is cut.
-type conn struct {
-	net.Conn
-	net           *Net
-	from, to      string
-	local, remote net.Addr
-	once          sync.Once
-	closed        chan struct{}
-
-	mu          sync.Mutex // guards the write deadline
-	deadline    time.Time
-	deadlineSet chan struct{} // closed and replaced when the deadline changes
-}
-
-func (c *conn) Write(p []byte) (int, error) {
-	for {
-		whole, changed := c.net.whole(c.from, c.to)
-		if whole {
-			return c.Conn.Write(p)
-		}
-		c.mu.Lock()
-		deadline, moved := c.deadline, c.deadlineSet
-		c.mu.Unlock()
-		if err := c.waitCut(changed, moved, deadline); err != nil {
-			return 0, err
-		}
-	}
-}
-
-func (c *conn) waitCut(changed, moved <-chan struct{}, deadline time.Time) error {
-	var expired <-chan time.Time
-	if !deadline.IsZero() {
-		t := time.NewTimer(time.Until(deadline))
-		defer t.Stop()
-		expired = t.C
-	}
-	select {
-	case <-changed:
-	case <-moved:
-	case <-c.closed:
-		return net.ErrClosed
-	case <-expired:
-		return os.ErrDeadlineExceeded
-	}
-	return nil
-}
-
-func (c *conn) SetDeadline(t time.Time) error {
-	c.setWriteDeadline(t)
-	return c.Conn.SetDeadline(t)
-}
-
-func (c *conn) SetWriteDeadline(t time.Time) error {
-	c.setWriteDeadline(t)
-	return c.Conn.SetWriteDeadline(t)
-}
-
-func (c *conn) setWriteDeadline(t time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.deadline = t
-	close(c.deadlineSet)
-	c.deadlineSet = make(chan struct{})
-}
-
-// Close ends the connection. Over a cut link the far end does not learn of it: its reads hang.
-func (c *conn) Close() error {
-	c.once.Do(func() {
-		close(c.closed)
-		c.net.mu.Lock()
-		delete(c.net.conns, c)
-		c.net.mu.Unlock()
-		whole, changed := c.net.whole(c.from, c.to)
-		if whole {
-			c.Conn.Close()
-			return
-		}
-		c.Conn.SetDeadline(time.Unix(1, 0)) // our own reads and writes end now
-		go func() {                         // the far end learns of it once the link is whole
-			<-changed
-			c.Conn.Close()
-		}()
-	})
-	return nil
-}
-
-func (c *conn) LocalAddr() net.Addr  { return c.local }
-func (c *conn) RemoteAddr() net.Addr { return c.remote }

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"golang.org/x/net/nettest"
 )
 
 func TestCutLinkHangsUntilHealedAndClosesNothing(t *testing.T) {
@@ -80,6 +83,27 @@ func TestFrozenHostStaysSilentWhateverIsHealed(t *testing.T) {
 		go ln.Accept() //nolint:errcheck // the dial is what is tested
 		if _, err := n.Dialer("a")(t.Context(), "tcp", "b:1"); err != nil {
 			t.Errorf("dial after the thaw: %v", err)
+		}
+	})
+}
+
+func TestAConnectionKeepsTheContractOfNetConn(t *testing.T) {
+	nettest.TestConn(t, func() (net.Conn, net.Conn, func(), error) {
+		near, far := New().connect("a", "b", pipeAddr("b:1"))
+		return near, far, func() { near.Close(); far.Close() }, nil
+	})
+}
+
+func TestAReadEndsAtTheDeadlineThatWasSetLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := New().connect("a", "b", pipeAddr("b:1"))
+		for _, want := range []time.Duration{time.Hour, 2 * time.Second, time.Minute} {
+			start := time.Now()
+			c.SetDeadline(start.Add(time.Minute))
+			time.AfterFunc(time.Second, func() { c.SetDeadline(start.Add(want)) })
+			if _, err := c.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(start) != want {
+				t.Errorf("got %v after %v, want a deadline error after %v", err, time.Since(start), want)
+			}
 		}
 	})
 }
