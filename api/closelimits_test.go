@@ -166,6 +166,7 @@ func TestRequestsInFlightAreBounded(t *testing.T) {
 
 // The server's own deadline for reading is 30 s, which would end a request that waits as long.
 func TestAWaitOfHalfAMinuteIsNotCutOff(t *testing.T) {
+	t.Parallel()
 	n := &node{closes: fakeCloses{verdict: v1.CloseVerdict{Status: "closed"}, delay: 600 * time.Millisecond}}
 	n.closes.submitted = func(ctx context.Context) {
 		select {
@@ -266,6 +267,7 @@ func sane(t testing.TB, n *node, h http.Handler, body, sender string) {
 }
 
 func TestTenThousandGarbageBodies(t *testing.T) {
+	t.Parallel()
 	n := &node{}
 	var h http.Handler
 	r := rand.New(rand.NewPCG(4, 2026))

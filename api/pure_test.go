@@ -97,6 +97,7 @@ var unshown = map[string]string{
 // The page is a pure function of the status: whatever changes there changes here. So a field that somebody adds to the status
 // and does not show fails this, unless it says above why not.
 func TestEveryFieldOfTheStatusShowsOnThePage(t *testing.T) {
+	t.Parallel()
 	base := map[string]v1.Status{"broken": broken(), "lonely": lonely(), "well": healthy()}
 	shown := map[string]bool{}
 	seen := map[string]bool{}

@@ -305,7 +305,12 @@ func BenchmarkIdle(b *testing.B) {
 	for _, nodes := range []int{1, 2, 3} {
 		b.Run(fmt.Sprintf("nodes=%d", nodes), func(b *testing.B) {
 			for range b.N {
-				p := newPlant(b, plantOptions{nodes: nodes, node: `"Timing": "lan",`})
+				var p *plant
+				if nodes == 3 {
+					p = fromInit(b) // with TLS between them
+				} else {
+					p = newPlant(b, plantOptions{nodes: nodes, node: `"Timing": "lan",`})
+				}
 				for _, pr := range p.procs {
 					if *profiles == "" {
 						pr.start()

@@ -174,7 +174,7 @@ func ways(canary string) []string {
 // most talkative, the pages, the API, the metrics, the commands, the errors of servers that are away, refuse, or repeat what they
 // were sent, and the stack of a crash show none of them.
 func TestNoSecretIsEverShown(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	a := newAviary(t)
 	p := a.plant
 	a.run("check", "--node", a.file("node.json"))

@@ -123,6 +123,7 @@ func TestRestartOfAllNodes(t *testing.T) {
 
 // Nodes that are stopped together, or shortly after one another, do not wait for each other to take over.
 func TestNodesThatStopTogetherStopSoon(t *testing.T) {
+	t.Parallel()
 	for _, apart := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond, 100 * time.Millisecond} {
 		t.Run(apart.String(), func(t *testing.T) {
 			inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {

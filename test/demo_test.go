@@ -165,7 +165,7 @@ func skipWithoutSignals(t *testing.T) {
 }
 
 func TestDemoShowsTheLeadersPageFirstAndEndsCleanly(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	skipWithoutSignals(t)
 	s := demo(t)
 	url := s.await("address", 10*time.Second, firstURL)[1]
@@ -196,6 +196,7 @@ func fetch(t *testing.T, url string) (int, string) {
 
 // Ctrl-C in the first second, while nothing leads yet, is an end in good order, too.
 func TestDemoEndsCleanlyBeforeItHasBegun(t *testing.T) {
+	realTime.enter(t)
 	skipWithoutSignals(t)
 	s := demo(t)
 	s.await("first line", 10*time.Second, regexp.MustCompile("starting"))
@@ -203,7 +204,7 @@ func TestDemoEndsCleanlyBeforeItHasBegun(t *testing.T) {
 }
 
 // With the usual port taken it takes a free one. The port is taken by this test or by another program.
-func TestTwoDemosAtOnce(t *testing.T) {
+func TestTwoDemosAtOnce(t *testing.T) { // not parallel: other demos take and free the usual port
 	skipWithoutSignals(t)
 	const usual = "127.0.0.1:8085"
 	if ln, err := net.Listen("tcp", usual); err == nil {
@@ -228,7 +229,7 @@ func TestTwoDemosAtOnce(t *testing.T) {
 }
 
 func TestDemoDrainsAStorm(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	skipWithoutSignals(t)
 	s := demo(t, "--storm", "2000")
 	m := s.await("end of the storm", 60*time.Second, regexp.MustCompile(`2000 of 2000 delivered[^\n]*\n  done: (\d+) alerts/s, (\d+) of them twice`))
@@ -240,7 +241,7 @@ func TestDemoDrainsAStorm(t *testing.T) {
 
 // The command that the README shows works from the sources.
 func TestGoRunDemo(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	gotool, err := exec.LookPath("go")
 	if err != nil {
 		need(t, false, "the go command")
@@ -262,6 +263,7 @@ func TestGoRunDemo(t *testing.T) {
 
 // As with demo --azure | head: nobody reads any more, so it ends, and takes its files away.
 func TestADemoThatNobodyReadsEndsWithoutATrace(t *testing.T) {
+	realTime.enter(t)
 	bin, err := binary()
 	if err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 // A running node that sends to Moogsoft's cloud and to Azure, too: what doctor, status and trace say of them, while all is well and while
 // neither lets the node in. None of them takes a destination for a LAM, or for Moogsoft.
 func TestDestinationsAreCalledByTheirNames(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	cert, err := publishertest.SelfSigned(publishertest.Leaf{NotAfter: time.Now().AddDate(1, 0, 0)})
 	if err != nil {
 		t.Fatal(err)

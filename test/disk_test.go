@@ -32,6 +32,7 @@ func hashes(t *testing.T, dir string) map[string]string {
 
 // A data file cut short is refused with words that say what to do, and nothing is overwritten.
 func TestTruncatedDataIsRefusedUntouched(t *testing.T) {
+	realTime.enter(t)
 	p := newPlant(t, plantOptions{})
 	node := p.procs[0]
 	node.start()
@@ -59,7 +60,7 @@ func TestTruncatedDataIsRefusedUntouched(t *testing.T) {
 // On one of several members the message names the folder to move away; after that the node gets
 // everything back from the others.
 func TestDamagedMemberRejoinsFromTheOthers(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, plantOptions{nodes: 3})
 	for _, n := range p.procs {
 		n.start()
@@ -108,7 +109,7 @@ func awaitVoters(t testing.TB, leader *process, n int) {
 // A full disk: the running node ends with the reason, a start on it is refused, and once there is
 // room everything goes on. Needs root for a small file system.
 func TestFullDisk(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	need(t, os.Getuid() == 0, "root, to mount a small tmpfs")
 	p := newPlant(t, plantOptions{more: `"LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "MinPollCycleTime": 0.5,`})
 	node := p.procs[0]

@@ -29,7 +29,7 @@ type composed struct {
 func compose(t *testing.T) *composed {
 	t.Helper()
 	needDocker(t)
-	t.Parallel()
+	realTime.enter(t)
 	c := &composed{t: t, dir: t.TempDir(), project: fmt.Sprintf("sctest%d", os.Getpid()), ports: map[string]string{}}
 	c.image = c.project + ":test"
 	build := exec.Command("go", "build", "-o", filepath.Join(c.dir, "scomconnector"), "scomconnector/cmd/scomconnector")

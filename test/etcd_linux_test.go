@@ -28,7 +28,7 @@ func etcdPair(e *etcdrig.Etcd, ttl int) plantOptions {
 // paused for longer than the lease, and the leader is stopped in good order.
 func TestEtcdPairLosesNothing(t *testing.T) {
 	needEtcd(t)
-	t.Parallel()
+	realTime.enter(t)
 	e := etcdrig.Start(t, 3)
 	p := newPlant(t, etcdPair(e, 5))
 	leader := p.works()
@@ -85,7 +85,7 @@ func TestEtcdPairLosesNothing(t *testing.T) {
 // that wait for SCOM during a change are carried out after it.
 func TestAnEtcdPairIsUpgradedNodeByNode(t *testing.T) {
 	needEtcd(t)
-	t.Parallel()
+	realTime.enter(t)
 	o := etcdPair(etcdrig.Start(t, 1), 3)
 	o.more += `"SendOwnChanges": true,`
 	p := newPlant(t, o)
@@ -118,7 +118,7 @@ func TestEtcdPairLeaderPaused(t *testing.T) {
 	needEtcd(t)
 	for _, still := range []time.Duration{5 * time.Second, 12 * time.Second} {
 		t.Run(still.String(), func(t *testing.T) {
-			t.Parallel()
+			realTime.enter(t)
 			p := newPlant(t, etcdPair(etcdrig.Start(t, 1), 3))
 			leader := p.works()
 			paused := time.Now()
@@ -141,7 +141,7 @@ func TestEtcdPairLeaderPaused(t *testing.T) {
 // A node on an etcd exports what rules and dashboard ask of it, and shows there that an endpoint fails.
 func TestSeriesOfAnEtcd(t *testing.T) {
 	needEtcd(t)
-	t.Parallel()
+	realTime.enter(t)
 	e := etcdrig.Start(t, 3)
 	p := newPlant(t, etcdPair(e, 3))
 	node := p.works()

@@ -16,7 +16,7 @@ import (
 // to ask again: by the leader that has just lost the etcd, by one that leads no more, and by the other node.
 func TestACloseWhileTheEtcdIsAwayIsAnswered(t *testing.T) {
 	needEtcd(t)
-	t.Parallel()
+	realTime.enter(t)
 	e := etcdrig.Start(t, 3)
 	p := newPlant(t, etcdPair(e, 5))
 	leader := p.works()

@@ -65,7 +65,7 @@ func (p *plant) awaitEvents(ids []string, limit time.Duration) (again int) {
 
 // Events and alerts arrive together; what is closed in Moogsoft is answered, and nothing is left in the state.
 func TestEventsReachMoogsoftNextToAlerts(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	built := sdktest.Build(t)
 	p := newPlant(t, plantOptions{more: `"MinPollCycleTime": 0.5, "OverlapSeconds": 1, "SettleSeconds": 0, "IsActiveEventPolling": true, "EventFilter": "level == 'Error'",`})
 	service := sdktest.Serve(t, p.group)
@@ -113,7 +113,7 @@ func TestEventsReachMoogsoftNextToAlerts(t *testing.T) {
 
 // An EventFilter is tried as a Filter is, on what SCOM has. A destination that would fall silent is told by the exit code.
 func TestAnEventFilterIsTried(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	built := sdktest.Build(t)
 	p := newPlant(t, plantOptions{more: `"MinPollCycleTime": 0.5, "IsActiveEventPolling": true,`})
 	service := sdktest.Serve(t, p.group)
@@ -146,7 +146,7 @@ func TestAnEventFilterIsTried(t *testing.T) {
 
 // The leader dies while it sends events. None is lost, and at most one batch comes twice.
 func TestAFailoverAmongEventsLosesNone(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	built := sdktest.Build(t)
 	p := newPlant(t, plantOptions{nodes: 3, node: `"Timing": "relaxed",`, more: `"MinPollCycleTime": 0.5, "IsActiveEventPolling": true, "MaxBatchEvents": 200,`})
 	service := sdktest.Serve(t, p.group)
@@ -176,7 +176,7 @@ func TestAFailoverAmongEventsLosesNone(t *testing.T) {
 
 // Azure has a table of its own for events, and a webhook gets the fields that it wants.
 func TestEventsReachOtherDestinations(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	built := sdktest.Build(t)
 	cert, err := publishertest.SelfSigned(publishertest.Leaf{NotAfter: time.Now().AddDate(1, 0, 0)})
 	if err != nil {
@@ -223,6 +223,7 @@ func TestEventsReachOtherDestinations(t *testing.T) {
 
 // A web console has no events: the page says so and what to do, and alerts are delivered as ever.
 func TestAWebConsoleWithoutEventsIsNamed(t *testing.T) {
+	realTime.enter(t)
 	p := newPlant(t, plantOptions{more: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "IsActiveEventPolling": true,`})
 	p.procs[0].start()
 	p.arrives()

@@ -19,6 +19,7 @@ const quick = `"LowerTimeoutBound": 2, "UpperTimeoutBound": 20, "HeartbeatSecond
 
 // inBothModes runs a test against consoles in network mode, and again in Windows mode.
 func inBothModes(t *testing.T, test func(t *testing.T, windows bool)) {
+	t.Parallel()
 	t.Run("network", func(t *testing.T) { test(t, false) })
 	t.Run("windows", func(t *testing.T) { test(t, true) })
 }
@@ -293,6 +294,7 @@ func stormOf15000(t *testing.T, windows bool) {
 
 // A server that knows no column but the three that matter, and every way of writing values.
 func TestEveryShapeOfAnAnswer(t *testing.T) {
+	t.Parallel()
 	for name, shape := range map[string]scomtest.Shape{
 		"only the needed columns": {OnlyNeeded: true},
 		"all is text":             {NumbersAsStrings: true, State: scomtest.StateText, BooleansAsText: true, PriorityAsText: true, Critical: true},
@@ -362,6 +364,7 @@ func secondConsoleTakesOver(t *testing.T, windows bool) {
 
 // After hours without SCOM or LAM a back-off has grown to minutes. An alert that was raised during the outage must not wait for that.
 func TestWhatWasAwayForHoursIsUsedAgainWithinSeconds(t *testing.T) {
+	t.Parallel()
 	slow := `"LowerTimeoutBound": 3600, "UpperTimeoutBound": 7200,`
 	t.Run("SCOM", func(t *testing.T) {
 		inWorld(t, site{settings: slow}, func(w *world) {
@@ -411,6 +414,7 @@ func TestWhatWasAwayForHoursIsUsedAgainWithinSeconds(t *testing.T) {
 // The web server of the preferred console is up, and SCOM behind it is not yet: the other console is used at once, by a node that starts and
 // by one that takes over, and the account comes no step nearer to being locked.
 func TestAHalfStartedConsoleCostsNothing(t *testing.T) {
+	t.Parallel()
 	half := scomtest.Faults{Path: "authenticate", Status: 500, Says: "The Data Access service is either not running or not yet initialized."}
 	for name, nodes := range map[string]int{"start": 1, "takeover": 3} {
 		t.Run(name, func(t *testing.T) {

@@ -32,7 +32,7 @@ func long(t *testing.T) {
 	if !real() {
 		t.Skip("takes long: set SCOMCONNECTOR_REAL=1")
 	}
-	t.Parallel()
+	realTime.enter(t)
 }
 
 // works starts all nodes and a steady flow of alerts, and returns who leads once all have a vote and the flow arrives.
@@ -209,7 +209,7 @@ func (p *plant) inTurn(since time.Time) {
 
 // The leader's process is killed under a steady flow: another node leads, and the killed one comes back as a voter.
 func TestThreeNodesLeaderKilled(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, lan3)
 	leader := p.works()
 	killed := time.Now()
@@ -226,7 +226,7 @@ func TestThreeNodesLeaderKilled(t *testing.T) {
 // The leader is suspended for five seconds, as when a virtual machine is moved: another one leads, and the old
 // leader, when it goes on, publishes nothing more than what was in flight and becomes a follower.
 func TestThreeNodesLeaderPaused(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, lan3)
 	leader := p.works()
 	paused := time.Now()
@@ -266,7 +266,7 @@ func TestThreeNodesFollowerPaused(t *testing.T) {
 // The link between the leader and both others is cut without a word, and SCOM and the LAM remain in its reach: it stops
 // before another begins, and follows once the link works again.
 func TestThreeNodesLeaderCutOffFromTheOthers(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	l := newLAN(t, 3)
 	p := newPlantOn(l, lan3)
 	leader := p.works()

@@ -80,7 +80,7 @@ func (p *plant) followed(url string) {
 
 // Behind HAProxy people meet the leader, also after it has changed; a close request is taken at any moment.
 func TestHAProxyFollowsTheLeader(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, plantOptions{nodes: 3, node: `"Timing": "lan",`, more: haste})
 	var log logbuf.Buffer
 	url := haproxy(t, p, &log)

@@ -58,6 +58,7 @@ const sample = "../cmd/settings/testdata/original.json"
 // The manual's own sample, with what the import asks for answered, becomes a node that delivers: the console
 // and the LAM over TLS, the LAM known by its pinned certificate alone.
 func TestTheManualsSampleRuns(t *testing.T) {
+	realTime.enter(t)
 	p := &plant{t: t, dir: t.TempDir(), lam: publishertest.New(publishertest.Options{}),
 		group: scomtest.New(scomtest.Options{Accounts: []scomtest.Account{{User: "administrator", Password: "from the environment", Role: "Operator"}}})}
 	p.console = p.group.Console(scomtest.ConsoleOptions{})
@@ -68,10 +69,9 @@ func TestTheManualsSampleRuns(t *testing.T) {
 	t.Cleanup(p.console.Close)
 	t.Cleanup(p.lam.Close)
 	t.Cleanup(p.end)
-	t.Setenv("TEST_SCOM_PASSWORD", "from the environment")
-	t.Setenv("TEST_PROXY_PASSWORD", "unused")
+	env := []string{"TEST_SCOM_PASSWORD=from the environment", "TEST_PROXY_PASSWORD=unused"}
 
-	code, out := scomconnector(t, nil, "init", "--primary", "127.0.0.1", "--import", sample, "--out", p.dir,
+	code, out := scomconnector(t, env, "init", "--primary", "127.0.0.1", "--import", sample, "--out", p.dir,
 		"--answer", "ScomServers[0].Password=env:TEST_SCOM_PASSWORD",
 		"--answer", "ScomServers[0].Url=https://"+scom.Addr().String()+"/OperationsManager",
 		"--answer", "ScomServers[0].CaFile="+scomCert,
@@ -87,7 +87,8 @@ func TestTheManualsSampleRuns(t *testing.T) {
 		}
 	}
 	node := p.ports(filepath.Join(p.dir, "primary"))
-	if code, out := scomconnector(t, nil, "check", "--node", filepath.Join(node.dir, "node.json")); code != 0 {
+	node.env = env
+	if code, out := scomconnector(t, env, "check", "--node", filepath.Join(node.dir, "node.json")); code != 0 {
 		t.Errorf("check exits %d:\n%s", code, out)
 	}
 
@@ -128,6 +129,7 @@ func (p *plant) ports(dir string) *process {
 
 // A LAM that shows another certificate than the pinned one gets nothing, and the page says why.
 func TestAPinnedLAMOfAnotherKeyGetsNothing(t *testing.T) {
+	realTime.enter(t)
 	p := &plant{t: t, dir: t.TempDir(), group: scomtest.New(scomtest.Options{}), lam: publishertest.New(publishertest.Options{})}
 	p.console = p.group.Console(scomtest.ConsoleOptions{})
 	scom := listen(t)

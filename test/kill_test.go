@@ -81,7 +81,7 @@ func (w *tripwire) arm(kill func()) {
 // The real program is killed again and again under a steady flow, half of the times between the
 // LAM's acceptance and its own commit. Nothing is lost, and at most one batch comes twice per kill.
 func TestKillNineLosesNothing(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	const batch = 20
 	kills := 100
 	if !real() {
@@ -153,7 +153,7 @@ func flow(g *scomtest.Group) (stop func()) {
 
 // SIGTERM ends the real program in good order: within ten seconds, with nothing sent twice.
 func TestStopAndStartSendsNothingTwice(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, plantOptions{more: `"MinPollCycleTime": 0.5,`})
 	stopFlow := flow(p.group)
 	node := p.procs[0]
@@ -181,7 +181,7 @@ func TestStopAndStartSendsNothingTwice(t *testing.T) {
 // The leader of three real nodes is killed again and again under a steady flow: another one goes on,
 // the killed one comes back as a voter, nothing is lost.
 func TestKillingLeadersOfThreeLosesNothing(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	const kills, batch = 5, 50
 	p := newPlant(t, plantOptions{nodes: 3, more: `"MinPollCycleTime": 0.5, "MaxBatchEvents": ` + strconv.Itoa(batch) + `, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`})
 	for _, n := range p.procs {

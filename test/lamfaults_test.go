@@ -11,6 +11,7 @@ import (
 
 // A fault of the LAM holds the position; nothing is parked and nothing is lost.
 func TestLAMFaultLosesNothing(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		faults publishertest.Faults
 		lasts  time.Duration

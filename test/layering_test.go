@@ -91,7 +91,7 @@ var sideways = map[string][]string{
 // fakes may be imported by tests and by the demo, and import nothing of what they fake.
 var fakes = []string{
 	"poller/scom/scomtest", "poller/scom/sdk/sdktest", "publisher/publishertest", "cluster/clustertest",
-	"test", "test/pipenet", "test/memdisk", "test/etcdrig", "test/freeport", "test/logbuf", "test/agenttools", "test/sdkrelay",
+	"test", "test/pipenet", "test/memdisk", "test/etcdrig", "test/freeport", "test/logbuf", "test/testmain", "test/agenttools", "test/sdkrelay",
 }
 
 // fakeMayImport are exceptions to "nothing of ours".
@@ -101,6 +101,7 @@ var fakeMayImport = map[string][]string{
 	"test/memdisk":        {"cluster/raftnode/folder"},
 	"test/etcdrig":        {"test/freeport"},
 	"test/freeport":       {},
+	"test/testmain":       {},
 	"test/logbuf":         {},
 	"test/agenttools":     {},
 	"test/sdkrelay":       {},
@@ -136,6 +137,7 @@ func packages(t *testing.T) []pkg {
 }
 
 func TestArrowsPointDown(t *testing.T) {
+	t.Parallel()
 	all := packages(t)
 	if len(all) < len(floors) {
 		t.Errorf("go list shows %d packages, the floors name %d", len(all), len(floors))

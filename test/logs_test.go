@@ -21,6 +21,7 @@ func (w *world) linesSince(begin int) []string {
 // An outage is told when it begins, when it is told in Moogsoft, and when it ends, and not each time that something is tried
 // again: who opens the log after an hour sees what has happened on one screen.
 func TestAnHourOfOutageIsFewLines(t *testing.T) {
+	t.Parallel()
 	const screen = 24
 	for _, c := range []struct {
 		name       string

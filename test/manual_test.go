@@ -1,6 +1,7 @@
 package test
 
 import (
+	"bytes"
 	"fmt"
 	"io/fs"
 	"os"
@@ -138,7 +139,7 @@ var commandLine = regexp.MustCompile(`(?:^|\s)(?:go run )?(?:\./cmd/|\./|\.\\)?s
 // Every command line that the manual shows, in blocks and in the text, is one that the program knows: the command is in --help, its
 // flags in the command's own help.
 func TestTheManualsCommandLinesAreReal(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	_, general := scomconnector(t, nil, "--help")
 	commands := map[string]string{}
 	for _, m := range regexp.MustCompile(`(?m)^  ([a-z-]+) +\S`).FindAllStringSubmatch(general, -1) {
@@ -200,7 +201,7 @@ func (p page) runnable() []string {
 // The manual's commands are run as they are printed, against a pair that works, as far as they need no machine of their own: nobody who
 // is paged must be the first to type them.
 func TestTheManualsCommandsWork(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, plantOptions{nodes: 2, node: `"Timing": "lan",`})
 	for i, name := range []string{"primary", "secondary"} { // as init names them
 		for _, pr := range p.procs {
@@ -379,13 +380,13 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 
 // Every test that the pages name is there, by its whole name or by the beginning that several share.
 func TestTestsThatTheManualNamesExist(t *testing.T) {
-	declared := ""
+	var declared []byte
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") && !strings.Contains(path, "clustertest") || d.IsDir() {
 			return err
 		}
 		text, err := os.ReadFile(path)
-		declared += string(text)
+		declared = append(declared, text...)
 		return err
 	})
 	if err != nil {
@@ -394,7 +395,7 @@ func TestTestsThatTheManualNamesExist(t *testing.T) {
 	n := 0
 	for _, name := range []string{"docs/testing.md", "docs/performance.md"} {
 		for _, test := range regexp.MustCompile(`\b(Test|Fuzz|Benchmark)[A-Z][A-Za-z0-9]*`).FindAllString(readPage(t, name).text, -1) {
-			if n++; !strings.Contains(declared, "\nfunc "+test) {
+			if n++; !bytes.Contains(declared, []byte("\nfunc "+test)) {
 				t.Errorf("%s names %s, which is not there", name, test)
 			}
 		}

@@ -179,6 +179,7 @@ func (s scrape) known(t *testing.T) {
 // Once settings are in use their pipelines and destinations have their series, before anything was sent; and
 // alerts that arrive add none.
 func TestEverySeriesOfADestinationExistsBeforeTheFirstAlert(t *testing.T) {
+	realTime.enter(t)
 	p := newPlant(t, plantOptions{more: `"MinPollCycleTime": 0.5,`})
 	node := p.procs[0]
 	node.start()

@@ -51,7 +51,7 @@ var counted = regexp.MustCompile(`(?m)^  pipeline .*$`)
 // A pair moves from its own log to an etcd and back while alerts go on: nothing is lost, and nothing comes twice.
 func TestMigratesToAnEtcdAndBack(t *testing.T) {
 	needEtcd(t)
-	t.Parallel()
+	realTime.enter(t)
 	e := etcdrig.Start(t, 1)
 	p := newPlant(t, plantOptions{nodes: 2, more: haste, node: fmt.Sprintf(
 		`"Coordination": "raft", "Timing": "lan", "Etcd": {"Endpoints": ["%s"], "TTLSeconds": 3},`, strings.Join(e.URLs(), `", "`))})
@@ -134,7 +134,7 @@ var carried = regexp.MustCompile(`(?m)^  (pipeline|close requests|settings).*$`)
 // A full state moves to an etcd with TLS and users, and back into an empty folder, each time after a run that was killed half-way.
 func TestMigratesAFullStateAfterAKill(t *testing.T) {
 	needEtcd(t)
-	t.Parallel()
+	realTime.enter(t)
 	const requests = 5000
 	ca := etcdrig.NewAuthority(t, "etcd ca")
 	cert, key := ca.Issue("connector")

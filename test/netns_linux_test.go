@@ -196,6 +196,7 @@ func newPlantOn(l *lan, o plantOptions) *plant {
 
 // A silent cut drops packets without an answer, and heal ends it. The tests of lost links depend on this.
 func TestACutLinkSaysNothing(t *testing.T) {
+	realTime.enter(t)
 	l := newLAN(t, 2)
 	ln := l.machines[1].listen(t, l.machines[1].addr+":80")
 	t.Cleanup(func() { ln.Close() })

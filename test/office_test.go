@@ -78,6 +78,7 @@ func (w *world) seenBy(via, node string) v1.Member {
 //
 // In a pair with claims the node that comes back finds a higher epoch, and starts from nothing.
 func TestMaintenanceUnderFlow(t *testing.T) {
+	t.Parallel()
 	inShapes(t, site{settings: quick}, maintenanceUnderFlow)
 	t.Run("pair with claims", func(t *testing.T) {
 		node := fmt.Sprintf(`"PairTakeover": "claim", "ClaimDir": %q,`, t.TempDir())
@@ -133,6 +134,7 @@ func maintenanceUnderFlow(w *world) {
 
 // Maintenance that is sticky survives a restart, and ends when somebody has the node leave it.
 func TestStickyMaintenanceSurvivesARestart(t *testing.T) {
+	t.Parallel()
 	inShapes(t, site{settings: quick}, func(w *world) {
 		w.formed()
 		if _, err := w.maintain("primary", "primary", "enter", true); err != nil {
@@ -173,6 +175,7 @@ func TestMaintenanceOutlastsACrashByFiveMinutes(t *testing.T) {
 
 // A transfer under flow loses nothing, repeats nothing, and the next poll is the new leader's at once.
 func TestTransferUnderFlow(t *testing.T) {
+	t.Parallel()
 	inShapes(t, site{settings: quick + `"Failback": "manual",`}, func(w *world) {
 		w.formed()
 		for i, to := range []string{"secondary", "primary", "secondary"} {
@@ -203,6 +206,7 @@ func TestTransferUnderFlow(t *testing.T) {
 
 // A node that reaches neither SCOM nor a LAM is not handed leadership, unless somebody insists.
 func TestTransferAsksWhetherTheOtherNodeCanWork(t *testing.T) {
+	t.Parallel()
 	for what, link := range map[string]string{"SCOM": "scom1", "a LAM": "lam1"} {
 		t.Run(what, func(t *testing.T) {
 			inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
@@ -228,6 +232,7 @@ func TestTransferAsksWhetherTheOtherNodeCanWork(t *testing.T) {
 // A leader that has not reached SCOM, or no LAM, for five minutes hands over to a node that does; once it could work again for
 // long enough the Primary takes over again.
 func TestLeaderThatCannotWorkHandsOver(t *testing.T) {
+	t.Parallel()
 	for what, link := range map[string]string{"SCOM": "scom1", "a LAM": "lam1"} {
 		t.Run(what, func(t *testing.T) {
 			inShapes(t, site{settings: quick}, func(w *world) {

@@ -111,6 +111,7 @@ var outages = map[string]outage{
 // Who opens the log after half an hour of outage reads when it began, why, what to do, when it was over and what it cost: a line
 // for each change, and none for each try.
 func TestAnOutageInTheLog(t *testing.T) {
+	t.Parallel()
 	for name, o := range outages {
 		if raceDetector && !o.raced {
 			continue // see part

@@ -38,7 +38,7 @@ func refusing(lam http.Handler) http.Handler {
 // connector showed and the verdict, fits, loads nothing from elsewhere, breaks no rule of its own policy, and
 // what an attacker wrote into an alert and a LAM's answer stays text.
 func TestThePageInARealBrowser(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	b := newBrowser(t)
 	p := newPlant(t, plantOptions{front: refusing, more: `"MinPollCycleTime": 0.5,`})
 	p.group.Populate(40, time.Hour)

@@ -72,7 +72,7 @@ func (pr *process) led() {
 // is focused and unfolded, has maintenance and a hand-over done by click, with and without JavaScript, follows a fail-over, and says that
 // its node is gone when it is.
 func TestThePageLives(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	b := newBrowser(t)
 	p := operated(t)
 	n1, n2 := p.procs[0], p.procs[1]

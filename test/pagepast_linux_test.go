@@ -12,7 +12,7 @@ import (
 // What became of an alert, and how the night went, in a real browser: a hostile name stays text, nothing is wider than a
 // telephone, and an alert that is held back is sent with a click.
 func TestTheAnswerInARealBrowser(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	b := newBrowser(t)
 	p := newPlant(t, plantOptions{more: `"MinPollCycleTime": 0.5, "Filter": "priority != 'Low'",`})
 	p.group.Populate(30, time.Hour)

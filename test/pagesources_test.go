@@ -132,6 +132,7 @@ var spared = map[string]string{"every LAM refuses the token": "Amber"}
 // Each source is broken in whole daemons, and the page changes: the leader's and, where the two can still speak, that of the other
 // node, in the same words. After the fault is fixed the page no longer mentions it.
 func TestThePageTellsOfEverySource(t *testing.T) {
+	realTime.enter(t)
 	for name, s := range sources {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{nodes: 3, consoles: 2, lams: 2, settings: quick + `"MaxBatchEvents": 20, "AlertPollCycleTime": 5,`}, func(w *world) {

@@ -108,7 +108,7 @@ func (p *plant) publishers(since time.Time) string {
 
 // The follower's process is killed: the leader demotes it within its lease, goes on, and takes it back.
 func TestPairFollowerKilled(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, pairOf("operator"))
 	leader, follower := p.works(), p.procs[1]
 	killed := time.Now()
@@ -372,7 +372,7 @@ func TestPairLinkCutAvailability(t *testing.T) {
 
 // A leader that is stopped in good order hands over at once; the other one goes on alone, and takes it back.
 func TestPairPlannedStop(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, pairOf("operator"))
 	leader, other := p.works(), p.procs[1]
 	began := time.Now()

@@ -12,6 +12,7 @@ import (
 // One alert whose text is not liked on the way: by a web firewall, by the LAM's mapping, or by whatever cuts the connection. All others
 // arrive within seconds, before it and after it, and the page names it. Once its text is allowed, it arrives, too.
 func TestOneAlertThatFailsDoesNotStopTheOthers(t *testing.T) {
+	t.Parallel()
 	const sql = "DROP TABLE"
 	for name, c := range map[string]struct {
 		reject publishertest.Reject

@@ -6,15 +6,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -25,6 +22,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/freeport"
+	"scomconnector/test/testmain"
 )
 
 // binaryDir is the folder of the real program; empty: no test of this run has needed it.
@@ -38,7 +36,7 @@ var binary = sync.OnceValues(func() (string, error) {
 	}
 	binaryDir = dir
 	path := filepath.Join(dir, "scomconnector")
-	out, err := exec.Command("go", "build", "-o", path, "scomconnector/cmd/scomconnector").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, "scomconnector/cmd/scomconnector").CombinedOutput() // as a release is linked
 	if err != nil {
 		return "", fmt.Errorf("build: %w\n%s", err, out)
 	}
@@ -46,15 +44,7 @@ var binary = sync.OnceValues(func() (string, error) {
 })
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	chosen := false
-	flag.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "test.parallel" })
-	if !chosen { // most of these tests wait more than they work
-		if err := flag.Set("test.parallel", strconv.Itoa(3*runtime.GOMAXPROCS(0))); err != nil {
-			panic(err)
-		}
-	}
-	code := m.Run()
+	code := testmain.RunParallel(m, allAtOnce)
 	if binaryDir != "" {
 		os.RemoveAll(binaryDir)
 	}
@@ -107,6 +97,7 @@ type process struct {
 	url   string
 	runs  string   // another program than the one that is tested
 	args  []string // of a process that is no node
+	env   []string // more variables
 	cmd   *exec.Cmd
 	done  chan struct{}
 	err   error // valid once done is closed
@@ -236,7 +227,7 @@ func (pr *process) begin(cmd *exec.Cmd) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(cmd.Environ(), pr.env...)
 	start := cmd.Start
 	if pr.inside != nil {
 		start = func() error { return pr.inside(cmd.Start) }

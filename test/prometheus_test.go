@@ -141,7 +141,7 @@ func TestRulesAndDashboardAskForWhatThereIs(t *testing.T) {
 }
 
 func TestPromtoolAcceptsTheRules(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	promtool, err := exec.LookPath("promtool")
 	need(t, err == nil, "promtool")
 	for _, args := range [][]string{{"check", "rules", "rules.yaml"}, {"test", "rules", "rules_test.yaml"}} {
@@ -256,7 +256,7 @@ var silent = []string{"Certificates end in", "Changes of leadership", "Endpoints
 // A real Prometheus scrapes two nodes and the witness: all are up, no series is missing, each panel of the dashboard shows
 // something, and nothing fires. Then the LAM breaks, and a machine; the alerts say so, and stop when all is well again.
 func TestPrometheusSeesWhatHappens(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, plantOptions{nodes: 3, more: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.5, "UpperTimeoutBound": 1,`})
 	for _, pr := range p.procs {
 		pr.start()

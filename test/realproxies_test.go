@@ -95,7 +95,7 @@ next:
 // A node that reaches SCOM and the LAM only through a real squid with a password, both over TLS, and the LAM behind a real nginx
 // with its own limit of a body and client certificates: what is too large for it is halved, and all of it arrives.
 func TestRealNginxAndSquid(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	b := newBench(t)
 	b.needs("nginx", "squid")
 	p := newPlant(t, plantOptions{more: `"MaxPayloadSizeInMB": 10, "MaxBatchEvents": 5000, "LowerTimeoutBound": 1, "UpperTimeoutBound": 2,`})

@@ -78,7 +78,7 @@ func (pr *process) post(path, body string) (code int, answer string) {
 // The plain replacement of Moogsoft's connector: one node, no web console. The program that speaks with the SDK is killed in the middle of
 // an answer, and between two polls; alerts are closed; nothing is lost.
 func TestANodeAsksSCOMThroughItsSDK(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	built := sdktest.Build(t)
 	p := newPlant(t, plantOptions{more: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "SendOwnChanges": true,`})
 	service := sdktest.Serve(t, p.group)
@@ -113,7 +113,7 @@ func TestANodeAsksSCOMThroughItsSDK(t *testing.T) {
 // Two nodes without an SDK, and a web console that fails: the gateway takes its place, and gives it back. The gateway is killed with all
 // that it has open, and started again; the leader is killed. Nothing is lost.
 func TestAPairGoesOnThroughAGateway(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	built := sdktest.Build(t)
 	p := newPlant(t, plantOptions{
 		nodes: 3, more: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`,
@@ -156,7 +156,7 @@ func TestAPairGoesOnThroughAGateway(t *testing.T) {
 
 // The Primary has no SDK: it says what is missing, and the node that has one leads.
 func TestANodeWithoutTheSDKHandsOver(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	built := sdktest.Build(t)
 	p := newPlant(t, plantOptions{nodes: 3, more: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "Failback": "manual",`})
 	service := sdktest.Serve(t, p.group)

@@ -12,6 +12,7 @@ import (
 
 // systemd's side of the notification protocol: what the real program says to it, from its start to its end.
 func TestTheProgramTellsSystemdHowItFares(t *testing.T) {
+	realTime.enter(t)
 	need(t, runtime.GOOS != "windows", "system with datagram sockets that have a path")
 	p := newPlant(t, plantOptions{nodes: 1})
 	path := filepath.Join(t.TempDir(), "notify")
@@ -49,9 +50,8 @@ func TestTheProgramTellsSystemdHowItFares(t *testing.T) {
 			}
 		}
 	}
-	t.Setenv("NOTIFY_SOCKET", path)
-	t.Setenv("WATCHDOG_USEC", "400000") // beats at least each second, as often as the node looks at itself
 	node := p.procs[0]
+	node.env = []string{"NOTIFY_SOCKET=" + path, "WATCHDOG_USEC=400000"} // beats at least each second, as often as the node looks at itself
 	node.start()
 	hear("READY=1")
 	if _, _, err := node.get("/healthz"); err != nil {

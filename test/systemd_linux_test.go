@@ -22,7 +22,7 @@ type booted struct {
 func bootMachine(t *testing.T) *booted {
 	t.Helper()
 	needDocker(t)
-	t.Parallel()
+	realTime.enter(t)
 	program, err := binary()
 	if err != nil {
 		t.Fatal(err)

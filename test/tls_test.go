@@ -19,7 +19,7 @@ import (
 
 // fromInit is three nodes on loopback in the folders that init makes, certificates included. What differs from three machines is
 // the ports, which have to be free here, and a console without TLS.
-func fromInit(t *testing.T) *plant {
+func fromInit(t testing.TB) *plant {
 	p := &plant{t: t, dir: t.TempDir(), group: scomtest.New(scomtest.Options{}), lam: publishertest.New(publishertest.Options{})}
 	scom, lam := listen(t), listen(t)
 	p.console = p.group.Console(scomtest.ConsoleOptions{})
@@ -135,7 +135,7 @@ func (p *plant) renewAll(ca string) {
 // Three processes with what init made form a cluster over mutual TLS and deliver. Their certificates are renewed under way, and
 // the authority itself is replaced, without a restart; a node that is killed and comes back is taken in with what is there then.
 func TestCertificatesAreRenewedUnderARunningCluster(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := fromInit(t)
 	primary, secondary := p.procs[0], p.procs[1]
 	for _, pr := range p.procs {

@@ -81,6 +81,7 @@ func TestAnotherNodeAnswersForALostLeader(t *testing.T) {
 
 // Every answer to "why was nobody woken?" comes from a running site and has its exact words.
 func TestWhyWasNobodyWoken(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		settings string
 		bring    func(w *world) (ask, id string)

@@ -13,6 +13,7 @@ import (
 
 // While a LAM or SCOM is away every node says when it is tried again, and any of them has it tried at once.
 func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		what       string
 		harm, mend func(w *world)

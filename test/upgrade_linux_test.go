@@ -194,7 +194,7 @@ func (p *plant) upgradeCheck(program string) (next string) {
 
 // The commands of this machine's node need neither its address nor its token, with a certificate that no authority knows, too.
 func TestCommandsFindThisMachinesNode(t *testing.T) {
-	t.Parallel()
+	realTime.enter(t)
 	p := newPlant(t, plantOptions{nodes: 1, node: `"Auth": {"OperatorTokenFile": "token", "ReadTokenFile": "read"}, "Tls": {"CertFile": "api.crt", "KeyFile": "api.key"},`})
 	dir := p.procs[0].dir
 	for _, name := range []string{"api", "other"} {

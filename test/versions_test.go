@@ -13,6 +13,7 @@ import (
 // The whole job, alerts out and closes and fields back in, with each version of SCOM, as whole and as bare as it may be; and the
 // status says what that console has.
 func TestTheWholeJobWithEveryVersion(t *testing.T) {
+	t.Parallel()
 	bare := scomtest.Shape{NoUTC: true, Dates: scomtest.DatesNoZone}
 	for _, c := range []struct {
 		scom    scomtest.Options

@@ -34,6 +34,7 @@ func (l *lines) add(file string, text string) {
 // Comments, and what operators read (messages, pages, help, the manual), are in plain English. A few exceptions are allowed, since each of
 // these words also has a good use.
 func TestPlainEnglish(t *testing.T) {
+	t.Parallel()
 	const most = 5 // of 1,000 lines
 	comments, texts := &lines{}, &lines{}
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {

@@ -70,7 +70,7 @@ type site struct {
 // inWorld runs f in a bubble with the daemons already started. Worlds run in parallel: none looks at a real clock, and none has
 // anything in common with another.
 func inWorld(t *testing.T, s site, f func(w *world)) {
-	t.Parallel()
+	simulated.enter(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, s)
 		defer w.close()

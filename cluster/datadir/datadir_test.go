@@ -5,24 +5,27 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 func TestOneProcessAtATime(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "a", "b")
-	first, err := Lock(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Lock(dir); err == nil || !strings.Contains(err.Error(), dir+" is in use by another process: is scomconnector already running?") {
-		t.Errorf("a second time: got %v", err)
-	}
-	first.Close()
-	again, err := Lock(dir)
-	if err != nil {
-		t.Fatalf("after the first has ended: %v", err)
-	}
-	again.Close()
+	synctest.Test(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "a", "b")
+		first, err := Lock(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Lock(dir); err == nil || !strings.Contains(err.Error(), dir+" is in use by another process: is scomconnector already running?") {
+			t.Errorf("a second time: got %v", err)
+		}
+		first.Close()
+		again, err := Lock(dir)
+		if err != nil {
+			t.Fatalf("after the first has ended: %v", err)
+		}
+		again.Close()
+	})
 }
 
 func TestAFolderThatIsAFile(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 // TestHistoriesAreLinearizable: what callers on any node have seen, while all manner of faults went on, could have been seen on one node
 // that does one thing after the other.
 func TestHistoriesAreLinearizable(t *testing.T) {
+	t.Parallel()
 	first, n := seeds()
 	n = max(1, n/5)
 	operations := 0

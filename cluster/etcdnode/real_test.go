@@ -2,7 +2,6 @@ package etcdnode
 
 import (
 	"fmt"
-	"net"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/test/etcdrig"
+	"scomconnector/test/freeport"
 )
 
 // needEtcd skips the test unless real components are to be used.
@@ -44,12 +44,7 @@ func newRealRig(t testing.TB, shape clustertest.Shape, e *etcdrig.Etcd, prefix s
 		r.log = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: testWriter{t}})
 	}
 	for i := range r.shape {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.shape[i].ClusterAddress = ln.Addr().String()
-		defer ln.Close() // not before all have one
+		r.shape[i].ClusterAddress = freeport.Take(t)
 		for _, u := range e.URLs() {
 			r.proxies[r.shape[i].NodeID] = append(r.proxies[r.shape[i].NodeID], etcdrig.NewProxy(t, u))
 		}

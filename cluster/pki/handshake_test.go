@@ -144,6 +144,7 @@ const limit = 30 * time.Second
 // A node whose certificate is not right is refused, with the reason in the log, and is taken in as soon as its files are
 // right, without a restart of either.
 func TestNodesRefuseEachOtherUntilTheFilesAreRight(t *testing.T) {
+	t.Parallel()
 	now := time.Now()
 	ours := authority(t, now.AddDate(-4, 0, 0))
 	right := func(p *pair) { p.certify("secondary", ours, "secondary", now) }
@@ -203,6 +204,7 @@ func TestNodesRefuseEachOtherUntilTheFilesAreRight(t *testing.T) {
 
 // A running node shows a renewed certificate at the very next handshake.
 func TestARenewedCertificateIsUsedAtTheNextHandshake(t *testing.T) {
+	t.Parallel()
 	now := time.Now()
 	a := authority(t, now)
 	p := newPair(t)
@@ -228,6 +230,7 @@ func TestARenewedCertificateIsUsedAtTheNextHandshake(t *testing.T) {
 
 // A certificate that is half copied is not used: the one before is, until the copy is whole.
 func TestACertificateThatCannotBeReadLeavesTheOneBeforeInUse(t *testing.T) {
+	t.Parallel()
 	a := authority(t, time.Now())
 	p := newPair(t)
 	for _, m := range p.shape {

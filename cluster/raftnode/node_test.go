@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"testing"
@@ -22,14 +21,14 @@ import (
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
+	"scomconnector/test/testmain"
 )
 
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(childEnv); dir != "" {
 		child(dir)
 	}
-	debug.SetGCPercent(400) // small heaps, thrown away one after the other: a third of the time was spent on them
-	os.Exit(m.Run())
+	os.Exit(testmain.Run(m))
 }
 
 const childEnv = "SCOMCONNECTOR_RAFTNODE_CHILD"
@@ -58,6 +57,7 @@ func child(dir string) {
 }
 
 func TestKillLosesNothingThatWasCommitted(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	last := -1
 	for round := range 8 {

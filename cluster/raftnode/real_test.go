@@ -10,7 +10,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"math/big"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,6 +24,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode"
+	"scomconnector/test/freeport"
 )
 
 // real runs nodes on real files and loopback TCP.
@@ -39,12 +39,7 @@ func newReal(t testing.TB, shape clustertest.Shape, tls func(string) peer.TLS) *
 	t.Helper()
 	shape = slices.Clone(shape)
 	for i := range shape {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		shape[i].ClusterAddress = ln.Addr().String()
-		defer ln.Close() // not before all have one
+		shape[i].ClusterAddress = freeport.Take(t)
 	}
 	r := &real{shape: shape, dir: t.TempDir(), tls: tls, timing: "fast"}
 	if len(shape) == 2 { // for which a pair has no time
@@ -74,9 +69,12 @@ func (r *real) Crashed(string)      {}
 func (r *real) Isolate(string) bool { return false }
 func (r *real) Heal(string)         {}
 
+// Only tests that mostly wait may be parallel in this package: next to one that keeps the processors busy, these leaders lose their leases.
 func TestConformanceOnFilesAndTCP(t *testing.T) {
+	t.Parallel()
 	for name, shape := range map[string]clustertest.Shape{"one": clustertest.One, "three": clustertest.Three} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			clustertest.Conformance(t, clustertest.Suite{
 				Shape: shape,
 				New:   func(t *testing.T) clustertest.Backend { return newReal(t, shape, nil) },
@@ -86,6 +84,7 @@ func TestConformanceOnFilesAndTCP(t *testing.T) {
 }
 
 func TestThreeNodesOverMutualTLS(t *testing.T) {
+	t.Parallel()
 	ca := newAuthority(t)
 	c := clustertest.NewOver(t, clustertest.Three, newReal(t, clustertest.Three, ca.files))
 	c.Start()
@@ -94,6 +93,7 @@ func TestThreeNodesOverMutualTLS(t *testing.T) {
 }
 
 func TestStrangersAndImpostorsAreRefused(t *testing.T) {
+	t.Parallel()
 	ca, other := newAuthority(t), newAuthority(t)
 	for name, files := range map[string]func(string) peer.TLS{
 		"another authority":    func(id string) peer.TLS { return pick(id == "secondary", other, ca).files(id) },
@@ -101,6 +101,7 @@ func TestStrangersAndImpostorsAreRefused(t *testing.T) {
 		"no certificate asked": func(id string) peer.TLS { return careless(ca.files(id), id == "secondary") },
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			b := newReal(t, clustertest.Pair, files)
 			c := clustertest.NewOver(t, clustertest.Pair, b)
 			if err := os.MkdirAll(b.config("primary").DataDir, 0o700); err != nil {

@@ -280,6 +280,7 @@ func held(t testing.TB, f *folder.Folder) int {
 }
 
 func TestRefusalsSayWhatToDo(t *testing.T) {
+	t.Parallel()
 	dir, _ := sample(t)
 	t.Run("in use", func(t *testing.T) {
 		solo(t, dir, func(*Node, cluster.Term) {

@@ -13,12 +13,41 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"scomconnector/cluster/pki"
 )
 
 func newAuthority(t *testing.T, roots []byte) *Authority {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "ca")
 	if _, err := Create(dir, roots, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	a, err := Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
+// unused are the files of a new authority. They are made once, since its key takes a quarter of a second.
+var unused []pki.File
+
+// someAuthority is a copy of that one.
+func someAuthority(t *testing.T) *Authority {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "ca")
+	if len(unused) == 0 {
+		made := newAuthority(t, nil)
+		for _, name := range []string{RootFile, keyFile, ServersFile} {
+			text, err := os.ReadFile(filepath.Join(made.dir, name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			unused = append(unused, pki.File{Name: name, Text: text})
+		}
+	}
+	if err := pki.Write(dir, unused); err != nil {
 		t.Fatal(err)
 	}
 	a, err := Open(dir)
@@ -49,7 +78,7 @@ var plain = certreq{names: []string{"sql07.dmz.example.com"}, spec: 1, provider:
 
 // An agent and a management server authenticate each other.
 func TestBothEndsOfAConnectionAcceptTheCertificate(t *testing.T) {
-	a := newAuthority(t, nil)
+	a := someAuthority(t)
 	_, agent := signFor(t, a, plain)
 	_, server := signFor(t, a, certreq{names: []string{"ms1.example.com"}, spec: 1, provider: schannel})
 	pool := x509.NewCertPool()
@@ -74,7 +103,7 @@ func TestBothEndsOfAConnectionAcceptTheCertificate(t *testing.T) {
 
 // What a request wishes for besides its name and key is not granted, and SCOM's rules for a certificate hold.
 func TestACertificateIsAsSCOMNeedsIt(t *testing.T) {
-	i, cert := signFor(t, newAuthority(t, nil), plain)
+	i, cert := signFor(t, someAuthority(t), plain)
 	if cert.IsCA || cert.Subject.String() != "CN=sql07.dmz.example.com" || cert.KeyUsage != x509.KeyUsageDigitalSignature|x509.KeyUsageKeyEncipherment || len(cert.ExtKeyUsage) != 2 {
 		t.Errorf("got %+v", cert)
 	}
@@ -96,7 +125,7 @@ func TestOpenSSLAcceptsTheCertificate(t *testing.T) {
 		}
 		t.Skip("needs openssl")
 	}
-	a := newAuthority(t, nil)
+	a := someAuthority(t)
 	dir := t.TempDir()
 	openssl := func(args ...string) {
 		t.Helper()
@@ -128,7 +157,7 @@ func TestOpenSSLAcceptsTheCertificate(t *testing.T) {
 
 // The installer has both values that MOMCertImport sets, the serial number in reverse order.
 func TestTheInstallerSetsWhatSCOMReads(t *testing.T) {
-	other := newAuthority(t, nil)
+	other := someAuthority(t)
 	a := newAuthority(t, encode(other.cert))
 	i, cert := signFor(t, a, plain)
 	script, err := a.Installer(i)
@@ -150,7 +179,7 @@ func TestTheInstallerSetsWhatSCOMReads(t *testing.T) {
 }
 
 func TestWhoMayBeSignedForByAList(t *testing.T) {
-	a := newAuthority(t, nil)
+	a := someAuthority(t)
 	share := t.TempDir()
 	put := func(name string, data []byte) {
 		t.Helper()
@@ -207,7 +236,7 @@ func TestWhoMayBeSignedForByAList(t *testing.T) {
 
 // Two keys for one name: who has the right one, no list can tell.
 func TestTwoRequestsForOneNameWaitForAPerson(t *testing.T) {
-	a := newAuthority(t, nil)
+	a := someAuthority(t)
 	share, other := t.TempDir(), certreq{names: plain.names, bits: 2050, spec: 1, provider: schannel}
 	for name, r := range map[string]certreq{"1.req": plain, "2.req": other} {
 		if err := os.WriteFile(filepath.Join(share, name), r.text(t), 0o600); err != nil {
@@ -237,7 +266,7 @@ func TestTwoRequestsForOneNameWaitForAPerson(t *testing.T) {
 }
 
 func TestNothingIsSharedFromTheAuthoritysFolder(t *testing.T) {
-	a := newAuthority(t, nil)
+	a := someAuthority(t)
 	if _, err := a.Look(a.dir, time.Now()); err == nil {
 		t.Error("requests within the authority's folder are read")
 	}
@@ -253,7 +282,7 @@ func TestNothingIsSharedFromTheAuthoritysFolder(t *testing.T) {
 
 // A crash leaves half a line: it hides neither the certificates before it nor those after it.
 func TestTheListOutlivesACrash(t *testing.T) {
-	a := newAuthority(t, nil)
+	a := someAuthority(t)
 	signFor(t, a, plain)
 	f, err := os.OpenFile(filepath.Join(a.dir, issuedFile), os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {

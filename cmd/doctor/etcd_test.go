@@ -131,6 +131,7 @@ func (w *ward) onEtcd(more string, urls ...string) {
 
 // Each fault of an etcd shows at its own hop, and what stands behind it is not tried.
 func TestEtcdFaultsShowAtTheirHops(t *testing.T) {
+	t.Parallel()
 	const user = `"User": "scom", "Password": "plain:x",`
 	for _, c := range []struct {
 		name, more string
@@ -202,6 +203,7 @@ func TestEtcdFaultsShowAtTheirHops(t *testing.T) {
 
 // The certificate is shown with its days, a stranger's is refused, and a server that asks for ours says so as the log-on.
 func TestEtcdBehindTLS(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, more string
 		asks       tls.ClientAuthType

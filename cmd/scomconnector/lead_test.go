@@ -54,12 +54,13 @@ func scenes(t *testing.T, gone string) string {
 		"away":       {status: awayStatus(srv.URL, gone), closes: sceneCloses{events: awayStatus("", "").Parked.Newest}},
 		"refusing":   {status: pairStatus(srv.URL, gone), closes: closingScene()},
 	} {
-		h := api.New(api.Config{Addresses: nil}, api.Deps{
+		deps := api.Deps{
 			Status: s.now, Ready: func() []string { return nil }, Leader: func() bool { now := s.now(); return now.Leader == now.Node },
 			Gatherer: prometheus.NewRegistry(), Office: s, Closes: &s.closes, Parked: &s.closes, Cursors: s, Try: s.Try, Names: func() []string { return nil },
 			Log: hclog.NewNullLogger(), Levels: quiet(t),
-		})
-		mux.Handle("/"+name+"/", http.StripPrefix("/"+name, h))
+		}
+		h := sync.OnceValue(func() http.Handler { return http.StripPrefix("/"+name, api.New(api.Config{}, deps)) }) // most tests ask for none
+		mux.HandleFunc("/"+name+"/", func(w http.ResponseWriter, r *http.Request) { h().ServeHTTP(w, r) })
 	}
 	return srv.URL
 }
@@ -205,6 +206,7 @@ func impossibleStatus(gone string) v1.Status {
 
 // A person is asked before a takeover and before a member is dropped; who says no changes nothing.
 func TestChangesThatAskFirst(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		answer string
 		args   string

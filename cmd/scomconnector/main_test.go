@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"scomconnector/test/freeport"
+	"scomconnector/test/testmain"
 )
 
 var update = flag.Bool("update", false, "rewrite the transcripts in testdata")
@@ -26,7 +27,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("SCOMCONNECTOR_TEST_AS_PROGRAM") == "1" {
 		main()
 	}
-	os.Exit(m.Run())
+	os.Exit(testmain.Run(m))
 }
 
 // patience is for machines that are busy; no command of a transcript waits for anything.
@@ -42,6 +43,7 @@ const patience = 60 * time.Second
 // and {free2} are ones that nobody does; {node}/SCENE is a node as lead_test.go makes them up; {original} is the sample of the
 // original connector's manual.
 func TestTranscripts(t *testing.T) {
+	t.Parallel()
 	scripts, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(scripts) == 0 {
 		t.Fatalf("no transcripts: %v", err)
@@ -287,6 +289,7 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 // A second process on the folder of one that runs is turned away before it touches anything, and the first
 // one ends in good order on SIGTERM.
 func TestTheDataFolderBelongsToOneProcess(t *testing.T) {
+	t.Parallel()
 	s := newMachine(t)
 	for i, api := range []string{s.free, freeport.Take(t)} {
 		s.put(fmt.Sprintf("node%d.json", i+1), fmt.Sprintf(`{ "NodeID": "primary", "Role": "Primary", "ListenAddress": %q, "AdvertiseUrl": "http://%s",

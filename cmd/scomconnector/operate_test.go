@@ -51,6 +51,7 @@ func typed(answer string, args ...string) (out, errs string, code int) {
 }
 
 func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
+	t.Parallel()
 	s := live(t)
 	url := s.nodes[1].url // a follower
 	var text string
@@ -139,6 +140,7 @@ func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
 }
 
 func TestLookingAtParkedEntries(t *testing.T) {
+	t.Parallel()
 	s := live(t)
 	url := s.nodes[2].url // the witness
 	if out, errs, code := typed("", "parked", "list", "--url", url); out != "Nothing is parked.\n" || code != 0 {

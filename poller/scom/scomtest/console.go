@@ -14,6 +14,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -48,6 +49,7 @@ type ConsoleOptions struct {
 type Console struct {
 	group *Group
 	opt   ConsoleOptions
+	asked atomic.Pointer[parsedQuery] // the last one
 
 	mu         sync.Mutex // guards all below
 	faults     Faults

@@ -24,7 +24,7 @@ type alertQuery struct {
 
 // alerts answers data/alert: there is no order, no paging and no limit.
 func (c *Console) alerts(w http.ResponseWriter, r *request) {
-	q, err := parseQuery(r)
+	q, err := c.parseQuery(r)
 	if err != nil {
 		refuse(w, http.StatusBadRequest, "The request is invalid: "+err.Error())
 		return
@@ -60,11 +60,20 @@ func (c *Console) alerts(w http.ResponseWriter, r *request) {
 // group is the value in objectIds of an id that means a group and not an object.
 const group = -1
 
+// parsedQuery is kept because a client asks the same for as long as nothing changes.
+type parsedQuery struct {
+	body  []byte
+	query *alertQuery // must not be changed
+}
+
 // parseQuery takes the object, or an array of one, which some scripts post, or the fields of a form.
-func parseQuery(r *request) (*alertQuery, error) {
+func (c *Console) parseQuery(r *request) (*alertQuery, error) {
 	body := r.body
 	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "application/x-www-form-urlencoded" {
 		return parseForm(string(body))
+	}
+	if last := c.asked.Load(); last != nil && bytes.Equal(last.body, body) {
+		return last.query, nil
 	}
 	var list []alertQuery
 	if b := bytes.TrimLeft(body, " \t\r\n"); len(b) == 0 || b[0] != '[' {
@@ -78,6 +87,7 @@ func parseQuery(r *request) (*alertQuery, error) {
 	if len(list) != 1 {
 		return nil, fmt.Errorf("%d requests in one", len(list))
 	}
+	c.asked.Store(&parsedQuery{body, &list[0]})
 	return &list[0], nil
 }
 

@@ -1,0 +1,37 @@
+// Package testmain runs the tests of a package that starts nodes, servers or processes.
+package testmain
+
+import (
+	"flag"
+	"runtime"
+	"strconv"
+	"testing"
+)
+
+const (
+	// perProcessor is how many parallel tests run for each processor: most of them wait more than they work.
+	perProcessor = 8
+	// ballastBytes is how much garbage may pile up at least. Simulated hours make gigabytes of it on a small heap, which would be
+	// collected thousands of times. A higher GOGC would also multiply the few large heaps, and fresh pages cost more than that saves.
+	ballastBytes = 96 << 20
+)
+
+// Run is m.Run with defaults that suit such tests. It obeys -parallel, and leaves benchmarks the collector that they would have.
+func Run(m *testing.M) int { return RunParallel(m, perProcessor*runtime.GOMAXPROCS(0)) }
+
+// RunParallel is Run with another default for -parallel.
+func RunParallel(m *testing.M, parallel int) int {
+	flag.Parse()
+	given := map[string]bool{}
+	flag.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	if !given["test.parallel"] && !given["test.fuzz"] {
+		if err := flag.Set("test.parallel", strconv.Itoa(parallel)); err != nil {
+			panic(err)
+		}
+	}
+	if !given["test.bench"] {
+		ballast := make([]byte, ballastBytes)
+		defer runtime.KeepAlive(ballast)
+	}
+	return m.Run()
+}
