@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -147,6 +148,44 @@ func BenchmarkLeaderKilled(b *testing.B) {
 		p.settled(kills * batch)
 		spread(b, "polled-after", "s", time.Second, took)
 		b.ReportMetric(float64(p.lam.Counts().Duplicates)/kills, "duplicates/kill")
+		p.end()
+	}
+}
+
+// BenchmarkLeaderLost freezes the leader of two nodes and a witness. As with a lost machine, no connection is closed or refused. It
+// measures until another node's term begins, until its first poll, and until the LAM has an alert that was raised just after the loss.
+func BenchmarkLeaderLost(b *testing.B) {
+	const losses = 30
+	for range b.N {
+		p := newPlant(b, lan3)
+		leader := p.works()
+		w := watchPolls(p)
+		var led, polled, delivered []time.Duration
+		for range losses {
+			p.flowsBy(leader)
+			lost := time.Now()
+			if err := leader.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+				b.Fatal(err)
+			}
+			id := strings.ToLower(p.group.Raise(alertOf("after the loss")))
+			await(b, "the alert is at the LAM", time.Minute, func() bool { _, ok := p.lam.Latest(id); return ok })
+			leader.kill()
+			next := p.newLeader(leader)
+			s, err := next.status()
+			if err != nil {
+				b.Fatal(err)
+			}
+			term := s.Changes[0].At
+			e, _ := p.lam.Latest(id)
+			led, polled, delivered = append(led, term.Sub(lost)), append(polled, term.Sub(lost)+w.firstAfter(b, term)), append(delivered, e.At.Sub(lost))
+			leader.start()
+			leader = next
+			awaitVoters(b, leader, 3)
+		}
+		p.settled(losses * batch)
+		spread(b, "term", "ms", time.Millisecond, led)
+		spread(b, "poll", "ms", time.Millisecond, polled)
+		spread(b, "alert", "ms", time.Millisecond, delivered)
 		p.end()
 	}
 }

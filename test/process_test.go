@@ -44,6 +44,9 @@ var binary = sync.OnceValues(func() (string, error) {
 })
 
 func TestMain(m *testing.M) {
+	if os.Getenv(slowDisk) != "" { // this process is a node, whose memory is measured
+		os.Exit(m.Run())
+	}
 	code := testmain.RunParallel(m, allAtOnce)
 	if binaryDir != "" {
 		os.RemoveAll(binaryDir)
