@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
+	"slices"
 	"sync"
 
 	"scomconnector/poller/alert"
@@ -138,25 +140,35 @@ func (h *head) write(b []byte) {
 	le.PutUint32(b[8:], crc32.Checksum(b[12:h.size], checksums))
 }
 
-// deflaters are writers by their level. Each takes a megabyte, so all packers share them.
-var deflaters [flate.BestSpeed + 1]sync.Pool
+// deflaters are shared by all packers, since each takes a megabyte.
+var deflaters sync.Pool
 
 // deflate appends p.plain, compressed.
 func (p *packer) deflate(dst []byte) []byte {
-	out, level := bytes.NewBuffer(dst), flate.BestSpeed
 	if p.storm {
-		level = flate.NoCompression
+		return appendStored(dst, p.plain)
 	}
-	z, used := deflaters[level].Get().(*flate.Writer)
+	out := bytes.NewBuffer(dst)
+	z, used := deflaters.Get().(*flate.Writer)
 	if used {
 		z.Reset(out)
 	} else {
-		z, _ = flate.NewWriter(out, level) // the level is valid
+		z, _ = flate.NewWriter(out, flate.BestSpeed) // the level is valid
 	}
-	defer deflaters[level].Put(z)
+	defer deflaters.Put(z)
 	_, _ = z.Write(p.plain) // a Buffer takes everything
 	_ = z.Close()
 	return out.Bytes()
+}
+
+// appendStored appends plain in DEFLATE's blocks without compression (RFC 1951, 3.2.4). A flate.Writer takes 700 KB even for that.
+func appendStored(dst, plain []byte) []byte {
+	le := binary.LittleEndian
+	for part := range slices.Chunk(plain, math.MaxUint16) {
+		n := uint16(len(part))
+		dst = append(le.AppendUint16(le.AppendUint16(append(dst, 0), n), ^n), part...)
+	}
+	return append(dst, 1, 0, 0, 0xff, 0xff) // the last block, which is empty
 }
 
 // unpacker reads blocks. It keeps its buffers.
