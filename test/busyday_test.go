@@ -17,10 +17,10 @@ var wholeDay = flag.Bool("whole-day", false, "TestABusyDay runs at full size, fo
 
 // A site of ten times the usual size: 430,000 open alerts, 24 changes a second, which are two million a day, and in the middle a storm from
 // 15,000 agents. Every change arrives once and soon, and the node remembers no more at the end than is open. Without -whole-day it is
-// eight minutes with a hundredth of the alerts.
+// six minutes with a hundredth of the alerts.
 func TestABusyDay(t *testing.T) {
 	const quarters, perSecond = 4, 24
-	open, storm, quarter := 4300, 150, 2*time.Minute
+	open, storm, quarter := 4300, 150, 90*time.Second
 	if *wholeDay {
 		open, storm, quarter = 430_000, 15_000, 6*time.Hour
 	}

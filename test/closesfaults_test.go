@@ -173,7 +173,7 @@ func TestHandoverInTheMiddleOfCloses(t *testing.T) {
 // restart of all nodes, and all are done within ten seconds once SCOM answers.
 func TestFiveThousandClosesWaitForSCOM(t *testing.T) {
 	n := part(5000)
-	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+	inWorld(t, site{nodes: 3, node: fewHeartbeats(), settings: quick}, func(w *world) {
 		w.formed()
 		ids := w.raise(n)
 		w.awaitDelivered(time.Minute)

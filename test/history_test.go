@@ -22,7 +22,7 @@ func (w *world) past(node string) v1.History {
 
 // A night with an outage and a lost leader: every node has it, without the disk of the leader that was lost.
 func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
-	inWorld(t, site{nodes: 3, settings: noLow}, func(w *world) {
+	inWorld(t, site{nodes: 3, node: fewHeartbeats(), settings: noLow}, func(w *world) {
 		w.formed()
 		w.lowly("sql01.contoso.com") // which the LAM never gets
 		has := func(n int) {

@@ -93,7 +93,7 @@ func TestTheClusterNeverLocksTheAccount(t *testing.T) { inBothModes(t, neverLock
 
 func neverLocksTheAccount(t *testing.T, windows bool) {
 	file, _ := passwordFiles(t, scomtest.DefaultAccount.Password, "")
-	inWorld(t, site{windows: windows, nodes: 3, consoles: 2, password: "file:" + file, settings: quick}, func(w *world) {
+	inWorld(t, site{windows: windows, nodes: 3, consoles: 2, node: fewHeartbeats(), password: "file:" + file, settings: quick}, func(w *world) {
 		w.formed()
 		l := &lockWatch{world: w}
 		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")

@@ -92,10 +92,10 @@ var outages = map[string]outage{
 		want: `[WARN]  primary: Delivering, but SCOM server scom1 failed when it was last tried at {time}: it broke the connection. Do: check that the web console is up and reachable from this node: url=http://scom1:80/OperationsManager said="connection lost: EOF"` + "\n" +
 			`[INFO]  primary: SCOM server scom1 can be used again after {long}.` + "\n"},
 	// The node that takes over has not seen the outage, and its log has the end.
-	"an outage that ends by a handover": {site: site{nodes: 3, settings: `"Failback": "manual",`}, begin: func(w *world) { w.sever("primary", "lam1") }, end: func(w *world) { w.restore("primary", "lam1") }, only: regexp.MustCompile(`DELIVERING`),
+	"an outage that ends by a handover": {site: site{nodes: 3, node: fewHeartbeats(), settings: `"Failback": "manual",`}, begin: func(w *world) { w.sever("primary", "lam1") }, end: func(w *world) { w.restore("primary", "lam1") }, only: regexp.MustCompile(`DELIVERING`),
 		want: `[ERROR] primary: NOT DELIVERING since {time}: LAM lam1 {words}` + "\n" + `[INFO]  secondary: DELIVERING AGAIN: Moogsoft takes events again after {long}; what waited follows: since={words}` + "\n"},
 	// The followers say nothing of it: it is in the leader's log.
-	"the LAM of three nodes": {site: site{nodes: 3}, begin: lamSet(publishertest.Faults{Down: true}), end: lamSet(publishertest.Faults{}), want: lamBegins + lamEnds},
+	"the LAM of three nodes": {site: site{nodes: 3, node: fewHeartbeats()}, begin: lamSet(publishertest.Faults{Down: true}), end: lamSet(publishertest.Faults{}), want: lamBegins + lamEnds},
 	// The leader says what it means that a member is away, the others that they do not reach it: a line each, and one when it is back.
 	"a follower of three": {site: site{nodes: 3, settings: `"Failback": "manual",`}, begin: func(w *world) { w.stop("secondary") }, end: func(w *world) { w.start("secondary") }, only: regexp.MustCompile(` scomconnector\.(primary|witness)`),
 		want: `[WARN]  primary: Delivering, but secondary is not in contact. Do: start secondary or fix the network between the nodes: said={words}` + "\n" +

@@ -410,3 +410,12 @@ func part[N ~int | ~int64](whole N) N {
 	}
 	return whole
 }
+
+// fewHeartbeats is for node.json in tests that let an hour pass on three nodes and do not look at how soon a lost node is missed. Much
+// of what that hour costs is heartbeats. With SCOMCONNECTOR_REAL=1 they run with the default Timing, so both are tested.
+func fewHeartbeats() string {
+	if real() {
+		return ""
+	}
+	return `"Timing": "relaxed",`
+}

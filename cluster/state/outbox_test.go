@@ -324,6 +324,7 @@ func TestManySettledAtOnceLeaveTheLastThousand(t *testing.T) {
 }
 
 func TestFullParkedRequestsRefuseTheWholeSettle(t *testing.T) {
+	t.Parallel()
 	comment, words := strings.Repeat("x", MaxRequest-200), strings.Repeat("y", maxReason)
 	// Those of the first second take a few bytes less than this one, together less than one of them.
 	large := with(request(999), func(q *Request) { q.Comment = comment })

@@ -73,6 +73,7 @@ func TestASnapshotRestoresEverything(t *testing.T) {
 }
 
 func TestADamagedSnapshotReplacesNothing(t *testing.T) {
+	t.Parallel()
 	good := snapshotBytes(t, furnished(t, 50))
 	s := started(t)
 	before := snapshotBytes(t, s)

@@ -324,6 +324,7 @@ func TestForgetDropsOldClosedVersionsAndNeverOpenOnes(t *testing.T) {
 }
 
 func TestAFullDeliveredMapRefusesTheWholeCommit(t *testing.T) {
+	t.Parallel()
 	s := started(t)
 	const step = 3000
 	version := func(i int) alert.Version {
