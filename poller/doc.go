@@ -15,7 +15,7 @@
 // it, and takes the next. What a LAM refuses is set aside (aside.go), tried again (refused.go) and
 // parked (park.go), while the other events go on; away.go waits while a LAM takes nothing.
 //
-// Three batches circulate between them (lane.go), so memory is bounded by configuration, whatever
+// Three batches circulate between them (queue.go), so memory is bounded by configuration, whatever
 // the size of an answer. While a LAM is away nothing is read: a console's connection must not hang
 // for hours, and SCOM keeps what changes.
 //
