@@ -115,6 +115,11 @@ func (c *Client) do(ctx context.Context, k call) error {
 		return err
 	}
 	resp, err := c.HTTP.Do(req)
+	if k.method == http.MethodGet && errors.Is(err, net.ErrClosed) {
+		// A node refuses a certificate while the request is being written. net/http then closes the connection, and now and then
+		// reports that in place of the refusal.
+		resp, err = c.HTTP.Do(req)
+	}
 	if err != nil {
 		return unreached(c.base, err)
 	}
