@@ -114,18 +114,20 @@ func (n *node) trialOfEvents(ctx context.Context, f *feed, cfg *settings.Cluster
 	}
 	out := &v1.SimulatedEvents{Destinations: []v1.SimulatedDestination{}}
 	now := time.Now()
+	seen := map[alert.ID]bool{} // SCOM compares whole seconds, so two hours overlap
 	for hour := range trial.Hours {
 		q := alert.Query{From: alert.MillisOf(now.Add(-time.Duration(hour+1) * time.Hour)), Slow: true}
 		if hour > 0 { // SCOM's clock may be ahead
 			q.To = alert.MillisOf(now.Add(-time.Duration(hour) * time.Hour))
 		}
 		_, err = f.scom.PollEvents(ctx, q, func(row alert.Row) error {
-			if row.Alert == nil {
+			if row.Alert == nil || seen[row.Alert.ID] {
 				return nil
 			}
 			if out.Tried == trial.Most {
 				return errEnough
 			}
+			seen[row.Alert.ID] = true
 			out.Tried++
 			for _, t := range all {
 				t.Add(row.Alert)
