@@ -36,7 +36,8 @@
 //   - Every such transaction also writes one key. Changes of parts without it were made by hand:
 //     no node applies them, and the leader puts back what it has.
 //   - Only close requests are written by any node, without a leader, each as a key of its own;
-//     their order is that of revisions.
+//     their order is that of revisions. So the leader's copy may lack some, and each node writes
+//     back those that only it has (missing.go).
 //   - Deltas are folded into the base between the commands, a few pieces at a time: they may be
 //     applied twice.
 //   - Nothing waits for the local disk: the state is in etcd. A disk that hangs ends the process,

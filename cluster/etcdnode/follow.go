@@ -34,6 +34,7 @@ type follower struct {
 	record  *record
 	contact *contact
 	members *members
+	missing *missing
 	fail    func(error)
 	learned func()               // called after each news of the watch
 	leads   func() bool          // whether this node has a term
@@ -43,6 +44,8 @@ type follower struct {
 	// copying has one slot, taken during a read of everything and during an own transaction: a read
 	// that began before a transaction and is loaded after it would undo it.
 	copying chan struct{}
+	// history is the epoch of the last read of everything; zero: etcd has gone back since. copying guards it.
+	history epochValue
 
 	mu         sync.Mutex // guards what follows
 	seen       int64      // highest revision
@@ -137,7 +140,23 @@ func (f *follower) copyAll(ctx context.Context) (int64, error) {
 	if err := f.admit(ctx, before, rev, items); err != nil {
 		return 0, err
 	}
-	return rev, f.replica.loaded(rev, items)
+	return rev, f.load(rev, items)
+}
+
+// load replaces the copy. A request that is gone from it was settled, unless etcd has lost data
+// since the last read.
+func (f *follower) load(rev int64, items []keyValue) error {
+	had := f.replica.state.Outbox(state.MaxOutbox)
+	if err := f.replica.loaded(rev, items); err != nil {
+		return err
+	}
+	if now := decodeValue[epochValue](f.replica.keys().epoch); now != f.history {
+		f.history = now
+		if n := f.missing.lost(had); n > 0 {
+			f.log.Warn("etcd has lost close requests that this node has; writing them back", "requests", n)
+		}
+	}
+	return nil
 }
 
 // readAll reads every key as of one revision.

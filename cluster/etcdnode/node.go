@@ -111,6 +111,7 @@ func newNode(cfg Config, id identity, log hclog.Logger, stop context.CancelFunc)
 		cfg: cfg, log: log, kv: n.kv, process: n.process, replica: n.replica, record: n.record, contact: n.contact, members: n.members,
 		fail: n.Fail, learned: n.learned, leads: func() bool { return n.term.Load() != nil }, depose: n.depose,
 		reload: make(chan struct{}, 1), copying: make(chan struct{}, 1),
+		missing: &missing{state: n.replica.state, added: make(chan struct{}, 1)},
 	}
 	n.terms = &lead.Server{
 		NodeID: cfg.NodeID, Members: cfg.Members, State: n.replica.state, Log: log, Backend: backend{n.copy, &n.term}, OnHandover: cfg.OnHandover,
@@ -146,6 +147,7 @@ func (n *Node) start(ctx context.Context) {
 	n.wg.Go(func() { n.record.keep(ctx) })
 	n.wg.Go(func() { n.copy.run(ctx) })
 	n.wg.Go(func() { n.copy.probe(ctx) })
+	n.wg.Go(func() { n.putMissing(ctx) })
 }
 
 // Close ends the node at once, handing nothing over. Cancel Run's context and wait for it first, to stop in an orderly way.

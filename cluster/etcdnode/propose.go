@@ -35,6 +35,15 @@ func (n *Node) Transfer(ctx context.Context, nodeID string, why cluster.Reason) 
 // same one at the same time; it is then carried out twice, and the second time changes nothing,
 // since SCOM's state is read first.
 func (n *Node) accept(ctx context.Context, q state.Accept) (state.Result, error) {
+	res, err := n.putRequest(ctx, q)
+	if err == nil && res.ID == q.Request.ID {
+		n.copy.missing.unseen(q.Request)
+	}
+	return res, err
+}
+
+// putRequest writes the request's key, unless the request is known.
+func (n *Node) putRequest(ctx context.Context, q state.Accept) (state.Result, error) {
 	part := state.StoredRequest(q.Request)
 	id := q.Request.ID
 	under := false // a transaction was sent whose outcome is not known

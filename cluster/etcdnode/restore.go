@@ -80,6 +80,7 @@ func (f *follower) restore(ctx context.Context, rev int64, clusterID string, see
 		f.mu.Lock()
 		f.seen, f.older, f.emptySince = 0, false, time.Time{}
 		f.mu.Unlock()
+		f.history = epochValue{}
 		f.record.change(func(id *identity) { id.ClusterID, id.Revision = clusterID, rev })
 		return nil
 	}

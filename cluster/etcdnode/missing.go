@@ -1,0 +1,83 @@
+package etcdnode
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"scomconnector/cluster/lead"
+	"scomconnector/cluster/state"
+)
+
+// missing holds the accepted close requests that this node's copy lacks: its watch has not shown
+// them yet, or etcd has lost them. The copy that is written back to such an etcd is the last
+// leader's, which may never have seen them either.
+type missing struct {
+	state *state.State
+	added chan struct{} // one slot
+
+	mu   sync.Mutex      // guards list
+	list []state.Request // in the order in which they were accepted
+}
+
+// lacks reports whether the request neither waits, nor is parked or settled.
+func (m *missing) lacks(q state.Request) bool {
+	_, known, _ := m.state.Known(state.Accept{Request: q})
+	return !known
+}
+
+// unseen adds a request that etcd has just accepted, unless the copy has it.
+func (m *missing) unseen(q state.Request) {
+	if !m.lacks(q) {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.list = append(m.list, q)
+	lead.Signal(m.added)
+}
+
+// lost adds those requests of an earlier copy that the present one lacks, and returns their number.
+// They are older than any that was never seen.
+func (m *missing) lost(had []state.Request) int {
+	had = slices.DeleteFunc(had, func(q state.Request) bool { return !m.lacks(q) })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.list = slices.Concat(had, m.list)
+	lead.Signal(m.added)
+	return len(had)
+}
+
+// oldest is the first request that the copy still lacks.
+func (m *missing) oldest() (state.Request, bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for ; len(m.list) > 0; m.list = m.list[1:] {
+		if m.lacks(m.list[0]) {
+			return m.list[0], true
+		}
+	}
+	m.list = nil
+	return state.Request{}, false
+}
+
+// putMissing writes each missing request until the copy has it, and returns when ctx ends. That
+// changes nothing in an etcd that knows the request.
+func (n *Node) putMissing(ctx context.Context) {
+	m := n.copy.missing
+	for ctx.Err() == nil {
+		q, ok := m.oldest()
+		if !ok {
+			select {
+			case <-m.added:
+			case <-ctx.Done():
+			}
+			continue
+		}
+		q.Doubtful, q.Seen = true, 0 // it may have been settled so long ago that only its mark in SCOM tells
+		_, err := n.putRequest(ctx, state.Accept{Request: q, MaxEntries: state.MaxOutbox, MaxBytes: state.MaxOutboxBytes})
+		if m.lacks(q) {
+			lead.Pause(ctx, n.cfg.patience(retryEtcd, err))
+		}
+	}
+}

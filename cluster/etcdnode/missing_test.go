@@ -1,0 +1,106 @@
+package etcdnode
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"scomconnector/cluster/clustertest"
+	"scomconnector/cluster/state"
+	"scomconnector/poller/alert"
+)
+
+// acceptClose has the node accept a request for an alert of that number, and returns its ID.
+func acceptClose(t *testing.T, n clustertest.Node, i int) string {
+	t.Helper()
+	q := state.Request{ID: fmt.Sprintf("%016x", i), Alert: alert.ID{byte(i >> 8), byte(i)}, State: 255, Node: "secondary", At: time.Now().UTC()}
+	return must(t, n, state.Accept{MaxEntries: state.MaxOutbox, MaxBytes: state.MaxOutboxBytes, Request: q}).ID
+}
+
+func settleDone(t *testing.T, n clustertest.Node, id string) {
+	t.Helper()
+	must(t, n, state.Settle{Settled: []state.Settlement{{ID: id, Outcome: state.Done}}, At: time.Now().UTC()})
+}
+
+// wantWaiting checks what waits on both nodes once they had a minute to repair.
+func wantWaiting(t *testing.T, c *clustertest.Cluster, want ...string) {
+	t.Helper()
+	time.Sleep(time.Minute)
+	c.Leader(time.Minute)
+	c.Agree(time.Minute)
+	var got []string
+	for _, q := range c.Node("primary").View().State.Outbox(state.MaxOutbox) {
+		if got = append(got, q.ID); !q.Doubtful {
+			t.Errorf("request %s would be carried out without a look for its mark", q.ID)
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("these requests wait: %v, want %v", got, want)
+	}
+}
+
+func TestRequestsThatTheLeaderNeverSawOutliveALossOfEtcd(t *testing.T) {
+	t.Parallel()
+	losses := map[string]func(f *fake, old, recent func()){
+		"old backup":      func(_ *fake, old, _ func()) { old() },
+		"recent backup":   func(_ *fake, _, recent func()) { recent() }, // the leader misses nothing in it, and goes on
+		"new data folder": func(f *fake, _, _ func()) { f.wipe() },
+		"prefix deleted": func(f *fake, _, _ func()) {
+			f.hand(op{kind: opDeleteAll})
+			f.drop()
+		},
+		"higher revisions": func(f *fake, old, _ func()) {
+			old()
+			f.change(func() { f.revision += 1_000_000_000 })
+			f.drop()
+		},
+	}
+	for name, lose := range losses {
+		for _, seen := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s, seen by the Secondary's watch: %v", name, seen), func(t *testing.T) {
+				overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+					all(t, c, 0, 5)
+					old := r.etcd.backup()
+					all(t, c, 5, 5)
+					c.Agree(time.Minute)
+					recent := r.etcd.backup()
+					r.etcd.change(func() { r.etcd.blind["primary"], r.etcd.blind["secondary"] = true, !seen })
+					first, second := acceptClose(t, c.Node("secondary"), 2), acceptClose(t, c.Node("secondary"), 1)
+					if n, _, _ := c.Node("primary").View().State.OutboxInfo(); n > 0 {
+						t.Fatal("the leader has seen them: this tests nothing")
+					}
+					lose(r.etcd, old, recent)
+					r.etcd.change(func() { clear(r.etcd.blind) })
+					wantWaiting(t, c, first, second)
+					holds(t, c, 10)
+				})
+			})
+		}
+	}
+}
+
+func TestANodeThatWasBehindBringsNoSettledRequestBack(t *testing.T) {
+	t.Parallel()
+	for name, then := range map[string]func(t *testing.T, r *rig, leader clustertest.Node){
+		"etcd loses its keys": func(_ *testing.T, r *rig, _ clustertest.Node) { r.etcd.wipe() },
+		"etcd forgets the request": func(t *testing.T, r *rig, leader clustertest.Node) {
+			for i := range state.MaxSettled {
+				settleDone(t, leader, acceptClose(t, leader, 2+i))
+			}
+			r.etcd.drop()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+				id := acceptClose(t, c.Node("secondary"), 1)
+				c.Agree(time.Minute)
+				r.etcd.setCut("secondary", true)
+				settleDone(t, c.Node("primary"), id)
+				then(t, r, c.Node("primary"))
+				r.etcd.setCut("secondary", false)
+				wantWaiting(t, c)
+			})
+		})
+	}
+}
