@@ -253,6 +253,8 @@ func (s *Server) endedEarly(ctx context.Context, t Term, w *work) {
 	if to == "" {
 		if may {
 			s.Log.Warn("the work of this term ended early and no other node can take over: starting it again", "error", w.err, "reason", lack)
+		} else {
+			Pause(term, lookAgain) // an heir that has just ended still seems fit, and refuses at once
 		}
 		return
 	}

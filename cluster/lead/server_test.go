@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -130,4 +131,38 @@ func TestAWitnessHandsOverToANodeThatAnswers(t *testing.T) {
 			}
 		})
 	}
+}
+
+// deserted is the backend of a witness whose heirs have just ended: they seem fit, and refuse each call at once.
+type deserted struct {
+	fake
+	called func()
+}
+
+func (*deserted) MayLead() bool { return false }
+
+func (d *deserted) Call(context.Context, string, peer.Request) (peer.Response, error) {
+	d.called()
+	return peer.Response{}, peer.ErrNotSent
+}
+
+func TestAWitnessPausesBetweenCallsToHeirsThatRefuse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const most = 2 * int64(time.Second/lookAgain+1)
+		ctx, over := context.WithTimeout(t.Context(), time.Second)
+		defer over()
+		var calls atomic.Int64
+		s, _ := server(nil)
+		s.NodeID = "witness"
+		s.Members = append(s.Members, cluster.Member{NodeID: "witness", Role: cluster.Witness})
+		s.Backend = &deserted{called: func() {
+			if calls.Add(1) > most {
+				over()
+			}
+		}}
+		s.Serve(t.Context(), Term{Ctx: ctx}, nil)
+		if n := calls.Load(); n < most/2 || n > most {
+			t.Errorf("%d calls within a second, want %d to %d", n, most/2, most)
+		}
+	})
 }
