@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // InBubble is synctest.Test that lives with the two leaks of raft's own. A handover that is begun just as its leader loses the heir's
@@ -14,7 +17,9 @@ import (
 // reads any more when raft ends is never answered. Such a goroutine holds nothing and does nothing. Any other one that is left behind
 // fails the test, and says where it hangs.
 func InBubble(t *testing.T, f func(t *testing.T)) {
-	var bubble []byte
+	var bubble atomic.Pointer[[]byte]
+	watchdog := time.AfterFunc(*stuckAfter, func() { reportStuck(t.Name(), *bubble.Load()) })
+	defer watchdog.Stop()
 	defer func() {
 		p := recover()
 		if p == nil {
@@ -23,14 +28,14 @@ func InBubble(t *testing.T, f func(t *testing.T)) {
 		if !strings.Contains(fmt.Sprint(p), "blocked goroutines remain") {
 			panic(p)
 		}
-		if left := unexplained(bubble); len(left) > 0 {
+		if left := slices.DeleteFunc(goroutinesOf(*bubble.Load()), raftLeak); len(left) > 0 {
 			t.Errorf("goroutines of the test were left behind:\n\n%s", bytes.Join(left, []byte("\n\n")))
 			return
 		}
 		t.Log("raft has left a goroutine behind")
 	}()
 	synctest.Test(t, func(t *testing.T) {
-		bubble = ownBubble()
+		bubble.Store(new(ownBubble()))
 		f(t)
 	})
 }
@@ -46,21 +51,21 @@ func ownBubble() []byte {
 	return append([]byte("synctest bubble "), name...)
 }
 
-// unexplained are the goroutines of a bubble that has ended, but for those of a handover of raft's,
-// and those that wait for nothing but raft's answer.
-func unexplained(bubble []byte) [][]byte {
+// goroutinesOf lists the stacks of a bubble.
+func goroutinesOf(bubble []byte) [][]byte {
 	dump := make([]byte, 16<<20)
 	dump = dump[:runtime.Stack(dump, true)]
 	var left [][]byte
 	for g := range bytes.SplitSeq(dump, []byte("\n\n")) {
 		head, _, _ := bytes.Cut(g, []byte("\n"))
-		if bytes.Contains(head, bubble) && !raftLeak(g) {
+		if bytes.Contains(head, bubble) {
 			left = append(left, g)
 		}
 	}
 	return left
 }
 
+// raftLeak reports whether the goroutine belongs to a handover of raft's, or waits for nothing but raft's answer.
 func raftLeak(stack []byte) bool {
 	for _, where := range []string{"raft.(*Raft).leadershipTransfer(", "raft.(*Raft).leaderLoop.func2()"} {
 		if bytes.Contains(stack, []byte(where)) {
