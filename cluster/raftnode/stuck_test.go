@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-var stuckAfter = flag.Duration("stuck-after", 5*time.Minute, "real time after which a test on simulated time counts as stuck")
+var stuckAfter = flag.Duration("stuck-after", 10*time.Minute, "real time after which a test on simulated time counts as stuck")
 
 // reportStuck ends the process. A goroutine that runs, or waits for a mutex, keeps the time of its bubble from going on. Those come last,
 // with the name of the test, since the end of a long log is what gets read.

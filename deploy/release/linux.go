@@ -90,7 +90,7 @@ func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) 
 	}
 	name := packageName(kind, r.Version, b.arch)
 	cmd := exec.CommandContext(ctx, "go", "run", nfpm, "package", "--config", config, "--packager", kind, "--target", filepath.Join(b.out, name))
-	cmd.Env = append(os.Environ(), "GOFLAGS=", "GOOS=", "GOARCH=")
+	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOOS=", "GOARCH=") // as in compile, to share its cache
 	if out, err := cmd.CombinedOutput(); err != nil {
 		if bytes.Contains(out, []byte("nfpm/v2/cmd/nfpm@")) && !bytes.Contains(out, []byte("created package")) && bytes.HasPrefix(out, []byte("go: ")) {
 			b.left.add(name, "Go cannot download nfpm: "+strings.TrimSpace(string(out)))
