@@ -100,5 +100,6 @@ func (r *reader) takeOrdered(ctx context.Context, a *alert.Alert, v alert.Versio
 	if err := r.acquire(ctx); err != nil {
 		return err
 	}
+	r.inFlight.setUnplaced(v.ID, false)
 	return r.encode(ctx, a, v)
 }

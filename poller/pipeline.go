@@ -57,6 +57,8 @@ type Config struct {
 
 	// ErrorRoom is how many places of the delivered map only new errors may take: what a site with too many open alerts needs most.
 	ErrorRoom int
+	// MaxUnplaced is how many more of them a term sends once those places are taken, too.
+	MaxUnplaced int
 
 	// SendRepeatCounts false holds back changes of nothing but the repeat count.
 	SendRepeatCounts bool
@@ -73,7 +75,7 @@ func Defaults() Config {
 		Reconcile:    30 * time.Minute,
 		LowerBackoff: 10 * time.Second, UpperBackoff: 360 * time.Second,
 		AmountOfTimeouts: -1, OutageAlertAfter: 300 * time.Second,
-		ErrorRoom: 50_000, SendRepeatCounts: true,
+		ErrorRoom: 50_000, MaxUnplaced: 200_000, SendRepeatCounts: true,
 	}
 }
 

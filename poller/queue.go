@@ -1,6 +1,7 @@
 package poller
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -84,6 +85,9 @@ type inFlight struct {
 	pending map[alert.ID]pending
 	parking map[alert.ID]struct{} // keys of broken rows on their way to the ledger
 	count   int
+	// unplaced are errors for which the delivered map has no place, with the newest version that was
+	// added. They stay once they have landed. Only the reader changes the map, so it reads without mu.
+	unplaced map[alert.ID]alert.Version
 }
 
 type pending struct {
@@ -94,7 +98,7 @@ type pending struct {
 }
 
 func newInFlight() *inFlight {
-	return &inFlight{pending: make(map[alert.ID]pending), parking: make(map[alert.ID]struct{})}
+	return &inFlight{pending: make(map[alert.ID]pending), parking: make(map[alert.ID]struct{}), unplaced: make(map[alert.ID]alert.Version)}
 }
 
 // newest is the newest version of id in flight, and its batch.
@@ -115,7 +119,51 @@ func (f *inFlight) add(v alert.Version, seq uint64) {
 	p.n++
 	f.count++
 	f.pending[v.ID] = p
+	if _, ok := f.unplaced[v.ID]; ok {
+		f.unplaced[v.ID] = v
+	}
 	f.mu.Unlock()
+}
+
+// setUnplaced says whether commits leave the id out. The sender must have no version of it.
+func (f *inFlight) setUnplaced(id alert.ID, on bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if on {
+		f.unplaced[id] = alert.Version{}
+	} else {
+		delete(f.unplaced, id)
+	}
+}
+
+// sentUnplaced is the newest version of id that went to the sender without a place. Only the reader calls it.
+func (f *inFlight) sentUnplaced(id alert.ID) (alert.Version, bool) {
+	v, ok := f.unplaced[id]
+	if ok && v == (alert.Version{}) { // its read ended before it got into a batch
+		f.setUnplaced(id, false)
+		return v, false
+	}
+	return v, ok
+}
+
+// placed is vs without the versions that the ledger has no place for.
+func (f *inFlight) placed(vs []alert.Version) []alert.Version {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.unplaced) == 0 {
+		return vs
+	}
+	return slices.DeleteFunc(slices.Clone(vs), func(v alert.Version) bool {
+		_, unplaced := f.unplaced[v.ID]
+		return unplaced
+	})
+}
+
+// overtaken reports whether a newer version than v went to the sender without a place.
+func (f *inFlight) overtaken(v alert.Version) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.unplaced[v.ID].Supersedes(v)
 }
 
 // landed removes versions that the ledger has recorded.

@@ -125,15 +125,16 @@ func (r *reader) poll(ctx context.Context) time.Duration {
 	r.steady = plan.kind == readFull || plan.kind == readFast
 	before, news := r.held, r.p.board.read.Load()
 	ans, took, err := r.ask(ctx, plan.q)
+	// What there was no room for is not in such an answer. The slices of events go back to it; those of alerts go on, to the newest errors.
+	if err != nil || !plan.kind.showsAll() || r.w.midway() {
+		r.held = oldestOf(r.held, before)
+	}
 	if err != nil {
 		return r.failed(ctx, plan, took, err)
 	}
 	r.note(ans)
 	if plan.kind == readSign && ans.Console != r.failedAt {
 		r.w.limit.silent() // what another console did not answer says nothing about this one
-	}
-	if !plan.kind.showsAll() { // what there was no room for is not in such an answer
-		r.held = oldestOf(r.held, before)
 	}
 	r.w.done(plan, shown{
 		date: ans.ServerDate, local: alert.MillisOf(began), end: time.Now(), rows: ans.Rows, newest: r.newest, hint: r.hint, held: r.held, full: r.full,
@@ -155,7 +156,9 @@ func (r *reader) poll(ctx context.Context) time.Duration {
 	e := &end{
 		position: Position{Started: r.w.started, Cursor: r.w.cursor, Floor: r.w.floor},
 		upToDate: r.upToDate(), began: began,
-		forget: r.overflow.answered(plan.kind, r.held, r.newest, r.w.reach()),
+	}
+	if r.held == 0 || !r.w.midway() {
+		e.forget = r.overflow.answered(plan.kind, r.held, max(r.newest, r.w.seen), r.w.reach())
 	}
 	if r.recordToldByHand(ctx) != nil || !r.handOver(ctx, e) {
 		return 0
@@ -296,23 +299,5 @@ func (r *reader) recovered(now time.Time) {
 	if !since.IsZero() {
 		r.wasAway(since, now)
 		r.log.Debug("SCOM answers again", "after", now.Sub(since).Round(time.Second).String())
-	}
-}
-
-// showRoom shows that the delivered map is full. Known alerts are still delivered, above all their
-// closes, which make room again.
-func (r *reader) showRoom() {
-	why := ""
-	switch {
-	case r.full:
-		why = "too many alerts are open: the connector can remember no further one; close alerts in SCOM, or narrow the Filter"
-		if r.p.cfg.Stream == StreamEvents {
-			why = "more events come at a time than the connector can remember: it goes on with the others later; narrow the EventFilter"
-		}
-	case r.held != 0:
-		why = "too many alerts are open: of new ones only errors are sent until some are closed; close alerts in SCOM, or narrow the Filter"
-	}
-	if r.p.board.block(blockFull, why) && why != "" {
-		r.log.Error("the delivered map is full", "oldest", r.held.String())
 	}
 }

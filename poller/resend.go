@@ -85,7 +85,7 @@ func (s *sender) sendAgain(ctx context.Context, key alert.ID) (Resent, error) {
 	switch sent, known := s.p.ledger.Sent(e.Version.ID); {
 	case !parked:
 		return Resent{}, ErrNotParked
-	case known && sent.Supersedes(e.Version):
+	case known && sent.Supersedes(e.Version), s.inFlight.overtaken(e.Version):
 		return Resent{Outcome: Overtaken}, s.unpark(ctx, key)
 	case e.LAM == "" || !json.Valid(e.Payload):
 		return Resent{}, ErrNoEvent

@@ -1,9 +1,7 @@
 package poller
 
 import (
-	"cmp"
 	"context"
-	"maps"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -19,14 +17,24 @@ func (r *reader) take(ctx context.Context, a *alert.Alert) error {
 		r.count.older.Inc()
 		return nil
 	}
+	sent, unplaced := r.inFlight.sentUnplaced(v.ID)
+	if unplaced {
+		if err := r.place(ctx, sent); err != nil {
+			return err
+		}
+	}
 	// First what is in flight, then the ledger: a version is recorded there before it leaves the
 	// former.
 	old, seq, known := r.inFlight.newest(v.ID)
-	if !known {
-		old, known = r.overflow.closed[v.ID]
+	if !known && unplaced {
+		old, known = sent, true
 	}
 	if !known {
 		old, known = r.p.ledger.Sent(v.ID)
+	}
+	admitted := known
+	if !known {
+		old, known = r.overflow.closed[v.ID] // it has given up its place
 	}
 	switch {
 	case known && v == old:
@@ -42,8 +50,7 @@ func (r *reader) take(ctx context.Context, a *alert.Alert) error {
 		r.count.filtered.Inc()
 		r.filterCount.hold(v.ID, r.asked)
 		return nil
-	case !known && !r.hasRoomFor(a):
-		r.held = oldestOf(r.held, v.LastModified)
+	case !admitted && !r.admit(a, v):
 		r.unsent(a, alert.FateNoRoom)
 		return nil
 	}
@@ -114,85 +121,6 @@ func (r *reader) push(ctx context.Context, buf []byte, start int, a *alert.Alert
 		}
 	}
 	return nil
-}
-
-// newError is how old an error may be to take one of the last places of the delivered map.
-const newError = time.Hour
-
-// hasRoomFor is hasRoom for an alert that SCOM shows. The last places are kept for new errors.
-func (r *reader) hasRoomFor(a *alert.Alert) bool {
-	kept := r.p.cfg.ErrorRoom
-	now := cmp.Or(r.clock.now(), alert.MillisOf(r.asked))
-	if r.p.cfg.Stream == StreamEvents || a.Severity == alert.Error && !a.Closed() && now.Sub(alert.MillisOf(a.LastModified)) <= newError {
-		kept = 0
-	}
-	has := r.hasRoomBeyond(kept)
-	r.full = r.full || !has && r.room <= 0
-	return has
-}
-
-// hasRoom reports whether one more id fits into the delivered map, and reserves its place.
-func (r *reader) hasRoom() bool { return r.hasRoomBeyond(0) }
-
-func (r *reader) hasRoomBeyond(kept int) bool {
-	if r.room <= kept {
-		r.room = r.p.ledger.Room() - r.inFlight.ids()
-	}
-	if r.room <= kept {
-		return false
-	}
-	r.room--
-	return true
-}
-
-// oldestOf is the older of two times; zero is none.
-func oldestOf(a, b alert.Millis) alert.Millis {
-	if a == 0 || b != 0 && b < a {
-		return b
-	}
-	return a
-}
-
-// overflow makes room while the delivered map is full. The cursor then stays before the oldest
-// alert for which there is no room, and the map keeps every closed version after the cursor, so
-// closing alerts would never make room.
-//
-// Instead overflow remembers, for the term, the closed versions that full reads show, and the map
-// may forget them. After a crash in that state they are sent once more. The zero value is off.
-type overflow struct {
-	on     bool
-	closed map[alert.ID]alert.Version // kept until no read reaches back to them
-}
-
-// maxCrowd bounds that memory, as the delivered map is bounded.
-const maxOverflow = 500_000
-
-// forgetStep allows for the steps of ten seconds in which the map forgets.
-const forgetStep = 11 * time.Second
-
-func (c *overflow) remember(v alert.Version) {
-	if c.on && v.State == alert.StateClosed && len(c.closed) < maxOverflow {
-		c.closed[v.ID] = v
-	}
-}
-
-// answered handles an answer that was read to its end. It returns up to where the map may forget,
-// or zero. Later full reads begin at start.
-func (c *overflow) answered(kind readKind, held, newest, start alert.Millis) alert.Millis {
-	switch {
-	case kind == readFast:
-	case held == 0:
-		c.on = false
-		maps.DeleteFunc(c.closed, func(_ alert.ID, v alert.Version) bool { return v.LastModified.Add(forgetStep) < start })
-	case !c.on: // the next read completes the memory
-		c.on = true
-		if c.closed == nil {
-			c.closed = make(map[alert.ID]alert.Version)
-		}
-	case len(c.closed) < maxOverflow:
-		return newest.Add(forgetStep) // the map knows nothing newer yet
-	}
-	return 0
 }
 
 // acquire makes sure that there is a batch in hand. It waits for one while the destination takes

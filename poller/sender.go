@@ -268,6 +268,7 @@ func over(err error) bool {
 // commit repeats c until the ledger has it or the pipeline is over. The caller handles
 // ErrParkedFull and ErrTooLarge.
 func (s *sender) commit(ctx context.Context, c Commit) error {
+	c.Sent, c.Handled = s.inFlight.placed(c.Sent), s.inFlight.placed(c.Handled)
 	return s.until(ctx, func(ctx context.Context) error { return s.p.ledger.Commit(ctx, c) })
 }
 

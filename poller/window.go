@@ -254,10 +254,16 @@ func (w *window) done(p plan, s shown, at time.Time) {
 		w.advance(p, s)
 	}
 	w.reached(p, s, at)
+	if s.held != 0 && w.catching && w.cfg.Stream == StreamEvents {
+		w.through = s.held
+	}
 	if s.held != 0 && s.full {
 		w.lastFull = time.Time{} // the row is behind the hint: only a full read shows it again
 	}
 }
+
+// midway reports whether some slices of alerts were read, and the others are still to come.
+func (w *window) midway() bool { return w.catching && w.cfg.Stream != StreamEvents }
 
 func (w *window) startAt(cursor alert.Millis) { w.started, w.cursor = true, cursor }
 

@@ -6,18 +6,24 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/cluster/state"
 	"scomconnector/publisher/publishertest"
 )
 
 // BenchmarkOpenAlerts is a site of the usual size and one of ten times that: how long the first read of all open alerts takes, how long then a
-// storm in which each of 15,000 agents raises one, and how much memory and processor time the node needs when little happens.
+// storm in which each of 15,000 agents raises one, and how much memory and processor time the node needs when little happens. The
+// third site is at the limit, which only errors of the last hour reach.
 func BenchmarkOpenAlerts(b *testing.B) {
 	const storm = 15_000
-	for _, open := range []int{43_500, 435_000} {
+	for _, open := range []int{43_500, 435_000, state.MaxRemembered} {
 		b.Run(fmt.Sprint(open), func(b *testing.B) {
 			for range b.N {
 				p := newPlant(b, plantOptions{node: `"Timing": "relaxed",`, scom: backlogged, lam: publishertest.Options{Light: true, Expect: open + 1 + storm}})
-				raiseSince(p.group, open, time.Now().Add(-60*24*time.Hour))
+				age := 60 * 24 * time.Hour
+				if open == state.MaxRemembered {
+					age = 50 * time.Minute
+				}
+				raiseSince(p.group, open, time.Now().Add(-age))
 				pr := p.procs[0]
 				pr.start()
 				await(b, "a leader", 30*time.Second, pr.leads)
