@@ -14,7 +14,7 @@ import (
 // away, and it gets all of them afterwards. TestADestinationAwayForADay has a whole day's time for the rest.
 func TestNoMemoryIsKeptForADestinationThatIsAway(t *testing.T) {
 	long(t)
-	const rounds, alerts = 8, 5000
+	rounds, alerts := 8, part(5000)
 	address := freeport.Take(t)
 	p := newPlant(t, plantOptions{scom: scomtest.Options{NoRecord: true, DuplicateEvery: -1},
 		more: haste + `"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://` + address + `/events", "Body": "wrapped"}],`})

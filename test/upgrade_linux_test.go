@@ -21,7 +21,7 @@ import (
 func built(t testing.TB, version string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "scomconnector-"+version)
-	out, err := exec.Command("go", "build", "-ldflags", "-X main.version="+version, "-o", path, "scomconnector/cmd/scomconnector").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags", "-s -w -X main.version="+version, "-o", path, "scomconnector/cmd/scomconnector").CombinedOutput()
 	if err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}

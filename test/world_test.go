@@ -412,9 +412,9 @@ func part[N ~int | ~int64](whole N) N {
 }
 
 // fewHeartbeats is for node.json in tests that let an hour pass on three nodes and do not look at how soon a lost node is missed. Much
-// of what that hour costs is heartbeats. With SCOMCONNECTOR_REAL=1 they run with the default Timing, so both are tested.
+// of what that hour costs is heartbeats. .ci/run runs them once more without the race detector, with the default Timing.
 func fewHeartbeats() string {
-	if real() {
+	if real() && !raceDetector {
 		return ""
 	}
 	return `"Timing": "relaxed",`
