@@ -125,7 +125,7 @@ func (r *reader) poll(ctx context.Context) time.Duration {
 	r.steady = plan.kind == readFull || plan.kind == readFast
 	before, news := r.held, r.p.board.read.Load()
 	ans, took, err := r.ask(ctx, plan.q)
-	// What there was no room for is not in such an answer. The slices of events go back to it; those of alerts go on, to the newest errors.
+	// What there was no room for is not in such an answer. A slice of events is repeated; those of alerts go on, to the newest errors.
 	if err != nil || !plan.kind.showsAll() || r.w.midway() {
 		r.held = oldestOf(r.held, before)
 	}

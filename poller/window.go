@@ -253,10 +253,13 @@ func (w *window) done(p plan, s shown, at time.Time) {
 		// never be read.
 		w.advance(p, s)
 	}
-	w.reached(p, s, at)
-	if s.held != 0 && w.catching && w.cfg.Stream == StreamEvents {
-		w.through = s.held
+	if s.held != 0 && p.kind == readSlice && w.cfg.Stream == StreamEvents {
+		// The slice is read again, as far back as the map remembers. If it is made smaller then, the
+		// cursor must not go to the rows of this answer.
+		w.through, w.catching, w.seen = max(p.q.From, w.reach()), true, min(w.seen, s.held)
+		return
 	}
+	w.reached(p, s, at)
 	if s.held != 0 && s.full {
 		w.lastFull = time.Time{} // the row is behind the hint: only a full read shows it again
 	}
