@@ -12,6 +12,8 @@ type Event struct {
 	Kind  string
 	Body  []byte // one JSON object
 	Facts Facts  // for the record of what became of it
+	// Precaution marks a close for an alert that the destination may never have had, or may have closed already.
+	Precaution bool
 }
 
 // Own is an event about the connector itself, before it is encoded.
