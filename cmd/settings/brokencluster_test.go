@@ -253,7 +253,7 @@ var brokenClusters = []broken{
 		`SCC.json:8: Mapping.source: must be text in quotes, not a number (accepted: text of at most 4096 bytes)`,
 	}},
 	{"", `"SeverityMap": {"Critical": 5},`, []string{
-		`SCC.json:8: SeverityMap.Critical: unknown key, and no known key is similar (accepted: Closed, Error+High, Error+Low, Error+Normal, Information, Unknown, Warning)`,
+		`SCC.json:8: SeverityMap.Critical: unknown key, and no known key is similar (accepted: Closed, Error+High, Error+Low, Error+Normal, Information, Resolved, Unknown, Warning)`,
 	}},
 	{"", `"SeverityMap": {"Error+Low": 6},`, []string{
 		`SCC.json:8: SeverityMap.Error+Low: 6 is too large (accepted: 0 to 5)`,

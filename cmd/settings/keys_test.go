@@ -101,7 +101,7 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"FirstStart: open, now", "InitialLookback: 0 to 604800 seconds, that is 168h", "MaxBatchEvents: 1 to 10000",
 		"ReconcileMinutes: 0 to 1440 minutes, that is 24h", "Filter: " + upTo + "4096 bytes",
 		`Mapping: an object of at most 64 texts, such as {"class": "category"}`,
-		"SeverityMap: an object of numbers from 0 to 5 for Closed, Error+High, Error+Low, Error+Normal, Information, Unknown, Warning",
+		"SeverityMap: an object of numbers from 0 to 5 for Closed, Error+High, Error+Low, Error+Normal, Information, Resolved, Unknown, Warning",
 		"CallbackActions: an object of numbers from 0 to 255", "SendRepeatCounts: " + boolean, "SendOwnChanges: " + boolean,
 		"CloseUnhealthyMonitor: report, reset", "CloseWaitSeconds: 0 to 30 seconds", "CloseUnknownIds: accept, refuse",
 		"OutboxMaxEntries: 1 to 1000000", "OutboxMaxMB: 1 to 1024", "HeartbeatSeconds: 0 for off, or 10 to 3600 seconds",

@@ -120,7 +120,8 @@ func (m *mapped) checkType(node ast.Node) error {
 // apply replaces what the mapping maps. Each entry sees the event without a mapping, so their order
 // does not matter. An entry that fails leaves the default. The severity of a closed alert is not
 // mapped: an expression that rates by name or priority would ignore the close, and the alert would
-// stay open in Moogsoft for ever. SeverityMap's Closed sets another one.
+// stay open in Moogsoft for ever. SeverityMap's Closed sets another one. The same holds for a
+// resolved alert if SeverityMap has Resolved.
 func (n *Normaliser) apply(e *event, a *alert.Alert) {
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
@@ -134,10 +135,11 @@ func (n *Normaliser) evaluate(r *runner, e *event, a *alert.Alert) {
 	// The close of an alert that SCOM no longer shows is made without the alert's properties. An
 	// expression that fails on these is no fault of the settings.
 	bare := a.Closed() && a.TimeAdded.IsZero() && a.Logged == nil
+	_, byState := n.severity.ofState(a)
 	var failed []string
 	for i := range n.mapping {
 		m := &n.mapping[i]
-		if m.field == "severity" && a.Closed() && !m.any && !n.cfg.Events {
+		if m.field == "severity" && byState && !m.any && !n.cfg.Events {
 			continue
 		}
 		v, err := r.value(m.expr)

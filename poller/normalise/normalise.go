@@ -24,7 +24,7 @@ type Config struct {
 	ConnectorAddress string // where moobots call back
 	Node             string // NodeID
 	// SeverityMap gives Moogsoft's severity, 0-5, of Closed, Information, Warning, Error+Low,
-	// Error+Normal, Error+High and Unknown; a missing key has its default.
+	// Error+Normal, Error+High and Unknown; a missing key has its default. Resolved has no default.
 	SeverityMap map[string]int
 	Filter      string            // expression; empty wants all
 	Mapping     map[string]string // event field -> expression

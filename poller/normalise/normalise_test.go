@@ -201,6 +201,26 @@ func TestSeverityTable(t *testing.T) {
 	}
 }
 
+func TestResolvedHasASeverityOfItsOwnOnlyIfSet(t *testing.T) {
+	clears, rated := map[string]int{"Resolved": 0}, map[string]string{"severity": "5"}
+	for _, c := range []struct {
+		table   map[string]int
+		mapping map[string]string
+		state   uint8
+		want    float64
+	}{
+		{nil, nil, 254, 2}, {nil, rated, 254, 5},
+		{clears, nil, 254, 0}, {clears, rated, 254, 0}, {clears, nil, 253, 2}, {clears, rated, 253, 5},
+		{map[string]int{"Resolved": 1}, nil, 254, 1}, {map[string]int{"Resolved": 1}, nil, 255, 0},
+	} {
+		cfg := settings()
+		cfg.SeverityMap, cfg.Mapping = c.table, c.mapping
+		if got := decode(t, compile(t, cfg), &alert.Alert{Severity: alert.Warning, ResolutionState: c.state})["severity"]; got != c.want {
+			t.Errorf("state %d with %v and %v: got %v, want %v", c.state, c.table, c.mapping, got, c.want)
+		}
+	}
+}
+
 func decode(t testing.TB, n *Normaliser, a *alert.Alert) map[string]any {
 	t.Helper()
 	text, err := n.Append(nil, a)

@@ -10,8 +10,10 @@ import (
 
 // severities is the table, spread out so that a look-up is an index: [severity][priority number].
 type severities struct {
-	closed int
-	open   [4][3]int
+	closed      int
+	resolved    int
+	hasResolved bool // without it a resolved alert is rated like any open one
+	open        [4][3]int
 }
 
 // The defaults. Error is split by priority because SCOM's consoles rate by both. Unknown is
@@ -21,15 +23,22 @@ var defaultSeverities = map[string]int{
 	"Closed": 0, "Information": 1, "Warning": 2, "Error+Low": 3, "Error+Normal": 4, "Error+High": 5, "Unknown": 3,
 }
 
+// stateResolved is SCOM's resolution state Resolved. Such an alert is still open in SCOM.
+const stateResolved = 254
+
 // SeverityKeys are the keys of SeverityMap, sorted.
-func SeverityKeys() []string { return slices.Sorted(maps.Keys(defaultSeverities)) }
+func SeverityKeys() []string {
+	keys := slices.AppendSeq([]string{"Resolved"}, maps.Keys(defaultSeverities))
+	slices.Sort(keys)
+	return keys
+}
 
 func compileSeverities(own map[string]int) (severities, []error) {
 	table := maps.Clone(defaultSeverities)
 	var faults []error
 	for _, key := range slices.Sorted(maps.Keys(own)) {
 		v := own[key]
-		if _, ok := table[key]; !ok {
+		if !slices.Contains(SeverityKeys(), key) {
 			faults = append(faults, &Fault{"SeverityMap." + key, unknown("key", key, SeverityKeys())})
 			continue
 		}
@@ -40,6 +49,7 @@ func compileSeverities(own map[string]int) (severities, []error) {
 		table[key] = v
 	}
 	s := severities{closed: table["Closed"]}
+	s.resolved, s.hasResolved = table["Resolved"]
 	for p := range 3 {
 		s.open[alert.SeverityUnknown][p] = table["Unknown"]
 		s.open[alert.Information][p] = table["Information"]
@@ -54,9 +64,17 @@ func (s *severities) ofEvent(severity alert.Severity) int {
 	return s.open[severity][alert.Normal.Number()]
 }
 
-func (s *severities) of(a *alert.Alert) int {
+// ofState returns the severity of an alert whose resolution state alone decides it.
+func (s *severities) ofState(a *alert.Alert) (severity int, decided bool) {
 	if a.Closed() {
-		return s.closed
+		return s.closed, true
+	}
+	return s.resolved, s.hasResolved && a.ResolutionState == stateResolved
+}
+
+func (s *severities) of(a *alert.Alert) int {
+	if severity, decided := s.ofState(a); decided {
+		return severity
 	}
 	severity, priority := a.Severity, a.Priority.Number()
 	if int(severity) >= len(s.open) {
