@@ -37,6 +37,7 @@ type world struct {
 	disks    map[string]*memdisk.Disk
 	broken   map[string]*atomic.Bool // disks whose writes fail
 	records  string                  // folder of the nodes' records of alerts
+	dataDir  string                  // a real data folder for a single node, in place of disks and records
 	running  map[string]*running
 	members  []string // NodeIDs; the first is the Primary, a third one is the witness
 	more     string   // further keys of the cluster's settings
@@ -204,6 +205,9 @@ func (w *world) start(id string) {
 			}
 			return nil
 		},
+	}
+	if w.dataDir != "" {
+		node.DataDir, opts.Memory, opts.RecordDir = w.dataDir, nil, ""
 	}
 	w.logsInto(&opts, id)
 	if id != "witness" {

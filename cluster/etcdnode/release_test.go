@@ -209,6 +209,9 @@ func filled(t *testing.T, c *clustertest.Cluster) {
 		}
 	}
 	do(state.Rewind{Pipeline: "alerts/d1", To: alert.MillisOf(at.Add(10 * time.Minute)), Author: "anna", At: at})
+	for i := range 3 {
+		do(state.Send{Pipeline: "alerts/d1", Order: state.Order{Alert: id(800_000 + i), From: long("anna ü", 512), At: at}})
+	}
 	do(state.SetPipelines{Names: []string{"alerts/d0", "alerts/d1", "alerts/default", "alerts/e2"}, Carry: map[string]string{"alerts/e2": "alerts/d2"}, At: at})
 	for i := range 31 {
 		do(state.SetMaintenance{Node: long(fmt.Sprintf("node%02d", i), 255), On: true, Sticky: i%2 == 0, Start: uint64(i), Author: "anna", At: at})

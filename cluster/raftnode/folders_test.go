@@ -165,6 +165,13 @@ func fillToLimits(t *testing.T, n *Node, term cluster.Term, part string) {
 		}
 		do(state.Commit{Pipeline: pipeline, Parked: parked})
 	}
+	for _, id := range ids(2000, 3) {
+		do(state.Send{Pipeline: pipeline, Order: state.Order{Alert: id, From: long(0, 600), At: at}})
+	}
+	do(state.CancelSend{Pipeline: pipeline, Alerts: ids(2000, 1)})
+	if got := n.View().State.Orders(pipeline); len(got) != 2 {
+		t.Errorf("%s: %d send orders, want 2", part, len(got))
+	}
 	do(largest(t, term.Token, long(1, 20)))
 	for i := range 65 {
 		do(state.Commit{Pipeline: long(i, 30), Cursor: alert.MillisOf(at)})

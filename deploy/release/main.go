@@ -66,6 +66,8 @@ var released = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
 var frozen = []struct{ dir, ext, test, flag string }{
 	{"cluster/raftnode/testdata/folders", ".tar.gz", "TestFoldersOfEveryReleaseOpenWhole", "-keep-folder"},
 	{"cluster/etcdnode/testdata/keys", ".json.gz", "TestAFullPrefixIsReadBack", "-keep-keys"},
+	{"test/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
+	{"cmd/settings/testdata/frozen", "", "TestSettingsOfEveryReleaseKeepTheirValues", "-keep-settings"},
 }
 
 // keeps reports which frozen data of the version is missing, and the commands that write it.
