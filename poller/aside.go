@@ -27,6 +27,8 @@ type refused struct {
 	tries  int       // posts of the first one alone
 	proofs int       // how often it was refused alone after the same LAM had taken others
 	next   time.Time // no try before
+	held   bool      // it waits for the end of an ambiguous outage, and does not count as refused
+	probes int       // posts alone during such outages
 }
 
 // aside holds refused events until it is clear whether the event or the LAM is at fault, and
@@ -46,6 +48,16 @@ type aside struct {
 func (a *aside) empty() bool { return a.n == 0 && len(a.rows) == 0 }
 func (a *aside) full() bool  { return a.n+len(a.rows) >= maxAside || a.bytes >= maxAsideBytes }
 
+// holds reports whether an event waits for the end of an ambiguous outage.
+func (a *aside) holds() bool {
+	return slices.ContainsFunc(a.list, func(x *refused) bool { return x.held })
+}
+
+func (a *aside) add(x *refused) {
+	a.byID[x.id] = x
+	a.list = append(a.list, x)
+}
+
 func (a *aside) keep(x *refused, e alert.Event) {
 	e.Body = bytes.Clone(e.Body)
 	x.events = append(x.events, e)
@@ -58,7 +70,7 @@ func (a *aside) drop(x *refused) {
 	a.n--
 	a.bytes -= len(x.events[0].Body)
 	if x.events = x.events[1:]; len(x.events) > 0 {
-		x.fresh, x.tries, x.proofs = true, 0, 0
+		x.fresh, x.tries, x.proofs, x.probes = true, 0, 0, 0
 		return
 	}
 	delete(a.byID, x.id)
@@ -95,15 +107,20 @@ func (a *aside) oldest() alert.Millis {
 	return m
 }
 
-// shown are the oldest events, for the status. The list is never changed later.
-func (a *aside) shown() []RefusedAlert {
-	var all []RefusedAlert
-	for _, x := range a.list[:min(len(a.list), maxShown)] {
+// shown are the oldest refused events and the number of all, for the status. The list is never changed later.
+func (a *aside) shown() (all []RefusedAlert, n int) {
+	for _, x := range a.list {
+		if x.held {
+			continue
+		}
+		if n += len(x.events); len(all) == maxShown {
+			continue
+		}
 		all = append(all, RefusedAlert{
 			ID: x.id, LAM: x.why.LAM, HTTPStatus: x.why.Status, Said: x.why.Answer, What: x.why.What, Do: x.why.Do, Since: x.since,
 		})
 	}
-	return all
+	return all, n
 }
 
 // setAside keeps e, which a LAM has refused.
@@ -117,15 +134,19 @@ func (s *sender) setAside(e alert.Event, why alert.Refusal) {
 		if !why.Together {
 			x.tries = 1
 		}
-		s.aside.byID[e.ID] = x
-		s.refused(&e, why, alert.FateRefused, 0)
-		s.aside.list = append(s.aside.list, x)
-		if len(s.aside.list) <= maxShown { // not a line for each event of a storm
-			s.log.Warn("an alert is refused; the others are delivered, and it is tried again", "alert", e.ID.String(), "lam", why.LAM, "status", why.Status,
-				"why", why.What, "answer", why.Answer, "do", why.Do)
-		}
+		s.aside.add(x)
+		s.reportRefused(&e, why)
 	}
 	s.aside.keep(x, e)
+}
+
+// reportRefused notes the first refusal of an event.
+func (s *sender) reportRefused(e *alert.Event, why alert.Refusal) {
+	s.refused(e, why, alert.FateRefused, 0)
+	if len(s.aside.list) <= maxShown { // not a line for each event of a storm
+		s.log.Warn("an alert is refused; the others are delivered, and it is tried again", "alert", e.ID.String(), "lam", why.LAM, "status", why.Status,
+			"why", why.What, "answer", why.Answer, "do", why.Do)
+	}
 }
 
 const doAboutParked = "look at `scomconnector parked list`, then `scomconnector parked retry` or `parked remove` those that are dealt with"
@@ -135,8 +156,9 @@ const doAboutParked = "look at `scomconnector parked list`, then `scomconnector 
 func (s *sender) showAside() {
 	a := &s.aside
 	text, do := "", ""
-	if a.n > 0 {
-		x := a.list[0]
+	shown, n := a.shown()
+	if n > 0 {
+		x := a.byID[shown[0].ID]
 		do = x.why.Do
 		text = fmt.Sprintf("alert %s is not delivered: %s", x.id, x.why.What)
 		if x.why.Answer != "" {
@@ -150,13 +172,13 @@ func (s *sender) showAside() {
 		full = fmt.Sprintf("the parked entries are at their limit, and %d more wait: %s", a.n+len(a.rows), doAboutParked)
 	}
 	s.p.board.warn(warnParked, full)
-	s.p.board.set(func(st *Status) { st.SetAside, st.Refused = a.n, a.shown() })
+	s.p.board.set(func(st *Status) { st.SetAside, st.Refused = n, shown })
 	refuses := ""
 	switch {
 	case !a.full():
 		full = ""
-	case full == "":
-		refuses = "a LAM refuses every alert that it is sent: " + do
+	case full == "" && n == a.n:
+		refuses = "the destination refuses every alert that it is sent: " + do
 	}
 	s.block(blockParked, full)
 	s.block(blockRefused, refuses)

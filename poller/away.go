@@ -3,6 +3,7 @@ package poller
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -53,6 +54,14 @@ func (s *sender) next(events []alert.Event) []alert.Event {
 	return events[:1]
 }
 
+// waitWithAlerts is waitForLAM while alerts wait. In an outage it stops the reader, too.
+func (s *sender) waitWithAlerts(ctx context.Context, away *alert.Away) error {
+	if away == nil || !away.RateLimited {
+		s.gate.set(true)
+	}
+	return s.waitForLAM(ctx, away)
+}
+
 // waitForLAM waits until the destination may be tried again.
 func (s *sender) waitForLAM(ctx context.Context, away *alert.Away) error {
 	if s.ended(ctx) {
@@ -61,6 +70,21 @@ func (s *sender) waitForLAM(ctx context.Context, away *alert.Away) error {
 	if away == nil {
 		away = &alert.Away{LAM: "?", Err: errors.New("took only a part of what was sent")}
 	}
+	if away.RateLimited {
+		s.pace(ctx, away)
+	} else {
+		s.probing = probing{}
+		retry.Sleep(ctx, s.noteOutage(away), away.Back, s.p.tryLAM, s.p.draining.Done())
+		s.p.board.set(func(st *Status) { st.LAMNextTry = time.Time{} })
+	}
+	if s.ended(ctx) {
+		return retry.ErrEnded
+	}
+	return nil
+}
+
+// noteOutage shows a post that the destination did not take, and returns the pause before the next one.
+func (s *sender) noteOutage(away *alert.Away) time.Duration {
 	now := time.Now()
 	if s.awaySince.IsZero() {
 		s.awaySince = now
@@ -82,11 +106,7 @@ func (s *sender) waitForLAM(ctx context.Context, away *alert.Away) error {
 		st.LAMAwaySince, st.LAMBrief, st.LAMDo, st.LAMName, st.LAMSaid, st.LAMTries = s.awaySince.UTC(), brief, away.Do, away.LAM, away.Said, s.fails
 		st.LAMHTTPStatus, st.LAMNextTry = away.Status, now.Add(d).UTC()
 	})
-	defer s.p.board.set(func(st *Status) { st.LAMNextTry = time.Time{} })
-	if retry.Sleep(ctx, d, away.Back, s.p.tryLAM, s.p.draining.Done()); s.ended(ctx) {
-		return retry.ErrEnded
-	}
-	return nil
+	return d
 }
 
 // pause is how long to wait after a try that took so long. The LAM may ask for more, up to the
@@ -105,17 +125,20 @@ func (s *sender) retryPause(n int) time.Duration {
 }
 
 // postTest posts a harmless event if the destination is away and no other event waits. Without it
-// the pipeline would not notice that the destination is back.
+// the pipeline would not notice that the destination is back. Where a test event is not allowed or proves
+// nothing, the outage ends with the last waiting event: the next alert shows whether there still is one.
 func (s *sender) postTest(ctx context.Context) error {
-	if s.fails == 0 {
+	if s.fails == 0 || s.own.pending || slices.ContainsFunc(s.aside.list, func(x *refused) bool { return !x.answered() }) {
 		return nil
 	}
-	body := s.testEvent()
-	if len(body) == 0 {
-		return nil
+	if body := s.testEvent(); len(body) > 0 {
+		if rest, _, away := s.post(ctx, []alert.Event{{Kind: kindTest, Body: body, Precaution: true}}); len(rest) > 0 {
+			return s.waitForLAM(ctx, away)
+		}
 	}
-	if rest, _, away := s.post(ctx, []alert.Event{{Kind: kindTest, Body: body}}); len(rest) > 0 {
-		return s.waitForLAM(ctx, away)
+	if s.fails > 0 {
+		s.p.sink.ForgetFailure()
+		s.lamAnswered(false)
 	}
 	return nil
 }
@@ -123,7 +146,7 @@ func (s *sender) postTest(ctx context.Context) error {
 // lamAnswered ends an outage of the destination, if there was one. A LAM that refuses the events it
 // was sent but takes others is back, too; the log does not mention that.
 func (s *sender) lamAnswered(taken bool) {
-	s.fails = 0
+	s.fails, s.probing = 0, probing{}
 	if s.awaySince.IsZero() {
 		return
 	}
@@ -133,7 +156,7 @@ func (s *sender) lamAnswered(taken bool) {
 		s.log.Debug("the destination takes events again", "after", now.Sub(s.awaySince).Round(time.Second).String())
 		s.fault = ""
 	}
-	if now.Sub(s.awaySince) >= s.p.cfg.OutageAlertAfter {
+	if now.Sub(s.awaySince) >= s.p.cfg.OutageAlertAfter && !s.p.cfg.AlarmsOnly {
 		s.own.lamWasAway(s.awaySince, now, s.clock.now())
 	}
 	s.awaySince = time.Time{}
@@ -141,9 +164,9 @@ func (s *sender) lamAnswered(taken bool) {
 	s.p.board.setError(errorOfLAM, "")
 	s.p.board.set(func(st *Status) {
 		st.LAMAwaySince, st.LAMBrief, st.LAMDo, st.LAMName, st.LAMSaid, st.LAMTries = time.Time{}, "", "", "", "", 0
-		st.LAMHTTPStatus = 0
+		st.LAMHTTPStatus, st.LAMNextTry = 0, time.Time{}
 	})
 }
 
 // openGate lets the reader go on unless there is another reason to wait.
-func (s *sender) openGate() { s.gate.set(!s.awaySince.IsZero() || s.aside.full()) }
+func (s *sender) openGate() { s.gate.set(!s.awaySince.IsZero() && !s.probing.on || s.aside.full()) }

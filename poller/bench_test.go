@@ -49,6 +49,9 @@ func (s *benchSink) Publish(_ context.Context, batch []alert.Event) alert.Delive
 	return alert.Delivery{Verdicts: s.verdicts[:len(batch)]}
 }
 
+func (s *benchSink) PaceWith(func(context.Context, *alert.Away) bool) {}
+func (s *benchSink) ForgetFailure()                                   {}
+
 func (s *benchSink) Proven(alert.Refusal) bool { return false }
 func (s *benchSink) TestWith(func() []byte)    {}
 

@@ -364,6 +364,9 @@ func (l *fakeLAM) keep(events []alert.Event) {
 // TestWith: this one knows what it refuses.
 func (l *fakeLAM) TestWith(func() []byte) {}
 
+func (l *fakeLAM) PaceWith(func(context.Context, *alert.Away) bool) {}
+func (l *fakeLAM) ForgetFailure()                                   {}
+
 func (l *fakeLAM) Proven(r alert.Refusal) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

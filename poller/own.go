@@ -39,6 +39,7 @@ type ownEvents struct {
 	refused  map[string]refusedOwn // by kind
 	lamGone  *lamOutage            // an outage that has ended and is not reported yet
 	complete time.Time             // when the last read began that reached the present
+	pending  bool                  // the last post of own events failed, and they are still due
 }
 
 // refusedOwn is a kind of own event that a LAM refuses while it takes others.
@@ -72,8 +73,11 @@ func (o *ownEvents) late(v alert.Version) {
 
 func (o *ownEvents) caughtUp(began time.Time) { o.complete = began }
 
-// testEvent is an event that does no harm.
+// testEvent is an event that does no harm; nil if the destination gets none.
 func (s *sender) testEvent() []byte {
+	if s.p.cfg.AlarmsOnly {
+		return nil
+	}
 	body, err := s.p.encoder.AppendOwn(nil, alert.Own{
 		Kind: kindTest, Class: classConnector, Severity: severityClear, At: time.Now().UTC(),
 		Description: "The connector tests whether events are taken, because one was not. Nothing is to be done here.",
@@ -97,10 +101,11 @@ func (s *sender) onTick(ctx context.Context) error {
 
 // sendDueOwn sends the own events that are due.
 func (s *sender) sendDueOwn(ctx context.Context) error {
-	if s.p.cfg.AlertsOnly {
+	now := time.Now()
+	if s.p.cfg.AlertsOnly || s.probing.on && (now.Before(s.probing.next) || s.aside.holds()) {
 		return nil
 	}
-	now := time.Now()
+	s.own.pending = false
 	since, down, readOnce, text := s.p.board.outage(s.p.cfg, now)
 	var c Commit
 	var events []alert.Own
@@ -159,7 +164,7 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 			s.ownRefused(now, o.Kind, alert.Refusal{What: "it cannot be encoded: " + err.Error()})
 			return true
 		}
-		batch = append(batch, alert.Event{Kind: o.Kind, Body: body})
+		batch = append(batch, alert.Event{Kind: o.Kind, Body: body, Precaution: o.Class == classConnector && o.Severity == severityClear})
 		return false
 	})
 	if len(batch) == 0 {
@@ -198,7 +203,11 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 			return err
 		}
 	}
-	if len(rest) > 0 {
+	if s.own.pending = len(rest) > 0; s.own.pending {
+		if away != nil && away.Ambiguous {
+			s.startProbing(away)
+			return nil
+		}
 		// The next tick decides again what is due: a heartbeat from before the outage would be wrong.
 		return s.waitForLAM(ctx, away)
 	}

@@ -21,7 +21,7 @@ type Source interface {
 // Sink is one destination: an ordered list of LAMs. One is in use at a time.
 //
 // Publish sends the batch once: to the LAM in use and, if that one fails, to the others in turn. It
-// splits the batch for a LAM that takes less at a time. It never parks and never sleeps: the caller
+// splits the batch for a LAM that takes less at a time. It never parks: the caller
 // keeps what is Pending and tries again later. Calls must not overlap. Publish blocks for at most
 // one answer deadline for each LAM and split, or until ctx ends (Pending, with ctx's error in Err).
 //
@@ -30,7 +30,13 @@ type Source interface {
 //
 // TestWith gives Publish a harmless event. Publish sends it alone when no alert can show whether a
 // LAM takes any. Without it one refused alert at a quiet time looks like an outage.
+//
+// PaceWith gives Publish the function with which it waits out a rate limit while it searches for a refused event.
+//
+// ForgetFailure says that the last failed Publish no longer counts as an outage, although nothing was accepted since.
 type Sink interface {
+	PaceWith(wait func(context.Context, *alert.Away) bool)
+	ForgetFailure()
 	TestWith(event func() []byte)
 	Publish(ctx context.Context, batch []alert.Event) alert.Delivery
 	Proven(r alert.Refusal) bool

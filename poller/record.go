@@ -2,6 +2,7 @@ package poller
 
 import (
 	"bytes"
+	"net/http"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -43,6 +44,13 @@ func (s *sender) delivered(e *alert.Event, lam string, now, at alert.Millis) {
 		c.Tries = x.tries
 	}
 	s.p.record.Note(c)
+}
+
+// unneeded notes a precautionary close of an alert that the destination does not know.
+func (s *sender) unneeded(e *alert.Event, now, at alert.Millis) {
+	s.p.record.Note(alert.Change{
+		Version: e.Version, Facts: e.Facts, Fate: alert.FateDelivered, At: at, Status: http.StatusNotFound, Delay: delay(now, e.LastModified),
+	})
 }
 
 // refused notes an event that a LAM refuses while it takes others.

@@ -14,14 +14,26 @@ import (
 // others, before it is parked. Once is enough if the answer judges the content. A fault that may be
 // anyone's must happen again: good alerts must not be parked because a LAM fails now and then.
 func proofsWanted(why alert.Refusal) int {
+	if why.Unproven && !judgesContent(why.Status) {
+		return 5 // each may have been the start of another outage
+	}
 	switch why.Status {
-	case 0, http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
+	case 0, http.StatusRequestTimeout, http.StatusTooEarly:
 		return 3
 	}
 	if why.Status >= 500 {
 		return 3
 	}
 	return 1
+}
+
+// judgesContent reports whether a receiver that checks its input refuses single events with this status.
+func judgesContent(status int) bool {
+	switch status {
+	case http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusGone, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+		return true
+	}
+	return false
 }
 
 // proven reports whether the LAM that refused x has taken another alert since. Own events do not
@@ -40,7 +52,14 @@ func (s *sender) retryAside(ctx context.Context) error {
 		if len(due) == 0 {
 			return s.parkRows(ctx)
 		}
-		if away, err := s.retry(ctx, due); away || err != nil {
+		// Only a request of its own shows whether an event still fails as it did.
+		if i := slices.IndexFunc(due, func(x *refused) bool { return x.why.Unproven && !x.fresh }); i >= 0 {
+			due = due[i : i+1]
+		}
+		if s.ended(ctx) {
+			return retry.ErrEnded
+		}
+		if away, err := s.retry(ctx, due[:min(len(due), s.p.cfg.MaxBatchEvents)]); away || err != nil {
 			return err
 		}
 	}
@@ -55,11 +74,11 @@ const fewAside = 3
 func (s *sender) due(now time.Time) []*refused {
 	list := s.aside.list
 	if s.fails > 0 {
-		return list[:min(1, len(list))]
+		return s.probe(now)
 	}
 	var due []*refused
 	for _, x := range list {
-		if x.fresh || s.proven(x) && (x.proofs == 0 || !now.Before(x.next)) {
+		if x.fresh || x.held || s.proven(x) && (x.proofs == 0 || !now.Before(x.next)) {
 			due = append(due, x)
 		}
 	}
@@ -87,9 +106,23 @@ func (s *sender) retry(ctx context.Context, xs []*refused) (gone bool, err error
 	for _, r := range refusals {
 		why[r.Index] = r
 	}
+	// An event that fails as it did before other alerts were accepted is no sign of an outage.
+	ambiguous := away != nil && away.Ambiguous
+	explained := ambiguous && s.fails == 0 && len(away.Suspects) > 0 && !slices.ContainsFunc(away.Suspects, func(r alert.Refusal) bool {
+		x := xs[r.Index]
+		return r.Status != x.why.Status || !proven[r.Index] && x.proofs == 0
+	})
+	if explained {
+		s.p.sink.ForgetFailure()
+		for _, r := range away.Suspects {
+			why[r.Index] = r
+		}
+	}
 	for i, x := range xs {
+		x.events[0].Precaution = events[i].Precaution
 		r, refused := why[i]
-		if slices.ContainsFunc(rest, func(e alert.Event) bool { return e.ID == x.id }) {
+		if !refused && slices.ContainsFunc(rest, func(e alert.Event) bool { return e.ID == x.id }) {
+			x.held = x.held || x.answered() && !explained && away != nil && !away.RateLimited // it has met an outage, and must show its end
 			continue
 		}
 		if refused {
@@ -101,20 +134,26 @@ func (s *sender) retry(ctx context.Context, xs []*refused) (gone bool, err error
 		}
 		s.aside.drop(x)
 	}
-	if err := s.record(ctx); err != nil || len(rest) == 0 {
+	if err := s.record(ctx); err != nil || len(rest) == 0 || explained {
 		return false, err
 	}
-	s.gate.set(true)
-	return true, s.waitForLAM(ctx, away)
+	if ambiguous {
+		s.startProbing(away)
+		return true, nil
+	}
+	return away == nil || !away.RateLimited, s.waitWithAlerts(ctx, away)
 }
 
 // blame decides about an event that was refused again, and reports whether it was parked. proven:
 // the LAM has taken another alert since it refused this one alone.
 func (s *sender) blame(ctx context.Context, x *refused, why alert.Refusal, proven bool) (parked bool, err error) {
-	if proven {
+	if x.held && x.tries == 0 {
+		s.reportRefused(&x.events[0], why)
+	}
+	if proven && (why.Status == x.why.Status || !why.Unproven && !x.why.Unproven) {
 		x.proofs++
 	}
-	x.why, x.taken, x.fresh = why, s.had, false
+	x.why, x.taken, x.fresh, x.held = why, s.had, false, false
 	x.next = time.Now().Add(s.retryPause(x.tries))
 	x.tries++
 	if x.proofs < proofsWanted(why) {

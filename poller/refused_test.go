@@ -46,7 +46,7 @@ func TestParkedEntriesCanBeSentAgainWhileTheyAreAtTheirLimit(t *testing.T) {
 // An answer that may be anybody's fault must come back three times, each time after the LAM has taken another alert; one that judges the
 // event, once. A LAM that fails at times gets no good alert parked.
 func TestHowOftenAnEventIsRefusedBeforeItIsParked(t *testing.T) {
-	for status, want := range map[int]int{400: 2, 403: 2, 413: 2, 200: 2, 500: 4, 502: 4, 429: 4} {
+	for status, want := range map[int]int{400: 2, 403: 2, 413: 2, 200: 2, 500: 4, 502: 4, 408: 4} {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, func(c *Config) { c.Reconcile = 0 })
 			refused := 0

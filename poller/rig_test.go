@@ -1,6 +1,7 @@
 package poller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -29,6 +30,7 @@ type rig struct {
 	lam    *fakeLAM
 	enc    *fakeEncoder
 	real   Encoder // in place of enc
+	sink   Sink    // in place of lam
 	state  *fakeState
 	log    logbuf.Buffer
 	p      *Pipeline
@@ -55,7 +57,8 @@ func (r *rig) begin() {
 	if r.real != nil {
 		enc, r.lam.encoded = r.real, true
 	}
-	r.p = New(r.cfg, Deps{Source: r.scom, Sink: &session{fakeLAM: r.lam}, Ledger: r.state.ledger(), Encoder: enc, Rand: rand.Float64, Echo: r.echo, Alarms: r.alarms, Orders: r.orders, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
+	sink := cmp.Or[Sink](r.sink, &session{fakeLAM: r.lam})
+	r.p = New(r.cfg, Deps{Source: r.scom, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: rand.Float64, Echo: r.echo, Alarms: r.alarms, Orders: r.orders, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
 	done := make(chan error, 1)
 	p := r.p
 	go func() { done <- p.Run(ctx) }()

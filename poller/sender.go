@@ -31,11 +31,12 @@ type sender struct {
 	gate     *gate
 	count    rowCounters
 
-	sent  []alert.Version // accepted, not yet recorded
-	quiet []alert.Version // not to be sent, not yet recorded
-	taken uint64          // alerts ever accepted
-	had   uint64          // the same before the last post
-	aside aside
+	sent    []alert.Version // accepted, not yet recorded
+	quiet   []alert.Version // not to be sent, not yet recorded
+	taken   uint64          // alerts ever accepted
+	had     uint64          // the same before the last post
+	aside   aside
+	probing probing
 	// want is the position once nothing is set aside.
 	want Position
 	// forget is up to where the map may forget, once, to make room.
@@ -63,7 +64,10 @@ func newSender(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *sender {
 
 // run works until ctx ends or Drain is called (retry.ErrEnded), or the ledger ends the term.
 func (s *sender) run(ctx context.Context) error {
-	s.p.sink.TestWith(s.testEvent)
+	if !s.p.cfg.AlarmsOnly {
+		s.p.sink.TestWith(s.testEvent)
+	}
+	s.p.sink.PaceWith(s.pace)
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	for {
@@ -82,6 +86,9 @@ func (s *sender) run(ctx context.Context) error {
 			err = s.deliver(ctx, w)
 		case r := <-s.p.resends:
 			err = s.resend(ctx, r)
+		case <-s.tryNow():
+			s.probing = probing{on: true}
+			err = s.onTick(ctx)
 		case <-tick.C:
 			// While the destination is away a tick lasts until the next one is due. What was read must not wait for several.
 			if s.fails == 0 || len(next) == 0 {
@@ -116,7 +123,7 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 	for {
 		var away *alert.Away
 		back := true
-		if len(events) > 0 {
+		if len(events) > 0 && !s.probing.on {
 			now := s.next(events)
 			rest, refusals, why := s.post(ctx, now)
 			for _, r := range refusals {
@@ -126,6 +133,12 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 				s.showAside()
 			}
 			back, away, events = len(rest) == 0, why, append(rest, events[len(now):]...)
+		}
+		if ambiguous := away != nil && away.Ambiguous; ambiguous || s.probing.on {
+			s.hold(events)
+			if events = nil; ambiguous {
+				s.startProbing(away)
+			}
 		}
 		if len(events) == 0 && w.e != nil {
 			s.setTarget(*w.e)
@@ -139,8 +152,7 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 		case back: // the others follow
 			continue
 		}
-		s.gate.set(true)
-		if err := s.waitForLAM(ctx, away); err != nil {
+		if err := s.waitWithAlerts(ctx, away); err != nil {
 			return err
 		}
 	}
@@ -167,7 +179,7 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 	d := s.p.sink.Publish(trying, events)
 	done()
 	taken := slices.Contains(d.Verdicts, alert.Accepted)
-	if taken || len(d.Refusals) > 0 {
+	if taken || slices.ContainsFunc(d.Refusals, func(r alert.Refusal) bool { return !r.Unproven }) {
 		// A LAM has answered, even if it refused. This comes first: the batch that ends an outage is
 		// late, too.
 		s.lamAnswered(taken)
@@ -192,6 +204,11 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 				s.p.metrics.lag.Observe(now.Sub(e.LastModified).Seconds())
 			}
 			s.own.late(e.Version)
+		case alert.Unneeded:
+			if e.Kind == "" {
+				s.quiet = append(s.quiet, e.Version)
+				s.unneeded(e, now, at)
+			}
 		case alert.Pending:
 			rest = append(rest, *e)
 		}

@@ -18,6 +18,7 @@ const (
 	PhaseAwaySCOM    = "waiting for SCOM"
 	PhaseAwayLAM     = "waiting for the LAM"
 	PhaseAwayLedger  = "waiting for the cluster"
+	PhaseRateLimited = "rate-limited"
 	PhaseBlocked     = "blocked"
 	PhaseStopped     = "stopped"
 )
@@ -65,7 +66,10 @@ type Status struct {
 	// console left to ask, even if the next question asks for less.
 	UnansweredSince time.Time
 	LAMAwaySince    time.Time
-	Undelivered     int // read, but not yet delivered
+	// RateLimitedBy names the receiver whose rate limit the undelivered changes wait for, since RateLimitedSince.
+	RateLimitedBy    string
+	RateLimitedSince time.Time
+	Undelivered      int // read, but not yet delivered
 	// MoreWaiting: SCOM is not being read up to the present, so more may wait than Undelivered counts.
 	MoreWaiting bool
 	SetAside    int // of those, refused by a LAM and tried again
@@ -125,6 +129,7 @@ type board struct {
 	readOnce bool         // a poll has succeeded in this term
 	errors   [errorSources]string
 	newest   int // of errors
+	limit    rateLimit
 	warned   map[string]string
 	blocks   [blockCauses]string
 
@@ -306,12 +311,21 @@ func (p *Pipeline) Status() Status {
 	}
 	b.showOutage(&s, p.cfg, time.Now())
 	f, c, behind, unrecorded := b.inFlight, b.clock, b.behind, b.errors[errorOfLedger]
+	limit := b.limit
 	s.MoreWaiting = !b.readOnce || behind != 0 || !s.LAMAwaySince.IsZero() || s.Blocked != ""
 	b.mu.Unlock()
 
 	s.Name, s.Stream = p.cfg.Name, p.cfg.Stream
 	s.Flow.Accepted, s.Flow.Posted, s.Flow.Read = b.accepted.Load(), b.posted.Load(), b.read.Load() // in this order, so that no count is ahead of its source
 	s.Filter.Passed, s.Filter.Held = int(b.passed.Load()), int(b.heldBack.Load())
+	var oldest alert.Millis
+	if f != nil {
+		oldest, s.Undelivered = f.oldest()
+	}
+	if s.Undelivered > s.SetAside && s.LAMAwaySince.IsZero() && time.Now().Before(limit.until) {
+		s.RateLimitedBy, s.RateLimitedSince = limit.by, limit.since.UTC()
+		s.MoreWaiting = s.MoreWaiting || s.Phase != PhaseIdle
+	}
 	// What keeps the pipeline from working comes before what it would be doing.
 	switch {
 	case s.Phase == PhaseStopped:
@@ -323,13 +337,13 @@ func (p *Pipeline) Status() Status {
 		s.Phase, s.Progress = PhaseBlocked, ""
 	case !s.ConsolesDownSince.IsZero():
 		s.Phase, s.Progress = PhaseAwaySCOM, ""
+	case s.RateLimitedBy != "":
+		s.Phase, s.Progress = PhaseRateLimited, ""
 	}
 	s.Cursor = p.ledger.Position().Cursor
 	if f == nil {
 		return s
 	}
-	oldest, n := f.oldest()
-	s.Undelivered = n
 	now := c.now()
 	if now == 0 { // no answer yet in this term: SCOM has been read up to the cursor
 		now, behind = alert.MillisOf(time.Now()), s.Cursor

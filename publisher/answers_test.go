@@ -61,7 +61,6 @@ func TestEveryAnswerHasItsMeaning(t *testing.T) {
 		{"415", publishertest.Faults{Status: 415}, away, "refuses every event it is given", "refused"},
 		{"422", publishertest.Faults{Status: 422}, away, "refuses every event it is given", "refused"},
 		{"425", publishertest.Faults{Status: 425}, away, "later", "busy"},
-		{"429", publishertest.Faults{Status: 429}, away, "later", "busy"},
 		{"451", publishertest.Faults{Status: 451}, away, "refuses every event it is given", "refused"},
 		{"500", publishertest.Faults{Status: 500}, away, "cannot serve now", "server_error"},
 		{"502", publishertest.Faults{Status: 502}, away, "cannot serve now", "server_error"},
@@ -123,7 +122,7 @@ func TestRetryAfterIsHandedOn(t *testing.T) {
 		{time.Now().UTC().Add(-time.Hour).Format(http.TimeFormat), 0, 0},
 	} {
 		l := lam(t, publishertest.Options{})
-		l.Set(publishertest.Faults{Status: 429, RetryAfter: c.header})
+		l.Set(publishertest.Faults{Status: 503, RetryAfter: c.header})
 		d := destination(t, to(l))
 		got := d.Publish(t.Context(), events(1))
 		check(t, got, 0, 0, 1)

@@ -36,6 +36,8 @@ func (s apex) Judge(a Answer) Judgement {
 		return Judgement{What: "does not accept the API key", Why: alert.CauseApexKey}
 	case a.Status == http.StatusForbidden, a.Status == http.StatusNotFound:
 		return Judgement{What: "has no such address, or the API key may not send events", Why: alert.CauseApexRight}
+	case a.Text, a.Denial != "":
+		return Judgement{}
 	}
 	return s.headers.Judge(a)
 }

@@ -22,6 +22,12 @@ type attempt struct {
 	suspects []suspect
 	faults   []fault // of LAMs that are at fault or away
 	user     *lam    // the LAM that took something last
+
+	began     time.Time
+	searching bool            // a refused request is being narrowed down
+	limited   *fault          // the last LAM that answered 429; it is sent nothing more
+	ambiguous bool            // see alert.Away
+	unproven  []alert.Refusal // its Suspects
 }
 
 // fault is why one LAM did not take everything.
@@ -48,7 +54,7 @@ const (
 )
 
 func newAttempt(d *Destination, batch []alert.Event) *attempt {
-	return &attempt{d: d, back: d.comeback(), batch: batch, verdicts: make([]alert.Verdict, len(batch))}
+	return &attempt{d: d, began: time.Now(), back: d.comeback(), batch: batch, verdicts: make([]alert.Verdict, len(batch))}
 }
 
 func (a *attempt) run(ctx context.Context) {
@@ -60,7 +66,9 @@ func (a *attempt) run(ctx context.Context) {
 		if ctx.Err() != nil || !slices.Contains(a.verdicts, alert.Pending) {
 			break
 		}
-		a.offer(ctx, g)
+		if !g.last || g.due || a.limited == nil {
+			a.offer(ctx, g)
+		}
 	}
 	a.judge(ctx)
 }
@@ -105,24 +113,39 @@ func (a *attempt) offer(ctx context.Context, g leg) {
 		todo = todo[1:]
 	}
 	pieces := a.cut(g.lam, todo)
+	misses, repeated := 0, false // since the last accepted request: events decided alone, and whether a request was sent twice
 	for len(pieces) > 0 {
+		if p := pieces[0]; misses > 1 && len(p) > 1 { // halving a run of unknown closes would double the requests
+			pieces = slices.Concat([][]int{p[:1], p[1:]}, pieces[1:])
+		}
 		piece := pieces[0]
 		out := a.post(ctx, g.lam, piece, a.d.cfg.AnswerTimeout)
 		switch {
 		case out.class == accepted:
+			pieces, misses, repeated = pieces[1:], 0, false
+		case out.class == decided:
 			pieces = pieces[1:]
+			misses++
+		case a.hidesUnknownClose(piece, out):
+			a.searching = true
+			pieces = slices.Concat(a.halve(piece), pieces[1:])
 		case out.class == tooLarge && len(piece) > 1:
 			g.lam.learn(a.size(piece)/2, out.status, time.Now())
 			pieces = slices.Concat(a.halve(piece), pieces[1:])
 		case out.class == away || ctx.Err() != nil:
 			a.fail(ctx, g.lam, out)
 			return
+		case a.untested() && out.label == labelServerError && out.retryAfter == 0 && !repeated && !g.lam.failing():
+			repeated = true // a single 503 is no outage
 		default:
 			a.suspects = append(a.suspects, suspect{fault{g.lam, out}, piece})
 			return
 		}
 	}
 }
+
+// untested reports whether the destination is a strict one that gets no test event.
+func (a *attempt) untested() bool { return a.d.form.strict && a.d.test == nil }
 
 // accept notes that l has taken events.
 func (a *attempt) accept(l *lam, piece []int) {
@@ -144,9 +167,9 @@ func (a *attempt) refuse(l *lam, i int, r alert.Refusal) {
 	a.refusals[i], a.verdicts[i] = r, alert.Refused
 }
 
-// fail records that l is at fault or away. If ctx has ended, neither is known.
+// fail records that l is at fault or away. If ctx has ended, neither is known. A rate limit is neither.
 func (a *attempt) fail(ctx context.Context, l *lam, out outcome) {
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || a.limited != nil && a.limited.lam == l {
 		return
 	}
 	a.faults = append(a.faults, fault{l, out})
@@ -167,12 +190,17 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 	if len(left) == 0 {
 		return out
 	}
+	if a.limited != nil && ctx.Err() == nil {
+		out.Err = a.limited.lam.away(a.limited.out)
+		return out
+	}
 	out.Err = &alert.Away{LAM: a.d.lams[0].name, Who: a.d.lams[0].who(), Err: ctx.Err()}
 	if len(left) == 1 {
 		out.Err.ID = a.batch[left[0]].ID
 	}
 	if n := len(a.faults); n > 0 && ctx.Err() == nil {
 		f := a.faults[n-1]
+		out.Err.Ambiguous, out.Err.Suspects = a.ambiguous, a.unproven
 		out.Err.LAM, out.Err.Who, out.Err.Status = f.lam.name, f.lam.who(), f.out.status
 		out.Err.What, out.Err.Do, out.Err.Said = f.out.text, f.out.why.Do(), f.out.said()
 		if out.Err.RetryAfter, out.Err.Err = a.why(); out.Err.RetryAfter == 0 {
@@ -241,11 +269,13 @@ func (a *attempt) post(ctx context.Context, l *lam, piece []int, deadline time.D
 	out := a.send(ctx, l, a.batch, piece, deadline)
 	if out.class == accepted {
 		a.accept(l, piece)
+	} else if len(piece) == 1 && a.decide(l, piece[0], out) {
+		out.class = decided
 	}
 	return out
 }
 
-func (a *attempt) send(ctx context.Context, l *lam, batch []alert.Event, pick []int, deadline time.Duration) outcome {
+func (a *attempt) sendOnce(ctx context.Context, l *lam, batch []alert.Event, pick []int, deadline time.Duration) outcome {
 	if a.d.form.bare && batch[pick[0]].Kind == kindTest {
 		pick = nil
 	}
@@ -257,7 +287,7 @@ func (a *attempt) send(ctx context.Context, l *lam, batch []alert.Event, pick []
 			"took", out.took.Round(time.Millisecond).String(), "answer", out.said())
 	}
 	if out.class == accepted {
-		l.doubt = doubt{}
+		l.doubt, l.invalid = doubt{}, nil
 		l.took(a.d.log, time.Now(), out.took)
 	}
 	return out

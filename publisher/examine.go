@@ -78,9 +78,15 @@ func (l *lam) look(ctx context.Context, deadline time.Duration) (found string, e
 	if out, _ = l.read(w, res); out.label == labelAuth || out.class == lost {
 		return "", l.away(out)
 	}
+	if out.why == alert.CauseNoReceipt {
+		return "to a GET it " + out.text + "; alerts that get this answer wait, unless Accept lists the status", nil
+	}
 	return "it answers HTTP " + statusText(out.status) + " to a GET; only an event shows whether it takes any", nil
 }
 
 func (l *lam) away(out outcome) *alert.Away {
-	return &alert.Away{LAM: l.name, Who: l.who(), Status: out.status, RetryAfter: out.retryAfter, Err: out.cause(), What: out.text, Do: out.why.Do(), Said: out.said()}
+	return &alert.Away{
+		LAM: l.name, Who: l.who(), Status: out.status, RetryAfter: out.retryAfter, RateLimited: out.rateLimited(),
+		Err: out.cause(), What: out.text, Do: out.why.Do(), Said: out.said(),
+	}
 }

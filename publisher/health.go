@@ -17,6 +17,8 @@ type health struct {
 	since   time.Time // when it began to take traffic; zero: never
 	// waitUntil is what the LAM itself asked for (Retry-After); nothing is sent before.
 	waitUntil time.Time
+	// limitedUntil is the same after a 429, which is no failure: other working LAMs are asked first.
+	limitedUntil time.Time
 	// probed: a connection test succeeded after the breaker opened.
 	probed bool
 
@@ -64,11 +66,16 @@ func (h *health) took(now time.Time, latency time.Duration) (recovered bool) {
 	if h.open || h.since.IsZero() {
 		h.since = now
 	}
-	h.open, h.everTried = false, true
-	h.err, h.words, h.do, h.lasting, h.probeErr = "", "", "", false, ""
-	h.waitUntil = time.Time{}
+	h.forget()
+	h.everTried, h.probeErr = true, ""
 	h.lastOK, h.latency = now, latency
 	return recovered
+}
+
+// forget closes the breaker, and drops the last delivery's error.
+func (h *health) forget() {
+	h.open, h.err, h.words, h.do, h.lasting = false, "", "", "", false
+	h.waitUntil = time.Time{}
 }
 
 // settled reports whether the LAM has worked long enough for its strikes not to count.
@@ -114,6 +121,8 @@ type leg struct {
 	trial bool
 	// last: it is failing, and is asked only if no other LAM helps.
 	last bool
+	// due: its breaker allows a try, so it is asked even if another LAM is only rate-limited.
+	due bool
 }
 
 // route is the order in which the LAMs are asked now: first those that work, in the operator's
@@ -121,7 +130,7 @@ type leg struct {
 // failed. A LAM that asked for a pause is left out if there is any other. If there is none, the
 // caller has already waited.
 func (d *Destination) route(now time.Time) []leg {
-	var good, bad, waiting []leg
+	var good, limited, bad, waiting []leg
 	var trial *lam
 	for _, l := range d.lams {
 		l.mu.Lock()
@@ -130,14 +139,17 @@ func (d *Destination) route(now time.Time) []leg {
 		switch {
 		case h.waiting(now):
 			waiting = append(waiting, leg{lam: l, last: true})
+		case now.Before(h.limitedUntil):
+			limited = append(limited, leg{lam: l})
 		case !h.open:
 			good = append(good, leg{lam: l})
 		case len(good) == 0 && trial == nil && h.due(now):
 			trial = l
 		default:
-			bad = append(bad, leg{lam: l, last: true})
+			bad = append(bad, leg{lam: l, last: true, due: h.due(now)})
 		}
 	}
+	good = append(good, limited...)
 	if trial != nil {
 		good = append([]leg{{lam: trial, trial: len(good) > 0}}, good...)
 	}

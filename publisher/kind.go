@@ -32,6 +32,8 @@ type Form struct {
 	// Bare says that a body without events is accepted and leaves no trace. It then takes the place of
 	// every test event.
 	Bare bool
+	// Strict says that the receiver may check events against its own state: 404 can mean an unknown alert, and a refused test event proves nothing.
+	Strict bool
 }
 
 // Way is how requests travel to one address.
@@ -63,6 +65,8 @@ type Answer struct {
 	Header http.Header
 	Body   []byte // its first 64 KiB
 	Page   bool   // it is a web page
+	Text   bool   // it is neither that, nor JSON, nor empty
+	Denial string // how its JSON reports a failure, such as `"ok": false`; empty if it does not
 }
 
 // Judgement is what an answer means.

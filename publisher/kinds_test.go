@@ -82,7 +82,16 @@ func TestWhatAWebhookAccepts(t *testing.T) {
 		want              int
 	}{
 		{"any 2xx", 207, "whatever", "text/plain", nil, 1},
-		{"a page that thanks", 200, "<html>Thank you</html>", "text/html", nil, 1},
+		{"a page that thanks", 200, "<html>Thank you</html>", "text/html", nil, 0},
+		{"a page that Accept allows", 200, "<html>Thank you</html>", "text/html", []int{200}, 1},
+		{"part of a page", 200, "Sorry<br>back soon", "text/html", nil, 0},
+		{"a word labelled as a page", 200, "ok", "text/html", nil, 1},
+		{"a number", 200, "1", "text/html", nil, 1},
+		{"a receipt in XML", 200, "<result><title>stored</title></result>", "application/xml", nil, 1},
+		{"no success", 200, `{"success":false}`, "application/json", nil, 0},
+		{"not ok", 200, `{"ok":false,"error":"invalid_auth"}`, "text/html", nil, 0},
+		{"not ok, which Accept allows", 200, `{"ok":false}`, "application/json", []int{200}, 1},
+		{"an echo of the event", 200, `{"ok":true,"event":{"ok":false}}`, "application/json", nil, 1},
 		{"a page to log on", 200, login, "text/html", nil, 0},
 		{"a firewall's page", 200, publishertest.Firewall("", 200).Body, "text/html", nil, 0},
 		{"not among those that count", 200, "ok", "text/plain", []int{202}, 0},
@@ -94,6 +103,9 @@ func TestWhatAWebhookAccepts(t *testing.T) {
 		got := destination(t, toHook(l, publisher.Webhook{Accept: c.accept})).Publish(t.Context(), events(1))
 		if accepted, _, _ := count(got); accepted != c.want {
 			t.Errorf("%s: accepted %d, want %d (%v)", c.name, accepted, c.want, got.Err)
+		}
+		if got.Err != nil && c.status == 200 && c.accept == nil && !strings.Contains(got.Err.Do, "Accept") {
+			t.Errorf("%s: the advice %q does not name Accept", c.name, got.Err.Do)
 		}
 		if got.Err != nil && (strings.Contains(got.Err.Error(), "LAM") || strings.Contains(got.Err.Do, "Moog")) {
 			t.Errorf("%s: speaks of a LAM: %v; %s", c.name, got.Err, got.Err.Do)

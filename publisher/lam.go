@@ -33,6 +33,7 @@ type lam struct {
 
 	accepted atomic.Uint64 // requests
 	doubt    doubt         // Publish's own
+	invalid  []alert.ID    // likewise: open alerts refused since the last accepted request, at most fewRefused
 
 	mu      sync.Mutex // guards all below
 	health  health
@@ -135,9 +136,11 @@ func (l *lam) post(ctx context.Context, f *form, batch []alert.Event, pick []int
 		l.transport.CloseIdleConnections()
 	}
 	out, again := l.once(ctx, f, batch, pick, deadline)
+	markUnanswered(batch, pick, out)
 	if again && ctx.Err() == nil {
 		l.transport.CloseIdleConnections()
 		out, _ = l.once(ctx, f, batch, pick, deadline)
+		markUnanswered(batch, pick, out)
 	}
 	out.took = time.Since(start)
 	return out
@@ -198,7 +201,7 @@ func (l *lam) read(w *watch, res *http.Response) (out outcome, again bool) {
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer+1))
 	success := res.StatusCode >= 200 && res.StatusCode <= 299
 	if err != nil && success && l.session == nil {
-		// The end may have been "success": false. Other receivers have said all with their status.
+		// The end may have been "success": false. Other receivers are judged by the part that has arrived.
 		out := l.transportFault(w, err)
 		out.status = res.StatusCode
 		return out, false
@@ -207,6 +210,9 @@ func (l *lam) read(w *watch, res *http.Response) (out outcome, again bool) {
 	if out.class != accepted {
 		out.answer = quote(body, out.page, out.status, l.secrets)
 		out.retryAfter = retryAfter(res.Header, time.Now())
+	}
+	if out.rateLimited() && out.retryAfter == 0 {
+		out.retryAfter = defaultRetryAfter
 	}
 	return out, again
 }

@@ -17,6 +17,7 @@ import (
 // What an answer means:
 //
 //	2xx, JSON or empty, no "success": false   accepted
+//	429                                       rate-limited: wait, and send the same again
 //	413                                       too large: halve
 //	any other answer                          unclear: the LAM refuses everything, or only this
 //	the connection broke, or no answer came   lost: the same, and it may have taken the events
@@ -33,6 +34,7 @@ const (
 	tooLarge
 	unclear
 	lost
+	decided // not accepted, and its one event has a verdict: see strict.go
 )
 
 // label is the outcome in the metric scomconnector_publish_total.
@@ -67,9 +69,11 @@ type outcome struct {
 	// text says in plain words what is wrong with the LAM if it refuses everything, and why is the cause,
 	// if that is known. Both are empty if the request was accepted. For one event that is refused alone
 	// see blame.
-	text string
-	why  alert.Cause
-	page bool // the answer is a web page: it comes from something in front of the LAM
+	text   string
+	why    alert.Cause
+	page   bool   // the answer is a web page: it comes from something in front of the LAM
+	plain  bool   // it is neither that, nor JSON, nor empty
+	denial string // see Answer.Denial
 
 	answer string // the answer, at most maxQuote bytes, without secrets
 	err    error  // the cause, if there was no answer
@@ -101,12 +105,20 @@ func (o outcome) passing() bool {
 	return o.class == lost || o.label == labelServerError || o.label == labelBusy
 }
 
+// rateLimited reports whether the receiver, not a proxy on the way, asks for fewer requests.
+func (o outcome) rateLimited() bool {
+	return o.status == http.StatusTooManyRequests && o.label == labelBusy
+}
+
 // classify reads one complete answer. body may be cut at maxAnswer.
 func classify(status int, contentType string, body []byte) outcome {
 	kind := kindOf(contentType, body)
-	out := outcome{class: unclear, status: status, page: kind == html}
+	out := outcome{class: unclear, status: status, page: kind == html, plain: kind == other}
 	said := "HTTP " + statusText(status)
 	switch {
+	case status == http.StatusTooManyRequests:
+		out.class, out.label = away, labelBusy
+		out.text = "limits the rate of requests (" + said + ")"
 	case status == http.StatusRequestEntityTooLarge:
 		out.class, out.label = tooLarge, labelTooLarge
 		out.text, out.why = "takes less at a time ("+said+")", alert.CauseLAMSize
@@ -142,14 +154,15 @@ func classify(status int, contentType string, body []byte) outcome {
 }
 
 func classifySuccess(out *outcome, kind content, body []byte) {
+	out.denial = denialIn(body)
 	switch {
 	case kind == other:
 		out.label = labelNotTaken
 		out.text = fmt.Sprintf("answered HTTP %s without JSON, so it is not certain that it is a LAM", statusText(out.status))
 		out.why = alert.CauseLAMPath
-	case kind == jsonText && saysFailure(body):
+	case out.denial != "":
 		out.label = labelNotTaken
-		out.text = fmt.Sprintf("answered HTTP %s but \"success\": false", statusText(out.status))
+		out.text = fmt.Sprintf("answered HTTP %s but %s", statusText(out.status), out.denial)
 		out.why = alert.CauseLAMFailure
 	default:
 		out.class, out.label = accepted, labelAccepted
@@ -165,7 +178,7 @@ func classifyClient(out *outcome) {
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		out.label = labelWrongPath
 		out.text, out.why = "has no LAM at this path ("+said+")", alert.CauseLAMPath
-	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
+	case http.StatusRequestTimeout, http.StatusTooEarly:
 		out.label = labelBusy
 		out.text = "asks us to come back later (" + said + ")"
 	default:
@@ -220,10 +233,25 @@ func kindOf(contentType string, body []byte) content {
 	if json.Valid(body) || cut && (body[0] == '{' || body[0] == '[') {
 		return jsonText
 	}
-	if mt, _, _ := mime.ParseMediaType(contentType); mt == "text/html" || mt == "application/xhtml+xml" || body[0] == '<' {
+	if isPage(contentType, body) {
 		return html
 	}
 	return other
+}
+
+var (
+	htmlRoot = regexp.MustCompile(`(?i)<(!doctype\s+)?html[\s>]`)
+	htmlTag  = regexp.MustCompile(`(?i)<(head|body|title|meta|script|iframe|form|input|div|span|center|table|pre|img|h[1-6]|br|p|a|b)[\s/>]`)
+)
+
+// isPage reports whether body has HTML markup. The header is not enough: Slack labels "ok" as text/html. A receipt in XML is no page.
+func isPage(contentType string, body []byte) bool {
+	mt, _, _ := mime.ParseMediaType(contentType)
+	if mt != "text/html" && body[0] != '<' {
+		return false
+	}
+	xml := strings.HasSuffix(mt, "xml") || bytes.HasPrefix(body, []byte("<?xml"))
+	return htmlRoot.Match(body) || !xml && htmlTag.Match(body)
 }
 
 // blockPage matches the pages of web firewalls. Some of them send these with 200.
@@ -232,12 +260,16 @@ var blockPage = regexp.MustCompile(`(?i)\b(support|incident|event|request|refere
 func isBlockPage(page []byte) bool { return blockPage.Match(page) }
 
 // failureText finds a failure in an answer that was cut, and therefore cannot be parsed.
-var failureText = regexp.MustCompile(`(?i)"success"\s*:\s*"?false`)
+var failureText = regexp.MustCompile(`(?i)"(success|ok)"\s*:\s*"?false`)
 
-// saysFailure reports whether the answer, or one of a list of answers, has "success": false.
-func saysFailure(body []byte) bool {
+// denialIn returns `"success": false` or `"ok": false` if the answer, or one of a list of answers, has it.
+func denialIn(body []byte) string {
 	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\xef\xbb\xbf")))
+	if len(body) == 0 || body[0] != '{' && body[0] != '[' {
+		return ""
+	}
 	type reply struct {
+		OK      json.RawMessage `json:"ok"`
 		Success json.RawMessage `json:"success"`
 	}
 	var replies []reply
@@ -249,14 +281,21 @@ func saysFailure(body []byte) bool {
 		err = json.Unmarshal(body, &replies[0])
 	}
 	if err != nil { // cut, or a list of something else
-		return failureText.Match(body)
+		if m := failureText.FindSubmatch(body); m != nil {
+			return fmt.Sprintf("%q: false", m[1])
+		}
+		return ""
 	}
+	isFalse := func(v json.RawMessage) bool { return strings.EqualFold(strings.Trim(string(v), `"`), "false") }
 	for _, r := range replies {
-		if strings.EqualFold(strings.Trim(string(r.Success), `"`), "false") {
-			return true
+		switch {
+		case isFalse(r.Success):
+			return `"success": false`
+		case isFalse(r.OK):
+			return `"ok": false`
 		}
 	}
-	return false
+	return ""
 }
 
 // retryAfter reads a Retry-After header: seconds, or a date, which is compared with the answer's

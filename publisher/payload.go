@@ -33,11 +33,11 @@ type payload struct {
 
 // form is a destination's Form, with its limits.
 type form struct {
-	head, tail []byte
-	events     int // in one request, at most
-	most       int // bytes of a body
-	bare       bool
-	skip       int // bytes of each event that the head has already
+	head, tail   []byte
+	events       int // in one request, at most
+	most         int // bytes of a body
+	bare, strict bool
+	skip         int // bytes of each event that the head has already
 }
 
 // formOf is that of cfg's Kind.
@@ -53,6 +53,7 @@ func formOf(cfg Config) (form, error) {
 		f.Head = `{"auth_token":` + string(token) + `,"events":[`
 	}
 	out := form{head: []byte(f.Head), tail: []byte(f.Tail), events: cmp.Or(f.MaxEvents, math.MaxInt), most: cfg.MaxPayloadBytes, bare: f.Bare}
+	out.strict = f.Strict
 	if f.Opened {
 		out.skip = len("{")
 	}

@@ -81,6 +81,7 @@ type Destination struct {
 	lams    []*lam
 	wires   *wires // every open connection
 	test    func() []byte
+	wait    func(context.Context, *alert.Away) bool
 
 	mu    sync.Mutex    // guards what follows
 	inUse int           // index of the LAM that took something last
@@ -158,10 +159,11 @@ func (d *Destination) OneByOne() bool { return d.form.events == 1 }
 func (d *Destination) TestWith(event func() []byte) { d.test = event }
 
 // Publish sends the batch once, to the LAM in use and, where that one is wrong or away, to the
-// others in turn; it never sleeps and never parks. An event that a LAM refuses while it takes
+// others in turn; it never parks, and waits only by PaceWith. An event that a LAM refuses while it takes
 // others is Refused. Versions of one alert keep their order. What comes back as Pending may still
 // have reached a LAM whose answer was lost. It returns at ctx's end, or after at most one answer
-// deadline for each LAM and split. It keeps no reference to the batch.
+// deadline for each LAM and split. It keeps no reference to the batch, in which it sets Precaution
+// on the closes whose answer was lost.
 func (d *Destination) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
 	a := newAttempt(d, batch)
 	a.run(ctx)

@@ -23,6 +23,8 @@ import (
 //
 // An event is blamed only if the LAM has accepted another one after it, since a LAM may go down
 // during the search.
+//
+// A strict receiver that accepts nothing is not known to be at fault. The caller is told so, and tries other alerts.
 
 const (
 	// sampled is how many waiting events are tried alone before all of them are refused together.
@@ -68,10 +70,6 @@ func (a *attempt) judge(ctx context.Context) {
 
 // examine reports whether the LAM accepts events. Those that it does not accept are then refused.
 func (a *attempt) examine(ctx context.Context, s suspect) bool {
-	if s.lam.doubt.holds(s.out, time.Now()) || s.out.retryAfter > 0 && !s.lam.failing() {
-		a.fail(ctx, s.lam, s.out) // a LAM that asks for a pause gets it, once
-		return false
-	}
 	x := &search{attempt: a, lam: s.lam, first: s.out, deadline: a.d.cfg.AnswerTimeout}
 	if s.out.class == lost { // the next answers may not come either, and each would cost its whole deadline
 		x.deadline = min(x.deadline, trialTimeout)
@@ -79,7 +77,25 @@ func (a *attempt) examine(ctx context.Context, s suspect) bool {
 	if len(s.piece) == 1 && a.verdicts[s.piece[0]] == alert.Pending {
 		x.alone = append(x.alone, single{s.piece[0], s.out, s.lam.accepted.Load()})
 	}
+	if s.lam.doubt.holds(s.out, time.Now()) && !a.untested() || s.out.retryAfter > 0 && !s.lam.failing() {
+		x.giveUp(ctx) // a LAM that asks for a pause gets it, once
+		return false
+	}
+	a.searching = true
 	return x.run(ctx)
+}
+
+// giveUp ends a search in which the LAM accepts nothing more.
+func (x *search) giveUp(ctx context.Context) {
+	x.fail(ctx, x.lam, x.first)
+	if x.ambiguous = x.d.form.strict && x.first.class != away; !x.ambiguous {
+		return
+	}
+	for _, s := range x.alone {
+		r := x.lam.refusal(s.out, s.mark)
+		r.Index, r.ID, r.LAM, r.Unproven = s.event, x.batch[s.event].ID, x.lam.name, true
+		x.unproven = append(x.unproven, r)
+	}
 }
 
 // search holds what is found out about one LAM.
@@ -105,9 +121,11 @@ func (x *search) run(ctx context.Context) bool {
 	for {
 		takes, alerts := x.takes(ctx)
 		switch {
+		case x.limited != nil && x.limited.lam == x.lam:
+			return false
 		case !takes:
 			x.lam.doubt = doubt{text: x.first.text, answer: x.first.answer, at: time.Now()}
-			x.fail(ctx, x.lam, x.first)
+			x.giveUp(ctx)
 			return false
 		case !alerts:
 			for _, i := range x.waiting() {
@@ -127,10 +145,10 @@ func (x *search) run(ctx context.Context) bool {
 }
 
 // takes finds out whether the LAM accepts anything at all, and whether it accepts one of the
-// waiting events.
+// waiting events. A verdict of a strict receiver counts as both, so that the search continues.
 func (x *search) takes(ctx context.Context) (anything, alerts bool) {
 	tested := false
-	if x.first.class == lost { // the events may have been taken: what is sent again may arrive twice
+	if x.first.class == lost && !x.untested() { // the events may have been taken: what is sent again may arrive twice
 		if tested = x.takesTest(ctx); !tested {
 			return false, false
 		}
@@ -140,7 +158,7 @@ func (x *search) takes(ctx context.Context) (anything, alerts bool) {
 		i := free[n-1]
 		out := x.try(ctx, []int{i}, x.deadline)
 		switch out.class {
-		case accepted:
+		case accepted, decided:
 			return true, true
 		case away:
 			x.first = out
@@ -154,15 +172,18 @@ func (x *search) takes(ctx context.Context) (anything, alerts bool) {
 	switch {
 	case tested && x.settle(ctx):
 		return true, true
-	case !tested && (x.d.test != nil || x.d.form.bare):
+	case !tested && (x.d.test != nil || x.d.form.bare || x.first.class == lost):
 		return false, false
 	case !tested:
 		samples = sampledUntested
 	}
 	rand.Shuffle(len(free), func(i, j int) { free[i], free[j] = free[j], free[i] })
 	for _, i := range free[:min(len(free), samples)] {
-		if x.try(ctx, []int{i}, x.deadline).class == accepted {
+		switch out := x.try(ctx, []int{i}, x.deadline); {
+		case out.class == accepted, out.class == decided:
 			return true, true
+		case out.class != away && x.untested():
+			x.alone = append(x.alone, single{i, out, x.lam.accepted.Load()})
 		}
 	}
 	return tested, false
@@ -179,17 +200,23 @@ func (x *search) try(ctx context.Context, piece []int, deadline time.Duration) o
 }
 
 // free are the waiting events that were not tried alone and are the only waiting one of their
-// alert, since each alert's versions must stay in order.
+// alert or own alarm, since the versions of each must stay in order.
 func (x *search) free() []int {
-	waiting := x.waiting()
-	versions := make(map[alert.ID]int, len(waiting))
-	for _, i := range waiting {
-		versions[x.batch[i].ID]++
+	type subject struct {
+		id   alert.ID
+		kind string
 	}
-	return slices.DeleteFunc(waiting, func(i int) bool {
-		id := x.batch[i].ID
-		return !id.IsZero() && versions[id] > 1 || slices.ContainsFunc(x.alone, func(s single) bool { return s.event == i })
-	})
+	of := func(i int) subject { return subject{x.batch[i].ID, x.batch[i].Kind} }
+	waiting := x.waiting()
+	versions := make(map[subject]int, len(waiting))
+	for _, i := range waiting {
+		versions[of(i)]++
+	}
+	return slices.DeleteFunc(waiting, func(i int) bool { return of(i) != subject{} && versions[of(i)] > 1 || x.triedAlone(i) })
+}
+
+func (x *search) triedAlone(i int) bool {
+	return slices.ContainsFunc(x.alone, func(s single) bool { return s.event == i })
 }
 
 // takesTest reports whether the LAM accepts the test event. Without one, it reports whether the LAM
@@ -198,6 +225,8 @@ func (x *search) takesTest(ctx context.Context) bool {
 	batch := []alert.Event{{Kind: kindTest}}
 	switch {
 	case x.d.form.bare: // needs no event
+	case x.untested():
+		return false
 	case x.d.test == nil:
 		return x.largest > 0
 	default:
@@ -216,13 +245,13 @@ func (x *search) settle(ctx context.Context) (taken bool) {
 	alone := x.alone
 	x.alone = nil
 	for _, s := range alone {
-		for tries := 0; s.out.passing() && tries < 2; tries++ {
+		for tries := 0; s.out.passing() && s.out.class != away && tries < 2; tries++ {
 			s.out = x.post(ctx, x.lam, []int{s.event}, x.deadline)
 		}
 		switch s.out.class {
 		case accepted:
 			taken = true
-		case away: // it stays Pending
+		case away, decided: // it stays Pending, or has its verdict
 		default:
 			x.blame(s, false)
 		}
@@ -231,17 +260,22 @@ func (x *search) settle(ctx context.Context) (taken bool) {
 }
 
 func (x *search) blame(s single, together bool) {
-	r := alert.Refusal{Status: s.out.status, Answer: s.out.said(), Together: together, Mark: s.mark}
-	what, why := s.out.blame(x.lam.who())
-	r.What, r.Do = what, x.lam.cause(why).Do()
+	r := x.lam.refusal(s.out, s.mark)
+	r.Together = together
 	x.refuse(x.lam, s.event, r)
+}
+
+// refusal describes out as the answer to one event.
+func (l *lam) refusal(out outcome, mark uint64) alert.Refusal {
+	what, why := out.blame(l.who())
+	return alert.Refusal{Status: out.status, Answer: out.said(), Mark: mark, What: what, Do: l.cause(why).Do()}
 }
 
 // halveAll sends the remaining events in smaller and smaller pieces. It ends when all are decided
 // about, when too many in a row were refused alone, or when the LAM cannot be reached, which is the
 // result.
 func (x *search) halveAll(ctx context.Context) outcome {
-	pieces := x.cut(x.lam, x.waiting())
+	pieces := x.cut(x.lam, slices.DeleteFunc(x.waiting(), x.triedAlone))
 	if len(pieces) > 0 && !x.first.passing() { // else the same may be accepted now
 		pieces = x.split(pieces)
 	}
@@ -249,7 +283,7 @@ func (x *search) halveAll(ctx context.Context) outcome {
 		piece := pieces[0]
 		out := x.try(ctx, piece, x.deadline)
 		switch {
-		case out.class == accepted:
+		case out.class == accepted, out.class == decided:
 			pieces = pieces[1:]
 		case out.class == away || ctx.Err() != nil:
 			return out
@@ -277,7 +311,7 @@ func (x *search) split(pieces [][]int) [][]int {
 
 // learn remembers the limit if only the size was refused.
 func (x *search) learn() {
-	if len(x.refusals) > 0 || x.refusedSizes < repeated || x.largest >= x.tooMuch {
+	if len(x.refusals) > 0 || slices.Contains(x.verdicts, alert.Unneeded) || x.refusedSizes < repeated || x.largest >= x.tooMuch {
 		return
 	}
 	limit, status := x.largest, x.first.status

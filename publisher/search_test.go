@@ -32,7 +32,7 @@ func TestNoAnswerToOneEventStopsTheOthers(t *testing.T) {
 		"firewall, 403": publishertest.Firewall(sql, 403), "firewall, 200": publishertest.Firewall(sql, 200), "firewall, 400": publishertest.Firewall(sql, 400),
 		"reset": publishertest.Resets(sql), "200, no success": publishertest.MappingFails(sql, 200), "200, text": {Status: 200, ContentType: "text/plain", Body: "no"},
 	}
-	for _, status := range []int{301, 400, 401, 403, 404, 405, 407, 408, 409, 413, 415, 422, 425, 429, 431, 451, 500, 501, 502, 503, 504, 599} {
+	for _, status := range []int{301, 400, 401, 403, 404, 405, 407, 408, 409, 413, 415, 422, 425, 431, 451, 500, 501, 502, 503, 504, 599} {
 		rejects[fmt.Sprint(status)] = publishertest.MappingFails(sql, status)
 	}
 	for what, reject := range rejects {

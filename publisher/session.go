@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"regexp"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -45,7 +44,7 @@ func (l *lam) judge(res *http.Response, body []byte) (out outcome, renewed bool)
 	if l.session == nil {
 		return out, false
 	}
-	j := l.session.Judge(Answer{Status: res.StatusCode, Header: res.Header, Body: body, Page: out.page})
+	j := l.session.Judge(Answer{Status: res.StatusCode, Header: res.Header, Body: body, Page: out.page, Text: out.plain, Denial: out.denial})
 	if j.Accepted {
 		return outcome{class: accepted, label: labelAccepted, status: res.StatusCode}, false
 	}
@@ -81,9 +80,3 @@ func (l *lam) explain(err error) outcome {
 	out.why = l.cause(out.why)
 	return out
 }
-
-var passwordField = regexp.MustCompile(`(?i)<input[^>]+type\s*=\s*["']?password`)
-
-// asksToLogOn reports whether a page has come instead of the receiver's answer: to log on, or to say
-// that a web firewall has blocked the request.
-func asksToLogOn(page []byte) bool { return passwordField.Match(page) || isBlockPage(page) }

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+
+	"scomconnector/poller/alert"
 )
 
 // Body is how a webhook gets its events.
@@ -31,7 +33,7 @@ type Webhook struct {
 	// Fields are texts in the body, such as a key, which are never shown: of the one event with
 	// BodyObject, next to the list with BodyWrapped.
 	Fields map[string]string
-	Accept []int // the HTTP statuses that mean success; none: any 2xx
+	Accept []int // the HTTP statuses that mean success whatever the body is; none: a 2xx that is no web page and reports no failure
 }
 
 // NewWebhook makes the Kind of a webhook.
@@ -39,6 +41,12 @@ func NewWebhook(w Webhook) Kind { return w }
 
 // Form is part of Kind.
 func (w Webhook) Form() Form {
+	f := w.envelope()
+	f.Strict = true
+	return f
+}
+
+func (w Webhook) envelope() Form {
 	switch w.Body {
 	case BodyObject:
 		if len(w.Fields) > 0 {
@@ -134,10 +142,17 @@ func (s *headers) Judge(a Answer) Judgement {
 	if len(s.accept) > 0 {
 		return Judgement{Accepted: slices.Contains(s.accept, a.Status)}
 	}
-	if a.Page && asksToLogOn(a.Body) {
+	switch {
+	case a.Status < 200 || a.Status > 299:
 		return Judgement{}
+	case a.Page && isBlockPage(a.Body):
+		return Judgement{What: "answers with a web page, probably a web firewall's, instead of a receipt", Why: alert.CauseNoReceipt}
+	case a.Page:
+		return Judgement{What: "answers with a web page instead of a receipt", Why: alert.CauseNoReceipt}
+	case a.Denial != "":
+		return Judgement{What: "answers " + a.Denial, Why: alert.CauseNoReceipt}
 	}
-	return Judgement{Accepted: a.Status >= 200 && a.Status <= 299}
+	return Judgement{Accepted: true}
 }
 
 func (s *headers) Secrets() []string { return s.secrets }

@@ -142,7 +142,7 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 	c.Reconcile = cfg.ReconcileMinutes
 	c.LowerBackoff, c.UpperBackoff = cfg.LowerTimeoutBound, cfg.UpperTimeoutBound
 	c.AmountOfTimeouts, c.OutageAlertAfter = cfg.AmountOfTimeouts, cfg.OutageAlertAfter
-	c.AlertsOnly = !d.TakesOwn()
+	c.AlertsOnly, c.AlarmsOnly = !d.TakesOwn(), d.Shape() == normalise.Listed
 	if d.Beats() {
 		c.Heartbeat = cfg.HeartbeatSeconds
 	}

@@ -233,11 +233,11 @@ func (a *noLeader) tryPost(ctx context.Context, cfg *settings.Cluster, d setting
 	defer dest.Close()
 	ctx, cancel := context.WithTimeout(ctx, noLeaderPost)
 	defer cancel()
-	got := dest.Publish(ctx, []alert.Event{{Kind: noLeaderKind, Body: body}})
+	got := dest.Publish(ctx, []alert.Event{{Kind: noLeaderKind, Body: body, Precaution: severity == 0}})
 	switch {
 	case len(got.Refusals) > 0:
 		r := got.Refusals[0]
-		return fmt.Errorf("LAM %s refuses it with %d (%s)", r.LAM, r.Status, r.Answer)
+		return fmt.Errorf("%s refuses it with %d (%s)", r.LAM, r.Status, r.Answer)
 	case got.Err != nil:
 		return got.Err
 	}
@@ -247,7 +247,7 @@ func (a *noLeader) tryPost(ctx context.Context, cfg *settings.Cluster, d setting
 // text says what is wrong and what to do.
 func (a *noLeader) text(v cluster.View) string {
 	what, do := health.Leaderless(v)
-	return fmt.Sprintf("Nobody delivers alerts to Moogsoft since %s, as %s sees it: %s. No alert is lost: they follow once somebody leads. What to do: %s. Its page: %s",
+	return fmt.Sprintf("Nobody delivers alerts since %s, as %s sees it: %s. No alert is lost: they follow once somebody leads. What to do: %s. Its page: %s",
 		a.since.UTC().Format("2006-01-02 15:04:05 UTC"), v.NodeID, what, do, a.opts.Node.AdvertiseUrl)
 }
 

@@ -45,13 +45,6 @@ func (s *sink) Publish(ctx context.Context, batch []alert.Event) alert.Delivery 
 	return d
 }
 
-// TestWith lets the destination find out with an event of ours whether it takes any; see publisher.Destination.
-func (s *sink) TestWith(event func() []byte) {
-	if d, ok := s.Sink.(interface{ TestWith(event func() []byte) }); ok {
-		d.TestWith(event)
-	}
-}
-
 func (s *sink) tell(batch []alert.Event, d alert.Delivery, took time.Duration) {
 	accepted := 0
 	for _, v := range d.Verdicts {
@@ -69,12 +62,17 @@ func (s *sink) tell(batch []alert.Event, d alert.Delivery, took time.Duration) {
 func (s *sink) note(batch []alert.Event, d alert.Delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.watched = d.Err != nil && d.Err.Back != nil
+	s.watched = d.Err != nil && d.Err.Back != nil && !d.Err.Ambiguous
 	if len(s.titles) >= maxTitles {
 		clear(s.titles)
 	}
 	for _, r := range d.Refusals {
 		s.name(batch[r.Index])
+	}
+	if d.Err != nil {
+		for _, r := range d.Err.Suspects {
+			s.name(batch[r.Index])
+		}
 	}
 	if d.Err != nil && !d.Err.ID.IsZero() {
 		if i := slices.IndexFunc(batch, func(e alert.Event) bool { return e.ID == d.Err.ID }); i >= 0 {

@@ -46,10 +46,14 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 	found, err := publisher.Examine(ctx, cfg)
 	if err != nil {
 		p.timed("log-on", judgeAway(err), start)
-		p.skip("the log-on failed", "event")
+		p.skip("the log-on did not succeed", "event")
 		return
 	}
-	p.timed("log-on", ok("%s", found), start)
+	if cfg.Kind.Form().Bare {
+		p.timed("log-on", ok("%s", found), start)
+	} else {
+		p.add("log-on", notTried(found)) // a GET can only show that it fails
+	}
 	p.eventTable(ctx, d)
 	switch {
 	case !d.TakesOwn():
@@ -65,13 +69,19 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 // judgeAway is for a destination that would take nothing.
 func judgeAway(err error) finding {
 	f := finding{Fail, err.Error(), "check this destination in the settings"}
-	if away, is := errors.AsType[*alert.Away](err); is && away.What != "" {
+	if away, is := errors.AsType[*alert.Away](err); is && away.RateLimited {
+		return judgeRateLimit(away)
+	} else if is && away.What != "" {
 		f.seen, f.do = away.What, cmp.Or(away.Do, f.do)
 		if away.Said != "" {
 			f.seen += ": " + away.Said
 		}
 	}
 	return f
+}
+
+func judgeRateLimit(away *alert.Away) finding {
+	return finding{Warning, "it " + away.What, "run doctor again later; alerts are sent as fast as the limit allows"}
 }
 
 // postTest posts an event that clears nothing, in the shape of the destination.
@@ -100,8 +110,9 @@ func (p *part) postBody(ctx context.Context, cfg publisher.Config, body []byte) 
 	}
 	defer to.Close()
 	start := time.Now()
-	f := judgeDelivery(to.Publish(ctx, []alert.Event{{Kind: "doctor-test", Body: body}}))
-	if f.result == Fail {
+	got := to.Publish(ctx, []alert.Event{{Kind: "doctor-test", Body: body}})
+	f := judgeDelivery(got)
+	if f.result == Fail && (got.Err == nil || got.Err.Do == "") {
 		f.do = "check this destination in the settings, and the receiver's log"
 	}
 	p.timed("event", f, start)

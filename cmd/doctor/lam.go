@@ -141,7 +141,7 @@ func (p *part) post(ctx context.Context, cfg publisher.Config) {
 	small := d.Publish(ctx, []alert.Event{p.exam.testEvent(0)})
 	f := judgeDelivery(small)
 	p.timed("event", f, start)
-	if f.result == Fail {
+	if small.Verdicts[0] != alert.Accepted {
 		p.skip("the small one was not taken", "size")
 		return
 	}
@@ -158,6 +158,9 @@ func judgeDelivery(d alert.Delivery) finding {
 	case alert.Refused:
 		r := d.Refusals[0]
 		return finding{Fail, fmt.Sprintf("it refused a test event (HTTP %d): %s", r.Status, r.Answer), "check the token (AuthTokenCode), MoogUrl, and the LAM's log"}
+	}
+	if d.Err != nil && d.Err.RateLimited {
+		return judgeRateLimit(d.Err)
 	}
 	do := "check the LAM in the settings, and its log"
 	if d.Err != nil && d.Err.Do != "" {
@@ -179,6 +182,8 @@ func judgeSize(d alert.Delivery, most uint64) finding {
 	}
 	status := 0
 	switch {
+	case d.Err != nil && d.Err.RateLimited:
+		return judgeRateLimit(d.Err)
 	case len(d.Refusals) > 0:
 		status = d.Refusals[0].Status
 	case d.Err != nil:

@@ -97,6 +97,8 @@ var advice = map[Cause]string{
 	CauseLAMSize:     "lower MaxPayloadSizeInMB, or raise the limit in front of the LAM (nginx: client_max_body_size)",
 	CauseLAMLimit:    "a web firewall or proxy in front of the LAM probably limits their size: raise that limit, or lower MaxPayloadSizeInMB",
 
+	CauseNoReceipt: "check the receiver, and Url and credentials of this destination; if the receiver really confirms events this way, list the status in Accept",
+
 	CauseApexKey:   "check ApiKey of this destination: keys belong to a user, and end with the account",
 	CauseApexRight: "check Url of this destination (mostly https://api.moogsoft.ai/v1/integrations/events), and that the key's user may send events",
 
@@ -114,6 +116,7 @@ var advice = map[Cause]string{
 		"are shortened before they are sent",
 	CauseEventLost:     "look at the LAM's log, and for a web firewall or intrusion prevention in front of it",
 	CauseEventFirewall: "have such texts allowed there for MoogUrl",
+	CauseEventUnknown:  "check whether it was closed or deleted at the receiver; if new alerts do not arrive either, check Url",
 	CauseEventFails:    "look at the LAM's log, its mapping and its LAMbot",
 	CauseEventRefused:  "check the LAM's mapping, and Mapping in the settings",
 

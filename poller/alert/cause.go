@@ -90,6 +90,9 @@ const (
 	CauseServerEnds    Cause = "node: page's certificate ends" // one that somebody else has issued
 )
 
+// CauseNoReceipt is that of a webhook that answers 2xx with a web page, or with JSON that reports a failure.
+const CauseNoReceipt Cause = "webhook: no receipt"
+
 // Causes of APEX AIOps.
 const (
 	CauseApexKey   Cause = "APEX: key"   // it does not know the API key
@@ -111,6 +114,7 @@ const (
 	CauseEventSize     Cause = "event: size"
 	CauseEventLost     Cause = "event: lost"     // there is no answer to it
 	CauseEventFirewall Cause = "event: firewall" // a web firewall or proxy refuses its text
+	CauseEventUnknown  Cause = "event: unknown"  // it closes an alert that the receiver does not have
 	CauseEventFails    Cause = "event: fails"    // the LAM fails on it
 	CauseEventRefused  Cause = "event: refused"
 )

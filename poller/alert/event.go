@@ -33,7 +33,8 @@ type Verdict uint8
 const (
 	Pending  Verdict = iota
 	Accepted         // a LAM has taken it
-	Refused          // a LAM does not take it, but takes others
+	Refused          // a LAM does not take it, but takes others; see Refusal.Unproven
+	Unneeded         // a precaution for an alert that the receiver does not know: done, but no proof that the receiver works
 )
 
 // Delivery is what became of a batch. Verdicts are in the batch's order.
@@ -57,6 +58,8 @@ type Refusal struct {
 	What, Do string
 	// Together: it was refused with others. It may be accepted alone.
 	Together bool
+	// Unproven: nothing has shown that the destination accepts other events.
+	Unproven bool
 	// Mark is that LAM's count of accepted requests at the time of the refusal.
 	Mark uint64
 }
@@ -77,6 +80,11 @@ type Away struct {
 	What, Do string
 	// Said is the answer, or how the request ended, without secrets; empty if What says it all.
 	Said string
+	// RateLimited: this is flow control, not a failure. The same events are to be posted after RetryAfter.
+	RateLimited bool
+	// Ambiguous: the events may be at fault instead, which only other alerts can show. Suspects are the pending events that were refused alone.
+	Ambiguous bool
+	Suspects  []Refusal
 }
 
 func (a *Away) Error() string { return a.Named() + ": " + a.Err.Error() }

@@ -73,7 +73,7 @@ func (s *session) Judge(a publisher.Answer) publisher.Judgement {
 		return publisher.Judgement{What: "refuses every row it is given" + code(a.Body), Why: alert.CauseAzureRows}
 	}
 	// It answers 204; a page comes from something on the way.
-	return publisher.Judgement{Accepted: a.Status >= 200 && a.Status <= 299 && !a.Page}
+	return publisher.Judgement{Accepted: a.Status >= 200 && a.Status <= 299 && !a.Page && !a.Text && a.Denial == ""}
 }
 
 // code is Azure's own word for what is wrong.

@@ -365,6 +365,7 @@ func pipelineFindings(p poller.Status) []finding {
 		out = append(out, finding{level: v1.Stopped, cause: lamCause + p.Name, since: p.LAMAwaySince, text: p.LAMBrief, area: areaLAM, server: p.LAMName,
 			do: cmp.Or(p.LAMDo, "check that the LAM is up and reachable from this node"), over: "LAM " + p.LAMName + " takes events again", tries: p.LAMTries, facts: said(p.LAMSaid, p.LAMBrief)})
 	}
+	out = append(out, backlogFindings(p)...)
 	f := finding{cause: scomCause + p.Name, matter: "scom", area: areaSCOM, server: p.SCOMConsole, text: cmp.Or(p.SCOMBrief, p.SCOMError), do: AboutConsole(p.SCOMCause),
 		over: scomOver, tries: p.SCOMTries, facts: said(p.SCOMSaid, p.SCOMBrief)}
 	if !p.ConsolesDownSince.IsZero() {

@@ -1,0 +1,47 @@
+package publisher
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+const (
+	// defaultRetryAfter is the pause after a 429 without Retry-After.
+	defaultRetryAfter = time.Second
+	// reportAfter is how long a rate-limited search keeps verdicts from the caller, who has to commit them.
+	reportAfter = 30 * time.Second
+	// longestLimit is how long one request of a search is repeated while the answer is 429: longer than a quota by the minute.
+	longestLimit = 2 * time.Minute
+)
+
+// PaceWith gives Publish a way to wait out a 429 while it narrows down a refused request. If it returned instead, the next
+// Publish would spend the quota on the same refused request. wait reports whether to continue. PaceWith must not be called during a Publish.
+func (d *Destination) PaceWith(wait func(context.Context, *alert.Away) bool) { d.wait = wait }
+
+// send sends one request. During a search it repeats the request while the rate limit lasts.
+func (a *attempt) send(ctx context.Context, l *lam, batch []alert.Event, pick []int, deadline time.Duration) outcome {
+	if a.limited != nil && a.limited.lam == l {
+		return a.limited.out
+	}
+	for began := time.Now(); ; {
+		out := a.sendOnce(ctx, l, batch, pick, deadline)
+		if !out.rateLimited() {
+			return out
+		}
+		if !a.mayWait() || time.Since(began) >= longestLimit || !a.d.wait(ctx, l.away(out)) {
+			a.limited = &fault{l, out}
+			l.mu.Lock()
+			l.health.limitedUntil = time.Now().Add(min(out.retryAfter, longestWait))
+			l.mu.Unlock()
+			return out
+		}
+	}
+}
+
+func (a *attempt) mayWait() bool {
+	decided := slices.ContainsFunc(a.verdicts, func(v alert.Verdict) bool { return v != alert.Pending })
+	return a.searching && a.d.wait != nil && (!decided || time.Since(a.began) < reportAfter)
+}
