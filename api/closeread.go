@@ -29,6 +29,7 @@ type closeOrder struct {
 	detail    string // empty: closed
 	request   CloseRequest
 	ignored   []string      // unknown keys
+	unknown   []member      // all their values
 	wait      time.Duration // for SCOM's answer
 	forLeader time.Duration
 }
@@ -55,11 +56,12 @@ func readClose(r *http.Request) (closeOrder, error) {
 	if err != nil {
 		return o, cmp.Or(tooLarge(err), malformed("its body was cut off: %v", err))
 	}
-	given, err := readMembers(body)
+	all, err := readMembers(body)
 	if err != nil {
 		return o, err
 	}
-	o.ignored = unknownKeys(given)
+	given := firstValues(all)
+	o.ignored, o.unknown = unknownKeys(given), unknownMembers(all)
 	if err := o.setID(given["id"]); err != nil {
 		return o, err
 	}
@@ -87,7 +89,7 @@ type member struct {
 
 // readMembers reads the body's members by their names in lower case. Invalid UTF-8 is replaced: Java may write
 // Latin-1 by default, and an umlaut in a description must not keep an alert open.
-func readMembers(body []byte) (map[string]member, error) {
+func readMembers(body []byte) (map[string][]member, error) {
 	body = bytes.TrimPrefix(body, []byte("\xef\xbb\xbf"))
 	if len(bytes.TrimSpace(body)) == 0 {
 		return nil, malformed("its body is empty")
@@ -103,25 +105,45 @@ func readMembers(body []byte) (map[string]member, error) {
 	if name := twice(given); name != "" {
 		return nil, malformed("%q is given twice", clip(name, 40))
 	}
+	return given, nil
+}
+
+// firstValues keeps the first value of each key, unless that is null.
+func firstValues(given map[string][]member) map[string]member {
 	all := map[string]member{}
 	for name, values := range given {
 		if values[0].kind != 'n' {
 			all[name] = values[0]
 		}
 	}
-	return all, nil
+	return all
+}
+
+// unknownMembers are all values of the keys that are no part of a request.
+func unknownMembers(given map[string][]member) []member {
+	var all []member
+	for name, values := range given {
+		if !isKnownKey(name) {
+			all = append(all, values...)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b member) int { return strings.Compare(a.name, b.name) })
+	return all
+}
+
+func isKnownKey(name string) bool {
+	return meant(name) || name == "externalid" || name == "description"
 }
 
 // mostIgnored is how many unknown keys are named.
 const mostIgnored = 10
 
 // unknownKeys are the keys of the body, as written, that neither this program nor the payload of Moogsoft's connector knows. A request with
-// a mistyped key is carried out, and the answer names the key.
+// a mistyped key is carried out unless checkMeansClose refuses it, and the answer names the key.
 func unknownKeys(given map[string]member) []string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		known := meant(name) || name == "externalid" || name == "description"
-		if !known && len(all) < mostIgnored {
+		if !isKnownKey(name) && len(all) < mostIgnored {
 			all = append(all, clip(withoutControls(given[name].name), 40))
 		}
 	}
@@ -312,6 +334,12 @@ const keepState = "Update"
 // understand applies the settings: the meaning of the detail, and how long to wait for a leader.
 func understand(o *closeOrder, rules CloseRules) error {
 	o.forLeader = max(rules.Wait, minSubmit)
+	if o.detail == "" {
+		if err := checkMeansClose(o.unknown, rules.Actions); err != nil {
+			return err
+		}
+	}
+	o.unknown = nil // not held while the request waits
 	detail := cmp.Or(o.detail, "Closed")
 	state, ok := action(rules.Actions, detail)
 	switch {

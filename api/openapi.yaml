@@ -216,7 +216,10 @@ paths:
                   description: Not used
                 detail:
                   type: string
-                  description: One of the settings' CallbackActions, without it Closed; or Update, to change fields only
+                  description: >-
+                    One of the settings' CallbackActions; or Update, to change fields only. Missing, null or empty it means Closed, but the
+                    answer is 400 if an unknown key plainly asks for something else. That is a misspelt detail with another value than Closed,
+                    a key like state, status or action with a word like acknowledged, assigned or in progress, or resolutionState below 254.
                 ticketId:
                   type: string
                   description: At most 150 characters; as all fields, null leaves it as it is, and an empty text clears it
