@@ -46,7 +46,7 @@
 //	not inMaintenance and (severity == "Error" or name contains "Backup")
 //
 // It decides only about ids that were never sent, or a close would be lost. The caller ensures
-// that.
+// that. It compares host names without regard to case (hostcase.go).
 //
 // Mapping replaces fields of the event: signature, external_id, source, source_id, manager, agent,
 // agent_location, class, type, description (text), severity (0-5), agent_time (seconds), and any
@@ -60,5 +60,6 @@
 // Expressions see no clock (now() is refused): every node must make the same event of the same
 // alert, at any time. An expression that fails at run time never loses an alert. If the filter
 // fails, the alert is wanted. If a mapping fails, the default remains, and
-// custom_info.scom.mappingError says so. Both are counted.
+// custom_info.scom.mappingError says so. Both are counted. An evaluation also fails when it exceeds its
+// budget of memory and steps: meter.go charges each operation before it runs.
 package normalise

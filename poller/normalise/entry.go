@@ -35,6 +35,8 @@ type entryFields struct {
 	ManagementGroup string    `expr:"managementGroup"`
 	TimeAdded       time.Time `expr:"timeAdded"`
 	TimeGenerated   time.Time `expr:"timeGenerated"`
+
+	budget *budget
 }
 
 type entryMappingFields struct {

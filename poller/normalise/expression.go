@@ -11,7 +11,11 @@ import (
 
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/checker"
+	"github.com/expr-lang/expr/compiler"
+	"github.com/expr-lang/expr/conf"
 	"github.com/expr-lang/expr/file"
+	"github.com/expr-lang/expr/optimizer"
 	"github.com/expr-lang/expr/parser"
 	"github.com/expr-lang/expr/vm"
 
@@ -19,7 +23,7 @@ import (
 )
 
 // Bounds of one expression. They keep a mistake in the settings from costing more than the alert
-// itself. Loops within loops are refused as well, since only they could take very long.
+// itself. Loops within loops are refused as well. See also complexity.go and budget.go.
 const (
 	MaxExpressionBytes = 4096
 	maxExpressionNodes = 1000
@@ -28,9 +32,10 @@ const (
 
 // expression is one compiled setting.
 type expression struct {
-	program *vm.Program
-	doubts  []error  // comparisons that can never be true
-	uses    []string // the fields in it; those of the event as event.NAME
+	program  *vm.Program
+	doubts   []error  // comparisons that can never be true
+	warnings []string // probable mistakes
+	uses     []string // the fields in it; those of the event as event.NAME
 }
 
 // fields is what an expression sees: the alert, and for a mapping also the event as it would be.
@@ -75,6 +80,8 @@ type fields struct {
 	InMaintenance   bool      `expr:"inMaintenance"`
 	LastModified    time.Time `expr:"lastModified"`
 	TimeAdded       time.Time `expr:"timeAdded"`
+
+	budget *budget
 }
 
 // mappingFields is what a mapping's expression sees.
@@ -126,7 +133,9 @@ func (l *language) names() []string {
 func (l *language) kinds() map[string]string {
 	all := map[string]string{}
 	for i := range l.row.NumField() {
-		all[l.row.Field(i).Tag.Get("expr")] = l.row.Field(i).Type.Kind().String()
+		if f := l.row.Field(i); f.IsExported() {
+			all[f.Tag.Get("expr")] = f.Type.Kind().String()
+		}
 	}
 	return all
 }
@@ -149,7 +158,7 @@ func (l *language) compileFilter(text string) (*expression, error) {
 	if len(x.doubts) == 0 && !passes(tree) {
 		x.doubts = append(x.doubts, errors.New(`is false for every open alert, so nothing would be sent: does it say "and" where "or" is meant?`))
 	}
-	return l.compile(x, text, expr.Env(l.filter), expr.AsBool())
+	return l.compile(x, text, ignoreHostCase, expr.Env(l.filter), expr.AsBool())
 }
 
 func (l *language) compileValue(text string) (*expression, error) {
@@ -160,12 +169,12 @@ func (l *language) compileValue(text string) (*expression, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.compile(x, text, expr.Env(l.value))
+	return l.compile(x, text, func(*ast.Node) {}, expr.Env(l.value))
 }
 
-func (l *language) compile(x *expression, text string, options ...expr.Option) (_ *expression, err error) {
+func (l *language) compile(x *expression, text string, rewrite func(*ast.Node), options ...expr.Option) (_ *expression, err error) {
 	options = append(options, expr.DisableBuiltin("now"), expr.MaxNodes(maxExpressionNodes), expr.Patch(&comparer{kinds: l.kinds()}))
-	x.program, err = expr.Compile(text, options...)
+	x.program, err = build(text, rewrite, options)
 	switch {
 	case err != nil && len(x.doubts) > 0: // these say more than that types differ
 		return nil, x.doubts[0]
@@ -173,6 +182,33 @@ func (l *language) compile(x *expression, text string, options ...expr.Option) (
 		return nil, plainError(err)
 	}
 	return x, nil
+}
+
+// build is expr.Compile with two more passes. They follow the type check, so that its messages are about what the user wrote.
+func build(text string, rewrite func(*ast.Node), options []expr.Option) (*vm.Program, error) {
+	config := conf.CreateNew()
+	for _, set := range options {
+		set(config)
+	}
+	for name := range config.Disabled {
+		delete(config.Builtins, name)
+	}
+	tree, err := checker.ParseCheck(text, config)
+	if err != nil {
+		return nil, err
+	}
+	rewrite(&tree.Node)
+	if err := optimizer.Optimize(&tree.Node, config); err != nil {
+		if f, is := errors.AsType[*file.Error](err); is {
+			return nil, f.Bind(tree.Source)
+		}
+		return nil, err
+	}
+	if exceeds(&tree.Node, maxProgramSize, false) { // the optimizer has joined constant parts of patterns
+		return nil, errComplex
+	}
+	meter(&tree.Node)
+	return compiler.Compile(tree, config)
 }
 
 // inspect finds what expr itself does not check, or explains less clearly. The tree has its
@@ -185,19 +221,24 @@ func (l *language) inspect(text string, known []string) (*expression, ast.Node, 
 	if err != nil {
 		return nil, nil, plainError(err)
 	}
+	if err := checkComplexity(&tree.Node); err != nil {
+		return nil, nil, err
+	}
 	v := &inspector{known: known}
 	ast.Walk(&tree.Node, v)
 	for _, name := range v.names {
-		if !slices.Contains(known, name) && !slices.Contains(v.declared, name) {
+		if name == "$env" || !slices.Contains(known, name) && !slices.Contains(v.declared, name) {
 			return nil, nil, unknownField(name, known)
 		}
 	}
 	if v.err != nil {
 		return nil, nil, v.err
 	}
+	uses := slices.Concat(v.names, v.event)
+	warnings := lostBackslashes(text, &tree.Node, uses)
 	c := &comparer{kinds: l.kinds()}
 	ast.Walk(&tree.Node, c)
-	return &expression{doubts: c.doubts, uses: slices.Concat(v.names, v.event)}, tree.Node, nil
+	return &expression{doubts: c.doubts, warnings: warnings, uses: uses}, tree.Node, nil
 }
 
 // unknownField explains a word that has probably lost its quotation marks.
@@ -264,7 +305,7 @@ func plainError(err error) error {
 	if !ok {
 		return err
 	}
-	message := f.Message
+	message := clip(f.Message, MaxExpressionBytes) // it may quote a value
 	for _, slip := range slips {
 		if strings.HasPrefix(message, slip.says) {
 			message += ": " + slip.cure
@@ -286,6 +327,7 @@ var slips = []struct{ says, cure string }{
 	{`unexpected token Identifier("NOT")`, "write it in small letters"},
 	{`unexpected token Identifier("IN")`, "write it in small letters"},
 	{`unexpected token Identifier("like")`, "there are contains, startsWith, endsWith and matches"},
+	{"invalid char escape", doubleBackslash},
 	{"unrecognized character: U+201", "type straight quotation marks"},
 	{"invalid operation: not (mismatched", "put what it denies in brackets, not (...)"},
 	{"invalid operation: ! (mismatched", "put what it denies in brackets, !(...)"},
@@ -293,9 +335,10 @@ var slips = []struct{ says, cure string }{
 
 // runner is what one evaluation needs, kept for the next.
 type runner struct {
-	vm    vm.VM
-	env   mappingFields
-	entry entryMappingFields // in place of env for events
+	vm     vm.VM
+	budget budget
+	env    mappingFields
+	entry  entryMappingFields // in place of env for events
 	// filter and mapping are what expressions see of these.
 	filter, mapping any
 }
@@ -335,9 +378,19 @@ func (r *runner) load(a *alert.Alert, host, group string) {
 	}
 }
 
+// run evaluates an expression with a new budget.
+func (r *runner) run(x *expression, env any) (any, error) {
+	r.budget = budget{operands: r.budget.operands[:0]}
+	r.env.budget, r.entry.budget = &r.budget, &r.budget
+	out, err := r.vm.Run(x.program, env)
+	clear(r.vm.Variables) // they may be large
+	clear(r.budget.operands)
+	return out, err
+}
+
 // wants evaluates a filter.
 func (r *runner) wants(x *expression) (bool, error) {
-	out, err := r.vm.Run(x.program, r.filter)
+	out, err := r.run(x, r.filter)
 	if err != nil {
 		return false, plainError(err)
 	}
@@ -350,9 +403,15 @@ func (r *runner) wants(x *expression) (bool, error) {
 
 // value evaluates a mapping.
 func (r *runner) value(x *expression) (any, error) {
-	out, err := r.vm.Run(x.program, r.mapping)
+	out, err := r.run(x, r.mapping)
 	if err != nil {
 		return nil, plainError(err)
+	}
+	if !resultFits(out, r.mapping) {
+		return nil, errMemory
+	}
+	if s, is := out.(string); is && r.budget.created > maxResultBytes {
+		return strings.Clone(s), nil // a slice of a large text would keep all of it in memory
 	}
 	return out, nil
 }

@@ -20,6 +20,9 @@ func (n *Normaliser) Remarks() []Remark {
 		for _, d := range x.doubts {
 			all = append(all, Remark{key, d.Error(), true})
 		}
+		for _, w := range x.warnings {
+			all = append(all, Remark{Key: key, Text: w})
+		}
 	}
 	if n.filter != nil {
 		doubts("Filter", n.filter)

@@ -1,0 +1,59 @@
+package normalise
+
+import (
+	"reflect"
+
+	"github.com/expr-lang/expr/ast"
+)
+
+// walk visits the nodes of a syntax tree, children first. A node with several parents, such as a in "a ?: b", is visited for each.
+func walk(root *ast.Node, visit visitor) { ast.Walk(root, visit) }
+
+type visitor func(*ast.Node)
+
+// Visit implements ast.Visitor.
+func (v visitor) Visit(node *ast.Node) {
+	if x, is := (*node).(*ast.BuiltinNode); is { // ast.Walk leaves out a map() that the optimizer has merged into a filter()
+		ast.Walk(&x.Map, v)
+	}
+	v(node)
+}
+
+// call makes a node that calls fn, with the type and location of the node that it replaces. Unlike an expr.Function, fn cannot be
+// named in settings, and is called without allocations if its type is one of vm.FuncTypes.
+func call(replaced ast.Node, fn any, arguments ...ast.Node) ast.Node {
+	c := &ast.CallNode{Callee: &ast.ConstantNode{Value: fn}, Arguments: arguments}
+	c.Callee.SetType(reflect.TypeOf(fn))
+	c.SetNature(*replaced.Nature())
+	c.SetLocation(replaced.Location())
+	return c
+}
+
+// loopBody is what a function such as any() evaluates for each element; nil for other functions.
+func loopBody(x *ast.BuiltinNode) *ast.Node {
+	for _, argument := range x.Arguments {
+		if p, is := argument.(*ast.PredicateNode); is {
+			return &p.Node
+		}
+	}
+	return nil
+}
+
+// isScalar reports whether the node's type is a number or a boolean.
+func isScalar(n ast.Node) bool { return n.Type().Kind() <= reflect.Float64 }
+
+func isLiteral(n ast.Node) bool {
+	switch n.(type) {
+	case *ast.StringNode, *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode, *ast.NilNode:
+		return true
+	}
+	return false
+}
+
+func pointersTo(nodes []ast.Node) []*ast.Node {
+	all := make([]*ast.Node, len(nodes))
+	for i := range nodes {
+		all[i] = &nodes[i]
+	}
+	return all
+}
