@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -136,6 +137,17 @@ func TestFullDisk(t *testing.T) {
 	if code != 1 || !strings.Contains(log, "no space") {
 		t.Errorf("exit code %d, and the end of the log is\n%s\nwant 1 and the reason", code, lastLines(log, 8))
 	}
+	alarms := func() (severities []int) {
+		for _, e := range p.lam.Received() {
+			if strings.Contains(e.ExternalID, "::stopped-") {
+				severities = append(severities, e.Severity)
+			}
+		}
+		return severities
+	}
+	if got := alarms(); !slices.Equal(got, []int{5}) {
+		t.Errorf("before the node ended the LAM got %v, want one alarm", got)
+	}
 	node.start()
 	code, log = node.exit(20 * time.Second)
 	if code != 1 || !strings.Contains(log, "disk") && !strings.Contains(log, "space") {
@@ -146,6 +158,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	node.start()
 	p.awaitAll(60 * time.Second)
+	await(t, "the alarm is cleared", time.Minute, func() bool { return slices.Equal(alarms(), []int{5, 0}) })
 }
 
 // fill writes until the file system takes no more.

@@ -136,6 +136,9 @@ func (p *plant) deliveries(since time.Time, by *process) []delivery {
 		if e.At.Before(since) || len(all) > 0 && all[len(all)-1].request == e.Request {
 			continue
 		}
+		if strings.Contains(e.ExternalID, "::stopped-") { // a follower sends this, too
+			continue
+		}
 		m := publisherIn.FindSubmatch(e.Body)
 		if m != nil && (by == nil || string(m[1]) == by.id) {
 			all = append(all, delivery{string(m[1]), e.Request, e.At})

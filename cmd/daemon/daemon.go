@@ -98,6 +98,8 @@ type node struct {
 	past     *history.Book // how each minute went
 	pastShown
 
+	stopAlarms *stopAlarms
+
 	mu   sync.Mutex // guards what follows
 	feed *feed      // of the last term here, or the present one; nil before
 	file localFile
@@ -139,6 +141,7 @@ func (n *node) assemble(c coordination) {
 	n.errands = &operator.Errands{
 		Cluster: n.cluster(), Running: n.delivery.hold, TrySCOM: n.trySCOM, Trial: n.trial, NextTries: func() []v1.NextTry { return n.status().NextTries },
 	}
+	n.stopAlarms = newStopAlarms(n)
 	close(n.up)
 }
 
@@ -210,12 +213,14 @@ func (n *node) serve(ctx context.Context, server *http.Server, ln net.Listener) 
 	for _, chore := range []func(context.Context){n.seed, n.watch, n.failover.Run, newNoLeader(n).run, n.record.Run, n.copyRecords, n.past.Run, n.copyPast, n.hearLeader, n.watchCertificates} {
 		wg.Go(func() { chore(life) })
 	}
+	wg.Go(func() { n.stopAlarms.run(life) })
 
 	n.opts.Supervisor.Ready()
 	var fault error
 	select {
 	case <-ctx.Done():
 	case fault = <-faults:
+		n.stopAlarms.ending(life, fault)
 		n.log.Error("this node cannot go on", "reason", fault, "fatal", true)
 	}
 	n.stop(leave, left)

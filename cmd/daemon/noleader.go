@@ -20,7 +20,6 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/record"
 	"scomconnector/publisher"
 )
@@ -206,42 +205,10 @@ func (a *noLeader) post(ctx context.Context, cfg *settings.Cluster, to []setting
 }
 
 func (a *noLeader) tryPost(ctx context.Context, cfg *settings.Cluster, d settings.Destination, severity int, text string) error {
-	own := normalise.Config{
-		ManagementGroup: a.group(), Cluster: a.told.Cluster, Node: a.opts.Node.NodeID,
-		ConnectorAddress: a.opts.Node.AdvertiseUrl, Shape: d.Shape(),
-	}
-	if own.Shape == normalise.Listed {
-		own.Mapping = d.Mapping
-	}
-	encoder, err := normalise.Compile(own)
-	if err != nil {
-		return err
-	}
-	body, err := encoder.AppendOwn(nil, alert.Own{Kind: noLeaderKind, Class: "connector", Severity: severity, Description: text, At: time.Now().UTC()})
-	if err != nil {
-		return err
-	}
-	c, err := cfg.ReadablePublisher(d)
-	if err != nil && len(c.LAMs) == 0 {
-		return err
-	}
-	c.Dial = a.opts.Dial
-	dest, err := publisher.New(c, a.log, a.publishing)
-	if err != nil {
-		return err
-	}
-	defer dest.Close()
 	ctx, cancel := context.WithTimeout(ctx, noLeaderPost)
 	defer cancel()
-	got := dest.Publish(ctx, []alert.Event{{Kind: noLeaderKind, Body: body, Precaution: severity == 0}})
-	switch {
-	case len(got.Refusals) > 0:
-		r := got.Refusals[0]
-		return fmt.Errorf("%s refuses it with %d (%s)", r.LAM, r.Status, r.Answer)
-	case got.Err != nil:
-		return got.Err
-	}
-	return nil
+	from := ownSender{opts: a.opts, publishing: a.publishing, log: a.log, group: a.group(), cluster: a.told.Cluster, node: a.opts.Node.NodeID}
+	return from.send(ctx, cfg, d, alert.Own{Kind: noLeaderKind, Class: "connector", Severity: severity, Description: text, At: time.Now().UTC()})
 }
 
 // text says what is wrong and what to do.

@@ -25,6 +25,7 @@ const (
 	askRecord       = "record"       // what have you noted of alerts since then?
 	askShown        = "shown"        // does SCOM show this alert?
 	askPast         = "history"      // how did your minutes go since then?
+	askClearStop    = "clear-stop"   // clear my alarm that I have stopped, once a leader works
 )
 
 // question is one request between daemons, as JSON. Nodes may run two versions: one that does not know a question says so.
@@ -34,6 +35,7 @@ type question struct {
 	Trace    *v1.TraceQuery `json:"trace,omitempty"`
 	After    uint64         `json:"after,omitempty"` // number of an entry of the record, or a minute since 1970
 	Now      bool           `json:"now,omitempty"`   // SCOM is to be asked, however lately it was
+	Stopped  stopAlarm      `json:"stopped,omitzero"`
 	operator.Errand
 }
 
@@ -88,6 +90,9 @@ func (n *node) serveAsk(ctx context.Context, _ string, request []byte) ([]byte, 
 		return json.Marshal(n.shareRecord(q.After))
 	case askPast:
 		return json.Marshal(n.past.After(uint32(q.After))) //nolint:gosec // a minute
+	case askClearStop:
+		n.stopAlarms.add(q.Stopped)
+		return json.Marshal(true)
 	case askShown:
 		return json.Marshal(n.shown.ask(ctx, n, q.Key, q.Now))
 	}

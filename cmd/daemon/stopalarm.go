@@ -1,0 +1,259 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+)
+
+const (
+	// stopPostTime and stopTellTime bound how long the alarm delays the end of the process.
+	stopPostTime = 5 * time.Second
+	stopTellTime = time.Second
+	// stopStuck is how long the store may have failed before the alarm is raised although the node has not ended.
+	stopStuck = 20 * time.Second
+	// stopClearTime bounds the post of a clear, stopClearRetry is the pause after one that failed.
+	stopClearTime  = 15 * time.Second
+	stopClearRetry = 30 * time.Second
+	// stopLoop: a node that fails again within this time is in a loop of restarts.
+	stopLoop = 15 * time.Minute
+)
+
+// stopAlarm identifies the alarm that a node has stopped. Both fields are part of its signature.
+type stopAlarm struct {
+	Cluster string `json:"cluster"` // empty: saved before the settings were known; the current name applies
+	Node    string `json:"node"`
+}
+
+// stopAlarms raises an alarm when this node cannot go on, and clears such alarms once a leader works.
+//
+// A failed disk cannot record that the alarm was raised. So the alarm is on disk as possibly open while the node runs, and only a
+// planned stop removes it: a crash costs a needless clear. The other nodes are told too, since this one may never return.
+type stopAlarms struct {
+	node *node
+
+	mu        sync.Mutex // guards what follows; never held during I/O
+	own       stopAlarm  // what this node would raise
+	open      map[stopAlarm]*clearing
+	failed    bool      // this node is ending by a fault
+	recovered time.Time // when this node started after an unplanned end
+}
+
+// clearing is the progress of an alarm's clear. Only the goroutine of run uses it.
+type clearing struct {
+	done  []string // destinations
+	tried time.Time
+}
+
+func newStopAlarms(n *node) *stopAlarms {
+	return &stopAlarms{node: n, own: stopAlarm{Node: n.opts.Node.NodeID}, open: map[stopAlarm]*clearing{}}
+}
+
+// run keeps the file up to date and clears alarms until ctx ends.
+func (s *stopAlarms) run(ctx context.Context) {
+	n := s.node
+	if n.opts.Node.Role == cluster.Witness {
+		return // it has no destinations
+	}
+	file := openStopFile(n.opts)
+	for _, a := range file.saved {
+		s.add(a)
+		if a.Node == n.opts.Node.NodeID {
+			s.mu.Lock()
+			s.recovered = time.Now()
+			s.mu.Unlock()
+		}
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { s.watchStore(ctx) })
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		s.prepare(file)
+		select {
+		case <-ctx.Done():
+			file.save(s.possiblyOpen())
+			return
+		case <-tick.C:
+			s.clear(ctx)
+		}
+	}
+}
+
+// prepare saves this node's alarm under the cluster's current name. A name is used only once it is on disk, where the clear finds it.
+func (s *stopAlarms) prepare(file *stopFile) {
+	own := stopAlarm{Node: s.node.opts.Node.NodeID}
+	if cfg, err := s.node.settings.now(); err == nil {
+		own.Cluster = s.clusterName(cfg)
+	}
+	if file.save(append(s.possiblyOpen(), own)) {
+		s.mu.Lock()
+		s.own = own
+		s.mu.Unlock()
+	}
+}
+
+func (s *stopAlarms) clusterName(cfg *settings.Cluster) string {
+	return cfg.ClusterName(s.node.live.ManagementGroup(), s.node.opts.Node.Primary())
+}
+
+// add remembers an alarm that may be open.
+func (s *stopAlarms) add(a stopAlarm) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.open[a] = &clearing{}
+}
+
+// possiblyOpen is what the next process has to clear.
+func (s *stopAlarms) possiblyOpen() []stopAlarm {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.open))
+}
+
+// watchStore raises the alarm for a node that cannot even end, because its log is on the disk that hangs.
+func (s *stopAlarms) watchStore(ctx context.Context) {
+	const every = 5 * time.Second
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	var failing time.Duration
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		fault := s.node.coord.Health().StoreFault
+		if fault == "" || s.anotherLeads() {
+			failing = 0
+		} else if failing += every; failing == stopStuck {
+			s.raise(ctx, fault)
+		}
+	}
+}
+
+func (s *stopAlarms) anotherLeads() bool {
+	v := s.node.coord.View()
+	return health.Working(v) && v.Leader != v.NodeID
+}
+
+// ending raises the alarm of a node that ends by this fault.
+func (s *stopAlarms) ending(ctx context.Context, fault error) {
+	s.mu.Lock()
+	s.failed = true
+	looping := time.Since(s.recovered) < stopLoop
+	s.mu.Unlock()
+	// Neither stops delivery, and both would page somebody at each restart.
+	if looping && s.anotherLeads() || errors.Is(fault, state.ErrUnknownCommand) {
+		return
+	}
+	s.raise(ctx, fault.Error())
+}
+
+// raise posts the alarm, and then asks the other nodes to clear it. It logs last, since the log may hang.
+func (s *stopAlarms) raise(ctx context.Context, reason string) {
+	n := s.node
+	s.mu.Lock()
+	own := s.own
+	s.mu.Unlock()
+	if n.opts.Node.Role == cluster.Witness {
+		return
+	}
+	s.add(own)
+	text := fmt.Sprintf("Node %s of the connector has stopped: %s. Alerts wait in SCOM until a node leads again. "+
+		"Check the disk that holds its DataDir, then start it.", own.Node, reason)
+	_, err := s.post(ctx, stopPostTime, own, 5, text, nil)
+	ctx, cancel := context.WithTimeout(ctx, stopTellTime)
+	defer cancel()
+	for _, m := range n.opts.Node.Members {
+		if m.NodeID != own.Node && m.Role != cluster.Witness {
+			_, _ = ask[bool](ctx, n, m.NodeID, question{Ask: askClearStop, Stopped: own}) // failing that, this node clears it when it is back
+		}
+	}
+	if err != nil {
+		n.log.Warn("the alarm that this node stops did not reach every destination", "error", err)
+	}
+}
+
+// clear posts the clears that are due.
+func (s *stopAlarms) clear(ctx context.Context) {
+	n := s.node
+	s.mu.Lock()
+	open, failed := maps.Clone(s.open), s.failed
+	s.mu.Unlock()
+	for a, progress := range open {
+		v := n.coord.View()
+		// A node that has just stopped is still named as the leader for a while.
+		works := health.Working(v) && (v.Leading || v.Leader != a.Node && v.Leader != v.NodeID) && n.coord.Health().StoreFault == ""
+		if failed || !works || time.Since(progress.tried) < stopClearRetry {
+			continue
+		}
+		text := fmt.Sprintf("The connector works after an unplanned stop of node %s: %s leads.", a.Node, v.Leader)
+		took, err := s.post(ctx, stopClearTime, a, 0, text, progress.done)
+		if err != nil && progress.tried.IsZero() && ctx.Err() == nil {
+			n.log.Warn("the alarm that a node has stopped is not cleared everywhere; trying again", "node", a.Node, "error", err)
+		}
+		progress.done, progress.tried = append(progress.done, took...), time.Now()
+		s.mu.Lock()
+		if err == nil && s.open[a] == progress { // otherwise it was raised again meanwhile
+			delete(s.open, a)
+		}
+		s.mu.Unlock()
+	}
+}
+
+// post sends the alarm to all destinations that take own events, except those that are done, and returns those that took it. It does
+// not wait for its goroutines beyond the limit: they read secrets, perhaps from the disk that hangs.
+func (s *stopAlarms) post(ctx context.Context, limit time.Duration, a stopAlarm, severity int, text string, done []string) (took []string, err error) {
+	n := s.node
+	cfg, err := n.settings.now()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	from := ownSender{
+		opts: n.opts, publishing: n.publishing, log: hclog.NewNullLogger(),
+		group: n.live.ManagementGroup(), cluster: cmp.Or(a.Cluster, s.clusterName(cfg)), node: a.Node,
+	}
+	event := alert.Own{Kind: "stopped-" + a.Node, Class: "connector", Severity: severity, Description: text, At: time.Now().UTC()}
+	type result struct {
+		destination string
+		err         error
+	}
+	all := cfg.AllDestinations()
+	results, posts := make(chan result, len(all)), 0
+	for _, d := range all {
+		if d.TakesOwn() && !slices.Contains(done, d.Name) {
+			posts++
+			go func() { results <- result{d.Name, from.send(ctx, cfg, d, event)} }()
+		}
+	}
+	for range posts {
+		select {
+		case <-ctx.Done():
+			return took, errors.Join(err, ctx.Err())
+		case r := <-results:
+			if r.err != nil {
+				err = errors.Join(err, fmt.Errorf("destination %s: %w", r.destination, r.err))
+				continue
+			}
+			took = append(took, r.destination)
+		}
+	}
+	return took, err
+}

@@ -1,0 +1,94 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/publisher/publishertest"
+)
+
+func runStopAlarms(n *node, dir string) (end func()) {
+	n.opts.Node.DataDir = dir
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() { defer close(done); n.stopAlarms.run(ctx) }()
+	pass(time.Minute)
+	return func() { cancel(); <-done }
+}
+
+func TestTheStopAlarmIsClearedThoughTheDiskCouldNotRecordIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wire, lam, dir, unchanged := newPipes(), publishertest.New(publishertest.Options{}), t.TempDir(), t.TempDir()
+		lam.Serve(wire)
+		defer lam.Close()
+		f := newFakeCluster(t, 3, "primary", "primary").seeded("")
+		want := func(when string, severities ...int) {
+			t.Helper()
+			if got, ids := alarmsAt(lam); !slices.Equal(got, severities) || len(ids) > 1 {
+				t.Fatalf("%s: got %v of %q, want %v of one alarm", when, got, ids, severities)
+			}
+		}
+		n := nodeOf(f, wire.dial)
+		end := runStopAlarms(n, dir)
+		if err := os.CopyFS(unchanged, os.DirFS(dir)); err != nil {
+			t.Fatal(err)
+		}
+		n.stopAlarms.ending(t.Context(), errors.New("input/output error"))
+		end()
+		want("at the end", 5)
+
+		f.lead("", "")
+		runStopAlarms(nodeOf(f, wire.dial), unchanged)()
+		want("without a leader", 5)
+
+		f.lead("primary", cluster.CauseElected)
+		lam.Set(publishertest.Faults{Status: 503})
+		end = runStopAlarms(nodeOf(f, wire.dial), unchanged)
+		lam.Set(publishertest.Faults{})
+		pass(time.Minute)
+		end()
+		want("with a leader and a LAM", 5, 0)
+
+		runStopAlarms(nodeOf(f, wire.dial), unchanged)()
+		want("after a planned stop", 5, 0)
+	})
+}
+
+type hungStore struct{ *fakeCluster }
+
+func (hungStore) Health() cluster.Health { return cluster.Health{StoreFault: "a write hangs"} }
+
+func TestANodeThatCannotEndRaisesTheStopAlarm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wire, lam := newPipes(), publishertest.New(publishertest.Options{})
+		lam.Serve(wire)
+		defer lam.Close()
+		f := newFakeCluster(t, 3, "primary", "primary").seeded("")
+		runStopAlarms(nodeIn(hungStore{f}, f.View(), wire.dial), "")()
+		if got, _ := alarmsAt(lam); !slices.Equal(got, []int{5}) {
+			t.Errorf("got %v, want one alarm", got)
+		}
+	})
+}
+
+func TestADestinationThatHangsDoesNotKeepANodeFromEnding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodeOf(newFakeCluster(t, 3, "primary", "primary").seeded(""), func(context.Context, string, string) (net.Conn, error) {
+			<-t.Context().Done()
+			return nil, net.ErrClosed
+		})
+		defer runStopAlarms(n, "")()
+		began := time.Now()
+		n.stopAlarms.ending(t.Context(), errors.New("no space left on device"))
+		if took := time.Since(began); took == 0 || took > leaveTime {
+			t.Errorf("the alarm took %v of simulated time, want at most %v", took, leaveTime)
+		}
+	})
+}

@@ -1,0 +1,89 @@
+package daemon
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster/datadir"
+)
+
+// stopFile keeps the stop alarms that may be open for the next process.
+type stopFile struct {
+	path string // empty: the node has no DataDir
+	log  hclog.Logger
+
+	writing chan struct{} // holds a token during a write, and guards what follows
+	saved   []stopAlarm
+	warned  bool
+}
+
+func openStopFile(opts Options) *stopFile {
+	f := &stopFile{log: opts.Log, writing: make(chan struct{}, 1)}
+	if opts.Memory != nil || opts.Node.DataDir == "" {
+		return f
+	}
+	f.path = filepath.Join(opts.Node.DataDir, "stopped.json")
+	text, err := os.ReadFile(f.path)
+	if err == nil {
+		err = json.Unmarshal(text, &f.saved)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		f.log.Warn("it is not known whether an alarm about a stopped node is open; if so, close it by hand", "error", err)
+	}
+	return f
+}
+
+// save writes the alarms if they have changed, and reports whether they are on disk. It waits only briefly, so that a disk that
+// hangs cannot keep the process from ending.
+func (f *stopFile) save(alarms []stopAlarm) bool {
+	select {
+	case f.writing <- struct{}{}:
+	default:
+		return false
+	}
+	slices.SortFunc(alarms, func(a, b stopAlarm) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Cluster, b.Cluster))
+	})
+	alarms = slices.Compact(alarms)
+	if f.path == "" || slices.Equal(alarms, f.saved) {
+		<-f.writing
+		return true
+	}
+	done := make(chan bool, 1)
+	go func() {
+		err := f.write(alarms)
+		if err == nil {
+			f.saved, f.warned = alarms, false
+		} else if !f.warned {
+			f.warned = true
+			f.log.Warn("alarms about stopped nodes cannot be saved; after a restart they may not be cleared", "error", err)
+		}
+		<-f.writing
+		done <- err == nil
+	}()
+	select {
+	case saved := <-done:
+		return saved
+	case <-time.After(time.Second):
+		return false
+	}
+}
+
+func (f *stopFile) write(alarms []stopAlarm) error {
+	if len(alarms) == 0 {
+		return os.RemoveAll(f.path)
+	}
+	text, err := json.Marshal(alarms)
+	if err != nil {
+		return err
+	}
+	return datadir.Replace(f.path, text)
+}
