@@ -26,6 +26,14 @@ paths:
           description: JavaScript
         "401":
           $ref: "#/components/responses/Refused"
+  /zone.js:
+    get:
+      summary: Loads the search and history pages in the browser's time zone; without it they use the node's
+      responses:
+        "200":
+          description: JavaScript
+        "401":
+          $ref: "#/components/responses/Refused"
   /settings:
     get:
       summary: A page with the settings in use, or an earlier version, passwords as references; it changes nothing
@@ -1242,7 +1250,7 @@ components:
           format: date-time
     TracedAlert:
       type: object
-      required: [alert, pipeline, fate, word, name, host, about, answer, why, do, steps]
+      required: [alert, pipeline, fate, word, name, host, about, answer, why, do, steps, delivery, latestDelivery]
       properties:
         alert:
           type: string
@@ -1270,6 +1278,31 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/TracedStep"
+        delivery:
+          type: string
+          description: >-
+            Whether the destination has accepted any version of the alert. It is delivered (the receipt is recorded), not_delivered (no
+            receipt, no unanswered request and no gap in the record) or unconfirmed (no receipt, but it may have arrived).
+        delivered:
+          $ref: "#/components/schemas/TracedVersion"
+        latest:
+          $ref: "#/components/schemas/TracedVersion"
+        latestDelivery:
+          type: string
+          description: As delivery, for the version in latest
+        removed:
+          type: boolean
+          description: The destination is no longer in the settings
+    TracedVersion:
+      type: object
+      description: One state of an alert. delivered is the newest with a receipt, latest the newest that is known.
+      required: [lastModified, state]
+      properties:
+        lastModified:
+          type: string
+          format: date-time
+        state:
+          type: integer
     TracedStep:
       type: object
       required: [at, clock, text]

@@ -16,9 +16,11 @@ func (s *server) statusPage(w http.ResponseWriter, r *http.Request) {
 	showPage(w, http.StatusOK, text, err)
 }
 
-func pageScript(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
-	w.Write([]byte(page.Script))
+func script(text string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
+		w.Write([]byte(text))
+	}
 }
 
 // settingsPage shows the settings in use, or an earlier version.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 )
 
@@ -43,6 +44,7 @@ func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 	if part {
 		text, err = s.pages.PastPart(past)
 	} else {
+		w.Header().Set("Content-Security-Policy", page.LivePolicy)
 		text, err = s.pages.History(s.deps.Status(), past)
 	}
 	showPage(w, http.StatusOK, text, err)

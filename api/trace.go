@@ -87,6 +87,6 @@ func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
 		v.Outcome = &page.Outcome{Refused: true, Text: err.Error(), Next: hint}
 	}
 	text, err := s.pages.Search(v)
-	w.Header().Set("Content-Security-Policy", page.FormPolicy)
+	w.Header().Set("Content-Security-Policy", page.LivePolicy)
 	showPage(w, code, text, err)
 }

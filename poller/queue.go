@@ -95,6 +95,8 @@ type pending struct {
 	oldest alert.Millis
 	n      int    // versions of this id in flight
 	seq    uint64 // batch of the newest
+
+	subject subject // of the newest
 }
 
 func newInFlight() *inFlight {
@@ -109,13 +111,15 @@ func (f *inFlight) newest(id alert.ID) (v alert.Version, seq uint64, ok bool) {
 	return p.newest, p.seq, ok
 }
 
-func (f *inFlight) add(v alert.Version, seq uint64) {
+func (f *inFlight) add(v alert.Version, seq uint64) { f.addEvent(v, seq, subject{}) }
+
+func (f *inFlight) addEvent(v alert.Version, seq uint64, s subject) {
 	f.mu.Lock()
 	p := f.pending[v.ID]
 	if p.n == 0 {
 		p.oldest = v.LastModified
 	}
-	p.newest, p.seq = v, seq
+	p.newest, p.seq, p.subject = v, seq, s
 	p.n++
 	f.count++
 	f.pending[v.ID] = p

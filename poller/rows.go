@@ -113,7 +113,7 @@ func (r *reader) push(ctx context.Context, buf []byte, start int, a *alert.Alert
 	}
 	r.b.push(v, facts)
 	r.p.board.read.Add(1)
-	r.inFlight.add(v, r.b.seq)
+	r.inFlight.addEvent(v, r.b.seq, subjectOf(&facts))
 	r.overflow.remember(v)
 	if len(r.b.events) >= r.p.cfg.MaxBatchEvents || r.b.size() >= r.p.cfg.MaxBatchBytes {
 		if !r.handOver(ctx, nil) {
@@ -132,6 +132,8 @@ func (r *reader) acquire(ctx context.Context) error {
 	select {
 	case r.b = <-r.queue.free:
 	default:
+		r.p.board.queueFull.Store(true)
+		defer r.p.board.queueFull.Store(false)
 		began := time.Now()
 		defer func() { r.blocked += time.Since(began) }()
 		if err := r.await(ctx, began); err != nil {
@@ -169,6 +171,8 @@ func (r *reader) await(ctx context.Context, began time.Time) error {
 // awaitSender waits until the sender has finished everything that was read, so that the next read
 // can go on for longer than a batch.
 func (r *reader) awaitSender(ctx context.Context) {
+	r.p.board.queueFull.Store(true)
+	defer r.p.board.queueFull.Store(false)
 	var idle []*batch
 	if r.b != nil {
 		idle, r.b = append(idle, r.b), nil

@@ -117,6 +117,8 @@ type Flow struct {
 
 // board holds what Status shows.
 type board struct {
+	queueFull atomic.Bool // the reader waits for the sender, so more changes wait than are counted
+
 	mu       sync.Mutex
 	status   Status // without what Status computes
 	inFlight *inFlight
@@ -312,7 +314,7 @@ func (p *Pipeline) Status() Status {
 	b.showOutage(&s, p.cfg, time.Now())
 	f, c, behind, unrecorded := b.inFlight, b.clock, b.behind, b.errors[errorOfLedger]
 	limit := b.limit
-	s.MoreWaiting = !b.readOnce || behind != 0 || !s.LAMAwaySince.IsZero() || s.Blocked != ""
+	s.MoreWaiting = b.queueFull.Load() || !b.readOnce || behind != 0 || !s.LAMAwaySince.IsZero() || s.Blocked != ""
 	b.mu.Unlock()
 
 	s.Name, s.Stream = p.cfg.Name, p.cfg.Stream

@@ -28,6 +28,7 @@ type attempt struct {
 	limited   *fault          // the last LAM that answered 429; it is sent nothing more
 	ambiguous bool            // see alert.Away
 	unproven  []alert.Refusal // its Suspects
+	doubtful  []int           // see alert.Delivery.Unconfirmed
 }
 
 // fault is why one LAM did not take everything.
@@ -177,7 +178,7 @@ func (a *attempt) fail(ctx context.Context, l *lam, out outcome) {
 }
 
 func (a *attempt) delivery(ctx context.Context) alert.Delivery {
-	out := alert.Delivery{Verdicts: a.verdicts}
+	out := alert.Delivery{Unconfirmed: a.doubtful, Verdicts: a.verdicts}
 	if a.user != nil {
 		out.LAM = a.user.name
 	}
@@ -267,6 +268,9 @@ func (a *attempt) size(piece []int) int { return a.d.form.size(a.batch, piece) }
 // post sends one piece, counts it, and records what was accepted.
 func (a *attempt) post(ctx context.Context, l *lam, piece []int, deadline time.Duration) outcome {
 	out := a.send(ctx, l, a.batch, piece, deadline)
+	if out.unconfirmed() {
+		a.doubtful = append(a.doubtful, piece...)
+	}
 	if out.class == accepted {
 		a.accept(l, piece)
 	} else if len(piece) == 1 && a.decide(l, piece[0], out) {

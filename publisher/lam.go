@@ -139,8 +139,10 @@ func (l *lam) post(ctx context.Context, f *form, batch []alert.Event, pick []int
 	markUnanswered(batch, pick, out)
 	if again && ctx.Err() == nil {
 		l.transport.CloseIdleConnections()
+		first := out
 		out, _ = l.once(ctx, f, batch, pick, deadline)
 		markUnanswered(batch, pick, out)
+		out.repeated = first.unconfirmed()
 	}
 	out.took = time.Since(start)
 	return out

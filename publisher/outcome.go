@@ -75,6 +75,8 @@ type outcome struct {
 	plain  bool   // it is neither that, nor JSON, nor empty
 	denial string // see Answer.Denial
 
+	repeated bool // the request was sent twice, and the first one is unconfirmed
+
 	answer string // the answer, at most maxQuote bytes, without secrets
 	err    error  // the cause, if there was no answer
 

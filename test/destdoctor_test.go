@@ -55,14 +55,14 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 	id := p.group.Raise(scomtest.Alert{Name: "disk full", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
 	await(t, "all have it", time.Minute, func() bool { return apex.IDs() == 1 && azure.IDs() == 1 && p.lam.IDs() == 1 })
 	says(0, "doctor --probe-lam", "ok destination incidents event: it took an event marked as a test", "ok destination azure log-on: it takes requests: address, log-on and rights are in order")
-	recorded := func(text string) {
+	recorded := func(text, want string) {
 		t.Helper()
 		await(t, "the record has "+text, time.Minute, func() bool { // it is written a moment later
 			_, out := scomconnector(t, nil, "trace", text, "--node", filepath.Join(node.dir, "node.json"))
-			return strings.Contains(out, "1 alert with")
+			return strings.Contains(out, want)
 		})
 	}
-	recorded(id)
+	recorded(id, "All destinations were")
 	says(0, "trace "+id, "All destinations were told of it.", "Moogsoft has had it since", "Destination incidents has had it since", "Destination azure has had it since")
 
 	apex.Set(publishertest.Faults{Status: 503})
@@ -73,8 +73,8 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 		return strings.Count(out, "waiting for the destination") == 2
 	})
 	says(1, "doctor", "fail destination azure log-on: refuses access: the role is missing", `do: give the application the role "Monitoring Metrics Publisher"`)
-	recorded("sql08")
-	says(0, "trace sql08", "has taken nothing since", "Moogsoft has had it since")
+	recorded("sql08", "Moogsoft has had it")
+	says(0, "trace sql08", "has confirmed nothing since", "Moogsoft has had it since")
 	if _, out := scomconnector(t, nil, "trace", "sql08", "--node", filepath.Join(node.dir, "node.json")); strings.Contains(out, "No LAM") {
 		t.Errorf("the LAM has it:\n%s", out)
 	}

@@ -209,7 +209,9 @@ func (w *world) checkFrozenHistory() {
 	if want := [][3]int{{14, 2, 0}, {1, 2, 1}}; !slices.Equal(got, want) || !h.Since.Equal(frozenMinute(0)) {
 		w.t.Errorf("delivered, held back and late in each quarter of an hour since %v: got %v, want %v", h.Since, got, want)
 	}
-	if !slices.ContainsFunc(h.Faults, func(f v1.HistoryFault) bool { return f.Level == v1.Stopped && f.From.Equal(frozenMinute(16)) && f.Late == 1 }) {
+	if !slices.ContainsFunc(h.Faults, func(f v1.HistoryFault) bool {
+		return f.Level == v1.Stopped && f.From.Equal(frozenMinute(16)) && f.Late == 1
+	}) {
 		w.t.Errorf("got the faults %+v, want the outage from minute 16 on", h.Faults)
 	}
 }

@@ -43,7 +43,7 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 					b.load(address, width)
 				}
 				var harm []string
-				b.ask(`[...document.querySelectorAll("script:not([src='/page.js']), img, iframe, [onerror], [onclick], [style], a[href^='javascript']")].map(e => e.outerHTML)`, &harm)
+				b.ask(`[...document.querySelectorAll("script:not([src='/page.js'], [src='/zone.js']), img, iframe, [onerror], [onclick], [style], a[href^='javascript']")].map(e => e.outerHTML)`, &harm)
 				var over int
 				b.ask("document.documentElement.scrollWidth - document.documentElement.clientWidth", &over)
 				if len(harm) > 0 || over > 0 {
@@ -71,4 +71,12 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 	if _, came := p.lam.Latest(id); !came {
 		t.Error("the LAM does not have it")
 	}
+
+	// Pages that are opened directly use the browser's zone, as the status page does. This one has no summer time.
+	b.call("Emulation.setTimezoneOverride", object{"timezoneId": "Pacific/Marquesas"}, nil)
+	typed := time.Now().In(time.FixedZone("", -570*60)).Format("3:04 PM")
+	b.load(node.url+"/alerts?q="+url.QueryEscape("sql07* "+typed), 1280)
+	b.sees("the alert is found by its local time", time.Minute, `!!document.querySelector(".fate.delivered, .fate.late")`)
+	b.load(node.url+"/history", 1280)
+	b.sees("the history is in that zone", time.Minute, `document.querySelector("#past")?.dataset.offset === "-570"`)
 }

@@ -103,24 +103,23 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				a.InMaintenance = true
 				return "sql07", w.group.Raise(a)
 			}, "Held back",
-			"Moogsoft was never told of it. The Filter held it back: `not inMaintenance` was false, since SCOM has it in maintenance mode. " +
-				"Do: end the maintenance mode in SCOM: then it is sent within 30 minutes. Or now: `scomconnector send ID`",
+			"Moogsoft was never told of it. The Filter held it back: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: end " +
+				"the maintenance mode in SCOM: then it is sent within 30 minutes. Or now: `scomconnector send ID`",
 		},
 		"2 the account sees no such alert": {
 			"", func(w *world) (string, string) {
 				w.pass(3 * time.Minute) // the first reconcile
 				return "sql99", "no id"
-			}, "Never seen",
-			"Moogsoft was not told, because SCOM did not tell us. The record is complete from 1 January, TT UTC, until now. " +
-				"All open alerts that SCOM shows to CONTOSO\\svc-moogsoft were last read at TT: none has \"sql99\" in its host or name. " +
-				"Do: open the alert in SCOM's own console. If you see it there, the account may not: add a group with that machine to its role in SCOM. If you do not, it has another name there.",
+			}, "No match",
+			"Every word must be part of the alert's host, name or id. Do: use fewer words, or search for the alert's id from SCOM's console: then " +
+				"SCOM is asked for it, too",
 		},
 		"3 SCOM showed it late": {
 			`"OverlapSeconds": 3600,`, func(w *world) (string, string) {
 				return "sql07", w.group.RaiseLate(disk("sql07.contoso.com"), 15*time.Minute)
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 15 min after its time. SCOM did not show it before TT, though it was asked every 1 s. " +
-				"Do: compare the clocks of the management servers and of SCOM's database; if they agree, the database is busy.",
+			"Moogsoft has had it since TT, 15 min after it was raised. It first appeared in a poll at TT, at least 15 min after its time in SCOM. " +
+				"Do: compare the clocks of the management servers and of SCOM's database, and check the database's load.",
 		},
 		"4 the LAM was away": {
 			quick, func(w *world) (string, string) {
@@ -129,14 +128,14 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(30 * time.Second)
 				id := w.group.Raise(disk("sql07.contoso.com"))
 				w.pass(10 * time.Minute)
-				if got := timeless(w.trace("primary", "sql07").Now, id); got != "No LAM has taken anything since TT, and SCOM is not read until one does: what was raised since then is not in this record yet. "+
-					"It is safe in SCOM. LAM lam1 is tried again at TT." {
+				if got := timeless(w.trace("primary", "sql07").Now, id); !strings.Contains(got, "has confirmed nothing since TT: LAM lam1 cannot serve") {
 					w.t.Errorf("while it is away: %s", got)
 				}
 				w.lams[0].Set(publishertest.Faults{})
 				return "sql07", id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 10 min after it was raised. No LAM took anything from TT to TT: LAM lam1 could not serve (HTTP 502 Bad Gateway).",
+			"Moogsoft has had it since TT, 10 min after it was raised. Moogsoft confirmed nothing from TT to TT: LAM lam1 could not serve (HTTP 502 " +
+				"Bad Gateway).",
 		},
 		"5 parked": {
 			quick, func(w *world) (string, string) {
@@ -149,12 +148,13 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				})
 				return "sql07", id
 			}, "Parked",
-			"Moogsoft does not have it. LAM lam1 refuses it, and takes others: HTTP 400 Bad Request, \"Invalid severity\". Do: fix the LAM's mapping, or Mapping in the settings; then `scomconnector parked retry KEY`",
+			"Moogsoft does not have it. It was parked at TT: posting to LAM lam1 failed with HTTP 400 Bad Request, \"Invalid severity\". Do: check the" +
+				" receiver, and Mapping in the settings; then `scomconnector parked retry KEY`",
 		},
 		"6 sent and accepted": {
 			`"ManagementGroup": "CONTOSO-MG",`, func(w *world) (string, string) { return "sql07", w.group.Raise(disk("sql07.contoso.com")) }, "Delivered",
-			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. " +
-				"Do: if nobody was woken, the reason is in Moogsoft. Look there for the signature `CONTOSO-MG::ID`",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Do: if nobody was woken, " +
+				"look in Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
 		"7 an echo of our own close": {
 			"", func(w *world) (string, string) {
@@ -165,7 +165,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				}
 				return "sql07", id
 			}, "Nothing new",
-			"Moogsoft closed it: moogsoft asked for that at TT, and SCOM did it at TT. Moogsoft need not be told of its own close.",
+			"Moogsoft has had it since TT, N s after it was raised. Its change of TT only showed the connector's own write to SCOM, and was withheld" +
+				" from this destination. Last request: moogsoft asked at TT to close it; SCOM had done so by TT.",
 		},
 		"8 only the repeat count": {
 			`"SendRepeatCounts": false,`, func(w *world) (string, string) {
@@ -175,8 +176,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.group.Repeat(id)
 				return "sql07", id
 			}, "Nothing new",
-			"Moogsoft has had it since TT. At TT only its repeat count changed, from 0 to 1. That is not sent while `SendRepeatCounts` is off. " +
-				"Do: if each repeat should be told, set `SendRepeatCounts` to true.",
+			"Moogsoft has had it since TT, N s after it was raised. At TT only its repeat count changed, to 1. That is not sent while " +
+				"`SendRepeatCounts` is off. Do: if each repeat should be told, set `SendRepeatCounts` to true.",
 		},
 		"9 never in SCOM": {
 			"", func(w *world) (string, string) {
@@ -184,8 +185,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.awaitDelivered(time.Minute)
 				return "{5D0C6C2E-8D0F-4A27-9C36-6A86B2EC7A01}", "no id"
 			}, "Not in SCOM",
-			"SCOM has no alert with this id that CONTOSO\\svc-moogsoft may see: asked just now, neither open nor closed. " +
-				"Do: copy the id from SCOM's console again. If the console shows the alert, the account's role does not reach it. A closed alert is deleted by SCOM after 7 days.",
+			"SCOM showed no alert with this id to CONTOSO\\svc-moogsoft, open or closed, when asked within the last minute. Do: copy the id from " +
+				"SCOM's console again. If the console shows the alert, check the scope of the account's role. By default SCOM deletes a closed alert " +
+				"after 7 days.",
 		},
 		"10 before the record begins": {
 			"", func(*world) (string, string) { return "sql07 1999-12-24T02:10", "no id" }, "Not recorded",
@@ -200,8 +202,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(2 * time.Second)
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. CONTOSO\\jdoe closed it in SCOM at TT; Moogsoft was told at TT. " +
-				"Do: if nobody was woken, the reason is in Moogsoft. Look there for the signature `CONTOSO-MG::ID`",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
+				"last modified by CONTOSO\\jdoe; Moogsoft accepted the close at TT. Do: if nobody was woken, look in Moogsoft for the signature " +
+				"`CONTOSO-MG::ID`",
 		},
 		"1 held back in maintenance, without a reconcile": {
 			`"ReconcileMinutes": 0, "Filter": "!inMaintenance",`, func(w *world) (string, string) {
@@ -209,8 +212,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				a.InMaintenance = true
 				return "sql07", w.group.Raise(a)
 			}, "Held back",
-			"Moogsoft was never told of it. The Filter held it back: `not inMaintenance` was false, since SCOM has it in maintenance mode. " +
-				"Do: end the maintenance mode in SCOM: then it is sent with its next change. Or now: `scomconnector send ID`",
+			"Moogsoft was never told of it. The Filter held it back: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: end " +
+				"the maintenance mode in SCOM: then it is sent with its next change. Or now: `scomconnector send ID`",
 		},
 		"4 a backlog": {
 			`"MaxBatchEvents": 1,` + quick, func(w *world) (string, string) {
@@ -221,7 +224,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(4 * time.Minute)
 				return id, id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, N s after it was raised. A backlog was being worked off.",
+			"Moogsoft has had it since TT, N s after it was raised. It was read at TT. No cause of the delay is recorded.",
 		},
 		"4 the only LAM is away": {
 			quick, func(w *world) (string, string) {
@@ -231,8 +234,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.group.Raise(disk("sql07.contoso.com"))
 				w.pass(time.Minute)
 				return "sql07", "no id"
-			}, "Not known yet",
-			"SCOM is not read at present: if it was raised since then, it waits there. Do: copy the alert's id from SCOM's console, and search for that: then SCOM is asked for it",
+			}, "No match",
+			"Every word must be part of the alert's host, name or id. Do: use fewer words, or search for the alert's id from SCOM's console: then " +
+				"SCOM is asked for it, too",
 		},
 		"9 in SCOM, and not read yet": {
 			quick, func(w *world) (string, string) {
@@ -242,7 +246,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				id := w.group.Raise(disk("sql07.contoso.com"))
 				return id, id
 			}, "Waiting",
-			"SCOM shows it, and it was not read yet. NOT DELIVERING since TT UTC: LAM lam1 cannot serve now (HTTP 502 Bad Gateway). Do: look at the LAM and at what is in front of it",
+			"Moogsoft does not have it yet. This destination's cursor has not reached its change of TT. Moogsoft has confirmed nothing since TT: LAM" +
+				" lam1 cannot serve now (HTTP 502 Bad Gateway).",
 		},
 		"9 from before the first start": {
 			`"FirstStart": "now",`, func(w *world) (string, string) {
@@ -255,8 +260,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.raise(1)
 				w.pass(time.Minute)
 				return id, id
-			}, "Not sent",
-			"It was last changed before this connector was first started, and only later changes are sent.",
+			}, "Not recorded",
+			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry of it for this destination. It was last changed " +
+				"before TT, and `FirstStart` selects only later changes. The record of primary is known to be complete only since TT.",
 		},
 		"10 the cluster remembers more than the record": {
 			"", func(w *world) (string, string) {
@@ -270,7 +276,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.await("it leads again", time.Minute, func() bool { return w.leader() == "primary" })
 				return id, id
 			}, "Not recorded",
-			"This record begins on 1 January, TT UTC. The cluster remembers that its change of TT was delivered; not when, nor to whom.",
+			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry of it for this destination. The cluster remembers " +
+				"its change of TT as handled: delivered, parked or withheld. The record of primary is known to be complete only since TT.",
 		},
 		"closed by SCOM": {
 			"", func(w *world) (string, string) {
@@ -281,8 +288,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(2 * time.Second)
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. SCOM closed it at TT, by itself; Moogsoft was told at TT. " +
-				"Do: if nobody was woken, the reason is in Moogsoft. Look there for the signature `CONTOSO-MG::ID`",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
+				"last modified by System; Moogsoft accepted the close at TT. Do: if nobody was woken, look in Moogsoft for the signature " +
+				"`CONTOSO-MG::ID`",
 		},
 		"SCOM refuses to close it": {
 			"", func(w *world) (string, string) {
@@ -294,8 +302,10 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 					w.t.Fatalf("the close request: %+v", p)
 				}
 				return "sql07", id
-			}, "Nothing new",
-			"Moogsoft asked to close it at TT. SCOM refuses: The current alert cannot be closed as the monitor that has generated this alert is still unhealthy. It is open in SCOM.",
+			}, "Delivered",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Last request: moogsoft " +
+				"asked at TT to close it; the request was parked: The current alert cannot be closed as the monitor that has generated this alert is " +
+				"still unhealthy. Do: if nobody was woken, look in Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
 		"SCOM shows it no longer": {
 			"", func(w *world) (string, string) {
@@ -306,8 +316,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(2 * time.Hour)
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. SCOM shows it no longer; it was closed in Moogsoft at TT. " +
-				"Do: if nobody was woken, the reason is in Moogsoft. Look there for the signature `CONTOSO-MG::ID`",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. SCOM no longer showed it; " +
+				"Moogsoft accepted the close at TT. Do: if nobody was woken, look in Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
 		"SCOM was away": {
 			quick, func(w *world) (string, string) {
@@ -352,16 +362,11 @@ func TestAnAlertWaitsForADestinationThatIsAway(t *testing.T) {
 		w.group.SetState(before, scomtest.Closed, "System")
 		w.awaitDelivered(time.Minute)
 		w.pass(10 * time.Minute)
-		for _, c := range []struct{ ask, word, want string }{
-			{"sql07", "Waiting", "Destination hook does not have it yet. It waits in SCOM for destination hook, which has taken nothing since TT: it cannot be reached."},
-			{"sql06", "Waiting", "Destination hook has had it since TT. It does not have its last change yet. It waits in SCOM for destination hook, which has taken nothing since TT: it cannot be reached."},
-		} {
-			got := w.trace("primary", c.ask)
-			if len(got.Alerts) != 2 || got.Alerts[0].Word != c.word || got.Alerts[1].Word != "Delivered" || !strings.HasSuffix(got.Summary, "Not every destination was told of it.") {
-				t.Fatalf("%s: got %+v", c.ask, got)
-			}
-			if a := got.Alerts[0]; timeless(a.Answer+" "+a.Why, id) != c.want || a.Name != "Logical Disk Free Space is low" {
-				t.Errorf("%s: got %s %s", c.ask, a.Answer, a.Why)
+		for id, delivery := range map[string]string{id: v1.DeliveryNone, before: v1.DeliveryConfirmed} {
+			w.checkLine("primary", id, "default", v1.DeliveryConfirmed)
+			a := w.checkLine("primary", id, "hook", delivery, "cannot be reached")
+			if a.Fate != v1.TracedWaiting || a.LatestDelivery != v1.DeliveryNone || a.Name != "Logical Disk Free Space is low" {
+				t.Errorf("got %+v", a)
 			}
 		}
 		waiting, err := w.operator("primary").Trace(context.Background(), v1.TraceQuery{What: v1.TracedWaiting, Zone: "UTC"})

@@ -31,6 +31,9 @@ var (
 	// Script keeps an open status page up to date.
 	//go:embed page.js
 	Script string
+	// ZoneScript loads the search and history pages in the browser's time zone.
+	//go:embed zone.js
+	ZoneScript string
 )
 
 // style is css as a browser sees it: a checkout on Windows may hold CRLF, which browsers turn into LF
@@ -38,8 +41,8 @@ var (
 var style = strings.ReplaceAll(css, "\r\n", "\n")
 
 // Policy allows a page its own style and icon and nothing else: no script, no form, no frame. All
-// answers have it but two kinds: a page with a form may send it to its own node, and the status
-// page also has one script, a file of this node that may ask this node.
+// answers have it but two kinds: a page with a form may send it to its own node, and the status,
+// search and history pages also have one script, a file of this node that may ask this node.
 var (
 	Policy     = "default-src 'none'; style-src 'sha256-" + styleHash() + "'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 	FormPolicy = strings.Replace(Policy, "form-action 'none'", "form-action 'self'", 1)

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"time"
 
 	v1 "scomconnector/api/v1"
 )
@@ -17,14 +18,26 @@ var alertsHTML string
 type Search struct {
 	v1.Status
 	Typed   string
-	Zone    string // of the reader; empty: not known
+	Zone    string // of the reader; empty: the node's
 	Offset  int
 	Outcome *Outcome // why there is no answer
 	Trace   v1.Trace
+
+	zone *time.Location // in which times are read and shown
 }
 
 // Search is the page that says what became of alerts.
-func (p *Pages) Search(s Search) (string, error) { return render(p.search, "alerts", s) }
+func (p *Pages) Search(s Search) (string, error) {
+	s.zone = time.FixedZone(v1.Clip(s.Zone, 20), s.Offset*60)
+	if s.Zone == "" {
+		_, seconds := s.Time.In(p.zone).Zone()
+		s.zone, s.Offset = p.zone, seconds/60
+	}
+	return render(p.search, "alerts", s)
+}
+
+// Local is a time in the page's zone.
+func (s Search) Local(t time.Time) time.Time { return t.In(s.zone) }
 
 // plainWords mean the same to every shell, and are no flags.
 var plainWords = regexp.MustCompile(`^[\p{L}\p{N}._:][\p{L}\p{N}._:-]*( +[\p{L}\p{N}._:][\p{L}\p{N}._:-]*)*$`)
@@ -42,8 +55,8 @@ type link struct{ URL, Text string }
 
 // sending leads to the page that sends the alert; nil: it is on its way, or nobody knows where it belongs.
 func sending(a v1.TracedAlert) *link {
-	_, destination, known := strings.Cut(a.Pipeline, "/")
-	if !known || a.Alert == "" {
+	stream, destination, known := strings.Cut(a.Pipeline, "/")
+	if !known || a.Alert == "" || a.Removed || stream == "events" {
 		return nil
 	}
 	l := &link{URL: "/act/send?" + url.Values{"id": {a.Alert}, "destination": {destination}}.Encode()}

@@ -4,13 +4,20 @@ import "time"
 
 // What became of an alert, in a word for programs.
 const (
-	TracedHeld      = "held"      // the Filter holds it back
-	TracedWaiting   = "waiting"   // its destination is away or refuses it at present, or there is no room for it
+	TracedHeld      = "held"      // the Filter or Computers holds it back
+	TracedWaiting   = "waiting"   // its destination is slow, away or refuses it at present, or there is no room for it
 	TracedParked    = "parked"    // it was refused for good
 	TracedLate      = "late"      // delivered more than a minute after its time
 	TracedDelivered = "delivered" // delivered
 	TracedQuiet     = "quiet"     // there was nothing new to send
-	TracedNone      = "none"      // the record has no such alert
+	TracedNone      = "none"      // the record has no such alert, or nothing of it for this destination
+)
+
+// What is known about a delivery.
+const (
+	DeliveryConfirmed   = "delivered"     // the destination's receipt is recorded
+	DeliveryNone        = "not_delivered" // there is no receipt, no unanswered request and no gap in the record
+	DeliveryUnconfirmed = "unconfirmed"   // there is no receipt, but it may have arrived
 )
 
 // Traces are the words that a search can be limited to.
@@ -40,7 +47,7 @@ type Trace struct {
 	Since    time.Time     `json:"since,omitzero"` // the beginning of the record
 }
 
-// TracedAlert is one of them.
+// TracedAlert is one of them, at one destination.
 type TracedAlert struct {
 	Alert    string       `json:"alert"` // id; empty if there is none
 	Pipeline string       `json:"pipeline"`
@@ -49,11 +56,25 @@ type TracedAlert struct {
 	Name     string       `json:"name"`
 	Host     string       `json:"host"`
 	About    string       `json:"about"`  // severity, priority, when it was raised, and whether it is open
-	Answer   string       `json:"answer"` // whether and since when Moogsoft has it
+	Answer   string       `json:"answer"` // whether and since when the destination has it
 	Why      string       `json:"why"`
 	Do       string       `json:"do"`
-	Settings uint64       `json:"settings,omitempty"` // version of the settings whose Filter held it back
+	Settings uint64       `json:"settings,omitempty"` // version of the settings that held it back
 	Steps    []TracedStep `json:"steps"`
+
+	// Delivery says whether the destination has accepted any version of the alert, and Delivered is the newest with a receipt.
+	Delivery  string        `json:"delivery"`
+	Delivered TracedVersion `json:"delivered,omitzero"`
+	// Latest is the newest version that is known, and LatestDelivery says whether the destination has accepted that one.
+	Latest         TracedVersion `json:"latest,omitzero"`
+	LatestDelivery string        `json:"latestDelivery"`
+	Removed        bool          `json:"removed,omitempty"` // the destination is no longer in the settings
+}
+
+// TracedVersion is one state of an alert in SCOM.
+type TracedVersion struct {
+	LastModified time.Time `json:"lastModified"`
+	State        uint8     `json:"state"` // resolution state; 255 is closed
 }
 
 // TracedStep is something that happened to an alert.

@@ -95,6 +95,8 @@ type node struct {
 	searches chan struct{}  // a slot for each search that may run
 	shown    shown
 	copies   copies
+	posts    posts
+	renames  renames
 	past     *history.Book // how each minute went
 	pastShown
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -68,7 +69,7 @@ func (f *firstRead) has(c *alert.Change) bool {
 }
 
 func count(past *history.Book, first *firstRead, c *alert.Change) {
-	if c.Fate != alert.FateDelivered {
+	if c.Fate != alert.FateDelivered || c.Status == http.StatusNotFound {
 		return
 	}
 	delay := c.Delay
@@ -279,6 +280,11 @@ func (n *node) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			return
 		}
 		h.Read++
+		if e.NotFound() {
+			h.NothingNew++
+			quiet["closes of alerts that the destination did not have"]++
+			return
+		}
 		switch e.Fate {
 		case alert.FateDelivered:
 			h.Delivered++
@@ -293,13 +299,13 @@ func (n *node) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 		case alert.FateHeld:
 			h.HeldBack++
 			first, _, _ := strings.Cut(e.Why, "\n")
-			by[cmp.Or(normalise.ReadFalse(first).Part, "the Filter")]++
+			by[cmp.Or(normalise.ReadFalse(first).Part, "the settings")]++
 		case alert.FateRepeat:
 			h.NothingNew++
 			quiet["only the repeat count"]++
 		case alert.FateEcho:
 			h.NothingNew++
-			quiet["our own closes"]++
+			quiet["our own changes"]++
 		case alert.FateParked:
 			h.Parked++
 		default:

@@ -23,6 +23,7 @@ const (
 	askTrace        = "trace"        // what became of these alerts?
 	askSimulate     = "simulate"     // what would these settings do, or how far is the trial?
 	askRecord       = "record"       // what have you noted of alerts since then?
+	askUnrecorded   = "unrecorded"   // what waits, or was posted without a receipt?
 	askShown        = "shown"        // does SCOM show this alert?
 	askPast         = "history"      // how did your minutes go since then?
 	askClearStop    = "clear-stop"   // clear my alarm that I have stopped, once a leader works
@@ -36,6 +37,7 @@ type question struct {
 	After    uint64         `json:"after,omitempty"` // number of an entry of the record, or a minute since 1970
 	Now      bool           `json:"now,omitempty"`   // SCOM is to be asked, however lately it was
 	Stopped  stopAlarm      `json:"stopped,omitzero"`
+	Words    []string       `json:"words,omitempty"` // of a search
 	operator.Errand
 }
 
@@ -88,6 +90,8 @@ func (n *node) serveAsk(ctx context.Context, _ string, request []byte) ([]byte, 
 		return json.Marshal(n.errands.Simulate(q.Errand, q.Settings))
 	case askRecord:
 		return json.Marshal(n.shareRecord(q.After))
+	case askUnrecorded:
+		return json.Marshal(n.unrecorded(ctx, q.Words))
 	case askPast:
 		return json.Marshal(n.past.After(uint32(q.After))) //nolint:gosec // a minute
 	case askClearStop:

@@ -67,7 +67,9 @@ func (n *notes) forPipeline() poller.Record {
 }
 
 // Facts implements poller.Record.
-func (n *notes) Facts(a *alert.Alert) alert.Facts {
+func (n *notes) Facts(a *alert.Alert) alert.Facts { return factsOf(a) }
+
+func factsOf(a *alert.Alert) alert.Facts {
 	if a.Logged != nil {
 		return alert.Facts{
 			Host: normalise.HostOf(a), Name: normalise.EventName(a.Logged), By: a.Logged.User, Severity: a.Severity,
@@ -125,16 +127,24 @@ func (o outbox) settled(all []writeback.Settlement) []record.Entry {
 		if !known {
 			continue
 		}
-		e := record.Entry{Change: alert.Change{
-			Version: alert.Version{ID: r.Alert, State: r.State}, Fate: alert.FateClosed, At: alert.MillisOf(time.Now()), Said: s.Reason,
-			Facts: alert.Facts{By: r.From, Read: alert.MillisOf(r.At)},
-		}}
+		e := requestEntry(r)
+		e.Fate, e.At, e.Said = alert.FateClosed, alert.MillisOf(time.Now()), s.Reason
+		e.Written, e.Unneeded = s.Outcome == writeback.Done, s.Outcome == writeback.Already
 		if s.Outcome == writeback.Refused {
 			e.Fate = alert.FateCloseRefused
 		}
 		noted = append(noted, e)
 	}
 	return noted
+}
+
+// requestEntry describes a close request that has no result yet.
+func requestEntry(r state.Request) record.Entry {
+	at := alert.MillisOf(r.At)
+	return record.Entry{
+		Change:     alert.Change{Version: alert.Version{ID: r.Alert, State: r.State}, Facts: alert.Facts{By: r.From, Read: at}, At: at},
+		FieldsOnly: r.Keep,
+	}
 }
 
 // note notes that nobody led for some time.

@@ -53,26 +53,34 @@ func (n *node) copyRecords(ctx context.Context) {
 			if !m.Present() {
 				continue
 			}
-			began := time.Now()
-			s, err := ask[shared](ctx, n, m.NodeID, question{Ask: askRecord, After: n.record.Next(m.NodeID)})
-			if err == nil {
-				err = n.record.Take(m.NodeID, s.Blocks)
-			}
-			switch {
-			case err != nil: // out of contact, or of an older version: a search says what is missing
+			more, err := n.copyRecord(ctx, m.NodeID)
+			if err != nil { // out of contact, or of an older version: a search says what is missing
 				n.log.Debug("no copy of a record", "member", m.NodeID, "error", err)
-			case s.More:
+			}
+			if more {
 				pause = copyMore
-			default:
-				n.copies.mu.Lock()
-				if n.copies.whole == nil {
-					n.copies.whole = map[string]time.Time{}
-				}
-				n.copies.whole[m.NodeID] = began
-				n.copies.mu.Unlock()
 			}
 		}
 	}
+}
+
+// copyRecord fetches the next part of a member's record, and reports whether there is more.
+func (n *node) copyRecord(ctx context.Context, member string) (more bool, err error) {
+	began := time.Now()
+	s, err := ask[shared](ctx, n, member, question{Ask: askRecord, After: n.record.Next(member)})
+	if err == nil {
+		err = n.record.Take(member, s.Blocks)
+	}
+	if err != nil || s.More {
+		return err == nil, err
+	}
+	n.copies.mu.Lock()
+	defer n.copies.mu.Unlock()
+	if n.copies.whole == nil {
+		n.copies.whole = map[string]time.Time{}
+	}
+	n.copies.whole[member] = began
+	return false, nil
 }
 
 // otherKeepers are the other members that keep a record.

@@ -28,7 +28,7 @@ type sink struct {
 
 // newSink is the line's, for one pipeline.
 func newSink(n *node, l *line) *sink {
-	return &sink{Sink: l.dest, pipeline: l.name, log: n.log.Named("send"), titles: map[alert.ID]health.Title{}}
+	return &sink{Sink: tracedSink{l.dest, l.name, &n.posts}, pipeline: l.name, log: n.log.Named("send"), titles: map[alert.ID]health.Title{}}
 }
 
 // maxTitles are remembered; a pipeline shows far fewer.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,14 +17,16 @@ import (
 	"scomconnector/cmd/daemon/operator"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/record"
 )
 
 const (
 	// maxSearches run at a time, for at most searchTime each.
 	maxSearches = 2
 	searchTime  = 2 * time.Second
+	// maxRequests bounds the waiting close requests that a search looks through, the oldest first.
+	maxRequests = 1000
 )
 
 // trace says what became of alerts, from this node's record. A witness has none, and asks another node.
@@ -44,14 +47,15 @@ func (n *node) trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	default:
 		return v1.Trace{}, api.ErrBusy
 	}
+	known := n.known(ctx)
+	known.Live = n.gather(ctx, question.Words())
 	looking, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
-	found, known := n.record.Search(looking, question.Query()), n.known(ctx)
-	if q, ok := question.Missed(known); ok {
-		found = trace.With(found, n.record.Search(looking, q))
-	}
-	found.Extent.Missing = n.missing()
-	return trace.Answer(question, known, found), nil
+	return trace.Answer(question, known, func(q record.Query) record.Found {
+		found := n.record.Search(looking, q)
+		found.Extent.Missing = n.missing()
+		return found
+	}), nil
 }
 
 // traceElsewhere has the first node answer that can.
@@ -86,16 +90,8 @@ func (n *node) serveTrace(ctx context.Context, q *v1.TraceQuery) ([]byte, error)
 func (n *node) known(ctx context.Context) trace.Known {
 	s := n.status()
 	k := trace.Known{
-		Node: n.opts.Node.NodeID, Group: n.live.ManagementGroup(), Now: s.NextTries, Since: s.Verdict.Since,
+		Group: n.live.ManagementGroup(), Away: s.NextTries, Handled: n.live.Sent, Renames: n.renames.in(n.live.ConfigHistory(), n.opts.Node.Dir),
 		Parked: func(pipeline string, id alert.ID) (string, bool) { return parkedKey(n.live, pipeline, id) },
-		Sent: func(id alert.ID) (v alert.Version, known bool) {
-			for _, p := range s.Pipelines {
-				if v, known = n.live.Sent(p.Name, id); known {
-					break
-				}
-			}
-			return v, known
-		},
 		Ask: func(id alert.ID) trace.Shown {
 			q := question{Ask: askShown, Errand: operator.Errand{Key: id.String()}}
 			a, err := askLeader(ctx, n, q, func(e operator.Errand) trace.Shown { return n.shown.ask(ctx, n, e.Key, false) })
@@ -105,26 +101,37 @@ func (n *node) known(ctx context.Context) trace.Known {
 			return a
 		},
 	}
-	if s.Verdict.Level != v1.OK {
-		k.Trouble = s.Verdict.Sentence()
+	for _, r := range n.live.Outbox(maxRequests) {
+		k.Requests = append(k.Requests, requestEntry(r))
 	}
-	if cfg, err := n.settings.now(); err == nil {
-		k.Account, k.Repeats, k.Reconcile, k.FirstNow = account(cfg), cfg.SendRepeatCounts, cfg.ReconcileMinutes, cfg.FirstStart == poller.FirstNow
-		k.Several, k.Elsewhere, k.Selection = len(cfg.OfAlerts()) > 1, map[string]bool{}, map[string]string{}
-		for _, d := range cfg.Pipelines() {
-			k.Elsewhere[d.Pipeline()], k.Selection[d.Pipeline()] = d.Type != settings.TypeLAM, d.Selection()
-		}
-		k.Cycle, k.Mapped = cfg.MinPollCycleTime, cfg.Mapping["signature"] != ""
+	cfg, err := n.settings.now()
+	if err != nil {
+		return k
+	}
+	k.Account, k.Repeats, k.Reconcile = account(cfg), cfg.SendRepeatCounts, cfg.ReconcileMinutes
+	for _, d := range cfg.Pipelines() {
+		name := d.Pipeline()
+		position, _ := n.live.Pipeline(name)
+		k.Destinations = append(k.Destinations, trace.Destination{
+			Pipeline: name, LAM: d.Type == settings.TypeLAM, Mapped: d.Mapping["signature"] != "", Groups: d.Groups, Selection: d.Selection(),
+			Cursor: position.Cursor, Floor: position.Floor,
+			Behind: slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting }),
+		})
 	}
 	return k
 }
 
-// account is with what SCOM is read first; empty: the service's own.
+// account is with what SCOM is read; empty: the service's own, or not the same on all servers.
 func account(cfg *settings.Cluster) string {
 	if len(cfg.ScomServers) == 0 || cfg.ScomServers[0].UserId == "" {
 		return ""
 	}
 	s := cfg.ScomServers[0]
+	for _, other := range cfg.ScomServers {
+		if other.UserId != s.UserId || other.Domain != s.Domain {
+			return ""
+		}
+	}
 	return strings.TrimPrefix(cmp.Or(s.Domain, "")+`\`+s.UserId, `\`)
 }
 
@@ -155,7 +162,7 @@ func (s *shown) ask(ctx context.Context, n *node, key string, now bool) trace.Sh
 	case err != nil:
 		return trace.Shown{Why: err.Error()}
 	case f == nil || !n.coord.View().Leading:
-		return trace.Shown{Why: "nobody reads SCOM at present"}
+		return trace.Shown{Why: "the node that was asked does not read SCOM at present"}
 	case len(n.refusedAccounts()) > 0:
 		return trace.Shown{Why: "SCOM refuses the log-on, and another one could lock the account"}
 	}
@@ -176,18 +183,20 @@ func (s *shown) ask(ctx context.Context, n *node, key string, now bool) trace.Sh
 	case known:
 		return a.Shown
 	case soon:
-		return trace.Shown{Why: "SCOM was asked for another alert less than 5 seconds ago; try again"}
+		return trace.Shown{Why: "SCOM was asked for an alert less than 5 seconds ago; try again"}
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTime-time.Second)
 	defer cancel()
-	found := false
+	out := trace.Shown{Known: true}
 	if _, err := f.scom.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
-		found = found || row.ID == id
+		out.Found = out.Found || row.ID == id
+		if row.ID == id && row.Alert != nil {
+			out.Version, out.Facts = row.Alert.Version(), factsOf(row.Alert)
+		}
 		return nil
 	}); err != nil {
-		return trace.Shown{Why: "SCOM does not answer: " + v1.Clip(err.Error(), 200)}
+		return trace.Shown{Why: "asking SCOM failed: " + v1.Clip(err.Error(), 200)}
 	}
-	out := trace.Shown{Known: true, Found: found}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.known == nil {

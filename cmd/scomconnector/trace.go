@@ -14,9 +14,10 @@ import (
 
 var traceCommand = command{
 	group: deliverGroup, name: "trace", arg: "[TEXT...]", short: "what became of an alert: delivered, held back, late, and why",
-	about: `Says what became of alerts: whether and since when Moogsoft has them, and if not, why not. TEXT is a part of a host or of
-an alert's name, or its id from SCOM, in any letter case; several words must all be in it. A time such as 02:10 or
-2026-01-31T02:10 looks 30 minutes to each side. Times are those of this terminal. Any node can be asked.`,
+	about: `Says what became of alerts at each destination: delivered, not delivered or unconfirmed, and the recorded cause. TEXT is
+a part of a host or of an alert's name, or its id from SCOM, in any letter case; * stands for any text, and several words
+must all match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 looks 30 minutes to each side. Times are those of this
+terminal. Any node can be asked.`,
 	notes: `example: scomconnector trace sql07 02:10
          scomconnector trace 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01 --all
          scomconnector trace --last 1h --what held

@@ -44,6 +44,8 @@ type Delivery struct {
 	LAM      string    // that accepted something last; empty if none did
 	// Err is set iff some event is Pending: the destination is wrong or away.
 	Err *Away
+	// Unconfirmed are the indexes of events that may have arrived without a receipt, whatever their verdict. An index may repeat.
+	Unconfirmed []int
 }
 
 // Refusal says who refuses one event, and how.

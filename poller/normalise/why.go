@@ -43,7 +43,10 @@ func HostOf(a *alert.Alert) string {
 	return host
 }
 
-// WhyHeld says which parts of the Filter are false for an alert that it does not want.
+// PartComputers is the Part of a False for an alert of a host that Computers does not list. It is kept in records.
+const PartComputers = "Computers"
+
+// WhyHeld says why an alert is not wanted: Computers, and the parts of the Filter that are false.
 func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 	n.cut.Do(func() { n.parts = n.language.partsOf(n.cfg.Filter) })
 	r := n.runners.Get().(*runner)
@@ -51,6 +54,9 @@ func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 	host, _ := hostOf(a)
 	r.load(a, host, n.cfg.ManagementGroup)
 	var all []False
+	if n.computers != nil && !isOneOf(n.computers, a, host) {
+		all = append(all, False{Part: PartComputers})
+	}
 	for _, p := range n.parts {
 		if wanted, err := r.wants(p.x); err != nil || wanted || len(all) == maxFalse {
 			continue

@@ -44,6 +44,8 @@ func (r *Record) After(number uint64) (blocks []byte, more bool) {
 			}
 			if err == nil { // what is broken here cannot be given to anybody
 				blocks = append(blocks, b...)
+			} else {
+				r.lostUntil(at.to.Time())
 			}
 			if !whole {
 				return blocks, true
@@ -71,8 +73,10 @@ func (p *packer) share(entries []Entry, first uint64) (b []byte, whole bool) {
 	}
 }
 
-// Take adds what another node has noted. Calls must not overlap.
+// Take adds what another node has noted.
 func (r *Record) Take(node string, blocks []byte) error {
+	r.taking.Lock()
+	defer r.taking.Unlock()
 	h := r.copies()[node]
 	if h == nil {
 		h = openHistory(r.cfg, node) // before the lock, since Note must not wait for the disk

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"net/http"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -11,7 +12,9 @@ type Entry struct {
 	alert.Change
 	Pipeline string
 	Settings uint64 // version of the settings
-	Why      string // parts of the Filter that were false, one a line
+	Why      string // what held it back, one normalise.False a line
+	// Of a close request: SCOM carried it out; nothing had to be written; it left the resolution state alone. Older releases set none.
+	Written, Unneeded, FieldsOnly bool
 	// Node and Number are set by a search: who wrote the entry, and its place in that node's record.
 	Node   string
 	Number uint64
@@ -22,6 +25,14 @@ type Entry struct {
 func (e *Entry) Outage() bool {
 	return e.Fate == alert.FateLAMAway || e.Fate == alert.FateSCOMAway || e.Fate == alert.FateNoLeader
 }
+
+// NotFound reports whether the entry is of a close that counts as done because the destination did not have the alert.
+func (e *Entry) NotFound() bool {
+	return e.Fate == alert.FateDelivered && e.Status == http.StatusNotFound
+}
+
+// Receipt reports whether the destination has accepted the entry's version.
+func (e *Entry) Receipt() bool { return e.Fate == alert.FateDelivered && !e.NotFound() }
 
 // texts are the entry's texts, in the order in which a block has them. Host and name come first.
 func (e *Entry) texts() [7]*string {
@@ -48,7 +59,12 @@ var numbers = []number{
 	{func(e *Entry) int64 { return int64(e.State) }, func(e *Entry, v int64) { e.State = uint8(v) }},
 	{func(e *Entry) int64 { return int64(e.Severity) }, func(e *Entry, v int64) { e.Severity = alert.Severity(v) }},
 	{func(e *Entry) int64 { return int64(e.Priority) }, func(e *Entry, v int64) { e.Priority = alert.Priority(v) }},
-	{func(e *Entry) int64 { return flags(e.InMaintenance, e.Gone, e.First) }, func(e *Entry, v int64) { e.InMaintenance, e.Gone, e.First = v&1 != 0, v&2 != 0, v&4 != 0 }},
+	{func(e *Entry) int64 {
+		return flags(e.InMaintenance, e.Gone, e.First, e.Written, e.Unneeded, e.FieldsOnly)
+	}, func(e *Entry, v int64) {
+		e.InMaintenance, e.Gone, e.First = v&1 != 0, v&2 != 0, v&4 != 0
+		e.Written, e.Unneeded, e.FieldsOnly = v&8 != 0, v&16 != 0, v&32 != 0
+	}},
 	{func(e *Entry) int64 { return e.Repeats }, func(e *Entry, v int64) { e.Repeats = v }},
 	{func(e *Entry) int64 { return int64(e.As) }, func(e *Entry, v int64) { e.As = int(v) }},
 	{func(e *Entry) int64 { return int64(e.Status) }, func(e *Entry, v int64) { e.Status = int(v) }},

@@ -40,6 +40,7 @@ func (r *Record) prune(now time.Time) {
 		if first == nil || !expired && size <= r.cfg.MaxBytes || !first.drop() {
 			return
 		}
+		r.lostUntil(age.Time())
 	}
 }
 

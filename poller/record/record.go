@@ -43,12 +43,21 @@ type Record struct {
 	wake chan struct{}
 	// spare is the queue before this one, to be used again. It belongs to save.
 	spare []Entry
+	// These belong to save, too.
+	dropped      int  // entries, as last counted
+	reopened     bool // renumber is still to be done
+	renumberLate bool // it has failed before
+
+	flushes chan chan struct{} // each is closed after a save
+	taking  sync.Mutex         // held by Take
 
 	mu     sync.Mutex // guards what follows
 	queue  []Entry
 	missed int // entries for which the queue had no room
 	others map[string]*history
 	fault  Fault
+	// completeSince is the time since which no entry was lost.
+	completeSince time.Time
 }
 
 // Fault says that the record cannot be written.
@@ -60,7 +69,7 @@ type Fault struct {
 // Open reads what is there. It cannot fail: what cannot be read is missing, and what cannot be written is a Fault.
 func Open(cfg Config) *Record {
 	r := &Record{
-		cfg: cfg, wake: make(chan struct{}, 1), others: map[string]*history{},
+		cfg: cfg, wake: make(chan struct{}, 1), others: map[string]*history{}, flushes: make(chan chan struct{}), completeSince: time.Now(),
 	}
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		r.failed(err)
@@ -76,7 +85,7 @@ func Open(cfg Config) *Record {
 			r.others[node] = openHistory(cfg, node)
 		}
 	}
-	if v := r.own.view.Load(); v.next() == 0 {
+	if r.reopened = r.own.view.Load().next() != 0; !r.reopened {
 		now := time.Now()
 		began := Entry{Change: alert.Change{Fate: alert.FateBegan, At: alert.MillisOf(now)}}
 		r.own.add([]Entry{began}, firstNumber(now))
@@ -103,6 +112,9 @@ func (r *Record) Run(ctx context.Context) {
 		case <-ctx.Done():
 		case <-tick.C:
 		case <-r.wake:
+		case done := <-r.flushes:
+			r.save()
+			close(done)
 		}
 	}
 	r.save()
@@ -143,7 +155,11 @@ func (r *Record) save() {
 	entries := r.queue
 	r.queue, r.spare = r.spare[:0], nil
 	r.mu.Unlock()
+	if r.reopened && len(entries) > 0 {
+		r.renumber()
+	}
 	r.own.add(entries, 0)
+	r.noteLosses()
 	switch clear(entries); {
 	case cap(entries) <= 4*full:
 		r.spare = entries

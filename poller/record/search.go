@@ -16,11 +16,15 @@ import (
 
 // Query says which entries to find. Zero bounds mean any time.
 type Query struct {
-	Words    []string // each is a part of a host or a name, or of an id from 8 digits on; case does not matter
+	Words    []string // each is a part of a host or a name, or of an id from 8 digits on; case does not matter, * is any text
 	From, To alert.Millis
 	Fates    []alert.Fate // none: any
 	// Late is for what was decided longer than this after its change; zero: for anything.
 	Late time.Duration
+	// NotFound adds to Fates the closes of alerts that a destination did not have.
+	NotFound bool
+	// Also are alerts to be in the answer whether or not an entry matches.
+	Also []alert.ID
 }
 
 // MaxAlerts bounds the alerts of one answer.
@@ -40,11 +44,10 @@ type Found struct {
 
 // Extent is how much a record has.
 type Extent struct {
-	Nodes    []string // whose entries
-	Since    time.Time
-	Until    time.Time
-	Compared time.Time // when all open alerts of SCOM were last read
-	Missing  []Missing
+	Nodes   []string // whose entries
+	Since   time.Time
+	Until   time.Time
+	Missing []Missing
 }
 
 // Missing says that what a node did later is not known.
@@ -71,8 +74,8 @@ const partOfID = 8
 
 func termsOf(words []string) []term {
 	all := make([]term, 0, len(words))
-	for _, w := range words {
-		t := term{text: []byte(strings.ToLower(w))}
+	for _, w := range literals(strings.Join(words, "*")) {
+		t := term{text: []byte(w)}
 		digits := strings.NewReplacer("-", "", "{", "", "}", "").Replace(string(t.text))
 		if len(digits) >= partOfID && len(digits) <= 32 && strings.Trim(digits, "0123456789abcdef") == "" {
 			t.id = digits
@@ -95,10 +98,17 @@ func (r *Record) Search(ctx context.Context, q Query) Found {
 		return f
 	}
 	c := collection{found: &f, index: map[alert.ID]int{}, have: map[entryKey]struct{}{}, blocks: map[blockKey]int{}}
+	for _, id := range q.Also {
+		if _, again := c.index[id]; !again {
+			c.index[id] = len(f.Alerts)
+			f.Alerts = append(f.Alerts, Alert{ID: id})
+		}
+	}
 	looking, stop := context.WithTimeout(ctx, searchTime)
 	defer stop()
 	f.Reached, f.Broken = r.scan(looking, &q, func(e *Entry) bool {
-		if e.ID.IsZero() || len(q.Fates) > 0 && !slices.Contains(q.Fates, e.Fate) || q.Late > 0 && e.Delay <= q.Late {
+		fate := len(q.Fates) == 0 || slices.Contains(q.Fates, e.Fate) || q.NotFound && e.NotFound()
+		if e.ID.IsZero() || !fate || q.Late > 0 && e.Delay <= q.Late || !q.inOrder(e) {
 			return true
 		}
 		i, known := c.index[e.ID]
@@ -169,7 +179,12 @@ func (r *Record) complete(ctx context.Context, c *collection) {
 		}
 		rest, marks, err := r.unseen(&u, &p, c)
 		if err != nil {
-			continue // the search has counted it
+			if fileExists(p.path) {
+				f.Broken = max(f.Broken, 1) // the scan counts only those within its span
+			} else { // deleted since
+				f.Reached = max(f.Reached, p.to)
+			}
+			continue
 		}
 		for i := range rest {
 			if at, wanted := c.index[rest[i].ID]; wanted {
@@ -181,8 +196,6 @@ func (r *Record) complete(ctx context.Context, c *collection) {
 			switch at := e.At.Time(); {
 			case e.Outage():
 				f.Outages = append(f.Outages, *e)
-			case e.Fate == alert.FateCompared && at.After(f.Extent.Compared):
-				f.Extent.Compared = at
 			case e.Fate == alert.FateBegan && (oldest == 0 || e.At < oldest):
 				oldest, f.Extent.Since = e.At, at
 			}

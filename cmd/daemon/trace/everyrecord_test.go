@@ -52,12 +52,13 @@ func TestEveryRecordHasAnAnswer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k := Known{
-			Parked:    func(string, alert.ID) (string, bool) { return "key", rnd.IntN(2) == 0 },
-			Sent:      func(alert.ID) (alert.Version, bool) { return alert.Version{}, rnd.IntN(2) == 0 },
-			Elsewhere: map[string]bool{"alerts/hook": true}, Several: rnd.IntN(2) == 0, Reconcile: time.Duration(rnd.IntN(2)) * time.Hour,
-		}
-		if got := Answer(q, k, f); got.Summary == "" {
+		k := oneLAM()
+		k.Parked = func(string, alert.ID) (string, bool) { return "key", rnd.IntN(2) == 0 }
+		k.Handled = func(string, alert.ID) (alert.Version, bool) { return alert.Version{}, rnd.IntN(2) == 0 }
+		k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/hook", Cursor: some()})[:rnd.IntN(3)]
+		k.Waiting = []Waiting{{Pipeline: pick("alerts/hook", "odd"), Version: entry(alert.ID{1}).Version}}
+		k.Reconcile = time.Duration(rnd.IntN(2)) * time.Hour
+		if got := Answer(q, k, func(record.Query) record.Found { return f }); got.Summary == "" {
 			t.Fatalf("no answer to %+v", f)
 		}
 	}

@@ -1,75 +1,98 @@
 package trace
 
 import (
-	"fmt"
+	"cmp"
+	"slices"
 	"strings"
-	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/record"
 )
 
-// none says why nothing was found.
-func none(q Question, k Known, h record.Extent, out *v1.Trace) {
-	out.Summary = "Nothing was found" + q.wording() + "."
-	began := q.stamp(h.Since)
-	a := v1.TracedAlert{Fate: v1.TracedNone, Name: v1.OneLine(strings.Join(q.words, " ")), Steps: []v1.TracedStep{}}
-	account := "the connector's account"
-	if k.Account != "" {
-		account = v1.OneLine(k.Account)
+// none answers a search without a match. That says nothing about SCOM or a destination.
+func (in *inquiry) none(search Search, out *v1.Trace) {
+	out.Summary = "No match" + in.describe(" for ") + "."
+	if in.found.More || in.found.Reached != 0 {
+		out.Summary += " Only a part of the record was searched."
 	}
-	id, whole := q.ID()
-	switch {
-	case !q.to.IsZero() && q.to.Before(h.Since):
-		a.Word, a.Answer = "Not recorded", "This record begins on "+began+"."
-		a.Why = "What was before that cannot be looked up."
-	case whole:
+	began := in.found.Extent.Since
+	a := v1.TracedAlert{
+		Fate: v1.TracedNone, Word: "No match", Name: v1.OneLine(strings.Join(in.words, " ")), Steps: []v1.TracedStep{},
+		Delivery: v1.DeliveryUnconfirmed, LatestDelivery: v1.DeliveryUnconfirmed,
+		Answer: "Every word must be part of the alert's host, name or id.",
+		Do:     "use fewer words, or search for the alert's id from SCOM's console: then SCOM is asked for it, too",
+	}
+	id, whole := in.wholeID()
+	if whole {
 		a.Alert = id.String()
-		if v, known := k.Sent(id); known {
-			a.Word, a.Answer = "Not recorded", "This record begins on "+began+"."
-			a.Why = fmt.Sprintf("The cluster remembers that its change of %s was delivered; not when, nor to whom.", q.at(v.LastModified))
-			break
+	}
+	out.Summary = sentences(out.Summary, in.wider(search))
+	switch {
+	case !in.to.IsZero() && in.to.Before(began):
+		a.Word, a.Answer = "Not recorded", "This record begins on "+began.In(in.zone).Format("2 January, 15:04 MST")+"."
+		a.Why, a.Do = "What was before that cannot be looked up.", ""
+	case len(in.words) == 0:
+		return
+	case in.limited():
+		a.Answer, a.Do = "The search was limited to entries"+in.limits()+".", "search without that limit"
+	case whole:
+		if lines := in.askSCOM(id, &a); len(lines) > 0 {
+			out.Summary, out.Alerts = in.summary([][]v1.TracedAlert{lines}), lines
+			return
 		}
-		notInSCOM(k, id, account, &a)
-	case len(q.words) == 0:
-		return // a span in which nothing happened
-	case k.unread():
-		a.Word, a.Answer = "Not known yet", "SCOM is not read at present: if it was raised since then, it waits there."
-		a.Do = "copy the alert's id from SCOM's console, and search for that: then SCOM is asked for it"
-	default:
-		a.Word, a.Answer = "Never seen", "Moogsoft was not told, because SCOM did not tell us."
-		a.Why = fmt.Sprintf("The record is complete from %s, until now.", began)
-		if !h.Compared.IsZero() {
-			a.Why += fmt.Sprintf(" All open alerts that SCOM shows to %s were last read at %s: none has %q in its host or name.",
-				account, q.minute(h.Compared), v1.OneLine(strings.Join(q.words, " ")))
-		}
-		a.Do = "open the alert in SCOM's own console. If you see it there, the account may not: add a group with that machine to its role in SCOM. If you do not, it has another name there."
 	}
 	out.Alerts = []v1.TracedAlert{a}
 }
 
-// notInSCOM is for an id that neither the record nor the cluster has.
-func notInSCOM(k Known, id alert.ID, account string, a *v1.TracedAlert) {
-	a.Word = "Not in SCOM"
-	shown := Shown{Why: "SCOM cannot be asked at present"}
-	if k.Ask != nil {
-		shown = k.Ask(id)
+// maxWider bounds the searches for a suggestion.
+const maxWider = 5
+
+// wider says what a search without the limits, or with fewer words, finds; empty: nothing.
+func (in *inquiry) wider(search Search) string {
+	var tries [][]string
+	if in.limited() && len(in.words) > 0 {
+		tries = append(tries, in.words)
 	}
-	switch {
-	case !shown.Known:
-		a.Word, a.Answer, a.Why = "Never seen", "Moogsoft was not told, because SCOM did not tell us.", "Whether SCOM has it is not known: "+shown.Why+"."
-	case !shown.Found:
-		a.Answer = "SCOM has no alert with this id that " + account + " may see: asked just now, neither open nor closed."
-		a.Do = "copy the id from SCOM's console again. If the console shows the alert, the account's role does not reach it. A closed alert is deleted by SCOM after 7 days."
-	case k.Trouble != "":
-		a.Word, a.Answer, a.Why = "Waiting", "SCOM shows it, and it was not read yet.", k.Trouble
-	case k.FirstNow:
-		a.Word, a.Answer = "Not sent", "It was last changed before this connector was first started, and only later changes are sent."
-	default:
-		a.Word, a.Answer = "Waiting", "SCOM shows it, and it was not read yet."
+	for n := len(in.words) - 1; n > 0; n-- {
+		tries = append(tries, in.words[:n])
 	}
+	for n := 1; n < len(in.words); n++ {
+		tries = append(tries, in.words[n:])
+	}
+	for _, words := range tries[:min(len(tries), maxWider)] {
+		f := search(record.Query{Words: words})
+		if len(f.Alerts) == 0 {
+			continue
+		}
+		verb := " match "
+		if len(f.Alerts) == 1 {
+			verb = " matches "
+		}
+		return counted(len(f.Alerts), f.More || f.Reached != 0) + verb + quoted(words) + " alone."
+	}
+	return ""
 }
 
-// stamp is a day with its time and zone.
-func (q *Question) stamp(t time.Time) string { return t.In(q.zone).Format("2 January, 15:04 MST") }
+// askSCOM is for an id that the record does not have. It returns the alert's lines if SCOM or the cluster knows it, and else fills a.
+func (in *inquiry) askSCOM(id alert.ID, a *v1.TracedAlert) []v1.TracedAlert {
+	shown := in.Ask(id)
+	handled := slices.ContainsFunc(in.of(streamAlerts), func(d Destination) bool {
+		_, ok := in.Handled(d.Pipeline, id)
+		return ok
+	})
+	a.Answer, a.Do = "No entry with this id was found.", ""
+	switch {
+	case shown.Found || handled:
+		return in.lines(record.Alert{ID: id}, shown)
+	case shown.Known:
+		a.Word = "Not in SCOM"
+		a.Answer = "SCOM showed no alert with this id to " + cmp.Or(v1.OneLine(in.Account), "the connector's account") +
+			", open or closed, when asked within the last minute."
+		a.Do = "copy the id from SCOM's console again. If the console shows the alert, check the scope of the account's role. " +
+			"By default SCOM deletes a closed alert after 7 days."
+	default:
+		a.Why = "Whether SCOM has it is not known" + because(shown.Why)
+	}
+	return nil
+}

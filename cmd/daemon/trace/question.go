@@ -31,6 +31,7 @@ type Question struct {
 
 var (
 	clock  = regexp.MustCompile(`^([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d)?$`)
+	twelve = regexp.MustCompile(`(?i)^(\d\d?)((?::\d\d){0,2})([ap])\.?m\.?$`)
 	moment = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T_]\d?\d:\d\d(:\d\d)?)?$`)
 )
 
@@ -41,7 +42,7 @@ func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error)
 		zone = time.FixedZone(v1.Clip(v1.OneLine(q.Zone), 20), q.Offset*60)
 	}
 	r := Question{asked: q, zone: zone, now: now.In(zone), from: q.From, to: q.To}
-	for _, word := range strings.Fields(q.Text) {
+	for _, word := range fields(q.Text) {
 		word = strings.TrimPrefix(word, "event::") // as Moogsoft has the id of an event
 		at, isTime, err := r.time(word)
 		switch {
@@ -49,7 +50,7 @@ func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error)
 			return r, err
 		case isTime && !r.from.IsZero():
 			return r, errors.New("there are two times in it: give one, or a span")
-		case isTime && len(word) == len("2006-01-02"):
+		case isTime && len(word) == len(time.DateOnly) && moment.MatchString(word):
 			r.from, r.to = at, at.AddDate(0, 0, 1)
 		case isTime:
 			r.from, r.to = at.Add(-around), at.Add(around)
@@ -57,8 +58,8 @@ func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error)
 			r.words = append(r.words, word)
 		}
 	}
-	if len(r.words) > maxWords {
-		return r, fmt.Errorf("it has %d words; accepted are up to %d", len(r.words), maxWords)
+	if n := len(strings.Fields(strings.ReplaceAll(strings.Join(r.words, " "), "*", " "))); n > maxWords {
+		return r, fmt.Errorf("it has %d words; accepted are up to %d", n, maxWords)
 	}
 	if !r.to.IsZero() && r.to.Before(r.from) {
 		return r, errors.New("the span ends before it begins")
@@ -66,9 +67,29 @@ func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error)
 	return r, nil
 }
 
+// fields splits what was typed into words. AM or PM stays with the time before it.
+func fields(text string) []string {
+	var all []string
+	for _, word := range strings.Fields(text) {
+		if last := len(all) - 1; last >= 0 && strings.ContainsAny(word[:1], "aApP") && twelve.MatchString(all[last]+word) {
+			all[last] += word
+			continue
+		}
+		all = append(all, word)
+	}
+	return all
+}
+
 // time reads a word that may be a time in the reader's zone: the last such time that has passed, or that of a day.
 func (q *Question) time(word string) (at time.Time, is bool, err error) {
 	switch {
+	case twelve.MatchString(word):
+		m := twelve.FindStringSubmatch(word)
+		t, err := time.Parse("3:04:05PM", m[1]+(m[2] + ":00:00")[:len(":04:05")]+strings.ToUpper(m[3])+"M")
+		if err != nil {
+			return t, false, fmt.Errorf("%s is no time: write it as 3:04 PM or 15:04", word)
+		}
+		return q.time(t.Format(time.TimeOnly))
 	case clock.MatchString(word):
 		form := "15:04"
 		if strings.Count(word, ":") == 2 {
@@ -98,24 +119,28 @@ func (q *Question) time(word string) (at time.Time, is bool, err error) {
 // fates are what the record calls what a person asks for.
 var fates = map[string][]alert.Fate{
 	v1.TracedHeld:      {alert.FateHeld},
-	v1.TracedWaiting:   {alert.FateRefused, alert.FateNoRoom},
+	v1.TracedWaiting:   {alert.FateRefused, alert.FateNoRoom, alert.FateOrdered},
 	v1.TracedParked:    {alert.FateParked},
 	v1.TracedLate:      {alert.FateDelivered},
 	v1.TracedDelivered: {alert.FateDelivered},
-	v1.TracedQuiet:     {alert.FateRepeat, alert.FateEcho, alert.FateClosed, alert.FateCloseRefused},
+	v1.TracedQuiet:     {alert.FateRepeat, alert.FateEcho},
 }
 
-// Query is the question to the record.
-func (q *Question) Query() record.Query {
+// Words are what was typed, without the time.
+func (q *Question) Words() []string { return q.words }
+
+// query is the question to the record.
+func (q *Question) query() record.Query {
 	r := record.Query{Words: q.words, From: alert.MillisOf(q.from), To: alert.MillisOf(q.to), Fates: fates[q.asked.What]}
 	if q.asked.What == v1.TracedLate {
 		r.Late = late
 	}
+	r.NotFound = q.asked.What == v1.TracedQuiet
 	return r
 }
 
-// ID is the whole id that was asked for, if it was one.
-func (q *Question) ID() (alert.ID, bool) {
+// wholeID is the whole id that was asked for, if it was one.
+func (q *Question) wholeID() (alert.ID, bool) {
 	if len(q.words) != 1 {
 		return alert.ID{}, false
 	}
@@ -124,10 +149,22 @@ func (q *Question) ID() (alert.ID, bool) {
 }
 
 // wording is what the question looks for, as a part of a sentence: with "sql07" between 01:40 and 02:40 CET.
-func (q *Question) wording() string {
+func (q *Question) wording() string { return q.describe(" with ") }
+
+func (q *Question) describe(preposition string) string {
+	if len(q.words) == 0 {
+		return q.limits()
+	}
+	return preposition + quoted(q.words) + q.limits()
+}
+
+func (q *Question) limited() bool { return q.asked.What != "" || !q.from.IsZero() || !q.to.IsZero() }
+
+// limits are the fate and the span that were asked for.
+func (q *Question) limits() string {
 	text := ""
-	if len(q.words) > 0 {
-		text = ` with "` + v1.OneLine(strings.Join(q.words, " ")) + `"`
+	if q.asked.What != "" {
+		text = ` marked "` + q.asked.What + `"`
 	}
 	zone := " " + q.now.Format("MST")
 	switch {

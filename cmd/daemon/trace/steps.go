@@ -3,68 +3,112 @@ package trace
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/record"
 )
 
-// maxSteps bounds what is listed of one alert: the first ones and the newest.
+// maxSteps bounds the entries that are listed of one alert: the first ones and the newest.
 const maxSteps = 50
 
-// steps are all that happened to the alert.
+// steps are the destination's entries and the alert's close requests.
 func (s *story) steps() []v1.TracedStep {
 	all := []v1.TracedStep{}
-	add := func(at alert.Millis, format string, args ...any) {
-		all = append(all, v1.TracedStep{At: at.Time(), Clock: s.brief(at), Text: fmt.Sprintf(format, args...)})
+	add := func(at alert.Millis, text string) {
+		all = append(all, v1.TracedStep{At: at.Time(), Clock: s.brief(at), Text: text})
 	}
 	if s.raised != 0 {
 		add(s.raised, "raised in SCOM")
 	}
-	entries := s.entries
-	if left := len(entries) - maxSteps; left > 0 {
-		entries = append(entries[:maxSteps/2:maxSteps/2], entries[len(entries)-maxSteps/2:]...)
-	}
-	read := alert.Millis(0)
-	for i := range entries {
-		e := &entries[i]
-		if e.Read != 0 && e.Read != read && e.Fate != alert.FateClosed && e.Fate != alert.FateCloseRefused {
-			add(e.Read, "read")
-			read = e.Read
+	var entries []*record.Entry
+	for _, list := range [][]record.Entry{s.requests, s.entries} {
+		for i := range list {
+			entries = append(entries, &list[i])
 		}
-		add(e.At, "%s", step(s, e))
+	}
+	slices.SortStableFunc(entries, func(a, b *record.Entry) int { return cmp.Compare(a.At, b.At) })
+	read, left := alert.Millis(0), len(entries)-maxSteps
+	for i, e := range entries {
+		switch {
+		case left > 0 && i == maxSteps/2:
+			add(e.At, fmt.Sprintf("entries not listed: %d", left))
+		case i > maxSteps/2 && i < maxSteps/2+left:
+		case e.Pipeline == "":
+			add(e.At, s.request(e))
+		default:
+			if e.Read != 0 && e.Read != read {
+				read = e.Read
+				add(read, "read")
+			}
+			add(e.At, s.step(e))
+		}
 	}
 	return all
 }
 
-// step is one entry in words.
-func step(s *story, e *record.Entry) string {
+// step is one of the destination's entries in words.
+func (s *story) step(e *record.Entry) string {
 	switch e.Fate {
 	case alert.FateDelivered:
+		if e.NotFound() {
+			return "posted as a close: the destination did not have the alert (HTTP 404)"
+		}
 		what := "accepted"
-		if e.State == alert.StateClosed {
+		if e.State == alert.StateClosed && s.stream != streamEvents {
 			what = "its close was accepted"
 		}
-		if s.Elsewhere[e.Pipeline] {
+		if !s.dest.LAM {
 			return what + " by " + destination(e.Pipeline)
 		}
 		return fmt.Sprintf("%s by %s (%s)%s", what, v1.OneLine(e.LAM), destination(e.Pipeline), as(&e.Facts))
 	case alert.FateHeld:
-		return fmt.Sprintf("held back by the Filter of settings version %d", e.Settings)
+		return fmt.Sprintf("held back by %s (settings version %d)", s.holder(e), e.Settings)
 	case alert.FateRepeat:
-		return fmt.Sprintf("repeat count %d; nothing else had changed", e.Repeats)
+		return fmt.Sprintf("withheld: only the repeat count had changed, to %d", e.Repeats)
 	case alert.FateEcho:
-		return "what Moogsoft had asked for, shown by SCOM: not sent back"
+		return "withheld: it only showed the connector's own write to SCOM"
 	case alert.FateRefused:
-		return fmt.Sprintf("refused by %s%s", v1.OneLine(e.LAM), because(answered(e.Status, e.Said)))
+		return "set aside: " + s.refusal(e)
 	case alert.FateParked:
-		return "parked" + because(answered(e.Status, e.Said))
+		return "parked: " + s.refusal(e)
 	case alert.FateOrdered:
-		return fmt.Sprintf("%s ordered it to be sent whatever the Filter says", cmp.Or(v1.OneLine(e.By), "somebody"))
-	case alert.FateClosed:
-		return fmt.Sprintf("changed in SCOM for Moogsoft: asked by %s at %s", v1.OneLine(e.By), s.at(e.Read))
-	case alert.FateCloseRefused:
-		return "SCOM refused to close it for Moogsoft" + because(e.Said)
+		return cmp.Or(v1.OneLine(e.By), "somebody") + " ordered it to be sent whatever the Filter says"
+	case alert.FateNoRoom:
+		return "postponed: too many alerts were open"
 	}
-	return "no room: too many alerts are open"
+	return "recorded in a way that this release does not know"
+}
+
+// stateAcknowledged is SCOM's built-in resolution state of that name.
+const stateAcknowledged = 249
+
+// request is a close request with its action and its result.
+func (s *story) request(e *record.Entry) string {
+	action := fmt.Sprintf("set its resolution state to %d", e.State)
+	switch {
+	case e.FieldsOnly:
+		action = "change its fields"
+	case e.State == alert.StateClosed:
+		action = "close it"
+	case e.State == stateAcknowledged:
+		action = "acknowledge it"
+	case e.State == alert.StateNew && !e.Written && !e.Unneeded: // older releases record a change of fields like this
+		action = "change it"
+	}
+	result := "it was settled; whether SCOM had to change anything is not recorded"
+	switch {
+	case e.Fate == 0:
+		result = "the request is still in the outbox"
+	case e.Fate == alert.FateCloseRefused:
+		result = with("the request was parked", e.Said)
+	case e.Written:
+		result = "SCOM had done so by " + s.at(e.At)
+	case e.Said != "":
+		result = with("nothing was written", e.Said)
+	case e.Unneeded:
+		result = "nothing was written, since SCOM needed no change"
+	}
+	return fmt.Sprintf("%s asked at %s to %s; %s", cmp.Or(v1.OneLine(e.By), "somebody"), s.at(e.Read), action, result)
 }

@@ -1,152 +1,162 @@
 // Package trace says what became of alerts, in words that the page and the command line share.
 //
-// It is pure: Read takes a question as it was typed, the caller looks into the record, and Answer makes sentences of
-// what was found. The first sentence always says whether and since when Moogsoft has the alert. RECORD.md had the
-// words; the tests have them now.
+// Read takes a question as it was typed, and Answer makes one line for each alert and destination. A line begins with what is known of
+// the delivery (delivery.go): it is claimed only with a recorded receipt, denied only if nothing can be missing, and otherwise
+// unconfirmed. The cause that follows (causes.go) is a recorded entry or the present state of a pipeline, never an inference.
 package trace
 
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/record"
 )
 
-// listed is how many alerts one answer lists.
+// listed is after how many lines an answer begins no further alert.
 const listed = 20
 
-// Known is what an answer needs besides the record.
-type Known struct {
-	Node    string
-	Group   string // the management group: the beginning of a signature
-	Account string // with which SCOM is read; empty: not known
-	Mapped  bool   // Mapping changes signatures
-	Repeats bool   // SendRepeatCounts
-	Several bool   // there are several destinations
-	// Elsewhere are the pipelines of destinations that are no LAM: Moogsoft knows nothing of them.
-	Elsewhere map[string]bool
-	// Selection is what selects the alerts of each pipeline; empty: it is sent all.
-	Selection map[string]string
-	// Reconcile is ReconcileMinutes; 0: never.
-	Reconcile time.Duration
-	// Began is when the record began, as far as it reaches back.
-	Began time.Time
-	// Cycle is how often SCOM is asked.
-	Cycle time.Duration
-	// Parked is the key of the parked entry of an alert.
-	Parked func(pipeline string, id alert.ID) (key string, ok bool)
-	// Sent is the version that the cluster remembers as delivered.
-	Sent func(id alert.ID) (alert.Version, bool)
-	// Now are the servers that are away, and Since since when.
-	Now   []v1.NextTry
-	Since time.Time
-	// Ask asks SCOM for an alert that the record does not have; nil: not now.
-	Ask func(id alert.ID) Shown
-	// FirstNow: only what changed after the first start is sent.
-	FirstNow bool
-	// Trouble is the first line of the page if something keeps SCOM from being read.
-	Trouble string
+// Search looks into the record.
+type Search func(record.Query) record.Found
+
+// inquiry is a question with all that is known about it.
+type inquiry struct {
+	Question
+	Known
+	found record.Found
 }
 
-// Shown is SCOM's answer about one alert.
-type Shown struct {
-	Known bool // it was asked, and has answered
-	Found bool
-	Why   string // why it was not asked
-}
-
-// Answer makes sentences of what the record has.
-func Answer(q Question, k Known, f record.Found) v1.Trace {
-	out := v1.Trace{Query: q.asked.Text, Now: now(q, k), Alerts: []v1.TracedAlert{}, Since: f.Extent.Since.UTC()}
-	outages := joined(f.Outages)
-	k.Began = f.Extent.Since
-	for _, a := range f.Alerts {
-		for _, s := range stories(q, k, a, outages) {
-			if q.asked.What == "" || q.asked.What == s.Fate || q.asked.What == v1.TracedDelivered && s.Fate == v1.TracedLate {
-				out.Alerts = append(out.Alerts, s)
-			}
+// Answer searches, and makes sentences of what was found.
+func Answer(q Question, k Known, search Search) v1.Trace {
+	in := &inquiry{Question: q, Known: k}
+	in.find(search)
+	out := v1.Trace{
+		Query: q.asked.Text, Now: in.unread(), Alerts: []v1.TracedAlert{}, Since: in.found.Extent.Since.UTC(), Searched: in.searched(),
+	}
+	var alerts [][]v1.TracedAlert
+	for _, a := range in.found.Alerts {
+		if lines := in.lines(a, Shown{}); len(lines) > 0 {
+			alerts = append(alerts, lines)
 		}
 	}
-	slices.SortStableFunc(out.Alerts, func(a, b v1.TracedAlert) int {
-		return cmp.Compare(slices.Index(ranks, a.Fate), slices.Index(ranks, b.Fate))
-	})
-	count := len(out.Alerts)
-	if count == 0 {
-		none(q, k, f.Extent, &out)
-	} else {
-		out.Summary = summary(q, k, out.Alerts, f.More)
+	if len(alerts) == 0 {
+		in.none(search, &out)
+		return out
 	}
-	out.More = max(count-listed, 0)
-	out.Alerts = out.Alerts[:min(len(out.Alerts), listed)]
-	out.Searched = searched(q, f)
+	slices.SortStableFunc(alerts, func(a, b []v1.TracedAlert) int { return byRank(a[0], b[0]) })
+	out.Summary = in.summary(alerts)
+	for _, lines := range alerts {
+		if len(out.Alerts) >= listed {
+			out.More++
+			continue
+		}
+		out.Alerts = append(out.Alerts, lines...)
+	}
 	return out
 }
 
-// ranks is the order of an answer: what Moogsoft was not told of, then late, then parked, then the rest.
-var ranks = []string{v1.TracedHeld, v1.TracedWaiting, v1.TracedLate, v1.TracedParked, v1.TracedDelivered, v1.TracedQuiet}
-
-func summary(q Question, k Known, all []v1.TracedAlert, more bool) string {
-	who, elsewhere := "Moogsoft was", false
-	untold := map[string]bool{} // by an alert's id, whether a destination was not told
-	for _, a := range all {
-		untold[a.Alert] = untold[a.Alert] || a.Fate == v1.TracedHeld || a.Fate == v1.TracedWaiting || a.Fate == v1.TracedParked
-		elsewhere = elsewhere || k.Elsewhere[a.Pipeline]
-	}
-	if elsewhere {
-		who = "All destinations were"
-	}
-	count, missing := len(untold), 0
-	for _, is := range untold {
-		if is {
-			missing++
+// find searches for the question's alerts, including those that wait and have no entry yet.
+func (in *inquiry) find(search Search) {
+	q := in.query()
+	waiting := in.asked.What == v1.TracedWaiting
+	if waiting || in.asked.What == "" {
+		for _, w := range in.Waiting {
+			if q.To == 0 || w.Version.LastModified <= q.To {
+				q.Also = append(q.Also, w.Version.ID)
+			}
 		}
 	}
-	text := fmt.Sprintf("%d alerts", count)
-	switch {
-	case more:
-		text = "More than " + text
-	case count == 1:
-		text = "1 alert"
+	in.found = search(q)
+	f := &in.found
+	f.More = f.More || len(q.Also) > 0 && in.MoreWaiting
+	if !waiting || len(in.Destinations) < 2 {
+		return
 	}
-	text += q.wording() + ". "
-	switch {
-	case missing == 0 && count == 1:
-		return text + who + " told of it."
-	case missing == 0:
-		return text + who + " told of all of them."
-	case elsewhere && count == 1:
-		return text + "Not every destination was told of it."
-	case elsewhere:
-		return text + fmt.Sprintf("Not every destination was told of %d of them.", missing)
-	case count == 1:
-		return text + "Moogsoft was not told of it."
-	case missing == count:
-		return text + "Moogsoft was told of none of them."
-	case missing == 1:
-		return text + "Moogsoft was not told of one of them."
+	// What one destination has not read yet is known only from the entries of the others.
+	slowest := slices.MinFunc(in.Destinations, func(a, b Destination) int { return cmp.Compare(a.Cursor, b.Cursor) })
+	q.From, q.Fates, q.Also = max(q.From, slowest.Cursor), nil, nil
+	more := search(q)
+	for _, a := range more.Alerts {
+		if !slices.ContainsFunc(f.Alerts, func(b record.Alert) bool { return a.ID == b.ID }) {
+			f.Alerts = append(f.Alerts, a)
+		}
 	}
-	return text + fmt.Sprintf("Moogsoft was not told of %d of them.", missing)
+	f.More, f.Reached, f.Broken = f.More || more.More, max(f.Reached, more.Reached), max(f.Broken, more.Broken)
 }
 
-// searched says whose record this is, and how complete.
-func searched(q Question, f record.Found) string {
-	h := f.Extent
-	text := "Searched: " + strings.Join(h.Nodes, " and ") + ", complete until " + q.at(alert.MillisOf(h.Until)) + " " + q.now.Format("MST") + "."
-	for _, m := range h.Missing {
+// ranks is the order of an answer: what needs attention comes first.
+var ranks = []string{v1.TracedHeld, v1.TracedWaiting, v1.TracedLate, v1.TracedParked, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
+
+func byRank(a, b v1.TracedAlert) int {
+	return cmp.Compare(slices.Index(ranks, a.Fate), slices.Index(ranks, b.Fate))
+}
+
+// summary counts the alerts, each by the worst of its lines.
+func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
+	text := counted(len(alerts), in.found.More) + in.wording() + "."
+	if in.asked.What != "" { // the lines of other destinations are left out
+		return text
+	}
+	told, untold := "Moogsoft was", "Moogsoft was not"
+	var denied, unconfirmed, outdated int
+	for _, lines := range alerts {
+		some := func(is func(v1.TracedAlert) bool) bool {
+			return slices.ContainsFunc(lines, func(a v1.TracedAlert) bool { return !a.Removed && is(a) })
+		}
+		if some(func(a v1.TracedAlert) bool { return !in.isMoogsoft(a.Pipeline) }) {
+			told, untold = "All destinations were", "Not every destination was"
+		}
+		switch {
+		case !some(func(v1.TracedAlert) bool { return true }):
+			return text // no destination takes its stream any more
+		case some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryNone }):
+			denied++
+		case some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryUnconfirmed }):
+			unconfirmed++
+		case some(func(a v1.TracedAlert) bool {
+			return a.LatestDelivery != v1.DeliveryConfirmed && a.Fate != v1.TracedQuiet
+		}):
+			outdated++
+		}
+	}
+	add := func(n int, sentence string) {
+		switch {
+		case n == 0:
+		case len(alerts) == 1:
+			text += " " + sentence + " it."
+		default:
+			text += fmt.Sprintf(" %s %d of them.", sentence, n)
+		}
+	}
+	add(denied, untold+" told of")
+	add(unconfirmed, "A delivery is unconfirmed for")
+	add(outdated, "A receipt of the last change is missing for")
+	switch {
+	case denied+unconfirmed+outdated > 0:
+	case len(alerts) > 1 && !in.found.More:
+		text += " " + told + " told of all of them."
+	default:
+		add(len(alerts), told+" told of")
+	}
+	return text
+}
+
+// searched says whose record this is, and what it lacks.
+func (in *inquiry) searched() string {
+	f := &in.found
+	text := fmt.Sprintf("Searched: %s, at %s %s.", strings.Join(f.Extent.Nodes, " and "), in.at(alert.MillisOf(f.Extent.Until)), in.now.Format("MST"))
+	for _, m := range f.Extent.Missing {
 		text += " Missing: what " + m.Node + " did"
 		if !m.After.IsZero() {
-			text += " after " + q.at(alert.MillisOf(m.After))
+			text += " after " + in.at(alert.MillisOf(m.After))
 		}
 		text += "."
 	}
 	if f.Reached != 0 {
-		text += " Looked back to " + f.Reached.Time().In(q.zone).Format("2 January, 15:04") + ". Older entries: narrow the search, or give a time."
+		text += " Looked back to " + f.Reached.Time().In(in.zone).Format("2 January, 15:04") + ". Older entries: narrow the search, or give a time."
 	}
 	if f.Broken > 0 {
 		text += fmt.Sprintf(" %d damaged parts of the record could not be read.", f.Broken)
@@ -154,54 +164,40 @@ func searched(q Question, f record.Found) string {
 	return text
 }
 
-// now says why the newest alerts are not in the record yet.
-func now(q Question, k Known) string {
-	if len(k.Now) > 0 {
-		n := k.Now[0]
-		since, next := alert.MillisOf(k.Since), "It is being tried now."
+// unread says why the newest changes may not be in the answer.
+func (in *inquiry) unread() string {
+	var all []string
+	for _, d := range in.Destinations {
+		if text := in.obstacle(d); text != "" && !slices.Contains(all, text) {
+			all = append(all, text)
+		}
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	text := strings.Join(all, " ") + " Changes that were not read yet wait in SCOM, and may be missing here."
+	if len(in.Away) > 0 && !in.Away[0].At.IsZero() {
+		text += fmt.Sprintf(" The next try of %s is at %s.", v1.OneLine(in.Away[0].Name), in.at(alert.MillisOf(in.Away[0].At)))
+	}
+	return text
+}
+
+// obstacle is what holds a pipeline up now; empty: nothing is known to.
+func (in *inquiry) obstacle(d Destination) string {
+	for _, n := range in.Away {
+		since := "lately"
 		if !n.Since.IsZero() {
-			since = alert.MillisOf(n.Since)
+			since = "since " + in.at(alert.MillisOf(n.Since))
 		}
-		if !n.At.IsZero() {
-			next = fmt.Sprintf("is tried again at %s.", q.at(alert.MillisOf(n.At)))
+		if n.What == v1.TrySCOM {
+			return "Reading SCOM has failed " + since + "."
 		}
-		if n.What == v1.TryLAM && k.Elsewhere[n.Pipeline] {
-			if !n.At.IsZero() {
-				next = "It " + next
-			}
-			return fmt.Sprintf("Destination %s has taken nothing since %s: what was raised since then is not in its part of this record yet. It is safe in SCOM. %s", destination(n.Pipeline), q.at(since), next)
+		if n.Pipeline == d.Pipeline {
+			return in.who(d.Pipeline) + " has confirmed nothing " + since + because(n.Why)
 		}
-		if n.What == v1.TryLAM {
-			if !n.At.IsZero() {
-				next = "LAM " + n.Name + " " + next
-			}
-			return fmt.Sprintf("No LAM has taken anything since %s, and SCOM is not read until one does: what was raised since then is not in this record yet. It is safe in SCOM. %s", q.at(since), next)
-		}
-		if !n.At.IsZero() {
-			next = "SCOM console " + n.Name + " " + next
-		}
-		return fmt.Sprintf("SCOM has not been read since %s: what was raised since then is not in this record yet. It is safe in SCOM. %s", q.at(since), next)
+	}
+	if d.Behind {
+		return in.who(d.Pipeline) + " has a backlog."
 	}
 	return ""
-}
-
-func statusText(status int) string {
-	return strings.TrimSpace(fmt.Sprintf("%d %s", status, http.StatusText(status)))
-}
-
-// joined makes one outage of those of the same kind that follow each other: a change of leaders or settings cuts them.
-func joined(all []record.Entry) []record.Entry {
-	const gap = alert.Millis(2 * time.Minute / time.Millisecond)
-	var out []record.Entry
-	for _, o := range all {
-		i := slices.IndexFunc(out, func(before record.Entry) bool {
-			return before.Fate == o.Fate && before.Pipeline == o.Pipeline && o.LastModified <= before.At+gap && before.LastModified <= o.At+gap
-		})
-		if i < 0 {
-			out = append(out, o)
-			continue
-		}
-		out[i].LastModified, out[i].At = min(out[i].LastModified, o.LastModified), max(out[i].At, o.At)
-	}
-	return out
 }

@@ -30,8 +30,101 @@ func recorded(t *testing.T, asked v1.TraceQuery, entries ...record.Entry) v1.Tra
 	if err != nil {
 		t.Fatal(err)
 	}
-	parked := func(string, alert.ID) (string, bool) { return "", false }
-	return Answer(q, Known{Parked: parked}, r.Search(t.Context(), q.Query()))
+	return Answer(q, oneLAM(), func(q record.Query) record.Found { return r.Search(t.Context(), q) })
+}
+
+// oneLAM is a site whose cluster remembers nothing, and whose record has no gap.
+func oneLAM() Known {
+	return Known{
+		Destinations: []Destination{{Pipeline: "alerts/default", LAM: true}},
+		Parked:       func(string, alert.ID) (string, bool) { return "", false },
+		Handled:      func(string, alert.ID) (alert.Version, bool) { return alert.Version{}, false },
+		Ask:          func(alert.ID) Shown { return Shown{} },
+	}
+}
+
+// receipt is of an alert of sql07 that was delivered at that time.
+func receipt(at time.Time) record.Entry {
+	m := alert.MillisOf(at)
+	return record.Entry{Pipeline: "alerts/default", Change: alert.Change{
+		Version: alert.Version{ID: alert.ID{7}, LastModified: m}, Facts: alert.Facts{Host: "sql07.contoso.com", Name: "disk", Raised: m},
+		Fate: alert.FateDelivered, At: m, LAM: "lam1",
+	}}
+}
+
+func TestAnEmptySearchSaysNoMatchAndWhatDoesMatch(t *testing.T) {
+	now := time.Now()
+	for _, q := range []v1.TraceQuery{
+		{Text: "sql07 critical"}, {Text: "critical sql07"}, {Text: "sql07 AM"}, {Text: "sql07", From: now.Add(-time.Minute)},
+		{Text: "sql07", What: v1.TracedHeld}, {Text: alert.ID{7}.String(), What: v1.TracedHeld},
+	} {
+		got := recorded(t, q, receipt(now.Add(-98*time.Second)))
+		if a := got.Alerts[0]; !strings.HasPrefix(got.Summary, "No match for ") || !strings.Contains(got.Summary, "1 alert matches") ||
+			a.Delivery != v1.DeliveryUnconfirmed || strings.Contains(a.Answer+a.Why, "SCOM") {
+			t.Errorf("%+v: got %+v", q, got)
+		}
+	}
+}
+
+func TestAStarIsAnyText(t *testing.T) {
+	for text, want := range map[string]bool{"sql07*": true, "*07*": true, "SQL*.com": true, "*": true, "com*sql": false, "sql*disk": false} {
+		if got := recorded(t, v1.TraceQuery{Text: text}, receipt(time.Now())); (got.Alerts[0].Fate == v1.TracedDelivered) != want {
+			t.Errorf("%s: got %s", text, got.Summary)
+		}
+	}
+}
+
+func TestTimesWithAMAndPM(t *testing.T) {
+	now := time.Date(2026, 1, 31, 23, 59, 0, 0, time.UTC)
+	for text, want := range map[string]string{
+		"11:49 AM": "11:49:00", "11:49pm": "23:49:00", "12:05 a.m.": "00:05:00", "12 PM": "12:00:00", "02:10:30 PM": "14:10:30",
+	} {
+		q, err := Read(v1.TraceQuery{Text: "sql07 " + text}, now, time.UTC)
+		if got := q.to.Add(-around).Format(time.TimeOnly); err != nil || got != want || len(q.words) != 1 {
+			t.Errorf("%s: got %s, %q, %v; want %s", text, got, q.words, err, want)
+		}
+	}
+	if _, err := Read(v1.TraceQuery{Text: "13:00 AM"}, now, time.UTC); err == nil {
+		t.Error("13:00 AM is accepted")
+	}
+}
+
+func TestALineSaysOnlyWhatIsRecorded(t *testing.T) {
+	sent := receipt(time.Now())
+	but := func(change func(*record.Entry)) record.Entry {
+		e := sent
+		change(&e)
+		return e
+	}
+	held := but(func(e *record.Entry) { e.Fate = alert.FateHeld })
+	for name, c := range map[string]struct {
+		entries                []record.Entry
+		delivery, says, denies string
+	}{
+		"sent twice":           {[]record.Entry{sent, sent}, v1.DeliveryConfirmed, "accepted again", "leader"},
+		"held without a cause": {[]record.Entry{held}, v1.DeliveryNone, "not recorded", "Filter"},
+		"held after a rewind":  {[]record.Entry{sent, held}, v1.DeliveryConfirmed, "has had it", "held"},
+		"only an echo": {
+			[]record.Entry{but(func(e *record.Entry) { e.Fate = alert.FateEcho })}, v1.DeliveryNone, "withheld", "has had it",
+		},
+		"404 to a precaution": {
+			[]record.Entry{held, but(func(e *record.Entry) { e.State, e.Status = alert.StateClosed, 404 })}, v1.DeliveryNone, "did not have", "accepted",
+		},
+		"only the close": {
+			[]record.Entry{held, but(func(e *record.Entry) { e.State = alert.StateClosed })}, v1.DeliveryConfirmed, "accepted its close", "has had it",
+		},
+		"sent under an unknown name": {
+			[]record.Entry{held, but(func(e *record.Entry) { e.Pipeline = "alerts/old" })}, v1.DeliveryUnconfirmed, "destination old", "never",
+		},
+		"a request of an older release": {
+			[]record.Entry{sent, but(func(e *record.Entry) { e.Pipeline, e.Fate = "", alert.FateClosed })}, v1.DeliveryConfirmed, "not recorded", "close",
+		},
+	} {
+		a := recorded(t, v1.TraceQuery{Text: "sql07"}, c.entries...).Alerts[0]
+		if text := sentences(a.Answer, a.Why, a.Do); a.Delivery != c.delivery || !strings.Contains(text, c.says) || strings.Contains(text, c.denies) {
+			t.Errorf("%s: got %s: %s", name, a.Delivery, text)
+		}
+	}
 }
 
 // An order may be all that the record has of an alert: the destination is away, or SCOM does not show the alert.

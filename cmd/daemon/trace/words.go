@@ -2,6 +2,8 @@ package trace
 
 import (
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,11 +38,33 @@ var past = strings.NewReplacer(
 func Past(text string) string { return past.Replace(text) }
 
 // because is a reason at the end of a sentence: after a colon, with a full stop.
-func because(why string) string {
+func because(why string) string { return with("", why) + "." }
+
+// with is a clause with its reason, if there is one.
+func with(clause, why string) string {
 	if why = strings.TrimRight(v1.OneLine(why), ". "); why == "" {
-		return "."
+		return clause
 	}
-	return ": " + why + "."
+	return clause + ": " + why
+}
+
+// sentences joins those that are not empty.
+func sentences(all ...string) string {
+	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), " ")
+}
+
+func quoted(words []string) string { return `"` + v1.OneLine(strings.Join(words, " ")) + `"` }
+
+// counted is a number of alerts at the beginning of a sentence.
+func counted(n int, more bool) string {
+	text := fmt.Sprintf("%d alerts", n)
+	if n == 1 {
+		text = "1 alert"
+	}
+	if more {
+		return "At least " + text
+	}
+	return text
 }
 
 // moogsofts are Moogsoft's names of its severities.
@@ -57,22 +81,16 @@ func as(f *alert.Facts) string {
 // code is text to type or to recognise, between backticks.
 func code(text string) string { return "`" + strings.ReplaceAll(v1.OneLine(text), "`", "'") + "`" }
 
-// falses are the parts of the Filter that were false.
-func falses(why string) []normalise.False {
-	var all []normalise.False
-	for _, line := range strings.Split(why, "\n") {
-		if f := normalise.ReadFalse(line); f.Part != "" {
-			all = append(all, f)
-		}
-	}
-	return all
+// inMaintenance reports whether a part of the Filter was false for maintenance mode alone.
+func inMaintenance(f normalise.False) bool {
+	return len(f.Values) == 1 && f.Values[0].Field == "inMaintenance" && f.Values[0].Is == "true"
 }
 
 // wasFalse says why a part of the Filter was false.
 func wasFalse(f normalise.False) string {
 	text := code(f.Part) + " was false"
-	if len(f.Values) == 1 && f.Values[0].Field == "inMaintenance" && f.Values[0].Is == "true" {
-		return text + ", since SCOM has it in maintenance mode"
+	if inMaintenance(f) {
+		return text + ", since SCOM had it in maintenance mode"
 	}
 	for i, v := range f.Values {
 		name, is := fieldWords(v.Field), v1.OneLine(v.Is)
@@ -108,7 +126,7 @@ func fieldWords(field string) string {
 func answered(status int, said string) string {
 	text := ""
 	if status != 0 {
-		text = "HTTP " + statusText(status)
+		text = strings.TrimSpace(fmt.Sprintf("HTTP %d %s", status, http.StatusText(status)))
 	}
 	if said = v1.OneLine(strings.TrimSpace(said)); said != "" {
 		if text != "" {

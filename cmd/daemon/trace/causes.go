@@ -1,0 +1,218 @@
+package trace
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/normalise"
+	"scomconnector/poller/record"
+)
+
+// cause sets the line's fate, why it has that, and what to do.
+func (s *story) cause(out *v1.TracedAlert) {
+	out.Fate, out.Word = v1.TracedWaiting, "Waiting"
+	switch {
+	case s.queued && (s.last == nil || s.last.Fate != alert.FateRefused):
+		out.Why = sentences("It was read from SCOM, and is in this destination's queue.", s.obstacle(s.dest))
+	case s.order != nil:
+		text := fmt.Sprintf("%s ordered it to be sent at %s; no result is recorded.", cmp.Or(v1.OneLine(s.order.By), "Somebody"), s.at(s.order.LastModified))
+		out.Why = sentences(text, s.obstacle(s.dest))
+	case !s.queued && s.unreadChange():
+		s.awaitsReading(out)
+	case s.last == nil:
+		s.noEntry(out)
+	default:
+		s.decided(out)
+	}
+	if s.dest.removed && out.Fate == v1.TracedWaiting {
+		out.Fate, out.Word = v1.TracedNone, "Removed"
+	}
+}
+
+// decided tells the destination's last entry.
+func (s *story) decided(out *v1.TracedAlert) {
+	switch e := s.last; {
+	case e.Receipt():
+		s.delivered(out)
+	case e.NotFound():
+		out.Fate, out.Word = v1.TracedQuiet, "Nothing to close"
+		out.Why = "Its close was posted at " + s.at(e.At) + ". The destination did not have the alert: it answered HTTP 404."
+	case e.Fate == alert.FateHeld:
+		s.held(out)
+	case e.Fate == alert.FateNoRoom:
+		out.Why = "At " + s.at(e.At) + " too many alerts were open to remember one more."
+		out.Do = "close alerts in SCOM, or narrow the Filter: then it is sent by itself"
+	case e.Fate == alert.FateRefused:
+		out.Why = fmt.Sprintf("It was set aside at %s: %s.", s.at(e.At), s.refusal(e))
+		if s.queued {
+			out.Why += " It is tried again by itself."
+		}
+	case e.Fate == alert.FateParked:
+		s.parked(out)
+	case e.Fate == alert.FateRepeat:
+		s.repeat(out)
+	case e.Fate == alert.FateEcho:
+		out.Fate, out.Word = v1.TracedQuiet, "Nothing new"
+		out.Why = "Its change of " + s.at(e.LastModified) + " only showed the connector's own write to SCOM, and was withheld from this destination."
+	default:
+		out.Fate, out.Word, out.Why = v1.TracedNone, "Not known", "Its last entry is of a kind that this release does not know."
+	}
+}
+
+// unreadChange reports whether the pipeline has yet to come to the latest version, and may send it then.
+func (s *story) unreadChange() bool {
+	at := s.latest.LastModified
+	if s.dest.removed || at <= s.dest.Cursor || at < s.dest.Floor {
+		return false
+	}
+	if v, ok := s.Handled(s.dest.Pipeline, s.id); ok && v == s.latest {
+		return false
+	}
+	if s.last != nil {
+		return s.last.Fate != alert.FateHeld && s.last.LastModified < at
+	}
+	// An alert outside its Groups leaves no entry, and the cursor always trails a little.
+	return !s.heldFromAlike() && (len(s.dest.Groups) == 0 || s.obstacle(s.dest) != "")
+}
+
+// heldFromAlike reports whether a destination with the same selection has held back the latest version.
+func (s *story) heldFromAlike() bool {
+	return s.dest.Selection != "" && slices.ContainsFunc(s.all, func(e record.Entry) bool {
+		return e.Fate == alert.FateHeld && e.Version == s.latest &&
+			slices.ContainsFunc(s.Destinations, func(d Destination) bool { return d.Pipeline == e.Pipeline && d.Selection == s.dest.Selection })
+	})
+}
+
+func (s *story) awaitsReading(out *v1.TracedAlert) {
+	out.Why = sentences("This destination's cursor has not reached its change of "+s.at(s.latest.LastModified)+".", s.obstacle(s.dest))
+	if s.first == nil && s.dest.Selection != "" {
+		out.Why += " It is sent only if the destination's settings select it."
+	}
+}
+
+// noEntry lists what is known where the destination has no entry.
+func (s *story) noEntry(out *v1.TracedAlert) {
+	out.Fate, out.Word, out.Why = v1.TracedNone, "Not recorded", "The record has no entry of it for this destination."
+	key, parked := s.Parked(s.dest.Pipeline, s.id)
+	v, handled := s.Handled(s.dest.Pipeline, s.id)
+	switch at := s.latest.LastModified; {
+	case parked:
+		out.Fate, out.Word, out.Do = v1.TracedParked, "Parked", "look for "+code(key)+" in `scomconnector parked list`"
+	case handled && v.LastModified != 0:
+		out.Why += " The cluster remembers its change of " + s.at(v.LastModified) + " as handled: delivered, parked or withheld."
+	case at != 0 && at < s.dest.Floor:
+		out.Why += " It was last changed before " + s.at(s.dest.Floor) + ", and `FirstStart` selects only later changes."
+	case len(s.dest.Groups) > 0:
+		out.Why += " It reads only the `Groups` " + v1.OneLine(strings.Join(s.dest.Groups, ", ")) + "; alerts outside them leave no entry."
+	}
+}
+
+func (s *story) held(out *v1.TracedAlert) {
+	out.Fate, out.Word, out.Settings = v1.TracedHeld, "Held back", s.last.Settings
+	computers, parts := heldBy(s.last)
+	if computers {
+		out.Why = "`Computers` held it back: its host did not match."
+	}
+	if len(parts) > 0 {
+		var why []string
+		for _, f := range parts {
+			why = append(why, wasFalse(f))
+		}
+		out.Why = sentences(out.Why, "The "+s.filter()+" held it back: "+strings.Join(why, "; ")+".")
+	}
+	out.Why = cmp.Or(out.Why, "The settings held it back; which one is not recorded.")
+	send := "scomconnector send " + out.Alert
+	if len(s.of(streamAlerts)) > 1 {
+		send += " --destination " + destination(s.dest.Pipeline)
+	}
+	switch {
+	case s.stream == streamEvents:
+		out.Do = "if such events should be sent, change " + s.holder(s.last) + "."
+	case !computers && len(parts) == 1 && inMaintenance(parts[0]) && s.latest.State != alert.StateClosed:
+		when := "with its next change"
+		if s.Reconcile > 0 {
+			when = fmt.Sprintf("within %d minutes", int(s.Reconcile/time.Minute))
+		}
+		out.Do = "end the maintenance mode in SCOM: then it is sent " + when + ". Or now: " + code(send)
+	default:
+		out.Do = "if it should wake somebody, change " + s.holder(s.last) +
+			"; `scomconnector simulate new.json` says first what that does. To send this one now: " + code(send)
+	}
+}
+
+// heldBy reads what held an alert back: Computers, and the parts of the Filter that were false.
+func heldBy(e *record.Entry) (computers bool, parts []normalise.False) {
+	for line := range strings.SplitSeq(e.Why, "\n") {
+		switch f := normalise.ReadFalse(line); f.Part {
+		case "":
+		case normalise.PartComputers:
+			computers = true
+		default:
+			parts = append(parts, f)
+		}
+	}
+	return computers, parts
+}
+
+// holder names the settings that held an alert back.
+func (s *story) holder(e *record.Entry) string {
+	switch computers, parts := heldBy(e); {
+	case computers && len(parts) > 0:
+		return "Computers and the " + s.filter()
+	case computers:
+		return "Computers"
+	case len(parts) > 0:
+		return "the " + s.filter()
+	}
+	return "the settings"
+}
+
+func (s *story) filter() string {
+	if s.stream == streamEvents {
+		return "EventFilter"
+	}
+	return "Filter"
+}
+
+// refusal says why an event was set aside or parked. A status may come from a proxy, or from the limit of a request's size.
+func (s *story) refusal(e *record.Entry) string {
+	if e.LAM == "" {
+		return with("no event could be made of it", e.Said)
+	}
+	who := s.whom(s.dest.Pipeline)
+	if s.dest.LAM {
+		who = "LAM " + v1.OneLine(e.LAM)
+	}
+	if e.Status == 0 {
+		return with(who+" gave no answer", e.Said)
+	}
+	return "posting to " + who + " failed with " + answered(e.Status, e.Said)
+}
+
+func (s *story) parked(out *v1.TracedAlert) {
+	out.Fate, out.Word = v1.TracedParked, "Parked"
+	out.Why = fmt.Sprintf("It was parked at %s: %s.", s.at(s.last.At), s.refusal(s.last))
+	key, ok := s.Parked(s.dest.Pipeline, s.id)
+	switch retry := code("scomconnector parked retry " + key); {
+	case !ok:
+		out.Why += " It is not in the parked list now."
+	case s.last.LAM == "":
+		out.Do = "check Mapping in the settings; then " + retry
+	default:
+		out.Do = "check the receiver, and Mapping in the settings; then " + retry
+	}
+}
+
+func (s *story) repeat(out *v1.TracedAlert) {
+	out.Fate, out.Word = v1.TracedQuiet, "Nothing new"
+	out.Why = fmt.Sprintf("At %s only its repeat count changed, to %d. That is not sent while `SendRepeatCounts` is off.",
+		s.at(s.last.LastModified), s.last.Repeats)
+	if !s.Repeats {
+		out.Do = "if each repeat should be told, set `SendRepeatCounts` to true."
+	}
+}

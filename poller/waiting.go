@@ -1,0 +1,51 @@
+package poller
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// subject is what a search needs of an alert that waits.
+type subject struct {
+	host, name string
+	raised     alert.Millis
+	severity   alert.Severity
+	priority   alert.Priority
+	event      bool // false: the version is only to be committed, not sent
+}
+
+func subjectOf(f *alert.Facts) subject {
+	return subject{f.Host, f.Name, f.Raised, f.Severity, f.Priority, true}
+}
+
+// Waiting lists, for each alert, the newest change that was read to be sent and is not committed yet. It is safe to call at any time.
+func (p *Pipeline) Waiting() []alert.Change {
+	p.board.mu.Lock()
+	f := p.board.inFlight
+	p.board.mu.Unlock()
+	if f == nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var all []alert.Change
+	for _, w := range f.pending {
+		if s := w.subject; s.event {
+			facts := alert.Facts{Host: s.host, Name: s.name, Raised: s.raised, Severity: s.severity, Priority: s.priority, Gone: s.name == groomed}
+			all = append(all, alert.Change{Version: w.newest, Facts: facts})
+		}
+	}
+	return all
+}
+
+// SCOMAhead is how far SCOM's clock is ahead of this node's; zero if it is behind, or has not been seen.
+func (p *Pipeline) SCOMAhead() time.Duration {
+	p.board.mu.Lock()
+	c := p.board.clock
+	p.board.mu.Unlock()
+	if c == nil {
+		return 0
+	}
+	return delay(c.now(), alert.MillisOf(time.Now()))
+}
