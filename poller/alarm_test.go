@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"scomconnector/poller/alert"
 )
 
 // An alarm that is not the pipeline's own is told once when it begins and once when it ends, whoever leads by then; one that nobody
@@ -39,4 +41,35 @@ func TestAForeignAlarmIsToldOnceOverTerms(t *testing.T) {
 		}
 		r.end()
 	})
+}
+
+// The term ends between the destination's answer to a raise and its commit, and the cause is over before the next term.
+func TestAnAlarmIsClearedAfterACrash(t *testing.T) {
+	for _, kind := range []string{"odd", kindLAM} {
+		bubble(t, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.OutageAlertAfter = 10 * time.Second })
+			var crashed atomic.Bool
+			r.alarms = func() []Alarm { return []Alarm{{Kind: "odd", Raised: kind == "odd" && !crashed.Load()}} }
+			r.lam.away = kind == kindLAM
+			r.lam.onTaken = func(events []alert.Event) {
+				if events[0].Kind == kind && !crashed.Swap(true) {
+					r.state.ledger()
+				}
+			}
+			r.scom.set(1, 0, 0)
+			r.begin()
+			r.pass(time.Minute)
+			r.lam.set(func(l *fakeLAM) { l.away = false })
+			r.pass(time.Minute)
+			r.stop()
+			r.wantOwn(kind + " 5")
+			r.begin()
+			r.pass(time.Minute)
+			r.end()
+			r.wantOwn(kind+" 5", kind+" 0")
+			if len(r.state.raised) > 0 {
+				t.Errorf("got %v raised, want none", r.state.raised)
+			}
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package poller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,6 +39,7 @@ type ownEvents struct {
 	beat     time.Time             // last heartbeat
 	refused  map[string]refusedOwn // by kind
 	lamGone  *lamOutage            // an outage that has ended and is not reported yet
+	report   string                // the text of the last report, which its clear repeats
 	complete time.Time             // when the last read began that reached the present
 	pending  bool                  // the last post of own events failed, and they are still due
 }
@@ -115,16 +117,16 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 			return false
 		}
 		if refused.times > 0 { // a web firewall may object to something that it quotes
-			description = "The connector has something to say about " + kind + ", but the LAM refuses the text. Look at the connector's status page."
+			description = "The connector has something to say about " + kind + ", but its text is refused. Look at the connector's status page."
 		}
 		events = append(events, alert.Own{Kind: kind, Class: class, Severity: severity, Description: description, At: now.UTC()})
 		return true
 	}
 	level := func(kind string, on, off bool, raise, clear string) {
-		out := s.p.ledger.Raised(kind)
-		if on && !out && event(kind, classConnector, severityAlarm, raise) {
+		out, unknown := s.p.ledger.Raised(kind), s.p.ledger.Raised(unconfirmed(kind))
+		if on && (!out || unknown) && event(kind, classConnector, severityAlarm, raise) {
 			c.Raised = append(c.Raised, kind)
-		} else if off && out && event(kind, classConnector, severityClear, clear) {
+		} else if off && (out || unknown) && event(kind, classConnector, severityClear, clear) {
 			c.Cleared = append(c.Cleared, kind)
 		}
 	}
@@ -137,11 +139,13 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	for _, a := range s.p.alarms() {
 		level(a.Kind, a.Raised, !a.Raised, a.Text, a.Cleared)
 	}
-	if o := s.own.lamGone; o != nil && (s.own.complete.After(o.to) || now.Sub(o.to) >= reportAnyway) {
-		report := fmt.Sprintf("Moogsoft took no events from %s to %s; %d alert changes arrived late, none was lost.", utc(o.from), utc(o.to), o.late)
-		event(kindLAM, classConnector, severityAlarm, report)
-		event(kindLAM, classConnector, severityClear, report)
+	// The report is an alarm that ends as soon as it is out. So its clear follows in a later request, even after a crash.
+	o := s.own.lamGone
+	report := o != nil && (s.own.complete.After(o.to) || now.Sub(o.to) >= reportAnyway) && !s.p.ledger.Raised(kindLAM)
+	if report {
+		s.own.report = fmt.Sprintf("%s took no events from %s to %s; %d alert changes arrived late, none was lost.", s.receiver(), utc(o.from), utc(o.to), o.late)
 	}
+	level(kindLAM, report, !report, s.own.report, cmp.Or(s.own.report, s.receiver()+" takes events again."))
 	works := readOnce && since.IsZero() && why == ""
 	beat := works && s.p.cfg.Heartbeat > 0 && now.Sub(s.own.beat) >= s.p.cfg.Heartbeat
 	if beat {
@@ -151,6 +155,14 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		return nil
 	}
 	return s.sendOwn(ctx, now, events, c)
+}
+
+// receiver names the destination at the beginning of a sentence.
+func (s *sender) receiver() string {
+	if s.p.cfg.Receiver == "" {
+		return "Moogsoft"
+	}
+	return "Destination " + s.p.cfg.Receiver
 }
 
 func utc(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
@@ -169,6 +181,9 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 	})
 	if len(batch) == 0 {
 		return nil
+	}
+	if err := s.markUnconfirmed(ctx, c); err != nil {
+		return err
 	}
 	rest, refusals, away := s.post(ctx, batch)
 	out := map[string]bool{}
@@ -191,17 +206,17 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 		case kindHeartbeat:
 			s.own.beat = now
 		case kindLAM:
-			s.own.lamGone = nil
+			if o.Severity == severityAlarm {
+				s.own.lamGone = nil
+			}
 		default:
 			s.log.Info("self-alert sent", "kind", o.Kind, "severity", o.Severity)
 		}
 	}
 	isOut := func(kind string) bool { return !out[kind] }
 	c.Raised, c.Cleared = slices.DeleteFunc(c.Raised, isOut), slices.DeleteFunc(c.Cleared, isOut)
-	if len(c.Raised)+len(c.Cleared) > 0 {
-		if err := s.commit(ctx, c); err != nil {
-			return err
-		}
+	if err := s.confirm(ctx, c); err != nil {
+		return err
 	}
 	if s.own.pending = len(rest) > 0; s.own.pending {
 		if away != nil && away.Ambiguous {

@@ -1,6 +1,7 @@
 package poller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -32,6 +33,8 @@ const (
 type Config struct {
 	Name   string // of the pipeline: unique among them, shown to people
 	Stream string // StreamAlerts or StreamEvents
+	// Receiver is the name of a destination that is no LAM, for texts; empty for Moogsoft's LAMs.
+	Receiver string
 
 	Cycle    time.Duration // longest pause between two polls
 	MinCycle time.Duration // shortest one
@@ -96,8 +99,10 @@ type Deps struct {
 	// Alarms are shown in Moogsoft in addition to the pipeline's own. The pipeline calls it every
 	// second; it must not block. nil: none.
 	Alarms func() []Alarm
-	Record Record // nil: nothing is recorded
-	Orders Orders // nil: there are none
+	// Orphans is asked once after a Drain: the kinds of the open alarms that no later pipeline can clear. nil: none.
+	Orphans func() []string
+	Record  Record // nil: nothing is recorded
+	Orders  Orders // nil: there are none
 }
 
 // Alarm is an alert about something other than the pipeline. It is out while Raised is set, across
@@ -121,6 +126,7 @@ type Pipeline struct {
 	rand    func() float64
 	echo    func(a *alert.Alert, old alert.Version) bool
 	alarms  func() []Alarm
+	orphans func() []string
 	record  Record
 	// recorded: there is one.
 	recorded bool
@@ -141,7 +147,7 @@ type Pipeline struct {
 func New(cfg Config, deps Deps) *Pipeline {
 	p := &Pipeline{
 		cfg: cfg, source: deps.Source, sink: deps.Sink, ledger: deps.Ledger, encoder: deps.Encoder,
-		log: deps.Log, metrics: deps.Metrics, rand: deps.Rand, alarms: deps.Alarms, record: deps.Record,
+		log: deps.Log, metrics: deps.Metrics, rand: deps.Rand, alarms: deps.Alarms, orphans: deps.Orphans, record: deps.Record,
 		resends: make(chan *resend), over: make(chan struct{}), trySCOM: make(chan struct{}), tryLAM: make(chan struct{}),
 	}
 	p.draining, p.drain = context.WithCancel(context.Background())
@@ -167,7 +173,10 @@ func New(cfg Config, deps Deps) *Pipeline {
 	if p.recorded = p.record != nil; !p.recorded {
 		p.record = unrecorded{}
 	}
-	p.board.set(func(s *Status) { s.Phase, s.Filter.Since = PhaseIdle, time.Now().UTC() })
+	p.board.set(func(s *Status) {
+		s.Phase, s.Filter.Since = PhaseIdle, time.Now().UTC()
+		s.Starting, s.OverdueAt = true, time.Now().Add(overdueAfter)
+	})
 	return p
 }
 
@@ -185,6 +194,9 @@ func (p *Pipeline) Run(ctx context.Context) error {
 	sent := make(chan error, 1)
 	go func() {
 		err := t.sender.run(ctx)
+		if errors.Is(err, retry.ErrEnded) {
+			err = cmp.Or(t.sender.withdraw(ctx), err)
+		}
 		if err != nil {
 			cancel(err)
 		}

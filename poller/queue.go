@@ -51,10 +51,11 @@ func (b *batch) seal() {
 // end says that an answer was read to its end, and which position that leads to once everything
 // before it is delivered.
 type end struct {
-	position Position
-	upToDate bool // the answer reached up to now
-	began    time.Time
-	forget   alert.Millis // what the delivered map may forget although the cursor is held; zero: nothing
+	position  Position
+	upToDate  bool // the answer reached up to now
+	began     time.Time
+	deadlines deadlines
+	forget    alert.Millis // what the delivered map may forget although the cursor is held; zero: nothing
 }
 
 // work is what the reader hands to the sender, in order; either part may be missing.

@@ -155,7 +155,7 @@ func (r *reader) poll(ctx context.Context) time.Duration {
 	r.p.board.progress(r.behind())
 	e := &end{
 		position: Position{Started: r.w.started, Cursor: r.w.cursor, Floor: r.w.floor},
-		upToDate: r.upToDate(), began: began,
+		upToDate: r.upToDate(), began: began, deadlines: r.deadlines(began, took),
 	}
 	if r.held == 0 || !r.w.midway() {
 		e.forget = r.overflow.answered(plan.kind, r.held, max(r.newest, r.w.seen), r.w.reach())

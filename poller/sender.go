@@ -38,7 +38,8 @@ type sender struct {
 	aside   aside
 	probing probing
 	// want is the position once nothing is set aside.
-	want Position
+	want      Position
+	deadlines deadlines // likewise
 	// forget is up to where the map may forget, once, to make room.
 	forget alert.Millis
 
@@ -98,6 +99,7 @@ func (s *sender) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		s.showDeadlines()
 	}
 }
 
@@ -240,6 +242,7 @@ func (s *sender) setTarget(e end) {
 	s.forget = e.forget
 	if e.upToDate {
 		s.own.caughtUp(e.began)
+		s.deadlines = e.deadlines
 	}
 }
 

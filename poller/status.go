@@ -25,8 +25,15 @@ const (
 
 // Status is what a pipeline knows of itself. Zero times mean never, or "not the case".
 type Status struct {
-	Name   string
-	Stream string
+	Name     string
+	Stream   string
+	Receiver string // see Config
+
+	// Starting: no read up to the present was delivered yet, so nothing is known of older changes.
+	Starting bool
+	// From BehindAt on a change may be late, and from OverdueAt on it may have waited for a minute. Each read up to the present
+	// moves both forward once it is delivered. While Starting, OverdueAt counts from the pipeline's creation.
+	BehindAt, OverdueAt time.Time
 
 	Cursor alert.Millis
 	// Lag is the age, by SCOM's clock, of the oldest change that is not delivered; while SCOM cannot
@@ -317,7 +324,7 @@ func (p *Pipeline) Status() Status {
 	s.MoreWaiting = b.queueFull.Load() || !b.readOnce || behind != 0 || !s.LAMAwaySince.IsZero() || s.Blocked != ""
 	b.mu.Unlock()
 
-	s.Name, s.Stream = p.cfg.Name, p.cfg.Stream
+	s.Name, s.Stream, s.Receiver = p.cfg.Name, p.cfg.Stream, p.cfg.Receiver
 	s.Flow.Accepted, s.Flow.Posted, s.Flow.Read = b.accepted.Load(), b.posted.Load(), b.read.Load() // in this order, so that no count is ahead of its source
 	s.Filter.Passed, s.Filter.Held = int(b.passed.Load()), int(b.heldBack.Load())
 	var oldest alert.Millis
@@ -326,8 +333,8 @@ func (p *Pipeline) Status() Status {
 	}
 	if s.Undelivered > s.SetAside && s.LAMAwaySince.IsZero() && time.Now().Before(limit.until) {
 		s.RateLimitedBy, s.RateLimitedSince = limit.by, limit.since.UTC()
-		s.MoreWaiting = s.MoreWaiting || s.Phase != PhaseIdle
 	}
+	s.MoreWaiting = s.MoreWaiting || !s.BehindAt.IsZero() && time.Now().After(s.BehindAt) || s.Starting && s.Undelivered > s.SetAside
 	// What keeps the pipeline from working comes before what it would be doing.
 	switch {
 	case s.Phase == PhaseStopped:

@@ -203,6 +203,11 @@ func TestAWebhooksOutageParksNothing(t *testing.T) {
 			h.with(func() { h.status = 0 })
 			r.pass(30 * time.Second)
 			h.settled(r, waiting, 0)
+			h.with(func() {
+				if slices.Contains(h.order, kindLAM) {
+					r.t.Error("got a report of the finished outage")
+				}
+			})
 		})
 	}
 }

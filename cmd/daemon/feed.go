@@ -143,6 +143,9 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 	c.LowerBackoff, c.UpperBackoff = cfg.LowerTimeoutBound, cfg.UpperTimeoutBound
 	c.AmountOfTimeouts, c.OutageAlertAfter = cfg.AmountOfTimeouts, cfg.OutageAlertAfter
 	c.AlertsOnly, c.AlarmsOnly = !d.TakesOwn(), d.Shape() == normalise.Listed
+	if d.Type != settings.TypeLAM {
+		c.Receiver = d.Name
+	}
 	if d.Beats() {
 		c.Heartbeat = cfg.HeartbeatSeconds
 	}

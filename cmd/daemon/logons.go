@@ -126,10 +126,12 @@ func clipName(s string) string {
 // alarms are the alarms that are not a pipeline's own.
 func (n *node) alarms(pipeline string) []poller.Alarm {
 	info, _ := n.live.Pipeline(pipeline)
-	all := append(n.certs.alarms(info.Raised), health.LogonAlarm(n.refusedAccounts()))
+	open := poller.OpenAlarms(info.Raised)
+	all := append(n.certs.alarms(open), health.LogonAlarm(n.refusedAccounts()))
 	if f := n.currentFeed(); f != nil {
 		running, _ := n.delivery.statuses()
 		all = append(all, health.EventsAlarm(pipeline, running, f.cfg))
+		all = append(all, health.OutageAlarms(pipeline, running, open, f.cfg.OutageAlertAfter)...)
 	}
 	return all
 }

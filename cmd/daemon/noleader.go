@@ -144,6 +144,9 @@ func (a *noLeader) clear(ctx context.Context) {
 	var due []settings.Destination
 	waits := map[string]bool{} // for another try; those that are left are no destinations any more
 	for _, d := range cfg.AllDestinations() {
+		if at, was := a.told.At[d.PreviousName]; was {
+			a.told.At[d.Name] = at
+		}
 		if _, was := a.told.At[d.Name]; was {
 			if waits[d.Name] = true; time.Since(a.tried[d.Name]) >= noLeaderRetry {
 				due = append(due, d)

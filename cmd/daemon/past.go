@@ -91,7 +91,7 @@ func (n *node) remember(s *v1.Status, found health.Found, leaderless int) {
 	switch {
 	case s.Leader == "" && leaderless > 1: // a handover takes less
 		second.Level, second.Cause, second.Key = history.Stopped, noLeaderLed, noLeaderLed
-	case s.Leader == "":
+	case s.Leader == "", found.Starting():
 	case s.Verdict.Level == v1.Stopped:
 		second.Level = history.Stopped
 	case s.Verdict.Level == v1.Degraded:

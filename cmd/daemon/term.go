@@ -239,6 +239,7 @@ func (n *node) pipelinesOf(term cluster.Term, f *feed, back *writeback.Writer) (
 			Ledger: book, Orders: ordered{book, n.seen, n.record},
 			Record: g.notes.forPipeline(),
 			Log:    n.log.Named("poller"), Metrics: n.polling, Alarms: func() []poller.Alarm { return n.alarms(l.name) },
+			Orphans: func() []string { return n.orphans(f, l) },
 		}
 		// With several destinations the others must receive what one of them has asked for.
 		if len(f.cfg.OfAlerts()) == 1 && !l.events() && !f.cfg.SendOwnChanges {

@@ -1,10 +1,12 @@
 package health
 
 import (
+	"cmp"
 	"strings"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller"
 	"scomconnector/poller/alert"
 )
 
@@ -14,6 +16,22 @@ func whatIs(kind string) string {
 		return "LAM"
 	}
 	return "destination"
+}
+
+// receiverOf names the server that a pipeline waits for, at the beginning of a sentence.
+func receiverOf(p poller.Status) string {
+	if p.Receiver != "" {
+		return "Destination " + p.Receiver
+	}
+	return "LAM " + p.LAMName
+}
+
+// aboutReceiver is what to do about the outage of a pipeline's destination.
+func aboutReceiver(p poller.Status) string {
+	if p.Receiver != "" {
+		return cmp.Or(p.LAMDo, "check that the receiver is up and reachable from this node")
+	}
+	return cmp.Or(p.LAMDo, "check that the LAM is up and reachable from this node")
 }
 
 // receivers are whom all alerts have reached, or are on their way to.

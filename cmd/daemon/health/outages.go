@@ -8,6 +8,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 )
 
@@ -36,6 +37,10 @@ func (o outages) hear(r Report) {
 			f.matter, f.area, f.over = "scom", areaSCOM, scomOver
 		case strings.HasPrefix(r.Cause, lamCause):
 			f.area, f.over = areaLAM, lamOver
+			name := destinationOf(r.Cause)
+			if slices.ContainsFunc(r.LAMs, func(l v1.LAM) bool { return l.Destination == name && l.Type != settings.TypeLAM }) {
+				f.over = "Destination " + name + " takes events again"
+			}
 		}
 		o[r.Cause] = outage{since: r.Since, seen: r.at, finding: f}
 	}

@@ -79,7 +79,7 @@ func refusedFindings(s *v1.Status, leading bool) []finding {
 	if n := s.SetAside.Count; n > 0 && leading && len(s.SetAside.Oldest) > 0 {
 		r := s.SetAside.Oldest[0]
 		f := finding{
-			level: v1.Degraded, cause: "set aside", over: "No LAM refuses an alert any more",
+			level: v1.Degraded, cause: "set aside", over: "No alert is refused any more",
 			but:   true,
 			line:  "an alert is refused. It is tried again by itself, and then parked.",
 			text:  fmt.Sprintf("not %s: %s.", v1.AlertTitle(r.Name, r.Host, r.Alert), r.Reason),

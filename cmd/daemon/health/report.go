@@ -35,6 +35,8 @@ type Report struct {
 	Leader string `json:"leader"`
 	Epoch  uint64 `json:"epoch"`
 	Term   uint64 `json:"term"`
+	// OverdueIn are the milliseconds left until each pipeline's OverdueAt, for the next leader; empty from an older version.
+	OverdueIn map[string]int64 `json:"overdueIn,omitempty"`
 
 	from string    // the leader that said so
 	at   time.Time // keeps its monotonic reading; zero: there is none
@@ -48,10 +50,14 @@ func (m *Monitor) Report(s v1.Status) Report {
 	if !m.found.leading {
 		cause = starting // leadership is being handed over: nothing runs here that could show that an outage has ended
 	}
+	left := map[string]int64{}
+	for name, at := range m.overdueAt {
+		left[name] = time.Until(at).Milliseconds()
+	}
 	return Report{
 		Level: s.Verdict.Level, Text: m.last.text, Cause: cause, Do: s.Verdict.Do, Since: s.Verdict.Since, Pipelines: s.Pipelines, SCOM: s.SCOM,
 		LAMs: s.LAMs, SetAside: s.SetAside, NextTries: s.NextTries, HeldBack: s.HeldBack, Outbox: s.Outbox, Warnings: s.Warnings,
-		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term,
+		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left,
 	}
 }
 
@@ -60,7 +66,10 @@ func (m *Monitor) Hear(leader string, r Report) {
 	r.from, r.at = leader, time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.leaders = r
+	m.leaders, m.overdueAt = r, map[string]time.Time{}
+	for name, left := range r.OverdueIn {
+		m.overdueAt[name] = r.at.Add(time.Duration(left) * time.Millisecond)
+	}
 }
 
 // leadersReport is the last report of the present leader. It is empty if the leader is out of contact, or if the report is too old

@@ -81,6 +81,7 @@ type Monitor struct {
 	filters   map[string]*filtered // by pipeline
 	before    []finding            // what stopped delivery when this node began to lead; nil: it does not
 	answered  goodAnswers
+	overdueAt map[string]time.Time // by pipeline: its last poller.Status.OverdueAt, here or on the leader
 	asking    map[string]time.Time // since when this term's pipelines ask for their first answer
 }
 
@@ -282,7 +283,7 @@ func (m *Monitor) pipelines(st *state.State, running []poller.Status) ([]v1.Pipe
 		out = append(out, p)
 	}
 	for _, s := range running { // a destination that has never taken anything
-		if _, unseen := live[s.Name]; unseen && !s.LAMAwaySince.IsZero() {
+		if _, unseen := live[s.Name]; unseen && (!s.LAMAwaySince.IsZero() || s.RateLimitedBy != "") {
 			out = append(out, v1.Pipeline{Name: s.Name, LastPoll: s.LastPoll, Phase: s.Phase, Progress: s.Progress, LastError: s.LastError, Flow: m.flows.of(time.Now(), s)})
 		}
 	}

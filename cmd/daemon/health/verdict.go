@@ -253,8 +253,16 @@ func delivering(in judged) (cause, text string) {
 		return starting, "Starting."
 	}
 	for _, p := range in.pipes {
+		if p.RateLimitedBy != "" {
+			return catchingUp, "Delivering: " + rateLimited(p)
+		}
 		if p.Undelivered > 0 && p.Lag >= onTheWay {
 			return catchingUp, fmt.Sprintf("Delivering: %d %s on their way to %s, the oldest for %s.", p.Undelivered, plural(p.Undelivered, "alert is", "alerts are"), receivers(in.Settings), v1.Span(p.Lag))
+		}
+	}
+	for _, p := range in.pipes {
+		if p.Starting || passed(p.BehindAt) {
+			return catchingUp, fmt.Sprintf("Delivering: %s may be behind SCOM: %s.", p.Name, delayOf(p))
 		}
 	}
 	if in.filter.text != "" {
@@ -316,6 +324,7 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 	}
 	out = append(out, in.leader.finding()...)
 	out = append(out, clusterFindings(s, in)...)
+	out = append(out, m.backlogFindings(in)...)
 	for i := range out {
 		out[i].locate(s)
 		out[i].text, out[i].do = v1.OneLine(out[i].text), v1.OneLine(out[i].do) // servers' and alerts' own words may be in them
@@ -363,9 +372,8 @@ func pipelineFindings(p poller.Status) []finding {
 	}
 	if !p.LAMAwaySince.IsZero() {
 		out = append(out, finding{level: v1.Stopped, cause: lamCause + p.Name, since: p.LAMAwaySince, text: p.LAMBrief, area: areaLAM, server: p.LAMName,
-			do: cmp.Or(p.LAMDo, "check that the LAM is up and reachable from this node"), over: "LAM " + p.LAMName + " takes events again", tries: p.LAMTries, facts: said(p.LAMSaid, p.LAMBrief)})
+			do: aboutReceiver(p), over: receiverOf(p) + " takes events again", tries: p.LAMTries, facts: said(p.LAMSaid, p.LAMBrief)})
 	}
-	out = append(out, backlogFindings(p)...)
 	f := finding{cause: scomCause + p.Name, matter: "scom", area: areaSCOM, server: p.SCOMConsole, text: cmp.Or(p.SCOMBrief, p.SCOMError), do: AboutConsole(p.SCOMCause),
 		over: scomOver, tries: p.SCOMTries, facts: said(p.SCOMSaid, p.SCOMBrief)}
 	if !p.ConsolesDownSince.IsZero() {

@@ -1,0 +1,66 @@
+package health
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"scomconnector/poller"
+)
+
+const (
+	// kindOutage and a destination's name are the kind of the alarm about its outage.
+	kindOutage = "destination-outage-"
+	// maxOutageAlarms leaves room for other alarms among the 64 kinds that the cluster keeps for a pipeline.
+	maxOutageAlarms = 16
+)
+
+func outageKind(destination string) string {
+	kind := kindOutage + destination
+	if len(kind) <= poller.MaxAlarmKind {
+		return kind
+	}
+	sum := sha256.Sum256([]byte(destination))
+	suffix := fmt.Sprintf("-%x", sum[:4])
+	return kind[:poller.MaxAlarmKind-len(suffix)] + suffix
+}
+
+// OutageAlarms tell the pipeline's destination of the others that have accepted nothing for as long as after. raised are the
+// alarms that may be open there: one about a destination that was removed or renamed is cleared.
+func OutageAlarms(pipeline string, running []poller.Status, raised []string, after time.Duration) []poller.Alarm {
+	open := slices.DeleteFunc(slices.Clone(raised), func(kind string) bool { return !strings.HasPrefix(kind, kindOutage) })
+	var alarms []poller.Alarm
+	stays, names := map[string]bool{}, map[string]string{} // by kind
+	for _, p := range running {
+		name := destinationOf(p.Name)
+		if name == destinationOf(pipeline) {
+			continue
+		}
+		kind, away := outageKind(name), !p.LAMAwaySince.IsZero()
+		names[kind] = name
+		stays[kind] = stays[kind] || away || p.Starting && p.LastSent.IsZero() // a new pipeline does not know yet
+		if !away || time.Since(p.LAMAwaySince) < after || slices.ContainsFunc(alarms, func(a poller.Alarm) bool { return a.Kind == kind }) {
+			continue
+		}
+		if !slices.Contains(open, kind) {
+			if len(open) >= maxOutageAlarms {
+				continue
+			}
+			open = append(open, kind)
+		}
+		alarms = append(alarms, poller.Alarm{Kind: kind, Raised: true, Text: fmt.Sprintf(
+			"Destination %s has accepted nothing since %s: %s Its changes follow once it is back. What to do: %s.",
+			name, p.LAMAwaySince.UTC().Format("2006-01-02 15:04:05 UTC"), ended(p.LAMBrief), aboutReceiver(p))})
+	}
+	for _, kind := range open {
+		switch name, exists := names[kind]; {
+		case !exists:
+			alarms = append(alarms, poller.Alarm{Kind: kind, Cleared: "Destination " + strings.TrimPrefix(kind, kindOutage) + " was removed or renamed."})
+		case !stays[kind]:
+			alarms = append(alarms, poller.Alarm{Kind: kind, Cleared: "The outage of destination " + name + " is over."})
+		}
+	}
+	return alarms
+}

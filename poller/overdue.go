@@ -1,0 +1,37 @@
+package poller
+
+import "time"
+
+const (
+	// overdueAfter is how long a change may take from SCOM to the destination: a minute, less the time to notice.
+	overdueAfter = 58 * time.Second
+	// usualInterval is the longest time between two polls that overdueAfter includes. A longer one is the operator's choice, and is added.
+	usualInterval = 45 * time.Second
+	// behindAfter is how long a poll and its delivery may take before the status stops saying that everything has arrived.
+	behindAfter = 10 * time.Second
+)
+
+// deadlines say how long a read that reached the present vouches for the destination, once its rows are delivered. Only the next
+// such read extends them, so they expire whatever holds the pipeline up. They are by this node's clock: an alert's own time does
+// not say since when SCOM has shown it.
+type deadlines struct{ behind, overdue time.Time }
+
+// deadlines are those of the poll that has just been answered; zero if it did not reach the present.
+func (r *reader) deadlines(began time.Time, took time.Duration) deadlines {
+	if !r.upToDate() || r.w.lastFull.IsZero() {
+		return deadlines{}
+	}
+	interval := min(took+pause(r.p.cfg, false, took), r.p.cfg.Cycle)
+	limit := overdueAfter
+	if interval > usualInterval {
+		limit += interval
+	}
+	return deadlines{behind: began.Add(interval + behindAfter), overdue: r.w.lastFull.Add(limit)} // a fast poll may miss late rows
+}
+
+// showDeadlines extends the deadlines in the status, unless something of the reads so far is undelivered.
+func (s *sender) showDeadlines() {
+	if d := s.deadlines; !d.overdue.IsZero() && s.aside.empty() {
+		s.p.board.set(func(st *Status) { st.Starting, st.BehindAt, st.OverdueAt = false, d.behind, d.overdue })
+	}
+}
