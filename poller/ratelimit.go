@@ -30,3 +30,14 @@ func (s *sender) pace(ctx context.Context, away *alert.Away) bool {
 	retry.Sleep(ctx, d, s.p.draining.Done())
 	return !s.ended(ctx)
 }
+
+// endRateLimit ends the period once its backlog is delivered, so that later changes are not attributed to it.
+func (s *sender) endRateLimit() {
+	if s.inFlight.ids() > len(s.aside.list) {
+		return
+	}
+	b := &s.p.board
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.limit = rateLimit{}
+}

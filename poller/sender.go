@@ -100,6 +100,7 @@ func (s *sender) run(ctx context.Context) error {
 			return err
 		}
 		s.showDeadlines()
+		s.endRateLimit()
 	}
 }
 

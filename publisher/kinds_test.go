@@ -244,3 +244,30 @@ func TestAWebhookIsReachedByEveryWay(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorWithoutMarkupIsNoPage(t *testing.T) {
+	l := hook(t, publishertest.Webhook{})
+	l.Set(publishertest.Faults{Status: 403, Body: "invalid_token", ContentType: "text/html"})
+	got := destination(t, toHook(l, publisher.Webhook{})).Publish(t.Context(), events(1))
+	if want := alert.CauseLAMAccess.Elsewhere().Do(); got.Err == nil || got.Err.Do != want {
+		t.Errorf("got %v, want the advice %q", got.Err, want)
+	}
+}
+
+// For a LAM and for APEX AIOps, 404 is a wrong path even for a precaution, and 429 is flow control as for a webhook.
+func TestWhatMoogsoftMeansBy404And429(t *testing.T) {
+	for _, kind := range []publisher.Kind{nil, publisher.NewApex(publisher.Apex{Key: "key"})} {
+		l := lam(t, publishertest.Options{})
+		cfg, batch := to(l), events(1)
+		cfg.Kind, batch[0].Precaution = kind, true
+		d := destination(t, cfg)
+		d.TestWith(testEvent)
+		l.Set(publishertest.Faults{Status: 429})
+		got := d.Publish(t.Context(), batch)
+		if got.Err == nil || !got.Err.RateLimited || l.Counts().Requests != 1 || d.Status()[0].State == "failing" {
+			t.Errorf("%T: got %+v after %d requests, want a rate limit after one", kind, got.Err, l.Counts().Requests)
+		}
+		l.Set(publishertest.Faults{Status: 404})
+		check(t, d.Publish(t.Context(), batch), 0, 0, 1)
+	}
+}

@@ -50,17 +50,17 @@ func TestRarePollsAreNoBacklog(t *testing.T) {
 }
 
 func TestTheOthersAreToldOfADestinationsOutage(t *testing.T) {
-	const named = `"ConnectorName": "site", "OutageAlertAfter": 60,`
+	const soon = `"OutageAlertAfter": 60,`
 	for name, end := range map[string]func(*world, *publishertest.LAM){
 		"it is back":    func(_ *world, l *publishertest.LAM) { l.Set(publishertest.Faults{}) },
 		"it is removed": func(w *world, _ *publishertest.LAM) { w.change("primary", hook, "") },
 		"it is renamed": func(w *world, _ *publishertest.LAM) {
 			w.change("primary", `"Name": "hook"`, `"Name": "new", "PreviousName": "hook"`)
 		},
-		"the signature changes": func(w *world, _ *publishertest.LAM) { w.change("primary", `"site"`, `"other"`) },
+		"the signature changes": func(w *world, _ *publishertest.LAM) { w.change("primary", `"test"`, `"other"`) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inWorld(t, site{settings: quick + named + hook}, func(w *world) {
+			inWorld(t, site{settings: quick + soon + hook}, func(w *world) {
 				l := w.openHook()
 				defer l.Close()
 				l.Set(publishertest.Faults{Status: http.StatusServiceUnavailable})
@@ -68,7 +68,7 @@ func TestTheOthersAreToldOfADestinationsOutage(t *testing.T) {
 					t.Helper()
 					var got []int
 					for _, e := range w.lams[0].Received() {
-						if e.ExternalID == "scomconnector::site::destination-outage-hook" {
+						if e.ExternalID == "scomconnector::test::destination-outage-hook" {
 							got = append(got, e.Severity)
 						}
 					}

@@ -71,7 +71,7 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 			page := w.page(node)
 			for _, want := range []string{"The last 24 hours", "Nothing was lost; 4 alerts came late.", "LAM lam1 could not serve", "The last 7 days"} {
 				if !strings.Contains(page, want) {
-					t.Errorf("%s: the page does not say %q", node, want)
+					t.Errorf("%s: the page does not say %q of %+v", node, want, h.Faults)
 				}
 			}
 			if table := w.get(node, "/history?format=csv"); strings.Count(table, ",stopped,") < 27 || strings.Count(table, "\n") < 60 {
