@@ -155,7 +155,7 @@ func (s *fakeSCOM) answer(q alert.Query) (all []*alert.Alert) {
 			all = append(all, a)
 		}
 	}
-	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	rand.New(rand.NewPCG(uint64(s.asked), 1)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all
 }
 

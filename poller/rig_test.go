@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/test/logbuf"
+	"scomconnector/test/seeded"
 )
 
 func (r *rig) asked() int {
@@ -58,7 +58,7 @@ func (r *rig) begin() {
 		enc, r.lam.encoded = r.real, true
 	}
 	sink := cmp.Or[Sink](r.sink, &session{fakeLAM: r.lam})
-	r.p = New(r.cfg, Deps{Source: r.scom, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: rand.Float64, Echo: r.echo, Alarms: r.alarms, Orders: r.orders, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
+	r.p = New(r.cfg, Deps{Source: r.scom, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: seeded.Float64(1), Echo: r.echo, Alarms: r.alarms, Orders: r.orders, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
 	done := make(chan error, 1)
 	p := r.p
 	go func() { done <- p.Run(ctx) }()

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"scomconnector/publisher"
@@ -74,15 +75,17 @@ func TestReachingALAMNeitherPostsNorLogsOn(t *testing.T) {
 
 // TestReachEndsWithItsContext: a network that swallows everything costs the caller's time and no more.
 func TestReachEndsWithItsContext(t *testing.T) {
-	hole := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		<-ctx.Done()
-		return nil, ctx.Err()
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	begun := time.Now()
-	err := publisher.Reach(ctx, publisher.Config{Name: "default", LAMs: []publisher.LAM{{URL: "https://moog/"}, {URL: "http://moog/"}}, Dial: hole})
-	if err == nil || !strings.Contains(err.Error(), "cannot be reached in time") || time.Since(begun) > 4*time.Second {
-		t.Errorf("got %v after %v", err, time.Since(begun))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		hole := func(ctx context.Context, _, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+		defer cancel()
+		begun := time.Now()
+		err := publisher.Reach(ctx, publisher.Config{Name: "default", LAMs: []publisher.LAM{{URL: "https://moog/"}, {URL: "http://moog/"}}, Dial: hole})
+		if err == nil || !strings.Contains(err.Error(), "cannot be reached in time") || time.Since(begun) > 4*time.Second {
+			t.Errorf("got %v after %v", err, time.Since(begun))
+		}
+	})
 }

@@ -171,8 +171,9 @@ func TestAFlakyLAMMakesNoEventGuilty(t *testing.T) {
 			defer s.close()
 			s.lams[0].Set(publishertest.Faults{Every: every})
 			s.d.TestWith(testEvent)
+			sizes := rand.New(rand.NewPCG(uint64(every), 1))
 			for range 200 {
-				got, _ := s.publish(t, 1+rand.IntN(30))
+				got, _ := s.publish(t, 1+sizes.IntN(30))
 				if _, refused, _ := count(got); refused > 0 {
 					t.Fatalf("every %d.: %d refused", every, refused)
 				}

@@ -93,7 +93,7 @@ func (s *show) output() (string, <-chan struct{}) {
 // await waits until the output matches, and returns the first match.
 func (s *show) await(what string, limit time.Duration, re *regexp.Regexp) []string {
 	s.t.Helper()
-	late := time.After(limit)
+	late := time.After(waitLimit(limit))
 	for {
 		text, more := s.output()
 		if m := re.FindStringSubmatch(text); m != nil {
@@ -129,7 +129,7 @@ func (s *show) ended(limit time.Duration) {
 	s.t.Helper()
 	select {
 	case <-s.done:
-	case <-time.After(limit):
+	case <-time.After(waitLimit(limit)):
 		s.t.Fatalf("still running after %v", limit)
 	}
 	if s.err != nil {

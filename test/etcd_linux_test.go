@@ -54,9 +54,7 @@ func TestEtcdPairLosesNothing(t *testing.T) {
 		m.Pause()
 	}
 	await(t, "nobody leads without an etcd", 30*time.Second, func() bool { return !p.procs[0].leads() && !p.procs[1].leads() })
-	if took := time.Since(paused); took > 5*time.Second {
-		t.Errorf("the leader has stopped only %v after the pause began, with a lease of 5 s", took)
-	}
+	checkDuration(t, "until the leader stops, with a lease of 5 s", time.Since(paused), 5*time.Second)
 	await(t, "the page speaks of the etcd", 30*time.Second, func() bool {
 		s, err := p.procs[0].status()
 		return err == nil && strings.Contains(s.Verdict.Text, "etcd")
@@ -81,15 +79,17 @@ func TestEtcdPairLosesNothing(t *testing.T) {
 	p.settled(6 * batch)
 }
 
-// Nodes of the released program and of this one work on the same keys: each follows the other one's leader, and takes over from it. Closes
+// Nodes of a released program and of this one work on the same keys: each follows the other one's leader, and takes over from it. Closes
 // that wait for SCOM during a change are carried out after it.
 func TestAnEtcdPairIsUpgradedNodeByNode(t *testing.T) {
 	needEtcd(t)
-	realTime.enter(t)
+	forEachRelease(t, upgradeEtcdPair)
+}
+
+func upgradeEtcdPair(t *testing.T, old string) {
 	o := etcdPair(etcdrig.Start(t, 1), 3)
 	o.more += `"SendOwnChanges": true,`
 	p := newPlant(t, o)
-	old := programOf(t, released)
 	for _, pr := range p.procs {
 		pr.runs = old
 	}

@@ -35,8 +35,9 @@ func TestACloseWhileTheEtcdIsAwayIsAnswered(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 		t.Logf("%s: %s after %v: %s; %s", what, resp.Status, took, a.Error, a.Hint)
+		checkDuration(t, what, took, 8*time.Second)
 		after, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
-		if resp.StatusCode != http.StatusServiceUnavailable || after < 1 || took < 4*time.Second || took > 8*time.Second {
+		if resp.StatusCode != http.StatusServiceUnavailable || after < 1 || took < 4*time.Second {
 			t.Errorf("%s: %s after %v, Retry-After %d; want 503 after 5 s, and when to ask again", what, resp.Status, took, after)
 		}
 		if a.Success || !strings.Contains(a.Error, says) || strings.Contains(a.Error, "context deadline") || a.Hint == "" {

@@ -166,11 +166,7 @@ func (p *plant) gap(since time.Time) (longest time.Duration) {
 
 func (p *plant) checkGap(since time.Time, limit time.Duration) {
 	p.t.Helper()
-	got := p.gap(since)
-	p.t.Logf("the LAM got nothing for %v at most", got.Round(time.Millisecond))
-	if got > limit {
-		p.t.Errorf("the LAM got nothing for %v, want at most %v", got, limit)
-	}
+	checkDuration(p.t, "the longest time without a delivery", p.gap(since), limit)
 }
 
 // behindLimit is for the case that the witness alone had the newest entry: only it can be elected then, which it is loath to be,
@@ -256,6 +252,7 @@ func TestThreeNodesFollowerPaused(t *testing.T) {
 	paused := time.Now()
 	follower.freeze()
 	<-time.After(5 * time.Second)
+	p.flowsBy(leader)
 	follower.thaw()
 	p.follows(follower, leader)
 	p.flowsBy(leader)
@@ -317,6 +314,7 @@ func TestThreeNodesLinkOfTheTwoCut(t *testing.T) {
 	begun := time.Now()
 	l.cut(0, 1)
 	<-time.After(8 * time.Second)
+	p.flows()
 	p.checkGap(begun, gapLimit)
 	p.inTurn(begun)
 	healed := time.Now()
@@ -349,14 +347,12 @@ func oneLost(t *testing.T, i int) {
 	if !leader.leads() {
 		t.Error("the leader leads no more")
 	}
+	p.flowsBy(leader)
 	p.checkGap(killed, gapLimit)
-	s, err := leader.status()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if m := s.Members[slices.IndexFunc(s.Members, func(m v1.Member) bool { return m.Node == lost.id })]; m.Fault == "" {
-		t.Errorf("the leader shows no fault of the one that was lost: %+v", m)
-	}
+	await(t, "the leader shows a fault of the lost node", time.Second, func() bool {
+		s, err := leader.status()
+		return err == nil && slices.ContainsFunc(s.Members, func(m v1.Member) bool { return m.Node == lost.id && m.Fault != "" })
+	})
 	lost.start()
 	p.follows(lost, leader)
 	p.settled(0)
@@ -372,7 +368,7 @@ func TestThreeNodesWitnessAndOneLost(t *testing.T) {
 	await(t, "the leader leads no more", 3*time.Second, func() bool { return !leader.leads() })
 	stopped := time.Now()
 	<-time.After(4 * time.Second)
-	if n := len(p.deliveries(stopped, nil)); n > 0 || leader.leads() {
+	if n := len(p.deliveries(stopped, nil)); n > 1 || leader.leads() { // one may have been in flight
 		t.Errorf("a node that is left alone of three delivered %d batches", n)
 	}
 	witness.start()

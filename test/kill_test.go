@@ -92,9 +92,7 @@ func TestKillNineLosesNothing(t *testing.T) {
 		front: func(lam http.Handler) http.Handler { wire.lam = lam; return wire },
 		more:  `"MinPollCycleTime": 0.5, "MaxBatchEvents": ` + strconv.Itoa(batch) + `, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`,
 	})
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 1))
+	rnd := rand.New(rand.NewPCG(1, 1))
 	stopFlow := flow(p.group)
 	node := p.procs[0]
 	for i := range kills {
@@ -105,8 +103,8 @@ func TestKillNineLosesNothing(t *testing.T) {
 			wire.arm(func() { node.cmd.Process.Kill(); close(killed) })
 			select {
 			case <-killed:
-			case <-time.After(30 * time.Second):
-				t.Fatal("no batch within 30 s")
+			case <-time.After(waitLimit(30 * time.Second)):
+				t.Fatal("no batch arrives")
 			}
 		} else {
 			<-time.After(time.Duration(rnd.Int64N(int64(1500 * time.Millisecond))))

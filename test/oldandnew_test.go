@@ -16,11 +16,14 @@ import (
 	"time"
 )
 
-// released is the commit whose program speed and upgrades are judged by.
-const released = "7742a0b"
+// The commits of the releases. Upgrades are tested from both, and speed is compared with the last.
+const (
+	firstRelease = "7742a0b"
+	lastRelease  = "8674215"
+)
 
 var (
-	oldCommit = flag.String("old", released, "the commit that BenchmarkOldAndNew compares with")
+	oldCommit = flag.String("old", lastRelease, "the commit that BenchmarkOldAndNew compares with")
 	rounds    = flag.Int("rounds", 5, "how often BenchmarkOldAndNew runs either program")
 )
 

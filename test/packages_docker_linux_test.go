@@ -196,10 +196,8 @@ func (s *fleet) upgraded(version string) {
 	await(s.t, "somebody leads", time.Minute, func() bool { return s.leader() != "" })
 	longest := without()
 	now := s.awaitArrived(3)
-	s.t.Logf("to %s: without a leader for at most %v; %d events, %d of them twice, none missing", version, longest.Round(time.Millisecond), now.Events, now.Duplicates)
-	if longest > 2*time.Second {
-		s.t.Errorf("to %s: without a leader for %v, want at most 2s", version, longest)
-	}
+	s.t.Logf("to %s: %d events, %d of them twice, none missing", version, now.Events, now.Duplicates)
+	checkDuration(s.t, "the longest time without a leader", longest, 2*time.Second)
 }
 
 // From three fresh Debians to a pair with a witness that delivers, by the commands of the manual and nothing else. Then packages replace the

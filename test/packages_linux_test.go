@@ -62,7 +62,7 @@ func (d *debian) put(from, to string) {
 
 // versions of the packages that the tests make; the first has the program of the last release.
 const (
-	olderPackage = "0.0.0~git20260101000000.7742a0b00000"
+	olderPackage = "0.0.0~git20260101000000." + lastRelease + "00000"
 	newerPackage = "0.0.0~git20260601000000.abcdef123456"
 )
 
@@ -75,7 +75,7 @@ func packed(t *testing.T, version, kind string) string {
 	}
 	args := []string{"run", "./deploy/release", "-version", version, "-targets", "linux/amd64", "-kinds", "deb,rpm"}
 	if version == olderPackage {
-		args = append(args, "-program", releasedProgram(t))
+		args = append(args, "-program", releasedProgram(t, lastRelease))
 	}
 	packing.Lock()
 	defer packing.Unlock()
@@ -138,7 +138,7 @@ func TestTheDebIsInstalledUpgradedRemovedAndPurged(t *testing.T) {
 func TestTheDebTakesOverWhatServiceInstallWrote(t *testing.T) {
 	d := newDebian(t)
 	d.put(packed(t, newerPackage, "deb"), "root/newer.deb")
-	d.put(releasedProgram(t), "root/scomconnector")
+	d.put(releasedProgram(t, firstRelease), "root/scomconnector")
 	d.do("./scomconnector " + aNode + " && cp -r nodes/primary /srv/node && echo secret > /srv/node/scom-password")
 	d.do(`sed -i 's|"DataDir": "data"|"DataDir": "/var/lib/alerts"|' /srv/node/node.json && mkdir /var/lib/alerts && touch /var/lib/alerts/identity.json`)
 	d.do("useradd --system svc-moog && ./scomconnector service install --node /srv/node/node.json --account svc-moog --dry-run | sed 's/^systemctl daemon-reload//' | sh")

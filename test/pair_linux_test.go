@@ -131,6 +131,7 @@ func TestPairFollowerPaused(t *testing.T) {
 	paused := time.Now()
 	follower.freeze()
 	<-time.After(takeoverAfter + 5*time.Second)
+	p.flowsBy(leader)
 	follower.thaw()
 	p.follows(follower, leader)
 	p.flowsBy(leader)
@@ -244,7 +245,7 @@ func TestPairLeaderMachineLostOperator(t *testing.T) {
 	l.lose(0, leader)
 	lost := time.Now()
 	<-time.After(takeoverAfter + 4*time.Second)
-	if n := len(p.deliveries(lost, nil)); n > 0 || survivor.leads() {
+	if n := len(p.deliveries(lost, survivor)); n > 0 || survivor.leads() {
 		t.Errorf("the survivor delivered %d batches without anybody's word", n)
 	}
 	if s, err := survivor.status(); err != nil || !s.Takeover.Possible || !s.Takeover.At.IsZero() || s.Verdict.Level != v1.Stopped {
@@ -312,6 +313,7 @@ func TestPairLinkCutOperator(t *testing.T) {
 	begun := time.Now()
 	l.cut(0, 1)
 	<-time.After(takeoverAfter + 5*time.Second)
+	p.flowsBy(leader)
 	p.checkGap(begun, gapLimit)
 	l.heal()
 	if now := p.agreed(); now != leader {
@@ -334,6 +336,7 @@ func TestPairLinkCutClaim(t *testing.T) {
 	l.cut(0, 1)
 	<-time.After(12 * time.Second)
 	last := time.Now().Add(-3 * time.Second)
+	p.flows()
 	if got := p.publishers(last); len(strings.Split(got, ", ")) != 1 || got == "" {
 		t.Errorf("%q publish while the link is cut, want one", got)
 	}

@@ -263,9 +263,9 @@ func (pr *process) stop() error {
 	case <-pr.done:
 		pr.cmd = nil
 		return pr.err
-	case <-time.After(12 * time.Second):
+	case <-time.After(waitLimit(12 * time.Second)):
 		pr.kill()
-		return errors.New("still running 12 s after SIGTERM")
+		return errors.New("still running after SIGTERM")
 	}
 }
 
@@ -275,7 +275,7 @@ func (pr *process) exit(limit time.Duration) (code int, log string) {
 	t.Helper()
 	select {
 	case <-pr.done:
-	case <-time.After(limit):
+	case <-time.After(waitLimit(limit)):
 		pr.kill()
 		t.Fatalf("%s was to end by itself within %v", pr.id, limit)
 	}
@@ -288,9 +288,10 @@ func (pr *process) exit(limit time.Duration) (code int, log string) {
 	return 0, string(b)
 }
 
-// await polls a condition of real time; the limit is for machines that are busy, not a promise.
+// await polls a condition of real time; for the limit see waitLimit.
 func await(t testing.TB, what string, limit time.Duration, cond func() bool) {
 	t.Helper()
+	limit = waitLimit(limit)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)

@@ -28,8 +28,8 @@ func built(t testing.TB, version string) string {
 	return path
 }
 
-// releasedProgram is the program of the last release, built once for all tests of a run from git's history.
-func releasedProgram(t testing.TB) string {
+// releasedProgram is the program of a release, built once for all tests of a run from git's history.
+func releasedProgram(t testing.TB, commit string) string {
 	t.Helper()
 	bin, err := binary()
 	if err != nil {
@@ -37,9 +37,9 @@ func releasedProgram(t testing.TB) string {
 	}
 	older.Lock()
 	defer older.Unlock()
-	path := filepath.Join(filepath.Dir(bin), "scomconnector-"+released) // which ends with the run
+	path := filepath.Join(filepath.Dir(bin), "scomconnector-"+commit) // which ends with the run
 	if _, err := os.Stat(path); err != nil {
-		if err := os.Rename(programOf(t, released), path); err != nil {
+		if err := os.Rename(programOf(t, commit), path); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -48,15 +48,27 @@ func releasedProgram(t testing.TB) string {
 
 var older sync.Mutex // guards the building of releasedProgram
 
-// A running cluster of the last release is upgraded under flow, node by node in the order that upgrade-check says: nothing is lost, nothing
+// forEachRelease runs a long test with the program of each release.
+func forEachRelease(t *testing.T, test func(t *testing.T, older string)) {
+	t.Parallel()
+	for _, commit := range []string{firstRelease, lastRelease} {
+		t.Run(commit, func(t *testing.T) {
+			long(t)
+			test(t, releasedProgram(t, commit))
+		})
+	}
+}
+
+// A running cluster of a release is upgraded under flow, node by node in the order that upgrade-check says: nothing is lost, nothing
 // comes twice, Moogsoft does not notice, and closes that waited for SCOM all the while are carried out. Then it goes back in the same way:
 // the old program reads what the new one has written.
-func TestARollingUpgradeOfTheLastReleaseIsNotNoticed(t *testing.T) {
-	long(t)
+func TestARollingUpgradeOfEachReleaseIsNotNoticed(t *testing.T) { forEachRelease(t, rollingUpgrade) }
+
+func rollingUpgrade(t *testing.T, older string) {
+	newer := built(t, "v2.0.0")
 	for shape, nodes := range map[string]int{"pair": 2, "pair with a witness": 3} {
 		t.Run(shape, func(t *testing.T) {
 			p := newPlant(t, plantOptions{nodes: nodes, node: `"Timing": "lan",`, more: haste + `"SendOwnChanges": true,`})
-			older, newer := releasedProgram(t), built(t, "v2.0.0")
 			for _, pr := range p.procs {
 				pr.runs = older
 			}
@@ -76,10 +88,11 @@ func TestARollingUpgradeOfTheLastReleaseIsNotNoticed(t *testing.T) {
 
 // A single node has nobody to hand over to: alerts wait in SCOM while it is replaced. Its folder is taken over whole, after a kill too, and
 // read by the old program again.
-func TestTheFolderOfTheLastReleaseIsTakenOver(t *testing.T) {
-	long(t)
+func TestTheFolderOfEachReleaseIsTakenOver(t *testing.T) { forEachRelease(t, takeOverFolder) }
+
+func takeOverFolder(t *testing.T, older string) {
 	p := newPlant(t, plantOptions{more: haste + `"SendOwnChanges": true,`})
-	node, older := p.procs[0], releasedProgram(t)
+	node := p.procs[0]
 	node.runs = older
 	p.works()
 	for _, program := range []string{"", older} { // the one that is tested, and back

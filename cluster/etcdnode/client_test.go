@@ -83,20 +83,21 @@ func TestASilentEtcdIsNamed(t *testing.T) {
 // The certificates for etcd are on a disk that may hang. Terms and the process must still end in
 // time.
 func TestFilesThatCannotBeReadKeepNobody(t *testing.T) {
-	t.Parallel()
-	hangs := make(chan struct{})
-	defer close(hangs)
-	cfg := lone(t, "https://127.0.0.1:1")
-	cfg.TLS = func() (*tls.Config, error) { <-hangs; return nil, errors.New("the disk hangs") }
-	c := newClient(cfg, hclog.NewNullLogger())
-	began := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := c.Txn(ctx, nil, nil, nil); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("got %v", err)
-	}
-	c.Close() //nolint:errcheck // there is no connection
-	if took := time.Since(began); took > attemptTime {
-		t.Errorf("it took %v", took)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		hangs := make(chan struct{})
+		defer close(hangs)
+		cfg := lone(t, "https://127.0.0.1:1")
+		cfg.TLS = func() (*tls.Config, error) { <-hangs; return nil, errors.New("the disk hangs") }
+		c := newClient(cfg, hclog.NewNullLogger())
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := c.Txn(ctx, nil, nil, nil); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v", err)
+		}
+		c.Close() //nolint:errcheck // there is no connection
+		if took := time.Since(began); took > attemptTime {
+			t.Errorf("it took %v", took)
+		}
+	})
 }

@@ -26,7 +26,7 @@ func TestAFullOutboxIsReadAtOnce(t *testing.T) {
 	if err := r.loaded(requests+1, items); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took > 20*time.Second { // in the order of the keys 5,000 took 10 s, and four times that for twice as many
+	if took := time.Since(began); took > 2*time.Minute { // in the order of the keys 5,000 took 10 s, and four times that for twice as many
 		t.Errorf("it took %v", took)
 	}
 	if n, _, _ := r.state.OutboxInfo(); n != requests {

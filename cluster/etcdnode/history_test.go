@@ -2,6 +2,7 @@ package etcdnode
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -22,10 +23,15 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 	n = max(1, n/5)
 	operations := 0
 	for seed := first; seed < first+uint64(n); seed++ {
-		h := runHistory(t, seed, func(n cluster.Coordinator) cluster.Coordinator { return n }, gentle)
-		operations += h.Len()
-		if got := h.Check(); got != porcupine.Ok {
-			t.Fatalf("the history of seed %d is not linearizable (%s)\n%s", seed, got, h.Text())
+		ok := t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			h := runHistory(t, seed, func(n cluster.Coordinator) cluster.Coordinator { return n }, gentle)
+			operations += h.Len()
+			if got := h.Check(); got != porcupine.Ok {
+				t.Errorf("the history is not linearizable (%s)\n%s", got, h.Text())
+			}
+		})
+		if !ok {
+			t.Fatalf("run it again with: go test ./cluster/etcdnode -run TestHistories -seed %d", seed)
 		}
 	}
 	t.Logf("%d histories, %d operations", n, operations)

@@ -1,6 +1,7 @@
 package etcdnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -18,21 +19,22 @@ import (
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 var (
-	schedules = flag.Int("schedules", 100, "how many random fault schedules are run")
+	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: 100, or 20 with -race")
 	seedFlag  = flag.Uint64("seed", 0, "run only the schedule of this seed; with -schedules that many from it on; 0: from 1 on")
 )
 
 func seeds() (first uint64, n int) {
-	if *seedFlag == 0 {
-		return 1, *schedules
+	switch {
+	case *seedFlag != 0:
+		return *seedFlag, max(*schedules, 1)
+	case testmain.Race:
+		return 1, cmp.Or(*schedules, 20)
 	}
-	if *schedules == 100 {
-		return *seedFlag, 1
-	}
-	return *seedFlag, *schedules
+	return 1, cmp.Or(*schedules, 100)
 }
 
 // schedule is one run of random faults over the fake.

@@ -21,15 +21,16 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/raftnode"
+	"scomconnector/test/testmain"
 )
 
 var (
-	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: as many as SCOMCONNECTOR_SCHEDULES says, else 200")
+	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: as many as SCOMCONNECTOR_SCHEDULES says, else 200, or 20 with -race")
 	seedFlag  = flag.Uint64("seed", 0, "run only the schedule of this seed, with all that the nodes log; with -schedules that many from it on, without")
 	keepGoing = flag.Bool("keep-going", false, "go on after a schedule that failed, and list all of them in the end")
 )
 
-// scheduleCount is how many schedules are run, and their first seed: where much is run it is another one each time.
+// scheduleCount is how many schedules are run, and their first seed.
 func scheduleCount(t *testing.T) (first uint64, n int) {
 	first, n = 1, 200
 	if *seedFlag != 0 {
@@ -43,13 +44,8 @@ func scheduleCount(t *testing.T) (first uint64, n int) {
 		if n, err = strconv.Atoi(os.Getenv("SCOMCONNECTOR_SCHEDULES")); err != nil || n <= 0 {
 			t.Fatalf("SCOMCONNECTOR_SCHEDULES is %q: it must be a number above 0", os.Getenv("SCOMCONNECTOR_SCHEDULES"))
 		}
-	case os.Getenv("SCOMCONNECTOR_REAL") == "1" && raceDetector:
-		n = 100 // .ci/run has the other 1,900 without the race detector, which is more than ten times as fast
-	case os.Getenv("SCOMCONNECTOR_REAL") == "1":
-		n = 2000
-	}
-	if n != 200 {
-		first = uint64(time.Now().UnixMilli()) * 1_000_000
+	case testmain.Race:
+		n = 20 // each takes more than ten times as long
 	}
 	return first, n
 }
@@ -301,7 +297,7 @@ func (s *schedule) repair() {
 		}
 		time.Sleep(20 * time.Second)
 		s.bury()
-		if quiet := !slices.ContainsFunc(s.ids, func(id string) bool { return s.down[id] }); quiet && raceDetector {
+		if quiet := !slices.ContainsFunc(s.ids, func(id string) bool { return s.down[id] }); quiet && testmain.Race {
 			break
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -220,6 +221,7 @@ func TestFlippedBitsStartWholeOrNotAtAll(t *testing.T) {
 			files = append(files, name)
 		}
 	}
+	slices.Sort(files) // the seed must pick the same files in every run
 	const seed = 1
 	rng := rand.New(rand.NewPCG(seed, seed))
 	work := copyDir(t, dir)

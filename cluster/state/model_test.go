@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,8 +17,8 @@ import (
 )
 
 var (
-	seedFlag  = flag.Uint64("seed", 0, "run only this seed of the random histories")
-	histories = flag.Int("histories", 8, "how many random histories to run")
+	seedFlag  = flag.Uint64("seed", 0, "run only this seed of the random histories; with -histories that many from it on")
+	histories = flag.Int("histories", 0, "how many random histories to run; 0: 8")
 )
 
 // model is the delivered state written the obvious way: plain maps, everything looked at each time,
@@ -303,14 +304,11 @@ func (p *modelPipe) blank() bool {
 }
 
 func TestRandomHistoriesAgreeWithTheModel(t *testing.T) {
-	seeds := []uint64{*seedFlag}
-	if *seedFlag == 0 {
-		seeds = seeds[:0]
-		for range *histories {
-			seeds = append(seeds, rand.Uint64())
-		}
+	first, n := uint64(1), cmp.Or(*histories, 8)
+	if *seedFlag != 0 {
+		first, n = *seedFlag, max(*histories, 1)
 	}
-	for _, seed := range seeds {
+	for seed := first; seed < first+uint64(n); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { checkHistory(t, seed, 300) })
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/retry"
 	"scomconnector/test/logbuf"
+	"scomconnector/test/seeded"
 )
 
 const ourAccount = `CONTOSO\svc-moogsoft`
@@ -334,7 +334,7 @@ func newRig(t *testing.T) *rig {
 // begin starts a term.
 func (r *rig) begin() {
 	ctx, cancel := context.WithCancel(r.t.Context())
-	r.w = New(r.cfg, Deps{Target: r.scom, Outbox: r.out, Rand: rand.Float64, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
+	r.w = New(r.cfg, Deps{Target: r.scom, Outbox: r.out, Rand: seeded.Float64(1), Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
 	r.done = make(chan error, 1)
 	w, done := r.w, r.done
 	go func() { done <- w.Run(ctx) }()

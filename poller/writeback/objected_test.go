@@ -2,7 +2,6 @@ package writeback
 
 import (
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/seeded"
 )
 
 var unhealthy = alert.Objection{Kind: alert.ObjectionUnhealthy, Text: "the monitor that has generated this alert is still unhealthy"}
@@ -321,7 +321,7 @@ func BenchmarkHeadsOfAFullOutbox(b *testing.B) {
 	for n := range 100_000 {
 		out.waiting = append(out.waiting, Request{ID: "x", Alert: id(n), State: 255})
 	}
-	w := New(Config{}, Deps{Outbox: out, Rand: rand.Float64})
+	w := New(Config{}, Deps{Outbox: out, Rand: seeded.Float64(1)})
 	for b.Loop() {
 		if heads, _ := w.heads(time.Now(), false); len(w.group(heads)) < 50 {
 			b.Fatal("no group")

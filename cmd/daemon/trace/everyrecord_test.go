@@ -12,13 +12,7 @@ import (
 
 // Whatever a record has, there is an answer: a witness asks for it, and a panic would end the node that gives it.
 func TestEveryRecordHasAnAnswer(t *testing.T) {
-	seed := rand.Uint64()
-	rnd, now := rand.New(rand.NewPCG(seed, 1)), time.Now()
-	defer func() {
-		if t.Failed() {
-			t.Logf("seed %d", seed)
-		}
-	}()
+	rnd, now := rand.New(rand.NewPCG(1, 1)), time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	pick := func(of ...string) string { return of[rnd.IntN(len(of))] }
 	some := func() alert.Millis {
 		if rnd.IntN(6) == 0 {

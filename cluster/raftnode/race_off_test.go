@@ -1,5 +1,0 @@
-//go:build !race
-
-package raftnode_test
-
-const raceDetector = false
