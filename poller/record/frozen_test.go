@@ -1,0 +1,97 @@
+package record
+
+import (
+	"archive/zip"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+var keepRecord = flag.String("keep-record", "", "write testdata/frozen/`VERSION`.zip, once for each release")
+
+// The record of each release is read field by field: a compressed block, an uncompressed block of a storm, and a tail.
+// The files in testdata/frozen are never written again.
+func TestRecordsOfEveryReleaseOpenWhole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // its clock always starts at the same time, so the entries never expire
+		want := frozenEntries(time.Now())
+		time.Sleep(time.Hour)
+		if *keepRecord != "" {
+			freezeRecord(t, filepath.Join("testdata", "frozen", *keepRecord+".zip"), want)
+		}
+		paths, err := filepath.Glob(filepath.Join("testdata", "frozen", "*.zip"))
+		if err != nil || len(paths) == 0 {
+			t.Fatalf("there is no record of any release: %v", err)
+		}
+		for _, path := range paths {
+			archive, err := zip.OpenReader(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			dir := t.TempDir()
+			if err := errors.Join(os.CopyFS(dir, archive), archive.Close()); err != nil {
+				t.Fatal(err)
+			}
+			got := everything(Open(config(dir)))
+			if len(got) != len(want) {
+				t.Fatalf("%s: got %d entries, want %d", path, len(got), len(want))
+			}
+			for i := range want {
+				if !reflect.DeepEqual(got[i], want[i]) {
+					t.Fatalf("%s, entry %d:\n got %#v\nwant %#v", path, i, got[i], want[i])
+				}
+			}
+		}
+	})
+}
+
+// frozenEntries are what the frozen records hold, so they must not change.
+func frozenEntries(start time.Time) []Entry {
+	fates := []alert.Fate{
+		alert.FateDelivered, alert.FateHeld, alert.FateRepeat, alert.FateEcho, alert.FateRefused, alert.FateParked, alert.FateClosed,
+		alert.FateCloseRefused, alert.FateNoRoom, alert.FateLAMAway, alert.FateSCOMAway, alert.FateNoLeader, alert.FateCompared, alert.FateOrdered,
+	}
+	all := make([]Entry, 3*len(fates))
+	for i := range all {
+		e, at := &all[i], alert.MillisOf(start.Add(time.Duration(i+1)*time.Minute))
+		e.ID, e.Fate, e.State = alert.ID{0xf0, 15: byte(i)}, fates[i%len(fates)], uint8(255-i)
+		e.At, e.LastModified, e.Read, e.Raised = at, at-1500, at-20, at-6000
+		e.Host, e.Name, e.By = fmt.Sprintf("SQL%02d.contoso.com", i), "Größe", `CONTOSO\ann`
+		e.Severity, e.Priority, e.InMaintenance, e.Gone, e.First = alert.Severity(i%4), alert.Priority(i%3-1), i%2 == 0, i%3 == 0, i%5 == 0
+		e.Delay, e.Shown = time.Duration(i)*time.Second, 700*time.Millisecond
+		e.Repeats, e.As, e.Status, e.Tries, e.Settings = int64(i), i%7, 400+i, i%4, uint64(1+i)
+		e.LAM, e.Pipeline, e.Said, e.Why = "lam1", "alerts/default", "no", `"priority != \"Low\"" priority="Low"`
+	}
+	return all
+}
+
+func freezeRecord(t *testing.T, path string, entries []Entry) {
+	dir, third := t.TempDir(), len(entries)/3
+	r := Open(config(dir))
+	note := func(entries []Entry) {
+		for _, e := range entries {
+			r.Note(e)
+		}
+		r.save()
+	}
+	note(entries[:third])
+	if left := r.own.pour(entries[third:2*third], 0); len(left) > 0 { // which first makes a block of the tail
+		t.Fatalf("%d entries were not written", len(left))
+	}
+	note(entries[2*third:])
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	if err != nil {
+		t.Fatal(err)
+	}
+	archive := zip.NewWriter(file)
+	if err := errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close(), file.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
