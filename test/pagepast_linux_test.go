@@ -43,7 +43,8 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 					b.load(address, width)
 				}
 				var harm []string
-				b.ask(`[...document.querySelectorAll("script:not([src='/page.js'], [src='/zone.js']), img, iframe, [onerror], [onclick], [style], a[href^='javascript']")].map(e => e.outerHTML)`, &harm)
+				b.ask(`[...document.querySelectorAll("script:not([src='/page.js'], [src='/zone.js']), img, iframe, `+
+					`[onerror], [onclick], [style], a[href^='javascript']")].map(e => e.outerHTML)`, &harm)
 				var over int
 				b.ask("document.documentElement.scrollWidth - document.documentElement.clientWidth", &over)
 				if len(harm) > 0 || over > 0 {

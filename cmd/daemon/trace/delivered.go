@@ -123,12 +123,15 @@ func (s *story) closed() string {
 	if s.stream == streamEvents || e.State != alert.StateClosed {
 		return ""
 	}
-	told := fmt.Sprintf("%s accepted the close at %s.", s.whom(s.dest.Pipeline), s.at(e.At))
+	told := fmt.Sprintf("; %s accepted the close at %s.", s.whom(s.dest.Pipeline), s.at(e.At))
+	if e == s.first { // the first sentence has said so
+		told = "."
+	}
 	switch {
 	case e.Gone:
-		return "SCOM no longer showed it; " + told
+		return "SCOM no longer showed it" + told
 	case e.By == "":
-		return "It was closed in SCOM; " + told
+		return "It was closed in SCOM" + told
 	}
-	return "It was closed in SCOM, last modified by " + v1.OneLine(e.By) + "; " + told
+	return "It was closed in SCOM, last modified by " + v1.OneLine(e.By) + told
 }
