@@ -63,6 +63,7 @@ func everyOp() []Op {
 		Send{Pipeline: "p", Order: Order{Alert: testID(1)}},
 		CancelSend{Pipeline: "alerts/default", Alerts: []alert.ID{testID(1), testID(2)}},
 		CancelSend{Pipeline: "p"},
+		Rewind{Pipeline: "p", To: 1500, Keep: true},
 	}
 }
 

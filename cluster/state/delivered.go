@@ -285,6 +285,19 @@ func (d *delivered) rewind(to alert.Millis) {
 	d.relist()
 }
 
+// markDue marks every version last modified at or after to.
+func (d *delivered) markDue(to alert.Millis) {
+	to = max(to, minMillis+1) // a mark may be a millisecond older
+	for s, list := range d.shards.all {
+		for i, e := range list {
+			if e.lastModified() >= to {
+				d.writable(s)[i] = newEntry(e.version().Due())
+			}
+		}
+	}
+	d.relist()
+}
+
 // relist makes the list of closed versions again from what is there.
 func (d *delivered) relist() {
 	d.closed, d.order = nil, nil

@@ -36,11 +36,12 @@ const (
 	kindUnjudgedLogon      kind = 20 // a NoteLogon of LogonUnjudged
 	kindSend               kind = 21
 	kindCancelSend         kind = 22
+	kindRewindKeeping      kind = 23 // a Rewind with Keep
 )
 
 // MaxKind is the highest number of an op that this program knows. A leader proposes an op (KindOf) only if
 // every member knows it, since a member that does not must stop.
-const MaxKind = byte(kindCancelSend)
+const MaxKind = byte(kindRewindKeeping)
 
 // KindOf is the number of the op in commands.
 func KindOf(op Op) byte { return byte(op.kind()) }
@@ -48,7 +49,6 @@ func KindOf(op Op) byte { return byte(op.kind()) }
 func (TermStart) kind() kind          { return kindTermStart }
 func (SetConfig) kind() kind          { return kindSetConfig }
 func (SetManagementGroup) kind() kind { return kindSetManagementGroup }
-func (Rewind) kind() kind             { return kindRewind }
 func (Unpark) kind() kind             { return kindUnpark }
 func (SetPipelines) kind() kind       { return kindSetPipelines }
 func (SetMaintenance) kind() kind     { return kindSetMaintenance }
@@ -78,6 +78,14 @@ func (l NoteLogon) kind() kind {
 		return kindUnjudgedLogon
 	}
 	return kindNoteLogon
+}
+
+// kind makes a difference because members of older versions would forget what Keep keeps.
+func (r Rewind) kind() kind {
+	if r.Keep {
+		return kindRewindKeeping
+	}
+	return kindRewind
 }
 
 // Encode is c as bytes for the log. The error names the field that is out of bounds, or says that

@@ -104,11 +104,10 @@ var ops = map[kind]func(*fields, Op) Op{
 		f.string(&x.Name)
 		f.bool(&x.Force)
 	}),
-	kindRewind: opOf(func(f *fields, x *Rewind) {
-		f.string(&x.Pipeline)
-		f.millis(&x.To)
-		f.string(&x.Author)
-		f.time(&x.At)
+	kindRewind: opOf((*fields).rewind),
+	kindRewindKeeping: opOf(func(f *fields, x *Rewind) {
+		f.rewind(x)
+		x.Keep = true
 	}),
 	kindUnpark: opOf(func(f *fields, x *Unpark) {
 		f.string(&x.Pipeline)
@@ -331,4 +330,11 @@ func (f *fields) position(x *position, version byte) {
 	f.number(&x.accepted, &x.parkedEver)
 	f.strings(&x.raised)
 	f.time(&x.removedAt)
+}
+
+func (f *fields) rewind(x *Rewind) {
+	f.string(&x.Pipeline)
+	f.millis(&x.To)
+	f.string(&x.Author)
+	f.time(&x.At)
 }

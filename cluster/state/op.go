@@ -87,6 +87,9 @@ type Rewind struct {
 	To       alert.Millis
 	Author   string
 	At       time.Time
+	// Keep marks the delivered versions as due (alert.Version.Due) instead of forgetting them, so that they are sent again and closed
+	// whatever the Filter says by then.
+	Keep bool
 }
 
 // Unpark removes parked entries, because somebody has dealt with them.

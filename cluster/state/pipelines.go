@@ -42,7 +42,7 @@ type position struct {
 	orders     orders
 }
 
-// rewind lowers the cursor and forgets, so that everything from there on is read and sent again. A
+// rewind lowers the cursor, so that everything from there on is read and sent again. A
 // floor above the new cursor is lowered with it: an operator who rewinds to a time wants what was
 // then.
 //
@@ -56,7 +56,11 @@ func (ps pipelines) rewind(op Rewind) (Result, Parts) {
 	}
 	p.cursor = min(p.cursor, op.To)
 	p.floor = min(p.floor, op.To)
-	p.delivered.rewind(op.To)
+	if op.Keep {
+		p.delivered.markDue(op.To)
+	} else {
+		p.delivered.rewind(op.To)
+	}
 	p.rewinds++
 	return Result{}, partsOf(Part{Kind: PartPipe, Pipeline: op.Pipeline}, Part{Kind: PartBase, Pipeline: op.Pipeline})
 }

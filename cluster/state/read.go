@@ -95,7 +95,7 @@ func (s *State) Pipeline(name string) (info PipelineInfo, ok bool) {
 }
 
 // DeliveredSince counts the alerts with a remembered version that was last modified at or after to.
-// A Rewind to that time forgets them. It takes time in proportion to all that are remembered.
+// A Rewind to that time has them sent again. It takes time in proportion to all that are remembered.
 func (s *State) DeliveredSince(pipeline string, to alert.Millis) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -130,7 +130,7 @@ func (p *pipeline) info(name string) PipelineInfo {
 	}
 }
 
-// Sent is the newest version of id that the pipeline has delivered and still remembers.
+// Sent is the newest version of id that the pipeline has delivered and still remembers, or a mark: see alert.Version.Due and Attempt.
 func (s *State) Sent(pipeline string, id alert.ID) (alert.Version, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -180,6 +180,27 @@ func (s *State) ParkedEntry(pipeline string, key alert.ID) (Parked, bool) {
 		return Parked{}, false
 	}
 	return *e, true
+}
+
+// Outdated are the keys of the pipeline's parked versions that are no newer than one of delivered.
+func (s *State) Outdated(pipeline string, delivered []alert.Version) (keys []alert.ID) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	parked := s.pipes.get(pipeline).parked
+	if len(parked) == 0 {
+		return nil
+	}
+	newest := make(map[alert.ID]alert.Millis, len(delivered))
+	for _, v := range delivered {
+		newest[v.ID] = max(newest[v.ID], v.LastModified)
+	}
+	for key, e := range parked {
+		if at, ok := newest[e.Version.ID]; ok && e.Version.LastModified != 0 && e.Version.LastModified <= at {
+			keys = append(keys, key)
+		}
+	}
+	slices.SortFunc(keys, compareIDs)
+	return keys
 }
 
 // ParkedList lists the pipeline's parked entries, newest first. Payload is shared with the state,

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
 )
@@ -64,12 +66,17 @@ func (c Cursors) Rewind(ctx context.Context, o v1.RewindOrder, by string) (v1.Re
 	return back, c.rewind(ctx, p.Name, o.To, by)
 }
 
-// rewind has a pipeline deliver again what SCOM shows from a time on. A time after the cursor forgets what was sent since
+// rewind has a pipeline deliver again what SCOM shows from a time on. A time after the cursor repeats what was sent since
 // then, and leaves the cursor where it is. The leader's pipelines finish what is in flight, which counts as sent before,
 // and start again.
 func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, author string) error {
 	before, _ := c.State.Pipeline(pipeline)
-	res, err := c.Propose(ctx, state.Rewind{Pipeline: pipeline, To: alert.MillisOf(to), Author: author, At: time.Now().UTC()})
+	// Events are never open, so there is nothing to keep of them.
+	op := state.Rewind{Pipeline: pipeline, To: alert.MillisOf(to), Author: author, At: time.Now().UTC(), Keep: !v1.Cursor{Pipeline: pipeline}.OfEvents()}
+	res, err := c.Propose(ctx, op)
+	if errors.Is(err, cluster.ErrOldMember) {
+		res, err = c.rewindInSteps(ctx, op, before.Rewinds)
+	}
 	if err := proposed(res, err); err != nil {
 		return err
 	}
@@ -78,6 +85,31 @@ func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, auth
 		return !known || p.Rewinds > before.Rewinds
 	})
 	return nil
+}
+
+// rewindInSteps is for a cluster with a member that does not know Keep: it forgets the open alerts, and then records them again as a
+// little older than they are. Unlike Keep, this loses them if the leader is lost in between.
+func (c Cursors) rewindInSteps(ctx context.Context, op state.Rewind, rewinds uint64) (state.Result, error) {
+	kept := state.Commit{Pipeline: op.Pipeline, Rewinds: rewinds + 1}
+	for _, v := range c.State.Open(op.Pipeline) {
+		if v.LastModified >= op.To {
+			v.LastModified-- // not Due, which would replace a version that the leader has sent again by now
+			kept.Handled = append(kept.Handled, v)
+		}
+	}
+	pieces, err := state.SplitCommit(c.State.Token(), kept)
+	if err != nil {
+		return state.Result{}, err
+	}
+	op.Keep = false
+	res, err := c.Propose(ctx, op)
+	for _, piece := range pieces {
+		if err != nil || res.Err != nil {
+			break
+		}
+		res, err = c.Propose(ctx, piece)
+	}
+	return res, err
 }
 
 // named is the pipeline of that name; empty: the only one of alerts.

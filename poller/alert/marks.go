@@ -1,0 +1,32 @@
+package alert
+
+// The delivered map has one Version for each alert, which must tell two facts apart: that the destination may have the alert, and that a
+// version need not be sent again. The two marks below keep the first without the second. They are ordinary Versions that SCOM's own
+// supersede, so every release stores them, and one that does not know them still sends the alert and its close.
+
+// Due marks v to be sent again, whatever the Filter says. An open alert stays open and a closed one closed.
+func (v Version) Due() Version {
+	if v.State == StateClosed {
+		v.LastModified--
+	} else {
+		v.State = (v.State + 1) % StateClosed // the time stays, for the close of an alert that SCOM removes
+	}
+	return v
+}
+
+// Attempt marks an open alert as posted without a receipt: its close must be sent, but the Filter still decides about its open versions.
+func (v Version) Attempt() Version {
+	v.LastModified = -max(v.Modified(), 1)
+	return v
+}
+
+// IsAttempt reports whether Attempt made v.
+func (v Version) IsAttempt() bool { return v.LastModified < 0 && v.State != StateClosed }
+
+// Modified is SCOM's time of the version, also of an Attempt.
+func (v Version) Modified() Millis {
+	if v.IsAttempt() {
+		return -v.LastModified
+	}
+	return v.LastModified
+}
