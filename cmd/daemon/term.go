@@ -8,7 +8,9 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/writeback"
 )
 
@@ -241,9 +243,10 @@ func (n *node) pipelinesOf(term cluster.Term, f *feed, back *writeback.Writer) (
 			Log:    n.log.Named("poller"), Metrics: n.polling, Alarms: func() []poller.Alarm { return n.alarms(l.name) },
 			Orphans: func() []string { return n.orphans(f, l) },
 		}
-		// With several destinations the others must receive what one of them has asked for.
-		if len(f.cfg.OfAlerts()) == 1 && !l.events() && !f.cfg.SendOwnChanges {
-			deps.Echo = back.Echo
+		if echoes := f.cfg.Echoes(l.destination); !l.events() && echoes != settings.AllEchoes {
+			deps.Echo = func(a *alert.Alert, old alert.Version) bool {
+				return (echoes == settings.NoEchoes || !a.Closed()) && back.Echo(a, old)
+			}
 		}
 		all = append(all, ends{g, out})
 		running = append(running, poller.New(l.cfg, deps))

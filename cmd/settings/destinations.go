@@ -37,6 +37,8 @@ type DestinationEntry struct {
 	Computers    []string // hosts, with * for any part; empty: all
 	Streams      []string
 
+	SendOwnChanges bool
+
 	Headers        map[string]Secret
 	BodySecrets    map[string]Secret
 	Accept         []int // HTTP statuses that mean success; none: any 2xx
@@ -61,6 +63,7 @@ type DestinationEntry struct {
 
 	// Filters and Mappings that the file does not set are the shared ones.
 	ownFilter, ownMapping, ownEventFilter, ownEventMapping bool
+	setsOwnChanges                                         bool // the file sets SendOwnChanges here
 }
 
 func destinationTable(e *DestinationEntry) []key {
@@ -76,6 +79,7 @@ func destinationTable(e *DestinationEntry) []key {
 		words("Groups", &e.Groups, 20, 256),
 		words("Computers", &e.Computers, 1000, 256),
 		choices("Streams", &e.Streams, StreamAlerts, StreamEvents),
+		yesNo("SendOwnChanges", &e.SendOwnChanges),
 		openLink("Url", &e.Url),
 		secret("UrlSecret", &e.UrlSecret),
 		secrets("Headers", &e.Headers, 32),
@@ -102,7 +106,7 @@ func destinationTable(e *DestinationEntry) []key {
 
 // keysOfAll are the keys that any type has, and keysOfType those of single types.
 var (
-	keysOfAll  = []string{"Name", "Type", "Filter", "Mapping", "EventFilter", "EventMapping", "Groups", "Computers", "Streams"}
+	keysOfAll  = []string{"Name", "Type", "Filter", "Mapping", "EventFilter", "EventMapping", "Groups", "Computers", "Streams", "SendOwnChanges"}
 	keysOfType = map[string][]string{
 		TypeLAM:     nil,
 		TypeWebhook: {"PreviousName", "Url", "UrlSecret", "CaFile", "ProxyUrl", "Headers", "BodySecrets", "Accept", "Body", "WrapName", "Username", "Password", "ClientCertFile"},

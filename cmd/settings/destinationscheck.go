@@ -21,6 +21,7 @@ func (c *Cluster) checkEntries(r *reader) {
 		e, path := &c.Destinations[i], fmt.Sprintf("Destinations[%d]", i)
 		e.ownFilter, e.ownMapping = r.given(path+".Filter"), r.given(path+".Mapping")
 		e.ownEventFilter, e.ownEventMapping = r.given(path+".EventFilter"), r.given(path+".EventMapping")
+		e.setsOwnChanges = r.given(path + ".SendOwnChanges")
 		if e.Name == "" || r.faulted(path+".Type") {
 			continue
 		}

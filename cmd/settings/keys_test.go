@@ -80,6 +80,7 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"EventStart: a time such as 2026-01-02T03:04:05Z", "EventFilter: " + upTo + "4096 bytes", `EventMapping: an object of at most 64 texts, such as {"class": "category"}`,
 		`Destinations[].Groups: a list of at most 20 texts: ["...", "..."]`,
 		`Destinations[].Computers: a list of at most 1000 texts: ["...", "..."]`, "Destinations[].Streams: a list of alerts, events",
+		"Destinations[].SendOwnChanges: true, false",
 		"Destinations[].Url: " + aLink, `Destinations[].Headers: an object such as {"X-Key": "file:hook-key"}, each value ` + aSecret,
 		"Destinations[].UrlSecret: " + aSecret,
 		`Destinations[].BodySecrets: an object such as {"X-Key": "file:hook-key"}, each value ` + aSecret,

@@ -1,0 +1,34 @@
+package settings
+
+import "slices"
+
+// Echoes says which of the connector's own changes in SCOM a destination is sent.
+type Echoes uint8
+
+// The choices.
+const (
+	AllEchoes Echoes = iota
+	OnlyCloses
+	NoEchoes
+)
+
+// Echoes decides that for a destination of alerts. A request does not say which destination it comes from. So by default an echo is withheld
+// only from a single Moogsoft, where it would open a resolved alert again, and a close only if no other destination can have asked for it.
+func (c *Cluster) Echoes(d Destination) Echoes {
+	others := slices.DeleteFunc(c.OfAlerts(), func(o Destination) bool { return o.Name == d.Name })
+	send := c.SendOwnChanges || !d.isMoogsoft() || slices.ContainsFunc(others, Destination.isMoogsoft)
+	for i := range c.Destinations {
+		if e := &c.Destinations[i]; e.Name == d.Name && e.setsOwnChanges {
+			send = e.SendOwnChanges
+		}
+	}
+	switch {
+	case send:
+		return AllEchoes
+	case len(others) > 0:
+		return OnlyCloses
+	}
+	return NoEchoes
+}
+
+func (d Destination) isMoogsoft() bool { return d.Type == TypeLAM || d.Type == TypeApex }
