@@ -32,7 +32,6 @@ type feed struct {
 type line struct {
 	name        string // of the pipeline
 	destination settings.Destination
-	previous    string           // pipeline whose state this one carries on; mostly empty
 	asked       publisher.Config // what dest was made of: without the LAMs whose secrets could not be read
 	dest        *publisher.Destination
 	cfg         poller.Config
@@ -125,9 +124,6 @@ func newLine(n *node, cfg *settings.Cluster, d settings.Destination) (*line, err
 	l.cfg = pipelineConfig(cfg, d, l.dest.Room())
 	if l.dest.OneByOne() {
 		l.cfg.MaxBatchEvents = min(l.cfg.MaxBatchEvents, eachAlone)
-	}
-	if d.PreviousName != "" {
-		l.previous = settings.Destination{Name: d.PreviousName, Stream: d.Stream}.Pipeline()
 	}
 	return l, nil
 }

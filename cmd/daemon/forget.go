@@ -2,22 +2,44 @@ package daemon
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
 )
 
-// wanted names the pipelines of the feed. What else the state has is forgotten some time after it was last named.
+// wanted names the pipelines of the feed, and those that they continue after a rename or its rollback.
+// What else the state has is forgotten some time after it was last named.
 func (n *node) wanted(f *feed) state.SetPipelines {
 	op := state.SetPipelines{At: time.Now().UTC(), Carry: map[string]string{}}
 	for _, l := range f.lines {
 		op.Names = append(op.Names, l.name)
-		if _, known := n.live.Pipeline(l.name); l.previous != "" && !known {
-			op.Carry[l.name] = l.previous
+	}
+	earlier := sync.OnceValue(n.settings.earlier) // most terms need none
+	for _, l := range f.lines {
+		if hasPosition(n.live, l.name) {
+			continue
+		}
+		for _, name := range settings.OtherNames(l.destination, earlier()) {
+			previous := settings.Destination{Name: name, Stream: l.destination.Stream}.Pipeline()
+			if _, known := n.live.Pipeline(previous); !known || slices.Contains(op.Names, previous) {
+				continue
+			}
+			if op.Carry[l.name] = previous; hasPosition(n.live, previous) {
+				break
+			}
 		}
 	}
 	return op
+}
+
+// hasPosition is false for a pipeline that is not there, or has only what a node that rejoined has handed over.
+func hasPosition(st *state.State, pipeline string) bool {
+	p, _ := st.Pipeline(pipeline)
+	return p.Started || p.Remembered > 0
 }
 
 // forgetEvery is how often a leader looks for pipelines that can be forgotten.

@@ -55,3 +55,14 @@ func (s *settingsInUse) now() (*settings.Cluster, error) {
 		}
 	}
 }
+
+// earlier are the versions that are kept besides the one in use, newest first, as far as this program can read them.
+func (s *settingsInUse) earlier() (all []*settings.Cluster) {
+	for i, c := range s.state.ConfigHistory() {
+		if i > 0 {
+			cfg, _ := settings.ParseCluster(settings.InUse, c.Text, settings.Options{Dir: s.dir})
+			all = append(all, cfg)
+		}
+	}
+	return all
+}

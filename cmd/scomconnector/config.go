@@ -161,6 +161,7 @@ type plan struct {
 	from    uint64 // the version it was taken from; 0: it is a file
 	force   bool   // put it into use even if a destination would be sent nothing any more
 	diff    settings.Difference
+	earlier [][]byte // of a rollback: the versions from that one up to the one in use
 }
 
 // planned reads the file and the settings in use.
@@ -181,7 +182,7 @@ func planned(n *node, file string) (*plan, error) {
 }
 
 func (p *plan) compare() error {
-	d, err := settings.Diff([]byte(p.current.Text), p.text)
+	d, err := settings.Diff([]byte(p.current.Text), p.text, p.earlier...)
 	if err != nil {
 		return hinted{p.named(err), "nothing was changed; correct this line and try again"}
 	}
@@ -267,6 +268,12 @@ func (p *plan) older(ctx context.Context) error {
 		return err
 	}
 	p.name, p.text = fmt.Sprintf("version %d", p.from), []byte(s.Text)
+	for version := p.current.Version - 1; version >= p.from; version-- {
+		if s, err = p.node.Settings(ctx, version); err != nil {
+			return err
+		}
+		p.earlier = append(p.earlier, []byte(s.Text))
+	}
 	return p.compare()
 }
 

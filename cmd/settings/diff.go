@@ -37,8 +37,8 @@ func (d *Difference) Keys() []string {
 }
 
 // Diff compares two texts of SCOMConnectorConfig.json key by key; an empty old text has no keys. It shows no secret. Either
-// text may be masked. The error says that one of them is not JSON.
-func Diff(old, text []byte) (Difference, error) {
+// text may be masked. The error says that one of them is not JSON. The versions before old show what a rollback renames.
+func Diff(old, text []byte, earlier ...[]byte) (Difference, error) {
 	d := Difference{Changes: []Change{}, Notes: []string{}}
 	if len(old) == 0 {
 		old = []byte("{}")
@@ -53,7 +53,7 @@ func Diff(old, text []byte) (Difference, error) {
 	}
 	w := differ{secrets: secretKeys(), to: &d}
 	w.object("", &a, &b)
-	d.Notes = append(d.Notes, consequences(old, text)...)
+	d.Notes = append(d.Notes, consequences(old, text, earlier)...)
 	return d, nil
 }
 
@@ -162,7 +162,7 @@ func addressOf(list string, v *hujson.Value) string {
 }
 
 // consequences are effects that the changed keys do not show.
-func consequences(old, text []byte) []string {
+func consequences(old, text []byte, earlier [][]byte) []string {
 	a, _ := ParseCluster("", old, Options{})
 	b, _ := ParseCluster("", text, Options{})
 	before, after := map[string]bool{}, map[string]bool{}
@@ -173,13 +173,19 @@ func consequences(old, text []byte) []string {
 		after[d.Name] = true
 	}
 	var notes []string
+	versions := []*Cluster{a}
+	for _, text := range earlier {
+		c, _ := ParseCluster("", text, Options{})
+		versions = append(versions, c)
+	}
 	carried := map[string]bool{}
 	for _, d := range b.AllDestinations() {
+		previous := slices.DeleteFunc(OtherNames(d, versions), func(name string) bool { return !before[name] || after[name] })
 		switch {
 		case before[d.Name] || len(before) == 0:
-		case before[d.PreviousName] && !after[d.PreviousName]:
-			carried[d.PreviousName] = true
-			notes = append(notes, fmt.Sprintf("destination %s continues from the position of %s", d.Name, d.PreviousName))
+		case len(previous) > 0:
+			carried[previous[0]] = true
+			notes = append(notes, fmt.Sprintf("destination %s continues from the position of %s", d.Name, previous[0]))
 		default:
 			notes = append(notes, fmt.Sprintf("destination %s is new and starts with %s; if it is a renamed one, set PreviousName to its old name", d.Name, firstStart(b)))
 		}
