@@ -106,9 +106,9 @@ var acts = map[string]act{
 		do: func(s *server, ctx context.Context, _ string, f fields) (page.Outcome, error) {
 			d, err := s.deps.Parked.Resend(ctx, f["pipeline"], f["key"])
 			if d.Status == v1.RetryOvertaken {
-				return page.Outcome{Text: fmt.Sprintf("Entry %s is no longer parked: Moogsoft has a later state of that alert already, and nothing was sent.", f["key"])}, err
+				return page.Outcome{Text: fmt.Sprintf("Entry %s is no longer parked: the destination has a later state of that alert, or needs none.", f["key"])}, err
 			}
-			return page.Outcome{Text: fmt.Sprintf("Moogsoft has taken entry %s; it is no longer parked.", f["key"])}, err
+			return page.Outcome{Text: fmt.Sprintf("The destination has taken entry %s; it is no longer parked.", f["key"])}, err
 		},
 	},
 	"remove-alert": {

@@ -433,8 +433,8 @@ paths:
     post:
       summary: Have the leader send a parked event again, and wait for the LAM's answer
       description: >-
-        Any node takes it. Versions of one alert stay in their order: an event whose alert has been delivered in a newer state since is not
-        sent. What is answered 200 has left the shelf; else it stays, and after a new refusal (409) with the new answer.
+        Any node takes it. The alert is read from SCOM again and sent with the present Mapping; the stored event is used only where SCOM no longer
+        has it. What is answered 200 has left the shelf; else it stays, and after a new refusal (409) with the new answer.
       security:
         - {}
         - operatorToken: []

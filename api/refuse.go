@@ -100,7 +100,7 @@ var refusals = []struct {
 	{ErrStalled, http.StatusServiceUnavailable, "the status page says what to fix; then try again"},
 	{ErrElsewhere, http.StatusConflict, "ask the leader: /api/v1/status names it"},
 	{ErrNoEvent, http.StatusConflict, "after the cause is fixed, scomconnector cursors rewind reads SCOM again from a given time; parked remove deletes the entry"},
-	{ErrAway, http.StatusServiceUnavailable, "it stays parked; try again when the destination takes events: the status page shows that"},
+	{ErrAway, http.StatusServiceUnavailable, "it stays parked; try again when SCOM answers and the destination takes events: the status page shows that"},
 	{ErrRefusedAgain, http.StatusConflict, "it stays parked, with the new answer; fix what the LAM reports, or remove it"},
 	{ErrJustTried, http.StatusTooManyRequests, "look at the status page for how it ended, or try again in 5 seconds"},
 	{ErrLogOnRefused, http.StatusConflict, "have the account unlocked, or its password corrected in the directory, then: scomconnector try scom --unlocked; a password changed in the settings is tried at once"},

@@ -78,6 +78,11 @@ const (
 	CauseWitness     Cause = "witness"
 )
 
+// HandedOver reports whether the leader before delivered until the change, so that the new one is certain to have all its data.
+func (c Cause) HandedOver() bool {
+	return c == CauseTransfer || c == CauseMaintenance || c == CauseStop || c == CauseFailback || c == CauseWork
+}
+
 // Peers is the way to the other members, over the same port as everything between nodes.
 type Peers interface {
 	// Ask sends a request to the member's own answering function and returns what that says. It waits

@@ -56,7 +56,10 @@ func (s *benchSink) Proven(alert.Refusal) bool { return false }
 func (s *benchSink) TestWith(func() []byte)    {}
 
 // benchEncoder copies an event of the usual size.
-type benchEncoder struct{ event [741]byte }
+type benchEncoder struct {
+	fakeEncoder
+	event [741]byte
+}
 
 func (e *benchEncoder) Wants(*alert.Alert) bool { return true }
 func (e *benchEncoder) Append(dst []byte, _ *alert.Alert) ([]byte, error) {

@@ -39,3 +39,14 @@ func (c *clock) now() alert.Millis {
 	}
 	return c.date.Add(time.Since(c.local))
 }
+
+// at is SCOM's time at a time of this node's clock. Where the two clocks differ by more than a date can show, it errs on the late side.
+func (c *clock) at(local time.Time) alert.Millis {
+	const precision = 2 * time.Second
+	now := c.now()
+	offset := now.Sub(alert.MillisOf(time.Now()))
+	if now == 0 || offset.Abs() < precision {
+		return alert.MillisOf(local)
+	}
+	return alert.MillisOf(local).Add(offset + precision)
+}

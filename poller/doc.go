@@ -24,6 +24,8 @@
 // the reconcile compares everything that is open with everything that was sent. It asks one
 // question between two polls, so that it delays no new alert for longer.
 //
+// The map also says which alerts the destination may have, whose closes pass any Filter (mayhave.go).
+//
 // The delivered map has a limit. The cursor stays before the oldest alert that has no place there,
 // and new errors are sent all the same (room.go).
 //

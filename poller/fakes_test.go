@@ -420,6 +420,18 @@ func (e *fakeEncoder) Append(dst []byte, a *alert.Alert) ([]byte, error) {
 	return append(dst, body(a.Version())...), nil
 }
 
+func (e *fakeEncoder) WantsAsNew(a *alert.Alert) bool {
+	fresh := *a
+	fresh.ResolutionState = alert.StateNew
+	return e.Wants(&fresh)
+}
+
+func (e *fakeEncoder) Identity(*alert.Alert) string { return "" }
+
+func (e *fakeEncoder) AppendVanished(dst []byte, a *alert.Alert, _ string) ([]byte, bool) {
+	return append(dst, body(a.Version())...), true
+}
+
 func (e *fakeEncoder) AppendOwn(dst []byte, o alert.Own) ([]byte, error) {
 	e.mu.Lock()
 	e.told = append(e.told, o.Description)

@@ -89,6 +89,8 @@ func (l *fakeLedger) Open() []alert.Version {
 	return open
 }
 
+func (l *fakeLedger) Recovered() time.Time { return time.Time{} }
+
 func (l *fakeLedger) Room() int {
 	l.s.mu.Lock()
 	defer l.s.mu.Unlock()
@@ -115,7 +117,20 @@ func (l *fakeLedger) Entry(key alert.ID) (Parked, bool) {
 	return p, ok
 }
 
-func (l *fakeLedger) Unpark(ctx context.Context, key alert.ID) error {
+func (l *fakeLedger) Unpark(ctx context.Context, delivered []alert.Version) error {
+	outdated := func(_ alert.ID, p Parked) bool {
+		return p.Version.LastModified != 0 &&
+			slices.ContainsFunc(delivered, func(v alert.Version) bool { return v.ID == p.Version.ID && v.LastModified >= p.Version.LastModified })
+	}
+	some := false
+	l.s.get(func(s *fakeState) {
+		for key, p := range s.parked {
+			some = some || outdated(key, p)
+		}
+	})
+	if !some {
+		return nil
+	}
 	if !retry.Sleep(ctx, l.s.slow) {
 		return ErrUnknownOutcome
 	}
@@ -128,7 +143,7 @@ func (l *fakeLedger) Unpark(ctx context.Context, key alert.ID) error {
 		l.s.faults--
 		return errors.New("disk is slow")
 	}
-	delete(l.s.parked, key)
+	maps.DeleteFunc(l.s.parked, outdated)
 	return nil
 }
 

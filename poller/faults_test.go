@@ -440,8 +440,8 @@ func TestTwoVersionsOfAnAlertInOneAnswerStayInOrder(t *testing.T) {
 				r.scom.set(2, 0, 0)
 				r.pass(10 * time.Second)
 				r.end()
-				if got := r.lam.taken(); len(got) != 2 || len(r.state.parked) != 1-want {
-					t.Errorf("%d taken and %d parked, want the close and the other alert, and %d parked", len(got), len(r.state.parked), 1-want)
+				if got := r.lam.taken(); len(got) != 2 || len(r.state.parked) != 0 {
+					t.Errorf("%d taken and %d parked, want the close and the other alert, and no outdated entry", len(got), len(r.state.parked))
 				}
 			})
 		})

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"scomconnector/poller/alert"
 )
 
 // parkAgain is the pause after an entry for which there was no room.
@@ -62,4 +64,20 @@ func (s *sender) parkRows(ctx context.Context) (err error) {
 		s.aside.rows, err = s.park(ctx, s.aside.rows)
 	}
 	return err
+}
+
+// settled are the unrecorded versions that make older parked entries needless: the accepted ones, and closes that needed no delivery.
+func (s *sender) settled() []alert.Version {
+	all := slices.Clip(s.sent)
+	for _, v := range s.quiet {
+		if v.State == alert.StateClosed {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// unpark removes the entries of these versions and of older ones. It is repeated like commit.
+func (s *sender) unpark(ctx context.Context, delivered []alert.Version) error {
+	return s.until(ctx, func(ctx context.Context) error { return s.p.ledger.Unpark(ctx, delivered) })
 }

@@ -112,10 +112,14 @@ func TestARefusedEventIsParkedOnlyOnceTheLAMHasTakenAnother(t *testing.T) {
 		}
 		r.scom.set(2, 0, 0)
 		r.pass(5 * time.Second)
-		if len(r.state.parked) != 1 {
-			t.Fatalf("%d parked, want the refused one, now that the LAM has taken another", len(r.state.parked))
+		var parked []Parked
+		for _, c := range r.state.commits {
+			parked = append(parked, c.Parked...)
 		}
-		for _, p := range r.state.parked {
+		if len(parked) != 1 || len(r.state.parked) != 0 {
+			t.Fatalf("%d were parked and %d still are, want the refused one, until its close was taken", len(parked), len(r.state.parked))
+		}
+		for _, p := range parked {
 			if p.Version != v || p.Status != 400 || p.Answer != "no" || string(p.Payload) != body(v) {
 				t.Errorf("parked %+v", p)
 			}

@@ -66,6 +66,8 @@ type Config struct {
 
 	// SendRepeatCounts false holds back changes of nothing but the repeat count.
 	SendRepeatCounts bool
+	// Selective is set if the destination is sent only some alerts, so that a close depends on the memory of what it has.
+	Selective bool
 }
 
 // Defaults are the settings of a pipeline for which the settings files name no others.
@@ -93,8 +95,7 @@ type Deps struct {
 	Metrics *Metrics       // nil: counted, but not exported
 	Rand    func() float64 // in [0,1), safe for concurrent use; spreads retries; nil: math/rand
 	// Echo reports whether a shows nothing but what this program itself has written to SCOM since it
-	// sent the version old. Such a row is recorded, and not sent. nil sends all rows. It must be nil
-	// unless there is exactly one destination, from which the write came. Safe for concurrent use.
+	// sent the version old. Such a row is recorded, and not sent. nil sends all rows. Safe for concurrent use.
 	Echo func(a *alert.Alert, old alert.Version) bool
 	// Alarms are shown in Moogsoft in addition to the pipeline's own. The pipeline calls it every
 	// second; it must not block. nil: none.

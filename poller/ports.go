@@ -44,13 +44,20 @@ type Sink interface {
 
 // Encoder turns alerts into events. It is pure, and safe for concurrent use.
 //
-// Wants is the operator's Filter; it decides only about ids that were never sent. Append and
+// Wants is the operator's Filter; it decides only about alerts that the destination does not have. Append and
 // AppendOwn append one JSON object of at most the configured number of bytes. They shorten long
 // fields and mark the event if necessary; they return an error if that is not enough.
 type Encoder interface {
 	Wants(a *alert.Alert) bool
 	Append(dst []byte, a *alert.Alert) ([]byte, error)
 	AppendOwn(dst []byte, o alert.Own) ([]byte, error)
+	// WantsAsNew reports whether Wants would have let a through before anybody worked on it.
+	WantsAsNew(a *alert.Alert) bool
+	// Identity is what AppendVanished needs to know of an open alert; empty if its id is enough.
+	Identity(a *alert.Alert) string
+	// AppendVanished appends the close of an alert that SCOM no longer shows, so that a has only its version. It returns false if it
+	// cannot make an event that reaches the alert at the destination.
+	AppendVanished(dst []byte, a *alert.Alert, identity string) ([]byte, bool)
 }
 
 // Ledger is this pipeline's part of the replicated state. It is bound to the term and to the
@@ -59,10 +66,12 @@ type Encoder interface {
 // are local and cheap, and see every Commit that has returned.
 type Ledger interface {
 	Position() Position
-	// Sent is the newest version of id that this pipeline has delivered and still remembers.
+	// Sent is the newest version of id that this pipeline has delivered and still remembers, or a mark: see alert.Version.Due and Attempt.
 	Sent(id alert.ID) (alert.Version, bool)
 	// Open lists what was sent and not closed since; a copy.
 	Open() []alert.Version
+	// Recovered is when data may last have been lost, by a node's clock: Sent may lack alerts that were delivered before.
+	Recovered() time.Time
 	// Room is how many more ids fit into the delivered map.
 	Room() int
 	// Raised reports whether the self-alert of this kind is out and not cleared.
@@ -72,8 +81,8 @@ type Ledger interface {
 	// Entry is the whole parked entry of this key.
 	Entry(key alert.ID) (Parked, bool)
 	Commit(ctx context.Context, c Commit) error
-	// Unpark removes the entry of this key, if there is one. Errors as Commit's.
-	Unpark(ctx context.Context, key alert.ID) error
+	// Unpark removes the parked entries of these versions and of older ones, and is cheap if there are none. Errors as Commit's.
+	Unpark(ctx context.Context, delivered []alert.Version) error
 }
 
 // Orders are alerts that a person wants sent whatever the Filter says, as the cluster keeps them. An
@@ -119,6 +128,8 @@ type Position struct {
 	Cursor alert.Millis
 	// Floor excludes what was last modified before it (FirstStart "now"); zero excludes nothing.
 	Floor alert.Millis
+	// Rewound is set once an operator has put the cursor back.
+	Rewound bool
 }
 
 // Commit records progress. It is applied as a whole or not at all.
@@ -129,8 +140,8 @@ type Commit struct {
 	// Forget allows the delivered map to drop closed versions last modified before it.
 	Forget alert.Millis
 	Sent   []alert.Version // accepted by a LAM
-	// Handled are versions that no LAM has accepted, but that are remembered like Sent: parked, or
-	// held back.
+	// Handled are versions that no LAM has accepted, but that are remembered like Sent: parked, held back,
+	// or about to be posted.
 	Handled []alert.Version
 	Parked  []Parked
 	// Raised and Cleared are kinds of self-alerts that have gone out.

@@ -44,8 +44,8 @@ type reader struct {
 	overflow    overflow
 	lateRows    lateRows
 	filterCount *filterCount
-	named       *signatures // nil until an event is made
-	scratch     []byte      // of study
+	identities  identities
+	rewound     time.Time // see rewoundAt
 
 	// Of the questions in a row that were not answered:
 	failedAt   string          // who was asked
@@ -55,20 +55,22 @@ type reader struct {
 	back       <-chan struct{} // ends the pause after the last one early; nil: nothing does
 
 	// Of the question under way:
-	asked   time.Time
-	onRow   func(alert.Row) // called for every row; may be nil
-	blocked time.Duration   // spent waiting for the sender
-	newest  alert.Millis
-	hint    alert.Millis
-	held    alert.Millis // oldest row there was no room for
-	full    bool         // there was no room for a new error either
-	room    int          // ids that still fit, at least
-	steady  bool         // new rows are new in SCOM; we were not away
+	asked    time.Time
+	recovery alert.Millis    // Ledger.Recovered, by SCOM's clock
+	onRow    func(alert.Row) // called for every row; may be nil
+	blocked  time.Duration   // spent waiting for the sender
+	newest   alert.Millis
+	hint     alert.Millis
+	held     alert.Millis // oldest row there was no room for
+	full     bool         // there was no room for a new error either
+	room     int          // ids that still fit, at least
+	steady   bool         // new rows are new in SCOM; we were not away
 }
 
 func newReader(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *reader {
 	r := &reader{p: p, log: p.log.Named("read"), clock: c, inFlight: f, queue: l, gate: g, count: p.metrics.rowCounters(p.cfg.Stream)}
 	r.w = newWindow(p.cfg, p.ledger.Position())
+	r.rewound = rewoundAt(p.ledger.Position())
 	if !p.cfg.SendRepeatCounts {
 		r.repeats = newRepeats(!p.ledger.Position().Started)
 	}
@@ -199,6 +201,9 @@ func (r *reader) show(p plan) {
 	switch p.kind {
 	case readSign: // says nothing about what is being read
 	case readDate, readFirst:
+		if r.w.started {
+			return
+		}
 		if r.p.cfg.Stream == StreamEvents {
 			b.phase(PhaseFirst, "")
 			return
@@ -226,7 +231,7 @@ func shortTime(m alert.Millis) string { return m.Time().Format("Jan 2 15:04:05 U
 func (r *reader) ask(ctx context.Context, q alert.Query) (ans alert.Answer, took time.Duration, err error) {
 	r.blocked, r.newest, r.hint, r.held, r.full, r.room = 0, 0, 0, 0, false, 0
 	began := time.Now()
-	r.asked = began
+	r.asked, r.recovery = began, r.clock.at(r.p.ledger.Recovered())
 	believed := alert.Millis(0)
 	if now := r.clock.now(); now != 0 {
 		believed = now.Add(farAhead)

@@ -137,7 +137,6 @@ func (r *reader) endPass(ctx context.Context) {
 	if !p.skipped && (p.found || p.unknown < 2) {
 		c.whole, c.late = time.Now(), false
 		r.p.record.Note(alert.Change{Fate: alert.FateCompared, At: alert.MillisOf(c.whole)})
-		r.signatures().passEnded()
 		r.p.board.warn(warnReconcile, "")
 		r.p.board.warn(warnUnread, "")
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -27,7 +28,7 @@ type ResendOutcome uint8
 // The outcomes.
 const (
 	Delivered    ResendOutcome = iota + 1
-	Overtaken                  // a newer version of the alert was delivered before: nothing was sent
+	Overtaken                  // a newer version of the alert was delivered before, or the destination needs none
 	StillRefused               // a LAM refuses it again
 )
 
@@ -37,25 +38,38 @@ var (
 	ErrNotParked = errors.New("it is not parked")
 	ErrNoEvent   = errors.New("there is no whole event in it that could be sent")
 	ErrAway      = errors.New("the destination takes nothing at present")
+	ErrUnread    = errors.New("the alert cannot be read from SCOM at present")
 )
+
+// resendPatience bounds the wait for a rate limit: a person waits, and so do new alerts.
+const resendPatience = 10 * time.Second
 
 // resend is a parked event on its way to the sender. The sender sets the result and closes done.
 type resend struct {
-	key    alert.ID
-	resent Resent
-	err    error
-	done   chan struct{}
+	entry    Parked
+	event    alert.Event
+	patience time.Time // until when a rate limit is waited out
+	stored   bool      // the event is the entry's, since SCOM no longer has the alert
+	resent   Resent
+	err      error
+	done     chan struct{}
 }
 
-// Resend sends a parked event again, between two batches. Versions of one alert stay in order: if a
-// newer one was delivered, the event is not sent, and one that is still to come follows it. Resend
+// Resend sends a parked alert again, between two batches: as SCOM shows it now, and with the present Mapping. Resend
 // blocks until a LAM has answered, ctx ends, or the pipeline has ended (ErrTermOver). After a crash
 // between a LAM's answer and its record, the entry is still parked.
 func (p *Pipeline) Resend(ctx context.Context, key alert.ID) (Resent, error) {
 	if s := p.Status(); !s.LAMAwaySince.IsZero() {
 		return Resent{}, fmt.Errorf("%w: %s", ErrAway, s.LastError)
 	}
-	r := &resend{key: key, done: make(chan struct{})}
+	entry, parked := p.ledger.Entry(key)
+	if !parked {
+		return Resent{}, ErrNotParked
+	}
+	r := &resend{entry: entry, patience: time.Now().Add(resendPatience), done: make(chan struct{})}
+	if err := p.renew(ctx, r); err != nil {
+		return Resent{}, err
+	}
 	select {
 	case p.resends <- r:
 	case <-p.over:
@@ -71,30 +85,82 @@ func (p *Pipeline) Resend(ctx context.Context, key alert.ID) (Resent, error) {
 	}
 }
 
+// renew makes the event of r. It does not go through the reader, which waits while the parked entries are at their limit.
+func (p *Pipeline) renew(ctx context.Context, r *resend) error {
+	parked := r.entry.Version
+	if parked.LastModified == 0 { // a broken row, or a list for a person
+		return ErrNoEvent
+	}
+	var unusable error
+	if p.cfg.Stream == StreamAlerts { // events cannot be asked for by id
+		_, err := p.source.Poll(ctx, alert.Query{IDs: []alert.ID{parked.ID}}, func(row alert.Row) error {
+			if unusable = row.Err; unusable == nil {
+				a := row.Alert
+				r.event = alert.Event{Version: a.Version(), Facts: p.record.Facts(a), Precaution: a.Closed() && parked.State != alert.StateClosed}
+				r.event.Body, unusable = p.encoder.Append(nil, a)
+				r.event.Facts.Read, r.event.Facts.As = alert.MillisOf(time.Now()), severityIn(r.event.Body)
+			}
+			return nil
+		})
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrUnread, err)
+		}
+	}
+	switch {
+	case unusable != nil:
+		return fmt.Errorf("%w: %w", ErrNoEvent, unusable)
+	case r.event.Body != nil:
+		return nil
+	case r.entry.LAM == "" || !json.Valid(r.entry.Payload):
+		return ErrNoEvent
+	}
+	r.event, r.stored = alert.Event{Version: parked, Body: r.entry.Payload}, true
+	return nil
+}
+
 // resend handles r. It returns an error only if the pipeline ends.
 func (s *sender) resend(ctx context.Context, r *resend) error {
 	defer close(r.done)
-	if r.resent, r.err = s.sendAgain(ctx, r.key); over(r.err) || errors.Is(r.err, retry.ErrEnded) {
+	if r.resent, r.err = s.sendAgain(ctx, r); over(r.err) || errors.Is(r.err, retry.ErrEnded) {
 		return r.err
 	}
 	return nil
 }
 
-func (s *sender) sendAgain(ctx context.Context, key alert.ID) (Resent, error) {
-	e, parked := s.p.ledger.Entry(key)
-	switch sent, known := s.p.ledger.Sent(e.Version.ID); {
-	case !parked:
-		return Resent{}, ErrNotParked
-	case known && sent.Supersedes(e.Version), s.inFlight.overtaken(e.Version):
-		return Resent{Outcome: Overtaken}, s.unpark(ctx, key)
-	case e.LAM == "" || !json.Valid(e.Payload):
-		return Resent{}, ErrNoEvent
+// sendAgain does not record the version as sent. If it is newer than the recorded one, older ones may be on their way, and the reader
+// must send it once more after them.
+func (s *sender) sendAgain(ctx context.Context, r *resend) (Resent, error) {
+	e, v, events := r.entry, r.event.Version, []alert.Event{r.event}
+	done := func(o ResendOutcome) (Resent, error) { return Resent{Outcome: o}, s.unpark(ctx, []alert.Version{v}) }
+	sent, known := s.p.ledger.Sent(v.ID)
+	outdated := max(sent.LastModified, e.Version.LastModified) > v.LastModified || s.inFlight.overtaken(v)
+	switch {
+	case !s.p.ledger.Parked(e.Key):
+		return Resent{Outcome: Overtaken}, nil
+	case r.stored && (outdated || v.State != alert.StateClosed && (!known || sent.State == alert.StateClosed)):
+		return done(Overtaken) // it would open an alert that is closed for good
+	case outdated:
+		return Resent{}, fmt.Errorf("%w: its answer was out of date", ErrUnread)
+	case known || s.p.ledger.Room() > s.p.cfg.ErrorRoom: // the last places are the reader's to give
+		if err := s.recordAttempts(ctx, events); err != nil {
+			return Resent{}, err
+		}
 	}
-	d := s.p.sink.Publish(ctx, []alert.Event{{Version: e.Version, Body: e.Payload}})
+	d := s.p.sink.Publish(ctx, events)
+	for d.Err != nil && d.Err.RateLimited && time.Now().Add(d.Err.RetryAfter).Before(r.patience) && s.pace(ctx, d.Err) {
+		d = s.p.sink.Publish(ctx, events)
+	}
 	switch {
 	case len(d.Refusals) > 0:
-		s.lamAnswered(false)
+		if !d.Refusals[0].Unproven {
+			s.lamAnswered(false)
+		}
 		return s.refusedAgain(ctx, e, d.Refusals[0])
+	case d.Err != nil && len(d.Err.Suspects) > 0:
+		return s.refusedAgain(ctx, e, d.Err.Suspects[0])
+	case slices.Contains(d.Verdicts, alert.Unneeded):
+		s.unneeded(&r.event, s.clock.now(), alert.MillisOf(time.Now()))
+		return done(Overtaken)
 	case len(d.Verdicts) != 1 || d.Verdicts[0] != alert.Accepted:
 		if ctx.Err() != nil {
 			return Resent{}, retry.ErrEnded
@@ -105,11 +171,11 @@ func (s *sender) sendAgain(ctx context.Context, key alert.ID) (Resent, error) {
 		return Resent{}, ErrAway
 	}
 	s.taken++
-	s.delivered(&alert.Event{Version: e.Version}, d.LAM, s.clock.now(), alert.MillisOf(time.Now()))
+	s.delivered(&r.event, d.LAM, s.clock.now(), alert.MillisOf(time.Now()))
 	s.count.sent.Inc()
 	s.lamAnswered(true)
 	s.log.Info("a parked event was sent again, and is accepted", "alert", e.Version.ID.String())
-	return Resent{Outcome: Delivered}, s.unpark(ctx, key)
+	return done(Delivered)
 }
 
 // refusedAgain records the new answer with the entry. If that fails, the old answer is good enough.
@@ -121,9 +187,4 @@ func (s *sender) refusedAgain(ctx context.Context, e Parked, why alert.Refusal) 
 		err = nil
 	}
 	return Resent{Outcome: StillRefused, LAM: why.LAM, Status: why.Status, Answer: why.Answer}, err
-}
-
-// unpark removes an entry. Its event was sent, or is not needed, so this is repeated like commit.
-func (s *sender) unpark(ctx context.Context, key alert.ID) error {
-	return s.until(ctx, func(ctx context.Context) error { return s.p.ledger.Unpark(ctx, key) })
 }

@@ -33,6 +33,8 @@ func (r *rig) taken(v alert.Version) (n int) {
 }
 
 func TestAParkedEventIsSentAgain(t *testing.T) {
+	cut := func(p *Parked) { p.Payload, p.Answer = p.Payload[:5], "old" }
+	groom := func(r *rig, _ alert.Version) { r.scom.groom(1) }
 	for name, c := range map[string]struct {
 		shelf   func(*Parked)
 		before  func(r *rig, v alert.Version) // what has happened meanwhile
@@ -43,12 +45,19 @@ func TestAParkedEventIsSentAgain(t *testing.T) {
 	}{
 		"accepted":     {outcome: Delivered, sent: 1},
 		"refused":      {before: func(r *rig, _ alert.Version) { r.lam.refuse = func(alert.Event) bool { return true } }, outcome: StillRefused, stays: "no"},
-		"overtaken":    {before: func(r *rig, v alert.Version) { r.scom.setAt(1, 255, r.scom.now(), 0); r.pass(10 * time.Second) }, outcome: Overtaken},
-		"a row":        {shelf: func(p *Parked) { p.LAM, p.Answer = "", "old" }, err: ErrNoEvent, stays: "old"},
-		"cut":          {shelf: func(p *Parked) { p.Payload, p.Answer = p.Payload[:5], "old" }, err: ErrNoEvent, stays: "old"},
-		"LAM away":     {shelf: func(p *Parked) { p.Answer = "old" }, before: func(r *rig, _ alert.Version) { r.lam.set(func(l *fakeLAM) { l.away = true }) }, err: ErrAway, stays: "old"},
-		"a slow disk":  {before: func(r *rig, _ alert.Version) { r.state.get(func(s *fakeState) { s.faults = 3 }) }, outcome: Delivered, sent: 1},
-		"a full shelf": {before: func(r *rig, _ alert.Version) { r.state.get(func(s *fakeState) { s.maxPark = 1 }) }, outcome: Delivered, sent: 1},
+		"overtaken":    {before: func(r *rig, v alert.Version) { r.scom.setAt(1, 255, r.scom.now(), 0); r.pass(10 * time.Second) }, err: ErrNotParked},
+		"a row":        {shelf: func(p *Parked) { p.LAM, p.Answer, p.Version.LastModified = "", "old", 0 }, err: ErrNoEvent, stays: "old"},
+		"cut":          {shelf: cut, outcome: Delivered, sent: 1},
+		"cut, groomed": {shelf: cut, before: groom, err: ErrNoEvent, stays: "old"},
+		"groomed":      {before: groom, outcome: Delivered, sent: 1},
+		"closed long ago, groomed": {outcome: Overtaken, before: func(r *rig, v alert.Version) {
+			groom(r, v)
+			r.state.get(func(s *fakeState) { delete(s.sent, v.ID) })
+		}},
+		"closed just now": {before: func(r *rig, _ alert.Version) { r.scom.setAt(1, 255, r.scom.now(), 0) }, outcome: Delivered},
+		"LAM away":        {shelf: func(p *Parked) { p.Answer = "old" }, before: func(r *rig, _ alert.Version) { r.lam.set(func(l *fakeLAM) { l.away = true }) }, err: ErrAway, stays: "old"},
+		"a slow disk":     {before: func(r *rig, _ alert.Version) { r.state.get(func(s *fakeState) { s.faults = 3 }) }, outcome: Delivered, sent: 1},
+		"a full shelf":    {before: func(r *rig, _ alert.Version) { r.state.get(func(s *fakeState) { s.maxPark = 1 }) }, outcome: Delivered, sent: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {

@@ -46,7 +46,10 @@ func (r *reader) take(ctx context.Context, a *alert.Alert) error {
 	case known && !v.Supersedes(old):
 		r.count.older.Inc()
 		return nil
-	case !known && !r.p.encoder.Wants(a):
+	case !r.selected(a, old, known):
+		if known && old.IsAttempt() {
+			r.study(a)
+		}
 		r.count.filtered.Inc()
 		r.filterCount.hold(v.ID, r.asked)
 		return nil
@@ -66,12 +69,15 @@ func (r *reader) take(ctx context.Context, a *alert.Alert) error {
 	if fate := r.quiet(a, old, known); fate != 0 {
 		r.count.filtered.Inc()
 		r.unsent(a, fate)
+		if a.Closed() {
+			r.identities.forget(a.ID)
+		}
 		return r.handled(ctx, v)
 	}
 	if err := r.encode(ctx, a, v); err != nil {
 		return err
 	}
-	if !known {
+	if !known || !a.Closed() && !isOpen(old) {
 		r.filterCount.pass(v.ID)
 	}
 	return nil
@@ -84,7 +90,7 @@ func (r *reader) encode(ctx context.Context, a *alert.Alert, v alert.Version) er
 	if err != nil {
 		return r.unencodable(ctx, a, v, err)
 	}
-	r.signatures().learn(a, buf[start:])
+	r.learn(a)
 	r.repeats.remember(a)
 	return r.push(ctx, buf, start, a)
 }
@@ -111,7 +117,7 @@ func (r *reader) push(ctx context.Context, buf []byte, start int, a *alert.Alert
 		}
 		r.b.buf = append(r.b.buf, event...)
 	}
-	r.b.push(v, facts)
+	r.b.push(v, facts, r.precaution(v))
 	r.p.board.read.Add(1)
 	r.inFlight.addEvent(v, r.b.seq, subjectOf(&facts))
 	r.overflow.remember(v)

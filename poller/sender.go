@@ -120,6 +120,9 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 			}
 			s.aside.rows = append(s.aside.rows, left...)
 		}
+		if err := s.beforePost(ctx, w.b.events); err != nil {
+			return err
+		}
 		events = s.aside.behind(w.b.events)
 		s.recordQuietly(w.b.quiet)
 	}
@@ -129,6 +132,11 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 		if len(events) > 0 && !s.probing.on {
 			now := s.next(events)
 			rest, refusals, why := s.post(ctx, now)
+			if len(rest)+len(refusals) > 0 {
+				if err := s.recordAttempts(ctx, events); err != nil {
+					return err
+				}
+			}
 			for _, r := range refusals {
 				s.setAside(now[r.Index], r)
 			}
@@ -271,6 +279,10 @@ func (s *sender) record(ctx context.Context) error {
 	c.Forget, s.forget = max(c.Forget, s.forget), 0
 	if len(c.Sent)+len(c.Handled) == 0 && c.Cursor == 0 && c.Forget == 0 && !c.Start {
 		return nil
+	}
+	// First: after a crash in between, the newer versions are sent again, while an outdated entry would stay.
+	if err := s.unpark(ctx, s.settled()); err != nil {
+		return err
 	}
 	if err := s.commit(ctx, c); err != nil {
 		return err

@@ -103,13 +103,13 @@ const groomed = "closed in SCOM (groomed)"
 // sent again if it returns.
 func removed(v alert.Version) *alert.Alert {
 	return &alert.Alert{
-		ID: v.ID, LastModified: v.LastModified.Time(), ResolutionState: alert.StateClosed,
+		ID: v.ID, LastModified: v.Modified().Time(), ResolutionState: alert.StateClosed,
 		Name: groomed, Description: "SCOM no longer shows this alert, neither open nor closed.",
 	}
 }
 
 // closeGone sends the close of an alert that SCOM no longer shows. It returns false if the alert's
-// name in Moogsoft is not known: the close would miss it and create another alert.
+// key at the destination is not known: the close would miss it and create another alert.
 func (r *reader) closeGone(ctx context.Context, v alert.Version) (bool, error) {
 	if !r.current(v) {
 		return true, nil
@@ -118,22 +118,18 @@ func (r *reader) closeGone(ctx context.Context, v alert.Version) (bool, error) {
 		return false, err
 	}
 	a := removed(v)
-	event, err := r.p.encoder.Append(nil, a)
-	if err != nil {
-		return true, r.unencodable(ctx, a, a.Version(), err)
-	}
-	event, known := r.signatures().rename(event, v.ID)
+	start := len(r.b.buf)
+	buf, known := r.p.encoder.AppendVanished(r.b.buf, a, r.identities.of[v.ID])
 	if !known {
 		return false, nil
 	}
-	r.log.Info("closing an alert that SCOM no longer shows", "alert", v.ID.String(), "modified", v.LastModified.String())
-	r.signatures().forget(v.ID)
+	r.log.Info("closing an alert that SCOM no longer shows", "alert", v.ID.String(), "modified", v.Modified().String())
+	r.identities.forget(v.ID)
 	r.repeats.forget(v.ID)
-	start := len(r.b.buf)
-	return true, r.push(ctx, append(r.b.buf, event...), start, a)
+	return true, r.push(ctx, buf, start, a)
 }
 
-// toCloseByHand parks an entry that names alerts which a person must close in Moogsoft.
+// toCloseByHand parks an entry that names alerts which a person must close at the destination.
 func (r *reader) toCloseByHand(ctx context.Context, gone []alert.Version) error {
 	if len(gone) == 0 {
 		return nil
@@ -146,7 +142,7 @@ func (r *reader) toCloseByHand(ctx context.Context, gone []alert.Version) error 
 	h := sha256.New()
 	for _, v := range gone {
 		h.Write(v.ID[:])
-		list = append(list, item{v.ID.String(), v.LastModified.String()})
+		list = append(list, item{v.ID.String(), v.Modified().String()})
 	}
 	payload, err := json.Marshal(list)
 	if err != nil {
@@ -160,7 +156,8 @@ func (r *reader) toCloseByHand(ctx context.Context, gone []alert.Version) error 
 	r.recon.byHand[key] = gone
 	return r.park(ctx, r.count.parked, Parked{
 		Key: key, Version: alert.Version{ID: gone[0].ID}, Payload: payload,
-		Reason: "close by hand in Moogsoft: " + which + " which SCOM no longer shows. Mapping changes signature or external_id, and this node does not know what was sent",
+		Reason: "close by hand at the destination: " + which + " which SCOM no longer shows. Mapping makes the key from more than the id, " +
+			"and this node does not know what was sent",
 	})
 }
 
@@ -173,8 +170,7 @@ func (r *reader) recordToldByHand(ctx context.Context) error {
 		}
 		delete(r.recon.byHand, key)
 		for _, v := range gone {
-			v.State = alert.StateClosed
-			if err := r.handled(ctx, v); err != nil {
+			if err := r.handled(ctx, removed(v).Version()); err != nil {
 				return err
 			}
 		}

@@ -139,6 +139,8 @@ func (w *window) next(now time.Time, server alert.Millis) plan {
 		w.startAt(cmp.Or(min(w.cfg.Since, server), server.Add(-w.cfg.InitialLookback))) // the slices that follow read what there is
 	case !w.started:
 		return w.first(server)
+	case server == 0 && w.cfg.Selective: // which closes are sent depends on the difference between the clocks
+		return plan{kind: readDate, q: nothing}
 	}
 	from := w.start()
 	reach := max(w.through, from)
@@ -233,7 +235,7 @@ func (w *window) done(p plan, s shown, at time.Time) {
 	}
 	switch p.kind {
 	case readDate:
-		if w.cfg.FirstStart == FirstNow {
+		if !w.started && w.cfg.FirstStart == FirstNow {
 			w.startAt(cmp.Or(s.date, s.local.Add(-unprovenBack)))
 			w.floor = w.cursor
 		}

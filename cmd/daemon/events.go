@@ -36,7 +36,7 @@ func (l *line) source(c *scom.Client) poller.Source {
 func asEvents(c *poller.Config, cfg *settings.Cluster, d settings.Destination) {
 	c.Stream = poller.StreamEvents
 	c.Cycle, c.MinCycle = cfg.EventPollCycleTime, min(cfg.MinPollCycleTime, cfg.EventPollCycleTime)
-	c.Reconcile, c.SendRepeatCounts = 0, true
+	c.Reconcile, c.SendRepeatCounts, c.Selective = 0, true, false
 	now := time.Now()
 	if back, set := cfg.EventsSince(now); set {
 		c.FirstStart, c.Since = poller.FirstOpen, alert.MillisOf(now.Add(-back)) // SCOM may answer much later

@@ -146,6 +146,7 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 		c.Heartbeat = cfg.HeartbeatSeconds
 	}
 	c.SendRepeatCounts = cfg.SendRepeatCounts
+	c.Selective = d.Selection() != ""
 	if d.Stream == settings.StreamEvents {
 		asEvents(&c, cfg, d)
 	}

@@ -146,6 +146,17 @@ func (g *grouped) Append(dst []byte, a *alert.Alert) ([]byte, error) {
 	return full.Append(dst, a)
 }
 
+// WantsAsNew implements poller.Encoder. Like the next two, it is called only after a Poll.
+func (g *grouped) WantsAsNew(a *alert.Alert) bool { return g.encoder().WantsAsNew(a) }
+
+// Identity implements poller.Encoder.
+func (g *grouped) Identity(a *alert.Alert) string { return g.encoder().Identity(a) }
+
+// AppendVanished implements poller.Encoder.
+func (g *grouped) AppendVanished(dst []byte, a *alert.Alert, identity string) ([]byte, bool) {
+	return g.encoder().AppendVanished(dst, a, identity)
+}
+
 // AppendOwn implements poller.Encoder; our own events do not wait for SCOM.
 func (g *grouped) AppendOwn(dst []byte, o alert.Own) ([]byte, error) {
 	g.mu.Lock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
@@ -13,20 +14,36 @@ import (
 
 // ledger is one pipeline's part of the replicated state under one term's token, for as long as the pipeline is not rewound.
 type ledger struct {
-	term     cluster.Term
-	state    *state.State
-	pipeline string
-	rewinds  uint64 // when the ledger was made
+	term      cluster.Term
+	state     *state.State
+	pipeline  string
+	rewinds   uint64    // when the ledger was made
+	unplanned time.Time // when a term last began without a handover
 }
 
 func newLedger(term cluster.Term, st *state.State, pipeline string) *ledger {
 	p, _ := st.Pipeline(pipeline)
-	return &ledger{term: term, state: st, pipeline: pipeline, rewinds: p.Rewinds}
+	l := &ledger{term: term, state: st, pipeline: pipeline, rewinds: p.Rewinds}
+	for _, c := range st.Changes() { // newest first
+		if l.unplanned = c.At; !cluster.Cause(c.Cause).HandedOver() {
+			break
+		}
+	}
+	return l
+}
+
+// Recovered implements poller.Ledger. Machines that were restored together look like restarted ones, so every term counts that was
+// not handed over. So does the return of a node that may have delivered in an epoch of its own, which always leaves a note.
+func (l *ledger) Recovered() time.Time {
+	if notes := l.state.Notes(); len(notes) > 0 && notes[0].At.After(l.unplanned) {
+		return notes[0].At
+	}
+	return l.unplanned
 }
 
 func (l *ledger) Position() poller.Position {
 	p, _ := l.state.Pipeline(l.pipeline)
-	return poller.Position{Started: p.Started, Cursor: p.Cursor, Floor: p.Floor}
+	return poller.Position{Started: p.Started, Cursor: p.Cursor, Floor: p.Floor, Rewound: p.Rewinds > 0}
 }
 
 func (l *ledger) Sent(id alert.ID) (alert.Version, bool) { return l.state.Sent(l.pipeline, id) }
@@ -50,8 +67,12 @@ func (l *ledger) Entry(key alert.ID) (poller.Parked, bool) {
 }
 
 // Unpark implements poller.Ledger.
-func (l *ledger) Unpark(ctx context.Context, key alert.ID) error {
-	err := l.propose(ctx, state.Unpark{Pipeline: l.pipeline, Keys: []alert.ID{key}})
+func (l *ledger) Unpark(ctx context.Context, delivered []alert.Version) error {
+	keys := l.state.Outdated(l.pipeline, delivered)
+	if len(keys) == 0 {
+		return nil
+	}
+	err := l.propose(ctx, state.Unpark{Pipeline: l.pipeline, Keys: keys})
 	if errors.Is(err, state.ErrUnknown) {
 		return nil
 	}

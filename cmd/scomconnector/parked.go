@@ -22,8 +22,9 @@ events that a LAM refuses, rows from SCOM that cannot be understood, and close r
 		{name: "list", about: "all that is parked, newest first", flags: asking(listParked)},
 		{name: "show", arg: "KEY", about: "one entry: what was refused, by whom, and the refusal's text", flags: asking(showParked)},
 		{
-			name: "retry", arg: "[KEY]", about: "tries the entry again, once you have fixed what the LAM or SCOM complains about. An event is sent to its LAM: if that accepts it, " +
-				"it is no longer parked; if not, it stays with the new answer; if a newer state of the alert has been delivered since, it is not needed and is removed. " +
+			name: "retry", arg: "[KEY]", about: "tries the entry again, once you have fixed what the LAM or SCOM complains about. " +
+				"An alert is read from SCOM again and sent with the present Mapping: if the destination accepts it, " +
+				"it is no longer parked; if not, it stays with the new answer. " +
 				"A close request returns to the end of the outbox",
 			flags: func(fs *flag.FlagSet) action {
 				all := fs.Bool("all", false, "ask, and retry all parked close requests")

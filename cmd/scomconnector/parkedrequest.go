@@ -61,7 +61,7 @@ func retryEvent(t terminal, n *node, e *v1.ParkedEntry) error {
 	}
 	end := "was sent again and accepted by " + e.Pipeline
 	if r.Status == v1.RetryOvertaken {
-		end = "was not sent: a newer state of its alert has been delivered since"
+		end = "was not sent: a newer state of its alert has been delivered since, or none is needed"
 	}
 	return n.say(t, r, e.Key+" "+end+". It is no longer parked.")
 }

@@ -45,7 +45,7 @@
 //
 //	not inMaintenance and (severity == "Error" or name contains "Backup")
 //
-// It decides only about ids that were never sent, or a close would be lost. The caller ensures
+// It decides only about alerts that the destination lacks, or a close would be lost. The caller ensures
 // that. It compares host names without regard to case (hostcase.go).
 //
 // Mapping replaces fields of the event: signature, external_id, source, source_id, manager, agent,

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 	"unicode/utf8"
 
 	"scomconnector/poller/alert"
@@ -56,6 +57,7 @@ type Normaliser struct {
 	severity  severities
 	filter    *expression
 	mapping   []mapped
+	keys      keys
 	computers []computer
 	cut       sync.Once // makes parts of filter when they are first needed
 	parts     []part
@@ -101,6 +103,7 @@ func Compile(cfg Config) (*Normaliser, error) {
 	if len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}
+	n.keys = keysOf(cfg.Shape, n.mapping)
 	return n, nil
 }
 
@@ -142,6 +145,19 @@ func (n *Normaliser) Wants(a *alert.Alert) bool {
 		return true
 	}
 	return wanted
+}
+
+// WantsAsNew reports whether Wants would have let the alert through before anybody worked on it, with or without its repeats. SCOM does
+// not show what its other properties were then.
+func (n *Normaliser) WantsAsNew(a *alert.Alert) bool {
+	fresh := *a
+	fresh.ResolutionState, fresh.InMaintenance, fresh.LastModifiedBy = alert.StateNew, false, "System"
+	fresh.Owner, fresh.TicketID, fresh.ResolvedBy, fresh.TimeResolved = "", "", "", time.Time{}
+	if n.Wants(&fresh) {
+		return true
+	}
+	fresh.RepeatCount, fresh.LastModified = 0, fresh.TimeAdded
+	return n.Wants(&fresh)
 }
 
 // Append appends the alert's event, at most MaxEventBytes of JSON. If it would be longer, its

@@ -79,7 +79,7 @@ func resendAnswerOf(r poller.Resent, err error) ResendAnswer {
 		return fault(faultNotParked)
 	case errors.Is(err, poller.ErrNoEvent):
 		return fault(faultNoEvent)
-	case errors.Is(err, poller.ErrAway):
+	case errors.Is(err, poller.ErrAway), errors.Is(err, poller.ErrUnread):
 		return fault(faultAway)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fault(faultUnknown)

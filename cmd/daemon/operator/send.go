@@ -72,7 +72,8 @@ func (s Sending) outcome(ctx context.Context, o v1.SendOrder, pipeline string, i
 	var sent bool
 	var entry state.Parked
 	awaitHere(ctx, func() bool {
-		_, sent = s.State.Sent(pipeline, id)
+		v, known := s.State.Sent(pipeline, id)
+		sent = known && !v.IsAttempt()
 		entry = s.parked(pipeline, id)
 		return sent || !entry.At.IsZero()
 	})

@@ -103,6 +103,8 @@ func (s *story) noEntry(out *v1.TracedAlert) {
 	switch at := s.latest.LastModified; {
 	case parked:
 		out.Fate, out.Word, out.Do = v1.TracedParked, "Parked", "look for "+code(key)+" in `scomconnector parked list`"
+	case handled && v.IsAttempt():
+		out.Why += " The cluster remembers that its change of " + s.at(v.Modified()) + " was about to be posted, and has no receipt."
 	case handled && v.LastModified != 0:
 		out.Why += " The cluster remembers its change of " + s.at(v.LastModified) + " as handled: delivered, parked or withheld."
 	case at != 0 && at < s.dest.Floor:

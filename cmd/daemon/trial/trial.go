@@ -40,7 +40,8 @@ type Trial struct {
 	errors    int // alerts sent now whose severity is Error
 	left      int // of those, sent then
 	tried     int
-	renamed   int // open alerts with another signature
+	renamed   int             // open alerts with another key
+	keys      map[string]bool // the fields of that key that change
 	buf       [2][]byte
 	list      int  // how many alerts are listed
 	whole     bool // with their events
@@ -58,7 +59,10 @@ var (
 
 // New compares the settings in use with others. A nil now sends nothing: the destination is a new one.
 func New(name string, now, then *normalise.Normaliser) *Trial {
-	return &Trial{name: name, of: ofAlerts, now: now, then: then, reasons: map[string]*v1.SimulatedReason{}, fields: map[string]*v1.SimulatedField{}}
+	return &Trial{
+		name: name, of: ofAlerts, now: now, then: then,
+		reasons: map[string]*v1.SimulatedReason{}, fields: map[string]*v1.SimulatedField{}, keys: map[string]bool{},
+	}
 }
 
 // OfEvents is New for SCOM's events.
@@ -185,6 +189,7 @@ func (t *Trial) compare(a *alert.Alert, open bool) {
 			old[field] = ""
 		}
 	}
+	renamed := false
 	for field, was := range old {
 		is := changed[field]
 		if was == is {
@@ -196,9 +201,12 @@ func (t *Trial) compare(a *alert.Alert, open bool) {
 			t.fields[field] = f
 		}
 		f.Count++
-		if field == "signature" && open {
-			t.renamed++
+		if open && was != "" && t.now.MayBeKey(field) {
+			renamed, t.keys[field] = true, true
 		}
+	}
+	if renamed {
+		t.renamed++
 	}
 }
 
@@ -254,7 +262,8 @@ func (t *Trial) Result() v1.SimulatedDestination {
 		warn("%d of the %d have %s Error.", t.errors-t.left, r.Held, t.of.severity)
 	}
 	if t.renamed > 0 {
-		warn("The signature of %d open alerts changes: Moogsoft will hold each of them twice, and the old ones will not be closed.", t.renamed)
+		warn("The %s of %d open alerts changes: a destination that merges by it will hold each of them twice, and the old ones will not be closed.",
+			strings.Join(slices.Sorted(maps.Keys(t.keys)), " or "), t.renamed)
 	}
 	if n, err := t.then.Errors(), t.then.LastError(); n > 0 {
 		warn("An expression fails %d times: %v. Then the default stays, and %s lets the %s through.", n, err, t.of.aFilter, t.of.one)

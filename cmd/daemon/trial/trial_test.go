@@ -34,7 +34,8 @@ func TestWhatOtherSettingsWouldDo(t *testing.T) {
 		"nothing":                        {then: `category == "nonsense"`, sent: [2]int{40, 0}, reasons: []string{`category == "nonsense"`}, warnings: []string{"NOTHING WOULD BE SENT. The Filter lets none of 40 alerts through."}},
 		"hardly any":                     {then: `id endsWith "00"`, sent: [2]int{40, 1}, reasons: []string{`id endsWith "00"`}, warnings: []string{"Of 40 alerts that are sent now, 1 would be left."}},
 		"another name": {mapping: map[string]string{"signature": "name + id"}, sent: [2]int{40, 40}, fields: []string{"signature"},
-			warnings: []string{"The signature of 20 open alerts changes: Moogsoft will hold each of them twice, and the old ones will not be closed."}},
+			warnings: []string{"The signature of 20 open alerts changes: a destination that merges by it will hold each of them twice, " +
+				"and the old ones will not be closed."}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			trial := New("default", compile(t, c.now, nil), compile(t, c.then, c.mapping))

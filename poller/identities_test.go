@@ -109,7 +109,7 @@ func (r *rig) checkByHand(gone alert.ID) {
 		r.t.Fatalf("%d entries are parked, want one that says what to close by hand", len(r.state.parked))
 	}
 	for _, p := range r.state.parked {
-		if !strings.Contains(p.Reason, "close by hand in Moogsoft") || !strings.Contains(p.Reason, gone.String()) || !json.Valid(p.Payload) {
+		if !strings.Contains(p.Reason, "close by hand") || !strings.Contains(p.Reason, gone.String()) || !json.Valid(p.Payload) {
 			r.t.Errorf("parked %+v", p)
 		}
 	}

@@ -1,0 +1,138 @@
+package normalise
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"scomconnector/poller/alert"
+)
+
+// keys says how a destination finds an alert again.
+type keys struct {
+	fields []string // of the event, by their paths; none: any may be
+	// byID: these depend on nothing of the alert but its id, so that an alert which SCOM has removed can be closed without a memory.
+	byID bool
+}
+
+// Nothing in the settings says which field of a webhook's own Mapping is its key, so the names have to tell.
+var (
+	keyName = regexp.MustCompile(`(?i)(key|signature|alias|fingerprint|(dedup|correlation|entity)[a-z_-]*)$`)
+	// idName may be a key, or only a reference to SCOM.
+	idName = regexp.MustCompile(`((?i:(^|[._-])id)|[a-z](Id|ID))$`)
+)
+
+// Fields that an expression can use without SCOM's row: those with the alert's id, and those that all alerts share.
+var (
+	idFields     = []string{"id", "event.signature", "event.external_id"}
+	commonFields = []string{"event", "managementGroup", "event.manager", "event.agent", "event.agent_location"}
+)
+
+func (m mapped) usesID() bool {
+	return slices.ContainsFunc(m.expr.uses, func(f string) bool { return slices.Contains(idFields, f) })
+}
+
+func (m mapped) usesRow() bool {
+	return slices.ContainsFunc(m.expr.uses, func(f string) bool { return !slices.Contains(idFields, f) && !slices.Contains(commonFields, f) })
+}
+
+func keysOf(shape Shape, mapping []mapped) keys {
+	byID := !slices.ContainsFunc(mapping, func(m mapped) bool { return m.isKeyText() && m.usesRow() })
+	switch shape {
+	case Listed:
+		return listedKeys(mapping)
+	case Row:
+		return keys{[]string{"AlertId"}, true}
+	case Apex:
+		return keys{[]string{"deduplication_key"}, byID}
+	}
+	return keys{[]string{"signature"}, byID}
+}
+
+func (m mapped) isKeyText() bool { return m.text == signature || m.text == externalID }
+
+// listedKeys trusts the id only if a field is plainly a key, and no field that might be one needs more. A close under a wrong key
+// would be accepted, and leave the alert open.
+func listedKeys(mapping []mapped) keys {
+	var fields []string
+	plain, hasName, needsRow := false, false, false
+	for _, m := range mapping {
+		named := keyName.MatchString(m.field)
+		switch {
+		case m.usesID() && !m.usesRow():
+			plain = plain || named || slices.Contains(m.expr.uses, "event.signature")
+		case m.usesRow() && (named || idName.MatchString(m.field)):
+			needsRow, hasName = true, hasName || named
+		default:
+			continue
+		}
+		fields = append(fields, m.field)
+	}
+	if !plain && !hasName {
+		return keys{}
+	}
+	return keys{fields, plain && !needsRow}
+}
+
+// MayBeKey reports whether the destination may find an alert again by this field of its events.
+func (n *Normaliser) MayBeKey(path string) bool {
+	return len(n.keys.fields) == 0 || slices.Contains(n.keys.fields, path)
+}
+
+// Identity is what AppendVanished needs to know of an open alert; empty if its id is enough. For a webhook with its own Mapping it is the
+// whole close, since any field may be the key.
+func (n *Normaliser) Identity(a *alert.Alert) string {
+	if n.keys.byID {
+		return ""
+	}
+	if n.cfg.Shape == Listed {
+		closed := *a
+		closed.ResolutionState = alert.StateClosed
+		e := n.event(&closed)
+		n.applyQuietly(&e, &closed, func(mapped) bool { return true })
+		event, err := n.bounded(nil, &e, &closed)
+		if err != nil {
+			return ""
+		}
+		return string(event)
+	}
+	e := n.event(a)
+	n.applyQuietly(&e, a, mapped.isKeyText)
+	return strconv.Itoa(len(e.text[signature])) + ":" + e.text[signature] + e.text[externalID]
+}
+
+// applyQuietly is apply for some entries of Mapping. It counts no errors, since Append has counted those of this alert.
+func (n *Normaliser) applyQuietly(e *event, a *alert.Alert, wanted func(mapped) bool) {
+	r := n.runners.Get().(*runner)
+	defer n.runners.Put(r)
+	r.load(a, e.text[source], n.cfg.ManagementGroup)
+	r.sees(n.defaults(e))
+	for _, m := range n.mapping {
+		if !wanted(m) {
+			continue
+		}
+		if v, err := r.value(m.expr); err == nil {
+			_ = m.set(e, v) // the default stays, as in Append
+		}
+	}
+}
+
+// AppendVanished appends the close of an alert that SCOM no longer shows: a has only its version, and identity is what Identity returned
+// while it was shown. It returns false, and dst as it was, if no event can be made that reaches the alert at the destination.
+func (n *Normaliser) AppendVanished(dst []byte, a *alert.Alert, identity string) ([]byte, bool) {
+	switch {
+	case identity == "" && !n.keys.byID:
+		return dst, false
+	case identity != "" && n.cfg.Shape == Listed:
+		return append(dst, identity...), true
+	}
+	e := n.event(a)
+	n.apply(&e, a)
+	length, texts, _ := strings.Cut(identity, ":")
+	if split, err := strconv.Atoi(length); err == nil {
+		e.text[signature], e.text[externalID] = texts[:split], texts[split:]
+	}
+	dst, err := n.bounded(dst, &e, a)
+	return dst, err == nil
+}

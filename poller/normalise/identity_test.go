@@ -1,0 +1,39 @@
+package normalise
+
+import (
+	"testing"
+
+	"scomconnector/poller/alert"
+)
+
+func TestAVanishedAlertIsClosedWithoutAMemoryOnlyIfItsIDIsTheKey(t *testing.T) {
+	type fields = map[string]string
+	for _, c := range []struct {
+		shape   Shape
+		mapping fields
+		byID    bool
+		key     string
+	}{
+		{Moogsoft, fields{"source": "name"}, true, "signature"},
+		{Moogsoft, fields{"signature": "managementGroup + id"}, true, "signature"},
+		{Apex, nil, true, "deduplication_key"},
+		{Apex, fields{"signature": "host + '::' + name"}, false, "deduplication_key"},
+		{Row, fields{"signature": "name"}, true, "AlertId"},
+		{Listed, fields{"dedup_key": "event.signature", "payload.source": "host"}, true, "dedup_key"},
+		{Listed, fields{"ticket": "event.signature", "routing_key": "'fixed'"}, true, "ticket"},
+		{Listed, fields{"alias": "id", "text": "name"}, true, "alias"},
+		{Listed, fields{"dedup_key": "host + '/' + name", "scom": "event.signature"}, false, "dedup_key"},
+		{Listed, fields{"ticket": "host + '/' + name"}, false, "ticket"},
+		{Listed, fields{"ticket": "host + '/' + name", "scom_id": "id"}, false, "ticket"},
+		{Listed, fields{"incidentId": "event.source", "scom": "event.signature"}, false, "incidentId"},
+	} {
+		n, err := Compile(Config{ManagementGroup: "MG", Shape: c.shape, Mapping: c.mapping})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, made := n.AppendVanished(nil, &alert.Alert{ID: alert.ID{1}, ResolutionState: alert.StateClosed}, "")
+		if made != c.byID || !n.MayBeKey(c.key) {
+			t.Errorf("%v: closed by id: got %t, want %t; %s may be the key: %t", c.mapping, made, c.byID, c.key, n.MayBeKey(c.key))
+		}
+	}
+}
