@@ -1,0 +1,216 @@
+package convergence
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+)
+
+const (
+	// overdue is how long a change may be missing at a destination while the status is OK.
+	overdue = time.Minute
+	// twoReconciles allows for the first one of a term, which begins after up to 90 s.
+	twoReconciles = 90*time.Second + reconcileEvery
+	// vanishTime is how long SCOM must not show an alert until a reconcile closes it.
+	vanishTime = 10*time.Minute + 2*reconcileEvery
+)
+
+// difference is an alert about which a receiver disagrees with SCOM.
+type difference struct {
+	*site
+	config
+	alert       *alert
+	destination destination
+	received    []event
+	text        string
+}
+
+// differences are those without an exception. parked are the entries that the operator is shown.
+func (s *site) differences(c config, parked []v1.ParkedPayload) (all []difference) {
+	for _, a := range s.alerts {
+		s.observe(a)
+		for _, d := range c.active() {
+			open, received := d.state(d.key(a))
+			diff := difference{site: s, config: c, alert: a, destination: d, received: received}
+			switch {
+			case a.closed() && open:
+				diff.text = "is closed in SCOM and open"
+			case a.closed() || !d.selects(a.now()):
+				continue
+			case !open:
+				diff.text = "is open in SCOM and not open"
+			case !received[len(received)-1].modified.Equal(a.now().LastModified):
+				diff.text = "is out of date"
+			default:
+				continue
+			}
+			if !diff.shownIn(parked) && !diff.suppressed() && !diff.lostWithData() {
+				all = append(all, diff)
+			}
+		}
+	}
+	return all
+}
+
+func (d difference) String() string {
+	return fmt.Sprintf("%s (%s) %s at %s", d.alert.name, d.alert.id, d.text, d.destination.host)
+}
+
+// pollable reports whether a poll could show the change. The others are left to the reconcile.
+func (d difference) pollable() bool {
+	if d.alert.groomed || d.alert.closed() {
+		return !d.alert.groomed
+	}
+	// Other settings may select an alert that has not changed.
+	changed := d.alert.now().LastModified
+	return !d.alert.silent && changed.After(d.applied) && changed.After(d.dataLost)
+}
+
+// look is what an operator does now and then: check the leader's status, and take over if there is none for long.
+func (s *site) look() {
+	leader, status := s.leader()
+	if leader == nil {
+		if s.leaderless++; s.leaderless > 3 {
+			s.takeOver()
+		}
+		return
+	}
+	s.leaderless = 0
+	c, version := s.settingsAt(leader, status.Config.Version)
+	if status.Verdict.Level != v1.OK || version == 0 {
+		return
+	}
+	for _, d := range s.differences(c, nil) {
+		if d.pollable() && status.Time.Sub(d.alert.now().LastModified) >= overdue {
+			s.fail(d.alert.name, "the status of %s is OK, but %s", leader.id, d)
+		}
+	}
+}
+
+// settle checks the state that the receivers end up in: after the faults, and again after the operator has dealt with parked entries.
+func (s *site) settle() {
+	s.note("", "the faults have ended")
+	s.commands.Wait()
+	s.awaitWhole()
+	// A refused alert is parked only once its destination has taken another one.
+	for d := time.Duration(0); d < twoReconciles-30*time.Second; d += 15 * time.Second {
+		s.after(d, func() { s.raise(selectedByAll) })
+	}
+	s.pass(twoReconciles)
+	s.checkAgreement()
+	s.checkRequests()
+
+	for _, d := range s.versions[0].destinations {
+		d.change(func() { d.firewall = false })
+	}
+	s.note("", "the firewalls are mended")
+	s.retryParked()
+	s.commands.Wait()
+	s.checkAgreement()
+	s.checkRetryWorked()
+	s.checkNothingExcludedWasSent()
+	s.checkOtherKeys()
+	for range 10 {
+		s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...))
+	}
+}
+
+// awaitWhole returns the leader once all nodes take part.
+func (s *site) awaitWhole() *node {
+	for range 12 {
+		if leader := s.whole(); leader != nil {
+			return leader
+		}
+		s.pass(lookEvery)
+	}
+	s.fail("", "the cluster does not become whole")
+	return nil
+}
+
+// shown are the settings in use and the parked entries.
+func (s *site) shown() (c config, parked []v1.ParkedPayload) {
+	leader := s.awaitWhole()
+	c, _ = s.settingsAt(leader, 0)
+	entries, err := leader.api.Parked(s.t.Context())
+	s.must(err)
+	for _, e := range entries {
+		if entry, err := leader.api.ParkedPayload(s.t.Context(), e.Pipeline, e.Key); err == nil { // or a delivery has just removed it
+			parked = append(parked, entry)
+		}
+	}
+	return c, parked
+}
+
+func (s *site) checkAgreement() {
+	for end := time.Now().Add(vanishTime); ; s.pass(reconcileEvery) {
+		all := s.differences(s.shown())
+		for _, d := range all {
+			if !d.alert.groomed || time.Now().After(end) {
+				_, status := s.leader()
+				s.fail(d.alert.name, "%s; the status is %s: %s", d, status.Verdict.Level, status.Verdict.Text)
+			}
+		}
+		if len(all) == 0 {
+			return
+		}
+	}
+}
+
+func (s *site) checkRequests() {
+	for _, r := range s.requests {
+		done := slices.ContainsFunc(s.scom.Versions(), func(v scomtest.Version) bool {
+			return v.ID == r.alert.id && v.State == scomtest.Closed && v.LastModified.After(r.after)
+		})
+		if !done && !r.destroyed {
+			s.fail(r.alert.name, "the accepted request to close %s was not carried out", r.alert.name)
+		}
+	}
+}
+
+// checkRetryWorked keeps the exception for parked entries from hiding a retry that does not work.
+func (s *site) checkRetryWorked() {
+	c, _ := s.shown()
+	for _, d := range s.differences(c, nil) {
+		if !d.alert.groomed {
+			s.fail(d.alert.name, "after parked retry, %s", d)
+		}
+	}
+}
+
+// checkNothingExcludedWasSent looks for alerts that were opened at a receiver although no settings had selected any version until then.
+func (s *site) checkNothingExcludedWasSent() {
+	for i, d := range s.versions[0].destinations {
+		for _, a := range s.alerts {
+			_, received := d.state(d.key(a))
+			first := slices.IndexFunc(received, func(e event) bool { return !e.closes })
+			if first < 0 || a.ordered[d.receiver] {
+				continue
+			}
+			selected := func(v scomtest.Alert) bool {
+				return !v.LastModified.After(received[first].modified) &&
+					slices.ContainsFunc(s.versions, func(c config) bool { return c.destinations[i].selects(v) })
+			}
+			if !slices.ContainsFunc(a.versions, selected) {
+				s.fail(a.name, "%s was opened at %s, whose settings exclude it", a.name, d.host)
+			}
+		}
+	}
+}
+
+// checkOtherKeys looks at events that belong to no alert: only the connector's own alarms may be there.
+func (s *site) checkOtherKeys() {
+	for _, d := range s.versions[0].destinations {
+		for _, key := range d.otherKeys() {
+			switch {
+			case !strings.Contains(key, "scomconnector"):
+				s.fail(key, "%s got an event with the key %q, which no alert has", d.host, key)
+			case strings.HasSuffix(key, "::test") && !d.moogsoft:
+				s.fail(key, "%s has its own Mapping and got a test event", d.host)
+			}
+		}
+	}
+}

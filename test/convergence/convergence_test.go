@@ -1,0 +1,60 @@
+package convergence
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/test/testmain"
+)
+
+var (
+	seeds   = flag.Uint64("seeds", 6, "run the seeds from 1 to this one")
+	oneSeed = flag.Uint64("seed", 0, "run only this seed")
+	soak    = flag.Duration("soak", 0, "run new seeds for this long")
+	showLog = flag.Bool("log", false, "print the nodes' log with a failure")
+)
+
+func TestMain(m *testing.M) { os.Exit(testmain.Run(m)) }
+
+func TestConvergence(t *testing.T) {
+	first, more := uint64(1), func(n uint64) bool { return n < *seeds }
+	switch {
+	case *oneSeed != 0:
+		first, more = *oneSeed, func(n uint64) bool { return n == 0 }
+	case *soak > 0:
+		end := time.Now().Add(*soak)
+		first, more = 1e6+rand.Uint64N(1e12), func(uint64) bool { return time.Now().Before(end) }
+	}
+	var begun, passed atomic.Uint64
+	var workers sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		workers.Go(func() {
+			for n := begun.Add(1) - 1; more(n); n = begun.Add(1) - 1 {
+				if t.Run(fmt.Sprintf("seed=%d", first+n), func(t *testing.T) { runSeed(t, first+n) }) {
+					passed.Add(1)
+				}
+			}
+		})
+	}
+	workers.Wait()
+	t.Logf("%d seeds passed, beginning with %d", passed.Load(), first)
+}
+
+func runSeed(t *testing.T, seed uint64) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, seed)
+		c := s.drawSettings()
+		s.install(pick(s, 1, 1, 2, 2, 3), c)
+		defer s.close()
+		s.live()
+		s.settle()
+	})
+}

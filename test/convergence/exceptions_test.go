@@ -1,0 +1,97 @@
+package convergence
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+)
+
+// exceptions are all differences between SCOM and a destination that the promise allows, each with the code that applies it.
+var exceptions = []string{
+	"What the status shows",                               // difference.shownIn
+	"What the settings suppress or an operator confirmed", // difference.suppressed
+	"Close requests whose every copy was destroyed",       // request.destroyed
+	"After a loss of data, closes that cannot be found",   // difference.lostWithData
+}
+
+func TestTheManualListsTheSameExceptions(t *testing.T) {
+	page, err := os.ReadFile("../../docs/design.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "### Exceptions")
+	section, _, _ = strings.Cut(section, "\n#")
+	var listed []string
+	for _, item := range strings.Split(section, "\n* **")[1:] {
+		title, _, _ := strings.Cut(item, ".**")
+		listed = append(listed, title)
+	}
+	if !slices.Equal(listed, exceptions) {
+		t.Errorf("docs/design.md lists %q, want %q", listed, exceptions)
+	}
+}
+
+// shownIn reports whether a parked entry names the alert. No history makes so many alerts vanish that they need a confirmation.
+func (d difference) shownIn(parked []v1.ParkedPayload) bool {
+	return slices.ContainsFunc(parked, func(p v1.ParkedPayload) bool {
+		return p.Entry.Pipeline == d.destination.pipeline() && (p.Entry.Alert == d.alert.id || strings.Contains(p.Payload, d.alert.id))
+	})
+}
+
+// suppressed reports whether the receiver lacks nothing but repeats and echoes that some version of the settings withholds.
+func (d difference) suppressed() bool {
+	if len(d.received) == 0 {
+		return false
+	}
+	last, versions := d.received[len(d.received)-1], d.alert.versions
+	withheld := false
+	for i := 1; i < len(versions); i++ {
+		v := versions[i]
+		if !v.LastModified.After(last.modified) || v.LastModified.Equal(versions[i-1].LastModified) {
+			continue
+		}
+		echo := v.LastModifiedBy == scomtest.DefaultAccount.User &&
+			slices.ContainsFunc(d.versions, func(c config) bool { return c.withholdsEcho(d.destination, v) })
+		if echo && v.ResolutionState == scomtest.Closed && d.alert.closed() {
+			return true // Moogsoft is taken to have asked for this close, whatever follows it
+		}
+		// Changes that undo each other between two polls look like a repeat.
+		withheld = echo || !d.repeats && !last.closes && slices.ContainsFunc(versions[:i], func(before scomtest.Alert) bool {
+			return !before.LastModified.Before(last.modified) && alike(before, v) && (withheld || before.LastModified.Equal(last.modified))
+		})
+	}
+	return withheld
+}
+
+func alike(a, b scomtest.Alert) bool {
+	return a.ResolutionState == b.ResolutionState && a.Severity == b.Severity && a.Owner == b.Owner
+}
+
+// withholdsEcho reports whether d is not sent a version that the connector has written.
+func (c config) withholdsEcho(d destination, v scomtest.Alert) bool {
+	others := slices.DeleteFunc(c.active(), func(o destination) bool { return o.receiver == d.receiver })
+	if c.ownChanges || d.ownChanges || !d.moogsoft || slices.ContainsFunc(others, func(o destination) bool { return o.moogsoft }) {
+		return false
+	}
+	return len(others) == 0 || v.ResolutionState != scomtest.Closed
+}
+
+// lostWithData reports whether the connector cannot know that the close is needed: the alert was last sent before a loss of data, and SCOM
+// no longer shows it or it would not pass the Filter as a new alert.
+func (d difference) lostWithData() bool {
+	if !d.alert.closed() || d.received[len(d.received)-1].at.After(d.dataLost) {
+		return false
+	}
+	i := slices.IndexFunc(d.destinations, func(o destination) bool { return o.receiver == d.destination.receiver })
+	fresh := d.alert.now()
+	fresh.ResolutionState, fresh.Owner, fresh.TicketID, fresh.InMaintenance = 0, "", "", false
+	unrepeated := fresh
+	unrepeated.RepeatCount = 0
+	return d.alert.groomed || slices.ContainsFunc(d.versions, func(c config) bool {
+		return !c.destinations[i].selects(fresh) && !c.destinations[i].selects(unrepeated)
+	})
+}

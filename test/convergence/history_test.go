@@ -1,0 +1,130 @@
+package convergence
+
+import (
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+)
+
+const (
+	// historyTime is long enough for the connector to forget a delivered close, which takes three minutes.
+	historyTime = 6 * time.Minute
+	historySize = 200 // actions
+)
+
+// action is something that can happen at a site.
+type action struct {
+	weight int
+	// oneIn is in how many histories it occurs. One that has every kind of fault would hide most results: a rewind or a loss of data
+	// sends everything again.
+	oneIn int
+	do    func(*site)
+}
+
+var actions = []action{
+	{30, 1, func(s *site) { s.raise(s.drawAlert()) }},
+	{1, 5, (*site).storm},
+	{15, 1, onOpen((*site).repeat)},
+	{8, 1, onOpen(update(func(a *scomtest.Alert) { a.Severity = scomtest.Error + scomtest.Warning - a.Severity }))},
+	{8, 1, onOpen(update(func(a *scomtest.Alert) { a.InMaintenance = !a.InMaintenance }))},
+	{5, 1, onOpen((*site).toggleMaintenance)},
+	{5, 1, onOpen(update(func(a *scomtest.Alert) { a.Owner = person }))},
+	{8, 1, onOpen(setState(acknowledged))},
+	{4, 1, onOpen(setState(resolved))},
+	{20, 1, onOpen(setState(scomtest.Closed))},
+	{3, 2, onOpen((*site).closeByHand)},
+	{4, 1, onClosed(setState(0))},
+	{2, 1, onClosed(update(func(a *scomtest.Alert) { a.TicketID = "INC1" }))},
+	{2, 6, onClosed((*site).groom)},
+	{2, 8, onOpen((*site).vanish)},
+	{8, 1, onOpen((*site).request)},
+
+	{3, 2, (*site).breakReceiver},
+	{2, 2, (*site).breakReceiver},
+	{2, 3, (*site).breakSCOM},
+
+	{2, 2, apply(func(s *site, d *destination) { d.filter = pick(s, filters...) })},
+	{1, 4, apply(func(_ *site, d *destination) { d.shortText = !d.shortText })},
+	{2, 5, apply(func(_ *site, d *destination) { d.removed = !d.removed })},
+	{2, 3, apply((*site).rename)},
+	{2, 2, (*site).rollBack},
+	{2, 3, (*site).rewind},
+	{3, 2, onOpen((*site).send)},
+	{2, 2, (*site).retryParked},
+	{2, 3, (*site).maintain},
+
+	{2, 1, ifWhole((*site).backUp)},
+	{1, 3, ifWhole((*site).restart)},
+	{2, 3, ifWhole((*site).crashOne)},
+	{1, 3, ifWhole((*site).crashAll)},
+	{2, 3, ifWhole((*site).crashInPost)},
+	{2, 3, ifWhole((*site).crashInTurn)},
+
+	{10, 1, func(s *site) { s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...)) }},
+}
+
+// live starts the nodes and plays a random history, until its last fault has ended.
+func (s *site) live() {
+	for range 8 {
+		old := s.drawAlert()
+		old.LastModified, old.ResolutionState = time.Now().Add(-s.between(time.Minute, 48*time.Hour)), pick(s, 0, 0, acknowledged, scomtest.Closed)
+		s.raise(old)
+	}
+	for _, n := range s.nodes {
+		s.start(n)
+	}
+	var urn []func(*site)
+	for _, a := range actions {
+		if s.oneIn(a.oneIn) {
+			for range a.weight {
+				urn = append(urn, a.do)
+			}
+		}
+	}
+	for range historySize {
+		do := pick(s, urn...)
+		s.after(s.between(0, historyTime), func() { do(s) })
+	}
+	s.pass(historyTime)
+}
+
+func (s *site) storm() {
+	for range 40 {
+		s.raise(s.drawAlert())
+	}
+}
+
+// faultTime is how long a server's fault lasts: often longer than the minute after which the status must show it.
+func (s *site) faultTime() time.Duration { return s.between(5*time.Second, 2*time.Minute) }
+
+func (s *site) breakReceiver() {
+	d := pick(s, s.versions[0].destinations...)
+	set := func(f fault) {
+		d.change(func() { d.fault = f })
+		s.note("", "%s %s", d.host, f)
+	}
+	set(pick(s, slow, rateLimited, throttled, unavailable, down, mute, webPage, noSuccess))
+	s.after(s.faultTime(), func() { set(healthy) })
+}
+
+// rowBytes is about the size of a row in SCOM's answers.
+const rowBytes = 1000
+
+func (s *site) breakSCOM() {
+	type scomFault struct {
+		text   string
+		faults scomtest.Faults
+	}
+	set := func(f scomFault) {
+		s.console.Set(f.faults)
+		s.note("", "SCOM %s", f.text)
+	}
+	set(pick(s,
+		scomFault{"gives 1,000 rows a second", scomtest.Faults{BytesPerSecond: 1000 * rowBytes}},
+		scomFault{"gives 5 rows a second", scomtest.Faults{BytesPerSecond: 5 * rowBytes}}, // as long an answer as a large site gets
+		scomFault{"answers with rows that are 5 s old", scomtest.Faults{ReadThenWait: 5 * time.Second}},
+		scomFault{"answers 503", scomtest.Faults{Status: 503}},
+		scomFault{"hangs", scomtest.Faults{Hang: true}},
+	))
+	s.after(s.faultTime(), func() { set(scomFault{text: "works"}) })
+}

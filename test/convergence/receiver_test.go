@@ -1,0 +1,182 @@
+package convergence
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// event is what a receiver understands of one event.
+type event struct {
+	key      string // by which the receiver merges
+	closes   bool
+	modified time.Time // SCOM's LastModified, which identifies the version
+	text     string
+	at       time.Time // of its arrival
+}
+
+// fault is how a receiver misbehaves.
+type fault string
+
+const (
+	healthy     fault = "works"
+	slow        fault = "answers after 4 s"
+	rateLimited fault = "takes one request every 2 s"
+	throttled   fault = "takes one request every 2 s, and sends no Retry-After"
+	unavailable fault = "answers 503"
+	down        fault = "drops connections"
+	mute        fault = "stores events and drops the connection"
+	webPage     fault = "answers 200 with a web page"
+	noSuccess   fault = `answers 200 with "success": false`
+)
+
+// poison is the text for which a receiver's firewall refuses an alert.
+const poison = "DROP TABLE"
+
+// receiver is a server that keeps the state of alerts. It is safe for concurrent use.
+type receiver struct {
+	*dialect
+	host    string
+	server  *http.Server
+	journal *journal
+
+	mu       sync.Mutex // guards all below
+	fault    fault
+	firewall bool
+	nextSlot time.Time          // of the rate limit
+	names    map[string]string  // of SCOM's alerts, by key
+	stored   map[string][]event // by key, in order of arrival
+	open     map[string]bool    // by key
+}
+
+func (s *site) newReceiver(host string, d *dialect) *receiver {
+	r := &receiver{
+		dialect: d, host: host, journal: &s.journal, fault: healthy, firewall: s.oneIn(2),
+		names: map[string]string{}, stored: map[string][]event{}, open: map[string]bool{},
+	}
+	r.server = &http.Server{Handler: r}
+	go r.server.Serve(s.listen(host + ":80"))
+	return r
+}
+
+func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	body, err := io.ReadAll(req.Body)
+	if err != nil {
+		return
+	}
+	r.mu.Lock()
+	fault := r.fault
+	status, answer := r.answer(req.Method, body)
+	r.mu.Unlock()
+
+	// A node may crash after its events were stored and before it has the answer.
+	latency := 200 * time.Millisecond
+	w.Header().Set("Content-Type", "application/json")
+	switch {
+	case fault == down, fault == mute:
+		panic(http.ErrAbortHandler)
+	case fault == slow:
+		latency = 4 * time.Second
+	case fault == webPage:
+		w.Header().Set("Content-Type", "text/html")
+	case fault == rateLimited && status == http.StatusTooManyRequests:
+		w.Header().Set("Retry-After", "2")
+	}
+	<-time.After(latency)
+	w.WriteHeader(status)
+	io.WriteString(w, answer)
+}
+
+// answer stores all events of a request, or none. r.mu is held.
+func (r *receiver) answer(method string, body []byte) (status int, answer string) {
+	switch r.fault {
+	case unavailable, down:
+		return http.StatusServiceUnavailable, ""
+	case webPage:
+		return http.StatusOK, "<html><head><title>Maintenance</title></head><body>We will be back soon.</body></html>"
+	case noSuccess:
+		return http.StatusOK, `{"success":false}`
+	case rateLimited, throttled:
+		if time.Now().Before(r.nextSlot) {
+			return http.StatusTooManyRequests, ""
+		}
+		r.nextSlot = time.Now().Add(2 * time.Second)
+	}
+	if method != http.MethodPost {
+		return http.StatusMethodNotAllowed, ""
+	}
+	events, err := r.decode(body)
+	if err != nil {
+		return http.StatusBadRequest, fmt.Sprintf(`{"message":%q}`, err)
+	}
+	for _, e := range events {
+		switch {
+		case r.firewall && !e.closes && strings.Contains(e.text, poison):
+			r.note(e, "refuses")
+			return http.StatusBadRequest, `{"message":"suspicious content"}`
+		case e.closes && !r.open[e.key] && r.unknownClose == refuseClose:
+			r.note(e, "answers 404 to")
+			return http.StatusNotFound, `{"message":"no such ticket"}`
+		}
+	}
+	for _, e := range events {
+		r.store(e)
+	}
+	return r.status, r.receipt
+}
+
+func (r *receiver) store(e event) {
+	switch {
+	case e.closes && !r.open[e.key] && r.unknownClose == ignoreClose:
+		r.note(e, "accepts and ignores")
+	case !e.closes && !r.open[e.key]:
+		r.note(e, "opens a new "+r.item+" for")
+	default:
+		r.note(e, "stores")
+	}
+	e.at = time.Now()
+	r.stored[e.key], r.open[e.key] = append(r.stored[e.key], e), !e.closes
+}
+
+func (r *receiver) note(e event, verb string) {
+	what := "version"
+	if e.closes {
+		what = "close"
+	}
+	name, known := r.names[e.key]
+	if !known {
+		name = e.key
+	}
+	r.journal.note(name, "%s %s the %s of %s", r.host, verb, what, clock(e.modified))
+}
+
+// change calls f with r.mu held.
+func (r *receiver) change(f func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f()
+}
+
+// state reports whether the key is open, and lists its accepted events.
+func (r *receiver) state(key string) (open bool, events []event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.open[key], slices.Clone(r.stored[key])
+}
+
+// otherKeys are the keys with events that belong to none of SCOM's alerts.
+func (r *receiver) otherKeys() (keys []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for key := range r.stored {
+		if r.names[key] == "" {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}

@@ -1,0 +1,170 @@
+package convergence
+
+import (
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+)
+
+// reconcileEvery is ReconcileMinutes: the least there is, since simulated time is what a seed costs.
+const reconcileEvery = time.Minute
+
+// config is one version of the cluster's settings. All versions of a seed have the same receivers, in the same order.
+type config struct {
+	destinations []destination
+	repeats      bool // SendRepeatCounts
+	ownChanges   bool // SendOwnChanges
+}
+
+type destination struct {
+	*receiver
+	name, previousName string
+	filter             filter
+	emeaOnly           bool // by Computers
+	mappedKey          bool // host and name instead of the signature
+	shortText          bool // the name instead of the description, which passes the firewall
+	ownChanges         bool // its own SendOwnChanges is true
+	removed            bool
+}
+
+// filter is a Filter, and what it means without the product's interpreter.
+type filter struct {
+	text   string
+	passes func(a scomtest.Alert) bool
+}
+
+var (
+	notInMaintenance = filter{"!inMaintenance", func(a scomtest.Alert) bool { return !a.InMaintenance }}
+	onlyErrors       = filter{"severity == 'Error'", func(a scomtest.Alert) bool { return a.Severity == scomtest.Error }}
+)
+
+var filters = []filter{
+	{"", func(scomtest.Alert) bool { return true }},
+	notInMaintenance,
+	{"resolutionState == 0", func(a scomtest.Alert) bool { return a.ResolutionState == 0 }},
+	onlyErrors,
+	{"owner == '' and !closed", func(a scomtest.Alert) bool { return a.Owner == "" && a.ResolutionState != scomtest.Closed }},
+	{"repeatCount > 0 and !inMaintenance", func(a scomtest.Alert) bool { return a.RepeatCount > 0 && !a.InMaintenance }},
+	{"repeatCount < 2", func(a scomtest.Alert) bool { return a.RepeatCount < 2 }},
+	{"host endsWith '.emea.contoso.com'", inEMEA},
+}
+
+func inEMEA(a scomtest.Alert) bool {
+	return strings.HasSuffix(strings.ToLower(a.PrincipalName), ".emea.contoso.com")
+}
+
+func (s *site) drawSettings() config {
+	c := config{repeats: !s.oneIn(5), ownChanges: s.oneIn(8)}
+	for i := range pick(s, 1, 1, 2, 2, 3, 4) {
+		kind := pick(s, lam, lam, apex, pager, pager, tickets, tickets, table)
+		name := fmt.Sprintf("%s%d", kind.name, i+1)
+		c.destinations = append(c.destinations, destination{
+			receiver: s.newReceiver(name, kind), name: name, filter: pick(s, filters...), emeaOnly: s.oneIn(6), mappedKey: s.oneIn(3), ownChanges: s.oneIn(8),
+		})
+	}
+	return c
+}
+
+// active are the destinations that the settings name.
+func (c config) active() []destination {
+	return slices.DeleteFunc(slices.Clone(c.destinations), func(d destination) bool { return d.removed })
+}
+
+func (d destination) pipeline() string { return "alerts/" + d.name }
+
+func (d destination) selects(a scomtest.Alert) bool {
+	return d.filter.passes(a) && (!d.emeaOnly || inEMEA(a))
+}
+
+// key is what the receiver knows the alert by.
+func (d destination) key(a *alert) string {
+	if d.mappedKey {
+		return a.now().PrincipalName + "/" + a.name
+	}
+	return "CONTOSO-MG::" + a.id
+}
+
+// object is a part of a settings file.
+type object map[string]any
+
+// text is SCOMConnectorConfig.json.
+func (c config) text() []byte {
+	var lams, entries []object
+	for _, d := range c.active() {
+		entry := d.selection()
+		address := entry
+		if d.dialect == lam {
+			address = object{"MoogUrl": "http://" + d.host + ":80/events", "Destination": d.name}
+			lams = append(lams, address)
+		} else {
+			entry["Url"] = "http://" + d.host + ":80/events"
+		}
+		if d.previousName != "" {
+			address["PreviousName"] = d.previousName
+		}
+		entries = append(entries, entry)
+	}
+	file := object{
+		"ScomServers": []object{{
+			"ScomAddressHost": "scom", "Url": "http://scom:80/OperationsManager",
+			"Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:" + scomtest.DefaultAccount.Password,
+		}},
+		"Destinations": entries, "SendRepeatCounts": c.repeats, "SendOwnChanges": c.ownChanges,
+		"ReconcileMinutes": reconcileEvery.Minutes(), "MinPollCycleTime": 3, "UpperTimeoutBound": 20, "OutageAlertAfter": 60,
+		"ConnectorDescription": c.label(),
+	}
+	if lams != nil {
+		file["MoogServers"] = lams
+	}
+	text, err := json.MarshalIndent(file, "", " ")
+	if err != nil {
+		panic(err)
+	}
+	return text
+}
+
+// selection is the destination's entry without its address.
+func (d destination) selection() object {
+	mapping := map[string]string{}
+	maps.Copy(mapping, d.mapping)
+	if !d.moogsoft {
+		mapping[d.keyField], mapping[d.textField] = "event.signature", "event.description"
+	}
+	if d.mappedKey {
+		mapping[d.keyField] = "host + '/' + name"
+	}
+	if d.shortText {
+		mapping[d.textField] = "name"
+	}
+	entry := object{"Name": d.name, "Filter": d.filter.text, "Mapping": mapping}
+	for key, value := range d.entry {
+		entry[key] = value
+	}
+	if d.emeaOnly {
+		entry["Computers"] = []string{"*.emea.contoso.com"}
+	}
+	if d.ownChanges {
+		entry["SendOwnChanges"] = true
+	}
+	return entry
+}
+
+// label finds these settings in the text that a node shows, whose secrets are hidden.
+func (c config) label() string {
+	return fmt.Sprintf("settings %08x", crc32.ChecksumIEEE([]byte(c.String())))
+}
+
+func (c config) String() string {
+	text := fmt.Sprintf("SendRepeatCounts %t, SendOwnChanges %t", c.repeats, c.ownChanges)
+	for _, d := range c.active() {
+		text += fmt.Sprintf("\n\t%s (was %q): Filter %q, Computers %t, mapped key %t, short text %t, SendOwnChanges %t",
+			d.name, d.previousName, d.filter.text, d.emeaOnly, d.mappedKey, d.shortText, d.ownChanges)
+	}
+	return text
+}

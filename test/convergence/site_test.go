@@ -1,0 +1,171 @@
+package convergence
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/logbuf"
+	"scomconnector/test/pipenet"
+)
+
+// site is SCOM, the receivers and the nodes of one seed. The test's goroutine owns it.
+type site struct {
+	t       *testing.T
+	seed    uint64
+	rand    *rand.Rand // of the action under way
+	net     *pipenet.Net
+	scom    *scomtest.Group
+	console *scomtest.Console
+	nodes   []*node
+	journal journal
+	log     logbuf.Buffer
+
+	scomAhead atomic.Int64 // of the nodes' clocks, in nanoseconds; only stories set it
+
+	alerts   []*alert
+	requests []request
+	versions []config // all settings that were offered to the cluster, oldest first
+	applied  time.Time
+	dataLost time.Time // when the cluster last continued without its newest data
+
+	agenda     []appointment  // soonest first
+	commands   sync.WaitGroup // operators' commands under way
+	processes  sync.WaitGroup // nodes, also crashed ones that have not returned yet
+	nodeFault  bool           // one is under way
+	leaderless int            // looks in a row
+}
+
+type appointment struct {
+	at time.Time
+	do func()
+}
+
+func newSite(t *testing.T, seed uint64) *site {
+	s := &site{t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 0)), net: pipenet.New()}
+	s.scom = scomtest.New(scomtest.Options{Seed: seed, Now: func() time.Time { return time.Now().Add(time.Duration(s.scomAhead.Load())) }})
+	s.console = s.scom.Console(scomtest.ConsoleOptions{})
+	s.console.Serve(s.listen("scom:80"))
+	return s
+}
+
+// install sets up the nodes, and does not start them.
+func (s *site) install(nodes int, c config) {
+	s.versions, s.applied = []config{c}, time.Now()
+	s.addNodes(nodes)
+	s.note("", "%d nodes with %s", nodes, c)
+}
+
+func (s *site) close() {
+	s.commands.Wait()
+	for _, n := range s.nodes {
+		s.kill(n)
+	}
+	s.processes.Wait()
+	s.console.Close()
+	for _, d := range s.versions[0].destinations {
+		d.server.Close()
+	}
+	<-time.After(time.Minute) // time stops with the test, and requests that were cut off still wait for their timers
+}
+
+func (s *site) listen(address string) net.Listener {
+	ln, err := s.net.Listen(address)
+	s.must(err)
+	return ln
+}
+
+func (s *site) must(err error) {
+	if err != nil {
+		s.t.Helper()
+		s.t.Fatal(err)
+	}
+}
+
+// after plans an action. It gets random numbers of its own, so that the outcome of a race in one action does not change all later ones.
+func (s *site) after(d time.Duration, do func()) {
+	own := rand.New(rand.NewPCG(s.seed, s.rand.Uint64()))
+	s.agenda = append(s.agenda, appointment{time.Now().Add(d), func() {
+		s.rand = own
+		do()
+	}})
+	slices.SortStableFunc(s.agenda, func(a, b appointment) int { return a.at.Compare(b.at) })
+}
+
+// lookEvery is how often the status is checked.
+const lookEvery = 10 * time.Second
+
+// pass lets at least d pass, and goes on until the agenda is done.
+func (s *site) pass(d time.Duration) {
+	for end := time.Now().Add(d); len(s.agenda) > 0 || time.Now().Before(end); {
+		look := time.Now().Add(lookEvery)
+		for len(s.agenda) > 0 && s.agenda[0].at.Before(look) {
+			next := s.agenda[0]
+			s.agenda = s.agenda[1:]
+			<-time.After(time.Until(next.at))
+			next.do()
+		}
+		<-time.After(time.Until(look))
+		s.look()
+	}
+}
+
+func (s *site) oneIn(n int) bool { return s.rand.IntN(n) == 0 }
+
+func (s *site) between(least, most time.Duration) time.Duration {
+	return least + time.Duration(s.rand.Int64N(int64(most-least)))
+}
+
+func pick[T any](s *site, all ...T) T { return all[s.rand.IntN(len(all))] }
+
+// journal is the history of a run, for the report of a failure. It is safe for concurrent use.
+type journal struct {
+	mu    sync.Mutex
+	lines []line
+}
+
+type line struct {
+	alert string // its name; empty for lines about the whole site
+	text  string
+}
+
+func (s *site) note(alert, format string, args ...any) { s.journal.note(alert, format, args...) }
+
+func (j *journal) note(alert, format string, args ...any) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.lines = append(j.lines, line{alert, clock(time.Now()) + " " + fmt.Sprintf(format, args...)})
+}
+
+// of is the history of one alert, marked with *, among the events of the site.
+func (j *journal) of(alert string) string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	var b strings.Builder
+	for _, l := range j.lines {
+		switch l.alert {
+		case "":
+			b.WriteString("  " + l.text + "\n")
+		case alert:
+			b.WriteString("* " + l.text + "\n")
+		}
+	}
+	return b.String()
+}
+
+func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
+
+// fail ends the seed with the history of the alert of this name.
+func (s *site) fail(alert, format string, args ...any) {
+	if *showLog {
+		s.t.Logf("the nodes' log:\n%s", &s.log)
+	}
+	s.t.Fatalf("seed %d at %s: %s\n%srepeat: go test ./test/convergence -seed %[1]d -log", s.seed, clock(time.Now()), fmt.Sprintf(format, args...), s.journal.of(alert))
+}

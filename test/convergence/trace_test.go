@@ -1,0 +1,71 @@
+package convergence
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+)
+
+// checkTrace compares what a node says about an alert with what the receivers have accepted. It may always say "unconfirmed".
+func (s *site) checkTrace(n *node, a *alert) {
+	asked := time.Now()
+	trace, err := n.api.Trace(s.t.Context(), v1.TraceQuery{Text: a.id})
+	if err != nil {
+		return // the node is down or busy
+	}
+	for _, line := range trace.Alerts {
+		d, ok := s.destinationOf(line.Pipeline)
+		if !ok || line.Removed {
+			continue
+		}
+		_, received := d.state(d.key(a))
+		before := slices.DeleteFunc(slices.Clone(received), func(e event) bool { return !e.at.Before(asked) })
+		switch {
+		case line.Delivery == v1.DeliveryConfirmed && !a.hasVersion(received, line.Delivered),
+			line.LatestDelivery == v1.DeliveryConfirmed && !a.hasVersion(received, line.Latest):
+			s.fail(a.name, "trace on %s claims a delivery of %s that %s lacks: %+v", n.id, a.name, d.host, line)
+		case line.Delivery == v1.DeliveryNone && len(before) > 0,
+			line.LatestDelivery == v1.DeliveryNone && !a.groomed && a.hasVersion(before, line.Latest):
+			s.fail(a.name, "trace on %s denies a delivery of %s to %s: %+v", n.id, a.name, d.host, line)
+		}
+	}
+}
+
+// hasVersion reports whether v is one of the events. The close of a groomed alert has no time of its own.
+func (a *alert) hasVersion(events []event, v v1.TracedVersion) bool {
+	return slices.ContainsFunc(events, func(e event) bool {
+		return e.closes == (v.State == scomtest.Closed) && (e.modified.Equal(v.LastModified) || e.closes && a.groomed)
+	})
+}
+
+func (s *site) destinationOf(pipeline string) (destination, bool) {
+	for _, c := range s.versions {
+		for _, d := range c.destinations {
+			if d.pipeline() == pipeline {
+				return d, true
+			}
+		}
+	}
+	return destination{}, false
+}
+
+// checkTrace would be content with a trace that always says "unconfirmed".
+func TestTraceIsDefiniteWithoutFaults(t *testing.T) {
+	story(t, []*dialect{lam, pager}, func(s *site, to []destination) {
+		held, sent := s.heldBack(), s.delivered()
+		for _, a := range []*alert{held, sent} {
+			want := v1.DeliveryConfirmed
+			if a == held {
+				want = v1.DeliveryNone
+			}
+			trace, err := s.nodes[0].api.Trace(s.t.Context(), v1.TraceQuery{Text: a.id})
+			s.must(err)
+			if len(trace.Alerts) != len(to) || slices.ContainsFunc(trace.Alerts, func(l v1.TracedAlert) bool { return l.Delivery != want }) {
+				s.t.Errorf("got %+v, want %s for each destination", trace.Alerts, want)
+			}
+		}
+	})
+}
