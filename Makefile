@@ -4,7 +4,7 @@ VERSION ?= $(shell git describe --tags --dirty 2>/dev/null || \
 	TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format='0.0.0~git%cd.%h' 2>/dev/null || echo dev)
 LDFLAGS  = -s -w -X main.version=$(VERSION)
 
-.PHONY: build demo test ci bench figures lint release scomsdk
+.PHONY: build demo test ci soak bench figures lint release scomsdk
 
 build:
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o scomconnector ./cmd/scomconnector
@@ -26,8 +26,12 @@ test:
 ci:
 	.ci/run
 
+# The random tests with new seeds. `make soak DURATION=1m SCHEDULES=100` is the short way.
+soak:
+	.ci/soak
+
 # Is it as fast as it was, and as others? Delivers the same backlog with an older program, with this one and with Benthos, in turn, and
-# prints the medians: five rounds, at most 15 minutes. `make bench ROUNDS=1` is the short way, OLD=COMMIT compares with another commit than the released one.
+# prints the medians: five rounds, at most 15 minutes. `make bench ROUNDS=1` is the short way, OLD=COMMIT compares with another commit than the last release, 8674215.
 bench:
 	go test ./test -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 

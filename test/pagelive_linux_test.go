@@ -244,8 +244,10 @@ func TestThePageLives(t *testing.T) {
 
 // The pictures of the README: go test ./test -run Screenshots -screenshots ../deploy/screenshots. Look at them before you commit them.
 func TestScreenshots(t *testing.T) {
-	if *screenshots == "" {
-		t.Skip("needs -screenshots FOLDER")
+	dir := *screenshots
+	if dir == "" { // only check that the page reaches the states that are pictured
+		long(t)
+		dir = t.TempDir()
 	}
 	b := newBrowser(t)
 	p := operated(t)
@@ -263,7 +265,7 @@ func TestScreenshots(t *testing.T) {
 		b.load(n1.url+"/", width)
 		b.dark(dark)
 		b.sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
-		b.shoot(filepath.Join(*screenshots, name), width, height)
+		b.shoot(filepath.Join(dir, name), width, height)
 	}
 	shoot("page-light.png", 1280, 900, false)
 	shoot("page-phone.png", 390, 844, false)
@@ -276,5 +278,5 @@ func TestScreenshots(t *testing.T) {
 	shoot("page-red-dark.png", 1280, 720, true)
 	b.load(n1.url+"/maintenance?node=n1&action=enter", 1280)
 	b.dark(false)
-	b.shoot(filepath.Join(*screenshots, "maintenance.png"), 1280, 1150)
+	b.shoot(filepath.Join(dir, "maintenance.png"), 1280, 1150)
 }
