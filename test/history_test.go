@@ -2,6 +2,7 @@ package test
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -101,6 +102,8 @@ func TestTheLastHourAddsUp(t *testing.T) {
 		for _, s := range h.Slots {
 			held += s.HeldBack
 		}
+		// The first second may have been sampled between the election and the start of the term.
+		h.Faults = slices.DeleteFunc(h.Faults, func(f v1.HistoryFault) bool { return f.From.Equal(h.Since) && f.Seconds == 1 })
 		if held != 1 || h.Hour.Read != 0 || len(h.Faults) != 0 {
 			t.Errorf("after some reconciles it was held back %d times; %+v, %+v", held, h.Hour, h.Faults)
 		}
@@ -117,6 +120,7 @@ func TestTheHistoryCountsWithoutARecord(t *testing.T) {
 		w.pass(5 * time.Minute) // with a reconcile
 		w.stop(w.leader())
 		w.await("another node leads", time.Minute, func() bool { return w.leader() != "" })
+		w.pass(time.Second) // a leader counts only changes that are later than the start of its term
 		w.group.Raise(low)
 		w.pass(5 * time.Minute)
 		delivered, held := 0, 0

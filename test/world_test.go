@@ -289,9 +289,9 @@ func (w *world) get(id, path string) string {
 	return string(b)
 }
 
-// pass lets simulated time pass.
+// pass lets simulated time pass, and a nanosecond more: the nodes first finish what is due at the same instant, so the test does not race them.
 func (w *world) pass(d time.Duration) {
-	t := time.NewTimer(d)
+	t := time.NewTimer(d + time.Nanosecond)
 	defer t.Stop()
 	<-t.C
 }

@@ -80,6 +80,7 @@ func (e *Etcd) start(n int, scheme string, more []string) *Etcd {
 			"--name", m.name, "--data-dir", m.folder(), "--listen-client-urls", m.URL, "--advertise-client-urls", m.URL,
 			"--listen-peer-urls", m.peer, "--initial-advertise-peer-urls", m.peer, "--initial-cluster", strings.Join(all, ","), "--listen-metrics-urls", m.info,
 			"--logger", "zap", "--log-level", "error",
+			"--bcrypt-cost", "4", // at the default cost a log-on times out on a busy machine
 		}, more...)
 		m.Start()
 	}
