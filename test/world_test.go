@@ -416,7 +416,7 @@ func part[N ~int | ~int64](whole N) N {
 }
 
 // fewHeartbeats is for node.json in tests that let an hour pass on three nodes and do not look at how soon a lost node is missed. Much
-// of what that hour costs is heartbeats. .ci/run runs them once more without the race detector, with the default Timing.
+// of what that hour costs is heartbeats. Without the race detector, .ci/run gives them the default Timing.
 func fewHeartbeats() string {
 	if real() && !raceDetector {
 		return ""
