@@ -63,16 +63,18 @@ func (r *reader) mayBeForgotten(a *alert.Alert) bool {
 		!r.rewound.IsZero() && alert.MillisOf(a.LastModified) <= r.clock.at(r.rewound)
 }
 
-// precaution reports whether v is a close for which the destination may have no open alert.
-func (r *reader) precaution(v alert.Version) bool {
-	if v.State != alert.StateClosed || r.p.cfg.Stream != StreamAlerts {
-		return false
+// markClose says of a close how likely the destination is to have no open alert for it.
+func (r *reader) markClose(e *alert.Event) {
+	if e.State != alert.StateClosed || r.p.cfg.Stream != StreamAlerts {
+		return
 	}
-	if old, _, pending := r.inFlight.newest(v.ID); pending {
-		return !isOpen(old)
+	old, _, pending := r.inFlight.newest(e.ID)
+	known := pending
+	if !known {
+		old, known = r.p.ledger.Sent(e.ID)
 	}
-	old, known := r.p.ledger.Sent(v.ID)
-	return !known || !isOpen(old) || v.LastModified <= r.recovery || r.p.ledger.Parked(versionKey(old))
+	e.Precaution = !known || old.State == alert.StateClosed
+	e.Doubtful = !e.Precaution && (pending || old.IsAttempt() || e.LastModified <= r.recovery || r.p.ledger.Parked(versionKey(old)))
 }
 
 // rewoundAt is the time up to which a pipeline that begins now reads again what a rewind asked for; zero if there was none.

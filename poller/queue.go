@@ -35,8 +35,8 @@ func (b *batch) empty() bool { return len(b.events)+len(b.quiet)+len(b.parked) =
 func (b *batch) size() int { return len(b.buf) + len(b.events) }
 
 // push makes v's event of the bytes of buf after the last event.
-func (b *batch) push(v alert.Version, f alert.Facts, precaution bool) {
-	b.events = append(b.events, alert.Event{Version: v, Facts: f, Precaution: precaution})
+func (b *batch) push(v alert.Version, f alert.Facts) {
+	b.events = append(b.events, alert.Event{Version: v, Facts: f})
 	b.ends = append(b.ends, len(b.buf))
 }
 

@@ -119,7 +119,7 @@ func (s *sender) retry(ctx context.Context, xs []*refused) (gone bool, err error
 		}
 	}
 	for i, x := range xs {
-		x.events[0].Precaution = events[i].Precaution
+		x.events[0].Doubtful = events[i].Doubtful
 		r, refused := why[i]
 		if !refused && slices.ContainsFunc(rest, func(e alert.Event) bool { return e.ID == x.id }) {
 			x.held = x.held || x.answered() && !explained && away != nil && !away.RateLimited // it has met an outage, and must show its end
@@ -144,7 +144,7 @@ func (s *sender) retry(ctx context.Context, xs []*refused) (gone bool, err error
 	return away == nil || !away.RateLimited, s.waitWithAlerts(ctx, away)
 }
 
-// blame decides about an event that was refused again, and reports whether it was parked. proven:
+// blame decides about an event that was refused again, and reports whether it was parked or is not needed. proven:
 // the LAM has taken another alert since it refused this one alone.
 func (s *sender) blame(ctx context.Context, x *refused, why alert.Refusal, proven bool) (parked bool, err error) {
 	if x.held && x.tries == 0 {
@@ -158,6 +158,11 @@ func (s *sender) blame(ctx context.Context, x *refused, why alert.Refusal, prove
 	x.tries++
 	if x.proofs < proofsWanted(why) {
 		return false, nil
+	}
+	if e := &x.events[0]; e.Doubtful && why.Status == http.StatusNotFound {
+		s.quiet = append(s.quiet, e.Version)
+		s.unneeded(e, s.clock.now(), alert.MillisOf(time.Now()))
+		return true, nil
 	}
 	if parked, err = s.giveUp(ctx, x.events[0], why); parked {
 		s.refused(&x.events[0], why, alert.FateParked, x.tries)

@@ -117,7 +117,8 @@ func (r *reader) push(ctx context.Context, buf []byte, start int, a *alert.Alert
 		}
 		r.b.buf = append(r.b.buf, event...)
 	}
-	r.b.push(v, facts, r.precaution(v))
+	r.b.push(v, facts)
+	r.markClose(&r.b.events[len(r.b.events)-1])
 	r.p.board.read.Add(1)
 	r.inFlight.addEvent(v, r.b.seq, subjectOf(&facts))
 	r.overflow.remember(v)

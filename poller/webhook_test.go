@@ -291,7 +291,9 @@ func TestA404ToAPrecautionIsDone(t *testing.T) {
 			h.with(func() { h.cut = true })
 			r.setRange(0, 3, alert.StateClosed)
 			r.pass(30 * time.Second)
-			h.settled(r, 0, 0)
+			r.scom.set(3, 0, 0) // shows that the address is right
+			r.pass(5 * time.Second)
+			h.settled(r, 1, 0)
 		})
 	}
 }

@@ -162,7 +162,7 @@ func (d *Destination) TestWith(event func() []byte) { d.test = event }
 // others in turn; it never parks, and waits only by PaceWith. An event that a LAM refuses while it takes
 // others is Refused. Versions of one alert keep their order. What comes back as Pending may still
 // have reached a LAM whose answer was lost. It returns at ctx's end, or after at most one answer
-// deadline for each LAM and split. It keeps no reference to the batch, in which it sets Precaution
+// deadline for each LAM and split. It keeps no reference to the batch, in which it sets Doubtful
 // on the closes whose answer was lost.
 func (d *Destination) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
 	a := newAttempt(d, batch)

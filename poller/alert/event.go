@@ -12,8 +12,11 @@ type Event struct {
 	Kind  string
 	Body  []byte // one JSON object
 	Facts Facts  // for the record of what became of it
-	// Precaution marks a close for an alert that the destination may never have had, or may have closed already.
+	// Precaution marks a close for an alert that the destination is not known to have. A webhook's 404 to it counts as done.
 	Precaution bool
+	// Doubtful marks a close for an alert that was posted, but may have been refused or closed already. A wrong address answers 404, too,
+	// so that answer counts as done only once the webhook has accepted another alert.
+	Doubtful bool
 }
 
 // Own is an event about the connector itself, before it is encoded.
