@@ -18,7 +18,8 @@ func (n *node) orphans(f *feed, l *line) []string {
 	group, primary := n.live.ManagementGroup(), n.opts.Node.Primary()
 	signature := func(c *settings.Cluster) string { return c.ClusterName(cmp.Or(c.ManagementGroup, group), primary) }
 	continues := slices.ContainsFunc(next.Pipelines(), func(d settings.Destination) bool {
-		same := d.Stream == l.destination.Stream && (d.Name == l.destination.Name || d.PreviousName == l.destination.Name)
+		same := d.Stream == l.destination.Stream &&
+			(d.Name == l.destination.Name || slices.Contains(settings.OtherNames(d, []*settings.Cluster{f.cfg}), l.destination.Name))
 		return same && l.isPolled(next) && !pipelineConfig(next, d, 0).AlertsOnly
 	})
 	if continues && signature(next) == signature(f.cfg) {
