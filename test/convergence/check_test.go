@@ -11,12 +11,14 @@ import (
 )
 
 const (
+	// moment is enough for a poll and its delivery.
+	moment = 2 * lookEvery
 	// overdue is how long a change may be missing at a destination while the status is OK.
 	overdue = time.Minute
 	// twoReconciles allows for the first one of a term, which begins after up to 90 s.
 	twoReconciles = 90*time.Second + reconcileEvery
 	// vanishTime is how long SCOM must not show an alert until a reconcile closes it.
-	vanishTime = 10*time.Minute + 2*reconcileEvery
+	vanishTime = 10*time.Minute + twoReconciles + reconcileEvery
 )
 
 // difference is an alert about which a receiver disagrees with SCOM.
@@ -114,6 +116,7 @@ func (s *site) settle() {
 	s.checkRetryWorked()
 	s.checkNothingExcludedWasSent()
 	s.checkOtherKeys()
+	s.checkStatusRecovers()
 	for range 10 {
 		s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...))
 	}
@@ -145,17 +148,27 @@ func (s *site) shown() (c config, parked []v1.ParkedPayload) {
 	return c, parked
 }
 
+// checkAgreement waits only for what the manual says takes longer than two reconciles.
 func (s *site) checkAgreement() {
-	for end := time.Now().Add(vanishTime); ; s.pass(reconcileEvery) {
+	for began := time.Now(); ; s.pass(moment) {
 		all := s.differences(s.shown())
+		if len(all) == 0 {
+			return
+		}
+		_, status := s.leader()
+		waited, term := time.Since(began), time.Duration(0)
+		if len(status.Changes) > 0 {
+			term = time.Since(status.Changes[0].At) // after a late fail-back, the reconciles begin again
+		}
 		for _, d := range all {
-			if !d.alert.groomed || time.Now().After(end) {
-				_, status := s.leader()
+			toBeParked := slices.ContainsFunc(status.SetAside.Oldest, func(r v1.RefusedAlert) bool { return r.Alert == d.alert.id })
+			early := term < twoReconciles || d.alert.groomed && min(waited, term) < vanishTime || toBeParked
+			if !early || waited > 3*vanishTime {
 				s.fail(d.alert.name, "%s; the status is %s: %s", d, status.Verdict.Level, status.Verdict.Text)
 			}
 		}
-		if len(all) == 0 {
-			return
+		if status.SetAside.Count > 0 {
+			s.raise(selectedByAll)
 		}
 	}
 }
@@ -205,12 +218,42 @@ func (s *site) checkNothingExcludedWasSent() {
 func (s *site) checkOtherKeys() {
 	for _, d := range s.versions[0].destinations {
 		for _, key := range d.otherKeys() {
-			switch {
+			switch open, _ := d.state(key); {
 			case !strings.Contains(key, "scomconnector"):
 				s.fail(key, "%s got an event with the key %q, which no alert has", d.host, key)
+			case open && s.mustBeCleared(d, key):
+				s.fail(key, "the connector's alarm %s is still open at %s", key, d.host)
 			case strings.HasSuffix(key, "::test") && !d.moogsoft:
 				s.fail(key, "%s has its own Mapping and got a test event", d.host)
 			}
 		}
+	}
+}
+
+// mustBeCleared reports whether key is an alarm about an outage, and the connector had the means to clear it.
+func (s *site) mustBeCleared(d destination, key string) bool {
+	removed := slices.ContainsFunc(s.versions, func(c config) bool { return len(c.active()) < len(c.destinations) })
+	denied := false
+	d.change(func() { denied = !d.lastNotFound.IsZero() })
+	return strings.Contains(key, "-outage") && s.dataLost.IsZero() && !removed && !denied
+}
+
+// checkStatusRecovers keeps look from passing only because the status is never OK.
+func (s *site) checkStatusRecovers() {
+	for waited := time.Duration(0); ; waited += lookEvery {
+		leader, status := s.leader()
+		switch {
+		case status.Verdict.Level == v1.OK:
+			return
+		case leader != nil && leader != s.nodes[0], len(status.Maintenance) > 0, status.Refused.Count > 0, status.Outbox.Pending > 0:
+			return // amber for another reason than delivery
+		case waited >= 2*time.Minute:
+			s.fail("", "everything agrees, but the status is %s: %s", status.Verdict.Level, status.Verdict.Text)
+		}
+		for _, e := range status.Parked.Newest {
+			leader.api.RemoveParked(s.t.Context(), e.Pipeline, e.Key)
+		}
+		s.raise(selectedByAll)
+		s.pass(lookEvery)
 	}
 }

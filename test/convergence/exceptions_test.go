@@ -81,7 +81,7 @@ func (c config) withholdsEcho(d destination, v scomtest.Alert) bool {
 }
 
 // lostWithData reports whether the connector cannot know that the close is needed: the alert was last sent before a loss of data, and SCOM
-// no longer shows it or it would not pass the Filter as a new alert.
+// no longer shows it, it would not pass the Filter as a new alert, or the webhook has denied having it.
 func (d difference) lostWithData() bool {
 	if !d.alert.closed() || d.received[len(d.received)-1].at.After(d.dataLost) {
 		return false
@@ -91,7 +91,11 @@ func (d difference) lostWithData() bool {
 	fresh.ResolutionState, fresh.Owner, fresh.TicketID, fresh.InMaintenance = 0, "", "", false
 	unrepeated := fresh
 	unrepeated.RepeatCount = 0
-	return d.alert.groomed || slices.ContainsFunc(d.versions, func(c config) bool {
+	denied := false
+	d.destination.change(func() {
+		denied = !d.destination.moogsoft && d.destination.lastNotFound.After(d.dataLost.Add(-takeoverTime))
+	})
+	return d.alert.groomed || denied || slices.ContainsFunc(d.versions, func(c config) bool {
 		return !c.destinations[i].selects(fresh) && !c.destinations[i].selects(unrepeated)
 	})
 }

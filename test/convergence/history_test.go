@@ -59,6 +59,7 @@ var actions = []action{
 	{1, 3, ifWhole((*site).crashAll)},
 	{2, 3, ifWhole((*site).crashInPost)},
 	{2, 3, ifWhole((*site).crashInTurn)},
+	{2, 3, ifWhole((*site).isolate)},
 
 	{10, 1, func(s *site) { s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...)) }},
 }
@@ -103,7 +104,7 @@ func (s *site) breakReceiver() {
 		d.change(func() { d.fault = f })
 		s.note("", "%s %s", d.host, f)
 	}
-	set(pick(s, slow, rateLimited, throttled, unavailable, down, mute, webPage, noSuccess))
+	set(pick(s, slow, rateLimited, throttled, unavailable, notFound, down, mute, webPage, noSuccess))
 	s.after(s.faultTime(), func() { set(healthy) })
 }
 

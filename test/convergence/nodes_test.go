@@ -54,10 +54,10 @@ func (s *site) addNodes(count int) {
 		s.nodes = append(s.nodes, n)
 		members = append(members, fmt.Sprintf(`{"NodeID": %q, "Role": %q, "ClusterAddress": "%s:8086", "Url": "http://%[3]s:8085"}`, n.id, role, n.host))
 	}
-	takeover := pick(s, "availability", "operator")
+	s.pairTakeover = pick(s, "availability", "operator")
 	for i, n := range s.nodes {
 		n.file = fmt.Sprintf(`{"NodeID": %q, "Role": %q, "ListenAddress": "%s:8085", "AdvertiseUrl": "http://%[3]s:8085", "ClusterAddress": "%[3]s:8086",
-			"DataDir": "unused", "Timing": "relaxed", "PairTakeover": %q, "Members": [%s]}`, n.id, roles[i], n.host, takeover, strings.Join(members, ","))
+			"DataDir": "unused", "Timing": "relaxed", "PairTakeover": %q, "Members": [%s]}`, n.id, roles[i], n.host, s.pairTakeover, strings.Join(members, ","))
 	}
 }
 
@@ -226,6 +226,9 @@ func (s *site) crashInPost(leader *node) time.Duration {
 	return away
 }
 
+// takeoverTime is how long a pair may be left with its older copy.
+const takeoverTime = 70 * time.Second
+
 // crashInTurn leaves a pair with only its older copy, on which the operator has to take over.
 func (s *site) crashInTurn(leader *node) time.Duration {
 	if len(s.nodes) != 2 {
@@ -235,9 +238,29 @@ func (s *site) crashInTurn(leader *node) time.Duration {
 	s.kill(follower)
 	s.after(30*time.Second, func() {
 		s.kill(leader)
-		s.dataLost = time.Now().Add(70 * time.Second)
+		s.dataLost = time.Now().Add(takeoverTime)
 	})
 	s.startAfter(31*time.Second, follower, ownData)
 	s.startAfter(100*time.Second, leader, ownData)
 	return 100 * time.Second
+}
+
+// isolate cuts the leader off from the other nodes. It spares a pair with "availability": both nodes would lead, and post in no common order.
+func (s *site) isolate(leader *node) time.Duration {
+	if len(s.nodes) == 2 && s.pairTakeover == "availability" {
+		return 0
+	}
+	away := s.between(5*time.Second, 80*time.Second)
+	for _, n := range s.nodes {
+		if n == leader {
+			continue
+		}
+		s.note("", "the link of %s and %s is cut", leader.id, n.id)
+		s.net.Cut(leader.host, n.host)
+		s.after(away, func() {
+			s.note("", "the link of %s and %s is back", leader.id, n.id)
+			s.net.Heal(leader.host, n.host)
+		})
+	}
+	return away
 }

@@ -28,6 +28,7 @@ const (
 	rateLimited fault = "takes one request every 2 s"
 	throttled   fault = "takes one request every 2 s, and sends no Retry-After"
 	unavailable fault = "answers 503"
+	notFound    fault = "answers 404 to everything"
 	down        fault = "drops connections"
 	mute        fault = "stores events and drops the connection"
 	webPage     fault = "answers 200 with a web page"
@@ -44,13 +45,14 @@ type receiver struct {
 	server  *http.Server
 	journal *journal
 
-	mu       sync.Mutex // guards all below
-	fault    fault
-	firewall bool
-	nextSlot time.Time          // of the rate limit
-	names    map[string]string  // of SCOM's alerts, by key
-	stored   map[string][]event // by key, in order of arrival
-	open     map[string]bool    // by key
+	mu           sync.Mutex // guards all below
+	fault        fault
+	firewall     bool
+	nextSlot     time.Time // of the rate limit
+	lastNotFound time.Time
+	names        map[string]string  // of SCOM's alerts, by key
+	stored       map[string][]event // by key, in order of arrival
+	open         map[string]bool    // by key
 }
 
 func (s *site) newReceiver(host string, d *dialect) *receiver {
@@ -96,6 +98,9 @@ func (r *receiver) answer(method string, body []byte) (status int, answer string
 	switch r.fault {
 	case unavailable, down:
 		return http.StatusServiceUnavailable, ""
+	case notFound:
+		r.lastNotFound = time.Now()
+		return http.StatusNotFound, "404 page not found"
 	case webPage:
 		return http.StatusOK, "<html><head><title>Maintenance</title></head><body>We will be back soon.</body></html>"
 	case noSuccess:

@@ -28,7 +28,8 @@ type site struct {
 	journal journal
 	log     logbuf.Buffer
 
-	scomAhead atomic.Int64 // of the nodes' clocks, in nanoseconds; only stories set it
+	pairTakeover string
+	scomAhead    atomic.Int64 // of the nodes' clocks, in nanoseconds; only stories set it
 
 	alerts   []*alert
 	requests []request
@@ -64,6 +65,11 @@ func (s *site) install(nodes int, c config) {
 }
 
 func (s *site) close() {
+	for _, a := range s.nodes { // a failure may have ended the history
+		for _, b := range s.nodes {
+			s.net.Heal(a.host, b.host)
+		}
+	}
 	s.commands.Wait()
 	for _, n := range s.nodes {
 		s.kill(n)

@@ -14,9 +14,6 @@ import (
 // Stories are fixed histories. They keep results that a change of the random ones might no longer reach, and also check that nothing more
 // than necessary is sent.
 
-// moment is enough for a poll and its delivery.
-const moment = 2 * lookEvery
-
 // story runs one node with destinations of these kinds. All have mapped keys and the Filter !inMaintenance.
 func story(t *testing.T, kinds []*dialect, tell func(s *site, to []destination)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -183,9 +180,22 @@ func TestACloseRemovesTheParkedAlert(t *testing.T) {
 	for _, kind := range []*dialect{lam, tickets} {
 		story(t, []*dialect{kind}, func(s *site, _ []destination) {
 			s.do(setState(scomtest.Closed), s.parked())
+			s.delivered()
 			s.expectParked(0)
 		})
 	}
+}
+
+func TestAWrongAddressLosesNoCloseThroughARestart(t *testing.T) {
+	story(t, []*dialect{tickets}, func(s *site, to []destination) {
+		a, d := s.delivered(), to[0]
+		d.change(func() { d.fault = notFound })
+		s.do(setState(scomtest.Closed), a)
+		s.pass(s.restart(s.nodes[0]) + moment)
+		d.change(func() { d.fault = healthy })
+		s.pass(time.Minute)
+		s.expect(d, a, "open close")
+	})
 }
 
 func TestARefusedCloseStopsNoOtherAlert(t *testing.T) {
