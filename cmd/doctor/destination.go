@@ -52,7 +52,7 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 	if cfg.Kind.Form().Bare {
 		p.timed("log-on", ok("%s", found), start)
 	} else {
-		p.add("log-on", notTried(found)) // a GET can only show that it fails
+		p.add("log-on", notTried("%s", found)) // a GET can only show that it fails
 	}
 	p.eventTable(ctx, d)
 	switch {
