@@ -99,7 +99,7 @@ var acts = map[string]act{
 		outlook: func(s *server, _ v1.Status, f fields) ([]string, error) {
 			p, err := s.deps.Parked.Entry(f["pipeline"], f["key"])
 			return []string{
-				fmt.Sprintf("The leader sends what %s has parked as %s to Moogsoft again (%d bytes, unchanged), and this page waits for the answer.", f["pipeline"], f["key"], len(p.Payload)),
+				fmt.Sprintf("The leader sends what %s has parked as %s again, as SCOM shows it now, and this page waits for the answer.", f["pipeline"], f["key"]),
 				"The reason was: " + unended(page.Brief(p.Entry.Reason)) + ". If that has not been fixed, the alert is refused again and stays parked.",
 			}, err
 		},

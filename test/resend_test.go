@@ -87,10 +87,9 @@ func TestAParkedEventThatWasOvertakenIsNotSent(t *testing.T) {
 			return ok && e.ResolutionState == scomtest.Closed
 		})
 		before := w.lams[0].Counts().Events
-		got, err := w.operator("primary").RetryParked(context.Background(), entry.Pipeline, entry.Key)
-		if err != nil || got.Status != v1.RetryOvertaken || w.parkedOn("primary") != 0 {
-			t.Errorf("got %+v, %v; want it overtaken, and gone", got, err)
-		}
+		w.await("the entry is gone", time.Second, func() bool { return w.parkedOn("primary") == 0 })
+		_, err := w.operator("primary").RetryParked(context.Background(), entry.Pipeline, entry.Key)
+		w.refusedWith(err, 404, "not found")
 		if n := w.lams[0].Counts().Events - before; n != 0 {
 			t.Errorf("%d events were sent", n)
 		}

@@ -336,6 +336,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{settings: c.settings}, func(w *world) {
 				w.await("it works", time.Minute, func() bool { return w.status("primary").Verdict.Level == v1.OK })
+				w.pass(time.Second) // an alert from the very moment of the start might be older than the record
 				ask, id := c.bring(w)
 				got := w.traced(ask, id, c.word)
 				if all, err := w.operator("primary").Parked(context.Background()); err == nil && len(all) > 0 {

@@ -8,6 +8,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
 )
 
 // While too few nodes run nobody leads; then the alert is late, and the answer says why.
@@ -36,35 +37,24 @@ func TestAnAlertIsLateSinceNobodyLed(t *testing.T) {
 func TestAnAlertThatWasAcceptedTwiceSaysSo(t *testing.T) {
 	inWorld(t, site{nodes: 3, settings: `"MinPollCycleTime": 0.5,` + quick}, func(w *world) {
 		w.formed()
-		var ids []string
-		for round := 0; w.duplicates() == 0; round++ {
-			if round == 10 {
-				t.Fatal("none was accepted twice")
-			}
-			leader := w.leader()
-			for i := range 60 {
-				for _, other := range w.members {
-					if i == 30 && other != leader {
-						w.cut(leader, other)
-					}
-				}
-				ids = append(ids, w.group.Raise(disk("sql07.contoso.com")))
-				w.pass(100 * time.Millisecond)
-			}
-			w.awaitDelivered(time.Minute)
-			for _, other := range w.members {
-				if other != leader {
-					w.heal(leader, other)
-				}
-			}
-			w.pass(30 * time.Second)
-		}
-		for _, id := range ids {
-			if why := w.trace("secondary", id).Alerts[0].Why; strings.Contains(why, " was accepted again at ") {
-				return
+		w.lams[0].Set(publishertest.Faults{Delay: 50 * time.Millisecond}) // less than the leader's lease
+		w.pass(time.Second)
+		before := w.lams[0].Counts().Requests
+		id := w.group.Raise(disk("sql07.contoso.com"))
+		for range 1000 {
+			if w.pass(10 * time.Millisecond); w.lams[0].Counts().Requests > before {
+				break
 			}
 		}
-		t.Errorf("%d events came twice, and no answer says so", w.duplicates())
+		w.cut("primary", "secondary")
+		w.cut("primary", "witness")
+		w.await("it is accepted twice", time.Minute, func() bool { return w.duplicates() == 1 })
+		w.heal("primary", "secondary")
+		w.heal("primary", "witness")
+		w.pass(30 * time.Second)
+		if why := w.trace("secondary", id).Alerts[0].Why; !strings.Contains(why, " was accepted again at ") {
+			t.Errorf("it came twice, and the answer does not say so: %s", why)
+		}
 	})
 }
 
