@@ -65,7 +65,8 @@ func (r *reader) mayBeForgotten(a *alert.Alert) bool {
 
 // markClose says of a close how likely the destination is to have no open alert for it.
 func (r *reader) markClose(e *alert.Event) {
-	if e.State != alert.StateClosed || r.p.cfg.Stream != StreamAlerts {
+	e.Logged = r.p.cfg.Stream == StreamEvents
+	if e.State != alert.StateClosed || e.Logged {
 		return
 	}
 	old, _, pending := r.inFlight.newest(e.ID)

@@ -48,6 +48,10 @@ type ownEvents struct {
 type refusedOwn struct {
 	times int
 	next  time.Time
+	// Of a failure that may have been an outage: its HTTP status, and how many alerts had been accepted by then.
+	suspect bool
+	status  int
+	taken   uint64
 }
 
 // lamOutage is reported afterwards, since no event arrives while it lasts.
@@ -220,7 +224,7 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 	}
 	if s.own.pending = len(rest) > 0; s.own.pending {
 		if away != nil && away.Ambiguous {
-			s.startProbing(away)
+			s.ownAmbiguous(now, owns, away)
 			return nil
 		}
 		// The next tick decides again what is due: a heartbeat from before the outage would be wrong.
@@ -229,11 +233,31 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 	return nil
 }
 
+// ownAmbiguous handles a failure for which own events or the destination may be at fault. The events are if they failed in the same way
+// before, and an alert was accepted since.
+func (s *sender) ownAmbiguous(now time.Time, owns []alert.Own, away *alert.Away) {
+	explained := s.fails == 0 && len(away.Suspects) > 0
+	for _, why := range away.Suspects {
+		kind := owns[why.Index].Kind
+		r := s.own.refused[kind]
+		if !r.suspect || r.status != why.Status {
+			r.suspect, r.status, r.taken = true, why.Status, s.taken
+			s.own.refused[kind] = r
+		}
+		explained = explained && s.taken > r.taken
+	}
+	if !explained {
+		s.startProbing(away)
+		return
+	}
+	s.p.sink.ForgetFailure()
+	for _, why := range away.Suspects {
+		s.ownRefused(now, owns[why.Index].Kind, why)
+	}
+}
+
 // ownRefused remembers an own event that a LAM refuses while it takes others.
 func (s *sender) ownRefused(now time.Time, kind string, why alert.Refusal) {
-	if s.own.refused == nil {
-		s.own.refused = map[string]refusedOwn{}
-	}
 	r := s.own.refused[kind]
 	if r.times++; r.times > 1 { // without its text a LAM may take it at once
 		r.next = now.Add(min(ownAgain<<min(r.times-2, 10), ownSeldom))

@@ -50,6 +50,9 @@ func (s *sender) retryAside(ctx context.Context) error {
 	for {
 		due := s.due(time.Now())
 		if len(due) == 0 {
+			if err := s.makeRoom(ctx); err != nil {
+				return err
+			}
 			return s.parkRows(ctx)
 		}
 		// Only a request of its own shows whether an event still fails as it did.
@@ -63,6 +66,22 @@ func (s *sender) retryAside(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// makeRoom parks events without proof while they fill the set-aside list: no other alert could be read to give that proof.
+func (s *sender) makeRoom(ctx context.Context) error {
+	for s.aside.full() && s.fails == 0 {
+		i := slices.IndexFunc(s.aside.list, (*refused).answered)
+		if i < 0 {
+			break
+		}
+		x := s.aside.list[i]
+		if parked, err := s.giveUp(ctx, x, "too many refused events wait"); !parked {
+			return err
+		}
+		s.aside.drop(x)
+	}
+	return nil
 }
 
 // fewAside is how many events a LAM may refuse, while nothing shows that it takes any alert, before
@@ -164,16 +183,14 @@ func (s *sender) blame(ctx context.Context, x *refused, why alert.Refusal, prove
 		s.unneeded(e, s.clock.now(), alert.MillisOf(time.Now()))
 		return true, nil
 	}
-	if parked, err = s.giveUp(ctx, x.events[0], why); parked {
-		s.refused(&x.events[0], why, alert.FateParked, x.tries)
-	}
-	return parked, err
+	return s.giveUp(ctx, x, "takes others")
 }
 
-// giveUp parks an event, if there is room.
-func (s *sender) giveUp(ctx context.Context, e alert.Event, why alert.Refusal) (parked bool, err error) {
+// giveUp parks the first event of x, if there is room. because completes the refusal's sentence.
+func (s *sender) giveUp(ctx context.Context, x *refused, because string) (parked bool, err error) {
+	e, why := &x.events[0], x.why
 	left, err := s.park(ctx, []Parked{{
-		Key: versionKey(e.Version), Version: e.Version, At: time.Now().UTC(), Reason: why.What + ", and takes others: " + why.Do,
+		Key: versionKey(e.Version), Version: e.Version, At: time.Now().UTC(), Reason: why.What + ", and " + because + ": " + why.Do,
 		LAM: why.LAM, Status: why.Status, Answer: why.Answer, Payload: e.Body[:min(len(e.Body), maxParkedPayload)],
 	}})
 	if err != nil || len(left) > 0 {
@@ -181,5 +198,6 @@ func (s *sender) giveUp(ctx context.Context, e alert.Event, why alert.Refusal) (
 	}
 	s.log.Error("parked an alert that is refused", "alert", e.ID.String(), "lam", why.LAM, "status", why.Status, "why", why.What, "answer", why.Answer, "do", why.Do)
 	s.count.parked.Inc()
+	s.refused(e, why, alert.FateParked, x.tries)
 	return true, nil
 }

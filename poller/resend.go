@@ -49,7 +49,7 @@ type resend struct {
 	entry    Parked
 	event    alert.Event
 	patience time.Time // until when a rate limit is waited out
-	stored   bool      // the event is the entry's, since SCOM no longer has the alert
+	stored   bool      // the event is the entry's, since SCOM has no version to send
 	resent   Resent
 	err      error
 	done     chan struct{}
@@ -94,7 +94,7 @@ func (p *Pipeline) renew(ctx context.Context, r *resend) error {
 	var unusable error
 	if p.cfg.Stream == StreamAlerts { // events cannot be asked for by id
 		_, err := p.source.Poll(ctx, alert.Query{IDs: []alert.ID{parked.ID}}, func(row alert.Row) error {
-			if unusable = row.Err; unusable == nil {
+			if unusable = row.Err; unusable == nil && !p.reopensExcluded(parked, row.Alert) {
 				a := row.Alert
 				r.event = alert.Event{Version: a.Version(), Facts: p.record.Facts(a), Precaution: a.Closed() && parked.State != alert.StateClosed}
 				r.event.Body, unusable = p.encoder.Append(nil, a)
@@ -114,8 +114,14 @@ func (p *Pipeline) renew(ctx context.Context, r *resend) error {
 	case r.entry.LAM == "" || !json.Valid(r.entry.Payload):
 		return ErrNoEvent
 	}
-	r.event, r.stored = alert.Event{Version: parked, Body: r.entry.Payload}, true
+	r.event, r.stored = alert.Event{Version: parked, Body: r.entry.Payload, Logged: p.cfg.Stream == StreamEvents}, true
 	return nil
+}
+
+// reopensExcluded reports whether the retry of a close would send an open alert that the Filter excludes. The stored close is sent then.
+func (p *Pipeline) reopensExcluded(parked alert.Version, a *alert.Alert) bool {
+	sent, known := p.ledger.Sent(a.ID)
+	return parked.State == alert.StateClosed && !a.Closed() && (!known || !isOpen(sent)) && !p.encoder.Wants(a)
 }
 
 // resend handles r. It returns an error only if the pipeline ends.

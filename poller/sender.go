@@ -56,6 +56,7 @@ type sender struct {
 func newSender(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *sender {
 	s := &sender{p: p, log: p.log.Named("send"), clock: c, inFlight: f, queue: l, gate: g, count: p.metrics.rowCounters(p.cfg.Stream)}
 	s.aside.byID = make(map[alert.ID]*refused)
+	s.own.refused = map[string]refusedOwn{}
 	s.want = p.ledger.Position()
 	p.board.mu.Lock()
 	p.board.inFlight, p.board.clock = f, c

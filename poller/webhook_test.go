@@ -297,3 +297,46 @@ func TestA404ToAPrecautionIsDone(t *testing.T) {
 		})
 	}
 }
+
+func TestMoreRefusedClosesThanCanBeSetAsideStopNoOtherAlert(t *testing.T) {
+	withTickets(t, "storm", func(r *rig, h *tickets) {
+		const storm = maxAside + 50
+		r.setRange(0, storm, 0)
+		r.begin()
+		r.pass(10 * time.Second)
+		h.with(func() { clear(h.open) })
+		r.setRange(0, storm, alert.StateClosed)
+		r.pass(10 * time.Second)
+		r.setRange(storm, storm+3, 0)
+		r.pass(10 * time.Second)
+		h.with(func() {
+			if len(h.open) != 3 {
+				r.t.Errorf("got %d open tickets, want the 3 new ones", len(h.open))
+			}
+		})
+	})
+}
+
+func TestARefusedOwnAlarmIsNoOutage(t *testing.T) {
+	withTickets(t, "403", func(r *rig, h *tickets) {
+		h.bad["disk"] = http.StatusForbidden
+		r.alarms = func() []Alarm { return []Alarm{{Kind: "disk", Raised: true}} }
+		r.begin()
+		r.pass(time.Minute)
+		r.scom.set(1, 0, 0)
+		r.pass(5 * time.Minute)
+		h.settled(r, 1, 0)
+	})
+}
+
+func TestA404ToAnEventIsAnOutage(t *testing.T) {
+	withTickets(t, "events", func(r *rig, h *tickets) {
+		r.cfg.Stream, h.status = StreamEvents, http.StatusNotFound
+		r.setRange(0, 5, alert.StateClosed)
+		r.begin()
+		r.pass(time.Minute)
+		if s := r.p.Status(); s.LAMAwaySince.IsZero() || s.SetAside > 0 || s.Undelivered != 5 {
+			r.t.Errorf("got %d set aside, %d undelivered and error %q, want an outage in which 5 wait", s.SetAside, s.Undelivered, s.LastError)
+		}
+	})
+}

@@ -15,7 +15,7 @@ import (
 // fewRefused is how many different open alerts a strict receiver must refuse, while it accepts none, to be at fault itself.
 const fewRefused = 3
 
-func isClose(e *alert.Event) bool { return e.Precaution || e.State == alert.StateClosed }
+func isClose(e *alert.Event) bool { return e.Precaution || e.State == alert.StateClosed && !e.Logged }
 
 // decide gives a verdict on event i, which was posted alone and not accepted, if the answer allows one.
 func (a *attempt) decide(l *lam, i int, out outcome) bool {

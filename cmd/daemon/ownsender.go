@@ -50,6 +50,8 @@ func (s ownSender) send(ctx context.Context, cfg *settings.Cluster, d settings.D
 	defer dest.Close()
 	got := dest.Publish(ctx, []alert.Event{{Kind: event.Kind, Body: body, Precaution: event.Severity == 0}})
 	switch {
+	case len(got.Refusals) > 0 && got.Refusals[0].Unproven && event.Severity == 0:
+		return nil // a webhook that refuses the clear of an unknown alarm would do so for ever
 	case len(got.Refusals) > 0:
 		r := got.Refusals[0]
 		return fmt.Errorf("%s refuses it with %d (%s)", r.LAM, r.Status, r.Answer)

@@ -17,6 +17,8 @@ type Event struct {
 	// Doubtful marks a close for an alert that was posted, but may have been refused or closed already. A wrong address answers 404, too,
 	// so that answer counts as done only once the webhook has accepted another alert.
 	Doubtful bool
+	// Logged marks one of SCOM's events. It has the state Closed, but closes nothing.
+	Logged bool
 }
 
 // Own is an event about the connector itself, before it is encoded.

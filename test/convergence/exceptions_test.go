@@ -16,6 +16,7 @@ var exceptions = []string{
 	"What the settings suppress or an operator confirmed", // difference.suppressed
 	"Close requests whose every copy was destroyed",       // request.destroyed
 	"After a loss of data, closes that cannot be found",   // difference.lostWithData
+	"Changes while two nodes lead",                        // site.isolate
 }
 
 func TestTheManualListsTheSameExceptions(t *testing.T) {

@@ -208,6 +208,19 @@ func TestARefusedCloseStopsNoOtherAlert(t *testing.T) {
 	})
 }
 
+func TestTheRetryOfACloseOpensNoExcludedAlert(t *testing.T) {
+	story(t, []*dialect{tickets}, func(s *site, to []destination) {
+		a := s.delivered()
+		s.do((*site).closeByHand, a)
+		s.delivered()
+		s.expectParked(1)
+		s.do((*site).fade, a)
+		s.retryParked()
+		s.pass(moment)
+		s.expect(to[0], a, "open")
+	})
+}
+
 func TestAVanishedAlertIsClosedUnderItsKey(t *testing.T) {
 	story(t, []*dialect{lam, apex, pager, tickets, table}, func(s *site, to []destination) {
 		a := s.delivered()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 )
 
@@ -63,7 +64,9 @@ func (in judged) expected() []poller.Status {
 		return all
 	}
 	for _, d := range in.Settings.Pipelines() {
-		all = append(all, poller.Status{Name: d.Pipeline(), Starting: true, Phase: poller.PhaseStopped})
+		if d.Stream == settings.StreamEvents || in.Settings.IsActiveAlertPolling {
+			all = append(all, poller.Status{Name: d.Pipeline(), Starting: true, Phase: poller.PhaseStopped})
+		}
 	}
 	return all
 }

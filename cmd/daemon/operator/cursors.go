@@ -88,7 +88,7 @@ func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, auth
 }
 
 // rewindInSteps is for a cluster with a member that does not know Keep: it forgets the open alerts, and then records them again as a
-// little older than they are. Unlike Keep, this loses them if the leader is lost in between.
+// little older than they are. Unlike Keep, this loses them if the leader is lost in between, and misses those delivered just now.
 func (c Cursors) rewindInSteps(ctx context.Context, op state.Rewind, rewinds uint64) (state.Result, error) {
 	kept := state.Commit{Pipeline: op.Pipeline, Rewinds: rewinds + 1}
 	for _, v := range c.State.Open(op.Pipeline) {
@@ -101,6 +101,8 @@ func (c Cursors) rewindInSteps(ctx context.Context, op state.Rewind, rewinds uin
 	if err != nil {
 		return state.Result{}, err
 	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // a client that hangs up must not end it halfway
+	defer cancel()
 	op.Keep = false
 	res, err := c.Propose(ctx, op)
 	for _, piece := range pieces {
