@@ -113,11 +113,15 @@ func TestARefusedEventIsParkedOnlyOnceTheLAMHasTakenAnother(t *testing.T) {
 		r.scom.set(2, 0, 0)
 		r.pass(5 * time.Second)
 		var parked []Parked
-		for _, c := range r.state.commits {
-			parked = append(parked, c.Parked...)
-		}
-		if len(parked) != 1 || len(r.state.parked) != 0 {
-			t.Fatalf("%d were parked and %d still are, want the refused one, until its close was taken", len(parked), len(r.state.parked))
+		left := 0
+		r.state.get(func(s *fakeState) {
+			for _, c := range s.commits {
+				parked = append(parked, c.Parked...)
+			}
+			left = len(s.parked)
+		})
+		if len(parked) != 1 || left != 0 {
+			t.Fatalf("%d were parked and %d still are, want the refused one, until its close was taken", len(parked), left)
 		}
 		for _, p := range parked {
 			if p.Version != v || p.Status != 400 || p.Answer != "no" || string(p.Payload) != body(v) {

@@ -20,7 +20,7 @@ import (
 func TestHistoriesAreLinearizable(t *testing.T) {
 	t.Parallel()
 	first, n := seeds()
-	n = max(1, n/5)
+	n = max(min(n, 20), n/5) // the lengths of fewer histories vary too much for the last check
 	operations := 0
 	for seed := first; seed < first+uint64(n); seed++ {
 		ok := t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {

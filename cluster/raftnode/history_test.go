@@ -19,7 +19,7 @@ import (
 // that does one thing after the other. Without takeovers by force that holds for every shape, and with claims also when a node takes over.
 func TestHistoriesAreLinearizable(t *testing.T) {
 	first, n := scheduleCount(t)
-	n = max(1, n/10)
+	n = max(min(n, 20), n/10) // the lengths of fewer histories vary too much for the last check
 	t.Logf("%d histories from seed %d on", n, first)
 	operations := 0
 	for i := range n {
