@@ -6,6 +6,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -29,10 +30,10 @@ func (f *Foreign) Error() string {
 	return fmt.Sprintf("the data folder %s belongs to node %q, not to %q: correct NodeID or DataDir", f.Dir, f.Owner, f.NodeID)
 }
 
-// Lock creates the folder if it does not exist, and locks it for this process until the file is
+// Lock creates the folder if it does not exist, and locks it for this process until the result is
 // closed or the process ends. The error says what to do. All backends use the same lock, so that
 // two of them never use one folder.
-func Lock(dir string) (*os.File, error) {
+func Lock(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, Unusable(dir, err)
 	}
@@ -43,7 +44,7 @@ func Lock(dir string) (*os.File, error) {
 	for end := time.Now().Add(lockWait); ; time.Sleep(50 * time.Millisecond) {
 		held, err := lockFile(f)
 		if err == nil && held {
-			return f, nil
+			return heldLock{f}, nil
 		}
 		if err != nil || time.Now().After(end) {
 			f.Close()
@@ -54,6 +55,11 @@ func Lock(dir string) (*os.File, error) {
 		}
 	}
 }
+
+type heldLock struct{ file *os.File }
+
+// Close unlocks first. Closing alone would leave the lock with any child process that is between its fork and its exec.
+func (l heldLock) Close() error { return errors.Join(unlockFile(l.file), l.file.Close()) }
 
 // Unusable says what to do about a folder that cannot be written to.
 func Unusable(dir string, err error) error {

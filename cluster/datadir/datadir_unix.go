@@ -30,6 +30,8 @@ func lockFile(f *os.File) (held bool, err error) {
 	return err == nil, err
 }
 
+func unlockFile(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+
 // SyncDir makes the names in a folder survive a crash of the machine.
 func SyncDir(path string) error {
 	d, err := os.Open(path)

@@ -30,5 +30,9 @@ func lockFile(f *os.File) (held bool, err error) {
 	return err == nil, err
 }
 
+func unlockFile(f *os.File) error {
+	return windows.UnlockFileEx(windows.Handle(f.Fd()), 0, 1, 0, new(windows.Overlapped))
+}
+
 // SyncDir does nothing: Windows cannot flush a folder, and NTFS journals the names itself.
 func SyncDir(string) error { return nil }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
-	"os"
 	"sync"
 	"sync/atomic"
 
@@ -23,7 +23,7 @@ import (
 type Node struct {
 	cfg     Config
 	log     hclog.Logger
-	lock    *os.File // of DataDir
+	lock    io.Closer // of DataDir
 	kv      kv
 	record  *record
 	replica *replica

@@ -3,6 +3,7 @@ package folder
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -20,7 +21,7 @@ import (
 type disk struct {
 	dir  string
 	log  hclog.Logger
-	lock *os.File
+	lock io.Closer
 	bolt *raftboltdb.BoltStore
 }
 
