@@ -102,9 +102,10 @@ type node struct {
 
 	stopAlarms *stopAlarms
 
-	mu   sync.Mutex // guards what follows
-	feed *feed      // of the last term here, or the present one; nil before
-	file localFile
+	mu         sync.Mutex // guards what follows
+	feed       *feed      // of the last term here, or the present one; nil before
+	file       localFile
+	fileAdvice fileAdvice
 }
 
 func newNode(opts Options) *node {

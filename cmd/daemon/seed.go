@@ -69,7 +69,7 @@ func (n *node) compareFile(c state.ConfigVersion) {
 		return
 	}
 	n.changes().Info("the local settings file differs from the cluster's settings, which are in use",
-		"file", n.opts.ClusterFile, "version", c.Version, "hint", aboutFile(n.opts.ClusterFile, c.Text))
+		"file", n.opts.ClusterFile, "version", c.Version, "hint", n.aboutFile(c.Text))
 }
 
 // warnOf logs what `scomconnector check` warns of.
@@ -79,8 +79,23 @@ func (n *node) warnOf(all settings.Warnings) {
 	}
 }
 
-// aboutFile is what to do about a file that differs.
-func aboutFile(file string, inUse []byte) string {
+// aboutFile is what to do about a file that differs. Every status asks, so the settings are parsed only when they have changed.
+func (n *node) aboutFile(inUse []byte) string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !bytes.Equal(n.fileAdvice.inUse, inUse) {
+		n.fileAdvice = fileAdvice{inUse, adviseOnFile(n.opts.ClusterFile, inUse)}
+	}
+	return n.fileAdvice.text
+}
+
+// fileAdvice is the result of adviseOnFile for these settings.
+type fileAdvice struct {
+	inUse []byte
+	text  string
+}
+
+func adviseOnFile(file string, inUse []byte) string {
 	text := fmt.Sprintf("`scomconnector config diff %s` shows where, `config apply` puts the file into use, and undoes what was changed since; or take the settings in use over: "+
 		"`scomconnector config show > FILE`, and put FILE in its place", file)
 	if !bytes.Equal(settings.Masked(inUse), inUse) {

@@ -36,7 +36,7 @@ func (n *node) snapshot() health.Snapshot {
 	if config := view.State.Config(); config.Version > 0 {
 		in.Settings, _ = n.settings.of(config.Version) // if they cannot be read, Trouble says so
 		if n.differs(config) {
-			in.Differs = aboutFile(n.opts.ClusterFile, config.Text)
+			in.Differs = n.aboutFile(config.Text)
 		}
 	}
 	if in.Settings != nil && !view.Leading && n.opts.Node.Role != cluster.Witness {
