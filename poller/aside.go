@@ -23,7 +23,7 @@ type refused struct {
 	since  time.Time
 	why    alert.Refusal
 	taken  uint64    // alerts that LAMs had accepted by then
-	fresh  bool      // the first one was not refused itself: it waited behind one that is gone
+	fresh  bool      // the first one was not refused itself: it waited behind one that is gone, or met an outage
 	tries  int       // posts of the first one alone
 	proofs int       // how often it was refused alone after the same LAM had taken others
 	next   time.Time // no try before
@@ -75,6 +75,19 @@ func (a *aside) drop(x *refused) {
 	}
 	delete(a.byID, x.id)
 	a.list = slices.DeleteFunc(a.list, func(y *refused) bool { return y == x })
+}
+
+// acquit takes the blame from the events that were refused like x and no later, now that x was accepted: that was an outage. Otherwise
+// they would all be parked if it came back.
+func (a *aside) acquit(x *refused) {
+	if x.fresh || !x.why.Unproven {
+		return
+	}
+	for _, y := range a.list {
+		if y.why.Unproven && y.why.Status == x.why.Status && y.taken <= x.taken {
+			y.fresh, y.proofs = true, 0
+		}
+	}
 }
 
 // behind removes events that must wait behind a refused version of the same alert, and returns the

@@ -150,6 +150,8 @@ func (s *sender) retry(ctx context.Context, xs []*refused) (gone bool, err error
 			} else if !parked {
 				continue
 			}
+		} else if s.taken > s.had {
+			s.aside.acquit(x)
 		}
 		s.aside.drop(x)
 	}
@@ -161,6 +163,16 @@ func (s *sender) retry(ctx context.Context, xs []*refused) (gone bool, err error
 		return true, nil
 	}
 	return away == nil || !away.RateLimited, s.waitWithAlerts(ctx, away)
+}
+
+// distrust404 is how long after a 404 to an open alert the same answer does not show that a close is needless. The address may be
+// wrong now and then, as behind a load balancer with one bad server, so such a close is parked.
+const distrust404 = time.Hour
+
+// deniesAnOpening reports whether d has a 404 to an event that is no close. A 404 to a close is always an unproven refusal.
+func deniesAnOpening(d alert.Delivery) bool {
+	return d.Err != nil && d.Err.Status == http.StatusNotFound ||
+		slices.ContainsFunc(d.Refusals, func(r alert.Refusal) bool { return r.Status == http.StatusNotFound && !r.Unproven })
 }
 
 // blame decides about an event that was refused again, and reports whether it was parked or is not needed. proven:
@@ -178,7 +190,7 @@ func (s *sender) blame(ctx context.Context, x *refused, why alert.Refusal, prove
 	if x.proofs < proofsWanted(why) {
 		return false, nil
 	}
-	if e := &x.events[0]; e.Doubtful && why.Status == http.StatusNotFound {
+	if e := &x.events[0]; e.Doubtful && why.Status == http.StatusNotFound && x.since.Sub(s.false404) > distrust404 {
 		s.quiet = append(s.quiet, e.Version)
 		s.unneeded(e, s.clock.now(), alert.MillisOf(time.Now()))
 		return true, nil

@@ -47,6 +47,7 @@ type sender struct {
 	brief       string    // why the destination takes nothing, and which LAM was asked last
 	asked       string
 	awaySince   time.Time // with its monotonic reading, so that a wall clock set back delays no alarm
+	false404    time.Time // when the destination last answered 404 to an event that is no close
 	fails       int       // posts in a row that no LAM took
 	fault       string
 	commitFails bool // the last commit did
@@ -190,6 +191,9 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 	trying, done := s.trying(ctx)
 	d := s.p.sink.Publish(trying, events)
 	done()
+	if deniesAnOpening(d) {
+		s.false404 = time.Now()
+	}
 	taken := slices.Contains(d.Verdicts, alert.Accepted)
 	if taken || slices.ContainsFunc(d.Refusals, func(r alert.Refusal) bool { return !r.Unproven }) {
 		// A LAM has answered, even if it refused. This comes first: the batch that ends an outage is

@@ -46,6 +46,7 @@ type tickets struct {
 	bad      map[string]int // the status for a request with this key
 	gap      time.Duration  // between two requests, or the answer is 429
 	cut      bool           // the next accepted request gets no answer
+	relapse  int            // after so many more accepted requests, status becomes 404
 	last     time.Time
 	requests int
 	tests    int
@@ -88,6 +89,9 @@ func (h *tickets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if h.open[e.Key] = true; e.Close {
 			delete(h.open, e.Key)
 		}
+	}
+	if h.relapse--; h.relapse == 0 {
+		h.status = http.StatusNotFound
 	}
 	if h.cut {
 		h.cut = false
@@ -210,6 +214,56 @@ func TestAWebhooksOutageParksNothing(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAnOutageThatComesBackParksNothing(t *testing.T) {
+	withTickets(t, "", func(r *rig, h *tickets) {
+		h.status = http.StatusNotFound
+		r.setRange(0, 8, 0)
+		r.begin()
+		r.pass(2 * time.Minute) // each alert is refused alone
+		h.with(func() { h.status, h.relapse = 0, 1 })
+		r.pass(time.Minute)
+		h.with(func() { h.status = 0 })
+		r.pass(time.Minute)
+		h.settled(r, 8, 0)
+	})
+}
+
+func TestAnOutageThatComesBackLosesNoClose(t *testing.T) {
+	withTickets(t, "", func(r *rig, h *tickets) {
+		r.sink = doubtful{r.sink}
+		r.scom.set(0, 0, 0)
+		r.begin()
+		r.pass(time.Minute)
+		h.with(func() { h.status = http.StatusNotFound })
+		r.scom.set(0, alert.StateClosed, 0)
+		r.scom.set(1, 0, 0)
+		r.pass(5 * time.Second)
+		h.with(func() { h.status, h.relapse = 0, 1 })
+		r.scom.set(2, 0, 0)
+		r.pass(time.Minute)
+		h.with(func() { h.status = 0 })
+		r.pass(time.Minute)
+		r.state.get(func(s *fakeState) {
+			for _, p := range s.parked {
+				if p.Version.ID == id(0) {
+					return
+				}
+			}
+			r.t.Error("the close is not parked")
+		})
+	})
+}
+
+// doubtful makes a possible repeat of every close, as a restart does.
+type doubtful struct{ Sink }
+
+func (d doubtful) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
+	for i := range batch {
+		batch[i].Doubtful = batch[i].State == alert.StateClosed
+	}
+	return d.Sink.Publish(ctx, batch)
 }
 
 func TestAWebhooksOutageEndsWhenOnlyAnOwnEventHadFailed(t *testing.T) {

@@ -50,7 +50,7 @@ func (s *site) differences(c config, parked []v1.ParkedPayload) (all []differenc
 			default:
 				continue
 			}
-			if !diff.shownIn(parked) && !diff.suppressed() && !diff.lostWithData() {
+			if !diff.shownIn(parked) && !diff.suppressed() && !diff.lostWithData() && !diff.denied() {
 				all = append(all, diff)
 			}
 		}

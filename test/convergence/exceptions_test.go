@@ -16,6 +16,7 @@ var exceptions = []string{
 	"What the settings suppress or an operator confirmed", // difference.suppressed
 	"Close requests whose every copy was destroyed",       // request.destroyed
 	"After a loss of data, closes that cannot be found",   // difference.lostWithData
+	"Closes that a webhook wrongly denies",                // difference.denied
 	"Changes while two nodes lead",                        // site.isolate
 }
 
@@ -82,9 +83,9 @@ func (c config) withholdsEcho(d destination, v scomtest.Alert) bool {
 }
 
 // lostWithData reports whether the connector cannot know that the close is needed: the alert was last sent before a loss of data, and SCOM
-// no longer shows it, it would not pass the Filter as a new alert, or the webhook has denied having it.
+// no longer shows it, or it would not pass the Filter as a new alert.
 func (d difference) lostWithData() bool {
-	if !d.alert.closed() || d.received[len(d.received)-1].at.After(d.dataLost) {
+	if !d.alert.closed() || !d.sentBeforeLoss() {
 		return false
 	}
 	i := slices.IndexFunc(d.destinations, func(o destination) bool { return o.receiver == d.destination.receiver })
@@ -92,11 +93,22 @@ func (d difference) lostWithData() bool {
 	fresh.ResolutionState, fresh.Owner, fresh.TicketID, fresh.InMaintenance = 0, "", "", false
 	unrepeated := fresh
 	unrepeated.RepeatCount = 0
-	denied := false
-	d.destination.change(func() {
-		denied = !d.destination.moogsoft && d.destination.lastNotFound.After(d.dataLost.Add(-takeoverTime))
-	})
-	return d.alert.groomed || denied || slices.ContainsFunc(d.versions, func(c config) bool {
+	return d.alert.groomed || slices.ContainsFunc(d.versions, func(c config) bool {
 		return !c.destinations[i].selects(fresh) && !c.destinations[i].selects(unrepeated)
 	})
+}
+
+func (d difference) sentBeforeLoss() bool { return !d.received[len(d.received)-1].at.After(d.dataLost) }
+
+// denied reports whether a webhook has given wrong 404s that nobody could tell from right ones: to the close of an alert that was lost
+// with the data, or to the same close in two outages.
+func (d difference) denied() (denied bool) {
+	if !d.alert.closed() || d.destination.moogsoft {
+		return false
+	}
+	r := d.destination.receiver
+	r.change(func() {
+		denied = d.sentBeforeLoss() && r.lastNotFound.After(d.dataLost.Add(-takeoverTime)) || len(r.denials[d.destination.key(d.alert)]) > 1
+	})
+	return denied
 }

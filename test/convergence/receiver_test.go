@@ -3,6 +3,7 @@ package convergence
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -50,6 +51,8 @@ type receiver struct {
 	firewall     bool
 	nextSlot     time.Time // of the rate limit
 	lastNotFound time.Time
+	accepted     int                // requests
+	denials      map[string][]int   // by key: accepted, at each wrong 404 to its close. Only different values are kept
 	names        map[string]string  // of SCOM's alerts, by key
 	stored       map[string][]event // by key, in order of arrival
 	open         map[string]bool    // by key
@@ -58,7 +61,7 @@ type receiver struct {
 func (s *site) newReceiver(host string, d *dialect) *receiver {
 	r := &receiver{
 		dialect: d, host: host, journal: &s.journal, fault: healthy, firewall: s.oneIn(2),
-		names: map[string]string{}, stored: map[string][]event{}, open: map[string]bool{},
+		denials: map[string][]int{}, names: map[string]string{}, stored: map[string][]event{}, open: map[string]bool{},
 	}
 	r.server = &http.Server{Handler: r}
 	go r.server.Serve(s.listen(host + ":80"))
@@ -99,7 +102,7 @@ func (r *receiver) answer(method string, body []byte) (status int, answer string
 	case unavailable, down:
 		return http.StatusServiceUnavailable, ""
 	case notFound:
-		r.lastNotFound = time.Now()
+		r.noteDenial(body)
 		return http.StatusNotFound, "404 page not found"
 	case webPage:
 		return http.StatusOK, "<html><head><title>Maintenance</title></head><body>We will be back soon.</body></html>"
@@ -131,7 +134,23 @@ func (r *receiver) answer(method string, body []byte) (status int, answer string
 	for _, e := range events {
 		r.store(e)
 	}
+	r.accepted++
 	return r.status, r.receipt
+}
+
+// noteDenial keeps what the connector can learn from a wrong 404. One to an open alert shows that earlier ones may be wrong, too.
+func (r *receiver) noteDenial(body []byte) {
+	r.lastNotFound = time.Now()
+	events, err := r.decode(body)
+	if err != nil || len(events) != 1 {
+		return
+	}
+	switch e := events[0]; {
+	case e.closes:
+		r.denials[e.key] = slices.Compact(append(r.denials[e.key], r.accepted))
+	case r.names[e.key] != "":
+		maps.DeleteFunc(r.denials, func(_ string, outages []int) bool { return len(outages) < 2 })
+	}
 }
 
 func (r *receiver) store(e event) {
