@@ -21,7 +21,7 @@ func (r *reader) quiet(a *alert.Alert, old alert.Version, known bool) alert.Fate
 		return 0
 	case r.repeats.only(a, old):
 		return alert.FateRepeat
-	case r.p.echo(a, old):
+	case (a.Closed() || isOpen(old)) && r.p.echo(a, old): // a request may reopen an alert whose close was sent
 		return alert.FateEcho
 	}
 	return 0

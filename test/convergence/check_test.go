@@ -234,7 +234,7 @@ func (s *site) checkOtherKeys() {
 func (s *site) mustBeCleared(d destination, key string) bool {
 	removed := slices.ContainsFunc(s.versions, func(c config) bool { return len(c.active()) < len(c.destinations) })
 	denied := false
-	d.change(func() { denied = !d.lastNotFound.IsZero() })
+	d.change(func() { denied = d.deniedCloses[key] })
 	return strings.Contains(key, "-outage") && s.dataLost.IsZero() && !removed && !denied
 }
 

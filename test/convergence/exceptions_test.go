@@ -62,11 +62,11 @@ func (d difference) suppressed() bool {
 			return true // Moogsoft is taken to have asked for this close, whatever follows it
 		}
 		// Changes that undo each other between two polls look like a repeat.
-		withheld = echo || !d.repeats && !last.closes && slices.ContainsFunc(versions[:i], func(before scomtest.Alert) bool {
+		withheld = echo || !d.repeats && slices.ContainsFunc(versions[:i], func(before scomtest.Alert) bool {
 			return !before.LastModified.Before(last.modified) && alike(before, v) && (withheld || before.LastModified.Equal(last.modified))
 		})
 	}
-	return withheld
+	return withheld && !last.closes
 }
 
 func alike(a, b scomtest.Alert) bool {
@@ -106,9 +106,7 @@ func (d difference) denied() (denied bool) {
 	if !d.alert.closed() || d.destination.moogsoft {
 		return false
 	}
-	r := d.destination.receiver
-	r.change(func() {
-		denied = d.sentBeforeLoss() && r.lastNotFound.After(d.dataLost.Add(-takeoverTime)) || len(r.denials[d.destination.key(d.alert)]) > 1
-	})
+	r, key := d.destination.receiver, d.destination.key(d.alert)
+	r.change(func() { denied = r.deniedCloses[key] && d.sentBeforeLoss() || len(r.denials[key]) > 1 })
 	return denied
 }

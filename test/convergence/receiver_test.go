@@ -49,8 +49,8 @@ type receiver struct {
 	mu           sync.Mutex // guards all below
 	fault        fault
 	firewall     bool
-	nextSlot     time.Time // of the rate limit
-	lastNotFound time.Time
+	nextSlot     time.Time          // of the rate limit
+	deniedCloses map[string]bool    // by key: its close got a wrong 404
 	accepted     int                // requests
 	denials      map[string][]int   // by key: accepted, at each wrong 404 to its close. Only different values are kept
 	names        map[string]string  // of SCOM's alerts, by key
@@ -61,7 +61,8 @@ type receiver struct {
 func (s *site) newReceiver(host string, d *dialect) *receiver {
 	r := &receiver{
 		dialect: d, host: host, journal: &s.journal, fault: healthy, firewall: s.oneIn(2),
-		denials: map[string][]int{}, names: map[string]string{}, stored: map[string][]event{}, open: map[string]bool{},
+		deniedCloses: map[string]bool{}, denials: map[string][]int{},
+		names: map[string]string{}, stored: map[string][]event{}, open: map[string]bool{},
 	}
 	r.server = &http.Server{Handler: r}
 	go r.server.Serve(s.listen(host + ":80"))
@@ -140,13 +141,13 @@ func (r *receiver) answer(method string, body []byte) (status int, answer string
 
 // noteDenial keeps what the connector can learn from a wrong 404. One to an open alert shows that earlier ones may be wrong, too.
 func (r *receiver) noteDenial(body []byte) {
-	r.lastNotFound = time.Now()
 	events, err := r.decode(body)
 	if err != nil || len(events) != 1 {
 		return
 	}
 	switch e := events[0]; {
 	case e.closes:
+		r.deniedCloses[e.key] = true
 		r.denials[e.key] = slices.Compact(append(r.denials[e.key], r.accepted))
 	case r.names[e.key] != "":
 		maps.DeleteFunc(r.denials, func(_ string, outages []int) bool { return len(outages) < 2 })

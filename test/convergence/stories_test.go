@@ -256,3 +256,13 @@ func TestWhoGetsTheEchoOfARequest(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEchoThatReopensAnAlertIsSent(t *testing.T) {
+	story(t, []*dialect{lam}, func(s *site, to []destination) {
+		a := s.delivered()
+		s.do(setState(scomtest.Closed), a)
+		s.post(a, "Acknowledged")
+		s.pass(moment)
+		s.expect(to[0], a, "open close open")
+	})
+}
