@@ -114,7 +114,7 @@ type process struct {
 
 type plantOptions struct {
 	nodes int
-	node  string // further keys of each node.json; Timing is fast without them
+	node  string // further keys of each node.json; without them Timing is fast for one node, and relaxed for several
 	scom  scomtest.Options
 	lam   publishertest.Options
 	front func(http.Handler) http.Handler // between the node and the LAM
@@ -166,8 +166,12 @@ func listen(t testing.TB) net.Listener {
 func (p *plant) write(places []place, scom, lam string) {
 	p.t.Helper()
 	roles := []string{"Primary", "Secondary", "Witness"}
-	if p.node == "" {
+	switch {
+	case p.node != "":
+	case len(places) == 1:
 		p.node = `"Timing": "fast",`
+	default: // a busy machine can stall a leader for longer than a shorter lease
+		p.node = `"Timing": "relaxed",`
 	}
 	var members []string
 	for i, at := range places {

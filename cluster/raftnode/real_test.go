@@ -29,10 +29,9 @@ import (
 
 // real runs nodes on real files and loopback TCP.
 type real struct {
-	shape  clustertest.Shape
-	dir    string
-	tls    func(nodeID string) peer.TLS
-	timing string
+	shape clustertest.Shape
+	dir   string
+	tls   func(nodeID string) peer.TLS
 }
 
 func newReal(t testing.TB, shape clustertest.Shape, tls func(string) peer.TLS) *real {
@@ -41,16 +40,13 @@ func newReal(t testing.TB, shape clustertest.Shape, tls func(string) peer.TLS) *
 	for i := range shape {
 		shape[i].ClusterAddress = freeport.Take(t)
 	}
-	r := &real{shape: shape, dir: t.TempDir(), tls: tls, timing: "fast"}
-	if len(shape) == 2 { // for which a pair has no time
-		r.timing = "lan"
-	}
-	return r
+	return &real{shape: shape, dir: t.TempDir(), tls: tls}
 }
 
 func (r *real) config(nodeID string) raftnode.Config {
 	i := slices.IndexFunc(r.shape, func(m cluster.Member) bool { return m.NodeID == nodeID })
-	c := raftnode.Config{NodeID: nodeID, Role: r.shape[i].Role, Members: r.shape, DataDir: filepath.Join(r.dir, nodeID), Version: "test", Timing: r.timing, Serve: clustertest.Answers(nodeID)}
+	// A busy machine can stall a leader for longer than the leases of the other timings. The tests in simulated time cover those.
+	c := raftnode.Config{NodeID: nodeID, Role: r.shape[i].Role, Members: r.shape, DataDir: filepath.Join(r.dir, nodeID), Version: "test", Timing: "relaxed", Serve: clustertest.Answers(nodeID)}
 	if r.tls != nil {
 		c.TLS = r.tls(nodeID)
 	}
