@@ -81,7 +81,7 @@ func (p *plant) followed(url string) {
 // Behind HAProxy people meet the leader, also after it has changed; a close request is taken at any moment.
 func TestHAProxyFollowsTheLeader(t *testing.T) {
 	realTime.enter(t)
-	p := newPlant(t, plantOptions{nodes: 3, node: `"Timing": "lan",`, more: haste})
+	p := newPlant(t, plantOptions{nodes: 3, node: `"Timing": "relaxed",`, more: haste})
 	var log logbuf.Buffer
 	url := haproxy(t, p, &log)
 	for _, pr := range p.procs {

@@ -202,7 +202,7 @@ func (p page) runnable() []string {
 // is paged must be the first to type them.
 func TestTheManualsCommandsWork(t *testing.T) {
 	realTime.enter(t)
-	p := newPlant(t, plantOptions{nodes: 2, node: `"Timing": "lan",`})
+	p := newPlant(t, plantOptions{nodes: 2, node: `"Timing": "relaxed",`})
 	for i, name := range []string{"primary", "secondary"} { // as init names them
 		for _, pr := range p.procs {
 			file := filepath.Join(pr.dir, "node.json")

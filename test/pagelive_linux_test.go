@@ -42,7 +42,7 @@ func (b *browser) spoken() map[string][]string {
 
 // operated is three nodes that take an operator token.
 func operated(t *testing.T) *plant {
-	p := newPlant(t, plantOptions{nodes: 3, node: `"Timing": "lan", "Auth": {"OperatorTokenFile": "operator.token"},`, more: `"MinPollCycleTime": 0.5, "Failback": "manual",`})
+	p := newPlant(t, plantOptions{nodes: 3, node: `"Timing": "relaxed", "Auth": {"OperatorTokenFile": "operator.token"},`, more: `"MinPollCycleTime": 0.5, "Failback": "manual",`})
 	for _, n := range p.procs {
 		p.put(filepath.Join(n.dir, "operator.token"), "s3cret\n")
 		p.edit(filepath.Join(n.dir, "SCOMConnectorConfig.json"), `"ScomAddressHost": "sim"`, `"ScomAddressHost": "scom1"`, `{"MoogUrl"`, `{"MoogAddressDisplay": "lam1", "MoogUrl"`)

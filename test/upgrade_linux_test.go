@@ -68,7 +68,7 @@ func rollingUpgrade(t *testing.T, older string) {
 	newer := built(t, "v2.0.0")
 	for shape, nodes := range map[string]int{"pair": 2, "pair with a witness": 3} {
 		t.Run(shape, func(t *testing.T) {
-			p := newPlant(t, plantOptions{nodes: nodes, node: `"Timing": "lan",`, more: haste + `"SendOwnChanges": true,`})
+			p := newPlant(t, plantOptions{nodes: nodes, node: `"Timing": "relaxed",`, more: haste + `"SendOwnChanges": true,`})
 			for _, pr := range p.procs {
 				pr.runs = older
 			}

@@ -39,7 +39,7 @@ type realRig struct {
 
 func newRealRig(t testing.TB, shape clustertest.Shape, e *etcdrig.Etcd, prefix string) *realRig {
 	t.Helper()
-	r := &realRig{t: t, etcd: e, shape: slices.Clone(shape), dir: t.TempDir(), prefix: prefix, ttl: 3 * time.Second, proxies: map[string][]*etcdrig.Proxy{}, log: hclog.NewNullLogger()}
+	r := &realRig{t: t, etcd: e, shape: slices.Clone(shape), dir: memoryDir(t), prefix: prefix, ttl: 3 * time.Second, proxies: map[string][]*etcdrig.Proxy{}, log: hclog.NewNullLogger()}
 	if testing.Verbose() {
 		r.log = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: testWriter{t}})
 	}

@@ -87,7 +87,7 @@ func newRig(t testing.TB, shape clustertest.Shape) *rig {
 	return r
 }
 
-// memoryDir is a folder that a test in a bubble does not wait for: each node writes who it is, synced, at each start, stop and term.
+// memoryDir is a folder that a test does not wait for: each node writes who it is, synced, at each start, stop and term.
 func memoryDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "etcdnode")

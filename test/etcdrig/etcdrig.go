@@ -69,6 +69,10 @@ func StartTLS(t testing.TB, a *Authority) *Etcd {
 func (e *Etcd) start(n int, scheme string, more []string) *Etcd {
 	t := e.t
 	t.Helper()
+	if _, benchmark := t.(*testing.B); !benchmark {
+		// Other tests can stall the disk for longer than a lease. A killed process loses nothing by this.
+		more = append([]string{"--unsafe-no-fsync"}, more...)
+	}
 	var all []string
 	for i := range n {
 		m := &Member{etcd: e, name: fmt.Sprint("m", i), URL: scheme + freeport.Take(t), peer: "http://" + freeport.Take(t), info: "http://" + freeport.Take(t)}
