@@ -55,22 +55,22 @@ func TestALongRecordIsSearchedWithinLimits(t *testing.T) {
 	}
 	partial := ""
 	await(t, "a search that is held up says how far it came", time.Minute, func() bool {
-		two := make(chan answer, 2)
-		for range cap(two) {
-			go func() { two <- search() }()
+		three := make(chan answer, 3)
+		for range cap(three) {
+			go func() { three <- search() }()
 		}
-		third := search()
-		busy := third.code == http.StatusTooManyRequests
-		if busy { // so the other two are under way
-			if !strings.Contains(third.text, "two searches are under way") || !strings.Contains(third.text, "try again in a few seconds") {
-				t.Errorf("the third search: %s", third.text)
-			}
-			n.freeze()
-			<-time.After(2 * time.Second)
-			n.thaw()
-		}
-		for range cap(two) {
-			if a := <-two; strings.Contains(a.text, "Looked back to ") {
+		busy := false
+		for range cap(three) { // any of them may arrive last
+			switch a := <-three; {
+			case a.code == http.StatusTooManyRequests: // so the other two are under way
+				if !strings.Contains(a.text, "two searches are under way") || !strings.Contains(a.text, "try again in a few seconds") {
+					t.Errorf("the third search: %s", a.text)
+				}
+				busy = true
+				n.freeze()
+				<-time.After(2 * time.Second)
+				n.thaw()
+			case strings.Contains(a.text, "Looked back to "):
 				partial = a.text
 			}
 		}
