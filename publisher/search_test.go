@@ -53,7 +53,8 @@ func TestNoAnswerToOneEventStopsTheOthers(t *testing.T) {
 							t.Errorf("got %+v", r)
 						}
 					}
-					if c := l.Counts(); c.Requests > 60 || c.Duplicates > 0 {
+					// Halving takes up to two requests for each event. Random samples may try each bad one alone first, with its retries.
+					if c := l.Counts(); c.Requests > 2*20+4*len(bad) || c.Duplicates > 0 {
 						t.Errorf("with %v bad: %d requests, %d duplicates", bad, c.Requests, c.Duplicates)
 					}
 				}

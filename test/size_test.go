@@ -17,7 +17,7 @@ func TestNoGoFileIsLong(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (d.Name() == "testdata" || d.Name() == ".git"):
+		case d.IsDir() && (d.Name() == "testdata" || d.Name() == ".git" || d.Name() == "vendor"):
 			return filepath.SkipDir
 		case !strings.HasSuffix(path, ".go"):
 			return nil
