@@ -92,7 +92,6 @@ func TestAnOutageThatOnlyAnOwnEventHasShownEnds(t *testing.T) {
 		raised.Store(true)
 		r.alarms = func() []Alarm { return []Alarm{{Kind: "odd", Raised: raised.Load(), Text: "x"}} }
 		r.lam.away = true
-		r.pollBetweenTicks()
 		r.begin()
 		r.pass(5 * time.Second)
 		if r.p.Status().LAMAwaySince.IsZero() {

@@ -148,10 +148,3 @@ func bubble(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	synctest.Test(t, f)
 }
-
-// pollBetweenTicks keeps polls from falling on the instant of every tick, as they do only in simulated time. In an outage the sender
-// skips a tick for a poll's work.
-func (r *rig) pollBetweenTicks() {
-	r.cfg.MinCycle = 1137 * time.Millisecond
-	r.cfg.Cycle = r.cfg.MinCycle
-}

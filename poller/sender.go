@@ -93,8 +93,7 @@ func (s *sender) run(ctx context.Context) error {
 			s.probing = probing{on: true}
 			err = s.onTick(ctx)
 		case <-tick.C:
-			// While the destination is away a tick lasts until the next one is due. What was read must not wait for several.
-			if s.fails == 0 || len(next) == 0 {
+			if err = s.deliverWaiting(ctx); err == nil {
 				err = s.onTick(ctx)
 			}
 		}
@@ -104,6 +103,23 @@ func (s *sender) run(ctx context.Context) error {
 		s.showDeadlines()
 		s.endRateLimit()
 	}
+}
+
+// deliverWaiting delivers the work that waits now, if the destination is away: a tick then lasts until the next one is due, and what
+// was read must not wait for several. Later work waits for the tick, so that neither starves the other.
+func (s *sender) deliverWaiting(ctx context.Context) error {
+	for range len(s.queue.work) {
+		if s.fails == 0 || s.aside.full() {
+			break
+		}
+		if err := s.deliver(ctx, <-s.queue.work); err != nil {
+			return err
+		}
+		if s.ended(ctx) {
+			return retry.ErrEnded
+		}
+	}
+	return nil
 }
 
 func (s *sender) ended(ctx context.Context) bool {

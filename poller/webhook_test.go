@@ -268,7 +268,6 @@ func (d doubtful) Publish(ctx context.Context, batch []alert.Event) alert.Delive
 
 func TestAWebhooksOutageEndsWhenOnlyAnOwnEventHadFailed(t *testing.T) {
 	withTickets(t, "", func(r *rig, h *tickets) {
-		r.pollBetweenTicks()
 		var over atomic.Bool
 		r.alarms = func() []Alarm { return []Alarm{{Kind: "odd", Raised: !over.Load()}} }
 		h.status = http.StatusServiceUnavailable
