@@ -191,13 +191,13 @@ func (c *Cluster) TakeOver(ctx context.Context, nodeID, by string, force bool) e
 // lives. A token has one owner all the same, and no node leads twice at once.
 func (c *Cluster) AllowOverlap(may bool) { c.watch.allow(may) }
 
-// Leader waits until one of the running nodes leads, other than those excepted, and names it.
+// Leader waits until one of the running nodes leads, other than those excepted, and names it. Its term is in Leads then.
 func (c *Cluster) Leader(within time.Duration, except ...string) string {
 	c.t.Helper()
 	var leader string
 	c.Eventually(within, fmt.Sprintf("a leader other than %v", except), func() bool {
 		leader = c.leading(except...)
-		return leader != ""
+		return leader != "" && c.watch.began(leader, c.nodes[leader].View().Token)
 	})
 	return leader
 }

@@ -65,7 +65,6 @@ func Conformance(t *testing.T, s Suite) {
 				cl.Start()
 				cl.Leader(s.Patience)
 				cl.Voters(len(s.Shape), s.Patience)
-				cl.Eventually(s.Patience, "lead has been called", func() bool { return len(cl.Leads()) > 0 })
 				c.test(t, s, cl)
 			}
 			if s.Bubble {
@@ -270,7 +269,6 @@ func leadsAgain(t *testing.T, s Suite, c *Cluster) {
 	c.Crash(leader)
 	c.Start()
 	c.Leader(s.Patience)
-	c.Eventually(s.Patience, "its lead has been called", func() bool { return len(c.Leads()) > 1 })
 	leads := c.Leads()
 	first, last := leads[0], leads[len(leads)-1]
 	if (len(c.shape) == 1 || len(c.shape) == 2 && !s.Arbiter) && last.Node != leader || last.Token.Compare(first.Token) <= 0 {
@@ -356,7 +354,7 @@ func tooLarge(t *testing.T, s Suite, c *Cluster) {
 }
 
 func stopHandsOver(t *testing.T, s Suite, c *Cluster) {
-	leader, before := c.Leader(s.Patience), len(c.Leads())
+	leader := c.Leader(s.Patience)
 	if err := c.Stop(leader); err != nil {
 		t.Errorf("Run after its context ended: got %v, want nil", err)
 	}
@@ -364,7 +362,6 @@ func stopHandsOver(t *testing.T, s Suite, c *Cluster) {
 	if len(c.shape) > 1 {
 		next := c.Leader(s.Patience)
 		c.must(s.Patience, 0, next)
-		c.Eventually(s.Patience, "its lead has been called", func() bool { return len(c.Leads()) > before })
 		leads := c.Leads()
 		if took := leads[len(leads)-1].Began.Sub(leads[len(leads)-2].Ended); s.Bubble && took > 100*time.Millisecond {
 			t.Errorf("%s began %v after %s ended, %v after it was gone", next, took, leader, time.Since(stopped))

@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -80,6 +81,13 @@ func (w *watch) lead(ctx context.Context, nodeID string, term cluster.Term) erro
 		w.end(l)
 	}
 	return nil
+}
+
+// began reports whether lead was called in that term. A node shows that it leads a moment earlier.
+func (w *watch) began(nodeID string, token state.Token) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.leads, func(l *Lead) bool { return l.Node == nodeID && l.Token == token })
 }
 
 // ordered holds the new lead's token against all before it. w.mu is held.

@@ -122,8 +122,7 @@ func TestStrangersAndImpostorsAreRefused(t *testing.T) {
 // tried: both have seen the other's port, and nothing came of it, for as long as joining takes.
 func (r *real) tried(t *testing.T, c *clustertest.Cluster) bool {
 	t.Helper()
-	leads := c.Leads() // none yet, if the one that began has not been noted
-	return len(leads) > 0 && time.Since(leads[0].Began) > 2*time.Second
+	return time.Since(c.Leads()[0].Began) > 2*time.Second
 }
 
 func pick(first bool, a, b *authority) *authority {
