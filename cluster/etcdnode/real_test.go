@@ -15,6 +15,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/freeport"
+	"scomconnector/test/logbuf"
 )
 
 // needEtcd skips the test unless real components are to be used.
@@ -39,10 +40,15 @@ type realRig struct {
 
 func newRealRig(t testing.TB, shape clustertest.Shape, e *etcdrig.Etcd, prefix string) *realRig {
 	t.Helper()
-	r := &realRig{t: t, etcd: e, shape: slices.Clone(shape), dir: memoryDir(t), prefix: prefix, ttl: 3 * time.Second, proxies: map[string][]*etcdrig.Proxy{}, log: hclog.NewNullLogger()}
-	if testing.Verbose() {
-		r.log = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: testWriter{t}})
-	}
+	r := &realRig{t: t, etcd: e, shape: slices.Clone(shape), dir: memoryDir(t), prefix: prefix, ttl: 3 * time.Second, proxies: map[string][]*etcdrig.Proxy{}}
+	// A failure in real time cannot be replayed, so it must show why terms ended.
+	var logged logbuf.Buffer
+	r.log = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: &logged})
+	t.Cleanup(func() {
+		if t.Failed() || testing.Verbose() {
+			t.Logf("the nodes' log:\n%s", logged.String())
+		}
+	})
 	for i := range r.shape {
 		r.shape[i].ClusterAddress = freeport.Take(t)
 		for _, u := range e.URLs() {

@@ -3,6 +3,8 @@
 package etcdnode
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,7 +16,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
+	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
 	"scomconnector/test/etcdrig"
 )
@@ -27,6 +31,8 @@ type world struct {
 	etcd *etcdrig.Etcd
 	cl   *clientv3.Client
 	sent int
+	// unknown: a proposal had an unknown outcome. A second one fails the test, so that terms that keep ending are noticed.
+	unknown bool
 }
 
 // overEtcd runs f once the Primary leads and ten entries are committed. In the end all that was committed is on both nodes.
@@ -61,12 +67,38 @@ func (w *world) whole() {
 		}
 		return w.Node("primary").View().Leading
 	})
+	w.Leader(time.Minute)
 }
 
+// commit commits n more entries, each once.
 func (w *world) commit(n int) {
 	w.t.Helper()
-	all(w.t, w.Cluster, w.sent, n)
-	w.sent += n
+	for range n {
+		for !w.committed(sent(w.sent)) {
+			w.t.Logf("entry %d was not committed, and is proposed again", w.sent)
+		}
+		w.sent++
+	}
+}
+
+// committed proposes c and reports whether it was committed. In real time a busy machine may end a term while c is under way. The
+// next term then knows the outcome.
+func (w *world) committed(c state.Commit) bool {
+	w.t.Helper()
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	defer cancel()
+	res, err := w.Node("primary").Propose(ctx, c)
+	if errors.Is(err, cluster.ErrUnknownOutcome) && !w.unknown {
+		w.unknown = true
+		w.t.Log(err)
+		w.whole()
+		_, ok := w.Node("primary").View().State.Sent(c.Pipeline, c.Sent[0].ID)
+		return ok
+	}
+	if err := errors.Join(err, res.Err); err != nil {
+		w.t.Fatalf("propose entry %d: %v", w.sent, err)
+	}
+	return true
 }
 
 // wholeInEtcd reports whether who reads everything in etcd now gets what was committed.

@@ -375,7 +375,7 @@ func (t *term) txn(ops []op, install func(fresh bool) error) error {
 		if err != nil {
 			f.log.Debug("a transaction has an unknown outcome: trying it again", "error", err)
 			if !lead.Pause(t.tenure.ctx, retryPropose) {
-				return fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, err)
+				return fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, context.Cause(t.tenure.ctx))
 			}
 		}
 	}
