@@ -226,7 +226,10 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 	s := &session{}
 	// After a log-on without a known outcome the next one gets more time: a web application that
 	// has just started may need it, and a second one without an outcome would silence the account.
-	a, err := c.fetch(ctx, request{method: "POST", path: rest.PathLogOn, body: credentials.Body(), session: s, slow: c.account.InDoubt() || c.conf.sdk(), events: events})
+	a, err := c.fetch(ctx, request{
+		method: "POST", path: rest.PathLogOn, body: credentials.Body(), session: s, slow: c.account.InDoubt() || c.conf.sdk(), events: events,
+		repeatable: c.conf.Auth != auth.Network, // without a password it cannot lock the account
+	})
 	if err != nil {
 		if rest.Unseen(err) {
 			unjudged()

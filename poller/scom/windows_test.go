@@ -64,6 +64,27 @@ func TestWindowsAuthentication(t *testing.T) {
 	}
 }
 
+// A server may close an idle connection just when the session is asked for, as while a ticket is fetched.
+func TestOnlyALogOnWithoutAPasswordIsRepeatedOnANewConnection(t *testing.T) {
+	dropped := scomtest.Faults{Down: true, Path: "authenticate", Count: 1}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &scomtest.NTLMOptions{}}}, windowsAuth)
+		w.consoles[0].Set(dropped)
+		w.mustPoll()
+		if n := w.consoles[0].Counters(); n.Faulted != 1 || n.Logons != 1 || n.BadLogons != 0 {
+			t.Errorf("Windows: %d dropped connections, %d sessions and %d bad log-ons, want 1, 1 and none", n.Faulted, n.Logons, n.BadLogons)
+		}
+	})
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}}, func(*Config) {})
+		w.consoles[0].Set(dropped)
+		w.mustFail(alert.FaultTransport)
+		if n := w.consoles[0].Counters().Requests["authenticate"]; n != 1 {
+			t.Errorf("network: the password was sent %d times, want once", n)
+		}
+	})
+}
+
 // A session that has ended is answered 401 as well, and IIS puts its own schemes into that.
 func TestEndedSessionIsToldFromARefusedConnection(t *testing.T) {
 	for _, o := range []scomtest.NTLMOptions{{}, {EachRequest: true}, {NoKeepAlive: true}} {
