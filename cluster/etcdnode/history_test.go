@@ -18,7 +18,6 @@ import (
 // TestHistoriesAreLinearizable: what callers on any node have seen, while all manner of faults went on, could have been seen on one node
 // that does one thing after the other.
 func TestHistoriesAreLinearizable(t *testing.T) {
-	t.Parallel()
 	first, n := seeds()
 	n = max(min(n, 20), n/5) // the lengths of fewer histories vary too much for the last check
 	operations := 0

@@ -41,7 +41,6 @@ func wantWaiting(t *testing.T, c *clustertest.Cluster, want ...string) {
 }
 
 func TestRequestsThatTheLeaderNeverSawOutliveALossOfEtcd(t *testing.T) {
-	t.Parallel()
 	losses := map[string]func(f *fake, old, recent func()){
 		"old backup":      func(_ *fake, old, _ func()) { old() },
 		"recent backup":   func(_ *fake, _, recent func()) { recent() }, // the leader misses nothing in it, and goes on
@@ -81,7 +80,6 @@ func TestRequestsThatTheLeaderNeverSawOutliveALossOfEtcd(t *testing.T) {
 }
 
 func TestANodeThatWasBehindBringsNoSettledRequestBack(t *testing.T) {
-	t.Parallel()
 	for name, then := range map[string]func(t *testing.T, r *rig, leader clustertest.Node){
 		"etcd loses its keys": func(_ *testing.T, r *rig, _ clustertest.Node) { r.etcd.wipe() },
 		"etcd forgets the request": func(t *testing.T, r *rig, leader clustertest.Node) {

@@ -250,7 +250,6 @@ func filled(t *testing.T, c *clustertest.Cluster) {
 
 // A full prefix is read back as it was written. With -keep-keys it is kept for all later releases.
 func TestAFullPrefixIsReadBack(t *testing.T) {
-	t.Parallel()
 	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
 		filled(t, c)
 		c.Agree(time.Minute)

@@ -363,7 +363,6 @@ func (s *schedule) work(ctx context.Context, nodeID string, term cluster.Term) e
 // TestRandomFaultsLoseNothing: under any faults a token has one owner, no two nodes lead at once, no cursor goes back, what was
 // acknowledged is on every node in the end, no close request waits for ever, and all nodes agree byte for byte and go on.
 func TestRandomFaultsLoseNothing(t *testing.T) {
-	t.Parallel()
 	first, n := seeds()
 	acked, terms := 0, 0
 	for seed := first; seed < first+uint64(n); seed++ {
