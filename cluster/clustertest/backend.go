@@ -213,10 +213,11 @@ func (b *Memory) Heal(nodeID string) {
 	}
 }
 
-// eventually waits until cond holds; the time is the bubble's if there is one.
+// eventually waits until cond holds; the time is the bubble's if there is one. There the nanosecond keeps it off the instants of the
+// nodes' timers, when it would see a step half done.
 func eventually(t testing.TB, within time.Duration, what string, cond func() bool) {
 	t.Helper()
-	for end := time.Now().Add(within); !cond(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(within); !cond(); time.Sleep(5*time.Millisecond + time.Nanosecond) {
 		if time.Now().After(end) {
 			t.Fatalf("not within %v: %s", within, what)
 		}

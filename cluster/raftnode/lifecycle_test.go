@@ -67,10 +67,10 @@ func inMemoryLogged(t *testing.T, net *pipenet.Net, cfg Config, log hclog.Logger
 	return n
 }
 
-// until waits in a bubble.
+// until waits in a bubble. The nanosecond keeps it off the instants of the nodes' timers, when it would see a step half done.
 func until(t *testing.T, within time.Duration, what string, cond func() bool) {
 	t.Helper()
-	for end := time.Now().Add(within); !cond(); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(within); !cond(); time.Sleep(10*time.Millisecond + time.Nanosecond) {
 		if time.Now().After(end) {
 			t.Fatalf("not within %v: %s", within, what)
 		}
