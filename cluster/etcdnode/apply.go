@@ -42,6 +42,9 @@ func (r *replica) applyRevision(events []event) (reload bool, err error) {
 		if !byLeader && (e.Key == keyCluster || e.Key == keyEpoch) {
 			continue // by hand
 		}
+		if e.Key == keyCommit && e.Mod < modOf(r.commit) {
+			continue // this node has committed since, and must notice if etcd loses that
+		}
 		if isOwn(e.Key) {
 			told = true
 			v := &e.keyValue

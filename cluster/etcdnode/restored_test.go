@@ -217,3 +217,22 @@ func TestARequestFromAnEarlierHistoryLeavesTheLeaderAlone(t *testing.T) {
 		}
 	})
 }
+
+// The leader's watch shows its own commits later than etcd's answers do. One that it shows after a restore is no proof that the later
+// ones are still there.
+func TestAnIdleLeaderWithALateWatchNoticesARestore(t *testing.T) {
+	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+		r.etcd.change(func() { r.etcd.blind["primary"] = true })
+		all(t, c, 0, 5)
+		restore := r.etcd.backup()
+		all(t, c, 5, 5)
+		before := c.Node("primary").View().Token.Epoch.Number
+		restore()
+		r.etcd.change(func() { r.etcd.blind["primary"] = false })
+		c.Eventually(time.Minute, "a new epoch", func() bool {
+			v := c.Node("primary").View()
+			return v.Leader != "" && v.Token.Epoch.Number > before
+		})
+		holds(t, c, 10)
+	})
+}
