@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -89,8 +90,9 @@ func TestWhoIsTrusted(t *testing.T) {
 
 func TestAChangedPublicKeyFileIsUsedAtOnce(t *testing.T) {
 	a, b := must(publishertest.SelfSigned(publishertest.Leaf{})), must(publishertest.SelfSigned(publishertest.Leaf{NotAfter: time.Now().Add(100 * 24 * time.Hour)}))
-	current := a
-	l := lam(t, publishertest.Options{TLS: &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &current.TLS, nil }}})
+	var current atomic.Pointer[tls.Certificate] // the handshake of a connection that was not needed may outlast its post
+	current.Store(&a.TLS)
+	l := lam(t, publishertest.Options{TLS: &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current.Load(), nil }}})
 	cfg := to(l)
 	file := filepath.Join(t.TempDir(), "server.crt")
 	cfg.LAMs[0].PublicKeyFile = file
@@ -111,7 +113,7 @@ func TestAChangedPublicKeyFileIsUsedAtOnce(t *testing.T) {
 	}
 	write(t, file, b.CertPEM) // also the kept connection must not be used any more
 	away("shows another certificate")
-	current = b
+	current.Store(&b.TLS)
 	check(t, d.Publish(t.Context(), events(1)), 1, 0, 0)
 	if w := d.Status()[0].Warning; w != "" {
 		t.Errorf("got warning %q, want none for a certificate of 100 days", w)
