@@ -149,13 +149,14 @@ func (a *aviary) ask(method, path, body string, head ...string) int {
 	for i := 0; i < len(head); i += 2 {
 		req.Header.Set(head[i], head[i+1])
 	}
-	client := http.Client{Timeout: 3 * time.Second}
+	client := http.Client{Timeout: waitLimit(3 * time.Second)}
 	resp, err := client.Do(req)
 	if err != nil {
 		a.t.Fatalf("%s %s: %v", method, path, err)
 	}
 	defer resp.Body.Close()
-	text, _ := io.ReadAll(resp.Body) // what follows events ends with the client's patience
+	defer time.AfterFunc(3*time.Second, func() { resp.Body.Close() }).Stop() // a stream of events has no end
+	text, _ := io.ReadAll(resp.Body)
 	a.seen[method+" "+path] += fmt.Sprint(resp.Status, resp.Header, string(text))
 	return resp.StatusCode
 }

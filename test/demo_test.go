@@ -145,7 +145,7 @@ func (s *show) ended(limit time.Duration) {
 // leadsAt asks the address as a load balancer would.
 func leadsAt(t *testing.T, url string) {
 	t.Helper()
-	client := http.Client{Timeout: 5 * time.Second}
+	client := http.Client{Timeout: waitLimit(5 * time.Second)}
 	resp, err := client.Get(url + "/leader")
 	if err != nil {
 		t.Fatal(err)
@@ -181,7 +181,7 @@ func TestDemoShowsTheLeadersPageFirstAndEndsCleanly(t *testing.T) {
 
 func fetch(t *testing.T, url string) (int, string) {
 	t.Helper()
-	client := http.Client{Timeout: 5 * time.Second}
+	client := http.Client{Timeout: waitLimit(5 * time.Second)}
 	resp, err := client.Get(url)
 	if err != nil {
 		t.Fatal(err)

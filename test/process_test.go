@@ -318,8 +318,11 @@ func (pr *process) leads() bool {
 	return err == nil && code == http.StatusOK
 }
 
-func (pr *process) get(path string) (int, string, error) {
-	client := http.Client{Timeout: 5 * time.Second}
+// get gives up soon, since it also polls nodes that are cut off.
+func (pr *process) get(path string) (int, string, error) { return pr.getWithin(path, 5*time.Second) }
+
+func (pr *process) getWithin(path string, limit time.Duration) (int, string, error) {
+	client := http.Client{Timeout: limit}
 	if pr.dial != nil {
 		client.Transport = &http.Transport{DialContext: pr.dial, DisableKeepAlives: true}
 	}

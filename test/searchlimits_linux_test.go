@@ -47,7 +47,7 @@ func TestALongRecordIsSearchedWithinLimits(t *testing.T) {
 		text string
 	}
 	search := func() answer {
-		code, text, err := n.get("/api/v1/trace?zone=UTC&q=sql+web")
+		code, text, err := n.getWithin("/api/v1/trace?zone=UTC&q=sql+web", waitLimit(5*time.Second)) // the pause and the search take four
 		if err != nil {
 			t.Error(err)
 		}
