@@ -21,6 +21,7 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 	id := strings.ToLower(p.group.Raise(evil))
 	node := p.procs[0]
 	node.start()
+	await(t, "the node leads", 30*time.Second, node.leads) // the browser's error page would reload itself under the test
 	answer := node.url + "/alerts?q=" + url.QueryEscape("sql07")
 	await(t, "it is held back", time.Minute, func() bool {
 		b.load(answer, 1280)
