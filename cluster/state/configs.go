@@ -21,6 +21,8 @@ var sumTable = crc64.MakeTable(crc64.ECMA)
 // Sum tells texts apart; a version's author and time do not count.
 func (c ConfigVersion) Sum() uint64 { return crc64.Checksum(c.Text, sumTable) }
 
+func (c ConfigVersion) sum() ConfigSum { return ConfigSum{Version: c.Version, Sum: c.Sum()} }
+
 // configs are the versions of the settings: oldest first, without a gap, at most maxConfigVersions.
 type configs []ConfigVersion
 
@@ -78,6 +80,10 @@ func (c configs) find(version uint64) (int, bool) {
 	return slices.BinarySearchFunc(c, version, func(v ConfigVersion, n uint64) int { return cmp.Compare(v.Version, n) })
 }
 
+func (c configs) hasText(text []byte) bool {
+	return slices.ContainsFunc(c, func(v ConfigVersion) bool { return bytes.Equal(v.Text, text) })
+}
+
 func (c *configs) set(op SetConfig) (Result, []Part) {
 	current := c.current().Version
 	if op.Expect != current {
@@ -103,11 +109,11 @@ func (c *configs) add(v ConfigVersion) []Part {
 // agree; the number counts, since a text that was rolled back to is a change, too.
 func (c *configs) adopt(op AdoptSettings) (Result, []Part) {
 	used := c.current()
-	if slices.ContainsFunc(*c, func(v ConfigVersion) bool { return bytes.Equal(v.Text, op.Text) }) {
+	if c.hasText(op.Text) {
 		return Result{Version: used.Version}, nil
 	}
 	parts := c.add(ConfigVersion{Text: bytes.Clone(op.Text), Author: clip(op.Author), At: op.At})
-	if used.Version != 0 && !slices.Contains(op.Known, ConfigSum{Version: used.Version, Sum: used.Sum()}) {
+	if used.Version != 0 && !slices.Contains(op.Known, used.sum()) {
 		parts = append(parts, c.add(used)...)
 	}
 	return Result{Version: c.current().Version}, parts

@@ -25,7 +25,8 @@
 // A node that yields its epoch to a higher one hands over what only its copy holds: Merge makes ops
 // of it, which add to the other side's state and take nothing away. They may be repeated, in part
 // too: what has arrived changes nothing. What cannot be carried over, such as maintenance flags,
-// becomes a note for people.
+// becomes a note for people. The other side's leader passes each op through Adapt, which decides whose
+// settings win and which sent alerts it lacks.
 //
 // Close requests wait in the outbox in the order in which they were committed. Whether a request is
 // new is decided here and not by the node that accepts it, since two nodes may accept it at once:

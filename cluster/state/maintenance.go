@@ -15,6 +15,15 @@ type Maintenance struct {
 	At     time.Time
 }
 
+// stableFor is how long a node must run after a crash before its maintenance ends: a crash loop must not end it.
+const stableFor = 5 * time.Minute
+
+// EndedByRestart reports whether the flag no longer holds for the process with this start number, which has run for uptime.
+// clean says that the process before it ended as planned.
+func (m Maintenance) EndedByRestart(start uint64, clean bool, uptime time.Duration) bool {
+	return !m.Sticky && m.Start != start && (clean || uptime >= stableFor)
+}
+
 // Maintenance lists the nodes that must not lead, by name.
 func (s *State) Maintenance() []Maintenance {
 	s.mu.RLock()

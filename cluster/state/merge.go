@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -27,7 +26,6 @@ func Merge(node string, yielded *State, at time.Time) []Op {
 	m.fork, m.forked = m.ownSince()
 	m.settings()
 	m.noteTerms()
-	m.noteRollback()
 	m.noteRewinds()
 	m.noteMaintenance()
 	m.orders()
@@ -85,7 +83,7 @@ func (m *merger) settings() {
 	}
 	op := AdoptSettings{Node: m.node, Epoch: m.epoch, Text: c.Text, Author: c.Author, At: c.At}
 	for _, v := range slices.Backward(m.state.ConfigHistory()) {
-		op.Known = append(op.Known, ConfigSum{Version: v.Version, Sum: v.Sum()})
+		op.Known = append(op.Known, v.sum())
 	}
 	m.add(op)
 }
@@ -136,22 +134,6 @@ func (m *merger) cursors(room int) string {
 		moved = append(moved, fmt.Sprintf("and %d more", left))
 	}
 	return " Delivered were: " + strings.Join(moved, ", ") + "."
-}
-
-// noteRollback notes that settings were put back to an earlier text: the other side most likely
-// keeps that text, and then adopting it changes nothing there.
-func (m *merger) noteRollback() {
-	all := m.state.ConfigHistory()
-	if len(all) == 0 || !m.own(all[0].At) {
-		return
-	}
-	for _, old := range all[1:] {
-		if bytes.Equal(old.Text, all[0].Text) {
-			m.note(fmt.Sprintf("The settings were put back to those of version %d there, by %s at %s; "+
-				"if that is still wanted, roll back to that version here.", old.Version, author(all[0].Author), stamp(all[0].At)))
-			return
-		}
-	}
 }
 
 // noteRewinds notes which pipelines were rewound. When that was is not kept, so it may have been

@@ -155,23 +155,6 @@ func TestMergeOfTheFirstEpochLeavesNothingOut(t *testing.T) {
 	}
 }
 
-func TestMergeTellsOfSettingsThatWereRolledBack(t *testing.T) {
-	s := settings(t, "a", "b")
-	alone := t0.Add(time.Hour)
-	inEpoch(t, s, epoch2, TermStart{Node: "primary", At: alone}, SetConfig{Expect: 2, Text: []byte("a"), Author: "bob", At: alone})
-	winner := settings(t, "a", "b")
-	keep(t, winner, Merge("primary", s, t0))
-	want := "The settings were put back to those of version 1 there, by bob at 2026-01-02T04:04:05Z; if that is still wanted, roll back to that version here."
-	if got := winner.Notes()[0].Text; got != want || string(winner.Config().Text) != "b" {
-		t.Errorf("in use %q, note %q, want b and %q", winner.Config().Text, got, want)
-	}
-	before := settings(t, "a", "b", "a") // rolled back while the two were one
-	inEpoch(t, before, epoch2, TermStart{Node: "primary", At: alone})
-	if ops := Merge("primary", before, t0); len(ops) != 2 {
-		t.Errorf("got %+v, want the settings and who led", ops)
-	}
-}
-
 // Somebody has had alerts sent again there, which this side does not know of.
 func TestMergeTellsOfRewinds(t *testing.T) {
 	told := func(yielded *State) (rewinds []string) {

@@ -1,0 +1,126 @@
+package state
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// Adapt is the leader's half of a merge. It turns an op of Merge or SentAlerts into the op that has the intended effect on this state,
+// or returns nil if nothing is missing. otherNames are the names that a Commit's pipeline may have here after a rename.
+//
+// The leader decides this before it proposes, because the effect of a command in the log must never change between versions. If the state
+// changes in between, the op is refused with ErrStale or ErrRewound, and may be adapted again.
+func (s *State) Adapt(op Op, otherNames []string) Op {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	switch op := op.(type) {
+	case AdoptSettings:
+		return s.configs.adapt(op)
+	case Commit:
+		return s.pipes.adapt(op, otherNames)
+	}
+	return op
+}
+
+// adapt puts the other side's settings into use if only that side has changed them. If both have, it keeps them in the history.
+func (c configs) adapt(theirs AdoptSettings) Op {
+	used := c.current()
+	if bytes.Equal(used.Text, theirs.Text) || slices.ContainsFunc(c, theirs.is) {
+		return nil
+	}
+	if used.Version == 0 || slices.Contains(theirs.Known, used.sum()) {
+		return SetConfig{Expect: used.Version, Text: theirs.Text, Author: theirs.Author, At: theirs.At}
+	}
+	// AdoptSettings ignores a text that the history has, as after a rollback. Another line end makes it a version, which Conflict finds.
+	for len(theirs.Text) < MaxConfigText && c.hasText(theirs.Text) {
+		theirs.Text = append(slices.Clip(theirs.Text), '\n')
+	}
+	return theirs
+}
+
+// is reports whether v is the version in use on the other side: both sides had it, or an interrupted merge has brought it.
+func (op AdoptSettings) is(v ConfigVersion) bool {
+	if len(op.Known) > 0 && op.Known[len(op.Known)-1] == v.sum() {
+		return true
+	}
+	return v.At.Equal(op.At) && bytes.Equal(bytes.TrimRight(v.Text, "\n"), bytes.TrimRight(op.Text, "\n"))
+}
+
+// Conflict is a version of the settings that another node made while this cluster made its own. It is kept, and not in use.
+type Conflict struct {
+	Kept  ConfigVersion // without its text
+	Found time.Time     // when the two sides merged
+}
+
+// Conflict reports whether the last change of the settings was a merge of two sides that had both changed them.
+func (s *State) Conflict() (Conflict, bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if len(s.configs) < 3 {
+		return Conflict{}, false
+	}
+	// Only a merge repeats a version with its time.
+	last := s.configs[len(s.configs)-3:]
+	own, kept, used := last[0], last[1], last[2]
+	if !used.At.Equal(own.At) || used.At.Equal(kept.At) || !bytes.Equal(used.Text, own.Text) {
+		return Conflict{}, false
+	}
+	i := slices.IndexFunc(s.notes, func(n Note) bool { return !n.At.Before(kept.At) })
+	if i < 0 {
+		return Conflict{}, false
+	}
+	kept.Text = nil
+	return Conflict{Kept: kept, Found: s.notes[i].At}, true
+}
+
+// adapt keeps the alerts that this side does not know to be open at the destination. A pipeline that only the other side has is taken
+// whole; any other keeps its own position.
+func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
+	names := append([]string{theirs.Pipeline}, otherNames...)
+	i := slices.IndexFunc(names, func(name string) bool { return !ps.get(name).isBlank() })
+	if i < 0 {
+		theirs.Rewinds = ps.get(theirs.Pipeline).rewinds
+		return theirs
+	}
+	p := ps[names[i]]
+	missing := Commit{Pipeline: names[i], Rewinds: p.rewinds}
+	for _, v := range theirs.Handled {
+		switch own, known := p.delivered.get(v.ID); {
+		case !known && p.delivered.n+len(missing.Handled) < MaxRemembered: // a full map must not keep a node from rejoining
+			missing.Handled = append(missing.Handled, v)
+		case known && own.State == alert.StateClosed && v.Modified() > own.LastModified:
+			// It was reopened. Which side posted last is not known, so it is sent again.
+			v.LastModified = v.Modified()
+			missing.Handled = append(missing.Handled, v.Due())
+		}
+	}
+	if len(missing.Handled) == 0 {
+		return nil
+	}
+	return missing
+}
+
+// sentPerCommit leaves room in a command for the longest names of a pipeline and a token.
+const sentPerCommit = (MaxCommand - 2<<10) / maxVersionBytes
+
+// SentAlerts is the part of a merge that needs Adapt: for each pipeline its position, and the alerts that are open at its destination.
+// The winner may have the older copy, and must close them even if its Filter would not select them any more.
+//
+// The winner may also have closed and forgotten an alert that both sides knew, and would then close it again. So only alerts are included
+// for which unshared returns true.
+func SentAlerts(yielded *State, unshared func(alert.ID) bool) (ops []Commit) {
+	for _, p := range yielded.Pipelines() {
+		c := Commit{Pipeline: p.Name, Start: p.Started, Cursor: p.Cursor, Floor: p.Floor}
+		open := slices.DeleteFunc(yielded.Open(p.Name), func(v alert.Version) bool { return !unshared(v.ID) })
+		if len(open) == 0 && p.Started {
+			ops = append(ops, c)
+		}
+		for c.Handled = range slices.Chunk(open, sentPerCommit) {
+			ops = append(ops, c)
+		}
+	}
+	return ops
+}

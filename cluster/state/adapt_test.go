@@ -1,0 +1,139 @@
+package state
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// merged applies an op as the winner's leader does, and checks that doing so again changes nothing.
+func merged(t *testing.T, s *State, op Op, otherNames ...string) {
+	t.Helper()
+	if adapted := s.Adapt(op, otherNames); adapted != nil {
+		mustApply(t, s, 1, adapted)
+	}
+	if again := s.Adapt(op, otherNames); again != nil {
+		mustChangeNothing(t, s, again)
+	}
+}
+
+func TestTheSettingsOfTheOnlySideThatChangedThemWin(t *testing.T) {
+	for _, c := range []struct {
+		what, here, there string
+		want              string // the history, oldest first; the last is in use
+		conflict          bool
+	}{
+		{"nobody changed them", "a", "a", "a", false},
+		{"changed here", "a b", "a", "a b", false},
+		{"changed there", "a", "a x y", "a y", false},
+		{"rolled back here", "a b a", "a b", "a b a", false},
+		{"rolled back there", "a b", "a b a", "a b a", false},
+		{"changed there and rolled back", "a", "a x a", "a", false},
+		{"changed alike", "a b", "a x b", "a b", false},
+		{"none here", "", "x", "x", false},
+		{"changed on both sides", "a b", "a x", "a b x b", true},
+		{"rolled back here, changed there", "a b a", "a b x", "a b a x a", true},
+		{"changed here, rolled back there", "a b c", "a b a", "a b c a c", true},
+	} {
+		t.Run(c.what, func(t *testing.T) {
+			s, found := settings(t, strings.Fields(c.here)...), t0.Add(2*time.Hour)
+			mustApply(t, s, 1, AdoptNote{Node: "primary", Epoch: epoch2, Text: "an earlier merge", At: t0})
+			merged(t, s, adoption(t, strings.Fields(c.there)...))
+			mustApply(t, s, 1, AdoptNote{Node: "primary", Epoch: epoch2, Text: "this merge", At: found})
+			var got []string
+			for _, v := range slices.Backward(s.ConfigHistory()) {
+				got = append(got, strings.TrimSpace(string(v.Text)))
+			}
+			if strings.Join(got, " ") != c.want {
+				t.Errorf("history: got %q, want %s", got, c.want)
+			}
+			conflict, ok := s.Conflict()
+			if ok != c.conflict || ok && (conflict.Kept.Version != s.ConfigNumber()-1 || conflict.Kept.Author != "there" || !conflict.Found.Equal(found)) {
+				t.Errorf("conflict: got %+v, %v, want %v", conflict, ok, c.conflict)
+			}
+			mustApply(t, s, 1, SetConfig{Expect: s.ConfigNumber(), Text: []byte("decided"), At: found})
+			if conflict, ok := s.Conflict(); ok {
+				t.Errorf("after the next change: got %+v, want no conflict", conflict)
+			}
+		})
+	}
+}
+
+func TestTheWinnerLearnsWhichAlertsAreOpenAtTheDestination(t *testing.T) {
+	version := func(at alert.Millis, state uint8) alert.Version {
+		return alert.Version{ID: testID(1), LastModified: ms0 + at, State: state}
+	}
+	open, closed, reopened := version(1, 0), version(2, alert.StateClosed), version(3, 0)
+	none := alert.Version{}
+	for _, c := range []struct {
+		what              string
+		here, there, want alert.Version
+	}{
+		{"sent there", none, open, open},
+		{"posted there without a receipt", none, open.Attempt(), open.Attempt()},
+		{"closed there", none, closed, none},
+		{"closed there, and still to be closed here", open, closed, open},
+		{"newer there, and still to be sent here", open, reopened, open},
+		{"closed here", closed, open, closed},
+		{"reopened there", closed, reopened, reopened.Due()},
+		{"reopened there without a receipt", closed, reopened.Attempt(), reopened.Due()},
+	} {
+		t.Run(c.what, func(t *testing.T) {
+			winner, yielded := started(t), started(t)
+			mustApply(t, winner, 1, Commit{Pipeline: "renamed", Start: true, Cursor: ms0})
+			mustApply(t, winner, 1, Rewind{Pipeline: "renamed", To: ms0, At: t0})
+			if c.here != none {
+				mustApply(t, winner, 1, Commit{Pipeline: "renamed", Rewinds: 1, Sent: []alert.Version{c.here}})
+			}
+			mustApply(t, yielded, 1, Commit{Pipeline: "p", Start: true, Cursor: ms0 + 9000, Handled: []alert.Version{c.there}})
+			before := pipe(t, winner, "renamed")
+			for _, op := range SentAlerts(yielded, func(alert.ID) bool { return true }) {
+				merged(t, winner, op, "other", "renamed")
+			}
+			if got, _ := winner.Sent("renamed", testID(1)); got != c.want {
+				t.Errorf("got %+v, want %+v", got, c.want)
+			}
+			if all := winner.Pipelines(); len(all) != 1 || all[0].Cursor != before.Cursor || all[0].Accepted != before.Accepted {
+				t.Errorf("pipelines: got %+v, want the position and the count of %+v", all, before)
+			}
+		})
+	}
+}
+
+func TestAPipelineThatOnlyTheOtherSideHasIsTakenWhole(t *testing.T) {
+	const alerts = 3 * sentPerCommit
+	winner, yielded, name := started(t), started(t), strings.Repeat("p", MaxName)
+	mustApply(t, yielded, 1, Commit{Pipeline: "idle", Start: true, Cursor: ms0})
+	mustApply(t, yielded, 1, Commit{Pipeline: name, Start: true, Cursor: ms0 + 9000, Floor: ms0})
+	for i := range alerts {
+		far := []alert.Millis{minMillis + 1, maxMillis}[i%2] // the longest encoding
+		mustApply(t, yielded, 1, Commit{Pipeline: name, Sent: []alert.Version{{ID: testID(i), LastModified: far}}})
+	}
+	for _, op := range SentAlerts(yielded, func(id alert.ID) bool { return id != testID(7) }) {
+		if _, err := Encode(Command{Token: longestToken, Op: op}); err != nil {
+			t.Fatal(err)
+		}
+		merged(t, winner, op)
+	}
+	if got := pipe(t, winner, name); !got.Started || got.Cursor != ms0+9000 || got.Floor != ms0 || got.Remembered != alerts-1 {
+		t.Errorf("got %+v, want the other side's position and %d alerts", got, alerts-1)
+	}
+	if got := pipe(t, winner, "idle"); !got.Started || got.Cursor != ms0 {
+		t.Errorf("a pipeline without open alerts: got %+v, want its position", got)
+	}
+}
+
+func TestAFullMapDoesNotRefuseAMerge(t *testing.T) {
+	winner := filled(t, MaxRemembered-500)
+	theirs := Commit{Pipeline: winner.Pipelines()[0].Name}
+	for i := range 501 {
+		theirs.Handled = append(theirs.Handled, alert.Version{ID: testID(MaxRemembered + i), LastModified: ms0})
+	}
+	mustApply(t, winner, 1, winner.Adapt(theirs, nil))
+	if room := winner.Room(theirs.Pipeline); room != 0 || winner.Adapt(theirs, nil) != nil {
+		t.Errorf("room for %d, and left to merge: %+v; want neither", room, winner.Adapt(theirs, nil))
+	}
+}
