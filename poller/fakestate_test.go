@@ -89,6 +89,8 @@ func (l *fakeLedger) Open() []alert.Version {
 	return open
 }
 
+func (l *fakeLedger) Merged() time.Time { return time.Time{} }
+
 func (l *fakeLedger) Recovered() time.Time { return time.Time{} }
 
 func (l *fakeLedger) Room() int {

@@ -72,6 +72,8 @@ type Ledger interface {
 	Open() []alert.Version
 	// Recovered is when data may last have been lost, by a node's clock: Sent may lack alerts that were delivered before.
 	Recovered() time.Time
+	// Merged is when a node last rejoined and added its alerts to the delivered map; zero: never.
+	Merged() time.Time
 	// Room is how many more ids fit into the delivered map.
 	Room() int
 	// Raised reports whether the self-alert of this kind is out and not cleared.

@@ -75,7 +75,7 @@ func newReader(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *reader {
 		r.repeats = newRepeats(!p.ledger.Position().Started)
 	}
 	r.filterCount = newFilterCount(p.cfg.Reconcile, &p.board)
-	r.recon.begin(p.rand(), time.Now())
+	r.recon.begin(p.rand(), time.Now(), p.ledger.Merged())
 	return r
 }
 

@@ -20,6 +20,8 @@ const (
 	maxAsked = 1000
 	// reconcileLate is after how many intervals without a whole pass there is a warning.
 	reconcileLate = 2
+	// freshMerge is for how long a pipeline that starts makes up for the pass after a merge: the merged settings may have restarted it.
+	freshMerge = 5 * time.Minute
 )
 
 // reconcile compares all open alerts with what was sent and is not closed. It finds what the polls
@@ -42,6 +44,7 @@ type reconcile struct {
 	// confirmed: a person has confirmed that what has vanished is gone. It holds until no alert waits
 	// any more.
 	confirmed bool
+	merged    time.Time // the last Ledger.Merged that needs no further pass
 }
 
 // part is a span of the open alerts, and how many it had when it was read last.
@@ -64,7 +67,10 @@ type pass struct {
 	skipped bool // some part could not be read
 }
 
-func (c *reconcile) begin(random float64, now time.Time) {
+func (c *reconcile) begin(random float64, now, merged time.Time) {
+	if now.Sub(merged) >= freshMerge {
+		c.merged = merged
+	}
 	c.next = now.Add(soonest + time.Duration(random*float64(latest-soonest)))
 	c.whole = now
 	c.gone = make(map[alert.ID]absence)
@@ -81,6 +87,10 @@ func (r *reader) reconcileDue() bool {
 		if c.confirmed = true; c.pass == nil {
 			c.next = time.Now()
 		}
+	}
+	// A node that has rejoined may have added alerts to the delivered map whose closes the polls have passed.
+	if at := r.p.ledger.Merged(); c.pass == nil && !at.Equal(c.merged) {
+		c.next, c.merged = time.Now(), at
 	}
 	return r.p.cfg.Reconcile > 0 && c.polled && r.upToDate() && !time.Now().Before(c.next)
 }

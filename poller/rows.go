@@ -13,10 +13,6 @@ func (r *reader) take(ctx context.Context, a *alert.Alert) error {
 	if r.ordered.now[v.ID] {
 		return r.takeOrdered(ctx, a, v)
 	}
-	if v.LastModified < r.w.floor {
-		r.count.older.Inc()
-		return nil
-	}
 	sent, unplaced := r.inFlight.sentUnplaced(v.ID)
 	if unplaced {
 		if err := r.place(ctx, sent); err != nil {
@@ -43,7 +39,7 @@ func (r *reader) take(ctx context.Context, a *alert.Alert) error {
 		r.overflow.remember(v)
 		r.study(a)
 		return nil
-	case known && !v.Supersedes(old):
+	case known && !v.Supersedes(old), !known && v.LastModified < r.w.floor: // another node may have sent an alert from before the floor
 		r.count.older.Inc()
 		return nil
 	case !r.selected(a, old, known):

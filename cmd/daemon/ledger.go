@@ -33,12 +33,20 @@ func newLedger(term cluster.Term, st *state.State, pipeline string) *ledger {
 }
 
 // Recovered implements poller.Ledger. Machines that were restored together look like restarted ones, so every term counts that was
-// not handed over. So does the return of a node that may have delivered in an epoch of its own, which always leaves a note.
+// not handed over. So does a merge: a node of an earlier release hands over no alerts.
 func (l *ledger) Recovered() time.Time {
-	if notes := l.state.Notes(); len(notes) > 0 && notes[0].At.After(l.unplanned) {
-		return notes[0].At
+	if merged := l.Merged(); merged.After(l.unplanned) {
+		return merged
 	}
 	return l.unplanned
+}
+
+// Merged implements poller.Ledger. Every merge leaves a note after its alerts.
+func (l *ledger) Merged() time.Time {
+	if notes := l.state.Notes(); len(notes) > 0 {
+		return notes[0].At
+	}
+	return time.Time{}
 }
 
 func (l *ledger) Position() poller.Position {
