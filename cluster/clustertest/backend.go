@@ -14,6 +14,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/raftnode"
+	"scomconnector/cluster/state"
 	"scomconnector/test/pipenet"
 )
 
@@ -139,7 +140,7 @@ func (b *Memory) config(m cluster.Member) raftnode.Config {
 		BeforeWrite: b.disks[m.NodeID].beforeWrite, Space: b.disks[m.NodeID].space, WriteDeadline: b.WriteDeadline,
 		PairTakeover: b.PairTakeover, TakeoverAfter: b.TakeoverAfter, Claims: b.Claims.of(m.NodeID),
 		Wall: func() time.Time { return b.wall(m.NodeID) }, Serve: Answers(m.NodeID),
-		MayTakeOver: func(context.Context) error {
+		MayTakeOver: func(context.Context, state.ConfigVersion) error {
 			if b.MayTakeOver == nil {
 				return nil
 			}

@@ -67,6 +67,8 @@ type Greeting struct {
 	Coordination string `json:",omitempty"`
 	// MemberCount is how many members its file names; 0: an older node, which does not say.
 	MemberCount int `json:",omitempty"`
+	// Adopts is that it answers the request "adopt" of a node that rejoins; an older node does not.
+	Adopts bool `json:",omitempty"`
 	// Older names the members whose data folders it takes for older copies that were put back.
 	Older []string `json:",omitempty"`
 	// Standstill is why no leader can be elected, as it sees it.

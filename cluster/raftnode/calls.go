@@ -18,7 +18,7 @@ type greeting = peer.Greeting
 // request is one call. Op is one of the op constants.
 type request struct {
 	Op        string
-	Command   []byte         // propose: an encoded command whose token is not set
+	Command   []byte         // propose, adopt: an encoded command whose token is not set
 	Target    string         // transfer: the node to lead
 	Reason    cluster.Reason // transfer, succeed
 	Body      []byte         // ask
@@ -26,6 +26,7 @@ type request struct {
 	Epoch     state.Epoch    // join, reached
 	Arrival   uint64         // join: see identity
 	Last      uint64         `json:",omitempty"` // reached: log index
+	Names     []string       `json:",omitempty"` // adopt: other names of the command's pipeline
 	Timeout   time.Duration  // how long the caller waits
 }
 
@@ -38,6 +39,7 @@ const (
 	opAsk      = peer.OpAsk
 	opRejoin   = "rejoin"  // the leader has taken the vote of the node that is asked: it is to start from nothing
 	opRemove   = "remove"  // drop the member Target
+	opAdopt    = "adopt"   // propose, for a part of a merge: the leader adapts the command first
 	opReached  = "reached" // whether the node that is asked went on from Epoch with the log up to Last; a fault: perhaps not
 )
 
@@ -65,7 +67,7 @@ func (n *Node) describe(id folder.Identity) greeting {
 		Protocol: peer.Protocol, NodeID: n.cfg.NodeID, Incarnation: id.Incarnation, Start: id.Start,
 		Version: n.cfg.Version, Empty: true, Members: n.members, MemberCount: len(n.cfg.Members), Process: n.process, Knows: state.MaxKind, Forcing: id.Forced.Pending(),
 		Space: n.space.Trouble(), Slow: n.slow.now(time.Now()), Place: n.share.Place(),
-		Timing: n.cfg.Timing, Older: n.others.older(),
+		Timing: n.cfg.Timing, Older: n.others.older(), Adopts: true,
 	}
 	if n.pair != nil {
 		g.PairTakeover = n.cfg.PairTakeover
@@ -188,6 +190,8 @@ func (n *Node) answer(theirs greeting, r request) response {
 			return response{Fault: "it may lack some of that"}
 		}
 		return response{}
+	case opAdopt:
+		return n.answerAdopt(ctx, r)
 	case opAsk:
 		return peer.AnswerAsk(ctx, n.cfg.NodeID, theirs.NodeID, r.Body, n.cfg.Serve)
 	case opPropose, opTransfer:

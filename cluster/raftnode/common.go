@@ -27,6 +27,8 @@ type common struct {
 	peers   map[string]*remote // all members but this one
 	// members is a hash of the file's Members.
 	members string
+	// cleanStart is that the process before this one ended as planned.
+	cleanStart bool
 }
 
 // ident is the identity now; its map must not be changed.

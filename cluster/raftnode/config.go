@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
+	"scomconnector/cluster/state"
 )
 
 // Config is what a node needs to know of itself and of its cluster.
@@ -44,7 +45,11 @@ type Config struct {
 	Claims        claims.Arbiter
 	// MayTakeOver is asked before this node takes over by itself; an error says why it should not: it reaches
 	// neither SCOM nor a LAM, or its sibling still answers on another way. nil: it may. It must heed ctx.
-	MayTakeOver func(ctx context.Context) error
+	// stored are the newest settings in the data folder, which a restarted node has not applied yet.
+	MayTakeOver func(ctx context.Context, stored state.ConfigVersion) error
+	// OtherNames returns the names that a pipeline has in other versions of the settings, which are given newest first. A merge needs
+	// them if one side has renamed a destination. nil: there are none.
+	OtherNames func(history []state.ConfigVersion, pipeline string) []string
 	// Serve answers what other members Ask. nil: nothing is answered.
 	Serve func(ctx context.Context, from string, request []byte) ([]byte, error)
 	// OnHandover, if not nil, is told how each handover by this node has ended.
@@ -153,6 +158,9 @@ func (c *Config) pairDefaults() (faults []error) {
 	}
 	if c.TakeoverAfter == 0 {
 		c.TakeoverAfter = DefaultTakeoverAfter
+	}
+	if c.OtherNames == nil {
+		c.OtherNames = func([]state.ConfigVersion, string) []string { return nil }
 	}
 	if c.Wall == nil {
 		c.Wall = func() time.Time { return time.Now().Round(0) }

@@ -32,11 +32,10 @@ type Node struct {
 	space    *folder.SpaceWatch
 	share    *claims.Watch
 
-	term       atomic.Pointer[term] // nil between terms
-	planned    atomic.Bool          // Run has ended as planned
-	cleanStart bool                 // the process before has
-	process    string               // random: tells two processes on copies of one folder apart
-	begun      chan struct{}        // one slot: a term began, or a snapshot came
+	term    atomic.Pointer[term] // nil between terms
+	planned atomic.Bool          // Run has ended as planned
+	process string               // random: tells two processes on copies of one folder apart
+	begun   chan struct{}        // one slot: a term began, or a snapshot came
 
 	greet   sync.Mutex // guards greeted; taken before mu
 	greeted uint64     // greetings so far

@@ -233,30 +233,6 @@ func TestPairAvailabilityDoesNotTakeOverWhileItMayNot(t *testing.T) {
 	})
 }
 
-// Right after its own start a node knows nothing of what the other one has done since.
-func TestPairAvailabilityNeverTakesOverRightAfterItsStart(t *testing.T) {
-	pair(t, "availability", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
-		c.Crash("secondary")
-		c.Crash("primary")
-		c.Start("secondary")
-		time.Sleep(10 * time.Minute)
-		v := c.Node("secondary").View()
-		if v.Leading || v.Leader != "" {
-			t.Fatal("it leads with a copy of unknown age")
-		}
-		err := c.Node("secondary").(cluster.Members).TakeOver(t.Context(), "bob", false)
-		if !errors.Is(err, cluster.ErrWarned) {
-			t.Fatalf("takeover without force: got %v, want ErrWarned", err)
-		}
-		if err := c.Node("secondary").(cluster.Members).TakeOver(t.Context(), "bob", true); err != nil {
-			t.Fatalf("takeover with force: %v", err)
-		}
-		c.Start("primary")
-		c.Voters(2, 10*time.Second)
-		c.Agree(time.Second)
-	})
-}
-
 func TestPairAvailabilityBothPublishWhileTheLinkIsCutAndOneYieldsAfter(t *testing.T) {
 	pair(t, "availability", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 		mustSet(t, c.Node("primary"), "before")
@@ -398,7 +374,7 @@ func TestPairNodeInMaintenanceDoesNotTakeOverByItself(t *testing.T) {
 	for _, mode := range byThemselves {
 		t.Run(mode, func(t *testing.T) {
 			pair(t, mode, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
-				mustPropose(t, c.Node("primary"), state.SetMaintenance{Node: "secondary", On: true, At: time.Now()})
+				mustPropose(t, c.Node("primary"), state.SetMaintenance{Node: "secondary", On: true, Start: c.Node("secondary").View().Start, At: time.Now()})
 				c.Agree(time.Second)
 				c.Crash("primary")
 				stays(t, c, "secondary")

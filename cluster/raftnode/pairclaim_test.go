@@ -146,27 +146,23 @@ func stays(t *testing.T, c *clustertest.Cluster, id string) {
 }
 
 // The leader went on without it: it lacks what was done since.
-func TestPairNodeThatHasHeardOfItsDemotionDoesNotTakeOver(t *testing.T) {
-	for _, mode := range byThemselves {
-		t.Run(mode, func(t *testing.T) {
-			pair(t, mode, func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
-				leftBehind := func() {
-					c.Isolate("secondary")
-					c.Eventually(10*time.Second, "it is left behind", func() bool { return voters(c, "primary") == 1 })
-					time.Sleep(500 * time.Millisecond)
-					c.Heal("secondary")
-				}
-				leftBehind()
-				c.Voters(2, 10*time.Second)
-				leftBehind() // this time it has to wait for its vote
-				c.Eventually(10*time.Second, "it hears of that", func() bool { return member(t, c, "secondary", "secondary").Suffrage == "nonvoter" })
-				time.Sleep(500 * time.Millisecond)
-				if got := member(t, c, "secondary", "secondary").Suffrage; got != "nonvoter" {
-					t.Fatalf("it is a %s: this tests nothing", got)
-				}
-				c.Crash("primary")
-				stays(t, c, "secondary")
-			})
-		})
-	}
+func TestPairClaimNodeThatHasHeardOfItsDemotionDoesNotTakeOver(t *testing.T) {
+	pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
+		leftBehind := func() {
+			c.Isolate("secondary")
+			c.Eventually(10*time.Second, "it is left behind", func() bool { return voters(c, "primary") == 1 })
+			time.Sleep(500 * time.Millisecond)
+			c.Heal("secondary")
+		}
+		leftBehind()
+		c.Voters(2, 10*time.Second)
+		leftBehind() // this time it has to wait for its vote
+		c.Eventually(10*time.Second, "it hears of that", func() bool { return member(t, c, "secondary", "secondary").Suffrage == "nonvoter" })
+		time.Sleep(500 * time.Millisecond)
+		if got := member(t, c, "secondary", "secondary").Suffrage; got != "nonvoter" {
+			t.Fatalf("it is a %s: this tests nothing", got)
+		}
+		c.Crash("primary")
+		stays(t, c, "secondary")
+	})
 }

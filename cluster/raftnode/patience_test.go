@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/state"
 	"scomconnector/test/memdisk"
 	"scomconnector/test/pipenet"
 )
@@ -21,7 +22,7 @@ func TestLeaderThatIsBackWhileItIsAskedDoesNotHoldTheKeeper(t *testing.T) {
 		p := inMemoryWith(t, net, primary)
 		s := inMemoryWith(t, net, Config{
 			NodeID: "secondary", Role: cluster.Secondary, Members: two, TakeoverAfter: 10 * time.Minute,
-			MayTakeOver: func(ctx context.Context) error {
+			MayTakeOver: func(ctx context.Context, _ state.ConfigVersion) error {
 				asked <- struct{}{}
 				select {
 				case <-back:

@@ -10,6 +10,7 @@ import (
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/alert"
 )
 
 const (
@@ -44,7 +45,7 @@ func (k *keeper) rejoin(ctx context.Context, winner *remote) error {
 			return err
 		}
 		if held.Leader() != theirs.Node || !k.reachedBy(ctx, theirs.Node, held.Token().Epoch, content.Index) {
-			spare, err = "", k.sendUnreplicated(ctx, held)
+			spare, err = "", k.sendUnreplicated(ctx, held, k.unshared(ctx, theirs.Node, content))
 		}
 		if errors.Is(err, errWinnerGone) {
 			k.log.Warn("the node of the newer epoch is out of contact: going on in the old epoch until it is back", "member", winner.NodeID)
@@ -86,17 +87,52 @@ func (k *keeper) reachedBy(ctx context.Context, nodeID string, from state.Epoch,
 	}
 }
 
+// unshared returns a test for the alerts whose delivery the winner may not know of. In a pair, the log that the winner went on with is a
+// beginning of this one, so these are the alerts in the later entries. If those entries are gone, or the logs may differ, it is all alerts.
+func (k *keeper) unshared(ctx context.Context, winner string, own folder.Content) func(alert.ID) bool {
+	all := func(alert.ID) bool { return true }
+	reached := func(last uint64) bool { return k.reachedBy(ctx, winner, own.State.Token().Epoch, last) }
+	first, err := k.folder.Store.FirstIndex()
+	if err != nil || first == 0 || k.pair == nil || !reached(first-1) {
+		return all
+	}
+	shared := first - 1
+	for lacked := own.Index + 1; lacked-shared > 1; {
+		if middle := shared + (lacked-shared)/2; reached(middle) {
+			shared = middle
+		} else {
+			lacked = middle
+		}
+	}
+	ids, err := k.folder.AlertsIn(shared+1, own.Index)
+	if err != nil {
+		k.log.Debug("the end of the log cannot be read: all open alerts are handed over", "error", err)
+		return all
+	}
+	return func(id alert.ID) bool { return ids[id] }
+}
+
 // sendUnreplicated has the winner's side commit what only this node has, however long that takes.
 // Its error is ctx's or the node's.
-func (k *keeper) sendUnreplicated(ctx context.Context, held *state.State) error {
+func (k *keeper) sendUnreplicated(ctx context.Context, held *state.State, unshared func(alert.ID) bool) error {
+	// The alerts come first: the settings may rename their pipelines, and the notes make the winner reconcile.
+	var ops []state.Op
+	for _, c := range state.SentAlerts(held, unshared) {
+		ops = append(ops, c)
+	}
 	said, reached := "", time.Now()
-	for _, op := range state.Merge(k.cfg.NodeID, held, time.Now().UTC()) {
+	for _, op := range append(ops, state.Merge(k.cfg.NodeID, held, time.Now().UTC())...) {
 		data, err := state.Encode(state.Command{Op: op})
 		if err != nil {
 			return fmt.Errorf("send what only this node has: %w", err)
 		}
+		r := request{Command: data}
+		c, alerts := op.(state.Commit)
+		if alerts {
+			r.Names = k.cfg.OtherNames(held.ConfigHistory(), c.Pipeline)
+		}
 		for {
-			err := k.sendOne(ctx, data)
+			err := k.sendOne(ctx, r, alerts)
 			if err == nil {
 				break
 			}
@@ -140,15 +176,25 @@ var errWinnerGone = errors.New("the node of the higher epoch is out of contact")
 // errNoLeaderThere: no member of a higher epoch could commit it.
 var errNoLeaderThere = errors.New("no node of the higher epoch leads at the moment")
 
-// sendOne asks each member of a higher epoch: one of them leads.
-func (k *keeper) sendOne(ctx context.Context, data []byte) error {
+// sendOne asks each member of a higher epoch: one of them leads. An older program applies a command as it is, so it gets no alerts.
+func (k *keeper) sendOne(ctx context.Context, r request, alerts bool) error {
 	last, own := errNoLeaderThere, k.ident().Epoch
 	for _, p := range k.peers {
-		if their := p.Now(); !their.Fresh() || their.Epoch.Compare(own) <= 0 {
+		their := p.Now()
+		switch {
+		case !their.Fresh() || their.Epoch.Compare(own) <= 0:
+			continue
+		case their.Adopts:
+			r.Op = opAdopt
+		case !alerts:
+			r.Op = opPropose
+		case their.Leader == p.NodeID:
+			return nil
+		default:
 			continue
 		}
 		try, cancel := context.WithTimeout(ctx, lead.HandoverTime)
-		resp, err := k.others.ask(try, p.Member, request{Op: opPropose, Command: data})
+		resp, err := k.others.ask(try, p.Member, r)
 		cancel()
 		switch {
 		case err != nil:
@@ -162,6 +208,26 @@ func (k *keeper) sendOne(ctx context.Context, data []byte) error {
 		}
 	}
 	return last
+}
+
+// answerAdopt commits a part of what a node that rejoins hands over, as far as this cluster lacks it.
+func (n *Node) answerAdopt(ctx context.Context, r request) response {
+	t := n.term.Load()
+	if t == nil {
+		return response{Fault: peer.FaultNotLeader}
+	}
+	return peer.Carry(ctx, r.Command, func(ctx context.Context, op state.Op) (state.Result, error) {
+		names := r.Names
+		if c, ok := op.(state.Commit); ok {
+			for _, name := range append([]string{c.Pipeline}, r.Names...) {
+				names = append(names, n.cfg.OtherNames(n.state.ConfigHistory(), name)...)
+			}
+		}
+		if op = n.state.Adapt(op, names); op == nil {
+			return state.Result{}, nil
+		}
+		return t.propose(ctx, op)
+	})
 }
 
 // replaceCopy archives a copy of the data that is of no use, and starts from nothing.

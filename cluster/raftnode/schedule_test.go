@@ -97,7 +97,7 @@ func runSchedules(t *testing.T, first uint64, n int) (total tally) {
 
 // tally is what the schedules have done, to see that they do something.
 type tally struct {
-	Schedules, Acked, Excused, Terms, Takeovers, Wiped, Restored int
+	Schedules, Acked, Excused, Terms, Takeovers, Wiped, Restored, ReturnedAlone int
 }
 
 func (t *tally) add(o tally) {
@@ -108,6 +108,7 @@ func (t *tally) add(o tally) {
 	t.Takeovers += o.Takeovers
 	t.Wiped += o.Wiped
 	t.Restored += o.Restored
+	t.ReturnedAlone += o.ReturnedAlone
 }
 
 // askedFor is the reason of every handover that a test asks for.
@@ -128,7 +129,6 @@ type schedule struct {
 	next   int
 	wg     sync.WaitGroup
 	tally  tally
-	forced bool        // a takeover by force was asked for
 	newest uint64      // the newest settings that were to be replaced
 	quiet  atomic.Bool // lead moves no cursor
 

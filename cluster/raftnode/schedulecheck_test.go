@@ -14,16 +14,10 @@ import (
 
 // ack is a proposal that was acknowledged.
 type ack struct {
-	what  string
-	has   func(*state.State) bool
-	epoch state.Epoch // in which it was; zero: not known
-	// alone: its leader was the only voter, so that it is nowhere else.
-	alone bool
-	// lacked: an operator forced a node to take over that was still being filled, and had not got this yet.
-	lacked bool
-	// carried: a node that yields hands it over; of settings, the version in use.
-	carried bool
-	version uint64 // of settings
+	what    string
+	has     func(*state.State) bool
+	epoch   state.Epoch // in which it was; zero: not known
+	version uint64      // of settings; 0 for anything else
 	at      time.Duration
 }
 
@@ -36,14 +30,13 @@ func (s *schedule) propose() {
 		}
 		s.next++
 		op, a := s.op(s.next, n)
-		before := s.voters()
 		s.wg.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 			defer cancel()
 			res, err := n.Propose(ctx, op)
 			if err == nil && res.Err == nil {
 				a.version = res.Version
-				s.acknowledge(a, before)
+				s.acknowledge(a)
 			}
 			if err != nil && !errors.Is(err, cluster.ErrNoLeader) && !errors.Is(err, cluster.ErrUnknownOutcome) && ctx.Err() == nil {
 				s.t.Errorf("propose through %s: an error of no kind: %v", n.View().NodeID, err)
@@ -59,15 +52,15 @@ func (s *schedule) op(i int, n clustertest.Node) (state.Op, ack) {
 	case 0:
 		entry := state.Parked{Key: key, At: time.Now().UTC(), Reason: "refused", Payload: []byte("x")}
 		return state.Commit{Pipeline: "p", Parked: []state.Parked{entry}}, ack{
-			what: fmt.Sprintf("parked entry %d", i), carried: true,
-			has: func(st *state.State) bool { return st.HasParked("p", key) },
+			what: fmt.Sprintf("parked entry %d", i),
+			has:  func(st *state.State) bool { return st.HasParked("p", key) },
 		}
 	case 1:
 		text, expect := fmt.Sprintf("settings %d", i), n.View().State.Config().Version
 		s.newest = max(s.newest, expect)
 		return state.SetConfig{Expect: expect, Text: []byte(text), At: time.Now().UTC()}, ack{
-			what: text, carried: true,
-			has: func(st *state.State) bool { return hasSettings(st, text) },
+			what: text,
+			has:  func(st *state.State) bool { return hasSettings(st, text) },
 		}
 	}
 	v := alert.Version{ID: key, LastModified: alert.Millis(i)}
@@ -91,32 +84,15 @@ func hasSettings(st *state.State, text string) bool {
 	return false
 }
 
-// voters is how many each node takes for voters.
-func (s *schedule) voters() map[string]int {
+// acknowledge keeps what was acknowledged, with the epoch of who has it by now.
+func (s *schedule) acknowledge(a ack) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list := map[string]int{}
-	for id, n := range s.live {
-		list[id] = n.Health().Voters
-	}
-	return list
-}
-
-// acknowledge keeps what was acknowledged, with the epoch of who has it by now. A command of two voters is on both.
-func (s *schedule) acknowledge(a ack, before map[string]int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	holders := 0
-	for id, n := range s.all {
-		st := n.View().State
-		if !a.has(st) {
-			continue
+	for _, n := range s.all {
+		if st := n.View().State; a.has(st) {
+			a.epoch = st.Token().Epoch
 		}
-		holders++
-		a.epoch = st.Token().Epoch
-		a.alone = before[id] < 2 || n.Health().Voters < 2
 	}
-	a.alone = holders == 0 || a.alone && holders == 1
 	a.at = s.now()
 	s.acked = append(s.acked, a)
 }
@@ -195,34 +171,12 @@ func (s *schedule) check() {
 		case s.excused(a, st.Token().Epoch):
 			s.tally.Excused++
 		default:
-			s.t.Errorf("%s was acknowledged at %v in epoch %v (alone: %v) and is lost", a.what, a.at, a.epoch, a.alone)
+			s.t.Errorf("%s was acknowledged at %v in epoch %v and is lost", a.what, a.at, a.epoch)
 		}
 	}
 }
 
-// lacks notes what the node does not have, which an operator forced to take over while it was still being filled. A node that yields
-// empties itself, so until it is filled again the other one alone has what both had acknowledged.
-func (s *schedule) lacks(n clustertest.Node) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	st := n.View().State
-	for i := range s.acked {
-		if !s.acked[i].has(st) {
-			s.acked[i].lacked = true
-		}
-	}
-}
-
-// excused: an epoch that was given up may take with it what its leader had accepted alone, or, where somebody took over by force from a
-// majority or on a node that was still being filled, what was not there; but never what a node that yields hands over.
+// excused: a node that gives up its epoch hands over everything, but of the settings only the version in use.
 func (s *schedule) excused(a ack, last state.Epoch) bool {
-	switch {
-	case a.epoch == last && a.epoch != state.Epoch{}, a.carried && a.version == 0:
-		return false
-	case a.carried:
-		return a.version <= s.newest // there may have been later ones
-	case len(s.ids) == 2:
-		return a.alone || a.lacked
-	}
-	return s.forced
+	return a.version > 0 && a.version <= s.newest && a.epoch != last
 }

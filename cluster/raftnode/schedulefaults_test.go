@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"scomconnector/cluster"
@@ -32,6 +31,7 @@ var gentle = []fault{
 // rough is all there is.
 var rough = append(slices.Clone(gentle),
 	fault{"take over", (*schedule).takeOver}, fault{"take over", (*schedule).takeOver},
+	fault{"only this one returns", (*schedule).returnAlone},
 	fault{"wipe", (*schedule).wipe}, fault{"copy disk", (*schedule).copyDisk}, fault{"restore", (*schedule).restore}, fault{"restore", (*schedule).restore},
 )
 
@@ -56,6 +56,26 @@ func (s *schedule) restart(id string) {
 	if s.down[id] {
 		s.b.Disk(id).Heal()
 		s.start(id)
+	}
+}
+
+// returnAlone ends both nodes of a pair, and starts only one, whatever its copy. With availability it must lead without a person.
+func (s *schedule) returnAlone(id string) {
+	if len(s.ids) != 2 {
+		return
+	}
+	for _, o := range s.ids {
+		s.crash(o)
+		s.heal(o)
+	}
+	s.start(id)
+	time.Sleep(bootWait + 5*time.Second)
+	v := s.c.Node(id).View()
+	if s.b.PairTakeover == "availability" && v.Leader == "" && !v.Outlook.At.IsZero() {
+		s.t.Errorf("%s announced a takeover for %v, and does not lead: %q", id, v.Outlook.At, v.Waiting)
+	}
+	if v.Leading {
+		s.tally.ReturnedAlone++
 	}
 }
 
@@ -132,17 +152,11 @@ func (s *schedule) takeOver(id string) {
 	if force || s.b.PairTakeover != "claim" { // by force also past a claim
 		s.c.AllowOverlap(true)
 	}
-	s.forced = true
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	n := s.c.Node(id)
-	filling := strings.Contains(strings.Join(n.View().Outlook.Warnings, "; "), "still being filled")
 	err := s.c.TakeOver(ctx, id, "the test", force)
 	if err == nil {
 		s.tally.Takeovers++
-	}
-	if force && filling && !errors.Is(err, cluster.ErrLeaderAlive) { // after another error, its next start may finish it
-		s.lacks(n)
 	}
 	s.t.Logf("%v %s takes over by force %v: %v", s.now(), id, force, err)
 }

@@ -53,7 +53,7 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 		kept     bool // nothing is lost
 	}{
 		"both of a pair were put back to their snapshots": {
-			clustertest.Pair, "availability", func(c *clustertest.Cluster, b *clustertest.Memory) { back(c, b, snapshots(c, b, 2, both...)) },
+			clustertest.Pair, "claim", func(c *clustertest.Cluster, b *clustertest.Memory) { back(c, b, snapshots(c, b, 2, both...)) },
 			"secondary came back with an older copy of its data, so", "take over on primary,", "primary", true, false,
 		},
 		"both of a pair were, and the other one takes over": {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -27,6 +28,8 @@ const (
 	visitTime = 3 * time.Second
 	// mayTimeout bounds Config.MayTakeOver.
 	mayTimeout = 5 * time.Second
+	// bootFactor times TakeoverAfter is how long a node waits that has met no leader since its start: its partner may still be booting.
+	bootFactor = 4
 	// oldCopy is how old this node's copy may be before a takeover needs force.
 	oldCopy = 10 * time.Minute
 	// leadTimeout bounds how long a node that is its own only voter takes to lead.
@@ -43,7 +46,16 @@ type takeoverWatch struct {
 	refused string // why the last attempt by itself was not made; logged when it changes
 	// won is the epoch whose claim is this node's: it must be begun, even if the other node is back
 	// by then.
-	won uint64
+	won    uint64
+	stored stored
+}
+
+// stored is what a takeover would go on with. A restarted node applies nothing of its log before there is a leader, so its state
+// may lack the newest settings and its maintenance.
+type stored struct {
+	index       uint64 // of the log's last entry when it was read; 0: it was not
+	settings    state.ConfigVersion
+	maintenance []state.Maintenance
 }
 
 // takeover decides whether this node must go on without the others, and begins an epoch in which it
@@ -76,6 +88,9 @@ func (o *takeover) consider(ctx context.Context) {
 	w := o.noteLeader()
 	if o.cfg.Role == cluster.Witness || !o.cfg.strictPair() || o.cfg.PairTakeover == takeoverOperator || o.ident().Forced.Pending() {
 		return
+	}
+	if o.cfg.PairTakeover == takeoverAvailability && !w.leaderNow && !o.raft.soleVoter() {
+		w.stored = o.readStored(w.stored)
 	}
 	now := time.Now()
 	due := !w.leaderNow && o.mayGoAlone(w) && !now.Before(o.takeoverAt(w).Add(-o.askAhead()))
@@ -128,32 +143,62 @@ func (o *takeover) noteLeader() seen {
 	return seen{takeoverWatch: *w, leaderNow: present, paused: o.pausedAt()}
 }
 
-// mayGoAlone: only a node that is a voter in its own log, and that was in contact with the
-// leader in this process's lifetime until the silence began, or led itself until its lease ended. A
-// demoted node was left behind on purpose.
+// readStored reads the folder if the log has changed since old was read.
+func (o *takeover) readStored(old stored) stored {
+	index := o.raft.lastIndex()
+	if old.index == index {
+		return old
+	}
+	c, err := o.folder.Read()
+	if err != nil { // raft may just have compacted the log; the next look tries again
+		o.log.Debug("the data folder was not read", "error", err)
+		return old
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.watching.stored = stored{index, c.State.Config(), c.State.Maintenance()}
+	return o.watching.stored
+}
+
+// mayGoAlone reports whether this node's data and role allow it to take over by itself.
+//
+// With claims, only a node may that is a voter in its own log, and that was in contact with the leader in this process's lifetime until
+// the silence began, or led itself until its lease ended: its copy lacks nothing. Availability accepts an older copy, since the partner
+// hands over the rest when it returns.
 func (o *takeover) mayGoAlone(w seen) bool {
-	if o.raft.partial() || o.raft.third() != "" || !o.raft.votes(o.cfg.NodeID) {
+	if o.raft.partial() || o.raft.third() != "" {
 		return false
 	}
-	return !w.followed.IsZero() && w.followed.Equal(w.heard) && !o.state.InMaintenance(o.cfg.NodeID)
+	if o.cfg.PairTakeover == takeoverClaim {
+		return o.raft.votes(o.cfg.NodeID) && !w.followed.IsZero() && w.followed.Equal(w.heard) && !o.state.InMaintenance(o.cfg.NodeID)
+	}
+	barred := slices.ContainsFunc(w.stored.maintenance, func(m state.Maintenance) bool {
+		return m.Node == o.cfg.NodeID && !m.EndedByRestart(o.ident().Start, o.cleanStart, time.Since(o.opened))
+	})
+	// A third member without a vote may have got one since. The only voter leads without a takeover.
+	return w.stored.index > 0 && w.stored.index == o.raft.lastIndex() && !barred && len(o.raft.known()) == 2 && !o.raft.soleVoter()
 }
 
 // takeoverAt is when the patience ends. It restarts after a pause, since the network may come back
 // later than the process.
 func (o *takeover) takeoverAt(w seen) time.Time {
-	from := w.followed
-	if w.paused.After(from) {
-		from = w.paused
-	}
+	from := later(w.heard, w.paused)
 	if o.cfg.PairTakeover == takeoverClaim {
 		return from.Add(o.timing.lease + claimAfter)
+	}
+	if w.heard.IsZero() {
+		return later(o.opened.Add(bootFactor*o.cfg.TakeoverAfter), from.Add(o.cfg.TakeoverAfter))
 	}
 	return from.Add(o.cfg.TakeoverAfter)
 }
 
 // lostFor is the reason of a takeover that is begun now.
 func (o *takeover) lostFor(w seen) cluster.Reason {
-	return cluster.Reason{Cause: cluster.CauseTakeover, Text: fmt.Sprintf("%s was lost for %v (%s)", o.sibling(), time.Since(w.followed).Round(time.Second), o.cfg.PairTakeover)}
+	text := fmt.Sprintf("%s was lost for %v", o.sibling(), time.Since(w.heard).Round(time.Second))
+	if w.heard.IsZero() {
+		text = fmt.Sprintf("%s did not lead within %v of the start of %s", o.sibling(), time.Since(o.opened).Round(time.Second), o.cfg.NodeID)
+	}
+	return cluster.Reason{Cause: cluster.CauseTakeover, Text: fmt.Sprintf("%s (%s)", text, o.cfg.PairTakeover)}
 }
 
 // try takes over by itself, or says why not. It is the keeper's.
@@ -162,18 +207,16 @@ func (o *takeover) try(ctx context.Context, w seen) error {
 	if o.cfg.PairTakeover == takeoverClaim {
 		return o.claimAndBegin(ctx, w, o.lostFor(w))
 	}
+	if err := o.stillLost(w); err != nil {
+		return err
+	}
 	// A node that answers without its data can never lead without this one: whether this one can
 	// deliver does not matter then.
-	if p := o.peers[o.sibling()]; !p.hasNothing() {
-		if p.Now().Fresh() {
-			return fmt.Errorf("%s answers on its ClusterAddress", p.NodeID)
-		}
-		if o.cfg.MayTakeOver != nil {
-			may, cancel := context.WithTimeout(ctx, mayTimeout)
-			defer cancel()
-			if err := o.cfg.MayTakeOver(may); err != nil {
-				return err
-			}
+	if !o.peers[o.sibling()].hasNothing() && o.cfg.MayTakeOver != nil {
+		may, cancel := context.WithTimeout(ctx, mayTimeout)
+		defer cancel()
+		if err := o.cfg.MayTakeOver(may, w.stored.settings); err != nil {
+			return err
 		}
 	}
 	// The question may have taken less time than it was given: wait for the rest.
@@ -192,10 +235,13 @@ func (o *takeover) try(ctx context.Context, w seen) error {
 // stillLost says why the patience has to restart; nil: the leader is still lost.
 func (o *takeover) stillLost(since seen) error {
 	switch now := o.noteLeader(); {
-	case now.leaderNow || now.followed.After(since.followed):
+	case now.leaderNow || now.heard.After(since.heard):
 		return errors.New("there is a leader again")
 	case now.paused.After(since.paused):
 		return errors.New("this process was suspended; TakeoverAfter restarts")
+	}
+	if p := o.peers[o.sibling()]; p.Now().Fresh() && !p.hasNothing() {
+		return fmt.Errorf("%s answers on its ClusterAddress", p.NodeID)
 	}
 	return nil
 }

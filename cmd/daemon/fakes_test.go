@@ -46,7 +46,7 @@ func newFakeCluster(t *testing.T, members int, self, leader string) *fakeCluster
 	for i, id := range []string{"primary", "secondary", "witness"}[:members] {
 		role := []cluster.Role{cluster.Primary, cluster.Secondary, cluster.Witness}[i]
 		c.view.Members = append(c.view.Members, cluster.MemberView{
-			Member: cluster.Member{NodeID: id, Role: role, Url: "http://" + id + ":8085"}, Suffrage: "voter", Start: uint64(7 + i),
+			Member: cluster.Member{NodeID: id, Role: role, ClusterAddress: id + ":8086", Url: "http://" + id + ":8085"}, Suffrage: "voter", Start: uint64(7 + i),
 		})
 	}
 	c.lead(leader, cluster.CauseFormed)

@@ -36,6 +36,27 @@ func (n *node) wanted(f *feed) state.SetPipelines {
 	return op
 }
 
+// otherNames are the names that a pipeline has in other versions of the settings; see raftnode.Config.
+func otherNames(history []state.ConfigVersion, pipeline string) (names []string) {
+	var versions []*settings.Cluster
+	for _, c := range history {
+		cfg, _ := settings.ParseCluster(settings.InUse, c.Text, settings.Options{}) // faults do not hide the names
+		versions = append(versions, cfg)
+	}
+	for _, cfg := range versions {
+		for _, d := range cfg.Pipelines() {
+			if d.Pipeline() != pipeline {
+				continue
+			}
+			for _, name := range settings.OtherNames(d, versions) {
+				names = append(names, settings.Destination{Name: name, Stream: d.Stream}.Pipeline())
+			}
+			return names
+		}
+	}
+	return nil
+}
+
 // hasPosition is false for a pipeline that is not there, or has only what a node that rejoined has handed over.
 func hasPosition(st *state.State, pipeline string) bool {
 	p, _ := st.Pipeline(pipeline)

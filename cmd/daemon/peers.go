@@ -8,6 +8,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/operator"
 )
@@ -149,9 +150,9 @@ func (n *node) hearLeader(ctx context.Context) {
 }
 
 // mayTakeOver is asked before this node takes over by itself; see raftnode.Config.
-func (n *node) mayTakeOver(ctx context.Context) error {
+func (n *node) mayTakeOver(ctx context.Context, stored state.ConfigVersion) error {
 	if !n.awaitUp(ctx) {
 		return errors.New("this node has not started yet")
 	}
-	return n.failover.MayTakeOver(ctx)
+	return n.failover.MayTakeOver(ctx, stored)
 }

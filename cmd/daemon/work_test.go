@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -152,7 +153,7 @@ func TestWhoMayTakeOverByItself(t *testing.T) {
 	reach := func(servers map[string]*httptest.Server) func(context.Context, string, string) (net.Conn, error) {
 		return func(ctx context.Context, network, addr string) (net.Conn, error) {
 			host, _, _ := net.SplitHostPort(addr)
-			if s := servers[host]; s != nil {
+			if s := cmp.Or(servers[addr], servers[host]); s != nil {
 				return (&net.Dialer{}).DialContext(ctx, network, s.Listener.Addr().String())
 			}
 			return nil, errors.New("connection refused")
@@ -164,25 +165,22 @@ func TestWhoMayTakeOverByItself(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		reaches map[string]*httptest.Server
-		before  func(*fakeCluster)
 		want    string
 	}{
-		"all well":                        {all, nil, ""},
-		"no settings":                     {all, nil, "knows no settings"},
-		"in maintenance":                  {all, func(c *fakeCluster) { c.apply(state.SetMaintenance{Node: "secondary", On: true}) }, "in maintenance"},
-		"no SCOM":                         {map[string]*httptest.Server{"lam": scom}, nil, "does not reach SCOM"},
-		"no LAM":                          {map[string]*httptest.Server{"scom": console}, nil, "does not reach destination default"},
-		"the other one answers, with 500": {with("primary", page), nil, "primary answers at http://primary:8085"},
-		"the other one answers in TLS":    {with("primary", secure), nil, "primary answers at http://primary:8085"},
+		"all well":                        {all, ""},
+		"no settings":                     {all, "knows no settings"},
+		"no SCOM":                         {map[string]*httptest.Server{"lam": scom}, "does not reach SCOM"},
+		"no LAM":                          {map[string]*httptest.Server{"scom": console}, "does not reach destination default"},
+		"the other one answers, with 500": {with("primary", page), "primary answers at http://primary:8085"},
+		"only its cluster port answers":   {with("primary:8086", secure), "primary answers at primary:8086"},
+		"the other one answers in TLS":    {with("primary", secure), "primary answers at http://primary:8085"},
 	} {
-		f := newFakeCluster(t, 2, "secondary", "primary")
+		stored := newFakeCluster(t, 2, "secondary", "primary")
 		if name != "no settings" {
-			f.seeded("")
+			stored.seeded("")
 		}
-		if c.before != nil {
-			c.before(f)
-		}
-		err := nodeOf(f, reach(c.reaches)).mayTakeOver(t.Context())
+		restarted := newFakeCluster(t, 2, "secondary", "primary") // it has applied nothing yet
+		err := nodeOf(restarted, reach(c.reaches)).mayTakeOver(t.Context(), stored.View().State.Config())
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}

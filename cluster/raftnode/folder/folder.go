@@ -283,60 +283,6 @@ func (f *Folder) Wipe() error {
 	return nil
 }
 
-// Content is what the store holds, applied or not.
-type Content struct {
-	State *state.State
-	Index uint64 // of the last entry; 0: the store is empty
-	Term  uint64 // of that entry
-}
-
-// Read reads the state after everything in the store. What a node has applied may be far less: a
-// node that was just started applies nothing of its log before it has heard from a leader, or
-// leads. Entries that were never committed are included: one too many costs a person a look, one
-// too few is lost.
-func (f *Folder) Read() (c Content, err error) {
-	err = f.Guard(func() (err error) {
-		c, err = f.read()
-		return err
-	})
-	return c, err
-}
-
-func (f *Folder) read() (Content, error) {
-	c := Content{State: state.New()}
-	list, err := f.snapshots.List()
-	if err != nil {
-		return c, err
-	}
-	if len(list) > 0 {
-		meta, r, err := f.snapshots.Open(list[0].ID)
-		if err == nil {
-			err = errors.Join(c.State.Restore(r), r.Close())
-		}
-		if err != nil {
-			return c, fmt.Errorf("read the newest snapshot: %w", err)
-		}
-		c.Index, c.Term = meta.Index, meta.Term
-	}
-	last, err := f.Store.LastIndex()
-	if err != nil {
-		return c, err
-	}
-	for i := c.Index + 1; i <= last; i++ {
-		var l raft.Log
-		if err := f.Store.GetLog(i, &l); err != nil {
-			return c, err
-		}
-		if l.Type == raft.LogCommand {
-			if _, _, err := c.State.Apply(l.Term, l.Index, l.Data); err != nil {
-				return c, err
-			}
-		}
-		c.Index, c.Term = l.Index, l.Term
-	}
-	return c, nil
-}
-
 // Epoch is the newest one that the content or the identity names.
 func (f *Folder) Epoch(c Content) state.Epoch {
 	epoch := c.State.Token().Epoch

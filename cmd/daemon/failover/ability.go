@@ -82,7 +82,11 @@ func (c *Controller) version() uint64 { return c.cfg.Cluster.View().State.Config
 
 // Ability finds out what this node could do with the settings in use.
 func (c *Controller) Ability(ctx context.Context) Ability {
-	version := c.version()
+	return c.abilityWith(ctx, c.version(), c.cfg.Settings)
+}
+
+// abilityWith is Ability for a version of the settings that read returns.
+func (c *Controller) abilityWith(ctx context.Context, version uint64, read func(version uint64) (*settings.Cluster, error)) Ability {
 	if version == 0 {
 		return Ability{}
 	}
@@ -96,7 +100,7 @@ func (c *Controller) Ability(ctx context.Context) Ability {
 	if p.last.Version == version && !p.at.IsZero() && time.Since(p.at) < probeAgain {
 		return p.last
 	}
-	cfg, err := c.cfg.Settings(version)
+	cfg, err := read(version)
 	if err != nil {
 		return Ability{Version: version, Lines: []Line{{Lacks: "the settings in use cannot be read by " + c.cfg.Node.NodeID + ": " + err.Error()}}}
 	}

@@ -58,8 +58,6 @@ func New(cfg Config) *Controller {
 const (
 	// checkEvery is how often a node checks whether there is something to decide.
 	checkEvery = time.Second
-	// stableFor is how long a node must run after a crash before its maintenance ends: a crash loop must not end it.
-	stableFor = 5 * time.Minute
 	// orderTime bounds a handover or a command that a node decides on by itself.
 	orderTime = 10 * time.Second
 )
@@ -93,14 +91,11 @@ func (c *Controller) Run(ctx context.Context) {
 	}
 }
 
-// endMaintenance ends this node's own maintenance after a restart: at once after a clean stop, else after stableFor.
+// endMaintenance ends this node's own maintenance after a restart.
 func (c *Controller) endMaintenance(ctx context.Context, v cluster.View) {
 	flags := v.State.Maintenance()
 	i := slices.IndexFunc(flags, func(m state.Maintenance) bool { return m.Node == v.NodeID })
-	if i < 0 || flags[i].Sticky || flags[i].Start == v.Start || v.Leader == "" {
-		return
-	}
-	if !v.CleanStart && time.Since(c.cfg.Started) < stableFor {
+	if i < 0 || v.Leader == "" || !flags[i].EndedByRestart(v.Start, v.CleanStart, time.Since(c.cfg.Started)) {
 		return
 	}
 	c.cfg.Changes.Info("the maintenance of this node ends, since it was restarted", "clean", v.CleanStart)

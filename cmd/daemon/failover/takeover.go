@@ -12,20 +12,22 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
 )
 
-// MayTakeOver is an error if this node must not take over by itself: it must be able to do some of the work, and no other
-// node may answer in any other way. See raftnode.Config.
-func (c *Controller) MayTakeOver(ctx context.Context) error {
-	if c.cfg.Cluster.View().State.InMaintenance(c.cfg.Node.NodeID) {
-		return errors.New("this node is in maintenance")
-	}
+// MayTakeOver is an error if this node must not take over by itself: it must be able to do some of the work with the stored
+// settings, and no other node may answer in any other way. See raftnode.Config.
+func (c *Controller) MayTakeOver(ctx context.Context, stored state.ConfigVersion) error {
 	ctx, cancel := context.WithTimeout(ctx, ProbeTime)
 	defer cancel()
 	var alive error
 	var others sync.WaitGroup
 	others.Go(func() { alive = c.othersAnswer(ctx) })
-	able := c.Ability(ctx)
+	able := c.abilityWith(ctx, stored.Version, func(uint64) (*settings.Cluster, error) {
+		cfg, faults := settings.ParseCluster(settings.InUse, stored.Text, settings.Options{Dir: c.cfg.Node.Dir})
+		return cfg, faults.Err()
+	})
 	others.Wait()
 	switch {
 	case alive != nil:
@@ -46,11 +48,21 @@ func (c *Controller) others() (all []cluster.Member) {
 	return all
 }
 
-// othersAnswer is an error that names a member whose API answers in any way: that machine runs, and its node may lead.
+// othersAnswer is an error that names a member whose machine answers on either port: its node may lead. On the cluster port, only a refusal
+// of TLS is left to be found, as after a certificate has expired.
 func (c *Controller) othersAnswer(ctx context.Context) error {
 	for _, m := range c.others() {
-		if _, answers := c.visit(ctx, m.Url+"/healthz"); answers {
+		refuses := make(chan bool, 1)
+		go func() {
+			_, answers := c.visit(ctx, "https://"+m.ClusterAddress)
+			refuses <- answers
+		}()
+		_, answers := c.visit(ctx, m.Url+"/healthz")
+		switch refused := <-refuses; {
+		case answers:
 			return fmt.Errorf("%s answers at %s: fix the network between the ClusterAddress of the nodes, or stop that node", m.NodeID, m.Url)
+		case refused:
+			return fmt.Errorf("%s answers at %s, but refuses this node: check ClusterTls on both, or stop that node", m.NodeID, m.ClusterAddress)
 		}
 	}
 	return nil

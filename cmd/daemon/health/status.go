@@ -326,6 +326,9 @@ func (in *Snapshot) warnings() []string {
 	return out
 }
 
+// conflictShown ends the warning about two versions of the settings for an operator who keeps the one in use.
+const conflictShown = 7 * 24 * time.Hour
+
 // clusterWarnings are what may happen between the nodes one day, what they have lost, and what a leader that is not the Primary waits for.
 func (in *Snapshot) clusterWarnings() []string {
 	out := in.certificateWarnings(time.Now())
@@ -337,6 +340,10 @@ func (in *Snapshot) clusterWarnings() []string {
 	}
 	if loss := in.View.Loss; loss.Text != "" {
 		out = append(out, loss.Text+"; "+loss.Do)
+	}
+	if c, ok := in.View.State.Conflict(); ok && time.Since(c.Found) < conflictShown {
+		out = append(out, fmt.Sprintf("both nodes changed the settings while they were apart: version %d, by %s, is kept but not in use; "+
+			"`scomconnector config show --version %[1]d` shows it, and `config rollback %[1]d` puts it into use", c.Kept.Version, c.Kept.Author))
 	}
 	n := in.Node
 	if len(n.Members) == 2 && len(n.Workers()) == 2 && n.Coordination == "raft" && n.PairTakeover == "availability" && in.View.Leading {

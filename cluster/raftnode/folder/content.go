@@ -1,0 +1,92 @@
+package folder
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"scomconnector/cluster/state"
+	"scomconnector/poller/alert"
+)
+
+// Content is what the store holds, applied or not.
+type Content struct {
+	State *state.State
+	Index uint64 // of the last entry; 0: the store is empty
+	Term  uint64 // of that entry
+}
+
+// Read reads the state after everything in the store. What a node has applied may be far less: a
+// node that was just started applies nothing of its log before it has heard from a leader, or
+// leads. Entries that were never committed are included: one too many costs a person a look, one
+// too few is lost.
+func (f *Folder) Read() (c Content, err error) {
+	err = f.Guard(func() (err error) {
+		c, err = f.read()
+		return err
+	})
+	return c, err
+}
+
+func (f *Folder) read() (Content, error) {
+	c := Content{State: state.New()}
+	list, err := f.snapshots.List()
+	if err != nil {
+		return c, err
+	}
+	if len(list) > 0 {
+		meta, r, err := f.snapshots.Open(list[0].ID)
+		if err == nil {
+			err = errors.Join(c.State.Restore(r), r.Close())
+		}
+		if err != nil {
+			return c, fmt.Errorf("read the newest snapshot: %w", err)
+		}
+		c.Index, c.Term = meta.Index, meta.Term
+	}
+	last, err := f.Store.LastIndex()
+	if err != nil {
+		return c, err
+	}
+	for i := c.Index + 1; i <= last; i++ {
+		var l raft.Log
+		if err := f.Store.GetLog(i, &l); err != nil {
+			return c, err
+		}
+		if l.Type == raft.LogCommand {
+			if _, _, err := c.State.Apply(l.Term, l.Index, l.Data); err != nil {
+				return c, err
+			}
+		}
+		c.Index, c.Term = l.Index, l.Term
+	}
+	return c, nil
+}
+
+// AlertsIn returns the alerts whose delivery the entries from first to last record. It fails if the log no longer has all of these.
+func (f *Folder) AlertsIn(first, last uint64) (map[alert.ID]bool, error) {
+	ids := map[alert.ID]bool{}
+	return ids, f.Guard(func() error {
+		for i := first; i <= last; i++ {
+			var l raft.Log
+			if err := f.Store.GetLog(i, &l); err != nil {
+				return fmt.Errorf("entry %d: %w", i, err)
+			}
+			if l.Type != raft.LogCommand {
+				continue
+			}
+			command, err := state.Decode(l.Data)
+			if err != nil {
+				return fmt.Errorf("entry %d: %w", i, err)
+			}
+			if c, ok := command.Op.(state.Commit); ok {
+				for _, v := range slices.Concat(c.Sent, c.Handled) {
+					ids[v.ID] = true
+				}
+			}
+		}
+		return nil
+	})
+}
