@@ -65,18 +65,28 @@ func (d difference) String() string {
 // pollable reports whether a poll could show the change. The others are left to the reconcile.
 func (d difference) pollable() bool {
 	if d.alert.groomed || d.alert.closed() {
-		return !d.alert.groomed
+		return !d.alert.groomed && !d.olderCopy.has(d.alert.now().LastModified)
 	}
 	// Other settings may select an alert that has not changed.
 	changed := d.alert.now().LastModified
 	return !d.alert.silent && changed.After(d.applied) && changed.After(d.dataLost)
 }
 
+// span is a stretch of time.
+type span struct{ from, to time.Time }
+
+// spans may overlap.
+type spans []span
+
+func (all spans) has(t time.Time) bool {
+	return slices.ContainsFunc(all, func(s span) bool { return !t.Before(s.from) && !t.After(s.to) })
+}
+
 // look is what an operator does now and then: check the leader's status, and take over if there is none for long.
 func (s *site) look() {
 	leader, status := s.leader()
 	if leader == nil {
-		if s.leaderless++; s.leaderless > 3 {
+		if s.leaderless++; s.leaderless > s.patience() {
 			s.takeOver()
 		}
 		return
@@ -91,6 +101,14 @@ func (s *site) look() {
 			s.fail(d.alert.name, "the status of %s is OK, but %s", leader.id, d)
 		}
 	}
+}
+
+// patience is how many looks an operator waits for a leader: longer if a restarted node takes over by itself.
+func (s *site) patience() int {
+	if len(s.nodes) == 2 && s.pairTakeover == "availability" {
+		return 8
+	}
+	return 3
 }
 
 // settle checks the state that the receivers end up in: after the faults, and again after the operator has dealt with parked entries.

@@ -1,6 +1,7 @@
 package convergence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,7 +55,7 @@ func (s *site) addNodes(count int) {
 		s.nodes = append(s.nodes, n)
 		members = append(members, fmt.Sprintf(`{"NodeID": %q, "Role": %q, "ClusterAddress": "%s:8086", "Url": "http://%[3]s:8085"}`, n.id, role, n.host))
 	}
-	s.pairTakeover = pick(s, "availability", "operator")
+	s.pairTakeover = cmp.Or(s.pairTakeover, pick(s, "availability", "operator"))
 	for i, n := range s.nodes {
 		n.file = fmt.Sprintf(`{"NodeID": %q, "Role": %q, "ListenAddress": "%s:8085", "AdvertiseUrl": "http://%[3]s:8085", "ClusterAddress": "%[3]s:8086",
 			"DataDir": "unused", "Timing": "relaxed", "PairTakeover": %q, "Members": [%s]}`, n.id, roles[i], n.host, s.pairTakeover, strings.Join(members, ","))
@@ -226,23 +227,22 @@ func (s *site) crashInPost(leader *node) time.Duration {
 	return away
 }
 
-// takeoverTime is how long a pair may be left with its older copy.
-const takeoverTime = 70 * time.Second
-
-// crashInTurn leaves a pair with only its older copy, on which the operator has to take over.
+// crashInTurn leaves a pair with only its older copy, which takes over by itself or by the operator's order. No data is lost, since the
+// other node returns.
 func (s *site) crashInTurn(leader *node) time.Duration {
 	if len(s.nodes) != 2 {
 		return 0
 	}
 	follower := s.nodes[1-slices.Index(s.nodes, leader)]
+	alone, away := s.between(0, time.Minute), s.between(70*time.Second, 3*time.Minute)
+	s.olderCopy = append(s.olderCopy, span{time.Now(), time.Now().Add(alone + away + moment)})
 	s.kill(follower)
-	s.after(30*time.Second, func() {
+	s.after(alone, func() {
 		s.kill(leader)
-		s.dataLost = time.Now().Add(takeoverTime)
+		s.startAfter(time.Second, follower, ownData)
+		s.startAfter(away, leader, ownData)
 	})
-	s.startAfter(31*time.Second, follower, ownData)
-	s.startAfter(100*time.Second, leader, ownData)
-	return 100 * time.Second
+	return alone + away
 }
 
 // isolate cuts the leader off from the other nodes. It spares a pair with "availability": both nodes would lead, and post in no common order.

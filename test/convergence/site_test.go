@@ -37,6 +37,9 @@ type site struct {
 	applied  time.Time
 	dataLost time.Time // when the cluster last continued without its newest data
 
+	// olderCopy is when a pair ran without the list of alerts that its other node had sent. The reconcile after the merge finds their closes.
+	olderCopy spans
+
 	agenda     []appointment  // soonest first
 	commands   sync.WaitGroup // operators' commands under way
 	processes  sync.WaitGroup // nodes, also crashed ones that have not returned yet
