@@ -51,6 +51,8 @@
 //     disk before it is carried out.
 //   - The beginning of a log names the members of long ago, perhaps only this node. So a node that
 //     has joined starts no election before it holds all that was committed by then.
+//   - With availability, a node takes over even with an older copy: waiting for a person cost more
+//     than the duplicates. Its partner hands over the rest when it rejoins.
 //   - A claim is used by the folder that set out to make it, and by no older copy of that folder.
 //     It is used only once every leader that this node has confirmed or elected must have stopped:
 //     the share may answer late.
