@@ -74,14 +74,16 @@ const DefaultWriteDeadline = 5 * time.Second
 type timing struct {
 	heartbeat, election, lease time.Duration
 	commit                     time.Duration // how soon an idle follower learns what was committed
+	// pulse is the longest time between two heartbeats. The lease minus the pulse is the pause that a leader outlasts.
+	pulse time.Duration
 }
 
 // timings: a leader is missed once it has been silent for the heartbeat timeout, see prompt. relaxed is for virtual machines that are
-// stunned by snapshots.
+// stunned by snapshots. No lease may ever get longer: nodes of released versions vote for another leader once it must be over.
 var timings = map[string]timing{
-	"lan":     {500 * time.Millisecond, 500 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond},
-	"fast":    {300 * time.Millisecond, 300 * time.Millisecond, 150 * time.Millisecond, 100 * time.Millisecond},
-	"relaxed": {2 * time.Second, 2 * time.Second, time.Second, 400 * time.Millisecond},
+	"lan":     {500 * time.Millisecond, 500 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond, 140 * time.Millisecond},
+	"fast":    {300 * time.Millisecond, 300 * time.Millisecond, 150 * time.Millisecond, 100 * time.Millisecond, 60 * time.Millisecond},
+	"relaxed": {2 * time.Second, 2 * time.Second, time.Second, 400 * time.Millisecond, 50 * time.Millisecond},
 }
 
 func (t timing) forRole(r cluster.Role) timing {

@@ -59,6 +59,8 @@
 //   - A voter votes for another node only when the leader's lease must be over, and a voter that
 //     has just started knows of no lease. So it does not vote until the lease that its earlier
 //     process may have confirmed has ended.
+//   - A member with a shorter Timing votes for another node sooner, so its answers hold the lease
+//     only as long as its own Timing allows.
 //   - A pair's leader must take the lost follower's vote away before its own lease ends;
 //     afterwards it cannot.
 package raftnode

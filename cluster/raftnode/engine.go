@@ -257,6 +257,7 @@ type instance struct {
 	notify    chan bool
 	watched   chan struct{} // closed when the reader of notify has ended
 	prompting sync.WaitGroup
+	reloading sync.Mutex    // held from reading raft's timeouts to changing them, once the log is whole
 	done      chan struct{} // closed to end all of them
 	needed    atomic.Int64  // of a witness: unix nanoseconds when a candidate last had an older log than its own
 	stopping  atomic.Bool   // it was told to end; perhaps it has not, and was left behind
@@ -276,7 +277,7 @@ func (e *engine) newInstance() *instance {
 			MaxRPCsInFlight:       1, // see the package comment
 			Timeout:               e.rpcTimeout(),
 		}),
-		reluctant: func() bool { return e.reluctant(i) },
+		reluctant: func() bool { return e.staysReluctant(i) },
 		await: func(id raft.ServerID, done <-chan struct{}) {
 			if p := e.peers[string(id)]; p != nil {
 				p.await(done)

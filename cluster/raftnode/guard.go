@@ -57,7 +57,7 @@ const soonest = 10 * time.Millisecond
 // link is cut would go on leading next to a new one. It looks when the last answers will be too
 // old, and no later than at the next beat, since the majority may have changed.
 func (t *term) watchLease(ctx context.Context) {
-	limit := t.timing.lease + t.leaseMargin()
+	limit := t.cfg.leaseLimit()
 	for t.beatBefore(ctx, lookingEvery, t.majorityAnswered().Add(limit)) {
 		if time.Since(t.majorityAnswered()) <= limit {
 			continue
@@ -68,17 +68,28 @@ func (t *term) watchLease(ctx context.Context) {
 	}
 }
 
-// leaseMargin is half the time between the end of the lease and the first moment at which another
-// node may lead: raft itself is to notice first.
-func (t *term) leaseMargin() time.Duration {
-	if t.pair != nil {
-		return claimAfter / 2
+// leaseLimit is halfway between the end of the lease and the first moment at which another node may
+// lead: raft itself is to notice first.
+func (c Config) leaseLimit() time.Duration {
+	lease := c.timing().lease
+	if c.strictPair() {
+		return lease + claimAfter/2
 	}
-	return (t.cfg.silence() - t.timing.lease) / 2
+	return lease + (c.silence()-lease)/2
+}
+
+// haste is how much sooner than by this node's Timing the member may vote for another leader, as
+// while Timing is changed node by node. In a pair no other leader is elected without this node.
+func (t *term) haste(p *remote) time.Duration {
+	theirs := Config{Timing: p.Now().Timing, Members: t.cfg.Members}
+	if _, known := timings[theirs.Timing]; !known || t.pair != nil { // an older node does not say
+		return 0
+	}
+	return max(0, t.cfg.leaseLimit()-theirs.leaseLimit())
 }
 
 // majorityAnswered is when the newest message that a majority has answered was sent, or when the
-// term began.
+// term began. The answer of a member with a shorter Timing counts as that much older.
 func (t *term) majorityAnswered() time.Time {
 	var answered []time.Time
 	now := time.Now()
@@ -91,7 +102,7 @@ func (t *term) majorityAnswered() time.Time {
 			answered = append(answered, now)
 			continue
 		}
-		answered = append(answered, later(p.lastAck(), t.since))
+		answered = append(answered, later(p.lastAck(), t.since).Add(-t.haste(p)))
 	}
 	if len(answered) == 0 {
 		return t.since

@@ -19,7 +19,7 @@ import (
 // afterwards it cannot. Measured: demoted 0.75 to 0.88 s after the follower was lost, with a lease
 // of 1 s.
 type pairTiming struct {
-	rpc     time.Duration // bounds one message: a black hole must be noticed several times within the lease
+	rpc     time.Duration // bounds one message: a black hole must be noticed within the lease
 	silence time.Duration // the follower has answered nothing for that long
 	stall   time.Duration // the follower answers, but nothing was committed for that long
 	share   time.Duration // bounds one access to the claims; with silence and a write it stays below the lease
@@ -30,12 +30,12 @@ var pairTimings = map[string]struct {
 	pairTiming
 }{
 	"lan": {
-		timing{time.Second, time.Second, time.Second, 250 * time.Millisecond},
+		timing{time.Second, time.Second, time.Second, 250 * time.Millisecond, 200 * time.Millisecond},
 		pairTiming{rpc: 250 * time.Millisecond, silence: 400 * time.Millisecond, stall: time.Second, share: 200 * time.Millisecond},
 	},
-	"relaxed": {
-		timing{2 * time.Second, 2 * time.Second, 2 * time.Second, 400 * time.Millisecond},
-		pairTiming{rpc: 400 * time.Millisecond, silence: 800 * time.Millisecond, stall: 2 * time.Second, share: 500 * time.Millisecond},
+	"relaxed": { // a pause of 0.8 s costs neither a connection nor the follower's vote
+		timing{2 * time.Second, 2 * time.Second, 2 * time.Second, 400 * time.Millisecond, 50 * time.Millisecond},
+		pairTiming{rpc: time.Second, silence: 1100 * time.Millisecond, stall: 2 * time.Second, share: 500 * time.Millisecond},
 	},
 }
 

@@ -1,6 +1,8 @@
 package raftnode
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -39,36 +41,49 @@ func (e *engine) prompt(i *instance) {
 		case now.Sub(due) > late:
 			next = late // the leader may have spoken while this process stood still
 		default:
-			e.lookNow(i)
+			e.nudge(i)
 		}
 		due = now.Add(next)
 		timer.Reset(next)
 	}
 }
 
-// lookNow has a follower look at once whether its leader still speaks. Raft does that when the timeout gets shorter.
-func (e *engine) lookNow(i *instance) {
-	c := i.raft.ReloadableConfig()
-	for _, c.HeartbeatTimeout = range []time.Duration{e.timing.heartbeat, e.timing.heartbeat - time.Microsecond} {
-		if err := i.raft.ReloadConfig(c); err != nil {
-			e.log.Debug("raft looks for its leader later", "error", err)
-			return
+// keepPulse has heartbeats sent whenever a majority has answered none for the pulse, while the term lasts. By itself raft waits for up to a
+// fifth of its heartbeat timeout, which it does not allow to be shorter than the lease, and begins to wait only after the last answer.
+func (t *term) keepPulse(ctx context.Context) {
+	for wait := t.timing.pulse; pause(ctx, wait); {
+		if wait = t.timing.pulse - time.Since(t.majorityAnswered()); wait < soonest {
+			t.raft.nudge(t.inst)
+			wait = t.timing.pulse
 		}
 	}
 }
 
-// pace has a leader send fewer heartbeats. Raft sends five to ten in its own timeout, and they are most of what a node at rest costs.
-// The longest time between two of them stays well within the lease, for which the answer of either follower is enough. The timeouts of the
-// followers are their own.
+// nudge has a leader send heartbeats at once, and a follower look at once whether its leader still speaks. Raft does both when its
+// heartbeat timeout gets shorter.
+func (e *engine) nudge(i *instance) {
+	i.reloading.Lock()
+	defer i.reloading.Unlock()
+	c := i.raft.ReloadableConfig()
+	longer := c
+	longer.HeartbeatTimeout, longer.ElectionTimeout = c.HeartbeatTimeout+time.Microsecond, c.ElectionTimeout+time.Microsecond
+	if err := errors.Join(i.raft.ReloadConfig(longer), i.raft.ReloadConfig(c)); err != nil {
+		e.log.Debug("raft keeps to its own timers", "error", err)
+	}
+}
+
+// pace has a leader send no more heartbeats than the pulse needs. Raft sends five to ten in its own timeout, and they are most of what a
+// node at rest costs. The timeouts of the followers are their own.
 func (e *engine) pace(i *instance, leads bool) {
-	const shortLease = 250 * time.Millisecond // there is no time to spare in a shorter one
-	if e.timing.lease < shortLease || i.partial.Load() {
+	if i.partial.Load() {
 		return
 	}
+	i.reloading.Lock()
+	defer i.reloading.Unlock()
 	c := i.raft.ReloadableConfig()
 	c.HeartbeatTimeout, c.ElectionTimeout = e.timing.heartbeat, e.timing.election
 	if leads {
-		c.HeartbeatTimeout, c.ElectionTimeout = c.HeartbeatTimeout*7/5, c.ElectionTimeout*7/5
+		c.HeartbeatTimeout, c.ElectionTimeout = max(c.HeartbeatTimeout, 5*e.timing.pulse), max(c.ElectionTimeout, 5*e.timing.pulse)
 	}
 	if err := i.raft.ReloadConfig(c); err != nil {
 		e.log.Debug("raft keeps its pace", "error", err)

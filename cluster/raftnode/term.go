@@ -109,6 +109,7 @@ func (n *Node) serveTerm(ctx, tctx context.Context, inst *instance, work func(co
 	watchers.Go(func() { t.guardPair(over) })
 	if len(n.peers) > 0 { // a node without others has none to lose, and none that could lead in its place
 		watchers.Go(func() { t.watchLease(over) })
+		watchers.Go(func() { t.keepPulse(over) })
 		watchers.Go(func() { n.watchClock(over, lookingEvery, func() bool { return false }) })
 	}
 	n.terms.Serve(ctx, lead.Term{Ctx: t.ctx, Token: t.token, Propose: t.propose, Stop: t.onward}, work)

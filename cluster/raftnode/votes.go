@@ -56,6 +56,22 @@ func (i *instance) lookAtVote(rpc raft.RPC) {
 	}
 }
 
+// staysReluctant is asked before each request for a vote. A witness keeps its request back for as long as this election lasts, in place of
+// dropping it: once it turns out to be needed, the next election would be up to two timeouts away.
+func (e *engine) staysReluctant(i *instance) bool {
+	for end := time.Now().Add(2 * e.timing.election); e.reluctant(i); {
+		if e.cfg.Role != cluster.Witness || e.inst.Load() != i || i.raft.State() != raft.Candidate || time.Now().After(end) {
+			return true
+		}
+		select {
+		case <-time.After(late):
+		case <-i.transport.done:
+			return true
+		}
+	}
+	return false
+}
+
 // reluctant: a witness, until it is clear that no other node leads; and a node that is about to
 // stop.
 func (e *engine) reluctant(i *instance) bool {
@@ -68,7 +84,7 @@ func (e *engine) reluctant(i *instance) bool {
 		return false
 	}
 	if time.Since(time.Unix(0, i.needed.Load())) < 6*e.timing.election {
-		return false
+		return time.Since(i.raft.LastContact()) < timings[e.cfg.Timing].heartbeat+late // the others refuse until they miss the leader, too
 	}
 	last := i.raft.LastContact()
 	if last.IsZero() {

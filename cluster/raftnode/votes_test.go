@@ -18,8 +18,7 @@ var withWitness = append(two[:2:2], cluster.Member{NodeID: "witness", Role: clus
 // heartbeat.
 func TestLeaderStopsBeforeAnybodyVotesForAnother(t *testing.T) {
 	for timing := range timings {
-		leader := &term{common: &common{cfg: Config{Timing: timing, Members: withWitness}, timing: timings[timing]}}
-		ends := leader.timing.lease + leader.leaseMargin()
+		ends := Config{Timing: timing, Members: withWitness}.leaseLimit()
 		for _, role := range []cluster.Role{cluster.Primary, cluster.Secondary, cluster.Witness} {
 			if votes := timings[timing].forRole(role).heartbeat; votes < ends+10*time.Millisecond {
 				t.Errorf("%s: a %s votes %v after it has heard from the leader last, which stops after %v", timing, role, votes, ends)
@@ -80,4 +79,20 @@ func TestNodeThatHoldsOnlyTheBeginningStandsForNoElection(t *testing.T) {
 			t.Errorf("it stands for election after %v and %v", c.HeartbeatTimeout, c.ElectionTimeout)
 		}
 	})
+}
+
+// Nodes of released versions count on these leases.
+func TestNoLeaseIsLongerThanItWasReleased(t *testing.T) {
+	for _, c := range []struct {
+		members []cluster.Member
+		timing  string
+		lease   time.Duration
+	}{
+		{withWitness, "fast", 150 * time.Millisecond}, {withWitness, "lan", 250 * time.Millisecond}, {withWitness, "relaxed", time.Second},
+		{two, "lan", time.Second}, {two, "relaxed", 2 * time.Second},
+	} {
+		if got := (Config{Timing: c.timing, Members: c.members}).timing().lease; got > c.lease {
+			t.Errorf("%d members, %s: the lease is %v, want at most %v", len(c.members), c.timing, got, c.lease)
+		}
+	}
 }
