@@ -206,6 +206,9 @@ func (w *world) start(id string) {
 			return nil
 		},
 	}
+	if node.Timing == "relaxed" { // see fewHeartbeats
+		opts.Pulse = 500 * time.Millisecond
+	}
 	if w.dataDir != "" {
 		node.DataDir, opts.Memory, opts.RecordDir = w.dataDir, nil, ""
 	}

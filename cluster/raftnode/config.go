@@ -29,6 +29,8 @@ type Config struct {
 	// WriteDeadline is how long a write to the store may take before the store is given up; 0 is
 	// DefaultWriteDeadline.
 	WriteDeadline time.Duration
+	// Pulse, if not 0, replaces the Timing's longest time between two heartbeats, which are most of what simulated hours cost.
+	Pulse time.Duration
 	// TLS is required unless all members are on this machine or this is the only one.
 	TLS peer.TLS
 	// Listener and Dial replace the network; nil is TCP.

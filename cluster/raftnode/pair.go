@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,10 +64,12 @@ func (c Config) claims() claims.Arbiter {
 }
 
 func (c Config) timing() timing {
+	t := timings[c.Timing].forRole(c.Role)
 	if c.strictPair() {
-		return pairTimings[c.Timing].timing
+		t = pairTimings[c.Timing].timing
 	}
-	return timings[c.Timing].forRole(c.Role)
+	t.pulse = cmp.Or(c.Pulse, t.pulse)
+	return t
 }
 
 const (

@@ -51,6 +51,8 @@ type Options struct {
 	Memory folder.Medium
 	// BeforeWrite, if not nil, is called before each write to the store: a slow or failing disk.
 	BeforeWrite func(op string) error
+	// Pulse, if not 0, replaces the longest time between two heartbeats; see raftnode.Config.
+	Pulse time.Duration
 	// RecordDir replaces the folder of the record of alerts. With Memory and without it there is no record.
 	RecordDir string
 	// Supervisor is told how the node fares; nil: nobody asks.

@@ -84,6 +84,7 @@ func (s *site) start(n *node) {
 		Node: file, ClusterFile: "SCOMConnectorConfig.json", Version: "test", Memory: n.data.disk, RecordDir: n.data.record,
 		Listener: s.listen(n.host + ":8085"), ClusterListener: s.listen(n.host + ":8086"),
 		Log: log.Logger().Named(n.id), Audit: log.Audit().Named(n.id), Levels: log,
+		Pulse: 500 * time.Millisecond, // much of what a history costs is heartbeats
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			if p.killed.Load() {
 				return nil, errors.New("this process was killed")
