@@ -228,6 +228,7 @@ func (s *stage) write(n *demoNode, scom, lam, others string) error {
   "ListenAddress": %q, "AdvertiseUrl": %q,
   "ClusterAddress": %q,
   "DataDir": "data",
+  "Timing": "relaxed",
   "Log": {"File": "log/scomconnector.log"},
   "Members": [
 %s  ],

@@ -26,7 +26,6 @@ func live(t *testing.T) *stage {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, len(s.nodes))
 	for _, n := range s.nodes {
-		relax(t, filepath.Join(n.dir, "node.json"))
 		go func() { done <- n.run(ctx) }()
 	}
 	t.Cleanup(func() {
@@ -43,18 +42,6 @@ func live(t *testing.T) *stage {
 	}
 	eventually(t, "the leader reads SCOM", func() bool { return s.console.Counters().Requests["data/alert"] > 0 })
 	return s
-}
-
-// relax sets the timing with which a leader outlasts the stalls of a busy machine.
-func relax(t *testing.T, nodeFile string) {
-	t.Helper()
-	text, err := os.ReadFile(nodeFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(nodeFile, bytes.Replace(text, []byte("{"), []byte(`{"Timing": "relaxed",`), 1), 0o600); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // typed runs one command as typed at a terminal, with the answer that is typed when it asks.
