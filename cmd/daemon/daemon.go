@@ -91,6 +91,7 @@ type node struct {
 	settings *settingsInUse
 	logons   *logonBook
 	failover *failover.Controller
+	lookout  *lookout
 	errands  *operator.Errands
 	seen     *record.Memory // what record and history have once
 	record   *record.Record // what became of alerts; nil: none is kept
@@ -146,7 +147,7 @@ func (n *node) assemble(c coordination) {
 	n.errands = &operator.Errands{
 		Cluster: n.cluster(), Running: n.delivery.hold, TrySCOM: n.trySCOM, Trial: n.trial, NextTries: func() []v1.NextTry { return n.status().NextTries },
 	}
-	n.stopAlarms = newStopAlarms(n)
+	n.stopAlarms, n.lookout = newStopAlarms(n), newLookout(n)
 	close(n.up)
 }
 
@@ -219,6 +220,7 @@ func (n *node) serve(ctx context.Context, server *http.Server, ln net.Listener) 
 		wg.Go(func() { chore(life) })
 	}
 	wg.Go(func() { n.stopAlarms.run(life) })
+	wg.Go(func() { n.lookout.run(life) })
 
 	n.opts.Supervisor.Ready()
 	var fault error

@@ -17,6 +17,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
@@ -27,9 +28,11 @@ import (
 const (
 	// noLeaderKind is part of the signature of the self-alert.
 	noLeaderKind = "noleader"
-	// noLeaderAfter is how long a node must have known no leader before it tells Moogsoft, noLeaderAgain how often it repeats that.
+	// noLeaderAfter is how long no term must have lasted before a node tells Moogsoft, noLeaderAgain how often it repeats that.
 	noLeaderAfter = 60 * time.Second
 	noLeaderAgain = 15 * time.Minute
+	// lastingTerm is how long a term that delivers nothing must go on to count: a shorter one may end before its first post does.
+	lastingTerm = 10 * time.Second
 	// noLeaderRetry is the pause after a post that no LAM took, noLeaderPost bounds one.
 	noLeaderRetry = 30 * time.Second
 	noLeaderPost  = time.Minute
@@ -45,11 +48,23 @@ type noLeader struct {
 	stopping   *atomic.Bool
 	log        hclog.Logger
 	record     *record.Record
+	lookout    *lookout
 
-	since time.Time // when the last leader was lost; zero: there is one
+	term  sighting  // the zero value: nobody leads
+	gap   time.Time // since when nobody leads; zero: somebody does
+	since time.Time // when the last term ended that lasted; zero: it goes on
 	told  told
 	why   string               // there is none
 	tried map[string]time.Time // by destination: when a post was last tried
+}
+
+// sighting is when a term was first seen, and how many events had been accepted by then. Of a leader that this node is cut off from,
+// only the name is known.
+type sighting struct {
+	leader   string
+	token    state.Token
+	at       time.Time
+	accepted uint64
 }
 
 // told is who has received the alarm. It is kept on disk, so that a node clears the alarm after a restart, too.
@@ -61,6 +76,7 @@ type told struct {
 func newNoLeader(n *node) *noLeader {
 	return &noLeader{
 		opts: n.opts, cluster: n.coord, settings: n.settings, publishing: n.publishing, stopping: &n.stopping, log: n.log, record: n.record, tried: map[string]time.Time{},
+		lookout: n.lookout,
 	}
 }
 
@@ -78,23 +94,53 @@ func (a *noLeader) run(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		v := a.cluster.View()
+		v, elsewhere := a.cluster.View(), a.lookout.now()
 		switch {
 		case a.stopping.Load():
 		case health.Working(v):
-			if !a.since.IsZero() {
-				a.note(a.since, time.Now())
-				a.since = time.Time{}
-				clear(a.tried)
-			}
-			a.clear(ctx)
-		case a.since.IsZero():
-			a.since = time.Now()
-			a.why, _ = health.Leaderless(v)
-			clear(a.tried)
-		case time.Since(a.since) >= noLeaderAfter:
-			a.raise(ctx, v)
+			a.led(ctx, v.Leader, v.State)
+		case elsewhere.Leader != "":
+			a.led(ctx, elsewhere.Leader, v.State)
+		default:
+			a.unled(ctx, v, elsewhere.Asking)
 		}
+	}
+}
+
+// led notes a second with a leader. The alarm's minute and the alarm itself end only once its term has lasted or delivered, or a
+// leader that keeps changing would hide an outage of any length.
+func (a *noLeader) led(ctx context.Context, leader string, st *state.State) {
+	if !a.gap.IsZero() {
+		a.note(a.gap, time.Now())
+		a.gap = time.Time{}
+	}
+	now := sighting{leader, st.Token(), time.Now(), st.Totals().Accepted}
+	if now.leader != a.term.leader || now.token != a.term.token {
+		a.term = now
+	}
+	if now.at.Sub(a.term.at) < lastingTerm && now.accepted == a.term.accepted {
+		return
+	}
+	if !a.since.IsZero() {
+		a.since = time.Time{}
+		clear(a.tried)
+	}
+	a.clear(ctx)
+}
+
+// unled notes a second without a leader; asking: another node may still turn out to lead.
+func (a *noLeader) unled(ctx context.Context, v cluster.View, asking bool) {
+	a.term = sighting{}
+	if a.gap.IsZero() {
+		a.gap = time.Now()
+		a.why, _ = health.Leaderless(v)
+	}
+	if a.since.IsZero() {
+		a.since = a.gap
+		clear(a.tried)
+	}
+	if time.Since(a.since) >= noLeaderAfter && !asking {
+		a.raise(ctx, v)
 	}
 }
 
@@ -217,6 +263,9 @@ func (a *noLeader) tryPost(ctx context.Context, cfg *settings.Cluster, d setting
 // text says what is wrong and what to do.
 func (a *noLeader) text(v cluster.View) string {
 	what, do := health.Leaderless(v)
+	if flaps, cure := health.Flapping(v, a.opts.Node); flaps != "" {
+		what, do = what+". "+flaps, cure
+	}
 	return fmt.Sprintf("Nobody delivers alerts since %s, as %s sees it: %s. No alert is lost: they follow once somebody leads. What to do: %s. Its page: %s",
 		a.since.UTC().Format("2006-01-02 15:04:05 UTC"), v.NodeID, what, do, a.opts.Node.AdvertiseUrl)
 }

@@ -104,7 +104,7 @@ func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 		f.apply(state.SetConfig{Expect: 2, Text: []byte(text), At: time.Now()})
 		f.mu.Unlock()
 		end = life()
-		pass(10 * time.Second)
+		pass(lastingTerm + 2*time.Second)
 		want("once there is a leader", 5, 0)
 		end()
 		end = life()
@@ -151,7 +151,7 @@ func TestAShortLackOfALeaderIsNotTold(t *testing.T) {
 			f.lead("", "")
 			pass(50 * time.Second)
 			f.lead("primary", cluster.CauseElected)
-			pass(2 * time.Second)
+			pass(lastingTerm + 2*time.Second)
 		}
 		n.stopping.Store(true)
 		f.lead("", "")

@@ -25,7 +25,7 @@ func (n *node) snapshot() health.Snapshot {
 	view := n.coord.View()
 	in := health.Snapshot{
 		Node: n.opts.Node, Version: n.opts.Version, View: view, Cluster: n.coord.Health(), FreeBytes: n.freeBytes(),
-		Accounts: n.refusedAccounts(), Return: n.failover.Return(),
+		Accounts: n.refusedAccounts(), Return: n.failover.Return(), Elsewhere: n.lookout.now(),
 	}
 	if n.opts.Levels != nil {
 		in.LogLevel = n.opts.Levels.Level()
@@ -138,7 +138,7 @@ func (n *node) watch(ctx context.Context) {
 		s := n.status()
 		n.opts.Supervisor.Beat()
 		found := n.health.Found()
-		if leaderless++; s.Leader != "" {
+		if leaderless++; s.Leader != "" || n.lookout.now().Leader != "" {
 			leaderless = 0
 		}
 		n.remember(&s, found, leaderless)

@@ -30,6 +30,7 @@ type Snapshot struct {
 
 	View      cluster.View
 	Cluster   cluster.Health
+	Elsewhere Elsewhere
 	Settings  *settings.Cluster // in use; nil: there are none, or this version cannot read them
 	Differs   string            // how this node's file differs from them; empty: it does not
 	FreeBytes int64             // of the disk that holds DataDir; -1: unknown
@@ -115,6 +116,9 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 		Refused: v1.ParkedRequestList{Count: len(in.RefusedCloses), Requests: in.RefusedCloses[:min(len(in.RefusedCloses), newestParked)]},
 		Members: in.members(), Etcd: in.etcd(), Changes: each(st.Changes(), change),
 		SetAside: setAside(in.Pipelines), NextTries: nextTries(in.leading(), in.Accounts),
+	}
+	if id := in.Elsewhere.Leader; id != "" {
+		s.Takeover.At, s.Takeover.Warnings = time.Time{}, append(s.Takeover.Warnings, id+" leads: after a takeover both nodes would deliver")
 	}
 	s.Pipelines, s.Parked = m.pipelines(st, pipes)
 	s.SCOM, s.LAMs = in.endpoints()

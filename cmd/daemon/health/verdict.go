@@ -286,14 +286,14 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 		add(finding{level: v1.Degraded, cause: "disk", area: areaNode, over: "There is room on the disk again", text: fmt.Sprintf("The disk that holds this node's DataDir has only %d MB left; the node stops when it is full.", free>>20),
 			do: "make room there, such as by removing old logs"})
 	}
+	out = append(out, flapFindings(in)...)
 	if slow := in.Cluster.Slow; slow.Text != "" { // before the members, whose loss it explains
 		add(finding{level: v1.Degraded, cause: "slow machine", text: "This machine " + slow.Text + ".", do: slow.Do, heard: true}) // the cluster's own line tells it
 	}
 	if stall := in.View.Stall; stall.Text != "" {
 		add(finding{level: v1.Stopped, cause: "stall", area: areaNode, since: stall.Since, text: ended(stall.Text), do: stall.Do, over: "Etcd takes writes again"})
 	} else if !Working(in.View) && !in.View.Leading && (in.View.Leader == "" && m.sawLeader || time.Since(m.started) > settling) {
-		text, do := Leaderless(in.View)
-		add(finding{level: v1.Stopped, cause: noLeaderCause, area: areaNode, since: in.View.Outlook.LastHeard, text: text, do: do, facts: awayFacts(s)})
+		add(withoutLeader(s, in))
 	} else if in.View.Alarm != "" {
 		add(finding{level: v1.Degraded, cause: "alarm", area: areaNode, text: ended(in.View.Alarm), do: "fix the problem named above"})
 	} else if m.sawLeader && !in.View.Leading {

@@ -1,0 +1,94 @@
+package daemon
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/health"
+)
+
+const (
+	// lookoutEvery is how often a node without a leader asks whether another node leads all the same.
+	lookoutEvery = time.Second
+	// firstLook is how long after a leader was last seen the first answer may take. Until then its loss is not called an outage.
+	firstLook = 2500 * time.Millisecond
+)
+
+// lookout finds the leader that this node is cut off from, as by a closed cluster port or an expired certificate. Without it, this
+// node would report that nobody delivers while that one does.
+type lookout struct {
+	view func() cluster.View
+	// byAPI names a member whose API says that it leads; empty: none does.
+	byAPI func(ctx context.Context) string
+	// report asks a member that is in contact how it is doing.
+	report func(ctx context.Context, nodeID string) (health.Report, error)
+
+	mu     sync.Mutex // guards what follows
+	led    time.Time  // when there was last no need to look; zero: there was a look since
+	leader string     // found by the last look
+}
+
+func newLookout(n *node) *lookout {
+	return &lookout{view: n.coord.View, byAPI: n.failover.LeadingElsewhere, report: func(ctx context.Context, id string) (health.Report, error) {
+		return ask[health.Report](ctx, n, id, question{Ask: askReport})
+	}}
+}
+
+// now is what the last look has found.
+func (l *lookout) now() health.Elsewhere {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return health.Elsewhere{Leader: l.leader, Asking: time.Since(l.led) < firstLook}
+}
+
+// run looks out until ctx ends.
+func (l *lookout) run(ctx context.Context) {
+	tick := time.NewTicker(lookoutEvery)
+	defer tick.Stop()
+	for {
+		led, leader := time.Now(), ""
+		if v := l.view(); !v.Leading && !health.Working(v) {
+			led, leader = time.Time{}, l.look(ctx, v)
+		}
+		l.mu.Lock()
+		l.led, l.leader = led, leader
+		l.mu.Unlock()
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+// look asks in all ways at once, since a lost machine is silent for seconds, and returns the first leader that is named.
+func (l *lookout) look(ctx context.Context, v cluster.View) (leader string) {
+	if v.Stall.Text != "" {
+		return "" // no leader can deliver
+	}
+	ctx, found := context.WithCancel(ctx)
+	defer found()
+	var first sync.Once
+	name := func(id string) {
+		if id != "" && id != v.NodeID {
+			first.Do(func() { leader = id; found() })
+		}
+	}
+	var asking sync.WaitGroup
+	asking.Go(func() { name(l.byAPI(ctx)) })
+	for _, m := range v.Members {
+		if m.NodeID == v.NodeID || !m.Present() {
+			continue
+		}
+		asking.Go(func() {
+			if r, err := l.report(ctx, m.NodeID); err == nil && r.Level != v1.Stopped {
+				name(r.Leader)
+			}
+		})
+	}
+	asking.Wait()
+	return leader
+}

@@ -1,0 +1,155 @@
+package daemon
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/pipenet"
+)
+
+// standby is the Secondary of a fake cluster, with its lookout and its alarm running, a LAM, and the API of the Primary.
+type standby struct {
+	*node
+	fake         *fakeCluster
+	lam          *publishertest.LAM
+	primaryLeads atomic.Bool // by its API
+}
+
+func withStandby(t *testing.T, members int, f func(t *testing.T, s *standby)) {
+	synctest.Test(t, func(t *testing.T) {
+		wire := pipenet.New()
+		s := &standby{fake: newFakeCluster(t, members, "secondary", "primary").seeded(""), lam: publishertest.New(publishertest.Options{})}
+		s.node = nodeOf(s.fake, wire.Dialer("secondary"))
+		ln, err := wire.Listen("lam:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.lam.Serve(ln)
+		defer s.lam.Close()
+		if ln, err = wire.Listen("primary:8085"); err != nil {
+			t.Fatal(err)
+		}
+		api := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/leader" || !s.primaryLeads.Load() {
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+		})}
+		go api.Serve(ln)
+		defer api.Close()
+		var running sync.WaitGroup
+		defer running.Wait()
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		running.Go(func() { s.lookout.run(ctx) })
+		running.Go(func() { newNoLeader(s.node).run(ctx) })
+		pass(time.Minute + 100*time.Millisecond)
+		f(t, s)
+	})
+}
+
+func (s *standby) wantAlarms(t *testing.T, when string, severities ...int) {
+	t.Helper()
+	if got, _ := alarmsAt(s.lam); !slices.Equal(got, severities) {
+		t.Errorf("%s: the LAM has got alarms of severity %v, want %v", when, got, severities)
+	}
+}
+
+func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
+	for name, leads := range map[string]func(s *standby, leads bool){
+		"by its API": func(s *standby, leads bool) { s.primaryLeads.Store(leads) },
+		"by the witness": func(s *standby, leads bool) {
+			s.fake.answer("witness", health.Report{Leader: "primary", Level: map[bool]v1.Level{true: v1.OK, false: v1.Stopped}[leads]})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStandby(t, 3, func(t *testing.T, s *standby) {
+				leads(s, true)
+				s.fake.change("primary", func(m *cluster.MemberView) { m.Fault = "certificate has expired" })
+				s.fake.lead("", "")
+				for range 300 {
+					if got := s.status().Verdict; got.Level != v1.Degraded {
+						t.Fatalf("while the Primary leads: %s %q, want degraded", got.Level, got.Text)
+					}
+					pass(500 * time.Millisecond)
+				}
+				wantText(t, "the verdict", s.status().Verdict.Text, "primary leads", "certificate has expired")
+				s.wantAlarms(t, "while the Primary leads")
+
+				leads(s, false)
+				pass(noLeaderAfter - time.Second)
+				if got := s.status().Verdict; got.Level != v1.Stopped {
+					t.Errorf("once nobody leads: %s %q, want stopped", got.Level, got.Text)
+				}
+				s.wantAlarms(t, "within a minute")
+				pass(5 * time.Second)
+				s.wantAlarms(t, "a minute after the Primary has stopped", 5)
+
+				leads(s, true)
+				pass(lastingTerm + 3*time.Second)
+				s.wantAlarms(t, "once it leads again", 5, 0)
+			})
+		})
+	}
+}
+
+func TestShortTermsDoNotRestartTheMinuteOfTheAlarm(t *testing.T) {
+	withStandby(t, 3, func(t *testing.T, s *standby) {
+		s.opts.Node.Timing = "lan"
+		for range 20 {
+			s.fake.lead("", "")
+			pass(3 * time.Second)
+			s.fake.lead("primary", cluster.CauseLost)
+			pass(3 * time.Second)
+		}
+		s.wantAlarms(t, "after two minutes of short terms", 5)
+		for _, e := range s.lam.Received() {
+			wantText(t, "the alarm", string(e.Body), "Timing is lan")
+		}
+		pass(lastingTerm)
+		s.wantAlarms(t, "once a term has lasted", 5, 0)
+	})
+}
+
+func TestAClusterThatKeepsChangingLeaderNamesTheSetting(t *testing.T) {
+	planned := []cluster.Cause{cluster.CauseTransfer, cluster.CauseMaintenance, cluster.CauseStop, cluster.CauseFailback, cluster.CauseWitness, cluster.CauseAlone}
+	unplanned := []cluster.Cause{cluster.CauseLost, cluster.CauseElected, cluster.CauseLost, cluster.CauseTakeover, cluster.CauseLost}
+	for name, c := range map[string]struct {
+		causes               []cluster.Cause
+		coordination, timing string
+		do                   string // empty: the status is OK
+	}{
+		"lan":        {unplanned, "raft", "lan", `set it to "relaxed"`},
+		"relaxed":    {unplanned, "raft", "relaxed", "Timing is relaxed"},
+		"etcd":       {unplanned, "etcd", "relaxed", "Etcd.TTLSeconds"},
+		"four times": {unplanned[1:], "raft", "lan", ""},
+		"planned":    {slices.Concat(planned, planned, unplanned[1:]), "raft", "lan", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStandby(t, 2, func(t *testing.T, s *standby) {
+				s.opts.Node.Coordination, s.opts.Node.Timing = c.coordination, c.timing
+				for _, cause := range c.causes {
+					s.fake.lead("primary", cause)
+					pass(30 * time.Second)
+				}
+				if got := s.status().Verdict; (got.Level == v1.Degraded) != (c.do != "") || !strings.Contains(got.Do, c.do) {
+					t.Errorf("got %s %q, do %q; want %q", got.Level, got.Text, got.Do, c.do)
+				}
+				pass(10 * time.Minute)
+				if got := s.status().Verdict; got.Level != v1.OK {
+					t.Errorf("ten quiet minutes later: %s %q", got.Level, got.Text)
+				}
+			})
+		})
+	}
+}
