@@ -33,6 +33,27 @@ groups:
           description: "Too few nodes reach each other, or those that do may not lead. Start the nodes that are down and repair the network between them (port 8086). If a machine will not come back soon: scomconnector takeover on the node that is left, or its page /maintenance."
           runbook_url: "docs/alerts.md#scomconnectornoleader"
 
+      - alert: ScomconnectorTwoLeaders
+        expr: sum by (job) (scomconnector_is_leader) > 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} nodes lead, and alerts are sent twice"
+          description: "The nodes do not reach each other, and one has taken over while the other still delivers. Repair the network between them (ports 8085 and 8086): one then yields by itself. If that takes long, stop one of them. A witness prevents this."
+          runbook_url: "docs/alerts.md#scomconnectortwoleaders"
+
+      - alert: ScomconnectorLeaderFlapping
+        # Planned handovers count too: restarting every node once causes up to four changes, and a node's start counts as one.
+        expr: max by (job) (increase(scomconnector_leader_changes_total[15m])) > 6
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }}: the leader keeps changing"
+          description: "Each change delays alerts and may repeat a batch. The page of any node lists the changes with their reasons. Mostly a machine is too busy for the cluster's timing: set Timing to relaxed, or with an etcd raise Etcd.TTLSeconds, node by node."
+          runbook_url: "docs/alerts.md#scomconnectorleaderflapping"
+
       - alert: ScomconnectorAllDown
         expr: max by (job) (up{job=~"scomconnector.*"} or up and on (job, instance) last_over_time(scomconnector_build_info[7d])) == 0
         for: 2m
@@ -70,7 +91,10 @@ groups:
           runbook_url: "docs/alerts.md#scomconnectornoredundancy"
 
       - alert: ScomconnectorDegraded
-        expr: max by (job, instance) (scomconnector_verdict{level="degraded"}) == 1
+        # Up to ten red minutes after amber count too, or each red moment would restart the quarter of an hour.
+        expr: |
+          max by (job, instance) (scomconnector_verdict{level=~"degraded|stopped"}) == 1
+            and max by (job, instance) (max_over_time(scomconnector_verdict{level="degraded"}[10m])) == 1
         for: 15m
         labels:
           severity: warning

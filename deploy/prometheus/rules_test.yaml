@@ -34,6 +34,8 @@ tests:
     alert_rule_test:
       - {eval_time: 110m, alertname: ScomconnectorNotDelivering}
       - {eval_time: 110m, alertname: ScomconnectorNoLeader}
+      - {eval_time: 110m, alertname: ScomconnectorTwoLeaders}
+      - {eval_time: 110m, alertname: ScomconnectorLeaderFlapping}
       - {eval_time: 110m, alertname: ScomconnectorDown}
       - {eval_time: 110m, alertname: ScomconnectorAllDown}
       - {eval_time: 110m, alertname: ScomconnectorNoRedundancy}
@@ -232,6 +234,58 @@ tests:
               summary: "a works, but something needs attention"
               description: "The first line of that node's page says what and what to do: a server of several that fails, entries that were refused, a member that is missing. Delivery goes on."
               runbook_url: "docs/alerts.md#scomconnectordegraded"
+  - name: red moments do not restart the wait for amber; an outage, and amber after it, are not this alert
+    interval: 1m
+    input_series:
+      - {series: 'scomconnector_verdict{job="scomconnector", instance="a", level="degraded"}', values: '1x5 0 1x5 0 0 1x4 0 1x9'}
+      - {series: 'scomconnector_verdict{job="scomconnector", instance="a", level="stopped"}', values: '0x5 1 0x5 1 1 0x4 1 0x9'}
+      - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="degraded"}', values: '1 0x23 1x5'}
+      - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="stopped"}', values: '0 1x23 0x5'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: ScomconnectorDegraded}
+      - eval_time: 20m
+        alertname: ScomconnectorDegraded
+        exp_alerts: &degraded
+          - exp_labels: {severity: warning, job: "scomconnector", instance: "a"}
+            exp_annotations:
+              summary: "a works, but something needs attention"
+              description: "The first line of that node's page says what and what to do: a server of several that fails, entries that were refused, a member that is missing. Delivery goes on."
+              runbook_url: "docs/alerts.md#scomconnectordegraded"
+      - {eval_time: 28m, alertname: ScomconnectorDegraded, exp_alerts: *degraded}
+  - name: two nodes lead; scrapes on both sides of a handover, and the leader of another cluster, do not count
+    interval: 1m
+    input_series:
+      - {series: 'scomconnector_is_leader{job="scomconnector", instance="a"}', values: '1x29'}
+      - {series: 'scomconnector_is_leader{job="scomconnector", instance="b"}', values: '0x4 1 0x3 1x5 0x13'}
+      - {series: 'scomconnector_is_leader{job="scomconnector-test", instance="c"}', values: '1x29'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: ScomconnectorTwoLeaders}
+      - {eval_time: 6m, alertname: ScomconnectorTwoLeaders}
+      - eval_time: 12m
+        alertname: ScomconnectorTwoLeaders
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "scomconnector"}
+            exp_annotations:
+              summary: "scomconnector: 2 nodes lead, and alerts are sent twice"
+              description: "The nodes do not reach each other, and one has taken over while the other still delivers. Repair the network between them (ports 8085 and 8086): one then yields by itself. If that takes long, stop one of them. A witness prevents this."
+              runbook_url: "docs/alerts.md#scomconnectortwoleaders"
+      - {eval_time: 17m, alertname: ScomconnectorTwoLeaders}
+  - name: the leader keeps changing; a restart of every node does not count
+    interval: 1m
+    input_series:
+      - {series: 'scomconnector_leader_changes_total{job="scomconnector", instance="a"}', values: '7x19 8 1 2 3 4x15 7+3x9 34x29'}
+      - {series: 'scomconnector_leader_changes_total{job="scomconnector", instance="b"}', values: '7x19 8 9 10 1 2x15 5+3x9 32x29'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: ScomconnectorLeaderFlapping}
+      - eval_time: 44m
+        alertname: ScomconnectorLeaderFlapping
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "scomconnector"}
+            exp_annotations:
+              summary: "scomconnector: the leader keeps changing"
+              description: "Each change delays alerts and may repeat a batch. The page of any node lists the changes with their reasons. Mostly a machine is too busy for the cluster's timing: set Timing to relaxed, or with an etcd raise Etcd.TTLSeconds, node by node."
+              runbook_url: "docs/alerts.md#scomconnectorleaderflapping"
+      - {eval_time: 70m, alertname: ScomconnectorLeaderFlapping}
   - name: one of two destinations is away
     interval: 1m
     input_series:
