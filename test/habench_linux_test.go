@@ -155,9 +155,15 @@ func BenchmarkLeaderKilled(b *testing.B) {
 // BenchmarkLeaderLost freezes the leader of two nodes and a witness. As with a lost machine, no connection is closed or refused. It
 // measures until another node's term begins, until its first poll, and until the LAM has an alert that was raised just after the loss.
 func BenchmarkLeaderLost(b *testing.B) {
+	b.Run("relaxed", func(b *testing.B) { loseLeaders(b, relaxed3, 3*time.Second) })
+	b.Run("lan", func(b *testing.B) { loseLeaders(b, lan3, gapLimit) })
+}
+
+// loseLeaders is BenchmarkLeaderLost with one Timing; the alert must arrive within the limit.
+func loseLeaders(b *testing.B, o plantOptions, limit time.Duration) {
 	const losses = 30
 	for range b.N {
-		p := newPlant(b, lan3)
+		p := newPlant(b, o)
 		leader := p.works()
 		w := watchPolls(p)
 		var led, polled, delivered []time.Duration
@@ -186,6 +192,9 @@ func BenchmarkLeaderLost(b *testing.B) {
 		spread(b, "term", "ms", time.Millisecond, led)
 		spread(b, "poll", "ms", time.Millisecond, polled)
 		spread(b, "alert", "ms", time.Millisecond, delivered)
+		if worst := slices.Max(delivered); worst > limit {
+			b.Errorf("an alert arrived %v after the loss, want at most %v", worst, limit)
+		}
 		p.end()
 	}
 }
