@@ -145,9 +145,9 @@ func TestAClusterThatKeepsChangingLeaderNamesTheSetting(t *testing.T) {
 				if got := s.status().Verdict; (got.Level == v1.Degraded) != (c.do != "") || !strings.Contains(got.Do, c.do) {
 					t.Errorf("got %s %q, do %q; want %q", got.Level, got.Text, got.Do, c.do)
 				}
-				pass(10 * time.Minute)
+				pass(4 * time.Minute)
 				if got := s.status().Verdict; got.Level != v1.OK {
-					t.Errorf("ten quiet minutes later: %s %q", got.Level, got.Text)
+					t.Errorf("four quiet minutes later: %s %q", got.Level, got.Text)
 				}
 			})
 		})

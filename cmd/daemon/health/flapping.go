@@ -13,6 +13,8 @@ const (
 	// flapTimes unplanned changes of leader within flapWithin are more than a crash, a reboot or a repaired link causes.
 	flapTimes  = 5
 	flapWithin = 10 * time.Minute
+	// flapOver is how long without another one ends the finding, so that whoever has removed the cause soon sees that.
+	flapOver = 4 * time.Minute
 	// flappingCause is that of the finding about them.
 	flappingCause = "flapping"
 )
@@ -20,14 +22,14 @@ const (
 // Flapping says that the leader keeps changing, and in a clause which setting to change; empty: it does not. Planned handovers do
 // not count, nor do the restarts of a single node.
 func Flapping(v cluster.View, node *settings.Node) (what, do string) {
-	times := 0
+	times, newest := 0, time.Time{}
 	for _, c := range v.State.Changes() {
 		cause := cluster.Cause(c.Cause)
 		if time.Since(c.At) < flapWithin && (cause == cluster.CauseLost || cause == cluster.CauseElected || cause == cluster.CauseTakeover) {
-			times++
+			times, newest = times+1, later(newest, c.At)
 		}
 	}
-	if times < flapTimes || len(v.Members) < 2 {
+	if times < flapTimes || time.Since(newest) >= flapOver || len(v.Members) < 2 {
 		return "", ""
 	}
 	const causes = "look for too little CPU time, a slow disk, lost packets or a node that keeps crashing"
