@@ -17,6 +17,9 @@ type stream struct {
 	data    []byte     // what is left of it
 	reader  side
 	writer  side
+
+	delay  time.Duration // one way; with a delay a write returns at once
+	flying []packet      // written and not read yet, oldest first
 }
 
 // side is the reading or the writing end of a stream.
@@ -79,10 +82,12 @@ func (s *stream) read(p []byte) (int, error) {
 		switch {
 		case s.reader.closed:
 			return 0, io.ErrClosedPipe
-		case s.reader.alone:
+		case s.reader.alone && len(s.flying) == 0:
 			return 0, io.EOF
 		case s.reader.expired():
 			return 0, timeout("read")
+		case s.arrived():
+			return s.land(p), nil
 		case len(s.data) > 0:
 			n := copy(p, s.data)
 			if s.data = s.data[n:]; len(s.data) == 0 {
@@ -105,6 +110,10 @@ func (s *stream) write(p []byte) (int, error) {
 			break
 		}
 		s.wait(&s.writer)
+	}
+	if s.delay > 0 || len(s.flying) > 0 {
+		s.launch(p)
+		return len(p), nil
 	}
 	s.writing, s.data = true, p
 	defer func() {

@@ -12,6 +12,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"time"
 )
 
 // Net is a network. The zero value is not usable; call New.
@@ -23,6 +24,9 @@ type Net struct {
 	changed   chan struct{}      // closed and replaced whenever cut or frozen changes
 	conns     map[*conn]struct{}
 	unheard   []*conn // closed behind a cut link: their far ends learn of it at the next change
+
+	roundTrip map[[2]string]time.Duration // from, to
+	blocked   map[[2]string]bool          // from, to: no new connections
 }
 
 // New makes a network without hosts; hosts come into being by being named.
@@ -33,6 +37,8 @@ func New() *Net {
 		frozen:    map[string]bool{},
 		changed:   make(chan struct{}),
 		conns:     map[*conn]struct{}{},
+		roundTrip: map[[2]string]time.Duration{},
+		blocked:   map[[2]string]bool{},
 	}
 }
 
@@ -52,7 +58,7 @@ func (n *Net) Listen(addr string) (net.Listener, error) {
 func (n *Net) Dialer(from string) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, _, addr string) (net.Conn, error) {
 		to := hostOf(addr)
-		if err := n.await(ctx, from, to); err != nil {
+		if err := n.open(ctx, from, to); err != nil {
 			return nil, fmt.Errorf("dial %s: %w", addr, err)
 		}
 		n.mu.Lock()
@@ -141,7 +147,7 @@ func (n *Net) tell() {
 	close(n.changed)
 	n.changed = make(chan struct{})
 	for c := range n.conns {
-		c.out.change(func() { c.out.cut = n.drops(c.from, c.to) })
+		c.out.change(func() { n.shape(c) })
 	}
 	for _, c := range n.unheard {
 		c.hangUp()
@@ -154,20 +160,20 @@ func (n *Net) drops(from, to string) bool {
 	return n.cut[[2]string{from, to}] || n.frozen[from] || n.frozen[to]
 }
 
-// whole reports whether what from sends reaches to, and otherwise what to wait for.
-func (n *Net) whole(from, to string) (bool, <-chan struct{}) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return !n.drops(from, to), n.changed
+// shape gives what c sends the properties of its link. n.mu is held.
+func (n *Net) shape(c *conn) {
+	c.out.cut, c.out.delay = n.drops(c.from, c.to), n.roundTrip[[2]string{c.from, c.to}]/2
 }
 
-// await returns once the link from-to is whole, or with ctx's error.
-func (n *Net) await(ctx context.Context, from, to string) error {
+// open returns once from has opened a connection to to, or with ctx's error.
+func (n *Net) open(ctx context.Context, from, to string) error {
 	for {
-		there, changed := n.whole(from, to)
-		back, _ := n.whole(to, from)
-		if there && back {
-			return ctx.Err()
+		n.mu.Lock()
+		link := [2]string{from, to}
+		whole, roundTrip, changed := !n.drops(from, to) && !n.drops(to, from) && !n.blocked[link], n.roundTrip[link], n.changed
+		n.mu.Unlock()
+		if whole {
+			return handshake(ctx, roundTrip)
 		}
 		select {
 		case <-changed:
@@ -183,7 +189,8 @@ func (n *Net) connect(from, to string, addr net.Addr) (near, far *conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, c := range []*conn{near, far} {
-		n.conns[c], c.out.cut = struct{}{}, n.drops(c.from, c.to)
+		n.conns[c] = struct{}{}
+		n.shape(c)
 	}
 	return near, far
 }
