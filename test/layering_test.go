@@ -19,6 +19,7 @@ var floors = map[string]int{
 	"cluster/certfile":      1,
 	"poller/retry":          1,
 	"poller/netfault":       1,
+	"poller/resolve":        1,
 	"cluster":               2,
 	"cluster/peer":          2,
 	"cluster/datadir":       2,

@@ -16,6 +16,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/lead"
+	"scomconnector/poller/resolve"
 )
 
 const (
@@ -39,6 +40,7 @@ type client struct {
 	log    hclog.Logger
 	prefix string
 	ends   []*endpoint
+	names  *resolve.Dialer
 	first  atomic.Int32 // index of the endpoint that is tried first
 	looks  bool         // it only looks, also at an etcd that is too old
 	warned sync.Map     // the warnings that were logged: most are about all endpoints alike
@@ -48,7 +50,7 @@ type client struct {
 
 func newClient(cfg Config, log hclog.Logger) *client {
 	ctx, cancel := context.WithCancel(context.Background())
-	c := &client{cfg: cfg, log: log, prefix: cfg.Prefix, stop: cancel}
+	c := &client{cfg: cfg, log: log, prefix: cfg.Prefix, names: resolve.New(), stop: cancel}
 	for _, u := range cfg.Endpoints {
 		c.ends = append(c.ends, &endpoint{url: u, last: cluster.Endpoint{URL: u, Fault: notAsked}})
 	}

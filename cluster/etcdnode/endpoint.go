@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
 	"net/url"
 	"strings"
 	"sync"
@@ -104,6 +106,10 @@ func (c *client) connect(e *endpoint) (*clientv3.Client, error) {
 		MaxCallSendMsgSize: 4 << 20, Logger: zap.NewNop(), Username: c.cfg.User, Context: context.Background(),
 		DialOptions: []grpc.DialOption{redial()},
 	}
+	if !proxied(e.url) { // gRPC uses a proxy only with its own dialer
+		dial := func(ctx context.Context, addr string) (net.Conn, error) { return c.names.DialAtOnce(ctx, "tcp", addr) }
+		cfg.DialOptions = append(cfg.DialOptions, grpc.WithContextDialer(dial))
+	}
 	if strings.HasPrefix(e.url, "https:") {
 		var err error
 		if cfg.TLS, err = c.tls(); err != nil {
@@ -135,6 +141,12 @@ func (e *endpoint) fit() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.last.Version != "" && e.last.Fault == ""
+}
+
+// proxied reports whether the environment names a proxy for the endpoint, by gRPC's rule: HTTPS_PROXY counts for either scheme.
+func proxied(endpoint string) bool {
+	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: hostOf(endpoint)}})
+	return proxy != nil || err != nil
 }
 
 func redial() grpc.DialOption {

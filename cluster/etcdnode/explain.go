@@ -88,7 +88,7 @@ func (c Config) explainAnswer(err error) Fault {
 // explainDial is for what lies below gRPC; no fault: a connection can be had.
 func (c *client) explainDial(ctx context.Context, endpoint string) Fault {
 	host := hostOf(endpoint)
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", host)
+	conn, err := c.names.DialAtOnce(ctx, "tcp", host)
 	if err != nil {
 		return c.cfg.explainTCP(err, host)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/resolve"
 )
 
 // Survey is the result of asking an etcd for everything that a node needs from it, without changing
@@ -94,7 +95,7 @@ func Look(ctx context.Context, cfg Config) Survey {
 	if err != nil {
 		return Survey{Fault: err}
 	}
-	c := &client{cfg: cfg, prefix: cfg.Prefix, looks: true, stop: func() {}}
+	c := &client{cfg: cfg, prefix: cfg.Prefix, names: resolve.New(), looks: true, stop: func() {}}
 	defer c.Close() //nolint:errcheck // it was asked what there was to ask
 	s := Survey{Endpoints: make([]Seen, len(cfg.Endpoints))}
 	var wg sync.WaitGroup

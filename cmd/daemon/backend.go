@@ -34,7 +34,7 @@ func (n *node) openBackend() (backend, error) {
 	}
 	if n.opts.Node.Coordination == "etcd" {
 		cfg := n.opts.Node.EtcdConfig(n.opts.Version)
-		cfg.Listener, cfg.Dial = n.opts.ClusterListener, n.opts.Dial
+		cfg.Listener, cfg.Dial = n.opts.ClusterListener, n.dialMember
 		cfg.Serve, cfg.OnHandover = n.serveAsk, n.countHandover
 		b, err := etcdnode.Open(cfg, log, n.reg)
 		if err != nil {
@@ -43,7 +43,7 @@ func (n *node) openBackend() (backend, error) {
 		return b, nil
 	}
 	cfg := raftConfig(n.opts.Node, n.opts.Version)
-	cfg.Listener, cfg.Dial, cfg.Memory, cfg.BeforeWrite = n.opts.ClusterListener, n.opts.Dial, n.opts.Memory, n.opts.BeforeWrite
+	cfg.Listener, cfg.Dial, cfg.Memory, cfg.BeforeWrite = n.opts.ClusterListener, n.dialMember, n.opts.Memory, n.opts.BeforeWrite
 	cfg.MayTakeOver, cfg.Serve, cfg.OnHandover = n.mayTakeOver, n.serveAsk, n.countHandover
 	cfg.OtherNames, cfg.Pulse = otherNames, n.opts.Pulse
 	b, err := raftnode.Open(cfg, log, n.reg)

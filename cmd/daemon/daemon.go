@@ -26,6 +26,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/record"
+	"scomconnector/poller/resolve"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/poller/writeback"
@@ -80,6 +81,8 @@ type node struct {
 	delivery   delivery
 	space      func(dir string, m folder.Medium) (folder.Space, error) // on a disk
 	stopping   atomic.Bool
+	// dialMember is opts.Dial for the cluster port, where an election has no time to wait for a name server.
+	dialMember func(ctx context.Context, network, addr string) (net.Conn, error)
 	// leaderChanges counts beginnings of terms seen since the start.
 	leaderChanges atomic.Uint64
 
@@ -115,9 +118,14 @@ func newNode(opts Options) *node {
 	if opts.Supervisor == nil {
 		opts.Supervisor = unsupervised{}
 	}
+	dialMember := opts.Dial
+	if opts.Dial == nil {
+		names := resolve.New()
+		opts.Dial, dialMember = names.Dial, names.DialAtOnce
+	}
 	n := &node{
 		opts: opts, log: opts.Log, reg: prometheus.NewRegistry(), health: health.New(time.Now()), certs: &certificates{node: opts.Node}, space: folder.SpaceOf,
-		up: make(chan struct{}), sdk: sdk.NewLocal(opts.Node.SDK("", opts.Log.Named("sdk"))),
+		up: make(chan struct{}), sdk: sdk.NewLocal(opts.Node.SDK("", opts.Log.Named("sdk"))), dialMember: dialMember,
 	}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.polling = poller.NewMetrics(n.reg)
