@@ -214,6 +214,8 @@ type MemberView struct {
 	Version     string    // program version, as greeted
 	Space       string    // that its disk is nearly full, in an operator's words; empty: there is room, or nothing is known
 	Slow        Slowness  // as it says itself, while it is in contact
+	// Unreachable is why the newest attempt to open a connection to it has failed.
+	Unreachable Unreachable
 }
 
 // Candidate reports whether the member may be made the leader, as far as votes or the like decide.

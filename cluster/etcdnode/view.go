@@ -52,7 +52,11 @@ func (n *Node) View() cluster.View {
 	if trouble.text == "" {
 		v.Waiting, v.Do = n.waiting(k, v.Leader, gone)
 	}
-	alarms := []string{n.replica.damage()}
+	var alarms []string
+	for _, p := range n.members.others {
+		alarms = p.AddAlarm(alarms)
+	}
+	alarms = append(alarms, n.replica.damage())
 	if trouble.lasting {
 		alarms = append(alarms, trouble.text)
 	}

@@ -16,6 +16,7 @@ func (s *Server) Propose(ctx context.Context, op state.Op) (state.Result, error)
 	if err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
+	var last error
 	for {
 		if err := s.Backend.Stall(); err != nil {
 			return state.Result{}, err
@@ -24,10 +25,35 @@ func (s *Server) Propose(ctx context.Context, op state.Op) (state.Result, error)
 		if !errors.Is(err, cluster.ErrTermOver) && !errors.Is(res.Err, cluster.ErrTermOver) {
 			return res, err
 		}
+		last = telling(ctx, last, err)
 		if err := s.Again(ctx); err != nil {
-			return state.Result{}, fmt.Errorf("%w: %w", cluster.ErrNoLeader, err)
+			return state.Result{}, gaveUp(last, err)
 		}
 	}
+}
+
+// notSent is cluster.ErrTermOver, so that the request is tried again, with the reason why the leader has not got it.
+func (s *Server) notSent(leader string, err error) error {
+	m, _ := s.member(leader)
+	m.NodeID = leader // Members may lack it
+	return errors.Join(cluster.ErrTermOver, peer.Explain(m, err).FromLeader(leader))
+}
+
+// telling is the error of the newest try, unless the end of ctx has cut that short: then it shows only a time-out, whatever is wrong.
+func telling(ctx context.Context, before, newest error) error {
+	if ctx.Err() != nil && before != nil {
+		return before
+	}
+	return newest
+}
+
+// gaveUp is the error of a request that no leader has taken. If the last try found a leader and could not connect, it has that cause as a
+// cluster.Stall.
+func gaveUp(lastTry, end error) error {
+	if why, is := errors.AsType[cluster.Stall](lastTry); is {
+		return fmt.Errorf("%w: %w: %w", cluster.ErrNoLeader, why, end)
+	}
+	return fmt.Errorf("%w: %w", cluster.ErrNoLeader, end)
 }
 
 // Again waits before the next try; the error says why there is none.
@@ -58,7 +84,7 @@ func (s *Server) tryPropose(ctx context.Context, op state.Op, data []byte) (stat
 	resp, err := s.Backend.Call(ctx, leader, peer.Request{Op: peer.OpPropose, Command: data})
 	switch {
 	case errors.Is(err, peer.ErrNotSent):
-		return state.Result{}, cluster.ErrTermOver
+		return state.Result{}, s.notSent(leader, err)
 	case err != nil:
 		return state.Result{}, fmt.Errorf("%w: forward to %s: %w", cluster.ErrUnknownOutcome, leader, err)
 	}

@@ -147,6 +147,7 @@ func (s *Server) Transfer(ctx context.Context, nodeID string, why cluster.Reason
 	if _, ok := s.member(nodeID); !ok {
 		return notMember(nodeID)
 	}
+	var last error
 	for {
 		if s.Leads(nodeID) {
 			return nil
@@ -162,8 +163,8 @@ func (s *Server) Transfer(ctx context.Context, nodeID string, why cluster.Reason
 		if !errors.Is(err, cluster.ErrTermOver) {
 			return err
 		}
-		if !Pause(ctx, retry) {
-			return fmt.Errorf("%w: %w", cluster.ErrNoLeader, ctx.Err())
+		if last = telling(ctx, last, err); !Pause(ctx, retry) {
+			return gaveUp(last, ctx.Err())
 		}
 	}
 }
@@ -180,7 +181,9 @@ func (s *Server) orderTransfer(ctx context.Context, nodeID string, why cluster.R
 	}
 	resp, err := s.Backend.Call(ctx, leader, peer.Request{Op: peer.OpTransfer, Target: nodeID, Reason: why})
 	switch {
-	case errors.Is(err, peer.ErrNotSent), err == nil && resp.Fault == peer.FaultNotLeader:
+	case errors.Is(err, peer.ErrNotSent):
+		return 0, s.notSent(leader, err)
+	case err == nil && resp.Fault == peer.FaultNotLeader:
 		return 0, cluster.ErrTermOver
 	case err != nil:
 		return 0, fmt.Errorf("ask %s to hand over: %w", leader, err)

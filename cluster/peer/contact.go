@@ -30,6 +30,8 @@ type Known struct {
 	Began time.Time // when the first answer of the same process came
 	Tried bool      // one attempt has ended, however
 	Fault string    // of the newest attempt; empty: it worked
+	// Unreachable is why the newest attempt to open a connection has failed. Answers over an older connection do not change it.
+	Unreachable cluster.Unreachable
 }
 
 // Fresh reports whether it answered a moment ago.
@@ -41,6 +43,7 @@ func (k Known) Reached() bool { return k.Fresh() && k.Fault == "" }
 // View is the member as it is known.
 func (k Known) View(m cluster.Member, suffrage string) cluster.MemberView {
 	v := cluster.MemberView{Member: m, Suffrage: suffrage, Applied: k.Applied, Version: k.Version, Fault: k.Fault, Epoch: k.Epoch, Start: k.Start}
+	v.Unreachable = k.Unreachable
 	if !k.Seen.IsZero() {
 		v.LastContact = k.Seen.UTC()
 	}
@@ -80,7 +83,7 @@ func (c *Contact) Note(g Greeting) {
 	if began.IsZero() || c.known.Process != g.Process {
 		began = now
 	}
-	c.tell(Known{Greeting: g, Seen: now, Began: began, Tried: true})
+	c.tell(Known{Greeting: g, Seen: now, Began: began, Tried: true, Unreachable: c.known.Unreachable})
 }
 
 // repeatAfter is how soon another fault of the same member is logged.
@@ -111,6 +114,9 @@ func (c *Contact) tell(now Known) {
 // gets each of its greetings, and whether it was refused; rest waits before the next question, and
 // reports false once ctx has ended.
 func (c *Contact) Watch(ctx context.Context, port *Port, rest func() bool, heard func(g Greeting, refused bool)) {
+	var probing sync.WaitGroup
+	defer probing.Wait()
+	probing.Go(func() { c.probe(ctx, port) })
 	for ctx.Err() == nil {
 		if err := c.watch(ctx, port, rest, heard); ctx.Err() == nil {
 			c.Fail(err)
@@ -124,6 +130,7 @@ func (c *Contact) Watch(ctx context.Context, port *Port, rest func() bool, heard
 
 func (c *Contact) watch(ctx context.Context, port *Port, rest func() bool, heard func(Greeting, bool)) error {
 	conn, theirs, err := port.Call(ctx, KindCall, c.Member)
+	c.opened(ctx, err)
 	if theirs.NodeID != "" {
 		heard(theirs, err != nil)
 	}

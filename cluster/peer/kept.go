@@ -46,6 +46,7 @@ func (c *Contact) Call(ctx context.Context, op string, connect func() (net.Conn,
 		}
 	}
 	conn, err := connect()
+	c.opened(ctx, err)
 	if err != nil {
 		return Response{}, errors.Join(ErrNotSent, err)
 	}

@@ -145,7 +145,7 @@ func (p *Port) Call(ctx context.Context, kind byte, to cluster.Member) (net.Conn
 	}
 	if err != nil {
 		raw.Close()
-		return nil, theirs, fmt.Errorf("greet %s: %w", to.NodeID, err)
+		return nil, theirs, fmt.Errorf("greet %s: %w", to.NodeID, p.TLS.blameOwn(err))
 	}
 	raw.SetDeadline(time.Time{}) //nolint:errcheck // a connection that is gone fails at the next read
 	return sec, theirs, nil

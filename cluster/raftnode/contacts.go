@@ -164,12 +164,16 @@ func (c *contacts) alarm(alarms map[string]string, nodeID, text string) (changed
 
 // faults are what only a person can fix, in one sentence each.
 func (c *contacts) faults() []string {
+	var links []string
+	for _, p := range c.peers {
+		links = p.AddAlarm(links)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.alarms)+len(c.unlike) == 0 {
-		return nil
+		return links
 	}
-	return slices.Concat(slices.Sorted(maps.Values(c.alarms)), slices.Sorted(maps.Values(c.unlike)))
+	return slices.Concat(links, slices.Sorted(maps.Values(c.alarms)), slices.Sorted(maps.Values(c.unlike)))
 }
 
 // allKnow refuses a command that a member could not apply: it would have to stop. For a member that

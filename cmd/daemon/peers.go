@@ -74,6 +74,9 @@ func (n *node) serveAsk(ctx context.Context, _ string, request []byte) ([]byte, 
 	}
 	switch q.Ask {
 	case askWork:
+		if cut, is := n.health.CutOff(n.coord.View(), n.coord.Health()); is { // as the leader it would not reach that node either
+			return nil, fmt.Errorf("%s is not ready, and says: %w", n.opts.Node.NodeID, cut)
+		}
 		return json.Marshal(n.failover.Ability(ctx))
 	case askSettings:
 		return json.Marshal(operator.Judge(n.opts.Node, q.Settings))

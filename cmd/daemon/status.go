@@ -105,6 +105,9 @@ func (n *node) unready() []string {
 	if view.Stall.Text != "" {
 		why = append(why, view.Stall.Text)
 	}
+	if cut, is := n.health.CutOff(view, n.coord.Health()); is {
+		why = append(why, cut.Text)
+	}
 	if n.live.ConfigNumber() == 0 {
 		why = append(why, "this node knows no settings yet")
 	}

@@ -74,6 +74,7 @@ type Monitor struct {
 
 	mu        sync.Mutex // guards what follows
 	sawLeader bool       // since the start of this process
+	cutOff    cutOff
 	last      verdictMemory
 	found     Found
 	leaders   Report // the leader's, while another node leads

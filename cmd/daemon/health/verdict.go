@@ -290,6 +290,7 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 	if slow := in.Cluster.Slow; slow.Text != "" { // before the members, whose loss it explains
 		add(finding{level: v1.Degraded, cause: "slow machine", text: "This machine " + slow.Text + ".", do: slow.Do, heard: true}) // the cluster's own line tells it
 	}
+	out = append(out, m.cutOff.findings(in)...)
 	if stall := in.View.Stall; stall.Text != "" {
 		add(finding{level: v1.Stopped, cause: "stall", area: areaNode, since: stall.Since, text: ended(stall.Text), do: stall.Do, over: "Etcd takes writes again"})
 	} else if !Working(in.View) && !in.View.Leading && (in.View.Leader == "" && m.sawLeader || time.Since(m.started) > settling) {

@@ -1,0 +1,140 @@
+package peer
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/poller/netfault"
+)
+
+// probeEvery is how often a new connection to the leader is tried. Open connections outlive a firewall's new rule, a certificate and a
+// name, but every forwarded request needs a new one.
+const probeEvery = 5 * time.Second
+
+// probe opens and closes a connection now and then, until ctx ends. While the member is out of contact, Watch does so itself.
+func (c *Contact) probe(ctx context.Context, port *Port) {
+	for {
+		select {
+		case <-time.After(probeEvery):
+		case <-ctx.Done():
+			return
+		}
+		if k := c.Now(); !k.Reached() || k.Leader != c.NodeID && k.Unreachable.Cause == "" {
+			continue
+		}
+		conn, _, err := port.Call(ctx, KindCall, c.Member)
+		if c.opened(ctx, err); err == nil {
+			conn.Close()
+		}
+	}
+}
+
+// opened records how an attempt to open a connection has ended, unless its caller gave it up. c may be nil.
+func (c *Contact) opened(ctx context.Context, err error) {
+	if c == nil || ctx.Err() != nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.known.Unreachable = Explain(c.Member, err)
+}
+
+// ownCertificateError is a failed handshake of a node whose own certificate is not valid. The other side's alert says less, and is often
+// lost with the connection.
+type ownCertificateError struct {
+	cert *x509.Certificate
+	err  error
+}
+
+func (e *ownCertificateError) Error() string {
+	return fmt.Sprintf("this node's certificate %s: %v", validity(e.cert), e.err)
+}
+
+func (e *ownCertificateError) Unwrap() error { return e.err }
+
+// blameOwn adds to the error of a handshake that this node's certificate is not valid, if that is so.
+func (t TLS) blameOwn(err error) error {
+	if !t.Enabled() {
+		return err
+	}
+	cfg, unread := t.Client()
+	if unread != nil || len(cfg.Certificates) == 0 {
+		return err
+	}
+	if cert, now := cfg.Certificates[0].Leaf, time.Now(); cert != nil && (now.After(cert.NotAfter) || now.Before(cert.NotBefore)) {
+		return &ownCertificateError{cert, err}
+	}
+	return err
+}
+
+// validity is what is wrong with the dates of a certificate.
+func validity(cert *x509.Certificate) string {
+	const form = "2006-01-02 15:04 UTC"
+	if time.Now().Before(cert.NotBefore) {
+		return "is not valid before " + cert.NotBefore.UTC().Format(form)
+	}
+	return "expired on " + cert.NotAfter.UTC().Format(form)
+}
+
+// Explain says why Port.Call has opened no connection to the member; the zero value for no error.
+func Explain(to cluster.Member, err error) cluster.Unreachable {
+	if err == nil {
+		return cluster.Unreachable{}
+	}
+	if own, is := errors.AsType[*ownCertificateError](err); is {
+		return outOfDate("this node", own.cert)
+	}
+	if e, is := errors.AsType[x509.CertificateInvalidError](err); is && e.Reason == x509.Expired && e.Cert != nil {
+		return outOfDate(to.NodeID, e.Cert)
+	}
+	if e, is := errors.AsType[*net.DNSError](err); is {
+		why := cluster.Unreachable{Cause: cluster.LinkName, Text: "no name server answers for " + e.Name, Do: "check the name servers of this machine"}
+		if e.IsNotFound {
+			why.Text, why.Do = "the name "+e.Name+" does not resolve", "correct the name in DNS, or in Members"
+		}
+		return why
+	}
+	firewall := fmt.Sprintf("check that %s runs, and that firewalls let this machine connect to %s", to.NodeID, to.ClusterAddress)
+	const doctor = "`scomconnector doctor` on this node tries each step on the way"
+	timeout, _ := errors.AsType[net.Error](err)
+	switch kind, words := netfault.Of(err); {
+	case kind == netfault.Refused:
+		return cluster.Unreachable{Cause: cluster.LinkNetwork, Text: to.ClusterAddress + " " + words, Do: firewall}
+	case timeout != nil && timeout.Timeout():
+		return cluster.Unreachable{Cause: cluster.LinkNetwork, Text: to.ClusterAddress + " does not answer", Do: firewall}
+	case kind == netfault.WantsCertificate:
+		return cluster.Unreachable{Cause: cluster.LinkOther, Text: to.NodeID + " refuses this node's certificate", Do: doctor}
+	case words != "":
+		return cluster.Unreachable{Cause: cluster.LinkOther, Text: to.ClusterAddress + " " + words, Do: doctor}
+	}
+	return cluster.Unreachable{Cause: cluster.LinkOther, Text: Root(err).Error(), Do: doctor}
+}
+
+func outOfDate(owner string, cert *x509.Certificate) cluster.Unreachable {
+	what, do := "the cluster certificate of "+owner, "renew it with `scomconnector cert renew`, and copy it to its node"
+	if cert.IsCA {
+		what, do = "the authority of the cluster certificates", "replace it, as `scomconnector cert --help` describes"
+	}
+	if time.Now().Before(cert.NotBefore) {
+		do = "correct the clocks of the machines"
+	}
+	return cluster.Unreachable{Cause: cluster.LinkCertificate, Text: what + " " + validity(cert), Do: do}
+}
+
+// AddAlarm adds a sentence to sorted alarms if a certificate keeps this node from connecting to the member: unlike a silent network, that
+// does not pass. This node's own certificate is named once for all members.
+func (c *Contact) AddAlarm(alarms []string) []string {
+	why := c.Now().Unreachable
+	if why.Cause != cluster.LinkCertificate {
+		return alarms
+	}
+	alarms = append(alarms, "Nodes cannot connect, because "+why.Text+": "+why.Do)
+	slices.Sort(alarms)
+	return slices.Compact(alarms)
+}

@@ -1,0 +1,54 @@
+package health
+
+import (
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+)
+
+// cutOffCause is that of the finding that this node cannot open a connection to its leader.
+const cutOffCause = "cut off"
+
+// cutOff remembers since when no connection can be opened to the member that leads. The zero value: one can.
+type cutOff struct {
+	leader string
+	since  time.Time
+}
+
+// look takes the view of this moment, and says why this node is cut off once that has lasted. A leader that was lost is still named for
+// some seconds, with an etcd until its lease ends, and an ordinary change of leader is no fault of this node.
+func (c *cutOff) look(v cluster.View, h cluster.Health) (why cluster.Stall, is bool) {
+	leader, _ := v.Member(v.Leader)
+	if leader.Unreachable.Cause == "" {
+		*c = cutOff{}
+		return why, false
+	}
+	if c.leader != v.Leader {
+		*c = cutOff{v.Leader, time.Now()}
+	}
+	if time.Since(c.since) < max(settling, h.Lease.TTL+settling/2) {
+		return why, false
+	}
+	why = leader.Unreachable.FromLeader(v.Leader)
+	why.Since = c.since
+	return why, true
+}
+
+// CutOff says why this node cannot open a connection to its leader, if that has lasted for longer than a change of leader takes.
+func (m *Monitor) CutOff(v cluster.View, h cluster.Health) (why cluster.Stall, is bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.cutOff.look(v, h)
+}
+
+func (c *cutOff) findings(in judged) []finding {
+	why, is := c.look(in.View, in.Cluster)
+	if !is {
+		return nil
+	}
+	return []finding{{
+		level: v1.Degraded, cause: cutOffCause, area: areaNode, since: why.Since, text: "Not ready: " + ended(why.Text), do: why.Do,
+		over: "This node can open connections to its leader again",
+	}}
+}
