@@ -297,6 +297,11 @@ func (e *engine) newInstance() *instance {
 		renew: func() {
 			go i.raft.Snapshot() // an error only means that there is nothing new
 		},
+		hurry: func() {
+			if e.inst.Load() == i { // raft has started
+				e.nudge(i)
+			}
+		},
 		done: make(chan struct{}),
 	}
 	if len(e.cfg.Members) > 2 {

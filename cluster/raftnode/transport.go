@@ -15,7 +15,7 @@ import (
 // errReluctant must not read "unexpected command", which raft takes for a vote.
 var errReluctant = errors.New("this node would rather not lead")
 
-// transport is raft's own with three changes.
+// transport is raft's own with three changes, and those of distance.go.
 //
 // A reluctant node asks for no votes. In the end it still may: a voter that never led would block
 // the cluster if it alone had the newest committed entry.
@@ -41,6 +41,8 @@ type transport struct {
 	// sent: the other node's patience began no earlier.
 	acked func(id raft.ServerID, sent time.Time)
 	done  chan struct{}
+	// hurry has the next heartbeats sent without a pause; it does not wait for them.
+	hurry func()
 	// renew has a new snapshot taken; it does not wait for it.
 	renew func()
 	// named: another node was told to start an election at once.
@@ -90,14 +92,15 @@ func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, arg
 	if t.reluctant() {
 		return errReluctant
 	}
-	return t.NetworkTransport.RequestVote(id, target, args, resp)
+	spare := raft.RequestPreVoteRequest{RPCHeader: args.RPCHeader, Term: args.Term, LastLogIndex: args.LastLogIndex, LastLogTerm: args.LastLogTerm}
+	return t.withSpare(id, target, spare, func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
 }
 
 func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if t.reluctant() {
 		return errReluctant
 	}
-	return t.NetworkTransport.RequestPreVote(id, target, args, resp)
+	return t.withSpare(id, target, *args, func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
 }
 
 func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
@@ -116,6 +119,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	switch {
 	case err == nil:
 		t.acked(id, sent)
+		if heartbeat && time.Since(sent) >= farAway {
+			t.hurry()
+		}
 		if !heartbeat && resp.Success {
 			t.note(id, false)
 		}
@@ -190,11 +196,14 @@ func (s *stream) Close() error {
 	return nil
 }
 
-// Dial gives up with Close: raft waits for its calls when it ends, and nodes of a lost machine do not answer.
-func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(s.open, timeout)
-	defer cancel()
-	return s.dial(ctx, string(address))
+// Dial gives up with Close: raft waits for its calls when it ends, and nodes of a lost machine do not answer. perMessage is raft's limit
+// for one round trip; a connection takes three, and has the port's own limit.
+func (s *stream) Dial(address raft.ServerAddress, perMessage time.Duration) (net.Conn, error) {
+	conn, err := s.dial(s.open, string(address))
+	if err != nil {
+		return nil, err
+	}
+	return &patientConn{Conn: conn, roundTrip: perMessage}, nil
 }
 
 func (s *stream) Addr() net.Addr { return streamAddr(s.address) }
