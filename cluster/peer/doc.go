@@ -6,4 +6,7 @@
 // greeting. The first byte of the caller names what follows: raft's own stream, or requests and
 // answers one after the other, as frames of JSON. This package owns the bytes, their limits and the
 // requests that every member answers; a backend may add requests of its own.
+//
+// Contact with a member is judged over a connection that stays open, but requests need new ones. So a
+// Contact also knows whether a connection can be opened, and Explain says why not.
 package peer
