@@ -1,0 +1,43 @@
+package peer
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"scomconnector/cluster"
+)
+
+func TestWhyThereIsNoConnection(t *testing.T) {
+	ended := &x509.Certificate{NotAfter: time.Date(2020, 1, 2, 3, 4, 0, 0, time.UTC)}
+	early := &x509.Certificate{NotBefore: time.Date(2999, 1, 1, 0, 0, 0, 0, time.UTC)}
+	shown := func(c *x509.Certificate) error { return x509.CertificateInvalidError{Cert: c, Reason: x509.Expired} }
+	for name, c := range map[string]struct {
+		err   error
+		cause cluster.LinkCause
+		names string
+	}{
+		"an unknown name":      {&net.DNSError{Name: "host", IsNotFound: true}, cluster.LinkName, "Members"},
+		"silent name servers":  {&net.DNSError{Name: "host", IsTimeout: true}, cluster.LinkName, "name servers"},
+		"a silent port":        {context.DeadlineExceeded, cluster.LinkNetwork, "host:1"},
+		"a closed port":        {syscall.ECONNREFUSED, cluster.LinkNetwork, "host:1"},
+		"its certificate":      {shown(ended), cluster.LinkCertificate, "primary expired on 2020-01-02"},
+		"the own certificate":  {&ownCertificateError{ended, io.EOF}, cluster.LinkCertificate, "this node expired on 2020-01-02"},
+		"the authority":        {shown(&x509.Certificate{IsCA: true}), cluster.LinkCertificate, "authority"},
+		"a wrong clock":        {shown(early), cluster.LinkCertificate, "clocks"},
+		"another authority":    {x509.UnknownAuthorityError{}, cluster.LinkOther, "not trusted"},
+		"the member's refusal": {&refusedError{"primary", "its reason"}, cluster.LinkOther, "its reason"},
+	} {
+		got := Explain(cluster.Member{NodeID: "primary", ClusterAddress: "host:1"}, errors.Join(ErrNotSent, fmt.Errorf("greet: %w", c.err)))
+		if got.Cause != c.cause || got.Do == "" || !strings.Contains(got.Text+" "+got.Do, c.names) {
+			t.Errorf("%s: got %+v, want cause %s, with %q", name, got, c.cause, c.names)
+		}
+	}
+}
