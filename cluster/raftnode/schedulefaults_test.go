@@ -31,7 +31,7 @@ var gentle = []fault{
 // rough is all there is.
 var rough = append(slices.Clone(gentle),
 	fault{"take over", (*schedule).takeOver}, fault{"take over", (*schedule).takeOver},
-	fault{"only this one returns", (*schedule).returnAlone},
+	fault{"only this one returns", (*schedule).returnAlone}, fault{"distance", (*schedule).distance}, fault{"firewall", (*schedule).firewall},
 	fault{"wipe", (*schedule).wipe}, fault{"copy disk", (*schedule).copyDisk}, fault{"restore", (*schedule).restore}, fault{"restore", (*schedule).restore},
 )
 
@@ -83,10 +83,25 @@ func (s *schedule) isolate(id string) { s.c.Isolate(id) }
 
 func (s *schedule) oneWay(id string) { s.b.Net.CutOneWay(id, s.node()) }
 
+// distance moves the node away from the others, as far as any Timing is meant for.
+func (s *schedule) distance(id string) {
+	roundTrip := time.Duration(s.rng.IntN(300)) * time.Millisecond
+	for _, o := range s.ids {
+		if o != id {
+			s.b.Net.Delay(id, o, roundTrip)
+		}
+	}
+}
+
+// firewall lets the node open no new connection to another one, as does a name without an address.
+func (s *schedule) firewall(id string) { s.b.Net.Block(id, s.node()) }
+
 func (s *schedule) heal(id string) {
 	s.c.Heal(id)
 	for _, o := range s.ids {
 		s.b.Net.Heal(id, o)
+		s.b.Net.Delay(id, o, 0)
+		s.b.Net.Unblock(id, o)
 	}
 	s.b.Disk(id).Heal()
 	s.b.Claims.Unreachable(id, false)

@@ -60,6 +60,7 @@ var actions = []action{
 	{2, 3, ifWhole((*site).crashInPost)},
 	{2, 3, ifWhole((*site).crashInTurn)},
 	{2, 3, ifWhole((*site).isolate)},
+	{2, 3, ifWhole((*site).hinder)},
 
 	{10, 1, func(s *site) { s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...)) }},
 }

@@ -246,6 +246,28 @@ func (s *site) crashInTurn(leader *node) time.Duration {
 	return alone + away
 }
 
+// hinder makes the links of a node slow, or lets it open no new connection to the other nodes.
+func (s *site) hinder(*node) time.Duration {
+	n, lasts, roundTrip := pick(s, s.nodes...), s.faultTime(), pick(s, 0, 100*time.Millisecond, 300*time.Millisecond)
+	for _, o := range s.nodes {
+		if o == n {
+			continue
+		}
+		if roundTrip == 0 {
+			s.note("", "a firewall stops new connections of %s to %s for %v", n.id, o.id, lasts)
+			s.net.Block(n.host, o.host)
+		} else {
+			s.note("", "%s and %s are %v apart for %v", n.id, o.id, roundTrip, lasts)
+			s.net.Delay(n.host, o.host, roundTrip)
+		}
+		s.after(lasts, func() {
+			s.net.Unblock(n.host, o.host)
+			s.net.Delay(n.host, o.host, 0)
+		})
+	}
+	return lasts
+}
+
 // isolate cuts the leader off from the other nodes. It spares a pair with "availability": both nodes would lead, and post in no common order.
 func (s *site) isolate(leader *node) time.Duration {
 	if len(s.nodes) == 2 && s.pairTakeover == "availability" {

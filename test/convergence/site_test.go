@@ -71,6 +71,7 @@ func (s *site) close() {
 	for _, a := range s.nodes { // a failure may have ended the history
 		for _, b := range s.nodes {
 			s.net.Heal(a.host, b.host)
+			s.net.Unblock(a.host, b.host)
 		}
 	}
 	s.commands.Wait()
