@@ -23,11 +23,20 @@ type Copy struct {
 	Doubts []string
 }
 
-// Export reads the state of a cluster whose nodes are all stopped. It changes nothing in etcd.
-func Export(ctx context.Context, cfg Config, log hclog.Logger) (Copy, error) {
+// Peek reads the state, whether nodes run or not. It changes nothing in etcd.
+func Peek(ctx context.Context, cfg Config, log hclog.Logger) (*state.State, error) {
+	_, r, err := readReplica(ctx, cfg, log)
+	if err != nil {
+		return nil, err
+	}
+	return r.state, nil
+}
+
+// readReplica reads all keys once, and returns cfg with its defaults.
+func readReplica(ctx context.Context, cfg Config, log hclog.Logger) (Config, *replica, error) {
 	cfg, kv, err := connectEtcd(cfg, log)
 	if err != nil {
-		return Copy{}, err
+		return cfg, nil, err
 	}
 	defer kv.Close() //nolint:errcheck // all was read
 	var rev int64
@@ -37,10 +46,16 @@ func Export(ctx context.Context, cfg Config, log hclog.Logger) (Copy, error) {
 		return err
 	})
 	if err != nil {
-		return Copy{}, words(ctx, kv, err)
+		return cfg, nil, words(ctx, kv, err)
 	}
 	r := newReplica()
-	if err := r.loaded(rev, items); err != nil {
+	return cfg, r, r.loaded(rev, items)
+}
+
+// Export reads the state of a cluster whose nodes are all stopped. It changes nothing in etcd.
+func Export(ctx context.Context, cfg Config, log hclog.Logger) (Copy, error) {
+	cfg, r, err := readReplica(ctx, cfg, log)
+	if err != nil {
 		return Copy{}, err
 	}
 	k := r.keys()

@@ -124,7 +124,7 @@ func diffConfig(t terminal, n *node, file string) error {
 	if err != nil {
 		return err
 	}
-	if err := p.refused("config apply would refuse it"); err != nil {
+	if err := p.refused(t, "config apply would refuse it"); err != nil {
 		return err
 	}
 	if n.json {
@@ -140,9 +140,18 @@ func diffConfig(t terminal, n *node, file string) error {
 
 // refused is why the nodes would refuse the text, as far as
 // that shows without them. A text with faults is not compared.
-func (p *plan) refused(why string) error {
+// It warns of wrong values that a stored version has, too.
+func (p *plan) refused(t terminal, why string) error {
 	c, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithoutMasks(p.text), settings.Options{})
-	if faults = append(faults, c.Useless()...); len(faults) == 0 {
+	unchanged := c.Unchanged(func() [][]byte { return settings.StoredAt(context.Background(), p.node.Client) })
+	for _, f := range c.Useless() {
+		if slices.Contains(unchanged, f) {
+			fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(f.WithoutPlace()))
+		} else {
+			faults = append(faults, f)
+		}
+	}
+	if len(faults) == 0 {
 		return nil
 	}
 	hint := "nothing was changed; correct these lines and try again"
@@ -279,7 +288,7 @@ func (p *plan) older(ctx context.Context) error {
 
 // apply asks, and puts the text into use.
 func (p *plan) apply(t terminal) error {
-	if err := p.refused("the settings are not usable"); err != nil {
+	if err := p.refused(t, "the settings are not usable"); err != nil {
 		return err
 	}
 	if !p.node.json {

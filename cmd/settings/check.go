@@ -143,6 +143,9 @@ func check(nodePath, clusterPath string, alone bool) Report {
 	}
 	s, faults := LoadCluster(clusterPath, Options{Dir: n.Dir})
 	report.add(faults, s.Warnings)
+	if alone {
+		report.excuse(s.Unchanged(n.stored))
+	}
 	if len(faults) == 0 {
 		c := &checker{&report, clusterPath, linesOf(s.Text, new(Cluster).table()), n.DataDir}
 		c.cluster(s)
@@ -165,7 +168,7 @@ func (c *Cluster) Examine(name string) Faults {
 }
 
 // Useless are the values that can never work. A node starts with them, since it may have run with
-// them for years; new settings with them are refused.
+// them for years; new settings with them are refused, unless they are Unchanged.
 func (c *Cluster) Useless() Faults { return c.Warnings.useless() }
 
 // add adds the findings of a file.

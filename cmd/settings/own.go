@@ -83,17 +83,22 @@ func (n *Node) OwnTransport() *http.Transport {
 	return tr
 }
 
-// answering is the status of the node that answers at ListenAddress;
-// is reports whether one does, and lets this one ask.
-func (n *Node) answering() (s v1.Status, is bool) {
+// ownClient reads from the node that answers at ListenAddress.
+func (n *Node) ownClient() *client.Client {
 	token := ""
 	if n.Auth.ReadTokenFile != "" {
 		token, _ = ReadToken(n.Auth.ReadTokenFile) // without it the node does not answer
 	}
 	c := client.New(n.OwnURL(), token)
 	c.HTTP.Transport = n.OwnTransport()
+	return c
+}
+
+// answering is the status of the node that answers at ListenAddress;
+// is reports whether one does, and lets this one ask.
+func (n *Node) answering() (s v1.Status, is bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), ownAnswer)
 	defer cancel()
-	s, err := c.Status(ctx)
+	s, err := n.ownClient().Status(ctx)
 	return s, err == nil && s.Node != ""
 }

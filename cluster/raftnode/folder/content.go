@@ -46,23 +46,29 @@ func (f *Folder) read() (Content, error) {
 		}
 		c.Index, c.Term = meta.Index, meta.Term
 	}
-	last, err := f.Store.LastIndex()
+	err = c.replay(f.Store)
+	return c, err
+}
+
+// replay applies the entries after Index.
+func (c *Content) replay(s *Store) error {
+	last, err := s.LastIndex()
 	if err != nil {
-		return c, err
+		return err
 	}
 	for i := c.Index + 1; i <= last; i++ {
 		var l raft.Log
-		if err := f.Store.GetLog(i, &l); err != nil {
-			return c, err
+		if err := s.GetLog(i, &l); err != nil {
+			return err
 		}
 		if l.Type == raft.LogCommand {
 			if _, _, err := c.State.Apply(l.Term, l.Index, l.Data); err != nil {
-				return c, err
+				return err
 			}
 		}
 		c.Index, c.Term = l.Index, l.Term
 	}
-	return c, nil
+	return nil
 }
 
 // AlertsIn returns the alerts whose delivery the entries from first to last record. It fails if the log no longer has all of these.

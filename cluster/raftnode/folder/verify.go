@@ -172,8 +172,9 @@ func optional(s *Store, key string) (uint64, error) {
 
 // snapshots is what verifySnapshots found.
 type snapshots struct {
-	newest uint64 // index of the newest whole one, 0 without any
-	broken error  // of one that is not whole
+	newest     uint64 // index of the newest whole one, 0 without any
+	newestPath string
+	broken     error // of one that is not whole
 }
 
 // verifySnapshots looks at every finished snapshot. A broken one is no damage by itself: a kill while
@@ -188,7 +189,6 @@ func (d *disk) verifySnapshots() (found snapshots, err error) {
 	if err != nil {
 		return found, d.unusable(err)
 	}
-	var newestPath string
 	for _, e := range entries {
 		if !e.IsDir() || strings.HasSuffix(e.Name(), unfinishedSuffix) {
 			continue // see dropUnfinished
@@ -206,17 +206,17 @@ func (d *disk) verifySnapshots() (found snapshots, err error) {
 			continue
 		}
 		if meta.Index > found.newest {
-			found.newest, newestPath = meta.Index, path
+			found.newest, found.newestPath = meta.Index, path
 		}
 	}
 	if found.newest == 0 {
 		return found, nil
 	}
-	if err := tryRestore(newestPath); err != nil {
+	if err := restore(state.New(), found.newestPath); err != nil {
 		if errors.Is(err, state.ErrUnknownCommand) {
 			return found, ErrNewer
 		}
-		return found, &damage{newestPath, err}
+		return found, &damage{found.newestPath, err}
 	}
 	return found, nil
 }
@@ -262,8 +262,8 @@ func verifySnapshot(path string) (raft.SnapshotMeta, error) {
 	return m, nil
 }
 
-// tryRestore reads the snapshot into a state that is thrown away.
-func tryRestore(path string) error {
+// restore reads the snapshot in that folder into a state.
+func restore(s *state.State, path string) error {
 	f, err := os.Open(filepath.Join(path, "state.bin"))
 	if err != nil {
 		return err
@@ -272,5 +272,5 @@ func tryRestore(path string) error {
 	if _, err := f.Seek(headerBytes, io.SeekStart); err != nil {
 		return err
 	}
-	return state.New().Restore(f)
+	return s.Restore(f)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -121,6 +122,13 @@ type Opinion struct {
 	Faults []string `json:"faults"`
 }
 
+// without are the faults apart from the excused ones. The node that asks leaves them out, since members of older releases excuse none.
+func (o Opinion) without(excused settings.Faults) []string {
+	return slices.DeleteFunc(o.Faults, func(line string) bool {
+		return slices.ContainsFunc(excused, func(f settings.Fault) bool { return f.String() == line })
+	})
+}
+
 // Judge reads the text as the node would as leader. Primary and Secondary also read the secrets and certificates that it
 // points to; a witness has none of these.
 func Judge(node *settings.Node, text []byte) Opinion {
@@ -140,8 +148,10 @@ const checkTime = 3 * time.Second
 // check has every member in contact check the text, and refuses it with all faults that any of them finds. It returns the
 // members that could not be asked. The text is used anyway: a machine that is away must not keep the others from being repaired.
 func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, err error) {
-	if own := Judge(s.Node, text); len(own.Faults) > 0 { // mostly the same on all nodes: once is enough
-		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(own.Faults, "\n"))
+	cfg, _ := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: s.Node.Dir})
+	unchanged := cfg.Unchanged(func() [][]byte { return settings.StoredIn(s.State) })
+	if own := Judge(s.Node, text).without(unchanged); len(own) > 0 { // mostly the same on all nodes: once is enough
+		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(own, "\n"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
@@ -164,7 +174,7 @@ func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, e
 			unchecked = append(unchecked, m.NodeID)
 			s.Log.Warn("a member did not check the new settings", "member", m.NodeID, "reason", faults[i])
 		}
-		for _, f := range opinions[i].Faults {
+		for _, f := range opinions[i].without(unchanged) {
 			lines = append(lines, "on "+m.NodeID+": "+f)
 		}
 	}

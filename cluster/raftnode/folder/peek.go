@@ -1,0 +1,39 @@
+package folder
+
+import (
+	"errors"
+	"fmt"
+	"runtime/debug"
+
+	"scomconnector/cluster/state"
+)
+
+// Peek reads the state in the folder of a node that is stopped. Unlike Open it neither writes nor repairs anything.
+func Peek(dir string) (_ *state.State, err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // see readLog
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("read the data folder %s: %v", dir, p)
+		}
+	}()
+	d := &disk{dir: dir}
+	snaps, err := d.verifySnapshots()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := d.verifyLog(snaps); err != nil {
+		return nil, err
+	}
+	c := Content{State: state.New(), Index: snaps.newest}
+	if snaps.newest > 0 {
+		if err := restore(c.State, snaps.newestPath); err != nil {
+			return nil, err
+		}
+	}
+	b, err := openBolt(d.boltPath(), true)
+	if err != nil {
+		return nil, err
+	}
+	err = c.replay(&Store{logs: b, stable: b, onFault: func(error) {}})
+	return c.State, errors.Join(err, b.Close())
+}
