@@ -1,0 +1,41 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+)
+
+var _ cluster.Log = (*Node)(nil)
+
+// Formats implements cluster.Log. The keeper reads them, since it may replace the store.
+func (n *Node) Formats(ctx context.Context) (state.Formats, error) {
+	read := make(chan state.Formats, 1) // the keeper may still run when ctx has ended
+	err := n.keeper.change(ctx, func() error {
+		f, err := n.folder.Formats()
+		read <- f
+		return err
+	})
+	if err != nil {
+		return state.Formats{}, fmt.Errorf("read the log: %w", err)
+	}
+	return <-read, nil
+}
+
+// Compact implements cluster.Log. raft's snapshot alone is not enough: it keeps trailingEntries, which a leader of an earlier release
+// would send to a member that is behind.
+func (n *Node) Compact(ctx context.Context, known byte) error {
+	i := n.raft.inst.Load()
+	if i == nil {
+		return nil // the folder is empty, or is being replaced
+	}
+	if err := n.raft.settle(ctx, i.raft.Snapshot()); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		return fmt.Errorf("take a snapshot: %w", err)
+	}
+	return n.keeper.change(ctx, func() error { return n.folder.DropNewer(known) })
+}
