@@ -42,6 +42,7 @@ type Deps struct {
 	Office   Office
 	Closes   Submitter
 	Levels   Levels
+	Stores   Stores
 	// Vanished confirms to the pipelines that the alerts which SCOM no longer shows are really gone; it
 	// returns how many were waiting for that. ErrElsewhere, wrapped, on a node that does not poll.
 	Vanished func() (int, error)
@@ -106,6 +107,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/api/v1/parked-requests", s.reading(http.HandlerFunc(s.parkedRequests)))
 	get("/api/v1/cursors", s.reading(http.HandlerFunc(s.cursors)))
 	get("/api/v1/members", s.reading(http.HandlerFunc(s.members)))
+	get("/api/v1/compatibility", s.reading(http.HandlerFunc(s.compatibility)))
 	get("/api/v1/loglevel", s.reading(http.HandlerFunc(s.logLevel)))
 	get("/api/v1/maintenance", s.reading(http.HandlerFunc(s.maintenance)))
 	get("/", s.reading(http.HandlerFunc(s.statusPage)))
@@ -127,6 +129,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle(parkedPath, s.writing(writeDeadline, s.removeParked)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/cursors/rewind", s.writing(writeDeadline, s.rewind)).Methods(http.MethodPost)
 	r.Handle("/api/v1/reconcile/confirm", s.writing(writeDeadline, s.confirmVanished)).Methods(http.MethodPost)
+	r.Handle("/api/v1/compact", s.writing(writeDeadline, s.compact)).Methods(http.MethodPost)
 	r.Handle("/api/v1/simulate", s.writing(tryDeadline, s.simulate)).Methods(http.MethodPost)
 	r.Handle("/api/v1/alerts/{id}/send", s.writing(tryDeadline, s.sendAlert)).Methods(http.MethodPost)
 	r.Handle("/api/v1/try", s.writing(tryDeadline, s.try)).Methods(http.MethodPost)

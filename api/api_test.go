@@ -66,7 +66,7 @@ func (n *node) handler(token string) http.Handler {
 			return 7, nil
 		},
 		Try:   n.try.Try,
-		Trace: traced,
+		Trace: traced, Stores: fakeStores{},
 		Simulate: func(context.Context, []byte, v1.SimulateQuery) (v1.Simulation, error) {
 			return v1.Simulation{}, fmt.Errorf("%w: SCOM does not answer", ErrNotSimulated)
 		},

@@ -527,6 +527,43 @@ paths:
                 $ref: "#/components/schemas/Members"
         "401":
           $ref: "#/components/responses/Refused"
+  /api/v1/compatibility:
+    get:
+      summary: What a program must know to run in this cluster; the node asks all members
+      parameters:
+        - name: release
+          in: query
+          description: An earlier release, such as 8674215, for the lists of what it refuses
+          schema:
+            type: string
+      responses:
+        "200":
+          description: What the state and each member's files hold
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Compatibility"
+        "401":
+          $ref: "#/components/responses/Refused"
+  /api/v1/compact:
+    post:
+      summary: Have each member drop the log entries that earlier releases cannot read
+      security:
+        - {}
+        - operatorToken: []
+      responses:
+        "200":
+          description: What is stored afterwards; a member with a fault has not done it
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Compatibility"
+        "401":
+          $ref: "#/components/responses/Refused"
+        "403":
+          $ref: "#/components/responses/Refused"
+        "503":
+          $ref: "#/components/responses/Refused"
   /api/v1/members/{id}:
     delete:
       summary: Drop a member that no node.json names any more
@@ -2281,6 +2318,45 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Member"
+    Compatibility:
+      type: object
+      required: [snapshot, orders, refused, members]
+      properties:
+        snapshot:
+          type: integer
+          description: The format that the present state needs
+        orders:
+          type: integer
+          description: Alerts that were ordered to be sent, and wait
+        refused:
+          type: array
+          items:
+            type: string
+          description: What the release cannot use of the settings in use, each with its cure
+        members:
+          type: array
+          items:
+            $ref: "#/components/schemas/MemberStore"
+    MemberStore:
+      type: object
+      required: [node, command, snapshot, refused, fault]
+      properties:
+        node:
+          type: string
+        command:
+          type: integer
+          description: The highest kind of command in its log; 0 without any
+        snapshot:
+          type: integer
+          description: The format of its newest snapshot; 0 without any
+        refused:
+          type: array
+          items:
+            type: string
+          description: What the release cannot use of its node.json
+        fault:
+          type: string
+          description: Why nothing is known of it; empty if it has answered
     Leadership:
       type: object
       required: [leader, maintenance]

@@ -43,6 +43,7 @@ var floors = map[string]int{
 	"cluster/pki":           4,
 	"cmd/settings/importer": 4,
 	"cmd/settings/scaffold": 4,
+	"cmd/compat":            4,
 	"cmd/logging":           4,
 	"cmd/daemon":            4,
 	"cmd/daemon/failover":   4,
@@ -81,7 +82,8 @@ var sideways = map[string][]string{
 	"cmd/daemon":            {"cmd/settings", "cmd/daemon/failover", "cmd/daemon/health", "cmd/daemon/operator", "cmd/daemon/trace", "cmd/daemon/trial", "cmd/daemon/history"},
 	"cmd/daemon/failover":   {"cmd/settings"},
 	"cmd/daemon/health":     {"cmd/settings", "cmd/daemon/failover"},
-	"cmd/daemon/operator":   {"cmd/settings", "cmd/daemon/failover", "cmd/daemon/health"},
+	"cmd/daemon/operator":   {"cmd/settings", "cmd/compat", "cmd/daemon/failover", "cmd/daemon/health"},
+	"cmd/compat":            {"cmd/settings"},
 	"cmd/agentcert":         {"cluster/pki"},
 	"cmd/doctor":            {"cmd/daemon", "cmd/daemon/health", "cmd/settings"},
 

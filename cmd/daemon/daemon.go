@@ -331,7 +331,7 @@ func (n *node) server() (*http.Server, error) {
 		}
 	}
 	handler := api.New(cfg, api.Deps{
-		Status: n.status, Alive: n.failing, Ready: n.unready, Leader: n.isLeader, Gatherer: n.reg, Closes: n.closes(),
+		Status: n.status, Alive: n.failing, Ready: n.unready, Leader: n.isLeader, Gatherer: n.reg, Closes: n.closes(), Stores: n.stores(),
 		Settings: n.settingsAPI(), Parked: n.parked(), Cursors: n.cursors(), Office: n.leadership(), Vanished: n.errands.ConfirmVanished, Try: n.try, Trace: n.trace, Simulate: n.simulate, Send: n.sending().Send, History: n.history, Minutes: n.minutes, Names: n.names, Log: n.opts.Audit, Levels: n.opts.Levels,
 	})
 	server := api.Server(handler)

@@ -30,6 +30,12 @@ func (n *node) settingsAPI() operator.Settings {
 	}}
 }
 
+func (n *node) stores() operator.Stores {
+	return operator.Stores{Cluster: n.cluster(), Ask: func(ctx context.Context, id string, q operator.StoreQuestion) (v1.MemberStore, error) {
+		return ask[v1.MemberStore](ctx, n, id, question{Ask: askStore, Store: q})
+	}}
+}
+
 func (n *node) parked() operator.Parked {
 	return operator.Parked{Cluster: n.cluster(), Ask: func(ctx context.Context, e operator.Errand) (operator.ResendAnswer, error) {
 		return askLeader(ctx, n, question{Ask: askResend, Errand: e}, n.errands.Resend)

@@ -17,6 +17,7 @@ import (
 const (
 	askWork         = "work"         // could you deliver as leader?
 	askSettings     = "settings"     // could you use this text as the settings?
+	askStore        = "store"        // what must a program know to start with your files?
 	askCertificates = "certificates" // until when are your certificates valid?
 	askReport       = "report"       // how are you doing, as the leader?
 	askResend       = "resend"       // send this parked event again, or say how far that is
@@ -40,6 +41,8 @@ type question struct {
 	Stopped  stopAlarm      `json:"stopped,omitzero"`
 	Words    []string       `json:"words,omitempty"` // of a search
 	operator.Errand
+
+	Store operator.StoreQuestion `json:"store,omitzero"`
 }
 
 // askTime bounds a question to another node; it is longer than what the other one may take to find out.
@@ -80,6 +83,12 @@ func (n *node) serveAsk(ctx context.Context, _ string, request []byte) ([]byte, 
 		return json.Marshal(n.failover.Ability(ctx))
 	case askSettings:
 		return json.Marshal(operator.Judge(n.opts.Node, q.Settings))
+	case askStore:
+		own, err := n.stores().Answer(ctx, q.Store)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(own)
 	case askCertificates:
 		return json.Marshal(n.certs.first())
 	case askReport:

@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -15,7 +14,6 @@ import (
 
 	"golang.org/x/term"
 
-	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 )
@@ -181,7 +179,7 @@ func planned(n *node, file string) (*plan, error) {
 	}
 	p := &plan{node: n, name: file, text: settings.AsUTF8(text)}
 	p.current, err = n.Settings(context.Background(), 0)
-	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == http.StatusNotFound {
+	if notFound(err) {
 		err = nil // the cluster has none yet: these are the first
 	}
 	if err != nil {

@@ -57,7 +57,7 @@ func scenes(t *testing.T, gone string) string {
 		deps := api.Deps{
 			Status: s.now, Ready: func() []string { return nil }, Leader: func() bool { now := s.now(); return now.Leader == now.Node },
 			Gatherer: prometheus.NewRegistry(), Office: s, Closes: &s.closes, Parked: &s.closes, Cursors: s, Try: s.Try, Names: func() []string { return nil },
-			Log: hclog.NewNullLogger(), Levels: quiet(t),
+			Log: hclog.NewNullLogger(), Levels: quiet(t), Settings: sceneStores{}, Stores: sceneStores{},
 		}
 		h := sync.OnceValue(func() http.Handler { return http.StripPrefix("/"+name, api.New(api.Config{}, deps)) }) // most tests ask for none
 		mux.HandleFunc("/"+name+"/", func(w http.ResponseWriter, r *http.Request) { h().ServeHTTP(w, r) })

@@ -48,7 +48,8 @@ func commands() []command {
 	return []command{
 		runCommand, gatewayCommand, demoCommand, versionCommand,
 		initCommand, checkCommand, doctorCommand, certCommand, secretCommand, serviceCommand, completionCommand, migrateCommand,
-		statusCommand, configCommand, simulateCommand, membersCommand, maintenanceCommand, transferCommand, takeoverCommand, upgradeCommand, logLevelCommand,
+		statusCommand, configCommand, simulateCommand, membersCommand, maintenanceCommand, transferCommand, takeoverCommand, upgradeCommand,
+		compactCommand, logLevelCommand,
 		traceCommand, sendCommand, tryCommand, parkedCommand, outboxCommand, cursorsCommand, reconcileCommand,
 		agentsCommand, agentCertCommand,
 	}

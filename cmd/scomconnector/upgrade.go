@@ -13,15 +13,18 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cmd/compat"
 )
 
 var upgradeCommand = command{
 	group: operateGroup, name: "upgrade-check", short: "which node to upgrade next, so that nothing is interrupted",
 	about: `Says which node of a running cluster to upgrade next, so that alerts keep flowing: first the standby, then the witness,
 and last the leader, which hands over when it is stopped. Asks the cluster and changes nothing. Run it before each node:
-it waits until the one before is back, has caught up and has its vote. Ask a node that is not stopped.`,
+it waits until the one before is back, has caught up and has its vote. Ask a node that is not stopped.
+Also checks that the new version can read the stored state and the settings in use, and prints the cure if it cannot.
+To go back, run the newer program with --to and the earlier release.`,
 	notes: `example: scomconnector upgrade-check --url http://scomc1.contoso.com:8085
-exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early`,
+exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, or the version is not compatible`,
 	flags: func(fs *flag.FlagSet) action {
 		to := fs.String("to", version, "`VERSION` the new version (default: that of this program; so use the new program)")
 		return asks(fs, func(t terminal, n *node, _ string) error {
@@ -33,7 +36,12 @@ exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it i
 			if err != nil {
 				return err
 			}
+			verdict, err := compatible(ctx, n.Client, s, *to)
+			if err != nil {
+				return err
+			}
 			u := nextUpgrade(s, unreadyMembers(ctx, s.Members), *to)
+			u.heed(verdict)
 			if n.json {
 				err = printJSON(t, u)
 			} else {
@@ -97,7 +105,8 @@ type upgrade struct {
 	// Leads: Next is the leader, and hands over when it is stopped.
 	Leads bool `json:"leads"`
 	// Wait is why it is not time yet.
-	Wait string `json:"wait,omitempty"`
+	Wait          string         `json:"wait,omitempty"`
+	Compatibility compat.Verdict `json:"compatibility"`
 }
 
 // behindLimit is how many log entries a node may be behind:
@@ -110,7 +119,7 @@ func nextUpgrade(s v1.Status, unready map[string]string, to string) upgrade {
 	u := upgrade{To: to, Done: []string{}, Left: []string{}}
 	var left []v1.Member
 	for _, m := range s.Members {
-		if m.Version == to {
+		if compat.Same(m.Version, to) {
 			u.Done = append(u.Done, m.Node)
 			continue
 		}
@@ -208,6 +217,7 @@ func (u *upgrade) print(t terminal, s v1.Status) {
 		}
 		fmt.Fprintf(t.out, "  %-12s %s%s\n", v1.OneLine(m.Node), cmp.Or(v1.OneLine(m.Version), "version unknown"), mark)
 	}
+	u.printCompatibility(t)
 	switch {
 	case u.Wait != "":
 		fmt.Fprintf(t.out, "Stop none yet: %s.\n", strings.TrimSuffix(v1.OneLine(u.Wait), "."))

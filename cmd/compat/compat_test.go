@@ -1,0 +1,123 @@
+package compat
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
+)
+
+const (
+	own        = "v2.0.0"
+	secondLong = "0.0.0~git20261225064113.86742157d03a"
+)
+
+func with(keys string) []byte {
+	return []byte(`{` + keys + ` "ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:(hidden)"}], "MoogServers": [{"MoogUrl": "https://m/e"}]}`)
+}
+
+func TestVersionsNameReleases(t *testing.T) {
+	for version, want := range map[string]string{first: first, second: second, secondLong: second, first + "-dirty": first, "dev": "", own: "", "": ""} {
+		if r, known := Find(version); r.Name != want || known != (want != "") {
+			t.Errorf("%q is the release %q, want %q", version, r.Name, want)
+		}
+	}
+	if !Same(second, secondLong) || Same("dev", own) || Same(first, second) {
+		t.Error("Same is wrong")
+	}
+}
+
+func TestObstacles(t *testing.T) {
+	now := state.Known()
+	stored := func(snapshot uint8, m v1.MemberStore) *v1.Compatibility {
+		m.Node = "a"
+		return &v1.Compatibility{Snapshot: snapshot, Members: []v1.MemberStore{m}}
+	}
+	for name, c := range map[string]struct {
+		runs, to, keys, etcd string
+		stored               *v1.Compatibility
+		want                 []Cause
+	}{
+		"up from a node that cannot say":      {runs: secondLong, to: own},
+		"up from an unnamed build":            {runs: "dev", to: own},
+		"up to the second":                    {runs: first, to: second},
+		"settings that are refused now":       {runs: secondLong, to: own, keys: `"Filter": "$env != nil",`, want: []Cause{CauseSettings}},
+		"settings of a later release":         {runs: "v3", to: own, keys: `"Later": 1,`, want: []Cause{CauseSettings}},
+		"settings of another platform":        {runs: secondLong, to: own, keys: `"WinAuthOverride": true,`},
+		"a command of a later release":        {runs: "v3", to: own, stored: stored(2, v1.MemberStore{Command: now.Command + 1}), want: []Cause{CauseLog}},
+		"a state of a later release":          {runs: "v3", to: own, stored: stored(now.Snapshot+1, v1.MemberStore{}), want: []Cause{CauseState}},
+		"back, with all that the second has":  {runs: own, to: second, stored: stored(3, v1.MemberStore{Command: 22, Snapshot: 3})},
+		"back after a rewind":                 {runs: own, to: second, stored: stored(2, v1.MemberStore{Command: 23}), want: []Cause{CauseLog}},
+		"back with an order in the snapshot":  {runs: own, to: first, stored: stored(2, v1.MemberStore{Snapshot: 3}), want: []Cause{CauseLog}},
+		"back from a node that cannot say":    {runs: secondLong, to: first, want: []Cause{CauseUnknown}},
+		"back from a member that is silent":   {runs: own, to: second, stored: stored(2, v1.MemberStore{Fault: "no answer"}), want: []Cause{CauseUnknown}},
+		"back, and the member is done":        {runs: secondLong, to: second},
+		"the second on etcd 3.6":              {runs: first, to: second, etcd: "3.6.9"},
+		"the second on etcd 3.7":              {runs: first, to: second, etcd: "3.7.0", want: []Cause{CauseEtcd}},
+		"the second on etcd 3.10":             {runs: first, to: second, etcd: "3.10.1", want: []Cause{CauseEtcd}},
+		"away from the second on etcd 3.7":    {runs: secondLong, to: own, etcd: "3.7.0"},
+		"a version that nobody here knows of": {runs: own, to: "v3", keys: `"Later": 1,`},
+	} {
+		found := Cluster{Status: v1.Status{Members: []v1.Member{{Node: "a", Version: c.runs}}}, Settings: with(c.keys), Stored: c.stored}
+		if c.etcd != "" {
+			found.Status.Etcd = &v1.Etcd{Endpoints: []v1.EtcdEndpoint{{Version: c.etcd}}}
+		}
+		v := Judge(found, c.to, own)
+		var got []Cause
+		for _, o := range v.Obstacles {
+			got = append(got, o.Cause)
+		}
+		if !slices.Equal(got, c.want) || v.Checked != (c.to != "v3") {
+			t.Errorf("%s: got %+v, want %v", name, v, c.want)
+		}
+	}
+}
+
+func TestExpressionsThatChangeTheirMeaningAreNamed(t *testing.T) {
+	const signature, host, empty = `"Mapping": {"signature": "host + '::' + id"},`, `"Filter": "principalName == 'sql'",`, `"Filter": "displayName != nil",`
+	for _, c := range []struct {
+		runs, to, keys, want string
+	}{
+		{first, own, signature, "Mapping.signature"},
+		{own, first, signature, "Mapping.signature"},
+		{second, own, signature, ""},
+		{first, own, empty, "Filter"},
+		{second, own, empty, ""},
+		{second, own, host, "Filter"},
+		{first, second, host, ""},
+		{own, own, host, ""},
+		{second, own, `"Destinations": [{"Name": "default", ` + host + `}],`, "Destinations[0].Filter"},
+		{first, own, `"Filter": "severity == 'Error' and name contains 'host'",`, ""},
+	} {
+		var keys []string
+		for _, w := range Judge(Cluster{Status: v1.Status{Members: []v1.Member{{Version: c.runs}}}, Settings: with(c.keys)}, c.to, own).Warnings {
+			keys = append(keys, strings.Fields(w)[0])
+		}
+		if got := strings.Join(keys, " "); got != c.want {
+			t.Errorf("%+v: warnings of %q", c, got)
+		}
+	}
+}
+
+// The first release starts with such a Filter and sends nothing. The cure is one that it accepts.
+func TestAComparisonThatTheFirstReleaseTakesLiterallyIsRefused(t *testing.T) {
+	r, _ := Find(first)
+	refused := r.RefusedSettings(with(`"Filter": "severity == 'critical' or severity >= 'Warning' and owner != nil",`))
+	const cure = `severity == "Error" or (severity in ["Warning", "Unknown", "Error"] and owner != "")`
+	if len(refused) != 1 || !strings.HasSuffix(refused[0], cure) {
+		t.Fatalf("got %q, want the cure %s", refused, cure)
+	}
+	if again := r.RefusedSettings(with(`"Filter": "` + strings.ReplaceAll(cure, `"`, `\"`) + `",`)); len(again) > 0 {
+		t.Errorf("after the cure: %q", again)
+	}
+}
+
+func TestARefusalShowsNoSecret(t *testing.T) {
+	r, _ := Find(first)
+	refused := r.RefusedSettings(with(`"AuthTokenCode": " plain:s3cret", "Destinations": [{"Name": "a", "Password": "plain:s3cret"}],`))
+	if len(refused) != 2 || strings.Contains(strings.Join(refused, ""), "s3cret") {
+		t.Errorf("got %q, want both keys without their values", refused)
+	}
+}

@@ -1,0 +1,156 @@
+package compat
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
+)
+
+// Cluster is what a running node has said.
+type Cluster struct {
+	Status   v1.Status
+	Settings []byte            // in use, masked; empty: there are none yet
+	Stored   *v1.Compatibility // nil: the node is too old to say
+}
+
+// Verdict is whether a version can run in a cluster.
+type Verdict struct {
+	// Checked is false for a version that this program does not know.
+	Checked   bool      `json:"checked"`
+	Obstacles []Finding `json:"obstacles"`
+	Warnings  []string  `json:"warnings"`
+}
+
+// Finding is one reason why a version would not start, or not deliver.
+type Finding struct {
+	Cause Cause  `json:"cause"`
+	Node  string `json:"node,omitempty"` // empty: it is about all
+	Text  string `json:"text"`
+	Cure  string `json:"cure"`
+}
+
+// Cause is the kind of an obstacle, for programs.
+type Cause string
+
+// The causes.
+const (
+	CauseSettings Cause = "settings"
+	CauseNodeFile Cause = "node.json"
+	CauseState    Cause = "state"
+	CauseLog      Cause = "log"
+	CauseEtcd     Cause = "etcd"
+	CauseUnknown  Cause = "unknown" // a member cannot say what it has stored
+)
+
+// Judge says whether the version to can run in the cluster. own is the version of this program.
+func Judge(c Cluster, to, own string) Verdict {
+	v := Verdict{Obstacles: []Finding{}, Warnings: []string{}}
+	target, earlier := Find(to)
+	if !earlier {
+		if to != own {
+			return v
+		}
+		target = Release{Name: own, Formats: state.Known(), rank: len(releases())}
+	}
+	v.Checked = true
+	v.settings(c, target)
+	v.etcd(c.Status.Etcd, target)
+	if c.Stored != nil {
+		v.state(*c.Stored, target)
+	}
+	for _, m := range c.Status.Members {
+		if !Same(m.Version, to) && m.Fault == "" { // nobody is to be stopped while one is out of contact
+			v.member(c, m, target, earlier)
+		}
+	}
+	return v
+}
+
+func (v *Verdict) add(f Finding) { v.Obstacles = append(v.Obstacles, f) }
+
+const changeSettings = "change the settings: scomconnector config show --out FILE, edit FILE, scomconnector config apply FILE"
+
+func (v *Verdict) settings(c Cluster, target Release) {
+	if len(c.Settings) == 0 {
+		return
+	}
+	cfg, faults := settings.ParseCluster(settings.InUse, settings.WithoutMasks(c.Settings), anyPlatform)
+	for _, f := range faults {
+		v.add(Finding{Cause: CauseSettings, Text: f.String(), Cure: changeSettings})
+	}
+	for _, f := range cfg.Useless() {
+		v.Warnings = append(v.Warnings, f.String())
+	}
+	oldest, newest := target.rank, target.rank
+	for _, m := range c.Status.Members {
+		if m.Version != "" {
+			oldest, newest = min(oldest, rankOf(m.Version)), max(newest, rankOf(m.Version))
+		}
+	}
+	for _, w := range otherMeanings(c.Settings, oldest, newest) {
+		v.Warnings = append(v.Warnings, w+"; see the upgrade notes")
+	}
+}
+
+func (v *Verdict) etcd(e *v1.Etcd, target Release) {
+	if e == nil || target.Name != second {
+		return
+	}
+	for _, end := range e.Endpoints {
+		var major, minor int
+		if _, err := fmt.Sscanf(end.Version, "%d.%d", &major, &minor); err == nil && slices.Compare([]int{major, minor}, []int{3, 7}) >= 0 {
+			v.add(Finding{
+				Cause: CauseEtcd, Text: fmt.Sprintf("%s runs etcd %s, on which %s loses its term every few seconds", end.URL, end.Version, second),
+				Cure: "use an etcd up to 3.6, or move the state to the nodes (scomconnector migrate)",
+			})
+		}
+	}
+}
+
+func (v *Verdict) state(s v1.Compatibility, target Release) {
+	for _, text := range s.Refused {
+		v.add(Finding{Cause: CauseSettings, Text: settings.InUse + ": " + text, Cure: changeSettings})
+	}
+	switch {
+	case s.Snapshot <= target.Snapshot:
+	case s.Orders > 0 && target.Name == first:
+		v.add(Finding{
+			Cause: CauseState, Text: fmt.Sprintf("the state has orders of scomconnector send that are not carried out (%d)", s.Orders),
+			Cure: "wait until they are delivered, or remove their destination from the settings; then run scomconnector compact",
+		})
+	default:
+		v.add(Finding{Cause: CauseState, Text: "the state uses a feature of a later release", Cure: `see "Going back" in that release's upgrade notes`})
+	}
+}
+
+// member judges the files of a member that is still to get the target.
+func (v *Verdict) member(c Cluster, m v1.Member, target Release, earlier bool) {
+	s := v1.MemberStore{Fault: c.Status.Node + ", which was asked, is too old to find out"}
+	if c.Stored != nil {
+		if i := slices.IndexFunc(c.Stored.Members, func(s v1.MemberStore) bool { return s.Node == m.Node }); i >= 0 {
+			s = c.Stored.Members[i]
+		}
+	}
+	if s.Fault != "" {
+		if earlier && rankOf(m.Version) > target.rank { // else the target reads all that the member can have written
+			v.add(Finding{
+				Cause: CauseUnknown, Node: m.Node, Text: fmt.Sprintf("what %s has stored is not known: %s", m.Node, strings.TrimSuffix(s.Fault, ".")),
+				Cure: fmt.Sprintf("ask %s itself, with --url; if it runs %s, upgrade it to this program first", m.Node, second),
+			})
+		}
+		return
+	}
+	for _, text := range s.Refused {
+		v.add(Finding{Cause: CauseNodeFile, Node: m.Node, Text: "node.json of " + m.Node + ": " + text, Cure: "edit that file; the node need not be restarted"})
+	}
+	if s.Command > target.Command || s.Snapshot > target.Snapshot {
+		v.add(Finding{
+			Cause: CauseLog, Node: m.Node, Text: "the log of " + m.Node + " has entries of a later release, as after send or cursors rewind",
+			Cure: "run scomconnector compact",
+		})
+	}
+}

@@ -1,0 +1,78 @@
+// Package compat says whether a release can run with what a cluster has stored.
+//
+// What an earlier release knows is data in releases/, which a test writes with that release's own code. Whatever is not in it counts as
+// unknown to the release, so a key or a command that is added later needs no entry here. Only rules that no table shows are code.
+package compat
+
+import (
+	"embed"
+	"encoding/json"
+	"slices"
+	"strings"
+	"sync"
+
+	"scomconnector/cluster/state"
+)
+
+// Release is an earlier version of this program.
+type Release struct {
+	Name string `json:"-"` // its commit
+	state.Formats
+	// Settings and Node have the keys of the two files, such as "MoogServers[].MoogUrl", with the values that each accepts.
+	Settings, Node map[string]string
+
+	rank int // 0 is the oldest
+}
+
+// The releases. To add one, see "How to release" in CONTRIBUTING.md.
+const (
+	first  = "7742a0b"
+	second = "8674215"
+)
+
+//go:embed releases/*.json
+var files embed.FS
+
+var releases = sync.OnceValue(func() []Release {
+	all := []Release{{Name: first}, {Name: second}}
+	for i := range all {
+		all[i].rank = i
+		text, err := files.ReadFile("releases/" + all[i].Name + ".json")
+		if err == nil {
+			err = json.Unmarshal(text, &all[i])
+		}
+		if err != nil {
+			panic(err) // the files are part of the program
+		}
+	}
+	return all
+})
+
+// Releases are all earlier ones, oldest first.
+func Releases() []Release { return slices.Clone(releases()) }
+
+// Find is the release that a version names: by its commit, or as its program prints it, which may be 0.0.0~gitTIME.COMMIT.
+func Find(version string) (Release, bool) {
+	commit := version[strings.LastIndexByte(version, '.')+1:]
+	for _, r := range releases() {
+		if strings.HasPrefix(commit, r.Name) {
+			return r, true
+		}
+	}
+	return Release{}, false
+}
+
+// Same reports whether two versions are of one release.
+func Same(a, b string) bool {
+	ra, known := Find(a)
+	rb, _ := Find(b)
+	return a == b || known && ra.Name == rb.Name
+}
+
+// rankOf takes a version that is no earlier release for this one.
+func rankOf(version string) int {
+	if r, known := Find(version); known {
+		return r.rank
+	}
+	return len(releases())
+}

@@ -1,0 +1,156 @@
+package compat
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/tailscale/hujson"
+
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/normalise"
+)
+
+// RefusedNode is what the release cannot use of a node.json, each with its cure. It shows no value.
+func (r Release) RefusedNode(text []byte) []string { return r.refusedText(r.Node, text) }
+
+// RefusedSettings is the same for the shared settings.
+func (r Release) RefusedSettings(text []byte) []string {
+	if len(text) == 0 {
+		return nil
+	}
+	refused := r.refusedText(r.Settings, text)
+	if r.Name != first {
+		return refused
+	}
+	if parse(text).IsActiveEventPolling {
+		refused = append(refused, "IsActiveEventPolling must be false")
+	}
+	// It would refuse such a comparison, or find it false for every alert.
+	for _, x := range expressionsIn(settings.Masked(text)) {
+		if x.shared && x.literal != "" {
+			refused = append(refused, fmt.Sprintf("%s is compared literally, so write it as: %s", x.key, x.literal))
+		}
+	}
+	return refused
+}
+
+func (r Release) refusedText(known map[string]string, text []byte) (refused []string) {
+	root, fault := settings.Parse("", text)
+	if fault != nil {
+		return []string{fault.WithoutPlace()}
+	}
+	if _, err := hujson.Parse(slices.Concat(bytes.TrimPrefix(text, []byte("\ufeff")), []byte("\n"))); err != nil && r.Name == first {
+		refused = append(refused, "the text must be UTF-8, without no-break spaces between values")
+	}
+	var walk func(at, key string, v *hujson.Value)
+	walk = func(at, key string, v *hujson.Value) {
+		switch v := v.Value.(type) {
+		case *hujson.Array:
+			for i := range v.Elements {
+				walk(fmt.Sprintf("%s[%d]", at, i), key+"[]", &v.Elements[i])
+			}
+		case *hujson.Object:
+			if !hasKeysBelow(known, key) {
+				return // its names are the user's own
+			}
+			for i := range v.Members {
+				name := v.Members[i].Name.Value.(hujson.Literal).String()
+				if _, is := known[join(key, name)]; !is {
+					refused = append(refused, join(at, settings.Clip(name))+" is unknown, so remove it")
+					continue
+				}
+				walk(join(at, name), join(key, name), &v.Members[i].Value)
+			}
+		case hujson.Literal:
+			if r.Name == first && needsTrimming(key, v.String()) {
+				refused = append(refused, at+" begins or ends with a space or an invisible character, so remove that")
+			}
+		}
+	}
+	walk("", "", &root)
+	return refused
+}
+
+func hasKeysBelow(known map[string]string, key string) bool {
+	for k := range known {
+		if strings.HasPrefix(k, join(key, "")) {
+			return true
+		}
+	}
+	return false
+}
+
+func join(path, name string) string {
+	if path == "" {
+		return name
+	}
+	return path + "." + name
+}
+
+// needsTrimming reports whether the value works only because later releases drop the characters around it.
+func needsTrimming(key, value string) bool {
+	if strings.HasPrefix(value, "plain:") || slices.Contains([]string{"Filter", "ConnectorName", "ConnectorDescription", "ManagementGroup"}, key) {
+		return false
+	}
+	return strings.TrimFunc(value, func(r rune) bool { return unicode.IsSpace(r) || r == 0 || unicode.Is(unicode.Cf, r) }) != value
+}
+
+// parse ignores what depends on the platform: the nodes may run on another one than this program.
+func parse(text []byte) *settings.Cluster {
+	c, _ := settings.ParseCluster(settings.InUse, settings.WithoutMasks(text), anyPlatform)
+	return c
+}
+
+var anyPlatform = settings.Options{GOOS: "windows"} // which accepts all that the others do
+
+// expression is a Filter, or an entry of the shared Mapping.
+type expression struct {
+	key     string
+	filter  bool
+	shared  bool // the Filter or Mapping of all destinations, which every release has
+	uses    []string
+	literal string // see normalise.Reading
+}
+
+func expressionsIn(text []byte) (all []expression) {
+	add := func(x expression, text string) {
+		x.uses, x.literal = normalise.Reading(text)
+		all = append(all, x)
+	}
+	c := parse(text)
+	add(expression{key: "Filter", filter: true, shared: true}, c.Filter)
+	add(expression{key: "EventFilter", filter: true}, c.EventFilter)
+	for _, field := range slices.Sorted(maps.Keys(c.Mapping)) {
+		add(expression{key: "Mapping." + field, shared: true}, c.Mapping[field])
+	}
+	for i, d := range c.Destinations {
+		add(expression{key: fmt.Sprintf("Destinations[%d].Filter", i), filter: true}, d.Filter)
+		add(expression{key: fmt.Sprintf("Destinations[%d].EventFilter", i), filter: true}, d.EventFilter)
+	}
+	return all
+}
+
+func (x expression) usesAny(fields ...string) bool {
+	return slices.ContainsFunc(x.uses, func(f string) bool { return slices.Contains(fields, f) })
+}
+
+// otherMeanings names the expressions that give other results in the release of rank newest than in that of rank oldest.
+func otherMeanings(text []byte, oldest, newest int) (warnings []string) {
+	passes := func(release string) bool { return oldest <= rankOf(release) && rankOf(release) < newest }
+	for _, x := range expressionsIn(text) {
+		if passes(first) && x.shared && x.usesAny("host", "event.source") {
+			warnings = append(warnings, fmt.Sprintf("%s uses the host, which %s finds by other rules for some alerts", x.key, first))
+		}
+		if passes(first) && x.shared && x.literal != "" {
+			warnings = append(warnings, fmt.Sprintf("%s is compared literally by %s, and later releases read it as: %s", x.key, first, x.literal))
+		}
+		if passes(second) && x.filter && x.usesAny("host", "principalName", "netbiosComputer", "netbiosDomain", "computer") {
+			warnings = append(warnings, fmt.Sprintf("%s compares names of hosts, in which case matters only up to %s", x.key, second))
+		}
+	}
+	return warnings
+}

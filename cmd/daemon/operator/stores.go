@@ -1,0 +1,102 @@
+package operator
+
+import (
+	"context"
+	"sync"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/compat"
+	"scomconnector/cmd/settings"
+)
+
+// Stores says what the members have stored, and makes it readable for earlier releases. It is an api.Stores.
+type Stores struct {
+	Cluster
+	Ask func(ctx context.Context, nodeID string, q StoreQuestion) (v1.MemberStore, error) // has another member Answer
+}
+
+// StoreQuestion asks a member about its own files. Nodes send it to each other as JSON.
+type StoreQuestion struct {
+	Release string `json:"release,omitempty"`
+	// Compact: the member compacts its log first, once it has applied as much as the node that asks.
+	Compact bool   `json:"compact,omitempty"`
+	Applied uint64 `json:"applied,omitempty"`
+}
+
+// Compatibility implements api.Stores.
+func (s Stores) Compatibility(ctx context.Context, release string) v1.Compatibility {
+	return s.survey(ctx, StoreQuestion{Release: release})
+}
+
+// Compact implements api.Stores. Orders for a destination that was removed would otherwise stay for as long as its position does.
+func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
+	for _, p := range s.State.Pipelines() {
+		cancel := state.CancelSend{Pipeline: p.Name}
+		for _, o := range s.State.Orders(p.Name) {
+			cancel.Alerts = append(cancel.Alerts, o.Alert)
+		}
+		if p.RemovedAt.IsZero() || len(cancel.Alerts) == 0 {
+			continue
+		}
+		if err := proposed(s.Propose(ctx, cancel)); err != nil {
+			return v1.Compatibility{}, err
+		}
+		awaitHere(ctx, func() bool { return len(s.State.Orders(p.Name)) == 0 })
+	}
+	return s.survey(ctx, StoreQuestion{Compact: true, Applied: s.Health().Applied}), nil
+}
+
+func (s Stores) survey(ctx context.Context, q StoreQuestion) v1.Compatibility {
+	v := s.View()
+	c := v1.Compatibility{Members: make([]v1.MemberStore, len(v.Members))}
+	var wg sync.WaitGroup
+	for i, m := range v.Members {
+		wg.Go(func() {
+			var err error
+			if m.NodeID == v.NodeID {
+				c.Members[i], err = s.Answer(ctx, q)
+			} else {
+				c.Members[i], err = s.Ask(ctx, m.NodeID, q)
+			}
+			if c.Members[i].Node = m.NodeID; err != nil {
+				c.Members[i].Fault = err.Error()
+			}
+		})
+	}
+	wg.Wait()
+	c.Snapshot = s.State.Format()
+	for _, p := range s.State.Pipelines() {
+		c.Orders += len(s.State.Orders(p.Name))
+	}
+	if r, known := compat.Find(q.Release); known {
+		c.Refused = r.RefusedSettings(s.State.Config().Text)
+	}
+	return c
+}
+
+// Answer says what this node's own files hold.
+func (s Stores) Answer(ctx context.Context, q StoreQuestion) (v1.MemberStore, error) {
+	var own v1.MemberStore
+	if r, known := compat.Find(q.Release); known {
+		text, err := settings.ReadBounded(s.Node.Path, settings.MaxFileBytes) // as the next start will find it
+		if err != nil {
+			return own, err
+		}
+		own.Refused = r.RefusedNode(text)
+	}
+	log, has := s.Coordinator.(cluster.Log)
+	if !has {
+		return own, nil
+	}
+	if q.Compact {
+		awaitHere(ctx, func() bool { return s.Health().Applied >= q.Applied })
+		if err := log.Compact(ctx, compat.Releases()[0].Command); err != nil {
+			return own, err
+		}
+	}
+	f, err := log.Formats(ctx)
+	own.Command, own.Snapshot = f.Command, f.Snapshot
+	return own, err
+}

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	v1 "scomconnector/api/v1"
+)
+
+var compactCommand = command{
+	group: operateGroup, name: "compact", short: "drop log entries that prevent going back to an earlier release",
+	about: `Has every member take a snapshot and drop the log entries that an earlier release cannot read, such as those of send and
+cursors rewind. Their effect stays, and delivery goes on. Orders of send for a destination that was removed from the
+settings are given up. upgrade-check --to says when this is needed.`,
+	notes: `example: scomconnector compact
+exit code: 1 if a member has not done it`,
+	flags: asking(func(t terminal, n *node, _ string) error {
+		left, err := n.Compact(context.Background())
+		if notFound(err) {
+			return hinted{err, "the node that was asked runs a release without compact: ask another one with --url, or upgrade it"}
+		}
+		if err != nil {
+			return err
+		}
+		var failed error
+		for _, m := range left.Members {
+			result := "compacted"
+			if m.Fault != "" {
+				result, failed = "not compacted: "+m.Fault, errReported
+			}
+			if !n.json {
+				fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node), v1.OneLine(result))
+			}
+		}
+		if err := n.say(t, left, "scomconnector upgrade-check --to VERSION says whether anything else prevents going back."); err != nil {
+			return err
+		}
+		return failed
+	}),
+}
