@@ -1,6 +1,7 @@
 package test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"io"
@@ -27,10 +28,13 @@ var (
 	rounds    = flag.Int("rounds", 5, "how often BenchmarkOldAndNew runs either program")
 )
 
+// releaseVersions are what the Makefile of each release calls it.
+var releaseVersions = map[string]string{firstRelease: firstRelease, lastRelease: "0.0.0~git20261225064113.86742157d03a"}
+
 // programOf builds the program of a commit from git's history.
 func programOf(t testing.TB, commit string) string {
 	t.Helper()
-	return programIn(t, sourceOf(t, commit))
+	return programIn(t, sourceOf(t, commit), "-ldflags=-s -X main.version="+cmp.Or(releaseVersions[commit], "dev"))
 }
 
 // sourceOf checks a commit out into a folder of its own.
@@ -50,10 +54,10 @@ func sourceOf(t testing.TB, commit string) string {
 }
 
 // programIn builds the program of a source tree; equal sources make equal bytes.
-func programIn(t testing.TB, source string) string {
+func programIn(t testing.TB, source string, flags ...string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "scomconnector")
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", path, "./cmd/scomconnector")
+	build := exec.Command("go", slices.Concat([]string{"build", "-trimpath", "-buildvcs=false", "-o", path}, flags, []string{"./cmd/scomconnector"})...)
 	build.Dir = source
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)

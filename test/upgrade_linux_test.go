@@ -46,6 +46,11 @@ func releasedProgram(t testing.TB, commit string) string {
 	return path
 }
 
+// commitOf is the release of a releasedProgram.
+func commitOf(program string) string {
+	return strings.TrimPrefix(filepath.Base(program), "scomconnector-")
+}
+
 var older sync.Mutex // guards the building of releasedProgram
 
 // forEachRelease runs a long test with the program of each release.
@@ -72,7 +77,7 @@ func rollingUpgrade(t *testing.T, older string) {
 			for _, pr := range p.procs {
 				pr.runs = older
 			}
-			p.works()
+			kept := p.keepsakes(p.works())
 			for _, program := range []string{newer, older} {
 				closes := p.closesWait(20)
 				since := time.Now()
@@ -80,6 +85,7 @@ func rollingUpgrade(t *testing.T, older string) {
 				p.flowsBy(p.assembled())
 				p.checkGap(since, gapLimit)
 				p.closesDone(closes)
+				kept()
 			}
 			p.settled(0)
 		})
@@ -117,6 +123,42 @@ func takeOverFolder(t *testing.T, older string) {
 	p.settled(batch)
 }
 
+// keepsakes makes a second version of the settings and a parked entry, and returns a check that all nodes still have both.
+func (p *plant) keepsakes(leader *process) (check func()) {
+	p.t.Helper()
+	p.applyWith(leader, `"ConnectorDescription": "second version",`)
+	p.lam.Set(publishertest.Faults{RefuseIf: func(event []byte) bool { return strings.Contains(string(event), "to be parked") }})
+	id := p.group.Raise(alertOf("to be parked"))
+	check = func() {
+		p.t.Helper()
+		for _, pr := range p.procs {
+			await(p.t, pr.id+" has the parked entry and both versions of the settings", time.Minute, func() bool {
+				s, err := pr.status()
+				return err == nil && s.Parked.Count == 1 && len(s.Config.Versions) == 2
+			})
+		}
+	}
+	check()
+	p.group.Delete(id) // which the LAM will never have
+	return check
+}
+
+// applyWith puts the node's own file into use, with more keys.
+func (p *plant) applyWith(pr *process, keys string) {
+	p.t.Helper()
+	if code, out := scomconnector(p.t, nil, "config", "apply", p.fileWith(pr, keys), "--yes", "--url", pr.url); code != 0 {
+		p.t.Fatalf("config apply with %s: exit code %d\n%s", keys, code, out)
+	}
+}
+
+// fileWith is a copy of the node's file of the shared settings, with more keys.
+func (p *plant) fileWith(pr *process, keys string) string {
+	p.t.Helper()
+	path := filepath.Join(p.t.TempDir(), "new.json")
+	p.put(path, strings.Replace(string(p.read(filepath.Join(pr.dir, "SCOMConnectorConfig.json"))), "{", "{"+keys, 1))
+	return path
+}
+
 // closesWait has Moogsoft close alerts through all nodes while SCOM takes no changes.
 func (p *plant) closesWait(n int) (ids []string) {
 	p.t.Helper()
@@ -152,9 +194,15 @@ func (p *plant) closesDone(ids []string) {
 // roll brings all nodes to a program, in the order that its upgrade-check says, the leader last.
 func (p *plant) roll(program string) {
 	p.t.Helper()
+	p.rollBy(program, program)
+}
+
+// rollBy is roll with the upgrade-check of another program, and its flags.
+func (p *plant) rollBy(program, checker string, flags ...string) {
+	p.t.Helper()
 	leader := p.assembled()
 	var order []string
-	for next := p.upgradeCheck(program); next != ""; next = p.upgradeCheck(program) {
+	for next := p.upgradeCheck(checker, flags...); next != ""; next = p.upgradeCheck(checker, flags...) {
 		if len(order) == len(p.procs) {
 			p.t.Fatalf("after %v it says %s", order, next)
 		}
@@ -182,7 +230,7 @@ func (p *plant) replace(id, program string) {
 }
 
 // upgradeCheck asks, as an operator does, until it is time: which node is to be stopped next? Empty: none is left.
-func (p *plant) upgradeCheck(program string) (next string) {
+func (p *plant) upgradeCheck(program string, flags ...string) (next string) {
 	p.t.Helper()
 	var said string
 	defer func() {
@@ -192,7 +240,7 @@ func (p *plant) upgradeCheck(program string) (next string) {
 	}()
 	await(p.t, "upgrade-check names a node", 60*time.Second, func() bool {
 		for _, pr := range p.procs { // any node will do, if it answers
-			out, err := exec.Command(program, "upgrade-check", "--json", "--url", pr.url).Output()
+			out, err := exec.Command(program, append([]string{"upgrade-check", "--json", "--url", pr.url}, flags...)...).Output()
 			said = fmt.Sprintf("%s %v", out, err)
 			var u struct{ Next string }
 			if err == nil && json.Unmarshal(out, &u) == nil {

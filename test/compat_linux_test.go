@@ -1,0 +1,128 @@
+package test
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"scomconnector/cmd/compat"
+)
+
+var keepRelease = flag.String("keep-release", "", "write cmd/compat/releases/`COMMIT`.json, and for the last release testdata/meaning.txt, with its own code")
+
+// probe is what a source tree says that it can read, as JSON.
+func probe(t *testing.T, source string) []byte {
+	t.Helper()
+	source, err := filepath.Abs(source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	added := map[string]string{}
+	for name, dir := range map[string]string{"main.go": "cmd/probe", "settings.go": "cmd/settings", "state.go": "cluster/state"} {
+		if added[filepath.Join(source, dir, "probe.go")], err = filepath.Abs(filepath.Join("testdata", "probe", name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	overlay := filepath.Join(t.TempDir(), "overlay.json")
+	text, _ := json.Marshal(map[string]any{"Replace": added})
+	if err := os.WriteFile(overlay, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var errs bytes.Buffer
+	run := exec.Command("go", "run", "-trimpath", "-buildvcs=false", "-overlay", overlay, "./cmd/probe")
+	run.Dir, run.Stderr = source, &errs
+	out, err := run.Output()
+	if err != nil {
+		t.Fatalf("probe %s: %v\n%s", source, err, &errs)
+	}
+	return out
+}
+
+// upgrade-check judges by these files, so they must be what each release's own code says.
+func TestWhatEachReleaseKnowsIsOnFile(t *testing.T) {
+	long(t)
+	for _, r := range compat.Releases() {
+		file := filepath.Join("..", "cmd", "compat", "releases", r.Name+".json")
+		got := probe(t, sourceOf(t, r.Name))
+		if *keepRelease == r.Name {
+			if err := os.WriteFile(file, got, 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if want, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s is not what %s says (%v):\n%s", file, r.Name, err, got)
+		}
+	}
+	if all := compat.Releases(); all[0].Name != firstRelease || all[len(all)-1].Name != lastRelease {
+		t.Errorf("cmd/compat knows the releases %s to %s, the tests %s to %s", all[0].Name, all[len(all)-1].Name, firstRelease, lastRelease)
+	}
+}
+
+// A new key is unknown to earlier releases by itself. A new value of an old key is not: it needs a rule in cmd/compat.
+func TestNoKeyAcceptsMoreThanInAReleaseUnnoticed(t *testing.T) {
+	long(t)
+	var now compat.Release
+	if err := json.Unmarshal(probe(t, ".."), &now); err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range compat.Releases() {
+		for _, file := range [][2]map[string]string{{r.Settings, now.Settings}, {r.Node, now.Node}} {
+			for key, then := range file[0] {
+				if file[1][key] != then && !slices.Contains(harmlessChanges[r.Name], [2]string{key, file[1][key]}) {
+					t.Errorf("%s accepts %q, in %s %q: add a rule to cmd/compat", key, file[1][key], r.Name, then)
+				}
+			}
+		}
+	}
+}
+
+// harmlessChanges are keys with what they accept now, where that differs from a release and needs no rule.
+var harmlessChanges = map[string][][2]string{firstRelease: {
+	{"Filter", "text of at most 4096 bytes"},                // a lower limit
+	{"MoogServers", "a list of 1 to 32 objects: [ {...} ]"}, // may be missing only with Destinations, which is unknown
+}}
+
+// The verdict about settings is that of each release's own program.
+func TestSettingsAreRefusedAsEachReleaseRefusesThem(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, older string) {
+		release, _ := compat.Find(commitOf(older))
+		for _, c := range []struct{ shared, node string }{
+			{},
+			{shared: `"SeverityMap": {"Closed": 1}, "Mapping": {"custom_info.team": "owner"}, "CallbackActions": {"Mine": 7},`},
+			{shared: `"Filter": " severity in ['Error', 'Warning'] and host != '' ",`},
+			{shared: `"SeverityMap": {"Resolved": 0},`},
+			{shared: `"SdkLanguage": "DEU",`},
+			{shared: `"SdkLanguage": null,`},
+			{shared: `"Destinations": [{"Name": "default", "Filter": "owner == ''"}],`},
+			{shared: `"Destinations": [{"Name": "default", "SendOwnChanges": true}],`},
+			{shared: `"IsActiveEventPolling": true,`},
+			{shared: `"IsActiveEventPolling": false,`},
+			{shared: `"EventFilter": "",`},
+			{shared: `"Filter": "resolutionState == 'New'",`},
+			{shared: `"Mapping": {"class": "closed == 'true' ? 'a' : 'b'"},`},
+			{shared: `"FirstStart": "now ",`},
+			{shared: "\u00a0"},
+			{node: `"RecordDays": 3,`},
+			{node: `"Sdk": {},`},
+			{node: `"Timing": "relaxed", "Log": {"Level": "WARN"},`},
+		} {
+			p := newPlant(t, plantOptions{more: c.shared, node: c.node})
+			node, shared := filepath.Join(p.procs[0].dir, "node.json"), filepath.Join(p.procs[0].dir, "SCOMConnectorConfig.json")
+			// An address alone may be a gateway's, which has events.
+			p.put(shared, strings.Replace(string(p.read(shared)), `"ScomAddressHost": "sim", `, "", 1))
+			if code, out := scomconnector(t, nil, "check", "--node", node); code != 0 {
+				t.Fatalf("%+v is not valid today:\n%s", c, out)
+			}
+			refused := slices.Concat(release.RefusedNode(p.read(node)), release.RefusedSettings(p.read(shared)))
+			if out, err := exec.Command(older, "check", "--node", node).CombinedOutput(); (err != nil) != (len(refused) > 0) {
+				t.Errorf("%+v: the verdict is %q, and the release says\n%s", c, refused, out)
+			}
+		}
+	})
+}

@@ -1,0 +1,4 @@
+package state
+
+// ProbeSnapshot is the newest format of a snapshot.
+const ProbeSnapshot = snapshotVersion
