@@ -16,7 +16,7 @@ import (
 
 // Release is an earlier version of this program.
 type Release struct {
-	Name string `json:"-"` // its commit
+	Name string `json:"-"` // its tag, or else its commit
 	state.Formats
 	// Settings and Node have the keys of the two files, such as "MoogServers[].MoogUrl", with the values that each accepts.
 	Settings, Node map[string]string
@@ -55,7 +55,7 @@ func Releases() []Release { return slices.Clone(releases()) }
 func Find(version string) (Release, bool) {
 	commit := version[strings.LastIndexByte(version, '.')+1:]
 	for _, r := range releases() {
-		if strings.HasPrefix(commit, r.Name) {
+		if version == r.Name || strings.HasPrefix(commit, r.Name) {
 			return r, true
 		}
 	}

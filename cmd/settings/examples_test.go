@@ -27,7 +27,7 @@ func TestEveryExampleOfAnExpressionWorks(t *testing.T) {
 		}
 	}
 	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() && (d.Name() == ".git" || d.Name() == "testdata") {
+		if err != nil || d.IsDir() && (d.Name() == ".git" || d.Name() == "testdata" || d.Name() == "releases") { // the last has descriptions of keys
 			return cmp.Or(err, filepath.SkipDir)
 		}
 		shown := []string{".md", ".tmpl", ".go", ".html", ".yaml", ".json", ".txt"}
