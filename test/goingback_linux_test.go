@@ -223,6 +223,10 @@ func TestAnUnchangedValueIsOnlyWarnedOf(t *testing.T) {
 			warned(check...)
 			warned("upgrade-check", "--url", node.url)
 			warned("config", "apply", p.fileWith(node, `"OverlapSeconds": 90,`), "--yes", "--url", node.url)
+			// So that check has to read a snapshot, too. The older member cannot compact.
+			if code, out := scomconnector(t, nil, "compact", "--url", node.url); code != 1 || !strings.Contains(out, p.procs[1].id) {
+				t.Errorf("compact: exit code %d, want 1\n%s", code, out)
+			}
 			p.must("config", "apply", edited(""), "--yes", "--url", node.url)
 			warned("config", "rollback", "--yes", "--url", node.url)
 

@@ -15,7 +15,8 @@ const (
 )
 
 func with(keys string) []byte {
-	return []byte(`{` + keys + ` "ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:(hidden)"}], "MoogServers": [{"MoogUrl": "https://m/e"}]}`)
+	return []byte(`{` + keys + ` "ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:(hidden)"}],
+		"MoogServers": [{"MoogUrl": "https://m/e"}]}`)
 }
 
 func TestVersionsNameReleases(t *testing.T) {
