@@ -212,5 +212,5 @@ func whoMayLead(now v1.Status, f fields) []page.Choice {
 			to.Options = append(to.Options, m.Node)
 		}
 	}
-	return []page.Choice{to, {Name: "force", Label: "Force: also if that node reaches neither SCOM nor a LAM"}}
+	return []page.Choice{to, {Name: "force", Label: "Force: also if that node does not reach SCOM or a LAM, or has another password"}}
 }

@@ -599,7 +599,7 @@ paths:
       summary: Have a node enter or leave maintenance, in which it does not lead
       description: >-
         Where the node leads, the other one takes over first; the answer comes when it does, within 10 seconds. The node may then be
-        stopped. Refused with 409 where the other node could not take over; force skips only that it reaches neither SCOM nor a LAM.
+        stopped. Refused with 409 where the other node could not take over; force skips only that it does not reach SCOM or a LAM, or has another password.
       security:
         - {}
         - operatorToken: []
@@ -2223,6 +2223,9 @@ components:
         slow:
           type: string
           description: That its machine is too slow for the cluster's Timing, as a clause that follows "its machine"; empty, nothing is known of it
+        notReady:
+          type: string
+          description: Why a planned handover to it is refused unless forced, which is that its password for SCOM differs from the leader's
     Etcd:
       type: object
       description: Only with Coordination etcd
@@ -2381,7 +2384,7 @@ components:
           enum: [enter, leave]
         force:
           type: boolean
-          description: Also when the other node reaches neither SCOM nor a LAM
+          description: Also when the other node does not reach SCOM or a LAM, or has another password
         sticky:
           type: boolean
           description: To enter; a restart does not end it
@@ -2393,7 +2396,7 @@ components:
           description: NodeID; without it the one other node that can lead
         force:
           type: boolean
-          description: Also when that node reaches neither SCOM nor a LAM
+          description: Also when that node does not reach SCOM or a LAM, or has another password
     LogLevel:
       type: object
       required: [level]

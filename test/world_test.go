@@ -38,6 +38,7 @@ type world struct {
 	broken   map[string]*atomic.Bool // disks whose writes fail
 	records  string                  // folder of the nodes' records of alerts
 	dataDir  string                  // a real data folder for a single node, in place of disks and records
+	home     string                  // see site
 	running  map[string]*running
 	members  []string // NodeIDs; the first is the Primary, a third one is the witness
 	more     string   // further keys of the cluster's settings
@@ -66,6 +67,7 @@ type site struct {
 	windows  bool   // the consoles are in Windows mode, and drop every third connection in the middle of its log-on
 	settings string // further keys, such as `"Filter": "..."`; each with a comma behind it
 	node     string // the same of each node.json, such as `"PairTakeover": "operator",`
+	home     string // has a folder for each node, where its relative paths start; empty: there are none
 }
 
 // inWorld runs f in a bubble with the daemons already started. Worlds run in parallel: none looks at a real clock, and none has
@@ -92,7 +94,7 @@ func newWorld(t *testing.T, s site) *world {
 		}
 	}
 	w := &world{
-		auth: auth, t: t, net: pipenet.New(), group: scomtest.New(s.scom), more: s.settings, node: s.node,
+		auth: auth, t: t, net: pipenet.New(), group: scomtest.New(s.scom), more: s.settings, node: s.node, home: s.home,
 		disks: map[string]*memdisk.Disk{}, broken: map[string]*atomic.Bool{}, running: map[string]*running{}, log: &logbuf.Buffer{}, records: t.TempDir(),
 		password: cmp.Or(s.password, "plain:"+scomtest.DefaultAccount.Password),
 		members:  []string{"primary", "secondary", "witness"}[:s.nodes],
@@ -184,7 +186,7 @@ func (w *world) restore(id, server string) { w.net.Heal(host(id), server) }
 // start runs a daemon as cmd/scomconnector does, from files' texts.
 func (w *world) start(id string) {
 	w.t.Helper()
-	node, faults := settings.ParseNode("node.json", []byte(w.nodeText(id)), "/")
+	node, faults := settings.ParseNode("node.json", []byte(w.nodeText(id)), cmp.Or(w.folder(id), "/"))
 	if err := faults.Err(); err != nil {
 		w.t.Fatal(err)
 	}

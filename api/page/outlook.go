@@ -86,6 +86,9 @@ func HandingOver(s v1.Status) []string {
 	if other.Maintenance {
 		return append(text, fmt.Sprintf("Now it would be refused: %s is in maintenance.", other.Node))
 	}
+	if other.NotReady != "" {
+		return append(text, fmt.Sprintf("Now it would be refused unless forced: %s is not ready to take over: %s.", other.Node, other.NotReady))
+	}
 	return text
 }
 
@@ -107,6 +110,9 @@ func entering(s v1.Status, m v1.Member) (text string, refused bool) {
 	if why := unable(other); why != "" {
 		return fmt.Sprintf("This is refused, also with force: %s, so no node could take over. Fix that first. If %s must stop anyway, stop it: "+
 			"nothing is delivered until one of the two is back, or until %s has taken over, which its own maintenance page offers.", why, m.Node, other.Node), true
+	}
+	if other.NotReady != "" {
+		return fmt.Sprintf("This is refused unless forced: %s is not ready to take over: %s.", other.Node, other.NotReady), true
 	}
 	text = fmt.Sprintf("%s finishes the work in progress and hands over to %s, which continues from there: nothing is lost or sent twice. You can then stop %s. "+
 		"%[2]s is asked first whether it reaches SCOM and a LAM; if it does not, this is refused unless forced.", m.Node, other.Node, m.Node)

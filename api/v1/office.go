@@ -10,7 +10,7 @@ type Leadership struct {
 type MaintenanceOrder struct {
 	Node   string `json:"node"`   // empty: the node that is asked
 	Action string `json:"action"` // "enter", "leave"
-	Force  bool   `json:"force"`  // also when the sibling reaches neither SCOM nor a LAM
+	Force  bool   `json:"force"`  // also when the sibling does not reach SCOM or a LAM, or has another password
 	Sticky bool   `json:"sticky"` // enter: a restart does not end it
 }
 

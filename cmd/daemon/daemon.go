@@ -93,6 +93,7 @@ type node struct {
 	live     *state.State // what the cluster has agreed on, as far as this node knows
 	settings *settingsInUse
 	logons   *logonBook
+	secrets  *secretCheck
 	failover *failover.Controller
 	lookout  *lookout
 	errands  *operator.Errands
@@ -146,11 +147,13 @@ func (n *node) assemble(c coordination) {
 		publisher.NewMetrics(n.reg, destinationNames(cfg)...) // their series exist from now on
 	}}
 	n.logons = &logonBook{cluster: c, state: n.live, node: node.NodeID, log: n.log, prints: map[scom.Secret]uint16{}}
+	n.secrets = newSecretCheck(n)
 	n.failover = failover.New(failover.Config{
 		Node: node, Cluster: c, Settings: n.settings.of, Delivery: n.delivery.statuses, Dial: n.opts.Dial, SDK: n.sdk.Dial, Started: time.Now(), Log: n.log, Changes: n.changes(),
 		Ask: func(ctx context.Context, id string) (failover.Ability, error) {
 			return ask[failover.Ability](ctx, n, id, question{Ask: askWork})
 		},
+		Mismatch: n.secrets.mismatch,
 	})
 	n.errands = &operator.Errands{
 		Cluster: n.cluster(), Running: n.delivery.hold, TrySCOM: n.trySCOM, Trial: n.trial, NextTries: func() []v1.NextTry { return n.status().NextTries },
@@ -229,6 +232,7 @@ func (n *node) serve(ctx context.Context, server *http.Server, ln net.Listener) 
 	}
 	wg.Go(func() { n.stopAlarms.run(life) })
 	wg.Go(func() { n.lookout.run(life) })
+	wg.Go(func() { n.secrets.run(life) })
 
 	n.opts.Supervisor.Ready()
 	var fault error

@@ -29,6 +29,8 @@ const (
 	askShown        = "shown"        // does SCOM show this alert?
 	askPast         = "history"      // how did your minutes go since then?
 	askClearStop    = "clear-stop"   // clear my alarm that I have stopped, once a leader works
+	askFingerprints = "fingerprints" // which secrets do you have?
+	askMismatch     = "mismatch"     // how do the secrets of this standby differ from yours, the leader's?
 )
 
 // question is one request between daemons, as JSON. Nodes may run two versions: one that does not know a question says so.
@@ -40,6 +42,7 @@ type question struct {
 	Now      bool           `json:"now,omitempty"`   // SCOM is to be asked, however lately it was
 	Stopped  stopAlarm      `json:"stopped,omitzero"`
 	Words    []string       `json:"words,omitempty"` // of a search
+	Standby  string         `json:"standby,omitempty"`
 	operator.Errand
 
 	Store operator.StoreQuestion `json:"store,omitzero"`
@@ -67,7 +70,7 @@ func ask[T any](ctx context.Context, n *node, member string, q question) (answer
 }
 
 // serveAsk answers another member; see raftnode.Config.
-func (n *node) serveAsk(ctx context.Context, _ string, request []byte) ([]byte, error) {
+func (n *node) serveAsk(ctx context.Context, from string, request []byte) ([]byte, error) {
 	if !n.awaitUp(ctx) {
 		return nil, fmt.Errorf("%s has not started yet", n.opts.Node.NodeID)
 	}
@@ -110,6 +113,14 @@ func (n *node) serveAsk(ctx context.Context, _ string, request []byte) ([]byte, 
 	case askClearStop:
 		n.stopAlarms.add(q.Stopped)
 		return json.Marshal(true)
+	case askFingerprints:
+		prints, err := n.secrets.fingerprintsFor(from)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(prints)
+	case askMismatch:
+		return json.Marshal(n.secrets.compare(ctx, q.Standby))
 	case askShown:
 		return json.Marshal(n.shown.ask(ctx, n, q.Key, q.Now))
 	}

@@ -25,7 +25,7 @@ func (n *node) snapshot() health.Snapshot {
 	view := n.coord.View()
 	in := health.Snapshot{
 		Node: n.opts.Node, Version: n.opts.Version, View: view, Cluster: n.coord.Health(), FreeBytes: n.freeBytes(),
-		Accounts: n.refusedAccounts(), Return: n.failover.Return(), Elsewhere: n.lookout.now(),
+		Accounts: n.refusedAccounts(), Return: n.failover.Return(), Mismatches: n.secrets.known(view), Elsewhere: n.lookout.now(),
 	}
 	if n.opts.Levels != nil {
 		in.LogLevel = n.opts.Levels.Level()

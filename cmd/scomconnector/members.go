@@ -54,6 +54,9 @@ func printMembers(w io.Writer, all []v1.Member) {
 
 // trouble is what is wrong with a member.
 func trouble(m v1.Member) string {
+	if m.Fault == "" && m.NotReady != "" {
+		return "not ready to take over: " + m.NotReady
+	}
 	if m.Fault == "" && m.Slow != "" {
 		return "its machine " + m.Slow
 	}

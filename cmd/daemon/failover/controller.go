@@ -31,6 +31,8 @@ type Config struct {
 	Settings func(version uint64) (*settings.Cluster, error)
 	// Ask asks another member for its Ability.
 	Ask func(ctx context.Context, nodeID string) (Ability, error)
+	// Mismatch has the leader compare the secrets of a standby with its own.
+	Mismatch func(ctx context.Context, nodeID string) Mismatch
 	// Delivery returns the pipelines that run here, and whether something keeps others from running.
 	Delivery func() (running []poller.Status, stopped bool)
 	// Dial replaces TCP to SCOM, LAMs and other nodes; nil: TCP.

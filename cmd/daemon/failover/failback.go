@@ -94,11 +94,14 @@ func (c *Controller) lacksFor(ctx context.Context, id string) string {
 	if err != nil {
 		return err.Error()
 	}
-	lacks := theirs.Lacks()
-	switch {
-	case theirs.Version != c.version():
+	if theirs.Version != c.version() {
 		return id + " has not received the settings in use yet"
-	case lacks == "":
+	}
+	if why := c.cfg.Mismatch(ctx, id).Password; why != "" {
+		return why
+	}
+	lacks := theirs.Lacks()
+	if lacks == "" {
 		return ""
 	}
 	// This node may lack the same.

@@ -81,7 +81,7 @@ func (c *Controller) unable(ctx context.Context, id string) error {
 	case theirs.Lacks() != "":
 		return Refuse("fix that, or use force: nothing is lost then, but nothing is delivered until it is fixed", "%s could not do the work: %s", id, theirs.Lacks())
 	}
-	return nil
+	return c.wrongPassword(ctx, id)
 }
 
 // abilityOf asks any member, including this one.

@@ -56,6 +56,9 @@ func (c *Controller) giveWay(ctx context.Context, v cluster.View, why string, fi
 		}
 		m, _ := v.Member(to)
 		theirs, err := c.cfg.Ask(ctx, to)
+		if err == nil {
+			err = c.wrongPassword(ctx, to)
+		}
 		if err != nil || !fits(m, theirs) {
 			c.cfg.Log.Debug("no handover", "to", to, "reason", why, "lacks", theirs.Lacks(), "error", err)
 			continue

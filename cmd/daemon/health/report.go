@@ -37,6 +37,8 @@ type Report struct {
 	Term   uint64 `json:"term"`
 	// OverdueIn are the milliseconds left until each pipeline's OverdueAt, for the next leader; empty from an older version.
 	OverdueIn map[string]int64 `json:"overdueIn,omitempty"`
+	// NotReady is v1.Member.NotReady by member; empty from an older version.
+	NotReady map[string]string `json:"notReady,omitempty"`
 
 	from string    // the leader that said so
 	at   time.Time // keeps its monotonic reading; zero: there is none
@@ -54,10 +56,16 @@ func (m *Monitor) Report(s v1.Status) Report {
 	for name, at := range m.overdueAt {
 		left[name] = time.Until(at).Milliseconds()
 	}
+	notReady := map[string]string{}
+	for _, member := range s.Members {
+		if member.NotReady != "" {
+			notReady[member.Node] = member.NotReady
+		}
+	}
 	return Report{
 		Level: s.Verdict.Level, Text: m.last.text, Cause: cause, Do: s.Verdict.Do, Since: s.Verdict.Since, Pipelines: s.Pipelines, SCOM: s.SCOM,
 		LAMs: s.LAMs, SetAside: s.SetAside, NextTries: s.NextTries, HeldBack: s.HeldBack, Outbox: s.Outbox, Warnings: s.Warnings,
-		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left,
+		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left, NotReady: notReady,
 	}
 }
 
@@ -102,6 +110,9 @@ func (r Report) show(s *v1.Status) {
 	}
 	s.SCOM, s.LAMs = slices.Clone(r.SCOM), slices.Clone(r.LAMs)
 	s.SetAside, s.NextTries, s.HeldBack = r.SetAside, r.NextTries, r.HeldBack
+	for i, m := range s.Members {
+		s.Members[i].NotReady = r.NotReady[m.Node]
+	}
 	for i := range s.Pipelines {
 		for _, p := range r.Pipelines {
 			if own := &s.Pipelines[i]; p.Name == own.Name {

@@ -128,9 +128,5 @@ func accountOf(cfg *settings.Cluster) string {
 	if cfg == nil || len(cfg.ScomServers) == 0 || cfg.WinAuthOverride {
 		return "the account that runs this node"
 	}
-	s := cfg.ScomServers[0]
-	if s.Domain == "" || strings.ContainsAny(s.UserId, `\@`) {
-		return s.UserId
-	}
-	return s.Domain + `\` + s.UserId
+	return cfg.ScomServers[0].Account()
 }

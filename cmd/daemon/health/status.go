@@ -49,6 +49,8 @@ type Snapshot struct {
 	Closes    writeback.Status
 	Trouble   Trouble
 	Return    failover.Return
+
+	Mismatches map[string]failover.Mismatch // by standby
 }
 
 // Pipeline is one that runs, with what is known at its ends.
@@ -154,6 +156,7 @@ func (in *Snapshot) members() []v1.Member {
 		s := v1.Member{
 			Node: m.NodeID, Role: string(m.Role), URL: m.Url, Voter: m.Candidate(),
 			Leader: m.NodeID == view.Leader, LastContact: m.LastContact, Version: m.Version, Fault: m.Fault, Slow: m.Slow.Text,
+			NotReady: in.Mismatches[m.NodeID].Password,
 		}
 		if in.Node.Coordination == "etcd" {
 			s.Voter = s.Voter && m.Present() // else it is what was last heard
@@ -324,6 +327,7 @@ func (in *Snapshot) warnings() []string {
 	for _, p := range in.Pipelines {
 		out = append(out, p.Warnings...)
 	}
+	out = append(out, in.secretWarnings()...)
 	out = append(out, in.clusterWarnings()...)
 	if in.Differs != "" {
 		out = append(out, "the settings file of this node differs from the settings in use: "+in.Differs)

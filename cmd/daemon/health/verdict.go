@@ -323,6 +323,7 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 		out = append(out, filterFinding(s, in.filter)...)
 		out = append(out, m.blind(in.Settings, in.Consoles)...)
 	}
+	out = append(out, standbyFindings(s, in.View.Leading)...)
 	out = append(out, in.leader.finding()...)
 	out = append(out, clusterFindings(s, in)...)
 	out = append(out, m.backlogFindings(in)...)
