@@ -146,8 +146,9 @@ type View struct {
 	Members []MemberView
 	// Waiting says, in one sentence, whom or what this node waits for before it can take part, or why no leader can be elected; else empty.
 	Waiting string
-	// Do says in a clause what a person can do about it; empty: to start the nodes that it waits for.
-	Do string
+	// Impasse is the kind of that state, and Do its Advice in words; both empty: the remedy follows from which members are in contact.
+	Impasse Impasse
+	Do      string
 	// Alarm is a fault between the nodes that only a person can fix, in one sentence; else empty.
 	Alarm string
 	// Notice is what happened lately, is fixed already, and somebody should know, in one sentence;
@@ -167,9 +168,10 @@ type View struct {
 // Stall is why nothing can be committed now, whichever node leads. As an error it says that nothing
 // was changed.
 type Stall struct {
-	Text  string // a clause
-	Do    string
-	Since time.Time
+	Impasse Impasse
+	Text    string // a clause
+	Do      string
+	Since   time.Time
 }
 
 func (s Stall) Error() string { return s.Text }

@@ -94,7 +94,15 @@ func (g Greeting) Refusal(theirs Greeting, member bool) string {
 
 // Standstill is why no leader can be elected although nodes are in contact, and what a person can do, in a clause each. The zero value is
 // none.
-type Standstill struct{ Text, Do string }
+type Standstill struct {
+	Text, Do string
+	Impasse  cluster.Impasse `json:",omitempty"` // empty from an older node
+}
+
+// StandstillOf words the advice.
+func StandstillOf(text string, a cluster.Advice) Standstill {
+	return Standstill{Text: text, Do: a.String(), Impasse: a.Impasse}
+}
 
 // reply is the answerer's half of the handshake.
 type reply struct {

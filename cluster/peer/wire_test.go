@@ -48,7 +48,7 @@ func TestWhatAReleasedVersionSendsIsReadAndWrittenAsItWas(t *testing.T) {
 // Frames are written and read by two libraries, which must agree on every kind of field.
 func TestAFrameIsReadAsEncodingJSONReadsIt(t *testing.T) {
 	g := greeting()
-	g.Serial, g.Space, g.Older, g.Standstill = math.MaxUint64, "<\xff\u2028>", []string{"a"}, Standstill{"text", "do"}
+	g.Serial, g.Space, g.Older, g.Standstill = math.MaxUint64, "<\xff\u2028>", []string{"a"}, Standstill{"text", "do", "kind"}
 	g.Slow = cluster.Slowness{Text: "slow", Do: "wait"}
 	var b bytes.Buffer
 	err := WriteFrame(&b, nil, struct {
