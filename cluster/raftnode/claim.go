@@ -184,7 +184,9 @@ func (o *takeover) claimAllows(ctx context.Context) bool {
 		return true
 	}
 	self, _ := o.cfg.member(o.cfg.NodeID)
-	force := "take over by force: " + takeoverPage(self)
+	hold := func(kind cluster.Impasse, text string) {
+		o.status.hold(text, cluster.Advice{Impasse: kind, Away: []string{o.sibling()}, On: self})
+	}
 	for {
 		var owner claims.Claim
 		var found bool
@@ -196,14 +198,13 @@ func (o *takeover) claimAllows(ctx context.Context) bool {
 		}
 		switch {
 		case err != nil:
-			o.status.lead(phaseHolding, "this node does not lead before it has read the claims: "+err.Error(), "make the share of ClaimDir answer, or, if "+o.sibling()+" is off, "+force)
+			hold(cluster.ImpasseClaimsUnread, "this node does not lead before it has read the claims: "+err.Error())
 		case found && owner.SameCluster(o.ident().ClusterID) != nil:
-			o.status.lead(phaseHolding, "this node does not lead: "+owner.SameCluster(o.ident().ClusterID).Error(), "name a folder of its own as ClaimDir in every node.json, and restart the nodes")
+			hold(cluster.ImpasseClaimsForeign, "this node does not lead: "+owner.SameCluster(o.ident().ClusterID).Error())
 		case found && owner.NodeID == o.cfg.NodeID && !owner.Same(claimOf(o.ident())):
-			o.status.lead(phaseHolding, "this node has gone on alone since its data was as it is now: its data folder is an older copy, or was wiped",
-				"put the newer folder back, or start "+o.sibling()+", or, if neither is possible, "+force)
+			hold(cluster.ImpasseClaimOutdated, "this node has gone on alone since its data was as it is now: its data folder is an older copy, or was wiped")
 		case found && !owner.Same(claimOf(o.ident())):
-			o.status.lead(phaseHolding, owner.NodeID+" has claimed to go on alone: waiting for it", "start "+owner.NodeID+", or, if it never comes back, "+force)
+			hold(cluster.ImpasseClaimLost, owner.NodeID+" has claimed to go on alone: waiting for it")
 		default:
 			return true
 		}

@@ -24,7 +24,7 @@ func (k *keeper) form() error {
 		return fmt.Errorf("form the cluster: %w", err)
 	}
 	if !ready {
-		k.status.keep(phaseEmpty, waits.Text, waits.Do)
+		k.status.keepEmpty(waits)
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (k *keeper) mayBootstrap() (ready bool, waits peer.Standstill, err error) {
 		return false, peer.Standstill{Text: "waiting for the leader to add this node; in contact with " + strings.Join(established, ", ")}, nil
 	}
 	if len(differing) > 0 {
-		return false, peer.Standstill{Text: "Members is not the same here and on " + strings.Join(differing, ", "), Do: "write the same Members into every node.json, and restart the nodes"}, nil
+		return false, peer.StandstillOf("Members is not the same here and on "+strings.Join(differing, ", "), cluster.Advice{Impasse: cluster.ImpasseMembers}), nil
 	}
 	if k.cfg.Role != cluster.Primary {
 		return false, peer.Standstill{Text: "waiting for " + k.primary() + " to form the cluster" + unreachedText(unreached)}, nil

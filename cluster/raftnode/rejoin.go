@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode/folder"
@@ -155,7 +156,7 @@ func (k *keeper) sendUnreplicated(ctx context.Context, held *state.State, unshar
 }
 
 // soon is what to do about a state that ends by itself.
-const soon = "nothing yet: that takes some seconds"
+var soon = cluster.Advice{Impasse: cluster.ImpassePassing}.String()
 
 // makeRoom is what a person can do if the other side refuses what this node sends.
 func (k *keeper) makeRoom(err error) string {

@@ -1,9 +1,9 @@
 package raftnode
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
@@ -49,14 +49,21 @@ func (n *Node) standstill(own greeting) peer.Standstill {
 	if !lacking || 2*votes > voters || best == nil {
 		return peer.Standstill{}
 	}
-	if at := n.takeover.aloneAt(n.takeover.watched()); best.Member.NodeID == n.cfg.NodeID && !at.IsZero() {
-		return peer.Standstill{Text: lackText(all, away), Do: fmt.Sprintf("nothing yet: %s takes over by itself at %s", n.cfg.NodeID, at.Format("15:04:05 UTC"))}
+	if at := n.takeover.aloneAt(n.takeover.watched()); best.Member.NodeID == n.cfg.NodeID && time.Now().Before(at) {
+		return peer.StandstillOf(lackText(all, away), cluster.Advice{Impasse: cluster.ImpasseTakeoverDue, On: best.Member, At: at})
 	}
-	do := fmt.Sprintf("take over on %s, whose data is the newest: %s", best.Member.NodeID, takeoverPage(best.Member))
-	if len(away) > 0 {
-		do = fmt.Sprintf("start %s, or, if that takes too long, %s", strings.Join(away, " and "), do)
+	advice := cluster.Advice{Impasse: cluster.ImpasseDataLost, Away: away, On: best.Member}
+	return peer.StandstillOf(lackText(all, away)+", so that no leader can be elected", advice)
+}
+
+// twoClusters is the standstill of a node whose member runs on the data of another cluster: to start that member does not help.
+func (n *Node) twoClusters() peer.Standstill {
+	for _, m := range n.cfg.Members {
+		if p := n.peers[m.NodeID]; p != nil && p.Now().Fresh() && n.others.foreign(p.Now().Greeting) {
+			return peer.StandstillOf(m.NodeID+": it belongs to another cluster", cluster.Advice{Impasse: cluster.ImpasseTwoClusters})
+		}
 	}
-	return peer.Standstill{Text: lackText(all, away) + ", so that no leader can be elected", Do: do}
+	return peer.Standstill{}
 }
 
 // standstillOfOthers is what a member says that knows more.
@@ -154,6 +161,3 @@ func lackText(all []standing, away []string) string {
 	}
 	return strings.Join(what, ", and ")
 }
-
-// takeoverPage is where an operator has the node take over.
-func takeoverPage(m cluster.Member) string { return m.Url + "/maintenance" }

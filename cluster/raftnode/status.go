@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 )
 
@@ -59,24 +60,43 @@ func (s *status) now() condition {
 }
 
 // keep is for the keeper.
-func (s *status) keep(p phase, text, do string) { s.set(&s.keeper, p, text, do) }
+func (s *status) keep(p phase, text, do string) { s.set(&s.keeper, p.waiting(text, do)) }
+
+// keepEmpty is for the keeper of a node without data.
+func (s *status) keepEmpty(waits peer.Standstill) { s.set(&s.keeper, condition{phaseEmpty, waits}) }
 
 // lead is for Run; without a phase, this node does not lead.
-func (s *status) lead(p phase, text, do string) { s.set(&s.leader, p, text, do) }
+func (s *status) lead(p phase, text, do string) { s.set(&s.leader, p.waiting(text, do)) }
 
-func (s *status) set(half *condition, p phase, text, do string) {
+// hold is for Run, if this node was elected and may need a person before it leads.
+func (s *status) hold(text string, a cluster.Advice) {
+	s.set(&s.leader, condition{phaseHolding, peer.StandstillOf(text, a)})
+}
+
+// waiting is the condition of a phase that ends by itself.
+func (p phase) waiting(text, do string) condition {
+	c := condition{p, peer.Standstill{Text: text, Do: do}}
+	switch {
+	case do == "":
+	case p == phaseRejoining:
+		c.Impasse = cluster.ImpasseRejoining
+	default:
+		c.Impasse = cluster.ImpassePassing
+	}
+	return c
+}
+
+func (s *status) set(half *condition, now condition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := condition{p, peer.Standstill{Text: text, Do: do}}
-	if now.phase == half.phase && now.Text == half.Text {
-		half.Do = do
-		return
-	}
+	same := now.phase == half.phase && now.Text == half.Text
 	*half = now
-	if text != "" {
-		s.log.Info("this node waits", "state", string(p), "reason", text, "do", do)
-	} else if p != "" {
-		s.log.Debug("this node has another state", "state", string(p))
+	switch {
+	case same:
+	case now.Text != "":
+		s.log.Info("this node waits", "state", string(now.phase), "reason", now.Text, "do", now.Do)
+	case now.phase != "":
+		s.log.Debug("this node has another state", "state", string(now.phase))
 	}
 }
 

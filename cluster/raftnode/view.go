@@ -30,7 +30,10 @@ func (n *Node) View() cluster.View {
 	if why := n.standstill(n.describe(id)); why.Text != "" {
 		waiting = why
 	}
-	v.Waiting, v.Do = waiting.Text, waiting.Do
+	if v.Leader == "" && waiting.Text == "" {
+		waiting = n.twoClusters()
+	}
+	v.Waiting, v.Impasse, v.Do = waiting.Text, waiting.Impasse, waiting.Do
 	v.Outlook = n.outlook()
 	servers := n.raft.servers()
 	members := n.cfg.with(servers)
