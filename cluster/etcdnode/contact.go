@@ -47,8 +47,8 @@ type refusals struct {
 // trouble is what keeps this node from taking part, in one sentence for people.
 type trouble struct {
 	text    string
-	do      string // what to do, in a clause; empty: the text says it
-	lasting bool   // only a person can fix it
+	advice  cluster.Advice
+	lasting bool // only a person can fix it
 }
 
 func (t *trouble) Error() string { return t.text }
@@ -103,30 +103,32 @@ func (c *contact) failed(err error) {
 	} else if words := c.faults(); words != "" {
 		now.text = words
 	} else if f, ok := errors.AsType[Fault](err); ok {
-		now.text, now.do = "etcd cannot be used: "+f.Text, f.Do
+		now.text, now.advice.Detail = "etcd cannot be used: "+f.Text, f.Do
 	} else if f := c.cfg.explainAnswer(err); !f.IsZero() {
-		now.text, now.do = "etcd cannot be used: "+f.Text, f.Do
+		now.text, now.advice.Detail = "etcd cannot be used: "+f.Text, f.Do
 	} else if c.unasked() {
 		now.text = noAnswerYet
 	} else if isTransport(err) {
 		now.text = c.silent()
 	}
-	now.do = cmp.Or(now.do, tryDoctor)
+	now.advice.Impasse = cmp.Or(now.advice.Impasse, cluster.ImpasseEtcdUnusable)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.trouble = now
 	if now.text != c.said && now.text != noAnswerYet {
 		c.said = now.text
 		if now.lasting {
-			c.log.Error("this node cannot take part", "reason", now.text, "do", now.do)
+			c.log.Error("this node cannot take part", "reason", now.text, "do", now.advice.String())
 		} else {
-			c.log.Warn("this node cannot take part for now", "reason", now.text, "do", now.do)
+			c.log.Warn("this node cannot take part for now", "reason", now.text, "do", now.advice.String())
 		}
 	}
 }
 
-// tryDoctor is what to do beyond what the text says itself.
-const tryDoctor = "`scomconnector doctor` on this node tries each step on the way to the etcd"
+// passing is the advice for a state that ends by itself; detail says when.
+func passing(detail string, args ...any) cluster.Advice {
+	return cluster.Advice{Impasse: cluster.ImpassePassing, Detail: fmt.Sprintf(detail, args...)}
+}
 
 // silent is said of an etcd that does not answer, before it is known what is wrong with its endpoints.
 func (c *contact) silent() string {
@@ -256,14 +258,16 @@ func (c *contact) stall() cluster.Stall {
 
 // stallOf is for an answer that each write will get; the zero value: another may be taken.
 func stallOf(err error, cfg Config) cluster.Stall {
+	kind, text := cluster.ImpasseEtcdDenied, ""
 	switch {
-	case err == nil:
 	case errors.Is(err, rpctypes.ErrNoSpace):
-		return cluster.Stall{Text: "etcd takes no writes: its database is full", Do: cfg.explainAnswer(err).Do}
+		kind, text = cluster.ImpasseEtcdFull, "etcd takes no writes: its database is full"
 	case errors.Is(err, rpctypes.ErrPermissionDenied) && cfg.User == "":
-		return cluster.Stall{Text: "etcd takes no writes without a user", Do: cfg.explainAnswer(err).Do}
+		text = "etcd takes no writes without a user"
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
-		return cluster.Stall{Text: fmt.Sprintf("etcd takes no writes of user %q to the keys that begin with %s", cfg.User, cfg.Prefix), Do: cfg.explainAnswer(err).Do}
+		text = fmt.Sprintf("etcd takes no writes of user %q to the keys that begin with %s", cfg.User, cfg.Prefix)
+	default:
+		return cluster.Stall{}
 	}
-	return cluster.Stall{}
+	return cluster.Stall{Impasse: kind, Text: text, Do: cluster.Advice{Impasse: kind, Detail: cfg.explainAnswer(err).Do}.String()}
 }

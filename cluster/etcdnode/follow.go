@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
 )
@@ -201,7 +202,7 @@ func (f *follower) admit(ctx context.Context, before heights, rev int64, items [
 		return fmt.Errorf("layout %d: %w", c.Format, state.ErrUnknownCommand)
 	}
 	if other := f.cfg.stranger(c.ID, c.Members, mine); !other.IsZero() {
-		return &trouble{text: other.Text, do: other.Do, lasting: true}
+		return &trouble{text: other.Text, advice: cluster.Advice{Impasse: cluster.ImpasseEtcdForeign, Detail: other.Do}, lasting: true}
 	}
 	read := progress{decodeValue[epochValue](seen.epoch).Number, newestPart(items)}
 	whole := seen.commit != nil && seen.epoch != nil // else another node is writing back, or they were deleted by hand

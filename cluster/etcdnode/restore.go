@@ -24,15 +24,14 @@ const (
 	primaryFirst = 10 * time.Second
 	restoreAfter = 10 * time.Second
 	askedFor     = 2 * time.Second
-	// startLast is what to do until then.
-	startLast = "start the node that led last, if it does not run"
-	// waitForIt is what to do if the node continues by itself.
-	waitForIt = "nothing, it takes some seconds"
 	// importTTL is the lease of a migration: nobody waits for it, and a disk that is busy may take a while.
 	importTTL = 15 * time.Second
 	// uploadTime is how long a running node may take to write everything.
 	uploadTime = time.Minute
 )
+
+// waitForIt is what to do if the node continues by itself.
+var waitForIt = passing("leave the nodes running; it takes some seconds")
 
 // foreign reports whether none of those members is one of this node's: two pairs may both call
 // their nodes primary and secondary.
@@ -54,10 +53,10 @@ func (f *follower) create(ctx context.Context, rev int64) error {
 		f.log.Error("etcd has lost its keys, as after a new data folder or a deletion; writing back what this node has", "revision", rev)
 		return f.writeBack(ctx, nil, 0)
 	case id.ClusterID != "":
-		return &trouble{lasting: true, text: fmt.Sprintf("the keys that begin with %s are gone, and this node belongs to cluster %s, whose state they were: "+
-			"start the other node first if it still runs, restore etcd from a backup, or stop all nodes and delete %s on each to start again with nothing", f.cfg.Prefix, id.ClusterID, f.record.path)}
+		text := fmt.Sprintf("the keys that begin with %s are gone, and this node belongs to cluster %s, whose state they were", f.cfg.Prefix, id.ClusterID)
+		return &trouble{lasting: true, text: text, advice: cluster.Advice{Impasse: cluster.ImpasseEtcdEmpty, Detail: f.record.path}}
 	case f.cfg.Role != cluster.Primary && time.Since(since) < primaryFirst:
-		return &trouble{text: "waiting for the Primary to begin the cluster", do: "start the Primary"}
+		return &trouble{text: "waiting for the Primary to begin the cluster", advice: passing("without it, this node begins after %v", primaryFirst)}
 	}
 	fresh := state.New()
 	ctx, cancel := context.WithTimeout(ctx, uploadTime)
@@ -92,7 +91,7 @@ func (f *follower) restore(ctx context.Context, rev int64, clusterID string, see
 	f.older = true
 	f.mu.Unlock()
 	if f.depose(errOtherHistory) { // the leader's key may be in the backup, with its lease, and the term go on
-		return &trouble{text: "etcd has gone back to an older state; this node ends its term, to write back what is newer", do: waitForIt}
+		return &trouble{text: "etcd has gone back to an older state; this node ends its term, to write back what is newer", advice: waitForIt}
 	}
 	own := int64(0)
 	switch by := decodeValue[leaderValue](seen.leader); {
@@ -101,7 +100,7 @@ func (f *follower) restore(ctx context.Context, rev int64, clusterID string, see
 	case seen.leader != nil && by.Process == f.process:
 		own = seen.leader.Lease
 	case seen.leader != nil:
-		return &trouble{text: "etcd has gone back to an older state, and to the lease that " + by.Node + " held then; waiting for its end, to write back what is newer", do: waitForIt}
+		return &trouble{text: "etcd has gone back to an older state, and to the lease that " + by.Node + " held then; waiting for its end, to write back what is newer", advice: waitForIt}
 	}
 	f.log.Error("etcd has gone back to an older state, as after a restore from a backup; writing back what this node has; "+
 		"close requests that no running node has seen may be lost", "revision", rev, "seen", f.highestRevision())
@@ -139,9 +138,13 @@ func (f *follower) mayWriteBack() bool {
 // waitToWriteBack says what this node waits for until mayWriteBack.
 func (f *follower) waitToWriteBack(what string) error {
 	if f.replica.state.Leader() == f.cfg.NodeID {
-		return &trouble{text: what + "; asking the other nodes for a newer copy before this one is written back", do: waitForIt}
+		return &trouble{text: what + "; asking the other nodes for a newer copy before this one is written back", advice: waitForIt}
 	}
-	return &trouble{text: what + "; waiting for the last leader to write back what is newer", do: startLast}
+	// To start the last leader would not help: a node's copy is in its memory only.
+	return &trouble{
+		text:   what + "; waiting for the last leader to write back what is newer",
+		advice: passing("leave the nodes running; if that node is down, this one writes back its own copy after %v", max(restoreAfter, f.cfg.TTL)),
+	}
 }
 
 // goesOn reports whether the leader that this node knows goes on in the older etcd, and nothing

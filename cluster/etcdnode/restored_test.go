@@ -1,10 +1,10 @@
 package etcdnode
 
 import (
-	"strings"
 	"testing"
 	"time"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
@@ -152,8 +152,8 @@ func TestNodesDoNotBeginAnewWhereTheirKeysAreGone(t *testing.T) {
 		c.Start()
 		time.Sleep(time.Minute)
 		for _, id := range []string{"primary", "secondary"} {
-			if v := c.Node(id).View(); v.Leader != "" || !strings.Contains(v.Alarm, "restore etcd from a backup") {
-				t.Errorf("%s: leader %q, alarm %q", id, v.Leader, v.Alarm)
+			if v := c.Node(id).View(); v.Leader != "" || v.Alarm == "" || v.Impasse != cluster.ImpasseEtcdEmpty {
+				t.Errorf("%s: leader %q, alarm %q, impasse %q", id, v.Leader, v.Alarm, v.Impasse)
 			}
 		}
 	})

@@ -48,10 +48,11 @@ func (n *Node) View() cluster.View {
 	}
 	v.Start, v.CleanStart = n.record.now().Start, n.cleanStart
 	trouble := n.contact.now()
-	v.Waiting, v.Do = trouble.text, trouble.do
-	if trouble.text == "" {
-		v.Waiting, v.Do = n.waiting(k, v.Leader, gone)
+	waiting, advice := trouble.text, trouble.advice
+	if waiting == "" {
+		waiting, advice = n.waiting(k, v.Leader, gone)
 	}
+	v.Waiting, v.Impasse, v.Do = waiting, advice.Impasse, advice.String()
 	var alarms []string
 	for _, p := range n.members.others {
 		alarms = p.AddAlarm(alarms)
@@ -84,23 +85,23 @@ func (n *Node) View() cluster.View {
 }
 
 // waiting says why no node leads though etcd answers, and what to do; empty: one leads. gone: the process that has the lease is gone.
-func (n *Node) waiting(k keys, leader string, gone bool) (text, do string) {
+func (n *Node) waiting(k keys, leader string, gone bool) (string, cluster.Advice) {
 	held := decodeValue[leaderValue](k.leader)
 	switch {
 	case !k.synced:
-		return "reading the keys in etcd", "nothing yet: it has just begun"
+		return "reading the keys in etcd", passing("it has just begun")
 	case n.copy.usesOurName(held):
-		return "the lease of a process of this node that led has not ended", fmt.Sprintf("nothing: it ends within %v", held.ttl(n.cfg.TTL))
+		return "the lease of a process of this node that led has not ended", passing("it ends within %v", held.ttl(n.cfg.TTL))
 	case gone:
-		return "the process of " + held.Node + " that led is gone, and its lease has not ended", fmt.Sprintf("nothing: a node leads within %v", held.ttl(n.cfg.TTL))
+		return "the process of " + held.Node + " that led is gone, and its lease has not ended", passing("a node leads within %v", held.ttl(n.cfg.TTL))
 	case k.leader == nil && n.copy.mayStillLead(k.vacated):
-		return "the leader's key is gone before its time, and its leader may go on until its lease has ended", fmt.Sprintf("nothing: another node leads after %v at most", k.vacated.by.ttl(n.cfg.TTL))
+		return "the leader's key is gone before its time, and its leader may go on until its lease has ended", passing("another node leads after %v at most", k.vacated.by.ttl(n.cfg.TTL))
 	case leader == "" && n.contact.lapsed():
-		return n.contact.silent(), tryDoctor
+		return n.contact.silent(), cluster.Advice{Impasse: cluster.ImpasseEtcdUnusable}
 	case leader == "":
-		return "nobody holds the leader's lease in etcd", "nothing yet: a node takes it within seconds; if that lasts, check that the Primary or the Secondary runs and is not in maintenance"
+		return "nobody holds the leader's lease in etcd", passing("a node takes it within seconds; if that lasts, look at the logs of the nodes")
 	}
-	return "", ""
+	return "", cluster.Advice{}
 }
 
 // Health is what the watchdogs know.
