@@ -1972,6 +1972,9 @@ components:
         since:
           type: string
           format: date-time
+        impasse:
+          type: string
+          description: The kind of state while this node knows no leader that delivers, such as leader-lost or etcd-full. More kinds may be added
     Totals:
       type: object
       required: [processed, events, parked]

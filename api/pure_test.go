@@ -72,6 +72,7 @@ var unshown = map[string]string{
 	"epoch":                            "the token has it",
 	"leaderChanges[].term":             "its token has it",
 	"leaderChanges[].epoch":            "its token has it",
+	"verdict.impasse":                  "for programs: text and do are for people",
 	"clusterId":                        "for programs: Cluster is its name",
 	"config.author":                    "the newest of the versions has it",
 	"config.at":                        "the newest of the versions has it",

@@ -146,7 +146,7 @@ func unable(m v1.Member) string {
 
 func leaving(s v1.Status, m v1.Member) string {
 	if s.Leader == "" {
-		return fmt.Sprintf("%s may lead again as soon as the cluster has recorded it, which needs a majority of the members.", m.Node)
+		return fmt.Sprintf("This fails while no leader is known: only a leader can record it. A takeover on %s also ends its maintenance.", m.Node)
 	}
 	text := fmt.Sprintf("%s may lead again. %s remains the leader", m.Node, s.Leader)
 	if m.Role == "Primary" && s.Leader != m.Node {

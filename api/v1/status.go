@@ -68,6 +68,8 @@ type Verdict struct {
 	Text  string    `json:"text"`
 	Do    string    `json:"do"` // what to do; empty when there is nothing to do
 	Since time.Time `json:"since,omitzero"`
+	// Impasse names the kind of state, for programs, while this node knows no leader that delivers. More kinds may be added.
+	Impasse string `json:"impasse,omitempty"`
 }
 
 // Sentence is all of it in one: the state, its cause, and what to do. Page and log say this and nothing else.

@@ -187,7 +187,7 @@ func TestWhatALeaderlessNodeSays(t *testing.T) {
 		"one in maintenance leads": {3, func(c *fakeCluster) { maintenance("primary")(c); away(c, "witness") }, "primary",
 			"primary is in maintenance, and witness is out of contact", "have primary leave maintenance at http://secondary:8085/maintenance", false},
 		"this node is in maintenance": {2, func(c *fakeCluster) { maintenance("secondary")(c); away(c, "primary") }, "",
-			"nobody may lead: secondary is in maintenance", "leave maintenance", false},
+			"secondary is in maintenance, and primary is out of contact", "start primary", false},
 		"the one that is away is in maintenance": {3, func(c *fakeCluster) { maintenance("primary")(c); away(c, "primary", "witness") }, "",
 			"primary and witness are out of contact", "start primary and witness", false},
 		"a pair, patient": {2, func(c *fakeCluster) { away(c, "primary"); c.view.Outlook = cluster.Outlook{Possible: true, At: at} }, "",
@@ -204,9 +204,14 @@ func TestWhatALeaderlessNodeSays(t *testing.T) {
 			c.view.Outlook = cluster.Outlook{Possible: true, LastHeard: time.Now().Add(-time.Minute)}
 		}, "",
 			"although most nodes are in contact", "ClusterAddress", false},
-		"all are there":        {3, nil, "", "no leader is known", "ClusterAddress", false},
-		"an alarm":             {3, func(c *fakeCluster) { c.view.Alarm = "primary is of another cluster" }, "", "of another cluster", "fix the problem", false},
-		"waiting":              {3, func(c *fakeCluster) { c.view.Waiting = "waiting for primary to form the cluster" }, "", "waiting for primary", "start the nodes", false},
+		"most nodes are there, but not most voters": {3, func(c *fakeCluster) {
+			away(c, "primary")
+			c.change("witness", func(m *cluster.MemberView) { m.Suffrage = "nonvoter" })
+		}, "", "primary is out of contact", "start primary", false},
+		"all are there": {3, nil, "", "no leader is known", "ClusterAddress", false},
+		"an alarm":      {2, func(c *fakeCluster) { away(c, "primary"); c.view.Alarm = "a full disk" }, "", "; also: a full disk", "start primary", false},
+		"waiting": {3, func(c *fakeCluster) { away(c, "primary", "witness"); c.view.Waiting = "waiting for primary" }, "",
+			"waiting for", "start primary", false},
 		"an etcd that is full": {2, func(c *fakeCluster) { c.view.Stall = cluster.Stall{Text: "etcd is full", Do: "free it"} }, "primary", "etcd is full", "free it", false},
 		"waiting for an etcd":  {2, func(c *fakeCluster) { c.view.Waiting, c.view.Do = "etcd does not answer", "mend it" }, "", "etcd does not answer", "mend it", false},
 	} {

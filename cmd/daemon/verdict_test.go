@@ -59,7 +59,7 @@ func TestVerdictOnTheCluster(t *testing.T) {
 		"without the etcd":                {2, "secondary", "primary", func(c *fakeCluster) { c.view.Waiting, c.view.Do = "etcd does not answer", "doctor" }, failover.Return{}, v1.Degraded, "does not know who leads: etcd does not answer.", "doctor"},
 		"nobody leads":                    {2, "secondary", "", away("primary"), failover.Return{}, v1.Stopped, "primary is out of contact", "start primary"},
 		"an alarm while a node leads":     {3, "secondary", "primary", func(c *fakeCluster) { c.view.Alarm = "witness is of another cluster." }, failover.Return{}, v1.Degraded, "witness is of another cluster", "fix"},
-		"an alarm without one":            {3, "secondary", "", func(c *fakeCluster) { c.view.Alarm = "primary is of another cluster" }, failover.Return{}, v1.Stopped, "NOT DELIVERING", "fix"},
+		"an alarm without one":            {3, "secondary", "", func(c *fakeCluster) { c.view.Alarm = "primary is of another cluster" }, failover.Return{}, v1.Stopped, "NOT DELIVERING", "ClusterAddress"},
 		"what was put back, leader":       {members: 2, self: "primary", leader: "primary", is: notice, level: v1.OK, text: "has reached Moogsoft. Keys were put back."},
 		"what was put back, follower":     {members: 2, self: "secondary", leader: "primary", is: notice, level: v1.OK, text: "on its page. Keys were put back."},
 		"what is lost":                    {2, "primary", "primary", lost, failover.Return{}, v1.Degraded, "etcd was restored.", "close them again"},

@@ -14,28 +14,28 @@ type Elsewhere struct {
 	Asking bool   // the leader was lost a moment ago, and the answers are not in yet
 }
 
-// cutOffCause is that of the finding that another node leads, which this node does not follow.
-const cutOffCause = "cut off"
+// elsewhereCause is that of the finding that another node leads, which this node does not follow.
+const elsewhereCause = "leads elsewhere"
 
 // withoutLeader is the finding of a node that knows no working leader. It says that nothing is delivered only if no other node leads either.
 func withoutLeader(s *v1.Status, in judged) finding {
 	v := in.View
 	if id := in.Elsewhere.Leader; id != "" {
-		why, do := cutOff(v, id)
+		why, do := notFollowing(v, id)
 		return finding{
-			level: v1.Degraded, cause: cutOffCause, area: areaNode, do: do, over: "This node is no longer cut off from a leader",
+			level: v1.Degraded, cause: elsewhereCause, area: areaNode, do: do, over: "This node is no longer cut off from a leader",
 			text: ended(fmt.Sprintf("%s leads, but this node is cut off from it and is no standby: %s", id, why)),
 		}
 	}
-	text, do := Leaderless(v)
+	i := impasseOf(v)
 	if in.Elsewhere.Asking {
-		return finding{level: v1.Degraded, cause: "unsettled", area: areaNode, heard: true, text: "This node does not know who leads: " + ended(text), do: do}
+		return finding{level: v1.Degraded, cause: "unsettled", area: areaNode, heard: true, text: "This node does not know who leads: " + ended(i.what), do: i.do}
 	}
-	return finding{level: v1.Stopped, cause: noLeaderCause, area: areaNode, since: v.Outlook.LastHeard, text: text, do: do, facts: awayFacts(s)}
+	return finding{level: v1.Stopped, cause: noLeaderCause, area: areaNode, since: v.Outlook.LastHeard, text: i.what, do: i.do, impasse: i.kind, facts: awayFacts(s)}
 }
 
-// cutOff says in a clause each why this node does not follow the leader, and what to do.
-func cutOff(v cluster.View, leader string) (why, do string) {
+// notFollowing says in a clause each why this node does not follow the leader, and what to do.
+func notFollowing(v cluster.View, leader string) (why, do string) {
 	const stay = "; do not take over"
 	m, _ := v.Member(leader)
 	switch {

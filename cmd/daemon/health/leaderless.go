@@ -2,7 +2,6 @@ package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -22,71 +21,119 @@ func Working(v cluster.View) bool {
 
 // Leaderless says in a clause each why there is no leader, as this node sees it, and what to do.
 func Leaderless(v cluster.View) (what, do string) {
-	var self cluster.MemberView
-	var barred, away []string
-	for _, m := range v.Members {
-		switch {
-		case m.NodeID == v.NodeID:
-			self = m
-		case !m.Present():
-			away = append(away, m.NodeID)
-		}
-		if m.Role != cluster.Witness && v.State.InMaintenance(m.NodeID) {
-			barred = append(barred, m.NodeID)
-		}
-	}
-	page := self.Url + "/maintenance"
-	switch {
-	case v.Stall.Text != "":
-		return v.Stall.Text, v.Stall.Do
-	case len(barred) > 0 && (v.Leader != "" || slices.ContainsFunc(barred, func(id string) bool { return !slices.Contains(away, id) })):
-		what = "nobody may lead: " + list(barred) + " in maintenance"
-		if len(away) > 0 {
-			what += ", and " + list(away) + " out of contact"
-		}
-		return what, fmt.Sprintf("have %s leave maintenance at %s", barred[0], page)
-	case v.Leader != "" && !canWork(v, away):
-		return "nobody may lead: only a witness is left", "start the Primary or the Secondary"
-	case v.Leader != "": // a witness leads until another node has caught up
-		return v.Leader + " was elected, and nobody delivers yet", "nothing yet: that takes some seconds; if it lasts, look at the logs of the Primary and the Secondary"
-	case v.Alarm != "":
-		return v.Alarm, "fix the problem named above"
-	case v.Waiting != "":
-		return strings.TrimRight(v.Waiting, "."), cmp.Or(v.Do, "start the nodes that it waits for")
-	case !v.Outlook.At.IsZero() && time.Now().Before(v.Outlook.At):
-		return lost(away), fmt.Sprintf("nothing yet: %s takes over by itself at %s, if it reaches SCOM and a LAM", v.NodeID, v.Outlook.At.UTC().Format("15:04:05 UTC"))
-	case majority(v, away) && time.Since(v.Outlook.LastHeard) < electing:
-		return "the nodes are electing a leader", "nothing yet: that takes a second or two"
-	case majority(v, away):
-		return "no leader is known, although most nodes are in contact", "check that they reach each other's ClusterAddress, and look at their logs: a machine or a disk may be too slow"
-	case v.Outlook.Possible && len(away) > 0:
-		return lost(away), fmt.Sprintf("start %s, or, if that takes too long, take over at %s", strings.Join(away, " and "), page)
-	case len(away) > 0:
-		return lost(away), "start " + strings.Join(away, " and ")
-	}
-	return "no leader is known", "check that a majority of the nodes runs and that they reach each other's ClusterAddress"
+	i := impasseOf(v)
+	return i.what, i.do
 }
 
-// canWork reports whether a node that may lead is in contact.
-func canWork(v cluster.View, away []string) bool {
-	return slices.ContainsFunc(v.Members, func(m cluster.MemberView) bool {
-		return m.Role != cluster.Witness && !slices.Contains(away, m.NodeID) && !v.State.InMaintenance(m.NodeID)
-	})
+// impasse is a state without a leader that delivers.
+type impasse struct {
+	kind     cluster.Impasse
+	what, do string
+}
+
+func advise(what string, a cluster.Advice) impasse { return impasse{a.Impasse, what, a.String()} }
+
+// impasseOf finds the state. An alarm is added to it and never replaces it: a nearly full disk, say, is not why nobody leads.
+func impasseOf(v cluster.View) impasse {
+	r := rollCallOf(v)
+	var i impasse
+	switch {
+	case v.Stall.Text != "":
+		return impasse{v.Stall.Impasse, v.Stall.Text, v.Stall.Do}
+	case v.Leader != "":
+		i = r.elected(v.Leader)
+	case v.Do != "":
+		i = impasse{v.Impasse, strings.TrimRight(v.Waiting, "."), v.Do}
+	default:
+		i = r.unelected(v.Outlook)
+		i.what = cmp.Or(strings.TrimRight(v.Waiting, "."), i.what)
+	}
+	switch {
+	case strings.Contains(v.Alarm, i.what):
+		i.what = v.Alarm
+	case v.Alarm != "":
+		i.what += "; also: " + v.Alarm
+	}
+	return i
+}
+
+// rollCall is who is there, as one node sees it.
+type rollCall struct {
+	self          cluster.Member
+	away          []string // out of contact
+	barred        []string // in contact, and in maintenance
+	worker        bool     // a node that may lead is in contact
+	voters, votes int      // all, and those in contact
+}
+
+func rollCallOf(v cluster.View) rollCall {
+	var r rollCall
+	for _, m := range v.Members {
+		if m.NodeID == v.NodeID {
+			r.self = m.Member
+		}
+		if m.Candidate() {
+			r.voters++
+		}
+		if m.NodeID != v.NodeID && !m.Present() {
+			r.away = append(r.away, m.NodeID)
+			continue
+		}
+		if m.Candidate() {
+			r.votes++
+		}
+		switch {
+		case m.Role == cluster.Witness:
+		case v.State.InMaintenance(m.NodeID):
+			r.barred = append(r.barred, m.NodeID)
+		default:
+			r.worker = true
+		}
+	}
+	return r
+}
+
+// elected is the state in which a node holds the leadership and does not deliver. Only then can the end of a maintenance be committed.
+func (r rollCall) elected(leader string) impasse {
+	switch {
+	case slices.Contains(r.barred, leader), !r.worker && len(r.barred) > 0:
+		return advise("nobody may lead: "+r.missing(), cluster.Advice{Impasse: cluster.ImpasseMaintenance, Barred: r.barred[0], On: r.self})
+	case !r.worker:
+		return advise("nobody may lead: only a witness is left", cluster.Advice{Impasse: cluster.ImpasseNodesDown, Away: r.away})
+	}
+	// A witness leads until another node has caught up.
+	return advise(leader+" was elected, and nobody delivers yet", cluster.Advice{Impasse: cluster.ImpassePassing})
 }
 
 // electing is how long an election may take before something is wrong.
 const electing = 10 * time.Second
 
-// majority: of three or more nodes this one and those in contact are enough to elect a leader.
-func majority(v cluster.View, away []string) bool {
-	return len(v.Members) > 2 && 2*(len(v.Members)-len(away)) > len(v.Members)
+// unelected is the state without any leader, where the backend knows no remedy of its own. A takeover also ends a maintenance.
+func (r rollCall) unelected(o cluster.Outlook) impasse {
+	majority := 2*r.votes > r.voters
+	switch {
+	case !o.At.IsZero() && time.Now().Before(o.At):
+		return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseTakeoverDue, On: r.self, At: o.At, Detail: ", if it reaches SCOM and a LAM"})
+	case majority && time.Since(o.LastHeard) < electing:
+		return advise("the nodes are electing a leader", cluster.Advice{Impasse: cluster.ImpassePassing, Detail: "that takes a second or two"})
+	case majority, len(r.away) == 0:
+		return advise("no leader is known, although most nodes are in contact", cluster.Advice{Impasse: cluster.ImpasseNoElection})
+	case o.Possible:
+		return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseLeaderLost, Away: r.away, On: r.self})
+	}
+	return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseNodesDown, Away: r.away})
 }
 
-func lost(away []string) string {
-	if len(away) == 0 {
-		return "no leader is known"
+// missing says which nodes cannot lead, and why.
+func (r rollCall) missing() string {
+	var all []string
+	if len(r.barred) > 0 {
+		all = append(all, list(r.barred)+" in maintenance")
 	}
-	return list(away) + " out of contact"
+	if len(r.away) > 0 {
+		all = append(all, list(r.away)+" out of contact")
+	}
+	return cmp.Or(strings.Join(all, ", and "), "no leader is known")
 }
 
 // list is the subject of a clause: "a is", "a and b are".

@@ -32,6 +32,8 @@ type finding struct {
 	text  string
 	but   bool // alerts are delivered all the same, and text begins in lower case: "Delivering, but " comes before it
 	do    string
+	// impasse is the kind of a state without a leader that delivers.
+	impasse cluster.Impasse
 	// The rest is the log's: see verdictLog.
 	line   string // in place of text and do, where these name what differs each time and facts has it, too
 	matter string // what is told once, where that is not each cause for itself
@@ -102,7 +104,7 @@ func (m *Monitor) verdict(s *v1.Status, in judged) v1.Verdict {
 		findings: append(findings, linkFindings(s, in.View)...), over: overAgain(s, in.pipes, in.events), before: m.before,
 	}
 	since := m.remember(findings, worst)
-	return v1.Verdict{Level: worst.level, Text: sentence(worst, since) + otherSide(findings, worst), Do: worst.do, Since: since}
+	return v1.Verdict{Level: worst.level, Text: sentence(worst, since) + otherSide(findings, worst), Do: worst.do, Since: since, Impasse: string(worst.impasse)}
 }
 
 // otherSide names the LAM where SCOM stops delivery, and SCOM where the LAM does: to bring back only one of them is not enough.
@@ -292,11 +294,12 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 	}
 	out = append(out, m.cutOff.findings(in)...)
 	if stall := in.View.Stall; stall.Text != "" {
-		add(finding{level: v1.Stopped, cause: "stall", area: areaNode, since: stall.Since, text: ended(stall.Text), do: stall.Do, over: "Etcd takes writes again"})
+		add(finding{level: v1.Stopped, cause: "stall", area: areaNode, since: stall.Since, text: ended(stall.Text), do: stall.Do,
+			impasse: stall.Impasse, over: "Etcd takes writes again"})
 	} else if !Working(in.View) && !in.View.Leading && (in.View.Leader == "" && m.sawLeader || time.Since(m.started) > settling) {
 		add(withoutLeader(s, in))
 	} else if in.View.Alarm != "" {
-		add(finding{level: v1.Degraded, cause: "alarm", area: areaNode, text: ended(in.View.Alarm), do: "fix the problem named above"})
+		add(finding{level: v1.Degraded, cause: "alarm", area: areaNode, text: ended(in.View.Alarm), do: cmp.Or(in.View.Do, "fix the problem named above")})
 	} else if m.sawLeader && !in.View.Leading {
 		if f, is := unsettled(in.View); is {
 			add(f)
@@ -343,7 +346,7 @@ func unsettled(v cluster.View) (f finding, is bool) {
 	f = finding{level: v1.Degraded, cause: "unsettled", area: areaNode, heard: true, do: cmp.Or(v.Do, "nothing yet: that takes some seconds")}
 	switch {
 	case v.Waiting != "":
-		f.text = "This node does not know who leads: " + ended(v.Waiting)
+		f.text, f.impasse = "This node does not know who leads: "+ended(v.Waiting), v.Impasse
 	case v.Leader == v.NodeID:
 		f.text = "Nothing is delivered right now: the term of this node is over, or has not begun yet."
 	default:

@@ -83,6 +83,10 @@ func (l Leadership) enter(ctx context.Context, m cluster.MemberView, order v1.Ma
 
 func (l Leadership) leave(ctx context.Context, id, by string) (v1.Leadership, error) {
 	res, err := l.Propose(ctx, state.SetMaintenance{Node: id, Author: by, At: time.Now().UTC()})
+	if v := l.View(); errors.Is(err, cluster.ErrNoLeader) && v.Leader == "" {
+		_, do := health.Leaderless(v)
+		return v1.Leadership{}, &api.Unfit{Err: proposed(res, err), Hint: "only a leader can record the end of a maintenance; " + do}
+	}
 	if err := proposed(res, err); err != nil {
 		return v1.Leadership{}, err
 	}
