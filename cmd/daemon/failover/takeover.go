@@ -91,7 +91,9 @@ func (c *Controller) visit(ctx context.Context, url string) (status int, answers
 		dial = (&net.Dialer{}).DialContext
 	}
 	transport := &http.Transport{
-		DialContext: dial, DisableKeepAlives: true, ResponseHeaderTimeout: visitTime,
+		// The transport's own context outlives the request, which would leave a connection attempt to a lost machine behind each time.
+		DialContext:       func(_ context.Context, network, addr string) (net.Conn, error) { return dial(ctx, network, addr) },
+		DisableKeepAlives: true, ResponseHeaderTimeout: visitTime, TLSHandshakeTimeout: visitTime,
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12},
 	}
 	client := http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
