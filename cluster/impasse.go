@@ -22,6 +22,7 @@ const (
 	ImpasseDataLost    Impasse = "data-lost"    // too few nodes have their data: a person decides which copy counts
 	ImpasseMaintenance Impasse = "maintenance"  // changes can be committed, and the only node that could deliver is in maintenance
 	ImpasseNoElection  Impasse = "no-election"  // enough nodes are in contact, and none is elected
+	ImpasseCutOff      Impasse = "cut-off"      // another node leads, and this one cannot follow it
 	ImpasseMembers     Impasse = "members"      // the nodes' files name different members
 	ImpasseTwoClusters Impasse = "two-clusters" // the data folders belong to different clusters
 	ImpasseRejoining   Impasse = "rejoining"    // this node hands its data to a newer epoch
@@ -72,6 +73,7 @@ func (a Advice) remedies() map[Impasse]string {
 		ImpasseDataLost:    orStart + "take over on " + a.On.NodeID + ", whose data is the newest: " + page,
 		ImpasseMaintenance: "have " + a.Barred + " leave maintenance at " + page,
 		ImpasseNoElection:  "check that the nodes reach each other's ClusterAddress, and look at their pages and logs: one may wait for something, or be too slow",
+		ImpasseCutOff:      "restore the connection between the ClusterAddress of this node and that of " + a.On.NodeID + ": `scomconnector doctor` on both names the fault",
 		ImpasseMembers:     "write the same Members into every node.json, and restart the nodes",
 		ImpasseTwoClusters: "stop the node whose data is not wanted, move its data folder away, and start it again",
 		ImpasseRejoining:   a.Detail,

@@ -44,6 +44,8 @@ var leaderlessStates = []leaderless{
 	}, either(startNodes, takeOver)},
 	{"the survivor is patient", cluster.ImpasseTakeoverDue, 2, "availability", "secondary",
 		func(o *advised) { o.form(); o.crash("primary") }, either(waitForIt)},
+	{"the survivor has restarted", cluster.ImpasseTakeoverDue, 2, "availability", "secondary",
+		func(o *advised) { o.form(); o.crash("primary"); o.crash("secondary"); o.start("secondary") }, either(waitForIt)},
 	{"the witness is alone", cluster.ImpasseNodesDown, 3, "", "witness",
 		func(o *advised) { o.form(); o.crash("primary"); o.crash("secondary") }, either(startNodes)},
 	{"only the witness could lead", cluster.ImpasseNodesDown, 3, "", "witness", func(o *advised) {
@@ -63,9 +65,14 @@ var leaderlessStates = []leaderless{
 		func(o *advised) { o.form(); o.crash("secondary"); o.wipe("primary") }, either(startNodes, takeOver)},
 	{"the witness and a node in maintenance are left", cluster.ImpasseMaintenance, 3, "", "witness",
 		func(o *advised) { o.form(); o.enter("primary"); o.crash("secondary") }, either(leaveMaintenance)},
-	{"a follower has just lost the leader", cluster.ImpassePassing, 3, "", "secondary",
-		func(o *advised) { o.form(); o.cut("primary", "secondary") }, [][]remedy{{waitForIt, reconnect}}},
-	{"a follower reaches only the witness", cluster.ImpasseNoElection, 3, "", "secondary",
+	{"the node that led alone has restarted", cluster.ImpassePassing, 2, "operator", "primary", func(o *advised) {
+		o.form()
+		o.crash("secondary")
+		o.pass(5 * time.Second)
+		o.crash("primary")
+		o.start("primary")
+	}, either(waitForIt)},
+	{"a follower reaches only the witness", cluster.ImpasseCutOff, 3, "", "secondary",
 		func(o *advised) { o.form(); o.cut("primary", "secondary") }, either(reconnect)},
 	{"the other node waits for the share", cluster.ImpasseNoElection, 2, "claim", "secondary",
 		func(o *advised) { o.loseShare(); o.start("secondary") }, [][]remedy{{readOtherPage, mountShare}}},

@@ -21,29 +21,29 @@ const elsewhereCause = "leads elsewhere"
 func withoutLeader(s *v1.Status, in judged) finding {
 	v := in.View
 	if id := in.Elsewhere.Leader; id != "" {
-		why, do := notFollowing(v, id)
+		i := notFollowing(v, id)
 		return finding{
-			level: v1.Degraded, cause: elsewhereCause, area: areaNode, do: do, over: "This node is no longer cut off from a leader",
-			text: ended(fmt.Sprintf("%s leads, but this node is cut off from it and is no standby: %s", id, why)),
+			level: v1.Degraded, cause: elsewhereCause, area: areaNode, over: "This node is no longer cut off from a leader",
+			text: ended(fmt.Sprintf("%s leads, but this node is cut off from it and is no standby: %s", id, i.what)),
+			do:   i.do + "; do not take over", impasse: i.kind,
 		}
 	}
 	i := impasseOf(v)
 	if in.Elsewhere.Asking {
-		return finding{level: v1.Degraded, cause: "unsettled", area: areaNode, heard: true, text: "This node does not know who leads: " + ended(i.what), do: i.do}
+		return finding{level: v1.Degraded, cause: "unsettled", area: areaNode, heard: true, text: "This node does not know who leads: " + ended(i.what),
+			do: i.do, impasse: i.kind}
 	}
 	return finding{level: v1.Stopped, cause: noLeaderCause, area: areaNode, since: v.Outlook.LastHeard, text: i.what, do: i.do, impasse: i.kind, facts: awayFacts(s)}
 }
 
-// notFollowing says in a clause each why this node does not follow the leader, and what to do.
-func notFollowing(v cluster.View, leader string) (why, do string) {
-	const stay = "; do not take over"
+// notFollowing is why this node does not follow the leader, and what to do.
+func notFollowing(v cluster.View, leader string) impasse {
 	m, _ := v.Member(leader)
 	switch {
-	case v.Waiting != "" && m.Fault == "":
-		return v.Waiting, cmp.Or(v.Do, "wait some seconds; if it lasts, look at this node's log") + stay
-	case v.Alarm != "" && m.Fault == "":
-		return v.Alarm, "fix the problem named above" + stay
+	case m.Fault == "" && v.Waiting != "" && v.Do != "":
+		return impasse{v.Impasse, v.Waiting, v.Do}
+	case m.Fault == "" && v.Waiting != "":
+		return advise(v.Waiting, cluster.Advice{Impasse: cluster.ImpassePassing})
 	}
-	return cmp.Or(m.Fault, "no heartbeat arrives"),
-		fmt.Sprintf("run `scomconnector doctor` here and on %s, and repair the network between their ClusterAddress or the certificate that it names", leader) + stay
+	return advise(cmp.Or(m.Unreachable.Text, m.Fault, v.Alarm, "no heartbeat arrives"), cluster.Advice{Impasse: cluster.ImpasseCutOff, On: m.Member})
 }
