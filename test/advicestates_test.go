@@ -65,12 +65,10 @@ var leaderlessStates = []leaderless{
 		func(o *advised) { o.form(); o.crash("secondary"); o.wipe("primary") }, either(startNodes, takeOver)},
 	{"the witness and a node in maintenance are left", cluster.ImpasseMaintenance, 3, "", "witness",
 		func(o *advised) { o.form(); o.enter("primary"); o.crash("secondary") }, either(leaveMaintenance)},
-	{"the node that led alone has restarted", cluster.ImpassePassing, 2, "operator", "primary", func(o *advised) {
+	{"the others are electing a leader", cluster.ImpassePassing, 3, "", "secondary", func(o *advised) {
 		o.form()
-		o.crash("secondary")
-		o.pass(5 * time.Second)
+		o.net.Delay(host("secondary"), host("witness"), 300*time.Millisecond) // so that the election is seen
 		o.crash("primary")
-		o.start("primary")
 	}, either(waitForIt)},
 	{"a follower reaches only the witness", cluster.ImpasseCutOff, 3, "", "secondary",
 		func(o *advised) { o.form(); o.cut("primary", "secondary") }, either(reconnect)},
