@@ -68,7 +68,8 @@ var leaderlessStates = []leaderless{
 	{"the others are electing a leader", cluster.ImpassePassing, 3, "", "secondary", func(o *advised) {
 		o.form()
 		o.net.Delay(host("secondary"), host("witness"), 300*time.Millisecond) // so that the election is seen
-		o.crash("primary")
+		o.cut("primary", "secondary")
+		o.cut("primary", "witness")
 	}, either(waitForIt)},
 	{"a follower reaches only the witness", cluster.ImpasseCutOff, 3, "", "secondary",
 		func(o *advised) { o.form(); o.cut("primary", "secondary") }, either(reconnect)},
