@@ -73,7 +73,7 @@ func (a Advice) remedies() map[Impasse]string {
 		ImpasseDataLost:    orStart + "take over on " + a.On.NodeID + ", whose data is the newest: " + page,
 		ImpasseMaintenance: "have " + a.Barred + " leave maintenance at " + page,
 		ImpasseNoElection:  "check that the nodes reach each other's ClusterAddress, and look at their pages and logs: one may wait for something, or be too slow",
-		ImpasseCutOff:      "restore the connection between the ClusterAddress of this node and that of " + a.On.NodeID + ": `scomconnector doctor` on both names the fault",
+		ImpasseCutOff:      cmp.Or(a.Detail, "restore the connection to the ClusterAddress of "+a.On.NodeID+": `scomconnector doctor` on both nodes names the fault"),
 		ImpasseMembers:     "write the same Members into every node.json, and restart the nodes",
 		ImpasseTwoClusters: "stop the node whose data is not wanted, move its data folder away, and start it again",
 		ImpasseRejoining:   a.Detail,

@@ -208,7 +208,7 @@ func TestAFollowerThatCannotConnectToItsLeaderSaysWhy(t *testing.T) {
 		follower.kill() // and with it the open connections
 		follower.start()
 		leader.says(v1.Degraded, "certificate of n2 expired")
-		follower.says(v1.Stopped, "certificate of this node expired")
+		follower.says(v1.Degraded, "is no standby: the cluster certificate of this node expired")
 		issue(follower, time.Now())
 		follower.recovers()
 	})

@@ -65,18 +65,21 @@ func TestPairFollowerWithoutAVoteTakesOver(t *testing.T) {
 	long(t)
 	p := newPlant(t, relaxedPair)
 	leader, follower := p.works(), p.procs[1]
-	votes := func() bool {
-		s, err := follower.status()
-		return err != nil || s.Members[1].Voter
+	awaitVote := func(asked *process, want bool) {
+		t.Helper()
+		await(t, fmt.Sprintf("%s says that the follower votes: %t", asked.id, want), 30*time.Second, func() bool {
+			s, err := asked.status()
+			return err == nil && s.Members[1].Voter == want
+		})
 	}
 	for range 4 { // after the fourth, it waits 8 s
-		awaitVoters(t, leader, 2)
-		follower.freeze()
-		awaitVoters(t, leader, 1)
+		awaitVote(leader, true)
+		awaitVote(follower, true)
+		follower.signal(syscall.SIGSTOP)
+		awaitVote(leader, false)
 		follower.signal(syscall.SIGCONT)
-		follower.deaf = false
 	}
-	await(t, "the follower knows that it has no vote", 30*time.Second, func() bool { return !votes() })
+	awaitVote(follower, false)
 	leader.kill()
 	p.takesOverAlone(follower)
 	leader.start()

@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
@@ -36,14 +37,23 @@ func withoutLeader(s *v1.Status, in judged) finding {
 	return finding{level: v1.Stopped, cause: noLeaderCause, area: areaNode, since: v.Outlook.LastHeard, text: i.what, do: i.do, impasse: i.kind, facts: awayFacts(s)}
 }
 
+// localImpasses keep their remedy if another node turns out to lead. That of the other kinds assumes that the missing nodes are down.
+var localImpasses = []cluster.Impasse{
+	cluster.ImpasseMembers, cluster.ImpasseTwoClusters, cluster.ImpasseEtcdUnusable, cluster.ImpasseEtcdForeign, cluster.ImpasseEtcdEmpty,
+}
+
 // notFollowing is why this node does not follow the leader, and what to do.
 func notFollowing(v cluster.View, leader string) impasse {
 	m, _ := v.Member(leader)
 	switch {
-	case m.Fault == "" && v.Waiting != "" && v.Do != "":
+	case v.Do != "" && (m.Fault == "" || slices.Contains(localImpasses, v.Impasse)):
 		return impasse{v.Impasse, v.Waiting, v.Do}
 	case m.Fault == "" && v.Waiting != "":
 		return advise(v.Waiting, cluster.Advice{Impasse: cluster.ImpassePassing})
 	}
-	return advise(cmp.Or(m.Unreachable.Text, m.Fault, v.Alarm, "no heartbeat arrives"), cluster.Advice{Impasse: cluster.ImpasseCutOff, On: m.Member})
+	advice := cluster.Advice{Impasse: cluster.ImpasseCutOff, On: m.Member}
+	if cause := m.Unreachable.Cause; cause == cluster.LinkCertificate || cause == cluster.LinkName {
+		advice.Detail = m.Unreachable.Do
+	}
+	return advise(cmp.Or(m.Unreachable.Text, m.Fault, v.Alarm, "no heartbeat arrives"), advice)
 }
