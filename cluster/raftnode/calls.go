@@ -183,6 +183,9 @@ func (n *Node) answer(theirs greeting, r request) response {
 		if n.raft.leaving.Load() { // two that are stopped together would wait for each other
 			return response{Fault: n.cfg.NodeID + " is being stopped, too"}
 		}
+		if !n.raft.awaitFollowing(ctx) {
+			return response{Fault: n.cfg.NodeID + " does not hear the leader yet: try again in some seconds"}
+		}
 		n.succeed(theirs.NodeID, r.Reason)
 		return response{}
 	case opReached:

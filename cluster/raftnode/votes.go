@@ -1,6 +1,8 @@
 package raftnode
 
 import (
+	"context"
+	"errors"
 	"strconv"
 	"time"
 
@@ -91,4 +93,22 @@ func (e *engine) reluctant(i *instance) bool {
 		last = i.started
 	}
 	return time.Since(last) < 6*e.timing.election
+}
+
+// awaitFollowing waits until this node is no candidate, as it may be after a restart until the leader's next heartbeat. A candidate
+// ignores raft's order to start an election at once, and the handover would cost the leader its term.
+func (e *engine) awaitFollowing(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, timings["relaxed"].heartbeat) // the leader may have any Timing
+	defer cancel()
+	i := e.inst.Load()
+	if i == nil {
+		return true // the leader sees in the greeting that it has no data
+	}
+	for i.raft.State() == raft.Candidate {
+		if !pause(ctx, soonest) {
+			return false
+		}
+	}
+	// A heartbeat changes the state from another goroutine. Raft's own leaves the candidate's loop only once it has been asked something.
+	return errors.Is(e.settle(ctx, i.raft.VerifyLeader()), raft.ErrNotLeader)
 }
