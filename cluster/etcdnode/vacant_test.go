@@ -209,7 +209,8 @@ func TestANodeDoesNotTakeItsLastProcessForALeader(t *testing.T) {
 		c.Start("primary")
 		for len(c.Leads()) == terms {
 			v := c.Node("primary").View()
-			if v.Leader != "" || v.Alarm != "" {
+			time.Sleep(time.Millisecond) // a term that is just beginning has the key before it is counted
+			if v.Leader != "" && len(c.Leads()) == terms || v.Alarm != "" {
 				t.Fatalf("leader %q, alarm %q, while the lease of its last process goes on", v.Leader, v.Alarm)
 			}
 			time.Sleep(50 * time.Millisecond)
