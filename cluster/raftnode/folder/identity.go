@@ -59,8 +59,14 @@ type fork struct {
 // maxForks bounds Forks. A node that was away for more epochs than that sends more than it must.
 const maxForks = 32
 
-// fork adds f. It replaces an earlier decision for the same epoch, which was not carried out.
+// fork adds f. It replaces an earlier decision for the same epoch, whose first term was not committed. Raft may have run alone since such a
+// decision, and the entries that it wrote are not those of the epoch before: the earliest parting counts.
 func (id *Identity) fork(f fork) {
+	for _, o := range id.Forks {
+		if o.Before == f.Before {
+			f.Last = min(f.Last, o.Last)
+		}
+	}
 	id.Forks = append(slices.DeleteFunc(slices.Clone(id.Forks), func(o fork) bool { return o.Epoch == f.Epoch }), f)
 	id.Forks = id.Forks[max(0, len(id.Forks)-maxForks):]
 }
