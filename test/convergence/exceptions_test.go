@@ -101,12 +101,13 @@ func (d difference) lostWithData() bool {
 func (d difference) sentBeforeLoss() bool { return !d.received[len(d.received)-1].at.After(d.dataLost) }
 
 // denied reports whether a webhook has given wrong 404s that nobody could tell from right ones: to the close of an alert that was lost
-// with the data, or to the same close in two outages.
+// with the data or that only the missing node of a pair had sent, or to the same close in two outages.
 func (d difference) denied() (denied bool) {
 	if !d.alert.closed() || d.destination.moogsoft {
 		return false
 	}
 	r, key := d.destination.receiver, d.destination.key(d.alert)
-	r.change(func() { denied = r.deniedCloses[key] && d.sentBeforeLoss() || len(r.denials[key]) > 1 })
+	precaution := d.sentBeforeLoss() || d.olderCopy.has(d.received[len(d.received)-1].at)
+	r.change(func() { denied = r.deniedCloses[key] && precaution || len(r.denials[key]) > 1 })
 	return denied
 }
