@@ -53,12 +53,13 @@ func (p *plant) closesBy(pr *process) {
 // Whether votes and terms last at such distances is asserted in simulated time, in cluster/raftnode: a busy machine ends some here.
 func TestADistantClusterWorksWhileTheFirstNameServerIsSilent(t *testing.T) {
 	t.Parallel()
-	for timing, roundTrip := range map[string]time.Duration{"lan": 100 * time.Millisecond, "relaxed": 300 * time.Millisecond} {
+	near := "relaxed"
+	if *timed { // 100 ms take most of this lease, so it needs an idle machine
+		near = "lan"
+	}
+	for roundTrip, timing := range map[time.Duration]string{100 * time.Millisecond: near, 300 * time.Millisecond: "relaxed"} {
 		for nodes := 2; nodes <= 3; nodes++ {
-			t.Run(fmt.Sprint(timing, "/", nodes), func(t *testing.T) {
-				if timing == "lan" && !*timed {
-					t.Skip("the distance takes most of this lease: needs an idle machine, and -timed")
-				}
+			t.Run(fmt.Sprint(timing, "/", roundTrip, "/", nodes), func(t *testing.T) {
 				long(t)
 				newFarPlant(t, withTiming(nodes, timing), roundTrip).formsAndForwards()
 			})
