@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"scomconnector/cluster/certfile"
+	"scomconnector/poller/certfile"
 	"scomconnector/poller/netfault"
 )
 

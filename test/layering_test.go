@@ -16,7 +16,7 @@ var floors = map[string]int{
 	"poller/alert":          0,
 	"cluster/state":         1,
 	"poller/normalise":      1,
-	"cluster/certfile":      1,
+	"poller/certfile":       1,
 	"poller/retry":          1,
 	"poller/netfault":       1,
 	"poller/resolve":        1,

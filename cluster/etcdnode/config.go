@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/certfile"
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/peer"
+	"scomconnector/poller/certfile"
 )
 
 // Config is what a node needs to know of itself, of its cluster and of the etcd.

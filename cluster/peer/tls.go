@@ -9,7 +9,7 @@ import (
 	"net"
 	"sync"
 
-	"scomconnector/cluster/certfile"
+	"scomconnector/poller/certfile"
 )
 
 // TLS gives the settings for each handshake, so that renewed certificates are used at once. The

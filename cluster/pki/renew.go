@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/cluster/certfile"
+	"scomconnector/poller/certfile"
 )
 
 // ErrNotVouched is about a certificate that the node's authorities do not vouch for.

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/cluster/certfile"
 	"scomconnector/cluster/pki"
+	"scomconnector/poller/certfile"
 )
 
 // The names of the files in the authority's folder.

@@ -11,7 +11,7 @@ import (
 	"fmt"
 	"strings"
 
-	"scomconnector/cluster/certfile"
+	"scomconnector/poller/certfile"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/cluster/certfile"
 	"scomconnector/cluster/datadir"
+	"scomconnector/poller/certfile"
 )
 
 // mostRequests is how many files of a share are looked at: it may hold anything.

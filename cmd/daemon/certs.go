@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/certfile"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/certfile"
 )
 
 const (

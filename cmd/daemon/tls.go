@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/cluster/certfile"
 	"scomconnector/cluster/peer"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/certfile"
 )
 
 // serverTLS is the API's side of TLS. Renewed files are used without a restart.

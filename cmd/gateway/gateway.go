@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/api"
-	"scomconnector/cluster/certfile"
+	"scomconnector/poller/certfile"
 	"scomconnector/poller/scom/sdk"
 )
 

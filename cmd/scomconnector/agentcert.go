@@ -9,8 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"scomconnector/cluster/certfile"
 	"scomconnector/cmd/agentcert"
+	"scomconnector/poller/certfile"
 )
 
 var agentCertCommand = command{

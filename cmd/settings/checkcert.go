@@ -6,8 +6,8 @@ import (
 	"crypto/x509"
 	"time"
 
-	"scomconnector/cluster/certfile"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/certfile"
 )
 
 const (

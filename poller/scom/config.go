@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/cluster/certfile"
+	"scomconnector/poller/certfile"
 	"scomconnector/poller/scom/auth"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"scomconnector/cluster/certfile"
+	"scomconnector/poller/certfile"
 	"scomconnector/poller/scom/rest"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 
-	"scomconnector/cluster/certfile"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/certfile"
 	"scomconnector/poller/netfault"
 	"scomconnector/publisher"
 )
