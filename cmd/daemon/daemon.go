@@ -91,7 +91,7 @@ type node struct {
 	peers    cluster.Peers
 	roster   cluster.Members
 	live     *state.State // what the cluster has agreed on, as far as this node knows
-	settings *settingsInUse
+	settings *settings.Current
 	logons   *logonBook
 	secrets  *secretCheck
 	failover *failover.Controller
@@ -143,13 +143,13 @@ func (n *node) assemble(c coordination) {
 	n.coord, n.peers, n.roster, n.live = c, c, c, c.View().State
 	n.seen = record.NewMemory()
 	n.record, n.past = openRecord(n.opts, n.seen, n.diskIsFull), openHistory(n.opts)
-	n.settings = &settingsInUse{state: n.live, dir: node.Dir, onNew: func(cfg *settings.Cluster) {
+	n.settings = settings.NewCurrent(n.live, node.Dir, func(cfg *settings.Cluster) {
 		publisher.NewMetrics(n.reg, destinationNames(cfg)...) // their series exist from now on
-	}}
+	})
 	n.logons = &logonBook{cluster: c, state: n.live, node: node.NodeID, log: n.log, prints: map[scom.Secret]uint16{}}
 	n.secrets = newSecretCheck(n)
 	n.failover = failover.New(failover.Config{
-		Node: node, Cluster: c, Settings: n.settings.of, Delivery: n.delivery.statuses, Dial: n.opts.Dial, SDK: n.sdk.Dial, Started: time.Now(), Log: n.log, Changes: n.changes(),
+		Node: node, Cluster: c, Settings: n.settings.Of, Delivery: n.delivery.statuses, Dial: n.opts.Dial, SDK: n.sdk.Dial, Started: time.Now(), Log: n.log, Changes: n.changes(),
 		Ask: func(ctx context.Context, id string) (failover.Ability, error) {
 			return ask[failover.Ability](ctx, n, id, question{Ask: askWork})
 		},

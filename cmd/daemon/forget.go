@@ -18,7 +18,7 @@ func (n *node) wanted(f *feed) state.SetPipelines {
 	for _, l := range f.lines {
 		op.Names = append(op.Names, l.name)
 	}
-	earlier := sync.OnceValue(n.settings.earlier) // most terms need none
+	earlier := sync.OnceValue(n.settings.Earlier) // most terms need none
 	for _, l := range f.lines {
 		if hasPosition(n.live, l.name) {
 			continue

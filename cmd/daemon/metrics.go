@@ -111,7 +111,7 @@ func (n *node) newCursors(version uint64) map[string]float64 {
 	if version == 0 {
 		return all
 	}
-	if cfg, err := n.settings.of(version); err == nil {
+	if cfg, err := n.settings.Of(version); err == nil {
 		for _, d := range cfg.Pipelines() {
 			all[d.Pipeline()] = 0
 		}

@@ -43,7 +43,7 @@ const (
 type noLeader struct {
 	opts       Options
 	cluster    cluster.Coordinator
-	settings   *settingsInUse
+	settings   *settings.Current
 	publishing *publisher.Metrics
 	stopping   *atomic.Bool
 	log        hclog.Logger
@@ -218,7 +218,7 @@ const cleared = "The connector has a leader again; what has changed since is bei
 // usable are the settings in use; before there are any, those of this node's own file. nil: none that this node understands.
 func (a *noLeader) usable() *settings.Cluster {
 	if a.cluster.View().State.ConfigNumber() > 0 {
-		cfg, err := a.settings.now()
+		cfg, err := a.settings.Now()
 		if err != nil {
 			return nil
 		}

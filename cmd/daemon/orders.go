@@ -45,7 +45,7 @@ func (n *node) parked() operator.Parked {
 func (n *node) cursors() operator.Cursors { return operator.Cursors{Cluster: n.cluster()} }
 
 func (n *node) closes() operator.Closes {
-	return operator.Closes{Cluster: n.cluster(), InUse: n.settings.now, Progress: n.progress}
+	return operator.Closes{Cluster: n.cluster(), InUse: n.settings.Now, Progress: n.progress}
 }
 
 // progress says how far each of the waiting close requests is, and what holds them up. Only the leader knows.
@@ -78,7 +78,7 @@ func (n *node) names() []string {
 	for _, m := range n.opts.Node.Members {
 		links = append(links, m.Url)
 	}
-	if cfg, err := n.settings.now(); err == nil { // else the names of node.json have to do
+	if cfg, err := n.settings.Now(); err == nil { // else the names of node.json have to do
 		links = append(links, cfg.ConnectorUrl)
 	}
 	var hosts []string
@@ -126,7 +126,7 @@ func (o ordered) Cancel(ctx context.Context, ids []alert.ID) error {
 
 // sending is what the API has alerts sent by.
 func (n *node) sending() operator.Sending {
-	return operator.Sending{Cluster: n.cluster(), InUse: n.settings.now, Shown: func(ctx context.Context, id alert.ID) (found, known bool) {
+	return operator.Sending{Cluster: n.cluster(), InUse: n.settings.Now, Shown: func(ctx context.Context, id alert.ID) (found, known bool) {
 		q := question{Ask: askShown, Now: true, Errand: operator.Errand{Key: id.String()}}
 		a, err := askLeader(ctx, n, q, func(e operator.Errand) trace.Shown { return n.shown.ask(ctx, n, e.Key, true) })
 		return a.Found, err == nil && a.Known

@@ -11,7 +11,7 @@ import (
 // orphans are the line's open alarms if the settings now in use leave no pipeline that can clear them: its destination gets no
 // alarms through it any more, or their signatures change.
 func (n *node) orphans(f *feed, l *line) []string {
-	next, err := n.settings.now()
+	next, err := n.settings.Now()
 	if err != nil || next == f.cfg {
 		return nil
 	}

@@ -22,7 +22,7 @@ import (
 type secretCheck struct {
 	node     *settings.Node
 	view     func() cluster.View
-	settings *settingsInUse
+	settings *settings.Current
 	logons   *logonBook
 	feed     func() *feed
 	// askPrints asks a standby for its fingerprints, askLeader the leader for the outcome of comparing those of a standby.
@@ -192,8 +192,8 @@ func (c *secretCheck) fingerprintsFor(asker string) (fingerprints, error) {
 
 // read reads this node's local secrets; none without settings, or if they ask for no polling.
 func (c *secretCheck) read() (version uint64, own []settings.LocalSecret) {
-	version = c.settings.state.ConfigNumber()
-	cfg, err := c.settings.of(version)
+	version = c.view().State.ConfigNumber()
+	cfg, err := c.settings.Of(version)
 	if version == 0 || err != nil || !cfg.IsActiveAlertPolling && !cfg.IsActiveEventPolling {
 		return version, nil
 	}
@@ -203,5 +203,5 @@ func (c *secretCheck) read() (version uint64, own []settings.LocalSecret) {
 // print covers the secret alone. What the logonBook keeps also covers krb5.conf and the proxy, which may rightly differ between machines.
 func (c *secretCheck) print(s settings.LocalSecret) uint16 {
 	value, _ := s.Value.Resolve() // it was read already
-	return c.logons.print(sha256.Sum256(fmt.Appendf(nil, "%q %q", c.settings.state.ClusterID(), value)))
+	return c.logons.print(sha256.Sum256(fmt.Appendf(nil, "%q %q", c.view().State.ClusterID(), value)))
 }

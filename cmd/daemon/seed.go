@@ -61,7 +61,7 @@ func (n *node) propose(ctx context.Context, op state.Op) {
 }
 
 func (n *node) compareFile(c state.ConfigVersion) {
-	if cfg, err := n.settings.of(c.Version); err == nil { // if they cannot be read, the verdict says so
+	if cfg, err := n.settings.Of(c.Version); err == nil { // if they cannot be read, the verdict says so
 		n.warnOf(cfg.Warnings)
 	}
 	if !n.differs(c) {

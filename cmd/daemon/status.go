@@ -34,7 +34,7 @@ func (n *node) snapshot() health.Snapshot {
 	closes := n.closes()
 	in.Outbox, in.RefusedCloses = closes.Newest(health.OldestWaiting, health.NewestSettled), closes.ParkedRequests()
 	if config := view.State.Config(); config.Version > 0 {
-		in.Settings, _ = n.settings.of(config.Version) // if they cannot be read, Trouble says so
+		in.Settings, _ = n.settings.Of(config.Version) // if they cannot be read, Trouble says so
 		if n.differs(config) {
 			in.Differs = n.aboutFile(config.Text)
 		}

@@ -97,7 +97,7 @@ func (s *stopAlarms) run(ctx context.Context) {
 // prepare saves this node's alarm under the cluster's current name. A name is used only once it is on disk, where the clear finds it.
 func (s *stopAlarms) prepare(file *stopFile) {
 	own := stopAlarm{Node: s.node.opts.Node.NodeID}
-	if cfg, err := s.node.settings.now(); err == nil {
+	if cfg, err := s.node.settings.Now(); err == nil {
 		own.Cluster = s.clusterName(cfg)
 	}
 	if file.save(append(s.possiblyOpen(), own)) {
@@ -220,7 +220,7 @@ func (s *stopAlarms) clear(ctx context.Context) {
 // not wait for its goroutines beyond the limit: they read secrets, perhaps from the disk that hangs.
 func (s *stopAlarms) post(ctx context.Context, limit time.Duration, a stopAlarm, severity int, text string, done []string) (took []string, err error) {
 	n := s.node
-	cfg, err := n.settings.now()
+	cfg, err := n.settings.Now()
 	if err != nil {
 		return nil, err
 	}

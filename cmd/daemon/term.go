@@ -257,7 +257,7 @@ func (n *node) pipelinesOf(term cluster.Term, f *feed, back *writeback.Writer) (
 // feedOf returns the feed of this version of the settings, made once and kept for later terms.
 func (n *node) feedOf(version uint64) (*feed, error) {
 	old := n.currentFeed()
-	cfg, err := n.settings.of(version)
+	cfg, err := n.settings.Of(version)
 	if err != nil {
 		return nil, err
 	}

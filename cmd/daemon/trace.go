@@ -104,7 +104,7 @@ func (n *node) known(ctx context.Context) trace.Known {
 	for _, r := range n.live.Outbox(maxRequests) {
 		k.Requests = append(k.Requests, requestEntry(r))
 	}
-	cfg, err := n.settings.now()
+	cfg, err := n.settings.Now()
 	if err != nil {
 		return k
 	}

@@ -1,0 +1,72 @@
+package settings
+
+import (
+	"bytes"
+	"errors"
+	"sync"
+
+	"scomconnector/cluster/state"
+)
+
+// Current reads the settings that the cluster has agreed on, each version once.
+type Current struct {
+	state *state.State
+	dir   string // of node.json, to which paths in the settings are relative
+	onNew func(*Cluster)
+
+	mu      sync.Mutex // guards what follows
+	cfg     *Cluster   // of the version that was read last
+	version uint64
+	text    []byte
+}
+
+// NewCurrent reads the settings in st. dir is the folder of node.json; onNew is called with each version that is read.
+func NewCurrent(st *state.State, dir string, onNew func(*Cluster)) *Current {
+	return &Current{state: st, dir: dir, onNew: onNew}
+}
+
+// Of returns the settings in use, which must have this version.
+func (s *Current) Of(version uint64) (*Cluster, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.state.Config()
+	if c.Version != version {
+		return nil, errors.New("the settings have just changed")
+	}
+	// A node that has joined another epoch may find another text under the same number.
+	if s.cfg != nil && s.version == version && bytes.Equal(s.text, c.Text) {
+		return s.cfg, nil
+	}
+	cfg, faults := ParseCluster(InUse, c.Text, Options{Dir: s.dir})
+	if err := faults.Err(); err != nil {
+		return nil, err
+	}
+	s.cfg, s.version, s.text = cfg, version, c.Text
+	s.onNew(cfg)
+	return cfg, nil
+}
+
+// Now returns the settings in use.
+func (s *Current) Now() (*Cluster, error) {
+	for {
+		version := s.state.ConfigNumber()
+		if version == 0 {
+			return nil, errors.New("this cluster has no settings yet")
+		}
+		cfg, err := s.Of(version)
+		if err == nil || s.state.ConfigNumber() == version {
+			return cfg, err
+		}
+	}
+}
+
+// Earlier are the versions that are kept besides the one in use, newest first, as far as this program can read them.
+func (s *Current) Earlier() (all []*Cluster) {
+	for i, c := range s.state.ConfigHistory() {
+		if i > 0 {
+			cfg, _ := ParseCluster(InUse, c.Text, Options{Dir: s.dir})
+			all = append(all, cfg)
+		}
+	}
+	return all
+}
