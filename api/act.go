@@ -131,7 +131,7 @@ var acts = map[string]act{
 			if err != nil {
 				return page.Outcome{}, err
 			}
-			t, err := s.deps.Try(ctx, v1.TryOrder{What: f["what"], Unlocked: unlocked})
+			t, err := s.deps.Actions.Try(ctx, v1.TryOrder{What: f["what"], Unlocked: unlocked})
 			return page.Outcome{Away: !t.Works, Text: t.Text}, err
 		},
 	},

@@ -43,22 +43,33 @@ type Deps struct {
 	Closes   Submitter
 	Levels   Levels
 	Stores   Stores
-	// Vanished confirms to the pipelines that the alerts which SCOM no longer shows are really gone; it
-	// returns how many were waiting for that. ErrElsewhere, wrapped, on a node that does not poll.
-	Vanished func() (int, error)
-	// Try makes the leader try an unreachable server now, and returns the result. ErrJustTried, ErrNotTried.
-	Try func(ctx context.Context, o v1.TryOrder) (v1.Tried, error)
+	Records  Records
+	Actions  Actions
+	Names    func() []string // hosts by which this node is known to others, without ports
+	Log      hclog.Logger    // gets the audit of all writes
+}
+
+// Records says what has happened. Calls may overlap.
+type Records interface {
 	// Trace says what became of alerts. ErrBusy, ErrQuestion and ErrNoRecord, wrapped.
-	Trace func(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
+	Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
+	// History is how the last days went.
+	History(ctx context.Context) v1.History
+	// Minutes calls each for every minute that is known, oldest first, until it returns an error.
+	Minutes(each func(v1.HistoryMinute) error) error
+}
+
+// Actions are carried out by the leader's pipelines. Calls may overlap, and block until the result is known or ctx ends.
+type Actions interface {
+	// Try tries an unreachable server now. ErrJustTried, ErrLogOnRefused and ErrNotTried, wrapped.
+	Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error)
+	// Send has an alert sent whatever the Filter says. ErrNotShown, ErrDestination and those of any write, wrapped.
+	Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error)
 	// Simulate says what a text of the settings would do with SCOM's alerts. ErrNotSimulated, wrapped.
-	Simulate func(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
-	// History is how the last days went, and Minutes calls each for every minute that is known, oldest first, until it returns an error.
-	History func(ctx context.Context) v1.History
-	Minutes func(each func(v1.HistoryMinute) error) error
-	// Send has an alert sent whatever the Filter says, and waits for a while. ErrNotShown, ErrDestination and those of any write, wrapped.
-	Send  func(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error)
-	Names func() []string // hosts by which this node is known to others, without ports
-	Log   hclog.Logger    // gets the audit of all writes
+	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
+	// ConfirmVanished confirms that the alerts which SCOM no longer shows are really gone, and returns how many were waiting for
+	// that. ErrElsewhere, wrapped, on a node that does not poll.
+	ConfirmVanished() (int, error)
 }
 
 // Limits of a request.
@@ -198,7 +209,7 @@ type server struct {
 }
 
 func (s *server) confirmVanished(*http.Request, string) (done, error) {
-	held, err := s.deps.Vanished()
+	held, err := s.deps.Actions.ConfirmVanished()
 	if err != nil {
 		return done{}, err
 	}

@@ -59,28 +59,36 @@ func (n *node) handler(token string) http.Handler {
 		Status: n.current, Ready: func() []string { return n.ready }, Alive: func() []string { return n.unfit },
 		Leader: func() bool { return n.leads }, Gatherer: reg,
 		Settings: &n.settings, Parked: &n.parked, Office: &n.office, Closes: &n.closes, Levels: &n.levels, Cursors: &n.cursors, Log: hclog.New(&hclog.LoggerOptions{Output: &n.log}),
-		Vanished: func() (int, error) {
-			if !n.leads {
-				return 0, fmt.Errorf("%w; primary leads", ErrElsewhere)
-			}
-			return 7, nil
-		},
-		Try:   n.try.Try,
-		Trace: traced, Stores: fakeStores{},
-		Simulate: func(context.Context, []byte, v1.SimulateQuery) (v1.Simulation, error) {
-			return v1.Simulation{}, fmt.Errorf("%w: SCOM does not answer", ErrNotSimulated)
-		},
-		History: func(context.Context) v1.History { return n.past }, Minutes: func(each func(v1.HistoryMinute) error) error {
-			return each(v1.HistoryMinute{HistorySlot: v1.HistorySlot{From: before(time.Minute), Level: v1.Stopped, Delivered: 5}, Leaders: []string{"scomc1"}, Why: "=1+1"})
-		},
-		Send: func(_ context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
-			if o.Destination == "nowhere" {
-				return v1.Sent{}, fmt.Errorf("%w: there is no destination", ErrDestination)
-			}
-			return v1.Sent{SendOrder: o, Status: v1.SentDelivered, Text: "sent for " + by}, nil
-		},
+		Stores: fakeStores{}, Records: n, Actions: n,
 		Names: func() []string { return []string{"scomc1.contoso.com", "vip.contoso.com"} },
 	})
+}
+
+func (n *node) ConfirmVanished() (int, error) {
+	if !n.leads {
+		return 0, fmt.Errorf("%w; primary leads", ErrElsewhere)
+	}
+	return 7, nil
+}
+
+func (n *node) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) { return n.try.Try(ctx, o) }
+
+func (*node) Simulate(context.Context, []byte, v1.SimulateQuery) (v1.Simulation, error) {
+	return v1.Simulation{}, fmt.Errorf("%w: SCOM does not answer", ErrNotSimulated)
+}
+
+func (*node) Send(_ context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
+	if o.Destination == "nowhere" {
+		return v1.Sent{}, fmt.Errorf("%w: there is no destination", ErrDestination)
+	}
+	return v1.Sent{SendOrder: o, Status: v1.SentDelivered, Text: "sent for " + by}, nil
+}
+
+func (n *node) History(context.Context) v1.History { return n.past }
+
+func (*node) Minutes(each func(v1.HistoryMinute) error) error {
+	slot := v1.HistorySlot{From: before(time.Minute), Level: v1.Stopped, Delivered: 5}
+	return each(v1.HistoryMinute{HistorySlot: slot, Leaders: []string{"scomc1"}, Why: "=1+1"})
 }
 
 func ask(h http.Handler, method, target string, change ...func(*http.Request)) *httptest.ResponseRecorder {

@@ -19,7 +19,8 @@
 //
 // The package does not know the parts that it shows. One function returns the status as types of api/v1, so
 // that a page never needs a lock of the poller and a slow browser never holds one. Changes go through the
-// small interfaces Settings, Parked, Cursors and Office, close requests through Submitter.
+// small interfaces Settings, Parked, Cursors, Office and Actions, close requests through Submitter. An error
+// carries its own HTTP status and hint.
 //
 // The pages (package page) work without JavaScript and load nothing from other hosts, because the machines
 // that show them often have no access to the internet. Names in alerts come from strangers. A content

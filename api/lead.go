@@ -94,8 +94,10 @@ func readOrder(r *http.Request, into any) error {
 	dec.DisallowUnknownFields()
 	err := dec.Decode(into)
 	if err == nil {
-		if _, more := dec.Token(); !errors.Is(more, io.EOF) {
-			err = cmp.Or(tooLarge(more), errors.New("there is more after the object"))
+		if _, more := dec.Token(); tooLarge(more) != nil {
+			return errTooLarge
+		} else if !errors.Is(more, io.EOF) {
+			err = errors.New("there is more after the object")
 		}
 	}
 	if errors.Is(err, io.EOF) {

@@ -135,7 +135,7 @@ func TestOrdersThatMakeNoSenseAreRefusedBeforeTheOffice(t *testing.T) {
 	}
 }
 
-// One table decides the status of the office's refusals; what to do is its own word, where it has one.
+// The error decides the status of the office's refusals; what to do is its own word, where it has one.
 func TestRefusalsOfTheOffice(t *testing.T) {
 	for _, c := range []struct {
 		name       string

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -24,7 +23,8 @@ const (
 	maxStall = 10 * time.Second
 )
 
-var errListeners = errors.New("too many listeners at this moment")
+var errListeners = newRefusal(http.StatusServiceUnavailable, "too many listeners at this moment",
+	"read /api/v1/status every few seconds instead, or close pages that are not needed")
 
 // live is the event that all listeners are sent. One of them makes it, at most once per lookEvery. The zero value is ready to use.
 type live struct {

@@ -2,7 +2,7 @@ package api
 
 import (
 	"context"
-	"errors"
+	"net/http"
 
 	v1 "scomconnector/api/v1"
 )
@@ -24,11 +24,12 @@ type Office interface {
 // Errors of Office. Their wrapping is of type *Unfit where there is more to say about what to do.
 var (
 	// ErrUnfit: the node that should lead cannot; nothing was changed.
-	ErrUnfit = errors.New("no handover")
+	ErrUnfit = newRefusal(http.StatusConflict, "no handover", "fix the problem named above; /maintenance shows what each node can do")
 	// ErrLeaderAlive: there is nothing to take over.
-	ErrLeaderAlive = errors.New("the cluster has a leader")
+	ErrLeaderAlive = newRefusal(http.StatusConflict, "the cluster has a leader",
+		"there is nothing to take over: to make another node the leader use transfer, or maintenance")
 	// ErrWarned: force is needed, for the reasons that are wrapped.
-	ErrWarned = errors.New("not without force")
+	ErrWarned = newRefusal(http.StatusConflict, "not without force", "review the reasons; repeat with --force, or \"force\": true, to accept them")
 )
 
 // Unfit is a refusal with what to do about it, which takes the place of the general hint.

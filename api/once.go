@@ -6,7 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
-	"errors"
+	"net/http"
 	"net/netip"
 	"sync"
 	"time"
@@ -22,9 +22,11 @@ const (
 
 // Errors of forms.
 var (
-	errOldForm   = errors.New("this form is too old, or not from a page of this node that was shown to you")
-	errSentForm  = errors.New("this form was sent before; nothing was done this time")
-	errManyForms = errors.New("too many forms were sent within ten minutes")
+	errOldForm = newRefusal(http.StatusForbidden, "this form is too old, or not from a page of this node that was shown to you",
+		"nothing was changed; send the form below, which is new, to the node that shows it")
+	errSentForm = newRefusal(http.StatusConflict, "this form was sent before; nothing was done this time",
+		"check the current state below; to change it, send the form below, which is new")
+	errManyForms = newRefusal(http.StatusServiceUnavailable, "too many forms were sent within ten minutes", "use the command line, or wait ten minutes")
 )
 
 // codes makes the one-time codes of forms. A code is valid once, for codeLife, in this process, for its form, and for the address that it

@@ -11,7 +11,7 @@ import (
 
 func (s *server) statusPage(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Security-Policy", page.LivePolicy)
-	past := s.pages.Past(s.deps.History(r.Context()), nil, false)
+	past := s.pages.Past(s.deps.Records.History(r.Context()), nil, false)
 	text, err := s.pages.Status(s.deps.Status(), past, r.URL.Query().Get("refresh") != "off")
 	showPage(w, http.StatusOK, text, err)
 }

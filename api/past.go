@@ -39,7 +39,7 @@ func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	part := form.Get("as") == "part"
-	past := s.pages.Past(s.deps.History(r.Context()), zone, !part)
+	past := s.pages.Past(s.deps.Records.History(r.Context()), zone, !part)
 	var text string
 	if part {
 		text, err = s.pages.PastPart(past)
@@ -51,7 +51,7 @@ func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *server) history(w http.ResponseWriter, r *http.Request) {
-	answerJSON(w, http.StatusOK, s.deps.History(r.Context()))
+	answerJSON(w, http.StatusOK, s.deps.Records.History(r.Context()))
 }
 
 // columns of the table.
@@ -65,8 +65,8 @@ func (s *server) historyTable(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	out := csv.NewWriter(w)
-	out.Write(columns)                              //nolint:errcheck // Error below has it
-	s.deps.Minutes(func(m v1.HistoryMinute) error { //nolint:errcheck // the reader is gone
+	out.Write(columns)                                      //nolint:errcheck // Error below has it
+	s.deps.Records.Minutes(func(m v1.HistoryMinute) error { //nolint:errcheck // the reader is gone
 		number := strconv.Itoa
 		out.Write([]string{ //nolint:errcheck // Error has it
 			m.From.UTC().Format("2006-01-02 15:04"), string(m.Level), number(m.StoppedSeconds), number(m.DegradedSeconds), plain(strings.Join(m.Leaders, " ")), number(m.Delivered),

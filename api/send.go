@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -14,12 +13,13 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Errors of Deps.Send.
+// Errors of Actions.Send.
 var (
 	// ErrNotShown: SCOM has no such alert for the connector's account.
-	ErrNotShown = errors.New("SCOM shows no alert with this id")
+	ErrNotShown = newRefusal(http.StatusNotFound, "SCOM shows no alert with this id",
+		"copy the id from SCOM's console again; if the console shows the alert, the account's role does not reach it")
 	// ErrDestination: the wrapping names the destinations that there are.
-	ErrDestination = errors.New("it is not known where to send it")
+	ErrDestination = newRefusal(http.StatusUnprocessableEntity, "it is not known where to send it", "with scomconnector send it is --destination NAME")
 )
 
 // sendAlert has an alert sent whatever the Filter says.
@@ -38,7 +38,7 @@ func (s *server) send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, 
 		return v1.Sent{}, fmt.Errorf("%w: the id of an alert is a GUID: %w", errRequest, err)
 	}
 	o.Alert = id.String()
-	return s.deps.Send(ctx, o, by)
+	return s.deps.Actions.Send(ctx, o, by)
 }
 
 // sendAct is the same as a page.

@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +11,8 @@ import (
 )
 
 // ErrNotSimulated: settings could not be tried; the wrapping says why.
-var ErrNotSimulated = errors.New("it could not be tried on SCOM's alerts")
+var ErrNotSimulated = newRefusal(http.StatusServiceUnavailable, "it could not be tried on SCOM's alerts",
+	"nothing was changed; the status page says whether SCOM is read")
 
 // simulate says what the settings in the body would do. It changes nothing, but makes SCOM work and runs expressions, so it needs the
 // right to change settings.
@@ -30,6 +30,6 @@ func (s *server) simulate(r *http.Request, _ string) (done, error) {
 		}
 		q.Alert = id.String()
 	}
-	result, err := s.deps.Simulate(r.Context(), text, q)
+	result, err := s.deps.Actions.Simulate(r.Context(), text, q)
 	return done{body: result, what: fmt.Sprintf("settings tried on %d alerts; nothing was changed", result.Tried)}, err
 }

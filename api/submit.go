@@ -2,7 +2,7 @@ package api
 
 import (
 	"context"
-	"errors"
+	"net/http"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -46,7 +46,8 @@ type CloseRules struct {
 // Errors of Submitter.
 var (
 	// ErrOutboxFull: nothing was accepted; too much waits for SCOM already.
-	ErrOutboxFull = errors.New("too many close requests wait already")
+	ErrOutboxFull = newRefusal(http.StatusTooManyRequests, "too many close requests wait already",
+		"nothing was accepted; /api/v1/outbox shows why the requests wait; send it again when SCOM takes them")
 	// ErrUnknownAlert: this cluster has never sent such an alert, and the settings refuse it.
-	ErrUnknownAlert = errors.New("no such alert is known")
+	ErrUnknownAlert = newRefusal(http.StatusNotFound, "no such alert is known", `nothing was accepted; check the id, or set CloseUnknownIds to "accept"`)
 )

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -15,14 +14,15 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Errors of Deps.Trace.
+// Errors of Records.Trace.
 var (
 	// ErrBusy: other searches are under way.
-	ErrBusy = errors.New("two searches are under way")
+	ErrBusy = newRefusal(http.StatusTooManyRequests, "two searches are under way", "try again in a few seconds")
 	// ErrQuestion: the wrapping says what is wrong with what was typed.
-	ErrQuestion = errors.New("the question cannot be understood")
+	ErrQuestion = newRefusal(http.StatusBadRequest, "the question cannot be understood",
+		"type a part of a host or of a name, or an id, and a time such as 02:10 or 2026-01-31T02:10")
 	// ErrNoRecord: the wrapping says why, and whom to ask instead.
-	ErrNoRecord = errors.New("this node keeps no record of alerts")
+	ErrNoRecord = newRefusal(http.StatusNotFound, "this node keeps no record of alerts", "ask another node: the status page has links to them")
 )
 
 // maxQuestion bounds what may be typed, in characters.
@@ -35,7 +35,7 @@ func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
-	t, err := s.deps.Trace(r.Context(), q)
+	t, err := s.deps.Records.Trace(r.Context(), q)
 	if err != nil {
 		refuse(w, err)
 		return
@@ -78,7 +78,7 @@ func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
 	q, err := traceQuery(r.URL.Query())
 	v.Zone, v.Offset = q.Zone, q.Offset
 	if err == nil && (q.Text != "" || q.What != "" || !q.From.IsZero() || !q.To.IsZero()) {
-		v.Trace, err = s.deps.Trace(r.Context(), q)
+		v.Trace, err = s.deps.Records.Trace(r.Context(), q)
 	}
 	code := http.StatusOK
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// traced is a record for tests. It answers with what it was asked.
-func traced(_ context.Context, q v1.TraceQuery) (v1.Trace, error) {
+// Trace answers with what it was asked.
+func (*node) Trace(_ context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	switch q.Text {
 	case "busy":
 		return v1.Trace{}, ErrBusy

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,18 +9,22 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Errors of Deps.Try.
+// Errors of Actions.Try.
 var (
 	// ErrJustTried: another try by hand was made a moment ago.
-	ErrJustTried = errors.New("a try was made by hand less than 5 seconds ago")
+	ErrJustTried = newRefusal(http.StatusTooManyRequests, "a try was made by hand less than 5 seconds ago",
+		"look at the status page for how it ended, or try again in 5 seconds")
 	// ErrLogOnRefused: SCOM refuses the log-on of an account, which is tried only with the operator's word. The wrapping says which number it has.
-	ErrLogOnRefused = errors.New("not without confirmation that the account was unlocked")
+	ErrLogOnRefused = newRefusal(http.StatusConflict, "not without confirmation that the account was unlocked",
+		"have the account unlocked, or its password corrected in the directory, then: scomconnector try scom --unlocked; "+
+			"a password changed in the settings is tried at once")
 	// ErrNotTried: nobody could make the try, or say how it ended; the wrapping says why.
-	ErrNotTried = errors.New("it was not tried")
+	ErrNotTried = newRefusal(http.StatusServiceUnavailable, "it was not tried",
+		"unreachable servers are also tried automatically: the status page shows when, and whether there is a leader")
 )
 
 // errNothingAway is the reason for which there is no form.
-var errNothingAway = errors.New("no server is unreachable")
+var errNothingAway = newRefusal(http.StatusConflict, "no server is unreachable", "there is nothing to try: look at the status page")
 
 // try makes the leader try an unreachable server now.
 func (s *server) try(r *http.Request, _ string) (done, error) {
@@ -32,7 +35,7 @@ func (s *server) try(r *http.Request, _ string) (done, error) {
 	if o.What != v1.TryLAM && o.What != v1.TrySCOM {
 		return done{}, fmt.Errorf(`%w: what must be "lam" or "scom", not %q`, errRequest, clip(o.What, 40))
 	}
-	t, err := s.deps.Try(r.Context(), o)
+	t, err := s.deps.Actions.Try(r.Context(), o)
 	return done{body: t, what: "try " + o.What + ": " + t.Text}, err
 }
 

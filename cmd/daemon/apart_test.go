@@ -35,7 +35,7 @@ func TestARewindRepeatsNothingElsewhere(t *testing.T) {
 		s.hook.Set(publishertest.Faults{Delay: 8 * time.Second})
 		s.group.RaiseAll(make([]scomtest.Alert, 1))
 		s.pass(3 * time.Second) // both posts are under way
-		if _, err := s.n.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: time.Now().Add(-time.Hour)}, "ann"); err != nil {
+		if _, err := s.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: time.Now().Add(-time.Hour)}, "ann"); err != nil {
 			t.Fatal(err)
 		}
 		s.pass(time.Minute)

@@ -45,7 +45,7 @@ func (n *node) openBackend() (backend, error) {
 	cfg := raftConfig(n.opts.Node, n.opts.Version)
 	cfg.Listener, cfg.Dial, cfg.Memory, cfg.BeforeWrite = n.opts.ClusterListener, n.dialMember, n.opts.Memory, n.opts.BeforeWrite
 	cfg.MayTakeOver, cfg.Serve, cfg.OnHandover = n.mayTakeOver, n.serveAsk, n.countHandover
-	cfg.OtherNames, cfg.Pulse = otherNames, n.opts.Pulse
+	cfg.OtherNames, cfg.Pulse = OtherNames, n.opts.Pulse
 	b, err := raftnode.Open(cfg, log, n.reg)
 	if err != nil {
 		return nil, err

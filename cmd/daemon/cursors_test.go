@@ -20,7 +20,7 @@ func TestARewindSendsAgainWhatWasSaid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRewindSite(t)
 		defer s.end()
-		d := s.n.cursors()
+		d := s.cursors()
 		s.group.RaiseAll(make([]scomtest.Alert, 20))
 		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
 		s.pass(10 * time.Minute)
@@ -53,7 +53,7 @@ func TestACursorIsPutNowhereElse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newRewindSite(t)
 		defer s.end()
-		d := s.n.cursors()
+		d := s.cursors()
 		s.group.RaiseAll(make([]scomtest.Alert, 3))
 		s.await(t, "the first 3", func() bool { return s.lam.Counts().Events == 3 })
 		s.await(t, "the first read's end", func() bool { p, _ := s.n.live.Pipeline("alerts/default"); return p.Started })
@@ -96,7 +96,7 @@ func TestARewindWithAnOldMemberKeepsOpenAlerts(t *testing.T) {
 		s.pass(time.Minute)
 		s.group.Update(id, "System", func(a *scomtest.Alert) { a.Severity = scomtest.Warning })
 		s.pass(time.Minute)
-		d := s.n.cursors()
+		d := s.cursors()
 		d.Coordinator = withOldMember{d.Coordinator}
 		if _, err := d.Rewind(t.Context(), v1.RewindOrder{To: time.Now().Add(-time.Hour)}, "operator"); err != nil {
 			t.Fatal(err)

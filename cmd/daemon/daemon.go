@@ -7,30 +7,15 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"scomconnector/api"
-	v1 "scomconnector/api/v1"
-	"scomconnector/cluster"
 	"scomconnector/cluster/raftnode/folder"
-	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/history"
-	"scomconnector/cmd/daemon/operator"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
-	"scomconnector/poller/record"
-	"scomconnector/poller/resolve"
-	"scomconnector/poller/scom"
-	"scomconnector/poller/scom/sdk"
-	"scomconnector/poller/writeback"
-	"scomconnector/publisher"
 )
 
 // Options are what a node is started with.
@@ -66,102 +51,6 @@ const (
 	closeTime = time.Second     // requests are answered
 )
 
-// node is one running daemon. The parts that need the cluster are made by assemble.
-type node struct {
-	opts       Options
-	log        hclog.Logger
-	reg        *prometheus.Registry
-	polling    *poller.Metrics
-	publishing *publisher.Metrics
-	writing    *writeback.Metrics
-	handovers  *prometheus.CounterVec // by reason and outcome
-	health     *health.Monitor
-	certs      *certificates
-	sdk        *sdk.Local // speaks with management servers that have no web console
-	delivery   delivery
-	space      func(dir string, m folder.Medium) (folder.Space, error) // on a disk
-	stopping   atomic.Bool
-	// dialMember is opts.Dial for the cluster port, where an election has no time to wait for a name server.
-	dialMember func(ctx context.Context, network, addr string) (net.Conn, error)
-	// leaderChanges counts beginnings of terms seen since the start.
-	leaderChanges atomic.Uint64
-
-	up       chan struct{} // closed once the node is assembled; what follows is set before
-	coord    cluster.Coordinator
-	peers    cluster.Peers
-	roster   cluster.Members
-	live     *state.State // what the cluster has agreed on, as far as this node knows
-	settings *settings.Current
-	logons   *logonBook
-	secrets  *secretCheck
-	failover *failover.Controller
-	lookout  *lookout
-	errands  *operator.Errands
-	seen     *record.Memory // what record and history have once
-	record   *record.Record // what became of alerts; nil: none is kept
-	searches chan struct{}  // a slot for each search that may run
-	shown    shown
-	copies   copies
-	posts    posts
-	renames  renames
-	past     *history.Book // how each minute went
-	pastShown
-
-	stopAlarms *stopAlarms
-
-	mu         sync.Mutex // guards what follows
-	feed       *feed      // of the last term here, or the present one; nil before
-	file       localFile
-	fileAdvice fileAdvice
-}
-
-func newNode(opts Options) *node {
-	if opts.Supervisor == nil {
-		opts.Supervisor = unsupervised{}
-	}
-	dialMember := opts.Dial
-	if opts.Dial == nil {
-		names := resolve.New()
-		opts.Dial, dialMember = names.Dial, names.DialAtOnce
-	}
-	n := &node{
-		opts: opts, log: opts.Log, reg: prometheus.NewRegistry(), health: health.New(time.Now()), certs: &certificates{node: opts.Node}, space: folder.SpaceOf,
-		up: make(chan struct{}), sdk: sdk.NewLocal(opts.Node.SDK("", opts.Log.Named("sdk"))), dialMember: dialMember,
-	}
-	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	n.polling = poller.NewMetrics(n.reg)
-	n.publishing = publisher.NewMetrics(n.reg, destinationsIn(opts)...)
-	n.writing = writeback.NewMetrics(n.reg)
-	n.handovers = newHandovers(n.reg)
-	n.searches = make(chan struct{}, maxSearches)
-	return n
-}
-
-// assemble makes the parts that need the cluster.
-func (n *node) assemble(c coordination) {
-	node := n.opts.Node
-	n.coord, n.peers, n.roster, n.live = c, c, c, c.View().State
-	n.seen = record.NewMemory()
-	n.record, n.past = openRecord(n.opts, n.seen, n.diskIsFull), openHistory(n.opts)
-	n.settings = settings.NewCurrent(n.live, node.Dir, func(cfg *settings.Cluster) {
-		publisher.NewMetrics(n.reg, destinationNames(cfg)...) // their series exist from now on
-	})
-	n.logons = &logonBook{cluster: c, state: n.live, node: node.NodeID, log: n.log, prints: map[scom.Secret]uint16{}}
-	n.secrets = newSecretCheck(n)
-	n.failover = failover.New(failover.Config{
-		Node: node, Cluster: c, Settings: n.settings.Of, Delivery: n.delivery.statuses, Dial: n.opts.Dial, SDK: n.sdk.Dial, Started: time.Now(), Log: n.log, Changes: n.changes(),
-		Ask: func(ctx context.Context, id string) (failover.Ability, error) {
-			return ask[failover.Ability](ctx, n, id, question{Ask: askWork})
-		},
-		Mismatch: n.secrets.mismatch,
-	})
-	n.errands = &operator.Errands{
-		Cluster: n.cluster(), Running: n.delivery.hold, TrySCOM: n.trySCOM, Trial: n.trial, NextTries: func() []v1.NextTry { return n.status().NextTries },
-	}
-	n.stopAlarms, n.lookout = newStopAlarms(n), newLookout(n)
-	close(n.up)
-}
-
 // Run is a node's whole life: it returns nil after ctx has ended and the node has stopped in good
 // order, and an error, at once, when the node cannot start or cannot go on.
 func Run(ctx context.Context, opts Options) (err error) {
@@ -176,9 +65,9 @@ func Run(ctx context.Context, opts Options) (err error) {
 	if err != nil {
 		return err
 	}
-	defer n.closeFeed() // once the last term has ended, which Close waits for
-	defer func() { err = errors.Join(err, b.Close()) }()
 	n.assemble(b)
+	defer n.signOut() // once the last term has ended, which Close waits for
+	defer func() { err = errors.Join(err, b.Close()) }()
 	n.reg.MustRegister(gauges{n})
 
 	server, err := n.server()
@@ -188,23 +77,6 @@ func Run(ctx context.Context, opts Options) (err error) {
 	n.changes().Info("node started", "node", opts.Node.NodeID, "role", opts.Node.Role, "version", opts.Version, "page", opts.Node.AdvertiseUrl)
 	n.warnOf(opts.Node.Warnings)
 	return n.serve(ctx, server, ln)
-}
-
-// destinationsIn names the destinations of this node's own file, so that their series exist from the start.
-func destinationsIn(opts Options) []string {
-	if len(opts.ClusterText) == 0 {
-		return nil
-	}
-	cfg, _ := settings.ParseCluster(opts.ClusterFile, opts.ClusterText, settings.Options{Dir: opts.Node.Dir})
-	return destinationNames(cfg)
-}
-
-func destinationNames(cfg *settings.Cluster) []string {
-	var names []string
-	for _, d := range cfg.AllDestinations() {
-		names = append(names, d.Name)
-	}
-	return names
 }
 
 // serve runs all goroutines of the node until ctx ends or one of them cannot go on.
@@ -223,16 +95,16 @@ func (n *node) serve(ctx context.Context, server *http.Server, ln net.Listener) 
 	left := make(chan struct{})
 	go func() { // ends with the coordinator at the latest
 		defer close(left)
-		if err := n.coord.Run(term, n.lead); err != nil && term.Err() == nil {
+		if err := n.coord.Run(term, n.delivery.Lead); err != nil && term.Err() == nil {
 			faults <- err
 		}
 	}()
-	for _, chore := range []func(context.Context){n.seed, n.watch, n.failover.Run, newNoLeader(n).run, n.record.Run, n.copyRecords, n.past.Run, n.copyPast, n.hearLeader, n.watchCertificates} {
+	for _, chore := range []func(context.Context){
+		n.seed, n.watch, n.hearLeader, n.failover.Run, n.failover.CompareSecrets, n.recorder.Run,
+		n.watchCertificates, newNoLeader(n).run, n.stopAlarms.run, n.lookout.run,
+	} {
 		wg.Go(func() { chore(life) })
 	}
-	wg.Go(func() { n.stopAlarms.run(life) })
-	wg.Go(func() { n.lookout.run(life) })
-	wg.Go(func() { n.secrets.run(life) })
 
 	n.opts.Supervisor.Ready()
 	var fault error
@@ -260,6 +132,7 @@ func (n *node) serve(ctx context.Context, server *http.Server, ln net.Listener) 
 // given to a node that can take it. What hangs is left to be cut off by the coordinator's own end.
 func (n *node) stop(leave context.CancelFunc, left <-chan struct{}) {
 	n.stopping.Store(true)
+	n.delivery.Stop()
 	n.opts.Supervisor.Stopping()
 	if n.coord.View().Leading {
 		n.log.Info("stopping: finishing the batch in flight, then handing over")
@@ -274,90 +147,17 @@ func (n *node) stop(leave context.CancelFunc, left <-chan struct{}) {
 	}
 }
 
-// closeFeed signs out of SCOM. No pipeline runs any more.
-func (n *node) closeFeed() {
-	if f := n.currentFeed(); f != nil {
-		f.Close()
-	}
+// signOut ends the sessions with SCOM. No pipeline runs any more.
+func (n *node) signOut() {
+	n.delivery.Close()
 	if err := n.sdk.Close(); err != nil {
 		n.log.Debug("end what speaks with SCOM's SDK", "error", err)
 	}
 }
 
-func (n *node) currentFeed() *feed {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.feed
-}
-
 // watchCertificates has the leader ask all members until when their certificates are valid.
 func (n *node) watchCertificates(ctx context.Context) {
 	n.certs.watch(ctx, n.coord.View, func(ctx context.Context, id string) (health.Certificate, error) {
-		return ask[health.Certificate](ctx, n, id, question{Ask: askCertificates})
+		return certificatesCall.Ask(ctx, n.peers, id, rpc.None{})
 	})
-}
-
-func listen(ctx context.Context, given net.Listener, address, key string) (net.Listener, error) {
-	if given != nil {
-		return given, nil
-	}
-	var lc net.ListenConfig
-	ln, err := lc.Listen(ctx, "tcp", address)
-	if err != nil {
-		return nil, fmt.Errorf("%s %s cannot be used: %w", key, address, err)
-	}
-	return ln, nil
-}
-
-func (n *node) listenAndServe(server *http.Server, ln net.Listener) error {
-	ln = api.Bounded(ln, n.log.Named("api"))
-	if t := n.opts.Node.Tls; t.CertFile != "" {
-		return server.ServeTLS(ln, "", "") // the certificate is the TLSConfig's business
-	}
-	return server.Serve(ln)
-}
-
-// server is the API's. Its certificate and its tokens are read again whenever their files change.
-func (n *node) server() (*http.Server, error) {
-	var cfg api.Config
-	auth, log := n.opts.Node.Auth, n.log.Named("api")
-	for _, t := range []struct {
-		key, path string
-		to        *api.Secret
-	}{
-		{"Auth.ReadTokenFile", auth.ReadTokenFile, &cfg.ReadToken},
-		{"Auth.OperatorTokenFile", auth.OperatorTokenFile, &cfg.OperatorToken},
-		{"Auth.CallbackTokenFile", auth.CallbackTokenFile, &cfg.CallbackToken},
-	} {
-		var err error
-		if *t.to, err = openToken(t.key, t.path, log); err != nil {
-			return nil, err
-		}
-	}
-	handler := api.New(cfg, api.Deps{
-		Status: n.status, Alive: n.failing, Ready: n.unready, Leader: n.isLeader, Gatherer: n.reg, Closes: n.closes(), Stores: n.stores(),
-		Settings: n.settingsAPI(), Parked: n.parked(), Cursors: n.cursors(), Office: n.leadership(), Vanished: n.errands.ConfirmVanished, Try: n.try, Trace: n.trace, Simulate: n.simulate, Send: n.sending().Send, History: n.history, Minutes: n.minutes, Names: n.names, Log: n.opts.Audit, Levels: n.opts.Levels,
-	})
-	server := api.Server(handler)
-	server.ErrorLog = log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug})
-	if t := n.opts.Node.Tls; t.CertFile != "" {
-		var err error
-		if server.TLSConfig, err = serverTLS(t, log); err != nil {
-			return nil, err
-		}
-	}
-	return server, nil
-}
-
-// isLeader is /leader: true from the committed TermStart until the term's context ends.
-func (n *node) isLeader() bool {
-	return n.opts.Node.Role != cluster.Witness && !n.stopping.Load() && n.coord.View().Leading
-}
-
-// changes is the log for what changes a state. A log that leaves out repeated lines leaves out none of these.
-func (n *node) changes() hclog.Logger {
-	if l, ok := n.log.(interface{ Milestones() hclog.Logger }); ok {
-		return l.Milestones()
-	}
-	return n.log
 }

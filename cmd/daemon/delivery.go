@@ -1,102 +1,191 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"net"
+	"slices"
 	"sync"
-	"time"
+	"sync/atomic"
 
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/scom"
 	"scomconnector/poller/writeback"
+	"scomconnector/publisher"
 )
 
-// delivery is what runs here while this node leads: the pipelines, what they work between, and the writeback.
-type delivery struct {
-	jobs sync.WaitGroup // that use the running pipelines, for a person
+// RunnerConfig is what a Runner needs.
+type RunnerConfig struct {
+	Node     *settings.Node
+	Cluster  cluster.Coordinator
+	Settings *settings.Current
+	Recorder *Recorder
+	Health   *health.Monitor // is told when other pipelines begin
+	// Alarms returns the node's own alarms, for each destination. open are the kinds of alarm that the destination has.
+	Alarms func(open []string) []poller.Alarm
+	// Dial connects to SCOM and the destinations, SDK to a management server as in scom.Config.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	SDK  func(ctx context.Context, server string) (net.Conn, error)
 
-	mu      sync.Mutex         // guards what follows
-	running []*poller.Pipeline // nil while none runs
-	ends    []ends             // of running
-	closing *writeback.Writer  // nil while none runs
-	drained chan struct{}      // closed when these have ended; nil while none runs
-	trouble health.Trouble     // why none runs
+	Log        hclog.Logger
+	Changes    hclog.Logger // for what each operator must see: it leaves out no repeated lines
+	Registry   prometheus.Registerer
+	Publishing *publisher.Metrics
 }
 
-// ends are what a pipeline works between: what it reads and makes events of, and where it sends them.
-type ends struct {
-	source *grouped
-	sink   *sink
+// Runner runs the pipelines and the writeback while this node leads. Lead runs one term at a time; all other methods may be called
+// at any time, concurrently.
+type Runner struct {
+	RunnerConfig
+	state    *state.State
+	polling  *poller.Metrics
+	writing  *writeback.Metrics
+	logons   *logonBook
+	stopping atomic.Bool
+	holders  sync.WaitGroup // see Hold
+
+	mu      sync.Mutex     // guards what follows
+	feed    *feed          // of the last term here, or the present one; nil before
+	workers workers        // the zero value while nothing runs
+	trouble health.Trouble // why nothing runs, or not all
 }
 
-// begin shows what runs from now on.
-func (d *delivery) begin(p []*poller.Pipeline, e []ends, w *writeback.Writer) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.running, d.ends, d.closing, d.drained = p, e, w, make(chan struct{})
+// NewRunner returns a Runner that connects to nothing until Lead.
+func NewRunner(cfg RunnerConfig) *Runner {
+	st := cfg.Cluster.View().State
+	return &Runner{
+		RunnerConfig: cfg, state: st, polling: poller.NewMetrics(cfg.Registry), writing: writeback.NewMetrics(cfg.Registry),
+		logons: &logonBook{cluster: cfg.Cluster, state: st, node: cfg.Node.NodeID, log: cfg.Log, prints: map[scom.Secret]uint16{}},
+	}
 }
 
-// end says that nothing runs any more.
-func (d *delivery) end() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	close(d.drained)
-	d.running, d.ends, d.closing, d.drained = nil, nil, nil, nil
+// Stop says that the node is stopping: pipelines that end are not started again.
+func (r *Runner) Stop() { r.stopping.Store(true) }
+
+// Close signs out of SCOM and closes all connections, after the last Lead has returned.
+func (r *Runner) Close() {
+	if f := r.currentFeed(); f != nil {
+		f.close(nil)
+	}
+}
+
+func (r *Runner) currentFeed() *feed {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.feed
+}
+
+func (r *Runner) running() workers {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.workers
+}
+
+func (r *Runner) setRunning(w workers) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.workers = w
 }
 
 // setTrouble says why nothing runs; the zero value: something does, or is about to.
-func (d *delivery) setTrouble(t health.Trouble) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.trouble = t
+func (r *Runner) setTrouble(t health.Trouble) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.trouble = t
 }
 
-// hold returns the running pipelines. The term does not end before done is called.
-func (d *delivery) hold() (all []*poller.Pipeline, done func()) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(d.running) == 0 {
+// Hold returns the running pipelines. The term does not end before done is called.
+func (r *Runner) Hold() (all []*poller.Pipeline, done func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.workers.pipelines) == 0 {
 		return nil, func() {}
 	}
-	d.jobs.Add(1)
-	return d.running, d.jobs.Done
+	r.holders.Add(1)
+	return r.workers.pipelines, r.holders.Done
 }
 
-// writeback carries out close requests; nil while none runs.
-func (d *delivery) writeback() *writeback.Writer {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.closing
-}
-
-// statuses are those of the running pipelines. stopped reports whether something keeps pipelines from running that should.
-func (d *delivery) statuses() (all []poller.Status, stopped bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, p := range d.running {
+// Statuses are those of the running pipelines. stopped reports whether something keeps pipelines from running that should.
+func (r *Runner) Statuses() (all []poller.Status, stopped bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.workers.pipelines {
 		all = append(all, p.Status())
 	}
-	return all, d.trouble.Text != "" && !d.trouble.Mild
+	return all, r.trouble.Text != "" && !r.trouble.Mild
 }
 
-// drain lets all that runs finish what is in flight, for at most limit. It reports whether they did.
-func (d *delivery) drain(ctx context.Context, limit time.Duration) bool {
-	d.mu.Lock()
-	running, closing, done := d.running, d.closing, d.drained
-	d.mu.Unlock()
-	if done == nil {
-		return true
+// Describe adds to the snapshot what only delivery knows. Its View and Settings must be set.
+func (r *Runner) Describe(in *health.Snapshot) {
+	r.mu.Lock()
+	w, f := r.workers, r.feed
+	in.Trouble = r.trouble
+	r.mu.Unlock()
+	in.Accounts = r.refusedAccounts()
+	if w.writeback != nil {
+		in.Closes = w.writeback.Status()
 	}
-	closing.Drain()
-	for _, p := range running {
-		p.Drain()
+	for i, p := range w.pipelines {
+		source, sink := w.endpoints[i].source, w.endpoints[i].sink
+		in.Pipelines = append(in.Pipelines, health.Pipeline{
+			Status: p.Status(), Watched: sink.isWatched(), Title: sink.titleOf, Held: source.held.shown(), Failures: source.Errors(), Failure: source.LastError(),
+		})
 	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
-	select {
-	case <-done:
-		return true
-	case <-ctx.Done():
-	case <-timer.C:
+	if !in.View.Leading || f == nil || in.Settings == nil || f.cfg != in.Settings {
+		return
 	}
-	return false
+	in.Consoles = f.scom.Status()
+	for _, l := range f.lines {
+		if l.events() && slices.ContainsFunc(f.lines, func(o *line) bool { return !o.events() && o.destination.Name == l.destination.Name }) {
+			continue // the same servers
+		}
+		for _, lam := range l.dest.Status() {
+			in.LAMs = append(in.LAMs, health.LAM{LAMStatus: lam, Destination: l.destination.Name, Type: l.destination.Type})
+		}
+	}
+}
+
+// CloseProgress says how far each of the waiting close requests is, and what holds them up. Only the leader knows.
+func (r *Runner) CloseProgress(waiting []state.Request) (each []string, fault string, known bool) {
+	w := r.running().writeback
+	if w == nil {
+		return nil, "", false
+	}
+	each, s := w.Explain(closesOf(waiting)), w.Status()
+	return each, cmp.Or(s.Blocked, s.Error), true
+}
+
+// SCOM returns the connection to SCOM for a person's question, or why it must not be used now.
+func (r *Runner) SCOM() (poller.Source, error) {
+	f, err := r.readableFeed()
+	if err != nil {
+		return nil, err
+	}
+	return f.scom, nil
+}
+
+func (r *Runner) readableFeed() (*feed, error) {
+	f := r.currentFeed()
+	if f == nil || !r.Cluster.View().Leading {
+		return nil, errors.New("nobody reads SCOM at present")
+	}
+	if len(f.scom.RefusedAccounts()) > 0 {
+		return nil, errors.New("SCOM refuses the log-on, and another one could lock the account")
+	}
+	return f, nil
+}
+
+// TrySCOM ends the pauses of the consoles' client; unlocked: also those after a refused log-on.
+func (r *Runner) TrySCOM(unlocked bool) {
+	if f := r.currentFeed(); f != nil {
+		f.scom.Try(unlocked)
+	}
 }

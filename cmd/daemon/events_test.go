@@ -12,8 +12,8 @@ import (
 // EventStart is a time, and stays one until SCOM's first answer.
 func TestEventsBeginAtEventStart(t *testing.T) {
 	start := time.Now().Add(-3 * time.Hour).Truncate(time.Second).UTC()
-	text := settingsText(`"IsActiveEventPolling": true, "EventStart": "` + start.Format(time.RFC3339) + `",`)
-	cfg, faults := settings.ParseCluster("f", []byte(text), settings.Options{})
+	text := siteSettings(`"IsActiveEventPolling": true, "EventStart": "` + start.Format(time.RFC3339) + `",`)
+	cfg, faults := settings.ParseCluster("f", text, settings.Options{})
 	if err := faults.Err(); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -145,10 +146,7 @@ func (c *fakeCluster) handedOver() []string {
 func (c *fakeCluster) Ask(_ context.Context, id string, request []byte) ([]byte, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var q question
-	if err := json.Unmarshal(request, &q); err != nil {
-		c.t.Error(err)
-	}
+	q := releasedForm(c.t, request)
 	c.asked = append(c.asked, id+" "+q.Ask)
 	switch a := c.answers[id].(type) {
 	case nil:
@@ -199,14 +197,29 @@ func nodeIn(c coordination, v cluster.View, dial func(ctx context.Context, netwo
 	if dial == nil {
 		dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("connection refused") }
 	}
+	n := newNode(Options{Node: localOf(v), Version: "test", Dial: dial, Log: hclog.NewNullLogger()})
+	n.assemble(c)
+	return n
+}
+
+// localOf is the node.json of the node that has this view.
+func localOf(v cluster.View) *settings.Node {
 	self, _ := v.Member(v.NodeID)
 	local := &settings.Node{NodeID: v.NodeID, Role: self.Role, AdvertiseUrl: self.Url, PairTakeover: "availability", TakeoverAfter: 15 * time.Second}
 	for _, m := range v.Members {
 		local.Members = append(local.Members, m.Member)
 	}
-	n := newNode(Options{Node: local, Version: "test", Dial: dial, Log: hclog.NewNullLogger()})
-	n.assemble(c)
-	return n
+	return local
+}
+
+// troubled has the node lead a term in which no pipeline can start, for this reason, until end is called. It needs a bubble.
+func troubled(t *testing.T, n *node, why string) (end func()) {
+	refuse := func(context.Context, state.Op) (state.Result, error) { return state.Result{}, errors.New(why) }
+	ctx, cancel := context.WithCancel(t.Context())
+	var leading sync.WaitGroup
+	leading.Go(func() { n.delivery.Lead(ctx, cluster.Term{Propose: refuse}) })
+	synctest.Wait()
+	return func() { cancel(); leading.Wait(); n.delivery.Close() }
 }
 
 // fit is what a node answers that could do all the work under the settings' version.

@@ -41,7 +41,7 @@ type line struct {
 
 // newFeed reads secrets and certificates and connects to nothing. If the consoles' settings have not changed, it takes over the
 // client of the feed before: another change must not cost a log-on, nor shorten the pause after a refused one.
-func newFeed(n *node, version uint64, cfg *settings.Cluster, before *feed) (*feed, error) {
+func newFeed(r *Runner, version uint64, cfg *settings.Cluster, before *feed) (*feed, error) {
 	f := &feed{version: version, cfg: cfg}
 	var err error
 	if f.asked, f.fault = cfg.ReadableScom(); f.fault != nil && len(f.asked.Consoles) == 0 {
@@ -51,13 +51,13 @@ func newFeed(n *node, version uint64, cfg *settings.Cluster, before *feed) (*fee
 		f.scom = before.scom
 	} else {
 		consoles := f.asked
-		consoles.Dial, consoles.SDK, consoles.Logons = n.opts.Dial, n.sdk.Dial, n.logons
-		if f.scom, err = scom.New(consoles, n.log.Named("scom")); err != nil {
+		consoles.Dial, consoles.SDK, consoles.Logons = r.Dial, r.SDK, r.logons
+		if f.scom, err = scom.New(consoles, r.Log.Named("scom")); err != nil {
 			return nil, err
 		}
 	}
 	for _, d := range cfg.Pipelines() {
-		l, err := newLine(n, cfg, d)
+		l, err := newLine(r, cfg, d)
 		if err != nil {
 			f.close(before)
 			return nil, err
@@ -70,9 +70,6 @@ func newFeed(n *node, version uint64, cfg *settings.Cluster, before *feed) (*fee
 	}
 	return f, nil
 }
-
-// Close signs out of SCOM and closes all connections. No pipeline may run any more.
-func (f *feed) Close() { f.close(nil) }
 
 // close leaves alone what the other feed uses; nil uses nothing.
 func (f *feed) close(other *feed) {
@@ -102,10 +99,10 @@ func (f *feed) stale() bool {
 const eachAlone = 10
 
 // newLine makes the line of a destination. One that this node cannot use has a fault, and must not stop the others.
-func newLine(n *node, cfg *settings.Cluster, d settings.Destination) (*line, error) {
+func newLine(r *Runner, cfg *settings.Cluster, d settings.Destination) (*line, error) {
 	open := func(p publisher.Config) (*publisher.Destination, error) {
-		p.Dial = n.opts.Dial
-		return publisher.New(p, n.log, n.publishing)
+		p.Dial = r.Dial
+		return publisher.New(p, r.Log, r.Publishing)
 	}
 	l := &line{name: d.Pipeline(), destination: d}
 	l.asked, l.fault = cfg.ReadablePublisher(d)
@@ -154,14 +151,14 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 }
 
 // encoder compiles what makes events of alerts; the management group must be known.
-func (f *feed) encoder(n *node, group string, l *line) (*normalise.Normaliser, error) {
+func (f *feed) encoder(r *Runner, group string, l *line) (*normalise.Normaliser, error) {
 	connector := f.cfg.ConnectorUrl
 	if connector == "" {
-		connector = n.opts.Node.AdvertiseUrl
+		connector = r.Node.AdvertiseUrl
 	}
 	return normalise.Compile(normalise.Config{
-		ManagementGroup: group, Cluster: f.cfg.ClusterName(group, n.opts.Node.Primary()), ConnectorAddress: connector,
-		Node: n.opts.Node.NodeID, SeverityMap: f.cfg.SeverityMap,
+		ManagementGroup: group, Cluster: f.cfg.ClusterName(group, r.Node.Primary()), ConnectorAddress: connector,
+		Node: r.Node.NodeID, SeverityMap: f.cfg.SeverityMap,
 		Events: l.destination.Stream == settings.StreamEvents, Filter: l.destination.Filter, Mapping: l.destination.Mapping, Computers: l.destination.Computers, Shape: l.destination.Shape(),
 		MaxEventBytes: l.cfg.MaxBatchBytes - 1, // and the comma behind it
 	})

@@ -13,22 +13,22 @@ import (
 
 // wanted names the pipelines of the feed, and those that they continue after a rename or its rollback.
 // What else the state has is forgotten some time after it was last named.
-func (n *node) wanted(f *feed) state.SetPipelines {
+func (r *Runner) wanted(f *feed) state.SetPipelines {
 	op := state.SetPipelines{At: time.Now().UTC(), Carry: map[string]string{}}
 	for _, l := range f.lines {
 		op.Names = append(op.Names, l.name)
 	}
-	earlier := sync.OnceValue(n.settings.Earlier) // most terms need none
+	earlier := sync.OnceValue(r.Settings.Earlier) // most terms need none
 	for _, l := range f.lines {
-		if hasPosition(n.live, l.name) {
+		if hasPosition(r.state, l.name) {
 			continue
 		}
 		for _, name := range settings.OtherNames(l.destination, earlier()) {
 			previous := settings.Destination{Name: name, Stream: l.destination.Stream}.Pipeline()
-			if _, known := n.live.Pipeline(previous); !known || slices.Contains(op.Names, previous) {
+			if _, known := r.state.Pipeline(previous); !known || slices.Contains(op.Names, previous) {
 				continue
 			}
-			if op.Carry[l.name] = previous; hasPosition(n.live, previous) {
+			if op.Carry[l.name] = previous; hasPosition(r.state, previous) {
 				break
 			}
 		}
@@ -36,8 +36,8 @@ func (n *node) wanted(f *feed) state.SetPipelines {
 	return op
 }
 
-// otherNames are the names that a pipeline has in other versions of the settings; see raftnode.Config.
-func otherNames(history []state.ConfigVersion, pipeline string) (names []string) {
+// OtherNames are the names that a pipeline has in other versions of the settings; see raftnode.Config.
+func OtherNames(history []state.ConfigVersion, pipeline string) (names []string) {
 	var versions []*settings.Cluster
 	for _, c := range history {
 		cfg, _ := settings.ParseCluster(settings.InUse, c.Text, settings.Options{}) // faults do not hide the names
@@ -67,7 +67,7 @@ func hasPosition(st *state.State, pipeline string) bool {
 const forgetEvery = 10 * time.Minute
 
 // forget has the cluster forget removed pipelines in time, also if no term begins and no settings change for weeks.
-func (n *node) forget(ctx context.Context, term cluster.Term, f *feed) {
+func (r *Runner) forget(ctx context.Context, term cluster.Term, f *feed) {
 	tick := time.NewTicker(forgetEvery)
 	defer tick.Stop()
 	for {
@@ -76,12 +76,12 @@ func (n *node) forget(ctx context.Context, term cluster.Term, f *feed) {
 			return
 		case <-tick.C:
 		}
-		for _, p := range n.live.Pipelines() {
+		for _, p := range r.state.Pipelines() {
 			if p.RemovedAt.IsZero() || time.Since(p.RemovedAt) < state.KeepRemoved {
 				continue
 			}
-			if _, err := term.Propose(ctx, n.wanted(f)); err != nil {
-				n.log.Debug("a removed pipeline is not forgotten yet", "pipeline", p.Name, "error", err)
+			if _, err := term.Propose(ctx, r.wanted(f)); err != nil {
+				r.Log.Debug("a removed pipeline is not forgotten yet", "pipeline", p.Name, "error", err)
 			}
 			break
 		}

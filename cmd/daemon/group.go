@@ -30,7 +30,7 @@ type grouped struct {
 
 	log   hclog.Logger
 	held  heldBack
-	notes notes
+	notes *Notes
 
 	mu   sync.Mutex            // guards what follows
 	full *normalise.Normaliser // nil until the group is known
@@ -39,22 +39,17 @@ type grouped struct {
 }
 
 // group puts a grouped before the feed's consoles for one line.
-func (f *feed) group(n *node, term cluster.Term, l *line) (*grouped, error) {
-	early, err := f.encoder(n, n.live.ManagementGroup(), l)
+func (f *feed) group(r *Runner, term cluster.Term, l *line, notes *Notes) (*grouped, error) {
+	early, err := f.encoder(r, r.state.ManagementGroup(), l)
 	if err != nil {
 		return nil, err
 	}
-	first := &firstRead{began: alert.MillisOf(time.Now()), started: func() bool {
-		p, _ := n.live.Pipeline(l.name)
-		return p.Started
-	}}
 	return &grouped{
-		Source: l.source(f.scom), early: early, told: map[string]bool{}, log: n.log.Named("read").With("pipeline", l.name),
+		Source: l.source(f.scom), early: early, notes: notes, told: map[string]bool{}, log: r.Log.Named("read").With("pipeline", l.name),
 		agree: func(ctx context.Context) (string, error) {
-			return f.managementGroup(ctx, term.Propose, n.live)
+			return f.managementGroup(ctx, term.Propose, r.state)
 		},
-		notes:   notes{seen: n.seen, record: n.record, past: n.past, first: first, began: time.Now(), pipeline: l.name, settings: f.version, events: l.events()},
-		compile: func(group string) (*normalise.Normaliser, error) { return f.encoder(n, group, l) },
+		compile: func(group string) (*normalise.Normaliser, error) { return f.encoder(r, group, l) },
 	}, nil
 }
 
@@ -133,7 +128,7 @@ func (g *grouped) Wants(a *alert.Alert) bool {
 		return true
 	}
 	g.held.note(a, full.Append)
-	g.notes.held(a, full.WhyHeld)
+	g.notes.Held(a, full.WhyHeld)
 	return false
 }
 

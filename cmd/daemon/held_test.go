@@ -6,9 +6,9 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/normalise"
-	"scomconnector/poller/record"
 )
 
 func TestTheNewestAlertsHeldBackAreNamed(t *testing.T) {
@@ -17,7 +17,7 @@ func TestTheNewestAlertsHeldBackAreNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		g := grouped{full: full, notes: notes{seen: record.NewMemory(), events: true}}
+		g := grouped{full: full, notes: newSite(t, "").Recorder.Pipeline(settings.Destination{Name: "default"}, 1)}
 		one := func(id byte, severity alert.Severity) bool {
 			return g.Wants(&alert.Alert{ID: alert.ID{id}, Name: "alert " + string(rune('a'+id)), PrincipalName: "sql07.contoso.com", Severity: severity})
 		}

@@ -82,7 +82,7 @@ func TestOrdersAreRefusedWithWhatToDo(t *testing.T) {
 					if c.is != nil {
 						c.is(f)
 					}
-					o := nodeOf(f, nil).leadership()
+					o := nodeOf(f, nil).leadership
 					flags := health.InMaintenance(o.State)
 					l, err := carryOut(t.Context(), o, c.order, force)
 					if force && c.forced {
@@ -124,7 +124,7 @@ func TestMaintenanceHandsOverFirst(t *testing.T) {
 	f := newFakeCluster(t, 3, "witness", "primary").seeded("")
 	f.answer("secondary", fit(1))
 	f.answer("primary", fit(1))
-	o := nodeOf(f, nil).leadership()
+	o := nodeOf(f, nil).leadership
 	l, err := o.Maintain(t.Context(), v1.MaintenanceOrder{Node: "primary", Action: "enter", Sticky: true}, "alice")
 	if err != nil || l.Leader != "secondary" || !slices.Equal(l.Maintenance, []string{"primary"}) {
 		t.Errorf("enter: got %+v, %v", l, err)
@@ -160,7 +160,7 @@ func TestTwoOrdersOfMaintenanceThatMeet(t *testing.T) {
 		defer f.mu.Unlock()
 		f.apply(state.SetMaintenance{Node: "secondary", On: true})
 	}
-	o := nodeOf(f, nil).leadership()
+	o := nodeOf(f, nil).leadership
 	_, err := o.Maintain(t.Context(), v1.MaintenanceOrder{Node: "primary", Action: "enter", Force: true}, "alice")
 	if !errors.Is(err, api.ErrUnfit) || !slices.Equal(health.InMaintenance(o.State), []string{"secondary"}) {
 		t.Errorf("got %v, maintenance %q; want it refused", err, health.InMaintenance(o.State))
@@ -170,7 +170,7 @@ func TestTwoOrdersOfMaintenanceThatMeet(t *testing.T) {
 // Who is asked for nothing in particular is meant itself.
 func TestMaintenanceOfTheNodeThatIsAsked(t *testing.T) {
 	f := newFakeCluster(t, 2, "secondary", "primary").seeded("")
-	o := nodeOf(f, nil).leadership()
+	o := nodeOf(f, nil).leadership
 	l, err := o.Maintain(t.Context(), v1.MaintenanceOrder{Action: "enter"}, "alice")
 	if err != nil || l.Leader != "primary" || !slices.Equal(l.Maintenance, []string{"secondary"}) {
 		t.Errorf("got %+v, %v", l, err)
@@ -181,7 +181,7 @@ func TestTransferNamesTheOtherNodeAndSaysWhoAsked(t *testing.T) {
 	for _, order := range []v1.TransferOrder{{}, {To: "secondary"}} {
 		f := newFakeCluster(t, 3, "primary", "primary").seeded("")
 		f.answer("secondary", fit(1))
-		o := nodeOf(f, nil).leadership()
+		o := nodeOf(f, nil).leadership
 		l, err := o.Transfer(t.Context(), order, "alice")
 		if err != nil || l.Leader != "secondary" {
 			t.Errorf("%+v: got %+v, %v", order, l, err)
@@ -191,14 +191,15 @@ func TestTransferNamesTheOtherNodeAndSaysWhoAsked(t *testing.T) {
 		}
 	}
 	f := newFakeCluster(t, 3, "primary", "primary").seeded("")
-	if l, err := nodeOf(f, nil).leadership().Transfer(t.Context(), v1.TransferOrder{To: "primary"}, "alice"); err != nil || l.Leader != "primary" || len(f.handedOver()) > 0 {
+	l, err := nodeOf(f, nil).leadership.Transfer(t.Context(), v1.TransferOrder{To: "primary"}, "alice")
+	if err != nil || l.Leader != "primary" || len(f.handedOver()) > 0 {
 		t.Errorf("to who leads already: got %+v, %v", l, err)
 	}
 }
 
 func TestRemovingAMember(t *testing.T) {
 	f := newFakeCluster(t, 3, "primary", "primary")
-	o := nodeOf(f, nil).leadership()
+	o := nodeOf(f, nil).leadership
 	if err := o.RemoveMember(t.Context(), "other", "alice"); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("who is no member: got %v", err)
 	}

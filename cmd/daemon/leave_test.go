@@ -15,7 +15,7 @@ func TestLeavingMaintenanceWithoutALeaderSaysWhatWorks(t *testing.T) {
 	f.change("secondary", func(m *cluster.MemberView) { m.Fault = "timeout" })
 	f.lead("", "")
 	f.view.Outlook.Possible = true
-	_, err := nodeOf(f, nil).leadership().Maintain(t.Context(), v1.MaintenanceOrder{Action: "leave"}, "alice")
+	_, err := nodeOf(f, nil).leadership.Maintain(t.Context(), v1.MaintenanceOrder{Action: "leave"}, "alice")
 	u, ok := errors.AsType[*api.Unfit](err)
 	if !ok || !errors.Is(err, api.ErrNoLeader) {
 		t.Fatalf("got %v, want that there is no leader, with a hint", err)

@@ -148,3 +148,26 @@ func (l *ledger) propose(ctx context.Context, op state.Op) error {
 	}
 	return fmt.Errorf("commit of %s: %w", l.pipeline, err)
 }
+
+// orders are the alerts that operators want sent to one destination whatever its Filter says. It is a poller.Orders.
+type orders struct {
+	*ledger
+	notes *Notes
+}
+
+// Changed implements poller.Orders.
+func (o orders) Changed() <-chan struct{} { return o.state.OrdersChanged() }
+
+// List implements poller.Orders.
+func (o orders) List() (ids []alert.ID) {
+	for _, order := range o.state.Orders(o.pipeline) {
+		ids = append(ids, order.Alert)
+		o.notes.Ordered(order)
+	}
+	return ids
+}
+
+// Cancel implements poller.Orders.
+func (o orders) Cancel(ctx context.Context, ids []alert.ID) error {
+	return o.propose(ctx, state.CancelSend{Pipeline: o.pipeline, Alerts: ids})
+}

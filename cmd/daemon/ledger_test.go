@@ -1,11 +1,9 @@
 package daemon
 
 import (
-	"context"
 	"errors"
 	"math/rand/v2"
 	"testing"
-	"time"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
@@ -15,20 +13,8 @@ import (
 
 // testLedger is a ledger whose proposals are applied at once.
 func testLedger(t *testing.T) *ledger {
-	t.Helper()
-	s, token := state.New(), state.Token{Epoch: state.Epoch{Number: 1, Node: "primary"}, Term: 1}
-	propose := func(_ context.Context, op state.Op) (state.Result, error) {
-		b, err := state.Encode(state.Command{Token: token, Op: op})
-		if err != nil {
-			return state.Result{}, err
-		}
-		res, _, err := s.Apply(1, 0, b)
-		return res, err
-	}
-	if _, err := propose(t.Context(), state.TermStart{Node: "primary", ClusterID: "c1", At: time.Unix(0, 0)}); err != nil {
-		t.Fatal(err)
-	}
-	return &ledger{term: cluster.Term{Token: token, Propose: propose}, state: s, pipeline: "alerts/default"}
+	c := newSolo(t)
+	return newLedger(cluster.Term{Token: c.state.Token(), Propose: c.Propose}, c.state, "alerts/default")
 }
 
 func TestTheLedgerRemembersWhatWasHandledAndCountsWhatWasSent(t *testing.T) {

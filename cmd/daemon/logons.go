@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -14,8 +15,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/health"
-	"scomconnector/poller"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/scom"
 )
 
@@ -123,15 +123,31 @@ func clipName(s string) string {
 	return s
 }
 
-// alarms are the alarms that are not a pipeline's own.
-func (n *node) alarms(pipeline string) []poller.Alarm {
-	info, _ := n.live.Pipeline(pipeline)
-	open := poller.OpenAlarms(info.Raised)
-	all := append(n.certs.alarms(open), health.LogonAlarm(n.refusedAccounts()))
-	if f := n.currentFeed(); f != nil {
-		running, _ := n.delivery.statuses()
-		all = append(all, health.EventsAlarm(pipeline, running, f.cfg))
-		all = append(all, health.OutageAlarms(pipeline, running, open, f.cfg.OutageAlertAfter)...)
+// Fingerprint is enough to see that two secrets differ, and too little to guess one.
+func (r *Runner) Fingerprint(s scom.Secret) uint16 { return r.logons.print(s) }
+
+// refusedAccounts are the accounts of the settings in use whose log-on SCOM refuses, as the leader knows.
+func (r *Runner) refusedAccounts() []scom.RefusedAccount {
+	if f := r.currentFeed(); f != nil {
+		return f.scom.RefusedAccounts()
 	}
-	return all
+	return nil
+}
+
+// PasswordWorks reports whether the leader's password counts as working: SCOM has accepted it and not refused it since. For the server in use
+// it also counts until the first try has failed, so that no handover slips through in the seconds after a change.
+func (r *Runner) PasswordWorks(s settings.LocalSecret) bool {
+	f := r.currentFeed()
+	if f == nil {
+		return false
+	}
+	password, _ := s.Value.Resolve() // it was read already
+	tried := slices.ContainsFunc(f.asked.Consoles, func(con scom.Console) bool { return con.Name == s.Server && con.Password == password })
+	return slices.ContainsFunc(f.scom.Status(), func(con scom.ConsoleStatus) bool {
+		if con.Name != s.Server || !tried {
+			return con.Name == s.Server && con.InUse
+		}
+		refused := con.LogOn > 1
+		return !refused && (!con.LastOK.IsZero() || con.InUse && con.State != scom.StateFailing)
+	})
 }

@@ -8,6 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/rpc"
 )
 
 const (
@@ -33,7 +34,7 @@ type lookout struct {
 
 func newLookout(n *node) *lookout {
 	return &lookout{view: n.coord.View, byAPI: n.failover.LeadingElsewhere, report: func(ctx context.Context, id string) (health.Report, error) {
-		return ask[health.Report](ctx, n, id, question{Ask: askReport})
+		return reportCall.Ask(ctx, n.peers, id, rpc.None{})
 	}}
 }
 

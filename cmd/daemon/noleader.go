@@ -21,7 +21,6 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/record"
 	"scomconnector/publisher"
 )
 
@@ -47,7 +46,7 @@ type noLeader struct {
 	publishing *publisher.Metrics
 	stopping   *atomic.Bool
 	log        hclog.Logger
-	record     *record.Record
+	recorder   *Recorder
 	lookout    *lookout
 
 	term  sighting  // the zero value: nobody leads
@@ -75,8 +74,8 @@ type told struct {
 
 func newNoLeader(n *node) *noLeader {
 	return &noLeader{
-		opts: n.opts, cluster: n.coord, settings: n.settings, publishing: n.publishing, stopping: &n.stopping, log: n.log, record: n.record, tried: map[string]time.Time{},
-		lookout: n.lookout,
+		opts: n.opts, cluster: n.coord, settings: n.settings, publishing: n.publishing, stopping: &n.stopping, log: n.log, recorder: n.recorder,
+		tried: map[string]time.Time{}, lookout: n.lookout,
 	}
 }
 
@@ -111,7 +110,7 @@ func (a *noLeader) run(ctx context.Context) {
 // leader that keeps changing would hide an outage of any length.
 func (a *noLeader) led(ctx context.Context, leader string, st *state.State) {
 	if !a.gap.IsZero() {
-		a.note(a.gap, time.Now())
+		a.recorder.NoLeader(a.gap, time.Now(), a.why)
 		a.gap = time.Time{}
 	}
 	now := sighting{leader, st.Token(), time.Now(), st.Totals().Accepted}

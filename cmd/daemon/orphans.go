@@ -4,18 +4,30 @@ import (
 	"cmp"
 	"slices"
 
+	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 )
 
+// alarms are the alarms that are not a pipeline's own.
+func (r *Runner) alarms(f *feed, pipeline string) []poller.Alarm {
+	info, _ := r.state.Pipeline(pipeline)
+	open := poller.OpenAlarms(info.Raised)
+	all := append(r.Alarms(open), health.LogonAlarm(r.refusedAccounts()))
+	running, _ := r.Statuses()
+	all = append(all, health.EventsAlarm(pipeline, running, f.cfg))
+	all = append(all, health.OutageAlarms(pipeline, running, open, f.cfg.OutageAlertAfter)...)
+	return all
+}
+
 // orphans are the line's open alarms if the settings now in use leave no pipeline that can clear them: its destination gets no
 // alarms through it any more, or their signatures change.
-func (n *node) orphans(f *feed, l *line) []string {
-	next, err := n.settings.Now()
+func (r *Runner) orphans(f *feed, l *line) []string {
+	next, err := r.Settings.Now()
 	if err != nil || next == f.cfg {
 		return nil
 	}
-	group, primary := n.live.ManagementGroup(), n.opts.Node.Primary()
+	group, primary := r.state.ManagementGroup(), r.Node.Primary()
 	signature := func(c *settings.Cluster) string { return c.ClusterName(cmp.Or(c.ManagementGroup, group), primary) }
 	continues := slices.ContainsFunc(next.Pipelines(), func(d settings.Destination) bool {
 		same := d.Stream == l.destination.Stream &&
@@ -25,6 +37,6 @@ func (n *node) orphans(f *feed, l *line) []string {
 	if continues && signature(next) == signature(f.cfg) {
 		return nil
 	}
-	info, _ := n.live.Pipeline(l.name)
+	info, _ := r.state.Pipeline(l.name)
 	return poller.OpenAlarms(info.Raised)
 }

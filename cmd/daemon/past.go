@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -23,67 +20,15 @@ import (
 )
 
 const (
-	// copyPastEvery is how often the other nodes are asked how their last minutes went.
-	copyPastEvery = 30 * time.Second
 	// shownDays is how far back a page goes: 7 days, and the part of one that a midnight elsewhere needs.
 	shownDays = 8
 	slot      = 15 * time.Minute
 )
 
-// openHistory opens this node's history, which a witness has, too. It is next to the record.
-func openHistory(opts Options) *history.Book {
-	dir := opts.recordDir()
-	if dir != "" {
-		dir = filepath.Join(dir, "minutes")
-	}
-	return history.Open(dir, opts.Node.NodeID, opts.Log.Named("history"))
-}
-
-// counting is the way into the history where there is no record. It is a poller.Record.
-type counting struct {
-	past  *history.Book
-	first *firstRead
-}
-
-// Facts implements poller.Record.
-func (counting) Facts(*alert.Alert) alert.Facts { return alert.Facts{} }
-
-// Note implements poller.Record.
-func (c counting) Note(change alert.Change) { count(c.past, c.first, &change) }
-
-var _ poller.Record = counting{}
-
-// firstRead is how a pipeline begins: with all alerts that were open before. None of these is late, however old it is.
-type firstRead struct {
-	began   alert.Millis
-	started func() bool // the pipeline has finished it
-	over    atomic.Bool // started has said so: it is asked for each alert
-}
-
-// has reports whether the change is part of it.
-func (f *firstRead) has(c *alert.Change) bool {
-	if !f.over.Load() && f.started() {
-		f.over.Store(true)
-	}
-	return !f.over.Load() && c.LastModified < f.began
-}
-
-func count(past *history.Book, first *firstRead, c *alert.Change) {
-	if c.Fate != alert.FateDelivered || c.Status == http.StatusNotFound {
-		return
-	}
-	delay := c.Delay
-	c.First = first.has(c)
-	if c.Gone || c.First { // the time of one that is gone is that of its last change, and not of its close
-		delay = 0
-	}
-	past.Delivered(c.LastModified.Time(), delay)
-}
-
 const noLeaderLed = "No node led"
 
-// remember adds a second to the history. leaderless is how many seconds in a row there was no leader.
-func (n *node) remember(s *v1.Status, found health.Found, leaderless int) {
+// Observe adds a second to the history. leaderless is how many seconds in a row there was no leader.
+func (r *Recorder) Observe(s *v1.Status, found health.Found, leaderless int) {
 	if len(s.Changes) == 0 {
 		return // the cluster is not formed yet
 	}
@@ -100,56 +45,34 @@ func (n *node) remember(s *v1.Status, found health.Found, leaderless int) {
 	if second.Level != history.OK && second.Cause == "" {
 		second.Cause = trace.Past(v1.OneLine(found.Text))
 	}
-	n.past.See(time.Now(), second)
+	r.history.See(time.Now(), second)
 }
 
-// copyPast keeps copies of how each minute went on the other nodes.
-func (n *node) copyPast(ctx context.Context) {
-	tick := time.NewTicker(copyPastEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		for _, m := range n.coord.View().Members {
-			for more := m.NodeID != n.opts.Node.NodeID && m.Present(); more && ctx.Err() == nil; {
-				s, err := ask[history.Share](ctx, n, m.NodeID, question{Ask: askPast, After: uint64(n.past.Newest(m.NodeID))})
-				if err == nil {
-					err = n.past.Take(m.NodeID, s, time.Now())
-				}
-				if more = s.More; err != nil { // out of contact, or of an older version
-					n.log.Debug("no copy of a history", "member", m.NodeID, "error", err)
-					break
-				}
-			}
-		}
-	}
-}
-
-// pastShown is the last answer to history, which is made once a minute. The zero value is ready.
-type pastShown struct {
+// summary is the last answer of History, which is made once a minute. The zero value is ready.
+type summary struct {
 	mu     sync.Mutex // guards what follows, and is held while it is made
 	minute int64
 	shown  v1.History
 }
 
-// history is how the last 8 days went.
-func (n *node) history(ctx context.Context) v1.History {
-	p := &n.pastShown
+// History implements api.Records: how the last 8 days went.
+func (r *Recorder) History(ctx context.Context) v1.History {
+	p := &r.summary
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now().UTC()
 	if minute := now.Unix() / 60; p.minute != minute {
-		p.shown = n.makeHistory(context.WithoutCancel(ctx), now) // which others are shown, too
+		p.shown = r.makeHistory(context.WithoutCancel(ctx), now) // which others are shown, too
 		p.minute = minute
 	}
 	return p.shown
 }
 
-func (n *node) makeHistory(ctx context.Context, now time.Time) v1.History {
-	h := v1.History{Time: now, Since: n.past.Since(), Spans: []v1.HistorySpan{}, Slots: []v1.HistorySlot{}, Faults: []v1.HistoryFault{}, Hour: n.lastHour(ctx, now)}
+func (r *Recorder) makeHistory(ctx context.Context, now time.Time) v1.History {
+	h := v1.History{
+		Time: now, Since: r.history.Since(), Hour: r.lastHour(ctx, now),
+		Spans: []v1.HistorySpan{}, Slots: []v1.HistorySlot{}, Faults: []v1.HistoryFault{},
+	}
 	if h.Since.IsZero() {
 		return h
 	}
@@ -157,7 +80,7 @@ func (n *node) makeHistory(ctx context.Context, now time.Time) v1.History {
 	if h.Since.After(from) {
 		from = h.Since
 	}
-	minutes := n.past.Minutes(from, now.Add(time.Minute))
+	minutes := r.history.Minutes(from, now.Add(time.Minute))
 	if last := len(minutes) - 1; last >= 0 && minutes[last].Level == history.Unknown { // it has only begun
 		minutes = minutes[:last]
 	}
@@ -166,7 +89,7 @@ func (n *node) makeHistory(ctx context.Context, now time.Time) v1.History {
 	for at := day; at.Before(now); at = at.Add(slot) {
 		h.Slots = append(h.Slots, slotOf(at, minutes))
 	}
-	behind, level, end := n.behindSince(), n.past.Level(), time.Time{}
+	behind, level, end := r.behindSince(), r.history.Level(), time.Time{}
 	if len(minutes) > 0 {
 		end = minutes[len(minutes)-1].At.Add(time.Minute)
 	}
@@ -179,7 +102,7 @@ func (n *node) makeHistory(ctx context.Context, now time.Time) v1.History {
 		case f.Level == history.Unknown:
 			one.Why = "No node ran"
 		case f.Cause == noLeaderLed:
-			one.Why += n.whyLeaderless(f)
+			one.Why += r.whyLeaderless(f)
 		}
 		h.Faults = append(h.Faults, one)
 	}
@@ -187,9 +110,9 @@ func (n *node) makeHistory(ctx context.Context, now time.Time) v1.History {
 }
 
 // behindSince is up to when all pipelines have delivered.
-func (n *node) behindSince() time.Time {
+func (r *Recorder) behindSince() time.Time {
 	var oldest time.Time
-	for _, p := range n.live.Pipelines() {
+	for _, p := range r.state.Pipelines() {
 		if at := p.Cursor.Time(); p.RemovedAt.IsZero() && (oldest.IsZero() || at.Before(oldest)) {
 			oldest = at
 		}
@@ -198,8 +121,8 @@ func (n *node) behindSince() time.Time {
 }
 
 // whyLeaderless is the reason of the change of leaders that ended it.
-func (n *node) whyLeaderless(f history.Fault) string {
-	for _, c := range n.live.Changes() {
+func (r *Recorder) whyLeaderless(f history.Fault) string {
+	for _, c := range r.state.Changes() {
 		if !c.At.Before(f.From) && c.At.Before(f.To.Add(time.Minute)) && c.Reason != "" {
 			return ": " + v1.OneLine(c.Reason)
 		}
@@ -243,9 +166,9 @@ func slotOf(at time.Time, minutes []history.Minute) v1.HistorySlot {
 	return s
 }
 
-// minutes calls each for all 32 days, oldest first.
-func (n *node) minutes(each func(v1.HistoryMinute) error) error {
-	now, since := time.Now().UTC(), n.past.Since()
+// Minutes implements api.Records, for all 32 days.
+func (r *Recorder) Minutes(each func(v1.HistoryMinute) error) error {
+	now, since := time.Now().UTC(), r.history.Since()
 	if since.IsZero() {
 		return nil
 	}
@@ -254,7 +177,7 @@ func (n *node) minutes(each func(v1.HistoryMinute) error) error {
 		if end.After(now) {
 			end = now
 		}
-		for _, m := range n.past.Minutes(at, end) {
+		for _, m := range r.history.Minutes(at, end) {
 			err := each(v1.HistoryMinute{
 				HistorySlot: v1.HistorySlot{
 					From: m.At, Level: levelOf(m.Level), Delivered: m.Delivered, HeldBack: m.Held, Late: m.Late, DelaySeconds: m.Delay.Seconds(), Settings: int(m.Settings),
@@ -270,11 +193,11 @@ func (n *node) minutes(each func(v1.HistoryMinute) error) error {
 }
 
 // lastHour counts what became of the last hour's changes.
-func (n *node) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
-	h := v1.HistoryHour{Known: n.record != nil}
-	began := alert.MillisOf(n.past.Since()) // what changed before was not late by this connector
+func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
+	h := v1.HistoryHour{Known: r.record != nil}
+	began := alert.MillisOf(r.history.Since()) // what changed before was not late by this connector
 	to, by, quiet := map[string]int{}, map[string]int{}, map[string]int{}
-	h.More = h.Known && !n.record.Latest(ctx, alert.MillisOf(now.Add(-time.Hour)), func(e *record.Entry) {
+	h.More = h.Known && !r.record.Latest(ctx, alert.MillisOf(now.Add(-time.Hour)), func(e *record.Entry) {
 		stream, destination, _ := strings.Cut(e.Pipeline, "/")
 		if stream == poller.StreamEvents {
 			return

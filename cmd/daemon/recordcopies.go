@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/history"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/poller/record"
 )
 
@@ -16,7 +18,18 @@ const (
 	copyMore  = 250 * time.Millisecond
 	// copyLate is after how long without an answer a search says that something may be missing.
 	copyLate = 5 * copyEvery
+	// copyHistoryEvery is how often the other nodes are asked how their last minutes went.
+	copyHistoryEvery = 30 * time.Second
 )
+
+const (
+	recordCall  rpc.Call[copyQuestion, shared]        = "record"
+	historyCall rpc.Call[copyQuestion, history.Share] = "history"
+)
+
+type copyQuestion struct {
+	After uint64 `json:"after,omitempty"` // number of an entry of the record, or a minute since 1970
+}
 
 // shared is what a node gives of its record.
 type shared struct {
@@ -25,9 +38,9 @@ type shared struct {
 	Kept   bool   `json:"kept"` // it keeps a record
 }
 
-func (n *node) shareRecord(after uint64) shared {
-	blocks, more := n.record.After(after)
-	return shared{blocks, more, n.record != nil}
+func (r *Recorder) serveRecord(_ context.Context, q copyQuestion) (shared, error) {
+	blocks, more := r.record.After(q.After)
+	return shared{blocks, more, r.record != nil}, nil
 }
 
 // copies says when each other node last gave all that it had. The zero value is ready.
@@ -37,8 +50,8 @@ type copies struct {
 }
 
 // copyRecords keeps copies of what the other nodes have noted, so that it can be looked up when one of them is lost.
-func (n *node) copyRecords(ctx context.Context) {
-	if n.record == nil {
+func (r *Recorder) copyRecords(ctx context.Context) {
+	if r.record == nil {
 		return
 	}
 	pause := copyEvery
@@ -49,13 +62,13 @@ func (n *node) copyRecords(ctx context.Context) {
 		case <-time.After(pause):
 		}
 		pause = copyEvery
-		for _, m := range n.otherKeepers() {
+		for _, m := range r.otherKeepers() {
 			if !m.Present() {
 				continue
 			}
-			more, err := n.copyRecord(ctx, m.NodeID)
+			more, err := r.copyRecord(ctx, m.NodeID)
 			if err != nil { // out of contact, or of an older version: a search says what is missing
-				n.log.Debug("no copy of a record", "member", m.NodeID, "error", err)
+				r.Log.Debug("no copy of a record", "member", m.NodeID, "error", err)
 			}
 			if more {
 				pause = copyMore
@@ -65,29 +78,29 @@ func (n *node) copyRecords(ctx context.Context) {
 }
 
 // copyRecord fetches the next part of a member's record, and reports whether there is more.
-func (n *node) copyRecord(ctx context.Context, member string) (more bool, err error) {
+func (r *Recorder) copyRecord(ctx context.Context, member string) (more bool, err error) {
 	began := time.Now()
-	s, err := ask[shared](ctx, n, member, question{Ask: askRecord, After: n.record.Next(member)})
+	s, err := recordCall.Ask(ctx, r.Peers, member, copyQuestion{r.record.Next(member)})
 	if err == nil {
-		err = n.record.Take(member, s.Blocks)
+		err = r.record.Take(member, s.Blocks)
 	}
 	if err != nil || s.More {
 		return err == nil, err
 	}
-	n.copies.mu.Lock()
-	defer n.copies.mu.Unlock()
-	if n.copies.whole == nil {
-		n.copies.whole = map[string]time.Time{}
+	r.copies.mu.Lock()
+	defer r.copies.mu.Unlock()
+	if r.copies.whole == nil {
+		r.copies.whole = map[string]time.Time{}
 	}
-	n.copies.whole[member] = began
+	r.copies.whole[member] = began
 	return false, nil
 }
 
 // otherKeepers are the other members that keep a record.
-func (n *node) otherKeepers() []cluster.MemberView {
+func (r *Recorder) otherKeepers() []cluster.MemberView {
 	var all []cluster.MemberView
-	for _, m := range n.coord.View().Members {
-		if m.NodeID != n.opts.Node.NodeID && m.Role != cluster.Witness {
+	for _, m := range r.Cluster.View().Members {
+		if m.NodeID != r.Node.NodeID && m.Role != cluster.Witness {
 			all = append(all, m)
 		}
 	}
@@ -95,19 +108,48 @@ func (n *node) otherKeepers() []cluster.MemberView {
 }
 
 // missing says which nodes' newest entries are not here.
-func (n *node) missing() []record.Missing {
+func (r *Recorder) missing() []record.Missing {
 	var all []record.Missing
-	for _, m := range n.otherKeepers() {
-		n.copies.mu.Lock()
-		at := n.copies.whole[m.NodeID]
-		n.copies.mu.Unlock()
+	for _, m := range r.otherKeepers() {
+		r.copies.mu.Lock()
+		at := r.copies.whole[m.NodeID]
+		r.copies.mu.Unlock()
 		if time.Since(at) < copyLate {
 			continue
 		}
 		if at.IsZero() { // not since this process started
-			at = n.record.Newest(m.NodeID)
+			at = r.record.Newest(m.NodeID)
 		}
 		all = append(all, record.Missing{Node: m.NodeID, After: at})
 	}
 	return all
+}
+
+func (r *Recorder) serveHistory(_ context.Context, q copyQuestion) (history.Share, error) {
+	return r.history.After(uint32(q.After)), nil //nolint:gosec // a minute
+}
+
+// copyHistories keeps copies of how each minute went on the other nodes.
+func (r *Recorder) copyHistories(ctx context.Context) {
+	tick := time.NewTicker(copyHistoryEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		for _, m := range r.Cluster.View().Members {
+			for more := m.NodeID != r.Node.NodeID && m.Present(); more && ctx.Err() == nil; {
+				s, err := historyCall.Ask(ctx, r.Peers, m.NodeID, copyQuestion{uint64(r.history.Newest(m.NodeID))})
+				if err == nil {
+					err = r.history.Take(m.NodeID, s, time.Now())
+				}
+				if more = s.More; err != nil { // out of contact, or of an older version
+					r.Log.Debug("no copy of a history", "member", m.NodeID, "error", err)
+					break
+				}
+			}
+		}
+	}
 }

@@ -94,24 +94,6 @@ func TestALeaderOutOfContactSaysNothing(t *testing.T) {
 	}
 }
 
-func TestTheLeaderReportsItsVerdictWithoutTheTime(t *testing.T) {
-	f := newFakeCluster(t, 2, "primary", "primary").seeded("")
-	n := nodeOf(f, nil)
-	n.delivery.setTrouble(health.Trouble{Text: "SCOM does not answer", Do: "start it"})
-	request, err := json.Marshal(question{Ask: askReport})
-	if err != nil {
-		t.Fatal(err)
-	}
-	body, err := n.serveAsk(t.Context(), "secondary", request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var r health.Report
-	if err := json.Unmarshal(body, &r); err != nil || r.Level != v1.Stopped || r.Text != "SCOM does not answer" || r.Do != "start it" || len(r.SCOM) != 1 {
-		t.Errorf("got %s, %v", body, err)
-	}
-}
-
 func TestADiskThatIsNearlyFullIsTold(t *testing.T) {
 	for free, want := range map[float64]v1.Level{100 << 20: v1.Degraded, 100 << 30: v1.OK, math.NaN(): v1.OK} {
 		f := newFakeCluster(t, 2, "secondary", "primary").seeded("")
@@ -130,4 +112,19 @@ func TestADiskThatIsNearlyFullIsTold(t *testing.T) {
 			t.Errorf("%v bytes: the status says %d", free, s.Store.FreeBytes)
 		}
 	}
+}
+
+func TestTheLeaderReportsItsVerdictWithoutTheTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodeOf(newFakeCluster(t, 2, "primary", "primary").seeded(""), nil)
+		defer troubled(t, n, "the test refuses")()
+		body, err := n.serveAsk(t.Context(), "secondary", []byte(`{"ask":"report"}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var r health.Report
+		if err := json.Unmarshal(body, &r); err != nil || r.Level != v1.Stopped || r.Text != "the test refuses" || r.Do == "" || len(r.SCOM) != 1 {
+			t.Errorf("got %s, %v", body, err)
+		}
+	})
 }

@@ -17,6 +17,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/operator"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
@@ -39,7 +40,7 @@ func TestARewindIsNotOvertakenByTheBatchInFlight(t *testing.T) {
 		s.group.RaiseAll(make([]scomtest.Alert, 1))
 		s.pass(3 * time.Second) // its post is under way
 
-		if _, err := s.n.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: to}, "ann"); err != nil {
+		if _, err := s.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: to}, "ann"); err != nil {
 			t.Fatal(err)
 		}
 		s.pass(10 * time.Second)
@@ -53,7 +54,7 @@ func TestARewindIsNotOvertakenByTheBatchInFlight(t *testing.T) {
 		if text := s.log.String(); !strings.Contains(text, "delivery goes on from where the cursor was put back to") || strings.Contains(text, "not delivering") {
 			t.Errorf("the log says\n%s", text)
 		}
-		if _, err := s.n.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/nobody", To: to}, "ann"); !errors.Is(err, api.ErrNotFound) {
+		if _, err := s.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/nobody", To: to}, "ann"); !errors.Is(err, api.ErrNotFound) {
 			t.Errorf("of a pipeline that is not there: %v", err)
 		}
 	})
@@ -70,7 +71,7 @@ func TestARewindWhileTheLAMIsAway(t *testing.T) {
 		s.lam.Set(publishertest.Faults{Down: true})
 		s.group.RaiseAll(make([]scomtest.Alert, 5))
 		s.pass(3 * time.Minute)
-		if _, err := s.n.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: time.Now().Add(-time.Hour)}, "ann"); err != nil {
+		if _, err := s.cursors().Rewind(t.Context(), v1.RewindOrder{Pipeline: "alerts/default", To: time.Now().Add(-time.Hour)}, "ann"); err != nil {
 			t.Fatal(err)
 		}
 		s.pass(time.Minute)
@@ -124,25 +125,27 @@ func newRewindSiteOf(t *testing.T, scom scomtest.Options, more string) *rewindSi
 	}
 	c.apply(state.SetConfig{Text: []byte(text), At: time.Now()})
 	c.mu.Unlock()
-	s.n = nodeOf(c, wire.Dialer("primary"))
-	s.n.log = hclog.New(&hclog.LoggerOptions{Output: s.log})
+	s.n = newNode(Options{Node: localOf(c.View()), Dial: wire.Dialer("primary"), Log: hclog.New(&hclog.LoggerOptions{Output: s.log})})
+	s.n.assemble(c)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() {
-		done <- s.n.lead(ctx, cluster.Term{Token: c.View().State.Token(), Propose: c.Propose})
+		done <- s.n.delivery.Lead(ctx, cluster.Term{Token: c.View().State.Token(), Propose: c.Propose})
 	}()
 	s.end = func() {
 		cancel()
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
-		s.n.closeFeed()
+		s.n.signOut()
 		console.Close()
 		s.lam.Close()
 		s.hook.Close()
 	}
 	return s
 }
+
+func (s *rewindSite) cursors() operator.Cursors { return operator.Cursors{Cluster: s.n.cluster} }
 
 func (s *rewindSite) pass(d time.Duration) {
 	<-time.After(d)

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 )
@@ -9,10 +8,7 @@ import (
 // Fingerprints go only from one node that may lead to another, and are not the secret.
 func TestAWitnessGetsNoFingerprints(t *testing.T) {
 	t.Setenv("LAM_TOKEN", "the token")
-	request, err := json.Marshal(question{Ask: askFingerprints})
-	if err != nil {
-		t.Fatal(err)
-	}
+	request := []byte(`{"ask":"fingerprints"}`)
 	for _, c := range []struct {
 		from, to string
 		answers  bool

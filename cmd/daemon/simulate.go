@@ -7,41 +7,28 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/operator"
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/normalise"
 )
 
-// simulate has the leader try other settings on SCOM's alerts.
-func (n *node) simulate(ctx context.Context, text []byte, asked v1.SimulateQuery) (v1.Simulation, error) {
-	return operator.Simulate(ctx, text, asked, func(ctx context.Context, e operator.Errand, text []byte) (operator.TrialAnswer, error) {
-		return askLeader(ctx, n, question{Ask: askSimulate, Errand: e, Settings: text}, func(e operator.Errand) operator.TrialAnswer {
-			return n.errands.Simulate(e, text)
-		})
-	})
-}
-
 // errEnough ends a read that has shown enough alerts.
 var errEnough = errors.New("there are enough alerts")
 
-// trial asks SCOM once, for all open alerts and all that changed in the last day, and compares what the settings in use and others
+// Simulate asks SCOM once, for all open alerts and all that changed in the last day, and compares what the settings in use and others
 // do with them.
-func (n *node) trial(ctx context.Context, text []byte, asked v1.SimulateQuery) (v1.Simulation, error) {
+func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQuery) (v1.Simulation, error) {
 	out := v1.Simulation{Hours: trial.Hours}
-	f := n.currentFeed()
-	if f == nil || !n.coord.View().Leading {
-		return out, errors.New("nobody reads SCOM at present")
+	f, err := r.readableFeed()
+	if err != nil {
+		return out, err
 	}
-	if len(n.refusedAccounts()) > 0 {
-		return out, errors.New("SCOM refuses the log-on, and another one could lock the account")
-	}
-	cfg, faults := settings.ParseCluster(settings.ClusterFileName, settings.Unmasked(text, n.live.Config().Text), settings.Options{Dir: n.opts.Node.Dir})
+	cfg, faults := settings.ParseCluster(settings.ClusterFileName, settings.Unmasked(text, r.state.Config().Text), settings.Options{Dir: r.Node.Dir})
 	if err := faults.Err(); err != nil {
 		return out, err
 	}
-	all, err := n.trials(f, cfg, cfg.OfAlerts())
+	all, err := r.trials(f, cfg, cfg.OfAlerts())
 	if err != nil {
 		return out, err
 	}
@@ -85,7 +72,7 @@ func (n *node) trial(ctx context.Context, text []byte, asked v1.SimulateQuery) (
 		out.Destinations = append(out.Destinations, result)
 	}
 	if asked.Alert == "" {
-		out.Events, err = n.trialOfEvents(ctx, f, cfg, asked.List)
+		out.Events, err = r.trialOfEvents(ctx, f, cfg, asked.List)
 	}
 	return out, err
 }
@@ -95,12 +82,12 @@ const reserve = 5 * time.Second
 
 // trialOfEvents is the same for the events of the last day. They are read hour by hour, the latest first: there may be more than can
 // be read in the time. Whatever keeps SCOM from showing them is no fault of the trial of alerts.
-func (n *node) trialOfEvents(ctx context.Context, f *feed, cfg *settings.Cluster, list bool) (*v1.SimulatedEvents, error) {
+func (r *Runner) trialOfEvents(ctx context.Context, f *feed, cfg *settings.Cluster, list bool) (*v1.SimulatedEvents, error) {
 	lines := cfg.OfEvents()
 	if len(lines) == 0 {
 		return nil, nil
 	}
-	all, err := n.trials(f, cfg, lines)
+	all, err := r.trials(f, cfg, lines)
 	if err != nil {
 		return nil, err
 	}
@@ -148,13 +135,13 @@ func (n *node) trialOfEvents(ctx context.Context, f *feed, cfg *settings.Cluster
 }
 
 // trials are one for each of these destinations of the other settings.
-func (n *node) trials(f *feed, cfg *settings.Cluster, destinations []settings.Destination) ([]*trial.Trial, error) {
-	group := n.live.ManagementGroup()
+func (r *Runner) trials(f *feed, cfg *settings.Cluster, destinations []settings.Destination) ([]*trial.Trial, error) {
+	group := r.state.ManagementGroup()
 	other := &feed{cfg: cfg}
 	var all []*trial.Trial
 	for _, d := range destinations {
 		l := &line{name: d.Pipeline(), destination: d, cfg: pipelineConfig(cfg, d, normalise.MaxEventBytes+1)}
-		then, err := other.encoder(n, group, l)
+		then, err := other.encoder(r, group, l)
 		if err != nil {
 			return nil, err
 		}
@@ -164,7 +151,7 @@ func (n *node) trials(f *feed, cfg *settings.Cluster, destinations []settings.De
 				// Its own copy: failures here are not the pipeline's.
 				same := *used
 				same.cfg.MaxBatchBytes = l.cfg.MaxBatchBytes
-				if now, err = f.encoder(n, group, &same); err != nil {
+				if now, err = f.encoder(r, group, &same); err != nil {
 					return nil, err
 				}
 			}

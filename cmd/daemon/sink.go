@@ -26,9 +26,8 @@ type sink struct {
 	watched bool // the destination is away, and is tried at once when its port answers again
 }
 
-// newSink is the line's, for one pipeline.
-func newSink(n *node, l *line) *sink {
-	return &sink{Sink: tracedSink{l.dest, l.name, &n.posts}, pipeline: l.name, log: n.log.Named("send"), titles: map[alert.ID]health.Title{}}
+func newSink(to poller.Sink, pipeline string, log hclog.Logger) *sink {
+	return &sink{Sink: to, pipeline: pipeline, log: log, titles: map[alert.ID]health.Title{}}
 }
 
 // maxTitles are remembered; a pipeline shows far fewer.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 )
@@ -33,7 +34,7 @@ func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
 		return alert.Event{Version: alert.Version{ID: id}, Body: []byte(`{"source":"sql07","type":"` + name + `"}`)}
 	}
 	s.Publish(t.Context(), []alert.Event{event(alert.ID{2}, "fine"), event(id, "Disk is full")})
-	in := nodeOf(newFakeCluster(t, 2, "primary", "primary"), nil).snapshot()
+	in := health.Snapshot{Node: &settings.Node{NodeID: "primary"}, View: newSolo(t).View()}
 	in.Pipelines = []health.Pipeline{{Title: s.titleOf, Status: poller.Status{Name: "alerts/default", SetAside: 1, Refused: []poller.RefusedAlert{{ID: id, LAM: "lam1", HTTPStatus: 403, Said: "rule 7", Since: time.Now()}}}}}
 	shown := health.New(time.Now()).Status(in).SetAside
 	if shown.Count != 1 || len(shown.Oldest) != 1 || shown.Oldest[0].Name != "Disk is full" || shown.Oldest[0].Host != "sql07" || shown.Oldest[0].Reason != "LAM lam1 refuses it (HTTP 403 Forbidden)" {

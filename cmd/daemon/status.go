@@ -10,13 +10,12 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/poller/scom"
 )
 
 // status is all that this node knows.
 func (n *node) status() v1.Status {
 	s := n.health.Status(n.snapshot())
-	s.Warnings = append(s.Warnings, n.recordWarnings()...)
+	s.Warnings = append(s.Warnings, n.recorder.Warnings()...)
 	return s
 }
 
@@ -25,14 +24,13 @@ func (n *node) snapshot() health.Snapshot {
 	view := n.coord.View()
 	in := health.Snapshot{
 		Node: n.opts.Node, Version: n.opts.Version, View: view, Cluster: n.coord.Health(), FreeBytes: n.freeBytes(),
-		Accounts: n.refusedAccounts(), Return: n.failover.Return(), Mismatches: n.secrets.known(view), Elsewhere: n.lookout.now(),
+		Return: n.failover.Return(), Mismatches: n.failover.Mismatches(view), Elsewhere: n.lookout.now(),
 	}
 	if n.opts.Levels != nil {
 		in.LogLevel = n.opts.Levels.Level()
 	}
 	in.Ends, in.Unread = n.certs.own()
-	closes := n.closes()
-	in.Outbox, in.RefusedCloses = closes.Newest(health.OldestWaiting, health.NewestSettled), closes.ParkedRequests()
+	in.Outbox, in.RefusedCloses = n.closes.Newest(health.OldestWaiting, health.NewestSettled), n.closes.ParkedRequests()
 	if config := view.State.Config(); config.Version > 0 {
 		in.Settings, _ = n.settings.Of(config.Version) // if they cannot be read, Trouble says so
 		if n.differs(config) {
@@ -42,38 +40,8 @@ func (n *node) snapshot() health.Snapshot {
 	if in.Settings != nil && !view.Leading && n.opts.Node.Role != cluster.Witness {
 		in.Unreadable = cmp.Or(in.Settings.Unreadable(), in.Settings.LacksSDK(n.opts.Node))
 	}
-	n.addDelivery(&in)
+	n.delivery.Describe(&in)
 	return in
-}
-
-// addDelivery adds what only a leader knows.
-func (n *node) addDelivery(in *health.Snapshot) {
-	n.delivery.mu.Lock()
-	running, all, closing := n.delivery.running, n.delivery.ends, n.delivery.closing
-	in.Trouble = n.delivery.trouble
-	n.delivery.mu.Unlock()
-	if closing != nil {
-		in.Closes = closing.Status()
-	}
-	for i, p := range running {
-		source, sink := all[i].source, all[i].sink
-		in.Pipelines = append(in.Pipelines, health.Pipeline{
-			Status: p.Status(), Watched: sink.isWatched(), Title: sink.titleOf, Held: source.held.shown(), Failures: source.Errors(), Failure: source.LastError(),
-		})
-	}
-	f := n.currentFeed()
-	if !in.View.Leading || f == nil || in.Settings == nil || f.cfg != in.Settings {
-		return
-	}
-	in.Consoles = f.scom.Status()
-	for _, l := range f.lines {
-		if l.events() && slices.ContainsFunc(f.lines, func(o *line) bool { return !o.events() && o.destination.Name == l.destination.Name }) {
-			continue // the same servers
-		}
-		for _, lam := range l.dest.Status() {
-			in.LAMs = append(in.LAMs, health.LAM{LAMStatus: lam, Destination: l.destination.Name, Type: l.destination.Type})
-		}
-	}
 }
 
 // freeBytes is what may still be written where DataDir is; -1: unknown.
@@ -83,14 +51,6 @@ func (n *node) freeBytes() int64 {
 		return -1
 	}
 	return int64(min(space.Free, 1<<60)) //nolint:gosec // it fits
-}
-
-// refusedAccounts are the accounts of the settings in use whose log-on SCOM refuses, as the leader knows.
-func (n *node) refusedAccounts() []scom.RefusedAccount {
-	if f := n.currentFeed(); f != nil {
-		return f.scom.RefusedAccounts()
-	}
-	return nil
 }
 
 // unready lists why this node cannot take over the work of the cluster or a part of it.
@@ -136,7 +96,7 @@ func (n *node) watch(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		n.leaderChanges.Add(termsSince(&term, n.live.Changes()))
-		running, _ := n.delivery.statuses()
+		running, _ := n.delivery.Statuses()
 		n.health.Sample(running)
 		s := n.status()
 		n.opts.Supervisor.Beat()
@@ -144,7 +104,7 @@ func (n *node) watch(ctx context.Context) {
 		if leaderless++; s.Leader != "" || n.lookout.now().Leader != "" {
 			leaderless = 0
 		}
-		n.remember(&s, found, leaderless)
+		n.recorder.Observe(&s, found, leaderless)
 		log.Note(time.Now(), found)
 		if s.Leader == s.Node {
 			log.NoteHeld(time.Now(), s.Pipelines)

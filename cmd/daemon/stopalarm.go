@@ -181,7 +181,7 @@ func (s *stopAlarms) raise(ctx context.Context, reason string) {
 	defer cancel()
 	for _, m := range n.opts.Node.Members {
 		if m.NodeID != own.Node && m.Role != cluster.Witness {
-			_, _ = ask[bool](ctx, n, m.NodeID, question{Ask: askClearStop, Stopped: own}) // failing that, this node clears it when it is back
+			_, _ = clearStopCall.Ask(ctx, n.peers, m.NodeID, clearStop{own}) // failing that, this node clears it when it is back
 		}
 	}
 	if err != nil {

@@ -92,6 +92,6 @@ func TestWhatANodeCannotDoByItself(t *testing.T) {
 	}
 }
 
-type brokenStore struct{ cluster.Coordinator }
+type brokenStore struct{ coordination }
 
 func (brokenStore) Health() cluster.Health { return cluster.Health{StoreFault: "input/output error"} }

@@ -1,22 +1,21 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cmd/daemon/operator"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/record"
 )
@@ -29,12 +28,47 @@ const (
 	maxRequests = 1000
 )
 
-// trace says what became of alerts, from this node's record. A witness has none, and asks another node.
-func (n *node) trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
-	if n.opts.Node.Role == cluster.Witness {
-		return n.traceElsewhere(ctx, q)
+const traceCall rpc.Call[traceQuestion, v1.Trace] = "trace"
+
+type traceQuestion struct {
+	Trace *v1.TraceQuery `json:"trace,omitempty"`
+}
+
+// Delivery is what runs here while this node leads. Calls may overlap.
+type Delivery interface {
+	// Hold returns the pipelines that run here. The term does not end before done is called.
+	Hold() (all []*poller.Pipeline, done func())
+	// SCOM returns the leader's connection to SCOM, or why it must not be used now.
+	SCOM() (poller.Source, error)
+}
+
+// Tracer answers questions from the Recorder's data and from the running pipelines. It is an api.Records. The pipelines write to
+// the Recorder, so it is made after both.
+type Tracer struct {
+	*Recorder
+	settings *settings.Current
+	delivery Delivery
+	status   func() v1.Status
+	searches chan struct{} // a slot for each search that may run
+	lookups  lookups
+	renames  renames
+}
+
+// NewTracer returns the node's Tracer, and serves the other nodes' searches. status returns the node's status.
+func NewTracer(r *Recorder, inUse *settings.Current, delivery Delivery, status func() v1.Status) *Tracer {
+	t := &Tracer{Recorder: r, settings: inUse, delivery: delivery, status: status, searches: make(chan struct{}, maxSearches)}
+	traceCall.Serve(r.Peers, t.serveTrace)
+	unrecordedCall.Serve(r.Peers, func(ctx context.Context, q wordsQuestion) (unrecorded, error) { return t.unrecorded(ctx, q.Words), nil })
+	lookupCall.Serve(r.Peers, func(ctx context.Context, q lookupQuestion) (trace.Shown, error) { return t.serveLookup(ctx, q), nil })
+	return t
+}
+
+// Trace implements api.Records, from this node's record. A witness has none, and asks another node.
+func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
+	if t.Node.Role == cluster.Witness {
+		return t.traceElsewhere(ctx, q)
 	}
-	if n.record == nil {
+	if t.record == nil {
 		return v1.Trace{}, fmt.Errorf("%w: RecordDays is 0 in its node.json", api.ErrNoRecord)
 	}
 	question, err := trace.Read(q, time.Now(), time.Local)
@@ -42,32 +76,32 @@ func (n *node) trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 		return v1.Trace{}, fmt.Errorf("%w: %w", api.ErrQuestion, err)
 	}
 	select {
-	case n.searches <- struct{}{}:
-		defer func() { <-n.searches }()
+	case t.searches <- struct{}{}:
+		defer func() { <-t.searches }()
 	default:
 		return v1.Trace{}, api.ErrBusy
 	}
-	known := n.known(ctx)
-	known.Live = n.gather(ctx, question.Words())
+	known := t.known(ctx)
+	known.Live = t.gather(ctx, question.Words())
 	looking, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
 	return trace.Answer(question, known, func(q record.Query) record.Found {
-		found := n.record.Search(looking, q)
-		found.Extent.Missing = n.missing()
+		found := t.record.Search(looking, q)
+		found.Extent.Missing = t.missing()
 		return found
 	}), nil
 }
 
 // traceElsewhere has the first node answer that can.
-func (n *node) traceElsewhere(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
+func (t *Tracer) traceElsewhere(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	var others []string
-	for _, m := range n.coord.View().Members {
-		if m.NodeID == n.opts.Node.NodeID || m.Role == cluster.Witness {
+	for _, m := range t.Cluster.View().Members {
+		if m.NodeID == t.Node.NodeID || m.Role == cluster.Witness {
 			continue
 		}
 		if m.Present() {
-			if t, err := ask[v1.Trace](ctx, n, m.NodeID, question{Ask: askTrace, Trace: &q}); err == nil {
-				return t, nil
+			if answer, err := traceCall.Ask(ctx, t.Peers, m.NodeID, traceQuestion{&q}); err == nil {
+				return answer, nil
 			}
 		}
 		others = append(others, m.NodeID)
@@ -75,43 +109,32 @@ func (n *node) traceElsewhere(ctx context.Context, q v1.TraceQuery) (v1.Trace, e
 	return v1.Trace{}, fmt.Errorf("%w, and is a witness. Ask %s", api.ErrNoRecord, strings.Join(others, " or "))
 }
 
-func (n *node) serveTrace(ctx context.Context, q *v1.TraceQuery) ([]byte, error) {
-	if q == nil {
-		return nil, errors.New("the request has no question")
+func (t *Tracer) serveTrace(ctx context.Context, q traceQuestion) (v1.Trace, error) {
+	if q.Trace == nil {
+		return v1.Trace{}, errors.New("the request has no question")
 	}
-	t, err := n.trace(ctx, *q)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(t)
+	return t.Trace(ctx, *q.Trace)
 }
 
 // known is what the words of an answer need besides the record.
-func (n *node) known(ctx context.Context) trace.Known {
-	s := n.status()
+func (t *Tracer) known(ctx context.Context) trace.Known {
+	s := t.status()
 	k := trace.Known{
-		Group: n.live.ManagementGroup(), Away: s.NextTries, Handled: n.live.Sent, Renames: n.renames.in(n.live.ConfigHistory(), n.opts.Node.Dir),
-		Parked: func(pipeline string, id alert.ID) (string, bool) { return parkedKey(n.live, pipeline, id) },
-		Ask: func(id alert.ID) trace.Shown {
-			q := question{Ask: askShown, Errand: operator.Errand{Key: id.String()}}
-			a, err := askLeader(ctx, n, q, func(e operator.Errand) trace.Shown { return n.shown.ask(ctx, n, e.Key, false) })
-			if err != nil {
-				return trace.Shown{Why: "the leader cannot be asked: " + err.Error()}
-			}
-			return a
-		},
+		Group: t.state.ManagementGroup(), Away: s.NextTries, Handled: t.state.Sent, Renames: t.renames.in(t.state.ConfigHistory(), t.Node.Dir),
+		Parked: func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
+		Ask:    func(id alert.ID) trace.Shown { return t.lookup(ctx, lookupQuestion{Key: id.String()}) },
 	}
-	for _, r := range n.live.Outbox(maxRequests) {
+	for _, r := range t.state.Outbox(maxRequests) {
 		k.Requests = append(k.Requests, requestEntry(r))
 	}
-	cfg, err := n.settings.Now()
+	cfg, err := t.settings.Now()
 	if err != nil {
 		return k
 	}
 	k.Account, k.Repeats, k.Reconcile = account(cfg), cfg.SendRepeatCounts, cfg.ReconcileMinutes
 	for _, d := range cfg.Pipelines() {
 		name := d.Pipeline()
-		position, _ := n.live.Pipeline(name)
+		position, _ := t.state.Pipeline(name)
 		k.Destinations = append(k.Destinations, trace.Destination{
 			Pipeline: name, LAM: d.Type == settings.TypeLAM, Mapped: d.Mapping["signature"] != "", Groups: d.Groups, Selection: d.Selection(),
 			Cursor: position.Cursor, Floor: position.Floor,
@@ -132,76 +155,14 @@ func account(cfg *settings.Cluster) string {
 			return ""
 		}
 	}
-	return strings.TrimPrefix(cmp.Or(s.Domain, "")+`\`+s.UserId, `\`)
+	return strings.TrimPrefix(s.Domain+`\`+s.UserId, `\`)
 }
 
-const (
-	// askAgain is how soon SCOM is asked for another alert that somebody searches, keepShown how long its answer is kept.
-	askAgain  = 5 * time.Second
-	keepShown = time.Minute
-)
-
-// shown asks SCOM for alerts that the record does not have. Searching needs no right to change anything, so it
-// must cost SCOM little. The zero value is ready.
-type shown struct {
-	mu    sync.Mutex // guards what follows
-	asked time.Time
-	known map[string]answer
-}
-
-type answer struct {
-	trace.Shown
-	at time.Time
-}
-
-// ask answers from memory, or from SCOM. now is for people who may change things: SCOM is asked at once.
-func (s *shown) ask(ctx context.Context, n *node, key string, now bool) trace.Shown {
-	id, err := alert.ParseID(key)
-	f := n.currentFeed()
-	switch {
-	case err != nil:
-		return trace.Shown{Why: err.Error()}
-	case f == nil || !n.coord.View().Leading:
-		return trace.Shown{Why: "the node that was asked does not read SCOM at present"}
-	case len(n.refusedAccounts()) > 0:
-		return trace.Shown{Why: "SCOM refuses the log-on, and another one could lock the account"}
+// parkedKey is the key of an alert's parked entry.
+func parkedKey(st *state.State, pipeline string, id alert.ID) (string, bool) {
+	all := st.ParkedList(pipeline)
+	if i := slices.IndexFunc(all, func(p state.Parked) bool { return p.Version.ID == id }); i >= 0 {
+		return all[i].Key.String(), true
 	}
-	at := time.Now()
-	s.mu.Lock()
-	for other, a := range s.known {
-		if now || at.Sub(a.at) >= keepShown {
-			delete(s.known, other)
-		}
-	}
-	a, known := s.known[key]
-	soon := !now && !s.asked.IsZero() && at.Sub(s.asked) < askAgain
-	if !known && !soon {
-		s.asked = at
-	}
-	s.mu.Unlock()
-	switch {
-	case known:
-		return a.Shown
-	case soon:
-		return trace.Shown{Why: "SCOM was asked for an alert less than 5 seconds ago; try again"}
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTime-time.Second)
-	defer cancel()
-	out := trace.Shown{Known: true}
-	if _, err := f.scom.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
-		out.Found = out.Found || row.ID == id
-		if row.ID == id && row.Alert != nil {
-			out.Version, out.Facts = row.Alert.Version(), factsOf(row.Alert)
-		}
-		return nil
-	}); err != nil {
-		return trace.Shown{Why: "asking SCOM failed: " + v1.Clip(err.Error(), 200)}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.known == nil {
-		s.known = map[string]answer{}
-	}
-	s.known[key] = answer{out, at}
-	return out
+	return "", false
 }

@@ -9,18 +9,25 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/record"
 )
 
 const (
-	// gatherTime is how long a search waits for the other nodes and for the disk. With searchTime it stays below askTime.
+	// gatherTime is how long a search waits for the other nodes and for the disk. With searchTime it stays below rpc.Timeout.
 	gatherTime = 1500 * time.Millisecond
 	// maxWaiting bounds the waiting changes in an answer between nodes, and maxSubject their hosts and names.
 	maxWaiting = 300
 	maxSubject = 200
 )
+
+const unrecordedCall rpc.Call[wordsQuestion, unrecorded] = "unrecorded"
+
+type wordsQuestion struct {
+	Words []string `json:"words,omitempty"` // of a search
+}
 
 // unrecorded is what a node knows of deliveries beyond its record.
 type unrecorded struct {
@@ -33,12 +40,12 @@ type unrecorded struct {
 }
 
 // unrecorded answers for a search with these words. The record is flushed last, so that it has what left the lists in between.
-func (n *node) unrecorded(ctx context.Context, words []string) unrecorded {
+func (t *Tracer) unrecorded(ctx context.Context, words []string) unrecorded {
 	ctx, cancel := context.WithTimeout(ctx, gatherTime)
 	defer cancel()
 	var u unrecorded
 	q := record.Query{Words: words}
-	running, done := n.delivery.hold()
+	running, done := t.delivery.Hold()
 	for _, p := range running {
 		name := p.Status().Name
 		u.Ahead = max(u.Ahead, p.SCOMAhead())
@@ -61,13 +68,13 @@ func (n *node) unrecorded(ctx context.Context, words []string) unrecorded {
 		id = alert.ID{}
 	}
 	var listed time.Time
-	u.Posts, listed = n.posts.list(id)
-	u.Complete = min(time.Since(n.record.Flush(ctx)), time.Since(listed))
+	u.Posts, listed = t.posts.list(id)
+	u.Complete = min(time.Since(t.record.Flush(ctx)), time.Since(listed))
 	return u
 }
 
 // gather asks every node that may have delivered what it has not recorded, and brings the copies of their records up to date.
-func (n *node) gather(ctx context.Context, words []string) trace.Live {
+func (t *Tracer) gather(ctx context.Context, words []string) trace.Live {
 	ctx, cancel := context.WithTimeout(ctx, gatherTime)
 	defer cancel()
 	var live trace.Live
@@ -84,7 +91,7 @@ func (n *node) gather(ctx context.Context, words []string) trace.Live {
 		live.Gaps = append(live.Gaps, gap)
 	}
 	var wg sync.WaitGroup
-	for _, m := range n.otherKeepers() {
+	for _, m := range t.otherKeepers() {
 		if !m.Present() {
 			add(m.NodeID, unrecorded{})
 			continue
@@ -92,9 +99,9 @@ func (n *node) gather(ctx context.Context, words []string) trace.Live {
 		wg.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, gatherTime*2/3) // the rest is for this node's disk
 			defer cancel()
-			u, err := ask[unrecorded](ctx, n, m.NodeID, question{Ask: askUnrecorded, Words: words})
+			u, err := unrecordedCall.Ask(ctx, t.Peers, m.NodeID, wordsQuestion{words})
 			for more := true; more && err == nil; {
-				more, err = n.copyRecord(ctx, m.NodeID)
+				more, err = t.copyRecord(ctx, m.NodeID)
 			}
 			if err != nil {
 				u.Complete = 0
@@ -103,7 +110,7 @@ func (n *node) gather(ctx context.Context, words []string) trace.Live {
 		})
 	}
 	wg.Wait()
-	add(n.opts.Node.NodeID, n.unrecorded(ctx, words))
+	add(t.Node.NodeID, t.unrecorded(ctx, words))
 	slices.SortFunc(live.Gaps, func(a, b trace.Gap) int { return cmp.Compare(a.Node, b.Node) })
 	return live
 }

@@ -142,11 +142,11 @@ func TestSinceWhenItHasBeenSo(t *testing.T) {
 		look(10 * time.Second)
 		f.change("witness", func(m *cluster.MemberView) { m.Slow = cluster.Slowness{Text: "is too slow", Do: "x"} })
 		look(time.Minute)
-		n.delivery.setTrouble(health.Trouble{Text: "SCOM does not answer"})
+		recovered := troubled(t, n, "SCOM does not answer")
 		if got := look(time.Minute); got != time.Minute-time.Second {
 			t.Errorf("an outage of a minute has lasted %v", got)
 		}
-		n.delivery.setTrouble(health.Trouble{})
+		recovered()
 		if got := look(time.Second); got < 2*time.Minute {
 			t.Errorf("a machine that was slow before and after has been so for %v, want two minutes", got)
 		}

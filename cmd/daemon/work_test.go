@@ -3,7 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"net"
 	"net/http"
@@ -19,8 +18,8 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/operator"
+	"scomconnector/cmd/daemon/rpc"
 )
 
 // A secret that cannot be read on this machine is a lack: the node could not log on. Which one is said, and never its content.
@@ -81,10 +80,7 @@ func TestWhatANodeCanDoIsLookedAtOnceInTenSeconds(t *testing.T) {
 			time.Sleep(time.Second)
 			return nil, errors.New("connection refused")
 		})
-		request, err := json.Marshal(question{Ask: askWork})
-		if err != nil {
-			t.Fatal(err)
-		}
+		request := []byte(`{"ask":"work"}`)
 		for range 5 {
 			go n.serveAsk(context.Background(), "primary", request) //nolint:errcheck // only that it looks counts
 		}
@@ -110,8 +106,8 @@ func TestAProbeIsBounded(t *testing.T) {
 		begun := time.Now()
 		a := n.failover.Ability(t.Context())
 		wantText(t, "what it lacks", a.Lacks(), "does not reach SCOM", "does not reach destination default")
-		if took := time.Since(begun); took > askTime-500*time.Millisecond {
-			t.Errorf("it took %v, and who asks waits for %v", took, askTime)
+		if took := time.Since(begun); took > rpc.Timeout-500*time.Millisecond {
+			t.Errorf("it took %v, and who asks waits for %v", took, rpc.Timeout)
 		}
 	})
 }
@@ -121,22 +117,6 @@ func TestWithoutPollingNothingIsLacking(t *testing.T) {
 	n := nodeOf(newFakeCluster(t, 2, "secondary", "primary").seeded(`"IsActiveAlertPolling": false,`), nil)
 	if a := n.failover.Ability(t.Context()); a.Lacks() != "" || !a.Can("alerts/default") {
 		t.Errorf("got %+v", a)
-	}
-}
-
-// What one daemon does not know it says, in words that name the cure.
-func TestAnUnknownQuestionIsAnsweredWithWhatToDo(t *testing.T) {
-	n := nodeOf(newFakeCluster(t, 2, "secondary", "primary"), nil)
-	for _, q := range []string{`{"ask":"tea"}`, `no JSON`, ``} {
-		if _, err := n.serveAsk(t.Context(), "primary", []byte(q)); err == nil || !strings.Contains(err.Error(), "run the same version on all nodes") {
-			t.Errorf("%q: got %v", q, err)
-		}
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	early := &node{up: make(chan struct{}), opts: n.opts}
-	if _, err := early.serveAsk(ctx, "primary", []byte(`{"ask":"work"}`)); err == nil || !strings.Contains(err.Error(), "has not started yet") {
-		t.Errorf("a node that is not assembled yet: got %v", err)
 	}
 }
 
@@ -199,7 +179,7 @@ func TestTakeoverIsRefusedWhileTheOtherPageSaysItLeads(t *testing.T) {
 		f := newFakeCluster(t, 2, "secondary", "")
 		o := nodeOf(f, func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, network, page.Listener.Addr().String())
-		}).leadership()
+		}).leadership
 		_, err := carryOut(t.Context(), o, nil, true)
 		if alive := code == http.StatusOK; (err != nil) != alive || alive && !strings.Contains(err.Error(), "primary answers") {
 			t.Errorf("its page answers %d: got %v", code, err)
@@ -230,7 +210,8 @@ func TestEveryMemberInContactChecksTheSettings(t *testing.T) {
 		if c.away {
 			f.change("secondary", func(m *cluster.MemberView) { m.Fault = "timeout" })
 		}
-		applied, err := nodeOf(f, nil).settingsAPI().Apply(t.Context(), api.Change{Text: []byte(c.text)})
+		n := nodeOf(f, nil)
+		applied, err := operator.Settings{Cluster: n.cluster, Log: n.log}.Apply(t.Context(), api.Change{Text: []byte(c.text)})
 		unchecked := applied.Unchecked
 		if (err != nil) != (len(c.want) > 0) || !slices.Equal(unchecked, c.unchecked) {
 			t.Errorf("%s: got %q, %v; want %q", name, unchecked, err, c.unchecked)
@@ -276,7 +257,7 @@ func TestAHandoverForLackOfWorkHasADeadline(t *testing.T) {
 		f := &deadlined{fakeCluster: newFakeCluster(t, 2, "primary", "primary").seeded("")}
 		f.answer("secondary", fit(1))
 		n := nodeIn(f, f.View(), nil)
-		n.delivery.setTrouble(health.Trouble{Text: "SCOM is away"})
+		defer troubled(t, n, "SCOM is away")()
 		caretaken(t, n)
 		pass(6 * time.Minute)
 		if f.ordered != 1 {

@@ -9,18 +9,17 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/record"
 	"scomconnector/poller/writeback"
 )
 
 // newWriteback is what carries out close requests for one term, and the channel that wakes it.
-func (n *node) newWriteback(term cluster.Term, f *feed) (*writeback.Writer, chan<- struct{}) {
+func (r *Runner) newWriteback(term cluster.Term, f *feed) (*writeback.Writer, chan<- struct{}) {
 	changed := make(chan struct{}, 1)
 	return writeback.New(writeback.Config{
 		LowerBackoff: f.cfg.LowerTimeoutBound, UpperBackoff: f.cfg.UpperTimeoutBound,
 		ResetMonitors: f.cfg.CloseUnhealthyMonitor == "reset",
 	}, writeback.Deps{
-		Target: f.scom, Outbox: outbox{term, n.live, changed, n.record}, Log: n.log.Named("closes"), Metrics: n.writing,
+		Target: f.scom, Outbox: outbox{term, r.state, changed, r.Recorder}, Log: r.Log.Named("closes"), Metrics: r.writing,
 	}), changed
 }
 
@@ -28,9 +27,9 @@ func (n *node) newWriteback(term cluster.Term, f *feed) (*writeback.Writer, chan
 const gather = 20 * time.Millisecond
 
 // announce wakes the writeback when the outbox has changed.
-func (n *node) announce(ctx context.Context, changed chan<- struct{}) {
+func (r *Runner) announce(ctx context.Context, changed chan<- struct{}) {
 	for {
-		next := n.live.OutboxChanged()
+		next := r.state.OutboxChanged()
 		select {
 		case changed <- struct{}{}:
 		default:
@@ -50,10 +49,10 @@ func (n *node) announce(ctx context.Context, changed chan<- struct{}) {
 
 // outbox is the replicated outbox under one term's token. It is a writeback.Outbox.
 type outbox struct {
-	term    cluster.Term
-	state   *state.State
-	changed <-chan struct{}
-	record  *record.Record
+	term     cluster.Term
+	state    *state.State
+	changed  <-chan struct{}
+	recorder *Recorder
 }
 
 // Waiting implements writeback.Outbox.
@@ -91,12 +90,8 @@ func (o outbox) Settle(ctx context.Context, settled []writeback.Settlement) erro
 	for _, s := range settled {
 		op.Settled = append(op.Settled, state.Settlement{ID: s.ID, Outcome: outcomes[s.Outcome], Reason: s.Reason})
 	}
-	noted := o.settled(settled) // while the requests are still there
-	defer func() {              // after the commit
-		for _, e := range noted {
-			o.record.Note(e)
-		}
-	}()
+	note := o.recorder.Settling(settled)
+	defer note()
 	for _, piece := range state.SplitSettle(op) {
 		if err := o.propose(ctx, piece, "record how close requests ended"); err != nil {
 			return err

@@ -56,8 +56,8 @@ func scenes(t *testing.T, gone string) string {
 	} {
 		deps := api.Deps{
 			Status: s.now, Ready: func() []string { return nil }, Leader: func() bool { now := s.now(); return now.Leader == now.Node },
-			Gatherer: prometheus.NewRegistry(), Office: s, Closes: &s.closes, Parked: &s.closes, Cursors: s, Try: s.Try, Names: func() []string { return nil },
-			Log: hclog.NewNullLogger(), Levels: quiet(t), Settings: sceneStores{}, Stores: sceneStores{},
+			Gatherer: prometheus.NewRegistry(), Office: s, Closes: &s.closes, Parked: &s.closes, Cursors: s, Actions: trying{scene: s},
+			Names: func() []string { return nil }, Log: hclog.NewNullLogger(), Levels: quiet(t), Settings: sceneStores{}, Stores: sceneStores{},
 		}
 		h := sync.OnceValue(func() http.Handler { return http.StripPrefix("/"+name, api.New(api.Config{}, deps)) }) // most tests ask for none
 		mux.HandleFunc("/"+name+"/", func(w http.ResponseWriter, r *http.Request) { h().ServeHTTP(w, r) })
@@ -259,3 +259,11 @@ func TestTakeoverKeepsTheTokenFromOtherNodes(t *testing.T) {
 	}
 	mu.Unlock()
 }
+
+// trying is a scene's api.Actions, of which the commands here need only Try.
+type trying struct {
+	api.Actions
+	scene *scene
+}
+
+func (t trying) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) { return t.scene.Try(ctx, o) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/scom"
@@ -71,6 +72,9 @@ const (
 	probeAgain = 10 * time.Second
 )
 
+// AbilityCall asks a member whether it could deliver as leader. The daemon serves it, since only it knows whether the node is ready.
+const AbilityCall rpc.Call[rpc.None, Ability] = "work"
+
 // prober remembers the last Ability. busy has one slot, which a probe takes.
 type prober struct {
 	busy chan struct{}
@@ -82,7 +86,7 @@ func (c *Controller) version() uint64 { return c.cfg.Cluster.View().State.Config
 
 // Ability finds out what this node could do with the settings in use.
 func (c *Controller) Ability(ctx context.Context) Ability {
-	return c.abilityWith(ctx, c.version(), c.cfg.Settings)
+	return c.abilityWith(ctx, c.version(), c.cfg.Settings.Of)
 }
 
 // abilityWith is Ability for a version of the settings that read returns.
@@ -183,7 +187,7 @@ func (c *Controller) reachLAM(ctx context.Context, cfg *settings.Cluster, d sett
 // present is what this node, which leads, can do now. A pipeline without an outage works; the others are judged as on any
 // node. So a console that answers everybody with errors is no reason to hand over: the other node would hand it back.
 func (c *Controller) present(ctx context.Context) (able Ability, outage bool) {
-	running, stopped := c.cfg.Delivery()
+	running, stopped := c.cfg.Delivery.Statuses()
 	if !stopped && !slices.ContainsFunc(running, down) {
 		return Ability{}, false
 	}

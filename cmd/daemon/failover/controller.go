@@ -19,22 +19,29 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/scom"
 )
+
+// Delivery is what runs here while this node leads. Calls may overlap.
+type Delivery interface {
+	// Statuses are those of the running pipelines; stopped: something keeps others from running.
+	Statuses() (running []poller.Status, stopped bool)
+	// PasswordWorks reports whether SCOM accepts this node's password.
+	PasswordWorks(s settings.LocalSecret) bool
+	// Fingerprint is enough to see that two secrets differ, and too little to guess one.
+	Fingerprint(s scom.Secret) uint16
+}
 
 // Config is what a Controller needs to know and to call.
 type Config struct {
-	Node    *settings.Node
-	Cluster cluster.Coordinator
-	// Settings reads the settings in use, which have this version.
-	Settings func(version uint64) (*settings.Cluster, error)
-	// Ask asks another member for its Ability.
-	Ask func(ctx context.Context, nodeID string) (Ability, error)
-	// Mismatch has the leader compare the secrets of a standby with its own.
-	Mismatch func(ctx context.Context, nodeID string) Mismatch
-	// Delivery returns the pipelines that run here, and whether something keeps others from running.
-	Delivery func() (running []poller.Status, stopped bool)
+	Node     *settings.Node
+	Cluster  cluster.Coordinator
+	Settings *settings.Current
+	Peers    *rpc.Peers
+	Delivery Delivery
 	// Dial replaces TCP to SCOM, LAMs and other nodes; nil: TCP.
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error)
 	SDK     func(ctx context.Context, server string) (net.Conn, error) // as in scom.Config
@@ -48,13 +55,17 @@ type Controller struct {
 	cfg    Config
 	prober prober
 
-	mu   sync.Mutex // guards what follows
-	back Return
+	mu       sync.Mutex // guards what follows
+	back     Return
+	compared map[string]comparison // by standby
 }
 
 // New returns a Controller that decides nothing until Run.
 func New(cfg Config) *Controller {
-	return &Controller{cfg: cfg, prober: prober{busy: make(chan struct{}, 1)}}
+	c := &Controller{cfg: cfg, prober: prober{busy: make(chan struct{}, 1)}, compared: map[string]comparison{}}
+	fingerprintsCall.Serve(cfg.Peers, c.serveFingerprints)
+	mismatchCall.Serve(cfg.Peers, func(ctx context.Context, q mismatchQuestion) (Mismatch, error) { return c.compare(ctx, q.Standby), nil })
+	return c
 }
 
 const (

@@ -7,6 +7,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/rpc"
 )
 
 const (
@@ -30,7 +31,7 @@ type failback struct {
 // checkFailback hands over to the Primary once it has been well for long enough.
 func (c *Controller) checkFailback(ctx context.Context, v cluster.View, f *failback) Return {
 	to := c.cfg.Node.Primary()
-	cfg, err := c.cfg.Settings(v.State.ConfigNumber())
+	cfg, err := c.cfg.Settings.Of(v.State.ConfigNumber())
 	if to == v.NodeID || err != nil {
 		return Return{}
 	}
@@ -90,14 +91,14 @@ func (c *Controller) notReady(ctx context.Context, to string, f *failback) strin
 
 // lacksFor says which part of this node's work the other one could not do; empty: it could do all.
 func (c *Controller) lacksFor(ctx context.Context, id string) string {
-	theirs, err := c.cfg.Ask(ctx, id)
+	theirs, err := AbilityCall.Ask(ctx, c.cfg.Peers, id, rpc.None{})
 	if err != nil {
 		return err.Error()
 	}
 	if theirs.Version != c.version() {
 		return id + " has not received the settings in use yet"
 	}
-	if why := c.cfg.Mismatch(ctx, id).Password; why != "" {
+	if why := c.mismatch(ctx, id).Password; why != "" {
 		return why
 	}
 	lacks := theirs.Lacks()

@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/api"
 	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/rpc"
 )
 
 // HandOver has the other node lead, and returns once its first term has begun here, too.
@@ -89,7 +90,7 @@ func (c *Controller) abilityOf(ctx context.Context, id string) (Ability, error) 
 	if id == c.cfg.Node.NodeID {
 		return c.Ability(ctx), nil
 	}
-	return c.cfg.Ask(ctx, id)
+	return AbilityCall.Ask(ctx, c.cfg.Peers, id, rpc.None{})
 }
 
 func because(fault string) string {

@@ -25,7 +25,7 @@ func NotReady(standby, why string) string {
 // wrongPassword refuses a planned handover that would end in a refused log-on. It is no part of the Ability: when the leader is lost
 // or stopped, a standby with another password is still better than none.
 func (c *Controller) wrongPassword(ctx context.Context, id string) error {
-	if why := c.cfg.Mismatch(ctx, id).Password; why != "" {
+	if why := c.mismatch(ctx, id).Password; why != "" {
 		return Refuse(CorrectPassword+"; or use force if the password of "+id+" is the current one", "%s", NotReady(id, why))
 	}
 	return nil

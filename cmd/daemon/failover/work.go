@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/rpc"
 )
 
 const (
@@ -44,7 +45,7 @@ func (c *Controller) checkWork(ctx context.Context, v cluster.View, l *lack) {
 
 // lacksSDK reports an outage that no waiting ends: this node has nothing to ask SCOM with.
 func (c *Controller) lacksSDK(version uint64) bool {
-	cfg, err := c.cfg.Settings(version)
+	cfg, err := c.cfg.Settings.Of(version)
 	return err == nil && cfg.LacksSDK(c.cfg.Node) != nil
 }
 
@@ -55,7 +56,7 @@ func (c *Controller) giveWay(ctx context.Context, v cluster.View, why string, fi
 			continue
 		}
 		m, _ := v.Member(to)
-		theirs, err := c.cfg.Ask(ctx, to)
+		theirs, err := AbilityCall.Ask(ctx, c.cfg.Peers, to, rpc.None{})
 		if err == nil {
 			err = c.wrongPassword(ctx, to)
 		}

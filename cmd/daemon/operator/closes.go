@@ -14,7 +14,6 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 )
 
@@ -27,9 +26,7 @@ const (
 // Closes takes close requests on any node, including a witness and a node in maintenance. It is an api.Submitter.
 type Closes struct {
 	Cluster
-	InUse func() (*settings.Cluster, error) // the settings in use
-	// Progress says for each waiting request how far it is, and what holds all of them up; only a leader knows.
-	Progress func(waiting []state.Request) (each []string, fault string, known bool)
+	Delivery Delivery
 }
 
 // Submit implements api.Submitter. The outcome of a proposal may be unknown. A request has an id, so proposing it again
@@ -39,7 +36,7 @@ func (c Closes) Submit(ctx context.Context, r api.CloseRequest) (string, error) 
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", api.ErrInvalid, err)
 	}
-	cfg, err := c.InUse()
+	cfg, err := c.InUse.Now()
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", api.ErrNoLeader, err)
 	}
@@ -139,7 +136,7 @@ func endOf(asked int, o state.Outcome) string {
 
 // Rules implements api.Submitter.
 func (c Closes) Rules() (api.CloseRules, bool) {
-	cfg, err := c.InUse()
+	cfg, err := c.InUse.Now()
 	if err != nil {
 		return api.CloseRules{}, false
 	}
@@ -154,7 +151,7 @@ func (c Closes) Newest(waiting, settled int) v1.OutboxList {
 	list := v1.OutboxList{Entries: []v1.OutboxEntry{}, Settled: []v1.SettledEntry{}}
 	list.Pending, _, list.Oldest = c.State.OutboxInfo()
 	requests := c.State.Outbox(waiting)
-	progress, fault, known := c.Progress(requests)
+	progress, fault, known := c.Delivery.CloseProgress(requests)
 	list.Error = fault
 	waits := ""
 	if !known && len(requests) > 0 {
@@ -215,7 +212,7 @@ func (c Closes) ParkedRequests() []v1.ParkedRequest {
 
 // Retry implements api.Submitter.
 func (c Closes) Retry(ctx context.Context, id string) error {
-	cfg, err := c.InUse()
+	cfg, err := c.InUse.Now()
 	if err != nil {
 		return fmt.Errorf("%w: %w", api.ErrNoLeader, err)
 	}

@@ -1,22 +1,14 @@
 package operator
 
 import (
-	"cmp"
-	"context"
-	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"scomconnector/api"
-	v1 "scomconnector/api/v1"
-	"scomconnector/poller"
 )
 
-// Errand is a job that only the leader can do, for the node that an operator has asked. It takes longer than a question
+// errand is a job that only the leader can do, for the node that an operator has asked. It takes longer than a question
 // between nodes may. So that node sends it to the leader again and again: the first time the leader begins the job, and
 // then it answers how far the job is.
-type Errand struct {
+type errand struct {
 	ID       string `json:"id,omitempty"`
 	Pipeline string `json:"pipeline,omitempty"` // of a parked event, and so is the next
 	Key      string `json:"key,omitempty"`
@@ -31,44 +23,6 @@ const (
 	// keepErrand is how long the leader remembers a job whose outcome nobody has asked for.
 	keepErrand = 2 * time.Minute
 )
-
-// Errands does the jobs on the node that leads.
-type Errands struct {
-	Cluster
-	// Running returns the pipelines that run here. The term does not end before done is called.
-	Running func() (all []*poller.Pipeline, done func())
-	// NextTries says when what is away is tried next.
-	NextTries func() []v1.NextTry
-	// TrySCOM ends the pauses of the consoles' client; unlocked: also those after a refused log-on.
-	TrySCOM func(unlocked bool)
-
-	// Trial tries a text of the settings on SCOM's alerts.
-	Trial func(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
-
-	resends jobs[ResendAnswer]
-	trials  jobs[TrialAnswer]
-	trying  atomic.Bool // a trial is under way
-	tries   jobs[TryAnswer]
-
-	mu      sync.Mutex // guards triedAt
-	triedAt time.Time  // when something was last tried by hand
-}
-
-// ConfirmVanished is the operator's word that alerts which SCOM does not show any more are gone. Only the running pipelines
-// know of it: after a change of leadership the new leader counts and asks again.
-func (e *Errands) ConfirmVanished() (int, error) {
-	running, done := e.Running()
-	defer done()
-	if len(running) == 0 {
-		return 0, fmt.Errorf("%w; %s leads", api.ErrElsewhere, cmp.Or(e.View().Leader, "nobody"))
-	}
-	held := 0
-	for _, p := range running {
-		held += p.Status().Vanished
-		p.ConfirmVanished()
-	}
-	return held, nil
-}
 
 // jobs are errands by their ids. A is the answer between the nodes. The zero value is ready.
 type jobs[A any] struct {

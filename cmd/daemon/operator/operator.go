@@ -12,10 +12,13 @@ import (
 	"time"
 
 	"scomconnector/api"
+	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/failover"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller"
 )
 
 // Cluster is the cluster as the node sees it whose API takes the orders.
@@ -23,6 +26,20 @@ type Cluster struct {
 	cluster.Coordinator
 	Node  *settings.Node
 	State *state.State
+	InUse *settings.Current
+	Peers *rpc.Peers
+}
+
+// Delivery is the leader's pipelines and its writeback. Calls may overlap.
+type Delivery interface {
+	// Hold returns the pipelines that run here. The term does not end before done is called.
+	Hold() (all []*poller.Pipeline, done func())
+	// TrySCOM ends the pauses of the consoles' client; unlocked: also those after a refused log-on.
+	TrySCOM(unlocked bool)
+	// Simulate tries a text of the settings on SCOM's alerts.
+	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
+	// CloseProgress says for each waiting close request how far it is, and what holds all of them up; only a leader knows.
+	CloseProgress(waiting []state.Request) (each []string, fault string, known bool)
 }
 
 // catchUp is how long this node may take to learn what the cluster has already agreed on.

@@ -15,10 +15,7 @@ import (
 )
 
 // Parked is the parked entries of all pipelines, including removed pipelines that are still kept. It is an api.Parked.
-type Parked struct {
-	Cluster
-	Ask func(ctx context.Context, e Errand) (ResendAnswer, error) // has the leader do the errand, or says how far it is
-}
+type Parked struct{ Cluster }
 
 // List implements api.Parked.
 func (p Parked) List() []v1.ParkedEntry {

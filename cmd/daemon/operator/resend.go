@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 )
@@ -21,8 +22,10 @@ const (
 	resendPatience = 5 * time.Second
 )
 
-// ResendAnswer is how far a job is, between nodes. Fault is one of the faults below.
-type ResendAnswer struct {
+const resendCall rpc.Call[errand, resendAnswer] = "resend"
+
+// resendAnswer is how far a job is, between nodes. Fault is one of the faults below.
+type resendAnswer struct {
 	Pending bool   `json:"pending,omitempty"`
 	Status  string `json:"status,omitempty"` // of v1.ParkedRetried
 	Fault   string `json:"fault,omitempty"`
@@ -48,32 +51,32 @@ var resendFaults = map[string]error{
 	faultNoPipeline: api.ErrAway, faultUnknown: api.ErrUnknownOutcome,
 }
 
-// Resend begins to send a parked event again, or says how far that is.
-func (e *Errands) Resend(q Errand) ResendAnswer {
+// serveResend begins to send a parked event again, or says how far that is.
+func (a *Actions) serveResend(_ context.Context, q errand) (resendAnswer, error) {
 	key, err := alert.ParseID(q.Key)
 	if err != nil {
-		return ResendAnswer{Fault: faultNotParked, Text: err.Error()}
+		return resendAnswer{Fault: faultNotParked, Text: err.Error()}, nil
 	}
-	a, pending := e.resends.ask(q.ID, func() (func() ResendAnswer, ResendAnswer) {
-		running, done := e.Running()
+	answer, pending := a.resends.ask(q.ID, func() (func() resendAnswer, resendAnswer) {
+		running, done := a.delivery.Hold()
 		i := slices.IndexFunc(running, func(p *poller.Pipeline) bool { return p.Status().Name == q.Pipeline })
 		if i < 0 {
 			done()
-			return nil, ResendAnswer{Fault: faultNoPipeline, Text: e.Node.NodeID + " leads, and runs no pipeline of this name"}
+			return nil, resendAnswer{Fault: faultNoPipeline, Text: a.Node.NodeID + " leads, and runs no pipeline of this name"}
 		}
-		return func() ResendAnswer {
+		return func() resendAnswer {
 			defer done()
 			ctx, cancel := context.WithTimeout(context.Background(), resendTime)
 			defer cancel()
 			return resendAnswerOf(running[i].Resend(ctx, key))
-		}, ResendAnswer{}
+		}, resendAnswer{}
 	})
-	a.Pending = pending
-	return a
+	answer.Pending = pending
+	return answer, nil
 }
 
-func resendAnswerOf(r poller.Resent, err error) ResendAnswer {
-	fault := func(name string) ResendAnswer { return ResendAnswer{Fault: name, Text: err.Error()} }
+func resendAnswerOf(r poller.Resent, err error) resendAnswer {
+	fault := func(name string) resendAnswer { return resendAnswer{Fault: name, Text: err.Error()} }
 	switch {
 	case errors.Is(err, poller.ErrNotParked):
 		return fault(faultNotParked)
@@ -86,11 +89,11 @@ func resendAnswerOf(r poller.Resent, err error) ResendAnswer {
 	case err != nil:
 		return fault(faultTermOver)
 	case r.Outcome == poller.StillRefused:
-		return ResendAnswer{Fault: faultRefused, Text: fmt.Sprintf("LAM %s answers %d: %s", r.LAM, r.Status, r.Answer)}
+		return resendAnswer{Fault: faultRefused, Text: fmt.Sprintf("LAM %s answers %d: %s", r.LAM, r.Status, r.Answer)}
 	case r.Outcome == poller.Overtaken:
-		return ResendAnswer{Status: v1.RetryOvertaken}
+		return resendAnswer{Status: v1.RetryOvertaken}
 	}
-	return ResendAnswer{Status: v1.RetryDelivered}
+	return resendAnswer{Status: v1.RetryDelivered}
 }
 
 // Resend implements api.Parked: the leader's pipeline sends the event. A leader that is lost before it has answered may have
@@ -100,13 +103,13 @@ func (p Parked) Resend(ctx context.Context, pipeline, key string) (v1.ParkedRetr
 	if err != nil {
 		return v1.ParkedRetried{}, err
 	}
-	q := Errand{ID: newID(), Pipeline: pipeline, Key: entry.Entry.Key}
+	q := errand{ID: newID(), Pipeline: pipeline, Key: entry.Entry.Key}
 	failed := func(cause error, text string) (v1.ParkedRetried, error) {
 		return v1.ParkedRetried{}, fmt.Errorf("parked entry %s of pipeline %q: %w: %s", key, pipeline, cause, text)
 	}
 	start, begun := time.Now(), false
 	for {
-		a, err := p.Ask(ctx, q)
+		a, err := resendCall.AskLeader(ctx, p.Peers, q)
 		switch {
 		case a.Fault == faultNotParked && begun: // the leader before had finished
 			a.Status = v1.RetryDelivered

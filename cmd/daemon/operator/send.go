@@ -18,34 +18,25 @@ import (
 // sendTime is how long an answer waits for an alert to be sent. The order lasts longer than that.
 const sendTime = 20 * time.Second
 
-// Sending has alerts sent whatever the Filter says. The order is part of the replicated state, so the next leader
-// carries it out if this one is lost.
-type Sending struct {
-	Cluster
-	InUse func() (*settings.Cluster, error)
-	// Shown asks SCOM, through the leader, for an alert. known is false if it does not answer.
-	Shown func(ctx context.Context, id alert.ID) (found, known bool)
-}
-
-// Send orders it, and waits for a while until it is done.
-func (s Sending) Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
+// Send implements api.Actions. The order is part of the replicated state, so the next leader carries it out if this one is lost.
+func (a *Actions) Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
 	id, err := alert.ParseID(o.Alert)
 	if err != nil {
 		return v1.Sent{}, fmt.Errorf("%w: %w", api.ErrNotShown, err)
 	}
-	d, err := s.destination(o.Destination)
+	d, err := a.destination(o.Destination)
 	if err != nil {
 		return v1.Sent{}, err
 	}
 	o.Destination = d.Name
-	if found, known := s.Shown(ctx, id); known && !found {
+	if shown := a.alerts.Lookup(ctx, id); shown.Known && !shown.Found {
 		return v1.Sent{}, fmt.Errorf("%w: %s", api.ErrNotShown, id)
 	}
-	by = strings.ReplaceAll(by, "this machine", s.Node.NodeID) // it is read on others
+	by = strings.ReplaceAll(by, "this machine", a.Node.NodeID) // it is read on others
 	pipeline := d.Pipeline()
-	before := s.parked(pipeline, id)
-	news := s.State.OrdersChanged()
-	res, err := s.Propose(ctx, state.Send{Pipeline: pipeline, Order: state.Order{Alert: id, From: by, At: time.Now().UTC()}})
+	before := a.parked(pipeline, id)
+	news := a.State.OrdersChanged()
+	res, err := a.Propose(ctx, state.Send{Pipeline: pipeline, Order: state.Order{Alert: id, From: by, At: time.Now().UTC()}})
 	switch err := proposed(res, err); {
 	case errors.Is(err, api.ErrNotFound):
 		return v1.Sent{}, fmt.Errorf("%w: nothing was read for destination %s yet; the status page says why", api.ErrNoLeader, d.Name)
@@ -54,17 +45,17 @@ func (s Sending) Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, 
 	case err != nil:
 		return v1.Sent{}, err
 	}
-	awaitHere(ctx, func() bool { return isClosed(news) || s.State.Ordered(pipeline, id) })
+	awaitHere(ctx, func() bool { return isClosed(news) || a.State.Ordered(pipeline, id) })
 	waiting, cancel := context.WithTimeout(ctx, sendTime)
 	defer cancel()
-	await(waiting, func() bool { return !s.State.Ordered(pipeline, id) })
-	return s.outcome(ctx, o, pipeline, id, before)
+	await(waiting, func() bool { return !a.State.Ordered(pipeline, id) })
+	return a.outcome(ctx, o, pipeline, id, before)
 }
 
 // outcome says how an order has ended, as this node's copy of the state shows it.
-func (s Sending) outcome(ctx context.Context, o v1.SendOrder, pipeline string, id alert.ID, before state.Parked) (v1.Sent, error) {
+func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, pipeline string, id alert.ID, before state.Parked) (v1.Sent, error) {
 	out := v1.Sent{SendOrder: o}
-	if s.State.Ordered(pipeline, id) {
+	if a.State.Ordered(pipeline, id) {
 		out.Status = v1.SentWaiting
 		out.Text = "It is not sent yet. The cluster keeps the order: the alert is sent as soon as SCOM can be read and " + o.Destination + " takes events. The status page says what is away."
 		return out, nil
@@ -72,9 +63,9 @@ func (s Sending) outcome(ctx context.Context, o v1.SendOrder, pipeline string, i
 	var sent bool
 	var entry state.Parked
 	awaitHere(ctx, func() bool {
-		v, known := s.State.Sent(pipeline, id)
+		v, known := a.State.Sent(pipeline, id)
 		sent = known && !v.IsAttempt()
-		entry = s.parked(pipeline, id)
+		entry = a.parked(pipeline, id)
 		return sent || !entry.At.IsZero()
 	})
 	switch {
@@ -89,8 +80,8 @@ func (s Sending) outcome(ctx context.Context, o v1.SendOrder, pipeline string, i
 }
 
 // parked is the newest parked entry of an alert; zero: it has none.
-func (s Sending) parked(pipeline string, id alert.ID) state.Parked {
-	all := s.State.ParkedList(pipeline)
+func (a *Actions) parked(pipeline string, id alert.ID) state.Parked {
+	all := a.State.ParkedList(pipeline)
 	i := slices.IndexFunc(all, func(p state.Parked) bool { return p.Version.ID == id })
 	if i < 0 {
 		return state.Parked{}
@@ -99,8 +90,8 @@ func (s Sending) parked(pipeline string, id alert.ID) state.Parked {
 }
 
 // destination finds the one of that name. Only where there is one need it not be named: another one may wake somebody.
-func (s Sending) destination(name string) (settings.Destination, error) {
-	cfg, err := s.InUse()
+func (a *Actions) destination(name string) (settings.Destination, error) {
+	cfg, err := a.InUse.Now()
 	if err != nil {
 		return settings.Destination{}, err
 	}

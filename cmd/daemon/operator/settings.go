@@ -17,6 +17,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 )
 
@@ -26,7 +27,6 @@ import (
 // machines: secrets and certificates. A node that was away and cannot read a secret's file says so on its page.
 type Settings struct {
 	Cluster
-	Ask func(ctx context.Context, nodeID string, text []byte) (Opinion, error) // asks another member for its Opinion
 	Log hclog.Logger
 }
 
@@ -117,6 +117,16 @@ func changedKeys(old, text []byte) []string {
 	return d.Keys()
 }
 
+const judgeCall rpc.Call[judgeQuestion, Opinion] = "settings"
+
+type judgeQuestion struct {
+	Settings []byte `json:"settings,omitempty"`
+}
+
+func (c Cluster) serveJudge(_ context.Context, q judgeQuestion) (Opinion, error) {
+	return Judge(c.Node, q.Settings), nil
+}
+
 // Opinion is what a node finds wrong with a text of the settings, one fault a line. Nodes send it to each other as JSON.
 type Opinion struct {
 	Faults []string `json:"faults"`
@@ -164,7 +174,7 @@ func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, e
 		case !m.Present():
 			faults[i] = errors.New("out of contact")
 		default:
-			wg.Go(func() { opinions[i], faults[i] = s.Ask(ctx, m.NodeID, text) })
+			wg.Go(func() { opinions[i], faults[i] = judgeCall.Ask(ctx, s.Peers, m.NodeID, judgeQuestion{text}) })
 		}
 	}
 	wg.Wait()

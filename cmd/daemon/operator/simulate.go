@@ -8,32 +8,38 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/rpc"
 )
 
 // simulateTime bounds a trial of settings on SCOM's alerts.
 const simulateTime = 30 * time.Second
 
-// TrialAnswer is how far a trial is, between nodes.
-type TrialAnswer struct {
+const simulateCall rpc.Call[trialQuestion, trialAnswer] = "simulate"
+
+type trialQuestion struct {
+	errand
+	Settings []byte `json:"settings,omitempty"`
+}
+
+// trialAnswer is how far a trial is.
+type trialAnswer struct {
 	Pending bool           `json:"pending,omitempty"`
 	Fault   string         `json:"fault,omitempty"` // why it could not be made
 	Result  *v1.Simulation `json:"result,omitempty"`
 }
 
-// Simulate has the leader try a text of the settings on SCOM's alerts, and waits for the result.
-func Simulate(ctx context.Context, text []byte, asked v1.SimulateQuery, ask func(context.Context, Errand, []byte) (TrialAnswer, error)) (v1.Simulation, error) {
-	q := Errand{ID: newID(), Key: asked.Alert, List: asked.List}
+// Simulate implements api.Actions: the leader tries the settings on SCOM's alerts.
+func (a *Actions) Simulate(ctx context.Context, text []byte, asked v1.SimulateQuery) (v1.Simulation, error) {
+	q := trialQuestion{errand{ID: newID(), Key: asked.Alert, List: asked.List}, text}
 	for {
-		a, err := ask(ctx, q, text)
-		if err != nil || a.Fault != "" {
-			why := a.Fault
-			if err != nil {
-				why = err.Error()
-			}
-			return v1.Simulation{}, fmt.Errorf("%w: %s", api.ErrNotSimulated, why)
-		}
-		if a.Result != nil {
-			return *a.Result, nil
+		answer, err := simulateCall.AskLeader(ctx, a.Peers, q)
+		switch {
+		case err != nil:
+			return v1.Simulation{}, fmt.Errorf("%w: %w", api.ErrNotSimulated, err)
+		case answer.Fault != "":
+			return v1.Simulation{}, fmt.Errorf("%w: %s", api.ErrNotSimulated, answer.Fault)
+		case answer.Result != nil:
+			return *answer.Result, nil
 		}
 		select {
 		case <-time.After(errandLook):
@@ -43,23 +49,23 @@ func Simulate(ctx context.Context, text []byte, asked v1.SimulateQuery, ask func
 	}
 }
 
-// Simulate begins a trial, or says how far it is. There is one at a time.
-func (e *Errands) Simulate(q Errand, text []byte) TrialAnswer {
-	a, pending := e.trials.ask(q.ID, func() (func() TrialAnswer, TrialAnswer) {
-		if !e.trying.CompareAndSwap(false, true) {
-			return nil, TrialAnswer{Fault: "another trial is under way: try again in half a minute"}
+// serveSimulate begins a trial, or says how far it is. There is one at a time.
+func (a *Actions) serveSimulate(_ context.Context, q trialQuestion) (trialAnswer, error) {
+	answer, pending := a.trials.ask(q.ID, func() (func() trialAnswer, trialAnswer) {
+		if !a.trying.CompareAndSwap(false, true) {
+			return nil, trialAnswer{Fault: "another trial is under way: try again in half a minute"}
 		}
-		return func() TrialAnswer {
-			defer e.trying.Store(false)
+		return func() trialAnswer {
+			defer a.trying.Store(false)
 			ctx, cancel := context.WithTimeout(context.Background(), simulateTime)
 			defer cancel()
-			result, err := e.Trial(ctx, text, v1.SimulateQuery{List: q.List, Alert: q.Key})
+			result, err := a.delivery.Simulate(ctx, q.Settings, v1.SimulateQuery{List: q.List, Alert: q.Key})
 			if err != nil {
-				return TrialAnswer{Fault: cmp.Or(err.Error(), "it failed")}
+				return trialAnswer{Fault: cmp.Or(err.Error(), "it failed")}
 			}
-			return TrialAnswer{Result: &result}
-		}, TrialAnswer{}
+			return trialAnswer{Result: &result}
+		}, trialAnswer{}
 	})
-	a.Pending = pending
-	return a
+	answer.Pending = pending
+	return answer, nil
 }

@@ -8,17 +8,21 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/compat"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 )
 
 // Stores says what the members have stored, and makes it readable for earlier releases. It is an api.Stores.
-type Stores struct {
-	Cluster
-	Ask func(ctx context.Context, nodeID string, q StoreQuestion) (v1.MemberStore, error) // has another member Answer
+type Stores struct{ Cluster }
+
+const storeCall rpc.Call[storeRequest, v1.MemberStore] = "store"
+
+type storeRequest struct {
+	Store storeQuestion `json:"store,omitzero"`
 }
 
-// StoreQuestion asks a member about its own files. Nodes send it to each other as JSON.
-type StoreQuestion struct {
+// storeQuestion asks a member about its own files.
+type storeQuestion struct {
 	Release string `json:"release,omitempty"`
 	// Compact: the member compacts its log first, once it has applied as much as the node that asks.
 	Compact bool   `json:"compact,omitempty"`
@@ -27,7 +31,7 @@ type StoreQuestion struct {
 
 // Compatibility implements api.Stores.
 func (s Stores) Compatibility(ctx context.Context, release string) v1.Compatibility {
-	return s.survey(ctx, StoreQuestion{Release: release})
+	return s.survey(ctx, storeQuestion{Release: release})
 }
 
 // Compact implements api.Stores. Orders for a destination that was removed would otherwise stay for as long as its position does.
@@ -45,21 +49,17 @@ func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
 		}
 		awaitHere(ctx, func() bool { return len(s.State.Orders(p.Name)) == 0 })
 	}
-	return s.survey(ctx, StoreQuestion{Compact: true, Applied: s.Health().Applied}), nil
+	return s.survey(ctx, storeQuestion{Compact: true, Applied: s.Health().Applied}), nil
 }
 
-func (s Stores) survey(ctx context.Context, q StoreQuestion) v1.Compatibility {
+func (s Stores) survey(ctx context.Context, q storeQuestion) v1.Compatibility {
 	v := s.View()
 	c := v1.Compatibility{Members: make([]v1.MemberStore, len(v.Members))}
 	var wg sync.WaitGroup
 	for i, m := range v.Members {
 		wg.Go(func() {
 			var err error
-			if m.NodeID == v.NodeID {
-				c.Members[i], err = s.Answer(ctx, q)
-			} else {
-				c.Members[i], err = s.Ask(ctx, m.NodeID, q)
-			}
+			c.Members[i], err = storeCall.Ask(ctx, s.Peers, m.NodeID, storeRequest{q})
 			if c.Members[i].Node = m.NodeID; err != nil {
 				c.Members[i].Fault = err.Error()
 			}
@@ -76,22 +76,23 @@ func (s Stores) survey(ctx context.Context, q StoreQuestion) v1.Compatibility {
 	return c
 }
 
-// Answer says what this node's own files hold.
-func (s Stores) Answer(ctx context.Context, q StoreQuestion) (v1.MemberStore, error) {
+// serveStore says what this node's own files hold.
+func (c Cluster) serveStore(ctx context.Context, request storeRequest) (v1.MemberStore, error) {
+	q := request.Store
 	var own v1.MemberStore
 	if r, known := compat.Find(q.Release); known {
-		text, err := settings.ReadBounded(s.Node.Path, settings.MaxFileBytes) // as the next start will find it
+		text, err := settings.ReadBounded(c.Node.Path, settings.MaxFileBytes) // as the next start will find it
 		if err != nil {
 			return own, err
 		}
 		own.Refused = r.RefusedNode(text)
 	}
-	log, has := s.Coordinator.(cluster.Log)
+	log, has := c.Coordinator.(cluster.Log)
 	if !has {
 		return own, nil
 	}
 	if q.Compact {
-		awaitHere(ctx, func() bool { return s.Health().Applied >= q.Applied })
+		awaitHere(ctx, func() bool { return c.Health().Applied >= q.Applied })
 		if err := log.Compact(ctx, compat.Releases()[0].Command); err != nil {
 			return own, err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 )
@@ -26,38 +27,39 @@ const (
 	tryPatience = 5 * time.Second
 )
 
-// TryAnswer is how far a try by hand is, between nodes. Fault is one of the faults of errands.
-type TryAnswer struct {
+const tryCall rpc.Call[errand, tryAnswer] = "try"
+
+// tryAnswer is how far a try by hand is, between nodes. Fault is one of the faults of errands.
+type tryAnswer struct {
 	Pending bool   `json:"pending,omitempty"`
 	Works   bool   `json:"works,omitempty"`
 	Text    string `json:"text,omitempty"`
 	Fault   string `json:"fault,omitempty"`
 }
 
-// Try has the leader end its pause before the next try, and waits for the outcome. ask has the leader do the errand, or says
-// how far it is.
-func Try(ctx context.Context, o v1.TryOrder, ask func(context.Context, Errand) (TryAnswer, error)) (v1.Tried, error) {
-	q := Errand{ID: newID(), What: o.What, Unlocked: o.Unlocked}
+// Try implements api.Actions: the leader ends its pause before the next try.
+func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
+	q := errand{ID: newID(), What: o.What, Unlocked: o.Unlocked}
 	start, begun := time.Now(), false
 	for {
-		a, err := ask(ctx, q)
+		answer, err := tryCall.AskLeader(ctx, a.Peers, q)
 		switch {
-		case err != nil || a.Fault == faultNoPipeline || a.Fault == faultTermOver:
-			why := cmp.Or(a.Text, "the leader does not answer")
+		case err != nil || answer.Fault == faultNoPipeline || answer.Fault == faultTermOver:
+			why := cmp.Or(answer.Text, "the leader does not answer")
 			if err != nil {
 				why = err.Error()
 			}
 			if time.Since(start) >= tryPatience && !begun || time.Since(start) >= tryTime {
 				return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrNotTried, why)
 			}
-		case a.Fault == faultTooSoon:
+		case answer.Fault == faultTooSoon:
 			return v1.Tried{}, api.ErrJustTried
-		case a.Fault == faultLogOn:
-			return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrLogOnRefused, a.Text)
-		case !a.Pending:
-			return v1.Tried{Works: a.Works, Text: a.Text}, nil
+		case answer.Fault == faultLogOn:
+			return v1.Tried{}, fmt.Errorf("%w: %s", api.ErrLogOnRefused, answer.Text)
+		case !answer.Pending:
+			return v1.Tried{Works: answer.Works, Text: answer.Text}, nil
 		}
-		begun = begun || a.Pending
+		begun = begun || answer.Pending
 		select {
 		case <-time.After(errandLook):
 		case <-ctx.Done():
@@ -66,66 +68,66 @@ func Try(ctx context.Context, o v1.TryOrder, ask func(context.Context, Errand) (
 	}
 }
 
-// Try begins a try by hand, or says how far it is.
-func (e *Errands) Try(q Errand) TryAnswer {
-	a, pending := e.tries.ask(q.ID, func() (func() TryAnswer, TryAnswer) { return e.beginTry(q) })
-	a.Pending = pending
-	return a
+// serveTry begins a try by hand, or says how far it is.
+func (a *Actions) serveTry(_ context.Context, q errand) (tryAnswer, error) {
+	answer, pending := a.tries.ask(q.ID, func() (func() tryAnswer, tryAnswer) { return a.beginTry(q) })
+	answer.Pending = pending
+	return answer, nil
 }
 
 // beginTry ends the pauses. refused says why it may not do that now.
-func (e *Errands) beginTry(q Errand) (run func() TryAnswer, refused TryAnswer) {
+func (a *Actions) beginTry(q errand) (run func() tryAnswer, refused tryAnswer) {
 	if q.What == v1.TrySCOM && !q.Unlocked {
-		for _, next := range e.NextTries() {
+		for _, next := range a.status().NextTries {
 			if next.Account != "" {
-				return nil, TryAnswer{Fault: faultLogOn, Text: "SCOM refuses the log-on of " + next.Account + ". " + v1.LogOnWarning(next.LogOn)}
+				return nil, tryAnswer{Fault: faultLogOn, Text: "SCOM refuses the log-on of " + next.Account + ". " + v1.LogOnWarning(next.LogOn)}
 			}
 		}
 	}
-	running, done := e.Running()
+	running, done := a.delivery.Hold()
 	if len(running) == 0 {
 		done()
-		return nil, TryAnswer{Fault: faultNoPipeline, Text: e.Node.NodeID + " leads, and does not deliver yet"}
+		return nil, tryAnswer{Fault: faultNoPipeline, Text: a.Node.NodeID + " leads, and does not deliver yet"}
 	}
-	if !e.mayTry() {
+	if !a.mayTry() {
 		done()
-		return nil, TryAnswer{Fault: faultTooSoon}
+		return nil, tryAnswer{Fault: faultTooSoon}
 	}
-	return func() TryAnswer {
+	return func() tryAnswer {
 		defer done()
 		ctx, cancel := context.WithTimeout(context.Background(), tryTime)
 		defer cancel()
 		if q.What == v1.TrySCOM {
-			e.TrySCOM(q.Unlocked)
+			a.delivery.TrySCOM(q.Unlocked)
 		}
 		return tryAll(ctx, q.What, running)
-	}, TryAnswer{}
+	}, tryAnswer{}
 }
 
 // mayTry reports whether the last try by hand is long enough ago, and notes this one.
-func (e *Errands) mayTry() bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if !e.triedAt.IsZero() && time.Since(e.triedAt) < tryAgain {
+func (a *Actions) mayTry() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.triedAt.IsZero() && time.Since(a.triedAt) < tryAgain {
 		return false
 	}
-	e.triedAt = time.Now()
+	a.triedAt = time.Now()
 	return true
 }
 
 // tryAll tries what is away, and says of each server how that ended.
-func tryAll(ctx context.Context, what string, running []*poller.Pipeline) TryAnswer {
+func tryAll(ctx context.Context, what string, running []*poller.Pipeline) tryAnswer {
 	one, idle := tryLAM, "Every LAM in use takes events: there is nothing to try."
 	if what == v1.TrySCOM {
 		one, idle = trySCOM, "SCOM is read: there is nothing to try."
 	}
-	all := make([]TryAnswer, len(running))
+	all := make([]tryAnswer, len(running))
 	var wg sync.WaitGroup
 	for i, p := range running {
 		wg.Go(func() { all[i] = one(ctx, p) })
 	}
 	wg.Wait()
-	out := TryAnswer{Works: true}
+	out := tryAnswer{Works: true}
 	var texts []string
 	for _, a := range all {
 		if a.Fault != "" {
@@ -141,13 +143,13 @@ func tryAll(ctx context.Context, what string, running []*poller.Pipeline) TryAns
 }
 
 // tryLAM has the pipeline post again to a destination that is away; the answer is empty if it is not.
-func tryLAM(ctx context.Context, p *poller.Pipeline) TryAnswer {
+func tryLAM(ctx context.Context, p *poller.Pipeline) tryAnswer {
 	before := p.Status()
 	if before.LAMAwaySince.IsZero() {
-		return TryAnswer{}
+		return tryAnswer{}
 	}
 	p.TryLAM()
-	return awaitTry(ctx, p, func(s poller.Status) (TryAnswer, bool) {
+	return awaitTry(ctx, p, func(s poller.Status) (tryAnswer, bool) {
 		switch {
 		case s.LAMAwaySince.IsZero():
 			text := before.LAMName + " takes events again"
@@ -157,44 +159,44 @@ func tryLAM(ctx context.Context, p *poller.Pipeline) TryAnswer {
 			case s.Undelivered > 1:
 				text += fmt.Sprintf(": %d are on their way", s.Undelivered)
 			}
-			return TryAnswer{Works: true, Text: text + "."}, true
+			return tryAnswer{Works: true, Text: text + "."}, true
 		case failedAgain(before.LAMTries, s.LAMTries, before.LAMNextTry, s.LAMNextTry):
-			return TryAnswer{Text: vain(s.LAMBrief, " It is tried", s.LAMNextTry)}, true
+			return tryAnswer{Text: vain(s.LAMBrief, " It is tried", s.LAMNextTry)}, true
 		}
-		return TryAnswer{Text: before.LAMName + " has not answered yet; the status page shows how it ends."}, false
+		return tryAnswer{Text: before.LAMName + " has not answered yet; the status page shows how it ends."}, false
 	})
 }
 
 // trySCOM is the same for the consoles.
-func trySCOM(ctx context.Context, p *poller.Pipeline) TryAnswer {
+func trySCOM(ctx context.Context, p *poller.Pipeline) tryAnswer {
 	before := p.Status()
 	if before.SCOMTries == 0 {
-		return TryAnswer{}
+		return tryAnswer{}
 	}
 	p.TrySCOM()
-	return awaitTry(ctx, p, func(s poller.Status) (TryAnswer, bool) {
+	return awaitTry(ctx, p, func(s poller.Status) (tryAnswer, bool) {
 		switch {
 		case s.SCOMTries == 0:
-			return TryAnswer{Works: true, Text: before.SCOMConsole + " answers again, and is read."}, true
+			return tryAnswer{Works: true, Text: before.SCOMConsole + " answers again, and is read."}, true
 		case failedAgain(before.SCOMTries, s.SCOMTries, before.SCOMNextTry, s.SCOMNextTry):
 			next := s.SCOMNextTry
 			if s.SCOMFault == alert.FaultAuth { // which says itself when the next log-on is
 				next = time.Time{}
 			}
-			return TryAnswer{Text: vain(s.SCOMBrief, " It is asked", next)}, true
+			return tryAnswer{Text: vain(s.SCOMBrief, " It is asked", next)}, true
 		}
-		return TryAnswer{Text: before.SCOMConsole + " has not answered yet; the status page shows how it ends."}, false
+		return tryAnswer{Text: before.SCOMConsole + " has not answered yet; the status page shows how it ends."}, false
 	})
 }
 
 // awaitTry waits until a try has ended, and at the end of ctx says how it is then.
-func awaitTry(ctx context.Context, p *poller.Pipeline, judge func(poller.Status) (TryAnswer, bool)) TryAnswer {
+func awaitTry(ctx context.Context, p *poller.Pipeline, judge func(poller.Status) (tryAnswer, bool)) tryAnswer {
 	tick := time.NewTicker(tryLook)
 	defer tick.Stop()
 	for {
 		s := p.Status()
 		if s.Phase == poller.PhaseStopped {
-			return TryAnswer{Fault: faultTermOver, Text: "the leader has changed"}
+			return tryAnswer{Fault: faultTermOver, Text: "the leader has changed"}
 		}
 		a, ended := judge(s)
 		if ended {

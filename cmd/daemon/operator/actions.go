@@ -1,0 +1,64 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"scomconnector/api"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/trace"
+	"scomconnector/poller/alert"
+)
+
+// Alerts asks SCOM, through the leader, for an alert.
+type Alerts interface {
+	Lookup(ctx context.Context, id alert.ID) trace.Shown
+}
+
+// Actions are the orders that need the leader's pipelines. It is an api.Actions on the node that an operator asks, and serves that
+// node's calls on the leader.
+type Actions struct {
+	Cluster
+	delivery Delivery
+	alerts   Alerts
+	status   func() v1.Status
+
+	resends jobs[resendAnswer]
+	trials  jobs[trialAnswer]
+	trying  atomic.Bool // a trial is under way
+	tries   jobs[tryAnswer]
+
+	mu      sync.Mutex // guards triedAt
+	triedAt time.Time  // when something was last tried by hand
+}
+
+// NewActions returns this node's Actions, and serves all calls of this package. status returns the node's status.
+func NewActions(c Cluster, delivery Delivery, alerts Alerts, status func() v1.Status) *Actions {
+	a := &Actions{Cluster: c, delivery: delivery, alerts: alerts, status: status}
+	resendCall.Serve(c.Peers, a.serveResend)
+	tryCall.Serve(c.Peers, a.serveTry)
+	simulateCall.Serve(c.Peers, a.serveSimulate)
+	judgeCall.Serve(c.Peers, c.serveJudge)
+	storeCall.Serve(c.Peers, c.serveStore)
+	return a
+}
+
+// ConfirmVanished implements api.Actions. Only the running pipelines know of the confirmation: after a change of leadership the new
+// leader counts and asks again.
+func (a *Actions) ConfirmVanished() (int, error) {
+	running, done := a.delivery.Hold()
+	defer done()
+	if len(running) == 0 {
+		return 0, fmt.Errorf("%w; %s leads", api.ErrElsewhere, cmp.Or(a.View().Leader, "nobody"))
+	}
+	held := 0
+	for _, p := range running {
+		held += p.Status().Vanished
+		p.ConfirmVanished()
+	}
+	return held, nil
+}

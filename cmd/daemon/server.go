@@ -1,0 +1,95 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/api"
+	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/operator"
+)
+
+// server is the API's. Its certificate and its tokens are read again whenever their files change.
+func (n *node) server() (*http.Server, error) {
+	var cfg api.Config
+	auth, log := n.opts.Node.Auth, n.log.Named("api")
+	for _, t := range []struct {
+		key, path string
+		to        *api.Secret
+	}{
+		{"Auth.ReadTokenFile", auth.ReadTokenFile, &cfg.ReadToken},
+		{"Auth.OperatorTokenFile", auth.OperatorTokenFile, &cfg.OperatorToken},
+		{"Auth.CallbackTokenFile", auth.CallbackTokenFile, &cfg.CallbackToken},
+	} {
+		var err error
+		if *t.to, err = openToken(t.key, t.path, log); err != nil {
+			return nil, err
+		}
+	}
+	handler := api.New(cfg, api.Deps{
+		Status: n.status, Alive: n.failing, Ready: n.unready, Leader: n.isLeader, Names: n.names,
+		Gatherer: n.reg, Log: n.opts.Audit, Levels: n.opts.Levels,
+		Records: n.tracer, Actions: n.actions, Closes: n.closes, Office: n.leadership,
+		Settings: operator.Settings{Cluster: n.cluster, Log: n.log},
+		Parked:   operator.Parked{Cluster: n.cluster},
+		Cursors:  operator.Cursors{Cluster: n.cluster},
+		Stores:   operator.Stores{Cluster: n.cluster},
+	})
+	server := api.Server(handler)
+	server.ErrorLog = log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug})
+	if t := n.opts.Node.Tls; t.CertFile != "" {
+		var err error
+		if server.TLSConfig, err = serverTLS(t, log); err != nil {
+			return nil, err
+		}
+	}
+	return server, nil
+}
+
+func listen(ctx context.Context, given net.Listener, address, key string) (net.Listener, error) {
+	if given != nil {
+		return given, nil
+	}
+	var lc net.ListenConfig
+	ln, err := lc.Listen(ctx, "tcp", address)
+	if err != nil {
+		return nil, fmt.Errorf("%s %s cannot be used: %w", key, address, err)
+	}
+	return ln, nil
+}
+
+func (n *node) listenAndServe(server *http.Server, ln net.Listener) error {
+	ln = api.Bounded(ln, n.log.Named("api"))
+	if t := n.opts.Node.Tls; t.CertFile != "" {
+		return server.ServeTLS(ln, "", "") // the certificate is the TLSConfig's business
+	}
+	return server.Serve(ln)
+}
+
+// isLeader is /leader: true from the committed TermStart until the term's context ends.
+func (n *node) isLeader() bool {
+	return n.opts.Node.Role != cluster.Witness && !n.stopping.Load() && n.coord.View().Leading
+}
+
+// names are the hosts by which others know this cluster's nodes.
+func (n *node) names() []string {
+	links := []string{n.opts.Node.AdvertiseUrl}
+	for _, m := range n.opts.Node.Members {
+		links = append(links, m.Url)
+	}
+	if cfg, err := n.settings.Now(); err == nil { // else the names of node.json have to do
+		links = append(links, cfg.ConnectorUrl)
+	}
+	var hosts []string
+	for _, l := range links {
+		if u, err := url.Parse(l); err == nil && u.Hostname() != "" {
+			hosts = append(hosts, u.Hostname())
+		}
+	}
+	return hosts
+}
