@@ -170,7 +170,7 @@ func TestOneEventAtATimeIsRecordedSoon(t *testing.T) {
 					recorded = int64(p.Accepted) //nolint:gosec // it is small
 				}
 			}
-			if n := taken.Load(); n-recorded > 2*eachAlone {
+			if n := taken.Load(); n-recorded > 20 { // two batches
 				t.Fatalf("%d were taken, and %d recorded", n, recorded)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode"
+	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/settings"
 )
 
@@ -45,7 +46,7 @@ func (n *node) openBackend() (backend, error) {
 	cfg := raftConfig(n.opts.Node, n.opts.Version)
 	cfg.Listener, cfg.Dial, cfg.Memory, cfg.BeforeWrite = n.opts.ClusterListener, n.dialMember, n.opts.Memory, n.opts.BeforeWrite
 	cfg.MayTakeOver, cfg.Serve, cfg.OnHandover = n.mayTakeOver, n.serveAsk, n.countHandover
-	cfg.OtherNames, cfg.Pulse = OtherNames, n.opts.Pulse
+	cfg.OtherNames, cfg.Pulse = delivery.OtherNames, n.opts.Pulse
 	b, err := raftnode.Open(cfg, log, n.reg)
 	if err != nil {
 		return nil, err

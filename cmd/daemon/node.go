@@ -14,9 +14,11 @@ import (
 
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/operator"
+	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/resolve"
@@ -46,9 +48,9 @@ type node struct {
 	peers      *rpc.Peers
 	live       *state.State // what the cluster has agreed on, as far as this node knows
 	settings   *settings.Current
-	recorder   *Recorder
-	delivery   *Runner
-	tracer     *Tracer
+	recorder   *recorder.Recorder
+	delivery   *delivery.Runner
+	tracer     *recorder.Tracer
 	failover   *failover.Controller
 	cluster    operator.Cluster
 	actions    *operator.Actions
@@ -92,12 +94,12 @@ func (n *node) assemble(c coordination) {
 	n.settings = settings.NewCurrent(n.live, node.Dir, func(cfg *settings.Cluster) {
 		publisher.NewMetrics(n.reg, destinationNames(cfg)...) // their series exist from now on
 	})
-	n.recorder = NewRecorder(RecorderConfig{Node: node, Dir: n.opts.RecordDir, Cluster: c, Peers: n.peers, Log: n.log})
-	n.delivery = NewRunner(RunnerConfig{
+	n.recorder = recorder.New(recorder.Config{Node: node, Dir: n.opts.RecordDir, Cluster: c, Peers: n.peers, Log: n.log})
+	n.delivery = delivery.New(delivery.Config{
 		Node: node, Cluster: c, Settings: n.settings, Recorder: n.recorder, Health: n.health, Alarms: n.certs.alarms,
 		Dial: n.opts.Dial, SDK: n.sdk.Dial, Log: n.log, Changes: n.changes(), Registry: n.reg, Publishing: n.publishing,
 	})
-	n.tracer = NewTracer(n.recorder, n.settings, n.delivery, n.status)
+	n.tracer = recorder.NewTracer(n.recorder, n.settings, n.delivery, n.status)
 	n.failover = failover.New(failover.Config{
 		Node: node, Cluster: c, Settings: n.settings, Peers: n.peers, Delivery: n.delivery,
 		Dial: n.opts.Dial, SDK: n.sdk.Dial, Started: time.Now(), Log: n.log, Changes: n.changes(),

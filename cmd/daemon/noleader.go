@@ -19,6 +19,7 @@ import (
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
@@ -46,7 +47,7 @@ type noLeader struct {
 	publishing *publisher.Metrics
 	stopping   *atomic.Bool
 	log        hclog.Logger
-	recorder   *Recorder
+	recorder   *recorder.Recorder
 	lookout    *lookout
 
 	term  sighting  // the zero value: nobody leads

@@ -1,0 +1,42 @@
+package delivery
+
+import (
+	"cmp"
+	"slices"
+
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+)
+
+// alarms are the alarms that are not a pipeline's own.
+func (r *Runner) alarms(f *feed, pipeline string) []poller.Alarm {
+	info, _ := r.state.Pipeline(pipeline)
+	open := poller.OpenAlarms(info.Raised)
+	all := append(r.Alarms(open), health.LogonAlarm(r.refusedAccounts()))
+	running, _ := r.Statuses()
+	all = append(all, health.EventsAlarm(pipeline, running, f.cfg))
+	all = append(all, health.OutageAlarms(pipeline, running, open, f.cfg.OutageAlertAfter)...)
+	return all
+}
+
+// orphans are the line's open alarms if the settings now in use leave no pipeline that can clear them: its destination gets no
+// alarms through it any more, or their signatures change.
+func (r *Runner) orphans(f *feed, l *line) []string {
+	next, err := r.Settings.Now()
+	if err != nil || next == f.cfg {
+		return nil
+	}
+	group, primary := r.state.ManagementGroup(), r.Node.Primary()
+	signature := func(c *settings.Cluster) string { return c.ClusterName(cmp.Or(c.ManagementGroup, group), primary) }
+	continues := slices.ContainsFunc(next.Pipelines(), func(d settings.Destination) bool {
+		same := d.Stream == l.destination.Stream &&
+			(d.Name == l.destination.Name || slices.Contains(settings.OtherNames(d, []*settings.Cluster{f.cfg}), l.destination.Name))
+		return same && l.isPolled(next) && !pipelineConfig(next, d, 0).AlertsOnly
+	})
+	if continues && signature(next) == signature(f.cfg) {
+		return nil
+	}
+	info, _ := r.state.Pipeline(l.name)
+	return poller.OpenAlarms(info.Raised)
+}

@@ -1,0 +1,26 @@
+package delivery
+
+import (
+	"testing"
+	"time"
+
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+	"scomconnector/poller/alert"
+)
+
+// EventStart is a time, and stays one until SCOM's first answer.
+func TestEventsBeginAtEventStart(t *testing.T) {
+	start := time.Now().Add(-3 * time.Hour).Truncate(time.Second).UTC()
+	text := siteSettings(`"IsActiveEventPolling": true, "EventStart": "` + start.Format(time.RFC3339) + `",`)
+	cfg, faults := settings.ParseCluster("f", text, settings.Options{})
+	if err := faults.Err(); err != nil {
+		t.Fatal(err)
+	}
+	for _, d := range cfg.Pipelines() {
+		c := pipelineConfig(cfg, d, 1<<20)
+		if late := alert.MillisOf(start).Sub(c.Since); c.Stream == poller.StreamEvents && (late < 0 || late > 2*time.Minute) {
+			t.Errorf("events begin at %v, want %v or a little before", c.Since, start)
+		}
+	}
+}

@@ -1,0 +1,228 @@
+package delivery
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/recorder"
+	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/normalise"
+)
+
+// grouped is the source and the encoder of one pipeline. It first has the cluster agree on the management group, which is
+// part of every signature and which perhaps only SCOM knows. So a SCOM that is away from the first day on is an outage like
+// any other: the polls back off, and it is counted, shown, and reported to Moogsoft.
+type grouped struct {
+	poller.Source
+	agree   func(ctx context.Context) (string, error)
+	compile func(group string) (*normalise.Normaliser, error)
+	early   *normalise.Normaliser // without the group: for our own events only
+	// answered is called after each good answer, if it is set; it is set before the first Poll.
+	answered func()
+
+	log   hclog.Logger
+	held  heldBack
+	notes *recorder.Notes
+
+	mu   sync.Mutex            // guards what follows
+	full *normalise.Normaliser // nil until the group is known
+	// told are alarms that were raised under the early name: to clear them takes the same signature.
+	told map[string]bool
+}
+
+// group puts a grouped before the feed's consoles for one line.
+func (f *feed) group(r *Runner, term cluster.Term, l *line, notes *recorder.Notes) (*grouped, error) {
+	early, err := f.encoder(r, r.state.ManagementGroup(), l)
+	if err != nil {
+		return nil, err
+	}
+	return &grouped{
+		Source: l.source(f.scom), early: early, notes: notes, told: map[string]bool{}, log: r.Log.Named("read").With("pipeline", l.name),
+		agree: func(ctx context.Context) (string, error) {
+			return f.managementGroup(ctx, term.Propose, r.state)
+		},
+		compile: func(group string) (*normalise.Normaliser, error) { return f.encoder(r, group, l) },
+	}, nil
+}
+
+// Poll implements poller.Source. A group that cannot be agreed on is a fault of the poll.
+func (g *grouped) Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
+	if err := g.complete(ctx); err != nil {
+		if _, ok := alert.FaultOf(err); ok || ctx.Err() != nil {
+			return alert.Answer{}, err
+		}
+		return alert.Answer{}, &alert.Fault{Class: alert.FaultTransport, Console: "(any)", All: true, Err: err}
+	}
+	began := time.Now()
+	answer, err := g.Source.Poll(ctx, q, row)
+	if g.log.IsDebug() {
+		g.tell(q, answer, err, time.Since(began))
+	}
+	if err == nil && g.answered != nil {
+		g.answered()
+	}
+	return answer, err
+}
+
+// tell writes one question into the log of level DEBUG.
+func (g *grouped) tell(q alert.Query, answer alert.Answer, err error, took time.Duration) {
+	args := []any{"took", took.Round(time.Millisecond).String()}
+	if q.From != 0 {
+		args = append(args, "from", q.From.String())
+	}
+	if q.To != 0 {
+		args = append(args, "to", q.To.String())
+	}
+	if q.Open {
+		args = append(args, "open", true)
+	}
+	if len(q.IDs) > 0 {
+		args = append(args, "ids", len(q.IDs))
+	}
+	if err != nil {
+		g.log.Debug("asked SCOM in vain", append(args, "error", err)...)
+		return
+	}
+	g.log.Debug("asked SCOM", append(args, "console", answer.Console, "rows", answer.Rows, "bytes", answer.Bytes)...)
+}
+
+func (g *grouped) complete(ctx context.Context) error {
+	if g.encoder() != nil {
+		return nil
+	}
+	group, err := g.agree(ctx)
+	if err != nil {
+		return err
+	}
+	full, err := g.compile(group)
+	if err != nil {
+		return err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.full = full
+	return nil
+}
+
+func (g *grouped) encoder() *normalise.Normaliser {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.full
+}
+
+// errNoGroup cannot happen: rows come only from a Poll, which completes first.
+var errNoGroup = errors.New("the management group is not known yet")
+
+// Wants implements poller.Encoder.
+func (g *grouped) Wants(a *alert.Alert) bool {
+	full := g.encoder()
+	if full == nil || full.Wants(a) {
+		return true
+	}
+	g.held.note(a, full.Append)
+	g.notes.Held(a, full.WhyHeld)
+	return false
+}
+
+// Append implements poller.Encoder.
+func (g *grouped) Append(dst []byte, a *alert.Alert) ([]byte, error) {
+	full := g.encoder()
+	if full == nil {
+		return dst, errNoGroup
+	}
+	return full.Append(dst, a)
+}
+
+// WantsAsNew implements poller.Encoder. Like the next two, it is called only after a Poll.
+func (g *grouped) WantsAsNew(a *alert.Alert) bool { return g.encoder().WantsAsNew(a) }
+
+// Identity implements poller.Encoder.
+func (g *grouped) Identity(a *alert.Alert) string { return g.encoder().Identity(a) }
+
+// AppendVanished implements poller.Encoder.
+func (g *grouped) AppendVanished(dst []byte, a *alert.Alert, identity string) ([]byte, bool) {
+	return g.encoder().AppendVanished(dst, a, identity)
+}
+
+// AppendOwn implements poller.Encoder; our own events do not wait for SCOM.
+func (g *grouped) AppendOwn(dst []byte, o alert.Own) ([]byte, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.full != nil && !g.told[o.Kind] {
+		return g.full.AppendOwn(dst, o)
+	}
+	if g.told[o.Kind] = o.Severity > 0; o.Severity == 0 {
+		delete(g.told, o.Kind)
+	}
+	return g.early.AppendOwn(dst, o)
+}
+
+// Errors and LastError are the expressions' failures so far.
+func (g *grouped) Errors() uint64 {
+	if full := g.encoder(); full != nil {
+		return full.Errors()
+	}
+	return 0
+}
+
+// LastError is the newest of them, nil if there was none.
+func (g *grouped) LastError() error {
+	if full := g.encoder(); full != nil {
+		return full.LastError()
+	}
+	return nil
+}
+
+const (
+	// mostHeld are shown by name.
+	mostHeld = 10
+	// heldEvery bounds how often another one is noted, so that it costs little in a storm.
+	heldEvery = 100 * time.Millisecond
+)
+
+// heldBack are the newest alerts that a pipeline's Filter holds back. The zero value is ready.
+type heldBack struct {
+	mu    sync.Mutex // guards what follows
+	all   []v1.HeldAlert
+	ids   []alert.ID // of all
+	noted time.Time
+}
+
+// note takes an alert, and what its event would look like.
+func (h *heldBack) note(a *alert.Alert, event func([]byte, *alert.Alert) ([]byte, error)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, id := range h.ids {
+		if id == a.ID {
+			return
+		}
+	}
+	now := time.Now()
+	if len(h.all) >= mostHeld && now.Sub(h.noted) < heldEvery {
+		return
+	}
+	h.noted = now
+	keep := min(len(h.all), mostHeld-1)
+	body, err := event(nil, a)
+	if err != nil {
+		return
+	}
+	t := health.TitleOf(bytes.NewReader(body))
+	h.all = append([]v1.HeldAlert{{Alert: a.ID.String(), Name: t.Name, Host: t.Host, Severity: a.Severity.String()}}, h.all[:keep]...)
+	h.ids = append([]alert.ID{a.ID}, h.ids[:keep]...)
+}
+
+func (h *heldBack) shown() []v1.HeldAlert {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.all // which is replaced, and never changed
+}

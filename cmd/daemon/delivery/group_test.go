@@ -1,0 +1,42 @@
+package delivery
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/normalise"
+)
+
+// flaky answers the first question and fails all others.
+type flaky struct {
+	poller.Source
+	asked int
+}
+
+func (f *flaky) Poll(context.Context, alert.Query, func(alert.Row) error) (alert.Answer, error) {
+	if f.asked++; f.asked == 1 {
+		return alert.Answer{Console: "scom1", Rows: 3}, nil
+	}
+	return alert.Answer{}, errors.New("HTTP 503")
+}
+
+func TestEachQuestionToSCOMIsInTheLogAtDebug(t *testing.T) {
+	for level, want := range map[hclog.Level]struct{ answered, failed int }{hclog.Debug: {1, 2}, hclog.Info: {0, 0}} {
+		var log bytes.Buffer
+		g := &grouped{Source: &flaky{}, full: &normalise.Normaliser{}, log: hclog.New(&hclog.LoggerOptions{Output: &log, Level: level})}
+		for range 3 {
+			_, _ = g.Poll(t.Context(), alert.Query{}, nil) // the outcome is the log's here
+		}
+		answered, failed := strings.Count(log.String(), "asked SCOM:"), strings.Count(log.String(), "asked SCOM in vain:")
+		if answered != want.answered || failed != want.failed || strings.Count(log.String(), "HTTP 503") != want.failed {
+			t.Errorf("%v: got %d answers and %d failures, want %d and %d, in\n%s", level, answered, failed, want.answered, want.failed, log.String())
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package delivery
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/normalise"
+)
+
+func TestTheNewestAlertsHeldBackAreNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		full, err := normalise.Compile(normalise.Config{Filter: "severity != 'Warning'"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		g := grouped{full: full, notes: newSite(t, "").Recorder.Pipeline(settings.Destination{Name: "default"}, 1)}
+		one := func(id byte, severity alert.Severity) bool {
+			return g.Wants(&alert.Alert{ID: alert.ID{id}, Name: "alert " + string(rune('a'+id)), PrincipalName: "sql07.contoso.com", Severity: severity})
+		}
+		if !one(0, alert.Error) || one(1, alert.Warning) || one(1, alert.Warning) || one(2, alert.Warning) {
+			t.Error("the Filter decides otherwise")
+		}
+		if got := g.held.shown(); len(got) != 2 || got[0] != (v1.HeldAlert{Alert: alert.ID{2}.String(), Name: "alert c", Host: "sql07.contoso.com", Severity: "Warning"}) {
+			t.Errorf("got %+v", got)
+		}
+		for i := range 200 { // a storm
+			one(byte(10+i), alert.Warning)
+		}
+		first := g.held.shown()[0].Name
+		time.Sleep(heldEvery)
+		one(250, alert.Warning)
+		if got := g.held.shown(); len(got) != mostHeld || got[0].Name == first || got[1].Name != first {
+			t.Errorf("after a storm: got %+v", got)
+		}
+	})
+}

@@ -1,0 +1,174 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/recorder"
+	"scomconnector/poller"
+	"scomconnector/poller/alert"
+)
+
+// ledger is one pipeline's part of the replicated state under one term's token, for as long as the pipeline is not rewound.
+type ledger struct {
+	term      cluster.Term
+	state     *state.State
+	pipeline  string
+	rewinds   uint64    // when the ledger was made
+	unplanned time.Time // when a term last began without a handover
+}
+
+func newLedger(term cluster.Term, st *state.State, pipeline string) *ledger {
+	p, _ := st.Pipeline(pipeline)
+	l := &ledger{term: term, state: st, pipeline: pipeline, rewinds: p.Rewinds}
+	for _, c := range st.Changes() { // newest first
+		if l.unplanned = c.At; !cluster.Cause(c.Cause).HandedOver() {
+			break
+		}
+	}
+	return l
+}
+
+// Recovered implements poller.Ledger. Machines that were restored together look like restarted ones, so every term counts that was
+// not handed over. So does a merge: a node of an earlier release hands over no alerts.
+func (l *ledger) Recovered() time.Time {
+	if merged := l.Merged(); merged.After(l.unplanned) {
+		return merged
+	}
+	return l.unplanned
+}
+
+// Merged implements poller.Ledger. Every merge leaves a note after its alerts.
+func (l *ledger) Merged() time.Time {
+	if notes := l.state.Notes(); len(notes) > 0 {
+		return notes[0].At
+	}
+	return time.Time{}
+}
+
+func (l *ledger) Position() poller.Position {
+	p, _ := l.state.Pipeline(l.pipeline)
+	return poller.Position{Started: p.Started, Cursor: p.Cursor, Floor: p.Floor, Rewound: p.Rewinds > 0}
+}
+
+func (l *ledger) Sent(id alert.ID) (alert.Version, bool) { return l.state.Sent(l.pipeline, id) }
+func (l *ledger) Open() []alert.Version                  { return l.state.Open(l.pipeline) }
+func (l *ledger) Room() int                              { return l.state.Room(l.pipeline) }
+func (l *ledger) Parked(key alert.ID) bool               { return l.state.HasParked(l.pipeline, key) }
+
+// Entry implements poller.Ledger.
+func (l *ledger) Entry(key alert.ID) (poller.Parked, bool) {
+	e, ok := l.state.ParkedEntry(l.pipeline, key)
+	if !ok {
+		return poller.Parked{}, false
+	}
+	payload, err := state.Inflate(e.Payload)
+	if err != nil {
+		payload = nil // the poller says that it cannot be sent
+	}
+	return poller.Parked{
+		Key: e.Key, Version: e.Version, At: e.At, Reason: e.Reason, LAM: e.LAM, Status: e.Status, Answer: e.Answer, Payload: payload,
+	}, true
+}
+
+// Unpark implements poller.Ledger.
+func (l *ledger) Unpark(ctx context.Context, delivered []alert.Version) error {
+	keys := l.state.Outdated(l.pipeline, delivered)
+	if len(keys) == 0 {
+		return nil
+	}
+	err := l.propose(ctx, state.Unpark{Pipeline: l.pipeline, Keys: keys})
+	if errors.Is(err, state.ErrUnknown) {
+		return nil
+	}
+	return err
+}
+
+func (l *ledger) Raised(kind string) bool {
+	p, _ := l.state.Pipeline(l.pipeline)
+	for _, k := range p.Raised {
+		if k == kind {
+			return true
+		}
+	}
+	return false
+}
+
+// Commit proposes c in as many commands as it takes. The cursor is in the last one, so that after a
+// crash in between it is behind what was recorded, never ahead of it.
+func (l *ledger) Commit(ctx context.Context, c poller.Commit) error {
+	op := state.Commit{
+		Pipeline: l.pipeline, Start: c.Start, Cursor: c.Cursor, Floor: c.Floor, Forget: c.Forget,
+		Sent: c.Sent, Handled: c.Handled, Raised: c.Raised, Cleared: c.Cleared, Rewinds: l.rewinds,
+	}
+	for _, p := range c.Parked {
+		packed, err := state.Deflate(p.Payload)
+		if err != nil {
+			return err
+		}
+		op.Parked = append(op.Parked, state.Parked{
+			Key: p.Key, Version: p.Version, At: p.At, Reason: p.Reason, LAM: p.LAM, Status: p.Status,
+			Answer: p.Answer, Payload: packed,
+		})
+	}
+	pieces, err := state.SplitCommit(l.term.Token, op)
+	if errors.Is(err, state.ErrTooLarge) {
+		return fmt.Errorf("%w: %w", poller.ErrTooLarge, err)
+	}
+	if err != nil {
+		return fmt.Errorf("commit of %s: %w", l.pipeline, err)
+	}
+	for _, piece := range pieces {
+		if err := l.propose(ctx, piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *ledger) propose(ctx context.Context, op state.Op) error {
+	res, err := l.term.Propose(ctx, op)
+	if err == nil {
+		err = res.Err
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, cluster.ErrTermOver):
+		return poller.ErrTermOver
+	case errors.Is(err, cluster.ErrUnknownOutcome):
+		return poller.ErrUnknownOutcome
+	case errors.Is(err, state.ErrRewound):
+		return poller.ErrRewound
+	case errors.Is(err, state.ErrParkedFull):
+		return poller.ErrParkedFull
+	}
+	return fmt.Errorf("commit of %s: %w", l.pipeline, err)
+}
+
+// orders are the alerts that operators want sent to one destination whatever its Filter says. It is a poller.Orders.
+type orders struct {
+	*ledger
+	notes *recorder.Notes
+}
+
+// Changed implements poller.Orders.
+func (o orders) Changed() <-chan struct{} { return o.state.OrdersChanged() }
+
+// List implements poller.Orders.
+func (o orders) List() (ids []alert.ID) {
+	for _, order := range o.state.Orders(o.pipeline) {
+		ids = append(ids, order.Alert)
+		o.notes.Ordered(order)
+	}
+	return ids
+}
+
+// Cancel implements poller.Orders.
+func (o orders) Cancel(ctx context.Context, ids []alert.ID) error {
+	return o.propose(ctx, state.CancelSend{Pipeline: o.pipeline, Alerts: ids})
+}

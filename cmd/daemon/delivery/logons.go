@@ -1,0 +1,153 @@
+package delivery
+
+import (
+	"context"
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/scom"
+)
+
+// logonBook is the node's scom.LogonBook. It keeps refused log-ons in the replicated state, so that neither a restart nor
+// another leader tries again what was refused a minute ago.
+type logonBook struct {
+	cluster cluster.Coordinator
+	state   *state.State
+	node    string
+	log     hclog.Logger
+
+	mu     sync.Mutex // guards what follows
+	prints map[scom.Secret]uint16
+	alone  bool // a member of an older version cannot be told
+}
+
+// print is what the state keeps of a secret: enough to see that it has changed. It is slow to make and has 16 bits, so that a
+// copy of the state does not help to guess a password.
+func (b *logonBook) print(s scom.Secret) uint16 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if p, ok := b.prints[s]; ok {
+		return p
+	}
+	const rounds = 20_000
+	key, err := pbkdf2.Key(sha256.New, string(s[:]), []byte("scomconnector log-on "+b.state.ClusterID()), rounds, 2)
+	if err != nil {
+		panic(err) // only for lengths that we do not ask for
+	}
+	if len(b.prints) >= 1000 { // secrets change seldom
+		clear(b.prints)
+	}
+	b.prints[s] = binary.BigEndian.Uint16(key)
+	return b.prints[s]
+}
+
+func (b *logonBook) Refusal(account string, s scom.Secret) scom.Refused {
+	l, ok := b.state.Logon(clipName(account), b.print(s))
+	if !ok {
+		return scom.Refused{}
+	}
+	r := scom.Refused{At: l.At, Until: l.Until, Number: int(l.Refused), Reason: l.Reason, Console: l.Console}
+	if l.Refused == 0 && l.Until.After(time.Now()) {
+		r.Number, r.Reason, r.NoVerdict = 1, scom.NoVerdict, true
+	}
+	return r
+}
+
+func (b *logonBook) Begin(ctx context.Context, account string, s scom.Secret, now time.Time, pause time.Duration) (scom.Refused, error) {
+	before := b.Refusal(account, s)
+	if before.Until.After(now) {
+		return before, nil
+	}
+	err := b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonBegun, At: now.UTC(), Until: now.Add(pause).UTC()})
+	switch {
+	case errors.Is(err, state.ErrStale):
+		return b.Refusal(account, s), err // if it is not seen here yet, the error says to try again
+	case errors.Is(err, cluster.ErrOldMember):
+		b.mu.Lock()
+		told := b.alone
+		b.alone = true
+		b.mu.Unlock()
+		if !told {
+			b.log.Warn("refused log-ons to SCOM are not shared with the other nodes until all have been upgraded", "reason", err)
+		}
+		return before, nil
+	}
+	return before, err
+}
+
+func (b *logonBook) Refuse(ctx context.Context, account string, s scom.Secret, r scom.Refused) error {
+	return b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonRefused, At: r.At.UTC(), Until: r.Until.UTC(), Reason: r.Reason, Console: clipName(r.Console)})
+}
+
+func (b *logonBook) Accept(ctx context.Context, account string, s scom.Secret) {
+	if _, refused := b.state.Logon(clipName(account), b.print(s)); !refused {
+		return
+	}
+	err := b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonAccepted, At: time.Now().UTC()})
+	if err != nil { // it costs the next leader nothing but a look
+		b.log.Debug("an accepted log-on was not noted", "error", err)
+	}
+}
+
+func (b *logonBook) Unjudged(ctx context.Context, account string, s scom.Secret) {
+	err := b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonUnjudged, At: time.Now().UTC()})
+	if err != nil { // it costs a pause at worst
+		b.log.Debug("a log-on that nobody judged was not noted", "error", err)
+	}
+}
+
+func (b *logonBook) note(ctx context.Context, op state.NoteLogon) error {
+	op.Account, op.Node = clipName(op.Account), b.node
+	res, err := b.cluster.Propose(ctx, op)
+	if err != nil {
+		return err
+	}
+	return res.Err
+}
+
+func clipName(s string) string {
+	if len(s) > state.MaxName {
+		return strings.ToValidUTF8(s[:state.MaxName], "")
+	}
+	return s
+}
+
+// Fingerprint is enough to see that two secrets differ, and too little to guess one.
+func (r *Runner) Fingerprint(s scom.Secret) uint16 { return r.logons.print(s) }
+
+// refusedAccounts are the accounts of the settings in use whose log-on SCOM refuses, as the leader knows.
+func (r *Runner) refusedAccounts() []scom.RefusedAccount {
+	if f := r.currentFeed(); f != nil {
+		return f.scom.RefusedAccounts()
+	}
+	return nil
+}
+
+// PasswordWorks reports whether the leader's password counts as working: SCOM has accepted it and not refused it since. For the server in use
+// it also counts until the first try has failed, so that no handover slips through in the seconds after a change.
+func (r *Runner) PasswordWorks(s settings.LocalSecret) bool {
+	f := r.currentFeed()
+	if f == nil {
+		return false
+	}
+	password, _ := s.Value.Resolve() // it was read already
+	tried := slices.ContainsFunc(f.asked.Consoles, func(con scom.Console) bool { return con.Name == s.Server && con.Password == password })
+	return slices.ContainsFunc(f.scom.Status(), func(con scom.ConsoleStatus) bool {
+		if con.Name != s.Server || !tried {
+			return con.Name == s.Server && con.InUse
+		}
+		refused := con.LogOn > 1
+		return !refused && (!con.LastOK.IsZero() || con.InUse && con.State != scom.StateFailing)
+	})
+}

@@ -1,0 +1,71 @@
+package delivery
+
+import (
+	"bytes"
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/poller/scom"
+)
+
+func bookOf(c *solo) *logonBook {
+	return &logonBook{cluster: c, state: c.state, node: "primary", log: hclog.NewNullLogger(), prints: map[scom.Secret]uint16{}}
+}
+
+// mixed is a cluster with a member of an older version, which does not know some commands.
+type mixed struct{ *solo }
+
+func (mixed) Propose(context.Context, state.Op) (state.Result, error) {
+	return state.Result{}, cluster.ErrOldMember
+}
+
+// During an upgrade the new leader must log on to SCOM, although the others cannot be told of it.
+func TestAMemberOfAnOlderVersionKeepsNobodyFromLoggingOn(t *testing.T) {
+	c := newSolo(t)
+	book := bookOf(c)
+	var log bytes.Buffer
+	book.cluster, book.log = mixed{c}, hclog.New(&hclog.LoggerOptions{Output: &log})
+	for range 2 {
+		if before, err := book.Begin(t.Context(), "D\\u", scom.Secret{}, time.Now(), time.Minute); err != nil || before != (scom.Refused{}) {
+			t.Errorf("got %+v, %v, want that it may be tried", before, err)
+		}
+	}
+	if got := strings.Count(log.String(), "[WARN]"); got != 1 {
+		t.Errorf("got %d warnings, want one:\n%s", got, log.String())
+	}
+}
+
+// A person's order overrides the pause after a refused log-on: the try is written down as of the pause's end, so that all other nodes,
+// older ones included, go on leaving the account alone.
+func TestAnOrderedLogOnIsATryAtTheEndOfThePause(t *testing.T) {
+	book := bookOf(newSolo(t))
+	now := time.Now()
+	pause := now.Add(35 * time.Minute)
+	refused := scom.Refused{At: now, Until: pause, Reason: "HTTP 401", Console: "scom1"}
+	if err := book.Refuse(t.Context(), `C\svc`, scom.Secret{1}, refused); err != nil {
+		t.Fatal(err)
+	}
+	if refusal, err := book.Begin(t.Context(), `C\svc`, scom.Secret{1}, now.Add(time.Second), 5*time.Minute); err != nil || !refusal.Until.After(now) {
+		t.Fatalf("a log-on within the pause: %+v, %v", refusal, err)
+	}
+	until := book.Refusal(`C\svc`, scom.Secret{1}).Until
+	if _, err := book.Begin(t.Context(), `C\svc`, scom.Secret{1}, until, 5*time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	if got := book.Refusal(`C\svc`, scom.Secret{1}); !got.Until.Equal(until) || got.Number != 1 {
+		t.Errorf("while it is tried the others see %+v, want the pause until %v as before", got, until)
+	}
+	refused.At, refused.Until = now.Add(time.Minute), now.Add(36*time.Minute)
+	if err := book.Refuse(t.Context(), `C\svc`, scom.Secret{1}, refused); err != nil {
+		t.Fatal(err)
+	}
+	if got := book.Refusal(`C\svc`, scom.Secret{1}); got.Number != 2 || got.Next() != 3 {
+		t.Errorf("refused again: %+v, want the second refusal", got)
+	}
+}

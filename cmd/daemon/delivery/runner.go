@@ -1,0 +1,192 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/recorder"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+	"scomconnector/poller/scom"
+	"scomconnector/poller/writeback"
+	"scomconnector/publisher"
+)
+
+// Config is what a Runner needs.
+type Config struct {
+	Node     *settings.Node
+	Cluster  cluster.Coordinator
+	Settings *settings.Current
+	Recorder *recorder.Recorder
+	Health   *health.Monitor // is told when other pipelines begin
+	// Alarms returns the node's own alarms, for each destination. open are the kinds of alarm that the destination has.
+	Alarms func(open []string) []poller.Alarm
+	// Dial connects to SCOM and the destinations, SDK to a management server as in scom.Config.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	SDK  func(ctx context.Context, server string) (net.Conn, error)
+
+	Log        hclog.Logger
+	Changes    hclog.Logger // for what each operator must see: it leaves out no repeated lines
+	Registry   prometheus.Registerer
+	Publishing *publisher.Metrics
+}
+
+// Runner runs the pipelines and the writeback while this node leads. Lead runs one term at a time; all other methods may be called
+// at any time, concurrently.
+type Runner struct {
+	Config
+	state    *state.State
+	polling  *poller.Metrics
+	writing  *writeback.Metrics
+	logons   *logonBook
+	stopping atomic.Bool
+	holders  sync.WaitGroup // see Hold
+
+	mu      sync.Mutex     // guards what follows
+	feed    *feed          // of the last term here, or the present one; nil before
+	workers workers        // the zero value while nothing runs
+	trouble health.Trouble // why nothing runs, or not all
+}
+
+// New returns a Runner that connects to nothing until Lead.
+func New(cfg Config) *Runner {
+	st := cfg.Cluster.View().State
+	return &Runner{
+		Config: cfg, state: st, polling: poller.NewMetrics(cfg.Registry), writing: writeback.NewMetrics(cfg.Registry),
+		logons: &logonBook{cluster: cfg.Cluster, state: st, node: cfg.Node.NodeID, log: cfg.Log, prints: map[scom.Secret]uint16{}},
+	}
+}
+
+// Stop says that the node is stopping: pipelines that end are not started again.
+func (r *Runner) Stop() { r.stopping.Store(true) }
+
+// Close signs out of SCOM and closes all connections, after the last Lead has returned.
+func (r *Runner) Close() {
+	if f := r.currentFeed(); f != nil {
+		f.close(nil)
+	}
+}
+
+func (r *Runner) currentFeed() *feed {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.feed
+}
+
+func (r *Runner) running() workers {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.workers
+}
+
+func (r *Runner) setRunning(w workers) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.workers = w
+}
+
+// setTrouble says why nothing runs; the zero value: something does, or is about to.
+func (r *Runner) setTrouble(t health.Trouble) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.trouble = t
+}
+
+// Hold returns the running pipelines. The term does not end before done is called.
+func (r *Runner) Hold() (all []*poller.Pipeline, done func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.workers.pipelines) == 0 {
+		return nil, func() {}
+	}
+	r.holders.Add(1)
+	return r.workers.pipelines, r.holders.Done
+}
+
+// Statuses are those of the running pipelines. stopped reports whether something keeps pipelines from running that should.
+func (r *Runner) Statuses() (all []poller.Status, stopped bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.workers.pipelines {
+		all = append(all, p.Status())
+	}
+	return all, r.trouble.Text != "" && !r.trouble.Mild
+}
+
+// Describe adds to the snapshot what only delivery knows. Its View and Settings must be set.
+func (r *Runner) Describe(in *health.Snapshot) {
+	r.mu.Lock()
+	w, f := r.workers, r.feed
+	in.Trouble = r.trouble
+	r.mu.Unlock()
+	in.Accounts = r.refusedAccounts()
+	if w.writeback != nil {
+		in.Closes = w.writeback.Status()
+	}
+	for i, p := range w.pipelines {
+		source, sink := w.endpoints[i].source, w.endpoints[i].sink
+		in.Pipelines = append(in.Pipelines, health.Pipeline{
+			Status: p.Status(), Watched: sink.isWatched(), Title: sink.titleOf, Held: source.held.shown(), Failures: source.Errors(), Failure: source.LastError(),
+		})
+	}
+	if !in.View.Leading || f == nil || in.Settings == nil || f.cfg != in.Settings {
+		return
+	}
+	in.Consoles = f.scom.Status()
+	for _, l := range f.lines {
+		if l.events() && slices.ContainsFunc(f.lines, func(o *line) bool { return !o.events() && o.destination.Name == l.destination.Name }) {
+			continue // the same servers
+		}
+		for _, lam := range l.dest.Status() {
+			in.LAMs = append(in.LAMs, health.LAM{LAMStatus: lam, Destination: l.destination.Name, Type: l.destination.Type})
+		}
+	}
+}
+
+// CloseProgress says how far each of the waiting close requests is, and what holds them up. Only the leader knows.
+func (r *Runner) CloseProgress(waiting []state.Request) (each []string, fault string, known bool) {
+	w := r.running().writeback
+	if w == nil {
+		return nil, "", false
+	}
+	each, s := w.Explain(closesOf(waiting)), w.Status()
+	return each, cmp.Or(s.Blocked, s.Error), true
+}
+
+// SCOM returns the connection to SCOM for a person's question, or why it must not be used now.
+func (r *Runner) SCOM() (poller.Source, error) {
+	f, err := r.readableFeed()
+	if err != nil {
+		return nil, err
+	}
+	return f.scom, nil
+}
+
+func (r *Runner) readableFeed() (*feed, error) {
+	f := r.currentFeed()
+	if f == nil || !r.Cluster.View().Leading {
+		return nil, errors.New("nobody reads SCOM at present")
+	}
+	if len(f.scom.RefusedAccounts()) > 0 {
+		return nil, errors.New("SCOM refuses the log-on, and another one could lock the account")
+	}
+	return f, nil
+}
+
+// TrySCOM ends the pauses of the consoles' client; unlocked: also those after a refused log-on.
+func (r *Runner) TrySCOM(unlocked bool) {
+	if f := r.currentFeed(); f != nil {
+		f.scom.Try(unlocked)
+	}
+}

@@ -1,0 +1,166 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/normalise"
+)
+
+// errEnough ends a read that has shown enough alerts.
+var errEnough = errors.New("there are enough alerts")
+
+// Simulate asks SCOM once, for all open alerts and all that changed in the last day, and compares what the settings in use and others
+// do with them.
+func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQuery) (v1.Simulation, error) {
+	out := v1.Simulation{Hours: trial.Hours}
+	f, err := r.readableFeed()
+	if err != nil {
+		return out, err
+	}
+	cfg, faults := settings.ParseCluster(settings.ClusterFileName, settings.Unmasked(text, r.state.Config().Text), settings.Options{Dir: r.Node.Dir})
+	if err := faults.Err(); err != nil {
+		return out, err
+	}
+	all, err := r.trials(f, cfg, cfg.OfAlerts())
+	if err != nil {
+		return out, err
+	}
+	q := alert.Query{Open: true, OpenOr: true, From: alert.MillisOf(time.Now().Add(-trial.Hours * time.Hour)), Slow: true}
+	for _, t := range all {
+		t.List(asked.List, asked.Alert != "", trial.Listed/len(all))
+	}
+	if asked.Alert != "" {
+		id, err := alert.ParseID(asked.Alert)
+		if err != nil {
+			return out, err
+		}
+		q = alert.Query{IDs: []alert.ID{id}}
+	}
+	_, err = f.scom.Poll(ctx, q, func(row alert.Row) error {
+		if row.Alert == nil { // it cannot be understood, and would be parked
+			return nil
+		}
+		if out.Tried == trial.Most {
+			return errEnough
+		}
+		if out.Tried++; !row.Alert.Closed() {
+			out.Open++
+		}
+		for _, t := range all {
+			t.Add(row.Alert)
+		}
+		return nil
+	})
+	if out.More = errors.Is(err, errEnough); err != nil && !out.More {
+		return out, fmt.Errorf("SCOM does not answer: %w", err)
+	}
+	if asked.Alert != "" && out.Tried == 0 {
+		return out, errors.New("SCOM shows no alert with the id " + asked.Alert)
+	}
+	for i, d := range cfg.OfAlerts() {
+		result := all[i].Result()
+		if len(d.Groups) > 0 {
+			result.Warnings = append(result.Warnings, "Groups was not tried: these are the alerts of all groups.")
+		}
+		out.Destinations = append(out.Destinations, result)
+	}
+	if asked.Alert == "" {
+		out.Events, err = r.trialOfEvents(ctx, f, cfg, asked.List)
+	}
+	return out, err
+}
+
+// reserve is the part of a trial's time that its events may not use, so that what is known of the alerts is told.
+const reserve = 5 * time.Second
+
+// trialOfEvents is the same for the events of the last day. They are read hour by hour, the latest first: there may be more than can
+// be read in the time. Whatever keeps SCOM from showing them is no fault of the trial of alerts.
+func (r *Runner) trialOfEvents(ctx context.Context, f *feed, cfg *settings.Cluster, list bool) (*v1.SimulatedEvents, error) {
+	lines := cfg.OfEvents()
+	if len(lines) == 0 {
+		return nil, nil
+	}
+	all, err := r.trials(f, cfg, lines)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range all {
+		t.List(list, false, trial.Listed/len(all))
+	}
+	if end, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, end.Add(-reserve))
+		defer cancel()
+	}
+	out := &v1.SimulatedEvents{Destinations: []v1.SimulatedDestination{}}
+	now := time.Now()
+	seen := map[alert.ID]bool{} // SCOM compares whole seconds, so two hours overlap
+	for hour := range trial.Hours {
+		q := alert.Query{From: alert.MillisOf(now.Add(-time.Duration(hour+1) * time.Hour)), Slow: true}
+		if hour > 0 { // SCOM's clock may be ahead
+			q.To = alert.MillisOf(now.Add(-time.Duration(hour) * time.Hour))
+		}
+		_, err = f.scom.PollEvents(ctx, q, func(row alert.Row) error {
+			if row.Alert == nil || seen[row.Alert.ID] {
+				return nil
+			}
+			if out.Tried == trial.Most {
+				return errEnough
+			}
+			seen[row.Alert.ID] = true
+			out.Tried++
+			for _, t := range all {
+				t.Add(row.Alert)
+			}
+			return nil
+		})
+		if err != nil {
+			break
+		}
+	}
+	if out.More = err != nil && out.Tried > 0; err != nil && !out.More {
+		out.Fault = v1.OneLine(err.Error())
+	}
+	for _, t := range all {
+		out.Destinations = append(out.Destinations, t.Result())
+	}
+	return out, nil
+}
+
+// trials are one for each of these destinations of the other settings.
+func (r *Runner) trials(f *feed, cfg *settings.Cluster, destinations []settings.Destination) ([]*trial.Trial, error) {
+	group := r.state.ManagementGroup()
+	other := &feed{cfg: cfg}
+	var all []*trial.Trial
+	for _, d := range destinations {
+		l := &line{name: d.Pipeline(), destination: d, cfg: pipelineConfig(cfg, d, normalise.MaxEventBytes+1)}
+		then, err := other.encoder(r, group, l)
+		if err != nil {
+			return nil, err
+		}
+		var now *normalise.Normaliser
+		for _, used := range f.lines {
+			if used.name == l.name {
+				// Its own copy: failures here are not the pipeline's.
+				same := *used
+				same.cfg.MaxBatchBytes = l.cfg.MaxBatchBytes
+				if now, err = f.encoder(r, group, &same); err != nil {
+					return nil, err
+				}
+			}
+		}
+		compare := trial.New
+		if l.events() {
+			compare = trial.OfEvents
+		}
+		all = append(all, compare(d.Name, now, then))
+	}
+	return all, nil
+}

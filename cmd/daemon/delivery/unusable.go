@@ -1,0 +1,62 @@
+package delivery
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/publisher"
+)
+
+// unusable is the Kind of a destination that this node cannot use yet, such as for a secret that it cannot read. Each post
+// fails for that reason, so that its alerts wait in SCOM like those of any destination that is away, and no other one stops.
+type unusable struct{ why error }
+
+// unusableConfig is a destination of that Kind.
+func unusableConfig(d settings.Destination, why error) publisher.Config {
+	first := d.LAMs[0]
+	return publisher.Config{Name: d.Name, Kind: unusable{why}, LAMs: []publisher.LAM{{Name: first.Name, URL: first.Address}}}
+}
+
+// Form is part of publisher.Kind.
+func (unusable) Form() publisher.Form { return publisher.Form{Head: "[", Tail: "]"} }
+
+// Open is part of publisher.Kind.
+func (u unusable) Open(publisher.Way) (publisher.Session, error) { return u, nil }
+
+// Sign is part of publisher.Session.
+func (u unusable) Sign(context.Context, http.Header) error {
+	return &publisher.Fault{What: "cannot be used by this node: " + u.why.Error(), Why: alert.CauseLAMAccess.Elsewhere()}
+}
+
+// Judge is part of publisher.Session.
+func (unusable) Judge(publisher.Answer) publisher.Judgement { return publisher.Judgement{} }
+
+// Secrets is part of publisher.Session.
+func (unusable) Secrets() []string { return nil }
+
+// trouble says what this node cannot use; the zero value: it can use all.
+func (f *feed) trouble() health.Trouble {
+	for _, l := range f.lines { // the LAMs come first
+		if l.fault == nil {
+			continue
+		}
+		text := "destination %s is sent nothing: %v"
+		if !l.unusable {
+			text = "destination %s has a LAM that this node cannot use: %v"
+		}
+		return health.Trouble{
+			Text: fmt.Sprintf(text, l.destination.Name, l.fault), Mild: !l.unusable || l.destination.Type != settings.TypeLAM,
+			Do: fixHere,
+		}
+	}
+	if f.fault != nil {
+		return health.Trouble{Text: "a web console cannot be used by this node: " + f.fault.Error(), Do: fixHere, Mild: true}
+	}
+	return health.Trouble{}
+}
+
+const fixHere = "fix that on this machine; what has changed is used within seconds"

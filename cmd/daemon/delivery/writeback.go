@@ -1,0 +1,119 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/recorder"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/writeback"
+)
+
+// newWriteback is what carries out close requests for one term, and the channel that wakes it.
+func (r *Runner) newWriteback(term cluster.Term, f *feed) (*writeback.Writer, chan<- struct{}) {
+	changed := make(chan struct{}, 1)
+	return writeback.New(writeback.Config{
+		LowerBackoff: f.cfg.LowerTimeoutBound, UpperBackoff: f.cfg.UpperTimeoutBound,
+		ResetMonitors: f.cfg.CloseUnhealthyMonitor == "reset",
+	}, writeback.Deps{
+		Target: f.scom, Outbox: outbox{term, r.state, changed, r.Recorder}, Log: r.Log.Named("closes"), Metrics: r.writing,
+	}), changed
+}
+
+// gather is how long the writeback waits for more requests, so that one call to SCOM carries them all.
+const gather = 20 * time.Millisecond
+
+// announce wakes the writeback when the outbox has changed.
+func (r *Runner) announce(ctx context.Context, changed chan<- struct{}) {
+	for {
+		next := r.state.OutboxChanged()
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-next:
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(gather):
+		}
+	}
+}
+
+// outbox is the replicated outbox under one term's token. It is a writeback.Outbox.
+type outbox struct {
+	term     cluster.Term
+	state    *state.State
+	changed  <-chan struct{}
+	recorder *recorder.Recorder
+}
+
+// Waiting implements writeback.Outbox.
+func (o outbox) Waiting(limit int) []writeback.Request { return closesOf(o.state.Outbox(limit)) }
+
+// Changed implements writeback.Outbox.
+func (o outbox) Changed() <-chan struct{} { return o.changed }
+
+func closesOf(waiting []state.Request) []writeback.Request {
+	out := make([]writeback.Request, 0, len(waiting))
+	for _, r := range waiting {
+		c := writeback.Request{ID: r.ID, Alert: r.Alert, State: r.State, Keep: r.Keep, Comment: r.Comment, At: r.At, Doubtful: r.Doubtful, Seen: r.Seen}
+		for _, f := range r.Fields {
+			c.Fields = append(c.Fields, alert.Field{Name: f.Name, Value: f.Value})
+		}
+		out = append(out, c)
+	}
+	return out
+}
+
+var outcomes = map[writeback.Outcome]state.Outcome{writeback.Done: state.Done, writeback.Already: state.Already, writeback.Refused: state.Refused}
+
+// Begin implements writeback.Outbox.
+func (o outbox) Begin(ctx context.Context, begun []writeback.Begun) error {
+	var op state.Begin
+	for _, b := range begun {
+		op.Begun = append(op.Begun, state.Begun{ID: b.ID, Seen: b.Seen})
+	}
+	return o.propose(ctx, op, "record which close requests are begun")
+}
+
+// Settle implements writeback.Outbox.
+func (o outbox) Settle(ctx context.Context, settled []writeback.Settlement) error {
+	op := state.Settle{At: time.Now().UTC()}
+	for _, s := range settled {
+		op.Settled = append(op.Settled, state.Settlement{ID: s.ID, Outcome: outcomes[s.Outcome], Reason: s.Reason})
+	}
+	note := o.recorder.Settling(settled)
+	defer note()
+	for _, piece := range state.SplitSettle(op) {
+		if err := o.propose(ctx, piece, "record how close requests ended"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// propose has op committed under the term's token.
+func (o outbox) propose(ctx context.Context, op state.Op, what string) error {
+	res, err := o.term.Propose(ctx, op)
+	if err == nil {
+		err = res.Err
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, cluster.ErrTermOver), errors.Is(err, cluster.ErrUnknownOutcome):
+		return writeback.ErrTermOver
+	case errors.Is(err, state.ErrParkedFull):
+		return writeback.ErrParkedFull
+	}
+	return fmt.Errorf("%s: %w", what, err)
+}

@@ -1,0 +1,155 @@
+package recorder
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/history"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/poller/record"
+)
+
+const (
+	// copyEvery is how often the other nodes are asked for what they have noted, and copyMore how soon for the rest of it: at
+	// most 2 MiB a second.
+	copyEvery = 2 * time.Second
+	copyMore  = 250 * time.Millisecond
+	// copyLate is after how long without an answer a search says that something may be missing.
+	copyLate = 5 * copyEvery
+	// copyHistoryEvery is how often the other nodes are asked how their last minutes went.
+	copyHistoryEvery = 30 * time.Second
+)
+
+const (
+	recordCall  rpc.Call[copyQuestion, shared]        = "record"
+	historyCall rpc.Call[copyQuestion, history.Share] = "history"
+)
+
+type copyQuestion struct {
+	After uint64 `json:"after,omitempty"` // number of an entry of the record, or a minute since 1970
+}
+
+// shared is what a node gives of its record.
+type shared struct {
+	Blocks []byte `json:"blocks"`
+	More   bool   `json:"more"`
+	Kept   bool   `json:"kept"` // it keeps a record
+}
+
+func (r *Recorder) serveRecord(_ context.Context, q copyQuestion) (shared, error) {
+	blocks, more := r.record.After(q.After)
+	return shared{blocks, more, r.record != nil}, nil
+}
+
+// copies says when each other node last gave all that it had. The zero value is ready.
+type copies struct {
+	mu    sync.Mutex // guards whole
+	whole map[string]time.Time
+}
+
+// copyRecords keeps copies of what the other nodes have noted, so that it can be looked up when one of them is lost.
+func (r *Recorder) copyRecords(ctx context.Context) {
+	if r.record == nil {
+		return
+	}
+	pause := copyEvery
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		pause = copyEvery
+		for _, m := range r.otherKeepers() {
+			if !m.Present() {
+				continue
+			}
+			more, err := r.copyRecord(ctx, m.NodeID)
+			if err != nil { // out of contact, or of an older version: a search says what is missing
+				r.Log.Debug("no copy of a record", "member", m.NodeID, "error", err)
+			}
+			if more {
+				pause = copyMore
+			}
+		}
+	}
+}
+
+// copyRecord fetches the next part of a member's record, and reports whether there is more.
+func (r *Recorder) copyRecord(ctx context.Context, member string) (more bool, err error) {
+	began := time.Now()
+	s, err := recordCall.Ask(ctx, r.Peers, member, copyQuestion{r.record.Next(member)})
+	if err == nil {
+		err = r.record.Take(member, s.Blocks)
+	}
+	if err != nil || s.More {
+		return err == nil, err
+	}
+	r.copies.mu.Lock()
+	defer r.copies.mu.Unlock()
+	if r.copies.whole == nil {
+		r.copies.whole = map[string]time.Time{}
+	}
+	r.copies.whole[member] = began
+	return false, nil
+}
+
+// otherKeepers are the other members that keep a record.
+func (r *Recorder) otherKeepers() []cluster.MemberView {
+	var all []cluster.MemberView
+	for _, m := range r.Cluster.View().Members {
+		if m.NodeID != r.Node.NodeID && m.Role != cluster.Witness {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// missing says which nodes' newest entries are not here.
+func (r *Recorder) missing() []record.Missing {
+	var all []record.Missing
+	for _, m := range r.otherKeepers() {
+		r.copies.mu.Lock()
+		at := r.copies.whole[m.NodeID]
+		r.copies.mu.Unlock()
+		if time.Since(at) < copyLate {
+			continue
+		}
+		if at.IsZero() { // not since this process started
+			at = r.record.Newest(m.NodeID)
+		}
+		all = append(all, record.Missing{Node: m.NodeID, After: at})
+	}
+	return all
+}
+
+func (r *Recorder) serveHistory(_ context.Context, q copyQuestion) (history.Share, error) {
+	return r.history.After(uint32(q.After)), nil //nolint:gosec // a minute
+}
+
+// copyHistories keeps copies of how each minute went on the other nodes.
+func (r *Recorder) copyHistories(ctx context.Context) {
+	tick := time.NewTicker(copyHistoryEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		for _, m := range r.Cluster.View().Members {
+			for more := m.NodeID != r.Node.NodeID && m.Present(); more && ctx.Err() == nil; {
+				s, err := historyCall.Ask(ctx, r.Peers, m.NodeID, copyQuestion{uint64(r.history.Newest(m.NodeID))})
+				if err == nil {
+					err = r.history.Take(m.NodeID, s, time.Now())
+				}
+				if more = s.More; err != nil { // out of contact, or of an older version
+					r.Log.Debug("no copy of a history", "member", m.NodeID, "error", err)
+					break
+				}
+			}
+		}
+	}
+}

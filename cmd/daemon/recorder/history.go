@@ -1,0 +1,259 @@
+package recorder
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/history"
+	"scomconnector/cmd/daemon/trace"
+	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/normalise"
+	"scomconnector/poller/record"
+)
+
+const (
+	// shownDays is how far back a page goes: 7 days, and the part of one that a midnight elsewhere needs.
+	shownDays = 8
+	slot      = 15 * time.Minute
+)
+
+const noLeaderLed = "No node led"
+
+// Observe adds a second to the history. leaderless is how many seconds in a row there was no leader.
+func (r *Recorder) Observe(s *v1.Status, found health.Found, leaderless int) {
+	if len(s.Changes) == 0 {
+		return // the cluster is not formed yet
+	}
+	second := history.Second{Level: history.OK, Leader: s.Leader, Settings: s.Config.Version, Key: found.Cause}
+	switch {
+	case s.Leader == "" && leaderless > 1: // a handover takes less
+		second.Level, second.Cause, second.Key = history.Stopped, noLeaderLed, noLeaderLed
+	case s.Leader == "", found.Starting():
+	case s.Verdict.Level == v1.Stopped:
+		second.Level = history.Stopped
+	case s.Verdict.Level == v1.Degraded:
+		second.Level = history.Degraded
+	}
+	if second.Level != history.OK && second.Cause == "" {
+		second.Cause = trace.Past(v1.OneLine(found.Text))
+	}
+	r.history.See(time.Now(), second)
+}
+
+// summary is the last answer of History, which is made once a minute. The zero value is ready.
+type summary struct {
+	mu     sync.Mutex // guards what follows, and is held while it is made
+	minute int64
+	shown  v1.History
+}
+
+// History implements api.Records: how the last 8 days went.
+func (r *Recorder) History(ctx context.Context) v1.History {
+	p := &r.summary
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now().UTC()
+	if minute := now.Unix() / 60; p.minute != minute {
+		p.shown = r.makeHistory(context.WithoutCancel(ctx), now) // which others are shown, too
+		p.minute = minute
+	}
+	return p.shown
+}
+
+func (r *Recorder) makeHistory(ctx context.Context, now time.Time) v1.History {
+	h := v1.History{
+		Time: now, Since: r.history.Since(), Hour: r.lastHour(ctx, now),
+		Spans: []v1.HistorySpan{}, Slots: []v1.HistorySlot{}, Faults: []v1.HistoryFault{},
+	}
+	if h.Since.IsZero() {
+		return h
+	}
+	from := now.Add(-shownDays * 24 * time.Hour)
+	if h.Since.After(from) {
+		from = h.Since
+	}
+	minutes := r.history.Minutes(from, now.Add(time.Minute))
+	if last := len(minutes) - 1; last >= 0 && minutes[last].Level == history.Unknown { // it has only begun
+		minutes = minutes[:last]
+	}
+	h.Spans = spansOf(minutes)
+	day := now.Truncate(slot).Add(slot - 24*time.Hour)
+	for at := day; at.Before(now); at = at.Add(slot) {
+		h.Slots = append(h.Slots, slotOf(at, minutes))
+	}
+	behind, level, end := r.behindSince(), r.history.Level(), time.Time{}
+	if len(minutes) > 0 {
+		end = minutes[len(minutes)-1].At.Add(time.Minute)
+	}
+	for _, f := range history.Faults(minutes) {
+		one := v1.HistoryFault{
+			From: f.From, To: f.To, Level: levelOf(f.Level), Seconds: f.Seconds, Why: f.Cause, Late: f.Late, DelaySeconds: f.Delay.Seconds(),
+			Now: f.To.Equal(end) && f.Level == level, CaughtUp: behind.After(f.To),
+		}
+		switch {
+		case f.Level == history.Unknown:
+			one.Why = "No node ran"
+		case f.Cause == noLeaderLed:
+			one.Why += r.whyLeaderless(f)
+		}
+		h.Faults = append(h.Faults, one)
+	}
+	return h
+}
+
+// behindSince is up to when all pipelines have delivered.
+func (r *Recorder) behindSince() time.Time {
+	var oldest time.Time
+	for _, p := range r.state.Pipelines() {
+		if at := p.Cursor.Time(); p.RemovedAt.IsZero() && (oldest.IsZero() || at.Before(oldest)) {
+			oldest = at
+		}
+	}
+	return oldest
+}
+
+// whyLeaderless is the reason of the change of leaders that ended it.
+func (r *Recorder) whyLeaderless(f history.Fault) string {
+	for _, c := range r.state.Changes() {
+		if !c.At.Before(f.From) && c.At.Before(f.To.Add(time.Minute)) && c.Reason != "" {
+			return ": " + v1.OneLine(c.Reason)
+		}
+	}
+	return ""
+}
+
+func levelOf(l history.Level) v1.Level {
+	return map[history.Level]v1.Level{history.Unknown: v1.NoNode, history.OK: v1.OK, history.Degraded: v1.Degraded, history.Stopped: v1.Stopped}[l]
+}
+
+func spansOf(minutes []history.Minute) []v1.HistorySpan {
+	all := []v1.HistorySpan{}
+	for _, m := range minutes {
+		level := levelOf(m.Level)
+		if last := len(all) - 1; last >= 0 && all[last].Level == level && slices.Equal(all[last].Leaders, m.Leaders) {
+			all[last].To = m.At.Add(time.Minute)
+			continue
+		}
+		all = append(all, v1.HistorySpan{From: m.At, To: m.At.Add(time.Minute), Level: level, Leaders: append([]string{}, m.Leaders...)})
+	}
+	return all
+}
+
+func slotOf(at time.Time, minutes []history.Minute) v1.HistorySlot {
+	s := v1.HistorySlot{From: at, Level: v1.NoNode}
+	worst := history.Unknown
+	first, _ := slices.BinarySearchFunc(minutes, at, func(m history.Minute, at time.Time) int { return m.At.Compare(at) })
+	for _, m := range minutes[first:] {
+		if !m.At.Before(at.Add(slot)) {
+			break
+		}
+		worst = max(worst, m.Level)
+		s.Delivered += m.Delivered
+		s.HeldBack += m.Held
+		s.Late += m.Late
+		s.DelaySeconds = max(s.DelaySeconds, m.Delay.Seconds())
+		s.Settings = cmp.Or(int(m.Settings), s.Settings)
+	}
+	s.Level = levelOf(worst)
+	return s
+}
+
+// Minutes implements api.Records, for all 32 days.
+func (r *Recorder) Minutes(each func(v1.HistoryMinute) error) error {
+	now, since := time.Now().UTC(), r.history.Since()
+	if since.IsZero() {
+		return nil
+	}
+	for at := since; at.Before(now); at = at.Add(24 * time.Hour) { // a day at a time, since they take memory
+		end := at.Add(24 * time.Hour)
+		if end.After(now) {
+			end = now
+		}
+		for _, m := range r.history.Minutes(at, end) {
+			err := each(v1.HistoryMinute{
+				HistorySlot: v1.HistorySlot{
+					From: m.At, Level: levelOf(m.Level), Delivered: m.Delivered, HeldBack: m.Held, Late: m.Late, DelaySeconds: m.Delay.Seconds(), Settings: int(m.Settings),
+				},
+				StoppedSeconds: m.Stopped, DegradedSeconds: m.Degraded, Leaders: m.Leaders, Why: m.Cause,
+			})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// lastHour counts what became of the last hour's changes.
+func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
+	h := v1.HistoryHour{Known: r.record != nil}
+	began := alert.MillisOf(r.history.Since()) // what changed before was not late by this connector
+	to, by, quiet := map[string]int{}, map[string]int{}, map[string]int{}
+	h.More = h.Known && !r.record.Latest(ctx, alert.MillisOf(now.Add(-time.Hour)), func(e *record.Entry) {
+		stream, destination, _ := strings.Cut(e.Pipeline, "/")
+		if stream == poller.StreamEvents {
+			return
+		}
+		h.Read++
+		if e.NotFound() {
+			h.NothingNew++
+			quiet["closes of alerts that the destination did not have"]++
+			return
+		}
+		switch e.Fate {
+		case alert.FateDelivered:
+			h.Delivered++
+			if e.LAM == destination { // which has no LAMs
+				to[e.LAM]++
+			} else {
+				to[e.LAM+" ("+destination+")"]++
+			}
+			if e.Delay > history.Late && e.LastModified >= began && !e.First {
+				h.Late++
+			}
+		case alert.FateHeld:
+			h.HeldBack++
+			first, _, _ := strings.Cut(e.Why, "\n")
+			by[cmp.Or(normalise.ReadFalse(first).Part, "the settings")]++
+		case alert.FateRepeat:
+			h.NothingNew++
+			quiet["only the repeat count"]++
+		case alert.FateEcho:
+			h.NothingNew++
+			quiet["our own changes"]++
+		case alert.FateParked:
+			h.Parked++
+		default:
+			h.Waiting++
+		}
+	})
+	h.To, h.By, h.Quiet = countsOf(to), countsOf(by), countsOf(quiet)
+	return h
+}
+
+// maxCounts are listed; the rest is summed up.
+const maxCounts = 8
+
+func countsOf(all map[string]int) []v1.HistoryCount {
+	list := []v1.HistoryCount{}
+	for _, what := range slices.Sorted(maps.Keys(all)) {
+		list = append(list, v1.HistoryCount{What: v1.OneLine(what), Count: all[what]})
+	}
+	slices.SortStableFunc(list, func(a, b v1.HistoryCount) int { return b.Count - a.Count })
+	if len(list) > maxCounts {
+		rest := 0
+		for _, c := range list[maxCounts-1:] {
+			rest += c.Count
+		}
+		list = append(list[:maxCounts-1], v1.HistoryCount{What: "others", Count: rest})
+	}
+	return list
+}

@@ -1,0 +1,101 @@
+package recorder
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/daemon/trace"
+	"scomconnector/poller/alert"
+)
+
+const (
+	// askAgain is how soon SCOM is asked for another alert that somebody searches, keepShown how long its answer is kept.
+	askAgain  = 5 * time.Second
+	keepShown = time.Minute
+)
+
+const lookupCall rpc.Call[lookupQuestion, trace.Shown] = "shown"
+
+type lookupQuestion struct {
+	Key string `json:"key,omitempty"` // the alert's id
+	Now bool   `json:"now,omitempty"` // SCOM is to be asked, however lately it was
+}
+
+// lookups are SCOM's answers about alerts that the record does not have. Searching needs no right to change anything, so it
+// must cost SCOM little. The zero value is ready.
+type lookups struct {
+	mu    sync.Mutex // guards what follows
+	asked time.Time
+	known map[string]answer
+}
+
+type answer struct {
+	trace.Shown
+	at time.Time
+}
+
+// Lookup has the leader ask SCOM for an alert at once. It is for people who may change things.
+func (t *Tracer) Lookup(ctx context.Context, id alert.ID) trace.Shown {
+	return t.lookup(ctx, lookupQuestion{Key: id.String(), Now: true})
+}
+
+func (t *Tracer) lookup(ctx context.Context, q lookupQuestion) trace.Shown {
+	shown, err := lookupCall.AskLeader(ctx, t.Peers, q)
+	if err != nil {
+		return trace.Shown{Why: "the leader cannot be asked: " + err.Error()}
+	}
+	return shown
+}
+
+// serveLookup answers from memory, or from SCOM.
+func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown {
+	id, err := alert.ParseID(q.Key)
+	if err != nil {
+		return trace.Shown{Why: err.Error()}
+	}
+	scom, err := t.delivery.SCOM()
+	if err != nil {
+		return trace.Shown{Why: err.Error()}
+	}
+	s, at := &t.lookups, time.Now()
+	s.mu.Lock()
+	for other, a := range s.known {
+		if q.Now || at.Sub(a.at) >= keepShown {
+			delete(s.known, other)
+		}
+	}
+	a, known := s.known[q.Key]
+	soon := !q.Now && !s.asked.IsZero() && at.Sub(s.asked) < askAgain
+	if !known && !soon {
+		s.asked = at
+	}
+	s.mu.Unlock()
+	switch {
+	case known:
+		return a.Shown
+	case soon:
+		return trace.Shown{Why: "SCOM was asked for an alert less than 5 seconds ago; try again"}
+	}
+	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout-time.Second)
+	defer cancel()
+	out := trace.Shown{Known: true}
+	if _, err := scom.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
+		out.Found = out.Found || row.ID == id
+		if row.ID == id && row.Alert != nil {
+			out.Version, out.Facts = row.Alert.Version(), factsOf(row.Alert)
+		}
+		return nil
+	}); err != nil {
+		return trace.Shown{Why: "asking SCOM failed: " + v1.Clip(err.Error(), 200)}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.known == nil {
+		s.known = map[string]answer{}
+	}
+	s.known[q.Key] = answer{out, at}
+	return out
+}

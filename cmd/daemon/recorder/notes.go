@@ -1,0 +1,131 @@
+package recorder
+
+import (
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/normalise"
+	"scomconnector/poller/record"
+)
+
+// Notes is one pipeline's way into the record and the history.
+type Notes struct {
+	recorder *Recorder
+	pipeline string
+	settings uint64 // version of the settings
+	events   bool   // the pipeline carries SCOM's events, which the history does not count: a day's backlog of them is not late
+	began    time.Time
+	started  atomic.Bool // the pipeline has finished its first read; kept, since the state would be asked for each alert
+}
+
+// Pipeline returns the Notes of a pipeline that begins now, under this version of the settings.
+func (r *Recorder) Pipeline(d settings.Destination, version uint64) *Notes {
+	return &Notes{recorder: r, pipeline: d.Pipeline(), settings: version, events: d.Stream == settings.StreamEvents, began: time.Now()}
+}
+
+// Record is what the pipeline writes to; nil: nothing is kept of it. Without a record its deliveries are only counted.
+func (n *Notes) Record() poller.Record {
+	switch {
+	case n.recorder.record != nil:
+		return n
+	case n.events:
+		return nil
+	}
+	return counting{n}
+}
+
+// counting is a poller.Record for the history alone, which saves the time for the facts of each alert.
+type counting struct{ notes *Notes }
+
+func (counting) Facts(*alert.Alert) alert.Facts { return alert.Facts{} }
+func (c counting) Note(change alert.Change)     { c.notes.count(&change) }
+
+// Facts implements poller.Record.
+func (n *Notes) Facts(a *alert.Alert) alert.Facts { return factsOf(a) }
+
+func factsOf(a *alert.Alert) alert.Facts {
+	if a.Logged != nil {
+		return alert.Facts{
+			Host: normalise.HostOf(a), Name: normalise.EventName(a.Logged), By: a.Logged.User, Severity: a.Severity,
+			Raised: alert.MillisOf(a.Logged.Generated),
+		}
+	}
+	return alert.Facts{
+		Host: normalise.HostOf(a), Name: a.Name, By: a.LastModifiedBy, Severity: a.Severity, Priority: a.Priority, InMaintenance: a.InMaintenance,
+		Repeats: a.RepeatCount, Raised: alert.MillisOf(a.TimeAdded),
+	}
+}
+
+// Note implements poller.Record.
+func (n *Notes) Note(c alert.Change) {
+	if !n.events {
+		n.count(&c)
+	}
+	if c.Fate != alert.FateNoRoom || n.recorder.seen.First(c.Version, c.Fate, n.pipeline, n.settings) {
+		n.recorder.record.Note(record.Entry{Change: c, Pipeline: n.pipeline, Settings: n.settings})
+	}
+}
+
+// count adds a delivery to the history.
+func (n *Notes) count(c *alert.Change) {
+	if c.Fate != alert.FateDelivered || c.Status == http.StatusNotFound {
+		return
+	}
+	delay := c.Delay
+	c.First = n.inFirstRead(c)
+	if c.Gone || c.First { // the time of one that is gone is that of its last change, and not of its close
+		delay = 0
+	}
+	n.recorder.history.Delivered(c.LastModified.Time(), delay)
+}
+
+// inFirstRead reports whether the alert was open before the pipeline first began. None of these is late, however old it is.
+func (n *Notes) inFirstRead(c *alert.Change) bool {
+	if !n.started.Load() {
+		p, _ := n.recorder.state.Pipeline(n.pipeline)
+		n.started.Store(p.Started)
+	}
+	return !n.started.Load() && c.LastModified < alert.MillisOf(n.began)
+}
+
+// Held notes that the Filter holds an alert back, once for each change.
+func (n *Notes) Held(a *alert.Alert, why func(*alert.Alert) []normalise.False) {
+	if !n.recorder.seen.First(a.Version(), alert.FateHeld, n.pipeline, n.settings) {
+		return
+	}
+	// Without a record nobody knows what the last leader has counted: then only what is new counts.
+	if !n.events && (n.recorder.record != nil || a.LastModified.After(n.began)) {
+		n.recorder.history.Held()
+	}
+	if n.recorder.record == nil {
+		return
+	}
+	var lines []string
+	for _, f := range why(a) {
+		lines = append(lines, f.Text())
+	}
+	at, facts := alert.MillisOf(time.Now()), n.Facts(a)
+	facts.Read = at
+	n.recorder.record.Note(record.Entry{
+		Change:   alert.Change{Version: a.Version(), Facts: facts, Fate: alert.FateHeld, At: at, Delay: max(at.Sub(alert.MillisOf(a.LastModified)), 0)},
+		Pipeline: n.pipeline, Settings: n.settings, Why: strings.Join(lines, "\n"),
+	})
+}
+
+// Ordered notes an operator's order to send an alert, once, also after a change of leaders.
+func (n *Notes) Ordered(order state.Order) {
+	at := alert.Version{ID: order.Alert, LastModified: alert.MillisOf(order.At)}
+	if n.recorder.seen.First(at, alert.FateOrdered, n.pipeline, 0) {
+		change := alert.Change{Version: at, Facts: alert.Facts{By: order.From}, Fate: alert.FateOrdered, At: alert.MillisOf(time.Now())}
+		n.recorder.record.Note(record.Entry{Change: change, Pipeline: n.pipeline})
+	}
+}
+
+// Sink returns the pipeline's sink, with each post remembered until the record has its receipt.
+func (n *Notes) Sink(s poller.Sink) poller.Sink { return tracedSink{s, n.pipeline, &n.recorder.posts} }

@@ -1,0 +1,107 @@
+package recorder
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"scomconnector/cmd/daemon/trace"
+	"scomconnector/poller"
+	"scomconnector/poller/alert"
+)
+
+// maxPosts bounds the unconfirmed posts that a node remembers or lists: they must fit into an answer between nodes.
+const maxPosts = 2000
+
+// posts are the events that a destination may have although the record has no receipt. They need not outlive the process, since
+// trace denies no delivery from before its start. The zero value is ready.
+type posts struct {
+	mu sync.Mutex // guards what follows
+	// current is each pipeline's last batch. Accepted events stay until the next one, by when the record has them.
+	current    map[string][]alert.Version
+	unanswered map[postKey]alert.Version // the newest of each alert
+	forgotten  time.Time                 // when unanswered was last emptied for lack of room
+}
+
+type postKey struct {
+	pipeline string
+	id       alert.ID
+}
+
+// tracedSink reports each post of a pipeline to posts.
+type tracedSink struct {
+	poller.Sink
+	pipeline string
+	posts    *posts
+}
+
+// Publish implements poller.Sink.
+func (s tracedSink) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
+	s.posts.begin(s.pipeline, batch)
+	d := s.Sink.Publish(ctx, batch)
+	s.posts.end(s.pipeline, batch, d)
+	return d
+}
+
+func (p *posts) begin(pipeline string, batch []alert.Event) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.current == nil {
+		p.current, p.unanswered = map[string][]alert.Version{}, map[postKey]alert.Version{}
+	}
+	versions := p.current[pipeline][:0]
+	for i := range batch {
+		if batch[i].Kind == "" {
+			versions = append(versions, batch[i].Version)
+		}
+	}
+	p.current[pipeline] = versions
+}
+
+func (p *posts) end(pipeline string, batch []alert.Event, d alert.Delivery) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, i := range d.Unconfirmed {
+		if e, key := &batch[i], (postKey{pipeline, batch[i].ID}); e.Kind == "" && e.Supersedes(p.unanswered[key]) {
+			p.unanswered[key] = e.Version
+		}
+	}
+	accepted := p.current[pipeline][:0]
+	for i, verdict := range d.Verdicts {
+		e := &batch[i]
+		if verdict != alert.Accepted || e.Kind != "" {
+			continue
+		}
+		accepted = append(accepted, e.Version)
+		if key := (postKey{pipeline, e.ID}); len(p.unanswered) > 0 && e.LastModified >= p.unanswered[key].LastModified {
+			delete(p.unanswered, key)
+		}
+	}
+	p.current[pipeline] = accepted
+	if len(p.unanswered) > maxPosts {
+		clear(p.unanswered)
+		p.forgotten = time.Now()
+	}
+}
+
+// list returns the posts of one alert, or of all if id is zero, and since when that list is complete.
+func (p *posts) list(id alert.ID) (all []trace.Post, completeSince time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for key, v := range p.unanswered {
+		if id.IsZero() || id == key.id {
+			all = append(all, trace.Post{Pipeline: key.pipeline, Version: v})
+		}
+	}
+	for pipeline, versions := range p.current {
+		for _, v := range versions {
+			if id.IsZero() || id == v.ID {
+				all = append(all, trace.Post{Pipeline: pipeline, Version: v, Current: true})
+			}
+		}
+	}
+	if len(all) > maxPosts {
+		return all[:maxPosts], time.Now()
+	}
+	return all, p.forgotten
+}

@@ -1,0 +1,124 @@
+package recorder
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/history"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/record"
+	"scomconnector/poller/writeback"
+)
+
+// Config is what a Recorder needs.
+type Config struct {
+	Node    *settings.Node
+	Dir     string // holds the record and the history; empty: there is no record, and the history is in memory
+	Cluster rpc.Cluster
+	Peers   *rpc.Peers
+	Log     hclog.Logger
+}
+
+// Recorder writes one node's record and history, and keeps copies of those of the other nodes. Its methods may be called
+// concurrently, and those that write never wait for the disk.
+type Recorder struct {
+	Config
+	state   *state.State
+	seen    *record.Memory // changes that are noted only once
+	record  *record.Record // nil: none is kept
+	history *history.Book  // which a witness has, too
+	copies  copies
+	posts   posts
+	summary summary
+}
+
+// New opens the record and the history, and serves them to the other nodes.
+func New(cfg Config) *Recorder {
+	r := &Recorder{Config: cfg, state: cfg.Cluster.View().State, seen: record.NewMemory()}
+	node, minutes := cfg.Node, ""
+	if cfg.Dir != "" {
+		minutes = filepath.Join(cfg.Dir, "minutes")
+	}
+	if cfg.Dir != "" && node.RecordDays > 0 && node.Role != cluster.Witness {
+		r.record = record.Open(record.Config{
+			Dir: cfg.Dir, Node: node.NodeID, Keep: time.Duration(node.RecordDays) * 24 * time.Hour, MaxBytes: int64(node.RecordMB) << 20,
+			Memory: r.seen, Log: cfg.Log.Named("record"), Full: r.diskIsFull,
+		})
+	}
+	r.history = history.Open(minutes, node.NodeID, cfg.Log.Named("history"))
+	recordCall.Serve(cfg.Peers, r.serveRecord)
+	historyCall.Serve(cfg.Peers, r.serveHistory)
+	return r
+}
+
+// Run writes and copies until ctx ends.
+func (r *Recorder) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	for _, run := range []func(context.Context){r.record.Run, r.copyRecords, r.history.Run, r.copyHistories} {
+		wg.Go(func() { run(ctx) })
+	}
+	wg.Wait()
+}
+
+// diskIsFull says that this node's disk is nearly full; empty: it is not.
+func (r *Recorder) diskIsFull() string {
+	self, _ := r.Cluster.View().Member(r.Node.NodeID)
+	return self.Space
+}
+
+// Warnings says if the record cannot be written. Delivery goes on.
+func (r *Recorder) Warnings() []string {
+	f := r.record.Fault()
+	if f.Err == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("The record of alerts cannot be written (%v): what became of alerts since %s cannot be looked up.", f.Err, f.Since.Format("15:04 UTC"))}
+}
+
+// NoLeader notes that nobody led for some time, and why.
+func (r *Recorder) NoLeader(from, to time.Time, why string) {
+	r.record.Note(record.Entry{Change: alert.Change{
+		Version: alert.Version{LastModified: alert.MillisOf(from)}, Fate: alert.FateNoLeader, At: alert.MillisOf(to), Said: why,
+	}})
+}
+
+// Settling reads the close requests that are about to leave the outbox. Call note after the commit.
+func (r *Recorder) Settling(all []writeback.Settlement) (note func()) {
+	var entries []record.Entry
+	for _, s := range all {
+		request, known := r.state.Request(s.ID)
+		if !known {
+			continue
+		}
+		e := requestEntry(request)
+		e.Fate, e.At, e.Said = alert.FateClosed, alert.MillisOf(time.Now()), s.Reason
+		e.Written, e.Unneeded = s.Outcome == writeback.Done, s.Outcome == writeback.Already
+		if s.Outcome == writeback.Refused {
+			e.Fate = alert.FateCloseRefused
+		}
+		entries = append(entries, e)
+	}
+	return func() {
+		for _, e := range entries {
+			r.record.Note(e)
+		}
+	}
+}
+
+// requestEntry describes a close request that has no result yet.
+func requestEntry(r state.Request) record.Entry {
+	at := alert.MillisOf(r.At)
+	return record.Entry{
+		Change:     alert.Change{Version: alert.Version{ID: r.Alert, State: r.State}, Facts: alert.Facts{By: r.From, Read: at}, At: at},
+		FieldsOnly: r.Keep,
+	}
+}

@@ -1,0 +1,168 @@
+package recorder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"scomconnector/api"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/daemon/trace"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/record"
+)
+
+const (
+	// maxSearches run at a time, for at most searchTime each.
+	maxSearches = 2
+	searchTime  = 2 * time.Second
+	// maxRequests bounds the waiting close requests that a search looks through, the oldest first.
+	maxRequests = 1000
+)
+
+const traceCall rpc.Call[traceQuestion, v1.Trace] = "trace"
+
+type traceQuestion struct {
+	Trace *v1.TraceQuery `json:"trace,omitempty"`
+}
+
+// Delivery is what runs here while this node leads. Calls may overlap.
+type Delivery interface {
+	// Hold returns the pipelines that run here. The term does not end before done is called.
+	Hold() (all []*poller.Pipeline, done func())
+	// SCOM returns the leader's connection to SCOM, or why it must not be used now.
+	SCOM() (poller.Source, error)
+}
+
+// Tracer answers questions from the Recorder's data and from the running pipelines. It is an api.Records. The pipelines write to
+// the Recorder, so it is made after both.
+type Tracer struct {
+	*Recorder
+	settings *settings.Current
+	delivery Delivery
+	status   func() v1.Status
+	searches chan struct{} // a slot for each search that may run
+	lookups  lookups
+	renames  renames
+}
+
+// NewTracer returns the node's Tracer, and serves the other nodes' searches. status returns the node's status.
+func NewTracer(r *Recorder, inUse *settings.Current, delivery Delivery, status func() v1.Status) *Tracer {
+	t := &Tracer{Recorder: r, settings: inUse, delivery: delivery, status: status, searches: make(chan struct{}, maxSearches)}
+	traceCall.Serve(r.Peers, t.serveTrace)
+	unrecordedCall.Serve(r.Peers, func(ctx context.Context, q wordsQuestion) (unrecorded, error) { return t.unrecorded(ctx, q.Words), nil })
+	lookupCall.Serve(r.Peers, func(ctx context.Context, q lookupQuestion) (trace.Shown, error) { return t.serveLookup(ctx, q), nil })
+	return t
+}
+
+// Trace implements api.Records, from this node's record. A witness has none, and asks another node.
+func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
+	if t.Node.Role == cluster.Witness {
+		return t.traceElsewhere(ctx, q)
+	}
+	if t.record == nil {
+		return v1.Trace{}, fmt.Errorf("%w: RecordDays is 0 in its node.json", api.ErrNoRecord)
+	}
+	question, err := trace.Read(q, time.Now(), time.Local)
+	if err != nil {
+		return v1.Trace{}, fmt.Errorf("%w: %w", api.ErrQuestion, err)
+	}
+	select {
+	case t.searches <- struct{}{}:
+		defer func() { <-t.searches }()
+	default:
+		return v1.Trace{}, api.ErrBusy
+	}
+	known := t.known(ctx)
+	known.Live = t.gather(ctx, question.Words())
+	looking, cancel := context.WithTimeout(ctx, searchTime)
+	defer cancel()
+	return trace.Answer(question, known, func(q record.Query) record.Found {
+		found := t.record.Search(looking, q)
+		found.Extent.Missing = t.missing()
+		return found
+	}), nil
+}
+
+// traceElsewhere has the first node answer that can.
+func (t *Tracer) traceElsewhere(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
+	var others []string
+	for _, m := range t.Cluster.View().Members {
+		if m.NodeID == t.Node.NodeID || m.Role == cluster.Witness {
+			continue
+		}
+		if m.Present() {
+			if answer, err := traceCall.Ask(ctx, t.Peers, m.NodeID, traceQuestion{&q}); err == nil {
+				return answer, nil
+			}
+		}
+		others = append(others, m.NodeID)
+	}
+	return v1.Trace{}, fmt.Errorf("%w, and is a witness. Ask %s", api.ErrNoRecord, strings.Join(others, " or "))
+}
+
+func (t *Tracer) serveTrace(ctx context.Context, q traceQuestion) (v1.Trace, error) {
+	if q.Trace == nil {
+		return v1.Trace{}, errors.New("the request has no question")
+	}
+	return t.Trace(ctx, *q.Trace)
+}
+
+// known is what the words of an answer need besides the record.
+func (t *Tracer) known(ctx context.Context) trace.Known {
+	s := t.status()
+	k := trace.Known{
+		Group: t.state.ManagementGroup(), Away: s.NextTries, Handled: t.state.Sent, Renames: t.renames.in(t.state.ConfigHistory(), t.Node.Dir),
+		Parked: func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
+		Ask:    func(id alert.ID) trace.Shown { return t.lookup(ctx, lookupQuestion{Key: id.String()}) },
+	}
+	for _, r := range t.state.Outbox(maxRequests) {
+		k.Requests = append(k.Requests, requestEntry(r))
+	}
+	cfg, err := t.settings.Now()
+	if err != nil {
+		return k
+	}
+	k.Account, k.Repeats, k.Reconcile = account(cfg), cfg.SendRepeatCounts, cfg.ReconcileMinutes
+	for _, d := range cfg.Pipelines() {
+		name := d.Pipeline()
+		position, _ := t.state.Pipeline(name)
+		k.Destinations = append(k.Destinations, trace.Destination{
+			Pipeline: name, LAM: d.Type == settings.TypeLAM, Mapped: d.Mapping["signature"] != "", Groups: d.Groups, Selection: d.Selection(),
+			Cursor: position.Cursor, Floor: position.Floor,
+			Behind: slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting }),
+		})
+	}
+	return k
+}
+
+// account is with what SCOM is read; empty: the service's own, or not the same on all servers.
+func account(cfg *settings.Cluster) string {
+	if len(cfg.ScomServers) == 0 || cfg.ScomServers[0].UserId == "" {
+		return ""
+	}
+	s := cfg.ScomServers[0]
+	for _, other := range cfg.ScomServers {
+		if other.UserId != s.UserId || other.Domain != s.Domain {
+			return ""
+		}
+	}
+	return strings.TrimPrefix(s.Domain+`\`+s.UserId, `\`)
+}
+
+// parkedKey is the key of an alert's parked entry.
+func parkedKey(st *state.State, pipeline string, id alert.ID) (string, bool) {
+	all := st.ParkedList(pipeline)
+	if i := slices.IndexFunc(all, func(p state.Parked) bool { return p.Version.ID == id }); i >= 0 {
+		return all[i].Key.String(), true
+	}
+	return "", false
+}

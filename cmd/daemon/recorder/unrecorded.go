@@ -1,0 +1,116 @@
+package recorder
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/daemon/trace"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/record"
+)
+
+const (
+	// gatherTime is how long a search waits for the other nodes and for the disk. With searchTime it stays below rpc.Timeout.
+	gatherTime = 1500 * time.Millisecond
+	// maxWaiting bounds the waiting changes in an answer between nodes, and maxSubject their hosts and names.
+	maxWaiting = 300
+	maxSubject = 200
+)
+
+const unrecordedCall rpc.Call[wordsQuestion, unrecorded] = "unrecorded"
+
+type wordsQuestion struct {
+	Words []string `json:"words,omitempty"` // of a search
+}
+
+// unrecorded is what a node knows of deliveries beyond its record.
+type unrecorded struct {
+	Posts       []trace.Post    `json:"posts"`
+	Waiting     []trace.Waiting `json:"waiting"`
+	MoreWaiting bool            `json:"moreWaiting"`
+	// Complete is for how long record and Posts have missed nothing, zero if they do now. A duration needs no agreement of clocks.
+	Complete time.Duration `json:"complete"`
+	Ahead    time.Duration `json:"ahead"` // SCOM's clock, of this node's
+}
+
+// unrecorded answers for a search with these words. The record is flushed last, so that it has what left the lists in between.
+func (t *Tracer) unrecorded(ctx context.Context, words []string) unrecorded {
+	ctx, cancel := context.WithTimeout(ctx, gatherTime)
+	defer cancel()
+	var u unrecorded
+	q := record.Query{Words: words}
+	running, done := t.delivery.Hold()
+	for _, p := range running {
+		name := p.Status().Name
+		u.Ahead = max(u.Ahead, p.SCOMAhead())
+		for _, c := range p.Waiting() {
+			if q.Matches(&record.Entry{Change: c}) {
+				c.Host, c.Name = v1.Clip(c.Host, maxSubject), v1.Clip(c.Name, maxSubject)
+				u.Waiting = append(u.Waiting, trace.Waiting{Pipeline: name, Version: c.Version, Facts: c.Facts})
+			}
+		}
+	}
+	done()
+	slices.SortFunc(u.Waiting, func(a, b trace.Waiting) int {
+		return cmp.Or(cmp.Compare(a.Version.LastModified, b.Version.LastModified), slices.Compare(a.Version.ID[:], b.Version.ID[:]))
+	})
+	if u.MoreWaiting = len(u.Waiting) > maxWaiting; u.MoreWaiting {
+		u.Waiting = u.Waiting[:maxWaiting]
+	}
+	id, err := alert.ParseID(strings.Join(words, " "))
+	if err != nil {
+		id = alert.ID{}
+	}
+	var listed time.Time
+	u.Posts, listed = t.posts.list(id)
+	u.Complete = min(time.Since(t.record.Flush(ctx)), time.Since(listed))
+	return u
+}
+
+// gather asks every node that may have delivered what it has not recorded, and brings the copies of their records up to date.
+func (t *Tracer) gather(ctx context.Context, words []string) trace.Live {
+	ctx, cancel := context.WithTimeout(ctx, gatherTime)
+	defer cancel()
+	var live trace.Live
+	var mu sync.Mutex // guards live
+	add := func(node string, u unrecorded) {
+		mu.Lock()
+		defer mu.Unlock()
+		live.Posts, live.Waiting = append(live.Posts, u.Posts...), append(live.Waiting, u.Waiting...)
+		live.MoreWaiting, live.Ahead = live.MoreWaiting || u.MoreWaiting, max(live.Ahead, u.Ahead)
+		gap := trace.Gap{Node: node}
+		if u.Complete > 0 {
+			gap.Until = time.Now().Add(-u.Complete)
+		}
+		live.Gaps = append(live.Gaps, gap)
+	}
+	var wg sync.WaitGroup
+	for _, m := range t.otherKeepers() {
+		if !m.Present() {
+			add(m.NodeID, unrecorded{})
+			continue
+		}
+		wg.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, gatherTime*2/3) // the rest is for this node's disk
+			defer cancel()
+			u, err := unrecordedCall.Ask(ctx, t.Peers, m.NodeID, wordsQuestion{words})
+			for more := true; more && err == nil; {
+				more, err = t.copyRecord(ctx, m.NodeID)
+			}
+			if err != nil {
+				u.Complete = 0
+			}
+			add(m.NodeID, u)
+		})
+	}
+	wg.Wait()
+	add(t.Node.NodeID, t.unrecorded(ctx, words))
+	slices.SortFunc(live.Gaps, func(a, b trace.Gap) int { return cmp.Compare(a.Node, b.Node) })
+	return live
+}
