@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -37,6 +36,7 @@ type node struct {
 	certs      *certificates
 	sdk        *sdk.Local                                              // speaks with management servers that have no web console
 	space      func(dir string, m folder.Medium) (folder.Space, error) // on a disk
+	file       *localFile
 	stopping   atomic.Bool
 	// dialMember is opts.Dial for the cluster port, where an election has no time to wait for a name server.
 	dialMember func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -59,10 +59,6 @@ type node struct {
 	lookout    *lookout
 
 	stopAlarms *stopAlarms
-
-	mu         sync.Mutex // guards what follows
-	file       localFile
-	fileAdvice fileAdvice
 }
 
 func newNode(opts Options) *node {
@@ -80,6 +76,7 @@ func newNode(opts Options) *node {
 	n := &node{
 		opts: opts, log: opts.Log, reg: prometheus.NewRegistry(), health: health.New(time.Now()), certs: &certificates{node: opts.Node}, space: folder.SpaceOf,
 		up: make(chan struct{}), sdk: sdk.NewLocal(opts.Node.SDK("", opts.Log.Named("sdk"))), dialMember: dialMember,
+		file: &localFile{path: opts.ClusterFile, text: opts.ClusterText},
 	}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.publishing = publisher.NewMetrics(n.reg, destinationsIn(opts)...)

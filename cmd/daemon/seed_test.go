@@ -33,13 +33,13 @@ func TestAFileThatDiffersIsReadAgain(t *testing.T) {
 		}
 	}
 	put("one")
-	n := &node{opts: Options{ClusterFile: path, ClusterText: []byte("one\n")}}
+	file := &localFile{path: path, text: []byte("one\n")}
 	version := func(v uint64, text string) state.ConfigVersion {
 		return state.ConfigVersion{Version: v, Text: []byte(text)}
 	}
 	check := func(when string, c state.ConfigVersion, want bool) {
 		t.Helper()
-		if got := n.differs(c); got != want {
+		if got := file.difference(c) != ""; got != want {
 			t.Errorf("%s: differs is %v, want %v", when, got, want)
 		}
 	}
@@ -63,7 +63,7 @@ func TestAFileThatDiffersIsReadAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("the file is gone: what it was counts", version(7, "two"), false)
-	n = &node{opts: Options{ClusterFile: path}}
+	file = &localFile{path: path}
 	put("one")
 	check("a node without a file", version(2, "two"), false)
 	check("and later", version(3, "three"), false)

@@ -33,9 +33,7 @@ func (n *node) snapshot() health.Snapshot {
 	in.Outbox, in.RefusedCloses = n.closes.Newest(health.OldestWaiting, health.NewestSettled), n.closes.ParkedRequests()
 	if config := view.State.Config(); config.Version > 0 {
 		in.Settings, _ = n.settings.Of(config.Version) // if they cannot be read, Trouble says so
-		if n.differs(config) {
-			in.Differs = n.aboutFile(config.Text)
-		}
+		in.Differs = n.file.difference(config)
 	}
 	if in.Settings != nil && !view.Leading && n.opts.Node.Role != cluster.Witness {
 		in.Unreadable = cmp.Or(in.Settings.Unreadable(), in.Settings.LacksSDK(n.opts.Node))
