@@ -37,5 +37,7 @@ linters:
         linters: [errcheck, noctx, unparam, bodyclose]
       - path: (scomtest|publishertest|clustertest|pipenet)/
         linters: [errcheck, noctx, unparam]
+      - path: test/rig/
+        linters: [errcheck, noctx, unparam, bodyclose]
 formatters:
   enable: [gofmt]

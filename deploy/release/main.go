@@ -67,7 +67,7 @@ var frozen = []struct{ dir, ext, test, flag string }{
 	{"cluster/raftnode/testdata/folders", ".tar.gz", "TestFoldersOfEveryReleaseOpenWhole", "-keep-folder"},
 	{"cluster/etcdnode/testdata/keys", ".json.gz", "TestAFullPrefixIsReadBack", "-keep-keys"},
 	{"poller/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
-	{"test/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
+	{"test/simulated/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
 	{"cmd/settings/testdata/frozen", "", "TestSettingsOfEveryReleaseKeepTheirValues", "-keep-settings"},
 }
 

@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"context"
@@ -8,32 +8,33 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/freeport"
+	"scomconnector/test/rig"
 )
 
 // A day's alerts come and go while a destination is away: the others have them at once, nothing is kept in memory for the one that is
 // away, and it gets all of them afterwards. TestADestinationAwayForADay has a whole day's time for the rest.
 func TestNoMemoryIsKeptForADestinationThatIsAway(t *testing.T) {
-	long(t)
-	rounds, alerts := 8, part(5000)
+	rig.Long(t)
+	rounds, alerts := 8, rig.Part(5000)
 	address := freeport.Take(t)
-	p := newPlant(t, plantOptions{scom: scomtest.Options{NoRecord: true, DuplicateEvery: -1},
-		more: haste + `"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://` + address + `/events", "Body": "wrapped"}],`})
-	node := p.procs[0]
-	node.start()
+	p := rig.NewPlant(t, rig.PlantOptions{SCOM: scomtest.Options{NoRecord: true, DuplicateEvery: -1},
+		More: rig.Haste + `"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://` + address + `/events", "Body": "wrapped"}],`})
+	node := p.Procs[0]
+	node.Start()
 	most := [2]float64{} // in the first half, and in the second
 	for round := range rounds {
 		many := make([]scomtest.Alert, alerts)
 		for i := range many {
-			many[i] = alertOf("one of a storm")
+			many[i] = rig.AlertOf("one of a storm")
 		}
-		ids := p.group.RaiseAll(many)
-		p.awaitAll(time.Minute)
+		ids := p.Group.RaiseAll(many)
+		p.AwaitAll(time.Minute)
 		for _, id := range ids {
-			p.group.SetState(id, scomtest.Closed, "System")
+			p.Group.SetState(id, scomtest.Closed, "System")
 		}
-		p.awaitAll(time.Minute)
+		p.AwaitAll(time.Minute)
 		half := round * 2 / rounds
-		most[half] = max(most[half], rssOf(t, node))
+		most[half] = max(most[half], rig.RSSOf(t, node))
 	}
 	t.Logf("the node has taken up to %.0f MB, and then %.0f MB", most[0], most[1])
 	// In the second half there were 40,000 changes, of some 1 KB each.
@@ -50,5 +51,5 @@ func TestNoMemoryIsKeptForADestinationThatIsAway(t *testing.T) {
 	if err := hook.WaitUntil(ctx, func(_ publishertest.Counts, ids int) bool { return ids >= rounds*alerts }); err != nil {
 		t.Errorf("the destination that is back has %d of %d alerts: %v", hook.IDs(), rounds*alerts, err)
 	}
-	t.Logf("and then %.0f MB", rssOf(t, node))
+	t.Logf("and then %.0f MB", rig.RSSOf(t, node))
 }

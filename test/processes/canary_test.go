@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"encoding/base64"
@@ -20,6 +20,7 @@ import (
 
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
 )
 
 // canaries are secrets of every kind that the two files know, by their place. None may appear anywhere else.
@@ -48,27 +49,27 @@ var canaries = map[string]string{
 
 // aviary is a plant with a canary wherever a secret can be, and all that was ever shown by it.
 type aviary struct {
-	*plant
-	node *process
+	*rig.Plant
+	node *rig.Process
 	seen map[string]string // by where
 }
 
 func newAviary(t *testing.T) *aviary {
-	p := newPlant(t, plantOptions{
-		scom: scomtest.Options{Accounts: []scomtest.Account{{User: `CONTOSO\svc-moogsoft`, Password: canaries["ScomServers[0].Password"], Role: "Operator"}}},
-		lam:  publishertest.Options{Token: canaries["AuthTokenCode"], User: "moog", Password: canaries["MoogServers[0].Password"]},
-		node: `"Timing": "fast", "Log": {"Level": "ALL"}, "Etcd": {"User": "etcd-user", "Password": "plain:` + canaries["Etcd.Password"] + `"},
+	p := rig.NewPlant(t, rig.PlantOptions{
+		SCOM: scomtest.Options{Accounts: []scomtest.Account{{User: `CONTOSO\svc-moogsoft`, Password: canaries["ScomServers[0].Password"], Role: "Operator"}}},
+		LAM:  publishertest.Options{Token: canaries["AuthTokenCode"], User: "moog", Password: canaries["MoogServers[0].Password"]},
+		Node: `"Timing": "fast", "Log": {"Level": "ALL"}, "Etcd": {"User": "etcd-user", "Password": "plain:` + canaries["Etcd.Password"] + `"},
 			"Auth": {"OperatorTokenFile": "operator", "CallbackTokenFile": "callback", "ReadTokenFile": "read"},`,
 	})
-	a := &aviary{plant: p, node: p.procs[0], seen: map[string]string{}}
-	put := func(name, text string) { p.put(filepath.Join(a.node.dir, name), text) }
+	a := &aviary{Plant: p, node: p.Procs[0], seen: map[string]string{}}
+	put := func(name, text string) { p.Put(filepath.Join(a.node.Dir, name), text) }
 	put("operator", canaries["OperatorTokenFile"])
 	put("callback", canaries["CallbackTokenFile"])
 	put("read", canaries["ReadTokenFile"])
 	put("scom-file", canaries["ScomServers[2].Password, file"])
 	put("plain", canaries["ScomServers[1].Password, sealed"])
-	a.tool("secret", "keygen", "--node", a.file("node.json"))
-	old := string(p.read(a.file("SCOMConnectorConfig.json")))
+	a.Tool("secret", "keygen", "--node", a.file("node.json"))
+	old := string(p.Read(a.file("SCOMConnectorConfig.json")))
 	lam := regexp.MustCompile(`"MoogUrl": "([^"]+)"`).FindStringSubmatch(old)[1]
 	scom := regexp.MustCompile(`"Url": "([^"]+)"`).FindStringSubmatch(old)[1]
 	put("SCOMConnectorConfig.json", fmt.Sprintf(`{
@@ -88,7 +89,8 @@ func newAviary(t *testing.T) *aviary {
 	"AuthTokenRequired": true, "AuthTokenCode": "plain:%[9]s",
 	"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.5, "UpperTimeoutBound": 1, "MaxPollRetryAttempt": 1, "ConnectorName": "test",
 }`, canaries["a comment"], scom, canaries["ScomServers[0].Password"], a.seal("plain"), canaries["ScomServers[1].ProxyUrl"], lam,
-		canaries["MoogServers[0].Password"], canaries["MoogServers[1].ProxyPassword"], canaries["AuthTokenCode"], parrot(p.t), canaries["Destinations[0].UrlSecret, path"], canaries["Destinations[0].UrlSecret, key"],
+		canaries["MoogServers[0].Password"], canaries["MoogServers[1].ProxyPassword"], canaries["AuthTokenCode"], parrot(p.T),
+		canaries["Destinations[0].UrlSecret, path"], canaries["Destinations[0].UrlSecret, key"],
 		canaries["Destinations[0].Headers"], canaries["Destinations[0].BodySecrets"]))
 	return a
 }
@@ -104,55 +106,55 @@ func parrot(t testing.TB) string {
 	return server.URL + "/hook"
 }
 
-func (a *aviary) file(name string) string { return filepath.Join(a.node.dir, name) }
+func (a *aviary) file(name string) string { return filepath.Join(a.node.Dir, name) }
 
 // seal has the program seal what is in a file.
 func (a *aviary) seal(name string) string {
-	a.t.Helper()
-	bin, err := binary()
+	a.T.Helper()
+	bin, err := rig.Program()
 	if err != nil {
-		a.t.Fatal(err)
+		a.T.Fatal(err)
 	}
 	in, err := os.Open(a.file(name))
 	if err != nil {
-		a.t.Fatal(err)
+		a.T.Fatal(err)
 	}
 	defer in.Close()
 	cmd := exec.Command(bin, "secret", "seal", "--node", a.file("node.json"))
 	cmd.Stdin = in
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		a.t.Fatalf("seal: %v\n%s", err, out)
+		a.T.Fatalf("seal: %v\n%s", err, out)
 	}
 	return strings.TrimSpace(string(out))
 }
 
 // run runs a command whatever comes of it, and remembers what it says.
 func (a *aviary) run(args ...string) string {
-	_, out := scomconnector(a.t.(*testing.T), []string{"CANARY_SCOM=" + canaries["ScomServers[3].Password, env"]}, args...)
+	_, out := rig.RunProgram(a.T.(*testing.T), []string{"CANARY_SCOM=" + canaries["ScomServers[3].Password, env"]}, args...)
 	a.seen["scomconnector "+strings.Join(args, " ")] += out
 	return out
 }
 
 // operate is run against the node, with the operator's token.
 func (a *aviary) operate(args ...string) string {
-	return a.run(append(args, "--url", a.node.url, "--token-file", a.file("operator"))...)
+	return a.run(append(args, "--url", a.node.URL, "--token-file", a.file("operator"))...)
 }
 
 // ask sends a request and remembers the answer, head and all.
 func (a *aviary) ask(method, path, body string, head ...string) int {
-	a.t.Helper()
-	req, err := http.NewRequest(method, a.node.url+path, strings.NewReader(body))
+	a.T.Helper()
+	req, err := http.NewRequest(method, a.node.URL+path, strings.NewReader(body))
 	if err != nil {
-		a.t.Fatal(err)
+		a.T.Fatal(err)
 	}
 	for i := 0; i < len(head); i += 2 {
 		req.Header.Set(head[i], head[i+1])
 	}
-	client := http.Client{Timeout: waitLimit(3 * time.Second)}
+	client := http.Client{Timeout: rig.WaitLimit(3 * time.Second)}
 	resp, err := client.Do(req)
 	if err != nil {
-		a.t.Fatalf("%s %s: %v", method, path, err)
+		a.T.Fatalf("%s %s: %v", method, path, err)
 	}
 	defer resp.Body.Close()
 	defer time.AfterFunc(3*time.Second, func() { resp.Body.Close() }).Stop() // a stream of events has no end
@@ -175,30 +177,31 @@ func ways(canary string) []string {
 // most talkative, the pages, the API, the metrics, the commands, the errors of servers that are away, refuse, or repeat what they
 // were sent, and the stack of a crash show none of them.
 func TestNoSecretIsEverShown(t *testing.T) {
-	realTime.enter(t)
+	rig.Parallel(t)
 	a := newAviary(t)
-	p := a.plant
+	p := a.Plant
 	a.run("check", "--node", a.file("node.json"))
-	p.put(a.file("original.json"), `{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "canaryOriginal"}], "MoogServers": [{"MoogUrl": "https://m/e", "ProxyPassword": "canaryOriginal"}]}`)
+	p.Put(a.file("original.json"), `{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "canaryOriginal"}], `+
+		`"MoogServers": [{"MoogUrl": "https://m/e", "ProxyPassword": "canaryOriginal"}]}`)
 	a.run("config", "import", a.file("original.json"))
-	a.run("init", "--primary", "h", "--import", a.file("original.json"), "--out", p.path("made"))
+	a.run("init", "--primary", "h", "--import", a.file("original.json"), "--out", p.Path("made"))
 
-	bin, err := binary()
+	bin, err := rig.Program()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(bin, "run", "--node", a.file("node.json"))
 	cmd.Env = append(os.Environ(), "CANARY_SCOM="+canaries["ScomServers[3].Password, env"], "GOTRACEBACK=all")
-	a.node.begin(cmd)
-	await(t, "it leads", 60*time.Second, a.node.leads)
-	raiseOf741(p.group, 5)
-	p.awaitAll(60 * time.Second)
+	a.node.Begin(cmd)
+	rig.Await(t, "it leads", 60*time.Second, a.node.Leads)
+	rig.RaiseOf741(p.Group, 5)
+	p.AwaitAll(60 * time.Second)
 
 	a.breakEverything(t)
 	a.lookEverywhere(t)
 	a.doWrong(t)
-	a.node.cmd.Process.Signal(syscall.SIGQUIT) // it crashes, with all stacks
-	_, log := a.node.exit(20 * time.Second)
+	a.node.Cmd.Process.Signal(syscall.SIGQUIT) // it crashes, with all stacks
+	_, log := awaitExit(a.node, 20*time.Second)
 	if !strings.Contains(log, "goroutine ") || !strings.Contains(log, "[DEBUG]") {
 		t.Errorf("the log has no stack, or is not talkative:\n%.500s", log)
 	}
@@ -223,7 +226,7 @@ func TestNoSecretIsEverShown(t *testing.T) {
 func (a *aviary) breakEverything(t *testing.T) {
 	fails := func(what string, find func(text string) bool) {
 		t.Helper()
-		await(t, what, 60*time.Second, func() bool {
+		rig.Await(t, what, 60*time.Second, func() bool {
 			a.ask("GET", "/api/v1/status", "", "Authorization", "Bearer "+canaries["ReadTokenFile"])
 			return find(a.seen["GET /api/v1/status"])
 		})
@@ -233,19 +236,19 @@ func (a *aviary) breakEverything(t *testing.T) {
 	echo := fmt.Sprintf(`{"success":false,"message":"token %s of moog:%s (Basic %s) is not known"}`, canaries["AuthTokenCode"], canaries["MoogServers[0].Password"],
 		base64.StdEncoding.EncodeToString([]byte("moog:"+canaries["MoogServers[0].Password"])))
 	for _, status := range []int{401, 500, 400} {
-		a.lam.Set(publishertest.Faults{Status: status, Body: echo, ContentType: "application/json"})
-		raiseOf741(a.group, 1)
+		a.LAM.Set(publishertest.Faults{Status: status, Body: echo, ContentType: "application/json"})
+		rig.RaiseOf741(a.Group, 1)
 		fails(fmt.Sprintf("the LAM answers %d", status), func(s string) bool { return strings.Contains(s, fmt.Sprint(status)) })
 	}
-	a.lam.Set(publishertest.Faults{})
-	a.console.Set(scomtest.Faults{WrongPassword: true, SessionGone: true})
+	a.LAM.Set(publishertest.Faults{})
+	a.Console.Set(scomtest.Faults{WrongPassword: true, SessionGone: true})
 	fails("SCOM refuses the password", func(s string) bool { return strings.Contains(s, "log") })
-	a.console.Heal()
+	a.Console.Heal()
 }
 
 // lookEverywhere asks all that can be asked: every address of openapi.yaml and every command that shows something.
 func (a *aviary) lookEverywhere(t *testing.T) {
-	spec := a.read("../api/openapi.yaml")
+	spec := a.Read("../../api/openapi.yaml")
 	for _, m := range regexp.MustCompile(`(?m)^  (/\S*):\r?$`).FindAllStringSubmatch(string(spec), -1) {
 		path := regexp.MustCompile(`\{[^}]*\}`).ReplaceAllString(m[1], "x")
 		for _, token := range []string{"OperatorTokenFile", "ReadTokenFile", "CallbackTokenFile"} {
@@ -254,7 +257,7 @@ func (a *aviary) lookEverywhere(t *testing.T) {
 	}
 	a.ask("GET", "/api/v1/config?version=1", "", "Authorization", "Bearer "+canaries["ReadTokenFile"])
 	a.ask("GET", "/maintenance?token="+canaries["OperatorTokenFile"], "", "Authorization", "Bearer "+canaries["ReadTokenFile"])
-	_, help := scomconnector(t, nil, "--help")
+	_, help := rig.RunProgram(t, nil, "--help")
 	for _, args := range [][]string{
 		{"config", "show"}, {"config", "show", "--json"}, {"status"}, {"status", "--json"}, {"members"}, {"outbox"}, {"parked", "list"}, {"maintenance", "show"},
 		{"log-level"}, {"cursors", "show"}, {"trace", "--last", "1h", "--all"}, {"simulate", a.file("SCOMConnectorConfig.json"), "--list"},
@@ -277,7 +280,7 @@ func (a *aviary) doWrong(t *testing.T) {
 		`{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "sealed:canaryMisplaced", "ProxyUrl": "http://proxy:canaryMisplaced@p"}], "MoogServers": [{"MoogUrl": "http://u:canaryMisplaced@m/e"}]}`,
 	} {
 		a.ask("PUT", "/api/v1/config", text, append(operator, "If-Match", `"1"`)...)
-		a.put(a.file("wrong.json"), text)
+		a.Put(a.file("wrong.json"), text)
 		a.operate("config", "diff", a.file("wrong.json"))
 		a.operate("config", "apply", "--yes", a.file("wrong.json"))
 	}
@@ -290,8 +293,9 @@ func (a *aviary) doWrong(t *testing.T) {
 	a.ask("POST", "/maintenance?token="+canaries["OperatorTokenFile"], "token=canaryMisplaced&action=enter", "Content-Type", "application/x-www-form-urlencoded")
 	a.ask("PUT", "/api/v1/nothing?token="+canaries["OperatorTokenFile"], "", operator...)
 
-	next := strings.Replace(string(a.read(a.file("SCOMConnectorConfig.json"))), `"plain:`+canaries["MoogServers[1].ProxyPassword"], `"plain:`+canaries["a password that is applied"], 1)
-	a.put(a.file("next.json"), next)
+	next := strings.Replace(string(a.Read(a.file("SCOMConnectorConfig.json"))), `"plain:`+canaries["MoogServers[1].ProxyPassword"],
+		`"plain:`+canaries["a password that is applied"], 1)
+	a.Put(a.file("next.json"), next)
 	a.operate("config", "diff", a.file("next.json"))
 	if out := a.operate("config", "apply", "--yes", a.file("next.json")); !strings.Contains(out, "2") {
 		t.Errorf("a changed password is not applied: %s", out)

@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"scomconnector/cmd/compat"
+	"scomconnector/test/rig"
 )
 
 var keepRelease = flag.String("keep-release", "", "write cmd/compat/releases/`COMMIT`.json, and for the last release testdata/meaning.txt, with its own code")
@@ -46,10 +47,10 @@ func probe(t *testing.T, source string) []byte {
 
 // upgrade-check judges by these files, so they must be what each release's own code says.
 func TestWhatEachReleaseKnowsIsOnFile(t *testing.T) {
-	long(t)
+	rig.Long(t)
 	for _, r := range compat.Releases() {
-		file := filepath.Join("..", "cmd", "compat", "releases", r.Name+".json")
-		got := probe(t, sourceOf(t, r.Name))
+		file := filepath.Join("../..", "cmd", "compat", "releases", r.Name+".json")
+		got := probe(t, rig.SourceOf(t, r.Name))
 		if *keepRelease == r.Name {
 			if err := os.WriteFile(file, got, 0o644); err != nil {
 				t.Fatal(err)
@@ -59,16 +60,16 @@ func TestWhatEachReleaseKnowsIsOnFile(t *testing.T) {
 			t.Errorf("%s is not what %s says (%v):\n%s", file, r.Name, err, got)
 		}
 	}
-	if all := compat.Releases(); all[0].Name != firstRelease || all[len(all)-1].Name != lastRelease {
-		t.Errorf("cmd/compat knows the releases %s to %s, the tests %s to %s", all[0].Name, all[len(all)-1].Name, firstRelease, lastRelease)
+	if all := compat.Releases(); all[0].Name != rig.FirstRelease || all[len(all)-1].Name != rig.LastRelease {
+		t.Errorf("cmd/compat knows the releases %s to %s, the tests %s to %s", all[0].Name, all[len(all)-1].Name, rig.FirstRelease, rig.LastRelease)
 	}
 }
 
 // A new key is unknown to earlier releases by itself. A new value of an old key is not: it needs a rule in cmd/compat.
 func TestNoKeyAcceptsMoreThanInAReleaseUnnoticed(t *testing.T) {
-	long(t)
+	rig.Long(t)
 	var now compat.Release
-	if err := json.Unmarshal(probe(t, ".."), &now); err != nil {
+	if err := json.Unmarshal(probe(t, "../.."), &now); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range compat.Releases() {
@@ -83,7 +84,7 @@ func TestNoKeyAcceptsMoreThanInAReleaseUnnoticed(t *testing.T) {
 }
 
 // harmlessChanges are keys with what they accept now, where that differs from a release and needs no rule.
-var harmlessChanges = map[string][][2]string{firstRelease: {
+var harmlessChanges = map[string][][2]string{rig.FirstRelease: {
 	{"Filter", "text of at most 4096 bytes"},                // a lower limit
 	{"MoogServers", "a list of 1 to 32 objects: [ {...} ]"}, // may be missing only with Destinations, which is unknown
 }}
@@ -112,14 +113,14 @@ func TestSettingsAreRefusedAsEachReleaseRefusesThem(t *testing.T) {
 			{node: `"Sdk": {},`},
 			{node: `"Timing": "relaxed", "Log": {"Level": "WARN"},`},
 		} {
-			p := newPlant(t, plantOptions{more: c.shared, node: c.node})
-			node, shared := filepath.Join(p.procs[0].dir, "node.json"), filepath.Join(p.procs[0].dir, "SCOMConnectorConfig.json")
+			p := rig.NewPlant(t, rig.PlantOptions{More: c.shared, Node: c.node})
+			node, shared := filepath.Join(p.Procs[0].Dir, "node.json"), filepath.Join(p.Procs[0].Dir, "SCOMConnectorConfig.json")
 			// An address alone may be a gateway's, which has events.
-			p.put(shared, strings.Replace(string(p.read(shared)), `"ScomAddressHost": "sim", `, "", 1))
-			if code, out := scomconnector(t, nil, "check", "--node", node); code != 0 {
+			p.Put(shared, strings.Replace(string(p.Read(shared)), `"ScomAddressHost": "sim", `, "", 1))
+			if code, out := rig.RunProgram(t, nil, "check", "--node", node); code != 0 {
 				t.Fatalf("%+v is not valid today:\n%s", c, out)
 			}
-			refused := slices.Concat(release.RefusedNode(p.read(node)), release.RefusedSettings(p.read(shared)))
+			refused := slices.Concat(release.RefusedNode(p.Read(node)), release.RefusedSettings(p.Read(shared)))
 			if out, err := exec.Command(older, "check", "--node", node).CombinedOutput(); (err != nil) != (len(refused) > 0) {
 				t.Errorf("%+v: the verdict is %q, and the release says\n%s", c, refused, out)
 			}

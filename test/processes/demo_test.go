@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"bufio"
@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"scomconnector/test/rig"
 )
 
 // show is one run of `scomconnector demo`, read as a person reads it: standard output and error together.
@@ -59,7 +61,7 @@ func begin(t *testing.T, name string, args ...string) *show {
 
 func demo(t *testing.T, args ...string) *show {
 	t.Helper()
-	bin, err := binary()
+	bin, err := rig.Program()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +95,7 @@ func (s *show) output() (string, <-chan struct{}) {
 // await waits until the output matches, and returns the first match.
 func (s *show) await(what string, limit time.Duration, re *regexp.Regexp) []string {
 	s.t.Helper()
-	late := time.After(waitLimit(limit))
+	late := time.After(rig.WaitLimit(limit))
 	for {
 		text, more := s.output()
 		if m := re.FindStringSubmatch(text); m != nil {
@@ -129,7 +131,7 @@ func (s *show) ended(limit time.Duration) {
 	s.t.Helper()
 	select {
 	case <-s.done:
-	case <-time.After(waitLimit(limit)):
+	case <-time.After(rig.WaitLimit(limit)):
 		s.t.Fatalf("still running after %v", limit)
 	}
 	if s.err != nil {
@@ -145,7 +147,7 @@ func (s *show) ended(limit time.Duration) {
 // leadsAt asks the address as a load balancer would.
 func leadsAt(t *testing.T, url string) {
 	t.Helper()
-	client := http.Client{Timeout: waitLimit(5 * time.Second)}
+	client := http.Client{Timeout: rig.WaitLimit(5 * time.Second)}
 	resp, err := client.Get(url + "/leader")
 	if err != nil {
 		t.Fatal(err)
@@ -161,11 +163,11 @@ var alertLine = regexp.MustCompile(`(?m)^\d\d:\d\d:\d\d  (clear|indeterminate|wa
 
 func skipWithoutSignals(t *testing.T) {
 	t.Helper()
-	need(t, runtime.GOOS != "windows", "system with signals, to end the demo as Ctrl-C does")
+	rig.Need(t, runtime.GOOS != "windows", "system with signals, to end the demo as Ctrl-C does")
 }
 
 func TestDemoShowsTheLeadersPageFirstAndEndsCleanly(t *testing.T) {
-	realTime.enter(t)
+	rig.Parallel(t)
 	skipWithoutSignals(t)
 	s := demo(t)
 	url := s.await("address", 10*time.Second, firstURL)[1]
@@ -181,7 +183,7 @@ func TestDemoShowsTheLeadersPageFirstAndEndsCleanly(t *testing.T) {
 
 func fetch(t *testing.T, url string) (int, string) {
 	t.Helper()
-	client := http.Client{Timeout: waitLimit(5 * time.Second)}
+	client := http.Client{Timeout: rig.WaitLimit(5 * time.Second)}
 	resp, err := client.Get(url)
 	if err != nil {
 		t.Fatal(err)
@@ -196,7 +198,7 @@ func fetch(t *testing.T, url string) (int, string) {
 
 // Ctrl-C in the first second, while nothing leads yet, is an end in good order, too.
 func TestDemoEndsCleanlyBeforeItHasBegun(t *testing.T) {
-	realTime.enter(t)
+	rig.Parallel(t)
 	skipWithoutSignals(t)
 	s := demo(t)
 	s.await("first line", 10*time.Second, regexp.MustCompile("starting"))
@@ -229,7 +231,7 @@ func TestTwoDemosAtOnce(t *testing.T) { // not parallel: other demos take and fr
 }
 
 func TestDemoDrainsAStorm(t *testing.T) {
-	realTime.enter(t)
+	rig.Parallel(t)
 	skipWithoutSignals(t)
 	s := demo(t, "--storm", "2000")
 	m := s.await("end of the storm", 60*time.Second, regexp.MustCompile(`2000 of 2000 delivered[^\n]*\n  done: (\d+) alerts/s, (\d+) of them twice`))
@@ -241,15 +243,15 @@ func TestDemoDrainsAStorm(t *testing.T) {
 
 // The command that the README shows works from the sources.
 func TestGoRunDemo(t *testing.T) {
-	realTime.enter(t)
+	rig.Parallel(t)
 	gotool, err := exec.LookPath("go")
 	if err != nil {
-		need(t, false, "the go command")
+		rig.Need(t, false, "the go command")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, gotool, "run", "./cmd/scomconnector", "demo", "--for", "3s")
-	cmd.Dir = ".."
+	cmd.Dir = "../.."
 	cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
@@ -263,8 +265,8 @@ func TestGoRunDemo(t *testing.T) {
 
 // As with demo --azure | head: nobody reads any more, so it ends, and takes its files away.
 func TestADemoThatNobodyReadsEndsWithoutATrace(t *testing.T) {
-	realTime.enter(t)
-	bin, err := binary()
+	rig.Parallel(t)
+	bin, err := rig.Program()
 	if err != nil {
 		t.Fatal(err)
 	}

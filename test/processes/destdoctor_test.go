@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"crypto/tls"
@@ -9,12 +9,13 @@ import (
 
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
 )
 
 // A running node that sends to Moogsoft's cloud and to Azure, too: what doctor, status and trace say of them, while all is well and while
 // neither lets the node in. None of them takes a destination for a LAM, or for Moogsoft.
 func TestDestinationsAreCalledByTheirNames(t *testing.T) {
-	realTime.enter(t)
+	rig.Parallel(t)
 	cert, err := publishertest.SelfSigned(publishertest.Leaf{NotAfter: time.Now().AddDate(1, 0, 0)})
 	if err != nil {
 		t.Fatal(err)
@@ -31,16 +32,16 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 	}
 	defer apex.Close()
 	address := strings.TrimSuffix(azure.URL(), "/")
-	p := newPlant(t, plantOptions{more: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "Destinations": [
+	p := rig.NewPlant(t, rig.PlantOptions{More: `"MinPollCycleTime": 0.5, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "Destinations": [
 		{"Name": "incidents", "Type": "apex-aiops", "Url": "` + apex.URL() + `", "ApiKey": "file:apex-key", "CaFile": "receivers.pem"},
 		{"Name": "azure", "Type": "azure-logs", "Url": "` + address + `", "RuleId": "dcr-` + strings.Repeat("0", 32) + `", "Stream": "Custom-ScomAlerts",
 		 "TenantId": "contoso.com", "ClientId": "app", "ClientSecret": "plain:simulated", "Authority": "` + address + `", "CaFile": "receivers.pem"}],`})
-	node := p.procs[0]
-	p.put(filepath.Join(node.dir, "receivers.pem"), string(cert.CertPEM))
-	p.put(filepath.Join(node.dir, "apex-key"), "k3y\n")
+	node := p.Procs[0]
+	p.Put(filepath.Join(node.Dir, "receivers.pem"), string(cert.CertPEM))
+	p.Put(filepath.Join(node.Dir, "apex-key"), "k3y\n")
 	says := func(code int, command string, lines ...string) {
 		t.Helper()
-		got, out := scomconnector(t, nil, append(strings.Fields(command), "--node", filepath.Join(node.dir, "node.json"))...)
+		got, out := rig.RunProgram(t, nil, append(strings.Fields(command), "--node", filepath.Join(node.Dir, "node.json"))...)
 		flat := strings.Join(strings.Fields(out), " ")
 		for _, line := range lines {
 			if !strings.Contains(flat, line) {
@@ -51,14 +52,14 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %d:\n%s", command, got, code, out)
 		}
 	}
-	node.start()
-	id := p.group.Raise(scomtest.Alert{Name: "disk full", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
-	await(t, "all have it", time.Minute, func() bool { return apex.IDs() == 1 && azure.IDs() == 1 && p.lam.IDs() == 1 })
+	node.Start()
+	id := p.Group.Raise(scomtest.Alert{Name: "disk full", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
+	rig.Await(t, "all have it", time.Minute, func() bool { return apex.IDs() == 1 && azure.IDs() == 1 && p.LAM.IDs() == 1 })
 	says(0, "doctor --probe-lam", "ok destination incidents event: it took an event marked as a test", "ok destination azure log-on: it takes requests: address, log-on and rights are in order")
 	recorded := func(text, want string) {
 		t.Helper()
-		await(t, "the record has "+text, time.Minute, func() bool { // it is written a moment later
-			_, out := scomconnector(t, nil, "trace", text, "--node", filepath.Join(node.dir, "node.json"))
+		rig.Await(t, "the record has "+text, time.Minute, func() bool { // it is written a moment later
+			_, out := rig.RunProgram(t, nil, "trace", text, "--node", filepath.Join(node.Dir, "node.json"))
 			return strings.Contains(out, want)
 		})
 	}
@@ -67,15 +68,15 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 
 	apex.Set(publishertest.Faults{Status: 503})
 	azure.SetAzure(publishertest.AzureFaults{NoRole: true})
-	p.group.Raise(scomtest.Alert{Name: "disk full", Severity: scomtest.Error, PrincipalName: "sql08.contoso.com"})
-	await(t, "the page says that a destination is away", time.Minute, func() bool {
-		_, out := scomconnector(t, nil, "status", "--node", filepath.Join(node.dir, "node.json"))
+	p.Group.Raise(scomtest.Alert{Name: "disk full", Severity: scomtest.Error, PrincipalName: "sql08.contoso.com"})
+	rig.Await(t, "the page says that a destination is away", time.Minute, func() bool {
+		_, out := rig.RunProgram(t, nil, "status", "--node", filepath.Join(node.Dir, "node.json"))
 		return strings.Count(out, "waiting for the destination") == 2
 	})
 	says(1, "doctor", "fail destination azure log-on: refuses access: the role is missing", `do: give the application the role "Monitoring Metrics Publisher"`)
 	recorded("sql08", "Moogsoft has had it")
 	says(0, "trace sql08", "has confirmed nothing since", "Moogsoft has had it since")
-	if _, out := scomconnector(t, nil, "trace", "sql08", "--node", filepath.Join(node.dir, "node.json")); strings.Contains(out, "No LAM") {
+	if _, out := rig.RunProgram(t, nil, "trace", "sql08", "--node", filepath.Join(node.Dir, "node.json")); strings.Contains(out, "No LAM") {
 		t.Errorf("the LAM has it:\n%s", out)
 	}
 }

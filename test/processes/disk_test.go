@@ -1,7 +1,8 @@
-package test
+package processes
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"scomconnector/test/rig"
 )
 
 // hashes of all files below dir, to see that a refused start changed nothing.
@@ -33,25 +36,25 @@ func hashes(t *testing.T, dir string) map[string]string {
 
 // A data file cut short is refused with words that say what to do, and nothing is overwritten.
 func TestTruncatedDataIsRefusedUntouched(t *testing.T) {
-	realTime.enter(t)
-	p := newPlant(t, plantOptions{})
-	node := p.procs[0]
-	node.start()
-	await(t, "the node leads", 30*time.Second, node.leads)
-	p.group.Raise(alertOf("one"))
-	p.awaitAll(30 * time.Second)
-	node.kill()
-	db := filepath.Join(node.dir, "data", "raft", "raft.db")
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PlantOptions{})
+	node := p.Procs[0]
+	node.Start()
+	rig.Await(t, "the node leads", 30*time.Second, node.Leads)
+	p.Group.Raise(rig.AlertOf("one"))
+	p.AwaitAll(30 * time.Second)
+	node.Kill()
+	db := filepath.Join(node.Dir, "data", "raft", "raft.db")
 	if err := os.Truncate(db, 3*4096); err != nil { // two meta pages, and a page of what was there
 		t.Fatal(err)
 	}
-	before := hashes(t, filepath.Join(node.dir, "data"))
-	node.start()
-	code, log := node.exit(20 * time.Second)
+	before := hashes(t, filepath.Join(node.Dir, "data"))
+	node.Start()
+	code, log := awaitExit(node, 20*time.Second)
 	if code != 1 || !strings.Contains(log, db) || !strings.Contains(log, "move") {
 		t.Errorf("exit code %d, and the end of the log is\n%s\nwant 1, the file's name and what to do", code, lastLines(log, 5))
 	}
-	for path, sum := range hashes(t, filepath.Join(node.dir, "data")) {
+	for path, sum := range hashes(t, filepath.Join(node.Dir, "data")) {
 		if before[path] != sum {
 			t.Errorf("the refused start has changed %s", path)
 		}
@@ -61,84 +64,69 @@ func TestTruncatedDataIsRefusedUntouched(t *testing.T) {
 // On one of several members the message names the folder to move away; after that the node gets
 // everything back from the others.
 func TestDamagedMemberRejoinsFromTheOthers(t *testing.T) {
-	realTime.enter(t)
-	p := newPlant(t, plantOptions{nodes: 3})
-	for _, n := range p.procs {
-		n.start()
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 3})
+	for _, n := range p.Procs {
+		n.Start()
 	}
-	await(t, "the Primary leads", 30*time.Second, p.procs[0].leads)
-	p.group.Raise(alertOf("one"))
-	p.awaitAll(30 * time.Second)
-	awaitVoters(t, p.procs[0], 3)
-	second := p.procs[1]
-	second.kill()
-	data := filepath.Join(second.dir, "data")
+	rig.Await(t, "the Primary leads", 30*time.Second, p.Procs[0].Leads)
+	p.Group.Raise(rig.AlertOf("one"))
+	p.AwaitAll(30 * time.Second)
+	rig.AwaitVoters(t, p.Procs[0], 3)
+	second := p.Procs[1]
+	second.Kill()
+	data := filepath.Join(second.Dir, "data")
 	if err := os.Truncate(filepath.Join(data, "raft", "raft.db"), 5000); err != nil {
 		t.Fatal(err)
 	}
-	second.start()
-	code, log := second.exit(20 * time.Second)
+	second.Start()
+	code, log := awaitExit(second, 20*time.Second)
 	if code != 1 || !strings.Contains(log, data) || !strings.Contains(log, "move") {
 		t.Errorf("exit code %d, and the end of the log is\n%s\nwant 1 and the folder to move away", code, lastLines(log, 5))
 	}
 	if err := os.Rename(data, data+".damaged"); err != nil {
 		t.Fatal(err)
 	}
-	second.start()
-	awaitVoters(t, p.procs[0], 3)
-	await(t, "the Secondary knows everything again", 20*time.Second, func() bool {
-		s, err := second.status()
+	second.Start()
+	rig.AwaitVoters(t, p.Procs[0], 3)
+	rig.Await(t, "the Secondary knows everything again", 20*time.Second, func() bool {
+		s, err := second.Status()
 		return err == nil && s.Totals.Processed == 1 && s.Config.Version == 1
-	})
-}
-
-// awaitVoters waits until the leader has so many voters in contact.
-func awaitVoters(t testing.TB, leader *process, n int) {
-	t.Helper()
-	await(t, fmt.Sprintf("%d voters", n), 30*time.Second, func() bool {
-		s, err := leader.status()
-		voters := 0
-		for _, m := range s.Members {
-			if m.Voter && time.Since(m.LastContact) < time.Second {
-				voters++
-			}
-		}
-		return err == nil && voters == n
 	})
 }
 
 // A full disk: the running node ends with the reason, a start on it is refused, and once there is
 // room everything goes on. Needs root for a small file system.
 func TestFullDisk(t *testing.T) {
-	realTime.enter(t)
-	need(t, os.Getuid() == 0, "root, to mount a small tmpfs")
-	p := newPlant(t, plantOptions{more: `"LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "MinPollCycleTime": 0.5,`})
-	node := p.procs[0]
-	data := filepath.Join(node.dir, "data")
+	rig.Parallel(t)
+	rig.Need(t, os.Getuid() == 0, "root, to mount a small tmpfs")
+	p := rig.NewPlant(t, rig.PlantOptions{More: `"LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "MinPollCycleTime": 0.5,`})
+	node := p.Procs[0]
+	data := filepath.Join(node.Dir, "data")
 	if err := os.Mkdir(data, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=2m", "tmpfs", data).CombinedOutput()
-	need(t, err == nil, "permission to mount a tmpfs: "+strings.TrimSpace(string(out)))
+	rig.Need(t, err == nil, "permission to mount a tmpfs: "+strings.TrimSpace(string(out)))
 	t.Cleanup(func() {
-		node.kill()
+		node.Kill()
 		exec.Command("umount", data).Run()
 	})
-	node.start()
-	await(t, "the node leads", 30*time.Second, node.leads)
-	p.group.Raise(alertOf("before"))
-	p.awaitAll(30 * time.Second)
+	node.Start()
+	rig.Await(t, "the node leads", 30*time.Second, node.Leads)
+	p.Group.Raise(rig.AlertOf("before"))
+	p.AwaitAll(30 * time.Second)
 
 	ballast := filepath.Join(data, "ballast")
 	fill(t, ballast)
-	stop := flow(p.group)
-	code, log := node.exit(60 * time.Second)
+	stop := rig.StartFlow(p.Group)
+	code, log := awaitExit(node, 60*time.Second)
 	stop()
 	if code != 1 || !strings.Contains(log, "no space") {
 		t.Errorf("exit code %d, and the end of the log is\n%s\nwant 1 and the reason", code, lastLines(log, 8))
 	}
 	alarms := func() (severities []int) {
-		for _, e := range p.lam.Received() {
+		for _, e := range p.LAM.Received() {
 			if strings.Contains(e.ExternalID, "::stopped-") {
 				severities = append(severities, e.Severity)
 			}
@@ -148,17 +136,17 @@ func TestFullDisk(t *testing.T) {
 	if got := alarms(); !slices.Equal(got, []int{5}) {
 		t.Errorf("before the node ended the LAM got %v, want one alarm", got)
 	}
-	node.start()
-	code, log = node.exit(20 * time.Second)
+	node.Start()
+	code, log = awaitExit(node, 20*time.Second)
 	if code != 1 || !strings.Contains(log, "disk") && !strings.Contains(log, "space") {
 		t.Errorf("start on a full disk: exit code %d, and the end of the log is\n%s\nwant 1 and the reason", code, lastLines(log, 5))
 	}
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	node.start()
-	p.awaitAll(60 * time.Second)
-	await(t, "the alarm is cleared", time.Minute, func() bool { return slices.Equal(alarms(), []int{5, 0}) })
+	node.Start()
+	p.AwaitAll(60 * time.Second)
+	rig.Await(t, "the alarm is cleared", time.Minute, func() bool { return slices.Equal(alarms(), []int{5, 0}) })
 }
 
 // fill writes until the file system takes no more.
@@ -179,4 +167,23 @@ func fill(t testing.TB, path string) {
 func lastLines(s string, n int) string {
 	lines := strings.Split(strings.TrimSpace(s), "\n")
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")
+}
+
+// awaitExit waits for the process to end by itself and returns what it has printed.
+func awaitExit(pr *rig.Process, limit time.Duration) (code int, log string) {
+	t := pr.Plant.T
+	t.Helper()
+	select {
+	case <-pr.Done:
+	case <-time.After(rig.WaitLimit(limit)):
+		pr.Kill()
+		t.Fatalf("%s was to end by itself within %v", pr.ID, limit)
+	}
+	pr.Cmd = nil
+	b, _ := os.ReadFile(filepath.Join(pr.Dir, "log"))
+	var ee *exec.ExitError
+	if errors.As(pr.Err, &ee) {
+		return ee.ExitCode(), string(b)
+	}
+	return 0, string(b)
 }

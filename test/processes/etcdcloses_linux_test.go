@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"encoding/json"
@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/test/etcdrig"
+	"scomconnector/test/rig"
 )
 
 // A moobot that asks for a close while the etcd cannot be reached is told so within CloseWaitSeconds, in words that it may log, and when
@@ -20,12 +21,12 @@ func TestACloseWhileTheEtcdIsAwayIsAnswered(t *testing.T) {
 
 func aCloseWhileTheEtcdIsAwayIsAnswered(t *testing.T, v etcdrig.Version) {
 	e := v.Start(t, 3)
-	p := newPlant(t, etcdPair(e, 5))
-	leader := p.works()
-	check := func(what string, node *process, says string) {
+	p := rig.NewPlant(t, rig.EtcdPair(e, 5))
+	leader := p.Works()
+	check := func(what string, node *rig.Process, says string) {
 		t.Helper()
 		begun := time.Now()
-		resp, err := http.Post(node.url+"/event_post/", "application/json", strings.NewReader(`{"id":"d3144ac9-4316-45ce-94b9-f50936219e24"}`))
+		resp, err := http.Post(node.URL+"/event_post/", "application/json", strings.NewReader(`{"id":"d3144ac9-4316-45ce-94b9-f50936219e24"}`))
 		took := time.Since(begun)
 		if err != nil {
 			t.Errorf("%s: %v", what, err)
@@ -37,7 +38,7 @@ func aCloseWhileTheEtcdIsAwayIsAnswered(t *testing.T, v etcdrig.Version) {
 			t.Errorf("%s: %v", what, err)
 		}
 		t.Logf("%s: %s after %v: %s; %s", what, resp.Status, took, a.Error, a.Hint)
-		checkDuration(t, what, took, 8*time.Second)
+		rig.CheckDuration(t, what, took, 8*time.Second)
 		after, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
 		if resp.StatusCode != http.StatusServiceUnavailable || after < 1 || took < 4*time.Second {
 			t.Errorf("%s: %s after %v, Retry-After %d; want 503 after 5 s, and when to ask again", what, resp.Status, took, after)
@@ -50,18 +51,18 @@ func aCloseWhileTheEtcdIsAwayIsAnswered(t *testing.T, v etcdrig.Version) {
 		m.Pause()
 	}
 	check("the leader, as it hangs", leader, "it is not known whether this was done: no answer within 5s")
-	await(t, "nobody leads without an etcd", 30*time.Second, func() bool { return !p.procs[0].leads() && !p.procs[1].leads() })
-	check("primary, while it hangs", p.procs[0], "the cluster has no leader: ")
-	check("secondary, while it hangs", p.procs[1], "the cluster has no leader: ")
+	rig.Await(t, "nobody leads without an etcd", 30*time.Second, func() bool { return !p.Procs[0].Leads() && !p.Procs[1].Leads() })
+	check("primary, while it hangs", p.Procs[0], "the cluster has no leader: ")
+	check("secondary, while it hangs", p.Procs[1], "the cluster has no leader: ")
 	for _, m := range e.Members {
 		m.Go()
 		m.Kill()
 	}
-	check("primary, while it is down", p.procs[0], "etcd")
-	check("secondary, while it is down", p.procs[1], "etcd")
+	check("primary, while it is down", p.Procs[0], "etcd")
+	check("secondary, while it is down", p.Procs[1], "etcd")
 	for _, m := range e.Members {
 		m.Start()
 	}
 	e.Ready()
-	p.flows() // and nothing has gone wrong by it
+	flows(p) // and nothing has gone wrong by it
 }

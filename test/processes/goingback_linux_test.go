@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"scomconnector/cmd/compat"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/etcdrig"
+	"scomconnector/test/rig"
 )
 
 // A cluster of a release is upgraded, and uses all that the release does not know. upgrade-check --to names each obstacle, its cures
@@ -28,54 +29,54 @@ func TestTheCuresOpenTheWayBackToEachRelease(t *testing.T) {
 		release, shape string
 		causes         []compat.Cause
 	}{
-		{firstRelease, "witness", []compat.Cause{compat.CauseLog, compat.CauseNodeFile, compat.CauseSettings, compat.CauseState}},
-		{firstRelease, "etcd", []compat.Cause{compat.CauseNodeFile, compat.CauseSettings, compat.CauseState}},
-		{lastRelease, "pair", []compat.Cause{compat.CauseLog, compat.CauseSettings}},
-		{lastRelease, "etcd", []compat.Cause{compat.CauseSettings}},
+		{rig.FirstRelease, "witness", []compat.Cause{compat.CauseLog, compat.CauseNodeFile, compat.CauseSettings, compat.CauseState}},
+		{rig.FirstRelease, "etcd", []compat.Cause{compat.CauseNodeFile, compat.CauseSettings, compat.CauseState}},
+		{rig.LastRelease, "pair", []compat.Cause{compat.CauseLog, compat.CauseSettings}},
+		{rig.LastRelease, "etcd", []compat.Cause{compat.CauseSettings}},
 	} {
 		t.Run(c.release+"/"+c.shape, func(t *testing.T) {
-			long(t)
-			older := releasedProgram(t, c.release)
-			newer, err := binary()
+			rig.Long(t)
+			older := rig.ReleasedProgram(t, c.release)
+			newer, err := rig.Program()
 			if err != nil {
 				t.Fatal(err)
 			}
-			o := plantOptions{nodes: map[string]int{"pair": 2, "witness": 3}[c.shape], more: haste}
+			o := rig.PlantOptions{Nodes: map[string]int{"pair": 2, "witness": 3}[c.shape], More: rig.Haste}
 			if c.shape == "etcd" {
-				o = etcdPair(etcdrig.Installed.Start(t, 1), 5)
+				o = rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5)
 			}
-			o.more += `"SendOwnChanges": true,`
-			p := newPlant(t, o)
-			for _, pr := range p.procs {
+			o.More += `"SendOwnChanges": true,`
+			p := rig.NewPlant(t, o)
+			for _, pr := range p.Procs {
 				if c.shape == "etcd" { // TestARollingUpgradeOfEachReleaseIsNotNoticed upgrades the other shapes
-					pr.runs = older
+					pr.Runs = older
 				}
 			}
-			p.works()
-			closes := p.closesWait(5)
+			p.Works()
+			closes := closesWait(p, 5)
 			if c.shape == "etcd" {
-				p.roll(newer)
+				roll(p, newer)
 			}
-			leader, last := p.assembled(), p.procs[len(p.procs)-1]
-			nodeFile := filepath.Join(last.dir, "node.json")
-			plain := string(p.read(nodeFile))
-			p.put(nodeFile, strings.Replace(plain, "{", `{"RecordDays": 3,`, 1))
-			p.useNewFeatures(leader)
+			leader, last := p.Assembled(), p.Procs[len(p.Procs)-1]
+			nodeFile := filepath.Join(last.Dir, "node.json")
+			plain := string(p.Read(nodeFile))
+			p.Put(nodeFile, strings.Replace(plain, "{", `{"RecordDays": 3,`, 1))
+			useNewFeatures(p, leader)
 
 			seen := map[compat.Cause]bool{}
-			await(t, "upgrade-check allows going back", time.Minute, func() bool {
-				code, found := p.obstacles(leader, c.release)
+			rig.Await(t, "upgrade-check allows going back", time.Minute, func() bool {
+				code, found := obstacles(p, leader, c.release)
 				if code == 0 && len(found) > 0 {
 					t.Errorf("exit code 0 despite %v", found)
 				}
 				if found[compat.CauseSettings] {
-					p.must("config", "rollback", "1", "--yes", "--url", leader.url)
+					mustRun(p, "config", "rollback", "1", "--yes", "--url", leader.URL)
 				}
 				if found[compat.CauseNodeFile] {
-					p.put(nodeFile, plain)
+					p.Put(nodeFile, plain)
 				}
 				if found[compat.CauseLog] || found[compat.CauseState] {
-					p.must("compact", "--url", last.url)
+					mustRun(p, "compact", "--url", last.URL)
 				}
 				maps.Copy(seen, found)
 				return code == 0
@@ -83,47 +84,47 @@ func TestTheCuresOpenTheWayBackToEachRelease(t *testing.T) {
 			if got := slices.Sorted(maps.Keys(seen)); !slices.Equal(got, c.causes) {
 				t.Errorf("the obstacles were %v, want %v", got, c.causes)
 			}
-			p.rollBy(older, newer, "--to", c.release)
-			p.flowsBy(p.assembled())
-			p.closesDone(closes)
-			p.settled(math.MaxInt) // a rewind repeats
+			rollBy(p, older, newer, "--to", c.release)
+			p.FlowsBy(p.Assembled())
+			closesDone(p, closes)
+			p.Settled(math.MaxInt) // a rewind repeats
 		})
 	}
 }
 
 // useNewFeatures leaves new keys in the settings, a rewind in the log, and an order in the state that cannot be carried out.
-func (p *plant) useNewFeatures(leader *process) {
-	p.t.Helper()
-	hook, ln := publishertest.New(publishertest.Options{}), listen(p.t)
+func useNewFeatures(p *rig.Plant, leader *rig.Process) {
+	p.T.Helper()
+	hook, ln := publishertest.New(publishertest.Options{}), rig.Listen(p.T)
 	hook.Serve(ln)
-	p.t.Cleanup(hook.Close)
-	p.applyWith(leader, fmt.Sprintf(`"SdkLanguage": "DEU", "Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://%s/events/scom",
+	p.T.Cleanup(hook.Close)
+	applyWith(p, leader, fmt.Sprintf(`"SdkLanguage": "DEU", "Destinations": [{"Name": "hook", "Type": "webhook", "Url": "http://%s/events/scom",
 		"Body": "wrapped", "Filter": "name != 'held'", "SendOwnChanges": true}],`, ln.Addr()))
-	c := client.New(leader.url, "")
-	await(p.t, "the new destination has a position", time.Minute, func() bool {
-		all, _ := c.Cursors(p.t.Context(), time.Time{})
+	c := client.New(leader.URL, "")
+	rig.Await(p.T, "the new destination has a position", time.Minute, func() bool {
+		all, _ := c.Cursors(p.T.Context(), time.Time{})
 		return len(all) == 2 && !slices.ContainsFunc(all, func(c v1.Cursor) bool { return c.Cursor.IsZero() })
 	})
-	if code, answer := leader.order("/api/v1/cursors/rewind", v1.RewindOrder{Pipeline: "alerts/default", To: time.Now()}); code != http.StatusOK {
-		p.t.Fatalf("rewind: %d %s", code, answer)
+	if code, answer := leader.Order("/api/v1/cursors/rewind", v1.RewindOrder{Pipeline: "alerts/default", To: time.Now()}); code != http.StatusOK {
+		p.T.Fatalf("rewind: %d %s", code, answer)
 	}
 	hook.Set(publishertest.Faults{Down: true})
-	ctx, hangUp := context.WithCancel(p.t.Context())
+	ctx, hangUp := context.WithCancel(p.T.Context())
 	defer hangUp()
-	go c.Send(ctx, v1.SendOrder{Alert: p.group.Raise(alertOf("held")), Destination: "hook"}) // which waits for the delivery
-	await(p.t, "the order waits", time.Minute, func() bool {
+	go c.Send(ctx, v1.SendOrder{Alert: p.Group.Raise(rig.AlertOf("held")), Destination: "hook"}) // which waits for the delivery
+	rig.Await(p.T, "the order waits", time.Minute, func() bool {
 		stored, _ := c.Compatibility(ctx, "")
 		return stored.Orders == 1
 	})
 }
 
 // obstacles are the causes for which upgrade-check refuses to go to a version.
-func (p *plant) obstacles(asked *process, to string) (code int, causes map[compat.Cause]bool) {
-	p.t.Helper()
-	code, out := scomconnector(p.t, nil, "upgrade-check", "--to", to, "--json", "--url", asked.url)
+func obstacles(p *rig.Plant, asked *rig.Process, to string) (code int, causes map[compat.Cause]bool) {
+	p.T.Helper()
+	code, out := rig.RunProgram(p.T, nil, "upgrade-check", "--to", to, "--json", "--url", asked.URL)
 	var u struct{ Compatibility compat.Verdict }
 	if err := json.Unmarshal([]byte(out), &u); err != nil || !u.Compatibility.Checked {
-		p.t.Fatalf("upgrade-check: %v\n%s", err, out)
+		p.T.Fatalf("upgrade-check: %v\n%s", err, out)
 	}
 	causes = map[compat.Cause]bool{}
 	for _, o := range u.Compatibility.Obstacles {
@@ -132,11 +133,11 @@ func (p *plant) obstacles(asked *process, to string) (code int, causes map[compa
 	return code, causes
 }
 
-func (p *plant) must(args ...string) string {
-	p.t.Helper()
-	code, out := scomconnector(p.t, nil, args...)
+func mustRun(p *rig.Plant, args ...string) string {
+	p.T.Helper()
+	code, out := rig.RunProgram(p.T, nil, args...)
 	if code != 0 {
-		p.t.Fatalf("%v: exit code %d\n%s", args, code, out)
+		p.T.Fatalf("%v: exit code %d\n%s", args, code, out)
 	}
 	return out
 }
@@ -144,40 +145,40 @@ func (p *plant) must(args ...string) string {
 // The refusal is not just caution: the release ends on such a log. After compact it starts on the same folder.
 func TestAReleaseStopsAtTheLogThatUpgradeCheckRefuses(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, older string) {
-		p := newPlant(t, plantOptions{more: haste})
-		node := p.works()
-		await(t, "the cursor is put back", time.Minute, func() bool {
-			code, _ := node.order("/api/v1/cursors/rewind", v1.RewindOrder{To: time.Now()})
+		p := rig.NewPlant(t, rig.PlantOptions{More: rig.Haste})
+		node := p.Works()
+		rig.Await(t, "the cursor is put back", time.Minute, func() bool {
+			code, _ := node.Order("/api/v1/cursors/rewind", v1.RewindOrder{To: time.Now()})
 			return code == http.StatusOK
 		})
-		if code, found := p.obstacles(node, commitOf(older)); code != 1 || !found[compat.CauseLog] {
+		if code, found := obstacles(p, node, commitOf(older)); code != 1 || !found[compat.CauseLog] {
 			t.Errorf("exit code %d, obstacles %v: want the log", code, found)
 		}
-		p.replace(node.id, older)
-		if code, log := node.exit(time.Minute); code == 0 {
+		replaceProgram(p, node.ID, older)
+		if code, log := awaitExit(node, time.Minute); code == 0 {
 			t.Fatalf("the release has ended without an error:\n%s", log)
 		}
-		node.runs = ""
-		node.start()
-		p.flowsBy(p.newLeader(nil))
-		p.must("compact", "--url", node.url)
-		p.must("upgrade-check", "--to", commitOf(older), "--url", node.url)
-		p.replace(node.id, older)
-		p.flowsBy(p.newLeader(nil))
-		p.settled(math.MaxInt)
+		node.Runs = ""
+		node.Start()
+		p.FlowsBy(p.NewLeader(nil))
+		mustRun(p, "compact", "--url", node.URL)
+		mustRun(p, "upgrade-check", "--to", commitOf(older), "--url", node.URL)
+		replaceProgram(p, node.ID, older)
+		p.FlowsBy(p.NewLeader(nil))
+		p.Settled(math.MaxInt)
 	})
 }
 
 // The last release keeps no term on the newest etcd.
 func TestTheEtcdsVersionCanPreventGoingBack(t *testing.T) {
 	onEachEtcd(t, func(t *testing.T, v etcdrig.Version) {
-		p := newPlant(t, etcdPair(v.Start(t, 1), 5))
-		leader := p.works()
-		await(t, "the etcd's version is known", time.Minute, func() bool {
-			s, err := leader.status()
+		p := rig.NewPlant(t, rig.EtcdPair(v.Start(t, 1), 5))
+		leader := p.Works()
+		rig.Await(t, "the etcd's version is known", time.Minute, func() bool {
+			s, err := leader.Status()
 			return err == nil && s.Etcd.Endpoints[0].Version != ""
 		})
-		if _, found := p.obstacles(leader, lastRelease); found[compat.CauseEtcd] != strings.HasSuffix(t.Name(), "newest") {
+		if _, found := obstacles(p, leader, rig.LastRelease); found[compat.CauseEtcd] != strings.HasSuffix(t.Name(), "newest") {
 			t.Errorf("the obstacles are %v", found)
 		}
 	})
@@ -190,52 +191,52 @@ func TestAnUnchangedValueIsOnlyWarnedOf(t *testing.T) {
 	const filter = `"Filter": "severity in ['Error', 'Warning', 'Fatal']",`
 	for _, shape := range []string{"pair", "etcd"} {
 		t.Run(shape, func(t *testing.T) {
-			long(t)
-			o := plantOptions{nodes: 2}
+			rig.Long(t)
+			o := rig.PlantOptions{Nodes: 2}
 			if shape == "etcd" {
-				o = etcdPair(etcdrig.Installed.Start(t, 1), 5)
+				o = rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5)
 			}
-			o.more += filter
-			p := newPlant(t, o)
-			node := p.procs[0]
-			p.procs[1].runs = releasedProgram(t, lastRelease)
-			check := []string{"check", "--node", filepath.Join(node.dir, "node.json")}
+			o.More += filter
+			p := rig.NewPlant(t, o)
+			node := p.Procs[0]
+			p.Procs[1].Runs = rig.ReleasedProgram(t, rig.LastRelease)
+			check := []string{"check", "--node", filepath.Join(node.Dir, "node.json")}
 			refused := func(args ...string) {
 				t.Helper()
-				if code, out := scomconnector(t, nil, args...); code != 1 || !strings.Contains(out, "Filter") {
+				if code, out := rig.RunProgram(t, nil, args...); code != 1 || !strings.Contains(out, "Filter") {
 					t.Errorf("%v: exit code %d, want a refusal of the Filter\n%s", args, code, out)
 				}
 			}
 			warned := func(args ...string) {
 				t.Helper()
-				out := p.must(args...)
+				out := mustRun(p, args...)
 				if !slices.ContainsFunc(strings.Split(out, "\n"), func(l string) bool { return strings.HasPrefix(l, "warning:") && strings.Contains(l, "Fatal") }) {
 					t.Errorf("%v does not warn of the Filter:\n%s", args, out)
 				}
 			}
 			edited := func(with string) string {
-				file := p.fileWith(node, "")
-				p.put(file, strings.Replace(string(p.read(file)), filter, with, 1))
+				file := fileWith(p, node, "")
+				p.Put(file, strings.Replace(string(p.Read(file)), filter, with, 1))
 				return file
 			}
 			refused(check...) // nothing is stored yet
-			p.works()
+			p.Works()
 			warned(check...)
-			warned("upgrade-check", "--url", node.url)
-			warned("config", "apply", p.fileWith(node, `"OverlapSeconds": 90,`), "--yes", "--url", node.url)
+			warned("upgrade-check", "--url", node.URL)
+			warned("config", "apply", fileWith(p, node, `"OverlapSeconds": 90,`), "--yes", "--url", node.URL)
 			// So that check has to read a snapshot, too. The older member cannot compact.
-			if code, out := scomconnector(t, nil, "compact", "--url", node.url); code != 1 || !strings.Contains(out, p.procs[1].id) {
+			if code, out := rig.RunProgram(t, nil, "compact", "--url", node.URL); code != 1 || !strings.Contains(out, p.Procs[1].ID) {
 				t.Errorf("compact: exit code %d, want 1\n%s", code, out)
 			}
-			p.must("config", "apply", edited(""), "--yes", "--url", node.url)
-			warned("config", "rollback", "--yes", "--url", node.url)
+			mustRun(p, "config", "apply", edited(""), "--yes", "--url", node.URL)
+			warned("config", "rollback", "--yes", "--url", node.URL)
 
 			wrong := edited(`"Filter": "severity in ['Error', 'Fatal']",`)
-			refused("config", "apply", wrong, "--yes", "--force", "--url", node.url)
-			if _, err := client.New(node.url, "").ApplySettings(t.Context(), p.read(wrong), 4, 0); err == nil || !strings.Contains(err.Error(), "Fatal") {
+			refused("config", "apply", wrong, "--yes", "--force", "--url", node.URL)
+			if _, err := client.New(node.URL, "").ApplySettings(t.Context(), p.Read(wrong), 4, 0); err == nil || !strings.Contains(err.Error(), "Fatal") {
 				t.Errorf("the node answers a new wrong value with %v", err)
 			}
-			if err := node.stop(); err != nil {
+			if err := node.Stop(); err != nil {
 				t.Error(err)
 			}
 			warned(check...)

@@ -1,12 +1,10 @@
-package test
+package processes
 
 import (
 	"bytes"
 	"crypto/tls"
-	"errors"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,28 +13,8 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/freeport"
+	"scomconnector/test/rig"
 )
-
-// scomconnector runs the real program to its end.
-func scomconnector(t testing.TB, env []string, args ...string) (code int, out string) {
-	t.Helper()
-	bin, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(bin, args...)
-	cmd.Env = append(os.Environ(), env...)
-	timer := time.AfterFunc(time.Minute, func() { cmd.Process.Kill() })
-	defer timer.Stop()
-	b, err := cmd.CombinedOutput()
-	if ee, ok := errors.AsType[*exec.ExitError](err); ok {
-		return ee.ExitCode(), string(b)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return 0, string(b)
-}
 
 // secure serves on loopback with a certificate of its own, without a name anybody knows, as Moogsoft's
 // installer makes them; it returns the address and the certificate's file.
@@ -50,28 +28,26 @@ func secure(t *testing.T, dir, name string) (net.Listener, string) {
 	if err := os.WriteFile(path, cert.CertPEM, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return tls.NewListener(listen(t), &tls.Config{Certificates: []tls.Certificate{cert.TLS}}), path
+	return tls.NewListener(rig.Listen(t), &tls.Config{Certificates: []tls.Certificate{cert.TLS}}), path
 }
-
-const sample = "../cmd/settings/testdata/original.json"
 
 // The manual's own sample, with what the import asks for answered, becomes a node that delivers: the console
 // and the LAM over TLS, the LAM known by its pinned certificate alone.
 func TestTheManualsSampleRuns(t *testing.T) {
-	realTime.enter(t)
-	p := &plant{t: t, dir: t.TempDir(), lam: publishertest.New(publishertest.Options{}),
-		group: scomtest.New(scomtest.Options{Accounts: []scomtest.Account{{User: "administrator", Password: "from the environment", Role: "Operator"}}})}
-	p.console = p.group.Console(scomtest.ConsoleOptions{})
-	scom, scomCert := secure(t, p.dir, "console.pem")
-	lam, lamCert := secure(t, p.dir, "lam.pem")
-	p.console.Serve(scom)
-	p.lam.Serve(lam)
-	t.Cleanup(p.console.Close)
-	t.Cleanup(p.lam.Close)
-	t.Cleanup(p.end)
+	rig.Parallel(t)
+	p := &rig.Plant{T: t, Dir: t.TempDir(), LAM: publishertest.New(publishertest.Options{}),
+		Group: scomtest.New(scomtest.Options{Accounts: []scomtest.Account{{User: "administrator", Password: "from the environment", Role: "Operator"}}})}
+	p.Console = p.Group.Console(scomtest.ConsoleOptions{})
+	scom, scomCert := secure(t, p.Dir, "console.pem")
+	lam, lamCert := secure(t, p.Dir, "lam.pem")
+	p.Console.Serve(scom)
+	p.LAM.Serve(lam)
+	t.Cleanup(p.Console.Close)
+	t.Cleanup(p.LAM.Close)
+	t.Cleanup(p.End)
 	env := []string{"TEST_SCOM_PASSWORD=from the environment", "TEST_PROXY_PASSWORD=unused"}
 
-	code, out := scomconnector(t, env, "init", "--primary", "127.0.0.1", "--import", sample, "--out", p.dir,
+	code, out := rig.RunProgram(t, env, "init", "--primary", "127.0.0.1", "--import", rig.SampleSettings, "--out", p.Dir,
 		"--answer", "ScomServers[0].Password=env:TEST_SCOM_PASSWORD",
 		"--answer", "ScomServers[0].Url=https://"+scom.Addr().String()+"/OperationsManager",
 		"--answer", "ScomServers[0].CaFile="+scomCert,
@@ -86,76 +62,76 @@ func TestTheManualsSampleRuns(t *testing.T) {
 			t.Errorf("init does not name %q:\n%s", named, out)
 		}
 	}
-	node := p.ports(filepath.Join(p.dir, "primary"))
-	node.env = env
-	if code, out := scomconnector(t, env, "check", "--node", filepath.Join(node.dir, "node.json")); code != 0 {
+	node := useFreePorts(p, filepath.Join(p.Dir, "primary"))
+	node.Env = env
+	if code, out := rig.RunProgram(t, env, "check", "--node", filepath.Join(node.Dir, "node.json")); code != 0 {
 		t.Errorf("check exits %d:\n%s", code, out)
 	}
 
-	p.group.Populate(50, time.Hour)
-	node.start()
-	await(t, "the node leads", 30*time.Second, node.leads)
-	p.awaitAll(60 * time.Second)
-	p.group.Raise(alertOf("after the start"))
-	p.awaitAll(60 * time.Second)
-	s, err := node.status()
+	p.Group.Populate(50, time.Hour)
+	node.Start()
+	rig.Await(t, "the node leads", 30*time.Second, node.Leads)
+	p.AwaitAll(60 * time.Second)
+	p.Group.Raise(rig.AlertOf("after the start"))
+	p.AwaitAll(60 * time.Second)
+	s, err := node.Status()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if s.Cluster != "SCOMConnectorv5" || len(s.LAMs) != 1 || s.LAMs[0].State != "ok" || s.SCOM[0].State != "ok" || s.Parked.Count != 0 {
 		t.Errorf("the node says %+v", s)
 	}
-	if err := node.stop(); err != nil {
+	if err := node.Stop(); err != nil {
 		t.Errorf("stop: %v", err)
 	}
 }
 
-// ports gives a node made by init free ports instead of 8085 and 8086, as an operator edits them.
-func (p *plant) ports(dir string) *process {
-	p.t.Helper()
+// useFreePorts gives a node made by init free ports instead of 8085 and 8086, as an operator edits them.
+func useFreePorts(p *rig.Plant, dir string) *rig.Process {
+	p.T.Helper()
 	path := filepath.Join(dir, "node.json")
 	text, err := os.ReadFile(path)
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
-	api, port := freeport.Take(p.t), freeport.Take(p.t)
+	api, port := freeport.Take(p.T), freeport.Take(p.T)
 	text = bytes.ReplaceAll(text, []byte("127.0.0.1:8085"), []byte(api))
 	text = bytes.ReplaceAll(text, []byte("127.0.0.1:8086"), []byte(port))
-	p.put(path, string(text))
-	node := &process{plant: p, id: filepath.Base(dir), dir: dir, url: "http://" + api}
-	p.procs = append(p.procs, node)
+	p.Put(path, string(text))
+	node := &rig.Process{Plant: p, ID: filepath.Base(dir), Dir: dir, URL: "http://" + api}
+	p.Procs = append(p.Procs, node)
 	return node
 }
 
 // A LAM that shows another certificate than the pinned one gets nothing, and the page says why.
 func TestAPinnedLAMOfAnotherKeyGetsNothing(t *testing.T) {
-	realTime.enter(t)
-	p := &plant{t: t, dir: t.TempDir(), group: scomtest.New(scomtest.Options{}), lam: publishertest.New(publishertest.Options{})}
-	p.console = p.group.Console(scomtest.ConsoleOptions{})
-	scom := listen(t)
-	lam, _ := secure(t, p.dir, "lam.pem")
-	_, other := secure(t, p.dir, "other.pem")
-	p.console.Serve(scom)
-	p.lam.Serve(lam)
-	t.Cleanup(p.console.Close)
-	t.Cleanup(p.lam.Close)
-	t.Cleanup(p.end)
-	p.write(onLoopback(t, 1), scom.Addr().String(), lam.Addr().String())
-	node := p.procs[0]
-	path := filepath.Join(node.dir, "SCOMConnectorConfig.json")
+	rig.Parallel(t)
+	p := &rig.Plant{T: t, Dir: t.TempDir(), Group: scomtest.New(scomtest.Options{}), LAM: publishertest.New(publishertest.Options{})}
+	p.Console = p.Group.Console(scomtest.ConsoleOptions{})
+	scom := rig.Listen(t)
+	lam, _ := secure(t, p.Dir, "lam.pem")
+	_, other := secure(t, p.Dir, "other.pem")
+	p.Console.Serve(scom)
+	p.LAM.Serve(lam)
+	t.Cleanup(p.Console.Close)
+	t.Cleanup(p.LAM.Close)
+	t.Cleanup(p.End)
+	p.Write(rig.OnLoopback(t, 1), scom.Addr().String(), lam.Addr().String())
+	node := p.Procs[0]
+	path := filepath.Join(node.Dir, "SCOMConnectorConfig.json")
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	https := strings.Replace(string(text), `"MoogUrl": "http://`, `"MoogPublicKey": "`+other+`", "MoogUrl": "https://`, 1)
-	p.put(path, https)
-	p.group.Raise(alertOf("not for strangers"))
-	node.start()
-	await(t, "the page says that the certificate is another", 30*time.Second, func() bool {
-		s, err := node.status()
+	p.Put(path, https)
+	p.Group.Raise(rig.AlertOf("not for strangers"))
+	node.Start()
+	rig.Await(t, "the page says that the certificate is another", 30*time.Second, func() bool {
+		s, err := node.Status()
 		return err == nil && s.Verdict.Level == "stopped" && strings.Contains(s.Verdict.Do, "MoogPublicKey")
 	})
-	if n := p.lam.Counts().Events; n != 0 {
+	if n := p.LAM.Counts().Events; n != 0 {
 		t.Errorf("the stranger got %d events", n)
 	}
 }

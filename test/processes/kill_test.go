@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/rig"
 )
 
 // tripwire is a proxy between a node and the LAM. It kills the node when it is told to, at the one
@@ -81,39 +81,39 @@ func (w *tripwire) arm(kill func()) {
 // The real program is killed again and again under a steady flow, half of the times between the
 // LAM's acceptance and its own commit. Nothing is lost, and at most one batch comes twice per kill.
 func TestKillNineLosesNothing(t *testing.T) {
-	realTime.enter(t)
+	rig.Parallel(t)
 	const batch = 20
 	kills := 100
-	if !real() {
+	if !rig.Real() {
 		kills = 12 // a laptop's two minutes are for everything
 	}
 	wire := &tripwire{accepted: map[string]bool{}}
-	p := newPlant(t, plantOptions{
-		front: func(lam http.Handler) http.Handler { wire.lam = lam; return wire },
-		more:  `"MinPollCycleTime": 0.5, "MaxBatchEvents": ` + strconv.Itoa(batch) + `, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`,
+	p := rig.NewPlant(t, rig.PlantOptions{
+		Front: func(lam http.Handler) http.Handler { wire.lam = lam; return wire },
+		More:  `"MinPollCycleTime": 0.5, "MaxBatchEvents": ` + strconv.Itoa(batch) + `, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`,
 	})
 	rnd := rand.New(rand.NewPCG(1, 1))
-	stopFlow := flow(p.group)
-	node := p.procs[0]
+	stopFlow := rig.StartFlow(p.Group)
+	node := p.Procs[0]
 	for i := range kills {
-		node.start()
-		await(t, "the node leads", 30*time.Second, node.leads)
+		node.Start()
+		rig.Await(t, "the node leads", 30*time.Second, node.Leads)
 		if i%2 == 0 {
 			killed := make(chan struct{})
-			wire.arm(func() { node.cmd.Process.Kill(); close(killed) })
+			wire.arm(func() { node.Cmd.Process.Kill(); close(killed) })
 			select {
 			case <-killed:
-			case <-time.After(waitLimit(30 * time.Second)):
+			case <-time.After(rig.WaitLimit(30 * time.Second)):
 				t.Fatal("no batch arrives")
 			}
 		} else {
 			<-time.After(time.Duration(rnd.Int64N(int64(1500 * time.Millisecond))))
 		}
-		node.kill()
+		node.Kill()
 	}
 	stopFlow()
-	node.start()
-	p.awaitAll(60 * time.Second)
+	node.Start()
+	p.AwaitAll(60 * time.Second)
 	wire.mu.Lock()
 	defer wire.mu.Unlock()
 	t.Logf("%d kills, %d batches, %d versions, %d of them twice", kills, wire.batches, len(wire.accepted), wire.repeats)
@@ -125,96 +125,75 @@ func TestKillNineLosesNothing(t *testing.T) {
 	}
 }
 
-// flow raises, repeats and closes alerts until the returned function is called.
-func flow(g *scomtest.Group) (stop func()) {
-	quit, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		tick := time.NewTicker(50 * time.Millisecond)
-		defer tick.Stop()
-		var ids []string
-		for i := 0; ; i++ {
-			select {
-			case <-quit:
-				return
-			case <-tick.C:
-			}
-			ids = append(ids, g.Raise(scomtest.Alert{Name: "flow", Severity: scomtest.Warning, PrincipalName: "srv.contoso.com"}))
-			if len(ids) > 10 {
-				g.Repeat(ids[i%10])
-				g.SetState(ids[len(ids)-10], scomtest.Closed, "System")
-			}
-		}
-	}()
-	return sync.OnceFunc(func() { close(quit); <-done })
-}
-
 // SIGTERM ends the real program in good order: within ten seconds, with nothing sent twice.
 func TestStopAndStartSendsNothingTwice(t *testing.T) {
-	realTime.enter(t)
-	p := newPlant(t, plantOptions{more: `"MinPollCycleTime": 0.5,`})
-	stopFlow := flow(p.group)
-	node := p.procs[0]
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PlantOptions{More: `"MinPollCycleTime": 0.5,`})
+	stopFlow := rig.StartFlow(p.Group)
+	node := p.Procs[0]
 	for range 5 {
-		node.start()
-		await(t, "the node leads", 30*time.Second, node.leads)
-		n := p.lam.Counts().Events
-		await(t, "alerts flow", 30*time.Second, func() bool { return p.lam.Counts().Events > n+20 })
-		if err := node.stop(); err != nil {
+		node.Start()
+		rig.Await(t, "the node leads", 30*time.Second, node.Leads)
+		n := p.LAM.Counts().Events
+		rig.Await(t, "alerts flow", 30*time.Second, func() bool { return p.LAM.Counts().Events > n+20 })
+		if err := node.Stop(); err != nil {
 			t.Fatalf("stop: %v", err)
 		}
 	}
 	stopFlow()
-	node.start()
-	p.awaitAll(60 * time.Second)
-	if d := p.lam.Counts().Duplicates; d != 0 {
+	node.Start()
+	p.AwaitAll(60 * time.Second)
+	if d := p.LAM.Counts().Duplicates; d != 0 {
 		t.Errorf("%d events arrived twice over five planned stops, want none", d)
 	}
-	await(t, "the total of all restarts is what the LAM counts", 30*time.Second, func() bool {
-		s, err := node.status()
-		return err == nil && s.Totals.Processed == uint64(p.lam.Counts().Events)
+	rig.Await(t, "the total of all restarts is what the LAM counts", 30*time.Second, func() bool {
+		s, err := node.Status()
+		return err == nil && s.Totals.Processed == uint64(p.LAM.Counts().Events)
 	})
 }
 
 // The leader of three real nodes is killed again and again under a steady flow: another one goes on,
 // the killed one comes back as a voter, nothing is lost.
 func TestKillingLeadersOfThreeLosesNothing(t *testing.T) {
-	realTime.enter(t)
+	rig.Parallel(t)
 	const kills, batch = 5, 50
-	p := newPlant(t, plantOptions{nodes: 3, more: `"MinPollCycleTime": 0.5, "MaxBatchEvents": ` + strconv.Itoa(batch) + `, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`})
-	for _, n := range p.procs {
-		n.start()
+	p := rig.NewPlant(t, rig.PlantOptions{
+		Nodes: 3,
+		More:  `"MinPollCycleTime": 0.5, "MaxBatchEvents": ` + strconv.Itoa(batch) + `, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`,
+	})
+	for _, n := range p.Procs {
+		n.Start()
 	}
-	stopFlow := flow(p.group)
-	var leader *process
+	stopFlow := rig.StartFlow(p.Group)
+	var leader *rig.Process
 	for range kills {
-		await(t, "a node leads", 30*time.Second, func() bool {
-			for _, n := range p.procs {
-				if n.cmd != nil && n.leads() {
+		rig.Await(t, "a node leads", 30*time.Second, func() bool {
+			for _, n := range p.Procs {
+				if n.Cmd != nil && n.Leads() {
 					leader = n
 					return true
 				}
 			}
 			return false
 		})
-		awaitVoters(t, leader, 3)
-		n := p.lam.Counts().Events
-		await(t, "alerts flow", 30*time.Second, func() bool { return p.lam.Counts().Events > n+10 })
-		leader.kill()
+		rig.AwaitVoters(t, leader, 3)
+		n := p.LAM.Counts().Events
+		rig.Await(t, "alerts flow", 30*time.Second, func() bool { return p.LAM.Counts().Events > n+10 })
+		leader.Kill()
 		dead := leader
-		await(t, "another node leads", 30*time.Second, func() bool {
-			for _, n := range p.procs[:2] { // a witness never does
-				if n != dead && n.leads() {
+		rig.Await(t, "another node leads", 30*time.Second, func() bool {
+			for _, n := range p.Procs[:2] { // a witness never does
+				if n != dead && n.Leads() {
 					return true
 				}
 			}
 			return false
 		})
-		dead.start()
+		dead.Start()
 	}
 	stopFlow()
-	p.awaitAll(60 * time.Second)
-	if d := p.lam.Counts().Duplicates; d > kills*batch {
+	p.AwaitAll(60 * time.Second)
+	if d := p.LAM.Counts().Duplicates; d > kills*batch {
 		t.Errorf("%d events came twice in %d kills, want at most a batch of %d for each", d, kills, batch)
 	}
 }

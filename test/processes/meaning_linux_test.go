@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"encoding/json"
@@ -17,9 +17,10 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/rig"
 )
 
-// meaningGolden is what the program of lastRelease has sent for testdata/meaning.json, one line for each destination and alert.
+// meaningGolden is what the program of rig.LastRelease has sent for testdata/meaning.json, one line for each destination and alert.
 const meaningGolden = "testdata/meaning.txt"
 
 // meaningCases is testdata/meaning.json.
@@ -57,8 +58,8 @@ func goldenMeaning(t *testing.T) []string {
 
 // An alert that the last release has opened must be closed under the same signature, and the same settings must select the same alerts.
 func TestSettingsMeanWhatTheyMeantInTheLastRelease(t *testing.T) {
-	realTime.enter(t)
-	notes, err := os.ReadFile("../docs/upgrade-notes.md")
+	rig.Parallel(t)
+	notes, err := os.ReadFile("../../docs/upgrade-notes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,9 +74,9 @@ func TestSettingsMeanWhatTheyMeantInTheLastRelease(t *testing.T) {
 }
 
 func TestTheGoldenMeaningIsThatOfTheLastRelease(t *testing.T) {
-	long(t)
-	got := meaningOf(t, releasedProgram(t, lastRelease))
-	if *keepRelease == lastRelease {
+	rig.Long(t)
+	got := meaningOf(t, rig.ReleasedProgram(t, rig.LastRelease))
+	if *keepRelease == rig.LastRelease {
 		if err := os.WriteFile(meaningGolden, []byte(strings.Join(got, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -99,17 +100,17 @@ func meaningOf(t *testing.T, program string) []string {
 	t.Helper()
 	cases := readMeaningCases(t)
 	r := &meaningReceiver{lines: map[string]bool{}, names: map[string]string{}}
-	p := newPlant(t, plantOptions{more: haste})
+	p := rig.NewPlant(t, rig.PlantOptions{More: rig.Haste})
 	for i, a := range cases.Alerts {
 		a.ID = fmt.Sprintf("00000000-0000-4000-8000-0000000000%02x", 0xa0+i)
 		r.names[a.ID] = a.Name
-		p.group.Raise(a)
+		p.Group.Raise(a)
 	}
 	server := httptest.NewServer(r)
 	defer server.Close()
 
-	path := filepath.Join(p.procs[0].dir, "SCOMConnectorConfig.json")
-	if err := json.Unmarshal(p.read(path), &cases.Shared); err != nil {
+	path := filepath.Join(p.Procs[0].Dir, "SCOMConnectorConfig.json")
+	if err := json.Unmarshal(p.Read(path), &cases.Shared); err != nil {
 		t.Fatal(err)
 	}
 	var lams []map[string]any
@@ -122,17 +123,17 @@ func meaningOf(t *testing.T, program string) []string {
 	}
 	cases.Shared["MoogServers"], cases.Shared["Destinations"] = lams, cases.Destinations
 	text, _ := json.Marshal(cases.Shared)
-	p.put(path, string(text))
+	p.Put(path, string(text))
 
-	node := p.procs[0]
-	node.runs = program
-	node.start()
-	await(t, "every destination has been sent its first read", time.Minute, func() bool {
-		s, err := node.status()
+	node := p.Procs[0]
+	node.Runs = program
+	node.Start()
+	rig.Await(t, "every destination has been sent its first read", time.Minute, func() bool {
+		s, err := node.Status()
 		return err == nil && len(s.Pipelines) == len(cases.Destinations) &&
 			!slices.ContainsFunc(s.Pipelines, unfinished)
 	})
-	if err := node.stop(); err != nil {
+	if err := node.Stop(); err != nil {
 		t.Error(err)
 	}
 	r.mu.Lock()

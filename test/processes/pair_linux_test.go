@@ -1,8 +1,6 @@
-package test
+package processes
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os/exec"
@@ -13,68 +11,28 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/test/rig"
 )
 
-// takeoverAfter is the shortest patience that can be set.
-const takeoverAfter = 5 * time.Second
-
-// pairOf is two nodes that do so when their leader is lost.
-func pairOf(takeover string) plantOptions {
-	return plantOptions{nodes: 2, more: haste,
-		node: fmt.Sprintf(`"Timing": "lan", "PairTakeover": %q, "TakeoverAfter": %d,`, takeover, takeoverAfter/time.Second)}
-}
-
 // pairWithShare is two nodes that settle by a file on a share who goes on.
-func pairWithShare(t testing.TB) plantOptions {
-	o := pairOf("claim")
-	o.node += fmt.Sprintf(`"ClaimDir": %q,`, t.TempDir())
+func pairWithShare(t testing.TB) rig.PlantOptions {
+	o := rig.PairOf("claim")
+	o.Node += fmt.Sprintf(`"ClaimDir": %q,`, t.TempDir())
 	return o
 }
 
-// order posts to the node as an operator on its own machine does, and returns the answer.
-func (pr *process) order(path string, body any) (code int, answer string) {
-	t := pr.plant.t
+// runCommand runs a command of the program against the node, on its own machine.
+func runCommand(pr *rig.Process, args ...string) (code int, out string) {
+	t := pr.Plant.T
 	t.Helper()
-	text, err := json.Marshal(body)
+	bin, err := rig.Program()
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := http.Client{Timeout: 20 * time.Second}
-	if pr.here != nil {
-		client.Transport = &http.Transport{DialContext: pr.here, DisableKeepAlives: true}
-	}
-	resp, err := client.Post(pr.local()+path, "application/json", bytes.NewReader(text))
-	if err != nil {
-		t.Fatalf("POST %s to %s: %v", path, pr.id, err)
-	}
-	defer resp.Body.Close()
-	var b bytes.Buffer
-	if _, err := b.ReadFrom(resp.Body); err != nil {
-		t.Fatal(err)
-	}
-	return resp.StatusCode, b.String()
-}
-
-// local is the node's API as its own machine sees it.
-func (pr *process) local() string {
-	if pr.here != nil {
-		return "http://127.0.0.1:8085"
-	}
-	return pr.url
-}
-
-// tool runs a command of the program against the node, on its own machine.
-func (pr *process) tool(args ...string) (code int, out string) {
-	t := pr.plant.t
-	t.Helper()
-	bin, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(bin, append(args, "--url", pr.local())...)
+	cmd := exec.Command(bin, append(args, "--url", pr.Local())...)
 	run := func() error { b, err := cmd.CombinedOutput(); out = string(b); return err }
-	if pr.inside != nil {
-		err = pr.inside(run)
+	if pr.Inside != nil {
+		err = pr.Inside(run)
 	} else {
 		err = run()
 	}
@@ -85,14 +43,14 @@ func (pr *process) tool(args ...string) (code int, out string) {
 }
 
 // agreed sees that all nodes name the same leader, epoch and settings, and none but that one says that it leads.
-func (p *plant) agreed() (leader *process) {
-	p.t.Helper()
-	leader = p.assembled()
-	await(p.t, "all agree who leads, in which epoch", 10*time.Second, func() bool {
-		want, err := leader.status()
-		for _, pr := range p.procs {
-			s, err2 := pr.status()
-			if err != nil || err2 != nil || s.Leader != leader.id || s.Epoch != want.Epoch || s.Term != want.Term || pr.leads() != (pr == leader) {
+func agreed(p *rig.Plant) (leader *rig.Process) {
+	p.T.Helper()
+	leader = p.Assembled()
+	rig.Await(p.T, "all agree who leads, in which epoch", 10*time.Second, func() bool {
+		want, err := leader.Status()
+		for _, pr := range p.Procs {
+			s, err2 := pr.Status()
+			if err != nil || err2 != nil || s.Leader != leader.ID || s.Epoch != want.Epoch || s.Term != want.Term || pr.Leads() != (pr == leader) {
 				return false
 			}
 		}
@@ -102,369 +60,369 @@ func (p *plant) agreed() (leader *process) {
 }
 
 // publishers since then, in order of their names.
-func (p *plant) publishers(since time.Time) string {
-	return strings.Join(slices.Compact(slices.Sorted(slices.Values(p.turns(since)))), ", ")
+func publishers(p *rig.Plant, since time.Time) string {
+	return strings.Join(slices.Compact(slices.Sorted(slices.Values(turns(p, since)))), ", ")
 }
 
 // The follower's process is killed: the leader demotes it within its lease, goes on, and takes it back.
 func TestPairFollowerKilled(t *testing.T) {
-	realTime.enter(t)
-	p := newPlant(t, pairOf("operator"))
-	leader, follower := p.works(), p.procs[1]
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PairOf("operator"))
+	leader, follower := p.Works(), p.Procs[1]
 	killed := time.Now()
-	follower.kill()
+	follower.Kill()
 	<-time.After(3 * time.Second)
-	p.flowsBy(leader)
-	p.checkGap(killed, gapLimit)
-	awaitVoters(t, leader, 1)
-	follower.start()
-	p.follows(follower, leader)
-	p.inTurn(killed)
-	p.settled(0)
+	p.FlowsBy(leader)
+	checkGap(p, killed, rig.GapLimit)
+	rig.AwaitVoters(t, leader, 1)
+	follower.Start()
+	p.Follows(follower, leader)
+	inTurn(p, killed)
+	p.Settled(0)
 }
 
 // A suspended follower is demoted, and taken back when it continues; it does not lead in between.
 func TestPairFollowerPaused(t *testing.T) {
-	long(t)
-	p := newPlant(t, pairOf("availability"))
-	leader, follower := p.works(), p.procs[1]
+	rig.Long(t)
+	p := rig.NewPlant(t, rig.PairOf("availability"))
+	leader, follower := p.Works(), p.Procs[1]
 	paused := time.Now()
-	follower.freeze()
-	<-time.After(takeoverAfter + 5*time.Second)
-	p.flowsBy(leader)
-	follower.thaw()
-	p.follows(follower, leader)
-	p.flowsBy(leader)
-	p.checkGap(paused, gapLimit)
-	if n := len(p.deliveries(paused, follower)); n > 0 {
+	freeze(follower)
+	<-time.After(rig.TakeoverAfter + 5*time.Second)
+	p.FlowsBy(leader)
+	thaw(follower)
+	p.Follows(follower, leader)
+	p.FlowsBy(leader)
+	checkGap(p, paused, rig.GapLimit)
+	if n := len(p.Deliveries(paused, follower)); n > 0 {
 		t.Errorf("the follower delivered %d batches", n)
 	}
-	p.settled(0)
+	p.Settled(0)
 }
 
 // The disk of the follower fills up: the leader goes on alone.
 func TestPairFollowerDiskFull(t *testing.T) {
-	long(t)
-	p := newPlant(t, pairOf("operator"))
-	follower := p.procs[1]
-	data := follower.dataOn(4)
-	leader := p.works()
+	rig.Long(t)
+	p := rig.NewPlant(t, rig.PairOf("operator"))
+	follower := p.Procs[1]
+	data := dataOn(follower, 4)
+	leader := p.Works()
 	full := time.Now()
 	fill(t, data+"/ballast")
-	code, log := follower.exit(60 * time.Second)
+	code, log := awaitExit(follower, 60*time.Second)
 	if code != 1 || !strings.Contains(log, "no space") {
 		t.Errorf("exit code %d, and the end of the log is\n%s\nwant 1 and the reason", code, lastLines(log, 8))
 	}
-	p.flowsBy(leader)
-	p.checkGap(full, gapLimit)
+	p.FlowsBy(leader)
+	checkGap(p, full, rig.GapLimit)
 	syscall.Unlink(data + "/ballast")
-	follower.start()
-	p.follows(follower, leader)
-	p.settled(0)
+	follower.Start()
+	p.Follows(follower, leader)
+	p.Settled(0)
 }
 
 // The disk of the leader fills up: its process ends with the reason, and the other one takes over.
 func TestPairLeaderDiskFull(t *testing.T) {
-	long(t)
-	p := newPlant(t, pairOf("availability"))
-	data := p.procs[0].dataOn(4)
-	leader, other := p.works(), p.procs[1]
+	rig.Long(t)
+	p := rig.NewPlant(t, rig.PairOf("availability"))
+	data := dataOn(p.Procs[0], 4)
+	leader, other := p.Works(), p.Procs[1]
 	full := time.Now()
 	fill(t, data+"/ballast")
-	code, log := leader.exit(60 * time.Second)
+	code, log := awaitExit(leader, 60*time.Second)
 	if code != 1 || !strings.Contains(log, "no space") {
 		t.Errorf("exit code %d, and the end of the log is\n%s\nwant 1 and the reason", code, lastLines(log, 8))
 	}
 	ended := time.Now()
-	await(t, "the other one leads", 30*time.Second, other.leads)
-	p.flowsBy(other)
-	p.checkGap(ended, takeoverAfter+3*time.Second)
-	t.Logf("from the disk's being full: %v", p.gap(full).Round(time.Millisecond))
+	rig.Await(t, "the other one leads", 30*time.Second, other.Leads)
+	p.FlowsBy(other)
+	checkGap(p, ended, rig.TakeoverAfter+3*time.Second)
+	t.Logf("from the disk's being full: %v", p.Gap(full).Round(time.Millisecond))
 	syscall.Unlink(data + "/ballast")
-	leader.start()
-	p.follows(leader, other)
-	p.settled(batch)
+	leader.Start()
+	p.Follows(leader, other)
+	p.Settled(rig.BatchSize)
 }
 
 // The leader's process crashes and the service manager starts it again: the pair goes on by itself.
 func TestPairLeaderRestarted(t *testing.T) {
-	long(t)
+	rig.Long(t)
 	for _, takeover := range []string{"operator", "availability"} {
 		t.Run(takeover, func(t *testing.T) {
-			p := newPlant(t, pairOf(takeover))
-			leader := p.works()
+			p := rig.NewPlant(t, rig.PairOf(takeover))
+			leader := p.Works()
 			killed := time.Now()
-			leader.kill()
-			leader.start()
-			now := p.agreed()
-			p.flowsBy(now)
-			p.checkGap(killed, 8*time.Second)
-			if s, err := now.status(); err != nil || s.Epoch != 1 {
+			leader.Kill()
+			leader.Start()
+			now := agreed(p)
+			p.FlowsBy(now)
+			checkGap(p, killed, 8*time.Second)
+			if s, err := now.Status(); err != nil || s.Epoch != 1 {
 				t.Errorf("epoch %d, %v: want 1, since nobody had to take over", s.Epoch, err)
 			}
-			p.inTurn(killed.Add(-time.Second))
-			p.settled(batch)
+			inTurn(p, killed.Add(-time.Second))
+			p.Settled(rig.BatchSize)
 		})
 	}
 }
 
 // The leader is suspended for less than any time-out: no other node leads, and it continues.
 func TestPairLeaderPaused(t *testing.T) {
-	long(t)
-	p := newPlant(t, pairOf("operator"))
-	leader, other := p.works(), p.procs[1]
+	rig.Long(t)
+	p := rig.NewPlant(t, rig.PairOf("operator"))
+	leader, other := p.Works(), p.Procs[1]
 	paused := time.Now()
-	leader.freeze()
+	freeze(leader)
 	<-time.After(5 * time.Second)
-	if n := len(p.deliveries(paused, other)); n > 0 || other.leads() {
+	if n := len(p.Deliveries(paused, other)); n > 0 || other.Leads() {
 		t.Errorf("the other node delivered %d batches while it had lost its leader", n)
 	}
-	leader.thaw()
-	p.flowsBy(p.agreed())
-	p.checkGap(paused, 10*time.Second)
-	p.settled(batch)
+	thaw(leader)
+	p.FlowsBy(agreed(p))
+	checkGap(p, paused, 10*time.Second)
+	p.Settled(rig.BatchSize)
 }
 
 // lose takes the power from the machine of a node: nothing says so but silence.
-func (l *lan) lose(i int, pr *process) {
+func (l *lan) lose(i int, pr *rig.Process) {
 	l.t.Helper()
 	l.unplug(i)
-	pr.kill()
+	pr.Kill()
 }
 
 // The leader's machine is lost and an operator has to decide: nobody publishes until then. The takeover's node leads
 // alone, and the old one yields when it is back.
 func TestPairLeaderMachineLostOperator(t *testing.T) {
-	long(t)
+	rig.Long(t)
 	l := newLAN(t, 2)
-	p := newPlantOn(l, pairOf("operator"))
-	leader, survivor := p.works(), p.procs[1]
-	if code, out := survivor.tool("takeover", "--yes", "--force"); code != 1 || !strings.Contains(out, "transfer") {
+	p := newPlantOn(l, rig.PairOf("operator"))
+	leader, survivor := p.Works(), p.Procs[1]
+	if code, out := runCommand(survivor, "takeover", "--yes", "--force"); code != 1 || !strings.Contains(out, "transfer") {
 		t.Errorf("takeover while the leader is well: exit code %d\n%s\nwant 1, and the way to a handover", code, out)
 	}
 	l.lose(0, leader)
 	lost := time.Now()
-	<-time.After(takeoverAfter + 4*time.Second)
-	if n := len(p.deliveries(lost, survivor)); n > 0 || survivor.leads() {
+	<-time.After(rig.TakeoverAfter + 4*time.Second)
+	if n := len(p.Deliveries(lost, survivor)); n > 0 || survivor.Leads() {
 		t.Errorf("the survivor delivered %d batches without anybody's word", n)
 	}
-	if s, err := survivor.status(); err != nil || !s.Takeover.Possible || !s.Takeover.At.IsZero() || s.Verdict.Level != v1.Stopped {
+	if s, err := survivor.Status(); err != nil || !s.Takeover.Possible || !s.Takeover.At.IsZero() || s.Verdict.Level != v1.Stopped {
 		t.Errorf("the survivor shows takeover %+v, verdict %+v, %v; want that a takeover is possible and that all stands still", s.Takeover, s.Verdict, err)
 	}
-	if code, out := survivor.tool("takeover", "--yes", "--force"); code != 0 {
+	if code, out := runCommand(survivor, "takeover", "--yes", "--force"); code != 0 {
 		t.Fatalf("takeover: exit code %d\n%s", code, out)
 	}
-	if !survivor.leads() {
+	if !survivor.Leads() {
 		t.Error("takeover has succeeded, and the node does not lead")
 	}
-	p.flowsBy(survivor)
+	p.FlowsBy(survivor)
 	l.plug(0)
-	leader.start()
-	p.follows(leader, survivor)
-	if s, err := p.agreed().status(); err != nil || s.Epoch != 2 || s.Changes[0].Cause != "takeover" {
+	leader.Start()
+	p.Follows(leader, survivor)
+	if s, err := agreed(p).Status(); err != nil || s.Epoch != 2 || s.Changes[0].Cause != "takeover" {
 		t.Errorf("epoch %d, last change %+v, %v; want epoch 2 by a takeover", s.Epoch, s.Changes[0], err)
 	}
-	p.inTurn(lost)
-	p.settled(batch)
+	inTurn(p, lost)
+	p.Settled(rig.BatchSize)
 }
 
 // The leader's machine is lost and availability was chosen: the survivor takes over by itself.
 func TestPairLeaderMachineLostAvailability(t *testing.T) {
-	long(t)
+	rig.Long(t)
 	l := newLAN(t, 2)
-	p := newPlantOn(l, pairOf("availability"))
-	leader, survivor := p.works(), p.procs[1]
+	p := newPlantOn(l, rig.PairOf("availability"))
+	leader, survivor := p.Works(), p.Procs[1]
 	l.lose(0, leader)
 	lost := time.Now()
-	await(t, "the survivor leads", 20*time.Second, survivor.leads)
-	p.flowsBy(survivor)
-	p.checkGap(lost, takeoverAfter+3*time.Second)
+	rig.Await(t, "the survivor leads", 20*time.Second, survivor.Leads)
+	p.FlowsBy(survivor)
+	checkGap(p, lost, rig.TakeoverAfter+3*time.Second)
 	l.plug(0)
-	leader.start()
-	p.follows(leader, survivor)
-	p.inTurn(lost)
-	p.settled(batch)
+	leader.Start()
+	p.Follows(leader, survivor)
+	inTurn(p, lost)
+	p.Settled(rig.BatchSize)
 }
 
 // The leader's machine is lost and there is a share: the survivor claims what comes next, and goes on.
 func TestPairLeaderMachineLostClaim(t *testing.T) {
-	long(t)
+	rig.Long(t)
 	l := newLAN(t, 2)
 	p := newPlantOn(l, pairWithShare(t))
-	leader, survivor := p.works(), p.procs[1]
+	leader, survivor := p.Works(), p.Procs[1]
 	l.lose(0, leader)
 	lost := time.Now()
-	await(t, "the survivor leads", 20*time.Second, survivor.leads)
-	p.flowsBy(survivor)
-	p.checkGap(lost, 10*time.Second)
+	rig.Await(t, "the survivor leads", 20*time.Second, survivor.Leads)
+	p.FlowsBy(survivor)
+	checkGap(p, lost, 10*time.Second)
 	l.plug(0)
-	leader.start()
-	p.follows(leader, survivor)
-	p.inTurn(lost)
-	p.settled(batch)
+	leader.Start()
+	p.Follows(leader, survivor)
+	inTurn(p, lost)
+	p.Settled(rig.BatchSize)
 }
 
 // Only the link between the two is cut, and an operator would have to decide: the leader goes on, the follower does not begin.
 func TestPairLinkCutOperator(t *testing.T) {
-	long(t)
+	rig.Long(t)
 	l := newLAN(t, 2)
-	p := newPlantOn(l, pairOf("operator"))
-	leader := p.works()
+	p := newPlantOn(l, rig.PairOf("operator"))
+	leader := p.Works()
 	begun := time.Now()
 	l.cut(0, 1)
-	<-time.After(takeoverAfter + 5*time.Second)
-	p.flowsBy(leader)
-	p.checkGap(begun, gapLimit)
+	<-time.After(rig.TakeoverAfter + 5*time.Second)
+	p.FlowsBy(leader)
+	checkGap(p, begun, rig.GapLimit)
 	l.heal()
-	if now := p.agreed(); now != leader {
-		t.Errorf("%s leads after the link was mended, want %s still", now.id, leader.id)
+	if now := agreed(p); now != leader {
+		t.Errorf("%s leads after the link was mended, want %s still", now.ID, leader.ID)
 	}
-	p.flowsBy(leader)
-	if got := p.publishers(begun); got != leader.id {
-		t.Errorf("%s published, want only %s", got, leader.id)
+	p.FlowsBy(leader)
+	if got := publishers(p, begun); got != leader.ID {
+		t.Errorf("%s published, want only %s", got, leader.ID)
 	}
-	p.settled(0)
+	p.Settled(0)
 }
 
 // Only the link between the two is cut, and both reach the share: one of them goes on.
 func TestPairLinkCutClaim(t *testing.T) {
-	long(t)
+	rig.Long(t)
 	l := newLAN(t, 2)
 	p := newPlantOn(l, pairWithShare(t))
-	p.works()
+	p.Works()
 	begun := time.Now()
 	l.cut(0, 1)
 	<-time.After(12 * time.Second)
 	last := time.Now().Add(-3 * time.Second)
-	p.flows()
-	if got := p.publishers(last); len(strings.Split(got, ", ")) != 1 || got == "" {
+	flows(p)
+	if got := publishers(p, last); len(strings.Split(got, ", ")) != 1 || got == "" {
 		t.Errorf("%q publish while the link is cut, want one", got)
 	}
-	p.checkGap(begun, 10*time.Second)
-	p.inTurn(begun)
+	checkGap(p, begun, 10*time.Second)
+	inTurn(p, begun)
 	l.heal()
-	p.flowsBy(p.agreed())
-	p.inTurn(begun)
-	p.settled(batch)
+	p.FlowsBy(agreed(p))
+	inTurn(p, begun)
+	p.Settled(rig.BatchSize)
 }
 
 // Only the link between the two is cut, and availability was chosen: both publish, as documented, until the link works again.
 func TestPairLinkCutAvailability(t *testing.T) {
-	long(t)
+	rig.Long(t)
 	l := newLAN(t, 2)
-	p := newPlantOn(l, pairOf("availability"))
-	leader, other := p.works(), p.procs[1]
+	p := newPlantOn(l, rig.PairOf("availability"))
+	leader, other := p.Works(), p.Procs[1]
 	begun := time.Now()
 	l.cut(0, 1)
-	await(t, "the other one leads, too", takeoverAfter+10*time.Second, other.leads)
-	p.flowsBy(other)
-	p.flowsBy(leader)
-	p.checkGap(begun, gapLimit)
+	rig.Await(t, "the other one leads, too", rig.TakeoverAfter+10*time.Second, other.Leads)
+	p.FlowsBy(other)
+	p.FlowsBy(leader)
+	checkGap(p, begun, rig.GapLimit)
 	healed := time.Now()
 	l.heal()
-	now := p.agreed()
-	p.flowsBy(now)
-	p.checkGap(healed, gapLimit)
+	now := agreed(p)
+	p.FlowsBy(now)
+	checkGap(p, healed, rig.GapLimit)
 	after := time.Now()
-	p.flowsBy(now)
-	if got := p.publishers(after); got != now.id {
-		t.Errorf("%s published after the link was mended and all agreed, want only %s", got, now.id)
+	p.FlowsBy(now)
+	if got := publishers(p, after); got != now.ID {
+		t.Errorf("%s published after the link was mended and all agreed, want only %s", got, now.ID)
 	}
-	p.settled(int(^uint(0) >> 1)) // while the link is cut all may come twice
+	p.Settled(int(^uint(0) >> 1)) // while the link is cut all may come twice
 }
 
 // A leader that is stopped in good order hands over at once; the other one goes on alone, and takes it back.
 func TestPairPlannedStop(t *testing.T) {
-	realTime.enter(t)
-	p := newPlant(t, pairOf("operator"))
-	leader, other := p.works(), p.procs[1]
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PairOf("operator"))
+	leader, other := p.Works(), p.Procs[1]
 	began := time.Now()
-	if err := leader.stop(); err != nil {
+	if err := leader.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if !other.leads() {
+	if !other.Leads() {
 		t.Error("the leader has stopped, and the other one does not lead yet")
 	}
-	p.flowsBy(other)
-	p.checkGap(began, 1500*time.Millisecond)
-	leader.start()
-	p.follows(leader, other)
-	p.inTurn(began)
-	p.settled(0)
+	p.FlowsBy(other)
+	checkGap(p, began, 1500*time.Millisecond)
+	leader.Start()
+	p.Follows(leader, other)
+	inTurn(p, began)
+	p.Settled(0)
 }
 
 // Maintenance on each node in turn, as an operator does it: enter, stop, start. The node comes back without the flag,
 // and the Primary leads again by itself.
 func TestPairMaintenance(t *testing.T) {
-	long(t)
-	o := pairOf("operator")
-	o.more += `"FailbackDelay": 1,`
-	p := newPlant(t, o)
-	primary := p.works()
+	rig.Long(t)
+	o := rig.PairOf("operator")
+	o.More += `"FailbackDelay": 1,`
+	p := rig.NewPlant(t, o)
+	primary := p.Works()
 	begun := time.Now()
-	p.flowsBy(primary)
-	for i, pr := range p.procs {
-		other := p.procs[1-i]
-		code, answer := pr.order("/api/v1/maintenance", v1.MaintenanceOrder{Node: pr.id, Action: "enter"})
-		if code != http.StatusOK || !strings.Contains(answer, `"leader":"`+other.id+`"`) && pr == primary {
-			t.Fatalf("maintenance of %s: %d %s", pr.id, code, answer)
+	p.FlowsBy(primary)
+	for i, pr := range p.Procs {
+		other := p.Procs[1-i]
+		code, answer := pr.Order("/api/v1/maintenance", v1.MaintenanceOrder{Node: pr.ID, Action: "enter"})
+		if code != http.StatusOK || !strings.Contains(answer, `"leader":"`+other.ID+`"`) && pr == primary {
+			t.Fatalf("maintenance of %s: %d %s", pr.ID, code, answer)
 		}
-		p.flowsBy(p.newLeader(pr))
-		if err := pr.stop(); err != nil {
+		p.FlowsBy(p.NewLeader(pr))
+		if err := pr.Stop(); err != nil {
 			t.Fatal(err)
 		}
-		p.flowsBy(other)
-		pr.start()
-		await(t, "the Primary leads, and nobody is in maintenance", 30*time.Second, func() bool {
-			s, err := pr.status()
-			return err == nil && primary.leads() && s.Leader == primary.id && len(s.Maintenance) == 0
+		p.FlowsBy(other)
+		pr.Start()
+		rig.Await(t, "the Primary leads, and nobody is in maintenance", 30*time.Second, func() bool {
+			s, err := pr.Status()
+			return err == nil && primary.Leads() && s.Leader == primary.ID && len(s.Maintenance) == 0
 		})
-		awaitVoters(t, primary, 2)
+		rig.AwaitVoters(t, primary, 2)
 	}
-	p.checkGap(begun, gapLimit)
-	if got := strings.Join(p.turns(begun), " "); got != "n1 n2 n1" {
+	checkGap(p, begun, rig.GapLimit)
+	if got := strings.Join(turns(p, begun), " "); got != "n1 n2 n1" {
 		t.Errorf("published by %s, want n1 n2 n1", got)
 	}
-	p.settled(0)
+	p.Settled(0)
 }
 
 // Both lose their power at once and come back.
 func TestPairBothRestarted(t *testing.T) {
-	long(t)
-	p := newPlant(t, pairOf("operator"))
-	p.works()
-	for _, pr := range p.procs {
-		pr.cmd.Process.Kill()
+	rig.Long(t)
+	p := rig.NewPlant(t, rig.PairOf("operator"))
+	p.Works()
+	for _, pr := range p.Procs {
+		pr.Cmd.Process.Kill()
 	}
-	for _, pr := range p.procs {
-		pr.kill()
+	for _, pr := range p.Procs {
+		pr.Kill()
 	}
-	for _, pr := range p.procs {
-		pr.start()
+	for _, pr := range p.Procs {
+		pr.Start()
 	}
-	p.flowsBy(p.agreed())
-	p.settled(batch)
+	p.FlowsBy(agreed(p))
+	p.Settled(rig.BatchSize)
 }
 
 // A leader that had gone on alone is restarted while the other one is still away: it leads again, after it has looked for it.
 // One that had not gone on alone waits for the other.
 func TestPairOneRestartedWhileTheOtherIsAway(t *testing.T) {
-	long(t)
-	p := newPlant(t, pairOf("operator"))
-	leader, follower := p.works(), p.procs[1]
-	follower.kill()
-	awaitVoters(t, leader, 1)
-	leader.kill()
-	follower.start()
+	rig.Long(t)
+	p := rig.NewPlant(t, rig.PairOf("operator"))
+	leader, follower := p.Works(), p.Procs[1]
+	follower.Kill()
+	rig.AwaitVoters(t, leader, 1)
+	leader.Kill()
+	follower.Start()
 	<-time.After(12 * time.Second)
-	if follower.leads() {
+	if follower.Leads() {
 		t.Error("the node that had been demoted leads: what the other one did alone is not known to it")
 	}
-	follower.kill()
-	leader.start()
-	await(t, "the one that had gone on alone leads again", 20*time.Second, leader.leads)
-	follower.start()
-	p.follows(follower, leader)
-	p.flowsBy(leader)
-	p.settled(2 * batch)
+	follower.Kill()
+	leader.Start()
+	rig.Await(t, "the one that had gone on alone leads again", 20*time.Second, leader.Leads)
+	follower.Start()
+	p.Follows(follower, leader)
+	p.FlowsBy(leader)
+	p.Settled(2 * rig.BatchSize)
 }

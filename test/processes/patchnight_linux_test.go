@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"fmt"
@@ -6,83 +6,85 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"scomconnector/test/rig"
 )
 
 // relaxedPair has the default PairTakeover, availability.
-var relaxedPair = plantOptions{nodes: 2, more: haste, node: fmt.Sprintf(`"Timing": "relaxed", "TakeoverAfter": %d,`, takeoverAfter/time.Second)}
+var relaxedPair = rig.PlantOptions{Nodes: 2, More: rig.Haste, Node: fmt.Sprintf(`"Timing": "relaxed", "TakeoverAfter": %d,`, rig.TakeoverAfter/time.Second)}
 
 // takesOverAlone waits until the node leads by a takeover that nobody asked for.
-func (p *plant) takesOverAlone(pr *process) {
-	p.t.Helper()
-	await(p.t, pr.id+" takes over", 4*takeoverAfter+time.Minute, pr.leads)
-	p.flowsBy(pr)
-	if s, err := pr.status(); err != nil || s.Epoch != 2 || !strings.Contains(fmt.Sprint(s.Changes), "(availability)") {
-		p.t.Errorf("epoch %d, changes %+v, %v; want epoch 2 by a takeover", s.Epoch, s.Changes, err)
+func takesOverAlone(p *rig.Plant, pr *rig.Process) {
+	p.T.Helper()
+	rig.Await(p.T, pr.ID+" takes over", 4*rig.TakeoverAfter+time.Minute, pr.Leads)
+	p.FlowsBy(pr)
+	if s, err := pr.Status(); err != nil || s.Epoch != 2 || !strings.Contains(fmt.Sprint(s.Changes), "(availability)") {
+		p.T.Errorf("epoch %d, changes %+v, %v; want epoch 2 by a takeover", s.Epoch, s.Changes, err)
 	}
 }
 
 // Both machines go down, and only one comes back at first.
 func TestPairOnlyOneMachineComesBack(t *testing.T) {
-	for name, down := range map[string]func(p *plant, back, later *process){
-		"after a power cut": func(_ *plant, back, later *process) {
-			later.freeze() // so that it does nothing about the loss of the other
-			back.kill()
-			later.kill()
+	for name, down := range map[string]func(p *rig.Plant, back, later *rig.Process){
+		"after a power cut": func(_ *rig.Plant, back, later *rig.Process) {
+			freeze(later) // so that it does nothing about the loss of the other
+			back.Kill()
+			later.Kill()
 		},
-		"the one that was shut down first": func(p *plant, back, later *process) {
-			if err := back.stop(); err != nil {
-				p.t.Fatal(err)
+		"the one that was shut down first": func(p *rig.Plant, back, later *rig.Process) {
+			if err := back.Stop(); err != nil {
+				p.T.Fatal(err)
 			}
-			awaitVoters(p.t, later, 1)
-			p.flowsBy(later)
-			if err := later.stop(); err != nil {
-				p.t.Fatal(err)
+			rig.AwaitVoters(p.T, later, 1)
+			p.FlowsBy(later)
+			if err := later.Stop(); err != nil {
+				p.T.Fatal(err)
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			long(t)
-			p := newPlant(t, relaxedPair)
-			back, later := p.works(), p.procs[1]
+			rig.Long(t)
+			p := rig.NewPlant(t, relaxedPair)
+			back, later := p.Works(), p.Procs[1]
 			down(p, back, later)
-			later.deaf = false
+			later.Deaf = false
 			started := time.Now()
-			back.start()
-			p.takesOverAlone(back)
-			if first := p.deliveries(started, back)[0].at; first.Sub(started) < 4*takeoverAfter {
+			back.Start()
+			takesOverAlone(p, back)
+			if first := p.Deliveries(started, back)[0].At; first.Sub(started) < 4*rig.TakeoverAfter {
 				t.Errorf("it delivered %v after its start, want four times TakeoverAfter for the other machine to boot", first.Sub(started))
 			}
-			later.start()
-			p.follows(later, back)
-			p.flowsBy(back)
-			p.settled(int(^uint(0) >> 1)) // the older copy repeats what the other node sent alone
+			later.Start()
+			p.Follows(later, back)
+			p.FlowsBy(back)
+			p.Settled(int(^uint(0) >> 1)) // the older copy repeats what the other node sent alone
 		})
 	}
 }
 
 // The follower stands still so often that it has to wait for its vote, and then the leader dies.
 func TestPairFollowerWithoutAVoteTakesOver(t *testing.T) {
-	long(t)
-	p := newPlant(t, relaxedPair)
-	leader, follower := p.works(), p.procs[1]
-	awaitVote := func(asked *process, want bool) {
+	rig.Long(t)
+	p := rig.NewPlant(t, relaxedPair)
+	leader, follower := p.Works(), p.Procs[1]
+	awaitVote := func(asked *rig.Process, want bool) {
 		t.Helper()
-		await(t, fmt.Sprintf("%s says that the follower votes: %t", asked.id, want), 30*time.Second, func() bool {
-			s, err := asked.status()
+		rig.Await(t, fmt.Sprintf("%s says that the follower votes: %t", asked.ID, want), 30*time.Second, func() bool {
+			s, err := asked.Status()
 			return err == nil && s.Members[1].Voter == want
 		})
 	}
 	for range 4 { // after the fourth, it waits 8 s
 		awaitVote(leader, true)
 		awaitVote(follower, true)
-		follower.signal(syscall.SIGSTOP)
+		sendSignal(follower, syscall.SIGSTOP)
 		awaitVote(leader, false)
-		follower.signal(syscall.SIGCONT)
+		sendSignal(follower, syscall.SIGCONT)
 	}
 	awaitVote(follower, false)
-	leader.kill()
-	p.takesOverAlone(follower)
-	leader.start()
-	p.follows(leader, follower)
-	p.settled(2 * batch)
+	leader.Kill()
+	takesOverAlone(p, follower)
+	leader.Start()
+	p.Follows(leader, follower)
+	p.Settled(2 * rig.BatchSize)
 }

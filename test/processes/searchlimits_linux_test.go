@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"context"
@@ -12,11 +12,13 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/record"
+	"scomconnector/test/rig"
 )
 
 // longPast fills the node's record, before it starts, with alerts of a month. Each block has the words "sql" and "web", and no alert has both.
-func (pr *process) longPast(alerts int) {
-	r := record.Open(record.Config{Dir: filepath.Join(pr.dir, "data", "record"), Node: pr.id, Keep: 60 * 24 * time.Hour, MaxBytes: 1 << 30, Memory: record.NewMemory(), Log: hclog.NewNullLogger()})
+func longPast(pr *rig.Process, alerts int) {
+	r := record.Open(record.Config{Dir: filepath.Join(pr.Dir, "data", "record"), Node: pr.ID, Keep: 60 * 24 * time.Hour, MaxBytes: 1 << 30,
+		Memory: record.NewMemory(), Log: hclog.NewNullLogger()})
 	atOnce, cancel := context.WithCancel(context.Background())
 	cancel()
 	at := alert.MillisOf(time.Now().Add(-10 * 24 * time.Hour))
@@ -35,26 +37,26 @@ func (pr *process) longPast(alerts int) {
 
 // A long record is searched by two people at a time, and for two seconds at most: who gets no answer, or a part of it, is told what to do.
 func TestALongRecordIsSearchedWithinLimits(t *testing.T) {
-	long(t)
-	p := newPlant(t, plantOptions{})
-	n := p.procs[0]
-	n.longPast(600_000)
-	n.start()
-	await(t, "the node leads", 30*time.Second, n.leads)
+	rig.Long(t)
+	p := rig.NewPlant(t, rig.PlantOptions{})
+	n := p.Procs[0]
+	longPast(n, 600_000)
+	n.Start()
+	rig.Await(t, "the node leads", 30*time.Second, n.Leads)
 
 	type answer struct {
 		code int
 		text string
 	}
 	search := func() answer {
-		code, text, err := n.getWithin("/api/v1/trace?zone=UTC&q=sql+web", waitLimit(5*time.Second)) // the pause and the search take four
+		code, text, err := n.GetWithin("/api/v1/trace?zone=UTC&q=sql+web", rig.WaitLimit(5*time.Second)) // the pause and the search take four
 		if err != nil {
 			t.Error(err)
 		}
 		return answer{code, text}
 	}
 	partial := ""
-	await(t, "a search that is held up says how far it came", time.Minute, func() bool {
+	rig.Await(t, "a search that is held up says how far it came", time.Minute, func() bool {
 		three := make(chan answer, 3)
 		for range cap(three) {
 			go func() { three <- search() }()
@@ -67,9 +69,9 @@ func TestALongRecordIsSearchedWithinLimits(t *testing.T) {
 					t.Errorf("the third search: %s", a.text)
 				}
 				busy = true
-				n.freeze()
+				freeze(n)
 				<-time.After(2 * time.Second)
-				n.thaw()
+				thaw(n)
 			case strings.Contains(a.text, "Looked back to "):
 				partial = a.text
 			}

@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"net"
@@ -8,13 +8,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"scomconnector/test/rig"
 )
 
 // systemd's side of the notification protocol: what the real program says to it, from its start to its end.
 func TestTheProgramTellsSystemdHowItFares(t *testing.T) {
-	realTime.enter(t)
-	need(t, runtime.GOOS != "windows", "system with datagram sockets that have a path")
-	p := newPlant(t, plantOptions{nodes: 1})
+	rig.Parallel(t)
+	rig.Need(t, runtime.GOOS != "windows", "system with datagram sockets that have a path")
+	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 1})
 	path := filepath.Join(t.TempDir(), "notify")
 	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
@@ -50,11 +52,11 @@ func TestTheProgramTellsSystemdHowItFares(t *testing.T) {
 			}
 		}
 	}
-	node := p.procs[0]
-	node.env = []string{"NOTIFY_SOCKET=" + path, "WATCHDOG_USEC=400000"} // beats at least each second, as often as the node looks at itself
-	node.start()
+	node := p.Procs[0]
+	node.Env = []string{"NOTIFY_SOCKET=" + path, "WATCHDOG_USEC=400000"} // beats at least each second, as often as the node looks at itself
+	node.Start()
 	hear("READY=1")
-	if _, _, err := node.get("/healthz"); err != nil {
+	if _, _, err := node.Get("/healthz"); err != nil {
 		t.Errorf("it says that it is ready, and does not answer: %v", err)
 	}
 	hear("WATCHDOG=1")
@@ -62,12 +64,12 @@ func TestTheProgramTellsSystemdHowItFares(t *testing.T) {
 		t.Error("the status is empty")
 	}
 	hear("WATCHDOG=1")
-	if err := node.stop(); err != nil {
+	if err := node.Stop(); err != nil {
 		t.Errorf("stop: %v", err)
 	}
 	hear("STOPPING=1")
 	// As a service it logs to a file of its own.
-	log, err := os.ReadFile(filepath.Join(node.dir, "data", "logs", "scomconnector.log"))
+	log, err := os.ReadFile(filepath.Join(node.Dir, "data", "logs", "scomconnector.log"))
 	if err != nil || !strings.Contains(string(log), "node stopped") {
 		t.Errorf("the log in the data folder: %v\n%s", err, log)
 	}

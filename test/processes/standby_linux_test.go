@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"io"
@@ -14,27 +14,28 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/etcdrig"
+	"scomconnector/test/rig"
 )
 
 // ownPasswords has each node read the password of SCOM from a file in its own folder.
-func (p *plant) ownPasswords() {
-	for _, pr := range p.procs {
-		path := filepath.Join(pr.dir, "SCOMConnectorConfig.json")
-		p.put(path, strings.Replace(string(p.read(path)), "plain:simulated", "file:scom-password", 1))
-		writeSecret(p.t, pr.dir, "scom-password", scomtest.DefaultAccount.Password)
+func ownPasswords(p *rig.Plant) {
+	for _, pr := range p.Procs {
+		path := filepath.Join(pr.Dir, "SCOMConnectorConfig.json")
+		p.Put(path, strings.Replace(string(p.Read(path)), "plain:simulated", "file:scom-password", 1))
+		rig.WriteSecret(p.T, pr.Dir, "scom-password", scomtest.DefaultAccount.Password)
 	}
 }
 
 // enterMaintenanceByPage fills in the form of the maintenance page, and returns the answer.
-func (pr *process) enterMaintenanceByPage() (code int, page string) {
-	t := pr.plant.t
+func enterMaintenanceByPage(pr *rig.Process) (code int, page string) {
+	t := pr.Plant.T
 	t.Helper()
-	_, form, err := pr.get("/maintenance")
+	_, form, err := pr.Get("/maintenance")
 	hidden := regexp.MustCompile(`name="code" value="([^"]*)"`).FindStringSubmatch(form)
 	if err != nil || hidden == nil {
 		t.Fatalf("the maintenance page has no form: %v\n%s", err, form)
 	}
-	resp, err := http.PostForm(pr.url+"/maintenance", url.Values{"code": {hidden[1]}, "node": {pr.id}, "action": {"enter"}})
+	resp, err := http.PostForm(pr.URL+"/maintenance", url.Values{"code": {hidden[1]}, "node": {pr.ID}, "action": {"enter"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,52 +51,54 @@ func (pr *process) enterMaintenanceByPage() (code int, page string) {
 func TestThePasswordIsChangedNodeByNode(t *testing.T) {
 	t.Parallel()
 	t.Run("raft", func(t *testing.T) {
-		realTime.enter(t)
-		changePasswordNodeByNode(t, plantOptions{nodes: 3, more: haste})
+		rig.Parallel(t)
+		changePasswordNodeByNode(t, rig.PlantOptions{Nodes: 3, More: rig.Haste})
 	})
 	t.Run("etcd", func(t *testing.T) {
 		etcdrig.Need(t)
-		realTime.enter(t)
-		changePasswordNodeByNode(t, etcdPair(etcdrig.Installed.Start(t, 1), 5))
+		rig.Parallel(t)
+		changePasswordNodeByNode(t, rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5))
 	})
 }
 
-func changePasswordNodeByNode(t *testing.T, o plantOptions) {
-	p := newPlant(t, o)
-	p.ownPasswords()
-	leader, standby := p.works(), p.procs[1]
+func changePasswordNodeByNode(t *testing.T, o rig.PlantOptions) {
+	p := rig.NewPlant(t, o)
+	ownPasswords(p)
+	leader, standby := p.Works(), p.Procs[1]
 	const password = "the new password"
-	writeSecret(t, leader.dir, "scom-password", password)
-	p.group.SetPassword(scomtest.DefaultAccount.User, password)
-	file := filepath.Join(standby.dir, "scom-password")
-	await(t, "every node is amber and names the file", time.Minute, func() bool {
-		return !slices.ContainsFunc(p.procs, func(pr *process) bool {
-			s, err := pr.status()
+	rig.WriteSecret(t, leader.Dir, "scom-password", password)
+	p.Group.SetPassword(scomtest.DefaultAccount.User, password)
+	file := filepath.Join(standby.Dir, "scom-password")
+	rig.Await(t, "every node is amber and names the file", time.Minute, func() bool {
+		return !slices.ContainsFunc(p.Procs, func(pr *rig.Process) bool {
+			s, err := pr.Status()
 			return err != nil || s.Verdict.Level != v1.Degraded || !strings.Contains(s.Verdict.Text, file)
 		})
 	})
-	for _, pr := range p.procs {
-		for _, args := range [][]string{{"transfer", "--yes"}, {"maintenance", "enter", leader.id, "--yes"}} {
-			code, out := pr.tool(args...)
+	for _, pr := range p.Procs {
+		for _, args := range [][]string{{"transfer", "--yes"}, {"maintenance", "enter", leader.ID, "--yes"}} {
+			code, out := runCommand(pr, args...)
 			if code != 1 || !strings.Contains(out, file) {
-				t.Fatalf("%s through %s: exit code %d\n%s\nwant 1, and the file", args[0], pr.id, code, out)
+				t.Fatalf("%s through %s: exit code %d\n%s\nwant 1, and the file", args[0], pr.ID, code, out)
 			}
-			t.Logf("%s through %s:\n%s", args[0], pr.id, out)
+			t.Logf("%s through %s:\n%s", args[0], pr.ID, out)
 		}
 	}
-	if code, page := leader.enterMaintenanceByPage(); code != http.StatusConflict || !strings.Contains(page, "n2 is not ready to take over") {
+	if code, page := enterMaintenanceByPage(leader); code != http.StatusConflict || !strings.Contains(page, "n2 is not ready to take over") {
 		t.Fatalf("the form: got %d, want 409 and the reason:\n%s", code, page)
 	}
-	await(t, "leader and standby log it", time.Minute, func() bool {
-		return !slices.ContainsFunc(p.procs[:2], func(pr *process) bool { return !strings.Contains(string(p.read(filepath.Join(pr.dir, "log"))), file) })
+	rig.Await(t, "leader and standby log it", time.Minute, func() bool {
+		return !slices.ContainsFunc(p.Procs[:2], func(pr *rig.Process) bool {
+			return !strings.Contains(string(p.Read(filepath.Join(pr.Dir, "log"))), file)
+		})
 	})
-	writeSecret(t, standby.dir, "scom-password", password)
-	if code, out := standby.tool("maintenance", "enter", leader.id, "--yes"); code != 0 {
+	rig.WriteSecret(t, standby.Dir, "scom-password", password)
+	if code, out := runCommand(standby, "maintenance", "enter", leader.ID, "--yes"); code != 0 {
 		t.Fatalf("maintenance after the correction: exit code %d\n%s", code, out)
 	}
-	p.flowsBy(standby)
-	p.settled(batch)
-	if n := p.group.BadLogons(scomtest.DefaultAccount.User); n > 0 {
+	p.FlowsBy(standby)
+	p.Settled(rig.BatchSize)
+	if n := p.Group.BadLogons(scomtest.DefaultAccount.User); n > 0 {
 		t.Errorf("%d bad log-ons, want none", n)
 	}
 }
@@ -103,20 +106,20 @@ func changePasswordNodeByNode(t *testing.T, o plantOptions) {
 // A release cannot compare passwords. Whichever side runs it, nothing is known and nothing is refused.
 func TestThePasswordOfAnOlderNodeIsUnknown(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, older string) {
-		p := newPlant(t, plantOptions{nodes: 2, more: haste + `"Failback": "manual",`})
-		p.ownPasswords()
-		old := p.procs[1]
-		old.runs = older
-		newer := p.works()
-		for _, step := range []struct{ from, to *process }{{newer, old}, {old, newer}} {
-			writeSecret(t, step.to.dir, "scom-password", "changed for "+step.to.id)
-			p.group.SetPassword(scomtest.DefaultAccount.User, "changed for "+step.to.id) // the leader's session goes on
-			if code, out := newer.tool("transfer", "--yes"); code != 0 {
-				t.Fatalf("transfer to %s: exit code %d\n%s", step.to.id, code, out)
+		p := rig.NewPlant(t, rig.PlantOptions{Nodes: 2, More: rig.Haste + `"Failback": "manual",`})
+		ownPasswords(p)
+		old := p.Procs[1]
+		old.Runs = older
+		newer := p.Works()
+		for _, step := range []struct{ from, to *rig.Process }{{newer, old}, {old, newer}} {
+			rig.WriteSecret(t, step.to.Dir, "scom-password", "changed for "+step.to.ID)
+			p.Group.SetPassword(scomtest.DefaultAccount.User, "changed for "+step.to.ID) // the leader's session goes on
+			if code, out := runCommand(newer, "transfer", "--yes"); code != 0 {
+				t.Fatalf("transfer to %s: exit code %d\n%s", step.to.ID, code, out)
 			}
-			p.flowsBy(step.to)
-			p.follows(step.from, step.to)
+			p.FlowsBy(step.to)
+			p.Follows(step.from, step.to)
 		}
-		p.settled(batch)
+		p.Settled(rig.BatchSize)
 	})
 }

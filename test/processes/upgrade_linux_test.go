@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"encoding/json"
@@ -9,12 +9,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
 )
 
 // built is the program as a release of that version.
@@ -28,38 +28,18 @@ func built(t testing.TB, version string) string {
 	return path
 }
 
-// releasedProgram is the program of a release, built once for all tests of a run from git's history.
-func releasedProgram(t testing.TB, commit string) string {
-	t.Helper()
-	bin, err := binary()
-	if err != nil {
-		t.Fatal(err)
-	}
-	older.Lock()
-	defer older.Unlock()
-	path := filepath.Join(filepath.Dir(bin), "scomconnector-"+commit) // which ends with the run
-	if _, err := os.Stat(path); err != nil {
-		if err := os.Rename(programOf(t, commit), path); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return path
-}
-
-// commitOf is the release of a releasedProgram.
+// commitOf is the release of a rig.ReleasedProgram.
 func commitOf(program string) string {
 	return strings.TrimPrefix(filepath.Base(program), "scomconnector-")
 }
 
-var older sync.Mutex // guards the building of releasedProgram
-
 // forEachRelease runs a long test with the program of each release.
 func forEachRelease(t *testing.T, test func(t *testing.T, older string)) {
 	t.Parallel()
-	for _, commit := range []string{firstRelease, lastRelease} {
+	for _, commit := range []string{rig.FirstRelease, rig.LastRelease} {
 		t.Run(commit, func(t *testing.T) {
-			long(t)
-			test(t, releasedProgram(t, commit))
+			rig.Long(t)
+			test(t, rig.ReleasedProgram(t, commit))
 		})
 	}
 }
@@ -73,21 +53,21 @@ func rollingUpgrade(t *testing.T, older string) {
 	newer := built(t, "v2.0.0")
 	for shape, nodes := range map[string]int{"pair": 2, "pair with a witness": 3} {
 		t.Run(shape, func(t *testing.T) {
-			p := newPlant(t, plantOptions{nodes: nodes, node: `"Timing": "relaxed",`, more: haste + `"SendOwnChanges": true,`})
-			for _, pr := range p.procs {
-				pr.runs = older
+			p := rig.NewPlant(t, rig.PlantOptions{Nodes: nodes, Node: `"Timing": "relaxed",`, More: rig.Haste + `"SendOwnChanges": true,`})
+			for _, pr := range p.Procs {
+				pr.Runs = older
 			}
-			kept := p.keepsakes(p.works())
+			kept := keepsakes(p, p.Works())
 			for _, program := range []string{newer, older} {
-				closes := p.closesWait(20)
+				closes := closesWait(p, 20)
 				since := time.Now()
-				p.roll(program)
-				p.flowsBy(p.assembled())
-				p.checkGap(since, gapLimit)
-				p.closesDone(closes)
+				roll(p, program)
+				p.FlowsBy(p.Assembled())
+				checkGap(p, since, rig.GapLimit)
+				closesDone(p, closes)
 				kept()
 			}
-			p.settled(0)
+			p.Settled(0)
 		})
 	}
 }
@@ -97,150 +77,150 @@ func rollingUpgrade(t *testing.T, older string) {
 func TestTheFolderOfEachReleaseIsTakenOver(t *testing.T) { forEachRelease(t, takeOverFolder) }
 
 func takeOverFolder(t *testing.T, older string) {
-	p := newPlant(t, plantOptions{more: haste + `"SendOwnChanges": true,`})
-	node := p.procs[0]
-	node.runs = older
-	p.works()
+	p := rig.NewPlant(t, rig.PlantOptions{More: rig.Haste + `"SendOwnChanges": true,`})
+	node := p.Procs[0]
+	node.Runs = older
+	p.Works()
 	for _, program := range []string{"", older} { // the one that is tested, and back
-		closes := p.closesWait(20)
-		before, err := node.status()
+		closes := closesWait(p, 20)
+		before, err := node.Status()
 		if err != nil {
 			t.Fatal(err)
 		}
 		if program == "" {
-			node.kill()
-		} else if err := node.stop(); err != nil {
+			node.Kill()
+		} else if err := node.Stop(); err != nil {
 			t.Error(err)
 		}
-		node.runs = program
-		node.start()
-		p.flowsBy(p.newLeader(nil))
-		p.closesDone(closes)
-		if after, err := node.status(); err != nil || after.Totals.Processed < before.Totals.Processed || after.Config.Version != before.Config.Version {
+		node.Runs = program
+		node.Start()
+		p.FlowsBy(p.NewLeader(nil))
+		closesDone(p, closes)
+		if after, err := node.Status(); err != nil || after.Totals.Processed < before.Totals.Processed || after.Config.Version != before.Config.Version {
 			t.Errorf("before: %+v, settings %d; after: %+v, settings %d, %v", before.Totals, before.Config.Version, after.Totals, after.Config.Version, err)
 		}
 	}
-	p.settled(batch)
+	p.Settled(rig.BatchSize)
 }
 
 // keepsakes makes a second version of the settings and a parked entry, and returns a check that all nodes still have both.
-func (p *plant) keepsakes(leader *process) (check func()) {
-	p.t.Helper()
-	p.applyWith(leader, `"ConnectorDescription": "second version",`)
-	p.lam.Set(publishertest.Faults{RefuseIf: func(event []byte) bool { return strings.Contains(string(event), "to be parked") }})
-	id := p.group.Raise(alertOf("to be parked"))
+func keepsakes(p *rig.Plant, leader *rig.Process) (check func()) {
+	p.T.Helper()
+	applyWith(p, leader, `"ConnectorDescription": "second version",`)
+	p.LAM.Set(publishertest.Faults{RefuseIf: func(event []byte) bool { return strings.Contains(string(event), "to be parked") }})
+	id := p.Group.Raise(rig.AlertOf("to be parked"))
 	check = func() {
-		p.t.Helper()
-		for _, pr := range p.procs {
-			await(p.t, pr.id+" has the parked entry and both versions of the settings", time.Minute, func() bool {
-				s, err := pr.status()
+		p.T.Helper()
+		for _, pr := range p.Procs {
+			rig.Await(p.T, pr.ID+" has the parked entry and both versions of the settings", time.Minute, func() bool {
+				s, err := pr.Status()
 				return err == nil && s.Parked.Count == 1 && len(s.Config.Versions) == 2
 			})
 		}
 	}
 	check()
-	p.group.Delete(id) // which the LAM will never have
+	p.Group.Delete(id) // which the LAM will never have
 	return check
 }
 
 // applyWith puts the node's own file into use, with more keys.
-func (p *plant) applyWith(pr *process, keys string) {
-	p.t.Helper()
-	if code, out := scomconnector(p.t, nil, "config", "apply", p.fileWith(pr, keys), "--yes", "--url", pr.url); code != 0 {
-		p.t.Fatalf("config apply with %s: exit code %d\n%s", keys, code, out)
+func applyWith(p *rig.Plant, pr *rig.Process, keys string) {
+	p.T.Helper()
+	if code, out := rig.RunProgram(p.T, nil, "config", "apply", fileWith(p, pr, keys), "--yes", "--url", pr.URL); code != 0 {
+		p.T.Fatalf("config apply with %s: exit code %d\n%s", keys, code, out)
 	}
 }
 
 // fileWith is a copy of the node's file of the shared settings, with more keys.
-func (p *plant) fileWith(pr *process, keys string) string {
-	p.t.Helper()
-	path := filepath.Join(p.t.TempDir(), "new.json")
-	p.put(path, strings.Replace(string(p.read(filepath.Join(pr.dir, "SCOMConnectorConfig.json"))), "{", "{"+keys, 1))
+func fileWith(p *rig.Plant, pr *rig.Process, keys string) string {
+	p.T.Helper()
+	path := filepath.Join(p.T.TempDir(), "new.json")
+	p.Put(path, strings.Replace(string(p.Read(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"))), "{", "{"+keys, 1))
 	return path
 }
 
 // closesWait has Moogsoft close alerts through all nodes while SCOM takes no changes.
-func (p *plant) closesWait(n int) (ids []string) {
-	p.t.Helper()
+func closesWait(p *rig.Plant, n int) (ids []string) {
+	p.T.Helper()
 	for range n {
-		ids = append(ids, p.group.Raise(alertOf("to be closed")))
+		ids = append(ids, p.Group.Raise(rig.AlertOf("to be closed")))
 	}
-	await(p.t, "they are delivered", 30*time.Second, func() bool {
-		return !slices.ContainsFunc(ids, func(id string) bool { _, known := p.lam.Latest(strings.ToLower(id)); return !known })
+	rig.Await(p.T, "they are delivered", 30*time.Second, func() bool {
+		return !slices.ContainsFunc(ids, func(id string) bool { _, known := p.LAM.Latest(strings.ToLower(id)); return !known })
 	})
-	p.console.Set(scomtest.Faults{Path: "data/alertresolutionstates", Status: http.StatusServiceUnavailable})
+	p.Console.Set(scomtest.Faults{Path: "data/alertresolutionstates", Status: http.StatusServiceUnavailable})
 	for i, id := range ids {
-		if code, answer := p.procs[i%len(p.procs)].order("/event_post/", map[string]string{"id": id}); code != http.StatusOK {
-			p.t.Errorf("close %s: %d %s", id, code, answer)
+		if code, answer := p.Procs[i%len(p.Procs)].Order("/event_post/", map[string]string{"id": id}); code != http.StatusOK {
+			p.T.Errorf("close %s: %d %s", id, code, answer)
 		}
 	}
 	return ids
 }
 
 // closesDone has SCOM take changes again, and waits until it shows all of them closed.
-func (p *plant) closesDone(ids []string) {
-	p.t.Helper()
+func closesDone(p *rig.Plant, ids []string) {
+	p.T.Helper()
 	for _, id := range ids {
-		if a, _ := p.group.Get(id); a.ResolutionState == scomtest.Closed {
-			p.t.Fatalf("%s is closed already: this tests nothing", id)
+		if a, _ := p.Group.Get(id); a.ResolutionState == scomtest.Closed {
+			p.T.Fatalf("%s is closed already: this tests nothing", id)
 		}
 	}
-	p.console.Heal()
-	await(p.t, "the closes that waited are carried out", time.Minute, func() bool {
-		return !slices.ContainsFunc(ids, func(id string) bool { a, _ := p.group.Get(id); return a.ResolutionState != scomtest.Closed })
+	p.Console.Heal()
+	rig.Await(p.T, "the closes that waited are carried out", time.Minute, func() bool {
+		return !slices.ContainsFunc(ids, func(id string) bool { a, _ := p.Group.Get(id); return a.ResolutionState != scomtest.Closed })
 	})
 }
 
 // roll brings all nodes to a program, in the order that its upgrade-check says, the leader last.
-func (p *plant) roll(program string) {
-	p.t.Helper()
-	p.rollBy(program, program)
+func roll(p *rig.Plant, program string) {
+	p.T.Helper()
+	rollBy(p, program, program)
 }
 
 // rollBy is roll with the upgrade-check of another program, and its flags.
-func (p *plant) rollBy(program, checker string, flags ...string) {
-	p.t.Helper()
-	leader := p.assembled()
+func rollBy(p *rig.Plant, program, checker string, flags ...string) {
+	p.T.Helper()
+	leader := p.Assembled()
 	var order []string
-	for next := p.upgradeCheck(checker, flags...); next != ""; next = p.upgradeCheck(checker, flags...) {
-		if len(order) == len(p.procs) {
-			p.t.Fatalf("after %v it says %s", order, next)
+	for next := upgradeCheck(p, checker, flags...); next != ""; next = upgradeCheck(p, checker, flags...) {
+		if len(order) == len(p.Procs) {
+			p.T.Fatalf("after %v it says %s", order, next)
 		}
 		order = append(order, next)
-		p.replace(next, program)
+		replaceProgram(p, next, program)
 	}
-	p.t.Logf("replaced %v", order)
-	if len(order) != len(p.procs) || order[len(order)-1] != leader.id {
-		p.t.Errorf("replaced %v, want all, and %s, which led, last", order, leader.id)
+	p.T.Logf("replaced %v", order)
+	if len(order) != len(p.Procs) || order[len(order)-1] != leader.ID {
+		p.T.Errorf("replaced %v, want all, and %s, which led, last", order, leader.ID)
 	}
 }
 
-// replace stops a node in good order and starts another program in its place.
-func (p *plant) replace(id, program string) {
-	p.t.Helper()
-	for _, pr := range p.procs {
-		if pr.id == id {
-			if err := pr.stop(); err != nil {
-				p.t.Errorf("stop %s: %v", id, err)
+// replaceProgram stops a node in good order and starts another program in its place.
+func replaceProgram(p *rig.Plant, id, program string) {
+	p.T.Helper()
+	for _, pr := range p.Procs {
+		if pr.ID == id {
+			if err := pr.Stop(); err != nil {
+				p.T.Errorf("stop %s: %v", id, err)
 			}
-			pr.runs = program
-			pr.start()
+			pr.Runs = program
+			pr.Start()
 		}
 	}
 }
 
 // upgradeCheck asks, as an operator does, until it is time: which node is to be stopped next? Empty: none is left.
-func (p *plant) upgradeCheck(program string, flags ...string) (next string) {
-	p.t.Helper()
+func upgradeCheck(p *rig.Plant, program string, flags ...string) (next string) {
+	p.T.Helper()
 	var said string
 	defer func() {
-		if p.t.Failed() {
-			p.t.Log(said)
+		if p.T.Failed() {
+			p.T.Log(said)
 		}
 	}()
-	await(p.t, "upgrade-check names a node", 60*time.Second, func() bool {
-		for _, pr := range p.procs { // any node will do, if it answers
-			out, err := exec.Command(program, append([]string{"upgrade-check", "--json", "--url", pr.url}, flags...)...).Output()
+	rig.Await(p.T, "upgrade-check names a node", 60*time.Second, func() bool {
+		for _, pr := range p.Procs { // any node will do, if it answers
+			out, err := exec.Command(program, append([]string{"upgrade-check", "--json", "--url", pr.URL}, flags...)...).Output()
 			said = fmt.Sprintf("%s %v", out, err)
 			var u struct{ Next string }
 			if err == nil && json.Unmarshal(out, &u) == nil {
@@ -255,32 +235,34 @@ func (p *plant) upgradeCheck(program string, flags ...string) (next string) {
 
 // The commands of this machine's node need neither its address nor its token, with a certificate that no authority knows, too.
 func TestCommandsFindThisMachinesNode(t *testing.T) {
-	realTime.enter(t)
-	p := newPlant(t, plantOptions{nodes: 1, node: `"Auth": {"OperatorTokenFile": "token", "ReadTokenFile": "read"}, "Tls": {"CertFile": "api.crt", "KeyFile": "api.key"},`})
-	dir := p.procs[0].dir
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PlantOptions{
+		Nodes: 1, Node: `"Auth": {"OperatorTokenFile": "token", "ReadTokenFile": "read"}, "Tls": {"CertFile": "api.crt", "KeyFile": "api.key"},`,
+	})
+	dir := p.Procs[0].Dir
 	for _, name := range []string{"api", "other"} {
 		cert, err := publishertest.SelfSigned(publishertest.Leaf{Hosts: []string{"scomc1.contoso.com"}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.put(filepath.Join(dir, name+".crt"), string(cert.CertPEM))
-		p.put(filepath.Join(dir, name+".key"), string(cert.KeyPEM))
+		p.Put(filepath.Join(dir, name+".crt"), string(cert.CertPEM))
+		p.Put(filepath.Join(dir, name+".key"), string(cert.KeyPEM))
 	}
-	p.put(filepath.Join(dir, "token"), "s3cret\n")
-	p.put(filepath.Join(dir, "read"), "r3ad\n")
-	p.procs[0].start()
+	p.Put(filepath.Join(dir, "token"), "s3cret\n")
+	p.Put(filepath.Join(dir, "read"), "r3ad\n")
+	p.Procs[0].Start()
 	node := filepath.Join(dir, "node.json")
-	await(t, "the node has settings", 30*time.Second, func() bool {
-		code, _ := scomconnector(t, nil, "config", "show", "--node", node)
+	rig.Await(t, "the node has settings", 30*time.Second, func() bool {
+		code, _ := rig.RunProgram(t, nil, "config", "show", "--node", node)
 		return code == 0
 	})
 	text, err := os.ReadFile(filepath.Join(dir, "SCOMConnectorConfig.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.put(filepath.Join(dir, "new.json"), strings.Replace(string(text), `"ConnectorName": "test"`, `"ConnectorName": "other"`, 1))
+	p.Put(filepath.Join(dir, "new.json"), strings.Replace(string(text), `"ConnectorName": "test"`, `"ConnectorName": "other"`, 1))
 	for _, args := range [][]string{{"status"}, {"members"}, {"maintenance"}, {"outbox"}, {"parked", "list"}, {"config", "apply", filepath.Join(dir, "new.json"), "--yes"}} {
-		if code, out := scomconnector(t, nil, append(args, "--node", node)...); code != 0 {
+		if code, out := rig.RunProgram(t, nil, append(args, "--node", node)...); code != 0 {
 			t.Errorf("%v: exit code %d\n%s", args, code, out)
 		}
 	}
@@ -290,8 +272,8 @@ func TestCommandsFindThisMachinesNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	stranger := filepath.Join(dir, "stranger.json")
-	p.put(stranger, strings.Replace(string(text), "api.crt", "other.crt", 1))
-	if code, out := scomconnector(t, nil, "status", "--node", stranger); code != 1 || !strings.Contains(out, "its certificate is not the one in Tls.CertFile") {
+	p.Put(stranger, strings.Replace(string(text), "api.crt", "other.crt", 1))
+	if code, out := rig.RunProgram(t, nil, "status", "--node", stranger); code != 1 || !strings.Contains(out, "its certificate is not the one in Tls.CertFile") {
 		t.Errorf("a node with another certificate is believed: exit code %d\n%s", code, out)
 	}
 }

@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"fmt"
@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/net/dns/dnsmessage"
 	"golang.org/x/sys/unix"
+
+	"scomconnector/test/rig"
 )
 
 // wan carries the packets between the machines of a lan, with a delay. It relays IP packets and not streams, so that TCP's handshake and
@@ -29,14 +31,14 @@ func newWAN(l *lan, roundTrip time.Duration) *wan {
 	w := &wan{}
 	for _, m := range l.machines {
 		var tun *os.File
-		err := m.inside(func() (err error) { tun, err = openTUN("wan0"); return err })
-		need(l.t, err == nil, fmt.Sprintf("TUN device: %v", err))
+		err := m.Inside(func() (err error) { tun, err = openTUN("wan0"); return err })
+		rig.Need(l.t, err == nil, fmt.Sprintf("TUN device: %v", err))
 		l.t.Cleanup(func() { tun.Close() })
 		w.ends = append(w.ends, tun)
-		m.ip(l.t, "link set wan0 up")
+		m.IP(l.t, "link set wan0 up")
 		for _, other := range l.machines {
 			if other != m {
-				m.ip(l.t, "route add "+other.addr+" dev wan0 src "+m.addr)
+				m.IP(l.t, "route add "+other.addr+" dev wan0 src "+m.addr)
 			}
 		}
 	}
@@ -107,17 +109,17 @@ const (
 	hubName      = "hub.site.test"
 )
 
-func (pr *process) hostName() string { return pr.id + ".site.test" }
+func hostName(pr *rig.Process) string { return pr.ID + ".site.test" }
 
 // newZone has the nodes of the plant know each other, SCOM and the LAM by name only. Each process gets a resolv.conf in a mount namespace
 // of its own.
-func newZone(l *lan, p *plant) *zone {
+func newZone(l *lan, p *rig.Plant) *zone {
 	l.t.Helper()
 	z := &zone{}
-	l.hub.ip(l.t, "addr add "+silentServer+"/24 dev br0")
+	l.hub.IP(l.t, "addr add "+silentServer+"/24 dev br0")
 	for _, addr := range []string{silentServer, hubAddr} {
 		var conn net.PacketConn
-		if err := l.hub.inside(func() (err error) { conn, err = net.ListenPacket("udp", addr+":53"); return err }); err != nil {
+		if err := l.hub.Inside(func() (err error) { conn, err = net.ListenPacket("udp", addr+":53"); return err }); err != nil {
 			l.t.Fatal(err)
 		}
 		l.t.Cleanup(func() { conn.Close() })
@@ -125,25 +127,25 @@ func newZone(l *lan, p *plant) *zone {
 			go z.serve(conn)
 		}
 	}
-	conf := filepath.Join(p.dir, "resolv.conf")
-	p.put(conf, "nameserver "+silentServer+"\nnameserver "+hubAddr+"\n")
+	conf := filepath.Join(p.Dir, "resolv.conf")
+	p.Put(conf, "nameserver "+silentServer+"\nnameserver "+hubAddr+"\n")
 	z.set(hubName, hubAddr)
 	names := []string{hubAddr + ":", hubName + ":"}
-	for i, pr := range p.procs {
-		z.set(pr.hostName(), l.machines[i].addr)
-		names = append(names, l.machines[i].addr+":", pr.hostName()+":")
-		pr.env = append(pr.env, "GODEBUG=netdns=go", "NO_PROXY=*") // nothing outside the namespaces is asked
-		pr.inside = func(f func() error) error {
-			return l.machines[i].inside(func() error { return withResolvConf(conf, f) })
+	for i, pr := range p.Procs {
+		z.set(hostName(pr), l.machines[i].addr)
+		names = append(names, l.machines[i].addr+":", hostName(pr)+":")
+		pr.Env = append(pr.Env, "GODEBUG=netdns=go", "NO_PROXY=*") // nothing outside the namespaces is asked
+		pr.Inside = func(f func() error) error {
+			return l.machines[i].Inside(func() error { return withResolvConf(conf, f) })
 		}
 	}
-	for _, pr := range p.procs {
+	for _, pr := range p.Procs {
 		for _, file := range []string{"node.json", "SCOMConnectorConfig.json"} {
-			text, err := os.ReadFile(filepath.Join(pr.dir, file))
+			text, err := os.ReadFile(filepath.Join(pr.Dir, file))
 			if err != nil {
 				l.t.Fatal(err)
 			}
-			p.put(filepath.Join(pr.dir, file), strings.NewReplacer(names...).Replace(string(text)))
+			p.Put(filepath.Join(pr.Dir, file), strings.NewReplacer(names...).Replace(string(text)))
 		}
 	}
 	return z
@@ -193,7 +195,7 @@ func (z *zone) serve(conn net.PacketConn) {
 
 // offer makes a server on the test's own loopback reachable at an address of the switch.
 func (l *lan) offer(at, server string) {
-	ln := l.hub.listen(l.t, at)
+	ln := l.hub.Listen(l.t, at)
 	l.t.Cleanup(func() { ln.Close() })
 	pass := func(to, from net.Conn) { io.Copy(to, from); to.Close() }
 	go func() {

@@ -1,4 +1,4 @@
-package test
+package processes
 
 import (
 	"encoding/json"
@@ -16,6 +16,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/rig"
 )
 
 // ticketSystem is a webhook with state. It answers 404 to the close of a ticket that is not open.
@@ -55,7 +56,7 @@ func (s *ticketSystem) has(keys ...string) bool {
 }
 
 func TestProcessesDeliverAndCloseWithALAMAndTwoWebhooks(t *testing.T) {
-	realTime.enter(t)
+	rig.Parallel(t)
 	all, filtered := &ticketSystem{open: map[string]bool{}}, &ticketSystem{open: map[string]bool{}}
 	entry := func(name, filter string, s *ticketSystem) string {
 		server := httptest.NewServer(s)
@@ -63,33 +64,34 @@ func TestProcessesDeliverAndCloseWithALAMAndTwoWebhooks(t *testing.T) {
 		return fmt.Sprintf(`{"Name": %q, "Type": "webhook", "Url": %q, "Body": "object", "Filter": %q, "Mapping": {"key": "name", "closed": "closed"}}`,
 			name, server.URL, filter)
 	}
-	p := newPlant(t, plantOptions{
-		nodes: 3, node: `"Timing": "relaxed",`,
-		more: quick + `"Destinations": [` + entry("all", "", all) + "," + entry("filtered", "resolutionState == 0", filtered) + "],",
+	p := rig.NewPlant(t, rig.PlantOptions{
+		Nodes: 3, Node: `"Timing": "relaxed",`,
+		More: `"LowerTimeoutBound": 2, "UpperTimeoutBound": 20, "HeartbeatSeconds": 0,` +
+			`"Destinations": [` + entry("all", "", all) + "," + entry("filtered", "resolutionState == 0", filtered) + "],",
 	})
-	closed, requested := p.group.Raise(alertOf("a")), p.group.Raise(alertOf("b"))
-	for _, pr := range p.procs {
-		pr.start()
+	closed, requested := p.Group.Raise(rig.AlertOf("a")), p.Group.Raise(rig.AlertOf("b"))
+	for _, pr := range p.Procs {
+		pr.Start()
 	}
-	await(t, "both tickets are open everywhere", time.Minute, func() bool { return all.has("a", "b") && filtered.has("a", "b") })
-	await(t, "the status is OK", time.Minute, func() bool {
-		s, err := p.procs[0].status()
+	rig.Await(t, "both tickets are open everywhere", time.Minute, func() bool { return all.has("a", "b") && filtered.has("a", "b") })
+	rig.Await(t, "the status is OK", time.Minute, func() bool {
+		s, err := p.Procs[0].Status()
 		return err == nil && s.Verdict.Level == v1.OK && !slices.ContainsFunc(s.Members, func(m v1.Member) bool { return !m.Voter })
 	})
 
 	filtered.asleep.Store(true)
-	p.group.SetState(closed, scomtest.Closed, "System")
-	p.group.Raise(alertOf("c"))
-	await(t, "the status shows the web page", time.Minute, func() bool {
-		s, err := p.procs[0].status()
+	p.Group.SetState(closed, scomtest.Closed, "System")
+	p.Group.Raise(rig.AlertOf("c"))
+	rig.Await(t, "the status shows the web page", time.Minute, func() bool {
+		s, err := p.Procs[0].Status()
 		return err == nil && s.Verdict.Level == v1.Degraded && strings.Contains(s.Verdict.Do, "Accept")
 	})
-	p.procs[0].kill()
-	await(t, "the Secondary accepts a close request", time.Minute, func() bool {
-		resp, err := http.Post(p.procs[1].url+"/event_post/", "application/json", strings.NewReader(`{"id": "`+requested+`"}`))
+	p.Procs[0].Kill()
+	rig.Await(t, "the Secondary accepts a close request", time.Minute, func() bool {
+		resp, err := http.Post(p.Procs[1].URL+"/event_post/", "application/json", strings.NewReader(`{"id": "`+requested+`"}`))
 		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
 	})
 	filtered.asleep.Store(false)
-	await(t, "only the new ticket is open", time.Minute, func() bool { return all.has("c") && filtered.has("c") })
-	p.awaitAll(time.Minute)
+	rig.Await(t, "only the new ticket is open", time.Minute, func() bool { return all.has("c") && filtered.has("c") })
+	p.AwaitAll(time.Minute)
 }

@@ -1,0 +1,376 @@
+package bench
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"runtime/pprof"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"scomconnector/cmd/daemon"
+	"scomconnector/cmd/logging"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+)
+
+// slowDisk makes this test binary a node whose every write to the store takes so much longer; see
+// TestSlowDiskNode. The product has no switch for that.
+const slowDisk = "SCOMCONNECTOR_TEST_SLOW_DISK"
+
+// TestSlowDiskNode is no test: it is the body of a process that BenchmarkThroughput starts.
+func TestSlowDiskNode(t *testing.T) {
+	delay, err := time.ParseDuration(os.Getenv(slowDisk))
+	if err != nil {
+		return // an ordinary run of the tests
+	}
+	dir := os.Getenv(slowDisk + "_DIR")
+	node, faults := settings.LoadNode(filepath.Join(dir, "node.json"))
+	if err := faults.Err(); err != nil {
+		t.Fatal(err)
+	}
+	text, err := os.ReadFile(filepath.Join(dir, settings.ClusterFileName))
+	if err != nil {
+		t.Fatal(err)
+	}
+	log, err := logging.Open(logging.Config{Level: "WARN"}, os.Stderr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM) // so that a profile is written
+	defer stop()
+	err = daemon.Run(ctx, daemon.Options{
+		Node: node, ClusterText: text, Version: "bench", Log: log.Logger(), Audit: log.Audit(), Levels: log,
+		BeforeWrite: func(string) error {
+			if delay > 0 {
+				<-time.After(delay)
+			}
+			return nil
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// profiles is where drain leaves the processor profiles of the leader and of the simulators; empty: nowhere.
+var profiles = flag.String("profiles", "", "folder for the processor profiles of BenchmarkThroughput and BenchmarkIdle: leader.pprof and simulators.pprof")
+
+// fsync measures the disk under the benchmark: the median of small synced writes. It is fdatasync and a little
+// more, and the same on every platform.
+func fsync(b testing.TB, dir string) time.Duration {
+	f, err := os.Create(filepath.Join(dir, "fsync"))
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	var took []time.Duration
+	for range 100 {
+		if _, err := f.Write(make([]byte, 4096)); err != nil {
+			b.Fatal(err)
+		}
+		start := time.Now()
+		if err := f.Sync(); err != nil {
+			b.Fatal(err)
+		}
+		took = append(took, time.Since(start))
+	}
+	slices.Sort(took)
+	return took[len(took)/2]
+}
+
+// BenchmarkThroughput is an outage's backlog drained by real processes, SCOM and the LAM on the same machine: one
+// answer with so many alerts, of about 741 bytes each as SCOM sends them, until the last is committed.
+func BenchmarkThroughput(b *testing.B) {
+	for _, nodes := range []int{1, 3} {
+		for _, delay := range []time.Duration{0, 5 * time.Millisecond} {
+			b.Run(fmt.Sprintf("nodes=%d/disk+%v", nodes, delay), func(b *testing.B) { benchThroughput(b, nodes, 200_000, delay) })
+		}
+	}
+}
+
+func benchThroughput(b *testing.B, nodes, alerts int, delay time.Duration) {
+	// On a machine that others keep busy a leader must not lose an election over it.
+	benchThroughputOf(b, nodes, `"Timing": "relaxed",`, alerts, delay)
+}
+
+// BenchmarkRecorded is what the record of alerts costs. On a machine that others keep busy compare alerts/cpu-s: at most 5 %.
+func BenchmarkRecorded(b *testing.B) {
+	for _, days := range []int{0, 14} {
+		b.Run(fmt.Sprintf("days=%d", days), func(b *testing.B) {
+			benchThroughputOf(b, 1, fmt.Sprintf(`"Timing": "relaxed", "RecordDays": %d,`, days), 200_000, 0)
+		})
+	}
+}
+
+// benchThroughputOf takes further keys of each node.json.
+func benchThroughputOf(b *testing.B, nodes int, node string, alerts int, delay time.Duration) {
+	var sum drained
+	for range b.N {
+		d := drain(b, backlog{nodes: nodes, node: node, alerts: alerts, delay: delay})
+		sum.perSecond += d.perSecond
+		sum.perCPU += d.perCPU
+		sum.simulated += d.simulated
+		sum.rss = max(sum.rss, d.rss)
+		sum.fsync = d.fsync
+	}
+	sum.perSecond /= float64(b.N)
+	sum.perCPU /= float64(b.N)
+	sum.simulated /= float64(b.N)
+	sum.report(b)
+}
+
+// backlog is what an outage has left to deliver, and who delivers it.
+type backlog struct {
+	nodes   int
+	node    string // further keys of each node.json
+	alerts  int
+	delay   time.Duration // of each write to the store; only for the program that is tested
+	program string        // another program than the one that is tested
+}
+
+// drained is how fast a backlog was delivered.
+type drained struct {
+	perSecond float64       // alerts
+	perCPU    float64       // alerts for each second of the leader's processor time
+	simulated float64       // alerts for each second that the simulators take, which have the same processors
+	rss       float64       // of the leader, in MB
+	fsync     time.Duration // of the disk
+}
+
+func (d drained) report(b *testing.B) {
+	b.ReportMetric(d.perSecond, "alerts/s")
+	b.ReportMetric(d.perCPU, "alerts/cpu-s")
+	b.ReportMetric(d.simulated, "simulated/cpu-s")
+	b.ReportMetric(d.rss, "MB")
+	b.ReportMetric(milliseconds(d.fsync), "fsync-ms")
+	b.ReportMetric(0, "ns/op")
+}
+
+// backlogged is a SCOM whose rows are read once each: to keep them would only take time from the node.
+var backlogged = scomtest.Options{NoRecord: true, DuplicateEvery: -1, CacheBytes: -1, Ready: true}
+
+// drain lets new nodes deliver a backlog.
+func drain(b *testing.B, o backlog) drained {
+	b.Helper()
+	// SCOM and the LAM are not measured: what they can do before the clock runs, they do then.
+	p := rig.NewPlant(b, rig.PlantOptions{
+		Nodes: o.nodes, Node: o.node, SCOM: backlogged, LAM: publishertest.Options{Light: true, Expect: o.alerts},
+	})
+	defer p.End()
+	d := drained{fsync: fsync(b, p.Dir)}
+	rig.RaiseOf741(p.Group, o.alerts)
+	p.Console.Set(scomtest.Faults{Down: true}) // nothing is read before the clock runs
+	for _, pr := range p.Procs {
+		pr.Runs = o.program
+		if o.delay == 0 && *profiles == "" {
+			pr.Start()
+			continue
+		}
+		startHere(pr, o.delay)
+	}
+	rig.Await(b, "a leader", time.Minute, p.Procs[0].Leads)
+	profiled := profileSimulators(b)
+	p.Console.Heal()
+	d.measure(b, p, p.Procs[0], o.alerts)
+	profiled()
+	if *profiles != "" {
+		p.Procs[0].Stop()
+	}
+	if n := p.LAM.Counts().Duplicates; n > 0 {
+		b.Errorf("%d duplicates", n)
+	}
+	return d
+}
+
+// measure waits until so many alerts are at the LAM. The time runs from the first to the last.
+func (d *drained) measure(b *testing.B, p *rig.Plant, pr *rig.Process, alerts int) {
+	b.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	defer cancel()
+	first := p.LAM.WaitFor(ctx, 1)
+	begun, before, simulators := time.Now(), cpuOf(b, pr), ticksOf(b, "self", 2)
+	err := p.LAM.WaitUntil(ctx, func(_ publishertest.Counts, ids int) bool { return ids >= alerts })
+	took := time.Since(begun)
+	if first != nil || err != nil {
+		b.Fatal(first, err)
+	}
+	d.perSecond = float64(alerts) / took.Seconds()
+	d.perCPU = float64(alerts) / (cpuOf(b, pr) - before).Seconds()
+	d.simulated = float64(alerts) / (ticksOf(b, "self", 2) - simulators).Seconds()
+	d.rss = rig.RSSOf(b, pr)
+}
+
+// startHere runs the node in another process of this test binary: with a slower disk, and with a profile if one is wanted.
+func startHere(pr *rig.Process, delay time.Duration) {
+	args := []string{"-test.run", "^TestSlowDiskNode$", "-test.timeout", "10m"}
+	if *profiles != "" && pr == pr.Plant.Procs[0] {
+		args = append(args, "-test.cpuprofile", filepath.Join(*profiles, "leader.pprof"), "-test.memprofile", filepath.Join(*profiles, "memory.pprof"), "-test.memprofilerate", "65536")
+	}
+	cmd := exec.Command(os.Args[0], args...)
+	cmd.Env = append(os.Environ(), slowDisk+"="+delay.String(), slowDisk+"_DIR="+pr.Dir)
+	pr.Begin(cmd)
+}
+
+// profileSimulators begins the profile of this process, if one is wanted; the result ends it.
+func profileSimulators(b *testing.B) func() {
+	if *profiles == "" {
+		return func() {}
+	}
+	f, err := os.Create(filepath.Join(*profiles, "simulators.pprof"))
+	if err == nil {
+		err = pprof.StartCPUProfile(f)
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	return func() {
+		pprof.StopCPUProfile()
+		f.Close()
+	}
+}
+
+// BenchmarkSteady is a thousand new alerts a second for half a minute: what the node costs, and how long an alert takes.
+func BenchmarkSteady(b *testing.B) {
+	const perSecond, seconds = 1000, 30
+	for range b.N {
+		p := rig.NewPlant(b, rig.PlantOptions{SCOM: scomtest.Options{NoRecord: true}})
+		p.Procs[0].Start()
+		rig.Await(b, "a leader", 30*time.Second, p.Procs[0].Leads)
+		before := cpuOf(b, p.Procs[0])
+		tick := time.NewTicker(100 * time.Millisecond)
+		for range seconds * 10 {
+			<-tick.C
+			rig.RaiseOf741(p.Group, perSecond/10)
+		}
+		tick.Stop()
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		err := p.LAM.WaitUntil(ctx, func(_ publishertest.Counts, ids int) bool { return ids >= perSecond*seconds })
+		cancel()
+		if err != nil {
+			b.Fatal(err)
+		}
+		var took []time.Duration
+		for _, e := range p.LAM.Received() {
+			if at, err := time.Parse(time.RFC3339Nano, e.LastModified); err == nil {
+				took = append(took, e.At.Sub(at))
+			}
+		}
+		slices.Sort(took)
+		b.ReportMetric(took[len(took)/2].Seconds(), "median-s")
+		b.ReportMetric(took[len(took)*99/100].Seconds(), "p99-s")
+		b.ReportMetric(rig.RSSOf(b, p.Procs[0]), "MB")
+		b.ReportMetric(100*(cpuOf(b, p.Procs[0])-before).Seconds()/seconds, "%core")
+		b.ReportMetric(0, "ns/op")
+		p.End()
+	}
+}
+
+// BenchmarkAnswerOf15000 is a storm in one answer, on a node that idles: from the moment the alerts are there.
+func BenchmarkAnswerOf15000(b *testing.B) {
+	const alerts = 15_000
+	for range b.N {
+		p := rig.NewPlant(b, rig.PlantOptions{SCOM: scomtest.Options{NoRecord: true}, LAM: publishertest.Options{Light: true}})
+		p.Procs[0].Start()
+		rig.Await(b, "a leader", 30*time.Second, p.Procs[0].Leads)
+		rig.RaiseOf741(p.Group, 1)
+		p.AwaitAll(30 * time.Second)
+		start := time.Now()
+		rig.RaiseOf741(p.Group, alerts)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		err := p.LAM.WaitUntil(ctx, func(_ publishertest.Counts, ids int) bool { return ids > alerts })
+		cancel()
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.ReportMetric(time.Since(start).Seconds(), "s")
+		b.ReportMetric(rig.RSSOf(b, p.Procs[0]), "MB")
+		b.ReportMetric(0, "ns/op")
+		p.End()
+	}
+}
+
+// BenchmarkIdle is what a node costs that has nothing to do but poll an empty SCOM.
+func BenchmarkIdle(b *testing.B) {
+	for _, nodes := range []int{1, 2, 3} {
+		b.Run(fmt.Sprintf("nodes=%d", nodes), func(b *testing.B) {
+			for range b.N {
+				var p *rig.Plant
+				if nodes == 3 {
+					p = rig.PlantFromInit(b) // with TLS between them
+				} else {
+					p = rig.NewPlant(b, rig.PlantOptions{Nodes: nodes, Node: `"Timing": "lan",`})
+				}
+				for _, pr := range p.Procs {
+					if *profiles == "" {
+						pr.Start()
+					} else {
+						startHere(pr, 0)
+					}
+				}
+				rig.Await(b, "a leader", 30*time.Second, p.Procs[0].Leads)
+				<-time.After(5 * time.Second) // what a start costs is not meant
+				before := make([]time.Duration, nodes)
+				for i, pr := range p.Procs {
+					before[i] = cpuOf(b, pr)
+				}
+				start := time.Now()
+				<-time.After(30 * time.Second)
+				for i, pr := range p.Procs {
+					b.ReportMetric(100*(cpuOf(b, pr)-before[i]).Seconds()/time.Since(start).Seconds(), fmt.Sprintf("%%core-n%d", i+1))
+					b.ReportMetric(rig.RSSOf(b, pr), fmt.Sprintf("MB-n%d", i+1))
+				}
+				b.ReportMetric(0, "ns/op")
+				if *profiles != "" {
+					p.Procs[0].Stop()
+				}
+				p.End()
+			}
+		})
+	}
+}
+
+// cpuOf is the processor time that a node has used.
+func cpuOf(b testing.TB, pr *rig.Process) time.Duration {
+	b.Helper()
+	return ticksOf(b, strconv.Itoa(pr.Cmd.Process.Pid), 2)
+}
+
+// ticksOf is the processor time of a process by proc(5): its own, in the kernel, and the same two of its children that have ended.
+func ticksOf(b testing.TB, pid string, counters int) time.Duration {
+	b.Helper()
+	stat, err := os.ReadFile("/proc/" + pid + "/stat")
+	if err != nil {
+		b.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(stat), ") ")
+	fields := strings.Fields(rest)
+	if len(fields) < 15 {
+		b.Fatalf("/proc/%s/stat has another form: %s", pid, stat)
+	}
+	return sumTicks(b, fields[11:11+counters])
+}
+
+func sumTicks(b testing.TB, fields []string) time.Duration {
+	b.Helper()
+	var ticks int64
+	for _, f := range fields {
+		n, err := strconv.ParseInt(f, 10, 64)
+		if err != nil {
+			b.Fatal(err)
+		}
+		ticks += n
+	}
+	return time.Duration(ticks) * 10 * time.Millisecond // USER_HZ is 100 on every Linux
+}

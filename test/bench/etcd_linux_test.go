@@ -1,0 +1,44 @@
+package bench
+
+import (
+	"testing"
+	"time"
+
+	"scomconnector/test/etcdrig"
+	"scomconnector/test/rig"
+)
+
+// BenchmarkEtcdLeaderKilled is how long nobody polls when the leader is killed and the lease is 5 s.
+func BenchmarkEtcdLeaderKilled(b *testing.B) {
+	const kills = 20
+	for range b.N {
+		p := rig.NewPlant(b, rig.EtcdPair(etcdrig.Installed.Start(b, 1), 5))
+		leader := p.Works()
+		w := watchPolls(p)
+		var polled []time.Duration
+		for range kills {
+			p.FlowsBy(leader)
+			killed := time.Now()
+			leader.Kill()
+			next := p.NewLeader(leader)
+			polled = append(polled, w.firstAfter(b, killed.Add(100*time.Millisecond)))
+			leader.Start()
+			p.Follows(leader, next)
+			leader = next
+		}
+		spread(b, "polled", "s", time.Second, polled)
+		p.Settled(kills * rig.BatchSize)
+	}
+}
+
+// BenchmarkEtcdHandover is BenchmarkHandover where an etcd of three decides.
+func BenchmarkEtcdHandover(b *testing.B) {
+	etcdrig.Need(b)
+	handOver(b, func() *rig.Plant { return rig.NewPlant(b, rig.EtcdPair(etcdrig.Installed.Start(b, 3), 5)) })
+}
+
+// BenchmarkEtcdThroughput is BenchmarkThroughput with an etcd of one member on the same machine.
+func BenchmarkEtcdThroughput(b *testing.B) {
+	o := rig.EtcdPair(etcdrig.Installed.Start(b, 1), 5)
+	benchThroughputOf(b, o.Nodes, o.Node, 200_000, 0)
+}

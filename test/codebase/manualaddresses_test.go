@@ -1,0 +1,109 @@
+package codebase
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"scomconnector/cmd/settings"
+	"scomconnector/test/rig"
+)
+
+// apiPaths are the addresses that openapi.yaml describes, which a test of package api compares with the routes, each with its methods.
+func apiPaths(t *testing.T) map[string][]string {
+	t.Helper()
+	spec, err := os.ReadFile("../../api/openapi.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	paths, path := map[string][]string{}, ""
+	for line := range strings.Lines(string(spec)) {
+		line = strings.TrimRight(line, "\r\n")
+		if m := regexp.MustCompile(`^  (/\S*):$`).FindStringSubmatch(line); m != nil {
+			path = m[1]
+		}
+		if m := regexp.MustCompile(`^    (get|put|post|delete):$`).FindStringSubmatch(line); m != nil && path != "" {
+			paths[path] = append(paths[path], strings.ToUpper(m[1]))
+		}
+	}
+	return paths
+}
+
+func TestTheManualsAddressesAreReal(t *testing.T) {
+	paths := apiPaths(t)
+	n := 0
+	for _, p := range manualPages(t) {
+		for _, code := range p.Inline {
+			m := regexp.MustCompile(`^(GET|POST|PUT|DELETE) (/[a-z0-9/_.{}-]*)(?:\?.*)?$`).FindStringSubmatch(code)
+			if m == nil {
+				continue
+			}
+			if n++; !slices.Contains(paths[m[2]], m[1]) {
+				t.Errorf("%s names %s, which openapi.yaml does not", p.Name, code)
+			}
+		}
+	}
+	if n < 40 {
+		t.Errorf("only %d addresses found: has the manual's form changed?", n)
+	}
+}
+
+// Each address with each method is in the table of who may do what, in the row where it belongs: the tests of package api see that the
+// node keeps to that.
+func TestTheSecurityPageNamesEveryAddress(t *testing.T) {
+	var want []string
+	for path, methods := range apiPaths(t) {
+		for _, method := range methods {
+			who := "changing"
+			switch {
+			case slices.Contains([]string{"/healthz", "/readyz", "/leader"}, path):
+				who = "probes"
+			case path == "/event_post/":
+				who = "close requests"
+			case method == "GET":
+				who = "reading"
+			}
+			want = append(want, method+" "+path+" "+who)
+		}
+	}
+	var got []string
+	for _, m := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /[^`]*)` \\| ([a-z ]+)").FindAllStringSubmatch(rig.ReadManualPage(t, "docs/security.md").Text, -1) {
+		got = append(got, m[1]+" "+strings.TrimSpace(m[2]))
+	}
+	compareSets(t, "docs/security.md", got, want)
+}
+
+func compareSets(t *testing.T, name string, got, want []string) {
+	t.Helper()
+	for _, w := range want {
+		if !slices.Contains(got, w) {
+			t.Errorf("%s lacks %s", name, w)
+		}
+	}
+	for _, g := range got {
+		if !slices.Contains(want, g) {
+			t.Errorf("%s has %s, which the program does not", name, g)
+		}
+	}
+}
+
+// Every key of a secret is named, and the ports are those that init writes.
+func TestTheSecurityPageNamesSecretsAndPorts(t *testing.T) {
+	p := rig.ReadManualPage(t, "docs/security.md")
+	for _, key := range settings.SecretKeys() {
+		if !strings.Contains(p.Text, "`"+key+"`") {
+			t.Errorf("docs/security.md does not name the secret %s", key)
+		}
+	}
+	source, err := os.ReadFile("../../cmd/settings/scaffold/init.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, port := range []string{"8085", "8086"} {
+		if !strings.Contains(p.Text, "| "+port+" |") || !strings.Contains(string(source), port) {
+			t.Errorf("port %s is not that of both docs/security.md and init", port)
+		}
+	}
+}

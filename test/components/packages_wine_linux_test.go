@@ -1,0 +1,128 @@
+package components
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/test/freeport"
+	"scomconnector/test/rig"
+)
+
+// msiOf builds the package of the sources in src, as of that time, into the folder C:\name, next to its scomsdk.exe.
+func (w *wine) msiOf(name, src, epoch string, flags ...string) (msi string) {
+	w.t.Helper()
+	cmd := exec.Command("go", append([]string{"run", "./deploy/release", "-version", name, "-targets", "windows/amd64", "-kinds", "msi", "-out", filepath.Join(w.dir, "drive_c", name)}, flags...)...)
+	cmd.Dir, cmd.Env = src, append(os.Environ(), "SOURCE_DATE_EPOCH="+epoch)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		w.t.Fatalf("%v\n%s", err, out)
+	}
+	return `C:\` + name + `\scomconnector-0.0.0~` + name + "-amd64.msi"
+}
+
+// The msi, by Wine's installer and service manager: nothing starts before there are settings; then the service delivers, goes on doing so
+// through upgrades from the last release and from this version, and leaves its settings behind when the package is removed. So does a
+// gateway that runs the same program.
+func TestTheMSIUnderWine(t *testing.T) {
+	rig.Long(t)
+	for _, tool := range []string{"wixl", "msibuild"} {
+		_, err := exec.LookPath(tool)
+		rig.Need(t, err == nil, tool)
+	}
+	w := newWine(t)
+	p := rig.NewPlant(t, rig.PlantOptions{More: rig.Haste})
+	drive := filepath.Join(w.dir, "drive_c")
+	folder, home := filepath.Join(drive, "Program Files", "scomconnector"), filepath.Join(drive, "ProgramData", "scomconnector")
+	w.build("this.exe", "scomconnector/cmd/scomconnector")
+	program, other := filepath.Join(drive, "this.exe"), filepath.Join(drive, "next.exe")
+	p.Put(other, string(p.Read(program))+"other bytes")
+	last := w.msiOf("last", rig.SourceOf(t, rig.LastRelease), "1798180873")
+	this := w.msiOf("this", "../..", "1798200000", "-program", program)
+	next := w.msiOf("next", "../..", "1798300000", "-program", other)
+
+	const installed, service = `C:\Program Files\scomconnector\scomconnector.exe`, `HKLM\System\CurrentControlSet\Services\scomconnector`
+	starts := func(how string) {
+		t.Helper()
+		if said := w.do("reg", "query", service, "/v", "Start"); !strings.Contains(said, how) {
+			t.Errorf("want a start of kind %s, got %s", how, said)
+		}
+	}
+	windows := func(build string) {
+		w.do("reg", "add", `HKLM\SOFTWARE\Microsoft\Windows NT\CurrentVersion`, "/v", "CurrentBuildNumber", "/d", build, "/f")
+	}
+	const server2012R2, server2016 = "9600", "14393"
+	windows(server2012R2)
+	if _, err := w.try("msiexec", "/i", this, "/qn"); err == nil {
+		t.Error("the package is installed on a Windows that is too old")
+	}
+	windows(server2016)
+	w.do("msiexec", "/i", this, "/qn")
+	starts("0x3") // by hand
+	if said := w.do("reg", "query", `HKLM\System\CurrentControlSet\Control\Session Manager\Environment`, "/v", "PATH"); !strings.Contains(said, `;C:\Program Files\scomconnector\`) {
+		t.Errorf("the program is not in the PATH: %s", said)
+	}
+	windows(server2012R2) // where a package is installed already, it can be removed and upgraded
+	w.do("msiexec", "/x", this, "/qn")
+
+	w.do("msiexec", "/i", last, "/qn")
+	settings := filepath.Join(home, "node.json")
+	if out, err := exec.Command("cp", "-r", p.Procs[0].Dir+"/.", home).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	before := p.Read(settings)
+	w.awaitStart(installed)
+	p.Put(filepath.Join(drive, "last", "Microsoft.EnterpriseManagement.OperationsManager.dll"), "") // nobody logs on to the gateway
+	for _, name := range []string{"gateway", "resting"} {
+		w.do(installed, "service", "install", "--gateway", "--name", name, "--sdk", `C:\last`, "--listen", freeport.Take(t))
+	}
+	w.awaitStart(installed, "--name", "gateway")
+	is := func(name, state string) {
+		t.Helper()
+		if said := w.do("sc.exe", "query", name); !strings.Contains(said, state) {
+			t.Errorf("want %s %s, got %s", name, state, said)
+		}
+	}
+	upgrade := func(msi, name string, restarts int) {
+		t.Helper()
+		w.do("msiexec", "/i", msi, "/qn")
+		for file, built := range map[string]string{"scomconnector.exe": name + ".exe", "scomsdk.exe": name + "/scomsdk.exe"} {
+			if !bytes.Equal(p.Read(filepath.Join(folder, file)), p.Read(filepath.Join(drive, built))) {
+				t.Errorf("%s is not that of %s", file, msi)
+			}
+		}
+		is("scomconnector", "RUNNING")
+		is("gateway", "RUNNING")
+		is("resting", "STOPPED")
+		starts("0x2") // with the machine
+		log := p.Read(filepath.Join(drive, "ProgramData", "scomconnector-gateway", "logs", "gateway.log"))
+		if bytes.Count(log, []byte("gateway stopped")) != restarts {
+			t.Errorf("want %d restarts of the gateway, got\n%s", restarts, log)
+		}
+		rig.RaiseOf741(p.Group, 5)
+		p.AwaitAll(time.Minute)
+	}
+	// The last release leaves the gateway running. Windows' installer then moves the file in use aside, and Wine's does not.
+	inUse, aside := filepath.Join(folder, "scomconnector.exe"), filepath.Join(drive, "aside")
+	if err := errors.Join(os.Rename(inUse, aside), os.WriteFile(inUse, p.Read(aside), 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	upgrade(this, "this", 1)
+	upgrade(next, "next", 2)
+
+	w.do("msiexec", "/x", next, "/qn")
+	if said, err := w.try("sc.exe", "query", "scomconnector"); err == nil && strings.Contains(said, "STATE") {
+		t.Errorf("after the removal there is still a service: %s", said)
+	}
+	is("gateway", "STOPPED")
+	if _, err := os.Stat(inUse); err == nil {
+		t.Error("the removal leaves the program")
+	}
+	if after := p.Read(settings); !bytes.Equal(after, before) {
+		t.Errorf("the settings were not left as they were:\n%s", after)
+	}
+}

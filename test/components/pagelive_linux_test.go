@@ -1,0 +1,288 @@
+package components
+
+import (
+	"flag"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+)
+
+var screenshots = flag.String("screenshots", "", "folder to write screenshots of the status page to")
+
+// axNode is what a screen reader is given.
+type axNode struct {
+	Ignored    bool
+	Role, Name struct{ Value any }
+	Properties []struct {
+		Name  string
+		Value struct{ Value any }
+	}
+}
+
+// spoken is what a screen reader is given of the page: names by role.
+func (b *browser) spoken() map[string][]string {
+	b.t.Helper()
+	var tree struct{ Nodes []axNode }
+	b.call("Accessibility.getFullAXTree", object{}, &tree)
+	all := map[string][]string{}
+	for _, n := range tree.Nodes {
+		if !n.Ignored {
+			role := fmt.Sprint(n.Role.Value)
+			all[role] = append(all[role], fmt.Sprint(n.Name.Value))
+		}
+	}
+	return all
+}
+
+// operated is three nodes that take an operator token.
+func operated(t *testing.T) *rig.Plant {
+	p := rig.NewPlant(t, rig.PlantOptions{
+		Nodes: 3, Node: `"Timing": "relaxed", "Auth": {"OperatorTokenFile": "operator.token"},`, More: `"MinPollCycleTime": 0.5, "Failback": "manual",`,
+	})
+	for _, n := range p.Procs {
+		p.Put(filepath.Join(n.Dir, "operator.token"), "s3cret\n")
+		p.Edit(filepath.Join(n.Dir, "SCOMConnectorConfig.json"), `"ScomAddressHost": "sim"`, `"ScomAddressHost": "scom1"`, `{"MoogUrl"`,
+			`{"MoogAddressDisplay": "lam1", "MoogUrl"`)
+		n.Start()
+	}
+	rig.Await(t, "the Primary leads", 30*time.Second, p.Procs[0].Leads)
+	p.Group.Populate(30, time.Hour)
+	p.AwaitAll(30 * time.Second)
+	rig.AwaitVoters(t, p.Procs[0], 3)
+	return p
+}
+
+// makeLeader has this node lead: on a busy machine another one may have taken over.
+func makeLeader(pr *rig.Process) {
+	t := pr.Plant.T
+	t.Helper()
+	rig.Await(t, pr.ID+" leads", time.Minute, func() bool {
+		if pr.Leads() {
+			return true
+		}
+		// It is refused until the others are ready.
+		rig.RunProgram(t.(*testing.T), nil, "transfer", "--to", pr.ID, "--url", pr.URL, "--token-file", filepath.Join(pr.Dir, "operator.token"))
+		return pr.Leads()
+	})
+}
+
+// One open page of a real node lives through an operator's night: it follows what happens without being loaded again, keeps what
+// is focused and unfolded, has maintenance and a hand-over done by click, with and without JavaScript, follows a fail-over, and says that
+// its node is gone when it is.
+func TestThePageLives(t *testing.T) {
+	rig.Parallel(t)
+	b := newBrowser(t)
+	p := operated(t)
+	n1, n2 := p.Procs[0], p.Procs[1]
+	part := func(name string, f func(t *testing.T)) {
+		t.Run(name, func(t *testing.T) { b.t = t; f(t) })
+	}
+	part("what a screen reader is given", func(t *testing.T) {
+		for _, width := range []int{360, 1920} {
+			b.load(n1.URL+"/", width)
+			b.sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
+			spoken := b.spoken()
+			for role, want := range map[string]string{
+				"banner": "", "main": "", "contentinfo": "", "status": "", "region": "Members", "table": "", "columnheader": "State", "rowheader": "alerts/default", "heading": "Who led, and why", "link": "enter…",
+			} {
+				names := spoken[role]
+				if len(names) == 0 || want != "" && !slices.ContainsFunc(names, func(s string) bool { return strings.Contains(s, want) }) {
+					t.Errorf("%d pixels: a screen reader finds no %s %q: %q", width, role, want, names)
+				}
+			}
+			checkAccess(t, b)
+		}
+		for _, path := range []string{"/maintenance", "/settings", "/act/transfer"} {
+			for _, width := range []int{360, 1920} {
+				b.load(n1.URL+path, width)
+				checkAccess(t, b)
+			}
+		}
+	})
+	part("long texts and narrow windows", func(t *testing.T) {
+		for _, path := range []string{"/maintenance", "/maintenance?node=secondary&action=enter", "/settings", "/act/transfer", "/act/rewind?pipeline=alerts/default&to=6h", "/act/retry-request?id=none"} {
+			for _, width := range []int{360, 1920} {
+				b.load(n1.URL+path, width)
+				var over int
+				b.ask("document.documentElement.scrollWidth - document.documentElement.clientWidth", &over)
+				if over > 0 {
+					t.Errorf("%s is %d pixels wider than a window of %d", path, over, width)
+				}
+			}
+		}
+		b.load(n1.URL+"/settings", 360)
+		// A line of code stays one line, which scrolls inside its block, and its indentation leaves room for it.
+		var lines, shown, indent float64
+		b.ask(`document.querySelector("pre").textContent.trimEnd().split("\n").length`, &lines)
+		b.ask(`(s => (document.querySelector("pre").clientHeight - parseFloat(s.paddingTop) - parseFloat(s.paddingBottom)) / parseFloat(s.lineHeight))(getComputedStyle(document.querySelector("pre")))`, &shown)
+		b.ask(`Number(getComputedStyle(document.querySelector("pre")).tabSize)`, &indent)
+		if shown > lines+1.5 || shown < lines-0.5 || indent > 2 {
+			t.Errorf("the settings' %v lines take the room of %.1f at 360 pixels, with tabs of %v; want one each, and at most 2", lines, shown, indent)
+		}
+	})
+	part("by keyboard", func(t *testing.T) {
+		b.load(n1.URL+"/", 1920)
+		b.press("Tab", 9)
+		var outline string
+		b.ask(`document.activeElement.tagName + " " + getComputedStyle(document.activeElement).outlineStyle`, &outline)
+		if outline != "INPUT solid" {
+			t.Errorf("the first Tab leads to %q, want the search with an outline", outline)
+		}
+	})
+	part("the reader's own time", func(t *testing.T) {
+		b.call("Emulation.setTimezoneOverride", object{"timezoneId": "Asia/Tokyo"}, nil)
+		b.load(n1.URL+"/", 1920)
+		b.sees("times of Tokyo, with UTC", 10*time.Second, `/\d\d:\d\d:\d\d GMT\+9 \(\d\d:\d\d:\d\d UTC\)/.test(document.querySelector(".since time").textContent)`)
+		b.call("Emulation.setTimezoneOverride", object{"timezoneId": ""}, nil)
+	})
+	part("figures follow, and nothing else moves", func(t *testing.T) {
+		b.load(n1.URL+"/", 1920)
+		b.ask(`(() => { window.mark = 1; document.querySelector(".act").focus(); window.kept = document.activeElement; return 1 })()`, new(int))
+		for range 5 {
+			p.Group.Raise(rig.AlertOf("one more"))
+		}
+		p.AwaitAll(30 * time.Second)
+		b.sees("more alerts processed", 20*time.Second, `+[...document.querySelectorAll(".tile")].find(e => e.textContent.includes("Total Alerts")).querySelector(".big").textContent >= 35`)
+		b.sees("the same page with the same focus", time.Second, `window.mark === 1 && document.activeElement === window.kept && window.kept.isConnected`)
+	})
+	part("maintenance by click", func(t *testing.T) {
+		makeLeader(n1)
+		b.load(n1.URL+"/", 1920)
+		b.click(`a[href^="/maintenance?node=n1"]`)
+		var says string
+		b.ask(`document.querySelector("#effect").textContent`, &says)
+		if !strings.Contains(says, "n1 finishes the work in progress and hands over to n2") {
+			t.Errorf("before it is done the page says %q", says)
+		}
+		b.fill("#token", "s3cret")
+		b.click(`form[aria-labelledby=order] button`)
+		b.sees("done", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 is in maintenance. n2 is the leader.")`)
+		rig.Await(t, "n2 leads", 10*time.Second, n2.Leads)
+		b.load(n1.URL+"/", 1920)
+		b.sees("the page tells", 20*time.Second, `document.querySelector("a[href='/maintenance?node=n1&action=leave']") && document.querySelector(".lead .big").textContent === "n2"`)
+		b.click(`a[href="/maintenance?node=n1&action=leave"]`)
+		b.fill("#token", "s3cret")
+		b.click(`form[aria-labelledby=order] button`)
+		b.sees("undone", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 has left maintenance")`)
+		for _, c := range b.complaints(n1.URL) {
+			t.Error(c)
+		}
+	})
+	part("a hand-over without JavaScript", func(t *testing.T) {
+		b.call("Emulation.setScriptExecutionDisabled", object{"value": true}, nil)
+		defer b.call("Emulation.setScriptExecutionDisabled", object{"value": false}, nil)
+		makeLeader(n2)
+		b.load(n2.URL+"/", 1920)
+		b.click(`a[href="/act/transfer"]`)
+		b.fill("#token", "wrong")
+		b.click("form button")
+		b.sees("refused", 5*time.Second, `document.querySelector(".verdict").textContent.includes("not the operator token")`)
+		if n1.Leads() {
+			t.Error("a wrong token has handed over")
+		}
+		b.fill("#token", "s3cret")
+		b.click("form button")
+		b.sees("done", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 is the leader.")`)
+		rig.Await(t, "n1 leads", 10*time.Second, n1.Leads)
+	})
+	part("a fail-over as it happens", func(t *testing.T) {
+		makeLeader(n1)
+		b.load(n2.URL+"/", 1920)
+		b.sees("n1 leads", 20*time.Second, `document.querySelector(".lead .big").textContent === "n1"`)
+		b.ask(`window.mark = 2`, new(int))
+		n1.Kill()
+		began := time.Now()
+		b.sees("n2 leads, and why", 30*time.Second, `document.querySelector(".lead .big").textContent === "n2" && document.querySelector(".lead .small").textContent.includes("n1")`)
+		t.Logf("the page shows the new leader %v after the old one was killed", time.Since(began).Round(time.Millisecond))
+		b.sees("that n1 is away", 30*time.Second, `document.querySelector("h1").textContent.includes("n1 is not in contact") && document.title.startsWith("Amber") && document.querySelector("link[rel=icon]").href.includes("bf8700")`)
+		b.sees("the same page", time.Second, `window.mark === 2`)
+		for _, c := range b.complaints(n2.URL) {
+			t.Error(c)
+		}
+		n1.Start()
+		b.sees("that n1 is back", 60*time.Second, `document.title.startsWith("Green")`)
+	})
+	part("its node hangs, and is killed", func(t *testing.T) {
+		b.load(n1.URL+"/", 1920)
+		b.sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
+		const gone = `!document.getElementById("gone").hidden && document.title.startsWith("Gone: ")`
+		for _, how := range []string{"hangs", "is killed", "is stopped"} {
+			began := time.Now()
+			switch how {
+			case "hangs":
+				n1.Cmd.Process.Signal(syscall.SIGSTOP)
+			case "is killed":
+				n1.Kill()
+			case "is stopped":
+				if err := n1.Stop(); err != nil {
+					t.Error(err)
+				}
+			}
+			b.sees("that its node is gone", 30*time.Second, gone)
+			t.Logf("the page says so %v after the node %s", time.Since(began).Round(100*time.Millisecond), how)
+			var links []string
+			b.ask(`[...document.querySelectorAll("#gone a")].map(a => a.href)`, &links)
+			if want := []string{n2.URL + "/", p.Procs[2].URL + "/"}; !slices.Equal(links, want) {
+				t.Errorf("it links to %q, want %q", links, want)
+			}
+			var text string
+			b.ask(`document.getElementById("gone-text").textContent`, &text)
+			if want := map[bool]string{true: "n1 was stopped", false: "n1 does not answer"}[how == "is stopped"]; !strings.HasPrefix(text, want) {
+				t.Errorf("it says %q, want %q", text, want)
+			}
+			if how == "hangs" {
+				n1.Cmd.Process.Signal(syscall.SIGCONT)
+			} else {
+				n1.Start()
+			}
+			b.sees("that it is back", 60*time.Second, `document.getElementById("gone").hidden && !document.title.startsWith("Gone")`)
+		}
+	})
+}
+
+// The pictures of the README: go test ./test/components -run Screenshots -screenshots ../../deploy/screenshots.
+// Look at them before you commit them.
+func TestScreenshots(t *testing.T) {
+	dir := *screenshots
+	if dir == "" { // only check that the page reaches the states that are pictured
+		rig.Long(t)
+		dir = t.TempDir()
+	}
+	b := newBrowser(t)
+	p := operated(t)
+	n1 := p.Procs[0]
+	for i := range 40 {
+		p.Group.Raise(rig.AlertOf(fmt.Sprintf("alert %d", i)))
+	}
+	p.AwaitAll(30 * time.Second)
+	rig.Await(t, "there are rates", 2*time.Minute, func() bool {
+		s, err := n1.Status()
+		return err == nil && s.Pipelines[0].Flow.RatesKnown
+	})
+	// shoot takes the picture of what the window shows then.
+	shoot := func(name string, width, height int, dark bool) {
+		b.load(n1.URL+"/", width)
+		b.dark(dark)
+		b.sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
+		b.shoot(filepath.Join(dir, name), width, height)
+	}
+	shoot("page-light.png", 1280, 900, false)
+	shoot("page-phone.png", 390, 844, false)
+	p.LAM.Set(publishertest.Faults{Status: 401})
+	p.Group.Raise(rig.AlertOf("nobody is told of this one"))
+	rig.Await(t, "the page is red", 30*time.Second, func() bool {
+		s, err := n1.Status()
+		return err == nil && s.Verdict.Level == "stopped" && s.Pipelines[0].LagSeconds > 8
+	})
+	shoot("page-red-dark.png", 1280, 720, true)
+	b.load(n1.URL+"/maintenance?node=n1&action=enter", 1280)
+	b.dark(false)
+	b.shoot(filepath.Join(dir, "maintenance.png"), 1280, 1150)
+}

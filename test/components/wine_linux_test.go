@@ -1,0 +1,162 @@
+package components
+
+import (
+	"bytes"
+	littleendian "encoding/binary"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/test/rig"
+)
+
+// wine is a Windows of its own, as far as Wine goes: its service manager starts and stops services, and knows neither delayed starts nor
+// restarts, accounts or an event log.
+type wine struct {
+	t   *testing.T
+	dir string
+	env []string
+}
+
+func newWine(t *testing.T) *wine {
+	t.Helper()
+	_, err := exec.LookPath("wine")
+	rig.Need(t, err == nil, "wine")
+	w := &wine{t: t, dir: t.TempDir()}
+	w.env = append(os.Environ(), "WINEPREFIX="+w.dir, "WINEARCH=win64", "WINEDEBUG=-all", "WINEDLLOVERRIDES=mscoree,mshtml=", "DISPLAY=")
+	t.Cleanup(func() { w.server("--kill"); w.server("--wait") })
+	w.do("wineboot", "--init")
+	// Wine gives a service ten seconds to start, which a busy machine may not have.
+	w.do("reg", "add", `HKLM\System\CurrentControlSet\Control`, "/v", "ServicesPipeTimeout", "/d", "90000", "/f")
+	w.server("--wait") // or there would be two service managers for a while
+	// Go's runtime takes its random numbers from a library that Wine 8 has not.
+	if err := os.WriteFile(filepath.Join(w.dir, "drive_c/windows/system32/bcryptprimitives.dll"), forwarder("bcryptprimitives.dll", "ProcessPrng", "advapi32.SystemFunction036"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	// Wine ends its services with the last program that a person has started.
+	person := exec.Command("wine", "cmd.exe")
+	person.Env = w.env
+	stdin, err := person.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := person.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { stdin.Close(); person.Wait() })
+	return w
+}
+
+// server tells this Windows, and no other one, to end, or waits until it has.
+func (w *wine) server(what string) {
+	cmd := exec.Command("wineserver", what)
+	cmd.Env = w.env
+	if out, err := cmd.CombinedOutput(); err != nil {
+		w.t.Logf("wineserver %s: %v %s", what, err, out)
+	}
+}
+
+func (w *wine) try(args ...string) (string, error) {
+	cmd := exec.Command("wine", args...)
+	cmd.Env = w.env
+	cmd.WaitDelay = time.Second
+	out, err := cmd.CombinedOutput()
+	if errors.Is(err, exec.ErrWaitDelay) { // what goes on in the background has inherited the output
+		err = nil
+	}
+	return strings.ReplaceAll(string(out), "\r\n", "\n"), err
+}
+
+func (w *wine) do(args ...string) string {
+	w.t.Helper()
+	out, err := w.try(args...)
+	if err != nil {
+		w.t.Fatalf("wine %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+	return out
+}
+
+// awaitStart starts a service, and returns what the command says.
+func (w *wine) awaitStart(program string, flags ...string) (said string) {
+	w.t.Helper()
+	rig.Await(w.t, "the service runs", 2*time.Minute, func() bool {
+		var err error
+		said, err = w.try(append([]string{program, "service", "start"}, flags...)...)
+		if err != nil {
+			w.t.Logf("service start: %v\n%s", err, said)
+		}
+		return err == nil
+	})
+	return said
+}
+
+// build makes a program for Windows in drive C.
+func (w *wine) build(name, source string) {
+	w.t.Helper()
+	build := exec.Command("go", "build", "-o", filepath.Join(w.dir, "drive_c", name), source)
+	build.Env = append(os.Environ(), "GOOS=windows", "GOARCH=amd64", "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		w.t.Fatalf("build: %v\n%s", err, out)
+	}
+}
+
+// forwarder is a library for 64-bit Windows with one function, which another library has under another name.
+func forwarder(name, function, to string) []byte {
+	const headers, page = 0x200, 0x1000
+	var b bytes.Buffer
+	put := func(values ...any) {
+		for _, v := range values {
+			littleendian.Write(&b, littleendian.LittleEndian, v)
+		}
+	}
+	pad := func(size int) { b.Write(make([]byte, size-b.Len())) }
+	put([]byte("MZ"))
+	pad(0x3c)
+	put(uint32(0x40), []byte("PE\x00\x00"))
+	put(uint16(0x8664), uint16(1), uint32(0), uint32(0), uint32(0), uint16(240), uint16(0x2022)) // AMD64, one section; a library
+	put(uint16(0x20b), uint16(0), uint32(0), uint32(headers), uint32(0), uint32(0), uint32(page))
+	put(uint64(0x180000000), uint32(page), uint32(headers), uint32(6), uint32(0), uint32(6), uint32(0))
+	put(uint32(2*page), uint32(headers), uint32(0), uint16(3), uint16(0x100)) // console, may be moved nowhere and needs no moving
+	put(uint64(page), uint64(page), uint64(page), uint64(page), uint32(0), uint32(16))
+	put(uint32(page), uint32(headers), make([]byte, 15*8)) // exports, and nothing else
+	put([]byte(".rdata\x00\x00"), uint32(headers), uint32(page), uint32(headers), uint32(headers), make([]byte, 12), uint32(0x40000040))
+	pad(headers)
+	text := page + 40 + 4 + 4 + 4 // behind the directory and its three tables
+	functionAt, toAt := text+len(name)+1, text+len(name)+1+len(function)+1
+	put(make([]byte, 12), uint32(text), uint32(1), uint32(1), uint32(1), uint32(page+40), uint32(page+44), uint32(page+48))
+	put(uint32(toAt), uint32(functionAt), uint32(0)) // an address within the directory is the name of another function
+	io.WriteString(&b, name+"\x00"+function+"\x00"+to+"\x00")
+	pad(2 * headers)
+	return b.Bytes()
+}
+
+// The Windows program as a service, held by a service manager: it serves once it says so, delivers, and stops in good order.
+func TestTheWindowsServiceUnderWine(t *testing.T) {
+	rig.Long(t)
+	w := newWine(t)
+	p := rig.NewPlant(t, rig.PlantOptions{More: rig.Haste})
+	w.build("scomconnector.exe", "scomconnector/cmd/scomconnector")
+	node := p.Procs[0]
+	file := "Z:" + strings.ReplaceAll(filepath.Join(node.Dir, "node.json"), "/", `\`)
+	w.do("sc.exe", "create", "scomconnector", "binPath=", `C:\scomconnector.exe run --node `+file)
+	if said := w.awaitStart(`C:\scomconnector.exe`); !strings.Contains(said, "Started: the node serves.") {
+		t.Errorf("service start: %s", said)
+	}
+	rig.RaiseOf741(p.Group, 10)
+	p.AwaitAll(time.Minute)
+	if said := w.do(`C:\scomconnector.exe`, "service", "stop"); !strings.Contains(said, "Stopped.") {
+		t.Errorf("service stop: %s", said)
+	}
+	log, err := os.ReadFile(filepath.Join(node.Dir, "data", "logs", "scomconnector.log"))
+	if err != nil || !strings.Contains(string(log), "node stopped") {
+		t.Errorf("the service's log: %v\n%s", err, log)
+	}
+	if said := w.do(`C:\scomconnector.exe`, "service", "uninstall"); !strings.Contains(said, "Removed.") {
+		t.Errorf("service uninstall: %s", said)
+	}
+}

@@ -1,0 +1,103 @@
+package rig
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/scom/sdk/sdktest"
+)
+
+// AlertOf is an alert of a name that needs nothing else.
+func AlertOf(name string) scomtest.Alert {
+	return scomtest.Alert{Name: name, Severity: scomtest.Error, Priority: 1, PrincipalName: "srv.contoso.com"}
+}
+
+// StartFlow raises, repeats and closes alerts until the returned function is called.
+func StartFlow(g *scomtest.Group) (stop func()) {
+	quit, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		tick := time.NewTicker(50 * time.Millisecond)
+		defer tick.Stop()
+		var ids []string
+		for i := 0; ; i++ {
+			select {
+			case <-quit:
+				return
+			case <-tick.C:
+			}
+			ids = append(ids, g.Raise(scomtest.Alert{Name: "flow", Severity: scomtest.Warning, PrincipalName: "srv.contoso.com"}))
+			if len(ids) > 10 {
+				g.Repeat(ids[i%10])
+				g.SetState(ids[len(ids)-10], scomtest.Closed, "System")
+			}
+		}
+	}()
+	return sync.OnceFunc(func() { close(quit); <-done })
+}
+
+// RaiseOf741 raises alerts whose rows have about 741 bytes on the wire.
+func RaiseOf741(g *scomtest.Group, n int) { RaiseSince(g, n, time.Time{}) }
+
+// RaiseSince raises alerts that were last modified since then, one after the other; zero: now.
+func RaiseSince(g *scomtest.Group, n int, since time.Time) {
+	const part = 10_000
+	for done := 0; done < n; done += part {
+		alerts := make([]scomtest.Alert, min(part, n-done))
+		for i := range alerts {
+			host := fmt.Sprintf("srv%06d.emea.contoso.com", done+i)
+			alerts[i] = scomtest.Alert{
+				Name: "Health Service Heartbeat Failure", Severity: scomtest.Error, Priority: 1, Category: "StateCollection", IsMonitorAlert: true,
+				Description:   "The System Center Management Health Service on computer " + host + " failed to heartbeat.",
+				PrincipalName: host, NetbiosComputer: host[:9], NetbiosDomain: "EMEA", ObjectDisplayName: host, ObjectPath: host,
+				MonitorName: "Health Service Heartbeat Failure", AlertSource: host,
+			}
+			if !since.IsZero() {
+				alerts[i].LastModified = since.Add(time.Since(since) / time.Duration(n) * time.Duration(done+i))
+			}
+		}
+		g.RaiseAll(alerts)
+	}
+}
+
+// CloseEvery: one change in so many closes an alert, and a new one is raised with it. The others are repeats.
+const CloseEvery = 100
+
+// Churn changes the open alerts in turn, and keeps their number.
+type Churn struct {
+	Group *scomtest.Group
+	Open  []string
+	turn  int
+}
+
+// Change changes the next n alerts, and returns how many events that makes.
+func (c *Churn) Change(n int) (events int) {
+	for range n {
+		c.turn++
+		id := &c.Open[c.turn%len(c.Open)]
+		if c.turn%CloseEvery != 0 {
+			c.Group.Repeat(*id)
+			continue
+		}
+		c.Group.SetState(*id, scomtest.Closed, "operator")
+		*id = c.Group.Raise(AlertOf("Logical Disk Free Space is low"))
+		events++
+	}
+	return events + n
+}
+
+// LogEvents adds so many of SCOM's events, which followed each other within a minute that began so long ago, and returns their ids.
+func LogEvents(service *sdktest.Service, n int, ago time.Duration) []string {
+	ids := make([]string, n)
+	start := time.Now().Add(-ago)
+	for i := range ids {
+		ids[i] = strings.ToLower(service.AddEvent(sdktest.Event{
+			Number: 1000 + i%7, Publisher: "Application Error", Channel: "Application", LoggingComputer: fmt.Sprintf("srv%02d.contoso.com", i%50), Level: 1 + i%2,
+			Description: "Faulting application name: w3wp.exe, version: 10.0.20348.1, time stamp: 0x4a5bc3b3", TimeAdded: start.Add(time.Duration(i) * time.Minute / time.Duration(n)),
+		}))
+	}
+	return ids
+}

@@ -1,0 +1,179 @@
+package rig
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/test/etcdrig"
+)
+
+// BatchSize is the most that may come twice for one crash or unplanned change of leaders.
+const BatchSize = 50
+
+// Haste lets a test see in a second what takes a site some seconds. The longest cycle is short, too: where a machine that is
+// busy takes long for a poll, the next one would else come as much later, and look like a gap of the cluster's.
+var Haste = fmt.Sprintf(`"MinPollCycleTime": 0.5, "AlertPollCycleTime": 1, "MaxBatchEvents": %d, "LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5,`,
+	BatchSize)
+
+// GapLimit is how long the LAM may get nothing when a node is lost, unplanned: detection, election, the first poll.
+const GapLimit = 2500 * time.Millisecond
+
+// AsInitWrites is the Timing of a new cluster.
+const AsInitWrites = `"Timing": "relaxed",`
+
+// LAN3 is two nodes and a witness with the Timing lan.
+var LAN3 = PlantOptions{Nodes: 3, Node: `"Timing": "lan",`, More: Haste}
+
+// Relaxed3 is two nodes and a witness with the Timing of a new cluster.
+var Relaxed3 = PlantOptions{Nodes: 3, Node: AsInitWrites, More: Haste}
+
+// TakeoverAfter is the shortest patience that can be set.
+const TakeoverAfter = 5 * time.Second
+
+// PairOf is two nodes that do so when their leader is lost.
+func PairOf(takeover string) PlantOptions {
+	return PlantOptions{Nodes: 2, More: Haste,
+		Node: fmt.Sprintf(`"Timing": "lan", "PairTakeover": %q, "TakeoverAfter": %d,`, takeover, TakeoverAfter/time.Second)}
+}
+
+// EtcdPair is two nodes that an etcd coordinates.
+func EtcdPair(e *etcdrig.Etcd, ttl int) PlantOptions {
+	return PlantOptions{Nodes: 2, More: Haste, Node: fmt.Sprintf(
+		`"Coordination": "etcd", "Etcd": {"Endpoints": ["%s"], "TTLSeconds": %d},`, strings.Join(e.URLs(), `", "`), ttl)}
+}
+
+// AwaitVoters waits until the leader has so many voters in contact.
+func AwaitVoters(t testing.TB, leader *Process, n int) {
+	t.Helper()
+	Await(t, fmt.Sprintf("%d voters", n), 30*time.Second, func() bool {
+		s, err := leader.Status()
+		voters := 0
+		for _, m := range s.Members {
+			if m.Voter && time.Since(m.LastContact) < time.Second {
+				voters++
+			}
+		}
+		return err == nil && voters == n
+	})
+}
+
+// Works starts all nodes and a steady flow of alerts, and returns who leads once all have a vote and the flow arrives.
+func (p *Plant) Works() (leader *Process) {
+	p.T.Helper()
+	for _, pr := range p.Procs {
+		pr.Start()
+	}
+	leader = p.Assembled()
+	if leader != p.Procs[0] {
+		p.T.Errorf("%s leads the new cluster, want the Primary", leader.ID)
+	}
+	p.StopFlow = StartFlow(p.Group)
+	p.T.Cleanup(func() { p.StopFlow() })
+	p.FlowsBy(leader)
+	return leader
+}
+
+// Assembled waits until somebody leads and all nodes are voters in contact.
+func (p *Plant) Assembled() (leader *Process) {
+	p.T.Helper()
+	leader = p.NewLeader(nil)
+	AwaitVoters(p.T, leader, len(p.Procs))
+	return leader
+}
+
+// NewLeader waits until another one leads.
+func (p *Plant) NewLeader(old *Process) (leader *Process) {
+	p.T.Helper()
+	Await(p.T, "another node leads", 30*time.Second, func() bool {
+		for _, pr := range p.Procs {
+			if pr != old && pr.Leads() {
+				leader = pr
+			}
+		}
+		return leader != nil
+	})
+	return leader
+}
+
+// Follows waits until the node knows that somebody else leads, and has a vote.
+func (p *Plant) Follows(pr, leader *Process) {
+	p.T.Helper()
+	Await(p.T, pr.ID+" follows "+leader.ID, 30*time.Second, func() bool {
+		s, err := pr.Status()
+		return err == nil && s.Leader == leader.ID && !pr.Leads()
+	})
+	AwaitVoters(p.T, leader, len(p.Procs))
+}
+
+// Settled ends the flow; all that SCOM shows arrives, and so many events at most have come twice.
+func (p *Plant) Settled(duplicates int) {
+	p.T.Helper()
+	p.StopFlow()
+	p.AwaitAll(60 * time.Second)
+	c := p.LAM.Counts()
+	p.T.Logf("%d events in %d requests, %d of them twice", c.Events, c.Requests, c.Duplicates)
+	if c.Duplicates > duplicates {
+		p.T.Errorf("%d events came twice, want at most %d", c.Duplicates, duplicates)
+	}
+}
+
+// Delivery is one request that the LAM has taken.
+type Delivery struct {
+	Node    string
+	request int
+	At      time.Time
+}
+
+var publisherIn = regexp.MustCompile(`"Node":"([^"]+)"`)
+
+// Deliveries since a time, oldest first; by a node, or by all if that is nil.
+func (p *Plant) Deliveries(since time.Time, by *Process) []Delivery {
+	var all []Delivery
+	for _, e := range p.LAM.Received() {
+		if e.At.Before(since) || len(all) > 0 && all[len(all)-1].request == e.Request {
+			continue
+		}
+		if strings.Contains(e.ExternalID, "::stopped-") { // a follower sends this, too
+			continue
+		}
+		m := publisherIn.FindSubmatch(e.Body)
+		if m != nil && (by == nil || string(m[1]) == by.ID) {
+			all = append(all, Delivery{string(m[1]), e.Request, e.At})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Delivery) int { return cmp.Compare(a.At.UnixNano(), b.At.UnixNano()) })
+	return all
+}
+
+// FlowsBy waits until the node has delivered three more batches.
+func (p *Plant) FlowsBy(pr *Process) {
+	p.T.Helper()
+	now := time.Now()
+	Await(p.T, "alerts flow by "+pr.ID, 30*time.Second, func() bool { return len(p.Deliveries(now, pr)) >= 3 })
+}
+
+// Gap is the longest time without a delivery since then, until now.
+func (p *Plant) Gap(since time.Time) (longest time.Duration) {
+	last := since
+	for _, d := range append(p.Deliveries(since, nil), Delivery{At: time.Now()}) {
+		longest, last = max(longest, d.At.Sub(last)), d.At
+	}
+	return longest
+}
+
+// TermsSince counts the terms that have begun since then, once the cluster is whole.
+func (p *Plant) TermsSince(since time.Time) (terms int) {
+	p.T.Helper()
+	Await(p.T, "the leader's status", time.Minute, func() bool {
+		s, err := p.Assembled().Status()
+		terms = len(slices.DeleteFunc(s.Changes, func(c v1.Change) bool { return c.At.Before(since) }))
+		return err == nil
+	})
+	return terms
+}

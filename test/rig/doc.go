@@ -1,0 +1,7 @@
+// Package rig starts the real program among simulators on loopback, for the tests in the folders next to it.
+//
+// A Plant is a simulated SCOM and a simulated LAM with one Process for each node. A package that starts processes calls Main in its
+// TestMain, and each of its tests begins with Parallel or Long. Paths are relative to such a package, two levels below the repository's root.
+//
+// The rig holds only code that two or more of those folders use.
+package rig

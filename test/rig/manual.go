@@ -1,0 +1,37 @@
+package rig
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// ManualPage is one page of the manual.
+type ManualPage struct {
+	Name   string // from the root of the repository, with slashes
+	Text   string
+	Blocks []string // fenced, with continued lines joined
+	Inline []string // what is quoted as code elsewhere
+}
+
+// Fenced matches a fenced block of code. Its group is the code.
+var Fenced = regexp.MustCompile("(?ms)^ *```[a-z]*\n(.*?)^ *```$")
+
+// ReadManualPage reads a page by its path from the repository's root.
+func ReadManualPage(t *testing.T, name string) ManualPage {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join("../..", filepath.FromSlash(name)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := ManualPage{Name: name, Text: strings.ReplaceAll(string(b), "\r\n", "\n")}
+	for _, m := range Fenced.FindAllStringSubmatch(p.Text, -1) {
+		p.Blocks = append(p.Blocks, strings.ReplaceAll(m[1], "\\\n", " "))
+	}
+	for _, m := range regexp.MustCompile("`([^`\n]+)`").FindAllStringSubmatch(Fenced.ReplaceAllString(p.Text, ""), -1) {
+		p.Inline = append(p.Inline, m[1])
+	}
+	return p
+}

@@ -1,0 +1,93 @@
+package rig
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// Namespace is a network of its own. It has no name: it ends with the last process, socket and file that
+// holds it, so that nothing is left behind however a test ends, and no two tests can meet in one.
+type Namespace struct{ File *os.File }
+
+// NewNamespace makes one whose loopback is up.
+func NewNamespace(t testing.TB) *Namespace {
+	t.Helper()
+	ns := &Namespace{}
+	err := onThread(func() (err error) {
+		if err = unix.Unshare(unix.CLONE_NEWNET); err != nil {
+			return fmt.Errorf("unshare: %w", err)
+		}
+		ns.File, err = os.Open("/proc/thread-self/ns/net")
+		return err
+	})
+	Need(t, err == nil, fmt.Sprintf("permission to make a network namespace: %v", err))
+	t.Cleanup(func() { ns.File.Close() })
+	ns.IP(t, "link set lo up")
+	return ns
+}
+
+// onThread runs f on a thread of its own, which is thrown away: what f does to its thread ends with it.
+func onThread(f func() error) error {
+	done := make(chan error)
+	go func() {
+		runtime.LockOSThread() // and never unlocked
+		done <- f()
+	}()
+	return <-done
+}
+
+// Inside runs f where its sockets, and the processes that it starts, belong to the namespace.
+func (ns *Namespace) Inside(f func() error) error {
+	return onThread(func() error {
+		if err := unix.Setns(int(ns.File.Fd()), unix.CLONE_NEWNET); err != nil {
+			return fmt.Errorf("setns: %w", err)
+		}
+		return f()
+	})
+}
+
+// Path is how other programs name the namespace.
+func (ns *Namespace) Path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), ns.File.Fd()) }
+
+// IP runs the program ip in the namespace.
+func (ns *Namespace) IP(t testing.TB, args string) { t.Helper(); ns.Run(t, "ip "+args) }
+
+// Run runs a command line in the namespace. It has to succeed.
+func (ns *Namespace) Run(t testing.TB, line string) {
+	t.Helper()
+	words := strings.Fields(line)
+	cmd := exec.Command(words[0], words[1:]...)
+	var out []byte
+	err := ns.Inside(func() (err error) { out, err = cmd.CombinedOutput(); return err })
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", line, err, out)
+	}
+}
+
+// Dial connects from within the namespace to a literal address.
+func (ns *Namespace) Dial(ctx context.Context, network, addr string) (conn net.Conn, err error) {
+	err = ns.Inside(func() (err error) {
+		var d net.Dialer
+		conn, err = d.DialContext(ctx, network, addr)
+		return err
+	})
+	return conn, err
+}
+
+// Listen listens on a TCP address within the namespace.
+func (ns *Namespace) Listen(t testing.TB, addr string) (ln net.Listener) {
+	t.Helper()
+	err := ns.Inside(func() (err error) { ln, err = net.Listen("tcp", addr); return err })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ln
+}

@@ -1,0 +1,40 @@
+package rig
+
+import (
+	"os"
+	"testing"
+
+	"scomconnector/test/testmain"
+)
+
+// Real reports whether nothing may be skipped: CI installs what the tests of real components need.
+func Real() bool { return os.Getenv("SCOMCONNECTOR_REAL") == "1" }
+
+// Need skips the test where a real component is missing, or fails it where none may be.
+func Need(t testing.TB, have bool, what string) {
+	t.Helper()
+	if have {
+		return
+	}
+	if Real() {
+		t.Fatalf("SCOMCONNECTOR_REAL=1, and there is no %s", what)
+	}
+	t.Skipf("needs %s", what)
+}
+
+// Long is a test of real time that the two minutes of a laptop have no room for.
+func Long(t *testing.T) {
+	t.Helper()
+	if !Real() {
+		t.Skip("takes long: set SCOMCONNECTOR_REAL=1")
+	}
+	Parallel(t)
+}
+
+// Part is how much of a long test is done: the race detector takes ten times as long, so with it a quarter. .ci/run has the whole without it.
+func Part[N ~int | ~int64](whole N) N {
+	if testmain.Race {
+		return whole / 4
+	}
+	return whole
+}

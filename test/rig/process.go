@@ -1,0 +1,188 @@
+package rig
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+)
+
+// Process is one node as an operating system sees it.
+type Process struct {
+	Plant *Plant
+	ID    string
+	Dir   string
+	URL   string
+	Runs  string   // another program than the one that is tested
+	args  []string // of a process that is no node
+	Env   []string // more variables
+	Cmd   *exec.Cmd
+	Done  chan struct{}
+	Err   error // valid once Done is closed
+	Log   *os.File
+	// On a machine of its own: what runs there, and how it is reached from where the test is. nil: this machine.
+	Inside func(func() error) error
+	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	Here   func(ctx context.Context, network, addr string) (net.Conn, error) // from that machine itself
+	Deaf   bool                                                              // paused, or cut off: to ask it would only take time
+}
+
+// Start runs the real binary; args are those of `run` beyond the files.
+func (pr *Process) Start() {
+	t := pr.Plant.T
+	t.Helper()
+	bin, err := Program()
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"run", "--node", filepath.Join(pr.Dir, "node.json")}
+	if pr.args != nil {
+		args = pr.args
+	}
+	pr.Begin(exec.Command(cmp.Or(pr.Runs, bin), args...))
+}
+
+// Begin starts a command as this process, with its output in the process's log.
+func (pr *Process) Begin(cmd *exec.Cmd) {
+	t := pr.Plant.T
+	t.Helper()
+	log, err := os.OpenFile(filepath.Join(pr.Dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(cmd.Environ(), pr.Env...)
+	start := cmd.Start
+	if pr.Inside != nil {
+		start = func() error { return pr.Inside(cmd.Start) }
+	}
+	if err := start(); err != nil {
+		t.Fatal(err)
+	}
+	pr.Cmd, pr.Log, pr.Done = cmd, log, make(chan struct{})
+	go func(done chan struct{}) {
+		pr.Err = cmd.Wait()
+		log.Close()
+		close(done)
+	}(pr.Done)
+}
+
+// Kill ends the process at once, as a power cut does to it, and waits until it is gone.
+func (pr *Process) Kill() {
+	if pr.Cmd == nil {
+		return
+	}
+	pr.Cmd.Process.Kill()
+	<-pr.Done
+	pr.Cmd = nil
+}
+
+// Stop ends the process in good order.
+func (pr *Process) Stop() error {
+	pr.Cmd.Process.Signal(syscall.SIGTERM)
+	select {
+	case <-pr.Done:
+		pr.Cmd = nil
+		return pr.Err
+	case <-time.After(WaitLimit(12 * time.Second)):
+		pr.Kill()
+		return errors.New("still running after SIGTERM")
+	}
+}
+
+// Leads asks /leader.
+func (pr *Process) Leads() bool {
+	if pr.Cmd == nil || pr.Deaf {
+		return false
+	}
+	code, _, err := pr.Get("/leader")
+	return err == nil && code == http.StatusOK
+}
+
+// Get gives up soon, since it also polls nodes that are cut off.
+func (pr *Process) Get(path string) (int, string, error) { return pr.GetWithin(path, 5*time.Second) }
+
+// GetWithin is Get with another time limit.
+func (pr *Process) GetWithin(path string, limit time.Duration) (int, string, error) {
+	client := http.Client{Timeout: limit}
+	if pr.Dial != nil {
+		client.Transport = &http.Transport{DialContext: pr.Dial, DisableKeepAlives: true}
+	}
+	resp, err := client.Get(pr.URL + path)
+	if err != nil {
+		return 0, "", err
+	}
+	defer resp.Body.Close()
+	var b bytes.Buffer
+	if _, err := b.ReadFrom(resp.Body); err != nil {
+		return 0, "", err
+	}
+	return resp.StatusCode, b.String(), nil
+}
+
+// Status asks /api/v1/status.
+func (pr *Process) Status() (v1.Status, error) {
+	var s v1.Status
+	_, body, err := pr.Get("/api/v1/status")
+	if err == nil {
+		err = json.Unmarshal([]byte(body), &s)
+	}
+	return s, err
+}
+
+// Order posts to the node as an operator on its own machine does, and returns the answer.
+func (pr *Process) Order(path string, body any) (code int, answer string) {
+	t := pr.Plant.T
+	t.Helper()
+	text, err := json.Marshal(body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := http.Client{Timeout: 20 * time.Second}
+	if pr.Here != nil {
+		client.Transport = &http.Transport{DialContext: pr.Here, DisableKeepAlives: true}
+	}
+	resp, err := client.Post(pr.Local()+path, "application/json", bytes.NewReader(text))
+	if err != nil {
+		t.Fatalf("POST %s to %s: %v", path, pr.ID, err)
+	}
+	defer resp.Body.Close()
+	var b bytes.Buffer
+	if _, err := b.ReadFrom(resp.Body); err != nil {
+		t.Fatal(err)
+	}
+	return resp.StatusCode, b.String()
+}
+
+// Local is the node's API as its own machine sees it.
+func (pr *Process) Local() string {
+	if pr.Here != nil {
+		return "http://127.0.0.1:8085"
+	}
+	return pr.URL
+}
+
+// RSSOf is the process's resident memory, in MB.
+func RSSOf(b testing.TB, pr *Process) float64 {
+	b.Helper()
+	var size, resident int64
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pr.Cmd.Process.Pid))
+	if err != nil {
+		b.Fatal(err)
+	}
+	if _, err := fmt.Sscan(string(text), &size, &resident); err != nil {
+		b.Fatal(err)
+	}
+	return float64(resident*int64(syscall.Getpagesize())) / (1 << 20)
+}

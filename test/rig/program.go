@@ -1,0 +1,113 @@
+package rig
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// Program is the program of this tree, built once for all packages of a run.
+var Program = sync.OnceValues(func() (string, error) {
+	held, err := lock("program")
+	if err != nil {
+		return "", err
+	}
+	defer held.Close()
+	path := filepath.Join(runDir, "scomconnector")
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, "scomconnector/cmd/scomconnector").CombinedOutput() // as a release is linked
+	if err != nil {
+		return "", fmt.Errorf("build: %w\n%s", err, out)
+	}
+	return path, nil
+})
+
+// RunProgram runs the real program to its end.
+func RunProgram(t testing.TB, env []string, args ...string) (code int, out string) {
+	t.Helper()
+	bin, err := Program()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(bin, args...)
+	cmd.Env = append(os.Environ(), env...)
+	timer := time.AfterFunc(time.Minute, func() { cmd.Process.Kill() })
+	defer timer.Stop()
+	b, err := cmd.CombinedOutput()
+	if ee, ok := errors.AsType[*exec.ExitError](err); ok {
+		return ee.ExitCode(), string(b)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return 0, string(b)
+}
+
+// SampleSettings is a settings file of Moogsoft's connector.
+const SampleSettings = "../../cmd/settings/testdata/original.json"
+
+// The commits of the releases. Upgrades are tested from both, and speed is compared with the last.
+const (
+	FirstRelease = "7742a0b"
+	LastRelease  = "8674215"
+)
+
+// releaseVersions are what the Makefile of each release calls it.
+var releaseVersions = map[string]string{FirstRelease: FirstRelease, LastRelease: "0.0.0~git20261225064113.86742157d03a"}
+
+// ProgramOf builds the program of a commit from git's history.
+func ProgramOf(t testing.TB, commit string) string {
+	t.Helper()
+	return ProgramIn(t, SourceOf(t, commit), "-ldflags=-s -X main.version="+cmp.Or(releaseVersions[commit], "dev"))
+}
+
+// SourceOf checks a commit out into a folder of its own.
+func SourceOf(t testing.TB, commit string) string {
+	t.Helper()
+	dir := t.TempDir()
+	source := filepath.Join(dir, "source")
+	for _, args := range [][]string{{"read-tree", commit}, {"checkout-index", "--all", "--prefix=" + source + "/"}} {
+		git := exec.Command("git", args...)
+		git.Dir = "../.."
+		git.Env = append(os.Environ(), "GIT_INDEX_FILE="+filepath.Join(dir, "index")) // not the checkout's own
+		if out, err := git.CombinedOutput(); err != nil {
+			Need(t, false, fmt.Sprintf("git history with the commit %s (%v: %s)", commit, err, strings.TrimSpace(string(out))))
+		}
+	}
+	return source
+}
+
+// ProgramIn builds the program of a source tree; equal sources make equal bytes.
+func ProgramIn(t testing.TB, source string, flags ...string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "scomconnector")
+	build := exec.Command("go", slices.Concat([]string{"build", "-trimpath", "-buildvcs=false", "-o", path}, flags, []string{"./cmd/scomconnector"})...)
+	build.Dir = source
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build: %v\n%s", err, out)
+	}
+	return path
+}
+
+// ReleasedProgram is the program of a release, built from git's history once for all packages of a run.
+func ReleasedProgram(t testing.TB, commit string) string {
+	t.Helper()
+	defer mustLock(t, "releases").Close()
+	path := filepath.Join(runDir, "scomconnector-"+commit)
+	if _, err := os.Stat(path); err != nil {
+		if err := os.Rename(ProgramOf(t, commit), path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return path
+}

@@ -1,0 +1,93 @@
+package simulated
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/publisher/publishertest"
+)
+
+func TestTheStatusIsNotOKWhileASlowDestinationIsBehind(t *testing.T) {
+	inWorld(t, site{settings: quick + strings.Replace(hook, "wrapped", "object", 1)}, func(w *world) {
+		ln, _ := w.net.Listen("hook:80")
+		server := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, r.Body)
+			time.Sleep(3 * time.Second) // simulated
+		})}
+		go server.Serve(ln)
+		defer server.Close()
+		w.pass(time.Minute)
+		w.raise(50)
+		w.pass(time.Minute)
+		for range 2 {
+			if v := w.status("primary").Verdict; v.Level != v1.Degraded || !strings.Contains(v.Text, "alerts/hook") {
+				t.Errorf("got %s: %s; want the pipeline named as behind", v.Level, v.Text)
+			}
+			w.stop("primary") // a new process knows nothing of the backlog
+			w.start("primary")
+			w.pass(8 * time.Second)
+		}
+		w.await("it has caught up", 3*time.Minute, func() bool { return w.status("primary").Verdict.Level == v1.OK })
+	})
+}
+
+func TestRarePollsAreNoBacklog(t *testing.T) {
+	inWorld(t, site{settings: slowly}, func(w *world) {
+		w.pass(30 * time.Second)
+		for range 150 {
+			w.raise(1)
+			w.pass(time.Second)
+			if v := w.status("primary").Verdict; v.Level != v1.OK {
+				t.Fatalf("got %s: %s", v.Level, v.Text)
+			}
+		}
+	})
+}
+
+func TestTheOthersAreToldOfADestinationsOutage(t *testing.T) {
+	const soon = `"OutageAlertAfter": 60,`
+	for name, end := range map[string]func(*world, *publishertest.LAM){
+		"it is back":    func(_ *world, l *publishertest.LAM) { l.Set(publishertest.Faults{}) },
+		"it is removed": func(w *world, _ *publishertest.LAM) { w.change("primary", hook, "") },
+		"it is renamed": func(w *world, _ *publishertest.LAM) {
+			w.change("primary", `"Name": "hook"`, `"Name": "new", "PreviousName": "hook"`)
+		},
+		"the signature changes": func(w *world, _ *publishertest.LAM) { w.change("primary", `"test"`, `"other"`) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{settings: quick + soon + hook}, func(w *world) {
+				l := w.openHook()
+				defer l.Close()
+				l.Set(publishertest.Faults{Status: http.StatusServiceUnavailable})
+				want := func(want ...int) {
+					t.Helper()
+					var got []int
+					for _, e := range w.lams[0].Received() {
+						if e.ExternalID == "scomconnector::test::destination-outage-hook" {
+							got = append(got, e.Severity)
+						}
+					}
+					if !slices.Equal(got, want) {
+						t.Errorf("got the severities %v, want %v", got, want)
+					}
+				}
+				w.raise(3)
+				w.pass(50 * time.Second)
+				want()
+				w.pass(40 * time.Second)
+				w.stop("primary")
+				w.start("primary")
+				w.pass(30 * time.Second)
+				want(5)
+				end(w, l)
+				w.pass(30 * time.Second)
+				want(5, 0)
+			})
+		})
+	}
+}

@@ -1,0 +1,135 @@
+package simulated
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+)
+
+// past is the history as a node has it.
+func (w *world) past(node string) v1.History {
+	w.t.Helper()
+	var h v1.History
+	if err := json.Unmarshal([]byte(w.get(node, "/api/v1/history")), &h); err != nil {
+		w.t.Fatal(err)
+	}
+	return h
+}
+
+// A night with an outage and a lost leader: every node has it, without the disk of the leader that was lost.
+func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
+	inWorld(t, site{nodes: 3, node: fewHeartbeats(), settings: noLow}, func(w *world) {
+		w.formed()
+		w.lowly("sql01.contoso.com") // which the LAM never gets
+		has := func(n int) {
+			w.t.Helper()
+			w.await("the LAM has what the Filter lets through", 10*time.Minute, func() bool { return w.lams[0].IDs() >= n })
+		}
+		w.pass(30 * time.Minute)
+		w.lams[0].Set(publishertest.Faults{Status: 502})
+		w.raise(4)
+		w.pass(27 * time.Minute)
+		w.lams[0].Set(publishertest.Faults{})
+		has(5 + 4)
+		w.pass(5 * time.Minute)
+		lost := w.leader()
+		w.crash(lost)
+		w.raise(3)
+		has(5 + 4 + 3)
+		w.pass(2 * time.Minute)
+		for _, node := range w.members {
+			if node == lost {
+				continue
+			}
+			h := w.past(node)
+			var outage *v1.HistoryFault
+			for i := range h.Faults {
+				if strings.HasPrefix(h.Faults[i].Why, "LAM lam1 could not serve") {
+					outage = &h.Faults[i]
+				}
+			}
+			if outage == nil || outage.Level != v1.Stopped || outage.Seconds < 26*60 || outage.Seconds > 33*60 || outage.Late != 4 || !outage.CaughtUp {
+				t.Errorf("%s: the outage is %+v in %+v", node, outage, h.Faults)
+			}
+			if first, last := h.Spans[0], h.Spans[len(h.Spans)-1]; len(first.Leaders) != 1 || first.Leaders[0] != lost || len(last.Leaders) != 1 || last.Leaders[0] != w.leader() {
+				t.Errorf("%s: %+v led first, and %+v at the end", node, first, last)
+			}
+			delivered, held := 0, 0
+			for _, s := range h.Slots {
+				delivered, held = delivered+s.Delivered, held+s.HeldBack
+			}
+			if delivered != 5+4+3 || held != 1 {
+				t.Errorf("%s: %d delivered and %d held back, want 12 and 1", node, delivered, held)
+			}
+			if c := h.Hour; c.Known && c.Read != c.Delivered+c.HeldBack+c.NothingNew+c.Parked+c.Waiting {
+				t.Errorf("%s: the last hour does not add up: %+v", node, c)
+			}
+			page := w.page(node)
+			for _, want := range []string{"The last 24 hours", "Nothing was lost; 4 alerts came late.", "LAM lam1 could not serve", "The last 7 days"} {
+				if !strings.Contains(page, want) {
+					t.Errorf("%s: the page does not say %q of %+v", node, want, h.Faults)
+				}
+			}
+			if table := w.get(node, "/history?format=csv"); strings.Count(table, ",stopped,") < 27 || strings.Count(table, "\n") < 60 {
+				t.Errorf("%s: the table is\n%s", node, table)
+			}
+		}
+	})
+}
+
+// What is held back for days is one count, and the last hour adds up.
+func TestTheLastHourAddsUp(t *testing.T) {
+	inWorld(t, site{settings: `"SendRepeatCounts": false,` + noLow}, func(w *world) {
+		w.await("it leads", 10*time.Second, func() bool { return w.leader() == "primary" })
+		ids := w.raise(5)
+		w.awaitDelivered(time.Minute)
+		w.lowly("sql01.contoso.com")
+		w.pass(10 * time.Minute)
+		w.group.Repeat(ids[0])
+		w.pass(2 * time.Minute)
+		got := w.past("primary").Hour
+		if got.Read != 7 || got.Delivered != 5 || got.HeldBack != 1 || got.NothingNew != 1 || len(got.By) != 1 || got.By[0].What != `priority != "Low"` || len(got.To) != 1 || got.To[0].What != "lam1 (default)" {
+			t.Errorf("got %+v", got)
+		}
+		w.pass(rig.Part(5 * time.Hour))
+		h := w.past("primary")
+		held := 0
+		for _, s := range h.Slots {
+			held += s.HeldBack
+		}
+		// The first second may have been sampled between the election and the start of the term.
+		h.Faults = slices.DeleteFunc(h.Faults, func(f v1.HistoryFault) bool { return f.From.Equal(h.Since) && f.Seconds == 1 })
+		if held != 1 || h.Hour.Read != 0 || len(h.Faults) != 0 {
+			t.Errorf("after some reconciles it was held back %d times; %+v, %+v", held, h.Hour, h.Faults)
+		}
+	})
+}
+
+// Without a record the history counts the same: what is held back once, also by the next leader.
+func TestTheHistoryCountsWithoutARecord(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: `"ReconcileMinutes": 2,` + noLow, node: `"RecordDays": 0,`}, func(w *world) {
+		w.formed()
+		low := disk("sql01.contoso.com")
+		low.Priority = 0
+		w.group.Raise(low)
+		w.pass(5 * time.Minute) // with a reconcile
+		w.stop(w.leader())
+		w.await("another node leads", time.Minute, func() bool { return w.leader() != "" })
+		w.pass(time.Second) // a leader counts only changes that are later than the start of its term
+		w.group.Raise(low)
+		w.pass(5 * time.Minute)
+		delivered, held := 0, 0
+		for _, s := range w.past(w.leader()).Slots {
+			delivered, held = delivered+s.Delivered, held+s.HeldBack
+		}
+		if delivered != 5 || held != 2 {
+			t.Errorf("%d delivered and %d held back, want 5 and 2", delivered, held)
+		}
+	})
+}

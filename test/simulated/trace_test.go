@@ -1,0 +1,384 @@
+package simulated
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/memdisk"
+)
+
+var (
+	readTime = regexp.MustCompile(`\d\d:\d\d(:\d\d)?`)
+	seconds  = regexp.MustCompile(`(less than )?\d+ s after`)
+)
+
+// timeless replaces clock times, which depend on polls, and the alert's id.
+func timeless(text, id string) string {
+	text = seconds.ReplaceAllString(text, "N s after")
+	return readTime.ReplaceAllString(strings.ReplaceAll(text, id, "ID"), "TT")
+}
+
+// trace asks a node what became of alerts, as somebody does whose clock shows UTC.
+func (w *world) trace(node, text string) v1.Trace {
+	w.t.Helper()
+	t, err := w.operator(node).Trace(context.Background(), v1.TraceQuery{Text: text, Zone: "UTC"})
+	if err != nil {
+		w.t.Fatalf("trace %s on %s: %v", text, node, err)
+	}
+	return t
+}
+
+// traced waits until the answer about a single alert has this word, and returns all that it says, without times.
+func (w *world) traced(text, id, word string) string {
+	w.t.Helper()
+	var got v1.Trace
+	w.await(fmt.Sprintf("%s is %q", text, word), 20*time.Minute, func() bool {
+		got = w.trace("primary", text)
+		return len(got.Alerts) == 1 && got.Alerts[0].Word == word
+	})
+	a := got.Alerts[0]
+	out := strings.TrimSpace(a.Answer + " " + a.Why)
+	if a.Do != "" {
+		out += " Do: " + a.Do
+	}
+	return timeless(out, id)
+}
+
+func disk(host string) scomtest.Alert {
+	return scomtest.Alert{Name: "Logical Disk Free Space is low", Severity: scomtest.Error, Priority: 1, PrincipalName: host, Category: "AvailabilityHealth"}
+}
+
+// The night on which somebody asks is the night on which the leader was lost: the others know what it did.
+func TestAnotherNodeAnswersForALostLeader(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		id := w.group.Raise(disk("sql07.contoso.com"))
+		w.awaitDelivered(time.Minute)
+		w.pass(3 * time.Second)
+		lost := w.leader()
+		w.crash(lost)
+		for _, node := range w.members {
+			if node == lost {
+				continue
+			}
+			w.await(node+" answers for "+lost, time.Minute, func() bool {
+				found, err := w.operator(node).Trace(context.Background(), v1.TraceQuery{Text: id, Zone: "UTC"})
+				return err == nil && len(found.Alerts) == 1 && found.Alerts[0].Word == "Delivered" && strings.Contains(found.Alerts[0].Why, "LAM lam1 (default) accepted it") &&
+					strings.Contains(found.Searched, "Missing: what "+lost+" did after ")
+			})
+		}
+	})
+}
+
+// Every answer to "why was nobody woken?" comes from a running site and has its exact words.
+func TestWhyWasNobodyWoken(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		settings string
+		bring    func(w *world) (ask, id string)
+		word     string
+		want     string
+	}{
+		"1 held back by the Filter": {
+			`"Filter": "priority != 'Low' && severity == 'Error'",`, func(w *world) (string, string) {
+				a := disk("sql07.contoso.com")
+				a.Priority = 0
+				return "SQL07 disk", w.group.Raise(a)
+			}, "Held back",
+			"Moogsoft was never told of it. The Filter held it back: `priority != \"Low\"` was false, since its priority was Low. " +
+				"Do: if it should wake somebody, change the Filter; `scomconnector simulate new.json` says first what that does. To send this one now: `scomconnector send ID`",
+		},
+		"1 held back in maintenance": {
+			`"Filter": "!inMaintenance",`, func(w *world) (string, string) {
+				a := disk("sql07.contoso.com")
+				a.InMaintenance = true
+				return "sql07", w.group.Raise(a)
+			}, "Held back",
+			"Moogsoft was never told of it. The Filter held it back: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: end " +
+				"the maintenance mode in SCOM: then it is sent within 30 minutes. Or now: `scomconnector send ID`",
+		},
+		"2 the account sees no such alert": {
+			"", func(w *world) (string, string) {
+				w.pass(3 * time.Minute) // the first reconcile
+				return "sql99", "no id"
+			}, "No match",
+			"Every word must be part of the alert's host, name or id. Do: use fewer words, or search for the alert's id from SCOM's console: then " +
+				"SCOM is asked for it, too",
+		},
+		"3 SCOM showed it late": {
+			`"OverlapSeconds": 3600,`, func(w *world) (string, string) {
+				return "sql07", w.group.RaiseLate(disk("sql07.contoso.com"), 15*time.Minute)
+			}, "Delivered late",
+			"Moogsoft has had it since TT, 15 min after it was raised. It first appeared in a poll at TT, at least 15 min after its time in SCOM. " +
+				"Do: compare the clocks of the management servers and of SCOM's database, and check the database's load.",
+		},
+		"4 the LAM was away": {
+			quick, func(w *world) (string, string) {
+				w.lams[0].Set(publishertest.Faults{Status: 502})
+				w.raise(1)
+				w.pass(30 * time.Second)
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.pass(10 * time.Minute)
+				if got := timeless(w.trace("primary", "sql07").Now, id); !strings.Contains(got, "has confirmed nothing since TT: LAM lam1 cannot serve") {
+					w.t.Errorf("while it is away: %s", got)
+				}
+				w.lams[0].Set(publishertest.Faults{})
+				return "sql07", id
+			}, "Delivered late",
+			"Moogsoft has had it since TT, 10 min after it was raised. Moogsoft confirmed nothing from TT to TT: LAM lam1 could not serve (HTTP 502 " +
+				"Bad Gateway).",
+		},
+		"5 parked": {
+			quick, func(w *world) (string, string) {
+				w.lams[0].Set(publishertest.Faults{Rejects: []publishertest.Reject{{If: func(b []byte) bool { return strings.Contains(string(b), "sql07") }, Status: 400, Body: "Invalid severity"}}})
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.await("it is parked", 10*time.Minute, func() bool {
+					w.raise(1)
+					w.pass(5 * time.Second)
+					return w.status("primary").Parked.Count == 1
+				})
+				return "sql07", id
+			}, "Parked",
+			"Moogsoft does not have it. It was parked at TT: posting to LAM lam1 failed with HTTP 400 Bad Request, \"Invalid severity\". Do: check the" +
+				" receiver, and Mapping in the settings; then `scomconnector parked retry KEY`",
+		},
+		"6 sent and accepted": {
+			`"ManagementGroup": "CONTOSO-MG",`, func(w *world) (string, string) { return "sql07", w.group.Raise(disk("sql07.contoso.com")) }, "Delivered",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Do: if nobody was woken, " +
+				"look in Moogsoft for the signature `CONTOSO-MG::ID`",
+		},
+		"7 an echo of our own close": {
+			"", func(w *world) (string, string) {
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.awaitDelivered(time.Minute)
+				if p := w.ask("primary", id, ""); p.code != 200 {
+					w.t.Fatalf("the close request: %+v", p)
+				}
+				return "sql07", id
+			}, "Nothing new",
+			"Moogsoft has had it since TT, N s after it was raised. Its change of TT only showed the connector's own write to SCOM, and was withheld" +
+				" from this destination. Last request: moogsoft asked at TT to close it; SCOM had done so by TT.",
+		},
+		"8 only the repeat count": {
+			`"SendRepeatCounts": false,`, func(w *world) (string, string) {
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.awaitDelivered(time.Minute)
+				w.pass(10 * time.Minute)
+				w.group.Repeat(id)
+				return "sql07", id
+			}, "Nothing new",
+			"Moogsoft has had it since TT, N s after it was raised. At TT only its repeat count changed, to 1. That is not sent while " +
+				"`SendRepeatCounts` is off. Do: if each repeat should be told, set `SendRepeatCounts` to true.",
+		},
+		"9 never in SCOM": {
+			"", func(w *world) (string, string) {
+				w.raise(1)
+				w.awaitDelivered(time.Minute)
+				return "{5D0C6C2E-8D0F-4A27-9C36-6A86B2EC7A01}", "no id"
+			}, "Not in SCOM",
+			"SCOM showed no alert with this id to CONTOSO\\svc-moogsoft, open or closed, when asked within the last minute. Do: copy the id from " +
+				"SCOM's console again. If the console shows the alert, check the scope of the account's role. By default SCOM deletes a closed alert " +
+				"after 7 days.",
+		},
+		"10 before the record begins": {
+			"", func(*world) (string, string) { return "sql07 1999-12-24T02:10", "no id" }, "Not recorded",
+			"This record begins on 1 January, TT UTC. What was before that cannot be looked up.",
+		},
+		"closed by a person": {
+			"", func(w *world) (string, string) {
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.awaitDelivered(time.Minute)
+				w.group.SetState(id, scomtest.Closed, `CONTOSO\jdoe`)
+				w.awaitDelivered(time.Minute)
+				w.pass(2 * time.Second)
+				return "sql07", id
+			}, "Delivered",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
+				"last modified by CONTOSO\\jdoe; Moogsoft accepted the close at TT. Do: if nobody was woken, look in Moogsoft for the signature " +
+				"`CONTOSO-MG::ID`",
+		},
+		"1 held back in maintenance, without a reconcile": {
+			`"ReconcileMinutes": 0, "Filter": "!inMaintenance",`, func(w *world) (string, string) {
+				a := disk("sql07.contoso.com")
+				a.InMaintenance = true
+				return "sql07", w.group.Raise(a)
+			}, "Held back",
+			"Moogsoft was never told of it. The Filter held it back: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: end " +
+				"the maintenance mode in SCOM: then it is sent with its next change. Or now: `scomconnector send ID`",
+		},
+		"4 a backlog": {
+			`"MaxBatchEvents": 1,` + quick, func(w *world) (string, string) {
+				w.lams[0].Set(publishertest.Faults{Delay: 15 * time.Second})
+				w.raise(6)
+				w.pass(5 * time.Second) // these are sent first
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.pass(4 * time.Minute)
+				return id, id
+			}, "Delivered late",
+			"Moogsoft has had it since TT, N s after it was raised. It was read at TT. No cause of the delay is recorded.",
+		},
+		"4 the only LAM is away": {
+			quick, func(w *world) (string, string) {
+				w.lams[0].Set(publishertest.Faults{Status: 502})
+				w.raise(1)
+				w.pass(30 * time.Second)
+				w.group.Raise(disk("sql07.contoso.com"))
+				w.pass(time.Minute)
+				return "sql07", "no id"
+			}, "No match",
+			"Every word must be part of the alert's host, name or id. Do: use fewer words, or search for the alert's id from SCOM's console: then " +
+				"SCOM is asked for it, too",
+		},
+		"9 in SCOM, and not read yet": {
+			quick, func(w *world) (string, string) {
+				w.lams[0].Set(publishertest.Faults{Status: 502})
+				w.raise(1)
+				w.pass(30 * time.Second)
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				return id, id
+			}, "Waiting",
+			"Moogsoft does not have it yet. This destination's cursor has not reached its change of TT. Moogsoft has confirmed nothing since TT: LAM" +
+				" lam1 cannot serve now (HTTP 502 Bad Gateway).",
+		},
+		"9 from before the first start": {
+			`"FirstStart": "now",`, func(w *world) (string, string) {
+				w.stop("primary")
+				w.disks["primary"] = memdisk.New()
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.pass(10 * time.Minute)
+				w.start("primary") // for the first time
+				w.await("it leads", time.Minute, func() bool { return w.leader() == "primary" })
+				w.raise(1)
+				w.pass(time.Minute)
+				return id, id
+			}, "Not recorded",
+			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry of it for this destination. It was last changed " +
+				"before TT, and `FirstStart` selects only later changes. The record of primary is known to be complete only since TT.",
+		},
+		"10 the cluster remembers more than the record": {
+			"", func(w *world) (string, string) {
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.awaitDelivered(time.Minute)
+				w.stop("primary")
+				if err := os.RemoveAll(filepath.Join(w.records, "primary")); err != nil {
+					w.t.Fatal(err)
+				}
+				w.start("primary")
+				w.await("it leads again", time.Minute, func() bool { return w.leader() == "primary" })
+				return id, id
+			}, "Not recorded",
+			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry of it for this destination. The cluster remembers " +
+				"its change of TT as handled: delivered, parked or withheld. The record of primary is known to be complete only since TT.",
+		},
+		"closed by SCOM": {
+			"", func(w *world) (string, string) {
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.awaitDelivered(time.Minute)
+				w.group.SetState(id, scomtest.Closed, "System")
+				w.awaitDelivered(time.Minute)
+				w.pass(2 * time.Second)
+				return "sql07", id
+			}, "Delivered",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
+				"last modified by System; Moogsoft accepted the close at TT. Do: if nobody was woken, look in Moogsoft for the signature " +
+				"`CONTOSO-MG::ID`",
+		},
+		"SCOM refuses to close it": {
+			"", func(w *world) (string, string) {
+				a := disk("sql07.contoso.com")
+				a.IsMonitorAlert, a.Unhealthy = true, true
+				id := w.group.Raise(a)
+				w.awaitDelivered(time.Minute)
+				if p := w.post("primary", "/event_post/?wait=10s", `{"id": "`+id+`"}`); p.code != 409 {
+					w.t.Fatalf("the close request: %+v", p)
+				}
+				return "sql07", id
+			}, "Delivered",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Last request: moogsoft " +
+				"asked at TT to close it; the request was parked: The current alert cannot be closed as the monitor that has generated this alert is " +
+				"still unhealthy. Do: if nobody was woken, look in Moogsoft for the signature `CONTOSO-MG::ID`",
+		},
+		"SCOM shows it no longer": {
+			"", func(w *world) (string, string) {
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.raise(1)
+				w.awaitDelivered(time.Minute)
+				w.group.Delete(id)
+				w.pass(2 * time.Hour)
+				return "sql07", id
+			}, "Delivered",
+			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. SCOM no longer showed it; " +
+				"Moogsoft accepted the close at TT. Do: if nobody was woken, look in Moogsoft for the signature `CONTOSO-MG::ID`",
+		},
+		"SCOM was away": {
+			quick, func(w *world) (string, string) {
+				w.raise(1)
+				w.awaitDelivered(time.Minute)
+				w.consoles[0].Set(scomtest.Faults{Status: 503})
+				w.pass(time.Minute)
+				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.pass(5 * time.Minute)
+				w.consoles[0].Heal()
+				return "sql07", id
+			}, "Delivered late",
+			"Moogsoft has had it since TT, 5 min after it was raised. SCOM could not be read from TT to TT: SCOM console scom1 answered 503 Service Unavailable.",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{settings: c.settings}, func(w *world) {
+				w.await("it works", time.Minute, func() bool { return w.status("primary").Verdict.Level == v1.OK })
+				w.pass(time.Second) // an alert from the very moment of the start might be older than the record
+				ask, id := c.bring(w)
+				got := w.traced(ask, id, c.word)
+				if all, err := w.operator("primary").Parked(context.Background()); err == nil && len(all) > 0 {
+					got = strings.ReplaceAll(got, all[0].Key, "KEY")
+				}
+				if got != c.want {
+					t.Errorf("\n got %s\nwant %s", got, c.want)
+				}
+			})
+		})
+	}
+}
+
+// An alert that one destination has and another has not, since that one is away, is told as one that waits.
+func TestAnAlertWaitsForADestinationThatIsAway(t *testing.T) {
+	inWorld(t, site{settings: quick + hook}, func(w *world) {
+		before := w.group.Raise(disk("sql06.contoso.com"))
+		l := w.openHook()
+		w.awaitDelivered(time.Minute)
+		w.await("the webhook has it", time.Minute, func() bool { return l.IDs() == 1 })
+		w.pass(5 * time.Minute)
+		l.Close()
+		id := w.group.Raise(disk("sql07.contoso.com"))
+		w.group.SetState(before, scomtest.Closed, "System")
+		w.awaitDelivered(time.Minute)
+		w.pass(10 * time.Minute)
+		for id, delivery := range map[string]string{id: v1.DeliveryNone, before: v1.DeliveryConfirmed} {
+			w.checkLine("primary", id, "default", v1.DeliveryConfirmed)
+			a := w.checkLine("primary", id, "hook", delivery, "cannot be reached")
+			if a.Fate != v1.TracedWaiting || a.LatestDelivery != v1.DeliveryNone || a.Name != "Logical Disk Free Space is low" {
+				t.Errorf("got %+v", a)
+			}
+		}
+		waiting, err := w.operator("primary").Trace(context.Background(), v1.TraceQuery{What: v1.TracedWaiting, Zone: "UTC"})
+		if err != nil || len(waiting.Alerts) != 2 || waiting.Alerts[0].Pipeline != "alerts/hook" {
+			t.Errorf("what waits: %+v, %v", waiting, err)
+		}
+		l = w.openHook()
+		defer l.Close()
+		w.await("nothing waits any more", 10*time.Minute, func() bool {
+			got := w.trace("primary", "sql07")
+			return len(got.Alerts) == 2 && got.Alerts[0].Word == "Delivered late"
+		})
+	})
+}

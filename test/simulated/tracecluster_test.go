@@ -1,0 +1,76 @@
+package simulated
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+)
+
+// While too few nodes run nobody leads; then the alert is late, and the answer says why.
+func TestAnAlertIsLateSinceNobodyLed(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		w.crash("secondary")
+		w.crash("witness")
+		w.pass(10 * time.Second)
+		id := w.group.Raise(disk("sql07.contoso.com"))
+		w.pass(175 * time.Second)
+		w.start("secondary")
+		w.start("witness")
+		w.awaitDelivered(time.Minute)
+		w.pass(5 * time.Second)
+		got := w.traced(id, id, "Delivered late")
+		if got != "Moogsoft has had it since TT, 3 min after it was raised. "+
+			"Node primary knew of no leader from TT to TT: secondary and witness are out of contact." {
+			t.Errorf("got %s", got)
+		}
+	})
+}
+
+// A leader that is cut off after the LAM's answer cannot record it, and the next one sends the alert again. Once the two
+// have talked, both deliveries are known.
+func TestAnAlertThatWasAcceptedTwiceSaysSo(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: `"MinPollCycleTime": 0.5,` + quick}, func(w *world) {
+		w.formed()
+		w.lams[0].Set(publishertest.Faults{Delay: 50 * time.Millisecond}) // less than the leader's lease
+		w.pass(time.Second)
+		before := w.lams[0].Counts().Requests
+		id := w.group.Raise(disk("sql07.contoso.com"))
+		for range 1000 {
+			if w.pass(10 * time.Millisecond); w.lams[0].Counts().Requests > before {
+				break
+			}
+		}
+		w.cut("primary", "secondary")
+		w.cut("primary", "witness")
+		w.await("it is accepted twice", time.Minute, func() bool { return w.duplicates() == 1 })
+		w.heal("primary", "secondary")
+		w.heal("primary", "witness")
+		w.pass(30 * time.Second)
+		if why := w.trace("secondary", id).Alerts[0].Why; !strings.Contains(why, " was accepted again at ") {
+			t.Errorf("it came twice, and the answer does not say so: %s", why)
+		}
+	})
+}
+
+// A witness keeps no record: another node answers for it, and if none does it says whom to ask.
+func TestAWitnessHasAnotherNodeAnswer(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		id := w.group.Raise(scomtest.Alert{Name: "x", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
+		w.awaitDelivered(time.Minute)
+		w.pass(3 * time.Second)
+		if got := w.trace("witness", id); len(got.Alerts) != 1 || got.Alerts[0].Word != "Delivered" {
+			t.Errorf("got %+v", got)
+		}
+		w.stop("secondary")
+		w.stop("primary")
+		_, err := w.operator("witness").Trace(context.Background(), v1.TraceQuery{Text: id})
+		w.refusedWith(err, 404, "this node keeps no record of alerts, and is a witness. Ask primary or secondary")
+	})
+}

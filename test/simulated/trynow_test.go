@@ -1,0 +1,98 @@
+package simulated
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+)
+
+// While a LAM or SCOM is away every node says when it is tried again, and any of them has it tried at once.
+func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		what       string
+		harm, mend func(w *world)
+		next, vain string
+		works      string
+		sentence   string // of the page, without its time
+	}{
+		"a LAM": {v1.TryLAM, func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 502}) }, func(w *world) { w.lams[0].Set(publishertest.Faults{}) },
+			"lam1", "It failed again: LAM lam1 cannot serve now (HTTP 502 Bad Gateway). It is tried again at ", "lam1 takes events again", "lam1 is tried again at "},
+		"SCOM": {v1.TrySCOM, func(w *world) { w.consoles[0].Set(scomtest.Faults{Status: 503}) }, func(w *world) { w.consoles[0].Heal() },
+			"scom1", "It failed again: SCOM console scom1 ", "scom1 answers again, and is read.", "scom1 is asked again at "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{nodes: 3, settings: `"LowerTimeoutBound": 300, "UpperTimeoutBound": 600,`}, func(w *world) {
+				w.formed()
+				w.raise(1)
+				w.awaitDelivered(time.Minute)
+				c.harm(w)
+				w.raise(2)
+				w.await("every node says when it is tried again", 3*time.Minute, func() bool {
+					for _, id := range w.members {
+						next := w.status(id).NextTries
+						if len(next) != 1 || next[0].Name != c.next || next[0].What != c.what || !next[0].At.After(time.Now()) || !strings.Contains(w.page(id), c.sentence) {
+							return false
+						}
+					}
+					return true
+				})
+				tried, err := w.operator("witness").Try(context.Background(), v1.TryOrder{What: c.what})
+				if err != nil || tried.Works || !strings.HasPrefix(tried.Text, c.vain) {
+					t.Errorf("while it is away: got %+v, %v; want %s", tried, err, c.vain)
+				}
+				_, err = w.operator("secondary").Try(context.Background(), v1.TryOrder{What: c.what})
+				w.refusedWith(err, 429, "less than 5 seconds ago")
+				c.mend(w)
+				w.pass(5 * time.Second)
+				began := time.Now()
+				tried, err = w.operator("secondary").Try(context.Background(), v1.TryOrder{What: c.what})
+				if err != nil || !tried.Works || !strings.HasPrefix(tried.Text, c.works) {
+					t.Errorf("once it is back: got %+v, %v; want %s", tried, err, c.works)
+				}
+				w.awaitDelivered(15 * time.Second)
+				if took := time.Since(began); took > 15*time.Second {
+					t.Errorf("the alerts arrive after %v", took)
+				}
+				w.await("nobody speaks of a next try", 15*time.Second, func() bool { return len(w.status("witness").NextTries)+len(w.status("primary").NextTries) == 0 })
+				if !strings.Contains(w.log.String(), "try "+c.what+": "+c.works) {
+					t.Error("it is not in the audit")
+				}
+			})
+		})
+	}
+}
+
+// SCOM refuses the log-on: it is tried by hand only with the word that the account was unlocked, and at once then.
+func TestARefusedLogOnIsTriedByHand(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		w.consoles[0].Set(scomtest.Faults{WrongPassword: true})
+		w.consoles[0].DropSessions()
+		w.await("the witness says when the next log-on is", 2*time.Minute, func() bool {
+			next := w.status("witness").NextTries
+			return len(next) == 1 && next[0].Account == `CONTOSO\svc-moogsoft` && next[0].LogOn > 1 && strings.Contains(w.page("witness"), `The next log-on of CONTOSO\svc-moogsoft is at`)
+		})
+		before := w.consoles[0].Counters().BadLogons
+		_, err := w.operator("witness").Try(context.Background(), v1.TryOrder{What: v1.TrySCOM})
+		w.refusedWith(err, 409, "with the same password. Many directories lock an account after 5.")
+		tried, err := w.operator("secondary").Try(context.Background(), v1.TryOrder{What: v1.TrySCOM, Unlocked: true})
+		if err != nil || tried.Works || !strings.Contains(tried.Text, "refuses the log-on") {
+			t.Errorf("while it is refused: got %+v, %v", tried, err)
+		}
+		if got := w.consoles[0].Counters().BadLogons - before; got != 1 {
+			t.Errorf("%d log-ons for two orders, want one", got)
+		}
+		w.consoles[0].Heal()
+		w.pass(6 * time.Second)
+		if tried, err = w.operator("primary").Try(context.Background(), v1.TryOrder{What: v1.TrySCOM, Unlocked: true}); err != nil || !tried.Works {
+			t.Errorf("once it is accepted: got %+v, %v", tried, err)
+		}
+		w.awaitDelivered(15 * time.Second)
+	})
+}
