@@ -171,6 +171,22 @@ func TestArrowsPointDown(t *testing.T) {
 	}
 }
 
+// The floors alone would allow such an import, since cluster/state is below poller and publisher.
+func TestPollerAndPublisherImportNothingOfTheCluster(t *testing.T) {
+	t.Parallel()
+	under := func(path, dir string) bool { return strings.HasPrefix(path+"/", "scomconnector/"+dir+"/") }
+	for _, p := range packages(t) {
+		if !under(p.ImportPath, "poller") && !under(p.ImportPath, "publisher") {
+			continue
+		}
+		for _, imp := range p.Imports {
+			if under(imp, "cluster") {
+				t.Errorf("%s imports %s: declare an interface, and let cmd/daemon connect the two", p.ImportPath, imp)
+			}
+		}
+	}
+}
+
 func checkArrow(t *testing.T, from string, floor int, imp string) {
 	t.Helper()
 	to, ours := strings.CutPrefix(imp, "scomconnector/")
