@@ -14,6 +14,7 @@ import (
 // allowed only along the arrows below. A package that is missing here fails the test: it needs a home.
 var floors = map[string]int{
 	"poller/alert":          0,
+	"poller/human":          0,
 	"cluster/state":         1,
 	"poller/normalise":      1,
 	"poller/certfile":       1,
