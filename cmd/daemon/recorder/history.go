@@ -12,7 +12,6 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/history"
-	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/normalise"
@@ -43,7 +42,7 @@ func (r *Recorder) Observe(s *v1.Status, found health.Found, leaderless int) {
 		second.Level = history.Degraded
 	}
 	if second.Level != history.OK && second.Cause == "" {
-		second.Cause = trace.Past(v1.OneLine(found.Text))
+		second.Cause = v1.OneLine(found.Text)
 	}
 	r.history.See(time.Now(), second)
 }
