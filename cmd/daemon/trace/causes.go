@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/normalise"
 	"scomconnector/poller/record"
 )
@@ -48,7 +48,7 @@ func (s *story) decided(out *v1.TracedAlert) {
 		out.Why = "At " + s.at(e.At) + " too many alerts were open to remember one more."
 		out.Do = "close alerts in SCOM, or narrow the Filter: then it is sent by itself"
 	case e.Fate == alert.FateRefused:
-		out.Why = fmt.Sprintf("It was set aside at %s: %s.", s.at(e.At), s.refusal(e))
+		out.Why = human.Sentence(fmt.Sprintf("It was set aside at %s: %s", s.at(e.At), s.refusal(e)))
 		if s.queued {
 			out.Why += " It is tried again by itself."
 		}
@@ -138,7 +138,7 @@ func (s *story) held(out *v1.TracedAlert) {
 	case !computers && len(parts) == 1 && inMaintenance(parts[0]) && s.latest.State != alert.StateClosed:
 		when := "with its next change"
 		if s.Reconcile > 0 {
-			when = fmt.Sprintf("within %d minutes", int(s.Reconcile/time.Minute))
+			when = "within " + human.Duration(s.Reconcile)
 		}
 		out.Do = "end the maintenance mode in SCOM: then it is sent " + when + ". Or now: " + code(send)
 	default:
@@ -198,7 +198,7 @@ func (s *story) refusal(e *record.Entry) string {
 
 func (s *story) parked(out *v1.TracedAlert) {
 	out.Fate, out.Word = v1.TracedParked, "Parked"
-	out.Why = fmt.Sprintf("It was parked at %s: %s.", s.at(s.last.At), s.refusal(s.last))
+	out.Why = human.Sentence(fmt.Sprintf("It was parked at %s: %s", s.at(s.last.At), s.refusal(s.last)))
 	key, ok := s.Parked(s.dest.Pipeline, s.id)
 	switch retry := code("scomconnector parked retry " + key); {
 	case !ok:

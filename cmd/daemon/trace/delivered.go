@@ -7,6 +7,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/record"
 )
 
@@ -49,7 +50,7 @@ func (s *story) lateness(e *record.Entry) (why, do string) {
 	case e.LastModified.Time().Before(began):
 		return "Its change was before this record begins, at " + s.at(alert.MillisOf(began)) + ".", ""
 	case e.Shown >= e.Delay/2:
-		return fmt.Sprintf("It first appeared in a poll at %s, at least %s after its time in SCOM.", s.at(e.Read), lasted(e.Shown)),
+		return fmt.Sprintf("It first appeared in a poll at %s, at least %s after its time in SCOM.", s.at(e.Read), human.Duration(e.Shown)),
 			"compare the clocks of the management servers and of SCOM's database, and check the database's load."
 	case e.Read != 0:
 		return "It was read at " + s.at(e.Read) + ". No cause of the delay is recorded.", ""
@@ -65,7 +66,7 @@ func (s *story) before(receipt *record.Entry) string {
 		case e.Fate == alert.FateOrdered:
 			order = fmt.Sprintf("It was sent by order of %s at %s.", cmp.Or(v1.OneLine(e.By), "somebody"), s.at(e.LastModified))
 		case e.Version == receipt.Version:
-			why = fmt.Sprintf("At %s it was %s.", s.at(e.At), s.step(e))
+			why = human.Sentence(fmt.Sprintf("At %s it was %s", s.at(e.At), s.step(e)))
 		}
 	}
 	return sentences(why, order)
@@ -92,7 +93,11 @@ func (s *story) outage(e *record.Entry) string {
 	default:
 		return ""
 	}
-	return fmt.Sprintf("%s from %s to %s%s", what, s.at(longest.LastModified), s.at(longest.At), because(Past(longest.Said)))
+	text := fmt.Sprintf("%s from %s to %s.", what, s.at(longest.LastModified), s.at(longest.At))
+	if longest.Said == "" {
+		return text
+	}
+	return sentences(text, human.Sentence(with("Recorded at the time", longest.Said))) // in the present tense
 }
 
 // again tells the last time that a version was accepted once more. Of the possible causes only an order is recorded.

@@ -3,9 +3,11 @@ package trace
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/record"
 )
 
@@ -55,7 +57,11 @@ func (s *story) since() string {
 	if age := e.LastModified.Sub(s.raised); s.raised != 0 && age >= 0 && age <= late {
 		delay, after = delay+age, "it was raised"
 	}
-	return fmt.Sprintf("%s has had it since %s, %s after %s.", who, s.at(e.At), lasted(delay), after)
+	took := human.Duration(delay)
+	if delay < time.Second {
+		took = "less than 1 s"
+	}
+	return fmt.Sprintf("%s has had it since %s, %s after %s.", who, s.at(e.At), took, after)
 }
 
 func withoutReceipt(doubt string) string {

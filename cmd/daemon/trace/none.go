@@ -7,6 +7,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/record"
 )
 
@@ -65,11 +66,7 @@ func (in *inquiry) wider(search Search) string {
 		if len(f.Alerts) == 0 {
 			continue
 		}
-		verb := " match "
-		if len(f.Alerts) == 1 {
-			verb = " matches "
-		}
-		return counted(len(f.Alerts), f.More || f.Reached != 0) + verb + quoted(words) + " alone."
+		return counted(len(f.Alerts), f.More || f.Reached != 0) + human.Plural(len(f.Alerts), " matches ", " match ") + quoted(words) + " alone."
 	}
 	return ""
 }
@@ -92,7 +89,7 @@ func (in *inquiry) askSCOM(id alert.ID, a *v1.TracedAlert) []v1.TracedAlert {
 		a.Do = "copy the id from SCOM's console again. If the console shows the alert, check the scope of the account's role. " +
 			"By default SCOM deletes a closed alert after 7 days."
 	default:
-		a.Why = "Whether SCOM has it is not known" + because(shown.Why)
+		a.Why = human.Sentence(with("Whether SCOM has it is not known", shown.Why))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/record"
 )
 
@@ -39,7 +40,7 @@ var (
 func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error) {
 	zone := node
 	if q.Zone != "" {
-		zone = time.FixedZone(v1.Clip(v1.OneLine(q.Zone), 20), q.Offset*60)
+		zone = time.FixedZone(human.Clip(v1.OneLine(q.Zone), 20), q.Offset*60)
 	}
 	r := Question{asked: q, zone: zone, now: now.In(zone), from: q.From, to: q.To}
 	for _, word := range fields(q.Text) {

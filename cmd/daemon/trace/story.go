@@ -7,6 +7,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/record"
 )
 
@@ -162,7 +163,7 @@ func (s *story) tell() v1.TracedAlert {
 	doubt := s.delivery(&out)
 	out.Why = sentences(out.Why, doubt)
 	if n := len(s.requests); n > 0 {
-		out.Why = sentences(out.Why, "Last request: "+s.request(&s.requests[n-1])+".")
+		out.Why = sentences(out.Why, human.Sentence("Last request: "+s.request(&s.requests[n-1])))
 	}
 	if s.dest.removed {
 		out.Why, out.Do = sentences(out.Why, "This destination is no longer in the settings."), ""

@@ -13,6 +13,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/record"
 )
 
@@ -147,7 +148,7 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 // searched says whose record this is, and what it lacks.
 func (in *inquiry) searched() string {
 	f := &in.found
-	text := fmt.Sprintf("Searched: %s, at %s %s.", strings.Join(f.Extent.Nodes, " and "), in.at(alert.MillisOf(f.Extent.Until)), in.now.Format("MST"))
+	text := fmt.Sprintf("Searched: %s, at %s %s.", human.List(f.Extent.Nodes, "and"), in.at(alert.MillisOf(f.Extent.Until)), in.now.Format("MST"))
 	for _, m := range f.Extent.Missing {
 		text += " Missing: what " + m.Node + " did"
 		if !m.After.IsZero() {
@@ -159,7 +160,7 @@ func (in *inquiry) searched() string {
 		text += " Looked back to " + f.Reached.Time().In(in.zone).Format("2 January, 15:04") + ". Older entries: narrow the search, or give a time."
 	}
 	if f.Broken > 0 {
-		text += fmt.Sprintf(" %d damaged parts of the record could not be read.", f.Broken)
+		text += " " + human.Count(f.Broken, "damaged part", "damaged parts") + " of the record could not be read."
 	}
 	return text
 }
@@ -193,7 +194,7 @@ func (in *inquiry) obstacle(d Destination) string {
 			return "Reading SCOM has failed " + since + "."
 		}
 		if n.Pipeline == d.Pipeline {
-			return in.who(d.Pipeline) + " has confirmed nothing " + since + because(n.Why)
+			return human.Sentence(with(in.who(d.Pipeline)+" has confirmed nothing "+since, n.Why))
 		}
 	}
 	if d.Behind {

@@ -175,3 +175,21 @@ func TestWhoHadAnAlertSentAgainIsNamed(t *testing.T) {
 		t.Errorf("got %+v", got.Alerts)
 	}
 }
+
+func TestRecordedTextIsQuotedUnchanged(t *testing.T) {
+	const name = "SQL Agent cannot start"
+	const said = `LAM lam1 refuses "` + name + `", and does not say why...`
+	delayed := receipt(time.Now())
+	delayed.Name, delayed.Delay, delayed.LastModified = name, time.Hour, delayed.At.Add(-time.Hour)
+	outage := record.Entry{Pipeline: delayed.Pipeline, Change: alert.Change{
+		Version: alert.Version{LastModified: delayed.LastModified}, Fate: alert.FateLAMAway, At: delayed.At, Said: said,
+	}}
+	parked := delayed
+	parked.Fate, parked.Said = alert.FateParked, said
+	for fate, entries := range map[string][]record.Entry{v1.TracedLate: {outage, delayed}, v1.TracedParked: {parked}} {
+		a := recorded(t, v1.TraceQuery{Text: "sql07"}, entries...).Alerts[0]
+		if a.Fate != fate || a.Name != name || !strings.Contains(a.Why, said) {
+			t.Errorf("got %s, %q, %q; want %s, %q, and %q in the cause", a.Fate, a.Name, a.Why, fate, name, said)
+		}
+	}
+}
