@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // act is something that an operator can do from a page of its own. The page says what will happen and has a form, which is under the
@@ -51,7 +51,8 @@ var acts = map[string]act{
 			r, err := s.refusedRequest(f["id"])
 			return []string{
 				fmt.Sprintf("The request for alert %s (%s, from %s) goes back into the outbox, and the leader asks SCOM again.", r.Alert, page.Asked(r.OutboxEntry), r.From),
-				"SCOM's last answer was: " + unended(page.Brief(r.Reason)) + ". If that has not been fixed, SCOM refuses the request again, and it is parked again.",
+				human.Sentence("SCOM's last answer was: "+page.Brief(r.Reason)) +
+					" If that has not been fixed, SCOM refuses the request again, and it is parked again.",
 			}, err
 		},
 		do: func(s *server, ctx context.Context, _ string, f fields) (page.Outcome, error) {
@@ -100,7 +101,8 @@ var acts = map[string]act{
 			p, err := s.deps.Parked.Entry(f["pipeline"], f["key"])
 			return []string{
 				fmt.Sprintf("The leader sends what %s has parked as %s again, as SCOM shows it now, and this page waits for the answer.", f["pipeline"], f["key"]),
-				"The reason was: " + unended(page.Brief(p.Entry.Reason)) + ". If that has not been fixed, the alert is refused again and stays parked.",
+				human.Sentence("The reason was: "+page.Brief(p.Entry.Reason)) +
+					" If that has not been fixed, the alert is refused again and stays parked.",
 			}, err
 		},
 		do: func(s *server, ctx context.Context, _ string, f fields) (page.Outcome, error) {
@@ -117,7 +119,7 @@ var acts = map[string]act{
 			p, err := s.deps.Parked.Entry(f["pipeline"], f["key"])
 			return []string{
 				fmt.Sprintf("The entry %s of %s is removed permanently, with the event that was refused (%d bytes). Nothing is sent to Moogsoft.", f["key"], f["pipeline"], len(p.Payload)),
-				"The reason was: " + unended(page.Brief(p.Entry.Reason)) + ". Later changes of that alert are sent as usual.",
+				human.Sentence("The reason was: "+page.Brief(p.Entry.Reason)) + " Later changes of that alert are sent as usual.",
 			}, err
 		},
 		do: func(s *server, ctx context.Context, _ string, f fields) (page.Outcome, error) {
@@ -152,19 +154,17 @@ func rewinding(s *server, _ v1.Status, f fields) ([]string, error) {
 	case !to.Before(at.Cursor):
 		return nil, fmt.Errorf("%w: the cursor is at %s already; it can go back, not forward past alerts that were not delivered", ErrRewind, page.Stamp(at.Cursor))
 	}
-	back := fmt.Sprintf("The cursor of %s goes back from %s to %s, %s.", at.Pipeline, page.Stamp(at.Cursor), page.Stamp(to), page.Span(at.Cursor.Sub(to)))
+	back := fmt.Sprintf("The cursor of %s goes back from %s to %s, %s.", at.Pipeline, page.Stamp(at.Cursor), page.Stamp(to), human.Duration(at.Cursor.Sub(to)))
 	if at.OfEvents() {
 		return []string{back, "All events that SCOM has got since then are sent again. Moogsoft counts them again, in the alerts that it has.", "Alerts are not affected."}, nil
 	}
 	return []string{
 		back,
-		fmt.Sprintf("%s alerts whose last sent state is from after that are sent again, and closed ones that were forgotten already. Moogsoft merges duplicates by their signature.", page.Number(at.Again)),
+		human.Number(at.Again) + " alerts whose last sent state is from after that are sent again, and closed ones that were forgotten already. " +
+			"Moogsoft merges duplicates by their signature.",
 		"Nothing is lost. The oldest alerts are sent first; new alerts wait until then.",
 	}, nil
 }
-
-// unended is a text without its full stop, for use inside a sentence.
-func unended(s string) string { return strings.TrimRight(s, ". ") }
 
 // cursorOf is a pipeline's cursor, with what would be sent again from a time on.
 func (s *server) cursorOf(pipeline string, to time.Time) (v1.Cursor, error) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // The pictures are as wide as the page: x is in percent and letters keep their shape; bars are in an inner drawing that
@@ -122,14 +123,14 @@ func (d *drawing) day() template.HTML {
 		if v < 10 {
 			return fmt.Sprintf("%.1f", v)
 		}
-		return Number(int(v + .5))
+		return human.Number(int(v + .5))
 	}
 	for _, row := range []struct {
 		y           int
 		name, right string
 	}{
 		{12, "State", ""}, {62, "Delivered, a minute", d.most(delivered, number)}, {122, "Held back, a minute", d.changed()},
-		{170, "Longest delay", d.most(delay, func(v float64) string { return v1.Span(time.Duration(v * float64(time.Second))) })}, {230, "Leader", d.deputy()},
+		{170, "Longest delay", d.most(delay, func(v float64) string { return human.Duration(time.Duration(v * float64(time.Second))) })}, {230, "Leader", d.deputy()},
 	} {
 		fmt.Fprintf(&b, `<text class="h" x="0" y="%d">%s</text><text x="100%%" y="%[1]d" text-anchor="end">%[3]s</text>`, row.y, row.name, template.HTMLEscapeString(row.right))
 	}
@@ -210,7 +211,7 @@ func (d *drawing) led() []v1.HistorySpan {
 func (d *drawing) leaders(b *strings.Builder) {
 	var names []string
 	for _, s := range d.led() {
-		name := strings.Join(s.Leaders, " and ")
+		name := human.List(s.Leaders, "and")
 		if !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -232,7 +233,7 @@ func (d *drawing) deputy() string {
 	all := d.led()
 	for i := len(all) - 2; i >= 0; i-- {
 		if s := all[i]; !slices.Equal(s.Leaders, all[len(all)-1].Leaders) {
-			return v1.OneLine(strings.Join(s.Leaders, " and ")) + " until " + d.clock(s.To)
+			return v1.OneLine(human.List(s.Leaders, "and")) + " until " + d.clock(s.To)
 		}
 	}
 	return ""
@@ -250,7 +251,7 @@ func (d *drawing) links(b *strings.Builder) {
 				worst = s.Level
 			}
 		}
-		title := fmt.Sprintf("%s to %s: %s; %s delivered, %s held back", d.clock(from), d.clock(to), levelWord(worst), Number(delivered), Number(held))
+		title := fmt.Sprintf("%s to %s: %s; %s delivered, %s held back", d.clock(from), d.clock(to), levelWord(worst), human.Number(delivered), human.Number(held))
 		fmt.Fprintf(b, `<a href="%s" tabindex="-1"><rect class="hit" x="%.2f%%" y="0" width="4.17%%" height="259"><title>%s</title></rect></a>`,
 			template.HTMLEscapeString(alertsBetween(from, to)), d.x(from), template.HTMLEscapeString(title))
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // Maintenance is what the maintenance page is made of.
@@ -68,5 +69,5 @@ func (v maintenanceView) selected(node, action string) (p prospect, notice strin
 
 // Moment is a time both as a time of day and as how far off it is.
 func (v maintenanceView) Moment(t time.Time) string {
-	return fmt.Sprintf("in %s, at %s UTC", until(v.Time, t), t.UTC().Format("15:04:05"))
+	return fmt.Sprintf("in %s, at %s UTC", human.Duration(t.Sub(v.Time)), t.UTC().Format("15:04:05"))
 }

@@ -2,9 +2,9 @@ package page
 
 import (
 	"fmt"
-	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // Loss is what a takeover by the node of this status may cost, a sentence each, without its warnings.
@@ -12,7 +12,7 @@ func Loss(s v1.Status) []string {
 	age := "This node has not heard from a leader since it started, so the age of its copy of the state is not known."
 	if heard := s.Takeover.LastHeard; !heard.IsZero() {
 		age = fmt.Sprintf("This node's copy of the state is as old as its last contact with a leader: %s, from %s UTC.",
-			Span(max(0, s.Time.Sub(heard))), heard.UTC().Format("2006-01-02 15:04:05"))
+			human.Duration(s.Time.Sub(heard)), heard.UTC().Format("2006-01-02 15:04:05"))
 	}
 	return []string{
 		age,
@@ -117,16 +117,9 @@ func entering(s v1.Status, m v1.Member) (text string, refused bool) {
 	text = fmt.Sprintf("%s finishes the work in progress and hands over to %s, which continues from there: nothing is lost or sent twice. You can then stop %s. "+
 		"%[2]s is asked first whether it reaches SCOM and a LAM; if it does not, this is refused unless forced.", m.Node, other.Node, m.Node)
 	if other.Behind > 0 {
-		text += fmt.Sprintf(" At the moment %s is %s behind and catches up first.", other.Node, entries(other.Behind))
+		text += fmt.Sprintf(" At the moment %s is %s behind and catches up first.", other.Node, human.Count(other.Behind, "entry", "entries"))
 	}
 	return text, false
-}
-
-func entries(n uint64) string {
-	if n == 1 {
-		return "1 entry"
-	}
-	return Number(n) + " entries"
 }
 
 // unable says why a node cannot become leader now. Being behind is no reason: a handover waits for that.
@@ -181,6 +174,3 @@ func isSticky(s v1.Status, node string, asked bool) bool {
 	}
 	return asked
 }
-
-// until is how long it takes from now to t, for people.
-func until(now, t time.Time) string { return Span(max(0, t.Sub(now))) }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 //go:embed past.html
@@ -108,7 +109,7 @@ func (d *drawing) said() (said, more string) {
 	whole, all := "24 hours", "Delivering for all of the last 24 hours."
 	if d.h.Since.After(begin) {
 		begin = d.h.Since
-		whole = "the " + v1.Span(max(d.h.Time.Sub(begin), time.Minute)) + " that this history has"
+		whole = "the " + human.Duration(max(d.h.Time.Sub(begin), time.Minute)) + " that this history has"
 		all = "Delivering since this history begins, at " + d.clock(begin) + "."
 	}
 	var down time.Duration
@@ -130,30 +131,23 @@ func (d *drawing) said() (said, more string) {
 		return all, ""
 	}
 	total := max(d.h.Time.Sub(begin), down)
-	said = fmt.Sprintf("Delivering for %s of %s.", v1.Span(total-down), whole)
+	said = fmt.Sprintf("Delivering for %s of %s.", human.Duration(total-down), whole)
 	when := "from " + d.clock(worst.From) + " to " + d.clock(worst.To)
 	if worst.Seconds < 120 {
-		when = "at " + d.clock(worst.From) + " for " + v1.Span(time.Duration(worst.Seconds)*time.Second)
+		when = "at " + d.clock(worst.From) + " for " + human.Duration(time.Duration(worst.Seconds)*time.Second)
 	}
-	more = "Not " + when + ": " + strings.TrimRight(worst.Why, ". ") + "."
+	more = human.Sentence("Not " + when + ": " + worst.Why)
 	if worst.Now {
-		return said, "Not since " + d.clock(worst.From) + ": " + strings.TrimRight(worst.Why, ". ") + "."
+		return said, human.Sentence("Not since " + d.clock(worst.From) + ": " + worst.Why)
 	}
 	if caughtUp { // only then is it known
 		more += " Nothing was lost"
 		if late > 0 {
-			more += fmt.Sprintf("; %s came late", alerts(late))
+			more += fmt.Sprintf("; %s came late", human.Count(late, "alert", "alerts"))
 		}
 		more += "."
 	}
 	return said, more
-}
-
-func alerts(n int) string {
-	if n == 1 {
-		return "1 alert"
-	}
-	return Number(n) + " alerts"
 }
 
 // clock is a time of the last day, or with its date.
@@ -167,8 +161,8 @@ func (d *drawing) clock(t time.Time) string {
 
 func (d *drawing) fault(f v1.HistoryFault) pastFault {
 	out := pastFault{
-		When: d.clock(f.From) + " to " + d.clock(f.To), Lasted: v1.Span(time.Duration(f.Seconds) * time.Second), Level: f.Level, Word: levelWord(f.Level), Why: Brief(f.Why), Came: "–",
-		URL: alertsBetween(f.From, f.To),
+		When: d.clock(f.From) + " to " + d.clock(f.To), Lasted: human.Duration(time.Duration(f.Seconds) * time.Second), Level: f.Level,
+		Word: levelWord(f.Level), Why: Brief(f.Why), Came: "–", URL: alertsBetween(f.From, f.To),
 	}
 	if f.To.Sub(f.From) <= time.Minute {
 		out.When = d.clock(f.From)
@@ -178,7 +172,7 @@ func (d *drawing) fault(f v1.HistoryFault) pastFault {
 	}
 	switch {
 	case f.Late > 0:
-		out.Came = fmt.Sprintf("%s late, by up to %s", alerts(f.Late), v1.Span(time.Duration(f.DelaySeconds*float64(time.Second))))
+		out.Came = fmt.Sprintf("%s late, by up to %s", human.Count(f.Late, "alert", "alerts"), human.Duration(time.Duration(f.DelaySeconds*float64(time.Second))))
 		if f.CaughtUp && !f.Now {
 			out.Came += "; none lost"
 		}
@@ -213,7 +207,7 @@ func becameOf(h v1.HistoryHour) []became {
 			if code && what != "others" && what != "the Filter" {
 				what = "`" + strings.ReplaceAll(what, "`", "'") + "`"
 			}
-			parts = append(parts, what+" "+Number(c.Count))
+			parts = append(parts, what+" "+human.Number(c.Count))
 		}
 		return parts
 	}
@@ -222,7 +216,7 @@ func becameOf(h v1.HistoryHour) []became {
 		to = []string{h.To[0].What}
 	}
 	if h.Late > 0 {
-		to = append(to, Number(h.Late)+" of them late")
+		to = append(to, human.Number(h.Late)+" of them late")
 	}
 	all := []became{
 		{v1.TracedDelivered, "Delivered", h.Delivered, to},
@@ -274,12 +268,13 @@ func (d *drawing) worstOf(from, to time.Time) string {
 		return b.Seconds - a.Seconds
 	})
 	f := of[0]
-	text := f.From.In(d.zone).Format("15:04") + " to " + f.To.In(d.zone).Format("15:04") + ": " + strings.TrimRight(Brief(f.Why), ". ")
+	when := " to " + f.To.In(d.zone).Format("15:04")
 	if f.Seconds < 120 {
-		text = f.From.In(d.zone).Format("15:04") + ", for " + v1.Span(time.Duration(f.Seconds)*time.Second) + ": " + strings.TrimRight(Brief(f.Why), ". ")
+		when = ", for " + human.Duration(time.Duration(f.Seconds)*time.Second)
 	}
+	text := f.From.In(d.zone).Format("15:04") + when + ": " + Brief(f.Why)
 	if len(of) > 1 {
-		text += fmt.Sprintf("; and %d more", len(of)-1)
+		text += fmt.Sprintf(" (and %d more)", len(of)-1)
 	}
 	return text
 }

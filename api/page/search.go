@@ -9,6 +9,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 //go:embed alerts.html
@@ -28,7 +29,7 @@ type Search struct {
 
 // Search is the page that says what became of alerts.
 func (p *Pages) Search(s Search) (string, error) {
-	s.zone = time.FixedZone(v1.Clip(s.Zone, 20), s.Offset*60)
+	s.zone = time.FixedZone(human.Clip(s.Zone, 20), s.Offset*60)
 	if s.Zone == "" {
 		_, seconds := s.Time.In(p.zone).Zone()
 		s.zone, s.Offset = p.zone, seconds/60

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // view is what the template of the status page sees: the status, and what it says at a glance.
@@ -120,21 +121,21 @@ func summarise(s *v1.Status, servers []endpoint) summary {
 	failing := strings.Join(bad, ", ")
 	others := ""
 	if failing != "" {
-		others = "; failing: " + failing
+		others = "failing: " + failing
 	}
 	switch {
 	case cut:
 		return summary{"failing", "Failing", failing}
 	case len(good) > 0:
-		return summary{unlessBad("ok", bad), "Connected", strings.Join(good, ", ") + others}
+		return summary{unlessBad("ok", bad), "Connected", human.Join("; ", strings.Join(good, ", "), others)}
 	case len(open) > 0:
-		return summary{unlessBad("unknown", bad), "Not known yet", strings.Join(open, ", ") + others}
+		return summary{unlessBad("unknown", bad), "Not known yet", human.Join("; ", strings.Join(open, ", "), others)}
 	case len(servers) == 0:
 		return summary{"unknown", "None set up", ""}
 	case s.Leader != "" && s.Leader != s.Node:
 		return summary{"unknown", "Used by " + s.Leader, "this node is on standby"}
 	}
-	return summary{unlessBad("unknown", bad), "Not known yet", strings.TrimPrefix(others, "; ")}
+	return summary{unlessBad("unknown", bad), "Not known yet", others}
 }
 
 func unlessBad(class string, bad []string) string {

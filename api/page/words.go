@@ -13,15 +13,18 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 )
 
 // words are the functions of the templates.
 func (p *Pages) words() template.FuncMap {
 	return template.FuncMap{
 		"style":  func() template.CSS { return template.CSS(style) }, // our own file, whose hash is in the policy
-		"number": Number, "when": p.when, "age": p.age, "answered": p.answered, "clock": p.clock, "lasting": lasting, "word": word, "icon": icon, "title": title, "colour": colour,
-		"lag": lag, "ms": milliseconds, "millis": millis, "bytes": inBytes, "rate": rate, "count": count, "brief": Brief, "coded": coded, "cause": causeWord, "scomLine": scomLine, "asked": Asked, "wanted": wanted, "ending": ending,
-		"alertTitle": v1.AlertTitle, "nextTry": p.nextTry, "other": isOther, "fateSign": fateSign, "sending": sending, "levelSign": levelSign, "minute": func(t time.Time) int64 { return t.Unix() / 60 }, "stamp": Stamp,
+		"number": human.Number, "bytes": human.Size[int64], "rate": rate, "count": count, "lag": lag, "ms": milliseconds, "millis": millis,
+		"when": p.when, "age": p.age, "answered": p.answered, "clock": p.clock, "lasting": lasting, "nextTry": p.nextTry, "stamp": Stamp,
+		"minute": func(t time.Time) int64 { return t.Unix() / 60 },
+		"word":   word, "icon": icon, "title": title, "colour": colour, "fateSign": fateSign, "levelSign": levelSign, "other": isOther, "sending": sending,
+		"brief": Brief, "coded": coded, "cause": causeWord, "scomLine": scomLine, "asked": Asked, "wanted": wanted, "ending": ending, "alertTitle": v1.AlertTitle,
 	}
 }
 
@@ -82,26 +85,18 @@ func (p *Pages) answered(now, t time.Time) template.HTML {
 // Stamp is a time as commands and addresses take it.
 func Stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
-func lasting(now, t time.Time) string { return Span(max(0, now.Sub(t))) }
+func lasting(now, t time.Time) string { return human.Duration(now.Sub(t)) }
 
 // rate is a flow for people.
 func rate(perMinute float64) string {
 	if perMinute > 0 && perMinute < 10 {
 		return strconv.FormatFloat(perMinute, 'f', 1, 64) + "/min"
 	}
-	return Number(int64(min(perMinute, 1e15)+.5)) + "/min"
+	return human.Number(int64(min(perMinute, 1e15)+.5)) + "/min"
 }
 
 // count is a rate as the number of one minute.
-func count(perMinute float64) string { return Number(int64(min(perMinute, 1e15) + .5)) }
-
-// inBytes is a size for people.
-func inBytes(n int64) string {
-	if n < 10<<30 {
-		return Number(n>>20) + " MB"
-	}
-	return Number(n>>30) + " GB"
-}
+func count(perMinute float64) string { return human.Number(int64(min(perMinute, 1e15) + .5)) }
 
 // millis is a duration that may be short.
 func millis(ms float64) string {
@@ -109,15 +104,6 @@ func millis(ms float64) string {
 		return strconv.FormatFloat(ms, 'f', 1, 64) + " ms"
 	}
 	return strconv.FormatFloat(ms, 'f', 0, 64) + " ms"
-}
-
-// Number groups digits by thousands.
-func Number(n any) string {
-	digits := fmt.Sprint(n)
-	for i := len(digits) - 3; i > 0 && digits[i-1] != '-'; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
 }
 
 // clock is a time for people: UTC, and the node's own zone if that differs.
@@ -144,24 +130,11 @@ func ago(now, t time.Time) string {
 	d := now.Sub(t)
 	switch {
 	case d < -5*time.Second:
-		return "in " + Span(-d)
+		return "in " + human.Duration(-d)
 	case d < time.Second:
 		return "just now"
 	}
-	return Span(d) + " ago"
-}
-
-// Span is a length of time for people.
-func Span(d time.Duration) string {
-	switch {
-	case d < 2*time.Minute:
-		return strconv.Itoa(int(d.Seconds())) + " s"
-	case d < 2*time.Hour:
-		return strconv.Itoa(int(d.Minutes())) + " min"
-	case d < 48*time.Hour:
-		return strconv.Itoa(int(d.Hours())) + " h"
-	}
-	return strconv.Itoa(int(d.Hours()/24)) + " days"
+	return human.Duration(d) + " ago"
 }
 
 // lag is a delay in seconds for people.
@@ -169,17 +142,11 @@ func lag(seconds float64) string {
 	if seconds < 120 {
 		return strconv.FormatFloat(seconds, 'f', 1, 64) + " s"
 	}
-	return Span(time.Duration(min(seconds, 1e9)) * time.Second)
+	return human.Duration(time.Duration(min(seconds, 1e9)) * time.Second)
 }
 
 // Brief shortens an error that would fill the page; the JSON has all of it.
-func Brief(text string) string {
-	const enough = 600
-	if len(text) <= enough {
-		return text
-	}
-	return strings.ToValidUTF8(text[:enough], "") + "…"
-}
+func Brief(text string) string { return human.Clip(text, 600) }
 
 // code is text to type, as messages mark it.
 var code = regexp.MustCompile("`([^`\n]+)`")

@@ -3,6 +3,8 @@ package v1
 import (
 	"strings"
 	"time"
+
+	"scomconnector/poller/human"
 )
 
 // Status is what GET /api/v1/status answers: one node's view of everything.
@@ -77,11 +79,7 @@ func (v Verdict) Sentence() string {
 	if v.Do == "" {
 		return v.Text
 	}
-	text := strings.TrimRight(v.Text, " ")
-	if !strings.HasSuffix(text, ".") && !strings.HasSuffix(text, "!") {
-		text += "."
-	}
-	return text + " Do: " + v.Do
+	return human.Sentence(v.Text) + " Do: " + v.Do
 }
 
 // Totals survive restarts and leader changes.

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"strings"
 	"unicode"
-	"unicode/utf8"
+
+	"scomconnector/poller/human"
 )
 
 // OneLine makes a stranger's text safe to show in a line of a log, a table or a sentence: it ends no line, moves no cursor, and does not turn
@@ -47,9 +48,4 @@ func AlertTitle(name, host, id string) string {
 }
 
 // Clip is the beginning of a text, in whole characters, and shows where it was cut.
-func Clip(text string, most int) string {
-	if utf8.RuneCountInString(text) <= most {
-		return text
-	}
-	return string([]rune(text)[:most-1]) + "…"
-}
+func Clip(text string, most int) string { return human.Clip(text, most) }

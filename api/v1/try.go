@@ -2,8 +2,9 @@ package v1
 
 import (
 	"fmt"
-	"strings"
 	"time"
+
+	"scomconnector/poller/human"
 )
 
 // What can be tried by hand.
@@ -51,15 +52,16 @@ func (n NextTry) Words(now time.Time) (before, after string) {
 	case n.At.IsZero():
 		return n.Name + " is being asked now.", ""
 	case n.Account != "":
-		return "The next log-on of " + n.Account + " is at ", ", in " + Span(n.At.Sub(now)) + ", so that the account is not locked. A new password is tried at once."
+		return "The next log-on of " + n.Account + " is at ",
+			", in " + human.Duration(n.At.Sub(now)) + ", so that the account is not locked. A new password is tried at once."
 	case n.What != TryLAM:
-		return n.Name + " is asked again at ", ", in " + Span(n.At.Sub(now)) + "."
+		return n.Name + " is asked again at ", ", in " + human.Duration(n.At.Sub(now)) + "."
 	}
 	more := ""
 	if n.Watched {
 		more = "; at once when its port answers again"
 	}
-	return n.Name + " is tried again at ", fmt.Sprintf(", in %s (try %d%s).", Span(n.At.Sub(now)), n.Try, more)
+	return n.Name + " is tried again at ", fmt.Sprintf(", in %s (try %d%s).", human.Duration(n.At.Sub(now)), n.Try, more)
 }
 
 // LogOnWarning is what to know before a refused log-on is tried by hand.
@@ -68,26 +70,4 @@ func LogOnWarning(number int) string {
 }
 
 // Span is a duration for people: 45 s, 2 min 33 s, 29 min, 3 h 5 min, 2 days.
-func Span(d time.Duration) string {
-	d = max(d, 0).Round(time.Second)
-	part := func(n time.Duration, unit string) string {
-		if n == 0 {
-			return ""
-		}
-		return fmt.Sprintf(" %d %s", n, unit)
-	}
-	text := ""
-	switch {
-	case d < time.Minute:
-		return fmt.Sprintf("%d s", d/time.Second)
-	case d < 10*time.Minute:
-		text = part(d/time.Minute, "min") + part(d%time.Minute/time.Second, "s")
-	case d < time.Hour:
-		text = part(d/time.Minute, "min")
-	case d < 48*time.Hour:
-		text = part(d/time.Hour, "h") + part(d%time.Hour/time.Minute, "min")
-	default:
-		text = part(d/(24*time.Hour), "days")
-	}
-	return strings.TrimSpace(text)
-}
+func Span(d time.Duration) string { return human.Duration(d) }
