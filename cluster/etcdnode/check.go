@@ -3,6 +3,8 @@ package etcdnode
 import (
 	"fmt"
 	"slices"
+
+	"scomconnector/poller/human"
 )
 
 // Finding is one thing that a Survey shows to be fixed, in an operator's words.
@@ -35,7 +37,7 @@ func (s Survey) Findings() (findings []Finding, working []string) {
 			add(e.URL, false, "it complains: %s", e.Alarm)
 		}
 		if e.Large() {
-			add(e.URL, false, "its database has %d MB, and at its quota (%s) it takes no writes: compact and defragment it", e.SizeBytes>>20, e.Quota())
+			add(e.URL, false, "its database has %s, and at its quota (%s) it takes no writes: compact and defragment it", human.Size(e.SizeBytes), e.Quota())
 		}
 	}
 	if !s.Works() {
@@ -60,11 +62,7 @@ func (s Survey) Findings() (findings []Finding, working []string) {
 func (k Keys) Few() bool { return k.Members > 0 && k.Members < 3 }
 
 func (k Keys) fewWords() string {
-	word := "members"
-	if k.Members == 1 {
-		word = "member"
-	}
-	return fmt.Sprintf("it has %d %s: with fewer than three it stops when one machine is lost, and this cluster with it", k.Members, word)
+	return "it has " + human.Count(k.Members, "member", "members") + ": with fewer than three it stops when one machine is lost, and this cluster with it"
 }
 
 // Large reports whether more than half of the quota is used, beyond which the etcd takes no writes at all.
@@ -75,7 +73,7 @@ func (s Seen) Quota() string {
 	if s.QuotaBytes == 0 {
 		return "2 GB unless set"
 	}
-	return fmt.Sprintf("%d MB", s.QuotaBytes>>20)
+	return human.Size(s.QuotaBytes)
 }
 
 // defaultQuota is etcd's own.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/human"
 )
 
 const (
@@ -263,7 +263,7 @@ func (o *takeover) sibling() string {
 			ids = append(ids, m.NodeID)
 		}
 	}
-	return strings.Join(ids, " and ")
+	return human.List(ids, "and")
 }
 
 // begin makes this node the only voter of a new epoch. The decision is written before it is carried

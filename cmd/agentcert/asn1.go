@@ -11,6 +11,7 @@ import (
 	der "golang.org/x/crypto/cryptobyte/asn1"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 var (
@@ -116,10 +117,4 @@ func fromBMP(b []byte) string {
 }
 
 // printable is a stranger's text for a terminal: one short line without control characters.
-func printable(s string) string {
-	if runes := []rune(v1.OneLine(strings.ToValidUTF8(s, ""))); len(runes) > 80 {
-		return string(runes[:80]) + "..."
-	} else {
-		return string(runes)
-	}
-}
+func printable(s string) string { return human.Clip(v1.OneLine(strings.ToValidUTF8(s, "")), 80) }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/certfile"
+	"scomconnector/poller/human"
 )
 
 const (
@@ -41,7 +42,7 @@ var ErrUnfinished = errors.New("the request has no END line: it was cut, or is s
 // PKCS #10 within CMC. The error says why SCOM could not use the certificate, and how to ask again.
 func ReadRequest(data []byte) (*Request, error) {
 	if len(data) > MaxRequest {
-		return nil, fmt.Errorf("the request has more than %d KiB", MaxRequest>>10)
+		return nil, fmt.Errorf("the request has more than %s", human.Size(MaxRequest))
 	}
 	der, err := unwrap(certfile.Decode(data))
 	if err != nil {

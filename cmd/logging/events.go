@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller/human"
 )
 
 // eventID is the same for all lines, which differ by their text. The message file that EventCreate brings knows 1 to 1000.
@@ -27,7 +29,7 @@ func (e events) LevelWrite(level hclog.Level, p []byte) (int, error) {
 	// A text must not hold a null byte, and ends without a line's end.
 	text := strings.ReplaceAll(strings.TrimRight(string(p), "\r\n"), "\x00", " ")
 	if len(text) > maxEvent {
-		text = strings.ToValidUTF8(text[:maxEvent], "") + " ..."
+		text = human.Truncate(text, maxEvent) + " ..."
 	}
 	var err error
 	switch {

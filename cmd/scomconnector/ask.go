@@ -236,7 +236,7 @@ func printJSON(t terminal, v any) error {
 	}
 	out := bufio.NewWriter(t.out)
 	for _, r := range text.String() {
-		if one := string(r); r >= 0x7f && harmless(one) != one {
+		if one := string(r); r >= 0x7f && v1.Harmless(one) != one {
 			fmt.Fprintf(out, `\u%04x`, r)
 			continue
 		}

@@ -7,7 +7,8 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"scomconnector/poller/human"
 )
 
 // group is a heading of --help.
@@ -144,7 +145,7 @@ func (c *command) printHelp(w io.Writer) {
 	}
 	fmt.Fprintf(w, "usage: scomconnector %s [flags]\n\n%s\n", strings.TrimSpace(c.name+" "+args), c.about)
 	for _, sub := range c.subs {
-		fmt.Fprintf(w, "\n  %s\n      %s\n", strings.TrimSpace(c.name+" "+sub.name+" "+sub.arg), wrapped(sub.about, 6))
+		fmt.Fprintf(w, "\n  %s\n      %s\n", strings.TrimSpace(c.name+" "+sub.name+" "+sub.arg), human.Wrap(sub.about, 6, helpWidth))
 	}
 	fmt.Fprintln(w)
 	c.printFlags(w)
@@ -230,25 +231,5 @@ func printFlag(w io.Writer, f *flag.Flag, of []string) {
 	if len(of) > 0 {
 		usage = strings.Join(of, ", ") + ": " + usage
 	}
-	fmt.Fprintf(w, "  %-*s %s\n", flagColumn-3, strings.TrimSpace("--"+f.Name+" "+value), wrapped(usage, flagColumn))
-}
-
-// wrapped breaks the text into lines, all but the first with the indent before them.
-func wrapped(text string, indent int) string {
-	var b strings.Builder
-	column := indent
-	for i, word := range strings.Fields(text) {
-		n := utf8.RuneCountInString(word)
-		switch {
-		case column+1+n > helpWidth:
-			fmt.Fprintf(&b, "\n%*s", indent, "")
-			column = indent
-		case i > 0:
-			b.WriteByte(' ')
-			column++
-		}
-		b.WriteString(word)
-		column += n
-	}
-	return b.String()
+	fmt.Fprintf(w, "  %-*s %s\n", flagColumn-3, strings.TrimSpace("--"+f.Name+" "+value), human.Wrap(usage, flagColumn, helpWidth))
 }

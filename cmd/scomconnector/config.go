@@ -16,6 +16,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/human"
 )
 
 var configCommand = command{
@@ -82,7 +83,7 @@ func showConfig(t terminal, n *node, typed, out string) error {
 	}
 	// Standard output has only the settings, so that it can be redirected into a file. Only a terminal does what is in a comment.
 	if f, is := t.out.(*os.File); is && term.IsTerminal(int(f.Fd())) {
-		text = harmless(text)
+		text = v1.Harmless(text)
 	}
 	fmt.Fprintf(t.err, "version %d, by %s, %s\n", s.Version, v1.OneLine(s.Author), stamp(s.At))
 	_, err = io.WriteString(t.out, text)
@@ -319,7 +320,7 @@ func (p *plan) apply(t terminal) error {
 	default:
 		fmt.Fprintf(t.out, "Version %d is in use; the leader uses it within a second.\n", applied.Version)
 		if away := applied.Unchecked; len(away) > 0 {
-			fmt.Fprintf(t.out, "warning: not checked by %s, which is out of contact: it may lack a file that the settings name\n", strings.Join(away, " and "))
+			fmt.Fprintf(t.out, "warning: not checked by %s, which is out of contact: it may lack a file that the settings name\n", human.List(away, "and"))
 		}
 		if p.current.Version > 0 {
 			fmt.Fprintf(t.out, "To undo it: scomconnector config rollback %d\n", p.current.Version)

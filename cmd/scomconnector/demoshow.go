@@ -11,6 +11,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )
@@ -132,7 +133,7 @@ func printEvent(out io.Writer, e publishertest.Event, began time.Time) {
 }
 
 // clip is the beginning of a text in one line.
-func clip(s string, n int) string { return v1.Clip(v1.OneLine(s), n) }
+func clip(s string, n int) string { return human.Clip(v1.OneLine(s), n) }
 
 // awaitLeader asks the node as a load balancer would.
 func (s *stage) awaitLeader(ctx context.Context, url string) error {

@@ -116,13 +116,13 @@ func report(t terminal, c *command, err error) int {
 	case errors.Is(err, errNothingSent):
 		return exitNothing
 	case errors.As(err, &use):
-		fmt.Fprintf(t.err, "error: %s\nhint: scomconnector %s --help\n", harmless(use.err.Error()), c.name)
+		fmt.Fprintf(t.err, "error: %s\nhint: scomconnector %s --help\n", v1.Harmless(use.err.Error()), c.name)
 		return exitUsage
 	case errors.As(err, &hint):
-		fmt.Fprintf(t.err, "error: %s\nhint: %s\n", harmless(err.Error()), v1.OneLine(hint.hint))
+		fmt.Fprintf(t.err, "error: %s\nhint: %s\n", v1.Harmless(err.Error()), v1.OneLine(hint.hint))
 		return exitFail
 	}
-	fmt.Fprintf(t.err, "error: %s\n", harmless(err.Error()))
+	fmt.Fprintf(t.err, "error: %s\n", v1.Harmless(err.Error()))
 	return exitFail
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
 )
@@ -77,22 +78,22 @@ func (n *node) mayMigrate(t terminal, c daemon.Cargo, to string, force bool) err
 		if to == "raft" {
 			elsewhere = "restore the etcd from a backup"
 		}
-		return hinted{fmt.Errorf("nothing was changed, since this needs --force: %s", harmless(strings.Join(c.Doubts, "; "))),
+		return hinted{fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(c.Doubts, "; "))),
 			elsewhere + "; or use --force and accept that newer changes are lost, or sent again"}
 	}
 	return n.agreed(t, "Is every node stopped, and was this state the last one in use?")
 }
 
 func printCargo(t terminal, c daemon.Cargo) {
-	fmt.Fprintf(t.out, "from %s: %s led last, in epoch %d\n", c.From, orNone(harmless(c.Leader)), c.Token.Epoch.Number)
+	fmt.Fprintf(t.out, "from %s: %s led last, in epoch %d\n", c.From, orNone(v1.Harmless(c.Leader)), c.Token.Epoch.Number)
 	for _, p := range c.Pipelines {
-		fmt.Fprintf(t.out, "  pipeline %s: delivered up to %s; %d alerts remembered, %d parked\n", harmless(p.Name), p.Cursor, p.Remembered, p.ParkedNow)
+		fmt.Fprintf(t.out, "  pipeline %s: delivered up to %s; %d alerts remembered, %d parked\n", v1.Harmless(p.Name), p.Cursor, p.Remembered, p.ParkedNow)
 	}
 	fmt.Fprintf(t.out, "  close requests: %d wait, %d parked\n", c.Outbox, c.ParkedRequests)
 	fmt.Fprintf(t.out, "  settings: version %d\n", c.Settings)
 	fmt.Fprintf(t.out, "to %s, in epoch %d\n", c.To, c.Epoch.Number)
 	for _, d := range c.Doubts {
-		fmt.Fprintf(t.out, "  - warning: %s\n", harmless(d))
+		fmt.Fprintf(t.out, "  - warning: %s\n", v1.Harmless(d))
 	}
 }
 

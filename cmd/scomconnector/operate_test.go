@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf16"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )
@@ -190,7 +191,7 @@ func eventually(t *testing.T, what string, cond func() bool) {
 }
 
 func TestStrangersTextCannotMoveTheCursor(t *testing.T) {
-	if got, want := harmless("a\x1b[2Jb\n\tc\u009bd\x7f"), "a\uFFFD[2Jb\n\tc\uFFFDd\uFFFD"; got != want {
+	if got, want := v1.Harmless("a\x1b[2Jb\n\tc\u009bd\x7f"), "a\uFFFD[2Jb\n\tc\uFFFDd\uFFFD"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

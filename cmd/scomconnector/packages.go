@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/service"
 )
 
@@ -32,7 +33,7 @@ func awaitOthers(t terminal, _ string) error {
 	n.file = before.NodeFile
 	var err error
 	if n.Client, err = n.connect(); err != nil {
-		fmt.Fprintln(t.err, "The other nodes were not asked:", harmless(err.Error()))
+		fmt.Fprintln(t.err, "The other nodes were not asked:", v1.Harmless(err.Error()))
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), othersLimit)
@@ -52,7 +53,7 @@ func awaitOthers(t terminal, _ string) error {
 			return nil
 		}
 		if said == "" {
-			fmt.Fprintf(t.out, "Waiting up to %v for the other nodes: %s\n", othersLimit, harmless(why))
+			fmt.Fprintf(t.out, "Waiting up to %v for the other nodes: %s\n", othersLimit, v1.Harmless(why))
 		}
 		said = cmp.Or(why, said)
 		select {

@@ -191,13 +191,9 @@ func showParked(t terminal, n *node, key string) error {
 	if json.Indent(&pretty, payload, "", "  ") == nil {
 		payload = pretty.Bytes()
 	}
-	fmt.Fprintf(t.out, "\n%s\n", harmless(string(payload)))
+	fmt.Fprintf(t.out, "\n%s\n", v1.Harmless(string(payload)))
 	return nil
 }
-
-// harmless removes control characters, which could move
-// the cursor or change colours, from text from outside.
-func harmless(s string) string { return v1.Harmless(s) }
 
 // print prints everything about the entry except the event itself.
 func (p parked) print(t terminal) {

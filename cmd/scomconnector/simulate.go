@@ -12,6 +12,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/human"
 )
 
 var simulateCommand = command{
@@ -105,7 +106,7 @@ func prettyEvent(text string) string {
 	if json.Indent(&pretty, []byte(text), "", "  ") == nil {
 		text = pretty.String()
 	}
-	return harmless(text)
+	return v1.Harmless(text)
 }
 
 // errNothingSent says that a trial has shown that some destination would be sent nothing any more. All is printed already.
@@ -185,7 +186,7 @@ func printChanges(t terminal, d *v1.SimulatedDestination) {
 		fmt.Fprintf(t.out, "%d that are sent now would be held back:\n", d.Held)
 	}
 	for _, r := range d.Reasons {
-		fmt.Fprintf(t.out, "  by %s  %d, such as %s\n", v1.OneLine(r.Part), r.Count, strings.TrimSuffix(v1.OneLine(r.Name)+", "+v1.OneLine(r.Host), ", "))
+		fmt.Fprintf(t.out, "  by %s  %d, such as %s\n", v1.OneLine(r.Part), r.Count, v1.OneLine(human.Join(", ", r.Name, r.Host)))
 	}
 	if d.Freed > 0 {
 		fmt.Fprintf(t.out, "%d that are held back now would be sent.\n", d.Freed)

@@ -12,6 +12,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/human"
 )
 
 var statusCommand = command{
@@ -173,7 +174,8 @@ func printEtcd(t terminal, e *v1.Etcd) {
 		case p.Alarm != "":
 			fmt.Fprintf(t.out, "etcd: %s complains: %s\n", v1.OneLine(p.URL), v1.OneLine(p.Alarm))
 		default:
-			fmt.Fprintf(t.out, "etcd: %s: ok, version %s, answers in %.1f ms, database %.1f MB\n", v1.OneLine(p.URL), v1.OneLine(p.Version), p.LatencyMS, float64(p.SizeBytes)/(1<<20))
+			fmt.Fprintf(t.out, "etcd: %s: ok, version %s, answers in %.1f ms, database %s\n",
+				v1.OneLine(p.URL), v1.OneLine(p.Version), p.LatencyMS, human.Size(p.SizeBytes))
 		}
 	}
 }

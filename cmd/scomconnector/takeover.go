@@ -67,13 +67,13 @@ func (n *node) mayTakeOver(t terminal, s v1.Status, force bool) error {
 		return hinted{fmt.Errorf("the cluster has a leader: %s", alive), instead}
 	}
 	if !s.Takeover.Possible {
-		return hinted{fmt.Errorf("%s cannot take over: %s", s.Node, harmless(s.Takeover.Refusal)), "scomconnector status shows what it waits for"}
+		return hinted{fmt.Errorf("%s cannot take over: %s", s.Node, v1.Harmless(s.Takeover.Refusal)), "scomconnector status shows what it waits for"}
 	}
 	if !n.json {
 		printTakeover(t, s)
 	}
 	if len(s.Takeover.Warnings) > 0 && !force {
-		return hinted{fmt.Errorf("nothing was changed, since this needs --force: %s", harmless(strings.Join(s.Takeover.Warnings, "; "))),
+		return hinted{fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(s.Takeover.Warnings, "; "))),
 			"start the other node if you can: then nothing is lost; if not, accept the loss with --force"}
 	}
 	return n.agreed(t, "Take over on "+s.Node+"?")
@@ -123,7 +123,7 @@ func leaderKnownTo(ctx context.Context, m v1.Member) string {
 	if err != nil || s.Leader == "" {
 		return ""
 	}
-	return harmless(s.Leader) + ", as " + m.Node + " says"
+	return v1.Harmless(s.Leader) + ", as " + m.Node + " says"
 }
 
 // printTakeover says what a takeover may cost.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 var traceCommand = command{
@@ -86,9 +87,9 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 			}
 		}
 		if a.About != "" {
-			line(strings.TrimPrefix(a.Host+", "+a.About, ", "))
+			line(human.Join(", ", a.Host, a.About))
 		}
-		line(strings.TrimSpace(a.Answer + " " + a.Why))
+		line(human.Join(" ", a.Answer, a.Why))
 		if a.Do != "" {
 			line("Do: " + a.Do)
 		}
@@ -114,21 +115,5 @@ var runnable = regexp.MustCompile("`(scomconnector [^`]*)`")
 
 // folded is a node's text in lines, safe for a terminal.
 func folded(text string, indent int) string {
-	text = runnable.ReplaceAllString(v1.OneLine(text), "$1")
-	var b strings.Builder
-	column := indent
-	for i, word := range strings.Fields(text) {
-		n := len([]rune(word))
-		switch {
-		case i > 0 && column+1+n > traceWidth:
-			fmt.Fprintf(&b, "\n%*s", indent, "")
-			column = indent
-		case i > 0:
-			b.WriteByte(' ')
-			column++
-		}
-		b.WriteString(word)
-		column += n
-	}
-	return b.String()
+	return human.Wrap(runnable.ReplaceAllString(v1.OneLine(text), "$1"), indent, traceWidth)
 }

@@ -14,6 +14,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/compat"
+	"scomconnector/poller/human"
 )
 
 var upgradeCommand = command{
@@ -220,7 +221,7 @@ func (u *upgrade) print(t terminal, s v1.Status) {
 	u.printCompatibility(t)
 	switch {
 	case u.Wait != "":
-		fmt.Fprintf(t.out, "Stop none yet: %s.\n", strings.TrimSuffix(v1.OneLine(u.Wait), "."))
+		fmt.Fprintln(t.out, "Stop none yet:", human.Sentence(v1.OneLine(u.Wait)))
 		return
 	case u.Next == "":
 		fmt.Fprintf(t.out, "All nodes run %s; nothing is left to do.\n", u.To)

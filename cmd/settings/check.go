@@ -21,6 +21,7 @@ import (
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
+	"scomconnector/poller/human"
 )
 
 // ClusterFileName is the name of the cluster's file, which
@@ -63,26 +64,12 @@ func (r *Report) Print(w io.Writer) {
 	}
 	switch {
 	case !r.OK():
-		fmt.Fprintf(w, "hint: correct the %s above, then check again\n", errorsAbove(len(r.Faults)))
+		fmt.Fprintf(w, "hint: correct the %s above, then check again\n", human.Plural(len(r.Faults), "error", human.Number(len(r.Faults))+" errors"))
 	case len(r.Warnings) > 0:
-		fmt.Fprintf(w, "The files are good; see the %s above.\n", plural(len(r.Warnings), "warning"))
+		fmt.Fprintf(w, "The files are good; see the %s above.\n", human.Count(len(r.Warnings), "warning", "warnings"))
 	default:
 		fmt.Fprintln(w, "The files are good.")
 	}
-}
-
-func errorsAbove(n int) string {
-	if n == 1 {
-		return "error"
-	}
-	return plural(n, "error")
-}
-
-func plural(n int, word string) string {
-	if n == 1 {
-		return "1 " + word
-	}
-	return fmt.Sprintf("%d %ss", n, word)
 }
 
 // checker collects the findings about one file.
@@ -213,7 +200,7 @@ func linesOf(text []byte, table []key) func(key string) int {
 }
 
 func (c *checker) node(n *Node) {
-	c.note("node.json: %s is the %s of %s", n.NodeID, n.Role, plural(len(n.Members), "member"))
+	c.note("node.json: %s is the %s of %s", n.NodeID, n.Role, human.Count(len(n.Members), "member", "members"))
 	c.pair("Tls.CertFile", n.Tls.CertFile, n.Tls.KeyFile)
 	c.authority("Tls.CaFile", n.Tls.CaFile)
 	c.pairUntil("ClusterTls.CertFile", n.ClusterTls.CertFile, n.ClusterTls.KeyFile, peerExpirySoon)
@@ -242,7 +229,8 @@ func (c *checker) node(n *Node) {
 }
 
 func (c *checker) cluster(s *Cluster) {
-	c.note("%s: %s, %s", ClusterFileName, plural(len(s.ScomServers), "SCOM server"), plural(len(s.AllDestinations()), "destination"))
+	c.note("%s: %s, %s", ClusterFileName,
+		human.Count(len(s.ScomServers), "SCOM server", "SCOM servers"), human.Count(len(s.AllDestinations()), "destination", "destinations"))
 	for _, ref := range s.Refs() {
 		c.secret(s, ref)
 	}

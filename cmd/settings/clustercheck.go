@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"scomconnector/poller/human"
 	"scomconnector/poller/normalise"
 	"scomconnector/poller/scom"
 )
@@ -314,12 +315,7 @@ func checkExpressions(r *reader, prefix string, cfg normalise.Config) {
 
 // oneLine shortens the error of an expression, which may quote much of it, to part of a line.
 func oneLine(err error) string {
-	const enough = 400
-	s := strings.Join(strings.Fields(err.Error()), " ")
-	if len(s) > enough {
-		s = strings.ToValidUTF8(s[:enough], "") + "..."
-	}
-	return s
+	return human.Clip(strings.Join(strings.Fields(err.Error()), " "), 400)
 }
 
 // FallbackManagementGroup is the management group's name if SCOM does not say it: the first

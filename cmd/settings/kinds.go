@@ -14,6 +14,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/poller/human"
 )
 
 // The kinds of values. Each function makes a row of
@@ -104,13 +106,7 @@ func kindWord(v *hujson.Value) string {
 }
 
 // Clip shortens a text for a message, and hides a password in it.
-func Clip(s string) string {
-	s = withoutSecrets(s)
-	if len(s) > 60 {
-		s = strings.ToValidUTF8(s[:60], "") + "..."
-	}
-	return s
-}
+func Clip(s string) string { return human.Clip(withoutSecrets(s), 60) }
 
 var namePattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 

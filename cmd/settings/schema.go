@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/poller/human"
 )
 
 // maxFaults bounds the report: a file with more faults is probably the wrong file.
@@ -190,9 +192,7 @@ func (r *reader) faultAt(offset int, path, accepted, format string, args ...any)
 	if len(r.faults) == maxFaults {
 		return
 	}
-	if len(path) > maxShownKey {
-		path = strings.ToValidUTF8(path[:maxShownKey], "") + "..."
-	}
+	path = human.Clip(path, maxShownKey)
 	r.faults = append(r.faults, Fault{File: r.file, Line: r.line(offset), Key: path, Message: fmt.Sprintf(format, args...), Accepted: accepted})
 }
 

@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/tailscale/hujson"
+
+	"scomconnector/poller/human"
 )
 
 // MaxFileBytes bounds both files. The cluster's file travels as one command of the replicated log,
@@ -53,7 +55,7 @@ func Parse(file string, text []byte) (hujson.Value, *Fault) {
 		return hujson.Value{}, &Fault{File: file, Line: line, Message: fmt.Sprintf(format, args...)}
 	}
 	if len(text) > MaxFileBytes {
-		return fault(0, "the file is larger than %d KiB: shorten its comments", MaxFileBytes>>10)
+		return fault(0, "the file is larger than %s: shorten its comments", human.Size(MaxFileBytes))
 	}
 	text = AsUTF8(text)
 	if i := invalidUTF8(text); i >= 0 {

@@ -10,6 +10,8 @@ import (
 
 	utf16 "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"scomconnector/poller/human"
 )
 
 // Text as people's programs save it: with a byte order mark, in UTF-16, with invisible characters.
@@ -43,7 +45,7 @@ func ReadBounded(path string, most int) ([]byte, error) {
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, int64(most)+1))
 	if err == nil && len(b) > most {
-		return nil, fmt.Errorf("%s has more than %d KiB: is it the right file?", path, most>>10)
+		return nil, fmt.Errorf("%s has more than %s: is it the right file?", path, human.Size(most))
 	}
 	return b, err
 }

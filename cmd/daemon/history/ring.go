@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"scomconnector/poller/human"
 )
 
 const (
@@ -121,11 +123,7 @@ const ringSuffix, textSuffix = ".minutes", ".texts"
 
 // text remembers one, and returns its sum.
 func (r *ring) text(s string) uint32 {
-	s = strings.Join(strings.Fields(strings.ToValidUTF8(s, "")), " ")
-	for len(s) > maxText {
-		_, n := utf8.DecodeLastRuneInString(s)
-		s = s[:len(s)-n]
-	}
+	s = human.Truncate(strings.Join(strings.Fields(strings.ToValidUTF8(s, "")), " "), maxText)
 	if s == "" {
 		return 0
 	}

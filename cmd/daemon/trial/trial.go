@@ -12,6 +12,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/normalise"
 )
 
@@ -90,7 +91,8 @@ func (t *Trial) List(each, event bool, most int) {
 // listed notes what becomes of an alert.
 func (t *Trial) listed(a *alert.Alert, now, then bool) {
 	one := v1.SimulatedAlert{
-		Alert: a.ID.String(), Name: v1.Clip(nameOf(a), maxShown), Host: v1.Clip(normalise.HostOf(a), maxShown), Severity: a.Severity.String(), SentNow: now, SentThen: then,
+		Alert: a.ID.String(), Name: human.Clip(nameOf(a), maxShown), Host: human.Clip(normalise.HostOf(a), maxShown),
+		Severity: a.Severity.String(), SentNow: now, SentThen: then,
 	}
 	judge := t.then
 	if then {
@@ -98,7 +100,7 @@ func (t *Trial) listed(a *alert.Alert, now, then bool) {
 	}
 	if (!now || !then) && judge != nil {
 		if why := judge.WhyHeld(a); len(why) > 0 {
-			one.Part = v1.Clip(why[0].Part, maxShown)
+			one.Part = human.Clip(why[0].Part, maxShown)
 		}
 	}
 	if t.whole {
@@ -121,7 +123,7 @@ func eventOf(n *normalise.Normaliser, a *alert.Alert) string {
 	if err != nil {
 		return "no event can be made of it: " + err.Error()
 	}
-	return v1.Clip(string(b), maxEvent)
+	return human.Clip(string(b), maxEvent)
 }
 
 // Add tries one alert. A closed one is taken as it was while it was open, since Filters decide about new alerts.
@@ -197,7 +199,7 @@ func (t *Trial) compare(a *alert.Alert, open bool) {
 		}
 		f := t.fields[field]
 		if f == nil {
-			f = &v1.SimulatedField{Field: field, Now: v1.Clip(was, maxShown), Then: v1.Clip(is, maxShown)}
+			f = &v1.SimulatedField{Field: field, Now: human.Clip(was, maxShown), Then: human.Clip(is, maxShown)}
 			t.fields[field] = f
 		}
 		f.Count++
@@ -263,7 +265,7 @@ func (t *Trial) Result() v1.SimulatedDestination {
 	}
 	if t.renamed > 0 {
 		warn("The %s of %d open alerts changes: a destination that merges by it will hold each of them twice, and the old ones will not be closed.",
-			strings.Join(slices.Sorted(maps.Keys(t.keys)), " or "), t.renamed)
+			human.List(slices.Sorted(maps.Keys(t.keys)), "or"), t.renamed)
 	}
 	if n, err := t.then.Errors(), t.then.LastError(); n > 0 {
 		warn("An expression fails %d times: %v. Then the default stays, and %s lets the %s through.", n, err, t.of.aFilter, t.of.one)

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -51,7 +51,7 @@ func words(all []exception) string {
 			said = append(said, m)
 		}
 	}
-	return clip(strings.Join(said, " "), 2000)
+	return human.Clip(strings.Join(said, " "), 2000)
 }
 
 // types joins the names of exceptions, by which the client recognises some refusals.
@@ -145,16 +145,6 @@ func judge(err error, changes bool) verdict {
 		return verdict{status: http.StatusTooManyRequests, message: err.Error()}
 	}
 	return verdict{status: http.StatusServiceUnavailable, message: err.Error()}
-}
-
-func clip(s string, most int) string {
-	if len(s) <= most {
-		return s
-	}
-	for most > 0 && !utf8.RuneStart(s[most]) {
-		most--
-	}
-	return s[:most] + "..."
 }
 
 // errorOutput keeps the end of what a process writes to its error output. What the SDK itself prints
