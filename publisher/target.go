@@ -10,6 +10,11 @@ import (
 // and -, are in every text.
 const leastPart = 4
 
+// URLSecretError says why URLSecret does not fit URL.
+type URLSecretError string
+
+func (e URLSecretError) Error() string { return "UrlSecret " + string(e) }
+
 // Target is where requests go: URL, and what URLSecret adds to it. The error shows neither.
 func (c LAM) Target() (*url.URL, error) {
 	base, err := parseTarget(c.URL)
@@ -27,13 +32,13 @@ func (c LAM) Target() (*url.URL, error) {
 	}
 	whole, err := parseTarget(secret)
 	if err != nil {
-		return nil, errors.New("UrlSecret makes no address together with Url")
+		return nil, URLSecretError("makes no address together with Url")
 	}
 	if whole.Scheme != base.Scheme || !strings.EqualFold(address(whole), address(base)) {
-		return nil, errors.New("UrlSecret names another server than Url")
+		return nil, URLSecretError("names another server than Url")
 	}
 	if _, ok := secretPath(whole, base); !ok {
-		return nil, errors.New("UrlSecret is a whole address that does not begin with Url")
+		return nil, URLSecretError("is a whole address that does not begin with Url")
 	}
 	return whole, nil
 }

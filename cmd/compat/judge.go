@@ -3,7 +3,6 @@ package compat
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
@@ -138,7 +137,7 @@ func (v *Verdict) member(c Cluster, m v1.Member, target Release, earlier bool) {
 	if s.Fault != "" {
 		if earlier && rankOf(m.Version) > target.rank { // else the target reads all that the member can have written
 			v.add(Finding{
-				Cause: CauseUnknown, Node: m.Node, Text: fmt.Sprintf("what %s has stored is not known: %s", m.Node, strings.TrimSuffix(s.Fault, ".")),
+				Cause: CauseUnknown, Node: m.Node, Text: fmt.Sprintf("what %s has stored is not known: %s", m.Node, s.Fault),
 				Cure: fmt.Sprintf("ask %s itself, with --url; if it runs %s, upgrade it to this program first", m.Node, second),
 			})
 		}

@@ -48,9 +48,9 @@ func importConfig(t terminal, file, to string, p *past) error {
 		return err
 	}
 	past.Api = p.api
-	out, report, err := importer.Import(text, p.answers, past)
+	out, report, err := importer.Import(file, text, p.answers, past)
 	if err != nil {
-		return errors.New(strings.ReplaceAll(err.Error(), "the imported file", file))
+		return err
 	}
 	if to == "" {
 		_, err = t.out.Write(out)

@@ -41,11 +41,11 @@ it cleanly. With --gateway it is the service of a gateway (scomconnector gateway
 		}},
 		{
 			name: "start", about: "starts it, and returns once the node serves; also if it was running already",
-			flags: controls(service.System.Start, service.StartLimit, "Started: the node serves."),
+			flags: controls(service.System.Start, service.StartLimit, func(what string) string { return "Started: the " + what + " serves." }),
 		},
 		{
 			name: "stop", about: "hands over the leadership, stops the node, and returns once it has ended; also if it was stopped already",
-			flags: controls(service.System.Stop, service.StopLimit, "Stopped."),
+			flags: controls(service.System.Stop, service.StopLimit, func(string) string { return "Stopped." }),
 		},
 	},
 	notes: `example: scomconnector service install --dry-run
@@ -163,19 +163,20 @@ func carry(t terminal, plan service.Plan, dry bool, done string) error {
 }
 
 // controls starts or stops the service.
-func controls(do func(service.System, context.Context, string) error, limit time.Duration, done string) func(*flag.FlagSet) action {
+func controls(do func(service.System, context.Context, string) error, limit time.Duration, done func(what string) string) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
 		name, ofGateway := serviceName(fs)
 		return func(t terminal, _ string) error {
+			what := "node"
 			if *ofGateway {
-				done = strings.Replace(done, "node", "gateway", 1)
+				what = "gateway"
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), limit+10*time.Second)
 			defer cancel()
 			if err := do(service.Host(), ctx, *name); err != nil {
 				return serviceHint(err)
 			}
-			fmt.Fprintln(t.out, done)
+			fmt.Fprintln(t.out, done(what))
 			return nil
 		}
 	}

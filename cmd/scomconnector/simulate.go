@@ -220,7 +220,7 @@ func (p *plan) simulated(t terminal) (nothing bool) {
 	s, err := p.node.Simulate(context.Background(), p.text, v1.SimulateQuery{})
 	if err != nil {
 		if !p.node.json {
-			fmt.Fprintf(t.out, "It could not be tried on SCOM's alerts: %s\n", strings.TrimPrefix(v1.OneLine(err.Error()), "it could not be tried on SCOM's alerts: "))
+			fmt.Fprintln(t.out, "No preview:", v1.OneLine(err.Error()))
 		}
 		return false
 	}

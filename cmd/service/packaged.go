@@ -36,9 +36,8 @@ func packagedSpec() Spec {
 // copied are given to the service's account at each start, so that nothing but a copy is needed.
 func UnitOfPackage() string {
 	s := packagedSpec()
-	text := strings.Replace(Unit(s), written+".", "# Brought by the package. What another node.json needs, sudo scomconnector service install adds in "+dropIn+".", 1)
-	text = strings.Replace(text, "\n[Service]\n", s.condition()+"\n[Service]\n", 1)
-	return strings.Replace(text, "\nUser=", "\n"+s.ownership()+"User=", 1)
+	comment := "# Brought by the package. What another node.json needs, sudo scomconnector service install adds in " + dropIn + "."
+	return s.unit(comment, s.condition(), s.ownership())
 }
 
 // condition makes a start fail, and say why, before there is a node.json.

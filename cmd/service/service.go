@@ -32,6 +32,9 @@ type Spec struct {
 // Name of the service unless another is given.
 const DefaultName = "scomconnector"
 
+// GatewayName is the same for a gateway.
+const GatewayName = DefaultName + "-gateway"
+
 // StartLimit and StopLimit bound how long the service manager waits. A node stops within ten seconds.
 const (
 	StartLimit = 90 * time.Second

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -182,20 +183,24 @@ func (s *Spec) written() []string {
 }
 
 // Unit is the text of the systemd unit.
-func Unit(s Spec) string {
+func Unit(s Spec) string { return s.unit(written+".", "", "") }
+
+// unit is the text of a unit that begins with the comment. conditions are more lines for [Unit], and prepare those for [Service].
+func (s *Spec) unit(comment, conditions, prepare string) string {
+	about := cmp.Or(s.About, "scomconnector: alerts from Microsoft SCOM to Moogsoft, closes back")
 	var b strings.Builder
-	fmt.Fprintf(&b, written+`.
+	fmt.Fprintf(&b, `%s
 [Unit]
-Description=scomconnector: alerts from Microsoft SCOM to Moogsoft, closes back
+Description=%s
 Wants=network-online.target
 After=network-online.target
 # It is tried again for ever: who is paged wants it back, however long the cause lasts.
 StartLimitIntervalSec=0
-
+%s
 [Service]
 Type=notify
 ExecStart=%s
-User=%s
+%sUser=%s
 # Whatever its exit code: a crash of Go, and what systemd's watchdog ends, have the 2 of wrong flags.
 Restart=always
 RestartSec=5
@@ -206,11 +211,15 @@ WatchdogSec=60
 LimitNOFILE=65536
 UMask=0077
 
-`, s.execStart(), s.Account, int(StartLimit.Seconds()), int(StopLimit.Seconds()))
+`, comment, about, conditions, s.execStart(), prepare, s.Account, int(StartLimit.Seconds()), int(StopLimit.Seconds()))
 	s.folders(&b)
 	s.capabilities(&b)
-	b.WriteString(hardening)
-	return s.particular(b.String())
+	noCompiler := "MemoryDenyWriteExecute=yes\n"
+	if s.Compiles {
+		noCompiler = ""
+	}
+	fmt.Fprintf(&b, hardening, noCompiler)
+	return b.String()
 }
 
 // execStart is the command line as a unit has it.
@@ -289,8 +298,7 @@ RestrictRealtime=yes
 RestrictSUIDSGID=yes
 RemoveIPC=yes
 LockPersonality=yes
-MemoryDenyWriteExecute=yes
-SystemCallArchitectures=native
+%sSystemCallArchitectures=native
 SystemCallFilter=@system-service
 SystemCallErrorNumber=EPERM
 

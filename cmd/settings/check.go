@@ -22,6 +22,7 @@ import (
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/poller/human"
+	"scomconnector/publisher"
 )
 
 // ClusterFileName is the name of the cluster's file, which
@@ -257,8 +258,11 @@ func (c *checker) cluster(s *Cluster) {
 		if _, err := d.UrlSecret.Resolve(); err != nil {
 			continue // which is reported as for any secret
 		}
-		if _, err := d.urlSecret(); err != nil {
-			c.fault(path+".UrlSecret", "%s", strings.TrimPrefix(err.Error(), "UrlSecret "))
+		_, err := d.urlSecret()
+		if why, ok := errors.AsType[publisher.URLSecretError](err); ok {
+			c.fault(path+".UrlSecret", "%s", string(why))
+		} else if err != nil {
+			c.fault(path+".UrlSecret", "%v", err)
 		}
 	}
 }

@@ -254,7 +254,7 @@ func openLink(name string, p *string) key {
 			return "", ""
 		}
 		why := badLink(s)
-		if strings.Contains(why, "?") {
+		if why == linkHasQuery {
 			why += ": a webhook has that part of its address in UrlSecret"
 		}
 		return s, why

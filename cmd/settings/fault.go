@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"scomconnector/poller/human"
 )
 
 // Fault is something wrong or unusual in a file.
@@ -22,19 +24,24 @@ const InUse = "settings in use"
 
 // String is one line: `file:line: key: message (accepted: range)`.
 func (f Fault) String() string {
-	var line, key, accepted string
+	var line string
 	if strings.HasSuffix(f.File, InUse) && f.Line > 0 {
 		line = ", line " + strconv.Itoa(f.Line)
 	} else if f.Line > 0 {
 		line = ":" + strconv.Itoa(f.Line)
 	}
-	if f.Key != "" {
-		key = ": " + f.Key
+	return f.File + line + ": " + f.WithoutPlace()
+}
+
+// WithoutPlace is the fault without its file and line.
+func (f Fault) WithoutPlace() string { return human.Join(": ", f.Key, f.Explanation()) }
+
+// Explanation is the message with the accepted range.
+func (f Fault) Explanation() string {
+	if f.Accepted == "" {
+		return f.Message
 	}
-	if f.Accepted != "" {
-		accepted = " (accepted: " + f.Accepted + ")"
-	}
-	return f.File + line + key + ": " + f.Message + accepted
+	return f.Message + " (accepted: " + f.Accepted + ")"
 }
 
 // Faults are all faults of one file, in the order of
@@ -83,10 +90,4 @@ func (w Warnings) others() Warnings {
 
 func sortByLine(f []Fault) {
 	slices.SortStableFunc(f, func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })
-}
-
-// WithoutPlace is the fault without its file and line.
-func (f Fault) WithoutPlace() string {
-	f.File, f.Line = "", 0
-	return strings.TrimPrefix(f.String(), ": ")
 }

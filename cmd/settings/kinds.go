@@ -343,6 +343,8 @@ func link(name string, p *string) key {
 	})
 }
 
+const linkHasQuery = "contains a ? or #"
+
 // badLink says what is wrong with an address. It does
 // not quote it, since it may contain a password.
 func badLink(s string) string {
@@ -355,7 +357,7 @@ func badLink(s string) string {
 	case u.User != nil:
 		return "contains a user name or password, which is not allowed here"
 	case u.RawQuery != "" || u.Fragment != "":
-		return "contains a ? or #"
+		return linkHasQuery
 	}
 	if n, err := strconv.Atoi(u.Port()); u.Port() != "" && (err != nil || n < 1 || n > 65535) {
 		return "has an invalid port"

@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/netfault"
+	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -49,7 +50,6 @@ func brief(f *rest.Failure) string {
 	if _, plain := netfault.Of(err); plain != "" {
 		return plain
 	}
-	text := err.Error()
 	switch {
 	case errors.Is(err, rest.ErrHTML):
 		return "shows a web page instead of SCOM's data"
@@ -60,9 +60,12 @@ func brief(f *rest.Failure) string {
 	case f.Cause == alert.CauseUnreachable:
 		return "cannot be reached"
 	case f.Class == alert.FaultAuth:
-		return "refuses the log-on: " + rest.ClipTo(strings.TrimPrefix(text, "log-on: "), maxBrief)
+		if logOn, ok := errors.AsType[auth.LogOnError](err); ok {
+			err = logOn.Reason
+		}
+		return "refuses the log-on: " + rest.ClipTo(err.Error(), maxBrief)
 	}
-	first, _, _ := strings.Cut(rest.ClipTo(text, maxBrief), "; ")
+	first, _, _ := strings.Cut(rest.ClipTo(err.Error(), maxBrief), "; ")
 	if f.Class == alert.FaultCriteria {
 		return "refuses the query"
 	}

@@ -300,7 +300,7 @@ func (c *console) wantsCertificate(ctx context.Context, logOn response) bool {
 // asked at once: this one cannot be used without a log-on.
 func (c *console) logOnFailed(a response, cause alert.Cause) *rest.Failure {
 	f := refused(a)
-	f.Away, f.Err = true, fmt.Errorf("log-on: %w", f.Err)
+	f.Away, f.Err = true, auth.LogOnError{Reason: f.Err}
 	if _, said := causeSaid(a); said != "" {
 		return f
 	}

@@ -40,16 +40,16 @@ func (f Finding) String() string {
 // keys, such as "ScomServers[0].Password": "env:SCOM_PASSWORD"; a key that the text does not have
 // is added. The report lists what is left to answer. An error means that the text is not a settings
 // file, or that an answer cannot be used.
-func Import(text []byte, answers map[string]string, past Past) (out []byte, report []Finding, err error) {
+func Import(file string, text []byte, answers map[string]string, past Past) (out []byte, report []Finding, err error) {
 	text = bytes.TrimPrefix(settings.AsUTF8(text), []byte("\xef\xbb\xbf"))
-	v, fault := settings.Parse("the imported file", text)
+	v, fault := settings.Parse(file, text)
 	if fault != nil {
 		return nil, nil, errors.New(fault.String())
 	}
 	if _, ok := v.Value.(*hujson.Object); !ok {
-		return nil, nil, errors.New("the imported file: it must be one object: { ... }")
+		return nil, nil, fmt.Errorf("%s: it must be one object: { ... }", file)
 	}
-	im := &importer{text: text, root: &v, at: map[string]place{}, secretNames: settings.SecretKeys()}
+	im := &importer{file: file, text: text, root: &v, at: map[string]place{}, secretNames: settings.SecretKeys()}
 	im.index("", &v)
 	if err := im.answer(answers); err != nil {
 		return nil, nil, err
@@ -68,6 +68,7 @@ func Import(text []byte, answers map[string]string, past Past) (out []byte, repo
 }
 
 type importer struct {
+	file   string // its name, for messages
 	text   []byte
 	root   *hujson.Value
 	at     map[string]place
@@ -167,13 +168,13 @@ func (im *importer) set(path, value string) error {
 	if nested {
 		p, ok := im.at[parent]
 		if !ok {
-			return fmt.Errorf("answer for %s: the imported file has no %s", path, parent)
+			return fmt.Errorf("answer for %s: %s has no %s", path, im.file, parent)
 		}
 		owner = p.value
 	}
 	obj, ok := owner.Value.(*hujson.Object)
 	if !ok || strings.ContainsAny(name, "[]") {
-		return fmt.Errorf("answer for %s: the imported file has no such place", path)
+		return fmt.Errorf("answer for %s: %s has no such place", path, im.file)
 	}
 	before := hujson.Extra("\n")
 	if n := len(obj.Members); n > 0 {
@@ -269,7 +270,7 @@ func (im *importer) leftovers(out []byte) {
 		if named[f.Key] {
 			continue
 		}
-		im.find(f.Key, true, "%s", strings.TrimPrefix(f.WithoutPlace(), f.Key+": "))
+		im.find(f.Key, true, "%s", f.Explanation())
 	}
 }
 

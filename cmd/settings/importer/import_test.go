@@ -43,7 +43,7 @@ func original(t *testing.T) []byte {
 }
 
 func TestImportListsWhatIsLeftToAnswer(t *testing.T) {
-	out, report, err := Import(original(t), nil, Past{})
+	out, report, err := Import("old.json", original(t), nil, Past{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestImportAnsweredIsGood(t *testing.T) {
 		"CriteriaDateForm":             "space",
 		"ScomServers[0].CaFile":        "ca.pem",
 	}
-	out, report, err := Import(original(t), answers, Past{})
+	out, report, err := Import("old.json", original(t), answers, Past{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +109,7 @@ func TestImportAnsweredIsGood(t *testing.T) {
 
 // TestImportAnsweredByHand is the other way: the result is edited.
 func TestImportAnsweredByHand(t *testing.T) {
-	out, _, err := Import(original(t), nil, Past{})
+	out, _, err := Import("old.json", original(t), nil, Past{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -130,7 +130,7 @@ func TestImportReportsWhatHasChanged(t *testing.T) {
 	const text = `// mine
 {"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}], "MoogServers": [{"MoogIp": "m", "IsSslEnabled": true}],
 "IsActiveEventPolling": true, "AmountOfTimeouts": 0, "Unheard": 1}`
-	out, report, err := Import([]byte(text), nil, Past{})
+	out, report, err := Import("old.json", []byte(text), nil, Past{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,15 +159,15 @@ func TestImportRefusesWhatItCannotUse(t *testing.T) {
 		answers map[string]string
 		want    string
 	}{
-		{`{"a": `, nil, "the imported file:1: is not JSON: the file ends too early: a bracket, a quotation mark or a comment is not closed"},
-		{`[]`, nil, "the imported file: it must be one object: { ... }"},
-		{``, nil, "the imported file: the file is empty"},
+		{`{"a": `, nil, "old.json:1: is not JSON: the file ends too early: a bracket, a quotation mark or a comment is not closed"},
+		{`[]`, nil, "old.json: it must be one object: { ... }"},
+		{``, nil, "old.json: the file is empty"},
 		{`{}`, map[string]string{"ScomServers[0].Password": "hunter2"}, "answer for ScomServers[0].Password: " + bare.Error() + " (accepted: " + settings.AcceptedSecret + ")"},
-		{`{}`, map[string]string{"ScomServers[0].Url": "x"}, "answer for ScomServers[0].Url: the imported file has no ScomServers[0]"},
-		{`{}`, map[string]string{"ScomServers[0]": "x"}, "answer for ScomServers[0]: the imported file has no such place"},
+		{`{}`, map[string]string{"ScomServers[0].Url": "x"}, "answer for ScomServers[0].Url: old.json has no ScomServers[0]"},
+		{`{}`, map[string]string{"ScomServers[0]": "x"}, "answer for ScomServers[0]: old.json has no such place"},
 		{`{"MoogServers": []}`, map[string]string{"MoogServers": "x"}, "answer for MoogServers: it is not a single value"},
 	} {
-		_, _, err := Import([]byte(c.text), c.answers, Past{})
+		_, _, err := Import("old.json", []byte(c.text), c.answers, Past{})
 		if err == nil || err.Error() != c.want {
 			t.Errorf("%s %v\ngot  %v\nwant %s", c.text, c.answers, err, c.want)
 		}

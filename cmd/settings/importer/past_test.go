@@ -68,7 +68,7 @@ func TestTheOriginalsPositionBecomesTheLookback(t *testing.T) {
 		{144 * time.Hour, 168 * time.Hour, "is set to 168h"},
 		{1000 * time.Hour, 168 * time.Hour, "is the longest possible, 168h"},
 	} {
-		out, report, err := Import([]byte(goodCluster), nil, Past{Position: importTime.Add(-c.ago), now: importTime})
+		out, report, err := Import("old.json", []byte(goodCluster), nil, Past{Position: importTime.Add(-c.ago), now: importTime})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -81,7 +81,8 @@ func TestTheOriginalsPositionBecomesTheLookback(t *testing.T) {
 		}
 	}
 	// Who has answered knows better.
-	out, _, err := Import([]byte(goodCluster), map[string]string{"InitialLookback": "48h"}, Past{Position: importTime.Add(-100 * time.Hour), now: importTime})
+	out, _, err := Import("old.json", []byte(goodCluster), map[string]string{"InitialLookback": "48h"},
+		Past{Position: importTime.Add(-100 * time.Hour), now: importTime})
 	if got, _ := settings.ParseCluster("f", out, settings.Options{}); err != nil || got.InitialLookback != 48*time.Hour {
 		t.Errorf("answered with 48h: got %v, %v", got.InitialLookback, err)
 	}
@@ -197,8 +198,8 @@ func FuzzImport(f *testing.F) {
 	f.Add(text)
 	f.Add([]byte(goodCluster))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if out, _, err := Import(text, nil, Past{}); err == nil {
-			if _, _, err := Import(out, nil, Past{}); err != nil {
+		if out, _, err := Import("old.json", text, nil, Past{}); err == nil {
+			if _, _, err := Import("old.json", out, nil, Past{}); err != nil {
 				t.Errorf("what Import made cannot be imported: %v\n%s", err, out)
 			}
 		}

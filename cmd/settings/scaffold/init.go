@@ -272,7 +272,7 @@ func (p *plan) imported() error {
 	}
 	answers := map[string]string{}
 	p.Past.Api = p.Api
-	_, open, err := importer.Import(text, p.Answers, importer.Past{Api: p.Api})
+	_, open, err := importer.Import(p.Import, text, p.Answers, importer.Past{Api: p.Api})
 	if err != nil {
 		return err
 	}
@@ -286,7 +286,7 @@ func (p *plan) imported() error {
 	for k, v := range p.Answers {
 		answers[k] = v
 	}
-	config, findings, err := importer.Import(text, answers, p.Past)
+	config, findings, err := importer.Import(p.Import, text, answers, p.Past)
 	if err != nil {
 		return err
 	}

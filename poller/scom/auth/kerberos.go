@@ -144,9 +144,10 @@ func (t *tickets) explain(req *http.Request) error {
 	if !ticketRefused(resp) {
 		return nil
 	}
-	return &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseServiceName, Away: true, Unsent: true, Err: fmt.Errorf(
-		"log-on: the console refuses the ticket for %s: does this name belong to the account that the web console runs under (setspn -L), and are the clocks within five minutes? If not, set ServicePrincipalName",
-		t.to.Service)}
+	return logOnFailure(alert.CauseServiceName,
+		"the console refuses the ticket for %s: does this name belong to the account that the web console runs under (setspn -L), "+
+			"and are the clocks within five minutes? If not, set ServicePrincipalName",
+		t.to.Service)
 }
 
 // try sends req with a ticket, a new one if renew is set, and says since when we have that.
@@ -157,7 +158,7 @@ func (t *tickets) try(req *http.Request, renew bool) (time.Time, *http.Response,
 	}
 	token, err := t.token(use)
 	if err != nil {
-		return use.since, nil, &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseRealm, Away: true, Unsent: true, Err: fmt.Errorf("log-on: %w", err)}
+		return use.since, nil, logOnFailure(alert.CauseRealm, "%w", err)
 	}
 	r, err := again(req.Context(), req)
 	if err != nil {
@@ -262,7 +263,7 @@ func (t *tickets) logOn(ctx context.Context, krb *client.Client) (ticket, error)
 	ask, err := messages.NewASReqForTGT(t.realm, t.krb, krb.Credentials.CName())
 	if err != nil {
 		t.account.Unjudged(ctx)
-		return ticket{}, &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseRealm, Away: true, Unsent: true, Err: fmt.Errorf("log-on: %w", err)}
+		return ticket{}, logOnFailure(alert.CauseRealm, "%w", err)
 	}
 	got, err := krb.ASExchange(t.realm, ask, 0)
 	if err != nil && accountRefused(err) {
@@ -311,11 +312,12 @@ func (t *tickets) explainKDC(err error) *rest.Failure {
 	f := &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseRealm, Away: true, Unsent: true, Err: fmt.Errorf("log-on: no ticket from %s: %s", t.realm, t.to.Hide(rest.Clip(err.Error())))}
 	switch code := kdcError.FindString(err.Error()); code {
 	case "KDC_ERR_S_PRINCIPAL_UNKNOWN":
-		f.Class, f.Cause, f.Err = alert.FaultAuth, alert.CauseServiceName, fmt.Errorf("log-on: the realm %s knows no service %s (%s): register it (setspn -S), or set ServicePrincipalName to the name under which the console is known", t.realm, t.to.Service, code)
+		f = logOnFailure(alert.CauseServiceName, "the realm %s knows no service %s (%s): register it (setspn -S), "+
+			"or set ServicePrincipalName to the name under which the console is known", t.realm, t.to.Service, code)
 	case "KRB_AP_ERR_SKEW":
-		f.Class, f.Cause, f.Err = alert.FaultAuth, alert.CauseClock, fmt.Errorf("log-on: the clock of this machine and that of %s are more than five minutes apart (%s): set the clock", t.realm, code)
+		f = logOnFailure(alert.CauseClock, "the clock of this machine and that of %s are more than five minutes apart (%s): set the clock", t.realm, code)
 	case "KDC_ERR_ETYPE_NOSUPP":
-		f.Class, f.Cause, f.Err = alert.FaultAuth, alert.CauseEncryption, fmt.Errorf("log-on: %s offers no encryption that we speak (%s): allow AES for the account", t.realm, code)
+		f = logOnFailure(alert.CauseEncryption, "%s offers no encryption that we speak (%s): allow AES for the account", t.realm, code)
 	}
 	return f
 }

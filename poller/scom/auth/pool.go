@@ -155,8 +155,8 @@ func (p *pool) plain(c *conn, req *http.Request) (resp *http.Response, scheme st
 		return resp, "", nil
 	}
 	if scheme = o.scheme(p.proof.schemes()); scheme == "" && !scomSpeaks(resp) {
-		return nil, "", &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseNoWindows, Away: true, Unsent: true, Err: fmt.Errorf(
-			"log-on: the console offers neither NTLM nor Negotiate but %s: set Auth to network, or Windows authentication in IIS", p.to.Hide(rest.Clip(fmt.Sprint([]string(o)))))}
+		return nil, "", logOnFailure(alert.CauseNoWindows,
+			"the console offers neither NTLM nor Negotiate but %s: set Auth to network, or Windows authentication in IIS", p.to.Hide(rest.Clip(fmt.Sprint([]string(o)))))
 	}
 	if conn == c.conn && scomSpeaks(resp) {
 		return resp, "", nil
@@ -224,7 +224,7 @@ func (p *pool) retryHandshake(c *conn, req *http.Request, scheme string) (*http.
 func (p *pool) handshakeOnce(c *conn, req *http.Request, scheme string) (*http.Response, error) {
 	h, err := p.proof.begin()
 	if err != nil {
-		return nil, &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseNoWindows, Away: true, Unsent: true, Err: fmt.Errorf("log-on: %w", err)}
+		return nil, logOnFailure(alert.CauseNoWindows, "%w", err)
 	}
 	defer h.end()
 	var challenge []byte
@@ -233,7 +233,7 @@ func (p *pool) handshakeOnce(c *conn, req *http.Request, scheme string) (*http.R
 	for range most {
 		message, err := h.next(challenge)
 		if err != nil {
-			return nil, &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseNoWindows, Away: true, Unsent: true, Err: fmt.Errorf("log-on: %w", err)}
+			return nil, logOnFailure(alert.CauseNoWindows, "%w", err)
 		}
 		resp, on, err := c.send(req, scheme+" "+base64.StdEncoding.EncodeToString(message), conn)
 		if err != nil {
