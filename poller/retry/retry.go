@@ -1,5 +1,5 @@
 // Package retry decides when a call that failed is repeated, and with how much: questions to SCOM,
-// posts to a LAM, commits to the cluster.
+// posts to a LAM, commits to the cluster. It also has the waits that end with a context.
 package retry
 
 import (
@@ -17,31 +17,6 @@ const (
 	// lastCommit is how long a commit may take that begins after its context has ended.
 	lastCommit = time.Second
 )
-
-// Forever is a pause that ends only early.
-const Forever time.Duration = 1<<63 - 1
-
-// Sleep waits for d. Up to four channels end it early; nil ones do not. It returns false if ctx has
-// ended.
-func Sleep(ctx context.Context, d time.Duration, early ...<-chan struct{}) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	var c [4]<-chan struct{}
-	copy(c[:], early)
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-c[0]:
-	case <-c[1]:
-	case <-c[2]:
-	case <-c[3]:
-	case <-ctx.Done():
-		return false
-	}
-	return true
-}
 
 // Backoff is how long to wait after n earlier failures in a row: a random time between lower and
 // min(upper, lower * 2^n), so that pipelines and nodes that failed together do not return together.
