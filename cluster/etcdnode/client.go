@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/lead"
 	"scomconnector/poller/resolve"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -274,7 +274,7 @@ func (c *client) Watch(ctx context.Context, prefix string, from int64) <-chan ne
 // leaveWith ends a watch once calls go to another endpoint than its own: the library would wait for
 // that one for ever, in silence.
 func (c *client) leaveWith(ctx context.Context, at int32, stop func()) {
-	for lead.Pause(ctx, leaveEvery) {
+	for retry.Sleep(ctx, leaveEvery) {
 		if c.first.Load() != at {
 			stop()
 			return

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // replica is this node's copy of what etcd holds. Others read its state at any time. It is filled
@@ -194,10 +195,7 @@ func (r *replica) await(ctx context.Context, rev int64) error {
 		if k.revision >= rev && k.synced {
 			return nil
 		}
-		select {
-		case <-k.changed:
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, 10*time.Millisecond, k.changed) {
 			return ctx.Err()
 		}
 	}

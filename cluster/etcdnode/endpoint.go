@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/lead"
+	"scomconnector/poller/retry"
 )
 
 // endpoint is one of Etcd.Endpoints.
@@ -187,7 +187,7 @@ func (c *client) watchHealth(ctx context.Context, e *endpoint) {
 		if seen.Lacks == LogOn {
 			wait = refusedPause
 		}
-		if !lead.Pause(ctx, wait) {
+		if !retry.Sleep(ctx, wait) {
 			return
 		}
 	}

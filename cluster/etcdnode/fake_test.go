@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/lead"
+	"scomconnector/poller/retry"
 )
 
 // fake is an etcd in memory, with what goes wrong with one. Its clients are cut off one by one.
@@ -195,7 +195,7 @@ func (c *fakeClient) await(ctx context.Context) error {
 	c.mu.Lock()
 	slow := c.slow
 	c.mu.Unlock()
-	if slow > 0 && !lead.Pause(ctx, slow) {
+	if slow > 0 && !retry.Sleep(ctx, slow) {
 		return ctx.Err()
 	}
 	for {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // Deltas are folded into the base when there are this many, or have this many bytes.
@@ -84,7 +84,7 @@ func (t *term) restore(keys []string) {
 	t.mu.Lock()
 	t.changed = append(t.changed, keys...)
 	t.mu.Unlock()
-	lead.Signal(t.hand)
+	retry.Wake(t.hand)
 }
 
 // putBack writes this node's copy of the keys that were changed by hand.

@@ -11,8 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -76,7 +76,7 @@ func (f *follower) run(ctx context.Context) {
 			return
 		}
 		f.contact.failed(err)
-		lead.Pause(ctx, f.cfg.patience(retryEtcd, err))
+		retry.Sleep(ctx, f.cfg.patience(retryEtcd, err))
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster/datadir"
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // identity is what this node keeps in its DataDir: its name, and the newest of what it has seen in
@@ -118,7 +118,7 @@ func (r *record) change(f func(*identity)) {
 	r.mu.Lock()
 	f(&r.identity)
 	r.mu.Unlock()
-	lead.Signal(r.changed)
+	retry.Wake(r.changed)
 }
 
 // advance changes the identity's Progress. The file follows, see trail.
@@ -127,7 +127,7 @@ func (r *record) advance(to progress) {
 	defer r.mu.Unlock()
 	if r.identity.Progress != to {
 		r.identity.Progress = to
-		lead.Signal(r.moved)
+		retry.Wake(r.moved)
 	}
 }
 
@@ -157,7 +157,7 @@ func (r *record) keep(ctx context.Context) {
 				return
 			}
 			r.note(err)
-			if err == nil || !lead.Pause(ctx, saveAgain) {
+			if err == nil || !retry.Sleep(ctx, saveAgain) {
 				break
 			}
 		}
@@ -176,11 +176,11 @@ func (r *record) trail(ctx context.Context) {
 		select {
 		case err := <-r.begin():
 			if err != nil {
-				lead.Signal(r.changed) // keep reports it, and tries again
+				retry.Wake(r.changed) // keep reports it, and tries again
 			}
 		case <-ctx.Done():
 		}
-		lead.Pause(ctx, trailEvery)
+		retry.Sleep(ctx, trailEvery)
 	}
 }
 

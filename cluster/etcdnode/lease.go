@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"scomconnector/cluster/lead"
+	"scomconnector/poller/retry"
 )
 
 // tenure is how long a term may last: until the end of its lease, less a margin, counted on this
@@ -82,7 +82,7 @@ func (t *tenure) end(why error) {
 // renew keeps the lease until the term ends. A lease lives on after its key was deleted by hand, so a renewal counts only with the key.
 func (t *term) renew() {
 	every := t.tenure.ttl / 3
-	for wait := every; lead.Pause(t.tenure.ctx, wait); {
+	for wait := every; retry.Sleep(t.tenure.ctx, wait); {
 		sent := time.Now()
 		ctx, cancel := context.WithTimeout(t.tenure.ctx, max(t.tenure.left(), time.Millisecond))
 		ttl, err := t.copy.kv.Renew(ctx, t.lease)
@@ -106,7 +106,7 @@ func (t *term) renew() {
 func (t *term) watchClocks() {
 	limit := margin(t.tenure.ttl) / 2
 	mono, wall := time.Now(), t.copy.cfg.Wall()
-	for lead.Pause(t.tenure.ctx, limit/4) {
+	for retry.Sleep(t.tenure.ctx, limit/4) {
 		now, there := time.Now(), t.copy.cfg.Wall()
 		passed, shown := now.Sub(mono), there.Sub(wall)
 		mono, wall = now, there

@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // coordination is what a greeting says of this backend.
@@ -93,7 +93,7 @@ func (m *members) judge(kind byte, theirs peer.Greeting) string {
 
 // watch asks the member for its status until ctx ends.
 func (m *members) watch(ctx context.Context, p *peer.Contact) {
-	p.Watch(ctx, m.port, func() bool { return lead.Pause(ctx, peer.StatusEvery) }, func(g peer.Greeting, refused bool) {
+	p.Watch(ctx, m.port, func() bool { return retry.Sleep(ctx, peer.StatusEvery) }, func(g peer.Greeting, refused bool) {
 		if !refused {
 			m.greeted(p, g)
 		}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // This file carries the state of a cluster that does not run from another backend to an etcd, and
@@ -128,7 +128,7 @@ func awaitNoLeader(ctx context.Context, cfg Config, kv kv) (outcome, error) {
 			out, err = kv.Txn(ctx, nil, []op{get(keyCluster), get(keyLeader)}, nil)
 			return err
 		})
-		if err != nil || out.Found[0] != nil || out.Found[1] == nil || time.Since(began) > max(cfg.TTL, importTTL)+time.Second || !lead.Pause(ctx, retryEtcd) {
+		if err != nil || out.Found[0] != nil || out.Found[1] == nil || time.Since(began) > max(cfg.TTL, importTTL)+time.Second || !retry.Sleep(ctx, retryEtcd) {
 			return out, err
 		}
 	}
@@ -158,7 +158,8 @@ func retryWhileSlow(ctx context.Context, kv kv, ask func() error) error {
 	for began := time.Now(); ; {
 		err := ask()
 		c, real := kv.(*client)
-		if err == nil || !real || !isTransport(err) || time.Since(began) > patience || !c.explainDial(ctx, c.ends[c.first.Load()].url).IsZero() || !lead.Pause(ctx, retryEtcd) {
+		if err == nil || !real || !isTransport(err) || time.Since(began) > patience || !c.explainDial(ctx, c.ends[c.first.Load()].url).IsZero() ||
+			!retry.Sleep(ctx, retryEtcd) {
 			return err
 		}
 	}

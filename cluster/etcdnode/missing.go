@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // missing holds the accepted close requests that this node's copy lacks: its watch has not shown
@@ -34,7 +34,7 @@ func (m *missing) unseen(q state.Request) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.list = append(m.list, q)
-	lead.Signal(m.added)
+	retry.Wake(m.added)
 }
 
 // lost adds those requests of an earlier copy that the present one lacks, and returns their number.
@@ -44,7 +44,7 @@ func (m *missing) lost(had []state.Request) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.list = slices.Concat(had, m.list)
-	lead.Signal(m.added)
+	retry.Wake(m.added)
 	return len(had)
 }
 
@@ -77,7 +77,7 @@ func (n *Node) putMissing(ctx context.Context) {
 		q.Doubtful, q.Seen = true, 0 // it may have been settled so long ago that only its mark in SCOM tells
 		_, err := n.putRequest(ctx, state.Accept{Request: q, MaxEntries: state.MaxOutbox, MaxBytes: state.MaxOutboxBytes})
 		if m.lacks(q) {
-			lead.Pause(ctx, n.cfg.patience(retryEtcd, err))
+			retry.Sleep(ctx, n.cfg.patience(retryEtcd, err))
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // Node is this node's part of the cluster. It implements cluster.Coordinator, cluster.Peers and cluster.Members.
@@ -118,7 +119,7 @@ func newNode(cfg Config, id identity, log hclog.Logger, stop context.CancelFunc)
 	}
 	n.terms = &lead.Server{
 		NodeID: cfg.NodeID, Members: cfg.Members, State: n.replica.state, Log: log, Backend: backend{n.copy, &n.term}, OnHandover: cfg.OnHandover,
-		Beat: func(ctx context.Context) bool { return lead.Pause(ctx, pollEvery) },
+		Beat: func(ctx context.Context) bool { return retry.Sleep(ctx, pollEvery) },
 		Fail: n.Fail, Lifetime: n.Lifetime,
 	}
 	return n

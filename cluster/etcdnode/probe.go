@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"scomconnector/cluster/lead"
+	"scomconnector/poller/retry"
 )
 
 // probe checks etcd itself, in addition to the watch, which can hang: whether a majority answers,
@@ -14,7 +14,7 @@ import (
 func (f *follower) probe(ctx context.Context) {
 	var behind time.Time // since when the watch lacks what etcd shows
 	every := f.cfg.TTL / 3
-	for wait := every; lead.Pause(ctx, wait); {
+	for wait := every; retry.Sleep(ctx, wait); {
 		k := f.replica.keys()
 		actx, cancel := context.WithTimeout(ctx, every)
 		out, err := f.kv.Txn(actx, nil, []op{get(keyCluster), get(keyLeader), get(keyCommit), get(keyEpoch)}, nil)
@@ -115,7 +115,7 @@ func (f *follower) leadsUntil(v vacancy) time.Time {
 
 // again makes run read everything again.
 func (f *follower) again() {
-	lead.Signal(f.reload)
+	retry.Wake(f.reload)
 }
 
 // reached: a majority of etcd has answered at the revision, and holds what it should.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // retryPropose is the pause before a call that found no leader, or got no answer, is tried again.
@@ -88,7 +88,7 @@ const seenWithin = 2 * time.Second
 func (r *replica) awaitSeen(ctx context.Context, rev int64) {
 	ctx, cancel := context.WithTimeout(ctx, seenWithin)
 	defer cancel()
-	for r.keys().revision < rev && lead.Pause(ctx, 2*time.Millisecond) {
+	for r.keys().revision < rev && retry.Sleep(ctx, 2*time.Millisecond) {
 	}
 }
 

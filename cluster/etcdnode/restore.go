@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -186,7 +186,7 @@ func (f *follower) writeBack(ctx context.Context, old *keyValue, own int64) erro
 	}
 	if err := f.upload(ctx, p); err != nil {
 		if errors.Is(err, errReload) {
-			lead.Pause(ctx, retryEtcd)
+			retry.Sleep(ctx, retryEtcd)
 		}
 		return err
 	}
@@ -255,7 +255,7 @@ func (p upload) write(ctx context.Context, cfg Config, kv kv, process string, lo
 			}
 		}
 		out, err := kv.Txn(ctx, guard, ops, nil)
-		for began := time.Now(); err != nil && time.Since(began) < ttl/2 && lead.Pause(ctx, retryPropose); { // a second time changes nothing
+		for began := time.Now(); err != nil && time.Since(began) < ttl/2 && retry.Sleep(ctx, retryPropose); { // a second time changes nothing
 			kv.Renew(ctx, lease) //nolint:errcheck // the guard tells
 			out, err = kv.Txn(ctx, guard, ops, nil)
 		}

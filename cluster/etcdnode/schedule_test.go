@@ -19,6 +19,7 @@ import (
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/retry"
 	"scomconnector/test/testmain"
 )
 
@@ -326,7 +327,7 @@ func (s *schedule) work(ctx context.Context, nodeID string, term cluster.Term) e
 		s.mu.Lock()
 		n = s.live[nodeID]
 		s.mu.Unlock()
-		if !lead.Pause(ctx, time.Millisecond) {
+		if !retry.Sleep(ctx, time.Millisecond) {
 			return ctx.Err()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // proposal is one command on its way, or the order to resign.
@@ -374,7 +375,7 @@ func (t *term) txn(ops []op, install func(fresh bool) error) error {
 		}
 		if err != nil {
 			f.log.Debug("a transaction has an unknown outcome: trying it again", "error", err)
-			if !lead.Pause(t.tenure.ctx, retryPropose) {
+			if !retry.Sleep(t.tenure.ctx, retryPropose) {
 				return fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, context.Cause(t.tenure.ctx))
 			}
 		}
@@ -438,7 +439,7 @@ func (t *term) writeResignation(h handoverValue) error {
 		out, err := f.kv.Txn(ctx, []cond{leads(t.lease)}, []op{remove(keyLeader), put(keyHandover, value)}, []op{get(keyHandover)})
 		switch {
 		case err != nil:
-			if !lead.Pause(ctx, retryPropose) {
+			if !retry.Sleep(ctx, retryPropose) {
 				t.tenure.end(err)
 				return fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, err)
 			}

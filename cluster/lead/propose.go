@@ -8,6 +8,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // Propose has op committed, from any node; see cluster.Coordinator.
@@ -65,7 +66,7 @@ func (s *Server) Again(ctx context.Context) error {
 		return ErrClosed
 	default:
 	}
-	if !Pause(ctx, retry) {
+	if !retry.Sleep(ctx, retryEvery) {
 		return ctx.Err()
 	}
 	return nil

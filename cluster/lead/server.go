@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // Backend is what differs between a raft and an etcd. All methods may be called concurrently.
@@ -34,8 +35,8 @@ type Backend interface {
 var ErrBehind = errors.New("wait until it has caught up")
 
 const (
-	// retry is the pause before something that found no leader is tried again.
-	retry = 20 * time.Millisecond
+	// retryEvery is the pause before something that found no leader is tried again.
+	retryEvery = 20 * time.Millisecond
 	// lookAgain is the pause between two looks at something that changes without a signal.
 	lookAgain = 50 * time.Millisecond
 	// leadAgain is the pause after work that ended by itself, before it is started again, and before leadership is given away after
@@ -246,7 +247,7 @@ func (s *Server) endedEarly(ctx context.Context, t Term, w *work) {
 	defer cancel()
 	defer context.AfterFunc(t.Ctx, cancel)()
 	may := s.Backend.MayLead()
-	if time.Since(w.began) < leadAgain && may && !Pause(term, leadAgain) {
+	if time.Since(w.began) < leadAgain && may && !retry.Sleep(term, leadAgain) {
 		return
 	}
 	to, lack := s.HeirSoon(term)
@@ -254,7 +255,7 @@ func (s *Server) endedEarly(ctx context.Context, t Term, w *work) {
 		if may {
 			s.Log.Warn("the work of this term ended early and no other node can take over: starting it again", "error", w.err, "reason", lack)
 		} else {
-			Pause(term, lookAgain) // an heir that has just ended still seems fit, and refuses at once
+			retry.Sleep(term, lookAgain) // an heir that has just ended still seems fit, and refuses at once
 		}
 		return
 	}
@@ -266,7 +267,7 @@ func (s *Server) endedEarly(ctx context.Context, t Term, w *work) {
 	}
 	if err := s.HandOver(ctx, to, why); err != nil && t.Ctx.Err() == nil { // not with term, whose end is the success
 		s.Log.Warn("the work of this term ended early, and the handover did not succeed", "to", to, "error", err)
-		Pause(term, leadAgain)
+		retry.Sleep(term, leadAgain)
 	}
 }
 
@@ -283,24 +284,4 @@ func (s *Server) member(nodeID string) (cluster.Member, bool) {
 		}
 	}
 	return cluster.Member{}, false
-}
-
-// Pause waits; false: ctx has ended.
-func Pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// Signal fills the one slot of c, unless it is full: what it tells is to be looked at, however often it was told.
-func Signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // fake is a backend with one other member, which lacks the newest entries until it was asked how it is.
@@ -61,7 +62,7 @@ func server(f *fake) (*Server, chan error) {
 	return &Server{
 		NodeID: "primary", Members: []cluster.Member{{NodeID: "primary", Role: cluster.Primary}, {NodeID: "secondary", Role: cluster.Secondary}},
 		State: state.New(), Log: hclog.NewNullLogger(), Backend: f, Lifetime: life, Fail: life.Fail,
-		Beat: func(ctx context.Context) bool { return Pause(ctx, time.Second) },
+		Beat: func(ctx context.Context) bool { return retry.Sleep(ctx, time.Second) },
 	}, fault
 }
 

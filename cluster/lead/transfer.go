@@ -10,6 +10,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 const noOther = "there is no other member that may lead"
@@ -116,7 +117,7 @@ func (s *Server) fitSoon(ctx context.Context, nodeID string) error {
 		if _, unasked := s.Backend.Call(ctx, nodeID, peer.Request{Op: peer.OpStatus}); unasked != nil {
 			break
 		}
-		if err = s.fit(nodeID); errors.Is(err, ErrBehind) && !Pause(ctx, lookAgain) {
+		if err = s.fit(nodeID); errors.Is(err, ErrBehind) && !retry.Sleep(ctx, lookAgain) {
 			break
 		}
 	}
@@ -163,7 +164,7 @@ func (s *Server) Transfer(ctx context.Context, nodeID string, why cluster.Reason
 		if !errors.Is(err, cluster.ErrTermOver) {
 			return err
 		}
-		if last = telling(ctx, last, err); !Pause(ctx, retry) {
+		if last = telling(ctx, last, err); !retry.Sleep(ctx, retryEvery) {
 			return gaveUp(last, ctx.Err())
 		}
 	}
@@ -235,7 +236,7 @@ func (s *Server) AwaitTerm(ctx context.Context, nodeID string, before state.Toke
 		if given != 0 && token.Term > given && leader != nodeID {
 			return fmt.Errorf("%s did not take over, and %s leads now: look at the log of %s", nodeID, leader, nodeID)
 		}
-		if !Pause(ctx, retry/4) {
+		if !retry.Sleep(ctx, retryEvery/4) {
 			return fmt.Errorf("wait for the first term of %s: %w", nodeID, ctx.Err())
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"crypto/x509"
 	"net"
 	"time"
+
+	"scomconnector/poller/retry"
 )
 
 // authoritiesEvery is how often the file of the authorities is read.
@@ -15,17 +17,13 @@ const authoritiesEvery = 10 * time.Second
 // the file of the authorities has changed: an authority is mostly replaced because a key was
 // stolen, and a connection may last for months. A certificate that was only renewed ends none.
 func (p *Port) watchAuthorities(ctx context.Context) {
-	ticker := time.NewTicker(authoritiesEvery)
-	defer ticker.Stop()
 	var known *x509.CertPool
 	for {
 		if cfg, err := p.TLS.Server(); err == nil && (known == nil || !known.Equal(cfg.ClientCAs)) {
 			known = cfg.ClientCAs
 			p.closeUnless(known)
 		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, authoritiesEvery) {
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
+	"scomconnector/poller/retry"
 )
 
 // Contact is what this node knows of another member by asking it.
@@ -121,10 +122,7 @@ func (c *Contact) Watch(ctx context.Context, port *Port, rest func() bool, heard
 		if err := c.watch(ctx, port, rest, heard); ctx.Err() == nil {
 			c.Fail(err)
 		}
-		select {
-		case <-time.After(StatusEvery):
-		case <-ctx.Done():
-		}
+		retry.Sleep(ctx, StatusEvery)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/poller/retry"
 )
 
 // maxCallers bounds the connections that others may hold open to this node: two members need a dozen.
@@ -50,12 +51,10 @@ func (p *Port) Serve(ctx context.Context) {
 				return
 			}
 			if err != nil { // too many open files: wait for some to close
-				select {
-				case <-time.After(100 * time.Millisecond):
-					continue
-				case <-ctx.Done():
+				if !retry.Sleep(ctx, 100*time.Millisecond) {
 					return
 				}
+				continue
 			}
 			tracked := p.track(conn, maxCallers)
 			if tracked == nil {

@@ -11,6 +11,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/poller/netfault"
+	"scomconnector/poller/retry"
 )
 
 // probeEvery is how often a new connection to the leader is tried. Open connections outlive a firewall's new rule, a certificate and a
@@ -19,12 +20,7 @@ const probeEvery = 5 * time.Second
 
 // probe opens and closes a connection now and then, until ctx ends. While the member is out of contact, Watch does so itself.
 func (c *Contact) probe(ctx context.Context, port *Port) {
-	for {
-		select {
-		case <-time.After(probeEvery):
-		case <-ctx.Done():
-			return
-		}
+	for retry.Sleep(ctx, probeEvery) {
 		if k := c.Now(); !k.Reached() || k.Leader != c.NodeID && k.Unreachable.Cause == "" {
 			continue
 		}

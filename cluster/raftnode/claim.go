@@ -10,6 +10,7 @@ import (
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // claimOf is the claim that the data folder of that identity makes.
@@ -208,7 +209,7 @@ func (o *takeover) claimAllows(ctx context.Context) bool {
 		default:
 			return true
 		}
-		if !pause(ctx, rejoinRetry) {
+		if !retry.Sleep(ctx, rejoinRetry) {
 			return false
 		}
 		if _, lost := o.others.higherEpoch(); lost {

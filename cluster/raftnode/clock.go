@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/cluster/lead"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -39,12 +39,12 @@ func newClock(cfg Config, log hclog.Logger) *clock {
 // beat waits until the next multiple of every since the node was opened; false: ctx has ended. What a node at rest costs is mostly its
 // waking up, so what it does for itself it does at the same moments.
 func (c *clock) beat(ctx context.Context, every time.Duration) bool {
-	return pause(ctx, c.nextBeat(every))
+	return retry.Sleep(ctx, c.nextBeat(every))
 }
 
 // beatBefore is beat that waits no longer than to just after the deadline.
 func (c *clock) beatBefore(ctx context.Context, every time.Duration, deadline time.Time) bool {
-	return pause(ctx, min(c.nextBeat(every), max(time.Until(deadline)+time.Millisecond, soonest)))
+	return retry.Sleep(ctx, min(c.nextBeat(every), max(time.Until(deadline)+time.Millisecond, soonest)))
 }
 
 func (c *clock) nextBeat(every time.Duration) time.Duration {
@@ -115,5 +115,3 @@ func (c *clock) pausedAt() time.Time {
 
 // awake is since when this process has run without standing still.
 func (c *clock) awake() time.Time { return later(c.pausedAt(), c.opened) }
-
-func pause(ctx context.Context, d time.Duration) bool { return lead.Pause(ctx, d) }

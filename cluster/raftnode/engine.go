@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/lead"
 	"scomconnector/cluster/peer"
+	"scomconnector/poller/retry"
 )
 
 // Limits of the log. Together they keep the store's file, which never shrinks, in the tens of megabytes.
@@ -413,7 +413,7 @@ func (l *leadership) set(i *instance, leads bool) {
 		l.ctx, l.cancel = context.WithCancel(context.Background())
 		l.inst = i
 	}
-	lead.Signal(l.changed)
+	retry.Wake(l.changed)
 }
 
 func (l *leadership) end() {

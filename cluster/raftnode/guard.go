@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/lead"
+	"scomconnector/poller/retry"
 )
 
 // watchCommits proves, while the term lasts, that this leader can still commit. A leader whose disk
@@ -19,7 +20,7 @@ import (
 func (t *term) watchCommits(ctx context.Context) {
 	limit := 2 * t.cfg.WriteDeadline
 	last, seen := time.Now(), t.inst.raft.CommitIndex()
-	for pause(ctx, limit/4) {
+	for retry.Sleep(ctx, limit/4) {
 		if at := t.inst.raft.CommitIndex(); at != seen {
 			last, seen = time.Now(), at
 			continue

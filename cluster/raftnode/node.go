@@ -18,6 +18,7 @@ import (
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 // Node is this node's part of the cluster. It implements cluster.Coordinator. Its parts each own
@@ -90,7 +91,7 @@ func newNode(cfg Config, log hclog.Logger, stop context.CancelFunc) *Node {
 		}
 	}
 	n.raft = &engine{common: n.common, led: leadership{changed: make(chan struct{}, 1)}}
-	n.raft.fsm = &fsm{state: n.state, fail: n.fail, begun: func() { lead.Signal(n.begun) }}
+	n.raft.fsm = &fsm{state: n.state, fail: n.fail, begun: func() { retry.Wake(n.begun) }}
 	n.endTerm = n.raft.led.end
 	n.others = &contacts{common: n.common, raft: n.raft, alarms: map[string]string{}, unlike: map[string]string{}}
 	n.raft.meet = n.others.meet
@@ -218,7 +219,7 @@ const spaceEvery = 2 * time.Second
 func every(ctx context.Context, d time.Duration, look func()) {
 	for ctx.Err() == nil {
 		look()
-		pause(ctx, d)
+		retry.Sleep(ctx, d)
 	}
 }
 

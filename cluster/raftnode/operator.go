@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 var _ cluster.Members = (*Node)(nil)
@@ -66,7 +67,7 @@ func (n *Node) awaitOwnTerm(ctx context.Context, before state.Token) error {
 		if err := n.Failure(); err != nil {
 			return err
 		}
-		if !pause(ctx, retryPropose) {
+		if !retry.Sleep(ctx, retryPropose) {
 			return fmt.Errorf("this node has taken over but does not lead yet: %w", ctx.Err())
 		}
 	}
@@ -101,7 +102,7 @@ func (n *Node) Remove(ctx context.Context, nodeID string) error {
 		if !errors.Is(err, cluster.ErrTermOver) {
 			return err
 		}
-		if !pause(ctx, retryPropose) {
+		if !retry.Sleep(ctx, retryPropose) {
 			return fmt.Errorf("%w: %w", cluster.ErrNoLeader, ctx.Err())
 		}
 	}

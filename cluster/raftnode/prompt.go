@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"scomconnector/poller/retry"
 )
 
 // late is how much too late a look may come before it counts as a pause of this process.
@@ -51,7 +53,7 @@ func (e *engine) prompt(i *instance) {
 // keepPulse has heartbeats sent whenever a majority has answered none for the pulse, while the term lasts. By itself raft waits for up to a
 // fifth of its heartbeat timeout, which it does not allow to be shorter than the lease, and begins to wait only after the last answer.
 func (t *term) keepPulse(ctx context.Context) {
-	for wait := t.timing.pulse; pause(ctx, wait); {
+	for wait := t.timing.pulse; retry.Sleep(ctx, wait); {
 		if wait = t.timing.pulse - time.Since(t.majorityAnswered()); wait < soonest {
 			t.raft.nudge(t.inst)
 			wait = t.timing.pulse

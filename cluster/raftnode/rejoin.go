@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -82,7 +83,7 @@ func (k *keeper) reachedBy(ctx context.Context, nodeID string, from state.Epoch,
 		if err == nil {
 			return resp.Fault == ""
 		}
-		if !pause(ctx, retryTerm) {
+		if !retry.Sleep(ctx, retryTerm) {
 			return false
 		}
 	}
@@ -147,7 +148,7 @@ func (k *keeper) sendUnreplicated(ctx context.Context, held *state.State, unshar
 				k.status.keep(phaseRejoining, "sending what only this node has: "+said, k.makeRoom(err))
 				k.log.Warn("what only this node has cannot be sent yet; it stays here until then", "reason", err)
 			}
-			if !pause(ctx, rejoinRetry) {
+			if !retry.Sleep(ctx, rejoinRetry) {
 				return ctx.Err()
 			}
 		}

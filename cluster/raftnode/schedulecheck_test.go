@@ -10,6 +10,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/retry"
 )
 
 // ack is a proposal that was acknowledged.
@@ -104,7 +105,7 @@ func (s *schedule) work(ctx context.Context, nodeID string, term cluster.Term) e
 		s.mu.Lock()
 		n = s.live[nodeID]
 		s.mu.Unlock()
-		if !sleep(ctx, time.Millisecond) {
+		if !retry.Sleep(ctx, time.Millisecond) {
 			return ctx.Err()
 		}
 	}
@@ -130,15 +131,6 @@ func (s *schedule) work(ctx context.Context, nodeID string, term cluster.Term) e
 		if err == nil && res.Err == nil {
 			s.furthest(epoch, at)
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/human"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -223,7 +224,7 @@ func (o *takeover) try(ctx context.Context, w seen) error {
 	if err := o.stillLost(w); err != nil {
 		return err
 	}
-	if !pause(ctx, time.Until(o.takeoverAt(w))) {
+	if !retry.Sleep(ctx, time.Until(o.takeoverAt(w))) {
 		return ctx.Err()
 	}
 	if err := o.stillLost(w); err != nil {

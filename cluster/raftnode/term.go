@@ -13,6 +13,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -42,7 +43,7 @@ type term struct {
 }
 
 // again ends the term in good order, and this node begins the next one without an election.
-func (t *term) again() { lead.Signal(t.onward) }
+func (t *term) again() { retry.Wake(t.onward) }
 
 // phase is how this node leads.
 func (t *term) phase() phase {
@@ -148,7 +149,7 @@ func (n *Node) beginTerm(ctx, tctx context.Context, inst *instance) (*term, erro
 	defer context.AfterFunc(ctx, cancel)()
 	defer n.status.lead("", "", "")
 	for !n.awaitSiblings(both) { // the keeper rejoins the other node, which ends this leadership, unless that node is gone again by then
-		if !pause(both, retryTerm) {
+		if !retry.Sleep(both, retryTerm) {
 			return nil, both.Err()
 		}
 	}
@@ -169,7 +170,7 @@ func (n *Node) beginTerm(ctx, tctx context.Context, inst *instance) (*term, erro
 		if stuck.note(err, n.timing.election) {
 			n.keeper.dropTerm(transferStuck)
 		}
-		if !pause(both, retryTerm) {
+		if !retry.Sleep(both, retryTerm) {
 			return nil, both.Err()
 		}
 	}
@@ -204,7 +205,7 @@ func (n *Node) awaitSiblings(ctx context.Context) bool {
 		} else {
 			n.status.lead(phaseHolding, "asking "+silent+" whether it has gone on without this node", soon)
 		}
-		if !pause(ctx, retryTerm) {
+		if !retry.Sleep(ctx, retryTerm) {
 			return false
 		}
 	}
@@ -314,7 +315,7 @@ func (n *Node) awaitThird(ctx context.Context, leader string) (taken bool) {
 		switch same := k.Members == n.members; {
 		case same && n.pair != nil || k.MemberCount == 2:
 			return true
-		case same || !pause(ctx, retryTerm):
+		case same || !retry.Sleep(ctx, retryTerm):
 			return false
 		}
 	}
@@ -358,7 +359,7 @@ func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
 			return state.Result{}, cluster.ErrTermOver
 		case errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 			// It was not appended: the loop was busy, or a handover is under way that may still fail.
-			pause(ctx, retryPropose)
+			retry.Sleep(ctx, retryPropose)
 		default:
 			return state.Result{}, fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"scomconnector/cluster"
+	"scomconnector/poller/retry"
 )
 
 // This file is about votes: which candidate gets this node's, and when this node asks for the
@@ -105,7 +106,7 @@ func (e *engine) awaitFollowing(ctx context.Context) bool {
 		return true // the leader sees in the greeting that it has no data
 	}
 	for i.raft.State() == raft.Candidate {
-		if !pause(ctx, soonest) {
+		if !retry.Sleep(ctx, soonest) {
 			return false
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"scomconnector/poller/retry"
 )
 
 // SCOM is what carries a plan out. Calls block until ctx ends.
@@ -62,9 +64,7 @@ func Run(ctx context.Context, scom SCOM, moves []Move, settle time.Duration, tel
 		}
 	}
 	if err == nil && len(r.watched) > 0 {
-		if err = sleep(ctx, time.Until(r.watched[len(r.watched)-1].at.Add(settle))); err == nil {
-			err = r.look(ctx)
-		}
+		err = r.lookAfter(ctx, time.Until(r.watched[len(r.watched)-1].at.Add(settle)))
 	}
 	if err != nil {
 		return stopped(done, len(moves), err)
@@ -124,10 +124,7 @@ func (r *run) wait(ctx context.Context, to string) error {
 	if !r.proven[fold(to)] {
 		d = r.settle
 	}
-	if err := sleep(ctx, d); err != nil {
-		return err
-	}
-	if err := r.look(ctx); err != nil {
+	if err := r.lookAfter(ctx, d); err != nil {
 		return err
 	}
 	r.proven[fold(to)] = true
@@ -156,15 +153,11 @@ func (r *run) look(ctx context.Context) error {
 	return nil
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
-	wait := time.NewTimer(d)
-	defer wait.Stop()
-	select {
-	case <-ctx.Done():
+func (r *run) lookAfter(ctx context.Context, d time.Duration) error {
+	if !retry.Sleep(ctx, d) {
 		return ctx.Err()
-	case <-wait.C:
-		return nil
 	}
+	return r.look(ctx)
 }
 
 func stopped(done, of int, err error) error {

@@ -18,6 +18,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/agentcert"
+	"scomconnector/poller/retry"
 )
 
 // signing is one run of agentcert sign.
@@ -190,10 +191,8 @@ func (s *signing) watch(ctx context.Context, t terminal, names string) error {
 		if err != nil {
 			say("error: %v", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, lookAgain) {
 			return nil
-		case <-time.After(lookAgain):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/human"
+	"scomconnector/poller/retry"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )
@@ -87,17 +88,13 @@ func (s *stage) storm(ctx context.Context, out io.Writer, n int) (int, error) {
 		_, err := s.group.Storm(ctx, n, 2*time.Second)
 		raised <- err
 	}()
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		got := s.lam.Counts().Events - before
 		fmt.Fprintf(out, "\r  %7d of %d delivered, %5.1f s ", min(got, n), n, time.Since(start).Seconds())
 		if got >= n {
 			break
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, 500*time.Millisecond) {
 			return 0, errors.Join(ctx.Err(), <-raised)
 		}
 	}
@@ -139,8 +136,6 @@ func clip(s string, n int) string { return human.Clip(v1.OneLine(s), n) }
 func (s *stage) awaitLeader(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, demoLeads)
 	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/leader", http.NoBody)
 		if err != nil {
@@ -152,9 +147,7 @@ func (s *stage) awaitLeader(ctx context.Context, url string) error {
 				return nil
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, 50*time.Millisecond) {
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				return fmt.Errorf("the Primary did not lead within %v", demoLeads)
 			}

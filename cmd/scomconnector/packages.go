@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/service"
+	"scomconnector/poller/retry"
 )
 
 // packageCommands are asked by packages and shells, not by people, and are in no help.
@@ -38,8 +39,6 @@ func awaitOthers(t terminal, _ string) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), othersLimit)
 	defer cancel()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	said := ""
 	for {
 		s, err := freshStatus(ctx, n.Client)
@@ -56,9 +55,7 @@ func awaitOthers(t terminal, _ string) error {
 			fmt.Fprintf(t.out, "Waiting up to %v for the other nodes: %s\n", othersLimit, v1.Harmless(why))
 		}
 		said = cmp.Or(why, said)
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, time.Second) {
 			return nil
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sys/windows/svc"
 	"golang.org/x/sys/windows/svc/eventlog"
 	"golang.org/x/sys/windows/svc/mgr"
+
+	"scomconnector/poller/retry"
 )
 
 const description = "Carries alerts from Microsoft SCOM to Moogsoft, and closes back."
@@ -244,8 +246,6 @@ func stop(ctx context.Context, s *mgr.Service) error {
 
 // reach waits for a state. A service that falls back to stopped will not come up any more.
 func reach(ctx context.Context, s *mgr.Service, want svc.State) error {
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		now, err := s.Query()
 		if err != nil {
@@ -257,9 +257,7 @@ func reach(ctx context.Context, s *mgr.Service, want svc.State) error {
 		case want == svc.Running && now.State == svc.Stopped:
 			return fmt.Errorf("%s has ended at once: its log, and the event log Application, say why", s.Name)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, 200*time.Millisecond) {
 			return fmt.Errorf("%s is not there yet: %w", s.Name, ctx.Err())
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -134,10 +135,7 @@ func (r *Record) Note(e Entry) {
 	due := len(r.queue) == full
 	r.mu.Unlock()
 	if due {
-		select {
-		case r.wake <- struct{}{}:
-		default:
-		}
+		retry.Wake(r.wake)
 	}
 }
 

@@ -1,6 +1,10 @@
 package scom
 
-import "time"
+import (
+	"time"
+
+	"scomconnector/poller/retry"
+)
 
 // tryEvery is the least time between two orders that have an effect: a button that is pressed again and again must not lock an account.
 const tryEvery = 5 * time.Second
@@ -42,10 +46,7 @@ func (c *Client) Try(unlocked bool) bool {
 		ch.each[i].down, ch.each[i].notBefore = false, time.Time{}
 	}
 	if ch.watching {
-		select {
-		case ch.order <- struct{}{}:
-		default: // the order before has not been seen yet
-		}
+		retry.Wake(ch.order)
 	}
 	if ch.back != nil {
 		close(ch.back)

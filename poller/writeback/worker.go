@@ -151,7 +151,7 @@ func (w *Writer) moveToSlow(group []Request) {
 			continue
 		}
 		w.slow[q.ID] = true
-		signal(w.more[1])
+		retry.Wake(w.more[1])
 	}
 }
 

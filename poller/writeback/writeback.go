@@ -190,15 +190,7 @@ func (w *Writer) Drain() { w.drain() }
 // answer then tries again at once. Wake never blocks.
 func (w *Writer) Wake() {
 	w.noteAnswer()
-	signal(w.wake)
-}
-
-// signal fills a channel of one slot.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	retry.Wake(w.wake)
 }
 
 // Run works until ctx ends or Drain has taken effect (nil), or until the outbox returns
@@ -262,7 +254,7 @@ func (w *Writer) forget(id string) {
 	if w.slow[id] {
 		delete(w.slow, id)
 		w.settled[id] = true
-		signal(w.more[0]) // what waited behind it is the main worker's
+		retry.Wake(w.more[0]) // what waited behind it is the main worker's
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/datadir"
+	"scomconnector/poller/retry"
 )
 
 // Share keeps claims as files of a folder on a share that both nodes reach, one "claim-EPOCH" each.
@@ -91,10 +92,7 @@ func (f *Share) Owner(ctx context.Context, epoch uint64) (owner Claim, found boo
 		if over {
 			return Claim{}, false, fmt.Errorf("%s is not completely written: the node that made it was interrupted; while neither node leads and neither writes it, an operator may delete it", f.path(epoch))
 		}
-		select {
-		case <-time.After(claimReread):
-		case <-ctx.Done():
-		}
+		retry.Sleep(ctx, claimReread)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"scomconnector/cluster/datadir"
+	"scomconnector/poller/retry"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -282,10 +283,7 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	err := s.write("append", func() error { return s.logs.StoreLogs(sealed) })
 	s.noteFull(err)
 	if err == nil && s.appended.Add(size) > snapshotBytes {
-		select {
-		case s.Grown <- struct{}{}:
-		default:
-		}
+		retry.Wake(s.Grown)
 	}
 	return err
 }

@@ -22,6 +22,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/retry"
 	"scomconnector/poller/scom"
 )
 
@@ -83,14 +84,7 @@ func (c *Controller) Run(ctx context.Context) {
 	var back failback
 	var work lack
 	var space fullDisk
-	tick := time.NewTicker(checkEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, checkEvery) {
 		v := c.cfg.Cluster.View()
 		c.endMaintenance(ctx, v)
 		if !v.Leading {

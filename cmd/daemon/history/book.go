@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -138,15 +140,10 @@ func (b *Book) Level() Level {
 
 // Run writes until ctx ends, and then what is left.
 func (b *Book) Run(ctx context.Context) {
-	tick := time.NewTicker(saveEvery)
-	defer tick.Stop()
-	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, saveEvery) {
 		b.save()
 	}
+	b.save()
 }
 
 func (b *Book) save() {
