@@ -263,26 +263,15 @@ func openLink(name string, p *string) key {
 
 // words is a list of at most entries texts.
 func words(name string, p *[]string, entries, limit int) key {
-	k := key{name: name, accepted: fmt.Sprintf(`a list of at most %d texts: ["...", "..."]`, entries)}
-	k.read = func(r *reader, at string, v *hujson.Value) {
-		arr, ok := v.Value.(*hujson.Array)
-		if !ok || len(arr.Elements) > entries {
-			r.fault(at, k.accepted, "is not such a list")
-			return
-		}
-		*p = nil
-		for i := range arr.Elements {
-			var s string
-			sub := fmt.Sprintf("%s[%d]", at, i)
-			r.at[sub] = arr.Elements[i].StartOffset
-			text(name, &s, limit).read(r, sub, &arr.Elements[i])
-			if s == "" && !r.faulted(sub) {
-				r.fault(sub, k.accepted, "is empty")
+	accepted := fmt.Sprintf(`a list of at most %d texts: ["...", "..."]`, entries)
+	return listOf(name, accepted, p, entries, func(s *string) key {
+		return key{read: func(r *reader, at string, v *hujson.Value) {
+			text(name, s, limit).read(r, at, v)
+			if *s == "" && !r.faulted(at) {
+				r.fault(at, accepted, "is empty")
 			}
-			*p = append(*p, s)
-		}
-	}
-	return k
+		}}
+	})
 }
 
 // choices is a list of some of a few words, in any case.
@@ -310,23 +299,7 @@ func choices(name string, p *[]string, all ...string) key {
 
 // statuses is a list of HTTP statuses.
 func statuses(name string, p *[]int) key {
-	k := key{name: name, accepted: "a list of HTTP statuses from 200 to 599"}
-	k.read = func(r *reader, at string, v *hujson.Value) {
-		arr, ok := v.Value.(*hujson.Array)
-		if !ok || len(arr.Elements) > 100 {
-			r.fault(at, k.accepted, "is not such a list")
-			return
-		}
-		*p = nil
-		for i := range arr.Elements {
-			var n int
-			sub := fmt.Sprintf("%s[%d]", at, i)
-			r.at[sub] = arr.Elements[i].StartOffset
-			whole(name, &n, 200, 599).read(r, sub, &arr.Elements[i])
-			*p = append(*p, n)
-		}
-	}
-	return k
+	return listOf(name, "a list of HTTP statuses from 200 to 599", p, 100, func(n *int) key { return whole(name, n, 200, 599) })
 }
 
 // secrets is an object of references to secrets.

@@ -13,24 +13,30 @@ import (
 
 // The kinds of values that contain others.
 
-// links is a list of at most limit addresses.
-func links(name string, p *[]string, limit int) key {
-	k := key{name: name, accepted: fmt.Sprintf("a list of at most %d web addresses", limit)}
+// listOf is a list of at most limit values, each of which is read as element says.
+func listOf[T any](name, accepted string, p *[]T, limit int, element func(*T) key) key {
+	k := key{name: name, accepted: accepted}
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		arr, ok := v.Value.(*hujson.Array)
 		if !ok || len(arr.Elements) > limit {
 			r.fault(at, k.accepted, "is not such a list")
 			return
 		}
+		*p = nil
 		for i := range arr.Elements {
-			var s string
+			var value T
 			sub := fmt.Sprintf("%s[%d]", at, i)
 			r.at[sub] = arr.Elements[i].StartOffset
-			link(name, &s).read(r, sub, &arr.Elements[i])
-			*p = append(*p, s)
+			element(&value).read(r, sub, &arr.Elements[i])
+			*p = append(*p, value)
 		}
 	}
 	return k
+}
+
+// links is a list of at most limit addresses.
+func links(name string, p *[]string, limit int) key {
+	return listOf(name, fmt.Sprintf("a list of at most %d web addresses", limit), p, limit, func(s *string) key { return link(name, s) })
 }
 
 // texts is an object of at most 64 expressions.
