@@ -119,24 +119,7 @@ func (c *console) pollEvents(ctx context.Context, q alert.Query, row func(alert.
 		}
 	}
 	form, _ := ofAlerts.times()
-	s, err := c.events.current(ctx, nil)
-	if err != nil {
-		return alert.Answer{}, err
-	}
-	answer, err := c.readEvents(ctx, s, form, q, row)
-	if errors.Is(err, errSessionOver) {
-		if s, err = c.events.current(ctx, s); err != nil {
-			return alert.Answer{}, err
-		}
-		if answer, err = c.readEvents(ctx, s, form, q, row); errors.Is(err, errSessionOver) {
-			c.events.drop(s)
-			return alert.Answer{}, c.sessionRefused(err)
-		}
-	}
-	if own, ok := errors.AsType[rest.CallbackError](err); ok {
-		return alert.Answer{}, own.Err
-	}
-	return answer, err
+	return c.inSession(ctx, c.events, func(s *session) (alert.Answer, error) { return c.readEvents(ctx, s, form, q, row) })
 }
 
 // readEvents asks for events, with dates in this form.

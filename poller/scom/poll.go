@@ -17,18 +17,23 @@ import (
 // poll asks this console once, logging on first if need be, and once more if the session has
 // ended. The error is a *rest.Failure, row's own, or ctx's.
 func (c *console) poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
-	s, err := c.sessions.current(ctx, nil)
+	return c.inSession(ctx, c.sessions, func(s *session) (alert.Answer, error) { return c.read(ctx, s, q, row) })
+}
+
+// inSession calls read with the current session, and once more with a new one if that has ended.
+func (c *console) inSession(ctx context.Context, from *sessions, read func(*session) (alert.Answer, error)) (alert.Answer, error) {
+	s, err := from.current(ctx, nil)
 	if err != nil {
 		return alert.Answer{}, err
 	}
-	answer, err := c.read(ctx, s, q, row)
+	answer, err := read(s)
 	if errors.Is(err, errSessionOver) {
-		if s, err = c.sessions.current(ctx, s); err != nil {
+		if s, err = from.current(ctx, s); err != nil {
 			return alert.Answer{}, err
 		}
-		answer, err = c.read(ctx, s, q, row)
+		answer, err = read(s)
 		if errors.Is(err, errSessionOver) {
-			c.sessions.drop(s)
+			from.drop(s)
 			return alert.Answer{}, c.sessionRefused(err)
 		}
 	}
