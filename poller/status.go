@@ -1,6 +1,7 @@
 package poller
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -179,9 +180,7 @@ func (b *board) setErrorLocked(source int, text string) {
 	s.SCOMTries = b.failures
 	s.SCOMError, s.LastError = b.errors[errorOfSCOM], b.errors[b.newest]
 	for _, older := range b.errors {
-		if s.LastError == "" {
-			s.LastError = older
-		}
+		s.LastError = cmp.Or(s.LastError, older)
 	}
 }
 
@@ -276,9 +275,7 @@ func (b *board) block(cause int, why string) bool {
 	b.blocks[cause] = why
 	b.status.Blocked = ""
 	for _, text := range b.blocks {
-		if b.status.Blocked == "" {
-			b.status.Blocked = text
-		}
+		b.status.Blocked = cmp.Or(b.status.Blocked, text)
 	}
 	return true
 }

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,18 +55,10 @@ const (
 )
 
 func (c *Config) defaults() {
-	if c.MaxPayloadBytes == 0 {
-		c.MaxPayloadBytes = defaultMaxPayload
-	}
-	if c.ConnectTimeout == 0 {
-		c.ConnectTimeout = defaultConnectTimeout
-	}
-	if c.AnswerTimeout == 0 {
-		c.AnswerTimeout = defaultAnswerTimeout
-	}
-	if c.ProbeEvery == 0 {
-		c.ProbeEvery = defaultProbeEvery
-	}
+	c.MaxPayloadBytes = cmp.Or(c.MaxPayloadBytes, defaultMaxPayload)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, defaultConnectTimeout)
+	c.AnswerTimeout = cmp.Or(c.AnswerTimeout, defaultAnswerTimeout)
+	c.ProbeEvery = cmp.Or(c.ProbeEvery, defaultProbeEvery)
 	if c.Dial == nil {
 		c.Dial = (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 
 	"scomconnector/poller/netfault"
@@ -45,10 +46,8 @@ func Reach(ctx context.Context, cfg Config) error {
 		})
 	}
 	wg.Wait()
-	for _, f := range faults {
-		if f == nil {
-			return nil
-		}
+	if slices.Contains(faults, nil) {
+		return nil
 	}
 	return errors.Join(faults...)
 }

@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"errors"
 	"net/url"
 	"strings"
@@ -91,9 +92,7 @@ func parseTarget(s string) (*url.URL, error) {
 	if u.Host == "" {
 		return nil, errors.New("the address names no host")
 	}
-	if u.Path == "" {
-		u.Path = "/"
-	}
+	u.Path = cmp.Or(u.Path, "/")
 	u.Fragment = ""
 	return u, nil
 }

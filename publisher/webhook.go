@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -54,10 +55,7 @@ func (w Webhook) envelope() Form {
 		}
 		return Form{MaxEvents: 1}
 	case BodyWrapped:
-		name := w.Wrap
-		if name == "" {
-			name = "events"
-		}
+		name := cmp.Or(w.Wrap, "events")
 		quoted, _ := json.Marshal(name) // a string always has a form in JSON
 		return Form{Head: w.fields() + string(quoted) + ":[", Tail: "]}"}
 	}

@@ -2,6 +2,7 @@ package page
 
 import (
 	"fmt"
+	"slices"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/human"
@@ -54,13 +55,7 @@ func prospects(s v1.Status) []prospect {
 
 // Workers are the members that may lead: all but a witness.
 func Workers(s v1.Status) []v1.Member {
-	var all []v1.Member
-	for _, m := range s.Members {
-		if m.Role != "Witness" {
-			all = append(all, m)
-		}
-	}
-	return all
+	return slices.DeleteFunc(slices.Clone(s.Members), func(m v1.Member) bool { return m.Role == "Witness" })
 }
 
 // sibling is the other member that could lead; its name is empty if there is none.

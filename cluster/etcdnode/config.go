@@ -1,6 +1,7 @@
 package etcdnode
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -66,15 +67,11 @@ func margin(ttl time.Duration) time.Duration { return max(500*time.Millisecond, 
 func (c Config) withDefaults() (Config, error) {
 	var faults []error
 	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
-	if c.TTL == 0 {
-		c.TTL = DefaultTTL
-	}
+	c.TTL = cmp.Or(c.TTL, DefaultTTL)
 	if c.TTL < 3*time.Second || c.TTL > time.Minute {
 		fault("Etcd.TTLSeconds is %v: 3 to 60 seconds", c.TTL)
 	}
-	if c.Prefix == "" {
-		c.Prefix = DefaultPrefix
-	}
+	c.Prefix = cmp.Or(c.Prefix, DefaultPrefix)
 	if !strings.HasSuffix(c.Prefix, "/") {
 		c.Prefix += "/"
 	}

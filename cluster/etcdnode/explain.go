@@ -45,12 +45,7 @@ func (c *client) explain(ctx context.Context, endpoint string, err error) Fault 
 // explainAnswer is for what etcd itself said, and for a log-on that was not tried.
 func (c Config) explainAnswer(err error) Fault {
 	is := func(targets ...error) bool {
-		for _, t := range targets {
-			if errors.Is(err, t) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(targets, func(t error) bool { return errors.Is(err, t) })
 	}
 	switch {
 	case is(errPassword):

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -27,12 +28,7 @@ type Survey struct {
 
 // Works reports whether an endpoint can be used.
 func (s Survey) Works() bool {
-	for _, e := range s.Endpoints {
-		if e.Fault == "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.Endpoints, func(e Seen) bool { return e.Fault == "" })
 }
 
 // Need is one thing that an endpoint must give. Each needs the one before.

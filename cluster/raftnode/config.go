@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,18 +114,14 @@ func (c Config) withDefaults() (Config, error) {
 	var faults []error
 	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
 
-	if c.Timing == "" {
-		c.Timing = "lan"
-	}
+	c.Timing = cmp.Or(c.Timing, "lan")
 	if _, ok := timings[c.Timing]; !ok {
 		fault("Timing is %q: use lan, fast or relaxed", c.Timing)
 	} else if _, ok := pairTimings[c.Timing]; !ok && c.strictPair() {
 		fault("Timing is %q, but a pair without a witness must tell a slow partner from a lost one: use lan or relaxed", c.Timing)
 	}
 	faults = append(faults, c.pairDefaults()...)
-	if c.WriteDeadline == 0 {
-		c.WriteDeadline = DefaultWriteDeadline
-	}
+	c.WriteDeadline = cmp.Or(c.WriteDeadline, DefaultWriteDeadline)
 	if c.WriteDeadline < 0 {
 		fault("WriteDeadline is %v: it must be positive", c.WriteDeadline)
 	}
@@ -157,12 +154,8 @@ func (c Config) folder(log hclog.Logger) folder.Options {
 
 // pairDefaults fills in what becomes of a pair whose leader is lost.
 func (c *Config) pairDefaults() (faults []error) {
-	if c.PairTakeover == "" {
-		c.PairTakeover = takeoverAvailability
-	}
-	if c.TakeoverAfter == 0 {
-		c.TakeoverAfter = DefaultTakeoverAfter
-	}
+	c.PairTakeover = cmp.Or(c.PairTakeover, takeoverAvailability)
+	c.TakeoverAfter = cmp.Or(c.TakeoverAfter, DefaultTakeoverAfter)
 	if c.OtherNames == nil {
 		c.OtherNames = func([]state.ConfigVersion, string) []string { return nil }
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
@@ -155,10 +156,7 @@ func pemFile(path string) ([]byte, error) {
 
 // person is who types this, for the node's audit log: several people share a token.
 func person() string {
-	name := os.Getenv("USER")
-	if name == "" {
-		name = os.Getenv("USERNAME")
-	}
+	name := cmp.Or(os.Getenv("USER"), os.Getenv("USERNAME"))
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
 			return -1

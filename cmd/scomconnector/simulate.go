@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -199,12 +200,7 @@ func printChanges(t terminal, d *v1.SimulatedDestination) {
 	}
 }
 
-func shownValue(text string) string {
-	if text = v1.OneLine(text); text == "" {
-		return "(none)"
-	}
-	return text
-}
+func shownValue(text string) string { return cmp.Or(v1.OneLine(text), "(none)") }
 
 // selects are the keys of the settings that decide what is sent, and how it looks.
 var selects = []string{"Filter", "Mapping", "SeverityMap", "Destinations", "EventFilter", "EventMapping"}

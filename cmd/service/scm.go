@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -32,9 +33,7 @@ func windowsInstall(s Spec, sees func(path string) bool) (*windowsPlan, error) {
 	if err := validName(s.Name); err != nil {
 		return nil, err
 	}
-	if s.Account == "" {
-		s.Account = virtualAccounts + s.Name
-	}
+	s.Account = cmp.Or(s.Account, virtualAccounts+s.Name)
 	p := &windowsPlan{spec: s, account: accountOf(s.Account, s.Computer)}
 	if s.Password == "" && p.account.password {
 		return nil, fmt.Errorf("the account %s needs its password: --password-file FILE", s.Account)

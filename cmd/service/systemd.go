@@ -69,9 +69,7 @@ func linuxInstall(s Spec, accountKnown bool) (*linuxPlan, error) {
 	if err := s.fitForSystemd(); err != nil {
 		return nil, err
 	}
-	if s.Account == "" {
-		s.Account = DefaultName
-	}
+	s.Account = cmp.Or(s.Account, DefaultName)
 	p := &linuxPlan{after: "Installed, and started with the machine. Start it now: scomconnector service start" + NameFlag(s.Name) + "\n"}
 	if installed := s.programPlace(); installed != s.Program {
 		p.do("the program; a running node uses its old copy until it is restarted", "install", "-m", "0755", s.Program, installed)

@@ -118,9 +118,7 @@ func check(nodePath, clusterPath string, alone bool) Report {
 	sortByLine(report.Warnings)
 	ofNode, warnedOfNode := len(report.Faults), len(report.Warnings)
 	usual := filepath.Join(n.Dir, ClusterFileName)
-	if clusterPath == "" {
-		clusterPath = usual
-	}
+	clusterPath = cmp.Or(clusterPath, usual)
 	if n.Role == cluster.Witness {
 		report.Notes = append(report.Notes, "a witness needs no "+ClusterFileName+": it polls and posts nothing")
 		return report

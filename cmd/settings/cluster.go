@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"maps"
 	"path/filepath"
 	"runtime"
@@ -300,9 +301,7 @@ func LoadCluster(path string, opts Options) (*Cluster, Faults) {
 // ParseCluster reads the text of a SCOMConnectorConfig.json, from a file or from the replicated
 // state. The name is for messages. It reads no other files, but compiles the expressions.
 func ParseCluster(name string, text []byte, opts Options) (*Cluster, Faults) {
-	if opts.GOOS == "" {
-		opts.GOOS = runtime.GOOS
-	}
+	opts.GOOS = cmp.Or(opts.GOOS, runtime.GOOS)
 	c := ClusterDefaults()
 	r := newReader(name, text, opts.Dir)
 	c.Text = r.text
@@ -323,12 +322,7 @@ func (c *Cluster) MaxPayloadBytes() int { return int(c.MaxPayloadSizeInMB * (1 <
 // ClusterName is the cluster's name in our own events: ConnectorName,
 // else the management group, else the Primary's NodeID.
 func (c *Cluster) ClusterName(managementGroup, primary string) string {
-	for _, s := range []string{c.ConnectorName, c.ManagementGroup, managementGroup} {
-		if s != "" {
-			return s
-		}
-	}
-	return primary
+	return cmp.Or(c.ConnectorName, c.ManagementGroup, managementGroup, primary)
 }
 
 // merged is defaults with the given values in their place.

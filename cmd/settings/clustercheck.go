@@ -139,9 +139,7 @@ func (m *MoogServer) check(r *reader, path string) {
 		r.warn(path, "%s is not encrypted: others on the network can read alerts and the token", m.Address)
 	}
 	m.Name = m.MoogAddressDisplay
-	if m.Name == "" {
-		m.Name = m.Address
-	}
+	m.Name = cmp.Or(m.Name, m.Address)
 	if (m.ClientCertFile == "") != (m.ClientKeyFile == "") {
 		r.fault(path, "", "ClientCertFile and ClientKeyFile belong together: one of them is missing")
 	}

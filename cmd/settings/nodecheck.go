@@ -97,12 +97,7 @@ func (n *Node) Self() (cluster.Member, bool) {
 }
 
 func (n *Node) selfIndex() int {
-	for i, m := range n.Members {
-		if m.NodeID == n.NodeID {
-			return i
-		}
-	}
-	return -1
+	return slices.IndexFunc(n.Members, func(m cluster.Member) bool { return m.NodeID == n.NodeID })
 }
 
 func (n *Node) checkOwnEntry(r *reader) {
@@ -267,11 +262,8 @@ func isUnspecified(address string) bool {
 }
 
 func portOf(address string) string {
-	_, p, err := net.SplitHostPort(address)
-	if err != nil {
-		return ""
-	}
-	return p
+	_, port, _ := net.SplitHostPort(address) // empty after an error
+	return port
 }
 
 // advertised is this node's API address for others: AdvertiseUrl, else its Url in Members, else the

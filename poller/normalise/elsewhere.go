@@ -1,6 +1,7 @@
 package normalise
 
 import (
+	"cmp"
 	"strconv"
 
 	"scomconnector/poller/alert"
@@ -16,10 +17,10 @@ const maxApexText = 32_500
 
 // encodeApex appends an event of APEX AIOps. Its tags are flat, and all of them are text.
 func (n *Normaliser) encodeApex(dst []byte, e *event, a *alert.Alert) []byte {
-	dst = appendString(append(dst, `{"source":`...), clip(or(e.text[source], "unknown"), maxApexText))
-	dst = appendString(append(dst, `,"check":`...), or(e.text[typ], "SCOM alert"))
+	dst = appendString(append(dst, `{"source":`...), clip(cmp.Or(e.text[source], "unknown"), maxApexText))
+	dst = appendString(append(dst, `,"check":`...), cmp.Or(e.text[typ], "SCOM alert"))
 	dst = appendString(append(dst, `,"severity":`...), apexSeverities[e.severity])
-	dst = appendString(append(dst, `,"description":`...), clip(or(e.wholeDescription(), "no description"), maxApexText))
+	dst = appendString(append(dst, `,"description":`...), clip(cmp.Or(e.wholeDescription(), "no description"), maxApexText))
 	dst = n.appendSignature(append(dst, `,"deduplication_key":`...), e)
 	dst = strconv.AppendInt(append(dst, `,"time":`...), e.agentTime, 10)
 	dst = appendString(append(dst, `,"manager":`...), e.text[manager])
@@ -109,13 +110,6 @@ func (e *event) ownDescription(a *alert.Alert) string {
 		return e.tail
 	}
 	return e.text[description]
-}
-
-func or(s, other string) string {
-	if s == "" {
-		return other
-	}
-	return s
 }
 
 // unquoted is raw JSON as text: a time is a string already.

@@ -1,6 +1,7 @@
 package normalise
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -65,7 +66,7 @@ func entryFieldsOf(a *alert.Alert, host, group string) entryFields {
 
 // EventName is what people call an event: its source and number.
 func EventName(l *alert.LogEntry) string {
-	return or(l.Publisher, "event") + " " + strconv.FormatInt(l.Number, 10)
+	return cmp.Or(l.Publisher, "event") + " " + strconv.FormatInt(l.Number, 10)
 }
 
 // eventOfEntry is the event without a mapping.

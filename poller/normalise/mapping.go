@@ -1,6 +1,7 @@
 package normalise
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -166,7 +167,7 @@ func (n *Normaliser) defaults(e *event) eventFields {
 		text += ": "
 	}
 	return eventFields{
-		Signature: or(e.text[signature], n.signature+id), ExternalID: or(e.text[externalID], id), Source: e.text[source], SourceID: e.text[sourceID],
+		Signature: cmp.Or(e.text[signature], n.signature+id), ExternalID: cmp.Or(e.text[externalID], id), Source: e.text[source], SourceID: e.text[sourceID],
 		Manager: e.text[manager], Agent: e.text[agent], AgentLocation: e.text[agentLocation], Class: e.text[class],
 		Type: e.text[typ], Severity: e.severity, Description: text + e.tail, AgentTime: int(e.agentTime),
 	}

@@ -1,6 +1,7 @@
 package normalise
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -178,10 +179,7 @@ func (n *Normaliser) Append(dst []byte, a *alert.Alert) ([]byte, error) {
 
 // AppendOwn appends an event about the connector itself, with the same bound as Append's.
 func (n *Normaliser) AppendOwn(dst []byte, o alert.Own) ([]byte, error) {
-	cluster := n.cfg.Cluster
-	if cluster == "" {
-		cluster = n.cfg.ManagementGroup
-	}
+	cluster := cmp.Or(n.cfg.Cluster, n.cfg.ManagementGroup)
 	key := bounded("scomconnector::" + cluster + "::" + o.Kind)
 	e := event{severity: min(max(o.Severity, 0), 5), agentTime: unixSeconds(o.At)}
 	e.text = [texts]string{

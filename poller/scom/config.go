@@ -151,12 +151,8 @@ func (c *Console) complete() error {
 		return fmt.Errorf("web console %s: its URL must hold host and path only; the account has its own settings", c.Name)
 	}
 	c.URL = u.String()
-	if c.Name == "" {
-		c.Name = u.Host
-	}
-	if c.Auth == "" {
-		c.Auth = auth.Network
-	}
+	c.Name = cmp.Or(c.Name, u.Host)
+	c.Auth = cmp.Or(c.Auth, auth.Network)
 	if err := c.completeAuth(); err != nil {
 		return err
 	}

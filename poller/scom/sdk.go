@@ -1,6 +1,7 @@
 package scom
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,12 +31,8 @@ func (c *Console) address(path string) string {
 // completeSDK is complete for a management server.
 func (c *Console) completeSDK(u *url.URL) error {
 	c.URL = u.String()
-	if c.Name == "" {
-		c.Name = u.Host
-	}
-	if c.Auth == "" {
-		c.Auth = auth.Network
-	}
+	c.Name = cmp.Or(c.Name, u.Host)
+	c.Auth = cmp.Or(c.Auth, auth.Network)
 	switch {
 	case u.Hostname() == "" || u.Host+u.Path != u.Hostname() && u.Host != "["+u.Hostname()+"]":
 		return fmt.Errorf("management server %s: %q: must look like sdk://HOST", c.Name, c.URL)

@@ -101,12 +101,7 @@ func (s *session) asked() []string {
 func (s *session) has(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, c := range s.cookies {
-		if strings.EqualFold(c.Name, name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.cookies, func(c *http.Cookie) bool { return strings.EqualFold(c.Name, name) })
 }
 
 // doubtUnlessGateway is doubt, unless the answer came from a gateway that does not reach the

@@ -1,11 +1,11 @@
 package scom
 
 import (
-	"sync"
-
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -255,7 +255,5 @@ func (h *health) into(s *ConsoleStatus) {
 	defer h.mu.Unlock()
 	s.State, s.LastOK, s.Latency, s.LastTry = h.state, h.lastOK, h.latency, h.tried
 	s.LastError, s.LastFailed, s.Brief, s.Cause = h.lastError, h.lastFailed, h.brief, h.cause
-	if s.State == "" {
-		s.State = StateUnknown
-	}
+	s.State = cmp.Or(s.State, StateUnknown)
 }

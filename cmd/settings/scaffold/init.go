@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/url"
 	"os"
@@ -283,9 +284,7 @@ func (p *plan) imported() error {
 			p.Secrets = append(p.Secrets, secretFile{name, "the password that the imported file has encrypted in " + finding.Key})
 		}
 	}
-	for k, v := range p.Answers {
-		answers[k] = v
-	}
+	maps.Copy(answers, p.Answers)
 	config, findings, err := importer.Import(p.Import, text, answers, p.Past)
 	if err != nil {
 		return err
@@ -467,10 +466,7 @@ func create(path string, c content) error {
 		return fmt.Errorf("write a file: %w", err)
 	}
 	_, err = f.Write(c.text)
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
+	if err = cmp.Or(err, f.Close()); err != nil {
 		return fmt.Errorf("write a file: %w", err)
 	}
 	return nil

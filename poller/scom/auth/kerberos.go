@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -63,10 +64,7 @@ func ticketOf(t messages.Ticket, d messages.EncKDCRepPart, now time.Time) ticket
 const defaultKrb5 = "[libdefaults]\ndns_lookup_kdc = true\n"
 
 func newTickets(to Endpoint, c Credentials, a *Account) (*tickets, error) {
-	text := c.Krb5Conf
-	if text == "" {
-		text = defaultKrb5
-	}
+	text := cmp.Or(c.Krb5Conf, defaultKrb5)
 	krb, err := config.NewFromString(text)
 	if _, partly := errors.AsType[config.UnsupportedDirective](err); err != nil && !partly { // such as includedir
 		return nil, fmt.Errorf("krb5.conf: %w", err)

@@ -1,6 +1,7 @@
 package sdk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -43,10 +44,7 @@ func (f *failure) Error() string { return words(f.Exceptions) }
 func words(all []exception) string {
 	var said []string
 	for _, e := range all {
-		m := strings.Join(strings.Fields(e.Message), " ")
-		if m == "" {
-			m = e.Type
-		}
+		m := cmp.Or(strings.Join(strings.Fields(e.Message), " "), e.Type)
 		if !slices.ContainsFunc(said, func(s string) bool { return strings.Contains(s, m) }) {
 			said = append(said, m)
 		}

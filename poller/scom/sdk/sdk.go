@@ -1,6 +1,7 @@
 package sdk
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -50,9 +51,7 @@ func New(c Config) *Gateway {
 	if c.Log == nil {
 		c.Log = hclog.NewNullLogger()
 	}
-	if c.Server == "" {
-		c.Server = "localhost"
-	}
+	c.Server = cmp.Or(c.Server, "localhost")
 	g := &Gateway{cfg: c, log: c.Log, limits: defaultLimits, accounts: map[identity]*account{}, sessions: map[string]*session{}, refused: map[[32]byte]refusal{},
 		complaints: map[string]string{}}
 	_, _ = rand.Read(g.key[:]) // never fails
