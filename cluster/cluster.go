@@ -134,6 +134,16 @@ type Member struct {
 	Url            string // the member's API, for people and for links
 }
 
+// FindMember returns the member with this NodeID.
+func FindMember(members []Member, nodeID string) (Member, bool) {
+	for _, m := range members {
+		if m.NodeID == nodeID {
+			return m, true
+		}
+	}
+	return Member{}, false
+}
+
 // View is what a node knows of the cluster.
 type View struct {
 	NodeID string

@@ -120,7 +120,7 @@ func (r *replica) applyPart(e *event, list *[]state.Stored) (reload bool, err er
 			delete(r.deltas[store], seq)
 			return false, nil
 		}
-		name := r.pipelineOf(store)
+		name := pipelineOf(r.stores, store)
 		if name == "" {
 			return true, nil // its pipeline is new
 		}
@@ -137,7 +137,7 @@ func (r *replica) applyPart(e *event, list *[]state.Stored) (reload bool, err er
 		return false, err
 	}
 	if p.Kind == state.PartParked {
-		if p.Pipeline = r.pipelineOf(p.Pipeline); p.Pipeline == "" {
+		if p.Pipeline = pipelineOf(r.stores, p.Pipeline); p.Pipeline == "" {
 			return false, nil // a pipeline that is being rewritten, or was dropped
 		}
 	}
@@ -174,8 +174,8 @@ func (r *replica) applyPipe(e *event, list *[]state.Stored) (reload bool, err er
 	return false, nil
 }
 
-func (r *replica) pipelineOf(store string) string {
-	for name, s := range r.stores {
+func pipelineOf(stores map[string]string, store string) string {
+	for name, s := range stores {
 		if s == store {
 			return name
 		}

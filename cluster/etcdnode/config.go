@@ -91,7 +91,7 @@ func (c Config) withDefaults() (Config, error) {
 		c.save = datadir.Replace
 	}
 	c.Members = slices.Clone(c.Members)
-	if m, _ := c.member(c.NodeID); c.ClusterAddress == "" {
+	if m, _ := cluster.FindMember(c.Members, c.NodeID); c.ClusterAddress == "" {
 		c.ClusterAddress = m.ClusterAddress
 	}
 	faults = append(faults, peer.CheckSelf(c.NodeID, c.Role, c.Members, c.ClusterTLS.Enabled() || c.Listener != nil)...)
@@ -101,15 +101,6 @@ func (c Config) withDefaults() (Config, error) {
 		}
 	}
 	return c, errors.Join(faults...)
-}
-
-func (c Config) member(nodeID string) (cluster.Member, bool) {
-	for _, m := range c.Members {
-		if m.NodeID == nodeID {
-			return m, true
-		}
-	}
-	return cluster.Member{}, false
 }
 
 // memberLines are what etcd keeps of Members.

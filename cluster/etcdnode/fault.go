@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 )
 
 // Fault is why an endpoint, or the etcd behind it, cannot be used. The zero value is none.
@@ -20,12 +21,7 @@ func (f Fault) Error() string { return f.Text }
 func (f Fault) IsZero() bool { return f.Text == "" }
 
 // String is the fault with what to do.
-func (f Fault) String() string {
-	if f.Do == "" {
-		return f.Text
-	}
-	return f.Text + ": " + f.Do
-}
+func (f Fault) String() string { return human.Join(": ", f.Text, f.Do) }
 
 // fault is a fault at the etcd of these settings.
 func (c Config) fault(cause alert.Cause, format string, args ...any) Fault {

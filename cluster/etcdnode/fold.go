@@ -104,7 +104,7 @@ func (t *term) putBack() {
 			w.ops = append(w.ops, put(key, k.epoch.Value))
 		case dir+"/" == dirBase, dir+"/" == dirDelta, dir+"/" == dirParked:
 			store, _, ok := cutLast(rest)
-			if name := t.pipelineOf(store); ok && name != "" && !slices.Contains(w.whole, name) {
+			if name := pipelineOf(t.draft.stores, store); ok && name != "" && !slices.Contains(w.whole, name) {
 				w.whole = append(w.whole, name)
 				w.parts = append(w.parts, state.Part{Kind: state.PartPipe, Pipeline: name})
 			}
@@ -125,13 +125,4 @@ func cutLast(s string) (before, after string, ok bool) {
 		return s, "", false
 	}
 	return s[:i], s[i+1:], true
-}
-
-func (t *term) pipelineOf(store string) string {
-	for name, s := range t.draft.stores {
-		if s == store {
-			return name
-		}
-	}
-	return ""
 }

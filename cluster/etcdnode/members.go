@@ -78,7 +78,7 @@ func (m *members) greeted(p *peer.Contact, g peer.Greeting) {
 
 // judge says why a caller goes no further, in words for the operator of the other node; empty: it may.
 func (m *members) judge(kind byte, theirs peer.Greeting) string {
-	_, member := m.cfg.member(theirs.NodeID)
+	_, member := cluster.FindMember(m.cfg.Members, theirs.NodeID)
 	if refusal := (peer.Greeting{NodeID: m.cfg.NodeID, Coordination: coordination}).Refusal(theirs, member); refusal != "" {
 		return refusal
 	}

@@ -138,7 +138,7 @@ func (n *Node) TakeOver(context.Context, string, bool) error {
 
 // Remove has nothing to do: the members are those of node.json; see cluster.Members.
 func (n *Node) Remove(_ context.Context, nodeID string) error {
-	if _, named := n.cfg.member(nodeID); named {
+	if _, named := cluster.FindMember(n.cfg.Members, nodeID); named {
 		return fmt.Errorf("%s is still in Members of %s: take it out of every node.json, and restart one node at a time", nodeID, n.cfg.NodeID)
 	}
 	return fmt.Errorf("%s is no member: with an etcd the members are those of node.json, and there is nothing to remove", nodeID)

@@ -35,7 +35,7 @@ func (s *Server) Propose(ctx context.Context, op state.Op) (state.Result, error)
 
 // notSent is cluster.ErrTermOver, so that the request is tried again, with the reason why the leader has not got it.
 func (s *Server) notSent(leader string, err error) error {
-	m, _ := s.member(leader)
+	m, _ := cluster.FindMember(s.Members, leader)
 	m.NodeID = leader // Members may lack it
 	return errors.Join(cluster.ErrTermOver, peer.Explain(m, err).FromLeader(leader))
 }

@@ -260,7 +260,7 @@ func (s *Server) endedEarly(ctx context.Context, t Term, w *work) {
 		return
 	}
 	why := cluster.Reason{Cause: cluster.CauseWork, Text: s.NodeID + " could not do the work"}
-	if m, _ := s.member(s.NodeID); m.Role == cluster.Witness {
+	if m, _ := cluster.FindMember(s.Members, s.NodeID); m.Role == cluster.Witness {
 		why = cluster.Reason{Cause: cluster.CauseWitness, Text: s.NodeID + " is a witness"}
 	} else if !may {
 		why = cluster.Reason{Cause: cluster.CauseMaintenance, Text: s.NodeID + " is in maintenance"}
@@ -275,13 +275,4 @@ func (s *Server) endedEarly(ctx context.Context, t Term, w *work) {
 func (s *Server) Leading() bool {
 	v := s.now.Load()
 	return v != nil && v.leading.Load()
-}
-
-func (s *Server) member(nodeID string) (cluster.Member, bool) {
-	for _, m := range s.Members {
-		if m.NodeID == nodeID {
-			return m, true
-		}
-	}
-	return cluster.Member{}, false
 }

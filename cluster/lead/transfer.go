@@ -91,7 +91,7 @@ func (s *Server) fit(nodeID string) error {
 	if err := s.Backend.Stall(); err != nil { // a handover is a write, too
 		return err
 	}
-	m, known := s.member(nodeID)
+	m, known := cluster.FindMember(s.Members, nodeID)
 	switch {
 	case !known:
 		return notMember(nodeID)
@@ -145,7 +145,7 @@ func (s *Server) HandOver(ctx context.Context, to string, why cluster.Reason) er
 
 // Transfer hands leadership to the named node, from any node; see cluster.Coordinator.
 func (s *Server) Transfer(ctx context.Context, nodeID string, why cluster.Reason) error {
-	if _, ok := s.member(nodeID); !ok {
+	if _, ok := cluster.FindMember(s.Members, nodeID); !ok {
 		return notMember(nodeID)
 	}
 	var last error

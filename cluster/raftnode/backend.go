@@ -51,7 +51,7 @@ func (b backend) Fit(nodeID string) error {
 
 func (b backend) HandOver(ctx context.Context, nodeID string, why cluster.Reason) error {
 	n, t := b.n, b.n.term.Load()
-	m, ok := n.cfg.member(nodeID)
+	m, ok := cluster.FindMember(n.cfg.Members, nodeID)
 	if t == nil || !ok {
 		return cluster.ErrTermOver
 	}
@@ -98,10 +98,8 @@ func (n *Node) transferTo(ctx context.Context, t *term, heir cluster.Member) err
 
 // Call asks a member that perhaps only raft's configuration names.
 func (b backend) Call(ctx context.Context, nodeID string, r peer.Request) (peer.Response, error) {
-	for _, m := range b.n.raft.known() {
-		if m.NodeID == nodeID && nodeID != b.n.cfg.NodeID {
-			return b.n.others.ask(ctx, m, request{Op: r.Op, Command: r.Command, Target: r.Target, Reason: r.Reason, Body: r.Body})
-		}
+	if m, known := cluster.FindMember(b.n.raft.known(), nodeID); known && nodeID != b.n.cfg.NodeID {
+		return b.n.others.ask(ctx, m, request{Op: r.Op, Command: r.Command, Target: r.Target, Reason: r.Reason, Body: r.Body})
 	}
 	return peer.Response{}, errors.Join(peer.ErrNotSent, peer.ErrNoMember)
 }

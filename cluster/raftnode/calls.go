@@ -123,12 +123,8 @@ func (n *Node) judge(kind byte, theirs greeting) string {
 }
 
 func (n *Node) isMember(nodeID string) bool {
-	for _, m := range n.raft.known() {
-		if m.NodeID == nodeID {
-			return true
-		}
-	}
-	return false
+	_, known := cluster.FindMember(n.raft.known(), nodeID)
+	return known
 }
 
 // take gets each connection that was greeted.

@@ -184,7 +184,7 @@ func (o *takeover) claimAllows(ctx context.Context) bool {
 	if o.claims == nil {
 		return true
 	}
-	self, _ := o.cfg.member(o.cfg.NodeID)
+	self, _ := cluster.FindMember(o.cfg.Members, o.cfg.NodeID)
 	hold := func(kind cluster.Impasse, text string) {
 		o.status.hold(text, cluster.Advice{Impasse: kind, Away: []string{o.sibling()}, On: self})
 	}

@@ -136,7 +136,7 @@ func (c Config) withDefaults() (Config, error) {
 		c.Dial = (&net.Dialer{}).DialContext
 	}
 	c.Members = slices.Clone(c.Members)
-	if m, _ := c.member(c.NodeID); c.ClusterAddress == "" {
+	if m, _ := cluster.FindMember(c.Members, c.NodeID); c.ClusterAddress == "" {
 		c.ClusterAddress = m.ClusterAddress
 	}
 	faults = append(faults, peer.CheckSelf(c.NodeID, c.Role, c.Members, c.TLS.Enabled() || c.Listener != nil)...)
@@ -199,14 +199,6 @@ func checkMembers(members []cluster.Member) (faults []error) {
 		faults = append(faults, fmt.Errorf("in Members, %d have Role Primary: it must be exactly one, since only the Primary may form the cluster", primaries))
 	}
 	return faults
-}
-
-func (c Config) member(nodeID string) (cluster.Member, bool) {
-	i := slices.IndexFunc(c.Members, func(m cluster.Member) bool { return m.NodeID == nodeID })
-	if i < 0 {
-		return cluster.Member{}, false
-	}
-	return c.Members[i], true
 }
 
 // listen opens the cluster port.

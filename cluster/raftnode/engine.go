@@ -151,7 +151,7 @@ func (e *engine) leader() (cluster.Member, bool) {
 	if string(id) == e.cfg.NodeID && e.status.held() {
 		return cluster.Member{}, false
 	}
-	if m, ok := e.cfg.member(string(id)); ok {
+	if m, ok := cluster.FindMember(e.cfg.Members, string(id)); ok {
 		return m, true
 	}
 	return cluster.Member{NodeID: string(id), ClusterAddress: string(address)}, true
@@ -173,7 +173,7 @@ func (e *engine) known() []cluster.Member { return e.cfg.with(e.servers()) }
 func (c *Config) with(servers []raft.Server) []cluster.Member {
 	list := slices.Clip(c.Members)
 	for _, s := range servers {
-		if _, ok := c.member(string(s.ID)); !ok {
+		if _, ok := cluster.FindMember(c.Members, string(s.ID)); !ok {
 			list = append(list, cluster.Member{NodeID: string(s.ID), ClusterAddress: string(s.Address)})
 		}
 	}
@@ -226,7 +226,7 @@ func (e *engine) voters() (n int) {
 // already, no election could be won again.
 func (e *engine) third() string {
 	for _, s := range e.servers() {
-		if _, named := e.cfg.member(string(s.ID)); s.Suffrage == raft.Voter && !named {
+		if _, named := cluster.FindMember(e.cfg.Members, string(s.ID)); s.Suffrage == raft.Voter && !named {
 			return string(s.ID)
 		}
 	}
@@ -364,7 +364,7 @@ func (e *engine) dial(ctx context.Context, i *instance, address string) (net.Con
 type addresses struct{ cfg Config }
 
 func (a addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
-	m, ok := a.cfg.member(string(id))
+	m, ok := cluster.FindMember(a.cfg.Members, string(id))
 	if !ok {
 		return "", errors.New("not in Members")
 	}

@@ -37,7 +37,7 @@ func inMemoryWith(t *testing.T, net *pipenet.Net, cfg Config) *Node {
 
 func inMemoryLogged(t *testing.T, net *pipenet.Net, cfg Config, log hclog.Logger) *Node {
 	t.Helper()
-	m, _ := cfg.member(cfg.NodeID)
+	m, _ := cluster.FindMember(cfg.Members, cfg.NodeID)
 	ln, err := net.Listen(m.ClusterAddress)
 	if err != nil {
 		t.Fatal(err)

@@ -129,7 +129,7 @@ func (n *Node) tryRemove(ctx context.Context, nodeID string) error {
 }
 
 func (n *Node) removeHere(ctx context.Context, t *term, nodeID string) error {
-	if _, named := n.cfg.member(nodeID); named {
+	if _, named := cluster.FindMember(n.cfg.Members, nodeID); named {
 		return fmt.Errorf("%s is still in Members of the leader, %s", nodeID, n.cfg.NodeID)
 	}
 	if suffrage(n.raft.servers(), nodeID) == "none" {
