@@ -5,12 +5,11 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"text/tabwriter"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 var outboxCommand = command{
@@ -66,10 +65,7 @@ func printSettled(t terminal, settled []v1.SettledEntry) error {
 	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "ID\tALERT\tASKED FOR\tBY\tASKED\tENDED\tHOW")
 	for _, e := range settled {
-		how := e.Status
-		if e.Reason != "" {
-			how += ": " + e.Reason
-		}
+		how := human.Join(": ", e.Status, e.Reason)
 		asked := askedFor(v1.OutboxEntry{State: e.State, Fields: e.Fields})
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", cell(e.ID, 40), cell(e.Alert, 40), asked, cell(e.From, 60), stamp(e.Asked), stamp(e.At), cell(how, 160))
 	}
@@ -77,19 +73,7 @@ func printSettled(t terminal, settled []v1.SettledEntry) error {
 }
 
 // askedFor is what a close request asks for.
-func askedFor(e v1.OutboxEntry) string {
-	text := fmt.Sprintf("state %d", e.State)
-	switch e.State {
-	case 255:
-		text = "close"
-	case -1:
-		text = "change"
-	}
-	if len(e.Fields) > 0 {
-		text += ", set " + strings.Join(slices.Sorted(maps.Keys(e.Fields)), ", ")
-	}
-	return cell(text, 80)
-}
+func askedFor(e v1.OutboxEntry) string { return cell(page.Asked(e), 80) }
 
 // cell is text from outside as one cell of a table.
 func cell(text string, most int) string { return cmp.Or(clip(text, most), "-") }
