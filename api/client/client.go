@@ -93,6 +93,7 @@ type call struct {
 	method, path string
 	ifMatch      string
 	body         []byte
+	payload      any // sent as JSON in place of body
 	into         any
 	deadline     time.Duration // 0: as for any other of its method
 }
@@ -103,6 +104,12 @@ func (c *Client) get(ctx context.Context, path string, into any) error {
 
 // do sends one request and reads its JSON answer. The error is always an *Error.
 func (c *Client) do(ctx context.Context, k call) error {
+	if k.payload != nil {
+		var err error
+		if k.body, err = json.Marshal(k.payload); err != nil {
+			return &Error{Message: "the order cannot be written as JSON: " + err.Error(), Err: err}
+		}
+	}
 	deadline := callDeadline
 	if k.method != http.MethodGet {
 		deadline = writeDeadline

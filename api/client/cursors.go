@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
 	"time"
@@ -23,11 +22,7 @@ func (c *Client) Cursors(ctx context.Context, to time.Time) ([]v1.Cursor, error)
 
 // Rewind puts a pipeline's cursor back, so that everything from there on is sent again.
 func (c *Client) Rewind(ctx context.Context, o v1.RewindOrder) (v1.Rewound, error) {
-	body, err := json.Marshal(o)
-	if err != nil {
-		return v1.Rewound{}, &Error{Message: "the order cannot be written as JSON: " + err.Error(), Err: err}
-	}
 	var back v1.Rewound
-	err = c.do(ctx, call{method: http.MethodPost, path: "/api/v1/cursors/rewind", body: body, into: &back})
+	err := c.do(ctx, call{method: http.MethodPost, path: "/api/v1/cursors/rewind", payload: o, into: &back})
 	return back, err
 }

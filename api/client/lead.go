@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"io"
 	"net/http"
 	"net/url"
@@ -40,12 +39,8 @@ func (c *Client) TakeOver(ctx context.Context, o v1.TakeoverOrder) (v1.Leadershi
 }
 
 func (c *Client) order(ctx context.Context, path string, o any, deadline time.Duration) (v1.Leadership, error) {
-	body, err := json.Marshal(o)
-	if err != nil {
-		return v1.Leadership{}, &Error{Message: "the order cannot be written as JSON: " + err.Error(), Err: err}
-	}
 	var l v1.Leadership
-	err = c.do(ctx, call{method: http.MethodPost, path: path, body: body, into: &l, deadline: deadline})
+	err := c.do(ctx, call{method: http.MethodPost, path: path, payload: o, into: &l, deadline: deadline})
 	return l, err
 }
 

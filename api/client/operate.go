@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -78,12 +77,8 @@ func (c *Client) ConfirmVanished(ctx context.Context) (int, error) {
 
 // Try has the leader try at once what is away, and waits up to half a minute for how that ends.
 func (c *Client) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	body, err := json.Marshal(o)
-	if err != nil {
-		return v1.Tried{}, &Error{Message: "the order cannot be written as JSON: " + err.Error(), Err: err}
-	}
 	var t v1.Tried
-	err = c.do(ctx, call{method: http.MethodPost, path: "/api/v1/try", body: body, into: &t, deadline: tryDeadline})
+	err := c.do(ctx, call{method: http.MethodPost, path: "/api/v1/try", payload: o, into: &t, deadline: tryDeadline})
 	return t, err
 }
 
@@ -97,11 +92,7 @@ func (c *Client) LogLevel(ctx context.Context) (string, error) {
 // SetLogLevel changes it until the node's next start, and returns what it is then.
 func (c *Client) SetLogLevel(ctx context.Context, level string) (string, error) {
 	l := v1.LogLevel{Level: level}
-	body, err := json.Marshal(l)
-	if err != nil {
-		return "", &Error{Message: "the order cannot be written as JSON: " + err.Error(), Err: err}
-	}
-	err = c.do(ctx, call{method: http.MethodPut, path: "/api/v1/loglevel", body: body, into: &l})
+	err := c.do(ctx, call{method: http.MethodPut, path: "/api/v1/loglevel", payload: l, into: &l})
 	return l.Level, err
 }
 
