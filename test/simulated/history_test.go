@@ -50,7 +50,7 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 			h := w.past(node)
 			var outage *v1.HistoryFault
 			for i := range h.Faults {
-				if strings.HasPrefix(h.Faults[i].Why, "LAM lam1 could not serve") {
+				if strings.HasPrefix(h.Faults[i].Why, "LAM lam1 cannot serve now") {
 					outage = &h.Faults[i]
 				}
 			}
@@ -71,7 +71,7 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 				t.Errorf("%s: the last hour does not add up: %+v", node, c)
 			}
 			page := w.page(node)
-			for _, want := range []string{"The last 24 hours", "Nothing was lost; 4 alerts came late.", "LAM lam1 could not serve", "The last 7 days"} {
+			for _, want := range []string{"The last 24 hours", "Nothing was lost; 4 alerts came late.", "LAM lam1 cannot serve now", "The last 7 days"} {
 				if !strings.Contains(page, want) {
 					t.Errorf("%s: the page does not say %q of %+v", node, want, h.Faults)
 				}

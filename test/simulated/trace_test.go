@@ -104,7 +104,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				return "sql07", w.group.Raise(a)
 			}, "Held back",
 			"Moogsoft was never told of it. The Filter held it back: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: end " +
-				"the maintenance mode in SCOM: then it is sent within 30 minutes. Or now: `scomconnector send ID`",
+				"the maintenance mode in SCOM: then it is sent within 30 min. Or now: `scomconnector send ID`",
 		},
 		"2 the account sees no such alert": {
 			"", func(w *world) (string, string) {
@@ -118,7 +118,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 			`"OverlapSeconds": 3600,`, func(w *world) (string, string) {
 				return "sql07", w.group.RaiseLate(disk("sql07.contoso.com"), 15*time.Minute)
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 15 min after it was raised. It first appeared in a poll at TT, at least 15 min after its time in SCOM. " +
+			"Moogsoft has had it since TT, 15 min after it was raised. It first appeared in a poll at TT, at least 14 min after its time in SCOM. " +
 				"Do: compare the clocks of the management servers and of SCOM's database, and check the database's load.",
 		},
 		"4 the LAM was away": {
@@ -134,7 +134,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.lams[0].Set(publishertest.Faults{})
 				return "sql07", id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 10 min after it was raised. Moogsoft confirmed nothing from TT to TT: LAM lam1 could not serve (HTTP 502 " +
+			"Moogsoft has had it since TT, 10 min after it was raised. Moogsoft confirmed nothing from TT to TT. Recorded at the time: LAM lam1 cannot serve now (HTTP 502 " +
 				"Bad Gateway).",
 		},
 		"5 parked": {
@@ -224,7 +224,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(4 * time.Minute)
 				return id, id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, N s after it was raised. It was read at TT. No cause of the delay is recorded.",
+			"Moogsoft has had it since TT, 1 min N s after it was raised. It was read at TT. No cause of the delay is recorded.",
 		},
 		"4 the only LAM is away": {
 			quick, func(w *world) (string, string) {
@@ -330,7 +330,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.consoles[0].Heal()
 				return "sql07", id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 5 min after it was raised. SCOM could not be read from TT to TT: SCOM console scom1 answered 503 Service Unavailable.",
+			"Moogsoft has had it since TT, 5 min after it was raised. SCOM could not be read from TT to TT. Recorded at the time: SCOM console scom1 answers 503 Service Unavailable.",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -25,8 +25,8 @@ func TestAnAlertIsLateSinceNobodyLed(t *testing.T) {
 		w.awaitDelivered(time.Minute)
 		w.pass(5 * time.Second)
 		got := w.traced(id, id, "Delivered late")
-		if got != "Moogsoft has had it since TT, 3 min after it was raised. "+
-			"Node primary knew of no leader from TT to TT: secondary and witness are out of contact." {
+		if got != "Moogsoft has had it since TT, 2 min N s after it was raised. "+
+			"Node primary knew of no leader from TT to TT. Recorded at the time: secondary and witness are out of contact." {
 			t.Errorf("got %s", got)
 		}
 	})
