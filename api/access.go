@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"scomconnector/poller/human"
 )
 
 // access decides who may read, who may change things, and who may close alerts.
@@ -80,7 +82,7 @@ func (a *access) operator(r *http.Request, given string, ok bool) (string, error
 	if err := a.atTheMachine(r); err != nil {
 		return "", err
 	}
-	return named(r, "somebody on this machine"), nil
+	return named(r, LocalOperator), nil
 }
 
 // atTheMachine says why a request does not come from a person at this machine.
@@ -109,7 +111,7 @@ func named(r *http.Request, by string) string {
 		}
 		return c
 	}, r.Header.Get(OperatorHeader))
-	if name = clip(name, 64); name == "" {
+	if name = human.Truncate(name, 64); name == "" {
 		return by
 	}
 	return name + " (" + by + ")"
@@ -188,7 +190,7 @@ func (a *access) caller(r *http.Request) (string, error) {
 		}
 	}
 	host := hostOf(r.RemoteAddr)
-	if name = clip(withoutControls(name), 64); name != "" {
+	if name = human.Truncate(withoutControls(name), 64); name != "" {
 		return name + " from " + host, nil
 	}
 	return host, nil
@@ -206,3 +208,6 @@ func (a *access) barred(r *http.Request) string {
 	_, hint := judged(err)
 	return err.Error() + ": " + hint
 }
+
+// LocalOperator is who has made a change that needed no token, since it came from the node's own machine.
+const LocalOperator = "somebody on this machine"

@@ -173,13 +173,13 @@ func (s *server) cursorOf(pipeline string, to time.Time) (v1.Cursor, error) {
 			return c, nil
 		}
 	}
-	return v1.Cursor{}, fmt.Errorf("pipeline %q: %w", clip(pipeline, 64), ErrNotFound)
+	return v1.Cursor{}, fmt.Errorf("pipeline %q: %w", human.Clip(pipeline, 64), ErrNotFound)
 }
 
 func momentOf(text string) (time.Time, error) {
 	to, err := v1.Moment(text, time.Now())
 	if err != nil {
-		return to, fmt.Errorf("%w: the time %q: %w", errRequest, clip(text, 40), err)
+		return to, fmt.Errorf("%w: the time %q: %w", errRequest, human.Clip(text, 40), err)
 	}
 	return to, nil
 }
@@ -191,7 +191,7 @@ func (s *server) refusedRequest(id string) (v1.ParkedRequest, error) {
 			return r, nil
 		}
 	}
-	return v1.ParkedRequest{}, fmt.Errorf("parked request %q: %w", clip(id, 64), ErrNotFound)
+	return v1.ParkedRequest{}, fmt.Errorf("parked request %q: %w", human.Clip(id, 64), ErrNotFound)
 }
 
 // handingOver says what a transfer would do.

@@ -14,6 +14,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // actPage shows what would happen.
@@ -80,7 +81,7 @@ func (a act) allowed(now v1.Status, f fields) []string {
 func (a act) target(f fields) string {
 	var all []string
 	for _, name := range a.names {
-		all = append(all, fmt.Sprintf("%s=%q", name, clip(f[name], 80)))
+		all = append(all, fmt.Sprintf("%s=%q", name, human.Clip(f[name], 80)))
 	}
 	return strings.Join(all, " ")
 }
@@ -141,7 +142,7 @@ func readFields(r *http.Request, names []string) (fields, error) {
 	f := fields{}
 	media, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if err != nil || media != "application/x-www-form-urlencoded" {
-		return f, fmt.Errorf("%w: %q", errMediaType, clip(r.Header.Get("Content-Type"), 40))
+		return f, fmt.Errorf("%w: %q", errMediaType, human.Clip(r.Header.Get("Content-Type"), 40))
 	}
 	err = r.ParseForm()
 	for _, name := range names {
@@ -160,7 +161,7 @@ func readFields(r *http.Request, names []string) (fields, error) {
 func onlyOnce(form url.Values, names []string) error {
 	for name, values := range form {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf("%w: the form has no field %q", errRequest, clip(name, 40))
+			return fmt.Errorf("%w: the form has no field %q", errRequest, human.Clip(name, 40))
 		}
 		if len(values) > 1 {
 			return fmt.Errorf("%w: the field %q is there %d times", errRequest, name, len(values))

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller/human"
 )
 
 const (
@@ -35,7 +37,7 @@ type attempt struct {
 
 // refused logs an attempt by somebody who may not write, each kind once in a while.
 func (a *audit) refused(r *http.Request, err error, s *strangers) {
-	what := r.Method + " " + clip(r.URL.EscapedPath(), 200)
+	what := r.Method + " " + human.Clip(r.URL.EscapedPath(), 200)
 	if !a.news(attempt{hostOf(r.RemoteAddr), what, err.Error()}) || !s.allow(r.RemoteAddr) {
 		a.count(r, err)
 		return
@@ -71,7 +73,7 @@ func (a *audit) count(r *http.Request, err error) {
 	if a.untold++; a.untold == 1 {
 		time.AfterFunc(countedEvery, a.tell)
 	}
-	a.lastFrom, a.lastText = r.RemoteAddr, r.Method+" "+clip(r.URL.EscapedPath(), 200)+": "+err.Error()
+	a.lastFrom, a.lastText = r.RemoteAddr, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200)+": "+err.Error()
 }
 
 func (a *audit) tell() {

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/normalise"
 )
 
@@ -30,7 +31,7 @@ func checkMeansClose(unknown []member, actions map[string]int) error {
 	for _, m := range unknown {
 		if m.contradictsClose(actions) {
 			return malformed(`without "detail" it would close the alert, but %q is %q: set "detail" to one of %s, or to %s to change fields only`,
-				clip(m.name, 40), clip(m.text, 40), strings.Join(slices.Sorted(maps.Keys(actions)), ", "), keepState)
+				human.Clip(m.name, 40), human.Clip(m.text, 40), strings.Join(slices.Sorted(maps.Keys(actions)), ", "), keepState)
 		}
 	}
 	return nil

@@ -19,6 +19,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 )
 
 // closeOrder is a close request as it was read.
@@ -100,10 +101,10 @@ func readMembers(body []byte) (map[string][]member, error) {
 	}
 	given, err := members(dec)
 	if err != nil {
-		return nil, malformed("its body is no JSON: %s", clip(err.Error(), 200))
+		return nil, malformed("its body is no JSON: %s", human.Clip(err.Error(), 200))
 	}
 	if name := twice(given); name != "" {
-		return nil, malformed("%q is given twice", clip(name, 40))
+		return nil, malformed("%q is given twice", human.Clip(name, 40))
 	}
 	return given, nil
 }
@@ -144,7 +145,7 @@ func unknownKeys(given map[string]member) []string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if !isKnownKey(name) && len(all) < mostIgnored {
-			all = append(all, clip(withoutControls(given[name].name), 40))
+			all = append(all, human.Clip(withoutControls(given[name].name), 40))
 		}
 	}
 	return all
@@ -207,12 +208,12 @@ func (o *closeOrder) setID(m member) error {
 	case m.kind != '"':
 		return malformed(`"id" must be a text: the alert's id in SCOM, which Moogsoft has as external_id`)
 	case isOwn(text):
-		o.own, o.ownID = true, clip(withoutControls(text), 200)
+		o.own, o.ownID = true, human.Truncate(withoutControls(text), 200)
 		return nil
 	}
 	id, err := alert.ParseID(text)
 	if err != nil || id.IsZero() {
-		return malformed(`"id" is no alert's id in SCOM, which is a GUID: %q`, clip(text, 64))
+		return malformed(`"id" is no alert's id in SCOM, which is a GUID: %q`, human.Clip(text, 64))
 	}
 	o.alert, o.request.Alert = id, id.String()
 	return nil
@@ -233,7 +234,7 @@ func readWait(r *http.Request) (time.Duration, error) {
 		d, err = time.Duration(seconds*float64(time.Second)), nil
 	}
 	if err != nil || d < 0 || d > maxWait {
-		return 0, malformed("wait must be a time from 0s to %.0fs, such as wait=5s, not %q", maxWait.Seconds(), clip(text, 20))
+		return 0, malformed("wait must be a time from 0s to %.0fs, such as wait=5s, not %q", maxWait.Seconds(), human.Clip(text, 20))
 	}
 	return d, nil
 }
@@ -347,7 +348,7 @@ func understand(o *closeOrder, rules CloseRules) error {
 		o.request.State = state
 	case !strings.EqualFold(detail, keepState):
 		return malformed(`"detail" %q is none of the settings' CallbackActions: %s; or %s, to change fields only`,
-			clip(detail, 40), strings.Join(slices.Sorted(maps.Keys(rules.Actions)), ", "), keepState)
+			human.Clip(detail, 40), strings.Join(slices.Sorted(maps.Keys(rules.Actions)), ", "), keepState)
 	case len(o.request.Fields) == 0:
 		return malformed(`"detail" %s needs something to change: ticketId, owner, customField1 to customField10`, keepState)
 	default:

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // Stores are the stored data of all members. Calls may overlap, and block until the members have answered or ctx ends.
@@ -16,7 +17,7 @@ type Stores interface {
 }
 
 func (s *server) compatibility(w http.ResponseWriter, r *http.Request) {
-	answerJSON(w, http.StatusOK, filledStores(s.deps.Stores.Compatibility(r.Context(), clip(r.URL.Query().Get("release"), 200))))
+	answerJSON(w, http.StatusOK, filledStores(s.deps.Stores.Compatibility(r.Context(), human.Truncate(r.URL.Query().Get("release"), 200))))
 }
 
 func (s *server) compact(r *http.Request, _ string) (done, error) {

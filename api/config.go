@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // Settings are the settings of the cluster as an operator sees and changes them. Calls may overlap. Errors are those of this package;
@@ -101,7 +102,7 @@ func ifMatch(r *http.Request) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(strings.Trim(given, `"`), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf(`%w: If-Match must be one version, such as "3", not %q`, errRequest, clip(given, 40))
+		return 0, fmt.Errorf(`%w: If-Match must be one version, such as "3", not %q`, errRequest, human.Clip(given, 40))
 	}
 	return n, nil
 }
@@ -114,7 +115,7 @@ func versionParam(r *http.Request, name string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(given, 10, 64)
 	if err != nil || n == 0 {
-		return 0, fmt.Errorf("%w: %s must be a number from 1, not %q", errRequest, name, clip(given, 40))
+		return 0, fmt.Errorf("%w: %s must be a number from 1, not %q", errRequest, name, human.Clip(given, 40))
 	}
 	return n, nil
 }

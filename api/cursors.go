@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // Cursors are the positions of the pipelines. Calls may overlap. Errors are those of this package.
@@ -39,7 +40,7 @@ func (s *server) rewind(r *http.Request, by string) (done, error) {
 	if o.To.IsZero() {
 		return done{}, fmt.Errorf("%w: to is missing: a time such as 2026-01-02T03:04:05Z", errRequest)
 	}
-	what := fmt.Sprintf("cursors: rewind of %q to %s", clip(o.Pipeline, 200), o.To.UTC().Format(time.RFC3339Nano))
+	what := fmt.Sprintf("cursors: rewind of %q to %s", human.Clip(o.Pipeline, 200), o.To.UTC().Format(time.RFC3339Nano))
 	back, err := s.deps.Cursors.Rewind(r.Context(), o, by)
 	if err != nil {
 		return done{what: what}, err

@@ -14,12 +14,13 @@ import (
 	"github.com/gorilla/mux"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // maintain carries out an order of maintenance, from the API and from the form.
 func (s *server) maintain(r *http.Request, by string, o v1.MaintenanceOrder) (v1.Leadership, done, error) {
 	if o.Action != "enter" && o.Action != "leave" {
-		return v1.Leadership{}, done{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`, errRequest, clip(o.Action, 40))
+		return v1.Leadership{}, done{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`, errRequest, human.Clip(o.Action, 40))
 	}
 	status := s.deps.Status()
 	o.Node = cmp.Or(o.Node, status.Node)
@@ -70,7 +71,7 @@ func known(s v1.Status, key, node string) error {
 	if len(names) == 0 || slices.Contains(names, node) {
 		return nil
 	}
-	return fmt.Errorf("%w: %s: no member is called %q; there are %s", errRequest, key, clip(node, 64), strings.Join(names, ", "))
+	return fmt.Errorf("%w: %s: no member is called %q; there are %s", errRequest, key, human.Clip(node, 64), strings.Join(names, ", "))
 }
 
 // ordered reads the JSON body of an order and carries it out.
@@ -124,7 +125,7 @@ func mayBeJSON(r *http.Request) error {
 	if given == "" || err == nil && (media == "application/x-www-form-urlencoded" || strings.HasSuffix(media, "json")) {
 		return nil
 	}
-	return fmt.Errorf("%w: %q", errMediaType, clip(given, 40))
+	return fmt.Errorf("%w: %q", errMediaType, human.Clip(given, 40))
 }
 
 func (s *server) members(w http.ResponseWriter, _ *http.Request) {
@@ -136,6 +137,6 @@ func (s *server) members(w http.ResponseWriter, _ *http.Request) {
 
 func (s *server) removeMember(r *http.Request, by string) (done, error) {
 	id := mux.Vars(r)["id"]
-	d := done{what: fmt.Sprintf("members: %q removed", clip(id, 64))}
+	d := done{what: fmt.Sprintf("members: %q removed", human.Clip(id, 64))}
 	return d, s.deps.Office.RemoveMember(r.Context(), id, by)
 }

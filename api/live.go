@@ -10,6 +10,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // Limits of the event stream.
@@ -91,7 +92,7 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) {
 	case formPage:
 		form = formPage
 	default:
-		refuse(w, fmt.Errorf("%w: as=%s; it can be status or page", errRequest, clip(as, 40)))
+		refuse(w, fmt.Errorf("%w: as=%s; it can be status or page", errRequest, human.Clip(as, 40)))
 		return
 	}
 	select {

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"strings"
 	"time"
+
+	"scomconnector/poller/human"
 )
 
 // Deadlines of a write.
@@ -59,17 +60,10 @@ func (s *server) carryOut(r *http.Request, by string, limit time.Duration, h fun
 	defer cancel()
 	d, err := h(r.WithContext(ctx), by)
 	if err != nil {
-		what := cmp.Or(d.what, r.Method+" "+clip(r.URL.EscapedPath(), 200)) // without the query, where somebody may have put a token
+		what := cmp.Or(d.what, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200)) // without the query, where somebody may have put a token
 		s.audit.log.Warn("operator write failed", "who", by, "from", r.RemoteAddr, "what", what, "error", err)
 		return done{}, err
 	}
 	s.audit.log.Info("operator write", "who", by, "from", r.RemoteAddr, "what", d.what)
 	return d, nil
-}
-
-func clip(s string, n int) string {
-	if len(s) > n {
-		s = s[:n]
-	}
-	return strings.ToValidUTF8(s, "")
 }

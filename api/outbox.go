@@ -7,6 +7,7 @@ import (
 	"github.com/gorilla/mux"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 func (s *server) outbox(w http.ResponseWriter, _ *http.Request) {
@@ -25,12 +26,12 @@ func (s *server) parkedRequests(w http.ResponseWriter, _ *http.Request) {
 
 func (s *server) retryRequest(r *http.Request, _ string) (done, error) {
 	id := mux.Vars(r)["id"]
-	d := done{what: fmt.Sprintf("parked request %q put back into the outbox", clip(id, 64))}
+	d := done{what: fmt.Sprintf("parked request %q put back into the outbox", human.Clip(id, 64))}
 	return d, s.deps.Closes.Retry(r.Context(), id)
 }
 
 func (s *server) discardRequest(r *http.Request, _ string) (done, error) {
 	id := mux.Vars(r)["id"]
-	d := done{what: fmt.Sprintf("parked request %q removed", clip(id, 64))}
+	d := done{what: fmt.Sprintf("parked request %q removed", human.Clip(id, 64))}
 	return d, s.deps.Closes.Discard(r.Context(), id)
 }

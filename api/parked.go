@@ -7,6 +7,7 @@ import (
 	"github.com/gorilla/mux"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // Parked is what was refused and kept for a person. Calls may overlap. Errors are those of this package.
@@ -48,7 +49,7 @@ func (s *server) removeParked(r *http.Request, _ string) (done, error) {
 
 func (s *server) retryParked(r *http.Request, _ string) (done, error) {
 	vars := mux.Vars(r)
-	what := "parked: " + clip(vars["pipeline"]+"/"+vars["key"], 300) + " sent again"
+	what := "parked: " + human.Clip(vars["pipeline"]+"/"+vars["key"], 300) + " sent again"
 	d, err := s.deps.Parked.Resend(r.Context(), vars["pipeline"], vars["key"])
 	return done{body: d, what: what + ": " + d.Status}, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // zoneOf is the reader's time zone as the page's script sends it; nil: the node's.
@@ -19,14 +20,14 @@ func zoneOf(form url.Values) (*time.Location, error) {
 	if err != nil || form.Get("offset") == "" {
 		return nil, err
 	}
-	return time.FixedZone(clip(q.Zone, 20), q.Offset*60), nil
+	return time.FixedZone(human.Truncate(q.Zone, 20), q.Offset*60), nil
 }
 
 // historyPage is how the last days went: a page, the part of the status page, or a table.
 func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 	form := r.URL.Query()
 	if format := form.Get("format"); format != "" && format != "csv" {
-		refuse(w, fmt.Errorf("%w: format=%s; it can be csv", errRequest, clip(format, 40)))
+		refuse(w, fmt.Errorf("%w: format=%s; it can be csv", errRequest, human.Clip(format, 40)))
 		return
 	}
 	if form.Get("format") == "csv" {

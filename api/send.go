@@ -11,6 +11,7 @@ import (
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 )
 
 // Errors of Actions.Send.
@@ -27,7 +28,8 @@ func (s *server) sendAlert(r *http.Request, by string) (done, error) {
 	o := v1.SendOrder{Alert: mux.Vars(r)["id"], Destination: r.URL.Query().Get("destination")}
 	sent, err := s.send(r.Context(), o, by)
 	if err != nil {
-		return done{what: "send alert " + clip(o.Alert, 40) + " to " + clip(cmp.Or(o.Destination, "the destination"), 80) + " whatever the Filter says"}, err
+		to := human.Clip(cmp.Or(o.Destination, "the destination"), 80)
+		return done{what: "send alert " + human.Clip(o.Alert, 40) + " to " + to + " whatever the Filter says"}, err
 	}
 	return done{body: sent, what: "alert " + sent.Alert + " sent to " + sent.Destination + " whatever the Filter says: " + sent.Status}, nil
 }
@@ -51,7 +53,7 @@ var sendAct = act{
 		}
 		to := "Moogsoft"
 		if f["destination"] != "" && f["destination"] != "default" {
-			to = "Destination " + clip(f["destination"], 80)
+			to = "Destination " + human.Clip(f["destination"], 80)
 		}
 		return []string{
 			to + " is sent this alert as SCOM shows it now: " + id.String() + ".",

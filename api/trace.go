@@ -12,6 +12,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // Errors of Records.Trace.
@@ -50,7 +51,7 @@ func traceQuery(form url.Values) (v1.TraceQuery, error) {
 		return q, fmt.Errorf("%w: it has %d characters; accepted are up to %d", ErrQuestion, n, maxQuestion)
 	}
 	if q.What != "" && !slices.Contains(v1.Traces, q.What) {
-		return q, fmt.Errorf("%w: what must be one of %s, not %q", ErrQuestion, strings.Join(v1.Traces, ", "), clip(q.What, 40))
+		return q, fmt.Errorf("%w: what must be one of %s, not %q", ErrQuestion, strings.Join(v1.Traces, ", "), human.Clip(q.What, 40))
 	}
 	for name, to := range map[string]*time.Time{"from": &q.From, "to": &q.To} {
 		if text := form.Get(name); text != "" {
@@ -65,7 +66,7 @@ func traceQuery(form url.Values) (v1.TraceQuery, error) {
 	if text := form.Get("offset"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < -day || n > day {
-			return q, fmt.Errorf("%w: offset must be the minutes that your clock is ahead of UTC, not %q", ErrQuestion, clip(text, 40))
+			return q, fmt.Errorf("%w: offset must be the minutes that your clock is ahead of UTC, not %q", ErrQuestion, human.Clip(text, 40))
 		}
 		q.Offset = n
 	}
@@ -74,7 +75,7 @@ func traceQuery(form url.Values) (v1.TraceQuery, error) {
 
 // alertsPage is the same for people.
 func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
-	v := page.Search{Status: s.deps.Status(), Typed: clip(r.URL.Query().Get("q"), maxQuestion)}
+	v := page.Search{Status: s.deps.Status(), Typed: human.Clip(r.URL.Query().Get("q"), maxQuestion)}
 	q, err := traceQuery(r.URL.Query())
 	v.Zone, v.Offset = q.Zone, q.Offset
 	if err == nil && (q.Text != "" || q.What != "" || !q.From.IsZero() || !q.To.IsZero()) {

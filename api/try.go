@@ -7,6 +7,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 // Errors of Actions.Try.
@@ -33,7 +34,7 @@ func (s *server) try(r *http.Request, _ string) (done, error) {
 		return done{}, err
 	}
 	if o.What != v1.TryLAM && o.What != v1.TrySCOM {
-		return done{}, fmt.Errorf(`%w: what must be "lam" or "scom", not %q`, errRequest, clip(o.What, 40))
+		return done{}, fmt.Errorf(`%w: what must be "lam" or "scom", not %q`, errRequest, human.Clip(o.What, 40))
 	}
 	t, err := s.deps.Actions.Try(r.Context(), o)
 	return done{body: t, what: "try " + o.What + ": " + t.Text}, err
@@ -57,7 +58,7 @@ func trying(_ *server, now v1.Status, f fields) ([]string, error) {
 	}
 	switch {
 	case f["what"] != v1.TryLAM && f["what"] != v1.TrySCOM:
-		return nil, fmt.Errorf(`%w: what must be lam or scom, not %q`, errRequest, clip(f["what"], 40))
+		return nil, fmt.Errorf(`%w: what must be lam or scom, not %q`, errRequest, human.Clip(f["what"], 40))
 	case len(text) == 0:
 		return nil, fmt.Errorf("%w, as far as %s knows", errNothingAway, now.Node)
 	case f["what"] == v1.TryLAM:

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/poller/retry"
 )
 
 // reportCall asks a member how it is doing.
@@ -61,14 +61,7 @@ func (n *node) awaitUp(ctx context.Context) bool {
 // hearLeader asks the leader how it is doing, while another node leads. A leader of an older version gives no answer; then the
 // page says less.
 func (n *node) hearLeader(ctx context.Context) {
-	tick := time.NewTicker(health.ReportEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, health.ReportEvery) {
 		v := n.coord.View()
 		leader, ok := v.Member(v.Leader)
 		if v.Leader == "" || v.Leader == v.NodeID || !ok || !leader.Present() {

@@ -7,6 +7,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/retry"
 )
 
 // secondarySeedsAfter is how long the Primary has, once there is a leader, to seed the cluster with
@@ -24,8 +25,6 @@ func (n *node) seed(ctx context.Context) {
 		return
 	}
 	var led time.Time
-	tick := time.NewTicker(look)
-	defer tick.Stop()
 	for {
 		v := n.coord.View()
 		switch {
@@ -40,10 +39,8 @@ func (n *node) seed(ctx context.Context) {
 		if !led.IsZero() && (n.opts.Node.Role == cluster.Primary || time.Since(led) >= secondarySeedsAfter) {
 			n.propose(ctx, state.SetConfig{Text: n.opts.ClusterText, Author: "file of " + n.opts.Node.NodeID, At: time.Now().UTC()})
 		}
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, look) {
 			return
-		case <-tick.C:
 		}
 	}
 }

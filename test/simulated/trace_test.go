@@ -134,7 +134,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.lams[0].Set(publishertest.Faults{})
 				return "sql07", id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 10 min after it was raised. Moogsoft confirmed nothing from TT to TT. Recorded at the time: LAM lam1 cannot serve now (HTTP 502 " +
+			"Moogsoft has had it since TT, 10 min after it was raised. Moogsoft confirmed nothing from TT to TT. " +
+				"Recorded at the time: LAM lam1 cannot serve now (HTTP 502 " +
 				"Bad Gateway).",
 		},
 		"5 parked": {
@@ -330,7 +331,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.consoles[0].Heal()
 				return "sql07", id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 5 min after it was raised. SCOM could not be read from TT to TT. Recorded at the time: SCOM console scom1 answers 503 Service Unavailable.",
+			"Moogsoft has had it since TT, 5 min after it was raised. SCOM could not be read from TT to TT. " +
+				"Recorded at the time: SCOM console scom1 answers 503 Service Unavailable.",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/retry"
 )
 
 // wanted names the pipelines of the feed, and those that they continue after a rename or its rollback.
@@ -68,14 +69,7 @@ const forgetEvery = 10 * time.Minute
 
 // forget has the cluster forget removed pipelines in time, also if no term begins and no settings change for weeks.
 func (r *Runner) forget(ctx context.Context, term cluster.Term, f *feed) {
-	tick := time.NewTicker(forgetEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, forgetEvery) {
 		for _, p := range r.state.Pipelines() {
 			if p.RemovedAt.IsZero() || time.Since(p.RemovedAt) < state.KeepRemoved {
 				continue

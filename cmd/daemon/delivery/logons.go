@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/human"
 	"scomconnector/poller/scom"
 )
 
@@ -53,7 +53,7 @@ func (b *logonBook) print(s scom.Secret) uint16 {
 }
 
 func (b *logonBook) Refusal(account string, s scom.Secret) scom.Refused {
-	l, ok := b.state.Logon(clipName(account), b.print(s))
+	l, ok := b.state.Logon(human.Truncate(account, state.MaxName), b.print(s))
 	if !ok {
 		return scom.Refused{}
 	}
@@ -87,11 +87,14 @@ func (b *logonBook) Begin(ctx context.Context, account string, s scom.Secret, no
 }
 
 func (b *logonBook) Refuse(ctx context.Context, account string, s scom.Secret, r scom.Refused) error {
-	return b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonRefused, At: r.At.UTC(), Until: r.Until.UTC(), Reason: r.Reason, Console: clipName(r.Console)})
+	return b.note(ctx, state.NoteLogon{
+		Account: account, Secret: b.print(s), Event: state.LogonRefused, At: r.At.UTC(), Until: r.Until.UTC(),
+		Reason: r.Reason, Console: human.Truncate(r.Console, state.MaxName),
+	})
 }
 
 func (b *logonBook) Accept(ctx context.Context, account string, s scom.Secret) {
-	if _, refused := b.state.Logon(clipName(account), b.print(s)); !refused {
+	if _, refused := b.state.Logon(human.Truncate(account, state.MaxName), b.print(s)); !refused {
 		return
 	}
 	err := b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonAccepted, At: time.Now().UTC()})
@@ -108,19 +111,12 @@ func (b *logonBook) Unjudged(ctx context.Context, account string, s scom.Secret)
 }
 
 func (b *logonBook) note(ctx context.Context, op state.NoteLogon) error {
-	op.Account, op.Node = clipName(op.Account), b.node
+	op.Account, op.Node = human.Truncate(op.Account, state.MaxName), b.node
 	res, err := b.cluster.Propose(ctx, op)
 	if err != nil {
 		return err
 	}
 	return res.Err
-}
-
-func clipName(s string) string {
-	if len(s) > state.MaxName {
-		return strings.ToValidUTF8(s[:state.MaxName], "")
-	}
-	return s
 }
 
 // Fingerprint is enough to see that two secrets differ, and too little to guess one.

@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/poller/retry"
 )
 
 // basis is what the running pipelines were made for. When it changes they finish what is in flight, and new ones start from the
@@ -117,10 +118,8 @@ const firstSettings = 10 * time.Second
 // shown and tried again: a secret's file may appear, a console may come back.
 func (r *Runner) feedFor(ctx context.Context, term cluster.Term, at basis) {
 	if at.version == 0 {
-		select { // the Primary's file is on its way
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, firstSettings) { // the Primary's file is on its way
 			return
-		case <-time.After(firstSettings):
 		}
 		r.setTrouble(health.Trouble{Text: "this cluster has no settings yet", Do: "start the Primary with its SCOMConnectorConfig.json"})
 		<-ctx.Done()
@@ -143,10 +142,8 @@ func (r *Runner) feedFor(ctx context.Context, term cluster.Term, at basis) {
 		if err != nil {
 			r.setTrouble(health.TroubleOf(err))
 		}
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, retryFeed) {
 			return
-		case <-time.After(retryFeed):
 		}
 	}
 }

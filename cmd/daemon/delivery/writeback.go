@@ -10,6 +10,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/retry"
 	"scomconnector/poller/writeback"
 )
 
@@ -31,19 +32,9 @@ const gather = 20 * time.Millisecond
 func (r *Runner) announce(ctx context.Context, changed chan<- struct{}) {
 	for {
 		next := r.state.OutboxChanged()
-		select {
-		case changed <- struct{}{}:
-		default:
-		}
-		select {
-		case <-ctx.Done():
+		retry.Wake(changed)
+		if !retry.Sleep(ctx, retry.Forever, next) || !retry.Sleep(ctx, gather) {
 			return
-		case <-next:
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(gather):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/retry"
 )
 
 // Fingerprints go from a standby to the leader and no further: pages, logs and a witness get only the outcome.
@@ -51,14 +52,7 @@ type fingerprint struct {
 // CompareSecrets finds the secrets that a standby keeps in another version than the leader, before a failover does, until ctx ends.
 // Only the leader compares, since only it knows whether its own password works. Nothing logs on.
 func (c *Controller) CompareSecrets(ctx context.Context) {
-	tick := time.NewTicker(compareEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, compareEvery) {
 		for _, id := range c.cfg.Node.Workers() {
 			c.compare(ctx, id)
 		}

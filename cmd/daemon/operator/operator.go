@@ -19,6 +19,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/retry"
 )
 
 // Cluster is the cluster as the node sees it whose API takes the orders.
@@ -47,14 +48,7 @@ const catchUp = 3 * time.Second
 
 // await returns once cond holds or ctx ends, for what the cluster has agreed on to arrive here.
 func await(ctx context.Context, cond func() bool) {
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for !cond() && retry.Sleep(ctx, 10*time.Millisecond) {
 	}
 }
 

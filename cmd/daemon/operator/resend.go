@@ -13,6 +13,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -124,10 +125,8 @@ func (p Parked) Resend(ctx context.Context, pipeline, key string) (v1.ParkedRetr
 			return v1.ParkedRetried{Status: a.Status, Entry: entry.Entry}, nil
 		}
 		begun = begun || a.Pending
-		select {
-		case <-time.After(errandLook):
+		if retry.Sleep(ctx, errandLook) {
 			continue
-		case <-ctx.Done():
 		}
 		if begun {
 			return failed(api.ErrUnknownOutcome, "the LAM has not answered yet")

@@ -13,6 +13,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 )
 
 // sendTime is how long an answer waits for an alert to be sent. The order lasts longer than that.
@@ -32,7 +33,7 @@ func (a *Actions) Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent,
 	if shown := a.alerts.Lookup(ctx, id); shown.Known && !shown.Found {
 		return v1.Sent{}, fmt.Errorf("%w: %s", api.ErrNotShown, id)
 	}
-	by = strings.ReplaceAll(by, "this machine", a.Node.NodeID) // it is read on others
+	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1) // it is read on others
 	pipeline := d.Pipeline()
 	before := a.parked(pipeline, id)
 	news := a.State.OrdersChanged()
@@ -70,7 +71,8 @@ func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, pipeline string, 
 	})
 	switch {
 	case !entry.At.IsZero() && (!entry.At.Equal(before.At) || entry.LAM == ""):
-		out.Status, out.Text = v1.SentParked, "It was refused, and is parked: "+strings.TrimRight(v1.OneLine(entry.Reason), ". ")+". See: scomconnector parked show "+entry.Key.String()
+		out.Status, out.Text = v1.SentParked, "It was refused, and is parked: "+human.Sentence(v1.OneLine(entry.Reason))+
+			" See: scomconnector parked show "+entry.Key.String()
 	case sent:
 		out.Status, out.Text = v1.SentDelivered, "It is delivered to "+o.Destination+"."
 	default:
@@ -109,7 +111,8 @@ func (a *Actions) destination(name string) (settings.Destination, error) {
 	if name == "" {
 		return settings.Destination{}, fmt.Errorf("%w: name one of the destinations %s", api.ErrDestination, strings.Join(names, ", "))
 	}
-	return settings.Destination{}, fmt.Errorf("%w: there is no destination %q, but %s", api.ErrDestination, v1.Clip(v1.OneLine(name), 80), strings.Join(names, ", "))
+	return settings.Destination{}, fmt.Errorf("%w: there is no destination %q, but %s",
+		api.ErrDestination, human.Clip(v1.OneLine(name), 80), strings.Join(names, ", "))
 }
 
 func isClosed(c <-chan struct{}) bool {

@@ -9,6 +9,7 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/poller/retry"
 )
 
 // simulateTime bounds a trial of settings on SCOM's alerts.
@@ -41,9 +42,7 @@ func (a *Actions) Simulate(ctx context.Context, text []byte, asked v1.SimulateQu
 		case answer.Result != nil:
 			return *answer.Result, nil
 		}
-		select {
-		case <-time.After(errandLook):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, errandLook) {
 			return v1.Simulation{}, fmt.Errorf("%w: SCOM takes too long", api.ErrNotSimulated)
 		}
 	}

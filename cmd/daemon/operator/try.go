@@ -14,6 +14,8 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -60,9 +62,7 @@ func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
 			return v1.Tried{Works: answer.Works, Text: answer.Text}, nil
 		}
 		begun = begun || answer.Pending
-		select {
-		case <-time.After(errandLook):
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, errandLook) {
 			return v1.Tried{}, fmt.Errorf("%w: %w", api.ErrNotTried, ctx.Err())
 		}
 	}
@@ -153,11 +153,8 @@ func tryLAM(ctx context.Context, p *poller.Pipeline) tryAnswer {
 		switch {
 		case s.LAMAwaySince.IsZero():
 			text := before.LAMName + " takes events again"
-			switch {
-			case s.Undelivered == 1:
-				text += ": 1 is on its way"
-			case s.Undelivered > 1:
-				text += fmt.Sprintf(": %d are on their way", s.Undelivered)
+			if s.Undelivered > 0 {
+				text += ": " + human.Count(s.Undelivered, "is on its way", "are on their way")
 			}
 			return tryAnswer{Works: true, Text: text + "."}, true
 		case failedAgain(before.LAMTries, s.LAMTries, before.LAMNextTry, s.LAMNextTry):
@@ -191,20 +188,12 @@ func trySCOM(ctx context.Context, p *poller.Pipeline) tryAnswer {
 
 // awaitTry waits until a try has ended, and at the end of ctx says how it is then.
 func awaitTry(ctx context.Context, p *poller.Pipeline, judge func(poller.Status) (tryAnswer, bool)) tryAnswer {
-	tick := time.NewTicker(tryLook)
-	defer tick.Stop()
 	for {
 		s := p.Status()
 		if s.Phase == poller.PhaseStopped {
 			return tryAnswer{Fault: faultTermOver, Text: "the leader has changed"}
 		}
-		a, ended := judge(s)
-		if ended {
-			return a
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if a, ended := judge(s); ended || !retry.Sleep(ctx, tryLook) {
 			return a
 		}
 	}
@@ -217,7 +206,7 @@ func failedAgain(tries, now int, pause, next time.Time) bool {
 
 // vain is the answer of a server that failed again.
 func vain(brief, next string, at time.Time) string {
-	text := "It failed again: " + strings.TrimRight(brief, ". ") + "."
+	text := "It failed again: " + human.Sentence(brief)
 	if !at.IsZero() {
 		text += next + " again at " + at.UTC().Format("15:04:05 UTC") + "."
 	}

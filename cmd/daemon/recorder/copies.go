@@ -9,6 +9,7 @@ import (
 	"scomconnector/cmd/daemon/history"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/poller/record"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -54,13 +55,7 @@ func (r *Recorder) copyRecords(ctx context.Context) {
 	if r.record == nil {
 		return
 	}
-	pause := copyEvery
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
+	for pause := copyEvery; retry.Sleep(ctx, pause); {
 		pause = copyEvery
 		for _, m := range r.otherKeepers() {
 			if !m.Present() {
@@ -131,14 +126,7 @@ func (r *Recorder) serveHistory(_ context.Context, q copyQuestion) (history.Shar
 
 // copyHistories keeps copies of how each minute went on the other nodes.
 func (r *Recorder) copyHistories(ctx context.Context) {
-	tick := time.NewTicker(copyHistoryEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, copyHistoryEvery) {
 		for _, m := range r.Cluster.View().Members {
 			for more := m.NodeID != r.Node.NodeID && m.Present(); more && ctx.Err() == nil; {
 				s, err := historyCall.Ask(ctx, r.Peers, m.NodeID, copyQuestion{uint64(r.history.Newest(m.NodeID))})

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
-	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 )
 
 const (
@@ -89,7 +89,7 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 		}
 		return nil
 	}); err != nil {
-		return trace.Shown{Why: "asking SCOM failed: " + v1.Clip(err.Error(), 200)}
+		return trace.Shown{Why: "asking SCOM failed: " + human.Clip(err.Error(), 200)}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/record"
 )
 
@@ -106,7 +107,7 @@ func (t *Tracer) traceElsewhere(ctx context.Context, q v1.TraceQuery) (v1.Trace,
 		}
 		others = append(others, m.NodeID)
 	}
-	return v1.Trace{}, fmt.Errorf("%w, and is a witness. Ask %s", api.ErrNoRecord, strings.Join(others, " or "))
+	return v1.Trace{}, fmt.Errorf("%w, and is a witness. Ask %s", api.ErrNoRecord, human.List(others, "or"))
 }
 
 func (t *Tracer) serveTrace(ctx context.Context, q traceQuestion) (v1.Trace, error) {

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/record"
 )
 
@@ -51,7 +51,7 @@ func (t *Tracer) unrecorded(ctx context.Context, words []string) unrecorded {
 		u.Ahead = max(u.Ahead, p.SCOMAhead())
 		for _, c := range p.Waiting() {
 			if q.Matches(&record.Entry{Change: c}) {
-				c.Host, c.Name = v1.Clip(c.Host, maxSubject), v1.Clip(c.Name, maxSubject)
+				c.Host, c.Name = human.Clip(c.Host, maxSubject), human.Clip(c.Name, maxSubject)
 				u.Waiting = append(u.Waiting, trace.Waiting{Pipeline: name, Version: c.Version, Facts: c.Facts})
 			}
 		}
