@@ -73,7 +73,7 @@ func (l *lam) look(ctx context.Context, deadline time.Duration) (found string, e
 	defer w.stop()
 	req, err := l.request(w, http.MethodGet, header)
 	if err != nil {
-		return "", l.away(l.explain(l.secrets.hideIn(err)))
+		return "", l.away(l.transportFault(w, err))
 	}
 	res, err := netfault.RoundTrip(l.transport, req)
 	if err != nil {

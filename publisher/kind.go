@@ -80,6 +80,8 @@ type Judgement struct {
 	// empty, the status decides.
 	What string
 	Why  alert.Cause
+	// Code is the receiver's own name for the fault, if any. It is redacted and shown after What.
+	Code string
 }
 
 // Fault is why a Session cannot sign a request.

@@ -3,6 +3,7 @@ package publisher
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"net"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/netfault"
+	"scomconnector/poller/redact"
 )
 
 // lam is one LAM: how to reach it, and its state.
@@ -29,8 +31,9 @@ type lam struct {
 	wires          *wires
 	transport      *http.Transport
 	connectTimeout time.Duration
-	secrets        *secrets
-	session        Session // nil: a LAM's
+	configured     redact.Set // secrets
+	signed         []string   // the secrets of session as of its last Sign: Judge may drop a token that the answer repeats
+	session        Session    // nil: a LAM's
 
 	accepted atomic.Uint64 // requests
 	doubt    doubt         // Publish's own
@@ -76,7 +79,7 @@ func newLAM(c LAM, d Config, w *wires) (*lam, error) {
 			l.proxy.User = url.UserPassword(c.ProxyUsername, c.ProxyPassword)
 		}
 	}
-	l.secrets = secretsOf(d.AuthToken, target, c, l.user, l.password)
+	l.configured = secretsOf(d.AuthToken, target, c, l.user, l.password)
 	l.trust = trustOf(c, d.Kind)
 	_, _ = l.trust.refresh() // for the status; the first delivery reports a fault
 	l.transport = l.newTransport(target.Hostname())
@@ -163,7 +166,7 @@ func (l *lam) once(ctx context.Context, f *form, batch []alert.Event, pick []int
 	total := body.left
 	req, err := l.request(w, http.MethodPost, header)
 	if err != nil {
-		return outcome{label: labelTransport, text: "the request could not be made", err: l.secrets.hideIn(err)}, false
+		return outcome{label: labelTransport, text: "the request could not be made", err: l.secrets().HideError(err)}, false
 	}
 	req.Body, req.ContentLength = body, int64(total)
 	res, err := netfault.RoundTrip(l.transport, req)
@@ -210,7 +213,8 @@ func (l *lam) read(w *watch, res *http.Response) (out outcome, again bool) {
 		out.why = l.cause(alert.CauseLAMMayWant)
 	}
 	if out.class != accepted {
-		out.answer = quote(body, out.page, out.status, l.secrets)
+		out.answer = quote(body, out.page, out.status, l.secrets())
+		out.digest = crc32.ChecksumIEEE([]byte(quote(body, out.page, out.status, redact.Set{})))
 		out.retryAfter = retryAfter(res.Header, time.Now())
 	}
 	if out.rateLimited() && out.retryAfter == 0 {
@@ -231,7 +235,7 @@ func (l *lam) transportFault(w *watch, err error) outcome {
 	if w.parent.Err() != nil {
 		out = outcome{label: labelCancelled, text: "stopped by us", err: w.parent.Err()}
 	}
-	out.err = l.secrets.hideIn(out.err)
+	out.err = l.secrets().HideError(out.err)
 	return out
 }
 

@@ -78,6 +78,7 @@ type outcome struct {
 	repeated bool // the request was sent twice, and the first one is unconfirmed
 
 	answer string // the answer, at most maxQuote bytes, without secrets
+	digest uint32 // of the answer before redaction, which makes different answers look the same
 	err    error  // the cause, if there was no answer
 
 	retryAfter time.Duration // what the LAM asked for, at most maxRetryAfter

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
+
+	"scomconnector/poller/redact"
 )
 
 // FuzzClassify: whatever a stranger answers, it is one of the table's rows, and nothing is taken for
@@ -37,7 +39,7 @@ func FuzzClassify(f *testing.F) {
 		if (out.class == tooLarge) != (status == 413) || out.class == away || out.class == lost {
 			t.Errorf("HTTP %d is of class %d", status, out.class)
 		}
-		q := quote(body, out.page, status, newSecrets([]string{"hunter2"}))
+		q := quote(body, out.page, status, redact.Set{Tokens: []string{"hunter2"}})
 		if len(q) > maxQuote || strings.Contains(q, "hunter2") || !utf8.ValidString(q) || strings.ContainsAny(q, "\n\r\x1b") {
 			t.Errorf("quoted as %q", q)
 		}

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"scomconnector/poller/redact"
 )
 
 const (
@@ -36,10 +38,11 @@ func pageText(page, status string) string {
 
 // quote makes an answer fit for a person's eyes: short, one line, and without our own secrets,
 // which a LAM may well repeat in "invalid token: ...".
-func quote(body []byte, page bool, status int, hidden *secrets) string {
-	s, most := strings.ToValidUTF8(string(body), "?"), maxQuote
+func quote(body []byte, page bool, status int, secrets redact.Set) string {
+	// Secrets go first: one may look like a tag, or be in UTF-16, and the cut could leave half of one.
+	s, most := strings.ToValidUTF8(secrets.Hide(string(body)), "?"), maxQuote
 	if page {
-		s, most = pageText(hidden.hide(s), statusText(status)), maxPageQuote // a secret may look like a tag
+		s, most = secrets.Hide(pageText(s, statusText(status))), maxPageQuote
 	}
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && !unicode.IsSpace(r) {
@@ -47,9 +50,7 @@ func quote(body []byte, page bool, status int, hidden *secrets) string {
 		}
 		return r
 	}, s)
-	// Secrets go before the cut, which could leave half of one; what is read at all bounds the
-	// work.
-	s = strings.Join(strings.Fields(hidden.hide(s)), " ")
+	s = strings.Join(strings.Fields(s), " ")
 	if len(s) > most {
 		s = strings.ToValidUTF8(s[:most-3], "") + "..."
 	}

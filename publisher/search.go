@@ -44,12 +44,13 @@ const (
 
 // doubt is the answer of a LAM that refused everything.
 type doubt struct {
-	text, answer string
-	at           time.Time
+	text   string
+	digest uint32
+	at     time.Time
 }
 
 func (d doubt) holds(out outcome, now time.Time) bool {
-	return d.text == out.text && d.answer == out.answer && !d.at.IsZero() && now.Sub(d.at) < doubtFor
+	return d.text == out.text && d.digest == out.digest && !d.at.IsZero() && now.Sub(d.at) < doubtFor
 }
 
 // judge decides about the LAMs that have answered without accepting, until nothing is left.
@@ -124,7 +125,7 @@ func (x *search) run(ctx context.Context) bool {
 		case x.limited != nil && x.limited.lam == x.lam:
 			return false
 		case !takes:
-			x.lam.doubt = doubt{text: x.first.text, answer: x.first.answer, at: time.Now()}
+			x.lam.doubt = doubt{text: x.first.text, digest: x.first.digest, at: time.Now()}
 			x.giveUp(ctx)
 			return false
 		case !alerts:

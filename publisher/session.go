@@ -18,12 +18,12 @@ func (l *lam) sign(ctx context.Context, deadline time.Duration) (h http.Header, 
 	ctx, cancel := context.WithTimeoutCause(ctx, l.connectTimeout+deadline, errNoAnswer)
 	defer cancel()
 	err := l.session.Sign(ctx, h)
-	l.secrets = l.secrets.with(l.session.Secrets())
+	l.signed = l.session.Secrets()
 	if err == nil {
 		return h, outcome{}, true
 	}
 	if f, isFault := errors.AsType[*Fault](err); isFault {
-		out = outcome{label: labelAuth, text: f.What, why: f.Why, err: l.secrets.hideIn(f.Err)}
+		out = outcome{label: labelAuth, text: f.What, why: f.Why, err: l.secrets().HideError(f.Err)}
 		if f.Passing {
 			out.label = labelServerError
 		}
@@ -34,7 +34,7 @@ func (l *lam) sign(ctx context.Context, deadline time.Duration) (h http.Header, 
 	}
 	out = l.explain(err)
 	out.text = "cannot log on: the server for that " + out.text
-	out.err = l.secrets.hideIn(out.err)
+	out.err = l.secrets().HideError(out.err)
 	return nil, out, false
 }
 
@@ -50,6 +50,8 @@ func (l *lam) judge(res *http.Response, body []byte) (out outcome, renewed bool)
 	}
 	said := "HTTP " + statusText(res.StatusCode)
 	switch {
+	case j.Code != "":
+		out.text, out.why = j.What+", with "+l.secrets().Hide(j.Code)+" ("+said+")", j.Why
 	case j.What != "":
 		out.text, out.why = j.What+" ("+said+")", j.Why
 	case out.class == accepted, out.label == labelNotTaken:

@@ -228,7 +228,7 @@ func (c *console) explain(ctx, reqCtx context.Context, err error, unconnected bo
 		}
 		return &rest.Failure{Class: alert.FaultTransport, Cause: causeOf(err), Away: true, Unsent: true, Err: fmt.Errorf("no connection: %w", err)}
 	}
-	return rest.Failf(kind.AtConsole(), "connection lost: %w", err)
+	return rest.Failf(kind.AtConsole(), "connection lost: %w", c.client.secrets().HideError(err)) // it quotes a malformed answer
 }
 
 // tooSlow is a deadline that passed, with or without a connection.

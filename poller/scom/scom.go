@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/redact"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )
@@ -23,7 +24,7 @@ type Client struct {
 	log      hclog.Logger
 	consoles []*console // in priority order
 	readers  sync.Pool  // of *rest.RowsReader
-	secrets  *secrets
+	logins   []redact.Login
 
 	life *lifetime
 
@@ -63,7 +64,7 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{cfg: cfg, log: log, secrets: secretsOf(cfg.Consoles), life: newLifetime()}
+	c := &Client{cfg: cfg, log: log, logins: loginsOf(cfg.Consoles), life: newLifetime()}
 	c.readers.New = func() any { return rest.NewRowsReader() }
 	accounts := map[string]*auth.Account{}
 	for i, conf := range cfg.Consoles {

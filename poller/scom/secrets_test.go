@@ -16,6 +16,7 @@ import (
 	"unicode/utf16"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/redact"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/scomtest"
 )
@@ -130,40 +131,11 @@ func TestNoTextRepeatsASession(t *testing.T) {
 	})
 }
 
-// What says nothing secret is shown whole: it is why somebody looks.
-func TestOrdinaryWordsAreShown(t *testing.T) {
-	s := secretsOf([]Console{{User: "svc", Password: "Password1"}, {User: "a", Password: "b"}, {User: "x", Password: "p", ProxyURL: "http://u:proxysecret@proxy"}})
-	for _, text := range []string{
-		"log-on: HTTP 401 Unauthorized: The user name or password is incorrect.",
-		`log-on of CONTOSO\svc was refused (HTTP 403 Forbidden): correct user and password; the next try is at 04:10:15 UTC, so that the account is not locked`,
-		"no connection: dial tcp 10.0.0.1:443: connect: connection refused",
-		"the console sends us to /OperationsManager/login.aspx",
-	} {
-		if got := s.hide(text); got != text {
-			t.Errorf("got %q, want %q", got, text)
-		}
-	}
-	if got := s.hide("proxysecret is wrong"); got != leftOut {
-		t.Errorf("got %q", got)
-	}
-}
-
-func FuzzHide(f *testing.F) {
-	f.Add("HTTP 500: a text", "secret")
-	f.Add(`\u0073ecret &amp;#115;ecret %73ecret c2VjcmV0`, "secret")
-	f.Fuzz(func(t *testing.T, text, secret string) {
-		s := secretsOf([]Console{{User: "u", Password: secret}})
-		if got := s.hide(text); len(secret) >= 4 && strings.Contains(strings.TrimSuffix(got, leftOut), secret) {
-			t.Errorf("%q is in %q", secret, got)
-		}
-	})
-}
-
 // Our own words may hold somebody's password, and say nothing about it.
 func TestOurOwnWordsAreShownWhateverThePassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, func(cfg *Config) { cfg.Consoles[0].Password = "correct" })
-		if f := w.mustFail(alert.FaultAuth); !strings.Contains(f.Error(), leftOut) || !strings.Contains(f.Error(), "correct user and password; the next try is at") {
+		if f := w.mustFail(alert.FaultAuth); !strings.Contains(f.Error(), redact.Withheld) || !strings.Contains(f.Error(), "correct user and password; the next try is at") {
 			t.Errorf("got %v", f)
 		}
 	})
@@ -187,7 +159,12 @@ func TestNoAnswerOfAnyKindRepeatsThePassword(t *testing.T) {
 			http.Error(w, `{"errorMessage":"criteria `+password+`"}`, http.StatusBadRequest)
 		},
 		"with a 200": func(w http.ResponseWriter) { io.WriteString(w, `{"errorMessage":"`+password+`"}`) },
-		"no JSON":    func(w http.ResponseWriter) { io.WriteString(w, password) },
+		"no HTTP": func(w http.ResponseWriter) {
+			conn, _, _ := http.NewResponseController(w).Hijack()
+			io.WriteString(conn, password+"\r\n\r\n")
+			conn.Close()
+		},
+		"no JSON": func(w http.ResponseWriter) { io.WriteString(w, password) },
 		"an objection": func(w http.ResponseWriter) {
 			io.WriteString(w, `{"failures":[{"alertId":"`+testID+`","failureMessage":"`+password+`"}],"isFailure":true}`)
 		},

@@ -21,6 +21,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/certfile"
 	"scomconnector/poller/netfault"
+	"scomconnector/poller/redact"
 	"scomconnector/publisher"
 )
 
@@ -132,7 +133,7 @@ func (s *session) explain(r *recorder, err error) error {
 	if r.err != nil && !s.cfg.ManagedIdentity {
 		return r.err // the publisher has words for it
 	}
-	said := errors.New(firstLine(r.body, err))
+	said := errors.New(s.firstLine(r.body, err))
 	date, dateErr := http.ParseTime(r.header.Get("Date"))
 	switch off := time.Until(date).Abs(); {
 	case s.cfg.ClientCertFile != "" && dateErr == nil && off > skew:
@@ -146,7 +147,7 @@ func (s *session) explain(r *recorder, err error) error {
 }
 
 // firstLine is what the log-on server says to people. What follows are numbers for Microsoft.
-func firstLine(body []byte, err error) string {
+func (s *session) firstLine(body []byte, err error) string {
 	var answer struct {
 		Error       string `json:"error"`
 		Description string `json:"error_description"`
@@ -155,6 +156,7 @@ func firstLine(body []byte, err error) string {
 		answer.Error = ""
 	}
 	text := cmp.Or(answer.Description, answer.Error, err.Error())
+	text = redact.Set{Tokens: s.Secrets()}.Hide(text) // before the cut, which could leave the beginning of one
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	line, _, _ = strings.Cut(line, " Trace ID:")
 	return strings.TrimSpace(line)

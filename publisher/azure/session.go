@@ -70,7 +70,7 @@ func (s *session) Judge(a publisher.Answer) publisher.Judgement {
 	case http.StatusNotFound:
 		return publisher.Judgement{What: "knows no such data collection rule", Why: alert.CauseAzureRule}
 	case http.StatusBadRequest:
-		return publisher.Judgement{What: "refuses every row it is given" + code(a.Body), Why: alert.CauseAzureRows}
+		return publisher.Judgement{What: "refuses every row it is given", Why: alert.CauseAzureRows, Code: code(a.Body)}
 	}
 	// It answers 204; a page comes from something on the way.
 	return publisher.Judgement{Accepted: a.Status >= 200 && a.Status <= 299 && !a.Page && !a.Text && a.Denial == ""}
@@ -81,8 +81,8 @@ func code(body []byte) string {
 	var answer struct {
 		Error struct{ Code string }
 	}
-	if json.Unmarshal(body, &answer) != nil || answer.Error.Code == "" {
+	if json.Unmarshal(body, &answer) != nil {
 		return ""
 	}
-	return ", with " + answer.Error.Code
+	return answer.Error.Code
 }

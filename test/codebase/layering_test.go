@@ -18,6 +18,7 @@ var floors = map[string]int{
 	"cluster/state":         1,
 	"poller/normalise":      1,
 	"poller/certfile":       1,
+	"poller/redact":         1,
 	"poller/retry":          1,
 	"poller/netfault":       1,
 	"poller/resolve":        1,

@@ -10,6 +10,10 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/redact"
+	"scomconnector/poller/scom/rest"
 )
 
 // credentials are what a caller logs on with. They live as long as the log-on takes: the gateway keeps
@@ -28,12 +32,17 @@ func (c credentials) name() string {
 	return c.domain + `\` + c.user
 }
 
-// hide removes the password from a text of others.
-func (c credentials) hide(text string) string {
-	if c.password == "" {
-		return text
+// hide redacts the message of a failed log-on. The client tells a refused account from a failing service by the message's words,
+// so words with the same meaning replace those that are lost.
+func (c credentials) hide(v verdict) verdict {
+	_, meant := rest.JudgeLogOn(v.status, v.message, c.user)
+	v.message = redact.Set{Logins: []redact.Login{{User: c.user, Password: c.password}}}.Hide(v.message)
+	if _, read := rest.JudgeLogOn(v.status, v.message, c.user); read != meant {
+		v.message = map[alert.Cause]string{
+			alert.CauseLogOn: "SCOM refuses the credentials: ", alert.CauseService: "the Data Access Service of SCOM fails: ",
+		}[meant] + v.message
 	}
-	return strings.ReplaceAll(text, c.password, "***")
+	return v
 }
 
 // identity is what the gateway knows accounts by: a hash that only this process can make. Who asks for
@@ -281,8 +290,7 @@ func (g *Gateway) startBridge(c credentials) (*bridge, managementGroup, error) {
 	var scom managementGroup
 	var crashed time.Time
 	fail := func(v verdict) (*bridge, managementGroup, error) {
-		v.message = c.hide(v.message)
-		return nil, scom, logOnError{v, crashed}
+		return nil, scom, logOnError{c.hide(v), crashed}
 	}
 	found, err := locate(g.cfg)
 	if err != nil {

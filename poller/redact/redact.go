@@ -1,0 +1,237 @@
+// Package redact hides our secrets in text that a server has written.
+//
+// Such text goes into errors, the log, the page and the replicated state, and a server may repeat what it was sent: escaped,
+// encoded, wrapped or cut off. Redact only text that is shown, after the answer was classified. Leave our own sentences alone:
+// they may hold a word that is also somebody's password.
+package redact
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
+const (
+	// Mask replaces a secret.
+	Mask = "***"
+	// Withheld replaces a text that holds a fragment of a password.
+	Withheld = "(what it says is left out: it repeats a secret)"
+)
+
+const (
+	// fragmentLen is the length from which a piece of a secret is recognised. A shorter token is masked only as a word of its own,
+	// since a query's value such as "on" would make every text unreadable.
+	fragmentLen = 8
+	// minEmbedded is the length from which a password is recognised within a word, and any secret within base64. Shorter ones
+	// are there by chance.
+	minEmbedded = 4
+	// maxText bounds the time and memory for one text. Far less than this is ever shown.
+	maxText = 64 << 10
+)
+
+// Set lists the secrets of one connection. The zero value hides nothing, and empty secrets are ignored.
+type Set struct {
+	// Logins have passwords that people chose. These are short, so the unrecognised rest of a damaged one would tell too much:
+	// a fragment withholds the whole text.
+	Logins []Login
+	// Tokens are keys, cookies, headers' values and parts of URLs. Some hold ordinary words, so a fragment masks only its word.
+	Tokens []string
+}
+
+// Login is an account. User may be empty.
+type Login struct{ User, Password string }
+
+// With returns a copy of s with more tokens.
+func (s Set) With(tokens ...string) Set {
+	s.Tokens = slices.Concat(s.Tokens, tokens)
+	return s
+}
+
+// Hide returns text with each secret replaced by Mask, or Withheld. It cuts text at 64 KiB, and takes linear time.
+func (s Set) Hide(text string) string {
+	if text == "" {
+		return ""
+	}
+	if len(text) > maxText {
+		text = text[:maxText] + "..."
+	}
+	sc := &scanner{text: text, fragments: map[string]match{}, matches: make([]match, len(text))}
+	for _, token := range s.Tokens {
+		sc.addSecret(token, tokenFragment)
+		sc.addFragments([]byte(strings.ToLower(token)), tokenFragment)
+		sc.addFragments([]byte(strings.ToUpper(token)), tokenFragment)
+	}
+	for _, login := range s.Logins {
+		sc.addLogin(login)
+	}
+	if len(sc.secrets) == 0 {
+		return text
+	}
+	sc.scan(viewOf(text), maxDepth)
+	return sc.redacted()
+}
+
+// HideError returns err with a redacted message; errors.Is and errors.As still find its causes.
+func (s Set) HideError(err error) error {
+	if err == nil {
+		return nil
+	}
+	if text := s.Hide(err.Error()); text != err.Error() {
+		return &redactedError{text, err}
+	}
+	return err
+}
+
+type redactedError struct {
+	text string
+	err  error
+}
+
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.err }
+
+// match says what a byte of the text belongs to. The greater value wins.
+type match uint8
+
+const (
+	noMatch match = iota
+	tokenFragment
+	passwordFragment
+	wholeSecret
+)
+
+// scanner searches one text.
+type scanner struct {
+	text      string
+	secrets   []secret
+	fragments map[string]match // all pieces of fragmentLen bytes. Their case counts: "Password1" must not hide "password"
+	accounts  [][]byte         // user names with the first character of their password, folded
+	matches   []match          // for each byte of text
+}
+
+type secret struct {
+	folded   []byte
+	password bool
+}
+
+func (sc *scanner) addLogin(l Login) {
+	if l.Password == "" {
+		return
+	}
+	sc.addSecret(l.Password, passwordFragment)
+	// SCOM's log-on is MODE:DOMAIN\USER:PASSWORD, so the user name shows where a short or cut password begins.
+	for _, before := range []string{`\`, ":"} {
+		sc.accounts = append(sc.accounts, viewOf(before+l.User+":"+string([]rune(l.Password)[0])).folded().text)
+	}
+}
+
+// addSecret adds the secret as each view would show it: one that looks escaped is unescaped along with the text.
+func (sc *scanner) addSecret(text string, kind match) {
+	plain := viewOf(text)
+	unescaped := plain.unescaped()
+	for _, v := range []view{plain, plain.squeezed(), unescaped, unescaped.squeezed()} {
+		s := secret{v.folded().text, kind == passwordFragment}
+		known := slices.ContainsFunc(sc.secrets, func(o secret) bool { return o.password == s.password && bytes.Equal(o.folded, s.folded) })
+		if len(s.folded) > 0 && !known {
+			sc.secrets = append(sc.secrets, s)
+		}
+		sc.addFragments(v.text, kind)
+	}
+}
+
+func (sc *scanner) addFragments(text []byte, kind match) {
+	for i := 0; i+fragmentLen <= len(text); i++ {
+		piece := text[i : i+fragmentLen]
+		if kind == tokenFragment && piece[0] == ' ' {
+			continue // of "Bearer KEY" it would mask the space before each KEY
+		}
+		if sc.fragments[string(piece)] < kind {
+			sc.fragments[string(piece)] = kind
+		}
+	}
+}
+
+// scan searches v, and its decodings down to depth.
+func (sc *scanner) scan(v view, depth int) {
+	sc.search(v)
+	if squeezed := v.squeezed(); len(squeezed.text) < len(v.text) {
+		sc.search(squeezed)
+	}
+	if depth > 0 {
+		for _, inner := range v.decodings() {
+			sc.scan(inner, depth-1)
+		}
+	}
+}
+
+func (sc *scanner) search(v view) {
+	for i := 0; i+fragmentLen <= len(v.text); i++ {
+		if kind := sc.fragments[string(v.text[i:i+fragmentLen])]; kind != noMatch {
+			sc.mark(v.source(i, i+fragmentLen), kind)
+		}
+	}
+	v = v.folded()
+	for _, s := range sc.secrets {
+		for end := range v.ends(s.folded) {
+			at := v.source(end-len(s.folded), end)
+			sc.mark(at, s.classify(sc.splitsWord(at.from) || sc.splitsWord(at.to), v.noisy))
+		}
+	}
+	for _, account := range sc.accounts {
+		for end := range v.ends(account) {
+			sc.mark(v.source(end-1, end), passwordFragment)
+		}
+	}
+}
+
+// classify says what an occurrence of s counts as.
+func (s secret) classify(withinWord, noisy bool) match {
+	switch n := len(s.folded); {
+	case n < minEmbedded && (withinWord || noisy):
+		return noMatch
+	case s.password && (withinWord || noisy):
+		return passwordFragment // "in***" would give the password "correct" away
+	case noisy:
+		return tokenFragment // the whole encoded word goes
+	case withinWord && n < fragmentLen:
+		return noMatch
+	}
+	return wholeSecret
+}
+
+// splitsWord reports whether there is a letter or digit on both sides of the offset.
+func (sc *scanner) splitsWord(at int) bool {
+	inWord := func(c byte) bool { return c == '_' || '0' <= c && c <= '9' || 'a' <= c|0x20 && c|0x20 <= 'z' }
+	return at > 0 && at < len(sc.text) && inWord(sc.text[at-1]) && inWord(sc.text[at])
+}
+
+func (sc *scanner) mark(at span, kind match) {
+	for i := at.from; i < at.to; i++ {
+		sc.matches[i] = max(sc.matches[i], kind)
+	}
+}
+
+func (sc *scanner) redacted() string {
+	if slices.Contains(sc.matches, passwordFragment) {
+		return Withheld
+	}
+	// The rest of a fragment's word may be the rest of the token, in a form that is not recognised.
+	for from, to := 0, 0; to <= len(sc.text); to++ {
+		if to == len(sc.text) || sc.text[to] <= ' ' || sc.text[to] == '"' {
+			if slices.Contains(sc.matches[from:to], tokenFragment) {
+				sc.mark(span{from, to}, tokenFragment)
+			}
+			from = to + 1
+		}
+	}
+	var out strings.Builder
+	for i, kind := range sc.matches {
+		switch {
+		case kind == noMatch:
+			out.WriteByte(sc.text[i])
+		case i == 0 || sc.matches[i-1] == noMatch:
+			out.WriteString(Mask)
+		}
+	}
+	return out.String()
+}

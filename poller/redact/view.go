@@ -1,0 +1,236 @@
+package redact
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"html"
+	"iter"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// maxDepth is how many encodings inside each other are undone. It bounds the work for each byte.
+const maxDepth = 4
+
+// view is the text, or a part of it, with some encodings undone. It knows where each byte came from, so that a match is masked there.
+type view struct {
+	text   []byte
+	origin []span // for each byte of text
+	noisy  bool   // decoded from base64 or hexadecimal, which is mostly noise: ordinary words decode too
+}
+
+// span is a range of bytes in the original text.
+type span struct{ from, to int }
+
+func viewOf(text string) view {
+	v := view{text: []byte(text), origin: make([]span, len(text))}
+	for i := range v.origin {
+		v.origin[i] = span{i, i + 1}
+	}
+	return v
+}
+
+// source is where v.text[from:to] came from.
+func (v view) source(from, to int) span { return span{v.origin[from].from, v.origin[to-1].to} }
+
+// derived is an empty view with room for a decoding of v.
+func (v view) derived() view {
+	return view{make([]byte, 0, len(v.text)), make([]span, 0, len(v.text)), v.noisy}
+}
+
+func (v view) slice(from, to int) view { return view{v.text[from:to], v.origin[from:to], v.noisy} }
+
+func (v *view) append(origin span, text ...byte) {
+	v.text = append(v.text, text...)
+	for range text {
+		v.origin = append(v.origin, origin)
+	}
+}
+
+func (v *view) extend(more view) {
+	v.text, v.origin = append(v.text, more.text...), append(v.origin, more.origin...)
+}
+
+// ends yields the offset behind each occurrence of text.
+func (v view) ends(text []byte) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for end := 0; ; {
+			i := bytes.Index(v.text[end:], text)
+			if end += i + len(text); i < 0 || !yield(end) {
+				return
+			}
+		}
+	}
+}
+
+// mapped is as bytes.Map, but keeps invalid UTF-8.
+func (v view) mapped(mapping func(rune) rune) view {
+	out := v.derived()
+	var buf [utf8.UTFMax]byte
+	for i := 0; i < len(v.text); {
+		r, n := utf8.DecodeRune(v.text[i:])
+		if r == utf8.RuneError {
+			out.append(v.source(i, i+n), v.text[i:i+n]...)
+		} else if r = mapping(r); r >= 0 {
+			out.append(v.source(i, i+n), utf8.AppendRune(buf[:0], r)...)
+		}
+		i += n
+	}
+	return out
+}
+
+// folded is in lower case, with spaces for a query's plus signs.
+func (v view) folded() view {
+	return v.mapped(func(r rune) rune {
+		if r == '+' {
+			return ' '
+		}
+		return unicode.ToLower(unicode.ToUpper(r))
+	})
+}
+
+// without drops white space, control characters and the given ones.
+func (v view) without(others string) view {
+	return v.mapped(func(r rune) rune {
+		if unicode.IsSpace(r) || unicode.IsControl(r) || strings.ContainsRune(others, r) {
+			return -1
+		}
+		return r
+	})
+}
+
+// squeezed drops what a secret may gain or lose on its way: line breaks, the zero bytes of UTF-16, backslashes, a query's + for a space.
+func (v view) squeezed() view { return v.without(`\+`) }
+
+var (
+	// escape matches an escape of Go, JSON, URLs or HTML, however often its first character was escaped again.
+	escape = regexp.MustCompile(`\\+U00(?i:0[1-9a-f]|10)[[:xdigit:]]{4}|\\+(?i:ud[89ab][0-9a-f]{2}\\+u[0-9a-f]{4}|u[0-9a-f]{4}|x[0-9a-f]{2})|\\+[bfnrt]` +
+		`|%(?:25)*[[:xdigit:]]{2}|&(?i:amp;)*(?:#?\w+;?)?`)
+	tag        = regexp.MustCompile(`<[^<>]*>`)
+	base64Word = regexp.MustCompile(`[A-Za-z0-9+/_-]{6,}`)
+	hexWord    = regexp.MustCompile(`[[:xdigit:]]{8,}`)
+)
+
+// decodings are the views that undo one more encoding.
+func (v view) decodings() []view {
+	var all []view
+	for _, inner := range []view{v.unescaped(), v.replaced(tag, func(string) string { return "" })} {
+		if !bytes.Equal(inner.text, v.text) {
+			all = append(all, inner)
+		}
+	}
+	// An encoded word may be wrapped or lack its beginning, so lines are joined and each alignment is tried.
+	joined := v.without(`\`)
+	for _, at := range base64Word.FindAllIndex(joined.text, -1) {
+		for skip := range 4 {
+			all = append(all, joined.slice(at[0]+skip, at[1]).decoded(4, appendBase64))
+		}
+	}
+	for _, at := range hexWord.FindAllIndex(joined.text, -1) {
+		for skip := range 2 {
+			all = append(all, joined.slice(at[0]+skip, at[1]).decoded(2, hex.AppendDecode))
+		}
+	}
+	if hasUTF16(v.text) {
+		all = append(all, v.fromUTF16(), v.slice(1, len(v.text)).fromUTF16())
+	}
+	return all
+}
+
+func (v view) unescaped() view { return v.replaced(escape, unescape) }
+
+func (v view) replaced(re *regexp.Regexp, replace func(string) string) view {
+	out, done := v.derived(), 0
+	for _, at := range re.FindAllIndex(v.text, -1) {
+		found := string(v.text[at[0]:at[1]])
+		if with := replace(found); with != found {
+			out.extend(v.slice(done, at[0]))
+			out.append(v.source(at[0], at[1]), []byte(with)...)
+			done = at[1]
+		}
+	}
+	out.extend(v.slice(done, len(v.text)))
+	return out
+}
+
+// unescape decodes one match of escape.
+func unescape(s string) string {
+	switch s[0] {
+	case '%':
+		b, _ := hex.DecodeString(s[len(s)-2:]) // escape has checked the digits
+		return string(b)
+	case '&':
+		s = s[1:]
+		for len(s) >= 4 && strings.EqualFold(s[:4], "amp;") {
+			s = s[4:]
+		}
+		return html.UnescapeString("&" + s)
+	}
+	var units []uint16
+	for code := range strings.FieldsFuncSeq(s, func(r rune) bool { return r == '\\' }) {
+		n, _ := strconv.ParseUint(code[1:], 16, 21) // escape has checked the digits
+		switch len(code) {
+		case len("n"):
+			return " "
+		case len("x00"):
+			return string([]byte{byte(n)})
+		case len("U00000000"):
+			return string(rune(n))
+		}
+		units = append(units, uint16(n))
+	}
+	return string(utf16.Decode(units))
+}
+
+// decoded decodes v in groups of size bytes. A last group that is too short yields nothing.
+func (v view) decoded(size int, appendDecoded func(dst, src []byte) ([]byte, error)) view {
+	out := v.derived()
+	out.noisy = true
+	var buf []byte
+	for from := 0; from < len(v.text); from += size {
+		to := min(from+size, len(v.text))
+		buf, _ = appendDecoded(buf[:0], v.text[from:to])
+		out.append(v.source(from, to), buf...)
+	}
+	return out
+}
+
+// appendBase64 decodes both alphabets.
+func appendBase64(dst, src []byte) ([]byte, error) {
+	if bytes.ContainsAny(src, "-_") {
+		return base64.RawURLEncoding.AppendDecode(dst, src)
+	}
+	return base64.RawStdEncoding.AppendDecode(dst, src)
+}
+
+// hasUTF16 reports whether text has two Latin characters in a row as .NET holds them.
+func hasUTF16(text []byte) bool {
+	for i := 2; i < len(text); i++ {
+		if text[i] == 0 && text[i-1] != 0 && text[i-2] == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (v view) fromUTF16() view {
+	out := v.derived()
+	unit := func(i int) rune { return rune(binary.LittleEndian.Uint16(v.text[i:])) }
+	for i := 0; i+2 <= len(v.text); {
+		r, n := unit(i), 2
+		if i+4 <= len(v.text) {
+			if pair := utf16.DecodeRune(r, unit(i+2)); pair != unicode.ReplacementChar {
+				r, n = pair, 4
+			}
+		}
+		out.append(v.source(i, i+n), []byte(string(r))...)
+		i += n
+	}
+	return out
+}

@@ -1,0 +1,46 @@
+package publisher
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/poller/redact"
+)
+
+func TestAPageIsQuotedAsPeopleSeeIt(t *testing.T) {
+	for _, c := range []struct{ page, want string }{
+		{"<html>\r\n<head><title>502 Bad Gateway</title></head>\r\n<body>\r\n<center><h1>502 Bad Gateway</h1></center>\r\n<hr><center>nginx/1.20.1</center>\r\n</body>", ""},
+		{"<h1>502 Bad Gateway</h1><address>Apache/2.4.6 (CentOS) Server at moog Port 443</address>", ""},
+		{"<head><title>x</title></head><body><script>var a = '<b>';</script>Blocked &amp; logged.<br>ID:&nbsp;<b>47</b><!-- no -->", "Blocked & logged. ID: 47"},
+		{"<p>key hunter2-token</p>", "key ***"},
+		{"<p>key hunter<b>2-token</b></p>", "key ***"},
+		{`<p>key hunter2-to<span class="x">ken</span></p>`, "key ***"},
+		{"<p>key hunter&#50;-token</p>", "key ***"},
+		{"<p>key hun<ter>2-token</p>", "key ***"},
+		{"<p>" + strings.Repeat("long ", 200), strings.Repeat("long ", 59) + "lo..."},
+	} {
+		if got := quote([]byte(c.page), true, 502, redact.Set{Tokens: []string{"hunter2-token", "hun<ter>2-token"}}); got != c.want {
+			t.Errorf("%.90q: got %q, want %q", c.page, got, c.want)
+		}
+	}
+}
+
+// A doubt saves the search for a bad event only while the LAM's answer is the same, however it is shown.
+func TestAnswersThatAreWithheldStillDiffer(t *testing.T) {
+	l := &lam{trust: &trust{}, configured: redact.Set{Logins: []redact.Login{{User: "u", Password: "Tr0ub4dor&3-horse"}}}}
+	read := func(body string) outcome {
+		out, _ := l.read(nil, &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))})
+		return out
+	}
+	first, other := read("Tr0ub4dor... is locked"), read("Tr0ub4dor... sent a bad event")
+	if first.answer != redact.Withheld || other.answer != redact.Withheld {
+		t.Fatalf("got %q and %q, want both withheld", first.answer, other.answer)
+	}
+	d := doubt{text: first.text, digest: first.digest, at: time.Now()}
+	if same, differs := d.holds(first, d.at), !d.holds(other, d.at); !same || !differs {
+		t.Errorf("holds for the same answer: %v; ends with another: %v", same, differs)
+	}
+}
