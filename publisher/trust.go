@@ -72,8 +72,8 @@ func (t *trust) refresh() (changed bool, err error) {
 	was := t.loaded || t.marks != [3]mark{}
 	t.loaded = false
 	if t.caFile != "" {
-		if t.certs, err = readCertificates(t.caFile); err != nil {
-			return false, &fileError{fmt.Errorf("%s %s: %w", t.caKey, t.caFile, err)}
+		if t.certs, err = certfile.Certificates(t.caFile); err != nil {
+			return false, &fileError{fmt.Errorf("%s: %w", t.caKey, err)}
 		}
 	}
 	if t.certFile != "" {
@@ -105,20 +105,6 @@ func (t *trust) stat() (marks [3]mark, err error) {
 		marks[i] = mark{info.ModTime(), info.Size()}
 	}
 	return marks, nil
-}
-
-// maxCertificates bounds the size of a certificate file: a bundle of all public CAs is 250 KiB.
-const maxCertificates = 1 << 20
-
-func readCertificates(path string) ([]*x509.Certificate, error) {
-	if info, err := os.Stat(path); err == nil && info.Size() > maxCertificates {
-		return nil, fmt.Errorf("is no certificate: it has %d bytes", info.Size())
-	}
-	data, err := certfile.Read(path)
-	if err != nil {
-		return nil, fmt.Errorf("cannot be read: %w", err)
-	}
-	return certfile.Parse(data)
 }
 
 // config verifies in VerifyConnection, which sees every handshake. The standard check knows no

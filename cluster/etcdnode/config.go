@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -113,20 +112,16 @@ func (c Config) memberLines() []string {
 	return lines
 }
 
-// FileTLS is TLS towards etcd from PEM files that are read again for each connection. Each may be
+// FileTLS is TLS towards etcd from files that are read again for each connection. Each may be
 // empty: caFile for the machine's own authorities, certFile and keyFile if etcd asks for no
 // certificate.
 func FileTLS(caFile, certFile, keyFile string) func() (*tls.Config, error) {
 	return func() (*tls.Config, error) {
 		cfg := &tls.Config{MinVersion: tls.VersionTLS12}
 		if caFile != "" {
-			pem, err := certfile.Read(caFile)
-			if err != nil {
+			var err error
+			if cfg.RootCAs, err = certfile.Pool(caFile); err != nil {
 				return nil, fmt.Errorf("read Etcd.CaFile: %w", err)
-			}
-			cfg.RootCAs = x509.NewCertPool()
-			if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-				return nil, fmt.Errorf("read Etcd.CaFile: %s holds no certificate", caFile)
 			}
 		}
 		if certFile != "" {

@@ -22,7 +22,7 @@ type TLS struct {
 // Enabled reports whether there is TLS at all.
 func (t TLS) Enabled() bool { return t.Server != nil && t.Client != nil }
 
-// FileTLS is mutual TLS from PEM files that are read again for each handshake. caFile holds the
+// FileTLS is mutual TLS from files that are read again for each handshake. caFile holds the
 // authorities that may vouch for a member; no others are trusted. If the files cannot be used, as
 // with a certificate that is half copied, the last good ones are.
 func FileTLS(certFile, keyFile, caFile string) TLS {
@@ -66,13 +66,9 @@ func (f *tlsFiles) read() (tls.Certificate, *x509.CertPool, error) {
 	if err != nil {
 		return cert, nil, fmt.Errorf("read the node-to-node certificate: %w", err)
 	}
-	pem, err := certfile.Read(f.ca)
+	pool, err := certfile.Pool(f.ca)
 	if err != nil {
 		return cert, nil, fmt.Errorf("read the node-to-node authorities: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
-		return cert, nil, fmt.Errorf("read the node-to-node authorities: %s holds no certificate", f.ca)
 	}
 	return cert, pool, nil
 }

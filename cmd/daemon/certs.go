@@ -3,8 +3,6 @@ package daemon
 import (
 	"context"
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,33 +58,18 @@ func (c *certificates) read(key, path string) {
 	}
 	end, err := firstEnd(path)
 	if err != nil {
-		c.unread = append(c.unread, fmt.Sprintf("%s %s cannot be used: %v", key, path, err))
+		c.unread = append(c.unread, fmt.Sprintf("%s cannot be used: %v", key, err))
 		return
 	}
 	c.ends = append(c.ends, health.Certificate{What: key + " " + path, End: end})
 }
 
-func firstEnd(path string) (end time.Time, err error) {
-	text, err := certfile.Read(path)
+func firstEnd(path string) (time.Time, error) {
+	certs, err := certfile.Certificates(path)
 	if err != nil {
-		return end, err
+		return time.Time{}, err
 	}
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return end, err
-		}
-		if end.IsZero() || cert.NotAfter.Before(end) {
-			end = cert.NotAfter.UTC()
-		}
-	}
-	if end.IsZero() {
-		return end, errors.New("it holds no certificate")
-	}
-	return end, nil
+	return slices.MinFunc(certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter.UTC(), nil
 }
 
 // first is this node's certificate that ends first; the zero value without any.

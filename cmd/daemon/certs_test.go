@@ -49,7 +49,7 @@ func TestThePageWarnsBeforeACertificateEnds(t *testing.T) {
 		"the authority":     {certFile(t, 700), certFile(t, 59), []string{"ClusterTls.CaFile"}},
 		"one of two":        {certFile(t, 700), certFile(t, 900, 20), []string{"ClusterTls.CaFile"}},
 		"over":              {certFile(t, -2), "", []string{"has ended on"}},
-		"a file that is no": {os.Args[0], "", []string{"holds no certificate"}},
+		"a file that is no": {"certs_test.go", "", []string{"holds no certificate"}},
 		"a missing file":    {filepath.Join(t.TempDir(), "none"), "", []string{syscall.ENOENT.Error()}},
 	} {
 		n := nodeOf(newFakeCluster(t, 2, "primary", "primary"), nil)

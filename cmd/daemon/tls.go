@@ -34,13 +34,8 @@ func loadTLS(t settings.Tls) (*tls.Config, error) {
 		}
 		return cfg, nil
 	}
-	pem, err := certfile.Read(t.CaFile)
-	if err != nil {
+	if cfg.ClientCAs, err = certfile.Pool(t.CaFile); err != nil {
 		return nil, fmt.Errorf("authority of the API's clients (Tls.CaFile): %w", err)
-	}
-	cfg.ClientCAs = x509.NewCertPool()
-	if !cfg.ClientCAs.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("authority of the API's clients (Tls.CaFile): %s holds no PEM certificate", t.CaFile)
 	}
 	cfg.ClientAuth = tls.RequestClientCert
 	if t.RequireClientCert {

@@ -201,9 +201,9 @@ func linesOf(text []byte, table []key) func(key string) int {
 func (c *checker) node(n *Node) {
 	c.note("node.json: %s is the %s of %s", n.NodeID, n.Role, human.Count(len(n.Members), "member", "members"))
 	c.pair("Tls.CertFile", n.Tls.CertFile, n.Tls.KeyFile)
-	c.authority("Tls.CaFile", n.Tls.CaFile)
+	c.firstCertificate("Tls.CaFile", n.Tls.CaFile)
 	c.pairUntil("ClusterTls.CertFile", n.ClusterTls.CertFile, n.ClusterTls.KeyFile, peerExpirySoon)
-	c.authority("ClusterTls.CaFile", n.ClusterTls.CaFile)
+	c.firstCertificate("ClusterTls.CaFile", n.ClusterTls.CaFile)
 	c.peer(n)
 	c.token("Auth.OperatorTokenFile", n.Auth.OperatorTokenFile)
 	c.token("Auth.CallbackTokenFile", n.Auth.CallbackTokenFile)
@@ -214,7 +214,7 @@ func (c *checker) node(n *Node) {
 		c.reference(Ref{Key: "Etcd.Password", Secret: p})
 	}
 	if n.Coordination == "etcd" {
-		c.authority("Etcd.CaFile", n.Etcd.CaFile)
+		c.firstCertificate("Etcd.CaFile", n.Etcd.CaFile)
 		c.pair("Etcd.CertFile", n.Etcd.CertFile, n.Etcd.KeyFile)
 	}
 	if n.PairTakeover == "claim" && n.strictPair() {
@@ -238,7 +238,7 @@ func (c *checker) cluster(s *Cluster) {
 		if scom.UserId == Placeholder {
 			c.fault(path+".UserId", "still says %s: name the account that reads alerts", Placeholder)
 		}
-		c.trusted(path+".CaFile", scom.CaFile)
+		c.firstCertificate(path+".CaFile", scom.CaFile)
 		c.kerberos(path, scom)
 	}
 	for i, m := range s.MoogServers {
@@ -252,7 +252,11 @@ func (c *checker) cluster(s *Cluster) {
 	for i, d := range s.Destinations {
 		path := fmt.Sprintf("Destinations[%d]", i)
 		c.certificate(path+".CaFile", d.CaFile, "receiver's")
-		c.pair(path+".ClientCertFile", d.ClientCertFile, d.ClientCertFile)
+		if d.Type == TypeAzure {
+			c.azurePair(path+".ClientCertFile", d.ClientCertFile)
+		} else {
+			c.pair(path+".ClientCertFile", d.ClientCertFile, d.ClientCertFile)
+		}
 		if _, err := d.UrlSecret.Resolve(); err != nil {
 			continue // which is reported as for any secret
 		}

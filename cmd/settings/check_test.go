@@ -136,7 +136,7 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 		{"a token that is missing", func(b *bench) { b.nodeKeys(`"Auth": {"ReadTokenFile": "absent"},`) },
 			"error: node.json:5: Auth.ReadTokenFile: read the secret: open absent: " + absent + ": write it into that file, as its only line", ""},
 		{"half a certificate", func(b *bench) { b.nodeKeys(`"Tls": {"CertFile": "pw", "KeyFile": "pw"},`) },
-			"error: node.json:5: Tls.CertFile: tls: failed to find any PEM data in certificate input", ""},
+			"error: node.json:5: Tls.CertFile: pw holds no certificate, neither in PEM nor in DER form", ""},
 		{"a data folder that is a file", func(b *bench) { b.node = strings.Replace(b.node, `"data"`, `"pw/data"`, 1) },
 			"error: node.json:2: DataDir: cannot reach pw/data: stat pw/data: not a directory", "error: node.json:2: DataDir: pw is a file, not a folder"},
 		{"a log folder that is a file", func(b *bench) { b.nodeKeys(`"Log": {"File": "pw/x.log"},`) },
@@ -162,11 +162,11 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 			"warning: SCOMConnectorConfig.json:6: MoogServers[0].Password: pw2 holds a character that is not UTF-8, such as ß or é saved as ANSI: save it as UTF-8; until then its bytes are sent unchanged, and only a server with the same code page accepts them", ""},
 		{"a proxy without a scheme", func(b *bench) { b.clusterKeys(`"reader"`, `"reader", "ProxyUrl": "plain:proxy:3128"`) },
 			"error: SCOMConnectorConfig.json:3: ScomServers[0].ProxyUrl: is not a reference to a proxy's address: http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT", ""},
-		{"a certificate that PowerShell has added", func(b *bench) {
-			b.file("ca", "-----BEGIN CERTIFICATE-----\n"+string(asUTF16(b.t, "-----BEGIN", binary.LittleEndian)[2:]), 0o600)
+		{"a certificate that is cut off", func(b *bench) {
+			b.file("ca", "-----BEGIN CERTIFICATE-----\nMIIB", 0o600)
 			b.clusterKeys(`"reader"`, `"reader", "CaFile": "ca"`)
 		},
-			"error: SCOMConnectorConfig.json:3: ScomServers[0].CaFile: part of ca is UTF-16 text, which PowerShell's >> adds, and certificates in it are ignored: save the whole file as ASCII", ""},
+			"error: SCOMConnectorConfig.json:3: ScomServers[0].CaFile: ca holds a broken certificate: its PEM text is damaged or cut off", ""},
 		{"a value that can never work", func(b *bench) { b.clusterKeys(`"MoogServers"`, `"Filter": "severity == 'Eror'", "MoogServers"`) },
 			"error: SCOMConnectorConfig.json:5: Filter: severity is never \"Eror\" (accepted: Information, Warning, Unknown, Error (the same as Critical))", ""},
 		{"a value of node.json that can never work", func(b *bench) { b.nodeKeys(`"AdvertiseUrl": "http://0.0.0.0:8085",`) },

@@ -1,13 +1,12 @@
 package settings
 
 import (
-	"bytes"
-	"crypto/tls"
 	"crypto/x509"
 	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/certfile"
+	"scomconnector/publisher/azure"
 )
 
 const (
@@ -23,13 +22,10 @@ func (c *checker) pair(key, cert, private string) { c.pairUntil(key, cert, priva
 
 // pairUntil checks a certificate and its key, and warns if it expires within the given time.
 func (c *checker) pairUntil(key, cert, private string, soon time.Duration) {
-	if cert == "" || private == "" {
+	if private == "" || c.firstCertificate(key, cert) == nil {
 		return
 	}
-	if _, readable := c.certificates(key, cert); !readable {
-		return
-	}
-	p, err := keyPair(cert, private)
+	p, err := certfile.LoadKeyPair(cert, private)
 	if err != nil {
 		c.fault(key, "%v", err)
 		return
@@ -38,60 +34,40 @@ func (c *checker) pairUntil(key, cert, private string, soon time.Duration) {
 	c.private(key, private)
 }
 
-// keyPair reads a certificate and its key.
-func keyPair(cert, key string) (tls.Certificate, error) {
-	certPEM, err := readCertificates(cert)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	keyPEM, err := readCertificates(key)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(certPEM, keyPEM)
-}
-
-func (c *checker) authority(key, path string) {
+// azurePair checks the file that a node logs on to Azure with, which may also be PFX.
+func (c *checker) azurePair(key, path string) {
 	if path == "" {
 		return
 	}
-	b, readable := c.certificates(key, path)
-	if !readable {
+	chain, _, err := azure.LoadCertificate(path)
+	if err != nil {
+		c.fault(key, "%v", err)
 		return
 	}
-	if !x509.NewCertPool().AppendCertsFromPEM(b) {
-		c.fault(key, "%s holds no certificate in PEM form", path)
+	c.expiry(key, path, chain[0], expirySoon)
+	c.private(key, path)
+}
+
+// firstCertificate checks a file of certificates, and returns its first one; nil if there is none.
+func (c *checker) firstCertificate(key, path string) *x509.Certificate {
+	if path == "" {
+		return nil
 	}
-}
-
-// maxCertificates bounds a file of certificates: a bundle of all public authorities has 250 KB.
-const maxCertificates = 1 << 20
-
-// readCertificates reads a file as a node does, up to maxCertificates.
-func readCertificates(path string) ([]byte, error) {
-	text, err := ReadBounded(path, maxCertificates)
-	return certfile.Decode(text), err
-}
-
-// certificates reads a file of certificates. It refuses a file to which PowerShell's >> has added
-// UTF-16 text: a node would silently ignore that part.
-func (c *checker) certificates(key, path string) (text []byte, readable bool) {
-	text, err := readCertificates(path)
-	switch {
-	case err != nil:
+	certs, skipped, err := certfile.Inspect(path)
+	if err != nil {
 		c.fault(key, "%v", err)
-	case bytes.Contains(text, []byte("-----BEGIN")) && bytes.IndexByte(text, 0) >= 0:
-		c.fault(key, "part of %s is UTF-16 text, which PowerShell's >> adds, and certificates in it are ignored: save the whole file as ASCII", path)
-	default:
-		return text, true
+		return nil
 	}
-	return nil, false
+	if skipped > 0 {
+		c.warn(key, "%d of the %d certificates in %s cannot be read: replace or remove the broken ones", skipped, skipped+len(certs), path)
+	}
+	return certs[0]
 }
 
 // peer checks the node-to-node certificate as the other nodes will: it must name the NodeID, be
 // signed by the cluster's authority, and be valid for both ends of a connection.
 func (c *checker) peer(n *Node) {
-	pair, err := keyPair(n.ClusterTls.CertFile, n.ClusterTls.KeyFile)
+	pair, err := certfile.LoadKeyPair(n.ClusterTls.CertFile, n.ClusterTls.KeyFile)
 	if err != nil || pair.Leaf == nil {
 		return // reported already, or there is none
 	}
@@ -99,12 +75,11 @@ func (c *checker) peer(n *Node) {
 	if pair.Leaf.VerifyHostname(n.NodeID) != nil {
 		c.fault(key, "the certificate must name the NodeID %q as DNS name", n.NodeID)
 	}
-	authority, err := readCertificates(n.ClusterTls.CaFile)
+	roots, err := certfile.Pool(n.ClusterTls.CaFile)
 	if err != nil {
 		return
 	}
-	roots, chain := x509.NewCertPool(), x509.NewCertPool()
-	roots.AppendCertsFromPEM(authority)
+	chain := x509.NewCertPool()
 	for _, der := range pair.Certificate[1:] {
 		if between, err := x509.ParseCertificate(der); err == nil {
 			chain.AddCert(between)
@@ -134,26 +109,9 @@ func (c *checker) authorityEnds(path string, leaf *x509.Certificate, roots, chai
 	c.expiry("ClusterTls.CaFile", path, chains[0][len(chains[0])-1], peerExpirySoon)
 }
 
-// trusted returns the first certificate in a file by which a console or a destination is trusted; nil if there is none.
-func (c *checker) trusted(key, path string) *x509.Certificate {
-	if path == "" {
-		return nil
-	}
-	b, readable := c.certificates(key, path)
-	if !readable {
-		return nil
-	}
-	certs, err := certfile.Parse(b)
-	if err != nil {
-		c.fault(key, "%s %v", path, err)
-		return nil
-	}
-	return certs[0]
-}
-
 // certificate checks the file by which a destination is trusted. For a pinned key the date does not matter.
 func (c *checker) certificate(key, path, whose string) {
-	cert := c.trusted(key, path)
+	cert := c.firstCertificate(key, path)
 	if cert == nil || time.Until(cert.NotAfter) >= 0 {
 		c.expiry(key, path, cert, expirySoon)
 		return

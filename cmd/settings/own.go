@@ -1,10 +1,8 @@
 package settings
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
@@ -13,6 +11,7 @@ import (
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/certfile"
 )
 
 const (
@@ -44,26 +43,19 @@ func (n *Node) OwnTLS() (*tls.Config, error) {
 	if t.CertFile == "" {
 		return nil, nil
 	}
-	text, err := readCertificates(t.CertFile)
+	certs, err := certfile.Certificates(t.CertFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the node's certificate: %w", err)
 	}
-	block, rest := pem.Decode(text)
-	for block != nil && block.Type != "CERTIFICATE" { // its key may be in the same file
-		block, rest = pem.Decode(rest)
-	}
-	if block == nil {
-		return nil, fmt.Errorf("read the node's certificate: %s has none in PEM form", t.CertFile)
-	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true} // replaced by the comparison
 	conf.VerifyConnection = func(s tls.ConnectionState) error {
-		if len(s.PeerCertificates) == 0 || !bytes.Equal(s.PeerCertificates[0].Raw, block.Bytes) {
+		if len(s.PeerCertificates) == 0 || !s.PeerCertificates[0].Equal(certs[0]) {
 			return errors.New("its certificate is not the one in Tls.CertFile: is it another program, or was the file just renewed?")
 		}
 		return nil
 	}
 	if t.RequireClientCert {
-		pair, err := keyPair(t.CertFile, t.KeyFile)
+		pair, err := certfile.LoadKeyPair(t.CertFile, t.KeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("the node asks for a certificate, and its own cannot be read: %w", err)
 		}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"scomconnector/poller/certfile"
 )
 
 // asUTF16 is what PowerShell 5.1 makes of a text with >, and other programs the other way round.
@@ -123,7 +125,7 @@ func TestEveryInputHasALimit(t *testing.T) {
 	_, keys := ReadSecretKey(huge)
 	_, node := LoadNode(huge)
 	_, cluster := LoadCluster(huge, Options{})
-	_, pair := keyPair(huge, huge)
+	_, pair := certfile.LoadKeyPair(huge, huge)
 	for what, err := range map[string]error{
 		"token": err, "secret.key": keys, "node.json": node.Err(), "the cluster's file": cluster.Err(), "certificate": pair,
 	} {

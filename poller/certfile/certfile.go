@@ -1,22 +1,115 @@
-// Package certfile reads certificates and keys in the encodings that people's programs save them in.
+// Package certfile reads the certificates and keys that settings and flags name, in the encodings that people's programs save them in.
+//
+// Nodes, commands and check all read through it, so they accept the same files. Every error about a file's content names the file.
 package certfile
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"fmt"
+	"io"
 	"os"
+	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
-// Read returns a file's content as Decode does.
+// maxBytes bounds a file: a bundle of all public authorities has 250 KB.
+const maxBytes = 16 << 20
+
+// Certificates returns the certificates in a file, at least one. The file is PEM, or DER, which Windows exports by default.
+// Broken certificates are skipped if there are others, as x509.CertPool does: the system's bundles hold some.
+func Certificates(path string) ([]*x509.Certificate, error) {
+	certs, _, err := Inspect(path)
+	return certs, err
+}
+
+// Pool returns the Certificates of a file as a pool.
+func Pool(path string) (*x509.CertPool, error) {
+	certs, err := Certificates(path)
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	for _, cert := range certs {
+		pool.AddCert(cert)
+	}
+	return pool, nil
+}
+
+// Inspect is Certificates, and also counts the skipped ones.
+func Inspect(path string) (certs []*x509.Certificate, skipped int, err error) {
+	data, err := Read(path)
+	if err != nil {
+		return nil, 0, err
+	}
+	if isDER(data) {
+		certs, err = x509.ParseCertificates(data)
+	}
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type != "CERTIFICATE" {
+			continue
+		}
+		var cert *x509.Certificate
+		if cert, err = x509.ParseCertificate(block.Bytes); err == nil {
+			certs = append(certs, cert)
+		}
+	}
+	begun := bytes.Count(data, []byte("-----BEGIN CERTIFICATE-----")) // pem.Decode skips a damaged block silently
+	switch {
+	case len(certs) > 0:
+		return certs, max(0, begun-len(certs)), nil
+	case err != nil:
+		return nil, 0, fmt.Errorf("%s holds a broken certificate: %w", path, err)
+	case begun > 0:
+		return nil, 0, fmt.Errorf("%s holds a broken certificate: its PEM text is damaged or cut off", path)
+	}
+	return nil, 0, fmt.Errorf("%s holds no certificate, neither in PEM nor in DER form", path)
+}
+
+// LoadKeyPair is tls.LoadX509KeyPair for the files that Certificates accepts. The key is PEM.
+func LoadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	// Certificates is not used: a peer may need an intermediate certificate that Go cannot parse.
+	chain, err := Read(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	if certs, err := x509.ParseCertificates(chain); err == nil {
+		chain = nil
+		for _, cert := range certs {
+			chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})...)
+		}
+	}
+	key, err := Read(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(chain, key)
+}
+
+// Read returns a file's content as Decode does. PEM may also change its encoding midway, as after PowerShell's >> or copy /b.
 func Read(path string) ([]byte, error) {
-	data, err := os.ReadFile(path)
-	return Decode(data), err
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > maxBytes {
+		return nil, fmt.Errorf("%s has more than %d MiB: is it the right file?", path, maxBytes>>20)
+	}
+	// PEM is ASCII, so without byte order marks and zero bytes it is the same in UTF-8 and UTF-16.
+	ascii := []byte(strings.NewReplacer("\x00", "", "\xff\xfe", "", "\xfe\xff", "", "\xef\xbb\xbf", "").Replace(string(data)))
+	if isPEM(ascii) {
+		return ascii, nil
+	}
+	return Decode(data), nil
 }
 
 // Decode converts text that begins with a byte order mark to UTF-8 without one: PowerShell's > writes UTF-16.
@@ -29,40 +122,12 @@ func Decode(data []byte) []byte {
 	return text
 }
 
-// Parse returns the certificates in PEM, or in DER, which is what Windows exports by default. Those that cannot be parsed are
-// skipped if there are others, as x509.CertPool does: the system's bundles hold some. The error follows the file's name.
-func Parse(data []byte) (certs []*x509.Certificate, err error) {
-	const sequence = 0x30 // with which DER begins
-	if block, _ := pem.Decode(data); block == nil && len(data) > 0 && data[0] == sequence {
-		certs, err = x509.ParseCertificates(data)
-	}
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		var cert *x509.Certificate
-		if cert, err = x509.ParseCertificate(block.Bytes); err == nil {
-			certs = append(certs, cert)
-		}
-	}
-	switch {
-	case len(certs) > 0:
-		return certs, nil
-	case err != nil:
-		return nil, fmt.Errorf("holds a broken certificate: %w", err)
-	}
-	return nil, errors.New("holds no certificate, neither in PEM nor in DER form")
+func isPEM(data []byte) bool {
+	block, _ := pem.Decode(data)
+	return block != nil
 }
 
-// LoadKeyPair is tls.LoadX509KeyPair for files that Read can read.
-func LoadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := Read(certFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := Read(keyFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
+func isDER(data []byte) bool {
+	const sequence = 0x30 // with which DER begins
+	return len(data) > 0 && data[0] == sequence && !isPEM(data)
 }

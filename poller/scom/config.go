@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -166,8 +165,8 @@ func (c *Console) complete() error {
 		return err
 	}
 	if c.CAFile != "" {
-		if _, err := readRoots(c.CAFile); err != nil {
-			return fmt.Errorf("web console %s: %w", c.Name, err)
+		if _, err := certfile.Certificates(c.CAFile); err != nil {
+			return fmt.Errorf("web console %s: CA file: %w", c.Name, err)
 		}
 	}
 	return nil
@@ -243,16 +242,4 @@ func (c *Console) warning() string {
 		return "the certificate is not verified (InsecureSkipVerify): anyone in between can read the password; set CaFile instead"
 	}
 	return ""
-}
-
-func readFileBounded(path string) ([]byte, error) {
-	const most = 4 << 20 // a bundle of all public authorities has 250 KB
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if info.Size() > most {
-		return nil, fmt.Errorf("%s: larger than %d bytes", path, most)
-	}
-	return certfile.Read(path)
 }

@@ -125,26 +125,14 @@ func (r *rootsFile) load() ([]*x509.Certificate, error) {
 	}
 	var certs []*x509.Certificate
 	if err == nil {
-		certs, err = readRoots(r.path)
+		certs, err = certfile.Certificates(r.path)
 	}
 	if err != nil {
 		if r.certs != nil {
 			return r.certs, nil
 		}
-		return nil, err
-	}
-	r.certs, r.mtime, r.size = certs, info.ModTime(), info.Size()
-	return certs, nil
-}
-
-func readRoots(path string) ([]*x509.Certificate, error) {
-	text, err := readFileBounded(path)
-	if err != nil {
 		return nil, fmt.Errorf("CA file: %w", err)
 	}
-	certs, err := certfile.Parse(text)
-	if err != nil {
-		return nil, fmt.Errorf("CA file %s %w", path, err)
-	}
+	r.certs, r.mtime, r.size = certs, info.ModTime(), info.Size()
 	return certs, nil
 }

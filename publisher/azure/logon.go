@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rsa"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,14 +82,9 @@ func (s *session) credential(wire *recorder) (azcore.TokenCredential, error) {
 		}
 		return azidentity.NewManagedIdentityCredential(o)
 	case c.ClientCertFile != "":
-		data, err := certfile.Read(c.ClientCertFile)
+		certs, key, err := LoadCertificate(c.ClientCertFile)
 		if err != nil {
-			return nil, fmt.Errorf("ClientCertFile cannot be read: %w", err)
-		}
-		certs, key, err := azidentity.ParseCertificates(data, nil)
-		if err != nil {
-			return nil, fmt.Errorf("ClientCertFile %s cannot be used: %w; "+
-				"it must be PEM with certificate and RSA key, or PFX without a password", c.ClientCertFile, err)
+			return nil, fmt.Errorf("ClientCertFile: %w", err)
 		}
 		// The settings name the log-on server, so nobody else has to confirm it.
 		return azidentity.NewClientCertificateCredential(c.TenantID, c.ClientID, certs, key,
@@ -95,6 +93,22 @@ func (s *session) credential(wire *recorder) (azcore.TokenCredential, error) {
 		return azidentity.NewClientSecretCredential(c.TenantID, c.ClientID, c.ClientSecret,
 			&azidentity.ClientSecretCredentialOptions{ClientOptions: options, DisableInstanceDiscovery: true})
 	}
+}
+
+// LoadCertificate reads the file that an application logs on with. The key's own certificate comes first in chain.
+func LoadCertificate(path string) (chain []*x509.Certificate, key *rsa.PrivateKey, err error) {
+	data, err := certfile.Read(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	chain, anyKey, err := azidentity.ParseCertificates(data, nil)
+	if key, isRSA := anyKey.(*rsa.PrivateKey); isRSA {
+		if i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return key.PublicKey.Equal(c.PublicKey) }); i >= 0 {
+			return slices.Concat(chain[i:i+1], chain[:i], chain[i+1:]), key, nil
+		}
+	}
+	err = cmp.Or(err, errors.New("it has no RSA key that belongs to a certificate in it"))
+	return nil, nil, fmt.Errorf("%s cannot be used: %w; it must be PEM with certificate and RSA key, or PFX without a password", path, err)
 }
 
 // recorder keeps how the last request ended: the library's errors hold it as text only.
