@@ -21,6 +21,7 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/certfile"
 )
 
 // node is a running node to ask, and how.
@@ -29,7 +30,7 @@ type node struct {
 
 	url, tokenFile string
 	file           string // node.json of this machine's node, which is asked if no url is given
-	ca, cert, key  string // PEM files for a url with https
+	ca, cert, key  string // files for a url with https
 	json, yes      bool
 }
 
@@ -119,13 +120,9 @@ func (n *node) connect() (*client.Client, error) {
 func (n *node) tls() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if n.ca != "" {
-		text, err := pemFile(n.ca)
-		if err != nil {
+		var err error
+		if config.RootCAs, err = certfile.Pool(n.ca); err != nil {
 			return nil, fmt.Errorf("--ca: %w", err)
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("--ca: %s holds no certificate in PEM form", n.ca)
 		}
 	}
 	switch {
@@ -134,24 +131,12 @@ func (n *node) tls() (*tls.Config, error) {
 	case n.cert == "" || n.key == "":
 		return nil, usageError{errors.New("--cert and --key belong together")}
 	}
-	cert, err := pemFile(n.cert)
-	key, keyErr := pemFile(n.key)
-	if err = errors.Join(err, keyErr); err != nil {
-		return nil, fmt.Errorf("--cert and --key: %w", err)
-	}
-	pair, err := tls.X509KeyPair(cert, key)
+	pair, err := certfile.LoadKeyPair(n.cert, n.key)
 	if err != nil {
 		return nil, fmt.Errorf("--cert and --key: %w", err)
 	}
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	return config, nil
-}
-
-// pemFile reads certificates and keys, in UTF-16 too, as PowerShell's > writes them.
-func pemFile(path string) ([]byte, error) {
-	const most = 1 << 20 // a bundle of all public authorities has 250 KB
-	text, err := settings.ReadBounded(path, most)
-	return settings.AsUTF8(text), err
 }
 
 // person is who types this, for the node's audit log: several people share a token.
@@ -247,7 +232,7 @@ func printJSON(t terminal, v any) error {
 // other's certificate; empty: the error is another one.
 func tlsHint(err error) string {
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
-		return "--ca FILE names the authority's certificate, as PEM"
+		return "--ca FILE names the authority's certificate"
 	}
 	// How a node refuses a client's certificate; crypto/tls
 	// does not export the types of these alerts.

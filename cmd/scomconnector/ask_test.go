@@ -56,7 +56,7 @@ func TestANodeOfAPrivateAuthorityIsAskedFromElsewhere(t *testing.T) {
 		{"no certificate", []string{"--url", url, ca}, 1, "hint: the node asks for a certificate"},
 		{"half a certificate", []string{"--url", url, ca, cert}, 2, "--cert and --key belong together"},
 		{"no such authority", []string{"--url", url, "--ca", at("none")}, 1, "--ca: open"},
-		{"a key for an authority", []string{"--url", url, "--ca", at("ann", "cluster.key")}, 1, "holds no certificate in PEM form"},
+		{"a key for an authority", []string{"--url", url, "--ca", at("ann", "cluster.key")}, 1, "holds no certificate"},
 		{"this machine's node", []string{ca}, 2, "need --url"},
 	} {
 		out, errs, code := typed("", append([]string{"status", "--json"}, c.args...)...)
