@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// Mask replaces a secret.
-	Mask = "***"
+	// mask replaces a secret.
+	mask = "***"
 	// Withheld replaces a text that holds a fragment of a password.
 	Withheld = "(what it says is left out: it repeats a secret)"
 )
@@ -47,7 +47,7 @@ func (s Set) With(tokens ...string) Set {
 	return s
 }
 
-// Hide returns text with each secret replaced by Mask, or Withheld. It cuts text at 64 KiB, and takes linear time.
+// Hide returns text with each secret replaced by ***, or Withheld. It cuts text at 64 KiB, and takes linear time.
 func (s Set) Hide(text string) string {
 	if text == "" {
 		return ""
@@ -230,7 +230,7 @@ func (sc *scanner) redacted() string {
 		case kind == noMatch:
 			out.WriteByte(sc.text[i])
 		case i == 0 || sc.matches[i-1] == noMatch:
-			out.WriteString(Mask)
+			out.WriteString(mask)
 		}
 	}
 	return out.String()
