@@ -135,7 +135,8 @@ func TestNoTextRepeatsASession(t *testing.T) {
 func TestOurOwnWordsAreShownWhateverThePassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, func(cfg *Config) { cfg.Consoles[0].Password = "correct" })
-		if f := w.mustFail(alert.FaultAuth); !strings.Contains(f.Error(), redact.Withheld) || !strings.Contains(f.Error(), "correct user and password; the next try is at") {
+		f := w.mustFail(alert.FaultAuth)
+		if !strings.Contains(f.Error(), redact.Withheld) || !strings.Contains(f.Error(), "correct user and password; the next try is at") {
 			t.Errorf("got %v", f)
 		}
 	})
