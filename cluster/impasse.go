@@ -1,12 +1,11 @@
 package cluster
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // Impasse is a kind of state in which a node knows no leader that delivers. States of one kind have the same remedy.
@@ -49,44 +48,27 @@ type Advice struct {
 	Detail  string    // what only the backend knows: how long to wait, which file, or the remedy for the cause of a fault
 }
 
+// impasseMark begins the names of their rows in the table of package wording.
+const impasseMark = "impasse: "
+
+// Cause names the row with the kind's remedy.
+func (i Impasse) Cause() alert.Cause { return alert.Cause(impasseMark + i) }
+
 // Impasses lists all kinds.
-func Impasses() []Impasse { return slices.Sorted(maps.Keys(Advice{}.remedies())) }
+func Impasses() []Impasse {
+	var all []Impasse
+	for _, row := range wording.All() {
+		if kind, is := strings.CutPrefix(row.Name, impasseMark); is {
+			all = append(all, Impasse(kind))
+		}
+	}
+	return all
+}
 
 // String says in a clause what to do; empty without an Impasse.
-func (a Advice) String() string { return a.remedies()[a.Impasse] }
-
-// remedies words the remedy of every kind with these facts.
-func (a Advice) remedies() map[Impasse]string {
-	page := a.On.Url + "/maintenance"
-	away := strings.Join(a.Away, " and ")
-	orStart, reconnect := "", ""
-	if away != "" {
-		orStart = "start " + away + ", or, if that takes too long, "
-		reconnect = "; if a node runs and is out of contact, restore the connection, which `scomconnector doctor` tests"
-	}
-	force := "take over by force: " + page
-	return map[Impasse]string{
-		ImpassePassing:     "nothing yet: " + cmp.Or(a.Detail, "that takes some seconds; if it lasts, look at the pages and logs of the other nodes"),
-		ImpasseTakeoverDue: fmt.Sprintf("nothing yet: %s takes over by itself at %s%s", a.On.NodeID, a.At.UTC().Format("15:04:05 UTC"), a.Detail),
-		ImpasseNodesDown:   "start " + away + reconnect,
-		ImpasseLeaderLost:  orStart + "take over at " + page + reconnect,
-		ImpasseDataLost:    orStart + "take over on " + a.On.NodeID + ", whose data is the newest: " + page,
-		ImpasseMaintenance: "have " + a.Barred + " leave maintenance at " + page,
-		ImpasseNoElection:  "check that the nodes reach each other's ClusterAddress, and look at their pages and logs: one may wait for something, or be too slow",
-		ImpasseCutOff:      cmp.Or(a.Detail, "restore the connection to the ClusterAddress of "+a.On.NodeID+": `scomconnector doctor` on both nodes names the fault"),
-		ImpasseMembers:     "write the same Members into every node.json, and restart the nodes",
-		ImpasseTwoClusters: "stop the node whose data is not wanted, move its data folder away, and start it again",
-		ImpasseRejoining:   a.Detail,
-
-		ImpasseClaimsUnread:  "make the share of ClaimDir answer, or, if " + away + " is off, " + force,
-		ImpasseClaimsForeign: "name a folder of its own as ClaimDir in every node.json, and restart the nodes",
-		ImpasseClaimOutdated: "put the newer folder back, or start " + away + ", or, if neither is possible, " + force,
-		ImpasseClaimLost:     "start " + away + ", or, if it never comes back, " + force + reconnect,
-
-		ImpasseEtcdUnusable: cmp.Or(a.Detail, "`scomconnector doctor` on this node tries each step on the way to the etcd"),
-		ImpasseEtcdFull:     a.Detail,
-		ImpasseEtcdDenied:   a.Detail,
-		ImpasseEtcdForeign:  a.Detail,
-		ImpasseEtcdEmpty:    "restore the etcd from a backup, or stop all nodes, delete " + a.Detail + " on each, and start them again with nothing",
-	}
+func (a Advice) String() string {
+	return a.Impasse.Cause().Wording().Action.Fill(wording.Facts{
+		Subject: a.Barred, Node: a.On.NodeID, URL: a.On.Url + "/maintenance", Away: strings.Join(a.Away, " and "),
+		Time: a.At.UTC().Format("15:04:05 UTC"), Detail: a.Detail,
+	})
 }

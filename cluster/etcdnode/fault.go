@@ -2,10 +2,10 @@ package etcdnode
 
 import (
 	"fmt"
-	"strings"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/human"
+	"scomconnector/poller/wording"
 )
 
 // Fault is why an endpoint, or the etcd behind it, cannot be used. The zero value is none.
@@ -25,7 +25,7 @@ func (f Fault) String() string { return human.Join(": ", f.Text, f.Do) }
 
 // fault is a fault at the etcd of these settings.
 func (c Config) fault(cause alert.Cause, format string, args ...any) Fault {
-	do := strings.NewReplacer(alert.EtcdPrefix, c.Prefix, alert.EtcdIdentity, identityPath(c.DataDir)).Replace(cause.Do())
+	do := cause.Wording().Action.Fill(wording.Facts{Prefix: c.Prefix, File: identityPath(c.DataDir)})
 	return Fault{cause, fmt.Sprintf(format, args...), do}
 }
 

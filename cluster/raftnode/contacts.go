@@ -109,7 +109,7 @@ func (c *contacts) suspect(g greeting) {
 	}
 	if c.alarm(c.alarms, g.NodeID, text) && text != "" {
 		c.log.Error("a member belongs to another cluster: not exchanging data with it", "member", g.NodeID, "cluster", g.ClusterID, "own", c.ident().ClusterID,
-			"do", "stop the node whose data is not wanted, move its data folder away, and start it again")
+			"do", cluster.ImpasseTwoClusters.Cause().Do())
 	}
 }
 

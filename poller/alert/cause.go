@@ -1,7 +1,7 @@
 package alert
 
-// Cause is why a web console or a LAM did not do what it was asked: it decides what a person can do about it. It is set where the
-// fault arises; one table has the advice for each, see Do.
+// Cause is why a server or a node does not do its part: it decides what a person can do about it. It is set where the
+// fault arises; the table of package wording has a row for each, see Wording.
 type Cause string
 
 // Causes on the way to the console.

@@ -15,6 +15,7 @@ import (
 var floors = map[string]int{
 	"poller/alert":          0,
 	"poller/human":          0,
+	"poller/wording":        0,
 	"cluster/state":         1,
 	"poller/normalise":      1,
 	"poller/certfile":       1,
@@ -72,6 +73,7 @@ var floors = map[string]int{
 
 // sideways are the arrows allowed within a floor.
 var sideways = map[string][]string{
+	"poller/alert":          {"poller/wording"},
 	"cluster/peer":          {"cluster"},
 	"cluster/pki":           {"cluster/datadir"},
 	"cluster/lead":          {"cluster", "cluster/peer"},
@@ -102,9 +104,9 @@ var sideways = map[string][]string{
 // fakes may be imported by tests and by the demo, and import nothing of what they fake.
 var fakes = []string{
 	"poller/scom/scomtest", "poller/scom/sdk/sdktest", "publisher/publishertest", "cluster/clustertest", "test/seeded", "test/convergence",
-	"cmd/settings/scaffold/aztest",
 	"test/rig", "test/simulated", "test/processes", "test/components", "test/codebase", "test/bench",
 	"test/pipenet", "test/memdisk", "test/etcdrig", "test/freeport", "test/logbuf", "test/testmain", "test/agenttools", "test/sdkrelay",
+	"cmd/settings/scaffold/aztest", "poller/wording/wordingtest",
 }
 
 // fakeMayImport are exceptions to "nothing of ours".
@@ -119,6 +121,8 @@ var fakeMayImport = map[string][]string{
 	"test/seeded":         {},
 	"test/agenttools":     {},
 	"test/sdkrelay":       {},
+
+	"poller/wording/wordingtest": {"poller/alert", "poller/wording"},
 
 	"poller/scom/sdk/sdktest": {"poller/scom/scomtest", "poller/scom/sdk/scomsdk"},
 }

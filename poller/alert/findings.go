@@ -1,0 +1,93 @@
+package alert
+
+// Causes of findings about delivery. The table of package wording explains each. Nodes send these values to each other.
+const (
+	CauseSCOMDown            Cause = "scom"
+	CauseLastPollFailed      Cause = "scom: last poll"
+	CauseFirstPollSlow       Cause = "scom: first poll slow"
+	CauseFirstPollUnanswered Cause = "scom: first poll unanswered"
+	CauseSpareConsoleDown    Cause = "spare console"
+	CauseAccountRefused      Cause = "logon"
+	CauseAccountUnanswered   Cause = "logon: unanswered"
+	CauseNoAlertsVisible     Cause = "blind"
+	CauseVanished            Cause = "vanished"
+	CauseDestinationDown     Cause = "lam"
+	CauseSpareLAMDown        Cause = "spare lam"
+	CauseRateLimited         Cause = "rate limit"
+	CauseOverdue             Cause = "overdue"
+	CauseFirstRead           Cause = "starting: first read"
+	CauseBlocked             Cause = "blocked"
+	CauseAllFiltered         Cause = "filter"
+	CauseSetAside            Cause = "set aside"
+	CauseParked              Cause = "parked"
+	CauseEventsUnread        Cause = "events"
+	CauseEventsUndelivered   Cause = "events lam"
+	CauseEventsBlocked       Cause = "events blocked"
+	CauseClosesBlocked       Cause = "closes blocked"
+	CauseClosesWait          Cause = "closes wait"
+	CauseClosesRefused       Cause = "closes refused"
+)
+
+// Causes of a blocked pipeline.
+const (
+	CauseTooManyAlerts Cause = "blocked: alerts"
+	CauseOnlyErrors    Cause = "blocked: minor alerts"
+	CauseTooManyEvents Cause = "blocked: events"
+	CauseTooManyParked Cause = "blocked: parked"
+	CauseAllRefused    Cause = "blocked: refused"
+)
+
+// Causes of pipelines that do not start.
+const (
+	CauseNotStarted          Cause = "trouble"
+	CauseSCOMDownAtStart     Cause = "trouble: scom"
+	CauseNoSettings          Cause = "trouble: no settings"
+	CauseNewerSettings       Cause = "trouble: newer settings"
+	CausePollingOff          Cause = "trouble: polling off"
+	CauseDestinationUnusable Cause = "trouble: destination"
+	CauseLAMUnusable         Cause = "trouble: lam"
+	CauseConsoleUnusable     Cause = "trouble: console"
+)
+
+// Causes of findings about nodes.
+const (
+	CauseStoreFailed        Cause = "store"
+	CauseStandbyStoreFailed Cause = "store: standby"
+	CauseNodeStopped        Cause = "stopped"
+	CauseDiskLow            Cause = "disk"
+	CauseSlowMachine        Cause = "slow machine"
+	CauseStandbyUnable      Cause = "lacks"
+	CauseStandbyPassword    Cause = "password of"
+	CauseMemberAway         Cause = "member"
+	CauseMemberWithoutEtcd  Cause = "member: without etcd"
+	CauseMemberWithoutVote  Cause = "member: without vote"
+	CauseLinkDown           Cause = "link"
+	CauseCutOff             Cause = "cut off"
+	CauseLeaderElsewhere    Cause = "leads elsewhere"
+	CauseLeaderUnknown      Cause = "unsettled"
+	CauseBetweenTerms       Cause = "unsettled: between terms"
+	CauseNoLeader           Cause = "no leader"
+	CauseFlapping           Cause = "flapping"
+	CauseFlappingRelaxed    Cause = "flapping: relaxed"
+	CauseFlappingEtcd       Cause = "flapping: etcd"
+	CauseClusterAlarm       Cause = "alarm"
+	CauseStall              Cause = "stall"
+	CauseStateLost          Cause = "loss"
+	CauseEndpointDown       Cause = "etcd"
+	CauseAllEndpointsDown   Cause = "etcd: last endpoint"
+	CauseEndpointAlarm      Cause = "etcd alarm"
+	CauseLeaderReports      Cause = "leader"
+	CauseEarlierOutage      Cause = "before"
+)
+
+// States without a fault.
+const (
+	CauseDelivering     Cause = "delivering"
+	CauseStarting       Cause = "starting"
+	CauseCatchingUp     Cause = "catching up"
+	CauseStandby        Cause = "standing by"
+	CauseWitness        Cause = "standing by: witness"
+	CauseInMaintenance  Cause = "standing by: maintenance"
+	CauseNoLeaderYet    Cause = "standing by: no leader"
+	CauseLeaderChanging Cause = "leadership is changing"
+)

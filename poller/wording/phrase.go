@@ -1,0 +1,43 @@
+package wording
+
+// Phrase names a row that is no cause: a frame around an explanation, or a part of one.
+type Phrase string
+
+// The phrases.
+const (
+	NotDelivering        Phrase = "phrase: not delivering"
+	DeliveringBut        Phrase = "phrase: delivering but"
+	Also                 Phrase = "phrase: also"
+	WhatToDo             Phrase = "phrase: what to do"
+	Recurring            Phrase = "phrase: recurring"
+	NotDeliveringAtTimes Phrase = "phrase: not delivering at times"
+	Brief                Phrase = "phrase: brief"
+	Over                 Phrase = "phrase: over"
+	Ended                Phrase = "phrase: ended"
+	StillStopped         Phrase = "phrase: still stopped"
+	DeliveringAgain      Phrase = "phrase: delivering again"
+	LeaderSays           Phrase = "phrase: leader says"
+	SeeLeader            Phrase = "phrase: see leader"
+	FailbackDue          Phrase = "phrase: failback due"
+	OtherInMaintenance   Phrase = "phrase: other in maintenance"
+	EventsFollow         Phrase = "phrase: events follow"
+	OnTheirWay           Phrase = "phrase: on their way"
+	MayBeBehind          Phrase = "phrase: may be behind"
+	Backlog              Phrase = "phrase: backlog"
+	WaitsForDestination  Phrase = "phrase: waits for destination"
+	WaitsForPipelines    Phrase = "phrase: waits for pipelines"
+	WaitsForSCOM         Phrase = "phrase: waits for scom"
+	NodesInMaintenance   Phrase = "phrase: nodes in maintenance"
+	NodesAway            Phrase = "phrase: nodes away"
+	NoLeaderKnown        Phrase = "phrase: no leader known"
+	OnlyWitness          Phrase = "phrase: only witness"
+	AlsoAlarm            Phrase = "phrase: also alarm"
+	DestinationRemoved   Phrase = "phrase: destination removed"
+	CertificateExpires   Phrase = "phrase: certificate expires"
+	CertificateExpired   Phrase = "phrase: certificate expired"
+	CertificateAlarm     Phrase = "phrase: certificate alarm"
+	CertificatesRenewed  Phrase = "phrase: certificates renewed"
+)
+
+// Fill is the phrase with these facts.
+func (p Phrase) Fill(f Facts) string { return Of(p).Explanation.Fill(f) }

@@ -1,0 +1,122 @@
+// Package wording holds the text of every finding in one table, table.txt: a row for each cause, with its headline, explanation and action.
+// Code decides by the cause and only shows the text, so a row can be reworded freely; testdata/table.golden is the only test that changes.
+//
+// A row begins with its name in brackets, which is the value of an alert.Cause or of a Phrase. Each further line is "field: text", with the
+// fields of Row. A text is a text/template with the delimiters { and }, over Facts. Use only fields, if, with, or and plural: package
+// wordingtest derives patterns from them.
+package wording
+
+import (
+	_ "embed" // the table
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"text/template"
+)
+
+// Row is the wording of one cause. Fields that do not apply are empty.
+type Row struct {
+	Name        string
+	Headline    Text // a few words without tense, since the history shows it too
+	Explanation Text
+	Action      Text
+	Elsewhere   Text // replaces Action at a destination that is no LAM, whose settings have other names
+	Log         Text // replaces Explanation and Action in the log, where they name details that keep changing
+	Over        Text // logged when the fault ends
+	Alarm       Text // sent to destinations
+	Cleared     Text // sent when that alarm ends
+}
+
+// Facts are the values that a text may name. Each row uses a few.
+type Facts struct {
+	Subject string // of the finding: a pipeline, a server, a node or an account
+	// Detail is a lower layer's description of the fault, Answer the server's own words.
+	Detail, Answer string
+	// Reason and Advice are the headline and the action of the underlying cause.
+	Reason, Advice string
+
+	Node, Leader, Away string // Away: the nodes that are out of contact
+	Server, Receiver   string // Receiver: the destination, if it is no LAM
+	Alert              string
+	Time, Duration     string
+	URL, File, Prefix  string
+	Count              int
+	Version            uint64 // of the settings
+
+	More     bool // there are more than Count, or later versions than Version
+	Alone    bool // no other node would take over
+	Leading  bool // this node leads
+	Filtered bool // a Filter is in use
+	Fresh    bool // the Filter came into use at Time
+	NotLAM   bool // some destination is no LAM
+}
+
+// Text is a template for one field of a row. The zero value is empty.
+type Text struct{ Template *template.Template }
+
+// Fill is the text with these facts. They are inserted unchanged.
+func (t Text) Fill(f Facts) string {
+	if t.Template == nil {
+		return ""
+	}
+	var b strings.Builder
+	if err := t.Template.Execute(&b, f); err != nil {
+		panic(err) // the golden test fills every text
+	}
+	return b.String()
+}
+
+// Of is the row of a cause or a phrase. An unknown name, such as the empty cause, has an empty row.
+func Of[Name ~string](name Name) Row {
+	rows := table()
+	if i := slices.IndexFunc(rows, func(r Row) bool { return r.Name == string(name) }); i >= 0 {
+		return rows[i]
+	}
+	return Row{}
+}
+
+// All are the rows in the order of the table. Those without a headline are phrases.
+func All() []Row { return slices.Clone(table()) }
+
+//go:embed table.txt
+var source string
+
+var table = sync.OnceValue(func() []Row { return parse(source) })
+
+// parse panics on a malformed table, which is part of the program.
+func parse(source string) []Row {
+	var rows []Row
+	for line := range strings.Lines(source) {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		if line[0] == '[' {
+			rows = append(rows, Row{Name: strings.Trim(line, "[]")})
+			continue
+		}
+		r := &rows[len(rows)-1]
+		field, text, _ := strings.Cut(line, ": ")
+		target := r.fields()[field]
+		if target == nil {
+			panic(fmt.Sprintf("table.txt: row %q has the unknown field %q", r.Name, field))
+		}
+		target.Template = template.Must(template.New(r.Name).Delims("{", "}").Funcs(template.FuncMap{"plural": plural}).Parse(text))
+	}
+	return rows
+}
+
+func (r *Row) fields() map[string]*Text {
+	return map[string]*Text{
+		"headline": &r.Headline, "explanation": &r.Explanation, "action": &r.Action, "elsewhere": &r.Elsewhere,
+		"log": &r.Log, "over": &r.Over, "alarm": &r.Alarm, "cleared": &r.Cleared,
+	}
+}
+
+func plural(n int, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
