@@ -159,8 +159,11 @@ type View struct {
 	// Impasse is the kind of that state, and Do its Advice in words; both empty: the remedy follows from which members are in contact.
 	Impasse Impasse
 	Do      string
-	// Alarm is a fault between the nodes that only a person can fix, in one sentence; else empty.
-	Alarm string
+	// Alarm is a fault between the nodes that only a person can fix, in one sentence; else empty. See Raise.
+	Alarm       string
+	AlarmCounts AlarmCounts
+	// WaitingIsAlarm: the fault that Waiting describes is among those of Alarm.
+	WaitingIsAlarm bool
 	// Notice is what happened lately, is fixed already, and somebody should know, in one sentence;
 	// else empty.
 	Notice string

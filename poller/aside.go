@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // The limits are those of a destination's parked entries, where the events may end up. One batch
@@ -162,8 +163,6 @@ func (s *sender) reportRefused(e *alert.Event, why alert.Refusal) {
 	}
 }
 
-const doAboutParked = "look at `scomconnector parked list`, then `scomconnector parked retry` or `parked remove` those that are dealt with"
-
 // showAside puts the events that are set aside into the status, and stops the reader if there are
 // too many.
 func (s *sender) showAside() {
@@ -180,31 +179,30 @@ func (s *sender) showAside() {
 		text += "; the others are. It is tried again, and then parked: " + do
 	}
 	s.p.board.warn(warnRefused, text)
-	full := ""
+	var full, refuses blockage
 	if a.parkFull = a.parkFull && !a.empty(); a.parkFull {
-		full = fmt.Sprintf("the parked entries are at their limit, and %d more wait: %s", a.n+len(a.rows), doAboutParked)
+		full = blockedBy(alert.CauseTooManyParked, ": ", wording.Facts{Count: a.n + len(a.rows)})
 	}
-	s.p.board.warn(warnParked, full)
+	s.p.board.warn(warnParked, full.text)
 	s.p.board.set(func(st *Status) { st.SetAside, st.Refused = n, shown })
-	refuses := ""
 	switch {
 	case !a.full():
-		full = ""
-	case full == "" && n == a.n:
-		refuses = "the destination refuses every alert that it is sent: " + do
+		full = blockage{}
+	case full.cause == "" && n == a.n:
+		refuses = blockedBy(alert.CauseAllRefused, ": ", wording.Facts{Advice: do})
 	}
 	s.block(blockParked, full)
 	s.block(blockRefused, refuses)
 	s.openGate()
 }
 
-// block shows why nothing more is read; an empty why ends that cause.
-func (s *sender) block(cause int, why string) {
-	if !s.p.board.block(cause, why) {
+// block shows why nothing more is read; the zero value ends the blockage.
+func (s *sender) block(slot int, why blockage) {
+	if !s.p.board.block(slot, why) {
 		return
 	}
-	if why != "" {
-		s.log.Error("the pipeline is blocked", "why", why)
+	if why.cause != "" {
+		s.log.Error("the pipeline is blocked", "why", why.text)
 	} else {
 		s.log.Info("a cause of blocking is gone")
 	}

@@ -103,7 +103,7 @@ func (s *sender) noteOutage(away *alert.Away) time.Duration {
 	s.fails++
 	s.p.board.setError(errorOfLAM, text)
 	s.p.board.set(func(st *Status) {
-		st.LAMAwaySince, st.LAMBrief, st.LAMDo, st.LAMName, st.LAMSaid, st.LAMTries = s.awaySince.UTC(), brief, away.Do, away.LAM, away.Said, s.fails
+		st.LAMAwaySince, st.LAMBrief, st.LAMCause, st.LAMName, st.LAMSaid, st.LAMTries = s.awaySince.UTC(), brief, away.Cause, away.LAM, away.Said, s.fails
 		st.LAMHTTPStatus, st.LAMNextTry = away.Status, now.Add(d).UTC()
 	})
 	return d
@@ -163,7 +163,7 @@ func (s *sender) lamAnswered(taken bool) {
 	s.openGate()
 	s.p.board.setError(errorOfLAM, "")
 	s.p.board.set(func(st *Status) {
-		st.LAMAwaySince, st.LAMBrief, st.LAMDo, st.LAMName, st.LAMSaid, st.LAMTries = time.Time{}, "", "", "", "", 0
+		st.LAMAwaySince, st.LAMBrief, st.LAMCause, st.LAMName, st.LAMSaid, st.LAMTries = time.Time{}, "", "", "", "", 0
 		st.LAMHTTPStatus, st.LAMNextTry = 0, time.Time{}
 	})
 }

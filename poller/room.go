@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // newError is how old an error may be to take one of the last places of the delivered map.
@@ -117,17 +118,16 @@ func (c *overflow) answered(kind readKind, held, newest, start alert.Millis) ale
 // showRoom shows that the delivered map is full. Known alerts are still delivered, above all their
 // closes, which make room again.
 func (r *reader) showRoom() {
-	why := ""
+	var why blockage
 	switch {
+	case r.full && r.p.cfg.Stream == StreamEvents:
+		why = blockedBy(alert.CauseTooManyEvents, "; ", wording.Facts{})
 	case r.full:
-		why = "too many alerts are open: the connector can remember no further one; close alerts in SCOM, or narrow the Filter"
-		if r.p.cfg.Stream == StreamEvents {
-			why = "more events come at a time than the connector can remember: it goes on with the others later; narrow the EventFilter"
-		}
+		why = blockedBy(alert.CauseTooManyAlerts, "; ", wording.Facts{})
 	case r.held != 0:
-		why = "too many alerts are open: of new ones only errors are sent until some are closed; close alerts in SCOM, or narrow the Filter"
+		why = blockedBy(alert.CauseOnlyErrors, "; ", wording.Facts{})
 	}
-	if r.p.board.block(blockFull, why) && why != "" {
+	if r.p.board.block(blockFull, why) && why.cause != "" {
 		r.log.Error("the delivered map is full", "oldest", r.held.String())
 	}
 }

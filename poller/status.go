@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // Phases that a person is shown.
@@ -55,11 +56,12 @@ type Status struct {
 	SCOMFault                        alert.FaultClass
 	SCOMCause                        alert.Cause // decides what a person can do about it
 	SCOMBrief, SCOMConsole, SCOMSaid string
-	// LAMBrief is why the destination takes nothing, in a few words, LAMDo what to do about it,
-	// LAMName the LAM that was asked last, and LAMSaid its answer, or how the request ended. LAMDo and
+	// LAMBrief is why the destination takes nothing, in a few words,
+	// LAMName the LAM that was asked last, and LAMSaid its answer, or how the request ended. LAMCause and
 	// LAMSaid are empty if they are not known.
-	LAMBrief, LAMDo, LAMName, LAMSaid string
-	LAMHTTPStatus                     int // of that answer; 0 without one
+	LAMBrief, LAMName, LAMSaid string
+	LAMCause                   alert.Cause
+	LAMHTTPStatus              int // of that answer; 0 without one
 	// SCOMTries counts the questions to SCOM in a row that were not answered, LAMTries the posts in a
 	// row that no LAM took.
 	SCOMTries, LAMTries int
@@ -82,8 +84,9 @@ type Status struct {
 	MoreWaiting bool
 	SetAside    int // of those, refused by a LAM and tried again
 	// Refused are the alerts that SetAside counts, the oldest first, at most maxShown of them.
-	Refused []RefusedAlert
-	Blocked string // why nothing new is read, and what to do; otherwise empty
+	Refused   []RefusedAlert
+	Blocked   string // why nothing new is read, and what to do; otherwise empty
+	BlockedBy alert.Cause
 	// Vanished counts alerts that SCOM no longer shows, if there are too many to close them without
 	// ConfirmVanished.
 	Vanished int
@@ -141,7 +144,7 @@ type board struct {
 	newest   int // of errors
 	limit    rateLimit
 	warned   map[string]string
-	blocks   [blockCauses]string
+	blocks   [blockCauses]blockage
 
 	read, posted, accepted atomic.Uint64 // of Flow; counted for each alert
 	passed, heldBack       atomic.Int64  // of Filter
@@ -265,19 +268,27 @@ const (
 	blockCauses
 )
 
-// block sets or, with an empty text, removes a cause, and reports whether it has changed.
-func (b *board) block(cause int, why string) bool {
+// blockage is why nothing new is read; the zero value is none.
+type blockage struct {
+	cause alert.Cause
+	text  string // explanation and action
+}
+
+// blockedBy joins the cause's explanation and action with the separator.
+func blockedBy(cause alert.Cause, separator string, with wording.Facts) blockage {
+	row := cause.Wording()
+	return blockage{cause, row.Explanation.Fill(with) + separator + row.Action.Fill(with)}
+}
+
+// block sets or removes a blockage, and reports whether its cause has changed.
+func (b *board) block(slot int, why blockage) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.blocks[cause] == why {
-		return false
-	}
-	b.blocks[cause] = why
-	b.status.Blocked = ""
-	for _, text := range b.blocks {
-		b.status.Blocked = cmp.Or(b.status.Blocked, text)
-	}
-	return true
+	changed := b.blocks[slot].cause != why.cause
+	b.blocks[slot] = why
+	first := cmp.Or(b.blocks[:]...)
+	b.status.Blocked, b.status.BlockedBy = first.text, first.cause
+	return changed
 }
 
 func (b *board) blockedText() string {

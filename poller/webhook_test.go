@@ -188,7 +188,9 @@ func TestRefusedAlertsAreParkedWithoutATestEvent(t *testing.T) {
 }
 
 func TestAWebhooksOutageParksNothing(t *testing.T) {
-	for status, do := range map[int]string{200: "Accept", 400: "Url", 401: "credentials", 404: "Url", 503: "log"} {
+	for status, cause := range map[int]alert.Cause{
+		200: alert.CauseNoReceipt, 400: alert.CauseLAMPath, 401: alert.CauseLAMAccess, 404: alert.CauseLAMPath, 503: alert.CauseLAMServer,
+	} {
 		withTickets(t, fmt.Sprint(status), func(r *rig, h *tickets) {
 			r.setRange(0, 5, 0)
 			r.begin()
@@ -201,8 +203,8 @@ func TestAWebhooksOutageParksNothing(t *testing.T) {
 			}
 			r.setRange(5, 5+waiting, 0)
 			r.pass(6 * time.Minute)
-			if s := r.p.Status(); time.Since(s.LAMAwaySince) < 5*time.Minute || !strings.Contains(s.LAMDo, do) || s.Blocked != "" || s.LAMTries > 80 {
-				r.t.Errorf("got %+v, want one outage with advice on %s", s, do)
+			if s := r.p.Status(); time.Since(s.LAMAwaySince) < 5*time.Minute || s.LAMCause != cause.Elsewhere() || s.Blocked != "" || s.LAMTries > 80 {
+				r.t.Errorf("got %+v, want one outage with the cause %q", s, cause)
 			}
 			h.with(func() { h.status = 0 })
 			r.pass(30 * time.Second)

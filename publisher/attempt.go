@@ -203,7 +203,7 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 		f := a.faults[n-1]
 		out.Err.Ambiguous, out.Err.Suspects = a.ambiguous, a.unproven
 		out.Err.LAM, out.Err.Who, out.Err.Status = f.lam.name, f.lam.who(), f.out.status
-		out.Err.What, out.Err.Do, out.Err.Said = f.out.text, f.out.why.Do(), f.out.said()
+		out.Err.What, out.Err.Cause, out.Err.Said = f.out.text, f.out.why, f.out.said()
 		if out.Err.RetryAfter, out.Err.Err = a.why(); out.Err.RetryAfter == 0 {
 			out.Err.Back = a.back
 		}

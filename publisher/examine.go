@@ -91,6 +91,6 @@ func (l *lam) look(ctx context.Context, deadline time.Duration) (found string, e
 func (l *lam) away(out outcome) *alert.Away {
 	return &alert.Away{
 		LAM: l.name, Who: l.who(), Status: out.status, RetryAfter: out.retryAfter, RateLimited: out.rateLimited(),
-		Err: out.cause(), What: out.text, Do: out.why.Do(), Said: out.said(),
+		Err: out.cause(), What: out.text, Cause: out.why, Said: out.said(),
 	}
 }

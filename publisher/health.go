@@ -24,9 +24,9 @@ type health struct {
 
 	lastOK    time.Time
 	latency   time.Duration
-	err       string // of the last delivery; empty: it succeeded
-	words, do string // err in a few words without what differs each time, such as port numbers, and what to do about it
-	lasting   bool   // err is an answer such as 401: a successful connection test does not end it
+	err       string  // of the last delivery; empty: it succeeded
+	failure   outcome // behind err
+	lasting   bool    // err is an answer such as 401: a successful connection test does not end it
 	failedAt  time.Time
 	probeErr  string // of the last connection test
 	probeFail outcome
@@ -55,8 +55,8 @@ func (h *health) failed(now time.Time, out outcome) (isNew bool) {
 	if out.retryAfter > 0 {
 		h.waitUntil = now.Add(min(out.retryAfter, longestWait))
 	}
-	isNew = h.words != out.text
-	h.err, h.words, h.do, h.lasting, h.failedAt = out.cause().Error(), out.text, out.why.Do(), out.lasting(), now
+	isNew = h.failure.why != out.why || h.failure.status != out.status || h.err == ""
+	h.err, h.failure, h.lasting, h.failedAt = out.cause().Error(), out, out.lasting(), now
 	return isNew
 }
 
@@ -74,7 +74,7 @@ func (h *health) took(now time.Time, latency time.Duration) (recovered bool) {
 
 // forget closes the breaker, and drops the last delivery's error.
 func (h *health) forget() {
-	h.open, h.err, h.words, h.do, h.lasting = false, "", "", "", false
+	h.open, h.err, h.failure, h.lasting = false, "", outcome{}, false
 	h.waitUntil = time.Time{}
 }
 

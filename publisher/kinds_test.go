@@ -104,11 +104,11 @@ func TestWhatAWebhookAccepts(t *testing.T) {
 		if accepted, _, _ := count(got); accepted != c.want {
 			t.Errorf("%s: accepted %d, want %d (%v)", c.name, accepted, c.want, got.Err)
 		}
-		if got.Err != nil && c.status == 200 && c.accept == nil && !strings.Contains(got.Err.Do, "Accept") {
-			t.Errorf("%s: the advice %q does not name Accept", c.name, got.Err.Do)
+		if got.Err != nil && c.status == 200 && c.accept == nil && got.Err.Cause != alert.CauseNoReceipt {
+			t.Errorf("%s: got the cause %q", c.name, got.Err.Cause)
 		}
-		if got.Err != nil && (strings.Contains(got.Err.Error(), "LAM") || strings.Contains(got.Err.Do, "Moog")) {
-			t.Errorf("%s: speaks of a LAM: %v; %s", c.name, got.Err, got.Err.Do)
+		if got.Err != nil && (strings.Contains(got.Err.Error(), "LAM") || got.Err.Cause != got.Err.Cause.Elsewhere()) {
+			t.Errorf("%s: speaks of a LAM: %v; %s", c.name, got.Err, got.Err.Cause)
 		}
 	}
 }
@@ -190,12 +190,13 @@ func TestApexTakesEventsWithItsKey(t *testing.T) {
 	mayWrite = false
 	silent := d.Publish(t.Context(), batch[:1])
 	for _, c := range []struct {
-		d        alert.Delivery
-		what, do string
-	}{{wrong, "does not accept the API key", "ApiKey"}, {silent, "the API key may not send events", "may send events"}} {
+		d     alert.Delivery
+		what  string
+		cause alert.Cause
+	}{{wrong, "does not accept the API key", alert.CauseApexKey}, {silent, "the API key may not send events", alert.CauseApexRight}} {
 		check(t, c.d, 0, 0, 1)
-		if !strings.Contains(c.d.Err.What, c.what) || !strings.Contains(c.d.Err.Do, c.do) {
-			t.Errorf("got %s; %s", c.d.Err.What, c.d.Err.Do)
+		if !strings.Contains(c.d.Err.What, c.what) || c.d.Err.Cause != c.cause {
+			t.Errorf("got %s; %s", c.d.Err.What, c.d.Err.Cause)
 		}
 	}
 	if !slices.Contains([]int{401, 404}, wrong.Err.Status) {
@@ -227,20 +228,20 @@ func TestAWebhookIsReachedByEveryWay(t *testing.T) {
 
 	for _, c := range []struct {
 		change func(*publisher.LAM)
-		do     string
+		cause  alert.Cause
 	}{
-		{func(to *publisher.LAM) { to.PublicKeyFile = "" }, "CaFile"},
-		{func(to *publisher.LAM) { to.ClientCertFile, to.ClientKeyFile = "", "" }, "ClientCertFile"},
-		{func(to *publisher.LAM) { to.Password = "lion" }, "credentials"},
-		{func(to *publisher.LAM) { to.ProxyURL = "127.0.0.1:1" }, "Url of this destination"},
+		{func(to *publisher.LAM) { to.PublicKeyFile = "" }, alert.CauseLAMUnknown},
+		{func(to *publisher.LAM) { to.ClientCertFile, to.ClientKeyFile = "", "" }, alert.CauseLAMWants},
+		{func(to *publisher.LAM) { to.Password = "lion" }, alert.CauseLAMAccess},
+		{func(to *publisher.LAM) { to.ProxyURL = "127.0.0.1:1" }, alert.CauseLAMPort},
 	} {
 		wrong := cfg
 		wrong.LAMs = slices.Clone(cfg.LAMs)
 		c.change(&wrong.LAMs[0])
 		got := destination(t, wrong).Publish(t.Context(), events(1))
 		check(t, got, 0, 0, 1)
-		if got.Err != nil && !strings.Contains(got.Err.Do, c.do) {
-			t.Errorf("got %v; %s, want advice on %s", got.Err, got.Err.Do, c.do)
+		if got.Err != nil && got.Err.Cause != c.cause.Elsewhere() {
+			t.Errorf("got %v; %s, want %s", got.Err, got.Err.Cause, c.cause)
 		}
 	}
 }
@@ -249,7 +250,7 @@ func TestAnErrorWithoutMarkupIsNoPage(t *testing.T) {
 	l := hook(t, publishertest.Webhook{})
 	l.Set(publishertest.Faults{Status: 403, Body: "invalid_token", ContentType: "text/html"})
 	got := destination(t, toHook(l, publisher.Webhook{})).Publish(t.Context(), events(1))
-	if want := alert.CauseLAMAccess.Elsewhere().Do(); got.Err == nil || got.Err.Do != want {
+	if want := alert.CauseLAMAccess.Elsewhere(); got.Err == nil || got.Err.Cause != want {
 		t.Errorf("got %v, want the advice %q", got.Err, want)
 	}
 }

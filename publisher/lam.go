@@ -284,10 +284,12 @@ func (l *lam) status(now time.Time) LAMStatus {
 	}
 	l.mu.Unlock()
 	s := LAMStatus{Name: l.name, URL: l.shown, State: h.state(), LastOK: h.lastOK, Latency: h.latency, LastError: h.err}
-	s.Brief, s.Do, s.LastFailed, s.reachable = h.words, h.do, h.failedAt, h.reachable(now)
+	s.LastFailed, s.reachable = h.failedAt, h.reachable(now)
+	out := h.failure
 	if s.LastError == "" {
-		s.LastError, s.Brief, s.Do = h.probeErr, h.probeFail.text, h.probeFail.why.Do()
+		s.LastError, out = h.probeErr, h.probeFail
 	}
+	s.Brief, s.Cause, s.HTTPStatus, s.Said = out.text, out.why, out.status, out.said()
 	var warn, found warnings
 	if l.target.Scheme == "http" {
 		warn.add("events and credentials are sent in clear text: use https")

@@ -184,11 +184,13 @@ type LAMStatus struct {
 	Latency time.Duration // of the last accepted request
 	// LastError is in plain words; it stays until the LAM works again.
 	LastError string
-	// Brief is that in a few words that follow its name, and Do what to do about it, where that is
-	// known; LastFailed is when it was.
-	Brief, Do  string
-	LastFailed time.Time
-	reachable  bool
+	// Brief is that in a few words that follow its name, and Said the LAM's answer, or how the
+	// request ended. Each is empty if it is not known.
+	Brief, Said string
+	Cause       alert.Cause
+	HTTPStatus  int
+	LastFailed  time.Time
+	reachable   bool
 	// Warning is what should be repaired some day and stops nothing.
 	Warning string
 	// Found is the part of Warning that does not follow from the LAM's address alone.

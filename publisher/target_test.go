@@ -72,7 +72,7 @@ func TestTheSecretPartOfAnAddressIsNotShown(t *testing.T) {
 			}
 			all := fmt.Sprintf("%+v %+v %v %v %+v %s", got, away, got.Err, away.Err, d.Status(), log)
 			if got.Err != nil {
-				all += got.Err.What + got.Err.Do + got.Err.Said
+				all += got.Err.What + got.Err.Said
 			}
 			for _, part := range []string{"T0alpha", "bravo", "XXsecret", "delta"} {
 				if strings.Contains(all, part) {

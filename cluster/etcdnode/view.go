@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -57,15 +56,16 @@ func (n *Node) View() cluster.View {
 	for _, p := range n.members.others {
 		alarms = p.AddAlarm(alarms)
 	}
-	alarms = append(alarms, n.replica.damage())
+	v.Raise(cluster.AlarmMember, alarms...)
+	v.Raise(cluster.AlarmData, n.replica.damage())
 	if trouble.lasting {
-		alarms = append(alarms, trouble.text)
+		v.Raise(cluster.AlarmShared, trouble.text)
+		v.WaitingIsAlarm = true
 	}
-	alarms = append(alarms, n.record.alarm())
+	v.Raise(cluster.AlarmData, n.record.alarm())
 	if cloned || n.copy.usesOurName(held) && n.contact.lately() && time.Since(k.leaderAt) > held.over(n.cfg.TTL) {
-		alarms = append(alarms, fmt.Sprintf("another process called %s leads: stop the one that was cloned", held.Node))
+		v.Raise(cluster.AlarmClone, fmt.Sprintf("another process called %s leads: stop the one that was cloned", held.Node))
 	}
-	v.Alarm = strings.Join(slices.DeleteFunc(alarms, func(a string) bool { return a == "" }), "; ")
 	if trouble.text == "" {
 		v.Notice = n.copy.repairNotice()
 		if hand := n.hand.Load(); hand != nil && time.Since(hand.at) < handNotice {

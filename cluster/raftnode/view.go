@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"scomconnector/cluster"
@@ -21,10 +20,10 @@ func (n *Node) View() cluster.View {
 	waiting := n.status.now().Standstill
 	id := n.ident()
 	v.Start, v.CleanStart = id.Start, n.cleanStart
-	alarms := n.others.faults()
+	v.Raise(cluster.AlarmMember, n.others.faults()...)
 	for _, p := range n.peers {
 		if p.twin() {
-			alarms = append(alarms, p.NodeID+": two processes of that name are running: stop the one that was cloned")
+			v.Raise(cluster.AlarmClone, p.NodeID+": two processes of that name are running: stop the one that was cloned")
 		}
 	}
 	if why := n.standstill(n.describe(id)); why.Text != "" {
@@ -32,6 +31,7 @@ func (n *Node) View() cluster.View {
 	}
 	if v.Leader == "" && waiting.Text == "" {
 		waiting = n.twoClusters()
+		v.WaitingIsAlarm = waiting.Text != "" && v.AlarmCounts[cluster.AlarmMember] > 0
 	}
 	v.Waiting, v.Impasse, v.Do = waiting.Text, waiting.Impasse, waiting.Do
 	v.Outlook = n.outlook()
@@ -41,12 +41,11 @@ func (n *Node) View() cluster.View {
 	for _, m := range members {
 		mv := n.memberView(m, suffrage(servers, m.NodeID))
 		if mv.Space != "" {
-			alarms = append(alarms, m.NodeID+": "+mv.Space+"; when it is full that node stops")
+			v.Raise(cluster.AlarmSpace, m.NodeID+": "+mv.Space+"; when it is full that node stops")
 		}
 		v.Members = append(v.Members, mv)
 	}
-	alarms = append(alarms, n.shareAlarms()...)
-	v.Alarm = strings.Join(alarms, "; ")
+	v.Raise(cluster.AlarmShared, n.shareAlarms()...)
 	return v
 }
 

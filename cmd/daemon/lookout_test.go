@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/poller/alert"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
 )
@@ -127,11 +127,11 @@ func TestAClusterThatKeepsChangingLeaderNamesTheSetting(t *testing.T) {
 	for name, c := range map[string]struct {
 		causes               []cluster.Cause
 		coordination, timing string
-		do                   string // empty: the status is OK
+		cause                alert.Cause // empty: the status is OK
 	}{
-		"lan":        {unplanned, "raft", "lan", `set it to "relaxed"`},
-		"relaxed":    {unplanned, "raft", "relaxed", "Timing is relaxed"},
-		"etcd":       {unplanned, "etcd", "relaxed", "Etcd.TTLSeconds"},
+		"lan":        {unplanned, "raft", "lan", alert.CauseFlapping},
+		"relaxed":    {unplanned, "raft", "relaxed", alert.CauseFlappingRelaxed},
+		"etcd":       {unplanned, "etcd", "relaxed", alert.CauseFlappingEtcd},
 		"four times": {unplanned[1:], "raft", "lan", ""},
 		"planned":    {slices.Concat(planned, planned, unplanned[1:]), "raft", "lan", ""},
 	} {
@@ -142,8 +142,8 @@ func TestAClusterThatKeepsChangingLeaderNamesTheSetting(t *testing.T) {
 					s.fake.lead("primary", cause)
 					pass(30 * time.Second)
 				}
-				if got := s.status().Verdict; (got.Level == v1.Degraded) != (c.do != "") || !strings.Contains(got.Do, c.do) {
-					t.Errorf("got %s %q, do %q; want %q", got.Level, got.Text, got.Do, c.do)
+				if got := s.status().Verdict; (got.Level == v1.Degraded) != (c.cause != "") || c.cause != "" && s.health.Found().Key.Cause != c.cause {
+					t.Errorf("got %s %q, do %q; want %q", got.Level, got.Text, got.Do, c.cause)
 				}
 				pass(4 * time.Minute)
 				if got := s.status().Verdict; got.Level != v1.OK {

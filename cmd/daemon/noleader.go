@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -22,6 +21,7 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 	"scomconnector/publisher"
 )
 
@@ -169,7 +169,7 @@ func (a *noLeader) raise(ctx context.Context, v cluster.View) {
 		}
 		due, fresh[d.Name] = append(due, d), !known
 	}
-	for _, d := range a.post(ctx, cfg, due, 5, a.text(v)) {
+	for _, d := range a.post(ctx, cfg, due, 5, health.NoLeaderAlarm(v, a.opts.Node, a.since)) {
 		a.told.At[d.Name] = time.Now().UTC()
 		a.save()
 		if fresh[d.Name] {
@@ -199,7 +199,7 @@ func (a *noLeader) clear(ctx context.Context) {
 			}
 		}
 	}
-	for _, d := range a.post(ctx, cfg, due, 0, cleared) {
+	for _, d := range a.post(ctx, cfg, due, 0, alert.CauseNoLeader.Wording().Cleared.Fill(wording.Facts{})) {
 		delete(waits, d.Name)
 	}
 	before := len(a.told.At)
@@ -212,8 +212,6 @@ func (a *noLeader) clear(ctx context.Context) {
 	}
 	a.save()
 }
-
-const cleared = "The connector has a leader again; what has changed since is being delivered."
 
 // usable are the settings in use; before there are any, those of this node's own file. nil: none that this node understands.
 func (a *noLeader) usable() *settings.Cluster {
@@ -258,16 +256,6 @@ func (a *noLeader) tryPost(ctx context.Context, cfg *settings.Cluster, d setting
 	defer cancel()
 	from := ownSender{opts: a.opts, publishing: a.publishing, log: a.log, group: a.group(), cluster: a.told.Cluster, node: a.opts.Node.NodeID}
 	return from.send(ctx, cfg, d, alert.Own{Kind: noLeaderKind, Class: "connector", Severity: severity, Description: text, At: time.Now().UTC()})
-}
-
-// text says what is wrong and what to do.
-func (a *noLeader) text(v cluster.View) string {
-	what, do := health.Leaderless(v)
-	if flaps, cure := health.Flapping(v, a.opts.Node); flaps != "" {
-		what, do = what+". "+flaps, cure
-	}
-	return fmt.Sprintf("Nobody delivers alerts since %s, as %s sees it: %s. No alert is lost: they follow once somebody leads. What to do: %s. Its page: %s",
-		a.since.UTC().Format("2006-01-02 15:04:05 UTC"), v.NodeID, what, do, a.opts.Node.AdvertiseUrl)
 }
 
 func (a *noLeader) group() string { return a.cluster.View().State.ManagementGroup() }

@@ -15,6 +15,9 @@ import (
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 )
 
 // Whoever is woken opens any node's page: it says what the leader says, as long as that is known.
@@ -29,6 +32,8 @@ func TestAnyNodeTellsWhatTheLeaderSays(t *testing.T) {
 		return r
 	}
 	fine := health.Report{Level: v1.OK, Text: "Delivering: all that SCOM shows has reached Moogsoft."}
+	relayed := alert.CauseLeaderReports.Wording().Explanation.Fill(wording.Facts{Node: "primary", Detail: stopped.Text}) + ". Do: " + stopped.Do
+	unknown := wording.SeeLeader.Fill(wording.Facts{})
 	for name, c := range map[string]struct {
 		self    string
 		answer  any
@@ -39,15 +44,15 @@ func TestAnyNodeTellsWhatTheLeaderSays(t *testing.T) {
 		lams    int
 		failing bool
 	}{
-		"the leader does not deliver":    {"secondary", stopped, 0, "", v1.Stopped, "primary, which leads, says: LAM lam1 answers 401, token refused. Do: check AuthTokenCode", 1, true},
-		"the witness says so, too":       {"witness", stopped, 0, "", v1.Stopped, "primary, which leads, says: LAM lam1", 1, true},
-		"the leader is fine":             {"secondary", fine, 0, "", v1.OK, "Standing by: primary leads and says: Delivering: all", 0, false},
-		"the leader is of an older time": {"secondary", nil, 0, "", v1.OK, "whether it delivers is on its page", 1, false},
-		"what it said is old":            {"secondary", stopped, 8 * time.Second, "", v1.OK, "whether it delivers is on its page", 1, false},
-		"what it says is of its term":    {"secondary", dated("primary", 5), 0, "", v1.Stopped, "primary, which leads, says: LAM lam1", 1, true},
-		"it speaks of an earlier term":   {"secondary", dated("primary", 4), 0, "", v1.OK, "whether it delivers is on its page", 1, false},
-		"it did not know that it leads":  {"secondary", dated("", 5), 0, "", v1.OK, "whether it delivers is on its page", 1, false},
-		"another one leads":              {"secondary", stopped, 0, "witness", v1.OK, "whether it delivers is on its page", 1, false},
+		"the leader does not deliver":    {"secondary", stopped, 0, "", v1.Stopped, relayed, 1, true},
+		"the witness says so, too":       {"witness", stopped, 0, "", v1.Stopped, relayed, 1, true},
+		"the leader is fine":             {"secondary", fine, 0, "", v1.OK, fine.Text, 0, false},
+		"the leader is of an older time": {"secondary", nil, 0, "", v1.OK, unknown, 1, false},
+		"what it said is old":            {"secondary", stopped, 8 * time.Second, "", v1.OK, unknown, 1, false},
+		"what it says is of its term":    {"secondary", dated("primary", 5), 0, "", v1.Stopped, relayed, 1, true},
+		"it speaks of an earlier term":   {"secondary", dated("primary", 4), 0, "", v1.OK, unknown, 1, false},
+		"it did not know that it leads":  {"secondary", dated("", 5), 0, "", v1.OK, unknown, 1, false},
+		"another one leads":              {"secondary", stopped, 0, "witness", v1.OK, unknown, 1, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -69,7 +74,7 @@ func TestAnyNodeTellsWhatTheLeaderSays(t *testing.T) {
 				if s.Verdict.Level != c.level || !strings.Contains(s.Verdict.Sentence(), c.says) {
 					t.Errorf("got %s %q, want %s %q", s.Verdict.Level, s.Verdict.Sentence(), c.level, c.says)
 				}
-				if c.level == v1.Stopped && (!strings.HasPrefix(s.Verdict.Text, "NOT DELIVERING since") || !s.Verdict.Since.Equal(since)) {
+				if c.level == v1.Stopped && (!wordingtest.Says(s.Verdict.Text, wording.NotDelivering) || !s.Verdict.Since.Equal(since)) {
 					t.Errorf("got %q since %v, want what the leader says", s.Verdict.Text, s.Verdict.Since)
 				}
 				if len(s.LAMs) != c.lams || c.failing && s.LAMs[0].State != "failing" {
@@ -85,11 +90,11 @@ func TestALeaderOutOfContactSaysNothing(t *testing.T) {
 	f := newFakeCluster(t, 3, "secondary", "primary").seeded("")
 	n := nodeOf(f, nil)
 	n.health.Hear("primary", health.Report{Level: v1.OK, Text: "Delivering."})
-	if got := n.status().Verdict.Text; !strings.Contains(got, "primary leads and says: Delivering.") {
+	if got := n.status().Verdict.Text; !wordingtest.Says(got, wording.LeaderSays) || !strings.Contains(got, "Delivering.") {
 		t.Errorf("what a leader in contact says is not shown: %s", got)
 	}
 	f.change("primary", func(m *cluster.MemberView) { m.Fault, m.LastContact = "timeout", time.Now().Add(-2*health.ReportEvery) })
-	if got := n.status().Verdict.Text; strings.Contains(got, "says") {
+	if got := n.status().Verdict.Text; wordingtest.Says(got, wording.LeaderSays) {
 		t.Errorf("of a leader out of contact: got %s", got)
 	}
 }
@@ -105,7 +110,7 @@ func TestADiskThatIsNearlyFullIsTold(t *testing.T) {
 			return folder.Space{Free: uint64(free)}, nil
 		}
 		s := n.status()
-		if s.Verdict.Level != want || want == v1.Degraded && !strings.Contains(s.Verdict.Sentence(), "only 100 MB left") {
+		if s.Verdict.Level != want || want == v1.Degraded && (n.health.Found().Key.Cause != alert.CauseDiskLow || !strings.Contains(s.Verdict.Text, "100")) {
 			t.Errorf("%v bytes: got %s %q, want %s", free, s.Verdict.Level, s.Verdict.Sentence(), want)
 		}
 		if known := s.Store.FreeBytes >= 0; known == math.IsNaN(free) {
@@ -123,7 +128,7 @@ func TestTheLeaderReportsItsVerdictWithoutTheTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		var r health.Report
-		if err := json.Unmarshal(body, &r); err != nil || r.Level != v1.Stopped || r.Text != "the test refuses" || r.Do == "" || len(r.SCOM) != 1 {
+		if err := json.Unmarshal(body, &r); err != nil || r.Level != v1.Stopped || r.Text != "the test refuses" || r.Do != alert.CauseNotStarted.Do() || len(r.SCOM) != 1 {
 			t.Errorf("got %s, %v", body, err)
 		}
 	})

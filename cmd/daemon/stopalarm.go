@@ -17,6 +17,7 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 const (
@@ -174,8 +175,7 @@ func (s *stopAlarms) raise(ctx context.Context, reason string) {
 		return
 	}
 	s.add(own)
-	text := fmt.Sprintf("Node %s of the connector has stopped: %s. Alerts wait in SCOM until a node leads again. "+
-		"Check the disk that holds its DataDir, then start it.", own.Node, reason)
+	text := alert.CauseNodeStopped.Wording().Alarm.Fill(wording.Facts{Node: own.Node, Detail: reason, Advice: alert.CauseNodeStopped.Do()})
 	_, err := s.post(ctx, stopPostTime, own, 5, text, nil)
 	ctx, cancel := context.WithTimeout(ctx, stopTellTime)
 	defer cancel()
@@ -202,7 +202,7 @@ func (s *stopAlarms) clear(ctx context.Context) {
 		if failed || !works || time.Since(progress.tried) < stopClearRetry {
 			continue
 		}
-		text := fmt.Sprintf("The connector works after an unplanned stop of node %s: %s leads.", a.Node, v.Leader)
+		text := alert.CauseNodeStopped.Wording().Cleared.Fill(wording.Facts{Node: a.Node, Leader: v.Leader})
 		took, err := s.post(ctx, stopClearTime, a, 0, text, progress.done)
 		if err != nil && progress.tried.IsZero() && ctx.Err() == nil {
 			n.log.Warn("the alarm that a node has stopped is not cleared everywhere; trying again", "node", a.Node, "error", err)

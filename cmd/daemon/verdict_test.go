@@ -16,6 +16,8 @@ import (
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // What the nodes of a cluster mean for each other is said on each one's page.
@@ -37,35 +39,46 @@ func TestVerdictOnTheCluster(t *testing.T) {
 		c.view.Stall = cluster.Stall{Text: "etcd takes no writes", Do: "etcdctl", Since: today.Add(14*time.Hour + 27*time.Minute)}
 	}
 	sent := []health.Pipeline{{Status: poller.Status{Name: "alerts/default", Phase: poller.PhasePolling, LastSent: time.Now(), LastPoll: time.Now()}}}
+	both := func(a, b func(*fakeCluster)) func(*fakeCluster) { return func(c *fakeCluster) { a(c); b(c) } }
+	alarm := func(c *fakeCluster) { c.view.Raise(cluster.AlarmMember, "witness is of another cluster") }
+	waiting := func(c *fakeCluster) { c.view.Waiting, c.view.Do = "etcd does not answer", "doctor" }
+	memberAway := func(alone bool) string {
+		return alert.CauseMemberAway.Wording().Explanation.Fill(wording.Facts{Node: "secondary", Alone: alone})
+	}
 	for name, c := range map[string]struct {
 		members      int
 		self, leader string
 		is           func(*fakeCluster)
 		back         failover.Return
 		level        v1.Level
-		text, do     string
+		cause        alert.Cause
+		text         string // a part of the verdict's sentence
 	}{
-		"all well":                        {members: 2, self: "primary", leader: "primary", level: v1.OK, text: "Delivering: all that SCOM shows"},
-		"a pair whose other one is lost":  {2, "primary", "primary", away("secondary"), failover.Return{}, v1.Degraded, "If this machine dies now, nobody takes over by itself", "start secondary"},
-		"a pair whose other one is back":  {2, "primary", "primary", noVote, failover.Return{}, v1.Degraded, "secondary has no vote until it has caught up. If this machine dies now", "wait"},
-		"of three one is lost":            {3, "primary", "primary", away("secondary"), failover.Return{}, v1.Degraded, "Delivering, but secondary is not in contact.", "start secondary"},
-		"of three one has no vote yet":    {members: 3, self: "primary", leader: "primary", is: noVote, level: v1.OK, text: "Delivering"},
-		"a fail-back is due":              {members: 3, self: "secondary", leader: "secondary", back: failover.Return{To: "primary", At: time.Date(2026, 1, 1, 12, 0, 5, 0, time.UTC)}, level: v1.OK, text: "primary takes over again at 12:00:05 UTC"},
-		"the other one is in maintenance": {members: 3, self: "primary", leader: "primary", is: flagged, level: v1.OK, text: "secondary is in maintenance: it does not take over."},
-		"in maintenance":                  {members: 3, self: "secondary", leader: "primary", is: flagged, level: v1.OK, text: "In maintenance: this node does not take over. primary leads"},
-		"the witness":                     {members: 3, self: "witness", leader: "primary", level: v1.OK, text: "Witness: primary leads"},
-		"only the witness is left":        {3, "witness", "witness", func(c *fakeCluster) { away("primary")(c); away("secondary")(c) }, failover.Return{}, v1.Stopped, "only a witness is left", "start"},
-		"a term that is over":             {2, "primary", "primary", func(c *fakeCluster) { c.idle = true }, failover.Return{}, v1.Degraded, "Nothing is delivered right now", "nothing yet"},
-		"without the etcd":                {2, "secondary", "primary", func(c *fakeCluster) { c.view.Waiting, c.view.Do = "etcd does not answer", "doctor" }, failover.Return{}, v1.Degraded, "does not know who leads: etcd does not answer.", "doctor"},
-		"nobody leads":                    {2, "secondary", "", away("primary"), failover.Return{}, v1.Stopped, "primary is out of contact", "start primary"},
-		"an alarm while a node leads":     {3, "secondary", "primary", func(c *fakeCluster) { c.view.Alarm = "witness is of another cluster." }, failover.Return{}, v1.Degraded, "witness is of another cluster", "fix"},
-		"an alarm without one":            {3, "secondary", "", func(c *fakeCluster) { c.view.Alarm = "primary is of another cluster" }, failover.Return{}, v1.Stopped, "NOT DELIVERING", "ClusterAddress"},
-		"what was put back, leader":       {members: 2, self: "primary", leader: "primary", is: notice, level: v1.OK, text: "has reached Moogsoft. Keys were put back."},
-		"what was put back, follower":     {members: 2, self: "secondary", leader: "primary", is: notice, level: v1.OK, text: "on its page. Keys were put back."},
-		"what is lost":                    {2, "primary", "primary", lost, failover.Return{}, v1.Degraded, "etcd was restored.", "close them again"},
-		"what is lost hides no fault":     {3, "primary", "primary", func(c *fakeCluster) { lost(c); away("secondary")(c) }, failover.Return{}, v1.Degraded, "secondary is not in contact.", "start secondary"},
-		"a leader that cannot commit":     {2, "primary", "primary", full, failover.Return{}, v1.Stopped, "NOT DELIVERING since 14:27 UTC: etcd takes no writes.", "etcdctl"},
-		"a follower of one":               {2, "secondary", "primary", full, failover.Return{}, v1.Stopped, "NOT DELIVERING since 14:27 UTC: etcd takes no writes.", "etcdctl"},
+		"all well":                       {members: 2, self: "primary", leader: "primary", level: v1.OK, cause: alert.CauseDelivering},
+		"a pair whose other one is lost": {2, "primary", "primary", away("secondary"), failover.Return{}, v1.Degraded, alert.CauseMemberAway, memberAway(true)},
+		"a pair whose other one is back": {2, "primary", "primary", noVote, failover.Return{}, v1.Degraded, alert.CauseMemberWithoutVote, "secondary"},
+		"of three one is lost":           {3, "primary", "primary", away("secondary"), failover.Return{}, v1.Degraded, alert.CauseMemberAway, memberAway(false) + " Do:"},
+		"of three one has no vote yet":   {3, "primary", "primary", noVote, failover.Return{}, v1.OK, alert.CauseDelivering, ""},
+		"a fail-back is due": {3, "secondary", "secondary", nil, failover.Return{To: "primary", At: time.Date(2026, 1, 1, 12, 0, 5, 0, time.UTC)},
+			v1.OK, alert.CauseDelivering, wording.FailbackDue.Fill(wording.Facts{Node: "primary", Time: "12:00:05 UTC"})},
+		"the other one is in maintenance": {3, "primary", "primary", flagged, failover.Return{},
+			v1.OK, alert.CauseDelivering, wording.OtherInMaintenance.Fill(wording.Facts{Node: "secondary"})},
+		"in maintenance": {3, "secondary", "primary", flagged, failover.Return{}, v1.OK, alert.CauseInMaintenance, "primary"},
+		"the witness":    {3, "witness", "primary", nil, failover.Return{}, v1.OK, alert.CauseWitness, "primary"},
+		"only the witness is left": {3, "witness", "witness", both(away("primary"), away("secondary")), failover.Return{},
+			v1.Stopped, alert.CauseNoLeader, wording.OnlyWitness.Fill(wording.Facts{})},
+		"a term that is over": {2, "primary", "primary", func(c *fakeCluster) { c.idle = true }, failover.Return{}, v1.Degraded, alert.CauseBetweenTerms, ""},
+		"without the etcd":    {2, "secondary", "primary", waiting, failover.Return{}, v1.Degraded, alert.CauseLeaderUnknown, "etcd does not answer. Do: doctor"},
+		"nobody leads": {2, "secondary", "", away("primary"), failover.Return{},
+			v1.Stopped, alert.CauseNoLeader, cluster.Advice{Impasse: cluster.ImpasseNodesDown, Away: []string{"primary"}}.String()},
+		"an alarm while a node leads": {3, "secondary", "primary", alarm, failover.Return{}, v1.Degraded, alert.CauseClusterAlarm, "of another cluster"},
+		"an alarm without one":        {3, "secondary", "", alarm, failover.Return{}, v1.Stopped, alert.CauseNoLeader, cluster.ImpasseNoElection.Cause().Do()},
+		"what was put back, leader":   {2, "primary", "primary", notice, failover.Return{}, v1.OK, alert.CauseDelivering, "Keys were put back."},
+		"what was put back, follower": {2, "secondary", "primary", notice, failover.Return{}, v1.OK, alert.CauseStandby, "Keys were put back."},
+		"what is lost":                {2, "primary", "primary", lost, failover.Return{}, v1.Degraded, alert.CauseStateLost, "etcd was restored. Do: close them again"},
+		"what is lost hides no fault": {3, "primary", "primary", both(lost, away("secondary")), failover.Return{}, v1.Degraded, alert.CauseMemberAway, ""},
+		"a leader that cannot commit": {2, "primary", "primary", full, failover.Return{}, v1.Stopped, alert.CauseStall, "etcd takes no writes. Do: etcdctl"},
+		"a follower of one":           {2, "secondary", "primary", full, failover.Return{}, v1.Stopped, alert.CauseStall, "14:27 UTC"},
 	} {
 		f := newFakeCluster(t, c.members, c.self, "primary").seeded("")
 		f.lead(c.leader, cluster.CauseElected)
@@ -87,9 +100,10 @@ func TestVerdictOnTheCluster(t *testing.T) {
 		if slices.Contains(status.Warnings, "etcd was restored; close them again") != (v.Loss.Text != "") {
 			t.Errorf("%s: the warnings are %q", name, status.Warnings)
 		}
-		got := status.Verdict
-		if got.Level != c.level || !strings.Contains(got.Text, c.text) || strings.Contains(got.Text, "..") || !strings.Contains(got.Do, c.do) || (got.Level != v1.OK) != (got.Do != "") {
-			t.Errorf("%s: got %s %q, do %q; want %s %q, do %q", name, got.Level, got.Text, got.Do, c.level, c.text, c.do)
+		got, cause := status.Verdict, n.health.Found().Key.Cause
+		wellFormed := !strings.Contains(got.Text, "..") && (got.Level != v1.OK) == (got.Do != "")
+		if got.Level != c.level || cause != c.cause || !strings.Contains(got.Sentence(), c.text) || !wellFormed {
+			t.Errorf("%s: got %s, %q: %s; want %s, %q with %q", name, got.Level, cause, got.Sentence(), c.level, c.cause, c.text)
 		}
 	}
 }

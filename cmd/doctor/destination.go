@@ -72,7 +72,7 @@ func judgeAway(err error) finding {
 	if away, is := errors.AsType[*alert.Away](err); is && away.RateLimited {
 		return judgeRateLimit(away)
 	} else if is && away.What != "" {
-		f.seen, f.do = away.What, cmp.Or(away.Do, f.do)
+		f.seen, f.do = away.What, cmp.Or(away.Cause.Do(), f.do)
 		if away.Said != "" {
 			f.seen += ": " + away.Said
 		}
@@ -112,7 +112,7 @@ func (p *part) postBody(ctx context.Context, cfg publisher.Config, body []byte) 
 	start := time.Now()
 	got := to.Publish(ctx, []alert.Event{{Kind: "doctor-test", Body: body}})
 	f := judgeDelivery(got)
-	if f.result == Fail && (got.Err == nil || got.Err.Do == "") {
+	if f.result == Fail && (got.Err == nil || got.Err.Cause == "") {
 		f.do = "check this destination in the settings, and the receiver's log"
 	}
 	p.timed("event", f, start)

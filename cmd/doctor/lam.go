@@ -177,8 +177,8 @@ func judgeDelivery(d alert.Delivery) finding {
 		return judgeRateLimit(d.Err)
 	}
 	do := "check the LAM in the settings, and its log"
-	if d.Err != nil && d.Err.Do != "" {
-		do = d.Err.Do // as on the page
+	if d.Err != nil && d.Err.Cause != "" {
+		do = d.Err.Cause.Do() // as on the page
 	}
 	return finding{Fail, unwrapAway(d), do}
 }

@@ -82,9 +82,9 @@ type Away struct {
 	// Back is closed once a LAM that could not be reached can be: a reason to try again before a pause
 	// is over. It may be nil.
 	Back <-chan struct{}
-	// What is wrong, in a few words that follow its name, and what to Do about it; empty if only Err
-	// says it.
-	What, Do string
+	// What is wrong, in a few words that follow its name, and its Cause; empty if only Err says it.
+	What  string
+	Cause Cause
 	// Said is the answer, or how the request ended, without secrets; empty if What says it all.
 	Said string
 	// RateLimited: this is flow control, not a failure. The same events are to be posted after RetryAfter.

@@ -1,6 +1,8 @@
 package alert
 
-// Causes of findings about delivery. The table of package wording explains each. Nodes send these values to each other.
+// Causes of findings about delivery. The table of package wording explains each.
+//
+// In this file, a value "a: b" is a form of the fault "a", which keeps its start time when its form changes. Nodes send "a" to each other.
 const (
 	CauseSCOMDown            Cause = "scom"
 	CauseLastPollFailed      Cause = "scom: last poll"

@@ -18,11 +18,8 @@ type (
 	RefusedError   = auth.RefusedError
 )
 
-// Words by which a pause after log-ons is known.
-const (
-	LeftAlone = auth.LeftAlone
-	NoVerdict = auth.NoVerdict
-)
+// NoVerdict is the reason given for a pause after log-ons that SCOM did not answer.
+const NoVerdict = auth.NoVerdict
 
 // CheckKerberos looks at what a log-on to the realm needs, without one.
 func CheckKerberos(realm, user string, keys []byte, krb5Conf string) error {

@@ -1,5 +1,5 @@
 // Package wording holds the text of every finding in one table, table.txt: a row for each cause, with its headline, explanation and action.
-// Code decides by the cause and only shows the text, so a row can be reworded freely; testdata/table.golden is the only test that changes.
+// Code decides by the cause and only shows the text, so a row can be reworded freely: only the golden files in testdata change.
 //
 // A row begins with its name in brackets, which is the value of an alert.Cause or of a Phrase. Each further line is "field: text", with the
 // fields of Row. A text is a text/template with the delimiters { and }, over Facts. Use only fields, if, with, or and plural: package

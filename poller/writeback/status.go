@@ -15,6 +15,7 @@ type Status struct {
 	// Error is why no request is carried out, in plain words; empty if there is no fault. Since is
 	// when that began.
 	Error string
+	Cause alert.Cause // of Error, if SCOM is at fault
 	Since time.Time
 	// Blocked is why refusals cannot be parked, and what to do; otherwise empty. Other requests go on.
 	Blocked string
@@ -25,9 +26,9 @@ func (w *Writer) Status() Status {
 	b := &w.board
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s := Status{Error: b.error, Blocked: b.blocked}
+	s := Status{Error: b.error, Cause: b.cause, Blocked: b.blocked}
 	if b.log != "" {
-		s.Error = b.log
+		s.Error, s.Cause = b.log, ""
 	}
 	if !b.since.IsZero() {
 		s.Since = b.since.UTC()
@@ -69,21 +70,22 @@ func (w *Writer) Explain(waiting []Request) []string {
 type board struct {
 	mu      sync.Mutex
 	error   string
-	since   time.Time // of the first of the faults in a row
+	cause   alert.Cause // of error
+	since   time.Time   // of the first of the faults in a row
 	blocked string
 	log     string // why settlements cannot be recorded
 	notes   map[string]string
 }
 
 // fault shows why no request is carried out and reports whether the text is new.
-func (b *board) fault(text string, now time.Time) bool {
+func (b *board) fault(text string, cause alert.Cause, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	isNew := b.error != text
 	if b.error == "" {
 		b.since = now
 	}
-	b.error = text
+	b.error, b.cause = text, cause
 	return isNew
 }
 
@@ -92,7 +94,7 @@ func (b *board) recovered() time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	since := b.since
-	b.error, b.since = "", time.Time{}
+	b.error, b.cause, b.since = "", "", time.Time{}
 	return since
 }
 

@@ -158,7 +158,7 @@ func (w *Writer) moveToSlow(group []Request) {
 // showFault shows why no request is carried out.
 func (w *Writer) showFault(f *alert.Fault) {
 	text := "SCOM console " + f.Console + ": " + f.Err.Error()
-	if w.board.fault(text, time.Now()) {
+	if w.board.fault(text, f.Cause, time.Now()) {
 		w.log.Debug("close requests wait for SCOM", "console", f.Console, "class", f.Class.String(), "error", f.Err)
 	}
 }

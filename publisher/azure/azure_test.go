@@ -174,7 +174,7 @@ func TestAManagedIdentityIsAskedWithinTheProcess(t *testing.T) {
 	}
 	a.SetAzure(publishertest.AzureFaults{NoIdentity: true})
 	got := open(t, cfg).Publish(t.Context(), rows(1, 10))
-	if got.Err == nil || !strings.Contains(got.Err.What, "managed identity") || !strings.Contains(got.Err.Do, "himds") {
+	if got.Err == nil || !strings.Contains(got.Err.What, "managed identity") || got.Err.Cause != alert.CauseAzureMachine {
 		t.Errorf("without an identity: %v", got.Err)
 	}
 }
@@ -190,16 +190,22 @@ func TestWhatIsWrongWithAzureIsSaid(t *testing.T) {
 		change func(*azure.Config)
 		status int
 		what   string
-		do     string
+		cause  alert.Cause
 		said   string
 	}{
-		"no role yet":       {fault: publishertest.AzureFaults{NoRole: true}, status: 403, what: "role is missing, or not in force", do: "30 minutes", said: "OperationFailed"},
-		"wrong rule":        {change: func(c *azure.Config) { c.RuleID = "dcr-" + strings.Repeat("1", 32) }, status: 404, what: "no such data collection rule", do: "immutableId"},
-		"wrong stream":      {change: func(c *azure.Config) { c.Stream = "Custom-Other" }, status: 400, what: "InvalidRequest", do: "Stream", said: "Custom-Other"},
-		"wrong secret":      {change: func(c *azure.Config) { c.ClientSecret = "x%41y&zzzzzzz" }, what: "cannot log on", do: "ClientSecret", said: "AADSTS7000215: Invalid client secret"},
-		"wrong tenant":      {change: func(c *azure.Config) { c.TenantID = "fabrikam.com" }, what: "cannot log on", do: "TenantId", said: "'fabrikam.com' not found"},
-		"wrong application": {change: func(c *azure.Config) { c.ClientID = "other" }, what: "cannot log on", do: "ClientId", said: "AADSTS700016"},
-		"log-on away":       {fault: publishertest.AzureFaults{LogOnDown: 503}, what: "cannot serve now (HTTP 503)"},
+		"no role yet": {fault: publishertest.AzureFaults{NoRole: true}, status: 403, what: "role is missing, or not in force",
+			cause: alert.CauseAzureRole, said: "OperationFailed"},
+		"wrong rule": {change: func(c *azure.Config) { c.RuleID = "dcr-" + strings.Repeat("1", 32) }, status: 404,
+			what: "no such data collection rule", cause: alert.CauseAzureRule},
+		"wrong stream": {change: func(c *azure.Config) { c.Stream = "Custom-Other" }, status: 400, what: "InvalidRequest",
+			cause: alert.CauseAzureRows, said: "Custom-Other"},
+		"wrong secret": {change: func(c *azure.Config) { c.ClientSecret = "x%41y&zzzzzzz" }, what: "cannot log on",
+			cause: alert.CauseAzureLogOn, said: "AADSTS7000215: Invalid client secret"},
+		"wrong tenant": {change: func(c *azure.Config) { c.TenantID = "fabrikam.com" }, what: "cannot log on",
+			cause: alert.CauseAzureLogOn, said: "'fabrikam.com' not found"},
+		"wrong application": {change: func(c *azure.Config) { c.ClientID = "other" }, what: "cannot log on",
+			cause: alert.CauseAzureLogOn, said: "AADSTS700016"},
+		"log-on away": {fault: publishertest.AzureFaults{LogOnDown: 503}, what: "cannot serve now (HTTP 503)"},
 		"log-on unreachable": {change: func(c *azure.Config) { c.Authority = "https://127.0.0.1:1" },
 			what: "the server for that refuses connections"},
 	}
@@ -214,8 +220,9 @@ func TestWhatIsWrongWithAzureIsSaid(t *testing.T) {
 			}
 			got := open(t, cfg).Publish(t.Context(), rows(3, 10))
 			wantAll(t, got, alert.Pending)
-			if got.Err.Status != c.status || !strings.Contains(got.Err.What, c.what) || !strings.Contains(got.Err.Do, c.do) || !strings.Contains(got.Err.Said, c.said) {
-				t.Errorf("status %d\nwhat %s\ndo   %s\nsaid %s", got.Err.Status, got.Err.What, got.Err.Do, got.Err.Said)
+			if got.Err.Status != c.status || !strings.Contains(got.Err.What, c.what) ||
+				c.cause != "" && got.Err.Cause != c.cause || !strings.Contains(got.Err.Said, c.said) {
+				t.Errorf("status %d\nwhat %s\ndo   %s\nsaid %s", got.Err.Status, got.Err.What, got.Err.Cause, got.Err.Said)
 			}
 			if found, err := publisher.Examine(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), c.what) {
 				t.Errorf("Examine: %q, %v", found, err)
@@ -328,7 +335,7 @@ func TestEverythingPassesTheProxy(t *testing.T) {
 	}
 	cfg.LAMs[0].ProxyPassword = "wrong"
 	got := open(t, cfg).Publish(t.Context(), rows(1, 10))
-	if got.Err == nil || !strings.Contains(got.Err.What, "proxy does not accept our credentials") || !strings.Contains(got.Err.Do, "ProxyUrl") {
+	if got.Err == nil || !strings.Contains(got.Err.What, "proxy does not accept our credentials") || got.Err.Cause != alert.CauseLAMProxy.Elsewhere() {
 		t.Errorf("with a wrong password: %v", got.Err)
 	}
 }

@@ -1,13 +1,14 @@
 package health
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // backlogFindings are about changes that are late, or may be, although nothing has failed. m.mu is held.
@@ -28,23 +29,17 @@ func (m *Monitor) backlogFindings(in judged) []finding {
 		}
 		switch {
 		case p.RateLimitedBy != "" && (now.Sub(p.RateLimitedSince) >= onTheWay || passed(deadline)):
-			out = append(out, finding{
-				level: v1.Degraded, but: true, cause: "rate limit " + p.Name, text: rateLimited(p), over: "Nothing waits for the rate limit of " + p.RateLimitedBy,
-				line: p.RateLimitedBy + " is rate-limited (HTTP 429), and changes wait.", do: "if this lasts, raise the receiver's limit, or send it less with a Filter",
-			})
+			f := finding{Key: Key{AreaOther, alert.CauseRateLimited, p.Name}, level: v1.Degraded, but: true}
+			f.server = p.RateLimitedBy
+			out = append(out, f.worded(wording.Facts{Detail: backlog(p)}))
 		case p.SetAside > 0 || len(pipelineFindings(p)) > 0: // these name the cause
 		case p.Starting && !now.Before(deadline) && (p.OverdueAt.IsZero() || now.Before(p.OverdueAt)):
 			// Every start passes through this state, so the log leaves it out.
-			out = append(out, finding{
-				level: v1.Degraded, cause: starting, heard: true, do: "nothing yet: this ends with the first complete read",
-				text: fmt.Sprintf("Starting: %s is not up to date yet: %s.", p.Name, delayOf(p)),
-			})
+			f := finding{Key: Key{Cause: alert.CauseFirstRead}, level: v1.Degraded, heard: true}
+			out = append(out, f.worded(wording.Facts{Subject: p.Name, Detail: delayOf(p)}))
 		case passed(deadline), p.Starting && deadline.IsZero():
-			out = append(out, finding{
-				level: v1.Degraded, but: true, cause: "overdue " + p.Name, over: "The delay of " + p.Name + " has ended",
-				text: fmt.Sprintf("%s is a minute or more behind SCOM: %s.", p.Name, delayOf(p)), line: p.Name + " is a minute or more behind SCOM.",
-				do: "if this lasts, look at the response times of SCOM and of the destination",
-			})
+			f := finding{Key: Key{AreaOther, alert.CauseOverdue, p.Name}, level: v1.Degraded, but: true}
+			out = append(out, f.worded(wording.Facts{Detail: delayOf(p)}))
 		}
 	}
 	return out
@@ -52,7 +47,7 @@ func (m *Monitor) backlogFindings(in judged) []finding {
 
 // Starting reports whether the verdict says only that the first read is under way.
 func (f Found) Starting() bool {
-	return f.Cause == starting || f.Cause == "leader "+f.leader+" "+starting
+	return f.Key.fault() == starting || f.Key == relayed(alert.CauseLeaderReports, f.leader, starting)
 }
 
 func passed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
@@ -71,29 +66,21 @@ func (in judged) expected() []poller.Status {
 	return all
 }
 
-func rateLimited(p poller.Status) string {
-	return fmt.Sprintf("%s is rate-limited (HTTP 429): %s.", p.RateLimitedBy, backlog(p))
-}
-
 func backlog(p poller.Status) string {
-	text := fmt.Sprintf("%d %s", p.Undelivered, plural(p.Undelivered, "change waits", "changes wait"))
-	if p.MoreWaiting {
-		return "at least " + text
-	}
-	return text
+	return wording.Backlog.Fill(wording.Facts{Count: p.Undelivered, More: p.MoreWaiting})
 }
 
 // delayOf says what the pipeline is waiting for.
 func delayOf(p poller.Status) string {
 	switch {
 	case p.Phase == poller.PhaseStopped:
-		return "waiting for the pipelines to start"
+		return wording.WaitsForPipelines.Fill(wording.Facts{})
 	case p.Phase == poller.PhaseAwayLedger:
 		return p.Phase
 	case p.Undelivered > 0:
-		return backlog(p) + " for the destination"
+		return wording.WaitsForDestination.Fill(wording.Facts{Detail: backlog(p)})
 	case p.Progress != "" && !p.LastPoll.IsZero():
 		return p.Phase + " " + p.Progress
 	}
-	return "waiting for SCOM's answer"
+	return wording.WaitsForSCOM.Fill(wording.Facts{})
 }

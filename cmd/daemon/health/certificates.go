@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/wording"
 )
 
 const (
@@ -47,20 +48,21 @@ func (in *Snapshot) certificateWarnings(now time.Time) []string {
 
 // Alarm tells Moogsoft before the certificate ends, which is the first of the node's to end.
 func (c Certificate) Alarm(kind, node string, now time.Time) poller.Alarm {
-	a := poller.Alarm{Kind: kind, Raised: c.What != "" && c.End.Sub(now) < alarmBeforeEnd, Cleared: "The certificates of " + node + " were renewed."}
+	a := poller.Alarm{Kind: kind, Raised: c.What != "" && c.End.Sub(now) < alarmBeforeEnd}
+	a.Cleared = wording.CertificatesRenewed.Fill(wording.Facts{Node: node})
 	if a.Raised {
-		a.Text = fmt.Sprintf("On %s, %s. After that nobody can connect to this node. To do: %s", node, c.ends(now), c.howToRenew())
+		a.Text = wording.CertificateAlarm.Fill(wording.Facts{Node: node, Detail: c.ends(now), Advice: c.howToRenew()})
 	}
 	return a
 }
 
 // ends says when.
 func (c Certificate) ends(now time.Time) string {
-	left := c.End.Sub(now)
+	phrase, left := wording.CertificateExpires, c.End.Sub(now)
 	if left <= 0 {
-		return c.What + " has ended on " + c.End.Format(time.DateOnly)
+		phrase = wording.CertificateExpired
 	}
-	return fmt.Sprintf("%s ends on %s, in %d days", c.What, c.End.Format(time.DateOnly), int(left/(24*time.Hour)))
+	return phrase.Fill(wording.Facts{Subject: c.What, Time: c.End.Format(time.DateOnly), Count: int(left / (24 * time.Hour))})
 }
 
 func (c Certificate) howToRenew() string {

@@ -5,10 +5,9 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
-
-// cutOffCause is that of the finding that this node cannot open a connection to its leader.
-const cutOffCause = "cut off"
 
 // cutOff remembers since when no connection can be opened to the member that leads. The zero value: one can.
 type cutOff struct {
@@ -47,8 +46,8 @@ func (c *cutOff) findings(in judged) []finding {
 	if !is {
 		return nil
 	}
-	return []finding{{
-		level: v1.Degraded, cause: cutOffCause, area: areaNode, since: why.Since, text: "Not ready: " + ended(why.Text), do: why.Do,
-		over: "This node can open connections to its leader again",
-	}}
+	f := finding{Key: Key{AreaNode, alert.CauseCutOff, ""}, level: v1.Degraded, since: why.Since}
+	leader, _ := in.View.Member(c.leader)
+	f.server, f.link = c.leader, leader.Unreachable.Cause
+	return []finding{f.worded(wording.Facts{Detail: ended(why.Text), Advice: why.Do})}
 }

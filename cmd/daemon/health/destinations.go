@@ -1,13 +1,13 @@
 package health
 
 import (
-	"cmp"
-	"strings"
+	"slices"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // whatIs is the word before the name of a server.
@@ -18,33 +18,16 @@ func whatIs(kind string) string {
 	return "destination"
 }
 
-// receiverOf names the server that a pipeline waits for, at the beginning of a sentence.
-func receiverOf(p poller.Status) string {
-	if p.Receiver != "" {
-		return "Destination " + p.Receiver
-	}
-	return "LAM " + p.LAMName
+// destinationDown is the outage of a pipeline's destination.
+func destinationDown(p poller.Status) finding {
+	f := finding{Key: lamKey(p.Name), level: v1.Stopped, since: p.LAMAwaySince, tries: p.LAMTries, facts: said(p.LAMSaid)}
+	f.reason, f.server, f.status = p.LAMCause, p.LAMName, p.LAMHTTPStatus
+	return f.worded(wording.Facts{Detail: p.LAMBrief, Receiver: p.Receiver})
 }
 
-// aboutReceiver is what to do about the outage of a pipeline's destination.
-func aboutReceiver(p poller.Status) string {
-	if p.Receiver != "" {
-		return cmp.Or(p.LAMDo, "check that the receiver is up and reachable from this node")
-	}
-	return cmp.Or(p.LAMDo, "check that the LAM is up and reachable from this node")
-}
-
-// receivers are whom all alerts have reached, or are on their way to.
-func receivers(cfg *settings.Cluster) string {
-	if cfg == nil {
-		return "Moogsoft"
-	}
-	for _, d := range cfg.AllDestinations() {
-		if d.Type != settings.TypeLAM {
-			return "all destinations"
-		}
-	}
-	return "Moogsoft"
+// beyondLAMs reports whether some destination is no LAM.
+func beyondLAMs(cfg *settings.Cluster) bool {
+	return cfg != nil && slices.ContainsFunc(cfg.AllDestinations(), func(d settings.Destination) bool { return d.Type != settings.TypeLAM })
 }
 
 // sideline lowers what stops only destinations that are no LAM, as long as others are delivered to:
@@ -55,8 +38,8 @@ func sideline(cfg *settings.Cluster, found []finding) []finding {
 	}
 	all, stopped := cfg.OfAlerts(), map[string]bool{}
 	for _, f := range found {
-		if name, is := stoppedPipeline(f); is {
-			stopped[name] = true
+		if f.stopsOnePipeline() {
+			stopped[f.Subject] = true
 		}
 	}
 	if len(stopped) == len(all) {
@@ -64,13 +47,12 @@ func sideline(cfg *settings.Cluster, found []finding) []finding {
 	}
 	for i := range found {
 		f := &found[i]
-		name, is := stoppedPipeline(*f)
 		for _, d := range all {
-			if !is || d.Pipeline() != name || d.Type == settings.TypeLAM {
+			if !f.stopsOnePipeline() || d.Pipeline() != f.Subject || d.Type == settings.TypeLAM {
 				continue
 			}
-			if strings.HasPrefix(f.cause, scomCause) {
-				f.text = "destination " + d.Name + " is sent nothing: " + f.text
+			if f.Area == AreaSCOM {
+				f.text = explain(alert.CauseDestinationUnusable, wording.Facts{Subject: d.Name, Detail: f.text})
 			}
 			f.level, f.but, f.text = v1.Degraded, true, ended(f.text)
 		}
@@ -78,16 +60,13 @@ func sideline(cfg *settings.Cluster, found []finding) []finding {
 	return found
 }
 
-// stoppedPipeline is the pipeline that the finding stops, if it is only one.
-func stoppedPipeline(f finding) (name string, is bool) {
-	if f.level != v1.Stopped {
-		return "", false
+// stopsOnePipeline reports whether the finding stops the pipeline that is its subject, and no other.
+func (f finding) stopsOnePipeline() bool {
+	switch f.Cause {
+	case alert.CauseDestinationDown, alert.CauseBlocked:
+		return f.level == v1.Stopped
+	case alert.CauseSCOMDown: // SCOM answers, but cannot select this pipeline's groups
+		return f.level == v1.Stopped && f.reason == alert.CauseGroups
 	}
-	if name, is = strings.CutPrefix(f.cause, lamCause); is {
-		return name, true
-	}
-	if f.do == AboutConsole(alert.CauseGroups) { // SCOM answers, and not what this one asks for
-		return strings.CutPrefix(f.cause, scomCause)
-	}
-	return strings.CutPrefix(f.cause, blockedCause)
+	return false
 }

@@ -2,11 +2,12 @@ package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // Elsewhere is what a node without a working leader has found out by asking the other nodes. The zero value: none of them leads.
@@ -15,26 +16,22 @@ type Elsewhere struct {
 	Asking bool   // the leader was lost a moment ago, and the answers are not in yet
 }
 
-// elsewhereCause is that of the finding that another node leads, which this node does not follow.
-const elsewhereCause = "leads elsewhere"
-
 // withoutLeader is the finding of a node that knows no working leader. It says that nothing is delivered only if no other node leads either.
 func withoutLeader(s *v1.Status, in judged) finding {
 	v := in.View
 	if id := in.Elsewhere.Leader; id != "" {
 		i := notFollowing(v, id)
-		return finding{
-			level: v1.Degraded, cause: elsewhereCause, area: areaNode, over: "This node is no longer cut off from a leader",
-			text: ended(fmt.Sprintf("%s leads, but this node is cut off from it and is no standby: %s", id, i.what)),
-			do:   i.do + "; do not take over", impasse: i.kind,
-		}
+		f := finding{Key: Key{AreaNode, alert.CauseLeaderElsewhere, ""}, circumstances: i.circumstances, level: v1.Degraded}
+		f.server = id
+		return f.worded(wording.Facts{Leader: id, Detail: ended(i.what), Advice: i.do})
 	}
 	i := impasseOf(v)
 	if in.Elsewhere.Asking {
-		return finding{level: v1.Degraded, cause: "unsettled", area: areaNode, heard: true, text: "This node does not know who leads: " + ended(i.what),
-			do: i.do, impasse: i.kind}
+		f := finding{Key: Key{AreaNode, alert.CauseLeaderUnknown, ""}, circumstances: i.circumstances, level: v1.Degraded, heard: true}
+		return f.worded(wording.Facts{Detail: ended(i.what), Advice: i.do})
 	}
-	return finding{level: v1.Stopped, cause: noLeaderCause, area: areaNode, since: v.Outlook.LastHeard, text: i.what, do: i.do, impasse: i.kind, facts: awayFacts(s)}
+	f := finding{Key: noLeader, circumstances: i.circumstances, level: v1.Stopped, since: v.Outlook.LastHeard, facts: awayFacts(s)}
+	return f.worded(wording.Facts{Detail: i.what, Advice: i.do})
 }
 
 // localImpasses keep their remedy if another node turns out to lead. That of the other kinds assumes that the missing nodes are down.
@@ -47,7 +44,7 @@ func notFollowing(v cluster.View, leader string) impasse {
 	m, _ := v.Member(leader)
 	switch {
 	case v.Do != "" && (m.Fault == "" || slices.Contains(localImpasses, v.Impasse)):
-		return impasse{v.Impasse, v.Waiting, v.Do}
+		return impasse{circumstances{impasse: v.Impasse}, v.Waiting, v.Do}
 	case m.Fault == "" && v.Waiting != "":
 		return advise(v.Waiting, cluster.Advice{Impasse: cluster.ImpassePassing})
 	}
@@ -55,5 +52,7 @@ func notFollowing(v cluster.View, leader string) impasse {
 	if cause := m.Unreachable.Cause; cause == cluster.LinkCertificate || cause == cluster.LinkName {
 		advice.Detail = m.Unreachable.Do
 	}
-	return advise(cmp.Or(m.Unreachable.Text, m.Fault, v.Alarm, "no heartbeat arrives"), advice)
+	i := advise(cmp.Or(m.Unreachable.Text, m.Fault, v.Alarm), advice)
+	i.link = m.Unreachable.Cause
+	return i
 }

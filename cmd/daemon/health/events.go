@@ -2,7 +2,6 @@ package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,13 +10,11 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // Events of SCOM's wake nobody: whatever is wrong with them alone turns the page amber, and the first line
 // goes on being about alerts.
-
-// eventsMatter is what the log has about events that are not read.
-const eventsMatter = "events"
 
 // byStream separates the pipelines of events from those that decide whether the node delivers. Where only
 // events are polled, they decide.
@@ -60,23 +57,22 @@ func eventFindings(events, alerts []poller.Status) []finding {
 			return destinationOf(a.Name) == destinationOf(p.Name) && !a.LAMAwaySince.IsZero()
 		})
 		if !p.LAMAwaySince.IsZero() && !also {
-			out = append(out, finding{
-				level: v1.Degraded, but: true, cause: "events lam " + p.Name, since: p.LAMAwaySince, area: areaLAM, server: p.LAMName, over: "SCOM's events are taken again",
-				text: "SCOM's events are not: " + ended(p.LAMBrief), do: cmp.Or(p.LAMDo, "look at the receiver's log"), tries: p.LAMTries, facts: said(p.LAMSaid, p.LAMBrief),
-			})
+			f := destinationDown(p)
+			f.Cause, f.level, f.but = alert.CauseEventsUndelivered, v1.Degraded, true
+			out = append(out, f.worded(wording.Facts{Detail: ended(p.LAMBrief)}))
 		}
 		if p.Blocked != "" {
-			out = append(out, finding{level: v1.Degraded, but: true, cause: "events blocked " + p.Name, text: "SCOM's events wait: " + ended(p.Blocked)})
+			f := finding{Key: Key{AreaOther, alert.CauseEventsBlocked, p.Name}, level: v1.Degraded, but: true}
+			f.reason = p.BlockedBy
+			out = append(out, f.worded(wording.Facts{Detail: ended(p.Blocked)}))
 		}
 		if since := eventsUnread(p); !since.IsZero() {
-			f := finding{
-				level: v1.Degraded, but: true, cause: "events " + p.Name, matter: eventsMatter, since: since, area: areaSCOM, server: p.SCOMConsole, over: "SCOM's events are read again",
-				text: "SCOM's events are not read: " + ended(cmp.Or(p.SCOMBrief, p.SCOMError)), do: AboutConsole(p.SCOMCause), tries: p.SCOMTries, facts: said(p.SCOMSaid, p.SCOMBrief),
-			}
+			f := scomFault(p, alert.CauseEventsUnread, v1.Degraded, since)
 			if p.SCOMCause == alert.CauseNoEvents { // which has nothing to do with an outage
-				f.area = areaOther
+				f.Area = AreaOther
 			}
-			out = append(out, f)
+			f.but = true
+			out = append(out, f.worded(wording.Facts{Detail: ended(cmp.Or(p.SCOMBrief, p.SCOMError))}))
 		}
 	}
 	return out
@@ -96,15 +92,17 @@ const kindEvents = "events-outage"
 // EventsAlarm tells a destination in an alert that its events cannot be read, after as long an outage as the
 // settings allow. It is cleared, too, where events are no longer polled.
 func EventsAlarm(pipeline string, running []poller.Status, cfg *settings.Cluster) poller.Alarm {
-	a := poller.Alarm{Kind: kindEvents, Cleared: "SCOM's events are read again, or no longer wanted."}
+	row := alert.CauseEventsUnread.Wording()
+	a := poller.Alarm{Kind: kindEvents, Cleared: row.Cleared.Fill(wording.Facts{})}
 	for _, p := range running {
 		since := eventsUnread(p)
 		if p.Stream != poller.StreamEvents || destinationOf(p.Name) != destinationOf(pipeline) || since.IsZero() || time.Since(since) < cfg.OutageAlertAfter {
 			continue
 		}
 		a.Raised = true
-		a.Text = fmt.Sprintf("SCOM's events cannot be read since %s. Alerts are delivered, and no event is lost that SCOM keeps. %s What to do: %s.",
-			since.UTC().Format("2006-01-02 15:04:05 UTC"), ended(cmp.Or(p.SCOMBrief, p.SCOMError)), AboutConsole(p.SCOMCause))
+		a.Text = row.Alarm.Fill(wording.Facts{
+			Time: since.UTC().Format(alarmTime), Detail: ended(cmp.Or(p.SCOMBrief, p.SCOMError)), Advice: AboutConsole(p.SCOMCause),
+		})
 	}
 	return a
 }
@@ -113,7 +111,7 @@ func EventsAlarm(pipeline string, running []poller.Status, cfg *settings.Cluster
 func eventsFollow(events []poller.Status) string {
 	for _, p := range events {
 		if p.Phase == poller.PhaseCatchingUp {
-			return fmt.Sprintf(" SCOM's events follow: %s %s.", p.Phase, p.Progress)
+			return " " + wording.EventsFollow.Fill(wording.Facts{Detail: p.Phase + " " + p.Progress})
 		}
 	}
 	return ""

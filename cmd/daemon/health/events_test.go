@@ -24,15 +24,16 @@ func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		alerts, events poller.Status
-		want           []string
+		want           []alert.Cause
 	}{
 		"well": {well, events(func(*poller.Status) {}), nil},
 		"a web console": {well, events(func(p *poller.Status) {
 			p.ConsolesDownSince, p.SCOMCause, p.SCOMBrief = ago, alert.CauseNoEvents, "SCOM console web is a web console, which has no events"
-		}), []string{"SCOM's events are not read: SCOM console web is a web console, which has no events. Do: add a server with Api sdk"}},
-		"the LAM is away for both":   {away, events(func(p *poller.Status) { p.LAMAwaySince = ago }), nil},
-		"it takes alerts, no events": {well, events(func(p *poller.Status) { p.LAMAwaySince, p.LAMBrief = ago, "LAM lam1 refuses all" }), []string{"SCOM's events are not: LAM lam1 refuses all."}},
-		"full":                       {well, events(func(p *poller.Status) { p.Blocked = "more events come than fit" }), []string{"SCOM's events wait: more events come than fit."}},
+		}), []alert.Cause{alert.CauseEventsUnread}},
+		"the LAM is away for both": {away, events(func(p *poller.Status) { p.LAMAwaySince = ago }), nil},
+		"it takes alerts, no events": {well, events(func(p *poller.Status) { p.LAMAwaySince, p.LAMBrief = ago, "LAM lam1 refuses all" }),
+			[]alert.Cause{alert.CauseEventsUndelivered}},
+		"full": {well, events(func(p *poller.Status) { p.Blocked = "more events come than fit" }), []alert.Cause{alert.CauseEventsBlocked}},
 	} {
 		main, others := byStream([]poller.Status{c.alerts, c.events})
 		found := eventFindings(others, main)
@@ -41,8 +42,8 @@ func TestWhatIsWrongWithEventsWakesNobody(t *testing.T) {
 			continue
 		}
 		for i, f := range found {
-			if text := f.text + " Do: " + f.do; f.level != v1.Degraded || !strings.HasPrefix(text, c.want[i]) {
-				t.Errorf("%s: %s, %s", name, f.level, text)
+			if f.level != v1.Degraded || f.Cause != c.want[i] || f.reason != c.events.SCOMCause {
+				t.Errorf("%s: got %+v, want %s", name, f, c.want[i])
 			}
 		}
 	}

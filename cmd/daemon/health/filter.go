@@ -1,7 +1,6 @@
 package health
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +12,8 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 const (
@@ -154,42 +155,30 @@ func filterFinding(s *v1.Status, use filterUse) []finding {
 		if !known || p.Filter.Since.Before(all.Since) {
 			all.Since = p.Filter.Since
 		}
-		counts[text], name[text] = all, strings.TrimPrefix(p.Name, "alerts/")
+		counts[text], name[text] = all, destinationOf(p.Name)
 	}
 	var out []finding
 	for _, text := range slices.Sorted(maps.Keys(counts)) {
-		all, which := counts[text], "The Filter"
+		all, destination := counts[text], ""
 		if text == "" || all.Passed > 0 || all.Held < fewHeld {
 			continue
 		}
 		if len(counts) > 1 {
-			which = "The Filter of destination " + name[text]
+			destination = name[text]
 		}
-		out = append(out, use.finding(which, all))
+		out = append(out, use.finding(destination, all))
 	}
 	return out
 }
 
-// finding is that this Filter has let nothing through.
-func (u filterUse) finding(which string, all v1.Filtered) finding {
-	from := "since" + at(all.Since)[len(" at"):]
+// finding is that this Filter has let nothing through. destination is empty if all have the same Filter.
+func (u filterUse) finding(destination string, all v1.Filtered) finding {
+	with := wording.Facts{Count: all.Held, Time: clockTime(all.Since), Version: u.before, More: u.before+1 < u.version}
 	if all.Since.Sub(u.since) < takenUp {
-		from = "since it came into use" + at(u.since)
+		with.Fresh, with.Time = true, clockTime(u.since)
 	}
-	f := finding{
-		level: v1.Degraded, cause: "filter", since: all.Since, over: which + " lets alerts through",
-		text: fmt.Sprintf("%s has let no new alert through %s, and has held %d back.", which, from, all.Held), do: "look at what it holds back",
-		line: which + " has let no new alert through, and holds others back. Do: look at what it holds back, on the status page", facts: []any{"held", all.Held, "since", all.Since.UTC().Format(time.RFC3339)},
-	}
-	if which != "The Filter" {
-		f.cause += " " + which
-	}
-	if u.before > 0 {
-		f.do += fmt.Sprintf("; scomconnector config rollback %d undoes the change", u.before)
-		if u.before+1 < u.version {
-			f.do += ", and those after it"
-		}
-	}
+	f := degraded(Key{AreaOther, alert.CauseAllFiltered, destination}, with)
+	f.since, f.facts = all.Since, []any{"held", all.Held, "since", all.Since.UTC().Format(time.RFC3339)}
 	return f
 }
 

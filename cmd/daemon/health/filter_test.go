@@ -12,7 +12,9 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom"
+	"scomconnector/poller/wording"
 )
 
 // configured are settings that have had these Filters, an hour apart, the first at 12:05 UTC.
@@ -39,17 +41,17 @@ func TestAFilterThatLetsNothingThroughIsTold(t *testing.T) {
 		filters []string
 		since   time.Duration // of the counting, after the first settings
 		counts  poller.Filter
-		text    string
-		do      string
+		want    wording.Facts // zero: no finding
 	}{
 		"nothing passes": {[]string{others, nothing}, time.Hour + 5*time.Second, poller.Filter{Held: 212},
-			"The Filter has let no new alert through since it came into use at 13:05 UTC, and has held 212 back.", "look at what it holds back; scomconnector config rollback 1 undoes the change"},
-		"since the first settings": {[]string{nothing}, 0, poller.Filter{Held: 20}, "The Filter has let no new alert through since it came into use at 12:05 UTC, and has held 20 back.", "look at what it holds back"},
-		"other settings since":     {[]string{others, nothing, nothing}, time.Hour, poller.Filter{Held: 20}, "The Filter has let no new alert through since it came into use at 13:05 UTC", "look at what it holds back; scomconnector config rollback 1 undoes the change, and those after it"},
-		"counted since later":      {[]string{nothing}, 3 * time.Hour, poller.Filter{Held: 20}, "The Filter has let no new alert through since 15:05 UTC, and has held 20 back.", "look at what it holds back"},
-		"one has passed":           {[]string{nothing}, 0, poller.Filter{Held: 212, Passed: 1}, "", ""},
-		"too few to say":           {[]string{nothing}, 0, poller.Filter{Held: 19}, "", ""},
-		"no Filter":                {[]string{""}, 0, poller.Filter{Held: 20}, "", ""},
+			wording.Facts{Count: 212, Fresh: true, Time: "13:05 UTC", Version: 1}},
+		"since the first settings": {[]string{nothing}, 0, poller.Filter{Held: 20}, wording.Facts{Count: 20, Fresh: true, Time: "12:05 UTC"}},
+		"other settings since": {[]string{others, nothing, nothing}, time.Hour, poller.Filter{Held: 20},
+			wording.Facts{Count: 20, Fresh: true, Time: "13:05 UTC", Version: 1, More: true}},
+		"counted since later": {[]string{nothing}, 3 * time.Hour, poller.Filter{Held: 20}, wording.Facts{Count: 20, Time: "15:05 UTC"}},
+		"one has passed":      {[]string{nothing}, 0, poller.Filter{Held: 212, Passed: 1}, wording.Facts{}},
+		"too few to say":      {[]string{nothing}, 0, poller.Filter{Held: 19}, wording.Facts{}},
+		"no Filter":           {[]string{""}, 0, poller.Filter{Held: 20}, wording.Facts{}},
 	} {
 		cfg, st, first := configured(t, c.filters...)
 		m := New(time.Now())
@@ -61,7 +63,7 @@ func TestAFilterThatLetsNothingThroughIsTold(t *testing.T) {
 		s := v1.Status{Pipelines: []v1.Pipeline{{Name: "alerts/default"}}}
 		m.countFiltered(&s, use, []poller.Status{{Name: "alerts/default", Filter: c.counts}})
 		found := filterFinding(&s, use)
-		if c.text == "" {
+		if c.want.Count == 0 {
 			if len(found) > 0 {
 				t.Errorf("%s: got %+v", name, found)
 			}
@@ -72,21 +74,18 @@ func TestAFilterThatLetsNothingThroughIsTold(t *testing.T) {
 			continue
 		}
 		text := strings.ReplaceAll(found[0].text, first.Format("2006-01-02 "), "") // late in the day it is long ago
-		if !strings.HasPrefix(text, c.text) || found[0].do != c.do {
-			t.Errorf("%s: got %s Do: %s\nwant %s Do: %s", name, text, found[0].do, c.text, c.do)
+		if want := degraded(Key{Cause: alert.CauseAllFiltered}, c.want); text != want.text || found[0].do != want.do {
+			t.Errorf("%s: got %s Do: %s\nwant %s Do: %s", name, text, found[0].do, want.text, want.do)
 		}
 	}
 }
 
 func TestTheGreenSentenceNamesTheFilter(t *testing.T) {
 	in := judged{pipes: []poller.Status{{LastPoll: time.Now(), LastSent: time.Now()}}}
-	for filter, want := range map[string]string{
-		"":     "Delivering: all that SCOM shows has reached Moogsoft.",
-		"true": "Delivering: all that SCOM shows and the Filter lets through has reached Moogsoft.",
-	} {
+	for filter, want := range map[string]bool{"": false, "true": true} {
 		in.filter.text = filter
-		if _, got := delivering(in); got != want {
-			t.Errorf("got %q, want %q", got, want)
+		if key, with := delivering(in); key != delivered || with.Filtered != want {
+			t.Errorf("Filter %q: got %v, %+v", filter, key, with)
 		}
 	}
 }
@@ -130,7 +129,8 @@ func TestAnAccountThatSeesNothingIsTold(t *testing.T) {
 	begin := ago(time.Hour)
 	for _, since := range []time.Time{begin, begin.Add(50 * time.Minute)} { // the second is a new leader's, or that of new settings
 		got := m.blind(cfg, []scom.ConsoleStatus{{}, {InUse: true, NothingSince: since}})
-		if want := `SCOM has shown no alert at all to D\u since` + at(begin.UTC())[len(" at"):] + "."; len(got) != 1 || !strings.HasPrefix(got[0].text, want) || !got[0].since.Equal(begin) {
+		want := explain(alert.CauseNoAlertsVisible, wording.Facts{Detail: `D\u`, Time: clockTime(begin)})
+		if len(got) != 1 || got[0].text != want || !got[0].since.Equal(begin) {
 			t.Errorf("got %+v, want %s", got, want)
 		}
 	}

@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 const (
@@ -15,13 +16,11 @@ const (
 	flapWithin = 10 * time.Minute
 	// flapOver is how long without another one ends the finding, so that whoever has removed the cause soon sees that.
 	flapOver = 4 * time.Minute
-	// flappingCause is that of the finding about them.
-	flappingCause = "flapping"
 )
 
-// Flapping says that the leader keeps changing, and in a clause which setting to change; empty: it does not. Planned handovers do
-// not count, nor do the restarts of a single node.
-func Flapping(v cluster.View, node *settings.Node) (what, do string) {
+// flapFindings say that the leader keeps changing. Planned handovers do not count, nor do the restarts of a single node. They are on
+// every node's page and in its log, since no leader may last long enough to report it.
+func flapFindings(v cluster.View, node *settings.Node) []finding {
 	times, newest := 0, time.Time{}
 	for _, c := range v.State.Changes() {
 		cause := cluster.Cause(c.Cause)
@@ -30,26 +29,15 @@ func Flapping(v cluster.View, node *settings.Node) (what, do string) {
 		}
 	}
 	if times < flapTimes || time.Since(newest) >= flapOver || len(v.Members) < 2 {
-		return "", ""
-	}
-	const causes = "look for too little CPU time, a slow disk, lost packets or a node that keeps crashing"
-	switch {
-	case node.Coordination == "etcd":
-		do = fmt.Sprintf("raise Etcd.TTLSeconds in every node.json and restart one node at a time; %s, on the etcd's machines too", causes)
-	case node.Timing == "relaxed":
-		do = "Timing is relaxed already, the most patient one: " + causes
-	default:
-		do = fmt.Sprintf(`Timing is %s: set it to "relaxed" in every node.json and restart one node at a time, the leader last; if that does not help, %s`,
-			node.Timing, causes)
-	}
-	return fmt.Sprintf("The leader keeps changing: %d times within %d minutes, without a planned handover", times, int(flapWithin/time.Minute)), do
-}
-
-// flapFindings are on every node's page and in its log, since no leader may last long enough to report it.
-func flapFindings(in judged) []finding {
-	what, do := Flapping(in.View, in.Node)
-	if what == "" {
 		return nil
 	}
-	return []finding{{level: v1.Degraded, cause: flappingCause, area: areaNode, text: ended(what), do: do, over: "The leader no longer keeps changing"}}
+	cause := alert.CauseFlapping
+	switch {
+	case node.Coordination == "etcd":
+		cause = alert.CauseFlappingEtcd
+	case node.Timing == "relaxed":
+		cause = alert.CauseFlappingRelaxed
+	}
+	with := wording.Facts{Count: times, Duration: fmt.Sprintf("%d minutes", flapWithin/time.Minute), Detail: node.Timing}
+	return []finding{degraded(Key{AreaNode, cause, ""}, with)}
 }

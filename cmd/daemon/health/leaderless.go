@@ -2,11 +2,15 @@ package health
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // Working reports whether a node leads that may and can: the cluster knows of a leader, and its term has begun. A witness or a node in
@@ -25,13 +29,27 @@ func Leaderless(v cluster.View) (what, do string) {
 	return i.what, i.do
 }
 
+// NoLeaderAlarm is the text of the alarm that nobody has delivered since that time.
+func NoLeaderAlarm(v cluster.View, node *settings.Node, since time.Time) string {
+	what, do := Leaderless(v)
+	for _, f := range flapFindings(v, node) {
+		what, do = what+". "+clause(f.text), f.do
+	}
+	return alert.CauseNoLeader.Wording().Alarm.Fill(wording.Facts{
+		Time: since.UTC().Format(alarmTime), Node: v.NodeID, Detail: what, Advice: do, URL: node.AdvertiseUrl,
+	})
+}
+
 // impasse is a state without a leader that delivers.
 type impasse struct {
-	kind     cluster.Impasse
+	circumstances
 	what, do string
 }
 
-func advise(what string, a cluster.Advice) impasse { return impasse{a.Impasse, what, a.String()} }
+// advise is the state that the advice is about. If what is empty, the table's explanation is used.
+func advise(what string, a cluster.Advice) impasse {
+	return impasse{circumstances{impasse: a.Impasse}, cmp.Or(what, explain(a.Impasse.Cause(), wording.Facts{})), a.String()}
+}
 
 // impasseOf finds the state. An alarm is added to it and never replaces it: a nearly full disk, say, is not why nobody leads.
 func impasseOf(v cluster.View) impasse {
@@ -39,21 +57,22 @@ func impasseOf(v cluster.View) impasse {
 	var i impasse
 	switch {
 	case v.Stall.Text != "":
-		return impasse{v.Stall.Impasse, v.Stall.Text, v.Stall.Do}
+		return impasse{circumstances{impasse: v.Stall.Impasse}, v.Stall.Text, v.Stall.Do}
 	case v.Leader != "":
 		i = r.elected(v.Leader)
 	case v.Do != "":
-		i = impasse{v.Impasse, strings.TrimRight(v.Waiting, "."), v.Do}
+		i = impasse{circumstances{impasse: v.Impasse}, clause(v.Waiting), v.Do}
 	default:
 		i = r.unelected(v.Outlook)
-		i.what = cmp.Or(strings.TrimRight(v.Waiting, "."), i.what)
+		i.what = cmp.Or(clause(v.Waiting), i.what)
 	}
 	switch {
-	case strings.Contains(v.Alarm, i.what):
+	case v.Leader == "" && v.WaitingIsAlarm:
 		i.what = v.Alarm
 	case v.Alarm != "":
-		i.what += "; also: " + v.Alarm
+		i.what = wording.AlsoAlarm.Fill(wording.Facts{Subject: i.what, Detail: v.Alarm})
 	}
+	i.absent, i.alarms = fmt.Sprint(r.away, r.barred), v.AlarmCounts
 	return i
 }
 
@@ -95,14 +114,17 @@ func rollCallOf(v cluster.View) rollCall {
 
 // elected is the state in which a node holds the leadership and does not deliver. Only then can the end of a maintenance be committed.
 func (r rollCall) elected(leader string) impasse {
+	nobodyMay := func(why string) string {
+		return explain(cluster.ImpasseMaintenance.Cause(), wording.Facts{Detail: why})
+	}
 	switch {
 	case slices.Contains(r.barred, leader), !r.worker && len(r.barred) > 0:
-		return advise("nobody may lead: "+r.missing(), cluster.Advice{Impasse: cluster.ImpasseMaintenance, Barred: r.barred[0], On: r.self})
+		return advise(nobodyMay(r.missing()), cluster.Advice{Impasse: cluster.ImpasseMaintenance, Barred: r.barred[0], On: r.self})
 	case !r.worker:
-		return advise("nobody may lead: only a witness is left", cluster.Advice{Impasse: cluster.ImpasseNodesDown, Away: r.away})
+		return advise(nobodyMay(wording.OnlyWitness.Fill(wording.Facts{})), cluster.Advice{Impasse: cluster.ImpasseNodesDown, Away: r.away})
 	}
 	// A witness leads until another node has caught up.
-	return advise(leader+" was elected, and nobody delivers yet", cluster.Advice{Impasse: cluster.ImpassePassing})
+	return advise(explain(cluster.ImpassePassing.Cause(), wording.Facts{Leader: leader}), cluster.Advice{Impasse: cluster.ImpassePassing})
 }
 
 // electing is how long an election may take before something is wrong.
@@ -115,9 +137,9 @@ func (r rollCall) unelected(o cluster.Outlook) impasse {
 	case !o.At.IsZero() && time.Now().Before(o.At):
 		return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseTakeoverDue, On: r.self, At: o.At, Detail: ", if it reaches SCOM and a LAM"})
 	case majority && time.Since(o.LastHeard) < electing:
-		return advise("the nodes are electing a leader", cluster.Advice{Impasse: cluster.ImpassePassing, Detail: "that takes a second or two"})
+		return advise("", cluster.Advice{Impasse: cluster.ImpassePassing, Detail: "that takes a second or two"})
 	case majority, len(r.away) == 0:
-		return advise("no leader is known, although most nodes are in contact", cluster.Advice{Impasse: cluster.ImpasseNoElection})
+		return advise("", cluster.Advice{Impasse: cluster.ImpasseNoElection})
 	case o.Possible:
 		return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseLeaderLost, Away: r.away, On: r.self})
 	}
@@ -128,15 +150,14 @@ func (r rollCall) unelected(o cluster.Outlook) impasse {
 func (r rollCall) missing() string {
 	var all []string
 	if len(r.barred) > 0 {
-		all = append(all, list(r.barred)+" in maintenance")
+		all = append(all, wording.NodesInMaintenance.Fill(nodes(r.barred)))
 	}
 	if len(r.away) > 0 {
-		all = append(all, list(r.away)+" out of contact")
+		all = append(all, wording.NodesAway.Fill(nodes(r.away)))
 	}
-	return cmp.Or(strings.Join(all, ", and "), "no leader is known")
+	return cmp.Or(strings.Join(all, ", and "), wording.NoLeaderKnown.Fill(wording.Facts{}))
 }
 
-// list is the subject of a clause: "a is", "a and b are".
-func list(ids []string) string {
-	return strings.Join(ids, " and ") + plural(len(ids), " is", " are")
+func nodes(ids []string) wording.Facts {
+	return wording.Facts{Node: strings.Join(ids, " and "), Count: len(ids)}
 }

@@ -2,22 +2,22 @@ package health
 
 import (
 	"cmp"
-	"fmt"
-	"regexp"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 const (
 	// steady is how long a finding must last before it is logged. The page shows it at once.
 	steady = 3 * time.Second
-	// wordless is how long a line may wait while the words of its finding still change.
-	wordless = 15 * time.Second
+	// unsteady is how long a line may wait while the form of its finding still changes.
+	unsteady = 15 * time.Second
 	// changesTold is how many lines about one matter are written without a calm time between them. After that one line says that it
 	// comes and goes, which stays true, and is repeated every seldom.
 	changesTold = 4
@@ -27,20 +27,22 @@ const (
 	// it, up to seldom: some come in bursts, with some minutes between them.
 	leastCalm = time.Minute
 	calmAfter = 5 * time.Minute
-	// maxSaid bounds the words that are remembered of one matter.
+	// maxSaid bounds the forms that are remembered of one matter.
 	maxSaid = 100
 )
 
 // Found is what the last status has found.
 type Found struct {
-	Cause    string // of its verdict
-	Text     string // that in words, without a time
+	Key   Key    // of its verdict
+	Cause string // stays the same for as long as that fault lasts
+	// Headline is a few words with the subject. They have no tense, so they also describe a past fault.
+	Headline string
 	leading  bool
 	leader   string
 	calm     finding // what is so where nothing is wrong
 	findings []finding
-	over     map[string]bool // of matters whose end must be shown: whether it was. Others are over when they are not found
-	before   []finding       // what stopped delivery under the leader before
+	over     map[Key]bool // of matters whose end must be shown: whether it was. Others are over when they are not found
+	before   []finding    // what stopped delivery under the leader before
 }
 
 // Log writes what an operator reads after a night: one line when a fault begins, which is the sentence of the page; one when its
@@ -50,16 +52,16 @@ type Found struct {
 type Log struct {
 	log     hclog.Logger
 	held    heldLog
-	matters map[string]*matter
+	matters map[Key]*matter
 	leading bool
 	calm    calmness
 }
 
 // calmness is the state in which nothing is wrong.
 type calmness struct {
-	cause string // now
+	cause Key // now
 	since time.Time
-	told  string    // the cause that the last line had; empty: it is to be told again
+	told  Key       // the cause that the last line had; zero: it is to be told again
 	at    time.Time // of that line
 	lines int       // in a row, each soon after the one before
 }
@@ -77,12 +79,19 @@ type matter struct {
 	lines    int                    // since the last calm
 	bursts   int                    // how often it was said to come and go, since a state that lasted for seldom
 	told     time.Time              // the last line
-	words    string                 // the finding without its figures, since reworded
-	reworded time.Time
-	said     map[string]time.Time // in which words, when
-	last     string               // of these
+	form     form                   // now
+	reformed time.Time              // when it took that form
+	said     map[form]time.Time     // when each was logged
+	last     form                   // of these
 	// inherited: the log of the leader before has the line that it began.
 	inherited bool
+}
+
+// form is what a line says about a matter. Another form is worth another line.
+type form struct {
+	level v1.Level
+	cause alert.Cause
+	circumstances
 }
 
 // claim is what the last line about a matter says.
@@ -107,10 +116,10 @@ func (m *Monitor) Found() Found {
 // Note takes what is found each second, and writes what is new.
 func (l *Log) Note(now time.Time, p Found) {
 	if l.matters == nil {
-		l.matters = map[string]*matter{}
+		l.matters = map[Key]*matter{}
 	}
 	if l.leading && !p.leading {
-		l.calm.told = ""
+		l.calm.told = Key{}
 	}
 	if !p.leading && p.leader != "" {
 		l.forget()
@@ -128,7 +137,7 @@ func (l *Log) Note(now time.Time, p Found) {
 	}
 	for _, key := range l.order() {
 		m := l.matters[key]
-		if !m.seen && !p.leading && m.area != areaNode {
+		if !m.seen && !p.leading && m.Area != AreaNode {
 			continue // nobody leads, and this node may do so again
 		}
 		if !m.seen {
@@ -140,7 +149,7 @@ func (l *Log) Note(now time.Time, p Found) {
 			l.tell(now, m, p)
 		case now.Sub(m.changed) >= outageGap: // nothing has come to show it by; what is so now says enough
 			if m.claim != isOver {
-				l.calm.told = ""
+				l.calm.told = Key{}
 			}
 			delete(l.matters, key)
 		}
@@ -157,9 +166,8 @@ func (l *Log) NoteHeld(now time.Time, pipelines []v1.Pipeline) { l.held.note(now
 // inherit takes over the outages of the leader before: its log has their beginning, and this one will have their end.
 func (l *Log) inherit(now time.Time, before []finding) {
 	for _, f := range before {
-		f.matter = cmp.Or(f.matter, f.cause)
-		if l.matters[f.matter] == nil {
-			l.matters[f.matter] = &matter{finding: f, is: true, claim: isSo, began: f.since, changed: now, told: now, said: map[string]time.Time{}, inherited: true}
+		if l.matters[f.matter()] == nil {
+			l.matters[f.matter()] = &matter{finding: f, is: true, claim: isSo, began: f.since, changed: now, told: now, said: map[form]time.Time{}, inherited: true}
 		}
 	}
 }
@@ -180,20 +188,19 @@ func (m *matter) turn(now time.Time, is bool) {
 // own are the findings for this node's log, the worst first, one of each matter.
 func own(p Found) []finding {
 	var all []finding
-	stopped := map[area]bool{}
+	stopped := map[Area]bool{}
 	for _, f := range p.findings {
-		if f.heard || !p.leading && f.area != areaNode {
+		if f.heard || !p.leading && f.Area != AreaNode {
 			continue
 		}
-		f.matter = cmp.Or(f.matter, f.cause)
 		all = append(all, f)
-		stopped[f.area] = stopped[f.area] || f.level == v1.Stopped
+		stopped[f.Area] = stopped[f.Area] || f.level == v1.Stopped
 	}
 	slices.SortStableFunc(all, func(a, b finding) int { return rank[b.level] - rank[a.level] })
-	seen := map[string]bool{}
+	seen := map[Key]bool{}
 	return slices.DeleteFunc(all, func(f finding) bool {
-		same := seen[f.matter] || f.level != v1.Stopped && f.area != areaOther && f.area != areaNode && stopped[f.area]
-		seen[f.matter] = true
+		same := seen[f.matter()] || f.level != v1.Stopped && f.Area != AreaOther && f.Area != AreaNode && stopped[f.Area]
+		seen[f.matter()] = true
 		return same
 	})
 }
@@ -201,19 +208,15 @@ func own(p Found) []finding {
 // forget drops what the next leader will log if it still lasts.
 func (l *Log) forget() {
 	for key, m := range l.matters {
-		if m.area != areaNode {
+		if m.Area != AreaNode {
 			delete(l.matters, key)
 		}
 	}
 }
 
 // order sorts the lines of one second: first what has ended, then the worst.
-func (l *Log) order() []string {
-	var keys []string
-	for key := range l.matters {
-		keys = append(keys, key)
-	}
-	slices.SortFunc(keys, func(a, b string) int {
+func (l *Log) order() []Key {
+	return slices.SortedFunc(maps.Keys(l.matters), func(a, b Key) int {
 		x, y := l.matters[a], l.matters[b]
 		if x.seen != y.seen {
 			if y.seen {
@@ -221,17 +224,16 @@ func (l *Log) order() []string {
 			}
 			return 1
 		}
-		return cmp.Or(rank[y.level]-rank[x.level], cmp.Compare(a, b))
+		return cmp.Or(rank[y.level]-rank[x.level], cmp.Compare(a.wire(), b.wire()))
 	})
-	return keys
 }
 
 // see takes a finding of this second.
 func (l *Log) see(now time.Time, f finding) {
-	m := l.matters[f.matter]
+	m := l.matters[f.matter()]
 	if m == nil {
-		m = &matter{said: map[string]time.Time{}}
-		l.matters[f.matter] = m
+		m = &matter{said: map[form]time.Time{}}
+		l.matters[f.matter()] = m
 	}
 	if !m.is && m.claim != isSo {
 		m.began = now
@@ -243,8 +245,8 @@ func (l *Log) see(now time.Time, f finding) {
 	if !f.since.IsZero() && (f.since.Before(m.began) || m.claim != isSo) {
 		m.began = f.since
 	}
-	if words := string(f.level) + withoutFigures(cmp.Or(f.line, f.text)); words != m.words {
-		m.words, m.reworded = words, now
+	if form := (form{f.level, f.Cause, f.circumstances}); form != m.form {
+		m.form, m.reformed = form, now
 	}
 	m.finding, m.seen = f, true
 }
@@ -268,7 +270,7 @@ func (l *Log) tell(now time.Time, m *matter, p Found) {
 		if m.begins > 0 && now.Sub(m.told) >= seldom {
 			l.say(now, m, varies, p)
 		}
-	case m.is && now.Sub(m.reworded) < steady && lasts < wordless: // a moment later it may have other words
+	case m.is && now.Sub(m.reformed) < steady && lasts < unsteady: // a moment later it may have another form
 	case m.is && m.claim == isSo:
 		if !m.saidLately(now) {
 			l.say(now, m, isSo, p)
@@ -296,10 +298,10 @@ func (l *Log) say(now time.Time, m *matter, c claim, p Found) {
 		if m.claim != isSo {
 			clear(m.said)
 		}
-		m.last, m.said[m.words] = m.words, now
+		m.last, m.said[m.form] = m.form, now
 		l.write(m.level, m.beginning(p), append(m.facts, again(m.begins)...))
 	case m.claim == isOver: // it was not told that it began
-		l.write(v1.Degraded, strings.TrimRight(m.says(false), ".")+", but not for long: "+m.ended()+".", append(m.facts, again(m.begins)...))
+		l.write(v1.Degraded, wording.Brief.Fill(wording.Facts{Subject: clause(m.text), Detail: m.ended()}), append(m.facts, again(m.begins)...))
 	default:
 		facts := again(m.begins)
 		if m.inherited {
@@ -312,11 +314,11 @@ func (l *Log) say(now time.Time, m *matter, c claim, p Found) {
 	m.lines++
 }
 
-// saidLately reports whether the present words of the matter were logged recently. Earlier words are logged again once they have
+// saidLately reports whether the present form of the matter was logged recently. Earlier forms are logged again once they have
 // lasted for a while, or are long past: some matters alternate between two.
 func (m *matter) saidLately(now time.Time) bool {
-	at, ok := m.said[m.words]
-	return m.last == m.words || ok && now.Sub(m.reworded) < calmAfter && now.Sub(at) < seldom || len(m.said) >= maxSaid
+	at, ok := m.said[m.form]
+	return m.last == m.form || ok && now.Sub(m.reformed) < calmAfter && now.Sub(at) < seldom || len(m.said) >= maxSaid
 }
 
 // beginning is the page's sentence, without "Delivering" where something else stops delivery.
@@ -328,9 +330,9 @@ func (m *matter) beginning(p Found) string {
 // varying is the same for a matter that comes and goes.
 func (m *matter) varying(p Found) string {
 	f := m.logged(p)
-	text := strings.TrimRight(f.text, ". ") + ", again and again."
+	text := wording.Recurring.Fill(wording.Facts{Detail: clause(f.text)})
 	if f.level == v1.Stopped {
-		text = "NOT DELIVERING AT TIMES: " + text
+		text = wording.NotDeliveringAtTimes.Fill(wording.Facts{Detail: text})
 	}
 	return v1.Verdict{Text: text, Do: f.do}.Sentence()
 }
@@ -341,7 +343,10 @@ func (m *matter) logged(p Found) finding {
 	if f.line != "" {
 		f.text, f.do = f.line, ""
 	}
-	f.text, f.but = f.says(!stopped(p)), false
+	if !stopped(p) {
+		f.text = f.says()
+	}
+	f.but = false
 	return f
 }
 
@@ -352,44 +357,40 @@ func stopped(p Found) bool {
 // ending is the line at the end of a matter.
 func (l *Log) ending(m *matter, p Found) string {
 	lasted := m.changed.Sub(m.began).Round(time.Second).String()
-	if m.cause == noLeaderCause && p.leading {
-		return fmt.Sprintf("This node leads; it knew of no leader for %s.", lasted)
+	if m.Key == noLeader {
+		if !p.leading {
+			l.calm.told = p.calm.fault() // the line says whom this node follows, too
+		}
+		return m.Cause.Wording().Over.Fill(wording.Facts{Leading: p.leading, Leader: p.leader, Duration: lasted})
 	}
-	if m.cause == noLeaderCause {
-		l.calm.told = p.calm.cause // that says whom this node follows, too
-		return fmt.Sprintf("%s leads; this node knew of no leader for %s.", cmp.Or(p.leader, "Somebody"), lasted)
-	}
-	text := m.ended() + " after " + lasted
-	if m.tries > 0 {
-		text += fmt.Sprintf(" and %d %s in vain", m.tries, plural(m.tries, "try", "tries"))
-	}
+	text := wording.Ended.Fill(wording.Facts{Detail: m.ended(), Duration: lasted, Count: m.tries})
 	if m.level != v1.Stopped || !p.leading {
 		return text + "."
 	}
 	if stopped(p) {
-		return text + "; nothing is delivered yet, for another cause."
+		return wording.StillStopped.Fill(wording.Facts{Detail: text})
 	}
-	if p.calm.cause == delivered {
+	if p.calm.fault() == delivered {
 		l.calm.told = delivered
 	}
-	return "DELIVERING AGAIN: " + text + "; what waited follows."
+	return wording.DeliveringAgain.Fill(wording.Facts{Detail: text})
 }
 
 func (m *matter) ended() string {
-	return cmp.Or(m.over, "over is: "+strings.TrimRight(m.says(false), "."))
+	return cmp.Or(m.over, wording.Over.Fill(wording.Facts{Detail: clause(m.text)}))
 }
 
 // noteCalm logs the state in which nothing is wrong, such as which node this one follows.
 func (l *Log) noteCalm(now time.Time, p Found, wrong int) {
 	c := &l.calm
-	if p.calm.cause == changing {
+	if p.calm.fault() == changing {
 		return // it takes a moment, and what comes next is logged
 	}
-	if p.calm.cause != c.cause {
+	if p.calm.fault() != c.cause {
 		if now.Sub(c.since) >= calmAfter {
 			c.lines = 0
 		}
-		c.cause, c.since = p.calm.cause, now
+		c.cause, c.since = p.calm.fault(), now
 	}
 	for _, other := range l.matters {
 		if other.claim != isOver && p.leading {
@@ -417,7 +418,7 @@ func (l *Log) write(level v1.Level, text string, facts []any) {
 		write = l.log.Warn
 	}
 	if len(facts) > 0 {
-		text = strings.TrimRight(text, ".")
+		text = clause(text)
 	}
 	write(text, facts...)
 }
@@ -428,16 +429,4 @@ func again(times int) []any {
 		return nil
 	}
 	return []any{"times", times}
-}
-
-// figures are counts, times and ports, which differ while the matter is the same; an HTTP status is not one of them.
-var figures = regexp.MustCompile(`[0-9]+`)
-
-func withoutFigures(s string) string {
-	return figures.ReplaceAllStringFunc(s, func(n string) string {
-		if len(n) == 3 && n[0] >= '3' && n[0] <= '5' {
-			return n
-		}
-		return ""
-	})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 )
 
 // diary is a Log whose seconds pass by hand.
@@ -23,7 +27,7 @@ type diary struct {
 }
 
 func newDiary(leading bool) *diary {
-	d := &diary{now: time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC), calm: finding{cause: delivered, text: "Delivering."}, role: Found{leading: leading, leader: "a"}}
+	d := &diary{now: time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC), calm: finding{Key: delivered, text: "Delivering."}, role: Found{leading: leading, leader: "a"}}
 	d.log = hclog.New(&hclog.LoggerOptions{Output: &d.out, DisableTime: true})
 	d.pass(10)
 	d.out.Reset()
@@ -36,39 +40,77 @@ func (d *diary) pass(seconds int, found ...finding) string {
 	for range seconds {
 		d.now = d.now.Add(time.Second)
 		p := d.role
-		p.calm, p.findings, p.over = d.calm, found, map[string]bool{"lam x": len(found) == 0, "scom": len(found) == 0}
+		p.calm, p.findings, p.over = d.calm, found, map[Key]bool{lamKey("x"): len(found) == 0, scomKey(""): len(found) == 0}
 		d.Note(d.now, p)
 	}
 	return d.out.String()
 }
 
-func lamAway(words string, tries int) finding {
-	return finding{level: v1.Stopped, cause: "lam x", area: areaLAM, text: "LAM one " + words, do: "fix it", over: "LAM one takes events again", tries: tries}
+// The findings here have texts of their own. The frames around them come from the table.
+
+func lamAway(status, tries int) finding {
+	f := finding{Key: lamKey("x"), level: v1.Stopped, text: fmt.Sprint("LAM one answers ", status), do: "fix it", over: "LAM one takes events again"}
+	f.status, f.tries = status, tries
+	return f
 }
 
-func spareFails(words string) finding {
-	return finding{level: v1.Degraded, cause: "lam two", area: areaLAM, but: true, text: "LAM two " + words, do: "fix it", over: "LAM two can be used again"}
+func spareFails() finding {
+	key := Key{AreaLAM, alert.CauseSpareLAMDown, "two"}
+	return finding{Key: key, level: v1.Degraded, but: true, text: "LAM two fails", do: "fix it", over: "LAM two can be used again"}
+}
+
+func follows(leader string) finding {
+	return finding{Key: Key{AreaOther, alert.CauseStandby, leader}, text: "follows " + leader}
+}
+
+// logged describes a line of the log. The zero value is no line.
+type logged struct {
+	level  string
+	phrase wording.Phrase // empty: none
+	parts  []string
+}
+
+func line(level string, phrase wording.Phrase, parts ...string) logged {
+	return logged{level, phrase, parts}
+}
+
+// is reports whether got is that line and no more.
+func (l logged) is(got string) bool {
+	if l.level == "" {
+		return got == ""
+	}
+	return strings.Count(got, "\n") == 1 && strings.HasPrefix(got, "["+l.level+"]") && (l.phrase == "" || wordingtest.Says(got, l.phrase)) &&
+		!slices.ContainsFunc(l.parts, func(part string) bool { return !strings.Contains(got, part) })
+}
+
+// step is what was logged, and what should have been.
+type step struct {
+	got  string
+	want logged
+}
+
+func checkSteps(t *testing.T, steps ...step) {
+	t.Helper()
+	for i, s := range steps {
+		if !s.want.is(s.got) {
+			t.Errorf("step %d: got %q, want %+v", i, s.got, s.want)
+		}
+	}
 }
 
 // An outage is a line at its begin, one where its cause changes, and one at its end; a failure that is the same makes none.
 func TestAnOutageIsALineAtEachChange(t *testing.T) {
 	d := newDiary(true)
-	for i, c := range []struct{ got, want string }{
-		{d.pass(600, lamAway("answers 503", 5)), "[ERROR] NOT DELIVERING since 03:00 UTC: LAM one answers 503. Do: fix it\n"},
-		{d.pass(7200, lamAway("answers 503", 50)), ""},
-		{d.pass(600, lamAway("answers 401", 60)), "[ERROR] NOT DELIVERING since 03:00 UTC: LAM one answers 401. Do: fix it\n"},
-		{d.pass(600, lamAway("answers 401", 70), spareFails("answers 503")), ""}, // it is a part of it
-		{d.pass(600), "[INFO]  DELIVERING AGAIN: LAM one takes events again after 2h30m0s and 70 tries in vain; what waited follows.\n"},
-		{d.pass(600, spareFails("answers 503")), "[WARN]  Delivering, but LAM two answers 503. Do: fix it\n"},
-		{d.pass(600), "[INFO]  LAM two can be used again after 10m0s.\n"},
-		{d.pass(7200), ""},
-	} {
-		got := strings.Replace(c.got, "since "+time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC).Local().Format("15:04")+" (03:00 UTC)", "since 03:00 UTC", 1)
-		got = strings.Replace(got, "since 2026-01-02 03:00 UTC", "since 03:00 UTC", 1) // it is long ago for the clock of this test
-		if got != c.want {
-			t.Errorf("step %d: got\n%swant\n%s", i, got, c.want)
-		}
-	}
+	checkSteps(t,
+		step{d.pass(600, lamAway(503, 5)), line("ERROR", wording.NotDelivering, "03:00 UTC", "LAM one answers 503", "fix it")},
+		step{d.pass(7200, lamAway(503, 50)), logged{}},
+		step{d.pass(600, lamAway(401, 60)), line("ERROR", wording.NotDelivering, "03:00 UTC", "LAM one answers 401", "fix it")},
+		step{d.pass(600, lamAway(401, 70), spareFails()), logged{}}, // it is a part of it
+		step{d.pass(600), line("INFO", wording.DeliveringAgain, "LAM one takes events again", "2h30m0s", "70")},
+		step{d.pass(600, spareFails()), line("WARN", wording.DeliveringBut, "LAM two fails", "fix it")},
+		step{d.pass(600), line("INFO", wording.Ended, "LAM two can be used again", "10m0s")},
+		step{d.pass(7200), logged{}},
+	)
 }
 
 // What flaps is told now and then, with how often; once it has calmed down the next change is told at once again.
@@ -77,7 +119,7 @@ func TestWhatFlapsIsCounted(t *testing.T) {
 		d := newDiary(true)
 		var lines []string
 		for began := d.now; d.now.Sub(began) < 6*time.Hour; {
-			said := d.pass(c.down, lamAway("answers 503", 1)) // in which nothing is told twice
+			said := d.pass(c.down, lamAway(503, 1)) // in which nothing is told twice
 			said += d.pass(c.up)
 			lines = append(lines, strings.Split(strings.TrimSpace(said), "\n")...)
 		}
@@ -91,10 +133,10 @@ func TestWhatFlapsIsCounted(t *testing.T) {
 			t.Errorf("%s: %d lines in six hours, want some 15, the last with a count: %s", name, n, last)
 		}
 		d.pass(3600)
-		if got := d.pass(10, lamAway("answers 503", 1)); strings.Count(got, "\n") != 1 {
+		if got := d.pass(10, lamAway(503, 1)); strings.Count(got, "\n") != 1 {
 			t.Errorf("%s: an hour later it is told as %q", name, got)
 		}
-		if got := d.pass(10); strings.Count(got, "\n") != 1 || !strings.Contains(got, "DELIVERING AGAIN") {
+		if got := d.pass(10); strings.Count(got, "\n") != 1 || !wordingtest.Says(got, wording.DeliveringAgain) {
 			t.Errorf("%s: then its end is told as %q", name, got)
 		}
 	}
@@ -104,11 +146,11 @@ func TestWhatFlapsIsCounted(t *testing.T) {
 func believed(before, said string) string {
 	for line := range strings.Lines(said) {
 		switch {
-		case strings.Contains(line, "AT TIMES"):
+		case wordingtest.Says(line, wording.NotDeliveringAtTimes):
 			before = "varies"
-		case strings.Contains(line, "NOT DELIVERING"):
+		case wordingtest.Says(line, wording.NotDelivering):
 			before = "fails"
-		case strings.Contains(line, "DELIVERING AGAIN"), strings.Contains(line, "not for long"):
+		case wordingtest.Says(line, wording.DeliveringAgain), wordingtest.Says(line, wording.Brief):
 			before = "works"
 		}
 	}
@@ -124,7 +166,7 @@ func TestTheLastLineIsTrue(t *testing.T) {
 		says, lines := "", 0
 		longest := []int{4, 30, 120, 900}[round%4]
 		for began := d.now; d.now.Sub(began) < 6*time.Hour; {
-			for i, found := range [][]finding{{lamAway("answers 503", 1)}, nil} {
+			for i, found := range [][]finding{{lamAway(503, 1)}, nil} {
 				wrong := 0
 				for range 1 + r.IntN(longest) {
 					said := d.pass(1, found...)
@@ -147,29 +189,26 @@ func TestTheLastLineIsTrue(t *testing.T) {
 // An outage right after one that has ended is told as soon as any other.
 func TestAnOutageRightAfterAnotherIsTold(t *testing.T) {
 	d := newDiary(true)
-	for i, c := range []struct{ got, want string }{
-		{d.pass(60, lamAway("answers 503", 1)), "NOT DELIVERING since"}, {d.pass(10), "DELIVERING AGAIN"},
-		{d.pass(4, lamAway("answers 503", 1)), "NOT DELIVERING since"}, {d.pass(10), "DELIVERING AGAIN"},
-		{d.pass(4, lamAway("answers 503", 1)), "NOT DELIVERING AT TIMES: LAM one answers 503, again and again. Do: fix it"}, {d.pass(10), ""},
-		{d.pass(150, lamAway("answers 503", 1)), "NOT DELIVERING since"}, // longer than any before
-	} {
-		if strings.Count(c.got, "\n") != len(strings.Fields(c.want))/max(len(strings.Fields(c.want)), 1) || !strings.Contains(c.got, c.want) {
-			t.Errorf("step %d: got %q, want %q", i, c.got, c.want)
-		}
-	}
+	down, up := line("ERROR", wording.NotDelivering), line("INFO", wording.DeliveringAgain)
+	checkSteps(t,
+		step{d.pass(60, lamAway(503, 1)), down}, step{d.pass(10), up},
+		step{d.pass(4, lamAway(503, 1)), down}, step{d.pass(10), up},
+		step{d.pass(4, lamAway(503, 1)), line("ERROR", wording.NotDeliveringAtTimes, "LAM one answers 503", "fix it")}, step{d.pass(10), logged{}},
+		step{d.pass(150, lamAway(503, 1)), down}, // longer than any before
+	)
 }
 
-// A cause that goes to and fro between two wordings is told in both, and again when one of them stays.
-func TestTwoWordingsInTurnAreFewLines(t *testing.T) {
+// A cause that goes to and fro between two forms is told in both, and again when one of them stays.
+func TestTwoFormsInTurnAreFewLines(t *testing.T) {
 	d := newDiary(true)
 	lines := 0
 	for range 60 {
-		lines += strings.Count(d.pass(30, lamAway("answers 503", 1))+d.pass(30, lamAway("answers 401", 1)), "\n")
+		lines += strings.Count(d.pass(30, lamAway(503, 1))+d.pass(30, lamAway(401, 1)), "\n")
 	}
 	if lines < 2 || lines > 6 {
 		t.Errorf("%d lines in an hour", lines)
 	}
-	if got := d.pass(600, lamAway("answers 503", 1)); strings.Count(got, "\n") != 1 || !strings.Contains(got, "503") {
+	if got := d.pass(600, lamAway(503, 1)); strings.Count(got, "\n") != 1 || !strings.Contains(got, "503") {
 		t.Errorf("once it stays: got %q", got)
 	}
 }
@@ -178,23 +217,20 @@ func TestTwoWordingsInTurnAreFewLines(t *testing.T) {
 func TestAnOutageThatEndsByAHandoverHasAnEnd(t *testing.T) {
 	d := newDiary(false)
 	began := d.now.Add(-27 * time.Minute)
-	d.role = Found{leading: true, leader: "a", before: []finding{{level: v1.Stopped, cause: "scom x", matter: "scom", area: areaSCOM, since: began, over: scomOver}}}
-	got := d.pass(60)
-	want := "[INFO]  DELIVERING AGAIN: SCOM is read again after 27m1s; what waited follows: since=" + began.Format(time.RFC3339) + "\n"
-	if got != want {
-		t.Errorf("got\n%swant\n%s", got, want)
-	}
+	d.role = Found{leading: true, leader: "a", before: []finding{{Key: scomKey("x"), level: v1.Stopped, since: began, over: "SCOM is back"}}}
+	checkSteps(t, step{d.pass(60), line("INFO", wording.DeliveringAgain, "SCOM is back", "27m1s", "since="+began.Format(time.RFC3339))})
 }
 
 // The next leader does not speak of itself as of another one, and says that it delivers.
 func TestWhoLeadsAfterATimeWithoutALeaderSaysSo(t *testing.T) {
-	none := finding{level: v1.Stopped, cause: noLeaderCause, area: areaNode, text: "etcd does not answer", do: "start it"}
+	none := finding{Key: noLeader, level: v1.Stopped, text: "etcd does not answer", do: "start it"}
 	d := newDiary(true)
 	d.role.leading, d.role.leader = false, ""
 	d.pass(60, none)
 	d.role.leading, d.role.leader = true, "a"
 	got := d.pass(10)
-	if !strings.Contains(got, "This node leads; it knew of no leader for 1m0s.") || !strings.Contains(got, "Delivering.") {
+	want := alert.CauseNoLeader.Wording().Over.Fill(wording.Facts{Leading: true, Duration: "1m0s"})
+	if !strings.Contains(got, want) || !strings.Contains(got, "Delivering.") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -202,46 +238,47 @@ func TestWhoLeadsAfterATimeWithoutALeaderSaysSo(t *testing.T) {
 // Of what is told once, several outages side by side are told one by one, and delivery goes on when the last is over.
 func TestDeliveryGoesOnWhenTheLastOutageIsOver(t *testing.T) {
 	d := newDiary(true)
-	scom := finding{level: v1.Stopped, cause: "scom x", matter: "scom", area: areaSCOM, text: "SCOM console c answers 503", over: "SCOM is read again"}
+	scom := finding{Key: scomKey("x"), level: v1.Stopped, text: "SCOM console c answers 503", over: "SCOM is read again"}
 	other := scom
-	other.cause = "scom y" // of another pipeline: the same story
-	member := finding{level: v1.Degraded, cause: "member b", but: true, text: "b is not in contact.", over: "b is there again"}
-	if got := d.pass(600, lamAway("answers 503", 0), scom, other, member); strings.Count(got, "\n") != 3 || strings.Count(got, "SCOM console") != 1 || !strings.Contains(got, "[WARN]  B is not in contact.") {
+	other.Subject = "y" // of another pipeline: the same story
+	member := finding{Key: Key{AreaOther, alert.CauseMemberAway, "b"}, level: v1.Degraded, but: true, text: "b is not in contact.", over: "b is there again"}
+	got := d.pass(600, lamAway(503, 0), scom, other, member)
+	if strings.Count(got, "\n") != 3 || strings.Count(got, "SCOM console") != 1 || !strings.Contains(got, "[WARN]  b is not in contact.") {
 		t.Errorf("begin: got\n%s", got)
 	}
 	d.role.over = nil
-	got := ""
+	got = ""
 	for range 600 {
 		d.now = d.now.Add(time.Second)
 		p := d.role
-		p.calm, p.findings, p.over = d.calm, []finding{scom, member}, map[string]bool{"lam x": true}
+		p.calm, p.findings, p.over = d.calm, []finding{scom, member}, map[Key]bool{lamKey("x"): true}
 		d.out.Reset()
 		d.Note(d.now, p)
 		got += d.out.String()
 	}
-	if want := "[INFO]  LAM one takes events again after 10m0s; nothing is delivered yet, for another cause.\n"; got != want {
-		t.Errorf("got\n%swant\n%s", got, want)
-	}
-	if got := d.pass(600); !strings.Contains(got, "DELIVERING AGAIN: SCOM is read again after 20m0s; what waited follows.") || !strings.Contains(got, "b is there again") || strings.Count(got, "\n") != 2 {
-		t.Errorf("end: got\n%s", got)
-	}
+	checkSteps(t, step{got, line("INFO", wording.StillStopped, "LAM one takes events again", "10m0s")})
+	first, second, _ := strings.Cut(d.pass(600), "\n")
+	checkSteps(t,
+		step{first + "\n", line("INFO", wording.DeliveringAgain, "SCOM is read again", "20m0s")},
+		step{second, line("INFO", wording.Ended, "b is there again")},
+	)
 }
 
 // What a new term has not met yet is not over.
 func TestAnOutageOutlivesANewTerm(t *testing.T) {
 	d := newDiary(true)
-	d.pass(60, lamAway("answers 503", 1))
+	d.pass(60, lamAway(503, 1))
 	p := d.role
-	p.calm, p.over = d.calm, map[string]bool{"lam x": false}
+	p.calm, p.over = d.calm, map[Key]bool{lamKey("x"): false}
 	d.out.Reset()
 	for range 60 {
 		d.now = d.now.Add(time.Second)
 		d.Note(d.now, p)
 	}
-	if got := d.out.String() + d.pass(60, lamAway("answers 503", 1)); got != "" {
+	if got := d.out.String() + d.pass(60, lamAway(503, 1)); got != "" {
 		t.Errorf("got\n%s", got)
 	}
-	if got := d.pass(60); strings.Count(got, "DELIVERING AGAIN") != 1 {
+	if got := d.pass(60); !line("INFO", wording.DeliveringAgain).is(got) {
 		t.Errorf("got\n%s", got)
 	}
 }
@@ -249,18 +286,18 @@ func TestAnOutageOutlivesANewTerm(t *testing.T) {
 // A node that loses leadership and leads again, with nobody in between, tells the end of what it has told the begin of, and no begin twice.
 func TestAnOutageIsTheSameAfterAnElection(t *testing.T) {
 	d := newDiary(true)
-	d.pass(60, lamAway("answers 503", 5))
+	d.pass(60, lamAway(503, 5))
 	d.role = Found{}
-	d.calm = finding{cause: "standing by ", text: "Starting."}
+	d.calm = follows("")
 	if got := d.pass(200); strings.Contains(got, "LAM one") { // longer than what is out of sight is remembered
 		t.Errorf("while nobody leads: got\n%s", got)
 	}
 	d.role = Found{leading: true, leader: "a"}
-	d.calm = finding{cause: delivered, text: "Delivering."}
-	if got := d.pass(60, lamAway("answers 503", 9)); got != "" {
+	d.calm = finding{Key: delivered, text: "Delivering."}
+	if got := d.pass(60, lamAway(503, 9)); got != "" {
 		t.Errorf("leading again: got\n%s", got)
 	}
-	if got := d.pass(60); strings.Count(got, "DELIVERING AGAIN") != 1 {
+	if got := d.pass(60); !line("INFO", wording.DeliveringAgain).is(got) {
 		t.Errorf("in the end: got\n%s", got)
 	}
 }
@@ -268,46 +305,37 @@ func TestAnOutageIsTheSameAfterAnElection(t *testing.T) {
 // The other nodes tell whom they follow and what is wrong with themselves; the rest stands in the leader's log.
 func TestAFollowerTellsWhatItSees(t *testing.T) {
 	d := newDiary(false)
-	d.calm = finding{cause: "standing by a", text: "Standing by: a leads."}
-	heard := lamAway("answers 503", 1)
+	heard := lamAway(503, 1)
 	heard.heard = true
-	none := finding{level: v1.Stopped, cause: noLeaderCause, area: areaNode, text: "a is out of contact", do: "start a"}
-	full := finding{level: v1.Degraded, cause: "disk", area: areaNode, text: "The disk is nearly full.", do: "make room", over: "There is room on the disk again"}
-	for i, c := range []struct {
-		found []finding
-		then  func()
-		want  string
-	}{
-		{[]finding{heard, spareFails("answers 503")}, func() {}, "[INFO]  Standing by: a leads.\n"},
-		{[]finding{heard, full}, func() {}, "[WARN]  The disk is nearly full. Do: make room\n"},
-		{[]finding{heard}, func() { d.calm.cause, d.calm.text, d.role.leader = "standing by ", "Starting.", "" }, "[INFO]  There is room on the disk again after 10m0s.\n"},
-		{[]finding{none}, func() { d.calm.cause, d.calm.text, d.role.leader = "standing by b", "Standing by: b leads.", "b" }, "[ERROR] NOT DELIVERING since {time}: a is out of contact. Do: start a\n"},
-		{nil, func() { d.calm.cause, d.calm.text, d.role.leader = "standing by a", "Standing by: a leads.", "a" }, "[INFO]  b leads; this node knew of no leader for 10m0s.\n"},
-		{nil, func() {}, "[INFO]  Standing by: a leads.\n"},
-		{nil, func() {}, ""},
-	} {
-		got := d.pass(600, c.found...)
-		if i, j := strings.Index(got, "since "), strings.Index(got, ": a is out"); i >= 0 && j > i {
-			got = got[:i] + "since {time}" + got[j:]
-		}
-		if got != c.want {
-			t.Errorf("step %d: got\n%swant\n%s", i, got, c.want)
-		}
-		c.then()
+	none := finding{Key: noLeader, level: v1.Stopped, text: "a is out of contact", do: "start a"}
+	full := finding{Key: Key{AreaNode, alert.CauseDiskLow, ""}, level: v1.Degraded, text: "disk full", do: "make room", over: "room again"}
+	under := func(leader string, found ...finding) string {
+		d.calm, d.role.leader = follows(leader), leader
+		return d.pass(600, found...)
 	}
+	newLeader := alert.CauseNoLeader.Wording().Over.Fill(wording.Facts{Leader: "b", Duration: "10m0s"})
+	checkSteps(t,
+		step{under("a", heard, spareFails()), line("INFO", "", "follows a")},
+		step{under("a", heard, full), line("WARN", "", "disk full", "make room")},
+		step{under("a", heard), line("INFO", wording.Ended, "room again", "10m0s")},
+		step{under("", none), line("ERROR", wording.NotDelivering, "a is out of contact", "start a")},
+		step{under("b"), line("INFO", "", newLeader)},
+		step{under("a"), line("INFO", "", "follows a")},
+		step{under("a"), logged{}},
+	)
 }
 
 // Who stops leading says nothing of what the next leader will tell.
 func TestWhoLeadsNoMoreLeavesItToTheNextLeader(t *testing.T) {
 	d := newDiary(true)
-	d.pass(60, lamAway("answers 503", 1))
+	d.pass(60, lamAway(503, 1))
 	d.role = Found{leader: "b"}
-	d.calm = finding{cause: "standing by b", text: "Standing by: b leads."}
-	if got, want := d.pass(3600), "[INFO]  Standing by: b leads.\n"; got != want {
+	d.calm = follows("b")
+	if got, want := d.pass(3600), "[INFO]  follows b\n"; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	d.role, d.calm = Found{leading: true, leader: "a"}, finding{cause: delivered, text: "Delivering."}
-	if got := d.pass(60, lamAway("answers 503", 1)); strings.Count(got, "\n") != 1 || !strings.Contains(got, "NOT DELIVERING") {
+	d.role, d.calm = Found{leading: true, leader: "a"}, finding{Key: delivered, text: "Delivering."}
+	if got := d.pass(60, lamAway(503, 1)); strings.Count(got, "\n") != 1 || !wordingtest.Says(got, wording.NotDelivering) {
 		t.Errorf("leading again: got\n%s", got)
 	}
 }
@@ -316,14 +344,14 @@ func TestATimeIsSaidOnceWhereTheZoneIsUTC(t *testing.T) {
 	defer func(l *time.Location) { time.Local = l }(time.Local)
 	now := time.Now()
 	for zone, want := range map[*time.Location]string{
-		time.UTC:                        fmt.Sprintf("NOT DELIVERING since %s UTC: x", now.UTC().Format("15:04")),
-		time.FixedZone("CET", 3600):     fmt.Sprintf("NOT DELIVERING since %s CET (%s UTC): x", now.UTC().Add(time.Hour).Format("15:04"), now.UTC().Format("15:04")),
-		time.FixedZone("Lagos+0", 0):    fmt.Sprintf("NOT DELIVERING since %s UTC: x", now.UTC().Format("15:04")),
-		time.FixedZone("-03", -10_800):  fmt.Sprintf("NOT DELIVERING since %s UTC-03 (%s UTC): x", now.UTC().Add(-3*time.Hour).Format("15:04"), now.UTC().Format("15:04")),
-		time.FixedZone("India", 19_800): fmt.Sprintf("NOT DELIVERING since %s India (%s UTC): x", now.UTC().Add(330*time.Minute).Format("15:04"), now.UTC().Format("15:04")),
+		time.UTC:                        now.UTC().Format("15:04 UTC"),
+		time.FixedZone("CET", 3600):     fmt.Sprintf("%s CET (%s UTC)", now.UTC().Add(time.Hour).Format("15:04"), now.UTC().Format("15:04")),
+		time.FixedZone("Lagos+0", 0):    now.UTC().Format("15:04 UTC"),
+		time.FixedZone("-03", -10_800):  fmt.Sprintf("%s UTC-03 (%s UTC)", now.UTC().Add(-3*time.Hour).Format("15:04"), now.UTC().Format("15:04")),
+		time.FixedZone("India", 19_800): fmt.Sprintf("%s India (%s UTC)", now.UTC().Add(330*time.Minute).Format("15:04"), now.UTC().Format("15:04")),
 	} {
 		time.Local = zone
-		if got := sentence(finding{level: v1.Stopped, text: "x"}, now); got != want {
+		if got := sentence(finding{level: v1.Stopped, text: "x"}, now); got != wording.NotDelivering.Fill(wording.Facts{Time: want, Detail: "x"}) {
 			t.Errorf("%s: got %q, want %q", zone, got, want)
 		}
 	}
@@ -336,10 +364,10 @@ func TestBurstsAreFewLines(t *testing.T) {
 		d, lines := newDiary(true), 0
 		for began := d.now; d.now.Sub(began) < 6*time.Hour; {
 			for range 2 + r.IntN(6) {
-				lines += strings.Count(d.pass(4+r.IntN(30), lamAway("answers 503", 1)), "\n")
+				lines += strings.Count(d.pass(4+r.IntN(30), lamAway(503, 1)), "\n")
 				lines += strings.Count(d.pass(4+r.IntN(10)), "\n")
 			}
-			lines += strings.Count(d.pass(300+r.IntN(200), lamAway("answers 503", 1)), "\n")
+			lines += strings.Count(d.pass(300+r.IntN(200), lamAway(503, 1)), "\n")
 			lines += strings.Count(d.pass(300+r.IntN(200)), "\n")
 		}
 		if lines > 60 {

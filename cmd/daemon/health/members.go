@@ -1,14 +1,14 @@
 package health
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 func clusterFindings(s *v1.Status, in judged) []finding {
@@ -21,41 +21,51 @@ func clusterFindings(s *v1.Status, in judged) []finding {
 	}
 	out = append(out, refusedFindings(s, in.View.Leading)...)
 	out = append(out, closeFindings(s, in)...)
-	out = append(out, etcdFindings(s)...)
+	out = append(out, etcdFindings(s, in.Cluster.Endpoints)...)
+	return append(out, spareFindings(s, in.LAMs)...)
+}
+
+// spareFindings are about servers that have failed and are not in use. Only the leader knows own, with the details for its log.
+func spareFindings(s *v1.Status, own []LAM) []finding {
+	var out []finding
 	for _, c := range s.SCOM {
 		if c.State == "failing" && !c.InUse {
-			out = append(out, finding{level: v1.Degraded, cause: spareConsole + c.Name, area: areaSCOM, server: c.Name, facts: said(c.LastError, c.Brief),
-				but: true, text: fmt.Sprintf("SCOM server %s failed when it was last tried%s: it %s.", c.Name, at(later(c.LastTry, c.LastFailed)), cmp.Or(c.Brief, "said "+c.LastError)),
-				do: cmp.Or(c.Do, "check that web console"), over: "SCOM server " + c.Name + " can be used again"})
+			f := finding{Key: Key{AreaSCOM, alert.CauseSpareConsoleDown, c.Name}, level: v1.Degraded, but: true, facts: said(c.LastError)}
+			f.reason, f.server = alert.Cause(c.Cause), c.Name
+			out = append(out, f.worded(wording.Facts{Time: clockTime(later(c.LastTry, c.LastFailed)), Detail: c.Brief, Answer: c.LastError, Advice: c.Do}))
 		}
 	}
 	for _, l := range s.LAMs {
-		if l.State == "failing" && !l.InUse {
-			out = append(out, finding{level: v1.Degraded, cause: spareLAM + l.Name, area: areaLAM, server: l.Name, facts: said(answerOf(l), l.Brief),
-				but: true, text: fmt.Sprintf("LAM %s failed when it was last tried%s: it %s.", l.Name, at(l.LastFailed), cmp.Or(l.Brief, "said "+l.LastError)),
-				do: cmp.Or(l.Do, "check that LAM"), over: "LAM " + l.Name + " can be used again"})
+		if l.State != "failing" || l.InUse {
+			continue
 		}
+		f := finding{Key: Key{AreaLAM, alert.CauseSpareLAMDown, l.Name}, level: v1.Degraded, but: true}
+		f.server = l.Name
+		if i := slices.IndexFunc(own, func(o LAM) bool { return o.Destination == l.Destination && o.Name == l.Name }); i >= 0 {
+			f.reason, f.status, f.facts = own[i].Cause, own[i].HTTPStatus, said(own[i].Said)
+		}
+		out = append(out, f.worded(wording.Facts{Time: clockTime(l.LastFailed), Detail: l.Brief, Answer: l.LastError, Advice: l.Do}))
 	}
 	return out
 }
 
 // etcdFindings are about endpoints that fail while others work. Without any there is no leader, which is a finding of its own.
-func etcdFindings(s *v1.Status) []finding {
-	var out []finding
-	if s.Etcd == nil || s.Leader == "" {
+func etcdFindings(s *v1.Status, endpoints []cluster.Endpoint) []finding {
+	if s.Leader == "" {
 		return nil
 	}
-	do := "fix the problem named above; while a majority of the etcd works, nothing stops"
-	if !slices.ContainsFunc(s.Etcd.Endpoints, func(e v1.EtcdEndpoint) bool { return e.Fault == "" }) { // the lease has not ended yet
-		do = "fix the problem named above at once: no other endpoint answers, and nobody delivers until one does"
+	down := alert.CauseEndpointDown
+	if !slices.ContainsFunc(endpoints, func(e cluster.Endpoint) bool { return e.Fault == "" }) { // the lease has not ended yet
+		down = alert.CauseAllEndpointsDown
 	}
-	for _, e := range s.Etcd.Endpoints {
+	var out []finding
+	for _, e := range endpoints {
 		switch {
-		case e.Fault != "" && e.Version == "" && e.LatencyMS == 0: // not asked yet
+		case e.Fault != "" && e.Version == "" && e.Took == 0: // not asked yet
 		case e.Fault != "":
-			out = append(out, finding{level: v1.Degraded, cause: "etcd " + e.URL, text: ended(fmt.Sprintf("etcd endpoint %s: %s", e.URL, e.Fault)), do: do})
-		case e.Alarm != "" && !strings.Contains(e.Alarm, "NOSPACE"): // which stops everything
-			out = append(out, finding{level: v1.Degraded, cause: "etcd alarm " + e.URL, text: ended(fmt.Sprintf("etcd endpoint %s complains: %s", e.URL, e.Alarm)), do: "fix what `etcdctl alarm list` names"})
+			out = append(out, degraded(Key{AreaOther, down, e.URL}, wording.Facts{Detail: ended(e.Fault)}))
+		case e.Alarm != "" && !e.Full(): // which stops everything
+			out = append(out, degraded(Key{AreaOther, alert.CauseEndpointAlarm, e.URL}, wording.Facts{Detail: ended(e.Alarm)}))
 		}
 	}
 	return out
@@ -63,25 +73,18 @@ func etcdFindings(s *v1.Status) []finding {
 
 // memberFinding is what a member that cannot help means for the leader. Of a pair, it says what a second loss would do.
 func memberFinding(m v1.Member, pair, etcd bool) []finding {
-	f := finding{level: v1.Degraded, cause: "member " + m.Node, over: m.Node + " is there again"}
+	f := finding{Key: Key{Subject: m.Node}, level: v1.Degraded, but: true}
 	switch {
 	case time.Since(m.LastContact) >= inContact || pair && !etcd && !m.Voter && m.Fault != "":
-		f.since = m.LastContact
-		f.but, f.text = true, fmt.Sprintf("%s is not in contact.", titled(m))
-		f.do, f.facts = "start "+m.Node+" or fix the network between the nodes", said(m.Fault, "")
+		f.Cause, f.since, f.facts = alert.CauseMemberAway, m.LastContact, said(m.Fault)
 	case m.Part == v1.PartWithout:
-		f.but, f.text = true, fmt.Sprintf("%s does not reach the etcd.", m.Node)
-		f.do = "fix the network between " + m.Node + " and the etcd"
+		f.Cause = alert.CauseMemberWithoutEtcd
 	case pair && !etcd && !m.Voter:
-		f.but, f.text = true, fmt.Sprintf("alone: %s has no vote until it has caught up.", m.Node)
-		f.do = "wait some seconds; if it lasts, look at that node's log"
+		f.Cause = alert.CauseMemberWithoutVote
 	default:
 		return nil
 	}
-	if pair && !etcd || m.Part == v1.PartWithout || m.Part == v1.PartAway {
-		f.text += " If this machine dies now, nobody takes over by itself."
-	}
-	return []finding{f}
+	return []finding{f.worded(wording.Facts{Node: titled(m), Alone: pair && !etcd || m.Part == v1.PartWithout || m.Part == v1.PartAway})}
 }
 
 // slowFindings show the slow machines of other nodes on the leader's page; they are in those nodes' own logs. They come before
@@ -89,12 +92,17 @@ func memberFinding(m v1.Member, pair, etcd bool) []finding {
 func slowFindings(s *v1.Status, v cluster.View) []finding {
 	var out []finding
 	for _, m := range v.Members {
-		if m.NodeID == s.Node || !v.Leading || m.Slow.Text == "" {
-			continue
+		if m.NodeID != s.Node && v.Leading && m.Slow.Text != "" {
+			out = append(out, slowMachine(m.NodeID, m.Slow))
 		}
-		out = append(out, finding{level: v1.Degraded, cause: "slow machine " + m.NodeID, heard: true, but: true, text: fmt.Sprintf("the machine of %s %s.", m.NodeID, m.Slow.Text), do: m.Slow.Do})
 	}
 	return out
+}
+
+// slowMachine is about the machine of another node, or this one's if node is empty. The cluster logs it.
+func slowMachine(node string, slow cluster.Slowness) finding {
+	f := finding{Key: Key{AreaOther, alert.CauseSlowMachine, node}, level: v1.Degraded, heard: true, but: node != ""}
+	return f.worded(wording.Facts{Detail: slow.Text, Advice: slow.Do})
 }
 
 // linkFindings are for the log of a follower. The leader says what it means that two followers do not reach each other; why they do
@@ -105,8 +113,8 @@ func linkFindings(s *v1.Status, v cluster.View) []finding {
 		if v.Leading || v.Leader == "" || m.Node == s.Node || m.Node == v.Leader || m.Fault == "" {
 			continue
 		}
-		out = append(out, finding{level: v1.Degraded, cause: "link " + m.Node, area: areaNode, text: "This node does not reach " + titled(m) + ".",
-			over: "This node reaches " + m.Node + " again", facts: said(m.Fault, "")})
+		f := finding{Key: Key{AreaNode, alert.CauseLinkDown, m.Node}, level: v1.Degraded, facts: said(m.Fault)}
+		out = append(out, f.worded(wording.Facts{Node: titled(m)}))
 	}
 	return out
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 const (
@@ -31,6 +33,7 @@ func outageKind(destination string) string {
 // alarms that may be open there: one about a destination that was removed or renamed is cleared.
 func OutageAlarms(pipeline string, running []poller.Status, raised []string, after time.Duration) []poller.Alarm {
 	open := slices.DeleteFunc(slices.Clone(raised), func(kind string) bool { return !strings.HasPrefix(kind, kindOutage) })
+	row := alert.CauseDestinationDown.Wording()
 	var alarms []poller.Alarm
 	stays, names := map[string]bool{}, map[string]string{} // by kind
 	for _, p := range running {
@@ -50,16 +53,16 @@ func OutageAlarms(pipeline string, running []poller.Status, raised []string, aft
 			}
 			open = append(open, kind)
 		}
-		alarms = append(alarms, poller.Alarm{Kind: kind, Raised: true, Text: fmt.Sprintf(
-			"Destination %s has accepted nothing since %s: %s Its changes follow once it is back. What to do: %s.",
-			name, p.LAMAwaySince.UTC().Format("2006-01-02 15:04:05 UTC"), ended(p.LAMBrief), aboutReceiver(p))})
+		with := wording.Facts{Subject: name, Time: p.LAMAwaySince.UTC().Format(alarmTime), Detail: ended(p.LAMBrief), Advice: destinationDown(p).do}
+		alarms = append(alarms, poller.Alarm{Kind: kind, Raised: true, Text: row.Alarm.Fill(with)})
 	}
 	for _, kind := range open {
 		switch name, exists := names[kind]; {
 		case !exists:
-			alarms = append(alarms, poller.Alarm{Kind: kind, Cleared: "Destination " + strings.TrimPrefix(kind, kindOutage) + " was removed or renamed."})
+			text := wording.DestinationRemoved.Fill(wording.Facts{Subject: strings.TrimPrefix(kind, kindOutage)})
+			alarms = append(alarms, poller.Alarm{Kind: kind, Cleared: text})
 		case !stays[kind]:
-			alarms = append(alarms, poller.Alarm{Kind: kind, Cleared: "The outage of destination " + name + " is over."})
+			alarms = append(alarms, poller.Alarm{Kind: kind, Cleared: row.Cleared.Fill(wording.Facts{Subject: name})})
 		}
 	}
 	return alarms

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,8 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // outageGap is how long an outage may be out of sight, over a change of leader or settings, and still count as the same one: a new term's first question to a console that hangs may take a minute.
@@ -17,7 +18,7 @@ const outageGap = 2 * time.Minute
 
 // outages remembers since when SCOM is not read or Moogsoft takes nothing. Each term and each version of the settings starts new
 // pipelines, and an outage may be older.
-type outages map[string]outage // by cause
+type outages map[Key]outage // by fault
 
 type outage struct {
 	since, seen time.Time
@@ -26,31 +27,29 @@ type outage struct {
 
 // hear takes the leader's report while another node leads. An outage that is not in it has ended, unless that leader has only just started.
 func (o outages) hear(r Report) {
-	if r.from == "" || r.Cause == starting {
+	key := keyOf(r.Cause)
+	if r.from == "" || key == starting {
 		return
 	}
 	clear(o)
-	if r.Level != v1.OK && !r.Since.IsZero() {
-		f := finding{level: r.Level, cause: r.Cause, since: r.Since, text: r.Text, do: r.Do}
-		switch {
-		case strings.HasPrefix(r.Cause, scomCause):
-			f.matter, f.area, f.over = "scom", areaSCOM, scomOver
-		case strings.HasPrefix(r.Cause, lamCause):
-			f.area, f.over = areaLAM, lamOver
-			name := destinationOf(r.Cause)
-			if slices.ContainsFunc(r.LAMs, func(l v1.LAM) bool { return l.Destination == name && l.Type != settings.TypeLAM }) {
-				f.over = "Destination " + name + " takes events again"
-			}
-		}
-		o[r.Cause] = outage{since: r.Since, seen: r.at, finding: f}
+	if r.Level == v1.OK || r.Since.IsZero() {
+		return
 	}
+	var with wording.Facts
+	name := destinationOf(key.Subject)
+	if slices.ContainsFunc(r.LAMs, func(l v1.LAM) bool { return l.Destination == name && l.Type != settings.TypeLAM }) {
+		with.Receiver = name
+	}
+	f := finding{Key: key, level: r.Level, since: r.Since}.worded(with)
+	f.text, f.do = r.Text, r.Do
+	o[key] = outage{since: r.Since, seen: r.at, finding: f}
 }
 
 // stopped are the outages that still stop delivery. Other findings are not a pipeline's, and the next leader has its own.
 func (o outages) stopped(now time.Time) []finding {
 	out := []finding{}
 	for _, old := range o {
-		if old.finding.level == v1.Stopped && old.finding.area != areaOther && now.Sub(old.seen) < outageGap {
+		if old.finding.level == v1.Stopped && old.finding.Area != AreaOther && now.Sub(old.seen) < outageGap {
 			f := old.finding
 			f.since = old.since
 			out = append(out, f)
@@ -64,38 +63,38 @@ func (o outages) date(f *finding, now time.Time) {
 	if f.since.IsZero() {
 		return
 	}
-	if old, ok := o[f.cause]; ok && now.Sub(old.seen) < outageGap && old.since.Before(f.since) {
+	if old, ok := o[f.fault()]; ok && now.Sub(old.seen) < outageGap && old.since.Before(f.since) {
 		f.since = old.since
 	}
-	o[f.cause] = outage{since: f.since, seen: now, finding: *f}
+	o[f.fault()] = outage{since: f.since, seen: now, finding: *f}
 }
 
 // heal forgets the outages that have ended, as the pipeline shows.
 func (o outages) heal(p poller.Status) {
 	if p.ConsolesDownSince.IsZero() && p.UnansweredSince.IsZero() && !p.LastPoll.IsZero() {
-		delete(o, scomCause+p.Name)
+		delete(o, scomKey(p.Name))
 	}
 	if p.LAMAwaySince.IsZero() && !p.LastSent.IsZero() {
-		delete(o, lamCause+p.Name)
+		delete(o, lamKey(p.Name))
 	}
 }
 
 // overAgain are the matters that have ended, as a pipeline or a server shows. In a new term or with new settings it is not enough
 // that a fault has not occurred yet. Nor has the fault of a spare server ended when it comes into use.
-func overAgain(s *v1.Status, pipes, events []poller.Status) map[string]bool {
-	over := map[string]bool{}
+func overAgain(s *v1.Status, pipes, events []poller.Status) map[Key]bool {
+	over := map[Key]bool{}
 	for _, c := range s.SCOM {
-		over[spareConsole+c.Name] = works(c.State)
+		over[Key{AreaSCOM, alert.CauseSpareConsoleDown, c.Name}] = works(c.State)
 	}
 	for _, l := range s.LAMs {
-		over[spareLAM+l.Name] = works(l.State)
+		over[Key{AreaLAM, alert.CauseSpareLAMDown, l.Name}] = works(l.State)
 	}
 	read := len(pipes) > 0
 	for _, p := range pipes {
 		read = read && p.ConsolesDownSince.IsZero() && p.UnansweredSince.IsZero() && !p.LastPoll.IsZero()
-		over[lamCause+p.Name] = p.LAMAwaySince.IsZero() && !p.LastSent.IsZero()
+		over[lamKey(p.Name)] = p.LAMAwaySince.IsZero() && !p.LastSent.IsZero()
 	}
-	over["scom"] = read
+	over[scomKey("")] = read
 	if len(events) > 0 {
 		over[eventsMatter] = !slices.ContainsFunc(events, func(p poller.Status) bool { return !eventsUnread(p).IsZero() || p.LastPoll.IsZero() })
 	}
@@ -104,18 +103,6 @@ func overAgain(s *v1.Status, pipes, events []poller.Status) map[string]bool {
 
 // works reports whether the server has shown that it works, as far as it can.
 func works(state string) bool { return state == "ok" || state == "reachable" }
-
-const (
-	spareConsole = "spare console " // and its name
-	spareLAM     = "spare lam "
-
-	scomCause = "scom " // and the pipeline's name
-	scomOver  = "SCOM is read again"
-	lamCause  = "lam " // likewise
-
-	blockedCause = "blocked " // likewise
-	lamOver      = "Moogsoft takes events again"
-)
 
 // unread is the finding before a term's first answer from SCOM, which may take a minute: the outage of the term before, until it has
 // ended, or that nothing was read yet. m.mu is held.
@@ -128,7 +115,7 @@ func (m *Monitor) unread(p poller.Status, now time.Time) []finding {
 		m.asking = map[string]time.Time{}
 	}
 	began, ok := m.asking[p.Name]
-	if old, known := m.outages[scomCause+p.Name]; !ok && known && now.Sub(old.seen) < outageGap {
+	if old, known := m.outages[scomKey(p.Name)]; !ok && known && now.Sub(old.seen) < outageGap {
 		old.finding.since = old.since
 		return []finding{old.finding}
 	}
@@ -136,20 +123,19 @@ func (m *Monitor) unread(p poller.Status, now time.Time) []finding {
 		m.asking[p.Name] = now
 		return nil
 	}
-	f := finding{level: v1.Degraded, cause: scomCause + p.Name, matter: "scom", area: areaSCOM, since: began, over: scomOver,
-		text: "SCOM has not answered yet since this node began to ask: it takes long.", do: "check the web console and its management server: they take too long"}
+	f := finding{Key: Key{AreaSCOM, alert.CauseFirstPollSlow, p.Name}, level: v1.Degraded, since: began}
 	switch asked := now.Sub(began); {
 	case asked < settling:
 		return nil
 	case asked >= longUnread:
-		f.level, f.text = v1.Stopped, "SCOM has not answered since this node began to ask"
+		f.level, f.Cause = v1.Stopped, alert.CauseFirstPollUnanswered
 	}
-	return []finding{f}
+	return []finding{f.worded(wording.Facts{Advice: alert.CauseSlow.Do()})}
 }
 
 // unsent is the outage of a destination in the term before, as long as this term has something to post and has not posted yet. m.mu is held.
 func (m *Monitor) unsent(p poller.Status, now time.Time) []finding {
-	old, known := m.outages[lamCause+p.Name]
+	old, known := m.outages[lamKey(p.Name)]
 	if !known || now.Sub(old.seen) >= outageGap || !p.UnansweredSince.IsZero() || !p.ConsolesDownSince.IsZero() || !p.LAMAwaySince.IsZero() || !p.LastSent.IsZero() || !p.LastPoll.IsZero() && p.Undelivered == 0 {
 		return nil
 	}
@@ -193,12 +179,12 @@ func (m *Monitor) lasting(v cluster.View, leader Report, pipes []poller.Status) 
 // before are the outages of earlier terms, while the present leader has not sent its report yet.
 func (o outages) before(leader string, now time.Time) []finding {
 	var out []finding
-	for cause, old := range o {
+	for key, old := range o {
 		if now.Sub(old.seen) < outageGap {
-			out = append(out, finding{heard: true, level: v1.Degraded, cause: "before " + cause, since: old.since,
-				text: fmt.Sprintf("%s leads, and has not said yet whether it delivers. Before: %s", leader, old.finding.text), do: old.finding.do})
+			f := finding{Key: relayed(alert.CauseEarlierOutage, leader, key), level: v1.Degraded, since: old.since, heard: true}
+			out = append(out, f.worded(wording.Facts{Node: leader, Detail: old.finding.text, Advice: old.finding.do}))
 		}
 	}
-	slices.SortFunc(out, func(a, b finding) int { return strings.Compare(a.cause, b.cause) })
+	slices.SortFunc(out, func(a, b finding) int { return strings.Compare(a.Subject, b.Subject) })
 	return out
 }

@@ -10,6 +10,9 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 )
 
 // An outage lasts since it began, whoever has led meanwhile and however often the settings have changed.
@@ -103,10 +106,11 @@ func TestATermThatHasReadNothingIsNotWell(t *testing.T) {
 		}
 		// The next leader has not spoken yet.
 		got := n.lasting(cluster.View{NodeID: "b", Leader: "c"}, Report{}, nil)
-		if len(got) != 1 || got[0].level != v1.Degraded || !got[0].heard || !strings.Contains(got[0].text, "Before: SCOM console scom1 hangs") {
+		if len(got) != 1 || got[0].level != v1.Degraded || !got[0].heard || got[0].Cause != alert.CauseEarlierOutage ||
+			!strings.Contains(got[0].text, "SCOM console scom1 hangs") {
 			t.Errorf("under another leader: got %+v", got)
 		}
-		got = n.lasting(cluster.View{NodeID: "b", Leader: "c"}, Report{from: "c", Level: v1.OK, Cause: delivered, at: time.Now()}, nil)
+		got = n.lasting(cluster.View{NodeID: "b", Leader: "c"}, Report{from: "c", Level: v1.OK, Cause: "delivering", at: time.Now()}, nil)
 		if len(got) != 0 {
 			t.Errorf("once it has spoken: got %+v", got)
 		}
@@ -123,7 +127,7 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 		time.Sleep(time.Minute)
 		n.lasting(leading, Report{}, []poller.Status{{Name: name, LAMAwaySince: began, LAMBrief: "LAM lam1 hangs"}})
 		time.Sleep(time.Second)
-		n.lasting(cluster.View{NodeID: "a", Leader: "b"}, Report{from: "b", Level: v1.OK, Cause: starting, Since: time.Now(), at: time.Now()}, nil)
+		n.lasting(cluster.View{NodeID: "a", Leader: "b"}, Report{from: "b", Level: v1.OK, Cause: "starting", Since: time.Now(), at: time.Now()}, nil)
 		time.Sleep(time.Second)
 		for i, p := range []poller.Status{{}, {LastPoll: time.Now(), Undelivered: 3}, {LastPoll: time.Now(), LAMAwaySince: time.Now(), LAMBrief: "LAM lam1 hangs"}} {
 			p.Name = name
@@ -141,11 +145,11 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 // What a LAM has not answered for is not there yet, though nothing is known to be wrong.
 func TestAlertsOnTheirWayHaveNotArrived(t *testing.T) {
 	p := poller.Status{LastPoll: time.Now(), LastSent: time.Now(), Undelivered: 24, Lag: 25 * time.Second}
-	if _, got := delivering(judged{pipes: []poller.Status{p}}); got != "Delivering: 24 alerts are on their way to Moogsoft, the oldest for 25 s." {
-		t.Errorf("got %s", got)
+	if got, with := delivering(judged{pipes: []poller.Status{p}}); got != catchingUp || !wordingtest.Says(with.Detail, wording.OnTheirWay) {
+		t.Errorf("got %v: %s", got, with.Detail)
 	}
 	p.Lag = time.Second
-	if _, got := delivering(judged{pipes: []poller.Status{p}}); got != "Delivering: all that SCOM shows has reached Moogsoft." {
+	if got, _ := delivering(judged{pipes: []poller.Status{p}}); got != delivered {
 		t.Errorf("of a second ago: got %s", got)
 	}
 }

@@ -12,6 +12,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // newestParked is how many parked entries of each kind a status has; lists of their own have the rest.
@@ -78,34 +80,17 @@ func refusedFindings(s *v1.Status, leading bool) []finding {
 	var out []finding
 	if n := s.SetAside.Count; n > 0 && leading && len(s.SetAside.Oldest) > 0 {
 		r := s.SetAside.Oldest[0]
-		f := finding{
-			level: v1.Degraded, cause: "set aside", over: "No alert is refused any more",
-			but:   true,
-			line:  "an alert is refused. It is tried again by itself, and then parked.",
-			text:  fmt.Sprintf("not %s: %s.", v1.AlertTitle(r.Name, r.Host, r.Alert), r.Reason),
-			do:    cmp.Or(r.Do, "look at the LAM's log") + "; the alert is tried again by itself, and then parked",
-			facts: []any{"alert", r.Alert, "name", r.Name, "host", r.Host, "reason", r.Reason, "said", r.Answer, "do", r.Do},
-		}
-		if n > 1 {
-			f.text = fmt.Sprintf("not %d alerts, such as %s: %s.", n, v1.AlertTitle(r.Name, r.Host, r.Alert), r.Reason)
-		}
-		out = append(out, f)
+		f := finding{Key: Key{Cause: alert.CauseSetAside}, level: v1.Degraded, but: true}
+		f.facts = []any{"alert", r.Alert, "name", r.Name, "host", r.Host, "reason", r.Reason, "said", r.Answer, "do", r.Do}
+		out = append(out, f.worded(wording.Facts{Count: n, Alert: v1.AlertTitle(r.Name, r.Host, r.Alert), Detail: r.Reason, Advice: r.Do}))
 	}
 	if n := s.Parked.Count; n > 0 {
-		f := finding{level: v1.Degraded, cause: "parked", over: "Nothing is parked any more", but: true, line: "something is parked: `scomconnector parked list` shows why, and how to send it again or drop it."}
-		newest := s.Parked.Newest[0]
-		why := newest.Reason
-		if newest.LAM != "" && !strings.Contains(why, newest.LAM) {
-			why = "LAM " + newest.LAM + " refuses it (" + httpAnswer(newest.Status) + ")"
+		e := s.Parked.Newest[0]
+		f := finding{Key: Key{Cause: alert.CauseParked}, level: v1.Degraded, but: true}
+		f.facts = []any{
+			"count", n, "alert", e.Alert, "name", e.Name, "host", e.Host, "reason", e.Reason, "lam", e.LAM, "status", e.Status, "said", e.Answer, "key", e.Key,
 		}
-		f.text = fmt.Sprintf("%s is parked: %s.", v1.AlertTitle(newest.Name, newest.Host, newest.Alert), why)
-		f.do = "once that is fixed, send it again or drop it, below or with `scomconnector parked list`"
-		if n > 1 {
-			f.text = fmt.Sprintf("%d alerts are parked, the newest %s: %s.", n, v1.AlertTitle(newest.Name, newest.Host, newest.Alert), why)
-			f.do = "once that is fixed, send them again or drop them, below or with `scomconnector parked list`"
-		}
-		f.facts = []any{"count", n, "alert", newest.Alert, "name", newest.Name, "host", newest.Host, "reason", newest.Reason, "lam", newest.LAM, "status", newest.Status, "said", newest.Answer, "key", newest.Key}
-		out = append(out, f)
+		out = append(out, f.worded(wording.Facts{Count: n, Alert: v1.AlertTitle(e.Name, e.Host, e.Alert), Detail: e.Reason}))
 	}
 	return out
 }

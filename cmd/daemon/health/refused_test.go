@@ -8,6 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 func TestAnAlertIsCalledWhatItsEventOrItsRowSays(t *testing.T) {
@@ -35,18 +36,19 @@ func TestTheFirstLineNamesARefusedAlert(t *testing.T) {
 	parked := func(key byte, reason, lam string) state.Parked {
 		return state.Parked{Key: alert.ID{key}, Version: alert.Version{ID: alert.ID{9}}, At: time.Unix(int64(key), 0), Reason: reason, LAM: lam, Status: 400, Answer: "no", Payload: payload}
 	}
+	const log = `"Transaction log is full" on sql07.contoso.com`
 	for name, c := range map[string]struct {
-		aside    []v1.RefusedAlert
-		parked   []state.Parked
-		text, do string
+		aside  []v1.RefusedAlert
+		parked []state.Parked
+		cause  alert.Cause
+		want   wording.Facts
 	}{
-		"set aside": {[]v1.RefusedAlert{{Name: "Disk is full", Host: "sql08", Reason: "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 403 Forbidden)", Do: "have such texts allowed there"}}, nil,
-			`Delivering, but not "Disk is full" on sql08: a web firewall or proxy in front of LAM lam1 refuses it (HTTP 403 Forbidden).`, "have such texts allowed there; the alert is tried again by itself, and then parked"},
-		"two set aside": {[]v1.RefusedAlert{{Alert: "ID", Reason: "LAM lam1 fails on it"}, {}}, nil, "Delivering, but not 2 alerts, such as ID: LAM lam1 fails on it.", "look at the LAM's log; "},
-		"parked": {nil, []state.Parked{parked(1, "the LAM refuses it, but takes others", "lam1")}, `Delivering, but "Transaction log is full" on sql07.contoso.com is parked: LAM lam1 refuses it (HTTP 400 Bad Request).`,
-			"once that is fixed, send it again or drop it, below or with `scomconnector parked list`"},
-		"two parked": {nil, []state.Parked{parked(1, "x", "lam1"), parked(2, "a row of SCOM's cannot be understood: no id", "")},
-			`Delivering, but 2 alerts are parked, the newest "Transaction log is full" on sql07.contoso.com: a row of SCOM's cannot be understood: no id.`, "once that is fixed, send them again or drop them, below"},
+		"set aside": {[]v1.RefusedAlert{{Name: "Disk is full", Host: "sql08", Reason: "a firewall refuses it", Do: "allow it"}}, nil,
+			alert.CauseSetAside, wording.Facts{Count: 1, Alert: `"Disk is full" on sql08`, Detail: "a firewall refuses it", Advice: "allow it"}},
+		"two set aside": {[]v1.RefusedAlert{{Alert: "ID", Reason: "lam1 fails on it"}, {}}, nil,
+			alert.CauseSetAside, wording.Facts{Count: 2, Alert: "ID", Detail: "lam1 fails on it"}},
+		"parked":     {nil, []state.Parked{parked(1, "lam1 refuses it", "lam1")}, alert.CauseParked, wording.Facts{Count: 1, Alert: log, Detail: "lam1 refuses it"}},
+		"two parked": {nil, []state.Parked{parked(1, "x", "lam1"), parked(2, "no id", "")}, alert.CauseParked, wording.Facts{Count: 2, Alert: log, Detail: "no id"}},
 	} {
 		st := stateOf(t, state.SetPipelines{Names: []string{"alerts/default"}, At: time.Now()})
 		if len(c.parked) > 0 {
@@ -55,8 +57,9 @@ func TestTheFirstLineNamesARefusedAlert(t *testing.T) {
 		s := v1.Status{SetAside: v1.SetAside{Count: len(c.aside), Oldest: c.aside}}
 		s.Parked.Newest, s.Parked.Count = ParkedEntries(st, newestParked)
 		found := refusedFindings(&s, true)
-		if len(found) != 1 || found[0].level != v1.Degraded || found[0].says(true) != c.text || !strings.HasPrefix(found[0].do, c.do) {
-			t.Errorf("%s: got %+v\nwant %s\nDo: %s", name, found, c.text, c.do)
+		want := degraded(Key{Cause: c.cause}, c.want)
+		if len(found) != 1 || found[0].level != v1.Degraded || !found[0].but || found[0].Key != want.Key || found[0].text != want.text || found[0].do != want.do {
+			t.Errorf("%s: got %+v\nwant %+v", name, found, want)
 		}
 	}
 }

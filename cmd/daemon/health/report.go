@@ -7,6 +7,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 const (
@@ -19,8 +21,8 @@ const (
 // Report is what only the leader knows. The other nodes show it too, so that any page will do. Nodes send it to each other as JSON.
 type Report struct {
 	Level     v1.Level       `json:"level"`
-	Text      string         `json:"text"` // of the verdict, without the time
-	Cause     string         `json:"cause"`
+	Text      string         `json:"text"`  // of the verdict, without the time
+	Cause     string         `json:"cause"` // see Key.wire
 	Do        string         `json:"do"`
 	Since     time.Time      `json:"since"`
 	Pipelines []v1.Pipeline  `json:"pipelines"`
@@ -48,7 +50,7 @@ type Report struct {
 func (m *Monitor) Report(s v1.Status) Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	cause := m.last.cause
+	cause := m.found.Key
 	if !m.found.leading {
 		cause = starting // leadership is being handed over: nothing runs here that could show that an outage has ended
 	}
@@ -63,7 +65,7 @@ func (m *Monitor) Report(s v1.Status) Report {
 		}
 	}
 	return Report{
-		Level: s.Verdict.Level, Text: m.last.text, Cause: cause, Do: s.Verdict.Do, Since: s.Verdict.Since, Pipelines: s.Pipelines, SCOM: s.SCOM,
+		Level: s.Verdict.Level, Text: m.last.text, Cause: cause.wire(), Do: s.Verdict.Do, Since: s.Verdict.Since, Pipelines: s.Pipelines, SCOM: s.SCOM,
 		LAMs: s.LAMs, SetAside: s.SetAside, NextTries: s.NextTries, HeldBack: s.HeldBack, Outbox: s.Outbox, Warnings: s.Warnings,
 		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left, NotReady: notReady,
 	}
@@ -167,5 +169,8 @@ func (r Report) finding() []finding {
 	if r.from == "" || r.Level == v1.OK {
 		return nil
 	}
-	return []finding{{heard: true, level: r.Level, cause: "leader " + r.from + " " + r.Cause, since: r.Since, text: r.from + ", which leads, says: " + r.Text, do: r.Do}}
+	f := finding{Key: relayed(alert.CauseLeaderReports, r.from, keyOf(r.Cause)), level: r.Level, since: r.Since, heard: true}
+	f = f.worded(wording.Facts{Node: r.from, Detail: r.Text, Advice: r.Do})
+	f.headline += " (" + clause(r.Text) + ")" // a Report has no headline
+	return []finding{f}
 }

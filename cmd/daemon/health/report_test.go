@@ -7,6 +7,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
 )
 
 // What is replicated is this node's own word, as the totals are: the leader's is some seconds old.
@@ -119,7 +120,27 @@ func TestALeaderThatHandsOverEndsNoOutage(t *testing.T) {
 		in.View.Leading, in.pipes = false, nil
 	}
 	next.lasting(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, nil)
-	if len(next.before) != 1 || next.before[0].cause != "lam alerts/default" {
+	if len(next.before) != 1 || next.before[0].Key != lamKey("alerts/default") {
 		t.Errorf("the next leader knows of %+v, want the outage", next.before)
+	}
+}
+
+// Released versions read these strings in Report.Cause, and send them.
+func TestCausesOnTheWireAreThoseOfReleasedVersions(t *testing.T) {
+	for wire, key := range map[string]Key{
+		"starting":            {Cause: alert.CauseFirstRead},
+		"scom alerts/default": {AreaSCOM, alert.CauseFirstPollUnanswered, "alerts/default"},
+		"lam alerts/hook":     {AreaLAM, alert.CauseDestinationDown, "alerts/hook"},
+		"blind":               {AreaSCOM, alert.CauseNoAlertsVisible, ""},
+	} {
+		if got := key.wire(); got != wire {
+			t.Errorf("%v is sent as %q, want %q", key, got, wire)
+		}
+		if got := keyOf(wire); got != key.fault() {
+			t.Errorf("%q is read as %v, want %v", wire, got, key.fault())
+		}
+	}
+	if got := keyOf("events lam events/default"); got.Area != AreaOther {
+		t.Errorf("a fault of events is read as the outage %v", got)
 	}
 }

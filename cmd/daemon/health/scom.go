@@ -3,8 +3,6 @@ package health
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,45 +11,61 @@ import (
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom"
+	"scomconnector/poller/wording"
 )
 
 // AboutConsole is what to do about a web console that failed for this cause.
 func AboutConsole(c alert.Cause) string { return cmp.Or(c.Do(), alert.CauseUnreachable.Do()) }
 
-// Trouble is why no pipelines run on a leader, and what to do about it. The zero value is none.
-type Trouble struct {
-	Text, Do string
-	Mild     bool // the settings want it so
-	area     area
-	facts    []any
+// scomFault is a finding about a pipeline's failed query, without its texts.
+func scomFault(p poller.Status, cause alert.Cause, level v1.Level, since time.Time) finding {
+	f := finding{Key: Key{AreaSCOM, cause, p.Name}, level: level, since: since, tries: p.SCOMTries, facts: said(p.SCOMSaid)}
+	f.reason, f.server = p.SCOMCause, p.SCOMConsole
+	return f
 }
 
-// TroubleOf says in an operator's words why the pipelines cannot start.
+// Trouble is why a leader does not run all its pipelines. The zero value is none.
+type Trouble struct {
+	Cause   alert.Cause
+	Subject string // the destination or console
+	Err     error  // nil if the cause says it all
+	Mild    bool   // the settings want it so, or other pipelines run
+}
+
+// TroubleOf classifies an error that keeps the pipelines from starting.
 func TroubleOf(err error) Trouble {
-	var faults settings.Faults
-	if errors.As(err, &faults) {
-		return Trouble{Text: "the settings in use cannot be read by this version: " + faults[0].String(), Do: "upgrade this node, or apply settings that it understands"}
+	if faults, is := errors.AsType[settings.Faults](err); is {
+		return Trouble{Cause: alert.CauseNewerSettings, Err: errors.New(faults[0].String())}
 	}
-	if f, ok := alert.FaultOf(err); ok {
-		text := "SCOM does not answer: " + f.Error()
-		if f.What != "" {
-			text = "SCOM console " + f.Console + " " + f.What
-		}
-		return Trouble{Text: text, Do: AboutConsole(f.Cause), area: areaSCOM, facts: said(f.Err.Error(), f.What)}
+	if f, is := alert.FaultOf(err); is {
+		return Trouble{Cause: alert.CauseSCOMDownAtStart, Subject: f.Console, Err: f}
 	}
-	return Trouble{Text: err.Error(), Do: "fix the problem named above; this node tries again every few seconds"}
+	return Trouble{Cause: alert.CauseNotStarted, Err: err}
+}
+
+func (t Trouble) finding() finding {
+	f := finding{Key: Key{AreaOther, t.Cause, ""}, level: v1.Stopped}
+	f.server = t.Subject
+	if t.Mild {
+		f.level = v1.Degraded
+	}
+	with := wording.Facts{Subject: t.Subject}
+	if fault, is := alert.FaultOf(t.Err); is && t.Cause == alert.CauseSCOMDownAtStart {
+		f.Area, f.reason, f.facts = AreaSCOM, fault.Cause, said(fault.Err.Error())
+		with.Detail, with.Answer = fault.What, fault.Err.Error()
+	} else if t.Err != nil {
+		with.Detail = t.Err.Error()
+	}
+	return f.worded(with)
 }
 
 // unable is for a node that could not do the work if it took over, as its own files and programs are.
 func unable(why error) finding {
-	f := finding{
-		level: v1.Degraded, cause: "lacks", area: areaNode, over: "This node could take over again",
-		text: "This node could not take over: " + ended(why.Error()), do: "put it there on this machine, readable for the account that runs the node",
-	}
+	f := finding{Key: Key{AreaNode, alert.CauseStandbyUnable, ""}, level: v1.Degraded}
 	if _, is := errors.AsType[*settings.NoSDKError](why); is {
-		f.do = alert.CauseNoSDK.Do()
+		f.reason = alert.CauseNoSDK
 	}
-	return f
+	return f.worded(wording.Facts{Detail: ended(why.Error())})
 }
 
 // kindLogon is part of the signature of the self-alert.
@@ -59,44 +73,36 @@ const kindLogon = "scom-logon"
 
 // LogonAlarm tells Moogsoft at once that SCOM refuses log-ons: only a person can repair that.
 func LogonAlarm(refused []scom.RefusedAccount) poller.Alarm {
-	a := poller.Alarm{Kind: kindLogon, Raised: len(refused) > 0, Cleared: "SCOM accepts the log-on again."}
 	var all []string
+	remedy := alert.CauseNoVerdict
 	for _, r := range refused {
-		all = append(all, aboutLogon(r))
+		cause, reason := logonCauses(r)
+		if reason == alert.CauseLogOn {
+			remedy = reason
+		}
+		with := wording.Facts{Subject: r.Account, Server: r.Console, Detail: r.Reason, Count: r.Number, Time: r.Until.UTC().Format("15:04:05 UTC")}
+		all = append(all, cause.Wording().Alarm.Fill(with))
 	}
-	do := alert.CauseLogOn.Do()
-	if !slices.ContainsFunc(refused, func(r scom.RefusedAccount) bool { return !r.NoVerdict }) {
-		do = alert.CauseNoVerdict.Do()
+	return poller.Alarm{
+		Kind: kindLogon, Raised: len(refused) > 0, Cleared: alert.CauseAccountRefused.Wording().Cleared.Fill(wording.Facts{}),
+		Text: wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: remedy.Do()}),
 	}
-	a.Text = strings.Join(all, " ") + " What to do: " + do + "."
-	return a
 }
 
-func aboutLogon(r scom.RefusedAccount) string {
+func logonCauses(r scom.RefusedAccount) (cause, reason alert.Cause) {
 	if r.NoVerdict {
-		return fmt.Sprintf("SCOM gave no verdict on the last two log-ons of %s; no node tries before %s, "+scom.LeftAlone+".", r.Account, r.Until.UTC().Format("15:04:05 UTC"))
+		return alert.CauseAccountUnanswered, alert.CauseNoVerdict
 	}
-	return fmt.Sprintf("SCOM refuses the log-on of %s at %s (%s). It was tried %s; no node tries before %s, "+scom.LeftAlone+".",
-		r.Account, r.Console, r.Reason, times(r.Number), r.Until.UTC().Format("15:04:05 UTC"))
-}
-
-func times(n int) string {
-	if n == 1 {
-		return "once"
-	}
-	return fmt.Sprintf("%d times", n)
+	return alert.CauseAccountRefused, alert.CauseLogOn
 }
 
 // logonFindings are about refused log-ons. They need not stop delivery: another account or an open session may still work.
 func logonFindings(refused []scom.RefusedAccount) []finding {
 	var out []finding
 	for _, r := range refused {
-		f := finding{level: v1.Degraded, cause: "logon " + r.Account, area: areaSCOM, tries: r.Number, over: "SCOM accepts the log-on of " + r.Account + " again", do: alert.CauseLogOn.Do()}
-		f.text = fmt.Sprintf("SCOM refuses the log-on of %s at %s (%s); next try %s.", r.Account, r.Console, r.Brief(), r.Until.UTC().Format("15:04 UTC"))
-		if r.NoVerdict {
-			f.text, f.do = fmt.Sprintf("SCOM gave no verdict on the last two log-ons of %s; next try %s.", r.Account, r.Until.UTC().Format("15:04 UTC")), alert.CauseNoVerdict.Do()
-		}
-		out = append(out, f)
+		cause, reason := logonCauses(r)
+		f := finding{Key: Key{AreaSCOM, cause, r.Account}, level: v1.Degraded, tries: r.Number}
+		out = append(out, f.worded(wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: reason.Do()}))
 	}
 	return out
 }
@@ -111,22 +117,22 @@ func (m *Monitor) blind(cfg *settings.Cluster, consoles []scom.ConsoleStatus) []
 		if !c.InUse || c.NothingSince.IsZero() || now.Sub(c.NothingSince) < nothingYet {
 			continue
 		}
-		f := finding{level: v1.Degraded, cause: "blind", area: areaSCOM, since: c.NothingSince.UTC(), over: "SCOM shows alerts"}
+		f := finding{Key: Key{AreaSCOM, alert.CauseNoAlertsVisible, ""}, level: v1.Degraded, since: c.NothingSince.UTC()}
 		if m.outages == nil {
 			m.outages = outages{}
 		}
 		m.outages.date(&f, now) // it may have begun in another term
-		f.text = "SCOM has shown no alert at all to " + accountOf(cfg) + " since" + at(f.since)[len(" at"):] + ". Either there is none, or the account may not see them."
-		f.do = "look for alerts in SCOM's own console; if there are any, have the account's role reach them"
+		f = f.worded(wording.Facts{Detail: accountOf(cfg), Time: clockTime(f.since)})
+		m.outages.date(&f, now) // with its texts, which are shown until the next leader reports
 		return []finding{f}
 	}
 	return nil
 }
 
-// accountOf names the account that reads SCOM.
+// accountOf names the account that reads SCOM; empty: the one that runs this node.
 func accountOf(cfg *settings.Cluster) string {
 	if cfg == nil || len(cfg.ScomServers) == 0 || cfg.WinAuthOverride {
-		return "the account that runs this node"
+		return ""
 	}
 	return cfg.ScomServers[0].Account()
 }

@@ -41,7 +41,8 @@ func (in *Snapshot) endpoints() ([]v1.Console, []v1.LAM) {
 	for _, l := range in.LAMs {
 		lams = append(lams, v1.LAM{
 			Name: l.Name, URL: l.URL, Destination: l.Destination, Type: l.Type, InUse: l.InUse, State: tried(l.State, l.LastOK),
-			LastOK: l.LastOK, LatencyMS: milliseconds(l.Latency), LastError: l.LastError, Brief: l.Brief, Do: l.Do, LastFailed: l.LastFailed.UTC(), Warning: l.Warning,
+			LastOK: l.LastOK, LatencyMS: milliseconds(l.Latency), LastError: l.LastError, Brief: l.Brief, Do: l.Cause.Do(),
+			LastFailed: l.LastFailed.UTC(), Warning: l.Warning,
 		})
 	}
 	return consoles, lams

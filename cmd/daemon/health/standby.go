@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/failover"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 )
 
 // standbyFindings are about standbys whose password differs from the leader's. The leader and that standby each tell it themselves.
@@ -13,14 +14,11 @@ func standbyFindings(s *v1.Status, leading bool) []finding {
 	var out []finding
 	for _, m := range s.Members {
 		if m.NotReady != "" && (leading || m.Node == s.Node) {
-			f := finding{
-				level: v1.Degraded, cause: "password of " + m.Node, but: true, text: ended(failover.NotReady(m.Node, m.NotReady)),
-				do: failover.CorrectPassword, over: "The password of " + m.Node + " no longer bars a handover",
+			f, with := finding{Key: Key{AreaNode, alert.CauseStandbyPassword, m.Node}, level: v1.Degraded}, wording.Facts{Detail: ended(m.NotReady)}
+			if leading {
+				f.Area, f.but, with.Node = AreaOther, true, m.Node
 			}
-			if !leading {
-				f.but, f.area, f.text = false, areaNode, ended(failover.NotReady("This node", m.NotReady))
-			}
-			out = append(out, f)
+			out = append(out, f.worded(with))
 		}
 	}
 	return out

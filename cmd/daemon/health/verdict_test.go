@@ -10,6 +10,9 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 )
 
 func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
@@ -27,26 +30,32 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 	besideSlow, behindSlow := leading, following
 	besideSlow.Members = []cluster.MemberView{{Member: cluster.Member{NodeID: "b"}, Slow: cluster.Slowness{Text: "is too slow for Timing lan", Do: "more CPU"}}}
 	behindSlow.Members = []cluster.MemberView{{Member: cluster.Member{NodeID: "c"}, Slow: besideSlow.Members[0].Slow}}
+	slow, noSpace := cluster.Health{Slow: besideSlow.Members[0].Slow}, cluster.Health{StoreFault: "no space"}
+	on := func(v cluster.View, h cluster.Health) judged { return judged{Snapshot: Snapshot{View: v, Cluster: h}} }
+	running := func(p poller.Status) judged {
+		return judged{Snapshot: Snapshot{View: leading}, pipes: []poller.Status{p}}
+	}
 	for name, c := range map[string]struct {
 		in    judged
 		level v1.Level
-		says  string
+		cause alert.Cause
 	}{
-		"a leader that SCOM has not answered yet":   {judged{Snapshot: Snapshot{View: leading}, pipes: []poller.Status{pipe}}, v1.OK, "Starting"},
-		"a leader in the middle of its first read":  {judged{Snapshot: Snapshot{View: leading}, pipes: []poller.Status{sending}}, v1.OK, "Delivering"},
-		"a leader that waits for the next poll":     {judged{Snapshot: Snapshot{View: leading}, pipes: []poller.Status{late}}, v1.Degraded, "SCOM was not read when last asked: no answer in 60 s"},
-		"a leader whose first poll has failed":      {judged{Snapshot: Snapshot{View: leading}, pipes: []poller.Status{first}}, v1.Degraded, "SCOM was not read"},
-		"a leader whose first polls have failed":    {judged{Snapshot: Snapshot{View: leading}, pipes: []poller.Status{down}}, v1.Stopped, "NOT DELIVERING"},
-		"a leader whose store has failed":           {judged{Snapshot: Snapshot{View: leading, Cluster: cluster.Health{StoreFault: "no space"}}}, v1.Stopped, "NOT DELIVERING"},
-		"a leader on a machine that is too slow":    {judged{Snapshot: Snapshot{View: leading, Cluster: cluster.Health{Slow: cluster.Slowness{Text: "is too slow for Timing lan", Do: "more CPU"}}}}, v1.Degraded, "This machine is too slow for Timing lan."},
-		"a leader next to a machine that is slow":   {judged{Snapshot: Snapshot{View: besideSlow}}, v1.Degraded, "Delivering, but the machine of b is too slow for Timing lan."},
-		"a follower next to a machine that is slow": {judged{Snapshot: Snapshot{View: behindSlow}}, v1.OK, "Standing by"},
-		"a follower whose store has failed":         {judged{Snapshot: Snapshot{View: following, Cluster: cluster.Health{StoreFault: "no space"}}}, v1.Degraded, "a leads, but this node cannot follow"},
-		"a follower":                                {judged{Snapshot: Snapshot{View: following}}, v1.OK, "Standing by"},
+		"a leader that SCOM has not answered yet":   {running(pipe), v1.OK, alert.CauseStarting},
+		"a leader in the middle of its first read":  {running(sending), v1.OK, alert.CauseCatchingUp},
+		"a leader that waits for the next poll":     {running(late), v1.Degraded, alert.CauseLastPollFailed},
+		"a leader whose first poll has failed":      {running(first), v1.Degraded, alert.CauseLastPollFailed},
+		"a leader whose first polls have failed":    {running(down), v1.Stopped, alert.CauseSCOMDown},
+		"a leader whose store has failed":           {on(leading, noSpace), v1.Stopped, alert.CauseStoreFailed},
+		"a leader on a machine that is too slow":    {on(leading, slow), v1.Degraded, alert.CauseSlowMachine},
+		"a leader next to a machine that is slow":   {on(besideSlow, cluster.Health{}), v1.Degraded, alert.CauseSlowMachine},
+		"a follower next to a machine that is slow": {on(behindSlow, cluster.Health{}), v1.OK, alert.CauseStandby},
+		"a follower whose store has failed":         {on(following, noSpace), v1.Degraded, alert.CauseStandbyStoreFailed},
+		"a follower":                                {on(following, cluster.Health{}), v1.OK, alert.CauseStandby},
 	} {
-		got := New(time.Now()).verdict(&v1.Status{Node: c.in.View.NodeID, Store: v1.Store{FreeBytes: -1}}, c.in)
-		if got.Level != c.level || !strings.HasPrefix(got.Text, c.says) {
-			t.Errorf("%s: got %s %q, want %s %q", name, got.Level, got.Text, c.level, c.says)
+		m := New(time.Now())
+		got := m.verdict(&v1.Status{Node: c.in.View.NodeID, Store: v1.Store{FreeBytes: -1}}, c.in)
+		if cause := m.Found().Key.Cause; got.Level != c.level || cause != c.cause {
+			t.Errorf("%s: got %s %q, want %s %q", name, got.Level, cause, c.level, c.cause)
 		}
 	}
 }
@@ -57,7 +66,7 @@ func TestBothSidesAreNamedWhenBothAreAway(t *testing.T) {
 	away := poller.Status{Name: "alerts/default", LAMAwaySince: since, LAMBrief: "LAM lam1 cannot be reached.", ConsolesDownSince: since, SCOMBrief: "SCOM cannot be reached."}
 	in := judged{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}, pipes: []poller.Status{away}}
 	got := New(since).verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}, in).Text
-	if !strings.HasSuffix(got, ": LAM lam1 cannot be reached. Also: SCOM cannot be reached.") {
+	if !strings.Contains(got, away.LAMBrief) || !strings.Contains(got, away.SCOMBrief) {
 		t.Errorf("got %q", got)
 	}
 }
@@ -82,7 +91,8 @@ func TestWhatAMemberOfAnEtcdCouldDo(t *testing.T) {
 			t.Errorf("%s: got %+v", part, list)
 		}
 		got.LastContact = time.Now().Add(-2 * inContact)
-		if list := memberFinding(got, true, true); part == v1.PartAway && (len(list) != 1 || !strings.Contains(list[0].text, "not in contact. If this machine dies now, nobody takes over")) {
+		alone := explain(alert.CauseMemberAway, wording.Facts{Node: "b", Alone: true})
+		if list := memberFinding(got, true, true); part == v1.PartAway && (len(list) != 1 || list[0].text != alone) {
 			t.Errorf("%s for long: got %+v", part, list)
 		}
 	}
@@ -98,20 +108,31 @@ func TestAMemberIsNamedWithItsRoleOnce(t *testing.T) {
 
 // With its only endpoint gone a leader said, until its lease had ended, that nothing stops while a majority works.
 func TestALeaderWhoseEtcdIsGoneDoesNotSayThatNothingStops(t *testing.T) {
-	gone := v1.EtcdEndpoint{URL: "https://etcd1:2379", Fault: "connection refused", Version: "3.4.23"}
-	there := v1.EtcdEndpoint{URL: "https://etcd2:2379", Version: "3.4.23"}
+	gone := cluster.Endpoint{URL: "https://etcd1:2379", Fault: "connection refused", Version: "3.4.23"}
+	there := cluster.Endpoint{URL: "https://etcd2:2379", Version: "3.4.23"}
 	for _, c := range []struct {
 		name      string
-		endpoints []v1.EtcdEndpoint
-		do        string
+		endpoints []cluster.Endpoint
+		cause     alert.Cause
 	}{
-		{"one of two", []v1.EtcdEndpoint{gone, there}, "nothing stops"},
-		{"the only one", []v1.EtcdEndpoint{gone}, "nobody delivers"},
-		{"all", []v1.EtcdEndpoint{gone, gone, gone}, "nobody delivers"},
+		{"one of two", []cluster.Endpoint{gone, there}, alert.CauseEndpointDown},
+		{"the only one", []cluster.Endpoint{gone}, alert.CauseAllEndpointsDown},
+		{"all", []cluster.Endpoint{gone, gone, gone}, alert.CauseAllEndpointsDown},
 	} {
-		found := etcdFindings(&v1.Status{Leader: "a", Etcd: &v1.Etcd{Endpoints: c.endpoints}})
-		if len(found) == 0 || !strings.Contains(found[0].do, c.do) {
-			t.Errorf("%s: got %+v, want %q", c.name, found, c.do)
+		found := etcdFindings(&v1.Status{Leader: "a"}, c.endpoints)
+		if len(found) == 0 || found[0].Cause != c.cause {
+			t.Errorf("%s: got %+v, want %q", c.name, found, c.cause)
 		}
+	}
+}
+
+// The history keeps the headline. An alert's name is the user's text.
+func TestAHeadlineNamesItsSubjectUnchanged(t *testing.T) {
+	const name = "SQL Agent cannot start"
+	m, in := New(time.Now()), judged{Snapshot: Snapshot{View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}}
+	parked := v1.Parked{Count: 1, Newest: []v1.ParkedEntry{{Name: name, Host: "sql07"}}}
+	m.verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}, Parked: parked}, in)
+	if got := m.Found().Headline; !wordingtest.Has(got, alert.CauseParked.Wording().Headline) || !strings.Contains(got, name) {
+		t.Errorf("got %q, want the headline with %q", got, name)
 	}
 }

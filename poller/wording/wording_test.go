@@ -1,0 +1,152 @@
+package wording_test
+
+import (
+	"flag"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
+)
+
+var update = flag.Bool("update", false, "rewrite the golden files")
+
+// samples lead through the branches of the texts.
+var samples = []wording.Facts{
+	{
+		Subject: "SUBJECT", Detail: "DETAIL", Answer: "ANSWER", Reason: "REASON", Advice: "ADVICE", Node: "NODE", Leader: "LEADER", Away: "AWAY",
+		Server: "SERVER", Receiver: "RECEIVER", Alert: "ALERT", Time: "TIME", Duration: "DURATION", URL: "URL", File: "FILE", Prefix: "PREFIX",
+		Count: 2, Version: 3, More: true, Alone: true, Leading: true, Filtered: true, Fresh: true, NotLAM: true,
+	},
+	{Answer: "ANSWER", Server: "SERVER", Alert: "ALERT", Time: "TIME", Duration: "DURATION", URL: "URL", File: "FILE", Prefix: "PREFIX", Count: 1},
+}
+
+func checkGolden(t *testing.T, path, got string) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(path, []byte(got), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got != strings.ReplaceAll(string(want), "\r\n", "\n") {
+		t.Errorf("the wording differs from %s: run this test with -update, and read the difference", path)
+	}
+}
+
+func TestGoldenTable(t *testing.T) {
+	var got strings.Builder
+	for _, row := range wording.All() {
+		fmt.Fprintf(&got, "%s\n", row.Name)
+		fields := row.Fields()
+		for _, name := range slices.Sorted(maps.Keys(fields)) {
+			for _, text := range slices.Compact([]string{fields[name].Fill(samples[0]), fields[name].Fill(samples[1])}) {
+				if text != "" {
+					fmt.Fprintf(&got, "  %-12s%s\n", name, strings.TrimSpace(text))
+				}
+			}
+		}
+	}
+	checkGolden(t, "testdata/table.golden", got.String())
+}
+
+// constants are the values of the constants of a type in a file, each with the prefix.
+func constants(t *testing.T, path, typeName, prefix string) []string {
+	file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all []string
+	ast.Inspect(file, func(node ast.Node) bool {
+		if spec, is := node.(*ast.ValueSpec); is && fmt.Sprint(spec.Type) == typeName {
+			value, err := strconv.Unquote(spec.Values[0].(*ast.BasicLit).Value)
+			if err != nil {
+				t.Fatal(err)
+			}
+			all = append(all, prefix+value)
+		}
+		return true
+	})
+	return all
+}
+
+func TestEveryCauseHasExactlyOneRow(t *testing.T) {
+	causes := slices.Concat(
+		constants(t, "../alert/cause.go", "Cause", ""), constants(t, "../alert/findings.go", "Cause", ""),
+		constants(t, "../../cluster/impasse.go", "Impasse", "impasse: "),
+	)
+	rows := map[string]int{}
+	for _, row := range wording.All() {
+		rows[row.Name]++
+		if row.Explanation.Template == nil || (row.Headline.Template != nil) != slices.Contains(causes, row.Name) {
+			t.Errorf("%q: each row needs an explanation, and only that of a cause has a headline", row.Name)
+		}
+	}
+	for _, name := range append(causes, constants(t, "phrase.go", "Phrase", "")...) {
+		if rows[name] != 1 {
+			t.Errorf("%q: got %d rows for this constant, want 1", name, rows[name])
+		}
+		delete(rows, name)
+	}
+	if len(rows) > 0 {
+		t.Errorf("rows without a constant: %v", rows)
+	}
+}
+
+// Without an action the operator would be told to check whether the server is up, whatever is wrong.
+func TestEveryFaultOfAServerHasAnAction(t *testing.T) {
+	for _, name := range constants(t, "../alert/cause.go", "Cause", "") {
+		if c := alert.Cause(name); c.Do() == "" || c.Elsewhere().Do() == "" {
+			t.Errorf("%q has no action", c)
+		}
+	}
+	if c := alert.CauseLAMPath; c.Elsewhere().Do() == c.Do() {
+		t.Errorf("a webhook gets the advice for a LAM: %s", c.Do())
+	}
+	if got := alert.Cause("").Do(); got != "" {
+		t.Errorf("without a cause: got %q, want nothing", got)
+	}
+}
+
+func TestFactsAreInsertedUnchanged(t *testing.T) {
+	const name = `"{.Detail} <b> cannot start" on SQL01`
+	if got := alert.CauseParked.Wording().Explanation.Fill(wording.Facts{Alert: name, Detail: "x"}); !strings.Contains(got, name) {
+		t.Errorf("got %q, want it to contain %q", got, name)
+	}
+}
+
+func TestPatternsRecogniseTheirCauseOnly(t *testing.T) {
+	causes := []alert.Cause{alert.CauseDiskLow, alert.CauseParked, alert.CauseAllFiltered, alert.CauseMemberAway, alert.CauseClosesWait}
+	for _, written := range causes {
+		for _, facts := range samples {
+			row := written.Wording()
+			text := "[WARN] " + strings.TrimSuffix(row.Explanation.Fill(facts), ".") + ": " + row.Action.Fill(facts)
+			for _, sought := range causes {
+				if says, advises := wordingtest.Says(text, sought), wordingtest.Advises(text, sought); says != (sought == written) || advises != says {
+					t.Errorf("%q in %q: says %v, advises %v", sought, text, says, advises)
+				}
+			}
+		}
+	}
+}
+
+func TestAPatternThatWouldMatchAnythingIsRefused(t *testing.T) {
+	defer func() {
+		if recover() == nil {
+			t.Error("an action that only passes on another's has a pattern")
+		}
+	}()
+	wordingtest.Advises("anything", alert.CauseLeaderReports)
+}
