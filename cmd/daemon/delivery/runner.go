@@ -121,7 +121,7 @@ func (r *Runner) Statuses() (all []poller.Status, stopped bool) {
 	for _, p := range r.workers.pipelines {
 		all = append(all, p.Status())
 	}
-	return all, r.trouble.Text != "" && !r.trouble.Mild
+	return all, r.trouble.Cause != "" && !r.trouble.Mild
 }
 
 // Describe adds to the snapshot what only delivery knows. Its View and Settings must be set.

@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/retry"
 )
 
@@ -121,7 +122,7 @@ func (r *Runner) feedFor(ctx context.Context, term cluster.Term, at basis) {
 		if !retry.Sleep(ctx, firstSettings) { // the Primary's file is on its way
 			return
 		}
-		r.setTrouble(health.Trouble{Text: "this cluster has no settings yet", Do: "start the Primary with its SCOMConnectorConfig.json"})
+		r.setTrouble(health.Trouble{Cause: alert.CauseNoSettings})
 		<-ctx.Done()
 		return
 	}

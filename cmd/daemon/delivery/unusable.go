@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 
 	"scomconnector/cmd/daemon/health"
@@ -44,19 +43,14 @@ func (f *feed) trouble() health.Trouble {
 		if l.fault == nil {
 			continue
 		}
-		text := "destination %s is sent nothing: %v"
+		cause := alert.CauseDestinationUnusable
 		if !l.unusable {
-			text = "destination %s has a LAM that this node cannot use: %v"
+			cause = alert.CauseLAMUnusable
 		}
-		return health.Trouble{
-			Text: fmt.Sprintf(text, l.destination.Name, l.fault), Mild: !l.unusable || l.destination.Type != settings.TypeLAM,
-			Do: fixHere,
-		}
+		return health.Trouble{Cause: cause, Subject: l.destination.Name, Err: l.fault, Mild: !l.unusable || l.destination.Type != settings.TypeLAM}
 	}
 	if f.fault != nil {
-		return health.Trouble{Text: "a web console cannot be used by this node: " + f.fault.Error(), Do: fixHere, Mild: true}
+		return health.Trouble{Cause: alert.CauseConsoleUnusable, Err: f.fault, Mild: true}
 	}
 	return health.Trouble{}
 }
-
-const fixHere = "fix that on this machine; what has changed is used within seconds"

@@ -94,9 +94,9 @@ func (r *Runner) runFeed(ctx context.Context, term cluster.Term, f *feed) error 
 // workersOf makes the pipelines of the feed; none where the settings want no polling.
 func (r *Runner) workersOf(term cluster.Term, f *feed, back *writeback.Writer) (workers, error) {
 	if !f.cfg.IsActiveAlertPolling {
-		r.setTrouble(health.Trouble{Text: "alert polling is switched off in the settings", Do: "set IsActiveAlertPolling to true", Mild: true})
+		r.setTrouble(health.Trouble{Cause: alert.CausePollingOff, Mild: true})
 	}
-	if t := f.trouble(); t.Text != "" {
+	if t := f.trouble(); t.Cause != "" {
 		r.setTrouble(t)
 	}
 	w := workers{writeback: back, ended: make(chan struct{})}

@@ -42,7 +42,7 @@ func (r *Recorder) Observe(s *v1.Status, found health.Found, leaderless int) {
 		second.Level = history.Degraded
 	}
 	if second.Level != history.OK && second.Cause == "" {
-		second.Cause = v1.OneLine(found.Text)
+		second.Cause = found.Headline
 	}
 	r.history.See(time.Now(), second)
 }
