@@ -260,7 +260,7 @@ func closeOne(ctx context.Context, client *scom.Client, text string) finding {
 	if err != nil {
 		do := "look at the web console"
 		if f, is := alert.FaultOf(err); is && f.Class == alert.FaultAuth {
-			do = "give the account a role that may close alerts (Operator)"
+			do = alert.CauseMayNotChange.Do()
 		}
 		return finding{Fail, unwrapFault(err), do}
 	}

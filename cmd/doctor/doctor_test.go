@@ -208,7 +208,7 @@ func TestTheConsoleIsSetToTheOtherMode(t *testing.T) {
 	w := newWard(t, scomtest.Options{}, publishertest.Options{})
 	w.scom[0] = swap(w.scom[0], `"Priority"`, `"Auth": "windows", "Priority"`)
 	h, _ := hop(w.examine(), "scom scom1 log-on")
-	if h.Result != Fail || !strings.Contains(h.Do, "set Auth of that SCOM server to network") || strings.Contains(h.Do, "Password") {
+	if h.Result != Fail || h.Do != alert.CauseWantsNetwork.Do() {
 		t.Errorf("got %q %q, do: %q", h.Result, h.Seen, h.Do)
 	}
 }

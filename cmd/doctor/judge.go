@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/netfault"
 	"scomconnector/poller/scom"
 )
@@ -66,7 +68,7 @@ func isTimeout(err error) bool {
 const expirySoon = 30 * 24 * time.Hour
 
 // judgeChain is for the certificates that a server showed, whether they were accepted or not. unchecked is why nobody looked at them.
-func judgeChain(chain []*x509.Certificate, err error, unchecked string, now time.Time) finding {
+func judgeChain(server string, chain []*x509.Certificate, err error, unchecked string, now time.Time) finding {
 	end := firstEnd(chain)
 	seen := ""
 	if len(chain) > 0 {
@@ -74,7 +76,7 @@ func judgeChain(chain []*x509.Certificate, err error, unchecked string, now time
 	}
 	switch {
 	case err != nil:
-		f := judgeHandshake(err)
+		f := judgeHandshake(server, err)
 		if seen != "" {
 			f.seen += ": " + seen
 		}
@@ -132,31 +134,53 @@ func days(d time.Duration) string {
 	return fmt.Sprintf("%d days left", n)
 }
 
-// judgeHandshake is for a handshake that failed. Its advice must fit every kind of server.
-func judgeHandshake(err error) finding {
+// judgeHandshake is for a handshake that failed with this kind of server.
+func judgeHandshake(server string, err error) finding {
 	if isTimeout(err) || errors.Is(err, context.DeadlineExceeded) {
 		return finding{Fail, "it took the connection, and then says nothing", "check what listens there, and what is in between"}
 	}
 	kind, text := netfault.Of(err)
+	f := finding{Fail, "it " + text, causeAt(server, kind).Do()}
 	switch kind {
 	case netfault.Untrusted:
-		return finding{Fail, "the certificate is not signed by an authority that this machine trusts", "name the authority's certificate: CaFile of the SCOM server or of Etcd, MoogPublicKey of the LAM"}
+		f.seen = "the certificate is not signed by an authority that this machine trusts"
 	case netfault.WrongHost:
 		e, _ := errors.AsType[x509.HostnameError](err)
-		return finding{Fail, fmt.Sprintf("the certificate is not for %q", e.Host), "use the name that the certificate is for"}
+		f.seen = fmt.Sprintf("the certificate is not for %q", e.Host)
 	case netfault.Expired:
-		return finding{Fail, "the certificate has ended, or is not valid yet by this machine's clock", "have it renewed on that server; check this machine's clock"}
+		f.seen = "the certificate has ended, or is not valid yet by this machine's clock"
 	case netfault.NoTLS:
-		return finding{Fail, "what listens there does not speak TLS", "check the port, and whether https is right"}
-	case netfault.HandshakeCut:
-		return finding{Fail, "it " + text, "check that the service behind it runs and has a certificate for this port and a cipher suite with ECDHE, " +
-			"and what is in between: a firewall, a load balancer; or whether it speaks without TLS, and http is right"}
+		f.seen = "what listens there does not speak TLS"
+	case netfault.HandshakeCut: // the table's action is to run doctor
+		f.do = "check that the service behind it runs and has a certificate for this port and a cipher suite with ECDHE, " +
+			"and what is in between: a firewall, a load balancer; or whether it speaks without TLS, and http is right"
 	case netfault.WantsCertificate, netfault.MayWantCertificate:
-		return finding{Fail, "it " + text, "check the certificates on both sides"}
 	case netfault.Other: // our own check of the certificate
-		return finding{Fail, "the TLS handshake fails: " + err.Error(), "check the certificates on both sides"}
+		f.seen, f.do = "the TLS handshake fails: "+err.Error(), "check the certificates on both sides"
+	default:
+		f.seen += ": " + err.Error()
 	}
-	return finding{Fail, "it " + text + ": " + err.Error(), kind.AtLAM().Do()}
+	return f
+}
+
+// causeAt is the cause that a node reports for this fault at this kind of server.
+func causeAt(server string, kind netfault.Kind) alert.Cause {
+	switch server {
+	case "scom":
+		return kind.AtConsole()
+	case "lam":
+		return kind.AtLAM()
+	case "peer":
+		return alert.CauseNodeHandshake
+	case "etcd":
+		return cmp.Or(atEtcd[kind], kind.AtLAM())
+	}
+	return kind.AtLAM().Elsewhere()
+}
+
+var atEtcd = map[netfault.Kind]alert.Cause{
+	netfault.Untrusted: alert.CauseEtcdAuthority, netfault.WrongHost: alert.CauseEtcdHost, netfault.Expired: alert.CauseEtcdTime,
+	netfault.WantsCertificate: alert.CauseEtcdClient, netfault.MayWantCertificate: alert.CauseEtcdClient,
 }
 
 // judgeRights is what SCOM's word for the account's role means for the job.
@@ -250,18 +274,18 @@ func judgeGet(status int, html bool, location string, hasUser bool) finding {
 	const only = "; whether it takes events, only a POST shows"
 	switch {
 	case status >= 300 && status < 400:
-		return finding{Warning, fmt.Sprintf("GET is redirected to %s (HTTP %d)%s", location, status, only), "redirects are not followed: set MoogUrl to the LAM's final address"}
+		return finding{Warning, fmt.Sprintf("GET is redirected to %s (HTTP %d)%s", location, status, only), alert.CauseLAMRedirect.Do()}
 	case status == 401 || status == 403:
 		if hasUser {
 			return ok("it asks for a log-on (HTTP %d), as the settings expect%s", status, only)
 		}
 		return finding{Warning, fmt.Sprintf("it asks for a log-on (HTTP %d), and the settings name none%s", status, only), "set Username and Password of the LAM"}
 	case status >= 500:
-		return finding{Fail, fmt.Sprintf("GET brings HTTP %d", status), "look at the LAM and at what is in front of it"}
+		return finding{Fail, fmt.Sprintf("GET brings HTTP %d", status), alert.CauseLAMServer.Do()}
 	case status == 404:
-		return finding{Warning, "GET brings HTTP 404: nothing is at this path" + only, "check the path in MoogUrl"}
+		return finding{Warning, "GET brings HTTP 404: nothing is at this path" + only, alert.CauseLAMPath.Do()}
 	case html && status < 400:
-		return finding{Warning, fmt.Sprintf("GET brings a web page (HTTP %d), perhaps a log-in page%s", status, only), "check the path in MoogUrl"}
+		return finding{Warning, fmt.Sprintf("GET brings a web page (HTTP %d), perhaps a log-in page%s", status, only), alert.CauseLAMPath.Do()}
 	}
 	return ok("something answers there (GET brings HTTP %d)%s", status, only)
 }
@@ -287,7 +311,7 @@ func judgeSpace(free uint64) finding {
 
 // judgeNoWrite is for a file that could not be made, written or forced to the disk.
 func judgeNoWrite(err error) finding {
-	f := finding{Fail, "nothing can be written: " + err.Error(), "check the disk under DataDir"}
+	f := finding{Fail, "nothing can be written: " + err.Error(), alert.CauseStoreFailed.Do()}
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, errorDiskFull):
 		f.seen, f.do = "nothing can be written: the disk is full", "make room on the file system of DataDir"

@@ -3,6 +3,7 @@ package doctor
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -137,6 +138,18 @@ func TestJudgementsOfEvents(t *testing.T) {
 	} {
 		if f := judgeEvents(c.rows, c.err); f.result != c.result || !strings.Contains(f.seen, c.seen) || f.result != OK && f.do == "" {
 			t.Errorf("%d rows, %v: got %+v", c.rows, c.err, f)
+		}
+	}
+}
+
+// Each kind of server has its own setting for the CA certificate.
+func TestAdviceOnACertificateIsThatOfThePage(t *testing.T) {
+	for server, want := range map[string]alert.Cause{
+		"scom": alert.CauseAuthority, "lam": alert.CauseLAMUnknown, "destination": alert.CauseLAMUnknown.Elsewhere(), "etcd": alert.CauseEtcdAuthority,
+		"peer": alert.CauseNodeHandshake,
+	} {
+		if got := judgeHandshake(server, x509.UnknownAuthorityError{}); got.result != Fail || got.do != want.Do() {
+			t.Errorf("%s: got %+v, want the action for %q", server, got, want)
 		}
 	}
 }

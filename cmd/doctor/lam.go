@@ -209,7 +209,7 @@ func judgeSize(d alert.Delivery, most uint64) finding {
 	} else if d.Err != nil {
 		seen += ": " + unwrapAway(d)
 	}
-	return finding{Warning, seen, "lower MaxPayloadSizeInMB, or raise the limit in front of the LAM (nginx: client_max_body_size); until then batches are halved"}
+	return finding{Warning, seen, alert.CauseLAMSize.Do() + "; until then batches are halved"}
 }
 
 func aboutTest(node string) string {

@@ -17,7 +17,6 @@ import (
 	"syscall"
 	"time"
 
-	"scomconnector/poller/alert"
 	"scomconnector/poller/netfault"
 )
 
@@ -159,7 +158,7 @@ func (p *part) handshake(ctx context.Context, conn net.Conn, r route) bool {
 	if refused, is := errors.AsType[*tls.CertificateVerificationError](err); is {
 		chain = refused.UnverifiedCertificates
 	}
-	f := judgeChain(chain, err, r.unchecked, time.Now())
+	f := judgeChain(p.kind, chain, err, r.unchecked, time.Now())
 	if err != nil && p.kind != "peer" {
 		f = p.refine(ctx, r, f, err)
 	}
@@ -174,8 +173,6 @@ func (p *part) refine(ctx context.Context, r route, f finding, err error) findin
 		f.do = "check the port; if http is right there, " + p.setting(r.target, "http")
 	case netfault.HandshakeCut, netfault.NoCipher:
 		return cmp.Or(legacy(ctx, r), f)
-	case netfault.WantsCertificate, netfault.MayWantCertificate:
-		f.do = cmp.Or(map[string]alert.Cause{"scom": kind.AtConsole(), "etcd": alert.CauseEtcdClient}[p.kind], kind.AtLAM()).Do()
 	}
 	return f
 }

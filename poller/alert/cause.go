@@ -98,6 +98,7 @@ const (
 const (
 	CauseNodeEnds      Cause = "node: certificate ends"        // the one by which the other nodes know it
 	CauseAuthorityEnds Cause = "node: authority ends"          // that of the nodes' certificates
+	CauseNodeHandshake Cause = "node: handshake"               // TLS between two nodes fails
 	CauseServerEnds    Cause = "node: page's certificate ends" // one that somebody else has issued
 )
 
