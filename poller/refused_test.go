@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording/wordingtest"
 )
 
 // While the parked entries are at their limit, a refused alert waits, the others are delivered, and a parked one can be sent again.
@@ -23,7 +24,8 @@ func TestParkedEntriesCanBeSentAgainWhileTheyAreAtTheirLimit(t *testing.T) {
 			r.pass(5 * time.Second)
 		}
 		s := r.p.Status()
-		if len(r.state.parked) != 1 || s.SetAside != 1 || len(r.lam.taken()) != 17 || s.Blocked != "" || !strings.Contains(strings.Join(s.Warnings, "\n"), "at their limit") {
+		if len(r.state.parked) != 1 || s.SetAside != 1 || len(r.lam.taken()) != 17 || s.Blocked != "" ||
+			!wordingtest.Says(strings.Join(s.Warnings, "\n"), alert.CauseTooManyParked) {
 			t.Errorf("parked %d, set aside %d, delivered %d, blocked %q, warnings %q", len(r.state.parked), s.SetAside, len(r.lam.taken()), s.Blocked, s.Warnings)
 		}
 		r.lam.set(func(l *fakeLAM) { l.refuse = nil }) // it is repaired

@@ -3,7 +3,6 @@ package poller
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"testing"
 	"time"
 
@@ -59,7 +58,7 @@ func TestNewErrorsPassAFullDeliveredMap(t *testing.T) {
 		for n := range 10 {
 			arrives(r.setError(200+n, alert.StateClosed))
 		}
-		if s := r.p.Status(); !strings.Contains(s.Blocked, "only errors") {
+		if s := r.p.Status(); s.BlockedBy != alert.CauseOnlyErrors {
 			t.Errorf("blocked %q", s.Blocked)
 		}
 		r.makeRoom()
@@ -78,7 +77,7 @@ func TestErrorsWithoutAPlaceAreBounded(t *testing.T) {
 			r.setError(200+n, 0)
 		}
 		r.pass(time.Minute)
-		if s := r.p.Status(); len(r.lam.taken()) != 55 || !strings.Contains(s.Blocked, "no further one") {
+		if s := r.p.Status(); len(r.lam.taken()) != 55 || s.BlockedBy != alert.CauseTooManyAlerts {
 			t.Errorf("%d delivered, want 55; blocked %q", len(r.lam.taken()), s.Blocked)
 		}
 		r.makeRoom()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -47,17 +48,17 @@ func TestEveryAnswerHasItsMeaning(t *testing.T) {
 		{"302", publishertest.Faults{Status: 302}, away, "redirects", "wrong_path"},
 		{"307", publishertest.Faults{Status: 307}, away, "redirects", "wrong_path"},
 		{"400", publishertest.Faults{Status: 400}, away, "refuses every event it is given", "refused"},
-		{"401", publishertest.Faults{Status: 401}, away, "AuthTokenCode", "auth"},
-		{"401 as HTML", publishertest.Faults{Status: 401, ContentType: "text/html", Body: page}, away, "AuthTokenCode", "auth"},
+		{"401", publishertest.Faults{Status: 401}, away, alert.CauseLAMAccess.Do(), "auth"},
+		{"401 as HTML", publishertest.Faults{Status: 401, ContentType: "text/html", Body: page}, away, alert.CauseLAMAccess.Do(), "auth"},
 		{"403", publishertest.Faults{Status: 403}, away, "refuses access", "auth"},
 		{"403 with a page", publishertest.Faults{Status: 403, ContentType: "text/html", Body: page}, away, "web firewall or proxy", "auth"},
 		{"a block page with 200", publishertest.Faults{Status: 200, ContentType: "text/html", Body: blocked}, away, "support ID is: 4711", "auth"},
 		{"404", publishertest.Faults{Status: 404}, away, "no LAM at this path", "wrong_path"},
 		{"405", publishertest.Faults{Status: 405}, away, "no LAM at this path", "wrong_path"},
-		{"407", publishertest.Faults{Status: 407}, away, "ProxyUsername", "auth"},
+		{"407", publishertest.Faults{Status: 407}, away, alert.CauseLAMProxy.Do(), "auth"},
 		{"408", publishertest.Faults{Status: 408}, away, "later", "busy"},
 		{"409", publishertest.Faults{Status: 409}, away, "refuses every event it is given", "refused"},
-		{"413", publishertest.Faults{Status: 413}, away, "client_max_body_size", "too_large"},
+		{"413", publishertest.Faults{Status: 413}, away, alert.CauseLAMSize.Do(), "too_large"},
 		{"415", publishertest.Faults{Status: 415}, away, "refuses every event it is given", "refused"},
 		{"422", publishertest.Faults{Status: 422}, away, "refuses every event it is given", "refused"},
 		{"425", publishertest.Faults{Status: 425}, away, "later", "busy"},
@@ -154,7 +155,7 @@ func TestTooLargeIsHalvedAndRemembered(t *testing.T) {
 	if again := l.Counts().ByStatus[413]; again != first {
 		t.Errorf("the second batch met %d more 413s, want none", again-first)
 	}
-	if w := d.Status()[0].Warning; !strings.Contains(w, "MaxPayloadSizeInMB") {
+	if w := d.Status()[0].Warning; !wordingtest.Advises(w, alert.CauseLAMSize) {
 		t.Errorf("no warning about the limit: %q", w)
 	}
 	if c := l.Counts(); c.Duplicates != 100 {

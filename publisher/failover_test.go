@@ -228,7 +228,7 @@ func TestAllLAMsAwayIsOneErrorThatNamesThemAll(t *testing.T) {
 		if got.Err.LAM != "lam2" || got.Err.RetryAfter != 0 {
 			t.Errorf("got LAM %s, pause %v; lam1 did not ask for a pause", got.Err.LAM, got.Err.RetryAfter)
 		}
-		for _, want := range []string{"lam1", "AuthTokenCode", "lam2", "503"} {
+		for _, want := range []string{"lam1", alert.CauseLAMAccess.Do(), "lam2", "503"} {
 			if !strings.Contains(got.Err.Error(), want) {
 				t.Errorf("%q is not in %q", want, got.Err)
 			}

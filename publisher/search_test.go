@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -117,25 +118,29 @@ func TestAnEventThatAnotherLAMHasTakenIsNotRefused(t *testing.T) {
 // The words say who refuses one event, and do not blame credentials or the path.
 func TestWhoRefusesAnEvent(t *testing.T) {
 	for _, c := range []struct {
-		reject         publishertest.Reject
-		what, do, said string
+		reject publishertest.Reject
+		what   string
+		cause  alert.Cause
+		said   string
 	}{
-		{publishertest.Firewall(sql, 403), "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 403 Forbidden)", "allowed there", "Your support ID is: 4711"},
-		{publishertest.Firewall(sql, 200), "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 200 OK)", "allowed there", "Your support ID is: 4711"},
-		{publishertest.MappingFails(sql, 500), "LAM lam1 fails on it (HTTP 500 Internal Server Error)", "mapping", "TypeError"},
-		{publishertest.MappingFails(sql, 200), "LAM lam1 does not take it", "mapping", "TypeError"},
-		{publishertest.MappingFails(sql, 403), "LAM lam1 refuses it (HTTP 403 Forbidden)", "Mapping", "TypeError"},
-		{publishertest.MappingFails(sql, 413), "too large for LAM lam1", "client_max_body_size", "TypeError"},
-		{publishertest.Resets(sql), "LAM lam1 gives no answer to it", "intrusion prevention", "EOF"},
+		{publishertest.Firewall(sql, 403), "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 403 Forbidden)",
+			alert.CauseEventFirewall, "Your support ID is: 4711"},
+		{publishertest.Firewall(sql, 200), "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 200 OK)",
+			alert.CauseEventFirewall, "Your support ID is: 4711"},
+		{publishertest.MappingFails(sql, 500), "LAM lam1 fails on it (HTTP 500 Internal Server Error)", alert.CauseEventFails, "TypeError"},
+		{publishertest.MappingFails(sql, 200), "LAM lam1 does not take it", alert.CauseEventFails, "TypeError"},
+		{publishertest.MappingFails(sql, 403), "LAM lam1 refuses it (HTTP 403 Forbidden)", alert.CauseEventRefused, "TypeError"},
+		{publishertest.MappingFails(sql, 413), "too large for LAM lam1", alert.CauseEventSize, "TypeError"},
+		{publishertest.Resets(sql), "LAM lam1 gives no answer to it", alert.CauseEventLost, "EOF"},
 	} {
 		bubble(t, 1, func(t *testing.T, s *site) {
 			s.lams[0].Set(publishertest.Faults{Rejects: []publishertest.Reject{c.reject}})
 			s.d.TestWith(testEvent)
 			got := s.d.Publish(t.Context(), guilty(5, 2))
 			check(t, got, 4, 1, 0)
-			if r := got.Refusals[0]; !strings.Contains(r.What, c.what) || !strings.Contains(r.Do, c.do) || !strings.Contains(r.Answer, c.said) ||
-				strings.Contains(r.What+r.Do, "credentials") || strings.Contains(r.What+r.Do, "AuthTokenCode") {
-				t.Errorf("got %q, do %q, said %q; want %q, %q, %q", r.What, r.Do, r.Answer, c.what, c.do, c.said)
+			if r := got.Refusals[0]; !strings.Contains(r.What, c.what) || r.Do != c.cause.Do() || !strings.Contains(r.Answer, c.said) ||
+				strings.Contains(r.What, "credentials") {
+				t.Errorf("got %q, do %q, said %q; want %q, %q, %q", r.What, r.Do, r.Answer, c.what, c.cause, c.said)
 			}
 		})
 	}
@@ -158,7 +163,7 @@ func TestASizeThatIsRefusedWithoutBeingNamedIsFound(t *testing.T) {
 		if c := l.Counts(); c.Requests-first > first*3/4 || c.Dropped > 0 {
 			t.Errorf("%+v: %d requests for the first batch and %d for the second: the size was not remembered", f, first, c.Requests-first)
 		}
-		if w := d.Status()[0].Warning; f.LimitStatus != 0 && (!strings.Contains(w, "HTTP 403") || !strings.Contains(w, "web firewall")) {
+		if w := d.Status()[0].Warning; f.LimitStatus != 0 && (!strings.Contains(w, "HTTP 403") || !wordingtest.Advises(w, alert.CauseLAMLimit)) {
 			t.Errorf("the warning is %q; want the answer, and who may have given it", w)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/publisher"
 	"scomconnector/publisher/publishertest"
 )
@@ -57,7 +58,7 @@ func TestWhoIsTrusted(t *testing.T) {
 		{"CA, expired", expired, ca.PEM(), "shows a certificate that is valid from"},
 		{"another CA", good, otherCA.PEM(), "shows a certificate that is not trusted here"},
 		{"two CAs", good, append(otherCA.PEM(), ca.PEM()...), ""},
-		{"the system's roots", good, nil, "set MoogPublicKey"},
+		{"the system's roots", good, nil, alert.CauseLAMUnknown.Do()},
 		{"pinned leaf", good, good.CertPEM, ""},
 		{"pinned leaf as DER", good, good.DER, ""},
 		{"pinned self-signed, wrong name", self, self.CertPEM, ""},
@@ -135,7 +136,7 @@ func TestClientCertificates(t *testing.T) {
 
 	got := destination(t, cfg).Publish(t.Context(), events(1))
 	check(t, got, 0, 0, 1)
-	if got.Err != nil && !strings.Contains(got.Err.Error(), "check ClientCertFile") {
+	if got.Err != nil && !strings.Contains(got.Err.Error(), alert.CauseLAMWants.Do()) {
 		t.Errorf("without a client certificate: got %q", got.Err)
 	}
 
@@ -148,7 +149,7 @@ func TestClientCertificates(t *testing.T) {
 		want      string
 	}{
 		{"no file", nil, nil, "ClientCertFile cannot be read"},
-		{"a stranger's", stranger.CertPEM, stranger.KeyPEM, "check ClientCertFile"},
+		{"a stranger's", stranger.CertPEM, stranger.KeyPEM, alert.CauseLAMWants.Do()},
 		{"a key of another certificate", friend.CertPEM, stranger.KeyPEM, "cannot be used"},
 		{"the right one", friend.CertPEM, friend.KeyPEM, ""},
 	} {
@@ -238,7 +239,7 @@ func TestProxies(t *testing.T) {
 		cfg.LAMs[0].ProxyPassword = "wrong"
 		got := destination(t, cfg).Publish(t.Context(), events(1))
 		check(t, got, 0, 0, 1)
-		if got.Err == nil || !strings.Contains(got.Err.Error(), "ProxyUsername") || strings.Contains(got.Err.Error(), "hunter") {
+		if got.Err == nil || !strings.Contains(got.Err.Error(), alert.CauseLAMProxy.Do()) || strings.Contains(got.Err.Error(), "hunter") {
 			t.Errorf("%s: got %v", l.URL(), got.Err)
 		}
 		proxy.Close()

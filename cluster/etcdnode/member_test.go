@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"scomconnector/poller/alert"
 	"scomconnector/test/etcdrig"
 )
 
@@ -54,7 +55,7 @@ func TestWordsForALearner(t *testing.T) {
 	t.Parallel()
 	s := serve(t, newFake(), "3.5.21")
 	s.learner = true
-	refused(t, lone(t, s.url), "it is a learner", "etcdctl member promote", "Etcd.Endpoints")
+	refused(t, lone(t, s.url), "it is a learner", alert.CauseEtcdLearner.Do())
 }
 
 // A renewal compares the lease of the leader's key with its own, and etcd 3.7 does not show that lease to every kind of read.

@@ -23,8 +23,8 @@ func TestWhereEtcdTakesNoWritesAllNodesSaySo(t *testing.T) {
 		says, do string
 		both     bool // also who writes nothing can see it
 	}{
-		"full":      {rpctypes.ErrNoSpace, "its database is full", "etcdctl alarm disarm", true},
-		"read only": {rpctypes.ErrPermissionDenied, "takes no writes", "right to read and write all keys that begin with /scomconnector/", false},
+		"full":      {rpctypes.ErrNoSpace, "its database is full", alert.CauseEtcdFull.Do(), true},
+		"read only": {rpctypes.ErrPermissionDenied, "takes no writes", action(alert.CauseEtcdUser, "/scomconnector/"), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, w *clustertest.Cluster) {

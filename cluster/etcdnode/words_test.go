@@ -20,6 +20,8 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/logbuf"
 )
@@ -30,6 +32,11 @@ func lone(t *testing.T, endpoints ...string) Config {
 }
 
 func password(s string) func() (string, error) { return func() (string, error) { return s, nil } }
+
+// action is the table's action for a cause that names the prefix.
+func action(cause alert.Cause, prefix string) string {
+	return cause.Wording().Action.Fill(wording.Facts{Prefix: prefix})
+}
 
 // checked is everything that check says.
 func checked(t *testing.T, cfg Config) (text string, fatal bool) {
@@ -118,15 +125,18 @@ func wordsForTLS(t *testing.T, v etcdrig.Version) {
 		endpoint, ca, cert, key string
 		words                   []string
 	}{
-		"works":                      {at, ca.CAFile, cert, key, nil},
-		"authority of the machine":   {at, "", cert, key, []string{"set Etcd.CaFile", `"The Company's CA"`}},
-		"wrong authority":            {at, other.CAFile, cert, key, []string{"set Etcd.CaFile", `"The Company's CA"`}},
-		"no certificate":             {at, ca.CAFile, "", "", []string{"set Etcd.CertFile and Etcd.KeyFile"}},
-		"certificate of another":     {at, ca.CAFile, foreignCert, foreignKey, []string{"set Etcd.CertFile and Etcd.KeyFile"}},
-		"another name":               {strings.Replace(at, "127.0.0.1", "localhost", 1), ca.CAFile, cert, key, []string{"Etcd.Endpoints", "localhost", "127.0.0.1"}},
-		"TLS where there is none":    {strings.Replace(plain.URLs()[0], "http:", "https:", 1), ca.CAFile, "", "", []string{"write http:// in Etcd.Endpoints"}},
-		"no TLS where it is wanted":  {strings.Replace(at, "https:", "http:", 1), "", "", "", []string{"write https:// in Etcd.Endpoints"}},
-		"nobody there":               {strings.Replace(plain.Members[0].URL, "127.0.0.1", "127.0.0.2", 1), "", "", "", []string{"nothing listens", "start etcd, or correct Etcd.Endpoints"}},
+		"works":                    {at, ca.CAFile, cert, key, nil},
+		"authority of the machine": {at, "", cert, key, []string{alert.CauseEtcdAuthority.Do(), `"The Company's CA"`}},
+		"wrong authority":          {at, other.CAFile, cert, key, []string{alert.CauseEtcdAuthority.Do(), `"The Company's CA"`}},
+		"no certificate":           {at, ca.CAFile, "", "", []string{alert.CauseEtcdClient.Do()}},
+		"certificate of another":   {at, ca.CAFile, foreignCert, foreignKey, []string{alert.CauseEtcdClient.Do()}},
+		"another name": {strings.Replace(at, "127.0.0.1", "localhost", 1), ca.CAFile, cert, key,
+			[]string{alert.CauseEtcdHost.Do(), "localhost", "127.0.0.1"}},
+		"TLS where there is none": {strings.Replace(plain.URLs()[0], "http:", "https:", 1), ca.CAFile, "", "",
+			[]string{alert.CauseEtcdNoTLS.Do()}},
+		"no TLS where it is wanted": {strings.Replace(at, "https:", "http:", 1), "", "", "", []string{alert.CauseEtcdWantsTLS.Do()}},
+		"nobody there": {strings.Replace(plain.Members[0].URL, "127.0.0.1", "127.0.0.2", 1), "", "", "",
+			[]string{"nothing listens", alert.CauseEtcdDown.Do()}},
 		"file of the authority gone": {at, ca.CAFile + ".old", cert, key, []string{"read Etcd.CaFile", "no such file"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -158,10 +168,10 @@ func wordsForUsers(t *testing.T, v etcdrig.Version) {
 		user, password, prefix string
 		words                  []string
 	}{
-		"no user":        {"", "", "/ours/", []string{"set Etcd.User and Etcd.Password"}},
-		"wrong password": {"node", "wrong", "/ours/", []string{`it refuses user "node" with this password`, "correct Etcd.User or Etcd.Password"}},
-		"another prefix": {"node", "right", "/theirs/", []string{`user "node"`, "/theirs/", "etcdctl role grant-permission ROLE --prefix=true readwrite /theirs/"}},
-		"may only read":  {"looker", "right", "/ours/", []string{`user "looker"`, "etcdctl role grant-permission ROLE --prefix=true readwrite /ours/"}},
+		"no user":        {"", "", "/ours/", []string{action(alert.CauseEtcdUser, "/ours/")}},
+		"wrong password": {"node", "wrong", "/ours/", []string{`it refuses user "node" with this password`, alert.CauseEtcdLogOn.Do()}},
+		"another prefix": {"node", "right", "/theirs/", []string{`user "node"`, "/theirs/", action(alert.CauseEtcdRight, "/theirs/")}},
+		"may only read":  {"looker", "right", "/ours/", []string{`user "looker"`, action(alert.CauseEtcdRight, "/ours/")}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := lone(t, e.URLs()...)
@@ -198,19 +208,19 @@ func wordsForAPrefixOfAnotherCluster(t *testing.T, v etcdrig.Version) {
 	works(t, lone(t, e.URLs()...))
 	cfg := lone(t, e.URLs()...)
 	cfg.Members = []cluster.Member{{NodeID: "primary", Role: cluster.Primary, ClusterAddress: "another:8086"}}
-	refused(t, cfg, "/scomconnector/ belong to another cluster", "primary primary:8086", "give this one an Etcd.Prefix of its own")
+	refused(t, cfg, "/scomconnector/ belong to another cluster", "primary primary:8086", alert.CauseEtcdPrefix.Do())
 	left := lone(t, e.URLs()...)
 	if err := os.WriteFile(identityPath(left.DataDir), encodeJSON(identity{NodeID: "primary", Incarnation: "1", ClusterID: "of another time"}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	refused(t, left, "belong to another cluster", "delete "+identityPath(left.DataDir))
+	refused(t, left, "belong to another cluster", identityPath(left.DataDir))
 }
 
 func TestWordsForAWebServer(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(web.Close)
-	refused(t, lone(t, web.URL), "a web server answers there, and no etcd: correct Etcd.Endpoints")
+	refused(t, lone(t, web.URL), "a web server answers there, and no etcd: "+alert.CauseEtcdStranger.Do())
 }
 
 func TestWordsForNoMajority(t *testing.T) { onEachEtcd(t, wordsForNoMajority) }
@@ -219,12 +229,12 @@ func wordsForNoMajority(t *testing.T, v etcdrig.Version) {
 	e := v.Start(t, 3)
 	e.Members[0].Kill()
 	e.Members[1].Kill()
-	refused(t, lone(t, e.URLs()...), e.Members[0].URL+": nothing listens", e.Members[2].URL+": ", "no majority", "start the members that are down")
+	refused(t, lone(t, e.URLs()...), e.Members[0].URL+": nothing listens", e.Members[2].URL+": ", "no majority", alert.CauseEtcdMajority.Do())
 }
 
 func TestWordsForAnOldEtcd(t *testing.T) {
 	t.Parallel()
-	refused(t, lone(t, serve(t, newFake(), "3.3.27").url), "it runs etcd 3.3.27, and 3.4 is the oldest that will do: upgrade it")
+	refused(t, lone(t, serve(t, newFake(), "3.3.27").url), "it runs etcd 3.3.27, and 3.4 is the oldest that will do: "+alert.CauseEtcdOld.Do())
 }
 
 // Windows numbers the failures of sockets in its own way.
@@ -246,7 +256,7 @@ func TestWordsForACertificateWithNothingButACommonName(t *testing.T) {
 
 func TestWordsForAnAddressWithoutAPort(t *testing.T) {
 	_, err := new(net.Dialer).DialContext(t.Context(), "tcp", "etcd1") // it dials nothing
-	if got := (Config{}).explainTCP(err, "etcd1").String(); !strings.Contains(got, "names no port for it: add one, which is :2379") {
+	if got := (Config{}).explainTCP(err, "etcd1").String(); !strings.Contains(got, "names no port for it: "+alert.CauseEtcdPort.Do()) {
 		t.Errorf("got %q", got)
 	}
 }

@@ -24,7 +24,7 @@ func TestNobodyFormsAClusterWhileTheFilesDiffer(t *testing.T) {
 			}
 		}
 		for _, n := range []*Node{p, s} {
-			if v := n.View(); !strings.Contains(v.Waiting, "Members is not the same here and on ") || !strings.Contains(v.Do, "the same Members into every node.json") {
+			if v := n.View(); !strings.Contains(v.Waiting, "Members is not the same here and on ") || v.Impasse != cluster.ImpasseMembers {
 				t.Errorf("%s: says %q, to do: %q", v.NodeID, v.Waiting, v.Do)
 			}
 		}

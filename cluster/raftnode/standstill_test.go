@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
+	"scomconnector/poller/wording/wordingtest"
 )
 
 // snapshots makes a copy of each node's disk as a snapshot of its machine does, one after the other, with a restart after each.
@@ -47,26 +49,26 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 		takeover string
 		befalls  func(c *clustertest.Cluster, b *clustertest.Memory)
 		says     string
-		do       string // begins so
+		do       string
 		on       string // that takes over
 		force    bool
 		kept     bool // nothing is lost
 	}{
 		"both of a pair were put back to their snapshots": {
 			clustertest.Pair, "claim", func(c *clustertest.Cluster, b *clustertest.Memory) { back(c, b, snapshots(c, b, 2, both...)) },
-			"secondary came back with an older copy of its data, so", "take over on primary,", "primary", true, false,
+			"secondary came back with an older copy of its data, so", takeOverOn("primary"), "primary", true, false,
 		},
 		"both of a pair were, and the other one takes over": {
 			clustertest.Pair, "operator", func(c *clustertest.Cluster, b *clustertest.Memory) { back(c, b, snapshots(c, b, 2, both...)) },
-			"secondary came back with an older copy of its data, so", "take over on primary,", "secondary", true, false,
+			"secondary came back with an older copy of its data, so", takeOverOn("primary"), "secondary", true, false,
 		},
 		"both nodes of three were": {
 			clustertest.Three, "", func(c *clustertest.Cluster, b *clustertest.Memory) { back(c, b, snapshots(c, b, 3, both...)) },
-			"primary and secondary came back with older copies of their data, so", "take over on witness,", "witness", false, true,
+			"primary and secondary came back with older copies of their data, so", takeOverOn("witness"), "witness", false, true,
 		},
 		"both nodes of three were, and one of them takes over": {
 			clustertest.Three, "", func(c *clustertest.Cluster, b *clustertest.Memory) { back(c, b, snapshots(c, b, 3, both...)) },
-			"primary and secondary came back with older copies of their data, so", "take over on witness,", "secondary", true, false,
+			"primary and secondary came back with older copies of their data, so", takeOverOn("witness"), "secondary", true, false,
 		},
 		"both nodes of three lost their disks": {
 			clustertest.Three, "", func(c *clustertest.Cluster, b *clustertest.Memory) {
@@ -76,7 +78,7 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 				}
 				c.Start(both...)
 			},
-			"primary and secondary came back without their data, so", "take over on witness,", "witness", false, true,
+			"primary and secondary came back without their data, so", takeOverOn("witness"), "witness", false, true,
 		},
 		"the leader of a pair came back without its data": {
 			clustertest.Pair, "operator", func(c *clustertest.Cluster, b *clustertest.Memory) {
@@ -84,7 +86,7 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 				b.Wipe("primary")
 				c.Start("primary")
 			},
-			"primary came back without its data, so", "take over on secondary,", "secondary", false, true,
+			"primary came back without its data, so", takeOverOn("secondary"), "secondary", false, true,
 		},
 		"the leader came back without its data, and its heir is away": {
 			clustertest.Three, "", func(c *clustertest.Cluster, b *clustertest.Memory) {
@@ -93,7 +95,7 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 				b.Wipe("primary")
 				c.Start("primary")
 			},
-			"primary came back without its data, and secondary is out of contact, so", "start secondary, or, if that takes too long, take over on witness,", "witness", false, true,
+			"primary came back without its data, and secondary is out of contact, so", takeOverOn("witness", "secondary"), "witness", false, true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -108,7 +110,7 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 				time.Sleep(20 * time.Second)
 				for _, m := range c.shape {
 					if n := cl.Node(m.NodeID); n != nil {
-						if v := n.View(); v.Leader != "" || !strings.HasPrefix(v.Waiting, c.says) || !strings.HasPrefix(v.Do, c.do) {
+						if v := n.View(); v.Leader != "" || !strings.HasPrefix(v.Waiting, c.says) || v.Do != c.do {
 							t.Errorf("%s: leader %q, says %q, to do: %q", m.NodeID, v.Leader, v.Waiting, v.Do)
 						}
 					}
@@ -161,7 +163,7 @@ func TestPairAvailabilityTakesOverFromALeaderThatCameBackWithoutItsNewestData(t 
 				replaced(b, old)
 				c.Start("primary")
 				time.Sleep(5 * time.Second)
-				if do := c.Node("secondary").View().Do; !strings.Contains(do, "secondary takes over by itself at") {
+				if do := c.Node("secondary").View().Do; !wordingtest.Advises(do, cluster.ImpasseTakeoverDue.Cause()) || !strings.Contains(do, "secondary") {
 					t.Errorf("after five seconds: to do: %q", do)
 				}
 				c.Leader(20*time.Second, "primary")
@@ -191,7 +193,8 @@ func TestNodeThatCannotReadTheClaimsIsNoLeaderAndCanTakeOver(t *testing.T) {
 		c.Start("primary")
 		time.Sleep(20 * time.Second)
 		v := c.Node("primary").View()
-		if v.Leader != "" || !strings.Contains(v.Waiting, "has read the claims") || !strings.Contains(v.Do, "take over by force: http://primary:8085/maintenance") {
+		if v.Leader != "" || !strings.Contains(v.Waiting, "has read the claims") || v.Impasse != cluster.ImpasseClaimsUnread ||
+			!strings.Contains(v.Do, "http://primary:8085/maintenance") {
 			t.Errorf("leader %q, says %q, to do: %q", v.Leader, v.Waiting, v.Do)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -203,4 +206,9 @@ func TestNodeThatCannotReadTheClaimsIsNoLeaderAndCanTakeOver(t *testing.T) {
 			t.Errorf("afterwards: leading %v, waiting %q, %q", got.Leading, got.Waiting, got.State.ManagementGroup())
 		}
 	})
+}
+
+// takeOverOn is the advice to start the nodes that are away, or to take over on the node with the newest data.
+func takeOverOn(node string, away ...string) string {
+	return cluster.Advice{Impasse: cluster.ImpasseDataLost, Away: away, On: cluster.Member{NodeID: node, Url: "http://" + node + ":8085"}}.String()
 }

@@ -12,6 +12,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
@@ -54,7 +55,8 @@ func TestOneUnreadableSecretStopsNoOtherDestination(t *testing.T) {
 		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
 		s.pass(time.Minute)
 		v := s.n.status().Verdict
-		wantText(t, "the first line", v.Text, "destination hook", "SC_TEST_HOOK_KEY is not set")
+		wantText(t, "the first line", v.Text, "hook", "SC_TEST_HOOK_KEY is not set")
+		wantCause(t, "the first line", v.Text, alert.CauseDestinationUnusable)
 		if v.Level != v1.Degraded || s.hook.Counts().Requests != 0 {
 			t.Errorf("the page is %s, and the hook got %d requests", v.Level, s.hook.Counts().Requests)
 		}
@@ -217,7 +219,8 @@ func TestGroupsThatSCOMDoesNotKnowStopOneDestination(t *testing.T) {
 		s.await(t, "the first 20", func() bool { return s.lam.Counts().Events == 20 })
 		s.pass(10 * time.Minute)
 		v := s.n.status().Verdict
-		wantText(t, "the first line", v.Text, "hook is sent nothing", "does not know SCOM's groups")
+		wantText(t, "the first line", v.Sentence(), "hook", alert.CauseGroups.Do())
+		wantCause(t, "the first line", v.Text, alert.CauseDestinationUnusable)
 		if v.Level != v1.Degraded {
 			t.Errorf("the page is %s: %s", v.Level, v.Text)
 		}

@@ -16,6 +16,9 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -48,7 +51,7 @@ func TestThePageWarnsBeforeACertificateEnds(t *testing.T) {
 		"near":              {certFile(t, 59), certFile(t, 3650), []string{"ClusterTls.CertFile"}},
 		"the authority":     {certFile(t, 700), certFile(t, 59), []string{"ClusterTls.CaFile"}},
 		"one of two":        {certFile(t, 700), certFile(t, 900, 20), []string{"ClusterTls.CaFile"}},
-		"over":              {certFile(t, -2), "", []string{"has ended on"}},
+		"over":              {certFile(t, -2), "", []string{"ClusterTls.CertFile"}},
 		"a file that is no": {"certs_test.go", "", []string{"holds no certificate"}},
 		"a missing file":    {filepath.Join(t.TempDir(), "none"), "", []string{syscall.ENOENT.Error()}},
 	} {
@@ -63,7 +66,10 @@ func TestThePageWarnsBeforeACertificateEnds(t *testing.T) {
 			wantText(t, name, got[i], w)
 		}
 		if name == "near" {
-			wantText(t, name, got[0], "in 59 days", "scomconnector cert renew")
+			wantText(t, name, got[0], " 59 ", alert.CauseNodeEnds.Do())
+		}
+		if name == "over" && !wordingtest.Says(got[0], wording.CertificateExpired) {
+			t.Errorf("%s: got %q", name, got[0])
 		}
 	}
 }
@@ -83,7 +89,8 @@ func TestMoogsoftIsToldBeforeAMembersCertificateEnds(t *testing.T) {
 	for _, a := range n.certs.alarms(info.Raised) {
 		got[a.Kind] = a
 	}
-	if a := got["certificate-secondary"]; !a.Raised || !strings.Contains(a.Text, "On secondary, ClusterTls.CertFile c.crt ends on") || !strings.Contains(a.Text, "cert renew") {
+	wantText(t, "13 days before", got["certificate-secondary"].Text, "secondary", "ClusterTls.CertFile c.crt", alert.CauseNodeEnds.Do())
+	if a := got["certificate-secondary"]; !a.Raised || !wordingtest.Says(a.Text, wording.CertificateExpires) {
 		t.Errorf("13 days before: %+v", a)
 	}
 	if a, known := got["certificate-primary"]; a.Raised || !known || !strings.Contains(a.Cleared, "primary") {

@@ -20,5 +20,6 @@ func TestLeavingMaintenanceWithoutALeaderSaysWhatWorks(t *testing.T) {
 	if !ok || !errors.Is(err, api.ErrNoLeader) {
 		t.Fatalf("got %v, want that there is no leader, with a hint", err)
 	}
-	wantText(t, "the hint", u.Hint, "start secondary", "take over at http://primary:8085/maintenance")
+	advice := cluster.Advice{Impasse: cluster.ImpasseLeaderLost, Away: []string{"secondary"}, On: cluster.Member{Url: "http://primary:8085"}}
+	wantText(t, "the hint", u.Hint, advice.String())
 }

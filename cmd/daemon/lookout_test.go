@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"slices"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
 )
@@ -83,7 +85,8 @@ func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
 					}
 					pass(500 * time.Millisecond)
 				}
-				wantText(t, "the verdict", s.status().Verdict.Text, "primary leads", "certificate has expired")
+				wantText(t, "the verdict", s.status().Verdict.Text, "primary", "certificate has expired")
+				wantCause(t, "the verdict", s.status().Verdict.Text, alert.CauseLeaderElsewhere)
 				s.wantAlarms(t, "while the Primary leads")
 
 				leads(s, false)
@@ -114,7 +117,10 @@ func TestShortTermsDoNotRestartTheMinuteOfTheAlarm(t *testing.T) {
 		}
 		s.wantAlarms(t, "after two minutes of short terms", 5)
 		for _, e := range s.lam.Received() {
-			wantText(t, "the alarm", string(e.Body), "Timing is lan")
+			var event struct{ Description string }
+			if err := json.Unmarshal(e.Body, &event); err != nil || !wordingtest.Advises(event.Description, alert.CauseFlapping) {
+				t.Errorf("the alarm: got %s, %v; want the action for a leader that keeps changing", e.Body, err)
+			}
 		}
 		pass(lastingTerm)
 		s.wantAlarms(t, "once a term has lasted", 5, 0)

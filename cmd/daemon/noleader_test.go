@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/poller/wording"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -175,6 +176,20 @@ func TestWhatALeaderlessNodeSays(t *testing.T) {
 			c.change(id, func(m *cluster.MemberView) { m.Fault = "timeout" })
 		}
 	}
+	gone := func(nodes ...string) string {
+		return wording.NodesAway.Fill(wording.Facts{Node: strings.Join(nodes, " and "), Count: len(nodes)})
+	}
+	barred := func(node string) string {
+		return wording.NodesInMaintenance.Fill(wording.Facts{Node: node, Count: 1}) + ", and "
+	}
+	explained := func(kind cluster.Impasse, leader string) string {
+		return kind.Cause().Wording().Explanation.Fill(wording.Facts{Leader: leader})
+	}
+	advice := func(kind cluster.Impasse, away ...string) string {
+		self := cluster.Member{NodeID: "secondary", Url: "http://secondary:8085"}
+		return cluster.Advice{Impasse: kind, Away: away, On: self, Barred: "primary", At: at}.String()
+	}
+	passing, startPrimary, noElection := cluster.ImpassePassing, advice(cluster.ImpasseNodesDown, "primary"), cluster.ImpasseNoElection
 	for name, c := range map[string]struct {
 		members  int
 		is       func(*fakeCluster)
@@ -183,35 +198,36 @@ func TestWhatALeaderlessNodeSays(t *testing.T) {
 		works    bool
 	}{
 		"a leader":                     {3, nil, "primary", "", "", true},
-		"a witness leads for a moment": {3, func(c *fakeCluster) { away(c, "primary") }, "witness", "witness was elected, and nobody delivers yet", "nothing yet", false},
+		"a witness leads for a moment": {3, func(c *fakeCluster) { away(c, "primary") }, "witness", explained(passing, "witness"), advice(passing), false},
 		"one in maintenance leads": {3, func(c *fakeCluster) { maintenance("primary")(c); away(c, "witness") }, "primary",
-			"primary is in maintenance, and witness is out of contact", "have primary leave maintenance at http://secondary:8085/maintenance", false},
+			barred("primary") + gone("witness"), advice(cluster.ImpasseMaintenance), false},
 		"this node is in maintenance": {2, func(c *fakeCluster) { maintenance("secondary")(c); away(c, "primary") }, "",
-			"secondary is in maintenance, and primary is out of contact", "start primary", false},
+			barred("secondary") + gone("primary"), startPrimary, false},
 		"the one that is away is in maintenance": {3, func(c *fakeCluster) { maintenance("primary")(c); away(c, "primary", "witness") }, "",
-			"primary and witness are out of contact", "start primary and witness", false},
+			gone("primary", "witness"), advice(cluster.ImpasseNodesDown, "primary", "witness"), false},
 		"a pair, patient": {2, func(c *fakeCluster) { away(c, "primary"); c.view.Outlook = cluster.Outlook{Possible: true, At: at} }, "",
-			"primary is out of contact", "secondary takes over by itself at " + at.UTC().Format("15:04:05 UTC"), false},
+			gone("primary"), advice(cluster.ImpasseTakeoverDue), false},
 		"a pair, not by itself": {2, func(c *fakeCluster) { away(c, "primary"); c.view.Outlook = cluster.Outlook{Possible: true} }, "",
-			"primary is out of contact", "start primary, or, if that takes too long, take over at http://secondary:8085/maintenance", false},
+			gone("primary"), advice(cluster.ImpasseLeaderLost, "primary"), false},
 		"electing": {3, func(c *fakeCluster) {
 			away(c, "primary")
 			c.view.Outlook = cluster.Outlook{Possible: true, LastHeard: time.Now()}
 		}, "",
-			"electing", "nothing yet", false},
+			explained(passing, ""), cluster.Advice{Impasse: passing, Detail: "that takes a second or two"}.String(), false},
 		"electing for long": {3, func(c *fakeCluster) {
 			away(c, "primary")
 			c.view.Outlook = cluster.Outlook{Possible: true, LastHeard: time.Now().Add(-time.Minute)}
 		}, "",
-			"although most nodes are in contact", "ClusterAddress", false},
+			explained(noElection, ""), advice(noElection), false},
 		"most nodes are there, but not most voters": {3, func(c *fakeCluster) {
 			away(c, "primary")
 			c.change("witness", func(m *cluster.MemberView) { m.Suffrage = "nonvoter" })
-		}, "", "primary is out of contact", "start primary", false},
-		"all are there": {3, nil, "", "no leader is known", "ClusterAddress", false},
-		"an alarm":      {2, func(c *fakeCluster) { away(c, "primary"); c.view.Alarm = "a full disk" }, "", "; also: a full disk", "start primary", false},
+		}, "", gone("primary"), startPrimary, false},
+		"all are there": {3, nil, "", explained(noElection, ""), advice(noElection), false},
+		"an alarm": {2, func(c *fakeCluster) { away(c, "primary"); c.view.Alarm = "a full disk" }, "",
+			wording.AlsoAlarm.Fill(wording.Facts{Subject: gone("primary"), Detail: "a full disk"}), startPrimary, false},
 		"waiting": {3, func(c *fakeCluster) { away(c, "primary", "witness"); c.view.Waiting = "waiting for primary" }, "",
-			"waiting for", "start primary", false},
+			"waiting for", advice(cluster.ImpasseNodesDown, "primary", "witness"), false},
 		"an etcd that is full": {2, func(c *fakeCluster) { c.view.Stall = cluster.Stall{Text: "etcd is full", Do: "free it"} }, "primary", "etcd is full", "free it", false},
 		"waiting for an etcd":  {2, func(c *fakeCluster) { c.view.Waiting, c.view.Do = "etcd does not answer", "mend it" }, "", "etcd does not answer", "mend it", false},
 	} {

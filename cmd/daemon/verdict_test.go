@@ -18,6 +18,7 @@ import (
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 )
 
 // What the nodes of a cluster mean for each other is said on each one's page.
@@ -57,8 +58,9 @@ func TestVerdictOnTheCluster(t *testing.T) {
 		"all well":                       {members: 2, self: "primary", leader: "primary", level: v1.OK, cause: alert.CauseDelivering},
 		"a pair whose other one is lost": {2, "primary", "primary", away("secondary"), failover.Return{}, v1.Degraded, alert.CauseMemberAway, memberAway(true)},
 		"a pair whose other one is back": {2, "primary", "primary", noVote, failover.Return{}, v1.Degraded, alert.CauseMemberWithoutVote, "secondary"},
-		"of three one is lost":           {3, "primary", "primary", away("secondary"), failover.Return{}, v1.Degraded, alert.CauseMemberAway, memberAway(false) + " Do:"},
-		"of three one has no vote yet":   {3, "primary", "primary", noVote, failover.Return{}, v1.OK, alert.CauseDelivering, ""},
+		"of three one is lost": {3, "primary", "primary", away("secondary"), failover.Return{},
+			v1.Degraded, alert.CauseMemberAway, memberAway(false) + " Do:"},
+		"of three one has no vote yet": {3, "primary", "primary", noVote, failover.Return{}, v1.OK, alert.CauseDelivering, ""},
 		"a fail-back is due": {3, "secondary", "secondary", nil, failover.Return{To: "primary", At: time.Date(2026, 1, 1, 12, 0, 5, 0, time.UTC)},
 			v1.OK, alert.CauseDelivering, wording.FailbackDue.Fill(wording.Facts{Node: "primary", Time: "12:00:05 UTC"})},
 		"the other one is in maintenance": {3, "primary", "primary", flagged, failover.Return{},
@@ -75,7 +77,8 @@ func TestVerdictOnTheCluster(t *testing.T) {
 		"an alarm without one":        {3, "secondary", "", alarm, failover.Return{}, v1.Stopped, alert.CauseNoLeader, cluster.ImpasseNoElection.Cause().Do()},
 		"what was put back, leader":   {2, "primary", "primary", notice, failover.Return{}, v1.OK, alert.CauseDelivering, "Keys were put back."},
 		"what was put back, follower": {2, "secondary", "primary", notice, failover.Return{}, v1.OK, alert.CauseStandby, "Keys were put back."},
-		"what is lost":                {2, "primary", "primary", lost, failover.Return{}, v1.Degraded, alert.CauseStateLost, "etcd was restored. Do: close them again"},
+		"what is lost": {2, "primary", "primary", lost, failover.Return{},
+			v1.Degraded, alert.CauseStateLost, "etcd was restored. Do: close them again"},
 		"what is lost hides no fault": {3, "primary", "primary", both(lost, away("secondary")), failover.Return{}, v1.Degraded, alert.CauseMemberAway, ""},
 		"a leader that cannot commit": {2, "primary", "primary", full, failover.Return{}, v1.Stopped, alert.CauseStall, "etcd takes no writes. Do: etcdctl"},
 		"a follower of one":           {2, "secondary", "primary", full, failover.Return{}, v1.Stopped, alert.CauseStall, "14:27 UTC"},
@@ -169,4 +172,12 @@ func TestSinceWhenItHasBeenSo(t *testing.T) {
 			t.Errorf("a minute after an hour's sleep it has been so for %v", got)
 		}
 	})
+}
+
+// wantCause fails unless the text has the explanation of a cause, or a phrase.
+func wantCause[Name alert.Cause | wording.Phrase](t *testing.T, what, text string, name Name) {
+	t.Helper()
+	if !wordingtest.Says(text, name) {
+		t.Errorf("%s: got %q, want %q", what, text, name)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/poller/scom/sdk/sdktest"
@@ -16,8 +17,8 @@ import (
 func TestEachFaultOfSCOMsSDKShowsAtItsHop(t *testing.T) {
 	built := sdktest.Build(t)
 	const denied = "The user CONTOSO\\svc-moogsoft does not have sufficient permission to perform the operation."
-	const byTheService = "start System Center Data Access Service"
-	gatewayOnly := "about the machine that runs the gateway"
+	byTheService := alert.CauseService.Do()
+	gatewayOnly := alert.CauseGatewaySDK.Do()
 	for _, c := range []struct {
 		name  string
 		fault func(w *ward, s *sdktest.Service, cfg *sdk.Config)
@@ -33,11 +34,11 @@ func TestEachFaultOfSCOMsSDKShowsAtItsHop(t *testing.T) {
 		{"no scomsdk.exe", func(_ *ward, _ *sdktest.Service, cfg *sdk.Config) { cfg.Bridge = nil },
 			"sdk", "scomsdk.exe is missing", "copy it from the archive of this release", gatewayOnly},
 		{"scomsdk.exe cannot start", func(_ *ward, _ *sdktest.Service, cfg *sdk.Config) { cfg.Bridge = []string{"/nowhere/scomsdk.exe"} },
-			"log-on", "start /nowhere/scomsdk.exe", "scomconnector check", gatewayOnly},
+			"log-on", "start /nowhere/scomsdk.exe", alert.CauseNoSDK.Do(), gatewayOnly},
 		{"TLS", func(_ *ward, s *sdktest.Service, _ *sdk.Config) {
 			s.Set(sdktest.Faults{Request: "connect", Fails: []string{"UnauthorizedAccessEnterpriseManagementException", denied, "SecurityNegotiationException", "A call to SSPI failed, see inner exception.",
 				"Win32Exception", "The client and server cannot communicate, because they do not possess a common algorithm"}})
-		}, "log-on", "no version of TLS in common", "let .NET use TLS 1.2", ""},
+		}, "log-on", "no version of TLS in common", alert.CauseSDKTLS.Do(), ""},
 		{"service not started", func(_ *ward, s *sdktest.Service, _ *sdk.Config) { s.Stop() },
 			"tcp", "refuse", "System Center Data Access Service", byTheService},
 		{"service starting", func(_ *ward, s *sdktest.Service, _ *sdk.Config) {
@@ -48,10 +49,10 @@ func TestEachFaultOfSCOMsSDKShowsAtItsHop(t *testing.T) {
 		},
 			"log-on", "does not answer", byTheService, ""},
 		{"wrong password or no role", func(w *ward, _ *sdktest.Service, _ *sdk.Config) { w.put("scom-password", "wrong") },
-			"log-on", "SCOM does not give this account permission", "give the account a role in SCOM", ""},
+			"log-on", "SCOM does not give this account permission", alert.CauseNoRole.Do(), ""},
 		{"may not read", func(_ *ward, s *sdktest.Service, _ *sdk.Config) {
 			s.Set(sdktest.Faults{Request: "alerts", Fails: []string{"UnauthorizedAccessEnterpriseManagementException", denied}})
-		}, "poll", `may CONTOSO\svc-moogsoft read alerts?`, "give the account a role in SCOM that may read alerts", ""},
+		}, "poll", `may CONTOSO\svc-moogsoft read alerts?`, alert.CauseMayNotRead.Do(), ""},
 	} {
 		for _, gateway := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, gateway %v", c.name, gateway), func(t *testing.T) {

@@ -32,7 +32,7 @@ var overlayDir = flag.String("reword", "", "write a reworded table into this fol
 
 var (
 	tableField = regexp.MustCompile(`(?m)^([a-z]+: )(.*)$`)
-	textPart   = regexp.MustCompile(`\{[^}]*\}|[^{]+`) // an action of the template, or the text between two
+	textPart   = regexp.MustCompile("{[^}]*}|`[^`]*`|[^{`]+") // an action of the template, a command, or words
 	quoted     = regexp.MustCompile(`"[^"]*"`)
 )
 
@@ -44,7 +44,7 @@ func reworded(change func(text string) string) string {
 	})
 }
 
-// scramble replaces every letter by ROT13 and keeps the facts.
+// scramble replaces every letter by ROT13 and keeps the facts and the commands, which some tests run.
 func scramble(text string) string {
 	rot13 := func(s string) string {
 		return strings.Map(func(r rune) rune {
@@ -55,8 +55,11 @@ func scramble(text string) string {
 		}, s)
 	}
 	return textPart.ReplaceAllStringFunc(text, func(part string) string {
-		if part[0] == '{' {
+		switch part[0] {
+		case '{':
 			return quoted.ReplaceAllStringFunc(part, rot13)
+		case '`':
+			return part
 		}
 		return rot13(part)
 	})
