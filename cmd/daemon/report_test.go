@@ -128,7 +128,8 @@ func TestTheLeaderReportsItsVerdictWithoutTheTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		var r health.Report
-		if err := json.Unmarshal(body, &r); err != nil || r.Level != v1.Stopped || r.Text != "the test refuses" || r.Do != alert.CauseNotStarted.Do() || len(r.SCOM) != 1 {
+		err = json.Unmarshal(body, &r)
+		if err != nil || r.Level != v1.Stopped || r.Text != "the test refuses" || r.Do != alert.CauseNotStarted.Do() || len(r.SCOM) != 1 {
 			t.Errorf("got %s, %v", body, err)
 		}
 	})

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 )
@@ -50,7 +52,7 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 			h := w.past(node)
 			var outage *v1.HistoryFault
 			for i := range h.Faults {
-				if strings.HasPrefix(h.Faults[i].Why, "LAM lam1 cannot serve now") {
+				if wordingtest.Has(h.Faults[i].Why, alert.CauseLAMServer.Wording().Headline) {
 					outage = &h.Faults[i]
 				}
 			}
@@ -71,7 +73,7 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 				t.Errorf("%s: the last hour does not add up: %+v", node, c)
 			}
 			page := w.page(node)
-			for _, want := range []string{"The last 24 hours", "Nothing was lost; 4 alerts came late.", "LAM lam1 cannot serve now", "The last 7 days"} {
+			for _, want := range []string{"The last 24 hours", "Nothing was lost; 4 alerts came late.", "lam1 (HTTP 502)", "The last 7 days"} {
 				if !strings.Contains(page, want) {
 					t.Errorf("%s: the page does not say %q of %+v", node, want, h.Faults)
 				}

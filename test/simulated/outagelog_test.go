@@ -26,7 +26,7 @@ type outage struct {
 }
 
 var (
-	sentences = regexp.MustCompile(` scomconnector\.[a-z]+: (NOT DELIVERING|DELIVERING|Delivering|Standing|Witness|Primary|LAM|SCOM)| scomconnector\.[a-z]+\.(publisher|scom|poller)`)
+	sentences = regexp.MustCompile(` scomconnector\.[a-z]+: (NOT DELIVERING|DELIVERING|Delivering|Standing|Witness|primary is not|LAM|SCOM)| scomconnector\.[a-z]+\.(publisher|scom|poller)`)
 	duration  = regexp.MustCompile(`after [0-9][0-9hms.]*[hms]\b`)
 	tries     = regexp.MustCompile(`[0-9]+ (try|tries) in vain`)
 	since     = regexp.MustCompile(`since .*?UTC(\))?:`)
@@ -73,7 +73,7 @@ var outages = map[string]outage{
 	"the LAM is down, then refuses the token": {begin: lamSet(publishertest.Faults{Down: true}), middle: lamSet(publishertest.Faults{Status: 401}), end: lamSet(publishertest.Faults{}), want: lamBegins + lamRefuses + lamEnds},
 	"SCOM is down":                            {begin: consoleSet(scomtest.Faults{Down: true}), end: healConsole, want: scomDown + toldBegin + toldEnd + scomEnds},
 	"SCOM answers 503": {begin: consoleSet(scomtest.Faults{Status: 503}), end: healConsole, want: `[ERROR] primary: NOT DELIVERING since {time}: SCOM console scom1 answers 503 Service Unavailable. ` +
-		`Do: look at the web console: IIS, its application pool, and the SDK service of its management server: url=http://scom1:80/OperationsManager` + "\n" + toldBegin + toldEnd + scomEnds},
+		`Do: look at the web console: IIS, its application pool, and the SDK service of its management server: url=http://scom1:80/OperationsManager said={words}` + "\n" + toldBegin + toldEnd + scomEnds},
 	"SCOM refuses the log-on": {begin: func(w *world) {
 		w.consoles[0].Set(scomtest.Faults{WrongPassword: true})
 		w.consoles[0].DropSessions()
@@ -83,8 +83,8 @@ var outages = map[string]outage{
 		`[INFO]  primary.poller.send: self-alert sent: pipeline=alerts/default kind=scom-logon severity=0` + "\n" + scomEnds},
 	// Its first sign is a poll that took too long, after which less is asked; when that has gone on for a minute it is an outage.
 	"SCOM hangs": {begin: consoleSet(scomtest.Faults{Hang: true}), end: healConsole, want: `[WARN]  primary: SCOM was not read when last asked: SCOM console scom1 hangs: no answer within 10 s. ` +
-		`Do: check the web console and its management server: they take too long: url=http://scom1:80/OperationsManager` + "\n" +
-		`[ERROR] primary: NOT DELIVERING since {time}: SCOM console scom1 hangs: no answer within 10 s. Do: check the web console and its management server: they take too long: url=http://scom1:80/OperationsManager` + "\n" +
+		`Do: check the web console and its management server: they take too long: url=http://scom1:80/OperationsManager said={words}` + "\n" +
+		`[ERROR] primary: NOT DELIVERING since {time}: SCOM console scom1 hangs: no answer within 10 s. Do: check the web console and its management server: they take too long: url=http://scom1:80/OperationsManager said={words}` + "\n" +
 		toldBegin + scomDown + toldEnd + scomEnds, perhaps: scomDown}, // the simulator breaks what hangs when it is healed
 	"the first of two LAMs": {site: site{lams: 2}, begin: lamSet(publishertest.Faults{Status: 503}), end: lamSet(publishertest.Faults{}),
 		want: `[WARN]  primary: Delivering, but LAM lam1 failed when it was last tried at {time}: it cannot serve now (HTTP 503 Service Unavailable). Do: look at the LAM and at what is in front of it: url=http://lam1:80/events/scom` + "\n" +
@@ -106,7 +106,7 @@ var outages = map[string]outage{
 	// The new leader says it once, since when it has lasted; the other says whom it follows.
 	"another leader in the middle": {raced: true, site: site{nodes: 3, settings: `"Failback": "manual",`}, begin: lamSet(publishertest.Faults{Down: true}), middle: func(w *world) { w.stop("primary") }, end: lamSet(publishertest.Faults{}), only: sentences,
 		want: lamBegins + `[INFO]  witness: Witness: secondary leads.` + "\n" + strings.ReplaceAll(lamBegins, "primary", "secondary") +
-			`[WARN]  secondary: Primary is not in contact. Do: start primary or fix the network between the nodes: said={words}` + "\n" + strings.ReplaceAll(lamEnds, "primary", "secondary")},
+			`[WARN]  secondary: primary is not in contact. Do: start primary or fix the network between the nodes: said={words}` + "\n" + strings.ReplaceAll(lamEnds, "primary", "secondary")},
 }
 
 // Who opens the log after half an hour of outage reads when it began, why, what to do, when it was over and what it cost: a line
