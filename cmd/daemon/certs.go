@@ -11,9 +11,11 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/certfile"
+	"scomconnector/poller/retry"
 )
 
 const (
@@ -27,13 +29,23 @@ const (
 
 // certificates watches until when the certificates of the nodes' connections are valid, and those of the authorities behind them.
 type certificates struct {
-	node *settings.Node
+	node    *settings.Node
+	cluster rpc.Cluster
+	peers   *rpc.Peers
 
 	mu      sync.Mutex                    // guards what follows
 	at      time.Time                     // when the files were last read
 	ends    []health.Certificate          // of this node, the first to end first
 	unread  []string                      // why other files cannot be read
 	members map[string]health.Certificate // by member, of the leader: the first to end
+}
+
+const certificatesCall rpc.Call[rpc.None, health.Certificate] = "certificates"
+
+func newCertificates(node *settings.Node, cluster rpc.Cluster, peers *rpc.Peers) *certificates {
+	c := &certificates{node: node, cluster: cluster, peers: peers, members: map[string]health.Certificate{}}
+	certificatesCall.Serve(peers, func(context.Context, rpc.None) (health.Certificate, error) { return c.first(), nil })
+	return c
 }
 
 // own returns this node's certificates, the first to end first, and why others cannot be read.
@@ -80,18 +92,11 @@ func (c *certificates) first() health.Certificate {
 	return health.Certificate{}
 }
 
-// watch has the leader know until when every member's certificates are valid. ask asks another member for its first one to end.
-func (c *certificates) watch(ctx context.Context, view func() cluster.View, ask func(ctx context.Context, id string) (health.Certificate, error)) {
-	tick := time.NewTicker(time.Minute)
-	defer tick.Stop()
+// watch has the leader know until when every member's certificates are valid.
+func (c *certificates) watch(ctx context.Context) {
 	var asked time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		v := view()
+	for range retry.Every(ctx, time.Minute) {
+		v := c.cluster.View()
 		if !v.Leading {
 			asked = time.Time{}
 			continue
@@ -101,14 +106,10 @@ func (c *certificates) watch(ctx context.Context, view func() cluster.View, ask 
 		}
 		asked = time.Now()
 		for _, m := range v.Members {
-			first, err := c.first(), error(nil)
-			if m.NodeID != v.NodeID {
-				if !m.Present() {
-					continue // its last answer still holds
-				}
-				first, err = ask(ctx, m.NodeID)
+			if m.NodeID != v.NodeID && !m.Present() {
+				continue // its last answer still holds
 			}
-			if err == nil {
+			if first, err := certificatesCall.Ask(ctx, c.peers, m.NodeID, rpc.None{}); err == nil {
 				c.hear(m.NodeID, first)
 			}
 		}
@@ -118,9 +119,6 @@ func (c *certificates) watch(ctx context.Context, view func() cluster.View, ask 
 func (c *certificates) hear(id string, first health.Certificate) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.members == nil {
-		c.members = map[string]health.Certificate{}
-	}
 	c.members[id] = first
 }
 

@@ -126,7 +126,7 @@ func TestTheLeaderAsksForEveryMembersCertificates(t *testing.T) {
 		n := nodeOf(f, nil)
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan struct{})
-		go func() { defer close(done); n.watchCertificates(ctx) }()
+		go func() { defer close(done); n.certs.watch(ctx) }()
 		raised := func() (kinds []string) {
 			for _, a := range n.certs.alarms(nil) {
 				if a.Raised {

@@ -13,8 +13,6 @@ import (
 
 	"scomconnector/api"
 	"scomconnector/cluster/raftnode/folder"
-	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 )
 
@@ -101,7 +99,7 @@ func (n *node) serve(ctx context.Context, server *http.Server, ln net.Listener) 
 	}()
 	for _, chore := range []func(context.Context){
 		n.seed, n.watch, n.hearLeader, n.failover.Run, n.failover.CompareSecrets, n.recorder.Run,
-		n.watchCertificates, newNoLeader(n).run, n.stopAlarms.run, n.lookout.run,
+		n.certs.watch, newNoLeader(n).run, n.stopAlarms.run, n.lookout.run,
 	} {
 		wg.Go(func() { chore(life) })
 	}
@@ -153,11 +151,4 @@ func (n *node) signOut() {
 	if err := n.sdk.Close(); err != nil {
 		n.log.Debug("end what speaks with SCOM's SDK", "error", err)
 	}
-}
-
-// watchCertificates has the leader ask all members until when their certificates are valid.
-func (n *node) watchCertificates(ctx context.Context) {
-	n.certs.watch(ctx, n.coord.View, func(ctx context.Context, id string) (health.Certificate, error) {
-		return certificatesCall.Ask(ctx, n.peers, id, rpc.None{})
-	})
 }

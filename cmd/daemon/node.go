@@ -33,7 +33,6 @@ type node struct {
 	publishing *publisher.Metrics
 	handovers  *prometheus.CounterVec // by reason and outcome
 	health     *health.Monitor
-	certs      *certificates
 	sdk        *sdk.Local                                              // speaks with management servers that have no web console
 	space      func(dir string, m folder.Medium) (folder.Space, error) // on a disk
 	file       *localFile
@@ -48,6 +47,7 @@ type node struct {
 	peers      *rpc.Peers
 	live       *state.State // what the cluster has agreed on, as far as this node knows
 	settings   *settings.Current
+	certs      *certificates
 	recorder   *recorder.Recorder
 	delivery   *delivery.Runner
 	tracer     *recorder.Tracer
@@ -74,7 +74,7 @@ func newNode(opts Options) *node {
 		opts.RecordDir = filepath.Join(opts.Node.DataDir, "record")
 	}
 	n := &node{
-		opts: opts, log: opts.Log, reg: prometheus.NewRegistry(), health: health.New(time.Now()), certs: &certificates{node: opts.Node}, space: folder.SpaceOf,
+		opts: opts, log: opts.Log, reg: prometheus.NewRegistry(), health: health.New(time.Now()), space: folder.SpaceOf,
 		up: make(chan struct{}), sdk: sdk.NewLocal(opts.Node.SDK("", opts.Log.Named("sdk"))), dialMember: dialMember,
 		file: &localFile{path: opts.ClusterFile, text: opts.ClusterText},
 	}
@@ -91,6 +91,7 @@ func (n *node) assemble(c coordination) {
 	n.settings = settings.NewCurrent(n.live, node.Dir, func(cfg *settings.Cluster) {
 		publisher.NewMetrics(n.reg, destinationNames(cfg)...) // their series exist from now on
 	})
+	n.certs = newCertificates(node, c, n.peers)
 	n.recorder = recorder.New(recorder.Config{Node: node, Dir: n.opts.RecordDir, Cluster: c, Peers: n.peers, Log: n.log})
 	n.delivery = delivery.New(delivery.Config{
 		Node: node, Cluster: c, Settings: n.settings, Recorder: n.recorder, Health: n.health, Alarms: n.certs.alarms,

@@ -21,6 +21,7 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/retry"
 	"scomconnector/poller/wording"
 	"scomconnector/publisher"
 )
@@ -86,14 +87,7 @@ func (a *noLeader) run(ctx context.Context) {
 		return // it has no LAM
 	}
 	a.load()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, time.Second) {
 		v, elsewhere := a.cluster.View(), a.lookout.now()
 		switch {
 		case a.stopping.Load():
@@ -302,8 +296,5 @@ func (a *noLeader) trySave() error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(a.path()+".new", text, 0o600); err != nil {
-		return err
-	}
-	return datadir.Rename(a.path()+".new", a.path())
+	return datadir.Replace(a.path(), text)
 }

@@ -24,20 +24,6 @@ func (n *node) serveCalls() {
 		}
 		return n.failover.Ability(ctx), nil
 	})
-	certificatesCall.Serve(n.peers, func(context.Context, rpc.None) (health.Certificate, error) { return n.certs.first(), nil })
-	clearStopCall.Serve(n.peers, func(_ context.Context, q clearStop) (bool, error) {
-		n.stopAlarms.add(q.Stopped)
-		return true, nil
-	})
-}
-
-const (
-	certificatesCall rpc.Call[rpc.None, health.Certificate] = "certificates"
-	clearStopCall    rpc.Call[clearStop, bool]              = "clear-stop"
-)
-
-type clearStop struct {
-	Stopped stopAlarm `json:"stopped,omitzero"`
 }
 
 // serveAsk answers another member; see raftnode.Config.

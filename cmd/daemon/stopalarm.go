@@ -15,8 +15,10 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/retry"
 	"scomconnector/poller/wording"
 )
 
@@ -59,8 +61,20 @@ type clearing struct {
 	tried time.Time
 }
 
+// clearStopCall asks another node to clear an alarm once a leader works.
+const clearStopCall rpc.Call[clearStop, bool] = "clear-stop"
+
+type clearStop struct {
+	Stopped stopAlarm `json:"stopped,omitzero"`
+}
+
 func newStopAlarms(n *node) *stopAlarms {
-	return &stopAlarms{node: n, own: stopAlarm{Node: n.opts.Node.NodeID}, open: map[stopAlarm]*clearing{}}
+	s := &stopAlarms{node: n, own: stopAlarm{Node: n.opts.Node.NodeID}, open: map[stopAlarm]*clearing{}}
+	clearStopCall.Serve(n.peers, func(_ context.Context, q clearStop) (bool, error) {
+		s.add(q.Stopped)
+		return true, nil
+	})
+	return s
 }
 
 // run keeps the file up to date and clears alarms until ctx ends.
@@ -129,15 +143,8 @@ func (s *stopAlarms) possiblyOpen() []stopAlarm {
 // watchStore raises the alarm for a node that cannot even end, because its log is on the disk that hangs.
 func (s *stopAlarms) watchStore(ctx context.Context) {
 	const every = 5 * time.Second
-	tick := time.NewTicker(every)
-	defer tick.Stop()
 	var failing time.Duration
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, every) {
 		fault := s.node.coord.Health().StoreFault
 		if fault == "" || s.anotherLeads() {
 			failing = 0

@@ -14,6 +14,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/retry"
 	"scomconnector/poller/scom"
+	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/sdk"
 )
 
@@ -160,7 +161,10 @@ func judgeLogOn(err error) finding {
 		}
 		return finding{Fail, r.Said(), health.AboutConsole(f.Cause)}
 	}
-	return finding{Fail, strings.TrimPrefix(f.Err.Error(), "log-on: "), health.AboutConsole(f.Cause)}
+	if logOn, is := errors.AsType[auth.LogOnError](f.Err); is { // the check is called that already
+		return finding{Fail, logOn.Reason.Error(), health.AboutConsole(f.Cause)}
+	}
+	return finding{Fail, f.Err.Error(), health.AboutConsole(f.Cause)}
 }
 
 // console checks what needs a log-on.

@@ -41,7 +41,7 @@ func TestAllIsWell(t *testing.T) {
 	w.must(r, "scom scom1 close", NotTried, "--probe-write")
 	w.must(r, "lam lam1 path", OK, "HTTP 405")
 	w.must(r, "lam lam1 event", NotTried, "nothing was posted")
-	w.must(r, "lam lam1 size", NotTried, "1 MiB")
+	w.must(r, "lam lam1 size", NotTried, "1 MB")
 	w.must(r, "node primary status", NotTried, "no node runs here")
 	w.must(r, "certificate MoogServers[0].MoogPublicKey", Warning, "ca.crt ends on")
 }
@@ -117,9 +117,9 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 			hop: "lam lam1 event", want: Fail, says: "HTTP 40", skips: "lam lam1 size"},
 		{name: "lam: right token", lam: publishertest.Options{Token: "right"}, fault: func(w *ward) {
 			w.opt.ProbeLAM, w.more = true, `"AuthTokenRequired": true, "AuthTokenCode": "plain:right",`
-		}, hop: "lam lam1 size", want: OK, says: "takes requests of 1 MiB", fine: true},
+		}, hop: "lam lam1 size", want: OK, says: "takes requests of 1 MB", fine: true},
 		{name: "lam: small limit", fault: func(w *ward) { w.opt.ProbeLAM = true; w.lam.Set(publishertest.Faults{Limit: 100_000}) },
-			hop: "lam lam1 size", want: Warning, says: "does not take a request of 1 MiB", fine: true},
+			hop: "lam lam1 size", want: Warning, says: "does not take a request of 1 MB", fine: true},
 
 		{name: "no such secret", fault: func(w *ward) { os.Remove(filepath.Join(w.dir, "scom-password")) },
 			hop: "settings", want: OK, says: "primary is the Primary", skips: "scom"},

@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 )
 
 // What is asked of each endpoint once there is a connection, and of the etcd as a whole.
@@ -155,10 +156,10 @@ func judgeQuorum(s etcdnode.Seen) finding {
 }
 
 func judgeDatabase(s etcdnode.Seen) finding {
-	seen := fmt.Sprintf("%s of its quota (%s)", bytesWord(uint64(max(0, s.SizeBytes))), s.Quota())
+	seen := fmt.Sprintf("%s of its quota (%s)", human.Size(max(0, s.SizeBytes)), s.Quota())
 	switch {
 	case s.Full(): // at a quota that the older ones do not tell
-		return finding{Fail, bytesWord(uint64(max(0, s.SizeBytes))) + ": it is full, and takes no writes: " + s.Alarm, alert.CauseEtcdFull.Do()}
+		return finding{Fail, human.Size(max(0, s.SizeBytes)) + ": it is full, and takes no writes: " + s.Alarm, alert.CauseEtcdFull.Do()}
 	case s.Alarm != "":
 		return finding{Warning, seen + "; it complains: " + s.Alarm, "etcdctl alarm list, and fix what it names"}
 	case s.Large():

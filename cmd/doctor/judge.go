@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/netfault"
 	"scomconnector/poller/scom"
 )
@@ -128,10 +129,8 @@ func days(d time.Duration) string {
 		return "it has ended"
 	case n == 0:
 		return "less than a day left"
-	case n == 1:
-		return "1 day left"
 	}
-	return fmt.Sprintf("%d days left", n)
+	return human.Count(n, "day left", "days left")
 }
 
 // judgeHandshake is for a handshake that failed with this kind of server.
@@ -299,7 +298,7 @@ const (
 )
 
 func judgeSpace(free uint64) finding {
-	seen := fmt.Sprintf("%s free", bytesWord(free))
+	seen := fmt.Sprintf("%s free", human.Size(free))
 	switch {
 	case free < noRoom:
 		return finding{Fail, seen, "make room on the file system of DataDir: without it nothing can be committed, and so nothing delivered"}
@@ -342,16 +341,6 @@ func short(d time.Duration) time.Duration {
 	return d.Round(100 * time.Microsecond)
 }
 
-func bytesWord(n uint64) string {
-	switch {
-	case n >= 1<<30:
-		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
-	case n >= 1<<20:
-		return fmt.Sprintf("%d MiB", n>>20)
-	}
-	return fmt.Sprintf("%d KiB", n>>10)
-}
-
 // conclude makes the summary. spare marks checks whose failure stops nothing, since another server of the kind works.
 func conclude(hops []Hop, spare []bool) (fine bool, text string) {
 	n := map[Result]int{}
@@ -362,11 +351,11 @@ func conclude(hops []Hop, spare []bool) (fine bool, text string) {
 	}
 	switch {
 	case !fine:
-		text = fmt.Sprintf("The job cannot run as it is set up: see the %s above.", count(n[Fail], "failure"))
+		text = fmt.Sprintf("The job cannot run as it is set up: see the %s above.", human.Count(n[Fail], "failure", "failures"))
 	case n[Fail] > 0:
-		text = fmt.Sprintf("The job can run, without what fails: see the %s above.", count(n[Fail], "failure"))
+		text = fmt.Sprintf("The job can run, without what fails: see the %s above.", human.Count(n[Fail], "failure", "failures"))
 	case n[Warning] > 0:
-		text = fmt.Sprintf("Nothing that was tried keeps the job from running; see the %s above.", count(n[Warning], "warning"))
+		text = fmt.Sprintf("Nothing that was tried keeps the job from running; see the %s above.", human.Count(n[Warning], "warning", "warnings"))
 	default:
 		text = "Nothing that was tried keeps the job from running."
 	}
@@ -374,11 +363,4 @@ func conclude(hops []Hop, spare []bool) (fine bool, text string) {
 		text += fmt.Sprintf(" Not tried: %d.", n[NotTried])
 	}
 	return fine, text
-}
-
-func count(n int, word string) string {
-	if n == 1 {
-		return "1 " + word
-	}
-	return fmt.Sprintf("%d %ss", n, word)
 }

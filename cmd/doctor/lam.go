@@ -18,6 +18,7 @@ import (
 
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/netfault"
 	"scomconnector/publisher"
 )
@@ -86,7 +87,8 @@ func (p *part) lam(ctx context.Context, cfg publisher.Config) {
 	p.get(ctx, r, l.Username != "" || strings.Contains(l.URL, "@"))
 	if !p.exam.opt.ProbeLAM {
 		p.add("event", notTried("nothing was posted, so nothing shows whether token and path are right: --probe-lam posts an event marked as a test"))
-		p.add("size", notTried("whether it takes %s at a time (MaxPayloadSizeInMB): --probe-lam posts one marked event of that size", bytesWord(uint64(cfg.MaxPayloadBytes))))
+		p.add("size", notTried("whether it takes %s at a time (MaxPayloadSizeInMB): --probe-lam posts one marked event of that size",
+			human.Size(cfg.MaxPayloadBytes)))
 		return
 	}
 	p.doing("test events")
@@ -192,7 +194,7 @@ func unwrapAway(d alert.Delivery) string {
 
 func judgeSize(d alert.Delivery, most uint64) finding {
 	if d.Verdicts[0] == alert.Accepted {
-		return ok("it takes requests of %s (MaxPayloadSizeInMB)", bytesWord(most))
+		return ok("it takes requests of %s (MaxPayloadSizeInMB)", human.Size(most))
 	}
 	status := 0
 	switch {
@@ -203,7 +205,7 @@ func judgeSize(d alert.Delivery, most uint64) finding {
 	case d.Err != nil:
 		status = d.Err.Status
 	}
-	seen := fmt.Sprintf("it does not take a request of %s", bytesWord(most))
+	seen := fmt.Sprintf("it does not take a request of %s", human.Size(most))
 	if status != 0 {
 		seen += fmt.Sprintf(" (HTTP %d)", status)
 	} else if d.Err != nil {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"scomconnector/poller/human"
 )
 
 // ID is a SCOM alert's GUID, in the byte order in which it is written.
@@ -21,7 +23,7 @@ func ParseID(s string) (ID, error) {
 	switch len(t) {
 	case 36:
 		if t[8] != '-' || t[13] != '-' || t[18] != '-' || t[23] != '-' {
-			return ID{}, fmt.Errorf("%q is not a GUID", clip(s))
+			return ID{}, fmt.Errorf("%q is not a GUID", human.Clip(s, 64))
 		}
 		n := copy(digits[:], t[0:8])
 		n += copy(digits[n:], t[9:13])
@@ -31,20 +33,12 @@ func ParseID(s string) (ID, error) {
 	case 32:
 		copy(digits[:], t)
 	default:
-		return ID{}, fmt.Errorf("%q is not a GUID", clip(s))
+		return ID{}, fmt.Errorf("%q is not a GUID", human.Clip(s, 64))
 	}
 	if _, err := hex.Decode(id[:], digits[:]); err != nil {
-		return ID{}, fmt.Errorf("%q is not a GUID", clip(s))
+		return ID{}, fmt.Errorf("%q is not a GUID", human.Clip(s, 64))
 	}
 	return id, nil
-}
-
-// clip keeps an error message short.
-func clip(s string) string {
-	if len(s) > 64 {
-		return s[:64] + "..."
-	}
-	return s
 }
 
 // String prints the GUID in lower case with dashes, as SCOM does.

@@ -7,12 +7,14 @@
 package wording
 
 import (
-	_ "embed" // the table
+	_ "embed"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"text/template"
+
+	"scomconnector/poller/human"
 )
 
 // Row is the wording of one cause. Fields that do not apply are empty.
@@ -102,7 +104,7 @@ func parse(source string) []Row {
 		if target == nil {
 			panic(fmt.Sprintf("table.txt: row %q has the unknown field %q", r.Name, field))
 		}
-		target.Template = template.Must(template.New(r.Name).Delims("{", "}").Funcs(template.FuncMap{"plural": plural}).Parse(text))
+		target.Template = template.Must(template.New(r.Name).Delims("{", "}").Funcs(template.FuncMap{"plural": human.Plural[int]}).Parse(text))
 	}
 	return rows
 }
@@ -112,11 +114,4 @@ func (r *Row) fields() map[string]*Text {
 		"headline": &r.Headline, "explanation": &r.Explanation, "action": &r.Action, "elsewhere": &r.Elsewhere,
 		"log": &r.Log, "over": &r.Over, "alarm": &r.Alarm, "cleared": &r.Cleared,
 	}
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
 }

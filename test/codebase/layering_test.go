@@ -73,7 +73,8 @@ var floors = map[string]int{
 
 // sideways are the arrows allowed within a floor.
 var sideways = map[string][]string{
-	"poller/alert":          {"poller/wording"},
+	"poller/alert":          {"poller/wording", "poller/human"},
+	"poller/wording":        {"poller/human"},
 	"cluster/peer":          {"cluster"},
 	"cluster/pki":           {"cluster/datadir"},
 	"cluster/lead":          {"cluster", "cluster/peer"},

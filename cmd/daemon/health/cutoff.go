@@ -6,6 +6,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -49,5 +50,5 @@ func (c *cutOff) findings(in judged) []finding {
 	f := finding{Key: Key{AreaNode, alert.CauseCutOff, ""}, level: v1.Degraded, since: why.Since}
 	leader, _ := in.View.Member(c.leader)
 	f.server, f.link = c.leader, leader.Unreachable.Cause
-	return []finding{f.worded(wording.Facts{Detail: ended(why.Text), Advice: why.Do})}
+	return []finding{f.worded(wording.Facts{Detail: human.Sentence(why.Text), Advice: why.Do})}
 }

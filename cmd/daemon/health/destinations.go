@@ -7,6 +7,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -54,7 +55,7 @@ func sideline(cfg *settings.Cluster, found []finding) []finding {
 			if f.Area == AreaSCOM {
 				f.text = explain(alert.CauseDestinationUnusable, wording.Facts{Subject: d.Name, Detail: f.text})
 			}
-			f.level, f.but, f.text = v1.Degraded, true, ended(f.text)
+			f.level, f.but, f.text = v1.Degraded, true, human.Sentence(f.text)
 		}
 	}
 	return found

@@ -7,6 +7,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -23,12 +24,12 @@ func withoutLeader(s *v1.Status, in judged) finding {
 		i := notFollowing(v, id)
 		f := finding{Key: Key{AreaNode, alert.CauseLeaderElsewhere, ""}, circumstances: i.circumstances, level: v1.Degraded}
 		f.server = id
-		return f.worded(wording.Facts{Leader: id, Detail: ended(i.what), Advice: i.do})
+		return f.worded(wording.Facts{Leader: id, Detail: human.Sentence(i.what), Advice: i.do})
 	}
 	i := impasseOf(v)
 	if in.Elsewhere.Asking {
 		f := finding{Key: Key{AreaNode, alert.CauseLeaderUnknown, ""}, circumstances: i.circumstances, level: v1.Degraded, heard: true}
-		return f.worded(wording.Facts{Detail: ended(i.what), Advice: i.do})
+		return f.worded(wording.Facts{Detail: human.Sentence(i.what), Advice: i.do})
 	}
 	f := finding{Key: noLeader, circumstances: i.circumstances, level: v1.Stopped, since: v.Outlook.LastHeard, facts: awayFacts(s)}
 	return f.worded(wording.Facts{Detail: i.what, Advice: i.do})

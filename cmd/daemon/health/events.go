@@ -10,6 +10,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -59,12 +60,12 @@ func eventFindings(events, alerts []poller.Status) []finding {
 		if !p.LAMAwaySince.IsZero() && !also {
 			f := destinationDown(p)
 			f.Cause, f.level, f.but = alert.CauseEventsUndelivered, v1.Degraded, true
-			out = append(out, f.worded(wording.Facts{Detail: ended(p.LAMBrief)}))
+			out = append(out, f.worded(wording.Facts{Detail: human.Sentence(p.LAMBrief)}))
 		}
 		if p.Blocked != "" {
 			f := finding{Key: Key{AreaOther, alert.CauseEventsBlocked, p.Name}, level: v1.Degraded, but: true}
 			f.reason = p.BlockedBy
-			out = append(out, f.worded(wording.Facts{Detail: ended(p.Blocked)}))
+			out = append(out, f.worded(wording.Facts{Detail: human.Sentence(p.Blocked)}))
 		}
 		if since := eventsUnread(p); !since.IsZero() {
 			f := scomFault(p, alert.CauseEventsUnread, v1.Degraded, since)
@@ -72,7 +73,7 @@ func eventFindings(events, alerts []poller.Status) []finding {
 				f.Area = AreaOther
 			}
 			f.but = true
-			out = append(out, f.worded(wording.Facts{Detail: ended(cmp.Or(p.SCOMBrief, p.SCOMError))}))
+			out = append(out, f.worded(wording.Facts{Detail: human.Sentence(cmp.Or(p.SCOMBrief, p.SCOMError))}))
 		}
 	}
 	return out
@@ -101,7 +102,7 @@ func EventsAlarm(pipeline string, running []poller.Status, cfg *settings.Cluster
 		}
 		a.Raised = true
 		a.Text = row.Alarm.Fill(wording.Facts{
-			Time: since.UTC().Format(alarmTime), Detail: ended(cmp.Or(p.SCOMBrief, p.SCOMError)), Advice: AboutConsole(p.SCOMCause),
+			Time: since.UTC().Format(alarmTime), Detail: human.Sentence(cmp.Or(p.SCOMBrief, p.SCOMError)), Advice: AboutConsole(p.SCOMCause),
 		})
 	}
 	return a

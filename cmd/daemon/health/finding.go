@@ -133,9 +133,8 @@ func (f finding) says() string {
 // explain is the explanation of a cause.
 func explain(c alert.Cause, with wording.Facts) string { return c.Wording().Explanation.Fill(with) }
 
-// clause is a text without its full stop, and ended with exactly one: other programs' texts may or may not have it.
+// clause is a text without its full stop: other programs' texts may or may not have it.
 func clause(text string) string { return strings.TrimRight(text, ". ") }
-func ended(text string) string  { return clause(text) + "." }
 
 // said is a server's answer as a key and value for the log.
 func said(answer string) []any {

@@ -8,6 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -63,9 +64,9 @@ func etcdFindings(s *v1.Status, endpoints []cluster.Endpoint) []finding {
 		switch {
 		case e.Fault != "" && e.Version == "" && e.Took == 0: // not asked yet
 		case e.Fault != "":
-			out = append(out, degraded(Key{AreaOther, down, e.URL}, wording.Facts{Detail: ended(e.Fault)}))
+			out = append(out, degraded(Key{AreaOther, down, e.URL}, wording.Facts{Detail: human.Sentence(e.Fault)}))
 		case e.Alarm != "" && !e.Full(): // which stops everything
-			out = append(out, degraded(Key{AreaOther, alert.CauseEndpointAlarm, e.URL}, wording.Facts{Detail: ended(e.Alarm)}))
+			out = append(out, degraded(Key{AreaOther, alert.CauseEndpointAlarm, e.URL}, wording.Facts{Detail: human.Sentence(e.Alarm)}))
 		}
 	}
 	return out

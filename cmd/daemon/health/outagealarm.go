@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -53,7 +54,7 @@ func OutageAlarms(pipeline string, running []poller.Status, raised []string, aft
 			}
 			open = append(open, kind)
 		}
-		with := wording.Facts{Subject: name, Time: p.LAMAwaySince.UTC().Format(alarmTime), Detail: ended(p.LAMBrief), Advice: destinationDown(p).do}
+		with := wording.Facts{Subject: name, Time: p.LAMAwaySince.UTC().Format(alarmTime), Detail: human.Sentence(p.LAMBrief), Advice: destinationDown(p).do}
 		alarms = append(alarms, poller.Alarm{Kind: kind, Raised: true, Text: row.Alarm.Fill(with)})
 	}
 	for _, kind := range open {

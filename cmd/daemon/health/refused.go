@@ -13,6 +13,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -132,7 +133,7 @@ func TitleOf(text io.Reader) Title {
 		if err != nil {
 			break
 		}
-		found[field] = v1.Clip(value.String(), maxTitle)
+		found[field] = human.Clip(value.String(), maxTitle)
 	}
 	return Title{cmp.Or(found["type"], found["check"], found["alertname"], found["name"]), cmp.Or(found["source"], found["computer"], found["principalname"], found["netbioscomputername"], found["monitoringobjectdisplayname"])}
 }

@@ -10,6 +10,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/wording"
 )
@@ -65,7 +66,7 @@ func unable(why error) finding {
 	if _, is := errors.AsType[*settings.NoSDKError](why); is {
 		f.reason = alert.CauseNoSDK
 	}
-	return f.worded(wording.Facts{Detail: ended(why.Error())})
+	return f.worded(wording.Facts{Detail: human.Sentence(why.Error())})
 }
 
 // kindLogon is part of the signature of the self-alert.

@@ -6,6 +6,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -14,7 +15,7 @@ func standbyFindings(s *v1.Status, leading bool) []finding {
 	var out []finding
 	for _, m := range s.Members {
 		if m.NotReady != "" && (leading || m.Node == s.Node) {
-			f, with := finding{Key: Key{AreaNode, alert.CauseStandbyPassword, m.Node}, level: v1.Degraded}, wording.Facts{Detail: ended(m.NotReady)}
+			f, with := finding{Key: Key{AreaNode, alert.CauseStandbyPassword, m.Node}, level: v1.Degraded}, wording.Facts{Detail: human.Sentence(m.NotReady)}
 			if leading {
 				f.Area, f.but, with.Node = AreaOther, true, m.Node
 			}

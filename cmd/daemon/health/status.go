@@ -17,6 +17,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/writeback"
 	"scomconnector/publisher"
@@ -321,7 +322,7 @@ func (in *Snapshot) warnings() []string {
 	for _, p := range in.Pipelines {
 		if p.Failures > 0 { // on some alerts: the types could not show it when the settings were read
 			out = append(out, fmt.Sprintf("%s: %d %s failed, and the alert was sent as if that key were not set; the last: %v",
-				p.Name, p.Failures, plural(int(min(p.Failures, 1<<30)), "expression", "expressions"), p.Failure))
+				p.Name, p.Failures, human.Plural(p.Failures, "expression", "expressions"), p.Failure))
 		}
 	}
 	for _, p := range in.Pipelines {
@@ -363,11 +364,4 @@ func (in *Snapshot) clusterWarnings() []string {
 		out = append(out, fmt.Sprintf("%s does not take over again yet: %s", in.Return.To, in.Return.Held))
 	}
 	return out
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return one
-	}
-	return many
 }

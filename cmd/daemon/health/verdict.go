@@ -10,6 +10,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -217,7 +218,7 @@ func behind(in judged) string {
 			return explain(alert.CauseRateLimited, wording.Facts{Server: p.RateLimitedBy, Detail: backlog(p)})
 		}
 		if p.Undelivered > 0 && p.Lag >= onTheWay {
-			return wording.OnTheirWay.Fill(wording.Facts{Count: p.Undelivered, NotLAM: beyondLAMs(in.Settings), Duration: v1.Span(p.Lag)})
+			return wording.OnTheirWay.Fill(wording.Facts{Count: p.Undelivered, NotLAM: beyondLAMs(in.Settings), Duration: human.Duration(p.Lag)})
 		}
 	}
 	for _, p := range in.pipes {
@@ -256,7 +257,7 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 	out = append(out, m.backlogFindings(in)...)
 	if loss := in.View.Loss; loss.Text != "" { // last, so that it hides nothing that is wrong now: the warnings have it too
 		f := finding{Key: Key{Cause: alert.CauseStateLost}, level: v1.Degraded, heard: true} // the cluster logs it
-		out = append(out, f.worded(wording.Facts{Detail: ended(loss.Text), Advice: loss.Do}))
+		out = append(out, f.worded(wording.Facts{Detail: human.Sentence(loss.Text), Advice: loss.Do}))
 	}
 	for i := range out {
 		f := &out[i]
@@ -290,13 +291,13 @@ func (m *Monitor) leadershipFindings(s *v1.Status, in judged) []finding {
 	switch {
 	case v.Stall.Text != "":
 		f.Cause, f.level, f.since, f.impasse = alert.CauseStall, v1.Stopped, v.Stall.Since, v.Stall.Impasse
-		with = wording.Facts{Detail: ended(v.Stall.Text), Advice: v.Stall.Do}
+		with = wording.Facts{Detail: human.Sentence(v.Stall.Text), Advice: v.Stall.Do}
 	case !Working(v) && !v.Leading && (v.Leader == "" && m.sawLeader || time.Since(m.started) > settling):
 		return []finding{withoutLeader(s, in)}
 	case v.Alarm != "":
-		f.Cause, f.alarms, with.Detail = alert.CauseClusterAlarm, v.AlarmCounts, ended(v.Alarm)
+		f.Cause, f.alarms, with.Detail = alert.CauseClusterAlarm, v.AlarmCounts, human.Sentence(v.Alarm)
 	case unsettled && v.Waiting != "":
-		f.Cause, f.heard, f.impasse, with.Detail = alert.CauseLeaderUnknown, true, v.Impasse, ended(v.Waiting)
+		f.Cause, f.heard, f.impasse, with.Detail = alert.CauseLeaderUnknown, true, v.Impasse, human.Sentence(v.Waiting)
 	case unsettled && v.Leader == v.NodeID:
 		f.Cause, f.heard = alert.CauseBetweenTerms, true
 	default:
