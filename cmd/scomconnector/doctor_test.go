@@ -18,7 +18,7 @@ import (
 type simulator struct{ name, address string }
 
 // measured is what differs from run to run: durations, dates, free space.
-var measured = regexp.MustCompile(`\b(\d+h)?(\d+m)?\d+(\.\d+)?(µs|ms|s)\b|\d+(\.\d+)? [KMG]iB free|\d+ days left|20\d\d-\d\d-\d\d`)
+var measured = regexp.MustCompile(`\b(\d+h)?(\d+m)?\d+(\.\d+)?(µs|ms|s)\b|[\d,]+ (KiB|MB|GB) free|\d+ days left|20\d\d-\d\d-\d\d`)
 
 // clinic starts the simulators of doctor.txt.
 func clinic(t *testing.T) []simulator {
