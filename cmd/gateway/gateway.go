@@ -22,7 +22,7 @@ import (
 // Options are what a gateway is started with.
 type Options struct {
 	Listen    string // HOST:PORT
-	Cert, Key string // PEM files; without them only this machine may be served
+	Cert, Key string // files; without them only this machine may be served
 	SDK       sdk.Config
 	Log       hclog.Logger
 	// Supervisor is told the state of the gateway.

@@ -117,7 +117,7 @@ func agentsAccess(fs *flag.FlagSet) *access {
 	fs.StringVar(&a.url, "url", "", "`URL` a gateway (scomconnector gateway --help), from any machine")
 	fs.StringVar(&a.user, "user", "", "`DOMAIN\\USER` the account, in SCOM's role Administrators (default with --scom: your own)")
 	fs.StringVar(&a.passwordFile, "password-file", "", "`FILE` its password")
-	fs.StringVar(&a.ca, "ca", "", "`FILE` the authority of the gateway's certificate, as PEM")
+	fs.StringVar(&a.ca, "ca", "", "`FILE` the authority of the gateway's certificate, in PEM or DER")
 	a.json = jsonFlag(fs)
 	return &a
 }

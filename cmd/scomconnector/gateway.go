@@ -46,7 +46,7 @@ func gatewayFlags(fs *flag.FlagSet) *gatewayOptions {
 	var g gatewayOptions
 	fs.StringVar(&g.listen, "listen", defaultGatewayAddress, "`HOST:PORT` where nodes connect to (default "+defaultGatewayAddress+")")
 	fs.StringVar(&g.scom, "scom", "localhost", "`HOST` the management server (default this machine)")
-	fs.StringVar(&g.cert, "cert", "", "`FILE` the gateway's certificate, in PEM; may be left out if --listen is a loopback address")
+	fs.StringVar(&g.cert, "cert", "", "`FILE` the gateway's certificate, in PEM or DER; may be left out if --listen is a loopback address")
 	fs.StringVar(&g.key, "key", "", "`FILE` its key, in PEM")
 	fs.StringVar(&g.folder, "sdk", "", "`FOLDER` the files of SCOM's SDK (default those of SCOM's console or management server on this machine)")
 	fs.StringVar(&g.bridge, "bridge", "", "`COMMAND` what speaks with the SDK (default scomsdk.exe next to this program)")
