@@ -40,14 +40,8 @@ func (s *server) actForm(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	f, formErr := readFields(r, append(a.allowed(s.deps.Status(), nil), "code", "token"))
-	by, err := s.operator(r, f["token"], f["token"] != "")
-	if err != nil {
-		s.audit.refused(r, err, s.strangers)
-		s.refuseAct(w, r, a, f, err)
-		return
-	}
 	var is page.Outcome
-	_, err = s.carryOut(r, by, cmp.Or(a.limit, writeDeadline), func(r *http.Request, by string) (done, error) {
+	_, err := s.carryOut(r, f["token"], f["token"] != "", cmp.Or(a.limit, writeDeadline), func(r *http.Request, by string) (done, error) {
 		what := done{what: "page: " + strings.TrimSpace(name+" "+a.target(f))}
 		if formErr != nil {
 			return what, formErr
@@ -60,7 +54,7 @@ func (s *server) actForm(w http.ResponseWriter, r *http.Request) {
 		return what, err
 	})
 	if err != nil {
-		s.refuseAct(w, r, a, f, err)
+		s.refuseForm(w, r, f["token"], err, func(code int, is *page.Outcome) { s.showAct(w, r, code, a, f, is) })
 		return
 	}
 	s.showAct(w, r, http.StatusOK, a, f, &is)
@@ -89,15 +83,16 @@ func (a act) target(f fields) string {
 // form is what a code is valid for: this action with this target.
 func (a act) form(f fields) string { return a.title + "\x00" + a.target(f) }
 
-// refuseAct answers with the page, for a person; without the right to read it, with the reason alone.
-func (s *server) refuseAct(w http.ResponseWriter, r *http.Request, a act, f fields, err error) {
-	if !s.maySee(r, f["token"]) {
+// refuseForm has show answer with the form's page. A client that may not read the page gets the reason alone.
+func (s *server) refuseForm(w http.ResponseWriter, r *http.Request, token string, err error, show func(code int, is *page.Outcome)) {
+	if !s.maySee(r, token) {
 		refuse(w, err)
 		return
 	}
-	code, hint := judged(err)
+	code, is := refusedOutcome(err)
+	is.Next = formHint(err, is.Next)
 	challenge(w, code, err)
-	s.showAct(w, r, code, a, f, &page.Outcome{Refused: true, Text: err.Error(), Next: formHint(err, hint)})
+	show(code, is)
 }
 
 // formHint is the hint for a person who fills in a form.
@@ -128,9 +123,7 @@ func (s *server) showAct(w http.ResponseWriter, r *http.Request, code int, a act
 				v.Choices = a.choices(v.Status, f)
 			}
 		} else if v.Outlook = nil; is == nil {
-			var hint string
-			code, hint = judged(err)
-			v.Outcome = &page.Outcome{Refused: true, Text: err.Error(), Next: hint}
+			code, v.Outcome = refusedOutcome(err)
 		}
 	}
 	page, err := s.pages.Form(v)

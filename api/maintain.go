@@ -41,18 +41,12 @@ func (o formOrder) form() string {
 func (s *server) maintenanceForm(w http.ResponseWriter, r *http.Request) {
 	f, formErr := readFields(r, []string{"node", "action", "force", "sticky", "code", "token"})
 	o, formErr := f.order(formErr)
-	by, err := s.operator(r, o.token, o.token != "")
-	if err != nil {
-		s.audit.refused(r, err, s.strangers)
-		s.refuseForm(w, r, o, err)
-		return
-	}
 	var l v1.Leadership
 	limit := writeDeadline
 	if o.action == "takeover" {
 		limit = takeoverDeadline
 	}
-	_, err = s.carryOut(r, by, limit, func(r *http.Request, by string) (d done, err error) {
+	_, err := s.carryOut(r, o.token, o.token != "", limit, func(r *http.Request, by string) (d done, err error) {
 		if formErr != nil {
 			return done{}, formErr
 		}
@@ -67,23 +61,12 @@ func (s *server) maintenanceForm(w http.ResponseWriter, r *http.Request) {
 		return d, err
 	})
 	if err != nil {
-		s.refuseForm(w, r, o, err)
+		s.refuseForm(w, r, o.token, err, func(code int, is *page.Outcome) { s.showMaintenance(w, r, code, o, is) })
 		return
 	}
 	var is page.Outcome
 	is.Text, is.Next = page.Happened(o.action, o.node, o.sticky, l.Leader, s.deps.Status())
 	s.showMaintenance(w, r, http.StatusOK, formOrder{node: o.node}, &is) // the form offers the way back
-}
-
-// refuseForm answers with the page, for a person; without the right to read it, with the reason alone.
-func (s *server) refuseForm(w http.ResponseWriter, r *http.Request, o formOrder, err error) {
-	if !s.maySee(r, o.token) {
-		refuse(w, err)
-		return
-	}
-	code, hint := judged(err)
-	challenge(w, code, err)
-	s.showMaintenance(w, r, code, o, &page.Outcome{Refused: true, Text: err.Error(), Next: formHint(err, hint)})
 }
 
 // order is the content of a form, as far as it could be read.

@@ -32,13 +32,7 @@ type done struct {
 func (s *server) writing(limit time.Duration, h func(r *http.Request, by string) (done, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		given, ok := bearer(r)
-		by, err := s.operator(r, given, ok)
-		if err != nil {
-			s.audit.refused(r, err, s.strangers)
-			refuse(w, err)
-			return
-		}
-		d, err := s.carryOut(r, by, limit, h)
+		d, err := s.carryOut(r, given, ok, limit, h)
 		if err != nil {
 			refuse(w, err)
 			return
@@ -54,8 +48,13 @@ func (s *server) writing(limit time.Duration, h func(r *http.Request, by string)
 	})
 }
 
-// carryOut does one write within its deadline, and audits it.
-func (s *server) carryOut(r *http.Request, by string, limit time.Duration, h func(r *http.Request, by string) (done, error)) (done, error) {
+// carryOut checks that the client may write, does the write within its deadline, and audits it.
+func (s *server) carryOut(r *http.Request, token string, hasToken bool, limit time.Duration, h func(r *http.Request, by string) (done, error)) (done, error) {
+	by, err := s.operator(r, token, hasToken)
+	if err != nil {
+		s.audit.refused(r, err, s.strangers)
+		return done{}, err
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
 	d, err := h(r.WithContext(ctx), by)

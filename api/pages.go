@@ -29,9 +29,7 @@ func (s *server) settingsPage(w http.ResponseWriter, r *http.Request) {
 	var err error
 	code := http.StatusOK
 	if v.Shown, err = s.askedVersion(r.URL.Query().Get("version")); err != nil {
-		var hint string
-		code, hint = judged(err)
-		v.Outcome = &page.Outcome{Refused: true, Text: err.Error(), Next: hint}
+		code, v.Outcome = refusedOutcome(err)
 	}
 	text, err := s.pages.Settings(v)
 	showPage(w, code, text, err)
@@ -46,6 +44,12 @@ func (s *server) askedVersion(text string) (v1.Settings, error) {
 		return v1.Settings{}, fmt.Errorf("%w: version must be a number from 1, not %.40q", errRequest, text)
 	}
 	return s.deps.Settings.Version(n)
+}
+
+// refusedOutcome is the status of an error, and the error as a page shows it.
+func refusedOutcome(err error) (int, *page.Outcome) {
+	code, hint := judged(err)
+	return code, &page.Outcome{Refused: true, Text: err.Error(), Next: hint}
 }
 
 // showPage sends a whole page, or the error of making it.

@@ -83,9 +83,7 @@ func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
 	}
 	code := http.StatusOK
 	if err != nil {
-		var hint string
-		code, hint = judged(err)
-		v.Outcome = &page.Outcome{Refused: true, Text: err.Error(), Next: hint}
+		code, v.Outcome = refusedOutcome(err)
 	}
 	text, err := s.pages.Search(v)
 	w.Header().Set("Content-Security-Policy", page.LivePolicy)
