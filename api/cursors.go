@@ -32,11 +32,7 @@ func (s *server) cursors(w http.ResponseWriter, r *http.Request) {
 	answerJSON(w, http.StatusOK, list)
 }
 
-func (s *server) rewind(r *http.Request, by string) (done, error) {
-	var o v1.RewindOrder
-	if err := readOrder(r, &o); err != nil {
-		return done{}, err
-	}
+func (s *server) rewind(r *http.Request, by string, o v1.RewindOrder) (done, error) {
 	if o.To.IsZero() {
 		return done{}, fmt.Errorf("%w: to is missing: a time such as 2026-01-02T03:04:05Z", errRequest)
 	}

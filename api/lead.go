@@ -18,40 +18,40 @@ import (
 )
 
 // maintain carries out an order of maintenance, from the API and from the form.
-func (s *server) maintain(r *http.Request, by string, o v1.MaintenanceOrder) (v1.Leadership, done, error) {
+func (s *server) maintain(r *http.Request, by string, o v1.MaintenanceOrder) (done, error) {
 	if o.Action != "enter" && o.Action != "leave" {
-		return v1.Leadership{}, done{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`, errRequest, human.Clip(o.Action, 40))
+		return done{}, fmt.Errorf(`%w: action must be "enter" or "leave", not %q`, errRequest, human.Clip(o.Action, 40))
 	}
 	status := s.deps.Status()
 	o.Node = cmp.Or(o.Node, status.Node)
 	if err := known(status, "node", o.Node); err != nil {
-		return v1.Leadership{}, done{}, err
+		return done{}, err
 	}
 	what := "maintenance: " + o.Action + " " + o.Node + flagged(o.Force, "forced") + flagged(o.Action == "enter" && o.Sticky, "sticky")
 	return carriedOut(what)(s.deps.Office.Maintain(r.Context(), o, by))
 }
 
-func (s *server) transferTo(r *http.Request, by string, o v1.TransferOrder) (v1.Leadership, done, error) {
+func (s *server) transferTo(r *http.Request, by string, o v1.TransferOrder) (done, error) {
 	if o.To != "" {
 		if err := known(s.deps.Status(), "to", o.To); err != nil {
-			return v1.Leadership{}, done{}, err
+			return done{}, err
 		}
 	}
 	return carriedOut("transfer to " + cmp.Or(o.To, "the other node") + flagged(o.Force, "forced"))(s.deps.Office.Transfer(r.Context(), o, by))
 }
 
-func (s *server) takeOver(r *http.Request, by string, o v1.TakeoverOrder) (v1.Leadership, done, error) {
+func (s *server) takeOver(r *http.Request, by string, o v1.TakeoverOrder) (done, error) {
 	return carriedOut("takeover by " + s.deps.Status().Node + flagged(o.Force, "forced"))(s.deps.Office.TakeOver(r.Context(), o, by))
 }
 
 // carriedOut returns the answer to an order and its line for the audit, also if it failed.
-func carriedOut(what string) func(v1.Leadership, error) (v1.Leadership, done, error) {
-	return func(l v1.Leadership, err error) (v1.Leadership, done, error) {
+func carriedOut(what string) func(v1.Leadership, error) (done, error) {
+	return func(l v1.Leadership, err error) (done, error) {
 		if err != nil {
-			return l, done{what: what}, err
+			return done{what: what}, err
 		}
 		fill(&l.Maintenance)
-		return l, done{body: l, what: what + "; leader: " + cmp.Or(l.Leader, "none")}, nil
+		return done{body: l, what: what + "; leader: " + cmp.Or(l.Leader, "none")}, nil
 	}
 }
 
@@ -75,14 +75,13 @@ func known(s v1.Status, key, node string) error {
 }
 
 // ordered reads the JSON body of an order and carries it out.
-func ordered[O any](carryOut func(*http.Request, string, O) (v1.Leadership, done, error)) func(*http.Request, string) (done, error) {
+func ordered[O any](carryOut func(*http.Request, string, O) (done, error)) func(*http.Request, string) (done, error) {
 	return func(r *http.Request, by string) (done, error) {
 		var o O
 		if err := readOrder(r, &o); err != nil {
 			return done{}, err
 		}
-		_, d, err := carryOut(r, by, o)
-		return d, err
+		return carryOut(r, by, o)
 	}
 }
 

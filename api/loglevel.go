@@ -18,11 +18,7 @@ func (s *server) logLevel(w http.ResponseWriter, _ *http.Request) {
 	answerJSON(w, http.StatusOK, v1.LogLevel{Level: s.deps.Levels.Level()})
 }
 
-func (s *server) setLogLevel(r *http.Request, _ string) (done, error) {
-	var o v1.LogLevel
-	if err := readOrder(r, &o); err != nil {
-		return done{}, err
-	}
+func (s *server) setLogLevel(r *http.Request, _ string, o v1.LogLevel) (done, error) {
 	before := s.deps.Levels.Level()
 	if err := s.deps.Levels.SetLevel(o.Level); err != nil {
 		return done{}, fmt.Errorf("%w: %w", errRequest, err)

@@ -41,12 +41,11 @@ func (o formOrder) form() string {
 func (s *server) maintenanceForm(w http.ResponseWriter, r *http.Request) {
 	f, formErr := readFields(r, []string{"node", "action", "force", "sticky", "code", "token"})
 	o, formErr := f.order(formErr)
-	var l v1.Leadership
 	limit := writeDeadline
 	if o.action == "takeover" {
 		limit = takeoverDeadline
 	}
-	_, err := s.carryOut(r, o.token, o.token != "", limit, func(r *http.Request, by string) (d done, err error) {
+	d, err := s.carryOut(r, o.token, o.token != "", limit, func(r *http.Request, by string) (done, error) {
 		if formErr != nil {
 			return done{}, formErr
 		}
@@ -54,18 +53,16 @@ func (s *server) maintenanceForm(w http.ResponseWriter, r *http.Request) {
 			return done{}, err
 		}
 		if o.action == "takeover" {
-			l, d, err = s.takeOver(r, by, v1.TakeoverOrder{Force: o.force})
-			return d, err
+			return s.takeOver(r, by, v1.TakeoverOrder{Force: o.force})
 		}
-		l, d, err = s.maintain(r, by, v1.MaintenanceOrder{Node: o.node, Action: o.action, Force: o.force, Sticky: o.sticky && o.action == "enter"})
-		return d, err
+		return s.maintain(r, by, v1.MaintenanceOrder{Node: o.node, Action: o.action, Force: o.force, Sticky: o.sticky && o.action == "enter"})
 	})
 	if err != nil {
 		s.refuseForm(w, r, o.token, err, func(code int, is *page.Outcome) { s.showMaintenance(w, r, code, o, is) })
 		return
 	}
 	var is page.Outcome
-	is.Text, is.Next = page.Happened(o.action, o.node, o.sticky, l.Leader, s.deps.Status())
+	is.Text, is.Next = page.Happened(o.action, o.node, o.sticky, d.body.(v1.Leadership).Leader, s.deps.Status())
 	s.showMaintenance(w, r, http.StatusOK, formOrder{node: o.node}, &is) // the form offers the way back
 }
 

@@ -28,11 +28,7 @@ var (
 var errNothingAway = newRefusal(http.StatusConflict, "no server is unreachable", "there is nothing to try: look at the status page")
 
 // try makes the leader try an unreachable server now.
-func (s *server) try(r *http.Request, _ string) (done, error) {
-	var o v1.TryOrder
-	if err := readOrder(r, &o); err != nil {
-		return done{}, err
-	}
+func (s *server) try(r *http.Request, _ string, o v1.TryOrder) (done, error) {
 	if o.What != v1.TryLAM && o.What != v1.TrySCOM {
 		return done{}, fmt.Errorf(`%w: what must be "lam" or "scom", not %q`, errRequest, human.Clip(o.What, 40))
 	}
