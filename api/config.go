@@ -43,18 +43,22 @@ type Applied struct {
 }
 
 func (s *server) config(w http.ResponseWriter, r *http.Request) {
-	n, err := versionParam(r, "version")
-	if err != nil {
-		refuse(w, err)
-		return
-	}
-	settings, err := s.deps.Settings.Version(n)
+	settings, err := s.askedVersion(r)
 	if err != nil {
 		refuse(w, err)
 		return
 	}
 	w.Header().Set("ETag", etag(settings.Version))
 	answerJSON(w, http.StatusOK, settings)
+}
+
+// askedVersion is the version of the settings that the query names, or else the one in use.
+func (s *server) askedVersion(r *http.Request) (v1.Settings, error) {
+	n, err := versionParam(r, "version")
+	if err != nil {
+		return v1.Settings{}, err
+	}
+	return s.deps.Settings.Version(n)
 }
 
 func (s *server) configVersions(w http.ResponseWriter, _ *http.Request) {

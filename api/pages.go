@@ -1,12 +1,9 @@
 package api
 
 import (
-	"fmt"
 	"net/http"
-	"strconv"
 
 	"scomconnector/api/page"
-	v1 "scomconnector/api/v1"
 )
 
 func (s *server) statusPage(w http.ResponseWriter, r *http.Request) {
@@ -28,22 +25,11 @@ func (s *server) settingsPage(w http.ResponseWriter, r *http.Request) {
 	v := page.Settings{Status: s.deps.Status(), Versions: s.deps.Settings.Versions()}
 	var err error
 	code := http.StatusOK
-	if v.Shown, err = s.askedVersion(r.URL.Query().Get("version")); err != nil {
+	if v.Shown, err = s.askedVersion(r); err != nil {
 		code, v.Outcome = refusedOutcome(err)
 	}
 	text, err := s.pages.Settings(v)
 	showPage(w, code, text, err)
-}
-
-func (s *server) askedVersion(text string) (v1.Settings, error) {
-	if text == "" {
-		return s.deps.Settings.Version(0)
-	}
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || n == 0 {
-		return v1.Settings{}, fmt.Errorf("%w: version must be a number from 1, not %.40q", errRequest, text)
-	}
-	return s.deps.Settings.Version(n)
 }
 
 // refusedOutcome is the status of an error, and the error as a page shows it.

@@ -35,28 +35,36 @@ func (s *server) sendAlert(r *http.Request, by string) (done, error) {
 }
 
 func (s *server) send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
-	id, err := alert.ParseID(o.Alert)
-	if err != nil {
-		return v1.Sent{}, fmt.Errorf("%w: the id of an alert is a GUID: %w", errRequest, err)
+	var err error
+	if o.Alert, err = alertID(o.Alert); err != nil {
+		return v1.Sent{}, err
 	}
-	o.Alert = id.String()
 	return s.deps.Actions.Send(ctx, o, by)
+}
+
+// alertID is the id of an alert in its canonical form.
+func alertID(typed string) (string, error) {
+	id, err := alert.ParseID(typed)
+	if err != nil {
+		return "", fmt.Errorf("%w: the id of an alert is a GUID: %w", errRequest, err)
+	}
+	return id.String(), nil
 }
 
 // sendAct is the same as a page.
 var sendAct = act{
 	title: "Send an alert now", names: []string{"id", "destination"}, button: "Send it now", limit: tryDeadline,
 	outlook: func(_ *server, _ v1.Status, f fields) ([]string, error) {
-		id, err := alert.ParseID(f["id"])
+		id, err := alertID(f["id"])
 		if err != nil {
-			return nil, fmt.Errorf("%w: the id of an alert is a GUID: %w", errRequest, err)
+			return nil, err
 		}
 		to := "Moogsoft"
 		if f["destination"] != "" && f["destination"] != "default" {
 			to = "Destination " + human.Clip(f["destination"], 80)
 		}
 		return []string{
-			to + " is sent this alert as SCOM shows it now: " + id.String() + ".",
+			to + " is sent this alert as SCOM shows it now: " + id + ".",
 			"The Filter stays as it is, and holds back others like it. Later changes of this alert are sent, and its close.",
 		}, nil
 	},

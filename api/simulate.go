@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/alert"
 )
 
 // ErrNotSimulated: settings could not be tried; the wrapping says why.
@@ -24,11 +23,9 @@ func (s *server) simulate(r *http.Request, _ string) (done, error) {
 	form := r.URL.Query()
 	q := v1.SimulateQuery{List: form.Get("list") == "true", Alert: form.Get("alert")}
 	if q.Alert != "" {
-		id, err := alert.ParseID(q.Alert)
-		if err != nil {
-			return done{}, fmt.Errorf("%w: the id of an alert is a GUID: %w", errRequest, err)
+		if q.Alert, err = alertID(q.Alert); err != nil {
+			return done{}, err
 		}
-		q.Alert = id.String()
 	}
 	result, err := s.deps.Actions.Simulate(r.Context(), text, q)
 	return done{body: result, what: fmt.Sprintf("settings tried on %d alerts; nothing was changed", result.Tried)}, err
