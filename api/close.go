@@ -9,6 +9,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/retry"
 )
 
 // Limits of close requests.
@@ -117,18 +118,12 @@ func (s *server) rules(w http.ResponseWriter, r *http.Request) (CloseRules, erro
 	allow(w, forSettings)
 	ctx, cancel := within(r.Context(), forSettings)
 	defer cancel()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return CloseRules{}, errNoSettings
-		case <-tick.C:
-		}
+	for range retry.Every(ctx, 50*time.Millisecond) {
 		if rules, known := s.deps.Closes.Rules(); known {
 			return rules, nil
 		}
 	}
+	return CloseRules{}, errNoSettings
 }
 
 // submit puts a request into the outbox, and waits for SCOM's answer if the request asks for that.

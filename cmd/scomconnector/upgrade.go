@@ -15,6 +15,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/compat"
 	"scomconnector/poller/human"
+	"scomconnector/poller/retry"
 )
 
 var upgradeCommand = command{
@@ -67,24 +68,17 @@ func freshStatus(ctx context.Context, c *client.Client) (v1.Status, error) {
 	if err != nil {
 		return first, err
 	}
-	limit := time.NewTimer(newsTime)
-	defer limit.Stop()
-	tick := time.NewTicker(newsTime / 15)
-	defer tick.Stop()
+	deadline := time.Now().Add(newsTime)
 	for {
 		s, err := c.Status(ctx)
 		if err != nil {
 			return s, err
 		}
 		s.Time = first.Time
-		if !slices.ContainsFunc(s.Members, func(m v1.Member) bool { return unheard(m, s) }) {
+		if time.Now().After(deadline) || !slices.ContainsFunc(s.Members, func(m v1.Member) bool { return unheard(m, s) }) {
 			return s, nil
 		}
-		select {
-		case <-tick.C:
-		case <-limit.C:
-			return s, nil
-		case <-ctx.Done():
+		if !retry.Sleep(ctx, newsTime/15) {
 			return s, ctx.Err()
 		}
 	}
