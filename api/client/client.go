@@ -83,9 +83,7 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // Status is the node's view of everything. Its error is always an *Error.
 func (c *Client) Status(ctx context.Context) (v1.Status, error) {
-	var s v1.Status
-	err := c.get(ctx, "/api/v1/status", &s)
-	return s, err
+	return get[v1.Status](ctx, c, "/api/v1/status")
 }
 
 // call is one request; nil wants no answer.
@@ -98,8 +96,16 @@ type call struct {
 	deadline     time.Duration // 0: as for any other of its method
 }
 
-func (c *Client) get(ctx context.Context, path string, into any) error {
-	return c.do(ctx, call{method: http.MethodGet, path: path, into: into})
+func get[T any](ctx context.Context, c *Client, path string) (T, error) {
+	return fetch[T](ctx, c, call{method: http.MethodGet, path: path})
+}
+
+// fetch makes a call whose answer is a T.
+func fetch[T any](ctx context.Context, c *Client, k call) (T, error) {
+	var answer T
+	k.into = &answer
+	err := c.do(ctx, k)
+	return answer, err
 }
 
 // do sends one request and reads its JSON answer. The error is always an *Error.
@@ -117,18 +123,9 @@ func (c *Client) do(ctx context.Context, k call) error {
 	deadline = cmp.Or(k.deadline, deadline)
 	ctx, cancel := context.WithTimeout(ctx, deadline)
 	defer cancel()
-	req, err := c.request(ctx, k)
+	resp, err := c.send(ctx, k)
 	if err != nil {
 		return err
-	}
-	resp, err := c.HTTP.Do(req)
-	if k.method == http.MethodGet && errors.Is(err, net.ErrClosed) {
-		// A node refuses a certificate while the request is being written. net/http then closes the connection, and now and then
-		// reports that in place of the refusal.
-		resp, err = c.HTTP.Do(req)
-	}
-	if err != nil {
-		return unreached(c.base, err)
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, c.most+1))
@@ -152,7 +149,8 @@ func (c *Client) do(ctx context.Context, k call) error {
 
 const stranger = "check the address: it must be a node's own, AdvertiseUrl in its node.json"
 
-func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
+// send makes the request. The caller closes the body of the answer.
+func (c *Client) send(ctx context.Context, k call) (*http.Response, error) {
 	u, err := url.Parse(c.base)
 	if err == nil && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
 		err = errors.New("no http:// or https:// address")
@@ -177,7 +175,16 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	return req, nil
+	resp, err := c.HTTP.Do(req)
+	if k.method == http.MethodGet && errors.Is(err, net.ErrClosed) {
+		// A node refuses a certificate while the request is being written. net/http then closes the connection, and now and then
+		// reports that in place of the refusal.
+		resp, err = c.HTTP.Do(req)
+	}
+	if err != nil {
+		return nil, unreached(c.base, err)
+	}
+	return resp, nil
 }
 
 // unreached is the error of a call without a whole answer.

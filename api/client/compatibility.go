@@ -11,14 +11,10 @@ import (
 // Compatibility is what the members have stored, and what an earlier release, if one is named, refuses of their settings.
 // Nodes up to 8674215 answer 404.
 func (c *Client) Compatibility(ctx context.Context, release string) (v1.Compatibility, error) {
-	var found v1.Compatibility
-	err := c.get(ctx, "/api/v1/compatibility?release="+url.QueryEscape(release), &found)
-	return found, err
+	return get[v1.Compatibility](ctx, c, "/api/v1/compatibility?release="+url.QueryEscape(release))
 }
 
 // Compact has each member drop from its log what earlier releases cannot read.
 func (c *Client) Compact(ctx context.Context) (v1.Compatibility, error) {
-	var left v1.Compatibility
-	err := c.do(ctx, call{method: http.MethodPost, path: "/api/v1/compact", into: &left})
-	return left, err
+	return fetch[v1.Compatibility](ctx, c, call{method: http.MethodPost, path: "/api/v1/compact"})
 }

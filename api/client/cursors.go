@@ -15,14 +15,11 @@ func (c *Client) Cursors(ctx context.Context, to time.Time) ([]v1.Cursor, error)
 	if !to.IsZero() {
 		path += "?to=" + url.QueryEscape(to.UTC().Format(time.RFC3339Nano))
 	}
-	var list v1.CursorList
-	err := c.get(ctx, path, &list)
+	list, err := get[v1.CursorList](ctx, c, path)
 	return list.Cursors, err
 }
 
 // Rewind puts a pipeline's cursor back, so that everything from there on is sent again.
 func (c *Client) Rewind(ctx context.Context, o v1.RewindOrder) (v1.Rewound, error) {
-	var back v1.Rewound
-	err := c.do(ctx, call{method: http.MethodPost, path: "/api/v1/cursors/rewind", payload: o, into: &back})
-	return back, err
+	return fetch[v1.Rewound](ctx, c, call{method: http.MethodPost, path: "/api/v1/cursors/rewind", payload: o})
 }

@@ -17,15 +17,12 @@ func (c *Client) Settings(ctx context.Context, version uint64) (v1.Settings, err
 	if version > 0 {
 		path += fmt.Sprintf("?version=%d", version)
 	}
-	var s v1.Settings
-	err := c.get(ctx, path, &s)
-	return s, err
+	return get[v1.Settings](ctx, c, path)
 }
 
 // SettingsVersions lists the versions that are kept, newest first.
 func (c *Client) SettingsVersions(ctx context.Context) ([]v1.SettingsVersion, error) {
-	var s v1.SettingsVersions
-	err := c.get(ctx, "/api/v1/config/versions", &s)
+	s, err := get[v1.SettingsVersions](ctx, c, "/api/v1/config/versions")
 	return s.Versions, err
 }
 
@@ -36,23 +33,18 @@ func (c *Client) ApplySettings(ctx context.Context, text []byte, changed, from u
 	if from > 0 {
 		path += fmt.Sprintf("?from=%d", from)
 	}
-	var s v1.SettingsApplied
-	err := c.do(ctx, call{method: http.MethodPut, path: path, ifMatch: fmt.Sprintf("%q", fmt.Sprint(changed)), body: text, into: &s})
-	return s, err
+	return fetch[v1.SettingsApplied](ctx, c, call{method: http.MethodPut, path: path, ifMatch: fmt.Sprintf("%q", fmt.Sprint(changed)), body: text})
 }
 
 // Parked lists what was refused and kept, newest first.
 func (c *Client) Parked(ctx context.Context) ([]v1.ParkedEntry, error) {
-	var s v1.ParkedList
-	err := c.get(ctx, "/api/v1/parked", &s)
+	s, err := get[v1.ParkedList](ctx, c, "/api/v1/parked")
 	return s.Entries, err
 }
 
 // ParkedPayload is one parked entry with what was refused.
 func (c *Client) ParkedPayload(ctx context.Context, pipeline, key string) (v1.ParkedPayload, error) {
-	var s v1.ParkedPayload
-	err := c.get(ctx, parkedPath(pipeline, key), &s)
-	return s, err
+	return get[v1.ParkedPayload](ctx, c, parkedPath(pipeline, key))
 }
 
 // RemoveParked takes a parked entry away. Nothing is sent again.
@@ -62,30 +54,24 @@ func (c *Client) RemoveParked(ctx context.Context, pipeline, key string) error {
 
 // RetryParked has a parked entry sent again, and waits for the LAM's answer: it has left the shelf unless there is an error.
 func (c *Client) RetryParked(ctx context.Context, pipeline, key string) (v1.ParkedRetried, error) {
-	var s v1.ParkedRetried
-	err := c.do(ctx, call{method: http.MethodPost, path: parkedPath(pipeline, key) + "/retry", into: &s, deadline: resendDeadline})
-	return s, err
+	return fetch[v1.ParkedRetried](ctx, c, call{method: http.MethodPost, path: parkedPath(pipeline, key) + "/retry", deadline: resendDeadline})
 }
 
 // ConfirmVanished says that alerts which SCOM does not show any more are really gone, and returns how many were held
 // back for that word. It is for the leader; any other node refuses with 409.
 func (c *Client) ConfirmVanished(ctx context.Context) (int, error) {
-	var v v1.Vanished
-	err := c.do(ctx, call{method: http.MethodPost, path: "/api/v1/reconcile/confirm", into: &v})
+	v, err := fetch[v1.Vanished](ctx, c, call{method: http.MethodPost, path: "/api/v1/reconcile/confirm"})
 	return v.Vanished, err
 }
 
 // Try has the leader try at once what is away, and waits up to half a minute for how that ends.
 func (c *Client) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	var t v1.Tried
-	err := c.do(ctx, call{method: http.MethodPost, path: "/api/v1/try", payload: o, into: &t, deadline: tryDeadline})
-	return t, err
+	return fetch[v1.Tried](ctx, c, call{method: http.MethodPost, path: "/api/v1/try", payload: o, deadline: tryDeadline})
 }
 
 // LogLevel is how much the node logs.
 func (c *Client) LogLevel(ctx context.Context) (string, error) {
-	var l v1.LogLevel
-	err := c.get(ctx, "/api/v1/loglevel", &l)
+	l, err := get[v1.LogLevel](ctx, c, "/api/v1/loglevel")
 	return l.Level, err
 }
 

@@ -11,15 +11,12 @@ import (
 // Outbox lists the close requests that wait, oldest first, and the newest that have come to their end. Errors are always an
 // *Error, here and below.
 func (c *Client) Outbox(ctx context.Context) (v1.OutboxList, error) {
-	var list v1.OutboxList
-	err := c.get(ctx, "/api/v1/outbox", &list)
-	return list, err
+	return get[v1.OutboxList](ctx, c, "/api/v1/outbox")
 }
 
 // ParkedRequests lists the close requests that SCOM has refused permanently, newest first.
 func (c *Client) ParkedRequests(ctx context.Context) ([]v1.ParkedRequest, error) {
-	var list v1.ParkedRequestList
-	err := c.get(ctx, "/api/v1/parked-requests", &list)
+	list, err := get[v1.ParkedRequestList](ctx, c, "/api/v1/parked-requests")
 	return list.Requests, err
 }
 

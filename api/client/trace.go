@@ -26,9 +26,7 @@ func (c *Client) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 			form.Set(name, at.UTC().Format(time.RFC3339))
 		}
 	}
-	var t v1.Trace
-	err := c.get(ctx, "/api/v1/trace?"+form.Encode(), &t)
-	return t, err
+	return get[v1.Trace](ctx, c, "/api/v1/trace?"+form.Encode())
 }
 
 // Send has an alert sent whatever the Filter says, and waits up to half a minute for how that ends.
@@ -37,9 +35,7 @@ func (c *Client) Send(ctx context.Context, o v1.SendOrder) (v1.Sent, error) {
 	if o.Destination != "" {
 		path += "?destination=" + url.QueryEscape(o.Destination)
 	}
-	var s v1.Sent
-	err := c.do(ctx, call{method: http.MethodPost, path: path, into: &s, deadline: tryDeadline})
-	return s, err
+	return fetch[v1.Sent](ctx, c, call{method: http.MethodPost, path: path, deadline: tryDeadline})
 }
 
 // Simulate says what a text of the settings would do with the alerts that SCOM has. It changes nothing.
@@ -51,7 +47,5 @@ func (c *Client) Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) 
 	case q.List:
 		path += "?list=true"
 	}
-	var s v1.Simulation
-	err := c.do(ctx, call{method: http.MethodPost, path: path, body: text, into: &s, deadline: tryDeadline})
-	return s, err
+	return fetch[v1.Simulation](ctx, c, call{method: http.MethodPost, path: path, body: text, deadline: tryDeadline})
 }
