@@ -208,6 +208,19 @@ func (n *node) say(t terminal, v any, text string) error {
 	return err
 }
 
+// conclude prints v as JSON, or calls printText. Unless ok, the command then fails without a further message.
+func conclude(t terminal, asJSON bool, v any, ok bool, printText func()) error {
+	if !asJSON {
+		printText()
+	} else if err := printJSON(t, v); err != nil {
+		return err
+	}
+	if !ok {
+		return errReported
+	}
+	return nil
+}
+
 // printJSON prints v for programs. What could move a terminal is escaped, which means the same to them.
 func printJSON(t terminal, v any) error {
 	var text bytes.Buffer

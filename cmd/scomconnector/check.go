@@ -18,17 +18,7 @@ example: scomconnector check --node /etc/scomconnector/node.json`,
 		f, asJSON := filesFlags(fs), jsonFlag(fs)
 		return func(t terminal, _ string) error {
 			report := settings.Check(cmp.Or(f.node, defaultNodeFile()), f.cluster)
-			if *asJSON {
-				if err := printJSON(t, checked(&report)); err != nil {
-					return err
-				}
-			} else {
-				report.Print(t.out)
-			}
-			if !report.OK() {
-				return errReported
-			}
-			return nil
+			return conclude(t, *asJSON, checked(&report), report.OK(), func() { report.Print(t.out) })
 		}
 	},
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	v1 "scomconnector/api/v1"
 )
@@ -22,19 +23,16 @@ exit code: 1 if a member has not done it`,
 		if err != nil {
 			return err
 		}
-		var failed error
-		for _, m := range left.Members {
-			result := "compacted"
-			if m.Fault != "" {
-				result, failed = "not compacted: "+m.Fault, errReported
-			}
-			if !n.json {
+		failed := slices.ContainsFunc(left.Members, func(m v1.MemberStore) bool { return m.Fault != "" })
+		return conclude(t, n.json, left, !failed, func() {
+			for _, m := range left.Members {
+				result := "compacted"
+				if m.Fault != "" {
+					result = "not compacted: " + m.Fault
+				}
 				fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node), v1.OneLine(result))
 			}
-		}
-		if err := n.say(t, left, "scomconnector upgrade-check --to VERSION says whether anything else prevents going back."); err != nil {
-			return err
-		}
-		return failed
+			fmt.Fprintln(t.out, "scomconnector upgrade-check --to VERSION says whether anything else prevents going back.")
+		})
 	}),
 }

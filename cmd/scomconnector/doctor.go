@@ -68,17 +68,7 @@ func runDoctor(t terminal, opt doctor.Options, tokenFile string, asJSON bool) er
 	opt.Progress = func(what string) { shown.show("testing: " + what) }
 	report := doctor.Run(ctx, opt)
 	shown.end()
-	if asJSON {
-		if err := printJSON(t, &report); err != nil {
-			return err
-		}
-	} else {
-		report.Print(t.out)
-	}
-	if !report.OK {
-		return errReported
-	}
-	return nil
+	return conclude(t, asJSON, &report, report.OK, func() { report.Print(t.out) })
 }
 
 // progress is one line on a terminal that is overwritten

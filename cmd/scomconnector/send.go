@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"flag"
+	"fmt"
 
 	v1 "scomconnector/api/v1"
 )
@@ -22,10 +23,7 @@ exit code: 0 if it is delivered, 1 if not or not yet`,
 			if err != nil {
 				return err
 			}
-			if err := n.say(t, sent, v1.OneLine(sent.Text)); err != nil || sent.Status == v1.SentDelivered {
-				return err
-			}
-			return errReported
+			return conclude(t, n.json, sent, sent.Status == v1.SentDelivered, func() { fmt.Fprintln(t.out, v1.OneLine(sent.Text)) })
 		})
 	},
 }

@@ -29,15 +29,7 @@ exit code: 0 if it works, 1 if it does not or could not be tried`,
 			if err != nil {
 				return err
 			}
-			if n.json {
-				err = printJSON(t, tried)
-			} else {
-				fmt.Fprintln(t.out, v1.OneLine(tried.Text))
-			}
-			if err == nil && !tried.Works {
-				return errReported
-			}
-			return err
+			return conclude(t, n.json, tried, tried.Works, func() { fmt.Fprintln(t.out, v1.OneLine(tried.Text)) })
 		})
 	},
 }

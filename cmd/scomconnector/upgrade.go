@@ -44,15 +44,7 @@ exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it i
 			}
 			u := nextUpgrade(s, unreadyMembers(ctx, s.Members), *to)
 			u.heed(verdict)
-			if n.json {
-				err = printJSON(t, u)
-			} else {
-				u.print(t, s)
-			}
-			if err == nil && u.Wait != "" {
-				return errReported
-			}
-			return err
+			return conclude(t, n.json, u, u.Wait == "", func() { u.print(t, s) })
 		})
 	},
 }
