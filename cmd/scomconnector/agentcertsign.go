@@ -14,8 +14,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"golang.org/x/term"
-
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/agentcert"
 	"scomconnector/poller/retry"
@@ -59,7 +57,7 @@ func agentSign(t terminal, s *signing, ca, names, watch string) error {
 			return err
 		}
 	}
-	if f, is := t.in.(*os.File); !*s.json && (!is || term.IsTerminal(int(f.Fd()))) {
+	if !*s.json && t.attended() {
 		s.answers = bufio.NewReader(t.in)
 	}
 	found, passed, err := s.Look(s.in, time.Now())

@@ -16,8 +16,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/term"
-
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
@@ -184,7 +182,7 @@ func (n *node) confirmed(t terminal, question string, words ...string) error {
 	if n.yes {
 		return nil
 	}
-	if f, ok := t.in.(*os.File); n.json || ok && !term.IsTerminal(int(f.Fd())) {
+	if n.json || !t.attended() {
 		return hinted{errors.New("nothing was changed: nobody has confirmed it"), "--yes confirms it beforehand"}
 	}
 	fmt.Fprintf(t.out, "%s ", v1.OneLine(question))

@@ -6,13 +6,10 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
-
-	"golang.org/x/term"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
@@ -82,7 +79,7 @@ func showConfig(t terminal, n *node, typed, out string) error {
 		return nil
 	}
 	// Standard output has only the settings, so that it can be redirected into a file. Only a terminal does what is in a comment.
-	if f, is := t.out.(*os.File); is && term.IsTerminal(int(f.Fd())) {
+	if isTerminal(t.out) {
 		text = v1.Harmless(text)
 	}
 	fmt.Fprintf(t.err, "version %d, by %s, %s\n", s.Version, v1.OneLine(s.Author), stamp(s.At))

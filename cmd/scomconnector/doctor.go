@@ -9,8 +9,6 @@ import (
 	"os/signal"
 	"sync"
 
-	"golang.org/x/term"
-
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/doctor"
 	"scomconnector/cmd/settings"
@@ -80,7 +78,7 @@ type progress struct {
 }
 
 func progressOn(w io.Writer) *progress {
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+	if isTerminal(w) {
 		return &progress{to: w}
 	}
 	return &progress{}

@@ -3,10 +3,7 @@ package main
 import (
 	"errors"
 	"flag"
-	"os"
 	"path/filepath"
-
-	"golang.org/x/term"
 
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings/scaffold"
@@ -46,7 +43,7 @@ folder is not overwritten. On a terminal it asks for what is missing; else it ne
 			o.Api = past.api
 			o.PollTime, o.LogConfig, o.Answers = past.pollTime, past.logConfig, past.answers
 			in := t.in
-			if f, ok := t.in.(*os.File); ok && !term.IsTerminal(int(f.Fd())) {
+			if !t.attended() {
 				in = nil // there is nobody to ask
 			}
 			return explained(scaffold.Init(o, in, t.out))

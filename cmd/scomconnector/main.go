@@ -11,9 +11,9 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	_ "time/tzdata" // the world's time zones, where the system has none: Windows, images with nothing else in them
 
 	_ "golang.org/x/crypto/x509roots/fallback" // the web's authorities, where the system has none
+	"golang.org/x/term"
 
 	v1 "scomconnector/api/v1"
 )
@@ -41,6 +41,17 @@ const (
 type terminal struct {
 	in       io.Reader
 	out, err io.Writer
+}
+
+// attended reports whether somebody can answer a question: input is not redirected from a file or a pipe.
+func (t terminal) attended() bool {
+	_, isFile := t.in.(*os.File)
+	return !isFile || isTerminal(t.in)
+}
+
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // commands in the order of --help. Each has a file of its own.
