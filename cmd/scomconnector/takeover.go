@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"scomconnector/api/client"
@@ -82,24 +85,23 @@ func (n *node) mayTakeOver(t terminal, s v1.Status, force bool) error {
 // leaderElsewhere asks every other member, at the address that this one knows, whether it leads or
 // knows who does. It sends no token: that is for the node that --url names.
 func leaderElsewhere(s v1.Status) string {
-	ctx, cancel := context.WithTimeout(context.Background(), probeTime)
+	others := slices.DeleteFunc(slices.Clone(s.Members), func(m v1.Member) bool { return m.Node == s.Node })
+	return cmp.Or(askMembers(context.Background(), others, leaderKnownTo)...)
+}
+
+// askMembers calls ask for all members at once, and returns the answers in their order. That of a member without a URL is empty.
+func askMembers(ctx context.Context, members []v1.Member, ask func(context.Context, v1.Member) string) []string {
+	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
-	found := make(chan string)
-	asked := 0
-	for _, m := range s.Members {
-		if m.Node == s.Node || m.URL == "" {
-			continue
-		}
-		asked++
-		go func() { found <- leaderKnownTo(ctx, m) }()
-	}
-	alive := ""
-	for range asked {
-		if f := <-found; f != "" {
-			alive = f
+	answers := make([]string, len(members))
+	var wg sync.WaitGroup
+	for i, m := range members {
+		if m.URL != "" {
+			wg.Go(func() { answers[i] = ask(ctx, m) })
 		}
 	}
-	return alive
+	wg.Wait()
+	return answers
 }
 
 // unproven is a client without a token that accepts any certificate: a member is alive also if its

@@ -170,28 +170,13 @@ func notYet(s v1.Status, unready map[string]string) string {
 // unreadyMembers asks each member itself. For one that cannot
 // be reached from here, only the cluster's report counts.
 func unreadyMembers(ctx context.Context, members []v1.Member) map[string]string {
-	type answer struct{ node, reasons string }
-	ctx, cancel := context.WithTimeout(ctx, probeTime)
-	defer cancel()
-	answers := make(chan answer)
-	asked := 0
-	for _, m := range members {
-		if m.URL == "" {
-			continue
-		}
-		asked++
-		go func() {
-			reasons, err := unproven(m.URL).Unready(ctx)
-			if err != nil {
-				reasons = nil
-			}
-			answers <- answer{m.Node, strings.Join(reasons, "; ")}
-		}()
-	}
+	answers := askMembers(ctx, members, func(ctx context.Context, m v1.Member) string {
+		reasons, _ := unproven(m.URL).Unready(ctx) // none after an error
+		return strings.Join(reasons, "; ")
+	})
 	all := map[string]string{}
-	for range asked {
-		a := <-answers
-		all[a.node] = a.reasons
+	for i, m := range members {
+		all[m.Node] = answers[i]
 	}
 	return all
 }
