@@ -43,11 +43,7 @@ func trying(_ *server, now v1.Status, f fields) ([]string, error) {
 		if n.What != f["what"] {
 			continue
 		}
-		before, after := n.Words(now.Time)
-		if !n.At.IsZero() {
-			before += n.At.UTC().Format("15:04:05 UTC") + after
-		}
-		text = append(text, before)
+		text = append(text, page.NextTry(n, now.Time))
 		if n.Account != "" {
 			text = append(text, v1.LogOnWarning(n.LogOn))
 		}

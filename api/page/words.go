@@ -74,6 +74,15 @@ func (p *Pages) nextTry(now time.Time, n v1.NextTry) template.HTML {
 	return template.HTML(template.HTMLEscapeString(before) + at + template.HTMLEscapeString(after))
 }
 
+// NextTry is the same as plain text, in UTC.
+func NextTry(n v1.NextTry, now time.Time) string {
+	before, after := n.Words(now)
+	if n.At.IsZero() {
+		return before
+	}
+	return before + n.At.UTC().Format("15:04:05 UTC") + after
+}
+
 // answered is the age of a good answer. A server without one may have answered another leader.
 func (p *Pages) answered(now, t time.Time) template.HTML {
 	if t.IsZero() {

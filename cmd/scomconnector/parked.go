@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -186,12 +184,7 @@ func showParked(t terminal, n *node, key string) error {
 		return printJSON(t, p)
 	}
 	parked{event: &p.Entry}.print(t)
-	payload := []byte(p.Payload)
-	var pretty bytes.Buffer
-	if json.Indent(&pretty, payload, "", "  ") == nil {
-		payload = pretty.Bytes()
-	}
-	fmt.Fprintf(t.out, "\n%s\n", v1.Harmless(string(payload)))
+	fmt.Fprintf(t.out, "\n%s\n", prettyJSON(p.Payload))
 	return nil
 }
 

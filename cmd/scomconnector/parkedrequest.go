@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"text/tabwriter"
 
-	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 )
 
@@ -88,7 +85,7 @@ func retryAll(t terminal, n *node) error {
 	for i, r := range requests {
 		err := n.RetryRequest(context.Background(), r.ID)
 		// Another operator may have retried or removed it already.
-		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == http.StatusNotFound {
+		if notFound(err) {
 			continue
 		}
 		if err != nil {

@@ -100,10 +100,15 @@ func printSimulatedEvent(t terminal, s v1.Simulation, file string) {
 }
 
 func prettyEvent(text string) string {
-	var pretty bytes.Buffer
 	if text == "" {
 		return "(none: this destination is new)"
 	}
+	return prettyJSON(text)
+}
+
+// prettyJSON indents a text if it is JSON, and makes it safe for a terminal.
+func prettyJSON(text string) string {
+	var pretty bytes.Buffer
 	if json.Indent(&pretty, []byte(text), "", "  ") == nil {
 		text = pretty.String()
 	}

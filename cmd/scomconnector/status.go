@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/human"
@@ -39,7 +40,7 @@ func printStatus(t terminal, s *v1.Status) error {
 		if n.Account != "" {
 			now = "Once it is unlocked: scomconnector try " + n.What + " --unlocked"
 		}
-		fmt.Fprintf(t.out, "%s %s\n", v1.OneLine(nextTry(n, s.Time)), v1.OneLine(now))
+		fmt.Fprintf(t.out, "%s %s\n", v1.OneLine(page.NextTry(n, s.Time)), v1.OneLine(now))
 	}
 	events := ""
 	if s.Totals.Events > 0 {
@@ -120,15 +121,6 @@ func lastTry(c v1.Console) string {
 		return ""
 	}
 	return " (last tried at " + stamp(c.LastTry) + ")"
-}
-
-// nextTry is the sentence of the page.
-func nextTry(n v1.NextTry, now time.Time) string {
-	before, after := n.Words(now)
-	if n.At.IsZero() {
-		return before
-	}
-	return before + n.At.UTC().Format("15:04:05 UTC") + after
 }
 
 // printFilter says how many alerts the Filter holds back, if there is one.
