@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,6 +23,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/agents"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/certfile"
 	"scomconnector/poller/scom/sdk"
 )
 
@@ -133,11 +133,10 @@ func (a *access) open() (*agents.Client, func() error, error) {
 	}
 	to := agents.Access{URL: a.url, User: a.user}
 	if a.passwordFile != "" {
-		text, err := readText(a.passwordFile, 4<<10)
-		if err != nil {
+		var err error
+		if to.Password, err = readPassword(a.passwordFile); err != nil {
 			return nil, end, fmt.Errorf("--password-file: %w", err)
 		}
-		to.Password = strings.TrimRight(string(text), "\r\n")
 	}
 	if a.scom != "" {
 		local := sdk.NewLocal(sdk.Config{Log: hclog.NewNullLogger()})
@@ -159,7 +158,13 @@ const mostUndo = 64 << 20
 // readText reads a file that an editor on Windows may have saved, as UTF-16 or with a byte order mark.
 func readText(path string, most int) ([]byte, error) {
 	text, err := settings.ReadBounded(path, most)
-	return bytes.TrimPrefix(settings.AsUTF8(text), []byte("\ufeff")), err
+	return certfile.Decode(text), err
+}
+
+// readPassword reads the file that --password-file names.
+func readPassword(path string) (string, error) {
+	text, err := readText(path, 4<<10)
+	return strings.TrimRight(string(text), "\r\n"), err
 }
 
 // with runs do with a client and a context that ends with Ctrl-C.

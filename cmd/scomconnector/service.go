@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"scomconnector/cmd/service"
@@ -94,11 +93,10 @@ func installFlags(fs *flag.FlagSet) action {
 
 func installService(t terminal, s service.Spec, passwordFile string, dry bool) error {
 	if passwordFile != "" {
-		text, err := os.ReadFile(passwordFile)
-		if err != nil {
+		var err error
+		if s.Password, err = readPassword(passwordFile); err != nil {
 			return fmt.Errorf("read the account's password: %w", err)
 		}
-		s.Password = strings.TrimRight(string(text), "\r\n")
 	}
 	plan, err := service.Host().Install(s)
 	if err != nil {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"filippo.io/age"
+
+	"scomconnector/poller/certfile"
 )
 
 // SecretKeyName is the file whose key opens the sealed secrets of both
@@ -91,7 +93,7 @@ func ReadSecretKey(path string) ([]*age.X25519Identity, error) {
 		return nil, fmt.Errorf("key file %s: %s", path, fileTrouble(err))
 	}
 	var keys []*age.X25519Identity
-	for line := range strings.Lines(string(bytes.TrimPrefix(AsUTF8(text), utf8BOM))) {
+	for line := range strings.Lines(string(certfile.Decode(text))) {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}

@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"unicode/utf8"
+
+	"scomconnector/poller/certfile"
 )
 
 // Secret is a reference to a password or token. It never prints what it refers to: not with %v, not with %#v, not as JSON.
@@ -186,7 +187,7 @@ func readLine(path string) (string, error) {
 // SecretText is the secret in a file or from a pipe: in UTF-8, without a line end or empty lines
 // around it. Spaces in the line stay, since they may be part of a password.
 func SecretText(b []byte) string {
-	lines := strings.Split(lineEnds.Replace(string(bytes.TrimPrefix(AsUTF8(b), utf8BOM))), "\n")
+	lines := strings.Split(lineEnds.Replace(string(certfile.Decode(b))), "\n")
 	blank := func(line string) bool { return trimmed(line) == "" }
 	for len(lines) > 0 && blank(lines[0]) {
 		lines = lines[1:]

@@ -8,9 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	utf16 "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
+	"scomconnector/poller/certfile"
 	"scomconnector/poller/human"
 )
 
@@ -18,22 +16,13 @@ import (
 
 var utf8BOM = []byte("\xef\xbb\xbf")
 
-// isUTF16 reports whether the text begins with the byte order mark that Windows writes.
-func isUTF16(text []byte) bool {
-	return bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff"))
-}
-
 // AsUTF8 converts text that is marked as UTF-16: PowerShell 5.1 writes it with >, and Notepad calls
-// it Unicode. It returns other text unchanged.
+// it Unicode. It returns other text unchanged, even a UTF-8 mark, since settings are stored and compared as they are.
 func AsUTF8(text []byte) []byte {
-	if !isUTF16(text) {
+	if bytes.HasPrefix(text, utf8BOM) {
 		return text
 	}
-	out, _, err := transform.Bytes(utf16.BOMOverride(transform.Nop), text)
-	if err != nil {
-		return text // the parser refuses it then
-	}
-	return out
+	return certfile.Decode(text)
 }
 
 // ReadBounded reads a file of at most so many bytes.

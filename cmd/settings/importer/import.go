@@ -13,6 +13,7 @@ import (
 	"github.com/tailscale/hujson"
 
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/certfile"
 )
 
 // Finding is something about the import that a person should know.
@@ -41,7 +42,7 @@ func (f Finding) String() string {
 // is added. The report lists what is left to answer. An error means that the text is not a settings
 // file, or that an answer cannot be used.
 func Import(file string, text []byte, answers map[string]string, past Past) (out []byte, report []Finding, err error) {
-	text = bytes.TrimPrefix(settings.AsUTF8(text), []byte("\xef\xbb\xbf"))
+	text = certfile.Decode(text)
 	v, fault := settings.Parse(file, text)
 	if fault != nil {
 		return nil, nil, errors.New(fault.String())

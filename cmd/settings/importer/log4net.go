@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/certfile"
 )
 
 // logSettings converts the log4net section of SCOMConnector.exe.config to node.json's Log. The
@@ -77,7 +78,7 @@ const maxAppenders = 50
 
 // readAppenders finds the appenders at any depth, and the levels outside of them.
 func readAppenders(text []byte) (all []appender, levels []string, err error) {
-	dec := xml.NewDecoder(bytes.NewReader(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))))
+	dec := xml.NewDecoder(bytes.NewReader(certfile.Decode(text)))
 	dec.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // levels are ASCII in every encoding
 	inside := false
 	for {

@@ -86,7 +86,7 @@ func readFirst(named string, usual []string, read func(file string, text []byte)
 	if named != "" {
 		text, err := settings.ReadBounded(named, maxPast)
 		if err == nil {
-			err = read(named, settings.AsUTF8(text))
+			err = read(named, text)
 		}
 		if err != nil {
 			return true, fmt.Errorf("read %s: %w", named, err)
@@ -99,7 +99,7 @@ func readFirst(named string, usual []string, read func(file string, text []byte)
 			continue
 		}
 		if err == nil {
-			err = read(file, settings.AsUTF8(text))
+			err = read(file, text)
 		}
 		if err != nil {
 			bad(file, err)

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"scomconnector/poller/certfile"
 )
 
 // pollTime reads the position from SCOMLastPollTime.json. The file's format is not documented, so
@@ -17,7 +19,7 @@ import (
 // too much costs events that Moogsoft merges, to read too little loses alerts. If the time
 // that counts has no time zone, zoneless is its text.
 func pollTime(text []byte, now time.Time) (position time.Time, zoneless string, err error) {
-	dec := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))))
+	dec := json.NewDecoder(bytes.NewReader(certfile.Decode(text)))
 	dec.UseNumber()
 	var earliest time.Time
 	for {
