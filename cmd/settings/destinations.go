@@ -306,17 +306,8 @@ func statuses(name string, p *[]int) key {
 func secrets(name string, p *map[string]Secret, entries int) key {
 	k := key{name: name, accepted: `an object such as {"X-Key": "file:hook-key"}, each value ` + AcceptedSecret, secret: true}
 	k.read = func(r *reader, at string, v *hujson.Value) {
-		table, m := []key{}, map[string]*Secret{}
-		for _, word := range memberNames(v) {
-			m[word] = new(Secret)
-			table = append(table, secret(word, m[word]))
-		}
-		if !mapObject(r, at, &k, v, table, entries) {
-			return
-		}
-		*p = map[string]Secret{}
-		for word, s := range m {
-			(*p)[word] = *s
+		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), entries, secret); ok {
+			*p = m
 		}
 	}
 	return k

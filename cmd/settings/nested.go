@@ -44,19 +44,8 @@ func texts(name string, p *map[string]string) key {
 	const entries, limit = 64, normalise.MaxExpressionBytes
 	k := key{name: name, accepted: fmt.Sprintf(`an object of at most %d texts, such as {"class": "category"}`, entries)}
 	k.read = func(r *reader, at string, v *hujson.Value) {
-		table, m := []key{}, map[string]*string{}
-		for _, word := range memberNames(v) {
-			m[word] = new(string)
-			table = append(table, lines(word, m[word], limit))
-		}
-		if !mapObject(r, at, &k, v, table, entries) {
-			return
-		}
-		*p = map[string]string{}
-		for word, s := range m {
-			if r.given(join(at, word)) {
-				(*p)[word] = *s
-			}
+		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), entries, func(word string, s *string) key { return lines(word, s, limit) }); ok {
+			*p = withoutNulls(r, at, m)
 		}
 	}
 	return k
@@ -70,50 +59,43 @@ func numbers(name string, p *map[string]int, lo, hi int, words ...string) key {
 		k.accepted += " for " + strings.Join(words, ", ")
 	}
 	k.read = func(r *reader, at string, v *hujson.Value) {
-		table, m := []key{}, map[string]*int{}
 		names := memberNames(v)
 		if len(words) > 0 {
 			names = words
 		}
-		for _, word := range names {
-			m[word] = new(int)
-			table = append(table, whole(word, m[word], lo, hi))
+		if m, ok := readMap(r, at, k.accepted, v, names, 64, func(word string, n *int) key { return whole(word, n, lo, hi) }); ok {
+			*p = merged(*p, withoutNulls(r, at, m))
 		}
-		if !mapObject(r, at, &k, v, table, 64) {
-			return
-		}
-		given := map[string]int{}
-		for word, n := range m {
-			if r.given(join(at, word)) {
-				given[word] = *n
-			}
-		}
-		*p = merged(*p, given)
 	}
 	return k
 }
 
-func mapObject(r *reader, at string, k *key, v *hujson.Value, table []key, entries int) bool {
+// readMap reads an object of at most limit members with the given names, each as row says. One that is null or missing has the zero value.
+func readMap[T any](r *reader, at, accepted string, v *hujson.Value, names []string, limit int, row func(string, *T) key) (map[string]T, bool) {
 	obj, ok := v.Value.(*hujson.Object)
-	if !ok || len(obj.Members) > entries {
-		r.fault(at, k.accepted, "is not such an object")
-		return false
+	if !ok || len(obj.Members) > limit {
+		r.fault(at, accepted, "is not such an object")
+		return nil, false
+	}
+	table, values := make([]key, len(names)), make([]T, len(names))
+	for i, name := range names {
+		table[i] = row(name, &values[i])
 	}
 	r.object(at, v.StartOffset, obj, table, nil)
-	return true
+	m := map[string]T{}
+	for i, name := range names {
+		m[name] = values[i]
+	}
+	return m, true
 }
 
-func memberNames(v *hujson.Value) []string {
-	obj, ok := v.Value.(*hujson.Object)
-	if !ok {
-		return nil
-	}
-	set := map[string]bool{}
-	for _, m := range obj.Members {
-		set[m.Name.Value.(hujson.Literal).String()] = true
-	}
-	return slices.Sorted(maps.Keys(set))
+// withoutNulls removes the members that the file does not set.
+func withoutNulls[T any](r *reader, at string, m map[string]T) map[string]T {
+	maps.DeleteFunc(m, func(name string, _ T) bool { return !r.given(join(at, name)) })
+	return m
 }
+
+func memberNames(v *hujson.Value) []string { return slices.Sorted(maps.Keys(members(v))) }
 
 // object is a section with keys of its own.
 func object(name string, sub []key) key {
@@ -150,13 +132,7 @@ func list[T any](name string, p *[]T, lo, hi int, table func(*T) []key) key {
 			e := &arr.Elements[i]
 			sub := fmt.Sprintf("%s[%d]", at, i)
 			r.at[sub] = e.StartOffset
-			rows := table(&(*p)[i])
-			obj, ok := e.Value.(*hujson.Object)
-			if !ok {
-				r.fault(sub, "an object: { ... }", "must be an object, not %s", kindWord(e))
-				continue
-			}
-			r.object(sub, e.StartOffset, obj, rows, nil)
+			object(name, table(&(*p)[i])).read(r, sub, e)
 		}
 	}
 	return k
