@@ -138,8 +138,7 @@ func (m *MoogServer) check(r *reader, path string) {
 	if strings.HasPrefix(m.Address, "http://") {
 		r.warn(path, "%s is not encrypted: others on the network can read alerts and the token", m.Address)
 	}
-	m.Name = m.MoogAddressDisplay
-	m.Name = cmp.Or(m.Name, m.Address)
+	m.Name = cmp.Or(m.MoogAddressDisplay, m.Address)
 	if (m.ClientCertFile == "") != (m.ClientKeyFile == "") {
 		r.fault(path, "", "ClientCertFile and ClientKeyFile belong together: one of them is missing")
 	}

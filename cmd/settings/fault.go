@@ -49,13 +49,7 @@ func (f Fault) Explanation() string {
 type Faults []Fault
 
 // Error lists the faults, one a line.
-func (f Faults) Error() string {
-	lines := make([]string, len(f))
-	for i := range f {
-		lines[i] = f[i].String()
-	}
-	return strings.Join(lines, "\n")
-}
+func (f Faults) Error() string { return strings.Join(Warnings(f).Strings(), "\n") }
 
 // Err is f as an error, nil if there is no fault. Returning f itself as an error would make a
 // non-nil error of no faults.

@@ -350,9 +350,7 @@ const linkHasQuery = "contains a ? or #"
 func badLink(s string) string {
 	u, err := url.Parse(s)
 	switch {
-	case err != nil:
-		return "is not a web address"
-	case (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "":
+	case err != nil, (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "":
 		return "is not a web address"
 	case u.User != nil:
 		return "contains a user name or password, which is not allowed here"

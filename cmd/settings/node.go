@@ -197,8 +197,7 @@ func LoadNode(path string) (*Node, Faults) {
 		}
 		return &n, faults
 	}
-	n, faults := ParseNode(path, text, filepath.Dir(path))
-	return n, faults
+	return ParseNode(path, text, filepath.Dir(path))
 }
 
 // ParseNode reads the text of a node.json. The name is for messages; relative paths start at dir.

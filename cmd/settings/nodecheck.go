@@ -162,9 +162,8 @@ func (n *Node) checkCalled(r *reader) {
 			"%s always means the local machine, but Members[%d] is on another one", n.Members[local].ClusterAddress, remote)
 	}
 	own, err := url.Parse(n.AdvertiseUrl)
-	speaks := map[bool]string{true: "https", false: "http"}[n.Tls.CertFile != ""]
-	if err == nil && own.Port() == portOf(n.ListenAddress) && own.Scheme != speaks && sameHost(own.Host, n.ClusterAddress) {
-		r.useless("AdvertiseUrl", "", "begins with %s://, but this node uses %s on port %s", own.Scheme, speaks, own.Port())
+	if err == nil && own.Port() == portOf(n.ListenAddress) && own.Scheme != n.scheme() && sameHost(own.Host, n.ClusterAddress) {
+		r.useless("AdvertiseUrl", "", "begins with %s://, but this node uses %s on port %s", own.Scheme, n.scheme(), own.Port())
 	}
 }
 
@@ -279,9 +278,13 @@ func (n *Node) advertised() string {
 	if err != nil || n.ListenAddress == "" {
 		return ""
 	}
-	scheme := "http"
+	return n.scheme() + "://" + net.JoinHostPort(host, portOf(n.ListenAddress))
+}
+
+// scheme is that of this node's API.
+func (n *Node) scheme() string {
 	if n.Tls.CertFile != "" {
-		scheme = "https"
+		return "https"
 	}
-	return scheme + "://" + net.JoinHostPort(host, portOf(n.ListenAddress))
+	return "http"
 }

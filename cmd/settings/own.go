@@ -21,10 +21,6 @@ const (
 
 // OwnURL is the address of this node for programs on the same machine.
 func (n *Node) OwnURL() string {
-	scheme := "http"
-	if n.Tls.CertFile != "" {
-		scheme = "https"
-	}
 	host, p, err := net.SplitHostPort(n.ListenAddress)
 	if err != nil {
 		return n.AdvertiseUrl
@@ -32,7 +28,7 @@ func (n *Node) OwnURL() string {
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	return scheme + "://" + net.JoinHostPort(host, p)
+	return n.scheme() + "://" + net.JoinHostPort(host, p)
 }
 
 // OwnTLS trusts only the node's own certificate, which it compares with

@@ -151,10 +151,8 @@ func (e *DestinationEntry) checkStreams(r *reader, path string, polled bool) {
 func eventNotes(a, b *Cluster) []string {
 	names := func(c *Cluster) map[string]bool {
 		all := map[string]bool{}
-		for _, d := range c.Pipelines() {
-			if d.Stream == StreamEvents {
-				all[d.Name] = true
-			}
+		for _, d := range c.OfEvents() {
+			all[d.Name] = true
 		}
 		return all
 	}
