@@ -88,7 +88,7 @@ func Make(all []Agent, servers []Server, o Options) (*Plan, error) {
 	}
 	p := &Plan{Moves: []Move{}, Left: []Left{}, Loads: []Load{}}
 	all = slices.Clone(all)
-	slices.SortFunc(all, func(a, b Agent) int { return cmp.Or(cmp.Compare(fold(a.Name), fold(b.Name)), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(all, func(a, b Agent) int { return cmp.Or(compareFold(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	for _, a := range all {
 		pool := find(pools, a.Primary)
 		if pool == nil {
@@ -204,7 +204,7 @@ func poolsOf(servers []Server, o Options) ([]*pool, error) {
 		if i > 0 {
 			p.most = mostPerGateway
 		}
-		slices.SortFunc(p.names, func(a, b string) int { return cmp.Compare(fold(a), fold(b)) })
+		slices.SortFunc(p.names, compareFold)
 		pools = append(pools, p)
 	}
 	return pools, nil

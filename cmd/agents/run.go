@@ -67,7 +67,7 @@ func Run(ctx context.Context, scom SCOM, moves []Move, settle time.Duration, tel
 		err = r.lookAfter(ctx, time.Until(r.watched[len(r.watched)-1].at.Add(settle)))
 	}
 	if err != nil {
-		return stopped(done, len(moves), err)
+		return fmt.Errorf("stopped after %d of %d agents: %w", done, len(moves), err)
 	}
 	return nil
 }
@@ -158,10 +158,6 @@ func (r *run) lookAfter(ctx context.Context, d time.Duration) error {
 		return ctx.Err()
 	}
 	return r.look(ctx)
-}
-
-func stopped(done, of int, err error) error {
-	return fmt.Errorf("stopped after %d of %d agents: %w", done, of, err)
 }
 
 // stepsOf cuts the moves into those that one call can make: the same servers before and after.

@@ -3,6 +3,7 @@ package agents
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // plan adds the changes for one pool.
@@ -44,15 +45,7 @@ func (p *pool) plan(out *Plan, apart [][]string) error {
 	return nil
 }
 
-func compareFold(a, b string) int {
-	if a, b := fold(a), fold(b); a != b {
-		if a < b {
-			return -1
-		}
-		return 1
-	}
-	return 0
-}
+func compareFold(a, b string) int { return strings.Compare(fold(a), fold(b)) }
 
 func (p *pool) takesPart(server string) bool {
 	return slices.ContainsFunc(p.names, func(n string) bool { return fold(n) == fold(server) })
