@@ -38,26 +38,18 @@ type Supervisor interface {
 	Stopping()
 }
 
-// ErrUsage marks options that do not fit together.
-var ErrUsage = errors.New("wrong options for a gateway")
-
-type usage string
-
-func (u usage) Error() string      { return string(u) }
-func (usage) Is(target error) bool { return target == ErrUsage }
-
 // Check reports options that can never work. It reads no file.
 func (o *Options) Check() error {
 	host, _, err := net.SplitHostPort(o.Listen)
 	switch {
 	case err != nil:
-		return usage(fmt.Sprintf("--listen %q: accepted is HOST:PORT, such as 0.0.0.0:8087", o.Listen))
+		return fmt.Errorf("--listen %q: accepted is HOST:PORT, such as 0.0.0.0:8087", o.Listen)
 	case (o.Cert == "") != (o.Key == ""):
-		return usage("--cert and --key belong together: one of them is missing")
+		return errors.New("--cert and --key belong together: one of them is missing")
 	case o.Cert == "" && !loopback(host):
-		return usage("others would read passwords on the network: give --cert and --key, or serve this machine alone with --listen 127.0.0.1:8087")
+		return errors.New("others would read passwords on the network: give --cert and --key, or serve this machine alone with --listen 127.0.0.1:8087")
 	case o.SDK.Server == "" || strings.ContainsAny(o.SDK.Server, "/ \t") || len(o.SDK.Server) > 255:
-		return usage(fmt.Sprintf("--scom %.60q: accepted is the host name of a management server", o.SDK.Server))
+		return fmt.Errorf("--scom %.60q: accepted is the host name of a management server", o.SDK.Server)
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -39,7 +38,7 @@ func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
 		if says == "" && err == nil {
 			continue
 		}
-		if err == nil || says == "" || !strings.Contains(err.Error(), says) || !errors.Is(err, ErrUsage) {
+		if err == nil || says == "" || !strings.Contains(err.Error(), says) {
 			t.Errorf("got %v, want %q", err, says)
 		}
 	}
