@@ -47,18 +47,12 @@ func (s *Spec) condition() string {
 
 // ownership are the lines that make the node's folders and give them to its account.
 func (s *Spec) ownership() string {
-	quoted := func(words ...string) string {
-		for i, w := range words {
-			words[i] = unitQuoted(strings.ReplaceAll(w, "$", "$$"))
-		}
-		return strings.Join(words, " ")
-	}
 	folders := slices.Concat([]string{s.Home}, s.written())
 	lines := "# As root, since it is root who copies files here.\n" +
-		"ExecStartPre=+/usr/bin/install -d -m 0700 -o " + s.Account + " " + quoted(folders...) + "\n" +
-		"ExecStartPre=+/bin/chown -R " + s.Account + ": " + quoted(s.Home) + "\n"
+		"ExecStartPre=+/usr/bin/install -d -m 0700 -o " + s.Account + " " + unitCommand(folders...) + "\n" +
+		"ExecStartPre=+/bin/chown -R " + s.Account + ": " + unitCommand(s.Home) + "\n"
 	if !within(s.DataDir, s.Home) {
-		lines += "ExecStartPre=+/bin/chown -R " + s.Account + ": " + quoted(s.DataDir) + "\n"
+		lines += "ExecStartPre=+/bin/chown -R " + s.Account + ": " + unitCommand(s.DataDir) + "\n"
 	}
 	return lines
 }

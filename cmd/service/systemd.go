@@ -222,11 +222,16 @@ UMask=0077
 
 // execStart is the command line as a unit has it.
 func (s *Spec) execStart() string {
-	args := make([]string, 0, 6)
-	for _, a := range append([]string{s.Program}, s.arguments()...) {
-		args = append(args, unitQuoted(strings.ReplaceAll(a, "$", "$$"))) // only in command lines a dollar means something
+	return unitCommand(s.Program) + " " + unitCommand(s.arguments()...)
+}
+
+// unitCommand quotes the words of a command line. Only there does a dollar sign mean something.
+func unitCommand(words ...string) string {
+	quoted := make([]string, len(words))
+	for i, w := range words {
+		quoted[i] = unitQuoted(strings.ReplaceAll(w, "$", "$$"))
 	}
-	return strings.Join(args, " ")
+	return strings.Join(quoted, " ")
 }
 
 // folders are what it may write to, everything else is read-only.
