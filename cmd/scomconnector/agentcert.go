@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"path/filepath"
-	"text/tabwriter"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -140,11 +139,11 @@ func agentList(t terminal, ca string, days int, metrics string, asJSON bool) err
 	}
 	soon := time.Now().AddDate(0, 0, days)
 	ending := a.Ends().Before(soon)
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "NAME\tVALID UNTIL\t\n(the authority)\t%s\t%s\n", day(a.Ends()), endState(a.Ends(), soon))
+	w := newTable(t.out, "NAME\tVALID UNTIL\t")
+	row(w, "(the authority)", day(a.Ends()), endState(a.Ends(), soon))
 	for _, i := range all {
 		ending = ending || i.Ends.Before(soon)
-		fmt.Fprintf(w, "%s\t%s\t%s\n", i.Name, day(i.Ends), endState(i.Ends, soon))
+		row(w, i.Name, day(i.Ends), endState(i.Ends, soon))
 	}
 	if asJSON {
 		err = printJSON(t, all)

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-	"text/tabwriter"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -131,10 +130,9 @@ func (s *signing) print(t terminal, found []agentcert.Found) {
 		fmt.Fprintf(t.out, "No requests in %s.\n", s.in)
 		return
 	}
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "FILE\tNAME\tSTATE\tMADE ON\tBY")
+	w := newTable(t.out, "FILE\tNAME\tSTATE\tMADE ON\tBY")
 	for _, f := range found {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", v1.OneLine(filepath.Base(f.File)), cmp.Or(f.Name, "-"), f.State, cmp.Or(v1.OneLine(f.Machine), "-"), cmp.Or(v1.OneLine(f.User), "-"))
+		row(w, v1.OneLine(filepath.Base(f.File)), cmp.Or(f.Name, "-"), string(f.State), cmp.Or(v1.OneLine(f.Machine), "-"), cmp.Or(v1.OneLine(f.User), "-"))
 	}
 	if err := w.Flush(); err != nil {
 		return // nobody reads it

@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"text/tabwriter"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -220,8 +219,7 @@ func (a *access) list(t terminal, metrics string) error {
 		if *a.json {
 			return printJSON(t, all)
 		}
-		w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(w, "AGENT\tPRIMARY SERVER\tFAIL-OVER SERVERS\tHEALTH\t")
+		w := newTable(t.out, "AGENT\tPRIMARY SERVER\tFAIL-OVER SERVERS\tHEALTH\t")
 		for _, a := range all {
 			health, notes := a.Health, []string{}
 			if a.Silent {
@@ -352,7 +350,7 @@ func (a *access) carryOut(ctx context.Context, t terminal, c *agents.Client, p *
 
 func printPlan(out io.Writer, p *agents.Plan) {
 	const most = 20 // lines of moves; --json has all
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := newTable(out, "")
 	if len(p.Loads) > 0 {
 		fmt.Fprintln(w, "SERVER\tAGENTS NOW\tAFTERWARDS")
 	}

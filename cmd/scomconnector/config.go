@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
@@ -107,8 +106,7 @@ func showVersions(t terminal, n *node) error {
 	if n.json {
 		return printJSON(t, v1.SettingsVersions{Versions: all})
 	}
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "VERSION\tIN USE SINCE\tBY")
+	w := newTable(t.out, "VERSION\tIN USE SINCE\tBY")
 	for _, v := range all {
 		fmt.Fprintf(w, "%d\t%s\t%s\n", v.Version, stamp(v.At), v1.OneLine(v.Author))
 	}

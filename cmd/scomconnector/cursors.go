@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -44,8 +43,7 @@ func showCursors(t terminal, n *node, _ string) error {
 		fmt.Fprintln(t.out, "There is no pipeline yet: the cluster has no settings, or has not begun to poll.")
 		return nil
 	}
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "PIPELINE\tDELIVERED UP TO\tREMEMBERED\tREWOUND\tBACK AT MOST TO")
+	w := newTable(t.out, "PIPELINE\tDELIVERED UP TO\tREMEMBERED\tREWOUND\tBACK AT MOST TO")
 	for _, p := range list {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", cell(p.Pipeline, 80), stamp(p.Cursor), p.Remembered, p.Rewinds, stamp(p.Earliest))
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	v1 "scomconnector/api/v1"
 )
@@ -33,7 +32,7 @@ func showMembers(t terminal, n *node, _ string) error {
 	if n.json {
 		return printJSON(t, m)
 	}
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
+	w := newTable(t.out, "")
 	printMembers(w, m.Members)
 	if err := w.Flush(); err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"text/tabwriter"
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
@@ -48,10 +47,9 @@ func printOutbox(t terminal, list v1.OutboxList) error {
 	if list.Pending > len(list.Entries) {
 		fmt.Fprintf(t.out, "The oldest %d of them:\n", len(list.Entries))
 	}
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "ID\tALERT\tASKED FOR\tBY\tACCEPTED\tON\tPROGRESS")
+	w := newTable(t.out, "ID\tALERT\tASKED FOR\tBY\tACCEPTED\tON\tPROGRESS")
 	for _, e := range list.Entries {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", cell(e.ID, 40), cell(e.Alert, 40), askedFor(e), cell(e.From, 60), stamp(e.At), cell(e.Node, 40), cell(e.Stands, 100))
+		row(w, cell(e.ID, 40), cell(e.Alert, 40), askedFor(e), cell(e.From, 60), stamp(e.At), cell(e.Node, 40), cell(e.Stands, 100))
 	}
 	return w.Flush()
 }
@@ -62,12 +60,11 @@ func printSettled(t terminal, settled []v1.SettledEntry) error {
 		fmt.Fprintln(t.out, "None has ended within the last day.")
 		return nil
 	}
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "ID\tALERT\tASKED FOR\tBY\tASKED\tENDED\tHOW")
+	w := newTable(t.out, "ID\tALERT\tASKED FOR\tBY\tASKED\tENDED\tHOW")
 	for _, e := range settled {
 		how := human.Join(": ", e.Status, e.Reason)
 		asked := askedFor(v1.OutboxEntry{State: e.State, Fields: e.Fields})
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", cell(e.ID, 40), cell(e.Alert, 40), asked, cell(e.From, 60), stamp(e.Asked), stamp(e.At), cell(how, 160))
+		row(w, cell(e.ID, 40), cell(e.Alert, 40), asked, cell(e.From, 60), stamp(e.Asked), stamp(e.At), cell(how, 160))
 	}
 	return w.Flush()
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"text/tabwriter"
 
 	v1 "scomconnector/api/v1"
 )
@@ -14,10 +13,9 @@ func printParkedRequests(t terminal, requests []v1.ParkedRequest) error {
 	if len(requests) == 0 {
 		return nil
 	}
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "CLOSE REQUEST\tALERT\tASKED FOR\tBY\tREFUSED\tREASON")
+	w := newTable(t.out, "CLOSE REQUEST\tALERT\tASKED FOR\tBY\tREFUSED\tREASON")
 	for _, r := range requests {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", cell(r.ID, 40), cell(r.Alert, 40), askedFor(r.OutboxEntry), cell(r.From, 60), stamp(r.ParkedAt), cell(r.Reason, 100))
+		row(w, cell(r.ID, 40), cell(r.Alert, 40), askedFor(r.OutboxEntry), cell(r.From, 60), stamp(r.ParkedAt), cell(r.Reason, 100))
 	}
 	return w.Flush()
 }

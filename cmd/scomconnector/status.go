@@ -48,8 +48,7 @@ func printStatus(t terminal, s *v1.Status) error {
 	}
 	fmt.Fprintf(t.out, "\nnode %s (%s), leader %s, term %s, settings version %d\ntotal alerts processed: %d%s, parked: %d\n\n",
 		v1.OneLine(s.Node), v1.OneLine(s.Role), orNone(s.Leader), orNone(s.Token), s.Config.Version, s.Totals.Processed, events, s.Parked.Count)
-	w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "PIPELINE\tCURSOR\tLAG\tSENT\tPHASE\tLAST ERROR")
+	w := newTable(t.out, "PIPELINE\tCURSOR\tLAG\tSENT\tPHASE\tLAST ERROR")
 	for _, p := range s.Pipelines {
 		row(w, p.Name, stamp(p.Cursor), behind(p), fmt.Sprint(p.Sent), p.Phase+" "+p.Progress, p.LastError)
 	}
@@ -94,6 +93,15 @@ func printStatus(t terminal, s *v1.Status) error {
 		fmt.Fprintf(t.out, "warning: %s\n", v1.OneLine(warning))
 	}
 	return nil
+}
+
+// newTable aligns the rows that are written to it, once it is flushed. The headings are separated by tabs; empty: there are none.
+func newTable(out io.Writer, headings string) *tabwriter.Writer {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	if headings != "" {
+		fmt.Fprintln(w, headings)
+	}
+	return w
 }
 
 // row prints one row of a table; its cells may be text from outside.
