@@ -61,7 +61,7 @@ func (n *Normaliser) encodeRow(dst []byte, e *event, a *alert.Alert) []byte {
 	dst = appendTime(append(dst, `,"TimeRaised":`...), a.TimeAdded)
 	dst = append(e.id.Append(append(dst, `,"AlertId":"`...)), '"')
 	dst = appendString(append(dst, `,"AlertName":`...), e.text[typ])
-	dst = appendString(append(dst, `,"Description":`...), e.ownDescription(a))
+	dst = appendString(append(dst, `,"Description":`...), e.ownDescription(a.Name))
 	dst = appendString(append(dst, `,"Severity":`...), a.Severity.String())
 	dst = strconv.AppendInt(append(dst, `,"Priority":`...), int64(a.Priority.Number()), 10)
 	dst = strconv.AppendInt(append(dst, `,"ResolutionState":`...), int64(a.ResolutionState), 10)
@@ -86,13 +86,7 @@ func (e *event) endRow(dst []byte) []byte {
 		dst = append(appendString(append(dst, ','), c.name), ':')
 		dst = c.appendValue(dst)
 	}
-	if len(e.truncated) > 0 {
-		dst = appendList(append(dst, `,"truncated":`...), e.truncated)
-	}
-	if e.mappingError != "" {
-		dst = appendString(append(dst, `,"mappingError":`...), e.mappingError)
-	}
-	return append(dst, "}}"...)
+	return append(e.appendNotes(dst), "}}"...)
 }
 
 // wholeDescription is the name and SCOM's text, as Moogsoft gets them.
@@ -105,8 +99,8 @@ func (e *event) wholeDescription() string {
 
 // ownDescription is SCOM's text alone, where the name has a column of its own, unless Mapping has
 // another one.
-func (e *event) ownDescription(a *alert.Alert) string {
-	if e.tail != "" || e.text[description] == a.Name {
+func (e *event) ownDescription(name string) string {
+	if e.tail != "" || e.text[description] == name {
 		return e.tail
 	}
 	return e.text[description]

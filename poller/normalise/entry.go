@@ -103,13 +103,7 @@ func (n *Normaliser) encodeEntry(dst []byte, e *event, a *alert.Alert) []byte {
 	dst = appendString(append(dst, `,"managementGroup":`...), n.cfg.ManagementGroup)
 	dst = appendOrNull(append(dst, `,"ruleId":`...), l.RuleID)
 	dst = appendOrNull(append(dst, `,"data":`...), e.text[eventData])
-	if len(e.truncated) > 0 {
-		dst = appendList(append(dst, `,"truncated":`...), e.truncated)
-	}
-	if e.mappingError != "" {
-		dst = appendString(append(dst, `,"mappingError":`...), e.mappingError)
-	}
-	return append(dst, '}')
+	return append(e.appendNotes(dst), '}')
 }
 
 // appendEntryTags appends the tags of an event in APEX AIOps.
@@ -135,11 +129,7 @@ func (n *Normaliser) encodeEntryRow(dst []byte, e *event, a *alert.Alert) []byte
 	dst = appendString(append(dst, `,"Source":`...), clip(l.Publisher, maxLabel))
 	dst = appendString(append(dst, `,"Channel":`...), e.text[class])
 	dst = appendString(append(dst, `,"Level":`...), l.Level.String())
-	text := e.tail // the name has columns of its own, unless Mapping has another text
-	if text == "" && e.text[description] != EventName(l) {
-		text = e.text[description]
-	}
-	dst = appendString(append(dst, `,"Description":`...), text)
+	dst = appendString(append(dst, `,"Description":`...), e.ownDescription(EventName(l)))
 	dst = appendString(append(dst, `,"Computer":`...), e.text[source])
 	dst = appendString(append(dst, `,"User":`...), clip(l.User, maxLabel))
 	dst = appendString(append(dst, `,"Path":`...), e.text[path])

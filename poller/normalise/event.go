@@ -168,13 +168,18 @@ func (n *Normaliser) encodeSCOM(dst []byte, e *event, a *alert.Alert) []byte {
 	dst = appendOrNull(append(dst, `,"owner":`...), e.text[owner])
 	dst = appendOrNull(append(dst, `,"ticketId":`...), e.text[ticketID])
 	dst = strconv.AppendBool(append(dst, `,"inMaintenance":`...), a.InMaintenance)
+	return append(e.appendNotes(dst), '}')
+}
+
+// appendNotes appends the members that name shortened texts and failed entries of Mapping, if there are any.
+func (e *event) appendNotes(dst []byte) []byte {
 	if len(e.truncated) > 0 {
 		dst = appendList(append(dst, `,"truncated":`...), e.truncated)
 	}
 	if e.mappingError != "" {
 		dst = appendString(append(dst, `,"mappingError":`...), e.mappingError)
 	}
-	return append(dst, '}')
+	return dst
 }
 
 // signaturePrefix is what comes before the id; a management group too long for the column is

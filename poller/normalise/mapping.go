@@ -162,14 +162,10 @@ func (n *Normaliser) evaluate(r *runner, e *event, a *alert.Alert) {
 // defaults is e as expressions see it.
 func (n *Normaliser) defaults(e *event) eventFields {
 	id := e.id.String()
-	text := e.text[description]
-	if text != "" && e.tail != "" {
-		text += ": "
-	}
 	return eventFields{
 		Signature: cmp.Or(e.text[signature], n.signature+id), ExternalID: cmp.Or(e.text[externalID], id), Source: e.text[source], SourceID: e.text[sourceID],
 		Manager: e.text[manager], Agent: e.text[agent], AgentLocation: e.text[agentLocation], Class: e.text[class],
-		Type: e.text[typ], Severity: e.severity, Description: text + e.tail, AgentTime: int(e.agentTime),
+		Type: e.text[typ], Severity: e.severity, Description: e.wholeDescription(), AgentTime: int(e.agentTime),
 	}
 }
 

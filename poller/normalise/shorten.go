@@ -23,13 +23,7 @@ const shortenRounds = 8
 // are unchanged. The identity (signature, external_id) is never cut: a close must find its alert.
 func (n *Normaliser) shorten(dst []byte, size int, e event, a *alert.Alert) ([]byte, bool) {
 	start := len(dst)
-	if e.tail != "" {
-		if e.text[description] != "" {
-			e.text[description] += ": "
-		}
-		e.text[description] += e.tail
-		e.tail = ""
-	}
+	e.text[description], e.tail = e.wholeDescription(), ""
 	pieces := e.pieces(n.cfg.Shape)
 	for range shortenRounds {
 		limit, ok := commonLength(pieces, size-n.cfg.MaxEventBytes)
