@@ -123,11 +123,7 @@ func FieldNames() []string { return ofAlerts.names() }
 // EventFieldNames are those of an event of SCOM's.
 func EventFieldNames() []string { return ofEvents.names() }
 
-func (l *language) names() []string {
-	names := tags(l.row)
-	slices.Sort(names)
-	return names
-}
+func (l *language) names() []string { return slices.Sorted(maps.Keys(l.kinds())) }
 
 // kinds are Go's names for the types of the fields.
 func (l *language) kinds() map[string]string {
@@ -138,16 +134,6 @@ func (l *language) kinds() map[string]string {
 		}
 	}
 	return all
-}
-
-func tags(t reflect.Type) []string {
-	var names []string
-	for i := range t.NumField() {
-		if name := t.Field(i).Tag.Get("expr"); name != "" {
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 func (l *language) compileFilter(text string) (*expression, error) {
@@ -286,20 +272,11 @@ func (v *inspector) Visit(node *ast.Node) {
 			v.err = errors.New("now() is refused, since the same alert must always give the same event: use lastModified")
 		}
 	case *ast.PredicateNode:
-		var inner loops
-		ast.Walk(&x.Node, &inner)
-		if inner > 0 {
-			v.err = errors.New("a loop within a loop is refused: one alert must not cost unbounded time")
-		}
-	}
-}
-
-// loops counts predicates.
-type loops int
-
-func (l *loops) Visit(node *ast.Node) {
-	if _, ok := (*node).(*ast.PredicateNode); ok {
-		*l++
+		walk(&x.Node, func(inner *ast.Node) {
+			if _, isLoop := (*inner).(*ast.PredicateNode); isLoop {
+				v.err = errors.New("a loop within a loop is refused: one alert must not cost unbounded time")
+			}
+		})
 	}
 }
 

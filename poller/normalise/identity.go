@@ -34,7 +34,7 @@ func (m mapped) usesID() bool {
 }
 
 func (m mapped) usesRow() bool {
-	return slices.ContainsFunc(m.expr.uses, func(f string) bool { return !slices.Contains(idFields, f) && !slices.Contains(commonFields, f) })
+	return slices.ContainsFunc(m.expr.uses, func(f string) bool { return !slices.Contains(lasting, f) })
 }
 
 func keysOf(shape Shape, mapping []mapped) keys {

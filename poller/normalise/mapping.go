@@ -128,11 +128,6 @@ func (n *Normaliser) apply(e *event, a *alert.Alert) {
 	defer n.runners.Put(r)
 	r.load(a, e.text[source], n.cfg.ManagementGroup)
 	r.sees(n.defaults(e))
-	n.evaluate(r, e, a)
-}
-
-// evaluate sets each mapped field of e.
-func (n *Normaliser) evaluate(r *runner, e *event, a *alert.Alert) {
 	// The close of an alert that SCOM no longer shows is made without the alert's properties. An
 	// expression that fails on these is no fault of the settings.
 	bare := a.Closed() && a.TimeAdded.IsZero() && a.Logged == nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -83,11 +84,8 @@ func Compile(cfg Config) (*Normaliser, error) {
 	}
 	n.runners.New = func() any { return n.language.newRunner() }
 
-	var faults []error
-	var fs []error
-	if n.severity, fs = compileSeverities(cfg.SeverityMap); len(fs) > 0 {
-		faults = append(faults, fs...)
-	}
+	var faults, ofMapping, ofComputers []error
+	n.severity, faults = compileSeverities(cfg.SeverityMap)
 	if strings.TrimSpace(cfg.Filter) != "" {
 		x, err := n.language.compileFilter(cfg.Filter)
 		if err != nil {
@@ -95,13 +93,9 @@ func Compile(cfg Config) (*Normaliser, error) {
 		}
 		n.filter = x
 	}
-	if n.mapping, fs = n.language.compileMapping(cfg.Mapping, cfg.Shape); len(fs) > 0 {
-		faults = append(faults, fs...)
-	}
-	if n.computers, fs = compileComputers(cfg.Computers); len(fs) > 0 {
-		faults = append(faults, fs...)
-	}
-	if len(faults) > 0 {
+	n.mapping, ofMapping = n.language.compileMapping(cfg.Mapping, cfg.Shape)
+	n.computers, ofComputers = compileComputers(cfg.Computers)
+	if faults = slices.Concat(faults, ofMapping, ofComputers); len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}
 	n.keys = keysOf(cfg.Shape, n.mapping)

@@ -46,7 +46,7 @@ func (n *Normaliser) Remarks() []Remark {
 }
 
 // lasting are the fields that the close of an alert has even if SCOM has deleted the alert.
-var lasting = []string{"id", "managementGroup", "event", "event.signature", "event.external_id", "event.agent_location", "event.manager", "event.agent"}
+var lasting = slices.Concat(idFields, commonFields)
 
 // passing are the fields that closing an alert changes.
 var passing = []string{"closed", "resolutionState", "lastModified", "lastModifiedBy", "resolvedBy", "event.severity", "event.agent_time"}

@@ -111,11 +111,7 @@ func (n *Normaliser) applyOwn(e *event, o alert.Own) {
 	if o.Severity == 0 {
 		a.ResolutionState, a.Severity = alert.StateClosed, alert.Information
 	}
-	r := n.runners.Get().(*runner)
-	defer n.runners.Put(r)
-	r.load(&a, n.cfg.Node, n.cfg.ManagementGroup)
-	r.sees(n.defaults(e))
-	n.evaluate(r, e, &a)
+	n.apply(e, &a)
 }
 
 // computer is one entry of Computers.

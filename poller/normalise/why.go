@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/parser"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 )
 
 const (
@@ -77,11 +77,7 @@ func (r *runner) values(names []string) []Value {
 		}
 		is := strings.ToValidUTF8(fmt.Sprint(fields.Field(i).Interface()), "\uFFFD")
 		if len(is) > maxValue {
-			for len(is) > maxValue-len("…") {
-				_, last := utf8.DecodeLastRuneInString(is)
-				is = is[:len(is)-last]
-			}
-			is += "…"
+			is = human.Truncate(is, maxValue-len(ellipsis)) + ellipsis
 		}
 		all = append(all, Value{name, is})
 	}
