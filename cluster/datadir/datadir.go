@@ -4,6 +4,7 @@
 package datadir
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -72,15 +73,27 @@ func Unusable(dir string, err error) error {
 	return fmt.Errorf("use the data folder %s: %w", dir, err)
 }
 
+// Unfinished ends the name of a file while Replace writes it. A kill may leave such a file behind.
+const Unfinished = ".new"
+
 // Replace replaces a file in one step, on the disk too: a reader finds the old file or the new one,
 // also after a kill.
 func Replace(path string, data []byte) error {
-	tmp := path + ".new"
-	if err := writeSynced(tmp, data); err != nil {
-		os.Remove(tmp)
+	return ReplaceWith(path, func(w io.Writer) error {
+		_, err := w.Write(data)
 		return err
+	})
+}
+
+// ReplaceWith is Replace for content that is streamed.
+func ReplaceWith(path string, write func(io.Writer) error) error {
+	tmp := path + Unfinished
+	err := writeSynced(tmp, write)
+	if err == nil {
+		err = Rename(tmp, path)
 	}
-	if err := Rename(tmp, path); err != nil {
+	if err != nil {
+		os.Remove(tmp)
 		return err
 	}
 	return SyncDir(filepath.Dir(path))
@@ -101,12 +114,16 @@ func Rename(from, to string) error {
 	}
 }
 
-func writeSynced(path string, data []byte) error {
+func writeSynced(path string, write func(io.Writer) error) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(data)
+	buf := bufio.NewWriter(f)
+	err = write(buf)
+	if err == nil {
+		err = buf.Flush()
+	}
 	if err == nil {
 		err = f.Sync()
 	}

@@ -1,7 +1,6 @@
 package folder
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -125,41 +124,16 @@ func (f *Folder) listArchives() (list []cluster.Archive, err error) {
 	return list, err
 }
 
-// unfinishedArchive ends the name of an archive while it is written.
-const unfinishedArchive = ".new"
-
 func (d *disk) archivePath() string { return filepath.Join(d.dir, "archive") }
 
 func (d *disk) Archive(name string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(d.archivePath(), 0o700); err != nil {
 		return d.unusable(err)
 	}
-	tmp := filepath.Join(d.archivePath(), name+unfinishedArchive)
-	err := writeArchive(tmp, write)
-	if err == nil {
-		err = datadir.Rename(tmp, filepath.Join(d.archivePath(), name))
-	}
-	if err != nil {
-		os.Remove(tmp)
+	if err := datadir.ReplaceWith(filepath.Join(d.archivePath(), name), write); err != nil {
 		return d.unusable(err)
 	}
-	return errors.Join(datadir.SyncDir(d.archivePath()), datadir.SyncDir(d.dir))
-}
-
-func writeArchive(path string, write func(io.Writer) error) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	buf := bufio.NewWriter(f)
-	err = write(buf)
-	if err == nil {
-		err = buf.Flush()
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
+	return datadir.SyncDir(d.dir) // the folder of the archives may be new
 }
 
 func (d *disk) Archives() (names []string, err error) {
