@@ -129,3 +129,27 @@ func writeSynced(path string, write func(io.Writer) error) error {
 	}
 	return errors.Join(err, f.Close())
 }
+
+// lateTimer is how late a timer must fire before the process is taken to have been suspended.
+const lateTimer = time.Second
+
+// Await waits until the limit for the result of a write. A process that was stopped, or whose
+// machine was suspended, has not given the disk its time: it waits once more.
+func Await(done <-chan error, limit time.Duration) (answered bool, err error) {
+	for {
+		began := time.Now()
+		select {
+		case err := <-done:
+			return true, err
+		case <-time.After(limit):
+		}
+		select { // both may have happened during a suspension
+		case err := <-done:
+			return true, err
+		default:
+		}
+		if time.Since(began) < limit+lateTimer {
+			return false, nil
+		}
+	}
+}

@@ -138,8 +138,6 @@ const (
 	saveDeadline = 5 * time.Second
 	// saveAgain is the pause after a write that was refused.
 	saveAgain = 10 * time.Second
-	// lateTimer is how late a timer must fire before the process is taken to have been suspended.
-	lateTimer = time.Second
 )
 
 // keep writes the identity after each change, until ctx ends. A disk that refuses the write does not keep the node from leading, since the
@@ -206,18 +204,10 @@ var errHangs = errors.New("the disk has not answered")
 
 // write is begin, and waits for the disk until saveDeadline.
 func (r *record) write() error {
-	done := r.begin()
-	for {
-		began := time.Now()
-		select {
-		case err := <-done:
-			return err
-		case <-time.After(saveDeadline):
-		}
-		if time.Since(began) < saveDeadline+lateTimer { // else this process was suspended, and the disk has not had its time
-			return fmt.Errorf("write %s: %w within %v", r.path, errHangs, saveDeadline)
-		}
+	if answered, err := datadir.Await(r.begin(), saveDeadline); answered {
+		return err
 	}
+	return fmt.Errorf("write %s: %w within %v", r.path, errHangs, saveDeadline)
 }
 
 // note keeps why the identity could not be written; nil: it was.

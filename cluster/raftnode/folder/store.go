@@ -181,12 +181,8 @@ func (s *Store) large(op string, bytes int64, f func() error) error {
 	return s.await(op, s.deadline+time.Duration(bytes/steady)*time.Second, f)
 }
 
-// lateTimer is how late a timer must fire before the process is taken to have stood still in the meantime.
-const lateTimer = time.Second
-
 // await runs f and waits for the disk until the limit; the store is given up after that, and never
-// used again. A process that was stopped, or whose machine was suspended, has not given the disk
-// its time: it waits once more.
+// used again.
 func (s *Store) await(op string, limit time.Duration, f func() error) error {
 	done := make(chan error, 1)
 	go func() { // ends when the disk answers
@@ -198,25 +194,11 @@ func (s *Store) await(op string, limit time.Duration, f func() error) error {
 		}
 		done <- f()
 	}()
-	for {
-		began := time.Now()
-		timer := time.NewTimer(limit)
-		select {
-		case err := <-done:
-			timer.Stop()
-			return err
-		case <-timer.C:
-		}
-		select { // both may have happened while it stood still
-		case err := <-done:
-			return err
-		default:
-		}
-		if time.Since(began) < limit+lateTimer {
-			s.giveUp(fmt.Errorf("a write to the store (%s) has not ended within %v: the disk hangs or is far too slow", op, limit))
-			return s.Fault()
-		}
+	if answered, err := datadir.Await(done, limit); answered {
+		return err
 	}
+	s.giveUp(fmt.Errorf("a write to the store (%s) has not ended within %v: the disk hangs or is far too slow", op, limit))
+	return s.Fault()
 }
 
 func (s *Store) FirstIndex() (uint64, error) {
