@@ -5,6 +5,8 @@ package datadir
 
 import (
 	"bufio"
+	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -23,6 +25,13 @@ var ErrInUse = errors.New("is in use by another process")
 // Owner is the node whose data a folder holds, as the folder says. NodeID is empty if it has no
 // node yet, ClusterID if that node has not joined a cluster.
 type Owner struct{ NodeID, ClusterID string }
+
+// RandomID is 128 random bits: the id of a cluster, of a data folder or of a process.
+func RandomID() string {
+	var b [16]byte
+	rand.Read(b[:]) //nolint:errcheck // never fails
+	return hex.EncodeToString(b[:])
+}
 
 // Foreign is a folder that belongs to another node than the one that would use it.
 type Foreign struct{ Dir, Owner, NodeID string }

@@ -3,8 +3,6 @@ package etcdnode
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -48,17 +46,11 @@ type sighting struct {
 
 func identityPath(dir string) string { return filepath.Join(dir, "etcd.json") }
 
-func randomID() string {
-	var b [16]byte
-	rand.Read(b[:]) //nolint:errcheck // never fails
-	return hex.EncodeToString(b[:])
-}
-
 // loadIdentity reads the identity from the folder, or makes a new one if there is none.
 func loadIdentity(dir, nodeID string) (identity, error) {
 	data, err := os.ReadFile(identityPath(dir))
 	if errors.Is(err, fs.ErrNotExist) {
-		return identity{NodeID: nodeID, Incarnation: randomID()}, nil
+		return identity{NodeID: nodeID, Incarnation: datadir.RandomID()}, nil
 	}
 	var id identity
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/retry"
 )
@@ -112,7 +113,7 @@ func Import(ctx context.Context, cfg Config, log hclog.Logger, st *state.State, 
 	if found := out.Found[1]; found != nil {
 		return cfg.stillLed(found)
 	}
-	err = upload{state: st, clusterID: st.ClusterID(), epoch: epoch, offline: true, progress: progress}.write(ctx, cfg, kv, randomID(), log)
+	err = upload{state: st, clusterID: st.ClusterID(), epoch: epoch, offline: true, progress: progress}.write(ctx, cfg, kv, datadir.RandomID(), log)
 	if errors.Is(err, errReload) {
 		return errors.New("another process has written to the same keys: is a node still running?")
 	}

@@ -89,7 +89,7 @@ func Open(cfg Config, log hclog.Logger, reg prometheus.Registerer) (*Node, error
 
 func newNode(cfg Config, id identity, log hclog.Logger, stop context.CancelFunc) *Node {
 	n := &Node{
-		cfg: cfg, log: log, replica: newReplica(), process: randomID(), cleanStart: id.Clean, stop: stop,
+		cfg: cfg, log: log, replica: newReplica(), process: datadir.RandomID(), cleanStart: id.Clean, stop: stop,
 		writes: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "scomconnector_store_write_duration_seconds",
 			Help:    "Time that writes to the replicated log's store took, in seconds.",

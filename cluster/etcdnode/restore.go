@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/retry"
 )
@@ -61,7 +62,7 @@ func (f *follower) create(ctx context.Context, rev int64) error {
 	fresh := state.New()
 	ctx, cancel := context.WithTimeout(ctx, uploadTime)
 	defer cancel()
-	if err := f.upload(ctx, upload{state: fresh, clusterID: randomID(), epoch: state.Epoch{Number: 1, Node: f.cfg.NodeID}}); err != nil {
+	if err := f.upload(ctx, upload{state: fresh, clusterID: datadir.RandomID(), epoch: state.Epoch{Number: 1, Node: f.cfg.NodeID}}); err != nil {
 		return err
 	}
 	f.log.Info("a new cluster was created in etcd", "prefix", f.cfg.Prefix)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
@@ -26,7 +27,7 @@ func (o *takeover) claim(ctx context.Context, epoch uint64, within time.Duration
 	defer done()
 	err := o.folder.Change(func(id *folder.Identity) {
 		if id.Claiming != epoch || id.ClaimID == "" {
-			id.Claiming, id.ClaimID = epoch, folder.RandomID()
+			id.Claiming, id.ClaimID = epoch, datadir.RandomID()
 		}
 	})
 	if err != nil {

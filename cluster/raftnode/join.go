@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
@@ -108,7 +109,7 @@ func (k *keeper) join(clusterID string, epoch state.Epoch, arrival uint64) error
 	err := k.folder.Change(func(id *folder.Identity) {
 		// A copy of the empty folder may have joined before: what others remember of that one is
 		// not about this one.
-		id.Incarnation, id.Arrival = folder.RandomID(), arrival
+		id.Incarnation, id.Arrival = datadir.RandomID(), arrival
 		id.ClusterID, id.Epoch = clusterID, epoch
 	})
 	if err == nil {

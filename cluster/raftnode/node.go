@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode/claims"
@@ -76,7 +77,7 @@ func Open(cfg Config, log hclog.Logger, reg prometheus.Registerer) (*Node, error
 }
 
 func newNode(cfg Config, log hclog.Logger, stop context.CancelFunc) *Node {
-	n := &Node{process: folder.RandomID(), begun: make(chan struct{}, 1), stop: stop, space: &folder.SpaceWatch{Space: cfg.Space, Log: log}}
+	n := &Node{process: datadir.RandomID(), begun: make(chan struct{}, 1), stop: stop, space: &folder.SpaceWatch{Space: cfg.Space, Log: log}}
 	n.common = &common{
 		Lifetime: lead.NewLifetime(n.failing),
 		clock:    newClock(cfg, log),

@@ -78,7 +78,7 @@ var sideways = map[string][]string{
 	"cluster/peer":          {"cluster"},
 	"cluster/pki":           {"cluster/datadir"},
 	"cluster/lead":          {"cluster", "cluster/peer"},
-	"cluster/raftnode":      {"cluster", "cluster/lead", "cluster/peer", "cluster/raftnode/folder", "cluster/raftnode/claims"},
+	"cluster/raftnode":      {"cluster", "cluster/lead", "cluster/peer", "cluster/datadir", "cluster/raftnode/folder", "cluster/raftnode/claims"},
 	"cluster/etcdnode":      {"cluster", "cluster/lead", "cluster/peer", "cluster/datadir"},
 	"poller/scom":           {"poller/scom/auth"},
 	"publisher/azure":       {"publisher"},

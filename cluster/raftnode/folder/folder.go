@@ -317,7 +317,7 @@ func (f *Folder) Bootstrap() error {
 	if last, err := f.LastIndex(); err != nil || last > 0 {
 		return errors.Join(err, errNotEmpty)
 	}
-	if err := f.Change(func(id *Identity) { id.ClusterID, id.Epoch = RandomID(), state.Epoch{} }); err != nil {
+	if err := f.Change(func(id *Identity) { id.ClusterID, id.Epoch = datadir.RandomID(), state.Epoch{} }); err != nil {
 		return err
 	}
 	cfg := raft.DefaultConfig()

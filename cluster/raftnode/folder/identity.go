@@ -1,8 +1,6 @@
 package folder
 
 import (
-	"crypto/rand"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +9,7 @@ import (
 	"slices"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
 )
 
@@ -114,13 +113,8 @@ func (id Identity) wiped() Identity {
 	return fresh
 }
 
-func newIdentity(nodeID string) Identity { return Identity{NodeID: nodeID, Incarnation: RandomID()} }
-
-// RandomID is 128 random bits.
-func RandomID() string {
-	var b [16]byte
-	rand.Read(b[:]) //nolint:errcheck // never fails
-	return hex.EncodeToString(b[:])
+func newIdentity(nodeID string) Identity {
+	return Identity{NodeID: nodeID, Incarnation: datadir.RandomID()}
 }
 
 // format is the version of a data folder as a whole. An older program that finds a higher one says
