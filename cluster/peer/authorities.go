@@ -21,27 +21,11 @@ func (p *Port) watchAuthorities(ctx context.Context) {
 	for {
 		if cfg, err := p.TLS.Server(); err == nil && (known == nil || !known.Equal(cfg.ClientCAs)) {
 			known = cfg.ClientCAs
-			p.closeUnless(known)
+			p.closeWhere(func(c *trackedConn) bool { return len(c.certs) > 0 && Vouched(c.certs, known, c.shown) != nil })
 		}
 		if !retry.Sleep(ctx, authoritiesEvery) {
 			return
 		}
-	}
-}
-
-// closeUnless ends each connection whose other side has shown a certificate that the authorities do
-// not vouch for.
-func (p *Port) closeUnless(vouch *x509.CertPool) {
-	p.mu.Lock()
-	var strange []*trackedConn
-	for c := range p.conns {
-		if len(c.certs) > 0 && Vouched(c.certs, vouch, c.shown) != nil {
-			strange = append(strange, c)
-		}
-	}
-	p.mu.Unlock()
-	for _, c := range strange {
-		c.Close() //nolint:errcheck // it is gone either way
 	}
 }
 
@@ -56,15 +40,9 @@ func Vouched(certs []*x509.Certificate, authorities *x509.CertPool, as x509.ExtK
 	return err
 }
 
-// markShown keeps what the other side has shown in the handshake.
-func (p *Port) markShown(t, secured net.Conn, as x509.ExtKeyUsage) {
-	sec, ok := secured.(*tls.Conn)
-	if !ok {
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if t, ok := t.(*trackedConn); ok {
-		t.certs, t.shown = sec.ConnectionState().PeerCertificates, as
+// markShown keeps the certificates that the other side has shown in the handshake.
+func (t *trackedConn) markShown(secured net.Conn, as x509.ExtKeyUsage) {
+	if sec, ok := secured.(*tls.Conn); ok {
+		t.mark(func() { t.certs, t.shown = sec.ConnectionState().PeerCertificates, as })
 	}
 }

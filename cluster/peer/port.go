@@ -67,7 +67,7 @@ func (p *Port) Serve(ctx context.Context) {
 }
 
 // inbound is the answering half of the handshake.
-func (p *Port) inbound(ctx context.Context, raw net.Conn) {
+func (p *Port) inbound(ctx context.Context, raw *trackedConn) {
 	ctx, cancel := context.WithTimeout(ctx, HandshakeTimeout)
 	defer cancel()
 	raw.SetDeadline(time.Now().Add(HandshakeTimeout)) //nolint:errcheck // a connection that is gone fails at the next read
@@ -80,24 +80,22 @@ func (p *Port) inbound(ctx context.Context, raw net.Conn) {
 	p.Take(kind, theirs, conn)
 }
 
-func (p *Port) answer(ctx context.Context, raw net.Conn) (kind byte, theirs Greeting, conn net.Conn, err error) {
+func (p *Port) answer(ctx context.Context, raw *trackedConn) (kind byte, theirs Greeting, conn net.Conn, err error) {
 	conn, err = p.TLS.secureIn(ctx, raw)
 	if err != nil {
 		return 0, theirs, nil, err
 	}
-	p.markShown(raw, conn, x509.ExtKeyUsageClientAuth)
+	raw.markShown(conn, x509.ExtKeyUsageClientAuth)
 	var first [1]byte
 	if _, err := io.ReadFull(conn, first[:]); err != nil {
 		return 0, theirs, nil, err
 	}
 	kind = first[0]
-	if kind == KindRaft {
-		p.markRaft(raw)
-	}
+	raw.mark(func() { raw.raft = kind == KindRaft })
 	if err := ReadFrame(conn, &theirs); err != nil {
 		return 0, theirs, nil, err
 	}
-	p.markCaller(raw, theirs.Process)
+	raw.mark(func() { raw.process = theirs.Process })
 	if err := p.TLS.checkName(conn, theirs.NodeID); err != nil {
 		return 0, theirs, nil, err
 	}
@@ -133,9 +131,7 @@ func (p *Port) Call(ctx context.Context, kind byte, to cluster.Member) (net.Conn
 		conn.Close()
 		return nil, Greeting{}, net.ErrClosed
 	}
-	if kind == KindRaft {
-		p.markRaft(raw)
-	}
+	raw.mark(func() { raw.raft = kind == KindRaft })
 	stop := context.AfterFunc(ctx, func() { raw.SetDeadline(time.Unix(1, 0)) }) //nolint:errcheck // as below
 	defer stop()
 	sec, theirs, err := p.ask(ctx, kind, to.NodeID, raw)
@@ -150,12 +146,12 @@ func (p *Port) Call(ctx context.Context, kind byte, to cluster.Member) (net.Conn
 	return sec, theirs, nil
 }
 
-func (p *Port) ask(ctx context.Context, kind byte, nodeID string, raw net.Conn) (net.Conn, Greeting, error) {
+func (p *Port) ask(ctx context.Context, kind byte, nodeID string, raw *trackedConn) (net.Conn, Greeting, error) {
 	conn, err := p.TLS.secureOut(ctx, raw, nodeID)
 	if err != nil {
 		return nil, Greeting{}, err
 	}
-	p.markShown(raw, conn, x509.ExtKeyUsageServerAuth)
+	raw.markShown(conn, x509.ExtKeyUsageServerAuth)
 	if err := WriteFrame(conn, []byte{kind}, p.Greet()); err != nil {
 		return nil, Greeting{}, err
 	}
@@ -177,7 +173,7 @@ func (p *Port) ask(ctx context.Context, kind byte, nodeID string, raw net.Conn) 
 }
 
 // track makes Close end the connection; nil once closed, or when there are that many.
-func (p *Port) track(conn net.Conn, most int) net.Conn {
+func (p *Port) track(conn net.Conn, most int) *trackedConn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed || len(p.conns) >= most {
@@ -201,38 +197,27 @@ type trackedConn struct {
 	shown x509.ExtKeyUsage
 }
 
-// markRaft makes CloseRaft end the connection.
-func (p *Port) markRaft(t net.Conn) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if t, ok := t.(*trackedConn); ok {
-		t.raft = true
-	}
-}
-
-// markCaller lets CloseRaftFrom find the connection.
-func (p *Port) markCaller(t net.Conn, process string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if t, ok := t.(*trackedConn); ok {
-		t.process = process
-	}
+// mark changes the fields by which closeWhere selects the connection.
+func (t *trackedConn) mark(set func()) {
+	t.port.mu.Lock()
+	defer t.port.mu.Unlock()
+	set()
 }
 
 // CloseRaft ends all connections of raft, both ways: what was true at their greeting has changed.
-func (p *Port) CloseRaft() { p.closeRaft(func(*trackedConn) bool { return true }) }
+func (p *Port) CloseRaft() { p.closeWhere(func(c *trackedConn) bool { return c.raft }) }
 
 // CloseRaftFrom ends those that the process has made to this node.
 func (p *Port) CloseRaftFrom(process string) {
-	p.closeRaft(func(c *trackedConn) bool { return process != "" && c.process == process })
+	p.closeWhere(func(c *trackedConn) bool { return c.raft && process != "" && c.process == process })
 }
 
-// closeRaft ends the connections of raft for which which returns true; p.mu is held during that.
-func (p *Port) closeRaft(which func(*trackedConn) bool) {
+// closeWhere ends the connections for which which returns true; p.mu is held during that.
+func (p *Port) closeWhere(which func(*trackedConn) bool) {
 	p.mu.Lock()
 	var conns []*trackedConn
 	for c := range p.conns {
-		if c.raft && which(c) {
+		if which(c) {
 			conns = append(conns, c)
 		}
 	}
