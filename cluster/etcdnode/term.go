@@ -98,14 +98,12 @@ func (n *Node) Run(ctx context.Context, work func(context.Context, cluster.Term)
 		if wait == 0 && n.Failure() == nil {
 			n.contest(ctx, work)
 		}
-		var timer <-chan time.Time
 		if wait == 0 {
 			wait = pollEvery
 			if n.contact.stall().Text != "" {
 				wait = stalledPause
 			}
 		}
-		timer = time.After(wait)
 		select {
 		case <-ctx.Done():
 			n.planned.Store(true)
@@ -115,7 +113,7 @@ func (n *Node) Run(ctx context.Context, work func(context.Context, cluster.Term)
 		case <-n.Closed:
 			return lead.ErrClosed
 		case <-changed:
-		case <-timer:
+		case <-time.After(wait):
 		}
 	}
 }

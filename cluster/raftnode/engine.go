@@ -103,12 +103,10 @@ func (e *engine) stop() error {
 	e.drain()
 	ended := make(chan error, 1)
 	go func() { ended <- i.raft.Shutdown().Error() }()
-	timer := time.NewTimer(e.cfg.WriteDeadline + shutdownTimeout)
-	defer timer.Stop()
 	var err error
 	select {
 	case err = <-ended:
-	case <-timer.C:
+	case <-time.After(e.cfg.WriteDeadline + shutdownTimeout):
 		err = errors.New("raft has not ended in time and was left behind")
 	}
 	close(i.done)

@@ -131,12 +131,10 @@ func (n *Node) serveTerm(ctx, tctx context.Context, inst *instance, work func(co
 // the reason. A leadership without a term would never end: then the process must.
 func (n *Node) termLost(ctx, tctx context.Context, err error) {
 	n.log.Debug("a term did not begin", "error", err)
-	timer := time.NewTimer(2 * n.cfg.WriteDeadline)
-	defer timer.Stop()
 	select {
 	case <-tctx.Done():
 	case <-ctx.Done():
-	case <-timer.C:
+	case <-time.After(2 * n.cfg.WriteDeadline):
 		n.fail(fmt.Errorf("begin a term: %w", err))
 	}
 }

@@ -137,10 +137,8 @@ const againSnapshot = 500 * time.Millisecond
 func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	if t.note(id, true) {
 		t.renew()
-		timer := time.NewTimer(againSnapshot)
-		defer timer.Stop()
 		select {
-		case <-timer.C:
+		case <-time.After(againSnapshot):
 		case <-t.done:
 			return raft.ErrTransportShutdown
 		}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -153,16 +154,8 @@ func readClaim(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	text := make([]byte, maxClaim)
-	n := 0
-	for n < len(text) {
-		m, err := file.Read(text[n:])
-		n += m
-		if m == 0 || err != nil {
-			break // an error only means that the rest is missing
-		}
-	}
-	return text[:n], nil
+	text, _ := io.ReadAll(io.LimitReader(file, maxClaim)) // an error only means that the rest is missing
+	return text, nil
 }
 
 // Check says what is wrong with a ClaimDir, in an operator's words. It writes a small file there

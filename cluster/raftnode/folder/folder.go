@@ -134,12 +134,10 @@ func (f *Folder) Close(patience time.Duration) error {
 	f.Store.close()
 	done := make(chan error, 1)
 	go func() { done <- f.medium.Close() }()
-	timer := time.NewTimer(patience)
-	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
-	case <-timer.C:
+	case <-time.After(patience):
 		return errors.New("the data folder was not closed: a write to it hangs")
 	}
 }
