@@ -200,11 +200,3 @@ func checkMembers(members []cluster.Member) (faults []error) {
 	}
 	return faults
 }
-
-// listen opens the cluster port.
-func (c Config) listen(ctx context.Context) (net.Listener, error) {
-	if c.Listener != nil {
-		return c.Listener, nil
-	}
-	return peer.Listen(ctx, c.ClusterAddress)
-}

@@ -370,12 +370,8 @@ func (a addresses) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 }
 
 // lastVoice is the latest moment at which this instance, which has ended, may have confirmed something to another node or voted for it.
-func (i *instance) lastVoice() time.Time {
-	if at := i.raft.LastContact(); at.After(i.started) {
-		return at
-	}
-	return i.started // an earlier one may have done so just before
-}
+// An earlier instance may have done so just before this one started.
+func (i *instance) lastVoice() time.Time { return later(i.started, i.raft.LastContact()) }
 
 // leadership is what raft last said about it. It is kept so that raft never waits for us: it blocks
 // while its notification is not read, so a reading goroutine that calls raft waits for itself.

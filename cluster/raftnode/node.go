@@ -134,8 +134,8 @@ func (n *Node) open(ctx context.Context, reg prometheus.Registerer) (err error) 
 		return err
 	}
 	// Nobody calls the only member of a cluster: it needs no open port.
-	if len(n.peers) > 0 || n.cfg.Listener != nil {
-		if n.port.Listener, err = n.cfg.listen(ctx); err != nil {
+	if n.port.Listener = n.cfg.Listener; n.port.Listener == nil && len(n.peers) > 0 {
+		if n.port.Listener, err = peer.Listen(ctx, n.cfg.ClusterAddress); err != nil {
 			return err
 		}
 	}

@@ -74,8 +74,10 @@ func (d *disk) Save(id Identity) error {
 	return nil
 }
 
-func (d *disk) Marked() (bool, error) {
-	_, err := os.Stat(d.markPath())
+func (d *disk) Marked() (bool, error) { return exists(d.markPath()) }
+
+func exists(path string) (bool, error) {
+	_, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}

@@ -3,9 +3,6 @@ package folder
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
@@ -80,13 +77,7 @@ func (f *Folder) Import(st *state.State, epoch state.Epoch) error {
 }
 
 // HasState reports whether the folder was ever used by a node of this backend. It changes nothing.
-func HasState(dir string) (bool, error) {
-	_, err := os.Stat(filepath.Join(dir, "identity.json"))
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
-}
+func HasState(dir string) (bool, error) { return exists((&disk{dir: dir}).identityPath()) }
 
 // Owner reads whose data the folder holds. It changes nothing and takes no lock: the node may be running.
 func Owner(dir string) (datadir.Owner, error) {
