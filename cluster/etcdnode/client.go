@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
@@ -174,10 +175,14 @@ func (c *client) Txn(ctx context.Context, when []cond, then, orElse []op) (outco
 			out.Found = append(out.Found, nil)
 			continue
 		}
-		k := rng.Kvs[0]
-		out.Found = append(out.Found, &keyValue{Key: strings.TrimPrefix(string(k.Key), c.prefix), Value: k.Value, Create: k.CreateRevision, Mod: k.ModRevision, Lease: k.Lease})
+		out.Found = append(out.Found, new(c.keyValue(rng.Kvs[0])))
 	}
 	return out, nil
+}
+
+// keyValue is the key without the prefix.
+func (c *client) keyValue(k *mvccpb.KeyValue) keyValue {
+	return keyValue{Key: strings.TrimPrefix(string(k.Key), c.prefix), Value: k.Value, Create: k.CreateRevision, Mod: k.ModRevision, Lease: k.Lease}
 }
 
 func (c *client) ops(list []op) []clientv3.Op {
@@ -186,11 +191,7 @@ func (c *client) ops(list []op) []clientv3.Op {
 		key := c.prefix + o.key
 		switch o.kind {
 		case opPut:
-			if o.lease != 0 {
-				out = append(out, clientv3.OpPut(key, string(o.value), clientv3.WithLease(clientv3.LeaseID(o.lease))))
-			} else {
-				out = append(out, clientv3.OpPut(key, string(o.value)))
-			}
+			out = append(out, clientv3.OpPut(key, string(o.value), clientv3.WithLease(clientv3.LeaseID(o.lease)))) // 0 is no lease
 		case opGet:
 			out = append(out, clientv3.OpGet(key))
 		case opDelete:
@@ -221,7 +222,7 @@ func (c *client) Page(ctx context.Context, prefix, after string, limit int, revi
 	}
 	p := page{More: r.More, Revision: r.Header.Revision}
 	for _, k := range r.Kvs {
-		p.Items = append(p.Items, keyValue{Key: strings.TrimPrefix(string(k.Key), c.prefix), Value: k.Value, Create: k.CreateRevision, Mod: k.ModRevision, Lease: k.Lease})
+		p.Items = append(p.Items, c.keyValue(k))
 	}
 	return p, nil
 }
@@ -257,10 +258,7 @@ func (c *client) Watch(ctx context.Context, prefix string, from int64) <-chan ne
 			}
 			n := news{}
 			for _, e := range r.Events {
-				n.Events = append(n.Events, event{
-					keyValue: keyValue{Key: strings.TrimPrefix(string(e.Kv.Key), c.prefix), Value: e.Kv.Value, Create: e.Kv.CreateRevision, Mod: e.Kv.ModRevision, Lease: e.Kv.Lease},
-					Deleted:  e.Type == clientv3.EventTypeDelete,
-				})
+				n.Events = append(n.Events, event{keyValue: c.keyValue(e.Kv), Deleted: e.Type == clientv3.EventTypeDelete})
 			}
 			if !send(n) {
 				return

@@ -48,11 +48,7 @@ type draft struct {
 func (d *draft) learn(list []state.Stored) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, st := range list {
-		if st.Part.Kind == state.PartOutbox {
-			d.queued = append(d.queued, st)
-		}
-	}
+	d.queued = append(d.queued, requests(list)...)
 }
 
 // catchUp adds what other nodes have written.

@@ -152,6 +152,16 @@ func splitStored(dir, key string) (store string, n uint64, err error) {
 	return rest[:i], n, err
 }
 
+// putShards writes the delivered map of a pipeline to a store.
+func putShards(s *state.State, pipeline, store string) (ops []op) {
+	for shard := range state.Shards {
+		if b := s.Shard(pipeline, uint8(shard)); b != nil {
+			ops = append(ops, put(shardKey(store, shard), b))
+		}
+	}
+	return ops
+}
+
 // dropStore deletes all keys of a store.
 func dropStore(store string) []op {
 	return []op{

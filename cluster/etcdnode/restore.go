@@ -313,11 +313,7 @@ func (p upload) steps() [][]op {
 		ops = append(ops, put(partKey(part, part.Pipeline), st.Content))
 	}
 	for _, info := range p.state.Pipelines() {
-		for shard := range state.Shards {
-			if b := p.state.Shard(info.Name, uint8(shard)); b != nil {
-				ops = append(ops, put(shardKey(info.Name, shard), b))
-			}
-		}
+		ops = append(ops, putShards(p.state, info.Name, info.Name)...)
 	}
 	return append([][]op{first}, inSteps(ops)...)
 }

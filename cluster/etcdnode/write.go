@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -272,7 +273,7 @@ func (w *writing) split(stores map[string]string, gone []string) (first, last []
 
 // weight sorts to the end what makes the rest count.
 func weight(o op) int {
-	if o.kind == opPut && (len(o.key) > len(dirPipe) && (o.key[:len(dirPipe)] == dirPipe || o.key[:len(dirDelta)] == dirDelta)) {
+	if o.kind == opPut && (strings.HasPrefix(o.key, dirPipe) || strings.HasPrefix(o.key, dirDelta)) {
 		return 1
 	}
 	return 0
@@ -280,12 +281,7 @@ func weight(o op) int {
 
 // writeWhole writes the delivered map and the parked entries of a pipeline to a new store, which counts only once the pipeline names it.
 func (t *term) writeWhole(name, store string) error {
-	var ops []op
-	for shard := range state.Shards {
-		if b := t.draft.state.Shard(name, uint8(shard)); b != nil {
-			ops = append(ops, put(shardKey(store, shard), b))
-		}
-	}
+	ops := putShards(t.draft.state, name, store)
 	for _, e := range t.draft.state.ParkedList(name) {
 		part := state.Part{Kind: state.PartParked, Pipeline: name, Key: e.Key}
 		ops = append(ops, put(partKey(part, store), t.draft.state.Stored(part).Content))
