@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/netfault"
 )
 
 // explain finds what is wrong with an endpoint. gRPC hides what happened below it, so if a call got no answer the endpoint is dialled
@@ -158,20 +159,17 @@ func speaksHTTP1(ctx context.Context, host string) bool {
 	return err == nil && string(answer) == "HTTP/1."
 }
 
-// What Windows says where others say ECONNREFUSED and ECONNRESET.
-const (
-	wsaConnRefused = syscall.Errno(10061)
-	wsaConnReset   = syscall.Errno(10054)
-)
+// wsaConnReset is what Windows says where others say ECONNRESET.
+const wsaConnReset = syscall.Errno(10054)
 
 func (c Config) explainTCP(err error, host string) Fault {
 	dns, _ := errors.AsType[*net.DNSError](err)
-	switch {
+	switch kind, _ := netfault.Of(err); {
 	case dns != nil:
 		return c.fault(alert.CauseEtcdName, "the name %s cannot be resolved", dns.Name)
 	case isPortless(err):
 		return c.fault(alert.CauseEtcdPort, "Etcd.Endpoints names no port for it")
-	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, wsaConnRefused):
+	case kind == netfault.Refused:
 		return c.fault(alert.CauseEtcdDown, "nothing listens at %s", host)
 	}
 	if ne, ok := errors.AsType[net.Error](err); ok && ne.Timeout() {
