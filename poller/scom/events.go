@@ -3,7 +3,6 @@ package scom
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -138,24 +137,12 @@ func (c *console) readEvents(ctx context.Context, s *session, form string, q ale
 	}
 	defer rep.close()
 	if rep.StatusCode != http.StatusOK {
-		return alert.Answer{}, c.eventsRefused(ctx, rep)
+		said, err := c.readResponse(ctx, rep)
+		if err != nil {
+			return alert.Answer{}, err
+		}
+		return alert.Answer{}, queryRefused(said, "query for events") // no session is put in doubt: the polls of alerts do that
 	}
 	answer, err := c.consumeWith(ctx, s, rep, neverAhead(dateOf(rep), row), (*rest.RowsReader).UseEvents)
 	return answer, unwrapOwn(err)
-}
-
-// eventsRefused is why there is no answer. It puts no session in doubt: the polls of alerts do that.
-func (c *console) eventsRefused(ctx context.Context, rep *reply) error {
-	said, err := c.readResponse(ctx, rep)
-	if err != nil {
-		return err
-	}
-	message := rest.ErrorMessage(said.body)
-	switch {
-	case rest.Expired(rep.StatusCode, message):
-		return &sessionError{rep.StatusCode, said.said}
-	case rest.CriteriaRefused(rep.StatusCode, message):
-		return &rest.Failure{Class: alert.FaultCriteria, Cause: alert.CauseQuery, Err: fmt.Errorf("the console refused the query for events: %s", rest.StatusText(rep.StatusCode, said.said))}
-	}
-	return refused(said)
 }

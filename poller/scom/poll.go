@@ -91,15 +91,22 @@ func (c *console) ask(ctx context.Context, s *session, criteria, group string, s
 	if err != nil {
 		return nil, err
 	}
-	message := rest.ErrorMessage(said.body)
-	if rest.Expired(rep.StatusCode, message) {
-		return nil, &sessionError{rep.StatusCode, said.said}
+	if err = queryRefused(said, "query"); !errors.Is(err, errSessionOver) {
+		c.doubtUnlessGateway(s, said)
 	}
-	c.doubtUnlessGateway(s, said)
-	if rest.CriteriaRefused(rep.StatusCode, message) {
-		return nil, &rest.Failure{Class: alert.FaultCriteria, Cause: alert.CauseQuery, Err: fmt.Errorf("the console refused the query: %s", rest.StatusText(rep.StatusCode, said.said))}
+	return nil, err
+}
+
+// queryRefused is the error for a query that was answered with an error status.
+func queryRefused(a response, query string) error {
+	switch message := rest.ErrorMessage(a.body); {
+	case rest.Expired(a.status, message):
+		return &sessionError{a.status, a.said}
+	case rest.CriteriaRefused(a.status, message):
+		err := fmt.Errorf("the console refused the %s: %s", query, rest.StatusText(a.status, a.said))
+		return &rest.Failure{Class: alert.FaultCriteria, Cause: alert.CauseQuery, Err: err}
 	}
-	return nil, refused(said)
+	return refused(a)
 }
 
 // consume reads the rows to the answer's end.
