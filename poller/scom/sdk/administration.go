@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-
-	"scomconnector/poller/alert"
 )
 
 // agentList is the Windows agents and the servers that they may report to. Only administrators of SCOM
@@ -118,15 +116,7 @@ func checkAgentIDs(w http.ResponseWriter, ids []string) bool {
 		refuse(w, http.StatusBadRequest, "The request is invalid: 1 to 100 ids are needed.")
 		return false
 	}
-	for i := range ids {
-		id, err := alert.ParseID(ids[i])
-		if err != nil {
-			refuse(w, http.StatusBadRequest, "The request is invalid: "+err.Error())
-			return false
-		}
-		ids[i] = id.String()
-	}
-	return true
+	return checkIDs(w, ids)
 }
 
 // setAgentServers gives agents a primary server and fail-over servers. The list of those may be empty,

@@ -33,13 +33,8 @@ func (g *Gateway) setStates(w http.ResponseWriter, r *request) {
 		refuse(w, http.StatusBadRequest, "The request is invalid: alertIds and a resolutionState of 0 to 255 are needed.")
 		return
 	}
-	for i := range q.IDs {
-		id, err := alert.ParseID(q.IDs[i])
-		if err != nil {
-			refuse(w, http.StatusBadRequest, "The request is invalid: "+err.Error())
-			return
-		}
-		q.IDs[i] = id.String()
+	if !checkIDs(w, q.IDs) {
+		return
 	}
 	failures, err := update(r.Context(), r.singles, q.IDs, q.Comment, []string{"ResolutionState", strconv.FormatUint(state, 10)})
 	if err != nil {
@@ -52,12 +47,8 @@ func (g *Gateway) setStates(w http.ResponseWriter, r *request) {
 
 // update changes properties, given as names and values in turn.
 func update(ctx context.Context, c *connection, ids []string, comment string, changes []string) ([]refused, error) {
-	c, err := c.wait(ctx)
-	if err != nil {
-		return nil, err
-	}
 	failures := []refused{}
-	_, err = c.ask(ctx, append([]string{"update", strings.Join(ids, ","), comment}, changes...), func(row []byte) error {
+	_, err := c.read(ctx, append([]string{"update", strings.Join(ids, ","), comment}, changes...), func(row []byte) error {
 		var f struct {
 			AlertID    string      `json:"alertId"`
 			Exceptions []exception `json:"exceptions"`
@@ -99,9 +90,8 @@ type editable struct {
 }
 
 func (g *Gateway) details(w http.ResponseWriter, r *request) {
-	id, err := alert.ParseID(r.id)
-	if err != nil {
-		refuse(w, http.StatusBadRequest, "The request is invalid: "+err.Error())
+	id, ok := parseID(w, r.id)
+	if !ok {
 		return
 	}
 	d, err := readDetails(r.Context(), r.quick(), id)
@@ -117,16 +107,12 @@ func (g *Gateway) details(w http.ResponseWriter, r *request) {
 
 // readDetails returns nil if SCOM has no such alert.
 func readDetails(ctx context.Context, c *connection, id alert.ID) (*details, error) {
-	c, err := c.wait(ctx)
-	if err != nil {
-		return nil, err
-	}
 	columns := []string{"priority", "severity", "ismonitoralert", "repeatcount", "resolutionstate", "owner", "ticketid", "monitoringobjectdisplayname", "monitoringobjectid", "ruleid"}
 	for i := range 10 {
 		columns = append(columns, "customfield"+strconv.Itoa(i+1))
 	}
 	var found *details
-	_, err = c.ask(ctx, append([]string{"alerts", "", "Id = '" + id.String() + "'"}, columns...), func(row []byte) error {
+	_, err := c.read(ctx, append([]string{"alerts", "", "Id = '" + id.String() + "'"}, columns...), func(row []byte) error {
 		var v struct {
 			Priority, Severity                                      string
 			IsMonitorAlert                                          bool
@@ -203,21 +189,18 @@ func (d *details) changes() []string {
 
 // states lists the resolution states, which administrators name.
 func (g *Gateway) states(w http.ResponseWriter, r *request) {
-	c, err := r.quick().wait(r.Context())
 	list := []map[string]any{}
-	if err == nil {
-		_, err = c.ask(r.Context(), []string{"states", "name", "resolutionstate"}, func(row []byte) error {
-			var s struct {
-				Name            string
-				ResolutionState int
-			}
-			if err := json.Unmarshal(row, &s); err != nil {
-				return err
-			}
-			list = append(list, map[string]any{"name": s.Name, "value": strconv.Itoa(s.ResolutionState), "selected": false})
-			return nil
-		})
-	}
+	_, err := r.quick().read(r.Context(), []string{"states", "name", "resolutionstate"}, func(row []byte) error {
+		var s struct {
+			Name            string
+			ResolutionState int
+		}
+		if err := json.Unmarshal(row, &s); err != nil {
+			return err
+		}
+		list = append(list, map[string]any{"name": s.Name, "value": strconv.Itoa(s.ResolutionState), "selected": false})
+		return nil
+	})
 	if err != nil {
 		g.failed(w, r, err, false)
 		return

@@ -3,8 +3,6 @@ package sdk
 import (
 	"encoding/json"
 	"net/http"
-
-	"scomconnector/poller/alert"
 )
 
 // resetMonitor begins to make the monitor behind an alert healthy. The answer does not wait for the
@@ -28,12 +26,12 @@ func (g *Gateway) resetResult(w http.ResponseWriter, r *request) {
 
 // aboutReset asks the process that has the resets. It answers itself where that fails.
 func (g *Gateway) aboutReset(w http.ResponseWriter, r *request, word, alertID string, changes bool) (last json.RawMessage, ok bool) {
-	id, err := alert.ParseID(alertID)
-	if err != nil {
-		refuse(w, http.StatusBadRequest, "The request is invalid: "+err.Error())
+	id, ok := parseID(w, alertID)
+	if !ok {
 		return nil, false
 	}
-	if last, err = r.singles.read(r.Context(), []string{word, id.String()}, nil); err != nil {
+	last, err := r.singles.read(r.Context(), []string{word, id.String()}, nil)
+	if err != nil {
 		g.failed(w, r, err, changes)
 		return nil, false
 	}

@@ -192,13 +192,37 @@ func read(w http.ResponseWriter, r *request, into any) bool {
 	return true
 }
 
+// parseID answers itself if the id is wrong.
+func parseID(w http.ResponseWriter, text string) (id alert.ID, ok bool) {
+	id, err := alert.ParseID(text)
+	if err != nil {
+		refuse(w, http.StatusBadRequest, "The request is invalid: "+err.Error())
+	}
+	return id, err == nil
+}
+
+// checkIDs brings the ids into their usual form. It answers itself if one is wrong.
+func checkIDs(w http.ResponseWriter, ids []string) bool {
+	for i := range ids {
+		id, ok := parseID(w, ids[i])
+		if !ok {
+			return false
+		}
+		ids[i] = id.String()
+	}
+	return true
+}
+
 func answer(w http.ResponseWriter, v any) {
-	w.Header().Set("Content-Type", jsonType)
-	w.Header().Set("Cache-Control", "no-store")
+	setJSON(w)
 	_ = json.NewEncoder(w).Encode(v) // the caller has gone
 }
 
-const jsonType = "application/json; charset=utf-8"
+// setJSON sets the headers that all answers have.
+func setJSON(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "application/json; charset=utf-8")
+	w.Header().Set("Cache-Control", "no-store")
+}
 
 // answer refuses a request, and says why in a way that a program understands.
 func (g *Gateway) answer(w http.ResponseWriter, v verdict) {
@@ -216,8 +240,7 @@ func (g *Gateway) answer(w http.ResponseWriter, v verdict) {
 
 // refuse answers as SCOM does.
 func refuse(w http.ResponseWriter, status int, message string) {
-	w.Header().Set("Content-Type", jsonType)
-	w.Header().Set("Cache-Control", "no-store")
+	setJSON(w)
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(map[string]string{"errorMessage": message})
 }

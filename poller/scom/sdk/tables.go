@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"regexp"
 	"time"
-
-	"scomconnector/poller/alert"
 )
 
 // query is the body of data/alert and data/event.
@@ -53,9 +51,8 @@ func text(s *string) string {
 }
 
 func (g *Gateway) history(w http.ResponseWriter, r *request) {
-	id, err := alert.ParseID(r.id)
-	if err != nil {
-		refuse(w, http.StatusBadRequest, "The request is invalid: "+err.Error())
+	id, ok := parseID(w, r.id)
+	if !ok {
 		return
 	}
 	g.stream(w, r, r.singles, []string{"history", id.String(), "id", "modifiedby", "comments", "timemodified"})
@@ -118,8 +115,7 @@ func (t *table) add(row []byte) error {
 
 func (t *table) send() error {
 	if !t.begun {
-		t.w.Header().Set("Content-Type", jsonType)
-		t.w.Header().Set("Cache-Control", "no-store")
+		setJSON(t.w)
 	}
 	t.begun = true
 	if err := t.control.SetWriteDeadline(time.Now().Add(t.patience)); err != nil && !errors.Is(err, http.ErrNotSupported) {
