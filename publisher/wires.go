@@ -3,7 +3,9 @@ package publisher
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -14,34 +16,36 @@ type wires struct {
 	open    func(ctx context.Context, network, addr string) (net.Conn, error)
 	timeout time.Duration
 
-	mu     sync.Mutex // guards all below
-	closed bool
-	conns  map[*wire]struct{}
-	stop   map[*context.CancelFunc]struct{} // of dials under way
+	life context.Context // ends with close
+	end  context.CancelFunc
+
+	mu    sync.Mutex // guards conns
+	conns map[*wire]struct{}
 }
 
 func newWires(open func(ctx context.Context, network, addr string) (net.Conn, error), timeout time.Duration) *wires {
-	return &wires{open: open, timeout: timeout, conns: map[*wire]struct{}{}, stop: map[*context.CancelFunc]struct{}{}}
+	life, end := context.WithCancel(context.Background())
+	return &wires{open: open, timeout: timeout, life: life, end: end, conns: map[*wire]struct{}{}}
 }
 
 // dial is a DialContext with a deadline, until close.
 func (s *wires) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, s.timeout, errNoConnection)
 	defer cancel()
-	if !s.begin(&cancel) {
+	if s.life.Err() != nil {
 		return nil, net.ErrClosed
 	}
+	defer context.AfterFunc(s.life, cancel)()
 	c, err := s.open(ctx, network, addr)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.stop, &cancel)
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errNoConnection) {
 			return nil, errNoConnection
 		}
 		return nil, err
 	}
-	if s.closed {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.life.Err() != nil { // close may have listed the connections already
 		c.Close()
 		return nil, net.ErrClosed
 	}
@@ -50,27 +54,11 @@ func (s *wires) dial(ctx context.Context, network, addr string) (net.Conn, error
 	return w, nil
 }
 
-func (s *wires) begin(cancel *context.CancelFunc) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
-		return false
-	}
-	s.stop[cancel] = struct{}{}
-	return true
-}
-
 // close closes every connection and ends every dial; later ones fail.
 func (s *wires) close() {
+	s.end()
 	s.mu.Lock()
-	s.closed = true
-	var conns []*wire
-	for w := range s.conns {
-		conns = append(conns, w)
-	}
-	for cancel := range s.stop {
-		(*cancel)()
-	}
+	conns := slices.Collect(maps.Keys(s.conns))
 	s.mu.Unlock()
 	for _, w := range conns {
 		_ = w.Close() // an error has no consequence
