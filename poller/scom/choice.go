@@ -66,6 +66,13 @@ func (c *Client) choose(now time.Time) (*console, error) {
 	return nil, fault
 }
 
+// inUse is the current console, usable or not.
+func (c *Client) inUse() *console {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.consoles[c.choice.current]
+}
+
 // usable reports whether the console could be asked without a log-on that might lock the account.
 func (c *console) usable(now time.Time) bool {
 	return c.sessions.present() != nil || c.account.Left(now) == 0

@@ -104,6 +104,9 @@ type request struct {
 	events       bool     // says that events will be asked for
 }
 
+// modeRequest asks how the console wants to be logged on to. It needs no log-on.
+var modeRequest = request{method: "GET", path: rest.PathMode, repeatable: true, anonymous: true}
+
 // do sends a request and waits for the answer's head. The error is the caller's ctx's, or a
 // *rest.Failure. Nothing of the request is in any error or log: it may hold a password.
 func (c *console) do(ctx context.Context, r request) (*reply, error) {

@@ -78,13 +78,7 @@ func (s *session) update(resp *http.Response) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range resp.Cookies() {
-		kept := s.cookies[:0]
-		for _, old := range s.cookies {
-			if !strings.EqualFold(old.Name, c.Name) {
-				kept = append(kept, old)
-			}
-		}
-		s.cookies = kept
+		s.cookies = slices.DeleteFunc(s.cookies, func(old *http.Cookie) bool { return strings.EqualFold(old.Name, c.Name) })
 		if c.MaxAge >= 0 && c.Value != "" && len(s.cookies) < most {
 			s.cookies = append(s.cookies, c)
 		}
@@ -183,7 +177,7 @@ func onlyAway(err error) error {
 // whether it answers at all. If it breaks the connection, shows a page or answers with an error,
 // the outcome of a log-on would be unknown, and two of these silence the account on all nodes.
 func (c *console) askMode(ctx context.Context) error {
-	mode, err := c.fetch(ctx, request{method: "GET", path: rest.PathMode, repeatable: true, anonymous: true})
+	mode, err := c.fetch(ctx, modeRequest)
 	if err != nil {
 		return err
 	}
@@ -287,7 +281,7 @@ func (c *console) wantsCertificate(ctx context.Context, logOn response) bool {
 	if !c.asked.Load() || !barred(logOn) {
 		return false
 	}
-	mode, err := c.fetch(ctx, request{method: "GET", path: rest.PathMode, repeatable: true, anonymous: true})
+	mode, err := c.fetch(ctx, modeRequest)
 	return err == nil && barred(mode)
 }
 

@@ -3,6 +3,7 @@ package scom
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -198,9 +199,7 @@ func (c *console) findStates(ctx context.Context, s *session, u *unsettled, ids 
 		if err != nil {
 			return nil, err
 		}
-		for id := range some {
-			found[id] = true
-		}
+		maps.Copy(found, some)
 	}
 	return found, nil
 }

@@ -2,11 +2,13 @@ package scom
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -86,18 +88,11 @@ func issuerOf(chain, file []*x509.Certificate) *issuerError {
 			}
 		}
 	}
-	if bytes.Equal(top.RawIssuer, top.RawSubject) {
+	isIssuer := func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, top.RawIssuer) }
+	if isIssuer(top) || slices.ContainsFunc(file, isIssuer) {
 		return nil
 	}
-	for _, c := range file {
-		if bytes.Equal(c.RawSubject, top.RawIssuer) {
-			return nil
-		}
-	}
-	e := &issuerError{issuer: top.Issuer.CommonName}
-	if e.issuer == "" {
-		e.issuer = top.Issuer.String()
-	}
+	e := &issuerError{issuer: cmp.Or(top.Issuer.CommonName, top.Issuer.String())}
 	if len(top.IssuingCertificateURL) > 0 {
 		e.url = rest.Clip(top.IssuingCertificateURL[0])
 	}

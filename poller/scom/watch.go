@@ -204,7 +204,7 @@ func (c *Client) returnToBetter(ordered bool) {
 func (c *Client) Ping(ctx context.Context, i int) error {
 	con := c.consoles[i]
 	start := time.Now()
-	a, err := con.fetch(ctx, request{method: "GET", path: rest.PathMode, repeatable: true, anonymous: true})
+	a, err := con.fetch(ctx, modeRequest)
 	switch {
 	case err != nil:
 	case a.status == http.StatusOK && rest.LooksHTML(a.body):

@@ -78,10 +78,7 @@ func (c *Client) ResetMonitor(ctx context.Context, id alert.ID) (alert.Written, 
 // ResetResult reports whether a reset that SCOM has accepted has ended, and why it has failed if it has.
 // A web console accepts a reset when it has ended. Errors are as SetState's.
 func (c *Client) ResetResult(ctx context.Context, id alert.ID) (ended bool, failure string, err error) {
-	c.mu.Lock()
-	con := c.consoles[c.choice.current]
-	c.mu.Unlock()
-	if !con.gateway.Load() {
+	if !c.inUse().gateway.Load() {
 		return true, "", nil
 	}
 	var result rest.ResetResult
@@ -140,10 +137,7 @@ func (c *Client) Marked(ctx context.Context, id alert.ID, marks []string) ([]str
 
 // Account is the user as the console in use names it, "" before the first log-on there.
 func (c *Client) Account() string {
-	c.mu.Lock()
-	con := c.consoles[c.choice.current]
-	c.mu.Unlock()
-	if s := con.sessions.present(); s != nil {
+	if s := c.inUse().sessions.present(); s != nil {
 		return s.user
 	}
 	return ""

@@ -54,11 +54,9 @@ func newPool(to Endpoint, p proof, a *Account) *pool {
 }
 
 func (p *pool) acquire(ctx context.Context) (*conn, error) {
-	t := time.NewTimer(p.to.MaxWait)
-	defer t.Stop()
 	select {
 	case p.places <- struct{}{}:
-	case <-t.C:
+	case <-time.After(p.to.MaxWait):
 		return nil, &rest.Failure{Class: alert.FaultTimeout, Cause: alert.CauseSlow, Away: true, Unsent: true, Err: &rest.Timeout{Text: "all connections to the console are busy: none came free", After: p.to.MaxWait}}
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -70,9 +68,9 @@ func (p *pool) acquire(ctx context.Context) (*conn, error) {
 		p.idle = p.idle[:n-1]
 		return c, nil
 	}
-	t2 := p.to.Transport.Clone()
-	t2.MaxConnsPerHost, t2.MaxIdleConnsPerHost = 1, 1
-	return &conn{transport: t2}, nil
+	t := p.to.Transport.Clone()
+	t.MaxConnsPerHost, t.MaxIdleConnsPerHost = 1, 1
+	return &conn{transport: t}, nil
 }
 
 func (p *pool) release(c *conn) {
