@@ -10,43 +10,31 @@ import (
 	"scomconnector/poller/alert"
 )
 
-func TestTheOutboxVersionGrowsWithEachChange(t *testing.T) {
+func TestEachChangeOfTheOutboxIsSignalled(t *testing.T) {
 	s := started(t)
-	last, changed := s.OutboxVersion(), s.OutboxChanged()
-	told := func() bool {
-		select {
-		case <-changed:
-			return true
-		default:
-			return false
-		}
-	}
-	grown := func(what string) {
+	changed := s.OutboxChanged()
+	signalled := func(what string) {
 		t.Helper()
-		if !told() {
+		if !isClosed(changed) {
 			t.Errorf("%s: who waits was not told", what)
 		}
 		changed = s.OutboxChanged()
-		if v := s.OutboxVersion(); v <= last {
-			t.Errorf("%s: version %d after %d", what, v, last)
-		}
-		last = s.OutboxVersion()
 	}
 	for _, op := range []Op{accept(named("a", 1)), begin(ms0, "a"), settle(t0, Refused, "a"), retry("a"), settle(t0, Refused, "a"), Discard{IDs: []string{"a"}},
 		AdoptOutbox{Node: "n", Requests: []Request{named("b", 1)}}} {
 		mustApply(t, s, 1, op)
-		grown(fmt.Sprintf("%T", op))
+		signalled(fmt.Sprintf("%T", op))
 	}
 	for _, op := range []Op{accept(named("b", 1)), settle(t0, Done, "a"), Commit{Pipeline: "p"}, AdoptOutbox{Node: "n", Requests: []Request{named("b", 1)}}} {
 		mustApply(t, s, 1, op)
-		if v := s.OutboxVersion(); v != last || told() {
-			t.Errorf("%T changed nothing there, and the version is %d after %d", op, v, last)
+		if isClosed(changed) {
+			t.Errorf("%T changed nothing there, and a change was signalled", op)
 		}
 	}
 	if err := s.Restore(bytes.NewReader(snapshotBytes(t, New()))); err != nil {
 		t.Fatal(err)
 	}
-	grown("restore")
+	signalled("restore")
 }
 
 func begin(seen alert.Millis, ids ...string) Op {
@@ -94,13 +82,13 @@ func TestANewEpochDoubtsEverything(t *testing.T) {
 		mustName(t, s, with(named(id, i%7), func(q *Request) { q.State = uint8(i % 2) }), id) // seven is odd: none asks the same as the one before
 	}
 	mustApply(t, s, 1, begin(ms0, "001"))
-	version := s.OutboxVersion()
+	changed := s.OutboxChanged()
 	token := Token{Epoch: Epoch{Number: 2, Node: "secondary"}, Term: 2}
 	b, err := Encode(Command{Token: token, Op: TermStart{Node: "secondary", At: t0}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if res, parts, err := s.Apply(2, 1, b); err != nil || res.Err != nil || len(parts) != 3*chunkLen+2 || s.OutboxVersion() == version {
+	if res, parts, err := s.Apply(2, 1, b); err != nil || res.Err != nil || len(parts) != 3*chunkLen+2 || !isClosed(changed) {
 		t.Errorf("got %+v, %d parts, %v", res, len(parts), err)
 	}
 	for _, q := range s.Outbox(MaxOutbox) {

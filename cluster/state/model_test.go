@@ -334,14 +334,14 @@ func checkHistory(t *testing.T, seed uint64, commands int) {
 			t.Fatalf("command %d, %+v: %v", i, c, err)
 		}
 		before, cursors := snapshotBytes(t, s), s.Pipelines()
-		version, rewindVersion := s.OutboxVersion(), s.RewindVersion()
+		outboxChanged, rewindVersion := s.OutboxChanged(), s.RewindVersion()
 		settings, steering := s.Config().Version, s.SteeringChanged()
 		res, parts, err := s.Apply(0, uint64(i), b)
 		if err != nil {
 			t.Fatalf("command %d, %+v: %v", i, c, err)
 		}
-		if touched := slices.ContainsFunc(parts, func(p Part) bool { return p.Kind >= PartOutbox }); touched != (s.OutboxVersion() > version) {
-			t.Fatalf("command %d, %+v: parts %v, and the outbox's version went from %d to %d", i, c, parts, version, s.OutboxVersion())
+		if touched := slices.ContainsFunc(parts, func(p Part) bool { return p.Kind >= PartOutbox }); touched != isClosed(outboxChanged) {
+			t.Fatalf("command %d, %+v: parts %v, and a change of the outbox was signalled: %v", i, c, parts, isClosed(outboxChanged))
 		}
 		if _, rewound := c.Op.(Rewind); (rewound && res.Err == nil) != (s.RewindVersion() > rewindVersion) {
 			t.Fatalf("command %d, %+v: %+v, and the count of rewinds went from %d to %d", i, c, res, rewindVersion, s.RewindVersion())

@@ -68,14 +68,14 @@ func (d *data) fillParked(n int) {
 // mustName applies an Accept and checks under which ID it is done.
 func mustName(t *testing.T, s *State, q Request, want string) {
 	t.Helper()
-	before := s.OutboxVersion()
+	signal := s.OutboxChanged()
 	res, parts := apply(t, s, 1, accept(q))
 	if res.Err != nil || res.ID != want {
 		t.Errorf("accept %s: got %q, %v, want %q", q.ID, res.ID, res.Err, want)
 	}
 	added := want == q.ID && len(parts) > 0
-	if changed := s.OutboxVersion() != before; changed != added || (want != q.ID && len(parts) > 0) {
-		t.Errorf("accept %s: done as %s, version changed: %v, parts %v", q.ID, res.ID, changed, parts)
+	if changed := isClosed(signal); changed != added || (want != q.ID && len(parts) > 0) {
+		t.Errorf("accept %s: done as %s, change signalled: %v, parts %v", q.ID, res.ID, changed, parts)
 	}
 }
 

@@ -10,20 +10,9 @@ import (
 
 // What these return shares Fields with the state: they must not be changed.
 
-// OutboxVersion grows with every change of what waits, is parked or was settled, and when a
-// snapshot replaces the state. It is cheap, and counts in this process only. Read it first and then
-// the outbox: while it stays the same, no change was missed.
-func (s *State) OutboxVersion() uint64 { return s.outboxVersion.Load() }
-
-// OutboxChanged is closed when OutboxVersion grows the next time. Take it first and then read the
-// outbox: then no change is missed.
+// OutboxChanged is closed at the next change of a waiting, parked or settled request, and when a
+// snapshot replaces the state. Take it first and then read the outbox: then no change is missed.
 func (s *State) OutboxChanged() <-chan struct{} { return s.outboxNews.wait() }
-
-// outboxMoved must be called after the change, with mu held.
-func (s *State) outboxMoved() {
-	s.outboxVersion.Add(1)
-	s.outboxNews.publish()
-}
 
 // Outbox lists at most limit requests that are not settled, in the order in which they came in.
 func (s *State) Outbox(limit int) []Request {

@@ -28,7 +28,7 @@ func (s *State) Restore(r io.Reader) error {
 	}
 	s.mu.Lock()
 	s.data = d
-	s.outboxMoved()
+	s.outboxNews.publish()
 	s.rewound()
 	s.mu.Unlock()
 	return nil

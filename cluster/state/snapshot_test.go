@@ -235,9 +235,9 @@ func TestReadersAndSnapshotsRunBesideApply(t *testing.T) {
 		s.Totals()
 	})
 	background(func() {
-		v := s.OutboxVersion()
+		changed := s.OutboxChanged()
 		n, _, _ := s.OutboxInfo()
-		if got := len(s.Outbox(MaxOutbox)); got != n && v == s.OutboxVersion() {
+		if got := len(s.Outbox(MaxOutbox)); got != n && !isClosed(changed) {
 			t.Errorf("%d requests wait, and %d are listed", n, got)
 		}
 		s.ParkedRequests()

@@ -12,9 +12,8 @@ import (
 type State struct {
 	mu sync.RWMutex // guards data
 	data
-	outboxVersion atomic.Uint64 // of this process, so that it also grows when a snapshot replaces data
-	outboxNews    news          // of outboxVersion
-	rewindVersion atomic.Uint64 // of this process, too
+	outboxNews    news          // of requests; published after the change, with mu held
+	rewindVersion atomic.Uint64 // of this process, so that it also grows when a snapshot replaces data
 	steeringNews  news          // of rewindVersion, and of the version of the settings in use
 	orderNews     news          // of orders to send alerts
 }
@@ -106,7 +105,7 @@ func (s *State) apply(raftTerm uint64, c Command) (Result, Parts) {
 	}
 	res, parts := s.outbox.apply(c.Op)
 	if len(parts) > 0 {
-		s.outboxMoved()
+		s.outboxNews.publish()
 	}
 	return res, partsOf(parts...)
 }
@@ -129,7 +128,7 @@ func (s *State) termStart(token Token, op TermStart) (Result, Parts) {
 	if token.Epoch != s.token.Epoch {
 		if doubtful := s.outbox.doubtAll(); len(doubtful) > 0 {
 			parts = append(parts, doubtful...)
-			s.outboxMoved()
+			s.outboxNews.publish()
 		}
 	}
 	s.token, s.leader = token, op.Node

@@ -137,7 +137,7 @@ func (s *State) Install(parts ...Stored) error {
 		}
 		switch st.Part.Kind {
 		case PartOutbox, PartParkedRequest, PartSettled:
-			s.outboxMoved()
+			s.outboxNews.publish()
 		}
 	}
 	return nil

@@ -123,6 +123,6 @@ func (s *State) Replace(other *State) {
 		}
 	}
 	s.data = other.data
-	s.outboxMoved()
+	s.outboxNews.publish()
 	s.steeringNews.publish()
 }
