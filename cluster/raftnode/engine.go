@@ -276,22 +276,8 @@ func (e *engine) newInstance() *instance {
 			Timeout:               e.rpcTimeout(),
 		}),
 		reluctant: func() bool { return e.staysReluctant(i) },
-		await: func(id raft.ServerID, done <-chan struct{}) {
-			if p := e.peers[string(id)]; p != nil {
-				p.await(done)
-			}
-		},
-		doubt: func(id raft.ServerID) {
-			if p := e.peers[string(id)]; p != nil {
-				p.doubt()
-			}
-		},
-		sending: func() { e.lookAtClock() },
-		acked: func(id raft.ServerID, sent time.Time) {
-			if p := e.peers[string(id)]; p != nil {
-				p.ack(sent)
-			}
-		},
+		peers:     e.peers,
+		sending:   func() { e.lookAtClock() },
 		renew: func() {
 			go i.raft.Snapshot() // an error only means that there is nothing new
 		},

@@ -31,16 +31,10 @@ var errReluctant = errors.New("this node would rather not lead")
 type transport struct {
 	*raft.NetworkTransport
 	reluctant func() bool
-	// await returns once the member may be sent entries, or this transport ends; doubt is called
-	// after a failure.
-	await func(id raft.ServerID, done <-chan struct{})
-	doubt func(id raft.ServerID)
+	peers     map[string]*remote // lacks a member that only raft's configuration has
 	// sending is called before each request to append, heartbeats too.
 	sending func()
-	// acked is called for each answer, also to heartbeats, with the time when the question was
-	// sent: the other node's patience began no earlier.
-	acked func(id raft.ServerID, sent time.Time)
-	done  chan struct{}
+	done    chan struct{}
 	// hurry has the next heartbeats sent without a pause; it does not wait for them.
 	hurry func()
 	// renew has a new snapshot taken; it does not wait for it.
@@ -110,23 +104,26 @@ func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args
 
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	heartbeat := args.PrevLogEntry == 0 && args.PrevLogTerm == 0 && len(args.Entries) == 0 && args.LeaderCommitIndex == 0
-	if !heartbeat {
-		t.await(id, t.done)
+	p := t.peers[string(id)]
+	if p != nil && !heartbeat {
+		p.await(t.done)
 	}
 	t.sending()
 	sent := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	switch {
 	case err == nil:
-		t.acked(id, sent)
+		if p != nil {
+			p.ack(sent) // the other node's patience began no earlier
+		}
 		if heartbeat && time.Since(sent) >= farAway {
 			t.hurry()
 		}
 		if !heartbeat && resp.Success {
 			t.note(id, false)
 		}
-	case !heartbeat:
-		t.doubt(id)
+	case p != nil && !heartbeat:
+		p.doubt()
 	}
 	return err
 }

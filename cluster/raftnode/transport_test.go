@@ -39,9 +39,9 @@ func TestSnapshotThatDidNotHelpIsRenewedAndNotSentAgainAtOnce(t *testing.T) {
 		renewed := 0
 		leader := &transport{
 			NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: pipes{out: calls, closed: make(chan struct{})}, MaxPool: 1, Timeout: time.Second}),
-			await:            func(raft.ServerID, <-chan struct{}) {}, doubt: func(raft.ServerID) {}, sending: func() {}, acked: func(raft.ServerID, time.Time) {},
-			renew: func() { renewed++ },
-			done:  make(chan struct{}),
+			sending:          func() {},
+			renew:            func() { renewed++ },
+			done:             make(chan struct{}),
 		}
 		defer leader.Close() //nolint:errcheck // as above
 		restore := func(id raft.ServerID) time.Duration {
