@@ -65,11 +65,10 @@ func brief(f *rest.Failure) string {
 		}
 		return "refuses the log-on: " + rest.ClipTo(err.Error(), maxBrief)
 	}
-	first, _, _ := strings.Cut(rest.ClipTo(err.Error(), maxBrief), "; ")
 	if f.Class == alert.FaultCriteria {
 		return "refuses the query"
 	}
-	return "does not answer as it should: " + first
+	return "does not answer as it should: " + rest.ClipTo(err.Error(), maxBrief)
 }
 
 // fault is the failure as callers see it.
