@@ -11,8 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/poller/scom/sdk/sdktest"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 )
@@ -231,7 +234,8 @@ func TestAWebConsoleWithoutEventsIsNamed(t *testing.T) {
 	rig.Await(t, "the first line names it", time.Minute, func() bool {
 		s, err := p.Procs[0].Status()
 		shown = s.Verdict.Sentence()
-		return err == nil && s.Verdict.Level == "degraded" && strings.Contains(shown, "Delivering, but SCOM's events are not read: SCOM console sim is a web console, which has no events. Do: add a server with Api sdk")
+		return err == nil && s.Verdict.Level == "degraded" && wordingtest.Says(shown, wording.DeliveringBut) &&
+			wordingtest.Says(shown, alert.CauseEventsUnread) && strings.Contains(shown, "console sim") && wordingtest.Advises(shown, alert.CauseNoEvents)
 	})
 	arrives(p)
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/rig"
 )
 
@@ -102,7 +104,7 @@ func checkTiles(t *testing.T, b *browser) {
 		t.Errorf("total alerts processed: %q, want at least 40", tiles["Total Alerts Processed"])
 	}
 	var verdict string
-	if b.ask(`document.querySelector("header.verdict").textContent`, &verdict); !strings.Contains(verdict, "parked") {
+	if b.ask(`document.querySelector("header.verdict").textContent`, &verdict); !wordingtest.Says(verdict, alert.CauseParked) {
 		t.Errorf("the verdict says %q, and an alert is parked", verdict)
 	}
 	var seen bool

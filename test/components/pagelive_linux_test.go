@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 )
@@ -201,7 +203,9 @@ func TestThePageLives(t *testing.T) {
 		began := time.Now()
 		b.sees("n2 leads, and why", 30*time.Second, `document.querySelector(".lead .big").textContent === "n2" && document.querySelector(".lead .small").textContent.includes("n1")`)
 		t.Logf("the page shows the new leader %v after the old one was killed", time.Since(began).Round(time.Millisecond))
-		b.sees("that n1 is away", 30*time.Second, `document.querySelector("h1").textContent.includes("n1 is not in contact") && document.title.startsWith("Amber") && document.querySelector("link[rel=icon]").href.includes("bf8700")`)
+		away := wordingtest.Pattern(alert.CauseMemberAway.Wording().Explanation)
+		b.sees("that n1 is away", 30*time.Second, fmt.Sprintf(`[%q, "n1"].every(pattern => document.querySelector("h1").textContent.match(pattern)) &&
+			document.title.startsWith("Amber") && document.querySelector("link[rel=icon]").href.includes("bf8700")`, away))
 		b.sees("the same page", time.Second, `window.mark === 2`)
 		for _, c := range b.complaints(n2.URL) {
 			t.Error(c)

@@ -17,6 +17,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/rig"
 )
 
@@ -324,7 +325,8 @@ func TestRealNodeWithKerberos(t *testing.T) {
 	node.Start()
 	rig.Await(t, "the page names the refusal", 30*time.Second, func() bool {
 		s, err := node.Status()
-		return err == nil && strings.Contains(s.Verdict.Text, "refuses the log-on of alice@SCOM.TEST (wrong password or key); next try ") && strings.Contains(s.Verdict.Do, "tried at once")
+		return err == nil && wordingtest.Advises(s.Verdict.Do, alert.CauseLogOn) &&
+			strings.Contains(s.Verdict.Text, "alice@SCOM.TEST") && strings.Contains(s.Verdict.Text, "wrong password or key")
 	})
 	rig.Await(t, "Moogsoft is told", 30*time.Second, func() bool {
 		for _, e := range p.LAM.Received() {

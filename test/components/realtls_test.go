@@ -172,22 +172,24 @@ func asSchannel(t *testing.T, server string) string {
 
 // tlsFailure is a server that cannot be used, and what is said of it.
 type tlsFailure struct {
-	site         string // its lines for Apache
-	says, advice string
-	doctor       string // what doctor says, if it finds out more
+	site        string      // its lines for Apache
+	cause       alert.Cause // empty where it depends on the kind of client
+	says        string      // a detail that the cause does not give
+	doctorCause alert.Cause // if doctor finds out more
+	doctorSays  string
 }
 
 var tlsFailures = map[string]tlsFailure{
-	"serial":  {site: "SSLCertificateFile negative.pem", says: "TLS certificate with a negative serial number", advice: "have a new certificate issued"},
-	"rsa":     {site: "SSLProtocol TLSv1.2\nSSLCipherSuite AES128-GCM-SHA256", says: "accepts none of our TLS cipher suites", advice: "ECDHE"},
-	"old":     {site: "SSLProtocol TLSv1\nSSLCipherSuite ECDHE-RSA-AES128-SHA:@SECLEVEL=0", says: "speaks no TLS 1.2 or later", advice: "enable TLS 1.2"},
+	"serial":  {site: "SSLCertificateFile negative.pem", cause: alert.CauseTLSCertificate, says: "negative serial number"},
+	"rsa":     {site: "SSLProtocol TLSv1.2\nSSLCipherSuite AES128-GCM-SHA256", cause: alert.CauseTLSCipher},
+	"old":     {site: "SSLProtocol TLSv1\nSSLCipherSuite ECDHE-RSA-AES128-SHA:@SECLEVEL=0", cause: alert.CauseTLSVersion},
 	"tls12":   {site: "SSLProtocol TLSv1.2\nSSLVerifyClient require", says: "TLS client certificate"},
 	"tls13":   {site: "SSLProtocol TLSv1.3\nSSLVerifyClient require", says: "TLS client certificate"},
 	"later":   {site: renegotiates("SSLVerifyClient require"), says: "TLS client certificate"},
 	"iis":     {site: renegotiates("SSLVerifyClient optional\nRequire ssl-verify-client"), says: "TLS client certificate"},
 	"plain":   {site: "SSLEngine off", says: "does not speak TLS"},
-	"win-rsa": {says: "closes the connection in the TLS handshake", advice: "ECDHE", doctor: "it chooses TLS_RSA_WITH_AES_128_GCM_SHA256"},
-	"win-old": {says: "closes the connection in the TLS handshake", advice: "TLS 1.2", doctor: "only TLS 1.0"},
+	"win-rsa": {cause: alert.CauseTLSCut, doctorCause: alert.CauseTLSCipher, doctorSays: "TLS_RSA_WITH_AES_128_GCM_SHA256"},
+	"win-old": {cause: alert.CauseTLSCut, doctorCause: alert.CauseTLSVersion, doctorSays: "TLS 1.0"},
 }
 
 // Each way in which TLS fails is named as that, by each client and by doctor, and does not count as a log-on.
@@ -209,13 +211,14 @@ func TestRealTLSFailuresAreNamed(t *testing.T) {
 				delete(said, "Azure's log-on") // Microsoft's library reads the page
 			}
 			for who, text := range said {
-				if !strings.Contains(text, c.says) || !strings.Contains(text, c.advice) {
-					t.Errorf("%s: got %q, want %q and %q in it", who, text, c.says, c.advice)
+				if !strings.Contains(text, c.says) || !strings.Contains(text, c.cause.Do()) {
+					t.Errorf("%s: got %q, want %q and %q in it", who, text, c.says, c.cause.Do())
 				}
 			}
+			says, advice := cmp.Or(c.doctorSays, c.says), cmp.Or(c.doctorCause, c.cause).Do()
 			for who, text := range f.doctor(t, p, "https://"+f.at[name]) {
-				if want := cmp.Or(c.doctor, c.says); !strings.Contains(text, want) || !strings.Contains(text, c.advice) {
-					t.Errorf("doctor, %s: got %q, want %q and %q in it", who, text, want, c.advice)
+				if !strings.Contains(text, says) || !strings.Contains(text, advice) {
+					t.Errorf("doctor, %s: got %q, want %q and %q in it", who, text, says, advice)
 				}
 			}
 		})

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/rig"
 )
 
@@ -166,7 +168,7 @@ func TestAServiceOnABootedSystemd(t *testing.T) {
 	m.do("./scomconnector check && ./scomconnector service install && scomconnector service start")
 	pid := m.awaitServing("")
 	rig.Await(t, "systemctl status shows the verdict", 30*time.Second, func() bool {
-		return strings.Contains(m.try("systemctl show -P StatusText scomconnector"), "DELIVERING")
+		return wordingtest.Says(m.try("systemctl show -P StatusText scomconnector"), wording.NotDelivering)
 	})
 
 	// As the node sees its file system, with its account's rights.

@@ -11,6 +11,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
 )
@@ -36,23 +38,24 @@ type etcdState struct {
 	name    string
 	impasse cluster.Impasse
 	build   func(o etcdOutage) // no node runs yet
-	says    string             // a regular expression for the whole first line; its groups are passed to do
+	remedy  alert.Cause        // whose action the page shows
+	names   string             // a regular expression for the facts and commands in that action; its groups are passed to do
 	do      func(o etcdOutage, named []string)
 }
 
 var etcdStates = []etcdState{
 	{"the etcd is down", cluster.ImpasseEtcdUnusable, func(o etcdOutage) { o.Works(); o.etcd.Members[0].Kill() },
-		`start etcd`, func(o etcdOutage, _ []string) { o.etcd.Members[0].Start() }},
+		alert.CauseEtcdDown, "", func(o etcdOutage, _ []string) { o.etcd.Members[0].Start() }},
 	{"the etcd is down, and this node in maintenance", cluster.ImpasseEtcdUnusable, func(o etcdOutage) {
 		o.Works()
 		o.command(o.n1, "maintenance", "enter", "n1", "--yes")
 		o.etcd.Members[0].Kill()
-	}, `start etcd`, func(o etcdOutage, _ []string) { o.etcd.Members[0].Start() }},
+	}, alert.CauseEtcdDown, "", func(o etcdOutage, _ []string) { o.etcd.Members[0].Start() }},
 	{"the survivor is in maintenance", cluster.ImpasseMaintenance, func(o etcdOutage) {
 		o.Works()
 		o.command(o.n1, "maintenance", "enter", "n1", "--yes")
 		o.n2.Kill()
-	}, `have (\w+) leave maintenance`, func(o etcdOutage, named []string) { o.command(o.n1, "maintenance", "leave", named[1], "--yes") }},
+	}, cluster.ImpasseMaintenance.Cause(), `\b(n\d)\b`, func(o etcdOutage, named []string) { o.command(o.n1, "maintenance", "leave", named[1], "--yes") }},
 	{"the etcd has lost its keys, and the leader is down", cluster.ImpassePassing, func(o etcdOutage) {
 		o.Works()
 		o.command(o.n1, "maintenance", "enter", "n1", "--yes")
@@ -61,11 +64,11 @@ var etcdStates = []etcdState{
 		o.n2.Kill()
 		o.etcd.Members[0].Wipe()
 		o.etcd.Members[0].Start()
-	}, `nothing yet: leave the nodes running`, func(etcdOutage, []string) {}},
+	}, cluster.ImpassePassing.Cause(), `leave the nodes running`, func(etcdOutage, []string) {}},
 	{"the etcd is full", cluster.ImpasseEtcdFull, func(o etcdOutage) {
 		o.Works()
 		o.etcd.Shell(`while head -c 1000000 /dev/zero | tr '\0' x | etcdctl put filler; do :; done`)
-	}, "`(etcdctl compact .*?)`, then `(.*?)`, then `(.*?)`", func(o etcdOutage, named []string) {
+	}, alert.CauseEtcdFull, "`(etcdctl compact .*?)`.*?`(.*?)`.*?`(.*?)`", func(o etcdOutage, named []string) {
 		for _, command := range named[1:] {
 			o.etcd.Shell(command)
 		}
@@ -78,16 +81,16 @@ var etcdStates = []etcdState{
 		}
 		o.Works()
 		o.etcd.Shell(`etcdctl --user root:root role grant-permission ROLE --prefix=true read /scomconnector/`)
-	}, "`(etcdctl role grant-permission .*?)`", func(o etcdOutage, named []string) { o.etcd.Shell(named[1] + " --user root:root") }},
+	}, alert.CauseEtcdRight, "`(etcdctl role grant-permission .*?)`", func(o etcdOutage, named []string) { o.etcd.Shell(named[1] + " --user root:root") }},
 	{"the data folder is of another cluster", cluster.ImpasseEtcdForeign, func(o etcdOutage) {
 		o.loseAll()
 		o.remove(filepath.Join(o.n2.Dir, "data", "etcd.json"))
 		o.n2.Start()
 		rig.Await(o.T, "n2 has begun another cluster", time.Minute, o.n2.Leads)
 		o.n1.Start()
-	}, `stop this node and delete (\S+),`, func(o etcdOutage, named []string) { o.n1.Kill(); o.remove(named[1]); o.n1.Start() }},
+	}, alert.CauseEtcdCluster, `(/\S+\.json)`, func(o etcdOutage, named []string) { o.n1.Kill(); o.remove(named[1]); o.n1.Start() }},
 	{"the keys are gone", cluster.ImpasseEtcdEmpty, func(o etcdOutage) { o.loseAll(); o.n1.Start(); o.n2.Start() },
-		`stop all nodes, delete (\S+) on each, and start them`, func(o etcdOutage, named []string) {
+		cluster.ImpasseEtcdEmpty.Cause(), `(/\S+\.json)`, func(o etcdOutage, named []string) {
 			for _, pr := range o.Procs {
 				pr.Kill()
 				o.remove(strings.Replace(named[1], o.n1.Dir, pr.Dir, 1))
@@ -108,15 +111,15 @@ func TestFollowingTheAdviceOnAnEtcdEndsWithALeader(t *testing.T) {
 			p := rig.NewPlant(t, rig.EtcdPair(e, 5))
 			o := etcdOutage{p, e, p.Procs[0], p.Procs[1]}
 			state.build(o)
-			says := regexp.MustCompile(state.says)
+			names := regexp.MustCompile(state.names)
 			var v v1.Verdict
 			defer func() { t.Logf("n1 said: %s (%s)", v.Sentence(), v.Impasse) }()
 			rig.Await(t, "the page shows "+string(state.impasse), time.Minute, func() bool {
 				s, err := o.n1.Status()
 				v = s.Verdict
-				return err == nil && v.Impasse == string(state.impasse) && says.MatchString(v.Sentence())
+				return err == nil && v.Impasse == string(state.impasse) && wordingtest.Advises(v.Sentence(), state.remedy) && names.MatchString(v.Do)
 			})
-			state.do(o, says.FindStringSubmatch(v.Sentence()))
+			state.do(o, names.FindStringSubmatch(v.Do))
 			rig.Await(t, "a node leads, and the page knows it", time.Minute, func() bool {
 				s, err := o.n1.Status()
 				return err == nil && s.Verdict.Impasse == "" && s.Leader != ""

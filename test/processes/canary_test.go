@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
@@ -242,7 +243,7 @@ func (a *aviary) breakEverything(t *testing.T) {
 	}
 	a.LAM.Set(publishertest.Faults{})
 	a.Console.Set(scomtest.Faults{WrongPassword: true, SessionGone: true})
-	fails("SCOM refuses the password", func(s string) bool { return strings.Contains(s, "log") })
+	fails("SCOM refuses the password", func(s string) bool { return strings.Contains(s, fmt.Sprintf(`"cause":%q`, alert.CauseLogOn)) })
 	a.Console.Heal()
 }
 

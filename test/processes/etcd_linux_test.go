@@ -12,6 +12,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
 )
@@ -57,9 +58,9 @@ func etcdPairLosesNothing(t *testing.T, v etcdrig.Version) {
 	}
 	rig.Await(t, "nobody leads without an etcd", 30*time.Second, func() bool { return !p.Procs[0].Leads() && !p.Procs[1].Leads() })
 	rig.CheckDuration(t, "until the leader stops, with a lease of 5 s", time.Since(paused), 5*time.Second)
-	rig.Await(t, "the page speaks of the etcd", 30*time.Second, func() bool {
+	rig.Await(t, "the page shows that the etcd is unusable", 30*time.Second, func() bool {
 		s, err := p.Procs[0].Status()
-		return err == nil && strings.Contains(s.Verdict.Text, "etcd")
+		return err == nil && s.Verdict.Impasse == string(cluster.ImpasseEtcdUnusable)
 	})
 	for _, m := range e.Members {
 		m.Go()

@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/freeport"
 	"scomconnector/test/rig"
@@ -129,7 +131,7 @@ func TestAPinnedLAMOfAnotherKeyGetsNothing(t *testing.T) {
 	node.Start()
 	rig.Await(t, "the page says that the certificate is another", 30*time.Second, func() bool {
 		s, err := node.Status()
-		return err == nil && s.Verdict.Level == "stopped" && strings.Contains(s.Verdict.Do, "MoogPublicKey")
+		return err == nil && s.Verdict.Level == "stopped" && wordingtest.Advises(s.Verdict.Do, alert.CauseLAMChanged)
 	})
 	if n := p.LAM.Counts().Events; n != 0 {
 		t.Errorf("the stranger got %d events", n)

@@ -11,7 +11,10 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/pki"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
 )
@@ -133,41 +136,41 @@ func certify(p *rig.Plant) (issue func(pr *rig.Process, at time.Time)) {
 	return issue
 }
 
-// says waits until the first line of the node's page has the level and the words.
-func says(pr *rig.Process, level v1.Level, words string) {
+// says waits until the first line of the node's page has the level, a field of a cause's row, and the detail.
+func says(pr *rig.Process, level v1.Level, field wording.Text, detail string) {
 	t := pr.Plant.T
 	t.Helper()
 	var s v1.Status
 	defer func() { t.Helper(); t.Logf("%s: %s To do: %s", pr.ID, s.Verdict.Text, s.Verdict.Do) }()
-	rig.Await(t, fmt.Sprintf("%s is %s and says %q", pr.ID, level, words), 45*time.Second, func() bool {
+	rig.Await(t, fmt.Sprintf("%s is %s and shows %q with %q", pr.ID, level, field.Template.Name(), detail), 45*time.Second, func() bool {
 		s, _ = pr.Status()
-		return s.Verdict.Level == level && strings.Contains(s.Verdict.Text, words)
+		return s.Verdict.Level == level && wordingtest.Has(s.Verdict.Sentence(), field) && strings.Contains(s.Verdict.Text, detail)
 	})
 }
 
 // isCutOff sees the cause wherever somebody would look for it.
-func isCutOff(pr *rig.Process, cause string) {
+func isCutOff(pr *rig.Process, detail string) {
 	t := pr.Plant.T
 	t.Helper()
-	rig.Await(t, "/readyz says "+cause, 45*time.Second, func() bool {
+	rig.Await(t, "/readyz says "+detail, 45*time.Second, func() bool {
 		code, body, _ := pr.Get("/readyz")
-		return code == http.StatusServiceUnavailable && strings.Contains(body, cause)
+		return code == http.StatusServiceUnavailable && strings.Contains(body, detail)
 	})
-	says(pr, v1.Degraded, cause)
+	says(pr, v1.Degraded, alert.CauseCutOff.Wording().Explanation, detail)
 	if _, metrics, _ := pr.Get("/metrics"); !strings.Contains(metrics, `scomconnector_verdict{level="degraded"} 1`) {
 		t.Error("the metric of ScomconnectorDegraded is not set")
 	}
 	code, answer := pr.Order("/event_post/", map[string]string{"id": "d3144ac9-4316-45ce-94b9-f50936219e24"})
 	t.Logf("a close: %d %s", code, answer)
-	if code != http.StatusServiceUnavailable || !strings.Contains(answer, cause) {
-		t.Errorf("a close: got %d %s, want 503 and %q", code, answer, cause)
+	if code != http.StatusServiceUnavailable || !strings.Contains(answer, detail) {
+		t.Errorf("a close: got %d %s, want 503 and %q", code, answer, detail)
 	}
 }
 
 func recovers(pr *rig.Process) {
 	pr.Plant.T.Helper()
 	rig.Await(pr.Plant.T, pr.ID+" is ready", 45*time.Second, func() bool { code, _, _ := pr.Get("/readyz"); return code == http.StatusOK })
-	says(pr, v1.OK, "")
+	says(pr, v1.OK, alert.CauseStandby.Wording().Explanation, "")
 	closesBy(pr.Plant, pr)
 }
 
@@ -193,7 +196,7 @@ func TestAFollowerThatCannotConnectToItsLeaderSaysWhy(t *testing.T) {
 		p.zone.remove(hostName(leader))
 		isCutOff(follower, "n1.site.test does not resolve")
 		p.zone.set(hostName(leader), hubAddr) // where no node listens
-		says(follower, v1.Degraded, "refuses connections")
+		says(follower, v1.Degraded, alert.CauseCutOff.Wording().Explanation, "refuses connections")
 		p.lan.machines[0].IP(t, "addr add 10.77.0.21/24 dev eth0")
 		p.lan.machines[0].IP(t, "route del "+p.lan.machines[1].addr)
 		p.lan.machines[1].IP(t, "route del "+p.lan.machines[0].addr)
@@ -209,8 +212,8 @@ func TestAFollowerThatCannotConnectToItsLeaderSaysWhy(t *testing.T) {
 		isCutOff(follower, "certificate of this node expired")
 		follower.Kill() // and with it the open connections
 		follower.Start()
-		says(leader, v1.Degraded, "certificate of n2 expired")
-		says(follower, v1.Degraded, "is no standby: the cluster certificate of this node expired")
+		says(leader, v1.Degraded, alert.CauseClusterAlarm.Wording().Action, "certificate of n2 expired")
+		says(follower, v1.Degraded, alert.CauseLeaderElsewhere.Wording().Explanation, "certificate of this node expired")
 		issue(follower, time.Now())
 		recovers(follower)
 	})

@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"html"
 	"io"
 	"net/http"
 	"net/url"
@@ -12,7 +13,9 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
 )
@@ -44,7 +47,7 @@ func enterMaintenanceByPage(pr *rig.Process) (code int, page string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return resp.StatusCode, string(body)
+	return resp.StatusCode, html.UnescapeString(string(body))
 }
 
 // An operator changes the password on the leader only, is stopped by command and page, and finishes the change.
@@ -84,7 +87,8 @@ func changePasswordNodeByNode(t *testing.T, o rig.PlantOptions) {
 			t.Logf("%s through %s:\n%s", args[0], pr.ID, out)
 		}
 	}
-	if code, page := enterMaintenanceByPage(leader); code != http.StatusConflict || !strings.Contains(page, "n2 is not ready to take over") {
+	code, page := enterMaintenanceByPage(leader)
+	if code != http.StatusConflict || !wordingtest.Says(page, alert.CauseStandbyPassword) || !strings.Contains(page, file) {
 		t.Fatalf("the form: got %d, want 409 and the reason:\n%s", code, page)
 	}
 	rig.Await(t, "leader and standby log it", time.Minute, func() bool {

@@ -2,6 +2,7 @@ package processes
 
 import (
 	"fmt"
+	"html"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/rig"
 )
 
@@ -89,6 +93,13 @@ func readFile(pr *rig.Process, name string) string {
 	return string(text)
 }
 
+// namesLeader reports whether a line of text says that the node is cut off from this leader.
+func namesLeader(text string, leader *rig.Process) bool {
+	return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
+		return wordingtest.Says(line, alert.CauseLeaderElsewhere) && strings.Contains(line, leader.ID)
+	})
+}
+
 // The follower is cut off from a leader that goes on delivering, and sees that by the leader's API or by the witness.
 func TestAFollowerThatIsCutOffSaysWhoLeads(t *testing.T) {
 	t.Parallel()
@@ -110,15 +121,14 @@ func TestAFollowerThatIsCutOffSaysWhoLeads(t *testing.T) {
 			leader, follower := p.Works(), p.Procs[1]
 			before := len(readFile(follower, "log"))
 			c.cut(l)
-			const says = "n1 leads, but this node is cut off"
-			rig.Await(t, "the log says who leads", 30*time.Second, func() bool { return strings.Contains(readFile(follower, "log")[before:], says) })
+			rig.Await(t, "the log says who leads", 30*time.Second, func() bool { return namesLeader(readFile(follower, "log")[before:], leader) })
 			p.FlowsBy(leader)
 			rig.Await(t, "the page and the command say so", 30*time.Second, func() bool {
 				_, page, _ := follower.Get("/")
 				_, out := runCommand(follower, "status")
-				return strings.Contains(page, says) && strings.Contains(out, says)
+				return namesLeader(html.UnescapeString(page), leader) && namesLeader(out, leader)
 			})
-			if log := readFile(follower, "log")[before:]; strings.Contains(log, "NOT DELIVERING") {
+			if log := readFile(follower, "log")[before:]; wordingtest.Says(log, wording.NotDelivering) || wordingtest.Says(log, wording.NotDeliveringAtTimes) {
 				t.Errorf("while n1 delivers, the follower has logged\n%s", log)
 			}
 			l.heal()

@@ -15,7 +15,9 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/rig"
 )
 
@@ -84,7 +86,7 @@ func TestProcessesDeliverAndCloseWithALAMAndTwoWebhooks(t *testing.T) {
 	p.Group.Raise(rig.AlertOf("c"))
 	rig.Await(t, "the status shows the web page", time.Minute, func() bool {
 		s, err := p.Procs[0].Status()
-		return err == nil && s.Verdict.Level == v1.Degraded && strings.Contains(s.Verdict.Do, "Accept")
+		return err == nil && s.Verdict.Level == v1.Degraded && wordingtest.Advises(s.Verdict.Do, alert.CauseNoReceipt)
 	})
 	p.Procs[0].Kill()
 	rig.Await(t, "the Secondary accepts a close request", time.Minute, func() bool {
