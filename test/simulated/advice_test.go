@@ -16,14 +16,16 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/poller/wording"
 	"scomconnector/test/memdisk"
 )
 
 // remedy is one thing that an advice says, and an operator who does it. Nodes and addresses come from the words on the page.
 type remedy struct {
-	name string
-	says string // a regular expression; its groups are passed to do
-	do   func(o *advised, named []string)
+	name  string
+	kinds []cluster.Impasse        // whose advice offers it
+	needs func(wording.Facts) bool // nil: whatever the advice names
+	do    func(o *advised, named wording.Facts)
 }
 
 // advised is a world in which an operator reads the page of one node.
@@ -34,48 +36,83 @@ type advised struct {
 	spared *memdisk.Disk // a data folder that was replaced by an older copy
 }
 
+func kinds(all ...cluster.Impasse) []cluster.Impasse { return all }
+
 var (
-	waitForIt  = remedy{"wait", `^nothing yet`, func(*advised, []string) {}}
-	startNodes = remedy{"start", `start ((?:primary|secondary|witness)(?: and \w+)*)`, func(o *advised, named []string) {
-		for id := range strings.SplitSeq(named[1], " and ") {
-			o.start(id)
-		}
-	}}
-	reconnect = remedy{"reconnect", `restore the connection|reach each other's ClusterAddress`, func(o *advised, _ []string) {
-		o.heal("primary", "secondary")
-	}}
-	takeOver         = remedy{"take over", `take over [^;]*?(http://\S+)/maintenance`, func(o *advised, named []string) { o.takeOver(o.nodeAt(named[1])) }}
-	takeOverOnNewest = remedy{"take over on the newest", `whose data is the newest: (http://\S+)/maintenance`, takeOver.do}
-	leaveMaintenance = remedy{"leave maintenance", `have (\w+) leave maintenance at (http://\S+)/maintenance`, func(o *advised, named []string) {
-		if _, err := o.maintain(o.nodeAt(named[2]), named[1], "leave", false); err != nil {
+	waitForIt  = remedy{"wait", kinds(cluster.ImpassePassing, cluster.ImpasseTakeoverDue), nil, func(*advised, wording.Facts) {}}
+	startNodes = remedy{"start",
+		kinds(cluster.ImpasseNodesDown, cluster.ImpasseLeaderLost, cluster.ImpasseDataLost, cluster.ImpasseClaimOutdated, cluster.ImpasseClaimLost),
+		func(named wording.Facts) bool { return named.Away != "" },
+		func(o *advised, named wording.Facts) {
+			for id := range strings.SplitSeq(named.Away, " and ") {
+				o.start(id)
+			}
+		}}
+	reconnect = remedy{"reconnect", kinds(cluster.ImpasseLeaderLost, cluster.ImpasseCutOff, cluster.ImpasseNoElection),
+		func(named wording.Facts) bool { return named.Detail == "" }, // a detail replaces this advice
+		func(o *advised, _ wording.Facts) { o.heal("primary", "secondary") }}
+	takeOver = remedy{"take over",
+		kinds(cluster.ImpasseLeaderLost, cluster.ImpasseDataLost, cluster.ImpasseClaimsUnread, cluster.ImpasseClaimOutdated, cluster.ImpasseClaimLost),
+		nil, func(o *advised, named wording.Facts) { o.takeOver(o.nodeAt(named.URL)) }}
+	takeOverOnNewest = remedy{"take over on the newest", kinds(cluster.ImpasseDataLost), nil, takeOver.do}
+	leaveMaintenance = remedy{"leave maintenance", kinds(cluster.ImpasseMaintenance), nil, func(o *advised, named wording.Facts) {
+		if _, err := o.maintain(o.nodeAt(named.URL), named.Subject, "leave", false); err != nil {
 			o.t.Fatalf("leave maintenance: %v", err)
 		}
 	}}
-	sameMembers  = remedy{"same Members", `same Members into every node.json, and restart`, func(o *advised, _ []string) { o.restartAll() }}
-	moveDataAway = remedy{"move data away", `move its data folder away, and start it again`, func(o *advised, _ []string) {
+	sameMembers  = remedy{"same Members", kinds(cluster.ImpasseMembers), nil, func(o *advised, _ wording.Facts) { o.restartAll() }}
+	moveDataAway = remedy{"move data away", kinds(cluster.ImpasseTwoClusters), nil, func(o *advised, _ wording.Facts) {
 		o.stop(o.page)
 		o.disks[o.page] = memdisk.New()
 		o.start(o.page)
 	}}
-	mountShare = remedy{"mount the share", `make the share of ClaimDir answer`, func(o *advised, _ []string) { o.must(os.Rename(o.share+".away", o.share)) }}
-	ownShare   = remedy{"another share", `a folder of its own as ClaimDir in every node.json, and restart`, func(o *advised, _ []string) {
+	mountShare = remedy{"mount the share", kinds(cluster.ImpasseClaimsUnread), nil, func(o *advised, _ wording.Facts) {
+		o.must(os.Rename(o.share+".away", o.share))
+	}}
+	ownShare = remedy{"another share", kinds(cluster.ImpasseClaimsForeign), nil, func(o *advised, _ wording.Facts) {
 		o.node = strings.ReplaceAll(o.node, fmt.Sprintf("%q", o.share), fmt.Sprintf("%q", o.t.TempDir()))
 		o.restartAll()
 	}}
-	putFolderBack = remedy{"put the folder back", `put the newer folder back`, func(o *advised, _ []string) {
+	putFolderBack = remedy{"put the folder back", kinds(cluster.ImpasseClaimOutdated), nil, func(o *advised, _ wording.Facts) {
 		o.stop(o.page)
 		o.disks[o.page] = o.spared
 		o.start(o.page)
 	}}
-	dropParked = remedy{"drop parked entries", `drop parked entries on the page of the node that leads`, func(o *advised, _ []string) {
-		leader := o.operator(o.leader())
-		all, err := leader.ParkedRequests(context.Background())
-		o.must(err)
-		o.must(leader.RemoveRequest(context.Background(), all[0].ID))
-	}}
+	dropParked = remedy{"drop parked entries", kinds(cluster.ImpasseRejoining),
+		func(named wording.Facts) bool { return strings.Contains(named.Detail, "drop parked entries") },
+		func(o *advised, _ wording.Facts) {
+			leader := o.operator(o.leader())
+			all, err := leader.ParkedRequests(context.Background())
+			o.must(err)
+			o.must(leader.RemoveRequest(context.Background(), all[0].ID))
+		}}
 	// readOtherPage goes on with the advice of the Primary.
-	readOtherPage = remedy{"read the other page", `look at their pages`, func(o *advised, _ []string) { o.page = "primary" }}
+	readOtherPage = remedy{"read the other page", kinds(cluster.ImpasseNoElection), nil, func(o *advised, _ wording.Facts) { o.page = "primary" }}
 )
+
+// offered reports whether a verdict advises the remedy, and returns the facts that its advice names.
+func (r remedy) offered(v v1.Verdict) (wording.Facts, bool) {
+	kind := cluster.Impasse(v.Impasse)
+	if !slices.Contains(r.kinds, kind) {
+		return wording.Facts{}, false
+	}
+	named, ok := factsOf(kind, v.Do)
+	return named, ok && (r.needs == nil || r.needs(named))
+}
+
+// factsOf reads the facts back from the advice for an impasse.
+func factsOf(kind cluster.Impasse, advice string) (wording.Facts, bool) {
+	groups := strings.NewReplacer("<away>", `(?P<away>\w+(?: and \w+)*)`, "<detail>", `(?P<detail>.+)`, "<subject>", `(?P<subject>\w+)`, "<url>", `(?P<url>\S+)`)
+	for _, form := range []wording.Facts{{}, {Away: "<away>"}, {Detail: "<detail>"}} {
+		form.Subject, form.URL, form.Node, form.Time = "<subject>", "<url>", anyText, anyText
+		re := regexp.MustCompile("^" + groups.Replace(pattern(action(kind.Cause(), form))) + "$")
+		if match := re.FindStringSubmatchIndex(advice); match != nil {
+			group := func(name string) string { return string(re.ExpandString(nil, "$"+name, advice, match)) }
+			return wording.Facts{Away: group("away"), Detail: group("detail"), Subject: group("subject"), URL: group("url")}, true
+		}
+	}
+	return wording.Facts{}, false
+}
 
 // leaderless is a state, and the ways out of it that its advice offers. A way has several remedies where one advice leads to the next.
 type leaderless struct {
@@ -125,10 +162,10 @@ func TestFollowingTheAdviceEndsWithALeader(t *testing.T) {
 
 func (o *advised) follow(way []remedy) {
 	for _, s := range way {
-		says := regexp.MustCompile(s.says)
-		v := o.awaitAdvice("the page advises to "+s.name, func(v v1.Verdict) bool { return v.Impasse != "" && says.MatchString(v.Do) })
+		v := o.awaitAdvice("the page advises to "+s.name, func(v v1.Verdict) bool { _, ok := s.offered(v); return ok })
 		o.t.Logf("%s says: %s", o.page, v.Sentence())
-		s.do(o, says.FindStringSubmatch(v.Do))
+		named, _ := s.offered(v)
+		s.do(o, named)
 	}
 	o.awaitAdvice("a node leads, and the page knows it", func(v1.Verdict) bool {
 		s := o.status(o.page)
@@ -169,7 +206,7 @@ func (o *advised) must(err error) {
 }
 
 func (o *advised) nodeAt(url string) string {
-	i := slices.IndexFunc(o.members, func(id string) bool { return url == "http://"+host(id)+":8085" })
+	i := slices.IndexFunc(o.members, func(id string) bool { return url == "http://"+host(id)+":8085/maintenance" })
 	if i < 0 {
 		o.t.Fatalf("no node is at %s", url)
 	}

@@ -15,7 +15,9 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/memdisk"
 )
 
@@ -329,7 +331,7 @@ func TestUnhealthyMonitorIsReported(t *testing.T) {
 				t.Errorf("%s lists %+v, %v; want the request and SCOM's words", node, list, err)
 			}
 		}
-		if v := w.status("primary").Verdict; !strings.Contains(v.Text, "close request") || v.Do == "" {
+		if v := w.status("primary").Verdict; !wordingtest.Says(v.Text, alert.CauseClosesRefused) || v.Do == "" {
 			t.Errorf("the page says %q, do %q; want the refused request and what to do", v.Text, v.Do)
 		}
 		if err := w.group.ResetMonitor(id); err != nil {

@@ -63,7 +63,8 @@ func TestADestinationAwayForADayHoldsUpNoOther(t *testing.T) {
 		for hour := range hours {
 			w.raise(10)
 			w.awaitDelivered(2 * time.Minute)
-			if s := w.status("primary"); s.Verdict.Level != v1.Degraded || !strings.Contains(s.Verdict.Text, "Delivering, but destination hook ") {
+			want := deliveringBut("destination hook " + anyText)
+			if s := w.status("primary"); s.Verdict.Level != v1.Degraded || !contains(s.Verdict.Text, want) {
 				t.Fatalf("after %d hours: %s: %s", hour, s.Verdict.Level, s.Verdict.Text)
 			}
 			w.pass(time.Hour)

@@ -10,7 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 )
@@ -37,15 +39,15 @@ func consoleFaults(t *testing.T, windows bool) {
 		lasts  time.Duration
 		says   string // on the page during the fault; empty: it must continue to deliver
 	}{
-		"down":                   {scomtest.Faults{Down: true}, 20 * time.Minute, "NOT DELIVERING"},
-		"hanging":                {scomtest.Faults{Hang: true}, 20 * time.Minute, "NOT DELIVERING"},
-		"silent after the head":  {scomtest.Faults{HangBody: true}, 20 * time.Minute, "NOT DELIVERING"},
+		"down":                   {scomtest.Faults{Down: true}, 20 * time.Minute, notDelivering},
+		"hanging":                {scomtest.Faults{Hang: true}, 20 * time.Minute, notDelivering},
+		"silent after the head":  {scomtest.Faults{HangBody: true}, 20 * time.Minute, notDelivering},
 		"503":                    {scomtest.Faults{Status: 503}, 20 * time.Minute, "503"},
-		"HTML":                   {scomtest.Faults{HTML: true}, 20 * time.Minute, "NOT DELIVERING"},
-		"a log-in page":          {scomtest.Faults{RedirectToLogin: true}, 20 * time.Minute, "NOT DELIVERING"},
-		"broken JSON":            {scomtest.Faults{BadJSON: true}, 20 * time.Minute, "NOT DELIVERING"},
-		"cut in the middle":      {scomtest.Faults{CutAfter: 2000, Path: "data/alert"}, 20 * time.Minute, "NOT DELIVERING"},
-		"ended cleanly too soon": {scomtest.Faults{CutAfter: 2000, CutCleanly: true, Path: "data/alert"}, 20 * time.Minute, "NOT DELIVERING"},
+		"HTML":                   {scomtest.Faults{HTML: true}, 20 * time.Minute, notDelivering},
+		"a log-in page":          {scomtest.Faults{RedirectToLogin: true}, 20 * time.Minute, notDelivering},
+		"broken JSON":            {scomtest.Faults{BadJSON: true}, 20 * time.Minute, notDelivering},
+		"cut in the middle":      {scomtest.Faults{CutAfter: 2000, Path: "data/alert"}, 20 * time.Minute, notDelivering},
+		"ended cleanly too soon": {scomtest.Faults{CutAfter: 2000, CutCleanly: true, Path: "data/alert"}, 20 * time.Minute, notDelivering},
 		"every third answer 502": {scomtest.Faults{Status: 502, Every: 3}, 20 * time.Minute, ""},
 		"session gone":           {scomtest.Faults{SessionGone: true}, time.Minute, ""},
 		"clock 10 min ahead":     {scomtest.Faults{ClockOffset: 10 * time.Minute}, 40 * time.Minute, ""},
@@ -70,7 +72,7 @@ func consoleFaults(t *testing.T, windows bool) {
 				w.pass(half)
 				if c.says == "" {
 					w.awaitDelivered(3 * time.Minute)
-				} else if v := w.status("primary").Verdict; !strings.Contains(v.Text, c.says) || v.Do == "" {
+				} else if v := w.status("primary").Verdict; !contains(v.Text, c.says) || v.Do == "" {
 					t.Errorf("the page says %q, do %q; want it to contain %q and to say what to do", v.Text, v.Do, c.says)
 				}
 				w.consoles[0].Heal()
@@ -87,7 +89,7 @@ func (w *world) checkWell(parked int) {
 	w.t.Helper()
 	w.await("the page is green", 2*time.Minute, func() bool {
 		v := w.status("primary").Verdict
-		return v.Level == "ok" || parked > 0 && strings.Contains(v.Text, "parked")
+		return v.Level == "ok" || parked > 0 && wordingtest.Says(v.Text, alert.CauseParked)
 	})
 	if n := w.status("primary").Parked.Count; n != parked {
 		w.t.Errorf("%d entries are parked, want %d", n, parked)
@@ -143,7 +145,7 @@ func TestTheVerdictTellsOfASCOMThatHangs(t *testing.T) {
 		hung := time.Now()
 		w.consoles[0].Set(scomtest.Faults{Hang: true})
 		w.pass(80 * time.Second) // a slow question may take 60
-		if v := w.status("primary").Verdict; v.Level == "ok" || strings.Contains(v.Text, "Delivering") || v.Do == "" {
+		if v := w.status("primary").Verdict; v.Level == "ok" || claimsDelivery(v.Text) || v.Do == "" {
 			t.Errorf("80 s into it the page says %s %q, do %q", v.Level, v.Text, v.Do)
 		}
 		w.pass(70 * time.Second)
@@ -187,7 +189,7 @@ func wrongPasswordCostsOneLogOn(t *testing.T, windows bool) {
 			t.Errorf("%d bad log-ons in 4 minutes on two consoles, want 1", got)
 		}
 		v := w.status("primary").Verdict
-		if !strings.Contains(v.Text, "NOT DELIVERING") || !strings.Contains(v.Do, "Password") {
+		if !contains(v.Text, notDelivering) || !wordingtest.Advises(v.Do, alert.CauseLogOn) {
 			t.Errorf("the page says %q, do %q; want it to point to the password", v.Text, v.Do)
 		}
 		w.raise(5)
@@ -209,7 +211,7 @@ func scomAwayFromTheFirstDay(t *testing.T, windows bool) {
 		w.consoles[0].Set(scomtest.Faults{Hang: true})
 		w.start("primary")
 		w.pass(7 * time.Minute)
-		if v := w.status("primary").Verdict; !strings.Contains(v.Text, "NOT DELIVERING") {
+		if v := w.status("primary").Verdict; !contains(v.Text, notDelivering) {
 			t.Errorf("the page says %q", v.Text)
 		}
 		if got, want := fmt.Sprint(w.own("scom-outage")), "[5]"; got != want {

@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 )
@@ -19,17 +21,17 @@ func TestLAMFaultLosesNothing(t *testing.T) {
 		says   string
 		twice  int // events that may arrive more than once
 	}{
-		"down for hours":         {publishertest.Faults{Down: true}, 2 * time.Hour, "NOT DELIVERING", 0},
-		"hanging":                {publishertest.Faults{Hang: true}, 30 * time.Minute, "NOT DELIVERING", 0},
+		"down for hours":         {publishertest.Faults{Down: true}, 2 * time.Hour, notDelivering, 0},
+		"hanging":                {publishertest.Faults{Hang: true}, 30 * time.Minute, notDelivering, 0},
 		"502 every third":        {publishertest.Faults{Every: 3}, 30 * time.Minute, "", 0},
 		"503 with Retry-After":   {publishertest.Faults{Status: 503, RetryAfter: "30"}, 30 * time.Minute, "503", 0},
 		"429":                    {publishertest.Faults{Status: 429}, 30 * time.Minute, "429", 0},
 		"413 at 1 MB":            {publishertest.Faults{Limit: 1 << 20}, time.Minute, "", 0},
 		"413 at 4 KB":            {publishertest.Faults{Limit: 4 << 10}, time.Minute, "", 0},
 		"HTML log-in page":       {publishertest.Faults{HTMLLogin: true}, 30 * time.Minute, "web page", 0},
-		"success:false":          {publishertest.Faults{SuccessFalse: true}, 30 * time.Minute, "NOT DELIVERING", 0},
+		"success:false":          {publishertest.Faults{SuccessFalse: true}, 30 * time.Minute, notDelivering, 0},
 		"404":                    {publishertest.Faults{Status: 404}, 30 * time.Minute, "404", 0},
-		"taken but cut":          {publishertest.Faults{TakenThenCut: true}, 5 * time.Minute, "NOT DELIVERING", 1 << 30},
+		"taken but cut":          {publishertest.Faults{TakenThenCut: true}, 5 * time.Minute, notDelivering, 1 << 30},
 		"401 as for a bad token": {publishertest.Faults{Status: 401}, 30 * time.Minute, "401", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -48,7 +50,7 @@ func TestLAMFaultLosesNothing(t *testing.T) {
 				w.pass(half)
 				if c.says == "" {
 					w.awaitDelivered(10 * time.Minute)
-				} else if v := w.status("primary").Verdict; !strings.Contains(v.Text, c.says) || v.Do == "" {
+				} else if v := w.status("primary").Verdict; !contains(v.Text, c.says) || v.Do == "" {
 					t.Errorf("the page says %q, do %q; want it to contain %q and to say what to do", v.Text, v.Do, c.says)
 				}
 				w.lams[0].Set(publishertest.Faults{})
@@ -70,8 +72,8 @@ func TestWrongTokenIsNamed(t *testing.T) {
 		w.raise(3)
 		w.pass(time.Minute)
 		v := w.status("primary").Verdict
-		if !strings.Contains(v.Text, "401") || !strings.Contains(v.Do, "AuthTokenCode") {
-			t.Errorf("the page says %q, do %q; want 401 and AuthTokenCode", v.Text, v.Do)
+		if !strings.Contains(v.Text, "401") || !wordingtest.Advises(v.Do, alert.CauseLAMAccess) {
+			t.Errorf("the page says %q, do %q; want 401 and the advice on credentials", v.Text, v.Do)
 		}
 		if strings.Contains(w.log.String()+w.get("primary", "/")+w.get("primary", "/api/v1/status"), "another-token") {
 			t.Error("the token is shown")

@@ -5,13 +5,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/publisher/publishertest"
 )
 
 // passwordFiles writes two files with a password each, and returns their paths.
@@ -137,6 +142,9 @@ func neverLocksTheAccount(t *testing.T, windows bool) {
 	})
 }
 
+// namesNextTry matches the account, followed by a time.
+var namesNextTry = regexp.MustCompile(`CONTOSO\\svc-moogsoft.*\d\d:\d\d UTC`)
+
 // checkRefusalIsTold looks for plain words on the leader's page, in Moogsoft and in the log.
 func (w *world) checkRefusalIsTold() {
 	w.t.Helper()
@@ -145,17 +153,20 @@ func (w *world) checkRefusalIsTold() {
 		v = w.status(w.leader()).Verdict
 		return strings.Contains(v.Text, `CONTOSO\svc-moogsoft`)
 	})
-	if !strings.Contains(v.Text, "NOT DELIVERING") || !strings.Contains(v.Text, "; next try ") || !strings.Contains(v.Do, "tried at once") {
+	if !contains(v.Text, notDelivering) || !namesNextTry.MatchString(v.Text) || !wordingtest.Advises(v.Do, alert.CauseLogOn) {
 		w.t.Errorf("the page says %q, do %q", v.Text, v.Do)
 	}
-	told := false
-	for _, e := range w.lams[0].Received() {
-		told = told || strings.HasSuffix(e.ExternalID, "::scom-logon") && strings.Contains(string(e.Body), "SCOM refuses the log-on of CONTOSO") && strings.Contains(string(e.Body), "What to do:")
-	}
+	refusal := alert.CauseAccountRefused.Wording().Alarm.Fill(wording.Facts{
+		Subject: "CONTOSO" + anyText, Server: anyText, Detail: anyText, Time: anyText, Count: 1,
+	})
+	alarm := wording.WhatToDo.Fill(wording.Facts{Detail: refusal, Advice: alert.CauseLogOn.Do()})
+	told := slices.ContainsFunc(w.lams[0].Received(), func(e publishertest.Event) bool {
+		return strings.HasSuffix(e.ExternalID, "::scom-logon") && contains(string(e.Body), alarm)
+	})
 	if !told {
 		w.t.Error("Moogsoft was not told of the refused log-on")
 	}
-	if !strings.Contains(w.log.String(), `refuses the log-on of CONTOSO\svc-moogsoft`) {
+	if !contains(w.log.String(), `CONTOSO\svc-moogsoft`+anyText+alert.CauseLogOn.Do()) {
 		w.t.Error("the log says nothing")
 	}
 }
@@ -174,7 +185,7 @@ func wrongURL(t *testing.T, windows bool) {
 		w.start("primary")
 		w.pass(10 * time.Minute)
 		v := w.status("primary").Verdict
-		if !strings.Contains(v.Text, "scom1 is no web console at this URL (404 Not Found)") || !strings.Contains(v.Do, "check the Url of the SCOM server") {
+		if !contains(v.Text, "scom1"+anyText+"404 Not Found") || !wordingtest.Advises(v.Do, alert.CausePath) {
 			t.Errorf("the page says %q, do %q", v.Text, v.Do)
 		}
 		if got := w.own("scom-logon"); len(got) != 0 {
@@ -186,7 +197,7 @@ func wrongURL(t *testing.T, windows bool) {
 		w.consoles[0].Heal()
 		w.raise(1)
 		w.awaitDelivered(30 * time.Second)
-		if n := strings.Count(w.log.String(), "NOT DELIVERING"); n != 1 {
+		if n := len(regexp.MustCompile(pattern(notDelivering)).FindAllString(w.log.String(), -1)); n != 1 {
 			t.Errorf("%d lines in the log, want one:\n%s", n, w.log)
 		}
 	})
@@ -200,10 +211,10 @@ func TestNoVerdictOnTheLogOn(t *testing.T) {
 		w.pass(3 * time.Minute)
 		w.consoles[0].Heal()
 		v := w.status("primary").Verdict
-		if !strings.Contains(v.Text, `scom1 gave no verdict on the last two log-ons of CONTOSO\svc-moogsoft; next try `) || !strings.Contains(v.Do, "look at the web console") {
+		if !strings.Contains(v.Text, "scom1 gave no verdict") || !namesNextTry.MatchString(v.Text) || !wordingtest.Advises(v.Do, alert.CauseNoVerdict) {
 			t.Errorf("the page says %q, do %q", v.Text, v.Do)
 		}
-		if log := w.log.String(); strings.Contains(log, "refuses the log-on") {
+		if log := w.log.String(); wordingtest.Says(log, alert.CauseAccountRefused) || wordingtest.Advises(log, alert.CauseLogOn) {
 			t.Errorf("the log says\n%s", log)
 		}
 		w.raise(1)

@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
 )
@@ -24,18 +26,22 @@ func (w *world) linesSince(begin int) []string {
 func TestAnHourOfOutageIsFewLines(t *testing.T) {
 	t.Parallel()
 	const screen = 24
+	again := wording.DeliveringAgain.Fill(wording.Facts{Detail: anyText})
+	leaderAgain := alert.CauseNoLeader.Wording().Over.Fill(wording.Facts{Leader: anyText, Duration: "1h" + anyText})
+	leadsAgain := alert.CauseNoLeader.Wording().Over.Fill(wording.Facts{Leading: true, Duration: "1h" + anyText})
 	for _, c := range []struct {
 		name       string
 		nodes      int
 		begin, end func(w *world)
 		says       []string
 	}{
-		{"the LAM is away", 1, func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 503}) }, func(w *world) { w.lams[0].Set(publishertest.Faults{}) }, []string{"NOT DELIVERING", "503", "DELIVERING AGAIN"}},
-		{"the LAM refuses the token", 1, func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 401}) }, func(w *world) { w.lams[0].Set(publishertest.Faults{}) }, []string{"NOT DELIVERING", "401", "DELIVERING AGAIN"}},
-		{"every second post fails", 1, func(w *world) { w.lams[0].Set(publishertest.Faults{Every: 2, EveryStatus: 502}) }, func(w *world) { w.lams[0].Set(publishertest.Faults{}) }, nil},
-		{"SCOM is away", 1, func(w *world) { w.consoles[0].Set(scomtest.Faults{Status: 503}) }, func(w *world) { w.consoles[0].Heal() }, []string{"NOT DELIVERING", "DELIVERING AGAIN"}},
-		{"every third poll fails", 1, func(w *world) { w.consoles[0].Set(scomtest.Faults{Status: 500, Every: 3}) }, func(w *world) { w.consoles[0].Heal() }, nil},
-		{"the leader alone", 3, func(w *world) { w.stop("secondary"); w.stop("witness") }, func(w *world) { w.start("secondary"); w.start("witness") }, []string{"NOT DELIVERING", "knew of no leader for 1h"}},
+		{"the LAM is away", 1, lamSet(publishertest.Faults{Status: 503}), healLAM, []string{notDelivering, "503", again}},
+		{"the LAM refuses the token", 1, lamSet(publishertest.Faults{Status: 401}), healLAM, []string{notDelivering, "401", again}},
+		{"every second post fails", 1, lamSet(publishertest.Faults{Every: 2, EveryStatus: 502}), healLAM, nil},
+		{"SCOM is away", 1, consoleSet(scomtest.Faults{Status: 503}), healConsole, []string{notDelivering, again}},
+		{"every third poll fails", 1, consoleSet(scomtest.Faults{Status: 500, Every: 3}), healConsole, nil},
+		{"the leader alone", 3, func(w *world) { w.stop("secondary"); w.stop("witness") }, func(w *world) { w.start("secondary"); w.start("witness") },
+			[]string{notDelivering, leaderAgain + orElse + leadsAgain}},
 	} {
 		if testmain.Race && c.nodes == 1 && c.says != nil {
 			continue // see part
@@ -60,7 +66,7 @@ func TestAnHourOfOutageIsFewLines(t *testing.T) {
 					t.Errorf("the outage makes %d lines, and %d with its end; want at most %d and %d:\n%s", during, len(lines), screen, screen*3/2, strings.Join(lines, "\n"))
 				}
 				for _, want := range c.says {
-					if !strings.Contains(strings.Join(lines, "\n"), want) {
+					if !contains(strings.Join(lines, "\n"), want) {
 						t.Errorf("the log does not say %q:\n%s", want, strings.Join(lines, "\n"))
 					}
 				}

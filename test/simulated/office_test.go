@@ -11,6 +11,10 @@ import (
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/wording"
+	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -120,7 +124,7 @@ func maintenanceUnderFlow(w *world) {
 	back := time.Now()
 	w.await("the maintenance has ended", 15*time.Second, func() bool { return len(w.status("secondary").Maintenance) == 0 })
 	w.await("the page says when the Primary takes over", 20*time.Second, func() bool {
-		return strings.Contains(w.status("secondary").Verdict.Text, "primary takes over again at ")
+		return contains(w.status("secondary").Verdict.Text, wording.FailbackDue.Fill(wording.Facts{Node: "primary", Time: anyText}))
 	})
 	w.await("the Primary leads again", 90*time.Second, func() bool { return w.leader() == "primary" })
 	if took := time.Since(back); took < 60*time.Second {
@@ -309,10 +313,12 @@ func TestNoLeaderIsToldInMoogsoft(t *testing.T) {
 		}
 		last := w.lams[0].Received()
 		text := string(last[len(last)-1].Body)
-		for _, want := range []string{"out of contact", "No alert is lost", "What to do: ", "http://127.0.0."} {
-			if !strings.Contains(text, want) {
-				w.t.Errorf("the alert does not say %q: %s", want, text)
-			}
+		want := alert.CauseNoLeader.Wording().Alarm.Fill(wording.Facts{
+			Time: anyText, Node: anyText, Advice: anyText, URL: "http://127.0.0." + anyText,
+			Detail: anyText + wording.NodesAway.Fill(wording.Facts{Node: anyText, Count: 2}) + anyText,
+		})
+		if !contains(text, want) {
+			w.t.Errorf("the alert does not say %q: %s", want, text)
 		}
 		w.pass(14 * time.Minute)
 		if got := len(w.own("noleader")); got != 2 {
@@ -342,7 +348,8 @@ func TestSurvivorTakesOverOnceItCanWork(t *testing.T) {
 		w.net.Freeze(host("primary"))
 		defer w.net.Thaw(host("primary"))
 		w.pass(12 * time.Second)
-		if v := w.status("secondary").Verdict; v.Level != v1.Stopped || !strings.Contains(v.Text, "primary is out of contact") || !strings.Contains(v.Do, "takes over by itself at ") {
+		away, due := wording.NodesAway.Fill(wording.Facts{Node: "primary", Count: 1}), cluster.ImpasseTakeoverDue.Cause()
+		if v := w.status("secondary").Verdict; v.Level != v1.Stopped || !contains(v.Text, away) || !wordingtest.Advises(v.Do, due) {
 			w.t.Errorf("while it is patient the survivor's page says %+v", v)
 		}
 		w.pass(90 * time.Second)
@@ -352,7 +359,8 @@ func TestSurvivorTakesOverOnceItCanWork(t *testing.T) {
 		if got := w.own("noleader"); !slices.Equal(got, []int{5}) {
 			w.t.Errorf("Moogsoft has got %v, want one alarm", got)
 		}
-		if s := w.status("secondary"); !s.Takeover.Possible || !strings.Contains(s.Verdict.Do, "take over at http://127.0.0.2:8085/maintenance") {
+		takeOverHere := action(cluster.ImpasseLeaderLost.Cause(), wording.Facts{Away: "primary", URL: "http://127.0.0.2:8085/maintenance"})
+		if s := w.status("secondary"); !s.Takeover.Possible || !contains(s.Verdict.Do, takeOverHere) {
 			w.t.Errorf("the survivor's page says %+v and offers %+v", s.Verdict, s.Takeover)
 		}
 		w.restore("secondary", "scom1")
@@ -360,7 +368,8 @@ func TestSurvivorTakesOverOnceItCanWork(t *testing.T) {
 		w.raise(5)
 		w.awaitDelivered(15 * time.Second)
 		w.await("the alarm is cleared", time.Minute, func() bool { return slices.Equal(w.own("noleader"), []int{5, 0}) })
-		if v := w.status("secondary").Verdict; v.Level != v1.Degraded || !strings.Contains(v.Text, "If this machine dies now, nobody takes over") {
+		alone := explanation(alert.CauseMemberAway, wording.Facts{Node: "primary" + anyText, Alone: true})
+		if v := w.status("secondary").Verdict; v.Level != v1.Degraded || !contains(v.Text, alone) {
 			w.t.Errorf("the survivor's page says %+v, want that it is alone", v)
 		}
 	})

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -33,36 +35,47 @@ type source struct {
 	mend  func(w *world) // nil: it stays broken
 }
 
+func spareDown(cause alert.Cause, server string) string {
+	return explanation(cause, wording.Facts{Subject: server, Time: anyText, Detail: anyText})
+}
+
+// memberAway is the explanation and the action for a node that is out of contact.
+func memberAway(id string) []string {
+	facts := wording.Facts{Subject: id, Node: id + anyText}
+	return []string{deliveringBut(explanation(alert.CauseMemberAway, facts)), "Do: " + action(alert.CauseMemberAway, facts)}
+}
+
 // sources are all that can break, one by one, in a cluster of three with two consoles and two LAMs.
 var sources = map[string]source{
 	"the console in use": {func(w *world) { w.consoles[0].Set(scomtest.Faults{Down: true}) }, "Amber",
-		[]string{"SCOM server scom1 failed when it was last tried", "Do: check that the web console is up and reachable from this node", "Failing"}, func(w *world) { w.consoles[0].Heal() }},
+		[]string{spareDown(alert.CauseSpareConsoleDown, "scom1"), "Do: " + alert.CauseUnreachable.Do(), "Failing"}, func(w *world) { w.consoles[0].Heal() }},
 	"every console": {func(w *world) {
 		for _, c := range w.consoles {
 			c.Set(scomtest.Faults{Status: 503})
 		}
-	}, "Red", []string{"NOT DELIVERING since", "503", "waiting for SCOM", "SCOM Server Status Failing", "Do: look at the web console: IIS"}, func(w *world) {
+	}, "Red", []string{notDelivering, "503", "waiting for SCOM", "SCOM Server Status Failing", "Do: " + alert.CauseServer.Do()}, func(w *world) {
 		for _, c := range w.consoles {
 			c.Heal()
 		}
 	}},
 	"the LAM in use": {func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 502}) }, "Amber",
-		[]string{"LAM lam1 failed when it was last tried", "502", "Do: look at the LAM", "MOOG Server Status Connected lam2; failing: lam1"}, func(w *world) { w.lams[0].Set(publishertest.Faults{}) }},
+		[]string{spareDown(alert.CauseSpareLAMDown, "lam1"), "502", "Do: " + alert.CauseLAMServer.Do(), "MOOG Server Status Connected lam2; failing: lam1"},
+		healLAM},
 	"every LAM refuses the token": {func(w *world) {
 		for _, l := range w.lams {
 			l.Set(publishertest.Faults{Status: 401})
 		}
-	}, "Red", []string{"NOT DELIVERING since", "401", "Do: check AuthTokenCode", "waiting for the LAM", "MOOG Server Status Failing"}, func(w *world) {
+	}, "Red", []string{notDelivering, "401", "Do: " + alert.CauseLAMAccess.Do(), "waiting for the LAM", "MOOG Server Status Failing"}, func(w *world) {
 		for _, l := range w.lams {
 			l.Set(publishertest.Faults{})
 		}
 	}},
 	"the secondary": {func(w *world) { w.cut("primary", "secondary"); w.cut("witness", "secondary") }, "Amber",
-		[]string{"but secondary is not in contact", "Do: start secondary or fix the network", "Out of contact:"}, func(w *world) { w.heal("primary", "secondary"); w.heal("witness", "secondary") }},
+		append(memberAway("secondary"), "Out of contact:"), func(w *world) { w.heal("primary", "secondary"); w.heal("witness", "secondary") }},
 	"the witness": {func(w *world) { w.cut("primary", "witness"); w.cut("secondary", "witness") }, "Amber",
-		[]string{"but witness is not in contact", "Do: start witness"}, func(w *world) { w.heal("primary", "witness"); w.heal("secondary", "witness") }},
+		memberAway("witness"), func(w *world) { w.heal("primary", "witness"); w.heal("secondary", "witness") }},
 	"everybody else": {func(w *world) { w.cut("primary", "secondary"); w.cut("primary", "witness") }, "Red",
-		[]string{"NOT DELIVERING since", "Leader None", "How far behind –"}, func(w *world) { w.heal("primary", "secondary"); w.heal("primary", "witness") }},
+		[]string{notDelivering, "Leader None", "How far behind –"}, func(w *world) { w.heal("primary", "secondary"); w.heal("primary", "witness") }},
 	"an alert that a LAM refuses for good": {func(w *world) {
 		refuses := publishertest.Faults{RefuseIf: func(e []byte) bool { return strings.Contains(string(e), "Poison") }}
 		w.lams[0].Set(refuses)
@@ -70,7 +83,10 @@ var sources = map[string]source{
 		w.raiseNamed("Poison", 1)
 		w.pass(time.Minute)
 		w.raiseNamed("Fine", 3)
-	}, "Amber", []string{`Delivering, but "Poison" on srv.contoso.com is parked: LAM lam`, "Do: once that is fixed, send it again or drop it", "Parked 1", "HTTP status 400", "Send again…"}, nil},
+	}, "Amber", []string{
+		deliveringBut(explanation(alert.CauseParked, wording.Facts{Count: 1, Alert: `"Poison" on srv.contoso.com`, Detail: "LAM lam" + anyText})),
+		"Do: " + action(alert.CauseParked, wording.Facts{Count: 1}), "Parked 1", "HTTP status 400", "Send again…",
+	}, nil},
 	"an alert that a LAM refuses, and nothing else comes": {func(w *world) {
 		refuses := publishertest.Faults{RefuseIf: func(e []byte) bool { return strings.Contains(string(e), "Poison") }}
 		w.lams[0].Set(refuses)
@@ -81,7 +97,10 @@ var sources = map[string]source{
 		id := w.group.Raise(scomtest.Alert{Name: "Disk", Severity: scomtest.Error, PrincipalName: "srv.contoso.com", IsMonitorAlert: true, Unhealthy: true})
 		w.awaitDelivered(time.Minute)
 		w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"id": %q}`, id))
-	}, "Amber", []string{"SCOM has refused 1 close request: parked", "Close requests that SCOM refuses, kept for you", "still unhealthy", "Try again…", "Parked 1"}, nil},
+	}, "Amber", []string{
+		explanation(alert.CauseClosesRefused, wording.Facts{Count: 1}),
+		"Close requests that SCOM refuses, kept for you", "still unhealthy", "Try again…", "Parked 1",
+	}, nil},
 	"closes that SCOM does not take": {func(w *world) {
 		ids := w.raise(1)
 		w.awaitDelivered(time.Minute)
@@ -89,7 +108,9 @@ var sources = map[string]source{
 			c.Set(scomtest.Faults{Status: 500, Path: "data/alertResolutionStates"})
 		}
 		w.post("secondary", "/event_post/", fmt.Sprintf(`{"id": %q}`, ids[0]))
-	}, "Amber", []string{"1 close request waits for SCOM", "Nothing moves:", "Close requests waiting 1", "by secondary"}, func(w *world) {
+	}, "Amber", []string{
+		explanation(alert.CauseClosesWait, wording.Facts{Count: 1, Detail: anyText}), "Nothing moves:", "Close requests waiting 1", "by secondary",
+	}, func(w *world) {
 		for _, c := range w.consoles {
 			c.Heal()
 		}
@@ -98,7 +119,9 @@ var sources = map[string]source{
 		if _, err := w.maintain("secondary", "primary", "enter", true); err != nil {
 			w.t.Error(err)
 		}
-	}, "Green", []string{"Leader secondary", "in maintenance, sticky", "maintenance : maintenance of primary", "primary is in maintenance"}, func(w *world) {
+	}, "Green", []string{
+		"Leader secondary", "in maintenance, sticky", "maintenance : maintenance of primary", wording.OtherInMaintenance.Fill(wording.Facts{Node: "primary"}),
+	}, func(w *world) {
 		if _, err := w.maintain("secondary", "primary", "leave", false); err != nil {
 			w.t.Error(err)
 		}
@@ -110,7 +133,10 @@ var sources = map[string]source{
 		w.change("secondary", `"MaxBatchEvents": 20`, `"Filter": "category == 'no such category'", "MaxBatchEvents": 20`)
 		w.pass(10 * time.Second)
 		w.raise(25)
-	}, "Amber", []string{"The Filter has let no new alert through since it came into use at", " back. Do: look at what it holds back", "config rollback 1 undoes the change", "What the Filter holds back"},
+	}, "Amber", []string{
+		explanation(alert.CauseAllFiltered, wording.Facts{Fresh: true, Time: anyText, Count: anyCount}),
+		"Do: " + action(alert.CauseAllFiltered, wording.Facts{Version: 1}), "What the Filter holds back",
+	},
 		func(w *world) {
 			w.change("secondary", `"Filter": "category == 'no such category'", `, "")
 		}},
@@ -139,7 +165,7 @@ func TestThePageTellsOfEverySource(t *testing.T) {
 				w.formed()
 				node := "primary"
 				first := w.page(node)
-				if !strings.HasPrefix(first, "Gone") || !strings.Contains(first, "Green ok Delivering: all that SCOM shows has reached Moogsoft.") {
+				if !strings.HasPrefix(first, "Gone") || !strings.Contains(first, "Green ok "+explanation(alert.CauseDelivering, wording.Facts{})) {
 					t.Fatalf("at first the page says %s", first)
 				}
 				s.harm(w)
@@ -156,7 +182,7 @@ func TestThePageTellsOfEverySource(t *testing.T) {
 				}
 				s.mend(w)
 				w.pageUntil(node, cmp.Or(spared[name], "Green"), nil, "")
-				w.await("the page does not speak of it any more", 2*time.Minute, func() bool { return !strings.Contains(w.page(node), s.says[0]) })
+				w.await("the page does not speak of it any more", 2*time.Minute, func() bool { return !contains(w.page(node), s.says[0]) })
 			})
 		})
 	}
@@ -177,8 +203,8 @@ func TestOneAlertIsNoFaultOfTheCredentials(t *testing.T) {
 			}
 			w.pass(time.Second)
 			v := w.status("primary").Verdict
-			for _, blame := range []string{"NOT DELIVERING", "credentials", "AuthTokenCode", "Password"} {
-				if line := v.Text + " " + v.Do; strings.Contains(line, blame) {
+			for _, blame := range []string{notDelivering, "credentials", alert.CauseLAMAccess.Do(), alert.CauseLAMFirewall.Do()} {
+				if line := v.Text + " " + v.Do; contains(line, blame) {
 					t.Fatalf("second %d: the first line says %q", second, line)
 				}
 			}
@@ -200,7 +226,7 @@ func TestOneAlertIsNoFaultOfTheCredentials(t *testing.T) {
 func (w *world) pageUntil(node, level string, says []string, before string) (page string) {
 	w.t.Helper()
 	for _, s := range says {
-		if before != "" && strings.Contains(before, s) {
+		if before != "" && contains(before, s) {
 			w.t.Errorf("before anything broke the page said %q", s)
 		}
 	}
@@ -217,7 +243,7 @@ func (w *world) pageUntil(node, level string, says []string, before string) (pag
 		w.pass(2 * time.Second)
 		page = w.page(node)
 		for _, s := range append([]string{level + " " + string(levelOf[level])}, says...) {
-			if !strings.Contains(page, s) {
+			if !contains(page, s) {
 				lacks = s
 			}
 		}
@@ -240,9 +266,10 @@ func TestThePageTellsOfCertificates(t *testing.T) {
 		if err := os.WriteFile(file, c.CertPEM, 0o600); err != nil {
 			t.Fatal(err)
 		}
+		expires := wording.CertificateExpires.Fill(wording.Facts{Subject: "Tls.CaFile " + file + ":", Time: anyText, Count: 20})
 		w.await("the page says that it ends", 3*time.Minute, func() bool {
 			page := w.page("primary")
-			return strings.Contains(page, "in 20 days; renew it") && strings.Contains(page, "Tls.CaFile "+file+": ends on") && !strings.Contains(page, "no such file")
+			return contains(page, expires+"; "+alert.CauseServerEnds.Do()) && !strings.Contains(page, "no such file")
 		})
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -25,8 +26,9 @@ func TestAnAlertIsLateSinceNobodyLed(t *testing.T) {
 		w.awaitDelivered(time.Minute)
 		w.pass(5 * time.Second)
 		got := w.traced(id, id, "Delivered late")
+		away := wording.NodesAway.Fill(wording.Facts{Node: "secondary and witness", Count: 2})
 		if got != "Moogsoft has had it since TT, 2 min N s after it was raised. "+
-			"Node primary knew of no leader from TT to TT. Recorded at the time: secondary and witness are out of contact." {
+			"Node primary knew of no leader from TT to TT. Recorded at the time: "+away+"." {
 			t.Errorf("got %s", got)
 		}
 	})

@@ -22,7 +22,8 @@ func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
 		sentence   string // of the page, without its time
 	}{
 		"a LAM": {v1.TryLAM, func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 502}) }, func(w *world) { w.lams[0].Set(publishertest.Faults{}) },
-			"lam1", "It failed again: LAM lam1 cannot serve now (HTTP 502 Bad Gateway). It is tried again at ", "lam1 takes events again", "lam1 is tried again at "},
+			"lam1", "It failed again: LAM lam1 " + anyText + "(HTTP 502 Bad Gateway). It is tried again at ",
+			"lam1 takes events again", "lam1 is tried again at "},
 		"SCOM": {v1.TrySCOM, func(w *world) { w.consoles[0].Set(scomtest.Faults{Status: 503}) }, func(w *world) { w.consoles[0].Heal() },
 			"scom1", "It failed again: SCOM console scom1 ", "scom1 answers again, and is read.", "scom1 is asked again at "},
 	} {
@@ -43,7 +44,7 @@ func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
 					return true
 				})
 				tried, err := w.operator("witness").Try(context.Background(), v1.TryOrder{What: c.what})
-				if err != nil || tried.Works || !strings.HasPrefix(tried.Text, c.vain) {
+				if err != nil || tried.Works || !contains(tried.Text, c.vain) {
 					t.Errorf("while it is away: got %+v, %v; want %s", tried, err, c.vain)
 				}
 				_, err = w.operator("secondary").Try(context.Background(), v1.TryOrder{What: c.what})

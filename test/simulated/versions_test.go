@@ -7,7 +7,9 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/wording/wordingtest"
 )
 
 // The whole job, alerts out and closes and fields back in, with each version of SCOM, as whole and as bare as it may be; and the
@@ -94,7 +96,7 @@ func TestAConsoleOfAnotherGroupIsNeverUsed(t *testing.T) {
 		brief := strings.TrimPrefix(says, "this console ")
 		w.await("the log says so", 5*time.Minute, func() bool { return strings.Contains(w.log.String(), brief) })
 		s := w.status("primary")
-		if !strings.Contains(s.Verdict.Text, brief) || s.Verdict.Level != v1.Degraded || !strings.Contains(s.Verdict.Do, "take that console out of ScomServers") {
+		if !strings.Contains(s.Verdict.Text, brief) || s.Verdict.Level != v1.Degraded || !wordingtest.Advises(s.Verdict.Do, alert.CauseOtherGroup) {
 			t.Errorf("verdict: %+v", s.Verdict)
 		}
 
