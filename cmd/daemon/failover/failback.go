@@ -22,7 +22,7 @@ const (
 type failback struct {
 	since   time.Time // when all conditions were first met; zero: they are not
 	start   uint64    // of the Primary's process at that time
-	applied uint64    // what this node had applied at the last check
+	applied [2]uint64 // this node's applied index two checks ago, and at the last one
 	failed  int       // handovers that failed in this term
 	asked   time.Time // when the Primary was last asked for its Ability
 	lacks   string    // its answer; empty: it can do all that this node does
@@ -72,8 +72,9 @@ func (c *Controller) notReady(ctx context.Context, to string, f *failback) strin
 	v := c.cfg.Cluster.View()
 	self, _ := v.Member(v.NodeID)
 	m, _ := v.Member(to)
-	applied := f.applied
-	f.applied = self.Applied
+	// With Timing relaxed, a healthy follower can take longer than one check to learn of a commit and report it.
+	applied := f.applied[0]
+	f.applied = [2]uint64{f.applied[1], self.Applied}
 	switch {
 	case m.Applied < applied:
 		return fmt.Sprintf("%s has applied entry %d of %d", to, m.Applied, applied)
