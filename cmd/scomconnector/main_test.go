@@ -42,7 +42,7 @@ const patience = 60 * time.Second
 // exit code other than 0 is in brackets at the end. A "< FILE" gives the command something to read. {taken} is an address that somebody listens on, {free}
 // and {free2} are ones that nobody does; {node}/SCENE is a node as lead_test.go makes them up; {original} is the sample of the
 // original connector's manual.
-func TestTranscripts(t *testing.T) {
+func TestGoldenTranscripts(t *testing.T) {
 	t.Parallel()
 	scripts, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(scripts) == 0 {
