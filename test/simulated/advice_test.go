@@ -16,6 +16,7 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/wording"
 	"scomconnector/test/memdisk"
 )
@@ -105,7 +106,9 @@ func factsOf(kind cluster.Impasse, advice string) (wording.Facts, bool) {
 	groups := strings.NewReplacer("<away>", `(?P<away>\w+(?: and \w+)*)`, "<detail>", `(?P<detail>.+)`, "<subject>", `(?P<subject>\w+)`, "<url>", `(?P<url>\S+)`)
 	for _, form := range []wording.Facts{{}, {Away: "<away>"}, {Detail: "<detail>"}} {
 		form.Subject, form.URL, form.Node, form.Time = "<subject>", "<url>", anyText, anyText
-		re := regexp.MustCompile("^" + groups.Replace(pattern(action(kind.Cause(), form))) + "$")
+		plain := action(kind.Cause(), form)
+		framed := action(alert.CauseLeaderElsewhere, wording.Facts{Advice: plain}) // on a node that knows of a leader
+		re := regexp.MustCompile("^(?:" + groups.Replace(pattern(framed+orElse+plain)) + ")$")
 		if match := re.FindStringSubmatchIndex(advice); match != nil {
 			group := func(name string) string { return string(re.ExpandString(nil, "$"+name, advice, match)) }
 			return wording.Facts{Away: group("away"), Detail: group("detail"), Subject: group("subject"), URL: group("url")}, true

@@ -15,6 +15,7 @@ func TestThreeNodesFormAndDeliver(t *testing.T) {
 		w.await("the Primary leads", 10*time.Second, func() bool { return w.leader() == "primary" })
 		w.raise(20)
 		w.awaitDelivered(15 * time.Second)
+		w.pass(time.Second) // the followers learn of the commit after the LAM has the alerts
 		for _, id := range w.members {
 			s := w.status(id)
 			if s.Leader != "primary" || len(s.Members) != 3 || s.Totals.Processed != 20 {

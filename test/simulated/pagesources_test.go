@@ -85,7 +85,8 @@ var sources = map[string]source{
 		w.raiseNamed("Fine", 3)
 	}, "Amber", []string{
 		deliveringBut(explanation(alert.CauseParked, wording.Facts{Count: 1, Alert: `"Poison" on srv.contoso.com`, Detail: "LAM lam" + anyText})),
-		"Do: " + action(alert.CauseParked, wording.Facts{Count: 1}), "Parked 1", "HTTP status 400", "Send again…",
+		"Do: " + strings.ReplaceAll(action(alert.CauseParked, wording.Facts{Count: 1}), "`", ""), // the page sets commands as code
+		"Parked 1", "HTTP status 400", "Send again…",
 	}, nil},
 	"an alert that a LAM refuses, and nothing else comes": {func(w *world) {
 		refuses := publishertest.Faults{RefuseIf: func(e []byte) bool { return strings.Contains(string(e), "Poison") }}
@@ -266,10 +267,11 @@ func TestThePageTellsOfCertificates(t *testing.T) {
 		if err := os.WriteFile(file, c.CertPEM, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		expires := wording.CertificateExpires.Fill(wording.Facts{Subject: "Tls.CaFile " + file + ":", Time: anyText, Count: 20})
+		expires := wording.CertificateExpires.Fill(wording.Facts{Subject: "Tls.CaFile " + file, Time: anyText, Count: 20})
 		w.await("the page says that it ends", 3*time.Minute, func() bool {
 			page := w.page("primary")
-			return contains(page, expires+"; "+alert.CauseServerEnds.Do()) && !strings.Contains(page, "no such file")
+			return contains(page, expires+"; "+alert.CauseServerEnds.Do()) &&
+				strings.Contains(page, "Tls.CaFile "+file+": ends on") && !strings.Contains(page, "no such file")
 		})
 	})
 }
