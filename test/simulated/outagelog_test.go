@@ -25,8 +25,8 @@ type outage struct {
 	begin, middle, end func(w *world) // middle, after a quarter of an hour, is mostly nil
 	// want are the lines of the log from the begin to a quarter of an hour after the end.
 	want []string
-	// perhaps is a further line that comes only where the end finds a call under way.
-	perhaps string
+	// perhaps are further lines, which depend on the call that is under way at the begin or the end.
+	perhaps []string
 	// only, where it is set, selects the lines that are looked at: changes of leader have lines of their own.
 	only func(line string) bool
 }
@@ -96,6 +96,14 @@ var (
 	toldEnd    = selfAlertLine("scom-outage", 0)
 )
 
+// hangByChance: a query with a long timeout shows as a delay before it fails, and the simulator breaks what hangs when it is healed.
+var hangByChance = []string{
+	"[INFO]  primary: " + anyText + wording.MayBeBehind.Fill(wording.Facts{Subject: "alerts/default", Detail: anyText}),
+	"[WARN]  primary: " + deliveringBut(alert.CauseOverdue.Wording().Log.Fill(wording.Facts{Subject: "alerts/default"})),
+	overLine("primary", alert.CauseOverdue, "alerts/default"),
+	scomBegins,
+}
+
 func awayLine(node, text, member string) string {
 	return warnLine(node, text, action(alert.CauseMemberAway, wording.Facts{Subject: member}), "said="+anyText)
 }
@@ -117,8 +125,7 @@ var outages = map[string]outage{
 		toldBegin, toldEnd, selfAlertLine("scom-logon", 0), scomEnds,
 	}},
 	// Its first sign is a poll that took too long, after which less is asked; when that has gone on for a minute it is an outage.
-	// The simulator breaks what hangs when it is healed.
-	"SCOM hangs": {begin: consoleSet(scomtest.Faults{Hang: true}), end: healConsole, perhaps: scomBegins, want: []string{
+	"SCOM hangs": {begin: consoleSet(scomtest.Faults{Hang: true}), end: healConsole, perhaps: hangByChance, want: []string{
 		warnLine("primary", explanation(alert.CauseLastPollFailed, wording.Facts{Detail: about("scom1")}), alert.CauseSlow.Do(), scomURL+anySaid),
 		stopLine("primary", about("scom1"), alert.CauseSlow.Do(), scomURL+anySaid),
 		toldBegin, toldEnd, scomEnds,
@@ -214,7 +221,9 @@ func (o outage) run(w *world) (lines []string) {
 		_, line, _ = strings.Cut(line, " ")
 		lines = append(lines, uniform.Replace(line))
 	}
-	lines, _ = without(lines, o.perhaps)
+	for _, line := range o.perhaps {
+		lines, _ = without(lines, line)
+	}
 	return lines
 }
 
