@@ -73,7 +73,7 @@ func (p *Port) inbound(ctx context.Context, raw *trackedConn) {
 	raw.SetDeadline(time.Now().Add(HandshakeTimeout)) //nolint:errcheck // a connection that is gone fails at the next read
 	kind, theirs, conn, err := p.answer(ctx, raw)
 	if err != nil {
-		raw.Close()
+		raw.Close() //nolint:errcheck // the handshake has failed already
 		return
 	}
 	raw.SetDeadline(time.Time{}) //nolint:errcheck // as above
@@ -139,7 +139,7 @@ func (p *Port) Call(ctx context.Context, kind byte, to cluster.Member) (net.Conn
 		err = ctx.Err()
 	}
 	if err != nil {
-		raw.Close()
+		raw.Close() //nolint:errcheck // the handshake has failed already
 		return nil, theirs, fmt.Errorf("greet %s: %w", to.NodeID, p.TLS.blameOwn(err))
 	}
 	raw.SetDeadline(time.Time{}) //nolint:errcheck // a connection that is gone fails at the next read

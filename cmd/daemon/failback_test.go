@@ -197,3 +197,22 @@ func TestMaintenanceDoesNotEndWithoutALeader(t *testing.T) {
 		}
 	})
 }
+
+// With Timing relaxed, a healthy follower may report a commit more than a second after the leader has applied it.
+func TestFailbackIsNotPutOffByCommitsOnTheirWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(t, 3, "secondary", "secondary").seeded("")
+		f.answer("primary", fit(1))
+		caretaken(t, nodeOf(f, nil))
+		pass(500 * time.Millisecond)
+		for range 10 {
+			f.change("secondary", func(m *cluster.MemberView) { m.Applied++ })
+			pass(2 * time.Second) // two checks
+			f.change("primary", func(m *cluster.MemberView) { m.Applied++ })
+			pass(5 * time.Second)
+		}
+		if got := f.View().Leader; got != "primary" {
+			t.Errorf("%s leads 70 s after the Primary was ready, want the Primary", got)
+		}
+	})
+}

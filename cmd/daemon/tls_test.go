@@ -263,7 +263,7 @@ func TestTheAPIDoesNotStartWithoutItsFiles(t *testing.T) {
 		"certificate of the API": {CertFile: at("none"), KeyFile: at("key")},
 		"needs Tls.CaFile":       {CertFile: at("crt"), KeyFile: at("key"), RequireClientCert: true},
 		"authority of the API's": {CertFile: at("crt"), KeyFile: at("key"), CaFile: at("none")},
-		"holds no certificate":           {CertFile: at("crt"), KeyFile: at("key"), CaFile: at("key")},
+		"holds no certificate":   {CertFile: at("crt"), KeyFile: at("key"), CaFile: at("key")},
 	} {
 		if _, err := serverTLS(files, hclog.NewNullLogger()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)

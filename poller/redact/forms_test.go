@@ -100,7 +100,7 @@ var masked = regexp.MustCompile(`the key \( [^\pL\pN]*\*\*\*[^\pL\pN]* \) has ex
 // wantHidden fails unless the secret is masked in an explanation, or, for a password only, the explanation is withheld.
 func wantHidden(t *testing.T, shown string, password bool) {
 	t.Helper()
-	if withheld := strings.Contains(shown, redact.Withheld); !masked.MatchString(shown) && !(password && withheld) {
+	if withheld := strings.Contains(shown, redact.Withheld); !masked.MatchString(shown) && (!password || !withheld) {
 		t.Errorf("got %q", shown)
 	}
 }

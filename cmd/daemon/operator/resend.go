@@ -56,7 +56,7 @@ var resendFaults = map[string]error{
 func (a *Actions) serveResend(_ context.Context, q errand) (resendAnswer, error) {
 	key, err := alert.ParseID(q.Key)
 	if err != nil {
-		return resendAnswer{Fault: faultNotParked, Text: err.Error()}, nil
+		return resendAnswer{Fault: faultNotParked, Text: err.Error()}, nil //nolint:nilerr // the fault is the answer
 	}
 	answer, pending := a.resends.ask(q.ID, func() (func() resendAnswer, resendAnswer) {
 		running, done := a.delivery.Hold()
