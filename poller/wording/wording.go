@@ -55,7 +55,9 @@ type Facts struct {
 }
 
 // Text is a template for one field of a row. The zero value is empty.
-type Text struct{ Template *template.Template }
+type Text struct {
+	Template func() *template.Template // parses at the first call: a node needs few of the texts
+}
 
 // Fill is the text with these facts. They are inserted unchanged.
 func (t Text) Fill(f Facts) string {
@@ -63,7 +65,7 @@ func (t Text) Fill(f Facts) string {
 		return ""
 	}
 	var b strings.Builder
-	if err := t.Template.Execute(&b, f); err != nil {
+	if err := t.Template().Execute(&b, f); err != nil {
 		panic(err) // the golden test fills every text
 	}
 	return b.String()
@@ -104,7 +106,10 @@ func parse(source string) []Row {
 		if target == nil {
 			panic(fmt.Sprintf("table.txt: row %q has the unknown field %q", r.Name, field))
 		}
-		target.Template = template.Must(template.New(r.Name).Delims("{", "}").Funcs(template.FuncMap{"plural": human.Plural[int]}).Parse(text))
+		name := r.Name
+		target.Template = sync.OnceValue(func() *template.Template {
+			return template.Must(template.New(name).Delims("{", "}").Funcs(template.FuncMap{"plural": human.Plural[int]}).Parse(text))
+		})
 	}
 	return rows
 }

@@ -142,7 +142,7 @@ func says(pr *rig.Process, level v1.Level, field wording.Text, detail string) {
 	t.Helper()
 	var s v1.Status
 	defer func() { t.Helper(); t.Logf("%s: %s To do: %s", pr.ID, s.Verdict.Text, s.Verdict.Do) }()
-	rig.Await(t, fmt.Sprintf("%s is %s and shows %q with %q", pr.ID, level, field.Template.Name(), detail), 45*time.Second, func() bool {
+	rig.Await(t, fmt.Sprintf("%s is %s and shows %q with %q", pr.ID, level, field.Template().Name(), detail), 45*time.Second, func() bool {
 		s, _ = pr.Status()
 		return s.Verdict.Level == level && wordingtest.Has(s.Verdict.Sentence(), field) && strings.Contains(s.Verdict.Text, detail)
 	})

@@ -31,14 +31,14 @@ func Pattern(field wording.Text) *regexp.Regexp {
 		panic("wordingtest: the row has no such field")
 	}
 	var patterns []string
-	for _, form := range forms(field.Template.Root) {
+	for _, form := range forms(field.Template().Root) {
 		if strings.ContainsFunc(form, unicode.IsLetter) {
 			form = strings.Trim(form, fact+". ") // the log drops a full stop
 			patterns = append(patterns, strings.ReplaceAll(regexp.QuoteMeta(form), fact, ".*?"))
 		}
 	}
 	if len(patterns) == 0 {
-		panic(fmt.Sprintf("wordingtest: this field of %q has no words of its own", field.Template.Name()))
+		panic(fmt.Sprintf("wordingtest: this field of %q has no words of its own", field.Template().Name()))
 	}
 	return regexp.MustCompile(strings.Join(patterns, "|"))
 }
