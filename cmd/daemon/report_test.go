@@ -134,3 +134,17 @@ func TestTheLeaderReportsItsVerdictWithoutTheTime(t *testing.T) {
 		}
 	})
 }
+
+// A notice lives in the memory of each process, so a leader that was restarted lacks it.
+func TestAStandbyShowsItsNoticeOnce(t *testing.T) {
+	const notice = "Etcd has lost keys."
+	for _, leaders := range []string{"Fine.", "Fine. " + notice} {
+		f := newFakeCluster(t, 2, "secondary", "primary").seeded("")
+		f.view.Notice = notice
+		n := nodeOf(f, nil)
+		n.health.Hear("primary", health.Report{Level: v1.OK, Text: leaders})
+		if got := n.status().Verdict.Text; strings.Count(got, notice) != 1 {
+			t.Errorf("the leader says %q: got %q, want the notice once", leaders, got)
+		}
+	}
+}

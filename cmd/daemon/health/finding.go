@@ -107,7 +107,7 @@ func (f finding) worded(with wording.Facts) finding {
 	with.Reason, with.Advice = f.reason.Wording().Headline.Fill(with), cmp.Or(with.Advice, f.reason.Do())
 	row := f.Cause.Wording()
 	f.headline, f.text, f.do, f.line = row.Headline.Fill(with), row.Explanation.Fill(with), row.Action.Fill(with), row.Log.Fill(with)
-	f.over = f.fault().Cause.Wording().Over.Fill(with)
+	f.over = cmp.Or(row.Over.Fill(with), f.fault().Cause.Wording().Over.Fill(with))
 	if about := cmp.Or(with.Alert, with.Server, with.Node, with.Subject); about != "" {
 		f.headline += ": " + about
 	}

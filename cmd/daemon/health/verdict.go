@@ -136,7 +136,8 @@ func (m *Monitor) remember(all []finding, first finding) time.Time {
 // allIsWell is the verdict where nothing is found.
 func allIsWell(in judged) finding {
 	notice := ""
-	if in.View.Notice != "" && in.leader.from == "" { // otherwise the leader's report has it
+	// The leader's report may have the same notice, but a leader that was restarted has forgotten it.
+	if in.View.Notice != "" && !strings.Contains(in.leader.Text, in.View.Notice) {
 		notice = " " + in.View.Notice
 	}
 	if !in.View.Leading {
