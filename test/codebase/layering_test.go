@@ -17,6 +17,7 @@ var floors = map[string]int{
 	"poller/human":          0,
 	"poller/wording":        0,
 	"cluster/state":         1,
+	"deploy/moogsoft":       1,
 	"poller/normalise":      1,
 	"poller/certfile":       1,
 	"poller/redact":         1,
