@@ -30,6 +30,8 @@ SCOMConnectorConfig.json has entries for other destinations, of which you comple
 		fs.Var(&lam, "lam", "`URL` Moogsoft's SCOM LAM, https://HOST/events/NAME; for several, repeat it, the preferred one first")
 		fs.StringVar(&o.Import, "import", "", "`FILE` the SCOMConnectorConfig.json of Moogsoft's connector, to take over its settings, position and log levels")
 		fs.StringVar(&o.Out, "out", "", "`DIR` where to make the nodes' folders")
+		fs.StringVar(&o.Name, "name", "", "`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")
+		fs.IntVar(&o.Port, "port", 0, "`N` the port of the page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
 		var azure scaffold.Azure
 		toAzure := fs.Bool("azure", false, "instead write what makes a table for alerts in Azure Monitor Logs; needs --workspace, --location and --out")
 		fs.StringVar(&azure.Workspace, "workspace", "", "`ID` with --azure: the resource id of the Log Analytics workspace")

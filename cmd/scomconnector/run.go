@@ -27,12 +27,7 @@ import (
 )
 
 // defaultNodeFile is where a node's settings are without --node.
-func defaultNodeFile() string {
-	if runtime.GOOS == "windows" {
-		return filepath.Join(os.Getenv("ProgramData"), "scomconnector", "node.json")
-	}
-	return "/etc/scomconnector/node.json"
-}
+func defaultNodeFile() string { return filepath.Join(service.HomeOf(""), "node.json") }
 
 // defaultsTo is for the usage of flags.
 const defaultsTo = "(default /etc/scomconnector/node.json, on Windows %ProgramData%\\scomconnector\\node.json)"

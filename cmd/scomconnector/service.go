@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"scomconnector/cmd/service"
@@ -53,7 +54,7 @@ it cleanly. With --gateway it is the service of a gateway (scomconnector gateway
 
 func serviceName(fs *flag.FlagSet) (name *string, ofGateway *bool) {
 	name, ofGateway = new(string), new(bool)
-	fs.StringVar(name, "name", service.DefaultName, "`NAME` the service's name (default "+service.DefaultName+"), for a second node on a machine")
+	fs.StringVar(name, "name", service.DefaultName, "`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+service.NameOf("emea"))
 	fs.BoolFunc("gateway", "the service of a gateway, by default called "+service.GatewayName, func(string) error {
 		if *ofGateway = true; *name == service.DefaultName {
 			*name = service.GatewayName
@@ -78,6 +79,7 @@ func installFlags(fs *flag.FlagSet) action {
 		if before, ok := service.Earlier(); ok && f.node == "" && *name == service.DefaultName {
 			f.node, f.cluster = before.NodeFile, cmp.Or(f.cluster, before.ConfigFile)
 		}
+		f.node = cmp.Or(f.node, namedNodeFile(*name))
 		s.Name, s.ConfigFile = *name, f.cluster
 		f.complete()
 		fill := func() error { return describe(&s, *f) }
@@ -89,6 +91,16 @@ func installFlags(fs *flag.FlagSet) action {
 		}
 		return installService(t, s, *passwordFile, *dry)
 	}
+}
+
+// namedNodeFile is the node.json that init --name has meant for a service; empty: there is none.
+func namedNodeFile(name string) string {
+	connector, named := strings.CutPrefix(name, service.DefaultName+"-")
+	file := filepath.Join(service.HomeOf(connector), "node.json")
+	if _, err := os.Stat(file); !named || errors.Is(err, os.ErrNotExist) {
+		return ""
+	}
+	return file
 }
 
 func installService(t terminal, s service.Spec, passwordFile string, dry bool) error {

@@ -87,7 +87,7 @@ var sideways = map[string][]string{
 	"api/page":              {"api/v1"},
 	"api/client":            {"api/v1"},
 	"cmd/settings/importer": {"cmd/settings"},
-	"cmd/settings/scaffold": {"cmd/settings", "cmd/settings/importer", "cluster/pki"},
+	"cmd/settings/scaffold": {"cmd/settings", "cmd/settings/importer", "cluster/pki", "cmd/service"},
 	"cmd/daemon": {"cmd/settings", "cmd/daemon/rpc", "cmd/daemon/delivery", "cmd/daemon/recorder",
 		"cmd/daemon/failover", "cmd/daemon/health", "cmd/daemon/operator"},
 	"cmd/daemon/failover": {"cmd/settings", "cmd/daemon/rpc"},

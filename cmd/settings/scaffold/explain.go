@@ -9,11 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
 )
-
-// home is where run and check look for node.json by default.
-const home = "/etc/scomconnector"
 
 // explain prints what to do next.
 func (p *plan) explain(out io.Writer) error {
@@ -32,8 +30,27 @@ func (p *plan) Home(m machine) string {
 	if p.Stays(m) {
 		return p.Folder(m)
 	}
-	return home
+	return "/etc/" + p.Service()
 }
+
+// Service is the name of the nodes' service, and of their folder.
+func (p *plan) Service() string { return service.NameOf(p.Name) }
+
+// NodeFlag names the node's file for a command on its machine, unless it is the one that commands find by themselves.
+func (p *plan) NodeFlag(m machine) string {
+	switch {
+	case p.Stays(m):
+		return " --node " + p.NodeFile(m)
+	case p.Name == "":
+		return ""
+	case p.windows():
+		return ` --node C:\ProgramData\` + p.Service() + `\` + nodeFile
+	}
+	return " --node " + p.Home(m) + "/" + nodeFile
+}
+
+// ServiceFlag names the service, unless it is the usual one.
+func (p *plan) ServiceFlag() string { return service.NameFlag(p.Service()) }
 
 // Stays reports whether the node's folder stays where it was made: nodes on the same machine cannot
 // share the default folder.
@@ -57,17 +74,17 @@ func (p *plan) Copy(m machine) string {
 	here := len(p.Machines) == 1
 	switch {
 	case p.windows() && here:
-		return "xcopy /e /i " + p.Folder(m) + ` C:\ProgramData\scomconnector`
+		return "xcopy /e /i " + p.Folder(m) + ` C:\ProgramData\` + p.Service()
 	case p.windows():
-		return "robocopy /e " + p.Folder(m) + ` \\` + m.Host + `\c$\ProgramData\scomconnector`
+		return "robocopy /e " + p.Folder(m) + ` \\` + m.Host + `\c$\ProgramData\` + p.Service()
 	case here:
-		return "sudo cp -rT " + p.Folder(m) + " " + home
+		return "sudo cp -rT " + p.Folder(m) + " " + p.Home(m)
 	}
 	host := m.Host
 	if strings.Contains(host, ":") {
 		host = "[" + host + "]"
 	}
-	return "scp -r " + p.Folder(m) + " root@" + host + ":" + home
+	return "scp -r " + p.Folder(m) + " root@" + host + ":" + p.Home(m)
 }
 
 // Program is the command in the folder of the unpacked program,
@@ -109,8 +126,8 @@ func (p *plan) Elsewhere() string {
 
 func (p *plan) windows() bool { return cmp.Or(p.GOOS, runtime.GOOS) == "windows" }
 
-// Port of an address.
-func (p *plan) Port(address string) string {
+// PortOf is the port of an address.
+func (p *plan) PortOf(address string) string {
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return address

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/settings/importer"
 )
@@ -37,6 +38,8 @@ type Options struct {
 	LogConfig string            // its SCOMConnector.exe.config; empty: next to it or above, if it exists
 	Answers   map[string]string // for what Import asks
 	Out       string            // folder for the nodes' folders
+	Name      string            // of one of several connectors on a machine; empty: the usual folder and service
+	Port      int               // of the page; the nodes talk to each other on the next one. 0: that of the imported file, or the usual one
 	// GOOS is the system that the commands are printed for; empty: this one.
 	GOOS string
 	// Packaged: a Linux package has brought the program and its service.
@@ -58,12 +61,6 @@ type usage string
 
 func (u usage) Error() string      { return string(u) }
 func (usage) Is(target error) bool { return target == ErrUsage }
-
-// The default ports: of the API, which Moogsoft knows, and between nodes.
-const (
-	apiPort     = 8085
-	clusterPort = 8086
-)
 
 // The names of files in a node's folder.
 const (
@@ -93,13 +90,14 @@ func Init(o Options, in io.Reader, out io.Writer) error {
 	if err := o.validate(); err != nil {
 		return err
 	}
-	p := plan{Options: o, Machines: o.machines()}
+	p := plan{Options: o}
 	if p.Now.IsZero() {
 		p.Now = time.Now()
 	}
 	if err := p.cluster(); err != nil {
 		return err
 	}
+	p.Machines = p.machines() // after the import, which may bring a port
 	folders, err := p.folders()
 	if err != nil {
 		return err
@@ -150,6 +148,12 @@ func (o *Options) validate() error {
 			return usage(fmt.Sprintf("--etcd %q: accepted is an address such as https://etcd1.contoso.com:2379; it becomes one of Etcd.Endpoints", e))
 		}
 	}
+	if err := service.CheckConnectorName(o.Name); o.Name != "" && err != nil {
+		return usage("--name " + err.Error())
+	}
+	if o.Port < 0 || o.Port > maxPort {
+		return usage(fmt.Sprintf("--port %d: accepted is 1 to %d", o.Port, maxPort))
+	}
 	if o.Witness != "" && o.Secondary == "" {
 		return usage("a witness only helps a Primary and a Secondary: add --secondary, or leave out --witness")
 	}
@@ -196,18 +200,18 @@ func (o *Options) machines() []machine {
 		if m.Host == "" {
 			continue
 		}
-		shift := 2 * taken[strings.ToLower(m.Host)]
+		port := cmp.Or(o.Port, usualPort) + 2*taken[strings.ToLower(m.Host)]
 		taken[strings.ToLower(m.Host)]++
 		host := m.Host
 		if strings.Contains(host, ":") {
 			host = "[" + host + "]"
 		}
-		m.Listen = fmt.Sprintf("0.0.0.0:%d", apiPort+shift)
+		m.Listen = fmt.Sprintf("0.0.0.0:%d", port)
 		if m.loopback() {
-			m.Listen = fmt.Sprintf("%s:%d", host, apiPort+shift)
+			m.Listen = fmt.Sprintf("%s:%d", host, port)
 		}
-		m.ClusterAddr = fmt.Sprintf("%s:%d", host, clusterPort+shift)
-		m.Url = fmt.Sprintf("http://%s:%d", host, apiPort+shift)
+		m.ClusterAddr = fmt.Sprintf("%s:%d", host, port+1)
+		m.Url = fmt.Sprintf("http://%s:%d", host, port)
 		all = append(all, m)
 	}
 	return all
@@ -289,14 +293,17 @@ func (p *plan) imported() error {
 			p.Secrets = append(p.Secrets, secretFile{name, "the password that the imported file has encrypted in " + finding.Key})
 		}
 	}
+	if p.Name != "" { // the old connectors of a site often have the same name, and ours is part of its own alarms' signatures
+		answers["ConnectorName"] = p.Name
+	}
 	maps.Copy(answers, p.Answers)
 	config, findings, err := importer.Import(p.Import, text, answers, p.Past)
 	if err != nil {
 		return err
 	}
-	p.Findings = findings
+	p.Findings, p.Config = findings, config
+	p.keepOldPort()
 	if len(p.Scom)+len(p.Lam) == 0 {
-		p.Config = config
 		return nil
 	}
 	return p.addServers(config)
