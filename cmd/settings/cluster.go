@@ -79,6 +79,7 @@ type Cluster struct {
 	Text     []byte
 	Warnings Warnings
 	secrets  []Ref
+	named    []Named
 }
 
 // ScomServer is one SCOM web console, or a management server that is asked through SCOM's SDK.
@@ -310,7 +311,7 @@ func ParseCluster(name string, text []byte, opts Options) (*Cluster, Faults) {
 	if r.read(c.table(), nodeKeys()) {
 		c.check(r, opts)
 	}
-	c.secrets = r.secrets
+	c.secrets, c.named = r.secrets, r.named()
 	c.Warnings = r.sortedWarnings()
 	return &c, r.sortedFaults()
 }

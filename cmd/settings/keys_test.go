@@ -170,7 +170,7 @@ func TestAFileWithNothingButTheNeedfulHasTheDefaults(t *testing.T) {
 		MoogUrl: "https://moog/events/scom", IsSslEnabled: true, Destination: "default",
 		Address: "https://moog/events/scom", Name: "https://moog/events/scom",
 	}}
-	want.Text, want.secrets = c.Text, c.secrets
+	want.Text, want.secrets, want.named = c.Text, c.secrets, c.named
 	if !reflect.DeepEqual(*c, want) {
 		t.Errorf("got  %+v\nwant %+v", *c, want)
 	}

@@ -317,6 +317,7 @@ func file(name string, p *string) key {
 			r.warn(at, "is used as written: %s is not expanded", Clip(placeholder.FindString(s)))
 		}
 		*p = resolvePath(s, r.dir)
+		r.paths = append(r.paths, Named{Key: at, Path: *p})
 	}
 	return k
 }

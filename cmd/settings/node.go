@@ -38,6 +38,7 @@ type Node struct {
 	// Path and Dir are the file and its folder, where relative paths start; they are not keys.
 	Path, Dir string
 	Warnings  Warnings
+	named     []Named
 }
 
 // Etcd is the user's own etcd, for Coordination "etcd".
@@ -208,6 +209,6 @@ func ParseNode(name string, text []byte, dir string) (*Node, Faults) {
 	if r.read(n.table(), clusterKeys()) {
 		n.check(r)
 	}
-	n.Warnings = r.sortedWarnings()
+	n.Warnings, n.named = r.sortedWarnings(), r.named()
 	return &n, r.sortedFaults()
 }

@@ -67,6 +67,7 @@ type reader struct {
 	faults   []Fault
 	warnings []Fault
 	secrets  []Ref
+	paths    []Named
 }
 
 func newReader(file string, text []byte, dir string) *reader {

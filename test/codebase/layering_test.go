@@ -48,6 +48,7 @@ var floors = map[string]int{
 	"cmd/settings/importer": 4,
 	"cmd/settings/scaffold": 4,
 	"cmd/compat":            4,
+	"cmd/joinfile":          4,
 	"cmd/logging":           4,
 	"cmd/daemon":            4,
 	"cmd/daemon/failover":   4,
@@ -96,6 +97,7 @@ var sideways = map[string][]string{
 	"cmd/daemon/delivery": {"cmd/settings", "cmd/daemon/health", "cmd/daemon/recorder", "cmd/daemon/trial"},
 	"cmd/daemon/recorder": {"cmd/settings", "cmd/daemon/health", "cmd/daemon/history", "cmd/daemon/rpc", "cmd/daemon/trace"},
 	"cmd/compat":          {"cmd/settings"},
+	"cmd/joinfile":        {"cmd/settings", "cluster/pki"},
 	"cmd/agentcert":       {"cluster/pki"},
 	"cmd/doctor":          {"cmd/daemon", "cmd/daemon/health", "cmd/settings"},
 

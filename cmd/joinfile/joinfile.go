@@ -1,0 +1,170 @@
+package joinfile
+
+import (
+	"archive/tar"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"net/url"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"scomconnector/cluster"
+)
+
+// Kind says what a file is for.
+type Kind string
+
+// The kinds. A command refuses those that it does not know.
+const (
+	Node   Kind = "node"   // a new node's folder
+	Backup Kind = "backup" // an existing node's folder, with the settings in use
+	CA     Kind = "ca"     // the CA's certificate and key
+)
+
+// Manifest describes a file. Fields may be added without a new format.
+type Manifest struct {
+	Kind    Kind         `json:"kind"`
+	Name    string       `json:"name,omitempty"` // of the connector (init --name); empty: the usual one
+	NodeID  string       `json:"node,omitempty"`
+	Role    cluster.Role `json:"role,omitempty"`
+	Created time.Time    `json:"created"`
+	// Stopped leaves the service stopped: Moogsoft's connector runs until the cut-over.
+	Stopped bool `json:"stopped,omitempty"`
+}
+
+// File is the decrypted content.
+type File struct {
+	Manifest
+	Files   map[string][]byte // by their path in the folder, with forward slashes
+	Outside map[string][]byte // by the settings key that names them
+}
+
+// format changes only if earlier versions would misread a file.
+const format = 1
+
+// versioned is manifest.json.
+type versioned struct {
+	Format int `json:"format"`
+	Manifest
+}
+
+// Names in the archive.
+const (
+	manifestName  = "manifest.json"
+	filesPrefix   = "files/"
+	outsidePrefix = "outside/"
+)
+
+// A node has about ten files of a few KiB. The limits leave room for the secrets of 32 destinations, and for bundles of CA certificates.
+const (
+	maxBytes   = 16 << 20
+	maxEntries = 4096
+)
+
+var errTooLarge = fmt.Errorf("the limit is %d files and %d MiB", maxEntries, maxBytes>>20)
+
+// pack makes the archive.
+func (f *File) pack() ([]byte, error) {
+	manifest, err := json.MarshalIndent(versioned{format, f.Manifest}, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	entries := map[string][]byte{manifestName: manifest}
+	for name, text := range f.Files {
+		if !local(name) {
+			return nil, fmt.Errorf("%q is not a path in the node's folder", name)
+		}
+		entries[filesPrefix+name] = text
+	}
+	for key, text := range f.Outside {
+		entries[outsidePrefix+url.QueryEscape(key)] = text
+	}
+	var b bytes.Buffer
+	w := tar.NewWriter(&b)
+	for _, name := range slices.Sorted(maps.Keys(entries)) {
+		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(entries[name])), ModTime: f.Created}); err != nil {
+			return nil, err
+		}
+		if _, err := w.Write(entries[name]); err != nil {
+			return nil, err
+		}
+	}
+	if err := w.Close(); err != nil {
+		return nil, err
+	}
+	if len(entries) > maxEntries || b.Len() > maxBytes {
+		return nil, errTooLarge
+	}
+	return b.Bytes(), nil
+}
+
+// local reports whether a path stays in its folder, on Linux and on Windows.
+func local(name string) bool {
+	return fs.ValidPath(name) && name != "." && !strings.ContainsAny(name, `\:`) && filepath.IsLocal(name)
+}
+
+// unpack reads the archive.
+func unpack(archive []byte) (*File, error) {
+	entries, err := entriesOf(archive)
+	if err != nil {
+		return nil, err
+	}
+	var manifest versioned
+	if err := json.Unmarshal(entries[manifestName], &manifest); err != nil || manifest.Format < 1 {
+		return nil, errors.New("it has no valid " + manifestName)
+	}
+	if manifest.Format > format {
+		return nil, fmt.Errorf("a newer version wrote it (format %d): install that version on this machine", manifest.Format)
+	}
+	delete(entries, manifestName)
+	f := &File{Manifest: manifest.Manifest, Files: map[string][]byte{}, Outside: map[string][]byte{}}
+	for name, text := range entries {
+		path, inside := strings.CutPrefix(name, filesPrefix)
+		escaped, outside := strings.CutPrefix(name, outsidePrefix)
+		key, err := url.QueryUnescape(escaped)
+		switch {
+		case inside && local(path):
+			f.Files[path] = text
+		case outside && err == nil:
+			f.Outside[key] = text
+		default:
+			return nil, fmt.Errorf("its entry %.80q is not a path in the node's folder", name)
+		}
+	}
+	return f, nil
+}
+
+func entriesOf(archive []byte) (map[string][]byte, error) {
+	entries := map[string][]byte{}
+	r := tar.NewReader(bytes.NewReader(archive))
+	var size int64
+	for {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return entries, nil
+		}
+		if err != nil {
+			return nil, errors.New("it does not contain a tar archive")
+		}
+		if h.Typeflag == tar.TypeDir {
+			continue
+		}
+		if _, twice := entries[h.Name]; twice || h.Typeflag != tar.TypeReg {
+			return nil, fmt.Errorf("its entry %.80q is a link or a duplicate", h.Name)
+		}
+		if h.Size > maxBytes-size || len(entries) == maxEntries { // a sparse entry can be larger than the archive
+			return nil, errTooLarge
+		}
+		size += h.Size
+		if entries[h.Name], err = io.ReadAll(r); err != nil {
+			return nil, errors.New("its archive is incomplete")
+		}
+	}
+}
