@@ -2470,6 +2470,9 @@ components:
           format: date-time
         differsFromFile:
           type: boolean
+        fileEdited:
+          type: boolean
+          description: This node's file holds an edit that is not in use. False for a file that is only an older version
         versions:
           type: array
           items:

@@ -72,7 +72,7 @@ func TestPageShowsWhatTheOriginalShowedAndMore(t *testing.T) {
 		"the Primary took over again after maintenance", "11 min ago", "2026-01-02 03:03:33 UTC (04:03:33 CET)",
 		"custom_info is no object", "HTTP 502 Bad Gateway", "connect: no route to host", "anybody on the way can read the password",
 		"Out of contact:</b> secondary does not answer", "1,204", "in maintenance, sticky", "<b>fail-back</b>: the Primary took over", "3 close requests that it had accepted alone",
-		"archive-2-secondary", `href="/maintenance?node=secondary&amp;action=leave"`, "Version 3 is in use", "other than this node's file", "secondary", "The newest 2 of 25;", `content="5"`,
+		"archive-2-secondary", `href="/maintenance?node=secondary&amp;action=leave"`, "Version 3 is in use", "secondary", "The newest 2 of 25;", `content="5"`,
 		`href="/act/transfer"`, `href="/act/remove-alert?pipeline=alerts%2fdefault&amp;key=5d0c6c2e-0000-4000-8000-000000000001"`, `href="/act/retry-request?id=00c0ffee00c0fff0"`,
 	} {
 		if !strings.Contains(page, want) {
@@ -111,17 +111,6 @@ func TestPageShowsRatesOnceThereAreSome(t *testing.T) {
 	s.Pipelines[0].Flow.RatesKnown = false
 	if page := string(show(t, s)); strings.Contains(page, "/min") || !strings.Contains(page, "46,800") {
 		t.Error("the page shows rates that are not known, or not the counts")
-	}
-}
-
-// What the page tells to type can be typed: config diff wants the file.
-func TestPageSaysHowTheFileDiffers(t *testing.T) {
-	const how = "<code>scomconnector config diff SCOMConnectorConfig.json</code> in its folder shows how"
-	if page := string(show(t, broken())); !strings.Contains(page, how) {
-		t.Errorf("the page does not say %q", how)
-	}
-	if page := string(show(t, healthy())); strings.Contains(page, "config diff") {
-		t.Error("the page of a node whose file is in use tells to compare it")
 	}
 }
 

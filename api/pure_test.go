@@ -76,6 +76,7 @@ var unshown = map[string]string{
 	"clusterId":                        "for programs: Cluster is its name",
 	"config.author":                    "the newest of the versions has it",
 	"config.at":                        "the newest of the versions has it",
+	"config.differsFromFile":           "an older file needs no attention, and the warnings name an edited one",
 	"parkedRequests.requests[].stands": "the heading says it",
 	"scom[].warning":                   "the warnings have it",
 	"lams[].warning":                   "the warnings have it",

@@ -320,7 +320,8 @@ type ConfigState struct {
 	Author          string            `json:"author"`
 	At              time.Time         `json:"at,omitzero"`
 	DiffersFromFile bool              `json:"differsFromFile"`
-	Versions        []SettingsVersion `json:"versions"` // that are kept, newest first
+	FileEdited      *bool             `json:"fileEdited,omitempty"` // the file holds an edit that is not in use; nil from releases up to 8674215
+	Versions        []SettingsVersion `json:"versions"`             // that are kept, newest first
 }
 
 // Store is what a node knows of the disk under its DataDir.

@@ -99,7 +99,7 @@ func (n *node) serve(ctx context.Context, server *http.Server, ln net.Listener) 
 	}()
 	for _, chore := range []func(context.Context){
 		n.seed, n.watch, n.hearLeader, n.failover.Run, n.failover.CompareSecrets, n.recorder.Run,
-		n.certs.watch, newNoLeader(n).run, n.stopAlarms.run, n.lookout.run,
+		n.certs.watch, newNoLeader(n).run, n.stopAlarms.run, n.lookout.run, n.keepCopy,
 	} {
 		wg.Go(func() { chore(life) })
 	}

@@ -1,9 +1,9 @@
 package daemon
 
 import (
-	"bytes"
-	"fmt"
+	"context"
 	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -11,47 +11,99 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// localFile is this node's SCOMConnectorConfig.json. Once the cluster has settings it is only compared with them.
+// localFile compares this node's SCOMConnectorConfig.json with the settings in use, and keeps the copy of these in DataDir.
 type localFile struct {
-	path string
+	node    *settings.Node
+	path    string        // empty: the node has none
+	changed chan struct{} // holds a token while the copy is behind
 
-	mu      sync.Mutex // guards what follows
-	text    []byte     // as UTF-8; empty, with a zero at: the node has no file
-	at      time.Time  // the time of change when text was read; zero: text is what the node was started with
-	size    int64      // and the size then
-	advised []byte     // the settings that advice is about; each status asks, and masking them means parsing them
-	advice  string
+	mu     sync.Mutex // guards what follows
+	active settings.Active
+	seen   fileStamp
+	state  settings.FileState
 }
 
-// difference says what to do about a file that is not the version in use; empty: it is the same, or there is none. A file that
-// differs is read again when it has changed: it may have been applied, or the settings in use taken over into it.
-func (f *localFile) difference(inUse state.ConfigVersion) string {
+// fileStamp changes when the file is written or gets other permissions. It is zero without a file.
+type fileStamp struct {
+	at   time.Time
+	size int64
+	mode os.FileMode
+}
+
+// stampTick is the coarsest clock of a file system: a file that is younger may be written again without getting a new stamp.
+const stampTick = 2 * time.Second
+
+func newLocalFile(opts Options) *localFile {
+	f := &localFile{node: opts.Node, path: opts.ClusterFile, changed: make(chan struct{}, 1)}
+	if opts.Memory == nil && opts.Node.DataDir != "" {
+		before, _ := opts.Node.ReadActive() // without it the file is judged by the stored versions
+		f.active.Loaded = before.Loaded
+	}
+	if opts.ClusterFile != filepath.Join(opts.Node.Dir, settings.ClusterFileName) {
+		f.active.ConfigFlag = opts.ClusterFile
+	}
+	if text, err := os.ReadFile(opts.Node.Path); err == nil {
+		f.active.NodeDigest = settings.Digest(text)
+	}
+	return f
+}
+
+// compare returns the state of the file and the advice on it. It reads the file only after it or the settings have changed.
+func (f *localFile) compare(st *state.State) (settings.FileState, string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	same := func() bool { return bytes.Equal(bytes.TrimSpace(f.text), bytes.TrimSpace(inUse.Text)) }
-	if len(f.text) == 0 && f.at.IsZero() || inUse.Version == 0 || same() {
-		return ""
+	before := f.active
+	if f.active.Use(st); f.active.Version == 0 {
+		return settings.FileAbsent, ""
 	}
-	info, err := os.Stat(f.path)
-	if err == nil && info.Size() <= settings.MaxFileBytes && (!info.ModTime().Equal(f.at) || info.Size() != f.size) {
-		if text, err := os.ReadFile(f.path); err == nil {
-			f.text, f.at, f.size = settings.AsUTF8(text), info.ModTime(), info.Size()
+	newer := before.Version != f.active.Version || !before.At.Equal(f.active.At)
+	if f.path != "" && (f.touched() || newer || f.state == settings.FileAbsent) {
+		f.state, f.active.Loaded = f.active.Compare(f.node)
+	}
+	if newer || before.Loaded != f.active.Loaded {
+		select {
+		case f.changed <- struct{}{}:
+		default:
 		}
 	}
-	if same() {
-		return ""
-	}
-	if !bytes.Equal(f.advised, inUse.Text) {
-		f.advised, f.advice = inUse.Text, adviseOnFile(f.path, inUse.Text)
-	}
-	return f.advice
+	return f.state, f.state.Advice(f.path)
 }
 
-func adviseOnFile(file string, inUse []byte) string {
-	text := fmt.Sprintf("`scomconnector config diff %s` shows where, `config apply` puts the file into use, and undoes what was changed since; "+
-		"or take the settings in use over: `scomconnector config show > FILE`, and put FILE in its place", file)
-	if !bytes.Equal(settings.Masked(inUse), inUse) {
-		text += " with its plain: secrets, which are not shown, written in"
+// touched reports whether the file may have changed since the last call.
+func (f *localFile) touched() bool {
+	before := f.seen
+	f.seen = fileStamp{}
+	if info, err := os.Stat(f.path); err == nil {
+		f.seen = fileStamp{info.ModTime(), info.Size(), info.Mode()}
 	}
-	return text
+	return f.seen != before || time.Since(f.seen.at).Abs() < stampTick
+}
+
+// saveAgain is how long to wait after the copy could not be saved.
+const saveAgain = 10 * time.Second
+
+// keepCopy saves the copy in a goroutine of its own, so that a slow disk holds up nothing else.
+func (n *node) keepCopy(ctx context.Context) {
+	if n.opts.Memory != nil || n.opts.Node.DataDir == "" {
+		return
+	}
+	var again <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-n.file.changed:
+		case <-again:
+		}
+		n.file.mu.Lock()
+		active := n.file.active
+		n.file.mu.Unlock()
+		err := n.opts.Node.SaveActive(&active)
+		if err != nil && again == nil {
+			n.log.Warn("cannot save the copy of the settings in use, which reload and backup read", "error", err)
+		}
+		if again = nil; err != nil {
+			again = time.After(saveAgain)
+		}
+	}
 }

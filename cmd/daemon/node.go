@@ -76,7 +76,7 @@ func newNode(opts Options) *node {
 	n := &node{
 		opts: opts, log: opts.Log, reg: prometheus.NewRegistry(), health: health.New(time.Now()), space: folder.SpaceOf,
 		up: make(chan struct{}), sdk: sdk.NewLocal(opts.Node.SDK("", opts.Log.Named("sdk"))), dialMember: dialMember,
-		file: &localFile{path: opts.ClusterFile, text: opts.ClusterText},
+		file: newLocalFile(opts),
 	}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.publishing = publisher.NewMetrics(n.reg, destinationsIn(opts)...)

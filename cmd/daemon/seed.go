@@ -37,7 +37,7 @@ func (n *node) seed(ctx context.Context) {
 			led = time.Now()
 		}
 		if !led.IsZero() && (n.opts.Node.Role == cluster.Primary || time.Since(led) >= secondarySeedsAfter) {
-			n.propose(ctx, state.SetConfig{Text: n.opts.ClusterText, Author: "file of " + n.opts.Node.NodeID, At: time.Now().UTC()})
+			n.propose(ctx, state.SetConfig{Text: n.opts.ClusterText, Author: settings.SeedAuthor(n.opts.Node), At: time.Now().UTC()})
 		}
 		if !retry.Sleep(ctx, look) {
 			return
@@ -58,13 +58,10 @@ func (n *node) compareFile(c state.ConfigVersion) {
 	if cfg, err := n.settings.Of(c.Version); err == nil { // if they cannot be read, the verdict says so
 		n.warnOf(cfg.Warnings)
 	}
-	advice := n.file.difference(c)
-	if advice == "" {
-		n.changes().Info("cluster-wide settings in use", "version", c.Version, "author", c.Author)
-		return
+	n.changes().Info("cluster-wide settings in use", "version", c.Version, "author", c.Author)
+	if file, advice := n.file.compare(n.live); file.Unapplied() {
+		n.changes().Warn("the settings file was edited and is not in use", "file", n.opts.ClusterFile, "hint", advice)
 	}
-	n.changes().Info("the local settings file differs from the cluster's settings, which are in use",
-		"file", n.opts.ClusterFile, "version", c.Version, "hint", advice)
 }
 
 // warnOf logs what `scomconnector check` warns of.

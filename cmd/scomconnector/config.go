@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/human"
 )
@@ -137,7 +138,7 @@ func diffConfig(t terminal, n *node, file string) error {
 // It warns of wrong values that a stored version has, too.
 func (p *plan) refused(t terminal, why string) error {
 	c, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithoutMasks(p.text), settings.Options{})
-	unchanged := c.Unchanged(func() [][]byte { return settings.StoredAt(context.Background(), p.node.Client) })
+	unchanged := c.Unchanged(func() []state.ConfigVersion { return settings.HistoryAt(context.Background(), p.node.Client) })
 	for _, f := range c.Useless() {
 		if slices.Contains(unchanged, f) {
 			fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(f.WithoutPlace()))

@@ -20,7 +20,6 @@ import (
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/cluster/raftnode/claims"
-	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/poller/human"
 	"scomconnector/publisher"
 )
@@ -129,8 +128,8 @@ func check(nodePath, clusterPath string, alone bool) Report {
 	}
 	s, faults := LoadCluster(clusterPath, Options{Dir: n.Dir})
 	report.add(faults, s.Warnings)
-	if alone {
-		report.excuse(s.Unchanged(n.stored))
+	if active, err := ReadInUse(n); alone && err == nil {
+		report.excuse(s.Unchanged(active.History))
 	}
 	if len(faults) == 0 {
 		c := &checker{&report, clusterPath, linesOf(s.Text, new(Cluster).table()), n.DataDir}
@@ -353,11 +352,7 @@ func (c *checker) token(key, path string) {
 
 // owner finds the node that DataDir belongs to; nil: not known.
 func (c *checker) owner(n *Node) *datadir.Owner {
-	read := folder.Owner
-	if n.Coordination == "etcd" {
-		read = etcdnode.Owner
-	}
-	o, err := read(n.DataDir)
+	o, err := n.dataOwner()
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		c.warn("DataDir", "this account may not read it, so it is not known which node it belongs to: run check with the account that runs the node, or with sudo")

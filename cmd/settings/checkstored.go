@@ -1,29 +1,24 @@
 package settings
 
 import (
-	"context"
 	"regexp"
 	"slices"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/tailscale/hujson"
 
-	"scomconnector/api/client"
-	"scomconnector/cluster/etcdnode"
-	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 )
 
 // Unchanged are those of Useless whose key has the same value in a stored version of the settings. They are only warnings: a release
 // has accepted them, and a stricter check must not block a rollback or a change of another key. stored is called only if there are any.
-func (c *Cluster) Unchanged(stored func() [][]byte) Faults {
+func (c *Cluster) Unchanged(stored func() []state.ConfigVersion) Faults {
 	useless := c.Useless()
 	if len(useless) == 0 {
 		return nil
 	}
 	known := map[uselessValue]bool{}
-	for _, text := range stored() {
-		old, _ := ParseCluster("", text, Options{})
+	for _, version := range stored() {
+		old, _ := ParseCluster("", WithoutMasks(version.Text), Options{})
 		for _, v := range old.uselessValues() {
 			known[v] = true
 		}
@@ -68,44 +63,4 @@ func (r *Report) excuse(faults Faults) {
 		r.Warnings = append(r.Warnings, f)
 		return true
 	})
-}
-
-// StoredAt are the versions of the settings that a running node keeps and shows.
-func StoredAt(ctx context.Context, c *client.Client) (texts [][]byte) {
-	versions, _ := c.SettingsVersions(ctx) // without them every value counts as new
-	for _, v := range versions {
-		if s, err := c.Settings(ctx, v.Version); err == nil {
-			texts = append(texts, WithoutMasks([]byte(s.Text)))
-		}
-	}
-	return texts
-}
-
-// StoredIn are the versions of the settings in a state.
-func StoredIn(s *state.State) (texts [][]byte) {
-	for _, v := range s.ConfigHistory() {
-		texts = append(texts, v.Text)
-	}
-	return texts
-}
-
-// stored are the versions of the settings that this node's cluster keeps, whether the node runs or not; none if they cannot be read.
-func (n *Node) stored() [][]byte {
-	if !n.hasState() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), etcdTime)
-	defer cancel()
-	if s, is := n.answering(); is && s.Node == n.NodeID {
-		return StoredAt(ctx, n.ownClient())
-	}
-	peek := func() (*state.State, error) { return folder.Peek(n.DataDir) }
-	if n.Coordination == "etcd" {
-		peek = func() (*state.State, error) { return etcdnode.Peek(ctx, n.EtcdConfig(""), hclog.NewNullLogger()) }
-	}
-	s, err := peek()
-	if err != nil {
-		return nil
-	}
-	return StoredIn(s)
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"scomconnector/cluster/state"
 )
 
 func TestOnlyAValueOfAStoredVersionIsUnchanged(t *testing.T) {
@@ -36,9 +38,9 @@ func TestOnlyAValueOfAStoredVersionIsUnchanged(t *testing.T) {
 			t.Fatalf("%s: faults %v, useless %v", name, faults, cfg.Useless())
 		}
 		var got []string
-		for _, f := range cfg.Unchanged(func() (texts [][]byte) {
+		for _, f := range cfg.Unchanged(func() (texts []state.ConfigVersion) {
 			for _, s := range c.stored {
-				texts = append(texts, []byte(s))
+				texts = append(texts, state.ConfigVersion{Text: []byte(s)})
 			}
 			return texts
 		}) {

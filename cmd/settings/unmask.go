@@ -13,6 +13,20 @@ func WithoutMasks(text []byte) []byte {
 	return bytes.ReplaceAll(text, []byte("plain:"+hidden), []byte("plain:hidden"))
 }
 
+// hasMasks reports whether a secret is hidden in the text. Comments do not count.
+func hasMasks(text []byte) bool {
+	root, fault := Parse("", text)
+	if fault != nil {
+		return false
+	}
+	for v := range root.All() {
+		if isMasked(v) {
+			return true
+		}
+	}
+	return false
+}
+
 // errMaskedSecret refuses "(hidden)", which would be
 // tried as a password until the account is locked.
 var errMaskedSecret = errors.New(hidden + " is shown instead of a secret: write where the secret is kept, or plain: and the secret itself")

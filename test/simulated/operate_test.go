@@ -398,8 +398,8 @@ func TestWarningsOfSettings(t *testing.T) {
 		w.change("primary", "string(int(description))", "string(priority)")
 		w.raise(3)
 		w.awaitDelivered(15 * time.Second)
-		if all := strings.Join(w.status("primary").Warnings, "\n"); strings.Contains(all, "expression") || !strings.Contains(all, "config diff") {
-			t.Errorf("after the change: want no failing expression, and that the file differs now:\n%s", all)
+		if all := strings.Join(w.status("primary").Warnings, "\n"); strings.Contains(all, "expression") {
+			t.Errorf("after the change: want no failing expression:\n%s", all)
 		}
 	})
 }

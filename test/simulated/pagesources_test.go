@@ -128,7 +128,7 @@ var sources = map[string]source{
 		}
 	}},
 	"other settings": {func(w *world) { w.change("secondary", `"MaxBatchEvents": 20`, `"MaxBatchEvents": 21`) }, "Green",
-		[]string{"Version 2 is in use, other than this node's file", "the settings file of this node differs", "somebody on this machine"},
+		[]string{"Version 2 is in use", "somebody on this machine"},
 		func(w *world) { w.change("primary", `"MaxBatchEvents": 21`, `"MaxBatchEvents": 20`) }},
 	"a Filter that nothing passes": {func(w *world) {
 		w.change("secondary", `"MaxBatchEvents": 20`, `"Filter": "category == 'no such category'", "MaxBatchEvents": 20`)

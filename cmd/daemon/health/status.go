@@ -33,10 +33,12 @@ type Snapshot struct {
 	Cluster   cluster.Health
 	Elsewhere Elsewhere
 	Settings  *settings.Cluster // in use; nil: there are none, or this version cannot read them
-	Differs   string            // how this node's file differs from them; empty: it does not
-	FreeBytes int64             // of the disk that holds DataDir; -1: unknown
-	Ends      []Certificate     // the certificates of this node's connections, the first to end first
-	Unread    []string          // and those that cannot be read
+	// File is how this node's file relates to them, and FileAdvice what to do about it.
+	File       settings.FileState
+	FileAdvice string
+	FreeBytes  int64         // of the disk that holds DataDir; -1: unknown
+	Ends       []Certificate // the certificates of this node's connections, the first to end first
+	Unread     []string      // and those that cannot be read
 
 	Outbox        v1.OutboxList
 	RefusedCloses []v1.ParkedRequest
@@ -113,7 +115,10 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 		Node: in.Node.NodeID, Role: string(in.Node.Role), Version: in.Version, LogLevel: in.LogLevel, Time: time.Now().UTC(),
 		Leader: view.Leader, Term: view.Token.Term, Epoch: view.Token.Epoch.Number, Token: named(view.Token),
 		Maintenance: InMaintenance(st), Takeover: takeover(view.Outlook), Notes: each(st.Notes(), note), Archives: each(view.Archives, archive),
-		Config: v1.ConfigState{Version: config.Version, Author: config.Author, At: config.At, DiffersFromFile: in.Differs != "", Versions: Versions(st)},
+		Config: v1.ConfigState{
+			Version: config.Version, Author: config.Author, At: config.At, Versions: Versions(st),
+			DiffersFromFile: in.File == settings.FileOlder || in.File.Unapplied(), FileEdited: new(in.File.Unapplied()),
+		},
 		Store:  v1.Store{Fault: in.Cluster.StoreFault, WriteMS: milliseconds(in.Cluster.StoreWrite), FreeBytes: in.FreeBytes},
 		Totals: v1.Totals{Processed: totals.Accepted, Parked: totals.Parked, Events: acceptedEvents(st)}, Certificates: in.certificates(),
 		Cluster: in.clusterName(), ClusterID: st.ClusterID(), Outbox: in.Outbox,
@@ -332,8 +337,8 @@ func (in *Snapshot) warnings() []string {
 	}
 	out = append(out, in.secretWarnings()...)
 	out = append(out, in.clusterWarnings()...)
-	if in.Differs != "" {
-		out = append(out, "the settings file of this node differs from the settings in use: "+in.Differs)
+	if in.File.Unapplied() {
+		out = append(out, "the settings file of this node was edited and is not in use: "+in.FileAdvice)
 	}
 	return out
 }

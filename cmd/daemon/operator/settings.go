@@ -159,7 +159,7 @@ const checkTime = 3 * time.Second
 // members that could not be asked. The text is used anyway: a machine that is away must not keep the others from being repaired.
 func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, err error) {
 	cfg, _ := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: s.Node.Dir})
-	unchanged := cfg.Unchanged(func() [][]byte { return settings.StoredIn(s.State) })
+	unchanged := cfg.Unchanged(s.State.ConfigHistory)
 	if own := Judge(s.Node, text).without(unchanged); len(own) > 0 { // mostly the same on all nodes: once is enough
 		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(own, "\n"))
 	}

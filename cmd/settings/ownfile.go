@@ -1,0 +1,109 @@
+package settings
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+)
+
+// FileState is how a node's SCOMConnectorConfig.json relates to the settings in use.
+type FileState int
+
+// The states of a file.
+const (
+	FileAbsent   FileState = iota // or unreadable
+	FileInUse                     // it equals the settings in use
+	FileOlder                     // it was in use once, and nobody has edited it since
+	FileEdited                    // it was edited, starting from the settings in use: a reload applies it
+	FileDiverged                  // it was edited, starting from other settings: applying it would undo later changes
+)
+
+// Unapplied reports whether the file holds an edit that is not in use.
+func (s FileState) Unapplied() bool { return s == FileEdited || s == FileDiverged }
+
+// Loaded has the digests of a node's file when it was last seen unedited, and of the version that it equalled then. They differ
+// if the file has masks in place of plain: secrets.
+type Loaded struct {
+	File     string `json:"file"`
+	Settings string `json:"settings"`
+}
+
+// Digest identifies a text, however an editor has saved it.
+func Digest(text []byte) string {
+	sum := sha256.Sum256([]byte(strings.TrimSpace(lineEnds.Replace(string(bytes.TrimPrefix(AsUTF8(text), utf8BOM))))))
+	return hex.EncodeToString(sum[:])
+}
+
+// File is the path of the node's SCOMConnectorConfig.json.
+func (a *Active) File(n *Node) string {
+	return cmp.Or(a.ConfigFlag, filepath.Join(n.Dir, ClusterFileName))
+}
+
+// Compare reads the node's file, and returns its state and what the node has to remember of it.
+func (a *Active) Compare(n *Node) (FileState, Loaded) {
+	if n.Role == cluster.Witness {
+		return FileAbsent, Loaded{}
+	}
+	text, err := ReadBounded(a.File(n), MaxFileBytes)
+	info, statErr := os.Stat(a.File(n))
+	if statErr != nil || err != nil && info.Size() <= MaxFileBytes {
+		return FileAbsent, a.Loaded
+	}
+	file, inUse := Digest(text), Digest(a.Text)
+	equals := func(v state.ConfigVersion) bool { return file == Digest(v.Text) || file == Digest(Masked(v.Text)) }
+	switch {
+	case equals(a.version()):
+		return FileInUse, Loaded{file, inUse}
+	case a.Loaded.Settings == inUse:
+		return FileEdited, a.Loaded
+	case a.Loaded.File == file:
+		return FileOlder, a.Loaded
+	}
+	history := a.History()
+	if i := slices.IndexFunc(history, equals); i >= 0 {
+		return FileOlder, Loaded{file, Digest(history[i].Text)}
+	}
+	if a.Loaded != (Loaded{}) || len(history) == 0 {
+		return FileDiverged, a.Loaded
+	}
+	// Earlier releases remembered nothing about the file.
+	if a.Author == SeedAuthor(n) {
+		return FileEdited, Loaded{inUse, inUse}
+	}
+	if oldest := history[len(history)-1]; oldest.Version > 1 && info.ModTime().Before(oldest.At) {
+		return FileOlder, Loaded{File: file}
+	}
+	return FileDiverged, a.Loaded
+}
+
+// SeedAuthor is the author of first settings that come from this node's file.
+func SeedAuthor(n *Node) string { return "file of " + n.NodeID }
+
+// noticed reports whether the copy knows it if the node's file equals the settings in use. A reload of the next edit depends on that.
+func (a *Active) noticed(n *Node) bool {
+	file, loaded := a.Compare(n)
+	return file != FileInUse || loaded == a.Loaded
+}
+
+// Advice says what to do about a file in this state; empty: nothing.
+func (s FileState) Advice(file string) string {
+	discard := fmt.Sprintf("`scomconnector config show --out %s` discards the edit", file)
+	switch s {
+	case FileEdited:
+		return "`scomconnector config reload` applies it while the node runs; " + discard
+	case FileDiverged:
+		return fmt.Sprintf("it does not start from the settings in use, so make the change with `scomconnector config edit`; "+
+			"`scomconnector config diff %s` shows the difference, and %s", file, discard)
+	default:
+		return ""
+	}
+}
