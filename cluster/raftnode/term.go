@@ -178,13 +178,17 @@ func (n *Node) beginTerm(ctx, tctx context.Context, inst *instance) (*term, erro
 // may have gone on without it while this process did not run or its machine stood still. It waits
 // no longer than ten seconds for one that is out of reach. false: this node must not lead.
 func (n *Node) awaitSiblings(ctx context.Context) bool {
-	if n.keeper.formed.Load() || !n.raft.soleVoter() || n.ident().Forced.Pending() {
+	id := n.ident()
+	if n.keeper.formed.Load() || !n.raft.soleVoter() || id.Forced.Pending() {
 		return true
 	}
+	// Members that never joined have no data to go on with, so one attempt to reach them is enough.
+	neverJoined := len(n.raft.servers()) == 1 && len(id.Seen) == 0 && id.Epoch.Number <= 1
 	for {
 		silent, leads := "", ""
 		for _, p := range n.peers {
 			switch k := p.Now(); {
+			case !k.Fresh() && k.Tried && neverJoined:
 			case !k.Fresh():
 				silent = p.NodeID
 			case k.Leader != "" && k.Leader != n.cfg.NodeID && !n.others.foreign(k.Greeting) && k.Epoch == n.ident().Epoch:

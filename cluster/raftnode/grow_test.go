@@ -1,0 +1,39 @@
+package raftnode_test
+
+import (
+	"testing"
+	"time"
+
+	"scomconnector/cluster/clustertest"
+)
+
+// A single node is restarted with more Members, which come hours later. It does not wait for nodes that cannot have gone on without it.
+func TestASingleNodeLeadsAtOnceWhileItsNewMembersAreMissing(t *testing.T) {
+	for name, shape := range map[string]clustertest.Shape{"pair": clustertest.Pair, "three": clustertest.Three} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, shape, func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
+				b.Shape = clustertest.One
+				c.Start("primary")
+				c.Leader(time.Second)
+				b.Shape = shape
+				for range 2 {
+					mustSet(t, c.Node("primary"), "alone")
+					if err := c.Stop("primary"); err != nil {
+						t.Fatal(err)
+					}
+					c.Start("primary")
+					c.Leader(time.Second)
+					time.Sleep(time.Minute)
+				}
+				for _, m := range shape[1:] {
+					c.Start(m.NodeID)
+				}
+				c.Voters(len(shape), 10*time.Second)
+				c.Agree(time.Second)
+				if leads := c.Leads(); len(leads) != 3 {
+					t.Errorf("got %d terms, want one for each start: %v", len(leads), leads)
+				}
+			})
+		})
+	}
+}
