@@ -12,6 +12,7 @@ import (
 	"scomconnector/api/client"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/scom/capture"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -30,6 +31,8 @@ type Options struct {
 	Force bool
 	// Progress is called with what is being checked; may be nil.
 	Progress func(doing string)
+
+	capture *capture.Log // of SCOM's answers, for a bundle
 }
 
 // all limits the whole run; what takes longer is reported as slow.

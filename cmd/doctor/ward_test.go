@@ -114,11 +114,17 @@ func (w *ward) put(name, text string) {
 // examine writes both files and looks.
 func (w *ward) examine() Report {
 	w.t.Helper()
+	return Run(w.t.Context(), w.written())
+}
+
+// written writes both files, and returns the options that name them.
+func (w *ward) written() Options {
+	w.t.Helper()
 	w.put("node.json", w.node)
 	w.put("SCOMConnectorConfig.json", fmt.Sprintf(`{"ScomServers": [%s], %s "MoogServers": [%s]}`, strings.Join(w.scom, ","), w.more, strings.Join(w.moog, ",")))
 	opt := w.opt
 	opt.NodeFile = filepath.Join(w.dir, "node.json")
-	return Run(w.t.Context(), opt)
+	return opt
 }
 
 // hop finds a hop by "part name step".

@@ -8,15 +8,15 @@ import (
 	"runtime/debug"
 )
 
-// crashName is the file for the stack of a crash, next to the log: a service has no console.
-const crashName = "crash.log"
+// CrashName is the file for the stack of a crash, next to the log: a service has no console.
+const CrashName = "crash.log"
 
 // maxCrash is the size from which the file is renamed at the next start; one crash takes some hundred KiB.
 const maxCrash = 4 << 20
 
 // KeepCrashes makes a crash of this process write its stack into a file in dir as well.
 func KeepCrashes(dir string) error {
-	path := filepath.Join(dir, crashName)
+	path := filepath.Join(dir, CrashName)
 	if info, err := os.Stat(path); err == nil && info.Size() > maxCrash {
 		if err := os.Rename(path, path+".old"); err != nil {
 			return fmt.Errorf("rename the file of earlier crashes: %w", err)

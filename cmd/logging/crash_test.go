@@ -19,7 +19,7 @@ func TestACrashLeavesItsStackBesideTheLog(t *testing.T) {
 		panic("out of order")
 	}
 	dir := t.TempDir()
-	full := filepath.Join(dir, crashName)
+	full := filepath.Join(dir, CrashName)
 	if err := os.WriteFile(full, make([]byte, maxCrash+1), 0o600); err != nil {
 		t.Fatal(err)
 	}

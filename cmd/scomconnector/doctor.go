@@ -37,17 +37,19 @@ exit code: 0 if nothing that was tested keeps alerts from flowing, 1 if somethin
 		fs.StringVar(&opt.ProbeWrite, "probe-write", "", "`ID` close the alert ID in SCOM, to prove that the account may")
 		fs.BoolVar(&opt.ProbeLAM, "probe-lam", false, "post a test event of severity 0 to each destination, and to a LAM also one of MaxPayloadSizeInMB")
 		fs.BoolVar(&opt.Force, "force", false, "log on even while an account that was refused is spared; it may get locked")
+		bundle := fs.String("bundle", "", "`FILE` also write a zip for whoever helps you: this result, each node's status, the settings without "+
+			"secrets, the log, and the shape of SCOM's answers. It is sent nowhere")
 		asJSON := jsonFlag(fs)
 		return func(t terminal, _ string) error {
 			opt.ClusterFile = f.cluster
 			f.complete()
 			opt.NodeFile = f.node
-			return runDoctor(t, opt, *tokenFile, *asJSON)
+			return runDoctor(t, opt, *tokenFile, *bundle, *asJSON)
 		}
 	},
 }
 
-func runDoctor(t terminal, opt doctor.Options, tokenFile string, asJSON bool) error {
+func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJSON bool) error {
 	if opt.ProbeWrite != "" {
 		if _, err := alert.ParseID(opt.ProbeWrite); err != nil {
 			return usageError{fmt.Errorf("--probe-write %q: accepted is the ID of an alert, a GUID such as 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01, as the page and SCOM show it", clip(opt.ProbeWrite, 60))}
@@ -64,6 +66,9 @@ func runDoctor(t terminal, opt doctor.Options, tokenFile string, asJSON bool) er
 	defer stop()
 	shown := progressOn(t.err)
 	opt.Progress = func(what string) { shown.show("testing: " + what) }
+	if bundleFile != "" {
+		return bundleDoctor(ctx, t, opt, bundleFile, shown, asJSON)
+	}
 	report := doctor.Run(ctx, opt)
 	shown.end()
 	return conclude(t, asJSON, &report, report.OK, func() { report.Print(t.out) })

@@ -90,7 +90,7 @@ func (f files) run(ctx context.Context, t terminal, s service.Starter) error {
 		return err
 	}
 	if s.Manager && opts.Node.Log.File == "" {
-		opts.Node.Log.File = filepath.Join(opts.Node.DataDir, "logs", "scomconnector.log")
+		opts.Node.Log.File = opts.Node.ServiceLog()
 		fmt.Fprintf(t.err, "the log is in %s\n", opts.Node.Log.File) // for the journal
 	}
 	if s.Manager && runtime.GOOS == "windows" {

@@ -1,12 +1,14 @@
 package settings
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"path/filepath"
 	"time"
 
 	"scomconnector/api/client"
@@ -18,6 +20,11 @@ const (
 	ownDial   = 5 * time.Second // limit for connecting to this machine's node
 	ownAnswer = 2 * time.Second // limit for its answer to check, which comes from memory; another program may never answer
 )
+
+// ServiceLog is the file to which the node logs when it runs as a service.
+func (n *Node) ServiceLog() string {
+	return cmp.Or(n.Log.File, filepath.Join(n.DataDir, "logs", "scomconnector.log"))
+}
 
 // OwnURL is the address of this node for programs on the same machine.
 func (n *Node) OwnURL() string {

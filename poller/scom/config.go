@@ -13,6 +13,7 @@ import (
 
 	"scomconnector/poller/certfile"
 	"scomconnector/poller/scom/auth"
+	"scomconnector/poller/scom/capture"
 )
 
 // Config says which web consoles to ask and how patiently. A zero number or duration takes its
@@ -46,6 +47,9 @@ type Config struct {
 	LookEvery   time.Duration // how often consoles are looked at while none works
 	ProbeEvery  time.Duration // how often those are looked at that are better than the one in use, or have failed
 	ReturnAfter time.Duration // how long such looks must be good before a better console is used again
+
+	// Capture is given every answer; nil: none is kept.
+	Capture *capture.Log
 
 	// Dial replaces the net.Dialer, for networks in memory; nil means TCP.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)

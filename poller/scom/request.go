@@ -17,6 +17,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/netfault"
 	"scomconnector/poller/scom/auth"
+	"scomconnector/poller/scom/capture"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -139,6 +140,9 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 		return nil, c.explain(ctx, reqCtx, err, !connected)
 	}
 	out := &reply{Response: resp, ctx: reqCtx, dog: dog, stall: &rest.Timeout{Text: noByte, After: cfg.Stall}, waited: time.Since(start)}
+	if cfg.Capture != nil {
+		cfg.Capture.Watch(capture.Call{Server: c.conf.Name, Method: r.method, Path: r.path, Waited: out.waited, Hide: c.client.hide}, resp)
+	}
 	if f := c.misdirected(resp); f != nil {
 		out.close()
 		return nil, f

@@ -1,9 +1,11 @@
 package processes
 
 import (
+	"archive/zip"
 	"encoding/base64"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -175,8 +177,8 @@ func ways(canary string) []string {
 }
 
 // Canaries are in every place of both files where a secret can be, in what is applied and misplaced, and in the tokens. The log at its
-// most talkative, the pages, the API, the metrics, the commands, the errors of servers that are away, refuse, or repeat what they
-// were sent, and the stack of a crash show none of them.
+// most talkative, the pages, the API, the metrics, the commands, the support bundle, the errors of servers that are away, refuse, or
+// repeat what they were sent, and the stack of a crash show none of them.
 func TestNoSecretIsEverShown(t *testing.T) {
 	rig.Parallel(t)
 	a := newAviary(t)
@@ -201,6 +203,7 @@ func TestNoSecretIsEverShown(t *testing.T) {
 	a.breakEverything(t)
 	a.lookEverywhere(t)
 	a.doWrong(t)
+	a.unpackBundle(t)
 	a.node.Cmd.Process.Signal(syscall.SIGQUIT) // it crashes, with all stacks
 	_, log := awaitExit(a.node, 20*time.Second)
 	if !strings.Contains(log, "goroutine ") || !strings.Contains(log, "[DEBUG]") {
@@ -269,6 +272,29 @@ func (a *aviary) lookEverywhere(t *testing.T) {
 	}
 	if strings.Contains(help, "\n  doctor ") {
 		a.run("doctor", "--node", a.file("node.json"))
+	}
+}
+
+// unpackBundle looks into each file of a support bundle. The node logs to standard error, which stands in for a service's log.
+func (a *aviary) unpackBundle(t *testing.T) {
+	if err := os.MkdirAll(a.file("data/logs"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	a.Put(a.file("data/logs/scomconnector.log"), string(a.Read(a.file("log"))))
+	said := a.run("doctor", "--node", a.file("node.json"), "--force", "--bundle", a.Path("bundle.zip"))
+	z, err := zip.OpenReader(a.Path("bundle.zip"))
+	if err != nil || strings.Contains(said, "MISSING") {
+		t.Fatalf("the bundle is not whole: %v\n%s", err, said)
+	}
+	defer z.Close()
+	for _, f := range z.File {
+		text, err := fs.ReadFile(z, f.Name)
+		if a.seen["the bundle's "+f.Name] = string(text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if text := a.seen["the bundle's settings/in-use.json"]; !strings.Contains(text, `"sealed:(hidden)"`) {
+		t.Errorf("an encrypted secret is not hidden in the bundle:\n%s", text)
 	}
 }
 

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"scomconnector/cmd/doctor"
+)
+
+// bundleDoctor is doctor with --bundle. The list of files goes to standard error, so that standard output is as without the flag.
+func bundleDoctor(ctx context.Context, t terminal, opt doctor.Options, path string, shown *progress, asJSON bool) error {
+	bundle, err := collectBundle(ctx, opt, path)
+	shown.end()
+	if err != nil {
+		return err
+	}
+	defer fmt.Fprintf(t.err, "\nWrote %s:\n%s", path, bundle.Contents())
+	return conclude(t, asJSON, &bundle.Report, bundle.Report.OK, func() { bundle.Report.Print(t.out) })
+}
+
+// collectBundle runs doctor and writes its bundle. The file is made first, so that a wrong path does not cost a logon and minutes.
+func collectBundle(ctx context.Context, opt doctor.Options, path string) (*doctor.Bundle, error) {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, os.ErrExist) {
+		return nil, hinted{fmt.Errorf("%s exists already", path), "existing files are not overwritten: name another file"}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("make the bundle: %w", err)
+	}
+	bundle := doctor.Collect(ctx, opt)
+	if err := cmp.Or(bundle.WriteZip(file), file.Close()); err != nil {
+		return nil, errors.Join(fmt.Errorf("write the bundle: %w", err), os.Remove(path))
+	}
+	return bundle, nil
+}
