@@ -16,7 +16,10 @@ import (
 // packageCommands are asked by packages and shells, not by people, and are in no help.
 func packageCommands() []command {
 	return append(systemCommands(), []command{
-		{name: "package-await", flags: func(*flag.FlagSet) action { return awaitOthers }},
+		{name: "package-await", flags: func(fs *flag.FlagSet) action {
+			name := fs.String("service", service.DefaultName, "`NAME` the service that is to be restarted")
+			return func(t terminal, _ string) error { return awaitOthers(t, *name) }
+		}},
 		{name: "package-man", flags: func(*flag.FlagSet) action {
 			return func(t terminal, _ string) error { return printManual(t.out) }
 		}},
@@ -28,10 +31,12 @@ const othersLimit = 30 * time.Second
 
 // awaitOthers returns once the cluster can spare this node: where all machines are upgraded at the same time, one node after the other
 // restarts. A cluster that is not whole for another reason holds up no upgrade.
-func awaitOthers(t terminal, _ string) error {
-	var n node
-	before, _ := service.Earlier()
-	n.file = before.NodeFile
+func awaitOthers(t terminal, name string) error {
+	unit, isNode := service.Installed(name)
+	if !isNode && name != service.DefaultName {
+		return nil // a gateway
+	}
+	n := node{file: unit.NodeFile}
 	var err error
 	if n.Client, err = n.connect(); err != nil {
 		fmt.Fprintln(t.err, "The other nodes were not asked:", v1.Harmless(err.Error()))

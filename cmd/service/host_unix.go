@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
+	"path"
 	"runtime"
 	"strconv"
 	"strings"
@@ -49,8 +50,11 @@ func (systemd) Install(s Spec) (Plan, error) {
 }
 
 // Earlier is the node of a unit that was written before there was a package.
-func Earlier() (f Former, ok bool) {
-	text, err := os.ReadFile(oldUnit)
+func Earlier() (f Former, ok bool) { return Installed(DefaultName) }
+
+// Installed is the node of a unit that `service install` has written.
+func Installed(name string) (f Former, ok bool) {
+	text, err := os.ReadFile(path.Join(unitDir, name+".service"))
 	if err != nil {
 		return f, false
 	}

@@ -265,3 +265,6 @@ func reach(ctx context.Context, s *mgr.Service, want svc.State) error {
 
 // Earlier is for Linux, where a package's files have other places.
 func Earlier() (f Former, ok bool) { return f, false }
+
+// Installed is about units too, which Windows does not have.
+func Installed(string) (f Former, ok bool) { return f, false }

@@ -181,7 +181,14 @@ func (s *Spec) written() []string {
 }
 
 // Unit is the text of the systemd unit.
-func Unit(s Spec) string { return s.unit(written+".", "", "") }
+func Unit(s Spec) string {
+	conditions := ""
+	if s.Program == PackagedProgram && s.Name != DefaultName {
+		// The unit outlasts the package's removal, and would otherwise be restarted for ever.
+		conditions = "AssertFileIsExecutable=" + PackagedProgram + "\n"
+	}
+	return s.unit(written+".", conditions, "")
+}
 
 // unit is the text of a unit that begins with the comment. conditions are more lines for [Unit], and prepare those for [Service].
 func (s *Spec) unit(comment, conditions, prepare string) string {

@@ -5,6 +5,10 @@ case "$1" in configure | [1-9]*) ;; *) exit 0 ;; esac
 home=/etc/scomconnector
 unit=scomconnector.service
 booted() { [ -d /run/systemd/system ]; }
+# The services besides the package's own that run its program: connectors made by init --name, and gateways.
+others() {
+  grep -lsE '^ExecStart=/usr/(local/)?bin/scomconnector ' /etc/systemd/system/*.service | sed 's|.*/||; s|[.]service$||; /^scomconnector$/d'
+}
 
 if ! getent passwd scomconnector >/dev/null; then
   useradd --system --user-group --no-create-home --home-dir "$home" --shell /usr/sbin/nologin scomconnector
@@ -33,13 +37,23 @@ if command -v systemctl >/dev/null; then
   fi
 fi
 
-if booted && systemctl --quiet is-active $unit; then
-  /usr/bin/scomconnector package-await || true # the other nodes: one of them may have been upgraded a moment ago
-  echo "Restarting scomconnector; if this node leads, another one takes over first."
-  systemctl restart $unit || echo "It does not start yet, and systemd goes on trying. Why: sudo systemctl status scomconnector" >&2
+# upgrade restarts a service if it runs.
+upgrade() {
+  booted && systemctl --quiet is-active "$1" || return 1
+  # The other nodes: one of them may have been upgraded a moment ago.
+  if [ "$1" = scomconnector ]; then /usr/bin/scomconnector package-await; else /usr/bin/scomconnector package-await --service "$1"; fi || true
+  echo "Restarting $1; if this node leads, another one takes over first."
+  systemctl restart "$1" || echo "It does not start yet, and systemd goes on trying. Why: sudo systemctl status $1" >&2
+}
+
+for service in $(others); do
+  upgrade "$service" || echo "$service is not running. To start it: sudo systemctl start $service"
+done
+if upgrade scomconnector; then
+  :
 elif [ -f "$home/node.json" ]; then
   echo "scomconnector is not running. Next: sudo systemctl start scomconnector"
-else
+elif [ -z "$(others)" ]; then
   cat <<'END'
 scomconnector is installed, and starts nothing yet: it has no settings.
 Next: scomconnector init            writes them, and says where to copy them

@@ -16,7 +16,16 @@ if [ "$1" = purge ]; then
   fi
   rm -f /etc/systemd/system/multi-user.target.wants/scomconnector.service
   rm -rf /etc/scomconnector
+  # Only connectors as init --name sets them up, and that run the package's program.
+  for unit in /etc/systemd/system/scomconnector-*.service; do
+    name=$(basename "$unit" .service)
+    if grep -qsxF "ExecStart=/usr/bin/scomconnector run --node /etc/$name/node.json" "$unit"; then
+      rm -rf "$unit" "/etc/systemd/system/multi-user.target.wants/$name.service" "/etc/${name:?}"
+    fi
+  done
 else
-  [ ! -d /etc/scomconnector ] || echo "Settings and data are still in /etc/scomconnector."
+  for home in /etc/scomconnector /etc/scomconnector-*; do
+    [ ! -d "$home" ] || echo "Settings and data are still in $home."
+  done
 fi
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
