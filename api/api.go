@@ -112,6 +112,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/api/v1/status", s.reading(http.HandlerFunc(s.status)))
 	get("/api/v1/config", s.reading(http.HandlerFunc(s.config)))
 	get("/api/v1/config/versions", s.reading(http.HandlerFunc(s.configVersions)))
+	get("/api/v1/config/public-keys", s.reading(http.HandlerFunc(s.publicKeys)))
 	get("/api/v1/parked", s.reading(http.HandlerFunc(s.parked)))
 	get(parkedPath, s.reading(http.HandlerFunc(s.parkedEntry)))
 	get("/api/v1/outbox", s.reading(http.HandlerFunc(s.outbox)))

@@ -14,12 +14,14 @@ import (
 )
 
 // Settings are the settings of the cluster as an operator sees and changes them. Calls may overlap. Errors are those of this package;
-// reading never blocks.
+// reading a version never blocks.
 type Settings interface {
 	// Version is one of the versions that are kept, secrets hidden; 0 is the one in use.
 	Version(n uint64) (v1.Settings, error)
 	// Versions lists those that are kept, newest first, without their texts.
 	Versions() []v1.SettingsVersion
+	// PublicKeys asks the members that need secrets for their public keys. It blocks until they have answered or ctx ends.
+	PublicKeys(ctx context.Context) []v1.MemberKey
 	// Apply puts the text into use if c.Expect is still the current version. It returns when this node knows the new version. A text
 	// that is in use already makes no new version and is no error, whatever c.Expect is: a client that repeats a request whose answer
 	// was lost must not be told that somebody else was faster.
@@ -64,6 +66,12 @@ func (s *server) askedVersion(r *http.Request) (v1.Settings, error) {
 func (s *server) configVersions(w http.ResponseWriter, _ *http.Request) {
 	all := v1.SettingsVersions{Versions: s.deps.Settings.Versions()}
 	fill(&all.Versions)
+	answerJSON(w, http.StatusOK, all)
+}
+
+func (s *server) publicKeys(w http.ResponseWriter, r *http.Request) {
+	all := v1.PublicKeys{Members: s.deps.Settings.PublicKeys(r.Context())}
+	fill(&all.Members)
 	answerJSON(w, http.StatusOK, all)
 }
 

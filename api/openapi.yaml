@@ -386,6 +386,18 @@ paths:
                 $ref: "#/components/schemas/SettingsVersions"
         "401":
           $ref: "#/components/responses/Refused"
+  /api/v1/config/public-keys:
+    get:
+      summary: The public keys for which a secret of the settings must be encrypted
+      responses:
+        "200":
+          description: One for each member, except the witness
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/PublicKeys"
+        "401":
+          $ref: "#/components/responses/Refused"
   /api/v1/parked:
     get:
       summary: All that was refused for good and is kept for a person
@@ -2233,7 +2245,7 @@ components:
           description: That its machine is too slow for the cluster's Timing, as a clause that follows "its machine"; empty, nothing is known of it
         notReady:
           type: string
-          description: Why a planned handover to it is refused unless forced, which is that its password for SCOM differs from the leader's
+          description: Why a planned handover to it is refused unless forced, which is that its password for SCOM differs from the leader's, or that it cannot decrypt a secret
     Etcd:
       type: object
       description: Only with Coordination etcd
@@ -2533,6 +2545,29 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/SettingsVersion"
+    PublicKeys:
+      type: object
+      required: [members]
+      properties:
+        members:
+          type: array
+          items:
+            $ref: "#/components/schemas/MemberKey"
+    MemberKey:
+      type: object
+      required: [node]
+      properties:
+        node:
+          type: string
+        publicKey:
+          type: string
+          description: An age recipient, which begins with age1
+        fault:
+          type: string
+          description: Why the member has no usable key
+        unanswered:
+          type: string
+          description: Why nothing is known. The member is out of contact, or of an earlier release
     SettingsApplied:
       type: object
       required: [version, unchecked]

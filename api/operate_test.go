@@ -35,6 +35,10 @@ func (f *fakeSettings) Versions() []v1.SettingsVersion {
 	return []v1.SettingsVersion{{Version: 2, Author: "alice", At: now}, {Version: 1, Author: "file of primary", At: now}}
 }
 
+func (f *fakeSettings) PublicKeys(context.Context) []v1.MemberKey {
+	return []v1.MemberKey{{Node: "primary", PublicKey: "age1x"}, {Node: "secondary", Unanswered: "away"}}
+}
+
 func (f *fakeSettings) Apply(_ context.Context, c Change) (Applied, error) {
 	f.got = c
 	if f.err != nil {
@@ -256,6 +260,7 @@ func TestReadingTheSettings(t *testing.T) {
 	}{
 		{"/api/v1/config", `"2"`, `{"version":2,"author":"alice","at":"2026-01-02T03:04:05Z","text":"{\"Filter\": \"\"}"}`},
 		{"/api/v1/config?version=1", `"1"`, `{"version":1,"author":"file of primary","at":"2026-01-02T03:04:05Z","text":"{}"}`},
+		{"/api/v1/config/public-keys", "", `{"members":[{"node":"primary","publicKey":"age1x"},{"node":"secondary","unanswered":"away"}]}`},
 		{"/api/v1/config/versions", "", `{"versions":[{"version":2,"author":"alice","at":"2026-01-02T03:04:05Z"},{"version":1,"author":"file of primary","at":"2026-01-02T03:04:05Z"}]}`},
 		{"/api/v1/parked/alerts/default/k", "", `{"entry":{"key":"k","pipeline":"alerts/default","alert":"","name":"","host":"","at":"2026-01-02T03:04:05Z","reason":"refused","lam":"","httpStatus":0,"answer":""},"payload":"{\"signature\":\"s\"}"}`},
 	} {

@@ -26,6 +26,12 @@ func (c *Client) SettingsVersions(ctx context.Context) ([]v1.SettingsVersion, er
 	return s.Versions, err
 }
 
+// PublicKeys are the keys for which a secret of the settings must be encrypted, by member.
+func (c *Client) PublicKeys(ctx context.Context) ([]v1.MemberKey, error) {
+	k, err := get[v1.PublicKeys](ctx, c, "/api/v1/config/public-keys")
+	return k.Members, err
+}
+
 // ApplySettings puts the text into use in place of the version that was changed, and returns the version in use then, and which
 // members could not check it. Where the text was taken from an older version, from names it, so that its hidden secrets are kept; else it is 0.
 func (c *Client) ApplySettings(ctx context.Context, text []byte, changed, from uint64) (v1.SettingsApplied, error) {

@@ -30,6 +30,19 @@ type SettingsApplied struct {
 	Unchecked []string `json:"unchecked"`
 }
 
+// PublicKeys answers GET /api/v1/config/public-keys: for which keys a secret of the settings must be encrypted.
+type PublicKeys struct {
+	Members []MemberKey `json:"members"` // without the witness, which needs no secrets
+}
+
+// MemberKey has one of PublicKey, Fault and Unanswered.
+type MemberKey struct {
+	Node       string `json:"node"`
+	PublicKey  string `json:"publicKey,omitempty"`  // age1...
+	Fault      string `json:"fault,omitempty"`      // why the member has no usable key
+	Unanswered string `json:"unanswered,omitempty"` // why nothing is known: it is out of contact, or of an earlier release
+}
+
 // ParkedList is all that is parked.
 type ParkedList struct {
 	Count   int           `json:"count"`

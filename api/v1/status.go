@@ -228,7 +228,8 @@ type Member struct {
 	Behind      uint64    `json:"behind"` // log entries it has not applied that the answering node has
 	Fault       string    `json:"fault"`  // why it is out of contact; empty while it is in contact
 	Slow        string    `json:"slow"`   // that its machine is too slow for the cluster's Timing, as what follows "its machine"; empty: nothing is known of it
-	// NotReady is why a planned handover to it is refused unless forced: its password for SCOM differs from the leader's.
+	// NotReady is why a planned handover to it is refused unless forced: its password for SCOM differs from the leader's,
+	// or it cannot decrypt a secret.
 	NotReady string `json:"notReady,omitempty"`
 }
 

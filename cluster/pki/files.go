@@ -84,6 +84,7 @@ func Write(dir string, files []File) (err error) {
 			takeBack(dir, files, f.Name)
 			return fmt.Errorf("write a file: %w", err)
 		}
+		giveToNode(out, dir)
 		_, err = out.Write(f.Text)
 		if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
 			os.Remove(path)
@@ -92,6 +93,14 @@ func Write(dir string, files []File) (err error) {
 		}
 	}
 	return nil
+}
+
+// giveToNode gives a file that root creates in a node's folder to the folder's owner: the service's account has to read it.
+func giveToNode(f *os.File, dir string) {
+	folder, err := os.Stat(dir)
+	if _, noNode := os.Stat(filepath.Join(dir, "node.json")); err == nil && noNode == nil && os.Geteuid() == 0 {
+		_ = keepOwner(f, folder) // root may lack that right in a container or on a share; check then reports the file
+	}
 }
 
 // takeBack removes the files before the named one.

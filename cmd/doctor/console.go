@@ -157,7 +157,8 @@ func judgeLogOn(err error) finding {
 	}
 	if r, refused := errors.AsType[*scom.RefusedError](err); refused { // when a node would try again does not matter here
 		if f.Cause == alert.CauseLogOn {
-			return finding{Fail, r.Said(), "correct Domain, UserId and Password; do not repeat this with the same ones: some more, and the directory locks the account"}
+			return finding{Fail, r.Said(), "correct Domain, UserId and Password (secret set changes it on all running nodes); " +
+				"do not repeat this with the same ones: some more, and the directory locks the account"}
 		}
 		return finding{Fail, r.Said(), health.AboutConsole(f.Cause)}
 	}

@@ -44,7 +44,14 @@ text says plain:(hidden), applying it keeps the current password.`,
 				return changes(fs, func(t terminal, n *node, file string) error { return applyConfig(t, n, file, *force) })
 			},
 		},
-		{name: "rollback", arg: "[N]", about: "puts version N into use again; without N the one before the version in use", flags: changing(rollbackConfig)},
+		{
+			name: "rollback", arg: "[N]", about: "puts version N into use again; without N the one before the version in use. What secret set has changed " +
+				"is kept where address and account are the same",
+			flags: func(fs *flag.FlagSet) action {
+				oldSecrets := fs.Bool("old-secrets", false, "also undo secret set")
+				return changes(fs, func(t terminal, n *node, version string) error { return rollbackConfig(t, n, version, *oldSecrets) })
+			},
+		},
 		{
 			name: "import", arg: "FILE", about: "converts the SCOMConnectorConfig.json of Moogsoft's connector: it keeps the keys, replaces what cannot be used, with a " +
 				"comment at each place, and reports what is left to do. That connector's position, in SCOMLastPollTime.json next to FILE, becomes " +
@@ -238,7 +245,7 @@ func applyConfig(t terminal, n *node, file string, force bool) error {
 	return p.apply(t)
 }
 
-func rollbackConfig(t terminal, n *node, typed string) error {
+func rollbackConfig(t terminal, n *node, typed string, oldSecrets bool) error {
 	from, err := versionOf(typed)
 	if err != nil {
 		return err
@@ -246,6 +253,11 @@ func rollbackConfig(t terminal, n *node, typed string) error {
 	p := &plan{node: n, from: from, force: true}
 	if err := p.older(context.Background()); err != nil {
 		return err
+	}
+	if !oldSecrets {
+		if err := p.keepSecrets(t); err != nil {
+			return err
+		}
 	}
 	return p.apply(t)
 }

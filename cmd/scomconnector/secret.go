@@ -1,11 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,19 +11,24 @@ import (
 	"unicode/utf8"
 
 	"filippo.io/age"
-	"golang.org/x/term"
 
 	"scomconnector/cmd/settings"
 )
 
 var secretCommand = command{
-	group: setUpGroup, name: "secret", short: "seal passwords, so that anybody may see the settings",
-	about: `Both settings files can hold passwords and tokens in sealed form: "Password": "sealed:...". Only a machine with a key
-that they were sealed for can open them; its key is in the file secret.key next to node.json.`,
+	group: setUpGroup, name: "secret", short: "change a password or key on all nodes; encrypt secrets",
+	about: `Both settings files can hold passwords and tokens in encrypted form: "Password": "sealed:...". Only a machine with a key
+that they were encrypted for can read them; its key is in the file secret.key next to node.json.`,
 	subs: []command{
 		{
-			name: "keygen", about: "makes the key file, readable by this account only, and prints the public key. Copy the file to the other nodes' " +
-				"machines, or make a key on each and seal for all of them",
+			name: "set", arg: "KEY", about: "changes a password or key on all nodes of a running cluster, in every entry of the same account. KEY is a key of " +
+				"the settings, with the index or the name of its entry. The secret is typed unseen, or read from standard input with --yes, and is " +
+				"encrypted before it is sent",
+			flags: changing(secretSet),
+		},
+		{
+			name: "keygen", about: "makes this node's key file, and prints the public key. Only this account can read the file; if root makes it, " +
+				"only the owner of the node's folder",
 			flags: func(fs *flag.FlagSet) action {
 				node := nodeFileFlag(fs)
 				return func(t terminal, _ string) error { return secretKeygen(t, secretKeyFile(*node)) }
@@ -42,7 +45,9 @@ that they were sealed for can open them; its key is in the file secret.key next 
 			},
 		},
 	},
-	notes: `example: scomconnector secret seal < scom-password`,
+	notes: `example: scomconnector secret set "ScomServers[0].Password"
+         scomconnector secret set "Destinations[hook].Headers.X-Key" --yes < new-key
+         scomconnector secret seal < etcd-password`,
 }
 
 func secretKeyFile(nodeFile string) string {
@@ -108,39 +113,27 @@ func recipients(keyFile string, others list) ([]age.Recipient, error) {
 // maxSecret is what the settings take at most.
 const maxSecret = 16 << 10
 
-// askSecret reads a secret: twice from a terminal, which does
-// not show it, else all of standard input, without the line end.
+// askSecret reads a secret that cannot be looked at afterwards: on a terminal it is typed twice.
 func askSecret(t terminal) (string, error) {
-	f, ok := t.in.(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) {
-		return pipedSecret(t.in)
-	}
-	read := func(prompt string) ([]byte, error) {
-		fmt.Fprint(t.err, prompt)
-		b, err := term.ReadPassword(int(f.Fd()))
-		fmt.Fprintln(t.err)
-		return b, err
-	}
-	first, err := read("the secret (it is not shown): ")
-	if err != nil {
-		return "", fmt.Errorf("read the secret: %w", err)
-	}
-	second, err := read("once more: ")
+	secret, err := hiddenInput(t, "", "The secret")
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("read the secret: %w", err)
-	case !bytes.Equal(first, second):
-		return "", hinted{errors.New("the two are not the same"), "nothing was sealed; run it again"}
+		return "", err
+	case secret == "":
+		return "", hinted{errors.New("no secret was given"), "type it on the terminal, or give it as standard input: < FILE"}
+	case isTerminal(t.in):
+		again, err := hiddenInput(t, "", "Once more")
+		if err != nil {
+			return "", err
+		}
+		if again != secret {
+			return "", hinted{errors.New("the two are not the same"), "nothing was changed; run it again"}
+		}
 	}
-	return checkedSecret(first)
-}
-
-func pipedSecret(in io.Reader) (string, error) {
-	b, err := io.ReadAll(io.LimitReader(in, maxSecret+1))
-	if err != nil {
-		return "", fmt.Errorf("read the secret: %w", err)
+	if n := len(secret); strings.TrimSpace(secret) != secret || n > 2 && secret[0] == secret[n-1] && strings.Contains(`"'`, secret[:1]) {
+		fmt.Fprintln(t.err, "warning: the secret has a space or quotation marks around it, as echo leaves them in cmd.exe; they are taken as part of it")
 	}
-	return checkedSecret(b)
+	return secret, nil
 }
 
 func checkedSecret(b []byte) (string, error) {
@@ -148,8 +141,6 @@ func checkedSecret(b []byte) (string, error) {
 	switch {
 	case len(b) > maxSecret:
 		return "", hinted{fmt.Errorf("the secret is larger than %d bytes", maxSecret), "no password or token is that long: is it the right file?"}
-	case secret == "":
-		return "", hinted{errors.New("there is no secret to seal"), "type it on the terminal, or give a file: secret seal < FILE"}
 	case strings.Contains(secret, "\n"):
 		return "", hinted{errors.New("the secret has more than one line"), "a password or token has one line: is it the right file?"}
 	case !utf8.ValidString(secret) || strings.Contains(secret, "\x00"):

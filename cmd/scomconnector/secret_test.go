@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"strings"
 	"testing"
 )
@@ -12,12 +13,12 @@ func TestSecretsAsPeopleSaveThem(t *testing.T) {
 		"\xef\xbb\xbfpw\r\n":                "pw", // Windows' editors
 		"\npw \n  \n":                       "pw ",
 	} {
-		if got, err := pipedSecret(strings.NewReader(in)); got != want || err != nil {
+		if got, err := askSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}); got != want || err != nil {
 			t.Errorf("%q: got %q, %v, want %q", in, got, err, want)
 		}
 	}
 	for in, want := range map[string]string{"p\xdf\r\n": "saved as ANSI", "p\x00w\x00": "not UTF-8", "a\nb": "more than one line"} {
-		if got, err := pipedSecret(strings.NewReader(in)); err == nil || !strings.Contains(err.Error(), want) {
+		if got, err := askSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %q, %v, want %s", in, got, err, want)
 		}
 	}

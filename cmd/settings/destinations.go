@@ -283,7 +283,7 @@ func statuses(name string, p *[]int) key {
 
 // secrets is an object of references to secrets.
 func secrets(name string, p *map[string]Secret, entries int) key {
-	k := key{name: name, accepted: `an object such as {"X-Key": "file:hook-key"}, each value ` + AcceptedSecret, secret: true}
+	k := key{name: name, accepted: `an object such as {"X-Key": "file:hook-key"}, each value ` + AcceptedSecret, secret: true, named: true}
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), entries, secret); ok {
 			*p = m

@@ -22,6 +22,7 @@ type key struct {
 	accepted string // the range, for people
 	required bool
 	secret   bool
+	named    bool     // an object of secrets, whose names the file chooses
 	owner    []string // of a secret in a list: see boundTo
 	sub      []key    // of an object, or of each element of a list
 	list     bool

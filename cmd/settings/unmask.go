@@ -3,6 +3,7 @@ package settings
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/tailscale/hujson"
 )
@@ -45,13 +46,16 @@ func boundSecrets(list string) map[string][]string {
 }
 
 // Unmasked restores the plain secrets that Masked has hidden in from. If nothing
-// else was changed, it returns from itself; else it fills in each secret if it
+// else was changed, or only secrets were set, it starts with from itself; else it fills in each secret if it
 // is clear which one is meant. ParseCluster refuses those that stay hidden, with
 // their lines. A text that does not parse is returned unchanged.
 func Unmasked(text, from []byte) []byte {
 	text = AsUTF8(text)
 	if bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(Masked(from))) {
 		return from
+	}
+	if exact, ok := onlySecretsSet(text, from); ok {
+		return exact
 	}
 	v, fault := Parse("", text)
 	old, oldFault := Parse("", from)
@@ -80,6 +84,21 @@ func Unmasked(text, from []byte) []byte {
 		return text
 	}
 	return v.Pack()
+}
+
+// onlySecretsSet is from with the secrets of secret set that text has, if text differs in nothing else. Then every other mask is restored,
+// also in comments and in entries that share an address.
+func onlySecretsSet(text, from []byte) ([]byte, bool) {
+	olds := secretPlaces(from)
+	var set []SecretPlace
+	for _, p := range secretPlaces(text) {
+		sameEntry := func(old SecretPlace) bool { return old.list == p.list && old.index == p.index }
+		if wasSet(p.Reference) && slices.ContainsFunc(olds, sameEntry) {
+			set = append(set, p)
+		}
+	}
+	exact := WithSecrets(from, set)
+	return exact, bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(Masked(exact)))
 }
 
 // foundFor is the hidden secret of this element, empty if

@@ -43,6 +43,8 @@ type Config struct {
 	Settings *settings.Current
 	Peers    *rpc.Peers
 	Delivery Delivery
+	// Undecryptable asks a member which of the secrets that this node can decrypt it cannot, and returns their keys.
+	Undecryptable func(ctx context.Context, member string) ([]string, error)
 	// Dial replaces TCP to SCOM, LAMs and other nodes; nil: TCP.
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error)
 	SDK     func(ctx context.Context, server string) (net.Conn, error) // as in scom.Config

@@ -10,7 +10,8 @@ import (
 // Mismatch is how the secrets of a standby differ from the leader's, in an operator's words. It has no fingerprints, so any node may
 // get it, as JSON. The zero value: they are the same, or nothing is known.
 type Mismatch struct {
-	// Password says that its password for SCOM differs from the leader's working one, which bars a planned handover.
+	// Password says that its password for SCOM differs from the leader's working one, or that it cannot decrypt a secret of the settings.
+	// Both bar a planned handover.
 	Password string `json:"password,omitempty"`
 	// Warnings are about all other secrets: each node may have a key of its own.
 	Warnings []string `json:"warnings,omitempty"`

@@ -11,6 +11,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/human"
 	"scomconnector/poller/retry"
 )
 
@@ -77,7 +78,13 @@ func (c *Controller) compare(ctx context.Context, standby string) Mismatch {
 	}
 	version, own := c.read()
 	var found Mismatch
-	if len(own) > 0 {
+	undecryptable, err := c.cfg.Undecryptable(ctx, standby)
+	switch {
+	case err != nil:
+		return c.Mismatches(v)[standby]
+	case len(undecryptable) > 0:
+		found.Password = "it cannot decrypt " + human.List(undecryptable, "and")
+	case len(own) > 0:
 		theirs, err := fingerprintsCall.Ask(ctx, c.cfg.Peers, standby, rpc.None{})
 		if err != nil || theirs.Version != version {
 			return c.Mismatches(v)[standby]
@@ -118,7 +125,7 @@ func (c *Controller) differences(own []settings.LocalSecret, standby string, the
 		case s.Account == "":
 			warning = fmt.Sprintf("%s of %s, in %s, differs from that of %s: correct it, unless each node has its own", s.Key, standby, their.Source, leader)
 		case !c.cfg.Delivery.PasswordWorks(s):
-			warning = fmt.Sprintf("the password of %s on %s, in %s, differs from that on %s, which SCOM has not accepted: give both nodes the current one",
+			warning = fmt.Sprintf("the password of %s on %s, in %s, differs from that on %s, which SCOM has not accepted: enter the current one with secret set",
 				s.Account, standby, their.Source, leader)
 		case m.Password == "":
 			m.Password = fmt.Sprintf("its password of %s, in %s, differs from the one that %s logs on with", s.Account, their.Source, leader)

@@ -43,6 +43,7 @@ func NewActions(c Cluster, delivery Delivery, alerts Alerts, status func() v1.St
 	tryCall.Serve(c.Peers, a.serveTry)
 	simulateCall.Serve(c.Peers, a.serveSimulate)
 	judgeCall.Serve(c.Peers, c.serveJudge)
+	publicKeyCall.Serve(c.Peers, c.servePublicKey)
 	storeCall.Serve(c.Peers, c.serveStore)
 	return a
 }

@@ -160,7 +160,8 @@ const checkTime = 3 * time.Second
 func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, err error) {
 	cfg, _ := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: s.Node.Dir})
 	unchanged := cfg.Unchanged(s.State.ConfigHistory)
-	if own := Judge(s.Node, text).without(unchanged); len(own) > 0 { // mostly the same on all nodes: once is enough
+	own := s.withoutMissedSecrets(ctx, s.Node.NodeID, cfg, Judge(s.Node, text).without(unchanged))
+	if len(own) > 0 { // mostly the same on all nodes: once is enough
 		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(own, "\n"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
@@ -184,7 +185,7 @@ func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, e
 			unchecked = append(unchecked, m.NodeID)
 			s.Log.Warn("a member did not check the new settings", "member", m.NodeID, "reason", faults[i])
 		}
-		for _, f := range opinions[i].without(unchanged) {
+		for _, f := range s.withoutMissedSecrets(ctx, m.NodeID, cfg, opinions[i].without(unchanged)) {
 			lines = append(lines, "on "+m.NodeID+": "+f)
 		}
 	}

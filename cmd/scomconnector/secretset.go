@@ -1,0 +1,145 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"filippo.io/age"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+)
+
+// secretChanged is the result of secret set as JSON.
+type secretChanged struct {
+	v1.SettingsApplied
+	Keys         []string `json:"keys"`
+	EncryptedFor []string `json:"encryptedFor"`
+}
+
+// secretSet encrypts here and not in the node, so that the secret never crosses the network readable.
+func secretSet(t terminal, n *node, key string) error {
+	if strings.EqualFold(strings.TrimSpace(key), "Etcd.Password") {
+		return hinted{errors.New("the key Etcd.Password is in each node's node.json, which the cluster does not share"),
+			"on each node, write what scomconnector secret seal prints into node.json, and restart the node"}
+	}
+	ctx := context.Background()
+	current, err := n.Settings(ctx, 0)
+	if err != nil {
+		return err
+	}
+	places, err := settings.SecretPlacesOf([]byte(current.Text), key)
+	if err != nil {
+		return hinted{err, "name one of these, or a secret's key that is not set yet, such as Destinations[NAME].Headers.X-Key"}
+	}
+	to, nodes, err := publicKeys(t, n)
+	if err != nil {
+		return err
+	}
+	if !n.json {
+		printSecretPlan(t, places, nodes)
+	}
+	if err := n.agreed(t, "Change it on all nodes?"); err != nil {
+		return err
+	}
+	secret, err := askSecret(t)
+	if err != nil {
+		return err
+	}
+	sealed, err := settings.SealSet(secret, to...)
+	if err != nil {
+		return err
+	}
+	result := secretChanged{EncryptedFor: nodes}
+	for i, p := range places {
+		places[i].Reference, result.Keys = sealed, append(result.Keys, p.Key)
+	}
+	text := settings.WithSecrets([]byte(current.Text), places)
+	if result.SettingsApplied, err = n.ApplySettings(ctx, text, current.Version, 0); err != nil {
+		return err
+	}
+	diff, _ := settings.Diff([]byte(current.Text), text) // the node has parsed both
+	for _, warning := range diff.Notes {
+		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
+	}
+	return n.say(t, result, fmt.Sprintf("Version %d is in use. The leader uses the new secret within a second; scomconnector status shows whether it works.", result.Version))
+}
+
+// publicKeys are the keys to encrypt for, and whose they are. It warns of the nodes that do not answer.
+func publicKeys(t terminal, n *node) (to []age.Recipient, nodes []string, err error) {
+	members, err := n.PublicKeys(context.Background())
+	if notFound(err) {
+		return nil, nil, hinted{errors.New("this node runs an earlier release, which has no secret set"), "upgrade it, or name an upgraded node with --url"}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	var known, keyless, silent []string
+	for _, m := range members {
+		r, err := settings.Recipient(m.PublicKey)
+		switch {
+		case m.Unanswered != "":
+			silent = append(silent, fmt.Sprintf("the key of %s is unknown (%s)", m.Node, m.Unanswered))
+		case err != nil:
+			keyless = append(keyless, fmt.Sprintf("%s has no usable key: %s", m.Node, m.Fault))
+		case slices.Contains(known, m.PublicKey):
+			nodes = append(nodes, m.Node)
+		default:
+			to, nodes, known = append(to, r), append(nodes, m.Node), append(known, m.PublicKey)
+		}
+	}
+	if len(keyless) > 0 {
+		return nil, nil, hinted{fmt.Errorf("nothing was changed:\n%s", strings.Join(keyless, "\n")),
+			"on each of these nodes, run scomconnector secret keygen as root or administrator, or let the service's account read the key file; then repeat this command"}
+	}
+	if len(to) == 0 {
+		return nil, nil, hinted{fmt.Errorf("nothing was changed:\n%s", strings.Join(silent, "\n")), "start or upgrade the Primary or the Secondary, and repeat this command"}
+	}
+	for _, s := range silent {
+		fmt.Fprintf(t.err, "warning: %s. Unless it has the same %s as %s, it cannot decrypt the new secret and is not ready to take over: "+
+			"repeat this command once it is in contact and upgraded.\n", v1.OneLine(s), settings.SecretKeyName, v1.OneLine(nodes[0]))
+	}
+	return to, nodes, nil
+}
+
+func printSecretPlan(t terminal, places []settings.SecretPlace, nodes []string) {
+	fmt.Fprintf(t.out, "The new secret is encrypted for %s, and set in:\n", v1.OneLine(strings.Join(nodes, " and ")))
+	for _, p := range places {
+		was := ""
+		switch scheme, _, _ := strings.Cut(p.Reference, ":"); scheme {
+		case "":
+			was = ", which is not set yet"
+		case "file", "env":
+			was = ", instead of " + p.Reference
+		}
+		fmt.Fprintf(t.out, "  %s\n", v1.OneLine(p.String()+was))
+	}
+}
+
+// keepSecrets has a rollback keep what secret set has changed since, and says where it cannot.
+func (p *plan) keepSecrets(t terminal) error {
+	r := settings.RollBackSecrets(append([][]byte{[]byte(p.current.Text)}, p.earlier...))
+	notes := t.out
+	if p.node.json {
+		notes = t.err
+	}
+	for _, place := range r.Kept {
+		fmt.Fprintf(notes, "note: %s keeps the secret from secret set; --old-secrets undoes that too\n", v1.OneLine(place.String()))
+	}
+	for _, place := range r.Old {
+		fmt.Fprintf(notes, "warning: %s gets its secret of version %d, because address or account differ from those in use; "+
+			"if it is outdated, run secret set for that key\n", v1.OneLine(place.String()), p.from)
+	}
+	for _, place := range r.Dropped {
+		fmt.Fprintf(notes, "warning: the secret from secret set in %s is dropped: version %d does not have that key for this address and account\n",
+			v1.OneLine(place.String()), p.from)
+	}
+	if len(r.Kept) == 0 {
+		return nil
+	}
+	p.name, p.text = p.name+" with the new secrets", settings.WithSecrets(p.text, r.Kept)
+	return p.compare()
+}

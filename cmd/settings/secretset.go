@@ -1,0 +1,112 @@
+package settings
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"filippo.io/age"
+)
+
+// setStanza marks a sealed secret as made by secret set, so that a rollback can tell it from one that somebody has written into the text.
+// The mark is a stanza in age's header: every release ignores it, and it stays with the secret wherever the text goes.
+const setStanza = "scomconnector-secret-set"
+
+// setMark is an age.Recipient that nobody can decrypt for.
+type setMark struct{}
+
+func (setMark) Wrap([]byte) ([]*age.Stanza, error) { return []*age.Stanza{{Type: setStanza}}, nil }
+
+// SealSet is Seal for secret set.
+func SealSet(secret string, to ...age.Recipient) (string, error) {
+	return Seal(secret, append(slices.Clip(to), setMark{})...)
+}
+
+// wasSet reports whether SealSet has made the reference.
+func wasSet(reference string) bool {
+	rest, isSealed := strings.CutPrefix(reference, "sealed:")
+	sealed, err := sealedText.DecodeString(rest)
+	return isSealed && err == nil && bytes.Contains(sealed, []byte("\n-> "+setStanza+"\n"))
+}
+
+// SealedSecrets are those of Refs that are encrypted.
+func (c *Cluster) SealedSecrets() []Ref {
+	return slices.DeleteFunc(slices.Clone(c.secrets), func(r Ref) bool { _, is := r.Secret.sealed(); return !is })
+}
+
+// SetSecrets are those that secret set has written.
+func (c *Cluster) SetSecrets() []Ref {
+	return slices.DeleteFunc(c.SealedSecrets(), func(r Ref) bool { return !wasSet(r.Secret.String()) })
+}
+
+// Undecrypted reports whether a fault, as a node of any release prints it, says that it cannot decrypt this secret.
+func (r Ref) Undecrypted(fault string) bool {
+	return strings.Contains(fault, ": "+r.Key+": "+openSealed)
+}
+
+// SecretRollback is what becomes of the secrets of secret set in a rollback.
+type SecretRollback struct {
+	Kept    []SecretPlace // of the old text, each with the secret in use
+	Old     []SecretPlace // of the old text, which get their old secret because address or account differ
+	Dropped []SecretPlace // of the text in use, for which the old text has no place
+}
+
+// RollBackSecrets finds the places of an old text that keep the secret in use: SCOM or the destination no longer accepts the old one.
+// versions are the texts from the one in use back to the old one. They may be masked.
+func RollBackSecrets(versions [][]byte) SecretRollback {
+	var places [][]SecretPlace
+	for _, text := range versions {
+		places = append(places, secretPlaces(text))
+	}
+	inUse, old := places[0], places[len(places)-1]
+	var r SecretRollback
+	var homeless []SecretPlace
+	for _, now := range inUse {
+		if !wasSet(now.Reference) {
+			continue
+		}
+		added, housed := addedBySet(now, places), false
+		for _, p := range old {
+			if p.isUnnamed() && p.path[0] == now.path[0] && !holds(old, p.at(nil, now.path...).Key) {
+				p = p.at(nil, now.path...)
+			}
+			if !p.sameOwner(now) || p.Reference == "" && !added {
+				continue
+			}
+			if housed = true; p.Reference != now.Reference && !holds(r.Kept, p.Key) {
+				p.Reference = now.Reference
+				r.Kept = append(r.Kept, p)
+			}
+		}
+		if !housed {
+			homeless = append(homeless, now)
+		}
+	}
+	for _, p := range old {
+		unchanged := slices.ContainsFunc(inUse, func(now SecretPlace) bool { return now.sameOwner(p) && now.Reference == p.Reference })
+		outdated := slices.ContainsFunc(inUse, func(now SecretPlace) bool {
+			return wasSet(now.Reference) && now.Reference != p.Reference && (now.sameKey(p) || now.owner.sameAccount(p.owner))
+		})
+		if p.Reference != "" && outdated && !unchanged && !holds(r.Kept, p.Key) {
+			r.Old = append(r.Old, p)
+		}
+	}
+	r.Dropped = slices.DeleteFunc(homeless, func(now SecretPlace) bool {
+		return holds(r.Old, now.Key) || slices.ContainsFunc(slices.Concat(old, r.Kept), func(p SecretPlace) bool { return p.Reference == now.Reference })
+	})
+	return r
+}
+
+func holds(places []SecretPlace, key string) bool {
+	return slices.ContainsFunc(places, func(p SecretPlace) bool { return p.Key == key })
+}
+
+// addedBySet reports whether the key got its first value from secret set. One that config apply has added is removed by a rollback.
+func addedBySet(now SecretPlace, newestFirst [][]SecretPlace) bool {
+	for _, version := range slices.Backward(newestFirst) {
+		if i := slices.IndexFunc(version, func(p SecretPlace) bool { return p.Reference != "" && p.sameOwner(now) }); i >= 0 {
+			return wasSet(version[i].Reference)
+		}
+	}
+	return false
+}
