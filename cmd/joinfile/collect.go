@@ -33,9 +33,11 @@ func Collect(s Source) (f *File, lacks []string, err error) {
 		return nil, nil, err
 	}
 	f.Manifest = Manifest{Kind: Node, NodeID: node.NodeID, Role: node.Role, Created: time.Now().UTC().Truncate(time.Second)}
-	if node.Role == cluster.Witness {
+	if node.Role == cluster.Witness || len(s.Settings) == 0 {
 		delete(f.Files, settings.ClusterFileName)
-	} else {
+	}
+	_, asWritten, _ := f.Parse("")
+	if node.Role != cluster.Witness {
 		named = append(named, settings.Named{Key: settings.SecretKeyName, Path: filepath.Join(s.Dir, settings.SecretKeyName)})
 	}
 	for _, n := range named {
@@ -43,7 +45,7 @@ func Collect(s Source) (f *File, lacks []string, err error) {
 			lacks = append(lacks, fmt.Sprintf("%s is the environment variable %s: set it for the service on the new machine", n.Key, n.Variable))
 			continue
 		}
-		switch err := f.add(n, s); {
+		switch err := f.add(n, s, slices.Contains(asWritten, n)); {
 		case errors.Is(err, fs.ErrNotExist) && n.Key == settings.SecretKeyName: // a node need not have one
 		case errors.Is(err, fs.ErrNotExist):
 			lacks = append(lacks, fmt.Sprintf("%s names %s, which does not exist on this machine", n.Key, n.Path))
@@ -54,7 +56,8 @@ func Collect(s Source) (f *File, lacks []string, err error) {
 	return f, lacks, nil
 }
 
-func (f *File) add(n settings.Named, s Source) (err error) {
+// add stores a file of the folder that is named by its absolute path in both ways, since the new machine may have another folder.
+func (f *File) add(n settings.Named, s Source, absolute bool) (err error) {
 	rel, _ := filepath.Rel(s.Dir, n.Path) // empty if there is none
 	rel = filepath.ToSlash(rel)
 	text, own := s.Own[rel]
@@ -65,7 +68,8 @@ func (f *File) add(n settings.Named, s Source) (err error) {
 	}
 	if local(rel) {
 		f.Files[rel] = text
-	} else {
+	}
+	if absolute || !local(rel) {
 		f.Outside[n.Key] = text
 	}
 	return nil
@@ -86,6 +90,15 @@ func (f *File) Parse(dir string) (*settings.Node, []settings.Named, error) {
 		return nil, nil, fmt.Errorf("the settings are not usable:\n%w", err)
 	}
 	return node, slices.Concat(node.Named(), c.Named()), nil
+}
+
+// Content is the file that the settings name, if dir is the node's folder; nil if it is not included.
+func (f *File) Content(n settings.Named, dir string) []byte {
+	if text, ok := f.Outside[n.Key]; ok {
+		return text
+	}
+	rel, _ := filepath.Rel(dir, n.Path) // empty if there is none
+	return f.Files[filepath.ToSlash(rel)]
 }
 
 // ByName turns certificates and keys into Source.Own, or File.Files.

@@ -10,18 +10,28 @@ import (
 )
 
 var initCommand = command{
-	group: setUpGroup, name: "init", short: "write ready-to-copy files for each node",
-	about: `Writes a folder for each node, ready to copy to its machine: both settings files with comments, an operator token, for
-several nodes the certificates by which they know each other, and for the Primary the mark that lets it start first. An existing
-folder is not overwritten. On a terminal it asks for what is missing; else it needs --primary, --scom and --out. Without --lam,
-SCOMConnectorConfig.json has entries for other destinations, of which you complete one.`,
-	notes: `example: scomconnector init --primary scomc1 --scom scom1.contoso.com \
+	group: setUpGroup, name: "init", short: "install the first node, or write ready-to-copy files for each node",
+	about: `With --install it installs the Primary on this machine: it asks for what is missing, writes the node's folder, runs doctor,
+starts the service, and prints the address of the status page. It also writes a join file for each other node, the CA's
+encrypted key, and a moobot with the callback token. After a failure, run it again. With --import there is no callback token,
+and the service stays stopped until the cut-over. A script gives --scom, --scom-user and --lam, and the password on standard input.
+
+Without --install it writes a folder for each node, ready to copy to its machine: both settings files with comments, an operator
+token, for several nodes their certificates, and for the Primary the mark that lets it start first. An existing folder is not
+overwritten. On a terminal it asks for what is missing; else it needs --primary, --scom and --out.
+
+Without --lam, SCOMConnectorConfig.json has entries for other destinations, of which you complete one.`,
+	notes: `The JSON of --install is {"node","folder","page","started","files":[{"kind","node","host","path","passphrase"}]}; kind is
+"node", "ca" or "moobot".
+
+example: scomconnector init --install
+         scomconnector init --primary scomc1 --scom scom1.contoso.com \
            --lam https://moog/events/scom_lam --out ./nodes
          scomconnector init --azure --workspace /subscriptions/... --location westeurope --out .`,
 	flags: func(fs *flag.FlagSet) action {
 		var o scaffold.Options
 		var scom, lam, etcd list
-		fs.StringVar(&o.Primary, "primary", "", "`HOST` the Primary's machine")
+		fs.StringVar(&o.Primary, "primary", "", "`HOST` the Primary's machine (default with --install: this one)")
 		fs.StringVar(&o.Secondary, "secondary", "", "`HOST` the Secondary's machine")
 		fs.StringVar(&o.Witness, "witness", "", "`HOST` the witness's machine, such as the SCOM server")
 		fs.Var(&etcd, "etcd", "`URL` an etcd that decides instead of a witness; for several, repeat it or use commas")
@@ -29,7 +39,7 @@ SCOMConnectorConfig.json has entries for other destinations, of which you comple
 		fs.StringVar(&o.ScomUser, "scom-user", "", "`USER` the account that reads SCOM, as DOMAIN\\user")
 		fs.Var(&lam, "lam", "`URL` Moogsoft's SCOM LAM, https://HOST/events/NAME; for several, repeat it, the preferred one first")
 		fs.StringVar(&o.Import, "import", "", "`FILE` the SCOMConnectorConfig.json of Moogsoft's connector, to take over its settings, position and log levels")
-		fs.StringVar(&o.Out, "out", "", "`DIR` where to make the nodes' folders")
+		fs.StringVar(&o.Out, "out", "", "`DIR` where to make the nodes' folders; with --install, the files for other machines (default ./scomconnector-setup)")
 		fs.StringVar(&o.Name, "name", "", "`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")
 		fs.IntVar(&o.Port, "port", 0, "`N` the port of the page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
 		var azure scaffold.Azure
@@ -37,7 +47,16 @@ SCOMConnectorConfig.json has entries for other destinations, of which you comple
 		fs.StringVar(&azure.Workspace, "workspace", "", "`ID` with --azure: the resource id of the Log Analytics workspace")
 		fs.StringVar(&azure.Location, "location", "", "`REGION` with --azure: the workspace's region, such as westeurope")
 		past := pastFlags(fs)
+		inPlace := fs.Bool("install", false, "install the Primary on this machine and start it")
+		passwordFile := fs.String("password-file", "", "`FILE` with --install: SCOM's password; with --import, a line for each password that it asks for")
+		s := setupFlags(fs, "with --install: ")
 		return func(t terminal, _ string) error {
+			if *inPlace && *toAzure {
+				return usageError{errors.New("use only one of --install and --azure")}
+			}
+			if !*inPlace && (s.dir != "" || s.force || *s.asJSON || *passwordFile != "") {
+				return usageError{errors.New("--dir, --force, --json and --password-file need --install")}
+			}
 			if *toAzure {
 				azure.Out = o.Out
 				return explained(azure.Make(t.out))
@@ -45,6 +64,9 @@ SCOMConnectorConfig.json has entries for other destinations, of which you comple
 			o.Scom, o.Lam, o.Etcd, o.Packaged = scom, lam, etcd, packaged()
 			o.Api = past.api
 			o.PollTime, o.LogConfig, o.Answers = past.pollTime, past.logConfig, past.answers
+			if *inPlace {
+				return installFirst(t, s, o, *passwordFile)
+			}
 			in := t.in
 			if !t.attended() {
 				in = nil // there is nobody to ask

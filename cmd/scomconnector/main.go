@@ -58,7 +58,7 @@ func isTerminal(stream any) bool {
 func commands() []command {
 	return []command{
 		runCommand, gatewayCommand, demoCommand, versionCommand,
-		initCommand, checkCommand, doctorCommand, certCommand, secretCommand, serviceCommand, completionCommand, migrateCommand,
+		initCommand, joinCommand, backupCommand, checkCommand, doctorCommand, certCommand, secretCommand, serviceCommand, completionCommand, migrateCommand,
 		statusCommand, configCommand, simulateCommand, membersCommand, maintenanceCommand, transferCommand, takeoverCommand, upgradeCommand,
 		compactCommand, logLevelCommand,
 		traceCommand, sendCommand, tryCommand, parkedCommand, outboxCommand, cursorsCommand, reconcileCommand,

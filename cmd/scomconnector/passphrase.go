@@ -38,16 +38,8 @@ func readJoinFile(t terminal, path, passphraseFile string) (*joinfile.File, erro
 
 // hiddenInput reads a secret from the file if one is named, else from the terminal without showing it, else from standard input.
 // It is empty if none was given.
-func hiddenInput(t terminal, file, prompt string) (text string, err error) {
-	var b []byte
-	switch {
-	case file != "" && file != "-":
-		b, err = settings.ReadBounded(file, maxSecret)
-	case isTerminal(t.in):
-		b, err = readUnseen(t, prompt)
-	default:
-		b, err = readPiped(t)
-	}
+func hiddenInput(t terminal, file, prompt string) (string, error) {
+	b, err := readHidden(t, file, prompt)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", prompt, err)
 	}
@@ -57,7 +49,15 @@ func hiddenInput(t terminal, file, prompt string) (text string, err error) {
 	return checkedSecret(b)
 }
 
-func readPiped(t terminal) ([]byte, error) { return io.ReadAll(io.LimitReader(t.in, maxSecret+1)) }
+func readHidden(t terminal, file, prompt string) ([]byte, error) {
+	switch {
+	case file != "" && file != "-":
+		return settings.ReadBounded(file, maxSecret)
+	case isTerminal(t.in):
+		return readUnseen(t, prompt)
+	}
+	return io.ReadAll(io.LimitReader(t.in, maxSecret+1))
+}
 
 // readUnseen asks on the terminal. Ctrl-C would leave the terminal without its echo, so it is caught.
 func readUnseen(t terminal, prompt string) ([]byte, error) {

@@ -70,7 +70,7 @@ func (p *windowsPlan) install(m *mgr.Mgr, tell func(string)) error {
 		ServiceStartName: p.account.name, Password: s.Password,
 	}, s.arguments()...)
 	if errors.Is(err, windows.ERROR_SERVICE_EXISTS) {
-		return fmt.Errorf("the service %s is there already: stop it, put the new program in its place and start it, or uninstall it first", s.Name)
+		return fmt.Errorf("the service %s %w: stop it, put the new program in its place and start it, or uninstall it first", s.Name, ErrThere)
 	}
 	if err != nil {
 		return fmt.Errorf("create the service: %w", err)
@@ -165,6 +165,11 @@ func restrict(dir, sid string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+	return setAccess(dir, sid)
+}
+
+// setAccess replaces the access list of a folder or a file.
+func setAccess(path, sid string) error {
 	sd, err := windows.SecurityDescriptorFromString(accessList(sid))
 	if err != nil {
 		return err
@@ -173,7 +178,7 @@ func restrict(dir, sid string) error {
 	if err != nil {
 		return err
 	}
-	return windows.SetNamedSecurityInfo(dir, windows.SE_FILE_OBJECT,
+	return windows.SetNamedSecurityInfo(path, windows.SE_FILE_OBJECT,
 		windows.DACL_SECURITY_INFORMATION|windows.PROTECTED_DACL_SECURITY_INFORMATION, nil, nil, dacl, nil)
 }
 

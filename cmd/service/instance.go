@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"runtime"
+	"strings"
 )
 
 // A machine may run several connectors, one for each management group. A connector's name selects its service and its folder. The
@@ -39,4 +41,13 @@ func HomeOf(connector string) string {
 		return os.Getenv("ProgramData") + `\` + NameOf(connector)
 	}
 	return path.Join("/etc", NameOf(connector))
+}
+
+// ConnectorIn is the name of the connector that has this folder; empty for the usual one, and for any other folder.
+func ConnectorIn(dir string) string {
+	connector, named := strings.CutPrefix(strings.ToLower(filepath.Base(dir)), DefaultName+"-")
+	if !named || CheckConnectorName(connector) != nil {
+		return ""
+	}
+	return connector
 }

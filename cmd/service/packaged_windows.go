@@ -249,13 +249,18 @@ func isUnset(s *mgr.Service) bool {
 
 // commandOf is the service's command line. Package mgr asks for more, which Wine does not know.
 func commandOf(s *mgr.Service) (string, error) {
-	var needed uint32
-	buf := make([]byte, 8<<10)
-	config := (*windows.QUERY_SERVICE_CONFIG)(unsafe.Pointer(&buf[0]))
-	if err := windows.QueryServiceConfig(s.Handle, config, uint32(len(buf)), &needed); err != nil {
+	config, err := configOf(s)
+	if err != nil {
 		return "", err
 	}
 	return windows.UTF16PtrToString(config.BinaryPathName), nil
+}
+
+func configOf(s *mgr.Service) (*windows.QUERY_SERVICE_CONFIG, error) {
+	var needed uint32
+	buf := make([]byte, 8<<10)
+	config := (*windows.QUERY_SERVICE_CONFIG)(unsafe.Pointer(&buf[0]))
+	return config, windows.QueryServiceConfig(s.Handle, config, uint32(len(buf)), &needed)
 }
 
 func exists(path string) bool {

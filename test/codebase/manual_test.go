@@ -212,6 +212,10 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue
 			case slices.ContainsFunc(args, func(a string) bool { return a == "KEY" || a == "ID" || a == "FILE" || a == "COMMAND" }):
 				continue
+			case args[0] == "join" || slices.Contains(args, "--install"):
+				continue // they install a service: tested on booted machines
+			case args[0] == "backup":
+				args = []string{"backup", filepath.Join(t.TempDir(), args[1]), "--node", node}
 			case args[0] == "init" && !strings.Contains(line, "--out"):
 				continue // a mention
 			case args[0] == "init":

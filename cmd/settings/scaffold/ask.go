@@ -14,26 +14,38 @@ func ask(o *Options, in io.Reader, out io.Writer) error {
 	guided := o.Primary == "" || len(o.Scom) == 0 || o.Out == ""
 	if o.Primary == "" {
 		o.Primary = q.must("Host name of the Primary")
-		if o.Secondary == "" {
-			o.Secondary = q.may("Host name of the Secondary (Enter: none)")
-		}
-		if o.Secondary != "" && o.Witness == "" && len(o.Etcd) == 0 {
-			o.Witness = q.may("Host name of the witness, such as the SCOM server (Enter: none)")
-		}
+		q.partners(o)
 	}
 	if len(o.Scom) == 0 && o.Import == "" {
-		o.Scom = split(q.must("Host name of the SCOM web console; several with commas, the preferred first"))
+		q.scom(o)
 		if o.ScomUser == "" {
 			o.ScomUser = q.may(`Account that reads SCOM, DOMAIN\user (Enter: write it into the file later)`)
 		}
 	}
 	if guided && len(o.Lam) == 0 && o.Import == "" {
-		o.Lam = split(q.may("Address of Moogsoft's SCOM LAM, https://HOST/events/NAME; several with commas, the preferred first (Enter: another destination)"))
+		q.lam(o)
 	}
 	if o.Out == "" {
 		o.Out = q.must("Folder for the nodes' folders")
 	}
 	return q.err
+}
+
+func (q *questions) partners(o *Options) {
+	if o.Secondary == "" {
+		o.Secondary = q.may("Host name of the Secondary (Enter: none)")
+	}
+	if o.Secondary != "" && o.Witness == "" && len(o.Etcd) == 0 {
+		o.Witness = q.may("Host name of the witness, such as the SCOM server (Enter: none)")
+	}
+}
+
+func (q *questions) scom(o *Options) {
+	o.Scom = split(q.must("Host name of the SCOM web console; several with commas, the preferred first"))
+}
+
+func (q *questions) lam(o *Options) {
+	o.Lam = split(q.may("Address of Moogsoft's SCOM LAM, https://HOST/events/NAME; several with commas, the preferred first (Enter: another destination)"))
 }
 
 type questions struct {

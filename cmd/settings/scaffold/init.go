@@ -68,8 +68,13 @@ const (
 	tokenFile    = "operator-token"
 	passwordFile = "scom-password"
 	dataDir      = "data"
-	markFile     = "bootstrap"
 	authorityDir = "ca" // next to the nodes' folders, and in none of them
+)
+
+// The bootstrap mark in the Primary's DataDir.
+const (
+	MarkFile = "bootstrap"
+	MarkText = "Lets the Primary start a new cluster before the other nodes run. It is used once and then deleted.\n"
 )
 
 // machine is a node of the new cluster.
@@ -87,17 +92,10 @@ func Init(o Options, in io.Reader, out io.Writer) error {
 			return err
 		}
 	}
-	if err := o.validate(); err != nil {
+	p, err := newPlan(o)
+	if err != nil {
 		return err
 	}
-	p := plan{Options: o}
-	if p.Now.IsZero() {
-		p.Now = time.Now()
-	}
-	if err := p.cluster(); err != nil {
-		return err
-	}
-	p.Machines = p.machines() // after the import, which may bring a port
 	folders, err := p.folders()
 	if err != nil {
 		return err
@@ -106,6 +104,21 @@ func Init(o Options, in io.Reader, out io.Writer) error {
 		return err
 	}
 	return p.explain(out)
+}
+
+func newPlan(o Options) (*plan, error) {
+	if err := o.validate(); err != nil {
+		return nil, err
+	}
+	p := &plan{Options: o}
+	if p.Now.IsZero() {
+		p.Now = time.Now()
+	}
+	if err := p.cluster(); err != nil {
+		return nil, err
+	}
+	p.Machines = p.machines() // after the import, which may bring a port
+	return p, nil
 }
 
 var hostName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
@@ -227,14 +240,17 @@ type plan struct {
 	Machines []machine
 	Config   []byte // SCOMConnectorConfig.json
 	Findings []importer.Finding
-	Secrets  []secretFile // files that the operator has to write
+	Secrets  []SecretFile // files that the operator has to write
 	Faults   settings.Faults
 	Past     importer.Past
+	// CallbackToken: close requests need the token in callback-token.
+	CallbackToken bool
 	// When the node-to-node certificates and their authority expire; zero without Tls.
 	NodeCertEnds, AuthorityEnds time.Time
 }
 
-type secretFile struct{ File, What string }
+// SecretFile is a password that the settings refer to as file:File.
+type SecretFile struct{ File, What string }
 
 // Tls reports whether the nodes get certificates for their connections.
 // Nodes on one machine do not need them, but with them a trial works
@@ -248,7 +264,7 @@ func (p *plan) NoDestination() bool { return len(p.Lam) == 0 && p.Import == "" }
 func (p *plan) cluster() error {
 	var err error
 	if p.Import == "" {
-		p.Secrets = []secretFile{{passwordFile, "the password of the account that reads SCOM"}}
+		p.Secrets = []SecretFile{{passwordFile, "the password of the account that reads SCOM"}}
 		p.Config, err = render(clusterTemplate, p)
 	} else {
 		err = p.imported()
@@ -290,7 +306,7 @@ func (p *plan) imported() error {
 		if finding.Secret {
 			name := importer.SecretFileName(finding.Key)
 			answers[finding.Key] = "file:" + name
-			p.Secrets = append(p.Secrets, secretFile{name, "the password that the imported file has encrypted in " + finding.Key})
+			p.Secrets = append(p.Secrets, SecretFile{name, "the password that the imported file has encrypted in " + finding.Key})
 		}
 	}
 	if p.Name != "" { // the old connectors of a site often have the same name, and ours is part of its own alarms' signatures
@@ -332,7 +348,7 @@ func (p *plan) addServers(config []byte) error {
 		}
 	}
 	if len(scom) > 0 {
-		p.Secrets = append(p.Secrets, secretFile{passwordFile, "the password of the account that reads the added SCOM servers"})
+		p.Secrets = append(p.Secrets, SecretFile{passwordFile, "the password of the account that reads the added SCOM servers"})
 	}
 	var err error
 	p.Config, err = importer.AddServers(config, scom, lam)
@@ -376,7 +392,7 @@ type content struct {
 // folders makes the files of all nodes and of the authority,
 // and checks each node.json before anything is written.
 func (p *plan) folders() ([]folder, error) {
-	token, err := newToken(p.Random)
+	token, err := NewToken(p.Random)
 	if err != nil {
 		return nil, fmt.Errorf("make the operator token: %w", err)
 	}
@@ -387,23 +403,16 @@ func (p *plan) folders() ([]folder, error) {
 	var all []folder
 	for i := range p.Machines {
 		m := &p.Machines[i]
-		text, err := render(nodeTemplate, struct {
-			*plan
-			*machine
-		}{p, m})
+		text, err := p.nodeText(m)
 		if err != nil {
 			return nil, err
-		}
-		if _, faults := settings.ParseNode(nodeFile, text, ""); len(faults) > 0 {
-			return nil, fmt.Errorf("these hosts do not make valid settings: %w", faults)
 		}
 		files := []content{{nodeFile, text, 0o644}, {tokenFile, token, 0o600}}
 		if m.Role != cluster.Witness {
 			files = append(files, content{settings.ClusterFileName, p.Config, 0o644})
 		}
 		if m.Role == cluster.Primary && len(p.Etcd) == 0 {
-			mark := []byte("Lets the Primary start a new cluster before the other nodes run. It is used once and then deleted.\n")
-			files = append(files, content{filepath.Join(dataDir, markFile), mark, 0o600})
+			files = append(files, content{filepath.Join(dataDir, MarkFile), []byte(MarkText), 0o600})
 		}
 		all = append(all, folder{m.ID, 0o755, true, append(files, certs[m.ID]...)})
 	}
@@ -413,10 +422,26 @@ func (p *plan) folders() ([]folder, error) {
 	return all, nil
 }
 
+// nodeText renders and checks a machine's node.json.
+func (p *plan) nodeText(m *machine) ([]byte, error) {
+	text, err := render(nodeTemplate, struct {
+		*plan
+		*machine
+	}{p, m})
+	if err != nil {
+		return nil, err
+	}
+	if _, faults := settings.ParseNode(nodeFile, text, ""); len(faults) > 0 {
+		return nil, fmt.Errorf("these hosts do not make valid settings: %w", faults)
+	}
+	return text, nil
+}
+
 // tokenBytes is enough that the token cannot be guessed.
 const tokenBytes = 32
 
-func newToken(random io.Reader) ([]byte, error) {
+// NewToken makes the text of a token's file. A nil random is the system's generator.
+func NewToken(random io.Reader) ([]byte, error) {
 	if random == nil {
 		random = rand.Reader
 	}

@@ -425,15 +425,15 @@ func TestInitTakesBackWhatItMade(t *testing.T) {
 }
 
 func TestTokensDiffer(t *testing.T) {
-	a, err := newToken(nil)
+	a, err := NewToken(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, _ := newToken(nil)
+	b, _ := NewToken(nil)
 	if bytes.Equal(a, b) || len(a) != 44 {
 		t.Errorf("got %q and %q", a, b)
 	}
-	if _, err := newToken(strings.NewReader("short")); err == nil {
+	if _, err := NewToken(strings.NewReader("short")); err == nil {
 		t.Error("a generator that ends makes a token")
 	}
 }

@@ -1,0 +1,101 @@
+package install
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"scomconnector/cluster/datadir"
+	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/scaffold"
+)
+
+// Folder is where a node is installed.
+type Folder struct {
+	Dir string // absolute
+	// Protect closes a file or folder to all but administrators and the node's account. It is called before a secret is written there.
+	Protect func(path string) error
+	// Tell shows a sentence to the operator.
+	Tell func(format string, args ...any)
+}
+
+// ErrInstalled means that the folder has a node, which was left as it is.
+var ErrInstalled = errors.New("already has a node")
+
+// NodeFile is the path of node.json.
+func (d Folder) NodeFile() string { return d.path(joinfile.NodeFile) }
+
+func (d Folder) path(name string) string { return filepath.Join(d.Dir, filepath.FromSlash(name)) }
+
+// Node reads node.json.
+func (d Folder) Node() (*settings.Node, error) {
+	node, faults := settings.LoadNode(d.NodeFile())
+	if err := faults.Err(); err != nil {
+		return nil, fmt.Errorf("the settings are not usable:\n%w", err)
+	}
+	return node, nil
+}
+
+// HasRun reports whether DataDir has more than a failed start leaves there.
+func HasRun(dataDir string) bool {
+	entries, _ := os.ReadDir(dataDir) // a missing folder has none
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return !slices.Contains([]string{scaffold.MarkFile, "logs", "lock", "lost+found"}, e.Name())
+	})
+}
+
+// hasRun looks at the DataDir of node.json, or without one at the usual place.
+func (d Folder) hasRun() bool {
+	node, _ := settings.LoadNode(d.NodeFile())
+	return HasRun(cmp.Or(node.DataDir, d.path("data")))
+}
+
+func (d Folder) create() error {
+	if err := os.MkdirAll(d.Dir, 0o700); err != nil {
+		return fmt.Errorf("make the node's folder: %w", err)
+	}
+	if err := d.Protect(d.Dir); err != nil {
+		return fmt.Errorf("set the permissions of %s: %w", d.Dir, err)
+	}
+	return nil
+}
+
+// write replaces a file in one step.
+func write(path string, text []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return datadir.Replace(path, text)
+}
+
+// keepCopy saves a file that is about to be replaced, unless it has the expected text.
+func (d Folder) keepCopy(name string, expected []byte) error {
+	old, err := os.ReadFile(d.path(name))
+	if errors.Is(err, fs.ErrNotExist) || err == nil && bytes.Equal(old, expected) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	d.Tell("Replacing %s. The previous file is kept as %s.old.", d.path(name), filepath.Base(name))
+	return write(d.path(name)+".old", old)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// remove removes a file, if there is one.
+func remove(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

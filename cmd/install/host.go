@@ -1,0 +1,59 @@
+package install
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"scomconnector/cmd/settings"
+)
+
+// lookupLimit bounds a query to a name server, and an attempt to connect.
+const lookupLimit = 3 * time.Second
+
+// ThisHost is this machine's name, with its domain if that is known.
+func ThisHost() string {
+	name, _ := os.Hostname() // without it --primary is asked for
+	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
+	defer cancel()
+	full, err := net.DefaultResolver.LookupCNAME(ctx, name)
+	if full = strings.TrimSuffix(full, "."); err == nil && strings.HasPrefix(strings.ToLower(full), strings.ToLower(name)+".") {
+		return full
+	}
+	return name
+}
+
+// CheckHost fails if the node's host name is another machine's. A name that does not resolve here proves nothing.
+func CheckHost(node *settings.Node) error {
+	host, _, _ := net.SplitHostPort(node.ClusterAddress) // checked when it was read
+	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
+	defer cancel()
+	addresses, _ := net.DefaultResolver.LookupHost(ctx, host)
+	for _, address := range addresses {
+		if conn, err := new(net.ListenConfig).ListenPacket(ctx, "udp", net.JoinHostPort(address, "0")); err == nil {
+			return conn.Close()
+		}
+	}
+	if len(addresses) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the node %s belongs on %s, and this machine does not have that address (%s)", node.NodeID, host, strings.Join(addresses, ", "))
+}
+
+// OthersRun reports whether another member accepts connections.
+func OthersRun(node *settings.Node) bool {
+	dialer := net.Dialer{Timeout: lookupLimit}
+	for _, m := range node.Members {
+		if m.NodeID == node.NodeID {
+			continue
+		}
+		if conn, err := dialer.DialContext(context.Background(), "tcp", m.ClusterAddress); err == nil {
+			conn.Close()
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,107 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"unicode/utf8"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/pki"
+	"scomconnector/cmd/install"
+	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/service"
+	"scomconnector/cmd/settings"
+)
+
+var backupCommand = command{
+	group: setUpGroup, name: "backup", arg: "FILE", short: "write all that rebuilds this node into one encrypted file",
+	about: `Writes node.json, the settings in use, secret.key, and every file that the settings name into one encrypted file, from which
+scomconnector join rebuilds this node. DataDir is not included. The node may be running or stopped. It prints a new passphrase,
+unless you give one. An existing file is not overwritten.`,
+	notes: `The JSON is {"node","path","passphrase","lacks"}; lacks says what the file cannot hold, such as env: secrets.
+
+example: scomconnector backup primary.backup`,
+	flags: func(fs *flag.FlagSet) action {
+		nodeFile, asJSON := nodeFileFlag(fs), jsonFlag(fs)
+		passphraseFile := fs.String("passphrase-file", "", "`FILE` a passphrase of your own, on one line; - is the terminal or standard input")
+		return func(t terminal, path string) error { return backUp(t, *nodeFile, path, *passphraseFile, *asJSON) }
+	},
+}
+
+// backedUp is the JSON of backup.
+type backedUp struct {
+	Node       string   `json:"node"`
+	Path       string   `json:"path"`
+	Passphrase string   `json:"passphrase,omitempty"` // only a generated one
+	Lacks      []string `json:"lacks,omitempty"`
+}
+
+func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) error {
+	f, lacks, err := collectBackup(nodeFile)
+	if err != nil {
+		return hinted{err, "run it with sudo, on Windows in an administrator's terminal; --node names another node.json"}
+	}
+	result := backedUp{Node: f.NodeID, Path: path, Lacks: lacks}
+	passphrase := joinfile.NewPassphrase()
+	if passphraseFile == "" {
+		result.Passphrase = passphrase
+	} else if passphrase, err = chosenPassphrase(t, passphraseFile); err != nil {
+		return err
+	}
+	if err := f.Write(path, passphrase); errors.Is(err, pki.ErrExists) {
+		return hinted{err, "a backup is not overwritten: name another file"}
+	} else if err != nil {
+		return err
+	}
+	return conclude(t, asJSON, result, true, func() {
+		fmt.Fprintf(t.out, "Wrote %s. Keep it off this machine. To rebuild %s: scomconnector join FILE\n", path, f.NodeID)
+		if result.Passphrase != "" {
+			fmt.Fprintf(t.out, "    passphrase: %s\nIt is stored nowhere: save it now.\n", result.Passphrase)
+		}
+		for _, lack := range lacks {
+			fmt.Fprintf(t.out, "Not included: %s.\n", v1.OneLine(lack))
+		}
+	})
+}
+
+func collectBackup(nodeFile string) (f *joinfile.File, lacks []string, err error) {
+	node, faults := settings.LoadNode(nodeFile)
+	if err := faults.Err(); err != nil {
+		return nil, nil, err
+	}
+	source := joinfile.Source{Dir: node.Dir}
+	if source.Node, err = settings.ReadBounded(node.Path, settings.MaxFileBytes); err != nil {
+		return nil, nil, err
+	}
+	if source.Settings, err = install.SettingsOf(node); err != nil {
+		return nil, nil, err
+	}
+	if f, lacks, err = joinfile.Collect(source); err != nil {
+		return nil, nil, err
+	}
+	// A node that has never run may be waiting for the cut-over.
+	f.Kind, f.Name, f.Stopped = joinfile.Backup, service.ConnectorIn(node.Dir), !install.HasRun(node.DataDir)
+	return f, lacks, nil
+}
+
+// minPassphrase is the least for a file that has all of a node's secrets, and that can be attacked offline.
+const minPassphrase = 12
+
+func chosenPassphrase(t terminal, file string) (string, error) {
+	passphrase, err := hiddenInput(t, file, "Passphrase")
+	if err != nil {
+		return "", err
+	}
+	if utf8.RuneCountInString(passphrase) < minPassphrase {
+		return "", hinted{fmt.Errorf("the passphrase has fewer than %d characters", minPassphrase), "without --passphrase-file, one is generated"}
+	}
+	if file != "-" || !isTerminal(t.in) {
+		return passphrase, nil
+	}
+	again, err := hiddenInput(t, file, "Once more")
+	if err == nil && again != passphrase {
+		err = errors.New("the two passphrases differ, and nothing was written")
+	}
+	return passphrase, err
+}

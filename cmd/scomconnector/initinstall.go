@@ -1,0 +1,198 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"scomconnector/cluster/pki"
+	"scomconnector/cmd/install"
+	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/scaffold"
+)
+
+// installFirst is init --install.
+func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string) error {
+	if err := s.allowed(); err != nil {
+		return err
+	}
+	if err := s.locate(t, o.Name); err != nil {
+		return err
+	}
+	first, err := s.Begin()
+	if err != nil {
+		return s.occupied(err)
+	}
+	if o.Out, err = filepath.Abs(cmp.Or(o.Out, s.name+"-setup")); err != nil {
+		return err
+	}
+	if err := chooseDraft(s, first, o); err != nil {
+		return err
+	}
+	if err := first.CheckOut(o.Out); errors.Is(err, pki.ErrExists) {
+		return hinted{err, "nothing was changed. Name another folder with --out, or move that file away"}
+	}
+	passwords, err := askPasswords(t, passwordFile, first.Passwords())
+	if err != nil {
+		return err
+	}
+	node, err := first.Write(passwords)
+	if err == nil {
+		s.Tell("Wrote %s.", s.Dir)
+		err = s.installService(node)
+	}
+	if err == nil {
+		err = s.doctor()
+	}
+	if errors.Is(err, errDoctor) {
+		return hinted{err, "the node was not started. Correct the password, the flags or " + filepath.Join(s.Dir, settings.ClusterFileName) +
+			", and run this command again: with the same flags it keeps your edits. --force continues despite the failure"}
+	}
+	if err != nil {
+		return err
+	}
+	return finishFirst(t, s, first, node, o)
+}
+
+// chooseDraft continues with the files of an unfinished run, unless the flags say something else.
+func chooseDraft(s *setup, first *install.First, o scaffold.Options) error {
+	flags := describing(o)
+	if first.Draft != nil && (flags == first.Flags || flags == describing(scaffold.Options{})) && !startsOver(s, first) {
+		s.Tell("Continuing the unfinished installation in %s.", s.Dir)
+		return nil
+	}
+	var in io.Reader
+	if isTerminal(s.t.in) {
+		in = s.t.in
+	}
+	thisHost := o.Primary
+	if thisHost == "" {
+		thisHost = install.ThisHost()
+	}
+	draft, err := scaffold.NewDraft(o, thisHost, in, s.t.out)
+	if err != nil {
+		return explained(err)
+	}
+	node, _ := settings.ParseNode("", draft.Nodes[0].Text, "") // NewDraft has checked it
+	if err := s.checkHost(node); err != nil {
+		return err
+	}
+	for _, note := range draft.Notes {
+		s.Tell("%s", note)
+	}
+	return first.Start(flags, draft)
+}
+
+// describing are the flags that the settings are made from, in a form that can be compared.
+func describing(o scaffold.Options) string {
+	text, _ := json.Marshal([]any{ // of strings and numbers, which cannot fail
+		o.Primary, o.Secondary, o.Witness, o.Etcd, o.Port, o.Scom, o.ScomUser, o.Lam, o.Api, o.Import, o.PollTime, o.LogConfig, fmt.Sprint(o.Answers),
+	})
+	return string(text)
+}
+
+// startsOver lets somebody who has mistyped an answer give it again.
+func startsOver(s *setup, first *install.First) bool {
+	if !isTerminal(s.t.in) || first.Flags != describing(scaffold.Options{}) {
+		return false
+	}
+	fmt.Fprintf(s.t.out, "Keep the earlier answers, and the files in %s? [Y/n] ", s.Dir)
+	answer, _ := bufio.NewReader(s.t.in).ReadString('\n') // no answer is yes
+	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
+}
+
+// askPasswords asks on a terminal for each password. A file or standard input has a line for each.
+func askPasswords(t terminal, file string, wanted []install.Password) (map[string]string, error) {
+	attended := isTerminal(t.in) && (file == "" || file == "-")
+	var lines []string
+	if !attended && len(wanted) > 0 {
+		b, err := readHidden(t, file, "")
+		if err != nil {
+			return nil, fmt.Errorf("read the password: %w", err)
+		}
+		if lines = strings.Split(settings.SecretText(b), "\n"); len(lines) > len(wanted) {
+			return nil, hinted{fmt.Errorf("the input has %d lines instead of %d", len(lines), len(wanted)), passwordsHint(wanted)}
+		}
+	}
+	passwords := map[string]string{}
+	for i, p := range wanted {
+		var err error
+		switch {
+		case attended && p.Known:
+			passwords[p.File], err = hiddenInput(t, "", "Type "+p.What+", or Enter to keep it")
+		case attended:
+			passwords[p.File], err = hiddenInput(t, "", "Type "+p.What)
+		case i < len(lines) && lines[i] != "":
+			passwords[p.File], err = checkedSecret([]byte(lines[i]))
+		}
+		if err != nil {
+			return nil, err
+		}
+		if passwords[p.File] == "" && !p.Known {
+			return nil, hinted{errors.New(p.What + " is missing"), passwordsHint(wanted)}
+		}
+	}
+	return passwords, nil
+}
+
+func passwordsHint(wanted []install.Password) string {
+	var order []string
+	for _, p := range wanted {
+		order = append(order, p.What)
+	}
+	return "nothing was changed. Without a terminal, --password-file FILE or standard input has one line for each of: " + strings.Join(order, "; ")
+}
+
+// finishFirst writes the files for the other machines before the start, which cannot be taken back, and shows their passphrases after it.
+func finishFirst(t terminal, s *setup, first *install.First, node *settings.Node, o scaffold.Options) error {
+	files, err := first.HandOut(node, o.Name, o.Out)
+	if err != nil {
+		return err
+	}
+	untilCutOver := first.Draft.Imported && !install.HasRun(node.DataDir)
+	started := s.dir == "" && !untilCutOver
+	if started {
+		if err := s.start(); err != nil {
+			return errors.Join(err, errors.New("correct that, and run this command again"), first.TakeBack())
+		}
+	}
+	result := s.result(node, started)
+	result.Files = files
+	if *s.asJSON {
+		err = printJSON(t, result)
+	} else {
+		var text strings.Builder
+		printHandouts(&text, files)
+		s.printState(&text, node, started, untilCutOver)
+		_, err = io.WriteString(t.out, text.String())
+	}
+	if err != nil {
+		return err
+	}
+	return first.Finish()
+}
+
+func printHandouts(w io.Writer, files []install.Handout) {
+	for _, h := range files {
+		switch h.Kind {
+		case string(joinfile.Node):
+			fmt.Fprintf(w, "\nCopy %s to %s, and run there:\n    %sscomconnector join %s\n", h.Path, h.Host, sudo(), filepath.Base(h.Path))
+		case string(joinfile.CA):
+			fmt.Fprintf(w, "\nMove %s to a safe place off the nodes. It has the CA's key, which members add and cert renew need.\n", h.Path)
+		case install.KindMoobot:
+			fmt.Fprintf(w, "\nInstall the moobot %s in Moogsoft (docs/moogsoft.md). It closes alerts in SCOM through these nodes.\n", h.Path)
+		}
+		if h.Passphrase != "" {
+			fmt.Fprintf(w, "    passphrase: %s\n", h.Passphrase)
+		}
+		if h.Kind == string(joinfile.CA) {
+			fmt.Fprintln(w, "\nThese passphrases are stored nowhere: save them now.")
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"time"
+
+	"scomconnector/cmd/install"
+	"scomconnector/cmd/joinfile"
+	"scomconnector/poller/retry"
+)
+
+var joinCommand = command{
+	group: setUpGroup, name: "join", arg: "FILE", short: "install this machine's node from a join file or a backup",
+	about: `Installs this machine's node from the file that init --install or members add wrote for it, or rebuilds it from a backup.
+It asks for the file's passphrase, writes the node's folder, runs doctor, starts the service, and prints the address of the
+status page. After a failure, run it again: it keeps your edits. It never replaces another node, or one that has data.`,
+	notes: `The JSON is {"node","folder","page","started"}.
+
+example: scomconnector join secondary.join`,
+	flags: func(fs *flag.FlagSet) action {
+		s, passphraseFile := setupFlags(fs, ""), passphraseFlag(fs)
+		return func(t terminal, path string) error {
+			if err := s.allowed(); err != nil {
+				return err
+			}
+			f, err := readJoinFile(t, path, *passphraseFile)
+			if err != nil {
+				return err
+			}
+			if err := s.locate(t, f.Name); err != nil {
+				return err
+			}
+			switch f.Kind {
+			case joinfile.Node, joinfile.Backup:
+				return joinNode(t, s, f)
+			case joinfile.CA:
+				return hinted{fmt.Errorf("%s has the CA's key, and no node", path), "join takes a node's file, such as secondary.join, or a backup"}
+			}
+			return hinted{fmt.Errorf("%s is of the unknown kind %q", path, clip(string(f.Kind), 40)), "install the version that wrote it"}
+		}
+	},
+}
+
+func joinNode(t terminal, s *setup, f *joinfile.File) error {
+	node, _, err := f.Parse(s.Dir)
+	if err != nil {
+		return err
+	}
+	if err := s.checkHost(node); err != nil {
+		return err
+	}
+	if node, err = s.Join(f); err != nil {
+		return s.occupied(err)
+	}
+	s.Tell("Wrote %s: the node %s as of %s.", s.Dir, node.NodeID, f.Created.Format("2006-01-02 15:04 MST"))
+	if err := s.installService(node); err != nil {
+		return err
+	}
+	if err := s.RestoreOutside(f); err != nil {
+		return err
+	}
+	othersRun := install.OthersRun(node)
+	untilCutOver := f.Stopped && !othersRun && !install.HasRun(node.DataDir)
+	started := s.dir == "" && !untilCutOver
+	if started && othersRun {
+		err = startThenTest(s)
+	} else {
+		err = testThenStart(s, started)
+	}
+	if err != nil {
+		return err
+	}
+	return conclude(t, *s.asJSON, s.result(node, started), true, func() { s.printState(t.out, node, started, untilCutOver) })
+}
+
+func testThenStart(s *setup, start bool) error {
+	if err := s.doctor(); err != nil {
+		return hinted{err, "the node was not started. Correct that, and run this command again: it keeps your edits in " + s.Dir +
+			". --force continues despite the failure, for example if the cluster has a newer password than this file"}
+	}
+	if !start {
+		return nil
+	}
+	return s.start()
+}
+
+// catchUpLimit is how long join waits for the cluster's settings. A leader adds a member within seconds.
+const catchUpLimit = 30 * time.Second
+
+// startThenTest is for a cluster that runs. Its settings may be newer than the file's, and doctor must not log on with an old password.
+func startThenTest(s *setup) error {
+	if err := s.start(); err != nil {
+		return err
+	}
+	c, err := (&node{file: s.NodeFile()}).local("")
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), catchUpLimit)
+	defer cancel()
+	why := "it does not answer"
+	for {
+		status, err := c.Status(ctx)
+		if err == nil && status.Leader != "" && status.Config.Version > 0 {
+			break
+		}
+		if err == nil {
+			why = status.Verdict.Text
+		}
+		if !retry.Sleep(ctx, 200*time.Millisecond) {
+			return hinted{fmt.Errorf("the node is running, but has not joined its cluster within %v: %s", catchUpLimit, why),
+				"it keeps trying. Start the other nodes, and open the ports between them; scomconnector doctor tests both"}
+		}
+	}
+	if err := s.doctor(); errors.Is(err, errDoctor) {
+		return hinted{err, "the node has joined its cluster and is running. Correct that, and run scomconnector doctor"}
+	}
+	return nil
+}

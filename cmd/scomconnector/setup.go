@@ -1,0 +1,226 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/doctor"
+	"scomconnector/cmd/install"
+	"scomconnector/cmd/service"
+	"scomconnector/cmd/settings"
+)
+
+// setup is what init --install and join do with a node's folder: install the service, run doctor, start.
+type setup struct {
+	dir    string // of --dir: there is no service
+	force  bool
+	asJSON *bool
+
+	t    terminal // its out is standard error with --json
+	name string   // of the service
+	install.Folder
+}
+
+// setupFlags defines the flags; only says when they apply.
+func setupFlags(fs *flag.FlagSet, only string) *setup {
+	s := &setup{asJSON: jsonFlag(fs)}
+	fs.StringVar(&s.dir, "dir", "", "`DIR` "+only+"write the node's folder there and install no service, as for a container or a trial")
+	fs.BoolVar(&s.force, "force", false, only+"continue although doctor fails, or the node's host name is not an address of this machine")
+	return s
+}
+
+// allowed is checked before any question is asked.
+func (s *setup) allowed() error {
+	if s.dir != "" {
+		return nil
+	}
+	switch err := service.Available(); {
+	case errors.Is(err, service.ErrNoManager):
+		return hinted{err, "--dir DIR writes the node's folder without a service"}
+	case errors.Is(err, service.ErrRights):
+		return hinted{err, "run it with sudo, on Windows in an administrator's terminal; --dir DIR writes the node's folder without a service"}
+	default:
+		return err
+	}
+}
+
+// locate chooses the folder and the service of the named connector.
+func (s *setup) locate(t terminal, connector string) (err error) {
+	if err := service.CheckConnectorName(connector); connector != "" && err != nil {
+		return usageError{err}
+	}
+	if *s.asJSON {
+		t.out = t.err
+	}
+	s.t, s.name = t, service.NameOf(connector)
+	s.Tell = func(format string, args ...any) { fmt.Fprintln(t.out, v1.Harmless(fmt.Sprintf(format, args...))) }
+	s.Protect = func(path string) error { return service.Protect(s.name, path) }
+	if s.dir != "" {
+		s.Protect = func(string) error { return nil } // the files are this account's, which runs the node
+	}
+	s.Dir, err = filepath.Abs(cmp.Or(s.dir, service.HomeOf(connector)))
+	if before, ok := service.Earlier(); ok && s.dir == "" && connector == "" && before.NodeFile != s.NodeFile() {
+		return s.occupied(fmt.Errorf("the service %s %w: %s", s.name, install.ErrInstalled, before.NodeFile))
+	}
+	return err
+}
+
+// occupied adds the hint to errors about a folder that is in use.
+func (s *setup) occupied(err error) error {
+	if !errors.Is(err, install.ErrInstalled) && !errors.Is(err, install.ErrForeign) {
+		return err
+	}
+	return hinted{err, "nothing was changed. To start that node: " + s.startCommand() + ". To replace it, stop it and move its folder away. " +
+		"config edit changes its settings, members add adds a node, init --install --name NAME adds another connector"}
+}
+
+func (s *setup) checkHost(node *settings.Node) error {
+	if err := install.CheckHost(node); err != nil && !s.force {
+		return hinted{err, "nothing was changed. Run this on that machine, or give this one its name. Behind NAT, add --force"}
+	}
+	return nil
+}
+
+// installService installs the service, unless a package has. A node that has never run does not start with the machine yet.
+func (s *setup) installService(node *settings.Node) error {
+	if s.dir != "" {
+		return nil
+	}
+	spec := service.Spec{Name: s.name}
+	if err := describe(&spec, files{node: node.Path}); err != nil {
+		return err
+	}
+	plan, err := service.Host().Install(spec)
+	if err != nil {
+		return placeHint(err)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), carryLimit)
+	defer cancel()
+	if err := service.Host().Carry(ctx, plan, func(string) {}); err != nil && !errors.Is(err, service.ErrThere) {
+		return fmt.Errorf("install the service: %w", err)
+	}
+	if install.HasRun(node.DataDir) {
+		return nil
+	}
+	return service.Postpone(ctx, s.name)
+}
+
+var errDoctor = errors.New("doctor has found a failure")
+
+// doctor prints what is wrong. The other nodes may not be installed yet, so neither they nor the lack of a leader count.
+func (s *setup) doctor() error {
+	shown := progressOn(s.t.err)
+	report := doctor.Run(context.Background(), doctor.Options{
+		NodeFile: s.NodeFile(), Version: version, Progress: func(what string) { shown.show("testing: " + what) },
+	})
+	shown.end()
+	report.Hops = slices.DeleteFunc(report.Hops, func(h doctor.Hop) bool {
+		absent := h.Part == "peer" && (h.Step != "tls" || h.Result != doctor.Fail)
+		return h.Result == doctor.OK || h.Result == doctor.NotTried || h.Part == "node" || absent
+	})
+	failed := !report.OK && slices.ContainsFunc(report.Hops, func(h doctor.Hop) bool { return h.Result == doctor.Fail })
+	var text strings.Builder
+	report.Text = ""
+	report.Print(&text)
+	s.Tell("%s", strings.TrimSpace(strings.TrimSpace(text.String())+"\ndoctor: "+map[bool]string{false: "passed", true: "failed"}[failed]+"."))
+	if failed && !s.force {
+		return errDoctor
+	}
+	return nil
+}
+
+// start starts the service. One that fails is stopped, since the service manager would go on trying.
+func (s *setup) start() error {
+	ctx, cancel := context.WithTimeout(context.Background(), service.StartLimit+service.StopLimit)
+	defer cancel()
+	err := service.Host().Start(ctx, s.name)
+	if err != nil {
+		_ = service.Host().Stop(ctx, s.name) // the first error says more
+	}
+	return serviceHint(err)
+}
+
+func (s *setup) startCommand() string {
+	if s.dir != "" {
+		return typedProgram() + " run --node " + typedPath(s.NodeFile())
+	}
+	return sudo() + typedProgram() + " service start" + service.NameFlag(s.name)
+}
+
+// installed is the JSON of both commands.
+type installed struct {
+	Node    string            `json:"node"`
+	Folder  string            `json:"folder"`
+	Page    string            `json:"page"`
+	Started bool              `json:"started"`
+	Files   []install.Handout `json:"files,omitempty"`
+}
+
+func (s *setup) result(node *settings.Node, started bool) installed {
+	return installed{Node: node.NodeID, Folder: s.Dir, Page: node.AdvertiseUrl + "/", Started: started}
+}
+
+// printState is the end of both commands' text. untilCutOver: Moogsoft's connector may still run.
+func (s *setup) printState(w io.Writer, node *settings.Node, started, untilCutOver bool) {
+	ports := portOf(node.ListenAddress)
+	fmt.Fprintf(w, "\nOpen port %s/tcp to Moogsoft, browsers and Prometheus", ports)
+	if len(node.Members) > 1 {
+		ports += "," + portOf(node.ClusterAddress)
+		fmt.Fprintf(w, ", and %s/tcp to the other nodes", portOf(node.ClusterAddress))
+	}
+	fmt.Fprintln(w, ".")
+	if runtime.GOOS == "windows" {
+		fmt.Fprintf(w, "    netsh advfirewall firewall add rule name=%s dir=in action=allow protocol=TCP localport=%s\n", s.name, ports)
+	}
+	if s.NodeFile() != defaultNodeFile() {
+		fmt.Fprintf(w, "Other commands need --node %s.\n", typedPath(s.NodeFile()))
+	}
+	switch {
+	case started:
+		fmt.Fprintf(w, "The node %s is running.\n", node.NodeID)
+	case untilCutOver:
+		fmt.Fprintf(w, "The node %s is installed, and stays stopped, also after a reboot. At the cut-over (docs/migrate.md), start it:\n    %s\n",
+			node.NodeID, s.startCommand())
+	default:
+		fmt.Fprintf(w, "The node %s is ready. Start it:\n    %s\n", node.NodeID, s.startCommand())
+	}
+	fmt.Fprintf(w, "Status page: %s/\n", node.AdvertiseUrl)
+}
+
+func portOf(address string) string { return address[strings.LastIndex(address, ":")+1:] }
+
+func sudo() string {
+	if runtime.GOOS == "windows" {
+		return ""
+	}
+	return "sudo "
+}
+
+// typedProgram is the program as it was called now: it may not be in the PATH.
+func typedProgram() string {
+	if packaged() {
+		return "scomconnector"
+	}
+	return typedPath(os.Args[0])
+}
+
+// typedPath quotes a path for this system's shell, if it needs that.
+func typedPath(path string) string {
+	switch {
+	case !strings.ContainsAny(path, " \t'\"$&;()<>|*?!#`^"):
+		return path
+	case runtime.GOOS == "windows":
+		return `"` + path + `"`
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}

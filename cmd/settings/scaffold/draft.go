@@ -1,0 +1,84 @@
+package scaffold
+
+import (
+	"bufio"
+	"cmp"
+	"io"
+)
+
+// Draft is the text of the settings for init --install, which adds tokens, secrets and certificates.
+type Draft struct {
+	Nodes    []DraftNode // the Primary first
+	Settings []byte      // SCOMConnectorConfig.json
+	Secrets  []SecretFile
+	Imported bool
+	Notes    []string // what the operator should know or has to do
+}
+
+// DraftNode is one node's node.json.
+type DraftNode struct {
+	ID, Host string
+	Text     []byte
+}
+
+// NewDraft renders the settings. thisHost is the default for the Primary. If in is not nil, it asks there for what is missing.
+func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, error) {
+	if in != nil {
+		if err := askForInstall(&o, thisHost, in, out); err != nil {
+			return nil, err
+		}
+	}
+	o.Primary = cmp.Or(o.Primary, thisHost)
+	p, err := newPlan(o)
+	if err != nil {
+		return nil, err
+	}
+	if len(o.Scom) > 0 && o.ScomUser == "" && o.Import == "" {
+		return nil, usage(`init --install needs --scom-user DOMAIN\USER`)
+	}
+	p.CallbackToken = o.Import == "" // the old moobot sends none
+	d := &Draft{Settings: p.Config, Secrets: p.Secrets, Imported: o.Import != ""}
+	for i := range p.Machines {
+		m := &p.Machines[i]
+		text, err := p.nodeText(m)
+		if err != nil {
+			return nil, err
+		}
+		d.Nodes = append(d.Nodes, DraftNode{m.ID, m.Host, text})
+	}
+	for _, f := range p.Findings {
+		switch {
+		case f.Open:
+			d.Notes = append(d.Notes, "to do: "+f.String())
+		case !f.Secret: // those are asked for
+			d.Notes = append(d.Notes, "imported: "+f.String())
+		}
+	}
+	if p.LostDomain() {
+		d.Notes = append(d.Notes, "The SCOM account "+o.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
+	}
+	return d, nil
+}
+
+// askForInstall asks for optional values only if SCOM is missing as well.
+func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) error {
+	q := questions{in: bufio.NewScanner(in), out: out}
+	if o.Import != "" {
+		return nil
+	}
+	guided := len(o.Scom) == 0
+	if guided && o.Primary == "" {
+		o.Primary = q.may("Host name of this machine, as Moogsoft and browsers know it (Enter: " + thisHost + ")")
+	}
+	if guided {
+		q.partners(o)
+		q.scom(o)
+	}
+	if o.ScomUser == "" {
+		o.ScomUser = q.must(`Account that reads SCOM, DOMAIN\user`)
+	}
+	if guided && len(o.Lam) == 0 {
+		q.lam(o)
+	}
+	return q.err
+}
