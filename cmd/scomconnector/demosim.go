@@ -29,7 +29,14 @@ func simulators(ctx context.Context, out io.Writer, host string) error {
 	s.console = s.group.Console(scomtest.ConsoleOptions{})
 	s.lam = publishertest.New(publishertest.Options{})
 	defer s.Close()
-	tally := &http.Server{ReadHeaderTimeout: 5 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { s.tally(w) })}
+	moogsoft := publishertest.NewMoogsoft(s.lam, nil)
+	tally := &http.Server{ReadHeaderTimeout: 5 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/graze/") {
+			moogsoft.ServeHTTP(w, r)
+			return
+		}
+		s.tally(w)
+	})}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -71,6 +78,8 @@ func simulators(ctx context.Context, out io.Writer, host string) error {
 func nameSimulators(out io.Writer, host string) {
 	fmt.Fprintf(out, "simulated SCOM at http://%s/OperationsManager, simulated LAM at http://%s/events/scom_lam,\nwhat has arrived, and what is missing or held back by a Filter, at http://%s/;\nthe simulated SCOM accepts only the account %s with the password %s\n",
 		net.JoinHostPort(host, simScomPort), net.JoinHostPort(host, simLamPort), net.JoinHostPort(host, simTallyPort), scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
+	fmt.Fprintf(out, "simulated Graze API for --moogsoft at http://%s, for the user %s with the password %s\n",
+		net.JoinHostPort(host, simTallyPort), publishertest.GrazeUser, publishertest.GrazePassword)
 }
 
 // until returns when ctx ends, when something fails,
