@@ -27,6 +27,8 @@ type Options struct {
 	ProbeWrite string
 	// ProbeLAM posts two marked test events to each LAM.
 	ProbeLAM bool
+	// Moogsoft, with ProbeLAM, has one test event read back from Moogsoft instead; may be nil.
+	Moogsoft *Moogsoft
 	// Force logs on although the cluster leaves the account alone.
 	Force bool
 	// Progress is called with what is being checked; may be nil.

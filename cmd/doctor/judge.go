@@ -346,11 +346,15 @@ func short(d time.Duration) time.Duration {
 func conclude(hops []Hop, spare []bool) (fine bool, text string) {
 	n := map[Result]int{}
 	fine = true
+	onlyGraze := true // a node does not need it
 	for i, h := range hops {
 		n[h.Result]++
 		fine = fine && (h.Result != Fail || spare[i])
+		onlyGraze = onlyGraze && (h.Result != Fail || h.Part == partGraze || h.Step == partGraze)
 	}
 	switch {
+	case !fine && onlyGraze:
+		text = fmt.Sprintf("It is not proven that events arrive in Moogsoft: see the %s above.", human.Count(n[Fail], "failure", "failures"))
 	case !fine:
 		text = fmt.Sprintf("The job cannot run as it is set up: see the %s above.", human.Count(n[Fail], "failure", "failures"))
 	case n[Fail] > 0:

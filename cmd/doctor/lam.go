@@ -30,6 +30,11 @@ func (e *exam) lams(ctx context.Context) (parts []*part, jobs []func()) {
 		p.add("", notTried("%s", e.why))
 		return []*part{p}, nil
 	}
+	var proof *arrival
+	if e.opt.Moogsoft != nil {
+		p := e.part(partGraze, e.opt.Moogsoft.Graze.URL.Host)
+		proof, parts = p.openGraze(ctx), append(parts, p)
+	}
 	for _, d := range e.cluster.AllDestinations() {
 		cfg, err := e.cluster.Publisher(d)
 		if err != nil {
@@ -48,14 +53,14 @@ func (e *exam) lams(ctx context.Context) (parts []*part, jobs []func()) {
 			p.group = "lam " + d.Name
 			one := cfg
 			one.LAMs = []publisher.LAM{l}
-			parts, jobs = append(parts, p), append(jobs, func() { p.lam(ctx, one) })
+			parts, jobs = append(parts, p), append(jobs, func() { p.lam(ctx, one, proof) })
 		}
 	}
 	return parts, jobs
 }
 
-// lam looks at one LAM; cfg holds it alone.
-func (p *part) lam(ctx context.Context, cfg publisher.Config) {
+// lam looks at one LAM; cfg holds it alone. proof is nil without --moogsoft.
+func (p *part) lam(ctx context.Context, cfg publisher.Config, proof *arrival) {
 	l := cfg.LAMs[0]
 	p.doing("connection")
 	steps := []string{"path", "clock", "event", "size"}
@@ -92,7 +97,14 @@ func (p *part) lam(ctx context.Context, cfg publisher.Config) {
 		return
 	}
 	p.doing("test events")
-	p.post(ctx, cfg)
+	switch {
+	case proof != nil && proof.graze == nil:
+		p.skip("nothing was posted, since it could not be read back", "event", "arrival")
+	case proof != nil && proof.destination == cfg.Name:
+		p.prove(ctx, cfg, proof)
+	default:
+		p.post(ctx, cfg)
+	}
 }
 
 // mostPage is what is read of an answer to GET.
@@ -161,6 +173,7 @@ func (p *part) post(ctx context.Context, cfg publisher.Config) {
 		p.skip("the small one was not taken", "size")
 		return
 	}
+	p.add("arrival", notTried("a LAM may accept an event and then drop it: --moogsoft URL reads one back from Moogsoft"))
 	start = time.Now()
 	most := d.Room() - 1
 	large := d.Publish(ctx, []alert.Event{p.exam.testEvent(most)})

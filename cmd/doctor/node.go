@@ -25,6 +25,9 @@ type running struct{ status v1.Status }
 
 func (r *running) answers() bool { return r != nil }
 
+// SparedAccount is why the cluster with this status makes no log-on at SCOM now; empty if it would.
+func SparedAccount(s v1.Status) string { return (&running{s}).leftAlone() }
+
 // leftAlone is why the cluster makes no log-on at SCOM now; empty if it would.
 func (r *running) leftAlone() string {
 	if r == nil {

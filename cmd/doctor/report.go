@@ -22,7 +22,7 @@ const (
 
 // Hop is one check.
 type Hop struct {
-	// Part is where it belongs: settings, node, disk, certificate, scom, lam, destination, etcd, peer.
+	// Part is where it belongs: settings, node, disk, certificate, scom, lam, graze, destination, etcd, peer.
 	Part   string `json:"part"`
 	Name   string `json:"name"` // of the server, file or member; may be empty
 	Step   string `json:"step"`

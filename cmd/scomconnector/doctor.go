@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"sync"
+	"syscall"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/doctor"
@@ -28,6 +29,7 @@ refused; it posts nothing. A hop that was not tested shows "not tried".`,
 "ok", "warning", "fail" or "not tried". Members may be added, none is renamed.
 
 example: scomconnector doctor --node /etc/scomconnector/node.json
+         scomconnector doctor --probe-lam --moogsoft https://moog.contoso.com
 exit code: 0 if nothing that was tested keeps alerts from flowing, 1 if something does`,
 	flags: func(fs *flag.FlagSet) action {
 		f := filesFlags(fs)
@@ -39,8 +41,12 @@ exit code: 0 if nothing that was tested keeps alerts from flowing, 1 if somethin
 		fs.BoolVar(&opt.Force, "force", false, "log on even while an account that was refused is spared; it may get locked")
 		bundle := fs.String("bundle", "", "`FILE` also write a zip for whoever helps you: this result, each node's status, the settings without "+
 			"secrets, the log, and the shape of SCOM's answers. It is sent nowhere")
+		proof := proofFlags(fs)
 		asJSON := jsonFlag(fs)
-		return func(t terminal, _ string) error {
+		return func(t terminal, _ string) (err error) {
+			if opt.Moogsoft, err = proof(t, opt.ProbeLAM); err != nil {
+				return err
+			}
 			opt.ClusterFile = f.cluster
 			f.complete()
 			opt.NodeFile = f.node
@@ -62,7 +68,7 @@ func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJ
 			return hinted{fmt.Errorf("read the token: %w", err), "--token-file names the file that the node's ReadTokenFile names"}
 		}
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	shown := progressOn(t.err)
 	opt.Progress = func(what string) { shown.show("testing: " + what) }

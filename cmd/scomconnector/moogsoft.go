@@ -1,0 +1,71 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"strings"
+	"time"
+
+	"scomconnector/cmd/doctor"
+	"scomconnector/publisher/graze"
+)
+
+// moogsoft are the flags that say how to read Moogsoft's alerts.
+type moogsoft struct {
+	flags                                    *flag.FlagSet
+	url, user, passwordFile, ca, destination string
+}
+
+func moogsoftFlags(fs *flag.FlagSet, purpose string) *moogsoft {
+	m := &moogsoft{flags: fs}
+	fs.StringVar(&m.url, "moogsoft", "", "`URL` Moogsoft's web interface: "+purpose)
+	fs.StringVar(&m.user, "moogsoft-user", "graze", "`USER` a user of Moogsoft with the role Grazer (default graze)")
+	fs.StringVar(&m.passwordFile, "moogsoft-password-file", "", "`FILE` that user's password (default: asked for on a terminal, else standard input)")
+	fs.StringVar(&m.ca, "moogsoft-ca", "", "`FILE` Moogsoft's certificate or its CA certificate (default: MoogPublicKey of a LAM at the same address)")
+	fs.StringVar(&m.destination, "moogsoft-destination", "", "`NAME` the destination that feeds this Moogsoft, if there are several")
+	return m
+}
+
+// config checks the flags and reads the password. Its URL is nil without --moogsoft.
+func (m *moogsoft) config(t terminal) (cfg graze.Config, err error) {
+	if m.url == "" {
+		m.flags.Visit(func(f *flag.Flag) {
+			if strings.HasPrefix(f.Name, "moogsoft") {
+				err = usageError{fmt.Errorf("--%s needs Moogsoft's address: --moogsoft URL", f.Name)}
+			}
+		})
+		return cfg, err
+	}
+	cfg.User, cfg.CAFile = m.user, m.ca
+	if cfg.URL, err = graze.ParseURL(m.url); err != nil {
+		return cfg, usageError{fmt.Errorf("--moogsoft: %w", err)}
+	}
+	if cfg.URL.Scheme == "http" {
+		fmt.Fprintln(t.err, "warning: with http:// the password for Moogsoft is sent unencrypted")
+	}
+	cfg.Password, err = hiddenInput(t, m.passwordFile, "Password of "+m.user+" in Moogsoft")
+	if err == nil && cfg.Password == "" {
+		err = hinted{errors.New("no password for Moogsoft was given"), "type it on a terminal, or use --moogsoft-password-file FILE or standard input"}
+	}
+	return cfg, err
+}
+
+// proofFlags defines doctor's flags for the proof of arrival. The function reads them; its result is nil without --moogsoft.
+func proofFlags(fs *flag.FlagSet) func(t terminal, probeLAM bool) (*doctor.Moogsoft, error) {
+	m := moogsoftFlags(fs, "--probe-lam then posts one event of severity 1 to each LAM, reads it back through the Graze API, compares and clears it")
+	wait := fs.Duration("moogsoft-wait", 30*time.Second, "`DURATION` how long the event may take to show, up to 90s (default 30s)")
+	return func(t terminal, probeLAM bool) (*doctor.Moogsoft, error) {
+		switch {
+		case m.url != "" && !probeLAM:
+			return nil, usageError{errors.New("--moogsoft needs --probe-lam, since it posts a test event")}
+		case *wait < time.Second || *wait > doctor.LongestWait:
+			return nil, usageError{errors.New("--moogsoft-wait must be 1s to 90s")}
+		}
+		cfg, err := m.config(t)
+		if err != nil || cfg.URL == nil {
+			return nil, err
+		}
+		return &doctor.Moogsoft{Graze: cfg, Destination: m.destination, Wait: *wait}, nil
+	}
+}
