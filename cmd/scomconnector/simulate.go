@@ -8,57 +8,144 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
+	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/human"
+	"scomconnector/publisher/graze"
 )
 
 var simulateCommand = command{
-	group: operateGroup, name: "simulate", arg: "FILE", short: "what changed settings would do with the last day's alerts",
-	about: `Tries the settings in FILE on the alerts that SCOM has: all open ones, and all that changed in the last 24 hours. Says
-how many would be sent and held back, by which part of the Filter, and which fields of events would change. If FILE reads
-SCOM's events, it does the same with those of the last 24 hours and the EventFilter. Nothing is sent and nothing is changed.
-Takes up to 30 seconds.`,
+	group: operateGroup, name: "simulate", arg: "[FILE]", short: "what settings would do with the last day's alerts",
+	about: `Tries the settings in FILE, or else the node's own, on the alerts that SCOM has: all open ones, and all that changed in the
+last 24 hours. Says how many would be sent and held back, by which part of the Filter, and which fields of events would change.
+If the settings read SCOM's events, it does the same with those of the last 24 hours and the EventFilter. Nothing is sent and
+nothing is changed.
+
+A running node does this in up to 30 seconds. If this machine's node does not run, and always with --moogsoft, the command
+logs on to SCOM itself, once, with the node's files.`,
 	notes: `example: scomconnector simulate new.json     where new.json is from scomconnector config show --out new.json, and then edited
          scomconnector simulate new.json --alert 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
-exit code: 3 if a destination that is sent alerts now would be sent none, or no event any more`,
+         scomconnector simulate --moogsoft https://moog.contoso.com
+exit code: 3 if a destination that is sent alerts now would be sent none, or no event any more; with --moogsoft also 3 if
+none of the old connector's alerts would be sent, and 1 if it has none to compare`,
 	flags: func(fs *flag.FlagSet) action {
-		list := fs.Bool("list", false, "also print each alert, those first that are treated in another way")
-		id := fs.String("alert", "", "`ID` try only this alert, and print its event before and after")
-		return asks(fs, func(t terminal, n *node, file string) error {
-			return simulate(t, n, file, v1.SimulateQuery{List: *list, Alert: *id})
+		var s simulation
+		fs.BoolVar(&s.query.List, "list", false, "also print each alert, those first that are treated in another way")
+		fs.StringVar(&s.query.Alert, "alert", "", "`ID` try only this alert, and print its event before and after")
+		m := moogsoftFlags(fs, "compare our events with the old connector's open alerts, which are read through the Graze API")
+		fs.StringVar(&s.filter, "moogsoft-filter", graze.OpenFromSCOM, "`FILTER` selects those alerts (default "+graze.OpenFromSCOM+")")
+		fs.IntVar(&s.limit, "moogsoft-limit", 200, fmt.Sprintf("`N` read at most so many of them, up to %d (default 200)", mostCompared))
+		return asks(fs, func(t terminal, n *node, file string) (err error) {
+			switch {
+			case s.limit < 1 || s.limit > mostCompared:
+				return usageError{fmt.Errorf("--moogsoft-limit must be 1 to %d", mostCompared)}
+			case s.query.Alert != "" && m.url != "":
+				return usageError{errors.New("--alert and --moogsoft exclude each other")}
+			}
+			if s.file, s.destination = file, m.destination; file != "" {
+				if s.text, err = settings.ReadBounded(file, settings.MaxFileBytes); err != nil {
+					return fmt.Errorf("read the new settings: %w", err)
+				}
+				s.text = settings.AsUTF8(s.text)
+			}
+			if s.graze, err = m.config(t); err != nil {
+				return err
+			}
+			return s.run(t, n)
 		})
 	},
 }
 
-func simulate(t terminal, n *node, file string, q v1.SimulateQuery) error {
-	text, err := settings.ReadBounded(file, settings.MaxFileBytes)
-	if err != nil {
-		return fmt.Errorf("read the new settings: %w", err)
+// mostCompared alerts take Graze about five minutes.
+const mostCompared = 5000
+
+// simulation is what simulate was asked for.
+type simulation struct {
+	file  string // empty: the node's own settings
+	text  []byte // of file
+	query v1.SimulateQuery
+
+	graze               graze.Config // its URL is nil without --moogsoft
+	destination, filter string
+	limit               int
+}
+
+// run chooses who reads SCOM. A running node has a session already, but its API does not show each alert's event, which --moogsoft needs.
+func (s *simulation) run(t terminal, n *node) error {
+	own, faults := settings.LoadNode(cmp.Or(n.file, defaultNodeFile()))
+	switch compares := s.graze.URL != nil; {
+	case !compares && (n.url != "" || len(faults) > 0):
+		return s.throughNode(t, n)
+	case len(faults) > 0:
+		return hinted{fmt.Errorf("--moogsoft needs a node's files:\n%w", faults), "run it on the Primary or the Secondary; --node FILE names its node.json"}
 	}
-	s, err := n.Simulate(context.Background(), settings.AsUTF8(text), q)
+	// Before the cut-over, the old connector may be what answers on the node's port.
+	status, err := n.Status(context.Background())
+	runs := err == nil && (status.Node == own.NodeID || n.url != "")
+	refusal, _ := errors.AsType[*client.Error](err)
 	switch {
-	case err != nil:
-		return err
-	case n.json:
-		err = printJSON(t, s)
-	case q.Alert != "":
-		printSimulatedEvent(t, s, file)
-		return nil
-	default:
-		printSimulation(t, s, file, true)
-		printSimulatedAlerts(t, s.Destinations, "ALERT")
-		if s.Events != nil {
-			printSimulatedAlerts(t, s.Events.Destinations, "EVENT")
+	case s.graze.URL == nil && (runs || refusal != nil && refusal.Code == http.StatusUnauthorized):
+		return s.throughNode(t, n)
+	case runs:
+		return s.direct(t, own, &status, n.json)
+	}
+	return s.direct(t, own, nil, n.json)
+}
+
+func (s *simulation) throughNode(t terminal, n *node) error {
+	text := s.text
+	if s.file == "" {
+		inUse, err := n.Settings(context.Background(), 0)
+		if err != nil {
+			return err
+		}
+		if text = []byte(inUse.Text); !n.json {
+			fmt.Fprintf(t.out, "The running node reads SCOM, with settings version %d. Nothing is sent or changed.\n", inUse.Version)
 		}
 	}
-	if err == nil && q.Alert == "" && sendsNothing(s) {
+	result, err := n.Simulate(context.Background(), text, s.query)
+	if err != nil {
+		// The node reports a mistake in the text under the usual file name, and as if SCOM were at fault.
+		if _, faults := settings.ParseCluster(s.file, settings.WithoutMasks(text), settings.Options{}); s.file != "" && len(faults) > 0 &&
+			strings.Contains(err.Error(), settings.ClusterFileName+":") {
+			return unusableSettings(faults)
+		}
+		return err
+	}
+	if !n.json {
+		s.print(t, result)
+	} else if err := printJSON(t, result); err != nil {
+		return err
+	}
+	return s.outcome(result)
+}
+
+func unusableSettings(faults settings.Faults) error {
+	return hinted{fmt.Errorf("the settings are not usable:\n%w", faults), "correct these lines and try again"}
+}
+
+func (s *simulation) print(t terminal, result v1.Simulation) {
+	if s.query.Alert != "" {
+		printSimulatedEvent(t, result, s.file)
+		return
+	}
+	printSimulation(t, result, s.file, s.file != "")
+	printSimulatedAlerts(t, result.Destinations, "ALERT")
+	if result.Events != nil {
+		printSimulatedAlerts(t, result.Events.Destinations, "EVENT")
+	}
+}
+
+func (s *simulation) outcome(result v1.Simulation) error {
+	if s.query.Alert == "" && sendsNothing(result) {
 		return errNothingSent
 	}
-	return err
+	return nil
 }
 
 // fates are what becomes of an alert, by whether it is sent now and then.
@@ -89,6 +176,10 @@ func printSimulatedEvent(t terminal, s v1.Simulation, file string) {
 			fmt.Fprintf(t.out, "%s\nDestination %s: %s", v1.AlertTitle(a.Name, a.Host, a.Alert), v1.OneLine(d.Name), fates[[2]bool{a.SentNow, a.SentThen}])
 			if a.Part != "" {
 				fmt.Fprintf(t.out, ", held back by %s", v1.OneLine(a.Part))
+			}
+			if file == "" {
+				fmt.Fprintf(t.out, "\n\nIts event:\n%s\n", prettyEvent(a.EventThen))
+				continue
 			}
 			if a.EventNow == a.EventThen {
 				fmt.Fprintf(t.out, "\n\nIts event, now and with %s:\n%s\n", file, prettyEvent(a.EventNow))
@@ -126,7 +217,7 @@ func sendsNothing(s v1.Simulation) bool {
 	return slices.ContainsFunc(all, func(d v1.SimulatedDestination) bool { return d.SentThen == 0 && d.SentNow > 0 })
 }
 
-// printSimulation prints the counts and the warnings or, in full, also why and what.
+// printSimulation prints the counts and the warnings or, in full, also why and what. An empty name: the settings in use were tried.
 func printSimulation(t terminal, s v1.Simulation, name string, whole bool) {
 	if s.Tried == 0 {
 		fmt.Fprintf(t.out, "SCOM shows no alert that is open or changed in the last %d hours: there is nothing to try it on.\n", s.Hours)
@@ -163,6 +254,8 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, tried int, wha
 			fmt.Fprintf(t.out, "\nDestination %s\n", v1.OneLine(d.Name))
 		}
 		switch same := d.Held+d.Freed+len(d.Fields) == 0; {
+		case name == "":
+			fmt.Fprintf(t.out, "%d of the %d %s would be sent, and %d held back.\n", d.SentThen, tried, what, tried-d.SentThen)
 		case same && d.HoldSeconds > 0:
 			fmt.Fprintf(t.out, "%s selects the same %d %s as the settings in use.\n", name, d.SentThen, what)
 		case same:

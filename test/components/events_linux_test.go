@@ -115,6 +115,11 @@ func TestAnEventFilterIsTried(t *testing.T) {
 	ids := slices.Concat(rig.LogEvents(service, 40, 5*time.Minute), rig.LogEvents(service, 20, 5*time.Hour))
 	rig.LogEvents(service, 10, 30*time.Hour) // too old to be tried
 	node := p.Procs[0]
+	p.Group.Raise(rig.AlertOf("before the first start"))
+	if out := p.Tool("simulate", "--node", filepath.Join(node.Dir, "node.json")); !strings.Contains(out, "1 of the 1 alerts would be sent") ||
+		!strings.Contains(out, "60 of the 60 events would be sent") {
+		t.Errorf("without a running node, simulate says:\n%s", out)
+	}
 	node.Start()
 	arrives(p)
 	awaitEvents(p, ids, time.Minute)

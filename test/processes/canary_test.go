@@ -264,7 +264,7 @@ func (a *aviary) lookEverywhere(t *testing.T) {
 	_, help := rig.RunProgram(t, nil, "--help")
 	for _, args := range [][]string{
 		{"config", "show"}, {"config", "show", "--json"}, {"status"}, {"status", "--json"}, {"members"}, {"outbox"}, {"parked", "list"}, {"maintenance", "show"},
-		{"log-level"}, {"cursors", "show"}, {"trace", "--last", "1h", "--all"}, {"simulate", a.file("SCOMConnectorConfig.json"), "--list"},
+		{"log-level"}, {"cursors", "show"}, {"trace", "--last", "1h", "--all"}, {"simulate", a.file("SCOMConnectorConfig.json"), "--list"}, {"simulate"},
 	} {
 		if strings.Contains(help, "\n  "+args[0]) {
 			a.operate(args...)

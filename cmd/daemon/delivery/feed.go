@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -194,15 +195,16 @@ func (f *feed) encoder(r *Runner, group string, l *line) (*normalise.Normaliser,
 }
 
 func (f *feed) encoderConfig(r *Runner, group string, l *line) normalise.Config {
-	connector := f.cfg.ConnectorUrl
-	if connector == "" {
-		connector = r.Node.AdvertiseUrl
-	}
+	return eventConfig(r.Node, f.cfg, group, l.destination, l.cfg.MaxBatchBytes-1) // and the comma behind it
+}
+
+// eventConfig is how a node makes the events of a destination.
+func eventConfig(node *settings.Node, cfg *settings.Cluster, group string, d settings.Destination, maxBytes int) normalise.Config {
 	return normalise.Config{
-		ManagementGroup: group, Cluster: f.cfg.ClusterName(group, r.Node.Primary()), ConnectorAddress: connector,
-		Node: r.Node.NodeID, SeverityMap: f.cfg.SeverityMap, WebConsole: f.cfg.WebConsole(),
-		Events: l.destination.Stream == settings.StreamEvents, Filter: l.destination.Filter, Mapping: l.destination.Mapping, Computers: l.destination.Computers, Shape: l.destination.Shape(),
-		MaxEventBytes: l.cfg.MaxBatchBytes - 1, // and the comma behind it
+		ManagementGroup: group, Cluster: cfg.ClusterName(group, node.Primary()), ConnectorAddress: cmp.Or(cfg.ConnectorUrl, node.AdvertiseUrl),
+		Node: node.NodeID, SeverityMap: cfg.SeverityMap, WebConsole: cfg.WebConsole(),
+		Events: d.Stream == settings.StreamEvents, Filter: d.Filter, Mapping: d.Mapping, Computers: d.Computers, Shape: d.Shape(),
+		MaxEventBytes: maxBytes,
 	}
 }
 

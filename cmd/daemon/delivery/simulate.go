@@ -16,19 +16,26 @@ import (
 // errEnough ends a read that has shown enough alerts.
 var errEnough = errors.New("there are enough alerts")
 
-// Simulate asks SCOM once, for all open alerts and all that changed in the last day, and compares what the settings in use and others
-// do with them.
+// Simulate tries other settings through the leader's own session at SCOM.
 func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQuery) (v1.Simulation, error) {
-	out := v1.Simulation{Hours: trial.Hours}
 	f, err := r.readableFeed()
 	if err != nil {
-		return out, err
+		return v1.Simulation{}, err
 	}
 	cfg, faults := settings.ParseCluster(settings.ClusterFileName, settings.Unmasked(text, r.state.Config().Text), settings.Options{Dir: r.Node.Dir})
 	if err := faults.Err(); err != nil {
-		return out, err
+		return v1.Simulation{}, err
 	}
-	all, err := r.trials(f, cfg, cfg.OfAlerts())
+	group := r.state.ManagementGroup()
+	run := DryRun{node: r.Node, scom: f.scom, inUse: f.cfg, tried: cfg, groupInUse: group, group: group}
+	return run.Simulate(ctx, asked)
+}
+
+// Simulate asks SCOM once, for all open alerts and all that changed in the last day, and compares what the settings in use and the tried
+// ones do with them.
+func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simulation, error) {
+	out := v1.Simulation{Hours: trial.Hours}
+	all, err := r.trials(r.tried.OfAlerts())
 	if err != nil {
 		return out, err
 	}
@@ -43,10 +50,12 @@ func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQue
 		}
 		q = alert.Query{IDs: []alert.ID{id}}
 	}
-	_, err = f.scom.Poll(ctx, q, func(row alert.Row) error {
-		if row.Alert == nil { // it cannot be understood, and would be parked
+	seen := map[alert.ID]bool{} // SCOM may show a row twice
+	_, err = r.scom.Poll(ctx, q, func(row alert.Row) error {
+		if row.Alert == nil || seen[row.Alert.ID] { // nil: it cannot be understood, and would be parked
 			return nil
 		}
+		seen[row.Alert.ID] = true
 		if out.Tried == trial.Most {
 			return errEnough
 		}
@@ -64,7 +73,7 @@ func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQue
 	if asked.Alert != "" && out.Tried == 0 {
 		return out, errors.New("SCOM shows no alert with the id " + asked.Alert)
 	}
-	for i, d := range cfg.OfAlerts() {
+	for i, d := range r.tried.OfAlerts() {
 		result := all[i].Result()
 		if len(d.Groups) > 0 {
 			result.Warnings = append(result.Warnings, "Groups was not tried: these are the alerts of all groups.")
@@ -72,7 +81,7 @@ func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQue
 		out.Destinations = append(out.Destinations, result)
 	}
 	if asked.Alert == "" {
-		out.Events, err = r.trialOfEvents(ctx, f, cfg, asked.List)
+		out.Events, err = r.trialOfEvents(ctx, asked.List)
 	}
 	return out, err
 }
@@ -82,12 +91,12 @@ const reserve = 5 * time.Second
 
 // trialOfEvents is the same for the events of the last day. They are read hour by hour, the latest first: there may be more than can
 // be read in the time. Whatever keeps SCOM from showing them is no fault of the trial of alerts.
-func (r *Runner) trialOfEvents(ctx context.Context, f *feed, cfg *settings.Cluster, list bool) (*v1.SimulatedEvents, error) {
-	lines := cfg.OfEvents()
+func (r *DryRun) trialOfEvents(ctx context.Context, list bool) (*v1.SimulatedEvents, error) {
+	lines := r.tried.OfEvents()
 	if len(lines) == 0 {
 		return nil, nil
 	}
-	all, err := r.trials(f, cfg, lines)
+	all, err := r.trials(lines)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +116,7 @@ func (r *Runner) trialOfEvents(ctx context.Context, f *feed, cfg *settings.Clust
 		if hour > 0 { // SCOM's clock may be ahead
 			q.To = alert.MillisOf(now.Add(-time.Duration(hour) * time.Hour))
 		}
-		_, err = f.scom.PollEvents(ctx, q, func(row alert.Row) error {
+		_, err = r.scom.PollEvents(ctx, q, func(row alert.Row) error {
 			if row.Alert == nil || seen[row.Alert.ID] {
 				return nil
 			}
@@ -134,34 +143,28 @@ func (r *Runner) trialOfEvents(ctx context.Context, f *feed, cfg *settings.Clust
 	return out, nil
 }
 
-// trials are one for each of these destinations of the other settings.
-func (r *Runner) trials(f *feed, cfg *settings.Cluster, destinations []settings.Destination) ([]*trial.Trial, error) {
-	group := r.state.ManagementGroup()
-	other := &feed{cfg: cfg}
+// trials are one for each of these destinations of the tried settings. Each has its own encoders: failures here are not a pipeline's.
+func (r *DryRun) trials(destinations []settings.Destination) ([]*trial.Trial, error) {
 	var all []*trial.Trial
 	for _, d := range destinations {
-		l := &line{name: d.Pipeline(), destination: d, cfg: pipelineConfig(cfg, d, normalise.MaxEventBytes+1)}
-		then, err := other.encoder(r, group, l)
+		then, err := normalise.Compile(eventConfig(r.node, r.tried, r.group, d, normalise.MaxEventBytes))
 		if err != nil {
 			return nil, err
 		}
 		var now *normalise.Normaliser
-		for _, used := range f.lines {
-			if used.name == l.name {
-				// Its own copy: failures here are not the pipeline's.
-				same := *used
-				same.cfg.MaxBatchBytes = l.cfg.MaxBatchBytes
-				if now, err = f.encoder(r, group, &same); err != nil {
+		for _, used := range r.inUse.Pipelines() {
+			if used.Pipeline() == d.Pipeline() {
+				if now, err = normalise.Compile(eventConfig(r.node, r.inUse, r.groupInUse, used, normalise.MaxEventBytes)); err != nil {
 					return nil, err
 				}
 			}
 		}
 		compare := trial.New
-		if l.events() {
+		if d.Stream == settings.StreamEvents {
 			compare = trial.OfEvents
 		}
 		t := compare(d.Name, now, then)
-		t.Hold(l.cfg.Hold)
+		t.Hold(pipelineConfig(r.tried, d, 0).Hold)
 		all = append(all, t)
 	}
 	return all, nil

@@ -1,4 +1,5 @@
-// Package trial compares what two versions of the settings do with the same alerts. It sends nothing.
+// Package trial compares what settings do with SCOM's alerts: with another version of the settings (Trial), or with what another
+// connector has sent to Moogsoft (Comparison). It sends nothing.
 package trial
 
 import (

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/delivery"
+	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/doctor"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/scom/rest"
+	"scomconnector/publisher/graze"
+)
+
+// directTime bounds the log-on and all queries of a simulate that reads SCOM itself; directEvents is the part for the last day's alerts and
+// events, since events are read until the time is up.
+const (
+	directTime   = rest.SDKLogOn + 3*time.Minute
+	directEvents = 90 * time.Second
+)
+
+// directResult is what simulate prints with --json if it has read SCOM itself.
+type directResult struct {
+	v1.Simulation
+	Direct   bool            `json:"direct"`
+	Moogsoft *trial.Compared `json:"moogsoft,omitempty"`
+}
+
+// direct reads SCOM from this process. status is that of the running node; nil if none answers.
+func (s *simulation) direct(t terminal, own *settings.Node, status *v1.Status, asJSON bool) error {
+	if own.Role == cluster.Witness {
+		return hinted{errors.New("a witness has no account for SCOM"), "run this on the Primary or the Secondary"}
+	}
+	if status != nil && doctor.SparedAccount(*status) != "" {
+		return hinted{errors.New("SCOM refuses the node's log-on, and another one could lock the account"), "scomconnector status says what to do"}
+	}
+	inUse, tried, name, err := s.settings(own)
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt) // so that it logs off
+	defer stop()
+	shown := progressOn(t.err)
+	result, err := s.read(ctx, shown, own, inUse, tried)
+	shown.end()
+	if refusal, is := errors.AsType[*graze.Error](err); is {
+		return hinted{err, refusal.Do}
+	} else if err != nil {
+		return err
+	}
+	if asJSON {
+		err = printJSON(t, result)
+	} else {
+		why := "No node answers here, so this command has read SCOM itself"
+		if status != nil {
+			why = "This command has read SCOM itself, not through the running node"
+		}
+		fmt.Fprintf(t.out, "%s, with %s. Nothing was sent or changed.\n", why, name)
+		s.print(t, result.Simulation)
+		if result.Moogsoft != nil {
+			printCompared(t, result.Moogsoft, s)
+		}
+	}
+	switch c := result.Moogsoft; {
+	case err != nil:
+		return err
+	case c != nil && c.Read == 0:
+		return errReported // nothing is proven
+	case c != nil && c.Sent == 0:
+		return errNothingSent
+	}
+	return s.outcome(result.Simulation)
+}
+
+// settings are those in use, or the node's file before its first start, and those to try, with their name.
+func (s *simulation) settings(own *settings.Node) (inUse, tried *settings.Cluster, name string, err error) {
+	active, err := settings.ReadInUse(own)
+	name = fmt.Sprintf("settings version %d", active.Version)
+	if errors.Is(err, settings.ErrNoneInUse) {
+		name = filepath.Join(own.Dir, settings.ClusterFileName)
+		active.Text, err = settings.ReadBounded(name, settings.MaxFileBytes)
+	}
+	if err != nil {
+		return nil, nil, "", err
+	}
+	text := settings.AsUTF8(active.Text)
+	inUse, faults := settings.ParseCluster(name, text, settings.Options{Dir: own.Dir})
+	if tried = inUse; len(faults) == 0 && s.file != "" {
+		name = s.file
+		tried, faults = settings.ParseCluster(name, settings.Unmasked(s.text, text), settings.Options{Dir: own.Dir})
+	}
+	if len(faults) > 0 {
+		return nil, nil, "", unusableSettings(faults)
+	}
+	return inUse, tried, name, nil
+}
+
+// read asks Moogsoft first: a mistake in its flags then costs no log-on at SCOM.
+func (s *simulation) read(ctx context.Context, shown *progress, own *settings.Node, inUse, tried *settings.Cluster) (directResult, error) {
+	result := directResult{Direct: true}
+	var old delivery.InMoogsoft
+	if s.graze.URL != nil {
+		shown.show("reading Moogsoft's alerts")
+		destination, client, err := tried.Graze(s.graze, s.destination)
+		if err != nil {
+			return result, err
+		}
+		defer client.Close()
+		old.Destination, old.Hide = destination, client.Hide
+		if old.Alerts, old.More, err = client.Alerts(ctx, s.filter, s.limit); err != nil {
+			return result, err
+		}
+	}
+	shown.show("reading SCOM")
+	ctx, cancel := context.WithTimeout(ctx, directTime)
+	defer cancel()
+	run, err := delivery.OpenDryRun(ctx, own, inUse, tried)
+	if err != nil {
+		return result, hinted{err, "scomconnector doctor tests each step on the way to SCOM"}
+	}
+	defer run.Close()
+	if s.graze.URL != nil {
+		if result.Moogsoft, err = run.Compare(ctx, old); err != nil {
+			return result, err
+		}
+	}
+	ctx, cancel = context.WithTimeout(ctx, directEvents)
+	defer cancel()
+	result.Simulation, err = run.Simulate(ctx, s.query)
+	return result, err
+}

@@ -1,0 +1,93 @@
+package processes
+
+import (
+	"io/fs"
+	"net/http/httptest"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/freeport"
+	"scomconnector/test/rig"
+)
+
+// oldSite is a plant whose Moogsoft has alerts of the old connector.
+type oldSite struct {
+	*rig.Plant
+	t        *testing.T
+	moogsoft *publishertest.Moogsoft
+	graze    string // its URL
+	oldURL   string // where the old connector takes close requests
+}
+
+func newOldSite(t *testing.T, o rig.PlantOptions, mapping publishertest.Mapping) *oldSite {
+	s := &oldSite{Plant: rig.NewPlant(t, o), t: t, oldURL: "http://" + freeport.Take(t)}
+	s.moogsoft = publishertest.NewMoogsoft(s.LAM, mapping)
+	graze := httptest.NewServer(s.moogsoft)
+	t.Cleanup(graze.Close)
+	s.graze = graze.URL
+	s.Put(s.Path("graze-password"), "\ufeff"+publishertest.GrazePassword+"\r\n")
+	return s
+}
+
+// sentByOld raises an alert in SCOM, and stores it in Moogsoft with another signature and other fields than ours.
+func (s *oldSite) sentByOld(a scomtest.Alert) (id string) {
+	a.PrincipalName, a.Category = "sql07.contoso.com", "Alert"
+	id = s.Group.Raise(a)
+	s.moogsoft.Store(publishertest.Fields{
+		"signature": "sql07.contoso.com::" + id, "external_id": id, "source": "sql07.contoso.com", "agent": "SCOM", "manager": "SCOM", "severity": 2,
+		"class": "Alert", "type": a.Name, "description": a.Name,
+		"custom_info": map[string]any{"MoogConnector": map[string]any{"ConnectorAddress": s.oldURL}, "overflow": map[string]any{"auth_token": "lam-t0ken-7731"}},
+	})
+	return id
+}
+
+// run runs a command of the program on the first node, and checks its exit code and what it prints.
+func (s *oldSite) run(line string, code int, says ...string) string {
+	s.t.Helper()
+	args := strings.Fields(strings.ReplaceAll(line, "https://moog.contoso.com", s.graze))
+	if slices.Contains(args, "--moogsoft") && !slices.Contains(args, "--moogsoft-password-file") {
+		args = append(args, "--moogsoft-password-file", s.Path("graze-password"))
+	}
+	got, out := rig.RunProgram(s.t, nil, append(args, "--node", filepath.Join(s.Procs[0].Dir, "node.json"))...)
+	s.t.Logf("$ %s\n%s", line, out)
+	if got != code {
+		s.t.Fatalf("%s: exit code %d, want %d", line, got, code)
+	}
+	for _, text := range says {
+		if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
+			s.t.Errorf("%s does not say %q", line, text)
+		}
+	}
+	return out
+}
+
+// unchanged returns a function that fails unless SCOM, Moogsoft and the node's folder, which has DataDir, are still as they are now.
+func (s *oldSite) unchanged() func() {
+	look := func() []any {
+		files := map[string]string{}
+		err := filepath.WalkDir(s.Procs[0].Dir, func(path string, d fs.DirEntry, err error) error {
+			if files[path] = "folder"; err == nil && !d.IsDir() {
+				files[path] = string(s.Read(path))
+			}
+			return err
+		})
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		return []any{s.Group.Snapshot(), s.LAM.Counts().Requests, s.moogsoft.Alerts(), files}
+	}
+	before := look()
+	return func() {
+		s.t.Helper()
+		for i, now := range look() {
+			if !reflect.DeepEqual(before[i], now) {
+				s.t.Errorf("the trial has changed %s", []string{"SCOM", "the LAM", "Moogsoft", "the node's folder"}[i])
+			}
+		}
+	}
+}
