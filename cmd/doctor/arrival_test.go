@@ -145,7 +145,8 @@ func TestAFaultOfGrazeIsNotTakenForADroppedEvent(t *testing.T) {
 				moogsoft.ServeHTTP(rw, r)
 			}))
 			r := w.examine()
-			if text := fmt.Sprint(r.Hops); r.OK || !strings.Contains(r.Text, "not proven") || !strings.Contains(text, "unreachable") || strings.Contains(text, "dropped") {
+			text := fmt.Sprint(r.Hops)
+			if r.OK || !strings.Contains(r.Text, "not proven") || !strings.Contains(text, "unreachable") || strings.Contains(text, "dropped") {
 				t.Errorf("got %+v", r)
 			}
 			if got := severities(w.lam); got != posted {

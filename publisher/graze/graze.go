@@ -205,7 +205,8 @@ func (c *Client) refused(endpoint string, status int, body []byte) *Error {
 	}
 	switch {
 	case status == http.StatusUnauthorized:
-		return &Error{fmt.Sprintf("authentication of %s at Graze failed (%s)", c.cfg.User, said), "check --moogsoft-user and the password; the user needs the role Grazer"}
+		return &Error{fmt.Sprintf("authentication of %s at Graze failed (%s)", c.cfg.User, said),
+			"check --moogsoft-user and the password; the user needs the role Grazer"}
 	case status == http.StatusForbidden:
 		return &Error{fmt.Sprintf("%s may not use Graze (%s)", c.cfg.User, said), "give that user the role Grazer in Moogsoft"}
 	case status == http.StatusProxyAuthRequired:
