@@ -21,7 +21,7 @@ const look = 200 * time.Millisecond
 // seed gives the cluster its first settings from this node's file. From then on they are
 // replicated and the file is only compared.
 func (n *node) seed(ctx context.Context) {
-	if n.opts.Node.Role == cluster.Witness || len(n.opts.ClusterText) == 0 {
+	if n.opts.Node.Role == cluster.Witness {
 		return
 	}
 	var led time.Time
@@ -31,7 +31,7 @@ func (n *node) seed(ctx context.Context) {
 		case v.State.ConfigNumber() > 0:
 			n.compareFile(v.State.Config())
 			return
-		case v.Leader == "":
+		case v.Leader == "", len(n.opts.ClusterText) == 0:
 			led = time.Time{}
 		case led.IsZero():
 			led = time.Now()

@@ -102,7 +102,7 @@ func TestCheckAndANodeAgreeOnEveryCertificateFile(t *testing.T) {
 	for _, k := range certificateKeys {
 		for form, f := range files {
 			write(k, f.content)
-			report := settings.CheckFiles(filepath.Join(dir, "node.json"), "")
+			report := settings.CheckFiles(filepath.Join(dir, "node.json"), "", nil)
 			err := loadAsANode(t, dir, k)
 			want := f.usable && (f.withKey || k != webhookPair && k != azurePair) && (k != azurePair || form != "bundle, broken")
 			if report.OK() != want || (err == nil) != want {

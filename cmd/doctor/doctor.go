@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +18,7 @@ import (
 // Options say what to check, and how far to go.
 type Options struct {
 	NodeFile    string
-	ClusterFile string // empty: next to NodeFile
+	ClusterFile string // empty: the settings in use or, before there are any, the file next to NodeFile
 	Version     string // of this program
 	// URL and Token are of the running node; an empty URL is the one that node.json names.
 	URL, Token string
@@ -102,9 +101,8 @@ func Run(ctx context.Context, opt Options) Report {
 	ctx, cancel := context.WithTimeout(ctx, all)
 	defer cancel()
 	e := &exam{opt: opt}
-	checked := settings.CheckFiles(opt.NodeFile, opt.ClusterFile)
+	checked := e.read()
 	r := Report{Version: opt.Version, Time: time.Now().UTC()}
-	e.read()
 	node := e.part("node", "")
 	if e.node == nil {
 		node.add("", notTried("node.json cannot be used"))
@@ -159,72 +157,27 @@ func (e *exam) lookAround(ctx context.Context, checked settings.Report) []*part 
 	return parts
 }
 
-// read takes the settings that Check has judged.
-func (e *exam) read() {
-	n, faults := settings.LoadNode(e.opt.NodeFile)
-	if len(faults) > 0 {
-		return
+// read has the settings checked, and takes those that were tested.
+func (e *exam) read() settings.Report {
+	var named *client.Client
+	if n, faults := settings.LoadNode(e.opt.NodeFile); len(faults) == 0 && e.opt.URL+e.opt.Token != "" {
+		named, _ = e.client(n)
 	}
-	e.node = n
-	if n.Role == cluster.Witness {
+	checked := settings.CheckFiles(e.opt.NodeFile, e.opt.ClusterFile, named)
+	e.node, e.cluster = checked.Node, checked.Cluster
+	switch {
+	case e.node != nil && e.node.Role == cluster.Witness:
 		e.why = "a witness speaks neither to SCOM nor to a destination"
-		return
-	}
-	path := e.clusterFile()
-	s, faults := settings.LoadCluster(path, settings.Options{Dir: n.Dir})
-	if len(faults) > 0 {
+	case e.cluster == nil:
 		e.why = settings.ClusterFileName + " cannot be used: see above"
-		return
 	}
-	e.cluster = s
-}
-
-func (e *exam) clusterFile() string {
-	if e.opt.ClusterFile != "" {
-		return e.opt.ClusterFile
-	}
-	return filepath.Join(e.node.Dir, settings.ClusterFileName)
-}
-
-// inUse takes the settings that the running cluster uses in place of the file's, where these are others or there is no file. Its plain
-// secrets are not shown by a node; the file's serve where it names the same servers.
-func (e *exam) inUse(ctx context.Context, c *client.Client, p *part, differs bool) {
-	if e.node.Role == cluster.Witness || e.cluster != nil && !differs {
-		return
-	}
-	theirs, err := c.Settings(ctx, 0)
-	if err != nil {
-		e.stayWithFile(p, "the settings in use cannot be read: "+err.Error())
-		return
-	}
-	own, _ := settings.ReadBounded(e.clusterFile(), settings.MaxFileBytes) // without it the plain secrets stay hidden
-	name := fmt.Sprintf("settings version %d", theirs.Version)
-	s, faults := settings.ParseCluster(name, settings.Unmasked([]byte(theirs.Text), own), settings.Options{Dir: e.node.Dir})
-	if len(faults) > 0 {
-		e.stayWithFile(p, faults[0].String())
-		return
-	}
-	seen := fmt.Sprintf("version %d is in use, and what follows is about it", theirs.Version)
-	if e.cluster != nil {
-		p.add("settings", finding{Warning, seen + "; the file differs", "scomconnector config diff " + settings.ClusterFileName})
-	} else {
-		p.add("settings", ok("%s", seen))
-	}
-	e.cluster = s
-}
-
-func (e *exam) stayWithFile(p *part, why string) {
-	if e.cluster == nil {
-		p.add("settings", notTried("%s", why))
-		e.why = "neither the file nor the settings in use can be used: see above"
-		return
-	}
-	p.add("settings", finding{Warning, "the file differs from the settings in use, and what follows is about the file: " + why, "scomconnector config diff " + settings.ClusterFileName})
+	return checked
 }
 
 // settings turns what check says into hops.
 func (e *exam) settings(checked settings.Report) *part {
 	p := e.part("settings", "")
+	p.add("tested", ok("%s", checked.Tested))
 	for _, n := range checked.Notes {
 		p.add("", ok("%s", n))
 	}

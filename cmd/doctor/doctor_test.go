@@ -311,7 +311,7 @@ func TestANodeWithoutTheFile(t *testing.T) {
 				json.NewEncoder(rw).Encode(v1.Settings{Version: 7, Text: inUse})
 				return
 			}
-			json.NewEncoder(rw).Encode(v1.Status{Node: "primary", Leader: "secondary", Verdict: v1.Verdict{Level: v1.OK}})
+			json.NewEncoder(rw).Encode(v1.Status{Node: "primary", Leader: "secondary", Verdict: v1.Verdict{Level: v1.OK}, Config: v1.ConfigState{Version: 7}})
 		}))
 		w.opt.NodeFile, w.opt.URL = filepath.Join(w.dir, "node.json"), srv.URL
 		w.put("node.json", w.node)
@@ -320,7 +320,7 @@ func TestANodeWithoutTheFile(t *testing.T) {
 		}
 		w.put("data/raft/raft.db", "")
 		r := Run(t.Context(), w.opt)
-		w.must(r, "node primary settings", want, "")
+		w.must(r, "settings tested", OK, map[Result]string{OK: "the settings in use (version 7)", NotTried: "have plain: secrets"}[want])
 		if h, found := hop(r, "scom scom1 log-on"); found != (want == OK) || found && h.Result != OK {
 			t.Errorf("%s: log-on %+v, found: %v", password, h, found)
 		}
@@ -344,9 +344,9 @@ func TestTheRunningNodeIsAsked(t *testing.T) {
 		{"stands by", func(s *v1.Status) { s.Leader = "secondary" }, "scom scom1 lateness", NotTried, "secondary does"},
 		{"stopped", func(s *v1.Status) { s.Verdict = v1.Verdict{Level: v1.Stopped, Text: "NOT DELIVERING", Do: "this"} }, "node primary status", Fail, "NOT DELIVERING"},
 		{"another node", func(s *v1.Status) { s.Node = "secondary" }, "node primary status", Warning, "is the node secondary"},
-		{"the file differs", func(s *v1.Status) { s.Config.DiffersFromFile = true }, "scom in-use name", OK, ""},
-		{"the file differs, and it is said", func(s *v1.Status) { s.Config.DiffersFromFile = true }, "node primary settings", Warning, "version 7 is in use"},
-		{"the file is the settings in use", func(s *v1.Status) {}, "scom scom1 name", OK, ""},
+		{"the file differs", func(s *v1.Status) { s.Config.Version = 7 }, "scom in-use name", OK, ""},
+		{"the file differs, and it is said", func(s *v1.Status) { s.Config.Version = 7 }, "settings tested", OK, "(version 7), NOT the edited"},
+		{"no settings are in use yet", func(s *v1.Status) {}, "scom scom1 name", OK, ""},
 		{"the account is left alone, and SCOM is not read", func(s *v1.Status) {
 			s.NextTries = []v1.NextTry{{What: v1.TrySCOM, Name: "scom1", Account: `CONTOSO\svc`}}
 		}, "scom scom1 log-on", NotTried, "the running cluster leaves the account alone"},

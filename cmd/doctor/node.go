@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -70,17 +71,20 @@ func orNobody(node string) string {
 	return node + " does"
 }
 
+// client asks the node of this machine, at base.
+func (e *exam) client(n *settings.Node) (c *client.Client, base string) {
+	base, token := cmp.Or(e.opt.URL, n.OwnURL()), e.opt.Token
+	if token == "" && n.Auth.ReadTokenFile != "" {
+		token, _ = settings.ReadToken(n.Auth.ReadTokenFile) // the node says what it asks for
+	}
+	c = client.New(base, token)
+	c.HTTP.Transport = n.OwnTransport()
+	return c, base
+}
+
 // askNode asks the node of this machine for its status.
 func (e *exam) askNode(ctx context.Context, p *part) *running {
-	base, token := e.opt.URL, e.opt.Token
-	if base == "" {
-		base = e.node.OwnURL()
-	}
-	if token == "" && e.node.Auth.ReadTokenFile != "" {
-		token, _ = settings.ReadToken(e.node.Auth.ReadTokenFile) // the node says what it asks for
-	}
-	c := client.New(base, token)
-	c.HTTP.Transport = e.node.OwnTransport()
+	c, base := e.client(e.node)
 	s, err := c.Status(ctx)
 	refusal, is := errors.AsType[*client.Error](err)
 	switch {
@@ -96,7 +100,6 @@ func (e *exam) askNode(ctx context.Context, p *part) *running {
 		return nil
 	}
 	p.add("status", judgeVerdict(s))
-	e.inUse(ctx, c, p, s.Config.DiffersFromFile)
 	return &running{status: s}
 }
 

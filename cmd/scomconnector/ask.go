@@ -24,7 +24,8 @@ import (
 
 // node is a running node to ask, and how.
 type node struct {
-	*client.Client // set once the flags are read
+	*client.Client                // set once the flags are read
+	own            *settings.Node // nil unless this machine's node is asked
 
 	url, tokenFile string
 	file           string // node.json of this machine's node, which is asked if no url is given

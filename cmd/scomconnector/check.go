@@ -9,9 +9,13 @@ import (
 
 var checkCommand = command{
 	group: setUpGroup, name: "check", short: "read both settings files and list all that is wrong",
-	about: `Reads both settings files and what they name on this machine (secrets, certificates, tokens, folders, ports), and prints
-every error and warning with its line. Starts nothing, and logs on to nothing but an etcd.`,
-	notes: `The JSON is {"ok", "errors", "warnings", "notes"}.
+	about: `Reads the settings and what they name on this machine (secrets, certificates, tokens, folders, ports), and prints every
+error and warning with its line. Starts nothing, and logs on to nothing but an etcd. Run by root or an administrator, it also
+tests whether the service's account can read the files.
+
+Its first line says which settings it tested: the file that --config names; else the node's file before the first start, or
+if it has an edit that config reload would apply; else the settings in use.`,
+	notes: `The JSON is {"tested", "ok", "errors", "warnings", "notes"}.
 
 example: scomconnector check --node /etc/scomconnector/node.json`,
 	flags: func(fs *flag.FlagSet) action {
@@ -26,11 +30,12 @@ example: scomconnector check --node /etc/scomconnector/node.json`,
 // checked is the report for --json.
 func checked(r *settings.Report) any {
 	out := struct {
+		Tested   string   `json:"tested"`
 		OK       bool     `json:"ok"`
 		Errors   []string `json:"errors"`
 		Warnings []string `json:"warnings"`
 		Notes    []string `json:"notes"`
-	}{r.OK(), []string{}, []string{}, append([]string{}, r.Notes...)}
+	}{r.Tested, r.OK(), []string{}, []string{}, append([]string{}, r.Notes...)}
 	for _, f := range r.Faults {
 		out.Errors = append(out.Errors, f.String())
 	}

@@ -21,10 +21,20 @@ var configCommand = command{
 	about: `The settings that a running cluster shares; any of its nodes shows and changes them. Passwords are never shown: where a
 text says plain:(hidden), applying it keeps the current password.`,
 	subs: []command{
+		{
+			name: "edit", arg: "[FILE]", about: "opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit is kept, " +
+				"and FILE resumes it",
+			flags: forcing(editConfig),
+		},
+		{
+			name: "reload", about: "applies the edited " + settings.ClusterFileName + " of this machine's node, as systemctl reload and SIGHUP do. It refuses " +
+				"if the settings in use have changed since the node last loaded that file, or if a destination would be sent nothing any more",
+			flags: asking(reloadConfig),
+		},
 		{name: "show", about: "prints the settings in use, or writes them to a file", flags: func(fs *flag.FlagSet) action {
 			version := fs.String("version", "", "`N` another version than the one in use")
 			versions := fs.Bool("versions", false, "list the versions that are kept, with author and time")
-			out := fs.String("out", "", "`FILE` where to write the settings, instead of standard output; an existing file is not overwritten")
+			out := fs.String("out", "", "`FILE` where to write the settings, instead of standard output; no existing file is overwritten, except the node's own")
 			return asks(fs, func(t terminal, n *node, _ string) error {
 				if *out != "" && (*versions || n.json) {
 					return usageError{errors.New("--out writes the settings themselves: leave out --json and --versions")}
@@ -39,10 +49,7 @@ text says plain:(hidden), applying it keeps the current password.`,
 		{
 			name: "apply", arg: "FILE", about: "shows the same, asks, and puts FILE into use on all nodes. Every node that is in contact checks the text, and the " +
 				"secrets and certificates that it names; if anything is wrong, it is listed and nothing is changed",
-			flags: func(fs *flag.FlagSet) action {
-				force := fs.Bool("force", false, "with --yes: also if a destination would be sent nothing any more")
-				return changes(fs, func(t terminal, n *node, file string) error { return applyConfig(t, n, file, *force) })
-			},
+			flags: forcing(applyConfig),
 		},
 		{
 			name: "rollback", arg: "[N]", about: "puts version N into use again; without N the one before the version in use. What secret set has changed " +
@@ -59,10 +66,19 @@ text says plain:(hidden), applying it keeps the current password.`,
 			flags: importFlags,
 		},
 	},
-	notes: `example: scomconnector config show --out new.json     then edit new.json
+	notes: `example: scomconnector config edit
+         scomconnector config show --out new.json     then edit new.json
          scomconnector config apply new.json --url http://scomc1:8085 --token-file operator-token
          scomconnector config rollback --yes
          scomconnector config import SCOMConnectorConfig.json --out new/SCOMConnectorConfig.json`,
+}
+
+// forcing is changing with the flag --force.
+func forcing(do func(t terminal, n *node, file string, force bool) error) func(*flag.FlagSet) action {
+	return func(fs *flag.FlagSet) action {
+		force := fs.Bool("force", false, "with --yes: also if a destination would be sent nothing any more")
+		return changes(fs, func(t terminal, n *node, file string) error { return do(t, n, file, *force) })
+	}
 }
 
 func showConfig(t terminal, n *node, typed, out string) error {
@@ -79,7 +95,14 @@ func showConfig(t terminal, n *node, typed, out string) error {
 	}
 	text := strings.TrimRight(s.Text, "\n") + "\n"
 	if out != "" {
-		if err := writeNew(out, []byte(text)); err != nil {
+		own := false
+		if version == 0 {
+			own, err = n.showIntoOwnFile(t, out)
+		}
+		if !own {
+			err = writeNew(out, []byte(text))
+		}
+		if err != nil {
 			return err
 		}
 		fmt.Fprintf(t.out, "Wrote version %d, by %s, %s, to %s.\n", s.Version, v1.OneLine(s.Author), stamp(s.At), out)
@@ -220,20 +243,23 @@ func (p *plan) print(t terminal) {
 		fmt.Fprintf(t.out, "%s differs from version %d in comments and layout only\n", p.name, p.current.Version)
 	}
 	for _, c := range p.diff.Changes {
-		switch {
-		case c.Hidden:
-			fmt.Fprintf(t.out, "  ~ %s: a secret in plain text, which is not shown; it may have changed\n", c.Key)
-		case c.Old == "":
-			fmt.Fprintf(t.out, "  + %s: %s\n", c.Key, c.New)
-		case c.New == "":
-			fmt.Fprintf(t.out, "  - %s: %s\n", c.Key, c.Old)
-		default:
-			fmt.Fprintf(t.out, "  ~ %s: %s -> %s\n", c.Key, c.Old, c.New)
-		}
+		fmt.Fprintln(t.out, changeLine(c))
 	}
 	for _, note := range p.diff.Notes {
 		fmt.Fprintf(t.out, "note: %s\n", note)
 	}
+}
+
+func changeLine(c settings.Change) string {
+	switch {
+	case c.Hidden:
+		return fmt.Sprintf("  ~ %s: a secret in plain text, which is not shown; it may have changed", c.Key)
+	case c.Old == "":
+		return fmt.Sprintf("  + %s: %s", c.Key, c.New)
+	case c.New == "":
+		return fmt.Sprintf("  - %s: %s", c.Key, c.Old)
+	}
+	return fmt.Sprintf("  ~ %s: %s -> %s", c.Key, c.Old, c.New)
 }
 
 func applyConfig(t terminal, n *node, file string, force bool) error {
@@ -293,6 +319,9 @@ func (p *plan) older(ctx context.Context) error {
 	return p.compare()
 }
 
+// errSendsNothing refuses settings that need --force.
+var errSendsNothing = errors.New("nothing was changed: with these settings a destination would be sent nothing any more")
+
 // apply asks, and puts the text into use.
 func (p *plan) apply(t terminal) error {
 	if err := p.refused(t, "the settings are not usable"); err != nil {
@@ -303,7 +332,7 @@ func (p *plan) apply(t terminal) error {
 	}
 	nothing := p.simulated(t) && !p.force
 	if nothing && p.node.yes {
-		return hinted{errors.New("nothing was changed: with these settings a destination would be sent nothing any more"), "correct the Filter, or repeat with --force"}
+		return hinted{errSendsNothing, "correct the Filter, or repeat with --force"}
 	}
 	question, words := "Put this into use on all nodes? [y/N]", []string{"y", "yes"}
 	if nothing {
@@ -312,7 +341,7 @@ func (p *plan) apply(t terminal) error {
 	if err := p.node.confirmed(t, question, words...); err != nil {
 		return err
 	}
-	applied, err := p.node.ApplySettings(context.Background(), p.text, p.current.Version, p.from)
+	applied, err := p.node.change(t, p.text, p.current.Version, p.from)
 	if err != nil {
 		var h hinted
 		if errors.As(advised(err), &h) {

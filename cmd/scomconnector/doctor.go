@@ -22,6 +22,7 @@ var doctorCommand = command{
 The hops are names, TCP, TLS with the days that certificates have left, log-on, rights, SCOM's version if it can be told,
 clocks, a poll of the last hour, each destination, the other nodes, the etcd if there is one, and the disk. It works with and without
 a running node; if there is one, it asks that for what only the cluster knows. Takes at most four minutes.
+Its first line says which settings it tested: the file that --config names, else the settings in use, else the node's file.
 
 It changes nothing: it logs on once to each web console, and not at all while the cluster spares an account that was
 refused; it posts nothing. A hop that was not tested shows "not tried".`,

@@ -32,6 +32,12 @@ func (n *node) local(token string) (*client.Client, error) {
 	if err := faults.Err(); err != nil {
 		return nil, hinted{fmt.Errorf("the node to ask is not known:\n%w", err), "--url names it without node.json"}
 	}
+	return n.ownClient(own, token)
+}
+
+// ownClient is a client for the node of this node.json.
+func (n *node) ownClient(own *settings.Node, token string) (*client.Client, error) {
+	n.own = own
 	if token == "" {
 		token = ownToken(own)
 	}

@@ -108,7 +108,7 @@ func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
 		{"no file", nil, "", "apply", 2, `^$`, `^error: config apply needs FILE\nhint: scomconnector config --help\n$`},
 		{"two files", nil, "", "diff FILE other", 2, `^$`, `^error: unexpected argument "other"`},
 		{"no version", nil, "", "rollback latest", 2, `^$`, `^error: "latest" is no version`},
-		{"no verb", nil, "", "change", 2, `^$`, `^error: config has no subcommand "change": it has show, diff FILE`},
+		{"no verb", nil, "", "change", 2, `^$`, `^error: config has no subcommand "change": it has edit `},
 	} {
 		write(c.edit...)
 		if len(c.edit) > 0 && c.edit[0] == "UTF-16" {

@@ -14,6 +14,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/hashicorp/go-hclog"
@@ -69,7 +70,7 @@ var runCommand = command{
 10 seconds. A second signal ends it at once.
 
 The Primary's file with the cluster's settings is only used at the cluster's first start. After that the nodes share a copy,
-which scomconnector config shows and changes.`,
+which scomconnector config shows and changes. SIGHUP does the same as scomconnector config reload, and logs the result.`,
 	notes: `Under systemd it reports readiness, status and a watchdog signal. As a Windows service it treats stop and shutdown like
 SIGTERM. As a service it logs to DataDir/logs unless node.json has a Log.File.
 
@@ -85,6 +86,8 @@ example: scomconnector run --node /etc/scomconnector/node.json`,
 
 // run runs the node until ctx ends or a signal comes.
 func (f files) run(ctx context.Context, t terminal, s service.Starter) error {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP) // first and for good: by default it ends the process
 	opts, err := loadOptions(f, s.Manager)
 	if err != nil {
 		return err
@@ -107,8 +110,11 @@ func (f files) run(ctx context.Context, t terminal, s service.Starter) error {
 			opts.Log.Warn("cannot save the stack of a crash next to the log", "error", err)
 		}
 	}
+	var reloads sync.WaitGroup
+	defer reloads.Wait()
 	ctx, stop := untilSignal(ctx, opts.Log, s.Signals...)
 	defer stop()
+	reloads.Go(func() { reloadOn(ctx, hangups, opts.Node, opts.Audit) })
 	if os.Getenv("GOGC") == "" {
 		// Most of what is alive costs the collector nothing, as it has no pointers. So it may run often, for much less memory.
 		debug.SetGCPercent(25)
@@ -182,6 +188,11 @@ func loadOptions(f files, held bool) (daemon.Options, error) {
 		opts.ClusterText = text
 		if _, faults := settings.ParseCluster(f.cluster, text, settings.Options{Dir: filepath.Dir(f.node)}); len(faults) > 0 {
 			all = append(all, faults.Error())
+		}
+	}
+	if len(all) > 0 && len(nodeFaults) == 0 {
+		if _, err := node.InUse(nil); err == nil { // the file is not used, so it must not keep the node from starting
+			opts.ClusterText, all = nil, nil
 		}
 	}
 	if len(all) > 0 {

@@ -58,7 +58,7 @@ func secretSet(t terminal, n *node, key string) error {
 		places[i].Reference, result.Keys = sealed, append(result.Keys, p.Key)
 	}
 	text := settings.WithSecrets([]byte(current.Text), places)
-	if result.SettingsApplied, err = n.ApplySettings(ctx, text, current.Version, 0); err != nil {
+	if result.SettingsApplied, err = n.change(t, text, current.Version, 0); err != nil {
 		return err
 	}
 	diff, _ := settings.Diff([]byte(current.Text), text) // the node has parsed both

@@ -70,7 +70,7 @@ func (s *Spec) additions(kept kept) string {
 		b.WriteString(line + "\n")
 	}
 	// An empty value takes back what the package's unit has.
-	b.WriteString("\n[Service]\nExecStart=\nExecStartPre=\nReadWritePaths=\n" + s.dependent())
+	b.WriteString("\n[Service]\nExecStart=\nExecReload=\nExecStartPre=\nReadWritePaths=\n" + s.dependent())
 	for _, line := range kept.service {
 		b.WriteString(line + "\n")
 	}
@@ -80,7 +80,7 @@ func (s *Spec) additions(kept kept) string {
 // dependent are the lines of a unit that depend on the node.
 func (s *Spec) dependent() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "ExecStart=%s\n%sUser=%s\n", s.execStart(), s.ownership(), s.Account)
+	fmt.Fprintf(&b, "ExecStart=%s\n%s%sUser=%s\n", s.execStart(), s.execReload(), s.ownership(), s.Account)
 	s.folders(&b)
 	s.capabilities(&b)
 	return b.String()
@@ -170,7 +170,7 @@ func (f Former) added(s Spec) (k kept) {
 
 // computed are the keys whose values follow from node.json and the flags.
 var computed = []string{
-	"AssertPathExists", "ExecStart", "ExecStartPre", "User",
+	"AssertPathExists", "ExecStart", "ExecReload", "ExecStartPre", "User",
 	"ReadWritePaths", "StateDirectory", "StateDirectoryMode", "CapabilityBoundingSet", "AmbientCapabilities",
 }
 

@@ -176,24 +176,30 @@ func eachOther(s Spec, f func(*mgr.Service) error) error {
 	return failed
 }
 
-// programOf is what a service runs, or empty if it does not tell. Package mgr would open it with the right to change it.
+// programOf is what a service runs, or empty if it does not tell.
 func programOf(m *mgr.Mgr, name string) string {
+	command, _ := startOf(m, name)
+	program, _ := cutProgram(command)
+	return program
+}
+
+// startOf is a service's command line and account, or empty if it does not tell. Package mgr would open it with the right to change it.
+func startOf(m *mgr.Mgr, name string) (command, account string) {
 	wide, err := windows.UTF16PtrFromString(name)
 	if err != nil {
-		return ""
+		return "", ""
 	}
 	handle, err := windows.OpenService(m.Handle, wide, windows.SERVICE_QUERY_CONFIG)
 	if err != nil {
-		return ""
+		return "", ""
 	}
 	s := &mgr.Service{Name: name, Handle: handle}
 	defer s.Close() //nolint:errcheck // only a handle
-	command, err := commandOf(s)
+	config, err := configOf(s)
 	if err != nil {
-		return ""
+		return "", ""
 	}
-	program, _ := cutProgram(command)
-	return program
+	return windows.UTF16PtrToString(config.BinaryPathName), windows.UTF16PtrToString(config.ServiceStartName)
 }
 
 // PackageLeaves is for a package that is about to remove the program. It stops all services that run it, and removes only the

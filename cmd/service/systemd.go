@@ -205,7 +205,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 ExecStart=%s
-%sUser=%s
+%s%sUser=%s
 # Whatever its exit code: a crash of Go, and what systemd's watchdog ends, have the 2 of wrong flags.
 Restart=always
 RestartSec=5
@@ -216,7 +216,7 @@ WatchdogSec=60
 LimitNOFILE=65536
 UMask=0077
 
-`, comment, about, conditions, s.execStart(), prepare, s.Account, int(StartLimit.Seconds()), int(StopLimit.Seconds()))
+`, comment, about, conditions, s.execStart(), s.execReload(), prepare, s.Account, int(StartLimit.Seconds()), int(StopLimit.Seconds()))
 	s.folders(&b)
 	s.capabilities(&b)
 	noCompiler := "MemoryDenyWriteExecute=yes\n"
@@ -230,6 +230,14 @@ UMask=0077
 // execStart is the command line as a unit has it.
 func (s *Spec) execStart() string {
 	return unitCommand(s.Program) + " " + unitCommand(s.arguments()...)
+}
+
+// execReload is the line for systemctl reload; a gateway has none. Unlike a signal, the command waits for the result and fails with it.
+func (s *Spec) execReload() string {
+	if s.NodeFile == "" {
+		return ""
+	}
+	return "ExecReload=" + unitCommand(s.Program, "config", "reload", "--node", s.NodeFile) + "\n"
 }
 
 // unitCommand quotes the words of a command line. Only there does a dollar sign mean something.

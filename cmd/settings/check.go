@@ -16,10 +16,12 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"scomconnector/api/client"
 	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/cluster/raftnode/claims"
+	"scomconnector/cmd/service"
 	"scomconnector/poller/human"
 	"scomconnector/publisher"
 )
@@ -33,6 +35,11 @@ const Placeholder = "EDIT-ME"
 
 // Report is what Check found.
 type Report struct {
+	Tested string // which settings, and whether they are in use
+	// Node and Cluster are what was tested; nil if it cannot be used.
+	Node    *Node
+	Cluster *Cluster
+
 	Faults   Faults
 	Warnings Warnings
 	Notes    []string // what was checked and is good
@@ -53,6 +60,7 @@ func (r *Report) OK() bool { return len(r.Faults) == 0 }
 
 // Print writes the report for a person, with the worst last, next to the prompt.
 func (r *Report) Print(w io.Writer) {
+	fmt.Fprintln(w, "tested:", r.Tested)
 	for _, n := range r.Notes {
 		fmt.Fprintln(w, "ok:", n)
 	}
@@ -92,53 +100,71 @@ func (c *checker) note(format string, args ...any) {
 	c.report.Notes = append(c.report.Notes, fmt.Sprintf(format, args...))
 }
 
-// Check reads both files and checks what they name on this machine: secrets, certificates, tokens,
+// Check reads the settings and checks what they name on this machine: secrets, certificates, tokens,
 // ports, folders. It starts nothing, logs on to nothing but an etcd, and leaves nothing behind. An
-// empty clusterPath means the file next to node.json.
-func Check(nodePath, clusterPath string) Report { return check(nodePath, clusterPath, true) }
+// empty clusterPath means the settings in use or, before there are any, the file next to node.json.
+func Check(nodePath, clusterPath string) Report {
+	var report Report
+	report.check(nodePath, clusterPath, nil, service.ReaderOf(nodePath))
+	return report
+}
 
 // CheckFiles is Check for a caller that tests all servers itself, including the etcd. A value that
-// can never work is only a warning then, since other servers may work.
-func CheckFiles(nodePath, clusterPath string) Report { return check(nodePath, clusterPath, false) }
+// can never work is only a warning then, since other servers may work. c asks the node; nil: at its own address.
+func CheckFiles(nodePath, clusterPath string, c *client.Client) Report {
+	report := Report{lenient: true}
+	report.check(nodePath, clusterPath, c, service.ReaderOf(nodePath))
+	return report
+}
 
-func check(nodePath, clusterPath string, alone bool) Report {
-	report := Report{lenient: !alone}
+func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account service.Reader) {
 	n, faults := LoadNode(nodePath)
-	report.add(faults, n.Warnings)
+	r.add(faults, n.Warnings)
+	active, unknown := Active{}, errors.New("the settings in use are not known without a valid node.json")
 	if len(faults) == 0 {
+		r.Node = n
+		active, unknown = n.InUse(ask)
 		text, _ := readFile(n.Path)
-		c := &checker{&report, n.Path, linesOf(text, new(Node).table()), n.DataDir}
+		c := &checker{r, n.Path, linesOf(text, new(Node).table()), n.DataDir}
 		c.node(n)
-		if alone && n.Coordination == "etcd" {
+		c.asService(account, active.Running, n.files())
+		if active.Running && active.NeedsRestart(n) {
+			c.warn("", "it %s", RestartAdvice)
+		}
+		if !r.lenient && n.Coordination == "etcd" {
 			c.etcd(n)
 		}
 	}
-	sortByLine(report.Faults)
-	sortByLine(report.Warnings)
-	ofNode, warnedOfNode := len(report.Faults), len(report.Warnings)
-	usual := filepath.Join(n.Dir, ClusterFileName)
-	clusterPath = cmp.Or(clusterPath, usual)
+	sortByLine(r.Faults)
+	sortByLine(r.Warnings)
+	ofNode, warnedOfNode := len(r.Faults), len(r.Warnings)
 	if n.Role == cluster.Witness {
-		report.Notes = append(report.Notes, "a witness needs no "+ClusterFileName+": it polls and posts nothing")
-		return report
+		r.Tested = "only " + n.Path
+		r.Notes = append(r.Notes, "a witness needs no "+ClusterFileName+": it polls and posts nothing")
+		return
 	}
-	if _, err := os.Stat(clusterPath); errors.Is(err, os.ErrNotExist) && filepath.Clean(clusterPath) == usual && len(faults) == 0 {
-		missingClusterFile(&report, n, clusterPath)
-		return report
+	tested := r.chooseSubject(n, clusterPath, &active, unknown)
+	if r.add(tested.faults, nil); tested.name == "" || len(tested.faults) > 0 {
+		return
 	}
-	s, faults := LoadCluster(clusterPath, Options{Dir: n.Dir})
-	report.add(faults, s.Warnings)
-	if active, err := ReadInUse(n); alone && err == nil {
-		report.excuse(s.Unchanged(active.History))
+	s, faults := ParseCluster(tested.name, tested.text, Options{Dir: n.Dir})
+	r.add(faults, s.Warnings)
+	if unknown == nil {
+		r.excuse(s.Unchanged(active.History))
 	}
 	if len(faults) == 0 {
-		c := &checker{&report, clusterPath, linesOf(s.Text, new(Cluster).table()), n.DataDir}
+		r.Cluster = s
+		c := &checker{r, tested.name, linesOf(s.Text, new(Cluster).table()), n.DataDir}
 		c.cluster(s)
 		c.sdk(n, s)
+		files := s.files()
+		if tested.name == active.File(n) {
+			files = append(files, Named{Path: tested.name})
+		}
+		c.asService(account, active.Running, files)
 	}
-	sortByLine(report.Faults[ofNode:])
-	sortByLine(report.Warnings[warnedOfNode:])
-	return report
+	sortByLine(r.Faults[ofNode:])
+	sortByLine(r.Warnings[warnedOfNode:])
 }
 
 // Examine checks what valid settings name on this machine: secrets and certificates. If one is
@@ -147,6 +173,7 @@ func (c *Cluster) Examine(name string) Faults {
 	var report Report
 	ch := &checker{&report, name, linesOf(c.Text, new(Cluster).table()), ""}
 	ch.cluster(c)
+	addCures(report.Faults, c.files())
 	report.add(c.Useless(), nil)
 	sortByLine(report.Faults)
 	return report.Faults
@@ -206,6 +233,10 @@ func (c *checker) node(n *Node) {
 	c.peer(n)
 	c.token("Auth.OperatorTokenFile", n.Auth.OperatorTokenFile)
 	c.token("Auth.CallbackTokenFile", n.Auth.CallbackTokenFile)
+	if n.Auth.CallbackTokenFile == "" && !n.Tls.RequireClientCert && !isLoopback(n.ListenAddress) {
+		c.warn("Auth.CallbackTokenFile", "is not set, so anybody who reaches %s can close alerts in SCOM: "+
+			"name a file with a token, and give that token to the moobot and to all others who send close requests", n.ListenAddress)
+	}
 	c.token("Auth.ReadTokenFile", n.Auth.ReadTokenFile)
 	c.ports(n, c.owner(n))
 	c.folder("DataDir", n.DataDir)

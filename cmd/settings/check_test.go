@@ -95,7 +95,8 @@ func listing(t *testing.T, dir string) string {
 
 func TestCheckOfGoodFiles(t *testing.T) {
 	r, out := newBench(t).check()
-	want := `ok: node.json: primary is the Primary of 1 member
+	want := `tested: SCOMConnectorConfig.json; this node has no settings in use yet
+ok: node.json: primary is the Primary of 1 member
 ok: SCOMConnectorConfig.json: 1 SCOM server, 1 destination
 The files are good.
 `
@@ -288,7 +289,7 @@ func TestCheckKnowsWhoseDataFolderItIs(t *testing.T) {
 		c.do(b)
 		b.file("node.json", b.node, 0o600)
 		b.file(ClusterFileName, b.cluster, 0o600)
-		r := CheckFiles(filepath.Join(b.dir, "node.json"), "")
+		r := CheckFiles(filepath.Join(b.dir, "node.json"), "", nil)
 		var out bytes.Buffer
 		r.Print(&out)
 		got := strings.ReplaceAll(out.String(), b.dir+string(filepath.Separator), "")
@@ -311,7 +312,7 @@ func TestCheckKnowsWhoNeedsTheClusterFile(t *testing.T) {
 	e := newBench(t)
 	e.nodeKeys(`"Coordination": "etcd", "Etcd": {"Endpoints": ["http://127.0.0.1:1"]},`)
 	e.identity("etcd.json", "primary", "c")
-	if r := CheckFiles(e.file("node.json", e.node, 0o600), ""); !r.OK() {
+	if r := CheckFiles(e.file("node.json", e.node, 0o600), "", nil); !r.OK() {
 		t.Errorf("a Primary whose cluster is in etcd: got %v", r.Faults)
 	}
 	w := newBench(t)
@@ -443,7 +444,7 @@ func TestWhoRefusesWhatCanNeverWork(t *testing.T) {
 	if r, _ := b.check(); len(r.Faults) != 1 || len(r.Warnings) != 0 {
 		t.Errorf("check: %v, %v", r.Faults, r.Warnings)
 	}
-	if r := CheckFiles(filepath.Join(b.dir, "node.json"), ""); len(r.Faults) != 0 || len(r.Warnings) != 1 {
+	if r := CheckFiles(filepath.Join(b.dir, "node.json"), "", nil); len(r.Faults) != 0 || len(r.Warnings) != 1 {
 		t.Errorf("doctor: %v, %v", r.Faults, r.Warnings)
 	}
 }

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -49,28 +50,29 @@ const activeName = "settings.json"
 // ReadInUse returns the settings in use as this machine knows them, whether the node runs or not. A stopped Raft node does not
 // know what the others have changed since. The error is ErrNoneInUse for a node that has not run yet.
 func ReadInUse(n *Node) (Active, error) {
-	a, err := n.InUse(n.ownClient())
+	a, err := n.InUse(nil)
 	if err == nil && a.guessed {
 		return Active{}, n.errHidden()
 	}
 	return a, err
 }
 
-// InUse is ReadInUse with a client for the node. Without a current copy in DataDir, the plain: secrets are those of the node's file.
+// InUse is ReadInUse, but without a current copy in DataDir it takes the plain: secrets of the node's file. c asks the node;
+// nil: at its own address, where a node of another cluster may answer under the same name.
 func (n *Node) InUse(c *client.Client) (Active, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), ownAnswer)
 	defer cancel()
-	s, err := c.Status(ctx)
-	if err == nil && n.is(&s) && s.Config.Version > 0 {
-		return n.whileRunning(c, s.Config)
+	asked := cmp.Or(c, n.ownClient())
+	s, err := asked.Status(ctx)
+	if err == nil && s.Node == n.NodeID && s.Config.Version > 0 && (c != nil || n.mayBelongTo(s.ClusterID)) {
+		return n.whileRunning(asked, s.Config)
 	}
 	return n.whileStopped()
 }
 
-// is reports whether the status is this node's, and not that of another one on the same port.
-func (n *Node) is(s *v1.Status) bool {
+func (n *Node) mayBelongTo(clusterID string) bool {
 	owner, err := n.dataOwner()
-	return s.Node == n.NodeID && (err != nil || s.ClusterID == "" || s.ClusterID == owner.ClusterID)
+	return err != nil || clusterID == "" || clusterID == owner.ClusterID
 }
 
 func (n *Node) dataOwner() (datadir.Owner, error) {
@@ -162,6 +164,9 @@ func (a *Active) Use(s *state.State) {
 	c := s.Config()
 	a.Version, a.Author, a.At, a.Text, a.History = c.Version, c.Author, c.At, c.Text, s.ConfigHistory
 }
+
+// HasPlainSecrets reports whether Text has secrets that must not be shown.
+func (a *Active) HasPlainSecrets() bool { return hasMasks(Masked(a.Text)) }
 
 func (a *Active) version() state.ConfigVersion {
 	return state.ConfigVersion{Version: a.Version, Author: a.Author, At: a.At, Text: a.Text}

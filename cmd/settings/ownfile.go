@@ -59,7 +59,9 @@ func (a *Active) Compare(n *Node) (FileState, Loaded) {
 		return FileAbsent, a.Loaded
 	}
 	file, inUse := Digest(text), Digest(a.Text)
-	equals := func(v state.ConfigVersion) bool { return file == Digest(v.Text) || file == Digest(Masked(v.Text)) }
+	equals := func(v state.ConfigVersion) bool {
+		return file == Digest(v.Text) || file == Digest(Masked(v.Text)) || Digest(Unmasked(text, v.Text)) == Digest(v.Text)
+	}
 	switch {
 	case equals(a.version()):
 		return FileInUse, Loaded{file, inUse}
@@ -92,6 +94,15 @@ func SeedAuthor(n *Node) string { return "file of " + n.NodeID }
 func (a *Active) noticed(n *Node) bool {
 	file, loaded := a.Compare(n)
 	return file != FileInUse || loaded == a.Loaded
+}
+
+// RestartAdvice follows the name of a node.json for which NeedsRestart holds.
+const RestartAdvice = "was edited after the node had started: restart the node, since a reload does not apply node.json"
+
+// NeedsRestart reports whether node.json differs from the one that the node has started with.
+func (a *Active) NeedsRestart(n *Node) bool {
+	text, err := ReadBounded(n.Path, MaxFileBytes)
+	return err == nil && a.NodeDigest != "" && a.NodeDigest != Digest(text)
 }
 
 // Advice says what to do about a file in this state; empty: nothing.

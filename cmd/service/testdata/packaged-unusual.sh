@@ -26,9 +26,11 @@ AssertPathExists=/srv/second $node/node.json
 
 [Service]
 ExecStart=
+ExecReload=
 ExecStartPre=
 ReadWritePaths=
 ExecStart=/usr/bin/scomconnector run --node "/srv/second $$node/node.json" --config "/srv/second $$node/100%%.json"
+ExecReload=/usr/bin/scomconnector config reload --node "/srv/second $$node/node.json"
 # As root, since it is root who copies files here.
 ExecStartPre=+/usr/bin/install -d -m 0700 -o svc-moog "/srv/second $$node" /var/lib/second /var/log/second
 ExecStartPre=+/bin/chown -R svc-moog: "/srv/second $$node"

@@ -26,6 +26,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 ExecStart=/opt/scomconnector/scomconnector run --node "/srv/second $$node/node.json" --config "/srv/second $$node/100%%.json"
+ExecReload=/opt/scomconnector/scomconnector config reload --node "/srv/second $$node/node.json"
 User=svc-moog
 # Whatever its exit code: a crash of Go, and what systemd's watchdog ends, have the 2 of wrong flags.
 Restart=always

@@ -26,6 +26,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 ExecStart=/usr/local/bin/scomconnector run --node /etc/scomconnector/node.json
+ExecReload=/usr/local/bin/scomconnector config reload --node /etc/scomconnector/node.json
 User=scomconnector
 # Whatever its exit code: a crash of Go, and what systemd's watchdog ends, have the 2 of wrong flags.
 Restart=always

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+)
+
+// draft is an edit of the settings, in a temporary folder that only this account can read.
+type draft struct {
+	path string
+	base uint64 // the version that the edit starts from; 0: not known. It is in the file's name, so that an edit can be resumed
+}
+
+const (
+	draftFolder = "scomconnector-edit-"
+	draftName   = "settings-%d.json"
+)
+
+func newDraft(base uint64, text []byte) (draft, error) {
+	dir, err := os.MkdirTemp("", draftFolder)
+	if err != nil {
+		return draft{}, fmt.Errorf("make a folder for the edit: %w", err)
+	}
+	d := draft{filepath.Join(dir, fmt.Sprintf(draftName, base)), base}
+	return d, os.WriteFile(d.path, text, 0o600)
+}
+
+// openDraft resumes the edit in file. Without a file it starts one from the settings in use.
+func openDraft(n *node, file string) (draft, error) {
+	current, err := n.Settings(context.Background(), 0)
+	if err != nil {
+		return draft{}, err
+	}
+	if file == "" {
+		return newDraft(current.Version, []byte(current.Text))
+	}
+	var d draft
+	if d.path, err = filepath.Abs(file); err == nil {
+		_, err = fmt.Sscanf(filepath.Base(d.path), draftName, &d.base)
+	}
+	if err != nil || d.base == 0 || !strings.HasPrefix(filepath.Base(filepath.Dir(d.path)), draftFolder) {
+		return d, hinted{fmt.Errorf("%s is not an edit that config edit has kept", file), "scomconnector config apply FILE applies any other file"}
+	}
+	_, err = os.Stat(d.path)
+	return d, err
+}
+
+// editConfig lets the person edit the settings until they are applied, or the person gives up. Then the edit is kept.
+func editConfig(t terminal, n *node, file string, force bool) error {
+	editor := strings.TrimSpace(cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR")))
+	if editor == "" && t.attended() {
+		editor = usualEditor()
+	}
+	if editor == "" {
+		return hinted{errors.New("there is no editor to start"), "set EDITOR to one; a script sets it to a command that changes the file, and adds --yes"}
+	}
+	d, err := openDraft(n, file)
+	if err != nil {
+		return err
+	}
+	for {
+		if err = d.edit(t, n, editor); err == nil {
+			err = d.apply(t, n, force)
+		}
+		if err == nil {
+			return os.RemoveAll(filepath.Dir(d.path)) // with the editor's backup files
+		}
+		if n.yes || n.json || !t.attended() || errors.Is(err, errReported) {
+			break
+		}
+		report(t, nil, advised(err))
+		if err = errReported; n.agreed(t, "Edit it again?") != nil {
+			break
+		}
+	}
+	fmt.Fprintf(t.err, "Your edit is kept. To resume it: scomconnector config edit %s\n", d.path)
+	return err
+}
+
+func (d draft) edit(t terminal, n *node, editor string) error {
+	cmd := editorCommand(editor, d.path)
+	cmd.Stdout, cmd.Stderr = t.out, t.err
+	if in, is := t.in.(*os.File); is {
+		cmd.Stdin = in
+	}
+	if n.json {
+		cmd.Stdout = t.err
+	}
+	if err := cmd.Run(); err != nil {
+		return hinted{fmt.Errorf("nothing was changed: the editor %q failed: %w", editor, err), "VISUAL or EDITOR names the editor"}
+	}
+	return nil
+}
+
+func (d draft) apply(t terminal, n *node, force bool) error {
+	p, err := planned(n, d.path)
+	if err != nil {
+		return err
+	}
+	base, err := n.Settings(context.Background(), d.base)
+	if err != nil {
+		return hinted{err, "scomconnector config apply " + d.path + " shows what the edit changes in the settings in use, and asks"}
+	}
+	if settings.Digest(p.text) == settings.Digest([]byte(base.Text)) {
+		return n.say(t, v1.SettingsApplied{Version: p.current.Version},
+			"The text was not changed. If your editor returned before you had saved, give it its flag to wait, such as EDITOR='code --wait'.")
+	}
+	if err := p.undoesNothingSince(base); err != nil {
+		return err
+	}
+	p.force = force
+	return p.apply(t)
+}
+
+// undoesNothingSince refuses a text that lacks what somebody else has changed since base.
+func (p *plan) undoesNothingSince(base v1.Settings) error {
+	theirs, err := settings.Diff([]byte(base.Text), []byte(p.current.Text))
+	if err != nil {
+		return err
+	}
+	var undone []string
+	for _, c := range theirs.Changes {
+		if slices.Contains(p.diff.Keys(), c.Key) {
+			undone = append(undone, changeLine(c))
+		}
+	}
+	if len(undone) == 0 {
+		return nil
+	}
+	return hinted{
+		fmt.Errorf("nothing was changed: version %d, by %s, was applied meanwhile, and your edit would undo this:\n%s",
+			p.current.Version, v1.OneLine(p.current.Author), strings.Join(undone, "\n")),
+		"make the same change in your edit; or, to undo it, use scomconnector config apply " + p.name,
+	}
+}

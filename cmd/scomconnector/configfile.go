@@ -1,0 +1,80 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+)
+
+// change is ApplySettings for every command that changes the settings. It also updates the file of this machine's node, unless that
+// holds an edit: a later reload must start from the settings in use.
+func (n *node) change(t terminal, text []byte, expect, from uint64) (v1.SettingsApplied, error) {
+	applied, err := n.ApplySettings(context.Background(), text, expect, from)
+	if err != nil || n.own == nil {
+		return applied, err
+	}
+	active, err := settings.ReadInUse(n.own)
+	if err != nil {
+		return applied, nil //nolint:nilerr // the settings are changed, and an older file does no harm
+	}
+	file := active.File(n.own)
+	switch state, _ := active.Compare(n.own); {
+	case state.Unapplied():
+		fmt.Fprintf(t.err, "warning: %s was edited and is not in use: %s\n", file, state.Advice(file))
+	case state == settings.FileOlder:
+		if err := n.updateFile(&active); err != nil {
+			fmt.Fprintf(t.err, "note: this node's file keeps the older version: %v\n", err)
+		}
+	}
+	return applied, nil
+}
+
+// updateFile writes the settings in use to the node's file. It writes in place, which keeps owner, mode, access list and links.
+func (n *node) updateFile(active *settings.Active) error {
+	file, text := active.File(n.own), active.Text
+	info, err := os.Stat(file)
+	if err != nil {
+		return err
+	}
+	if runtime.GOOS != "windows" && info.Mode().Perm()&0o004 != 0 && active.HasPlainSecrets() {
+		text = settings.Masked(text) // every account can read the file
+	}
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		return err
+	}
+	_, err = settings.ReadInUse(n.own) // returns once the node has seen the file, which may be edited again at once
+	return err
+}
+
+// showIntoOwnFile is config show --out for the file of this machine's node. It reports false if out is another file.
+func (n *node) showIntoOwnFile(t terminal, out string) (bool, error) {
+	target, err := os.Stat(out)
+	if err != nil || n.own == nil {
+		return false, nil //nolint:nilerr // it is written as a new file
+	}
+	saved, _ := n.own.ReadActive() // without it the node has the usual file
+	file := saved.File(n.own)
+	if info, err := os.Stat(file); err != nil || !os.SameFile(info, target) {
+		return false, nil //nolint:nilerr // the node has no file
+	}
+	active, err := settings.ReadInUse(n.own)
+	if err != nil {
+		return true, err
+	}
+	if state, _ := active.Compare(n.own); state.Unapplied() {
+		text, err := settings.ReadBounded(file, settings.MaxFileBytes)
+		if err != nil {
+			return true, err
+		}
+		kept, err := newDraft(0, text)
+		if err != nil {
+			return true, err
+		}
+		fmt.Fprintf(t.out, "The edit that was not in use is saved in %s.\n", kept.path)
+	}
+	return true, n.updateFile(&active)
+}

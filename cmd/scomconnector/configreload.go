@@ -1,0 +1,93 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cmd/settings"
+)
+
+// reloadConfig applies the edited file of this machine's node, as config apply --yes would.
+func reloadConfig(t terminal, n *node, _ string) error {
+	if n.own == nil {
+		return usageError{errors.New("config reload is for this machine's node: name its node.json with --node, and leave out --url")}
+	}
+	warnOfRestart(t, n.own)
+	status, err := n.Status(context.Background())
+	if err != nil {
+		return err
+	}
+	unchanged := v1.SettingsApplied{Version: status.Config.Version}
+	if n.own.Role == cluster.Witness {
+		return n.say(t, unchanged, "A witness has no settings file to reload.")
+	}
+	active, err := settings.ReadInUse(n.own)
+	if err != nil {
+		return err
+	}
+	file := active.File(n.own)
+	p, err := planned(n, file)
+	state, _ := active.Compare(n.own)
+	const edit = "scomconnector config edit changes the settings in use"
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
+		return hinted{err, settings.AccessCure(file, edit)}
+	case err != nil:
+		return err
+	case state == settings.FileInUse:
+		return n.say(t, unchanged, fmt.Sprintf("%s equals version %d, which is in use.", file, active.Version))
+	case state != settings.FileEdited || p.current.Version != active.Version:
+		return hinted{
+			fmt.Errorf("nothing was changed: %s is not based on version %d, by %s, and would undo it", file, p.current.Version, v1.OneLine(p.current.Author)),
+			fmt.Sprintf("%s; scomconnector config show --out %s updates the file", edit, file),
+		}
+	}
+	n.yes = true
+	if err = p.apply(t); errors.Is(err, errSendsNothing) {
+		return hinted{errSendsNothing, "correct the Filter; if it is meant, use scomconnector config apply --force " + file}
+	}
+	return err
+}
+
+// warnOfRestart names a node.json that was edited after the node had read it.
+func warnOfRestart(t terminal, own *settings.Node) {
+	if active, err := own.ReadActive(); err == nil && active.NeedsRestart(own) {
+		fmt.Fprintf(t.err, "warning: %s %s\n", own.Path, settings.RestartAdvice)
+	}
+}
+
+// reloadOn reloads at each signal until ctx ends. It asks the node through its API like any operator, so that a reload passes the same
+// checks and is in the audit log.
+func reloadOn(ctx context.Context, signals <-chan os.Signal, own *settings.Node, log hclog.Logger) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-signals:
+		}
+		var out, warnings strings.Builder
+		n := &node{}
+		var err error
+		if n.Client, err = n.ownClient(own, ""); err == nil {
+			n.Name = "SIGHUP"
+			err = advised(reloadConfig(terminal{strings.NewReader(""), &out, &warnings}, n, ""))
+		}
+		for line := range strings.Lines(warnings.String()) {
+			log.Warn("warning about the settings", "warning", strings.TrimPrefix(strings.TrimSpace(line), "warning: "))
+		}
+		if err != nil {
+			refusal, _ := errors.AsType[hinted](err)
+			log.Error("reload failed", "error", err, "hint", refusal.hint)
+			continue
+		}
+		log.Info("reload done", "result", strings.Join(strings.Fields(out.String()), " "))
+	}
+}

@@ -1,0 +1,48 @@
+package service
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"os/user"
+	"strconv"
+)
+
+// Denial is why an account cannot read a file.
+type Denial struct {
+	Account string
+	Cure    string // the command that gives access
+	// AtStart: the unit gives the file to the account at the service's next start.
+	AtStart bool
+	// Unsure: the account may have access through a group that is not known here.
+	Unsure bool
+}
+
+// Reader tests whether an account can read a file; nil: it can, or the file does not exist.
+type Reader func(path string) *Denial
+
+// OwnReader is the Reader of the account that runs this process.
+func OwnReader(path string) *Denial {
+	if !forbidden(path) {
+		return nil
+	}
+	name := strconv.Itoa(os.Getuid())
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	return &Denial{Account: name, Cure: cure(name, path)}
+}
+
+func forbidden(path string) bool {
+	f, err := os.Open(path)
+	if err == nil {
+		f.Close()
+	}
+	return errors.Is(err, fs.ErrPermission)
+}
+
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}

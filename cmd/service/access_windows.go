@@ -1,0 +1,87 @@
+package service
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"golang.org/x/sys/windows"
+)
+
+func cure(account, file string) string {
+	return `run, as administrator, icacls "` + file + `" /grant "` + account + `:R"`
+}
+
+// ReaderOf is the Reader of the service that runs this node.json; nil: there is none, or only an administrator could ask.
+func ReaderOf(nodeFile string) Reader {
+	m, err := connect()
+	if err != nil {
+		return nil
+	}
+	defer m.Disconnect() //nolint:errcheck // only a handle
+	names, _ := m.ListServices()
+	for _, name := range names {
+		command, account := startOf(m, name)
+		if words, _ := windows.DecomposeCommandLine(command); len(words) >= 4 && words[1] == "run" && words[2] == "--node" && sameFile(words[3], nodeFile) {
+			return readerOf(name, cmp.Or(account, "LocalSystem"))
+		}
+	}
+	return nil
+}
+
+// Every service is in the groups Everyone, Local, Service, Authenticated Users, All Services and Users.
+var serviceGroups = []string{"S-1-1-0", "S-1-2-0", "S-1-5-6", "S-1-5-11", "S-1-5-80-0", "S-1-5-32-545"}
+
+func readerOf(service, name string) Reader {
+	a := accountOf(name, "")
+	sids := append([]string{a.sid, serviceSID(service)}, serviceGroups...)
+	switch a.sid {
+	case "S-1-5-18":
+		sids = append(sids, "S-1-5-32-544") // SYSTEM is an administrator
+	case "":
+		name = strings.TrimPrefix(name, `.\`)
+		sid, _, _, err := windows.LookupSID("", name)
+		if err != nil {
+			return nil
+		}
+		sids[0] = sid.String()
+	}
+	return func(path string) *Denial {
+		if mayRead(path, sids) {
+			return nil
+		}
+		return &Denial{Account: name, Cure: cure(cmp.Or(starred(a.sid), name), path), Unsure: a.sid == "" || strings.HasPrefix(path, `\\`)}
+	}
+}
+
+// starred is a SID as icacls takes it, which does not know all names that the service manager does.
+func starred(sid string) string {
+	if sid == "" || strings.HasPrefix(sid, "S-1-5-80-") {
+		return ""
+	}
+	return "*" + sid
+}
+
+// mayRead goes through the file's access list as Windows does: the first entry that applies decides. Folders above it do not count.
+func mayRead(path string, sids []string) bool {
+	sd, err := windows.GetNamedSecurityInfo(path, windows.SE_FILE_OBJECT, windows.DACL_SECURITY_INFORMATION)
+	if err != nil {
+		return true // a missing file is reported elsewhere
+	}
+	list, _, err := sd.DACL()
+	if err != nil || list == nil {
+		return true
+	}
+	for i := range uint32(list.AceCount) {
+		var ace *windows.ACCESS_ALLOWED_ACE
+		if windows.GetAce(list, i, &ace) != nil || ace.Header.AceType > windows.ACCESS_DENIED_ACE_TYPE {
+			return true // a kind of entry that is not understood
+		}
+		reads := ace.Mask&(windows.FILE_READ_DATA|windows.GENERIC_READ|windows.GENERIC_ALL) != 0 && ace.Header.AceFlags&windows.INHERIT_ONLY_ACE == 0
+		if reads && slices.Contains(sids, (*windows.SID)(unsafe.Pointer(&ace.SidStart)).String()) {
+			return ace.Header.AceType == windows.ACCESS_ALLOWED_ACE_TYPE
+		}
+	}
+	return false
+}
