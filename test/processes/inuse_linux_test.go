@@ -1,0 +1,265 @@
+package processes
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"scomconnector/cmd/settings"
+	"scomconnector/test/etcdrig"
+	"scomconnector/test/freeport"
+	"scomconnector/test/rig"
+)
+
+// desk is an operator on the machine of one node.
+type desk struct {
+	*rig.Process
+	t          *testing.T
+	node, file string
+	env        []string
+}
+
+func deskAt(t *testing.T, pr *rig.Process) *desk {
+	return &desk{pr, t, filepath.Join(pr.Dir, "node.json"), filepath.Join(pr.Dir, settings.ClusterFileName), []string{"TMPDIR=" + t.TempDir(), "VISUAL="}}
+}
+
+// types runs a command, which must exit with the code and print all the texts; a text that begins with ! must be absent.
+func (d *desk) types(command string, code int, texts ...string) string {
+	d.t.Helper()
+	got, out := rig.RunProgram(d.t, d.env, append(strings.Fields(command), "--node", d.node)...)
+	if got != code {
+		d.t.Fatalf("%s: exit code %d, want %d\n%s", command, got, code, out)
+	}
+	for _, text := range texts {
+		if absent, not := strings.CutPrefix(text, "!"); strings.Contains(out, absent) == not {
+			d.t.Errorf("%s: want %q\n%s", command, text, out)
+		}
+	}
+	return out
+}
+
+func (d *desk) withEditor(editor string) *desk {
+	with := *d
+	with.env = append([]string{"EDITOR=" + editor}, d.env...)
+	return &with
+}
+
+// hangUp sends SIGHUP, and waits for one more of this text in the log.
+func (d *desk) hangUp(logged string) {
+	d.t.Helper()
+	count := func() int { return bytes.Count(d.Plant.Read(filepath.Join(d.Dir, "log")), []byte(logged)) }
+	before := count()
+	if err := d.Cmd.Process.Signal(syscall.SIGHUP); err != nil {
+		d.t.Fatal(err)
+	}
+	rig.Await(d.t, "the log says "+logged, time.Minute, func() bool { return count() > before })
+}
+
+// delivers waits until a new alert has reached the LAM with this text in its event.
+func (d *desk) delivers(text string) {
+	d.t.Helper()
+	rig.Await(d.t, "an event with "+text, time.Minute, func() bool {
+		for _, e := range d.Plant.LAM.Received() {
+			if bytes.Contains(e.Body, []byte(text)) {
+				return true
+			}
+		}
+		d.Plant.Group.Raise(rig.AlertOf("another"))
+		return false
+	})
+}
+
+func (d *desk) awaitVersion(version uint64) {
+	d.t.Helper()
+	rig.Await(d.t, d.ID+" has the settings", time.Minute, func() bool {
+		s, err := d.Status()
+		return err == nil && s.Config.Version == version && s.Leader != ""
+	})
+}
+
+const classOne = `"Mapping": {"class": "'class-one'"},`
+
+func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PlantOptions{More: classOne})
+	d := deskAt(t, p.Procs[0])
+	good := string(p.Read(d.file))
+	dead := regexp.MustCompile(`http://[^/]*/events`).ReplaceAllString(good, "http://"+freeport.Take(t)+"/events")
+	p.Put(d.file, dead)
+	d.Start()
+	d.awaitVersion(1)
+	d.types("config reload", 0, "equals version 1")
+	if err := d.Stop(); err != nil {
+		t.Fatal(err)
+	}
+
+	p.Put(d.file, good) // while the node is stopped
+	d.types("check", 0, "tested: "+d.file+", which is NOT in use", "config reload")
+	d.types("doctor", 1, "the settings in use (version 1), NOT the edited", "config reload")
+	d.types("doctor --config "+d.file, 0, "which is NOT in use")
+	d.types("config reload", 1)
+	d.Start()
+	d.awaitVersion(1)
+	if _, page, err := d.Get("/"); err != nil || !strings.Contains(page, "was edited and is not in use") {
+		t.Errorf("the page does not name the edited file: %v", err)
+	}
+	d.hangUp("reload done")
+	d.delivers("class-one")
+	d.types("check", 0, "the settings in use (version 2), which equal", "!warning: "+d.file+": it was edited")
+	if !bytes.Contains(p.Read(filepath.Join(d.Dir, "log")), []byte(`what="settings: version 2 in place of 1`)) {
+		t.Error("the reload is not in the audit log")
+	}
+	p.Put(p.Path("dead.json"), dead)
+	d.types("doctor --config "+p.Path("dead.json"), 1, "dead.json, which is NOT in use")
+
+	p.Edit(d.file, classOne, `"Mapping": {`)
+	d.hangUp("reload failed")
+	d.types("config reload", 1, settings.ClusterFileName+":")
+	d.types("check", 1, "error: "+d.file)
+	d.Kill()
+	d.Start() // the file is not used, so its errors do not matter
+	p.Group.Raise(rig.AlertOf("after the restart"))
+	p.AwaitAll(time.Minute)
+	p.Put(d.file, strings.Replace(good, classOne, `"Filter": "category == 'no such category'",`, 1))
+	d.hangUp("would be sent nothing")
+	d.types("config reload", 1, "would be sent nothing", "config apply --force")
+
+	p.Put(d.file, "\ufeff"+strings.NewReplacer("class-one", "class-two", "\n", "\r\n").Replace(good))
+	p.Edit(d.node, `"DataDir"`, `"RecordDays": 3, "DataDir"`)
+	d.types("config reload", 0, "Version 3 is in use", "node.json was edited", "restart")
+	d.delivers("class-two")
+}
+
+func TestAnOlderFileIsHarmless(t *testing.T) {
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 3, More: classOne})
+	for _, pr := range p.Procs {
+		p.Edit(filepath.Join(pr.Dir, settings.ClusterFileName), "plain:simulated", "file:password")
+		p.Put(filepath.Join(pr.Dir, "password"), "simulated")
+	}
+	p.Works()
+	first, second, witness := deskAt(t, p.Procs[0]), deskAt(t, p.Procs[1]), deskAt(t, p.Procs[2])
+	second.awaitVersion(1)
+	witness.hangUp("reload done")
+	if err := os.Chmod(first.file, 0o640); err != nil {
+		t.Fatal(err)
+	}
+	first.withEditor("sed -i -e s/file:password/plain:simulated/ -e s/class-one/class-two/").types("config edit --yes", 0, "Version 2 is in use")
+	first.delivers("class-two")
+	if info, err := os.Stat(first.file); err != nil || info.Mode().Perm() != 0o640 || !bytes.Contains(p.Read(first.file), []byte("plain:simulated")) {
+		t.Errorf("the node's file is not in step, or has another mode: %v, %v", info, err)
+	}
+	p.Edit(first.file, "class-two", "class-three")
+	first.types("config reload", 0, "Version 3 is in use")
+
+	second.awaitVersion(3)
+	if err := os.Remove(filepath.Join(second.Dir, "password")); err != nil {
+		t.Fatal(err)
+	}
+	second.types("check", 0, "which is an older version", "!edited")
+	second.types("doctor", 0, "the settings in use (version 3)", "!edited")
+	second.Kill()
+	second.types("check", 0, "the settings in use (version 3)", "!edited")
+	second.Start()
+	second.awaitVersion(3)
+	if s, err := second.Status(); err != nil || strings.Contains(strings.Join(s.Warnings, "\n"), "settings file") {
+		t.Errorf("warnings: %q, %v", s.Warnings, err)
+	}
+
+	p.Edit(second.file, "class-one", "class-four")
+	second.types("config reload", 1, "is not based on version 3", "config edit")
+	second.types("config show --out "+second.file, 0, "The edit that was not in use is saved in")
+	p.Edit(second.file, "class-three", "class-four")
+	second.types("config reload", 0, "Version 4 is in use")
+	second.delivers("class-four")
+}
+
+func TestAnEditIsKeptUntilItIsApplied(t *testing.T) {
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PlantOptions{More: classOne + `"MaxBatchEvents": 20,`})
+	p.Works()
+	d := deskAt(t, p.Procs[0])
+	kept := func(out string) string {
+		t.Helper()
+		found := regexp.MustCompile(`To resume it: scomconnector config edit (\S+)`).FindStringSubmatch(out)
+		if found == nil {
+			t.Fatalf("no edit is kept:\n%s", out)
+		}
+		return found[1]
+	}
+	d.withEditor("").types("config edit --yes", 1, "set EDITOR")
+	d.withEditor("cat").types("config edit --yes", 0, "was not changed", "plain:(hidden)", "!simulated")
+	d.withEditor("true").types("config edit "+d.file, 1, "config apply")
+	file := kept(d.withEditor("sed -i -e s/class-one/class-two/ -e s/ConnectorName/ConnectorNam/").types("config edit --yes", 1, "ConnectorNam"))
+	if info, err := os.Stat(filepath.Dir(file)); err != nil || info.Mode().Perm() != 0o700 {
+		t.Errorf("the edit's folder: %v, %v", info, err)
+	}
+	d.withEditor("false").types("config edit --yes "+file, 1, `the editor "false" failed`)
+	d.withEditor("sed -i s/ConnectorNam/ConnectorName/").types("config edit "+file, 1, "class-two", "--yes")
+
+	const batch = `sed -i 's/Events": 20/Events": 21/'`
+	d.withEditor(batch).types("config edit --yes", 0, "Version 2 is in use")
+	d.withEditor("true").types("config edit --yes "+file, 1, "applied meanwhile", "MaxBatchEvents: 20 -> 21")
+	d.withEditor(batch).types("config edit --yes "+file, 0, "Version 3 is in use")
+	d.delivers("class-two")
+	if _, err := os.Stat(filepath.Dir(file)); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the applied edit is still there: %v", err)
+	}
+
+	p.Edit(d.file, "class-two", "mine")
+	d.types("config rollback --yes", 0, "was edited and is not in use")
+	if !bytes.Contains(p.Read(d.file), []byte("mine")) {
+		t.Error("the edit in the node's file was overwritten")
+	}
+}
+
+// An earlier release writes no copy of the settings, and leaves one stale.
+func TestTheSettingsInUseAreKnownAfterGoingBack(t *testing.T) {
+	t.Parallel()
+	for _, backend := range []string{"raft", "etcd"} {
+		t.Run(backend, func(t *testing.T) {
+			rig.Long(t)
+			o := rig.PlantOptions{}
+			if backend == "etcd" {
+				o = rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5)
+			}
+			o.More = classOne
+			p := rig.NewPlant(t, o)
+			d := deskAt(t, p.Procs[0])
+			node, _ := settings.LoadNode(d.node)
+			inUse := func(version uint64, class string) {
+				t.Helper()
+				a, err := settings.ReadInUse(node)
+				if err != nil || a.Version != version || !bytes.Contains(a.Text, []byte(class)) || !bytes.Contains(a.Text, []byte("plain:simulated")) {
+					t.Errorf("version %d, %v; want version %d with %s and its secret", a.Version, err, version, class)
+				}
+			}
+			if _, err := settings.ReadInUse(node); !errors.Is(err, settings.ErrNoneInUse) {
+				t.Errorf("before the first start: %v", err)
+			}
+			d.Start()
+			d.awaitVersion(1)
+			inUse(1, "class-one")
+			d.Kill()
+			d.Runs = rig.ReleasedProgram(t, rig.LastRelease)
+			d.Start()
+			d.awaitVersion(1)
+			p.Put(p.Path("new.json"), strings.Replace(string(p.Read(d.file)), "class-one", "class-two", 1))
+			d.types("config apply --yes --url "+d.URL+" "+p.Path("new.json"), 0)
+			d.types("check", 0, "the settings in use (version 2)")
+			d.Kill()
+			inUse(2, "class-two")
+			d.types("check", 0, "which is an older version")
+			d.Runs = ""
+			d.Start()
+			d.awaitVersion(2)
+			inUse(2, "class-two")
+		})
+	}
+}
