@@ -26,7 +26,7 @@ Every node has the same one. While one authority replaces another it holds both 
 `
 	authorityKeyNote = `KEEP THIS SECRET, and off the nodes: the key of the authority that vouches for the nodes of this cluster.
 Anyone who has it can join the cluster, read and change all that the nodes share, and stop the alerts.
-Only "scomconnector cert issue" and "scomconnector cert renew" need it.
+Only "scomconnector members add", "cert issue" and "cert renew" need it.
 `
 	nodeCertNote = `The certificate of node %s for its connections to the other nodes, until %s. This file is no secret.
 It names %s. "scomconnector cert renew" makes the next one, for the same key.
@@ -113,9 +113,9 @@ func takeBack(dir string, files []File, until string) {
 	}
 }
 
-// replace replaces the file's text in one step: a reader gets the old text or the new one, never a
+// Replace replaces the file's text in one step: a reader gets the old text or the new one, never a
 // part. The new file has the owner of the old one: root renews what a service account has to read.
-func replace(path string, text []byte) error {
+func Replace(path string, text []byte) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return err

@@ -76,14 +76,26 @@ func sign(t, parent *x509.Certificate, public crypto.PublicKey, signer crypto.Si
 
 // ReadAuthority reads an authority's folder.
 func ReadAuthority(dir string) (*Authority, error) {
-	file := filepath.Join(dir, AuthorityCert)
-	pair, err := tls.LoadX509KeyPair(file, filepath.Join(dir, AuthorityKey))
+	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, AuthorityCert), filepath.Join(dir, AuthorityKey))
 	if err != nil {
 		return nil, fmt.Errorf("read the authority in %s: %w", dir, err)
 	}
+	return authorityOf(pair, dir)
+}
+
+// ParseAuthority reads the files of such a folder, by their names. source is for messages.
+func ParseAuthority(files map[string][]byte, source string) (*Authority, error) {
+	pair, err := tls.X509KeyPair(files[AuthorityCert], files[AuthorityKey])
+	if err != nil {
+		return nil, fmt.Errorf("read the authority in %s: %w", source, err)
+	}
+	return authorityOf(pair, source)
+}
+
+func authorityOf(pair tls.Certificate, source string) (*Authority, error) {
 	key, ok := pair.PrivateKey.(crypto.Signer)
 	if !ok || !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("read the authority in %s: %s is no authority's certificate", dir, AuthorityCert)
+		return nil, fmt.Errorf("read the authority in %s: %s is no authority's certificate", source, AuthorityCert)
 	}
 	return &Authority{pair.Leaf, key}, nil
 }

@@ -51,10 +51,24 @@ func (a *Authority) Renew(certFile, caFile, nodeID, host string, now time.Time) 
 	if err := vouched(cert, believed, now); err != nil {
 		return Renewed{}, fmt.Errorf("a certificate of this authority %w by %s, so the other nodes would refuse it: %w", ErrNotVouched, caFile, err)
 	}
-	if err := replace(certFile, nodePEM(nodeID, cert)); err != nil {
+	if err := Replace(certFile, nodePEM(nodeID, cert)); err != nil {
 		return Renewed{}, fmt.Errorf("replace %s: %w", certFile, err)
 	}
 	return Renewed{old.NotAfter.UTC(), cert.NotAfter.UTC()}, nil
+}
+
+// Verify checks that a node with this CaFile accepts the certificate, which is PEM text. If it does not, the error is ErrNotVouched.
+func Verify(certificate []byte, caFile string) error {
+	trusted, err := read(caFile)
+	if err != nil {
+		return err
+	}
+	if block, _ := pem.Decode(certificate); block != nil {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil && vouched(cert, trusted, time.Now()) == nil {
+			return nil
+		}
+	}
+	return fmt.Errorf("the certificate %w by %s", ErrNotVouched, caFile)
 }
 
 // vouched looks at the certificate as the other nodes will, at the time then.

@@ -37,6 +37,10 @@ type Manifest struct {
 	Created time.Time    `json:"created"`
 	// Stopped leaves the service stopped: Moogsoft's connector runs until the cut-over.
 	Stopped bool `json:"stopped,omitempty"`
+	// NewMembers marks a file of members add: a machine that has this node already takes the Members from it.
+	NewMembers bool `json:"newMembers,omitempty"`
+	// Early means that the cluster only admits the node after later steps of members add, so join does not wait for that.
+	Early bool `json:"early,omitempty"`
 }
 
 // File is the decrypted content.

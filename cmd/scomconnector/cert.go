@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"os"
 	"runtime"
 	"strings"
 	"time"
 
 	"scomconnector/cluster/pki"
+	"scomconnector/cmd/joinfile"
 	"scomconnector/cmd/settings"
 )
 
@@ -33,24 +35,22 @@ renew them, and make those of a new node or for files that you have written by h
 				ca, out := caFlag(fs), outFlag(fs)
 				node := fs.String("node", "", "`ID` the node's NodeID")
 				host := fs.String("host", "", "`HOST` the host of its ClusterAddress")
-				return hinting(func(t terminal, _ string) error { return certIssue(t, *ca, *node, *host, *out) })
+				return hinting(func(t terminal, _ string) error { return certIssue(t, ca, *node, *host, *out) })
 			},
 		},
 		{
-			name: "renew", about: "replaces the node's certificate by a new one for the same key; needs --ca and --node-file. A running node uses it without " +
-				"a restart. The key need not be there: you can renew where the authority is kept, and copy cluster.crt to the node",
+			name: "renew", about: "replaces the node's certificate by a new one for the same key; needs --ca. Run it on each node, which uses the certificate " +
+				"without a restart. The key need not be there: you can also renew in a folder that init has written, and copy cluster.crt to the node",
 			flags: func(fs *flag.FlagSet) action {
 				ca := caFlag(fs)
-				file := fs.String("node-file", "", "`FILE` the node's node.json, which names its certificate")
-				return hinting(func(t terminal, _ string) error { return certRenew(t, *ca, *file) })
+				file := certNodeFlag(fs)
+				return hinting(func(t terminal, _ string) error { return certRenew(t, ca, *file) })
 			},
 		},
 		{
 			name: "show", arg: "[FILE]", about: "what is in a file of certificates, and until when they are valid; without FILE, in the files that node.json names",
 			flags: func(fs *flag.FlagSet) action {
-				nodeFile := nodeFileFlag(fs)
-				fs.StringVar(nodeFile, "node-file", *nodeFile, "`FILE` the same as --node")
-				asJSON := jsonFlag(fs)
+				nodeFile, asJSON := certNodeFlag(fs), jsonFlag(fs)
 				return hinting(func(t terminal, file string) error { return certShow(t, file, *nodeFile, *asJSON) })
 			},
 		},
@@ -59,10 +59,44 @@ renew them, and make those of a new node or for files that you have written by h
 node's certificate with it (or, if somebody may have seen a key, issue a new one and copy cluster.crt and cluster.key); then
 remove the old authority from every cluster-ca.crt.
 
-example: scomconnector cert renew --ca nodes/ca --node-file nodes/primary/node.json`,
+example: scomconnector cert renew --ca cluster-ca.age
+         scomconnector cert renew --ca nodes/ca --node nodes/primary/node.json`,
 }
 
-func caFlag(fs *flag.FlagSet) *string { return fs.String("ca", "", "`DIR` the authority's folder") }
+func certNodeFlag(fs *flag.FlagSet) *string {
+	file := nodeFileFlag(fs)
+	fs.StringVar(file, "node-file", *file, "`FILE` the same as --node")
+	return file
+}
+
+// clusterCA is where the CA's key is kept.
+type clusterCA struct{ path, passphraseFile *string }
+
+func caFlag(fs *flag.FlagSet) clusterCA {
+	return clusterCA{fs.String("ca", "", "`FILE` the cluster's CA: the encrypted "+joinfile.CAFileName+", or a folder such as nodes/ca"), passphraseFlag(fs)}
+}
+
+func (ca clusterCA) open(t terminal) (*pki.Authority, error) {
+	const hint = "--ca names the " + joinfile.CAFileName + " of init --install or members add, or the folder that init made as ca, or that cert ca made"
+	if info, err := os.Stat(*ca.path); err != nil || info.IsDir() {
+		a, err := pki.ReadAuthority(*ca.path)
+		if err != nil {
+			return nil, hinted{err, hint}
+		}
+		return a, nil
+	}
+	f, err := readJoinFile(t, *ca.path, *ca.passphraseFile)
+	switch {
+	case errors.Is(err, joinfile.ErrForeign):
+		return nil, hinted{err, hint}
+	case err != nil:
+		return nil, err
+	case f.Kind != joinfile.CA:
+		return nil, hinted{fmt.Errorf("%s is a node's file, which never contains the CA's key", *ca.path), hint}
+	}
+	return pki.ParseAuthority(f.Files, *ca.path)
+}
+
 func outFlag(fs *flag.FlagSet) *string {
 	return fs.String("out", "", "`DIR` the folder for the new files; existing files are not overwritten")
 }
@@ -120,19 +154,11 @@ func certCA(t terminal, out string) error {
 	return nil
 }
 
-func readAuthority(dir string) (*pki.Authority, error) {
-	a, err := pki.ReadAuthority(dir)
-	if err != nil {
-		return nil, hinted{err, "--ca names the folder that init made as ca, or that cert ca made"}
-	}
-	return a, nil
-}
-
-func certIssue(t terminal, ca, node, host, out string) error {
-	if err := given("cert issue", "--ca DIR", ca, "--node ID", node, "--out DIR", out); err != nil {
+func certIssue(t terminal, ca clusterCA, node, host, out string) error {
+	if err := given("cert issue", "--ca FILE", *ca.path, "--node ID", node, "--out DIR", out); err != nil {
 		return err
 	}
-	a, err := readAuthority(ca)
+	a, err := ca.open(t)
 	if err != nil {
 		return err
 	}
@@ -149,8 +175,8 @@ func certIssue(t terminal, ca, node, host, out string) error {
 	return nil
 }
 
-func certRenew(t terminal, ca, file string) error {
-	if err := given("cert renew", "--ca DIR", ca, "--node-file FILE", file); err != nil {
+func certRenew(t terminal, ca clusterCA, file string) error {
+	if err := given("cert renew", "--ca FILE", *ca.path); err != nil {
 		return err
 	}
 	node, faults := settings.LoadNode(file)
@@ -160,7 +186,7 @@ func certRenew(t terminal, ca, file string) error {
 	if node.ClusterTls.CertFile == "" {
 		return hinted{fmt.Errorf("%s names no ClusterTls.CertFile: there is nothing to renew", file), "scomconnector cert issue makes the first one"}
 	}
-	a, err := readAuthority(ca)
+	a, err := ca.open(t)
 	if err != nil {
 		return err
 	}

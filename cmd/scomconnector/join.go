@@ -16,7 +16,8 @@ var joinCommand = command{
 	group: setUpGroup, name: "join", arg: "FILE", short: "install this machine's node from a join file or a backup",
 	about: `Installs this machine's node from the file that init --install or members add wrote for it, or rebuilds it from a backup.
 It asks for the file's passphrase, writes the node's folder, runs doctor, starts the service, and prints the address of the
-status page. After a failure, run it again: it keeps your edits. It never replaces another node, or one that has data.`,
+status page. After a failure, run it again: it keeps your edits. It never replaces another node, or one that has data:
+from a file of members add, such a node takes only the new Members, and is restarted.`,
 	notes: `The JSON is {"node","folder","page","started"}.
 
 example: scomconnector join secondary.join`,
@@ -45,6 +46,9 @@ example: scomconnector join secondary.join`,
 }
 
 func joinNode(t terminal, s *setup, f *joinfile.File) error {
+	if installed, err := s.Node(); f.NewMembers && err == nil && install.HasRun(installed.DataDir) {
+		return takeMembers(t, s, installed, f)
+	}
 	node, _, err := f.Parse(s.Dir)
 	if err != nil {
 		return err
@@ -65,7 +69,7 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 	othersRun := install.OthersRun(node)
 	untilCutOver := f.Stopped && !othersRun && !install.HasRun(node.DataDir)
 	started := s.dir == "" && !untilCutOver
-	if started && othersRun {
+	if started && othersRun && !f.Early {
 		err = startThenTest(s)
 	} else {
 		err = testThenStart(s, started)

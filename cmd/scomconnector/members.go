@@ -11,16 +11,17 @@ import (
 )
 
 var membersCommand = command{
-	group: operateGroup, name: "members", short: "the nodes of the cluster; remove one",
+	group: operateGroup, name: "members", short: "the nodes of the cluster; add, replace or remove one",
 	about: `Shows the nodes of the cluster as the node that is asked sees them: who leads, who has a vote, who is in maintenance,
 how far each is behind, and why one is out of contact.`,
 	flags: asking(showMembers),
-	subs: []command{{
+	subs: []command{membersAddCommand, {
 		name: "remove", arg: "ID", about: "asks, and removes a member that is no longer in any node.json. To remove a node permanently: stop it, remove it " +
 			"from Members in every other node.json, restart those nodes one at a time, the leader last, then run this",
 		flags: changing(removeMember),
 	}},
 	notes: `example: scomconnector members --url http://scomc1:8085
+         scomconnector members add scomc2.contoso.com --role secondary
          scomconnector members remove witness --token-file operator-token`,
 }
 

@@ -52,6 +52,7 @@ var floors = map[string]int{
 	"cmd/compat":            4,
 	"cmd/joinfile":          4,
 	"cmd/install":           4,
+	"cmd/members":           4,
 	"cmd/logging":           4,
 	"cmd/daemon":            4,
 	"cmd/daemon/failover":   4,
@@ -104,6 +105,7 @@ var sideways = map[string][]string{
 	"cmd/compat":          {"cmd/settings"},
 	"cmd/install":         {"cmd/joinfile", "cmd/settings", "cmd/settings/scaffold", "cluster/pki"},
 	"cmd/joinfile":        {"cmd/settings", "cluster/pki"},
+	"cmd/members":         {"cmd/install", "cmd/joinfile", "cmd/service", "cmd/settings", "cluster/pki"},
 	"cmd/agentcert":       {"cluster/pki"},
 	"cmd/doctor":          {"cmd/daemon", "cmd/logging", "cmd/daemon/health", "cmd/settings"},
 

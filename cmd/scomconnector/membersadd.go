@@ -1,0 +1,161 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cluster/pki"
+	"scomconnector/cmd/install"
+	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/members"
+	"scomconnector/cmd/service"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/retry"
+)
+
+var membersAddCommand = command{
+	name: "add", arg: "HOST", about: "adds a node on HOST, or replaces the member that has --role; also for a node that has lost its disk. Run it on the " +
+		"Primary or the Secondary. It changes Members in this node.json, writes a join file for each other node, and prints the steps. It restarts " +
+		"nothing. A cluster needs --ca; a single node makes a CA",
+	flags: func(fs *flag.FlagSet) action {
+		var o members.Options
+		nodeFile, ca, asJSON := nodeFileFlag(fs), caFlag(fs), jsonFlag(fs)
+		role := fs.String("role", "", "`ROLE` secondary or witness; primary replaces the Primary")
+		fs.StringVar(&o.OwnHost, "own-host", "", "`HOST` the name of this machine, for a single node whose address is localhost")
+		fs.StringVar(&o.Out, "out", "", "`DIR` the folder for the join files (default: a new one, such as add-secondary)")
+		return func(t terminal, host string) (err error) {
+			if o.Role, err = parseRole(*role); err != nil {
+				return err
+			}
+			if o.Host = host; *ca.path != "" {
+				o.CA = func() (*pki.Authority, error) { return ca.open(t) }
+			}
+			return certHint(addMember(t, *nodeFile, o, *asJSON))
+		}
+	},
+}
+
+func parseRole(text string) (cluster.Role, error) {
+	for _, role := range []cluster.Role{cluster.Primary, cluster.Secondary, cluster.Witness} {
+		if strings.EqualFold(text, string(role)) {
+			return role, nil
+		}
+	}
+	return "", usageError{errors.New("members add needs --role with secondary, witness or primary")}
+}
+
+func addMember(t terminal, nodeFile string, o members.Options, asJSON bool) error {
+	own, faults := settings.LoadNode(nodeFile)
+	if err := faults.Err(); err != nil {
+		return hinted{fmt.Errorf("the settings are not usable:\n%w", err), "run members add as root or administrator, on the Primary or the Secondary"}
+	}
+	if o.Out == "" {
+		o.Out = unusedName("add-" + strings.ToLower(string(o.Role)))
+	}
+	o.Name, o.Running = service.ConnectorIn(own.Dir), runningMembers(own)
+	o.Settings = func() ([]byte, error) { return install.SettingsOf(own) }
+	result, err := members.Add(own, o)
+	if errors.Is(err, members.ErrNoCA) {
+		return hinted{err, "add --ca with the " + joinfile.CAFileName + " that init --install or the first members add wrote, or with init's folder nodes/ca"}
+	}
+	if err != nil {
+		return err
+	}
+	return conclude(t, asJSON, result, true, func() { result.Print(t.out) })
+}
+
+// unusedName appends a number to a path that exists.
+func unusedName(path string) string {
+	name := path
+	for i := 2; ; i++ {
+		if _, err := os.Lstat(name); err != nil {
+			return name
+		}
+		name = fmt.Sprintf("%s-%d", path, i)
+	}
+}
+
+// runningMembers is the address of each member as this machine's node knows it; nil if that does not answer.
+func runningMembers(own *settings.Node) map[string]string {
+	status, err := ownStatus(own)
+	if err != nil {
+		return nil
+	}
+	urls := map[string]string{}
+	for _, m := range status.Members {
+		urls[m.Node] = m.URL
+	}
+	return urls
+}
+
+func ownStatus(own *settings.Node) (v1.Status, error) {
+	c, err := (&node{file: own.Path}).local("")
+	if err != nil {
+		return v1.Status{}, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	status, err := c.Status(ctx)
+	if err == nil && status.Node != own.NodeID {
+		err = fmt.Errorf("another node answers at %s", own.OwnURL())
+	}
+	return status, err
+}
+
+// takeMembers is join on a machine that has its node already. It restarts a service that runs with other Members.
+func takeMembers(t terminal, s *setup, installed *settings.Node, f *joinfile.File) error {
+	if err := members.Update(installed, f); err != nil {
+		return s.occupied(err)
+	}
+	own, err := s.Node()
+	if err != nil {
+		return err
+	}
+	s.Tell("%s has the Members of this file; nothing else was changed.", own.Path)
+	running := runningMembers(own)
+	switch {
+	case running == nil:
+		s.Tell("The node %s is not running. Start it:\n    %s", own.NodeID, s.startCommand())
+	case maps.Equal(running, members.URLs(own.Members)):
+		s.Tell("The node %s uses them already.", own.NodeID)
+	case s.dir != "":
+		s.Tell("Restart the node %s, and wait until it knows a leader.", own.NodeID)
+	default:
+		if err := restartAndRejoin(s, own); err != nil {
+			return err
+		}
+	}
+	return conclude(t, *s.asJSON, s.result(own, running != nil), true, func() {})
+}
+
+// restartAndRejoin returns when the next node may be restarted.
+func restartAndRejoin(s *setup, own *settings.Node) error {
+	ctx, cancel := context.WithTimeout(context.Background(), service.StopLimit+service.StartLimit+catchUpLimit)
+	defer cancel()
+	if err := service.Host().Stop(ctx, s.name); err != nil {
+		return serviceHint(err)
+	}
+	if err := service.Host().Start(ctx, s.name); err != nil {
+		return serviceHint(err)
+	}
+	ctx, cancel = context.WithTimeout(ctx, catchUpLimit)
+	defer cancel()
+	for retry.Sleep(ctx, 200*time.Millisecond) {
+		status, _ := ownStatus(own) // empty until it answers
+		if status.Leader != "" && slices.ContainsFunc(status.Members, func(m v1.Member) bool { return m.Node == own.NodeID && m.Voter }) {
+			s.Tell("The node %s was restarted, and has its vote again.", own.NodeID)
+			return nil
+		}
+	}
+	return hinted{fmt.Errorf("the node %s was restarted, but has no leader or no vote after %v", own.NodeID, catchUpLimit),
+		"scomconnector status says why. Correct that before you restart the next node"}
+}

@@ -1,0 +1,180 @@
+package processes
+
+import (
+	"bytes"
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/cluster/pki"
+	"scomconnector/cmd/install"
+	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/members"
+	"scomconnector/cmd/settings"
+	"scomconnector/test/etcdrig"
+	"scomconnector/test/rig"
+)
+
+// growing follows the steps of members add with processes instead of services. Each loopback address is a machine.
+type growing struct {
+	*rig.Plant
+	t      *testing.T
+	byHost map[string]*rig.Process
+	ca     []string // the flags that open the CA, once there is one
+}
+
+func newGrowing(t *testing.T, o rig.PlantOptions) *growing {
+	g := &growing{Plant: rig.NewPlant(t, o), t: t}
+	g.byHost = map[string]*rig.Process{"127.0.0.1": g.Procs[0]}
+	g.Works()
+	return g
+}
+
+// add runs members add on a node, and follows the steps.
+func (g *growing) add(on *rig.Process, args ...string) {
+	g.t.Helper()
+	said := g.Tool(slices.Concat([]string{"members", "add", "--json", "--node", filepath.Join(on.Dir, "node.json"), "--out", g.t.TempDir()}, args, g.ca)...)
+	var result members.Result
+	g.must(json.Unmarshal([]byte(said), &result))
+	for _, f := range result.Files {
+		if g.Put(f.Path+".passphrase", f.Passphrase); f.Kind == string(joinfile.CA) {
+			g.ca = []string{"--ca", f.Path, "--passphrase-file", f.Path + ".passphrase"}
+		}
+	}
+	for _, step := range result.Steps {
+		switch i := slices.IndexFunc(result.Files, func(f install.Handout) bool { return f.Host == step.Host }); {
+		case step.Command == "":
+		case i >= 0:
+			g.join(result.Files[i])
+		default:
+			g.restart(g.byHost[step.Host])
+		}
+	}
+	// The leader takes the vote from a member without data before that one learns who leads.
+	for _, pr := range g.Procs {
+		rig.Await(g.t, pr.ID+" knows the leader", 0, func() bool { s, err := pr.Status(); return err == nil && s.Leader != "" })
+	}
+	g.Assembled()
+	now := time.Now()
+	rig.Await(g.t, "alerts flow", 0, func() bool { return len(g.Deliveries(now, nil)) >= 3 }) // by either node: the Primary fails back
+}
+
+func (g *growing) join(f install.Handout) {
+	g.t.Helper()
+	pr, installed := g.byHost[f.Host]
+	if !installed {
+		pr = &rig.Process{Plant: g.Plant, ID: f.Node, Dir: g.t.TempDir()}
+		g.t.Cleanup(pr.Kill) // before its folder is removed
+		g.byHost[f.Host], g.Procs = pr, append(g.Procs, pr)
+	}
+	said := g.Tool("join", f.Path, "--passphrase-file", f.Path+".passphrase", "--dir", pr.Dir)
+	if installed != strings.Contains(said, "Restart the node") {
+		g.t.Fatalf("join on %s says\n%s", f.Host, said)
+	}
+	if installed {
+		g.restart(pr)
+	} else {
+		g.start(pr)
+	}
+}
+
+func (g *growing) restart(pr *rig.Process) {
+	g.t.Helper()
+	g.must(pr.Stop())
+	g.start(pr)
+}
+
+// start returns once the node serves, as systemctl does.
+func (g *growing) start(pr *rig.Process) {
+	g.t.Helper()
+	pr.URL = g.load(pr).OwnURL()
+	pr.Start()
+	rig.Await(g.t, pr.ID+" serves", 0, func() bool { _, err := pr.Status(); return err == nil })
+}
+
+// lose ends a machine with its disk.
+func (g *growing) lose(host string) {
+	pr := g.byHost[host]
+	pr.Kill()
+	delete(g.byHost, host)
+	g.Procs = slices.DeleteFunc(g.Procs, func(other *rig.Process) bool { return other == pr })
+}
+
+func (g *growing) load(pr *rig.Process) *settings.Node {
+	g.t.Helper()
+	n, faults := settings.LoadNode(filepath.Join(pr.Dir, "node.json"))
+	g.must(faults.Err())
+	return n
+}
+
+func (g *growing) must(err error) {
+	g.t.Helper()
+	if err != nil {
+		g.t.Fatal(err)
+	}
+}
+
+// A single node gets another address and two more members. Then every role is replaced, and the state outlives all machines that had it first.
+func TestMembersAreAddedAndReplaced(t *testing.T) {
+	rig.Long(t)
+	g := newGrowing(t, rig.PlantOptions{Node: rig.AsInitWrites, More: rig.Haste})
+	first := g.Procs[0]
+	before, err := first.Status()
+	g.must(err)
+	g.byHost = map[string]*rig.Process{"127.0.0.11": first}
+	g.add(first, "127.0.0.2", "--role", "secondary", "--own-host", "127.0.0.11")
+	g.add(first, "127.0.0.3", "--role", "witness")
+	if twice := g.LAM.Counts().Duplicates; twice > 0 {
+		t.Errorf("%d events came twice while the cluster grew", twice)
+	}
+
+	g.lose("127.0.0.3")
+	g.add(first, "127.0.0.4", "--role", "witness")
+	g.lose("127.0.0.2")
+	g.add(first, "127.0.0.2", "--role", "secondary") // the same machine, with an empty disk
+	g.lose("127.0.0.11")
+	second := g.byHost["127.0.0.2"]
+	g.FlowsBy(second)
+	g.add(second, "127.0.0.5", "--role", "primary")
+
+	g.lose("127.0.0.2")
+	last := g.byHost["127.0.0.5"]
+	g.FlowsBy(last)
+	if now, err := last.Status(); err != nil || now.ClusterID != before.ClusterID {
+		t.Errorf("the cluster was %s and is %s (%v)", before.ClusterID, now.ClusterID, err)
+	}
+	g.Settled(5 * rig.BatchSize) // two leaders were lost, and three lost their majority during a restart
+
+	certificate := filepath.Join(last.Dir, pki.NodeCert)
+	old := g.Read(certificate)
+	g.Tool(append([]string{"cert", "renew", "--node", filepath.Join(last.Dir, "node.json")}, g.ca...)...)
+	if renewed := g.Read(certificate); bytes.Equal(renewed, old) || pki.Verify(renewed, g.load(first).ClusterTls.CaFile) != nil {
+		t.Errorf("the encrypted CA has renewed the certificate to\n%s", renewed)
+	}
+}
+
+// Neither a pair nor an etcd has a third vote to bridge the change.
+func TestThePartnerOfAPairIsAddedAndReplaced(t *testing.T) {
+	rig.Long(t)
+	partnerIsAddedAndReplaced(t, rig.PlantOptions{Node: rig.AsInitWrites, More: rig.Haste})
+}
+
+func TestThePartnerOnAnEtcdIsAddedAndReplaced(t *testing.T) {
+	onEachEtcd(t, func(t *testing.T, v etcdrig.Version) { partnerIsAddedAndReplaced(t, rig.EtcdPair(v.Start(t, 1), 5)) })
+}
+
+func partnerIsAddedAndReplaced(t *testing.T, o rig.PlantOptions) {
+	o.Nodes = 1
+	g := newGrowing(t, o)
+	first := g.Procs[0]
+	g.add(first, "127.0.0.2", "--role", "secondary")
+	g.lose("127.0.0.2")
+	g.FlowsBy(first)
+	g.add(first, "127.0.0.3", "--role", "secondary")
+	g.must(first.Stop())
+	g.FlowsBy(g.byHost["127.0.0.3"])
+	g.Settled(rig.BatchSize)
+}
