@@ -197,11 +197,18 @@ func within(ctx context.Context, d time.Duration) (context.Context, context.Canc
 func refuseClose(w http.ResponseWriter, id string, err error) {
 	code, hint := judged(err)
 	challenge(w, code, err)
-	answerJSON(w, code, v1.CloseAnswer{ID: id, Error: err.Error(), Hint: hint})
+	a := v1.CloseAnswer{ID: id, Error: err.Error(), Hint: hint}
+	if m, is := errors.AsType[*Misdirected](err); is {
+		a.Addresses = m.Addresses
+	}
+	answerJSON(w, code, a)
 }
 
 // close logs a request and its result.
 func (a *audit) close(r *http.Request, caller string, o closeOrder, outcome string, err error) {
+	if errors.Is(err, errMisdirected) { // routine where connectors share a moobot
+		outcome, err = outcome+": "+err.Error(), nil
+	}
 	if err != nil {
 		a.log.Warn("close request", "who", caller, "from", r.RemoteAddr, "what", o.what(), "outcome", outcome, "error", err)
 		return

@@ -81,7 +81,23 @@ func readClose(r *http.Request) (closeOrder, error) {
 		}
 		o.detail = strings.TrimSpace(d.text)
 	}
+	if err := o.setConditions(given); err != nil {
+		return o, err
+	}
 	return o, o.setFields(given)
+}
+
+// setConditions reads what keeps a request from being accepted by the connector of another management group.
+func (o *closeOrder) setConditions(given map[string]member) error {
+	if m := given["managementgroup"]; m.kind == '"' { // workflows that post whole alerts may have something else under this name
+		o.request.OnlyForGroup = strings.TrimSpace(m.text)
+	}
+	m, there := given["onlyifsent"]
+	if there && m.kind != 't' && m.kind != 'f' {
+		return malformed(`"onlyIfSent" must be true or false`)
+	}
+	o.request.OnlyIfSent = m.kind == 't'
+	return nil
 }
 
 // member is one value of the body; null counts as missing.
@@ -136,7 +152,7 @@ func unknownMembers(given map[string][]member) []member {
 }
 
 func isKnownKey(name string) bool {
-	return meant(name) || name == "externalid" || name == "description"
+	return meant(name) || name == "externalid" || name == "description" || name == "managementgroup"
 }
 
 // mostIgnored is how many unknown keys are named.
@@ -156,7 +172,7 @@ func unknownKeys(given map[string]member) []string {
 
 // meant reports whether a key, in lower case, is part of a request.
 func meant(name string) bool {
-	return name == "id" || name == "detail" || fieldOf(name) != "" || name == "comment"
+	return name == "id" || name == "detail" || fieldOf(name) != "" || name == "comment" || name == "onlyifsent"
 }
 
 // twice names a member of a request that is given with different values.

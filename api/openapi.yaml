@@ -218,6 +218,12 @@ paths:
                 id:
                   type: string
                   description: The alert's GUID in SCOM, which is external_id in Moogsoft, or its default signature GROUP::GUID; with or without braces, in any case
+                managementGroup:
+                  type: string
+                  description: The answer is 421 if this connector reads another management group, and does not remember having sent the alert
+                onlyIfSent:
+                  type: boolean
+                  description: The answer is 421 if this connector does not remember having sent the alert. It forgets closed alerts after some minutes
                 externalId:
                   description: Not used
                 description:
@@ -262,6 +268,8 @@ paths:
               schema:
                 $ref: "#/components/schemas/CloseAnswer"
         "413":
+          $ref: "#/components/responses/NotTaken"
+        "421":
           $ref: "#/components/responses/NotTaken"
         "429":
           $ref: "#/components/responses/NotTaken"
@@ -1709,6 +1717,11 @@ components:
           items:
             type: string
           description: Keys of the body that mean nothing here, at most 10, such as a mistyped ticketId; what the original's moobot sends is not named
+        addresses:
+          type: array
+          items:
+            type: string
+          description: With 421, the addresses of all nodes of this connector
         error:
           type: string
         hint:

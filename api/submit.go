@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 // Submitter takes close requests, on any node, and knows what became of them. Calls may overlap.
 type Submitter interface {
 	// Submit has the request committed to the outbox and returns its id. It waits for a leader until ctx ends (ErrNoLeader).
-	// ErrOutboxFull, ErrUnknownAlert (only where the settings want it), ErrInvalid.
+	// ErrOutboxFull, ErrUnknownAlert (only where the settings want it), ErrOtherGroup, a *Misdirected, ErrInvalid.
 	Submit(ctx context.Context, r CloseRequest) (id string, err error)
 	// Await waits for SCOM's verdict until ctx ends; then settled is false.
 	Await(ctx context.Context, id string) (verdict v1.CloseVerdict, settled bool)
@@ -36,7 +37,23 @@ type CloseRequest struct {
 	Fields  map[string]string // TicketId, Owner, CustomField1...
 	Key     string            // Idempotency-Key
 	From    string
+
+	// A moobot that serves several connectors sets these conditions. They apply to an alert that this connector does not remember.
+	OnlyForGroup string // the management group that this connector must read; empty: any
+	OnlyIfSent   bool   // the alert is refused
 }
+
+// Misdirected refuses a request whose conditions do not hold, so that its sender asks another connector.
+type Misdirected struct {
+	Reason    string
+	Addresses []string // of all nodes of this connector
+}
+
+func (m *Misdirected) Error() string { return fmt.Sprintf("%v: %s", errMisdirected, m.Reason) }
+func (m *Misdirected) Unwrap() error { return errMisdirected }
+
+var errMisdirected = newRefusal(http.StatusMisdirectedRequest, "the alert may belong to another connector",
+	"nothing was accepted; send it to the connector of the alert's management group")
 
 // CloseRules are the settings that decide about a request before it is submitted.
 type CloseRules struct {

@@ -17,6 +17,8 @@ type CloseAnswer struct {
 	Ignored []string `json:"ignored,omitempty"`
 	Error   string   `json:"error,omitempty"`
 	Hint    string   `json:"hint,omitempty"`
+	// Addresses are those of all nodes of this connector, with HTTP 421. They tell a moobot which of its addresses belong together.
+	Addresses []string `json:"addresses,omitempty"`
 }
 
 // CloseVerdict is the result of a request: closed, already_closed or refused, whatever was asked for.

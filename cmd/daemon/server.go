@@ -78,15 +78,9 @@ func (n *node) isLeader() bool {
 
 // names are the hosts by which others know this cluster's nodes.
 func (n *node) names() []string {
-	links := []string{n.opts.Node.AdvertiseUrl}
-	for _, m := range n.opts.Node.Members {
-		links = append(links, m.Url)
-	}
-	if cfg, err := n.settings.Now(); err == nil { // else the names of node.json have to do
-		links = append(links, cfg.ConnectorUrl)
-	}
+	cfg, _ := n.settings.Now() // without settings, the names of node.json have to do
 	var hosts []string
-	for _, l := range links {
+	for _, l := range n.opts.Node.Addresses(cfg) {
 		if u, err := url.Parse(l); err == nil && u.Hostname() != "" {
 			hosts = append(hosts, u.Hostname())
 		}

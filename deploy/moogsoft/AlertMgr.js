@@ -12,11 +12,13 @@ var MOOBOT_NAME = "AlertMgr::";
 
 // ---- what to set ------------------------------------------------------------------------------------------------------
 
-// All nodes of the connector, the witness too. Any of them takes a request, so that one may be down. Empty: only the node
-// that has sent the alert is asked.
-var CONNECTORS = [];                 // e.g. ["http://scomc1.contoso.com:8085", "http://scomc2.contoso.com:8085"]
+// All nodes of all connectors, witnesses too. Any node of the right connector takes a request, so that one may be down. Empty: only
+// the node that has sent the alert is asked. An entry is an address, or an address with a token of its own:
+//     ["http://scomc1.contoso.com:8085", { address: "http://scomc1.contoso.com:8095", token: "..." }]
+var CONNECTORS = [];
 
-// The content of the nodes' CallbackTokenFile, if they have one.
+// The content of the nodes' CallbackTokenFile, if they have one: for the entries of CONNECTORS without a token of their own.
+// While CONNECTORS is empty, it is sent to whatever address an alert names.
 var TOKEN = "";
 
 // What closing in Moogsoft means in SCOM: one of the connector's CallbackActions. "Closed" is resolution state 255, "Resolved" 254.
@@ -55,7 +57,7 @@ function closeAlert(alert) {
     if (ticket) {
         payload.ticketId = ticket;
     }
-    deliver({ alertId: alert.value("alert_id"), addresses: addressesOf(alert), payload: payload, key: "closedAtSource" }, alert);
+    deliver(requestOf(alert, payload, "closedAtSource"), alert);
 }
 
 // updateAlert is called when an alert changes; it hands on a ticket's number once.
@@ -68,92 +70,174 @@ function updateAlert(alert) {
     remember(alert, "ticketGiven", ticket);
     var payload = payloadOf(alert, "Update");
     payload.ticketId = ticket;
-    deliver({ alertId: alert.value("alert_id"), addresses: addressesOf(alert), payload: payload, key: "ticketAtSource" }, alert);
+    deliver(requestOf(alert, payload, "ticketAtSource"), alert);
 }
 
 // retryWaiting is called by the scheduler.
 function retryWaiting() {
     var again = waiting;
+    var stuck = [];      // senders of alerts whose requests nobody takes
+    var skipped = [];
     waiting = [];
     for (var i = 0; i < again.length; i++) {
         var request = again[i];
-        var alert = moogdb.getAlert(request.alertId);
         if (now() - request.since > RETRY_FOR_SECONDS * 1000) {
             logger.warning(MOOBOT_NAME + "retryWaiting:: gave up on alert " + request.alertId + ", uuid " + request.payload.id);
-            remember(alert, request.key, "failed");
-            continue;
-        }
-        if (!deliver(request, alert)) {
-            // Nobody takes it, so that nobody would take the others either: each would cost a time-out. Next time another one is first.
-            waiting = again.slice(i + 1).concat(waiting);
-            return;
+            remember(moogdb.getAlert(request.alertId), request.key, "failed");
+        } else if (has(stuck, request.sender)) {
+            skipped.push(request); // each would cost a time-out; those of other connectors must not wait for that
+        } else if (!deliver(request, moogdb.getAlert(request.alertId))) {
+            stuck.push(request.sender);
         }
     }
+    waiting = skipped.concat(waiting); // next time another one is first
 }
 
-// deliver asks one node after the other, and keeps the request for later if none of them has taken it. It returns false then.
+// deliver hands a request to its connector, or keeps it for later. It returns false then.
 function deliver(request, alert) {
     var name = MOOBOT_NAME + "deliver:: alert " + request.alertId + ", uuid " + request.payload.id + ": ";
-    var why = "no address of a connector in custom_info.MoogConnector.ConnectorAddress, and CONNECTORS is empty";
-    for (var i = 0; i < request.addresses.length; i++) {
-        var answer = post(request.addresses[i], request.payload);
-        if (answer.accepted) {
-            logger.debug(name + "accepted by " + request.addresses[i] + ", " + answer.text);
-            remember(alert, request.key, "successful");
-            return true;
-        }
-        why = request.addresses[i] + ": " + answer.text;
-        if (answer.last) {
-            logger.warning(name + "rejected by " + why);
-            remember(alert, request.key, "failed");
-            return true;
-        }
-        logger.info(name + "not taken by " + why);
-    }
-    if (request.addresses.length === 0 || waiting.length >= RETRY_MOST) {
-        logger.warning(name + "given up: " + why);
-        remember(alert, request.key, "failed");
-        return true;
-    }
-    if (!request.since) {
+    request.answers = [];
+    var outcome = route(request);
+    var why = request.answers.join("; ") || "no address of a connector in custom_info.MoogConnector.ConnectorAddress, and CONNECTORS is empty";
+    if (outcome === "successful") {
+        logger.debug(name + "accepted; " + why);
+    } else if (outcome === "failed") {
+        logger.warning(name + "rejected; " + why);
+    } else if (waiting.length >= RETRY_MOST) {
+        logger.warning(name + "given up; " + why);
+        outcome = "failed";
+    } else if (!request.since) {
         request.since = now();
-        logger.warning(name + "no connector takes it, it is tried again every " + RETRY_SECONDS + " s; the last one said: " + why);
-        remember(alert, request.key, "waiting");
+        logger.warning(name + "no connector takes it, it is tried again every " + RETRY_SECONDS + " s; " + why);
     }
-    waiting.push(request);
-    return false;
+    remember(alert, request.key, outcome);
+    if (outcome === "waiting") {
+        waiting.push(request);
+    }
+    return outcome !== "waiting";
 }
 
-// post asks one node. last: asking again, or another node, would not help.
-function post(address, payload) {
+// route finds the connector of the alert's management group, and returns "successful", "waiting" or "failed". Any other connector would
+// accept the request and close nothing. Names do not tell them apart: two groups may have the same, and older alerts have none. So a
+// request is for the connector at the alert's address, or for one that remembers having sent the alert. Others answer 421.
+function route(request) {
+    var silent = [];     // addresses that may be the right connector's, and have not said so
+    var unaware = [];    // the answers 421
+    var senderIsGone = false;
+    var addresses = without(request.addresses, request.takenBy);
+    for (var i = 0; i < addresses.length; i++) {
+        var isSender = addresses[i] === request.sender;
+        var answer = post(request, addresses[i], !isSender);
+        if (!isSender && has(answer.nodes, request.sender)) {
+            isSender = true; // another node of the same connector
+            answer = post(request, addresses[i], false);
+        }
+        if (answer.accepted && (isSender || answer.checked)) {
+            return "successful";
+        } else if (answer.last && isSender) {
+            return "failed";
+        } else if (answer.accepted) {
+            request.takenBy.push(addresses[i]); // an earlier release, which accepts the alerts of any group
+        } else if (answer.misdirected) {
+            unaware.push(answer);
+        } else if (!answer.last) {
+            silent.push(addresses[i]);
+            senderIsGone = senderIsGone || isSender && request.senderMayBeGone && answer.unreachable;
+        }
+    }
+    for (i = 0; i < unaware.length; i++) {
+        silent = without(silent, unaware[i].nodes);
+    }
+    if (senderIsGone && unaware.length + request.takenBy.length > 0) {
+        silent = without(silent, [request.sender]);
+    }
+    return silent.length > 0 ? "waiting" : offerToAll(request, unaware);
+}
+
+// offerToAll is for an alert that no connector knows, such as one of Moogsoft's own connector. Each connector gets the request once, at
+// any of its nodes, so that the right one is among them.
+function offerToAll(request, unaware) {
+    var answered = [];
+    var silent = [];
+    var allMisdirected = unaware.length > 0;
+    for (var i = 0; i < unaware.length; i++) {
+        var node = unaware[i];
+        if (has(answered, node.address)) {
+            continue;
+        }
+        var answer = post(request, node.address, false);
+        allMisdirected = allMisdirected && answer.misdirected;
+        if (answer.accepted) {
+            request.takenBy = request.takenBy.concat(node.nodes);
+        }
+        if (answer.accepted || answer.last || answer.misdirected) {
+            answered = answered.concat(node.nodes);
+        } else {
+            silent.push(node.address);
+        }
+    }
+    if (without(silent, answered).length > 0) {
+        return "waiting";
+    }
+    if (request.takenBy.length > 0) {
+        return "successful";
+    }
+    return allMisdirected ? "waiting" : "failed"; // the connector of its group is missing from CONNECTORS
+}
+
+// post asks one node. last: asking this connector again would not help. checked: it has understood onlyIfSent. nodes: with 421, the
+// addresses of all nodes of its connector.
+function post(request, address, onlyIfSent) {
+    request.payload.onlyIfSent = onlyIfSent || undefined;
+    var reply = send(address, request.payload);
+    // The page of a proxy or of a log-on is not an answer of the connector, whatever its status.
+    var says = parsed(reply.text);
+    var status = says ? reply.status : 0;
+    request.answers.push(address + ": HTTP " + reply.status + " " + reply.text.substring(0, 500));
+    return {
+        address: address,
+        accepted: status >= 200 && status < 300 && says.success === true,
+        checked: !!says && !has(listOf(says.ignored), "onlyIfSent"),
+        // 400: it makes no sense; 404: the connector does not know the alert; 409: SCOM refuses, and the connector keeps it for a person.
+        last: has([400, 404, 409, 413], status),
+        unreachable: reply.status === 0,
+        misdirected: status === 421,
+        nodes: status === 421 ? listOf(says.addresses).map(tidy).concat(address) : []
+    };
+}
+
+// send makes the HTTP request. Without an answer the status is 0.
+function send(address, payload) {
     var parameters = {
         url: address + "/event_post/",
         headers: { "Content-Type": "application/json" },
         body: JSON.stringify(payload),
         timeout: TIMEOUT_SECONDS
     };
-    if (TOKEN) {
-        parameters.headers.Authorization = "Bearer " + TOKEN;
+    var token = tokenOf(address);
+    if (token) {
+        parameters.headers.Authorization = "Bearer " + token;
     }
     var rc = null;
     try {
         rc = rest.sendPost(parameters);
     } catch (e) {
-        return { accepted: false, last: false, text: String(e) };
+        return { status: 0, text: String(e) };
     }
     if (!rc) {
-        return { accepted: false, last: false, text: "no answer" };
+        return { status: 0, text: "no answer" };
     }
-    var status = Number(rc.status_code) || 0;
     var text = typeof rc.response === "object" && rc.response !== null ? JSON.stringify(rc.response) : String(rc.response);
-    var says = parsed(text);
-    // The page of a proxy or of a log-on is not an answer of the connector, whatever its status.
-    if (rc.success && says && says.success === true) {
-        return { accepted: true, text: String(says.status) };
+    return { status: Number(rc.status_code) || (rc.success ? 200 : 0), text: text };
+}
+
+// tokenOf gives no token to an address that is not in CONNECTORS: whoever can post an event chooses the address in it.
+function tokenOf(address) {
+    var i = CONNECTORS.map(addressOf).indexOf(address);
+    if (i < 0) {
+        return CONNECTORS.length === 0 ? TOKEN : "";
     }
-    // 400: it makes no sense; 404: the connector does not know the alert; 409: SCOM refuses, and the connector keeps it for a person.
-    var last = !!says && (status === 400 || status === 404 || status === 409 || status === 413);
-    return { accepted: false, last: last, text: "HTTP " + status + " " + text.substring(0, 500) };
+    return CONNECTORS[i].token === undefined ? TOKEN : CONNECTORS[i].token;
 }
 
 function parsed(text) {
@@ -170,26 +254,52 @@ function isFromSCOM(alert) {
 }
 
 function payloadOf(alert, detail) {
+    var scom = customInfoOf(alert).scom;
     return {
         id: String(alert.value("external_id")),
+        managementGroup: scom && scom.managementGroup ? String(scom.managementGroup) : undefined,
         externalId: alert.value("agent_location"),
         description: alert.value("description"),
         detail: detail
     };
 }
 
-// addressesOf is whom to ask: first the node that has sent the alert, then all others.
-function addressesOf(alert) {
-    var all = [];
-    var connector = customInfoOf(alert).MoogConnector;
-    var candidates = (connector && connector.ConnectorAddress ? [connector.ConnectorAddress] : []).concat(CONNECTORS);
-    for (var i = 0; i < candidates.length; i++) {
-        var address = String(candidates[i]).replace(/\/+$/, "");
-        if (address && all.indexOf(address) < 0) {
-            all.push(address);
-        }
-    }
-    return all;
+// requestOf is what is kept until a connector has taken the payload. Its outcome goes into custom_info, under key.
+function requestOf(alert, payload, key) {
+    var connector = customInfoOf(alert).MoogConnector || {};
+    var sender = tidy(connector.ConnectorAddress || "");
+    var listed = CONNECTORS.map(addressOf);
+    return {
+        alertId: alert.value("alert_id"),
+        payload: payload,
+        key: key,
+        sender: sender,
+        // Moogsoft's own connector writes no Node. Once it is replaced, its address may never answer again.
+        senderMayBeGone: !connector.Node && !has(listed, sender),
+        addresses: without([sender].concat(without(listed, [sender])), [""]),
+        takenBy: []      // addresses that have accepted it, and may be of the wrong connector
+    };
+}
+
+function addressOf(entry) {
+    return tidy(entry.address || entry);
+}
+
+// tidy makes addresses comparable: scheme and host in lower case, and no slash at the end.
+function tidy(address) {
+    return String(address).trim().replace(/\/+$/, "").replace(/^\w+:\/\/[^\/]*/, function (host) { return host.toLowerCase(); });
+}
+
+function listOf(value) {
+    return Array.isArray(value) ? value : [];
+}
+
+function has(list, item) {
+    return list.indexOf(item) >= 0;
+}
+
+function without(list, others) {
+    return list.filter(function (item) { return !has(others, item); });
 }
 
 // ticketOf is the ticket's number, or an empty text.

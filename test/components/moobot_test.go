@@ -28,6 +28,11 @@ type counter struct {
 	mu   sync.Mutex // guards what follows
 	took []api.CloseRequest
 	err  error
+
+	// What a connector among several knows; set before the first request.
+	group     string
+	sent      []string
+	addresses []string
 }
 
 func (c *counter) Submit(_ context.Context, r api.CloseRequest) (string, error) {
@@ -35,6 +40,9 @@ func (c *counter) Submit(_ context.Context, r api.CloseRequest) (string, error) 
 	defer c.mu.Unlock()
 	if c.err != nil {
 		return "", c.err
+	}
+	if !slices.Contains(c.sent, r.Alert) && (r.OnlyIfSent || c.group != "" && r.OnlyForGroup != "" && r.OnlyForGroup != c.group) {
+		return "", &api.Misdirected{Reason: "made up", Addresses: c.addresses}
 	}
 	c.took = append(c.took, r)
 	return fmt.Sprintf("%016x", len(c.took)), nil
@@ -82,6 +90,7 @@ type moogfarmd struct {
 	listen map[string]string
 	jobs   []string
 	log    strings.Builder
+	posts  []*http.Request
 }
 
 const alertID = "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"
@@ -163,6 +172,7 @@ func (m *moogfarmd) sendPost(call goja.FunctionCall) goja.Value {
 	for name, value := range p.Headers {
 		req.Header.Set(name, value)
 	}
+	m.posts = append(m.posts, req)
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return m.vm.ToValue(map[string]any{"success": false, "status_code": 0, "response": err.Error()})
@@ -252,6 +262,7 @@ func TestMoobotLeavesOtherAlertsAlone(t *testing.T) {
 func TestMoobotAsksAnotherNodeAndTriesAgainLater(t *testing.T) {
 	first, second := &counter{err: api.ErrNoLeader}, &counter{err: api.ErrNoLeader}
 	one, two := first.serve(t, ""), second.serve(t, "")
+	second.addresses = []string{one, two}
 	m := load(t, moobot(t, "CONNECTORS", fmt.Sprintf("[%q, %q]", one, two)))
 	m.setInfo(fmt.Sprintf(`{"MoogConnector":{"ConnectorAddress":%q}}`, one))
 	m.call("closeAlert", m.alert())

@@ -15,6 +15,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/human"
 )
@@ -42,12 +43,11 @@ func (c Closes) Submit(ctx context.Context, r api.CloseRequest) (string, error) 
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", api.ErrNoLeader, err)
 	}
-	// An alert that was sent before ManagementGroup changed keeps its old signature at the destination.
-	if ours := c.State.ManagementGroup(); r.Group != "" && ours != "" && !strings.EqualFold(r.Group, ours) && !c.everSent(id) {
-		return "", fmt.Errorf("%w: %q, and this connector reads %q", api.ErrOtherGroup, human.Clip(r.Group, 64), ours)
-	}
-	if cfg.CloseUnknownIds == "refuse" && !c.everSent(id) {
-		return "", fmt.Errorf("alert %s: %w", r.Alert, api.ErrUnknownAlert)
+	// An alert that was sent is ours whatever the request says: it keeps its old signature when ManagementGroup changes.
+	if !c.everSent(id) {
+		if err := c.checkUnsent(r, cfg); err != nil {
+			return "", err
+		}
 	}
 	op := state.Accept{
 		Request: state.Request{
@@ -69,6 +69,25 @@ func (c Closes) Submit(ctx context.Context, r api.CloseRequest) (string, error) 
 		}
 		return res.ID, nil
 	}
+}
+
+// checkUnsent decides about a request for an alert that no pipeline remembers. If it belongs to another management group, our SCOM does not
+// know it, and the request would end as already closed.
+func (c Closes) checkUnsent(r api.CloseRequest, cfg *settings.Cluster) error {
+	ours := c.State.ManagementGroup()
+	other := func(group string) bool { return group != "" && ours != "" && !strings.EqualFold(group, ours) }
+	switch {
+	case other(r.Group):
+		return fmt.Errorf("%w: %q, and this connector reads %q", api.ErrOtherGroup, human.Clip(r.Group, 64), ours)
+	case other(r.OnlyForGroup):
+		reason := fmt.Sprintf("its management group is %q, and this connector reads %q", human.Clip(r.OnlyForGroup, 64), ours)
+		return &api.Misdirected{Reason: reason, Addresses: c.Node.Addresses(cfg)}
+	case r.OnlyIfSent:
+		return &api.Misdirected{Reason: "this connector has not sent it, or it is closed already", Addresses: c.Node.Addresses(cfg)}
+	case cfg.CloseUnknownIds == "refuse":
+		return fmt.Errorf("alert %s: %w", r.Alert, api.ErrUnknownAlert)
+	}
+	return nil
 }
 
 // unaccepted is err in words that a moobot may log: why there is no leader, or how long there was no answer.

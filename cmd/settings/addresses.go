@@ -1,0 +1,16 @@
+package settings
+
+import "slices"
+
+// Addresses are the URLs by which others know the nodes of this connector, sorted. c may be nil.
+func (n *Node) Addresses(c *Cluster) []string {
+	all := []string{n.AdvertiseUrl}
+	for _, m := range n.Members {
+		all = append(all, m.Url)
+	}
+	if c != nil {
+		all = append(all, c.ConnectorUrl)
+	}
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), func(url string) bool { return url == "" })
+}

@@ -1,0 +1,145 @@
+package components
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/dop251/goja"
+
+	"scomconnector/api"
+	"scomconnector/test/freeport"
+)
+
+func (m *moogfarmd) outcome(key string) string { return m.noted(key).(goja.Value).String() }
+
+// lastRelease answers as 8674215 does: it accepts any alert, and names the keys that it does not know.
+func lastRelease(t *testing.T, c *counter) string {
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		c.Submit(r.Context(), api.CloseRequest{})
+		ignored := `"managementGroup"`
+		if strings.Contains(string(body), "onlyIfSent") {
+			ignored += `, "onlyIfSent"`
+		}
+		fmt.Fprintf(w, `{"success": true, "status": "queued", "ignored": [%s]}`, ignored)
+	}))
+	t.Cleanup(srv.Close)
+	return srv.URL
+}
+
+// The alert is A's. Each connector is a pair, and B's nodes come first in CONNECTORS.
+func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
+	const ours, vendors = `{"ConnectorAddress": "%s", "Node": "primary"}`, `{"ConnectorAddress": "%s"}`
+	for _, c := range []struct {
+		name      string
+		connector string // custom_info.MoogConnector, with the address of sender
+		sender    string
+		forgotten bool   // A does not remember the alert
+		otherName bool   // the groups have different names
+		faults    string // -a1: stopped; !a1: wants another token; ~a1: of the last release; ?a1: refuses unknown ids; /a1: not listed
+		want      string
+		a, b      int // requests that each connector has accepted
+	}{
+		{name: "all run", connector: ours, sender: "a1", want: "successful", a: 1},
+		{name: "sender stopped", connector: ours, sender: "a1", faults: "-a1", want: "successful", a: 1},
+		{name: "sender stopped, alert forgotten", connector: ours, sender: "a1", forgotten: true, faults: "-a1", want: "successful", a: 1},
+		{name: "A stopped", connector: ours, sender: "a1", faults: "-a1 -a2", want: "waiting"},
+		{name: "A stopped and not listed", connector: ours, sender: "a1", faults: "-a1 /a1 /a2", want: "waiting"},
+		{name: "A wants another token", connector: ours, sender: "a1", faults: "!a1 !a2", want: "waiting"},
+		{name: "all want another token", connector: ours, sender: "a1", faults: "!a1 !a2 !b1 !b2", want: "waiting"},
+		{name: "B has A's old address", connector: ours, sender: "b1", otherName: true, want: "successful", a: 1},
+		{name: "B has A's old address, A not listed", connector: ours, sender: "b1", otherName: true, faults: "/a1 /a2", want: "waiting"},
+		{name: "B refuses for good", connector: ours, sender: "a1", faults: "-a1 ?b1 ?b2", want: "successful", a: 1},
+		{name: "A refuses for good", connector: ours, sender: "a1", faults: "?a1", want: "failed"},
+		{name: "B of the last release", connector: ours, sender: "a1", faults: "-a1 ~b1 -b2", want: "successful", a: 1, b: 1},
+		{name: "B of the last release, A stopped", connector: ours, sender: "a1", faults: "-a1 -a2 ~b1 -b2", want: "waiting", b: 1},
+		{name: "sender of the last release", connector: ours, sender: "a1", faults: "~a1", want: "successful", a: 1},
+		{name: "old connector's alert", connector: vendors, sender: "gone", want: "successful", a: 1},
+		{name: "old connector's alert, unknown", connector: vendors, sender: "gone", forgotten: true, faults: "-a1 -b1", want: "successful", a: 1, b: 1},
+		{name: "old connector's alert, A stopped", connector: vendors, sender: "gone", forgotten: true, faults: "-a1 -a2", want: "waiting"},
+		{name: "old connector's alert, A alone", connector: vendors, sender: "gone", forgotten: true, faults: "-a1 /b1 /b2", want: "successful", a: 1},
+		{name: "old connector's address kept", connector: vendors, sender: "a1", forgotten: true, want: "successful", a: 1},
+		{name: "old connector's address kept, no token", connector: vendors, sender: "a1", forgotten: true, faults: "/a1 /a2", want: "waiting"},
+		{name: "no address", connector: `null /* %s */`, forgotten: true, want: "successful", a: 1, b: 1},
+	} {
+		for _, way := range []struct{ function, key string }{{"closeAlert", "closedAtSource"}, {"updateAlert", "ticketAtSource"}} {
+			t.Run(c.name+"/"+way.function, func(t *testing.T) {
+				nodes, urls := map[string]*counter{}, map[string]string{"gone": "http://" + freeport.Take(t)}
+				var entries []string
+				for _, name := range []string{"b1", "b2", "a1", "a2"} {
+					n, token := &counter{group: "CONTOSO-MG"}, "token-"+name[:1]
+					nodes[name] = n
+					switch has := func(fault string) bool { return strings.Contains(c.faults, fault+name) }; {
+					case has("-"):
+						urls[name] = "http://" + freeport.Take(t)
+					case has("!"):
+						urls[name] = n.serve(t, "another")
+					case has("~"):
+						urls[name] = lastRelease(t, n)
+					case has("?"):
+						n.err = api.ErrUnknownAlert
+						fallthrough
+					default:
+						urls[name] = n.serve(t, token)
+					}
+					if !strings.Contains(c.faults, "/"+name) {
+						entries = append(entries, fmt.Sprintf(`{address: "%s/", token: %q}`, strings.ToUpper(urls[name]), token))
+					}
+				}
+				for name, n := range nodes {
+					n.addresses = []string{urls[name[:1]+"1"], urls[name[:1]+"2"]}
+					if name[0] == 'a' && !c.forgotten {
+						n.sent = []string{alertID}
+					}
+					if name[0] == 'b' && c.otherName {
+						n.group = "FABRIKAM-MG"
+					}
+				}
+				m := load(t, moobot(t, "CONNECTORS", "["+strings.Join(entries, ", ")+"]", "TICKET_KEY", `"ticket"`))
+				m.setInfo(`{"ticket": "INC1", "scom": {"managementGroup": "CONTOSO-MG"}, "MoogConnector": ` + fmt.Sprintf(c.connector, urls[c.sender]) + `}`)
+				m.call(way.function, m.alert())
+				m.call("retryWaiting")
+				a, b := len(nodes["a1"].took)+len(nodes["a2"].took), len(nodes["b1"].took)+len(nodes["b2"].took)
+				if got := m.outcome(way.key); got != c.want || a != c.a || b != c.b {
+					t.Errorf("it is %s, A has %d requests and B %d; want %s, %d and %d; log:\n%s", got, a, b, c.want, c.a, c.b, m.log.String())
+				}
+			})
+		}
+	}
+}
+
+func TestMoobotSendsATokenOnlyToItsAddress(t *testing.T) {
+	stranger, plain, own, none := freeport.Take(t), freeport.Take(t), freeport.Take(t), freeport.Take(t)
+	list := fmt.Sprintf(`["http://%s", {address: "http://%s", token: "own"}, {address: "http://%s", token: ""}]`, plain, own, none)
+	m := load(t, moobot(t, "CONNECTORS", list, "TOKEN", `"common"`))
+	m.setInfo(fmt.Sprintf(`{"MoogConnector": {"ConnectorAddress": "http://%s"}}`, stranger))
+	m.call("closeAlert", m.alert())
+	got := map[string]string{}
+	for _, r := range m.posts {
+		got[r.Host] = r.Header.Get("Authorization")
+	}
+	if want := map[string]string{stranger: "", plain: "Bearer common", own: "Bearer own", none: ""}; fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestMoobotDoesNotLetAStoppedConnectorHoldUpAnother(t *testing.T) {
+	a, b := &counter{err: api.ErrNoLeader}, &counter{err: api.ErrNoLeader}
+	m := load(t, moobot(t))
+	for _, url := range []string{a.serve(t, ""), b.serve(t, "")} {
+		m.setInfo(fmt.Sprintf(`{"MoogConnector": {"ConnectorAddress": %q}}`, url))
+		for range 5 {
+			m.call("closeAlert", m.alert())
+		}
+	}
+	b.fail(nil)
+	m.posts = nil
+	m.call("retryWaiting")
+	if len(b.took) != 5 || len(m.posts) != 6 {
+		t.Errorf("B has %d requests after %d posts, want all 5, and one post to A", len(b.took), len(m.posts))
+	}
+}
