@@ -93,6 +93,7 @@ func (e *exam) lookAtConsoles(ctx context.Context, client *scom.Client, parts []
 		}
 	}
 	wg.Wait()
+	compareConsoles(ctx, client, parts)
 	e.close(ctx, client, parts, there)
 }
 

@@ -103,6 +103,22 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 			w.serve("scom2", scomtest.New(scomtest.Options{Name: "FABRIKAM-MG"}), publishertest.Leaf{})
 		},
 			hop: "scom scom2 log-on", want: Fail, says: "belongs to the management group FABRIKAM-MG", skips: "scom scom2 poll", fine: true},
+		{name: "two groups of 2019", scom: scomtest.Options{Version: "2019"}, fault: func(w *ward) {
+			other := scomtest.New(scomtest.Options{Version: "2019", Seed: 9})
+			w.group.Raise(scomtest.Alert{Name: "a"})
+			other.Raise(scomtest.Alert{Name: "b"})
+			w.serve("scom2", other, publishertest.Leaf{})
+		}, hop: "scom scom2 group", want: Fail, says: "another management group than scom1", fine: true},
+		{name: "two groups, one without alerts", fault: func(w *ward) {
+			w.group.Raise(scomtest.Alert{Name: "a"})
+			w.serve("scom2", scomtest.New(scomtest.Options{Seed: 9}), publishertest.Leaf{})
+		}, hop: "scom scom2 group", want: Warning, says: "only one of the two shows any alert", fine: true},
+		{name: "two consoles of a group", fault: func(w *ward) {
+			w.group.Raise(scomtest.Alert{Name: "a"})
+			w.serve("scom2", w.group, publishertest.Leaf{})
+		}, hop: "scom scom2 group", want: OK, says: "the same alerts as scom1", fine: true},
+		{name: "two consoles without alerts", fault: func(w *ward) { w.serve("scom2", w.group, publishertest.Leaf{}) },
+			hop: "scom scom2 group", want: NotTried, says: "neither it nor scom1 shows an alert", fine: true},
 		{name: "one of two is down", fault: func(w *ward) { w.serve("scom2", w.group, publishertest.Leaf{}).Close() },
 			hop: "scom scom2 tcp", want: Fail, says: "refuses", fine: true},
 

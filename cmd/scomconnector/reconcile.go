@@ -11,7 +11,8 @@ var reconcileCommand = command{
 	group: deliverGroup, name: "reconcile", short: "confirm that alerts which vanished from SCOM are really gone",
 	about: `Alerts that were sent and that SCOM no longer shows are closed at the destinations, a few at a time. If many vanish at
 once (more than 20, and more than 5 %), none is closed: it looks the same when the SCOM account's scope has
-changed. The status page shows how many. If they are really gone, confirm it:`,
+changed. The status page shows how many. With several consoles, one that shows none of the alerts is not used at
+all: it may belong to another management group. If the alerts are really gone, confirm it:`,
 	subs: []command{{
 		name: "confirm", about: "tells the leader; the next reconcile closes them",
 		flags: changing(func(t terminal, n *node, _ string) error {

@@ -43,6 +43,7 @@ const (
 	CauseNoEvents     Cause = "no events"      // it is a web console, and only SCOM's SDK has events
 	CauseTimes        Cause = "times"          // the times in its rows are not UTC
 	CauseDates        Cause = "dates"          // it takes dates in questions for local ones
+	CauseGroupInDoubt Cause = "group in doubt" // it shows none of the alerts that are known to be of our management group
 	CauseOtherGroup   Cause = "other group"    // it belongs to another management group
 	CauseSession      Cause = "session"        // it does not know the session that it has just opened
 	CauseMayNotRead   Cause = "may not read"   // the account is accepted, and has no role in SCOM that may read alerts

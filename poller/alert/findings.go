@@ -9,6 +9,7 @@ const (
 	CauseFirstPollSlow       Cause = "scom: first poll slow"
 	CauseFirstPollUnanswered Cause = "scom: first poll unanswered"
 	CauseSpareConsoleDown    Cause = "spare console"
+	CauseSpareConsoleForeign Cause = "spare console: other group"
 	CauseAccountRefused      Cause = "logon"
 	CauseAccountUnanswered   Cause = "logon: unanswered"
 	CauseNoAlertsVisible     Cause = "blind"

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/certfile"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/capture"
@@ -43,6 +44,9 @@ type Config struct {
 	// Logons is where the nodes of a cluster share refused log-ons; nil: this client remembers them
 	// by itself.
 	Logons auth.LogonBook
+	// OpenAlerts returns some alerts that were delivered and are still open, by which consoles of the same management group are recognised.
+	// It may be called concurrently. nil: consoles are told apart by the group's name alone.
+	OpenAlerts func(most int) []alert.ID
 
 	LookEvery   time.Duration // how often consoles are looked at while none works
 	ProbeEvery  time.Duration // how often those are looked at that are better than the one in use, or have failed

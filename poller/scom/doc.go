@@ -18,6 +18,9 @@
 // (watch.go), and a better one is used again after some good minutes. A person can have all of them
 // tried at once (try.go).
 //
+// All consoles must belong to one management group. One of another group is recognised by the name that it gives (group.go), or by its
+// alerts (admit.go, compare.go), and is asked for nothing else.
+//
 // Only an answer that judges the account silences it (rest.JudgeLogOn): a service that is still
 // starting must not keep us from the next console.
 //

@@ -61,6 +61,9 @@ func (c *Client) chooseForEvents(ctx context.Context, now time.Time) (*console, 
 			continue
 		}
 		s, err := con.sessions.current(ctx, nil)
+		if err == nil && s.sdk != "" {
+			err = con.admit(ctx)
+		}
 		if f, ok := errors.AsType[*rest.Failure](err); ok {
 			first = firstOf(first, con.fault(f))
 			continue

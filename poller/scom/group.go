@@ -26,6 +26,20 @@ func (c *Client) Bind(group string) {
 	}
 }
 
+// BindHost is Bind for a management group that is named after the host of a console, since SCOM did not name it. That console belongs to
+// the group by definition, unless several have this host.
+func (c *Client) BindHost(host string) {
+	var named []*console
+	for _, con := range c.consoles {
+		if strings.EqualFold(con.conf.Name, host) || strings.HasPrefix(strings.ToLower(con.conf.Name), strings.ToLower(host)+":") {
+			named = append(named, con)
+		}
+	}
+	if len(named) == 1 && named[0].stands() == unchecked {
+		named[0].setStanding(admitted)
+	}
+}
+
 // sameGroup refuses a console of another management group, and notes the name that it gave.
 func (c *Client) sameGroup(con *console, group string) error {
 	if group == "" {

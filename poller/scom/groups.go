@@ -19,7 +19,7 @@ func (c *Client) pollGroup(ctx context.Context, con *console, f *rest.Failure, q
 		if other == con || !other.usable(time.Now()) {
 			continue
 		}
-		answer, err := other.poll(ctx, q, row)
+		answer, err := other.pollIfOurs(ctx, q, row)
 		if _, failed := errors.AsType[*rest.Failure](err); !failed {
 			return answer, err
 		}

@@ -32,6 +32,9 @@ type Client struct {
 	choice choice
 	group  string // the management group of all consoles: the bound one, else the first that any of them named
 	bound  bool   // group was set by the caller
+
+	compareAt time.Time // when the standby consoles are next compared with the one in use
+	comparing bool      // that is under way
 }
 
 // console is one web console.
@@ -55,6 +58,10 @@ type console struct {
 	foreign string     // why it is refused for that group; empty: it is not
 	seen    time.Time  // when it last showed an alert, or was looked at closely for one
 	nothing time.Time  // since when it shows none at all; zero: it does
+
+	standing standing // whether its alerts are those of our management group
+	compared bool     // it has shown the same alerts as the console in use
+	sampled  alert.ID // an alert that it has shown; zero: none yet
 }
 
 // New makes a client; it connects to nothing before the first Poll or Ping. cfg.Consoles may be
@@ -123,7 +130,7 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	if err != nil {
 		return alert.Answer{}, err
 	}
-	answer, err := con.poll(ctx, q, row)
+	answer, err := con.pollIfOurs(ctx, q, row)
 	f, failed := errors.AsType[*rest.Failure](err)
 	switch {
 	case failed && f.Cause == alert.CauseGroups:
@@ -134,6 +141,7 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 		return alert.Answer{}, err
 	}
 	c.succeeded(con, time.Now())
+	c.compareSoon(time.Now())
 	return answer, nil
 }
 

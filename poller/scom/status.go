@@ -194,6 +194,15 @@ func (h *health) prove() {
 	h.proved = time.Now()
 }
 
+// acquit ends a failure for the management group, which no look can do.
+func (h *health) acquit() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.cause == alert.CauseOtherGroup || h.cause == alert.CauseGroupInDoubt {
+		h.lasting, h.proved = false, time.Now()
+	}
+}
+
 func (h *health) took(d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

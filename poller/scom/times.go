@@ -274,8 +274,12 @@ func (c *console) sample(ctx context.Context, s *session, slow bool) (sample, er
 	now := alert.MillisOf(time.Now())
 	for _, q := range []alert.Query{{From: now.Add(-15 * time.Minute), Slow: slow}, {From: now.Add(-24 * time.Hour), Slow: true}, {Open: true, Slow: true}} {
 		one, err := c.first(ctx, s, q)
-		if err != nil || !one.id.IsZero() {
+		if err != nil {
 			return one, err
+		}
+		if !one.id.IsZero() {
+			c.noteSample(one.id)
+			return one, nil
 		}
 	}
 	return sample{}, nil

@@ -170,7 +170,9 @@ func (c *Client) call(ctx context.Context, r call, read func(response) error) er
 	if err != nil {
 		return err
 	}
-	err = con.call(ctx, r, read)
+	if err = unsent(con.admit(ctx)); err == nil {
+		err = con.call(ctx, r, read)
+	}
 	f, ok := errors.AsType[*rest.Failure](err)
 	if !ok {
 		return err

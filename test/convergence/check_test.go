@@ -136,6 +136,7 @@ func (s *site) settle() {
 	s.note("", "the faults have ended")
 	s.commands.Wait()
 	s.awaitWhole()
+	s.unlistForeignConsole() // a rollback may have listed it again
 	// A refused alert is parked only once its destination has taken another one.
 	for d := time.Duration(0); d < twoReconciles-30*time.Second; d += 15 * time.Second {
 		s.after(d, func() { s.raise(selectedByAll) })

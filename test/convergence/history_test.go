@@ -66,6 +66,7 @@ var actions = []action{
 	{2, 3, ifWhole((*site).crashInTurn)},
 	{2, 3, ifWhole((*site).isolate)},
 	{2, 3, ifWhole((*site).hinder)},
+	{3, 4, ifWhole((*site).listForeignConsole)},
 
 	{10, 1, func(s *site) { s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...)) }},
 }

@@ -24,6 +24,8 @@ type config struct {
 	repeats      bool // SendRepeatCounts
 	ownChanges   bool // SendOwnChanges
 	smallBatches bool // MaxBatchEvents is 10, so that a storm of 100 is more than a pipeline holds
+
+	foreignPriority int // of a console of another management group; 0: none is listed
 }
 
 type destination struct {
@@ -121,10 +123,7 @@ func (c config) text() []byte {
 		entries = append(entries, entry)
 	}
 	file := object{
-		"ScomServers": []object{{
-			"ScomAddressHost": "scom", "Url": "http://scom:80/OperationsManager",
-			"Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:" + scomtest.DefaultAccount.Password,
-		}},
+		"ScomServers":  c.scomServers(),
 		"Destinations": entries, "SendRepeatCounts": c.repeats, "SendOwnChanges": c.ownChanges,
 		"ReconcileMinutes": reconcileEvery.Minutes(), "MinPollCycleTime": pollEvery.Seconds(), "UpperTimeoutBound": 20, "OutageAlertAfter": 60,
 		"ConnectorDescription": c.label(),
@@ -180,6 +179,9 @@ func (c config) label() string {
 
 func (c config) String() string {
 	text := fmt.Sprintf("SendRepeatCounts %t, SendOwnChanges %t, small batches %t", c.repeats, c.ownChanges, c.smallBatches)
+	if c.foreignPriority != 0 {
+		text += fmt.Sprint(", a foreign console with Priority ", c.foreignPriority)
+	}
 	for _, d := range c.active() {
 		text += fmt.Sprintf("\n\t%s (was %q): Filter %q, Computers %t, mapped key %t, short text %t, SendOwnChanges %t",
 			d.name, d.previousName, d.filter.text, d.emeaOnly, d.mappedKey, d.shortText, d.ownChanges)

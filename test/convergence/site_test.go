@@ -24,6 +24,7 @@ type site struct {
 	net     *pipenet.Net
 	scom    *scomtest.Group
 	console *scomtest.Console
+	foreign *scomtest.Console // of another management group; nil: the settings list none
 	nodes   []*node
 	journal journal
 	log     logbuf.Buffer
@@ -85,6 +86,9 @@ func (s *site) close() {
 	}
 	s.processes.Wait()
 	s.console.Close()
+	if s.foreign != nil {
+		s.foreign.Close()
+	}
 	for _, d := range s.versions[0].destinations {
 		d.server.Close()
 	}

@@ -77,7 +77,7 @@ func (f *feed) openScom(r *Runner, before *feed) (err error) {
 		return nil
 	}
 	consoles := f.asked
-	consoles.Dial, consoles.SDK, consoles.Logons = r.Dial, r.SDK, r.logons
+	consoles.Dial, consoles.SDK, consoles.Logons, consoles.OpenAlerts = r.Dial, r.SDK, r.logons, r.openAlerts
 	if f.scom, err = scom.New(consoles, r.Log.Named("scom")); err != nil {
 		return err
 	}
@@ -240,14 +240,16 @@ func (f *feed) managementGroup(ctx context.Context, propose func(context.Context
 }
 
 // bind has consoles of other management groups refused. Where no console could name the group, a host's name is used instead, and
-// nothing is bound: after an update of SCOM a console may name the group. (No group's name has a dot.)
+// no name is bound: after an update of SCOM a console may name the group. (No group's name has a dot.)
 func (f *feed) bind(group string) {
 	isHost := strings.Contains(group, ".")
 	for _, s := range f.cfg.ScomServers {
 		host, _, _ := strings.Cut(s.Name, ":")
 		isHost = isHost || strings.EqualFold(group, host)
 	}
-	if !isHost {
+	if isHost {
+		f.scom.BindHost(group)
+	} else {
 		f.scom.Bind(group)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/retry"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/writeback"
@@ -194,6 +195,30 @@ func (r *Runner) readableFeed() (*feed, error) {
 		return nil, errors.New("SCOM refuses the log-on, and another one could lock the account")
 	}
 	return f, nil
+}
+
+// openAlerts are delivered alerts that are still open. The newest are the least likely to have been removed from SCOM.
+func (r *Runner) openAlerts(most int) (ids []alert.ID) {
+	var open []alert.Version
+	for _, p := range r.state.Pipelines() {
+		if p.RemovedAt.IsZero() {
+			open = append(open, r.state.Open(p.Name)...)
+		}
+	}
+	slices.SortFunc(open, func(a, b alert.Version) int { return cmp.Compare(b.Modified(), a.Modified()) })
+	for _, v := range open {
+		if len(ids) < most && !slices.Contains(ids, v.ID) {
+			ids = append(ids, v.ID)
+		}
+	}
+	return ids
+}
+
+// ConfirmGroup lets a console be used that shows none of the delivered alerts, if no other one works.
+func (r *Runner) ConfirmGroup() {
+	if f := r.currentFeed(); f != nil {
+		f.scom.ConfirmGroup()
+	}
 }
 
 // TrySCOM ends the pauses of the consoles' client; unlocked: also those after a refused log-on.

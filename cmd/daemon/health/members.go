@@ -33,6 +33,9 @@ func spareFindings(s *v1.Status, own []LAM) []finding {
 		if c.State == "failing" && !c.InUse {
 			f := finding{Key: Key{AreaSCOM, alert.CauseSpareConsoleDown, c.Name}, level: v1.Degraded, but: true, facts: said(c.LastError)}
 			f.reason, f.server = alert.Cause(c.Cause), c.Name
+			if f.reason == alert.CauseOtherGroup || f.reason == alert.CauseGroupInDoubt {
+				f.Cause = alert.CauseSpareConsoleForeign
+			}
 			out = append(out, f.worded(wording.Facts{Time: clockTime(later(c.LastTry, c.LastFailed)), Detail: c.Brief, Answer: c.LastError, Advice: c.Do}))
 		}
 	}

@@ -56,6 +56,7 @@ func (a *Actions) ConfirmVanished() (int, error) {
 	if len(running) == 0 {
 		return 0, fmt.Errorf("%w; %s leads", api.ErrElsewhere, cmp.Or(a.View().Leader, "nobody"))
 	}
+	a.delivery.ConfirmGroup()
 	held := 0
 	for _, p := range running {
 		held += p.Status().Vanished

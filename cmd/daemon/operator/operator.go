@@ -37,6 +37,8 @@ type Delivery interface {
 	Hold() (all []*poller.Pipeline, done func())
 	// TrySCOM ends the pauses of the consoles' client; unlocked: also those after a refused log-on.
 	TrySCOM(unlocked bool)
+	// ConfirmGroup lets a console be used that shows none of the delivered alerts, if no other one works.
+	ConfirmGroup()
 	// Simulate tries a text of the settings on SCOM's alerts.
 	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
 	// CloseProgress says for each waiting close request how far it is, and what holds all of them up; only a leader knows.

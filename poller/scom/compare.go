@@ -1,0 +1,142 @@
+package scom
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/rest"
+)
+
+// A standby console is not asked for alerts while another one works. If it belongs to another management group, that group's alerts would be
+// missing without any sign. So each standby is compared with the console in use, until they have shown the same alert.
+
+// compareEvery is how often a standby is tried again whose comparison failed or showed a difference.
+const compareEvery = 5 * time.Minute
+
+// Likeness is the result of comparing the alerts of two consoles.
+type Likeness int
+
+// The results of a comparison.
+const (
+	BothEmpty   Likeness = iota // neither shows an alert
+	OneEmpty                    // one shows no alert, not even the other's
+	SameAlerts                  // one shows an alert of the other
+	OtherAlerts                 // both have alerts, and neither shows the other's
+)
+
+// CompareAt compares the alerts of the i-th and the j-th console of Status. Errors are as PollAt's.
+func (c *Client) CompareAt(ctx context.Context, i, j int) (Likeness, error) {
+	likeness, err := compareAlerts(ctx, c.consoles[i], c.consoles[j])
+	if f, ok := errors.AsType[*rest.Failure](err); ok {
+		return likeness, c.consoles[j].fault(f)
+	}
+	return likeness, err
+}
+
+// compareAlerts asks each console for an alert of the other. Both ways are tried, since one account may see only a part of the group.
+func compareAlerts(ctx context.Context, a, b *console) (Likeness, error) {
+	empty := 0
+	for _, pair := range [][2]*console{{a, b}, {b, a}} {
+		id, err := pair[0].anyAlert(ctx)
+		if err != nil {
+			return BothEmpty, err
+		}
+		if id.IsZero() {
+			empty++
+		} else if same, err := pair[1].showsAny(ctx, id); same || err != nil {
+			return SameAlerts, err
+		}
+	}
+	return [...]Likeness{OtherAlerts, OneEmpty, BothEmpty}[empty], nil
+}
+
+// anyAlert is an alert that the console shows; zero: there is none.
+func (c *console) anyAlert(ctx context.Context) (alert.ID, error) {
+	var one sample
+	_, err := c.inSession(ctx, c.sessions, func(s *session) (_ alert.Answer, err error) {
+		one, err = c.sample(ctx, s, true)
+		return alert.Answer{}, err
+	})
+	return one.id, err
+}
+
+// showsAny reports whether the console has one of these alerts, open or closed.
+func (c *console) showsAny(ctx context.Context, ids ...alert.ID) (shown bool, err error) {
+	if len(ids) == 0 {
+		return false, nil
+	}
+	_, err = c.inSession(ctx, c.sessions, func(s *session) (alert.Answer, error) {
+		return c.query(ctx, s, alert.Query{IDs: ids}, func(r alert.Row) error {
+			shown = shown || slices.Contains(ids, r.ID)
+			return nil
+		})
+	})
+	return shown, err
+}
+
+// compareSoon starts the comparison of the standbys when it is due. It follows a good poll, so that only a leader makes it.
+func (c *Client) compareSoon(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.compareAt.IsZero() { // the first read comes first
+		c.compareAt = now.Add(c.cfg.ProbeEvery)
+	}
+	if c.cfg.OpenAlerts == nil || c.comparing || now.Before(c.compareAt) {
+		return
+	}
+	inUse := c.consoles[c.choice.current]
+	c.comparing = c.life.start(func(ctx context.Context) { c.compareStandbys(ctx, inUse) }) == nil
+}
+
+// compareStandbys leaves out better consoles than the one in use: they are checked when the client returns to them.
+func (c *Client) compareStandbys(ctx context.Context, inUse *console) {
+	for _, standby := range c.consoles[inUse.index+1:] {
+		if inUse.stands() == admitted && standby.wantsComparison() {
+			c.compareStandby(ctx, inUse, standby)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.comparing, c.compareAt = false, time.Now().Add(compareEvery)
+}
+
+// wantsComparison reports whether the console is still to be compared, and that cannot lock its account: a log-on that was refused, or may
+// have been, is not repeated for this.
+func (c *console) wantsComparison() bool {
+	c.mu.Lock()
+	settled := c.compared || c.foreign != ""
+	c.mu.Unlock()
+	return !settled && (c.sessions.present() != nil || c.account.Refused().Number == 0 && !c.sessions.mayBeRefused())
+}
+
+// compareStandby notes only what it learns about the management group. Other faults of a standby are shown when polls meet them.
+func (c *Client) compareStandby(ctx context.Context, inUse, standby *console) {
+	_, err := standby.sessions.current(ctx, nil)
+	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Cause == alert.CauseOtherGroup {
+		standby.noteFailure(f, time.Now())
+	}
+	if err != nil {
+		return
+	}
+	switch likeness, err := compareAlerts(ctx, inUse, standby); {
+	case err != nil:
+		c.log.Debug("a standby console could not be compared with the one in use", "console", standby.conf.Name, "error", err)
+	case likeness == SameAlerts:
+		standby.setStanding(admitted)
+		standby.mu.Lock()
+		defer standby.mu.Unlock()
+		standby.compared = true
+	case likeness == OtherAlerts:
+		standby.refuse(foreign)
+	case likeness == OneEmpty:
+		standby.refuse(doubted)
+	}
+}
+
+func (c *console) refuse(s standing) {
+	c.setStanding(s)
+	c.noteFailure(s.failure(), time.Now())
+}
