@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 )
@@ -95,15 +96,28 @@ func (n *node) keepCopy(ctx context.Context) {
 		case <-n.file.changed:
 		case <-again:
 		}
-		n.file.mu.Lock()
-		active := n.file.active
-		n.file.mu.Unlock()
-		err := n.opts.Node.SaveActive(&active)
+		err := n.file.save(ctx)
 		if err != nil && again == nil {
 			n.log.Warn("cannot save the copy of the settings in use, which reload and backup read", "error", err)
 		}
 		if again = nil; err != nil {
 			again = time.After(saveAgain)
 		}
+	}
+}
+
+// save waits only briefly once ctx has ended, so that a disk that hangs cannot keep the process from ending.
+func (f *localFile) save(ctx context.Context) error {
+	f.mu.Lock()
+	active := f.active
+	f.mu.Unlock()
+	done := make(chan error, 1)
+	go func() { done <- f.node.SaveActive(&active) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		_, err := datadir.Await(done, closeTime)
+		return err
 	}
 }

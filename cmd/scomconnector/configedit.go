@@ -72,7 +72,8 @@ func editConfig(t terminal, n *node, file string, force bool) error {
 			err = d.apply(t, n, force)
 		}
 		if err == nil {
-			return os.RemoveAll(filepath.Dir(d.path)) // with the editor's backup files
+			d.remove(t)
+			return nil
 		}
 		if n.yes || n.json || !t.attended() || errors.Is(err, errReported) {
 			break
@@ -84,6 +85,14 @@ func editConfig(t terminal, n *node, file string, force bool) error {
 	}
 	fmt.Fprintf(t.err, "Your edit is kept. To resume it: scomconnector config edit %s\n", d.path)
 	return err
+}
+
+// remove also deletes the editor's backup files, which may hold a password. The settings are applied, so a failure is only a warning.
+func (d draft) remove(t terminal) {
+	_ = os.Remove(d.path) // first, in case the folder stays
+	if err := os.RemoveAll(filepath.Dir(d.path)); err != nil {
+		fmt.Fprintf(t.err, "warning: the edit's folder was not deleted: %v\n", err)
+	}
 }
 
 func (d draft) edit(t terminal, n *node, editor string) error {

@@ -346,7 +346,9 @@ func (c *checker) reference(ref Ref) {
 		}
 	}
 	if ref.Secret.plain() {
-		c.private(ref.Key, c.file)
+		if file, _ := readFile(c.file); Digest(file) != Digest(Masked(AsUTF8(file))) { // the file may have only masks
+			c.private(ref.Key, c.file)
+		}
 	}
 }
 

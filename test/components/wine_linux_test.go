@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -149,6 +150,7 @@ func TestTheWindowsServiceUnderWine(t *testing.T) {
 	}
 	rig.RaiseOf741(p.Group, 10)
 	p.AwaitAll(time.Minute)
+	w.changesTheSettings(p, file)
 	if said := w.do(`C:\scomconnector.exe`, "service", "stop"); !strings.Contains(said, "Stopped.") {
 		t.Errorf("service stop: %s", said)
 	}
@@ -158,5 +160,19 @@ func TestTheWindowsServiceUnderWine(t *testing.T) {
 	}
 	if said := w.do(`C:\scomconnector.exe`, "service", "uninstall"); !strings.Contains(said, "Removed.") {
 		t.Errorf("service uninstall: %s", said)
+	}
+}
+
+// changesTheSettings reloads, edits and checks the settings of the running service.
+func (w *wine) changesTheSettings(p *rig.Plant, node string) {
+	w.t.Helper()
+	file := filepath.Join(p.Procs[0].Dir, "SCOMConnectorConfig.json")
+	p.Edit(file, `"test"`, `"reloaded"`)
+	p.Put(filepath.Join(w.dir, "drive_c", "new text.json"), strings.Replace(string(p.Read(file)), "reloaded", "edited", 1))
+	w.env = append(w.env, "VISUAL=", `EDITOR=cmd.exe /c copy /y "C:\new text.json"`)
+	for _, c := range [][2]string{{"config reload", "Version 2 is in use"}, {"config edit --yes", "Version 3 is in use"}, {"check", "(version 3), which equal"}} {
+		if said := w.do(slices.Concat([]string{`C:\scomconnector.exe`}, strings.Fields(c[0]), []string{"--node", node})...); !strings.Contains(said, c[1]) {
+			w.t.Errorf("%s: %s", c[0], said)
+		}
 	}
 }

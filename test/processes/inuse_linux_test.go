@@ -174,7 +174,14 @@ func TestAnOlderFileIsHarmless(t *testing.T) {
 
 	p.Edit(second.file, "class-one", "class-four")
 	second.types("config reload", 1, "is not based on version 3", "config edit")
+	if err := os.Chmod(second.file, 0o644); err != nil {
+		t.Fatal(err)
+	}
 	second.types("config show --out "+second.file, 0, "The edit that was not in use is saved in")
+	if bytes.Contains(p.Read(second.file), []byte("plain:simulated")) {
+		t.Error("a password was written to a file that every account can read")
+	}
+	second.types("check", 0, "(version 3), which equal", "!other accounts")
 	p.Edit(second.file, "class-three", "class-four")
 	second.types("config reload", 0, "Version 4 is in use")
 	second.delivers("class-four")
