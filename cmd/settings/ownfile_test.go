@@ -11,7 +11,9 @@ import (
 )
 
 func TestTheStateOfANodesFile(t *testing.T) {
-	text := func(name string) string { return "{\n\"ConnectorName\": \"" + name + "\", \"AuthTokenCode\": \"plain:secret\"\n}\n" }
+	text := func(name string) string {
+		return "{\n\"ConnectorName\": \"" + name + "\", \"AuthTokenCode\": \"plain:secret\"\n}\n"
+	}
 	loaded := func(name string) Loaded { return Loaded{Digest([]byte(text(name))), Digest([]byte(text(name)))} }
 	masked := string(Masked([]byte(text("nine"))))
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(text("nine"), ""), "\x00") + "\x00"
