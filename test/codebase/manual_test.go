@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -214,6 +215,8 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue
 			case args[0] == "join" || slices.Contains(args, "--install"):
 				continue // they install a service: tested on booted machines
+			case what == "config edit" && runtime.GOOS == "windows":
+				continue // it has no editor that returns by itself
 			case args[0] == "backup":
 				args = []string{"backup", filepath.Join(t.TempDir(), args[1]), "--node", node}
 			case args[0] == "init" && !strings.Contains(line, "--out"):
@@ -232,7 +235,7 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				args = append(args, "--yes")
 			}
 			ran[line] = true
-			if code, out := rig.RunProgram(t, nil, args...); code != 0 {
+			if code, out := rig.RunProgram(t, []string{"VISUAL=true"}, args...); code != 0 {
 				t.Errorf("%s: %s: exit code %d\n%s", pg.Name, line, code, out)
 			}
 		}
