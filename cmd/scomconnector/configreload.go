@@ -7,12 +7,14 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/retry"
 )
 
 // reloadConfig applies the edited file of this machine's node, as config apply --yes would.
@@ -21,7 +23,7 @@ func reloadConfig(t terminal, n *node, _ string) error {
 		return usageError{errors.New("config reload is for this machine's node: name its node.json with --node, and leave out --url")}
 	}
 	warnOfRestart(t, n.own)
-	status, err := n.Status(context.Background())
+	status, err := startedStatus(n)
 	if err != nil {
 		return err
 	}
@@ -55,6 +57,21 @@ func reloadConfig(t terminal, n *node, _ string) error {
 		return hinted{errSendsNothing, "correct the Filter; if it is meant, use scomconnector config apply --force " + file}
 	}
 	return err
+}
+
+// leaderTime is how long a reload waits for a node that has just started: systemd calls it started before it has a leader.
+const leaderTime = 10 * time.Second
+
+// startedStatus is the status once the node knows a leader and the settings, or after leaderTime.
+func startedStatus(n *node) (v1.Status, error) {
+	wait, cancel := context.WithTimeout(context.Background(), leaderTime)
+	defer cancel()
+	for {
+		s, err := n.Status(context.Background())
+		if err != nil || s.Leader != "" && s.Config.Version > 0 || !retry.Sleep(wait, 100*time.Millisecond) {
+			return s, err
+		}
+	}
 }
 
 // warnOfRestart names a node.json that was edited after the node had read it.

@@ -64,10 +64,23 @@ func (n *Node) InUse(c *client.Client) (Active, error) {
 	defer cancel()
 	asked := cmp.Or(c, n.ownClient())
 	s, err := asked.Status(ctx)
-	if err == nil && s.Node == n.NodeID && s.Config.Version > 0 && (c != nil || n.mayBelongTo(s.ClusterID)) {
-		return n.whileRunning(asked, s.Config)
+	switch {
+	case err != nil, s.Node != n.NodeID, c == nil && !n.mayBelongTo(s.ClusterID):
+		return n.whileStopped()
+	case s.Config.Version == 0:
+		return n.whileStarting()
 	}
-	return n.whileStopped()
+	return n.whileRunning(asked, s.Config)
+}
+
+// whileStarting is for a node that has locked its store, and waits for a leader before it reads the settings from it.
+func (n *Node) whileStarting() (Active, error) {
+	a, err := n.ReadActive()
+	if err != nil {
+		return Active{}, ErrNoneInUse
+	}
+	a.Running, a.History = true, a.onlyItself
+	return a, nil
 }
 
 func (n *Node) mayBelongTo(clusterID string) bool {
@@ -138,10 +151,12 @@ func (n *Node) whileStopped() (Active, error) {
 	a, copyErr := n.ReadActive()
 	s, err := n.peek()
 	switch {
+	case err != nil && copyErr != nil && n.Coordination != "etcd": // the store of a running node looks damaged, so err would mislead
+		return Active{}, fmt.Errorf("the node does not answer at %s, and the settings in use cannot be read from %s", n.OwnURL(), n.DataDir)
 	case err != nil && copyErr != nil:
 		return Active{}, fmt.Errorf("read the settings in use: %w", err)
 	case err != nil:
-		a.History = func() []state.ConfigVersion { return []state.ConfigVersion{a.version()} }
+		a.History = a.onlyItself
 	case s.ConfigNumber() == 0:
 		return Active{}, ErrNoneInUse
 	default:
@@ -171,6 +186,9 @@ func (a *Active) HasPlainSecrets() bool { return hasMasks(Masked(a.Text)) }
 func (a *Active) version() state.ConfigVersion {
 	return state.ConfigVersion{Version: a.Version, Author: a.Author, At: a.At, Text: a.Text}
 }
+
+// onlyItself is the History of the copy.
+func (a *Active) onlyItself() []state.ConfigVersion { return []state.ConfigVersion{a.version()} }
 
 // HistoryAt are the versions of the settings that a running node keeps and shows; none if it does not answer.
 func HistoryAt(ctx context.Context, c *client.Client) (all []state.ConfigVersion) {

@@ -93,6 +93,8 @@ func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
 	dead := regexp.MustCompile(`http://[^/]*/events`).ReplaceAllString(good, "http://"+freeport.Take(t)+"/events")
 	p.Put(d.file, dead)
 	d.Start()
+	rig.Await(t, "the node answers", time.Minute, func() bool { _, err := d.Status(); return err == nil })
+	d.hangUp("reload ") // perhaps before it has settings
 	d.awaitVersion(1)
 	d.types("config reload", 0, "equals version 1")
 	if err := d.Stop(); err != nil {
