@@ -217,6 +217,10 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue // they install a service: tested on booted machines
 			case what == "config edit" && runtime.GOOS == "windows":
 				continue // it has no editor that returns by itself
+			case slices.Contains(args, "--moogsoft"):
+				continue // it needs a Moogsoft: tested elsewhere
+			case what == "doctor --bundle":
+				args = []string{"doctor", "--bundle", filepath.Join(t.TempDir(), args[2]), "--node", node}
 			case args[0] == "backup":
 				args = []string{"backup", filepath.Join(t.TempDir(), args[1]), "--node", node}
 			case args[0] == "init" && !strings.Contains(line, "--out"):
