@@ -173,3 +173,13 @@ func TestTheTestEventIsClearedAfterAnInterrupt(t *testing.T) {
 		t.Errorf("the report says %q, and Moogsoft has %v", r.Text, alerts)
 	}
 }
+
+func TestAWitnessProvesNoArrival(t *testing.T) {
+	t.Parallel()
+	w := newWard(t, scomtest.Options{}, publishertest.Options{})
+	w.withGraze(publishertest.NewMoogsoft(w.lam, nil))
+	parts, _ := (&exam{opt: w.opt, why: "a witness"}).lams(t.Context())
+	if fine, text := conclude(parts[0].hops, make([]bool, len(parts[0].hops))); fine || !strings.Contains(text, "not proven") {
+		t.Errorf("the report says %q", text)
+	}
+}

@@ -28,6 +28,9 @@ func (e *exam) lams(ctx context.Context) (parts []*part, jobs []func()) {
 	if e.cluster == nil {
 		p := e.part("lam", "")
 		p.add("", notTried("%s", e.why))
+		if e.opt.Moogsoft != nil { // exit code 0 would be taken for the proof
+			p.add(partGraze, finding{Fail, "no event can be posted from here", "run this on the Primary or the Secondary, with usable settings"})
+		}
 		return []*part{p}, nil
 	}
 	var proof *arrival

@@ -29,7 +29,7 @@ func readMigrationSteps(t *testing.T) (m migrationSteps) {
 		}
 	}
 	steps := []*string{&m.install, &m.compare, &m.mapping, &m.prove, &m.start, &m.status}
-	begins := []string{"init --install --import ", "simulate --moogsoft ", `"Mapping"`, "doctor --probe-lam --moogsoft ", "systemctl ", "status"}
+	begins := []string{"init --install --import ", "simulate --moogsoft ", `"Mapping"`, "doctor --probe-lam --moogsoft ", "service start", "status"}
 	if !slices.EqualFunc(lines, begins, strings.HasPrefix) {
 		t.Fatalf("docs/migrate.md has the steps %q, want %q", lines, begins)
 	}
@@ -39,7 +39,7 @@ func readMigrationSteps(t *testing.T) (m migrationSteps) {
 	return m
 }
 
-// install imports the old connector's file. A test may install no service, so it gets the same files with --out.
+// install imports the old connector's file. A test may install no service, so it adds --dir, and later starts the process itself.
 func (s *oldSite) install(line string) (settingsFile string) {
 	var plants struct {
 		ScomServers []struct{ Url string }
@@ -53,9 +53,13 @@ func (s *oldSite) install(line string) (settingsFile string) {
 		"Password": "5wZmZrCfMPH2PJ5/gQmFLg==", "Priority": 1}], "MoogServers": [{"MoogUrl": %q, "IsSslEnabled": false}],
 		"IsPrimary": true, "SCOMConnectorRestUrl": %q, "AlertPollCycleTime": 45, "Version": "4.3 (Advanced)"}`,
 		plants.ScomServers[0].Url, plants.MoogServers[0].MoogUrl, s.oldURL))
-	line = strings.NewReplacer("--install", "--primary 127.0.0.1 --out "+s.Path("nodes"), "Configs/SCOMConnectorConfig.json", old).Replace(line)
-	s.Tool(append(strings.Fields(line), "--answer", "ScomServers[0].Password=plain:simulated")...)
-	s.Procs[0].Dir, s.Procs[0].URL = s.Path("nodes", "primary"), s.oldURL
+	s.Put(s.Path("scom-password"), "simulated\n")
+	s.Procs[0].Dir, s.Procs[0].URL = s.Path("installed"), s.oldURL
+	out := s.Tool(append(strings.Fields(strings.Replace(line, "Configs/SCOMConnectorConfig.json", old, 1)),
+		"--primary", "127.0.0.1", "--dir", s.Procs[0].Dir, "--out", s.Path("setup"), "--password-file", s.Path("scom-password"))...)
+	if !strings.Contains(out, "stays stopped") || s.LAM.Counts().Events > 0 {
+		s.t.Errorf("the LAM has %d events, and init says:\n%s", s.LAM.Counts().Events, out)
+	}
 	return filepath.Join(s.Procs[0].Dir, "SCOMConnectorConfig.json")
 }
 
@@ -71,12 +75,13 @@ func TestTheMigrationPageIsFollowed(t *testing.T) {
 		}
 		stopOld = s.oldConnector()
 		file := s.install(steps.install)
+		logons := s.Console.Counters().Logons
 		check := s.unchanged()
 		s.run(steps.compare, 0, "has read SCOM itself", "Of 3 open alerts of the old connector, we would send 3. signature differs in 3 of 3",
 			"Moogsoft sql07.contoso.com::", "ours CONTOSO-MG::", "DUPLICATES", "agent_location differs in 3 of 3")
 		check()
-		if c := s.Console.Counters(); c.Logons != 1 || s.Console.Sessions() != 0 {
-			t.Errorf("%d log-ons and %d sessions left, want one and none", c.Logons, s.Console.Sessions())
+		if n := s.Console.Counters().Logons - logons; n != 1 || s.Console.Sessions() != 0 {
+			t.Errorf("%d log-ons and %d sessions left, want one and none", n, s.Console.Sessions())
 		}
 		s.Edit(file, `"ScomServers"`, steps.mapping+`"ScomServers"`)
 		s.run(steps.compare, 0, "signature is the same in all 3")
