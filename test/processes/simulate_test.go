@@ -47,8 +47,8 @@ func TestSimulateSaysWhyAlertsOfTheOldConnectorAreNotSent(t *testing.T) {
 		Direct   bool
 		Moogsoft trial.Compared
 	}
-	out = s.run(compareLine+" --json", 0)
-	if err := json.Unmarshal([]byte(out[strings.Index(out, "{"):]), &result); err != nil || !result.Direct || result.Tried == 0 ||
+	_, out, _ = strings.Cut(s.run(compareLine+" --json", 0), "\n") // the first line warns of http://
+	if err := json.Unmarshal([]byte(out), &result); err != nil || !result.Direct || result.Tried == 0 ||
 		result.Moogsoft.Fields[0].Field != "signature" || len(result.Moogsoft.NotSent) != 5 {
 		t.Errorf("got %+v, %v", result, err)
 	}
