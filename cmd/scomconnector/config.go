@@ -65,6 +65,7 @@ text says plain:(hidden), applying it keeps the current password.`,
 				"InitialLookback; its log levels, in SCOMConnector.exe.config, are shown in the form of node.json. Asks no node",
 			flags: importFlags,
 		},
+		configSchemaCommand,
 	},
 	notes: `example: scomconnector config edit
          scomconnector config show --out new.json     then edit new.json

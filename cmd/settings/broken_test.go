@@ -26,6 +26,16 @@ type broken struct {
 	want     []string
 }
 
+func (b broken) in(good string) string {
+	switch b.old {
+	case "":
+		return strings.TrimSuffix(good, "}") + "\t" + b.new + "\n}"
+	case "all":
+		return b.new
+	}
+	return strings.Replace(good, b.old, b.new, 1)
+}
+
 func TestBrokenNodeFilesAreToldExactly(t *testing.T) {
 	runBroken(t, goodNode, brokenNodes, func(text string) (Faults, Warnings) {
 		n, faults := ParseNode("node.json", []byte(text), "/etc/sc")
@@ -48,13 +58,7 @@ func runBroken(t *testing.T, good string, table []broken, parse func(string) (Fa
 		t.Fatalf("the good file has faults or warnings:\n%v\n%v", faults, warnings)
 	}
 	for _, b := range table {
-		text := strings.Replace(good, b.old, b.new, 1)
-		switch b.old {
-		case "":
-			text = strings.TrimSuffix(good, "}") + "\t" + b.new + "\n}"
-		case "all":
-			text = b.new
-		}
+		text := b.in(good)
 		if text == good {
 			t.Fatalf("%q changes nothing", b.new)
 		}

@@ -21,6 +21,9 @@ func TestBrokenClusterFilesAreToldExactly(t *testing.T) {
 }
 
 var brokenClusters = []broken{
+	{"", `"$schema": "settings.schema.json"`, []string{
+		`SCC.json:8: $schema: is not accepted: name the schema in the editor's settings instead, see docs/settings.md`,
+	}},
 	{`"MoogUrl"`, `"Filter": "true", "MoogUrl"`, []string{
 		`SCC.json:6: MoogServers[0].Filter: belongs in the outermost brackets, not here`,
 	}},

@@ -237,14 +237,14 @@ func openLink(name string, p *string) key {
 			why += ": a webhook has that part of its address in UrlSecret"
 		}
 		return s, why
-	})
+	}).matching(linkForm)
 }
 
 // words is a list of at most entries texts.
 func words(name string, p *[]string, entries, limit int) key {
 	accepted := fmt.Sprintf(`a list of at most %d texts: ["...", "..."]`, entries)
 	return listOf(name, accepted, p, entries, func(s *string) key {
-		return key{read: func(r *reader, at string, v *hujson.Value) {
+		return key{schema: text(name, s, limit).matching(`\S.*`).schema, read: func(r *reader, at string, v *hujson.Value) {
 			text(name, s, limit).read(r, at, v)
 			if *s == "" && !r.faulted(at) {
 				r.fault(at, accepted, "is empty")
@@ -256,6 +256,11 @@ func words(name string, p *[]string, entries, limit int) key {
 // choices is a list of some of a few words, in any case.
 func choices(name string, p *[]string, all ...string) key {
 	k := key{name: name, accepted: "a list of " + strings.Join(all, ", ")}
+	k.schema = func() *jsonSchema {
+		s := listSchema(wordSchema("", all), 0, len(all))
+		s.Default = *p
+		return s
+	}
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		var given []string
 		before := len(r.faults)
@@ -284,6 +289,7 @@ func statuses(name string, p *[]int) key {
 // secrets is an object of references to secrets.
 func secrets(name string, p *map[string]Secret, entries int) key {
 	k := key{name: name, accepted: `an object such as {"X-Key": "file:hook-key"}, each value ` + AcceptedSecret, secret: true, named: true}
+	k.schema = func() *jsonSchema { return mapSchema(secret("", new(Secret)), entries) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), entries, secret); ok {
 			*p = m

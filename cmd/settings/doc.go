@@ -7,6 +7,7 @@
 // fault has its line, and all faults are reported at once: nobody wants to restart for
 // each typing error. Unknown keys are refused, since people would believe that they
 // have an effect. Rules between keys are in nodecheck.go and clustercheck.go.
+// The JSON Schemas for editors (jsonschema.go) are generated from the same tables.
 //
 // Durations are time.Duration in Go. In the file a number has the key's unit (seconds, unless the
 // key's name says minutes), and text such as "24h" is accepted for all of them.

@@ -46,6 +46,9 @@ func identity(name string, p *string, limit int) key {
 
 func textBy(read func(*reader, string, string, *hujson.Value) (string, bool), name string, p *string, limit int) key {
 	k := key{name: name, accepted: fmt.Sprintf("text of at most %d bytes", limit)}
+	k.schema = func() *jsonSchema {
+		return &jsonSchema{Type: []string{"string"}, MaxLength: limit, Default: textSchema(*p).Default}
+	}
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		if s, ok := read(r, at, k.accepted, v); ok {
 			if len(s) > limit {
@@ -108,7 +111,9 @@ func kindWord(v *hujson.Value) string {
 // Clip shortens a text for a message, and hides a password in it.
 func Clip(s string) string { return human.Clip(withoutSecrets(s), 60) }
 
-var namePattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+const nameForm = `[A-Za-z0-9._-]{1,64}`
+
+var namePattern = regexp.MustCompile("^" + nameForm + "$")
 
 // name is an identifier that is also used in file names and labels.
 func name(keyName string, p *string) key {
@@ -117,12 +122,13 @@ func name(keyName string, p *string) key {
 			return "", fmt.Sprintf("%q cannot be used as a name", Clip(s))
 		}
 		return s, ""
-	})
+	}).matching("|" + nameForm)
 }
 
 // worded is text in quotes that parse understands, or else says what is wrong with it. Empty text leaves the default.
 func worded[T ~string](name, accepted string, p *T, parse func(s string) (value T, wrong string)) key {
 	k := key{name: name, accepted: accepted}
+	k.schema = func() *jsonSchema { return textSchema(string(*p)) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		s, ok := quoted(r, at, k.accepted, v)
 		if !ok {
@@ -144,7 +150,7 @@ func choice[T ~string](name string, p *T, words ...T) key {
 	for i, w := range words {
 		plain[i] = string(w)
 	}
-	return worded(name, strings.Join(plain, ", "), p, func(s string) (T, string) {
+	k := worded(name, strings.Join(plain, ", "), p, func(s string) (T, string) {
 		for _, w := range words {
 			if strings.EqualFold(s, string(w)) {
 				return w, ""
@@ -152,11 +158,16 @@ func choice[T ~string](name string, p *T, words ...T) key {
 		}
 		return "", fmt.Sprintf("%q is none of the possible words", Clip(s))
 	})
+	k.schema = func() *jsonSchema { return wordSchema(string(*p), plain) }
+	return k
 }
 
 // yesNo is true or false, in quotes or not.
 func yesNo(name string, p *bool) key {
 	k := key{name: name, accepted: "true, false"}
+	k.schema = func() *jsonSchema {
+		return &jsonSchema{Type: []string{"boolean", "string"}, Default: *p, Pattern: inAnyCase("true", "false")}
+	}
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		lit, ok := v.Value.(hujson.Literal)
 		switch {
@@ -218,6 +229,7 @@ func noNumber(r *reader, at, accepted string, v *hujson.Value, what string) {
 // whole is an integer from lo to hi.
 func whole(name string, p *int, lo, hi int) key {
 	k := key{name: name, accepted: fmt.Sprintf("%d to %d", lo, hi), alone: never()}
+	k.schema = func() *jsonSchema { return numberSchema("integer", numberForm, float64(*p), float64(lo), float64(hi)) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		f, ok := number(v)
 		if !ok || f != math.Trunc(f) {
@@ -237,6 +249,7 @@ func never() *float64 { n := math.NaN(); return &n }
 // decimal is a number from lo to hi.
 func decimal(name string, p *float64, lo, hi float64) key {
 	k := key{name: name, accepted: fmt.Sprintf("%g to %g", lo, hi)}
+	k.schema = func() *jsonSchema { return numberSchema("number", numberForm, *p, lo, hi) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		f, ok := number(v)
 		if !ok {
@@ -261,6 +274,7 @@ func span(name string, p *time.Duration, unit, lo, hi time.Duration) key {
 	if hi >= 24*time.Hour {
 		k.accepted += fmt.Sprintf(", that is %gh", hi.Hours())
 	}
+	k.schema = func() *jsonSchema { return numberSchema("number", durationForm, in(*p), in(lo), in(hi)) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		f, ok := number(v)
 		if !ok && v.Value.Kind() == '"' {
@@ -281,6 +295,7 @@ func span(name string, p *time.Duration, unit, lo, hi time.Duration) key {
 // port is a TCP port, in quotes or not; empty text means none.
 func port(name string, p *int) key {
 	k := key{name: name, accepted: `"", or 1 to 65535`}
+	k.schema = func() *jsonSchema { return numberSchema("integer", "|"+numberForm, 0, 0, 65535) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		if lit, ok := v.Value.(hujson.Literal); ok && lit.Kind() == '"' && trimmed(lit.String()) == "" {
 			return
@@ -304,6 +319,7 @@ var placeholder = regexp.MustCompile(`%\w+%|^~(?:/|\\|$)|\$\{?\w+\}?`)
 // file is a path; a relative one starts at the file's folder.
 func file(name string, p *string) key {
 	k := key{name: name, accepted: "a path; a relative one starts at node.json's folder"}
+	k.schema = func() *jsonSchema { return textSchema("") }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		s, ok := quoted(r, at, k.accepted, v)
 		if !ok {
@@ -331,7 +347,7 @@ func address(name, such string, p *string) key {
 			return "", fmt.Sprintf("%q is not an address", Clip(s))
 		}
 		return s, ""
-	})
+	}).matching(`[^ /@]*:\+?\d+`)
 }
 
 // link is an http or https address; empty text means none.
@@ -341,7 +357,7 @@ func link(name string, p *string) key {
 			return "", ""
 		}
 		return s, badLink(s)
-	})
+	}).matching(linkForm)
 }
 
 const linkHasQuery = "contains a ? or #"
@@ -367,6 +383,7 @@ func badLink(s string) string {
 // secret is a reference to a password or token.
 func secret(name string, p *Secret) key {
 	k := key{name: name, accepted: AcceptedSecret, secret: true}
+	k.schema = func() *jsonSchema { return &jsonSchema{Type: []string{"string"}, Pattern: padded(referenceForm)} }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		s, ok := verbatim(r, at, k.accepted, v)
 		if !ok {
@@ -392,6 +409,9 @@ func secret(name string, p *Secret) key {
 // secretLink is a web address, or a reference to one that contains a password.
 func secretLink(name string, p *Secret) key {
 	k := key{name: name, accepted: "http://HOST:PORT, or for one with a password a reference to the whole address: " + AcceptedSecret, secret: true}
+	k.schema = func() *jsonSchema {
+		return &jsonSchema{Type: []string{"string"}, Pattern: padded(referenceForm + linkForm)}
+	}
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		s, ok := verbatim(r, at, k.accepted, v)
 		if !ok || trimmed(s) == "" {

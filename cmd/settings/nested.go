@@ -16,6 +16,11 @@ import (
 // listOf is a list of at most limit values, each of which is read as element says.
 func listOf[T any](name, accepted string, p *[]T, limit int, element func(*T) key) key {
 	k := key{name: name, accepted: accepted}
+	k.schema = func() *jsonSchema {
+		s := listSchema(element(new(T)).schema(), 0, limit)
+		s.Default = []T{}
+		return s
+	}
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		arr, ok := v.Value.(*hujson.Array)
 		if !ok || len(arr.Elements) > limit {
@@ -43,6 +48,7 @@ func links(name string, p *[]string, limit int) key {
 func texts(name string, p *map[string]string) key {
 	const entries, limit = 64, normalise.MaxExpressionBytes
 	k := key{name: name, accepted: fmt.Sprintf(`an object of at most %d texts, such as {"class": "category"}`, entries)}
+	k.schema = func() *jsonSchema { return mapSchema(lines("", new(string), limit), entries) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		if m, ok := readMap(r, at, k.accepted, v, memberNames(v), entries, func(word string, s *string) key { return lines(word, s, limit) }); ok {
 			*p = withoutNulls(r, at, m)
@@ -57,6 +63,20 @@ func numbers(name string, p *map[string]int, lo, hi int, words ...string) key {
 	k := key{name: name, accepted: fmt.Sprintf("an object of numbers from %d to %d", lo, hi)}
 	if len(words) > 0 {
 		k.accepted += " for " + strings.Join(words, ", ")
+	}
+	k.schema = func() *jsonSchema {
+		s := mapSchema(whole("", new(int), lo, hi), 64)
+		if len(*p) > 0 {
+			s.Default = *p
+		}
+		if len(words) > 0 {
+			s.Properties = map[string]*jsonSchema{}
+			for _, w := range words {
+				s.Properties[w] = s.AdditionalProperties.(*jsonSchema)
+			}
+			s.AdditionalProperties = false
+		}
+		return s
 	}
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		names := memberNames(v)
@@ -100,6 +120,7 @@ func memberNames(v *hujson.Value) []string { return slices.Sorted(maps.Keys(memb
 // object is a section with keys of its own.
 func object(name string, sub []key) key {
 	k := key{name: name, accepted: "an object: { ... }", sub: sub}
+	k.schema = func() *jsonSchema { return objectSchema(sub) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		obj, ok := v.Value.(*hujson.Object)
 		if !ok {
@@ -114,6 +135,7 @@ func object(name string, sub []key) key {
 // list is a list of lo to hi objects; table makes the rows of one element and sets its defaults.
 func list[T any](name string, p *[]T, lo, hi int, table func(*T) []key) key {
 	k := key{name: name, accepted: fmt.Sprintf("a list of %d to %d objects: [ {...} ]", lo, hi), sub: table(new(T)), list: true}
+	k.schema = func() *jsonSchema { return listSchema(objectSchema(k.sub), lo, hi) }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		arr, ok := v.Value.(*hujson.Array)
 		if !ok {

@@ -29,6 +29,8 @@ type key struct {
 	// read stores the value, or reports why not. It is
 	// not called for null, which means "not given".
 	read func(r *reader, at string, v *hujson.Value)
+	// schema describes the value to editors. Its default is what is stored when it is called.
+	schema func() *jsonSchema
 	// alone is a number outside the range that is also accepted.
 	alone *float64
 }
@@ -45,7 +47,8 @@ func (k key) boundTo(owner ...string) key { k.owner = owner; return k }
 func (k key) or(n float64, words string) key {
 	*k.alone = n
 	k.accepted = words + ", or " + k.accepted
-	inner := k.read
+	inner, ranged := k.read, k.schema
+	k.schema = func() *jsonSchema { return ranged().or(n) }
 	accepted := k.accepted
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		before := len(r.faults)
@@ -141,6 +144,10 @@ func find(table []key, name string) (*key, bool) {
 func (r *reader) unknown(offset int, at, word string, table []key, foreign map[string]string) {
 	if len(r.faults) == maxFaults {
 		return // the report is full, and finding the nearest key takes a while
+	}
+	if word == "$schema" { // earlier releases would refuse settings with it
+		r.faultAt(offset, at, "", "is not accepted: name the schema in the editor's settings instead, see docs/settings.md")
+		return
 	}
 	if other, ok := foreign[word]; ok {
 		r.faultAt(offset, at, "", "belongs in %s, not in this file", other)

@@ -30,6 +30,7 @@ type Sdk struct {
 // program is a command with its arguments.
 func program(name string, p *[]string) key {
 	k := key{name: name, accepted: "a program, or a command with its arguments; a path with spaces in double quotes"}
+	k.schema = func() *jsonSchema { return textSchema("") }
 	k.read = func(r *reader, at string, v *hujson.Value) {
 		s, ok := quoted(r, at, k.accepted, v)
 		if !ok {
@@ -55,7 +56,7 @@ func language(name string, p *string) key {
 			return upper, ""
 		}
 		return "", fmt.Sprintf("%q is not how Windows names a language", Clip(s))
-	})
+	}).matching("[A-Za-z]{3}")
 }
 
 // CommandWords takes a command apart. Blanks separate its words, except within double quotes; and a Windows path to one program needs
