@@ -1,0 +1,62 @@
+package processes
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/rig"
+)
+
+// setPassword pipes the password into secret set.
+func setPassword(t *testing.T, through *rig.Process, password string) (string, error) {
+	t.Helper()
+	bin, err := rig.Program()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(bin, "secret", "set", "ScomServers[0].Password", "--yes", "--url", through.Local())
+	cmd.Stdin = strings.NewReader(password + "\n")
+	out, err := cmd.CombinedOutput()
+	t.Logf("secret set through %s:\n%s", through.ID, out)
+	return string(out), err
+}
+
+// A standby of a release tells no public key. The leader is repaired all the same, and the standby can take over once it has the leader's key.
+func TestASecretIsSetBesideAnOlderNode(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, older string) {
+		p := rig.NewPlant(t, rig.PlantOptions{Nodes: 2, More: rig.Haste + `"Failback": "manual",`})
+		old := p.Procs[1]
+		old.Runs = older
+		newer := p.Works()
+		p.Tool("secret", "keygen", "--node", filepath.Join(newer.Dir, "node.json"))
+		const password = "the new password"
+		p.Group.SetPassword(scomtest.DefaultAccount.User, password)
+		if out, err := setPassword(t, old, password); err == nil || !strings.Contains(out, "earlier release") {
+			t.Fatalf("got %v, want a refusal that names the release", err)
+		}
+		if out, err := setPassword(t, newer, password); err != nil || !strings.Contains(out, "the key of "+old.ID+" is unknown") {
+			t.Fatalf("got %v, want success and a warning", err)
+		}
+		p.FlowsBy(newer)
+		rig.Await(t, "the leader is amber and names the key", time.Minute, func() bool {
+			s, err := newer.Status()
+			return err == nil && s.Verdict.Level == v1.Degraded && strings.Contains(s.Verdict.Text, "cannot decrypt ScomServers[0].Password")
+		})
+		if code, out := runCommand(newer, "maintenance", "enter", newer.ID, "--yes"); code != 1 {
+			t.Fatalf("maintenance: exit code %d, want a refusal\n%s", code, out)
+		}
+
+		p.Put(filepath.Join(old.Dir, "secret.key"), string(p.Read(filepath.Join(newer.Dir, "secret.key"))))
+		rig.Await(t, "a transfer works", time.Minute, func() bool { code, _ := runCommand(newer, "transfer", "--to", old.ID, "--yes"); return code == 0 })
+		p.FlowsBy(old)
+		if out, err := setPassword(t, newer, password); err != nil {
+			t.Fatalf("with an older leader that has the key: %v\n%s", err, out)
+		}
+		p.Settled(rig.BatchSize)
+	})
+}
