@@ -199,7 +199,10 @@ func TestReadTokenGuardsReadingButNotProbes(t *testing.T) {
 		{"any case of the scheme", "bearer s3cret", 200}, {"another scheme", "Digest s3cret", 401},
 		{"a browser's", "Basic YW55Ym9keTpzM2NyZXQ=", 200}, {"a browser's wrong one", "Basic YW55Ym9keTpub3Bl", 401},
 	} {
-		for _, path := range []string{"/", "/metrics", "/api/v1/status", "/api/v1/config", "/api/v1/config/versions", "/api/v1/config/public-keys", "/api/v1/parked", "/api/v1/parked/alerts/default/k", "/api/v1/members", "/api/v1/maintenance", "/maintenance", "/api/v1/outbox", "/api/v1/parked-requests"} {
+		for _, path := range []string{
+			"/", "/metrics", "/api/v1/status", "/api/v1/config", "/api/v1/config/versions", "/api/v1/config/public-keys", "/api/v1/parked",
+			"/api/v1/parked/alerts/default/k", "/api/v1/members", "/api/v1/maintenance", "/maintenance", "/api/v1/outbox", "/api/v1/parked-requests",
+		} {
 			w := ask(h, "GET", path, func(r *http.Request) { r.Header.Set("Authorization", c.header) })
 			if w.Code != c.want {
 				t.Errorf("%s token, %s: got %d, want %d", c.name, path, w.Code, c.want)

@@ -65,7 +65,7 @@ func secretSet(t terminal, n *node, key string) error {
 	for _, warning := range diff.Notes {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
-	return n.say(t, result, fmt.Sprintf("Version %d is in use. The leader uses the new secret within a second; scomconnector status shows whether it works.", result.Version))
+	return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret. scomconnector status shows whether it works.", result.Version))
 }
 
 // publicKeys are the keys to encrypt for, and whose they are. It warns of the nodes that do not answer.
@@ -96,7 +96,8 @@ func publicKeys(t terminal, n *node) (to []age.Recipient, nodes []string, err er
 			"on each of these nodes, run scomconnector secret keygen as root or administrator, or let the service's account read the key file; then repeat this command"}
 	}
 	if len(to) == 0 {
-		return nil, nil, hinted{fmt.Errorf("nothing was changed:\n%s", strings.Join(silent, "\n")), "start or upgrade the Primary or the Secondary, and repeat this command"}
+		return nil, nil, hinted{fmt.Errorf("nothing was changed:\n%s", strings.Join(silent, "\n")),
+			"start or upgrade the Primary or the Secondary, and repeat this command"}
 	}
 	for _, s := range silent {
 		fmt.Fprintf(t.err, "warning: %s. Unless it has the same %s as %s, it cannot decrypt the new secret and is not ready to take over: "+

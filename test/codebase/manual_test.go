@@ -221,6 +221,8 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue // it needs a Moogsoft: tested elsewhere
 			case what == "doctor --bundle":
 				args = []string{"doctor", "--bundle", filepath.Join(t.TempDir(), args[2]), "--node", node}
+			case what == "config schema":
+				args = replaced(args, args[len(args)-1], filepath.Join(t.TempDir(), "schema.json"))
 			case args[0] == "backup":
 				args = []string{"backup", filepath.Join(t.TempDir(), args[1]), "--node", node}
 			case args[0] == "init" && !strings.Contains(line, "--out"):

@@ -109,7 +109,8 @@ func TestAStandbyThatMissedASecretIsNotReady(t *testing.T) {
 		for _, s := range secrets {
 			w.pass(30 * time.Second)
 			for _, id := range w.members {
-				if v := w.status(id).Verdict; v.Level != v1.Degraded || !strings.Contains(w.seenBy(id, "secondary").NotReady, s[0]) || !strings.Contains(v.Sentence(), "secret set") {
+				v := w.status(id).Verdict
+				if v.Level != v1.Degraded || !strings.Contains(w.seenBy(id, "secondary").NotReady, s[0]) || !strings.Contains(v.Sentence(), "secret set") {
 					t.Errorf("%s says %+v, want degraded, that secondary lacks %s, and the cure", id, v, s[0])
 				}
 			}
