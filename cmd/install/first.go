@@ -119,7 +119,10 @@ func (f *First) Write(passwords map[string]string) (*settings.Node, error) {
 	}
 	drafted, _ := settings.ParseNode("", f.Draft.Nodes[0].Text, f.Dir)
 	if len(f.Draft.Nodes) > 1 && !slices.Equal(node.Members, drafted.Members) {
-		return nil, fmt.Errorf("Members was edited in %s, and the other nodes would not match: give the hosts and --port as flags", node.Path) //nolint:staticcheck // a key
+		return nil, fmt.Errorf("%s has other Members than the other nodes would get: give the hosts and --port as flags", node.Path)
+	}
+	if text, _ := os.ReadFile(node.Path); len(f.Draft.Nodes) > 1 && !bytes.Equal(text, f.Draft.Nodes[0].Text) {
+		f.Tell("Your edits of %s are not in the join files: repeat them on the other nodes if they apply there.", node.Path)
 	}
 	for _, path := range []string{drafted.Auth.OperatorTokenFile, drafted.Auth.CallbackTokenFile} {
 		if err := ensureToken(path); err != nil {

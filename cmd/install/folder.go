@@ -46,7 +46,9 @@ func (d Folder) Node() (*settings.Node, error) {
 func HasRun(dataDir string) bool {
 	entries, _ := os.ReadDir(dataDir) // a missing folder has none
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return !slices.Contains([]string{scaffold.MarkFile, "logs", "lock", "lost+found"}, e.Name())
+		inside, err := os.ReadDir(filepath.Join(dataDir, e.Name()))
+		emptyFolder := err == nil && len(inside) == 0
+		return !emptyFolder && !slices.Contains([]string{scaffold.MarkFile, "logs", "lock", "lost+found"}, e.Name())
 	})
 }
 

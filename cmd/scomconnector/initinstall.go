@@ -50,6 +50,9 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 	if err == nil {
 		err = s.doctor()
 	}
+	if errors.Is(err, errDoctor) && !hasDestination(node) {
+		return hinted{err, "complete one entry of Destinations in " + filepath.Join(s.Dir, settings.ClusterFileName) + ", and run this command again"}
+	}
 	if errors.Is(err, errDoctor) {
 		return hinted{err, "the node was not started. Correct the password, the flags or " + filepath.Join(s.Dir, settings.ClusterFileName) +
 			", and run this command again: with the same flags it keeps your edits. --force continues despite the failure"}
@@ -58,6 +61,11 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 		return err
 	}
 	return finishFirst(t, s, first, node, o)
+}
+
+func hasDestination(node *settings.Node) bool {
+	c, _ := settings.LoadCluster(filepath.Join(node.Dir, settings.ClusterFileName), settings.Options{Dir: node.Dir})
+	return len(c.MoogServers)+len(c.Destinations) > 0
 }
 
 // chooseDraft continues with the files of an unfinished run, unless the flags say something else.
@@ -159,7 +167,7 @@ func finishFirst(t terminal, s *setup, first *install.First, node *settings.Node
 	started := s.dir == "" && !untilCutOver
 	if started {
 		if err := s.start(); err != nil {
-			return errors.Join(err, errors.New("correct that, and run this command again"), first.TakeBack())
+			return errors.Join(err, first.TakeBack())
 		}
 	}
 	result := s.result(node, started)

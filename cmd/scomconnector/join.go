@@ -59,6 +59,9 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 	if node, err = s.Join(f); err != nil {
 		return s.occupied(err)
 	}
+	if len(node.Members) == 1 && !install.HasRun(node.DataDir) {
+		s.Tell("This is a single node, which sends the open alerts again. If it got partners after this backup, use members add on one of them instead.")
+	}
 	s.Tell("Wrote %s: the node %s as of %s.", s.Dir, node.NodeID, f.Created.Format("2006-01-02 15:04 MST"))
 	if err := s.installService(node); err != nil {
 		return err

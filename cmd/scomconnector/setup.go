@@ -69,10 +69,14 @@ func (s *setup) locate(t terminal, connector string) (err error) {
 		s.Protect = func(string) error { return nil } // the files are this account's, which runs the node
 	}
 	s.Dir, err = filepath.Abs(cmp.Or(s.dir, service.HomeOf(connector)))
-	if before, ok := service.Earlier(); ok && s.dir == "" && connector == "" && before.NodeFile != s.NodeFile() {
-		return s.occupied(fmt.Errorf("the service %s %w: %s", s.name, install.ErrInstalled, before.NodeFile))
+	if err != nil || s.dir != "" {
+		return err
 	}
-	return err
+	if other := service.NodeFileOf(s.name); other != "" && !strings.EqualFold(other, s.NodeFile()) {
+		return hinted{fmt.Errorf("the service %s %w: %s", s.name, install.ErrInstalled, other),
+			"nothing was changed. service uninstall removes that service; init --install --name NAME adds another connector"}
+	}
+	return nil
 }
 
 // occupied adds the hint to errors about a folder that is in use.
@@ -115,7 +119,7 @@ func (s *setup) installService(node *settings.Node) error {
 	return service.Postpone(ctx, s.name)
 }
 
-var errDoctor = errors.New("doctor has found a failure")
+var errDoctor = errors.New("the node cannot work yet: see the lines that begin with fail")
 
 // doctor prints what is wrong. The other nodes may not be installed yet, so neither they nor the lack of a leader count.
 func (s *setup) doctor() error {
@@ -129,10 +133,11 @@ func (s *setup) doctor() error {
 		return h.Result == doctor.OK || h.Result == doctor.NotTried || h.Part == "node" || absent
 	})
 	failed := !report.OK && slices.ContainsFunc(report.Hops, func(h doctor.Hop) bool { return h.Result == doctor.Fail })
-	var text strings.Builder
-	report.Text = ""
-	report.Print(&text)
-	s.Tell("%s", strings.TrimSpace(strings.TrimSpace(text.String())+"\ndoctor: "+map[bool]string{false: "passed", true: "failed"}[failed]+"."))
+	report.Text = "doctor has passed."
+	if failed {
+		report.Text = "doctor has failed."
+	}
+	report.Print(s.t.out)
 	if failed && !s.force {
 		return errDoctor
 	}
@@ -144,10 +149,13 @@ func (s *setup) start() error {
 	ctx, cancel := context.WithTimeout(context.Background(), service.StartLimit+service.StopLimit)
 	defer cancel()
 	err := service.Host().Start(ctx, s.name)
-	if err != nil {
-		_ = service.Host().Stop(ctx, s.name) // the first error says more
+	if err == nil {
+		return nil
 	}
-	return serviceHint(err)
+	if errors.Is(err, service.ErrLogon) || service.Host().Stop(ctx, s.name) != nil {
+		return serviceHint(err)
+	}
+	return hinted{err, "the service has been stopped now. Correct that, and run this command again"}
 }
 
 func (s *setup) startCommand() string {

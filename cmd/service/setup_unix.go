@@ -24,6 +24,16 @@ func Available() error {
 	return nil
 }
 
+// NodeFileOf is the node.json that service install has given the named service; empty: none.
+func NodeFileOf(name string) string {
+	f, _ := Installed(name)
+	if f.NodeFile == "" && name == DefaultName {
+		added, _ := os.ReadFile(dropIn) // without it the package's unit runs the usual node
+		f, _ = ParseFormer(string(added))
+	}
+	return f.NodeFile
+}
+
 // Protect gives a new file or folder to the account of the named service. Before that account exists it stays root's.
 func Protect(_, file string) error {
 	account, err := user.Lookup(DefaultName)

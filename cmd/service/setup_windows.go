@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/windows"
@@ -17,6 +18,26 @@ func Available() error {
 		return err
 	}
 	return m.Disconnect()
+}
+
+// NodeFileOf is the node.json in the named service's command line; empty: none.
+func NodeFileOf(name string) string {
+	m, err := connect()
+	if err != nil {
+		return ""
+	}
+	defer m.Disconnect() //nolint:errcheck // only a handle
+	s, err := m.OpenService(name)
+	if err != nil {
+		return ""
+	}
+	defer s.Close() //nolint:errcheck // only a handle
+	command, _ := commandOf(s)
+	words, _ := windows.DecomposeCommandLine(command)
+	if i := slices.Index(words, "--node"); i >= 0 && i+1 < len(words) {
+		return words[i+1]
+	}
+	return ""
 }
 
 // Protect lets only SYSTEM, Administrators and the account of the named service into a file or folder. The service need not exist yet.

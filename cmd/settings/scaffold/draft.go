@@ -2,8 +2,13 @@ package scaffold
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"io"
+	"slices"
+	"strings"
+
+	"scomconnector/cmd/settings"
 )
 
 // Draft is the text of the settings for init --install, which adds tokens, secrets and certificates.
@@ -33,11 +38,12 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 	if err != nil {
 		return nil, err
 	}
-	if len(o.Scom) > 0 && o.ScomUser == "" && o.Import == "" {
+	if o.ScomUser == "" && bytes.Contains(p.Config, []byte(quote(settings.Placeholder))) {
 		return nil, usage(`init --install needs --scom-user DOMAIN\USER`)
 	}
 	p.CallbackToken = o.Import == "" // the old moobot sends none
 	d := &Draft{Settings: p.Config, Secrets: p.Secrets, Imported: o.Import != ""}
+	d.dropUnusedProxyPasswords()
 	for i := range p.Machines {
 		m := &p.Machines[i]
 		text, err := p.nodeText(m)
@@ -60,18 +66,35 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 	return d, nil
 }
 
-// askForInstall asks for optional values only if SCOM is missing as well.
+// dropUnusedProxyPasswords spares the operator a question: the old connector's file usually has an example LAM with a proxy.
+func (d *Draft) dropUnusedProxyPasswords() {
+	c, _ := settings.ParseCluster("", d.Settings, settings.Options{})
+	for _, ref := range c.Refs() {
+		uses := func(m settings.MoogServer) bool {
+			return m.ProxyPassword == ref.Secret && m.IsProxyRequired && m.Address != ""
+		}
+		i := slices.IndexFunc(d.Secrets, func(s SecretFile) bool { return "file:"+s.File == ref.Secret.String() })
+		if i >= 0 && strings.HasSuffix(ref.Key, ".ProxyPassword") && !slices.ContainsFunc(c.MoogServers, uses) {
+			d.Settings = bytes.ReplaceAll(d.Settings, []byte(quote(ref.Secret.String())), []byte(`""`))
+			d.Secrets = slices.Delete(d.Secrets, i, i+1)
+		}
+	}
+}
+
+// askForInstall asks for optional values only if no flag names SCOM, or with an import, if none names a node.
 func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) error {
 	q := questions{in: bufio.NewScanner(in), out: out}
-	if o.Import != "" {
-		return nil
-	}
-	guided := len(o.Scom) == 0
+	guided := len(o.Scom) == 0 && (o.Import == "" || o.Primary+o.Secondary == "")
 	if guided && o.Primary == "" {
 		o.Primary = q.may("Host name of this machine, as Moogsoft and browsers know it (Enter: " + thisHost + ")")
 	}
 	if guided {
 		q.partners(o)
+	}
+	if o.Import != "" {
+		return q.err
+	}
+	if guided {
 		q.scom(o)
 	}
 	if o.ScomUser == "" {
