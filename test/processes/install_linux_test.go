@@ -1,0 +1,354 @@
+package processes
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"scomconnector/cmd/install"
+	"scomconnector/cmd/joinfile"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/freeport"
+	"scomconnector/test/logbuf"
+	"scomconnector/test/rig"
+)
+
+// emptySite is simulators for init --install --dir. The console has a certificate that the system does not trust, as most have.
+type emptySite struct {
+	*rig.Plant
+	scom, scomCA, lam, port string
+}
+
+func newEmptySite(t *testing.T) *emptySite {
+	rig.Parallel(t)
+	p := &rig.Plant{T: t, Dir: t.TempDir(), Group: scomtest.New(scomtest.Options{}), LAM: publishertest.New(publishertest.Options{})}
+	p.Console = p.Group.Console(scomtest.ConsoleOptions{})
+	scom, ca := secure(t, p.Dir, "console.pem")
+	lam := rig.Listen(t)
+	p.Console.Serve(scom)
+	p.LAM.Serve(lam)
+	t.Cleanup(p.Console.Close)
+	t.Cleanup(p.LAM.Close)
+	t.Cleanup(p.End)
+	_, port, _ := net.SplitHostPort(freeport.Take(t))
+	return &emptySite{p, scom.Addr().String(), ca, "http://" + lam.Addr().String() + "/events/scom", port}
+}
+
+// host gives each node a loopback address of its own, on which the port after the reserved one is free too.
+func (s *emptySite) host(n int) string {
+	return fmt.Sprintf("127.%d.%s.%s", 10+n, "1"+s.port[:2], "1"+s.port[len(s.port)-2:])
+}
+
+func (s *emptySite) command(args ...string) *exec.Cmd {
+	bin, err := rig.Program()
+	if err != nil {
+		s.T.Fatal(err)
+	}
+	cmd := exec.CommandContext(s.T.Context(), bin, args...)
+	cmd.Dir = s.Dir
+	return cmd
+}
+
+// run returns the standard output of a command that ends with the code, and that says all of want.
+func (s *emptySite) run(code int, input string, args []string, want ...string) []byte {
+	s.T.Helper()
+	var out, errs bytes.Buffer
+	cmd := s.command(args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &errs
+	_ = cmd.Run() // the exit code is checked
+	said := out.String() + errs.String()
+	if cmd.ProcessState.ExitCode() != code || slices.ContainsFunc(want, func(w string) bool { return !strings.Contains(said, w) }) {
+		s.T.Fatalf("%q: exit code %d, want %d and %q:\n%s", args, cmd.ProcessState.ExitCode(), code, want, said)
+	}
+	return out.Bytes()
+}
+
+func (s *emptySite) initArgs(dir string, more ...string) []string {
+	return append([]string{"init", "--install", "--dir", dir, "--out", dir + "-setup", "--primary", s.host(0), "--port", s.port, "--json"}, more...)
+}
+
+func (s *emptySite) servers() []string {
+	return []string{"--scom", s.scom, "--scom-user", scomtest.DefaultAccount.User, "--lam", s.lam}
+}
+
+func (s *emptySite) trustConsole(dir string) {
+	s.Edit(s.Path(dir, "SCOMConnectorConfig.json"), `// "CaFile": "", // PEM; if the console's`, fmt.Sprintf(`"CaFile": %q, //`, s.scomCA))
+}
+
+// handouts are the files in the JSON of init --install, by their node or kind.
+func (s *emptySite) handouts(out []byte) map[string]install.Handout {
+	var result struct{ Files []install.Handout }
+	if err := json.Unmarshal(out, &result); err != nil {
+		s.T.Fatalf("%v:\n%s", err, out)
+	}
+	all := map[string]install.Handout{}
+	for _, h := range result.Files {
+		all[cmp.Or(h.Node, h.Kind)] = h
+	}
+	return all
+}
+
+func (s *emptySite) open(h install.Handout) *joinfile.File {
+	f, err := joinfile.Read(h.Path, func() (string, error) { return h.Passphrase, nil })
+	if err != nil {
+		s.T.Fatal(err)
+	}
+	return f
+}
+
+func (s *emptySite) start(dir string, n int) *rig.Process {
+	pr := &rig.Process{Plant: s.Plant, ID: dir, Dir: s.Path(dir), URL: "http://" + s.host(n) + ":" + s.port}
+	s.Procs = append(s.Procs, pr)
+	pr.Start()
+	return pr
+}
+
+// tree is the text of each file below a folder.
+func (s *emptySite) tree(dir string) map[string]string {
+	all := map[string]string{}
+	_ = filepath.WalkDir(s.Path(dir), func(path string, e fs.DirEntry, err error) error { // a missing folder has no files
+		if err == nil && !e.IsDir() {
+			all[path] = string(s.Read(path))
+		}
+		return err
+	})
+	return all
+}
+
+func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
+	s := newEmptySite(t)
+	args := s.initArgs("a", append(s.servers(), "--secondary", s.host(1), "--witness", s.host(2))...)
+	s.run(1, "", args, "password of the account that reads SCOM is missing")
+	if files := s.tree("a"); len(files) > 0 {
+		t.Fatalf("written without a password: %v", slices.Collect(maps.Keys(files)))
+	}
+	s.run(1, "wrong\n", args, "fail ", "CaFile", "run this command again")
+	s.trustConsole("a")
+	s.run(1, "", args, "Continuing", "was refused")
+	if files := s.tree("a-setup"); len(files) > 0 {
+		t.Fatalf("handed out after a failure: %v", slices.Collect(maps.Keys(files)))
+	}
+	files := s.handouts(s.run(0, "\ufeffsimulated\r\n", args))
+	secondary, witness := files["secondary"], files["witness"]
+
+	caKey := string(s.open(files["ca"]).Files["cluster-ca.key"])
+	if !strings.Contains(caKey, "PRIVATE KEY") {
+		t.Fatal("the CA's file has no key")
+	}
+	s.run(0, secondary.Passphrase, []string{"join", secondary.Path, "--dir", "b"}, "http://"+s.host(1))
+	s.Put(s.Path("passphrase"), strings.ToUpper(witness.Passphrase)+"\r\n")
+	s.run(0, "", []string{"join", witness.Path, "--dir", "w", "--passphrase-file", "passphrase"})
+	for path, text := range s.tree(".") {
+		if strings.Contains(text, caKey) || strings.Contains(text, "simulated") {
+			t.Errorf("%s has the CA's key or SCOM's password", path)
+		}
+		if info, _ := os.Stat(path); info.Mode().Perm() != 0o600 {
+			t.Errorf("%s has the mode %v", path, info.Mode())
+		}
+	}
+	held := s.open(witness)
+	want := []string{"callback-token", "cluster-ca.crt", "cluster.crt", "cluster.key", "node.json", "operator-token"}
+	if got := slices.Sorted(maps.Keys(held.Files)); !slices.Equal(got, want) || len(held.Outside) > 0 {
+		t.Errorf("the witness's file has %q and %d more, want %q", got, len(held.Outside), want)
+	}
+
+	primary, standby := s.start("a", 0), s.start("b", 1)
+	s.start("w", 2)
+	rig.AwaitVoters(t, primary, 3)
+	if err := primary.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	id := s.Group.Raise(rig.AlertOf("delivered by the Secondary"))
+	s.AwaitAll(time.Minute)
+	s.closeAsTheMoobot(files[install.KindMoobot].Path, standby, id)
+}
+
+// closeAsTheMoobot uses only what the moobot's file says.
+func (s *emptySite) closeAsTheMoobot(path string, through *rig.Process, id string) {
+	moobot := string(s.Read(path))
+	if want := fmt.Sprintf(`var CONNECTORS = ["http://%s:%s", %q];`, s.host(0), s.port, through.URL); !strings.Contains(moobot, want) {
+		s.T.Fatalf("the moobot lacks %s", want)
+	}
+	token := regexp.MustCompile(`var TOKEN = "(.*)";`).FindStringSubmatch(moobot)[1]
+	for token, accepted := range map[string]bool{"": false, token: true} {
+		req, _ := http.NewRequest(http.MethodPost, through.URL+"/event_post/", strings.NewReader(`{"id": "`+id+`"}`))
+		req.Header.Set("Content-Type", "application/json")
+		req.Header.Set("Authorization", "Bearer "+token)
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			s.T.Fatal(err)
+		}
+		resp.Body.Close()
+		if (resp.StatusCode != http.StatusUnauthorized) != accepted {
+			s.T.Errorf("a close request with the token %q gets %s", token, resp.Status)
+		}
+	}
+	rig.Await(s.T, "the alert is closed in SCOM", time.Minute, func() bool { a, _ := s.Group.Get(id); return a.ResolutionState == 255 })
+}
+
+func TestWhatIsRefusedChangesNothing(t *testing.T) {
+	s := newEmptySite(t)
+	more := append(s.servers(), "--force", "--secondary", s.host(1), "--witness", s.host(2))
+	ours, theirs := s.handouts(s.run(0, "simulated", s.initArgs("a", more...))), s.handouts(s.run(0, "simulated", s.initArgs("other", more...)))
+	secondary := ours["secondary"]
+	s.run(0, secondary.Passphrase, []string{"join", secondary.Path, "--dir", "b", "--force"})
+	s.Put(s.Path("cut.join"), string(s.Read(secondary.Path)[:1000]))
+	before := s.tree(".")
+	for _, c := range []struct{ file, passphrase, dir, want string }{
+		{secondary.Path, ours["witness"].Passphrase, "new", "wrong passphrase"},
+		{secondary.Path, "", "new", "no passphrase"},
+		{"cut.join", secondary.Passphrase, "new", "is damaged or incomplete"},
+		{"console.pem", secondary.Passphrase, "new", "is not a file of scomconnector"},
+		{ours["ca"].Path, ours["ca"].Passphrase, "new", "has the CA's key"},
+		{secondary.Path, secondary.Passphrase, "a", "it is for secondary"},
+		{theirs["secondary"].Path, theirs["secondary"].Passphrase, "b", "belongs to another cluster"},
+	} {
+		s.run(1, c.passphrase, []string{"join", c.file, "--dir", c.dir}, c.want)
+	}
+	s.run(1, "simulated", s.initArgs("a", more...), "already has a node")
+	s.run(1, "simulated", s.initArgs("b", more...), "already has a node")
+	s.run(1, "simulated", s.initArgs("new", append(more, "--out", "a-setup")...), "secondary.join is there already")
+	s.run(1, "simulated\nsimulated", s.initArgs("new", more...), "2 lines instead of 1")
+	s.run(1, "simulated", s.initArgs("new", append(s.servers(), "--primary", "192.0.2.1")...), "belongs on 192.0.2.1")
+	s.run(2, "simulated", s.initArgs("new", "--scom", s.scom), "--scom-user")
+	s.run(1, "", []string{"backup", "cut.join", "--node", "a/node.json"}, "is there already")
+	s.run(1, "short", []string{"backup", "new", "--node", "a/node.json", "--passphrase-file", "-"}, "fewer than 12")
+	if !maps.Equal(s.tree("."), before) {
+		t.Error("a file has changed")
+	}
+}
+
+func TestASingleNodeIsRebuiltWithTheSettingsInUse(t *testing.T) {
+	s := newEmptySite(t)
+	withoutLAM := s.initArgs("a", s.servers()[:4]...)
+	s.run(1, "simulated", withoutLAM, "complete one entry of Destinations")
+	s.trustConsole("a")
+	s.run(1, "", s.initArgs("a", s.servers()...), "kept as SCOMConnectorConfig.json.old")
+	s.trustConsole("a")
+	s.run(0, "", []string{"init", "--install", "--dir", "a"}, "Continuing", "run --node "+s.Path("a", "node.json"))
+	node := s.start("a", 0)
+	s.Group.Raise(rig.AlertOf("before"))
+	s.AwaitAll(time.Minute)
+
+	// The settings in use get another LAM, with a token in a file outside the folder, and the node's file does not.
+	second, ln := publishertest.New(publishertest.Options{Token: "of the LAM"}), rig.Listen(t)
+	second.Serve(ln)
+	t.Cleanup(second.Close)
+	rig.WriteSecret(t, s.Path("elsewhere"), "token", "of the LAM")
+	s.Put(s.Path("new.json"), string(s.Read(s.Path("a", "SCOMConnectorConfig.json"))))
+	s.Edit(s.Path("new.json"), s.lam, "http://"+ln.Addr().String()+"/events/scom",
+		`"ScomServers": [`, fmt.Sprintf(`"AuthTokenRequired": true, "AuthTokenCode": %q, "ScomServers": [`, "file:"+s.Path("elsewhere", "token")))
+	s.run(0, "", []string{"config", "apply", "new.json", "--yes", "--node", "a/node.json"})
+	var running struct{ Passphrase string }
+	if err := json.Unmarshal(s.run(0, "", []string{"backup", "running", "--json", "--node", "a/node.json"}), &running); err != nil {
+		t.Fatal(err)
+	}
+	if err := node.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	const chosen = "Correct horse, größer"
+	s.run(0, chosen, []string{"backup", "stopped", "--node", "a/node.json", "--passphrase-file", "-"})
+	held := s.open(install.Handout{Path: s.Path("running"), Passphrase: running.Passphrase})
+	if !bytes.Equal(held.Files["SCOMConnectorConfig.json"], s.Read(s.Path("new.json"))) {
+		t.Errorf("the backup of the running node has other settings than those in use:\n%s", held.Files["SCOMConnectorConfig.json"])
+	}
+	s.run(1, running.Passphrase, []string{"join", "running", "--dir", "a"}, "already has a node")
+
+	if err := errors.Join(os.RemoveAll(s.Path("a")), os.RemoveAll(s.Path("elsewhere")), os.Remove(s.scomCA)); err != nil {
+		t.Fatal(err)
+	}
+	s.run(0, chosen, []string{"join", "stopped", "--dir", "fresh"}, "Restored "+s.scomCA)
+	s.start("fresh", 0)
+	s.LAM = second
+	s.Group.Raise(rig.AlertOf("after"))
+	s.AwaitAll(time.Minute)
+}
+
+func TestAnImportHasNoCallbackTokenAndWaitsForTheCutOver(t *testing.T) {
+	s := newEmptySite(t)
+	s.Put(s.Path("old.json"), string(s.Read(rig.SampleSettings)))
+	s.Edit(s.Path("old.json"), "WIN-9R4CQNMLGCS", s.scom, `"Domain": ""`, `"Domain": "CONTOSO"`, "administrator", "svc-moogsoft",
+		"https://mandeepmoog63/events/scom_lam_microsoftscom1", s.lam, `C:\\server.crt`, "", `"IsSslEnabled": true`, `"IsSslEnabled": false`)
+	args := s.initArgs("a", "--import", "old.json", "--secondary", s.host(1), "--name", "emea", "--answer", "ScomServers[0].CaFile="+s.scomCA)
+	files := s.handouts(s.run(0, "simulated", args)) // the example LAM's proxy password is not asked for
+	if moobot := s.Read(files[install.KindMoobot].Path); !bytes.Contains(moobot, []byte(`var TOKEN = "";`)) {
+		t.Error("the moobot has a token")
+	}
+	if f := s.open(files["secondary"]); f.Name != "emea" || f.Files["callback-token"] != nil {
+		t.Errorf("the join file is for the connector %q, with the callback token %q", f.Name, f.Files["callback-token"])
+	}
+	s.run(0, files["secondary"].Passphrase, []string{"join", files["secondary"].Path, "--dir", "b"}, "stays stopped")
+}
+
+func TestTheInstallationAsksOnATerminalAndHidesThePassword(t *testing.T) {
+	s := newEmptySite(t)
+	keyboard, tty := newTerminal(t)
+	var screen logbuf.Buffer
+	go io.Copy(&screen, keyboard)
+	cmd := s.command("init", "--install", "--dir", "a", "--port", s.port, "--force")
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if t.Failed() {
+			t.Log(screen.String())
+		}
+	}()
+	for _, turn := range [][2]string{
+		{"of this machine", s.host(0)}, {"Secondary", ""}, {"web console", s.scom}, {"Account", scomtest.DefaultAccount.User}, {"LAM", s.lam},
+	} {
+		rig.Await(t, "it asks for: "+turn[0], time.Minute, func() bool { return strings.Contains(screen.String(), turn[0]) })
+		fmt.Fprintln(keyboard, turn[1])
+	}
+	rig.Await(t, "the echo is off", time.Minute, func() bool {
+		state, err := unix.IoctlGetTermios(int(tty.Fd()), unix.TCGETS)
+		return err == nil && state.Lflag&unix.ECHO == 0
+	})
+	fmt.Fprintln(keyboard, "simulated")
+	if err := cmd.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	rig.Await(t, "it prints the page's address", time.Minute, func() bool { return strings.Contains(screen.String(), "http://"+s.host(0)+":"+s.port+"/") })
+	if strings.Contains(screen.String(), "simulated") {
+		t.Error("the password is shown")
+	}
+	s.trustConsole("a")
+	s.run(0, "", []string{"doctor", "--node", "a/node.json"})
+}
+
+// newTerminal opens both ends of a pseudo-terminal.
+func newTerminal(t *testing.T) (keyboard, tty *os.File) {
+	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { keyboard.Close() })
+	n, err := unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN)
+	if err = errors.Join(err, unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if tty, err = os.OpenFile(fmt.Sprint("/dev/pts/", n), os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { tty.Close() })
+	return keyboard, tty
+}
