@@ -57,7 +57,7 @@ func TestTheReadmeIsShortAndBeginsWithTheCommands(t *testing.T) {
 		}
 	}
 	first := strings.Join(lines[:30], "\n")
-	for _, want := range []string{"go run ./cmd/scomconnector demo\n", "go test ./...\n", "scomconnector init ", "scomconnector service install"} {
+	for _, want := range []string{"go run ./cmd/scomconnector demo\n", "go test ./...\n", "_amd64.deb\nsudo scomconnector init --install\n```"} {
 		if !strings.Contains(first, want) {
 			t.Errorf("the first screen has no %q", want)
 		}

@@ -13,7 +13,7 @@ others() {
 if ! getent passwd scomconnector >/dev/null; then
   useradd --system --user-group --no-create-home --home-dir "$home" --shell /usr/sbin/nologin scomconnector
 fi
-# The node's folder comes by a copy from where init made it, which would land one level too deep if there were a folder already. The
+# The node's folder may come by a copy from where init made it, which would land one level too deep if there were a folder already. The
 # service gives it to its account at each start.
 
 # What "service install" of an unpacked release has written would win over the package, and the old program would go on running.
@@ -56,8 +56,8 @@ elif [ -f "$home/node.json" ]; then
 elif [ -z "$(others)" ]; then
   cat <<'END'
 scomconnector is installed, and starts nothing yet: it has no settings.
-Next: scomconnector init            writes them, and says where to copy them
-      sudo systemctl start scomconnector
+Next: sudo scomconnector init --install    on the first machine
+      sudo scomconnector join FILE         on each other one, or to restore a backup
 Help: /usr/share/doc/scomconnector/docs/install.md, man scomconnector
 END
 fi

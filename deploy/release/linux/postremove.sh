@@ -7,6 +7,7 @@ if [ "$(readlink "$old")" = /usr/bin/scomconnector ]; then rm -f "$old"; fi
 added=/etc/systemd/system/scomconnector.service.d/node.conf
 
 if [ "$1" = purge ]; then
+  rm -f /etc/systemd/system/scomconnector*.service.d/postponed.conf
   if [ -f "$added" ]; then
     data=$(sed -n 's/^# DataDir=//p' "$added")
     # Only a folder that a node has filled.
