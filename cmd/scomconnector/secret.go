@@ -130,7 +130,7 @@ func askSecret(t terminal) (string, error) {
 			return "", hinted{errors.New("the two are not the same"), "nothing was changed; run it again"}
 		}
 	}
-	if n := len(secret); strings.TrimSpace(secret) != secret || n > 2 && secret[0] == secret[n-1] && strings.Contains(`"'`, secret[:1]) {
+	if n := len(secret); strings.TrimSpace(secret) != secret || n > 2 && secret[0] == secret[n-1] && strings.ContainsAny(secret[:1], `"'`) {
 		fmt.Fprintln(t.err, "warning: the secret has a space or quotation marks around it, as echo leaves them in cmd.exe; they are taken as part of it")
 	}
 	return secret, nil

@@ -145,7 +145,8 @@ func TestTheSchemaAgreesWithTheProgramOnEveryKey(t *testing.T) {
 				r := newReader("", []byte(text), "")
 				r.read([]key{k}, nil)
 				quotedRange := strings.Contains(value, `"`) && slices.ContainsFunc(r.faults, func(f Fault) bool { return strings.Contains(f.Message, " is too ") })
-				if err := validate(text); (err == nil) != (len(r.faults) == 0) && !(err == nil && (quotedRange || k.name == "EventStart")) {
+				missed := len(r.faults) > 0 && !quotedRange && k.name != "EventStart"
+				if err := validate(text); err == nil && missed || err != nil && len(r.faults) == 0 {
 					t.Errorf("%s: the schema says %v, the program %v", text, err, r.faults)
 				}
 			}

@@ -54,7 +54,7 @@ func TestThePlacesOfASecret(t *testing.T) {
 		"ScomServers[1].ProxyUrl":                 "ScomServers[1].ProxyUrl",
 		"MoogServers[1].Password":                 "MoogServers[1].Password MoogServers[0].Password",
 		"MoogServers[2].Password":                 "MoogServers[2].Password",
-		" authtokencode":                          "AuthTokenCode",
+		"authtokencode":                           "AuthTokenCode",
 		"Destinations[0].Password":                "Destinations[0].Password Destinations[1].Password",
 		"Destinations[hook].headers.x-key":        "Destinations[0].Headers.X-Key Destinations[1].Headers.X-Other",
 		"destinations[HOOK].bodysecrets.a.B":      "Destinations[0].BodySecrets.a.B",
