@@ -33,8 +33,8 @@ func CheckHost(node *settings.Node) error {
 	defer cancel()
 	addresses, _ := net.DefaultResolver.LookupHost(ctx, host)
 	for _, address := range addresses {
-		if conn, err := new(net.ListenConfig).ListenPacket(ctx, "udp", net.JoinHostPort(address, "0")); err == nil {
-			return conn.Close()
+		if ln, err := new(net.ListenConfig).Listen(ctx, "tcp", net.JoinHostPort(address, "0")); err == nil {
+			return ln.Close()
 		}
 	}
 	if len(addresses) == 0 {
