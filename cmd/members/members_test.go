@@ -136,7 +136,8 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 		t.Errorf("node.json is\n%s\nwant\n%s", s.read("primary/node.json"), want)
 	}
 	second := files["secondary.join"]
-	if got, want := names(second), "SCOMConnectorConfig.json cluster-ca.crt cluster.crt cluster.key node.json operator-token scom-password secret.key"; got != want {
+	const want = "SCOMConnectorConfig.json cluster-ca.crt cluster.crt cluster.key node.json operator-token scom-password secret.key"
+	if got := names(second); got != want {
 		t.Errorf("the Secondary gets %s, want %s", got, want)
 	}
 	for _, shared := range []string{"SCOMConnectorConfig.json", "cluster-ca.crt", "operator-token", "scom-password", "secret.key"} {
@@ -145,7 +146,8 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 		}
 	}
 	n := s.nodeIn(second)
-	if n.NodeID != "secondary" || n.ListenAddress != "0.0.0.0:18285" || n.AdvertiseUrl != "http://c2.invalid:18285" || n.Timing != "relaxed" || second.Name != "emea" {
+	if n.NodeID != "secondary" || n.ListenAddress != "0.0.0.0:18285" || n.AdvertiseUrl != "http://c2.invalid:18285" ||
+		n.Timing != "relaxed" || second.Name != "emea" {
 		t.Errorf("the Secondary is %+v of the connector %q", n, second.Name)
 	}
 	caKey := string(files[joinfile.CAFileName].Files[pki.AuthorityKey])
@@ -262,7 +264,8 @@ func TestTheNewNodeGetsWhatIsSharedAndNothingOfThisMachine(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, scaffold.Options{Primary: "c1.invalid", Secondary: "c2.invalid", Etcd: []string{"https://etcd.invalid:2379"}, Port: 18285})
 	s.edit("primary/node.json", `// "Prefix": "/scomconnector/",`, `"Prefix": "/emea/", "User": "u", "Password": "file:etcd-password", //`)
-	s.edit("primary/node.json", `"DataDir": "data",`, `"DataDir": "big-disk", "Log": {"Level": "DEBUG", "File": "own.log"}, "Tls": {"CertFile": "page.crt", "KeyFile": "page.key"},`)
+	s.edit("primary/node.json", `"DataDir": "data",`,
+		`"DataDir": "big-disk", "Log": {"Level": "DEBUG", "File": "own.log"}, "Tls": {"CertFile": "page.crt", "KeyFile": "page.key"},`)
 	s.write("primary/etcd-password", "for etcd")
 	s.write("primary/page.key", "only for c1")
 	said, files := s.add(members.Options{Host: "::ffff:192.0.2.7", Role: cluster.Secondary, CA: s.ca})

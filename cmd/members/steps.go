@@ -116,11 +116,8 @@ func (a *addition) result() Result {
 	if a.renamed() {
 		add("Other machines now reach this node at %s: correct its address in the moobot and in Prometheus.", a.self().Url)
 	}
-	switch {
-	case isNew && a.added.Role == cluster.Witness:
-		add("Add %s to Prometheus.", a.added.Url)
-	case isNew:
-		add("Add %s to CONNECTORS in the moobot (AlertMgr.js), and to Prometheus.", a.added.Url)
+	if isNew {
+		add("Add %s to Prometheus, and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses.", a.added.Url)
 	}
 	return r
 }
