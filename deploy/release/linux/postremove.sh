@@ -13,8 +13,10 @@ if [ "$1" = purge ]; then
     # Only a folder that a node has filled.
     if [ -n "$data" ] && [ -f "$data/identity.json" ]; then rm -rf "$data"; fi
     rm -f "$added"
-    rmdir --ignore-fail-on-non-empty "${added%/*}"
   fi
+  for folder in /etc/systemd/system/scomconnector*.service.d; do
+    [ ! -d "$folder" ] || rmdir --ignore-fail-on-non-empty "$folder"
+  done
   rm -f /etc/systemd/system/multi-user.target.wants/scomconnector.service
   rm -rf /etc/scomconnector
   # Only connectors as init --name sets them up, and that run the package's program.
