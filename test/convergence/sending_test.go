@@ -97,6 +97,10 @@ func (d difference) leftOut() bool {
 // unsentAfterLoss reports whether the destination's own keys withhold a change that only the lost data showed to be needed.
 func (d difference) unsentAfterLoss() bool {
 	k, now := d.destination.sending, d.alert.now()
+	// A pager ignores the acknowledgement of an incident whose resolve only the lost data knew of.
+	for n := len(d.received); n > 1 && d.received[n-1].needsOpen && d.received[n-1].dropped && !d.alert.closed(); n-- {
+		d.received = d.received[:n-1]
+	}
 	if len(d.received) == 0 || !d.sentBeforeLoss() && !d.olderCopy.has(d.received[len(d.received)-1].at) {
 		return false
 	}
