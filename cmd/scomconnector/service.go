@@ -54,7 +54,8 @@ it cleanly. With --gateway it is the service of a gateway (scomconnector gateway
 
 func serviceName(fs *flag.FlagSet) (name *string, ofGateway *bool) {
 	name, ofGateway = new(string), new(bool)
-	fs.StringVar(name, "name", service.DefaultName, "`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+service.NameOf("emea"))
+	fs.StringVar(name, "name", service.DefaultName, "`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+
+		service.NameOf("emea"))
 	fs.BoolFunc("gateway", "the service of a gateway, by default called "+service.GatewayName, func(string) error {
 		if *ofGateway = true; *name == service.DefaultName {
 			*name = service.GatewayName

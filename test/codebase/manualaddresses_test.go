@@ -97,12 +97,12 @@ func TestTheSecurityPageNamesSecretsAndPorts(t *testing.T) {
 			t.Errorf("docs/security.md does not name the secret %s", key)
 		}
 	}
-	source, err := os.ReadFile("../../cmd/settings/scaffold/init.go")
+	source, err := os.ReadFile("../../cmd/settings/scaffold/testdata/three/node.json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, port := range []string{"8085", "8086"} {
-		if !strings.Contains(p.Text, "| "+port+" |") || !strings.Contains(string(source), port) {
+		if !strings.Contains(p.Text, "| "+port+" |") || !strings.Contains(string(source), ":"+port) {
 			t.Errorf("port %s is not that of both docs/security.md and init", port)
 		}
 	}

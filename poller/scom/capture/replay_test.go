@@ -41,7 +41,9 @@ func TestCapturedAnswersAreDecoded(t *testing.T) {
 func decodeAll(t *testing.T, answers []Answer) (rows int) {
 	t.Helper()
 	states, utc := map[string]rest.StateNames{}, map[string]bool{} // by server
-	answers = slices.DeleteFunc(answers, func(a Answer) bool { return a.Status != http.StatusOK || a.Body == nil && strings.HasPrefix(a.Note, "only the") })
+	answers = slices.DeleteFunc(answers, func(a Answer) bool {
+		return a.Status != http.StatusOK || a.Body == nil && strings.HasPrefix(a.Note, "only the")
+	})
 	for i, a := range answers { // a client asks for the states only after a row that it cannot read
 		understood := true
 		switch a.Path {
