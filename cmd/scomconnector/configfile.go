@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
@@ -26,24 +27,46 @@ func (n *node) change(t terminal, text []byte, expect, from uint64) (v1.Settings
 	case state.Unapplied():
 		fmt.Fprintf(t.err, "warning: %s was edited and is not in use: %s\n", file, state.Advice(file))
 	case state == settings.FileOlder:
-		if err := n.updateFile(&active); err != nil {
+		if err := n.updateUsualFile(&active); err != nil {
 			fmt.Fprintf(t.err, "note: this node's file keeps the older version: %v\n", err)
 		}
 	}
 	return applied, nil
 }
 
-// updateFile writes the settings in use to the node's file. It writes in place, which keeps owner, mode, access list and links.
-func (n *node) updateFile(active *settings.Active) error {
-	file, text := active.File(n.own), active.Text
-	info, err := os.Stat(file)
+// updateUsualFile writes only in the node's folder. The service's account can change ConfigFlag and make links, so neither may decide
+// which file root overwrites.
+func (n *node) updateUsualFile(active *settings.Active) error {
+	if active.ConfigFlag != "" {
+		return fmt.Errorf("scomconnector config show --out %s updates it", v1.OneLine(active.ConfigFlag))
+	}
+	folder, err := os.OpenRoot(n.own.Dir)
 	if err != nil {
 		return err
 	}
+	defer folder.Close()
+	file, err := folder.OpenFile(settings.ClusterFileName, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return n.updateFile(file, active)
+}
+
+// updateFile writes the settings in use to the node's file, and closes it. It writes in place, which keeps owner, mode and access list.
+func (n *node) updateFile(file *os.File, active *settings.Active) error {
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	text := active.Text
 	if runtime.GOOS != "windows" && info.Mode().Perm()&0o004 != 0 && active.HasPlainSecrets() {
 		text = settings.Masked(text) // every account can read the file
 	}
-	if err := os.WriteFile(file, text, 0o600); err != nil {
+	if _, err := file.Write(text); err != nil {
+		return err
+	}
+	if err := errors.Join(file.Truncate(int64(len(text))), file.Close()); err != nil {
 		return err
 	}
 	_, err = settings.ReadInUse(n.own) // returns once the node has seen the file, which may be edited again at once
@@ -66,7 +89,7 @@ func (n *node) showIntoOwnFile(t terminal, out string) (bool, error) {
 		return true, err
 	}
 	if state, _ := active.Compare(n.own); state.Unapplied() {
-		text, err := settings.ReadBounded(file, settings.MaxFileBytes)
+		text, err := settings.ReadBounded(out, settings.MaxFileBytes)
 		if err != nil {
 			return true, err
 		}
@@ -76,5 +99,9 @@ func (n *node) showIntoOwnFile(t terminal, out string) (bool, error) {
 		}
 		fmt.Fprintf(t.out, "The edit that was not in use is saved in %s.\n", kept.path)
 	}
-	return true, n.updateFile(&active)
+	named, err := os.OpenFile(out, os.O_WRONLY, 0)
+	if err != nil {
+		return true, err
+	}
+	return true, n.updateFile(named, &active)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -187,6 +188,34 @@ func TestAnOlderFileIsHarmless(t *testing.T) {
 	p.Edit(second.file, "class-three", "class-four")
 	second.types("config reload", 0, "Version 4 is in use")
 	second.delivers("class-four")
+}
+
+// The service's account can make links in its folder, and a change of the settings is made by root.
+func TestAChangeWritesNoFileOutsideOfTheNodesFolder(t *testing.T) {
+	rig.Parallel(t)
+	p := rig.NewPlant(t, rig.PlantOptions{More: classOne})
+	d, outside := deskAt(t, p.Procs[0]), p.Path("outside.json")
+	if err := errors.Join(os.Rename(d.file, outside), os.Symlink(outside, d.file)); err != nil {
+		t.Fatal(err)
+	}
+	before := p.Read(outside)
+	p.Works()
+	d.withEditor("sed -i s/class-one/class-two/").types("config edit --yes", 0, "Version 2 is in use", "keeps the older version")
+	if err := d.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	bin, err := rig.Program()
+	if err != nil {
+		t.Fatal(err)
+	}
+	d.Begin(exec.Command(bin, "run", "--node", d.node, "--config", outside))
+	d.awaitVersion(2)
+	d.withEditor("sed -i s/class-two/class-3/").types("config edit --yes", 0, "Version 3 is in use")
+	if !bytes.Equal(p.Read(outside), before) {
+		t.Error("a file that nobody has named was overwritten")
+	}
+	d.types("config show --out "+outside, 0)
+	d.types("check", 0, "(version 3), which equal")
 }
 
 func TestAnEditIsKeptUntilItIsApplied(t *testing.T) {
