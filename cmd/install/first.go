@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/joinfile"
 	"scomconnector/cmd/settings"
@@ -33,6 +34,9 @@ type journal struct {
 type First struct {
 	Folder
 	journal
+	// NodeFileOf derives a member's node.json from the first node's. It is used if the operator has edited that.
+	NodeFileOf func(first *settings.Node, text []byte, m cluster.Member) ([]byte, error)
+
 	previous *journal // of the run whose files Write replaces; nil: it keeps them
 	ca       *pki.Authority
 	certs    map[string]map[string][]byte // by NodeID
@@ -98,7 +102,7 @@ func (j *journal) unedited() []byte {
 }
 
 func (f *First) settingsText() []byte {
-	text, err := os.ReadFile(f.path(settings.ClusterFileName))
+	text, err := f.read(settings.ClusterFileName)
 	if err != nil || f.previous != nil {
 		return f.unedited()
 	}
@@ -121,20 +125,24 @@ func (f *First) Write(passwords map[string]string) (*settings.Node, error) {
 	if len(f.Draft.Nodes) > 1 && !slices.Equal(node.Members, drafted.Members) {
 		return nil, fmt.Errorf("%s has other Members than the other nodes would get: give the hosts and --port as flags", node.Path)
 	}
-	if text, _ := os.ReadFile(node.Path); len(f.Draft.Nodes) > 1 && !bytes.Equal(text, f.Draft.Nodes[0].Text) {
-		f.Tell("Your edits of %s are not in the join files: repeat them on the other nodes if they apply there.", node.Path)
-	}
 	for _, path := range []string{drafted.Auth.OperatorTokenFile, drafted.Auth.CallbackTokenFile} {
-		if err := ensureToken(path); err != nil {
+		if err := f.ensureToken(path); err != nil {
 			return nil, err
 		}
 	}
 	if node.Coordination == "raft" && !f.hasRun() {
-		if err := write(filepath.Join(node.DataDir, scaffold.MarkFile), []byte(scaffold.MarkText)); err != nil {
+		if err := markBootstrap(node.DataDir); err != nil {
 			return nil, err
 		}
 	}
 	return node, f.issueCertificates()
+}
+
+func markBootstrap(dataDir string) error {
+	if err := os.MkdirAll(dataDir, 0o700); err != nil {
+		return err
+	}
+	return Folder{Dir: dataDir}.write(scaffold.MarkFile, []byte(scaffold.MarkText))
 }
 
 func (f *First) writeSettings(passwords map[string]string) error {
@@ -145,7 +153,7 @@ func (f *First) writeSettings(passwords map[string]string) error {
 	if err != nil {
 		return err
 	}
-	if err := write(f.path(settings.ClusterFileName), text); err != nil {
+	if err := f.write(settings.ClusterFileName, text); err != nil {
 		return err
 	}
 	if err := f.save(); err != nil { // before node.json, which alone would look like a finished installation
@@ -154,7 +162,7 @@ func (f *First) writeSettings(passwords map[string]string) error {
 	if f.previous == nil && exists(f.NodeFile()) {
 		return nil
 	}
-	return write(f.NodeFile(), f.Draft.Nodes[0].Text)
+	return f.write(joinfile.NodeFile, f.Draft.Nodes[0].Text)
 }
 
 // keepEdits saves the files that a new draft replaces, if somebody else has written them.
@@ -174,7 +182,7 @@ func (f *First) seal(text []byte, passwords map[string]string) ([]byte, error) {
 	if !exists(keyFile) {
 		key, _, err := settings.NewSecretKey(time.Now())
 		if err == nil {
-			err = write(keyFile, key)
+			err = f.write(settings.SecretKeyName, key)
 		}
 		if err != nil {
 			return nil, err
@@ -197,7 +205,7 @@ func (f *First) seal(text []byte, passwords map[string]string) ([]byte, error) {
 	return text, nil
 }
 
-func ensureToken(path string) error {
+func (f *First) ensureToken(path string) error {
 	if path == "" || exists(path) {
 		return nil
 	}
@@ -205,7 +213,7 @@ func ensureToken(path string) error {
 	if err != nil {
 		return fmt.Errorf("make a token: %w", err)
 	}
-	return write(path, token)
+	return f.write(filepath.Base(path), token)
 }
 
 // issueCertificates makes a new CA in each run, so its key is only in memory until HandOut encrypts it.
@@ -230,7 +238,7 @@ func (f *First) issueCertificates() (err error) {
 		f.certs[n.ID] = joinfile.ByName(issued.Files)
 	}
 	for name, text := range f.certs[ids[0]] {
-		if err := write(f.path(name), text); err != nil {
+		if err := f.write(name, text); err != nil {
 			return err
 		}
 	}
@@ -242,7 +250,7 @@ func (f *First) save() error {
 	if err != nil {
 		return err
 	}
-	return write(f.path(journalName), text)
+	return f.write(journalName, text)
 }
 
 // Finish ends the installation, once the passphrases have been shown.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -68,17 +69,47 @@ func (d Folder) create() error {
 	return nil
 }
 
-// write replaces a file in one step.
-func write(path string, text []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+// write replaces a file of the folder in one step. The folder belongs to the node's account, so root follows no link that leaves it.
+func (d Folder) write(name string, text []byte) error {
+	root, err := os.OpenRoot(d.Dir)
+	if err != nil {
 		return err
 	}
-	return datadir.Replace(path, text)
+	defer root.Close()
+	name = filepath.FromSlash(name)
+	if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return fmt.Errorf("write %s: %w", d.path(name), err)
+	}
+	unfinished := name + datadir.Unfinished
+	_ = root.Remove(unfinished) // if one stays, the next line fails
+	file, err := root.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return fmt.Errorf("write %s: %w", d.path(name), err)
+	}
+	_, err = file.Write(text)
+	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
+		err = datadir.Rename(d.path(unfinished), d.path(name))
+	}
+	if err != nil {
+		_ = root.Remove(unfinished) // the next run tries again
+		return err
+	}
+	return datadir.SyncDir(filepath.Dir(d.path(name)))
+}
+
+// read reads a file of the folder, and follows no link that leaves it.
+func (d Folder) read(name string) ([]byte, error) {
+	file, err := os.OpenInRoot(d.Dir, filepath.FromSlash(name))
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", d.path(name), err)
+	}
+	defer file.Close()
+	return io.ReadAll(file)
 }
 
 // keepCopy saves a file that is about to be replaced, unless it has the expected text.
 func (d Folder) keepCopy(name string, expected []byte) error {
-	old, err := os.ReadFile(d.path(name))
+	old, err := d.read(name)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && bytes.Equal(old, expected) {
 		return nil
 	}
@@ -86,7 +117,7 @@ func (d Folder) keepCopy(name string, expected []byte) error {
 		return err
 	}
 	d.Tell("Replacing %s. The previous file is kept as %s.old.", d.path(name), filepath.Base(name))
-	return write(d.path(name)+".old", old)
+	return d.write(name+".old", old)
 }
 
 func exists(path string) bool {

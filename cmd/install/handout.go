@@ -1,6 +1,7 @@
 package install
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -73,7 +74,7 @@ func (f *First) HandOut(node *settings.Node, name, out string) ([]Handout, error
 			err = writeMoobot(node, all[i].Path)
 		} else {
 			all[i].Passphrase = joinfile.NewPassphrase()
-			err = f.writeEncrypted(all[i], name, text)
+			err = f.writeEncrypted(all[i], node, name, text)
 		}
 		if err != nil {
 			return nil, errors.Join(err, f.TakeBack())
@@ -82,7 +83,7 @@ func (f *First) HandOut(node *settings.Node, name, out string) ([]Handout, error
 	return all, nil
 }
 
-func (f *First) writeEncrypted(h Handout, name string, clusterText []byte) error {
+func (f *First) writeEncrypted(h Handout, first *settings.Node, name string, clusterText []byte) error {
 	i := slices.IndexFunc(f.Draft.Nodes, func(n scaffold.DraftNode) bool { return n.ID == h.Node })
 	if i < 0 {
 		file, err := joinfile.OfCA(f.ca, name)
@@ -91,7 +92,11 @@ func (f *First) writeEncrypted(h Handout, name string, clusterText []byte) error
 		}
 		return file.Write(h.Path, h.Passphrase)
 	}
-	file, lacks, err := joinfile.Collect(joinfile.Source{Dir: f.Dir, Node: f.Draft.Nodes[i].Text, Settings: clusterText, Own: f.certs[h.Node]})
+	nodeText, err := f.nodeFile(first, f.Draft.Nodes[i])
+	if err != nil {
+		return err
+	}
+	file, lacks, err := joinfile.Collect(joinfile.Source{Dir: f.Dir, Node: nodeText, Settings: clusterText, Own: f.certs[h.Node]})
 	if err != nil {
 		return err
 	}
@@ -100,6 +105,17 @@ func (f *First) writeEncrypted(h Handout, name string, clusterText []byte) error
 	}
 	file.Name, file.Stopped = name, f.Draft.Imported && !f.hasRun()
 	return file.Write(h.Path, h.Passphrase)
+}
+
+// nodeFile is another node's node.json, with the operator's edits of the first one: Timing, Etcd and Auth must be the same on all nodes.
+func (f *First) nodeFile(first *settings.Node, other scaffold.DraftNode) ([]byte, error) {
+	text, err := settings.ReadBounded(first.Path, settings.MaxFileBytes)
+	if err != nil || bytes.Equal(text, f.Draft.Nodes[0].Text) {
+		return other.Text, err
+	}
+	f.Tell("The node %s gets your edits of %s, except for addresses, DataDir, Log.File and its own certificates.", other.ID, first.Path)
+	m, _ := cluster.FindMember(first.Members, other.ID) // Write has compared the Members
+	return f.NodeFileOf(first, text, m)
 }
 
 func writeMoobot(node *settings.Node, path string) (err error) {

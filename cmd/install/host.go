@@ -2,12 +2,14 @@ package install
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"os"
 	"strings"
 	"time"
 
+	"scomconnector/cluster/peer"
 	"scomconnector/cmd/settings"
 )
 
@@ -56,4 +58,31 @@ func OthersRun(node *settings.Node) bool {
 		}
 	}
 	return false
+}
+
+// IsCalled reports whether the members of a cluster are trying to reach this node, as they do several times a second. A node from a
+// single node's backup would never notice them, since it does not open its cluster port.
+func IsCalled(node *settings.Node) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
+	defer cancel()
+	ln, err := peer.Listen(ctx, node.ClusterAddress)
+	if err != nil {
+		return false
+	}
+	defer ln.Close()
+	context.AfterFunc(ctx, func() { ln.Close() })
+	called := false
+	config := &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		called = strings.EqualFold(hello.ServerName, node.NodeID)
+		return nil, net.ErrClosed
+	}}
+	for !called {
+		conn, err := ln.Accept()
+		if err != nil {
+			break
+		}
+		_ = tls.Server(conn, config).HandshakeContext(ctx) // it always fails, and only the caller's first message matters
+		conn.Close()
+	}
+	return called
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -29,9 +30,8 @@ func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	origin := fmt.Appendf(nil, "%s file of %s, written %s, digest %x\n", f.Kind, f.NodeID, f.Created.Format(time.RFC3339), digest(f))
 	before, _ := os.ReadFile(d.path(originName)) // without it the folder came from elsewhere
-	again := bytes.Equal(before, origin)
+	again := bytes.Equal(before, origin(f))
 	if !again {
 		if err := d.mayReplace(f, theirs); err != nil {
 			return nil, err
@@ -52,14 +52,34 @@ func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
 		if err := d.keepCopy(name, f.Files[name]); err != nil {
 			return nil, err
 		}
-		if err := write(d.path(name), f.Files[name]); err != nil {
+		if err := d.write(name, f.Files[name]); err != nil {
 			return nil, err
 		}
 	}
-	if err := write(d.path(originName), origin); err != nil {
+	if err := d.NoteOrigin(f); err != nil {
 		return nil, err
 	}
 	return d.Node()
+}
+
+func origin(f *joinfile.File) []byte {
+	return fmt.Appendf(nil, "%s file of %s, written %s, digest %x\n", f.Kind, f.NodeID, f.Created.Format(time.RFC3339), digest(f))
+}
+
+var originTime = regexp.MustCompile(`, written (\S+), digest`)
+
+// NoteOrigin records the file that the folder, or its Members, came from.
+func (d Folder) NoteOrigin(f *joinfile.File) error { return d.write(originName, origin(f)) }
+
+// CheckAge fails if the folder has taken a later file than f, which may list a machine that was replaced since.
+func (d Folder) CheckAge(f *joinfile.File) error {
+	text, _ := d.read(originName) // without it the folder came from elsewhere
+	if found := originTime.FindSubmatch(text); found != nil {
+		if last, err := time.Parse(time.RFC3339, string(found[1])); err == nil && f.Created.Before(last) {
+			return fmt.Errorf("the file was written at %s, and this node has used a later one, of %s", f.Created.Format(time.RFC3339), found[1])
+		}
+	}
+	return nil
 }
 
 // digest tells apart two files that were written in the same second.

@@ -167,25 +167,9 @@ func (a *addition) collect() error {
 
 // sourceOf is a member's folder: this node's, without what only fits this machine.
 func (a *addition) sourceOf(m cluster.Member) (joinfile.Source, error) {
-	f, err := parseNodeFile(a.node.Path, a.nodeText)
+	text, err := NodeFileOf(a.node, a.nodeText, m)
 	if err != nil {
 		return joinfile.Source{}, err
-	}
-	f.retitle(a.node.Role, m.Role)
-	f.setText("NodeID", m.NodeID)
-	f.setText("Role", string(m.Role))
-	f.setText("ListenAddress", listenAddress(a.node, m))
-	f.setText("ClusterAddress", m.ClusterAddress)
-	f.setText("DataDir", "data")
-	f.useClusterTls()
-	f.reset("/AdvertiseUrl", quote(m.Url))
-	f.reset("/Log/File", `""`)
-	if a.node.Tls.CertFile != "" { // this machine's certificate has another name, and its key must stay here
-		f.reset("/Tls/CertFile", quote(pki.NodeCert))
-		f.reset("/Tls/KeyFile", quote(pki.NodeKey))
-	}
-	if m.Role == cluster.Witness {
-		f.reset("/Sdk", "{}")
 	}
 	issued, err := a.issue(m)
 	if err != nil {
@@ -199,7 +183,7 @@ func (a *addition) sourceOf(m cluster.Member) (joinfile.Source, error) {
 		}
 		own[pki.AuthorityCert], err = os.ReadFile(trusted)
 	}
-	return joinfile.Source{Dir: a.node.Dir, Node: f.text(), Own: own}, err
+	return joinfile.Source{Dir: a.node.Dir, Node: text, Own: own}, err
 }
 
 // encryptedFile is a file in Options.Out.

@@ -31,6 +31,31 @@ func parseNodeFile(name string, text []byte) (*nodeFile, error) {
 	return &nodeFile{root}, nil
 }
 
+// NodeFileOf is a member's node.json: text, which is that of n, without what only fits n's machine.
+func NodeFileOf(n *settings.Node, text []byte, m cluster.Member) ([]byte, error) {
+	f, err := parseNodeFile(n.Path, text)
+	if err != nil {
+		return nil, err
+	}
+	f.retitle(n.Role, m.Role)
+	f.setText("NodeID", m.NodeID)
+	f.setText("Role", string(m.Role))
+	f.setText("ListenAddress", listenAddress(n, m))
+	f.setText("ClusterAddress", m.ClusterAddress)
+	f.setText("DataDir", "data")
+	f.useClusterTls()
+	f.reset("/AdvertiseUrl", quote(m.Url))
+	f.reset("/Log/File", `""`)
+	if n.Tls.CertFile != "" { // this machine's certificate has another name, and its key must stay here
+		f.reset("/Tls/CertFile", quote(pki.NodeCert))
+		f.reset("/Tls/KeyFile", quote(pki.NodeKey))
+	}
+	if m.Role == cluster.Witness {
+		f.reset("/Sdk", "{}")
+	}
+	return f.text(), nil
+}
+
 func (f *nodeFile) text() []byte { return f.root.Pack() }
 
 // check refuses an edit with which the node would not start.

@@ -119,6 +119,11 @@ func (a *addition) result() Result {
 	if isNew {
 		add("Add %s to Prometheus, and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses.", a.added.Url)
 	}
+	if a.restartsFirst() {
+		add("Delete this node's earlier backups, which would start a second cluster. Run scomconnector backup on each node.")
+	} else if isNew {
+		add("Run scomconnector backup on each node: the earlier backups have the old Members.")
+	}
 	return r
 }
 

@@ -13,6 +13,7 @@ import (
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/install"
 	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/members"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/settings/scaffold"
 )
@@ -29,6 +30,7 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 	if err != nil {
 		return s.occupied(err)
 	}
+	first.NodeFileOf = members.NodeFileOf
 	if o.Out, err = filepath.Abs(cmp.Or(o.Out, s.name+"-setup")); err != nil {
 		return err
 	}

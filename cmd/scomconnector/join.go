@@ -56,6 +56,10 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 	if err := s.checkHost(node); err != nil {
 		return err
 	}
+	if len(node.Members) == 1 && !s.force && !install.HasRun(node.DataDir) && install.IsCalled(node) {
+		return hinted{fmt.Errorf("this backup is of a single node, but other nodes are trying to reach %s: it would start a second cluster", node.NodeID),
+			"nothing was changed. Use a newer backup, or run members add with this host on the node that is left"}
+	}
 	if node, err = s.Join(f); err != nil {
 		return s.occupied(err)
 	}

@@ -113,8 +113,14 @@ func ownStatus(own *settings.Node) (v1.Status, error) {
 
 // takeMembers is join on a machine that has its node already. It restarts a service that runs with other Members.
 func takeMembers(t terminal, s *setup, installed *settings.Node, f *joinfile.File) error {
+	if err := s.CheckAge(f); err != nil && !s.force {
+		return hinted{err, "nothing was changed. Use the file of the last members add; if this is that file, a clock is wrong: add --force"}
+	}
 	if err := members.Update(installed, f); err != nil {
 		return s.occupied(err)
+	}
+	if err := s.NoteOrigin(f); err != nil {
+		return err
 	}
 	own, err := s.Node()
 	if err != nil {

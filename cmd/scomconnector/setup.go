@@ -35,7 +35,7 @@ type setup struct {
 func setupFlags(fs *flag.FlagSet, only string) *setup {
 	s := &setup{asJSON: jsonFlag(fs)}
 	fs.StringVar(&s.dir, "dir", "", "`DIR` "+only+"write the node's folder there and install no service, as for a container or a trial")
-	fs.BoolVar(&s.force, "force", false, only+"continue although doctor fails, or the node's host name is not an address of this machine")
+	fs.BoolVar(&s.force, "force", false, only+"continue although doctor fails, the node's host name is not an address of this machine, or a file seems outdated")
 	return s
 }
 

@@ -22,10 +22,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/install"
 	"scomconnector/cmd/joinfile"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/etcdrig"
 	"scomconnector/test/freeport"
 	"scomconnector/test/logbuf"
 	"scomconnector/test/rig"
@@ -142,6 +144,7 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 	}
 	s.run(1, "wrong\n", args, "fail ", "CaFile", "run this command again")
 	s.trustConsole("a")
+	s.Edit(s.Path("a", "node.json"), `// "RecordDays": 14,`, `"RecordDays": 3,`)
 	s.run(1, "", args, "Continuing", "was refused")
 	if files := s.tree("a-setup"); len(files) > 0 {
 		t.Fatalf("handed out after a failure: %v", slices.Collect(maps.Keys(files)))
@@ -165,6 +168,9 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 		}
 	}
 	held := s.open(witness)
+	if n, _, err := held.Parse(s.Path("w")); err != nil || n.RecordDays != 3 {
+		t.Errorf("the witness lacks the edit of the Primary's node.json (%v):\n%s", err, held.Files["node.json"])
+	}
 	want := []string{"callback-token", "cluster-ca.crt", "cluster.crt", "cluster.key", "node.json", "operator-token"}
 	if got := slices.Sorted(maps.Keys(held.Files)); !slices.Equal(got, want) || len(held.Outside) > 0 {
 		t.Errorf("the witness's file has %q and %d more, want %q", got, len(held.Outside), want)
@@ -179,6 +185,33 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 	id := s.Group.Raise(rig.AlertOf("delivered by the Secondary"))
 	s.AwaitAll(time.Minute)
 	s.closeAsTheMoobot(files[install.KindMoobot].Path, standby, id)
+}
+
+// Etcd has keys without a flag, which are added by hand between two runs.
+func TestAPairIsInstalledOnAnEtcdAndGetsANewPassword(t *testing.T) {
+	if !rig.Real() {
+		t.Skip("needs an etcd: set SCOMCONNECTOR_REAL=1")
+	}
+	s := newEmptySite(t)
+	endpoints := strings.Join(etcdrig.Installed.Start(t, 1).URLs(), ",")
+	args := s.initArgs("a", append(s.servers(), "--secondary", s.host(1), "--etcd", endpoints)...)
+	s.run(1, "simulated", args, "CaFile")
+	s.trustConsole("a")
+	s.Edit(s.Path("a", "node.json"), `// "Prefix": "/scomconnector/",`, `"Prefix": "/by-hand/",`)
+	secondary := s.handouts(s.run(0, "", args, "gets your edits"))["secondary"]
+	primary := s.start("a", 0)
+	s.Group.Raise(rig.AlertOf("before"))
+	s.AwaitAll(time.Minute)
+	s.run(0, secondary.Passphrase, []string{"join", secondary.Path, "--dir", "b"})
+	standby := s.start("b", 1)
+	rig.Await(t, "both are in one cluster", time.Minute, func() bool { now, err := standby.Status(); return err == nil && now.Leader == "primary" })
+	s.Group.SetPassword(scomtest.DefaultAccount.User, "the next one")
+	s.run(0, "the next one", []string{"secret", "set", "ScomServers[0].Password", "--yes", "--node", "b/node.json"}, "Version 2 is in use")
+	if err := primary.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	s.Group.Raise(rig.AlertOf("delivered by the Secondary"))
+	s.AwaitAll(time.Minute)
 }
 
 // closeAsTheMoobot uses only what the moobot's file says.
@@ -233,6 +266,24 @@ func TestWhatIsRefusedChangesNothing(t *testing.T) {
 	s.run(1, "short", []string{"backup", "new", "--node", "a/node.json", "--passphrase-file", "-"}, "fewer than 12")
 	if !maps.Equal(s.tree("."), before) {
 		t.Error("a file has changed")
+	}
+}
+
+// The node's account owns the folder in which root runs join.
+func TestJoinFollowsNoLinkOutOfTheFolder(t *testing.T) {
+	s := newEmptySite(t)
+	file := s.handouts(s.run(0, "simulated", s.initArgs("a", append(s.servers(), "--force", "--secondary", s.host(1))...)))["secondary"]
+	const private = "only for root"
+	s.Put(s.Path("private"), private)
+	for link, code := range map[string]int{"operator-token": 1, "operator-token" + datadir.Unfinished: 0} {
+		dir := "with-" + link
+		if err := errors.Join(os.Mkdir(s.Path(dir), 0o700), os.Symlink(s.Path("private"), s.Path(dir, link))); err != nil {
+			t.Fatal(err)
+		}
+		s.run(code, file.Passphrase, []string{"join", file.Path, "--dir", dir, "--force"})
+		if _, err := os.Lstat(s.Path(dir, link+".old")); err == nil || string(s.Read(s.Path("private"))) != private {
+			t.Errorf("the target of %s was copied or overwritten", link)
+		}
 	}
 }
 

@@ -23,11 +23,16 @@ type growing struct {
 	*rig.Plant
 	t      *testing.T
 	byHost map[string]*rig.Process
-	ca     []string // the flags that open the CA, once there is one
+	last   map[string]install.Handout // the newest join file, by host
+	ca     []string                   // the flags that open the CA, once there is one
 }
 
-func newGrowing(t *testing.T, o rig.PlantOptions) *growing {
-	g := &growing{Plant: rig.NewPlant(t, o), t: t}
+func newGrowing(t *testing.T, o rig.PlantOptions) *growing { return growingFrom(t, o, "") }
+
+// growingFrom starts the first node with that program; empty: the one that is tested.
+func growingFrom(t *testing.T, o rig.PlantOptions, program string) *growing {
+	g := &growing{Plant: rig.NewPlant(t, o), t: t, last: map[string]install.Handout{}}
+	g.Procs[0].Runs = program
 	g.byHost = map[string]*rig.Process{"127.0.0.1": g.Procs[0]}
 	g.Works()
 	return g
@@ -64,6 +69,7 @@ func (g *growing) add(on *rig.Process, args ...string) {
 
 func (g *growing) join(f install.Handout) {
 	g.t.Helper()
+	g.last[f.Host] = f
 	pr, installed := g.byHost[f.Host]
 	if !installed {
 		pr = &rig.Process{Plant: g.Plant, ID: f.Node, Dir: g.t.TempDir()}
@@ -154,6 +160,41 @@ func TestMembersAreAddedAndReplaced(t *testing.T) {
 	if renewed := g.Read(certificate); bytes.Equal(renewed, old) || pki.Verify(renewed, g.load(first).ClusterTls.CaFile) != nil {
 		t.Errorf("the encrypted CA has renewed the certificate to\n%s", renewed)
 	}
+}
+
+// A single node of the last release is upgraded and grows. Then files from before the last change of the members are refused.
+func TestANodeOfTheLastReleaseGrowsAndOutdatedFilesAreRefused(t *testing.T) {
+	rig.Long(t)
+	g := growingFrom(t, rig.PlantOptions{Node: rig.AsInitWrites, More: rig.Haste}, rig.ReleasedProgram(t, rig.LastRelease))
+	first := g.Procs[0]
+	node, passphrase := filepath.Join(first.Dir, "node.json"), g.Path("passphrase")
+	g.Put(passphrase, "a passphrase of my own")
+	g.Tool("backup", g.Path("single.backup"), "--node", node, "--passphrase-file", passphrase)
+	first.Runs = "" // at its next start, as after the program was replaced
+	g.add(first, "127.0.0.2", "--role", "secondary")
+	second := g.byHost["127.0.0.2"]
+	g.add(first, "127.0.0.3", "--role", "witness")
+	older := g.last["127.0.0.2"]
+	g.lose("127.0.0.3")
+	written, err := joinfile.Read(older.Path, func() (string, error) { return older.Passphrase, nil })
+	g.must(err)
+	rig.Await(t, "the next file has a later time", 0, func() bool { return time.Since(written.Created) > time.Second })
+	g.add(first, "127.0.0.4", "--role", "witness")
+	refused := func(want string, args ...string) {
+		t.Helper()
+		if code, out := rig.RunProgram(t, nil, append([]string{"join"}, args...)...); code != 1 || !strings.Contains(out, want) {
+			t.Errorf("join %q: exit code %d, want 1 and %q:\n%s", args, code, want, out)
+		}
+	}
+	refused("has used a later one", older.Path, "--passphrase-file", older.Path+".passphrase", "--dir", second.Dir)
+
+	g.must(first.Stop())
+	g.FlowsBy(second)
+	refused("would start a second cluster", g.Path("single.backup"), "--passphrase-file", passphrase, "--dir", g.Path("rebuilt"))
+	g.Settled(2 * rig.BatchSize)
+
+	g.Tool(append([]string{"cert", "issue", "--node", "other", "--out", g.Path("issued")}, g.ca...)...)
+	g.must(pki.Verify(g.Read(g.Path("issued", pki.NodeCert)), g.load(second).ClusterTls.CaFile))
 }
 
 // Neither a pair nor an etcd has a third vote to bridge the change.
