@@ -109,13 +109,16 @@ func (c *console) wantsComparison() bool {
 	c.mu.Lock()
 	settled := c.compared || c.foreign != ""
 	c.mu.Unlock()
-	return !settled && (c.sessions.present() != nil || c.account.Refused().Number == 0 && !c.sessions.mayBeRefused())
+	return !settled && (c.sessions.present() != nil || c.account.MayTryOptional(time.Now()) && !c.sessions.mayBeRefused())
 }
 
-// compareStandby notes only what it learns about the management group. Other faults of a standby are shown when polls meet them.
+// compareStandby notes only what it learns about the management group, and a refused log-on. Other faults of a standby are shown when polls
+// meet them.
 func (c *Client) compareStandby(ctx context.Context, inUse, standby *console) {
+	defer standby.account.Optional(standby.conf.Name)()
 	_, err := standby.sessions.current(ctx, nil)
-	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Cause == alert.CauseOtherGroup {
+	_, refused := errors.AsType[*RefusedError](err)
+	if f, ok := errors.AsType[*rest.Failure](err); ok && (refused || f.Cause == alert.CauseOtherGroup) {
 		standby.noteFailure(f, time.Now())
 	}
 	if err != nil {

@@ -194,11 +194,11 @@ func (h *health) prove() {
 	h.proved = time.Now()
 }
 
-// acquit ends a failure for the management group, which no look can do.
+// acquit ends a failure for the management group or of the log-on, which no look can do.
 func (h *health) acquit() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.cause == alert.CauseOtherGroup || h.cause == alert.CauseGroupInDoubt {
+	if h.cause == alert.CauseOtherGroup || h.cause == alert.CauseGroupInDoubt || h.cause.OfLogOn() {
 		h.lasting, h.proved = false, time.Now()
 	}
 }

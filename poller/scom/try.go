@@ -33,6 +33,7 @@ func (c *Client) Try(unlocked bool) bool {
 		for _, con := range c.consoles {
 			con.account.Order(now)
 		}
+		c.compareAt = now // a standby may have refused it
 	}
 	if ch.each[ch.current].down { // none is in use that works
 		for i, con := range c.consoles {

@@ -38,6 +38,9 @@ type Account struct {
 	// that the account was unlocked. The running log-on has used that permission if spent is set;
 	// it is given back if the secret was not checked.
 	ordered, spent time.Time
+
+	optional   string    // the console whose log-ons are optional at the moment; see Optional
+	noOptional time.Time // until when none is made, since one was refused
 }
 
 // LogonBook is where all nodes of a cluster keep what they know of refused log-ons, so that neither a restart nor another leader
@@ -198,7 +201,38 @@ func (a *Account) InDoubt() bool {
 func (a *Account) Order(now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.ordered = now.Add(time.Minute)
+	a.ordered, a.noOptional = now.Add(time.Minute), time.Time{}
+}
+
+// Optional marks the log-ons at a console that delivery does not need, until done is called. If another console has accepted the account,
+// a refusal there starts no pause, which would stop the console that works. Only MayTryOptional then reports false, for the longest pause.
+func (a *Account) Optional(console string) (done func()) {
+	set := func(name string) {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.optional = name
+	}
+	set(console)
+	return func() { set("") }
+}
+
+// MayTryOptional reports whether an optional log-on may be made: none was refused, or a person has ordered one.
+func (a *Account) MayTryOptional(now time.Time) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return now.Before(a.ordered) || a.known.Number == 0 && !now.Before(a.noOptional)
+}
+
+// refuseOptional is Refuse for an optional log-on; nil: it was not one.
+func (a *Account) refuseOptional(r Refused) *rest.Failure {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.good || a.optional == "" || a.optional != r.Console {
+		return nil
+	}
+	r.Until = r.At.Add(a.Pause(len(a.pauses)))
+	a.noOptional, a.open = r.Until, 0
+	return a.leftAlone(r)
 }
 
 // spend uses the permission of a person's order, if there is one, and returns the time at which the
@@ -243,6 +277,9 @@ func (a *Account) Pause(number int) time.Duration { return a.pauses[min(number, 
 // account is left alone.
 func (a *Account) Refuse(ctx context.Context, console string, cause alert.Cause, reason string) *rest.Failure {
 	r := Refused{At: time.Now(), Reason: reason, Console: console, Cause: cause}
+	if f := a.refuseOptional(r); f != nil {
+		return f
+	}
 	a.mu.Lock()
 	a.good, a.booked, a.open = false, false, 0
 	r.Until, r.Number = r.At.Add(a.Pause(a.known.Number)), a.known.Number+1
