@@ -93,7 +93,7 @@ var sideways = map[string][]string{
 	"api/page":              {"api/v1"},
 	"api/client":            {"api/v1"},
 	"cmd/settings":          {"cmd/service"},
-	"cmd/settings/importer": {"cmd/settings"},
+	"cmd/settings/importer": {"cmd/settings", "cmd/logging"},
 	"cmd/settings/scaffold": {"cmd/settings", "cmd/settings/importer", "cluster/pki", "cmd/service"},
 	"cmd/daemon": {"cmd/settings", "cmd/daemon/rpc", "cmd/daemon/delivery", "cmd/daemon/recorder",
 		"cmd/daemon/failover", "cmd/daemon/health", "cmd/daemon/operator"},

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
+	"scomconnector/cmd/logging"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/certfile"
 )
@@ -25,22 +27,24 @@ func logSettings(text []byte) (settings.Log, []Finding, error) {
 	note := func(key, format string, args ...any) {
 		found = append(found, Finding{Key: key, Text: fmt.Sprintf(format, args...)})
 	}
+	var eventLog appender
 	for _, a := range appenders {
 		switch {
 		case strings.HasSuffix(a.typ, "EventLogAppender"):
-			log.EventLog = !strings.EqualFold(a.min, "OFF")
-			if log.EventLog && a.min != "" && !strings.EqualFold(a.min, "INFO") {
-				note(a.name, "levelMin %s: the event log gets everything from INFO up", settings.Clip(a.min))
-			}
+			eventLog, log.EventLog = a, !strings.EqualFold(a.min, "OFF")
 		case strings.HasSuffix(a.typ, "RollingFileAppender"), strings.HasSuffix(a.typ, "FileAppender"):
 			a.intoFile(&log, note)
 		default:
 			note(a.name, "there is no equivalent for an appender of type %s", settings.Clip(a.typ))
 		}
 	}
+	if eventLog.typ != "" && log.EventLog {
+		eventLog.intoEventLog(&log, note)
+	}
 	for _, level := range levels {
 		if !strings.EqualFold(level, log.Level) {
-			note("level", "level %s, of log4net's root or of a logger, is not used; Log.Level is %s, from the levelMin of the file appender or by default", settings.Clip(level), log.Level)
+			note("level", "level %s, of log4net's root or of a logger, is not used; Log.Level is %s, from the appenders' levelMin or by default",
+				settings.Clip(level), log.Level)
 		}
 	}
 	return log, found, nil
@@ -70,6 +74,22 @@ func (a *appender) intoFile(log *settings.Log, note func(string, string, ...any)
 	}
 	if n, err := strconv.Atoi(a.backups); err == nil && n > 0 {
 		log.MaxBackups = min(n, 100)
+	}
+}
+
+// intoEventLog raises the level to that of the event log's appender, since one level governs both logs. It follows intoFile.
+func (a *appender) intoEventLog(log *settings.Log, note func(string, string, ...any)) {
+	rank := func(level string) int { return slices.Index(logging.Levels, level) }
+	wanted, known := logging.Known(a.min)
+	if !known || rank(wanted) > rank("INFO") { // the event log takes nothing below INFO
+		wanted = "INFO"
+	}
+	if rank(wanted) > rank(log.Level) {
+		note(a.name, "one level governs both logs, so Log.Level is %s instead of the file appender's %s", wanted, log.Level)
+		log.Level = wanted
+	}
+	if gets := logging.Levels[min(rank(log.Level), rank("INFO"))]; a.min != "" && !strings.EqualFold(a.min, gets) {
+		note(a.name, "levelMin %s: the event log gets everything from %s up", settings.Clip(a.min), gets)
 	}
 }
 

@@ -110,8 +110,8 @@ func TestTheOriginalsLogLevelsAreTakenOver(t *testing.T) {
 	want := []string{
 		"RollingFileAppender: levelMax ERROR is not used: more severe messages are logged as well",
 		`RollingFileAppender: file Logs\SCOMConnector.log is not used: a service logs to DataDir/logs, unless Log.File in node.json names another file`,
-		"EventLogAppender: levelMin WARN: the event log gets everything from INFO up",
 		"Mail: there is no equivalent for an appender of type log4net.Appender.SmtpAppender",
+		"EventLogAppender: levelMin WARN: the event log gets everything from INFO up",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -119,6 +119,27 @@ func TestTheOriginalsLogLevelsAreTakenOver(t *testing.T) {
 	for bad, want := range map[string]string{"": "no log4net appender", "<a>": "not XML", "{}": "no log4net appender", "<a/>": "no log4net appender"} {
 		if _, _, err := logSettings([]byte(bad)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want one with %q", bad, err, want)
+		}
+	}
+}
+
+func TestNeitherLogLosesLinesByTheOthersLevel(t *testing.T) {
+	for _, c := range []struct{ file, events, want, says string }{
+		{"OFF", "ERROR", "ERROR", "Log.Level is ERROR instead of the file appender's OFF"},
+		{"OFF", "", "INFO", "Log.Level is INFO"},
+		{"error", "debug", "INFO", "gets everything from INFO up"},
+		{"WARN", "ERROR", "WARN", "gets everything from WARN up"},
+		{"DEBUG", "INFO", "DEBUG", ""},
+		{"OFF", "OFF", "OFF", ""},
+	} {
+		file := `<appender name="F" type="log4net.Appender.RollingFileAppender"><levelMin value="` + c.file + `"/></appender>`
+		events := `<appender name="E" type="log4net.Appender.EventLogAppender"><levelMin value="` + c.events + `"/></appender>`
+		for _, text := range []string{file + events, events + file} {
+			log, found, err := logSettings([]byte("<log4net>" + text + "</log4net>"))
+			says := slices.ContainsFunc(found, func(f Finding) bool { return strings.Contains(f.Text, c.says) })
+			if err != nil || log.Level != c.want || log.EventLog != (c.events != "OFF") || says != (c.says != "") {
+				t.Errorf("%+v: got %+v, %v, %v", c, log, found, err)
+			}
 		}
 	}
 }
