@@ -137,7 +137,7 @@ function route(request) {
         } else if (answer.last && isSender) {
             return "failed";
         } else if (answer.accepted) {
-            request.takenBy.push(addresses[i]); // an earlier release, which accepts the alerts of any group
+            request.takenBy.push(addresses[i]); // an earlier release or Moogsoft's connector, which accepts the alerts of any group
         } else if (answer.misdirected) {
             unaware.push(answer);
         } else if (!answer.last) {
@@ -197,7 +197,8 @@ function post(request, address, onlyIfSent) {
     return {
         address: address,
         accepted: status >= 200 && status < 300 && says.success === true,
-        checked: !!says && !has(listOf(says.ignored), "onlyIfSent"),
+        // Moogsoft's own connector names no ignored keys, so the answer must have our form.
+        checked: !!says && !!says.id && !!says.status && !has(listOf(says.ignored), "onlyIfSent"),
         // 400: it makes no sense; 404: the connector does not know the alert; 409: SCOM refuses, and the connector keeps it for a person.
         last: has([400, 404, 409, 413], status),
         unreachable: reply.status === 0,

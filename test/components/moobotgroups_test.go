@@ -25,7 +25,17 @@ func lastRelease(t *testing.T, c *counter) string {
 		if strings.Contains(string(body), "onlyIfSent") {
 			ignored += `, "onlyIfSent"`
 		}
-		fmt.Fprintf(w, `{"success": true, "status": "queued", "ignored": [%s]}`, ignored)
+		fmt.Fprintf(w, `{"success": true, "id": %q, "status": "queued", "ignored": [%s]}`, alertID, ignored)
+	}))
+	t.Cleanup(srv.Close)
+	return srv.URL
+}
+
+// notMigrated stands for Moogsoft's own connector, whose answer is not documented: it accepts any alert, and says nothing more.
+func notMigrated(t *testing.T, c *counter) string {
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c.Submit(r.Context(), api.CloseRequest{})
+		fmt.Fprint(w, `{"success": true}`)
 	}))
 	t.Cleanup(srv.Close)
 	return srv.URL
@@ -40,7 +50,7 @@ func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
 		sender    string
 		forgotten bool   // A does not remember the alert
 		otherName bool   // the groups have different names
-		faults    string // -a1: stopped; !a1: wants another token; ~a1: of the last release; ?a1: refuses unknown ids; /a1: not listed
+		faults    string // -a1: stopped; !a1: wants another token; ~a1: last release; *a1: Moogsoft's; ?a1: refuses unknown ids; /a1: not listed
 		want      string
 		a, b      int // requests that each connector has accepted
 	}{
@@ -57,6 +67,9 @@ func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
 		{name: "A refuses for good", connector: ours, sender: "a1", faults: "?a1", want: "failed"},
 		{name: "B of the last release", connector: ours, sender: "a1", faults: "-a1 ~b1 -b2", want: "successful", a: 1, b: 1},
 		{name: "B of the last release, A stopped", connector: ours, sender: "a1", faults: "-a1 -a2 ~b1 -b2", want: "waiting", b: 1},
+		{name: "B is Moogsoft's", connector: ours, sender: "a1", faults: "-a1 *b1 -b2", want: "successful", a: 1, b: 1},
+		{name: "B is Moogsoft's, A stopped", connector: ours, sender: "a1", faults: "-a1 -a2 *b1 -b2", want: "waiting", b: 1},
+		{name: "A is Moogsoft's, and stopped", connector: vendors, sender: "a1", forgotten: true, faults: "-a1 /a2", want: "waiting"},
 		{name: "sender of the last release", connector: ours, sender: "a1", faults: "~a1", want: "successful", a: 1},
 		{name: "old connector's alert", connector: vendors, sender: "gone", want: "successful", a: 1},
 		{name: "old connector's alert, unknown", connector: vendors, sender: "gone", forgotten: true, faults: "-a1 -b1", want: "successful", a: 1, b: 1},
@@ -80,6 +93,8 @@ func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
 						urls[name] = n.serve(t, "another")
 					case has("~"):
 						urls[name] = lastRelease(t, n)
+					case has("*"):
+						urls[name] = notMigrated(t, n)
 					case has("?"):
 						n.err = api.ErrUnknownAlert
 						fallthrough
