@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/daemon/trial"
+	"scomconnector/cmd/doctor"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/freeport"
@@ -61,6 +62,36 @@ func TestSimulateSaysWhyAlertsOfTheOldConnectorAreNotSent(t *testing.T) {
 	s.run("doctor --moogsoft https://moog.contoso.com", 2, "needs --probe-lam")
 	if s.Console.Counters().Logons != logons {
 		t.Error("a mistake in the flags has cost a log-on at SCOM")
+	}
+}
+
+func TestSimulateNamesTheSettingThatHoldsAnAlertBack(t *testing.T) {
+	rig.Parallel(t)
+	const member, other = "11111111-0000-0000-0000-000000000001", "11111111-0000-0000-0000-000000000002"
+	s := newOldSite(t, rig.PlantOptions{SCOM: scomtest.Options{Groups: map[string][]string{"Contoso.SQL": {member}}}}, nil)
+	s.sentByOld(scomtest.Alert{Name: "of a member", Severity: scomtest.Error, ObjectID: member})
+	s.sentByOld(scomtest.Alert{Name: "of another", Severity: scomtest.Error, ObjectID: other})
+	own := filepath.Join(s.Procs[0].Dir, "SCOMConnectorConfig.json")
+	s.Edit(own, `"MoogUrl"`, `"Destination": "sql", "MoogUrl"`,
+		`"ConnectorName"`, `"Destinations": [{"Name": "sql", "Groups": ["Contoso.SQL"]}], "ConnectorName"`)
+	s.run(compareLine+" --moogsoft-destination sql", 0, "we would send 1.", "1 not sent: filtered out by Groups alert 2")
+	s.Edit(own, `"ConnectorName"`, `"FirstStart": "now", "ConnectorName"`)
+	s.run(compareLine+" --moogsoft-destination sql", 3, `1 not sent: FirstStart is "now"`, "1 not sent: filtered out by Groups")
+}
+
+func TestSimulateDoesNotLogOnWhileTheNodePausesTheAccount(t *testing.T) {
+	rig.Parallel(t)
+	s := newOldSite(t, rig.PlantOptions{}, nil)
+	user := scomtest.DefaultAccount.User
+	s.Group.SetPassword(user, "changed")
+	s.Procs[0].Start()
+	rig.Await(t, "the node shows the refusal", time.Minute, func() bool {
+		status, err := s.Procs[0].Status()
+		return err == nil && doctor.SparedAccount(status) != ""
+	})
+	s.run(compareLine, 1, "another one could lock the account")
+	if n := s.Group.BadLogons(user); n != 1 {
+		t.Errorf("%d refused log-ons, want only the node's", n)
 	}
 }
 
