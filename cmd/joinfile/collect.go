@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
+	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
 )
 
@@ -22,7 +23,12 @@ type Source struct {
 	Node     []byte            // node.json of the node that the file is for, which may be another one than this machine's
 	Settings []byte            // the cluster's settings, with their secrets; not used for a witness
 	Own      map[string][]byte // files to take instead of those in Dir, such as another node's certificate; may be nil
+	// Reader is the service's; may be nil. The service's account can name and link any file, which root must not collect for it.
+	Reader service.Reader
 }
+
+// errDenied is for a file that the service itself cannot read.
+var errDenied = errors.New("the service's account cannot read")
 
 // Collect makes a file of the kind Node: both settings, every file that they name, and secret.key. A witness gets only node.json and
 // the files named there. lacks says what could not be included, a sentence for each.
@@ -49,6 +55,8 @@ func Collect(s Source) (f *File, lacks []string, err error) {
 		case errors.Is(err, fs.ErrNotExist) && n.Key == settings.SecretKeyName: // a node need not have one
 		case errors.Is(err, fs.ErrNotExist):
 			lacks = append(lacks, fmt.Sprintf("%s names %s, which does not exist on this machine", n.Key, n.Path))
+		case errors.Is(err, errDenied):
+			lacks = append(lacks, fmt.Sprintf("%s names %s, which %v", n.Key, n.Path, err))
 		case err != nil:
 			return nil, nil, fmt.Errorf("read the file of %s: %w", n.Key, err)
 		}
@@ -62,6 +70,9 @@ func (f *File) add(n settings.Named, s Source, absolute bool) (err error) {
 	rel = filepath.ToSlash(rel)
 	text, own := s.Own[rel]
 	if !own {
+		if s.denies(n.Path) {
+			return errDenied
+		}
 		if text, err = settings.ReadBounded(n.Path, maxBytes); err != nil {
 			return err
 		}
@@ -73,6 +84,14 @@ func (f *File) add(n settings.Named, s Source, absolute bool) (err error) {
 		f.Outside[n.Key] = text
 	}
 	return nil
+}
+
+func (s Source) denies(path string) bool {
+	if s.Reader == nil {
+		return false
+	}
+	d := s.Reader(path)
+	return d != nil && !d.AtStart && !d.Unsure
 }
 
 // Parse reads the file's node.json as if it were in dir, and lists what both settings name.

@@ -17,6 +17,7 @@ import (
 	"filippo.io/age"
 
 	"scomconnector/cluster/pki"
+	"scomconnector/cmd/service"
 )
 
 const passphrase = "k3vd-q7ma-x2ho-t5rl-c6ne"
@@ -176,6 +177,28 @@ func TestCollectTakesWhatTheSettingsName(t *testing.T) {
 		files, outside := slices.Sorted(maps.Keys(f.Files)), slices.Sorted(maps.Keys(f.Outside))
 		if !slices.Equal(files, c.files) || !slices.Equal(outside, c.outside) || len(lacks) != c.lacks {
 			t.Errorf("%s: got %q, %q and lacks %q, want %+v", c.id, files, outside, lacks, c)
+		}
+	}
+}
+
+func TestAFileThatTheServiceCannotReadIsLeftOut(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	token := put(t, filepath.Join(dir, "token"), []byte("only for root"))
+	node := []byte(`{"NodeID": "a", "Role": "Primary", "ListenAddress": "127.0.0.1:18285", "ClusterAddress": "127.0.0.1:18286", "DataDir": "data",
+		"Members": [{"NodeID": "a", "Role": "Primary", "ClusterAddress": "127.0.0.1:18286"}], "Auth": {"OperatorTokenFile": "token"}}`)
+	for denial, included := range map[service.Denial]bool{{}: false, {AtStart: true}: true, {Unsure: true}: true} {
+		f, lacks, err := Collect(Source{Dir: dir, Node: node, Reader: func(path string) *service.Denial {
+			if path != token {
+				return nil
+			}
+			return &denial
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, has := f.Files["token"]; has != included || strings.Contains(strings.Join(lacks, ""), "cannot read") == included {
+			t.Errorf("%+v: included: %v, lacks: %q", denial, has, lacks)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/install"
 	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
 )
 
@@ -151,7 +152,7 @@ func (a *addition) collect() error {
 		if err != nil {
 			return err
 		}
-		source.Settings = inUse
+		source.Settings, source.Reader = inUse, service.ReaderOf(a.node.Path)
 		file, lacks, err := joinfile.Collect(source)
 		if err != nil {
 			return err

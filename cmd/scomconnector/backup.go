@@ -70,7 +70,7 @@ func collectBackup(nodeFile string) (f *joinfile.File, lacks []string, err error
 	if err := faults.Err(); err != nil {
 		return nil, nil, err
 	}
-	source := joinfile.Source{Dir: node.Dir}
+	source := joinfile.Source{Dir: node.Dir, Reader: service.ReaderOf(node.Path)}
 	if source.Node, err = settings.ReadBounded(node.Path, settings.MaxFileBytes); err != nil {
 		return nil, nil, err
 	}

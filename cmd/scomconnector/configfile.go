@@ -44,7 +44,7 @@ func (n *node) updateUsualFile(active *settings.Active) error {
 	if err != nil {
 		return err
 	}
-	defer folder.Close()
+	defer folder.Close() //nolint:errcheck // only a handle
 	file, err := folder.OpenFile(settings.ClusterFileName, os.O_WRONLY, 0)
 	if err != nil {
 		return err

@@ -104,7 +104,7 @@ var sideways = map[string][]string{
 	"cmd/daemon/recorder": {"cmd/settings", "cmd/daemon/health", "cmd/daemon/history", "cmd/daemon/rpc", "cmd/daemon/trace"},
 	"cmd/compat":          {"cmd/settings"},
 	"cmd/install":         {"cmd/joinfile", "cmd/settings", "cmd/settings/scaffold", "cluster/pki"},
-	"cmd/joinfile":        {"cmd/settings", "cluster/pki"},
+	"cmd/joinfile":        {"cmd/service", "cmd/settings", "cluster/pki"},
 	"cmd/members":         {"cmd/install", "cmd/joinfile", "cmd/service", "cmd/settings", "cluster/pki"},
 	"cmd/agentcert":       {"cluster/pki"},
 	"cmd/doctor":          {"cmd/daemon", "cmd/logging", "cmd/daemon/health", "cmd/settings"},
