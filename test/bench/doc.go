@@ -2,4 +2,8 @@
 //
 // `make figures` runs the benchmarks for docs/performance.md, and `make bench` compares this tree with the last release and with Benthos.
 // A benchmark of a single package belongs in that package.
+//
+// To see where the time goes, this writes profiles of the leader and of the simulators:
+//
+//	go test ./test/bench -run '^$' -bench 'Throughput/nodes=1/disk.0s' -benchtime 1x -profiles /tmp
 package bench
