@@ -2002,6 +2002,15 @@ components:
         since:
           type: string
           format: date-time
+        headline:
+          type: string
+          description: The state in a few words
+        explanation:
+          type: string
+          description: The text without the level and the time
+        cause:
+          type: string
+          description: The name of the cause, as listed on the Help page. More causes may be added
         impasse:
           type: string
           description: The kind of state while this node knows no leader that delivers, such as leader-lost or etcd-full. More kinds may be added

@@ -64,12 +64,17 @@ const (
 	Stopped  Level = "stopped"
 )
 
-// Verdict is the state of affairs in one sentence.
+// Verdict is the state of affairs: in one sentence for a log, and in parts for a page.
 type Verdict struct {
 	Level Level     `json:"level"`
 	Text  string    `json:"text"`
 	Do    string    `json:"do"` // what to do; empty when there is nothing to do
 	Since time.Time `json:"since,omitzero"`
+	// Headline is a few words, and Explanation is Text without the level and Since. Cause names the entry of the Help page.
+	// All three are empty from releases up to 8674215.
+	Headline    string `json:"headline,omitempty"`
+	Explanation string `json:"explanation,omitempty"`
+	Cause       string `json:"cause,omitempty"`
 	// Impasse names the kind of state, for programs, while this node knows no leader that delivers. More kinds may be added.
 	Impasse string `json:"impasse,omitempty"`
 }

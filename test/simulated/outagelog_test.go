@@ -170,7 +170,7 @@ var outages = map[string]outage{
 		begin: lamDown, middle: func(w *world) { w.stop("primary") }, end: healLAM, only: aboutDelivery,
 		want: []string{
 			lamBegins("primary"),
-			"[INFO]  witness: " + explanation(alert.CauseWitness, wording.Facts{Leader: "secondary", Detail: "."}) + ".",
+			"[INFO]  witness: " + anyText + explanation(alert.CauseWitness, wording.Facts{Leader: "secondary", Detail: "."}) + ".",
 			lamBegins("secondary"),
 			awayLine("secondary", explanation(alert.CauseMemberAway, wording.Facts{Node: "primary"}), "primary"),
 			lamEnds("secondary"),

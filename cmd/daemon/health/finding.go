@@ -88,6 +88,7 @@ type finding struct {
 
 	// The texts are set by worded; see wording.Row.
 	headline, text, do, line, over string
+	topic                          string // the row of the most specific cause
 }
 
 // circumstances are the details of a fault whose change is worth another line in the log. Counts and times are not among them.
@@ -107,6 +108,7 @@ func (f finding) worded(with wording.Facts) finding {
 	with.Reason, with.Advice = f.reason.Wording().Headline.Fill(with), cmp.Or(with.Advice, f.reason.Do())
 	row := f.Cause.Wording()
 	f.headline, f.text, f.do, f.line = row.Headline.Fill(with), row.Explanation.Fill(with), row.Action.Fill(with), row.Log.Fill(with)
+	f.topic = cmp.Or(f.reason.Wording().Name, f.impasse.Cause().Wording().Name, row.Name)
 	f.over = cmp.Or(row.Over.Fill(with), f.fault().Cause.Wording().Over.Fill(with))
 	if about := cmp.Or(with.Alert, with.Server, with.Node, with.Subject); about != "" {
 		f.headline += ": " + about
@@ -122,9 +124,12 @@ func degraded(key Key, with wording.Facts) finding {
 	return finding{Key: key, level: v1.Degraded}.worded(with)
 }
 
-// says is the explanation, with a frame if alerts are delivered all the same.
+// says is the explanation, with a frame if nothing is wrong or alerts are delivered all the same.
 func (f finding) says() string {
-	if f.but {
+	switch {
+	case f.level == v1.OK:
+		return f.headline + ": " + f.text
+	case f.but:
 		return wording.DeliveringBut.Fill(wording.Facts{Detail: f.text})
 	}
 	return f.text

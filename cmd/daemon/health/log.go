@@ -406,7 +406,7 @@ func (l *Log) noteCalm(now time.Time, p Found, wrong int) {
 	}
 	c.told, c.at = c.cause, now
 	c.lines++
-	l.write(v1.OK, p.calm.text, p.calm.facts)
+	l.write(v1.OK, p.calm.says(), p.calm.facts)
 }
 
 func (l *Log) write(level v1.Level, text string, facts []any) {

@@ -41,6 +41,10 @@ type Report struct {
 	OverdueIn map[string]int64 `json:"overdueIn,omitempty"`
 	// NotReady is v1.Member.NotReady by member; empty from an older version.
 	NotReady map[string]string `json:"notReady,omitempty"`
+	// Headline, Explanation and Topic are those of the verdict, whose Cause is the Topic; empty from an older version.
+	Headline    string `json:"headline,omitempty"`
+	Explanation string `json:"explanation,omitempty"`
+	Topic       string `json:"topic,omitempty"`
 
 	from string    // the leader that said so
 	at   time.Time // keeps its monotonic reading; zero: there is none
@@ -68,6 +72,7 @@ func (m *Monitor) Report(s v1.Status) Report {
 		Level: s.Verdict.Level, Text: m.last.text, Cause: cause.wire(), Do: s.Verdict.Do, Since: s.Verdict.Since, Pipelines: s.Pipelines, SCOM: s.SCOM,
 		LAMs: s.LAMs, SetAside: s.SetAside, NextTries: s.NextTries, HeldBack: s.HeldBack, Outbox: s.Outbox, Warnings: s.Warnings,
 		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left, NotReady: notReady,
+		Headline: s.Verdict.Headline, Explanation: s.Verdict.Explanation, Topic: s.Verdict.Cause,
 	}
 }
 
@@ -170,7 +175,7 @@ func (r Report) finding() []finding {
 		return nil
 	}
 	f := finding{Key: relayed(alert.CauseLeaderReports, r.from, keyOf(r.Cause)), level: r.Level, since: r.Since, heard: true}
-	f = f.worded(wording.Facts{Node: r.from, Detail: r.Text, Advice: r.Do})
-	f.headline += " (" + clause(r.Text) + ")" // a Report has no headline
+	f = f.worded(wording.Facts{Node: r.from, Detail: cmp.Or(r.Explanation, r.Text), Advice: r.Do})
+	f.headline, f.topic = cmp.Or(r.Headline, f.headline), cmp.Or(r.Topic, f.topic)
 	return []finding{f}
 }

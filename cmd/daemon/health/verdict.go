@@ -68,7 +68,23 @@ func (m *Monitor) verdict(s *v1.Status, in judged) v1.Verdict {
 		findings: append(findings, linkFindings(s, in.View)...), over: overAgain(s, in.pipes, in.events), before: m.before,
 	}
 	since := m.remember(findings, worst)
-	return v1.Verdict{Level: worst.level, Text: withOtherSide(sentence(worst, since), findings, worst), Do: worst.do, Since: since, Impasse: string(worst.impasse)}
+	return v1.Verdict{
+		Level: worst.level, Text: withOtherSide(sentence(worst, since), findings, worst), Do: worst.do, Since: since, Impasse: string(worst.impasse),
+		Headline: worst.headline, Explanation: paragraph(withOtherSide(worst.text, findings, worst), s), Cause: worst.topic,
+	}
+}
+
+// paragraph makes a text stand alone. A name at its beginning keeps its spelling.
+func paragraph(text string, s *v1.Status) string {
+	first, _, _ := strings.Cut(text, " ")
+	first = strings.TrimSuffix(strings.TrimRight(first, ",:"), "'s")
+	isName := first == "etcd" || first == "scomconnector" || strings.ContainsFunc(first, func(r rune) bool { return r < 'a' || r > 'z' }) ||
+		slices.ContainsFunc(s.Members, func(m v1.Member) bool { return m.Node == first }) ||
+		slices.ContainsFunc(s.LAMs, func(l v1.LAM) bool { return l.Name == first })
+	if first != "" && !isName {
+		text = strings.ToUpper(text[:1]) + text[1:]
+	}
+	return human.Sentence(text)
 }
 
 // withOtherSide adds the LAM where SCOM stops delivery, and SCOM where the LAM does: to bring back only one of them is not enough.
@@ -81,7 +97,7 @@ func withOtherSide(text string, findings []finding, worst finding) string {
 	if i < 0 {
 		return text
 	}
-	return wording.Also.Fill(wording.Facts{Subject: text, Detail: findings[i].text})
+	return wording.Also.Fill(wording.Facts{Subject: human.Sentence(text), Detail: findings[i].text})
 }
 
 // rank orders the levels.
@@ -143,7 +159,7 @@ func allIsWell(in judged) finding {
 	if !in.View.Leading {
 		delivers := "; " + wording.SeeLeader.Fill(wording.Facts{})
 		if in.leader.from != "" {
-			delivers = " " + wording.LeaderSays.Fill(wording.Facts{Detail: in.leader.Text})
+			delivers = " " + wording.LeaderSays.Fill(wording.Facts{Detail: cmp.Or(in.leader.Explanation, in.leader.Text)})
 		}
 		f := standingBy(in.View, delivers)
 		f.Key, f.since, f.text = relayed(f.Cause, in.View.Leader, keyOf(in.leader.Cause)), in.leader.Since, f.text+notice
@@ -174,7 +190,7 @@ func calm(well finding, in judged) finding {
 
 // standingBy says whom this node follows; delivers ends the sentence.
 func standingBy(v cluster.View, delivers string) finding {
-	f := finding{Key: Key{AreaOther, alert.CauseStandby, v.Leader}, level: v1.OK}
+	f := finding{Key: Key{Cause: alert.CauseStandby}, level: v1.OK}
 	switch self, _ := v.Member(v.NodeID); {
 	case v.Leader == "":
 		f.Cause = alert.CauseNoLeaderYet
@@ -185,7 +201,11 @@ func standingBy(v cluster.View, delivers string) finding {
 	case v.State.InMaintenance(v.NodeID):
 		f.Cause = alert.CauseInMaintenance
 	}
-	return f.worded(wording.Facts{Leader: v.Leader, Detail: delivers})
+	f = f.worded(wording.Facts{Leader: v.Leader, Detail: delivers})
+	if f.Key != changing {
+		f.Subject = v.Leader // only now, because the headline is about this node
+	}
+	return f
 }
 
 // onTheWay is how long an alert may take for all to have arrived in the words of the first line: a LAM that hangs is not noticed for longer.

@@ -57,6 +57,9 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 		if cause := m.Found().Key.Cause; got.Level != c.level || cause != c.cause {
 			t.Errorf("%s: got %s %q, want %s %q", name, got.Level, cause, c.level, c.cause)
 		}
+		if got.Headline == "" || got.Explanation == "" || wording.Of(got.Cause).Name == "" || (got.Do == "") != (got.Level == v1.OK) {
+			t.Errorf("%s: a part is missing in %+v", name, got)
+		}
 	}
 }
 
@@ -134,5 +137,38 @@ func TestAHeadlineNamesItsSubjectUnchanged(t *testing.T) {
 	m.verdict(&v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}, Parked: parked}, in)
 	if got := m.Found().Headline; !wordingtest.Has(got, alert.CauseParked.Wording().Headline) || !strings.Contains(got, name) {
 		t.Errorf("got %q, want the headline with %q", got, name)
+	}
+}
+
+// A standby shows the leader's fault in the leader's words, unless the leader's release sends none.
+func TestAStandbyShowsTheLeadersHeadlineAndCause(t *testing.T) {
+	down := poller.Status{Name: "alerts/default", LAMAwaySince: time.Now(), LAMName: "lam1", LAMCause: alert.CauseLAMPort, LAMBrief: "LAM lam1 is down"}
+	leader, s := New(time.Now()), v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}
+	view := cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}
+	s.Verdict = leader.verdict(&s, judged{Snapshot: Snapshot{View: view}, pipes: []poller.Status{down}})
+	onStandby := func(r Report) v1.Verdict {
+		r.from, view.NodeID, view.Leading = "a", "b", false
+		return New(time.Now()).verdict(&v1.Status{Node: "b", Store: s.Store}, judged{Snapshot: Snapshot{View: view}, leader: r})
+	}
+	r := leader.Report(s)
+	got := onStandby(r)
+	if got.Headline != s.Verdict.Headline || got.Cause != string(alert.CauseLAMPort) || !strings.Contains(got.Explanation, down.LAMBrief) {
+		t.Errorf("got %+v, want the parts of %+v", got, s.Verdict)
+	}
+	r.Headline, r.Explanation, r.Topic = "", "", ""
+	if got := onStandby(r); got.Headline == "" || got.Cause != string(alert.CauseLeaderReports) || !strings.Contains(got.Explanation, down.LAMBrief) {
+		t.Errorf("with an older leader: got %+v", got)
+	}
+}
+
+func TestAParagraphBeginsWithACapitalUnlessItBeginsWithAName(t *testing.T) {
+	s := &v1.Status{Members: []v1.Member{{Node: "primary"}}, LAMs: []v1.LAM{{Name: "hook"}}}
+	for text, want := range map[string]string{
+		"no leader is known": "No leader is known.", "primary is down.": "primary is down.", "primary's disk is full": "primary's disk is full.",
+		"hook: down": "hook: down.", "etcd is down": "etcd is down.", "alerts/default is late": "alerts/default is late.",
+	} {
+		if got := paragraph(text, s); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/template/parse"
 	"unicode"
+	"unicode/utf8"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/wording"
@@ -34,7 +35,9 @@ func Pattern(field wording.Text) *regexp.Regexp {
 	for _, form := range forms(field.Template().Root) {
 		if strings.ContainsFunc(form, unicode.IsLetter) {
 			form = strings.Trim(form, fact+". ") // the log drops a full stop
-			patterns = append(patterns, strings.ReplaceAll(regexp.QuoteMeta(form), fact, ".*?"))
+			// A page capitalises the first letter.
+			_, n := utf8.DecodeRuneInString(form)
+			patterns = append(patterns, "(?i:"+regexp.QuoteMeta(form[:n])+")"+strings.ReplaceAll(regexp.QuoteMeta(form[n:]), fact, ".*?"))
 		}
 	}
 	if len(patterns) == 0 {
