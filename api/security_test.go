@@ -16,8 +16,8 @@ func TestSecurityPageNamesTheLimits(t *testing.T) {
 	}
 	srv := Server(http.NotFoundHandler())
 	for _, want := range []string{
-		fmt.Sprintf("%d KiB of body", maxBodyBytes>>10), fmt.Sprintf("%d KiB of head", srv.MaxHeaderBytes>>10),
-		fmt.Sprintf("%.0f s for the head, %.0f s for all", srv.ReadHeaderTimeout.Seconds(), srv.ReadTimeout.Seconds()),
+		fmt.Sprintf("%d KiB of body", maxBodyBytes>>10), fmt.Sprintf("%d KiB of headers", srv.MaxHeaderBytes>>10),
+		fmt.Sprintf("%.0f s for the headers, %.0f s for all", srv.ReadHeaderTimeout.Seconds(), srv.ReadTimeout.Seconds()),
 		fmt.Sprintf("%d from one network", maxFromOneNetwork), fmt.Sprintf("%d in all", maxConnections),
 		fmt.Sprintf("%d being submitted, %d waiting", maxTaking, maxWaiting), fmt.Sprintf("scrapes | %d at a time", maxScrapes),
 	} {

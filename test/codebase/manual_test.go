@@ -318,7 +318,7 @@ func TestTheManualsKeysAreReal(t *testing.T) {
 	}
 }
 
-// Each alert has a section that says what it means, what follows, what to look at and what to do.
+// Each alert has a section that gives its severity and links to the steps to take.
 func TestEachAlertHasItsSection(t *testing.T) {
 	p := rig.ReadManualPage(t, "docs/alerts.md")
 	for _, r := range rig.AlertRules(t) {
@@ -328,10 +328,12 @@ func TestEachAlertHasItsSection(t *testing.T) {
 			continue
 		}
 		section, _, _ = strings.Cut(section, "\n### ")
-		for _, part := range []string{"* **Meaning**: ", "* **Impact**: ", "* **Check**: ", "* **Fix**: "} {
-			if !strings.Contains(section, strings.TrimSpace(part)) {
-				t.Errorf("docs/alerts.md, %s: no %s", r.Name, part)
-			}
+		severity, _, _ := strings.Cut(strings.TrimSpace(section), ".")
+		if !strings.Contains(r.Text, "severity: "+strings.ToLower(severity)+"\n") {
+			t.Errorf("docs/alerts.md, %s: begins with %q, want the rule's severity", r.Name, severity)
+		}
+		if !regexp.MustCompile(`\]\((troubleshooting|operations)\.md#`).MatchString(section) {
+			t.Errorf("docs/alerts.md, %s: no link to the steps to take", r.Name)
 		}
 		if want := `runbook_url: "docs/alerts.md#` + strings.ToLower(r.Name) + `"`; !strings.Contains(r.Text, want) {
 			t.Errorf("%s has no %s", r.Name, want)
