@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -99,7 +98,7 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 		if got := fmt.Sprint(c.did(n)); w.Code != 200 || got != "["+c.want+"]" || !strings.HasPrefix(text(w.Body.String()), c.done) {
 			t.Errorf("%s: got %d, did %s, want %q:\n%s", c.target, w.Code, got, c.want, text(w.Body.String()))
 		}
-		if strings.Contains(w.Body.String(), "<form") {
+		if strings.Contains(w.Body.String(), `<form method=`) {
 			t.Errorf("%s: after it is done the form is still there", c.target)
 		}
 		if !strings.Contains(n.log.String(), c.audit) {
@@ -133,7 +132,7 @@ func TestActsThatCannotBeDone(t *testing.T) {
 		{acted(), "/act/rewind?pipeline=p&to=2026-01-01T00:00:00Z", 404, "not found", true},
 	} {
 		w := openAct(c.n.handler(""), c.target)
-		if got := text(w.Body.String()); w.Code != c.code || !strings.Contains(got, c.says) || strings.Contains(w.Body.String(), "<form") != c.form {
+		if got := text(w.Body.String()); w.Code != c.code || !strings.Contains(got, c.says) || strings.Contains(w.Body.String(), `<form method=`) != c.form {
 			t.Errorf("%s: got %d %s", c.target, w.Code, got)
 		}
 		if posts := strings.Contains(w.Body.String(), `method="post"`); posts != (c.n == away) {
@@ -176,7 +175,7 @@ func TestRefusedActs(t *testing.T) {
 	}
 	n := acted()
 	n.closes.err = fmt.Errorf("%w: try later", ErrNoLeader)
-	if w := press(t, n.handler(""), target, nil); w.Code != 503 || !strings.Contains(w.Body.String(), "<form") {
+	if w := press(t, n.handler(""), target, nil); w.Code != 503 || !strings.Contains(w.Body.String(), `<form method=`) {
 		t.Errorf("refused by the cluster: %d, want 503 and a new form", w.Code)
 	}
 	n = acted()
@@ -226,10 +225,8 @@ func TestStrangersTextIsHarmlessOnActsAndSettings(t *testing.T) {
 	id := url.QueryEscape(n.closes.refused[0].ID)
 	for _, target := range []string{"/act/retry-request?id=" + id, "/act/transfer?to=" + id, "/act/remove-alert?pipeline=" + id + "&key=" + id, "/settings?version=" + id, "/settings"} {
 		page := openAct(n.handler(""), target).Body.String()
-		foreign := []string{"script", "img", "iframe"}
 		for _, tag := range tags.FindAllString(page, -1) {
-			name := strings.ToLower(strings.Trim(strings.Fields(tag)[0], "</>"))
-			if slices.Contains(foreign, name) || strings.Contains(strings.ToLower(quoted.ReplaceAllString(tag, "")), "onerror") {
+			if !ourTag.MatchString(tag) || strings.Contains(strings.ToLower(quoted.ReplaceAllString(tag, "")), "onerror") {
 				t.Errorf("%s: a tag that is not ours: %s", target, tag)
 			}
 		}

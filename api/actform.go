@@ -107,7 +107,7 @@ func formHint(err error, hint string) string {
 }
 
 func (s *server) showAct(w http.ResponseWriter, r *http.Request, code int, a act, f fields, is *page.Outcome) {
-	v := page.Form{Status: s.deps.Status(), Title: a.title, Outcome: is, Hidden: fields{}, AsksToken: s.operators.set(), Barred: s.barred(r), Path: r.URL.EscapedPath()}
+	v := page.Form{Frame: s.lenientFrame(r), Title: a.title, Outcome: is, Hidden: fields{}, AsksToken: s.operators.set(), Barred: s.barred(r), Path: r.URL.EscapedPath()}
 	for _, name := range a.names {
 		v.Hidden[name] = f[name]
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/http"
@@ -85,7 +86,7 @@ const (
 // New returns the handler of all HTTP addresses of a node.
 func New(cfg Config, deps Deps) http.Handler {
 	s := &server{
-		deps: deps, pages: page.New(cfg.Location), audit: &audit{log: deps.Log}, codes: newCodes(),
+		deps: deps, zone: cmp.Or(cfg.Location, time.Local), audit: &audit{log: deps.Log}, codes: newCodes(),
 		access:    &access{token{cfg.ReadToken}, token{cfg.OperatorToken}, token{cfg.CallbackToken}, cfg.Addresses, deps.Names},
 		strangers: newStrangers(), taking: make(chan struct{}, maxTaking), waiting: make(chan struct{}, maxWaiting),
 		listeners: make(chan struct{}, maxListeners),
@@ -122,7 +123,9 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/api/v1/compatibility", s.reading(http.HandlerFunc(s.compatibility)))
 	get("/api/v1/loglevel", s.reading(http.HandlerFunc(s.logLevel)))
 	get("/api/v1/maintenance", s.reading(http.HandlerFunc(s.maintenance)))
-	get("/", s.reading(http.HandlerFunc(s.statusPage)))
+	get("/", s.reading(http.HandlerFunc(s.overviewPage)))
+	get("/destinations", s.reading(s.showLive("destinations")))
+	get("/cluster", s.reading(s.showLive("cluster")))
 	get("/page.js", s.reading(script(page.Script)))
 	get("/zone.js", s.reading(script(page.ZoneScript)))
 	get("/settings", s.reading(http.HandlerFunc(s.settingsPage)))
@@ -199,7 +202,8 @@ type closingKey struct{}
 type server struct {
 	deps Deps
 	*access
-	pages     *page.Pages
+	pages     page.Pages
+	zone      *time.Location // of pages for a browser that does not tell its own
 	strangers *strangers
 	audit     *audit
 	codes     *codes

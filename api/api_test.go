@@ -222,7 +222,7 @@ func TestReadTokenGuardsReadingButNotProbes(t *testing.T) {
 
 func TestEveryAnswerCarriesTheGuards(t *testing.T) {
 	h := (&node{status: healthy()}).handler("")
-	policies := map[string]string{"/": page.LivePolicy, "/act/transfer": page.FormPolicy, "/maintenance": page.FormPolicy}
+	policies := map[string]string{"/": page.LivePolicy, "/settings": page.LivePolicy, "/act/transfer": page.FormPolicy, "/maintenance": page.FormPolicy}
 	for _, path := range []string{"/", "/healthz", "/metrics", "/api/v1/status", "/nothing", "/page.js", "/settings", "/act/transfer", "/act/nothing", "/maintenance"} {
 		head := ask(h, "GET", path).Header()
 		for name, want := range map[string]string{

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/human"
 )
@@ -27,38 +28,61 @@ const (
 var errListeners = newRefusal(http.StatusServiceUnavailable, "too many listeners at this moment",
 	"read /api/v1/status every few seconds instead, or close pages that are not needed")
 
-// live is the event that all listeners are sent. One of them makes it, at most once per lookEvery. The zero value is ready to use.
+// live holds the newest events. A listener makes one only if no other listener of the same topic has done so within lookEvery.
+// The zero value is ready to use.
 type live struct {
-	mu    sync.Mutex // guards what follows
-	at    time.Time
-	news  string
-	forms map[string]string // as server-sent events
+	mu     sync.Mutex // guards what follows
+	at     time.Time
+	status v1.Status
+	news   string
+	events map[topicKey]string // as server-sent events
 }
 
 // The forms of an event.
 const (
 	formStatus = "status" // the status as JSON
-	formPage   = "page"   // the part of the page that changes, made by the same template as the page
+	formPage   = "page"   // the part of a page that changes, made by the same template as the page
 )
 
+// topic is what a listener is sent.
+type topic struct {
+	form, page string
+	zone       *time.Location
+}
+
+type topicKey struct{ form, page, zone string }
+
 // latest is the newest event and its news: while the news stays the same, listeners are sent an event every few seconds only.
-func (s *server) latest(form string) (event, news string, err error) {
+// If the news equals known, no event is made.
+func (s *server) latest(ctx context.Context, t topic, known string) (event, news string, err error) {
 	l := &s.live
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.forms == nil || time.Since(l.at) >= lookEvery*9/10 {
-		now := s.deps.Status()
-		l.at, l.news, l.forms = time.Now(), headline(now), map[string]string{}
-		text, err := json.Marshal(filled(now))
+	if l.events == nil || time.Since(l.at) >= lookEvery*9/10 {
+		l.status = s.deps.Status()
+		l.at, l.news, l.events = time.Now(), headline(l.status), map[topicKey]string{}
+	}
+	if l.news == known {
+		return "", known, nil
+	}
+	key := topicKey{t.form, t.page, t.zone.String() + l.at.In(t.zone).Format("-0700")}
+	if l.events[key] == "" {
+		text, err := s.update(ctx, t, l.status)
 		if err != nil {
 			return "", "", err
 		}
-		l.forms[formStatus] = string(text)
-		if l.forms[formPage], err = s.pages.Live(now); err != nil {
-			return "", "", err
-		}
+		l.events[key] = "event: " + t.form + "\n" + dataOf(text) + "\n"
 	}
-	return "event: " + form + "\n" + dataOf(l.forms[form]) + "\n", l.news, nil
+	return l.events[key], l.news, nil
+}
+
+// update is the data of an event.
+func (s *server) update(ctx context.Context, t topic, now v1.Status) (string, error) {
+	if t.form == formPage {
+		return s.livePage(ctx, t.page, page.Frame{Status: now, Zone: t.zone, Update: true})
+	}
+	text, err := json.Marshal(filled(now))
+	return string(text), err
 }
 
 // dataOf is a text as the data of an event. Each of the three kinds of line end ends a field; text from outside must not begin one.
@@ -86,11 +110,11 @@ func headline(s v1.Status) string {
 // events sends a listener what changes, until it disconnects or the node stops: the status as JSON, or the part of this node's page that
 // changes.
 func (s *server) events(w http.ResponseWriter, r *http.Request) {
-	form := formStatus
+	wanted := topic{form: formStatus, zone: time.UTC}
 	switch as := r.URL.Query().Get("as"); as {
 	case "", formStatus:
 	case formPage:
-		form = formPage
+		wanted = topic{form: formPage, page: r.URL.Query().Get("page"), zone: s.lenientFrame(r).Zone}
 	default:
 		refuse(w, fmt.Errorf("%w: as=%s; it can be status or page", errRequest, human.Clip(as, 40)))
 		return
@@ -111,22 +135,25 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodHead || stream.send("retry: 2000\n\n") != nil {
 		return
 	}
-	s.tell(r.Context(), stream, form)
+	s.tell(r.Context(), stream, wanted)
 }
 
 // tell sends events until the listener disconnects or takes nothing, or the node stops.
-func (s *server) tell(ctx context.Context, to stream, form string) {
+func (s *server) tell(ctx context.Context, to stream, wanted topic) {
 	closing := closingOf(ctx)
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	var told string
 	var last time.Time
 	for {
-		event, news, err := s.latest(form)
+		if time.Since(last) >= paceEvery-lookEvery/2 {
+			told = ""
+		}
+		event, news, err := s.latest(ctx, wanted, told)
 		if err != nil { // only by values of our own that cannot be written
 			return
 		}
-		if news == told && time.Since(last) < paceEvery-lookEvery/2 {
+		if event == "" {
 			event = ":\n\n" // a heartbeat: proxies close silent connections, and a lost listener is noticed
 		} else {
 			told, last = news, time.Now()

@@ -89,7 +89,7 @@ func (f fields) ticked(name string) (bool, error) {
 
 func (s *server) showMaintenance(w http.ResponseWriter, r *http.Request, code int, o formOrder, is *page.Outcome) {
 	text, err := s.pages.Maintenance(page.Maintenance{
-		Status: s.deps.Status(), Outcome: is, Node: o.node, Action: o.action, Sticky: is != nil && is.Refused && o.sticky,
+		Frame: s.lenientFrame(r), Outcome: is, Node: o.node, Action: o.action, Sticky: is != nil && is.Refused && o.sticky,
 		Barred: s.barred(r), AsksToken: s.operators.set(),
 		Code: s.codes.issue("maintenance", r.RemoteAddr), TakeoverCode: s.codes.issue("takeover", r.RemoteAddr),
 	})

@@ -1,13 +1,10 @@
 package api
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -70,7 +67,8 @@ var inline = regexp.MustCompile(`</?(b|strong|a|span)\b[^>]*>`)
 
 // text is a page's words as a person reads them.
 func text(page string) string {
-	_, body, _ := strings.Cut(page, "<body>")
+	_, body, _ := strings.Cut(page, "<main")
+	_, body, _ = strings.Cut(body, ">")
 	body = inline.ReplaceAllString(body, "")
 	plain := strings.NewReplacer("&#39;", "'", "&#34;", `"`, "&amp;", "&", "&lt;", "<", "&gt;", ">").Replace(tags.ReplaceAllString(body, " "))
 	return strings.Join(strings.Fields(plain), " ")
@@ -82,22 +80,7 @@ func TestMaintenancePageGoldens(t *testing.T) {
 		if w.Code != 200 {
 			t.Fatalf("%s: %d %s", name, w.Code, w.Body)
 		}
-		page := w.Body.Bytes()
-		got := codeField.ReplaceAll(page, []byte(`name="code" value="CODE"`))
-		file := filepath.Join("testdata", "maintenance-"+name+".html")
-		if *update {
-			if err := os.WriteFile(file, got, 0o644); err != nil {
-				t.Fatal(err)
-			}
-			continue
-		}
-		want, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !bytes.Equal(got, want) {
-			t.Errorf("%s differs from %s; look at the page, then run with -update", name, file)
-		}
+		golden(t, "maintenance-"+name, codeField.ReplaceAllString(w.Body.String(), `name="code" value="CODE"`))
 	}
 }
 
@@ -131,7 +114,7 @@ func TestMaintenancePageSaysWhatWillHappen(t *testing.T) {
 		"a sibling one behind":   {nearly, []string{"secondary is 1 entry behind"}},
 		"a sibling behind":       {behind, []string{"secondary is 1,234 entries behind"}},
 		"a fail-back":            {failback, []string{"primary leaves maintenance primary may lead again. secondary remains the leader, until primary has been healthy"}},
-		"a takeover": {lonely(), []string{"It takes over by itself in 8 s, at 03:04:13 UTC", "as old as its last contact with a leader: 40 s, from 2026-01-02 03:03:25 UTC", "are sent again",
+		"a takeover": {lonely(), []string{"It takes over by itself in 8 s, at 04:04:13", "as old as its last contact with a leader: 40 s, from 2026-01-02 03:03:25 UTC", "are sent again",
 			"if it never does, they are lost", "Warning: primary had committed 3 entries", "Take over on secondary"}},
 		"no takeover": {func() v1.Status { s := standby(); s.Takeover.Refusal = "primary leads."; return s }(), []string{"Not possible here: primary leads."}},
 	} {
@@ -217,7 +200,7 @@ func TestMaintenanceFormIsPlainAndAccessible(t *testing.T) {
 			t.Errorf("the shown has %s", bad)
 		}
 	}
-	if got := strings.Count(shown, `<form method="post" action="/maintenance"`); got != 2 || strings.Count(shown, "<form") != 2 {
+	if got := strings.Count(shown, `<form method="post" action="/maintenance"`); got != 2 || strings.Count(shown, "<form method=") != 2 {
 		t.Errorf("%d forms that are posted to /maintenance, want 2", got)
 	}
 	for _, field := range regexp.MustCompile(`<(?:input|select)[^>]*>`).FindAllString(shown, -1) {
@@ -262,9 +245,8 @@ func TestStrangersTextIsHarmlessOnTheMaintenancePage(t *testing.T) {
 		"shown":   open(h, "?node="+url.QueryEscape(evil)+"&action="+url.QueryEscape(evil)).Body.String(),
 		"refused": submit(h, order(t, h, "node", "primary", "action", "enter")).Body.String(),
 	} {
-		allowed := regexp.MustCompile(`^</?(html|head|meta|title|link|style|body|header|p|strong|b|span|main|section|h1|h2|h3|a|dl|dt|dd|ul|li|form|input|select|option|fieldset|legend|label|button|footer)[ >]|^<!DOCTYPE html>$`)
 		for _, tag := range tags.FindAllString(page, -1) {
-			if !allowed.MatchString(tag) {
+			if !ourTag.MatchString(tag) {
 				t.Errorf("%s: a tag that is not ours: %s", name, tag)
 			}
 		}

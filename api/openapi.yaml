@@ -12,10 +12,26 @@ security:
 paths:
   /:
     get:
-      summary: The status page
+      summary: The Overview page
       responses:
         "200":
-          description: HTML. With ?refresh=off it does not renew itself.
+          description: HTML. With ?refresh=off it does not update itself. With ?as=update&page=NAME it is one page event of /api/v1/events.
+        "401":
+          $ref: "#/components/responses/Refused"
+  /destinations:
+    get:
+      summary: The page with each destination's servers, cursor, backlog, parked alerts and filter counts
+      responses:
+        "200":
+          description: HTML
+        "401":
+          $ref: "#/components/responses/Refused"
+  /cluster:
+    get:
+      summary: The page with the members, SCOM servers, close requests and failovers
+      responses:
+        "200":
+          description: HTML
         "401":
           $ref: "#/components/responses/Refused"
   /page.js:
@@ -28,7 +44,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /zone.js:
     get:
-      summary: Loads the search and history pages in the browser's time zone; without it they use the node's
+      summary: Stores the browser's time zone in a cookie; without it the pages use the node's
       responses:
         "200":
           description: JavaScript
@@ -118,7 +134,7 @@ paths:
       parameters:
         - name: as
           in: query
-          description: status, or page for the part of the status page that changes, as HTML
+          description: status, or page for the part of a page that changes, as HTML; page=NAME names one other than the Overview
           schema:
             type: string
             enum: [status, page]

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
 	"flag"
@@ -17,34 +16,55 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
+// statusPages show the status alone.
+var statusPages = []string{"/", "/destinations", "/cluster"}
+
+// showAt is the page at this address of a node with this status.
+func showAt(t testing.TB, s v1.Status, path string) string {
+	t.Helper()
+	w := ask((&node{status: s}).handler(""), "GET", path)
+	if w.Code != 200 {
+		t.Fatalf("%s: got %d %s", path, w.Code, w.Body)
+	}
+	return w.Body.String()
+}
+
+// show is all statusPages in one.
 func show(t testing.TB, s v1.Status) []byte {
 	t.Helper()
-	w := ask((&node{status: s}).handler(""), "GET", "/")
-	if w.Code != 200 {
-		t.Fatalf("got %d %s", w.Code, w.Body)
+	var all []byte
+	for _, path := range statusPages {
+		all = append(all, showAt(t, s, path)...)
 	}
-	return w.Body.Bytes()
+	return all
+}
+
+var styleElement = regexp.MustCompile(`(?s)<style>(.*?)</style>`)
+
+// golden compares a page, without its style, with testdata/NAME.html.
+func golden(t *testing.T, name, page string) {
+	t.Helper()
+	got, file := styleElement.ReplaceAllString(page, "<style></style>"), filepath.Join("testdata", name+".html")
+	if *update {
+		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got != string(want) {
+		t.Errorf("the page differs from %s; look at the page, then run with -update", file)
+	}
 }
 
 func TestPageGoldens(t *testing.T) {
+	empty := v1.Status{Time: now, Node: "primary", Verdict: v1.Verdict{Level: v1.Stopped, Text: "Starting."}}
 	for name, s := range map[string]v1.Status{
-		"healthy": healthy(), "broken": broken(), "standby": standby(), "etcd": arbitrated(), "hostile": hostile(), "lonely": lonely(), "empty": {Time: now, Node: "primary", Verdict: v1.Verdict{Level: v1.Stopped, Text: "Starting."}},
+		"healthy": healthy(), "broken": broken(), "standby": standby(), "etcd": arbitrated(), "hostile": hostile(), "lonely": lonely(), "empty": empty,
 	} {
-		got := show(t, s)
-		file := filepath.Join("testdata", "page-"+name+".html")
-		if *update {
-			if err := os.WriteFile(file, got, 0o644); err != nil {
-				t.Fatal(err)
-			}
-			continue
-		}
-		want, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !bytes.Equal(got, want) {
-			t.Errorf("%s differs from %s; look at the page, then run with -update", name, file)
-		}
+		golden(t, "page-"+name, string(show(t, s)))
 	}
 }
 
@@ -53,11 +73,11 @@ func TestThePageClaimsNoLagBeforeSCOMWasRead(t *testing.T) {
 	s := healthy()
 	s.Pipelines = []v1.Pipeline{{Name: "alerts/default", Phase: "waiting for SCOM"}}
 	page := string(show(t, s))
-	if !strings.Contains(page, `<p class="big">unknown</p><p class="small">SCOM not read to its end yet</p>`) || !strings.Contains(page, "unknown: SCOM not read to its end yet") || strings.Contains(page, ">0.0 s<") {
+	if !strings.Contains(page, "SCOM not read to its end yet") || !strings.Contains(page, "unknown: SCOM not read to its end yet") || strings.Contains(page, ">0.0 s<") {
 		t.Errorf("the page claims to know how far behind it is:\n%s", page)
 	}
 	s.Pipelines = nil // not even begun
-	if page := string(show(t, s)); !strings.Contains(page, "None yet: SCOM has not been read to its end once.") || !strings.Contains(page, `<p class="big">unknown</p><p class="small">SCOM not read to its end yet</p>`) {
+	if page := string(show(t, s)); !strings.Contains(page, "None yet: SCOM has not been read to its end once.") {
 		t.Errorf("the page claims to know how far behind it is:\n%s", page)
 	}
 }
@@ -66,13 +86,12 @@ func TestPageShowsWhatTheOriginalShowedAndMore(t *testing.T) {
 	page := string(show(t, broken()))
 	for _, want := range []string{
 		"Total Alerts Processed", "1,284,377", "MOOG Server Status", "SCOM Server Status", // the original's three
-		`<strong class="level">Red <small>stopped</small></strong> <span>NOT DELIVERING since`, "scom_lam_microsoftscom1. Do: start the LAM", "<title>Red, stopped: primary",
+		"start the LAM", "<title>Stopped · ",
 		"46,800; last", "30/min", "→ Accepted", "0/min</span>", "412 waiting", "write past its deadline of 10 s", "Tls.CertFile /etc/scomconnector/api.crt cannot be used", "ClusterTls.CertFile /etc/scomconnector/cluster.crt: ends on",
-		`<a href="/settings?version=2">`, "file of primary", "for 26 h",
-		"the Primary took over again after maintenance", "11 min ago", "2026-01-02 03:03:33 UTC (04:03:33 CET)",
+		"the Primary took over again after maintenance", "11 min ago", ">04:03:33</time>",
 		"custom_info is no object", "HTTP 502 Bad Gateway", "connect: no route to host", "anybody on the way can read the password",
 		"Out of contact:</b> secondary does not answer", "1,204", "in maintenance, sticky", "<b>fail-back</b>: the Primary took over", "3 close requests that it had accepted alone",
-		"archive-2-secondary", `href="/maintenance?node=secondary&amp;action=leave"`, "Version 3 is in use", "secondary", "The newest 2 of 25;", `content="5"`,
+		"archive-2-secondary", `href="/maintenance?node=secondary&amp;action=leave"`, "secondary", "The newest 2 of 25;", `content="5"`,
 		`href="/act/transfer"`, `href="/act/remove-alert?pipeline=alerts%2fdefault&amp;key=5d0c6c2e-0000-4000-8000-000000000001"`, `href="/act/retry-request?id=00c0ffee00c0fff0"`,
 	} {
 		if !strings.Contains(page, want) {
@@ -91,7 +110,7 @@ func TestPageSetsCommandsApart(t *testing.T) {
 	s.Verdict.Do = "look at `scomconnector parked list`"
 	page := string(show(t, s))
 	for _, want := range []string{
-		"<li>the file differs: <code>scomconnector config show &gt; FILE</code> takes it over</li>", "<li>a lone <code> and </code>&lt;script&gt;`</li>", "Do: look at <code>scomconnector parked list</code></span>",
+		"<li>the file differs: <code>scomconnector config show &gt; FILE</code> takes it over</li>", "<li>a lone <code> and </code>&lt;script&gt;`</li>", "look at <code>scomconnector parked list</code>",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
@@ -103,7 +122,7 @@ func TestPageSetsCommandsApart(t *testing.T) {
 func TestPageShowsRatesOnceThereAreSome(t *testing.T) {
 	s := healthy()
 	page := string(show(t, s))
-	for _, want := range []string{"<span>30/min</span>", "; 12 in the last minute", `Counts are since <time datetime="2026-01-01T01:04:05Z">`} {
+	for _, want := range []string{"<span>30/min</span>", "; 12 in the last minute", `Counts are since <time datetime="2026-01-01T01:04:05Z"`} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}
@@ -116,7 +135,7 @@ func TestPageShowsRatesOnceThereAreSome(t *testing.T) {
 
 func TestPageOffersTheTakeoverWhereItIsPossible(t *testing.T) {
 	page := string(show(t, lonely()))
-	for _, want := range []string{"2026-01-02 03:04:13 UTC (04:04:13 CET)</time>", ">in 8 s</time>", "2026-01-02 03:03:25 UTC (04:03:25 CET)</time>", "3 entries that this node does not have", `<a href="/maintenance">Take over on this node`} {
+	for _, want := range []string{">04:04:13</time>", ">in 8 s</time>", ">04:03:25</time>", "3 entries that this node does not have", `<a href="/maintenance">Take over on this node`} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}
@@ -152,18 +171,23 @@ func TestPageLinksToTheLeader(t *testing.T) {
 
 func TestPageCanBeHeld(t *testing.T) {
 	n := &node{status: healthy()}
-	if page := ask(n.handler(""), "GET", "/?refresh=off").Body.String(); strings.Contains(page, "http-equiv") || !strings.Contains(page, `<a href="/">`) {
+	if page := ask(n.handler(""), "GET", "/?refresh=off").Body.String(); strings.Contains(page, "http-equiv") || !strings.Contains(page, `<a href="?">Resume`) {
 		t.Error("a held page must not renew itself, and must offer to go on")
 	}
 }
 
 var tags = regexp.MustCompile(`<[a-zA-Z/!][^>]*>`)
 
+// ourTag matches the tags that the templates have.
+var ourTag = regexp.MustCompile(`^</?(html|head|meta|noscript|title|link|style|body|header|nav|main|footer|section|div|h1|h2|h3|p|pre|` +
+	`strong|small|b|span|a|time|br|code|table|thead|tbody|tr|th|td|details|summary|dl|dt|dd|ul|ol|li|svg|path|rect|line|text|g|` +
+	`form|label|input|button|select|option|fieldset|legend)[ >]|` +
+	`^<!DOCTYPE html>$|^<script src="/page.js" defer>$|^<script src="/zone.js" data-offset="-?\d+">$|^</script>$`)
+
 func TestStrangersTextIsHarmless(t *testing.T) {
 	page := string(show(t, hostile()))
-	allowed := regexp.MustCompile(`^</?(html|head|meta|noscript|title|link|style|body|header|p|strong|small|b|span|main|section|div|h1|h2|a|table|thead|tbody|tr|th|td|time|br|details|summary|dl|dt|dd|code|ul|li|footer|form|label|input|button|svg|path)[ >]|^<!DOCTYPE html>$|^<script src="/page.js" defer>$|^</script>$`)
 	for _, tag := range tags.FindAllString(page, -1) {
-		if !allowed.MatchString(tag) {
+		if !ourTag.MatchString(tag) {
 			t.Errorf("a tag that is not ours: %s", tag)
 		}
 	}
@@ -178,10 +202,10 @@ func TestPageAsksForNothingOutside(t *testing.T) {
 	text := string(show(t, healthy()))
 	for _, found := range regexp.MustCompile(`(?i)\b(src|href|action|url)\s*[=(]\s*["']?([^"'\s>)]+)`).FindAllStringSubmatch(text, -1) {
 		link := found[2]
-		if found[1] == "href" && (strings.HasPrefix(link, "/") || strings.HasPrefix(link, "data:image/svg") || strings.Contains(link, "contoso.com:8085")) {
+		if found[1] == "href" && (strings.ContainsAny(link[:1], "/?#") || strings.HasPrefix(link, "data:image/svg") || strings.Contains(link, "contoso.com:8085")) {
 			continue
 		}
-		if found[1] == "src" && link == "/page.js" {
+		if found[1] == "src" && (link == "/page.js" || link == "/zone.js") {
 			continue
 		}
 		if found[1] == "action" && link == "/alerts" {
@@ -189,7 +213,7 @@ func TestPageAsksForNothingOutside(t *testing.T) {
 		}
 		t.Errorf("the page refers to %s", found[0])
 	}
-	in := regexp.MustCompile(`(?s)<style>(.*)</style>`).FindStringSubmatch(text)
+	in := styleElement.FindStringSubmatch(text)
 	if in == nil || !strings.Contains(page.Policy, hashOf(in[1])) {
 		t.Error("the policy does not allow the style in the page")
 	}
@@ -203,7 +227,7 @@ func FuzzPage(f *testing.F) {
 		s.Verdict.Text, s.Pipelines[0].LastError, s.Parked.Newest[0].Answer, s.Members[0].URL, s.Members[1].URL = text, text, text, url, url
 		s.Leader, s.Verdict.Level, s.SCOM[0].State = s.Members[1].Node, v1.Level(text), text
 		page := strings.ToLower(string(show(t, s)))
-		if strings.Count(page, "<script") > 1 || strings.Contains(page, `href="javascript:`) {
+		if strings.Count(page, "<script") > 2*len(statusPages) || strings.Contains(page, `href="javascript:`) {
 			t.Errorf("%q and %q got through", text, url)
 		}
 	})

@@ -1,15 +1,54 @@
 package api
 
 import (
+	"context"
 	"net/http"
 
 	"scomconnector/api/page"
 )
 
-func (s *server) statusPage(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Content-Security-Policy", page.LivePolicy)
-	past := s.pages.Past(s.deps.Records.History(r.Context()), nil, false)
-	text, err := s.pages.Status(s.deps.Status(), past, r.URL.Query().Get("refresh") != "off")
+// frame is what every page begins with. An address with a bad time zone gets the node's, with the error.
+func (s *server) frame(r *http.Request) (page.Frame, error) {
+	zone, err := s.zoneOf(r)
+	return page.Frame{Status: s.deps.Status(), Zone: zone, Paused: r.URL.Query().Get("refresh") == "off"}, err
+}
+
+// lenientFrame is frame for a page that does not depend on the zone: its footer names the one in use.
+func (s *server) lenientFrame(r *http.Request) page.Frame {
+	f, _ := s.frame(r)
+	return f
+}
+
+// livePage renders a page whose content follows the status. The other pages' updates have only the state line.
+func (s *server) livePage(ctx context.Context, name string, f page.Frame) (string, error) {
+	switch name {
+	case "", "overview":
+		return s.pages.Overview(f, s.deps.Records.History(ctx))
+	case "history":
+		return s.pages.History(f, s.pages.Past(s.deps.Records.History(ctx), f.Zone, true))
+	case "destinations":
+		return s.pages.Destinations(f)
+	case "cluster":
+		return s.pages.Cluster(f)
+	}
+	return s.pages.StateLine(f)
+}
+
+// showLive serves a live page.
+func (s *server) showLive(name string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		text, err := s.livePage(r.Context(), name, s.lenientFrame(r))
+		showPage(w, http.StatusOK, text, err)
+	}
+}
+
+// overviewPage also gives a single update of any page to a script whose event stream does not work.
+func (s *server) overviewPage(w http.ResponseWriter, r *http.Request) {
+	f, name := s.lenientFrame(r), "overview"
+	if form := r.URL.Query(); form.Get("as") == "update" {
+		f.Update, name = true, form.Get("page")
+	}
+	text, err := s.livePage(r.Context(), name, f)
 	showPage(w, http.StatusOK, text, err)
 }
 
@@ -22,7 +61,7 @@ func script(text string) http.HandlerFunc {
 
 // settingsPage shows the settings in use, or an earlier version.
 func (s *server) settingsPage(w http.ResponseWriter, r *http.Request) {
-	v := page.Settings{Status: s.deps.Status(), Versions: s.deps.Settings.Versions()}
+	v := page.Settings{Frame: s.lenientFrame(r), Versions: s.deps.Settings.Versions()}
 	var err error
 	code := http.StatusOK
 	if v.Shown, err = s.askedVersion(r); err != nil {
@@ -38,22 +77,25 @@ func refusedOutcome(err error) (int, *page.Outcome) {
 	return code, &page.Outcome{Refused: true, Text: err.Error(), Next: hint}
 }
 
-// showPage sends a whole page, or the error of making it.
+// showPage sends a page, or the error of making it.
 func showPage(w http.ResponseWriter, code int, text string, err error) {
-	if err != nil {
-		w.Header().Set("Content-Security-Policy", page.Policy)
-		fail(w, "the page cannot be shown: "+err.Error(), "read /api/v1/status or use the command line instead, and report this as a bug")
-		return
-	}
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.WriteHeader(code)
-	w.Write([]byte(text))
+	sendHTML(w, page.LivePolicy, code, text, err)
 }
 
 // showForm sends a page with a form, which the browser may send back.
 func showForm(w http.ResponseWriter, code int, text string, err error) {
-	w.Header().Set("Content-Security-Policy", page.FormPolicy)
 	// With no-referrer browsers give "null" as the origin of a form, and that could be any page's.
 	w.Header().Set("Referrer-Policy", "same-origin")
-	showPage(w, code, text, err)
+	sendHTML(w, page.FormPolicy, code, text, err)
+}
+
+func sendHTML(w http.ResponseWriter, policy string, code int, text string, err error) {
+	if err != nil {
+		fail(w, "the page cannot be shown: "+err.Error(), "read /api/v1/status or use the command line instead, and report this as a bug")
+		return
+	}
+	w.Header().Set("Content-Security-Policy", policy)
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(code)
+	w.Write([]byte(text))
 }

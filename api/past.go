@@ -4,24 +4,12 @@ import (
 	"encoding/csv"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
-	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/human"
 )
-
-// zoneOf is the reader's time zone as the page's script sends it; nil: the node's.
-func zoneOf(form url.Values) (*time.Location, error) {
-	q, err := traceQuery(url.Values{"zone": form["zone"], "offset": form["offset"]})
-	if err != nil || form.Get("offset") == "" {
-		return nil, err
-	}
-	return time.FixedZone(human.Truncate(q.Zone, 20), q.Offset*60), nil
-}
 
 // historyPage is how the last days went: a page, the part of the status page, or a table.
 func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
@@ -34,19 +22,16 @@ func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 		s.historyTable(w, r)
 		return
 	}
-	zone, err := zoneOf(form)
+	f, err := s.frame(r)
 	if err != nil {
 		refuse(w, err)
 		return
 	}
-	part := form.Get("as") == "part"
-	past := s.pages.Past(s.deps.Records.History(r.Context()), zone, !part)
 	var text string
-	if part {
-		text, err = s.pages.PastPart(past)
+	if form.Get("as") == "part" {
+		text, err = s.pages.PastPart(f, s.pages.Past(s.deps.Records.History(r.Context()), f.Zone, false))
 	} else {
-		w.Header().Set("Content-Security-Policy", page.LivePolicy)
-		text, err = s.pages.History(s.deps.Status(), past)
+		text, err = s.livePage(r.Context(), "history", f)
 	}
 	showPage(w, http.StatusOK, text, err)
 }

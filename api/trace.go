@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -62,22 +61,21 @@ func traceQuery(form url.Values) (v1.TraceQuery, error) {
 			*to = at
 		}
 	}
-	const day = 24 * 60
 	if text := form.Get("offset"); text != "" {
-		n, err := strconv.Atoi(text)
-		if err != nil || n < -day || n > day {
-			return q, fmt.Errorf("%w: offset must be the minutes that your clock is ahead of UTC, not %q", ErrQuestion, human.Clip(text, 40))
+		var err error
+		if q.Offset, err = zoneOffset(text); err != nil {
+			return q, err
 		}
-		q.Offset = n
 	}
 	return q, nil
 }
 
 // alertsPage is the same for people.
 func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
-	v := page.Search{Status: s.deps.Status(), Typed: human.Clip(r.URL.Query().Get("q"), maxQuestion)}
+	v := page.Search{Frame: s.lenientFrame(r), Typed: human.Clip(r.URL.Query().Get("q"), maxQuestion)}
 	q, err := traceQuery(r.URL.Query())
-	v.Zone, v.Offset = q.Zone, q.Offset
+	name, seconds := v.Time.In(v.Zone).Zone()
+	q.Zone, q.Offset = name, seconds/60
 	if err == nil && (q.Text != "" || q.What != "" || !q.From.IsZero() || !q.To.IsZero()) {
 		v.Trace, err = s.deps.Records.Trace(r.Context(), q)
 	}
@@ -86,6 +84,5 @@ func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
 		code, v.Outcome = refusedOutcome(err)
 	}
 	text, err := s.pages.Search(v)
-	w.Header().Set("Content-Security-Policy", page.LivePolicy)
 	showPage(w, code, text, err)
 }

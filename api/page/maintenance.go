@@ -11,7 +11,7 @@ import (
 
 // Maintenance is what the maintenance page is made of.
 type Maintenance struct {
-	Status       v1.Status
+	Frame
 	Outcome      *Outcome // nil: nothing was sent yet
 	Node, Action string   // what the address, or a refused form, asks for
 	Sticky       bool
@@ -35,7 +35,7 @@ type maintenanceView struct {
 func (p *Pages) Maintenance(m Maintenance) (string, error) {
 	v := maintenanceView{Status: m.Status, Form: m, Prospects: prospects(m.Status), Loss: Loss(m.Status)}
 	v.Selected, v.Notice = v.selected(m.Node, m.Action)
-	return render(p.maintenance, "maintenance", v)
+	return p.render(m.Frame, layout{Page: "maintenance", Title: m.Outcome.titled("Maintenance"), Form: true}, v)
 }
 
 // selected is what the form shows first: what the address asks for, else the leader's way into maintenance.
@@ -69,5 +69,5 @@ func (v maintenanceView) selected(node, action string) (p prospect, notice strin
 
 // Moment is a time both as a time of day and as how far off it is.
 func (v maintenanceView) Moment(t time.Time) string {
-	return fmt.Sprintf("in %s, at %s UTC", human.Duration(t.Sub(v.Time)), t.UTC().Format("15:04:05"))
+	return fmt.Sprintf("in %s, at %s", human.Duration(t.Sub(v.Time)), t.In(v.Form.Zone).Format(time.TimeOnly))
 }

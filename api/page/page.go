@@ -1,48 +1,55 @@
 // Package page makes a node's pages: a status goes in, HTML comes out.
 //
-// It is pure. One template makes the status page and the part of it that is sent when something changes,
-// so that the two never say different things.
+// A page is three files. NAME.html defines the template NAME, which is the content of <main>. NAME.go has a method that passes a
+// Frame, a layout and the template's value to render. NAME.css is optional, and is appended to page.css. The header, the state
+// line and the footer are in layout.html; the functions of the templates are in words.go and times.go.
+//
+// A live page is also listed in livePage in package api. The same template makes the page and its updates, so that the two never
+// differ. The script keeps focus and open <details> across updates, if rows and sections have a data-key or an id.
 package page
 
 import (
 	"bytes"
 	"crypto/sha256"
-	_ "embed" // the files below
+	"embed"
 	"encoding/base64"
 	"html/template"
+	"io/fs"
+	"slices"
 	"strings"
 	"sync"
-	"time"
-
-	v1 "scomconnector/api/v1"
 )
 
 var (
-	//go:embed page.html
-	statusHTML string
-	//go:embed maintenance.html
-	maintenanceHTML string
-	//go:embed act.html
-	actHTML string
-	//go:embed settings.html
-	settingsHTML string
-	//go:embed page.css
-	css string
-	// Script keeps an open status page up to date.
+	//go:embed *.html *.css
+	files embed.FS
+	// Script keeps an open page up to date.
 	//go:embed page.js
 	Script string
-	// ZoneScript loads the search and history pages in the browser's time zone.
+	// ZoneScript tells the node the browser's time zone.
 	//go:embed zone.js
 	ZoneScript string
 )
 
-// style is css as a browser sees it: a checkout on Windows may hold CRLF, which browsers turn into LF
-// before they hash.
-var style = strings.ReplaceAll(css, "\r\n", "\n")
+var style = joinedStyles()
 
-// Policy allows a page its own style and icon and nothing else: no script, no form, no frame. All
-// answers have it but two kinds: a page with a form may send it to its own node, and the status,
-// search and history pages also have one script, a file of this node that may ask this node.
+// joinedStyles is page.css and then the pages' own styles, as a browser sees them: a checkout on Windows may hold CRLF, which
+// browsers turn into LF before they hash.
+func joinedStyles() string {
+	const base = "page.css"
+	names, _ := fs.Glob(files, "*.css") // the pattern is valid
+	names = slices.DeleteFunc(names, func(name string) bool { return name == base })
+	var all strings.Builder
+	for _, name := range slices.Insert(names, 0, base) {
+		text, _ := files.ReadFile(name) // it is embedded
+		all.Write(text)
+	}
+	return strings.ReplaceAll(all.String(), "\r\n", "\n")
+}
+
+// Policy allows a page its own style and icon and nothing else: no script, no form, no frame. A page that asks for the operator
+// token may also send forms to its own node, and still has no script. The other pages also have scripts, which are files of this
+// node and may query this node.
 var (
 	Policy     = "default-src 'none'; style-src 'sha256-" + styleHash() + "'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 	FormPolicy = strings.Replace(Policy, "form-action 'none'", "form-action 'self'", 1)
@@ -54,99 +61,40 @@ func styleHash() string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// Pages are the templates of a node's pages, with the time zone that they show next to UTC.
+// Pages renders a node's pages.
 type Pages struct {
-	zone                                             *time.Location
-	status, maintenance, act, settings, search, past func() *template.Template
+	// mu guards the rest. The templates' functions cannot see the page's value, so they read the zone and the time from here.
+	mu        sync.Mutex
+	clock     clock
+	templates *template.Template // nil until a page is shown: on most nodes none ever is
 }
 
-// New returns the pages; a nil zone is the machine's. Each template is parsed when it is first shown: on most nodes most never are.
-func New(zone *time.Location) *Pages {
-	if zone == nil {
-		zone = time.Local
+// render is a whole page, or only its live part if the frame asks for that.
+func (p *Pages) render(f Frame, l layout, view any) (string, error) {
+	whole := framed{Frame: f, layout: l}
+	if view != nil {
+		main, err := p.execute(f, l.Page, view)
+		if err != nil {
+			return "", err
+		}
+		whole.Main = template.HTML(main) // our own template has escaped it
 	}
-	p := &Pages{zone: zone}
-	parse := func(name, text string) *template.Template {
-		return template.Must(template.New(name).Funcs(p.words()).Parse(text))
+	if f.Update {
+		return p.execute(f, "live", whole)
 	}
-	later := func(name, text string) func() *template.Template {
-		return sync.OnceValue(func() *template.Template { return parse(name, text) })
+	return p.execute(f, "layout", whole)
+}
+
+// execute renders one template, with times in the frame's zone.
+func (p *Pages) execute(f Frame, name string, view any) (string, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.templates == nil {
+		p.templates = template.Must(template.New("").Funcs(words(&p.clock)).ParseFS(files, "*.html"))
 	}
-	p.maintenance, p.act, p.settings = later("maintenance", maintenanceHTML), later("act", actHTML), later("settings", settingsHTML)
-	p.search, p.past = later("alerts", alertsHTML), later("history", pastHTML)
-	p.status = sync.OnceValue(func() *template.Template {
-		t := parse("status", statusHTML)
-		template.Must(t.AddParseTree("past", parse("history", pastHTML).Lookup("past").Tree)) // a tree of its own, since escaping changes it
-		return t
-	})
-	return p
-}
-
-// Status is the status page. With refresh a browser without JavaScript reloads it every few seconds.
-func (p *Pages) Status(s v1.Status, past Past, refresh bool) (string, error) {
-	v := newView(s, refresh)
-	v.Past = past
-	v.Past.Time = s.Time
-	return render(p.status, "status", v)
-}
-
-// Live is the part of the status page that changes, without the drawings of the past: the page's script asks for these
-// once a minute.
-func (p *Pages) Live(s v1.Status) (string, error) {
-	v := newView(s, true)
-	v.Past = p.Past(v1.History{Time: s.Time}, nil, false)
-	return render(p.status, "live", v)
-}
-
-// Outcome is the result of a form, or of an address that asks for something that does not exist.
-type Outcome struct {
-	Refused    bool
-	Away       bool // it was tried and did not work
-	Text, Next string
-}
-
-// Choice is a field of a form: one of several, a box to tick, or a text.
-type Choice struct {
-	Name, Label string
-	Options     []string // none: a box, or a text
-	Selected    string
-	Hint        string // of a text
-	Required    bool   // of a box: it must be ticked
-}
-
-// Form is what the page of one action shows.
-type Form struct {
-	v1.Status
-	Title     string
-	Outcome   *Outcome // nil: nothing was sent yet
-	Outlook   []string // what would happen
-	Hidden    map[string]string
-	Ask       *Choice // what has to be known first
-	Choices   []Choice
-	Button    string // empty: there is nothing to press
-	Barred    string // why the form would be refused from where it is read
-	AsksToken bool
-	Code      string
-	Path      string
-}
-
-// Form is the page of one action.
-func (p *Pages) Form(f Form) (string, error) { return render(p.act, "act", f) }
-
-// Settings is what the page of the settings shows. Their text has the secrets hidden already.
-type Settings struct {
-	v1.Status
-	Outcome  *Outcome // why there is nothing to show
-	Shown    v1.Settings
-	Versions []v1.SettingsVersion
-}
-
-// Settings is the page of the settings in use, or of an earlier version.
-func (p *Pages) Settings(s Settings) (string, error) { return render(p.settings, "settings", s) }
-
-func render(t func() *template.Template, part string, view any) (string, error) {
+	p.clock = f.clock()
 	var out bytes.Buffer
-	err := t().ExecuteTemplate(&out, part, view)
+	err := p.templates.ExecuteTemplate(&out, name, view)
 	return unturn.Replace(out.String()), err
 }
 

@@ -1,68 +1,27 @@
-// Keeps the status page up to date. The node makes all that is shown: this script only puts it in place, in the reader's time zone, and
-// says when the node no longer answers. Without the script the browser reloads the page.
+// Keeps a page up to date. The node renders all that is shown: this script only puts it in place, and says when the node is
+// unreachable. Without the script the browser reloads the page.
 "use strict";
 (() => {
-  const silence = 4000; // ms without an event after which the node is asked directly; events come every 3 s at least
-  const patience = 2500; // ms that it may take to answer
+  const silence = 4000; // ms without an event after which the node is polled; events come every 3 s at least
+  const patience = 2500; // ms that a poll may take
   const live = document.getElementById("live");
   const gone = document.getElementById("gone");
   const pace = document.getElementById("pace");
   const icon = document.querySelector("link[rel=icon]");
-  const page = new DOMParser();
-  let heard = performance.now(); // when the node was last heard of
-  let heardAt = new Date();
-  let lostAt = null; // since when it does not answer
-  let stopping = false; // it has said that it stops
-  let asking = false;
+  const parser = new DOMParser();
+  let heard = performance.now(); // when the last update came
+  let stopping = false; // the node has said that it stops
+  let polling = false;
   let source = null;
 
-  const clock = new Intl.DateTimeFormat([], {hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23", timeZoneName: "short"});
-  const calendar = new Intl.DateTimeFormat("sv-SE", {year: "numeric", month: "2-digit", day: "2-digit"}); // 2026-01-31
-
-  // local is a time in the reader's zone, with UTC next to it.
-  function local(iso) {
-    const t = new Date(iso);
-    const utc = iso.slice(11, 19) + " UTC";
-    const own = clock.format(t);
-    const day = calendar.format(t) === calendar.format(new Date()) ? "" : calendar.format(t) + " ";
-    return t.getTimezoneOffset() === 0 ? day + utc : day + own + " (" + utc + ")";
-  }
-
-  const zoneless = {
-    clock: new Intl.DateTimeFormat([], {hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23"}),
-    minute: new Intl.DateTimeFormat([], {hour: "2-digit", minute: "2-digit", hourCycle: "h23"}),
-  };
-
-  function localise(root) {
-    for (const t of root.querySelectorAll("time[datetime]")) {
-      const form = zoneless[t.className];
-      if (form) t.textContent = form.format(new Date(t.dateTime));
-      if (form || t.classList.contains("age")) t.title = local(t.dateTime);
-      else t.textContent = local(t.dateTime);
-    }
-  }
-
-  // Drawings of the past are made once a minute and for one time zone. The page's updates say only which minute it is.
-  const past = document.getElementById("past");
-  let drawn = past.dataset.minute;
-  const offset = () => -new Date().getTimezoneOffset();
-  async function draw(minute) {
-    if (drawn === minute) return;
-    drawn = minute;
-    try {
-      const zone = clock.formatToParts(new Date()).find(p => p.type === "timeZoneName");
-      const answer = await fetch("/history?" + new URLSearchParams({as: "part", zone: zone ? zone.value : "local", offset: offset()}), {cache: "no-store"});
-      const next = answer.ok && page.parseFromString(await answer.text(), "text/html").getElementById("past");
-      if (next) past.replaceChildren(...[...next.childNodes].map(n => document.importNode(n, true)));
-    } catch {} // the next minute is asked for again
+  // Updates are for this page, in the time zone that its address may name.
+  const query = new URLSearchParams({page: document.body.dataset.page});
+  for (const [name, value] of new URLSearchParams(location.search)) {
+    if (name === "zone" || name === "offset") query.set(name, value);
   }
 
   // become makes old like next and leaves alone what is the same: what is focused, unfolded or being read stays as it is.
   function become(old, next) {
-    if (old === past) {
-      draw(next.dataset.minute);
-      return;
-    }
     for (const a of [...old.attributes]) {
       if (!next.hasAttribute(a.name) && a.name !== "open") old.removeAttribute(a.name);
     }
@@ -90,101 +49,87 @@
     return after;
   }
 
+  const keyOf = n => n.nodeType === Node.ELEMENT_NODE && (n.dataset.key || n.getAttribute("id") || n.getAttribute("aria-labelledby")) || "";
+
   // match is the first from at on that can become want: of its kind and, where things have names, the very one.
   function match(at, want) {
-    const keyed = want.nodeType === Node.ELEMENT_NODE && (want.dataset.key || want.getAttribute("aria-labelledby"));
+    const key = keyOf(want);
     for (let n = at; n; n = n.nextSibling) {
-      if (n.nodeName !== want.nodeName) {
-        if (keyed) continue;
-        return null;
-      }
-      const key = n.nodeType === Node.ELEMENT_NODE && (n.dataset.key || n.getAttribute("aria-labelledby"));
-      if ((key || "") === (keyed || "")) return n;
-      if (!keyed) return null;
+      if (n.nodeName === want.nodeName && keyOf(n) === key) return n;
+      if (!key) return null;
     }
     return null;
   }
 
-  // show puts what the node has sent in place.
-  function show(html) {
-    const next = page.parseFromString(html, "text/html").getElementById("live");
+  // show puts an update in place.
+  function show(html, how) {
+    const next = parser.parseFromString(html, "text/html").getElementById("live");
     if (!next) return;
-    heard = performance.now();
-    heardAt = new Date();
-    localise(next);
-    become(live, next);
-    document.title = live.dataset.title;
-    if (icon.getAttribute("href") !== live.dataset.icon) icon.href = live.dataset.icon;
-    found();
-  }
-
-  function found() {
-    stopping = false;
-    if (lostAt === null) return;
-    lostAt = null;
-    gone.hidden = true;
-    live.classList.remove("stale");
-  }
-
-  // lost says that the page is outdated.
-  function lost() {
-    if (lostAt === null) {
-      lostAt = heardAt;
-      live.classList.add("stale");
-      gone.hidden = false;
-      document.title = "Gone: " + document.title;
+    if (next.dataset.version !== document.body.dataset.version) { // the node was upgraded, and has other styles
+      location.reload();
+      return;
     }
-    const seconds = Math.round((Date.now() - lostAt) / 1000);
-    const node = live.dataset.node;
-    const text = node + (stopping ? " was stopped" : " does not answer") + "; last heard of at " + local(lostAt.toISOString().slice(0, 19) + "Z") + ".";
+    heard = performance.now();
+    stopping = false;
+    become(live, next);
+    gone.hidden = true;
+    pace.textContent = how;
+    brand(live.dataset.level, live.dataset.icon);
+  }
+
+  // brand sets the title and the icon of the browser's tab.
+  function brand(level, picture) {
+    document.title = level + " · " + document.body.dataset.title;
+    if (icon.getAttribute("href") !== picture) icon.href = picture;
+  }
+
+  // lost marks the page as out of date. The next update removes the class again.
+  function lost() {
+    live.classList.add("stale");
+    gone.hidden = false;
+    brand("Unreachable", gone.dataset.icon);
+    const text = live.dataset.node + (stopping ? " was stopped" : " is unreachable") + ". The last update was at " + live.dataset.at + ".";
     const place = document.getElementById("gone-text");
     if (place.textContent !== text) place.textContent = text;
-    pace.textContent = "Trying again every few seconds, for " + seconds + " s so far.";
+    pace.textContent = "Retrying every few seconds.";
   }
 
-  // ask reads the page as a whole: is the node gone, or only its stream?
-  async function ask() {
-    if (asking) return;
-    asking = true;
+  // poll fetches one update: is the node unreachable, or only its stream?
+  async function poll() {
+    if (polling) return;
+    polling = true;
     try {
-      const answer = await fetch("/", {cache: "no-store", signal: AbortSignal.timeout(patience)});
-      if (!answer.ok) throw new Error(answer.statusText);
-      show(await answer.text());
-      pace.textContent = "Refreshed every few seconds.";
+      const response = await fetch("/?as=update&" + query, {cache: "no-store", signal: AbortSignal.timeout(patience)});
+      if (!response.ok) throw new Error(response.statusText);
+      show(await response.text(), "Refreshed every few seconds.");
     } catch {
       lost();
     } finally {
-      asking = false;
+      polling = false;
     }
   }
 
+  // listen keeps a stream open while the page is visible. A browser has only six connections to a node, so hidden tabs poll.
   function listen() {
-    source = new EventSource("/api/v1/events?as=page");
-    source.addEventListener("page", e => {
-      show(e.data);
-      pace.textContent = "Live: changes show within a second.";
-    });
+    if (document.hidden) {
+      source?.close();
+      return;
+    }
+    if (source && source.readyState !== EventSource.CLOSED) return;
+    source = new EventSource("/api/v1/events?as=page&" + query);
+    source.addEventListener("page", e => show(e.data, "Live: changes show within a second."));
     source.addEventListener("stopping", () => { stopping = true; });
-    source.addEventListener("error", ask);
+    source.addEventListener("error", poll);
   }
 
   setInterval(() => {
-    if (source.readyState === EventSource.CLOSED) listen(); // refused, such as with too many listeners
-    if (performance.now() - heard > silence) ask();
+    listen(); // again if it was refused, such as with too many listeners
+    if (performance.now() - heard > silence) poll();
   }, 1000);
-  // A page that was put to sleep, such as on a telephone, gets the current state at once.
-  document.addEventListener("visibilitychange", () => { if (!document.hidden && performance.now() - heard > patience) ask(); });
-  // A search says in which zone its times are.
-  live.addEventListener("submit", e => {
-    if (!e.target.classList.contains("find")) return;
-    const zone = clock.formatToParts(new Date()).find(p => p.type === "timeZoneName");
-    for (const [name, value] of [["zone", zone ? zone.value : "local"], ["offset", -new Date().getTimezoneOffset()]]) {
-      const field = document.createElement("input");
-      field.type = "hidden"; field.name = name; field.value = value;
-      e.target.append(field);
-    }
+  // A page that was put to sleep, such as on a phone, gets the current state at once.
+  document.addEventListener("visibilitychange", () => {
+    listen();
+    if (!document.hidden && performance.now() - heard > patience) poll();
   });
-  localise(document);
-  if (+past.dataset.offset !== offset()) draw("");
   listen();
 })();

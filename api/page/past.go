@@ -1,7 +1,6 @@
 package page
 
 import (
-	_ "embed" // the file below
 	"fmt"
 	"html/template"
 	"net/url"
@@ -12,9 +11,6 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/human"
 )
-
-//go:embed past.html
-var pastHTML string
 
 // Past is how the last days went, in words and drawings for one time zone.
 type Past struct {
@@ -55,9 +51,6 @@ const mostFaults = 5
 
 // Past makes words and drawings of a history. all lists every fault.
 func (p *Pages) Past(h v1.History, zone *time.Location, all bool) Past {
-	if zone == nil {
-		zone = p.zone
-	}
 	now := h.Time.In(zone)
 	_, offset := now.Zone()
 	out := Past{History: h, Offset: offset / 60, Drawn: len(h.Spans) > 0}
@@ -85,14 +78,11 @@ func (p *Pages) Past(h v1.History, zone *time.Location, all bool) Past {
 }
 
 // PastPart is the part of the status page that shows it.
-func (p *Pages) PastPart(past Past) (string, error) { return render(p.past, "past", past) }
+func (p *Pages) PastPart(f Frame, past Past) (string, error) { return p.execute(f, "past", past) }
 
 // History is the page of the history alone.
-func (p *Pages) History(s v1.Status, past Past) (string, error) {
-	return render(p.past, "history", struct {
-		v1.Status
-		Past Past
-	}{s, past})
+func (p *Pages) History(f Frame, past Past) (string, error) {
+	return p.render(f, layout{Page: "history", Title: "History", Live: true}, past)
 }
 
 // drawing is what words and pictures are made from.

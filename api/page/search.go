@@ -1,7 +1,6 @@
 package page
 
 import (
-	_ "embed" // the file below
 	"html/template"
 	"net/url"
 	"regexp"
@@ -12,33 +11,21 @@ import (
 	"scomconnector/poller/human"
 )
 
-//go:embed alerts.html
-var alertsHTML string
-
 // Search is what the page of a search shows.
 type Search struct {
-	v1.Status
+	Frame
 	Typed   string
-	Zone    string // of the reader; empty: the node's
-	Offset  int
 	Outcome *Outcome // why there is no answer
 	Trace   v1.Trace
-
-	zone *time.Location // in which times are read and shown
 }
 
 // Search is the page that says what became of alerts.
 func (p *Pages) Search(s Search) (string, error) {
-	s.zone = time.FixedZone(human.Clip(s.Zone, 20), s.Offset*60)
-	if s.Zone == "" {
-		_, seconds := s.Time.In(p.zone).Zone()
-		s.zone, s.Offset = p.zone, seconds/60
-	}
-	return render(p.search, "alerts", s)
+	return p.render(s.Frame, layout{Page: "alerts", Title: human.Join(": ", s.Typed, "Alerts"), Typed: s.Typed}, s)
 }
 
 // Local is a time in the page's zone.
-func (s Search) Local(t time.Time) time.Time { return t.In(s.zone) }
+func (s Search) Local(t time.Time) time.Time { return t.In(s.Zone) }
 
 // plainWords mean the same to every shell, and are no flags.
 var plainWords = regexp.MustCompile(`^[\p{L}\p{N}._:][\p{L}\p{N}._:-]*( +[\p{L}\p{N}._:][\p{L}\p{N}._:-]*)*$`)

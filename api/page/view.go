@@ -11,8 +11,6 @@ import (
 // view is what the template of the status page sees: the status, and what it says at a glance.
 type view struct {
 	v1.Status
-	Past    Past
-	Refresh bool
 	SCOMNow summary
 	LAMNow  summary
 	// OtherKinds: one of the destinations is no LAM.
@@ -51,8 +49,8 @@ type summary struct {
 // late is the lag in seconds that is worth a colour: several ordinary polls.
 const late = 120
 
-func newView(s v1.Status, refresh bool) view {
-	v := view{Status: s, Refresh: refresh, LagClass: "plain", ParkedNow: s.Parked.Count + s.Refused.Count}
+func newView(s v1.Status) view {
+	v := view{Status: s, LagClass: "plain", ParkedNow: s.Parked.Count + s.Refused.Count}
 	var consoles, lams []endpoint
 	for _, c := range s.SCOM {
 		consoles = append(consoles, endpoint{c.Name, c.State, c.InUse})

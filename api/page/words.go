@@ -16,85 +16,35 @@ import (
 	"scomconnector/poller/human"
 )
 
-// words are the functions of the templates.
-func (p *Pages) words() template.FuncMap {
+// words are the functions of the templates. Text of findings goes through coded, which also puts its times into the page's zone.
+func words(c *clock) template.FuncMap {
 	return template.FuncMap{
-		"style":  func() template.CSS { return template.CSS(style) }, // our own file, whose hash is in the policy
+		"style": func() template.CSS { return template.CSS(style) }, // our own files, whose hash is in the policy
+
 		"number": human.Number, "bytes": human.Size[int64], "rate": rate, "count": count, "lag": lag, "ms": milliseconds, "millis": millis,
-		"when": p.when, "age": p.age, "answered": p.answered, "clock": p.clock, "lasting": lasting, "nextTry": p.nextTry, "stamp": Stamp,
+
+		"when": c.when, "age": c.age, "answered": c.answered, "clock": c.text, "zone": c.zone, "offset": c.offset, "lasting": lasting, "stamp": Stamp,
 		"minute": func(t time.Time) int64 { return t.Unix() / 60 },
-		"word":   word, "icon": icon, "title": title, "colour": colour, "fateSign": fateSign, "levelSign": levelSign, "other": isOther, "sending": sending,
-		"brief": Brief, "coded": coded, "cause": causeWord, "scomLine": scomLine, "asked": Asked, "wanted": wanted, "ending": ending, "alertTitle": v1.AlertTitle,
+
+		"coded": func(text string) template.HTML { return coded(c.local(text)) },
+		"brief": Brief, "level": level, "levelSign": levelSign, "icon": icon, "alertTitle": v1.AlertTitle,
+
+		"fateSign": fateSign, "sending": sending,
+
+		"word": word, "other": isOther, "cause": causeWord, "scomLine": scomLine, "asked": Asked, "wanted": wanted, "ending": ending,
 	}
 }
 
-// colour is the level as people call it on the telephone.
-func colour(l v1.Level) string {
+// level is a verdict's level in a word.
+func level(l v1.Level) string {
 	switch l {
 	case v1.OK:
-		return "Green"
+		return "OK"
 	case v1.Degraded:
-		return "Amber"
+		return "Degraded"
 	}
-	return "Red"
+	return "Stopped"
 }
-
-// title is what a tab shows, the worst first.
-func title(s v1.Status) string {
-	return fmt.Sprintf("%s, %s: %s, SCOM connector", colour(s.Verdict.Level), s.Verdict.Level, s.Node)
-}
-
-// when is a time for people and for the script, which shows it in the reader's own zone.
-func (p *Pages) when(t time.Time) template.HTML {
-	if t.IsZero() {
-		return "never"
-	}
-	return template.HTML(fmt.Sprintf(`<time datetime="%s">%s</time>`, Stamp(t), template.HTMLEscapeString(p.clock(t))))
-}
-
-// age is how long ago something was, by the clock of the node that answers; the time itself shows when the pointer is on it.
-func (p *Pages) age(now, t time.Time) template.HTML {
-	if t.IsZero() {
-		return "never"
-	}
-	return template.HTML(fmt.Sprintf(`<time class="age" datetime="%s" title="%s">%s</time>`, Stamp(t), template.HTMLEscapeString(p.clock(t)), ago(now, t)))
-}
-
-// nextTry says when a server that is away is tried again. The script shows the time alone, in the reader's zone.
-func (p *Pages) nextTry(now time.Time, n v1.NextTry) template.HTML {
-	before, after := n.Words(now)
-	at := ""
-	if !n.At.IsZero() {
-		class, form := "clock", "15:04:05 UTC"
-		if n.Account != "" {
-			class, form = "minute", "15:04 UTC"
-		}
-		at = fmt.Sprintf(`<time class="%s" datetime="%s" title="%s">%s</time>`, class, Stamp(n.At), template.HTMLEscapeString(p.clock(n.At)), n.At.UTC().Format(form))
-	}
-	return template.HTML(template.HTMLEscapeString(before) + at + template.HTMLEscapeString(after))
-}
-
-// NextTry is the same as plain text, in UTC.
-func NextTry(n v1.NextTry, now time.Time) string {
-	before, after := n.Words(now)
-	if n.At.IsZero() {
-		return before
-	}
-	return before + n.At.UTC().Format("15:04:05 UTC") + after
-}
-
-// answered is the age of a good answer. A server without one may have answered another leader.
-func (p *Pages) answered(now, t time.Time) template.HTML {
-	if t.IsZero() {
-		return "none known yet"
-	}
-	return p.age(now, t)
-}
-
-// Stamp is a time as commands and addresses take it.
-func Stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
-
-func lasting(now, t time.Time) string { return human.Duration(now.Sub(t)) }
 
 // rate is a flow for people.
 func rate(perMinute float64) string {
@@ -113,37 +63,6 @@ func millis(ms float64) string {
 		return strconv.FormatFloat(ms, 'f', 1, 64) + " ms"
 	}
 	return strconv.FormatFloat(ms, 'f', 0, 64) + " ms"
-}
-
-// clock is a time for people: UTC, and the node's own zone if that differs.
-func (p *Pages) clock(t time.Time) string {
-	if t.IsZero() {
-		return "never"
-	}
-	utc, local := t.UTC(), t.In(p.zone)
-	text := utc.Format("2006-01-02 15:04:05") + " UTC"
-	if _, offset := local.Zone(); offset != 0 {
-		if local.YearDay() != utc.YearDay() {
-			return text + local.Format(" (2006-01-02 15:04:05 MST)")
-		}
-		text += local.Format(" (15:04:05 MST)")
-	}
-	return text
-}
-
-// ago is the age of t, by the clock of the node that answers.
-func ago(now, t time.Time) string {
-	if t.IsZero() {
-		return "never"
-	}
-	d := now.Sub(t)
-	switch {
-	case d < -5*time.Second:
-		return "in " + human.Duration(-d)
-	case d < time.Second:
-		return "just now"
-	}
-	return human.Duration(d) + " ago"
 }
 
 // lag is a delay in seconds for people.

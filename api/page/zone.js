@@ -1,12 +1,11 @@
-// Loads the page again in the browser's time zone, which the status page uses too. The node writes times into sentences and reads
-// typed ones, so it has to know the zone.
+// Tells the node the browser's time zone in a cookie. The node draws charts, writes times into sentences and reads typed times, so it
+// has to know the zone. Without scripts or cookies, all pages use the node's zone.
 "use strict";
 (() => {
-  const address = new URL(location.href);
   const offset = String(-new Date().getTimezoneOffset());
-  if (address.searchParams.get("zone") || offset === document.currentScript.dataset.offset) return;
-  const zone = new Intl.DateTimeFormat([], {timeZoneName: "short"}).formatToParts(new Date()).find(p => p.type === "timeZoneName");
-  address.searchParams.set("zone", zone ? zone.value : "local");
-  address.searchParams.set("offset", offset);
-  location.replace(address);
+  const cookie = "scomconnector_zone=" + offset + ":" + (Intl.DateTimeFormat().resolvedOptions().timeZone || "");
+  const stored = () => document.cookie.split("; ").includes(cookie);
+  if (stored()) return;
+  document.cookie = cookie + "; path=/; max-age=31536000; samesite=lax";
+  if (stored() && offset !== document.currentScript.dataset.offset) location.reload();
 })();

@@ -1,0 +1,51 @@
+package page
+
+// Outcome is the result of a form, or of an address that asks for something that does not exist.
+type Outcome struct {
+	Refused    bool
+	Away       bool // it was tried and did not work
+	Text, Next string
+}
+
+// titled is the title of a page with this outcome, which may be nil.
+func (o *Outcome) titled(title string) string {
+	switch {
+	case o == nil:
+		return title
+	case o.Refused:
+		return "Refused: " + title
+	case o.Away:
+		return "Not yet: " + title
+	}
+	return "Done: " + title
+}
+
+// Choice is a field of a form: one of several, a box to tick, or a text.
+type Choice struct {
+	Name, Label string
+	Options     []string // none: a box, or a text
+	Selected    string
+	Hint        string // of a text
+	Required    bool   // of a box: it must be ticked
+}
+
+// Form is what the page of one action shows.
+type Form struct {
+	Frame
+	Title     string
+	Outcome   *Outcome // nil: nothing was sent yet
+	Outlook   []string // what would happen
+	Hidden    map[string]string
+	Ask       *Choice // what has to be known first
+	Choices   []Choice
+	Button    string // empty: there is nothing to press
+	Barred    string // why the form would be refused from where it is read
+	AsksToken bool
+	Code      string
+	Path      string
+}
+
+// Form is the page of one action.
+func (p *Pages) Form(f Form) (string, error) {
+	return p.render(f.Frame, layout{Page: "act", Title: f.Outcome.titled(f.Title), Form: true}, f)
+}

@@ -1,0 +1,123 @@
+package page
+
+import (
+	"fmt"
+	"html/template"
+	"regexp"
+	"strings"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
+)
+
+// clock shows the times of one page, all in one zone, which the footer names.
+type clock struct {
+	now time.Time // in that zone
+}
+
+func (f Frame) clock() clock { return clock{f.Time.In(f.Zone)} }
+
+// text is a time with seconds, and with its date unless that is today.
+func (c *clock) text(t time.Time) string {
+	if t.IsZero() {
+		return "never"
+	}
+	t = t.In(c.now.Location())
+	if t.Format(time.DateOnly) == c.now.Format(time.DateOnly) {
+		return t.Format(time.TimeOnly)
+	}
+	return t.Format(time.DateTime)
+}
+
+// when is text as an element. UTC, which logs and commands use, shows when the pointer is on it.
+func (c *clock) when(t time.Time) template.HTML { return timeElement(t, Stamp(t), c.text(t)) }
+
+// age is how long ago something was, by the node's clock. The time itself shows when the pointer is on it.
+func (c *clock) age(now, t time.Time) template.HTML { return timeElement(t, c.text(t), ago(now, t)) }
+
+// answered is the age of a good response. A server without one may have responded to another leader.
+func (c *clock) answered(now, t time.Time) template.HTML {
+	if t.IsZero() {
+		return "none known yet"
+	}
+	return c.age(now, t)
+}
+
+// timeElement does not escape: title and text are formatted times.
+func timeElement(t time.Time, title, text string) template.HTML {
+	if t.IsZero() {
+		return "never"
+	}
+	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s">%s</time>`, Stamp(t), title, text))
+}
+
+// offset is the zone's minutes east of UTC.
+func (c *clock) offset() int {
+	_, seconds := c.now.Zone()
+	return seconds / 60
+}
+
+// zone names the zone: "UTC", or "EST (UTC-05:00)".
+func (c *clock) zone() string {
+	name, offset := c.now.Format("MST"), "UTC"+c.now.Format("-07:00")
+	switch {
+	case c.offset() == 0:
+		return "UTC"
+	case strings.ContainsAny(name, "+-"):
+		return offset
+	}
+	return name + " (" + offset + ")"
+}
+
+// utcOrQuoted matches a time as findings write it. Quoted text is matched too, only to be skipped: it is a user's or a server's.
+var utcOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|` + "`[^`]*`" + `|\b(\d{4}-\d\d-\d\d )?(\d\d:\d\d)(:\d\d)? UTC\b`)
+
+// local puts the times in a finding into the page's zone. Findings are written once for all readers, also by other nodes, so
+// they have UTC.
+func (c *clock) local(text string) string {
+	if c.offset() == 0 {
+		return text
+	}
+	return utcOrQuoted.ReplaceAllStringFunc(text, func(found string) string {
+		part := utcOrQuoted.FindStringSubmatch(found)
+		date, minute, second := part[1], part[2], part[3]
+		form := "2006-01-02 15:04"
+		if date == "" {
+			date, form = c.now.UTC().Format("2006-01-02 "), "15:04"
+		}
+		t, err := time.Parse("2006-01-02 15:04", date+minute)
+		if err != nil { // quoted text, or no time
+			return found
+		}
+		return t.In(c.now.Location()).Format(form) + second
+	})
+}
+
+// NextTry says in UTC when an unreachable server is retried.
+func NextTry(n v1.NextTry, now time.Time) string {
+	before, after := n.Words(now)
+	if n.At.IsZero() {
+		return before
+	}
+	return before + n.At.UTC().Format("15:04:05 UTC") + after
+}
+
+// Stamp is a time as commands and addresses take it.
+func Stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
+
+func lasting(now, t time.Time) string { return human.Duration(now.Sub(t)) }
+
+// ago is the age of t, by the node's clock.
+func ago(now, t time.Time) string {
+	d := now.Sub(t)
+	switch {
+	case t.IsZero():
+		return "never"
+	case d < -5*time.Second:
+		return "in " + human.Duration(-d)
+	case d < time.Second:
+		return "just now"
+	}
+	return human.Duration(d) + " ago"
+}
