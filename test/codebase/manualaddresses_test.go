@@ -50,6 +50,25 @@ func TestTheManualsAddressesAreReal(t *testing.T) {
 	}
 }
 
+// The examples of the API page, for curl and for PowerShell, use routes with methods that exist.
+func TestTheAPIExamplesUseRealRoutes(t *testing.T) {
+	paths := apiPaths(t)
+	examples := strings.Join(rig.ReadManualPage(t, "docs/api.md").Blocks, "")
+	requests := regexp.MustCompile(`"\$node(/[^"?]*)[^"]*"(.*)`).FindAllStringSubmatch(examples, -1)
+	for _, m := range requests {
+		method := "GET"
+		if strings.Contains(m[2], " -d ") || strings.Contains(m[2], " -Method Post") {
+			method = "POST"
+		}
+		if !slices.Contains(paths[m[1]], method) {
+			t.Errorf("docs/api.md uses %s %s, which openapi.yaml does not describe", method, m[1])
+		}
+	}
+	if len(requests) < 6 {
+		t.Errorf("only %d requests found: has the page's form changed?", len(requests))
+	}
+}
+
 // Each address with each method is in the table of who may do what, in the row where it belongs: the tests of package api see that the
 // node keeps to that.
 func TestTheSecurityPageNamesEveryAddress(t *testing.T) {
