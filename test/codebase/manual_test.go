@@ -222,6 +222,8 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue // it needs a Moogsoft: tested elsewhere
 			case what == "doctor --bundle":
 				args = []string{"doctor", "--bundle", filepath.Join(t.TempDir(), args[2]), "--node", node}
+			case what == "config show" && len(args) == 4 && args[2] == "--out":
+				args = []string{"config", "show", "--out", filepath.Join(t.TempDir(), args[3]), "--node", node}
 			case what == "config schema":
 				args = replaced(args, args[len(args)-1], filepath.Join(t.TempDir(), "schema.json"))
 			case args[0] == "backup":
