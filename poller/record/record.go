@@ -189,7 +189,7 @@ func (r *Record) failed(err error) {
 	defer r.mu.Unlock()
 	if r.fault.Err == nil {
 		r.fault.Since = time.Now().UTC()
-		r.cfg.Log.Warn("the record of alerts cannot be written; delivery goes on", "dir", r.cfg.Dir, "error", err)
+		r.cfg.Log.Warn("the record of alerts cannot be written; delivery continues", "dir", r.cfg.Dir, "error", err)
 	}
 	r.fault.Err = err
 }

@@ -419,6 +419,16 @@ func BenchmarkSearch(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+	b.Run("recent", func(b *testing.B) {
+		for b.Loop() {
+			b.ReportMetric(float64(len(r.Recent(b.Context(), 50, "alerts/").Alerts)), "alerts")
+		}
+	})
+	b.Run("recent, nothing", func(b *testing.B) {
+		for b.Loop() {
+			r.Recent(b.Context(), 50, "events/")
+		}
+	})
 	for name, words := range map[string][]string{"nothing": {"sql99"}, "host": {"srv0042"}, "everything": {"contoso"}} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

@@ -1,0 +1,81 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"scomconnector/poller/alert"
+)
+
+// Recent finds the n alerts that SCOM changed last, the newest first, in the pipelines whose names have the prefix. Each has all
+// entries about its last change, and no others.
+//
+// No entry is later than the end of its block, so the search stops at the first block that ends before the oldest of the n changes.
+// Unlike Search, it usually reads one or two blocks, however large the record is.
+func (r *Record) Recent(ctx context.Context, n int, prefix string) Found {
+	f := Found{Extent: r.extent()}
+	var u unpacker
+	for _, p := range r.places(0, 0) {
+		entries := p.tail
+		if entries == nil { // a tail does not know its end, and is always read
+			if len(f.Alerts) == n && p.to < f.Alerts[n-1].Match.LastModified {
+				continue
+			}
+			if ctx.Err() != nil {
+				f.Reached = max(f.Reached, p.to, 1)
+				continue
+			}
+			b, err := p.read()
+			if err == nil {
+				entries, err = u.read(&p.head, b)
+			}
+			if err != nil && fileExists(p.path) {
+				f.Broken++
+			}
+		}
+		for i := len(entries) - 1; i >= 0; i-- {
+			// An order has its own time in place of a version.
+			if e := &entries[i]; !e.ID.IsZero() && e.Fate != alert.FateOrdered && strings.HasPrefix(e.Pipeline, prefix) {
+				f.Alerts = keepNewest(f.Alerts, n, e)
+			}
+		}
+	}
+	for _, a := range f.Alerts {
+		slices.Reverse(a.Entries)
+		slices.SortStableFunc(a.Entries, func(a, b Entry) int { return cmp.Compare(a.At, b.At) })
+	}
+	return f
+}
+
+// NewestFirst is the order of Recent.
+func NewestFirst(a, b alert.Version) int {
+	if a.LastModified != b.LastModified {
+		return cmp.Compare(b.LastModified, a.LastModified)
+	}
+	return slices.Compare(a.ID[:], b.ID[:])
+}
+
+// maxDecisions bounds the entries that Recent keeps of one change, which can be sent again any number of times.
+const maxDecisions = 1000
+
+// keepNewest adds an entry to a sorted list of at most n alerts, if it is about one of their last changes or a later one.
+func keepNewest(all []Alert, n int, e *Entry) []Alert {
+	if len(all) == n && NewestFirst(e.Version, all[n-1].Match.Version) > 0 {
+		return all
+	}
+	if i := slices.IndexFunc(all, func(a Alert) bool { return a.ID == e.ID }); i >= 0 {
+		a := &all[i]
+		if e.LastModified == a.Match.LastModified && len(a.Entries) < maxDecisions {
+			a.Entries = append(a.Entries, *e)
+		}
+		if e.LastModified <= a.Match.LastModified {
+			return all
+		}
+		all = slices.Delete(all, i, i+1)
+	}
+	i, _ := slices.BinarySearchFunc(all, e.Version, func(a Alert, v alert.Version) int { return NewestFirst(a.Match.Version, v) })
+	all = slices.Insert(all, i, Alert{ID: e.ID, Match: *e, Entries: []Entry{*e}})
+	return all[:min(len(all), n)]
+}
