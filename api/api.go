@@ -54,6 +54,8 @@ type Deps struct {
 type Records interface {
 	// Trace says what became of alerts. ErrBusy, ErrQuestion and ErrNoRecord, wrapped.
 	Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
+	// Latest lists the alerts that changed last, with outcomes only. It uses the time zone of q, and is cheap. ErrNoRecord, wrapped.
+	Latest(ctx context.Context, q v1.TraceQuery) (v1.Trace, error)
 	// History is how the last days went.
 	History(ctx context.Context) v1.History
 	// Minutes calls each for every minute that is known, oldest first, until it returns an error.

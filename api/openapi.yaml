@@ -1342,6 +1342,8 @@ components:
           type: string
         host:
           type: string
+        severity:
+          type: string
         about:
           type: string
         answer:

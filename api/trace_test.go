@@ -29,6 +29,9 @@ func (*node) Trace(_ context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	}, nil
 }
 
+// Latest has no alerts.
+func (*node) Latest(context.Context, v1.TraceQuery) (v1.Trace, error) { return v1.Trace{}, nil }
+
 func TestASearchIsTakenAsItWasTyped(t *testing.T) {
 	h := (&node{status: healthy()}).handler("")
 	for _, c := range []struct {

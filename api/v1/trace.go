@@ -30,8 +30,10 @@ type TraceQuery struct {
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
 	What string    `json:"what,omitempty"` // one of Traces; empty: all
+	// AllDestinations adds the other destinations of each alert that What finds.
+	AllDestinations bool `json:"allDestinations,omitempty"`
 	// Zone is the reader's time zone, for times that are typed and shown, and Offset how many minutes it is east of UTC. An empty Zone
-	// is the node's.
+	// is the node's. If the node knows Zone as a name such as Europe/Berlin, it follows daylight saving and ignores Offset.
 	Zone   string `json:"zone,omitempty"`
 	Offset int    `json:"offset,omitempty"`
 }
@@ -55,8 +57,9 @@ type TracedAlert struct {
 	Word     string       `json:"word"` // that for people
 	Name     string       `json:"name"`
 	Host     string       `json:"host"`
-	About    string       `json:"about"`  // severity, priority, when it was raised, and whether it is open
-	Answer   string       `json:"answer"` // whether and since when the destination has it
+	Severity string       `json:"severity,omitempty"` // in SCOM; empty: not known
+	About    string       `json:"about"`              // severity, priority, when it was raised, and whether it is open
+	Answer   string       `json:"answer"`             // whether and since when the destination has it
 	Why      string       `json:"why"`
 	Do       string       `json:"do"`
 	Settings uint64       `json:"settings,omitempty"` // version of the settings that held it back

@@ -61,6 +61,7 @@ func TestEveryReleasedRequestIsAnswered(t *testing.T) {
 		`{"ask":"try","id":"a","what":"lam"}`:                                    `"fault":"no pipeline"`,
 		`{"ask":"simulate","id":"a","settings":"e30=","list":true}`:              `"pending":true`,
 		`{"ask":"trace","trace":{}}`:                                             `RecordDays`,
+		`{"ask":"latest","trace":{}}`:                                            `RecordDays`,
 		`{"ask":"record","after":7}`:                                             `"kept":false`,
 		`{"ask":"unrecorded","words":["sql07"]}`:                                 `"moreWaiting":false`,
 		`{"ask":"shown","now":true,"key":` + id + `}`:                            `"Known":false`,

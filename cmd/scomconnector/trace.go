@@ -14,28 +14,30 @@ import (
 )
 
 var traceCommand = command{
-	group: deliverGroup, name: "trace", arg: "[TEXT...]", short: "what became of an alert: delivered, held back, late, and why",
-	about: `Says what became of alerts at each destination: delivered, not delivered or unconfirmed, and the recorded cause. TEXT is
-a part of a host or of an alert's name, or its id from SCOM, in any letter case; * stands for any text, and several words
-must all match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 looks 30 minutes to each side. Times are those of this
-terminal. Any node can be asked.`,
-	notes: `example: scomconnector trace sql07 02:10
+	group: deliverGroup, name: "trace", arg: "[TEXT...]", short: "find an alert: delivered, filtered out or late, and why",
+	about: `Finds alerts and shows their outcome at each destination: delivered, not delivered or unconfirmed, with the recorded cause.
+TEXT is part of a host or alert name, or an alert ID from SCOM, in any letter case. * matches any text, and all words must
+match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 searches 30 minutes before and after it. Times are in this
+terminal's time zone. The command works on any node.`,
+	notes: `outcomes: held (filtered out), waiting (also retrying or on hold), parked, late (by more than a minute), delivered,
+          quiet (nothing new to send)
+example: scomconnector trace sql07 02:10
          scomconnector trace 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01 --all
          scomconnector trace --last 1h --what held
-exit code: 0 if the node answered, also if it found nothing`,
+exit code: 0 if the search ran, even if nothing matched`,
 	flags: func(fs *flag.FlagSet) action {
 		all := fs.Bool("all", false, "also print every step of each alert, with its time")
-		last := fs.String("last", "", "`SPAN` only what happened in this time before now: 30m, 6h, 7d")
-		from := fs.String("from", "", "`TIME` only what happened since then: "+v1.MomentForms)
-		to := fs.String("to", "", "`TIME` only what happened until then")
-		what := fs.String("what", "", "`FATE` only alerts of which this became: "+strings.Join(v1.Traces, ", "))
+		last := fs.String("last", "", "`SPAN` search only this much recent time: 30m, 6h, 7d")
+		from := fs.String("from", "", "`TIME` search from this time: "+v1.MomentForms)
+		to := fs.String("to", "", "`TIME` search up to this time")
+		what := fs.String("what", "", "`OUTCOME` filter by outcome: "+strings.Join(v1.Traces, ", "))
 		return asks(fs, func(t terminal, n *node, text string) error {
 			q := v1.TraceQuery{Text: text, What: *what}
 			if q.What != "" && !slices.Contains(v1.Traces, q.What) {
-				return usageError{fmt.Errorf("--what %q: accepted are %s", clip(q.What, 40), strings.Join(v1.Traces, ", "))}
+				return usageError{fmt.Errorf("--what %q: must be one of %s", clip(q.What, 40), strings.Join(v1.Traces, ", "))}
 			}
 			if *last != "" && *from != "" {
-				return usageError{fmt.Errorf("--last and --from exclude each other")}
+				return usageError{fmt.Errorf("--last and --from cannot be used together")}
 			}
 			for _, f := range []struct {
 				name, text string
@@ -51,7 +53,7 @@ exit code: 0 if the node answered, also if it found nothing`,
 				*f.at = at
 			}
 			if q.Text == "" && q.What == "" && q.From.IsZero() && q.To.IsZero() {
-				return usageError{fmt.Errorf("trace needs something to look for: a part of a host or of a name, an id, a time, or --last")}
+				return usageError{fmt.Errorf("trace needs something to search for: part of a host or alert name, an ID, a time, or --last")}
 			}
 			zone, offset := time.Now().Zone()
 			q.Zone, q.Offset = zone, offset/60
@@ -97,11 +99,11 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 			for _, s := range a.Steps {
 				line(s.Clock + "  " + s.Text)
 			}
-			line("id " + a.Alert)
+			line("ID " + a.Alert)
 		}
 	}
 	if found.More > 0 {
-		fmt.Fprintf(t.out, "\nAnd %d more: narrow the search, or give a time.\n", found.More)
+		fmt.Fprintf(t.out, "\n%d more not shown: narrow the search or add a time.\n", found.More)
 	}
 	fmt.Fprintf(t.out, "\n%s", folded(found.Searched, 0))
 	if !all && slices.ContainsFunc(found.Alerts, func(a v1.TracedAlert) bool { return len(a.Steps) > 0 }) {

@@ -29,7 +29,7 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 		b.load(answer, 1280)
 		var text string
 		b.ask("document.body.textContent", &text)
-		return strings.Contains(text, "The Filter held it back")
+		return strings.Contains(text, "It did not match the Filter")
 	})
 	rig.Await(t, "the history has begun", time.Minute, func() bool {
 		var drawn bool

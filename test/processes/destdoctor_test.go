@@ -64,8 +64,9 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 			return strings.Contains(out, want)
 		})
 	}
-	recorded(id, "All destinations were")
-	says(0, "trace "+id, "All destinations were told of it.", "Moogsoft has had it since", "Destination incidents has had it since", "Destination azure has had it since")
+	recorded(id, "delivered to all destinations")
+	says(0, "trace "+id, "It was delivered to all destinations.", "Moogsoft accepted it at",
+		"Destination incidents accepted it at", "Destination azure accepted it at")
 
 	apex.Set(publishertest.Faults{Status: 503})
 	azure.SetAzure(publishertest.AzureFaults{NoRole: true})
@@ -75,8 +76,8 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 		return strings.Count(out, "waiting for the destination") == 2
 	})
 	says(1, "doctor", "fail destination azure log-on: refuses access: the role is missing", "do: "+azurelogs.CauseRole.Do())
-	recorded("sql08", "Moogsoft has had it")
-	says(0, "trace sql08", "has confirmed nothing since", "Moogsoft has had it since")
+	recorded("sql08", "Moogsoft accepted it at")
+	says(0, "trace sql08", "has been down since", "Moogsoft accepted it at")
 	if _, out := rig.RunProgram(t, nil, "trace", "sql08", "--node", filepath.Join(node.Dir, "node.json")); strings.Contains(out, "No LAM") {
 		t.Errorf("the LAM has it:\n%s", out)
 	}

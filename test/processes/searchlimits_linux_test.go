@@ -72,13 +72,13 @@ func TestALongRecordIsSearchedWithinLimits(t *testing.T) {
 				freeze(n)
 				<-time.After(2 * time.Second)
 				thaw(n)
-			case strings.Contains(a.text, "Looked back to "):
+			case strings.Contains(a.text, "Searched back to "):
 				partial = a.text
 			}
 		}
 		return busy && partial != ""
 	})
-	if !strings.Contains(partial, "Older entries: narrow the search, or give a time.") {
+	if !strings.Contains(partial, "For older alerts, narrow the search or add a time.") {
 		t.Errorf("the part of an answer: %s", partial)
 	}
 }

@@ -23,7 +23,7 @@ func (w *world) lowly(host string) string {
 	id := strings.ToLower(w.group.Raise(a))
 	w.await("it is held back", 5*time.Minute, func() bool {
 		found := w.trace(w.members[0], id)
-		return len(found.Alerts) > 0 && found.Alerts[0].Word == "Held back"
+		return len(found.Alerts) > 0 && found.Alerts[0].Word == "Filtered out"
 	})
 	return id
 }
@@ -47,8 +47,8 @@ func TestAnAlertThatWasHeldBackIsSentByOrder(t *testing.T) {
 		if _, came := w.lams[0].Latest(other); came {
 			t.Error("the LAM has another one that the Filter holds back")
 		}
-		if got, want := w.traced(id, id, "Delivered late"), "Moogsoft has had it since TT, 5 min N s after it was raised. "+
-			"At TT it was held back by the Filter (settings version 1). It was sent by order of somebody on witness at TT."; got != want {
+		if got, want := w.traced(id, id, "Delivered late"), "Moogsoft accepted it at TT, 5 min N s after it was raised. "+
+			"At TT it was filtered out by the Filter (settings version 1). It was sent manually by somebody on witness at TT."; got != want {
 			t.Errorf("\n got %s\nwant %s", got, want)
 		}
 		if !strings.Contains(w.log.String(), "alert "+id+" sent to default whatever the Filter says: delivered") {

@@ -76,7 +76,7 @@ func TestARecordThatCannotBeWrittenStopsNothing(t *testing.T) {
 		w.raise(50)
 		w.awaitDelivered(time.Minute)
 		w.await("the page says that the record cannot be written", time.Minute, func() bool {
-			return strings.Contains(w.page("primary"), "The record of alerts cannot be written (") && strings.Contains(w.page("primary"), "cannot be looked up.")
+			return strings.Contains(w.page("primary"), "The record of alerts cannot be written (") && strings.Contains(w.page("primary"), "cannot be searched.")
 		})
 	})
 }

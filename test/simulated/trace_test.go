@@ -73,7 +73,7 @@ func TestAnotherNodeAnswersForALostLeader(t *testing.T) {
 			w.await(node+" answers for "+lost, time.Minute, func() bool {
 				found, err := w.operator(node).Trace(context.Background(), v1.TraceQuery{Text: id, Zone: "UTC"})
 				return err == nil && len(found.Alerts) == 1 && found.Alerts[0].Word == "Delivered" && strings.Contains(found.Alerts[0].Why, "LAM lam1 (default) accepted it") &&
-					strings.Contains(found.Searched, "Missing: what "+lost+" did after ")
+					strings.Contains(found.Searched, "Missing: the record of "+lost+" after ")
 			})
 		}
 	})
@@ -93,32 +93,32 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				a := disk("sql07.contoso.com")
 				a.Priority = 0
 				return "SQL07 disk", w.group.Raise(a)
-			}, "Held back",
-			"Moogsoft was never told of it. The Filter held it back: `priority != \"Low\"` was false, since its priority was Low. " +
-				"Do: if it should wake somebody, change the Filter; `scomconnector simulate new.json` says first what that does. To send this one now: `scomconnector send ID`",
+			}, "Filtered out",
+			"It was not sent to Moogsoft. It did not match the Filter: `priority != \"Low\"` was false, since its priority was Low. " +
+				"Do: to send such alerts, change the Filter; `scomconnector simulate new.json` previews the effect. To send this one now: `scomconnector send ID`",
 		},
 		"1 held back in maintenance": {
 			`"Filter": "!inMaintenance",`, func(w *world) (string, string) {
 				a := disk("sql07.contoso.com")
 				a.InMaintenance = true
 				return "sql07", w.group.Raise(a)
-			}, "Held back",
-			"Moogsoft was never told of it. The Filter held it back: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: end " +
-				"the maintenance mode in SCOM: then it is sent within 30 min. Or now: `scomconnector send ID`",
+			}, "Filtered out",
+			"It was not sent to Moogsoft. It did not match the Filter: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: stop " +
+				"maintenance mode in SCOM; the alert is then sent within 30 min. To send it now: `scomconnector send ID`",
 		},
 		"2 the account sees no such alert": {
 			"", func(w *world) (string, string) {
 				w.pass(3 * time.Minute) // the first reconcile
 				return "sql99", "no id"
 			}, "No match",
-			"Every word must be part of the alert's host, name or id. Do: use fewer words, or search for the alert's id from SCOM's console: then " +
-				"SCOM is asked for it, too",
+			"Every word must be part of the alert's host, name or ID. Do: use fewer words, or search for the alert's ID from the SCOM console, " +
+				"which also queries SCOM",
 		},
 		"3 SCOM showed it late": {
 			`"OverlapSeconds": 3600,`, func(w *world) (string, string) {
 				return "sql07", w.group.RaiseLate(disk("sql07.contoso.com"), 15*time.Minute)
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 15 min after it was raised. It first appeared in a poll at TT, at least 14 min after its time in SCOM. " +
+			"Moogsoft accepted it at TT, 15 min after it was raised. It first appeared in a poll at TT, at least 14 min after its time in SCOM. " +
 				"Do: compare the clocks of the management servers and of SCOM's database, and check the database's load.",
 		},
 		"4 the LAM was away": {
@@ -128,13 +128,13 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(30 * time.Second)
 				id := w.group.Raise(disk("sql07.contoso.com"))
 				w.pass(10 * time.Minute)
-				if got := timeless(w.trace("primary", "sql07").Now, id); !strings.Contains(got, "has confirmed nothing since TT: LAM lam1 cannot serve") {
+				if got := timeless(w.trace("primary", "sql07").Now, id); !strings.Contains(got, "has been down since TT: LAM lam1 cannot serve") {
 					w.t.Errorf("while it is away: %s", got)
 				}
 				w.lams[0].Set(publishertest.Faults{})
 				return "sql07", id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 10 min after it was raised. Moogsoft confirmed nothing from TT to TT. " +
+			"Moogsoft accepted it at TT, 10 min after it was raised. Moogsoft was down from TT to TT. " +
 				"Recorded at the time: LAM lam1 cannot serve now (HTTP 502 " +
 				"Bad Gateway).",
 		},
@@ -149,13 +149,13 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				})
 				return "sql07", id
 			}, "Parked",
-			"Moogsoft does not have it. It was parked at TT: posting to LAM lam1 failed with HTTP 400 Bad Request, \"Invalid severity\". Do: check the" +
-				" receiver, and Mapping in the settings; then `scomconnector parked retry KEY`",
+			"Moogsoft does not have it. It was parked at TT: the request to LAM lam1 failed with HTTP 400 Bad Request, \"Invalid severity\". Do: check the " +
+				"destination, and Mapping in the settings; then run `scomconnector parked retry KEY`",
 		},
 		"6 sent and accepted": {
 			`"ManagementGroup": "CONTOSO-MG",`, func(w *world) (string, string) { return "sql07", w.group.Raise(disk("sql07.contoso.com")) }, "Delivered",
-			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Do: if nobody was woken, " +
-				"look in Moogsoft for the signature `CONTOSO-MG::ID`",
+			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Do: if nobody was " +
+				"notified, search Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
 		"7 an echo of our own close": {
 			"", func(w *world) (string, string) {
@@ -166,8 +166,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				}
 				return "sql07", id
 			}, "Nothing new",
-			"Moogsoft has had it since TT, N s after it was raised. Its change of TT only showed the connector's own write to SCOM, and was withheld" +
-				" from this destination. Last request: moogsoft asked at TT to close it; SCOM had done so by TT.",
+			"Moogsoft accepted it at TT, N s after it was raised. Its change of TT was the connector's own write to SCOM, and was not sent " +
+				"to this destination. Last request: moogsoft asked at TT to close it; SCOM confirmed it at TT.",
 		},
 		"8 only the repeat count": {
 			`"SendRepeatCounts": false,`, func(w *world) (string, string) {
@@ -177,8 +177,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.group.Repeat(id)
 				return "sql07", id
 			}, "Nothing new",
-			"Moogsoft has had it since TT, N s after it was raised. At TT only its repeat count changed, to 1. That is not sent while " +
-				"`SendRepeatCounts` is off. Do: if each repeat should be told, set `SendRepeatCounts` to true.",
+			"Moogsoft accepted it at TT, N s after it was raised. At TT only its repeat count changed, to 1. That is not sent while " +
+				"`SendRepeatCounts` is off. Do: to send each repeat, set `SendRepeatCounts` to true.",
 		},
 		"9 never in SCOM": {
 			"", func(w *world) (string, string) {
@@ -186,13 +186,13 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.awaitDelivered(time.Minute)
 				return "{5D0C6C2E-8D0F-4A27-9C36-6A86B2EC7A01}", "no id"
 			}, "Not in SCOM",
-			"SCOM showed no alert with this id to CONTOSO\\svc-moogsoft, open or closed, when asked within the last minute. Do: copy the id from " +
-				"SCOM's console again. If the console shows the alert, check the scope of the account's role. By default SCOM deletes a closed alert " +
+			"SCOM returned no alert with this ID to CONTOSO\\svc-moogsoft, open or closed, when queried within the last minute. Do: copy the ID from " +
+				"the SCOM console again. If the console shows the alert, check the scope of the account's role. By default SCOM deletes a closed alert " +
 				"after 7 days.",
 		},
 		"10 before the record begins": {
 			"", func(*world) (string, string) { return "sql07 1999-12-24T02:10", "no id" }, "Not recorded",
-			"This record begins on 1 January, TT UTC. What was before that cannot be looked up.",
+			"The record begins on 1 January, TT UTC. Earlier alerts cannot be searched.",
 		},
 		"closed by a person": {
 			"", func(w *world) (string, string) {
@@ -203,8 +203,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(2 * time.Second)
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
-				"last modified by CONTOSO\\jdoe; Moogsoft accepted the close at TT. Do: if nobody was woken, look in Moogsoft for the signature " +
+			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
+				"last modified by CONTOSO\\jdoe; Moogsoft accepted the close at TT. Do: if nobody was notified, search Moogsoft for the signature " +
 				"`CONTOSO-MG::ID`",
 		},
 		"1 held back in maintenance, without a reconcile": {
@@ -212,9 +212,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				a := disk("sql07.contoso.com")
 				a.InMaintenance = true
 				return "sql07", w.group.Raise(a)
-			}, "Held back",
-			"Moogsoft was never told of it. The Filter held it back: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: end " +
-				"the maintenance mode in SCOM: then it is sent with its next change. Or now: `scomconnector send ID`",
+			}, "Filtered out",
+			"It was not sent to Moogsoft. It did not match the Filter: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: stop " +
+				"maintenance mode in SCOM; the alert is then sent with its next change. To send it now: `scomconnector send ID`",
 		},
 		"4 a backlog": {
 			`"MaxBatchEvents": 1,` + quick, func(w *world) (string, string) {
@@ -225,7 +225,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(4 * time.Minute)
 				return id, id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 1 min N s after it was raised. It was read at TT. No cause of the delay is recorded.",
+			"Moogsoft accepted it at TT, 1 min N s after it was raised. It was read at TT. No cause of the delay is recorded.",
 		},
 		"4 the only LAM is away": {
 			quick, func(w *world) (string, string) {
@@ -236,8 +236,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(time.Minute)
 				return "sql07", "no id"
 			}, "No match",
-			"Every word must be part of the alert's host, name or id. Do: use fewer words, or search for the alert's id from SCOM's console: then " +
-				"SCOM is asked for it, too",
+			"Every word must be part of the alert's host, name or ID. Do: use fewer words, or search for the alert's ID from the SCOM console, " +
+				"which also queries SCOM",
 		},
 		"9 in SCOM, and not read yet": {
 			quick, func(w *world) (string, string) {
@@ -247,7 +247,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				id := w.group.Raise(disk("sql07.contoso.com"))
 				return id, id
 			}, "Waiting",
-			"Moogsoft does not have it yet. This destination's cursor has not reached its change of TT. Moogsoft has confirmed nothing since TT: LAM" +
+			"Moogsoft does not have it yet. This destination's cursor has not reached its change of TT. Moogsoft has been down since TT: LAM" +
 				" lam1 cannot serve now (HTTP 502 Bad Gateway).",
 		},
 		"9 from before the first start": {
@@ -262,7 +262,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(time.Minute)
 				return id, id
 			}, "Not recorded",
-			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry of it for this destination. It was last changed " +
+			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry for it at this destination. It was last changed " +
 				"before TT, and `FirstStart` selects only later changes. The record of primary is known to be complete only since TT.",
 		},
 		"10 the cluster remembers more than the record": {
@@ -277,8 +277,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.await("it leads again", time.Minute, func() bool { return w.leader() == "primary" })
 				return id, id
 			}, "Not recorded",
-			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry of it for this destination. The cluster remembers " +
-				"its change of TT as handled: delivered, parked or withheld. The record of primary is known to be complete only since TT.",
+			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry for it at this destination. The cluster state " +
+				"shows its change of TT as handled: delivered, parked or skipped. The record of primary is known to be complete only since TT.",
 		},
 		"closed by SCOM": {
 			"", func(w *world) (string, string) {
@@ -289,8 +289,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(2 * time.Second)
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
-				"last modified by System; Moogsoft accepted the close at TT. Do: if nobody was woken, look in Moogsoft for the signature " +
+			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
+				"last modified by System; Moogsoft accepted the close at TT. Do: if nobody was notified, search Moogsoft for the signature " +
 				"`CONTOSO-MG::ID`",
 		},
 		"SCOM refuses to close it": {
@@ -304,9 +304,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				}
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Last request: moogsoft " +
+			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Last request: moogsoft " +
 				"asked at TT to close it; the request was parked: The current alert cannot be closed as the monitor that has generated this alert is " +
-				"still unhealthy. Do: if nobody was woken, look in Moogsoft for the signature `CONTOSO-MG::ID`",
+				"still unhealthy. Do: if nobody was notified, search Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
 		"SCOM shows it no longer": {
 			"", func(w *world) (string, string) {
@@ -317,8 +317,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(2 * time.Hour)
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft has had it since TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. SCOM no longer showed it; " +
-				"Moogsoft accepted the close at TT. Do: if nobody was woken, look in Moogsoft for the signature `CONTOSO-MG::ID`",
+			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was no longer in SCOM; " +
+				"Moogsoft accepted the close at TT. Do: if nobody was notified, search Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
 		"SCOM was away": {
 			quick, func(w *world) (string, string) {
@@ -331,7 +331,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.consoles[0].Heal()
 				return "sql07", id
 			}, "Delivered late",
-			"Moogsoft has had it since TT, 5 min after it was raised. SCOM could not be read from TT to TT. " +
+			"Moogsoft accepted it at TT, 5 min after it was raised. SCOM could not be polled from TT to TT. " +
 				"Recorded at the time: SCOM console scom1 answers 503 Service Unavailable.",
 		},
 	} {

@@ -27,8 +27,8 @@ func TestAnAlertIsLateSinceNobodyLed(t *testing.T) {
 		w.pass(5 * time.Second)
 		got := w.traced(id, id, "Delivered late")
 		away := wording.NodesAway.Fill(wording.Facts{Node: "secondary and witness", Count: 2})
-		if got != "Moogsoft has had it since TT, 2 min N s after it was raised. "+
-			"Node primary knew of no leader from TT to TT. Recorded at the time: "+away+"." {
+		if got != "Moogsoft accepted it at TT, 2 min N s after it was raised. "+
+			"Node primary had no leader from TT to TT. Recorded at the time: "+away+"." {
 			t.Errorf("got %s", got)
 		}
 	})
@@ -73,6 +73,6 @@ func TestAWitnessHasAnotherNodeAnswer(t *testing.T) {
 		w.stop("secondary")
 		w.stop("primary")
 		_, err := w.operator("witness").Trace(context.Background(), v1.TraceQuery{Text: id})
-		w.refusedWith(err, 404, "this node keeps no record of alerts, and is a witness. Ask primary or secondary")
+		w.refusedWith(err, 404, "this node keeps no record of alerts because it is a witness. Use primary or secondary")
 	})
 }

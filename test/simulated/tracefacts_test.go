@@ -43,16 +43,16 @@ func TestTraceTellsARequestAsAStep(t *testing.T) {
 		w.pass(10 * time.Second)
 		w.ask("primary", id, "Acknowledged")
 		w.pass(10 * time.Second)
-		w.checkLine("primary", id, "default", v1.DeliveryConfirmed, "to acknowledge it; SCOM had done so")
+		w.checkLine("primary", id, "default", v1.DeliveryConfirmed, "to acknowledge it; SCOM confirmed it")
 		w.group.SetState(id, scomtest.Closed, "System")
 		w.pass(time.Minute)
 		w.ask("primary", id, "")
 		w.pass(10 * time.Second)
-		w.checkLine("primary", id, "default", v1.DeliveryConfirmed, "has had it since", "to close it; nothing was written")
+		w.checkLine("primary", id, "default", v1.DeliveryConfirmed, "accepted it at", "to close it; nothing was written")
 		if a := w.checkLine("primary", id, "hook", v1.DeliveryNone, "Computers"); a.Fate != v1.TracedHeld || strings.Contains(a.Why+a.Do, "Filter") {
 			t.Errorf("got %+v", a)
 		}
-		if got := w.trace("primary", id).Summary; !strings.Contains(got, "Not every destination") {
+		if got := w.trace("primary", id).Summary; !strings.Contains(got, "not sent to all destinations") {
 			t.Errorf("got %s", got)
 		}
 	})
@@ -95,7 +95,7 @@ func TestTraceDeniesOnlyWhatWasClearlyRefused(t *testing.T) {
 		for _, f := range []publishertest.Faults{{TakenThenCut: true}, {Status: 401}} {
 			w.lams[0].Set(f)
 			w.pass(time.Minute)
-			w.checkLine("secondary", id, "default", v1.DeliveryUnconfirmed, "without a clear answer")
+			w.checkLine("secondary", id, "default", v1.DeliveryUnconfirmed, "no clear response")
 		}
 		w.lams[0].Set(publishertest.Faults{})
 		before := w.status("primary").Pipelines[0].Sent
@@ -110,7 +110,7 @@ func TestTraceDeniesNothingAcrossAGap(t *testing.T) {
 		id := w.lowly("sql07.contoso.com")
 		w.checkLine("primary", id, "default", v1.DeliveryNone)
 		w.crash("secondary")
-		w.checkLine("primary", id, "default", v1.DeliveryUnconfirmed, "The Filter held it back", "secondary is not available")
+		w.checkLine("primary", id, "default", v1.DeliveryUnconfirmed, "It did not match the Filter", "secondary is not available")
 		if err := os.RemoveAll(filepath.Join(w.records, "secondary")); err != nil {
 			t.Fatal(err)
 		}

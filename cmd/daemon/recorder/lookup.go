@@ -45,7 +45,7 @@ func (t *Tracer) Lookup(ctx context.Context, id alert.ID) trace.Shown {
 func (t *Tracer) lookup(ctx context.Context, q lookupQuestion) trace.Shown {
 	shown, err := lookupCall.AskLeader(ctx, t.Peers, q)
 	if err != nil {
-		return trace.Shown{Why: "the leader cannot be asked: " + err.Error()}
+		return trace.Shown{Why: "the leader is unreachable: " + err.Error()}
 	}
 	return shown
 }
@@ -77,7 +77,7 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 	case known:
 		return a.Shown
 	case soon:
-		return trace.Shown{Why: "SCOM was asked for an alert less than 5 seconds ago; try again"}
+		return trace.Shown{Why: "SCOM was queried for another alert less than 5 seconds ago; try again"}
 	}
 	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout-time.Second)
 	defer cancel()
@@ -89,7 +89,7 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 		}
 		return nil
 	}); err != nil {
-		return trace.Shown{Why: "asking SCOM failed: " + human.Clip(err.Error(), 200)}
+		return trace.Shown{Why: "the query to SCOM failed: " + human.Clip(err.Error(), 200)}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

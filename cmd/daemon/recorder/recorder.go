@@ -81,7 +81,7 @@ func (r *Recorder) Warnings() []string {
 	if f.Err == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("The record of alerts cannot be written (%v): what became of alerts since %s cannot be looked up.", f.Err, f.Since.Format("15:04 UTC"))}
+	return []string{fmt.Sprintf("The record of alerts cannot be written (%v): alerts since %s cannot be searched.", f.Err, f.Since.Format("15:04 UTC"))}
 }
 
 // NoLeader notes that nobody led for some time, and why.

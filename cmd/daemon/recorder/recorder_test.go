@@ -2,7 +2,10 @@ package recorder
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -85,6 +88,42 @@ func TestAnAlertIsTracedOnTheNodeThatDidNotDeliverIt(t *testing.T) {
 			t.Errorf("got %+v, %v, want the alert as delivered", got, err)
 		}
 	})
+}
+
+func TestTheLatestAlertsNeedNoSearchSlotAndAreShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMember(t, "primary")
+		defer m.run(t)()
+		for range maxSearches {
+			m.searches <- struct{}{}
+		}
+		listed := func(want int) {
+			if got, err := m.Latest(t.Context(), v1.TraceQuery{}); err != nil || len(got.Alerts) != want {
+				t.Errorf("got %+v, %v; want %d alerts", got, err, want)
+			}
+		}
+		deliver(m.Pipeline(usual, 1), 1, 0)
+		var readers sync.WaitGroup
+		for range 5 {
+			readers.Go(func() { listed(1) })
+		}
+		readers.Wait()
+		deliver(m.Pipeline(usual, 1), 2, 0)
+		listed(1)
+		<-time.After(keepRecent)
+		listed(2)
+	})
+}
+
+func TestAnAnswerToAWitnessLosesOnlyWholeAlerts(t *testing.T) {
+	found := v1.Trace{More: 1}
+	for i := range 20 * 32 {
+		found.Alerts = append(found.Alerts, v1.TracedAlert{Alert: strconv.Itoa(i / 32), Why: strings.Repeat("x", 3000)})
+	}
+	got := shortened(found)
+	if text, _ := json.Marshal(got); len(text) > maxAnswerBytes || len(got.Alerts) == 0 || len(got.Alerts) != (21-got.More)*32 {
+		t.Errorf("got %d lines and %d more alerts in %d bytes", len(got.Alerts), got.More, len(text))
+	}
 }
 
 // The answer is kept for a minute and shown to everybody, so a reader who closes the page too soon must not cut it short.

@@ -2,6 +2,7 @@ package recorder
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,9 +28,13 @@ const (
 	searchTime  = 2 * time.Second
 	// maxRequests bounds the waiting close requests that a search looks through, the oldest first.
 	maxRequests = 1000
+	// maxAnswerBytes keeps an answer to a witness, in base64, below the 1 MiB of a frame between nodes.
+	maxAnswerBytes = 700 << 10
 )
 
 const traceCall rpc.Call[traceQuestion, v1.Trace] = "trace"
+
+var errRecordOff = fmt.Errorf("%w: RecordDays is 0 in its node.json", api.ErrNoRecord)
 
 type traceQuestion struct {
 	Trace *v1.TraceQuery `json:"trace,omitempty"`
@@ -51,6 +56,7 @@ type Tracer struct {
 	delivery Delivery
 	status   func() v1.Status
 	searches chan struct{} // a slot for each search that may run
+	recent   recent
 	lookups  lookups
 	renames  renames
 }
@@ -58,7 +64,8 @@ type Tracer struct {
 // NewTracer returns the node's Tracer, and serves the other nodes' searches. status returns the node's status.
 func NewTracer(r *Recorder, inUse *settings.Current, delivery Delivery, status func() v1.Status) *Tracer {
 	t := &Tracer{Recorder: r, settings: inUse, delivery: delivery, status: status, searches: make(chan struct{}, maxSearches)}
-	traceCall.Serve(r.Peers, t.serveTrace)
+	traceCall.Serve(r.Peers, forWitness(t.Trace))
+	latestCall.Serve(r.Peers, forWitness(t.Latest))
 	unrecordedCall.Serve(r.Peers, func(ctx context.Context, q wordsQuestion) (unrecorded, error) { return t.unrecorded(ctx, q.Words), nil })
 	lookupCall.Serve(r.Peers, func(ctx context.Context, q lookupQuestion) (trace.Shown, error) { return t.serveLookup(ctx, q), nil })
 	return t
@@ -67,10 +74,10 @@ func NewTracer(r *Recorder, inUse *settings.Current, delivery Delivery, status f
 // Trace implements api.Records, from this node's record. A witness has none, and asks another node.
 func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	if t.Node.Role == cluster.Witness {
-		return t.traceElsewhere(ctx, q)
+		return t.traceElsewhere(ctx, traceCall, q)
 	}
 	if t.record == nil {
-		return v1.Trace{}, fmt.Errorf("%w: RecordDays is 0 in its node.json", api.ErrNoRecord)
+		return v1.Trace{}, errRecordOff
 	}
 	question, err := trace.Read(q, time.Now(), time.Local)
 	if err != nil {
@@ -94,27 +101,46 @@ func (t *Tracer) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 }
 
 // traceElsewhere has the first node answer that can.
-func (t *Tracer) traceElsewhere(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
+func (t *Tracer) traceElsewhere(ctx context.Context, call rpc.Call[traceQuestion, v1.Trace], q v1.TraceQuery) (v1.Trace, error) {
 	var others []string
 	for _, m := range t.Cluster.View().Members {
 		if m.NodeID == t.Node.NodeID || m.Role == cluster.Witness {
 			continue
 		}
 		if m.Present() {
-			if answer, err := traceCall.Ask(ctx, t.Peers, m.NodeID, traceQuestion{&q}); err == nil {
+			if answer, err := call.Ask(ctx, t.Peers, m.NodeID, traceQuestion{&q}); err == nil {
 				return answer, nil
 			}
 		}
 		others = append(others, m.NodeID)
 	}
-	return v1.Trace{}, fmt.Errorf("%w, and is a witness. Ask %s", api.ErrNoRecord, human.List(others, "or"))
+	return v1.Trace{}, fmt.Errorf("%w because it is a witness. Use %s", api.ErrNoRecord, human.List(others, "or"))
 }
 
-func (t *Tracer) serveTrace(ctx context.Context, q traceQuestion) (v1.Trace, error) {
-	if q.Trace == nil {
-		return v1.Trace{}, errors.New("the request has no question")
+// forWitness serves another node's search.
+func forWitness(search func(context.Context, v1.TraceQuery) (v1.Trace, error)) func(context.Context, traceQuestion) (v1.Trace, error) {
+	return func(ctx context.Context, q traceQuestion) (v1.Trace, error) {
+		if q.Trace == nil {
+			return v1.Trace{}, errors.New("the request has no query")
+		}
+		found, err := search(ctx, *q.Trace)
+		return shortened(found), err
 	}
-	return t.Trace(ctx, *q.Trace)
+}
+
+// shortened leaves out whole alerts from the end, until the rest fits into an answer between nodes.
+func shortened(found v1.Trace) v1.Trace {
+	lines, size := found.Alerts, 0
+	for begin, end := 0, 0; begin < len(lines); begin = end {
+		for end < len(lines) && lines[end].Alert == lines[begin].Alert {
+			end++
+		}
+		text, _ := json.Marshal(lines[begin:end]) // an error shows when the answer is encoded
+		if size += len(text); size > maxAnswerBytes && begin > 0 {
+			found.Alerts, found.More = found.Alerts[:min(begin, len(found.Alerts))], found.More+1
+		}
+	}
+	return found
 }
 
 // known is what the words of an answer need besides the record.

@@ -20,7 +20,7 @@ func (s *story) cause(out *v1.TracedAlert) {
 	case s.queued && (s.last == nil || s.last.Fate != alert.FateRefused):
 		out.Why = sentences("It was read from SCOM, and is in this destination's queue.", s.obstacle(s.dest))
 	case s.order != nil:
-		text := fmt.Sprintf("%s ordered it to be sent at %s; no result is recorded.", cmp.Or(v1.OneLine(s.order.By), "Somebody"), s.at(s.order.LastModified))
+		text := fmt.Sprintf("%s asked at %s to send it; no result is recorded.", cmp.Or(v1.OneLine(s.order.By), "Somebody"), s.at(s.order.LastModified))
 		out.Why = sentences(text, s.obstacle(s.dest))
 	case !s.queued && s.unreadChange():
 		s.awaitsReading(out)
@@ -41,16 +41,16 @@ func (s *story) decided(out *v1.TracedAlert) {
 		s.delivered(out)
 	case e.NotFound():
 		out.Fate, out.Word = v1.TracedQuiet, "Nothing to close"
-		out.Why = "Its close was posted at " + s.at(e.At) + ". The destination did not have the alert: it answered HTTP 404."
+		out.Why = "Its close was sent at " + s.at(e.At) + ". The destination did not have the alert (HTTP 404)."
 	case e.Fate == alert.FateHeld:
 		s.held(out)
 	case e.Fate == alert.FateNoRoom:
-		out.Why = "At " + s.at(e.At) + " too many alerts were open to remember one more."
-		out.Do = "close alerts in SCOM, or narrow the Filter: then it is sent by itself"
+		out.Why = "At " + s.at(e.At) + " the limit of open alerts was reached."
+		out.Do = "close alerts in SCOM, or narrow the Filter. It is then sent automatically."
 	case e.Fate == alert.FateRefused:
-		out.Why = human.Sentence(fmt.Sprintf("It was set aside at %s: %s", s.at(e.At), s.refusal(e)))
+		out.Why = human.Sentence(fmt.Sprintf("It was rejected at %s: %s", s.at(e.At), s.refusal(e)))
 		if s.queued {
-			out.Why += " It is tried again by itself."
+			out.Word, out.Why = "Retrying", out.Why+" It is retried automatically."
 		}
 	case e.Fate == alert.FateParked:
 		s.parked(out)
@@ -58,11 +58,11 @@ func (s *story) decided(out *v1.TracedAlert) {
 		s.repeat(out)
 	case e.Fate == alert.FateEcho:
 		out.Fate, out.Word = v1.TracedQuiet, "Nothing new"
-		out.Why = "Its change of " + s.at(e.LastModified) + " only showed the connector's own write to SCOM, and was withheld from this destination."
+		out.Why = "Its change of " + s.at(e.LastModified) + " was the connector's own write to SCOM, and was not sent to this destination."
 	case e.Fate == alert.FateUnchanged, e.Fate == alert.FateEarlier, e.Fate == alert.FateHolding, e.Fate == alert.FateSpared:
 		s.withheld(out)
 	default:
-		out.Fate, out.Word, out.Why = v1.TracedNone, "Not known", "Its last entry is of a kind that this release does not know."
+		out.Fate, out.Word, out.Why = v1.TracedNone, "Unknown", "Its last entry is of a kind that this release does not know."
 	}
 }
 
@@ -99,50 +99,50 @@ func (s *story) awaitsReading(out *v1.TracedAlert) {
 
 // noEntry lists what is known where the destination has no entry.
 func (s *story) noEntry(out *v1.TracedAlert) {
-	out.Fate, out.Word, out.Why = v1.TracedNone, "Not recorded", "The record has no entry of it for this destination."
+	out.Fate, out.Word, out.Why = v1.TracedNone, "Not recorded", "The record has no entry for it at this destination."
 	key, parked := s.Parked(s.dest.Pipeline, s.id)
 	v, handled := s.Handled(s.dest.Pipeline, s.id)
 	switch at := s.latest.LastModified; {
 	case parked:
 		out.Fate, out.Word, out.Do = v1.TracedParked, "Parked", "look for "+code(key)+" in `scomconnector parked list`"
 	case handled && v.IsAttempt():
-		out.Why += " The cluster remembers that its change of " + s.at(v.Modified()) + " was about to be posted, and has no receipt."
+		out.Why += " The cluster state shows that its change of " + s.at(v.Modified()) + " was about to be sent, but not the result."
 	case handled && v.LastModified != 0:
-		out.Why += " The cluster remembers its change of " + s.at(v.LastModified) + " as handled: delivered, parked or withheld."
+		out.Why += " The cluster state shows its change of " + s.at(v.LastModified) + " as handled: delivered, parked or skipped."
 	case at != 0 && at < s.dest.Floor:
 		out.Why += " It was last changed before " + s.at(s.dest.Floor) + ", and `FirstStart` selects only later changes."
 	case len(s.dest.Groups) > 0:
-		out.Why += " It reads only the `Groups` " + v1.OneLine(strings.Join(s.dest.Groups, ", ")) + "; alerts outside them leave no entry."
+		out.Why += " The destination gets only the `Groups` " + v1.OneLine(strings.Join(s.dest.Groups, ", ")) + "; other alerts are not recorded."
 	}
 }
 
 func (s *story) held(out *v1.TracedAlert) {
-	out.Fate, out.Word, out.Settings = v1.TracedHeld, "Held back", s.last.Settings
+	out.Fate, out.Word, out.Settings = v1.TracedHeld, "Filtered out", s.last.Settings
 	computers, parts := heldBy(s.last)
 	if computers {
-		out.Why = "`Computers` held it back: its host did not match."
+		out.Why = "Its host did not match `Computers`."
 	}
 	if len(parts) > 0 {
 		var why []string
 		for _, f := range parts {
 			why = append(why, wasFalse(f))
 		}
-		out.Why = sentences(out.Why, "The "+s.filter()+" held it back: "+strings.Join(why, "; ")+".")
+		out.Why = sentences(out.Why, "It did not match the "+s.filter()+": "+strings.Join(why, "; ")+".")
 	}
-	out.Why = cmp.Or(out.Why, "The settings held it back; which one is not recorded.")
+	out.Why = cmp.Or(out.Why, "It was filtered out; the setting responsible is not recorded.")
 	send := s.sendCommand(out)
 	switch {
 	case s.stream == streamEvents:
-		out.Do = "if such events should be sent, change " + s.holder(s.last) + "."
+		out.Do = "to send such events, change " + s.holder(s.last) + "."
 	case !computers && len(parts) == 1 && inMaintenance(parts[0]) && s.latest.State != alert.StateClosed:
 		when := "with its next change"
 		if s.Reconcile > 0 {
 			when = "within " + human.Duration(s.Reconcile)
 		}
-		out.Do = "end the maintenance mode in SCOM: then it is sent " + when + ". Or now: " + code(send)
+		out.Do = "stop maintenance mode in SCOM; the alert is then sent " + when + ". To send it now: " + code(send)
 	default:
-		out.Do = "if it should wake somebody, change " + s.holder(s.last) +
-			"; `scomconnector simulate new.json` says first what that does. To send this one now: " + code(send)
+		out.Do = "to send such alerts, change " + s.holder(s.last) +
+			"; `scomconnector simulate new.json` previews the effect. To send this one now: " + code(send)
 	}
 }
 
@@ -183,16 +183,16 @@ func (s *story) filter() string {
 // refusal says why an event was set aside or parked. A status may come from a proxy, or from the limit of a request's size.
 func (s *story) refusal(e *record.Entry) string {
 	if e.LAM == "" {
-		return with("no event could be made of it", e.Said)
+		return with("it could not be converted to an event", e.Said)
 	}
 	who := s.whom(s.dest.Pipeline)
 	if s.dest.LAM {
 		who = "LAM " + v1.OneLine(e.LAM)
 	}
 	if e.Status == 0 {
-		return with(who+" gave no answer", e.Said)
+		return with(who+" did not respond", e.Said)
 	}
-	return "posting to " + who + " failed with " + answered(e.Status, e.Said)
+	return "the request to " + who + " failed with " + answered(e.Status, e.Said)
 }
 
 func (s *story) parked(out *v1.TracedAlert) {
@@ -203,9 +203,9 @@ func (s *story) parked(out *v1.TracedAlert) {
 	case !ok:
 		out.Why += " It is not in the parked list now."
 	case s.last.LAM == "":
-		out.Do = "check Mapping in the settings; then " + retry
+		out.Do = "check Mapping in the settings; then run " + retry
 	default:
-		out.Do = "check the receiver, and Mapping in the settings; then " + retry
+		out.Do = "check the destination, and Mapping in the settings; then run " + retry
 	}
 }
 
@@ -214,6 +214,6 @@ func (s *story) repeat(out *v1.TracedAlert) {
 	out.Why = fmt.Sprintf("At %s only its repeat count changed, to %d. That is not sent while `SendRepeatCounts` is off.",
 		s.at(s.last.LastModified), s.last.Repeats)
 	if !s.dest.Repeats {
-		out.Do = "if each repeat should be told, set `SendRepeatCounts` to true."
+		out.Do = "to send each repeat, set `SendRepeatCounts` to true."
 	}
 }

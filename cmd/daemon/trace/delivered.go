@@ -23,9 +23,9 @@ func (s *story) delivered(out *v1.TracedAlert) {
 		out.Why, out.Do = s.lateness(e)
 	case s.dest.LAM:
 		out.Why = fmt.Sprintf("LAM %s (%s) accepted it%s.", v1.OneLine(e.LAM), destination(s.dest.Pipeline), as(&e.Facts))
-		out.Do = "if nobody was woken, look in Moogsoft for the " + s.key()
+		out.Do = "if nobody was notified, search Moogsoft for the " + s.key()
 	default:
-		out.Do = "if it is missing there, look for the " + s.key()
+		out.Do = "if it is missing at the destination, search there for the " + s.key()
 	}
 	out.Why = sentences(out.Why, s.again(), s.closed())
 }
@@ -33,7 +33,7 @@ func (s *story) delivered(out *v1.TracedAlert) {
 // key is what to look for at the destination.
 func (s *story) key() string {
 	if !s.dest.LAM || s.dest.Mapped || s.Group == "" || s.stream == streamEvents {
-		return "id " + code(s.id.String())
+		return "ID " + code(s.id.String())
 	}
 	return "signature " + code(s.Group+"::"+s.id.String())
 }
@@ -42,13 +42,13 @@ func (s *story) key() string {
 func (s *story) lateness(e *record.Entry) (why, do string) {
 	why = sentences(s.before(e), s.outage(e))
 	if e.First {
-		why = sentences("It was part of this destination's first read of SCOM.", why)
+		why = sentences("It was part of this destination's initial sync with SCOM.", why)
 	}
 	switch began := s.found.Extent.Since; {
 	case why != "":
 		return why, ""
 	case e.LastModified.Time().Before(began):
-		return "Its change was before this record begins, at " + s.at(alert.MillisOf(began)) + ".", ""
+		return "It changed before the record begins, at " + s.at(alert.MillisOf(began)) + ".", ""
 	case e.Shown >= e.Delay/2:
 		return fmt.Sprintf("It first appeared in a poll at %s, at least %s after its time in SCOM.", s.at(e.Read), human.Duration(e.Shown)),
 			"compare the clocks of the management servers and of SCOM's database, and check the database's load."
@@ -64,7 +64,7 @@ func (s *story) before(receipt *record.Entry) string {
 	for i := 0; &s.entries[i] != receipt; i++ {
 		switch e := &s.entries[i]; {
 		case e.Fate == alert.FateOrdered:
-			order = fmt.Sprintf("It was sent by order of %s at %s.", cmp.Or(v1.OneLine(e.By), "somebody"), s.at(e.LastModified))
+			order = fmt.Sprintf("It was sent manually by %s at %s.", cmp.Or(v1.OneLine(e.By), "somebody"), s.at(e.LastModified))
 		case e.Version == receipt.Version:
 			why = human.Sentence(fmt.Sprintf("At %s it was %s", s.at(e.At), s.step(e)))
 		}
@@ -85,11 +85,11 @@ func (s *story) outage(e *record.Entry) string {
 	var what string
 	switch longest.Fate {
 	case alert.FateLAMAway:
-		what = s.who(s.dest.Pipeline) + " confirmed nothing"
+		what = s.who(s.dest.Pipeline) + " was down"
 	case alert.FateSCOMAway:
-		what = "SCOM could not be read"
+		what = "SCOM could not be polled"
 	case alert.FateNoLeader:
-		what = "Node " + longest.Node + " knew of no leader"
+		what = "Node " + longest.Node + " had no leader"
 	default:
 		return ""
 	}
@@ -113,7 +113,7 @@ func (s *story) again() (text string) {
 		case !e.Receipt():
 			continue
 		case seen[e.Version] && order != nil:
-			text = fmt.Sprintf("%s had it sent again at %s.", cmp.Or(v1.OneLine(order.By), "Somebody"), s.at(order.LastModified))
+			text = fmt.Sprintf("It was resent by %s at %s.", cmp.Or(v1.OneLine(order.By), "somebody"), s.at(order.LastModified))
 		case seen[e.Version]:
 			text = fmt.Sprintf("Its change of %s was accepted again at %s.", s.at(e.LastModified), s.at(e.At))
 		}
@@ -134,7 +134,7 @@ func (s *story) closed() string {
 	}
 	switch {
 	case e.Gone:
-		return "SCOM no longer showed it" + told
+		return "It was no longer in SCOM" + told
 	case e.By == "":
 		return "It was closed in SCOM" + told
 	}

@@ -15,7 +15,7 @@ import (
 func (s *story) delivery(out *v1.TracedAlert) (doubt string) {
 	who := s.who(s.dest.Pipeline)
 	latestDoubt := ""
-	out.Latest, out.LatestDelivery = traced(s.latest), v1.DeliveryConfirmed
+	out.LatestDelivery = v1.DeliveryConfirmed
 	if !s.accepted(s.latest) {
 		latestDoubt = s.doubt(s.latest.LastModified, s.latest.LastModified)
 		out.LatestDelivery = withoutReceipt(latestDoubt)
@@ -26,7 +26,7 @@ func (s *story) delivery(out *v1.TracedAlert) (doubt string) {
 		case doubt != "":
 			out.Answer = "Delivery to " + s.whom(s.dest.Pipeline) + " is unconfirmed: no receipt is recorded."
 		case out.Fate == v1.TracedHeld:
-			out.Answer = who + " was never told of it."
+			out.Answer = "It was not sent to " + s.whom(s.dest.Pipeline) + "."
 		case out.Fate == v1.TracedWaiting:
 			out.Answer = who + " does not have it yet."
 		default:
@@ -55,7 +55,7 @@ func (s *story) since() string {
 	}
 	delay, after := e.Delay, "its change"
 	if age := e.LastModified.Sub(s.raised); s.afterHold() {
-		after = "its hold ended"
+		after = "its hold expired"
 	} else if s.raised != 0 && age >= 0 && age <= late {
 		delay, after = delay+age, "it was raised"
 	}
@@ -63,7 +63,7 @@ func (s *story) since() string {
 	if delay < time.Second {
 		took = "less than 1 s"
 	}
-	return fmt.Sprintf("%s has had it since %s, %s after %s.", who, s.at(e.At), took, after)
+	return fmt.Sprintf("%s accepted it at %s, %s after %s.", who, s.at(e.At), took, after)
 }
 
 func withoutReceipt(doubt string) string {
@@ -100,9 +100,9 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 				return sentToRemoved(name)
 			}
 		case !p.Current:
-			return "A request with it ended without a clear answer, and may have arrived."
+			return "A request that contained it got no clear response, so it may have arrived."
 		case !s.accepted(p.Version):
-			return "It is in the batch that is being posted."
+			return "It is in the batch that is being sent."
 		}
 	}
 	from := began.Add(-s.Ahead)
@@ -117,7 +117,7 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 		from = min(from, e.At)
 	}
 	if s.found.Reached != 0 || s.found.Broken > 0 {
-		return "A part of the record was not searched."
+		return "Part of the record was not searched."
 	}
 	for _, g := range s.Gaps {
 		if g.Until.IsZero() {
@@ -131,5 +131,5 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 }
 
 func sentToRemoved(pipeline string) string {
-	return "It was posted to the removed destination " + destination(pipeline) + ", which may be the same receiver."
+	return "It was sent to the removed destination " + destination(pipeline) + ", which may be the same receiver."
 }

@@ -55,5 +55,6 @@ func TestEveryRecordHasAnAnswer(t *testing.T) {
 		if got := Answer(q, k, func(record.Query) record.Found { return f }); got.Summary == "" {
 			t.Fatalf("no answer to %+v", f)
 		}
+		Latest(q, k, f)
 	}
 }

@@ -15,14 +15,14 @@ import (
 func (in *inquiry) none(search Search, out *v1.Trace) {
 	out.Summary = "No match" + in.describe(" for ") + "."
 	if in.found.More || in.found.Reached != 0 {
-		out.Summary += " Only a part of the record was searched."
+		out.Summary += " Only part of the record was searched."
 	}
 	began := in.found.Extent.Since
 	a := v1.TracedAlert{
 		Fate: v1.TracedNone, Word: "No match", Name: v1.OneLine(strings.Join(in.words, " ")), Steps: []v1.TracedStep{},
 		Delivery: v1.DeliveryUnconfirmed, LatestDelivery: v1.DeliveryUnconfirmed,
-		Answer: "Every word must be part of the alert's host, name or id.",
-		Do:     "use fewer words, or search for the alert's id from SCOM's console: then SCOM is asked for it, too",
+		Answer: "Every word must be part of the alert's host, name or ID.",
+		Do:     "use fewer words, or search for the alert's ID from the SCOM console, which also queries SCOM",
 	}
 	id, whole := in.wholeID()
 	if whole {
@@ -31,12 +31,12 @@ func (in *inquiry) none(search Search, out *v1.Trace) {
 	out.Summary = sentences(out.Summary, in.wider(search))
 	switch {
 	case !in.to.IsZero() && in.to.Before(began):
-		a.Word, a.Answer = "Not recorded", "This record begins on "+began.In(in.zone).Format("2 January, 15:04 MST")+"."
-		a.Why, a.Do = "What was before that cannot be looked up.", ""
+		a.Word, a.Answer = "Not recorded", "The record begins on "+began.In(in.zone).Format("2 January, 15:04 MST")+"."
+		a.Why, a.Do = "Earlier alerts cannot be searched.", ""
 	case len(in.words) == 0:
 		return
 	case in.limited():
-		a.Answer, a.Do = "The search was limited to entries"+in.limits()+".", "search without that limit"
+		a.Answer, a.Do = "The search was limited to alerts"+in.limits()+".", "search without that limit"
 	case whole:
 		if lines := in.askSCOM(id, &a); len(lines) > 0 {
 			out.Summary, out.Alerts = in.summary([][]v1.TracedAlert{lines}), lines
@@ -78,18 +78,18 @@ func (in *inquiry) askSCOM(id alert.ID, a *v1.TracedAlert) []v1.TracedAlert {
 		_, ok := in.Handled(d.Pipeline, id)
 		return ok
 	})
-	a.Answer, a.Do = "No entry with this id was found.", ""
+	a.Answer, a.Do = "No entry with this ID was found.", ""
 	switch {
 	case shown.Found || handled:
 		return in.lines(record.Alert{ID: id}, shown)
 	case shown.Known:
 		a.Word = "Not in SCOM"
-		a.Answer = "SCOM showed no alert with this id to " + cmp.Or(v1.OneLine(in.Account), "the connector's account") +
-			", open or closed, when asked within the last minute."
-		a.Do = "copy the id from SCOM's console again. If the console shows the alert, check the scope of the account's role. " +
+		a.Answer = "SCOM returned no alert with this ID to " + cmp.Or(v1.OneLine(in.Account), "the connector's account") +
+			", open or closed, when queried within the last minute."
+		a.Do = "copy the ID from the SCOM console again. If the console shows the alert, check the scope of the account's role. " +
 			"By default SCOM deletes a closed alert after 7 days."
 	default:
-		a.Why = human.Sentence(with("Whether SCOM has it is not known", shown.Why))
+		a.Why = human.Sentence(with("SCOM could not be checked", shown.Why))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -38,10 +39,7 @@ var (
 
 // Read takes what was typed. node is the zone for readers who do not say theirs.
 func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error) {
-	zone := node
-	if q.Zone != "" {
-		zone = time.FixedZone(human.Clip(v1.OneLine(q.Zone), 20), q.Offset*60)
-	}
+	zone := zoneOf(q, node)
 	r := Question{asked: q, zone: zone, now: now.In(zone), from: q.From, to: q.To}
 	for _, word := range fields(q.Text) {
 		word = strings.TrimPrefix(word, "event::") // as Moogsoft has the id of an event
@@ -50,7 +48,7 @@ func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error)
 		case err != nil:
 			return r, err
 		case isTime && !r.from.IsZero():
-			return r, errors.New("there are two times in it: give one, or a span")
+			return r, errors.New("it contains two times; give only one")
 		case isTime && len(word) == len(time.DateOnly) && moment.MatchString(word):
 			r.from, r.to = at, at.AddDate(0, 0, 1)
 		case isTime:
@@ -60,12 +58,25 @@ func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error)
 		}
 	}
 	if n := len(strings.Fields(strings.ReplaceAll(strings.Join(r.words, " "), "*", " "))); n > maxWords {
-		return r, fmt.Errorf("it has %d words; accepted are up to %d", n, maxWords)
+		return r, fmt.Errorf("it has %d words; the limit is %d", n, maxWords)
 	}
 	if !r.to.IsZero() && r.to.Before(r.from) {
-		return r, errors.New("the span ends before it begins")
+		return r, errors.New("the time range ends before it begins")
 	}
 	return r, nil
+}
+
+// zoneOf is the reader's time zone. Only a name such as Europe/Berlin has the rules for daylight saving: an abbreviation is ambiguous.
+func zoneOf(q v1.TraceQuery, node *time.Location) *time.Location {
+	if q.Zone == "" {
+		return node
+	}
+	if strings.Contains(q.Zone, "/") {
+		if zone, err := time.LoadLocation(q.Zone); err == nil {
+			return zone
+		}
+	}
+	return time.FixedZone(human.Clip(v1.OneLine(q.Zone), 20), q.Offset*60)
 }
 
 // fields splits what was typed into words. AM or PM stays with the time before it.
@@ -88,7 +99,7 @@ func (q *Question) time(word string) (at time.Time, is bool, err error) {
 		m := twelve.FindStringSubmatch(word)
 		t, err := time.Parse("3:04:05PM", m[1]+(m[2] + ":00:00")[:len(":04:05")]+strings.ToUpper(m[3])+"M")
 		if err != nil {
-			return t, false, fmt.Errorf("%s is no time: write it as 3:04 PM or 15:04", word)
+			return t, false, fmt.Errorf("%s is not a valid time: write it as 3:04 PM or 15:04", word)
 		}
 		return q.time(t.Format(time.TimeOnly))
 	case clock.MatchString(word):
@@ -98,7 +109,7 @@ func (q *Question) time(word string) (at time.Time, is bool, err error) {
 		}
 		t, err := time.Parse(form, word)
 		if err != nil {
-			return t, false, fmt.Errorf("%s is no time: write it as 15:04", word)
+			return t, false, fmt.Errorf("%s is not a valid time: write it as 15:04", word)
 		}
 		y, m, d := q.now.Date()
 		at = time.Date(y, m, d, t.Hour(), t.Minute(), t.Second(), 0, q.zone)
@@ -112,7 +123,7 @@ func (q *Question) time(word string) (at time.Time, is bool, err error) {
 				return at, true, nil
 			}
 		}
-		return at, false, fmt.Errorf("%s is no time: write it as 2006-01-02T15:04", word)
+		return at, false, fmt.Errorf("%s is not a valid time: write it as 2006-01-02T15:04", word)
 	}
 	return at, false, nil
 }
@@ -125,6 +136,12 @@ var fates = map[string][]alert.Fate{
 	v1.TracedLate:      {alert.FateDelivered},
 	v1.TracedDelivered: {alert.FateDelivered},
 	v1.TracedQuiet:     {alert.FateRepeat, alert.FateEcho, alert.FateUnchanged, alert.FateEarlier, alert.FateSpared},
+}
+
+// outcomes are the words for what a search can be limited to.
+var outcomes = map[string]string{
+	v1.TracedHeld: "filtered out", v1.TracedWaiting: "waiting", v1.TracedParked: "parked", v1.TracedLate: "delivered late",
+	v1.TracedDelivered: "delivered", v1.TracedQuiet: "nothing new",
 }
 
 // Words are what was typed, without the time.
@@ -149,8 +166,8 @@ func (q *Question) wholeID() (alert.ID, bool) {
 	return id, err == nil
 }
 
-// wording is what the question looks for, as a part of a sentence: with "sql07" between 01:40 and 02:40 CET.
-func (q *Question) wording() string { return q.describe(" with ") }
+// wording is what the question looks for, as a part of a sentence: matching "sql07" between 01:40 and 02:40 CET.
+func (q *Question) wording() string { return q.describe(" matching ") }
 
 func (q *Question) describe(preposition string) string {
 	if len(q.words) == 0 {
@@ -165,9 +182,9 @@ func (q *Question) limited() bool { return q.asked.What != "" || !q.from.IsZero(
 func (q *Question) limits() string {
 	text := ""
 	if q.asked.What != "" {
-		text = ` marked "` + q.asked.What + `"`
+		text = ` with the outcome "` + outcomes[q.asked.What] + `"`
 	}
-	zone := " " + q.now.Format("MST")
+	zone := " " + cmp.Or(q.from, q.to).In(q.zone).Format("MST")
 	switch {
 	case q.from.IsZero() && q.to.IsZero():
 		return text

@@ -16,12 +16,12 @@ func (s *story) withheld(out *v1.TracedAlert) {
 	switch e.Fate {
 	case alert.FateHolding:
 		out.Fate, out.Word = v1.TracedWaiting, "On hold"
-		out.Why = sentences(fmt.Sprintf("It waits until %s (`HoldSeconds`), and is sent if it is still open then.", s.at(holdEnd(e))), s.obstacle(s.dest))
+		out.Why = sentences(fmt.Sprintf("It is on hold until %s (`HoldSeconds`), and is sent if it is still open then.", s.at(holdEnd(e))), s.obstacle(s.dest))
 		out.Do = "to send it now: " + code(s.sendCommand(out))
 	case alert.FateSpared:
-		out.Word, out.Why = "Spared", "It was closed in SCOM while it waited, before `HoldSeconds` had passed."
+		out.Word, out.Why = "Closed on hold", "It was closed in SCOM while on hold, before `HoldSeconds` had passed."
 	case alert.FateEarlier:
-		out.Word, out.Why = "Closed earlier", "It was closed before this destination's first start. `Changes` leaves such a close out."
+		out.Word, out.Why = "Closed earlier", "It was closed before this destination's first start. `Changes` skips such closes."
 	default:
 		out.Why = "Its change of " + s.at(e.LastModified) + " is not one that this destination's `Changes` selects."
 	}

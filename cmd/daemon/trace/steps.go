@@ -40,7 +40,7 @@ func (s *story) steps() []v1.TracedStep {
 		default:
 			if e.Read != 0 && e.Read != read {
 				read = e.Read
-				add(read, "read")
+				add(read, "read from SCOM")
 			}
 			add(e.At, s.step(e))
 		}
@@ -53,7 +53,7 @@ func (s *story) step(e *record.Entry) string {
 	switch e.Fate {
 	case alert.FateDelivered:
 		if e.NotFound() {
-			return "posted as a close: the destination did not have the alert (HTTP 404)"
+			return "sent as a close: the destination did not have the alert (HTTP 404)"
 		}
 		what := "accepted"
 		if e.State == alert.StateClosed && s.stream != streamEvents {
@@ -64,27 +64,27 @@ func (s *story) step(e *record.Entry) string {
 		}
 		return fmt.Sprintf("%s by %s (%s)%s", what, v1.OneLine(e.LAM), destination(e.Pipeline), as(&e.Facts))
 	case alert.FateHeld:
-		return fmt.Sprintf("held back by %s (settings version %d)", s.holder(e), e.Settings)
+		return fmt.Sprintf("filtered out by %s (settings version %d)", s.holder(e), e.Settings)
 	case alert.FateRepeat:
-		return fmt.Sprintf("withheld: only the repeat count had changed, to %d", e.Repeats)
+		return fmt.Sprintf("skipped: only the repeat count had changed, to %d", e.Repeats)
 	case alert.FateEcho:
-		return "withheld: it only showed the connector's own write to SCOM"
+		return "skipped: the change was the connector's own write to SCOM"
 	case alert.FateRefused:
-		return "set aside: " + s.refusal(e)
+		return "rejected: " + s.refusal(e)
 	case alert.FateParked:
 		return "parked: " + s.refusal(e)
 	case alert.FateOrdered:
-		return cmp.Or(v1.OneLine(e.By), "somebody") + " ordered it to be sent whatever the Filter says"
+		return cmp.Or(v1.OneLine(e.By), "somebody") + " asked to send it, bypassing the Filter"
 	case alert.FateUnchanged:
-		return "withheld: Changes does not select this change"
+		return "skipped: Changes does not select this change"
 	case alert.FateEarlier:
-		return "withheld: it was closed before the destination's first start"
+		return "skipped: it was closed before the destination's first start"
 	case alert.FateHolding:
-		return "on hold: it waits until " + s.at(holdEnd(e))
+		return "on hold until " + s.at(holdEnd(e))
 	case alert.FateSpared:
-		return "withheld: it was closed while it waited"
+		return "skipped: it was closed while on hold"
 	case alert.FateNoRoom:
-		return "postponed: too many alerts were open"
+		return "postponed: the limit of open alerts was reached"
 	}
 	return "recorded in a way that this release does not know"
 }
@@ -105,14 +105,14 @@ func (s *story) request(e *record.Entry) string {
 	case e.State == alert.StateNew && !e.Written && !e.Unneeded: // older releases record a change of fields like this
 		action = "change it"
 	}
-	result := "it was settled; whether SCOM had to change anything is not recorded"
+	result := "the request was completed; whether SCOM had to change anything is not recorded"
 	switch {
 	case e.Fate == 0:
-		result = "the request is still in the outbox"
+		result = "the request is pending"
 	case e.Fate == alert.FateCloseRefused:
 		result = with("the request was parked", e.Said)
 	case e.Written:
-		result = "SCOM had done so by " + s.at(e.At)
+		result = "SCOM confirmed it at " + s.at(e.At)
 	case e.Said != "":
 		result = with("nothing was written", e.Said)
 	case e.Unneeded:

@@ -36,8 +36,25 @@ type story struct {
 	latest  alert.Version  // newest, or this pipeline's own close of a vanished alert
 }
 
-// lines are one for each configured destination, and for each removed one that has entries, as far as the question asks for them.
+// lines are those of an alert that the question asks for.
 func (in *inquiry) lines(a record.Alert, shown Shown) []v1.TracedAlert {
+	var lines, others []v1.TracedAlert
+	for _, s := range in.stories(a, shown) {
+		if line := s.tell(); s.wanted(line.Fate) {
+			lines = append(lines, line)
+		} else {
+			others = append(others, line)
+		}
+	}
+	slices.SortStableFunc(lines, byRank)
+	if len(lines) > 0 && in.asked.AllDestinations {
+		return append(lines, others...)
+	}
+	return lines
+}
+
+// stories are one for each configured destination, and for each removed one that has entries.
+func (in *inquiry) stories(a record.Alert, shown Shown) []*story {
 	sub := in.subjectOf(a, shown)
 	all := in.of(sub.stream)
 	for _, e := range sub.all {
@@ -45,15 +62,11 @@ func (in *inquiry) lines(a record.Alert, shown Shown) []v1.TracedAlert {
 			all = append(all, Destination{Pipeline: e.Pipeline, removed: len(in.Destinations) > 0})
 		}
 	}
-	var lines []v1.TracedAlert
-	for _, d := range all {
-		s := in.storyOf(sub, d)
-		if line := s.tell(); s.wanted(line.Fate) {
-			lines = append(lines, line)
-		}
+	stories := make([]*story, len(all))
+	for i, d := range all {
+		stories[i] = in.storyOf(sub, d)
 	}
-	slices.SortStableFunc(lines, byRank)
-	return lines
+	return stories
 }
 
 func (in *inquiry) subjectOf(a record.Alert, shown Shown) *subject {
@@ -153,12 +166,22 @@ func (s *story) wanted(fate string) bool {
 	return false
 }
 
-// tell makes a line of the story.
-func (s *story) tell() v1.TracedAlert {
+// heading is the part of a line that names the alert and the destination.
+func (s *story) heading() v1.TracedAlert {
 	out := v1.TracedAlert{
 		Alert: s.id.String(), Pipeline: s.dest.Pipeline, Removed: s.dest.removed,
-		Name: v1.OneLine(s.facts.Name), Host: v1.OneLine(s.facts.Host), About: s.about(), Steps: s.steps(),
+		Name: v1.OneLine(s.facts.Name), Host: v1.OneLine(s.facts.Host), Latest: traced(s.latest),
 	}
+	if s.facts != (alert.Facts{}) {
+		out.Severity = s.facts.Severity.String()
+	}
+	return out
+}
+
+// tell makes a line of the story.
+func (s *story) tell() v1.TracedAlert {
+	out := s.heading()
+	out.About, out.Steps = s.about(), s.steps()
 	s.cause(&out)
 	doubt := s.delivery(&out)
 	out.Why = sentences(out.Why, doubt)
@@ -191,7 +214,7 @@ func (s *story) about() string {
 	case s.newest.State == alert.StateClosed:
 		return text + ", closed as of " + s.brief(s.newest.LastModified)
 	case s.latest.State == alert.StateClosed:
-		return text + ", no longer shown by SCOM"
+		return text + ", no longer in SCOM"
 	}
-	return text + ", open when last read"
+	return text + ", open at the last poll"
 }

@@ -3,6 +3,7 @@
 // Read takes a question as it was typed, and Answer makes one line for each alert and destination. A line begins with what is known of
 // the delivery (delivery.go): it is claimed only with a recorded receipt, denied only if nothing can be missing, and otherwise
 // unconfirmed. The cause that follows (causes.go) is a recorded entry or the present state of a pipeline, never an inference.
+// Latest lists the alerts that changed last, with outcomes only.
 package trace
 
 import (
@@ -17,7 +18,7 @@ import (
 	"scomconnector/poller/record"
 )
 
-// listed is after how many lines an answer begins no further alert.
+// listed is how many alerts an answer has, each with all its lines.
 const listed = 20
 
 // Search looks into the record.
@@ -49,13 +50,7 @@ func Answer(q Question, k Known, search Search) v1.Trace {
 	}
 	slices.SortStableFunc(alerts, func(a, b []v1.TracedAlert) int { return byRank(a[0], b[0]) })
 	out.Summary = in.summary(alerts)
-	for _, lines := range alerts {
-		if len(out.Alerts) >= listed {
-			out.More++
-			continue
-		}
-		out.Alerts = append(out.Alerts, lines...)
-	}
+	out.Alerts, out.More = slices.Concat(alerts[:min(len(alerts), listed)]...), max(len(alerts)-listed, 0)
 	return out
 }
 
@@ -101,14 +96,14 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 	if in.asked.What != "" { // the lines of other destinations are left out
 		return text
 	}
-	told, untold := "Moogsoft was", "Moogsoft was not"
+	to := "Moogsoft"
 	var denied, unconfirmed, outdated int
 	for _, lines := range alerts {
 		some := func(is func(v1.TracedAlert) bool) bool {
 			return slices.ContainsFunc(lines, func(a v1.TracedAlert) bool { return !a.Removed && is(a) })
 		}
 		if some(func(a v1.TracedAlert) bool { return !in.isMoogsoft(a.Pipeline) }) {
-			told, untold = "All destinations were", "Not every destination was"
+			to = "all destinations"
 		}
 		switch {
 		case !some(func(v1.TracedAlert) bool { return true }):
@@ -123,24 +118,27 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 			outdated++
 		}
 	}
-	add := func(n int, sentence string) {
-		switch {
-		case n == 0:
-		case len(alerts) == 1:
-			text += " " + sentence + " it."
-		default:
-			text += fmt.Sprintf(" %s %d of them.", sentence, n)
+	count := func(n int) string {
+		if len(alerts) == 1 {
+			return "It was"
 		}
+		return human.Count(n, "was", "were")
 	}
-	add(denied, untold+" told of")
-	add(unconfirmed, "A delivery is unconfirmed for")
-	add(outdated, "A receipt of the last change is missing for")
+	if denied > 0 {
+		text += " " + count(denied) + " not sent to " + to + "."
+	}
+	if unconfirmed > 0 {
+		text += " Delivery is unconfirmed for " + human.Count(unconfirmed, "alert", "alerts") + "."
+	}
+	if outdated > 0 {
+		text += " The last change of " + human.Count(outdated, "alert", "alerts") + " has no receipt."
+	}
 	switch {
 	case denied+unconfirmed+outdated > 0:
 	case len(alerts) > 1 && !in.found.More:
-		text += " " + told + " told of all of them."
+		text += " All were delivered to " + to + "."
 	default:
-		add(len(alerts), told+" told of")
+		text += " " + count(len(alerts)) + " delivered to " + to + "."
 	}
 	return text
 }
@@ -149,20 +147,26 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 func (in *inquiry) searched() string {
 	f := &in.found
 	text := fmt.Sprintf("Searched: %s, at %s %s.", human.List(f.Extent.Nodes, "and"), in.at(alert.MillisOf(f.Extent.Until)), in.now.Format("MST"))
+	return sentences(text, in.gaps())
+}
+
+// gaps says what was not searched; empty: everything was.
+func (in *inquiry) gaps() string {
+	f, text := &in.found, ""
 	for _, m := range f.Extent.Missing {
-		text += " Missing: what " + m.Node + " did"
+		text += " Missing: the record of " + m.Node
 		if !m.After.IsZero() {
 			text += " after " + in.at(alert.MillisOf(m.After))
 		}
 		text += "."
 	}
 	if f.Reached != 0 {
-		text += " Looked back to " + f.Reached.Time().In(in.zone).Format("2 January, 15:04") + ". Older entries: narrow the search, or give a time."
+		text += " Searched back to " + f.Reached.Time().In(in.zone).Format("2 January, 15:04") + ". For older alerts, narrow the search or add a time."
 	}
 	if f.Broken > 0 {
 		text += " " + human.Count(f.Broken, "damaged part", "damaged parts") + " of the record could not be read."
 	}
-	return text
+	return strings.TrimSpace(text)
 }
 
 // unread says why the newest changes may not be in the answer.
@@ -176,9 +180,9 @@ func (in *inquiry) unread() string {
 	if len(all) == 0 {
 		return ""
 	}
-	text := strings.Join(all, " ") + " Changes that were not read yet wait in SCOM, and may be missing here."
+	text := strings.Join(all, " ") + " Newer changes are waiting in SCOM and may be missing here."
 	if len(in.Away) > 0 && !in.Away[0].At.IsZero() {
-		text += fmt.Sprintf(" The next try of %s is at %s.", v1.OneLine(in.Away[0].Name), in.at(alert.MillisOf(in.Away[0].At)))
+		text += fmt.Sprintf(" The next retry of %s is at %s.", v1.OneLine(in.Away[0].Name), in.at(alert.MillisOf(in.Away[0].At)))
 	}
 	return text
 }
@@ -186,15 +190,15 @@ func (in *inquiry) unread() string {
 // obstacle is what holds a pipeline up now; empty: nothing is known to.
 func (in *inquiry) obstacle(d Destination) string {
 	for _, n := range in.Away {
-		since := "lately"
+		state := " is down"
 		if !n.Since.IsZero() {
-			since = "since " + in.at(alert.MillisOf(n.Since))
+			state = " has been down since " + in.at(alert.MillisOf(n.Since))
 		}
 		if n.What == v1.TrySCOM {
-			return "Reading SCOM has failed " + since + "."
+			return "SCOM" + state + "."
 		}
 		if n.Pipeline == d.Pipeline {
-			return human.Sentence(with(in.who(d.Pipeline)+" has confirmed nothing "+since, n.Why))
+			return human.Sentence(with(in.who(d.Pipeline)+state, n.Why))
 		}
 	}
 	if d.Behind {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata" // the test's zones, wherever it runs
 
 	"github.com/hashicorp/go-hclog"
 
@@ -16,6 +17,10 @@ import (
 // recorded answers a question from a record of these entries.
 func recorded(t *testing.T, asked v1.TraceQuery, entries ...record.Entry) v1.Trace {
 	t.Helper()
+	return answerFor(t, oneLAM(), asked, recordOf(t, entries...))
+}
+
+func recordOf(t *testing.T, entries ...record.Entry) *record.Record {
 	r := record.Open(record.Config{
 		Dir: t.TempDir(), Node: "a", Keep: 24 * time.Hour, MaxBytes: 1 << 30, Memory: record.NewMemory(), Log: hclog.NewNullLogger(),
 	})
@@ -25,12 +30,17 @@ func recorded(t *testing.T, asked v1.TraceQuery, entries ...record.Entry) v1.Tra
 	atOnce, cancel := context.WithCancel(t.Context())
 	cancel()
 	r.Run(atOnce) // writes what there is
+	return r
+}
+
+func answerFor(t *testing.T, k Known, asked v1.TraceQuery, r *record.Record) v1.Trace {
+	t.Helper()
 	asked.Zone = "UTC"
 	q, err := Read(asked, time.Now(), time.UTC)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Answer(q, oneLAM(), func(q record.Query) record.Found { return r.Search(t.Context(), q) })
+	return Answer(q, k, func(q record.Query) record.Found { return r.Search(t.Context(), q) })
 }
 
 // oneLAM is a site whose cluster remembers nothing, and whose record has no gap.
@@ -89,6 +99,16 @@ func TestTimesWithAMAndPM(t *testing.T) {
 	}
 }
 
+func TestATypedTimeFollowsDaylightSaving(t *testing.T) {
+	winter := time.Date(2026, 10, 25, 12, 0, 0, 0, time.UTC) // the clocks went back in the night
+	for text, want := range map[string]string{"2026-07-01T12:00": "07-01 10:00", "23:00": "10-24 21:00", "12:00": "10-25 11:00"} {
+		q, err := Read(v1.TraceQuery{Text: text, Zone: "Europe/Berlin", Offset: 60}, winter, time.UTC)
+		if got := q.from.Add(around).UTC().Format("01-02 15:04"); err != nil || got != want {
+			t.Errorf("%s: got %s UTC, %v; want %s", text, got, err, want)
+		}
+	}
+}
+
 func TestALineSaysOnlyWhatIsRecorded(t *testing.T) {
 	sent := receipt(time.Now())
 	but := func(change func(*record.Entry)) record.Entry {
@@ -103,18 +123,18 @@ func TestALineSaysOnlyWhatIsRecorded(t *testing.T) {
 	}{
 		"sent twice":           {[]record.Entry{sent, sent}, v1.DeliveryConfirmed, "accepted again", "leader"},
 		"held without a cause": {[]record.Entry{held}, v1.DeliveryNone, "not recorded", "Filter"},
-		"held after a rewind":  {[]record.Entry{sent, held}, v1.DeliveryConfirmed, "has had it", "held"},
+		"held after a rewind":  {[]record.Entry{sent, held}, v1.DeliveryConfirmed, "accepted it at", "filtered"},
 		"only an echo": {
-			[]record.Entry{but(func(e *record.Entry) { e.Fate = alert.FateEcho })}, v1.DeliveryNone, "withheld", "has had it",
+			[]record.Entry{but(func(e *record.Entry) { e.Fate = alert.FateEcho })}, v1.DeliveryNone, "was not sent", "accepted it at",
 		},
 		"404 to a precaution": {
 			[]record.Entry{held, but(func(e *record.Entry) { e.State, e.Status = alert.StateClosed, 404 })}, v1.DeliveryNone, "did not have", "accepted",
 		},
 		"only the close": {
-			[]record.Entry{held, but(func(e *record.Entry) { e.State = alert.StateClosed })}, v1.DeliveryConfirmed, "accepted its close", "has had it",
+			[]record.Entry{held, but(func(e *record.Entry) { e.State = alert.StateClosed })}, v1.DeliveryConfirmed, "accepted its close", "accepted it at",
 		},
 		"sent under an unknown name": {
-			[]record.Entry{held, but(func(e *record.Entry) { e.Pipeline = "alerts/old" })}, v1.DeliveryUnconfirmed, "destination old", "never",
+			[]record.Entry{held, but(func(e *record.Entry) { e.Pipeline = "alerts/old" })}, v1.DeliveryUnconfirmed, "destination old", "was not sent",
 		},
 		"a request of an older release": {
 			[]record.Entry{sent, but(func(e *record.Entry) { e.Pipeline, e.Fate = "", alert.FateClosed })}, v1.DeliveryConfirmed, "not recorded", "close",
@@ -133,7 +153,7 @@ func TestAnOrderAloneIsAnAnswer(t *testing.T) {
 	got := recorded(t, v1.TraceQuery{Text: id.String()}, record.Entry{Pipeline: "alerts/default", Change: alert.Change{
 		Version: alert.Version{ID: id, LastModified: now}, Facts: alert.Facts{By: "ann"}, Fate: alert.FateOrdered, At: now,
 	}})
-	if len(got.Alerts) != 1 || got.Alerts[0].Fate != v1.TracedWaiting || !strings.Contains(got.Alerts[0].Why, "ann ordered it to be sent") {
+	if len(got.Alerts) != 1 || got.Alerts[0].Fate != v1.TracedWaiting || !strings.Contains(got.Alerts[0].Why, "ann asked at ") {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -171,7 +191,7 @@ func TestWhoHadAnAlertSentAgainIsNamed(t *testing.T) {
 		return e
 	}
 	got := recorded(t, v1.TraceQuery{Text: "sql07"}, entry(alert.FateDelivered, now-59_000), entry(alert.FateOrdered, now-2000), entry(alert.FateDelivered, now-1000))
-	if len(got.Alerts) != 1 || !strings.Contains(got.Alerts[0].Why, "ann had it sent again at ") || strings.Contains(got.Alerts[0].Why, "lost") {
+	if len(got.Alerts) != 1 || !strings.Contains(got.Alerts[0].Why, "resent by ann at ") || strings.Contains(got.Alerts[0].Why, "lost") {
 		t.Errorf("got %+v", got.Alerts)
 	}
 }

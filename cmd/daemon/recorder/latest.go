@@ -1,0 +1,83 @@
+package recorder
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"scomconnector/api"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/daemon/trace"
+	"scomconnector/poller/record"
+)
+
+const (
+	// keepRecent is how long all readers share one reading of the latest alerts.
+	keepRecent = 2 * time.Second
+	// restFactor extends that by a multiple of the time that the record took, so that open pages use at most 5 % of a core.
+	restFactor = 20
+)
+
+const latestCall rpc.Call[traceQuestion, v1.Trace] = "latest"
+
+// recent is the last reading of the latest alerts. The zero value is ready.
+type recent struct {
+	mu      sync.Mutex    // guards what follows
+	reading chan struct{} // is closed when the reading under way ends; nil: there is none
+	expires time.Time
+	known   trace.Known
+	found   record.Found
+}
+
+// Latest implements api.Records. It takes none of the slots of searches, since an open page calls it every few seconds.
+func (t *Tracer) Latest(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
+	if t.Node.Role == cluster.Witness {
+		return t.traceElsewhere(ctx, latestCall, q)
+	}
+	if t.record == nil {
+		return v1.Trace{}, errRecordOff
+	}
+	question, err := trace.Read(q, time.Now(), time.Local)
+	if err != nil {
+		return v1.Trace{}, fmt.Errorf("%w: %w", api.ErrQuestion, err)
+	}
+	r := &t.recent
+	r.mu.Lock()
+	reading, due := r.reading, r.reading == nil && !time.Now().Before(r.expires)
+	if due {
+		r.reading = make(chan struct{})
+	}
+	r.mu.Unlock()
+	if due {
+		t.readRecent(context.WithoutCancel(ctx)) // other readers get the result, too
+	} else if reading != nil {
+		select {
+		case <-reading:
+		case <-ctx.Done():
+			return v1.Trace{}, ctx.Err()
+		}
+	}
+	r.mu.Lock()
+	known, found := r.known, r.found
+	r.mu.Unlock()
+	return trace.Latest(question, known, found), nil
+}
+
+// readRecent renews t.recent, within gatherTime and searchTime.
+func (t *Tracer) readRecent(ctx context.Context) {
+	known := t.known(ctx)
+	known.Live = t.gather(ctx, nil)
+	ctx, cancel := context.WithTimeout(ctx, searchTime)
+	defer cancel()
+	began := time.Now()
+	found := trace.Recent(ctx, t.record)
+	found.Extent.Missing = t.missing()
+	r := &t.recent
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	close(r.reading)
+	r.reading, r.known, r.found, r.expires = nil, known, found, time.Now().Add(keepRecent+restFactor*time.Since(began))
+}
