@@ -67,8 +67,7 @@ var inline = regexp.MustCompile(`</?(b|strong|a|span)\b[^>]*>`)
 
 // text is a page's words as a person reads them.
 func text(page string) string {
-	_, body, _ := strings.Cut(page, "<main")
-	_, body, _ = strings.Cut(body, ">")
+	body := page[max(0, strings.Index(page, "<main")):]
 	body = inline.ReplaceAllString(body, "")
 	plain := strings.NewReplacer("&#39;", "'", "&#34;", `"`, "&amp;", "&", "&lt;", "<", "&gt;", ">").Replace(tags.ReplaceAllString(body, " "))
 	return strings.Join(strings.Fields(plain), " ")

@@ -122,7 +122,7 @@ func TestPageSetsCommandsApart(t *testing.T) {
 func TestPageShowsRatesOnceThereAreSome(t *testing.T) {
 	s := healthy()
 	page := string(show(t, s))
-	for _, want := range []string{"<span>30/min</span>", "; 12 in the last minute", `Counts are since <time datetime="2026-01-01T01:04:05Z"`} {
+	for _, want := range []string{"<span>30/min</span>", `Counts are since <time datetime="2026-01-01T01:04:05Z"`} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}
@@ -162,7 +162,7 @@ func TestPageShowsWhoAskedWhatWhenAndWhereItStands(t *testing.T) {
 
 func TestPageLinksToTheLeader(t *testing.T) {
 	page := string(show(t, standby()))
-	for _, want := range []string{`<a href="http://scomc1.contoso.com:8085">primary</a>`, "Used by primary", "this node is on standby"} {
+	for _, want := range []string{`<a href="http://scomc1.contoso.com:8085">primary</a>`, "known to the leader, primary"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("a standby's page does not say %q", want)
 		}
@@ -180,7 +180,7 @@ var tags = regexp.MustCompile(`<[a-zA-Z/!][^>]*>`)
 
 // ourTag matches the tags that the templates have.
 var ourTag = regexp.MustCompile(`^</?(html|head|meta|noscript|title|link|style|body|header|nav|main|footer|section|div|h1|h2|h3|p|pre|` +
-	`strong|small|b|span|a|time|br|code|table|thead|tbody|tr|th|td|details|summary|dl|dt|dd|ul|ol|li|svg|path|rect|line|text|g|` +
+	`strong|small|b|span|a|time|br|code|table|thead|tbody|tr|th|td|details|summary|dl|dt|dd|ul|ol|li|svg|path|circle|rect|line|text|g|` +
 	`form|label|input|button|select|option|fieldset|legend)[ >]|` +
 	`^<!DOCTYPE html>$|^<script src="/page.js" defer>$|^<script src="/zone.js" data-offset="-?\d+">$|^</script>$`)
 

@@ -112,21 +112,16 @@ func TestARefusedLogOnNeedsAWord(t *testing.T) {
 	}
 }
 
-// While a server is away the first part of the page says when it is tried again, and has the way to try it now.
+// While a server is down the banner says when it is retried, and offers to retry now.
 func TestThePageSaysWhenItIsTriedAgain(t *testing.T) {
-	page := string(show(t, broken()))
-	head, _, _ := strings.Cut(page, "</header>")
-	for _, want := range []string{
-		`moog1 is tried again at <time class="clock" datetime="2026-01-02T03:06:38Z" title="2026-01-02 03:06:38 UTC (04:06:38 CET)">03:06:38 UTC</time>, in 2 min 33 s (try 9; at once when its port answers again).`,
-		`<a class="act" href="/act/try?what=lam">Try now…</a>`,
-		`The next log-on of CONTOSO\svc-moogsoft is at <time class="minute" datetime="2026-01-02T03:33:05Z"`, `>03:33 UTC</time>, in 29 min, so that the account is not locked. A new password is tried at once.`,
-	} {
-		if !strings.Contains(head, want) {
-			t.Errorf("the first part of the page does not say %s", want)
+	banner, _, _ := strings.Cut(showAt(t, broken(), "/"), "</section>")
+	for _, want := range []string{"Retrying moog1 in 2 min 33 s", " 04:06:38, ", `href="/act/try?what=lam">Retry now…`, "Next logon in 29 min", `CONTOSO\svc-moogsoft`} {
+		if !strings.Contains(banner, want) {
+			t.Errorf("the banner does not say %s", want)
 		}
 	}
-	if strings.Contains(string(show(t, healthy())), "Try now") {
-		t.Error("a healthy page offers to try what is not away")
+	if strings.Contains(string(show(t, healthy())), "Retry now") {
+		t.Error("a healthy page offers a retry")
 	}
 }
 

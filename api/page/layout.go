@@ -74,4 +74,4 @@ func (f framed) Others() []v1.Member {
 }
 
 // Headline is the state in a few words.
-func (f Frame) Headline() string { return human.Clip(f.Verdict.Text, 100) }
+func (f Frame) Headline() string { return human.Clip(cmp.Or(f.Verdict.Headline, f.Verdict.Text), 100) }

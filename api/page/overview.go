@@ -1,11 +1,108 @@
 package page
 
-import v1 "scomconnector/api/v1"
+import (
+	"cmp"
+	"html/template"
+	"regexp"
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
+	"scomconnector/poller/wording"
+)
+
+// overview is the value of overview.html.
+type overview struct {
+	Frame
+	Consoles, Nodes, Destinations card
+	OtherKinds                    bool // one of the destinations is no LAM
+	Chart                         chart
+}
 
 // Overview is the first page: the state of everything on one screen.
 func (p *Pages) Overview(f Frame, h v1.History) (string, error) {
-	return p.render(f, layout{Page: "overview", Live: true}, struct {
-		view
-		Chart chart
-	}{newView(f.Status), p.newChart(f, h)})
+	s := &f.Status
+	return p.render(f, layout{Page: "overview", Live: true}, overview{
+		Frame: f, Chart: p.newChart(f, h),
+		Consoles:     newCard(scomRows(s), "/cluster#scom"),
+		Nodes:        newCard(nodeRows(s), "/cluster"),
+		Destinations: newCard(destinationRows(s), "/destinations"),
+		OtherKinds:   slices.ContainsFunc(s.LAMs, func(l v1.LAM) bool { return isOther(l.Type) }),
+	})
+}
+
+// cardRows fit on one screen with the rest of the Overview.
+const cardRows = 3
+
+// card is the first rows of a list, and a summary of the others.
+type card struct {
+	Rows          []row
+	More, MoreURL string
+}
+
+func newCard(rows []row, moreURL string) card {
+	if len(rows) <= cardRows {
+		return card{Rows: rows}
+	}
+	rows = worstFirst(rows)
+	var words []string
+	counts := map[string]int{}
+	for _, r := range rows[cardRows:] {
+		word := strings.ToLower(r.Word[:1]) + r.Word[1:]
+		if counts[word]++; counts[word] == 1 {
+			words = append(words, word)
+		}
+	}
+	for i, word := range words {
+		words[i] = human.Number(counts[word]) + " " + word
+	}
+	return card{Rows: rows[:cardRows], More: human.Number(len(rows)-cardRows) + " more: " + strings.Join(words, ", "), MoreURL: moreURL}
+}
+
+// Explanation is the cause, without the headline.
+func (o overview) Explanation() string { return cmp.Or(o.Verdict.Explanation, o.Verdict.Text) }
+
+// HelpURL leads to the cause on the Help page.
+func (o overview) HelpURL() string { return "/help#" + wording.Anchor(o.Verdict.Cause) }
+
+// retry is when SCOM, or a destination, is tried next.
+type retry struct{ What, When, Sentence string }
+
+// Retries has the next retry of each kind; the button of a kind retries all its servers.
+func (o overview) Retries() []retry {
+	var all []retry
+	soonest := slices.SortedStableFunc(slices.Values(o.NextTries), func(a, b v1.NextTry) int { return a.At.Compare(b.At) })
+	for _, n := range soonest {
+		if slices.ContainsFunc(all, func(r retry) bool { return r.What == n.What }) {
+			continue
+		}
+		r := retry{What: n.What, When: "Retrying " + n.Name, Sentence: NextTry(n, o.Time)}
+		switch wait := human.Duration(max(n.At.Sub(o.Time), 0)); {
+		case n.At.IsZero():
+		case n.Account != "":
+			r.When = "Next logon in " + wait
+		default:
+			r.When += " in " + wait
+		}
+		all = append(all, r)
+	}
+	return all
+}
+
+// ParkedNow counts alerts and close requests.
+func (o overview) ParkedNow() int { return o.Parked.Count + o.Refused.Count }
+
+var address = regexp.MustCompile(`https?://[^\s<>"]*[^\s<>".,;:)]`)
+
+// Linked makes links of the members' addresses in a finding. Other addresses stay text: a server may have sent them.
+func (o overview) Linked(text template.HTML) template.HTML {
+	return template.HTML(address.ReplaceAllStringFunc(string(text), func(found string) string { // it is escaped already
+		for _, m := range o.Members {
+			if m.URL != "" && strings.HasPrefix(found+"/", strings.TrimSuffix(m.URL, "/")+"/") {
+				return `<a href="` + found + `">` + found + `</a>`
+			}
+		}
+		return found
+	}))
 }
