@@ -5,9 +5,26 @@
 // compare SCOM with receivers that keep state (receiver_test.go). They know the nodes only through the HTTP API, and allow only the
 // differences in exceptions_test.go. Some destinations are slow or fail throughout, and must not delay the others (neighbours_test.go).
 //
+// A seed draws:
+//
+//   - Site: one node, a pair, or a pair with a witness; 1 to 5 destinations with filters, mapped keys, and the same or different Groups.
+//   - Receivers: a LAM, APEX AIOps, a pager, a ticket system that answers 404 to an unknown close, an append-only table. They can be slow,
+//     rate-limited or down, lose answers, refuse some texts, or answer 200 with a web page: for a while, or for the whole history next to
+//     healthy ones.
+//   - SCOM: alerts repeat, change severity, enter maintenance, are acknowledged, resolved, closed, reopened and groomed. Storms leave a
+//     slow receiver minutes behind. The console can be slow or down, also while one of another management group is listed.
+//   - Operators: close requests, apply, rollback, rename, rewind, send, parked retry, maintenance, takeover.
+//   - Nodes: stop, crash, are cut off, far apart or behind a one-way firewall, and come back with their own, old or empty data; a pair is
+//     left with its older copy.
+//
+// During the run, the leader's status and trace are compared with the receivers. Two reconciles after the last fault, the receivers are
+// compared with SCOM; a groomed alert gets the ten minutes for which SCOM must not show it. While SCOM and the nodes are well, a healthy
+// receiver that lacks a new alert may be left idle for at most a poll cycle and 2 s.
+//
 // A feature that affects delivery joins this test with a setting in drawSettings, a row in actions, or a dialect of receiver.
 //
 // A seed fixes settings and history, but not how goroutines interleave, so a failure may need several runs to appear again:
 //
 //	go test ./test/convergence -seed 17 -count 20 -log
+//	go test ./test/convergence -soak 5m -v   # new seeds
 package convergence
