@@ -175,7 +175,7 @@ func TestTheSchemaHasTheManualsDefaultsAndRanges(t *testing.T) {
 			}
 			required, s = slices.Contains(s.Required, name), s.Properties[name]
 		}
-		if s.Description != row.accepted || required != (row.value == "required") {
+		if manualTypes.Replace(s.Description) != row.accepted || required != (row.value == "required") {
 			t.Errorf("%s: the schema has %q, required %v; the manual %+v", row.key, s.Description, required, row)
 		}
 		var want any

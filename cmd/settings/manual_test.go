@@ -11,7 +11,7 @@ import (
 	"scomconnector/poller/normalise"
 )
 
-// manualRow is a row of the manual's tables of keys: key, default, accepted, meaning.
+// manualRow is one key of the manual's tables, whose rows have keys, default, accepted and meaning.
 type manualRow struct{ key, value, accepted string }
 
 func manual(t *testing.T) (text string, found []manualRow) {
@@ -21,18 +21,38 @@ func manual(t *testing.T) (text string, found []manualRow) {
 		t.Fatal(err)
 	}
 	text = strings.ReplaceAll(string(b), "\r\n", "\n")
-	row := regexp.MustCompile("(?m)^\\| `([A-Za-z0-9\\[\\].]+)` \\| ([^|]*)\\| ([^|]*) \\|[^|]*\\|$")
+	row := regexp.MustCompile("(?m)^\\| `([A-Za-z0-9\\[\\].`, ]+)` \\| ([^|]*)\\| ([^|]*) \\|[^|]*\\|$")
 	for _, m := range row.FindAllStringSubmatch(text, -1) {
-		found = append(found, manualRow{m[1], strings.Trim(m[2], " `"), m[3]})
+		for key := range strings.SplitSeq(m[1], "`, `") {
+			found = append(found, manualRow{key, strings.Trim(m[2], " `"), m[3]})
+		}
 	}
 	return text, found
 }
 
-func TestTheManualHasEveryKeyWithItsRange(t *testing.T) {
-	var want []string
-	for _, table := range [][]key{new(Node).table(), new(Cluster).table()} {
-		want = append(want, rows("", table)...)
+// manualTypes shortens the program's ranges to the types that the manual explains once.
+var manualTypes = strings.NewReplacer(
+	"http://HOST:PORT, or for one with a password a reference to the whole address: "+aSecret, "proxy",
+	`an object such as {"X-Key": "file:hook-key"}, each value `+aSecret, "object of secrets",
+	`an object of at most 64 texts, such as {"class": "category"}`, "mapping",
+	"a program, or a command with its arguments; a path with spaces in double quotes", "command line",
+	aPath, "path", aSecret, "secret", aLink, "URL", aName, "name", boolean, "boolean", upTo, "",
+	anAddr, "HOST:PORT", "HOST:PORT, such as 0.0.0.0:8085", "HOST:PORT",
+	"a list of at most", "up to", "web addresses", "URLs", `: ["...", "..."]`, "",
+	", that is 24h", "", ", that is 168h", "",
+)
+
+// manualRows are the table's rows as the manual writes them.
+func manualRows(table []key) []string {
+	all := rows("", table)
+	for i, row := range all {
+		all[i] = manualTypes.Replace(row)
 	}
+	return all
+}
+
+func TestTheManualHasEveryKeyWithItsRange(t *testing.T) {
+	want := slices.Concat(manualRows(new(Node).table()), manualRows(new(Cluster).table()))
 	_, found := manual(t)
 	var got []string
 	for _, r := range found {
@@ -70,7 +90,7 @@ func TestTheManualsDefaultsAreTheProgramsOwn(t *testing.T) {
 		c.Text, c.Warnings, c.secrets = nil, nil, nil
 		return *c, faults
 	}
-	nodeKeys := rows("", new(Node).table())
+	nodeKeys := manualRows(new(Node).table())
 	_, found := manual(t)
 	for _, r := range found {
 		ofNode := slices.Contains(nodeKeys, r.key+": "+r.accepted)
