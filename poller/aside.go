@@ -181,15 +181,15 @@ func (s *sender) showAside() {
 	s.p.board.warn(warnRefused, text)
 	var full, refuses blockage
 	if a.parkFull = a.parkFull && !a.empty(); a.parkFull {
-		full = blockedBy(alert.CauseTooManyParked, ": ", wording.Facts{Count: a.n + len(a.rows)})
+		full = blockedBy(alert.CauseTooManyParked, wording.Facts{Count: a.n + len(a.rows)})
 	}
-	s.p.board.warn(warnParked, full.text)
+	s.p.board.warn(warnParked, full.text())
 	s.p.board.set(func(st *Status) { st.SetAside, st.Refused = n, shown })
 	switch {
 	case !a.full():
 		full = blockage{}
 	case full.cause == "" && n == a.n:
-		refuses = blockedBy(alert.CauseAllRefused, ": ", wording.Facts{Advice: do})
+		refuses = blockedBy(alert.CauseAllRefused, wording.Facts{Advice: do})
 	}
 	s.block(blockParked, full)
 	s.block(blockRefused, refuses)
@@ -202,7 +202,7 @@ func (s *sender) block(slot int, why blockage) {
 		return
 	}
 	if why.cause != "" {
-		s.log.Error("the pipeline is blocked", "why", why.text)
+		s.log.Error("the pipeline is blocked", "why", why.text())
 	} else {
 		s.log.Info("a cause of blocking is gone")
 	}

@@ -121,11 +121,11 @@ func (r *reader) showRoom() {
 	var why blockage
 	switch {
 	case r.full && r.p.cfg.Stream == StreamEvents:
-		why = blockedBy(alert.CauseTooManyEvents, "; ", wording.Facts{})
+		why = blockedBy(alert.CauseTooManyEvents, wording.Facts{})
 	case r.full:
-		why = blockedBy(alert.CauseTooManyAlerts, "; ", wording.Facts{})
+		why = blockedBy(alert.CauseTooManyAlerts, wording.Facts{})
 	case r.held != 0:
-		why = blockedBy(alert.CauseOnlyErrors, "; ", wording.Facts{})
+		why = blockedBy(alert.CauseOnlyErrors, wording.Facts{})
 	}
 	if r.p.board.block(blockFull, why) && why.cause != "" {
 		r.log.Error("the delivered map is full", "oldest", r.held.String())

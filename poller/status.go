@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/wording"
 )
 
@@ -86,7 +87,8 @@ type Status struct {
 	SetAside    int // of those, refused by a LAM and tried again
 	// Refused are the alerts that SetAside counts, the oldest first, at most maxShown of them.
 	Refused   []RefusedAlert
-	Blocked   string // why nothing new is read, and what to do; otherwise empty
+	Blocked   string // why nothing new is read; otherwise empty
+	BlockedDo string // what to do about it
 	BlockedBy alert.Cause
 	// Vanished counts alerts that SCOM no longer shows, if there are too many to close them without
 	// ConfirmVanished.
@@ -279,15 +281,16 @@ const (
 
 // blockage is why nothing new is read; the zero value is none.
 type blockage struct {
-	cause alert.Cause
-	text  string // explanation and action
+	cause   alert.Cause
+	why, do string
 }
 
-// blockedBy joins the cause's explanation and action with the separator.
-func blockedBy(cause alert.Cause, separator string, with wording.Facts) blockage {
+func blockedBy(cause alert.Cause, with wording.Facts) blockage {
 	row := cause.Wording()
-	return blockage{cause, row.Explanation.Fill(with) + separator + row.Action.Fill(with)}
+	return blockage{cause, row.Explanation.Fill(with), row.Action.Fill(with)}
 }
+
+func (b blockage) text() string { return human.Join("; ", b.why, b.do) }
 
 // block sets or removes a blockage, and reports whether its cause has changed.
 func (b *board) block(slot int, why blockage) bool {
@@ -296,14 +299,14 @@ func (b *board) block(slot int, why blockage) bool {
 	changed := b.blocks[slot].cause != why.cause
 	b.blocks[slot] = why
 	first := cmp.Or(b.blocks[:]...)
-	b.status.Blocked, b.status.BlockedBy = first.text, first.cause
+	b.status.Blocked, b.status.BlockedDo, b.status.BlockedBy = first.why, first.do, first.cause
 	return changed
 }
 
 func (b *board) blockedText() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.status.Blocked
+	return cmp.Or(b.blocks[:]...).text()
 }
 
 // warn shows text under the key until it is replaced or, with an empty text, removed. It reports

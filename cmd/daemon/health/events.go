@@ -65,7 +65,7 @@ func eventFindings(events, alerts []poller.Status) []finding {
 		if p.Blocked != "" {
 			f := finding{Key: Key{AreaOther, alert.CauseEventsBlocked, p.Name}, level: v1.Degraded, but: true}
 			f.reason = p.BlockedBy
-			out = append(out, f.worded(wording.Facts{Detail: human.Sentence(p.Blocked)}))
+			out = append(out, f.worded(wording.Facts{Detail: human.Sentence(p.Blocked), Advice: p.BlockedDo}))
 		}
 		if since := eventsUnread(p); !since.IsZero() {
 			f := scomFault(p, alert.CauseEventsUnread, v1.Degraded, since)

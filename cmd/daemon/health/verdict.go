@@ -350,7 +350,7 @@ func pipelineFindings(p poller.Status) []finding {
 	if p.Blocked != "" {
 		f := finding{Key: Key{AreaOther, alert.CauseBlocked, p.Name}, level: v1.Stopped}
 		f.reason = p.BlockedBy
-		out = append(out, f.worded(wording.Facts{Detail: p.Blocked}))
+		out = append(out, f.worded(wording.Facts{Detail: p.Blocked, Advice: p.BlockedDo}))
 	}
 	if !p.LAMAwaySince.IsZero() {
 		out = append(out, destinationDown(p))
