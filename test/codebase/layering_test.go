@@ -116,7 +116,7 @@ var sideways = map[string][]string{
 // fakes may be imported by tests and by the demo, and import nothing of what they fake.
 var fakes = []string{
 	"poller/scom/scomtest", "poller/scom/sdk/sdktest", "publisher/publishertest", "cluster/clustertest", "test/seeded", "test/convergence",
-	"test/rig", "test/simulated", "test/processes", "test/components", "test/codebase", "test/bench",
+	"test/rig", "test/browser", "test/simulated", "test/processes", "test/components", "test/codebase", "test/bench",
 	"test/pipenet", "test/memdisk", "test/etcdrig", "test/freeport", "test/logbuf", "test/testmain", "test/agenttools", "test/sdkrelay",
 	"cmd/settings/scaffold/aztest", "poller/wording/wordingtest",
 }

@@ -12,6 +12,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/test/browser"
 	"scomconnector/test/rig"
 )
 
@@ -30,7 +31,7 @@ func refusing(lam http.Handler) http.Handler {
 			w.WriteHeader(http.StatusBadRequest)
 			answer := json.NewEncoder(w)
 			answer.SetEscapeHTML(false) // a stranger's encoder does not, either
-			answer.Encode(object{"success": false, "message": "refused: " + hostile})
+			answer.Encode(browser.Object{"success": false, "message": "refused: " + hostile})
 			return
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
@@ -43,7 +44,7 @@ func refusing(lam http.Handler) http.Handler {
 // what an attacker wrote into an alert and a LAM's answer stays text.
 func TestThePageInARealBrowser(t *testing.T) {
 	rig.Parallel(t)
-	b := newBrowser(t)
+	b := browser.New(t)
 	p := rig.NewPlant(t, rig.PlantOptions{Front: refusing, More: `"MinPollCycleTime": 0.5,`})
 	p.Group.Populate(40, time.Hour)
 	p.Group.Raise(rig.AlertOf(hostile))
@@ -57,11 +58,11 @@ func TestThePageInARealBrowser(t *testing.T) {
 	})
 	for _, width := range []int{360, 1920} {
 		t.Run(fmt.Sprintf("%d pixels", width), func(t *testing.T) {
-			b.t = t
-			b.load(node.URL+"/", width)
-			b.sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`) // what is shown then came as an event
+			b.T = t
+			b.Load(node.URL+"/", width)
+			b.Sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`) // what is shown then came as an event
 			var text string
-			b.ask("document.body.textContent", &text)
+			b.Ask("document.body.textContent", &text)
 			for _, want := range []string{"Total Alerts Processed", "SCOM Server Status", "MOOG Server Status", "Do: ", "alerts/default", "refused: <script>alert(1)</script>"} {
 				if !strings.Contains(text, want) {
 					t.Errorf("the page does not show %q", want)
@@ -69,22 +70,22 @@ func TestThePageInARealBrowser(t *testing.T) {
 			}
 			checkTiles(t, b)
 			var harm []string
-			b.ask(`[...document.querySelectorAll("script:not([src='/page.js']), img, iframe, form:not(.find), [onerror], [onclick], a[href^='javascript']")].map(e => e.outerHTML)`, &harm)
+			b.Ask(`[...document.querySelectorAll("script:not([src='/page.js']), img, iframe, form:not(.find), [onerror], [onclick], a[href^='javascript']")].map(e => e.outerHTML)`, &harm)
 			if len(harm) > 0 {
 				t.Errorf("the page holds %q", harm)
 			}
 			var over int
-			b.ask("document.documentElement.scrollWidth - document.documentElement.clientWidth", &over)
+			b.Ask("document.documentElement.scrollWidth - document.documentElement.clientWidth", &over)
 			if over > 0 {
 				t.Errorf("the page is %d pixels wider than the window", over)
 			}
-			b.ask(`(document.querySelectorAll("time:not(.age)").forEach(e => { e.textContent = "2026-11-28 14:41:26 UTC (2026-11-29 01:41:26 AEDT)"; }),
+			b.Ask(`(document.querySelectorAll("time:not(.age)").forEach(e => { e.textContent = "2026-11-28 14:41:26 UTC (2026-11-29 01:41:26 AEDT)"; }),
 				document.documentElement.scrollWidth - document.documentElement.clientWidth)`, &over)
 			if over > 0 {
 				t.Errorf("without its script, and of a node in another zone, the page is %d pixels wider than the window", over)
 			}
-			checkAccess(t, b)
-			for _, c := range b.complaints(node.URL) {
+			b.CheckAccess()
+			for _, c := range b.Complaints(node.URL) {
 				t.Error(c)
 			}
 		})
@@ -92,10 +93,10 @@ func TestThePageInARealBrowser(t *testing.T) {
 }
 
 // checkTiles reads the page as a person does who looks for a moment: how many, and whether both sides answer.
-func checkTiles(t *testing.T, b *browser) {
+func checkTiles(t *testing.T, b *browser.Browser) {
 	t.Helper()
 	var tiles map[string]string
-	b.ask(`Object.fromEntries([...document.querySelectorAll(".tile")].map(e => [e.querySelector("h2").textContent, e.querySelector(".big").textContent]))`, &tiles)
+	b.Ask(`Object.fromEntries([...document.querySelectorAll(".tile")].map(e => [e.querySelector("h2").textContent, e.querySelector(".big").textContent]))`, &tiles)
 	if tiles["SCOM Server Status"] != "Connected" || tiles["MOOG Server Status"] != "Connected" || tiles["Parked"] != "1" || tiles["Leader"] != "n1" {
 		t.Errorf("the tiles are %q", tiles)
 	}
@@ -104,11 +105,11 @@ func checkTiles(t *testing.T, b *browser) {
 		t.Errorf("total alerts processed: %q, want at least 40", tiles["Total Alerts Processed"])
 	}
 	var verdict string
-	if b.ask(`document.querySelector("header.verdict").textContent`, &verdict); !wordingtest.Says(verdict, alert.CauseParked) {
+	if b.Ask(`document.querySelector("header.verdict").textContent`, &verdict); !wordingtest.Says(verdict, alert.CauseParked) {
 		t.Errorf("the verdict says %q, and an alert is parked", verdict)
 	}
 	var seen bool
-	if b.ask(`(r => r.top >= 0 && r.bottom <= innerHeight)(document.querySelector("header.verdict").getBoundingClientRect())`, &seen); !seen {
+	if b.Ask(`(r => r.top >= 0 && r.bottom <= innerHeight)(document.querySelector("header.verdict").getBoundingClientRect())`, &seen); !seen {
 		t.Error("the verdict is not on the first screen")
 	}
 }

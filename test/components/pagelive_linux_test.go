@@ -13,35 +13,11 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/browser"
 	"scomconnector/test/rig"
 )
 
 var screenshots = flag.String("screenshots", "", "folder to write screenshots of the status page to")
-
-// axNode is what a screen reader is given.
-type axNode struct {
-	Ignored    bool
-	Role, Name struct{ Value any }
-	Properties []struct {
-		Name  string
-		Value struct{ Value any }
-	}
-}
-
-// spoken is what a screen reader is given of the page: names by role.
-func (b *browser) spoken() map[string][]string {
-	b.t.Helper()
-	var tree struct{ Nodes []axNode }
-	b.call("Accessibility.getFullAXTree", object{}, &tree)
-	all := map[string][]string{}
-	for _, n := range tree.Nodes {
-		if !n.Ignored {
-			role := fmt.Sprint(n.Role.Value)
-			all[role] = append(all[role], fmt.Sprint(n.Name.Value))
-		}
-	}
-	return all
-}
 
 // operated is three nodes that take an operator token.
 func operated(t *testing.T) *rig.Plant {
@@ -80,17 +56,17 @@ func makeLeader(pr *rig.Process) {
 // its node is gone when it is.
 func TestThePageLives(t *testing.T) {
 	rig.Parallel(t)
-	b := newBrowser(t)
+	b := browser.New(t)
 	p := operated(t)
 	n1, n2 := p.Procs[0], p.Procs[1]
 	part := func(name string, f func(t *testing.T)) {
-		t.Run(name, func(t *testing.T) { b.t = t; f(t) })
+		t.Run(name, func(t *testing.T) { b.T = t; f(t) })
 	}
 	part("what a screen reader is given", func(t *testing.T) {
 		for _, width := range []int{360, 1920} {
-			b.load(n1.URL+"/", width)
-			b.sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
-			spoken := b.spoken()
+			b.Load(n1.URL+"/", width)
+			b.Sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
+			spoken := b.Spoken()
 			for role, want := range map[string]string{
 				"banner": "", "main": "", "contentinfo": "", "status": "", "region": "Members", "table": "", "columnheader": "State", "rowheader": "alerts/default", "heading": "Who led, and why", "link": "enter…",
 			} {
@@ -99,123 +75,123 @@ func TestThePageLives(t *testing.T) {
 					t.Errorf("%d pixels: a screen reader finds no %s %q: %q", width, role, want, names)
 				}
 			}
-			checkAccess(t, b)
+			b.CheckAccess()
 		}
 		for _, path := range []string{"/maintenance", "/settings", "/act/transfer"} {
 			for _, width := range []int{360, 1920} {
-				b.load(n1.URL+path, width)
-				checkAccess(t, b)
+				b.Load(n1.URL+path, width)
+				b.CheckAccess()
 			}
 		}
 	})
 	part("long texts and narrow windows", func(t *testing.T) {
 		for _, path := range []string{"/maintenance", "/maintenance?node=secondary&action=enter", "/settings", "/act/transfer", "/act/rewind?pipeline=alerts/default&to=6h", "/act/retry-request?id=none"} {
 			for _, width := range []int{360, 1920} {
-				b.load(n1.URL+path, width)
+				b.Load(n1.URL+path, width)
 				var over int
-				b.ask("document.documentElement.scrollWidth - document.documentElement.clientWidth", &over)
+				b.Ask("document.documentElement.scrollWidth - document.documentElement.clientWidth", &over)
 				if over > 0 {
 					t.Errorf("%s is %d pixels wider than a window of %d", path, over, width)
 				}
 			}
 		}
-		b.load(n1.URL+"/settings", 360)
+		b.Load(n1.URL+"/settings", 360)
 		// A line of code stays one line, which scrolls inside its block, and its indentation leaves room for it.
 		var lines, shown, indent float64
-		b.ask(`document.querySelector("pre").textContent.trimEnd().split("\n").length`, &lines)
-		b.ask(`(s => (document.querySelector("pre").clientHeight - parseFloat(s.paddingTop) - parseFloat(s.paddingBottom)) / parseFloat(s.lineHeight))(getComputedStyle(document.querySelector("pre")))`, &shown)
-		b.ask(`Number(getComputedStyle(document.querySelector("pre")).tabSize)`, &indent)
+		b.Ask(`document.querySelector("pre").textContent.trimEnd().split("\n").length`, &lines)
+		b.Ask(`(s => (document.querySelector("pre").clientHeight - parseFloat(s.paddingTop) - parseFloat(s.paddingBottom)) / parseFloat(s.lineHeight))(getComputedStyle(document.querySelector("pre")))`, &shown)
+		b.Ask(`Number(getComputedStyle(document.querySelector("pre")).tabSize)`, &indent)
 		if shown > lines+1.5 || shown < lines-0.5 || indent > 2 {
 			t.Errorf("the settings' %v lines take the room of %.1f at 360 pixels, with tabs of %v; want one each, and at most 2", lines, shown, indent)
 		}
 	})
 	part("by keyboard", func(t *testing.T) {
-		b.load(n1.URL+"/", 1920)
-		b.press("Tab", 9)
+		b.Load(n1.URL+"/", 1920)
+		b.Press("Tab", 9)
 		var outline string
-		b.ask(`document.activeElement.tagName + " " + getComputedStyle(document.activeElement).outlineStyle`, &outline)
+		b.Ask(`document.activeElement.tagName + " " + getComputedStyle(document.activeElement).outlineStyle`, &outline)
 		if outline != "INPUT solid" {
 			t.Errorf("the first Tab leads to %q, want the search with an outline", outline)
 		}
 	})
 	part("the reader's own time", func(t *testing.T) {
-		b.call("Emulation.setTimezoneOverride", object{"timezoneId": "Asia/Tokyo"}, nil)
-		b.load(n1.URL+"/", 1920)
-		b.sees("times of Tokyo, with UTC", 10*time.Second, `/\d\d:\d\d:\d\d GMT\+9 \(\d\d:\d\d:\d\d UTC\)/.test(document.querySelector(".since time").textContent)`)
-		b.call("Emulation.setTimezoneOverride", object{"timezoneId": ""}, nil)
+		b.Call("Emulation.setTimezoneOverride", browser.Object{"timezoneId": "Asia/Tokyo"}, nil)
+		b.Load(n1.URL+"/", 1920)
+		b.Sees("times of Tokyo, with UTC", 10*time.Second, `/\d\d:\d\d:\d\d GMT\+9 \(\d\d:\d\d:\d\d UTC\)/.test(document.querySelector(".since time").textContent)`)
+		b.Call("Emulation.setTimezoneOverride", browser.Object{"timezoneId": ""}, nil)
 	})
 	part("figures follow, and nothing else moves", func(t *testing.T) {
-		b.load(n1.URL+"/", 1920)
-		b.ask(`(() => { window.mark = 1; document.querySelector(".act").focus(); window.kept = document.activeElement; return 1 })()`, new(int))
+		b.Load(n1.URL+"/", 1920)
+		b.Ask(`(() => { window.mark = 1; document.querySelector(".act").focus(); window.kept = document.activeElement; return 1 })()`, new(int))
 		for range 5 {
 			p.Group.Raise(rig.AlertOf("one more"))
 		}
 		p.AwaitAll(30 * time.Second)
-		b.sees("more alerts processed", 20*time.Second, `+[...document.querySelectorAll(".tile")].find(e => e.textContent.includes("Total Alerts")).querySelector(".big").textContent >= 35`)
-		b.sees("the same page with the same focus", time.Second, `window.mark === 1 && document.activeElement === window.kept && window.kept.isConnected`)
+		b.Sees("more alerts processed", 20*time.Second, `+[...document.querySelectorAll(".tile")].find(e => e.textContent.includes("Total Alerts")).querySelector(".big").textContent >= 35`)
+		b.Sees("the same page with the same focus", time.Second, `window.mark === 1 && document.activeElement === window.kept && window.kept.isConnected`)
 	})
 	part("maintenance by click", func(t *testing.T) {
 		makeLeader(n1)
-		b.load(n1.URL+"/", 1920)
-		b.click(`a[href^="/maintenance?node=n1"]`)
+		b.Load(n1.URL+"/", 1920)
+		b.Click(`a[href^="/maintenance?node=n1"]`)
 		var says string
-		b.ask(`document.querySelector("#effect").textContent`, &says)
+		b.Ask(`document.querySelector("#effect").textContent`, &says)
 		if !strings.Contains(says, "n1 finishes the work in progress and hands over to n2") {
 			t.Errorf("before it is done the page says %q", says)
 		}
-		b.fill("#token", "s3cret")
-		b.click(`form[aria-labelledby=order] button`)
-		b.sees("done", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 is in maintenance. n2 is the leader.")`)
+		b.Fill("#token", "s3cret")
+		b.Click(`form[aria-labelledby=order] button`)
+		b.Sees("done", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 is in maintenance. n2 is the leader.")`)
 		rig.Await(t, "n2 leads", 10*time.Second, n2.Leads)
-		b.load(n1.URL+"/", 1920)
-		b.sees("the page tells", 20*time.Second, `document.querySelector("a[href='/maintenance?node=n1&action=leave']") && document.querySelector(".lead .big").textContent === "n2"`)
-		b.click(`a[href="/maintenance?node=n1&action=leave"]`)
-		b.fill("#token", "s3cret")
-		b.click(`form[aria-labelledby=order] button`)
-		b.sees("undone", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 has left maintenance")`)
-		for _, c := range b.complaints(n1.URL) {
+		b.Load(n1.URL+"/", 1920)
+		b.Sees("the page tells", 20*time.Second, `document.querySelector("a[href='/maintenance?node=n1&action=leave']") && document.querySelector(".lead .big").textContent === "n2"`)
+		b.Click(`a[href="/maintenance?node=n1&action=leave"]`)
+		b.Fill("#token", "s3cret")
+		b.Click(`form[aria-labelledby=order] button`)
+		b.Sees("undone", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 has left maintenance")`)
+		for _, c := range b.Complaints(n1.URL) {
 			t.Error(c)
 		}
 	})
 	part("a hand-over without JavaScript", func(t *testing.T) {
-		b.call("Emulation.setScriptExecutionDisabled", object{"value": true}, nil)
-		defer b.call("Emulation.setScriptExecutionDisabled", object{"value": false}, nil)
+		b.Call("Emulation.setScriptExecutionDisabled", browser.Object{"value": true}, nil)
+		defer b.Call("Emulation.setScriptExecutionDisabled", browser.Object{"value": false}, nil)
 		makeLeader(n2)
-		b.load(n2.URL+"/", 1920)
-		b.click(`a[href="/act/transfer"]`)
-		b.fill("#token", "wrong")
-		b.click("form button")
-		b.sees("refused", 5*time.Second, `document.querySelector(".verdict").textContent.includes("not the operator token")`)
+		b.Load(n2.URL+"/", 1920)
+		b.Click(`a[href="/act/transfer"]`)
+		b.Fill("#token", "wrong")
+		b.Click("form button")
+		b.Sees("refused", 5*time.Second, `document.querySelector(".verdict").textContent.includes("not the operator token")`)
 		if n1.Leads() {
 			t.Error("a wrong token has handed over")
 		}
-		b.fill("#token", "s3cret")
-		b.click("form button")
-		b.sees("done", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 is the leader.")`)
+		b.Fill("#token", "s3cret")
+		b.Click("form button")
+		b.Sees("done", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 is the leader.")`)
 		rig.Await(t, "n1 leads", 10*time.Second, n1.Leads)
 	})
 	part("a fail-over as it happens", func(t *testing.T) {
 		makeLeader(n1)
-		b.load(n2.URL+"/", 1920)
-		b.sees("n1 leads", 20*time.Second, `document.querySelector(".lead .big").textContent === "n1"`)
-		b.ask(`window.mark = 2`, new(int))
+		b.Load(n2.URL+"/", 1920)
+		b.Sees("n1 leads", 20*time.Second, `document.querySelector(".lead .big").textContent === "n1"`)
+		b.Ask(`window.mark = 2`, new(int))
 		n1.Kill()
 		began := time.Now()
-		b.sees("n2 leads, and why", 30*time.Second, `document.querySelector(".lead .big").textContent === "n2" && document.querySelector(".lead .small").textContent.includes("n1")`)
+		b.Sees("n2 leads, and why", 30*time.Second, `document.querySelector(".lead .big").textContent === "n2" && document.querySelector(".lead .small").textContent.includes("n1")`)
 		t.Logf("the page shows the new leader %v after the old one was killed", time.Since(began).Round(time.Millisecond))
 		away := wordingtest.Pattern(alert.CauseMemberAway.Wording().Explanation)
-		b.sees("that n1 is away", 30*time.Second, fmt.Sprintf(`[%q, "n1"].every(pattern => document.querySelector("h1").textContent.match(pattern)) &&
+		b.Sees("that n1 is away", 30*time.Second, fmt.Sprintf(`[%q, "n1"].every(pattern => document.querySelector("h1").textContent.match(pattern)) &&
 			document.title.startsWith("Amber") && document.querySelector("link[rel=icon]").href.includes("bf8700")`, away))
-		b.sees("the same page", time.Second, `window.mark === 2`)
-		for _, c := range b.complaints(n2.URL) {
+		b.Sees("the same page", time.Second, `window.mark === 2`)
+		for _, c := range b.Complaints(n2.URL) {
 			t.Error(c)
 		}
 		n1.Start()
-		b.sees("that n1 is back", 60*time.Second, `document.title.startsWith("Green")`)
+		b.Sees("that n1 is back", 60*time.Second, `document.title.startsWith("Green")`)
 	})
 	part("its node hangs, and is killed", func(t *testing.T) {
-		b.load(n1.URL+"/", 1920)
-		b.sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
+		b.Load(n1.URL+"/", 1920)
+		b.Sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
 		const gone = `!document.getElementById("gone").hidden && document.title.startsWith("Gone: ")`
 		for _, how := range []string{"hangs", "is killed", "is stopped"} {
 			began := time.Now()
@@ -229,15 +205,15 @@ func TestThePageLives(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			b.sees("that its node is gone", 30*time.Second, gone)
+			b.Sees("that its node is gone", 30*time.Second, gone)
 			t.Logf("the page says so %v after the node %s", time.Since(began).Round(100*time.Millisecond), how)
 			var links []string
-			b.ask(`[...document.querySelectorAll("#gone a")].map(a => a.href)`, &links)
+			b.Ask(`[...document.querySelectorAll("#gone a")].map(a => a.href)`, &links)
 			if want := []string{n2.URL + "/", p.Procs[2].URL + "/"}; !slices.Equal(links, want) {
 				t.Errorf("it links to %q, want %q", links, want)
 			}
 			var text string
-			b.ask(`document.getElementById("gone-text").textContent`, &text)
+			b.Ask(`document.getElementById("gone-text").textContent`, &text)
 			if want := map[bool]string{true: "n1 was stopped", false: "n1 does not answer"}[how == "is stopped"]; !strings.HasPrefix(text, want) {
 				t.Errorf("it says %q, want %q", text, want)
 			}
@@ -246,7 +222,7 @@ func TestThePageLives(t *testing.T) {
 			} else {
 				n1.Start()
 			}
-			b.sees("that it is back", 60*time.Second, `document.getElementById("gone").hidden && !document.title.startsWith("Gone")`)
+			b.Sees("that it is back", 60*time.Second, `document.getElementById("gone").hidden && !document.title.startsWith("Gone")`)
 		}
 	})
 }
@@ -259,7 +235,7 @@ func TestScreenshots(t *testing.T) {
 		rig.Long(t)
 		dir = t.TempDir()
 	}
-	b := newBrowser(t)
+	b := browser.New(t)
 	p := operated(t)
 	n1 := p.Procs[0]
 	for i := range 40 {
@@ -272,10 +248,10 @@ func TestScreenshots(t *testing.T) {
 	})
 	// shoot takes the picture of what the window shows then.
 	shoot := func(name string, width, height int, dark bool) {
-		b.load(n1.URL+"/", width)
-		b.dark(dark)
-		b.sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
-		b.shoot(filepath.Join(dir, name), width, height)
+		b.Load(n1.URL+"/", width)
+		b.Dark(dark)
+		b.Sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
+		b.Shoot(filepath.Join(dir, name), width, height)
 	}
 	shoot("page-light.png", 1280, 900, false)
 	shoot("page-phone.png", 390, 844, false)
@@ -286,7 +262,7 @@ func TestScreenshots(t *testing.T) {
 		return err == nil && s.Verdict.Level == "stopped" && s.Pipelines[0].LagSeconds > 8
 	})
 	shoot("page-red-dark.png", 1280, 720, true)
-	b.load(n1.URL+"/maintenance?node=n1&action=enter", 1280)
-	b.dark(false)
-	b.shoot(filepath.Join(dir, "maintenance.png"), 1280, 1150)
+	b.Load(n1.URL+"/maintenance?node=n1&action=enter", 1280)
+	b.Dark(false)
+	b.Shoot(filepath.Join(dir, "maintenance.png"), 1280, 1150)
 }

@@ -1,4 +1,5 @@
-package components
+// Package browser drives a headless Chromium for the tests of the pages.
+package browser
 
 import (
 	"bytes"
@@ -19,9 +20,9 @@ import (
 	"scomconnector/test/rig"
 )
 
-// browser is a headless Chromium, driven over its debugging pipe: JSON messages with a zero byte behind each.
-type browser struct {
-	t       *testing.T
+// Browser is a headless Chromium, driven over its debugging pipe: JSON messages with a zero byte behind each.
+type Browser struct {
+	T       *testing.T // set it in each subtest
 	ctx     context.Context
 	to      io.Writer
 	session string // of the one tab
@@ -45,7 +46,8 @@ type message struct {
 // browserTime bounds a whole test with a browser; a busy machine needs seconds to start one.
 const browserTime = 5 * time.Minute
 
-func newBrowser(t *testing.T) *browser {
+// New starts one for the test. Without Chromium the test is skipped, or fails with SCOMCONNECTOR_REAL=1.
+func New(t *testing.T) *Browser {
 	t.Helper()
 	path := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
@@ -80,7 +82,7 @@ func newBrowser(t *testing.T) *browser {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &browser{t: t, ctx: ctx, to: ourOut, answer: map[int]chan message{}, more: make(chan struct{})}
+	b := &Browser{T: t, ctx: ctx, to: ourOut, answer: map[int]chan message{}, more: make(chan struct{})}
 	read := make(chan struct{})
 	go func() { defer close(read); b.read(ourIn) }()
 	t.Cleanup(func() {
@@ -102,7 +104,7 @@ func newBrowser(t *testing.T) *browser {
 	return b
 }
 
-func (b *browser) read(r io.Reader) {
+func (b *Browser) read(r io.Reader) {
 	dec := json.NewDecoder(&unzero{r})
 	for {
 		var m message
@@ -131,12 +133,12 @@ func (u *unzero) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// call sends one command and decodes its result into into, which may be nil.
-func (b *browser) call(method string, params, into any) {
-	b.t.Helper()
+// Call sends one command and decodes its result into into, which may be nil.
+func (b *Browser) Call(method string, params, into any) {
+	b.T.Helper()
 	args, err := json.Marshal(params)
 	if err != nil {
-		b.t.Fatal(err)
+		b.T.Fatal(err)
 	}
 	answer := make(chan message, 1)
 	b.mu.Lock()
@@ -146,62 +148,63 @@ func (b *browser) call(method string, params, into any) {
 	b.mu.Unlock()
 	text, err := json.Marshal(m)
 	if err != nil {
-		b.t.Fatal(err)
+		b.T.Fatal(err)
 	}
 	if _, err := b.to.Write(append(text, 0)); err != nil {
-		b.t.Fatalf("%s: %v", method, err)
+		b.T.Fatalf("%s: %v", method, err)
 	}
 	select {
 	case a := <-answer:
 		if a.Error != nil {
-			b.t.Fatalf("%s: %s", method, a.Error)
+			b.T.Fatalf("%s: %s", method, a.Error)
 		}
 		if into != nil {
 			if err := json.Unmarshal(a.Result, into); err != nil {
-				b.t.Fatalf("%s: %v in %s", method, err, a.Result)
+				b.T.Fatalf("%s: %v in %s", method, err, a.Result)
 			}
 		}
 	case <-b.ctx.Done():
-		b.t.Fatalf("%s: %v", method, b.ctx.Err())
+		b.T.Fatalf("%s: %v", method, b.ctx.Err())
 	}
 }
 
-type object map[string]any
+// Object is the parameters of a command.
+type Object map[string]any
 
 // open opens the tab and records all errors in it.
-func (b *browser) open() {
-	b.t.Helper()
+func (b *Browser) open() {
+	b.T.Helper()
 	var target struct{ TargetID string }
-	b.call("Target.createTarget", object{"url": "about:blank"}, &target)
+	b.Call("Target.createTarget", Object{"url": "about:blank"}, &target)
 	var session struct{ SessionID string }
-	b.call("Target.attachToTarget", object{"targetId": target.TargetID, "flatten": true}, &session)
+	b.Call("Target.attachToTarget", Object{"targetId": target.TargetID, "flatten": true}, &session)
 	b.session = session.SessionID
 	for _, domain := range []string{"Page", "Runtime", "Log", "Network", "Audits"} {
-		b.call(domain+".enable", object{}, nil)
+		b.Call(domain+".enable", Object{}, nil)
 	}
 }
 
-// load shows the address in a window of that width, and waits until it is whole.
-func (b *browser) load(url string, width int) {
-	b.t.Helper()
-	b.call("Emulation.setDeviceMetricsOverride", object{"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600}, nil)
+// Load shows the address in a window of that width, and waits until it is whole.
+func (b *Browser) Load(url string, width int) {
+	b.T.Helper()
+	b.Call("Emulation.setDeviceMetricsOverride", Object{"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600}, nil)
 	b.mu.Lock()
 	b.events = nil
 	b.mu.Unlock()
-	b.call("Page.navigate", object{"url": url}, nil)
+	b.Call("Page.navigate", Object{"url": url}, nil)
 	b.loaded(url)
 }
 
 // loaded waits until the page is whole that was asked for last.
-func (b *browser) loaded(url string) {
-	b.t.Helper()
+func (b *Browser) loaded(url string) {
+	b.T.Helper()
 	if !b.happens(time.Minute, "Page.loadEventFired") {
-		b.t.Fatalf("%s does not load within a minute: %v", url, b.ctx.Err())
+		b.T.Fatalf("%s does not load within a minute: %v", url, b.ctx.Err())
 	}
 }
 
 // happens waits until the browser has told one of the events since they were last forgotten.
-func (b *browser) happens(limit time.Duration, methods ...string) bool {
+func (b *Browser) happens(limit time.Duration, methods ...string) bool {
 	end := time.After(limit)
 	for {
 		b.mu.Lock()
@@ -221,25 +224,25 @@ func (b *browser) happens(limit time.Duration, methods ...string) bool {
 	}
 }
 
-// ask evaluates an expression in the page.
-func (b *browser) ask(expression string, into any) {
-	b.t.Helper()
+// Ask evaluates an expression in the page.
+func (b *Browser) Ask(expression string, into any) {
+	b.T.Helper()
 	var r struct {
 		Result           struct{ Value json.RawMessage }
 		ExceptionDetails json.RawMessage
 	}
-	b.call("Runtime.evaluate", object{"expression": expression, "returnByValue": true}, &r)
+	b.Call("Runtime.evaluate", Object{"expression": expression, "returnByValue": true}, &r)
 	if r.ExceptionDetails != nil {
-		b.t.Fatalf("%s: %s", expression, r.ExceptionDetails)
+		b.T.Fatalf("%s: %s", expression, r.ExceptionDetails)
 	}
 	if err := json.Unmarshal(r.Result.Value, into); err != nil {
-		b.t.Fatalf("%s: %v in %s", expression, err, r.Result.Value)
+		b.T.Fatalf("%s: %v in %s", expression, err, r.Result.Value)
 	}
 }
 
-// complaints are what the browser's console, its auditor and dialogs have told since the last load, and
+// Complaints are what the browser's console, its auditor and dialogs have told since the last load, and
 // requests to anybody but the node.
-func (b *browser) complaints(origin string) []string {
+func (b *Browser) Complaints(origin string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var all []string
@@ -257,24 +260,24 @@ func (b *browser) complaints(origin string) []string {
 	return all
 }
 
-// click presses the mouse on the first element that the selector finds, and what it leads to is loaded when this returns. A page that lives
+// Click presses the mouse on the first element that the selector finds, and what it leads to is loaded when this returns. A page that lives
 // may move the element between the look and the press, as it does under a person's hand, who presses again then; one that has not moved must do.
-func (b *browser) click(selector string) {
-	b.t.Helper()
+func (b *Browser) Click(selector string) {
+	b.T.Helper()
 	for {
 		at := b.where(selector)
 		b.mu.Lock()
 		b.events = nil
 		b.mu.Unlock()
 		for _, what := range []string{"mousePressed", "mouseReleased"} {
-			b.call("Input.dispatchMouseEvent", object{"type": what, "x": at.X, "y": at.Y, "button": "left", "clickCount": 1}, nil)
+			b.Call("Input.dispatchMouseEvent", Object{"type": what, "x": at.X, "y": at.Y, "button": "left", "clickCount": 1}, nil)
 		}
 		if b.happens(10*time.Second, "Page.frameRequestedNavigation", "Page.frameStartedLoading", "Page.loadEventFired") {
 			b.loaded(selector)
 			return
 		}
 		if b.where(selector) == at {
-			b.t.Fatalf("a click on %s leads nowhere", selector)
+			b.T.Fatalf("a click on %s leads nowhere", selector)
 		}
 	}
 }
@@ -282,85 +285,110 @@ func (b *browser) click(selector string) {
 type spot struct{ X, Y float64 }
 
 // where is the middle of the element, once the page shows it.
-func (b *browser) where(selector string) spot {
-	b.t.Helper()
+func (b *Browser) where(selector string) spot {
+	b.T.Helper()
 	var at *spot
-	rig.Await(b.t, selector+" to click", 20*time.Second, func() bool {
-		b.ask(fmt.Sprintf(`(e => { if (!e) return null; e.scrollIntoView({block: "center"}); const r = e.getBoundingClientRect(); return {X: r.left + r.width / 2, Y: r.top + r.height / 2} })(document.querySelector(%q))`, selector), &at)
+	rig.Await(b.T, selector+" to click", 20*time.Second, func() bool {
+		b.Ask(fmt.Sprintf(`(e => { if (!e) return null; e.scrollIntoView({block: "center"}); const r = e.getBoundingClientRect(); return {X: r.left + r.width / 2, Y: r.top + r.height / 2} })(document.querySelector(%q))`, selector), &at)
 		return at != nil
 	})
 	return *at
 }
 
-// fill types into a field.
-func (b *browser) fill(selector, text string) {
-	b.t.Helper()
+// Fill types into a field.
+func (b *Browser) Fill(selector, text string) {
+	b.T.Helper()
 	var found bool
-	b.ask(fmt.Sprintf(`(e => { e.focus(); return document.activeElement === e })(document.querySelector(%q))`, selector), &found)
+	b.Ask(fmt.Sprintf(`(e => { e.focus(); return document.activeElement === e })(document.querySelector(%q))`, selector), &found)
 	if !found {
-		b.t.Fatalf("%s takes no text", selector)
+		b.T.Fatalf("%s takes no text", selector)
 	}
-	b.call("Input.insertText", object{"text": text}, nil)
+	b.Call("Input.insertText", Object{"text": text}, nil)
 }
 
-// press presses a key.
-func (b *browser) press(key string, code int) {
-	b.t.Helper()
+// Press presses a key.
+func (b *Browser) Press(key string, code int) {
+	b.T.Helper()
 	for _, what := range []string{"keyDown", "keyUp"} {
-		b.call("Input.dispatchKeyEvent", object{"type": what, "key": key, "code": key, "windowsVirtualKeyCode": code}, nil)
+		b.Call("Input.dispatchKeyEvent", Object{"type": what, "key": key, "code": key, "windowsVirtualKeyCode": code}, nil)
 	}
 }
 
-// sees waits until an expression is true in the page.
-func (b *browser) sees(what string, limit time.Duration, expression string) {
-	b.t.Helper()
+// Sees waits until an expression is true in the page.
+func (b *Browser) Sees(what string, limit time.Duration, expression string) {
+	b.T.Helper()
 	defer func() {
-		if b.t.Failed() {
+		if b.T.Failed() {
 			var text string
-			b.ask("document.title + ': ' + document.body.innerText.slice(0, 1500)", &text)
-			b.t.Logf("the page shows %s", text)
+			b.Ask("document.title + ': ' + document.body.innerText.slice(0, 1500)", &text)
+			b.T.Logf("the page shows %s", text)
 		}
 	}()
-	rig.Await(b.t, what, limit, func() bool {
+	rig.Await(b.T, what, limit, func() bool {
 		var is bool
-		b.ask("!!("+expression+")", &is)
+		b.Ask("!!("+expression+")", &is)
 		return is
 	})
 }
 
-// dark has the page as somebody sees it who prefers dark colours.
-func (b *browser) dark(on bool) {
-	b.t.Helper()
-	b.call("Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[on]}}}, nil)
+// Dark has the page as somebody sees it who prefers dark colours.
+func (b *Browser) Dark(on bool) {
+	b.T.Helper()
+	b.Call("Emulation.setEmulatedMedia", Object{"features": []Object{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[on]}}}, nil)
 }
 
-// shoot writes what the window shows, at most so high.
-func (b *browser) shoot(file string, width, height int) {
-	b.t.Helper()
+// Shoot writes what the window shows, at most so high.
+func (b *Browser) Shoot(file string, width, height int) {
+	b.T.Helper()
 	var shot struct{ Data string }
-	b.call("Page.captureScreenshot", object{"format": "png", "captureBeyondViewport": true, "clip": object{"x": 0, "y": 0, "width": width, "height": height, "scale": 1}}, &shot)
+	b.Call("Page.captureScreenshot", Object{"format": "png", "captureBeyondViewport": true, "clip": Object{"x": 0, "y": 0, "width": width, "height": height, "scale": 1}}, &shot)
 	png, err := base64.StdEncoding.DecodeString(shot.Data)
 	if err != nil {
-		b.t.Fatal(err)
+		b.T.Fatal(err)
 	}
 	if err := os.WriteFile(file, png, 0o644); err != nil {
-		b.t.Fatal(err)
+		b.T.Fatal(err)
 	}
 }
 
 //go:embed access.js
 var accessJS string
 
-// checkAccess asks in light and in dark what an accessibility checker asks.
-func checkAccess(t *testing.T, b *browser) {
-	t.Helper()
+// CheckAccess asks in light and in dark what an accessibility checker asks.
+func (b *Browser) CheckAccess() {
+	b.T.Helper()
 	for _, dark := range []bool{false, true} {
-		b.dark(dark)
+		b.Dark(dark)
 		var faults []string
-		b.ask(accessJS, &faults)
+		b.Ask(accessJS, &faults)
 		for _, f := range faults {
-			t.Errorf("dark %v: %s", dark, f)
+			b.T.Errorf("dark %v: %s", dark, f)
 		}
 	}
-	b.dark(false)
+	b.Dark(false)
+}
+
+// axNode is what a screen reader is given.
+type axNode struct {
+	Ignored    bool
+	Role, Name struct{ Value any }
+	Properties []struct {
+		Name  string
+		Value struct{ Value any }
+	}
+}
+
+// Spoken is what a screen reader is given of the page: names by role.
+func (b *Browser) Spoken() map[string][]string {
+	b.T.Helper()
+	var tree struct{ Nodes []axNode }
+	b.Call("Accessibility.getFullAXTree", Object{}, &tree)
+	all := map[string][]string{}
+	for _, n := range tree.Nodes {
+		if !n.Ignored {
+			role := fmt.Sprint(n.Role.Value)
+			all[role] = append(all[role], fmt.Sprint(n.Name.Value))
+		}
+	}
+	return all
 }
