@@ -724,10 +724,10 @@ paths:
           $ref: "#/components/responses/Refused"
   /alerts:
     get:
-      summary: The same as /api/v1/trace, as a page for people
+      summary: The Alerts page, with the latest alerts or a search with the parameters of /api/v1/trace
       responses:
         "200":
-          description: What became of the alerts that q finds
+          description: Each alert with its outcome at each destination
           content:
             text/html: {}
         "400":
@@ -737,14 +737,15 @@ paths:
         "404":
           description: The page says which node keeps a record
         "429":
-          description: Two searches are under way
+          description: Two searches are already running
   /api/v1/trace:
     get:
-      summary: What became of alerts, and why somebody was not woken
+      summary: Find alerts, with their outcome at each destination
       description: >-
         Any node answers from its own disk, a witness by asking another one. Texts are for people, with code between backticks.
         Parameters are q (parts of a host, a name or an id, and a time such as 02:10), from, to, what (held, waiting, parked, late, delivered, quiet),
-        and zone with offset, the reader's time zone and its minutes east of UTC.
+        and zone with offset, the reader's time zone and its minutes east of UTC. A zone such as Europe/Berlin follows daylight saving and
+        needs no offset. With what, allDestinations=true also returns the other destinations of each alert. At most 20 alerts are returned.
       responses:
         "200":
           description: The alerts that were found, and what became of each

@@ -24,6 +24,8 @@ func (s *server) livePage(ctx context.Context, name string, f page.Frame) (strin
 	switch name {
 	case "", "overview":
 		return s.pages.Overview(f, s.deps.Records.History(ctx))
+	case "alerts":
+		return s.latestAlerts(ctx, f)
 	case "history":
 		return s.pages.History(f, s.pages.Past(s.deps.Records.History(ctx), f.Zone, true))
 	case "destinations":

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -17,12 +19,12 @@ import (
 // Errors of Records.Trace.
 var (
 	// ErrBusy: other searches are under way.
-	ErrBusy = newRefusal(http.StatusTooManyRequests, "two searches are under way", "try again in a few seconds")
+	ErrBusy = newRefusal(http.StatusTooManyRequests, "two searches are already running", "try again in a few seconds")
 	// ErrQuestion: the wrapping says what is wrong with what was typed.
-	ErrQuestion = newRefusal(http.StatusBadRequest, "the question cannot be understood",
-		"type a part of a host or of a name, or an id, and a time such as 02:10 or 2026-01-31T02:10")
+	ErrQuestion = newRefusal(http.StatusBadRequest, "the search is not valid",
+		"enter part of a host or alert name, or an alert ID, and optionally a time such as 02:10 or 2026-01-31T02:10")
 	// ErrNoRecord: the wrapping says why, and whom to ask instead.
-	ErrNoRecord = newRefusal(http.StatusNotFound, "this node keeps no record of alerts", "ask another node: the status page has links to them")
+	ErrNoRecord = newRefusal(http.StatusNotFound, "this node keeps no record of alerts", "search on another node")
 )
 
 // maxQuestion bounds what may be typed, in characters.
@@ -46,8 +48,9 @@ func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 // traceQuery reads a question from an address. Times are absolute, or how long ago.
 func traceQuery(form url.Values) (v1.TraceQuery, error) {
 	q := v1.TraceQuery{Text: strings.TrimSpace(form.Get("q")), What: form.Get("what"), Zone: form.Get("zone")}
+	q.AllDestinations = form.Get("allDestinations") == "true"
 	if n := utf8.RuneCountInString(q.Text); n > maxQuestion {
-		return q, fmt.Errorf("%w: it has %d characters; accepted are up to %d", ErrQuestion, n, maxQuestion)
+		return q, fmt.Errorf("%w: it has %d characters; the limit is %d", ErrQuestion, n, maxQuestion)
 	}
 	if q.What != "" && !slices.Contains(v1.Traces, q.What) {
 		return q, fmt.Errorf("%w: what must be one of %s, not %q", ErrQuestion, strings.Join(v1.Traces, ", "), human.Clip(q.What, 40))
@@ -70,19 +73,49 @@ func traceQuery(form url.Values) (v1.TraceQuery, error) {
 	return q, nil
 }
 
-// alertsPage is the same for people.
+// alertsPage shows the result of a search, or else the latest alerts.
 func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
-	v := page.Search{Frame: s.lenientFrame(r), Typed: human.Clip(r.URL.Query().Get("q"), maxQuestion)}
-	q, err := traceQuery(r.URL.Query())
-	name, seconds := v.Time.In(v.Zone).Zone()
-	q.Zone, q.Offset = name, seconds/60
-	if err == nil && (q.Text != "" || q.What != "" || !q.From.IsZero() || !q.To.IsZero()) {
-		v.Trace, err = s.deps.Records.Trace(r.Context(), q)
+	f, form := s.lenientFrame(r), r.URL.Query()
+	q, err := traceQuery(form)
+	if err == nil && q.Text == "" && q.What == "" && q.From.IsZero() && q.To.IsZero() {
+		text, err := s.latestAlerts(r.Context(), f)
+		showPage(w, http.StatusOK, text, err)
+		return
+	}
+	v := page.Alerts{Frame: f, Query: url.Values{}, Typed: human.Clip(form.Get("q"), maxQuestion)}
+	for _, name := range []string{"q", "what", "from", "to", "zone", "offset"} {
+		if text := form.Get(name); text != "" {
+			v.Query.Set(name, human.Truncate(text, 4*maxQuestion))
+		}
+	}
+	if err == nil {
+		q.AllDestinations = true
+		v.Trace, err = s.deps.Records.Trace(r.Context(), inPageZone(q, v))
 	}
 	code := http.StatusOK
-	if err != nil {
+	if v.NoRecord = errors.Is(err, ErrNoRecord); err != nil {
 		code, v.Outcome = refusedOutcome(err)
 	}
-	text, err := s.pages.Search(v)
+	text, err := s.pages.Alerts(v)
 	showPage(w, code, text, err)
+}
+
+// latestAlerts is the Alerts page without a search, or its update.
+func (s *server) latestAlerts(ctx context.Context, f page.Frame) (string, error) {
+	v := page.Alerts{Frame: f}
+	var err error
+	if v.Trace, err = s.deps.Records.Latest(ctx, inPageZone(v1.TraceQuery{}, v)); err != nil {
+		_, v.Outcome = refusedOutcome(err)
+		v.NoRecord = errors.Is(err, ErrNoRecord)
+	}
+	return s.pages.Alerts(v)
+}
+
+// inPageZone has times read and written in the page's zone. The node's own zone has no name with its daylight saving rules, so it is
+// left out, unless this is a witness, which has another node answer.
+func inPageZone(q v1.TraceQuery, v page.Alerts) v1.TraceQuery {
+	if q.Zone, q.Offset = v.ZoneName(); v.Zone == time.Local && v.Role != "Witness" {
+		q.Zone = ""
+	}
+	return q
 }

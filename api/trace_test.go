@@ -17,20 +17,37 @@ func (*node) Trace(_ context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	case "busy":
 		return v1.Trace{}, ErrBusy
 	case "witness":
-		return v1.Trace{}, fmt.Errorf("%w, and is a witness. Ask scomc1 or scomc2", ErrNoRecord)
+		return v1.Trace{}, fmt.Errorf("%w because it is a witness. Use scomc1 or scomc2", ErrNoRecord)
 	}
 	return v1.Trace{
 		Query: q.Text, Summary: fmt.Sprintf("1 alert with %q, %s %d %s.", q.Text, q.Zone, q.Offset, q.What), Since: before(300 * time.Hour), Searched: "Searched: primary.", More: 1234,
 		Alerts: []v1.TracedAlert{{
-			Alert: "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01", Fate: v1.TracedHeld, Word: "Held back", Name: q.Text, Host: "<b>host</b>", About: "Error, priority Low",
-			Answer: "Moogsoft was never told of it.", Why: "The Filter held it back: `priority != \"Low\"` was false.", Do: "change the `Filter`", Settings: 14,
-			Steps: []v1.TracedStep{{At: before(time.Hour), Clock: "03:04:05", Text: "held back <i>"}},
+			Alert: "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01", Pipeline: "alerts/default", Fate: v1.TracedHeld, Word: "Filtered out",
+			Name: q.Text, Host: "<b>host</b>", About: "Error, priority Low",
+			Answer: "It was not sent to Moogsoft.", Why: "It did not match the Filter: `priority != \"Low\"` was false.", Do: "change the `Filter`", Settings: 14,
+			Steps: []v1.TracedStep{{At: before(time.Hour), Clock: "03:04:05", Text: "filtered out <i>"}},
 		}},
 	}, nil
 }
 
-// Latest has no alerts.
-func (*node) Latest(context.Context, v1.TraceQuery) (v1.Trace, error) { return v1.Trace{}, nil }
+// Latest has one alert, which is named after the time zone that was asked for.
+func (*node) Latest(_ context.Context, q v1.TraceQuery) (v1.Trace, error) {
+	line := v1.TracedAlert{Alert: "5d0c6c2e", Pipeline: "alerts/default", Fate: v1.TracedDelivered, Word: "Delivered", Name: "latest in " + q.Zone}
+	return v1.Trace{Alerts: []v1.TracedAlert{line}}, nil
+}
+
+func TestOnlyTheLatestAlertsAreLive(t *testing.T) {
+	h := (&node{status: healthy()}).handler("")
+	for address, want := range map[string]string{
+		"/alerts": `data-page="alerts"`, "/alerts?q=+": "latest in ", "/?as=update&page=alerts&zone=EST&offset=-300": "latest in EST",
+		"/alerts?what=held": `data-page="state"`, "/alerts?q=x&offset=330": "&#43;0530 330",
+		"/alerts?q=a%26b&from=1h": `href="/alerts?from=1h&amp;q=a%26b&amp;what=held"`,
+	} {
+		if page := ask(h, "GET", address).Body.String(); !strings.Contains(page, want) {
+			t.Errorf("%s lacks %s:\n%s", address, want, page)
+		}
+	}
+}
 
 func TestASearchIsTakenAsItWasTyped(t *testing.T) {
 	h := (&node{status: healthy()}).handler("")
@@ -41,12 +58,12 @@ func TestASearchIsTakenAsItWasTyped(t *testing.T) {
 	}{
 		{"q=sql07+02:10&zone=CET&offset=60&what=held", 200, `sql07 02:10`},
 		{"q=" + strings.Repeat("%C3%BC", 200), 200, "ü"},
-		{"q=" + strings.Repeat("x", 201), 400, "it has 201 characters; accepted are up to 200"},
+		{"q=" + strings.Repeat("x", 201), 400, "it has 201 characters; the limit is 200"},
 		{"q=x&what=lost", 400, "what must be one of held, waiting"},
 		{"q=x&from=yesterday", 400, "from: accepted is"},
 		{"q=x&offset=99999", 400, "offset must be the minutes"},
-		{"q=busy", 429, "two searches are under way"},
-		{"q=witness", 404, "Ask scomc1 or scomc2"},
+		{"q=busy", 429, "two searches are already running"},
+		{"q=witness", 404, "Use scomc1 or scomc2"},
 	} {
 		for _, path := range []string{"/api/v1/trace?", "/alerts?"} {
 			w := ask(h, "GET", path+c.query)
@@ -66,7 +83,7 @@ func TestTheSearchPageOffersNoCommandThatMeansSomethingElse(t *testing.T) {
 			t.Errorf("%s: the command is not as wanted, shown %v:\n%s", typed, shown, page)
 		}
 	}
-	if page := ask(h, "GET", "/alerts?to=1h").Body.String(); !strings.Contains(page, "Held back") {
+	if page := ask(h, "GET", "/alerts?to=1h").Body.String(); !strings.Contains(page, "It was not sent") {
 		t.Errorf("with an end alone nothing is searched:\n%s", page)
 	}
 }
@@ -80,12 +97,12 @@ func TestTheSearchPageShowsTextAsText(t *testing.T) {
 			t.Errorf("the page has %q as it was sent", bad)
 		}
 	}
-	for _, want := range []string{"&lt;script&gt;", "<code>priority != &#34;Low&#34;</code> was false", `href="/settings?version=14"`, "And 1,234 more"} {
+	for _, want := range []string{"&lt;script&gt;", "<code>priority != &#34;Low&#34;</code> was false", `href="/settings?version=14"`, "1,234 more not shown"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %s:\n%s", want, page)
 		}
 	}
-	if empty := ask(h, "GET", "/alerts").Body.String(); strings.Contains(empty, "Held back") || !strings.Contains(empty, `name="q"`) {
+	if empty := ask(h, "GET", "/alerts").Body.String(); strings.Contains(empty, "It was not sent") || !strings.Contains(empty, `name="q"`) {
 		t.Errorf("without a question:\n%s", empty)
 	}
 }

@@ -2,40 +2,92 @@ package page
 
 import (
 	"html/template"
+	"maps"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
-	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/human"
 )
 
-// Search is what the page of a search shows.
-type Search struct {
+// Alerts is what the Alerts page shows: the latest alerts, or the result of a search.
+type Alerts struct {
 	Frame
-	Typed   string
-	Outcome *Outcome // why there is no answer
-	Trace   v1.Trace
+	Query    url.Values // of the search; nil: the latest alerts
+	Typed    string
+	Outcome  *Outcome // why there is no result
+	NoRecord bool     // other nodes may have one
+	Trace    v1.Trace
 }
 
-// Search is the page that says what became of alerts.
-func (p *Pages) Search(s Search) (string, error) {
-	return p.render(s.Frame, layout{Page: "alerts", Title: human.Join(": ", s.Typed, "Alerts"), Typed: s.Typed}, s)
+// Alerts is the Alerts page. A search result is not live, so that it stays in place while it is read.
+func (p *Pages) Alerts(a Alerts) (string, error) {
+	return p.render(a.Frame, layout{Page: "alerts", Title: human.Join(": ", a.Typed, "Alerts"), Typed: a.Typed, Live: a.Query == nil}, a)
 }
 
-// Local is a time in the page's zone.
-func (s Search) Local(t time.Time) time.Time { return t.In(s.Zone) }
+// filter is a link to the same search with another outcome.
+type filter struct {
+	link
+	Current bool
+}
+
+// Filters are the outcomes to filter by.
+func (a Alerts) Filters() []filter {
+	var all []filter
+	for _, o := range []struct{ what, text string }{
+		{"", "All"}, {v1.TracedDelivered, "Delivered"}, {v1.TracedLate, "Delivered late"}, {v1.TracedWaiting, "Waiting"},
+		{v1.TracedParked, "Parked"}, {v1.TracedHeld, "Filtered out"}, {v1.TracedQuiet, "Nothing new"},
+	} {
+		form := url.Values{}
+		maps.Copy(form, a.Query)
+		if form.Set("what", o.what); o.what == "" {
+			form.Del("what")
+		}
+		all = append(all, filter{link{human.Join("?", "/alerts", form.Encode()), o.text}, o.what == a.Query.Get("what")})
+	}
+	return all
+}
+
+// Keepers are links to this page on the other nodes that can have a record.
+func (a Alerts) Keepers() []link {
+	var all []link
+	for _, m := range a.Members {
+		if m.Node != a.Node && m.URL != "" && m.Role != "Witness" {
+			all = append(all, link{human.Join("?", strings.TrimSuffix(m.URL, "/")+"/alerts", a.Query.Encode()), m.Node})
+		}
+	}
+	return all
+}
+
+// JSON is the address of the same search in the API.
+func (a Alerts) JSON() string {
+	form := maps.Clone(a.Query)
+	name, offset := a.ZoneName()
+	form.Set("zone", name)
+	form.Set("offset", strconv.Itoa(offset))
+	return "/api/v1/trace?" + form.Encode()
+}
+
+// ZoneName is the page's time zone as a v1.TraceQuery has it.
+func (a Alerts) ZoneName() (name string, offset int) {
+	c := a.clock()
+	if name = a.Zone.String(); !strings.Contains(name, "/") {
+		name = c.now.Format("MST")
+	}
+	return name, c.offset()
+}
 
 // plainWords mean the same to every shell, and are no flags.
 var plainWords = regexp.MustCompile(`^[\p{L}\p{N}._:][\p{L}\p{N}._:-]*( +[\p{L}\p{N}._:][\p{L}\p{N}._:-]*)*$`)
 
-// Command asks the same on the command line; empty: a shell could take what was typed for something else.
-func (s Search) Command() string {
-	if !plainWords.MatchString(s.Typed) {
+// Command is the same search on the command line; empty: it needs flags, or a shell could take what was typed for something else.
+func (a Alerts) Command() string {
+	if !plainWords.MatchString(a.Typed) || a.Query.Get("what")+a.Query.Get("from")+a.Query.Get("to") != "" {
 		return ""
 	}
-	return "scomconnector trace " + s.Typed
+	return "scomconnector trace " + a.Typed
 }
 
 // link leads to another page.
@@ -50,12 +102,9 @@ func sending(a v1.TracedAlert) *link {
 	l := &link{URL: "/act/send?" + url.Values{"id": {a.Alert}, "destination": {destination}}.Encode()}
 	switch a.Fate {
 	case v1.TracedHeld:
-		l.Text = "Send it now…"
-		if destination != "default" {
-			l.Text = "Send it to " + destination + " now…"
-		}
+		l.Text = "Send now…"
 	case v1.TracedDelivered, v1.TracedLate, v1.TracedQuiet:
-		l.Text = "Send it again…"
+		l.Text = "Send again…"
 	default:
 		return nil
 	}

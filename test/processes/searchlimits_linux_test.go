@@ -65,7 +65,7 @@ func TestALongRecordIsSearchedWithinLimits(t *testing.T) {
 		for range cap(three) { // any of them may arrive last
 			switch a := <-three; {
 			case a.code == http.StatusTooManyRequests: // so the other two are under way
-				if !strings.Contains(a.text, "two searches are under way") || !strings.Contains(a.text, "try again in a few seconds") {
+				if !strings.Contains(a.text, "two searches are already running") || !strings.Contains(a.text, "try again in a few seconds") {
 					t.Errorf("the third search: %s", a.text)
 				}
 				busy = true

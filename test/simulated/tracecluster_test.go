@@ -70,8 +70,16 @@ func TestAWitnessHasAnotherNodeAnswer(t *testing.T) {
 		if got := w.trace("witness", id); len(got.Alerts) != 1 || got.Alerts[0].Word != "Delivered" {
 			t.Errorf("got %+v", got)
 		}
+		for _, node := range w.members {
+			if page := w.get(node, "/alerts"); !strings.Contains(page, "/alerts?q="+id) || !strings.Contains(page, `class="fate delivered"`) {
+				t.Errorf("%s does not list the alert as delivered:\n%s", node, page)
+			}
+		}
 		w.stop("secondary")
 		w.stop("primary")
+		if page := w.get("witness", "/alerts"); !strings.Contains(page, "Use primary or secondary") {
+			t.Errorf("the witness does not say where to look:\n%s", page)
+		}
 		_, err := w.operator("witness").Trace(context.Background(), v1.TraceQuery{Text: id})
 		w.refusedWith(err, 404, "this node keeps no record of alerts because it is a witness. Use primary or secondary")
 	})

@@ -19,6 +19,9 @@ const (
 	keepRecent = 2 * time.Second
 	// restFactor extends that by a multiple of the time that the record took, so that open pages use at most 5 % of a core.
 	restFactor = 20
+	// A page that gets no update for a few seconds reports the node as unreachable, so the other nodes and the record get little time.
+	recentGatherTime = 300 * time.Millisecond
+	recentReadTime   = 700 * time.Millisecond
 )
 
 const latestCall rpc.Call[traceQuestion, v1.Trace] = "latest"
@@ -35,6 +38,8 @@ type recent struct {
 // Latest implements api.Records. It takes none of the slots of searches, since an open page calls it every few seconds.
 func (t *Tracer) Latest(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 	if t.Node.Role == cluster.Witness {
+		ctx, cancel := context.WithTimeout(ctx, 2*(recentGatherTime+recentReadTime))
+		defer cancel()
 		return t.traceElsewhere(ctx, latestCall, q)
 	}
 	if t.record == nil {
@@ -66,11 +71,13 @@ func (t *Tracer) Latest(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) 
 	return trace.Latest(question, known, found), nil
 }
 
-// readRecent renews t.recent, within gatherTime and searchTime.
+// readRecent renews t.recent.
 func (t *Tracer) readRecent(ctx context.Context) {
 	known := t.known(ctx)
-	known.Live = t.gather(ctx, nil)
-	ctx, cancel := context.WithTimeout(ctx, searchTime)
+	asking, stop := context.WithTimeout(ctx, recentGatherTime)
+	defer stop()
+	known.Live = t.gather(asking, nil)
+	ctx, cancel := context.WithTimeout(ctx, recentReadTime)
 	defer cancel()
 	began := time.Now()
 	found := trace.Recent(ctx, t.record)

@@ -1,0 +1,173 @@
+package page
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
+)
+
+const (
+	// maxColumns is how many destinations get a column each. More share one, which counts them by outcome.
+	maxColumns = 4
+	// maxNamed is how many destinations with the same problem are named there, and how many problems of an alert are expanded.
+	maxNamed = 3
+)
+
+// alertTable has a row for each alert.
+type alertTable struct {
+	Columns []string // names of the destinations; nil: they share one column
+	Rows    []alertRow
+	Missing *v1.TracedAlert // explains a search that found nothing
+}
+
+// Span is the number of columns.
+func (t alertTable) Span() int { return 5 + max(len(t.Columns), 1) }
+
+type alertRow struct {
+	ID, Name, Host, Severity, About string
+	Changed                         time.Time
+	State                           string        // open or closed
+	Cells                           []outcome     // one for each column, or for each outcome in the shared column
+	Lines                           []outcomeLine // problems first
+	Expanded                        bool
+}
+
+// outcome is the state of an alert at one or more destinations.
+type outcome struct {
+	Fate, Word string // empty: the destination does not take this stream
+	Where      string
+	problem    bool
+}
+
+// outcomeLine is an outcome with its explanation.
+type outcomeLine struct {
+	outcome
+	Traced   v1.TracedAlert
+	Expanded bool
+}
+
+// Table groups the lines of the result by alert.
+func (a Alerts) Table() alertTable {
+	var t alertTable
+	lines := a.Trace.Alerts
+	if len(lines) == 1 && lines[0].Pipeline == "" {
+		return alertTable{Missing: &lines[0]}
+	}
+	names := destinationNames(a.Pipelines, lines)
+	if len(names) <= maxColumns {
+		t.Columns = names
+	}
+	for len(lines) > 0 {
+		n := 1
+		for n < len(lines) && lines[n].Alert == lines[0].Alert {
+			n++
+		}
+		t.Rows, lines = append(t.Rows, alertRowOf(lines[:n], names)), lines[n:]
+	}
+	if len(t.Rows) == 1 {
+		t.Rows[0].Expanded = true
+	}
+	return t
+}
+
+// destinationNames are the destinations in the lines: in the order of the settings, and then the others by name.
+func destinationNames(configured []v1.Pipeline, lines []v1.TracedAlert) []string {
+	var names []string
+	for i := range lines {
+		if name := outcomeOf(&lines[i]).Where; !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	place := func(name string) int {
+		if i := slices.IndexFunc(configured, func(p v1.Pipeline) bool { return strings.HasSuffix(p.Name, "/"+name) }); i >= 0 {
+			return i
+		}
+		return len(configured)
+	}
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(place(a)-place(b), cmp.Compare(a, b)) })
+	return names
+}
+
+func outcomeOf(l *v1.TracedAlert) outcome {
+	_, name, _ := strings.Cut(l.Pipeline, "/")
+	o := outcome{Fate: l.Fate, Word: l.Word, Where: cmp.Or(name, l.Pipeline)}
+	// The receipt of an earlier change must not look like a delivery of the last one.
+	if o.Fate == v1.TracedDelivered && !l.Removed && (l.LatestDelivery == v1.DeliveryUnconfirmed || l.LatestDelivery == v1.DeliveryNone) {
+		o.Fate, o.Word = v1.TracedWaiting, "Unconfirmed"
+	}
+	o.problem = o.Fate == v1.TracedParked || o.Fate == v1.TracedWaiting || o.Fate == v1.TracedLate
+	return o
+}
+
+// alertRowOf makes a row of the lines of one alert. names are all destinations in the table.
+func alertRowOf(lines []v1.TracedAlert, names []string) alertRow {
+	first := &lines[0]
+	r := alertRow{ID: first.Alert, Name: cmp.Or(first.Name, first.Alert), Host: first.Host, Severity: first.Severity, About: first.About}
+	for i := range lines {
+		l := &lines[i]
+		r.Lines = append(r.Lines, outcomeLine{outcome: outcomeOf(l), Traced: *l})
+		if l.Latest.LastModified.After(r.Changed) {
+			r.Changed = l.Latest.LastModified
+		}
+		switch {
+		case strings.HasPrefix(l.Pipeline, "events/"):
+			r.State = "Event"
+		case l.Latest.State == alert.StateClosed:
+			r.State = "Closed"
+		case !l.Latest.LastModified.IsZero():
+			r.State = cmp.Or(r.State, "Open")
+		}
+	}
+	urgency := []string{v1.TracedLate, v1.TracedWaiting, v1.TracedParked}
+	slices.SortFunc(r.Lines, func(a, b outcomeLine) int {
+		return cmp.Or(slices.Index(urgency, b.Fate)-slices.Index(urgency, a.Fate), slices.Index(names, a.Where)-slices.Index(names, b.Where))
+	})
+	for i := range r.Lines {
+		l := &r.Lines[i]
+		l.Expanded, r.Expanded = len(names) <= maxColumns || l.problem && i < maxNamed, r.Expanded || l.problem
+	}
+	if len(names) > maxColumns {
+		r.Cells = countedOutcomes(r.Lines)
+		return r
+	}
+	for _, name := range names {
+		cell := outcome{Where: name}
+		if i := slices.IndexFunc(r.Lines, func(l outcomeLine) bool { return l.Where == name }); i >= 0 {
+			cell = r.Lines[i].outcome
+		}
+		r.Cells = append(r.Cells, cell)
+	}
+	return r
+}
+
+// countedOutcomes has each outcome once: a problem with the names of its destinations, any other with their number.
+func countedOutcomes(lines []outcomeLine) []outcome {
+	var all []outcome
+	names := map[string][]string{}
+	for i := range lines {
+		o := lines[i].outcome
+		if names[o.Word] == nil {
+			all = append(all, o)
+		}
+		names[o.Word] = append(names[o.Word], o.Where)
+	}
+	for i, o := range all {
+		switch list := names[o.Word]; {
+		case !o.problem:
+			all[i].Where = human.Number(len(list))
+		case len(list) > maxNamed:
+			all[i].Where = strings.Join(list[:maxNamed], ", ") + " and " + human.Number(len(list)-maxNamed) + " more"
+		default:
+			all[i].Where = strings.Join(list, ", ")
+		}
+	}
+	// The counts have the same order in every row.
+	problems := len(slices.DeleteFunc(slices.Clone(all), func(o outcome) bool { return !o.problem }))
+	slices.SortFunc(all[problems:], func(a, b outcome) int { return cmp.Compare(a.Word, b.Word) })
+	return all
+}
