@@ -21,5 +21,5 @@ const (
 
 // FromLeader is what it means if the member leads: nothing can be committed through this node.
 func (u Unreachable) FromLeader(leader string) Stall {
-	return Stall{Text: "this node cannot open a connection to " + leader + ", which leads: " + u.Text, Do: u.Do}
+	return Stall{Text: "this node cannot open a connection to " + leader + ", the leader: " + u.Text, Do: u.Do}
 }

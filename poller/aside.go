@@ -158,7 +158,7 @@ func (s *sender) setAside(e alert.Event, why alert.Refusal) {
 func (s *sender) reportRefused(e *alert.Event, why alert.Refusal) {
 	s.refused(e, why, alert.FateRefused, 0)
 	if len(s.aside.list) <= maxShown { // not a line for each event of a storm
-		s.log.Warn("an alert is refused; the others are delivered, and it is tried again", "alert", e.ID.String(), "lam", why.LAM, "status", why.Status,
+		s.log.Warn("an alert was rejected and will be retried; the others are delivered", "alert", e.ID.String(), "lam", why.LAM, "status", why.Status,
 			"why", why.What, "answer", why.Answer, "do", why.Do)
 	}
 }
@@ -174,9 +174,9 @@ func (s *sender) showAside() {
 		do = x.why.Do
 		text = fmt.Sprintf("alert %s is not delivered: %s", x.id, x.why.What)
 		if x.why.Answer != "" {
-			text += fmt.Sprintf(", and says %q", x.why.Answer)
+			text += fmt.Sprintf(", with the response %q", x.why.Answer)
 		}
-		text += "; the others are. It is tried again, and then parked: " + do
+		text += "; the others are. It is retried, and parked if it still fails: " + do
 	}
 	s.p.board.warn(warnRefused, text)
 	var full, refuses blockage
@@ -204,6 +204,6 @@ func (s *sender) block(slot int, why blockage) {
 	if why.cause != "" {
 		s.log.Error("the pipeline is blocked", "why", why.text())
 	} else {
-		s.log.Info("a cause of blocking is gone")
+		s.log.Info("a cause of the blockage is resolved")
 	}
 }

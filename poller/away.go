@@ -68,7 +68,7 @@ func (s *sender) waitForLAM(ctx context.Context, away *alert.Away) error {
 		return retry.ErrEnded
 	}
 	if away == nil {
-		away = &alert.Away{LAM: "?", Err: errors.New("took only a part of what was sent")}
+		away = &alert.Away{LAM: "?", Err: errors.New("accepted only part of what was sent")}
 	}
 	if away.RateLimited {
 		s.pace(ctx, away)
@@ -89,10 +89,10 @@ func (s *sender) noteOutage(away *alert.Away) time.Duration {
 	if s.awaySince.IsZero() {
 		s.awaySince = now
 	}
-	text := away.Named() + " takes nothing: " + away.Err.Error()
+	text := away.Named() + " is down: " + away.Err.Error()
 	if text != s.fault {
 		s.fault = text
-		s.log.Debug("the destination takes nothing", "lam", away.LAM, "error", away.Err)
+		s.log.Debug("the destination is down", "lam", away.LAM, "error", away.Err)
 	}
 	brief := text
 	if away.What != "" {
@@ -154,7 +154,7 @@ func (s *sender) lamAnswered(taken bool) {
 	s.wasAway(now)
 	s.p.standing.outageEnded()
 	if taken {
-		s.log.Debug("the destination takes events again", "after", now.Sub(s.awaySince).Round(time.Second).String())
+		s.log.Debug("the destination accepts events again", "after", now.Sub(s.awaySince).Round(time.Second).String())
 		s.fault = ""
 	}
 	if now.Sub(s.awaySince) >= s.p.cfg.OutageAlertAfter && !s.p.cfg.AlarmsOnly {

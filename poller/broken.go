@@ -38,7 +38,7 @@ func (r *reader) broken(ctx context.Context, row alert.Row) error {
 		return nil
 	case !known && !r.p.ledger.Parked(key):
 		return r.park(ctx, r.count.broken, Parked{
-			Key: key, Version: alert.Version{ID: row.ID}, Reason: "a row of SCOM's cannot be understood: " + row.Err.Error(), Payload: row.Raw,
+			Key: key, Version: alert.Version{ID: row.ID}, Reason: "a row from SCOM cannot be decoded: " + row.Err.Error(), Payload: row.Raw,
 		})
 	case !known && !r.hasRoom():
 		return nil
@@ -65,7 +65,7 @@ func (r *reader) unencodable(ctx context.Context, a *alert.Alert, v alert.Versio
 	}
 	r.repeats.forget(v.ID)
 	r.unsent(a, alert.FateParked, cause.Error())
-	return r.park(ctx, r.count.broken, Parked{Key: versionKey(v), Version: v, Reason: "no event can be made of it: " + cause.Error(), Payload: payload})
+	return r.park(ctx, r.count.broken, Parked{Key: versionKey(v), Version: v, Reason: "it cannot be converted to an event: " + cause.Error(), Payload: payload})
 }
 
 // park puts an entry into the batch in hand, and counts it, unless it is parked or in flight

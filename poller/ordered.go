@@ -70,7 +70,7 @@ func (r *reader) sendOrdered(ctx context.Context) {
 	}
 	if !r.handOver(ctx, nil) || err != nil {
 		if err != nil {
-			r.log.Debug("alerts that were ordered cannot be read yet", "error", err)
+			r.log.Debug("alerts requested with the send command cannot be read yet", "error", err)
 		}
 		return
 	}
@@ -79,7 +79,7 @@ func (r *reader) sendOrdered(ctx context.Context) {
 		return
 	}
 	if err := retry.Record(ctx, func(ctx context.Context) error { return r.p.orders.Cancel(ctx, gone) }); err != nil {
-		r.log.Debug("an order for an alert that SCOM does not show stays", "error", err)
+		r.log.Debug("SCOM does not return an alert requested with the send command; the request is kept", "error", err)
 	}
 }
 

@@ -86,7 +86,7 @@ func (s *sender) testEvent() []byte {
 	}
 	body, err := s.p.encoder.AppendOwn(nil, alert.Own{
 		Kind: kindTest, Class: classConnector, Severity: severityClear, At: time.Now().UTC(),
-		Description: "The connector tests whether events are taken, because one was not. Nothing is to be done here.",
+		Description: "Test event: the connector is checking whether events are accepted, because one was rejected. No action is needed.",
 	})
 	if err != nil {
 		return nil
@@ -124,7 +124,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 			return false
 		}
 		if refused.times > 0 { // a web firewall may object to something that it quotes
-			description = "The connector has something to say about " + kind + ", but its text is refused. Look at the connector's status page."
+			description = "The connector has an update on " + kind + ", but its text was rejected. See the connector's status page."
 		}
 		events = append(events, alert.Own{Kind: kind, Class: class, Severity: severity, Description: description, At: now.UTC()})
 		return true
@@ -138,8 +138,9 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		}
 	}
 	level(kindSCOM, down, since.IsZero() && readOnce,
-		fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: they follow once a web console answers. Check the web consoles and the connector's account. Last error: %s", utc(since), text),
-		"SCOM can be read again; what has changed is being delivered.")
+		fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: delivery resumes when a web console responds. "+
+			"Check the web consoles and the connector's account. Last error: %s", utc(since), text),
+		"SCOM can be read again; the backlog is being delivered.")
 	why := s.p.board.blockedText()
 	level(kindFull, why != "", why == "" && readOnce,
 		"The connector delivers nothing new: "+why, "The connector delivers again.")
@@ -150,9 +151,10 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	o := s.own.lamGone
 	report := o != nil && (s.own.complete.After(o.to) || now.Sub(o.to) >= reportAnyway) && !s.p.ledger.Raised(kindLAM)
 	if report {
-		s.own.report = fmt.Sprintf("%s took no events from %s to %s; %d alert changes arrived late, none was lost.", s.receiver(), utc(o.from), utc(o.to), o.late)
+		s.own.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late, "+
+			"none was lost.", s.receiver(), utc(o.from), utc(o.to), o.late)
 	}
-	level(kindLAM, report, !report, s.own.report, cmp.Or(s.own.report, s.receiver()+" takes events again."))
+	level(kindLAM, report, !report, s.own.report, cmp.Or(s.own.report, s.receiver()+" accepts events again."))
 	works := readOnce && since.IsZero() && why == ""
 	beat := works && s.p.cfg.Heartbeat > 0 && now.Sub(s.own.beat) >= s.p.cfg.Heartbeat
 	if beat {
@@ -268,6 +270,6 @@ func (s *sender) ownRefused(now time.Time, kind string, why alert.Refusal) {
 	}
 	s.own.refused[kind] = r
 	if r.times == 1 {
-		s.log.Warn("an own event is refused", "kind", kind, "lam", why.LAM, "status", why.Status, "why", why.What, "answer", why.Answer)
+		s.log.Warn("a self-alert was rejected", "kind", kind, "lam", why.LAM, "status", why.Status, "why", why.What, "answer", why.Answer)
 	}
 }

@@ -36,7 +36,7 @@ func (s *sender) park(ctx context.Context, ps []Parked) (left []Parked, err erro
 			return s.parkEach(ctx, ps)
 		case errors.Is(err, ErrTooLarge) && len(c.Parked[0].Payload) > 0:
 			// Its payload does not fit into one command even compressed.
-			s.log.Warn("a parked entry is too large; keeping less of it", "alert", ps[0].Version.ID.String(), "error", err)
+			s.log.Warn("a parked entry is too large; truncating it", "alert", ps[0].Version.ID.String(), "error", err)
 			c.Parked[0].Payload = c.Parked[0].Payload[:len(c.Parked[0].Payload)/2]
 		case errors.Is(err, ErrParkedFull), errors.Is(err, ErrTooLarge):
 			s.aside.parkFull, s.aside.nextPark = true, time.Now().Add(parkAgain)

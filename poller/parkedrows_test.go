@@ -33,7 +33,7 @@ func TestABrokenRowIsParkedOnceAndTheOthersPass(t *testing.T) {
 			t.Errorf("%d entries are parked, want the two broken rows, once each", len(r.state.parked))
 		}
 		for _, p := range r.state.parked {
-			if len(p.Payload) == 0 || !strings.Contains(p.Reason, "cannot be understood") {
+			if len(p.Payload) == 0 || !strings.Contains(p.Reason, "cannot be decoded") {
 				t.Errorf("parked without its row or reason: %+v", p)
 			}
 		}

@@ -23,7 +23,7 @@ const (
 )
 
 // errStuck ends a read whose rows the sender does not take, or takes more slowly than the others that share the read.
-var errStuck = errors.New("the destination does not take what was read")
+var errStuck = errors.New("the destination does not accept what was read")
 
 // reader asks SCOM and fills batches. One goroutine owns it.
 type reader struct {
@@ -354,6 +354,6 @@ func (r *reader) recovered(now time.Time) {
 	r.unanswered, r.tries, r.back = 0, 0, nil
 	if !since.IsZero() {
 		r.wasAway(since, now)
-		r.log.Debug("SCOM answers again", "after", now.Sub(since).Round(time.Second).String())
+		r.log.Debug("SCOM is reachable again", "after", now.Sub(since).Round(time.Second).String())
 	}
 }

@@ -294,14 +294,13 @@ func (r *reader) askFor(ctx context.Context) (time.Duration, error) {
 func (r *reader) narrowPass(f *alert.Fault) {
 	c := &r.recon
 	c.fails++
-	r.log.Debug("a question of the reconcile was not answered", "console", f.Console, "class", f.Class.String(), "error", f.Err)
+	r.log.Debug("a reconcile query failed", "console", f.Console, "class", f.Class.String(), "error", f.Err)
 	if time.Since(c.whole) > reconcileLate*r.p.cfg.Reconcile {
-		r.p.board.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: "+
-			"changes that SCOM showed late, and closes of alerts that it has removed, may be missing at the destination. "+
-			"Look at the web console's load. %s",
+		r.p.board.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
+			"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
 			utc(c.whole), faultText(f)))
 		if !c.late {
-			r.log.Warn("the reconcile does not succeed", "since", utc(c.whole), "console", f.Console, "error", f.Err)
+			r.log.Warn("the reconcile keeps failing", "since", utc(c.whole), "console", f.Console, "error", f.Err)
 		}
 		c.late = true
 	}

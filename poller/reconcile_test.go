@@ -288,7 +288,7 @@ func TestAReconcileThatDoesNotSucceedIsAWarning(t *testing.T) {
 		if s := r.p.Status(); len(s.Warnings) > 0 {
 			t.Errorf("once it succeeds: %q", s.Warnings)
 		}
-		if n := strings.Count(r.log.String(), "the reconcile does not succeed"); n != 1 {
+		if n := strings.Count(r.log.String(), "the reconcile keeps failing"); n != 1 {
 			t.Errorf("the log says so %d times", n)
 		}
 		r.end()

@@ -76,7 +76,7 @@ func (s *sender) makeRoom(ctx context.Context) error {
 			break
 		}
 		x := s.aside.list[i]
-		if parked, err := s.giveUp(ctx, x, "too many refused events wait"); !parked {
+		if parked, err := s.giveUp(ctx, x, "too many rejected events are waiting"); !parked {
 			return err
 		}
 		s.aside.drop(x)
@@ -195,7 +195,7 @@ func (s *sender) blame(ctx context.Context, x *refused, why alert.Refusal, prove
 		s.unneeded(e, s.clock.now(), alert.MillisOf(time.Now()))
 		return true, nil
 	}
-	return s.giveUp(ctx, x, "takes others")
+	return s.giveUp(ctx, x, "accepts others")
 }
 
 // giveUp parks the first event of x, if there is room. because completes the refusal's sentence.
@@ -208,7 +208,7 @@ func (s *sender) giveUp(ctx context.Context, x *refused, because string) (parked
 	if err != nil || len(left) > 0 {
 		return false, err
 	}
-	s.log.Error("parked an alert that is refused", "alert", e.ID.String(), "lam", why.LAM, "status", why.Status, "why", why.What, "answer", why.Answer, "do", why.Do)
+	s.log.Error("parked a rejected alert", "alert", e.ID.String(), "lam", why.LAM, "status", why.Status, "why", why.What, "answer", why.Answer, "do", why.Do)
 	s.count.parked.Inc()
 	s.refused(e, why, alert.FateParked, x.tries)
 	return true, nil

@@ -36,8 +36,8 @@ const (
 // other error means that the pipeline is over; the next one may be asked.
 var (
 	ErrNotParked = errors.New("it is not parked")
-	ErrNoEvent   = errors.New("there is no whole event in it that could be sent")
-	ErrAway      = errors.New("the destination takes nothing at present")
+	ErrNoEvent   = errors.New("it holds no complete event that could be sent")
+	ErrAway      = errors.New("the destination is down")
 	ErrUnread    = errors.New("the alert cannot be read from SCOM at present")
 )
 
@@ -75,7 +75,7 @@ func (p *Pipeline) Resend(ctx context.Context, key alert.ID) (Resent, error) {
 	case <-p.over:
 		return Resent{}, ErrTermOver
 	case <-ctx.Done():
-		return Resent{}, fmt.Errorf("%w: it has not finished the batch under way", ErrAway)
+		return Resent{}, fmt.Errorf("%w: it has not finished the batch in progress", ErrAway)
 	}
 	select {
 	case <-r.done:
@@ -146,7 +146,7 @@ func (s *sender) sendAgain(ctx context.Context, r *resend) (Resent, error) {
 	case r.stored && (outdated || v.State != alert.StateClosed && (!known || sent.State == alert.StateClosed)):
 		return done(Overtaken) // it would open an alert that is closed for good
 	case outdated:
-		return Resent{}, fmt.Errorf("%w: its answer was out of date", ErrUnread)
+		return Resent{}, fmt.Errorf("%w: its response was out of date", ErrUnread)
 	case known || s.p.ledger.Room() > s.p.cfg.ErrorRoom: // the last places are the reader's to give
 		if err := s.recordAttempts(ctx, events); err != nil {
 			return Resent{}, err
@@ -180,7 +180,7 @@ func (s *sender) sendAgain(ctx context.Context, r *resend) (Resent, error) {
 	s.delivered(&r.event, d.LAM, s.clock.now(), alert.MillisOf(time.Now()))
 	s.count.sent.Inc()
 	s.lamAnswered(true)
-	s.log.Info("a parked event was sent again, and is accepted", "alert", e.Version.ID.String())
+	s.log.Info("a parked event was retried and accepted", "alert", e.Version.ID.String())
 	return done(Delivered)
 }
 
@@ -189,7 +189,7 @@ func (s *sender) refusedAgain(ctx context.Context, e Parked, why alert.Refusal) 
 	e.At, e.LAM, e.Status, e.Answer = time.Now().UTC(), why.LAM, why.Status, why.Answer
 	err := retry.Record(ctx, func(ctx context.Context) error { return s.p.ledger.Commit(ctx, Commit{Parked: []Parked{e}}) })
 	if err != nil && !over(err) {
-		s.log.Warn("the new answer to a parked event cannot be recorded", "alert", e.Version.ID.String(), "error", err)
+		s.log.Warn("the new response to a parked event cannot be recorded", "alert", e.Version.ID.String(), "error", err)
 		err = nil
 	}
 	return Resent{Outcome: StillRefused, LAM: why.LAM, Status: why.Status, Answer: why.Answer}, err

@@ -128,6 +128,6 @@ func (r *reader) showRoom() {
 		why = blockedBy(alert.CauseOnlyErrors, wording.Facts{})
 	}
 	if r.p.board.block(blockFull, why) && why.cause != "" {
-		r.log.Error("the delivered map is full", "oldest", r.held.String())
+		r.log.Error("the limit of open alerts is reached", "oldest", r.held.String())
 	}
 }

@@ -347,7 +347,7 @@ func (s *sender) commitFailed(err error) {
 		return
 	}
 	s.commitFails = true
-	s.log.Error("what was delivered cannot be recorded; trying again", "error", err)
+	s.log.Error("what was delivered cannot be recorded; retrying", "error", err)
 }
 
 func (s *sender) commits() {

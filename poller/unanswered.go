@@ -73,19 +73,19 @@ func (r *reader) unread(gap span, f *alert.Fault) {
 	if !r.p.board.warn(warnUnread, text) {
 		return
 	}
-	r.log.Error("SCOM does not show some "+r.p.cfg.Stream+"; going on with the others", "modified", gap.String(), "console", f.Console, "error", f.Err)
+	r.log.Error("SCOM does not show some "+r.p.cfg.Stream+"; continuing with the others", "modified", gap.String(), "console", f.Console, "error", f.Err)
 }
 
 // faultText describes a fault in an operator's words.
 func faultText(f *alert.Fault) string {
-	what := "does not answer as it should"
+	what := "returns an invalid response"
 	switch f.Class {
 	case alert.FaultTimeout:
-		what = "was too slow"
+		what = "timed out"
 	case alert.FaultAuth:
-		what = "refuses the log-on"
+		what = "reports that authentication failed"
 	case alert.FaultCriteria:
-		what = "refuses the question"
+		what = "rejects the query"
 	}
 	return fmt.Sprintf("SCOM console %s %s: %v", f.Console, what, f.Err)
 }

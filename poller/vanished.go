@@ -88,7 +88,8 @@ func (r *reader) absentTwice(absent []alert.Version, now time.Time) (gone []aler
 func (r *reader) alarm(n, all int) {
 	text := ""
 	if n > 0 {
-		text = fmt.Sprintf("%d of %d open alerts have vanished from SCOM. Nothing is closed: check whether the connector's account still sees all of SCOM. If they are really gone: scomconnector reconcile confirm", n, all)
+		text = fmt.Sprintf("%d of %d open alerts have vanished from SCOM. Nothing is closed: check whether the connector's account still sees all of SCOM. "+
+			"If they were deleted: scomconnector reconcile confirm", n, all)
 	}
 	if r.p.board.warn(warnVanished, text) && n > 0 {
 		r.log.Error("too many alerts have vanished from SCOM; nothing is closed", "vanished", n, "open", all)

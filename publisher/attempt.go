@@ -80,7 +80,7 @@ func (a *attempt) refuseOversized() {
 	most := a.d.form.room()
 	limit, do := "than MaxPayloadSizeInMB allows", "raise MaxPayloadSizeInMB"
 	if a.d.form.most < a.d.cfg.MaxPayloadBytes {
-		limit, do = fmt.Sprintf("than the %d bytes that this destination takes at a time", a.d.form.most), "shorten it with Mapping of this destination"
+		limit, do = fmt.Sprintf("than the %d bytes that this destination accepts in one request", a.d.form.most), "shorten it with Mapping of this destination"
 	}
 	for i := range a.batch {
 		if len(a.batch[i].Body) > most {
@@ -210,7 +210,7 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 		}
 	}
 	if out.Err.Err == nil {
-		out.Err.Err = errors.New("took only a part of what was sent")
+		out.Err.Err = errors.New("accepted only part of what was sent")
 	}
 	return out
 }

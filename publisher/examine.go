@@ -60,7 +60,7 @@ func Examine(ctx context.Context, cfg Config) (found string, err error) {
 	if out := l.post(ctx, &f, nil, nil, cfg.AnswerTimeout); out.class != accepted {
 		return "", l.away(out)
 	}
-	return "it takes requests: address, log-on and rights are in order. What it does with events is not shown", nil
+	return "it accepts requests: address, authentication and permissions are correct. This does not test how it handles events", nil
 }
 
 func (l *lam) try(ctx context.Context, t Trial, deadline time.Duration) (found string, err error) {
@@ -94,12 +94,12 @@ func (l *lam) look(ctx context.Context, deadline time.Duration) (found string, e
 		return "", l.away(out)
 	}
 	if out.why == alert.CauseNoReceipt {
-		return "to a GET it " + out.text + "; alerts that get this answer wait, unless Accept lists the status", nil
+		return "to a GET it " + out.text + "; alerts that get this response wait, unless Accept lists the status", nil
 	}
 	if _, is := l.session.(*oauthSession); is {
-		found = "the log-on brings a token, and "
+		found = "the logon returns a token, and "
 	}
-	return found + "it answers HTTP " + statusText(out.status) + " to a GET; only an event shows whether it takes any", nil
+	return found + "it returns HTTP " + statusText(out.status) + " to a GET; only an event shows whether it accepts any", nil
 }
 
 func (l *lam) away(out outcome) *alert.Away {

@@ -208,7 +208,7 @@ func (f *Firing) list(ctx context.Context) outcome {
 func readFiring(r io.Reader, progress func()) (map[string][]labelSet, error) {
 	dec, sets := json.NewDecoder(r), map[string][]labelSet{}
 	if first, err := dec.Token(); err != nil || first != json.Delim('[') {
-		return nil, errors.New("the answer is no list")
+		return nil, errors.New("the response is not a list")
 	}
 	for ; dec.More(); progress() {
 		var a struct{ Labels map[string]string }

@@ -66,7 +66,7 @@ func TestAWebhookRefusesOneEvent(t *testing.T) {
 		d := destination(t, toHook(l, publisher.Webhook{Body: body}))
 		got := d.Publish(t.Context(), events(50))
 		check(t, got, 49, 1, 0)
-		if r := got.Refusals[0]; r.Index != 7 || !strings.HasPrefix(r.What, "destination hook refuses it") || !strings.Contains(r.Answer, "cannot be mapped") {
+		if r := got.Refusals[0]; r.Index != 7 || !strings.HasPrefix(r.What, "destination hook rejects it") || !strings.Contains(r.Answer, "cannot be mapped") {
 			t.Errorf("%s: got %+v", body, r)
 		}
 	}

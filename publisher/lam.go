@@ -180,7 +180,7 @@ func (l *lam) once(ctx context.Context, f *form, batch []alert.Event, pick []int
 	out, again = l.read(w, res)
 	if !body.detach() && out.class == accepted {
 		// It cannot have accepted what it has not read.
-		out = outcome{label: labelNotTaken, status: out.status, text: "answered before it had the events", why: l.cause(alert.CauseLAMPath)}
+		out = outcome{label: labelNotTaken, status: out.status, text: "responded before it had received the events", why: l.cause(alert.CauseLAMPath)}
 	}
 	return out, again
 }
@@ -210,7 +210,7 @@ func (l *lam) read(w *watch, res *http.Response) (out outcome, again bool) {
 	}
 	out, again = l.judge(res, body)
 	if out.class != accepted && out.page && netfault.RefusesStranger(out.status) && l.trust.lacks() {
-		out.text = "asks for a TLS client certificate, and then refuses what we send (HTTP " + statusText(out.status) + ")"
+		out.text = "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
 		out.why = l.cause(alert.CauseLAMMayWant)
 	}
 	if out.class != accepted {
@@ -234,7 +234,7 @@ func (l *lam) transportFault(w *watch, err error) outcome {
 		out.class = lost
 	}
 	if w.parent.Err() != nil {
-		out = outcome{label: labelCancelled, text: "stopped by us", err: w.parent.Err()}
+		out = outcome{label: labelCancelled, text: "cancelled by the connector", err: w.parent.Err()}
 	}
 	out.err = l.secrets().HideError(out.err)
 	return out
@@ -300,7 +300,7 @@ func (l *lam) status(now time.Time) LAMStatus {
 		if refused != http.StatusRequestEntityTooLarge {
 			why = alert.CauseLAMLimit
 		}
-		found.add(fmt.Sprintf("answered HTTP %s to requests of more than %d KiB: %s", statusText(refused), learned>>10, l.cause(why).Do()))
+		found.add(fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s", statusText(refused), learned>>10, l.cause(why).Do()))
 	}
 	found.expiry(l.trust.caKey, l.trust.expiry(), now)
 	s.Found = found.String()

@@ -19,11 +19,11 @@ func NewMetrics(reg prometheus.Registerer, destinations ...string) *Metrics {
 	m := &Metrics{
 		requests: register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "scomconnector_publish_total",
-			Help: "Requests to destinations, by how they ended.",
+			Help: "Requests to destinations, by outcome.",
 		}, []string{"destination", "outcome"})),
 		seconds: register(reg, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "scomconnector_publish_duration_seconds",
-			Help:    "Time from sending a request with events to the end of its answer.",
+			Help:    "Time from sending a request with events to the end of its response.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
 		}, []string{"destination"})),
 		bytes: register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{

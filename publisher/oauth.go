@@ -44,7 +44,7 @@ type OAuth2 struct {
 func (o OAuth2) Open(w Way) (Session, error) {
 	server, err := w.URL.Parse(o.TokenURL)
 	if err != nil {
-		return nil, errors.New("TokenUrl is no address")
+		return nil, errors.New("TokenUrl is not a URL")
 	}
 	s := &oauthSession{
 		client:    clientcredentials.Config{TokenURL: server.String(), ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scopes: strings.Fields(o.Scope)},
@@ -87,7 +87,7 @@ func (s *oauthSession) Judge(a Answer) Judgement {
 		return j
 	}
 	s.earlier, s.token = s.token.Text, Token{}
-	return Judgement{Renewed: !again, Everything: true, What: "does not accept the token of the log-on", Why: CauseOAuthToken}
+	return Judgement{Renewed: !again, Everything: true, What: "does not accept the access token", Why: CauseOAuthToken}
 }
 
 // RoundTrip is for the library's requests.
@@ -111,7 +111,7 @@ func (s *oauthSession) logOn(ctx context.Context) (Token, error) {
 		return Token{}, s.explain(refusal)
 	}
 	if err != nil || !httpguts.ValidHeaderFieldValue(got.AccessToken) { // the answer is not shown, since it may have a token that we do not know
-		return Token{}, &Fault{What: "cannot log on: TokenUrl answers without a token", Why: CauseOAuthServer}
+		return Token{}, &Fault{What: "cannot log on: TokenUrl responds without a token", Why: CauseOAuthServer}
 	}
 	t := Token{Text: got.AccessToken, End: got.Expiry}
 	if !t.End.IsZero() {
@@ -124,11 +124,11 @@ func (s *oauthSession) explain(r *oauth2.RetrieveError) *Fault {
 	status, f := r.Response.StatusCode, &Fault{Why: CauseOAuthServer}
 	switch {
 	case status >= 500, status == http.StatusTooManyRequests:
-		f.What, f.Passing = "the server for that cannot serve now", true
+		f.What, f.Passing = "the token endpoint is unavailable", true
 	case r.ErrorCode != "", status == http.StatusUnauthorized:
-		f.What, f.Why = "the client is refused", CauseOAuthClient
+		f.What, f.Why = "the client is rejected", CauseOAuthClient
 	default:
-		f.What = "TokenUrl gives no token"
+		f.What = "TokenUrl returns no token"
 	}
 	f.What = "cannot log on: " + f.What + " (HTTP " + statusText(status) + ")"
 	if r.ErrorCode != "" {

@@ -125,26 +125,26 @@ func classify(status int, contentType string, body []byte) outcome {
 		out.text = "limits the rate of requests (" + said + ")"
 	case status == http.StatusRequestEntityTooLarge:
 		out.class, out.label = tooLarge, labelTooLarge
-		out.text, out.why = "takes less at a time ("+said+")", alert.CauseLAMSize
+		out.text, out.why = "accepts only smaller requests ("+said+")", alert.CauseLAMSize
 	case status >= 500 && status <= 599:
 		out.label = labelServerError
-		out.text, out.why = "cannot serve now ("+said+")", alert.CauseLAMServer
+		out.text, out.why = "is unavailable ("+said+")", alert.CauseLAMServer
 	case status >= 300 && status <= 399:
 		out.label = labelWrongPath
 		out.text, out.why = "redirects ("+said+"), which is not followed", alert.CauseLAMRedirect
 	case status == http.StatusUnauthorized:
 		out.label = labelAuth
-		out.text, out.why = "does not accept our credentials ("+said+")", alert.CauseLAMAccess
+		out.text, out.why = "reports that authentication failed ("+said+")", alert.CauseLAMAccess
 	case status == http.StatusProxyAuthRequired:
 		out.label = labelAuth
-		out.text, out.why = "the proxy does not accept our credentials ("+said+")", alert.CauseLAMProxy
+		out.text, out.why = "proxy authentication failed ("+said+")", alert.CauseLAMProxy
 	case kind == html && (status == http.StatusForbidden || isBlockPage(body)):
 		out.label = labelAuth
-		out.text = "is behind a web firewall or proxy that refuses what we send (" + said + ")"
+		out.text = "is behind a web firewall or proxy that rejects the request (" + said + ")"
 		out.why = alert.CauseLAMFirewall
 	case kind == html:
 		out.label = labelWrongPath
-		out.text = "is at a wrong path: got a web page (a login page?) instead of a LAM's answer (" + said + ")"
+		out.text = "is at a wrong path: got a web page (a login page?) instead of a LAM's response (" + said + ")"
 		out.why = alert.CauseLAMPath
 	case status >= 200 && status <= 299:
 		classifySuccess(&out, kind, body)
@@ -152,7 +152,7 @@ func classify(status int, contentType string, body []byte) outcome {
 		classifyClient(&out)
 	default:
 		out.label = labelTransport
-		out.text, out.why = fmt.Sprintf("answered with HTTP %d, which no receiver of events does", status), alert.CauseLAMPath
+		out.text, out.why = fmt.Sprintf("returned HTTP %d, which is not a valid response to events", status), alert.CauseLAMPath
 	}
 	return out
 }
@@ -162,11 +162,11 @@ func classifySuccess(out *outcome, kind content, body []byte) {
 	switch {
 	case kind == other:
 		out.label = labelNotTaken
-		out.text = fmt.Sprintf("answered HTTP %s without JSON, so it is not certain that it is a LAM", statusText(out.status))
+		out.text = fmt.Sprintf("returned HTTP %s without JSON, so it may not be a LAM", statusText(out.status))
 		out.why = alert.CauseLAMPath
 	case out.denial != "":
 		out.label = labelNotTaken
-		out.text = fmt.Sprintf("answered HTTP %s but %s", statusText(out.status), out.denial)
+		out.text = fmt.Sprintf("returned HTTP %s but %s", statusText(out.status), out.denial)
 		out.why = alert.CauseLAMFailure
 	default:
 		out.class, out.label = accepted, labelAccepted
@@ -178,16 +178,16 @@ func classifyClient(out *outcome) {
 	switch out.status {
 	case http.StatusForbidden:
 		out.label = labelAuth
-		out.text, out.why = "refuses access ("+said+")", alert.CauseLAMAccess
+		out.text, out.why = "denies access ("+said+")", alert.CauseLAMAccess
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		out.label = labelWrongPath
 		out.text, out.why = "has no LAM at this path ("+said+")", alert.CauseLAMPath
 	case http.StatusRequestTimeout, http.StatusTooEarly:
 		out.label = labelBusy
-		out.text = "asks us to come back later (" + said + ")"
+		out.text = "asks for a later retry (" + said + ")"
 	default:
 		out.label = labelRefused
-		out.text, out.why = "refuses every event it is given ("+said+")", alert.CauseLAMRefuses
+		out.text, out.why = "rejects every event ("+said+")", alert.CauseLAMRefuses
 	}
 }
 
@@ -205,15 +205,15 @@ func (o outcome) blame(who string) (what string, why alert.Cause) {
 	case o.class == tooLarge:
 		return "it is too large for " + who + " or for what is in front of it (" + said + ")", alert.CauseEventSize
 	case o.class == lost:
-		return who + " gives no answer to it (" + o.text + ")", alert.CauseEventLost
+		return who + " does not respond to it (" + o.text + ")", alert.CauseEventLost
 	case o.page && o.status < 500:
-		return "a web firewall or proxy in front of " + who + " refuses it (" + said + ")", alert.CauseEventFirewall
+		return "a web firewall or proxy in front of " + who + " rejects it (" + said + ")", alert.CauseEventFirewall
 	case o.status >= 500:
 		return who + " fails on it (" + said + ")", alert.CauseEventFails
 	case o.status < 300:
-		return who + " does not take it (" + said + ", but no success)", alert.CauseEventFails
+		return who + " does not accept it (" + said + ", but no success)", alert.CauseEventFails
 	}
-	return who + " refuses it (" + said + ")", alert.CauseEventRefused
+	return who + " rejects it (" + said + ")", alert.CauseEventRefused
 }
 
 // content is the kind of a body, regardless of its header.

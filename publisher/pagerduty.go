@@ -26,7 +26,7 @@ type PagerDuty struct {
 func (p PagerDuty) Form() Form {
 	return Form{MaxEvents: 1, Strict: true, Trial: Trial{
 		Body:  string(compact(map[string]string{"routing_key": p.RoutingKey, "event_action": "resolve", "dedup_key": "scomconnector::doctor-test"})),
-		Shows: "it takes the resolve of an unknown incident, which nobody sees. Only an alert shows which service the key belongs to",
+		Shows: "it accepts the resolve of an unknown incident, which nobody sees. Only an alert shows which service the key belongs to",
 	}}
 }
 

@@ -48,9 +48,9 @@ func (d *Destination) tested(l *lam, err error) {
 	}
 	switch {
 	case isNew && err != nil:
-		d.log.Debug("server cannot be reached", "lam", l.name, "error", text, "cause", err)
+		d.log.Debug("server is unreachable", "lam", l.name, "error", text, "cause", err)
 	case isNew:
-		d.log.Debug("server can be reached", "lam", l.name)
+		d.log.Debug("server is reachable", "lam", l.name)
 	}
 }
 

@@ -47,7 +47,7 @@ func TestReachingALAMNeitherPostsNorLogsOn(t *testing.T) {
 		"nobody listens":                                 {[]publisher.LAM{to(nobody, "")}, []string{"LAM moog: refuses connections"}},
 		"none of two":                                    {[]publisher.LAM{to(nobody, ""), to(foreign.URL(), "")}, []string{"refuses connections", "not trusted here"}},
 		"another certificate, through a proxy":           {[]publisher.LAM{to(foreign.URL(), open.Addr())}, []string{"not trusted here"}},
-		"a proxy that does not reach it":                 {[]publisher.LAM{to("https://127.0.0.1:1/", open.Addr())}, []string{"the proxy does not connect us to it (HTTP 502"}},
+		"a proxy that does not reach it":                 {[]publisher.LAM{to("https://127.0.0.1:1/", open.Addr())}, []string{"the proxy refuses to connect to it (HTTP 502"}},
 		"no proxy":                                       {[]publisher.LAM{to(secure.URL(), "127.0.0.1:1")}, []string{"refuses connections"}},
 		"a wrong address":                                {[]publisher.LAM{to(plain.URL(), ""), to("ftp://moog/", "")}, []string{"must begin with http"}},
 		"none at all":                                    {nil, []string{"no address is configured"}},
@@ -84,7 +84,7 @@ func TestReachEndsWithItsContext(t *testing.T) {
 		defer cancel()
 		begun := time.Now()
 		err := publisher.Reach(ctx, publisher.Config{Name: "default", LAMs: []publisher.LAM{{URL: "https://moog/"}, {URL: "http://moog/"}}, Dial: hole})
-		if err == nil || !strings.Contains(err.Error(), "cannot be reached in time") || time.Since(begun) > 4*time.Second {
+		if err == nil || !strings.Contains(err.Error(), "is unreachable: the connection timed out") || time.Since(begun) > 4*time.Second {
 			t.Errorf("got %v after %v", err, time.Since(begun))
 		}
 	})

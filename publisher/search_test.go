@@ -128,10 +128,10 @@ func TestWhoRefusesAnEvent(t *testing.T) {
 		{publishertest.Firewall(sql, 200), "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 200 OK)",
 			alert.CauseEventFirewall, "Your support ID is: 4711"},
 		{publishertest.MappingFails(sql, 500), "LAM lam1 fails on it (HTTP 500 Internal Server Error)", alert.CauseEventFails, "TypeError"},
-		{publishertest.MappingFails(sql, 200), "LAM lam1 does not take it", alert.CauseEventFails, "TypeError"},
+		{publishertest.MappingFails(sql, 200), "LAM lam1 does not accept it", alert.CauseEventFails, "TypeError"},
 		{publishertest.MappingFails(sql, 403), "LAM lam1 refuses it (HTTP 403 Forbidden)", alert.CauseEventRefused, "TypeError"},
 		{publishertest.MappingFails(sql, 413), "too large for LAM lam1", alert.CauseEventSize, "TypeError"},
-		{publishertest.Resets(sql), "LAM lam1 gives no answer to it", alert.CauseEventLost, "EOF"},
+		{publishertest.Resets(sql), "LAM lam1 does not respond to it", alert.CauseEventLost, "EOF"},
 	} {
 		bubble(t, 1, func(t *testing.T, s *site) {
 			s.lams[0].Set(publishertest.Faults{Rejects: []publishertest.Reject{c.reject}})

@@ -24,7 +24,7 @@ type ServiceNow struct {
 func (s ServiceNow) Form() Form {
 	return Form{Head: `{"records":[`, Tail: "]}", Strict: true, Trial: Trial{
 		Body: `{"records":[]}`, Refusal: http.StatusBadRequest,
-		Shows: "address, log-on and role are in order. What its event rules do with events is not shown",
+		Shows: "address, authentication and role are correct. This does not test its event rules",
 	}}
 }
 
@@ -43,7 +43,7 @@ func judgeServiceNow(a Answer) Judgement {
 	isObject := json.Unmarshal(a.Body, &reply) == nil
 	switch {
 	case a.Status/100 == 2 && reply.Status == "failure":
-		return Judgement{What: `answers "status": "failure"`, Why: alert.CauseLAMFailure}
+		return Judgement{What: `returns "status": "failure"`, Why: alert.CauseLAMFailure}
 	case a.Status/100 == 2 && isObject && a.Denial == "":
 		return Judgement{Accepted: true}
 	case a.Status == http.StatusUnauthorized:

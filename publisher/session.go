@@ -33,7 +33,7 @@ func (l *lam) sign(ctx context.Context, deadline time.Duration) (h http.Header, 
 		err = cause
 	}
 	out = l.explain(err)
-	out.text = "cannot log on: the server for that " + out.text
+	out.text = "cannot log on: the token endpoint " + out.text
 	out.err = l.secrets().HideError(out.err)
 	return nil, out, false
 }
@@ -55,9 +55,9 @@ func (l *lam) judge(res *http.Response, body []byte) (out outcome, renewed bool)
 	case j.What != "":
 		out.text, out.why = j.What+" ("+said+")", j.Why
 	case out.class == accepted, out.label == labelNotTaken:
-		out.text, out.why = "answered "+said+", which does not say that it took the events", alert.CauseLAMFailure
+		out.text, out.why = "answered "+said+", which does not confirm that it accepted the events", alert.CauseLAMFailure
 	case out.label == labelWrongPath && !out.page && out.why == alert.CauseLAMPath:
-		out.text = "takes nothing at this path (" + said + ")"
+		out.text = "accepts nothing at this path (" + said + ")"
 	case out.label == labelWrongPath && out.page:
 		out.text = "is at a wrong path: got a web page (a login page?) (" + said + ")"
 	}

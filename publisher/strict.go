@@ -33,7 +33,7 @@ func (a *attempt) decide(l *lam, i int, out outcome) bool {
 		if !isClose(e) {
 			return false
 		}
-		r.What, r.Do = l.who()+" refuses its close (HTTP "+statusText(out.status)+")", alert.CauseEventUnknown.Do()
+		r.What, r.Do = l.who()+" rejects its close (HTTP "+statusText(out.status)+")", alert.CauseEventUnknown.Do()
 	case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
 		if e.Kind == "" && !isClose(e) && l.refusesAll(e.ID) {
 			return false

@@ -33,7 +33,7 @@ func (c LAM) Target() (*url.URL, error) {
 	}
 	whole, err := parseTarget(secret)
 	if err != nil {
-		return nil, URLSecretError("makes no address together with Url")
+		return nil, URLSecretError("does not form a valid address together with Url")
 	}
 	if whole.Scheme != base.Scheme || !strings.EqualFold(address(whole), address(base)) {
 		return nil, URLSecretError("names another server than Url")

@@ -55,16 +55,16 @@ func TestWhoIsTrusted(t *testing.T) {
 	}{
 		{"CA", good, ca.PEM(), ""},
 		{"CA, wrong host", elsewhere, ca.PEM(), "is not for 127.0.0.1"},
-		{"CA, expired", expired, ca.PEM(), "shows a certificate that is valid from"},
-		{"another CA", good, otherCA.PEM(), "shows a certificate that is not trusted here"},
+		{"CA, expired", expired, ca.PEM(), "presents a certificate that is valid from"},
+		{"another CA", good, otherCA.PEM(), "presents a certificate that is not trusted here"},
 		{"two CAs", good, append(otherCA.PEM(), ca.PEM()...), ""},
 		{"the system's roots", good, nil, alert.CauseLAMUnknown.Do()},
 		{"pinned leaf", good, good.CertPEM, ""},
 		{"pinned leaf as DER", good, good.DER, ""},
 		{"pinned self-signed, wrong name", self, self.CertPEM, ""},
 		{"pinned, expired", selfExpired, selfExpired.CertPEM, ""},
-		{"pinned, another certificate of the same CA", must(ca.Issue(publishertest.Leaf{})), good.CertPEM, "shows another certificate"},
-		{"a leaf is no CA", must(publishertest.SelfSigned(publishertest.Leaf{})), self.CertPEM, "shows another certificate"},
+		{"pinned, another certificate of the same CA", must(ca.Issue(publishertest.Leaf{})), good.CertPEM, "presents a different certificate"},
+		{"a leaf is no CA", must(publishertest.SelfSigned(publishertest.Leaf{})), self.CertPEM, "presents a different certificate"},
 		{"no certificate in the file", good, []byte("secret"), "holds no certificate"},
 		{"broken PEM", good, []byte("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"), "broken certificate"},
 		{"a key in the file", good, good.KeyPEM, "holds no certificate"},
@@ -113,7 +113,7 @@ func TestAChangedPublicKeyFileIsUsedAtOnce(t *testing.T) {
 		t.Errorf("no warning a day before the end: %q", w)
 	}
 	write(t, file, b.CertPEM) // also the kept connection must not be used any more
-	away("shows another certificate")
+	away("presents a different certificate")
 	current.Store(&b.TLS)
 	check(t, d.Publish(t.Context(), events(1)), 1, 0, 0)
 	if w := d.Status()[0].Warning; w != "" {
@@ -172,7 +172,7 @@ func TestPlainHTTPOnATLSAddressAndTheOtherWayRound(t *testing.T) {
 	cfg.LAMs[0].URL = strings.Replace(plain.URL(), "http:", "https:", 1)
 	got := destination(t, cfg).Publish(t.Context(), events(1))
 	check(t, got, 0, 0, 1)
-	if !strings.Contains(got.Err.Error(), "does not speak TLS") {
+	if !strings.Contains(got.Err.Error(), "does not use TLS") {
 		t.Errorf("got %q", got.Err)
 	}
 

@@ -28,15 +28,15 @@ func completePath(u *url.URL, path string) {
 func wrongAddress(a Answer, service string, why alert.Cause) Judgement {
 	switch {
 	case a.Status == http.StatusNotFound, a.Status == http.StatusGone:
-		return Judgement{Everything: true, What: "takes nothing at this address", Why: why}
+		return Judgement{Everything: true, What: "accepts nothing at this address", Why: why}
 	case a.Status/100 == 3:
 		return Judgement{Everything: true, What: "redirects, which is not followed", Why: why}
 	case a.Status/100 != 2:
 		return Judgement{}
 	case a.Page && isBlockPage(a.Body):
-		return Judgement{What: "answers with a web page, probably a web firewall's, instead of a receipt", Why: alert.CauseLAMFirewall}
+		return Judgement{What: "returns a web page, probably a web firewall's, instead of a confirmation", Why: alert.CauseLAMFirewall}
 	case a.Page:
-		return Judgement{Everything: true, What: "answers with a web page instead of a receipt", Why: why}
+		return Judgement{Everything: true, What: "returns a web page instead of a confirmation", Why: why}
 	}
 	return Judgement{Everything: a.Denial == "", What: "does not confirm as " + service + " does", Why: why}
 }

@@ -10,7 +10,7 @@ import (
 
 var (
 	errNoConnection = errors.New("no connection in time")
-	errNoAnswer     = errors.New("no answer in time")
+	errNoAnswer     = errors.New("no response in time")
 )
 
 // watch is the deadline of one request: a time to connect, then a time without the LAM reading any

@@ -144,9 +144,9 @@ func (s *headers) Judge(a Answer) Judgement {
 	case a.Status < 200 || a.Status > 299:
 		return Judgement{}
 	case a.Page && isBlockPage(a.Body):
-		return Judgement{What: "answers with a web page, probably a web firewall's, instead of a receipt", Why: alert.CauseNoReceipt}
+		return Judgement{What: "returns a web page, probably a web firewall's, instead of a confirmation", Why: alert.CauseNoReceipt}
 	case a.Page:
-		return Judgement{What: "answers with a web page instead of a receipt", Why: alert.CauseNoReceipt}
+		return Judgement{What: "returns a web page instead of a confirmation", Why: alert.CauseNoReceipt}
 	case a.Denial != "":
 		return Judgement{What: "answers " + a.Denial, Why: alert.CauseNoReceipt}
 	}

@@ -17,7 +17,7 @@ import (
 // proxyError is a proxy's refusal to connect us.
 type proxyError struct{ status int }
 
-func (e *proxyError) Error() string { return "proxy answers HTTP " + statusText(e.status) }
+func (e *proxyError) Error() string { return "proxy returns HTTP " + statusText(e.status) }
 
 // cause is the outcome as one error, in plain words first.
 func (o outcome) cause() error {
@@ -56,7 +56,7 @@ func explain(err error, connect time.Duration) outcome {
 		return out
 	}
 	if errors.Is(err, errNotPinned) {
-		out.label, out.text, out.why = labelTLS, "shows another certificate", alert.CauseLAMChanged
+		out.label, out.text, out.why = labelTLS, "presents a different certificate", alert.CauseLAMChanged
 		return out
 	}
 	if refusal, ok := errors.AsType[*proxyError](err); ok {
@@ -74,26 +74,26 @@ func explain(err error, connect time.Duration) outcome {
 	var timeout net.Error
 	switch {
 	case errors.Is(err, errNoConnection):
-		out.label, out.text, out.err = labelTimeout, fmt.Sprintf("cannot be reached: no connection within %v", connect), nil
+		out.label, out.text, out.err = labelTimeout, fmt.Sprintf("is unreachable: no connection within %v", connect), nil
 		out.why = alert.CauseLAMDown
 	case errors.Is(err, errNoAnswer):
-		out.label, out.text, out.err = labelTimeout, "hangs: it took the connection but gave no answer in time", nil
+		out.label, out.text, out.err = labelTimeout, "timed out: it accepted the connection but did not respond", nil
 		out.why = alert.CauseLAMServer
 	case errors.Is(err, context.Canceled):
-		out.label, out.text = labelCancelled, "stopped by us"
+		out.label, out.text = labelCancelled, "cancelled by the connector"
 	case netfault.Broken(err):
-		out.text = "closed the connection without an answer"
+		out.text = "closed the connection without a response"
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
-		out.label, out.text = labelTimeout, "cannot be reached in time"
+		out.label, out.text = labelTimeout, "is unreachable: the connection timed out"
 	default:
-		out.text = "cannot be reached"
+		out.text = "is unreachable"
 	}
 	return out
 }
 
 func classifyProxy(status int) outcome {
 	out := outcome{label: labelTransport, status: status,
-		text: fmt.Sprintf("the proxy does not connect us to it (HTTP %s)", statusText(status))}
+		text: fmt.Sprintf("the proxy refuses to connect to it (HTTP %s)", statusText(status))}
 	if status == 407 || status == 401 || status == 403 {
 		out = classify(http.StatusProxyAuthRequired, "", nil)
 		out.class = away // nothing has reached the LAM

@@ -113,7 +113,7 @@ func (c *Client) do(ctx context.Context, k call) error {
 	if k.payload != nil {
 		var err error
 		if k.body, err = json.Marshal(k.payload); err != nil {
-			return &Error{Message: "the order cannot be written as JSON: " + err.Error(), Err: err}
+			return &Error{Message: "the request cannot be encoded as JSON: " + err.Error(), Err: err}
 		}
 	}
 	deadline := callDeadline
@@ -133,7 +133,7 @@ func (c *Client) do(ctx context.Context, k call) error {
 		return unreached(c.base, err)
 	}
 	if int64(len(body)) > c.most {
-		return &Error{Code: resp.StatusCode, Message: fmt.Sprintf("the answer of %s is larger than %d bytes", c.base, c.most), Hint: stranger}
+		return &Error{Code: resp.StatusCode, Message: fmt.Sprintf("the response of %s is larger than %d bytes", c.base, c.most), Hint: stranger}
 	}
 	if resp.StatusCode != http.StatusOK && (k.into != nil || resp.StatusCode != http.StatusNoContent) {
 		return refused(c.base, resp.StatusCode, body)
@@ -142,12 +142,12 @@ func (c *Client) do(ctx context.Context, k call) error {
 		return nil
 	}
 	if err := json.Unmarshal(body, k.into); err != nil {
-		return &Error{Code: resp.StatusCode, Message: c.base + " does not answer as a scomconnector node does", Hint: stranger, Err: err}
+		return &Error{Code: resp.StatusCode, Message: c.base + " does not respond like a scomconnector node", Hint: stranger, Err: err}
 	}
 	return nil
 }
 
-const stranger = "check the address: it must be a node's own, AdvertiseUrl in its node.json"
+const stranger = "check the address: it must be the AdvertiseUrl in a node's node.json"
 
 // send makes the request. The caller closes the body of the answer.
 func (c *Client) send(ctx context.Context, k call) (*http.Response, error) {
@@ -190,7 +190,7 @@ func (c *Client) send(ctx context.Context, k call) (*http.Response, error) {
 // unreached is the error of a call without a whole answer.
 func unreached(base string, err error) *Error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return &Error{Message: base + " does not answer in time", Hint: "is the machine overloaded, or a firewall between?", Err: err}
+		return &Error{Message: base + " does not respond in time", Hint: "is the machine overloaded, or is a firewall blocking it?", Err: err}
 	}
 	// The URL is in the message already.
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
@@ -205,5 +205,5 @@ func refused(base string, code int, body []byte) *Error {
 	if json.Unmarshal(body, &e) == nil && e.Error != "" {
 		return &Error{Code: code, Message: e.Error, Hint: e.Hint}
 	}
-	return &Error{Code: code, Message: fmt.Sprintf("%s answers %d %s", base, code, http.StatusText(code)), Hint: stranger}
+	return &Error{Code: code, Message: fmt.Sprintf("%s returned %d %s", base, code, http.StatusText(code)), Hint: stranger}
 }

@@ -48,7 +48,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 			w.WriteHeader(http.StatusBadGateway)
 			w.Write([]byte("<html>Bad Gateway"))
 		}, 502, "answers 502 Bad Gateway", "check the address"},
-		{"a login page", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("<html>Log in")) }, 200, "does not answer as a scomconnector node", "check the address"},
+		{"a login page", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("<html>Log in")) }, 200, "does not respond like a scomconnector node", "check the address"},
 		{"a redirect", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "http://127.0.0.1:1/", http.StatusFound)
 		}, 302, "answers 302 Found", "check the address"},
@@ -109,7 +109,7 @@ func TestSilentNodeEndsWithinTheDeadline(t *testing.T) {
 		c.HTTP = &http.Client{Transport: tr}
 		start := time.Now()
 		_, err = c.Status(t.Context())
-		if e, ok := errors.AsType[*Error](err); !ok || !strings.Contains(e.Message, "does not answer in time") || time.Since(start) != callDeadline {
+		if e, ok := errors.AsType[*Error](err); !ok || !strings.Contains(e.Message, "does not respond in time") || time.Since(start) != callDeadline {
 			t.Errorf("got %v after %v", err, time.Since(start))
 		}
 	})

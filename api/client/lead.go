@@ -72,7 +72,7 @@ func (c *Client) Unready(ctx context.Context) ([]string, error) {
 		}
 	}
 	if len(reasons) == 0 {
-		reasons = []string{"it does not say why"}
+		reasons = []string{"no reason was given"}
 	}
 	return reasons, nil
 }

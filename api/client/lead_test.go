@@ -51,7 +51,7 @@ func TestRequestsAboutLeadership(t *testing.T) {
 		{"leads", "leader", 200, func() (any, error) { return c.Leads(ctx) }, "GET /leader  ", "true"},
 		{"ready", "ready", 200, func() (any, error) { return c.Unready(ctx) }, "GET /readyz  ", "[]"},
 		{"not ready", "no leader\n\nbehind\n", 503, func() (any, error) { return c.Unready(ctx) }, "GET /readyz  ", "[no leader behind]"},
-		{"not ready, silently", "", 503, func() (any, error) { return c.Unready(ctx) }, "GET /readyz  ", "[it does not say why]"},
+		{"not ready, silently", "", 503, func() (any, error) { return c.Unready(ctx) }, "GET /readyz  ", "[no reason was given]"},
 		{"leads not", "not the leader", 503, func() (any, error) { return c.Leads(ctx) }, "GET /leader  ", "false"},
 	} {
 		answer, code = k.answer, k.code

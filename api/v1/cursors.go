@@ -32,12 +32,12 @@ func (c Cursor) OfEvents() bool { return strings.HasPrefix(c.Pipeline, "events/"
 // Accepts says why the cursor cannot be put to that time, with what is accepted; nil: it can.
 func (c Cursor) Accepts(to, now time.Time) error {
 	const form = "2006-01-02T15:04:05Z"
-	accepted := fmt.Sprintf("accepted is a time from %s to now", c.Earliest.UTC().Format(form))
+	accepted := fmt.Sprintf("use a time between %s and now", c.Earliest.UTC().Format(form))
 	switch {
 	case to.After(now):
-		return fmt.Errorf("%s is in the future, and a cursor does not skip what was not delivered; %s", to.UTC().Format(form), accepted)
+		return fmt.Errorf("%s is in the future, and a cursor cannot skip undelivered alerts; %s", to.UTC().Format(form), accepted)
 	case to.Before(c.Earliest.Add(-RewindSlack)):
-		return fmt.Errorf("%s is too long ago, as SCOM has groomed what was resolved before; %s", to.UTC().Format(form), accepted)
+		return fmt.Errorf("%s is too long ago: SCOM has groomed the alerts that were resolved then; %s", to.UTC().Format(form), accepted)
 	}
 	return nil
 }

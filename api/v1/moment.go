@@ -10,7 +10,7 @@ import (
 // MomentForms are the times that Moment takes, for people.
 const MomentForms = "a time with its zone, such as 2026-01-02T03:04:05Z, or how long ago, such as 90m, 6h, 7d or 1d12h"
 
-var errMoment = errors.New("accepted is " + MomentForms)
+var errMoment = errors.New("expected " + MomentForms)
 
 // Moment is a time as people type it: RFC 3339, or how long before now, where d is 24 hours. It is UTC, of whole seconds where
 // it is counted from now. The error says what is accepted.

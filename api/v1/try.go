@@ -48,25 +48,25 @@ type NextTry struct {
 func (n NextTry) Words(now time.Time) (before, after string) {
 	switch {
 	case n.At.IsZero() && n.What == TryLAM:
-		return n.Name + " is being tried now.", ""
+		return n.Name + " is being retried now.", ""
 	case n.At.IsZero():
-		return n.Name + " is being asked now.", ""
+		return n.Name + " is being polled now.", ""
 	case n.Account != "":
-		return "The next log-on of " + n.Account + " is at ",
-			", in " + human.Duration(n.At.Sub(now)) + ", so that the account is not locked. A new password is tried at once."
+		return "The next logon of " + n.Account + " is at ",
+			", in " + human.Duration(n.At.Sub(now)) + ", to avoid a lockout. A new password is used at once."
 	case n.What != TryLAM:
-		return n.Name + " is asked again at ", ", in " + human.Duration(n.At.Sub(now)) + "."
+		return n.Name + " will be polled again at ", ", in " + human.Duration(n.At.Sub(now)) + "."
 	}
 	more := ""
 	if n.Watched {
-		more = "; at once when its port answers again"
+		more = "; sooner if its port becomes reachable"
 	}
-	return n.Name + " is tried again at ", fmt.Sprintf(", in %s (try %d%s).", human.Duration(n.At.Sub(now)), n.Try, more)
+	return n.Name + " will be retried at ", fmt.Sprintf(", in %s (attempt %d%s).", human.Duration(n.At.Sub(now)), n.Try, more)
 }
 
 // LogOnWarning is what to know before a refused log-on is tried by hand.
 func LogOnWarning(number int) string {
-	return fmt.Sprintf("This is log-on number %d with the same password. Many directories lock an account after 5.", number)
+	return fmt.Sprintf("This is logon attempt %d with the same password. Many domains lock an account after 5.", number)
 }
 
 // Span is a duration for people: 45 s, 2 min 33 s, 29 min, 3 h 5 min, 2 days.

@@ -17,7 +17,7 @@ type turns struct {
 }
 
 func (u *turns) look(_ hclog.Level, msg string, args ...any) bool {
-	if msg != "this node leads" && msg != "no longer leader" {
+	if msg != "this node is the leader" && msg != "no longer leader" {
 		return false
 	}
 	u.mu.Lock()

@@ -34,10 +34,11 @@ func (s Survey) Findings() (findings []Finding, working []string) {
 		}
 		working = append(working, fmt.Sprintf("%s (%s%.1f ms)", e.URL, version, float64(e.Took.Microseconds())/1000))
 		if e.Alarm != "" {
-			add(e.URL, false, "it complains: %s", e.Alarm)
+			add(e.URL, false, "it reports: %s", e.Alarm)
 		}
 		if e.Large() {
-			add(e.URL, false, "its database has %s, and at its quota (%s) it takes no writes: compact and defragment it", human.Size(e.SizeBytes), e.Quota())
+			add(e.URL, false, "its database size is %s, and it accepts no writes once it reaches its quota (%s): "+
+				"compact and defragment it", human.Size(e.SizeBytes), e.Quota())
 		}
 	}
 	if !s.Works() {
@@ -62,7 +63,7 @@ func (s Survey) Findings() (findings []Finding, working []string) {
 func (k Keys) Few() bool { return k.Members > 0 && k.Members < 3 }
 
 func (k Keys) fewWords() string {
-	return "it has " + human.Count(k.Members, "member", "members") + ": with fewer than three it stops when one machine is lost, and this cluster with it"
+	return "it has " + human.Count(k.Members, "member", "members") + ": with fewer than three, the loss of one machine stops etcd and this cluster"
 }
 
 // Large reports whether more than half of the quota is used, beyond which the etcd takes no writes at all.
@@ -87,10 +88,11 @@ func (s Seen) quota() int64 {
 }
 
 // notCompacted: clients are not shown the setting, only that nothing was ever dropped.
-const notCompacted = "it has never dropped an old revision, and its database has grown large: turn on auto-compaction (--auto-compaction-mode=periodic --auto-compaction-retention=1h), " +
-	"or its database grows until it takes no writes; if that is on, its retention period is long for so many changes"
+const notCompacted = "it has never been compacted, and its database has grown large: " +
+	"turn on auto-compaction (--auto-compaction-mode=periodic --auto-compaction-retention=1h), or the database grows until it accepts no writes; " +
+	"if auto-compaction is on, shorten its retention"
 
 // discreet is for an etcd that allows Maintenance.Status only to the role root: 3.4 since 3.4.42,
 // 3.5.28 to 3.5.31, and 3.6 before 3.6.12.
-const discreet = "it shows its version, its size and its alarms only to users with the role root, as some versions do: the node works without, " +
-	"and learns that the database is full only when a write is refused; watch its size there, or upgrade it to 3.5.32, 3.6.12 or 3.7"
+const discreet = "this etcd version shows its version, size and alarms only to the role root, so the node notices a full database only when a write fails: " +
+	"monitor its size, or upgrade etcd to 3.5.32, 3.6.12 or 3.7"

@@ -75,7 +75,7 @@ func (s seenAs) Endpoints() []cluster.Endpoint { return s.list }
 func TestASilentEtcdIsNamed(t *testing.T) {
 	c := &contact{endpoints: seenAs{list: []cluster.Endpoint{{URL: "http://a"}, {URL: "http://b"}}}.Endpoints, log: hclog.NewNullLogger()}
 	c.failed(context.DeadlineExceeded)
-	if got := c.now(); got.text != "etcd does not answer at http://a, http://b" || got.advice.Impasse != cluster.ImpasseEtcdUnusable {
+	if got := c.now(); got.text != "etcd does not respond at http://a, http://b" || got.advice.Impasse != cluster.ImpasseEtcdUnusable {
 		t.Errorf("got %q, do %q", got.text, got.advice)
 	}
 }

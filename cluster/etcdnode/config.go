@@ -78,7 +78,7 @@ func (c Config) withDefaults() (Config, error) {
 		fault("Etcd.Endpoints is empty: name the etcd's addresses, such as https://etcd1.contoso.com:2379")
 	}
 	if c.DataDir == "" {
-		fault("DataDir is empty: name the folder where this node keeps who it is")
+		fault("DataDir is empty: name the folder where this node keeps its identity")
 	}
 	if c.Dial == nil {
 		c.Dial = (&net.Dialer{}).DialContext
@@ -96,7 +96,7 @@ func (c Config) withDefaults() (Config, error) {
 	faults = append(faults, peer.CheckSelf(c.NodeID, c.Role, c.Members, c.ClusterTLS.Enabled() || c.Listener != nil)...)
 	for _, m := range c.Members {
 		if m.Role == cluster.Witness {
-			fault("%s is a witness: an etcd decides here, and has its own majority; take the witness out of Members", m.NodeID)
+			fault("%s is a witness, which is not needed with etcd: remove it from Members", m.NodeID)
 		}
 	}
 	return c, errors.Join(faults...)

@@ -58,7 +58,7 @@ func (c *contact) answered() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.said != "" {
-		c.log.Info("in contact with etcd again")
+		c.log.Info("etcd is reachable again")
 		c.said = ""
 	}
 	c.last, c.trouble = time.Now(), trouble{}
@@ -118,9 +118,9 @@ func (c *contact) failed(err error) {
 	if now.text != c.said && now.text != noAnswerYet {
 		c.said = now.text
 		if now.lasting {
-			c.log.Error("this node cannot take part", "reason", now.text, "do", now.advice.String())
+			c.log.Error("this node cannot join the cluster", "reason", now.text, "do", now.advice.String())
 		} else {
-			c.log.Warn("this node cannot take part for now", "reason", now.text, "do", now.advice.String())
+			c.log.Warn("this node cannot join the cluster yet", "reason", now.text, "do", now.advice.String())
 		}
 	}
 }
@@ -136,11 +136,11 @@ func (c *contact) silent() string {
 	for _, e := range c.endpoints() {
 		urls = append(urls, e.URL)
 	}
-	return "etcd does not answer at " + strings.Join(urls, ", ")
+	return "etcd does not respond at " + strings.Join(urls, ", ")
 }
 
 // noAnswerYet is said until it is known what is wrong.
-const noAnswerYet = "etcd has not answered yet"
+const noAnswerYet = "etcd has not responded yet"
 
 // unasked reports whether no endpoint's health is known.
 func (c *contact) unasked() bool {
@@ -261,11 +261,11 @@ func stallOf(err error, cfg Config) cluster.Stall {
 	kind, text := cluster.ImpasseEtcdDenied, ""
 	switch {
 	case errors.Is(err, rpctypes.ErrNoSpace):
-		kind, text = cluster.ImpasseEtcdFull, "etcd takes no writes: its database is full"
+		kind, text = cluster.ImpasseEtcdFull, "etcd accepts no writes: its database is full"
 	case errors.Is(err, rpctypes.ErrPermissionDenied) && cfg.User == "":
-		text = "etcd takes no writes without a user"
+		text = "etcd accepts no writes without a user"
 	case errors.Is(err, rpctypes.ErrPermissionDenied):
-		text = fmt.Sprintf("etcd takes no writes of user %q to the keys that begin with %s", cfg.User, cfg.Prefix)
+		text = fmt.Sprintf("etcd accepts no writes from user %q to the keys that begin with %s", cfg.User, cfg.Prefix)
 	default:
 		return cluster.Stall{}
 	}

@@ -271,8 +271,8 @@ func (r *replica) fill(items []keyValue) error {
 	}
 	for name, want := range counts {
 		if p, _ := r.state.Pipeline(name); p.Remembered != want {
-			r.damaged = fmt.Sprintf("the keys of pipeline %s remember %d sent alerts, and should remember %d: some were changed or deleted by hand; "+
-				"restore etcd from a backup, or go on: alerts that are not remembered may be sent again", name, p.Remembered, want)
+			r.damaged = fmt.Sprintf("the keys of pipeline %s list %d sent alerts instead of %d: some were changed or deleted by hand; "+
+				"restore etcd from a backup, or continue, in which case the missing alerts may be sent again", name, p.Remembered, want)
 		}
 	}
 	return nil

@@ -199,10 +199,10 @@ var errPassword = errors.New("the password of Etcd.User")
 // tell logs when an endpoint gets worse, and when it works again.
 func (c *client) tell(before, now cluster.Endpoint) {
 	if now.Fault != "" && now.Fault != before.Fault {
-		c.log.Warn("an endpoint of etcd cannot be used", "endpoint", now.URL, "reason", now.Fault)
+		c.log.Warn("an etcd endpoint is down", "endpoint", now.URL, "reason", now.Fault)
 	}
 	if now.Fault == "" && before.Fault != "" && before.Fault != notAsked {
-		c.log.Info("an endpoint of etcd can be used again", "endpoint", now.URL)
+		c.log.Info("an etcd endpoint is up again", "endpoint", now.URL)
 	}
 	if _, said := c.warned.LoadOrStore(now.Warning, true); now.Warning != "" && !said {
 		c.log.Warn("etcd needs attention", "endpoint", now.URL, "reason", now.Warning)
@@ -220,4 +220,4 @@ func hostOf(endpoint string) string {
 }
 
 // notAsked is an endpoint's fault before its first answer.
-const notAsked = "not asked yet"
+const notAsked = "not checked yet"

@@ -38,7 +38,7 @@ func (c *client) explain(ctx context.Context, endpoint string, err error) Fault 
 		return f
 	}
 	if isTransport(err) {
-		return c.cfg.fault(alert.CauseEtcdMajority, "it takes connections and gives no answer in time, since its etcd has no majority or is overloaded")
+		return c.cfg.fault(alert.CauseEtcdMajority, "it accepts connections but does not respond in time: etcd has no majority or is overloaded")
 	}
 	return c.cfg.fault(alert.CauseEtcdOther, "%v", err)
 }
@@ -54,29 +54,29 @@ func (c Config) explainAnswer(err error) Fault {
 	case is(rpctypes.ErrNoLeader, rpctypes.ErrTimeout, rpctypes.ErrTimeoutDueToLeaderFail, rpctypes.ErrTimeoutDueToConnectionLost, rpctypes.ErrLeaderChanged, rpctypes.ErrGRPCNoLeader):
 		return c.fault(alert.CauseEtcdMajority, "its etcd has no majority")
 	case is(rpctypes.ErrPermissionDenied, rpctypes.ErrGRPCPermissionDenied) && c.User == "":
-		return c.fault(alert.CauseEtcdUser, "it allows nothing without a user")
+		return c.fault(alert.CauseEtcdUser, "it requires authentication")
 	case is(rpctypes.ErrPermissionDenied, rpctypes.ErrGRPCPermissionDenied):
 		return c.fault(alert.CauseEtcdRight, "user %q may not read and write the keys that begin with %s", c.User, c.Prefix)
 	case is(rpctypes.ErrUserEmpty, rpctypes.ErrGRPCUserEmpty):
-		return c.fault(alert.CauseEtcdUser, "it asks for a user")
+		return c.fault(alert.CauseEtcdUser, "it requires a user")
 	case is(rpctypes.ErrAuthFailed, rpctypes.ErrGRPCAuthFailed):
-		return c.fault(alert.CauseEtcdLogOn, "it refuses user %q with this password", c.User)
+		return c.fault(alert.CauseEtcdLogOn, "authentication failed for user %q", c.User)
 	case is(rpctypes.ErrAuthNotEnabled, rpctypes.ErrGRPCAuthNotEnabled):
-		return c.fault(alert.CauseEtcdNoUsers, "it knows no users, since authentication is off there")
+		return c.fault(alert.CauseEtcdNoUsers, "it has no users, because authentication is off")
 	case is(rpctypes.ErrNoSpace, rpctypes.ErrGRPCNoSpace):
-		return c.fault(alert.CauseEtcdFull, "its database is full, and it takes no writes")
+		return c.fault(alert.CauseEtcdFull, "its database is full, and it accepts no writes")
 	case is(rpctypes.ErrInvalidAuthToken, rpctypes.ErrGRPCInvalidAuthToken):
-		return c.fault(alert.CauseEtcdToken, "its etcd has forgotten this log-on")
+		return c.fault(alert.CauseEtcdToken, "it no longer accepts this node's authentication token")
 	case is(rpctypes.ErrRequestTooLarge, rpctypes.ErrGRPCRequestTooLarge, rpctypes.ErrTooManyOps, rpctypes.ErrGRPCTooManyOps):
 		return c.fault(alert.CauseEtcdLimits, "its limits for the size of requests are too low")
 	case is(errLearner, rpctypes.ErrGRPCNotSupportedForLearner):
-		return c.fault(alert.CauseEtcdLearner, "it is a learner, which serves nobody")
+		return c.fault(alert.CauseEtcdLearner, "it is a learner, which serves no clients")
 	case is(rpctypes.ErrNotCapable, rpctypes.ErrGRPCNotCapable):
-		return c.fault(alert.CauseEtcdBehind, "it has only just started, and does not know its etcd yet")
+		return c.fault(alert.CauseEtcdBehind, "it has just started and has not joined its cluster yet")
 	case is(rpctypes.ErrTooManyRequests, rpctypes.ErrGRPCRequestTooManyRequests):
 		return c.fault(alert.CauseEtcdBehind, "it is far behind the other members, as during a defragmentation or with a slow disk")
 	case status.Code(err) == codes.Unimplemented:
-		return c.fault(alert.CauseEtcdStranger, "it answers, and is no etcd of version 3.4 or later")
+		return c.fault(alert.CauseEtcdStranger, "it responds, but is not etcd 3.4 or later")
 	}
 	return Fault{}
 }
@@ -91,10 +91,10 @@ func (c *client) explainDial(ctx context.Context, endpoint string) Fault {
 	defer conn.Close()
 	if !strings.HasPrefix(endpoint, "https:") {
 		if speaksTLS(ctx, conn) {
-			return c.cfg.fault(alert.CauseEtcdWantsTLS, "it speaks TLS there")
+			return c.cfg.fault(alert.CauseEtcdWantsTLS, "it uses TLS on this port")
 		}
 		if speaksHTTP1(ctx, host) {
-			return c.cfg.fault(alert.CauseEtcdStranger, "a web server answers there, and no etcd")
+			return c.cfg.fault(alert.CauseEtcdStranger, "a web server responds there, not etcd")
 		}
 		return Fault{}
 	}
@@ -173,7 +173,7 @@ func (c Config) explainTCP(err error, host string) Fault {
 		return c.fault(alert.CauseEtcdDown, "nothing listens at %s", host)
 	}
 	if ne, ok := errors.AsType[net.Error](err); ok && ne.Timeout() {
-		return c.fault(alert.CauseEtcdSilent, "%s does not answer at all", host)
+		return c.fault(alert.CauseEtcdSilent, "%s does not respond", host)
 	}
 	return c.fault(alert.CauseEtcdSilent, "%v", err)
 }
@@ -194,7 +194,7 @@ func (c Config) explainTLS(err error) Fault {
 		if unknown.Cert != nil {
 			who = fmt.Sprintf(" (it was issued by %q)", unknown.Cert.Issuer.CommonName)
 		}
-		return c.fault(alert.CauseEtcdAuthority, "its certificate comes from an authority that is not in Etcd.CaFile%s", who)
+		return c.fault(alert.CauseEtcdAuthority, "its certificate is signed by a CA that is not in Etcd.CaFile%s", who)
 	case isWrongName && len(wrongName.Certificate.DNSNames)+len(wrongName.Certificate.IPAddresses) == 0:
 		return c.fault(alert.CauseEtcdHost, "its certificate has no subject alternative name, and so is not for %s", wrongName.Host)
 	case isWrongName:
@@ -202,12 +202,12 @@ func (c Config) explainTLS(err error) Fault {
 	case isInvalid:
 		return c.fault(alert.CauseEtcdTime, "its certificate cannot be used: %v", invalid)
 	case plain:
-		return c.fault(alert.CauseEtcdNoTLS, "it speaks without TLS there")
+		return c.fault(alert.CauseEtcdNoTLS, "it does not use TLS on this port")
 	case strings.Contains(err.Error(), "certificate required"), strings.Contains(err.Error(), "bad certificate"), strings.Contains(err.Error(), "unknown certificate authority"):
-		return c.fault(alert.CauseEtcdClient, "it asks for a certificate of this node, from its own authority")
+		return c.fault(alert.CauseEtcdClient, "it requires a client certificate from its own CA")
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, wsaConnReset) {
-		return c.fault(alert.CauseEtcdNoTLS, "it ends the connection at the first bytes of TLS, as an etcd without TLS does")
+		return c.fault(alert.CauseEtcdNoTLS, "it closes the connection at the start of the TLS handshake, as etcd without TLS does")
 	}
 	return c.fault(alert.CauseEtcdOther, "TLS failed: %v", err)
 }
@@ -238,7 +238,7 @@ func (c Config) old(version string) Fault {
 	if !tooOld(version) {
 		return Fault{}
 	}
-	return c.fault(alert.CauseEtcdOld, "it runs etcd %s, and 3.4 is the oldest that will do", version)
+	return c.fault(alert.CauseEtcdOld, "it runs etcd %s, but 3.4 or later is required", version)
 }
 
 // tooOld: this program needs what came with 3.4.

@@ -416,7 +416,7 @@ func TestANodeThatIsClosedAsItsTermBeginsLeadsNoMore(t *testing.T) {
 		closed := make(chan struct{})
 		var once sync.Once
 		r.log = told{r.log, func(msg string) {
-			if msg != "this node leads" {
+			if msg != "this node is the leader" {
 				return
 			}
 			once.Do(func() {

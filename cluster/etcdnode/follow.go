@@ -110,7 +110,7 @@ func (f *follower) once(ctx context.Context) error {
 			case !ok:
 				return errors.New("the watch has ended")
 			case errors.Is(w.Err, errCompacted):
-				f.log.Info("etcd has dropped what this node had not seen yet: reading everything again")
+				f.log.Info("etcd has compacted changes that this node had not read yet: reading everything again")
 				return errReload
 			case w.Err != nil:
 				return w.Err

@@ -72,7 +72,7 @@ func TestAHandoverEndsWhenAnotherNodeLeads(t *testing.T) {
 				time.AfterFunc(15*time.Second, func() { r.etcd.setCut("secondary", false) })
 				before := time.Now()
 				err := c.Node(asked).Transfer(t.Context(), "secondary", reasonOfTest)
-				if err == nil || !strings.Contains(err.Error(), "secondary did not take over, and primary leads now") || time.Since(before) > 20*time.Second {
+				if err == nil || !strings.Contains(err.Error(), "secondary did not become leader, and primary is the leader now") || time.Since(before) > 20*time.Second {
 					t.Errorf("after %v: %v", time.Since(before), err)
 				}
 				c.Leader(time.Minute)

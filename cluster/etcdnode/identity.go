@@ -192,7 +192,7 @@ func (r *record) begin() <-chan error {
 }
 
 // errHangs: what was to be written may still be written later, over anything that follows it. So nothing may follow.
-var errHangs = errors.New("the disk has not answered")
+var errHangs = errors.New("the disk has not responded")
 
 // write is begin, and waits for the disk until saveDeadline.
 func (r *record) write() error {

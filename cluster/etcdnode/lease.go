@@ -112,7 +112,7 @@ func (t *term) watchClocks() {
 		mono, wall = now, there
 		if (shown - passed).Abs() > limit {
 			t.copy.log.Warn("the clock jumped, or this machine was suspended", "by", (shown - passed).Round(time.Millisecond))
-			t.tenure.end(errors.New("a term is not carried over a pause of the machine"))
+			t.tenure.end(errors.New("a leader steps down after a pause of its machine"))
 			return
 		}
 	}

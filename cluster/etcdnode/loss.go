@@ -54,6 +54,6 @@ func (f *follower) repairNotice() string {
 	if time.Since(f.repaired) >= lossShown {
 		return ""
 	}
-	return fmt.Sprintf("Etcd was restored to an older state, or lost keys; at %s the running nodes wrote back what they had, "+
-		"and only close requests that none of them had seen may be lost.", f.repaired.UTC().Format("15:04 UTC"))
+	return fmt.Sprintf("etcd was restored to an older state, or lost keys. At %s the running nodes wrote their copy back; "+
+		"only close requests that none of them had seen may be lost.", f.repaired.UTC().Format("15:04 UTC"))
 }

@@ -65,9 +65,10 @@ func Export(ctx context.Context, cfg Config, log hclog.Logger) (Copy, error) {
 	case k.cluster == nil:
 		return Copy{}, fmt.Errorf("the keys that begin with %s hold no cluster: correct Etcd.Prefix or Etcd.Endpoints", cfg.Prefix)
 	case c.Format > format:
-		return Copy{}, errors.New("the keys in etcd were written by a newer scomconnector: use that one")
+		return Copy{}, errors.New("the keys in etcd were written by a newer scomconnector: use that version")
 	case r.later != "":
-		return Copy{}, fmt.Errorf("the key %s%s is of a newer scomconnector: use that one, or delete the key if it is of something else", cfg.Prefix, r.later)
+		return Copy{}, fmt.Errorf("the key %s%s belongs to a newer scomconnector: use that version, "+
+			"or delete the key if another program wrote it", cfg.Prefix, r.later)
 	case cfg.foreign(c.Members):
 		return Copy{}, fmt.Errorf("the keys that begin with %s belong to another cluster, whose members are %v", cfg.Prefix, c.Members)
 	case k.leader != nil:
@@ -79,7 +80,7 @@ func Export(ctx context.Context, cfg Config, log hclog.Logger) (Copy, error) {
 		out.Epoch = t.Epoch
 	}
 	if out.State.ClusterID() == "" {
-		return Copy{}, fmt.Errorf("the keys that begin with %s hold a cluster that nobody has ever led: there is nothing to carry over", cfg.Prefix)
+		return Copy{}, fmt.Errorf("the keys that begin with %s hold a cluster that has never had a leader: there is nothing to migrate", cfg.Prefix)
 	}
 	if r.damaged != "" {
 		out.Doubts = append(out.Doubts, r.damaged)
@@ -100,15 +101,17 @@ func Import(ctx context.Context, cfg Config, log hclog.Logger, st *state.State, 
 	if id, err := loadIdentity(cfg.DataDir, cfg.NodeID); err != nil {
 		return err
 	} else if id.ClusterID != "" && id.ClusterID != st.ClusterID() {
-		return fmt.Errorf("this node was in another cluster on an etcd before, and would take no part in this one: delete %s on every node that has one", identityPath(cfg.DataDir))
+		return fmt.Errorf("this node belonged to another cluster on etcd, and would not join this one: "+
+			"delete %s on every node that has one", identityPath(cfg.DataDir))
 	}
 	out, err := awaitNoLeader(ctx, cfg, kv)
 	if err != nil {
 		return words(ctx, kv, err)
 	}
 	if found := out.Found[0]; found != nil {
-		return fmt.Errorf("the keys that begin with %s hold a cluster already, of the members %v, and nothing is written over it: "+
-			"delete them (etcdctl del --prefix %s) if nobody needs them, or give this cluster another Etcd.Prefix", cfg.Prefix, decodeValue[clusterValue](found).Members, cfg.Prefix)
+		return fmt.Errorf("the keys that begin with %s already hold a cluster with the members %v, and are not overwritten: "+
+			"delete them (etcdctl del --prefix %s) if they are not needed, "+
+			"or give this cluster another Etcd.Prefix", cfg.Prefix, decodeValue[clusterValue](found).Members, cfg.Prefix)
 	}
 	if found := out.Found[1]; found != nil {
 		return cfg.stillLed(found)
@@ -136,7 +139,8 @@ func awaitNoLeader(ctx context.Context, cfg Config, kv kv) (outcome, error) {
 }
 
 func (c Config) stillLed(leader *keyValue) error {
-	return fmt.Errorf("%s holds the lease of the leader: stop all nodes; if none runs, wait %v for it to end", decodeValue[leaderValue](leader).Node, max(c.TTL, importTTL))
+	return fmt.Errorf("%s holds the leader's lease: stop all nodes; if none is running, "+
+		"wait %v for the lease to expire", decodeValue[leaderValue](leader).Node, max(c.TTL, importTTL))
 }
 
 // connectEtcd returns the way to the etcd for a process that takes no part in the cluster.

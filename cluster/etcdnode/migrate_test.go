@@ -45,7 +45,7 @@ func TestWhatWasImportedIsExportedToTheByte(t *testing.T) {
 	if !bytes.Equal(clustertest.Bytes(t, c.State), clustertest.Bytes(t, st)) {
 		t.Error("what came back is another state")
 	}
-	if err := Import(t.Context(), cfg, log, st, second, nil); err == nil || !strings.Contains(err.Error(), "hold a cluster already") {
+	if err := Import(t.Context(), cfg, log, st, second, nil); err == nil || !strings.Contains(err.Error(), "already hold a cluster") {
 		t.Errorf("over it: got %v", err)
 	}
 	other := cfg
@@ -54,7 +54,7 @@ func TestWhatWasImportedIsExportedToTheByte(t *testing.T) {
 		t.Errorf("a stranger's: got %v", err)
 	}
 	f.hand(put(keyLeader, encodeJSON(leaderValue{Node: "primary"})))
-	if _, err := Export(t.Context(), cfg, log); err == nil || !strings.Contains(err.Error(), "lease of the leader") {
+	if _, err := Export(t.Context(), cfg, log); err == nil || !strings.Contains(err.Error(), "the leader's lease") {
 		t.Errorf("while one leads: got %v", err)
 	}
 	f.hand(remove(keyLeader), op{kind: opDeleteAll, key: dirBase + "second/"})

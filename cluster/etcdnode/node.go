@@ -96,7 +96,7 @@ func newNode(cfg Config, id identity, log hclog.Logger, stop context.CancelFunc)
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2.5, 13),
 		}),
 	}
-	n.Lifetime = lead.NewLifetime(func(err error) { log.Error("this node cannot go on", "error", err) })
+	n.Lifetime = lead.NewLifetime(func(err error) { log.Error("this node cannot continue", "error", err) })
 	id.Start++
 	id.Clean = false
 	n.record = &record{

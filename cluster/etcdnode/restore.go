@@ -32,7 +32,7 @@ const (
 )
 
 // waitForIt is what to do if the node continues by itself.
-var waitForIt = passing("leave the nodes running; it takes some seconds")
+var waitForIt = passing("leave the nodes running; this takes a few seconds")
 
 // foreign reports whether none of those members is one of this node's: two pairs may both call
 // their nodes primary and secondary.
@@ -51,13 +51,13 @@ func (f *follower) create(ctx context.Context, rev int64) error {
 		if !f.mayWriteBack() {
 			return f.waitToWriteBack("etcd has lost its keys")
 		}
-		f.log.Error("etcd has lost its keys, as after a new data folder or a deletion; writing back what this node has", "revision", rev)
+		f.log.Error("etcd has lost its keys, for example after a deletion or with a new data folder; writing back this node's copy", "revision", rev)
 		return f.writeBack(ctx, nil, 0)
 	case id.ClusterID != "":
-		text := fmt.Sprintf("the keys that begin with %s are gone, and this node belongs to cluster %s, whose state they were", f.cfg.Prefix, id.ClusterID)
+		text := fmt.Sprintf("the keys that begin with %s are missing; they held the state of this node's cluster, %s", f.cfg.Prefix, id.ClusterID)
 		return &trouble{lasting: true, text: text, advice: cluster.Advice{Impasse: cluster.ImpasseEtcdEmpty, Detail: f.record.path}}
 	case f.cfg.Role != cluster.Primary && time.Since(since) < primaryFirst:
-		return &trouble{text: "waiting for the Primary to begin the cluster", advice: passing("without it, this node begins after %v", primaryFirst)}
+		return &trouble{text: "waiting for the Primary to form the cluster", advice: passing("without it, this node forms the cluster after %v", primaryFirst)}
 	}
 	fresh := state.New()
 	ctx, cancel := context.WithTimeout(ctx, uploadTime)
@@ -101,7 +101,8 @@ func (f *follower) restore(ctx context.Context, rev int64, clusterID string, see
 	case seen.leader != nil && by.Process == f.process:
 		own = seen.leader.Lease
 	case seen.leader != nil:
-		return &trouble{text: "etcd has gone back to an older state, and to the lease that " + by.Node + " held then; waiting for its end, to write back what is newer", advice: waitForIt}
+		return &trouble{text: "etcd has gone back to an older state, and to the lease that " + by.Node + " held then; waiting for it to expire before " +
+			"writing back the newer state", advice: waitForIt}
 	}
 	f.log.Error("etcd has gone back to an older state, as after a restore from a backup; writing back what this node has; "+
 		"close requests that no running node has seen may be lost", "revision", rev, "seen", f.highestRevision())
@@ -364,6 +365,6 @@ func revoke(kv kv, log hclog.Logger, lease int64) {
 	ctx, cancel := context.WithTimeout(context.Background(), attemptTime)
 	defer cancel()
 	if err := kv.Revoke(ctx, lease); err != nil {
-		log.Debug("a lease was left to end by itself", "error", err)
+		log.Debug("a lease was left to expire", "error", err)
 	}
 }

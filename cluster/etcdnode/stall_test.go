@@ -24,7 +24,7 @@ func TestWhereEtcdTakesNoWritesAllNodesSaySo(t *testing.T) {
 		both     bool // also who writes nothing can see it
 	}{
 		"full":      {rpctypes.ErrNoSpace, "its database is full", alert.CauseEtcdFull.Do(), true},
-		"read only": {rpctypes.ErrPermissionDenied, "takes no writes", action(alert.CauseEtcdUser, "/scomconnector/"), false},
+		"read only": {rpctypes.ErrPermissionDenied, "accepts no writes", action(alert.CauseEtcdUser, "/scomconnector/"), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			overFake(t, func(t *testing.T, r *rig, w *clustertest.Cluster) {
@@ -138,7 +138,7 @@ func TestARestartedLeaderIsNotTakenForTheOneThatLed(t *testing.T) {
 		if k := c.Node("secondary").(*Node).replica.keys(); k.leader == nil {
 			t.Fatal("the key is gone: this tests nothing")
 		}
-		for id, says := range map[string]string{"secondary": "the process of primary that led is gone", "primary": "of this node that led"} {
+		for id, says := range map[string]string{"secondary": "the process of primary that was the leader has stopped", "primary": "this node's previous process"} {
 			if v := c.Node(id).View(); v.Leader != "" || !strings.Contains(v.Waiting, says) {
 				t.Errorf("%s: leader %q, waiting %q", id, v.Leader, v.Waiting)
 			}

@@ -129,7 +129,7 @@ func (n *Node) dropLeftKey(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTime)
 	defer cancel()
 	if err := n.dropKey(ctx, k.leader.Lease); err != nil {
-		n.log.Debug("the key of a term that is over is left to its lease", "error", err)
+		n.log.Debug("the key of a finished term is left to expire with its lease", "error", err)
 	}
 }
 
@@ -187,7 +187,7 @@ func (n *Node) contest(ctx context.Context, work func(context.Context, cluster.T
 	t, err := n.acquire(ctx)
 	if err != nil {
 		if ctx.Err() == nil && !errors.Is(err, errNotOurs) {
-			n.log.Debug("leadership was not won", "error", err)
+			n.log.Debug("this node did not win the election", "error", err)
 		}
 		return
 	}
@@ -197,7 +197,7 @@ func (n *Node) contest(ctx context.Context, work func(context.Context, cluster.T
 		n.release(t)
 		return
 	}
-	n.log.Info("this node leads", "term", cluster.Turn(t.token.String()))
+	n.log.Info("this node is the leader", "term", cluster.Turn(t.token.String()))
 	n.record.change(func(id *identity) { id.Token, id.Revision = t.token, max(id.Revision, t.created) })
 	n.term.Store(t)
 	select {
@@ -211,7 +211,7 @@ func (n *Node) contest(ctx context.Context, work func(context.Context, cluster.T
 	go t.writer() // t.written says when it has ended
 	if !n.terms.Serve(ctx, lead.Term{Ctx: t.tenure.ctx, Token: t.token, Propose: t.propose, Stop: n.Failed}, work) {
 		n.left.Store(true)
-		t.end("its work does not end")
+		t.end("its pipelines do not stop")
 	}
 	if t.tenure.ctx.Err() == nil {
 		n.leave(t)
@@ -289,7 +289,7 @@ func (n *Node) release(t *term) {
 	ctx, cancel := context.WithTimeout(context.Background(), attemptTime)
 	defer cancel()
 	if err := n.dropKey(ctx, t.lease); err != nil {
-		n.log.Debug("the leader's key is left to its lease", "error", err)
+		n.log.Debug("the leader's key is left to expire with its lease", "error", err)
 	}
 	revoke(n.kv, n.log, t.lease)
 }
@@ -357,7 +357,7 @@ func (n *Node) reason(before string, k keys) cluster.Reason {
 	case before == "":
 		return cluster.Reason{Cause: cluster.CauseFormed, Text: "the cluster was formed"}
 	case before == n.cfg.NodeID:
-		return cluster.Reason{Cause: cluster.CauseElected, Text: n.cfg.NodeID + " leads again"}
+		return cluster.Reason{Cause: cluster.CauseElected, Text: n.cfg.NodeID + " is the leader again"}
 	case n.members.others[before].Now().Reached():
 		return cluster.Reason{Cause: cluster.CauseLost, Text: before + " was restarted or lost its lease"}
 	}

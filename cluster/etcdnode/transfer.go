@@ -13,7 +13,7 @@ import (
 )
 
 // errResigned: the term was given away by this node itself.
-var errResigned = errors.New("it was handed over")
+var errResigned = errors.New("planned failover")
 
 // backend is what cluster/lead needs to know of an etcd.
 type backend struct {
@@ -38,9 +38,9 @@ func (b backend) Stall() error {
 func (b backend) Fit(nodeID string) error {
 	switch k := b.copy.members.others[nodeID].Now(); {
 	case !k.Reached():
-		return fmt.Errorf("%s is out of contact: start it, or fix the network", nodeID)
+		return fmt.Errorf("%s is unreachable: start it, or fix the network", nodeID)
 	case !k.Ready:
-		return fmt.Errorf("%s does not reach etcd: fix the network between the two", nodeID)
+		return fmt.Errorf("%s cannot reach etcd: fix the network between the two", nodeID)
 	}
 	return nil
 }
@@ -98,6 +98,6 @@ func (n *Node) leave(t *term) {
 		err = n.terms.HandOver(ctx, target, why)
 	}
 	if err != nil {
-		n.log.Warn("stopping without a handover", "to", target, "error", err)
+		n.log.Warn("stopping without a planned failover", "to", target, "error", err)
 	}
 }

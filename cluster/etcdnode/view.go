@@ -64,7 +64,7 @@ func (n *Node) View() cluster.View {
 	}
 	v.Raise(cluster.AlarmData, n.record.alarm())
 	if cloned || n.copy.usesOurName(held) && n.contact.lately() && time.Since(k.leaderAt) > held.over(n.cfg.TTL) {
-		v.Raise(cluster.AlarmClone, fmt.Sprintf("another process called %s leads: stop the one that was cloned", held.Node))
+		v.Raise(cluster.AlarmClone, fmt.Sprintf("another process called %s is the leader: stop the one that was cloned", held.Node))
 	}
 	if trouble.text == "" {
 		v.Notice = n.copy.repairNotice()
@@ -73,7 +73,7 @@ func (n *Node) View() cluster.View {
 		}
 	}
 	v.Loss = lossAt(n.record.now().Restored)
-	v.Outlook.Refusal = "etcd decides who leads: nobody can take over by force; if it has no majority, repair it"
+	v.Outlook.Refusal = "etcd elects the leader, so a takeover is not possible; if etcd has no majority, repair it"
 	for _, m := range n.cfg.Members {
 		k := peer.Known{Greeting: n.greeting(), Seen: time.Now()}
 		if p := n.members.others[m.NodeID]; p != nil {
@@ -91,15 +91,17 @@ func (n *Node) waiting(k keys, leader string, gone bool) (string, cluster.Advice
 	case !k.synced:
 		return "reading the keys in etcd", passing("it has just begun")
 	case n.copy.usesOurName(held):
-		return "the lease of a process of this node that led has not ended", passing("it ends within %v", held.ttl(n.cfg.TTL))
+		return "the leader's lease of this node's previous process has not expired", passing("it expires within %v", held.ttl(n.cfg.TTL))
 	case gone:
-		return "the process of " + held.Node + " that led is gone, and its lease has not ended", passing("a node leads within %v", held.ttl(n.cfg.TTL))
+		return "the process of " + held.Node + " that was the leader has stopped, and its lease has not expired", passing("a new leader is elected "+
+			"within %v", held.ttl(n.cfg.TTL))
 	case k.leader == nil && n.copy.mayStillLead(k.vacated):
-		return "the leader's key is gone before its time, and its leader may go on until its lease has ended", passing("another node leads after %v at most", k.vacated.by.ttl(n.cfg.TTL))
+		return "the leader's key was deleted early, and that leader may continue until its lease expires", passing("a new leader is elected after "+
+			"%v at most", k.vacated.by.ttl(n.cfg.TTL))
 	case leader == "" && n.contact.lapsed():
 		return n.contact.silent(), cluster.Advice{Impasse: cluster.ImpasseEtcdUnusable}
 	case leader == "":
-		return "nobody holds the leader's lease in etcd", passing("a node takes it within seconds; if that lasts, look at the logs of the nodes")
+		return "no node holds the leader's lease in etcd", passing("a node acquires it within seconds; if this continues, check the logs of the nodes")
 	}
 	return "", cluster.Advice{}
 }
@@ -139,7 +141,7 @@ func (n *Node) TakeOver(context.Context, string, bool) error {
 // Remove has nothing to do: the members are those of node.json; see cluster.Members.
 func (n *Node) Remove(_ context.Context, nodeID string) error {
 	if _, named := cluster.FindMember(n.cfg.Members, nodeID); named {
-		return fmt.Errorf("%s is still in Members of %s: take it out of every node.json, and restart one node at a time", nodeID, n.cfg.NodeID)
+		return fmt.Errorf("%s is still in Members of %s: remove it from every node.json, and restart one node at a time", nodeID, n.cfg.NodeID)
 	}
-	return fmt.Errorf("%s is no member: with an etcd the members are those of node.json, and there is nothing to remove", nodeID)
+	return fmt.Errorf("%s is not a member: with etcd, node.json defines the members, and there is nothing to remove", nodeID)
 }

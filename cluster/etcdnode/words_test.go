@@ -169,7 +169,7 @@ func wordsForUsers(t *testing.T, v etcdrig.Version) {
 		words                  []string
 	}{
 		"no user":        {"", "", "/ours/", []string{action(alert.CauseEtcdUser, "/ours/")}},
-		"wrong password": {"node", "wrong", "/ours/", []string{`it refuses user "node" with this password`, alert.CauseEtcdLogOn.Do()}},
+		"wrong password": {"node", "wrong", "/ours/", []string{`authentication failed for user "node"`, alert.CauseEtcdLogOn.Do()}},
 		"another prefix": {"node", "right", "/theirs/", []string{`user "node"`, "/theirs/", action(alert.CauseEtcdRight, "/theirs/")}},
 		"may only read":  {"looker", "right", "/ours/", []string{`user "looker"`, action(alert.CauseEtcdRight, "/ours/")}},
 	} {
@@ -220,7 +220,7 @@ func TestWordsForAWebServer(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(web.Close)
-	refused(t, lone(t, web.URL), "a web server answers there, and no etcd: "+alert.CauseEtcdStranger.Do())
+	refused(t, lone(t, web.URL), "a web server responds there, not etcd: "+alert.CauseEtcdStranger.Do())
 }
 
 func TestWordsForNoMajority(t *testing.T) { onEachEtcd(t, wordsForNoMajority) }
@@ -234,7 +234,7 @@ func wordsForNoMajority(t *testing.T, v etcdrig.Version) {
 
 func TestWordsForAnOldEtcd(t *testing.T) {
 	t.Parallel()
-	refused(t, lone(t, serve(t, newFake(), "3.3.27").url), "it runs etcd 3.3.27, and 3.4 is the oldest that will do: "+alert.CauseEtcdOld.Do())
+	refused(t, lone(t, serve(t, newFake(), "3.3.27").url), "it runs etcd 3.3.27, but 3.4 or later is required: "+alert.CauseEtcdOld.Do())
 }
 
 // Windows numbers the failures of sockets in its own way.
@@ -242,7 +242,7 @@ func TestWhatWindowsSaysOfASocketIsKnown(t *testing.T) {
 	if got := (Config{}).explainTCP(os.NewSyscallError("connectex", syscall.Errno(10061)), "etcd1:2379").String(); !strings.Contains(got, "nothing listens at etcd1:2379") {
 		t.Errorf("refused: got %q", got)
 	}
-	if got := (Config{}).explainTLS(os.NewSyscallError("wsarecv", syscall.Errno(10054))).String(); !strings.Contains(got, "as an etcd without TLS does") {
+	if got := (Config{}).explainTLS(os.NewSyscallError("wsarecv", syscall.Errno(10054))).String(); !strings.Contains(got, "as etcd without TLS does") {
 		t.Errorf("reset: got %q", got)
 	}
 }

@@ -127,7 +127,7 @@ func (t *term) write(ps []*proposal, extra []op) {
 		p.reply <- answer{p.res, err}
 	}
 	if err != nil && !errors.Is(err, cluster.ErrTermOver) && t.tenure.ctx.Err() == nil {
-		t.copy.log.Error("the term ends: what was to be committed could not be written", "error", err)
+		t.copy.log.Error("stepping down as leader: a commit could not be written", "error", err)
 		t.tenure.end(err) // the draft is ahead of etcd now
 	}
 }
@@ -370,7 +370,7 @@ func (t *term) txn(ops []op, install func(fresh bool) error) error {
 			return err
 		}
 		if err != nil {
-			f.log.Debug("a transaction has an unknown outcome: trying it again", "error", err)
+			f.log.Debug("a transaction has an unknown outcome: retrying", "error", err)
 			if !retry.Sleep(t.tenure.ctx, retryPropose) {
 				return fmt.Errorf("%w: %w", cluster.ErrUnknownOutcome, context.Cause(t.tenure.ctx))
 			}

@@ -190,7 +190,7 @@ func (s *Server) end(v *serving, w *work) (returned bool) {
 // await waits until the work has ended. Work that hangs ends this node.
 func (s *Server) await(w *work) (returned bool) {
 	warn := time.AfterFunc(slowLead, func() {
-		s.Log.Error("the work of the last term does not end; no new term begins before it has", "since", slowLead)
+		s.Log.Error("the work of the last term has not stopped; the next term waits for it", "since", slowLead)
 	})
 	defer warn.Stop()
 	select {
@@ -266,7 +266,7 @@ func (s *Server) endedEarly(ctx context.Context, t Term, w *work) {
 		why = cluster.Reason{Cause: cluster.CauseMaintenance, Text: s.NodeID + " is in maintenance"}
 	}
 	if err := s.HandOver(ctx, to, why); err != nil && t.Ctx.Err() == nil { // not with term, whose end is the success
-		s.Log.Warn("the work of this term ended early, and the handover did not succeed", "to", to, "error", err)
+		s.Log.Warn("the work of this term ended early, and the planned failover failed", "to", to, "error", err)
 		retry.Sleep(term, leadAgain)
 	}
 }

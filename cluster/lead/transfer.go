@@ -13,7 +13,7 @@ import (
 	"scomconnector/poller/retry"
 )
 
-const noOther = "there is no other member that may lead"
+const noOther = "no other member can become leader"
 
 // Heir names the member to hand over to, by what is known now, the Primary rather than another. Without one it says why.
 func (s *Server) Heir() (nodeID, why string) {
@@ -98,14 +98,16 @@ func (s *Server) fit(nodeID string) error {
 	case nodeID == s.NodeID:
 		return fmt.Errorf("%s is this node", nodeID)
 	case m.Role == cluster.Witness:
-		return fmt.Errorf("%s is a witness, which never leads", nodeID)
+		return fmt.Errorf("%s is a witness, which cannot become leader", nodeID)
 	case s.State.InMaintenance(nodeID):
 		return fmt.Errorf("%s is in maintenance: end that first", nodeID)
 	}
 	return s.Backend.Fit(nodeID)
 }
 
-func notMember(nodeID string) error { return fmt.Errorf("%s is no member: correct the name", nodeID) }
+func notMember(nodeID string) error {
+	return fmt.Errorf("%s is not a member: correct the name", nodeID)
+}
 
 // fitSoon is fit, but asks a member that seems to be behind, for a moment: what is known of it is half a second old, in which
 // hundreds of entries are written, and it is being sent what it lacks.
@@ -131,11 +133,11 @@ func (s *Server) HandOver(ctx context.Context, to string, why cluster.Reason) er
 	err := s.fitSoon(ctx, to)
 	if err == nil {
 		if err = s.Backend.HandOver(ctx, to, why); err != nil {
-			err = fmt.Errorf("hand over to %s: %w", to, err)
+			err = fmt.Errorf("fail over to %s: %w", to, err)
 		}
 	}
 	if err == nil {
-		s.Log.Info("leadership was handed over", "to", to)
+		s.Log.Info("planned failover", "to", to)
 	}
 	if s.OnHandover != nil {
 		s.OnHandover(why.Cause, err)
@@ -187,7 +189,7 @@ func (s *Server) orderTransfer(ctx context.Context, nodeID string, why cluster.R
 	case err == nil && resp.Fault == peer.FaultNotLeader:
 		return 0, cluster.ErrTermOver
 	case err != nil:
-		return 0, fmt.Errorf("ask %s to hand over: %w", leader, err)
+		return 0, fmt.Errorf("ask %s for a planned failover: %w", leader, err)
 	case resp.Fault != "":
 		return 0, errors.New(resp.Fault)
 	}
@@ -234,7 +236,7 @@ func (s *Server) AwaitTerm(ctx context.Context, nodeID string, before state.Toke
 			return nil
 		}
 		if given != 0 && token.Term > given && leader != nodeID {
-			return fmt.Errorf("%s did not take over, and %s leads now: look at the log of %s", nodeID, leader, nodeID)
+			return fmt.Errorf("%s did not become leader, and %s is the leader now: check the log of %s", nodeID, leader, nodeID)
 		}
 		if !retry.Sleep(ctx, retryEvery/4) {
 			return fmt.Errorf("wait for the first term of %s: %w", nodeID, ctx.Err())

@@ -115,7 +115,7 @@ func Ask(ctx context.Context, nodeID string, body []byte, call func(context.Cont
 	case errors.Is(err, ErrNoMember):
 		return nil, fmt.Errorf("%s %w", nodeID, ErrNoMember)
 	case err != nil:
-		return nil, fmt.Errorf("%s does not answer: %w", nodeID, Root(err))
+		return nil, fmt.Errorf("%s does not respond: %w", nodeID, Root(err))
 	case resp.Fault != "":
 		return nil, errors.New(resp.Fault)
 	}

@@ -77,7 +77,7 @@ func (c *Contact) Note(g Greeting) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.known.Seen.IsZero() || c.known.Fault != "" {
-		c.Log.Debug("member is in contact", "version", g.Version, "empty", g.Empty)
+		c.Log.Debug("member is reachable", "version", g.Version, "empty", g.Empty)
 	}
 	now := time.Now()
 	began := c.known.Began
@@ -96,7 +96,7 @@ func (c *Contact) Fail(err error) {
 	defer c.mu.Unlock()
 	// Port numbers make each text new; the innermost error says whether it is another fault.
 	if what := Root(err).Error(); c.known.Fault == "" || what != c.said && time.Since(c.saidAt) > repeatAfter {
-		c.Log.Debug("member is out of contact", "error", err)
+		c.Log.Debug("member is unreachable", "error", err)
 		c.said, c.saidAt = what, time.Now()
 	}
 	now := c.known

@@ -68,7 +68,7 @@ func (f *tlsFiles) read() (tls.Certificate, *x509.CertPool, error) {
 	}
 	pool, err := certfile.Pool(f.ca)
 	if err != nil {
-		return cert, nil, fmt.Errorf("read the node-to-node authorities: %w", err)
+		return cert, nil, fmt.Errorf("read the node-to-node CA certificates: %w", err)
 	}
 	return cert, pool, nil
 }
@@ -110,10 +110,10 @@ func (t TLS) checkName(conn net.Conn, nodeID string) error {
 	}
 	sec, ok := conn.(*tls.Conn)
 	if !ok || len(sec.ConnectionState().PeerCertificates) == 0 {
-		return errors.New("no certificate was shown")
+		return errors.New("no certificate was presented")
 	}
 	if err := sec.ConnectionState().PeerCertificates[0].VerifyHostname(nodeID); err != nil {
-		return fmt.Errorf("the certificate is not of %s: %w", nodeID, err)
+		return fmt.Errorf("the certificate does not belong to %s: %w", nodeID, err)
 	}
 	return nil
 }

@@ -90,22 +90,22 @@ func Explain(to cluster.Member, err error) cluster.Unreachable {
 		return outOfDate(to.NodeID, e.Cert)
 	}
 	if e, is := errors.AsType[*net.DNSError](err); is {
-		why := cluster.Unreachable{Cause: cluster.LinkName, Text: "no name server answers for " + e.Name, Do: "check the name servers of this machine"}
+		why := cluster.Unreachable{Cause: cluster.LinkName, Text: "no DNS server responds for " + e.Name, Do: "check this machine's DNS servers"}
 		if e.IsNotFound {
 			why.Text, why.Do = "the name "+e.Name+" does not resolve", "correct the name in DNS, or in Members"
 		}
 		return why
 	}
 	firewall := fmt.Sprintf("check that %s runs, and that firewalls let this machine connect to %s", to.NodeID, to.ClusterAddress)
-	const doctor = "`scomconnector doctor` on this node tries each step on the way"
+	const doctor = "run `scomconnector doctor` on this node to test the connection"
 	timeout, _ := errors.AsType[net.Error](err)
 	switch kind, words := netfault.Of(err); {
 	case kind == netfault.Refused:
 		return cluster.Unreachable{Cause: cluster.LinkNetwork, Text: to.ClusterAddress + " " + words, Do: firewall}
 	case timeout != nil && timeout.Timeout():
-		return cluster.Unreachable{Cause: cluster.LinkNetwork, Text: to.ClusterAddress + " does not answer", Do: firewall}
+		return cluster.Unreachable{Cause: cluster.LinkNetwork, Text: to.ClusterAddress + " does not respond", Do: firewall}
 	case kind == netfault.WantsCertificate:
-		return cluster.Unreachable{Cause: cluster.LinkOther, Text: to.NodeID + " refuses this node's certificate", Do: doctor}
+		return cluster.Unreachable{Cause: cluster.LinkOther, Text: to.NodeID + " rejects this node's certificate", Do: doctor}
 	case words != "":
 		return cluster.Unreachable{Cause: cluster.LinkOther, Text: to.ClusterAddress + " " + words, Do: doctor}
 	}
@@ -115,7 +115,7 @@ func Explain(to cluster.Member, err error) cluster.Unreachable {
 func outOfDate(owner string, cert *x509.Certificate) cluster.Unreachable {
 	what, do := "the cluster certificate of "+owner, "renew it with `scomconnector cert renew`, and copy it to its node"
 	if cert.IsCA {
-		what, do = "the authority of the cluster certificates", "replace it, as `scomconnector cert --help` describes"
+		what, do = "the cluster's CA certificate", "replace it, as `scomconnector cert --help` describes"
 	}
 	if time.Now().Before(cert.NotBefore) {
 		do = "correct the clocks of the machines"

@@ -25,12 +25,12 @@ func TestWhyThereIsNoConnection(t *testing.T) {
 		names string
 	}{
 		"an unknown name":      {&net.DNSError{Name: "host", IsNotFound: true}, cluster.LinkName, "Members"},
-		"silent name servers":  {&net.DNSError{Name: "host", IsTimeout: true}, cluster.LinkName, "name servers"},
+		"silent name servers":  {&net.DNSError{Name: "host", IsTimeout: true}, cluster.LinkName, "DNS servers"},
 		"a silent port":        {context.DeadlineExceeded, cluster.LinkNetwork, "host:1"},
 		"a closed port":        {syscall.ECONNREFUSED, cluster.LinkNetwork, "host:1"},
 		"its certificate":      {shown(ended), cluster.LinkCertificate, "primary expired on 2020-01-02"},
 		"the own certificate":  {&ownCertificateError{ended, io.EOF}, cluster.LinkCertificate, "this node expired on 2020-01-02"},
-		"the authority":        {shown(&x509.Certificate{IsCA: true}), cluster.LinkCertificate, "authority"},
+		"the authority":        {shown(&x509.Certificate{IsCA: true}), cluster.LinkCertificate, "CA certificate"},
 		"a wrong clock":        {shown(early), cluster.LinkCertificate, "clocks"},
 		"another authority":    {x509.UnknownAuthorityError{}, cluster.LinkOther, "not trusted"},
 		"the member's refusal": {&refusedError{"primary", "its reason"}, cluster.LinkOther, "its reason"},

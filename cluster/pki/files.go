@@ -21,13 +21,11 @@ type File struct {
 
 // The text above the PEM blocks; readers of PEM skip it.
 const (
-	authorityCertNote = `The authority that vouches for the nodes of this cluster, until %s. This file is no secret.
-Every node has the same one. While one authority replaces another it holds both certificates, one below the other.
-`
-	authorityKeyNote = `KEEP THIS SECRET, and off the nodes: the key of the authority that vouches for the nodes of this cluster.
-Anyone who has it can join the cluster, read and change all that the nodes share, and stop the alerts.
-Only "scomconnector members add", "cert issue" and "cert renew" need it.
-`
+	authorityCertNote = "The CA certificate of this cluster's nodes, valid until %s. This file is not secret.\n" +
+		"Every node has the same one. While the CA is being replaced, it holds both certificates, one below the other.\n"
+	authorityKeyNote = "KEEP THIS SECRET, and off the nodes: the key of the CA that signs the certificates of this cluster's nodes.\n" +
+		"Anyone who has it can join the cluster, read and change all that the nodes share, and stop the alerts.\n" +
+		"Only \"scomconnector members add\", \"cert issue\" and \"cert renew\" need it.\n"
 	nodeCertNote = `The certificate of node %s for its connections to the other nodes, until %s. This file is no secret.
 It names %s. "scomconnector cert renew" makes the next one, for the same key.
 `

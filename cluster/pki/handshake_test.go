@@ -189,7 +189,7 @@ func TestNodesRefuseEachOtherUntilTheFilesAreRight(t *testing.T) {
 			if got := cl.Leader(limit); got != "primary" {
 				t.Fatalf("%s leads", got)
 			}
-			cl.Eventually(limit, "the reason in the log: "+c.says, func() bool { return has(p.log.String(), c.node+": member is out of contact", c.says) })
+			cl.Eventually(limit, "the reason in the log: "+c.says, func() bool { return has(p.log.String(), c.node+": member is unreachable", c.says) })
 			if v := cl.Node("primary").Health().Voters; v != 1 {
 				t.Errorf("voters: got %d, want the Primary alone", v)
 			}

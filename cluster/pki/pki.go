@@ -43,7 +43,7 @@ type Authority struct {
 func NewAuthority(now time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the authority's key: %w", err)
+		return nil, fmt.Errorf("create the CA key: %w", err)
 	}
 	now = now.UTC()
 	t := &x509.Certificate{
@@ -55,7 +55,7 @@ func NewAuthority(now time.Time) (*Authority, error) {
 	}
 	cert, err := sign(t, t, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make the authority's certificate: %w", err)
+		return nil, fmt.Errorf("create the CA certificate: %w", err)
 	}
 	return &Authority{cert, key}, nil
 }
@@ -78,7 +78,7 @@ func sign(t, parent *x509.Certificate, public crypto.PublicKey, signer crypto.Si
 func ReadAuthority(dir string) (*Authority, error) {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, AuthorityCert), filepath.Join(dir, AuthorityKey))
 	if err != nil {
-		return nil, fmt.Errorf("read the authority in %s: %w", dir, err)
+		return nil, fmt.Errorf("read the CA in %s: %w", dir, err)
 	}
 	return authorityOf(pair, dir)
 }
@@ -87,7 +87,7 @@ func ReadAuthority(dir string) (*Authority, error) {
 func ParseAuthority(files map[string][]byte, source string) (*Authority, error) {
 	pair, err := tls.X509KeyPair(files[AuthorityCert], files[AuthorityKey])
 	if err != nil {
-		return nil, fmt.Errorf("read the authority in %s: %w", source, err)
+		return nil, fmt.Errorf("read the CA in %s: %w", source, err)
 	}
 	return authorityOf(pair, source)
 }
@@ -95,7 +95,7 @@ func ParseAuthority(files map[string][]byte, source string) (*Authority, error) 
 func authorityOf(pair tls.Certificate, source string) (*Authority, error) {
 	key, ok := pair.PrivateKey.(crypto.Signer)
 	if !ok || !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("read the authority in %s: %s is no authority's certificate", source, AuthorityCert)
+		return nil, fmt.Errorf("read the CA in %s: %s is not a CA certificate", source, AuthorityCert)
 	}
 	return &Authority{pair.Leaf, key}, nil
 }
@@ -146,14 +146,14 @@ var idPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 // vouch makes the certificate of a node's public key.
 func (a *Authority) vouch(nodeID, host string, public crypto.PublicKey, now time.Time) (*x509.Certificate, error) {
 	if !idPattern.MatchString(nodeID) {
-		return nil, fmt.Errorf("%q is no NodeID: 1 to 64 of the characters A-Z a-z 0-9 . _ -", nodeID)
+		return nil, fmt.Errorf("%q is not a valid NodeID: use 1 to 64 of the characters A-Z a-z 0-9 . _ -", nodeID)
 	}
 	if host != "" && net.ParseIP(host) == nil && (len(host) > maxHost || !hostPattern.MatchString(host)) {
-		return nil, fmt.Errorf("%q is no host name: give the name or the IP address alone, without port", host)
+		return nil, fmt.Errorf("%q is not a host name: give the name or the IP address alone, without port", host)
 	}
 	now = now.UTC()
 	if now.After(a.cert.NotAfter) {
-		return nil, fmt.Errorf("the authority ended on %s: make a new one with scomconnector cert ca", day(a.cert.NotAfter))
+		return nil, fmt.Errorf("the CA certificate expired on %s: create a new one with scomconnector cert ca", day(a.cert.NotAfter))
 	}
 	t := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: nodeID},

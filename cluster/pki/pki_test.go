@@ -69,7 +69,7 @@ func TestTheAuthorityIsForNodesOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := put(t, t.TempDir(), []File{{AuthorityCert, n.Files[0].Text}, {AuthorityKey, n.Files[1].Text}}, nil)
-	if _, err := ReadAuthority(dir); err == nil || !strings.Contains(err.Error(), "is no authority's certificate") {
+	if _, err := ReadAuthority(dir); err == nil || !strings.Contains(err.Error(), "is not a CA certificate") {
 		t.Errorf("a node's certificate as an authority: got %v", err)
 	}
 }
@@ -108,15 +108,15 @@ func TestANodesCertificate(t *testing.T) {
 func TestNoCertificateForWhatIsNoName(t *testing.T) {
 	a := authority(t, start)
 	for _, c := range []struct{ id, host, want string }{
-		{"", "", `"" is no NodeID`},
-		{"*", "", `"*" is no NodeID`},
-		{"*.contoso.com", "", `"*.contoso.com" is no NodeID`},
-		{"a b", "", `"a b" is no NodeID`},
-		{"a\n-----BEGIN", "", `is no NodeID`},
-		{strings.Repeat("n", 65), "", "is no NodeID"},
-		{"n", "*", `"*" is no host name`},
-		{"n", "scomc1:8086", `"scomc1:8086" is no host name`},
-		{"n", strings.Repeat("n", 254), "is no host name"},
+		{"", "", `"" is not a valid NodeID`},
+		{"*", "", `"*" is not a valid NodeID`},
+		{"*.contoso.com", "", `"*.contoso.com" is not a valid NodeID`},
+		{"a b", "", `"a b" is not a valid NodeID`},
+		{"a\n-----BEGIN", "", `is not a valid NodeID`},
+		{strings.Repeat("n", 65), "", "is not a valid NodeID"},
+		{"n", "*", `"*" is not a host name`},
+		{"n", "scomc1:8086", `"scomc1:8086" is not a host name`},
+		{"n", strings.Repeat("n", 254), "is not a host name"},
 		{".", "", "the NodeID"},
 	} {
 		if _, err := a.Issue(c.id, c.host, start); err == nil || !strings.Contains(err.Error(), c.want) {
@@ -131,7 +131,7 @@ func TestNoCertificateOutlivesItsAuthority(t *testing.T) {
 	if err != nil || !n.Ends.Equal(a.Ends()) {
 		t.Errorf("in the last years it ends %v, want %v; %v", n.Ends, a.Ends(), err)
 	}
-	if _, err := a.Issue("primary", "", start.AddDate(10, 0, 1)); err == nil || !strings.Contains(err.Error(), "the authority ended on 2036-01-02: make a new one") {
+	if _, err := a.Issue("primary", "", start.AddDate(10, 0, 1)); err == nil || !strings.Contains(err.Error(), "the CA certificate expired on 2036-01-02: create a new one") {
 		t.Errorf("after its end: got %v", err)
 	}
 }
@@ -230,8 +230,8 @@ func TestShow(t *testing.T) {
 	}
 	for now, want := range map[time.Time]string{
 		start:                         "primary: a node's certificate\n  names      primary, scomc1\n  valid      2026-01-01 to 2028-01-02, 730 days left\n  signed by  scomconnector nodes, 2026-01-02\n",
-		start.AddDate(0, 0, -3):       "which has not begun",
-		start.AddDate(2, 0, 1):        "which is over",
+		start.AddDate(0, 0, -3):       "not valid yet",
+		start.AddDate(2, 0, 1):        "expired",
 		start.AddDate(2, 0, -1):       "24 hours left",
 		start.Add(time.Second):        "scomconnector nodes, 2026-01-02: an authority\n  valid      2026-01-01 to 2036-01-02, 365",
 		start.AddDate(0, 0, 1).UTC():  "\n  SHA-256    ",

@@ -16,7 +16,7 @@ import (
 )
 
 // ErrNotVouched is about a certificate that the node's authorities do not vouch for.
-var ErrNotVouched = errors.New("is not vouched for")
+var ErrNotVouched = errors.New("is not trusted")
 
 // Renewed tells what a renewal did.
 type Renewed struct{ Before, Ends time.Time }
@@ -31,7 +31,7 @@ func (a *Authority) Renew(certFile, caFile, nodeID, host string, now time.Time) 
 	}
 	old := all[0]
 	if err := old.VerifyHostname(nodeID); err != nil {
-		return Renewed{}, fmt.Errorf("%s is not of node %s: %w", certFile, nodeID, err)
+		return Renewed{}, fmt.Errorf("%s does not belong to node %s: %w", certFile, nodeID, err)
 	}
 	believed, err := read(caFile)
 	if err != nil {
@@ -49,7 +49,7 @@ func (a *Authority) Renew(certFile, caFile, nodeID, host string, now time.Time) 
 		return Renewed{}, err
 	}
 	if err := vouched(cert, believed, now); err != nil {
-		return Renewed{}, fmt.Errorf("a certificate of this authority %w by %s, so the other nodes would refuse it: %w", ErrNotVouched, caFile, err)
+		return Renewed{}, fmt.Errorf("a certificate from this CA %w by %s, so the other nodes would reject it: %w", ErrNotVouched, caFile, err)
 	}
 	if err := Replace(certFile, nodePEM(nodeID, cert)); err != nil {
 		return Renewed{}, fmt.Errorf("replace %s: %w", certFile, err)
@@ -133,7 +133,7 @@ func Show(w io.Writer, file string, now time.Time) error {
 	for _, c := range all {
 		what := "a node's certificate"
 		if c.IsCA {
-			what = "an authority"
+			what = "a CA certificate"
 		}
 		fmt.Fprintf(w, "%s: %s\n", c.Subject.CommonName, what)
 		if n := names(c); len(n) > 0 {
@@ -180,9 +180,9 @@ func left(c *x509.Certificate, now time.Time) string {
 	const aDay = 24 * time.Hour
 	switch d := c.NotAfter.Sub(now); {
 	case d < 0:
-		return "which is over"
+		return "expired"
 	case now.Before(c.NotBefore):
-		return "which has not begun"
+		return "not valid yet"
 	case d < 2*aDay:
 		return fmt.Sprintf("%d hours left", int(d.Hours()))
 	default:

@@ -90,12 +90,12 @@ func TestRenewRefusesWhatWouldCutTheNodeOff(t *testing.T) {
 		want   string
 		is     error
 	}{
-		"another authority": {other, "primary", nil, "a certificate of this authority is not vouched for by", ErrNotVouched},
-		"another node":      {a, "secondary", nil, "is not of node secondary", nil},
+		"another authority": {other, "primary", nil, "a certificate from this CA is not trusted by", ErrNotVouched},
+		"another node":      {a, "secondary", nil, "does not belong to node secondary", nil},
 		"a stranger's certificate": {a, "primary", func(t *testing.T, dir string) {
 			n, _ := other.Issue("primary", "", start)
 			os.WriteFile(filepath.Join(dir, NodeCert), n.Files[0].Text, 0o600)
-		}, "cluster.crt is not vouched for by", ErrNotVouched},
+		}, "cluster.crt is not trusted by", ErrNotVouched},
 		"no certificate": {a, "primary", func(t *testing.T, dir string) { os.Remove(filepath.Join(dir, NodeCert)) }, syscall.ENOENT.Error(), os.ErrNotExist},
 		"no authority":   {a, "primary", func(t *testing.T, dir string) { os.Remove(filepath.Join(dir, AuthorityCert)) }, syscall.ENOENT.Error(), os.ErrNotExist},
 		"a broken one": {a, "primary", func(t *testing.T, dir string) {

@@ -37,7 +37,7 @@ func (b backend) Fit(nodeID string) error {
 	case t == nil:
 		return cluster.ErrTermOver
 	case !k.Reached(): // a pair has taken its vote away, too
-		return fmt.Errorf("%s is out of contact: start it, or fix the network", nodeID)
+		return fmt.Errorf("%s is unreachable: start it, or fix the network", nodeID)
 	case !b.n.raft.votes(nodeID):
 		return fmt.Errorf("%s has no vote yet: wait until it has caught up", nodeID)
 	case k.Empty || !k.Ready: // raft does not know yet that a wiped voter lacks everything
@@ -76,7 +76,7 @@ func (b backend) HandOver(ctx context.Context, nodeID string, why cluster.Reason
 	// A node that was told to start an election does not wait for this node's lease to end: it may
 	// lead already.
 	if err != nil && t.inst.transport.named.Load() {
-		n.keeper.dropTerm("it is not known whether " + nodeID + " leads already")
+		n.keeper.dropTerm("it is not known whether " + nodeID + " is already the leader")
 	}
 	return err
 }

@@ -180,7 +180,7 @@ func (n *Node) answer(theirs greeting, r request) response {
 			return response{Fault: n.cfg.NodeID + " is being stopped, too"}
 		}
 		if !n.raft.awaitFollowing(ctx) {
-			return response{Fault: n.cfg.NodeID + " does not hear the leader yet: try again in some seconds"}
+			return response{Fault: n.cfg.NodeID + " has no contact with the leader yet: retry in a few seconds"}
 		}
 		n.succeed(theirs.NodeID, r.Reason)
 		return response{}

@@ -169,7 +169,7 @@ func (o *takeover) claimForOperator(ctx context.Context, epoch uint64, force boo
 		case err == nil:
 			return epoch, nil
 		case !force:
-			return 0, fmt.Errorf("%w: %w; with force this node goes on all the same: make sure that the other one is off", cluster.ErrWarned, err)
+			return 0, fmt.Errorf("%w: %w; with force this node takes over anyway: make sure that the other one is shut down", cluster.ErrWarned, err)
 		case !errors.Is(err, errClaimLost):
 			o.log.Warn("taking over by force, although the claim could not be made", "epoch", epoch, "error", err)
 			return epoch, nil
@@ -200,13 +200,13 @@ func (o *takeover) claimAllows(ctx context.Context) bool {
 		}
 		switch {
 		case err != nil:
-			hold(cluster.ImpasseClaimsUnread, "this node does not lead before it has read the claims: "+err.Error())
+			hold(cluster.ImpasseClaimsUnread, "this node cannot become leader until it has read the claims: "+err.Error())
 		case found && owner.SameCluster(o.ident().ClusterID) != nil:
-			hold(cluster.ImpasseClaimsForeign, "this node does not lead: "+owner.SameCluster(o.ident().ClusterID).Error())
+			hold(cluster.ImpasseClaimsForeign, "this node cannot become leader: "+owner.SameCluster(o.ident().ClusterID).Error())
 		case found && owner.NodeID == o.cfg.NodeID && !owner.Same(claimOf(o.ident())):
-			hold(cluster.ImpasseClaimOutdated, "this node has gone on alone since its data was as it is now: its data folder is an older copy, or was wiped")
+			hold(cluster.ImpasseClaimOutdated, "this node's claim is newer than its data: its data folder is an older copy, or was wiped")
 		case found && !owner.Same(claimOf(o.ident())):
-			hold(cluster.ImpasseClaimLost, owner.NodeID+" has claimed to go on alone: waiting for it")
+			hold(cluster.ImpasseClaimLost, owner.NodeID+" holds the claim to continue alone: waiting for it")
 		default:
 			return true
 		}

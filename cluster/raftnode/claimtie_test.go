@@ -72,7 +72,7 @@ func TestNodeThatYieldsUsesTheClaimThatTheOtherWaitsFor(t *testing.T) {
 
 				b = inMemoryWith(t, net, secondary)
 				until(t, 20*time.Second, "the secondary waits for the primary", func() bool {
-					return b.View().Waiting == "primary has claimed to go on alone: waiting for it"
+					return b.View().Waiting == "primary holds the claim to continue alone: waiting for it"
 				})
 				claims.away.Store(c.away > 0)
 				net.Heal("primary", "secondary")

@@ -73,7 +73,7 @@ func (c *clock) watchClock(ctx context.Context, every time.Duration, busy func()
 		c.slow.tell(now)
 		if !c.lookAtClock() && passed-every > c.lease {
 			c.stoodStill(now)
-			c.log.Warn("this process stood still", "for", passed.Round(time.Millisecond))
+			c.log.Warn("this process was paused", "for", passed.Round(time.Millisecond))
 		}
 	}
 }
@@ -86,7 +86,7 @@ func (c *clock) lookAtClock() (jumped bool) {
 		return false
 	}
 	c.stoodStill(time.Now())
-	c.log.Warn("the clock jumped, or this machine stood still", "by", apart.Round(time.Millisecond))
+	c.log.Warn("the clock jumped, or this machine was paused", "by", apart.Round(time.Millisecond))
 	c.jumped()
 	return true
 }

@@ -65,7 +65,7 @@ func TestTransferEndsWhenItsHeirIsLostBeforeItLeads(t *testing.T) {
 			}
 			select {
 			case err := <-done:
-				if err == nil || !strings.Contains(err.Error(), "secondary did not take over, and primary leads now") {
+				if err == nil || !strings.Contains(err.Error(), "secondary did not become leader, and primary is the leader now") {
 					t.Errorf("asked for on %s: got %v", from, err)
 				}
 			case <-time.After(10 * time.Second):

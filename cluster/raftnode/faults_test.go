@@ -250,7 +250,7 @@ func TestTransferToAMemberThatCannotLeadIsRefusedAndHarmless(t *testing.T) {
 		c.Isolate("secondary")
 		time.Sleep(3 * time.Second)
 		before := len(c.Leads())
-		if err := c.Node("primary").Transfer(t.Context(), "secondary", askedFor); err == nil || !strings.Contains(err.Error(), "out of contact") {
+		if err := c.Node("primary").Transfer(t.Context(), "secondary", askedFor); err == nil || !strings.Contains(err.Error(), "unreachable") {
 			t.Errorf("transfer to a member out of contact: got %v", err)
 		}
 		mustSet(t, c.Node("primary"), "after")

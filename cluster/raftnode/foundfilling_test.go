@@ -163,7 +163,7 @@ func TestNodeThatHoldsNothingYetDoesNotTakeOver(t *testing.T) {
 		c.Start("secondary")
 		c.Eventually(20*time.Second, "the secondary is taken in", func() bool { return suffrage(c, "secondary") != "none" })
 		c.Crash("primary")
-		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err == nil || !strings.Contains(err.Error(), "nothing to go on with") {
+		if err := c.TakeOver(t.Context(), "secondary", "alice", true); err == nil || !strings.Contains(err.Error(), "no data to continue with") {
 			t.Errorf("takeover: got %v, want it refused", err)
 		}
 		b.Disk("secondary").Heal()
@@ -249,7 +249,7 @@ func TestTakeoverOfANodeThatWasStillBeingFilledNeedsForceAndGetsTheRestFromTheOt
 		c.Crash("primary")
 		b.Disk("secondary").Heal()
 		c.Eventually(10*time.Second, "the secondary says what it holds", func() bool {
-			return strings.Contains(strings.Join(c.Node("secondary").View().Outlook.Warnings, "; "), "still being filled")
+			return strings.Contains(strings.Join(c.Node("secondary").View().Outlook.Warnings, "; "), "still receiving its first copy")
 		})
 		if c.Node("secondary").View().State.HasParked("p", alert.ID{1}) {
 			t.Fatal("the secondary has all: this tests nothing")

@@ -36,7 +36,7 @@ func (t *term) watchCommits(ctx context.Context) {
 		if ctx.Err() != nil || time.Since(last) < limit {
 			continue
 		}
-		t.log.Error("this leader could not commit anything for too long: handing over", "for", since(last), "error", err)
+		t.log.Error("this leader could not commit anything for too long: failing over", "for", since(last), "error", err)
 		if target, _ := t.terms.Heir(); target != "" {
 			order, cancel := context.WithTimeout(ctx, lead.HandoverTime)
 			err = t.terms.Order(order, target, cluster.Reason{Cause: cluster.CauseWork, Text: t.cfg.NodeID + " could not commit"})
@@ -45,7 +45,7 @@ func (t *term) watchCommits(ctx context.Context) {
 				return
 			}
 		}
-		t.fail(fmt.Errorf("this leader has committed nothing for %v and could not hand over: %w", since(last), err))
+		t.fail(fmt.Errorf("this leader has committed nothing for %v and could not fail over: %w", since(last), err))
 		return
 	}
 }
@@ -63,8 +63,8 @@ func (t *term) watchLease(ctx context.Context) {
 		if time.Since(t.majorityAnswered()) <= limit {
 			continue
 		}
-		t.log.Warn("this node stops leading: no majority has answered, and raft has not noticed", "for", limit)
-		t.drop("raft did not notice that its lease was over")
+		t.log.Warn("this node steps down as leader: no majority has responded, and raft has not noticed", "for", limit)
+		t.drop("raft did not notice that its lease had expired")
 		return
 	}
 }

@@ -77,7 +77,7 @@ func unreachedText(ids []string) string {
 	if len(ids) == 0 {
 		return ""
 	}
-	return "; out of contact: " + strings.Join(ids, ", ")
+	return "; unreachable: " + strings.Join(ids, ", ")
 }
 
 func (k *keeper) primary() string {

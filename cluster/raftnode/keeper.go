@@ -74,11 +74,11 @@ func (k *keeper) look(ctx context.Context) error {
 		return k.form()
 	}
 	if k.raft.mixed.Load() {
-		k.log.Error("this node has applied what its leader does not have; archiving it and rejoining", "do", "nothing, but report this: it must not happen")
+		k.log.Error("this node has applied what its leader does not have; archiving it and rejoining", "do", "report this as a bug; no other action is needed")
 		return k.replaceCopy()
 	}
 	if k.abandoned() {
-		k.log.Info("the leader that has taken this node in is out of contact, and has sent nothing; waiting to be taken in again")
+		k.log.Info("the leader that added this node is unreachable and has sent nothing; waiting to be added again")
 		return k.pauseRaft()
 	}
 	if k.raft.partial() {

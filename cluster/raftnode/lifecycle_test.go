@@ -430,7 +430,7 @@ func TestReasonOfANodeThatIsElectedAgain(t *testing.T) {
 		n.raft.led.end()
 		until(t, 10*time.Second, "its term has ended", func() bool { return n.term.Load() == nil })
 		time.Sleep(700 * time.Millisecond)
-		if got := n.reason("primary").Text; !strings.Contains(got, "elected again, 7") || !strings.Contains(got, "ms after it had stood still") {
+		if got := n.reason("primary").Text; !strings.Contains(got, "elected again, 7") || !strings.Contains(got, "ms after it was paused") {
 			t.Errorf("got %q", got)
 		}
 	})

@@ -63,7 +63,7 @@ func ledOnce(t *testing.T, cfg raftnode.Config) (token state.Token) {
 func TestImportedStateIsLedInAHigherEpochAndReadBack(t *testing.T) {
 	t.Parallel()
 	cfg, st := imported(t)
-	if err := raftnode.Export(cfg, hclog.NewNullLogger(), func(folder.Copy) error { return nil }); err == nil || !strings.Contains(err.Error(), "start it until it leads") {
+	if err := raftnode.Export(cfg, hclog.NewNullLogger(), func(folder.Copy) error { return nil }); err == nil || !strings.Contains(err.Error(), "wait until it is the leader") {
 		t.Errorf("before the first term: got %v", err)
 	}
 	token := ledOnce(t, cfg)
@@ -179,7 +179,7 @@ func TestExportDoubtsACopyThatMayBeBehind(t *testing.T) {
 	if err := n.Close(); err != nil { // as a crash
 		t.Fatal(err)
 	}
-	if got := doubts(); len(got) != 1 || !strings.Contains(got[0], "good order") {
+	if got := doubts(); len(got) != 1 || !strings.Contains(got[0], "not shut down cleanly") {
 		t.Errorf("after a crash: got %v", got)
 	}
 }

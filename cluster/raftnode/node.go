@@ -106,7 +106,7 @@ func newNode(cfg Config, log hclog.Logger, stop context.CancelFunc) *Node {
 	n.takeover.without = n.keeper.without
 	n.jumped = func() {
 		if ctx, _ := n.raft.led.now(); ctx != nil {
-			n.keeper.dropTerm("a term is not carried over a pause of the machine")
+			n.keeper.dropTerm("a leader steps down after a pause of its machine")
 		}
 	}
 	n.terms = &lead.Server{
@@ -181,7 +181,7 @@ func (n *Node) start(ctx context.Context) {
 }
 
 func (n *Node) failing(err error) {
-	n.log.Error("this node cannot go on", "error", err)
+	n.log.Error("this node cannot continue", "error", err)
 	n.status.fail()
 }
 

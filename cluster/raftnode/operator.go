@@ -36,7 +36,7 @@ func (n *Node) TakeOver(ctx context.Context, by string, force bool) error {
 		if err != nil {
 			return err
 		}
-		return n.takeover.begin(next, cluster.Reason{Cause: cluster.CauseTakeover, Text: "asked for by " + by})
+		return n.takeover.begin(next, cluster.Reason{Cause: cluster.CauseTakeover, Text: "requested by " + by})
 	})
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (n *Node) awaitOwnTerm(ctx context.Context, before state.Token) error {
 			return err
 		}
 		if !retry.Sleep(ctx, retryPropose) {
-			return fmt.Errorf("this node has taken over but does not lead yet: %w", ctx.Err())
+			return fmt.Errorf("this node has taken over but is not the leader yet: %w", ctx.Err())
 		}
 	}
 }
@@ -89,7 +89,7 @@ func (n *Node) askForLeader(ctx context.Context) error {
 		resp, err := n.others.ask(try, m, request{Op: opStatus})
 		cancel()
 		if err == nil && resp.Greeting.Leader != "" {
-			return fmt.Errorf("%w: %s says that %s leads", cluster.ErrLeaderAlive, m.NodeID, resp.Greeting.Leader)
+			return fmt.Errorf("%w: %s reports that %s is the leader", cluster.ErrLeaderAlive, m.NodeID, resp.Greeting.Leader)
 		}
 	}
 	return nil
@@ -133,7 +133,7 @@ func (n *Node) removeHere(ctx context.Context, t *term, nodeID string) error {
 		return fmt.Errorf("%s is still in Members of the leader, %s", nodeID, n.cfg.NodeID)
 	}
 	if suffrage(n.raft.servers(), nodeID) == "none" {
-		return fmt.Errorf("%s is no member: `scomconnector members` lists them", nodeID)
+		return fmt.Errorf("%s is not a member: `scomconnector members` lists them", nodeID)
 	}
 	n.log.Info("removing a member", "member", nodeID)
 	err := n.raft.settle(ctx, t.inst.raft.RemoveServer(raft.ServerID(nodeID), 0, changeTimeout))

@@ -127,7 +127,7 @@ func (t *term) guardPair(ctx context.Context) {
 			if errors.Is(err, errClaimLost) {
 				return
 			}
-			t.log.Debug("the follower cannot be demoted yet", "error", err)
+			t.log.Debug("the standby cannot be demoted yet", "error", err)
 		}
 	}
 }
@@ -151,7 +151,7 @@ type progress struct {
 func (t *term) lostFollower(p *remote, last *progress) string {
 	now := time.Now()
 	if acked := p.lastAck(); now.Sub(later(acked, t.since)) > t.pair.silence {
-		return fmt.Sprintf("it has not answered for %v", now.Sub(acked).Round(time.Millisecond))
+		return fmt.Sprintf("it has not responded for %v", now.Sub(acked).Round(time.Millisecond))
 	}
 	r := t.inst.raft
 	commit := r.CommitIndex()
@@ -160,7 +160,7 @@ func (t *term) lostFollower(p *remote, last *progress) string {
 		*last = progress{commit, now, rests}
 	}
 	if now.Sub(last.at) > t.pair.stall {
-		return fmt.Sprintf("it has confirmed nothing for %v, though it answers", now.Sub(last.at).Round(time.Millisecond))
+		return fmt.Sprintf("it responds, but has confirmed nothing for %v", now.Sub(last.at).Round(time.Millisecond))
 	}
 	return ""
 }
@@ -184,7 +184,8 @@ func (t *term) goOnAlone(ctx context.Context, p *remote, lost string) (err error
 	next := state.Epoch{Number: t.state.Token().Epoch.Number + 1, Node: t.cfg.NodeID}
 	if t.takeover.claims != nil {
 		if err := t.takeover.claim(ctx, next.Number, t.pair.share); err != nil {
-			t.log.Error("no longer leader: the other node is lost, and the claim to go on alone was not won", "member", p.NodeID, "lost", lost, "error", err)
+			t.log.Error("no longer leader: the other node is lost, "+
+				"and this node did not get the claim to continue alone", "member", p.NodeID, "lost", lost, "error", err)
 			t.drop("the claim was not won")
 			return errClaimLost
 		}
@@ -198,7 +199,7 @@ func (t *term) goOnAlone(ctx context.Context, p *remote, lost string) (err error
 	}
 	p.demotedNow(f.Index())
 	t.status.lead(phaseAlone, "", "")
-	t.log.Warn("the other node is lost: leading alone until it has caught up", "member", p.NodeID, "lost", lost)
+	t.log.Warn("the other node is lost: continuing alone until it has caught up", "member", p.NodeID, "lost", lost)
 	if t.takeover.claims == nil {
 		return nil
 	}

@@ -78,7 +78,7 @@ func TestALeaderWithoutAnHeirSaysThatTheOtherOneIsAway(t *testing.T) {
 				if term == nil {
 					t.Fatal("the primary does not lead any more")
 				}
-				if heir, why := n.terms.HeirSoon(t.Context()); heir != "" || !strings.Contains(why, "secondary is out of contact") {
+				if heir, why := n.terms.HeirSoon(t.Context()); heir != "" || !strings.Contains(why, "secondary is unreachable") {
 					t.Errorf("got heir %q, %q", heir, why)
 				}
 			})

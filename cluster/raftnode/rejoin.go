@@ -30,9 +30,9 @@ const (
 // If it is interrupted, all of it is repeated: what is sent twice changes nothing.
 func (k *keeper) rejoin(ctx context.Context, winner *remote) error {
 	own, theirs := k.ident().Epoch, winner.Now().Epoch
-	k.log.Warn("another node leads a newer epoch; archiving local state and rejoining",
+	k.log.Warn("another node is the leader of a newer epoch; archiving local state and rejoining",
 		"member", winner.NodeID, "epoch", theirs.Number, "own", own.Number)
-	k.status.keep(phaseRejoining, fmt.Sprintf("rejoining %s, which leads epoch %d", winner.NodeID, theirs.Number), soon)
+	k.status.keep(phaseRejoining, fmt.Sprintf("rejoining %s, the leader of epoch %d", winner.NodeID, theirs.Number), soon)
 	if err := k.pauseRaft(); err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (k *keeper) rejoin(ctx context.Context, winner *remote) error {
 			spare, err = "", k.sendUnreplicated(ctx, held, k.unshared(ctx, theirs.Node, content))
 		}
 		if errors.Is(err, errWinnerGone) {
-			k.log.Warn("the node of the newer epoch is out of contact: going on in the old epoch until it is back", "member", winner.NodeID)
+			k.log.Warn("the node of the newer epoch is unreachable: continuing in the old epoch until it is reachable again", "member", winner.NodeID)
 			return k.raft.start()
 		}
 		if err == nil && spare != "" {
@@ -108,7 +108,7 @@ func (k *keeper) unshared(ctx context.Context, winner string, own folder.Content
 	}
 	ids, err := k.folder.AlertsIn(shared+1, own.Index)
 	if err != nil {
-		k.log.Debug("the end of the log cannot be read: all open alerts are handed over", "error", err)
+		k.log.Debug("the end of the log cannot be read: passing all open alerts to the leader", "error", err)
 		return all
 	}
 	return func(id alert.ID) bool { return ids[id] }
@@ -163,9 +163,9 @@ var soon = cluster.Advice{Impasse: cluster.ImpassePassing}.String()
 func (k *keeper) makeRoom(err error) string {
 	switch {
 	case errors.Is(err, state.ErrParkedFull):
-		return "send or drop parked entries on the page of the node that leads: there is no room for this node's"
+		return "retry or remove parked alerts on the leader's Destinations page: there is no room for this node's"
 	case errors.Is(err, state.ErrOutboxFull):
-		return "wait until SCOM has carried out close requests that wait on the node that leads: there is no room for this node's"
+		return "wait until SCOM has processed the leader's pending close requests: there is no room for this node's"
 	case errors.Is(err, state.ErrFull):
 		return "remove pipelines that are not used from the settings: there is no room for this node's"
 	}
@@ -173,10 +173,10 @@ func (k *keeper) makeRoom(err error) string {
 }
 
 // errWinnerGone: the node that was to receive it is out of contact.
-var errWinnerGone = errors.New("the node of the higher epoch is out of contact")
+var errWinnerGone = errors.New("the node of the higher epoch is unreachable")
 
 // errNoLeaderThere: no member of a higher epoch could commit it.
-var errNoLeaderThere = errors.New("no node of the higher epoch leads at the moment")
+var errNoLeaderThere = errors.New("the higher epoch has no leader at the moment")
 
 // sendOne asks each member of a higher epoch: one of them leads. An older program applies a command as it is, so it gets no alerts.
 func (k *keeper) sendOne(ctx context.Context, r request, alerts bool) error {

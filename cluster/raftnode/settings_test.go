@@ -66,7 +66,7 @@ func TestNodesWithOtherSettingsSaySo(t *testing.T) {
 					var said []string
 					out.Lock()
 					for line := range strings.Lines(out.String()) {
-						if strings.Contains(line, "other settings") {
+						if strings.Contains(line, "different values for settings") {
 							said = append(said, line)
 						}
 					}

@@ -58,12 +58,12 @@ func TestAMachineThatIsTooSlowSaysSo(t *testing.T) {
 			says("two, and one of the disk")
 			time.Sleep(time.Minute)
 			s.stood(3*c.still, time.Now())
-			says("three", "Timing "+c.timing, "stood still 3 times for "+c.still.String(), "at worst "+(3*c.still).String(), "CPU")
+			says("three", "Timing "+c.timing, "paused 3 times for "+c.still.String(), "at worst "+(3*c.still).String(), "CPU")
 			for range 2 {
 				time.Sleep(time.Minute)
 				s.wrote(2*c.disk, time.Now())
 			}
-			says("the disk, too", "stood still 3 times", "its disk took "+c.disk.String(), "DataDir")
+			says("the disk, too", "paused 3 times", "its disk took "+c.disk.String(), "DataDir")
 			if advised := strings.Contains(s.now(time.Now()).Do, "relaxed"); advised != (c.timing != "relaxed") {
 				t.Errorf("%s: advises relaxed: %v", c.timing, advised)
 			}

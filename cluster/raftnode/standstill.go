@@ -149,7 +149,7 @@ func lackText(all []standing, away []string) string {
 	}{
 		{older, "came back with an older copy of its data", "came back with older copies of their data"},
 		{empty, "came back without its data", "came back without their data"},
-		{away, "is out of contact", "are out of contact"},
+		{away, "is unreachable", "are unreachable"},
 	} {
 		switch len(part.ids) {
 		case 0:

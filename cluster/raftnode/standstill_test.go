@@ -95,7 +95,7 @@ func TestNodesThatLackDataNameTheCureWhenNobodyCanBeElected(t *testing.T) {
 				b.Wipe("primary")
 				c.Start("primary")
 			},
-			"primary came back without its data, and secondary is out of contact, so", takeOverOn("witness", "secondary"), "witness", false, true,
+			"primary came back without its data, and secondary is unreachable, so", takeOverOn("witness", "secondary"), "witness", false, true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -197,7 +197,7 @@ func (o *takeover) takeoverAt(w seen) time.Time {
 func (o *takeover) lostFor(w seen) cluster.Reason {
 	text := fmt.Sprintf("%s was lost for %v", o.sibling(), time.Since(w.heard).Round(time.Second))
 	if w.heard.IsZero() {
-		text = fmt.Sprintf("%s did not lead within %v of the start of %s", o.sibling(), time.Since(o.opened).Round(time.Second), o.cfg.NodeID)
+		text = fmt.Sprintf("%s did not become leader within %v of the start of %s", o.sibling(), time.Since(o.opened).Round(time.Second), o.cfg.NodeID)
 	}
 	return cluster.Reason{Cause: cluster.CauseTakeover, Text: fmt.Sprintf("%s (%s)", text, o.cfg.PairTakeover)}
 }
@@ -242,7 +242,7 @@ func (o *takeover) stillLost(since seen) error {
 		return errors.New("this process was suspended; TakeoverAfter restarts")
 	}
 	if p := o.peers[o.sibling()]; p.Now().Fresh() && !p.hasNothing() {
-		return fmt.Errorf("%s answers on its ClusterAddress", p.NodeID)
+		return fmt.Errorf("%s responds on its ClusterAddress", p.NodeID)
 	}
 	return nil
 }
@@ -272,7 +272,7 @@ func (o *takeover) sibling() string {
 func (o *takeover) begin(number uint64, why cluster.Reason) error {
 	i := o.raft.inst.Load()
 	if i == nil || i.raft.LastIndex() == 0 {
-		return errors.New("this node has nothing to go on with")
+		return errors.New("this node has no data to continue with")
 	}
 	epoch := state.Epoch{Number: number, Node: o.cfg.NodeID}
 	o.status.keep(phaseTakingOver, "", "")

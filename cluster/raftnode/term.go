@@ -100,7 +100,7 @@ func (n *Node) serveTerm(ctx, tctx context.Context, inst *instance, work func(co
 		n.termLost(ctx, tctx, err)
 		return
 	}
-	n.log.Info("this node leads", "term", cluster.Turn(t.token.String()))
+	n.log.Info("this node is the leader", "term", cluster.Turn(t.token.String()))
 	n.term.Store(t)
 	n.status.lead(t.phase(), "", "")
 	over, cancel := context.WithCancel(tctx)
@@ -196,16 +196,16 @@ func (n *Node) awaitSiblings(ctx context.Context) bool {
 			}
 		}
 		if winner, lost := n.others.higherEpoch(); lost {
-			n.status.lead(phaseHolding, winner.NodeID+" leads a newer epoch: this node rejoins it", soon)
+			n.status.lead(phaseHolding, winner.NodeID+" is the leader of a newer epoch: this node rejoins it", soon)
 			return false
 		}
 		if leads == "" && (silent == "" || time.Since(n.awake()) >= soleVoterWait) {
 			break
 		}
 		if leads != "" {
-			n.status.lead(phaseHolding, leads+" leads already, and this node's data is older: waiting to join it", soon)
+			n.status.lead(phaseHolding, leads+" is already the leader, and this node's data is older: waiting to join it", soon)
 		} else {
-			n.status.lead(phaseHolding, "asking "+silent+" whether it has gone on without this node", soon)
+			n.status.lead(phaseHolding, "asking "+silent+" whether it has continued without this node", soon)
 		}
 		if !retry.Sleep(ctx, retryTerm) {
 			return false
@@ -262,7 +262,8 @@ func (n *Node) reason(before string) cluster.Reason {
 	case before == n.cfg.NodeID && left.IsZero():
 		return cluster.Reason{Cause: cluster.CauseElected, Text: n.cfg.NodeID + " was started again, and elected again"}
 	case before == n.cfg.NodeID:
-		return cluster.Reason{Cause: cluster.CauseElected, Text: fmt.Sprintf("%s was elected again, %v after it had stood still or lost most of the others", n.cfg.NodeID, since(left))}
+		return cluster.Reason{Cause: cluster.CauseElected, Text: fmt.Sprintf("%s was elected again, "+
+			"%v after it was paused or lost the majority", n.cfg.NodeID, since(left))}
 	case p != nil && p.Now().Reached():
 		return cluster.Reason{Cause: cluster.CauseLost, Text: before + " was restarted or lost its leadership"}
 	}
@@ -290,7 +291,7 @@ func (n *Node) stepDown(t *term) {
 	target, why := n.terms.HeirSoon(ctx)
 	if target == "" {
 		if len(n.peers) > 0 {
-			n.log.Warn("stopping without a handover", "reason", why)
+			n.log.Warn("stopping without a planned failover", "reason", why)
 		}
 		return
 	}
@@ -300,11 +301,11 @@ func (n *Node) stepDown(t *term) {
 		err = n.terms.AwaitTerm(ctx, target, t.token, t.token.Term)
 	}
 	if err != nil {
-		n.log.Warn("stopping without a handover", "to", target, "error", err)
+		n.log.Warn("stopping without a planned failover", "to", target, "error", err)
 		return
 	}
 	if !n.awaitThird(ctx, target) {
-		n.log.Warn("the new leader needs this node's vote: no node leads until this one is back", "leader", target,
+		n.log.Warn("the new leader needs this node's vote: there is no leader until this node runs again", "leader", target,
 			"do", "start this node again soon, with the same Members as the others")
 	}
 }
@@ -390,7 +391,7 @@ func (s *stuckTransfer) note(err error, election time.Duration) bool {
 	return time.Since(s.since) > 3*election
 }
 
-const transferStuck = "a handover of leadership has not ended, and raft takes no proposals until it does"
+const transferStuck = "a planned failover has not finished, and raft accepts no proposals until it does"
 
 // noteProposal has raft rebuilt once it is stuck.
 func (t *term) noteProposal(err error) {

@@ -98,7 +98,8 @@ func (n *Node) shareAlarms() (all []string) {
 	place := n.share.Place()
 	for _, p := range n.peers {
 		if k := p.Now(); place != "" && k.Fresh() && k.Place != "" && k.Place != place {
-			all = append(all, fmt.Sprintf("%s and this node see different folders as ClaimDir, so that both could lead if they lose each other: mount the same share on both, and remove what is in the folder that was not the share", p.NodeID))
+			all = append(all, fmt.Sprintf("%s and this node see different folders as ClaimDir, so both could become leader if they lose contact: "+
+				"mount the same share on both, and empty the folder that was not the share", p.NodeID))
 		}
 	}
 	return all
@@ -108,7 +109,7 @@ func (n *Node) shareAlarms() (all []string) {
 func (n *Node) outlook() cluster.Outlook {
 	i := n.raft.inst.Load()
 	if i == nil || i.raft.LastIndex() == 0 { // joined, and nothing has come yet
-		return cluster.Outlook{Refusal: "this node belongs to no cluster yet: it has nothing to go on with"}
+		return cluster.Outlook{Refusal: "this node belongs to no cluster yet: it has no data to continue with"}
 	}
 	w := n.takeover.watched()
 	o := cluster.Outlook{LastHeard: w.heard.UTC()}
@@ -116,16 +117,16 @@ func (n *Node) outlook() cluster.Outlook {
 		o.LastHeard = time.Time{}
 	}
 	if m, ok := n.raft.leader(); ok {
-		o.Refusal = m.NodeID + " leads: use transfer"
+		o.Refusal = m.NodeID + " is the leader: use transfer"
 		return o
 	}
 	switch {
 	case n.term.Load() != nil:
-		o.Refusal = "this node leads already"
+		o.Refusal = "this node is already the leader"
 	case n.cfg.Role == cluster.Witness && !n.lastCopy():
-		o.Refusal = "a witness never leads: take over on the Primary or the Secondary"
+		o.Refusal = "a witness cannot become leader: take over on the Primary or the Secondary"
 	case len(n.peers) == 0:
-		o.Refusal = "this cluster has one node, which leads by itself"
+		o.Refusal = "this cluster has one node, which becomes leader automatically"
 	case n.ident().Forced.Pending():
 		o.Refusal = "this node is taking over"
 	default:
@@ -148,10 +149,10 @@ func (n *Node) takeoverWarnings(w seen) (list []string) {
 		list = append(list, fmt.Sprintf("this node's copy is %v old", time.Since(w.heard).Round(time.Second)))
 	}
 	if n.raft.partial() {
-		list = append(list, "this node was still being filled, and holds only the beginning of the data")
+		list = append(list, "this node was still receiving its first copy, and holds only part of the data")
 	}
 	if !n.raft.votes(n.cfg.NodeID) {
-		list = append(list, "this node had no vote: the other one went on without it, and its copy may lack what was done since")
+		list = append(list, "this node had no vote: the other one continued without it, so its copy may lack later changes")
 	}
 	all, _, _ := n.standings(n.describe(n.ident()))
 	if best := newest(all); n.standstill(n.describe(n.ident())).Text != "" {

@@ -135,7 +135,7 @@ func (c *certificates) alarms(raised []string) []poller.Alarm {
 	for _, kind := range raised {
 		id, ok := strings.CutPrefix(kind, certificateAlarm)
 		if ok && !slices.ContainsFunc(c.node.Members, func(m cluster.Member) bool { return m.NodeID == id }) {
-			all = append(all, poller.Alarm{Kind: kind, Cleared: id + " is no member any more."})
+			all = append(all, poller.Alarm{Kind: kind, Cleared: id + " is no longer a member."})
 		}
 	}
 	return all

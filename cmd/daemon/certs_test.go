@@ -96,7 +96,7 @@ func TestMoogsoftIsToldBeforeAMembersCertificateEnds(t *testing.T) {
 	if a, known := got["certificate-primary"]; a.Raised || !known || !strings.Contains(a.Cleared, "primary") {
 		t.Errorf("15 days before: %+v", a)
 	}
-	if a, known := got["certificate-gone"]; a.Raised || !known || !strings.Contains(a.Cleared, "no member any more") {
+	if a, known := got["certificate-gone"]; a.Raised || !known || !strings.Contains(a.Cleared, "no longer a member") {
 		t.Errorf("of who is no member: %+v", a)
 	}
 	if _, known := got["certificate-witness"]; known || len(got) != 3 { // it has not been asked yet: what was told stands

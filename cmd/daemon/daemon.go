@@ -110,7 +110,7 @@ func (n *node) serve(ctx context.Context, server *http.Server, ln net.Listener) 
 	case <-ctx.Done():
 	case fault = <-faults:
 		n.stopAlarms.ending(life, fault)
-		n.log.Error("this node cannot go on", "reason", fault, "fatal", true)
+		n.log.Error("this node cannot continue", "reason", fault, "fatal", true)
 	}
 	n.stop(leave, left)
 	end()
@@ -133,7 +133,7 @@ func (n *node) stop(leave context.CancelFunc, left <-chan struct{}) {
 	n.delivery.Stop()
 	n.opts.Supervisor.Stopping()
 	if n.coord.View().Leading {
-		n.log.Info("stopping: finishing the requests under way, then handing over")
+		n.log.Info("stopping: finishing the requests in progress, then failing over")
 	}
 	leave()
 	timer := time.NewTimer(leaveTime)
@@ -149,6 +149,6 @@ func (n *node) stop(leave context.CancelFunc, left <-chan struct{}) {
 func (n *node) signOut() {
 	n.delivery.Close()
 	if err := n.sdk.Close(); err != nil {
-		n.log.Debug("end what speaks with SCOM's SDK", "error", err)
+		n.log.Debug("stop the SDK helper (scomsdk.exe)", "error", err)
 	}
 }

@@ -229,7 +229,7 @@ func fit(version uint64) failover.Ability {
 
 // cut is what one answers that reaches nothing.
 func cut(version uint64) failover.Ability {
-	return failover.Ability{Version: version, Lines: []failover.Line{{Pipeline: "alerts/default", Lacks: "secondary does not reach SCOM"}}}
+	return failover.Ability{Version: version, Lines: []failover.Line{{Pipeline: "alerts/default", Lacks: "secondary cannot reach SCOM"}}}
 }
 
 func wantText(t *testing.T, what, got string, want ...string) {

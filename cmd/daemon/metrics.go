@@ -19,23 +19,25 @@ type gauges struct {
 }
 
 var (
-	descIsLeader     = desc("is_leader", "1 while this node's term is running.")
-	descTerm         = desc("term", "Term of the newest token this node knows.")
-	descEpoch        = desc("epoch", "Epoch of the newest token this node knows.")
-	descVoters       = desc("voters", "Members that have a vote.")
-	descChanges      = desc("leader_changes_total", "Changes of leadership this node has seen since it started.")
-	descPeer         = desc("peer_last_contact_seconds", "Age of the last contact with the member; NaN without any.", "peer")
-	descCommitAge    = desc("commit_age_seconds", "Age of the newest command this node has applied; NaN without any since the start.")
-	descConfig       = desc("config_version", "Version of the cluster-wide settings in use.")
-	descParked       = desc("parked", "Entries refused for good and waiting for a person.")
-	descOldest       = desc("outbox_oldest_timestamp_seconds", "When the oldest close request that is not settled was accepted, as seconds since 1970; 0 without any.")
-	descVerdict      = desc("verdict", "1 for the level that the first line of the page has, 0 for the others.", "level")
-	descDisk         = desc("disk_free_bytes", "What this process may still write where DataDir is; NaN if that cannot be told.")
-	descOutbox       = desc("outbox_pending", "Accepted close requests not yet settled.")
-	descBuild        = desc("build_info", "Always 1; the labels say what runs.", "version", "go", "os", "arch")
-	descCursor       = desc("cursor_timestamp_seconds", "SCOM's time up to which the pipeline has delivered, as seconds since 1970.", "pipeline")
-	descCertExpiry   = desc("cert_expiry_timestamp_seconds", "When a certificate of this node or the authority of the others ends, the first of a file, as seconds since 1970; 0 where none is set up, NaN if its file cannot be read.", "certificate")
-	descLease        = desc("lease_left_seconds", "Until this node, which leads, stops unless its lease in etcd is renewed; 0 otherwise, and with Coordination raft.")
+	descIsLeader   = desc("is_leader", "1 while this node's term is running.")
+	descTerm       = desc("term", "Term of the newest token this node knows.")
+	descEpoch      = desc("epoch", "Epoch of the newest token this node knows.")
+	descVoters     = desc("voters", "Members that have a vote.")
+	descChanges    = desc("leader_changes_total", "Changes of leadership this node has seen since it started.")
+	descPeer       = desc("peer_last_contact_seconds", "Age of the last contact with the member; NaN without any.", "peer")
+	descCommitAge  = desc("commit_age_seconds", "Age of the newest command this node has applied; NaN without any since the start.")
+	descConfig     = desc("config_version", "Version of the cluster-wide settings in use.")
+	descParked     = desc("parked", "Entries that were rejected permanently and wait for an operator.")
+	descOldest     = desc("outbox_oldest_timestamp_seconds", "When the oldest close request that is not settled was accepted, as seconds since 1970; 0 without any.")
+	descVerdict    = desc("verdict", "1 for the level that the status page shows, 0 for the others.", "level")
+	descDisk       = desc("disk_free_bytes", "Free space for this process on the disk that holds DataDir; NaN if unknown.")
+	descOutbox     = desc("outbox_pending", "Accepted close requests not yet settled.")
+	descBuild      = desc("build_info", "Always 1; the labels say what runs.", "version", "go", "os", "arch")
+	descCursor     = desc("cursor_timestamp_seconds", "SCOM's time up to which the pipeline has delivered, as seconds since 1970.", "pipeline")
+	descCertExpiry = desc("cert_expiry_timestamp_seconds", "When the first certificate in a file of this node or of its CA expires, "+
+		"as seconds since 1970; 0 where none is set up, NaN if the file cannot be read.", "certificate")
+	descLease = desc("lease_left_seconds", "Time until this node, the leader, steps down unless its lease in etcd is renewed; 0 otherwise, "+
+		"and with Coordination raft.")
 	descEtcdUp       = desc("etcd_endpoint_up", "1 while the endpoint of the etcd can be used. Only with Coordination etcd.", "endpoint")
 	descEtcdSize     = desc("etcd_database_bytes", "Size of the database of that member of the etcd. Only with Coordination etcd.", "endpoint")
 	handoverReasons  = []string{"transfer", "maintenance", "stop", "failback", "work", "witness"}
@@ -166,7 +168,7 @@ func (n *node) countHandover(cause cluster.Cause, err error) {
 // newHandovers counts planned hand-overs of leadership by this node, all series at zero.
 func newHandovers(reg prometheus.Registerer) *prometheus.CounterVec {
 	handovers := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "scomconnector_handover_total", Help: "Planned hand-overs of leadership, by reason and outcome."}, []string{"reason", "outcome"})
+		Name: "scomconnector_handover_total", Help: "Planned failovers, by reason and outcome."}, []string{"reason", "outcome"})
 	for _, r := range handoverReasons {
 		for _, o := range handoverOutcomes {
 			handovers.WithLabelValues(r, o)

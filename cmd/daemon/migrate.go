@@ -54,7 +54,7 @@ func (m Migration) Run(ctx context.Context) (Cargo, error) {
 		return Cargo{}, err
 	}
 	if who := running(ctx, m.Node.Members); who != "" {
-		return Cargo{}, fmt.Errorf("%s: the state is carried over while no node runs, so stop all of them first", who)
+		return Cargo{}, fmt.Errorf("%s: the state can only be migrated while no node runs, so stop all of them first", who)
 	}
 	if m.To == "etcd" {
 		return m.toEtcd(ctx)
@@ -65,12 +65,12 @@ func (m Migration) Run(ctx context.Context) (Cargo, error) {
 func (m Migration) possible() error {
 	switch {
 	case m.Node.Role == cluster.Witness:
-		return errors.New("a witness has no part in this: run it on the Primary or the Secondary")
+		return errors.New("this cannot run on a witness: run it on the Primary or the Secondary")
 	case len(m.Node.Etcd.Endpoints) == 0:
-		return fmt.Errorf("%s names no Etcd.Endpoints: say there which etcd it is", m.Node.Path)
+		return fmt.Errorf("%s has no Etcd.Endpoints: add etcd's addresses there", m.Node.Path)
 	}
 	if m.To == "raft" && m.Node.Role != cluster.Primary {
-		return errors.New("run it on the Primary, which then takes the other nodes in")
+		return errors.New("run it on the Primary, which then adds the other nodes")
 	}
 	return nil
 }
@@ -96,12 +96,12 @@ func answers(ctx context.Context, m cluster.Member) string {
 	if m.ClusterAddress != "" {
 		if conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", m.ClusterAddress); err == nil {
 			conn.Close() //nolint:errcheck // nothing was said
-			return m.NodeID + " answers on " + m.ClusterAddress
+			return m.NodeID + " responds on " + m.ClusterAddress
 		}
 	}
 	if m.Url != "" {
 		if _, err := client.New(m.Url, "").Leads(ctx); err == nil {
-			return m.NodeID + " answers on " + m.Url
+			return m.NodeID + " responds on " + m.Url
 		}
 	}
 	return ""
@@ -114,7 +114,7 @@ func (m Migration) toEtcd(ctx context.Context) (cargo Cargo, err error) {
 	etcd := m.etcdConfig()
 	err = raftnode.Export(raftConfig(m.Node, m.Version), m.Log, func(c folder.Copy) error {
 		cargo = m.load(c.State, c.Epoch, c.Doubts)
-		cargo.From, cargo.To = m.Node.DataDir, "the etcd, below "+etcd.Prefix
+		cargo.From, cargo.To = m.Node.DataDir, "etcd, under "+etcd.Prefix
 		if err := m.Agree(cargo); err != nil {
 			return err
 		}
@@ -130,7 +130,7 @@ func (m Migration) toRaft(ctx context.Context) (Cargo, error) {
 		return Cargo{}, err
 	}
 	cargo := m.load(c.State, c.Epoch, c.Doubts)
-	cargo.From, cargo.To = "the etcd, below "+etcd.Prefix, m.Node.DataDir
+	cargo.From, cargo.To = "etcd, under "+etcd.Prefix, m.Node.DataDir
 	if err := m.Agree(cargo); err != nil {
 		return Cargo{}, err
 	}

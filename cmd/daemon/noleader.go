@@ -167,7 +167,7 @@ func (a *noLeader) raise(ctx context.Context, v cluster.View) {
 		a.told.At[d.Name] = time.Now().UTC()
 		a.save()
 		if fresh[d.Name] {
-			a.log.Warn("told a destination that nobody leads", "destination", d.Name)
+			a.log.Warn("sent the no-leader alarm to a destination", "destination", d.Name)
 		}
 	}
 }
@@ -240,7 +240,7 @@ func (a *noLeader) post(ctx context.Context, cfg *settings.Cluster, to []setting
 			took = append(took, d)
 			continue
 		}
-		a.log.Warn("a destination was not told that nobody leads, or that somebody does again; trying again", "destination", d.Name, "error", errs[i])
+		a.log.Warn("the no-leader alarm or its clear was not delivered to a destination; retrying", "destination", d.Name, "error", errs[i])
 	}
 	return took
 }
@@ -271,7 +271,7 @@ func (a *noLeader) load() {
 		err = json.Unmarshal(text, &a.told)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the alarm may stay in Moogsoft then
-		a.log.Warn("it is not known whether a destination was told that nobody leads; clear that alert by hand if it is open", "error", err)
+		a.log.Warn("it is not known whether a destination received the no-leader alarm; clear that alert by hand if it is open", "error", err)
 	}
 }
 
@@ -281,7 +281,7 @@ func (a *noLeader) save() {
 		return
 	}
 	if err := a.trySave(); err != nil {
-		a.log.Warn("what the destinations were told is not kept; after a restart of this node it may not be cleared", "error", err)
+		a.log.Warn("the state of the no-leader alarm cannot be saved; after a restart of this node it may not be cleared", "error", err)
 	}
 }
 

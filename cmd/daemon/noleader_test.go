@@ -213,7 +213,7 @@ func TestWhatALeaderlessNodeSays(t *testing.T) {
 			away(c, "primary")
 			c.view.Outlook = cluster.Outlook{Possible: true, LastHeard: time.Now()}
 		}, "",
-			explained(passing, ""), cluster.Advice{Impasse: passing, Detail: "that takes a second or two"}.String(), false},
+			explained(passing, ""), cluster.Advice{Impasse: passing, Detail: "this takes a second or two"}.String(), false},
 		"electing for long": {3, func(c *fakeCluster) {
 			away(c, "primary")
 			c.view.Outlook = cluster.Outlook{Possible: true, LastHeard: time.Now().Add(-time.Minute)}

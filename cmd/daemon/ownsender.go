@@ -58,7 +58,7 @@ func (s ownSender) send(ctx context.Context, cfg *settings.Cluster, d settings.D
 		return nil // a webhook that refuses the clear of an unknown alarm would do so for ever
 	case len(got.Refusals) > 0:
 		r := got.Refusals[0]
-		return fmt.Errorf("%s refuses it with %d (%s)", r.LAM, r.Status, r.Answer)
+		return fmt.Errorf("%s rejects it with %d (%s)", r.LAM, r.Status, r.Answer)
 	case got.Err != nil:
 		return got.Err
 	}

@@ -20,7 +20,7 @@ func (n *node) serveCalls() {
 	reportCall.Serve(n.peers, func(context.Context, rpc.None) (health.Report, error) { return n.health.Report(n.status()), nil })
 	failover.AbilityCall.Serve(n.peers, func(ctx context.Context, _ rpc.None) (failover.Ability, error) {
 		if cut, is := n.health.CutOff(n.coord.View(), n.coord.Health()); is { // as the leader it would not reach that node either
-			return failover.Ability{}, fmt.Errorf("%s is not ready, and says: %w", n.opts.Node.NodeID, cut)
+			return failover.Ability{}, fmt.Errorf("%s is not ready: %w", n.opts.Node.NodeID, cut)
 		}
 		return n.failover.Ability(ctx), nil
 	})

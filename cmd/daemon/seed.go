@@ -50,7 +50,7 @@ func (n *node) propose(ctx context.Context, op state.Op) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	if _, err := n.coord.Propose(ctx, op); err != nil {
-		n.log.Debug("proposal did not go through, looking again", "error", err)
+		n.log.Debug("a proposal failed; retrying", "error", err)
 	}
 }
 

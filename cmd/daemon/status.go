@@ -67,7 +67,7 @@ func (n *node) unready() []string {
 		why = append(why, cut.Text)
 	}
 	if n.live.ConfigNumber() == 0 {
-		why = append(why, "this node knows no settings yet")
+		why = append(why, "this node has no settings yet")
 	}
 	return why
 }

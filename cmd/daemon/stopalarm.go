@@ -212,7 +212,7 @@ func (s *stopAlarms) clear(ctx context.Context) {
 		text := alert.CauseNodeStopped.Wording().Cleared.Fill(wording.Facts{Node: a.Node, Leader: v.Leader})
 		took, err := s.post(ctx, stopClearTime, a, 0, text, progress.done)
 		if err != nil && progress.tried.IsZero() && ctx.Err() == nil {
-			n.log.Warn("the alarm that a node has stopped is not cleared everywhere; trying again", "node", a.Node, "error", err)
+			n.log.Warn("the alarm that a node has stopped is not cleared everywhere; retrying", "node", a.Node, "error", err)
 		}
 		progress.done, progress.tried = append(progress.done, took...), time.Now()
 		s.mu.Lock()

@@ -30,12 +30,12 @@ func loadTLS(t settings.Tls) (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}, NextProtos: []string{"h2", "http/1.1"}}
 	if t.CaFile == "" {
 		if t.RequireClientCert {
-			return nil, errors.New("Tls.RequireClientCert needs Tls.CaFile: the authority that signs the clients' certificates")
+			return nil, errors.New("Tls.RequireClientCert needs Tls.CaFile: the CA certificate that signs the clients' certificates")
 		}
 		return cfg, nil
 	}
 	if cfg.ClientCAs, err = certfile.Pool(t.CaFile); err != nil {
-		return nil, fmt.Errorf("authority of the API's clients (Tls.CaFile): %w", err)
+		return nil, fmt.Errorf("CA certificate of the API's clients (Tls.CaFile): %w", err)
 	}
 	cfg.ClientAuth = tls.RequestClientCert
 	if t.RequireClientCert {

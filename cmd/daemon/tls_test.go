@@ -180,7 +180,7 @@ func TestTheAPIsCertificatesAreRenewedWithoutARestart(t *testing.T) {
 	if _, err := d.greet(with(ca)); err == nil {
 		t.Error("a client of the authority before is let in")
 	}
-	for want, times := range map[string]int{"[WARN]": 2, "have changed and are used": 2} {
+	for want, times := range map[string]int{"[WARN]": 2, "have changed and were reloaded": 2} {
 		if got := strings.Count(d.log.String(), want); got != times {
 			t.Errorf("the log has %q %d times, want %d:\n%s", want, got, times, &d.log)
 		}

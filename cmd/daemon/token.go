@@ -43,12 +43,12 @@ func (f *tokenFile) now() string {
 	if err != nil {
 		if f.fault != err.Error() {
 			f.fault = err.Error()
-			f.log.Warn("the token's file cannot be used; the token before stays in use", "key", f.key, "error", err)
+			f.log.Warn("the token file cannot be used; the previous token stays in use", "key", f.key, "error", err)
 		}
 		return f.good
 	}
 	if token != f.good {
-		f.log.Info("the token's file has changed and is used", "key", f.key)
+		f.log.Info("the token file has changed and was reloaded", "key", f.key)
 	}
 	f.good, f.fault = token, ""
 	return f.good

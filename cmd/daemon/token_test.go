@@ -58,7 +58,7 @@ func TestATokenIsReadAgainWhenItsFileChanges(t *testing.T) {
 	write("\xef\xbb\xbfthird \r\n") // as Windows' editors write it
 	want("third")
 	text := log.String()
-	if strings.Count(text, "has changed and is used") != 2 || strings.Count(text, "is empty") != 1 || strings.Count(text, "no such file") > 1 {
+	if strings.Count(text, "has changed and was reloaded") != 2 || strings.Count(text, "is empty") != 1 || strings.Count(text, "no such file") > 1 {
 		t.Errorf("it logs\n%s", text)
 	}
 	for _, secret := range []string{"first-one", "the-second", "third"} {

@@ -89,7 +89,7 @@ func TestWhatANodeCanDoIsLookedAtOnceInTenSeconds(t *testing.T) {
 			t.Errorf("five questions at a time led to %d connections, want one to SCOM and one to the LAM", got)
 		}
 		time.Sleep(10 * time.Second)
-		if a := n.failover.Ability(t.Context()); !strings.Contains(a.Lacks(), "does not reach SCOM") || dials.Load() != 4 {
+		if a := n.failover.Ability(t.Context()); !strings.Contains(a.Lacks(), "cannot reach SCOM") || dials.Load() != 4 {
 			t.Errorf("later: %+v after %d connections, want that it looks again", a, dials.Load())
 		}
 	})
@@ -105,7 +105,7 @@ func TestAProbeIsBounded(t *testing.T) {
 		})
 		begun := time.Now()
 		a := n.failover.Ability(t.Context())
-		wantText(t, "what it lacks", a.Lacks(), "does not reach SCOM", "does not reach destination default")
+		wantText(t, "what it lacks", a.Lacks(), "cannot reach SCOM", "cannot reach destination default")
 		if took := time.Since(begun); took > rpc.Timeout-500*time.Millisecond {
 			t.Errorf("it took %v, and who asks waits for %v", took, rpc.Timeout)
 		}
@@ -148,9 +148,9 @@ func TestWhoMayTakeOverByItself(t *testing.T) {
 		want    string
 	}{
 		"all well":                        {all, ""},
-		"no settings":                     {all, "knows no settings"},
-		"no SCOM":                         {map[string]*httptest.Server{"lam": scom}, "does not reach SCOM"},
-		"no LAM":                          {map[string]*httptest.Server{"scom": console}, "does not reach destination default"},
+		"no settings":                     {all, "has no settings"},
+		"no SCOM":                         {map[string]*httptest.Server{"lam": scom}, "cannot reach SCOM"},
+		"no LAM":                          {map[string]*httptest.Server{"scom": console}, "cannot reach destination default"},
 		"the other one answers, with 500": {with("primary", page), "primary answers at http://primary:8085"},
 		"only its cluster port answers":   {with("primary:8086", secure), "primary answers at primary:8086"},
 		"the other one answers in TLS":    {with("primary", secure), "primary answers at http://primary:8085"},

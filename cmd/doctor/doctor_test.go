@@ -79,7 +79,7 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 		{name: "wrong path", fault: func(w *ward) { w.scom[0] = swap(w.scom[0], "/OperationsManager", "/Reports") },
 			hop: "scom scom1 log-on", want: Fail, says: "HTTP 404", skips: "scom scom1 poll"},
 		{name: "a page", fault: func(w *ward) { w.consoles[0].Set(scomtest.Faults{HTML: true}) },
-			hop: "scom scom1 log-on", want: Fail, says: "HTML came instead of JSON", skips: "scom scom1 poll"},
+			hop: "scom scom1 log-on", want: Fail, says: "got HTML instead of JSON", skips: "scom scom1 poll"},
 		{name: "503", fault: func(w *ward) { w.consoles[0].Set(scomtest.Faults{Status: 503}) },
 			hop: "scom scom1 log-on", want: Fail, says: "HTTP 503", skips: "scom scom1 poll"},
 		{name: "may only read", scom: scomtest.Options{Accounts: []scomtest.Account{{User: scomtest.DefaultAccount.User, Password: "simulated", Role: "Read-Only Operator"}}},
@@ -196,7 +196,7 @@ func TestWindowsMode(t *testing.T) {
 	}{
 		{"as it should be", "windows", "simulated", OK, "as Operator", 0},
 		{"wrong password", "windows", "wrong", Fail, "was refused", 1},
-		{"settings say network", "network", "simulated", Fail, "wants Windows authentication", 0},
+		{"settings say network", "network", "simulated", Fail, "requires Windows authentication", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWard(t, scomtest.Options{LockAfter: 2}, publishertest.Options{})

@@ -28,7 +28,7 @@ func TestEachFaultOfSCOMsSDKShowsAtItsHop(t *testing.T) {
 		there string // what a gateway's client is to do, if that is something else
 	}{
 		{"no SDK", func(_ *ward, _ *sdktest.Service, cfg *sdk.Config) { cfg.Folder = "" },
-			"sdk", "SCOM's SDK exists for Windows alone", "scomconnector gateway", gatewayOnly},
+			"sdk", "SCOM's SDK exists only for Windows", "scomconnector gateway", gatewayOnly},
 		{"another folder", func(w *ward, _ *sdktest.Service, cfg *sdk.Config) { cfg.Folder = w.dir },
 			"sdk", "Microsoft.EnterpriseManagement.OperationsManager.dll is not in", "install SCOM's console on this machine", gatewayOnly},
 		{"no scomsdk.exe", func(_ *ward, _ *sdktest.Service, cfg *sdk.Config) { cfg.Bridge = nil },

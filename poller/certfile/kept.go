@@ -51,12 +51,12 @@ func (k *Kept) now() (*tls.Config, error) {
 	if err != nil {
 		if k.fault != err.Error() {
 			k.fault = err.Error()
-			k.Log.Warn("the files of "+k.Name+" cannot be used; those before stay in use", "error", err)
+			k.Log.Warn("the files of "+k.Name+" cannot be used; the previous ones stay in use", "error", err)
 		}
 		return k.good, nil
 	}
 	if k.good != nil {
-		k.Log.Info("the files of " + k.Name + " have changed and are used")
+		k.Log.Info("the files of " + k.Name + " have changed and were reloaded")
 	}
 	k.good, k.stamp, k.fault = cfg, stamp, ""
 	return cfg, nil

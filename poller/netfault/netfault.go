@@ -50,19 +50,19 @@ var meanings = [kinds]struct {
 	Other:              {"", alert.CauseUnreachable, ""},
 	UnknownName:        {"", alert.CauseUnknownName, alert.CauseLAMName},
 	Refused:            {"refuses connections", alert.CauseUnreachable, alert.CauseLAMPort},
-	NoTLS:              {"does not speak TLS on this port", alert.CauseNoTLS, alert.CauseLAMNoTLS},
-	Untrusted:          {"shows a certificate that is not trusted here", alert.CauseAuthority, alert.CauseLAMUnknown},
+	NoTLS:              {"does not use TLS on this port", alert.CauseNoTLS, alert.CauseLAMNoTLS},
+	Untrusted:          {"presents a certificate that is not trusted here", alert.CauseAuthority, alert.CauseLAMUnknown},
 	WrongHost:          {"", alert.CauseWrongHost, alert.CauseLAMHost},
 	Expired:            {"", alert.CauseExpired, alert.CauseLAMExpired},
-	BadCertificate:     {"shows a certificate that is not acceptable", alert.CauseCertificate, alert.CauseTLSCertificate},
-	NegativeSerial:     {"shows a TLS certificate with a negative serial number", alert.CauseTLSCertificate, alert.CauseTLSCertificate},
-	Malformed:          {"shows a TLS certificate that cannot be read", alert.CauseTLSCertificate, alert.CauseTLSCertificate},
-	OldTLS:             {"speaks no TLS 1.2 or later", alert.CauseTLSVersion, alert.CauseTLSVersion},
+	BadCertificate:     {"presents an invalid certificate", alert.CauseCertificate, alert.CauseTLSCertificate},
+	NegativeSerial:     {"presents a TLS certificate with a negative serial number", alert.CauseTLSCertificate, alert.CauseTLSCertificate},
+	Malformed:          {"presents a TLS certificate that cannot be read", alert.CauseTLSCertificate, alert.CauseTLSCertificate},
+	OldTLS:             {"does not support TLS 1.2 or later", alert.CauseTLSVersion, alert.CauseTLSVersion},
 	NoCipher:           {"accepts none of our TLS cipher suites", alert.CauseTLSCipher, alert.CauseTLSCipher},
 	HandshakeCut:       {"closes the connection in the TLS handshake", alert.CauseTLSCut, alert.CauseTLSCut},
-	WantsCertificate:   {"demands a TLS client certificate that we do not have", alert.CauseClientCertificate, alert.CauseLAMWants},
+	WantsCertificate:   {"requires a TLS client certificate that we do not have", alert.CauseClientCertificate, alert.CauseLAMWants},
 	MayWantCertificate: {"asks for a TLS client certificate, and then closes the connection", alert.CauseClientCertificate, alert.CauseLAMMayWant},
-	OtherTLS:           {"fails in TLS", alert.CauseTLSOther, alert.CauseTLSOther},
+	OtherTLS:           {"fails the TLS handshake", alert.CauseTLSOther, alert.CauseTLSOther},
 }
 
 // IsTLS reports whether the fault is one of TLS.
@@ -86,16 +86,16 @@ const (
 // Other, which the caller knows better.
 func Of(err error) (Kind, string) {
 	if e, ok := errors.AsType[*net.DNSError](err); ok {
-		return UnknownName, fmt.Sprintf("cannot be found: the name %s is not known", e.Name)
+		return UnknownName, fmt.Sprintf("cannot be found: the name %s does not resolve", e.Name)
 	}
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return Untrusted, meanings[Untrusted].text
 	}
 	if e, ok := errors.AsType[x509.HostnameError](err); ok {
-		return WrongHost, "shows a certificate that is not for " + e.Host
+		return WrongHost, "presents a certificate that is not for " + e.Host
 	}
 	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired && e.Cert != nil {
-		return Expired, fmt.Sprintf("shows a certificate that is valid from %s to %s only",
+		return Expired, fmt.Sprintf("presents a certificate that is valid from %s to %s only",
 			e.Cert.NotBefore.UTC().Format(time.DateOnly), e.Cert.NotAfter.UTC().Format(time.DateOnly))
 	}
 	if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaConnRefused) {

@@ -24,14 +24,14 @@ func TestFaultsInPlainWords(t *testing.T) {
 		{&net.OpError{Err: syscall.ECONNREFUSED}, Refused, "refuses connections"},
 		{syscall.Errno(10061), Refused, "refuses connections"}, // as Windows has it
 		{fmt.Errorf("post: %w", syscall.ECONNRESET), Other, ""},
-		{x509.UnknownAuthorityError{}, Untrusted, "shows a certificate that is not trusted here"},
-		{x509.HostnameError{Host: "lam1"}, WrongHost, "shows a certificate that is not for lam1"},
+		{x509.UnknownAuthorityError{}, Untrusted, "presents a certificate that is not trusted here"},
+		{x509.HostnameError{Host: "lam1"}, WrongHost, "presents a certificate that is not for lam1"},
 		{x509.CertificateInvalidError{Reason: x509.Expired, Cert: &x509.Certificate{NotBefore: day(1), NotAfter: day(2)}}, Expired,
-			"shows a certificate that is valid from 2026-01-01 to 2026-01-02 only"},
-		{x509.CertificateInvalidError{Reason: x509.NotAuthorizedToSign}, BadCertificate, "shows a certificate that is not acceptable"},
-		{http.ErrSchemeMismatch, NoTLS, "does not speak TLS on this port"},
-		{errors.New("tls: server selected unsupported protocol version 301"), OldTLS, "speaks no TLS 1.2 or later"},
-		{&net.OpError{Op: "remote error", Err: tls.AlertError(80)}, OtherTLS, "fails in TLS"},
+			"presents a certificate that is valid from 2026-01-01 to 2026-01-02 only"},
+		{x509.CertificateInvalidError{Reason: x509.NotAuthorizedToSign}, BadCertificate, "presents an invalid certificate"},
+		{http.ErrSchemeMismatch, NoTLS, "does not use TLS on this port"},
+		{errors.New("tls: server selected unsupported protocol version 301"), OldTLS, "does not support TLS 1.2 or later"},
+		{&net.OpError{Op: "remote error", Err: tls.AlertError(80)}, OtherTLS, "fails the TLS handshake"},
 		{errors.New("HTTP 502: tls: failed to verify certificate: x509: certificate has expired"), Other, ""}, // a proxy's own trouble
 		{errors.New("odd"), Other, ""},
 	} {

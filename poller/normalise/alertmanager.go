@@ -32,7 +32,7 @@ func (l *language) compileLabel(field, text string) (mapped, error) {
 	case !strings.HasPrefix(field, "labels.") && !strings.HasPrefix(field, "annotations."):
 		return l.compileEntry(field, text)
 	case !labelField.MatchString(field):
-		return m, fmt.Errorf("%q is no name for Alertmanager (accepted: up to 64 letters, digits and _, not beginning with a digit)", field)
+		return m, fmt.Errorf("%q is not a valid name for Alertmanager (accepted: up to 64 letters, digits and _, not beginning with a digit)", field)
 	case field == "labels."+idLabel:
 		return m, fmt.Errorf("%s is written by the connector itself and needed to resolve alerts: choose another name", idLabel)
 	}

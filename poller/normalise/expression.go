@@ -304,15 +304,15 @@ func plainError(err error) error {
 var slips = []struct{ says, cure string }{
 	{`unexpected token Operator("=")`, "equal is =="},
 	{`unexpected token Operator(">")`, "not equal is !="},
-	{`unexpected token Identifier("AND")`, "write it in small letters"},
-	{`unexpected token Identifier("OR")`, "write it in small letters"},
-	{`unexpected token Identifier("NOT")`, "write it in small letters"},
-	{`unexpected token Identifier("IN")`, "write it in small letters"},
+	{`unexpected token Identifier("AND")`, "write it in lower case"},
+	{`unexpected token Identifier("OR")`, "write it in lower case"},
+	{`unexpected token Identifier("NOT")`, "write it in lower case"},
+	{`unexpected token Identifier("IN")`, "write it in lower case"},
 	{`unexpected token Identifier("like")`, "there are contains, startsWith, endsWith and matches"},
 	{"invalid char escape", doubleBackslash},
 	{"unrecognized character: U+201", "type straight quotation marks"},
-	{"invalid operation: not (mismatched", "put what it denies in brackets, not (...)"},
-	{"invalid operation: ! (mismatched", "put what it denies in brackets, !(...)"},
+	{"invalid operation: not (mismatched", "put what it negates in brackets, not (...)"},
+	{"invalid operation: ! (mismatched", "put what it negates in brackets, !(...)"},
 }
 
 // runner is what one evaluation needs, kept for the next.

@@ -75,11 +75,11 @@ func TestCompileNamesEveryFault(t *testing.T) {
 		{"Filter", `event.source == "x"`, "", "", `unknown field "event" (nearest: "host")`},
 		{"Mapping.sorce", "", "sorce", `host`, `unknown event field "sorce" (nearest: "source")`},
 		{"Mapping.severity", "", "severity", `"high"`, `gives string, not a whole number: use int(...)`},
-		{"Mapping.severity", "", "severity", `7`, `7 is no severity (accepted: 0-5)`},
+		{"Mapping.severity", "", "severity", `7`, `7 is not a severity (accepted: 0-5)`},
 		{"Mapping.source", "", "source", `repeatCount`, `gives int, not text: use string(...)`},
 		{"Mapping.source", "", "source", ``, `empty expression: leave the field out to keep its default`},
 		{"Mapping.custom_info.scom", "", "custom_info.scom", `host`, `is written by the connector itself`},
-		{"Mapping.custom_info.a b", "", "custom_info.a b", `host`, `"a b" is no name for a field`},
+		{"Mapping.custom_info.a b", "", "custom_info.a b", `host`, `"a b" is not a valid field name`},
 		{"Mapping.custom_info.x", "", "custom_info.x", `split(name, " ")`, `gives []string (accepted: text, a number, true or false, a time)`},
 		{"Mapping.class", "", "class", `event.sorce`, `has no field sorce`},
 	} {

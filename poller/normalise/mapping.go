@@ -77,7 +77,7 @@ func (l *language) compileEntry(field, text string) (mapped, error) {
 			return m, errors.New("is written by the connector itself and needed to close alerts: choose another name")
 		}
 		if !customName.MatchString(name) {
-			return m, fmt.Errorf("%q is no name for a field (accepted: up to 64 letters, digits, _ and -, not beginning with a digit)", name)
+			return m, fmt.Errorf("%q is not a valid field name (accepted: up to 64 letters, digits, _ and -, not beginning with a digit)", name)
 		}
 		m.name = name
 	} else if m.text < 0 && field != "severity" && field != "agent_time" {
@@ -95,7 +95,7 @@ func (l *language) compileEntry(field, text string) (mapped, error) {
 // checked then.
 func (m *mapped) checkType(node ast.Node) error {
 	if n, ok := node.(*ast.IntegerNode); ok && m.field == "severity" && (n.Value < 0 || n.Value > 5) {
-		return fmt.Errorf("%d is no severity (accepted: 0-5)", n.Value)
+		return fmt.Errorf("%d is not a severity (accepted: 0-5)", n.Value)
 	}
 	t := node.Type()
 	if t == nil || t.Kind() == reflect.Interface {

@@ -40,7 +40,7 @@ func compileSeverities(own map[string]int) (severities, []error) {
 			continue
 		}
 		if v < 0 || v > 5 {
-			faults = append(faults, &Fault{"SeverityMap." + key, fmt.Errorf("%d is no severity (accepted: 0-5)", v)})
+			faults = append(faults, &Fault{"SeverityMap." + key, fmt.Errorf("%d is not a severity (accepted: 0-5)", v)})
 			continue
 		}
 		table[key] = v

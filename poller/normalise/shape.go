@@ -87,7 +87,7 @@ var listedName = regexp.MustCompile(`^[A-Za-z0-9_@$-]{1,64}(\.[A-Za-z0-9_@$-]{1,
 func (l *language) compileListed(field, text string) (mapped, error) {
 	m := mapped{field: field, text: -1, name: field, any: true}
 	if !listedName.MatchString(field) {
-		return m, fmt.Errorf("%q is no name for a field (accepted: letters, digits, _ and -, and dots between the names of objects)", field)
+		return m, fmt.Errorf("%q is not a valid field name (accepted: letters, digits, _ and -, and dots between the names of objects)", field)
 	}
 	x, err := l.compileValue(text)
 	m.expr = x
@@ -168,7 +168,8 @@ func compileComputers(all []string) ([]computer, []error) {
 	for i, text := range all {
 		text = strings.TrimSpace(text)
 		if text == "" || strings.ContainsAny(text, `\/ ,;`) {
-			return nil, []error{&Fault{fmt.Sprintf("Computers[%d]", i), errors.New("is no host name, in which * may replace any part: one name, without its domain's backslash")}}
+			return nil, []error{&Fault{fmt.Sprintf("Computers[%d]", i), errors.New("is not a host name: give one name, without a domain and backslash; " +
+				"* may replace any part")}}
 		}
 		x := "(?i)^" + strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") + "$"
 		out = append(out, computer{regexp.MustCompile(x), !strings.Contains(text, ".")})

@@ -231,7 +231,7 @@ func matcher(b *ast.BinaryNode) func(string) bool {
 
 // state accepts the name of a resolution state, and reports an unknown one.
 func (c *comparer) state(operator string, n *ast.Node) {
-	const accepted = "0 New to 255 Closed; SCOM's console lists the names and numbers of a site's own"
+	const accepted = "0 New to 255 Closed; the Operations console lists custom states with their numbers"
 	switch x := (*n).(type) {
 	case *ast.StringNode:
 		name := strings.ToLower(strings.TrimSpace(x.Value))
@@ -239,7 +239,7 @@ func (c *comparer) state(operator string, n *ast.Node) {
 		if !known {
 			var err error
 			if number, err = strconv.Atoi(name); err != nil {
-				c.doubt("resolutionState is a number, and %s is the name of none that every SCOM has (accepted: %s)", x, accepted)
+				c.doubt("resolutionState is a number, and %s is not the name of a standard state (accepted: %s)", x, accepted)
 				return
 			}
 		}

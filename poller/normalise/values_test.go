@@ -92,8 +92,8 @@ func TestComparisonsThatAreNeverTrue(t *testing.T) {
 		`severity matches 'eror'`:                                  `severity matches "eror" is never true ` + ofSeverity,
 		`priority == 'Critical'`:                                   `priority is never "Critical" (accepted: Low, Normal (the same as Medium), High)`,
 		`priority < 'Low'`:                                         `priority < "Low" is never true (accepted: Low, Normal (the same as Medium), High)`,
-		`resolutionState == 256`:                                   `resolutionState is never 256 (accepted: 0 New to 255 Closed; SCOM's console lists the names and numbers of a site's own)`,
-		`resolutionState > 255`:                                    `resolutionState is never > 255 (accepted: 0 New to 255 Closed; SCOM's console lists the names and numbers of a site's own)`,
+		`resolutionState == 256`:                                   `resolutionState is never 256 (accepted: 0 New to 255 Closed; the Operations console lists custom states with their numbers)`,
+		`resolutionState > 255`:                                    `resolutionState is never > 255 (accepted: 0 New to 255 Closed; the Operations console lists custom states with their numbers)`,
 		`id == 'disk full'`:                                        `id is never "disk full" (accepted: a GUID, such as d3144ac9-4316-45ce-94b9-f50936219e24)`,
 		`timeAdded == nil`:                                         `timeAdded always has a value, so it is never nil`,
 		`severity == 'Error' && severity == 'Warning'`:             `is false for every open alert`,
@@ -113,17 +113,17 @@ func TestComparisonsOfAnotherType(t *testing.T) {
 	for filter, want := range map[string]string{
 		`severity == 2`:                      `severity is never 2 (accepted: Information, Warning, Unknown, Error (the same as Critical))`,
 		`priority == 3`:                      `priority is never 3 (accepted: Low, Normal (the same as Medium), High)`,
-		`resolutionState == 'Ticket raised'`: `resolutionState is a number, and "Ticket raised" is the name of none that every SCOM has`,
+		`resolutionState == 'Ticket raised'`: `resolutionState is a number, and "Ticket raised" is not the name of a standard state`,
 		`inMaintenance == 1`:                 `inMaintenance is true or false, never 1: write inMaintenance, or not inMaintenance`,
 		`closed == 'no'`:                     `closed is true or false, never "no": write closed, or not closed`,
 		`severity == Error`:                  `unknown field "Error": as a value of severity it goes in quotation marks, 'Error'`,
 		`owner == null`:                      `unknown field "null": an empty text is ''`,
 		`severity = 'Error'`:                 `unexpected token Operator("="): equal is == (column 10)`,
 		`severity <> 'Error'`:                `unexpected token Operator(">"): not equal is != (column 11)`,
-		`closed AND inMaintenance`:           `unexpected token Identifier("AND"): write it in small letters (column 8)`,
+		`closed AND inMaintenance`:           `unexpected token Identifier("AND"): write it in lower case (column 8)`,
 		`name like '%disk%'`:                 `unexpected token Identifier("like"): there are contains, startsWith, endsWith and matches (column 6)`,
 		`severity == ‘Error’`:                `unrecognized character: U+2018 '‘': type straight quotation marks (column 13)`,
-		`not severity == 'Error'`:            `invalid operation: not (mismatched type string): put what it denies in brackets, not (...) (column 1)`,
+		`not severity == 'Error'`:            `invalid operation: not (mismatched type string): put what it negates in brackets, not (...) (column 1)`,
 	} {
 		_, err := Compile(Config{Filter: filter})
 		if f := FaultsOf(err); len(f) != 1 || !strings.HasPrefix(f[0].Err.Error(), want) {

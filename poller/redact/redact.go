@@ -15,7 +15,7 @@ const (
 	// mask replaces a secret.
 	mask = "***"
 	// Withheld replaces a text that holds a fragment of a password.
-	Withheld = "(what it says is left out: it repeats a secret)"
+	Withheld = "(the response is hidden: it contains a secret)"
 )
 
 const (

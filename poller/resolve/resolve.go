@@ -97,7 +97,7 @@ func (d *Dialer) addresses(ctx context.Context, name string, patience time.Durat
 	if silent && denied(last.err) {
 		return nil, last.err
 	}
-	return nil, &net.DNSError{Name: name, Err: "no name server has answered", IsTimeout: silent, UnwrapErr: ctx.Err()}
+	return nil, &net.DNSError{Name: name, Err: "no DNS server has responded", IsTimeout: silent, UnwrapErr: ctx.Err()}
 }
 
 // ask begins a look-up unless one is under way, and returns it with the last answer.

@@ -35,7 +35,7 @@ func brief(f *rest.Failure) string {
 		return briefTimeout(late)
 	}
 	if unknown, ok := errors.AsType[*net.DNSError](err); ok && unknown.IsTimeout {
-		return fmt.Sprintf("cannot be found: no answer about the name %s", unknown.Name)
+		return fmt.Sprintf("cannot be found: no DNS response for %s", unknown.Name)
 	}
 	if missing, ok := errors.AsType[*noSDK](err); ok {
 		what := missing.Error()
@@ -45,30 +45,30 @@ func brief(f *rest.Failure) string {
 		}](err); ok {
 			what = m.Brief()
 		}
-		return "cannot be asked from this node: " + rest.ClipTo(what, maxBrief)
+		return "cannot be queried from this node: " + rest.ClipTo(what, maxBrief)
 	}
 	if _, plain := netfault.Of(err); plain != "" {
 		return plain
 	}
 	switch {
 	case errors.Is(err, rest.ErrHTML):
-		return "shows a web page instead of SCOM's data"
+		return "returns a web page instead of SCOM's data"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH), errors.Is(err, wsaHostUnreach), errors.Is(err, wsaNetUnreach):
-		return "cannot be reached: there is no route to it"
+		return "is unreachable: there is no route to it"
 	case netfault.Broken(err), f.Cause == alert.CauseUnreachable && !f.Unsent:
-		return "broke the connection"
+		return "dropped the connection"
 	case f.Cause == alert.CauseUnreachable:
-		return "cannot be reached"
+		return "is unreachable"
 	case f.Class == alert.FaultAuth:
 		if logOn, ok := errors.AsType[auth.LogOnError](err); ok {
 			err = logOn.Reason
 		}
-		return "refuses the log-on: " + rest.ClipTo(err.Error(), maxBrief)
+		return "reports that authentication failed: " + rest.ClipTo(err.Error(), maxBrief)
 	}
 	if f.Class == alert.FaultCriteria {
-		return "refuses the query"
+		return "rejects the query"
 	}
-	return "does not answer as it should: " + rest.ClipTo(err.Error(), maxBrief)
+	return "returns an invalid response: " + rest.ClipTo(err.Error(), maxBrief)
 }
 
 // fault is the failure as callers see it.
@@ -107,11 +107,11 @@ func briefTimeout(t *rest.Timeout) string {
 	within := fmt.Sprintf("within %g s", t.After.Seconds())
 	switch t.Text {
 	case noAnswer:
-		return "hangs: no answer " + within
+		return "timed out: no response " + within
 	case noConnection:
-		return "cannot be reached: no connection " + within
+		return "is unreachable: no connection " + within
 	case noByte:
-		return "hangs in the middle of its answer: no byte " + within
+		return "timed out in the middle of its response: no data " + within
 	}
 	return t.Error()
 }
@@ -119,7 +119,7 @@ func briefTimeout(t *rest.Timeout) string {
 // briefStatus is an answer with an error status, without the server's own words.
 func briefStatus(status int) string {
 	if status == rest.StatusLoginTimeout {
-		return "answers 440 Login Time-out"
+		return "returns 440 Login Time-out"
 	}
-	return strings.TrimRight(fmt.Sprintf("answers %d %s", status, http.StatusText(status)), " ")
+	return strings.TrimRight(fmt.Sprintf("returns %d %s", status, http.StatusText(status)), " ")
 }

@@ -51,7 +51,7 @@ func (c *Client) choose(now time.Time) (*console, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if next := c.next(now); next >= 0 && !c.consoles[c.choice.current].usable(now) {
-		c.use(next, "moving to another web console")
+		c.use(next, "switching to another web console")
 	}
 	con := c.consoles[c.choice.current]
 	if con.usable(now) {
@@ -164,7 +164,7 @@ func (c *Client) moveOn(now time.Time) {
 		next = (c.choice.current + 1) % len(c.consoles)
 	}
 	if next != c.choice.current {
-		c.use(next, "moving to another web console")
+		c.use(next, "switching to another web console")
 	}
 	c.choice.failures, c.choice.trial = 0, false
 }

@@ -167,7 +167,7 @@ func (c *Console) complete() error {
 		return fmt.Errorf("web console %s: no user is set", c.Name)
 	}
 	if strings.ContainsAny(c.LoginForm, ":\r\n") {
-		return fmt.Errorf("web console %s: the log-on form must not contain a colon", c.Name)
+		return fmt.Errorf("web console %s: the logon form must not contain a colon", c.Name)
 	}
 	if _, err := c.proxy(); err != nil {
 		return err
@@ -198,7 +198,7 @@ func (c *Console) completeAuth() error {
 		return fmt.Errorf("web console %s: auth %q: must be network, windows or kerberos", c.Name, c.Auth)
 	}
 	if c.OwnAccount && c.Auth == auth.Network {
-		return fmt.Errorf("web console %s: network authentication needs user and password: the service's own account has no password to show", c.Name)
+		return fmt.Errorf("web console %s: network authentication needs user and password: the service's own account has no password to send", c.Name)
 	}
 	if c.Auth == auth.Kerberos && !c.OwnAccount && c.Domain == "" {
 		return fmt.Errorf("web console %s: kerberos needs the realm as the account's domain", c.Name)
@@ -243,9 +243,9 @@ func (c *Console) credentials() auth.Credentials {
 func (c *Console) warning() string {
 	switch {
 	case strings.HasPrefix(c.URL, "http://") && c.Auth == auth.Network:
-		return "http:// sends the password readable over the network: use https://"
+		return "http:// sends the password unencrypted over the network: use https://"
 	case strings.HasPrefix(c.URL, "http://"):
-		return "http:// sends alerts and the session readable over the network: use https://"
+		return "http:// sends alerts and the session unencrypted over the network: use https://"
 	case c.InsecureSkipVerify:
 		return "the certificate is not verified (InsecureSkipVerify): anyone in between can read the password; set CaFile instead"
 	}

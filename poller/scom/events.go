@@ -92,7 +92,7 @@ func firstOf(first, next *alert.Fault) *alert.Fault {
 }
 
 func noEvents() *rest.Failure {
-	f := rest.Failf(alert.CauseNoEvents, "it is a web console, and SCOM gives events to its SDK alone")
+	f := rest.Failf(alert.CauseNoEvents, "it is a web console, and only SCOM's SDK provides events")
 	f.Plain = "is a web console, which has no events"
 	return f
 }

@@ -70,7 +70,7 @@ func (c *console) learnGroups(ctx context.Context, s *session, q alert.Query) er
 }
 
 func noGroups() *rest.Failure {
-	f := rest.Failf(alert.CauseGroups, "it shows alerts of all groups when it is asked for those of one")
-	f.Plain = "does not know SCOM's groups"
+	f := rest.Failf(alert.CauseGroups, "it returns alerts of all groups when it is queried for one")
+	f.Plain = "does not support SCOM's groups"
 	return f
 }

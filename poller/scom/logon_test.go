@@ -84,7 +84,7 @@ func TestWrongPasswordCostsOneBadLogOnThenMinutes(t *testing.T) {
 		if strings.Contains(w.log.String(), "simulated") {
 			t.Errorf("the log shows the password:\n%s", w.log)
 		}
-		if got := strings.Count(w.log.String(), "log-on refused, the account is left alone"); got != 4 {
+		if got := strings.Count(w.log.String(), "logons are paused to avoid a lockout"); got != 4 {
 			t.Errorf("%d of them in the log, want one for each refusal:\n%s", got, w.log)
 		}
 	})
@@ -245,7 +245,7 @@ func TestWindowsAuthenticationIsNamed(t *testing.T) {
 			w.Header().Set("Content-Type", "text/html")
 			w.WriteHeader(http.StatusUnauthorized)
 		})
-		if f := w.mustFail(alert.FaultAuth); f.All || !strings.Contains(f.Error(), "wants Windows authentication") {
+		if f := w.mustFail(alert.FaultAuth); f.All || !strings.Contains(f.Error(), "requires Windows authentication") {
 			t.Errorf("got %+v: %v", f, f)
 		}
 		if _, answer := w.mustPoll(); answer.Console != "c1" {

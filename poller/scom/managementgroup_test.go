@@ -69,7 +69,7 @@ func TestManagementGroupThatIsNeverShown(t *testing.T) {
 			start := time.Now()
 			got, err := w.client.ManagementGroup(t.Context())
 			for err != nil && time.Since(start) < time.Hour {
-				if !strings.Contains(err.Error(), "does not tell its management group's name") {
+				if !strings.Contains(err.Error(), "has not returned its management group's name") {
 					t.Errorf("got %v", err)
 				}
 				time.Sleep(5 * time.Second)

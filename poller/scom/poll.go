@@ -48,16 +48,16 @@ func (c *console) sessionRefused(err error) *rest.Failure {
 	f := &rest.Failure{Class: alert.FaultAuth, Away: true}
 	if over, _ := errors.AsType[*sessionError](err); over != nil && over.status == http.StatusForbidden {
 		f.Cause, f.Plain = alert.CauseMayNotRead, "lets "+c.account.Name+" log on, but not read alerts"
-		f.Err = fmt.Errorf("the log-on was accepted, and then a question refused: may %s read alerts? %w", c.account.Name, err)
+		f.Err = fmt.Errorf("the logon was accepted, and then a query was rejected: may %s read alerts? %w", c.account.Name, err)
 		return f
 	}
-	f.Cause, f.Plain = alert.CauseSession, "does not know the session that it has just opened"
-	f.Err = fmt.Errorf("the session that was opened a moment ago is not known: is there a load balancer before several web consoles that sends each request to another one? %w", err)
+	f.Cause, f.Plain = alert.CauseSession, "does not recognise the session that it has just opened"
+	f.Err = fmt.Errorf("the session that was just opened is not recognised: does a load balancer send each request to a different web console? %w", err)
 	return f
 }
 
 // errSessionOver is an answer that says that the session has ended, or never was good enough: always a *sessionError.
-var errSessionOver = errors.New("session over")
+var errSessionOver = errors.New("session expired")
 
 type sessionError struct {
 	status  int
@@ -103,7 +103,7 @@ func queryRefused(a response, query string) error {
 	case rest.Expired(a.status, message):
 		return &sessionError{a.status, a.said}
 	case rest.CriteriaRefused(a.status, message):
-		err := fmt.Errorf("the console refused the %s: %s", query, rest.StatusText(a.status, a.said))
+		err := fmt.Errorf("the console rejected the %s: %s", query, rest.StatusText(a.status, a.said))
 		return &rest.Failure{Class: alert.FaultCriteria, Cause: alert.CauseQuery, Err: err}
 	}
 	return refused(a)
@@ -159,7 +159,7 @@ func (c *console) explainBody(ctx context.Context, rep *reply, err error) error 
 		return unreadable("broken JSON after %d bytes: %w", rep.bytes, syntax.Err)
 	}
 	if strings.Contains(err.Error(), "unexpected EOF") {
-		return unreadable("the answer was cut after %d bytes", rep.bytes)
+		return unreadable("the response was cut after %d bytes", rep.bytes)
 	}
 	return rest.Failf(alert.CauseAnswer, "after %d bytes: %w", rep.bytes, err)
 }

@@ -27,8 +27,8 @@ const maxResponse = 256 << 10
 // Stages of a request.
 const (
 	noConnection = "no connection"
-	noAnswer     = "no answer"
-	noByte       = "the answer stopped: no byte"
+	noAnswer     = "no response"
+	noByte       = "the response stopped: no data"
 )
 
 // watchdog cancels a request when its present stage takes too long. It runs only while this program
@@ -187,11 +187,11 @@ func (c *console) misdirected(resp *http.Response) *rest.Failure {
 			to = c.client.hide(rest.Clip(u.Host + u.Path)) // without the query, which may hold a ticket
 			if u.Scheme == "https" && strings.HasPrefix(c.conf.URL, "http://") {
 				f := rest.Failf(alert.CauseWantsTLS, "HTTP %d: the console redirects to https://%s: use https:// in its URL", resp.StatusCode, to)
-				f.Foreign, f.Plain = true, "wants https:// in its URL, not http://"
+				f.Foreign, f.Plain = true, "requires https:// in its URL, not http://"
 				return f
 			}
 		}
-		f := rest.Failf(alert.CausePath, "HTTP %d: the console sends us to %s: wrong path in its URL, or a log-on page", resp.StatusCode, to)
+		f := rest.Failf(alert.CausePath, "HTTP %d: the console redirects to %s: wrong path in its URL, or a logon page", resp.StatusCode, to)
 		f.Foreign = true
 		f.Plain = fmt.Sprintf("redirects (HTTP %d), which is not followed", resp.StatusCode)
 		return f
@@ -217,11 +217,11 @@ func (c *console) explain(ctx, reqCtx context.Context, err error, unconnected bo
 		error
 		Timeout() bool
 	}](err); ok && late.Timeout() {
-		return tooSlow(fmt.Errorf("no answer in time: %w", err), unconnected)
+		return tooSlow(fmt.Errorf("no response in time: %w", err), unconnected)
 	}
 	kind, plain := netfault.Of(err)
 	if errors.Is(err, io.ErrUnexpectedEOF) && !kind.IsTLS() {
-		return rest.Failf(alert.CauseAnswer, "the answer was cut in the middle")
+		return rest.Failf(alert.CauseAnswer, "the response was cut in the middle")
 	}
 	if e, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
 		err = fmt.Errorf("%w: set CaFile to %s", err, toTrust(e.Cert))
@@ -277,7 +277,7 @@ func (c *console) readResponse(ctx context.Context, rep *reply) (response, error
 func causeSaid(a response) (cause alert.Cause, plain string) {
 	cause = alert.Cause(a.header.Get(rest.HeaderCause))
 	return cause, map[alert.Cause]string{
-		alert.CauseNoSDK: "cannot use SCOM's SDK", alert.CauseGatewaySDK: "is a gateway that cannot use SCOM's SDK",
+		alert.CauseNoSDK: "cannot use SCOM's SDK", alert.CauseGatewaySDK: "is an SDK gateway that cannot use SCOM's SDK",
 		alert.CauseSDKTLS: "has no version of TLS in common with SCOM", alert.CauseService: "cannot reach SCOM's own service or database",
 	}[cause]
 }

@@ -50,7 +50,7 @@ func TestANodeWithoutAnSDKSaysSoAndAsksTheNextServer(t *testing.T) {
 		w.group.Raise(scomtest.Alert{Name: "a"})
 		_, _, err := w.poll(alert.Query{})
 		f, is := alert.FaultOf(err)
-		if !is || f.Cause != alert.CauseNoSDK || f.What != "cannot be asked from this node: scomsdk.exe is missing" {
+		if !is || f.Cause != alert.CauseNoSDK || f.What != "cannot be queried from this node: scomsdk.exe is missing" {
 			t.Fatalf("got %#v", err)
 		}
 		if rows, _, err := w.poll(alert.Query{}); err != nil || len(rows) != 1 {

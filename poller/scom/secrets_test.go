@@ -136,7 +136,7 @@ func TestOurOwnWordsAreShownWhateverThePassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, func(cfg *Config) { cfg.Consoles[0].Password = "correct" })
 		f := w.mustFail(alert.FaultAuth)
-		if !strings.Contains(f.Error(), redact.Withheld) || !strings.Contains(f.Error(), "correct user and password; the next try is at") {
+		if !strings.Contains(f.Error(), redact.Withheld) || !strings.Contains(f.Error(), "correct user and password; the next retry is at") {
 			t.Errorf("got %v", f)
 		}
 	})

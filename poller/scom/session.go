@@ -233,13 +233,13 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 	switch {
 	case c.conf.Auth == auth.Network && rest.WindowsFirst(a.status, a.header, message):
 		unjudged()
-		return nil, &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseWantsWindows, Away: true, Plain: "wants Windows authentication",
-			Err: errors.New(`log-on: the console wants Windows authentication: set "Auth" of this server to windows or kerberos, or use another console`)}
+		return nil, &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseWantsWindows, Away: true, Plain: "requires Windows authentication",
+			Err: errors.New(`logon: the console requires Windows authentication: set "Auth" of this server to windows or kerberos, or use another console`)}
 	case c.wantsCertificate(ctx, a):
 		unjudged()
 		return nil, &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseClientCertificate, Away: true, Unsent: true,
 			Plain: "asks for a TLS client certificate, and then " + briefStatus(a.status),
-			Err:   fmt.Errorf("log-on: the console asks for a TLS client certificate, and without one %s to every request", briefStatus(a.status))}
+			Err:   fmt.Errorf("logon: the console asks for a TLS client certificate, and without one %s to every request", briefStatus(a.status))}
 	case a.status != http.StatusOK:
 		v, cause := rest.JudgeLogOn(a.status, message, c.conf.User)
 		if _, said := causeSaid(a); said != "" {
@@ -262,7 +262,8 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 		return nil, &rest.Failure{Class: alert.FaultTransport, Cause: alert.CausePath, Err: rest.ErrHTML}
 	case !s.has(rest.CookieSession):
 		c.account.Accept(ctx)
-		return nil, rest.Failf(alert.CauseAnswer, "log-on: the console accepted it but sent no %s cookie: is there a proxy in between that removes it?", rest.CookieSession)
+		return nil, rest.Failf(alert.CauseAnswer, "logon: the console accepted it but sent no %s cookie: "+
+			"is there a proxy in between that removes it?", rest.CookieSession)
 	}
 	c.account.Accept(ctx)
 	c.sessions.remember(s)
@@ -296,14 +297,14 @@ func (c *console) logOnFailed(a response, cause alert.Cause) *rest.Failure {
 	f.Cause = cause
 	switch cause {
 	case alert.CausePath:
-		f.Plain = fmt.Sprintf("is no web console at this URL (%d %s)", a.status, http.StatusText(a.status))
+		f.Plain = fmt.Sprintf("is not a web console at this URL (%d %s)", a.status, http.StatusText(a.status))
 	case alert.CauseService:
 		f.Plain = "cannot reach SCOM's own service or database"
 	case alert.CauseMayNotRead:
 		f.Class, f.Plain = alert.FaultAuth, "refuses "+c.account.Name
 	case alert.CauseDelegation:
-		f.Class, f.Plain = alert.FaultAuth, "accepts the account, and SCOM behind it does not"
-		f.Err = fmt.Errorf("log-on: %s", c.logOnReason(a))
+		f.Class, f.Plain = alert.FaultAuth, "accepts the account, but SCOM behind it does not"
+		f.Err = fmt.Errorf("logon: %s", c.logOnReason(a))
 	}
 	return f
 }
@@ -320,7 +321,7 @@ func (c *console) logOnReason(a response) string {
 
 // errGroupDenied is a refusal to name the management group. It may be permanent (an account that
 // may not see it) or pass (a session that ended, an application that starts).
-var errGroupDenied = errors.New("the console does not tell its management group's name yet; asking again")
+var errGroupDenied = errors.New("the console has not returned its management group's name yet; retrying")
 
 // askGroup is the management group's name, "" if the server has no such resource. Where the server
 // does not show it, the error is a *rest.Failure that wraps errGroupDenied.
@@ -384,7 +385,7 @@ func (c *console) prove(ctx context.Context, s *session) error {
 	rep, err := c.ask(ctx, s, text, "", false)
 	if errors.Is(err, errSessionOver) {
 		c.sessions.drop(s)
-		return rest.Failf(alert.CauseSession, "ask for the management group: %w", err)
+		return rest.Failf(alert.CauseSession, "query the management group: %w", err)
 	}
 	if err != nil {
 		return err

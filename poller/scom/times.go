@@ -150,7 +150,7 @@ func (c *console) read(ctx context.Context, s *session, q alert.Query, row func(
 		}
 		return answer, err
 	}
-	return alert.Answer{}, rest.Failf(alert.CauseAnswer, "the times in its rows could not be tested: the alerts change too fast; the next poll tries again")
+	return alert.Answer{}, rest.Failf(alert.CauseAnswer, "the times in its rows could not be tested: the alerts change too fast; retrying at the next poll")
 }
 
 // query asks for q in the session's form of dates.
@@ -243,7 +243,7 @@ func (c *console) settleTimes(ctx context.Context, s *session, slow bool) error 
 		}
 		return c.refuseTimes(ctx, s, one, slow)
 	}
-	return rest.Failf(alert.CauseAnswer, "the times in its rows could not be tested: the alerts change too fast; the next poll tries again")
+	return rest.Failf(alert.CauseAnswer, "the times in its rows could not be tested: the alerts change too fast; retrying at the next poll")
 }
 
 // compare finds an alert, and reports whether SCOM compares it by the time that its row shows. The error is errUnproven if it has changed
@@ -365,7 +365,7 @@ func notUTC(one sample, ahead time.Duration, proof string) *rest.Failure {
 	f := rest.Failf(alert.CauseTimes, "its times are not UTC but %s: alert %s is dated %s, and %s. Local times repeat when summer time ends, so changes would be lost: "+
 		"this console is not used. Set the web console server's time zone to UTC, or use a console that offers the column lastmodifiedutc",
 		offset(ahead), one.id, one.at.Time().Format(time.RFC3339), proof)
-	f.Away, f.Lasting, f.Plain = true, true, "gives times that are not UTC, and is not used"
+	f.Away, f.Lasting, f.Plain = true, true, "returns times that are not UTC, and is not used"
 	return f
 }
 

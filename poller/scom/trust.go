@@ -42,7 +42,7 @@ func (r *rootsFile) verify(s tls.ConnectionState, host string) error {
 		host = s.ServerName
 	}
 	if len(s.PeerCertificates) == 0 {
-		return errors.New("the server showed no certificate")
+		return errors.New("the server presented no certificate")
 	}
 	leaf := s.PeerCertificates[0]
 	opts := x509.VerifyOptions{Roots: x509.NewCertPool(), DNSName: host, Intermediates: x509.NewCertPool()}
@@ -73,7 +73,7 @@ func (e *issuerError) Unwrap() error { return x509.UnknownAuthorityError{} }
 func (e *issuerError) Error() string {
 	text := fmt.Sprintf("the certificate of %q, which has signed the console's, is missing: the console does not send it, and it is not in CaFile", e.issuer)
 	if e.url != "" {
-		text += "; it can be had from " + e.url
+		text += "; it can be downloaded from " + e.url
 	}
 	return text
 }
@@ -103,7 +103,7 @@ func issuerOf(chain, file []*x509.Certificate) *issuerError {
 func toTrust(cert *x509.Certificate) string {
 	switch {
 	case cert == nil:
-		return "the certificate of the authority that signed the console's"
+		return "the CA certificate that signed the console's"
 	case bytes.Equal(cert.RawIssuer, cert.RawSubject):
 		return "the console's own certificate, which is self-signed"
 	}

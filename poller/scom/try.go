@@ -38,7 +38,7 @@ func (c *Client) Try(unlocked bool) bool {
 	if ch.each[ch.current].down { // none is in use that works
 		for i, con := range c.consoles {
 			if con.usable(now) {
-				c.use(i, "asking the web consoles again, as ordered")
+				c.use(i, "retrying the web consoles on request")
 				break
 			}
 		}

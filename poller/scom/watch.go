@@ -110,7 +110,7 @@ func (c *Client) noteLook(i int, err error) {
 	case err != nil:
 		c.choice.awaited[i] = true
 	case away:
-		c.log.Debug("a web console answers again", "console", c.consoles[i].conf.Name)
+		c.log.Debug("a web console is reachable again", "console", c.consoles[i].conf.Name)
 		close(c.choice.back)
 		c.choice.awaitNone()
 	default:
@@ -193,7 +193,7 @@ func (c *Client) returnToBetter(ordered bool) {
 			continue
 		}
 		*since = time.Time{} // if it fails after all, the count starts again
-		c.use(i, "returning to a better web console")
+		c.use(i, "returning to a preferred web console")
 		c.choice.trial = true
 		return
 	}

@@ -194,7 +194,7 @@ func TestAnAlertThatSCOMCannotChangeHoldsUpNoOtherCloses(t *testing.T) {
 			r.pass(time.Minute)
 		}
 		r.pass(10 * time.Minute)
-		r.want(poison, Refused, "for a day SCOM has not answered")
+		r.want(poison, Refused, "for a day SCOM has not responded")
 		r.end()
 	})
 }

@@ -63,7 +63,7 @@ func TestNothingIsWrittenBeforeItIsRecordedThatItWillBe(t *testing.T) {
 		if r.scom.writes != 0 {
 			t.Error("SCOM was written to, want nothing before it is recorded")
 		}
-		if s := r.w.Status().Error; !strings.Contains(s, "does not record which close requests are begun: no quorum") {
+		if s := r.w.Status().Error; !strings.Contains(s, "does not record the start of close requests: no quorum") {
 			t.Errorf("the status says %q", s)
 		}
 		r.out.set(func() { r.out.balk = nil })

@@ -19,7 +19,7 @@ func (w *Writer) objected(ctx context.Context, q Request, o alert.Objection, now
 	p := w.progressOf(q.ID)
 	later := func(d time.Duration) ([]Settlement, error) {
 		p.after = time.Now().Add(d)
-		w.board.note(q.ID, "SCOM refuses it for now: "+o.Text)
+		w.board.note(q.ID, "SCOM rejects it for now: "+o.Text)
 		return nil, nil
 	}
 	switch {

@@ -46,7 +46,7 @@ func (w *Writer) settle(ctx context.Context, settled []Settlement) error {
 		} else if err != nil {
 			return err
 		} else if w.board.block("") {
-			w.log.Info("refused close requests are parked again")
+			w.log.Info("rejected close requests can be parked again")
 		}
 		refused = refused[n:]
 	}
@@ -57,16 +57,16 @@ func (w *Writer) settle(ctx context.Context, settled []Settlement) error {
 func (w *Writer) keep(s Settlement) {
 	p := w.progressOf(s.ID)
 	p.verdict, p.after = &s, time.Now().Add(fullAgain)
-	w.board.note(s.ID, "SCOM refuses it, and the parked requests are at their limit: "+s.Reason)
-	const text = "SCOM refuses close requests, and the parked ones are at their limit: look at `scomconnector parked list`, then retry or remove those that are dealt with"
+	w.board.note(s.ID, "SCOM rejects it, and the parked requests are at their limit: "+s.Reason)
+	const text = "SCOM rejects close requests, and the limit of parked ones is reached: review them with `scomconnector parked list`, then retry or remove them"
 	if w.board.block(text) {
-		w.log.Error("a refused close request cannot be parked", "why", text)
+		w.log.Error("a rejected close request cannot be parked", "why", text)
 	}
 }
 
 // record commits settlements. The caller handles ErrParkedFull.
 func (w *Writer) record(ctx context.Context, settled []Settlement) error {
-	err := w.persist(ctx, "how close requests ended", func() error {
+	err := w.persist(ctx, "the outcome of close requests", func() error {
 		return retry.Record(ctx, func(ctx context.Context) error { return w.outbox.Settle(ctx, settled) })
 	})
 	if err != nil {
@@ -96,7 +96,7 @@ func (w *Writer) begin(ctx context.Context, todo []Request, now view) error {
 	if len(begun) == 0 {
 		return nil
 	}
-	return w.persist(ctx, "which close requests are begun", func() error { return w.outbox.Begin(ctx, begun) })
+	return w.persist(ctx, "the start of close requests", func() error { return w.outbox.Begin(ctx, begun) })
 }
 
 // persist repeats a commit until it succeeds or its error is final, and shows why it fails.
@@ -105,7 +105,7 @@ func (w *Writer) persist(ctx context.Context, what string, commit func() error) 
 	err := retry.UntilRecorded(ctx, commit, final, func(err error) {
 		w.board.ledger("the cluster does not record " + what + ": " + err.Error())
 		if !failed { // later tries may fail in other words
-			w.log.Error("the cluster does not record it; trying again", "what", what, "error", err)
+			w.log.Error("the cluster does not record it; retrying", "what", what, "error", err)
 		}
 		failed = true
 	})

@@ -60,7 +60,7 @@ func (w *Writer) Explain(waiting []Request) []string {
 			}
 			texts[i] = "waiting for SCOM since " + since.Format("Jan 2 15:04:05 UTC")
 		default:
-			texts[i] = "its turn is next"
+			texts[i] = "next in line"
 		}
 	}
 	return texts
@@ -142,7 +142,8 @@ func (s Settlement) label() string {
 // NewMetrics registers the series, all at zero. With a nil reg they are counted, but not exported.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{settled: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "scomconnector_outbox_settled_total", Help: "Close requests that have ended: SCOM has done it, showed it already, does not know the alert, or refuses it for good."}, []string{"outcome"})}
+		Name: "scomconnector_outbox_settled_total", Help: "Settled close requests: SCOM has carried it out, already had that state, " +
+			"does not know the alert, or rejects it permanently."}, []string{"outcome"})}
 	for _, o := range outcomeNames {
 		m.settled.WithLabelValues(o)
 	}

@@ -173,7 +173,7 @@ func (w *Writer) backoff(f *alert.Fault, n int) time.Duration {
 
 func (w *Writer) recovered() {
 	if since := w.board.recovered(); !since.IsZero() {
-		w.log.Debug("SCOM takes close requests again", "after", time.Since(since).Round(time.Second).String())
+		w.log.Debug("SCOM accepts close requests again", "after", time.Since(since).Round(time.Second).String())
 	}
 }
 

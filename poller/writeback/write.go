@@ -176,7 +176,8 @@ func (w *Writer) lookUp(ctx context.Context, doubtful []Request) (marked map[str
 func (w *Writer) unanswered(q Request, n int, err error) {
 	p := w.progressOf(q.ID)
 	if w.isHopeless(p) {
-		v := refusal(q, "for a day SCOM has not answered whenever this alert was to be changed, although it changes others: look at it in SCOM's console. The last time: "+err.Error())
+		v := refusal(q, "for a day SCOM has not responded to any change of this alert, although it changes others: check it in the Operations console. "+
+			"Last error: "+err.Error())
 		p.verdict, p.after = &v, time.Now()
 		return
 	}
@@ -187,7 +188,7 @@ func (w *Writer) unanswered(q Request, n int, err error) {
 	}
 	p.after = time.Now().Add(wait)
 	p.share = max(1, n/2)
-	w.board.note(q.ID, "no answer from SCOM, tried again at "+p.after.UTC().Format("15:04:05 UTC")+": "+err.Error())
+	w.board.note(q.ID, "no response from SCOM, next retry at "+p.after.UTC().Format("15:04:05 UTC")+": "+err.Error())
 }
 
 // write changes the alerts. All of todo go into one call, or it is a single one.
@@ -211,7 +212,7 @@ func (w *Writer) write(ctx context.Context, todo []Request, now view) ([]Settlem
 	if first.Keep { // only the comment is left, which SCOM accepts only with a state
 		a := now.alerts[first.Alert]
 		if a == nil {
-			return w.absent(first, alert.Objection{Text: "it is not in its answer"}, now), nil
+			return w.absent(first, alert.Objection{Text: "it is not in its response"}, now), nil
 		}
 		state = a.ResolutionState
 	}
@@ -342,7 +343,8 @@ func (p *progress) overtaken(q Request, a *alert.Alert) bool {
 }
 
 func unknownFields(q Request, a *alert.Alert) string {
-	return fmt.Sprintf("it is not known whether SCOM has changed %s: the answer was lost, and %s has changed the alert since; look at it, and retry this if it is still wanted",
+	return fmt.Sprintf("it is not known whether SCOM has changed %s: the response was lost, and %s has changed the alert since; check it, "+
+		"and retry this if it is still wanted",
 		names(q.Fields), cmp.Or(a.LastModifiedBy, "somebody"))
 }
 

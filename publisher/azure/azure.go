@@ -90,7 +90,7 @@ func (c Config) check(to *url.URL) error {
 	}
 	switch {
 	case to.Scheme != "https":
-		return errors.New("the address must begin with https://: Azure takes nothing else")
+		return errors.New("the address must begin with https://: Azure accepts nothing else")
 	case !immutableID.MatchString(c.RuleID):
 		return fmt.Errorf("RuleId %q is not the immutable id of a data collection rule: dcr- and 32 digits", c.RuleID)
 	case !streamName.MatchString(c.Stream):

@@ -193,7 +193,7 @@ func TestWhatIsWrongWithAzureIsSaid(t *testing.T) {
 		cause  alert.Cause
 		said   string
 	}{
-		"no role yet": {fault: publishertest.AzureFaults{NoRole: true}, status: 403, what: "role is missing, or not in force",
+		"no role yet": {fault: publishertest.AzureFaults{NoRole: true}, status: 403, what: "role is missing, or has not taken effect",
 			cause: azure.CauseRole, said: "OperationFailed"},
 		"wrong rule": {change: func(c *azure.Config) { c.RuleID = "dcr-" + strings.Repeat("1", 32) }, status: 404,
 			what: "no such data collection rule", cause: azure.CauseRule},
@@ -205,9 +205,9 @@ func TestWhatIsWrongWithAzureIsSaid(t *testing.T) {
 			cause: azure.CauseLogOn, said: "'fabrikam.com' not found"},
 		"wrong application": {change: func(c *azure.Config) { c.ClientID = "other" }, what: "cannot log on",
 			cause: azure.CauseLogOn, said: "AADSTS700016"},
-		"log-on away": {fault: publishertest.AzureFaults{LogOnDown: 503}, what: "cannot serve now (HTTP 503)"},
+		"log-on away": {fault: publishertest.AzureFaults{LogOnDown: 503}, what: "is unavailable (HTTP 503)"},
 		"log-on unreachable": {change: func(c *azure.Config) { c.Authority = "https://127.0.0.1:1" },
-			what: "the server for that refuses connections"},
+			what: "the token endpoint refuses connections"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -276,7 +276,7 @@ func TestOneRefusedRowStopsNoOther(t *testing.T) {
 	if len(got.Refusals) != 1 || got.Refusals[0].Index != 41 || !d.Proven(got.Refusals[0]) {
 		t.Fatalf("got %+v, %v", got.Refusals, got.Err)
 	}
-	if r := got.Refusals[0]; !strings.Contains(r.What, "destination azure refuses it") || !strings.Contains(r.Answer, "InvalidRequest") {
+	if r := got.Refusals[0]; !strings.Contains(r.What, "destination azure rejects it") || !strings.Contains(r.Answer, "InvalidRequest") {
 		t.Errorf("got %+v", r)
 	}
 	if n := a.Counts().Events; n != 99 {
@@ -288,7 +288,7 @@ func TestOneRefusedRowStopsNoOther(t *testing.T) {
 func TestExamineLeavesNoRow(t *testing.T) {
 	a, cfg := workspace(t, publishertest.Azure{})
 	found, err := publisher.Examine(t.Context(), cfg)
-	if err != nil || !strings.Contains(found, "in order") {
+	if err != nil || !strings.Contains(found, "are correct") {
 		t.Errorf("got %q, %v", found, err)
 	}
 	if c := a.Counts(); c.Requests != 1 || c.Events != 0 {
@@ -335,7 +335,7 @@ func TestEverythingPassesTheProxy(t *testing.T) {
 	}
 	cfg.LAMs[0].ProxyPassword = "wrong"
 	got := open(t, cfg).Publish(t.Context(), rows(1, 10))
-	if got.Err == nil || !strings.Contains(got.Err.What, "proxy does not accept our credentials") || got.Err.Cause != alert.CauseLAMProxy.Elsewhere() {
+	if got.Err == nil || !strings.Contains(got.Err.What, "proxy authentication failed") || got.Err.Cause != alert.CauseLAMProxy.Elsewhere() {
 		t.Errorf("with a wrong password: %v", got.Err)
 	}
 }

@@ -38,7 +38,7 @@ func (s *session) logOn(ctx context.Context) (publisher.Token, error) {
 		if !s.cfg.ManagedIdentity {
 			u, err := url.Parse(s.cloud.authority)
 			if err != nil {
-				return publisher.Token{}, &publisher.Fault{What: "the log-on server's address is no URL", Why: CauseLogOn}
+				return publisher.Token{}, &publisher.Fault{What: "the token endpoint's address is not a URL", Why: CauseLogOn}
 			}
 			t = s.way.Transport(u.Hostname())
 		}
@@ -154,9 +154,9 @@ func (s *session) explain(r *recorder, err error) error {
 	case s.cfg.ClientCertFile != "" && dateErr == nil && off > skew:
 		return &publisher.Fault{What: fmt.Sprintf("cannot log on: this machine's clock is off by %v", off.Round(time.Minute)), Why: alert.CauseClock, Err: said}
 	case s.cfg.ManagedIdentity:
-		return &publisher.Fault{What: "this machine's managed identity brings no token", Why: CauseMachine, Err: said}
+		return &publisher.Fault{What: "this machine's managed identity provides no token", Why: CauseMachine, Err: said}
 	case r.status >= 500 || r.status == http.StatusTooManyRequests:
-		return &publisher.Fault{What: fmt.Sprintf("cannot log on: the server for that cannot serve now (HTTP %d)", r.status), Passing: true, Err: said}
+		return &publisher.Fault{What: fmt.Sprintf("cannot log on: the token endpoint is unavailable (HTTP %d)", r.status), Passing: true, Err: said}
 	}
 	return &publisher.Fault{What: "cannot log on", Why: CauseLogOn, Err: said}
 }

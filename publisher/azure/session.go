@@ -50,16 +50,16 @@ func (s *session) Judge(a publisher.Answer) publisher.Judgement {
 	case http.StatusUnauthorized:
 		old := time.Since(s.got) >= young
 		s.token = publisher.Token{}
-		return publisher.Judgement{Renewed: old, What: "does not accept the token of the log-on", Why: CauseToken}
+		return publisher.Judgement{Renewed: old, What: "does not accept the access token", Why: CauseToken}
 	case http.StatusForbidden:
 		if a.Page {
 			return publisher.Judgement{}
 		}
-		return publisher.Judgement{What: "refuses access: the role is missing, or not in force yet", Why: CauseRole}
+		return publisher.Judgement{What: "denies access: the role is missing, or has not taken effect yet", Why: CauseRole}
 	case http.StatusNotFound:
-		return publisher.Judgement{What: "knows no such data collection rule", Why: CauseRule}
+		return publisher.Judgement{What: "has no such data collection rule", Why: CauseRule}
 	case http.StatusBadRequest:
-		return publisher.Judgement{What: "refuses every row it is given", Why: CauseRows, Code: code(a.Body)}
+		return publisher.Judgement{What: "rejects every row", Why: CauseRows, Code: code(a.Body)}
 	}
 	// It answers 204; a page comes from something on the way.
 	return publisher.Judgement{Accepted: a.Status >= 200 && a.Status <= 299 && !a.Page && !a.Text && a.Denial == ""}

@@ -132,7 +132,7 @@ func (c *Client) Alerts(ctx context.Context, filter string, limit int) (alerts [
 		return nil, false, err
 	}
 	if list.Total == nil {
-		return nil, false, c.notGraze("its answer has no total_alerts")
+		return nil, false, c.notGraze("its response has no total_alerts")
 	}
 	for _, id := range list.IDs[:min(len(list.IDs), limit)] {
 		a, err := c.Alert(ctx, id)
@@ -180,9 +180,9 @@ func (c *Client) get(ctx context.Context, endpoint string, query url.Values, int
 	case res.StatusCode != http.StatusOK:
 		return c.refused(endpoint, res.StatusCode, body)
 	case len(body) > maxAnswer:
-		return c.notGraze("its answer is larger than " + human.Size(maxAnswer))
+		return c.notGraze("its response is larger than " + human.Size(maxAnswer))
 	case json.Unmarshal(body, into) != nil:
-		return c.notGraze("its answer is not the expected JSON; a wrong path gets the login page")
+		return c.notGraze("its response is not the expected JSON; a wrong path gets the login page")
 	}
 	return nil
 }
@@ -210,11 +210,11 @@ func (c *Client) refused(endpoint string, status int, body []byte) *Error {
 	case status == http.StatusForbidden:
 		return &Error{fmt.Sprintf("%s may not use Graze (%s)", c.cfg.User, said), "give that user the role Grazer in Moogsoft"}
 	case status == http.StatusProxyAuthRequired:
-		return &Error{fmt.Sprintf("the proxy refuses the request to Graze (%s)", said), "check the LAM's ProxyUsername and ProxyPassword"}
+		return &Error{fmt.Sprintf("the proxy rejects the request to Graze (%s)", said), "check the LAM's ProxyUsername and ProxyPassword"}
 	case status < http.StatusBadRequest || status == http.StatusNotFound || status == http.StatusMethodNotAllowed:
 		return c.notGraze(endpoint + " gets " + said)
 	case status == http.StatusBadRequest:
-		return &Error{fmt.Sprintf("Graze refuses %s (%s)", endpoint, said), "if it refuses the filter, simulate takes another one with --moogsoft-filter"}
+		return &Error{fmt.Sprintf("Graze rejects %s (%s)", endpoint, said), "if it rejects the filter, give simulate another one with --moogsoft-filter"}
 	}
 	return &Error{fmt.Sprintf("Graze fails at %s (%s)", endpoint, said), "try again later, or look at the log of Moogsoft's Tomcat"}
 }

@@ -89,7 +89,7 @@ func TestEachFaultIsNamed(t *testing.T) {
 		{name: "redirect", server: answer(302, ""), want: "HTTP 302"},
 		{name: "too large", server: answer(200, strings.Repeat(" ", 2*maxAnswer)), want: "larger than"},
 		{name: "echoed password", server: answer(500, "no "+publishertest.GrazePassword), want: "HTTP 500: no ***"},
-		{name: "echoed header", server: answer(500, "HEADER"), want: "repeats a secret"},
+		{name: "echoed header", server: answer(500, "HEADER"), want: "contains a secret"},
 		{name: "echoed token", server: answer(500, "no the-lams-t0ken"), want: "HTTP 500: no ***"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -105,7 +105,7 @@ receivers: [{name: pager, webhook_configs: [{url: %q}]}]
 		!strings.HasSuffix(all[0].GeneratorURL, all[0].Labels["scom_alert_id"]) || time.Until(all[0].EndsAt) < 23*time.Hour {
 		t.Errorf("Alertmanager shows %+v", all[0])
 	}
-	if _, out := rig.RunProgram(t, nil, "doctor", "--node", filepath.Join(node.Dir, "node.json")); !strings.Contains(out, "it takes requests") {
+	if _, out := rig.RunProgram(t, nil, "doctor", "--node", filepath.Join(node.Dir, "node.json")); !strings.Contains(out, "it accepts requests") {
 		t.Errorf("doctor does not confirm the destination:\n%s", out)
 	}
 

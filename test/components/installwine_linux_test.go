@@ -32,7 +32,7 @@ func TestANodeIsInstalledAndRebuiltUnderWine(t *testing.T) {
 		"--scom", "http://" + scom.Addr().String(), "--scom-user", scomtest.DefaultAccount.User, "--lam", "http://" + lam.Addr().String() + "/events/scom",
 	}
 	p.Put(p.Path("password"), "wrong\r\n")
-	if said, err := w.try(install...); err == nil || !strings.Contains(said, "was refused") {
+	if said, err := w.try(install...); err == nil || !strings.Contains(said, "authentication failed for") {
 		t.Fatalf("with a wrong password: %v\n%s", err, said)
 	}
 	p.Put(p.Path("password"), scomtest.DefaultAccount.Password+"\r\n")

@@ -75,7 +75,7 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 	b.Load(answer, 1280)
 	b.Click(`a[href^="/act/send"]`)
 	b.Click(`form[method=post] button`)
-	b.Sees("it is delivered", time.Minute, `document.querySelector("header").textContent.includes("It is delivered to default.")`)
+	b.Sees("it is delivered", time.Minute, `document.querySelector("header").textContent.includes("It was delivered to default.")`)
 	if _, came := p.LAM.Latest(id); !came {
 		t.Error("the LAM does not have it")
 	}

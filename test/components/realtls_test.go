@@ -187,7 +187,7 @@ var tlsFailures = map[string]tlsFailure{
 	"tls13":   {site: "SSLProtocol TLSv1.3\nSSLVerifyClient require", says: "TLS client certificate"},
 	"later":   {site: renegotiates("SSLVerifyClient require"), says: "TLS client certificate"},
 	"iis":     {site: renegotiates("SSLVerifyClient optional\nRequire ssl-verify-client"), says: "TLS client certificate"},
-	"plain":   {site: "SSLEngine off", says: "does not speak TLS"},
+	"plain":   {site: "SSLEngine off", says: "does not use TLS"},
 	"win-rsa": {cause: alert.CauseTLSCut, doctorCause: alert.CauseTLSCipher, doctorSays: "TLS_RSA_WITH_AES_128_GCM_SHA256"},
 	"win-old": {cause: alert.CauseTLSCut, doctorCause: alert.CauseTLSVersion, doctorSays: "TLS 1.0"},
 }

@@ -94,7 +94,7 @@ func TestASlowSCOMBehindAGateway(t *testing.T) {
 		ObjectID: "11111111-0000-0000-0000-000000000001", RuleID: "22222222-0000-0000-0000-000000000002"})
 	node.Start()
 	p.AwaitAll(2 * time.Minute)
-	if log := string(p.Read(node.Log.Name())); strings.Contains(log, "no answer within") {
+	if log := string(p.Read(node.Log.Name())); strings.Contains(log, "no response within") {
 		t.Errorf("the node did not wait for the log-on:\n%s", log)
 	}
 
@@ -171,6 +171,6 @@ func TestANodeWithoutTheSDKHandsOver(t *testing.T) {
 	p.AwaitAll(time.Minute)
 	rig.Await(t, "the other node says on its page what it lacks", time.Minute, func() bool {
 		s, err := p.Procs[0].Status()
-		return err == nil && strings.Contains(fmt.Sprint(s), "SCOM's SDK exists for Windows alone")
+		return err == nil && strings.Contains(fmt.Sprint(s), "SCOM's SDK exists only for Windows")
 	})
 }

@@ -50,7 +50,7 @@ func aCloseWhileTheEtcdIsAwayIsAnswered(t *testing.T, v etcdrig.Version) {
 	for _, m := range e.Members {
 		m.Pause()
 	}
-	check("the leader, as it hangs", leader, "it is not known whether this was done: no answer within 5s")
+	check("the leader, as it hangs", leader, "it is not known whether this was done: no response within 5s")
 	rig.Await(t, "nobody leads without an etcd", 30*time.Second, func() bool { return !p.Procs[0].Leads() && !p.Procs[1].Leads() })
 	check("primary, while it hangs", p.Procs[0], "the cluster has no leader: ")
 	check("secondary, while it hangs", p.Procs[1], "the cluster has no leader: ")

@@ -145,7 +145,7 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 	s.run(1, "wrong\n", args, "fail ", "CaFile", "run this command again")
 	s.trustConsole("a")
 	s.Edit(s.Path("a", "node.json"), `// "RecordDays": 14,`, `"RecordDays": 3,`)
-	s.run(1, "", args, "Continuing", "was refused")
+	s.run(1, "", args, "Continuing", "authentication failed for")
 	if files := s.tree("a-setup"); len(files) > 0 {
 		t.Fatalf("handed out after a failure: %v", slices.Collect(maps.Keys(files)))
 	}

@@ -69,7 +69,7 @@ func migratesToAnEtcdAndBack(t *testing.T, v etcdrig.Version) {
 			t.Errorf("stop %s: %v", pr.ID, err)
 		}
 	}
-	if code, out := migrate(primary, "etcd", "--yes"); code == 0 || !strings.Contains(out, "n2 led last and not n1") {
+	if code, out := migrate(primary, "etcd", "--yes"); code == 0 || !strings.Contains(out, "n2 was the last leader and not n1") {
 		t.Fatalf("on the one that was stopped first: exit code %d\n%s", code, out)
 	}
 	if code, out := migrate(p.Procs[1], "raft", "--yes"); code == 0 {
@@ -83,7 +83,7 @@ func migratesToAnEtcdAndBack(t *testing.T, v etcdrig.Version) {
 		t.Fatalf("exit code %d\n%s", code, out)
 	}
 	t.Log(out)
-	if code, out := migrate(last, "etcd", "--yes"); code == 0 || !strings.Contains(out, "hold a cluster already") {
+	if code, out := migrate(last, "etcd", "--yes"); code == 0 || !strings.Contains(out, "already hold a cluster") {
 		t.Fatalf("once more: exit code %d\n%s", code, out)
 	}
 	_, again := migrate(primary, "raft") // says what it would carry back

@@ -80,7 +80,7 @@ var (
 		o.start(o.page)
 	}}
 	dropParked = remedy{"drop parked entries", kinds(cluster.ImpasseRejoining),
-		func(named wording.Facts) bool { return strings.Contains(named.Detail, "drop parked entries") },
+		func(named wording.Facts) bool { return strings.Contains(named.Detail, "remove parked alerts") },
 		func(o *advised, _ wording.Facts) {
 			leader := o.operator(o.leader())
 			all, err := leader.ParkedRequests(context.Background())

@@ -211,7 +211,7 @@ func TestNoVerdictOnTheLogOn(t *testing.T) {
 		w.pass(3 * time.Minute)
 		w.consoles[0].Heal()
 		v := w.status("primary").Verdict
-		if !strings.Contains(v.Text, "scom1 gave no verdict") || !namesNextTry.MatchString(v.Text) || !wordingtest.Advises(v.Do, alert.CauseNoVerdict) {
+		if !strings.Contains(v.Text, "scom1 neither accepted nor rejected") || !namesNextTry.MatchString(v.Text) || !wordingtest.Advises(v.Do, alert.CauseNoVerdict) {
 			t.Errorf("the page says %q, do %q", v.Text, v.Do)
 		}
 		if log := w.log.String(); wordingtest.Says(log, alert.CauseAccountRefused) || wordingtest.Advises(log, alert.CauseLogOn) {

@@ -193,7 +193,7 @@ func TestTransferUnderFlow(t *testing.T) {
 			if slowest > 3*time.Second {
 				w.t.Errorf("transfer %d: an alert took %v, want at most 3 s: a poll was missed", i, slowest)
 			}
-			if c := w.lastChange(to); c.Cause != "transfer" || !strings.Contains(c.Reason, "asked for by") {
+			if c := w.lastChange(to); c.Cause != "transfer" || !strings.Contains(c.Reason, "requested by") {
 				w.t.Errorf("transfer %d was recorded as %+v", i, c)
 			}
 		}
@@ -217,7 +217,7 @@ func TestTransferAsksWhetherTheOtherNodeCanWork(t *testing.T) {
 				w.formed()
 				w.sever("secondary", link)
 				_, err := w.operator("primary").Transfer(context.Background(), v1.TransferOrder{})
-				if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != 409 || !strings.Contains(e.Message, "secondary does not reach") || !strings.Contains(e.Hint, "force") {
+				if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != 409 || !strings.Contains(e.Message, "secondary cannot reach") || !strings.Contains(e.Hint, "force") {
 					t.Errorf("got %v, want 409 that says what secondary does not reach", err)
 				}
 				if w.leader() != "primary" {
@@ -249,14 +249,14 @@ func TestLeaderThatCannotWorkHandsOver(t *testing.T) {
 				}
 				w.await("the Secondary leads", 3*time.Minute, func() bool { return w.leader() == "secondary" })
 				w.awaitDelivered(15 * time.Second)
-				if c := w.lastChange("secondary"); c.Cause != "work" || !strings.Contains(c.Reason, "primary does not reach") {
+				if c := w.lastChange("secondary"); c.Cause != "work" || !strings.Contains(c.Reason, "primary cannot reach") {
 					w.t.Errorf("the change was recorded as %+v", c)
 				}
 				w.pass(3 * time.Minute)
 				if l := w.leader(); l != "secondary" {
 					w.t.Errorf("%s leads, although the Primary still cannot work", l)
 				}
-				if s := w.status("secondary"); !slices.ContainsFunc(s.Warnings, func(s string) bool { return strings.Contains(s, "primary does not take over again yet") }) {
+				if s := w.status("secondary"); !slices.ContainsFunc(s.Warnings, func(s string) bool { return strings.Contains(s, "back to primary is postponed") }) {
 					w.t.Errorf("the leader's page does not say what holds the fail-back: %q", s.Warnings)
 				}
 				w.restore("primary", link)

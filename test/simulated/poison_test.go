@@ -23,8 +23,8 @@ func TestOneAlertThatFailsDoesNotStopTheOthers(t *testing.T) {
 		"a web firewall":                     {reject: publishertest.Firewall(sql, 403), says: "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 403 Forbidden)"},
 		"a web firewall that answers 200":    {reject: publishertest.Firewall(sql, 200), says: "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 200 OK)"},
 		"a mapping that fails":               {reject: publishertest.MappingFails(sql, 500), says: "LAM lam1 fails on it (HTTP 500"},
-		"a mapping that succeeds in nothing": {reject: publishertest.MappingFails(sql, 200), says: "LAM lam1 does not take it"},
-		"a cut connection":                   {reject: publishertest.Resets(sql), says: "LAM lam1 gives no answer to it"},
+		"a mapping that succeeds in nothing": {reject: publishertest.MappingFails(sql, 200), says: "LAM lam1 does not accept it"},
+		"a cut connection":                   {reject: publishertest.Resets(sql), says: "LAM lam1 does not respond to it"},
 		"behind a second LAM":                {reject: publishertest.Firewall(sql, 403), lams: 2, first: publishertest.Faults{Status: 502}, says: "in front of LAM lam2"},
 	} {
 		t.Run(name, func(t *testing.T) {

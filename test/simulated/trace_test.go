@@ -135,7 +135,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				return "sql07", id
 			}, "Delivered late",
 			"Moogsoft accepted it at TT, 10 min after it was raised. Moogsoft was down from TT to TT. " +
-				"Recorded at the time: LAM lam1 cannot serve now (HTTP 502 " +
+				"Recorded at the time: LAM lam1 is unavailable (HTTP 502 " +
 				"Bad Gateway).",
 		},
 		"5 parked": {
@@ -248,7 +248,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				return id, id
 			}, "Waiting",
 			"Moogsoft does not have it yet. This destination's cursor has not reached its change of TT. Moogsoft has been down since TT: LAM" +
-				" lam1 cannot serve now (HTTP 502 Bad Gateway).",
+				" lam1 is unavailable (HTTP 502 Bad Gateway).",
 		},
 		"9 from before the first start": {
 			`"FirstStart": "now",`, func(w *world) (string, string) {
@@ -367,7 +367,7 @@ func TestAnAlertWaitsForADestinationThatIsAway(t *testing.T) {
 		w.pass(10 * time.Minute)
 		for id, delivery := range map[string]string{id: v1.DeliveryNone, before: v1.DeliveryConfirmed} {
 			w.checkLine("primary", id, "default", v1.DeliveryConfirmed)
-			a := w.checkLine("primary", id, "hook", delivery, "cannot be reached")
+			a := w.checkLine("primary", id, "hook", delivery, "is unreachable")
 			if a.Fate != v1.TracedWaiting || a.LatestDelivery != v1.DeliveryNone || a.Name != "Logical Disk Free Space is low" {
 				t.Errorf("got %+v", a)
 			}

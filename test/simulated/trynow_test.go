@@ -22,10 +22,10 @@ func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
 		sentence   string // of the page, without its time
 	}{
 		"a LAM": {v1.TryLAM, func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 502}) }, func(w *world) { w.lams[0].Set(publishertest.Faults{}) },
-			"lam1", "It failed again: LAM lam1 " + anyText + "(HTTP 502 Bad Gateway). It is tried again at ",
-			"lam1 takes events again", "lam1 is tried again at "},
+			"lam1", "It failed again: LAM lam1 " + anyText + "(HTTP 502 Bad Gateway). It will be tried again at ",
+			"lam1 accepts events again", "lam1 will be retried at "},
 		"SCOM": {v1.TrySCOM, func(w *world) { w.consoles[0].Set(scomtest.Faults{Status: 503}) }, func(w *world) { w.consoles[0].Heal() },
-			"scom1", "It failed again: SCOM console scom1 ", "scom1 answers again, and is read.", "scom1 is asked again at "},
+			"scom1", "It failed again: SCOM console scom1 ", "scom1 is reachable again and is being polled.", "scom1 will be polled again at "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{nodes: 3, settings: `"LowerTimeoutBound": 300, "UpperTimeoutBound": 600,`}, func(w *world) {
@@ -77,13 +77,13 @@ func TestARefusedLogOnIsTriedByHand(t *testing.T) {
 		w.consoles[0].DropSessions()
 		w.await("the witness says when the next log-on is", 2*time.Minute, func() bool {
 			next := w.status("witness").NextTries
-			return len(next) == 1 && next[0].Account == `CONTOSO\svc-moogsoft` && next[0].LogOn > 1 && strings.Contains(w.page("witness"), `The next log-on of CONTOSO\svc-moogsoft is at`)
+			return len(next) == 1 && next[0].Account == `CONTOSO\svc-moogsoft` && next[0].LogOn > 1 && strings.Contains(w.page("witness"), `The next logon of CONTOSO\svc-moogsoft is at`)
 		})
 		before := w.consoles[0].Counters().BadLogons
 		_, err := w.operator("witness").Try(context.Background(), v1.TryOrder{What: v1.TrySCOM})
-		w.refusedWith(err, 409, "with the same password. Many directories lock an account after 5.")
+		w.refusedWith(err, 409, "with the same password. Many domains lock an account after 5.")
 		tried, err := w.operator("secondary").Try(context.Background(), v1.TryOrder{What: v1.TrySCOM, Unlocked: true})
-		if err != nil || tried.Works || !strings.Contains(tried.Text, "refuses the log-on") {
+		if err != nil || tried.Works || !strings.Contains(tried.Text, "authentication failed") {
 			t.Errorf("while it is refused: got %+v, %v", tried, err)
 		}
 		if got := w.consoles[0].Counters().BadLogons - before; got != 1 {

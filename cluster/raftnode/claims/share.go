@@ -66,7 +66,7 @@ func (f *Share) Claim(ctx context.Context, epoch uint64, by Claim) (Claim, error
 	case err != nil:
 		return Claim{}, err
 	case !found:
-		return Claim{}, fmt.Errorf("%s was there and is gone: nothing in this folder may be deleted", f.path(epoch))
+		return Claim{}, fmt.Errorf("%s has disappeared: nothing in this folder may be deleted", f.path(epoch))
 	}
 	return owner, owner.SameCluster(by.ClusterID)
 }
@@ -91,7 +91,8 @@ func (f *Share) Owner(ctx context.Context, epoch uint64) (owner Claim, found boo
 			return owner, true, nil
 		}
 		if over {
-			return Claim{}, false, fmt.Errorf("%s is not completely written: the node that made it was interrupted; while neither node leads and neither writes it, an operator may delete it", f.path(epoch))
+			return Claim{}, false, fmt.Errorf("%s is incomplete, because the node that wrote it was interrupted; "+
+				"you may delete it while neither node is the leader or is writing it", f.path(epoch))
 		}
 		retry.Sleep(ctx, claimReread)
 	}
@@ -128,7 +129,7 @@ func awaitShare(ctx context.Context, dir string, do func() error) error {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("the share of %s does not answer: %w", dir, ctx.Err())
+		return fmt.Errorf("the share of %s does not respond: %w", dir, ctx.Err())
 	}
 }
 
@@ -212,7 +213,7 @@ func isFolder(dir string) error {
 	case err != nil:
 		return fmt.Errorf("use the folder %s: %w", dir, err)
 	case !info.IsDir():
-		return fmt.Errorf("%s is no folder: name one", dir)
+		return fmt.Errorf("%s is not a folder", dir)
 	}
 	return nil
 }

@@ -99,7 +99,7 @@ func TestHalfWrittenClaimIsUnknownAndNotFree(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
-				if _, err := OnShare(dir).Claim(ctx, 2, claimBy("secondary")); err == nil || !strings.Contains(err.Error(), "not completely written") {
+				if _, err := OnShare(dir).Claim(ctx, 2, claimBy("secondary")); err == nil || !strings.Contains(err.Error(), "is incomplete") {
 					t.Errorf("claim: got %v", err)
 				}
 				ctx, cancel = context.WithTimeout(t.Context(), time.Second)
@@ -201,12 +201,12 @@ func TestCheckOfAClaimDirSaysWhatIsWrongAndLeavesNothing(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := Check(t.Context(), file); err == nil || !strings.Contains(err.Error(), "no folder") {
+	if err := Check(t.Context(), file); err == nil || !strings.Contains(err.Error(), "not a folder") {
 		t.Errorf("a file: got %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := awaitShare(ctx, dir, func() error { <-t.Context().Done(); return nil }); err == nil || !strings.Contains(err.Error(), "does not answer") {
+	if err := awaitShare(ctx, dir, func() error { <-t.Context().Done(); return nil }); err == nil || !strings.Contains(err.Error(), "does not respond") {
 		t.Errorf("a share that hangs: got %v", err)
 	}
 }

@@ -52,9 +52,11 @@ func (w *Watch) Look(ctx context.Context) {
 		return
 	}
 	if w.fault == "" {
-		w.Log.Error("ClaimDir is unusable: if the other node fails now, no node can take over", "error", err, "do", "mount the share of ClaimDir, and let this account write there; if ClaimDir is new in node.json, scomconnector service install lets the service do so")
+		w.Log.Error("ClaimDir is unusable: if the other node fails now, "+
+			"there is no automatic "+
+			"failover", "error", err, "do", "mount the share of ClaimDir, and let this account write there; if ClaimDir is new in node.json, scomconnector service install lets the service do so")
 	}
-	w.fault = fmt.Sprintf("ClaimDir is unusable: %v; if the other node fails now, no node can take over", err)
+	w.fault = fmt.Sprintf("ClaimDir is unusable: %v; if the other node fails now, there is no automatic failover", err)
 }
 
 // Place is the random name of the folder that this node sees as ClaimDir; empty: it has seen none.
@@ -78,7 +80,7 @@ func (f *Share) place(ctx context.Context) (name string, err error) {
 	select {
 	case f.looking <- struct{}{}:
 	default:
-		return "", fmt.Errorf("the share of %s hangs: an earlier look has not ended", f.dir)
+		return "", fmt.Errorf("the share of %s hangs: an earlier check has not finished", f.dir)
 	}
 	found := make(chan string, 1)
 	err = awaitShare(ctx, f.dir, func() error {

@@ -94,7 +94,7 @@ func (w *boltWalk) metas() error {
 func (w *boltWalk) meta(at int64) ([]byte, error) {
 	buf := make([]byte, boltHeader+boltMetaSize)
 	if _, err := w.r.ReadAt(buf, at); err != nil {
-		return nil, fmt.Errorf("it is cut off: read its head at byte %d: %w", at, err)
+		return nil, fmt.Errorf("it is cut off: read its header at byte %d: %w", at, err)
 	}
 	m := buf[boltHeader:]
 	sum := fnv.New64a()
@@ -106,7 +106,7 @@ func (w *boltWalk) meta(at int64) ([]byte, error) {
 	case ok && version > boltVersion:
 		return nil, ErrNewer
 	case !ok || version != boltVersion:
-		return nil, fmt.Errorf("its head at byte %d is damaged", at)
+		return nil, fmt.Errorf("its header at byte %d is damaged", at)
 	}
 	return m, nil
 }

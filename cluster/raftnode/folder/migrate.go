@@ -31,19 +31,20 @@ func (f *Folder) Export() (Copy, error) {
 	case id.Arrival > 0:
 		return Copy{}, fmt.Errorf("the data folder %s holds only the beginning of what the cluster has: use another node's", f.opts.Dir)
 	case id.Forced.Pending():
-		return Copy{}, errors.New("this node was stopped while it took over: start it until it leads, and stop it again")
+		return Copy{}, errors.New("this node was stopped during a takeover: start it, wait until it is the leader, and stop it again")
 	case c.State.ClusterID() == "":
-		return Copy{}, fmt.Errorf("the data folder %s holds no state: nobody has ever led", f.opts.Dir)
+		return Copy{}, fmt.Errorf("the data folder %s holds no state: the cluster has never had a leader", f.opts.Dir)
 	}
 	out := Copy{State: c.State, Epoch: f.Epoch(c)}
 	if f.opts.Members == 1 {
 		return out, nil
 	}
 	if leader := c.State.Leader(); leader != f.opts.NodeID {
-		out.Doubts = append(out.Doubts, fmt.Sprintf("as far as this node knows, %s led last and not %s: %s may have what is missing here", leader, f.opts.NodeID, leader))
+		out.Doubts = append(out.Doubts, fmt.Sprintf("as far as this node knows, %s was the last leader and not %s: "+
+			"%s may have what is missing here", leader, f.opts.NodeID, leader))
 	}
 	if !id.Clean {
-		out.Doubts = append(out.Doubts, f.opts.NodeID+" was not stopped in good order: another node may have led after it")
+		out.Doubts = append(out.Doubts, f.opts.NodeID+" was not shut down cleanly: another node may have been the leader after it")
 	}
 	return out, nil
 }

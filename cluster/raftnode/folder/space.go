@@ -50,11 +50,11 @@ func (w *SpaceWatch) Look() {
 	case now:
 		w.text = fmt.Sprintf("the disk that holds DataDir has only %d MB left", s.Free>>20)
 		if !was {
-			w.Log.Error("the disk is nearly full: this node will stop when it is", "free_mb", s.Free>>20, "do", "free space on the disk that holds DataDir")
+			w.Log.Error("the disk is nearly full: this node stops when it is full", "free_mb", s.Free>>20, "do", "free space on the disk that holds DataDir")
 		}
 	case was:
 		w.text = ""
-		w.Log.Info("there is room on the disk again", "free_mb", s.Free>>20)
+		w.Log.Info("the disk has enough free space again", "free_mb", s.Free>>20)
 	}
 }
 

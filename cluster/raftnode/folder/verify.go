@@ -48,8 +48,8 @@ func explain(err error, dir string, members int) error {
 	if members > 1 {
 		return fmt.Errorf("%w; nothing was changed; move the folder %s away and start: the node rejoins from the others", err, dir)
 	}
-	return fmt.Errorf("%w; nothing was changed; restore the folder %s from a backup, or move it away and start again: "+
-		"the position then starts from nothing, so all open alerts are sent again, and parked entries, changed settings and close requests not yet carried out are lost", err, dir)
+	return fmt.Errorf("%w; nothing was changed; restore the folder %s from a backup, or move it away and start again: the cursor is then reset, "+
+		"so all open alerts are sent again, and parked entries, changed settings and pending close requests are lost", err, dir)
 }
 
 // verify reads the whole folder without changing it. It finds what a copy that was cut short, a flipped

@@ -57,7 +57,7 @@ func (c *crew) retire(plans []plan) (names []string) {
 			select {
 			case <-w.done:
 			case <-time.After(changeTime):
-				c.Log.Warn("the request under way was not finished in time; it may be sent again", "pipeline", name)
+				c.Log.Warn("the request in progress did not finish in time; it may be sent again", "pipeline", name)
 				w.cancel()
 			}
 		})

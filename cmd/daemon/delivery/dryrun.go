@@ -47,7 +47,7 @@ func OpenDryRun(ctx context.Context, node *settings.Node, inUse, tried *settings
 		}
 	}
 	if refused, is := errors.AsType[*scom.RefusedError](err); is { // its own text says when a node would try again
-		err = fmt.Errorf("%s; a few more refused log-ons may lock the account", refused.Said())
+		err = fmt.Errorf("%s; a few more failed logons may lock the account", refused.Said())
 	}
 	if err != nil {
 		r.Close()

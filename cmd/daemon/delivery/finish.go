@@ -22,7 +22,7 @@ func (c *crew) finish(ctx context.Context) {
 	defer cancelFirst()
 	drain(first, slow)
 	for _, name := range drain(ctx, c.shown) {
-		c.Log.Warn("the request under way was not finished in time; it may be sent again by the next leader", "pipeline", name)
+		c.Log.Warn("the request in progress did not finish in time; the next leader may send it again", "pipeline", name)
 	}
 }
 

@@ -123,10 +123,10 @@ func (g *grouped) tell(q alert.Query, answer alert.Answer, err error, took time.
 		args = append(args, "ids", len(q.IDs))
 	}
 	if err != nil {
-		g.log.Debug("asked SCOM in vain", append(args, "error", err)...)
+		g.log.Debug("SCOM query failed", append(args, "error", err)...)
 		return
 	}
-	g.log.Debug("asked SCOM", append(args, "console", answer.Console, "rows", answer.Rows, "bytes", answer.Bytes)...)
+	g.log.Debug("queried SCOM", append(args, "console", answer.Console, "rows", answer.Rows, "bytes", answer.Bytes)...)
 }
 
 func (g *grouped) complete(ctx context.Context) error {

@@ -34,7 +34,7 @@ func TestEachQuestionToSCOMIsInTheLogAtDebug(t *testing.T) {
 		for range 3 {
 			_, _ = g.Poll(t.Context(), alert.Query{}, nil) // the outcome is the log's here
 		}
-		answered, failed := strings.Count(log.String(), "asked SCOM:"), strings.Count(log.String(), "asked SCOM in vain:")
+		answered, failed := strings.Count(log.String(), "queried SCOM:"), strings.Count(log.String(), "SCOM query failed:")
 		if answered != want.answered || failed != want.failed || strings.Count(log.String(), "HTTP 503") != want.failed {
 			t.Errorf("%v: got %d answers and %d failures, want %d and %d, in\n%s", level, answered, failed, want.answered, want.failed, log.String())
 		}

@@ -79,7 +79,7 @@ func (b *logonBook) Begin(ctx context.Context, account string, s scom.Secret, no
 		b.alone = true
 		b.mu.Unlock()
 		if !told {
-			b.log.Warn("refused log-ons to SCOM are not shared with the other nodes until all have been upgraded", "reason", err)
+			b.log.Warn("failed SCOM logons are not shared with the other nodes until all have been upgraded", "reason", err)
 		}
 		return before, nil
 	}
@@ -99,14 +99,14 @@ func (b *logonBook) Accept(ctx context.Context, account string, s scom.Secret) {
 	}
 	err := b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonAccepted, At: time.Now().UTC()})
 	if err != nil { // it costs the next leader nothing but a look
-		b.log.Debug("an accepted log-on was not noted", "error", err)
+		b.log.Debug("a successful logon was not recorded", "error", err)
 	}
 }
 
 func (b *logonBook) Unjudged(ctx context.Context, account string, s scom.Secret) {
 	err := b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonUnjudged, At: time.Now().UTC()})
 	if err != nil { // it costs a pause at worst
-		b.log.Debug("a log-on that nobody judged was not noted", "error", err)
+		b.log.Debug("a logon without a result was not recorded", "error", err)
 	}
 }
 

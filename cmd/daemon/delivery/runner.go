@@ -189,10 +189,10 @@ func (r *Runner) SCOM() (poller.Source, error) {
 func (r *Runner) readableFeed() (*feed, error) {
 	f := r.currentFeed()
 	if f == nil || !r.Cluster.View().Leading {
-		return nil, errors.New("nobody reads SCOM at present")
+		return nil, errors.New("no node is polling SCOM at the moment")
 	}
 	if len(f.scom.RefusedAccounts()) > 0 {
-		return nil, errors.New("SCOM refuses the log-on, and another one could lock the account")
+		return nil, errors.New("SCOM authentication failed, and another logon could lock the account")
 	}
 	return f, nil
 }

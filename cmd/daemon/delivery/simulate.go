@@ -68,7 +68,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		return nil
 	})
 	if out.More = errors.Is(err, errEnough); err != nil && !out.More {
-		return out, fmt.Errorf("SCOM does not answer: %w", err)
+		return out, fmt.Errorf("SCOM does not respond: %w", err)
 	}
 	if asked.Alert != "" && out.Tried == 0 {
 		return out, errors.New("SCOM shows no alert with the id " + asked.Alert)
@@ -76,7 +76,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 	for i, d := range r.tried.OfAlerts() {
 		result := all[i].Result()
 		if len(d.Groups) > 0 {
-			result.Warnings = append(result.Warnings, "Groups was not tried: these are the alerts of all groups.")
+			result.Warnings = append(result.Warnings, "Groups was not applied: these are the alerts of all groups.")
 		}
 		out.Destinations = append(out.Destinations, result)
 	}

@@ -100,11 +100,11 @@ func (c *crew) goesOn(f *feed, retired []string) {
 	switch {
 	case before == nil:
 	case before.cfg != f.cfg:
-		c.Changes.Info("delivery goes on with the changed settings", "version", f.version, "was", before.version, "affected", affected)
+		c.Changes.Info("delivery continues with the changed settings", "version", f.version, "was", before.version, "affected", affected)
 	case before != f:
-		c.Changes.Info("delivery goes on with the changed password or token", "affected", affected)
+		c.Changes.Info("delivery continues with the changed password or token", "affected", affected)
 	case len(retired) > 0:
-		c.Changes.Info("delivery goes on from where the cursor was put back to", "affected", affected)
+		c.Changes.Info("delivery continues from the rewound cursor", "affected", affected)
 	}
 	for _, w := range c.workers {
 		if w.pipeline != nil && !w.retired {

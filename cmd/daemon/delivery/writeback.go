@@ -81,7 +81,7 @@ func (o outbox) Begin(ctx context.Context, begun []writeback.Begun) error {
 	for _, b := range begun {
 		op.Begun = append(op.Begun, state.Begun{ID: b.ID, Seen: b.Seen})
 	}
-	return o.propose(ctx, op, "record which close requests are begun")
+	return o.propose(ctx, op, "record the start of close requests")
 }
 
 // Settle implements writeback.Outbox.
@@ -93,7 +93,7 @@ func (o outbox) Settle(ctx context.Context, settled []writeback.Settlement) erro
 	note := o.recorder.Settling(settled)
 	defer note()
 	for _, piece := range state.SplitSettle(op) {
-		if err := o.propose(ctx, piece, "record how close requests ended"); err != nil {
+		if err := o.propose(ctx, piece, "record the outcome of close requests"); err != nil {
 			return err
 		}
 	}

@@ -44,7 +44,7 @@ func (a Ability) Any() bool {
 // Lacks says why the node cannot deliver everything; empty: it can.
 func (a Ability) Lacks() string {
 	if a.Version == 0 {
-		return "it knows no settings yet"
+		return "it has no settings yet"
 	}
 	var all []string
 	for _, l := range a.Lines {
@@ -166,9 +166,9 @@ func (c *Controller) reachSCOM(ctx context.Context, cfg *settings.Cluster) error
 		return nil
 	}
 	if ctx.Err() != nil {
-		return errors.New("does not reach SCOM in time")
+		return errors.New("cannot reach SCOM in time")
 	}
-	return fmt.Errorf("does not reach SCOM (%w)", faults[0])
+	return fmt.Errorf("cannot reach SCOM (%w)", faults[0])
 }
 
 // reachLAM says why no LAM of the destination can be reached; nil: one can.
@@ -179,7 +179,7 @@ func (c *Controller) reachLAM(ctx context.Context, cfg *settings.Cluster, d sett
 	}
 	lams.Dial = c.cfg.Dial
 	if err := publisher.Reach(ctx, lams); err != nil {
-		return fmt.Errorf("does not reach destination %s (%s)", d.Name, strings.ReplaceAll(err.Error(), "\n", "; "))
+		return fmt.Errorf("cannot reach destination %s (%s)", d.Name, strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	return nil
 }

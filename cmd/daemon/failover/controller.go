@@ -107,12 +107,12 @@ func (c *Controller) endMaintenance(ctx context.Context, v cluster.View) {
 	if i < 0 || v.Leader == "" || !flags[i].EndedByRestart(v.Start, v.CleanStart, time.Since(c.cfg.Started)) {
 		return
 	}
-	c.cfg.Changes.Info("the maintenance of this node ends, since it was restarted", "clean", v.CleanStart)
+	c.cfg.Changes.Info("ending the maintenance of this node, because it was restarted", "clean", v.CleanStart)
 	ctx, cancel := context.WithTimeout(ctx, orderTime)
 	defer cancel()
 	op := state.SetMaintenance{Node: v.NodeID, Start: flags[i].Start, Author: "restart of " + v.NodeID, At: time.Now().UTC()}
 	if _, err := c.cfg.Cluster.Propose(ctx, op); err != nil {
-		c.cfg.Log.Debug("the end of maintenance is not recorded, trying again", "error", err)
+		c.cfg.Log.Debug("the end of maintenance was not recorded; retrying", "error", err)
 	}
 }
 

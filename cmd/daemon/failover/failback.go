@@ -54,9 +54,9 @@ func (c *Controller) checkFailback(ctx context.Context, v cluster.View, f *failb
 		f.since = time.Time{}
 		return Return{To: to, Held: held}
 	}
-	why := cluster.Reason{Cause: cluster.CauseFailback, Text: fmt.Sprintf("%s has been well for %v", to, time.Since(f.since).Round(time.Second))}
+	why := cluster.Reason{Cause: cluster.CauseFailback, Text: fmt.Sprintf("%s has been healthy for %v", to, time.Since(f.since).Round(time.Second))}
 	if err := c.order(ctx, to, why); err != nil {
-		c.cfg.Log.Warn("the fail-back failed; the next try comes later", "to", to, "error", err)
+		c.cfg.Log.Warn("the planned failover to the Primary failed; retrying later", "to", to, "error", err)
 		f.failed++
 		f.since = time.Time{}
 		return Return{To: to, Held: err.Error()}

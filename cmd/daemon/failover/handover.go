@@ -25,7 +25,7 @@ func (c *Controller) HandOver(ctx context.Context, to string, why cluster.Reason
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, cluster.ErrUnknownOutcome):
 		return fmt.Errorf("%w: %w", api.ErrUnknownOutcome, err)
 	}
-	return Refuse("fix the problem named above and try again; the leader has not changed", "%w", err)
+	return Refuse("fix this problem and retry; the leader has not changed", "%w", err)
 }
 
 // Successor returns the first of the nodes that may lead and can do the work; force skips the work.
@@ -52,23 +52,24 @@ func (c *Controller) Unfit(id string) error {
 		return fmt.Errorf("member %q: %w", id, api.ErrNotFound)
 	}
 	etcd := c.cfg.Node.Coordination == "etcd"
-	anyway := fmt.Sprintf("; if %s must stop anyway, stop it: nothing is lost, and nothing is delivered until one of the two is back", v.Leader)
+	anyway := fmt.Sprintf("; if %s must stop anyway, stop it: nothing is lost, but nothing is delivered until one of the two runs again", v.Leader)
 	if len(c.cfg.Node.Members) == 2 && !etcd {
-		anyway += fmt.Sprintf(" or the page /maintenance of %s has been told to take over", id)
+		anyway += fmt.Sprintf(" or you take over on the page /maintenance of %s", id)
 	}
 	switch {
 	case v.Stall.Text != "":
 		return Stalled(v.Stall)
 	case m.Role == cluster.Witness:
-		return Refuse("name the Primary or the Secondary", "%s is a witness, which never leads", id)
+		return Refuse("name the Primary or the Secondary", "%s is a witness, which cannot become leader", id)
 	case v.State.InMaintenance(id):
 		return Refuse("end that first: scomconnector maintenance leave "+id, "%s is in maintenance", id)
 	case id != v.NodeID && !m.Present():
-		return Refuse("start "+id+" or fix the network between the nodes"+anyway, "%s is out of contact%s", id, because(m.Fault))
+		return Refuse("start "+id+" or fix the network between the nodes"+anyway, "%s is unreachable%s", id, because(m.Fault))
 	case !m.Candidate() && etcd:
-		return Refuse("fix the network between "+id+" and the etcd"+anyway, "%s does not reach the etcd", id)
+		return Refuse("fix the network between "+id+" and etcd"+anyway, "%s cannot reach etcd", id)
 	case !m.Candidate():
-		return Refuse("wait until it has one, which takes seconds once it is in contact"+anyway, "%s has no vote yet: it is new, or was away and is catching up", id)
+		return Refuse("wait until it has a vote, which takes a few seconds once it is reachable"+anyway, "%s has no vote yet: it is new, "+
+			"or was unreachable and is catching up", id)
 	}
 	return nil
 }
@@ -78,10 +79,11 @@ func (c *Controller) unable(ctx context.Context, id string) error {
 	theirs, err := c.abilityOf(ctx, id)
 	switch {
 	case err != nil:
-		return Refuse("try again, or use force if "+id+" is known to reach SCOM and a destination",
-			"%s was asked whether it could do the work, and gave no answer: %w", id, err)
+		return Refuse("retry, or use force if "+id+" is known to reach SCOM and a destination",
+			"%s did not respond to the readiness check: %w", id, err)
 	case theirs.Lacks() != "":
-		return Refuse("fix that, or use force: nothing is lost then, but nothing is delivered until it is fixed", "%s could not do the work: %s", id, theirs.Lacks())
+		return Refuse("fix that, or use force: nothing is lost then, but nothing is delivered until it is fixed", "%s is not ready to "+
+			"deliver: %s", id, theirs.Lacks())
 	}
 	return c.wrongPassword(ctx, id)
 }

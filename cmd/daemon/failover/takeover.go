@@ -60,9 +60,9 @@ func (c *Controller) othersAnswer(ctx context.Context) error {
 		_, answers := c.visit(ctx, m.Url+"/healthz")
 		switch refused := <-refuses; {
 		case answers:
-			return fmt.Errorf("%s answers at %s: fix the network between the ClusterAddress of the nodes, or stop that node", m.NodeID, m.Url)
+			return fmt.Errorf("%s responds at %s: fix the network between the ClusterAddress of the nodes, or stop that node", m.NodeID, m.Url)
 		case refused:
-			return fmt.Errorf("%s answers at %s, but refuses this node: check ClusterTls on both, or stop that node", m.NodeID, m.ClusterAddress)
+			return fmt.Errorf("%s responds at %s, but refuses this node: check ClusterTls on both, or stop that node", m.NodeID, m.ClusterAddress)
 		}
 	}
 	return nil

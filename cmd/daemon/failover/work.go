@@ -61,12 +61,12 @@ func (c *Controller) giveWay(ctx context.Context, v cluster.View, why string, fi
 			err = c.wrongPassword(ctx, to)
 		}
 		if err != nil || !fits(m, theirs) {
-			c.cfg.Log.Debug("no handover", "to", to, "reason", why, "lacks", theirs.Lacks(), "error", err)
+			c.cfg.Log.Debug("no planned failover", "to", to, "reason", why, "lacks", theirs.Lacks(), "error", err)
 			continue
 		}
-		c.cfg.Changes.Warn("handing over to a node that can do more", "to", to, "reason", why)
+		c.cfg.Changes.Warn("failing over to a node that can deliver more", "to", to, "reason", why)
 		if err = c.order(ctx, to, cluster.Reason{Cause: cluster.CauseWork, Text: why}); err != nil {
-			c.cfg.Log.Warn("the handover failed", "to", to, "error", err)
+			c.cfg.Log.Warn("the planned failover failed", "to", to, "error", err)
 		}
 		return err
 	}

@@ -202,5 +202,5 @@ func (l *heldLog) note(now time.Time, log hclog.Logger, pipelines []v1.Pipeline)
 		return
 	}
 	l.at, l.held = now, most.Held
-	log.Info("the Filter holds alerts back", "held", most.Held, "passed", most.Passed, "since", most.Since.UTC().Format(time.RFC3339))
+	log.Info("alerts were filtered out", "held", most.Held, "passed", most.Passed, "since", most.Since.UTC().Format(time.RFC3339))
 }

@@ -137,7 +137,7 @@ func (r rollCall) unelected(o cluster.Outlook) impasse {
 	case !o.At.IsZero() && time.Now().Before(o.At):
 		return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseTakeoverDue, On: r.self, At: o.At, Detail: ", if it reaches SCOM and a destination"})
 	case majority && time.Since(o.LastHeard) < electing:
-		return advise("", cluster.Advice{Impasse: cluster.ImpassePassing, Detail: "that takes a second or two"})
+		return advise("", cluster.Advice{Impasse: cluster.ImpassePassing, Detail: "this takes a second or two"})
 	case majority, len(r.away) == 0:
 		return advise("", cluster.Advice{Impasse: cluster.ImpasseNoElection})
 	case o.Possible:

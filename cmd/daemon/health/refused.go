@@ -61,7 +61,7 @@ func setAside(pipes []Pipeline) v1.SetAside {
 		for _, r := range p.Refused {
 			one := v1.RefusedAlert{
 				Pipeline: p.Name, Alert: r.ID.String(), Since: r.Since, LAM: r.LAM, Status: r.HTTPStatus, Answer: r.Said, Do: r.Do,
-				Reason: cmp.Or(r.What, r.LAM+" refuses it ("+httpAnswer(r.HTTPStatus)+")"),
+				Reason: cmp.Or(r.What, r.LAM+" rejects it ("+httpAnswer(r.HTTPStatus)+")"),
 			}
 			if p.Title != nil {
 				t := p.Title(r.ID)
@@ -99,7 +99,7 @@ func refusedFindings(s *v1.Status, leading bool) []finding {
 // httpAnswer is a status as people look it up.
 func httpAnswer(status int) string {
 	if status == 0 {
-		return "no answer"
+		return "no response"
 	}
 	return strings.TrimSpace(fmt.Sprintf("HTTP %d %s", status, http.StatusText(status)))
 }

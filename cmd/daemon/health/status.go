@@ -127,7 +127,7 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 		SetAside: setAside(in.Pipelines), NextTries: nextTries(in.leading(), in.Accounts),
 	}
 	if id := in.Elsewhere.Leader; id != "" {
-		s.Takeover.At, s.Takeover.Warnings = time.Time{}, append(s.Takeover.Warnings, id+" leads: after a takeover both nodes would deliver")
+		s.Takeover.At, s.Takeover.Warnings = time.Time{}, append(s.Takeover.Warnings, id+" is the leader: after a takeover both nodes would deliver")
 	}
 	s.Pipelines, s.Parked = m.pipelines(st, pipes)
 	s.SCOM, s.LAMs = in.endpoints()
@@ -326,7 +326,7 @@ func (in *Snapshot) warnings() []string {
 	}
 	for _, p := range in.Pipelines {
 		if p.Failures > 0 { // on some alerts: the types could not show it when the settings were read
-			out = append(out, fmt.Sprintf("%s: %d %s failed, and the alert was sent as if that key were not set; the last: %v",
+			out = append(out, fmt.Sprintf("%s: %d %s failed, and the alert was sent as if that key were not set; last error: %v",
 				p.Name, p.Failures, human.Plural(p.Failures, "expression", "expressions"), p.Failure))
 		}
 	}
@@ -359,17 +359,17 @@ func (in *Snapshot) clusterWarnings() []string {
 		out = append(out, loss.Text+"; "+loss.Do)
 	}
 	if c, ok := in.View.State.Conflict(); ok && time.Since(c.Found) < conflictShown {
-		out = append(out, fmt.Sprintf("both nodes changed the settings while they were apart: version %d, by %s, is kept but not in use; "+
-			"`scomconnector config show --version %[1]d` shows it, and `config rollback %[1]d` puts it into use", c.Kept.Version, c.Kept.Author))
+		out = append(out, fmt.Sprintf("both nodes changed the settings while they were disconnected: version %d, by %s, is kept but not in use; "+
+			"`scomconnector config show --version %[1]d` shows it, and `config rollback %[1]d` applies it", c.Kept.Version, c.Kept.Author))
 	}
 	n := in.Node
 	if len(n.Members) == 2 && len(n.Workers()) == 2 && n.Coordination == "raft" && n.PairTakeover == "availability" && in.View.Leading {
-		out = append(out, fmt.Sprintf("this pair has no witness: if the nodes lose each other for %v while both reach SCOM and a destination, "+
-			"both deliver until they meet again, so that "+
-			"changes arrive twice; a third member with Role Witness prevents that, and has the other node take over within seconds", n.TakeoverAfter))
+		out = append(out, fmt.Sprintf("this pair has no witness: if the nodes lose contact for %v while both reach SCOM and a destination, "+
+			"both deliver until they reconnect, so changes arrive twice. A third member with Role Witness prevents that, "+
+			"and allows a failover within seconds", n.TakeoverAfter))
 	}
 	if in.Return.Held != "" {
-		out = append(out, fmt.Sprintf("%s does not take over again yet: %s", in.Return.To, in.Return.Held))
+		out = append(out, fmt.Sprintf("the planned failover back to %s is postponed: %s", in.Return.To, in.Return.Held))
 	}
 	return out
 }

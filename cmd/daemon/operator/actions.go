@@ -54,7 +54,7 @@ func (a *Actions) ConfirmVanished() (int, error) {
 	running, done := a.delivery.Hold()
 	defer done()
 	if len(running) == 0 {
-		return 0, fmt.Errorf("%w; %s leads", api.ErrElsewhere, cmp.Or(a.View().Leader, "nobody"))
+		return 0, fmt.Errorf("%w; %s is the leader", api.ErrElsewhere, cmp.Or(a.View().Leader, "nobody"))
 	}
 	a.delivery.ConfirmGroup()
 	held := 0

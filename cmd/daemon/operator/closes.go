@@ -98,7 +98,7 @@ func (c Closes) unaccepted(err error, since time.Time) error {
 		why, _ := health.Leaderless(v)
 		return fmt.Errorf("%w: %s; waited %v for one", api.ErrNoLeader, why, waited)
 	case errors.Is(err, api.ErrUnknownOutcome) && errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%w: no answer within %v", api.ErrUnknownOutcome, waited)
+		return fmt.Errorf("%w: no response within %v", api.ErrUnknownOutcome, waited)
 	}
 	return err
 }
@@ -229,7 +229,7 @@ func (c Closes) ParkedRequests() []v1.ParkedRequest {
 	out := []v1.ParkedRequest{}
 	for _, p := range c.State.ParkedRequests() {
 		e := outboxEntry(p.Request)
-		e.Stands = "refused by SCOM"
+		e.Stands = "rejected by SCOM"
 		out = append(out, v1.ParkedRequest{OutboxEntry: e, Reason: p.Reason, ParkedAt: p.At})
 	}
 	return out

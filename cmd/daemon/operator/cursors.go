@@ -60,7 +60,7 @@ func (c Cursors) Rewind(ctx context.Context, o v1.RewindOrder, by string) (v1.Re
 		return v1.Rewound{}, fmt.Errorf("%w: %w", api.ErrRewind, err)
 	}
 	if !p.Started {
-		return v1.Rewound{}, fmt.Errorf("%w: %s has not read all open alerts yet; what it has not sent it will send", api.ErrRewind, p.Name)
+		return v1.Rewound{}, fmt.Errorf("%w: %s has not read all open alerts yet, and will send the rest anyway", api.ErrRewind, p.Name)
 	}
 	back := v1.Rewound{Pipeline: p.Name, From: p.Cursor.Time(), To: o.To.UTC(), Again: c.State.DeliveredSince(p.Name, alert.MillisOf(o.To))}
 	return back, c.rewind(ctx, p.Name, o.To, by)

@@ -32,7 +32,7 @@ func (l Leadership) Maintain(ctx context.Context, order v1.MaintenanceOrder, by 
 	}
 	if m.Role == cluster.Witness {
 		return v1.Leadership{}, failover.Refuse("name the Primary or the Secondary; a witness may be stopped at any time while the other two run",
-			"%s is a witness, which never leads: maintenance changes nothing for it", id)
+			"%s is a witness, which cannot become leader: it needs no maintenance mode", id)
 	}
 	if order.Action == "leave" {
 		return l.leave(ctx, id, by)
@@ -45,8 +45,9 @@ func (l Leadership) Maintain(ctx context.Context, order v1.MaintenanceOrder, by 
 func (l Leadership) enter(ctx context.Context, m cluster.MemberView, order v1.MaintenanceOrder, by string) (v1.Leadership, error) {
 	others := l.workersWithout(m.NodeID)
 	if len(others) == 0 {
-		return v1.Leadership{}, failover.Refuse("stop it when you must: nothing is delivered until it is back, and nothing is lost, since SCOM keeps the alerts",
-			"this cluster has one node that can lead, so that nobody could take over from %s", m.NodeID)
+		return v1.Leadership{}, failover.Refuse("stop it when you must: nothing is delivered until it runs again, and nothing is lost, "+
+			"since SCOM keeps the alerts",
+			"this cluster has only one node that can be the leader, so no failover from %s is possible", m.NodeID)
 	}
 	for _, other := range others {
 		if l.State.InMaintenance(other) {
@@ -62,7 +63,7 @@ func (l Leadership) enter(ctx context.Context, m cluster.MemberView, order v1.Ma
 		if err != nil {
 			return v1.Leadership{}, err
 		}
-		why := cluster.Reason{Cause: cluster.CauseMaintenance, Text: fmt.Sprintf("maintenance of %s, asked for by %s", m.NodeID, by)}
+		why := cluster.Reason{Cause: cluster.CauseMaintenance, Text: fmt.Sprintf("maintenance of %s, requested by %s", m.NodeID, by)}
 		if err := l.Failover.HandOver(ctx, to, why); err != nil {
 			return v1.Leadership{}, err
 		}
@@ -105,7 +106,8 @@ func (l Leadership) Transfer(ctx context.Context, order v1.TransferOrder, by str
 		others = l.workersWithout(v.Leader)
 	}
 	if len(others) == 0 {
-		return v1.Leadership{}, failover.Refuse("add a Secondary, so that the work can go on while this machine is away", "this cluster has one node that can lead")
+		return v1.Leadership{}, failover.Refuse("add a Secondary, so that delivery continues while this machine is down", "this cluster has only one node "+
+			"that can be the leader")
 	}
 	if order.To == v.Leader {
 		return l.now(), nil
@@ -114,7 +116,7 @@ func (l Leadership) Transfer(ctx context.Context, order v1.TransferOrder, by str
 	if err != nil {
 		return v1.Leadership{}, err
 	}
-	if err := l.Failover.HandOver(ctx, to, cluster.Reason{Cause: cluster.CauseTransfer, Text: "asked for by " + by}); err != nil {
+	if err := l.Failover.HandOver(ctx, to, cluster.Reason{Cause: cluster.CauseTransfer, Text: "requested by " + by}); err != nil {
 		return v1.Leadership{}, err
 	}
 	return l.now(), nil
@@ -127,7 +129,7 @@ func (l Leadership) workersWithout(id string) []string {
 // TakeOver implements api.Office.
 func (l Leadership) TakeOver(ctx context.Context, order v1.TakeoverOrder, by string) (v1.Leadership, error) {
 	if id := l.Failover.LeadingElsewhere(ctx); id != "" {
-		return v1.Leadership{}, fmt.Errorf("%w: %s answers on its page's address that it leads", api.ErrLeaderAlive, id)
+		return v1.Leadership{}, fmt.Errorf("%w: %s reports at its AdvertiseUrl that it is the leader", api.ErrLeaderAlive, id)
 	}
 	err := l.Members.TakeOver(ctx, by, order.Force)
 	switch {
@@ -157,9 +159,9 @@ func (l Leadership) RemoveMember(ctx context.Context, id, _ string) error {
 	case errors.Is(err, cluster.ErrUnknownOutcome), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w: %w", api.ErrUnknownOutcome, err)
 	}
-	do := "take it out of Members in every node.json, restart one node at a time, the leader last, then: scomconnector members remove " + id
+	do := "remove it from Members in every node.json, restart one node at a time, the leader last, then: scomconnector members remove " + id
 	if l.Node.Coordination == "etcd" {
-		do = "nothing is to be removed from an etcd: a node that no node.json names is no member"
+		do = "with etcd there is nothing to remove: a node is a member only while a node.json lists it"
 	}
 	return &api.Unfit{Err: failover.As(api.ErrUnfit, fmt.Errorf("%s was not removed: %w", id, err)), Hint: do}
 }
@@ -192,5 +194,5 @@ func (l Leadership) awaitLeader(ctx context.Context) (cluster.View, error) {
 
 func bothInMaintenance(id, other string) error {
 	return failover.Refuse("end that first: scomconnector maintenance leave "+other,
-		"%s is in maintenance already, and one of the two must be able to lead, so that %s cannot enter it, also with force", other, id)
+		"%s is in maintenance already, and one of the two must be able to be the leader, so %s cannot enter it, even with force", other, id)
 }

@@ -24,7 +24,7 @@ func (s Settings) PublicKeys(ctx context.Context) []v1.MemberKey {
 	var wg sync.WaitGroup
 	for i, m := range members {
 		if m.NodeID != v.NodeID && !m.Present() {
-			keys[i] = v1.MemberKey{Node: m.NodeID, Unanswered: m.NodeID + " is out of contact"}
+			keys[i] = v1.MemberKey{Node: m.NodeID, Unanswered: m.NodeID + " is unreachable"}
 			continue
 		}
 		wg.Go(func() {

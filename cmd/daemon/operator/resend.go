@@ -63,7 +63,7 @@ func (a *Actions) serveResend(_ context.Context, q errand) (resendAnswer, error)
 		i := slices.IndexFunc(running, func(p *poller.Pipeline) bool { return p.Status().Name == q.Pipeline })
 		if i < 0 {
 			done()
-			return nil, resendAnswer{Fault: faultNoPipeline, Text: a.Node.NodeID + " leads, and runs no pipeline of this name"}
+			return nil, resendAnswer{Fault: faultNoPipeline, Text: a.Node.NodeID + " is the leader, and runs no pipeline of this name"}
 		}
 		return func() resendAnswer {
 			defer done()
@@ -90,7 +90,7 @@ func resendAnswerOf(r poller.Resent, err error) resendAnswer {
 	case err != nil:
 		return fault(faultTermOver)
 	case r.Outcome == poller.StillRefused:
-		return resendAnswer{Fault: faultRefused, Text: fmt.Sprintf("%s answers %d: %s", r.LAM, r.Status, r.Answer)}
+		return resendAnswer{Fault: faultRefused, Text: fmt.Sprintf("%s returned %d: %s", r.LAM, r.Status, r.Answer)}
 	case r.Outcome == poller.Overtaken:
 		return resendAnswer{Status: v1.RetryOvertaken}
 	}
@@ -129,7 +129,7 @@ func (p Parked) Resend(ctx context.Context, pipeline, key string) (v1.ParkedRetr
 			continue
 		}
 		if begun {
-			return failed(api.ErrUnknownOutcome, "the destination has not answered yet")
+			return failed(api.ErrUnknownOutcome, "the destination has not responded yet")
 		}
 		return failed(api.ErrNoLeader, cmp.Or(err, ctx.Err()).Error())
 	}

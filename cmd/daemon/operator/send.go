@@ -58,7 +58,8 @@ func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, pipeline string, 
 	out := v1.Sent{SendOrder: o}
 	if a.State.Ordered(pipeline, id) {
 		out.Status = v1.SentWaiting
-		out.Text = "It is not sent yet. The cluster keeps the order: the alert is sent as soon as SCOM can be read and " + o.Destination + " takes events. The status page says what is away."
+		out.Text = "It is not sent yet. The request is saved: the alert is sent as soon as SCOM is reachable and " + o.Destination + " accepts " +
+			"events. The status page shows what is down."
 		return out, nil
 	}
 	var sent bool
@@ -71,10 +72,10 @@ func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, pipeline string, 
 	})
 	switch {
 	case !entry.At.IsZero() && (!entry.At.Equal(before.At) || entry.LAM == ""):
-		out.Status, out.Text = v1.SentParked, "It was refused, and is parked: "+human.Sentence(v1.OneLine(entry.Reason))+
+		out.Status, out.Text = v1.SentParked, "It was rejected, and is parked: "+human.Sentence(v1.OneLine(entry.Reason))+
 			" See: scomconnector parked show "+entry.Key.String()
 	case sent:
-		out.Status, out.Text = v1.SentDelivered, "It is delivered to "+o.Destination+"."
+		out.Status, out.Text = v1.SentDelivered, "It was delivered to "+o.Destination+"."
 	default:
 		return v1.Sent{}, fmt.Errorf("%w: %s", api.ErrNotShown, id)
 	}

@@ -173,7 +173,7 @@ func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, e
 		switch {
 		case m.NodeID == v.NodeID:
 		case !m.Present():
-			faults[i] = errors.New("out of contact")
+			faults[i] = errors.New("unreachable")
 		default:
 			wg.Go(func() { opinions[i], faults[i] = judgeCall.Ask(ctx, s.Peers, m.NodeID, judgeQuestion{text}) })
 		}

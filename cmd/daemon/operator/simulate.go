@@ -52,7 +52,7 @@ func (a *Actions) Simulate(ctx context.Context, text []byte, asked v1.SimulateQu
 func (a *Actions) serveSimulate(_ context.Context, q trialQuestion) (trialAnswer, error) {
 	answer, pending := a.trials.ask(q.ID, func() (func() trialAnswer, trialAnswer) {
 		if !a.trying.CompareAndSwap(false, true) {
-			return nil, trialAnswer{Fault: "another trial is under way: try again in half a minute"}
+			return nil, trialAnswer{Fault: "another simulation is in progress: retry in half a minute"}
 		}
 		return func() trialAnswer {
 			defer a.trying.Store(false)

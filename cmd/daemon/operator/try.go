@@ -47,7 +47,7 @@ func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
 		answer, err := tryCall.AskLeader(ctx, a.Peers, q)
 		switch {
 		case err != nil || answer.Fault == faultNoPipeline || answer.Fault == faultTermOver:
-			why := cmp.Or(answer.Text, "the leader does not answer")
+			why := cmp.Or(answer.Text, "the leader does not respond")
 			if err != nil {
 				why = err.Error()
 			}
@@ -80,14 +80,14 @@ func (a *Actions) beginTry(q errand) (run func() tryAnswer, refused tryAnswer) {
 	if q.What == v1.TrySCOM && !q.Unlocked {
 		for _, next := range a.status().NextTries {
 			if next.Account != "" {
-				return nil, tryAnswer{Fault: faultLogOn, Text: "SCOM refuses the log-on of " + next.Account + ". " + v1.LogOnWarning(next.LogOn)}
+				return nil, tryAnswer{Fault: faultLogOn, Text: "SCOM authentication failed for " + next.Account + ". " + v1.LogOnWarning(next.LogOn)}
 			}
 		}
 	}
 	running, done := a.delivery.Hold()
 	if len(running) == 0 {
 		done()
-		return nil, tryAnswer{Fault: faultNoPipeline, Text: a.Node.NodeID + " leads, and does not deliver yet"}
+		return nil, tryAnswer{Fault: faultNoPipeline, Text: a.Node.NodeID + " is the leader, but is not delivering yet"}
 	}
 	if !a.mayTry() {
 		done()
@@ -117,9 +117,9 @@ func (a *Actions) mayTry() bool {
 
 // tryAll tries what is away, and says of each server how that ended.
 func tryAll(ctx context.Context, what string, running []*poller.Pipeline) tryAnswer {
-	one, idle := tryLAM, "Every destination takes events: there is nothing to try."
+	one, idle := tryLAM, "All destinations accept events: there is nothing to retry."
 	if what == v1.TrySCOM {
-		one, idle = trySCOM, "SCOM is read: there is nothing to try."
+		one, idle = trySCOM, "SCOM is reachable: there is nothing to retry."
 	}
 	all := make([]tryAnswer, len(running))
 	var wg sync.WaitGroup
@@ -152,15 +152,15 @@ func tryLAM(ctx context.Context, p *poller.Pipeline) tryAnswer {
 	return awaitTry(ctx, p, func(s poller.Status) (tryAnswer, bool) {
 		switch {
 		case s.LAMAwaySince.IsZero():
-			text := before.LAMName + " takes events again"
+			text := before.LAMName + " accepts events again"
 			if s.Undelivered > 0 {
-				text += ": " + human.Count(s.Undelivered, "is on its way", "are on their way")
+				text += ": " + human.Count(s.Undelivered, "is being sent", "are being sent")
 			}
 			return tryAnswer{Works: true, Text: text + "."}, true
 		case failedAgain(before.LAMTries, s.LAMTries, before.LAMNextTry, s.LAMNextTry):
-			return tryAnswer{Text: vain(s.LAMBrief, " It is tried", s.LAMNextTry)}, true
+			return tryAnswer{Text: vain(s.LAMBrief, " It will be tried", s.LAMNextTry)}, true
 		}
-		return tryAnswer{Text: before.LAMName + " has not answered yet; the status page shows how it ends."}, false
+		return tryAnswer{Text: before.LAMName + " has not responded yet; the status page will show the result."}, false
 	})
 }
 
@@ -174,15 +174,15 @@ func trySCOM(ctx context.Context, p *poller.Pipeline) tryAnswer {
 	return awaitTry(ctx, p, func(s poller.Status) (tryAnswer, bool) {
 		switch {
 		case s.SCOMTries == 0:
-			return tryAnswer{Works: true, Text: before.SCOMConsole + " answers again, and is read."}, true
+			return tryAnswer{Works: true, Text: before.SCOMConsole + " is reachable again and is being polled."}, true
 		case failedAgain(before.SCOMTries, s.SCOMTries, before.SCOMNextTry, s.SCOMNextTry):
 			next := s.SCOMNextTry
 			if s.SCOMFault == alert.FaultAuth { // which says itself when the next log-on is
 				next = time.Time{}
 			}
-			return tryAnswer{Text: vain(s.SCOMBrief, " It is asked", next)}, true
+			return tryAnswer{Text: vain(s.SCOMBrief, " It will be polled", next)}, true
 		}
-		return tryAnswer{Text: before.SCOMConsole + " has not answered yet; the status page shows how it ends."}, false
+		return tryAnswer{Text: before.SCOMConsole + " has not responded yet; the status page will show the result."}, false
 	})
 }
 

@@ -77,7 +77,7 @@ func (c Call[Q, A]) Ask(ctx context.Context, p *Peers, member string, q Q) (answ
 		return answer, err
 	}
 	if err := json.Unmarshal(body, &answer); err != nil {
-		return answer, fmt.Errorf("%s answers what this node does not understand: %w; run the same version on all nodes", member, err)
+		return answer, fmt.Errorf("%s sent a response that this node does not understand: %w; run the same version on all nodes", member, err)
 	}
 	return answer, nil
 }

@@ -119,7 +119,7 @@ func (c *Comparison) notSent(s graze.Alert, reason string) {
 func (c *Comparison) compare(a *alert.Alert) {
 	event, err := c.ours.Append(nil, a)
 	if err != nil {
-		c.Skip(a.ID, fmt.Sprint("no event can be made of it: ", err))
+		c.Skip(a.ID, fmt.Sprint("it cannot be converted to an event: ", err))
 		return
 	}
 	ours := graze.FieldsOf(event)

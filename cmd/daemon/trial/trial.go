@@ -127,7 +127,7 @@ func eventOf(n *normalise.Normaliser, a *alert.Alert) string {
 	}
 	b, err := n.Append(nil, a)
 	if err != nil {
-		return "no event can be made of it: " + err.Error()
+		return "it cannot be converted to an event: " + err.Error()
 	}
 	return human.Clip(string(b), maxEvent)
 }
@@ -280,7 +280,7 @@ func (t *Trial) Result() v1.SimulatedDestination {
 		warn("An expression fails %d times: %v. Then the default stays, and %s lets the %s through.", n, err, t.of.aFilter, t.of.one)
 	}
 	if t.tried < few && !t.whole {
-		warn("Only %d %s to try it on: that says little.", t.tried, t.of.many)
+		warn("Only %d %s to test with: the result may not be representative.", t.tried, t.of.many)
 	}
 	return r
 }

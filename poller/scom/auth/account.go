@@ -174,7 +174,8 @@ func (a *Account) Begin(ctx context.Context, now time.Time) (err error) {
 	defer cancel()
 	refused, err := a.book.Begin(ctx, a.Name, a.secret, now, a.Pause(0))
 	if err != nil {
-		return &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseCluster, Unsent: true, Err: fmt.Errorf("the log-on of %s waits: %w", a.Name, err)}
+		return &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseCluster, Unsent: true, Err: fmt.Errorf("the logon of %s is "+
+			"paused: %w", a.Name, err)}
 	}
 	if refused.Number > 0 {
 		a.mu.Lock()
@@ -291,7 +292,7 @@ func (a *Account) Refuse(ctx context.Context, console string, cause alert.Cause,
 	a.mu.Lock()
 	a.booked = err == nil
 	a.mu.Unlock()
-	a.log.Debug("log-on refused, the account is left alone for a while: correct user and password", "console", console,
+	a.log.Debug("SCOM authentication failed; logons are paused to avoid a lockout: correct user and password", "console", console,
 		"user", a.Name, "reason", reason, "until", r.Until.UTC().Format("15:04:05 UTC"))
 	return a.leftAlone(r)
 }
@@ -358,7 +359,7 @@ func (a *Account) Next(now time.Time) (at time.Time, number int) {
 
 // LeftAlone ends the words of each failure that is caused by the pause after a refused log-on, and
 // by no console.
-const LeftAlone = "so that the account is not locked"
+const LeftAlone = "to avoid a lockout"
 
 // Paused is the failure to report while no log-on may be made, else nil.
 func (a *Account) Paused(now time.Time) *rest.Failure {
@@ -377,11 +378,11 @@ func (a *Account) leftAlone(r Refused) *rest.Failure {
 	f := &rest.Failure{Class: alert.FaultAuth, Cause: cmp.Or(r.Cause, alert.CauseLogOn), Away: true, Unsent: true}
 	if r.NoVerdict {
 		f.Cause = alert.CauseNoVerdict
-		f.Plain = fmt.Sprintf("gave no verdict on the last two log-ons of %s; next try %s", a.Name, next.Format("15:04 UTC"))
-		f.Err = fmt.Errorf("log-on of %s: "+NoVerdict+" on the last two; the next try is at %s, "+LeftAlone, a.Name, next.Format("15:04:05 UTC"))
+		f.Plain = fmt.Sprintf("neither accepted nor rejected the last two logons of %s; next retry at %s", a.Name, next.Format("15:04 UTC"))
+		f.Err = fmt.Errorf("logon of %s: "+NoVerdict+" for the last two; the next retry is at %s, "+LeftAlone, a.Name, next.Format("15:04:05 UTC"))
 		return f
 	}
-	f.Plain = fmt.Sprintf("refuses the log-on of %s (%s); next try %s", a.Name, r.Brief(), next.Format("15:04 UTC"))
+	f.Plain = fmt.Sprintf("reports that authentication failed for %s (%s); next retry at %s", a.Name, r.Brief(), next.Format("15:04 UTC"))
 	f.Err = &RefusedError{RefusedAccount{a.Name, r}}
 	return f
 }
@@ -390,16 +391,16 @@ func (a *Account) leftAlone(r Refused) *rest.Failure {
 type RefusedError struct{ RefusedAccount }
 
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("%s: correct user and password; the next try is at %s, "+LeftAlone, e.Said(), e.Until.UTC().Format("15:04:05 UTC"))
+	return fmt.Sprintf("%s: correct user and password; the next retry is at %s, "+LeftAlone, e.Said(), e.Until.UTC().Format("15:04:05 UTC"))
 }
 
 // Said is the refusal without the pause and the cure.
 func (e *RefusedError) Said() string {
-	return fmt.Sprintf("log-on of %s was refused (%s)", e.Account, e.Reason)
+	return fmt.Sprintf("authentication failed for %s (%s)", e.Account, e.Reason)
 }
 
 // NoVerdict is in the words of failures after two log-ons without a known outcome.
-const NoVerdict = "there was no verdict"
+const NoVerdict = "there was no result"
 
 // noBook is for a client outside of a cluster, which remembers refusals by itself.
 type noBook struct{}

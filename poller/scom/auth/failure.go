@@ -10,7 +10,7 @@ import (
 // LogOnError is an error during a log-on. Reason is for messages that name the log-on themselves.
 type LogOnError struct{ Reason error }
 
-func (e LogOnError) Error() string { return "log-on: " + e.Reason.Error() }
+func (e LogOnError) Error() string { return "logon: " + e.Reason.Error() }
 func (e LogOnError) Unwrap() error { return e.Reason }
 
 // logOnFailure is a log-on that failed before SCOM got the request.

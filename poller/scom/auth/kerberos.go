@@ -143,7 +143,7 @@ func (t *tickets) explain(req *http.Request) error {
 		return nil
 	}
 	return logOnFailure(alert.CauseServiceName,
-		"the console refuses the ticket for %s: does this name belong to the account that the web console runs under (setspn -L), "+
+		"the console rejects the ticket for %s: does this name belong to the account that the web console runs under (setspn -L), "+
 			"and are the clocks within five minutes? If not, set ServicePrincipalName",
 		t.to.Service)
 }
@@ -307,7 +307,8 @@ func kdcWords(err error) string {
 
 // explainKDC is a failure that says nothing about the account.
 func (t *tickets) explainKDC(err error) *rest.Failure {
-	f := &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseRealm, Away: true, Unsent: true, Err: fmt.Errorf("log-on: no ticket from %s: %s", t.realm, t.to.Hide(rest.Clip(err.Error())))}
+	f := &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseRealm, Away: true, Unsent: true, Err: fmt.Errorf("logon: "+
+		"no ticket from %s: %s", t.realm, t.to.Hide(rest.Clip(err.Error())))}
 	switch code := kdcError.FindString(err.Error()); code {
 	case "KDC_ERR_S_PRINCIPAL_UNKNOWN":
 		f = logOnFailure(alert.CauseServiceName, "the realm %s knows no service %s (%s): register it (setspn -S), "+
@@ -315,7 +316,7 @@ func (t *tickets) explainKDC(err error) *rest.Failure {
 	case "KRB_AP_ERR_SKEW":
 		f = logOnFailure(alert.CauseClock, "the clock of this machine and that of %s are more than five minutes apart (%s): set the clock", t.realm, code)
 	case "KDC_ERR_ETYPE_NOSUPP":
-		f = logOnFailure(alert.CauseEncryption, "%s offers no encryption that we speak (%s): allow AES for the account", t.realm, code)
+		f = logOnFailure(alert.CauseEncryption, "%s offers no supported encryption type (%s): allow AES for the account", t.realm, code)
 	}
 	return f
 }

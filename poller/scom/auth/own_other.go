@@ -6,5 +6,5 @@ import "errors"
 
 // newOwnAccount is for Windows, where a service has an account that the directory knows.
 func newOwnAccount(string) (proof, error) {
-	return nil, errors.New("only a service on Windows has an account of its own that a web console knows: set user and password")
+	return nil, errors.New("only a Windows service can log on to a web console with its own account: set user and password")
 }

@@ -37,7 +37,7 @@ func (h *ownHandshake) next(challenge []byte) (message []byte, err error) {
 		return message, err
 	}
 	if h.done {
-		return nil, fmt.Errorf("the console still asks for a log-on after the last message that Windows has for %s", h.spn)
+		return nil, fmt.Errorf("the console still asks for a logon after the last message that Windows has for %s", h.spn)
 	}
 	h.done, message, err = h.ctx.Update(challenge)
 	return message, err

@@ -178,7 +178,7 @@ func (p *pool) logOn(ctx context.Context, c *conn, scheme string) error {
 }
 
 // errMoved: the connection was lost between two messages of a handshake, before the one that proves anything.
-var errMoved = errors.New("the console dropped the connection in the middle of the log-on")
+var errMoved = errors.New("the console dropped the connection during the logon")
 
 // handshake sends req with a log-on of its own, and returns the answer to its last message. With
 // judge, that answer is a verdict on the account.
@@ -247,7 +247,7 @@ func (p *pool) handshakeOnce(c *conn, req *http.Request, scheme string) (*http.R
 		}
 		challenge, conn = next, on
 	}
-	return nil, rest.Failf(alert.CauseNoWindows, "log-on: the console still asks for a log-on after %d messages", most)
+	return nil, rest.Failf(alert.CauseNoWindows, "logon: the console still asks for a logon after %d messages", most)
 }
 
 // lost marks a connection that ended before anything was proved, which may be tried again, with

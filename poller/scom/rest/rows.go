@@ -15,10 +15,10 @@ import (
 
 var (
 	errRowTooLarge = errors.New("the row is too large, even with its long texts shortened")
-	errNoRows      = errors.New("the answer has no rows")
+	errNoRows      = errors.New("the response has no rows")
 
 	// ErrHTML is an answer that is not SCOM's: SCOM sends JSON.
-	ErrHTML = errors.New("HTML came instead of JSON: wrong path in the console's URL, or a log-on page")
+	ErrHTML = errors.New("got HTML instead of JSON: wrong path in the console's URL, or a logon page")
 )
 
 // RowsReader reads the answer of data/alert as a stream: one row is in memory at a time. Not safe
@@ -95,7 +95,7 @@ func (r *RowsReader) Read(body io.Reader, row func(alert.Row) error) (int, error
 			return n, err
 		}
 		if kind != ']' {
-			return n, errors.New("more than one answer came")
+			return n, errors.New("got more than one response")
 		}
 	}
 	r.peek()
@@ -105,7 +105,7 @@ func (r *RowsReader) Read(body io.Reader, row func(alert.Row) error) (int, error
 	case err != nil:
 		return n, err
 	}
-	return n, errors.New("something follows the end of the answer")
+	return n, errors.New("something follows the end of the response")
 }
 
 // skipPreamble passes over blanks and the byte order mark that .NET likes to send, and detects HTML
@@ -114,7 +114,7 @@ func (r *RowsReader) skipPreamble() error {
 	for {
 		head, err := r.in.Peek(1)
 		if err == io.EOF {
-			return errors.New("the answer is empty")
+			return errors.New("the response is empty")
 		}
 		if err != nil {
 			return err
@@ -147,7 +147,7 @@ func (r *RowsReader) mark(most int64) {
 func (r *RowsReader) object(row func(alert.Row) error) (n int, err error) {
 	if kind := r.peek(); kind != '{' {
 		_, err := r.dec.ReadToken()
-		return 0, cmp.Or(err, errors.New("the answer is not a JSON object"))
+		return 0, cmp.Or(err, errors.New("the response is not a JSON object"))
 	}
 	if _, err := r.dec.ReadToken(); err != nil {
 		return 0, err
@@ -349,7 +349,7 @@ type SaidError string
 func (e SaidError) Error() string { return "SCOM says: " + string(e) }
 
 // errTooMuch is capReader's answer when a value needs more bytes than it may have.
-var errTooMuch = errors.New("a single value of the answer is too large")
+var errTooMuch = errors.New("a single value of the response is too large")
 
 // capReader refuses to read on while the value that began at from would exceed most bytes.
 type capReader struct {

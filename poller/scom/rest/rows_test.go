@@ -184,7 +184,7 @@ func TestAnswersInUnusualShapes(t *testing.T) {
 		{`{"rows":[` + row + ` ` + row + `]}`, 1, "invalid character"},
 		{`{"rows":[` + row + `]}<html>`, 1, "invalid character"},
 		{`{"rows":[` + row + `]}{}`, 1, "something follows"},
-		{`[{"rows":[` + row + `]},{"rows":[]}]`, 1, "more than one answer"},
+		{`[{"rows":[` + row + `]},{"rows":[]}]`, 1, "more than one response"},
 	} {
 		for name, r := range map[string]io.Reader{"whole": strings.NewReader(c.answer), "byte by byte": iotest.OneByteReader(strings.NewReader(c.answer))} {
 			rows, err := readAll(r)

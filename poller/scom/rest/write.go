@@ -43,7 +43,7 @@ func StatesRequest(ids []alert.ID, state uint8, comment string) ([]byte, error) 
 }
 
 // ErrUnreadable is an answer in none of the known forms.
-var ErrUnreadable = errors.New("the answer has no known form")
+var ErrUnreadable = errors.New("the response has an unknown format")
 
 // unwrap takes away the array of one in which the documentation prints answers.
 func unwrap(body []byte) []byte {
@@ -67,7 +67,7 @@ func ParseVerdict(body []byte) (verdict, ok bool) {
 }
 
 // Wordless is the text of a refusal without one.
-const Wordless = "SCOM refuses without saying why"
+const Wordless = "SCOM rejects it without a reason"
 
 // ParseStates reads the answer to alertResolutionStates. A success may carry a failure full of
 // nulls, a refusal comes with status 200, and the documentation of 2018 has a bare boolean.

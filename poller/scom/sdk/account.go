@@ -107,7 +107,7 @@ func (c *connection) isReady() bool {
 // for an answer: that would not know whether a change was made, and take SCOM for unreachable.
 const logOnPatience = 5 * time.Second
 
-var errLoggingOn = errors.New("the program that speaks to SCOM's SDK is still logging on")
+var errLoggingOn = errors.New("the SDK helper (scomsdk.exe) is still logging on")
 
 // wait returns the connection once its log-on is over.
 func (c *connection) wait(ctx context.Context) (*connection, error) {
@@ -207,17 +207,18 @@ func verdictOf(err error) verdict {
 // open finds or makes the account, and starts the processes that it lacks. The caller holds mu.
 func (g *Gateway) open(id identity, c credentials, now time.Time) (*account, error) {
 	if g.closed {
-		return nil, logOnError{verdict: verdict{status: http.StatusServiceUnavailable, message: "the gateway is stopping"}}
+		return nil, logOnError{verdict: verdict{status: http.StatusServiceUnavailable, message: "the SDK gateway is stopping"}}
 	}
 	if r, ok := g.refused[id.hash]; ok && now.Before(r.until) {
 		v := r.verdict
-		v.message += fmt.Sprintf(" (SCOM is asked again after %s, so that the account is not locked)", r.until.UTC().Format("15:04:05 UTC"))
+		v.message += fmt.Sprintf(" (SCOM is queried again after %s, to avoid a lockout)", r.until.UTC().Format("15:04:05 UTC"))
 		return nil, logOnError{verdict: v}
 	}
 	a := g.accounts[id]
 	if a == nil {
 		if len(g.accounts) >= maxAccounts {
-			return nil, logOnError{verdict: verdict{status: http.StatusServiceUnavailable, message: fmt.Sprintf("the gateway serves %d accounts at most", maxAccounts)}}
+			return nil, logOnError{verdict: verdict{status: http.StatusServiceUnavailable, message: fmt.Sprintf("the SDK gateway serves %d "+
+				"accounts at most", maxAccounts)}}
 		}
 		a = &account{name: c.name(), deserted: now, events: c.events}
 		g.accounts[id] = a

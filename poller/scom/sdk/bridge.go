@@ -54,7 +54,7 @@ type bridge struct {
 }
 
 var (
-	errGone = errors.New("the program that speaks to SCOM's SDK has ended")
+	errGone = errors.New("the SDK helper (scomsdk.exe) has exited")
 	errBusy = errors.New("too many requests wait for SCOM's SDK")
 )
 
@@ -210,7 +210,7 @@ func (b *bridge) exchange(ctx context.Context, request string, line []byte, row 
 		case '-':
 			f := &failure{}
 			if err := json.Unmarshal(l[1:], f); err != nil {
-				return nil, b.lost(fmt.Errorf("the program that speaks to SCOM's SDK makes no sense: %w", err))
+				return nil, b.lost(fmt.Errorf("the SDK helper (scomsdk.exe) sent invalid output: %w", err))
 			}
 			b.suspect.Store(f.judge().status >= 500)
 			return nil, f
@@ -251,7 +251,7 @@ func (b *bridge) line() ([]byte, error) {
 			l = b.long
 		}
 		if len(l) == 1 {
-			return nil, errors.New("the program that speaks to SCOM's SDK sent an empty line")
+			return nil, errors.New("the SDK helper (scomsdk.exe) sent an empty line")
 		}
 		return l[:len(l)-1], nil
 	}

@@ -77,7 +77,7 @@ func (m Missing) Error() string { return m.What + ": " + m.Do }
 func (m Missing) Brief() string { return m.What }
 
 // errElsewhere is for systems on which SCOM's console does not run.
-var errElsewhere = Missing{"SCOM's SDK exists for Windows alone, and this is " + runtime.GOOS,
+var errElsewhere = Missing{"SCOM's SDK exists only for Windows, and this is " + runtime.GOOS,
 	`run "scomconnector gateway" on a Windows machine with SCOM's console, and use its URL here`}
 
 // fileVersion reads the version that Windows shows for a file, "" if it has none.

@@ -165,13 +165,13 @@ func (g *Gateway) learn(r *request, err error, v verdict) {
 		g.log.Debug("refused", "request", r.kind, "status", v.status, "reason", v.message) // the caller's own affair
 		return
 	}
-	g.complain(r.kind, "SCOM's SDK did not do what was asked for", err.Error(), "request", r.kind)
+	g.complain(r.kind, "a request to SCOM's SDK failed", err.Error(), "request", r.kind)
 }
 
 // did notes that a call has worked.
 func (g *Gateway) did(r *request) {
 	if g.works(r.kind) {
-		g.log.Info("SCOM's SDK answers again", "request", r.kind)
+		g.log.Info("SCOM's SDK responds again", "request", r.kind)
 	}
 }
 
