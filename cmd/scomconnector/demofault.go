@@ -17,14 +17,14 @@ type demoFault struct {
 }
 
 var demoFaults = []demoFault{
-	{"lam", "the LAM answers 502", func(s *stage) { s.lam.Set(publishertest.Faults{Status: 502}) }},
-	{"scom", "SCOM's web console answers 503", func(s *stage) { s.console.Set(scomtest.Faults{Status: 503}) }},
-	{"logon", "SCOM refuses the log-on", func(s *stage) {
+	{"lam", "Moogsoft's LAM returns HTTP 502", func(s *stage) { s.lam.Set(publishertest.Faults{Status: 502}) }},
+	{"scom", "SCOM's web console returns HTTP 503", func(s *stage) { s.console.Set(scomtest.Faults{Status: 503}) }},
+	{"logon", "authentication to SCOM fails", func(s *stage) {
 		s.console.Set(scomtest.Faults{WrongPassword: true})
 		s.console.DropSessions()
 	}},
-	{"alert", "the LAM refuses one alert, and takes all others", func(s *stage) {
-		const name = "Report with a text that is refused"
+	{"alert", "the LAM rejects one alert and accepts all others", func(s *stage) {
+		const name = "Report with a text that is rejected"
 		s.lam.Set(publishertest.Faults{RefuseIf: func(event []byte) bool { return bytes.Contains(event, []byte(name)) }})
 		s.group.Raise(scomtest.Alert{Name: name, Description: "DROP TABLE reports", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
 	}},

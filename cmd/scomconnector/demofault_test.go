@@ -21,7 +21,7 @@ func TestTheDemosFaults(t *testing.T) {
 		h.ServeHTTP(w, r)
 		return w.Code
 	}
-	const fine, refused = `{"events":[{"signature":"a","severity":5}]}`, `{"events":[{"signature":"Report with a text that is refused","severity":5}]}`
+	const fine, refused = `{"events":[{"signature":"a","severity":5}]}`, `{"events":[{"signature":"Report with a text that is rejected","severity":5}]}`
 	account := scomtest.DefaultAccount
 	logon := fmt.Sprintf("%q", base64.StdEncoding.EncodeToString([]byte("(Network):"+account.User+":"+account.Password)))
 	for name, want := range map[string][3]int{ // of the LAM for a fine event and for the other, and of the console for a log-on

@@ -1,15 +1,18 @@
 package main
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/human"
 	"scomconnector/poller/retry"
@@ -17,141 +20,185 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-// demoLeads is how long the Primary may take until it leads.
-const demoLeads = 30 * time.Second
+const (
+	// demoPatience is how long the demo waits for each thing that it shows.
+	demoPatience = 30 * time.Second
+	// maxDemoEvents is when a simulated destination forgets, so that a demo may run for days.
+	maxDemoEvents = 250_000
+)
 
-// show prints the status page's address once the Primary
-// leads, then what arrives at the LAM, until ctx ends.
-func (s *stage) show(ctx context.Context, out io.Writer, storm int, fault demoFault) error {
-	began := time.Now()
-	s.group.Populate(40, 6*time.Hour)
+// show prints the addresses and what the examples did, and then keeps SCOM busy until ctx ends. With all flags that takes fewer
+// than 24 lines of 80 characters, so the addresses stay on the screen.
+func (s *stage) show(ctx context.Context, out *demoScreen, o demoOptions) error {
+	s.group.Populate(10, 6*time.Hour)
 	if err := s.awaitLeader(ctx, s.nodes[0].url); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "\nstatus page of the Primary, which leads:  %s\n", s.nodes[0].url)
-	fmt.Fprintf(out, "the others:                               %s  %s\nCtrl-C ends the demo\n\n", s.nodes[1].url, s.nodes[2].url)
-	if s.workspace != nil {
-		fmt.Fprint(out, "what ends with \"-> workspace\" has arrived in the simulated workspace of Azure, the rest at the LAM\n\n")
+	out.line("\nOpen %s in a browser. Ctrl-C stops the demo.", s.nodes[0].url)
+	out.line("That is the Primary, which is the leader. The other nodes are at\n%s (Secondary) and %s (witness).", s.nodes[1].url, s.nodes[2].url)
+	if err := s.examples(ctx, out); err != nil {
+		return err
 	}
-
-	life, end := context.WithCancel(ctx)
-	defer end()
-	var lives sync.WaitGroup
-	lives.Go(func() {
-		if err := s.group.Live(life, scomtest.LifeOptions{PerMinute: 40}); life.Err() == nil {
-			fmt.Fprintln(out, "the simulated SCOM has stopped:", err)
-		}
-	})
-	if s.workspace != nil {
-		lives.Go(func() { s.showRows(life, out) })
-	}
-	defer lives.Wait()
-	defer end()
-	seen := 0
-	if storm > 0 {
-		var err error
-		if seen, err = s.storm(ctx, out, storm); err != nil {
+	if o.storm > 0 {
+		if err := s.storm(ctx, out, o.storm); err != nil {
 			return err
 		}
 	}
-	for {
-		if err := s.lam.WaitFor(ctx, seen+1); err != nil {
-			return ctx.Err()
-		}
-		if fault.begin != nil { // something has arrived
-			fmt.Fprintf(out, "from now on %s\n", fault.what)
-			fault.begin(s)
-			fault.begin = nil
-		}
-		all := s.lam.Received()
-		for _, e := range all[seen:] {
-			printEvent(out, e, began)
-		}
-		if seen = len(all); seen > maxDemoEvents {
-			s.lam.Forget()
-			seen = 0
-		}
+	if o.fault.begin != nil {
+		o.fault.begin(s)
+		out.line("Simulated fault: %s.", o.fault.what)
 	}
+	var counting sync.WaitGroup
+	defer counting.Wait()
+	counting.Go(func() { s.count(ctx, out) })
+	return s.group.Live(ctx, scomtest.LifeOptions{PerMinute: 30})
 }
 
-// maxDemoEvents is when the simulated LAM forgets, so that a demo may run for days.
-const maxDemoEvents = 250_000
+// examples raises three alerts, and says what became of each once the simulators show it.
+func (s *stage) examples(ctx context.Context, out *demoScreen) error {
+	raise := func(host, name string, severity int) string {
+		return s.group.Raise(scomtest.Alert{Name: name, Description: "An example of the demo.", Severity: severity, Priority: 1, PrincipalName: host + ".contoso.com"})
+	}
+	warning := raise("web03", "Certificate expires in 20 days", scomtest.Warning)
+	failure := raise("sql07", "Database log is full", scomtest.Error)
+	closed := raise("app12", "Backup job failed", scomtest.Error)
+	var names []string
+	for _, r := range s.receivers() {
+		names = append(names, r.name)
+		if err := demoAwait(ctx, "no alert reached "+r.name, func(context.Context) bool { return r.has(failure) && r.has(closed) }); err != nil {
+			return err
+		}
+	}
+	if err := demoAwait(ctx, "the warning did not reach Moogsoft", func(context.Context) bool { return s.receivers()[0].has(warning) }); err != nil {
+		return err
+	}
+	out.line("\nSCOM and the destinations are simulated. Find these on the Alerts page:")
+	out.line("  sql07  an error, delivered to %s", human.List(names, "and"))
+	out.line("  web03  a warning, delivered to Moogsoft and filtered out for ServiceNow")
+	if err := s.closeFromMoogsoft(ctx, closed); err != nil {
+		return err
+	}
+	out.line("  app12  closed in Moogsoft; the connector has closed it in SCOM too\n")
+	return nil
+}
 
-// storm raises n alerts at once and shows how fast they are
-// delivered. It returns how many events the LAM has then.
-func (s *stage) storm(ctx context.Context, out io.Writer, n int) (int, error) {
-	before := s.lam.Counts().Events
-	fmt.Fprintf(out, "a storm: %d alerts at once\n", n)
-	start := time.Now()
+// closeFromMoogsoft sends the request that the moobot sends when an operator closes an alert, and waits until SCOM has closed it.
+func (s *stage) closeFromMoogsoft(ctx context.Context, id string) error {
+	body := fmt.Sprintf(`{"id": %q, "detail": "Closed"}`, id)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.nodes[0].url+"/event_post/", strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return fmt.Errorf("send the close request: %w", err)
+	}
+	resp.Body.Close()
+	return demoAwait(ctx, "the close request was answered with HTTP "+resp.Status+", but SCOM did not close the alert", func(context.Context) bool {
+		a, _ := s.group.Get(id)
+		return a.ResolutionState == scomtest.Closed
+	})
+}
+
+// storm raises n alerts at once and shows how fast they are delivered to Moogsoft.
+func (s *stage) storm(ctx context.Context, out *demoScreen, n int) error {
+	before, start := s.lam.Counts().Events, time.Now()
 	raised := make(chan error, 1)
 	go func() {
 		_, err := s.group.Storm(ctx, n, 2*time.Second)
 		raised <- err
 	}()
-	for {
-		got := s.lam.Counts().Events - before
-		fmt.Fprintf(out, "\r  %7d of %d delivered, %5.1f s ", min(got, n), n, time.Since(start).Seconds())
-		if got >= n {
-			break
-		}
-		if !retry.Sleep(ctx, 500*time.Millisecond) {
-			return 0, errors.Join(ctx.Err(), <-raised)
+	for got := 0; got < n; got = s.lam.Counts().Events - before {
+		out.progress(fmt.Sprintf("Storm: %s of %s alerts delivered", human.Number(got), human.Number(n)))
+		if !retry.Sleep(ctx, 100*time.Millisecond) {
+			return errors.Join(ctx.Err(), <-raised)
 		}
 	}
-	fmt.Fprintf(out, "\n  done: %.0f alerts/s, %d of them twice\n\n", float64(n)/time.Since(start).Seconds(), s.lam.Counts().Duplicates)
-	return s.lam.Counts().Events, <-raised
+	took := time.Since(start).Seconds()
+	out.line("Storm: %s delivered in %.1f s (%s/s), %s.", human.Count(n, "alert", "alerts"), took, human.Number(int(float64(n)/took)),
+		human.Count(s.lam.Counts().Duplicates, "duplicate", "duplicates"))
+	return <-raised
 }
 
-// printEvent prints one line: time, severity, host, name, and how long after SCOM's own time it
-// arrived, unless that was before the demo.
-func printEvent(out io.Writer, e publishertest.Event, began time.Time) {
-	var body struct {
-		Source, Type string
-		Severity     int
-		CustomInfo   struct {
-			Scom struct {
-				LastModified time.Time `json:"lastModified"`
-			} `json:"scom"`
-		} `json:"custom_info"`
+// count keeps the totals on the last line until ctx ends.
+func (s *stage) count(ctx context.Context, out *demoScreen) {
+	forgotten := map[string]int{} // Forget also resets the totals
+	for range retry.Every(ctx, time.Second) {
+		var totals []string
+		for _, r := range s.receivers() {
+			n := r.Counts().Events
+			totals = append(totals, human.Number(forgotten[r.name]+n)+" to "+r.name)
+			if n > maxDemoEvents {
+				r.Forget()
+				forgotten[r.name] += n
+			}
+		}
+		out.progress("Delivered: " + strings.Join(totals, ", "))
 	}
-	if err := json.Unmarshal(e.Body, &body); err != nil {
-		return // cannot be: the LAM accepts only valid JSON
+}
+
+// receivers are the simulators of all destinations, Moogsoft first.
+func (s *stage) receivers() []demoReceiver {
+	return append([]demoReceiver{{"Moogsoft", s.lam}}, s.others...)
+}
+
+// has reports whether the destination has accepted an event of the alert. Each type of destination has its id in another field.
+func (r demoReceiver) has(id string) bool {
+	return slices.ContainsFunc(r.Received(), func(e publishertest.Event) bool { return bytes.Contains(e.Body, []byte(id)) })
+}
+
+// awaitLeader asks the node as a load balancer would.
+func (s *stage) awaitLeader(ctx context.Context, url string) error {
+	node := client.New(url, "")
+	return demoAwait(ctx, "the Primary did not become leader", func(ctx context.Context) bool {
+		leads, err := node.Leads(ctx)
+		return err == nil && leads
+	})
+}
+
+// demoAwait waits for a condition. failure says what went wrong if that takes too long.
+func demoAwait(ctx context.Context, failure string, done func(context.Context) bool) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, demoPatience, fmt.Errorf("%s within %v", failure, demoPatience))
+	defer cancel()
+	for !done(ctx) {
+		if !retry.Sleep(ctx, 50*time.Millisecond) {
+			return context.Cause(ctx)
+		}
 	}
-	after := ""
-	if t := body.CustomInfo.Scom.LastModified; t.After(began) {
-		after = fmt.Sprintf("%5.1f s after SCOM", e.At.Sub(t).Seconds())
-	}
-	words := [...]string{"clear", "indeterminate", "warning", "minor", "major", "critical"}
-	word := "?"
-	if body.Severity >= 0 && body.Severity < len(words) {
-		word = words[body.Severity]
-	}
-	fmt.Fprintf(out, "%s  %-13s %-28s %-60s %s\n", e.At.Local().Format("15:04:05"), word, clip(body.Source, 28), clip(body.Type, 60), after)
+	return nil
 }
 
 // clip is the beginning of a text in one line.
 func clip(s string, n int) string { return human.Clip(v1.OneLine(s), n) }
 
-// awaitLeader asks the node as a load balancer would.
-func (s *stage) awaitLeader(ctx context.Context, url string) error {
-	ctx, cancel := context.WithTimeout(ctx, demoLeads)
-	defer cancel()
-	for {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/leader", http.NoBody)
-		if err != nil {
-			return err
-		}
-		if resp, err := http.DefaultClient.Do(req); err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == http.StatusOK {
-				return nil
-			}
-		}
-		if !retry.Sleep(ctx, 50*time.Millisecond) {
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return fmt.Errorf("the Primary did not lead within %v", demoLeads)
-			}
-			return ctx.Err()
-		}
+// demoScreen is the demo's output. One goroutine at a time uses it.
+type demoScreen struct {
+	to       io.Writer
+	terminal bool
+	closed   func() // called when nobody reads any more
+	width    int    // of the progress line that is on the screen
+}
+
+// line prints text that stays, in place of the progress line.
+func (s *demoScreen) line(format string, args ...any) {
+	if s.width > 0 {
+		s.progress("")
+		s.write("\r")
+	}
+	s.write(fmt.Sprintf(format, args...) + "\n")
+}
+
+// progress replaces the last line of a terminal, without escape sequences, which older consoles of Windows would print. A file gets none.
+func (s *demoScreen) progress(text string) {
+	if s.terminal {
+		s.write(fmt.Sprintf("\r%-*s", s.width, text))
+		s.width = len(text)
+	}
+}
+
+func (s *demoScreen) write(text string) {
+	if _, err := io.WriteString(s.to, text); err != nil {
+		s.closed()
 	}
 }

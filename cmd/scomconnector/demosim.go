@@ -76,10 +76,13 @@ func simulators(ctx context.Context, out io.Writer, host string) error {
 
 // nameSimulators says where they are, and who may log on.
 func nameSimulators(out io.Writer, host string) {
-	fmt.Fprintf(out, "simulated SCOM at http://%s/OperationsManager, simulated LAM at http://%s/events/scom_lam,\nwhat has arrived, and what is missing or held back by a Filter, at http://%s/;\nthe simulated SCOM accepts only the account %s with the password %s\n",
-		net.JoinHostPort(host, simScomPort), net.JoinHostPort(host, simLamPort), net.JoinHostPort(host, simTallyPort), scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
-	fmt.Fprintf(out, "simulated Graze API for --moogsoft at http://%s, for the user %s with the password %s\n",
-		net.JoinHostPort(host, simTallyPort), publishertest.GrazeUser, publishertest.GrazePassword)
+	at := func(port string) string { return "http://" + net.JoinHostPort(host, port) }
+	fmt.Fprintf(out, "Simulated SCOM:       %s/OperationsManager\n", at(simScomPort))
+	fmt.Fprintf(out, "                      account %s, password %s\n", scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
+	fmt.Fprintf(out, "Simulated LAM:        %s/events/scom_lam\n", at(simLamPort))
+	fmt.Fprintf(out, "Simulated Graze API:  %s (for --moogsoft)\n", at(simTallyPort))
+	fmt.Fprintf(out, "                      user %s, password %s\n", publishertest.GrazeUser, publishertest.GrazePassword)
+	fmt.Fprintf(out, "Missing alerts:       %s/ (includes those that are filtered out)\n", at(simTallyPort))
 }
 
 // until returns when ctx ends, when something fails,
@@ -95,7 +98,7 @@ func (s *stage) until(ctx context.Context, failed <-chan error) error {
 			return err
 		case <-tick.C:
 			if s.lam.Counts().Events > maxDemoEvents {
-				return fmt.Errorf("the simulated LAM has taken %d events, and keeps them all in memory: restart it", maxDemoEvents)
+				return fmt.Errorf("the simulated LAM has accepted %d events, and keeps them all in memory: restart it", maxDemoEvents)
 			}
 		}
 	}
@@ -109,7 +112,7 @@ type arrived struct {
 	Missing    []string `json:"missing"`    // alerts whose last state has not arrived, or not yet
 }
 
-// tally answers with that comparison. An alert that is still on its way, or that a Filter holds back, counts as missing.
+// tally answers with that comparison. An alert that is still on its way, or that is filtered out, counts as missing.
 func (s *stage) tally(w http.ResponseWriter) {
 	counts := s.lam.Counts()
 	a := arrived{Events: counts.Events, Duplicates: counts.Duplicates, Missing: []string{}}

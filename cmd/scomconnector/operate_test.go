@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -20,7 +21,7 @@ import (
 // live is a running cluster, with the demo's files and simulators.
 func live(t *testing.T) *stage {
 	t.Helper()
-	s, err := newStage(t.TempDir(), false)
+	s, err := newStage(t.TempDir(), netip.MustParseAddrPort("127.0.0.1:0"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,12 +12,15 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"scomconnector/api/client"
+	v1 "scomconnector/api/v1"
 	"scomconnector/test/rig"
 )
 
@@ -158,8 +161,8 @@ func leadsAt(t *testing.T, url string) {
 	}
 }
 
-// alertLine is what the demo prints of an event that reached the LAM.
-var alertLine = regexp.MustCompile(`(?m)^\d\d:\d\d:\d\d  (clear|indeterminate|warning|minor|major|critical) +\S+ +\S`)
+// lastExample is what the demo prints once its alerts have been delivered, and one has been closed in SCOM.
+var lastExample = regexp.MustCompile(`app12 +closed in Moogsoft`)
 
 func skipWithoutSignals(t *testing.T) {
 	t.Helper()
@@ -177,7 +180,18 @@ func TestDemoShowsTheLeadersPageFirstAndEndsCleanly(t *testing.T) {
 	if code != http.StatusOK || !strings.Contains(page, "Total Alerts Processed") || !strings.Contains(page, "primary") {
 		t.Errorf("the first address answers %d and is not the Primary's status page:\n%s", code, page)
 	}
-	s.await("alert", 30*time.Second, alertLine)
+	s.await("examples", 30*time.Second, lastExample)
+	node := client.New(url, "")
+	for host, want := range map[string]string{"sql07": v1.TracedDelivered, "web03": v1.TracedHeld} {
+		rig.Await(t, host+" is "+want+" for ServiceNow", 30*time.Second, func() bool {
+			found, err := node.Trace(t.Context(), v1.TraceQuery{Text: host + ".contoso.com"})
+			return err == nil && slices.ContainsFunc(found.Alerts, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/servicenow" && a.Fate == want })
+		})
+	}
+	rig.Await(t, "the close request is listed as done", 30*time.Second, func() bool {
+		list, err := node.Outbox(t.Context())
+		return err == nil && len(list.Settled) == 1 && list.Settled[0].Status == "closed"
+	})
 	s.interrupt()
 }
 
@@ -201,7 +215,7 @@ func TestDemoEndsCleanlyBeforeItHasBegun(t *testing.T) {
 	rig.Parallel(t)
 	skipWithoutSignals(t)
 	s := demo(t)
-	s.await("first line", 10*time.Second, regexp.MustCompile("starting"))
+	s.await("first line", 10*time.Second, regexp.MustCompile("Starting"))
 	s.interrupt()
 }
 
@@ -221,7 +235,7 @@ func TestTwoDemosAtOnce(t *testing.T) { // not parallel: other demos take and fr
 		t.Errorf("two demos beside a taken port are at %s and %s", a, b)
 	}
 	for _, s := range []*show{one, two} {
-		s.await("alert", 30*time.Second, alertLine)
+		s.await("examples", 30*time.Second, lastExample)
 	}
 	leadsAt(t, a)
 	leadsAt(t, b)
@@ -230,15 +244,25 @@ func TestTwoDemosAtOnce(t *testing.T) { // not parallel: other demos take and fr
 	two.interrupt()
 }
 
-func TestDemoDrainsAStorm(t *testing.T) {
+// With all its flags the demo leaves its address on a screen of 24 lines.
+func TestDemoDrainsAStormAndFitsAScreen(t *testing.T) {
 	rig.Parallel(t)
 	skipWithoutSignals(t)
-	s := demo(t, "--storm", "2000")
-	m := s.await("end of the storm", 60*time.Second, regexp.MustCompile(`2000 of 2000 delivered[^\n]*\n  done: (\d+) alerts/s, (\d+) of them twice`))
-	if m[2] != "0" {
-		t.Errorf("%s alerts came twice, want none", m[2])
+	s := demo(t, "--storm", "2000", "--azure", "--fault", "alert")
+	m := s.await("end of the storm", 60*time.Second, regexp.MustCompile(`Storm: 2,000 alerts delivered .*, (\d+) duplicate`))
+	if m[1] != "0" {
+		t.Errorf("%s alerts came twice, want none", m[1])
 	}
+	s.await("fault", 10*time.Second, regexp.MustCompile("Simulated fault"))
 	s.interrupt()
+	text, _ := s.output()
+	rows := 0
+	for line := range strings.Lines(text) {
+		rows += 1 + len(line)/80
+	}
+	if rows >= 24 {
+		t.Errorf("the output takes %d rows of 80 characters:\n%s", rows, text)
+	}
 }
 
 // The command that the README shows works from the sources.
@@ -258,7 +282,7 @@ func TestGoRunDemo(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if !firstURL.Match(out) || !strings.HasSuffix(string(out), "stopping\n") {
+	if !firstURL.Match(out) || !strings.HasSuffix(string(out), "Stopping the demo.\n") {
 		t.Errorf("it printed\n%s", out)
 	}
 }
