@@ -1428,6 +1428,14 @@ components:
           description: The last 24 hours in quarters of an hour
           items:
             $ref: "#/components/schemas/HistorySlot"
+        fineSlots:
+          type: array
+          description: The whole history in shorter intervals, during its first 16 hours
+          items:
+            $ref: "#/components/schemas/HistorySlot"
+        fineMinutes:
+          type: integer
+          description: The length of each of fineSlots
         faults:
           type: array
           description: Those that stopped delivery first, the newest first
@@ -1505,10 +1513,24 @@ components:
         caughtUp:
           type: boolean
           description: All that SCOM showed from this time is delivered
+        causes:
+          type: array
+          description: Each cause once, in the order of their appearance
+          items:
+            $ref: "#/components/schemas/HistoryCause"
+    HistoryCause:
+      type: object
+      required: [from, why]
+      properties:
+        from:
+          type: string
+          format: date-time
+        why:
+          type: string
     HistoryHour:
       type: object
       description: What became of the changes of the last hour; read is the sum
-      required: [known, more, read, delivered, heldBack, nothingNew, parked, waiting, late, to, by, quiet]
+      required: [known, more, read, delivered, heldBack, nothingNew, parked, waiting, late, to, by, quiet, changes]
       properties:
         known:
           type: boolean
@@ -1546,6 +1568,12 @@ components:
           description: Why there was nothing new
           items:
             $ref: "#/components/schemas/HistoryCount"
+        changes:
+          type: integer
+          description: Changes read from SCOM, each counted once; the other numbers count a change once for each destination
+        medianDelaySeconds:
+          type: number
+          description: From the change in SCOM to its delivery; absent if no new change was delivered
     HistoryCount:
       type: object
       required: [what, count]

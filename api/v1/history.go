@@ -12,9 +12,12 @@ type History struct {
 	// Spans follow each other, without a gap, for 8 days or since the beginning.
 	Spans []HistorySpan `json:"spans"`
 	// Slots are the last 24 hours in quarters of an hour, the present one included.
-	Slots  []HistorySlot  `json:"slots"`
-	Faults []HistoryFault `json:"faults"` // of the last 8 days: those that stopped delivery first, the newest first
-	Hour   HistoryHour    `json:"hour"`
+	Slots []HistorySlot `json:"slots"`
+	// FineSlots are all of a history that is too young to fill a chart with Slots. Each is FineMinutes long.
+	FineSlots   []HistorySlot  `json:"fineSlots,omitempty"`
+	FineMinutes int            `json:"fineMinutes,omitempty"`
+	Faults      []HistoryFault `json:"faults"` // of the last 8 days: those that stopped delivery first, the newest first
+	Hour        HistoryHour    `json:"hour"`
 }
 
 // HistorySpan is a time in which nothing changed.
@@ -25,7 +28,7 @@ type HistorySpan struct {
 	Leaders []string  `json:"leaders"` // several: by turns, or at the same time behind a cut link
 }
 
-// HistorySlot is a quarter of an hour.
+// HistorySlot is a quarter of an hour, or one of FineSlots.
 type HistorySlot struct {
 	From         time.Time `json:"from"`
 	Level        Level     `json:"level"` // the worst in it
@@ -42,14 +45,23 @@ type HistoryFault struct {
 	To           time.Time `json:"to"`
 	Level        Level     `json:"level"`
 	Seconds      int       `json:"seconds"` // in which it was so
-	Why          string    `json:"why"`
-	Late         int       `json:"late"` // alerts that came late by it
+	Why          string    `json:"why"`     // all causes in one text
+	Late         int       `json:"late"`    // alerts that came late by it
 	DelaySeconds float64   `json:"delaySeconds"`
 	Now          bool      `json:"now"`      // it is still so
 	CaughtUp     bool      `json:"caughtUp"` // all that SCOM showed from this time is delivered
+	// Causes are each listed once, in the order of their appearance.
+	Causes []HistoryCause `json:"causes,omitempty"`
 }
 
-// HistoryHour is what became of the changes of the last hour. Read is the sum of the other numbers.
+// HistoryCause is one reason for a fault.
+type HistoryCause struct {
+	From time.Time `json:"from"` // the minute in which it appeared
+	Why  string    `json:"why"`
+}
+
+// HistoryHour has the outcomes of the last hour's changes. Each change counts once for each destination, and Read is the sum of the
+// five outcomes.
 type HistoryHour struct {
 	Known      bool           `json:"known"` // the node that answers keeps a record
 	More       bool           `json:"more"`  // there were more than could be counted
@@ -60,9 +72,13 @@ type HistoryHour struct {
 	Parked     int            `json:"parked"`
 	Waiting    int            `json:"waiting"`
 	Late       int            `json:"late"`  // of those delivered
-	To         []HistoryCount `json:"to"`    // who took them
-	By         []HistoryCount `json:"by"`    // parts of the Filter that held them back
+	To         []HistoryCount `json:"to"`    // who accepted them
+	By         []HistoryCount `json:"by"`    // parts of the Filter that filtered them out
 	Quiet      []HistoryCount `json:"quiet"` // why there was nothing new
+	// Changes counts each change once, however many destinations there are.
+	Changes int `json:"changes"`
+	// MedianDelaySeconds is from the change in SCOM to its delivery, without alerts that are older than their destination. nil: there were none.
+	MedianDelaySeconds *float64 `json:"medianDelaySeconds,omitempty"`
 }
 
 // HistoryCount is a part of a number.

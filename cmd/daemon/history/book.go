@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"scomconnector/poller/human"
 	"scomconnector/poller/retry"
 )
 
@@ -101,7 +102,8 @@ func (b *Book) Held() { b.held.Add(1) }
 func (b *Book) See(now time.Time, s Second) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if s.Key == b.last.Key && s.Level == b.last.Level {
+	changed := s.Key != b.last.Key || s.Level != b.last.Level
+	if !changed {
 		s.Cause = b.last.Cause
 	}
 	b.last = s
@@ -115,27 +117,39 @@ func (b *Book) See(now time.Time, s Second) {
 	if s.Leader == b.node || r.leader == 0 || r.leader != b.own.text(b.node) && s.Leader != "" {
 		r.leader = b.own.text(s.Leader)
 	}
+	// A minute has the causes of its worst level.
+	switch {
+	case s.Level == Stopped && r.stopped == 0, s.Level == Degraded && r.stopped+r.degraded == 0:
+		r.cause = b.own.text(s.Cause)
+	case changed && (s.Level == Stopped || s.Level == Degraded && r.stopped == 0):
+		r.cause = b.own.text(withCause(b.own.texts[r.cause], s.Cause))
+	}
 	switch s.Level {
 	case Stopped:
-		if r.stopped == 0 {
-			r.cause = b.own.text(s.Cause)
-		}
 		r.stopped = min(r.stopped+1, 60)
 	case Degraded:
-		if r.stopped+r.degraded == 0 {
-			r.cause = b.own.text(s.Cause)
-		}
 		r.degraded = min(r.degraded+1, 60)
 	}
 	b.own.put(r)
 	b.own.newest = r.minute // also if the clock was ahead before
 }
 
-// Level is how it was in the last second.
-func (b *Book) Level() Level {
+// Then separates the causes of one minute. A row has room for one text, which earlier releases show as it is.
+const Then = "; then "
+
+// withCause adds a cause to those of a minute, if it is new and there is room.
+func withCause(known, cause string) string {
+	if strings.Contains(known, cause) || len(known)+len(Then)+len(cause) > maxText {
+		return known
+	}
+	return human.Join(Then, known, cause)
+}
+
+// Last is the latest second.
+func (b *Book) Last() Second {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.last.Level
+	return b.last
 }
 
 // Run writes until ctx ends, and then what is left.

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -11,9 +12,23 @@ type Fault struct {
 	From, To time.Time
 	Level    Level
 	Seconds  int
-	Cause    string
-	Late     int // alerts that came late by it
+	Causes   []Cause // each once, in the order of their appearance
+	Late     int     // alerts that came late by it
 	Delay    time.Duration
+}
+
+// Cause is one reason for a fault, with the minute in which it appeared.
+type Cause struct {
+	From time.Time
+	Text string
+}
+
+// maxCauses are kept of one fault: a reader takes in no more.
+const maxCauses = 8
+
+// knows reports whether the fault has had that cause.
+func (f *Fault) knows(text string) bool {
+	return slices.ContainsFunc(f.Causes, func(c Cause) bool { return c.Text == text })
 }
 
 // after is how long after a fault late alerts are still counted as its consequence.
@@ -35,14 +50,17 @@ func Faults(all []Minute) []Fault {
 		case Degraded:
 			seconds = m.Degraded
 		}
-		end := m.At.Add(time.Minute)
-		if n := len(found) - 1; n >= 0 && i-last <= 2 && found[n].Level == m.Level && (m.Level != Degraded || found[n].Cause == m.Cause) {
-			found[n].To, found[n].Seconds = end, found[n].Seconds+seconds
-			last = i
-			continue
+		causes := strings.Split(m.Cause, Then)
+		if n := len(found) - 1; n < 0 || i-last > 2 || found[n].Level != m.Level || m.Level == Degraded && !found[n].knows(causes[0]) {
+			found = append(found, Fault{From: m.At, Level: m.Level})
 		}
-		found = append(found, Fault{From: m.At, To: end, Level: m.Level, Seconds: seconds, Cause: m.Cause})
-		last = i
+		f := &found[len(found)-1]
+		f.To, f.Seconds, last = m.At.Add(time.Minute), f.Seconds+seconds, i
+		for _, text := range causes {
+			if !f.knows(text) && len(f.Causes) < maxCauses {
+				f.Causes = append(f.Causes, Cause{m.At, text})
+			}
+		}
 	}
 	next := 0
 	for i := range all {

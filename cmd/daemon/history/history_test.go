@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -155,8 +156,28 @@ func TestFaultsAreTimesInWhichSomethingWasWrong(t *testing.T) {
 	b.sees(t0.Add(37*time.Minute), 3, Second{Level: OK, Leader: "a"})
 	b.sees(t0.Add(60*time.Minute), 2, Second{Level: Degraded, Leader: "a", Cause: "slow", Key: "slow"})
 	got := Faults(b.Minutes(t0, t0.Add(62*time.Minute)))
-	if len(got) != 3 || got[0].Level != Unknown || got[1].Cause != "LAM lam1 could not serve" || got[1].Late != 3 || got[1].Delay != 27*time.Minute || got[2].Cause != "slow" {
+	if len(got) != 3 || got[0].Level != Unknown || !got[1].knows("LAM lam1 could not serve") || got[1].Late != 3 || got[1].Delay != 27*time.Minute || !got[2].knows("slow") {
 		t.Errorf("got %+v", got)
+	}
+}
+
+// An outage that begins with one cause and goes on with others is blamed on all of them, also on one that lasts only seconds.
+func TestAnOutageHasAllItsCauses(t *testing.T) {
+	b := open("", "a")
+	at := t0
+	for _, phase := range []struct {
+		cause   string
+		seconds int
+	}{{"the LAM is down", 30}, {"SCOM is down", 10}, {"the LAM is down", 30}, {"authentication failed", 75}} {
+		for range phase.seconds {
+			b.See(at, Second{Level: Stopped, Leader: "a", Cause: phase.cause, Key: phase.cause})
+			at = at.Add(time.Second)
+		}
+	}
+	got := Faults(b.Minutes(t0, t0.Add(3*time.Minute)))
+	want := []Cause{{t0, "the LAM is down"}, {t0, "SCOM is down"}, {t0.Add(time.Minute), "authentication failed"}}
+	if len(got) != 1 || got[0].Seconds != 145 || !slices.Equal(got[0].Causes, want) {
+		t.Errorf("got %+v, want one outage of 145 s with the causes %v", got, want)
 	}
 }
 

@@ -14,7 +14,7 @@ type Minute struct {
 	Delivered, Held, Late int
 	Delay                 time.Duration // the longest
 	Settings              uint16        // lower bits of their version
-	Cause                 string
+	Cause                 string        // several are separated by Then
 }
 
 // Since is when the history begins; zero: there is none.

@@ -14,6 +14,7 @@ import (
 	"scomconnector/cmd/daemon/history"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/human"
 	"scomconnector/poller/normalise"
 	"scomconnector/poller/record"
 )
@@ -22,8 +23,10 @@ const (
 	// shownDays is how far back a page goes: 7 days, and the part of one that a midnight elsewhere needs.
 	shownDays = 8
 	slot      = 15 * time.Minute
+	daySlots  = 96
 )
 
+// noLeaderLed is stored, and earlier releases match it. People read "No leader".
 const noLeaderLed = "No node led"
 
 // Observe adds a second to the history. leaderless is how many seconds in a row there was no leader.
@@ -47,31 +50,37 @@ func (r *Recorder) Observe(s *v1.Status, found health.Found, leaderless int) {
 	r.history.See(time.Now(), second)
 }
 
-// summary is the last answer of History, which is made once a minute. The zero value is ready.
+// summary is the last answer of History, which an open page asks for every second. The zero value is ready.
 type summary struct {
-	mu     sync.Mutex // guards what follows, and is held while it is made
-	minute int64
-	shown  v1.History
+	mu       sync.Mutex // guards what follows, and is held while it is made
+	shown    v1.History
+	of       history.Second // the state when shown was made
+	hour     v1.HistoryHour
+	hourMade time.Time
 }
 
-// History implements api.Records: how the last 8 days went.
+// History implements api.Records: how the last 8 days went. It follows a change of state at once. Otherwise each part is kept for
+// longer the more work it is, from a second to a minute.
 func (r *Recorder) History(ctx context.Context) v1.History {
 	p := &r.summary
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now().UTC()
-	if minute := now.Unix() / 60; p.minute != minute {
-		p.shown = r.makeHistory(context.WithoutCancel(ctx), now) // which others are shown, too
-		p.minute = minute
+	stale := func(made time.Time, work time.Duration) bool {
+		return now.Sub(made).Abs() >= min(max(work, time.Second), time.Minute)
 	}
+	if stale(p.hourMade, time.Duration(p.hour.Read)*time.Second/100) {
+		p.hour, p.hourMade = r.lastHour(context.WithoutCancel(ctx), now), now // which others are shown, too
+	}
+	if last := r.history.Last(); last != p.of || stale(p.shown.Time, min(now.Sub(p.shown.Since)/time.Hour, 10)*time.Second) {
+		p.shown, p.of = r.makeHistory(now, last.Level), last
+	}
+	p.shown.Hour = p.hour
 	return p.shown
 }
 
-func (r *Recorder) makeHistory(ctx context.Context, now time.Time) v1.History {
-	h := v1.History{
-		Time: now, Since: r.history.Since(), Hour: r.lastHour(ctx, now),
-		Spans: []v1.HistorySpan{}, Slots: []v1.HistorySlot{}, Faults: []v1.HistoryFault{},
-	}
+func (r *Recorder) makeHistory(now time.Time, level history.Level) v1.History {
+	h := v1.History{Time: now, Since: r.history.Since(), Spans: []v1.HistorySpan{}, Slots: []v1.HistorySlot{}, Faults: []v1.HistoryFault{}}
 	if h.Since.IsZero() {
 		return h
 	}
@@ -84,24 +93,31 @@ func (r *Recorder) makeHistory(ctx context.Context, now time.Time) v1.History {
 		minutes = minutes[:last]
 	}
 	h.Spans = spansOf(minutes)
-	day := now.Truncate(slot).Add(slot - 24*time.Hour)
-	for at := day; at.Before(now); at = at.Add(slot) {
-		h.Slots = append(h.Slots, slotOf(at, minutes))
+	h.Slots = slotsOf(minutes, now.Truncate(slot).Add(slot-24*time.Hour), now, slot)
+	for _, n := range []int{1, 2, 5, 10} {
+		if length := time.Duration(n) * time.Minute; now.Sub(h.Since.Truncate(length)) < daySlots*length {
+			h.FineSlots, h.FineMinutes = slotsOf(minutes, h.Since.Truncate(length), now, length), n
+			break
+		}
 	}
-	behind, level, end := r.behindSince(), r.history.Level(), time.Time{}
+	behind, end := r.behindSince(), time.Time{}
 	if len(minutes) > 0 {
 		end = minutes[len(minutes)-1].At.Add(time.Minute)
 	}
 	for _, f := range history.Faults(minutes) {
 		one := v1.HistoryFault{
-			From: f.From, To: f.To, Level: levelOf(f.Level), Seconds: f.Seconds, Why: f.Cause, Late: f.Late, DelaySeconds: f.Delay.Seconds(),
+			From: f.From, To: f.To, Level: levelOf(f.Level), Seconds: f.Seconds, Late: f.Late, DelaySeconds: f.Delay.Seconds(),
 			Now: f.To.Equal(end) && f.Level == level, CaughtUp: behind.After(f.To),
 		}
-		switch {
-		case f.Level == history.Unknown:
-			one.Why = "No node ran"
-		case f.Cause == noLeaderLed:
-			one.Why += r.whyLeaderless(f)
+		for _, c := range f.Causes {
+			switch {
+			case f.Level == history.Unknown:
+				c.Text = "No node was running"
+			case c.Text == noLeaderLed:
+				c.Text = "No leader" + r.whyLeaderless(c.From, f.To)
+			}
+			one.Causes = append(one.Causes, v1.HistoryCause{From: c.From, Why: c.Text})
+			one.Why = human.Join(history.Then, one.Why, c.Text)
 		}
 		h.Faults = append(h.Faults, one)
 	}
@@ -120,9 +136,9 @@ func (r *Recorder) behindSince() time.Time {
 }
 
 // whyLeaderless is the reason of the change of leaders that ended it.
-func (r *Recorder) whyLeaderless(f history.Fault) string {
+func (r *Recorder) whyLeaderless(from, to time.Time) string {
 	for _, c := range r.state.Changes() {
-		if !c.At.Before(f.From) && c.At.Before(f.To.Add(time.Minute)) && c.Reason != "" {
+		if !c.At.Before(from) && c.At.Before(to.Add(time.Minute)) && c.Reason != "" {
 			return ": " + v1.OneLine(c.Reason)
 		}
 	}
@@ -146,12 +162,21 @@ func spansOf(minutes []history.Minute) []v1.HistorySpan {
 	return all
 }
 
-func slotOf(at time.Time, minutes []history.Minute) v1.HistorySlot {
+// slotsOf has a slot of that length for each time from one to another, which is included.
+func slotsOf(minutes []history.Minute, from, to time.Time, length time.Duration) []v1.HistorySlot {
+	var all []v1.HistorySlot
+	for at := from; !at.After(to); at = at.Add(length) {
+		all = append(all, slotOf(minutes, at, length))
+	}
+	return all
+}
+
+func slotOf(minutes []history.Minute, at time.Time, length time.Duration) v1.HistorySlot {
 	s := v1.HistorySlot{From: at, Level: v1.NoNode}
 	worst := history.Unknown
 	first, _ := slices.BinarySearchFunc(minutes, at, func(m history.Minute, at time.Time) int { return m.At.Compare(at) })
 	for _, m := range minutes[first:] {
-		if !m.At.Before(at.Add(slot)) {
+		if !m.At.Before(at.Add(length)) {
 			break
 		}
 		worst = max(worst, m.Level)
@@ -181,7 +206,7 @@ func (r *Recorder) Minutes(each func(v1.HistoryMinute) error) error {
 				HistorySlot: v1.HistorySlot{
 					From: m.At, Level: levelOf(m.Level), Delivered: m.Delivered, HeldBack: m.Held, Late: m.Late, DelaySeconds: m.Delay.Seconds(), Settings: int(m.Settings),
 				},
-				StoppedSeconds: m.Stopped, DegradedSeconds: m.Degraded, Leaders: m.Leaders, Why: m.Cause,
+				StoppedSeconds: m.Stopped, DegradedSeconds: m.Degraded, Leaders: m.Leaders, Why: strings.ReplaceAll(m.Cause, noLeaderLed, "No leader"),
 			})
 			if err != nil {
 				return err
@@ -196,13 +221,15 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 	h := v1.HistoryHour{Known: r.record != nil}
 	began := alert.MillisOf(r.history.Since()) // what changed before was not late by this connector
 	to, by, quiet := map[string]int{}, map[string]int{}, map[string]int{}
-	later := laterChanges{}
+	later, changes := laterChanges{}, map[alert.Version]struct{}{}
+	var delays []time.Duration
 	h.More = h.Known && !r.record.Latest(ctx, alert.MillisOf(now.Add(-time.Hour)), func(e *record.Entry) {
 		stream, destination, _ := strings.Cut(e.Pipeline, "/")
 		if stream == poller.StreamEvents {
 			return
 		}
 		h.Read++
+		changes[e.Version] = struct{}{}
 		if later.overtake(e) {
 			h.NothingNew++
 			quiet[withinHold]++
@@ -221,8 +248,8 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			} else {
 				to[e.LAM+" ("+destination+")"]++
 			}
-			if e.Delay > history.Late && e.LastModified >= began && !e.First {
-				h.Late++
+			if e.LastModified >= began && !e.First && !e.Gone { // the time of one that is gone is that of its last change
+				delays = append(delays, max(e.Delay, 0))
 			}
 		case alert.FateHeld:
 			h.HeldBack++
@@ -230,13 +257,13 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			by[cmp.Or(normalise.ReadFalse(first).Part, "the settings")]++
 		case alert.FateRepeat:
 			h.NothingNew++
-			quiet["only the repeat count"]++
+			quiet["only the repeat count changed"]++
 		case alert.FateEcho:
 			h.NothingNew++
-			quiet["our own changes"]++
+			quiet["made by the connector itself"]++
 		case alert.FateUnchanged, alert.FateEarlier:
 			h.NothingNew++
-			quiet["left out by Changes"]++
+			quiet["excluded by the setting Changes"]++
 		case alert.FateSpared:
 			h.NothingNew++
 			quiet[withinHold]++
@@ -247,6 +274,12 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 		}
 	})
 	h.To, h.By, h.Quiet = countsOf(to), countsOf(by), countsOf(quiet)
+	h.Changes = len(changes)
+	if len(delays) > 0 {
+		slices.Sort(delays)
+		inTime, _ := slices.BinarySearch(delays, history.Late+1)
+		h.Late, h.MedianDelaySeconds = len(delays)-inTime, new(delays[len(delays)/2].Seconds())
+	}
 	return h
 }
 

@@ -126,7 +126,7 @@ func TestAnAnswerToAWitnessLosesOnlyWholeAlerts(t *testing.T) {
 	}
 }
 
-// The answer is kept for a minute and shown to everybody, so a reader who closes the page too soon must not cut it short.
+// The answer is kept for a while and shown to everybody, so a reader who closes the page too soon must not cut it short.
 func TestAReaderWhoLeavesCutsNoHistoryShort(t *testing.T) {
 	m := newMember(t, "primary")
 	deliver(m.Pipeline(usual, 1), 1, 0)
