@@ -27,7 +27,7 @@ func (s *server) livePage(ctx context.Context, name string, f page.Frame) (strin
 	case "alerts":
 		return s.latestAlerts(ctx, f)
 	case "history":
-		return s.pages.History(f, s.pages.Past(s.deps.Records.History(ctx), f.Zone, true))
+		return s.pages.History(f, s.deps.Records.History(ctx))
 	case "destinations":
 		return s.pages.Destinations(f)
 	case "cluster":

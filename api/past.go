@@ -29,7 +29,7 @@ func (s *server) historyPage(w http.ResponseWriter, r *http.Request) {
 	}
 	var text string
 	if form.Get("as") == "part" {
-		text, err = s.pages.PastPart(f, s.pages.Past(s.deps.Records.History(r.Context()), f.Zone, false))
+		text, err = s.pages.PastPart(f, s.deps.Records.History(r.Context()))
 	} else {
 		text, err = s.livePage(r.Context(), "history", f)
 	}

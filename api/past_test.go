@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -42,12 +43,14 @@ func night() v1.History {
 	h.Slots[93].DelaySeconds, h.Slots[93].Late, h.Slots[93].Delivered = 1620, 214, 3000
 	h.Faults = []v1.HistoryFault{
 		{From: minute(80), To: minute(53), Level: v1.Stopped, Seconds: 27 * 60, Why: "LAM lam1 could not serve (HTTP 502 Bad Gateway)", Late: 214, DelaySeconds: 1620, CaughtUp: true},
-		{From: minute(900), To: minute(899), Level: v1.Stopped, Seconds: 3, Why: "No node led: scomc1 was lost", CaughtUp: true},
-		{From: minute(4000), To: minute(3900), Level: v1.NoNode, Seconds: 6000, Why: "No node ran", CaughtUp: true},
+		{From: minute(900), To: minute(899), Level: v1.Stopped, Seconds: 3, Why: "No leader: scomc1 was lost", CaughtUp: true},
+		{From: minute(4000), To: minute(3900), Level: v1.NoNode, Seconds: 6000, Why: "No node was running", CaughtUp: true},
 		{From: minute(600), To: minute(560), Level: v1.Degraded, Seconds: 2400, Why: "SCOM console scom1 was too slow", Late: 31, DelaySeconds: 91},
 	}
+	h.Faults[0].Causes = []v1.HistoryCause{{From: minute(80), Why: h.Faults[0].Why}, {From: minute(70), Why: "Authentication to SCOM failed"}}
 	h.Hour = v1.HistoryHour{
-		Known: true, Read: 899, Delivered: 512, HeldBack: 291, NothingNew: 96, Late: 214, To: []v1.HistoryCount{{What: "lam1 (default)", Count: 512}},
+		Known: true, Read: 899, Changes: 899, MedianDelaySeconds: new(0.5),
+		Delivered: 512, HeldBack: 291, NothingNew: 96, Late: 214, To: []v1.HistoryCount{{What: "lam1 (default)", Count: 512}},
 		By: []v1.HistoryCount{{What: `priority != "Low"`, Count: 262}, {What: "not inMaintenance", Count: 29}}, Quiet: []v1.HistoryCount{{What: "only the repeat count", Count: 89}, {What: "our own closes", Count: 7}},
 	}
 	return h
@@ -76,7 +79,7 @@ func TestThePastIsToldInTheReadersTime(t *testing.T) {
 	for zone, hours := range map[string]int{"": 1, "?as=part&zone=EST&offset=-300": -5, "?zone=IST&offset=330": 5} {
 		w := ask(h, "GET", "/history"+zone)
 		want := outage.In(time.FixedZone("", hours*3600+map[int]int{5: 1800}[hours])).Format("15:04")
-		if got := text("<body>" + w.Body.String()); !strings.Contains(got, "Not from "+want+" to ") || !strings.Contains(got, "Nothing was lost; 245 alerts came late.") && !strings.Contains(got, "Nothing was lost; 214 alerts came late.") {
+		if got := text("<main>" + w.Body.String()); !strings.Contains(got, "Uptime 98.1 %. 2 outages, the longest at "+want) || !strings.Contains(got, "No alert was lost.") {
 			t.Errorf("%s: got %s, want the outage from %s on", zone, got, want)
 		}
 	}
@@ -87,6 +90,56 @@ func TestThePastIsToldInTheReadersTime(t *testing.T) {
 	}
 }
 
+// young is a healthy history that began so many minutes before the present one.
+func young(minutes int) v1.History {
+	since := now.Truncate(time.Minute).Add(-time.Duration(minutes) * time.Minute)
+	h := v1.History{Time: now, Since: since, FineMinutes: 1}
+	h.Spans = []v1.HistorySpan{{From: since, To: now.Truncate(time.Minute).Add(time.Minute), Level: v1.OK, Leaders: []string{"primary"}}}
+	for i := range minutes + 1 {
+		h.FineSlots = append(h.FineSlots, v1.HistorySlot{From: since.Add(time.Duration(i) * time.Minute), Level: v1.OK, Delivered: 20 + i*7%11})
+	}
+	return h
+}
+
+func TestTheHistoryFitsItsAgeAndAgreesWithTheStatus(t *testing.T) {
+	stopped, degraded := healthy(), healthy()
+	stopped.Verdict = v1.Verdict{Level: v1.Stopped, Headline: "SCOM is unreachable", Since: before(30 * time.Second)}
+	degraded.Verdict = v1.Verdict{Level: v1.Degraded, Headline: "chat is down", Since: before(2 * time.Minute)}
+	outage := young(5) // which was still going on two seconds ago
+	outage.Time = before(2 * time.Second)
+	outage.Faults = []v1.HistoryFault{{From: before(125 * time.Second), To: outage.Spans[0].To, Level: v1.Stopped, Seconds: 95, Why: "lam1 is down", Now: true}}
+	storm := young(20)
+	storm.FineSlots[3].Delivered = 5000
+	for _, c := range []struct {
+		name              string
+		status            v1.Status
+		past              v1.History
+		overview, history string
+		edge              string // the class of the strip's right end
+	}{
+		{"healthy", healthy(), young(5), "last 5 min · 100 % uptime History", "Last 5 min Uptime 100 %. No outage.", "ok1"},
+		{"just stopped", stopped, young(5), "90.1 % uptime, 1 outage", "30 s, ongoing Stopped SCOM is unreachable", "bad1"},
+		{"still stopped", stopped, outage, "68 % uptime, 1 outage", "Uptime 68 %. Outage since 03:02. Delivery was stopped for 1 min 37 s.", "bad1"},
+		{"just recovered", healthy(), outage, "68 % uptime, 1 outage", "Uptime 68 %. Outage at 03:02.", "ok1"},
+		{"degraded", degraded, young(5), "100 % uptime, degraded for 2 min", "Uptime 100 %. Degraded now.", "warn1"},
+		{"a storm", healthy(), storm, "Peak 5,000, 02:47–02:48", "Peak 5,000, 02:47–02:48", "ok1"},
+		{"a night", healthy(), night(), "last 24 hours · 98.1 % uptime, 2 outages", "From 01:54: Authentication to SCOM failed", "ok1"},
+	} {
+		h := (&node{status: c.status, past: c.past}).handler("")
+		for path, want := range map[string]string{"/": c.overview, "/history": c.history} {
+			page := ask(h, "GET", path+"?zone=UTC&offset=0").Body.String()
+			if got := text(page); !strings.Contains(got, want) {
+				t.Errorf("%s: %s says %s\nwant %q", c.name, path, got, want)
+			}
+			if ends := stripEnd.FindAllStringSubmatch(page, -1); len(ends) == 0 || ends[0][1] != c.edge {
+				t.Errorf("%s: the strip of %s ends with %q, want %s", c.name, path, ends, c.edge)
+			}
+		}
+	}
+}
+
+var stripEnd = regexp.MustCompile(`<path class="(\w+)" d="[^"]*H1000.0V24z"`)
+
 // Names and causes are strangers' texts: they stay text in pages, drawings and spreadsheets.
 func TestTheHistoryShowsTextsAsTexts(t *testing.T) {
 	past := night()
@@ -95,7 +148,7 @@ func TestTheHistoryShowsTextsAsTexts(t *testing.T) {
 		past.Spans[i].Leaders = []string{evil}
 	}
 	for i := range past.Faults {
-		past.Faults[i].Why = evil
+		past.Faults[i].Why, past.Faults[i].Causes = evil, []v1.HistoryCause{{Why: evil}, {Why: evil}}[:i%3]
 	}
 	past.Hour.By[0].What, past.Hour.To[0].What = evil, evil
 	h := (&node{status: healthy(), past: past}).handler("")

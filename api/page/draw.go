@@ -3,7 +3,6 @@ package page
 import (
 	"fmt"
 	"html/template"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -18,187 +17,211 @@ import (
 // leastWidth is how much of the width a fault has at least, so that three seconds of a day are seen.
 const leastWidth = 0.004
 
-// levelPath is a strip's class and upper edge by level: low, middle, high.
-func levelPath(l v1.Level) (class string, top int) {
-	switch l {
-	case v1.OK:
-		return "ok1", 16
-	case v1.Degraded:
-		return "warn1", 8
-	case v1.Stopped:
-		return "bad1", 0
-	}
-	return "none1", 0
-}
+// fewBars leave room for a number above each.
+const fewBars = 10
 
-// states draws the strip of levels between two times, 24 pixels high. What is worse lies above what is better.
-func (d *drawing) states(b *strings.Builder, y int, from, to time.Time) {
+// strips are the levels from good to bad, with their class and their upper edge in a strip of 24: low, middle, high.
+var strips = []struct {
+	level v1.Level
+	class string
+	top   int
+}{{v1.OK, "ok1", 17}, {v1.NoNode, "none1", 0}, {v1.Degraded, "warn1", 9}, {v1.Stopped, "bad1", 0}}
+
+// drawStates draws the strip of levels between two times. What is worse lies above what is better.
+func (t *timeline) drawStates(b *strings.Builder, y, height int, from, to time.Time) {
 	const wide = 1000.0
-	fmt.Fprintf(b, `<svg x="0" y="%d" width="100%%" height="24" viewBox="0 0 1000 24" preserveAspectRatio="none"><path class="back" d="M0 0H1000V24H0z"/>`, y)
+	fmt.Fprintf(b, `<svg y="%d" width="100%%" height="%d" viewBox="0 0 1000 24" preserveAspectRatio="none">`, y, height)
 	whole := to.Sub(from).Seconds()
-	for _, level := range []v1.Level{v1.OK, v1.NoNode, v1.Degraded, v1.Stopped} {
+	for _, strip := range strips {
 		var path strings.Builder
-		class, top := levelPath(level)
-		for _, s := range d.h.Spans {
-			if s.Level != level || !s.To.After(from) || !s.From.Before(to) {
+		for _, s := range t.spans {
+			if s.Level != strip.level || !s.To.After(from) || !s.From.Before(to) {
 				continue
 			}
 			left := max(s.From.Sub(from).Seconds()/whole, 0) * wide
 			right := min(s.To.Sub(from).Seconds()/whole, 1) * wide
-			if level != v1.OK && right-left < leastWidth*wide {
-				right = min(left+leastWidth*wide, wide)
-				left = right - leastWidth*wide
+			if s.Level != v1.OK && right-left < leastWidth*wide { // it grows to the left, and so never covers the present state
+				left = max(right-leastWidth*wide, 0)
+				right = left + leastWidth*wide
 			}
-			if level == v1.NoNode { // stripes
-				for x := left; x < right; x += 9 {
-					fmt.Fprintf(&path, "M%.1f 24V%dH%.1fV24z", x, top, min(x+4, right))
-				}
+			if s.Level != v1.NoNode {
+				fmt.Fprintf(&path, "M%.1f 24V%dH%.1fV24z", left, strip.top, right)
 				continue
 			}
-			fmt.Fprintf(&path, "M%.1f 24V%dH%.1fV24z", left, top, right)
+			for x := left; x < right; x += 9 { // stripes
+				fmt.Fprintf(&path, "M%.1f 24V%dH%.1fV24z", x, strip.top, min(x+4, right))
+			}
 		}
 		if path.Len() > 0 {
-			if level != v1.OK && level != v1.NoNode { // nothing green shines through
-				fmt.Fprintf(b, `<path class="back" d="%s"/>`, strings.ReplaceAll(path.String(), fmt.Sprintf("V%dH", top), "V0H"))
-			}
-			fmt.Fprintf(b, `<path class="%s" d="%s"/>`, class, path.String())
+			fmt.Fprintf(b, `<path class="%s" d="%s"/>`, strip.class, path.String())
 		}
 	}
 	b.WriteString(`</svg>`)
 }
 
-// bars draws one value for each quarter of an hour. They are logarithmic: zero, an ordinary day and a storm can be told apart in
-// one picture.
-func (d *drawing) bars(b *strings.Builder, y, height int, class string, least float64, value func(*v1.HistorySlot) float64) {
-	most := least
-	for i := range d.h.Slots {
-		most = max(most, value(&d.h.Slots[i]))
-	}
-	fmt.Fprintf(b, `<svg x="0" y="%d" width="100%%" height="%d" viewBox="0 0 96 %[2]d" preserveAspectRatio="none"><path class="back" d="M0 0H96V%[2]dH0z"/><path class="%s" d="`, y, height, class)
-	for i := range d.h.Slots {
-		if v := value(&d.h.Slots[i]); v > 0 {
-			up := max(float64(height)*math.Log1p(v)/math.Log1p(most), 1.5)
-			fmt.Fprintf(b, "M%d.1 %dv-%.1fh.8v%.1[3]fz", i, height, up)
-		}
-	}
-	b.WriteString(`"/></svg>`)
+// series has a value for each bar.
+type series struct {
+	values []float64
+	text   func(float64) string
+	most   float64
+	top    float64 // of the scale. Bars above it are drawn broken, so that one storm does not flatten the day
 }
 
-// most names the slot with the highest value; empty: all are 0.
-func (d *drawing) most(value func(*v1.HistorySlot) float64, words func(v float64) string) string {
-	best := -1
-	for i := range d.h.Slots {
-		if v := value(&d.h.Slots[i]); v > 0 && (best < 0 || v > value(&d.h.Slots[best])) {
-			best = i
+func deliveredIn(s v1.HistorySlot) float64 { return float64(s.Delivered) }
+
+func countText(v float64) string { return human.Number(int(v)) }
+
+func (t *timeline) series(value func(v1.HistorySlot) float64, text func(float64) string) series {
+	s := series{text: text}
+	var used []float64
+	for _, bar := range t.bars {
+		v := value(bar)
+		s.values, s.most = append(s.values, v), max(s.most, v)
+		if v > 0 {
+			used = append(used, v)
 		}
 	}
-	if best < 0 {
+	if s.top = s.most; len(used) > fewBars {
+		slices.Sort(used)
+		s.top = min(s.most, 3*used[len(used)*4/5])
+	}
+	return s
+}
+
+// peak gives a chart its scale; empty: all values are 0, or each bar has its own.
+func (t *timeline) peak(s series) string {
+	if s.most == 0 || len(s.values) <= fewBars {
 		return ""
 	}
-	return "most: " + words(value(&d.h.Slots[best])) + " at " + d.clock(d.h.Slots[best].From)
+	from := t.bars[slices.Index(s.values, s.most)].From
+	return "Peak " + s.text(s.most) + ", " + t.interval(from, from.Add(t.step))
 }
 
-// x is where a time is in the day's picture, in percent.
-func (d *drawing) x(t time.Time) float64 {
-	return min(max(t.Sub(d.from).Hours()/24*100, 0), 100)
+// interval names the part of a time that the history has.
+func (t *timeline) interval(from, to time.Time) string {
+	if to.After(t.now) {
+		return "since " + t.clock(latest(from, t.since))
+	}
+	return t.clock(latest(from, t.since)) + "–" + t.clock(to)
 }
 
-// day is the picture of the last 24 hours.
-func (d *drawing) day() template.HTML {
-	if len(d.h.Slots) == 0 {
-		return ""
+// drawBars draws a series on a base line.
+func (t *timeline) drawBars(b *strings.Builder, y, height int, class string, s series) {
+	n, room := float64(len(s.values)), float64(height)
+	if n <= fewBars {
+		room -= 14
 	}
-	perMinute := func(of func(*v1.HistorySlot) int) func(*v1.HistorySlot) float64 {
-		return func(s *v1.HistorySlot) float64 {
-			return float64(of(s)) / min(max(d.h.Time.Sub(s.From).Minutes(), 1), 15)
-		}
-	}
-	delivered := perMinute(func(s *v1.HistorySlot) int { return s.Delivered })
-	held := perMinute(func(s *v1.HistorySlot) int { return s.HeldBack })
-	delay := func(s *v1.HistorySlot) float64 { return s.DelaySeconds }
-	var b strings.Builder
-	b.WriteString(`<svg height="275" aria-hidden="true">`)
-	d.axis(&b, 14, 259)
-	number := func(v float64) string {
-		if v < 10 {
-			return fmt.Sprintf("%.1f", v)
-		}
-		return human.Number(int(v + .5))
-	}
-	for _, row := range []struct {
-		y           int
-		name, right string
-	}{
-		{12, "State", ""}, {62, "Delivered, a minute", d.most(delivered, number)}, {122, "Held back, a minute", d.changed()},
-		{170, "Longest delay", d.most(delay, func(v float64) string { return human.Duration(time.Duration(v * float64(time.Second))) })}, {230, "Leader", d.deputy()},
-	} {
-		fmt.Fprintf(&b, `<text class="h" x="0" y="%d">%s</text><text x="100%%" y="%[1]d" text-anchor="end">%[3]s</text>`, row.y, row.name, template.HTMLEscapeString(row.right))
-	}
-	d.states(&b, 17, d.from, d.from.Add(24*time.Hour))
-	d.bars(&b, 67, 34, "bar", 10, delivered)
-	d.bars(&b, 127, 22, "held1", 10, held)
-	d.bars(&b, 175, 34, "bar", 60, delay)
-	d.leaders(&b)
-	for i := 1; i < len(d.h.Slots); i++ {
-		if was, is := d.h.Slots[i-1].Settings, d.h.Slots[i].Settings; was != 0 && is != 0 && was != is {
-			fmt.Fprintf(&b, `<line class="mark" x1="%.1f%%" x2="%.1[1]f%%" y1="65" y2="149"/>`, d.x(d.h.Slots[i].From))
-		}
-	}
-	d.links(&b)
-	b.WriteString(`</svg>`)
-	return template.HTML(b.String())
-}
-
-// changed says which settings the dashed line begins; empty: there is none.
-func (d *drawing) changed() string {
-	for i := len(d.h.Slots) - 1; i > 0; i-- {
-		if was, is := d.h.Slots[i-1].Settings, d.h.Slots[i].Settings; was != 0 && is != 0 && was != is {
-			return fmt.Sprintf("dashed: settings %d", is)
-		}
-	}
-	return ""
-}
-
-// axis has a line and a clock each three hours of the reader's time.
-func (d *drawing) axis(b *strings.Builder, top, bottom int) {
-	y, m, day := d.from.In(d.zone).Date()
-	for hour := 0; hour < 51; hour += 3 {
-		t := time.Date(y, m, day, hour, 0, 0, 0, d.zone)
-		x := d.x(t)
-		if t.Before(d.from) || x >= 100 {
+	width := min(0.8, 0.08*n) // of a bar's place: the first minute is no block as wide as the page
+	var path strings.Builder
+	for i, v := range s.values {
+		if v == 0 {
 			continue
 		}
-		class, label, anchor := "", t.Format("15:04"), "middle"
-		if t.Hour()%6 != 0 {
-			class = " wide"
+		left, up := float64(i)+(1-width)/2, max(room*v/s.top, 1.5)
+		if v > s.top {
+			up = room - 7
+			fmt.Fprintf(&path, "M%.2f 4V0h%.2fV4z", left, width)
 		}
-		if t.Hour() == 0 {
-			label = t.Format("Mon 15:04")
+		fmt.Fprintf(&path, "M%.2f %dv-%.1fh%.2fv%.1[3]fz", left, height, up, width)
+		if n <= fewBars {
+			fmt.Fprintf(b, `<text x="%.2f%%" y="%.0f" text-anchor="middle">%s</text>`, (float64(i)+0.5)/n*100, float64(y+height)-up-3, s.text(v))
 		}
-		if x < 4 {
+	}
+	fmt.Fprintf(b, `<line class="grid" x2="100%%" y1="%d.5" y2="%[1]d.5"/>`, y+height)
+	fmt.Fprintf(b, `<svg y="%d" width="100%%" height="%d" viewBox="0 0 %.0f %[2]d" preserveAspectRatio="none"><path class="%[4]s" d="%s"/></svg>`,
+		y, height, n, class, path.String())
+}
+
+// x is where a time is in the charts, in percent.
+func (t *timeline) x(at time.Time) float64 {
+	return min(max(100*float64(at.Sub(t.from))/float64(t.to.Sub(t.from)), 0), 100)
+}
+
+// drawAxis draws a line and a label at up to eight round times of the reader's zone. A phone shows every other one.
+func (t *timeline) drawAxis(b *strings.Builder, top, bottom int) {
+	steps := []int{1, 2, 5, 10, 15, 30, 60, 120, 180} // minutes
+	step := steps[len(steps)-1]
+	if i := slices.IndexFunc(steps, func(n int) bool { return t.to.Sub(t.from).Minutes() <= float64(8*n) }); i >= 0 {
+		step = steps[i]
+	}
+	from := t.from.In(t.now.Location())
+	for minute := (from.Hour()*60 + from.Minute()) / step * step; ; minute += step {
+		at := time.Date(from.Year(), from.Month(), from.Day(), 0, minute, 0, 0, from.Location())
+		x, class, anchor, label := t.x(at), "", "middle", t.clock(at)
+		switch {
+		case x > 93:
+			fmt.Fprintf(b, `<text x="100%%" y="%d" text-anchor="end">now</text>`, bottom+12)
+			return
+		case at.Before(from):
+			continue
+		case x < 6:
 			anchor = "start"
-		} else if x > 96 {
-			anchor = "end"
 		}
-		fmt.Fprintf(b, `<line class="grid%s" x1="%.2f%%" x2="%.2[2]f%%" y1="%d" y2="%d"/><text class="%s" x="%.2[2]f%%" y="%[6]d" text-anchor="%s">%s</text>`,
-			class, x, top, bottom, strings.TrimSpace(class), bottom+14, anchor, label)
+		if x > 87 || minute/step%2 == 1 && t.to.Sub(t.from).Minutes() > float64(4*step) {
+			class = "wide"
+		}
+		fmt.Fprintf(b, `<g class="%s"><line class="grid" x1="%.2f%%" x2="%.2[2]f%%" y1="%d" y2="%d"/>`, class, x, top, bottom)
+		fmt.Fprintf(b, `<text x="%.2f%%" y="%d" text-anchor="%s">%s</text></g>`, x, bottom+12, anchor, label)
 	}
 }
 
-// hours is the axis below the days.
-func (d *drawing) hours() template.HTML {
-	return `<svg height="16" aria-hidden="true"><text x="0" y="12">0:00</text><text x="25%" y="12" text-anchor="middle">6:00</text><text x="50%" y="12" text-anchor="middle">12:00</text>` +
-		`<text x="75%" y="12" text-anchor="middle">18:00</text><text x="100%" y="12" text-anchor="end">24:00</text></svg>`
+// drawCharts is the picture of the History page. A chart that would be empty is left out.
+func (t *timeline) drawCharts() template.HTML {
+	var b strings.Builder
+	y := 0
+	row := func(name, note string, height int, draw func(y int)) {
+		fmt.Fprintf(&b, `<text class="h" y="%d">%s</text><text x="100%%" y="%[1]d" text-anchor="end">%[3]s</text>`, y+12, name, template.HTMLEscapeString(note))
+		draw(y + 18)
+		y += 18 + height + 8
+	}
+	bars := func(name, class string, height int, s series) {
+		row(name, t.peak(s), height, func(y int) {
+			t.drawBars(&b, y, height, class, s)
+			for _, bar := range t.newSettings() {
+				fmt.Fprintf(&b, `<line class="mark" x1="%.1f%%" x2="%.1[1]f%%" y1="%d" y2="%d"/>`, t.x(bar.From), y, y+height)
+			}
+		})
+	}
+	bars("Delivered", "bar", 70, t.series(deliveredIn, countText))
+	if s := t.series(func(s v1.HistorySlot) float64 { return float64(s.HeldBack) }, countText); s.most > 0 {
+		bars("Filtered out", "held1", 36, s)
+	}
+	if s := t.series(func(s v1.HistorySlot) float64 { return s.DelaySeconds }, delayText); s.most > 0 {
+		bars("Longest delay", "bar", 36, s)
+	}
+	row("State", "", 18, func(y int) { t.drawStates(&b, y, 18, t.from, t.to) })
+	row("Leader", t.formerLeader(), 17, func(y int) { t.drawLeaders(&b, y) })
+	t.drawAxis(&b, y-8, y-3)
+	t.drawLinks(&b, y-8)
+	return template.HTML(fmt.Sprintf(`<svg height="%d" aria-hidden="true">%s</svg>`, y+12, b.String()))
 }
 
-// led are the spans of the day by who led, joined over changes of the level.
-func (d *drawing) led() []v1.HistorySpan {
+func delayText(seconds float64) string {
+	if seconds < 10 {
+		return lag(seconds)
+	}
+	return human.Duration(time.Duration(seconds * float64(time.Second)))
+}
+
+// newSettings are the bars in which the version of the settings changed.
+func (t *timeline) newSettings() []v1.HistorySlot {
+	var all []v1.HistorySlot
+	for i, s := range t.bars[1:] {
+		if was := t.bars[i].Settings; was != 0 && s.Settings != 0 && was != s.Settings {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// led are the spans of the charts by leader, joined over changes of the level.
+func (t *timeline) led() []v1.HistorySpan {
 	var all []v1.HistorySpan
-	for _, s := range d.h.Spans {
-		if !s.To.After(d.from) || len(s.Leaders) == 0 {
+	for _, s := range t.spans {
+		if !s.To.After(t.from) || len(s.Leaders) == 0 {
 			continue
 		}
-		if n := len(all) - 1; n >= 0 && slices.Equal(all[n].Leaders, s.Leaders) && s.From.Sub(all[n].To) < 15*time.Minute {
+		if n := len(all) - 1; n >= 0 && slices.Equal(all[n].Leaders, s.Leaders) && s.From.Sub(all[n].To) < t.step {
 			all[n].To = s.To
 			continue
 		}
@@ -207,53 +230,49 @@ func (d *drawing) led() []v1.HistorySpan {
 	return all
 }
 
-// leaders draws who led when.
-func (d *drawing) leaders(b *strings.Builder) {
-	var names []string
-	for _, s := range d.led() {
-		name := human.List(s.Leaders, "and")
-		if !slices.Contains(names, name) {
-			names = append(names, name)
+// drawLeaders draws which node was the leader when.
+func (t *timeline) drawLeaders(b *strings.Builder, y int) {
+	for i, s := range t.led() {
+		name, left := v1.OneLine(human.List(s.Leaders, "and")), t.x(s.From)
+		width := max(t.x(s.To)-left, 100*leastWidth)
+		fmt.Fprintf(b, `<rect class="%s" x="%.2f%%" y="%d" width="%.2f%%" height="17"/>`, [...]string{"led", "led other"}[i%2], left, y, width)
+		class, letters := "in", float64(len([]rune(name))+1)
+		if width < 2.3*letters { // a letter takes so many percent of a phone, and half as many of a tablet
+			class = "in wide"
 		}
-		class := "led"
-		if slices.Index(names, name)%2 == 1 {
-			class = "led other"
-		}
-		left := d.x(s.From)
-		width := max(d.x(s.To)-left, 100*leastWidth)
-		fmt.Fprintf(b, `<rect class="%s" x="%.2f%%" y="235" width="%.2f%%" height="17"/>`, class, left, width)
-		if width > 1.2*float64(len([]rune(name))) && width > 12 {
-			fmt.Fprintf(b, `<text class="in" x="%.2f%%" y="248">%s</text>`, left+.6, template.HTMLEscapeString(v1.OneLine(name)))
+		if width > 1.1*letters {
+			fmt.Fprintf(b, `<text class="%s" x="%.2f%%" dx="5" y="%d">%s</text>`, class, left, y+13, template.HTMLEscapeString(name))
 		}
 	}
 }
 
-// deputy names the last other leader.
-func (d *drawing) deputy() string {
-	all := d.led()
-	for i := len(all) - 2; i >= 0; i-- {
-		if s := all[i]; !slices.Equal(s.Leaders, all[len(all)-1].Leaders) {
-			return v1.OneLine(human.List(s.Leaders, "and")) + " until " + d.clock(s.To)
+// formerLeader names the last other leader.
+func (t *timeline) formerLeader() string {
+	all := t.led()
+	for _, s := range slices.Backward(all) {
+		for _, name := range s.Leaders {
+			if !slices.Contains(all[len(all)-1].Leaders, name) {
+				return human.Clip(v1.OneLine(name), 30) + " until " + t.clock(s.To)
+			}
 		}
 	}
 	return ""
 }
 
-// links makes each hour lead to its alerts.
-func (d *drawing) links(b *strings.Builder) {
-	for i := 0; i < len(d.h.Slots); i += 4 {
-		part := d.h.Slots[i:min(i+4, len(d.h.Slots))]
-		from, to := part[0].From, part[0].From.Add(time.Hour)
-		worst, delivered, held := v1.Level(""), 0, 0
+// drawLinks makes each part of the charts lead to its alerts. There are at most 24 parts.
+func (t *timeline) drawLinks(b *strings.Builder, height int) {
+	for part := range slices.Chunk(t.bars, (len(t.bars)+23)/24) {
+		from, to := part[0].From, part[len(part)-1].From.Add(t.step)
+		worst, delivered, filtered := v1.NoNode, 0, 0
 		for _, s := range part {
-			delivered, held = delivered+s.Delivered, held+s.HeldBack
+			delivered, filtered = delivered+s.Delivered, filtered+s.HeldBack
 			if slices.Index(badness, s.Level) > slices.Index(badness, worst) {
 				worst = s.Level
 			}
 		}
-		title := fmt.Sprintf("%s to %s: %s; %s delivered, %s held back", d.clock(from), d.clock(to), levelWord(worst), human.Number(delivered), human.Number(held))
-		fmt.Fprintf(b, `<a href="%s" tabindex="-1"><rect class="hit" x="%.2f%%" y="0" width="4.17%%" height="259"><title>%s</title></rect></a>`,
-			template.HTMLEscapeString(alertsBetween(from, to)), d.x(from), template.HTMLEscapeString(title))
+		title := fmt.Sprintf("%s: %s; %s delivered, %s filtered out", t.interval(from, to), pastLevel(worst), human.Number(delivered), human.Number(filtered))
+		fmt.Fprintf(b, `<a href="%s" tabindex="-1"><rect class="hit" x="%.2f%%" width="%.2f%%" height="%d"><title>%s</title></rect></a>`,
+			template.HTMLEscapeString(alertsBetween(from, to)), t.x(from), t.x(to)-t.x(from), height, title)
 	}
 }
 

@@ -12,259 +12,240 @@ import (
 	"scomconnector/poller/human"
 )
 
-// Past is how the last days went, in words and drawings for one time zone.
-type Past struct {
-	v1.History
-	Offset int // minutes east of UTC
-	Drawn  bool
-	Said   string // the answer in a sentence, and more about it
-	More   string
-	Day    template.HTML
-	Faults []pastFault
-	Hidden int // faults that are not listed
-	Became []became
-	Week   []pastDay
-	Axis   template.HTML
+// past is the value of past.html.
+type past struct {
+	Time     time.Time
+	Length   string // of the charts; empty: there is no history yet
+	Headline string
+	Details  string
+	Totals   []pastTotal
+	Charts   template.HTML
+	Settings string // what the dashed lines mean; empty: there are none
+
+	Outages, Degraded pastFaults
+
+	Hour        v1.HistoryHour
+	MedianDelay string
+	Outcomes    []pastOutcome
+	Week        []pastDay // none while the charts show the whole history
 }
 
-// pastFault is a row of the table.
+type pastTotal struct{ Name, Count string }
+
+// pastFaults is a table of faults.
+type pastFaults struct {
+	Rows  []pastFault
+	Older int // are not listed
+}
+
+// mostFaults are listed in one table: a destination that flaps for a week has thousands, and the page is sent again every few seconds.
+const mostFaults = 50
+
 type pastFault struct {
-	URL, When, Lasted, Word, Why, Came string
-	Level                              v1.Level
+	URL, Began, Lasted, State, Effect string
+	Level                             v1.Level
+	Causes                            []string
+	Ongoing                           bool
 }
 
-// became is a row of the last hour's table.
-type became struct {
-	Fate, Word string
-	Count      int
-	Parts      []string
+// pastOutcome is a row of the last hour's table.
+type pastOutcome struct {
+	Fate, Word, URL string
+	Count           int
+	Parts           []string
 }
 
 type pastDay struct {
-	Name    string
-	Drawing template.HTML
-	Note    string
+	Name, Uptime string
+	Drawing      template.HTML
 }
 
-// mostFaults are listed on the status page.
-const mostFaults = 5
+// History is the page of charts, uptime and outages.
+func (p *Pages) History(f Frame, h v1.History) (string, error) {
+	return p.render(f, layout{Page: "history", Title: "History", Live: true}, newPast(f, h))
+}
 
-// Past makes words and drawings of a history. all lists every fault.
-func (p *Pages) Past(h v1.History, zone *time.Location, all bool) Past {
-	now := h.Time.In(zone)
-	_, offset := now.Zone()
-	out := Past{History: h, Offset: offset / 60, Drawn: len(h.Spans) > 0}
-	if !out.Drawn {
-		return out
+// PastPart is the content of that page without the frame.
+func (p *Pages) PastPart(f Frame, h v1.History) (string, error) {
+	return p.execute(f, "past", newPast(f, h))
+}
+
+func newPast(f Frame, h v1.History) past {
+	t := newTimeline(f, h)
+	if t == nil {
+		return past{Time: f.Time}
 	}
-	d := drawing{h: h, zone: zone, now: now}
-	d.from = h.Time.Add(-24 * time.Hour)
-	if len(h.Slots) > 0 {
-		d.from = h.Slots[0].From
+	a := t.availability(t.from, t.to)
+	out := past{
+		Time: f.Time, Length: t.length(), Headline: t.headline(a), Details: a.details(), Totals: t.totals(), Charts: t.drawCharts(),
+		Hour: h.Hour, MedianDelay: medianDelay(h.Hour), Outcomes: outcomesOfTheHour(h.Hour), Week: t.week(),
 	}
-	out.Said, out.More = d.said()
-	out.Day, out.Week, out.Axis = d.day(), d.week(), d.hours()
-	for _, f := range h.Faults {
-		switch {
-		case !all && !f.To.After(d.from):
-		case !all && len(out.Faults) == mostFaults:
-			out.Hidden++
-		default:
-			out.Faults = append(out.Faults, d.fault(f))
+	if changes := t.newSettings(); len(changes) > 0 {
+		out.Settings = fmt.Sprintf("Dashed line: settings changed, last to version %d", changes[len(changes)-1].Settings)
+	}
+	for _, fault := range t.faults {
+		table := &out.Outages
+		if fault.Level == v1.Degraded {
+			table = &out.Degraded
 		}
+		if len(table.Rows) == mostFaults {
+			table.Older++
+			continue
+		}
+		table.Rows = append(table.Rows, t.faultRow(fault))
 	}
-	out.Became = becameOf(h.Hour)
 	return out
 }
 
-// PastPart is the part of the status page that shows it.
-func (p *Pages) PastPart(f Frame, past Past) (string, error) { return p.execute(f, "past", past) }
-
-// History is the page of the history alone.
-func (p *Pages) History(f Frame, past Past) (string, error) {
-	return p.render(f, layout{Page: "history", Title: "History", Live: true}, past)
-}
-
-// drawing is what words and pictures are made from.
-type drawing struct {
-	h    v1.History
-	zone *time.Location
-	now  time.Time
-	from time.Time // where the day's picture begins
-}
-
-// said answers whether it has worked all day.
-func (d *drawing) said() (said, more string) {
-	begin := d.h.Time.Add(-24 * time.Hour)
-	whole, all := "24 hours", "Delivering for all of the last 24 hours."
-	if d.h.Since.After(begin) {
-		begin = d.h.Since
-		whole = "the " + human.Duration(max(d.h.Time.Sub(begin), time.Minute)) + " that this history has"
-		all = "Delivering since this history begins, at " + d.clock(begin) + "."
+// headline is the uptime, and the outage that matters most.
+func (t *timeline) headline(a availability) string {
+	uptime, n := "Uptime "+a.uptime()+". ", len(a.outages)
+	switch {
+	case n == 0 && t.level == v1.Degraded:
+		return uptime + "Degraded now."
+	case n == 0:
+		return uptime + "No outage."
+	case a.outages[0].Now && n > 1:
+		return uptime + fmt.Sprintf("Outage since %s, and %s earlier.", t.began(a.outages[0].From), human.Number(n-1))
+	case a.outages[0].Now:
+		return uptime + "Outage since " + t.began(a.outages[0].From) + "."
+	case n == 1:
+		return uptime + "Outage at " + t.began(a.outages[0].From) + "."
 	}
-	var down time.Duration
-	var worst *v1.HistoryFault
-	late, caughtUp := 0, true
-	for i := range d.h.Faults {
-		f := &d.h.Faults[i]
-		if f.Level == v1.Degraded || !f.To.After(begin) {
-			continue
-		}
-		down += min(time.Duration(f.Seconds)*time.Second, f.To.Sub(begin))
-		late += f.Late
-		caughtUp = caughtUp && f.CaughtUp && !f.Now
-		if worst == nil || f.Seconds > worst.Seconds {
-			worst = f
+	longest := slices.MaxFunc(a.outages, func(a, b v1.HistoryFault) int { return a.Seconds - b.Seconds })
+	return uptime + fmt.Sprintf("%s outages, the longest at %s.", human.Number(n), t.began(longest.From))
+}
+
+// details are the sentences below the headline.
+func (a availability) details() string {
+	var all []string
+	if a.down > 0 {
+		all = append(all, "Delivery was stopped for "+human.Duration(a.down)+".")
+		if !slices.ContainsFunc(a.outages, func(f v1.HistoryFault) bool { return !noneLost(f) }) {
+			all = append(all, "No alert was lost.")
 		}
 	}
-	if worst == nil {
-		return all, ""
+	if a.degraded > 0 {
+		all = append(all, "The connector was degraded for "+human.Duration(a.degraded)+".")
 	}
-	total := max(d.h.Time.Sub(begin), down)
-	said = fmt.Sprintf("Delivering for %s of %s.", human.Duration(total-down), whole)
-	when := "from " + d.clock(worst.From) + " to " + d.clock(worst.To)
-	if worst.Seconds < 120 {
-		when = "at " + d.clock(worst.From) + " for " + human.Duration(time.Duration(worst.Seconds)*time.Second)
+	return strings.Join(all, " ")
+}
+
+// noneLost reports whether it is known that all alerts of a fault's time have been delivered since.
+func noneLost(f v1.HistoryFault) bool { return f.CaughtUp && !f.Now }
+
+// totals are the sums of the bars.
+func (t *timeline) totals() []pastTotal {
+	var delivered, filtered, late int
+	for _, s := range t.bars {
+		delivered, filtered, late = delivered+s.Delivered, filtered+s.HeldBack, late+s.Late
 	}
-	more = human.Sentence("Not " + when + ": " + worst.Why)
-	if worst.Now {
-		return said, human.Sentence("Not since " + d.clock(worst.From) + ": " + worst.Why)
+	return []pastTotal{{"Delivered", human.Number(delivered)}, {"Filtered out", human.Number(filtered)}, {"Over 1 min late", human.Number(late)}}
+}
+
+// began is a minute, with its date unless that is today.
+func (t *timeline) began(at time.Time) string {
+	if at = at.In(t.now.Location()); at.YearDay() != t.now.YearDay() {
+		return at.Format("15:04 on Mon 2 Jan")
 	}
-	if caughtUp { // only then is it known
-		more += " Nothing was lost"
-		if late > 0 {
-			more += fmt.Sprintf("; %s came late", human.Count(late, "alert", "alerts"))
+	return t.clock(at)
+}
+
+func (t *timeline) faultRow(f v1.HistoryFault) pastFault {
+	row := pastFault{
+		URL: alertsBetween(f.From, f.To), Began: t.began(f.From), Lasted: human.Duration(time.Duration(f.Seconds) * time.Second),
+		Level: f.Level, State: pastLevel(f.Level), Ongoing: f.Now, Causes: []string{f.Why}, Effect: "–",
+	}
+	if len(f.Causes) > 1 {
+		row.Causes[0] = f.Causes[0].Why
+		for _, c := range f.Causes[1:] {
+			row.Causes = append(row.Causes, "From "+t.began(c.From)+": "+c.Why)
 		}
-		more += "."
-	}
-	return said, more
-}
-
-// clock is a time of the last day, or with its date.
-func (d *drawing) clock(t time.Time) string {
-	t = t.In(d.zone)
-	if d.now.Sub(t) > 24*time.Hour {
-		return t.Format("Mon 2 Jan 15:04")
-	}
-	return t.Format("15:04")
-}
-
-func (d *drawing) fault(f v1.HistoryFault) pastFault {
-	out := pastFault{
-		When: d.clock(f.From) + " to " + d.clock(f.To), Lasted: human.Duration(time.Duration(f.Seconds) * time.Second), Level: f.Level,
-		Word: levelWord(f.Level), Why: Brief(f.Why), Came: "–", URL: alertsBetween(f.From, f.To),
-	}
-	if f.To.Sub(f.From) <= time.Minute {
-		out.When = d.clock(f.From)
-	}
-	if f.Now {
-		out.When = "since " + d.clock(f.From)
 	}
 	switch {
 	case f.Late > 0:
-		out.Came = fmt.Sprintf("%s late, by up to %s", human.Count(f.Late, "alert", "alerts"), human.Duration(time.Duration(f.DelaySeconds*float64(time.Second))))
-		if f.CaughtUp && !f.Now {
-			out.Came += "; none lost"
+		row.Effect = human.Count(f.Late, "alert", "alerts") + " late by up to " + delayText(f.DelaySeconds)
+		if noneLost(f) {
+			row.Effect += "; none lost"
 		}
-	case f.Level != v1.Degraded && f.CaughtUp && !f.Now:
-		out.Came = "no alert late, none lost"
+	case f.Level != v1.Degraded && noneLost(f):
+		row.Effect = "No alert late or lost"
 	}
-	return out
+	return row
 }
 
-func levelWord(l v1.Level) string {
-	switch l {
-	case v1.OK:
-		return "delivering"
-	case v1.Degraded:
-		return "something wrong"
-	case v1.NoNode:
-		return "no node ran"
+// pastLevel is a level of the history in words.
+func pastLevel(l v1.Level) string {
+	if l == v1.NoNode {
+		return "Not running"
 	}
-	return "not delivering"
+	return level(l)
 }
 
-// alertsBetween leads to what became of the alerts of that time.
+// alertsBetween leads to the alerts of that time.
 func alertsBetween(from, to time.Time) string {
 	return "/alerts?" + url.Values{"from": {Stamp(from)}, "to": {Stamp(to)}}.Encode()
 }
 
-// becameOf are the rows of the last hour. Their sum is what was read.
-func becameOf(h v1.HistoryHour) []became {
+// alertsOfTheHour leads to the last hour's alerts with that outcome; empty: there are none.
+func alertsOfTheHour(fate string, count int) string {
+	if count == 0 {
+		return ""
+	}
+	return "/alerts?what=" + fate + "&from=1h"
+}
+
+func outcomesOfTheHour(h v1.HistoryHour) []pastOutcome {
 	list := func(all []v1.HistoryCount, code bool) (parts []string) {
 		for _, c := range all {
 			what := c.What
-			if code && what != "others" && what != "the Filter" {
+			if code && what != "others" && what != "the settings" {
 				what = "`" + strings.ReplaceAll(what, "`", "'") + "`"
 			}
-			parts = append(parts, what+" "+human.Number(c.Count))
+			parts = append(parts, what+": "+human.Number(c.Count))
 		}
 		return parts
 	}
+	row := func(fate, word string, count int, parts []string) pastOutcome {
+		return pastOutcome{Fate: fate, Word: word, URL: alertsOfTheHour(fate, count), Count: count, Parts: parts}
+	}
 	to := list(h.To, false)
-	if len(h.To) == 1 {
-		to = []string{h.To[0].What}
-	}
 	if h.Late > 0 {
-		to = append(to, human.Number(h.Late)+" of them late")
+		to = append(to, human.Number(h.Late)+" of these were over 1 min late")
 	}
-	all := []became{
-		{v1.TracedDelivered, "Delivered", h.Delivered, to},
-		{v1.TracedHeld, "Held back", h.HeldBack, list(h.By, true)},
-		{v1.TracedQuiet, "Nothing new", h.NothingNew, list(h.Quiet, false)},
-		{v1.TracedParked, "Parked", h.Parked, nil},
+	all := []pastOutcome{
+		row(v1.TracedDelivered, "Delivered", h.Delivered, to),
+		row(v1.TracedHeld, "Filtered out", h.HeldBack, list(h.By, true)),
+		row(v1.TracedQuiet, "Nothing new", h.NothingNew, list(h.Quiet, false)),
+		row(v1.TracedParked, "Parked", h.Parked, nil),
 	}
 	if h.Waiting > 0 {
-		all = append(all, became{v1.TracedWaiting, "Waiting", h.Waiting, []string{"for HoldSeconds, or a destination refuses them at present, or there is no room"}})
+		all = append(all, row(v1.TracedWaiting, "Waiting", h.Waiting, []string{"on hold, retrying, or beyond the limit of open alerts"}))
 	}
 	return all
 }
 
 // week has a line for each day from midnight to midnight, so that a fault of each night forms a column.
-func (d *drawing) week() []pastDay {
+func (t *timeline) week() []pastDay {
+	if !t.since.Before(t.from) {
+		return nil
+	}
 	var all []pastDay
-	y, m, day := d.now.Date()
+	y, m, day := t.now.Date()
 	for back := 6; back >= 0; back-- {
-		from := time.Date(y, m, day-back, 0, 0, 0, 0, d.zone)
-		to := time.Date(y, m, day-back+1, 0, 0, 0, 0, d.zone)
-		if !to.After(d.h.Since) {
+		from := time.Date(y, m, day-back, 0, 0, 0, 0, t.now.Location())
+		to := from.AddDate(0, 0, 1)
+		if !to.After(t.since) {
 			continue
 		}
 		var b strings.Builder
-		b.WriteString(`<svg height="24" aria-hidden="true">`)
-		d.states(&b, 0, from, to)
+		b.WriteString(`<svg height="18" aria-hidden="true"><rect class="back" width="100%" height="18"/>`)
 		for _, x := range []int{25, 50, 75} {
-			fmt.Fprintf(&b, `<line class="grid" x1="%d%%" x2="%[1]d%%" y1="0" y2="24"/>`, x)
+			fmt.Fprintf(&b, `<line class="grid" x1="%d%%" x2="%[1]d%%" y2="18"/>`, x)
 		}
+		t.drawStates(&b, 0, 18, from, to)
 		b.WriteString(`</svg>`)
-		all = append(all, pastDay{Name: from.Format("Mon 2"), Drawing: template.HTML(b.String()), Note: d.worstOf(from, to)})
+		all = append(all, pastDay{Name: from.Format("Mon 2"), Uptime: t.availability(from, to).uptime(), Drawing: template.HTML(b.String())})
 	}
 	return all
-}
-
-// worstOf is the longest fault of a day in words; those that stopped delivery come first.
-func (d *drawing) worstOf(from, to time.Time) string {
-	of := slices.DeleteFunc(slices.Clone(d.h.Faults), func(f v1.HistoryFault) bool { return f.From.Before(from) || !f.From.Before(to) })
-	if len(of) == 0 {
-		return ""
-	}
-	slices.SortStableFunc(of, func(a, b v1.HistoryFault) int {
-		if (a.Level == v1.Degraded) != (b.Level == v1.Degraded) {
-			if a.Level == v1.Degraded {
-				return 1
-			}
-			return -1
-		}
-		return b.Seconds - a.Seconds
-	})
-	f := of[0]
-	when := " to " + f.To.In(d.zone).Format("15:04")
-	if f.Seconds < 120 {
-		when = ", for " + human.Duration(time.Duration(f.Seconds)*time.Second)
-	}
-	text := f.From.In(d.zone).Format("15:04") + when + ": " + Brief(f.Why)
-	if len(of) > 1 {
-		text += fmt.Sprintf(" (and %d more)", len(of)-1)
-	}
-	return text
 }

@@ -72,8 +72,8 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 			if c := h.Hour; c.Known && c.Read != c.Delivered+c.HeldBack+c.NothingNew+c.Parked+c.Waiting {
 				t.Errorf("%s: the last hour does not add up: %+v", node, c)
 			}
-			page := w.page(node)
-			for _, want := range []string{"The last 24 hours", "Nothing was lost; 4 alerts came late.", "lam1 (HTTP 502)", "The last 7 days"} {
+			page := w.get(node, "/history")
+			for _, want := range []string{"Uptime ", "4 alerts late by up to ", "; none lost", "lam1 (HTTP 502)"} {
 				if !strings.Contains(page, want) {
 					t.Errorf("%s: the page does not say %q of %+v", node, want, h.Faults)
 				}
