@@ -1,4 +1,4 @@
-# The program and nothing else. The binary is static, has the authorities of the public web and the world's time zones in it, and
+# The program and nothing else. The binary is static, has the public CA certificates and the world's time zones in it, and
 # is next to this folder: in a release it is there, in the sources `make build` puts it there. From that folder:
 #
 #	docker build -f deploy/Dockerfile -t scomconnector .
@@ -11,9 +11,9 @@ COPY --chown=65532:65532 deploy/image/ /
 COPY scomconnector /scomconnector
 USER 65532:65532
 EXPOSE 8085 8086
-# Alive is who answers; whether it delivers is what alerts are for. Restarting a node that waits for SCOM would help nobody.
+# The health check only tests that the node responds: a restart would not help a node that waits for SCOM. Monitor delivery with Prometheus.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=20s CMD ["/scomconnector", "status"]
-# A planned stop hands over within 10 s, after which Docker kills: run it with --stop-timeout 20.
+# A planned stop fails over within 10 s, after which Docker kills: run it with --stop-timeout 20.
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/scomconnector"]
 CMD ["run"]

@@ -1,5 +1,5 @@
 // AlertMgr.js: tells scomconnector when an alert of SCOM's is closed in Moogsoft, so that it is closed in SCOM too.
-// It belongs into $MOOGSOFT_HOME/bots/moobots; README.md next to it says how.
+// It belongs in $MOOGSOFT_HOME/bots/moobots; README.md next to it says how.
 
 var events = MooBot.loadModule('Events');
 var moogdb = MooBot.loadModule('MoogDb.V2');
@@ -28,10 +28,10 @@ var CLOSE_DETAIL = "Closed";
 // as soon as it is there, if alert_manager.conf lists AlertUpdate. Empty: never.
 var TICKET_KEY = "";                 // e.g. "ticketing.ticketNumber"
 
-// Seconds to wait for one answer. The connector answers within its CloseWaitSeconds (5 unless set otherwise).
+// Timeout of one request, in seconds. The connector responds within its CloseWaitSeconds (5 unless set otherwise).
 var TIMEOUT_SECONDS = 15;
 
-// What could not be delivered is tried again every so many seconds, for so long, and so much of it is kept. It is kept in memory:
+// Undelivered requests are retried: the interval, the time limit, and how many are kept. They are kept in memory:
 // what was still waiting when moogfarmd was stopped has custom_info.closedAtSource "waiting", which a filter finds.
 var RETRY_SECONDS = 30;
 var RETRY_FOR_SECONDS = 24 * 3600;
@@ -108,7 +108,7 @@ function deliver(request, alert) {
         outcome = "failed";
     } else if (!request.since) {
         request.since = now();
-        logger.warning(name + "no connector takes it, it is tried again every " + RETRY_SECONDS + " s; " + why);
+        logger.warning(name + "no connector accepted it, retrying every " + RETRY_SECONDS + " s; " + why);
     }
     remember(alert, request.key, outcome);
     if (outcome === "waiting") {

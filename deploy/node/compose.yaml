@@ -13,6 +13,6 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     tmpfs: [/tmp]
-    stop_grace_period: 20s # a planned stop hands over within 10 s
+    stop_grace_period: 20s # a planned stop fails over within 10 s
     network_mode: host # the other nodes and Moogsoft connect to this machine's ports 8085 and 8086
     volumes: ["/etc/scomconnector:/etc/scomconnector"]

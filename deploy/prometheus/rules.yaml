@@ -4,11 +4,11 @@
 #     - job_name: scomconnector
 #       static_configs: [{targets: ["scomc1:8085", "scomc2:8085", "scomw:8085"]}]
 #
-# The job may have another name: nodes are known by what they have shown within the last week, and before that by a name that begins with
+# The job may have another name: nodes are recognised by their metrics of the last week, and otherwise by a job name that begins with
 # scomconnector.
 #
 # With ReadTokenFile set, give it to Prometheus as authorization.credentials_file. Each alert has its steps in docs/alerts.md.
-# critical: alerts are not delivered, wake somebody. warning: they do; fix it in working hours.
+# critical: alerts are not delivered, so page somebody. warning: delivery continues, so fix it in working hours.
 groups:
   - name: scomconnector
     rules:
@@ -18,8 +18,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.job }}: no alerts go from SCOM to the destinations"
-          description: "The leader says that it does not deliver. Open the page of any node: its first line says since when, why, and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
+          summary: "{{ $labels.job }}: alerts are not being delivered"
+          description: "The leader reports that delivery has stopped. The Overview page of any node shows the cause and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
           runbook_url: "docs/alerts.md#scomconnectornotdelivering"
 
       - alert: ScomconnectorNoLeader
@@ -29,8 +29,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.job }}: no node leads, no alerts go from SCOM to the destinations"
-          description: "Too few nodes reach each other, or those that do may not lead. Start the nodes that are down and repair the network between them (port 8086). If a machine will not come back soon: scomconnector takeover on the node that is left, or its page /maintenance."
+          summary: "{{ $labels.job }}: no leader, so alerts are not being delivered"
+          description: "There is no majority, or none of the reachable nodes can become the leader. Start the nodes that are down and repair the network between them (port 8086). If a machine will stay down, run scomconnector takeover on the remaining node, or use its page /maintenance."
           runbook_url: "docs/alerts.md#scomconnectornoleader"
 
       - alert: ScomconnectorTwoLeaders
@@ -39,19 +39,19 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.job }}: {{ $value }} nodes lead, and alerts are sent twice"
-          description: "The nodes do not reach each other, and one has taken over while the other still delivers. Repair the network between them (ports 8085 and 8086): one then yields by itself. If that takes long, stop one of them. A witness prevents this."
+          summary: "{{ $labels.job }}: {{ $value }} nodes are leaders, and alerts are sent twice"
+          description: "The nodes cannot reach each other, and one has taken over while the other still delivers. Repair the network between them (ports 8085 and 8086): one then steps down automatically. If that takes long, stop one of them. A witness prevents this."
           runbook_url: "docs/alerts.md#scomconnectortwoleaders"
 
       - alert: ScomconnectorLeaderFlapping
-        # Planned handovers count too: restarting every node once causes up to four changes, and a node's start counts as one.
+        # Planned failovers count too: restarting every node once causes up to four changes, and a node's start counts as one.
         expr: max by (job) (increase(scomconnector_leader_changes_total[15m])) > 6
         for: 1m
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.job }}: the leader keeps changing"
-          description: "Each change delays alerts and may repeat a batch. The page of any node lists the changes with their reasons. Mostly a machine is too busy for the cluster's timing: set Timing to relaxed, or with an etcd raise Etcd.TTLSeconds, node by node."
+          description: "Each failover delays alerts and may repeat a batch. The Cluster page lists the failovers with their reasons. Usually a machine is too busy for the cluster's timing: set Timing to relaxed, or with etcd raise Etcd.TTLSeconds, node by node."
           runbook_url: "docs/alerts.md#scomconnectorleaderflapping"
 
       - alert: ScomconnectorAllDown
@@ -60,8 +60,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.job }}: no node answers Prometheus, most likely no alerts go from SCOM to the destinations"
-          description: "All nodes are stopped, their machines are down, or Prometheus is cut off from port 8085 of all of them. Open the page of any node; if none answers, start the service on each machine. Nothing is lost: SCOM keeps the alerts."
+          summary: "{{ $labels.job }}: all nodes are unreachable, so alerts are probably not being delivered"
+          description: "All nodes are stopped, their machines are down, or Prometheus cannot reach port 8085 on any of them. Open the status page of any node; if none responds, start the service on each machine. Nothing is lost: SCOM keeps the alerts."
           runbook_url: "docs/alerts.md#scomconnectoralldown"
 
       - alert: ScomconnectorDown
@@ -70,8 +70,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus"
-          description: "The node is stopped, its machine is down, or port 8085 is closed to Prometheus. Look at the service on the machine, then at the end of its log. Another node continues, if there is one: see whether ScomconnectorNoLeader or ScomconnectorAllDown fires too."
+          summary: "{{ $labels.instance }} is unreachable from Prometheus"
+          description: "The node is stopped, its machine is down, or port 8085 is closed to Prometheus. Check the service on the machine, then the end of its log. Another node continues, if there is one: see whether ScomconnectorNoLeader or ScomconnectorAllDown fires too."
           runbook_url: "docs/alerts.md#scomconnectordown"
 
       - alert: ScomconnectorNoRedundancy
@@ -87,7 +87,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.job }}: a node is missing, and the next failure may stop delivery"
-          description: "The leader {{ $labels.instance }} delivers, but has lost a member or waits for it to catch up; its page names which. Start that node, or repair the network between them. A member that will not come back: scomconnector members remove, or put a new machine in its place."
+          description: "The leader {{ $labels.instance }} delivers, but has lost a member or waits for it to catch up; its Cluster page shows which. Start that node, or repair the network between them. If the node is permanently lost, replace it with scomconnector members add, or remove it with members remove."
           runbook_url: "docs/alerts.md#scomconnectornoredundancy"
 
       - alert: ScomconnectorDegraded
@@ -99,8 +99,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} works, but something needs attention"
-          description: "The first line of that node's page says what and what to do: a server of several that fails, entries that were refused, a member that is missing. Delivery goes on."
+          summary: "{{ $labels.instance }} is degraded"
+          description: "Delivery continues. That node's Overview page shows the cause and what to do: for example, one of several servers is down, alerts were rejected, or a member is unreachable."
           runbook_url: "docs/alerts.md#scomconnectordegraded"
 
       - alert: ScomconnectorDestinationAway
@@ -112,8 +112,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.job }}: destination {{ $labels.destination }} takes no alerts"
-          description: "It has taken nothing for a quarter of an hour, and something waits for it. The page of any node says why and what to do. Nothing is lost: its alerts follow once it is back; the others are delivered as ever."
+          summary: "{{ $labels.job }}: destination {{ $labels.destination }} is down"
+          description: "It has a backlog, and has accepted nothing for 15 minutes. The Destinations page shows the cause and what to do. Nothing is lost: the backlog is sent when it recovers. Other destinations are not affected."
           runbook_url: "docs/alerts.md#scomconnectordestinationaway"
 
       - alert: ScomconnectorDeliveryLag
@@ -126,7 +126,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.job }}: alerts are delivered late"
-          description: "One in twenty took longer than {{ $value | humanizeDuration }} from its change in SCOM to the destination's acceptance. After an outage this is the backlog, and passes. Otherwise compare poll_duration_seconds (is SCOM's console slow?) with publish_duration_seconds (is the LAM?)."
+          description: "5 % of alerts took longer than {{ $value | humanizeDuration }} from their change in SCOM to their delivery. After an outage this is the backlog, and clears by itself. Otherwise compare poll_duration_seconds (is SCOM's console slow?) with publish_duration_seconds (is the destination slow?)."
           runbook_url: "docs/alerts.md#scomconnectordeliverylag"
 
       - alert: ScomconnectorLateness
@@ -138,7 +138,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.job }}: SCOM shows changes long after their time"
+          summary: "{{ $labels.job }}: SCOM shows changes long after their timestamp"
           description: "Changes were first shown more than 45 s after their lastModified, half of what OverlapSeconds and SettleSeconds together allow for; beyond it they are only found by the next reconcile. Compare the clocks of SCOM's management servers and database; if they agree, raise OverlapSeconds, and the 45 in this rule to half of OverlapSeconds and SettleSeconds together (the metric has 45, 60, 90, 120, 300 and 900)."
           runbook_url: "docs/alerts.md#scomconnectorlateness"
 
@@ -152,7 +152,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.job }}: SCOM's events are not read"
-          description: "For half an hour SCOM has answered no question about events. Alerts are not affected. The page of any node says why and what to do: mostly the gateway or SCOM's SDK is away, or the server in use is a web console, which has no events. They follow once it answers, as far as SCOM still has them (7 days by default)."
+          description: "No query for events has succeeded for 30 minutes. Alerts are not affected. The Overview page shows the cause and what to do: usually the SDK gateway or SCOM's SDK is unreachable, or the server in use is a web console, which has no events. The events are sent once queries succeed, if SCOM still has them (7 days by default)."
           runbook_url: "docs/alerts.md#scomconnectornoevents"
 
       - alert: ScomconnectorParked
@@ -161,8 +161,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.job }}: {{ $value }} alerts or close requests were refused permanently"
-          description: "They wait for a person: scomconnector parked list says which and why. Fix the cause (the destination's answer or Mapping; for a close request SCOM's reason), then parked retry, or parked remove."
+          summary: "{{ $labels.job }}: {{ $value }} alerts or close requests were rejected and are parked"
+          description: "scomconnector parked list shows each entry and why it was rejected. Fix the cause, for example in Mapping, then run parked retry. To drop an entry, run parked remove."
           runbook_url: "docs/alerts.md#scomconnectorparked"
 
       - alert: ScomconnectorOutboxOld
@@ -172,7 +172,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.job }}: a close request has waited for SCOM for {{ $value | humanizeDuration }}"
-          description: "What a destination wanted closed is still open in SCOM. scomconnector outbox says what it waits for: mostly a console that does not answer, or an account without the right to close. Nothing is lost."
+          description: "An alert that was closed at a destination is still open in SCOM. scomconnector outbox shows why: usually the SCOM server is unreachable, or the account has no permission to close alerts. Nothing is lost."
           runbook_url: "docs/alerts.md#scomconnectoroutboxold"
 
       - alert: ScomconnectorCertificateEnds
@@ -181,8 +181,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the {{ $labels.certificate }} certificate ends in {{ $value | humanizeDuration }}"
-          description: "Renew it: cluster certificates with scomconnector cert renew, the API's where it was issued; cluster-ca is their authority, and scomconnector cert --help says how to replace it. The running node takes up the new file by itself. Once the cluster certificate has ended the nodes no longer speak to each other."
+          summary: "{{ $labels.instance }}: the {{ $labels.certificate }} certificate expires in {{ $value | humanizeDuration }}"
+          description: "Renew it: cluster certificates with scomconnector cert renew, the API's where it was issued; cluster-ca is the CA certificate, and scomconnector cert --help says how to replace it. The running node loads the new file automatically. Once the cluster certificate has expired, the nodes cannot connect to each other."
           runbook_url: "docs/alerts.md#scomconnectorcertificateends"
 
       - alert: ScomconnectorCertificateUnreadable
@@ -192,7 +192,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: the {{ $labels.certificate }} certificate's file cannot be read"
-          description: "The node goes on with what it has read last, and would not start again. Look at CertFile in its node.json: is the file there, may the service's account read it, is it PEM? scomconnector check says what is wrong."
+          description: "The node keeps using the certificate that it loaded last, but would fail to restart. Check that CertFile in its node.json exists, is in PEM format, and is readable by the service's account. scomconnector check says what is wrong."
           runbook_url: "docs/alerts.md#scomconnectorcertificateunreadable"
 
       - alert: ScomconnectorClockOff
@@ -202,7 +202,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: its clock and that of SCOM's console differ by {{ $value | humanizeDuration }}"
-          description: "No alert is lost by it, since positions go by SCOM's clock alone; but times on the page, ages and certificates go wrong, and Kerberos refuses log-ons from five minutes on. Fix time synchronisation on whichever of the two is wrong."
+          description: "No alert is lost, because cursors use only SCOM's clock. But times on the pages and certificate checks are wrong, and Kerberos authentication fails beyond five minutes. Fix time synchronisation on whichever of the two is wrong."
           runbook_url: "docs/alerts.md#scomconnectorclockoff"
 
       - alert: ScomconnectorDiskLow
@@ -212,7 +212,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: only {{ $value | humanize1024 }}B are free where DataDir is"
-          description: "A node whose disk is full stops, and another takes over if it can. Make room: look for what has grown (old logs, dumps, other programs). The node itself needs less than 1 GB: its state, and Log.MaxSizeMB times Log.MaxBackups of logs."
+          description: "A node whose disk is full stops, and the cluster fails over if it can. Free some space: look for what has grown (old logs, dumps, other programs). The node itself needs less than 1 GB: its state, and Log.MaxSizeMB times Log.MaxBackups of logs."
           runbook_url: "docs/alerts.md#scomconnectordisklow"
 
       - alert: ScomconnectorEtcdEndpointDown
@@ -221,8 +221,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} cannot use the etcd at {{ $labels.endpoint }}"
-          description: "The page's part about the etcd, and scomconnector doctor on that node, say why: not running, no majority, certificate, log-on. The node works with the other endpoints; without any it does not lead, and without a majority of the etcd nobody does."
+          summary: "{{ $labels.instance }} cannot use the etcd endpoint {{ $labels.endpoint }}"
+          description: "That node's Cluster page and scomconnector doctor show why: etcd is not running, has no majority, or a certificate or authentication failed. The node uses the other endpoints. Without any it cannot be the leader, and while etcd has no majority there is no leader."
           runbook_url: "docs/alerts.md#scomconnectoretcdendpointdown"
 
       - alert: ScomconnectorEtcdLeaseNotRenewed
@@ -233,8 +233,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the leader's lease in the etcd was almost not renewed"
-          description: "It is renewed every third of Etcd.TTLSeconds, and was not for longer: {{ $value | humanizeDuration }} more, and the node would have stopped. The etcd answers slowly, or the network loses packets: look at the disks of the etcd's machines first. Where they stay slow, raise Etcd.TTLSeconds."
+          summary: "{{ $labels.instance }}: the leader's lease in etcd almost expired"
+          description: "The lease is renewed every third of Etcd.TTLSeconds, but a renewal was late: {{ $value | humanizeDuration }} more, and the node would have stopped. etcd responds slowly, or the network loses packets: check the disks of the etcd machines first. If they stay slow, raise Etcd.TTLSeconds."
           runbook_url: "docs/alerts.md#scomconnectoretcdleasenotrenewed"
 
       - alert: ScomconnectorEtcdDatabaseLarge
@@ -243,6 +243,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.job }}: the etcd at {{ $labels.endpoint }} has a database of {{ $value | humanize1024 }}B"
-          description: "At its quota, 2 GB unless set, an etcd takes no writes at all, and nobody delivers. Turn on auto-compaction, compact and defragment; see the steps. Where the etcd's quota is larger, raise the figure in this rule to half of it."
+          summary: "{{ $labels.job }}: etcd at {{ $labels.endpoint }} has a database of {{ $value | humanize1024 }}B"
+          description: "At its quota, 2 GB unless set, etcd rejects all writes, and delivery stops. Turn on auto-compaction, then compact and defragment. If your quota is larger, raise the figure in this rule to half of it."
           runbook_url: "docs/alerts.md#scomconnectoretcddatabaselarge"

@@ -65,11 +65,13 @@ func (r *recipe) add(source, to string, mode fs.FileMode) {
 
 // linuxPackage builds a deb or an rpm.
 func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) (string, error) {
+	const summary = "Forwards Microsoft SCOM alerts to Moogsoft and other destinations"
 	r := recipe{
 		Name: "scomconnector", Arch: b.arch, Platform: "linux", Version: packageVersion(b.version), Schema: "none", Release: "1",
 		Section: "net", Priority: "optional", Maintainer: "scomconnector <root@localhost>", License: "Apache-2.0", MTime: b.stamp, NoGlobbing: true,
-		Description: "Carries alerts from Microsoft SCOM to Moogsoft, and closes back.\nOne node or a small cluster, which fails over and loses nothing.",
-		Scripts:     map[string]string{}, RPM: map[string]string{"buildhost": "localhost", "summary": "Alerts from Microsoft SCOM to Moogsoft, and closes back"},
+		Description: summary + "\nSupports PagerDuty, ServiceNow, Alertmanager, Slack, Teams, Azure Monitor\n" +
+			"Logs and webhooks, and closes alerts in SCOM on request.\nRuns as one node, or as a cluster with automatic failover.",
+		Scripts: map[string]string{}, RPM: map[string]string{"buildhost": "localhost", "summary": summary},
 		fileInfoTime: b.stamp,
 	}
 	needs := map[string]string{"deb": "passwd", "rpm": "/usr/sbin/useradd"}

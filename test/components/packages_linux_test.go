@@ -107,7 +107,7 @@ func TestTheDebIsInstalledUpgradedRemovedAndPurged(t *testing.T) {
 	d.put(packed(t, newerPackage, "deb"), "root/newer.deb")
 	before := d.do("find / -xdev -path /proc -prune -o -path /var/lib/dpkg -prune -o -path /var/cache -prune -o -path /var/log -prune -o -path /root -prune -o -print | sort")
 
-	if said := d.do("dpkg -i older.deb"); !strings.Contains(said, "starts nothing yet") || !strings.Contains(said, "Next: sudo scomconnector init --install") {
+	if said := d.do("dpkg -i older.deb"); !strings.Contains(said, "is not running yet") || !strings.Contains(said, "Next: sudo scomconnector init --install") {
 		t.Errorf("the first installation says\n%s", said)
 	}
 	d.do("scomconnector " + aNode + " && cp -r nodes/primary /etc/scomconnector && echo secret > /etc/scomconnector/scom-password")

@@ -230,7 +230,7 @@ func (q *watcher) firing() []string {
 }
 
 // silent are panels that have nothing to show as long as nothing of that kind has happened, or without an etcd.
-var silent = []string{"Certificates end in", "Changes of leadership", "Endpoints that can be used", "Leader's lease left", "etcd's database"}
+var silent = []string{"Certificates expire in", "Failovers", "Usable endpoints", "Leader's lease left", "etcd database size"}
 
 // A real Prometheus scrapes two nodes and the witness: all are up, no series is missing, each panel of the dashboard shows
 // something, and nothing fires. Then the LAM breaks, and a machine; the alerts say so, and stop when all is well again.

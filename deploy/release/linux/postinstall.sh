@@ -5,7 +5,7 @@ case "$1" in configure | [1-9]*) ;; *) exit 0 ;; esac
 home=/etc/scomconnector
 unit=scomconnector.service
 booted() { [ -d /run/systemd/system ]; }
-# The services besides the package's own that run its program: connectors made by init --name, and gateways.
+# The services besides the package's own that run its program: connectors made by init --name, and SDK gateways.
 others() {
   grep -lsE '^ExecStart=/usr/(local/)?bin/scomconnector ' /etc/systemd/system/*.service | sed 's|.*/||; s|[.]service$||; /^scomconnector$/d'
 }
@@ -42,8 +42,8 @@ upgrade() {
   booted && systemctl --quiet is-active "$1" || return 1
   # The other nodes: one of them may have been upgraded a moment ago.
   if [ "$1" = scomconnector ]; then /usr/bin/scomconnector package-await; else /usr/bin/scomconnector package-await --service "$1"; fi || true
-  echo "Restarting $1; if this node leads, another one takes over first."
-  systemctl restart "$1" || echo "It does not start yet, and systemd goes on trying. Why: sudo systemctl status $1" >&2
+  echo "Restarting $1; if this node is the leader, it fails over first."
+  systemctl restart "$1" || echo "It has not started yet, and systemd keeps retrying. To see why: sudo systemctl status $1" >&2
 }
 
 for service in $(others); do
@@ -55,7 +55,7 @@ elif [ -f "$home/node.json" ]; then
   echo "scomconnector is not running. Next: sudo systemctl start scomconnector"
 elif [ -z "$(others)" ]; then
   cat <<'END'
-scomconnector is installed, and starts nothing yet: it has no settings.
+scomconnector is installed, but is not running yet, because it has no settings.
 Next: sudo scomconnector init --install    on the first machine
       sudo scomconnector join FILE         on each other one, or to restore a backup
 Help: /usr/share/doc/scomconnector/docs/install.md, man scomconnector
