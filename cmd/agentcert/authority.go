@@ -36,15 +36,15 @@ const (
 	clockSlack = 24 * time.Hour
 )
 
-const rootNote = `The authority for SCOM's agents, until %s. This file is no secret.
-On each management server and gateway: certutil -addstore -f Root agent-ca.cer
+const rootNote = `The CA certificate for SCOM's agents, valid until %s. This file is not secret.
+On each management server and SCOM gateway server: certutil -addstore -f Root agent-ca.cer
 `
 
-const keyNote = `KEEP THIS SECRET: the key of the authority for SCOM's agents.
+const keyNote = `KEEP THIS SECRET: the private key of the CA for SCOM's agents.
 Anyone who has it can make certificates that SCOM's servers trust. It never belongs on the share with the requests.
 `
 
-const serversNote = `# Management servers and gateways, a full name on each line. A certificate for one of them is
+const serversNote = `# Management servers and SCOM gateway servers, one full name per line. A certificate for one of them is
 # signed only after a person has typed the name; a list of expected names is not enough.
 `
 
@@ -61,11 +61,11 @@ type Authority struct {
 func Create(dir string, serverRoots []byte, now time.Time) (*Authority, error) {
 	trust, err := parseAll(serverRoots)
 	if err != nil {
-		return nil, fmt.Errorf("the servers' authority: %w", err)
+		return nil, fmt.Errorf("the servers' CA certificate: %w", err)
 	}
 	key, err := rsa.GenerateKey(rand.Reader, rootBits)
 	if err != nil {
-		return nil, fmt.Errorf("make the authority's key: %w", err)
+		return nil, fmt.Errorf("make the CA's key: %w", err)
 	}
 	now = now.UTC()
 	t := &x509.Certificate{
@@ -101,7 +101,7 @@ func Create(dir string, serverRoots []byte, now time.Time) (*Authority, error) {
 func Open(dir string) (*Authority, error) {
 	root, err := certfile.Read(filepath.Join(dir, RootFile))
 	if err != nil {
-		return nil, fmt.Errorf("there is no authority for agents: %w", err)
+		return nil, fmt.Errorf("there is no CA for agents: %w", err)
 	}
 	certs, err := parseAll(root)
 	if err != nil || len(certs) != 1 {
@@ -109,7 +109,7 @@ func Open(dir string) (*Authority, error) {
 	}
 	secret, err := certfile.Read(filepath.Join(dir, keyFile))
 	if err != nil {
-		return nil, fmt.Errorf("read the authority's key: %w", err)
+		return nil, fmt.Errorf("read the CA's key: %w", err)
 	}
 	block, _ := pem.Decode(secret)
 	if block == nil {
@@ -117,7 +117,7 @@ func Open(dir string) (*Authority, error) {
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
-		return nil, fmt.Errorf("read the authority's key: %w", err)
+		return nil, fmt.Errorf("read the CA's key: %w", err)
 	}
 	own, ok := key.(*rsa.PrivateKey)
 	if !ok || !own.PublicKey.Equal(certs[0].PublicKey) {

@@ -1,6 +1,6 @@
 @echo off
 rem Gives SCOM's agent on {{.Name}} its certificate, valid until {{.Ends}}.
-rem Run it there as an administrator. With /later the agent goes on with its old certificate until its next restart.
+rem Run it there as an administrator. With /later the agent keeps its old certificate until its next restart.
 setlocal enableextensions
 rem certutil and certreq fail with negative codes, so each code is compared with 0. A variable of this name would hide them.
 set "ERRORLEVEL="
@@ -51,10 +51,10 @@ rmdir /s /q "%WORK%"
 exit /b 0
 
 :noroot
-echo error: this machine does not take the root certificate:
+echo error: this machine rejects the root certificate:
 goto failed
 :refused
-echo error: this machine does not take its certificate. Was the request made on this machine, and not made again since?
+echo error: this machine rejects its certificate. Was the request made on this machine, and not made again since?
 goto failed
 :noreg
 echo error: the certificate is in place, but SCOM's settings cannot be written:

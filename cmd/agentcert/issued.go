@@ -41,7 +41,7 @@ func (a *Authority) Sign(r *Request, now time.Time) (Issued, error) {
 		ends = a.cert.NotAfter
 	}
 	if !now.Before(ends) {
-		return Issued{}, fmt.Errorf("the authority has expired on %s: make a new one with `scomconnector agentcert ca`", ends.Format(time.DateOnly))
+		return Issued{}, fmt.Errorf("the CA certificate expired on %s: make a new one with `scomconnector agentcert ca`", ends.Format(time.DateOnly))
 	}
 	cert, err := sign(&x509.Certificate{
 		SerialNumber: newSerial(), Subject: pkix.Name{CommonName: r.Name}, DNSNames: []string{r.Name},

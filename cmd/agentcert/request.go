@@ -36,7 +36,7 @@ type Request struct {
 }
 
 // ErrUnfinished reports a file that is still being written, or was cut.
-var ErrUnfinished = errors.New("the request has no END line: it was cut, or is still being written")
+var ErrUnfinished = errors.New("the request has no END line: it is truncated, or is still being written")
 
 // ReadRequest reads a request as certreq, openssl and others write it: PEM or DER, UTF-16 too, and
 // PKCS #10 within CMC. The error says why SCOM could not use the certificate, and how to ask again.
@@ -50,7 +50,7 @@ func ReadRequest(data []byte) (*Request, error) {
 	}
 	asked, err := x509.ParseCertificateRequest(der)
 	if err != nil {
-		return nil, fmt.Errorf("this is no certificate request: %w", err)
+		return nil, fmt.Errorf("this is not a certificate request: %w", err)
 	}
 	public, ok := asked.PublicKey.(*rsa.PublicKey)
 	if !ok {
@@ -88,7 +88,7 @@ func unwrap(data []byte) ([]byte, error) {
 		case block == nil:
 			return nil, errors.New("the text between BEGIN and END is damaged")
 		case !strings.HasSuffix(block.Type, "CERTIFICATE REQUEST"):
-			return nil, fmt.Errorf("this is a %s, no certificate request", strings.ToLower(block.Type))
+			return nil, fmt.Errorf("this is a %s, not a certificate request", strings.ToLower(block.Type))
 		}
 		data = block.Bytes
 	}
@@ -111,7 +111,7 @@ func nameOf(asked *x509.CertificateRequest) (string, error) {
 	case len(names) == 0:
 		return "", fmt.Errorf("the subject has no common name (CN=). %s", again)
 	case len(names) > 1:
-		return "", fmt.Errorf("the subject has %d common names (%q): SCOM uses one of them, and nobody knows which. %s", len(names), names, again)
+		return "", fmt.Errorf("the subject has %d common names (%q): it is undefined which one SCOM uses. %s", len(names), names, again)
 	}
 	return CheckName(names[0])
 }
@@ -121,11 +121,11 @@ func nameOf(asked *x509.CertificateRequest) (string, error) {
 func CheckName(name string) (string, error) {
 	name = strings.ToLower(strings.TrimSuffix(strings.TrimSpace(name), "."))
 	if name == "" || len(name) > 253 {
-		return "", fmt.Errorf("%.60q is no machine's name: it has %d characters", name, len(name))
+		return "", fmt.Errorf("%.60q is not a host name: it has %d characters", name, len(name))
 	}
 	for label := range strings.SplitSeq(name, ".") {
 		if label == "" || len(label) > 63 || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-_") != "" || label[0] == '-' {
-			return "", fmt.Errorf("%.260q is no machine's name: use its full name, such as sql07.dmz.example.com, or in a workgroup its computer name", name)
+			return "", fmt.Errorf("%.260q is not a host name: use its full name, such as sql07.dmz.example.com, or in a workgroup its computer name", name)
 		}
 	}
 	return name, nil

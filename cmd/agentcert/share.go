@@ -69,7 +69,7 @@ func (a *Authority) Look(path string, now time.Time) (found []Found, passed []st
 	files := []string{path}
 	if info.IsDir() {
 		if a.inside(path) {
-			return nil, nil, fmt.Errorf("%s is in the authority's own folder: others must not be able to write there", path)
+			return nil, nil, fmt.Errorf("%s is in the CA's folder: others must not be able to write there", path)
 		}
 		if files, err = filesIn(path); err != nil {
 			return nil, nil, err
@@ -87,7 +87,7 @@ func (a *Authority) Look(path string, now time.Time) (found []Found, passed []st
 				passed = append(passed, filepath.Base(file))
 				continue
 			}
-			err = errors.New("this request is passed over, because its name does not end with " + Endings + ": rename it")
+			err = errors.New("this request is skipped, because its name does not end with " + Endings + ": rename it")
 		}
 		if err != nil {
 			f = Found{File: file, State: Unusable, Problem: err.Error(), Unfinished: errors.Is(err, ErrUnfinished)}
@@ -134,7 +134,7 @@ func filesIn(dir string) ([]string, error) {
 		return nil, err
 	}
 	if len(names) > mostRequests {
-		return nil, fmt.Errorf("%s has more than %d files: move away what is done", dir, mostRequests)
+		return nil, fmt.Errorf("%s has more than %d files: move the signed requests elsewhere", dir, mostRequests)
 	}
 	slices.Sort(names)
 	var files []string
@@ -181,7 +181,7 @@ func readRegular(path string) ([]byte, error) {
 	if info, err := os.Lstat(path); err != nil {
 		return nil, err
 	} else if !info.Mode().IsRegular() {
-		return nil, errors.New("this is no regular file")
+		return nil, errors.New("this is not a regular file")
 	}
 	f, err := os.Open(path)
 	if err != nil {
@@ -195,7 +195,7 @@ func readRegular(path string) ([]byte, error) {
 // out. Nobody can read half an installer: it gets its name when it is whole.
 func (a *Authority) Answer(f *Found, out string, now time.Time) error {
 	if a.inside(out) {
-		return fmt.Errorf("%s is in the authority's own folder: others need the installer, and must not see the key", out)
+		return fmt.Errorf("%s is in the CA's folder: others need the installer, and must not see the key", out)
 	}
 	if f.State == Waiting {
 		i, err := a.Sign(f.request, now)

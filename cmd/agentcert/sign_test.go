@@ -271,7 +271,7 @@ func TestNothingIsSharedFromTheAuthoritysFolder(t *testing.T) {
 		t.Error("requests within the authority's folder are read")
 	}
 	for _, out := range []string{a.dir, filepath.Join(a.dir, "new", "folder")} {
-		if err := a.Answer(&Found{}, out, time.Now()); err == nil || !strings.Contains(err.Error(), "own folder") {
+		if err := a.Answer(&Found{}, out, time.Now()); err == nil || !strings.Contains(err.Error(), "in the CA's folder") {
 			t.Errorf("an installer for %s: got %v", out, err)
 		}
 	}

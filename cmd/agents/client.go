@@ -65,7 +65,7 @@ func (t explaining) RoundTrip(req *http.Request) (*http.Response, error) {
 		return res, nil
 	}
 	if kind, text := netfault.Of(err); kind.IsTLS() {
-		err = fmt.Errorf("the gateway %s: %w", text, err)
+		err = fmt.Errorf("the SDK gateway %s: %w", text, err)
 	}
 	return nil, err
 }
@@ -162,7 +162,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, into any) er
 	defer res.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(res.Body, mostAnswer))
 	if err != nil {
-		return fmt.Errorf("the answer was cut: %w", err)
+		return fmt.Errorf("the response was truncated: %w", err)
 	}
 	if res.StatusCode != http.StatusOK {
 		var said struct{ ErrorMessage string }

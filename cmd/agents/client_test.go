@@ -47,7 +47,7 @@ func TestATLSFailureIsNamed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Agents(t.Context()); err == nil || !strings.Contains(err.Error(), "the gateway does not support TLS 1.2 or later") {
+	if _, err := c.Agents(t.Context()); err == nil || !strings.Contains(err.Error(), "the SDK gateway does not support TLS 1.2 or later") {
 		t.Errorf("got %v", err)
 	}
 }

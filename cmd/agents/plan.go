@@ -141,7 +141,7 @@ func untouchable(a *Agent) string {
 	case a.AD:
 		return "Active Directory assigns its servers, and would undo a change"
 	case a.Silent:
-		return "it is silent: it would not learn of a change"
+		return "it has no heartbeat, so it would not learn of a change"
 	case a.Health != "Success" && a.Health != "Warning":
 		return "its health is " + cmp.Or(a.Health, "unknown")
 	}
@@ -150,7 +150,7 @@ func untouchable(a *Agent) string {
 
 func unknownServer(name string, servers []Server) string {
 	if slices.ContainsFunc(servers, func(s Server) bool { return s.Gateway && fold(s.Name) == fold(name) }) {
-		return "it reports to the gateway " + name + ", which is in no site with others"
+		return "it reports to the SCOM gateway server " + name + ", which is in no site with others"
 	}
 	return fmt.Sprintf("its primary server %q is not among SCOM's servers", name)
 }
@@ -191,10 +191,10 @@ func poolsOf(servers []Server, o Options) ([]*pool, error) {
 		for _, name := range group {
 			s, is := known[fold(name)]
 			if !is || s.Gateway != (i > 0) {
-				return nil, fmt.Errorf("%q is no gateway of SCOM", name)
+				return nil, fmt.Errorf("%q is not a SCOM gateway server", name)
 			}
 			if find(pools, name) != nil {
-				return nil, fmt.Errorf("the gateway %s is in two sites", s.Name)
+				return nil, fmt.Errorf("the SCOM gateway server %s is in two sites", s.Name)
 			}
 			p.member[fold(name)] = true
 			if !excluded[fold(name)] {

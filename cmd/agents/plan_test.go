@@ -198,10 +198,10 @@ func TestPlansThatWouldNotOutliveTheLossOfAServerAreRefused(t *testing.T) {
 		o               Options
 		says            string
 	}{
-		"too many agents":        {7000, 3, Options{}, "SCOM carries 3000"},
+		"too many agents":        {7000, 3, Options{}, "SCOM supports 3000"},
 		"one server":             {10, 1, Options{}, "at least two"},
 		"an unknown name":        {10, 3, Options{Exclude: []string{"ms9"}}, `no server "ms9"`},
-		"a site without gateway": {10, 3, Options{Sites: [][]string{{"MS1.example.com"}}}, "no gateway"},
+		"a site without gateway": {10, 3, Options{Sites: [][]string{{"MS1.example.com"}}}, "not a SCOM gateway server"},
 	} {
 		servers := serversOf(c.servers, 0)
 		if _, err := Make(evenly(c.agents, servers), servers, c.o); err == nil || !strings.Contains(err.Error(), c.says) {

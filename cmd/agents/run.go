@@ -146,7 +146,8 @@ func (r *run) look(ctx context.Context) error {
 			}
 		}
 		if len(silent) > mostSilent {
-			return fmt.Errorf("%d of %d agents are silent since they were moved: %s", len(silent), len(w.ids), strings.Join(silent[:min(len(silent), 10)], ", "))
+			return fmt.Errorf("%d of %d agents have had no heartbeat since they were moved: %s",
+				len(silent), len(w.ids), strings.Join(silent[:min(len(silent), 10)], ", "))
 		}
 	}
 	r.watched = slices.DeleteFunc(r.watched, func(w watched) bool { return time.Since(w.at) >= r.settle })
@@ -215,7 +216,7 @@ func WithFailover(ctx context.Context, scom SCOM, agents []Agent, tell func(done
 		}
 		lists, err := scom.Failover(ctx, ids)
 		if err != nil {
-			return nil, fmt.Errorf("read the fail-over servers after %d of %d agents: %w", done, len(agents), err)
+			return nil, fmt.Errorf("read the failover servers after %d of %d agents: %w", done, len(agents), err)
 		}
 		for _, a := range some {
 			if list, is := lists[a.ID]; is {
@@ -259,10 +260,10 @@ func Undo(done []Move, now []Agent) *Plan {
 		a, is := agents[m.ID]
 		switch {
 		case !is:
-			p.Left = append(p.Left, Left{m.Name, "SCOM has it no longer"})
+			p.Left = append(p.Left, Left{m.Name, "it is no longer in SCOM"})
 		case a.has(m.From, m.FromList): // never moved, or back already
 		case !a.has(m.To, m.ToList):
-			p.Left = append(p.Left, Left{m.Name, "somebody has changed its servers since"})
+			p.Left = append(p.Left, Left{m.Name, "its servers were changed since"})
 		default:
 			p.Moves = append(p.Moves, Move{ID: m.ID, Name: m.Name, From: m.To, FromList: m.ToList, To: m.From, ToList: m.FromList})
 		}

@@ -112,7 +112,7 @@ func TestARunStopsWhereAgentsFallSilentOrSCOMRefuses(t *testing.T) {
 		says   string // empty: it goes on
 		calls  int
 	}{
-		"three of fifty are silent":        {func(g *group) { g.silent = 3 }, "3 of 50 agents are silent", 1},
+		"three of fifty are silent":        {func(g *group) { g.silent = 3 }, "3 of 50 agents have had no heartbeat", 1},
 		"two of fifty are silent":          {func(g *group) { g.silent = 2 }, "", 3},
 		"refused":                          {func(g *group) { g.fail = 2 }, "stopped after 50 of 150 agents: 0 of 50 agents got their new servers: refused", 2},
 		"lost, and done":                   {func(g *group) { g.fail, g.applies = 2, true }, "", 3},

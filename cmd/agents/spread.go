@@ -19,7 +19,8 @@ func (p *pool) plan(out *Plan, apart [][]string) error {
 		return fmt.Errorf("%d agents would have one server or none: at least two have to take part", total)
 	}
 	if after := (total + len(p.names) - 2) / (len(p.names) - 1); after > p.most {
-		return fmt.Errorf("after the loss of one of %d servers each other one would have %d agents; SCOM carries %d: exclude fewer servers, or add one", len(p.names), after, p.most)
+		return fmt.Errorf("after the loss of one of %d servers each other one would have %d agents; SCOM supports %d: exclude fewer servers, or add one",
+			len(p.names), after, p.most)
 	}
 	before := map[string]int{}
 	for _, a := range p.agents {

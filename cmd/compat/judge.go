@@ -118,7 +118,7 @@ func (v *Verdict) state(s v1.Compatibility, target Release) {
 	case s.Snapshot <= target.Snapshot:
 	case s.Orders > 0 && target.Name == first:
 		v.add(Finding{
-			Cause: CauseState, Text: fmt.Sprintf("the state has orders of scomconnector send that are not carried out (%d)", s.Orders),
+			Cause: CauseState, Text: fmt.Sprintf("the state has pending requests of scomconnector send (%d)", s.Orders),
 			Cure: "wait until they are delivered, or remove their destination from the settings; then run scomconnector compact",
 		})
 	default:

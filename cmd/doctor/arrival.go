@@ -115,7 +115,7 @@ func (p *part) prove(ctx context.Context, cfg publisher.Config, a *arrival) {
 	case cleared.result != OK:
 		p.add("clear", notTried("the LAM did not accept it: if Moogsoft shows an alert with %s, close it by hand", word))
 	case stored == nil || ctx.Err() != nil:
-		p.add("clear", notTried("it was posted, and not read back"))
+		p.add("clear", notTried("the event was posted, but not read back"))
 	default:
 		p.add("clear", a.awaitClear(ctx, stored.ID))
 	}
@@ -185,7 +185,7 @@ func judgeFields(word string, sent, stored graze.Fields, hide func(string) strin
 		result, effect := Warning, "the LAM changes this field, which simulate --moogsoft cannot foresee"
 		switch {
 		case field == "signature" && !strings.Contains(is, word):
-			result, effect = Fail, "nothing of the event is in it, so all alerts may be merged into one"
+			result, effect = Fail, "it contains no part of the event, so all alerts may be merged into one"
 		case field == "signature" && !strings.Contains(is, sent["signature"]) && !strings.Contains(is, sent["external_id"]):
 			effect = "it does not have the alert's id, so similar alerts are merged and cleared together"
 		case field == "agent" && is == "SCOM":

@@ -146,7 +146,7 @@ func TestAFaultOfGrazeIsNotTakenForADroppedEvent(t *testing.T) {
 			}))
 			r := w.examine()
 			text := fmt.Sprint(r.Hops)
-			if r.OK || !strings.Contains(r.Text, "not proven") || !strings.Contains(text, "unreachable") || strings.Contains(text, "dropped") {
+			if r.OK || !strings.Contains(r.Text, "could not be verified") || !strings.Contains(text, "unreachable") || strings.Contains(text, "dropped") {
 				t.Errorf("got %+v", r)
 			}
 			if got := severities(w.lam); got != posted {
@@ -179,7 +179,7 @@ func TestAWitnessProvesNoArrival(t *testing.T) {
 	w := newWard(t, scomtest.Options{}, publishertest.Options{})
 	w.withGraze(publishertest.NewMoogsoft(w.lam, nil))
 	parts, _ := (&exam{opt: w.opt, why: "a witness"}).lams(t.Context())
-	if fine, text := conclude(parts[0].hops, make([]bool, len(parts[0].hops))); fine || !strings.Contains(text, "not proven") {
+	if fine, text := conclude(parts[0].hops, make([]bool, len(parts[0].hops))); fine || !strings.Contains(text, "could not be verified") {
 		t.Errorf("the report says %q", text)
 	}
 }

@@ -57,13 +57,13 @@ func Collect(ctx context.Context, opt Options) *Bundle {
 	var text bytes.Buffer
 	b.Report.Print(&text)
 	b.add("doctor.txt", "doctor's result", text.Bytes(), nil)
-	b.addJSON("doctor.json", "the same for programs", b.Report, nil)
+	b.addJSON("doctor.json", "the same as JSON", b.Report, nil)
 	answers := opt.capture.Answers()
 	var silent error
 	if len(answers) == 0 {
-		silent = errors.New("SCOM was not asked, or gave no answer: see doctor.txt")
+		silent = errors.New("SCOM was not queried, or did not respond: see doctor.txt")
 	}
-	b.addJSON("scom-answers.json", "the shape of SCOM's answers: keys, types, times, states, status codes; other texts only by length", answers, silent)
+	b.addJSON("scom-answers.json", "the structure of SCOM's responses: keys, types, times, states, status codes; other texts only by length", answers, silent)
 
 	versions := fmt.Sprintf("this program: %s (%s, %s/%s)\n", opt.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	if node, faults := settings.LoadNode(opt.NodeFile); len(faults) > 0 {
@@ -119,7 +119,7 @@ func (b *Bundle) addStatuses(ctx context.Context, node *settings.Node, own *clie
 	wg.Wait()
 	for i, m := range node.Members {
 		b.addJSON("status/"+m.NodeID+".json", "the status of "+m.NodeID, all[i], faults[i])
-		versions += fmt.Sprintf("node %s: %s\n", m.NodeID, cmp.Or(all[i].Version, "does not answer"))
+		versions += fmt.Sprintf("node %s: %s\n", m.NodeID, cmp.Or(all[i].Version, "unreachable"))
 	}
 	return versions
 }
@@ -165,7 +165,7 @@ func (b *Bundle) addLogs(node *settings.Node) {
 	}
 	b.add("log/scomconnector.log", "the end of this node's log", text, err)
 	if text, err := tail(filepath.Join(filepath.Dir(path), logging.CrashName)); err == nil && len(text) > 0 {
-		b.add("log/"+logging.CrashName, "the stacks of crashes", text, nil)
+		b.add("log/"+logging.CrashName, "stack traces of crashes", text, nil)
 	}
 }
 

@@ -101,7 +101,7 @@ func TestTheBundleHasEachNodesStatusTheSettingsAndTheEndOfTheLog(t *testing.T) {
 	w.put("data/logs/crash.log", "goroutine 1")
 	files := w.bundle()
 	mustHold(t, files, map[string]string{
-		"versions.txt": "node primary: does not answer\nnode secondary: v9.9.9\nSCOM at scom1: ", "status/secondary.json": `"v9.9.9"`,
+		"versions.txt": "node primary: unreachable\nnode secondary: v9.9.9\nSCOM at scom1: ", "status/secondary.json": `"v9.9.9"`,
 		"doctor.txt": "scom scom1 poll", "doctor.json": `"hops"`, "contents.txt": "name your hosts, accounts and alerts",
 		"settings/node.json": `"NodeID": "primary"`, "settings/SCOMConnectorConfig.json": `"ConnectorName": "emea"`, "log/crash.log": "goroutine 1",
 	})
@@ -119,7 +119,7 @@ func TestABundleIsWrittenWhateverIsBroken(t *testing.T) {
 		fault   func(*ward)
 		missing string
 	}{
-		"SCOM is down":   {func(w *ward) { w.consoles[0].Close() }, "MISSING: SCOM was not asked, or gave no answer"},
+		"SCOM is down":   {func(w *ward) { w.consoles[0].Close() }, "MISSING: SCOM was not queried, or did not respond"},
 		"a mistyped key": {func(w *ward) { w.more = `"Pasword": "hunter22",` }, "MISSING: it has errors"},
 		"no node.json":   {func(w *ward) { w.node = `{"Pasword": "hunter22"` }, "MISSING: node.json cannot be used"},
 	} {

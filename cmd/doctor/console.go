@@ -78,13 +78,13 @@ func (e *exam) lookAtConsoles(ctx context.Context, client *scom.Client, parts []
 	wg.Wait()
 	for i, p := range parts {
 		if !there[i] {
-			p.skip("there is no way to it", consoleSteps...)
+			p.skip("the connection failed", consoleSteps...)
 			continue
 		}
 		p.doing("log-on")
 		if !p.logOn(ctx, client, i) {
 			there[i] = false
-			p.skip("there is no log-on", consoleSteps[1:]...)
+			p.skip("not logged on", consoleSteps[1:]...)
 		}
 	}
 	for i, p := range parts {
@@ -106,7 +106,7 @@ func (p *part) consoleWire(ctx context.Context, client *scom.Client, i int, c sc
 	if target.Scheme == "sdk" {
 		return p.sdkWire(ctx, target.Hostname())
 	}
-	r := route{target: target, tls: client.TLS(i), plain: "the password crosses the network readable"}
+	r := route{target: target, tls: client.TLS(i), plain: "the password is sent unencrypted"}
 	if c.InsecureSkipVerify {
 		r.unchecked = "InsecureSkipVerify"
 	}
@@ -125,11 +125,11 @@ func (p *part) consoleWire(ctx context.Context, client *scom.Client, i int, c sc
 // logOn makes the one log-on, unless the cluster leaves the account alone: another one might lock it.
 func (p *part) logOn(ctx context.Context, client *scom.Client, i int) bool {
 	if why := p.exam.live.leftAlone(); why != "" && !p.exam.opt.Force {
-		p.add("log-on", notTried("the running cluster leaves the account alone: %s (--force tries anyway, and may lock the account)", why))
+		p.add("log-on", notTried("logons are paused to avoid a lockout: %s (--force logs on anyway, and may lock the account)", why))
 		return false
 	}
 	if client.LeftAlone(i) {
-		p.add("log-on", notTried("its account was refused at another console a moment ago, and some more refusals would lock it"))
+		p.add("log-on", notTried("authentication just failed for this account at another console, and more failures would lock it"))
 		return false
 	}
 	start := time.Now()
@@ -159,7 +159,7 @@ func judgeLogOn(err error) finding {
 	if r, refused := errors.AsType[*scom.RefusedError](err); refused { // when a node would try again does not matter here
 		if f.Cause == alert.CauseLogOn {
 			return finding{Fail, r.Said(), "correct Domain, UserId and Password (secret set changes it on all running nodes); " +
-				"do not repeat this with the same ones: some more, and the directory locks the account"}
+				"do not retry with the same credentials, because more failures lock the account"}
 		}
 		return finding{Fail, r.Said(), health.AboutConsole(f.Cause)}
 	}
@@ -246,9 +246,9 @@ func (e *exam) close(ctx context.Context, client *scom.Client, parts []*part, th
 		switch {
 		case !there[i]: // said already
 		case e.opt.ProbeWrite == "":
-			p.add("close", notTried("--probe-write ID closes the alert ID, as proof"))
+			p.add("close", notTried("to test this, --probe-write ID closes one alert"))
 		case done:
-			p.add("close", notTried("it was tried at another console"))
+			p.add("close", notTried("it was tested at another console"))
 		default:
 			done = true
 			client.Use(i)
@@ -264,17 +264,18 @@ func closeOne(ctx context.Context, client *scom.Client, text string) finding {
 	}
 	w, err := closeWhenReady(ctx, client, id)
 	if err != nil {
-		do := "look at the web console"
+		do := "check the web console"
 		if f, is := alert.FaultOf(err); is && f.Class == alert.FaultAuth {
 			do = alert.CauseMayNotChange.Do()
 		}
 		return finding{Fail, unwrapFault(err), do}
 	}
 	if o, refused := w.Objections[id]; refused {
-		return finding{Warning, "the account may close, but SCOM refuses for this alert: " + o.Text, "try another alert: one of a rule, or of a healthy monitor"}
+		return finding{Warning, "the account may close alerts, but SCOM rejected this close: " + o.Text,
+			"try another alert: one of a rule, or of a healthy monitor"}
 	}
 	if w.Vague != nil {
-		return finding{Warning, "SCOM refuses: " + w.Vague.Text, "try another alert: one of a rule, or of a healthy monitor"}
+		return finding{Warning, "SCOM rejected the close: " + w.Vague.Text, "try another alert: one of a rule, or of a healthy monitor"}
 	}
 	return ok("alert %s is closed", id)
 }
@@ -282,7 +283,7 @@ func closeOne(ctx context.Context, client *scom.Client, text string) finding {
 // closeWhenReady repeats a close that was put off for a moment: the SDK's process for closes logs on after that for polls.
 func closeWhenReady(ctx context.Context, client *scom.Client, id alert.ID) (alert.Written, error) {
 	for {
-		w, err := client.SetState(ctx, []alert.ID{id}, alert.StateClosed, "Closed by scomconnector doctor, to try whether its account may")
+		w, err := client.SetState(ctx, []alert.ID{id}, alert.StateClosed, "Closed by scomconnector doctor, to test its account's permission")
 		f, is := alert.FaultOf(err)
 		if !is || f.Unknown || f.RetryAfter == 0 || f.RetryAfter > time.Second || !retry.Sleep(ctx, f.RetryAfter) {
 			return w, err
@@ -295,7 +296,7 @@ func unwrapFault(err error) string {
 		return f.Err.Error()
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return "no answer in time"
+		return "timeout"
 	}
 	return err.Error()
 }

@@ -30,7 +30,7 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 		p.add("tls", finding{Fail, err.Error(), "correct CaFile or ClientCertFile"})
 		return
 	}
-	r := route{target: target, tls: conf, plain: "alerts and credentials cross the network readable"}
+	r := route{target: target, tls: conf, plain: "alerts and credentials are sent unencrypted"}
 	if l.ProxyURL != "" {
 		r.proxy = &url.URL{Scheme: "http", Host: l.ProxyURL}
 		if l.ProxyUsername != "" {
@@ -38,7 +38,7 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 		}
 	}
 	if !p.wire(ctx, r) {
-		p.skip("there is no way to it", "log-on", "event")
+		p.skip("the connection failed", "log-on", "event")
 		return
 	}
 	p.doing("log-on")
@@ -46,7 +46,7 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 	found, err := publisher.Examine(ctx, cfg)
 	if err != nil {
 		p.timed("log-on", judgeAway(err), start)
-		p.skip("the log-on did not succeed", "event")
+		p.skip("not logged on", "event")
 		return
 	}
 	if form := cfg.Kind.Form(); form.Bare || form.Trial.Body != "" {
@@ -57,7 +57,7 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 	p.eventTable(ctx, d)
 	switch {
 	case !d.TakesOwn():
-		p.add("event", notTried("what was posted shows all but whether rows arrive in the table: see docs/destinations.md"))
+		p.add("event", notTried("the test does not show whether rows arrive in the table: see docs/destinations.md"))
 	case !p.exam.opt.ProbeLAM:
 		p.add("event", notTried("no event was posted: --probe-lam posts one that is marked as a test"))
 	default:

@@ -22,7 +22,7 @@ func (p *part) disk() {
 	dir := p.exam.node.DataDir
 	p.of = dir
 	if _, err := os.Stat(dir); err != nil {
-		why := "DataDir is not there yet: the first start makes it"
+		why := "DataDir does not exist yet: the first start creates it"
 		if !errors.Is(err, os.ErrNotExist) {
 			why = err.Error()
 		}
@@ -30,7 +30,7 @@ func (p *part) disk() {
 		return
 	}
 	if space, err := folder.SpaceOf(dir, nil); err != nil {
-		p.add("space", notTried("the system does not say"))
+		p.add("space", notTried("the operating system does not report it"))
 	} else {
 		p.add("space", judgeSpace(space.Free))
 	}

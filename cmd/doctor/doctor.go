@@ -167,7 +167,7 @@ func (e *exam) read() settings.Report {
 	e.node, e.cluster = checked.Node, checked.Cluster
 	switch {
 	case e.node != nil && e.node.Role == cluster.Witness:
-		e.why = "a witness speaks neither to SCOM nor to a destination"
+		e.why = "a witness does not connect to SCOM or to destinations"
 	case e.cluster == nil:
 		e.why = settings.ClusterFileName + " cannot be used: see above"
 	}
@@ -188,7 +188,7 @@ func (e *exam) settings(checked settings.Report) *part {
 		p.add("", finding{Warning, f.String(), ""})
 	}
 	for _, f := range checked.Faults {
-		p.add("", finding{Fail, f.String(), "fix it, then run this again; scomconnector check tries the files alone"})
+		p.add("", finding{Fail, f.String(), "fix it, then run this again; scomconnector check tests only the files"})
 	}
 	return p
 }
@@ -198,7 +198,7 @@ func (e *exam) certificates(ends []settings.End) *part {
 	p := e.part("certificate", "")
 	for _, end := range ends {
 		p.of = end.Key
-		f := finding{OK, fmt.Sprintf("%s ends on %s (%s)", end.Path, end.At.Format(time.DateOnly), days(time.Until(end.At))), ""}
+		f := finding{OK, fmt.Sprintf("%s expires on %s (%s)", end.Path, end.At.Format(time.DateOnly), days(time.Until(end.At))), ""}
 		if end.Soon {
 			f.result, f.do = Warning, "see the settings above"
 		}

@@ -35,15 +35,15 @@ func TestAllIsWell(t *testing.T) {
 	w.must(r, "scom scom1 tls", OK, "signed by Contoso CA, valid until")
 	w.must(r, "scom scom1 log-on", OK, "as Operator")
 	w.must(r, "scom scom1 version", OK, "2022 or later")
-	w.must(r, "scom scom1 clock", OK, "in step")
+	w.must(r, "scom scom1 clock", OK, "in sync")
 	w.must(r, "scom scom1 poll", OK, "2 alerts changed in the last hour: 1 open, 1 closed")
-	w.must(r, "scom scom1 lateness", NotTried, "only a node that polls")
+	w.must(r, "scom scom1 lateness", NotTried, "only the leader measures it")
 	w.must(r, "scom scom1 close", NotTried, "--probe-write")
 	w.must(r, "lam lam1 path", OK, "HTTP 405")
 	w.must(r, "lam lam1 event", NotTried, "nothing was posted")
 	w.must(r, "lam lam1 size", NotTried, "1 MB")
 	w.must(r, "node primary status", NotTried, "no node runs here")
-	w.must(r, "certificate MoogServers[0].MoogPublicKey", Warning, "ca.crt ends on")
+	w.must(r, "certificate MoogServers[0].MoogPublicKey", Warning, "ca.crt expires on")
 }
 
 // Each fault shows at its own hop, says what to do, and what stands behind it is not tried.
@@ -65,11 +65,11 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 			hop: "scom scom1 name", want: Fail, says: "scom1.invalid", skips: "scom scom1 log-on"},
 		{name: "nothing listens", fault: func(w *ward) { w.consoles[0].Close() }, hop: "scom scom1 tcp", want: Fail, says: "refuses the connection", skips: "scom scom1 tls"},
 		{name: "unknown authority", fault: func(w *ward) { w.scom[0] = swap(w.scom[0], `"CaFile": "ca.crt", `, "") },
-			hop: "scom scom1 tls", want: Fail, says: "not signed by an authority that this machine trusts: localhost, signed by Contoso CA", skips: "scom scom1 log-on"},
+			hop: "scom scom1 tls", want: Fail, says: "not signed by a CA that this machine trusts: localhost, signed by Contoso CA", skips: "scom scom1 log-on"},
 		{name: "expired", fault: func(w *ward) { w.replaceConsole(publishertest.Leaf{NotBefore: ago(48), NotAfter: ago(24)}) },
-			hop: "scom scom1 tls", want: Fail, says: "has ended", skips: "scom scom1 log-on"},
+			hop: "scom scom1 tls", want: Fail, says: "has expired", skips: "scom scom1 log-on"},
 		{name: "wrong name in the certificate", fault: func(w *ward) { w.replaceConsole(publishertest.Leaf{Hosts: []string{"other.contoso.com"}}) },
-			hop: "scom scom1 tls", want: Fail, says: `not for "127.0.0.1"`, skips: "scom scom1 poll"},
+			hop: "scom scom1 tls", want: Fail, says: `not valid for "127.0.0.1"`, skips: "scom scom1 poll"},
 		{name: "ends soon", fault: func(w *ward) { w.replaceConsole(publishertest.Leaf{NotAfter: ago(-100)}) },
 			hop: "scom scom1 tls", want: Warning, says: "4 days left", fine: true},
 		{name: "not verified", fault: func(w *ward) { w.scom[0] = swap(w.scom[0], `"CaFile": "ca.crt"`, `"InsecureSkipVerify": true`) },
@@ -83,7 +83,7 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 		{name: "503", fault: func(w *ward) { w.consoles[0].Set(scomtest.Faults{Status: 503}) },
 			hop: "scom scom1 log-on", want: Fail, says: "HTTP 503", skips: "scom scom1 poll"},
 		{name: "may only read", scom: scomtest.Options{Accounts: []scomtest.Account{{User: scomtest.DefaultAccount.User, Password: "simulated", Role: "Read-Only Operator"}}},
-			hop: "scom scom1 rights", want: Warning, says: "may read alerts and not close them", fine: true},
+			hop: "scom scom1 rights", want: Warning, says: "may read alerts, but not close them", fine: true},
 		{name: "may not read", fault: func(w *ward) { w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Status: 403}) },
 			hop: "scom scom1 poll", want: Fail, says: "may CONTOSO\\svc-moogsoft read alerts?", skips: "scom scom1 clock"},
 		{name: "may see nothing", fault: func(w *ward) {
@@ -98,7 +98,7 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 		{name: "no date", fault: func(w *ward) { w.consoles[0].Set(scomtest.Faults{NoDate: true}) },
 			hop: "scom scom1 clock", want: Warning, says: "no Date header", fine: true},
 		{name: "broken row", fault: func(w *ward) { w.group.Raise(scomtest.Alert{Name: "a", Broken: scomtest.BadID}) },
-			hop: "scom scom1 poll", want: Warning, says: "1 rows cannot be understood", fine: true},
+			hop: "scom scom1 poll", want: Warning, says: "1 rows cannot be parsed", fine: true},
 		{name: "two groups", fault: func(w *ward) {
 			w.serve("scom2", scomtest.New(scomtest.Options{Name: "FABRIKAM-MG"}), publishertest.Leaf{})
 		},
@@ -124,7 +124,7 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 
 		{name: "lam: nothing listens", fault: func(w *ward) { w.lam.Close() }, hop: "lam lam1 tcp", want: Fail, says: "refuses the connection", skips: "lam lam1 event"},
 		{name: "lam: unknown authority", fault: func(w *ward) { w.moog[0] = swap(w.moog[0], `, "MoogPublicKey": "ca.crt"`, "") },
-			hop: "lam lam1 tls", want: Fail, says: "not signed by an authority", skips: "lam lam1 path"},
+			hop: "lam lam1 tls", want: Fail, says: "not signed by a CA", skips: "lam lam1 path"},
 		{name: "lam: log-in page", fault: func(w *ward) { w.lam.Set(publishertest.Faults{HTMLLogin: true}) }, hop: "lam lam1 path", want: Warning, says: "web page", fine: true},
 		{name: "lam: 503", fault: func(w *ward) { w.lam.Set(publishertest.Faults{Status: 503}) }, hop: "lam lam1 path", want: Fail, says: "HTTP 503"},
 		{name: "lam: log-in page, posted", fault: func(w *ward) { w.opt.ProbeLAM = true; w.lam.Set(publishertest.Faults{HTMLLogin: true}) },
@@ -133,13 +133,13 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 			hop: "lam lam1 event", want: Fail, says: "HTTP 40", skips: "lam lam1 size"},
 		{name: "lam: right token", lam: publishertest.Options{Token: "right"}, fault: func(w *ward) {
 			w.opt.ProbeLAM, w.more = true, `"AuthTokenRequired": true, "AuthTokenCode": "plain:right",`
-		}, hop: "lam lam1 size", want: OK, says: "takes requests of 1 MB", fine: true},
+		}, hop: "lam lam1 size", want: OK, says: "accepts requests of 1 MB", fine: true},
 		{name: "lam: small limit", fault: func(w *ward) { w.opt.ProbeLAM = true; w.lam.Set(publishertest.Faults{Limit: 100_000}) },
-			hop: "lam lam1 size", want: Warning, says: "does not take a request of 1 MB", fine: true},
+			hop: "lam lam1 size", want: Warning, says: "rejects a request of 1 MB", fine: true},
 
 		{name: "no such secret", fault: func(w *ward) { os.Remove(filepath.Join(w.dir, "scom-password")) },
 			hop: "settings", want: OK, says: "primary is the Primary", skips: "scom"},
-		{name: "data folder is gone", fault: func(w *ward) { os.RemoveAll(filepath.Join(w.dir, "data")) }, hop: "disk " + "DIR" + " fdatasync", want: NotTried, says: "the first start makes it", fine: true},
+		{name: "data folder is gone", fault: func(w *ward) { os.RemoveAll(filepath.Join(w.dir, "data")) }, hop: "disk " + "DIR" + " fdatasync", want: NotTried, says: "the first start creates it", fine: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -294,7 +294,7 @@ func TestTheProbesDoWhatTheySay(t *testing.T) {
 	w.opt.ProbeWrite, w.opt.ProbeLAM = one, true
 	r := w.examine()
 	w.must(r, "scom scom1 close", OK, "is closed")
-	w.must(r, "lam lam1 event", OK, "marked as a test")
+	w.must(r, "lam lam1 event", OK, "accepted a test event")
 	if a, _ := w.group.Get(one); a.ResolutionState != scomtest.Closed {
 		t.Errorf("state %d", a.ResolutionState)
 	}
@@ -365,7 +365,7 @@ func TestTheRunningNodeIsAsked(t *testing.T) {
 		{"no settings are in use yet", func(s *v1.Status) {}, "scom scom1 name", OK, ""},
 		{"the account is left alone, and SCOM is not read", func(s *v1.Status) {
 			s.NextTries = []v1.NextTry{{What: v1.TrySCOM, Name: "scom1", Account: `CONTOSO\svc`}}
-		}, "scom scom1 log-on", NotTried, "the running cluster leaves the account alone"},
+		}, "scom scom1 log-on", NotTried, "logons are paused to avoid a lockout"},
 		{"the account is left alone", func(s *v1.Status) {
 			s.SCOM = []v1.Console{{State: "failing", LastError: `log-on of CONTOSO\svc was refused`, Cause: string(alert.CauseNoRole)}}
 		}, "scom scom1 log-on", NotTried, "--force"},

@@ -45,7 +45,7 @@ func (e *exam) etcd(ctx context.Context) (parts []*part, look func()) {
 			case seen.Fault != nil:
 				parts[i].skip(seen.Fault.Error(), endpointSteps...)
 			case !reached[i] && !seen.Endpoints[i].Why.IsZero():
-				parts[i].skip("there is no connection that can be used", endpointSteps...)
+				parts[i].skip("the connection failed", endpointSteps...)
 			default:
 				parts[i].endpoint(seen.Endpoints[i], cfg)
 			}
@@ -58,8 +58,8 @@ func (e *exam) etcd(ctx context.Context) (parts []*part, look func()) {
 func (p *part) endpointWire(ctx context.Context, address string, settings func() (*tls.Config, error)) bool {
 	target, err := url.Parse(address)
 	if err != nil || target.Host == "" {
-		p.add("name", finding{Fail, address + " is no address", "correct Etcd.Endpoints"})
-		p.skip("there is no name", "tcp", "tls")
+		p.add("name", finding{Fail, address + " is not an address", "correct Etcd.Endpoints"})
+		p.skip("there is no host name", "tcp", "tls")
 		return false
 	}
 	conf, err := settings()
@@ -76,7 +76,7 @@ func (p *part) endpoint(s etcdnode.Seen, cfg etcdnode.Config) {
 	if s.LoggedOn && s.Lacks != etcdnode.LogOn {
 		p.add("log-on", judgeUser(cfg.User))
 	} else if s.Lacks != etcdnode.LogOn {
-		p.add("log-on", notTried("it gives no answer"))
+		p.add("log-on", notTried("it does not respond"))
 	}
 	if !s.Why.IsZero() && s.Lacks != etcdnode.Recent {
 		p.lacks(s)
@@ -87,7 +87,7 @@ func (p *part) endpoint(s etcdnode.Seen, cfg etcdnode.Config) {
 	p.add("rights", ok("the keys that begin with %s may be read", cfg.Prefix))
 	switch {
 	case s.Discreet:
-		p.skip("it tells that to users with the role root alone, as some versions of etcd do", "version", "database")
+		p.skip("this version of etcd shows that only to users with the role root", "version", "database")
 		return
 	case s.Lacks == etcdnode.Recent:
 		p.add("version", failed(s.Why))
@@ -106,9 +106,9 @@ func (p *part) lacks(s etcdnode.Seen) {
 			p.add(step, failed(s.Why))
 			found = true
 		case found:
-			p.add(step, notTried("%s is not given", s.Lacks))
+			p.add(step, notTried("%s is not reported", s.Lacks))
 		case step == string(etcdnode.Majority):
-			p.add(step, ok("it answers")) // with a refusal, and only a majority can refuse
+			p.add(step, ok("it responds")) // with a refusal, and only a majority can refuse
 		}
 	}
 }
@@ -123,9 +123,9 @@ func (p *part) keys(s etcdnode.Survey, cfg etcdnode.Config) {
 	if !k.Fault.IsZero() {
 		p.add("keys", failed(k.Fault))
 	} else if k.Exist {
-		p.add("keys", ok("those that begin with %s may be written, and are this cluster's", cfg.Prefix))
+		p.add("keys", ok("the keys that begin with %s may be written, and are this cluster's", cfg.Prefix))
 	} else {
-		p.add("keys", ok("those that begin with %s may be written, and there are none yet", cfg.Prefix))
+		p.add("keys", ok("the keys that begin with %s may be written, and there are none yet", cfg.Prefix))
 	}
 	if k.Unread {
 		p.skip("they cannot be read", etcdSteps[1:]...)
@@ -138,7 +138,7 @@ func (p *part) keys(s etcdnode.Survey, cfg etcdnode.Config) {
 
 func judgeUser(user string) finding {
 	if user == "" {
-		return ok("none is asked for, and the settings name no Etcd.User")
+		return ok("none is required, and the settings name no Etcd.User")
 	}
 	return ok("as %s", user)
 }
@@ -148,22 +148,22 @@ func failed(why etcdnode.Fault) finding { return finding{Fail, why.Text, why.Do}
 func judgeQuorum(s etcdnode.Seen) finding {
 	switch {
 	case !s.HasLeader:
-		return finding{Warning, "it has answered, and knows no leader of the etcd now", "look again; if that lasts, look at the network between the etcd's members"}
+		return finding{Warning, "it responds, but etcd has no leader now", "run doctor again; if this persists, check the network between the etcd members"}
 	case s.Leader:
-		return ok("a majority answers; this member leads the etcd")
+		return ok("etcd has a quorum; this member is its leader")
 	}
-	return ok("a majority answers; another member leads the etcd")
+	return ok("etcd has a quorum; another member is its leader")
 }
 
 func judgeDatabase(s etcdnode.Seen) finding {
 	seen := fmt.Sprintf("%s of its quota (%s)", human.Size(max(0, s.SizeBytes)), s.Quota())
 	switch {
 	case s.Full(): // at a quota that the older ones do not tell
-		return finding{Fail, human.Size(max(0, s.SizeBytes)) + ": it is full, and takes no writes: " + s.Alarm, alert.CauseEtcdFull.Do()}
+		return finding{Fail, human.Size(max(0, s.SizeBytes)) + ": it is full, and rejects writes: " + s.Alarm, alert.CauseEtcdFull.Do()}
 	case s.Alarm != "":
-		return finding{Warning, seen + "; it complains: " + s.Alarm, "etcdctl alarm list, and fix what it names"}
+		return finding{Warning, seen + "; alarm: " + s.Alarm, "run etcdctl alarm list, and fix what it names"}
 	case s.Large():
-		return finding{Warning, seen + "; at its quota it takes no writes at all", "compact and defragment it"}
+		return finding{Warning, seen + "; at its quota it rejects all writes", "compact and defragment it"}
 	}
 	return ok("%s", seen)
 }
@@ -171,9 +171,9 @@ func judgeDatabase(s etcdnode.Seen) finding {
 func judgeEtcdMembers(k etcdnode.Keys) finding {
 	switch {
 	case k.Members == 0:
-		return notTried("it does not say")
+		return notTried("etcd does not report it")
 	case k.Few():
-		return finding{Warning, fmt.Sprintf("%d: the etcd stops when one machine is lost, and this cluster with it", k.Members), "run an etcd of three"}
+		return finding{Warning, fmt.Sprintf("%d: etcd stops when one machine is lost, and this cluster with it", k.Members), "run three etcd members"}
 	}
 	return ok("%d", k.Members)
 }
@@ -181,20 +181,21 @@ func judgeEtcdMembers(k etcdnode.Keys) finding {
 func judgeCompaction(c etcdnode.Compaction) finding {
 	switch c {
 	case etcdnode.Dropped:
-		return ok("it has dropped old revisions; how often it does, it does not show")
+		return ok("old revisions have been compacted; etcd does not report how often")
 	case etcdnode.Growing:
-		return finding{Warning, "it has never dropped an old revision, and its database has grown large: it grows until it takes no writes",
+		return finding{Warning, "the database is large and has never been compacted: it grows until etcd rejects writes",
 			"turn on auto-compaction: --auto-compaction-mode=periodic --auto-compaction-retention=1h; if it is on, shorten its retention period"}
 	}
-	return notTried("it has dropped no old revision yet, as before the end of its retention period; the setting is not shown to clients")
+	return notTried("no revision has been compacted yet, which is normal during the first retention period; etcd does not report the setting")
 }
 
 func judgeLease(k etcdnode.Keys) finding {
 	switch {
 	case k.Leader != "":
-		return ok("%s leads, for %v more unless it renews its lease", k.Leader, k.LeaseLeft)
+		return ok("%s is the leader; its lease expires in %v unless it is renewed", k.Leader, k.LeaseLeft)
 	case k.Exist:
-		return finding{Warning, "nobody holds the leader's lease: no node leads", "start the nodes; one that runs says on its page why it does not lead"}
+		return finding{Warning, "no node holds the lease, so there is no leader",
+			"start the nodes; the status page of a running node says why it is not the leader"}
 	}
 	return notTried("no node has run on this etcd yet")
 }

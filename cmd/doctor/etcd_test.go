@@ -145,7 +145,7 @@ func TestEtcdFaultsShowAtTheirHops(t *testing.T) {
 		skips      string
 		fine       bool
 	}{
-		{name: "quorum", step: "{end} quorum", want: OK, says: "a majority answers", fine: true},
+		{name: "quorum", step: "{end} quorum", want: OK, says: "has a quorum", fine: true},
 		{name: "no TLS", step: "{end} tls", want: Warning, says: "read and change the keys", fine: true},
 		{name: "no user", step: "{end} log-on", want: OK, says: "no Etcd.User", fine: true},
 		{name: "rights", step: "{end} rights", want: OK, says: "/scomconnector/ may be read", fine: true},
@@ -153,8 +153,8 @@ func TestEtcdFaultsShowAtTheirHops(t *testing.T) {
 		{name: "database", step: "{end} database", want: OK, says: "10 MB of its quota (8,192 MB)", fine: true},
 		{name: "keys", step: "keys", want: OK, says: "this cluster's", fine: true},
 		{name: "members", step: "members", want: OK, says: "3", fine: true},
-		{name: "compacts", step: "compaction", want: OK, says: "dropped old revisions", fine: true},
-		{name: "lease", step: "lease", want: OK, says: "primary leads, for 4s more", fine: true},
+		{name: "compacts", step: "compaction", want: OK, says: "old revisions have been compacted", fine: true},
+		{name: "lease", step: "lease", want: OK, says: "primary is the leader; its lease expires in 4s", fine: true},
 		{name: "a user", more: user, step: "{end} log-on", want: OK, says: "as scom", fine: true},
 
 		{name: "wrong password", more: user, fault: func(s *etcdSim) { s.logOn = rpctypes.ErrGRPCAuthFailed }, step: "{end} log-on", want: Fail, says: `refuses user "scom"`, skips: "{end} quorum"},
@@ -166,16 +166,16 @@ func TestEtcdFaultsShowAtTheirHops(t *testing.T) {
 		{name: "large", fault: func(s *etcdSim) { s.quota, s.size = 0, 3<<29 }, step: "{end} database", want: Warning,
 			says: "1,536 MB of its quota (2 GB unless set)", fine: true},
 		{name: "full", fault: func(s *etcdSim) { s.alarm = "memberID:7 alarm:NOSPACE" }, step: "{end} database", want: Fail,
-			says: "10 MB: it is full, and takes no writes"},
-		{name: "full, the lease", fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCNoSpace }, step: "lease", want: OK, says: "primary leads, for 4s more"},
+			says: "10 MB: it is full, and rejects writes"},
+		{name: "full, the lease", fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCNoSpace }, step: "lease", want: OK, says: "primary is the leader; its lease expires in 4s"},
 		{name: "full, the keys", fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCNoSpace }, step: "keys", want: Fail, says: "takes no writes"},
-		{name: "full, nobody leads", fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCNoSpace; delete(s.keys, "/scomconnector/leader") }, step: "lease", want: Warning, says: "nobody holds"},
+		{name: "full, nobody leads", fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCNoSpace; delete(s.keys, "/scomconnector/leader") }, step: "lease", want: Warning, says: "no node holds"},
 		{name: "one member", fault: func(s *etcdSim) { s.members = 1 }, step: "members", want: Warning, says: "when one machine is lost", fine: true},
-		{name: "not compacted yet", fault: func(s *etcdSim) { s.oldest = 0 }, step: "compaction", want: NotTried, says: "before the end of its retention period", fine: true},
-		{name: "never compacted", fault: func(s *etcdSim) { s.oldest, s.size = 0, 3<<30 }, step: "compaction", want: Warning, says: "never dropped", fine: true},
+		{name: "not compacted yet", fault: func(s *etcdSim) { s.oldest = 0 }, step: "compaction", want: NotTried, says: "during the first retention period", fine: true},
+		{name: "never compacted", fault: func(s *etcdSim) { s.oldest, s.size = 0, 3<<30 }, step: "compaction", want: Warning, says: "never been compacted", fine: true},
 		{name: "tells only root", more: user, fault: func(s *etcdSim) { s.status = rpctypes.ErrGRPCPermissionDenied }, step: "{end} rights", want: OK, says: "may be read", skips: "{end} database", fine: true},
 		{name: "tells only root, the keys", more: user, fault: func(s *etcdSim) { s.status = rpctypes.ErrGRPCPermissionDenied }, step: "keys", want: OK, says: "this cluster's", skips: "{end} version", fine: true},
-		{name: "nobody leads", fault: func(s *etcdSim) { delete(s.keys, "/scomconnector/leader") }, step: "lease", want: Warning, says: "nobody holds", fine: true},
+		{name: "nobody leads", fault: func(s *etcdSim) { delete(s.keys, "/scomconnector/leader") }, step: "lease", want: Warning, says: "no node holds", fine: true},
 		{name: "new", fault: func(s *etcdSim) { s.keys = nil }, step: "lease", want: NotTried, says: "no node has run", fine: true},
 		{name: "a stranger's", fault: func(s *etcdSim) { s.keys["/scomconnector/cluster"] = `{"id":"c2","members":["other 10.0.0.1:1"]}` }, step: "keys", want: Fail, says: "another cluster"},
 	} {
@@ -217,8 +217,8 @@ func TestEtcdBehindTLS(t *testing.T) {
 		says       string
 	}{
 		{"trusted", `"CaFile": "ca.crt",`, tls.NoClientCert, "tls", OK, "signed by Contoso CA, valid until"},
-		{"a stranger's", "", tls.NoClientCert, "tls", Fail, "not signed by an authority"},
-		{"skipped", "", tls.NoClientCert, "log-on", NotTried, "no connection that can be used"},
+		{"a stranger's", "", tls.NoClientCert, "tls", Fail, "not signed by a CA"},
+		{"skipped", "", tls.NoClientCert, "log-on", NotTried, "the connection failed"},
 		{"asks for ours", `"CaFile": "ca.crt",`, tls.RequireAnyClientCert, "log-on", Fail, "asks for a certificate of this node"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -240,7 +240,7 @@ func TestOneEndpointOfTwoIsDown(t *testing.T) {
 	w.onEtcd("", down, up)
 	r := w.examine()
 	w.must(r, "etcd "+down+" tcp", Fail, "refuses the connection")
-	w.must(r, "etcd "+down+" log-on", NotTried, "no connection")
+	w.must(r, "etcd "+down+" log-on", NotTried, "the connection failed")
 	w.must(r, "etcd "+up+" version", OK, "3.5.0")
 	w.must(r, "etcd keys", OK, "none yet")
 	if !r.OK {
@@ -267,7 +267,7 @@ func doctorAtARealEtcd(t *testing.T, v etcdrig.Version) {
 	}
 	w.must(r, "etcd members", OK, "3")
 	w.must(r, "etcd keys", OK, "none yet")
-	w.must(r, "etcd compaction", NotTried, "no old revision yet")
+	w.must(r, "etcd compaction", NotTried, "no revision has been compacted yet")
 	w.must(r, "etcd lease", NotTried, "no node has run")
 	if out := e.Ctl("get", "--prefix", "", "--keys-only"); strings.TrimSpace(out) != "" {
 		t.Errorf("the doctor has left %q", out)

@@ -27,13 +27,14 @@ func judgeEvents(rows int, err error) finding {
 	f, is := alert.FaultOf(err)
 	switch {
 	case is && f.Cause == alert.CauseNoEvents:
-		return finding{Warning, "it has no events, and is asked for alerts only: " + f.Err.Error(), health.AboutConsole(f.Cause)}
+		return finding{Warning, "it has no events, and is queried for alerts only: " + f.Err.Error(), health.AboutConsole(f.Cause)}
 	case err != nil:
 		return judgePollFault(err)
 	case rows == 0:
-		return finding{Warning, "SCOM has got no event in the last hour", "it has only those that a rule collects: look at Authoring, Rules in SCOM's console"}
+		return finding{Warning, "SCOM has collected no event in the last hour",
+			"SCOM stores only events that a rule collects: check Authoring, Rules in SCOM's console"}
 	}
-	return ok("SCOM has got %d events in the last hour", rows)
+	return ok("SCOM has collected %d events in the last hour", rows)
 }
 
 // eventTable tries the stream of a destination whose events go into a table of their own.

@@ -38,9 +38,9 @@ func judgeName(host string, err error) finding {
 	if dns, is := errors.AsType[*net.DNSError](err); is {
 		switch {
 		case dns.IsNotFound:
-			f.seen = "no such name: " + host
+			f.seen = "host not found: " + host
 		case dns.IsTimeout || dns.IsTemporary:
-			f.seen, f.do = "the DNS server does not answer for "+host, "check the DNS servers of this machine"
+			f.seen, f.do = "the DNS server does not respond for "+host, "check the DNS servers of this machine"
 		}
 	}
 	return f
@@ -52,9 +52,9 @@ func judgeDial(address string, err error) finding {
 	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, wsaConnRefused):
 		return finding{Fail, address + " refuses the connection", "nothing listens there: check the port, and that the service runs"}
 	case errors.Is(err, context.DeadlineExceeded), isTimeout(err):
-		return finding{Fail, address + " does not answer", "a firewall may drop it, or the machine is down: open the port from this machine"}
+		return finding{Fail, address + " does not respond", "a firewall may block the connection, or the machine is down: open the port from this machine"}
 	}
-	return finding{Fail, fmt.Sprintf("%s cannot be reached: %v", address, err), "check the network between here and there"}
+	return finding{Fail, fmt.Sprintf("%s is unreachable: %v", address, err), "check the network route from this machine"}
 }
 
 // wsaConnRefused is what Windows says where others say ECONNREFUSED.
@@ -83,11 +83,11 @@ func judgeChain(server string, chain []*x509.Certificate, err error, unchecked s
 		}
 		return f
 	case unchecked != "":
-		return finding{Warning, seen + "; not verified (" + unchecked + ")", "anybody in between can read the password: set CaFile, and take InsecureSkipVerify out"}
+		return finding{Warning, seen + "; not verified (" + unchecked + ")", "the password can be intercepted: set CaFile, and remove InsecureSkipVerify"}
 	case end.Sub(now) < 0: // a pin does not mind
-		return finding{Warning, seen, "it is accepted since it is the one in MoogPublicKey; have it renewed some day"}
+		return finding{Warning, seen, "it is still accepted because MoogPublicKey pins it; renew it when you can"}
 	case end.Sub(now) < expirySoon:
-		return finding{Warning, seen, "have it renewed: after that day nothing is delivered"}
+		return finding{Warning, seen, "renew it: after that day nothing is delivered"}
 	}
 	return ok("%s", seen)
 }
@@ -126,7 +126,7 @@ func days(d time.Duration) string {
 	n := int(d / (24 * time.Hour))
 	switch {
 	case d < 0:
-		return "it has ended"
+		return "expired"
 	case n == 0:
 		return "less than a day left"
 	}
@@ -136,26 +136,27 @@ func days(d time.Duration) string {
 // judgeHandshake is for a handshake that failed with this kind of server.
 func judgeHandshake(server string, err error) finding {
 	if isTimeout(err) || errors.Is(err, context.DeadlineExceeded) {
-		return finding{Fail, "it took the connection, and then says nothing", "check what listens there, and what is in between"}
+		return finding{Fail, "the server accepted the connection, but the TLS handshake timed out",
+			"check what listens on that port, and any firewall or proxy on the way"}
 	}
 	kind, text := netfault.Of(err)
 	f := finding{Fail, "it " + text, causeAt(server, kind).Do()}
 	switch kind {
 	case netfault.Untrusted:
-		f.seen = "the certificate is not signed by an authority that this machine trusts"
+		f.seen = "the certificate is not signed by a CA that this machine trusts"
 	case netfault.WrongHost:
 		e, _ := errors.AsType[x509.HostnameError](err)
-		f.seen = fmt.Sprintf("the certificate is not for %q", e.Host)
+		f.seen = fmt.Sprintf("the certificate is not valid for %q", e.Host)
 	case netfault.Expired:
-		f.seen = "the certificate has ended, or is not valid yet by this machine's clock"
+		f.seen = "the certificate has expired, or is not valid yet by this machine's clock"
 	case netfault.NoTLS:
-		f.seen = "what listens there does not speak TLS"
+		f.seen = "the server does not speak TLS on this port"
 	case netfault.HandshakeCut: // the table's action is to run doctor
-		f.do = "check that the service behind it runs and has a certificate for this port and a cipher suite with ECDHE, " +
-			"and what is in between: a firewall, a load balancer; or whether it speaks without TLS, and http is right"
+		f.do = "check that the service runs, and has a certificate for this port and an ECDHE cipher suite; " +
+			"check any firewall or load balancer on the way; if the port has no TLS, use http"
 	case netfault.WantsCertificate, netfault.MayWantCertificate:
 	case netfault.Other: // our own check of the certificate
-		f.seen, f.do = "the TLS handshake fails: "+err.Error(), "check the certificates on both sides"
+		f.seen, f.do = "the TLS handshake failed: "+err.Error(), "check the certificates on both sides"
 	default:
 		f.seen += ": " + err.Error()
 	}
@@ -186,11 +187,11 @@ var atEtcd = map[netfault.Kind]alert.Cause{
 func judgeRights(role string) finding {
 	switch r := strings.ToLower(role); {
 	case role == "":
-		return finding{NotTried, "SCOM does not say which role the account has; reading is tried below, closing only with --probe-write ID", ""}
+		return finding{NotTried, "SCOM does not report the account's role; reading is tested below, closing only with --probe-write ID", ""}
 	case strings.HasPrefix(r, "read-only"):
-		return finding{Warning, "role " + role + ": it may read alerts and not close them", "for close requests give the account the role Operator"}
+		return finding{Warning, "role " + role + ": it may read alerts, but not close them", "for close requests give the account the role Operator"}
 	}
-	return ok("role %s: it may read and close alerts; that closing works is tried only with --probe-write ID", role)
+	return ok("role %s: it may read and close alerts; closing is tested only with --probe-write ID", role)
 }
 
 // judgeVersion says what the console has shown of SCOM's version, and what that costs.
@@ -229,7 +230,7 @@ const (
 // judgeClock is for how far a server's clock is ahead of this machine's, known to within unsure.
 func judgeClock(ahead, unsure time.Duration, known bool) finding {
 	if !known {
-		return finding{Warning, "the answers carry no Date header", "positions need SCOM's clock: look what takes the header out between here and the console"}
+		return finding{Warning, "the responses have no Date header", "cursors need SCOM's clock: find the proxy that removes the header"}
 	}
 	size, word := ahead, "ahead of"
 	if ahead < 0 {
@@ -238,12 +239,12 @@ func judgeClock(ahead, unsure time.Duration, known bool) finding {
 	seen := fmt.Sprintf("its clock is %v %s this machine's (to within %v)", size.Round(time.Second), word, unsure.Round(time.Second))
 	switch {
 	case size <= clockSlack+unsure:
-		return ok("in step with this machine's, to within %v", max(unsure, size).Round(time.Second))
+		return ok("in sync with this machine's, to within %v", max(unsure, size).Round(time.Second))
 	case size <= clockKerberos:
-		return finding{Warning, seen, "set both by the same time server; nothing is lost, but times on page and in the log differ from SCOM's"}
+		return finding{Warning, seen, "synchronise both with the same time server; nothing is lost, but times on the pages and in the log differ from SCOM's"}
 	}
-	return finding{Warning, seen, "set both by the same time server: beyond 5 minutes Kerberos refuses, certificates are misjudged, " +
-		"and a destination may take alerts for old ones; nothing is lost"}
+	return finding{Warning, seen, "synchronise both with the same time server: beyond 5 minutes Kerberos authentication fails, " +
+		"certificates may seem invalid, and a destination may treat alerts as old; nothing is lost"}
 }
 
 // lastHour counts what SCOM showed of the last hour.
@@ -256,7 +257,8 @@ type lastHour struct {
 func judgePoll(c lastHour) finding {
 	seen := fmt.Sprintf("%d alerts changed in the last hour: %d open, %d closed; %d rows in %v", c.alerts, c.open, c.closed, c.rows, c.took.Round(time.Millisecond))
 	if c.broken > 0 {
-		return finding{Warning, fmt.Sprintf("%s; %d rows cannot be understood: %s", seen, c.broken, c.firstError), "such rows are parked and shown on the page"}
+		return finding{Warning, fmt.Sprintf("%s; %d rows cannot be parsed: %s", seen, c.broken, c.firstError),
+			"such rows are parked and shown on the Destinations page"}
 	}
 	return ok("%s", seen)
 }
@@ -264,30 +266,32 @@ func judgePoll(c lastHour) finding {
 // judgeLateness warns where the page does: at half of the sum of OverlapSeconds and SettleSeconds.
 func judgeLateness(late, overlap, settle time.Duration) finding {
 	if late*2 > overlap+settle {
-		return finding{Warning, fmt.Sprintf("SCOM has shown a change up to %v after its time", late.Round(time.Second)), "raise OverlapSeconds; check the load of SCOM's database"}
+		return finding{Warning, fmt.Sprintf("SCOM has shown a change up to %v after its timestamp", late.Round(time.Second)),
+			"raise OverlapSeconds; check the load of SCOM's database"}
 	}
-	return ok("SCOM has shown every change within %v of its time, in the present term", late.Round(time.Second))
+	return ok("SCOM has shown every change within %v of its timestamp, under the current leader", late.Round(time.Second))
 }
 
 // judgeGet is for what a GET at a LAM's address brought, which no LAM is made for.
 func judgeGet(status int, html bool, location string, hasUser bool) finding {
-	const only = "; whether it takes events, only a POST shows"
+	const only = "; only a POST shows whether it accepts events"
 	switch {
 	case status >= 300 && status < 400:
 		return finding{Warning, fmt.Sprintf("GET is redirected to %s (HTTP %d)%s", location, status, only), alert.CauseLAMRedirect.Do()}
 	case status == 401 || status == 403:
 		if hasUser {
-			return ok("it asks for a log-on (HTTP %d), as the settings expect%s", status, only)
+			return ok("it requires authentication (HTTP %d), as the settings expect%s", status, only)
 		}
-		return finding{Warning, fmt.Sprintf("it asks for a log-on (HTTP %d), and the settings name none%s", status, only), "set Username and Password of the LAM"}
+		return finding{Warning, fmt.Sprintf("it requires authentication (HTTP %d), but the settings have no credentials%s",
+			status, only), "set Username and Password of the LAM"}
 	case status >= 500:
-		return finding{Fail, fmt.Sprintf("GET brings HTTP %d", status), alert.CauseLAMServer.Do()}
+		return finding{Fail, fmt.Sprintf("GET returns HTTP %d", status), alert.CauseLAMServer.Do()}
 	case status == 404:
-		return finding{Warning, "GET brings HTTP 404: nothing is at this path" + only, alert.CauseLAMPath.Do()}
+		return finding{Warning, "GET returns HTTP 404: nothing is at this path" + only, alert.CauseLAMPath.Do()}
 	case html && status < 400:
-		return finding{Warning, fmt.Sprintf("GET brings a web page (HTTP %d), perhaps a log-in page%s", status, only), alert.CauseLAMPath.Do()}
+		return finding{Warning, fmt.Sprintf("GET returns a web page (HTTP %d), perhaps a logon page%s", status, only), alert.CauseLAMPath.Do()}
 	}
-	return ok("something answers there (GET brings HTTP %d)%s", status, only)
+	return ok("the server responds (GET returns HTTP %d)%s", status, only)
 }
 
 // The file system under DataDir.
@@ -302,9 +306,9 @@ func judgeSpace(free uint64) finding {
 	seen := fmt.Sprintf("%s free", human.Size(free))
 	switch {
 	case free < noRoom:
-		return finding{Fail, seen, "make room on the file system of DataDir: without it nothing can be committed, and so nothing delivered"}
+		return finding{Fail, seen, "free space on the file system of DataDir: delivery stops when it is full"}
 	case free < leastFree:
-		return finding{Warning, seen, "make room on the file system of DataDir"}
+		return finding{Warning, seen, "free space on the file system of DataDir"}
 	}
 	return ok("%s", seen)
 }
@@ -314,7 +318,7 @@ func judgeNoWrite(err error) finding {
 	f := finding{Fail, "nothing can be written: " + err.Error(), alert.CauseStoreFailed.Do()}
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, errorDiskFull):
-		f.seen, f.do = "nothing can be written: the disk is full", "make room on the file system of DataDir"
+		f.seen, f.do = "nothing can be written: the disk is full", "free space on the file system of DataDir"
 	case errors.Is(err, fs.ErrPermission):
 		f.do = "let this account write in DataDir, or run doctor under the node's account"
 	}
@@ -328,7 +332,7 @@ func judgeSync(median, worst time.Duration) finding {
 	seen := fmt.Sprintf("fdatasync takes %v, at worst %v", short(median), short(worst))
 	switch {
 	case median >= deadSync:
-		return finding{Fail, seen, "the cluster would take this disk for dead: put DataDir on a local disk"}
+		return finding{Fail, seen, "the cluster would treat this disk as failed: put DataDir on a local disk"}
 	case median >= slowSync:
 		return finding{Warning, seen, "every batch waits for it: put DataDir on a faster disk"}
 	}
@@ -354,18 +358,11 @@ func conclude(hops []Hop, spare []bool) (fine bool, text string) {
 	}
 	switch {
 	case !fine && onlyGraze:
-		text = fmt.Sprintf("It is not proven that events arrive in Moogsoft: see the %s above.", human.Count(n[Fail], "failure", "failures"))
+		text = "Arrival in Moogsoft could not be verified. "
 	case !fine:
-		text = fmt.Sprintf("The job cannot run as it is set up: see the %s above.", human.Count(n[Fail], "failure", "failures"))
+		text = "The failures above prevent delivery. "
 	case n[Fail] > 0:
-		text = fmt.Sprintf("The job can run, without what fails: see the %s above.", human.Count(n[Fail], "failure", "failures"))
-	case n[Warning] > 0:
-		text = fmt.Sprintf("Nothing that was tried keeps the job from running; see the %s above.", human.Count(n[Warning], "warning", "warnings"))
-	default:
-		text = "Nothing that was tried keeps the job from running."
+		text = "Alerts can be delivered despite the failures above. "
 	}
-	if n[NotTried] > 0 {
-		text += fmt.Sprintf(" Not tried: %d.", n[NotTried])
-	}
-	return fine, text
+	return fine, text + fmt.Sprintf("%d failed, %s, %d skipped", n[Fail], human.Count(n[Warning], "warning", "warnings"), n[NotTried])
 }

@@ -27,13 +27,13 @@ func TestJudgements(t *testing.T) {
 		want Result
 		says string
 	}{
-		{"no such name", judgeName("x", &net.DNSError{IsNotFound: true}), Fail, "no such name: x"},
-		{"DNS is away", judgeName("x", &net.DNSError{IsTimeout: true}), Fail, "the DNS server does not answer for x"},
+		{"no such name", judgeName("x", &net.DNSError{IsNotFound: true}), Fail, "host not found: x"},
+		{"DNS is away", judgeName("x", &net.DNSError{IsTimeout: true}), Fail, "the DNS server does not respond for x"},
 		{"refused", judgeDial("x:1", refused), Fail, "x:1 refuses the connection"},
 		{"refused, on Windows", judgeDial("x:1", os.NewSyscallError("connectex", syscall.Errno(10061))), Fail, "x:1 refuses the connection"},
-		{"silence", judgeDial("x:1", context.DeadlineExceeded), Fail, "x:1 does not answer"},
+		{"silence", judgeDial("x:1", context.DeadlineExceeded), Fail, "x:1 does not respond"},
 		{"no route", judgeDial("x:1", errors.New("no route to host")), Fail, "no route to host"},
-		{"no role", judgeRights(""), NotTried, "does not say"},
+		{"no role", judgeRights(""), NotTried, "does not report"},
 		{"reader", judgeRights("Read-Only Operator"), Warning, "not close"},
 		{"reading administrator", judgeRights("Read-only Administrator"), Warning, "not close"},
 		{"administrator", judgeRights("Administrator"), OK, "--probe-write"},
@@ -45,7 +45,7 @@ func TestJudgements(t *testing.T) {
 		{"at the limit", judgeLateness(46*time.Second, time.Minute, 30*time.Second), Warning, "up to 46s"},
 		{"redirect", judgeGet(302, false, "moog/login", false), Warning, "redirected to moog/login"},
 		{"expected log-on", judgeGet(401, true, "", true), OK, "as the settings expect"},
-		{"unexpected log-on", judgeGet(401, false, "", false), Warning, "the settings name none"},
+		{"unexpected log-on", judgeGet(401, false, "", false), Warning, "the settings have no credentials"},
 		{"page", judgeGet(200, true, "", false), Warning, "web page"},
 		{"nothing there", judgeGet(404, true, "", false), Warning, "404"},
 		{"nginx's own 405", judgeGet(405, true, "", false), OK, "HTTP 405"},
@@ -79,11 +79,11 @@ func TestTheConclusionIsTheWorstThatNothingMakesUpFor(t *testing.T) {
 		fine  bool
 		text  string
 	}{
-		{[]Hop{good}, []bool{false}, true, "Nothing that was tried keeps the job from running."},
-		{[]Hop{good, none, none}, []bool{false, false, false}, true, "Nothing that was tried keeps the job from running. Not tried: 2."},
-		{[]Hop{good, warn}, []bool{false, false}, true, "Nothing that was tried keeps the job from running; see the 1 warning above."},
-		{[]Hop{good, fail}, []bool{false, true}, true, "The job can run, without what fails: see the 1 failure above."},
-		{[]Hop{fail, fail}, []bool{false, true}, false, "The job cannot run as it is set up: see the 2 failures above."},
+		{[]Hop{good}, []bool{false}, true, "0 failed, 0 warnings, 0 skipped"},
+		{[]Hop{good, none, none}, []bool{false, false, false}, true, "0 failed, 0 warnings, 2 skipped"},
+		{[]Hop{good, warn}, []bool{false, false}, true, "0 failed, 1 warning, 0 skipped"},
+		{[]Hop{good, fail}, []bool{false, true}, true, "Alerts can be delivered despite the failures above. 1 failed, 0 warnings, 0 skipped"},
+		{[]Hop{fail, fail}, []bool{false, true}, false, "The failures above prevent delivery. 2 failed, 0 warnings, 0 skipped"},
 	} {
 		if fine, text := conclude(c.hops, c.spare); fine != c.fine || text != c.text {
 			t.Errorf("%d: got %v %q, want %v %q", i, fine, text, c.fine, c.text)
@@ -118,7 +118,7 @@ func TestStepsNotTriedForOneReasonShareALine(t *testing.T) {
 	}}
 	var out bytes.Buffer
 	r.Print(&out)
-	want := fmt.Sprintf("%-10s scom a tcp: refused\uFFFD; do: look\n%-10s scom a tls, log-on: no way\n%-10s scom b log-on: no way\n\nDone.\n", "fail", "not tried", "not tried")
+	want := fmt.Sprintf("%-10s scom a tcp: refused\uFFFD; do: look\n%-10s scom a tls, logon: no way\n%-10s scom b logon: no way\n\nDone.\n", "fail", "not tried", "not tried")
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", out.String(), want)
 	}
@@ -133,7 +133,7 @@ func TestJudgementsOfEvents(t *testing.T) {
 	}{
 		{12, nil, OK, "12 events"},
 		{0, nil, Warning, "no event in the last hour"},
-		{0, &alert.Fault{Cause: alert.CauseNoEvents, Err: errors.New("it is a web console")}, Warning, "asked for alerts only"},
+		{0, &alert.Fault{Cause: alert.CauseNoEvents, Err: errors.New("it is a web console")}, Warning, "queried for alerts only"},
 		{0, &alert.Fault{Cause: alert.CauseSlow, Err: errors.New("too slow")}, Fail, "too slow"},
 	} {
 		if f := judgeEvents(c.rows, c.err); f.result != c.result || !strings.Contains(f.seen, c.seen) || f.result != OK && f.do == "" {

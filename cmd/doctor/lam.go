@@ -70,17 +70,17 @@ func (p *part) lam(ctx context.Context, cfg publisher.Config, proof *arrival) {
 	target, err := url.Parse(l.URL)
 	if err != nil {
 		p.add("name", finding{Fail, "the address is not a URL", "correct MoogUrl"})
-		p.skip("there is no way to it", steps...)
+		p.skip("the connection failed", steps...)
 		return
 	}
 	conf, err := publisher.TLS(cfg)
 	if err != nil {
 		p.add("tls", finding{Fail, err.Error(), "correct MoogPublicKey, ClientCertFile or ClientKeyFile"})
-		p.skip("there is no way to it", steps...)
+		p.skip("the connection failed", steps...)
 		return
 	}
 	target.User = nil
-	r := route{target: target, tls: conf, plain: "events and token cross the network readable"}
+	r := route{target: target, tls: conf, plain: "events and token are sent unencrypted"}
 	if l.ProxyURL != "" {
 		r.proxy = &url.URL{Scheme: "http", Host: l.ProxyURL}
 		if l.ProxyUsername != "" {
@@ -88,14 +88,14 @@ func (p *part) lam(ctx context.Context, cfg publisher.Config, proof *arrival) {
 		}
 	}
 	if !p.wire(ctx, r) {
-		p.skip("there is no way to it", steps...)
+		p.skip("the connection failed", steps...)
 		return
 	}
 	p.doing("GET")
 	p.get(ctx, r, l.Username != "" || strings.Contains(l.URL, "@"))
 	if !p.exam.opt.ProbeLAM {
-		p.add("event", notTried("nothing was posted, so nothing shows whether token and path are right: --probe-lam posts an event marked as a test"))
-		p.add("size", notTried("whether it takes %s at a time (MaxPayloadSizeInMB): --probe-lam posts one marked event of that size",
+		p.add("event", notTried("nothing was posted, so the token and path are untested: --probe-lam posts an event marked as a test"))
+		p.add("size", notTried("requests of %s (MaxPayloadSizeInMB) are untested: --probe-lam posts a test event of that size",
 			human.Size(cfg.MaxPayloadBytes)))
 		return
 	}
@@ -135,8 +135,8 @@ func (p *part) get(ctx context.Context, r route, hasUser bool) {
 	res, err := netfault.RoundTrip(tr, req)
 	if err != nil {
 		what, do := publisher.Explain(err)
-		p.add("path", finding{Fail, "GET brings no answer: it " + what, cmp.Or(do, alert.CauseLAMServer.Do())})
-		p.skip("there was no answer", "clock")
+		p.add("path", finding{Fail, "GET got no response: it " + what, cmp.Or(do, alert.CauseLAMServer.Do())})
+		p.skip("there was no response", "clock")
 		return
 	}
 	defer res.Body.Close()
@@ -149,12 +149,12 @@ func (p *part) get(ctx context.Context, r route, hasUser bool) {
 	}
 	f := judgeGet(res.StatusCode, html, to, hasUser)
 	if lacked.Load() && html && netfault.RefusesStranger(res.StatusCode) {
-		f = finding{Warning, fmt.Sprintf("it asks for a TLS client certificate, and then refuses a GET (HTTP %d)", res.StatusCode), alert.CauseLAMMayWant.Do()}
+		f = finding{Warning, fmt.Sprintf("it asks for a TLS client certificate, and then rejects a GET (HTTP %d)", res.StatusCode), alert.CauseLAMMayWant.Do()}
 	}
 	p.timed("path", f, start)
 	date, err := http.ParseTime(res.Header.Get("Date"))
 	if err != nil {
-		p.add("clock", notTried("its answers carry no Date header"))
+		p.add("clock", notTried("the responses have no Date header"))
 		return
 	}
 	p.add("clock", judgeClock(date.Add(time.Second/2).Sub(start), time.Second+took, true))
@@ -173,7 +173,7 @@ func (p *part) post(ctx context.Context, cfg publisher.Config) {
 	f := judgeDelivery(small)
 	p.timed("event", f, start)
 	if small.Verdicts[0] != alert.Accepted {
-		p.skip("the small one was not taken", "size")
+		p.skip("the small test event was not accepted", "size")
 		return
 	}
 	p.add("arrival", notTried("a LAM may accept an event and then drop it: --moogsoft URL reads one back from Moogsoft"))
@@ -186,10 +186,11 @@ func (p *part) post(ctx context.Context, cfg publisher.Config) {
 func judgeDelivery(d alert.Delivery) finding {
 	switch d.Verdicts[0] {
 	case alert.Accepted:
-		return ok("it took an event marked as a test")
+		return ok("it accepted a test event")
 	case alert.Refused:
 		r := d.Refusals[0]
-		return finding{Fail, fmt.Sprintf("it refused a test event (HTTP %d): %s", r.Status, r.Answer), "check the token (AuthTokenCode), MoogUrl, and the LAM's log"}
+		return finding{Fail, fmt.Sprintf("it rejected a test event (HTTP %d): %s", r.Status, r.Answer),
+			"check the token (AuthTokenCode), MoogUrl, and the LAM's log"}
 	}
 	if d.Err != nil && d.Err.RateLimited {
 		return judgeRateLimit(d.Err)
@@ -203,14 +204,14 @@ func judgeDelivery(d alert.Delivery) finding {
 
 func unwrapAway(d alert.Delivery) string {
 	if d.Err == nil || d.Err.Err == nil {
-		return "it took nothing"
+		return "it accepted nothing"
 	}
 	return d.Err.Err.Error()
 }
 
 func judgeSize(d alert.Delivery, most uint64) finding {
 	if d.Verdicts[0] == alert.Accepted {
-		return ok("it takes requests of %s (MaxPayloadSizeInMB)", human.Size(most))
+		return ok("it accepts requests of %s (MaxPayloadSizeInMB)", human.Size(most))
 	}
 	status := 0
 	switch {
@@ -221,7 +222,7 @@ func judgeSize(d alert.Delivery, most uint64) finding {
 	case d.Err != nil:
 		status = d.Err.Status
 	}
-	seen := fmt.Sprintf("it does not take a request of %s", human.Size(most))
+	seen := fmt.Sprintf("it rejects a request of %s", human.Size(most))
 	if status != 0 {
 		seen += fmt.Sprintf(" (HTTP %d)", status)
 	} else if d.Err != nil {
@@ -231,7 +232,7 @@ func judgeSize(d alert.Delivery, most uint64) finding {
 }
 
 func aboutTest(node string) string {
-	return "Test by scomconnector doctor on " + node + ": nothing has happened, nothing is to be done."
+	return "Test by scomconnector doctor on " + node + ": no action is needed."
 }
 
 // testEvent is one of our own, that clears nothing and says what it is. size, if not 0, is its length in bytes.

@@ -46,7 +46,7 @@ func legacy(ctx context.Context, r route) finding {
 func judgeChoice(version, suite uint16) finding {
 	switch name := tls.CipherSuiteName(suite); {
 	case version < tls.VersionTLS12:
-		return finding{Fail, "it speaks no TLS 1.2 or later, only " + tls.VersionName(version), alert.CauseTLSVersion.Do()}
+		return finding{Fail, "it does not support TLS 1.2 or later, only " + tls.VersionName(version), alert.CauseTLSVersion.Do()}
 	case strings.HasPrefix(name, "TLS_RSA_"):
 		return finding{Fail, "it accepts none of our TLS cipher suites; it chooses " + name, alert.CauseTLSCipher.Do()}
 	}

@@ -36,7 +36,7 @@ func (r *running) leftAlone() string {
 	}
 	for _, n := range r.status.NextTries {
 		if n.Account != "" {
-			return "the log-on of " + n.Account + " was refused"
+			return "authentication failed for " + n.Account
 		}
 	}
 	for _, c := range r.status.SCOM {
@@ -52,9 +52,9 @@ func (r *running) leftAlone() string {
 func (r *running) lateness() (late time.Duration, known bool, why string) {
 	switch {
 	case r == nil:
-		return 0, false, "only a node that polls can measure it, and none runs here"
+		return 0, false, "only the leader measures it, and no node runs here"
 	case r.status.Leader != r.status.Node:
-		return 0, false, "only the node that leads measures it: " + orNobody(r.status.Leader)
+		return 0, false, "only the leader measures it: " + orNobody(r.status.Leader)
 	case len(r.status.Pipelines) == 0:
 		return 0, false, "the node has not polled yet"
 	}
@@ -66,7 +66,7 @@ func (r *running) lateness() (late time.Duration, known bool, why string) {
 
 func orNobody(node string) string {
 	if node == "" {
-		return "nobody does"
+		return "there is none"
 	}
 	return node + " does"
 }
@@ -89,10 +89,11 @@ func (e *exam) askNode(ctx context.Context, p *part) *running {
 	refusal, is := errors.AsType[*client.Error](err)
 	switch {
 	case is && refusal.Code == http.StatusUnauthorized:
-		p.add("status", finding{Warning, base + " asks for a token: what only the cluster knows was not asked", "--token-file FILE gives the content of ReadTokenFile"})
+		p.add("status", finding{Warning, base + " requires a token, so the cluster's state was not checked",
+			"--token-file FILE gives the content of ReadTokenFile"})
 		return nil
 	case err != nil:
-		p.add("status", notTried("no node runs here (%v): what only the cluster knows was not asked", err))
+		p.add("status", notTried("no node runs here (%v), so the cluster's state was not checked", err))
 		return nil
 	}
 	if s.Node != e.node.NodeID {
@@ -104,7 +105,7 @@ func (e *exam) askNode(ctx context.Context, p *part) *running {
 }
 
 func judgeVerdict(s v1.Status) finding {
-	f := finding{OK, "it runs: " + s.Verdict.Text, s.Verdict.Do}
+	f := finding{OK, "running: " + s.Verdict.Text, s.Verdict.Do}
 	switch s.Verdict.Level {
 	case v1.Stopped:
 		f.result = Fail
@@ -138,28 +139,28 @@ func (p *part) absent(address string) {
 		return
 	}
 	h := &p.hops[len(p.hops)-1]
-	h.Result, h.Do = Warning, "nothing, if that node does not run yet; else start it"
+	h.Result, h.Do = Warning, "start that node, unless it is not installed yet"
 	if _, port, err := net.SplitHostPort(address); err == nil {
-		h.Do = fmt.Sprintf("it does not run yet, or port %s is closed: look again when it runs", port)
+		h.Do = fmt.Sprintf("the node is not running yet, or port %s is closed: run doctor again once it runs", port)
 	}
 }
 
 // member is what the running node says about another one.
 func (r *running) member(id string) finding {
 	if r == nil {
-		return notTried("only a running node knows, and none answers here")
+		return notTried("this needs a running node on this machine")
 	}
 	for _, m := range r.status.Members {
 		switch {
 		case m.Node != id:
 		case m.Fault != "":
-			return finding{Fail, "out of contact: " + m.Fault, "start it, or fix the network between the nodes"}
+			return finding{Fail, "unreachable: " + m.Fault, "start it, or fix the network between the nodes"}
 		case m.Part == v1.PartWithout:
-			return finding{Warning, "in contact, and cannot use the etcd", "run doctor there"}
+			return finding{Warning, "reachable, but it cannot use etcd", "run doctor there"}
 		case !m.Voter:
-			return finding{Warning, "in contact, and has no vote yet", "wait until it has caught up; if that lasts, look at its log"}
+			return finding{Warning, "reachable, but it has no vote yet", "wait until it has caught up; if this persists, check its log"}
 		default:
-			return ok("in contact %v ago, version %s", r.status.Time.Sub(m.LastContact).Round(time.Second), m.Version)
+			return ok("last contact %v ago, version %s", r.status.Time.Sub(m.LastContact).Round(time.Second), m.Version)
 		}
 	}
 	return finding{Warning, "the cluster does not know this member", "Members must be the same in every node.json; restart one node after the other, the leader last"}
@@ -169,7 +170,7 @@ func (r *running) member(id string) finding {
 func (p *part) peerTLS(ctx context.Context, conn net.Conn, m cluster.Member) {
 	files := p.exam.node.ClusterTls
 	if files.CertFile == "" {
-		p.add("tls", notTried("the settings name no ClusterTls: good on one machine only"))
+		p.add("tls", notTried("the settings name no ClusterTls: this works only if all nodes are on one machine"))
 		return
 	}
 	conf, err := peer.FileTLS(files.CertFile, files.KeyFile, files.CaFile).Client()
@@ -205,19 +206,19 @@ func (p *part) page(ctx context.Context, m cluster.Member) {
 	}
 	res.Body.Close()
 	if res.StatusCode == http.StatusServiceUnavailable {
-		p.add("page", finding{Warning, m.Url + " answers that it cannot work now", "its page and its log say why"})
+		p.add("page", finding{Warning, m.Url + " reports that it is unhealthy", "its status page and its log say why"})
 		return
 	}
 	if res.StatusCode != http.StatusOK {
-		p.add("page", finding{Fail, fmt.Sprintf("%s/healthz answers HTTP %d", m.Url, res.StatusCode), "check what listens there"})
+		p.add("page", finding{Fail, fmt.Sprintf("%s/healthz returns HTTP %d", m.Url, res.StatusCode), "check what listens on that port"})
 		return
 	}
-	p.timed("page", ok("%s answers", m.Url), start)
+	p.timed("page", ok("%s is reachable", m.Url), start)
 }
 
 func judgePage(at string, err error) finding {
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
-		return finding{Warning, at + " answers, with a certificate that this machine does not trust", "moobots that check certificates must trust it"}
+		return finding{Warning, at + " is reachable, but has a certificate that this machine does not trust", "moobots that check certificates must trust it"}
 	}
 	return judgeDial(at, err)
 }

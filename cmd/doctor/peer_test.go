@@ -82,10 +82,10 @@ func TestAnotherNode(t *testing.T) {
 		says        string
 	}{
 		{"as it should be", "secondary", true, "peer secondary tls", OK, "days left"},
-		{"another node's certificate", "witness", true, "peer secondary tls", Fail, `not for "secondary"`},
+		{"another node's certificate", "witness", true, "peer secondary tls", Fail, `not valid for "secondary"`},
 		{"nothing listens", "", false, "peer secondary tcp", Warning, "refuses"},
-		{"its page", "secondary", true, "peer secondary page", OK, "answers"},
-		{"what only the cluster knows", "secondary", true, "peer secondary cluster", NotTried, "only a running node knows"},
+		{"its page", "secondary", true, "peer secondary page", OK, "is reachable"},
+		{"what only the cluster knows", "secondary", true, "peer secondary cluster", NotTried, "needs a running node"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWard(t, scomtest.Options{}, publishertest.Options{})
@@ -116,11 +116,11 @@ func TestWhatTheClusterSaysOfAMember(t *testing.T) {
 		want Result
 		says string
 	}{
-		{r, "well", OK, "in contact 2s ago, version v2"},
+		{r, "well", OK, "last contact 2s ago, version v2"},
 		{r, "new", Warning, "no vote yet"},
 		{r, "gone", Fail, "no route to host"},
 		{r, "other", Warning, "does not know this member"},
-		{nil, "well", NotTried, "only a running node knows"},
+		{nil, "well", NotTried, "needs a running node"},
 	} {
 		if f := c.r.member(c.id); f.result != c.want || !strings.Contains(f.seen, c.says) {
 			t.Errorf("%s: got %q %q, want %q that says %q", c.id, f.result, f.seen, c.want, c.says)
@@ -151,7 +151,7 @@ func TestTheFirstMachineOfAPairPasses(t *testing.T) {
 		case h.Part != "peer":
 		case h.Result == Fail:
 			t.Errorf("%s fails with %q", h.where(), h.Seen)
-		case h.Result == Warning && !strings.Contains(h.Do, "does not run yet, or port "):
+		case h.Result == Warning && !strings.Contains(h.Do, "is not running yet, or port "):
 			t.Errorf("%s: it says %q to do", h.where(), h.Do)
 		}
 	}
@@ -165,7 +165,7 @@ func TestAnAbsentPeerOfARunningNodeFails(t *testing.T) {
 	p := &part{exam: &exam{live: &running{}}}
 	p.add("tcp", judgeDial("127.0.0.1:8086", syscall.ECONNREFUSED))
 	p.absent("127.0.0.1:8086")
-	if h := p.hops[0]; h.Result != Fail || strings.Contains(h.Do, "not run yet") {
+	if h := p.hops[0]; h.Result != Fail || strings.Contains(h.Do, "not running yet") {
 		t.Errorf("got %q, %q", h.Result, h.Do)
 	}
 }

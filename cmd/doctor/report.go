@@ -44,6 +44,9 @@ type Report struct {
 	Hops []Hop  `json:"hops"`
 }
 
+// stepWords respell steps for people: in the JSON, their names are a promise.
+var stepWords = strings.NewReplacer(" log-on", " logon")
+
 // Print writes a line for each hop and the sentence. Steps that were not tried for one and the same reason share a line.
 func (r *Report) Print(w io.Writer) {
 	for i := 0; i < len(r.Hops); i++ {
@@ -51,7 +54,7 @@ func (r *Report) Print(w io.Writer) {
 		for ; i+1 < len(r.Hops) && h.Result == NotTried && sameReason(h, r.Hops[i+1]); i++ {
 			h.Step += ", " + r.Hops[i+1].Step
 		}
-		line := fmt.Sprintf("%-10s %s: %s", string(h.Result), h.where(), h.Seen)
+		line := fmt.Sprintf("%-10s %s: %s", string(h.Result), stepWords.Replace(h.where()), h.Seen)
 		if h.Do != "" {
 			line += "; do: " + h.Do
 		}

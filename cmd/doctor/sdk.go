@@ -25,10 +25,10 @@ func (p *part) sdkWire(ctx context.Context, server string) bool {
 			f.seen, f.do = lacks.What, lacks.Do
 		}
 		p.add("sdk", f)
-		p.skip("there is no SDK to ask it with", "members", "name", "tcp")
+		p.skip("SCOM's SDK is not available", "members", "name", "tcp")
 		return false
 	}
-	p.add("sdk", ok("%s of SCOM's SDK, in %s, asked through %s", found.Version, found.Folder, strings.Join(found.Bridge, " ")))
+	p.add("sdk", ok("%s of SCOM's SDK, in %s, called through %s", found.Version, found.Folder, strings.Join(found.Bridge, " ")))
 	p.add("members", judgeMembers(sdk.Check(ctx, cfg)))
 	if !p.name(ctx, "name", server) {
 		p.skip("the name does not resolve", "tcp")
@@ -50,7 +50,7 @@ func (p *part) gatewayMembers(ctx context.Context, client *scom.Client, i int) {
 	}
 	check, err := client.CheckSDKAt(ctx, i)
 	if errors.Is(err, alert.ErrUnsupported) {
-		p.add("members", notTried("the gateway is of an earlier release"))
+		p.add("members", notTried("the SDK gateway runs an earlier release"))
 		return
 	}
 	p.add("members", judgeMembers(check, err))
@@ -73,7 +73,7 @@ func judgeMembers(check rest.SDKCheck, err error) finding {
 		missing = append(missing, fmt.Sprintf("and %d more", more))
 	}
 	f := finding{Warning, "the SDK lacks " + strings.Join(missing, "; "),
-		"use all files of the SDK of your SCOM's own console; if these are, report this line with SCOM's version"}
+		"use all files of the SDK of your SCOM's own console; if you already do, report this line with SCOM's version"}
 	if slices.ContainsFunc(check.Missing, rest.MissingMember.Essential) {
 		f.result = Fail
 	}

@@ -56,7 +56,7 @@ func (p *part) wire(ctx context.Context, r route) bool {
 	}
 	if r.proxy != nil {
 		if r.proxy.Scheme != "http" {
-			p.add("tls", notTried("through a proxy of the kind %s only the next step shows it", r.proxy.Scheme))
+			p.add("tls", notTried("with a %s proxy, only the next step tests this", r.proxy.Scheme))
 			return true
 		}
 		if f := tunnel(ctx, conn, r); f.result != "" {
@@ -81,7 +81,7 @@ func (p *part) setting(target *url.URL, scheme string) string {
 // name resolves a host; an IP address needs none.
 func (p *part) name(ctx context.Context, what, host string) bool {
 	if _, err := netip.ParseAddr(host); err == nil {
-		p.add(what, ok("%s is an address", host))
+		p.add(what, ok("%s is an IP address", host))
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, step)
@@ -93,7 +93,7 @@ func (p *part) name(ctx context.Context, what, host string) bool {
 		return false
 	}
 	shown := addresses[:min(len(addresses), 4)]
-	p.timed(what, ok("%s is %s", host, joined(shown)), start)
+	p.timed(what, ok("%s resolves to %s", host, joined(shown)), start)
 	return true
 }
 
@@ -110,7 +110,7 @@ func (p *part) dial(ctx context.Context, what, address, elsewhere string) net.Co
 		p.add(what, f)
 		return nil
 	}
-	p.timed(what, ok("%s answers", address), start)
+	p.timed(what, ok("%s is reachable", address), start)
 	return conn
 }
 
@@ -123,20 +123,20 @@ func tunnel(ctx context.Context, conn net.Conn, r route) finding {
 		request += "Proxy-Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(u.Username()+":"+password)) + "\r\n"
 	}
 	if _, err := conn.Write([]byte(request + "\r\n")); err != nil {
-		return finding{Fail, "the proxy broke the connection: " + err.Error(), "check the proxy"}
+		return finding{Fail, "the proxy closed the connection: " + err.Error(), "check the proxy"}
 	}
 	res, err := http.ReadResponse(bufio.NewReader(conn), &http.Request{Method: http.MethodConnect})
 	if err != nil {
-		return finding{Fail, "what listens there does not answer as a proxy: " + err.Error(), "check the proxy's address"}
+		return finding{Fail, "the server does not respond like a proxy: " + err.Error(), "check the proxy's address"}
 	}
 	res.Body.Close()
 	switch res.StatusCode {
 	case http.StatusOK:
 		return finding{}
 	case http.StatusProxyAuthRequired:
-		return finding{Fail, "the proxy refuses user and password (HTTP 407)", "check the proxy's user and password in the settings"}
+		return finding{Fail, "proxy authentication failed (HTTP 407)", "check the proxy's user and password in the settings"}
 	}
-	return finding{Fail, fmt.Sprintf("the proxy refuses the connection to %s (HTTP %d)", address(r.target), res.StatusCode), "have the proxy allow it"}
+	return finding{Fail, fmt.Sprintf("the proxy refuses the connection to %s (HTTP %d)", address(r.target), res.StatusCode), "allow this address on the proxy"}
 }
 
 // handshake reports the chain even if it is not accepted.

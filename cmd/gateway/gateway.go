@@ -43,13 +43,13 @@ func (o *Options) Check() error {
 	host, _, err := net.SplitHostPort(o.Listen)
 	switch {
 	case err != nil:
-		return fmt.Errorf("--listen %q: accepted is HOST:PORT, such as 0.0.0.0:8087", o.Listen)
+		return fmt.Errorf("--listen %q: expected HOST:PORT, such as 0.0.0.0:8087", o.Listen)
 	case (o.Cert == "") != (o.Key == ""):
-		return errors.New("--cert and --key belong together: one of them is missing")
+		return errors.New("--cert and --key must be used together: one of them is missing")
 	case o.Cert == "" && !loopback(host):
-		return errors.New("others would read passwords on the network: give --cert and --key, or serve this machine alone with --listen 127.0.0.1:8087")
+		return errors.New("passwords would be sent unencrypted: give --cert and --key, or serve this machine alone with --listen 127.0.0.1:8087")
 	case o.SDK.Server == "" || strings.ContainsAny(o.SDK.Server, "/ \t") || len(o.SDK.Server) > 255:
-		return fmt.Errorf("--scom %.60q: accepted is the host name of a management server", o.SDK.Server)
+		return fmt.Errorf("--scom %.60q: expected the host name of a management server", o.SDK.Server)
 	}
 	return nil
 }
@@ -116,7 +116,8 @@ func (o *Options) routes(handler http.Handler) http.Handler {
 	mux.Handle(path+"/", handler)
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		_, _ = io.WriteString(w, "This is a gateway of scomconnector to SCOM. A node uses it by the Url of a SCOM server in its settings: this address with "+path+" after it.\n")
+		_, _ = io.WriteString(w, "This is scomconnector's SDK gateway. To use it, set Url of a SCOM server in a node's settings to this address "+
+			"followed by "+path+".\n")
 	})
 	return mux
 }
@@ -159,10 +160,10 @@ func (o *Options) serve(ctx context.Context, server *http.Server, ln net.Listene
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTime)
 		defer cancel()
 		if err := server.Shutdown(closing); err != nil {
-			o.Log.Info("answers were cut off; nodes ask again", "reason", errors.Join(err, server.Close()))
+			o.Log.Info("responses were interrupted; the nodes retry", "reason", errors.Join(err, server.Close()))
 		}
 		if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
-			o.Log.Debug("the server has ended", "reason", err)
+			o.Log.Debug("the server has stopped", "reason", err)
 		}
 		return nil
 	}

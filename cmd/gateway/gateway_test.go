@@ -25,12 +25,12 @@ import (
 func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
 	good := Options{Listen: "0.0.0.0:8087", Cert: "a.crt", Key: "a.key", SDK: sdk.Config{Server: "scom1.contoso.com"}}
 	for says, change := range map[string]func(*Options){
-		"":                                func(*Options) {},
-		"accepted is HOST:PORT":           func(o *Options) { o.Listen = "8087" },
-		"one of them is missing":          func(o *Options) { o.Key = "" },
-		"others would read passwords":     func(o *Options) { o.Cert, o.Key = "", "" },
-		"the host name of a management":   func(o *Options) { o.SDK.Server = "https://scom1" },
-		`--scom "": accepted is the host`: func(o *Options) { o.SDK.Server = "" },
+		"":                                    func(*Options) {},
+		"expected HOST:PORT":                  func(o *Options) { o.Listen = "8087" },
+		"one of them is missing":              func(o *Options) { o.Key = "" },
+		"passwords would be sent unencrypted": func(o *Options) { o.Cert, o.Key = "", "" },
+		"the host name of a management":       func(o *Options) { o.SDK.Server = "https://scom1" },
+		`--scom "": expected the host`:        func(o *Options) { o.SDK.Server = "" },
 	} {
 		o := good
 		change(&o)
@@ -110,7 +110,7 @@ func TestAGatewayServesAndStops(t *testing.T) {
 	roots.AppendCertsFromPEM(ca.PEM())
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
 	defer client.CloseIdleConnections()
-	for path, want := range map[string]string{"/": "This is a gateway of scomconnector", "/OperationsManager/authenticationMode": `"Network"`} {
+	for path, want := range map[string]string{"/": "This is scomconnector's SDK gateway", "/OperationsManager/authenticationMode": `"Network"`} {
 		resp, err := client.Get("https://" + s.Listen + path)
 		if err != nil {
 			t.Fatal(err)

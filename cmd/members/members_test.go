@@ -239,7 +239,7 @@ func TestARefusalOrAFailureChangesNothing(t *testing.T) {
 		"needs no witness":                {etcd, witness, nil},
 		members.ErrNoCA.Error():           {pair, witness, nil},
 		"would refuse a certificate":      {pair, foreign, nil},
-		"could mistake a slow partner":    {one, second, func(s *site) { s.edit("primary/node.json", `"relaxed",`, `"fast",`) }},
+		"could mistake a slow node":       {one, second, func(s *site) { s.edit("primary/node.json", `"relaxed",`, `"fast",`) }},
 		"cluster.key is there already":    {one, second, func(s *site) { s.write("primary/cluster.key", "somebody's") }},
 		"cluster-ca.age is there already": {one, second, func(s *site) { s.must(os.Mkdir(s.path("out"), 0o700)); s.write("out/cluster-ca.age", "older") }},
 	} {

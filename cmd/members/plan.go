@@ -81,7 +81,7 @@ func slot(n *settings.Node, o Options) (int, error) {
 	case o.Role == n.Role:
 		return 0, fmt.Errorf("this node is the %s, and cannot replace itself: run members add on the other node, or first add one", n.Role)
 	case o.Role == cluster.Witness && n.Coordination == "etcd":
-		return 0, errors.New("an etcd decides who leads, so this cluster needs no witness")
+		return 0, errors.New("etcd elects the leader, so this cluster needs no witness")
 	case o.Role == cluster.Witness && len(n.Members) == 1:
 		return 0, errors.New("a witness only helps a Primary and a Secondary: first add the Secondary")
 	}

@@ -14,19 +14,21 @@ import (
 
 var agentCertCommand = command{
 	group: agentsGroup, name: "agentcert", short: "certificates for SCOM's agents in domains that SCOM does not trust",
-	about: `An agent in a domain that SCOM does not trust needs a certificate. The request is made on its machine, where the key stays;
-sign returns an installer: a script that puts certificate and root in their places and restarts the agent. Works without a network.`,
+	about: `An agent in a domain that SCOM does not trust needs a certificate. You make the request on the agent's machine, where
+the private key stays. sign then writes an installer: a script that installs the certificate and the CA certificate, and
+restarts the agent. No network connection is needed.`,
 	subs: []command{
 		{
-			name: "ca", about: "makes an authority for agents in --out, once. Keep the folder safe, and away from the share with the requests",
+			name: "ca", about: "creates a CA for agents in --out, once. Keep the folder safe, and away from the share with the requests",
 			flags: func(fs *flag.FlagSet) action {
 				out := outFlag(fs)
-				roots := fs.String("server-root", "", "`FILE` the root of the certificates that SCOM's management servers have, if they are from another authority: agents have to trust it, too")
+				roots := fs.String("server-root", "",
+					"`FILE` the root CA certificate of SCOM's management servers, if another CA issued theirs; agents must trust it too")
 				return hinting(func(t terminal, _ string) error { return agentCA(t, *out, *roots) })
 			},
 		},
 		{
-			name: "request", arg: "NAME", about: "writes NAME.inf, with which certreq on that machine makes its key and its request, and says how. " +
+			name: "request", arg: "NAME", about: "writes NAME.inf, from which certreq creates the key and the request on that machine, and prints the steps. " +
 				"NAME is the machine's full name; in a workgroup, its computer name",
 			flags: func(fs *flag.FlagSet) action {
 				out := fs.String("out", ".", "`DIR` the folder for the file")
@@ -34,24 +36,24 @@ sign returns an installer: a script that puts certificate and root in their plac
 			},
 		},
 		{
-			name: "sign", about: "shows the requests in --in, asks for each, and writes an installer for each that was signed to --out",
+			name: "sign", about: "lists the requests in --in, asks which to sign, and writes an installer for each signed one to --out",
 			flags: func(fs *flag.FlagSet) action {
 				s := signing{}
 				ca := agentCAFlag(fs)
 				fs.StringVar(&s.in, "in", "", "`PATH` a request, or a folder with requests (.req, .csr, .p10)")
 				fs.StringVar(&s.out, "out", "", "`DIR` the folder for the installers; without it, that of the requests")
-				names := fs.String("names", "", "`FILE` names that are expected, one a line: they are signed without a question")
-				watch := fs.String("watch", "", "`DIR` go on signing requests for --names that appear in this folder, such as a share, until Ctrl-C")
+				names := fs.String("names", "", "`FILE` expected names, one per line; these are signed without confirmation")
+				watch := fs.String("watch", "", "`DIR` keep signing requests for --names that appear in this folder, such as a share, until Ctrl-C")
 				s.json = jsonFlag(fs)
 				return hinting(func(t terminal, _ string) error { return agentSign(t, &s, *ca, *names, *watch) })
 			},
 		},
 		{
-			name: "list", about: "shows the certificates and until when they are valid",
+			name: "list", about: "lists the certificates and their expiry dates",
 			flags: func(fs *flag.FlagSet) action {
 				ca := agentCAFlag(fs)
-				days := fs.Int("within", int(agentcert.RenewBefore/(24*time.Hour)), "`DAYS` exit code 1 if a certificate ends within so many days")
-				file := fs.String("metrics", "", "`FILE` also write the ends for Prometheus' textfile collector, such as agentcert.prom in its folder")
+				days := fs.Int("within", int(agentcert.RenewBefore/(24*time.Hour)), "`DAYS` exit code 1 if a certificate expires within this many days")
+				file := fs.String("metrics", "", "`FILE` also write the expiry dates for Prometheus' textfile collector, such as agentcert.prom in its folder")
 				asJSON := jsonFlag(fs)
 				return hinting(func(t terminal, _ string) error { return agentList(t, *ca, *days, *file, *asJSON) })
 			},
@@ -61,17 +63,18 @@ sign returns an installer: a script that puts certificate and root in their plac
 run the installer with /later to leave the restart to a quiet hour.
 
 example: scomconnector agentcert sign --ca agent-ca --in //files/scom-requests
-exit code: 0 success, 1 failure; sign: 1 also if a request is unusable, or waits and nobody can be asked; list: 1 also if a certificate ends soon`,
+exit code: 0 success, 1 failure; sign: 1 also if a request is unusable, or needs confirmation and there is no terminal;
+           list: 1 also if a certificate expires soon`,
 }
 
 func agentCAFlag(fs *flag.FlagSet) *string {
-	return fs.String("ca", "", "`DIR` the folder of the agents' authority, which agentcert ca made")
+	return fs.String("ca", "", "`DIR` the folder of the agents' CA, created by agentcert ca")
 }
 
 func openAgentCA(dir string) (*agentcert.Authority, error) {
 	a, err := agentcert.Open(dir)
 	if err != nil {
-		return nil, hinted{err, "--ca names the folder that `scomconnector agentcert ca` made; the cluster's own authority cannot be used for agents"}
+		return nil, hinted{err, "--ca names the folder that `scomconnector agentcert ca` made; the cluster's own CA cannot be used for agents"}
 	}
 	return a, nil
 }
@@ -92,12 +95,12 @@ func agentCA(t terminal, out, roots string) error {
 		return err
 	}
 	root := filepath.Join(out, agentcert.RootFile)
-	fmt.Fprintf(t.out, `Made an authority for agents in %s, valid until %s. Keep the folder safe: anyone with its key can make
+	fmt.Fprintf(t.out, `Created a CA for agents in %s, valid until %s. Keep the folder safe: anyone with its key can make
 certificates that SCOM trusts.
 
 Next:
-1. Copy %s to each management server and gateway, and run there: certutil -addstore -f Root %s
-2. Write the names of these servers into %s: nobody gets a certificate for them by a list.
+1. Copy %s to each management server and SCOM gateway server, and run there: certutil -addstore -f Root %s
+2. Write the names of these servers into %s: requests for them are never signed automatically.
 3. For each agent: scomconnector agentcert request NAME
 `, out, day(a.Ends()), root, agentcert.RootFile, filepath.Join(out, agentcert.ServersFile))
 	return nil
@@ -140,7 +143,7 @@ func agentList(t terminal, ca string, days int, metrics string, asJSON bool) err
 	soon := time.Now().AddDate(0, 0, days)
 	ending := a.Ends().Before(soon)
 	w := newTable(t.out, "NAME\tVALID UNTIL\t")
-	row(w, "(the authority)", day(a.Ends()), endState(a.Ends(), soon))
+	row(w, "(the CA)", day(a.Ends()), endState(a.Ends(), soon))
 	for _, i := range all {
 		ending = ending || i.Ends.Before(soon)
 		row(w, i.Name, day(i.Ends), endState(i.Ends, soon))
@@ -161,14 +164,15 @@ func endState(ends, soon time.Time) string {
 	case ends.Before(time.Now()):
 		return "EXPIRED"
 	case ends.Before(soon):
-		return "ends soon: renew"
+		return "expires soon: renew"
 	}
 	return ""
 }
 
 func writeAgentMetrics(file string, authority time.Time, all []agentcert.Issued) error {
 	ends := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "scomconnector_agentcert_expiry_timestamp_seconds", Help: "When the certificate of a SCOM agent expires."}, []string{"name"})
-	root := prometheus.NewGauge(prometheus.GaugeOpts{Name: "scomconnector_agentcert_authority_expiry_timestamp_seconds", Help: "When the authority for SCOM's agents expires."})
+	root := prometheus.NewGauge(prometheus.GaugeOpts{Name: "scomconnector_agentcert_authority_expiry_timestamp_seconds", Help: "When the CA certificate " +
+		"for SCOM's agents expires."})
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(ends, root)
 	root.Set(float64(authority.Unix()))

@@ -68,7 +68,7 @@ func TestAPersonSignsForAgents(t *testing.T) {
 		t.Errorf("%d, %v: %s", code, err, out)
 	}
 	metrics := filepath.Join(share, "x.prom")
-	if out, _, code := typed("", "agentcert", "list", "--ca", ca, "--within", "900", "--metrics", metrics); code != exitFail || !strings.Contains(out, "ends soon") {
+	if out, _, code := typed("", "agentcert", "list", "--ca", ca, "--within", "900", "--metrics", metrics); code != exitFail || !strings.Contains(out, "expires soon") {
 		t.Errorf("certificates that end within 900 days: exit code %d\n%s", code, out)
 	}
 	if text, err := os.ReadFile(metrics); err != nil || !strings.Contains(string(text), `scomconnector_agentcert_expiry_timestamp_seconds{name="a.example.com"}`) {
@@ -110,10 +110,10 @@ func TestARequestThatIsLeftFailsTheRun(t *testing.T) {
 		file, text, says string
 		code             int
 	}{
-		{"b.req", "hello", "b.req: this is no certificate request", exitFail},
+		{"b.req", "hello", "b.req: this is not a certificate request", exitFail},
 		{"b.req", cut, "b.req: the request has no END line", exitFail},
-		{"b.txt", other, "b.txt: this request is passed over, because its name does not end with .req, .csr or .p10", exitFail},
-		{"b.req.txt", cut, "b.req.txt: this request is passed over", exitFail},
+		{"b.txt", other, "b.txt: this request is skipped, because its name does not end with .req, .csr or .p10", exitFail},
+		{"b.req.txt", cut, "b.req.txt: this request is skipped", exitFail},
 		{"b.req", other, "waiting", exitFail},
 		{"notes.txt", "hello", "do not end with .req, .csr or .p10: notes.txt\n", exitOK},
 		{"a.done", good, "do not end with .req, .csr or .p10: a.done\n", exitOK},

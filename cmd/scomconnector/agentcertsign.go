@@ -30,7 +30,7 @@ type signing struct {
 func agentSign(t terminal, s *signing, ca, names, watch string) error {
 	if watch != "" {
 		if s.in != "" || names == "" {
-			return usageError{errors.New("--watch takes the place of --in, and needs --names FILE")}
+			return usageError{errors.New("--watch replaces --in, and needs --names FILE")}
 		}
 		s.in = watch
 	}
@@ -99,7 +99,8 @@ func (s *signing) signAll(t terminal, found []agentcert.Found) error {
 		}
 	}
 	if waiting > 0 && s.answers == nil {
-		return hinted{fmt.Errorf("%d of %d requests wait for a person", waiting, len(found)), "run this on a terminal, or name the expected machines with --names FILE"}
+		return hinted{fmt.Errorf("%d of %d requests need confirmation", waiting, len(found)),
+			"run this on a terminal, or name the expected machines with --names FILE"}
 	}
 	if unusable > 0 {
 		return hinted{fmt.Errorf("%d of %d requests are unusable", unusable, len(found)), "correct each of these files, or move it out of the folder"}
@@ -157,7 +158,7 @@ func printPassed(t terminal, names []string) {
 	if len(names) > mostPassed {
 		list += fmt.Sprintf(", and %d more", len(names)-mostPassed)
 	}
-	fmt.Fprintf(t.out, "Passed over, because their names do not end with %s: %s\n", agentcert.Endings, v1.OneLine(list))
+	fmt.Fprintf(t.out, "Skipped, because their names do not end with %s: %s\n", agentcert.Endings, v1.OneLine(list))
 }
 
 // lookAgain is how often a watched folder is read: shares do not say when a file arrives.
@@ -178,7 +179,7 @@ func (s *signing) watch(ctx context.Context, t terminal, names string) error {
 			fmt.Fprintf(t.out, "%s %s\n", time.Now().Format(time.DateTime), line)
 		}
 	}
-	say("Watching %s for requests. Ctrl-C ends it.", s.in)
+	say("Watching %s for requests. Press Ctrl-C to stop.", s.in)
 	for {
 		var err error
 		if s.names, err = agentcert.ReadNames(names); err == nil {
@@ -207,9 +208,9 @@ func (s *signing) serve(say func(format string, args ...any)) error {
 			say("%s: %s", filepath.Base(f.File), f.Problem)
 		case f.State == agentcert.Replaced:
 		case f.State == agentcert.Waiting && f.Ask != "":
-			say("%s waits for a person: %s", filepath.Base(f.File), f.Ask)
+			say("%s needs confirmation: %s", filepath.Base(f.File), f.Ask)
 		case f.State == agentcert.Waiting && !s.names[f.Name]:
-			say("%s waits for a person: %s is not on the list of expected names", filepath.Base(f.File), f.Name)
+			say("%s needs confirmation: %s is not on the list of expected names", filepath.Base(f.File), f.Name)
 		case !s.Answered(f, s.out):
 			if err := s.Answer(f, s.out, time.Now()); err != nil {
 				return err

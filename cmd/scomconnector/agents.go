@@ -27,9 +27,10 @@ import (
 )
 
 var agentsCommand = command{
-	group: agentsGroup, name: "agents", short: "SCOM's agents: which servers they report to, spread them evenly, undo that",
-	about: `Spreads SCOM's Windows agents evenly over its management servers, moving as few as possible. Nothing is changed without --apply.
-It needs an account in SCOM's role Administrators, and SCOM's console on this Windows machine (--scom) or a gateway (--url).`,
+	group: agentsGroup, name: "agents", short: "list SCOM's agents, or balance them across management servers",
+	about: `Spreads SCOM's Windows agents evenly over its management servers, moving as few as possible. Nothing is changed without
+--apply. It needs an account in SCOM's role Administrators, and SCOM's console on this Windows machine (--scom) or an
+SDK gateway (--url).`,
 	subs: []command{
 		{
 			name: "list", about: "shows each agent with its servers and its health",
@@ -40,16 +41,18 @@ It needs an account in SCOM's role Administrators, and SCOM's console on this Wi
 			},
 		},
 		{
-			name: "balance", about: "shows which agents would get which server. With --apply it moves 50 at a time and stops " +
-				"if more than 2 have fallen silent: the first 50 of each server have 5 minutes to report there, the others follow each minute",
+			name: "balance", about: "shows which agents would move to which server. With --apply it moves 50 at a time, " +
+				"and stops if more than 2 lose their heartbeat. The first 50 of each server get 5 minutes to report there; after that, " +
+				"a batch follows every minute",
 			flags: func(fs *flag.FlagSet) action {
 				a := agentsAccess(fs)
 				var exclude list
 				var sites, apart groups
 				fs.Var(&exclude, "exclude", "`SERVER` a server that gets no agents; may be repeated")
-				fs.Var(&sites, "site", "`GATEWAY,GATEWAY` gateways that stand in for each other; may be repeated. Agents of other gateways stay where they are")
+				fs.Var(&sites, "site",
+					"`GATEWAY,GATEWAY` SCOM gateway servers that fail over to each other; may be repeated. Agents of other gateway servers stay where they are")
 				fs.Var(&apart, "apart", "`AGENT,AGENT` agents that must not share a server, such as the nodes of a cluster; may be repeated")
-				file := fs.String("undo-file", "", "`FILE` where --apply writes the way back first (default agents-undo-TIME.json)")
+				file := fs.String("undo-file", "", "`FILE` the undo file, which --apply writes first (default agents-undo-TIME.json)")
 				run := applyFlags(fs)
 				return func(t terminal, _ string) error {
 					return a.balance(t, run, *file, agents.Options{Exclude: exclude, Sites: sites, Apart: apart})
@@ -57,15 +60,16 @@ It needs an account in SCOM's role Administrators, and SCOM's console on this Wi
 			},
 		},
 		{
-			name: "undo", arg: "FILE", about: "shows how the agents of an undo file get their old servers back; --apply does it. Those that somebody has changed since stay as they are",
+			name: "undo", arg: "FILE",
+			about: "shows which agents of an undo file would return to their old servers; --apply moves them. Agents that were changed since are left alone",
 			flags: func(fs *flag.FlagSet) action {
 				a, run := agentsAccess(fs), applyFlags(fs)
 				return func(t terminal, file string) error { return a.undo(t, run, file) }
 			},
 		},
 	},
-	notes: `A server that is to be switched off: balance --exclude SERVER --apply, and once more when the agents have followed: then it is
-removed from their lists of fail-over servers, too.
+	notes: `To retire a server, run balance --exclude SERVER --apply. Run it again when the agents have moved, to remove the server
+from their failover lists too.
 
 example: scomconnector agents balance --scom ms1.contoso.com --exclude ms3.contoso.com
 exit code: 0 success, 1 failure; with --apply, 1 also if it was stopped`,
@@ -97,11 +101,11 @@ func applyFlags(fs *flag.FlagSet) applying {
 	settle := agents.Settle
 	fs.Func("settle", "`TIME` how long agents have to report to their new server (default 5m, which is five of SCOM's heartbeats)", func(text string) (err error) {
 		if settle, err = time.ParseDuration(text); err != nil || settle < time.Second || settle > time.Hour {
-			return errors.New("accepted is a time from 1s to 1h, such as 10m")
+			return errors.New("expected a duration from 1s to 1h, such as 10m")
 		}
 		return nil
 	})
-	return applying{fs.Bool("apply", false, "carry out the plan"), yesFlag(fs), &settle}
+	return applying{fs.Bool("apply", false, "apply the plan"), yesFlag(fs), &settle}
 }
 
 // access is how to reach SCOM.
@@ -113,10 +117,10 @@ type access struct {
 func agentsAccess(fs *flag.FlagSet) *access {
 	var a access
 	fs.StringVar(&a.scom, "scom", "", "`HOST` a management server; SCOM's console must be on this Windows machine")
-	fs.StringVar(&a.url, "url", "", "`URL` a gateway (scomconnector gateway --help), from any machine")
+	fs.StringVar(&a.url, "url", "", "`URL` an SDK gateway (scomconnector gateway --help), from any machine")
 	fs.StringVar(&a.user, "user", "", "`DOMAIN\\USER` the account, in SCOM's role Administrators (default with --scom: your own)")
 	fs.StringVar(&a.passwordFile, "password-file", "", "`FILE` its password")
-	fs.StringVar(&a.ca, "ca", "", "`FILE` the authority of the gateway's certificate, in PEM or DER")
+	fs.StringVar(&a.ca, "ca", "", "`FILE` the CA certificate of the SDK gateway, in PEM or DER")
 	a.json = jsonFlag(fs)
 	return &a
 }
@@ -128,7 +132,7 @@ func (a *access) open() (*agents.Client, func() error, error) {
 		return nil, end, usageError{errors.New("either --scom HOST or --url URL is needed")}
 	}
 	if (a.user == "") != (a.passwordFile == "") || a.url != "" && a.user == "" {
-		return nil, end, usageError{errors.New("--user and --password-file belong together, and --url needs them")}
+		return nil, end, usageError{errors.New("--user and --password-file must be used together, and --url needs them")}
 	}
 	to := agents.Access{URL: a.url, User: a.user}
 	if a.passwordFile != "" {
@@ -181,11 +185,11 @@ func agentsHint(err error) error {
 	refused, is := errors.AsType[*agents.RefusedError](err)
 	switch {
 	case is && refused.Status == http.StatusForbidden:
-		return hinted{err, "the account needs SCOM's role Administrators, and its right password"}
+		return hinted{err, "the account needs SCOM's role Administrators, and the password must be correct"}
 	case is && refused.Status == http.StatusNotFound:
-		return hinted{err, "--url names a gateway of scomconnector of this release, and no web console of SCOM: those do not know agents"}
+		return hinted{err, "--url must name an SDK gateway of this release; a SCOM web console cannot manage agents"}
 	case is:
-		return hinted{err, "`scomconnector gateway --help` says what a gateway needs"}
+		return hinted{err, "`scomconnector gateway --help` says what the SDK gateway needs"}
 	}
 	return err
 }
@@ -196,7 +200,7 @@ func withFailover(ctx context.Context, t terminal, c *agents.Client, all []agent
 	shown := progressOn(t.err)
 	defer shown.end()
 	return agents.WithFailover(ctx, c, all, func(done, of int) {
-		doing := fmt.Sprintf("read the fail-over servers of %d of %d agents", done, of)
+		doing := fmt.Sprintf("read the failover servers of %d of %d agents", done, of)
 		if shown.show(doing); shown.to == nil && done%1000 == 0 {
 			fmt.Fprintln(t.err, doing)
 		}
@@ -219,11 +223,11 @@ func (a *access) list(t terminal, metrics string) error {
 		if *a.json {
 			return printJSON(t, all)
 		}
-		w := newTable(t.out, "AGENT\tPRIMARY SERVER\tFAIL-OVER SERVERS\tHEALTH\t")
+		w := newTable(t.out, "AGENT\tPRIMARY SERVER\tFAILOVER SERVERS\tHEALTH\t")
 		for _, a := range all {
 			health, notes := a.Health, []string{}
 			if a.Silent {
-				health = "SILENT"
+				health = "NO HEARTBEAT"
 			}
 			if a.Manual {
 				notes = append(notes, "installed by hand")
@@ -282,7 +286,7 @@ func (a *access) undo(t terminal, run applying, file string) error {
 	}
 	var done []agents.Move
 	if err := json.Unmarshal(text, &done); err != nil {
-		return hinted{fmt.Errorf("%s: %w", file, err), "the file is one that `scomconnector agents balance --apply` has written"}
+		return hinted{fmt.Errorf("%s: %w", file, err), "name a file that `scomconnector agents balance --apply` has written"}
 	}
 	return a.with(func(ctx context.Context, c *agents.Client) error {
 		all, err := c.Agents(ctx)
@@ -312,7 +316,7 @@ func (a *access) carryOut(ctx context.Context, t terminal, c *agents.Client, p *
 		return nil
 	}
 	if !*run.apply {
-		fmt.Fprintln(t.out, "Nothing was changed: --apply does it.")
+		fmt.Fprintln(t.out, "Nothing was changed. Add --apply to move the agents.")
 		return nil
 	}
 	confirm := node{yes: *run.yes, json: *a.json}
@@ -327,7 +331,7 @@ func (a *access) carryOut(ctx context.Context, t terminal, c *agents.Client, p *
 		if err := writeNew(undoFile, text); err != nil {
 			return err
 		}
-		fmt.Fprintf(t.err, "The way back: scomconnector agents undo %s\n", undoFile)
+		fmt.Fprintf(t.err, "To undo it: scomconnector agents undo %s\n", undoFile)
 	}
 	shown := progressOn(t.err)
 	defer shown.end()
@@ -360,7 +364,7 @@ func printPlan(out io.Writer, p *agents.Plan) {
 	fmt.Fprintf(w, "\n%d agents get other servers.\n", len(p.Moves))
 	for _, m := range p.Moves[:min(len(p.Moves), most)] {
 		if strings.EqualFold(m.From, m.To) {
-			row(w, m.Name, "stays on "+m.To, "fail-over: "+strings.Join(m.ToList, ", "))
+			row(w, m.Name, "stays on "+m.To, "failover: "+strings.Join(m.ToList, ", "))
 		} else {
 			row(w, m.Name, "from "+m.From, "to "+m.To)
 		}
@@ -379,7 +383,7 @@ func printPlan(out io.Writer, p *agents.Plan) {
 		}
 	}
 	if p.Again {
-		fmt.Fprintln(w, "Afterwards, run it once more: the excluded server is still in the lists of those that leave it.")
+		fmt.Fprintln(w, "Run it again afterwards: the excluded server is still a failover server of the agents that leave it.")
 	}
 	_ = w.Flush() // nobody reads it
 }

@@ -84,7 +84,7 @@ func listAgents(t testing.TB, n int, latency time.Duration) string {
 
 func TestAgentsListShowsItsProgress(t *testing.T) {
 	t.Parallel()
-	want := "read the fail-over servers of 1000 of 2500 agents\nread the fail-over servers of 2000 of 2500 agents\n"
+	want := "read the failover servers of 1000 of 2500 agents\nread the failover servers of 2000 of 2500 agents\n"
 	if got := listAgents(t, 2500, time.Millisecond); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

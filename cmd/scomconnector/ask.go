@@ -35,13 +35,13 @@ type node struct {
 
 // address defines the flags that say which node to ask.
 func (n *node) address(fs *flag.FlagSet) {
-	fs.StringVar(&n.file, "node", "", "`FILE` node.json of this machine's node, which is asked without --url "+defaultsTo)
-	fs.StringVar(&n.url, "url", "", "`URL` another node of the cluster")
-	fs.StringVar(&n.tokenFile, "token-file", "", "`FILE` the token of the node that --url names: its operator token or, to read only, its read token. "+
-		"This machine's node needs none: its node.json names the file")
-	fs.StringVar(&n.ca, "ca", "", "`FILE` the authority of that node's https certificate")
-	fs.StringVar(&n.cert, "cert", "", "`FILE` your certificate, if that node asks for one")
-	fs.StringVar(&n.key, "key", "", "`FILE` the key of your certificate")
+	fs.StringVar(&n.file, "node", "", "`FILE` node.json of the local node, which is used unless --url is given "+defaultsTo)
+	fs.StringVar(&n.url, "url", "", "`URL` connect to this node instead of the local one")
+	fs.StringVar(&n.tokenFile, "token-file", "",
+		"`FILE` the operator token for --url, or the read token for read-only commands. The local node's token is found through its node.json")
+	fs.StringVar(&n.ca, "ca", "", "`FILE` the CA certificate with which to verify that node's HTTPS certificate")
+	fs.StringVar(&n.cert, "cert", "", "`FILE` your client certificate, if that node requires one")
+	fs.StringVar(&n.key, "key", "", "`FILE` the private key of your client certificate")
 }
 
 func addressFlags() *flag.FlagSet {
@@ -52,7 +52,7 @@ func addressFlags() *flag.FlagSet {
 
 func jsonFlag(fs *flag.FlagSet) *bool { return fs.Bool("json", false, "print the result as JSON") }
 func yesFlag(fs *flag.FlagSet) *bool {
-	return fs.Bool("yes", false, "confirm beforehand what the command would ask; needed with --json or without a terminal")
+	return fs.Bool("yes", false, "do not ask for confirmation; needed with --json or without a terminal")
 }
 
 // asks defines the flags of a command that reads from a running node, and returns its action.
@@ -98,7 +98,7 @@ func (n *node) connect() (*client.Client, error) {
 	}
 	if n.url == "" {
 		if n.ca+n.cert+n.key != "" {
-			return nil, usageError{errors.New("--ca, --cert and --key need --url; for this machine's node, node.json says all that")}
+			return nil, usageError{errors.New("--ca, --cert and --key need --url; the local node's certificates are in its node.json")}
 		}
 		return n.local(token)
 	}
@@ -128,7 +128,7 @@ func (n *node) tls() (*tls.Config, error) {
 	case n.cert == "" && n.key == "":
 		return config, nil
 	case n.cert == "" || n.key == "":
-		return nil, usageError{errors.New("--cert and --key belong together")}
+		return nil, usageError{errors.New("--cert and --key must be used together")}
 	}
 	pair, err := certfile.LoadKeyPair(n.cert, n.key)
 	if err != nil {
@@ -158,7 +158,8 @@ func advised(err error) error {
 	}
 	switch refusal.Code {
 	case http.StatusUnauthorized:
-		return hinted{err, "on the node's own machine, run this with an account that can read OperatorTokenFile (sudo), and give --node FILE if its node.json is not in the usual folder; elsewhere, --token-file names a file with that token; for reading, the read token is enough"}
+		return hinted{err, "on the node's machine, use an account that can read OperatorTokenFile (sudo), " +
+			"and add --node FILE if node.json is not in the default folder. Elsewhere, pass the token with --token-file; for reading, the read token is enough"}
 	case http.StatusPreconditionFailed:
 		return hinted{err, "run the command again: it starts from the settings that are in use now"}
 	case 0:
@@ -184,7 +185,7 @@ func (n *node) confirmed(t terminal, question string, words ...string) error {
 		return nil
 	}
 	if n.json || !t.attended() {
-		return hinted{errors.New("nothing was changed: nobody has confirmed it"), "--yes confirms it beforehand"}
+		return hinted{errors.New("nothing was changed: it was not confirmed"), "add --yes to confirm it"}
 	}
 	fmt.Fprintf(t.out, "%s ", v1.OneLine(question))
 	line, err := bufio.NewReader(t.in).ReadString('\n')
@@ -244,12 +245,12 @@ func printJSON(t terminal, v any) error {
 // other's certificate; empty: the error is another one.
 func tlsHint(err error) string {
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
-		return "--ca FILE names the authority's certificate"
+		return "--ca FILE names the CA certificate"
 	}
 	// How a node refuses a client's certificate; crypto/tls
 	// does not export the types of these alerts.
 	if said, is := errors.AsType[*net.OpError](err); is && said.Op == "remote error" && slices.Contains([]string{"tls: bad certificate", "tls: certificate required"}, said.Err.Error()) {
-		return "the node asks for a certificate from an authority in its Tls.CaFile (Tls.RequireClientCert): name yours with --cert FILE and --key FILE"
+		return "the node requires a client certificate from a CA in its Tls.CaFile (Tls.RequireClientCert): name yours with --cert FILE and --key FILE"
 	}
 	return ""
 }

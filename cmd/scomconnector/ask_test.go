@@ -52,9 +52,9 @@ func TestANodeOfAPrivateAuthorityIsAskedFromElsewhere(t *testing.T) {
 		says string
 	}{
 		{"all that it takes", []string{"--url", url, ca, cert, key}, 0, "n1"},
-		{"no authority", []string{"--url", url, cert, key}, 1, "hint: --ca FILE names the authority's certificate"},
-		{"no certificate", []string{"--url", url, ca}, 1, "hint: the node asks for a certificate"},
-		{"half a certificate", []string{"--url", url, ca, cert}, 2, "--cert and --key belong together"},
+		{"no authority", []string{"--url", url, cert, key}, 1, "hint: --ca FILE names the CA certificate"},
+		{"no certificate", []string{"--url", url, ca}, 1, "hint: the node requires a client certificate"},
+		{"half a certificate", []string{"--url", url, ca, cert}, 2, "--cert and --key must be used together"},
 		{"no such authority", []string{"--url", url, "--ca", at("none")}, 1, "--ca: open"},
 		{"a key for an authority", []string{"--url", url, "--ca", at("ann", "cluster.key")}, 1, "holds no certificate"},
 		{"this machine's node", []string{ca}, 2, "need --url"},

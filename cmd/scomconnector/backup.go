@@ -15,7 +15,7 @@ import (
 )
 
 var backupCommand = command{
-	group: setUpGroup, name: "backup", arg: "FILE", short: "write all that rebuilds this node into one encrypted file",
+	group: setUpGroup, name: "backup", arg: "FILE", short: "back up this node's settings and secrets to an encrypted file",
 	about: `Writes node.json, the settings in use, secret.key, and every file that the settings name into one encrypted file, from which
 scomconnector join rebuilds this node. DataDir is not included. The node may be running or stopped. It prints a new passphrase,
 unless you give one. An existing file is not overwritten.`,
@@ -57,7 +57,7 @@ func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) erro
 	return conclude(t, asJSON, result, true, func() {
 		fmt.Fprintf(t.out, "Wrote %s. Keep it off this machine. To rebuild %s: scomconnector join FILE\n", path, f.NodeID)
 		if result.Passphrase != "" {
-			fmt.Fprintf(t.out, "    passphrase: %s\nIt is stored nowhere: save it now.\n", result.Passphrase)
+			fmt.Fprintf(t.out, "    passphrase: %s\nIt is not stored anywhere: save it now.\n", result.Passphrase)
 		}
 		for _, lack := range lacks {
 			fmt.Fprintf(t.out, "Not included: %s.\n", v1.OneLine(lack))
@@ -99,7 +99,7 @@ func chosenPassphrase(t terminal, file string) (string, error) {
 	if file != "-" || !isTerminal(t.in) {
 		return passphrase, nil
 	}
-	again, err := hiddenInput(t, file, "Once more")
+	again, err := hiddenInput(t, file, "Type it again")
 	if err == nil && again != passphrase {
 		err = errors.New("the two passphrases differ, and nothing was written")
 	}

@@ -17,12 +17,12 @@ import (
 )
 
 var certCommand = command{
-	group: setUpGroup, name: "cert", short: "certificates between the nodes: make, renew, show",
-	about: `The certificates by which the nodes know each other (ClusterTls in node.json). init makes the first ones. These commands
-renew them, and make those of a new node or for files that you have written by hand.`,
+	group: setUpGroup, name: "cert", short: "create, renew or show the cluster's certificates",
+	about: `Manages the certificates with which the nodes authenticate each other (ClusterTls in node.json). init creates the first
+ones. These commands renew them, and create them for a new node or for a node.json that you wrote by hand.`,
 	subs: []command{
 		{
-			name: "ca", about: "makes a new authority in --out: " + pki.AuthorityCert + " for every node, and " + pki.AuthorityKey + " for none of them. " +
+			name: "ca", about: "creates a new CA in --out: " + pki.AuthorityCert + " for every node, and " + pki.AuthorityKey + ", the CA's private key. " +
 				"Keep the folder safe, and not on a node",
 			flags: func(fs *flag.FlagSet) action {
 				out := outFlag(fs)
@@ -30,7 +30,8 @@ renew them, and make those of a new node or for files that you have written by h
 			},
 		},
 		{
-			name: "issue", about: "makes the key and certificate of one node, valid for two years, and a copy of " + pki.AuthorityCert + "; needs --ca, --node and --out",
+			name: "issue", about: "creates the key and certificate of one node, valid for two years, " +
+				"and a copy of " + pki.AuthorityCert + "; needs --ca, --node and --out",
 			flags: func(fs *flag.FlagSet) action {
 				ca, out := caFlag(fs), outFlag(fs)
 				node := fs.String("node", "", "`ID` the node's NodeID")
@@ -48,16 +49,16 @@ renew them, and make those of a new node or for files that you have written by h
 			},
 		},
 		{
-			name: "show", arg: "[FILE]", about: "what is in a file of certificates, and until when they are valid; without FILE, in the files that node.json names",
+			name: "show", arg: "[FILE]", about: "lists the certificates in FILE with their expiry dates; without FILE, those that node.json names",
 			flags: func(fs *flag.FlagSet) action {
 				nodeFile, asJSON := certNodeFlag(fs), jsonFlag(fs)
 				return hinting(func(t terminal, file string) error { return certShow(t, file, *nodeFile, *asJSON) })
 			},
 		},
 	},
-	notes: `To replace an authority without a restart: make a new one; append its cluster-ca.crt to that of every node; renew every
-node's certificate with it (or, if somebody may have seen a key, issue a new one and copy cluster.crt and cluster.key); then
-remove the old authority from every cluster-ca.crt.
+	notes: `To replace the CA without a restart, create a new one and append its cluster-ca.crt to that of every node. Renew every
+node's certificate with it (if a key may have leaked, issue a new one instead, and copy cluster.crt and cluster.key).
+Then remove the old CA certificate from every cluster-ca.crt.
 
 example: scomconnector cert renew --ca cluster-ca.age
          scomconnector cert renew --ca nodes/ca --node nodes/primary/node.json`,
@@ -111,7 +112,7 @@ func certHint(err error) error {
 	case errors.Is(err, pki.ErrExists):
 		return hinted{err, "existing files are not overwritten: name another folder, or move the file away"}
 	case errors.Is(err, pki.ErrNotVouched):
-		return hinted{err, "is this the cluster's authority? To change to a new one, first append its cluster-ca.crt to that of every node"}
+		return hinted{err, "is this the cluster's CA? To change to a new one, first append its cluster-ca.crt to that of every node"}
 	case errors.Is(err, fs.ErrPermission) && runtime.GOOS == "windows": // which also reports an open file so
 		return hinted{err, "run it as an account that may read and write there, and close other programs that have the file open"}
 	case errors.Is(err, fs.ErrPermission):
@@ -149,7 +150,8 @@ func certCA(t terminal, out string) error {
 	if err := pki.Write(out, files); err != nil {
 		return err
 	}
-	fmt.Fprintf(t.out, "Made an authority in %s, valid until %s. Keep the folder safe, and not on a node: anyone with %s can\njoin the cluster. Next, for each node: scomconnector cert issue --ca %s --node ID --out DIR\n",
+	fmt.Fprintf(t.out, "Created a CA in %s, valid until %s. Keep the folder safe, and not on a node: anyone with %s can\njoin the cluster. Next, "+
+		"for each node: scomconnector cert issue --ca %s --node ID --out DIR\n",
 		out, day(a.Ends()), pki.AuthorityKey, out)
 	return nil
 }
@@ -197,7 +199,8 @@ func certRenew(t terminal, ca clusterCA, file string) error {
 	fmt.Fprintf(t.out, "Renewed %s of node %s: it was valid until %s, the new one is until %s. The key is the same.\nA running node uses it for its next connection, without a restart. If the node is on another machine,\ncopy this file there.\n",
 		node.ClusterTls.CertFile, node.NodeID, day(r.Before), day(r.Ends))
 	if r.Ends.Equal(a.Ends()) {
-		fmt.Fprintf(t.out, "warning: the authority itself expires on that day, and with it all its certificates: scomconnector cert --help says how to replace it\n")
+		fmt.Fprintf(t.out,
+			"warning: the CA certificate itself expires on that day, and with it all node certificates: scomconnector cert --help says how to replace it\n")
 	}
 	return nil
 }

@@ -110,7 +110,7 @@ func (c *command) noSub(args []string) error {
 }
 
 func printHelp(w io.Writer) {
-	fmt.Fprint(w, `scomconnector carries alerts from Microsoft SCOM to Moogsoft and other destinations, and loses none.
+	fmt.Fprint(w, `scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations.
 
 usage: scomconnector COMMAND [flags]
 `)
@@ -122,7 +122,7 @@ usage: scomconnector COMMAND [flags]
 		}
 		fmt.Fprintf(w, "  %-13s %s\n", c.name, c.short)
 	}
-	fmt.Fprint(w, "\nFlags of all commands that ask a running node\n")
+	fmt.Fprint(w, "\nFlags of all commands that connect to a running node\n")
 	addressFlags().VisitAll(func(f *flag.Flag) { printFlag(w, f, nil) })
 	fmt.Fprint(w, `
 scomconnector COMMAND --help shows its own flags and an example.
@@ -177,9 +177,10 @@ func (c *command) printFlags(w io.Writer) {
 	type flagOf struct{ name, usage string }
 	var flags []*flag.Flag
 	owners := map[flagOf][]string{}
-	elsewhere := []*elsewhereFlags{{flags: addressFlags(), where: "which node to ask, see scomconnector --help"}}
+	elsewhere := []*elsewhereFlags{{flags: addressFlags(), where: "the node to connect to, see scomconnector --help"}}
 	if c.name != gatewayCommand.name {
-		elsewhere = append(elsewhere, &elsewhereFlags{flags: flag.NewFlagSet("", flag.ContinueOnError), where: "of the gateway, see scomconnector gateway --help"})
+		elsewhere = append(elsewhere, &elsewhereFlags{flags: flag.NewFlagSet("", flag.ContinueOnError), where: "of the SDK gateway, " +
+			"see scomconnector gateway --help"})
 		gatewayFlags(elsewhere[1].flags)
 	}
 	parts := 0

@@ -10,9 +10,9 @@ import (
 
 var compactCommand = command{
 	group: operateGroup, name: "compact", short: "drop log entries that prevent going back to an earlier release",
-	about: `Has every member take a snapshot and drop the log entries that an earlier release cannot read, such as those of send and
-cursors rewind. Their effect stays, and delivery goes on. Orders of send for a destination that was removed from the
-settings are given up. upgrade-check --to says when this is needed.`,
+	about: `Makes every member take a snapshot and drop the log entries that an earlier release cannot read, such as those of send
+and cursors rewind. Their effect stays, and delivery continues. Pending send requests for a destination that was removed
+from the settings are dropped. upgrade-check --to says when this is needed.`,
 	notes: `example: scomconnector compact
 exit code: 1 if a member has not done it`,
 	flags: asking(func(t terminal, n *node, _ string) error {

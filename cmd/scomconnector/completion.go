@@ -11,9 +11,9 @@ import (
 )
 
 var completionCommand = command{
-	group: setUpGroup, name: "completion", short: "have a shell complete commands and flags",
-	about: `Prints the script by which a shell completes scomconnector's commands and flags. Packages for Linux bring it for bash, zsh
-and fish.`,
+	group: setUpGroup, name: "completion", short: "print a shell completion script",
+	about: `Prints the script with which a shell completes scomconnector's commands and flags. The Linux packages install it for
+bash, zsh and fish.`,
 	subs: []command{
 		{name: "bash", about: "for ~/.bashrc: source <(scomconnector completion bash)", flags: printing(bashScript)},
 		{name: "zsh", about: "for ~/.zshrc, after compinit: source <(scomconnector completion zsh)", flags: printing(zshScript)},

@@ -17,9 +17,9 @@ import (
 )
 
 var configCommand = command{
-	group: operateGroup, name: "config", short: "the settings that the cluster shares: see, change, undo",
-	about: `The settings that a running cluster shares; any of its nodes shows and changes them. Passwords are never shown: where a
-text says plain:(hidden), applying it keeps the current password.`,
+	group: operateGroup, name: "config", short: "show, edit or roll back the cluster's settings",
+	about: `Shows and changes the settings that a running cluster shares, through any of its nodes. Passwords are never shown. They
+appear as plain:(hidden), and applying that text keeps the current password.`,
 	subs: []command{
 		{
 			name: "edit", arg: "[FILE]", about: "opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit is kept, " +
@@ -28,7 +28,7 @@ text says plain:(hidden), applying it keeps the current password.`,
 		},
 		{
 			name: "reload", about: "applies the edited " + settings.ClusterFileName + " of this machine's node, as systemctl reload and SIGHUP do. It refuses " +
-				"if the settings in use have changed since the node last loaded that file, or if a destination would be sent nothing any more",
+				"if the settings in use have changed since the node last loaded that file, or if a destination would no longer receive anything",
 			flags: asking(reloadConfig),
 		},
 		{name: "show", about: "prints the settings in use, or writes them to a file", flags: func(fs *flag.FlagSet) action {
@@ -45,15 +45,16 @@ text says plain:(hidden), applying it keeps the current password.`,
 				return showConfig(t, n, *version, *out)
 			})
 		}},
-		{name: "diff", arg: "FILE", about: "what FILE would change, key by key, and what that means", flags: asking(diffConfig)},
+		{name: "diff", arg: "FILE", about: "shows what FILE would change, key by key, and the effects", flags: asking(diffConfig)},
 		{
-			name: "apply", arg: "FILE", about: "shows the same, asks, and puts FILE into use on all nodes. Every node that is in contact checks the text, and the " +
+			name: "apply", arg: "FILE", about: "shows the diff, asks for confirmation, and applies FILE on all nodes. " +
+				"Every reachable node checks the text, and the " +
 				"secrets and certificates that it names; if anything is wrong, it is listed and nothing is changed",
 			flags: forcing(applyConfig),
 		},
 		{
-			name: "rollback", arg: "[N]", about: "puts version N into use again; without N the one before the version in use. What secret set has changed " +
-				"is kept where address and account are the same",
+			name: "rollback", arg: "[N]",
+			about: "applies version N again; without N, the previous version. Secrets from secret set are kept if their address and account are the same",
 			flags: func(fs *flag.FlagSet) action {
 				oldSecrets := fs.Bool("old-secrets", false, "also undo secret set")
 				return changes(fs, func(t terminal, n *node, version string) error { return rollbackConfig(t, n, version, *oldSecrets) })
@@ -61,8 +62,8 @@ text says plain:(hidden), applying it keeps the current password.`,
 		},
 		{
 			name: "import", arg: "FILE", about: "converts the SCOMConnectorConfig.json of Moogsoft's connector: it keeps the keys, replaces what cannot be used, with a " +
-				"comment at each place, and reports what is left to do. That connector's position, in SCOMLastPollTime.json next to FILE, becomes " +
-				"InitialLookback; its log levels, in SCOMConnector.exe.config, are shown in the form of node.json. Asks no node",
+				"comment at each place, and reports what is left to do. That connector's last poll time, in SCOMLastPollTime.json next to FILE, becomes " +
+				"InitialLookback; its log levels, in SCOMConnector.exe.config, are shown in the form of node.json. No running node is needed",
 			flags: importFlags,
 		},
 		configSchemaCommand,
@@ -77,7 +78,7 @@ text says plain:(hidden), applying it keeps the current password.`,
 // forcing is changing with the flag --force.
 func forcing(do func(t terminal, n *node, file string, force bool) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
-		force := fs.Bool("force", false, "with --yes: also if a destination would be sent nothing any more")
+		force := fs.Bool("force", false, "with --yes: also if a destination would no longer receive anything")
 		return changes(fs, func(t terminal, n *node, file string) error { return do(t, n, file, *force) })
 	}
 }
@@ -125,7 +126,7 @@ func versionOf(typed string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(typed, 10, 64)
 	if err != nil || n == 0 {
-		return 0, usageError{fmt.Errorf("%q is no version: config show --versions lists them", typed)}
+		return 0, usageError{fmt.Errorf("%q is not a version: config show --versions lists them", typed)}
 	}
 	return n, nil
 }
@@ -321,7 +322,7 @@ func (p *plan) older(ctx context.Context) error {
 }
 
 // errSendsNothing refuses settings that need --force.
-var errSendsNothing = errors.New("nothing was changed: with these settings a destination would be sent nothing any more")
+var errSendsNothing = errors.New("nothing was changed: with these settings a destination would no longer receive anything")
 
 // apply asks, and puts the text into use.
 func (p *plan) apply(t terminal) error {
@@ -335,9 +336,9 @@ func (p *plan) apply(t terminal) error {
 	if nothing && p.node.yes {
 		return hinted{errSendsNothing, "correct the Filter, or repeat with --force"}
 	}
-	question, words := "Put this into use on all nodes? [y/N]", []string{"y", "yes"}
+	question, words := "Apply this on all nodes? [y/N]", []string{"y", "yes"}
 	if nothing {
-		question, words = `Type "nothing" to go on:`, []string{"nothing"}
+		question, words = `Type "nothing" to continue:`, []string{"nothing"}
 	}
 	if err := p.node.confirmed(t, question, words...); err != nil {
 		return err
@@ -358,7 +359,7 @@ func (p *plan) apply(t terminal) error {
 	default:
 		fmt.Fprintf(t.out, "Version %d is in use; the leader uses it within a second.\n", applied.Version)
 		if away := applied.Unchecked; len(away) > 0 {
-			fmt.Fprintf(t.out, "warning: not checked by %s, which is out of contact: it may lack a file that the settings name\n", human.List(away, "and"))
+			fmt.Fprintf(t.out, "warning: not checked by %s, which is unreachable: it may lack a file that the settings name\n", human.List(away, "and"))
 		}
 		if p.current.Version > 0 {
 			fmt.Fprintf(t.out, "To undo it: scomconnector config rollback %d\n", p.current.Version)

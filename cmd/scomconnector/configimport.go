@@ -22,13 +22,14 @@ func pastFlags(fs *flag.FlagSet) *past {
 	p := past{answers: pairs{}}
 	fs.StringVar(&p.pollTime, "poll-time", "", "`FILE` that connector's SCOMLastPollTime.json, if it is not next to its settings")
 	fs.StringVar(&p.logConfig, "log-config", "", "`FILE` that connector's SCOMConnector.exe.config, if it is neither next to its settings nor in the folder above")
-	fs.Func("api", "`rest|sdk` how SCOM is asked: its web console, or SCOM's SDK on each node (default rest, or sdk where the imported file suggests it)", func(s string) error {
+	fs.Func("api", "`rest|sdk` how to query SCOM: through its web console, or through SCOM's SDK on each node (default rest, "+
+		"or sdk where the imported file suggests it)", func(s string) error {
 		if p.api = strings.ToLower(s); p.api != "rest" && p.api != "sdk" {
 			return errors.New("must be rest or sdk")
 		}
 		return nil
 	})
-	fs.Var(p.answers, "answer", "`KEY=VALUE` what the import asks for, such as \"ScomServers[0].Password=env:SCOM_PASSWORD\"; may be repeated")
+	fs.Var(p.answers, "answer", "`KEY=VALUE` a value that the import needs, such as \"ScomServers[0].Password=env:SCOM_PASSWORD\"; may be repeated")
 	return &p
 }
 

@@ -12,7 +12,7 @@ import (
 var configSchemaCommand = command{
 	name: "schema", arg: "[FILE]",
 	about: "prints a JSON Schema with which editors complete and check the keys. FILE is node.json, or by default SCOMConnectorConfig.json. " +
-		`Name the schema in the editor's settings: the files take no "$schema" key. Asks no node`,
+		`Name the schema in the editor's settings: the files take no "$schema" key. No running node is needed`,
 	flags: func(fs *flag.FlagSet) action {
 		out := fs.String("out", "", "`FILE` where to write the schema, instead of standard output; an existing file is not overwritten")
 		return func(t terminal, file string) error { return configSchema(t, file, *out) }

@@ -12,13 +12,14 @@ import (
 )
 
 var cursorsCommand = command{
-	group: deliverGroup, name: "cursors", short: "how far each pipeline has delivered; deliver again from a time on",
-	about: `A cursor is how far a pipeline has delivered. If a destination has lost alerts, as when its database was restored, putting
-the cursor back sends them again.`,
+	group: deliverGroup, name: "cursors", short: "show each pipeline's cursor, or rewind it to send alerts again",
+	about: `A cursor is the time up to which a pipeline has delivered. If a destination has lost alerts, for example because its
+database was restored, rewind the cursor to send them again.`,
 	subs: []command{
-		{name: "show", about: "the cursor of each pipeline, and how far it can be put back", flags: asking(showCursors)},
+		{name: "show", about: "shows each pipeline's cursor, and how far it can be rewound", flags: asking(showCursors)},
 		{
-			name: "rewind", arg: "[PIPELINE]", about: "says what will be sent again, asks, and puts the cursor back to --to; PIPELINE is needed if there are several. " +
+			name: "rewind", arg: "[PIPELINE]", about: "shows what will be sent again, asks for confirmation, and rewinds the cursor to --to; " +
+				"PIPELINE is needed if there are several. " +
 				"Everything in SCOM that has changed since then is sent again, the oldest first; new alerts wait until that is done. Events keep their signatures. " +
 				"A cursor cannot be moved forward, so nothing is skipped. At most 7 days back: by default SCOM deletes resolved alerts after that",
 			flags: func(fs *flag.FlagSet) action {
@@ -43,7 +44,7 @@ func showCursors(t terminal, n *node, _ string) error {
 		fmt.Fprintln(t.out, "There is no pipeline yet: the cluster has no settings, or has not begun to poll.")
 		return nil
 	}
-	w := newTable(t.out, "PIPELINE\tDELIVERED UP TO\tREMEMBERED\tREWOUND\tBACK AT MOST TO")
+	w := newTable(t.out, "PIPELINE\tDELIVERED UP TO\tREMEMBERED\tREWOUND\tREWIND LIMIT")
 	for _, p := range list {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", cell(p.Pipeline, 80), stamp(p.Cursor), p.Remembered, p.Rewinds, stamp(p.Earliest))
 	}
@@ -64,26 +65,27 @@ func rewindCursor(t terminal, n *node, pipeline, typed string) error {
 		return err
 	}
 	if err := p.Accepts(to, time.Now()); err != nil {
-		return hinted{fmt.Errorf("--to %s: %w", clip(typed, 60), err), "nothing was changed; scomconnector cursors show lists how far back each pipeline can be put"}
+		return hinted{fmt.Errorf("--to %s: %w", clip(typed, 60), err),
+			"nothing was changed; scomconnector cursors show lists how far each pipeline can be rewound"}
 	}
 	if !n.json {
 		sayRewind(t, p, to)
 	}
-	if err := n.agreed(t, "Put "+clip(p.Pipeline, 80)+" back?"); err != nil {
+	if err := n.agreed(t, "Rewind "+clip(p.Pipeline, 80)+"?"); err != nil {
 		return err
 	}
 	back, err := n.Rewind(context.Background(), v1.RewindOrder{Pipeline: p.Pipeline, To: to})
 	if err != nil {
 		return err
 	}
-	return n.say(t, back, fmt.Sprintf("Put back to %s; cursors show and the status page show its progress.", stamp(back.To)))
+	return n.say(t, back, fmt.Sprintf("Rewound to %s; cursors show and the status page show its progress.", stamp(back.To)))
 }
 
 // sayRewind says what will happen before it does.
 func sayRewind(t terminal, p v1.Cursor, to time.Time) {
 	fmt.Fprintf(t.out, "%s has delivered up to %s.\n", cell(p.Pipeline, 80), stamp(p.Cursor))
 	if p.OfEvents() {
-		fmt.Fprintf(t.out, "All events that SCOM has got since %s are sent again. The destination counts them again.\n", stamp(to))
+		fmt.Fprintf(t.out, "All events that SCOM has collected since %s are sent again. The destination counts them again.\n", stamp(to))
 		return
 	}
 	fmt.Fprintf(t.out, "Everything that changed in SCOM since %s is sent again: %d of the alerts that are remembered,\n", stamp(to), p.Again)

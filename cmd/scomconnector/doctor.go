@@ -17,31 +17,33 @@ import (
 )
 
 var doctorCommand = command{
-	group: setUpGroup, name: "doctor", short: "test every hop between SCOM and the destinations, and say what to do",
-	about: `Tests every hop from SCOM to the destinations on this machine, and prints a line for each: what was seen and what to do.
-The hops are names, TCP, TLS with the days that certificates have left, log-on, rights, SCOM's version if it can be told,
-clocks, a poll of the last hour, each destination, the other nodes, the etcd if there is one, and the disk. It works with and without
-a running node; if there is one, it asks that for what only the cluster knows. Takes at most four minutes.
-Its first line says which settings it tested: the file that --config names, else the settings in use, else the node's file.
+	group: setUpGroup, name: "doctor", short: "test the connections to SCOM, the destinations and the other nodes",
+	about: `Tests the path from SCOM to the destinations from this machine, and prints a line for each check with its result and
+what to do. It checks DNS, TCP, TLS and certificate expiry, logon, permissions, SCOM's version, clocks, a poll of the
+last hour, each destination, the other nodes, etcd if it is used, and the disk. It works with or without a running node;
+a running node adds the cluster's state. It takes at most four minutes.
 
-It changes nothing: it logs on once to each web console, and not at all while the cluster spares an account that was
-refused; it posts nothing. A hop that was not tested shows "not tried".`,
+The first line says which settings were tested: the file that --config names, else the settings in use, else the node's
+file. The last line counts failures, warnings and skipped checks. A skipped check shows "not tried".
+
+It changes nothing and posts nothing. It logs on once to each web console, and not at all while logons are paused to
+avoid a lockout.`,
 	notes: `The JSON is {"node","version","time","ok","text","hops":[{"part","name","step","result","seen","do","ms"}]}; result is
-"ok", "warning", "fail" or "not tried". Members may be added, none is renamed.
+"ok", "warning", "fail" or "not tried". Fields may be added, but are never renamed.
 
 example: scomconnector doctor --node /etc/scomconnector/node.json
          scomconnector doctor --probe-lam --moogsoft https://moog.contoso.com
-exit code: 0 if nothing that was tested keeps alerts from flowing, 1 if something does`,
+exit code: 1 if a failure prevents delivery, else 0`,
 	flags: func(fs *flag.FlagSet) action {
 		f := filesFlags(fs)
 		opt := doctor.Options{Version: version}
 		fs.StringVar(&opt.URL, "url", "", "`URL` the running node's address (default: from node.json)")
-		tokenFile := fs.String("token-file", "", "`FILE` the read token, if the node asks for one (default: ReadTokenFile of node.json)")
-		fs.StringVar(&opt.ProbeWrite, "probe-write", "", "`ID` close the alert ID in SCOM, to prove that the account may")
+		tokenFile := fs.String("token-file", "", "`FILE` the read token, if the node requires one (default: ReadTokenFile of node.json)")
+		fs.StringVar(&opt.ProbeWrite, "probe-write", "", "`ID` close this alert in SCOM, to test the account's permission")
 		fs.BoolVar(&opt.ProbeLAM, "probe-lam", false, "post a test event of severity 0 to each destination, and to a LAM also one of MaxPayloadSizeInMB")
-		fs.BoolVar(&opt.Force, "force", false, "log on even while an account that was refused is spared; it may get locked")
-		bundle := fs.String("bundle", "", "`FILE` also write a zip for whoever helps you: this result, each node's status, the settings without "+
-			"secrets, the log, and the shape of SCOM's answers. It is sent nowhere")
+		fs.BoolVar(&opt.Force, "force", false, "log on even while logons are paused; this may lock the account")
+		bundle := fs.String("bundle", "", "`FILE` also write a support bundle (zip): this result, each node's status, the settings without "+
+			"secrets, the log, and the structure of SCOM's responses. It is sent nowhere")
 		proof := proofFlags(fs)
 		asJSON := jsonFlag(fs)
 		return func(t terminal, _ string) (err error) {
@@ -59,7 +61,8 @@ exit code: 0 if nothing that was tested keeps alerts from flowing, 1 if somethin
 func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJSON bool) error {
 	if opt.ProbeWrite != "" {
 		if _, err := alert.ParseID(opt.ProbeWrite); err != nil {
-			return usageError{fmt.Errorf("--probe-write %q: accepted is the ID of an alert, a GUID such as 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01, as the page and SCOM show it", clip(opt.ProbeWrite, 60))}
+			return usageError{fmt.Errorf("--probe-write %q: expected the ID of an alert, a GUID such as 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01, "+
+				"as the page and SCOM show it", clip(opt.ProbeWrite, 60))}
 		}
 	}
 	if tokenFile != "" {

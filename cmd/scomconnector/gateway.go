@@ -19,10 +19,12 @@ import (
 )
 
 var gatewayCommand = command{
-	group: runGroup, name: "gateway", short: "let nodes on other machines use this one's SDK of SCOM",
-	about: `Serves SCOM 2012 and later to nodes that have no SDK of SCOM, such as those on Linux: to them it is a web console of SCOM. It
-runs on a management server, or on a Windows machine with SCOM's console, until it is stopped. It keeps no password: SCOM is asked
-as the account that the node logs on with. A renewed certificate is used without a restart.`,
+	group: runGroup, name: "gateway", short: "run the SDK gateway, through which other machines use SCOM's SDK",
+	about: `Runs the SDK gateway until it is stopped. It lets nodes without SCOM's SDK, such as those on Linux, read SCOM 2012 and
+later: to them it looks like a SCOM web console. It is unrelated to SCOM's own gateway servers.
+
+Run it on a management server, or on a Windows machine with SCOM's console. It stores no password, and queries SCOM with
+the account that the node logs on with. A renewed certificate is used without a restart.`,
 	notes: `On each node: "ScomServers": [{"Url": "https://THIS-MACHINE:8087/OperationsManager", "Domain": ..., "UserId": ..., "Password": ...}]
 
 example: scomconnector gateway --cert gateway.crt --key gateway.key
@@ -44,12 +46,12 @@ const defaultGatewayAddress = "0.0.0.0:8087"
 
 func gatewayFlags(fs *flag.FlagSet) *gatewayOptions {
 	var g gatewayOptions
-	fs.StringVar(&g.listen, "listen", defaultGatewayAddress, "`HOST:PORT` where nodes connect to (default "+defaultGatewayAddress+")")
+	fs.StringVar(&g.listen, "listen", defaultGatewayAddress, "`HOST:PORT` the address to listen on (default "+defaultGatewayAddress+")")
 	fs.StringVar(&g.scom, "scom", "localhost", "`HOST` the management server (default this machine)")
-	fs.StringVar(&g.cert, "cert", "", "`FILE` the gateway's certificate, in PEM or DER; may be left out if --listen is a loopback address")
+	fs.StringVar(&g.cert, "cert", "", "`FILE` the SDK gateway's certificate, in PEM or DER; may be left out if --listen is a loopback address")
 	fs.StringVar(&g.key, "key", "", "`FILE` its key, in PEM")
 	fs.StringVar(&g.folder, "sdk", "", "`FOLDER` the files of SCOM's SDK (default those of SCOM's console or management server on this machine)")
-	fs.StringVar(&g.bridge, "bridge", "", "`COMMAND` what speaks with the SDK (default scomsdk.exe next to this program)")
+	fs.StringVar(&g.bridge, "bridge", "", "`COMMAND` the program that calls the SDK (default scomsdk.exe next to this program)")
 	fs.StringVar(&g.logFile, "log", "", "`FILE` the log (default standard error; for a service on Windows a file in %ProgramData%\\scomconnector-gateway)")
 	fs.StringVar(&g.level, "log-level", "INFO", "`LEVEL` ERROR, WARN, INFO or DEBUG (default INFO)")
 	return &g
@@ -107,10 +109,10 @@ func (g *gatewayOptions) run(ctx context.Context, t terminal, s service.Starter)
 
 func gatewayHint(err error) error {
 	if inUse(err) {
-		return hinted{err, "another program, or this gateway itself, already listens there: stop it, or name another address with --listen"}
+		return hinted{err, "another program, or another SDK gateway, already listens there: stop it, or name another address with --listen"}
 	}
 	if _, is := errors.AsType[*os.PathError](err); is && errors.Is(err, os.ErrPermission) {
-		return hinted{err, "let the account that runs the gateway read that file; `service install --gateway` names it"}
+		return hinted{err, "let the account that runs the SDK gateway read that file; `service install --gateway` names it"}
 	}
 	return err
 }
@@ -132,7 +134,7 @@ func describeGateway(s *service.Spec, g *gatewayOptions) error {
 	if s.Program, err = thisProgram(); err != nil {
 		return err
 	}
-	s.About = "Lets nodes of scomconnector on other machines use this one's SDK of SCOM"
+	s.About = "SDK gateway: lets scomconnector nodes on other machines use SCOM's SDK"
 	if g.logFile != "" {
 		s.Writable = append(s.Writable, filepath.Dir(g.logFile))
 	} else if runtime.GOOS == "windows" { // named here, since a service need not have the variables that a person has

@@ -13,8 +13,8 @@ import (
 // Who has no node.json at the usual place is told so before anything else: the address that was asked then is only a guess.
 func TestWithoutANodeFileThatIsSaidFirst(t *testing.T) {
 	for want, missing := range map[string]error{
-		"there is no node.json at /etc/x/node.json, so the usual address was tried: cannot reach http://127.0.0.1:1": fs.ErrNotExist,
-		"this account may not read /etc/x/node.json, so the usual address was tried: cannot reach":                   fs.ErrPermission,
+		"there is no node.json at /etc/x/node.json, so the default address was tried: cannot reach http://127.0.0.1:1": fs.ErrNotExist,
+		"this account may not read /etc/x/node.json, so the default address was tried: cannot reach":                   fs.ErrPermission,
 	} {
 		c := client.New("http://127.0.0.1:1", "")
 		c.HTTP.Transport = guessed{http.DefaultTransport, "/etc/x/node.json", missing}

@@ -16,9 +16,10 @@ starts the service, and prints the address of the status page. It also writes a 
 encrypted key, and a moobot with the callback token. After a failure, run it again. With --import there is no callback token,
 and the service stays stopped until the cut-over. A script gives --scom, --scom-user and --lam, and the password on standard input.
 
-Without --install it writes a folder for each node, ready to copy to its machine: both settings files with comments, an operator
-token, for several nodes their certificates, and for the Primary the mark that lets it start first. An existing folder is not
-overwritten. On a terminal it asks for what is missing; else it needs --primary, --scom and --out.
+Without --install it writes a folder for each node, ready to copy to its machine: both settings files with comments, an
+operator token, for several nodes their certificates, and for the Primary the bootstrap file that lets it start first.
+An existing folder is not overwritten. On a terminal it asks for what is missing; else it needs --primary, --scom and
+--out.
 
 Without --lam, SCOMConnectorConfig.json has entries for other destinations, of which you complete one.`,
 	notes: `The JSON of --install is {"node","folder","page","started","files":[{"kind","node","host","path","passphrase"}]}; kind is
@@ -34,16 +35,18 @@ example: scomconnector init --install
 		fs.StringVar(&o.Primary, "primary", "", "`HOST` the Primary's machine (default with --install: this one)")
 		fs.StringVar(&o.Secondary, "secondary", "", "`HOST` the Secondary's machine")
 		fs.StringVar(&o.Witness, "witness", "", "`HOST` the witness's machine, such as the SCOM server")
-		fs.Var(&etcd, "etcd", "`URL` an etcd that decides instead of a witness; for several, repeat it or use commas")
+		fs.Var(&etcd, "etcd", "`URL` an etcd endpoint, to use etcd instead of a witness; for several, repeat it or use commas")
 		fs.Var(&scom, "scom", "`HOST` the SCOM web console; for several, repeat it or use commas, the preferred one first")
 		fs.StringVar(&o.ScomUser, "scom-user", "", "`USER` the account that reads SCOM, as DOMAIN\\user")
 		fs.Var(&lam, "lam", "`URL` Moogsoft's SCOM LAM, https://HOST/events/NAME; for several, repeat it, the preferred one first")
-		fs.StringVar(&o.Import, "import", "", "`FILE` the SCOMConnectorConfig.json of Moogsoft's connector, to take over its settings, position and log levels")
-		fs.StringVar(&o.Out, "out", "", "`DIR` where to make the nodes' folders; with --install, the files for other machines (default ./scomconnector-setup)")
+		fs.StringVar(&o.Import, "import", "",
+			"`FILE` the SCOMConnectorConfig.json of Moogsoft's connector, to import its settings, last poll time and log levels")
+		fs.StringVar(&o.Out, "out", "",
+			"`DIR` where to create the nodes' folders; with --install, the files for other machines (default ./scomconnector-setup)")
 		fs.StringVar(&o.Name, "name", "", "`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")
-		fs.IntVar(&o.Port, "port", 0, "`N` the port of the page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
+		fs.IntVar(&o.Port, "port", 0, "`N` the port of the status page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
 		var azure scaffold.Azure
-		toAzure := fs.Bool("azure", false, "instead write what makes a table for alerts in Azure Monitor Logs; needs --workspace, --location and --out")
+		toAzure := fs.Bool("azure", false, "instead write the scripts that set up Azure Monitor Logs; needs --workspace, --location and --out")
 		fs.StringVar(&azure.Workspace, "workspace", "", "`ID` with --azure: the resource id of the Log Analytics workspace")
 		fs.StringVar(&azure.Location, "location", "", "`REGION` with --azure: the workspace's region, such as westeurope")
 		past := pastFlags(fs)

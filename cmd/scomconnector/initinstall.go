@@ -202,7 +202,7 @@ func printHandouts(w io.Writer, files []install.Handout) {
 			fmt.Fprintf(w, "    passphrase: %s\n", h.Passphrase)
 		}
 		if h.Kind == string(joinfile.CA) {
-			fmt.Fprintln(w, "\nThese passphrases are stored nowhere: save them now.")
+			fmt.Fprintln(w, "\nThese passphrases are not stored anywhere: save them now.")
 		}
 	}
 }

@@ -64,7 +64,7 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 		return s.occupied(err)
 	}
 	if len(node.Members) == 1 && !install.HasRun(node.DataDir) {
-		s.Tell("This is a single node, which sends the open alerts again. If it got partners after this backup, use members add on one of them instead.")
+		s.Tell("This is a single node, which sends the open alerts again. If nodes were added after this backup, use members add on one of them instead.")
 	}
 	s.Tell("Wrote %s: the node %s as of %s.", s.Dir, node.NodeID, f.Created.Format("2006-01-02 15:04 MST"))
 	if err := s.installService(node); err != nil {
@@ -112,7 +112,7 @@ func startThenTest(s *setup) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), catchUpLimit)
 	defer cancel()
-	why := "it does not answer"
+	why := "it does not respond"
 	for {
 		status, err := c.Status(ctx)
 		if err == nil && status.Leader != "" && status.Config.Version > 0 {
@@ -123,7 +123,7 @@ func startThenTest(s *setup) error {
 		}
 		if !retry.Sleep(ctx, 200*time.Millisecond) {
 			return hinted{fmt.Errorf("the node is running, but has not joined its cluster within %v: %s", catchUpLimit, why),
-				"it keeps trying. Start the other nodes, and open the ports between them; scomconnector doctor tests both"}
+				"it keeps retrying. Start the other nodes, and open the ports between them; scomconnector doctor tests both"}
 		}
 	}
 	if err := s.doctor(); errors.Is(err, errDoctor) {

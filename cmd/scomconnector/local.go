@@ -30,7 +30,7 @@ func (n *node) local(token string) (*client.Client, error) {
 	}
 	own, faults := settings.LoadNode(path)
 	if err := faults.Err(); err != nil {
-		return nil, hinted{fmt.Errorf("the node to ask is not known:\n%w", err), "--url names it without node.json"}
+		return nil, hinted{fmt.Errorf("the node's address is unknown:\n%w", err), "--url names it without node.json"}
 	}
 	return n.ownClient(own, token)
 }
@@ -78,9 +78,10 @@ func (f *guessFault) Unwrap() error { return f.err }
 // advised says where node.json was looked for, and what to do; err is why the node did not answer.
 func (f *guessFault) advised(err error) error {
 	if errors.Is(f.guessed.err, fs.ErrPermission) {
-		return hinted{fmt.Errorf("this account may not read %s, so the usual address was tried: %w", f.path, err), "run it with sudo; elsewhere --url names the node to ask"}
+		return hinted{fmt.Errorf("this account may not read %s, so the default address was tried: %w", f.path, err),
+			"run it with sudo; elsewhere --url names the node to ask"}
 	}
-	return hinted{fmt.Errorf("there is no node.json at %s, so the usual address was tried: %w", f.path, err),
+	return hinted{fmt.Errorf("there is no node.json at %s, so the default address was tried: %w", f.path, err),
 		"--node FILE names one, init makes one; elsewhere --url names the node to ask"}
 }
 

@@ -10,9 +10,9 @@ import (
 )
 
 var logLevelCommand = command{
-	group: operateGroup, name: "log-level", arg: "[LEVEL]", short: "how much a node logs; change it while it runs",
-	about: `Shows how much a node logs, or changes it at once, until the node restarts; it starts with Log.Level of node.json.
-What people change is logged at every level.
+	group: operateGroup, name: "log-level", arg: "[LEVEL]", short: "show or change the log level of a running node",
+	about: `Shows a node's log level, or changes it until the node restarts. A node starts with Log.Level of its node.json. Changes
+made by operators are logged at every level.
 
   LEVEL   OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL`,
 	notes: `example: scomconnector log-level DEBUG`,
@@ -22,7 +22,7 @@ What people change is logged at every level.
 		if level == "" {
 			now, err = n.LogLevel(context.Background())
 		} else if _, known := logging.Known(level); !known { // before the node asks for a token
-			return usageError{fmt.Errorf("%q is no level: there are %s", level, strings.Join(logging.Levels, ", "))}
+			return usageError{fmt.Errorf("%q is not a log level: use one of %s", level, strings.Join(logging.Levels, ", "))}
 		} else {
 			now, err = n.SetLogLevel(context.Background(), level)
 		}

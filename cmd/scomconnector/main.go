@@ -1,4 +1,4 @@
-// Command scomconnector carries alerts from Microsoft SCOM to Moogsoft. One binary holds the node,
+// Command scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations. One binary holds the node,
 // the tools that make and check its files, and a demonstration with simulators on both sides.
 package main
 

@@ -11,29 +11,30 @@ import (
 )
 
 var maintenanceCommand = command{
-	group: operateGroup, name: "maintenance", short: "keep a node from leading, so that it may be stopped",
-	about: `A node in maintenance does not lead, so that it may be stopped: the other node takes over first, within moments,
-and nothing is lost or repeated. The page /maintenance of each node does the same in a browser.`,
+	group: operateGroup, name: "maintenance", short: "put a node into maintenance, so that it can be stopped",
+	about: `A node in maintenance is never the leader, so it can be stopped. If it is the leader, a planned failover to the standby
+comes first, in which nothing is lost or sent twice. The page /maintenance of each node does the same in a browser.`,
 	flags: asking(showMaintenance),
 	subs: []command{
-		{name: "show", about: "who leads, and who is in maintenance; the same as maintenance alone", flags: asking(showMaintenance)},
+		{name: "show", about: "shows the leader and the nodes in maintenance; this is the default", flags: asking(showMaintenance)},
 		{
-			name: "enter", arg: "[NODE]", about: "keeps the node from leading; without NODE the one that is asked. Maintenance ends when the node is back " +
-				"after an ordinary stop, or has run well for 5 minutes after a crash",
+			name: "enter", arg: "[NODE]", about: "puts NODE into maintenance; without NODE, the node that you connect to. " +
+				"Maintenance ends when the node restarts after a clean stop, or has been healthy for 5 minutes after a crash",
 			flags: func(fs *flag.FlagSet) action {
 				o := v1.MaintenanceOrder{Action: "enter"}
-				fs.BoolVar(&o.Force, "force", false, "also if the other node does not reach SCOM or a destination, or has another password; all other refusals remain")
-				fs.BoolVar(&o.Sticky, "sticky", false, "a restart does not end the maintenance")
+				fs.BoolVar(&o.Force, "force", false,
+					"even if the standby cannot reach SCOM or a destination, or has a different password; all other checks still apply")
+				fs.BoolVar(&o.Sticky, "sticky", false, "stay in maintenance after a restart")
 				return changeMaintenance(fs, &o)
 			},
 		},
-		{name: "leave", arg: "[NODE]", about: "ends it", flags: func(fs *flag.FlagSet) action {
+		{name: "leave", arg: "[NODE]", about: "ends the maintenance", flags: func(fs *flag.FlagSet) action {
 			return changeMaintenance(fs, &v1.MaintenanceOrder{Action: "leave"})
 		}},
 	},
 	notes: `example: scomconnector maintenance enter primary --url http://scomc1:8085 --token-file operator-token
          scomconnector maintenance leave primary
-exit code: 0 once the other node leads and the cluster has recorded it; 1 if it was refused`,
+exit code: 0 once another node is the leader and the cluster has recorded it; 1 if it was refused`,
 }
 
 func showMaintenance(t terminal, n *node, _ string) error {
@@ -42,7 +43,7 @@ func showMaintenance(t terminal, n *node, _ string) error {
 		return err
 	}
 	out := []string{}
-	said := "Nobody is in maintenance."
+	said := "No node is in maintenance."
 	for _, one := range m.Members {
 		if one.Maintenance {
 			out = append(out, one.Node)

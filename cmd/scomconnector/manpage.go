@@ -11,7 +11,7 @@ import (
 func printManual(out io.Writer) error {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, ".TH SCOMCONNECTOR 1 \"\" %q\n", "scomconnector "+version)
-	b.WriteString(".SH NAME\nscomconnector \\- carries alerts from Microsoft SCOM to Moogsoft and other destinations, and closes back\n" +
+	b.WriteString(".SH NAME\nscomconnector \\- forward alerts from Microsoft SCOM to Moogsoft and other destinations\n" +
 		".SH SYNOPSIS\n.B scomconnector\n.I COMMAND\n[flags]\n")
 	var general bytes.Buffer
 	printHelp(&general)

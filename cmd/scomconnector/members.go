@@ -7,16 +7,18 @@ import (
 	"slices"
 	"strings"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 )
 
 var membersCommand = command{
-	group: operateGroup, name: "members", short: "the nodes of the cluster; add, replace or remove one",
-	about: `Shows the nodes of the cluster as the node that is asked sees them: who leads, who has a vote, who is in maintenance,
-how far each is behind, and why one is out of contact.`,
+	group: operateGroup, name: "members", short: "list, add, replace or remove the cluster's nodes",
+	about: `Lists the cluster's nodes as one node sees them: the state of each, whether it has a vote or is in maintenance, how many
+log entries it is behind, and why it is unreachable.`,
 	flags: asking(showMembers),
 	subs: []command{membersAddCommand, {
-		name: "remove", arg: "ID", about: "asks, and removes a member that is no longer in any node.json. To remove a node permanently: stop it, remove it " +
+		name: "remove", arg: "ID", about: "asks for confirmation, and removes a member that is no longer in any node.json. " +
+			"To remove a node permanently: stop it, remove it " +
 			"from Members in every other node.json, restart those nodes one at a time, the leader last, then run this",
 		flags: changing(removeMember),
 	}},
@@ -34,7 +36,7 @@ func showMembers(t terminal, n *node, _ string) error {
 		return printJSON(t, m)
 	}
 	w := newTable(t.out, "")
-	printMembers(w, m.Members)
+	printMembers(w, &v1.Status{Leader: m.Leader, Members: m.Members})
 	if err := w.Flush(); err != nil {
 		return err
 	}
@@ -45,34 +47,22 @@ func showMembers(t terminal, n *node, _ string) error {
 }
 
 // printMembers prints the table for this command and for status.
-func printMembers(w io.Writer, all []v1.Member) {
-	fmt.Fprintln(w, "MEMBER\tROLE\tPART\tMAINTENANCE\tBEHIND\tLAST CONTACT\tVERSION\tFAULT")
-	for _, m := range all {
-		row(w, m.Node, m.Role, part(m), inMaintenance(m), count(m.Behind), stamp(m.LastContact), m.Version, trouble(m))
+func printMembers(w io.Writer, s *v1.Status) {
+	fmt.Fprintln(w, "MEMBER\tROLE\tSTATE\tVOTE\tMAINTENANCE\tBEHIND\tLAST CONTACT\tVERSION\tPROBLEM")
+	for _, m := range s.Members {
+		row(w, m.Node, m.Role, page.NodeState(s, m), yes(m.Voter), inMaintenance(m), count(m.Behind), stamp(m.LastContact), m.Version, trouble(m))
 	}
 }
 
 // trouble is what is wrong with a member.
 func trouble(m v1.Member) string {
 	if m.Fault == "" && m.NotReady != "" {
-		return "not ready to take over: " + m.NotReady
+		return "not ready for failover: " + m.NotReady
 	}
 	if m.Fault == "" && m.Slow != "" {
 		return "its machine " + m.Slow
 	}
 	return m.Fault
-}
-
-func part(m v1.Member) string {
-	switch {
-	case m.Leader:
-		return "leader"
-	case m.Part != "":
-		return m.Part
-	case m.Voter:
-		return "voter"
-	}
-	return "no voter"
 }
 
 func inMaintenance(m v1.Member) string {
@@ -101,7 +91,7 @@ func removeMember(t terminal, n *node, id string) error {
 	if !slices.Contains(names, id) {
 		return hinted{fmt.Errorf("no member is called %q", clip(id, 100)), "there are " + strings.Join(names, ", ")}
 	}
-	if err := n.agreed(t, "Remove "+id+" from the cluster? It can only return with an empty DataDir, and named in every node.json."); err != nil {
+	if err := n.agreed(t, "Remove "+id+" from the cluster? To rejoin, it needs an empty DataDir and an entry in every node.json."); err != nil {
 		return err
 	}
 	if err := n.RemoveMember(context.Background(), id); err != nil {

@@ -106,7 +106,7 @@ func ownStatus(own *settings.Node) (v1.Status, error) {
 	defer cancel()
 	status, err := c.Status(ctx)
 	if err == nil && status.Node != own.NodeID {
-		err = fmt.Errorf("another node answers at %s", own.OwnURL())
+		err = fmt.Errorf("another node responds at %s", own.OwnURL())
 	}
 	return status, err
 }

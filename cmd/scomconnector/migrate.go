@@ -16,24 +16,25 @@ import (
 )
 
 var migrateCommand = command{
-	group: setUpGroup, name: "migrate", short: "move a stopped cluster's state to an etcd, or back",
-	about: `Moves the cluster's state from the nodes' own folders to the etcd that node.json names, or back, while no node runs: how
-far each pipeline has delivered, what was sent and parked, close requests, the settings and their history. It shows what it
-has read, and asks.
+	group: setUpGroup, name: "migrate", short: "move a stopped cluster's state to or from etcd",
+	about: `Moves the cluster's state to or from the etcd that node.json names: cursors, sent and parked alerts, close requests, and
+the settings with their history. All nodes must be stopped. It shows what it has read, and asks for confirmation.
+
+To replace Moogsoft's SCOM connector, use scomconnector init --import instead (docs/migrate.md).
 
   --to etcd   from this node's DataDir to the keys below Etcd.Prefix, which must hold no cluster. Run it on the node that
-              led last
-  --to raft   from the etcd to the Primary's DataDir, which must hold no state`,
-	notes: `Neither place is ever overwritten, and the old one is left as it is. An interrupted run may be repeated. Afterwards set
+              was the leader last
+  --to raft   from etcd to the Primary's DataDir, which must hold no state`,
+	notes: `Existing state is never overwritten, and the source is not changed. An interrupted run may be repeated. Afterwards set
 Coordination in every node.json, and start the nodes; never start a node on the old state.
 
 example: scomconnector migrate --to etcd
          scomconnector migrate --to raft --yes --node /etc/scomconnector/node.json
-exit code: 0 once all was moved; 1 if not, and then the new place must not be used`,
+exit code: 0 once everything was moved; otherwise 1, and the target must not be used`,
 	flags: func(fs *flag.FlagSet) action {
 		file := nodeFileFlag(fs)
 		to := fs.String("to", "", "`WHERE` etcd or raft; node.json needs Etcd for both, whatever its Coordination")
-		force := fs.Bool("force", false, "also if a newer state may exist elsewhere")
+		force := fs.Bool("force", false, "even if a newer state may exist elsewhere")
 		yes, asJSON := yesFlag(fs), jsonFlag(fs)
 		return func(t terminal, _ string) error {
 			return migrate(t, &node{yes: *yes, json: *asJSON}, *file, *to, *force)
@@ -46,11 +47,11 @@ const migrateTime = time.Hour
 
 func migrate(t terminal, n *node, file, to string, force bool) error {
 	if to != "etcd" && to != "raft" {
-		return usageError{fmt.Errorf("--to %q: accepted are etcd and raft", to)}
+		return usageError{fmt.Errorf("--to %q: expected etcd or raft", to)}
 	}
 	own, faults := settings.LoadNode(file)
 	if err := faults.Err(); err != nil {
-		return hinted{err, "scomconnector check shows all that is wrong with it"}
+		return hinted{err, "scomconnector check lists all errors"}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), migrateTime)
 	defer cancel()
@@ -76,7 +77,7 @@ func (n *node) mayMigrate(t terminal, c daemon.Cargo, to string, force bool) err
 	if len(c.Doubts) > 0 && !force {
 		elsewhere := "run it on the node that was stopped last" // each node has its own folder, and all share an etcd
 		if to == "raft" {
-			elsewhere = "restore the etcd from a backup"
+			elsewhere = "restore etcd from a backup"
 		}
 		return hinted{fmt.Errorf("nothing was changed, since this needs --force: %s", v1.Harmless(strings.Join(c.Doubts, "; "))),
 			elsewhere + "; or use --force and accept that newer changes are lost, or sent again"}
@@ -85,11 +86,11 @@ func (n *node) mayMigrate(t terminal, c daemon.Cargo, to string, force bool) err
 }
 
 func printCargo(t terminal, c daemon.Cargo) {
-	fmt.Fprintf(t.out, "from %s: %s led last, in epoch %d\n", c.From, orNone(v1.Harmless(c.Leader)), c.Token.Epoch.Number)
+	fmt.Fprintf(t.out, "from %s: the last leader was %s, in epoch %d\n", c.From, orNone(v1.Harmless(c.Leader)), c.Token.Epoch.Number)
 	for _, p := range c.Pipelines {
 		fmt.Fprintf(t.out, "  pipeline %s: delivered up to %s; %d alerts remembered, %d parked\n", v1.Harmless(p.Name), p.Cursor, p.Remembered, p.ParkedNow)
 	}
-	fmt.Fprintf(t.out, "  close requests: %d wait, %d parked\n", c.Outbox, c.ParkedRequests)
+	fmt.Fprintf(t.out, "  close requests: %d waiting, %d parked\n", c.Outbox, c.ParkedRequests)
 	fmt.Fprintf(t.out, "  settings: version %d\n", c.Settings)
 	fmt.Fprintf(t.out, "to %s, in epoch %d\n", c.To, c.Epoch.Number)
 	for _, d := range c.Doubts {

@@ -92,7 +92,7 @@ func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
 		{"faults, before anybody is asked", []string{`"demo"`, "\"demo\",\n\"Filtr\": 1"}, "", "apply FILE", 1, `^$`, `^error: the settings are not usable:\n\S+new.json:5: Filtr: unknown key.*Filter\nhint: nothing was changed; correct`},
 		{"a word that no alert has", []string{`"demo"`, `"demo", "Filter": "severity == 'Eror'"`}, "", "diff FILE", 1, `^$`, `^error: config apply would refuse it:\n\S+new.json:4: Filter: severity is never "Eror" .accepted: Information, Warning,`},
 		{"no JSON", []string{`"demo"`, ""}, "", "apply --yes FILE", 1, `^$`, `^error: \S+new.json:4: is not JSON.*\nhint: nothing was changed; correct this line`},
-		{"nobody to ask", []string{`"demo"`, `"demo2"`}, "", "apply --json FILE", 1, `^$`, `^error: nothing was changed: nobody has confirmed it\nhint: --yes confirms it beforehand\n$`},
+		{"nobody to ask", []string{`"demo"`, `"demo2"`}, "", "apply --json FILE", 1, `^$`, `^error: nothing was changed: it was not confirmed\nhint: add --yes to confirm it\n$`},
 		{"as PowerShell saves it", []string{"UTF-16", ""}, "", "diff FILE", 0, `new.json is the same as version 1, which is in use\n$`, `^$`},
 		{"yes", []string{`"demo"`, `"demo2"`}, "y\n", "apply FILE", 0, `(?s)\[y/N\] Version 2 is in use; the leader uses it within a second.\nTo undo it: scomconnector config rollback 1\n$`, `^$`},
 		{"again", []string{`"demo"`, `"demo2"`}, "", "apply FILE --yes", 0, `Version 2 is in use, as before.\n$`, `^$`},
@@ -108,7 +108,7 @@ func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
 		{"back to nothing", nil, "", "rollback 9 --yes", 1, `^$`, `^error: version 9 of the settings: not found; versions 1 to 4 are kept\nhint: scomconnector config show --versions`},
 		{"no file", nil, "", "apply", 2, `^$`, `^error: config apply needs FILE\nhint: scomconnector config --help\n$`},
 		{"two files", nil, "", "diff FILE other", 2, `^$`, `^error: unexpected argument "other"`},
-		{"no version", nil, "", "rollback latest", 2, `^$`, `^error: "latest" is no version`},
+		{"no version", nil, "", "rollback latest", 2, `^$`, `^error: "latest" is not a version`},
 		{"no verb", nil, "", "change", 2, `^$`, `^error: config has no subcommand "change": it has edit `},
 	} {
 		write(c.edit...)

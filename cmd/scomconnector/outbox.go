@@ -12,13 +12,13 @@ import (
 )
 
 var outboxCommand = command{
-	group: deliverGroup, name: "outbox", short: "close requests from destinations: who asked for what, and their progress",
-	about: `Shows the close requests that were accepted and that SCOM has not answered yet: who asked for what, when, and the
-progress. Those that SCOM has refused permanently are no longer here: parked list shows them.`,
+	group: deliverGroup, name: "outbox", short: "list the close requests that are waiting for SCOM",
+	about: `Lists the close requests from destinations that are waiting for SCOM, with their sender, time and progress. Requests
+that SCOM has rejected permanently are parked: parked list shows them.`,
 	notes: `example: scomconnector outbox
          scomconnector outbox --settled --url http://scomc1.contoso.com:8085`,
 	flags: func(fs *flag.FlagSet) action {
-		settled := fs.Bool("settled", false, "also show the last 100 that have ended, and how; --json always has them")
+		settled := fs.Bool("settled", false, "also show the last 100 finished requests with their outcome; --json always has them")
 		return asks(fs, func(t terminal, n *node, _ string) error {
 			list, err := n.Outbox(context.Background())
 			if err != nil {
@@ -37,17 +37,17 @@ progress. Those that SCOM has refused permanently are no longer here: parked lis
 
 func printOutbox(t terminal, list v1.OutboxList) error {
 	if list.Error != "" {
-		fmt.Fprintf(t.out, "Nothing moves: %s\n", cell(list.Error, 500))
+		fmt.Fprintf(t.out, "Blocked: %s\n", cell(list.Error, 500))
 	}
 	if list.Pending == 0 && len(list.Entries) == 0 {
-		fmt.Fprintln(t.out, "No close request waits for SCOM.")
+		fmt.Fprintln(t.out, "No close requests are waiting for SCOM.")
 		return nil
 	}
-	fmt.Fprintf(t.out, "Close requests that wait for SCOM: %d, the oldest since %s.\n", list.Pending, stamp(list.Oldest))
+	fmt.Fprintf(t.out, "Close requests waiting for SCOM: %d, the oldest since %s.\n", list.Pending, stamp(list.Oldest))
 	if list.Pending > len(list.Entries) {
 		fmt.Fprintf(t.out, "The oldest %d of them:\n", len(list.Entries))
 	}
-	w := newTable(t.out, "ID\tALERT\tASKED FOR\tBY\tACCEPTED\tON\tPROGRESS")
+	w := newTable(t.out, "ID\tALERT\tACTION\tBY\tACCEPTED\tON\tPROGRESS")
 	for _, e := range list.Entries {
 		row(w, cell(e.ID, 40), cell(e.Alert, 40), askedFor(e), cell(e.From, 60), stamp(e.At), cell(e.Node, 40), cell(e.Stands, 100))
 	}
@@ -57,10 +57,10 @@ func printOutbox(t terminal, list v1.OutboxList) error {
 func printSettled(t terminal, settled []v1.SettledEntry) error {
 	fmt.Fprintln(t.out)
 	if len(settled) == 0 {
-		fmt.Fprintln(t.out, "None has ended within the last day.")
+		fmt.Fprintln(t.out, "None has finished within the last day.")
 		return nil
 	}
-	w := newTable(t.out, "ID\tALERT\tASKED FOR\tBY\tASKED\tENDED\tHOW")
+	w := newTable(t.out, "ID\tALERT\tACTION\tBY\tACCEPTED\tFINISHED\tOUTCOME")
 	for _, e := range settled {
 		how := human.Join(": ", e.Status, e.Reason)
 		asked := askedFor(v1.OutboxEntry{State: e.State, Fields: e.Fields})

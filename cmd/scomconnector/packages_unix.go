@@ -18,7 +18,7 @@ func systemCommands() []command {
 func adopt(t terminal, _ string) error {
 	before, ok := service.Earlier()
 	if !ok {
-		fmt.Fprintln(t.err, "The unit in /etc/systemd/system was not written by scomconnector: it is left as it is, and goes before the package's.")
+		fmt.Fprintln(t.err, "The unit in /etc/systemd/system was not written by scomconnector: it is left unchanged, and overrides the package's unit.")
 		return errReported
 	}
 	f := files{before.NodeFile, before.ConfigFile}

@@ -13,19 +13,20 @@ import (
 )
 
 var parkedCommand = command{
-	group: deliverGroup, name: "parked", short: "what was refused permanently: look at it, send it again, remove it",
-	about: `What was refused permanently is parked: kept until somebody looks at it, while everything else continues. These are
-events that a destination refuses, rows from SCOM that cannot be understood, and close requests that SCOM refuses.`,
+	group: deliverGroup, name: "parked", short: "list, retry or remove rejected alerts and close requests",
+	about: `Whatever is rejected permanently is parked: it is kept until you retry or remove it, and everything else continues. This
+applies to events that a destination rejects, rows from SCOM that cannot be parsed, and close requests that SCOM
+rejects.`,
 	subs: []command{
-		{name: "list", about: "all that is parked, newest first", flags: asking(listParked)},
-		{name: "show", arg: "KEY", about: "one entry: what was refused, by whom, and the refusal's text", flags: asking(showParked)},
+		{name: "list", about: "lists the parked entries, newest first", flags: asking(listParked)},
+		{name: "show", arg: "KEY", about: "shows one entry, with who rejected it and why", flags: asking(showParked)},
 		{
-			name: "retry", arg: "[KEY]", about: "tries the entry again, once you have fixed what the destination or SCOM complains about. " +
-				"An alert is read from SCOM again and sent with the present Mapping: if the destination accepts it, " +
-				"it is no longer parked; if not, it stays with the new answer. " +
+			name: "retry", arg: "[KEY]", about: "retries the entry, once you have fixed the cause. " +
+				"An alert is read from SCOM again and sent with the current Mapping. If the destination rejects it again, " +
+				"it stays parked with the new response. " +
 				"A close request returns to the end of the outbox",
 			flags: func(fs *flag.FlagSet) action {
-				all := fs.Bool("all", false, "ask, and retry all parked close requests")
+				all := fs.Bool("all", false, "retry all parked close requests, after confirmation")
 				return changes(fs, func(t terminal, n *node, key string) error {
 					if key == "" != *all {
 						return usageError{errors.New("parked retry needs KEY or --all")}
@@ -37,7 +38,7 @@ events that a destination refuses, rows from SCOM that cannot be understood, and
 				})
 			},
 		},
-		{name: "remove", arg: "KEY", about: "asks, and removes the entry; it is not sent again", flags: changing(removeParked)},
+		{name: "remove", arg: "KEY", about: "asks for confirmation, and removes the entry; it is not sent again", flags: changing(removeParked)},
 	},
 	notes: `example: scomconnector parked list
          scomconnector parked show 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
@@ -106,7 +107,7 @@ func printParkedEvents(t terminal, entries []v1.ParkedEntry) {
 		fmt.Fprintf(t.out, "%-36s  %-*s  %-20s  %-4s  %s\n", cell(e.Key, 40), wide, cell(e.Pipeline, 40), stamp(e.At), httpStatus(e), v1.AlertTitle(e.Name, e.Host, e.Alert))
 		why := cell(e.Reason, 200)
 		if e.LAM != "" {
-			why = cell(e.LAM, 80) + " refuses it: " + cell(cmp.Or(e.Answer, e.Reason), 200)
+			why = cell(e.LAM, 80) + " rejected it: " + cell(cmp.Or(e.Answer, e.Reason), 200)
 		}
 		fmt.Fprintf(t.out, "    alert %s; %s\n", cell(e.Alert, 40), why)
 	}
@@ -117,11 +118,11 @@ func printSetAside(t terminal, s v1.SetAside) {
 	if s.Count == 0 {
 		return
 	}
-	fmt.Fprintf(t.out, "\nrefused by a destination and tried again, not parked yet: %d\n", s.Count)
+	fmt.Fprintf(t.out, "\nretrying (rejected by a destination, not parked yet): %d\n", s.Count)
 	for _, r := range s.Oldest {
 		fmt.Fprintf(t.out, "  %s, since %s\n    alert %s; %s: %s\n", v1.AlertTitle(r.Name, r.Host, r.Alert), stamp(r.Since), cell(r.Alert, 40), cell(r.Reason, 200), cell(r.Answer, 200))
 	}
-	fmt.Fprintln(t.out, "Each is parked once that destination has taken another alert; then parked retry sends it again, and parked remove drops it.")
+	fmt.Fprintln(t.out, "Each is parked once that destination has accepted another alert; then parked retry sends it again, and parked remove drops it.")
 }
 
 func httpStatus(e v1.ParkedEntry) string {
@@ -151,7 +152,8 @@ func findParked(n *node, key string) (parked, error) {
 	}
 	if len(found) > 1 {
 		first := found[0].event
-		return parked{}, hinted{fmt.Errorf("%d pipelines have an entry of the key %s", len(found), key), fmt.Sprintf("write the pipeline before it, as in %s/%s", first.Pipeline, first.Key)}
+		return parked{}, hinted{fmt.Errorf("%d pipelines have an entry with the key %s", len(found), key), fmt.Sprintf("write the pipeline before it, "+
+			"as in %s/%s", first.Pipeline, first.Key)}
 	}
 	for _, r := range all.Requests {
 		if strings.EqualFold(r.ID, key) {
@@ -159,7 +161,7 @@ func findParked(n *node, key string) (parked, error) {
 		}
 	}
 	if len(found) == 0 {
-		return parked{}, hinted{fmt.Errorf("nothing of the key %s is parked", clip(key, 100)), "parked list shows the keys"}
+		return parked{}, hinted{fmt.Errorf("no parked entry has the key %s", clip(key, 100)), "parked list shows the keys"}
 	}
 	return found[0], nil
 }
@@ -194,7 +196,7 @@ func (p parked) print(t terminal) {
 	if e := p.event; e != nil {
 		lines = [][2]string{
 			{"key", e.Key}, {"pipeline", e.Pipeline}, {"alert", e.Alert}, {"name", e.Name}, {"host", e.Host}, {"parked", stamp(e.At)}, {"reason", e.Reason},
-			{"refused by", e.LAM}, {"HTTP status", strings.Trim(httpStatus(*e), "-")}, {"its answer", e.Answer},
+			{"rejected by", e.LAM}, {"HTTP status", strings.Trim(httpStatus(*e), "-")}, {"response", e.Answer},
 		}
 	}
 	for _, line := range lines {
@@ -211,7 +213,7 @@ func removeParked(t terminal, n *node, key string) error {
 	}
 	question, removed := "Remove it? It is not sent again.", ""
 	if one.request != nil {
-		question, removed = "Remove it? SCOM is not asked again.", "Removed the close request "+one.request.ID+"."
+		question, removed = "Remove it? It is not sent to SCOM again.", "Removed the close request "+one.request.ID+"."
 	}
 	if !n.json && !n.yes {
 		one.print(t)

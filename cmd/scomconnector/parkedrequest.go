@@ -13,7 +13,7 @@ func printParkedRequests(t terminal, requests []v1.ParkedRequest) error {
 	if len(requests) == 0 {
 		return nil
 	}
-	w := newTable(t.out, "CLOSE REQUEST\tALERT\tASKED FOR\tBY\tREFUSED\tREASON")
+	w := newTable(t.out, "CLOSE REQUEST\tALERT\tACTION\tBY\tREJECTED\tREASON")
 	for _, r := range requests {
 		row(w, cell(r.ID, 40), cell(r.Alert, 40), askedFor(r.OutboxEntry), cell(r.From, 60), stamp(r.ParkedAt), cell(r.Reason, 100))
 	}
@@ -26,8 +26,8 @@ func requestLines(r *v1.ParkedRequest) [][2]string {
 		return nil
 	}
 	lines := [][2]string{
-		{"request", r.ID}, {"alert", r.Alert}, {"asked for", askedFor(r.OutboxEntry)}, {"by", r.From}, {"accepted", stamp(r.At) + " by " + r.Node},
-		{"refused", stamp(r.ParkedAt)}, {"reason", r.Reason}, {"comment", r.Comment},
+		{"request", r.ID}, {"alert", r.Alert}, {"action", askedFor(r.OutboxEntry)}, {"by", r.From}, {"accepted", stamp(r.At) + " by " + r.Node},
+		{"rejected", stamp(r.ParkedAt)}, {"reason", r.Reason}, {"comment", r.Comment},
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Fields)) {
 		lines = append(lines, [2]string{name, r.Fields[name]})
@@ -46,7 +46,7 @@ func retryParked(t terminal, n *node, key string) error {
 	if err := n.RetryRequest(context.Background(), one.request.ID); err != nil {
 		return err
 	}
-	return n.say(t, one.request, fmt.Sprintf("The close request %s waits for SCOM again; scomconnector outbox shows its progress.", one.request.ID))
+	return n.say(t, one.request, fmt.Sprintf("The close request %s is waiting for SCOM again; scomconnector outbox shows its progress.", one.request.ID))
 }
 
 func retryEvent(t terminal, n *node, e *v1.ParkedEntry) error {
@@ -96,7 +96,7 @@ func retryAll(t terminal, n *node) error {
 func answerRetried(t terminal, n *node, requests []v1.ParkedRequest) error {
 	text := "No close request is parked."
 	if len(requests) > 0 {
-		text = fmt.Sprintf("Close requests that wait for SCOM again: %d; scomconnector outbox shows their progress.", len(requests))
+		text = fmt.Sprintf("Close requests waiting for SCOM again: %d; scomconnector outbox shows their progress.", len(requests))
 	}
 	return n.say(t, v1.ParkedRequestList{Count: len(requests), Requests: requests}, text)
 }

@@ -66,8 +66,8 @@ func (f *files) complete() {
 
 var runCommand = command{
 	group: runGroup, name: "run", short: "run this node until it is stopped",
-	about: `Runs this node until SIGINT or SIGTERM. Then it finishes the requests under way, hands over the leadership and stops within
-10 seconds. A second signal ends it at once.
+	about: `Runs this node until SIGINT or SIGTERM. Then it finishes the requests in progress, fails over if it is the leader, and
+stops within 10 seconds. A second signal stops it at once.
 
 The Primary's file with the cluster's settings is only used at the cluster's first start. After that the nodes share a copy,
 which scomconnector config shows and changes. SIGHUP does the same as scomconnector config reload, and logs the result.`,
@@ -196,7 +196,7 @@ func loadOptions(f files, held bool) (daemon.Options, error) {
 		}
 	}
 	if len(all) > 0 {
-		hint := "scomconnector check shows all of this, and warnings, without starting anything"
+		hint := "scomconnector check lists these errors and all warnings, without starting anything"
 		if f.forbidden() { // check, run by an administrator, would find nothing
 			hint = ownerHint(runtime.GOOS, held)
 		}
@@ -238,7 +238,7 @@ func untilSignal(ctx context.Context, log hclog.Logger, which ...os.Signal) (con
 			select {
 			case s := <-signals:
 				if i > 0 {
-					log.Warn("second signal, ending at once", "signal", s.String())
+					log.Warn("second signal, exiting at once", "signal", s.String())
 					os.Exit(exitFail)
 				}
 				log.Info("stopping", "signal", s.String())

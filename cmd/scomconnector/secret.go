@@ -22,12 +22,12 @@ that they were encrypted for can read them; its key is in the file secret.key ne
 	subs: []command{
 		{
 			name: "set", arg: "KEY", about: "changes a password or key on all nodes of a running cluster, in every entry of the same account. KEY is a key of " +
-				"the settings, with the index or the name of its entry. The secret is typed unseen, or read from standard input with --yes, and is " +
+				"the settings, with the index or the name of its entry. The secret is typed without echo, or read from standard input with --yes, and is " +
 				"encrypted before it is sent",
 			flags: changing(secretSet),
 		},
 		{
-			name: "keygen", about: "makes this node's key file, and prints the public key. Only this account can read the file; if root makes it, " +
+			name: "keygen", about: "creates this node's key file, and prints the public key. Only this account can read the file; if root makes it, " +
 				"only the owner of the node's folder",
 			flags: func(fs *flag.FlagSet) action {
 				node := nodeFileFlag(fs)
@@ -35,8 +35,8 @@ that they were encrypted for can read them; its key is in the file secret.key ne
 			},
 		},
 		{
-			name: "seal", about: "reads a secret, from a terminal without showing it, else from standard input, and prints what to write in its place " +
-				"into the settings. It is sealed for this machine's key and those of --for",
+			name: "seal", about: "reads a secret, from a terminal without showing it, else from standard input, and prints the sealed:... " +
+				"value for the settings. It is sealed (encrypted) for this machine's key and those of --for",
 			flags: func(fs *flag.FlagSet) action {
 				var to list
 				node := nodeFileFlag(fs)
@@ -60,7 +60,8 @@ func secretKeygen(t terminal, keyFile string) error {
 		return err
 	}
 	if _, err := os.Lstat(keyFile); err == nil {
-		return hinted{fmt.Errorf("%s is there already", keyFile), "it is kept, since the secrets that were sealed for it need it; secret seal uses it. To make another key, move this file away first"}
+		return hinted{fmt.Errorf("%s already exists", keyFile),
+			"it is kept, since the secrets that were sealed for it need it; secret seal uses it. To make another key, move this file away first"}
 	}
 	if err := writeNew(keyFile, text); err != nil {
 		return err
@@ -122,12 +123,12 @@ func askSecret(t terminal) (string, error) {
 	case secret == "":
 		return "", hinted{errors.New("no secret was given"), "type it on the terminal, or give it as standard input: < FILE"}
 	case isTerminal(t.in):
-		again, err := hiddenInput(t, "", "Once more")
+		again, err := hiddenInput(t, "", "Type it again")
 		if err != nil {
 			return "", err
 		}
 		if again != secret {
-			return "", hinted{errors.New("the two are not the same"), "nothing was changed; run it again"}
+			return "", hinted{errors.New("the two entries differ"), "nothing was changed; run it again"}
 		}
 	}
 	if n := len(secret); strings.TrimSpace(secret) != secret || n > 2 && secret[0] == secret[n-1] && strings.ContainsAny(secret[:1], `"'`) {

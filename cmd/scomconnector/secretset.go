@@ -100,8 +100,8 @@ func publicKeys(t terminal, n *node) (to []age.Recipient, nodes []string, err er
 			"start or upgrade the Primary or the Secondary, and repeat this command"}
 	}
 	for _, s := range silent {
-		fmt.Fprintf(t.err, "warning: %s. Unless it has the same %s as %s, it cannot decrypt the new secret and is not ready to take over: "+
-			"repeat this command once it is in contact and upgraded.\n", v1.OneLine(s), settings.SecretKeyName, v1.OneLine(nodes[0]))
+		fmt.Fprintf(t.err, "warning: %s. Unless it has the same %s as %s, it cannot decrypt the new secret and is not ready for failover: "+
+			"repeat this command once it is reachable and upgraded.\n", v1.OneLine(s), settings.SecretKeyName, v1.OneLine(nodes[0]))
 	}
 	return to, nodes, nil
 }

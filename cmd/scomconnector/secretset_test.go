@@ -66,7 +66,7 @@ func TestSettingASecretInARunningCluster(t *testing.T) {
 	expect("", "secret set "+password, 1, `^$`, `^error: KEY is not the key of a secret.*\n  ScomServers\[0\].Password \(CONTOSO\\svc-moogsoft at `)
 	expect("", "secret set etcd.password", 1, `^$`, `node.json.*\nhint: .*secret seal`)
 	expect("n\n", set, 1, `^The new secret is encrypted for primary and secondary, and set in:\n  ScomServers\[0\].Password .*\n.*Nothing was changed.\n$`, `^$`)
-	expect(password, set+" --json", 1, `^$`, `nobody has confirmed it\nhint: --yes`)
+	expect(password, set+" --json", 1, `^$`, `it was not confirmed\nhint: add --yes`)
 	expect("\r\n", set+" --yes", 1, ``, `^error: no secret was given`)
 
 	first, _, _ := typed("", "config", "show", "--url", witness)

@@ -9,11 +9,11 @@ import (
 )
 
 var sendCommand = command{
-	group: deliverGroup, name: "send", arg: "ID", short: "send an alert now that the Filter holds back, or send one again",
-	about: `Has the leader send one alert as SCOM shows it now, whatever the Filter says. The Filter stays as it is and holds back
-others like it; later changes of this alert are sent, and its close. ID is the alert's id in SCOM, which scomconnector trace
-shows. Any node can be asked. If SCOM or the destination is away, the cluster keeps the order and carries it out later, also
-after a change of leaders.`,
+	group: deliverGroup, name: "send", arg: "ID", short: "send an alert that was filtered out, or send one again",
+	about: `Sends one alert as SCOM shows it now, even if it is filtered out. Later changes of this alert and its close are sent
+too. The Filter is not changed. ID is the alert's id in SCOM, which scomconnector trace shows. The command works through
+any node. If SCOM or the destination is down, the cluster keeps the request and sends the alert later, also after a
+failover.`,
 	notes: `example: scomconnector send 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
 exit code: 0 if it is delivered, 1 if not or not yet`,
 	flags: func(fs *flag.FlagSet) action {

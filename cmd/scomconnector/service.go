@@ -18,8 +18,9 @@ import (
 
 var serviceCommand = command{
 	group: setUpGroup, name: "service", short: "run this node as a system service",
-	about: `Runs this node as a service of the operating system, which starts it with the machine, restarts it after failures and stops
-it cleanly. With --gateway it is the service of a gateway (scomconnector gateway --help), whose flags install takes.`,
+	about: `Runs this node as a service of the operating system, which starts it with the machine, restarts it after failures and
+stops it cleanly. With --gateway it manages the SDK gateway's service instead, and install takes the flags of
+scomconnector gateway.`,
 	subs: []command{
 		{
 			name: "install", about: "installs the service and does not start it; node.json says which folders and ports it needs. On Linux: the program in " +
@@ -40,11 +41,12 @@ it cleanly. With --gateway it is the service of a gateway (scomconnector gateway
 			}
 		}},
 		{
-			name: "start", about: "starts it, and returns once the node serves; also if it was running already",
-			flags: controls(service.System.Start, service.StartLimit, func(what string) string { return "Started: the " + what + " serves." }),
+			name: "start", about: "starts the service, and returns once the node is ready; succeeds if it is already running",
+			flags: controls(service.System.Start, service.StartLimit, func(what string) string { return "Started: the " + what + " is running." }),
 		},
 		{
-			name: "stop", about: "hands over the leadership, stops the node, and returns once it has ended; also if it was stopped already",
+			name:  "stop",
+			about: "stops the node, after a planned failover if it is the leader, and returns once it has exited; succeeds if it is already stopped",
 			flags: controls(service.System.Stop, service.StopLimit, func(string) string { return "Stopped." }),
 		},
 	},
@@ -56,7 +58,7 @@ func serviceName(fs *flag.FlagSet) (name *string, ofGateway *bool) {
 	name, ofGateway = new(string), new(bool)
 	fs.StringVar(name, "name", service.DefaultName, "`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+
 		service.NameOf("emea"))
-	fs.BoolFunc("gateway", "the service of a gateway, by default called "+service.GatewayName, func(string) error {
+	fs.BoolFunc("gateway", "manage the SDK gateway's service, by default called "+service.GatewayName, func(string) error {
 		if *ofGateway = true; *name == service.DefaultName {
 			*name = service.GatewayName
 		}
@@ -131,7 +133,7 @@ func startCommand(program, name string) string {
 func describe(s *service.Spec, f files) error {
 	node, faults := settings.LoadNode(f.node)
 	if err := faults.Err(); err != nil {
-		return hinted{fmt.Errorf("the settings are not usable:\n%w", err), "scomconnector check shows all of this, and warnings; --node names another file"}
+		return hinted{fmt.Errorf("the settings are not usable:\n%w", err), "scomconnector check lists these errors and all warnings; --node names another file"}
 	}
 	var err error
 	if s.Program, err = thisProgram(); err != nil {
@@ -180,7 +182,7 @@ func controls(do func(service.System, context.Context, string) error, limit time
 		return func(t terminal, _ string) error {
 			what := "node"
 			if *ofGateway {
-				what = "gateway"
+				what = "SDK gateway"
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), limit+10*time.Second)
 			defer cancel()

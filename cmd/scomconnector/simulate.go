@@ -20,32 +20,32 @@ import (
 )
 
 var simulateCommand = command{
-	group: operateGroup, name: "simulate", arg: "[FILE]", short: "what settings would do with the last day's alerts",
-	about: `Tries the settings in FILE, or else the node's own, on the alerts that SCOM has: all open ones, and all that changed in the
-last 24 hours. Says how many would be sent and held back, by which part of the Filter, and which fields of events would change.
-If the settings read SCOM's events, it does the same with those of the last 24 hours and the EventFilter. Nothing is sent and
-nothing is changed.
+	group: operateGroup, name: "simulate", arg: "[FILE]", short: "preview what settings would do with the last day's alerts",
+	about: `Runs the settings in FILE, or else the node's own, on SCOM's alerts: all open ones, and all that changed in the last 24
+hours. It shows how many would be sent or filtered out, by which part of the Filter, and which event fields would
+change. If the settings read SCOM's events, it does the same with those of the last 24 hours and the EventFilter.
+Nothing is sent and nothing is changed.
 
 A running node does this in up to 30 seconds. If this machine's node does not run, and always with --moogsoft, the command
 logs on to SCOM itself, once, with the node's files.`,
 	notes: `example: scomconnector simulate new.json     where new.json is from scomconnector config show --out new.json, and then edited
          scomconnector simulate new.json --alert 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
          scomconnector simulate --moogsoft https://moog.contoso.com
-exit code: 3 if a destination that is sent alerts now would be sent none, or no event any more; with --moogsoft also 3 if
+exit code: 3 if a destination would no longer receive any alert, or any event; with --moogsoft also 3 if
 none of the old connector's alerts would be sent, and 1 if it has none to compare`,
 	flags: func(fs *flag.FlagSet) action {
 		var s simulation
-		fs.BoolVar(&s.query.List, "list", false, "also print each alert, those first that are treated in another way")
-		fs.StringVar(&s.query.Alert, "alert", "", "`ID` try only this alert, and print its event before and after")
+		fs.BoolVar(&s.query.List, "list", false, "also print each alert, first those whose outcome changes")
+		fs.StringVar(&s.query.Alert, "alert", "", "`ID` simulate only this alert, and print its event before and after")
 		m := moogsoftFlags(fs, "compare our events with the old connector's open alerts, which are read through the Graze API")
 		fs.StringVar(&s.filter, "moogsoft-filter", graze.OpenFromSCOM, "`FILTER` selects those alerts (default "+graze.OpenFromSCOM+")")
-		fs.IntVar(&s.limit, "moogsoft-limit", 200, fmt.Sprintf("`N` read at most so many of them, up to %d (default 200)", mostCompared))
+		fs.IntVar(&s.limit, "moogsoft-limit", 200, fmt.Sprintf("`N` read at most this many of them, up to %d (default 200)", mostCompared))
 		return asks(fs, func(t terminal, n *node, file string) (err error) {
 			switch {
 			case s.limit < 1 || s.limit > mostCompared:
 				return usageError{fmt.Errorf("--moogsoft-limit must be 1 to %d", mostCompared)}
 			case s.query.Alert != "" && m.url != "":
-				return usageError{errors.New("--alert and --moogsoft exclude each other")}
+				return usageError{errors.New("--alert and --moogsoft cannot be used together")}
 			}
 			if s.file, s.destination = file, m.destination; file != "" {
 				if s.text, err = settings.ReadBounded(file, settings.MaxFileBytes); err != nil {
@@ -149,7 +149,7 @@ func (s *simulation) outcome(result v1.Simulation) error {
 }
 
 // fates are what becomes of an alert, by whether it is sent now and then.
-var fates = map[[2]bool]string{{true, true}: "sent", {false, false}: "held back", {true, false}: "NO LONGER SENT", {false, true}: "newly sent"}
+var fates = map[[2]bool]string{{true, true}: "sent", {false, false}: "filtered out", {true, false}: "NO LONGER SENT", {false, true}: "newly sent"}
 
 func printSimulatedAlerts(t terminal, destinations []v1.SimulatedDestination, what string) {
 	for _, d := range destinations {
@@ -159,7 +159,7 @@ func printSimulatedAlerts(t terminal, destinations []v1.SimulatedDestination, wh
 		for _, a := range d.Alerts {
 			by := ""
 			if a.Part != "" {
-				by = "; held back by " + v1.OneLine(a.Part)
+				by = "; filtered out by " + v1.OneLine(a.Part)
 			}
 			fmt.Fprintf(t.out, "%-14s  %-36s  %s%s\n", fates[[2]bool{a.SentNow, a.SentThen}], v1.OneLine(a.Alert), v1.AlertTitle(a.Name, a.Host, a.Alert), by)
 		}
@@ -175,7 +175,7 @@ func printSimulatedEvent(t terminal, s v1.Simulation, file string) {
 		for _, a := range d.Alerts {
 			fmt.Fprintf(t.out, "%s\nDestination %s: %s", v1.AlertTitle(a.Name, a.Host, a.Alert), v1.OneLine(d.Name), fates[[2]bool{a.SentNow, a.SentThen}])
 			if a.Part != "" {
-				fmt.Fprintf(t.out, ", held back by %s", v1.OneLine(a.Part))
+				fmt.Fprintf(t.out, ", filtered out by %s", v1.OneLine(a.Part))
 			}
 			if file == "" {
 				fmt.Fprintf(t.out, "\n\nIts event:\n%s\n", prettyEvent(a.EventThen))
@@ -220,9 +220,10 @@ func sendsNothing(s v1.Simulation) bool {
 // printSimulation prints the counts and the warnings or, in full, also why and what. An empty name: the settings in use were tried.
 func printSimulation(t terminal, s v1.Simulation, name string, whole bool) {
 	if s.Tried == 0 {
-		fmt.Fprintf(t.out, "SCOM shows no alert that is open or changed in the last %d hours: there is nothing to try it on.\n", s.Hours)
+		fmt.Fprintf(t.out, "SCOM shows no alert that is open or changed in the last %d hours: there is nothing to simulate.\n", s.Hours)
 	} else {
-		fmt.Fprintf(t.out, "Tried on %d alerts, as if each were new: %d that are open, and %d that changed in the last %d hours.\n", s.Tried, s.Open, s.Tried-s.Open, s.Hours)
+		fmt.Fprintf(t.out, "Simulated %d alerts, as if each were new: %d that are open, and %d that changed in the last %d hours.\n",
+			s.Tried, s.Open, s.Tried-s.Open, s.Hours)
 		if s.More {
 			fmt.Fprintln(t.out, "SCOM has more than these.")
 		}
@@ -235,15 +236,15 @@ func printSimulation(t terminal, s v1.Simulation, name string, whole bool) {
 	switch {
 	case e == nil:
 	case e.Fault != "":
-		fmt.Fprintf(t.out, "\nIt could not be tried on SCOM's events: %s\n", v1.OneLine(e.Fault))
+		fmt.Fprintf(t.out, "\nSCOM's events could not be simulated: %s\n", v1.OneLine(e.Fault))
 	case e.Tried == 0:
-		fmt.Fprintf(t.out, "\nSCOM has no events of the last %d hours: there is nothing to try the EventFilter on.\n", s.Hours)
+		fmt.Fprintf(t.out, "\nSCOM has no events of the last %d hours: the EventFilter cannot be simulated.\n", s.Hours)
 	default:
 		latest := ""
 		if e.More {
 			latest = ", the latest of them"
 		}
-		fmt.Fprintf(t.out, "\nTried on %d events of the last %d hours%s.\n", e.Tried, s.Hours, latest)
+		fmt.Fprintf(t.out, "\nSimulated %d events of the last %d hours%s.\n", e.Tried, s.Hours, latest)
 		printDestinations(t, e.Destinations, e.Tried, "events", name, whole)
 	}
 }
@@ -255,7 +256,7 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, tried int, wha
 		}
 		switch same := d.Held+d.Freed+len(d.Fields) == 0; {
 		case name == "":
-			fmt.Fprintf(t.out, "%d of the %d %s would be sent, and %d held back.\n", d.SentThen, tried, what, tried-d.SentThen)
+			fmt.Fprintf(t.out, "%d of the %d %s would be sent, and %d filtered out.\n", d.SentThen, tried, what, tried-d.SentThen)
 		case same && d.HoldSeconds > 0:
 			fmt.Fprintf(t.out, "%s selects the same %d %s as the settings in use.\n", name, d.SentThen, what)
 		case same:
@@ -267,7 +268,8 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, tried int, wha
 			}
 		}
 		if d.HoldSeconds > 0 {
-			fmt.Fprintf(t.out, "HoldSeconds %g would have spared %d of the %d %s: SCOM had closed them by then.\n", d.HoldSeconds, d.Spared, d.SentThen, what)
+			fmt.Fprintf(t.out, "HoldSeconds %g would have suppressed %d of the %d %s: SCOM had closed them by then.\n",
+				d.HoldSeconds, d.Spared, d.SentThen, what)
 		}
 		for _, w := range d.Warnings {
 			fmt.Fprintf(t.out, "Warning: %s\n", v1.OneLine(w))
@@ -282,22 +284,22 @@ func printCounts(t terminal, tried int, d *v1.SimulatedDestination, name string)
 		fmt.Fprintf(t.out, "%-12s%8d  %*d  %+d\n", what, now, wide, then, then-now)
 	}
 	row("sent", d.SentNow, d.SentThen)
-	row("held back", tried-d.SentNow, tried-d.SentThen)
+	row("filtered out", tried-d.SentNow, tried-d.SentThen)
 	fmt.Fprintln(t.out)
 }
 
 func printChanges(t terminal, d *v1.SimulatedDestination) {
 	if d.Held > 0 {
-		fmt.Fprintf(t.out, "%d that are sent now would be held back:\n", d.Held)
+		fmt.Fprintf(t.out, "%d that are sent now would be filtered out:\n", d.Held)
 	}
 	for _, r := range d.Reasons {
 		fmt.Fprintf(t.out, "  by %s  %d, such as %s\n", v1.OneLine(r.Part), r.Count, v1.OneLine(human.Join(", ", r.Name, r.Host)))
 	}
 	if d.Freed > 0 {
-		fmt.Fprintf(t.out, "%d that are held back now would be sent.\n", d.Freed)
+		fmt.Fprintf(t.out, "%d that are filtered out now would be sent.\n", d.Freed)
 	}
 	if len(d.Fields) > 0 {
-		fmt.Fprintln(t.out, "Of those that are sent both ways, these fields change:")
+		fmt.Fprintln(t.out, "For those that are sent with both settings, these fields change:")
 	}
 	for _, f := range d.Fields {
 		fmt.Fprintf(t.out, "  %s  %d, such as %s -> %s\n", v1.OneLine(f.Field), f.Count, shownValue(f.Now), shownValue(f.Then))

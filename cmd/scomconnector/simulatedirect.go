@@ -39,7 +39,7 @@ func (s *simulation) direct(t terminal, own *settings.Node, status *v1.Status, a
 		return hinted{errors.New("a witness has no account for SCOM"), "run this on the Primary or the Secondary"}
 	}
 	if status != nil && doctor.SparedAccount(*status) != "" {
-		return hinted{errors.New("SCOM refuses the node's log-on, and another one could lock the account"), "scomconnector status says what to do"}
+		return hinted{errors.New("SCOM authentication failed, and logons are paused to avoid a lockout"), "scomconnector status says what to do"}
 	}
 	inUse, tried, name, err := s.settings(own)
 	if err != nil {
@@ -58,7 +58,7 @@ func (s *simulation) direct(t terminal, own *settings.Node, status *v1.Status, a
 	if asJSON {
 		err = printJSON(t, result)
 	} else {
-		why := "No node answers here, so this command has read SCOM itself"
+		why := "No node is running here, so this command has read SCOM itself"
 		if status != nil {
 			why = "This command has read SCOM itself, not through the running node"
 		}
@@ -123,7 +123,7 @@ func (s *simulation) read(ctx context.Context, shown *progress, own *settings.No
 	defer cancel()
 	run, err := delivery.OpenDryRun(ctx, own, inUse, tried)
 	if err != nil {
-		return result, hinted{err, "scomconnector doctor tests each step on the way to SCOM"}
+		return result, hinted{err, "scomconnector doctor tests each step of the connection to SCOM"}
 	}
 	defer run.Close()
 	if s.graze.URL != nil {

@@ -17,10 +17,11 @@ import (
 )
 
 var statusCommand = command{
-	group: operateGroup, name: "status", short: "the state of a running node and of its cluster",
-	about: `Asks a running node for its status and prints it.`,
+	group: operateGroup, name: "status", short: "show the state of delivery, SCOM, the destinations and the nodes",
+	about: `Prints the status of a running node. The first line is OK, DEGRADED or STOPPED with a headline; the cause and the action
+follow. The tables show the destinations, the SCOM servers, the nodes and the pipelines. Times are in UTC.`,
 	notes: `example: scomconnector status --url http://scomc1:8085
-exit code: 0 also if something is wrong; 1 if the node does not answer`,
+exit code: 0 also if something is wrong; 1 if the node is unreachable`,
 	flags: asking(func(t terminal, n *node, _ string) error {
 		s, err := n.Status(context.Background())
 		if err != nil {
@@ -34,9 +35,9 @@ exit code: 0 also if something is wrong; 1 if the node does not answer`,
 }
 
 func printStatus(t terminal, s *v1.Status) error {
-	fmt.Fprintf(t.out, "%s: %s\n", strings.ToUpper(v1.OneLine(string(s.Verdict.Level))), v1.OneLine(s.Verdict.Sentence()))
+	printVerdict(t, s)
 	for _, n := range s.NextTries {
-		now := "Now: scomconnector try " + n.What
+		now := "To retry now: scomconnector try " + n.What
 		if n.Account != "" {
 			now = "Once it is unlocked: scomconnector try " + n.What + " --unlocked"
 		}
@@ -48,7 +49,14 @@ func printStatus(t terminal, s *v1.Status) error {
 	}
 	fmt.Fprintf(t.out, "\nnode %s (%s), leader %s, term %s, settings version %d\ntotal alerts processed: %d%s, parked: %d\n\n",
 		v1.OneLine(s.Node), v1.OneLine(s.Role), orNone(s.Leader), orNone(s.Token), s.Config.Version, s.Totals.Processed, events, s.Parked.Count)
-	w := newTable(t.out, "PIPELINE\tCURSOR\tLAG\tSENT\tPHASE\tLAST ERROR")
+	w := newTable(t.out, "DESTINATION\tTYPE\tSTATE\tDETAIL")
+	for _, d := range page.DestinationStates(s) {
+		row(w, d.Name, d.Product, d.Word, strings.ReplaceAll(d.Detail, " · ", ", "))
+	}
+	printServers(w, s)
+	fmt.Fprintln(w)
+	printMembers(w, s)
+	fmt.Fprintln(w, "\nPIPELINE\tCURSOR\tLAG\tSENT\tPHASE\tLAST ERROR")
 	for _, p := range s.Pipelines {
 		row(w, p.Name, stamp(p.Cursor), behind(p), fmt.Sprint(p.Sent), p.Phase+" "+p.Progress, p.LastError)
 	}
@@ -56,27 +64,6 @@ func printStatus(t terminal, s *v1.Status) error {
 		return err
 	}
 	printFilter(t, s)
-	fmt.Fprintln(w, "\nSCOM SERVER\tSTATE\tIN USE\tLAST ANSWER\tLAST ERROR")
-	for _, c := range s.SCOM {
-		row(w, c.Name, tried(c.State), yes(c.InUse), answered(c.LastOK), lastError(c.LastError, c.LastFailed)+lastTry(c))
-	}
-	what := "MOOG SERVER"
-	if slices.ContainsFunc(s.LAMs, isOther) {
-		what = "DESTINATION"
-	}
-	fmt.Fprintln(w, "\n"+what+"\tSTATE\tIN USE\tLAST ANSWER\tLAST ERROR")
-	for _, l := range s.LAMs {
-		name := l.Name
-		if isOther(l) {
-			name += " (" + l.Type + ")"
-		}
-		row(w, name, tried(l.State), yes(l.InUse), answered(l.LastOK), lastError(l.LastError, l.LastFailed))
-	}
-	fmt.Fprintln(w)
-	printMembers(w, s.Members)
-	if err := w.Flush(); err != nil {
-		return err
-	}
 	printEtcd(t, s.Etcd)
 	if len(s.Maintenance) > 0 {
 		fmt.Fprintf(t.out, "\nin maintenance: %s\n", v1.OneLine(strings.Join(s.Maintenance, ", ")))
@@ -87,12 +74,44 @@ func printStatus(t terminal, s *v1.Status) error {
 		fmt.Fprintf(t.out, "note: %s, %s: %s\n", stamp(n.At), v1.OneLine(n.Node), v1.OneLine(n.Text))
 	}
 	for _, a := range s.Archives {
-		fmt.Fprintf(t.out, "put aside: %s, %s, epoch %d\n", stamp(a.At), v1.OneLine(a.Name), a.Epoch)
+		fmt.Fprintf(t.out, "archived state: %s, %s, epoch %d\n", stamp(a.At), v1.OneLine(a.Name), a.Epoch)
 	}
 	for _, warning := range s.Warnings {
 		fmt.Fprintf(t.out, "warning: %s\n", v1.OneLine(warning))
 	}
 	return nil
+}
+
+// printVerdict prints the headline, the cause and the action, a line each. Scripts may read the level at the start.
+func printVerdict(t terminal, s *v1.Status) {
+	v := s.Verdict
+	headline := cmp.Or(v.Headline, v.Text) // an earlier release has only the sentence
+	if v.Headline != "" && v.Level != v1.OK && !v.Since.IsZero() {
+		headline += fmt.Sprintf(" (for %s, since %s)", human.Duration(s.Time.Sub(v.Since)), stamp(v.Since))
+	}
+	fmt.Fprintf(t.out, "%s: %s\n", strings.ToUpper(v1.OneLine(string(v.Level))), v1.OneLine(headline))
+	if v.Explanation != "" {
+		fmt.Fprintln(t.out, v1.OneLine(v.Explanation))
+	}
+	if v.Do != "" {
+		fmt.Fprintf(t.out, "Action: %s\n", v1.OneLine(v.Do))
+	}
+}
+
+// printServers prints the tables of the destinations' servers and of the SCOM servers.
+func printServers(w io.Writer, s *v1.Status) {
+	what := "MOOG SERVER"
+	if slices.ContainsFunc(s.LAMs, isOther) {
+		what = "DESTINATION SERVER"
+	}
+	fmt.Fprintln(w, "\n"+what+"\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
+	for _, l := range s.LAMs {
+		row(w, l.Name, page.LAMState(s, l), yes(l.InUse), answered(l.LastOK), lastError(l.LastError, l.LastFailed))
+	}
+	fmt.Fprintln(w, "\nSCOM SERVER\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
+	for _, c := range s.SCOM {
+		row(w, c.Name, page.SCOMState(s, c), yes(c.InUse), answered(c.LastOK), lastError(c.LastError, c.LastFailed)+lastTry(c))
+	}
 }
 
 // newTable aligns the rows that are written to it, once it is flushed. The headings are separated by tabs; empty: there are none.
@@ -128,10 +147,10 @@ func lastTry(c v1.Console) string {
 	if c.State != "failing" || !c.LastTry.After(c.LastFailed) {
 		return ""
 	}
-	return " (last tried at " + stamp(c.LastTry) + ")"
+	return " (last retry at " + stamp(c.LastTry) + ")"
 }
 
-// printFilter says how many alerts the Filter holds back, if there is one.
+// printFilter says how many alerts are filtered out, if there is one.
 func printFilter(t terminal, s *v1.Status) {
 	for _, p := range s.Pipelines {
 		if f := p.Filter; !f.Since.IsZero() {
@@ -139,7 +158,7 @@ func printFilter(t terminal, s *v1.Status) {
 			if p.OfEvents() {
 				by, what = "EventFilter", "events"
 			}
-			fmt.Fprintf(t.out, "\nthe %s holds back %d %s of %s, and has let %d through, since %s\n", by, f.Held, what, v1.OneLine(p.Name), f.Passed, stamp(f.Since))
+			fmt.Fprintf(t.out, "\n%s of %s since %s: %d %s filtered out, %d passed\n", by, v1.OneLine(p.Name), stamp(f.Since), f.Held, what, f.Passed)
 		}
 	}
 	for _, h := range s.HeldBack[:min(len(s.HeldBack), 3)] {
@@ -152,7 +171,7 @@ func behind(p v1.Pipeline) string {
 	case p.Phase == "": // nobody reads SCOM, or this node does not know how that goes
 		return "–"
 	case !p.LagKnown:
-		return "unknown: SCOM not read to its end yet"
+		return "unknown until a poll completes"
 	}
 	return fmt.Sprintf("%.1f s", p.LagSeconds)
 }
@@ -172,9 +191,9 @@ func printEtcd(t terminal, e *v1.Etcd) {
 		case p.Fault != "":
 			fmt.Fprintf(t.out, "etcd: %s: %s\n", v1.OneLine(p.URL), v1.OneLine(p.Fault))
 		case p.Alarm != "":
-			fmt.Fprintf(t.out, "etcd: %s complains: %s\n", v1.OneLine(p.URL), v1.OneLine(p.Alarm))
+			fmt.Fprintf(t.out, "etcd: %s: alarm: %s\n", v1.OneLine(p.URL), v1.OneLine(p.Alarm))
 		default:
-			fmt.Fprintf(t.out, "etcd: %s: ok, version %s, answers in %.1f ms, database %s\n",
+			fmt.Fprintf(t.out, "etcd: %s: ok, version %s, responds in %.1f ms, database %s\n",
 				v1.OneLine(p.URL), v1.OneLine(p.Version), p.LatencyMS, human.Size(p.SizeBytes))
 		}
 	}
@@ -187,9 +206,9 @@ func printOutlook(t terminal, s *v1.Status) {
 	}
 	by := "scomconnector takeover"
 	if !s.Takeover.At.IsZero() {
-		by = "by itself at " + stamp(s.Takeover.At) + " if nothing changes, or " + by
+		by = "automatically at " + stamp(s.Takeover.At) + " if nothing changes, or " + by
 	}
-	fmt.Fprintf(t.out, "\ntakeover: %s can lead alone: %s\n", v1.OneLine(s.Node), by)
+	fmt.Fprintf(t.out, "\ntakeover: %s can become the leader without a majority: %s\n", v1.OneLine(s.Node), by)
 	fmt.Fprintf(t.out, "takeover: last contact with a leader: %s\n", stamp(s.Takeover.LastHeard))
 	for _, w := range s.Takeover.Warnings {
 		fmt.Fprintf(t.out, "takeover: warning: %s\n", v1.OneLine(w))
@@ -207,14 +226,6 @@ func printOpen(t terminal, s *v1.Status) {
 		fmt.Fprintf(t.out, "\nparked: %d close requests, %d alerts: scomconnector parked list\n", s.Refused.Count, s.Parked.Count)
 		printParkedEvents(t, s.Parked.Newest[:min(len(s.Parked.Newest), 3)])
 	}
-}
-
-// tried is the state of a server in words.
-func tried(state string) string {
-	if state == "unknown" {
-		return "not known yet"
-	}
-	return state
 }
 
 func orNone(s string) string { return cmp.Or(v1.OneLine(s), "none") }

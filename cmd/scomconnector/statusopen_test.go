@@ -24,7 +24,7 @@ func TestStatusNamesWhatWaitsForAPerson(t *testing.T) {
 	for _, want := range []string{
 		"close requests waiting: 3, the oldest since 2026-01-02 03:04:05Z: scomconnector outbox",
 		"parked: 2 close requests, 4 alerts: scomconnector parked list",
-		"moog1        not known yet  yes     none known yet",
+		"moog1        Unknown  yes     none known yet",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("it lacks %q:\n%s", want, out.String())
@@ -57,9 +57,27 @@ func TestStatusNamesTheCommandThatIsTaken(t *testing.T) {
 	if err := printStatus(terminal{out: &out}, &s); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"holds back; roll back\n", " Now: scomconnector try lam\n", " Once it is unlocked: scomconnector try scom --unlocked\n"} {
+	for _, want := range []string{"holds back; roll back\n", " To retry now: scomconnector try lam\n", " Once it is unlocked: scomconnector try scom --unlocked\n"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("got\n%s\nwant %q", out.String(), want)
+		}
+	}
+}
+
+func TestStatusBeginsWithHeadlineCauseAndAction(t *testing.T) {
+	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	since := now.Add(-4 * time.Minute)
+	for want, v := range map[string]v1.Verdict{
+		"STOPPED: hook is down (for 4 min, since 2026-01-02 03:00:05Z)\nIt returns HTTP 503.\nAction: check it\n\n": {
+			Level: v1.Stopped, Text: "the sentence", Headline: "hook is down", Explanation: "It returns HTTP 503.", Do: "check it", Since: since,
+		},
+		"OK: Delivering\nAll is sent.\n\n": {Level: v1.OK, Text: "the sentence", Headline: "Delivering", Explanation: "All is sent.", Since: since},
+		// An earlier release sends no headline.
+		"DEGRADED: the sentence\nAction: check it\n\n": {Level: v1.Degraded, Text: "the sentence", Do: "check it", Since: since},
+	} {
+		var out strings.Builder
+		if err := printStatus(terminal{out: &out}, &v1.Status{Time: now, Verdict: v}); err != nil || !strings.HasPrefix(out.String(), want) {
+			t.Errorf("got %v\n%s\nwant it to begin with\n%s", err, &out, want)
 		}
 	}
 }

@@ -17,15 +17,15 @@ import (
 )
 
 var takeoverCommand = command{
-	group: operateGroup, name: "takeover", short: "lead although the other nodes are gone",
-	about: `Makes the node that is asked the leader although the other nodes that it needs are gone: the survivor of a pair
-without a witness, or the last one of a pair and a witness. It first asks the other nodes: if one of them leads, the
-takeover is refused even with --force; use transfer then. It says what may be lost, and asks you.`,
+	group: operateGroup, name: "takeover", short: "make a node the leader without a majority",
+	about: `Makes a node the leader although it has no majority: the survivor of a pair without a witness, or the last node of a
+pair with a witness. It first contacts the other nodes. If one of them is the leader, the takeover is refused even with
+--force; use transfer instead. It shows what may be lost, and asks for confirmation.`,
 	notes: `example: scomconnector takeover
          scomconnector takeover --force --yes --url http://scomc2:8085 --token-file operator-token
-exit code: 0 once the node leads, also if it did before; 1 if it was refused`,
+exit code: 0 once the node is the leader, also if it already was; 1 if it was refused`,
 	flags: func(fs *flag.FlagSet) action {
-		force := fs.Bool("force", false, "also if this node is known to lack data; without it the warnings refuse the takeover")
+		force := fs.Bool("force", false, "take over despite warnings, such as that this node lacks data")
 		return changes(fs, func(t terminal, n *node, _ string) error { return takeOver(t, n, *force) })
 	},
 }
@@ -49,11 +49,11 @@ func takeOver(t terminal, n *node, force bool) error {
 	}
 	switch {
 	case l.Leader != s.Node:
-		return hinted{fmt.Errorf("the takeover has ended, but the leader is %s, not %s", orNone(l.Leader), s.Node), "scomconnector status shows more"}
+		return hinted{fmt.Errorf("the takeover has finished, but the leader is %s, not %s", orNone(l.Leader), s.Node), "scomconnector status shows more"}
 	case n.json:
 		return printJSON(t, l)
 	case s.Leader == s.Node:
-		fmt.Fprintf(t.out, "%s leads already; there is nothing to take over.\n", v1.OneLine(s.Node))
+		fmt.Fprintf(t.out, "%s is already the leader; there is nothing to take over.\n", v1.OneLine(s.Node))
 	default:
 		fmt.Fprintln(t.out, leads(l.Leader))
 	}
@@ -62,7 +62,7 @@ func takeOver(t terminal, n *node, force bool) error {
 
 // mayTakeOver asks the other nodes, shows what may be lost, and asks the person. nil: go on.
 func (n *node) mayTakeOver(t terminal, s v1.Status, force bool) error {
-	const instead = "there is nothing to take over: scomconnector transfer makes another node the leader, maintenance keeps one from leading"
+	const instead = "there is nothing to take over: scomconnector transfer makes another node the leader, and maintenance prepares one for a stop"
 	if s.Leader != "" {
 		return hinted{fmt.Errorf("the cluster has a leader: %s", s.Leader), instead}
 	}
@@ -130,9 +130,9 @@ func leaderKnownTo(ctx context.Context, m v1.Member) string {
 
 // printTakeover says what a takeover may cost.
 func printTakeover(t terminal, s v1.Status) {
-	fmt.Fprintf(t.out, "%s would lead alone. Make sure that the other nodes are really down.\n", v1.OneLine(s.Node))
+	fmt.Fprintf(t.out, "%s would become the leader without a majority. Make sure that the other nodes are really down.\n", v1.OneLine(s.Node))
 	if !s.Takeover.At.IsZero() {
-		fmt.Fprintf(t.out, "It takes over by itself at %s if nothing changes.\n", stamp(s.Takeover.At))
+		fmt.Fprintf(t.out, "It takes over automatically at %s if nothing changes.\n", stamp(s.Takeover.At))
 	}
 	for _, line := range page.Loss(s) {
 		fmt.Fprintf(t.out, "  - %s\n", v1.OneLine(line))

@@ -8,15 +8,16 @@ import (
 )
 
 var transferCommand = command{
-	group: operateGroup, name: "transfer", short: "make another node the leader",
-	about: `Makes another node the leader. It continues where the old leader stopped: nothing is lost or repeated. If the
-Primary should stay idle, use maintenance: after a transfer it takes over again by itself (Failback).`,
+	group: operateGroup, name: "transfer", short: "make another node the leader (planned failover)",
+	about: `Makes another node the leader in a planned failover. It continues where the old leader stopped, so nothing is lost or
+sent twice. To keep the Primary on standby, use maintenance instead: after a transfer it becomes the leader again
+automatically (Failback).`,
 	notes: `example: scomconnector transfer --to secondary
-exit code: 0 once that node leads; 1 if it was refused`,
+exit code: 0 once that node is the leader; 1 if it was refused`,
 	flags: func(fs *flag.FlagSet) action {
 		var o v1.TransferOrder
-		fs.StringVar(&o.To, "to", "", "`NODE` the node that should lead; not needed if only one other could")
-		fs.BoolVar(&o.Force, "force", false, "also if that node does not reach SCOM or a destination, or has another password; all other refusals remain")
+		fs.StringVar(&o.To, "to", "", "`NODE` the new leader; not needed if there is only one standby")
+		fs.BoolVar(&o.Force, "force", false, "even if that node cannot reach SCOM or a destination, or has a different password; all other checks still apply")
 		return changes(fs, func(t terminal, n *node, _ string) error {
 			l, err := n.Transfer(context.Background(), o)
 			if err != nil {
@@ -31,5 +32,5 @@ func leads(node string) string {
 	if node == "" {
 		return "No leader is known."
 	}
-	return v1.OneLine(node) + " leads."
+	return v1.OneLine(node) + " is the leader."
 }

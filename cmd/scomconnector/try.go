@@ -9,21 +9,20 @@ import (
 )
 
 var tryCommand = command{
-	group: deliverGroup, name: "try", arg: "lam|scom", short: "try a destination or SCOM that is away now, and show the result",
-	about: `Has the leader try an unreachable destination or SCOM console now instead of at the end of its pause, and
-shows the result. Takes up to 30 seconds. Any node can be asked. At most one try in 5 seconds. scomconnector status
-shows when the leader tries each by itself.
+	group: deliverGroup, name: "try", arg: "lam|scom", short: "retry a destination or SCOM server that is down, without waiting",
+	about: `Makes the leader retry a destination or SCOM server that is down now, and shows the result. This takes up to 30 seconds,
+works through any node, and is limited to once in 5 seconds. scomconnector status shows the next automatic retry.
 
-  lam     the destinations, of any type, that accept nothing
-  scom    the SCOM consoles that cannot be read`,
+  lam     the destinations, of any type, that are down
+  scom    the SCOM servers that are down`,
 	notes: `example: scomconnector try lam
-exit code: 0 if it works, 1 if it does not or could not be tried`,
+exit code: 0 if it works, 1 if it fails or could not be retried`,
 	flags: func(fs *flag.FlagSet) action {
-		unlocked := fs.Bool("unlocked", false, "with scom: confirm that the account whose log-on SCOM refused was unlocked, or its password corrected "+
-			"in the directory. Without this, a refused log-on is not tried, since one too many locks the account")
+		unlocked := fs.Bool("unlocked", false, "with scom: confirm that the account was unlocked, or its password corrected in the directory. "+
+			"Without this flag, a failed logon is not retried, to avoid a lockout")
 		return asks(fs, func(t terminal, n *node, what string) error {
 			if what != v1.TryLAM && what != v1.TrySCOM {
-				return usageError{fmt.Errorf("try %q: accepted are lam and scom", clip(what, 40))}
+				return usageError{fmt.Errorf("try %q: expected lam or scom", clip(what, 40))}
 			}
 			tried, err := n.Try(context.Background(), v1.TryOrder{What: what, Unlocked: *unlocked})
 			if err != nil {

@@ -19,12 +19,13 @@ import (
 )
 
 var upgradeCommand = command{
-	group: operateGroup, name: "upgrade-check", short: "which node to upgrade next, so that nothing is interrupted",
-	about: `Says which node of a running cluster to upgrade next, so that alerts keep flowing: first the standby, then the witness,
-and last the leader, which hands over when it is stopped. Asks the cluster and changes nothing. Run it before each node:
-it waits until the one before is back, has caught up and has its vote. Ask a node that is not stopped.
-Also checks that the new version can read the stored state and the settings in use, and prints the cure if it cannot.
-To go back, run the newer program with --to and the earlier release.`,
+	group: operateGroup, name: "upgrade-check", short: "show which node to upgrade next in a rolling upgrade",
+	about: `Shows which node of a running cluster to upgrade next, so that alerts keep flowing: first the standby, then the witness,
+and last the leader, which fails over when it is stopped. It changes nothing. Run it before each node, against a node
+that is running: it waits until the previous node has rejoined, caught up and got its vote.
+
+It also checks that the new version can read the stored state and the settings in use, and prints what to do if not. To
+downgrade, run the newer program with --to and the earlier release.`,
 	notes: `example: scomconnector upgrade-check --url http://scomc1.contoso.com:8085
 exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, or the version is not compatible`,
 	flags: func(fs *flag.FlagSet) action {
@@ -122,7 +123,8 @@ func nextUpgrade(s v1.Status, unready map[string]string, to string) upgrade {
 	if next.Node == s.Leader {
 		for _, m := range s.Members {
 			if m.Node != next.Node && m.Role != string(cluster.Witness) && m.Maintenance {
-				u.Wait = fmt.Sprintf("%s leads, and %s, which should take over, is in maintenance: end that first (scomconnector maintenance leave %[2]s)", next.Node, m.Node)
+				u.Wait = fmt.Sprintf("%s is the leader, and the standby %s is in maintenance: end that first (scomconnector maintenance leave %[2]s)",
+					next.Node, m.Node)
 				return u
 			}
 		}
@@ -151,13 +153,13 @@ func notYet(s v1.Status, unready map[string]string) string {
 	for _, m := range s.Members {
 		switch {
 		case m.Fault != "":
-			return fmt.Sprintf("%s is out of contact (%s): start it, or find out why", m.Node, m.Fault)
+			return fmt.Sprintf("%s is unreachable (%s): start it, or find out why", m.Node, m.Fault)
 		case unheard(m, s):
-			return fmt.Sprintf("nothing was heard from %s since you asked: is it running?", m.Node)
+			return fmt.Sprintf("%s has not responded since this command started: is it running?", m.Node)
 		case !m.Voter && m.Part != "":
-			return m.Node + " does not reach the etcd: fix the network between them"
+			return m.Node + " cannot reach etcd: fix the network between them"
 		case !m.Voter:
-			return m.Node + " has no vote yet: it is catching up, as a rule for a few seconds"
+			return m.Node + " has no vote yet: it is catching up, usually for a few seconds"
 		case m.Behind > behindLimit:
 			return fmt.Sprintf("%s is %d log entries behind: it is catching up", m.Node, m.Behind)
 		case unready[m.Node] != "":
@@ -185,24 +187,24 @@ func (u *upgrade) print(t terminal, s v1.Status) {
 	for _, m := range s.Members {
 		mark := ""
 		if m.Node == s.Leader {
-			mark = ", leads"
+			mark = ", leader"
 		}
 		fmt.Fprintf(t.out, "  %-12s %s%s\n", v1.OneLine(m.Node), cmp.Or(v1.OneLine(m.Version), "version unknown"), mark)
 	}
 	u.printCompatibility(t)
 	switch {
 	case u.Wait != "":
-		fmt.Fprintln(t.out, "Stop none yet:", human.Sentence(v1.OneLine(u.Wait)))
+		fmt.Fprintln(t.out, "Do not stop a node yet:", human.Sentence(v1.OneLine(u.Wait)))
 		return
 	case u.Next == "":
 		fmt.Fprintf(t.out, "All nodes run %s; nothing is left to do.\n", u.To)
 		return
 	case u.Leads && len(s.Members) == 1:
-		fmt.Fprintf(t.out, "Stop next: %s. It is the only node: alerts wait in SCOM until it is back, and arrive late.\n", v1.OneLine(u.Next))
+		fmt.Fprintf(t.out, "Stop next: %s. It is the only node: alerts wait in SCOM until it runs again, and arrive late.\n", v1.OneLine(u.Next))
 	case u.Leads:
-		fmt.Fprintf(t.out, "Stop next: %s. It leads, and hands over when it is stopped: nothing is lost or sent twice.\n", v1.OneLine(u.Next))
+		fmt.Fprintf(t.out, "Stop next: %s. It is the leader, and fails over when it is stopped: nothing is lost or sent twice.\n", v1.OneLine(u.Next))
 	default:
-		fmt.Fprintf(t.out, "Stop next: %s. It does not lead, so alerts are not affected.\n", v1.OneLine(u.Next))
+		fmt.Fprintf(t.out, "Stop next: %s. It is not the leader, so alerts are not affected.\n", v1.OneLine(u.Next))
 	}
 	fmt.Fprint(t.out, `There install the new package, which restarts the service. Without a package, in the folder of the unpacked new program, with the flags
 that the service was first installed with, if any (--account, --name, --node):

@@ -52,12 +52,12 @@ func TestNoNodeIsStoppedWhileTheClusterIsNotWhole(t *testing.T) {
 	unready := map[string]string{}
 	for want, change := range map[string]func(*v1.Status){
 		"the cluster has no leader":                func(s *v1.Status) { s.Leader = "" },
-		"secondary is out of contact (no answer)":  func(s *v1.Status) { s.Members[1].Fault = "no answer" },
-		"nothing was heard from secondary":         func(s *v1.Status) { s.Members[1].LastContact = sceneTime },
+		"secondary is unreachable (no answer)":     func(s *v1.Status) { s.Members[1].Fault = "no answer" },
+		"secondary has not responded":              func(s *v1.Status) { s.Members[1].LastContact = sceneTime },
 		"secondary has no vote yet":                func(s *v1.Status) { s.Members[1].Voter = false },
 		"secondary is 5000 log entries behind":     func(s *v1.Status) { s.Members[1].Behind = 5000 },
 		"witness is not ready: it reads its store": func(*v1.Status) { unready["witness"] = "it reads its store" },
-		"primary leads, and secondary, which shoul": func(s *v1.Status) {
+		"primary is the leader, and the standby": func(s *v1.Status) {
 			s.Members[1].Maintenance = true
 			s.Members[1].Version, s.Members[2].Version = "2", "2"
 		},

@@ -117,7 +117,7 @@ func control(ctx context.Context, verb, name string) error {
 	if run(ctx, "journalctl", "--sync") == nil {
 		said, _ := exec.CommandContext(ctx, "journalctl", "--quiet", "--no-pager", "--output=cat", "--since=@"+strconv.FormatInt(since.Unix(), 10), "_SYSTEMD_UNIT="+name+".service").Output()
 		if words := lastWords(string(said)); words != "" {
-			return errors.New("the service ended as it started, and systemd goes on trying. It said:\n" + words)
+			return errors.New("the service exited while starting, and systemd keeps restarting it. Its output:\n" + words)
 		}
 	}
 	return err

@@ -18,7 +18,7 @@ import (
 	"scomconnector/poller/retry"
 )
 
-const description = "Carries alerts from Microsoft SCOM to Moogsoft and other destinations, and closes back."
+const description = "Forwards alerts from Microsoft SCOM to Moogsoft and other destinations, and close requests to SCOM."
 
 // Host is this machine's service manager.
 func Host() System { return scm{} }
@@ -130,15 +130,15 @@ func (p *windowsPlan) configure(made *mgr.Service, tell func(string)) error {
 	}{
 		{"describe it", func() error { return set(windows.SERVICE_CONFIG_DESCRIPTION, unsafe.Pointer(&said)) }},
 		{"start it with the machine, delayed", func() error { return set(windows.SERVICE_CONFIG_DELAYED_AUTO_START_INFO, unsafe.Pointer(&late)) }},
-		{"give it an identity of its own", func() error { return set(windows.SERVICE_CONFIG_SERVICE_SID_INFO, unsafe.Pointer(&known)) }},
+		{"give it a service SID", func() error { return set(windows.SERVICE_CONFIG_SERVICE_SID_INFO, unsafe.Pointer(&known)) }},
 		{"restart it after failures", func() error { return made.SetRecoveryActions(actions, uint32(recoveryReset.Seconds())) }},
-		{"restart it after ends with an error", func() error { return made.SetRecoveryActionsOnNonCrashFailures(true) }},
-		{"let it hand over at Windows' shutdown", func() error { return set(windows.SERVICE_CONFIG_PRESHUTDOWN_INFO, unsafe.Pointer(&wait)) }},
+		{"restart it when it exits with an error", func() error { return made.SetRecoveryActionsOnNonCrashFailures(true) }},
+		{"give it time to fail over when Windows shuts down", func() error { return set(windows.SERVICE_CONFIG_PRESHUTDOWN_INFO, unsafe.Pointer(&wait)) }},
 	} {
 		tell(part.what)
 		err := part.set()
 		if errors.Is(err, windows.ERROR_INVALID_LEVEL) {
-			tell("  this system does not know that")
+			tell("  this system does not support that")
 			continue
 		}
 		if err != nil {
@@ -254,13 +254,13 @@ func reach(ctx context.Context, s *mgr.Service, want svc.State) error {
 	for {
 		now, err := s.Query()
 		if err != nil {
-			return fmt.Errorf("ask how %s is: %w", s.Name, err)
+			return fmt.Errorf("query the state of %s: %w", s.Name, err)
 		}
 		switch {
 		case now.State == want:
 			return nil
 		case want == svc.Running && now.State == svc.Stopped:
-			return fmt.Errorf("%s has ended at once: its log, and the event log Application, say why", s.Name)
+			return fmt.Errorf("%s exited at once: its log, and the event log Application, say why", s.Name)
 		}
 		if !retry.Sleep(ctx, 200*time.Millisecond) {
 			return fmt.Errorf("%s is not there yet: %w", s.Name, ctx.Err())

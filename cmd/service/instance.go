@@ -22,7 +22,7 @@ func CheckConnectorName(connector string) error {
 		return fmt.Errorf("%q cannot name a connector: use up to 32 small letters, digits and hyphens, such as emea", connector)
 	}
 	if NameOf(connector) == GatewayName {
-		return fmt.Errorf("%q cannot name a connector: %s is the service of a gateway", connector, GatewayName)
+		return fmt.Errorf("%q cannot name a connector: %s is the SDK gateway's service", connector, GatewayName)
 	}
 	return nil
 }

@@ -189,10 +189,10 @@ func packagedInstall(s Spec, f Former, accountKnown, booted bool) (*linuxPlan, e
 		p.do("the package's unit is enough for this node", "rm", "-f", dropIn)
 	}
 	if f.text != "" {
-		p.do("the unit of the time before the package, which would win over the package's", "rm", "-f", oldUnit)
+		p.do("the unit from before the package was installed, which would override the package's", "rm", "-f", oldUnit)
 	}
 	if booted {
-		p.do("tell systemd", "systemctl", "daemon-reload")
+		p.do("reload systemd", "systemctl", "daemon-reload")
 		p.do("start it with the machine", "systemctl", "reenable", DefaultName)
 	}
 	return p, nil

@@ -80,11 +80,11 @@ func installNode(ctx context.Context, m *mgr.Mgr, s Spec, tell func(string)) err
 func replaceProgram(ctx context.Context, there *mgr.Service, s Spec, tell func(string)) error {
 	now, err := there.Query()
 	if err != nil {
-		return fmt.Errorf("ask how %s is: %w", s.Name, err)
+		return fmt.Errorf("query the state of %s: %w", s.Name, err)
 	}
 	was, err := commandOf(there)
 	if err != nil {
-		return fmt.Errorf("ask what %s runs: %w", s.Name, err)
+		return fmt.Errorf("query the command of %s: %w", s.Name, err)
 	}
 	runs := wasRunning(s, s.Name) || now.State != svc.Stopped
 	if command := withProgram(was, s.Program); command != was {
@@ -133,7 +133,7 @@ func startAgain(ctx context.Context, there *mgr.Service, s Spec, tell func(strin
 func pause(ctx context.Context, there *mgr.Service, s Spec) error {
 	now, err := there.Query()
 	if err != nil {
-		return fmt.Errorf("ask how %s is: %w", there.Name, err)
+		return fmt.Errorf("query the state of %s: %w", there.Name, err)
 	}
 	if now.State == svc.Stopped {
 		return nil

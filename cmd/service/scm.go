@@ -123,7 +123,7 @@ func (p *windowsPlan) left() (lines []string) {
 	return append(lines, "to open the firewall: "+p.firewall())
 }
 
-var errUnasked = errors.New("the node has ended without being told to")
+var errUnasked = errors.New("the node exited unexpectedly")
 
 // ending returns what the event log is told about the end of a service, and whether the service manager starts it again. A node that was
 // told to stop stays stopped, whatever its result.

@@ -77,7 +77,7 @@ func linuxInstall(s Spec, accountKnown bool) (*linuxPlan, error) {
 	}
 	p.prepare(s, accountKnown)
 	p.steps = append(p.steps, step{why: "the unit", file: path.Join(unitDir, s.Name+".service"), text: Unit(s)})
-	p.do("tell systemd", "systemctl", "daemon-reload")
+	p.do("reload systemd", "systemctl", "daemon-reload")
 	p.do("start it with the machine", "systemctl", "enable", s.Name)
 	return p, nil
 }
@@ -89,7 +89,7 @@ func (p *linuxPlan) do(why string, command ...string) {
 // prepare makes the account, and the folders with their owners.
 func (p *linuxPlan) prepare(s Spec, accountKnown bool) {
 	if !accountKnown {
-		p.do("an account for it alone, without a log-on", "useradd", "--system", "--user-group", "--no-create-home",
+		p.do("a dedicated account that cannot log on", "useradd", "--system", "--user-group", "--no-create-home",
 			"--home-dir", s.DataDir, "--shell", "/usr/sbin/nologin", s.Account)
 	}
 	owner := s.Account + ":"
@@ -120,7 +120,7 @@ func linuxUninstall(name string) (*linuxPlan, error) {
 	return &linuxPlan{steps: []step{
 		{why: "stop it, and no longer start it with the machine", command: []string{"systemctl", "disable", "--now", name}},
 		{why: "the unit", command: []string{"rm", "-f", path.Join(unitDir, name+".service")}},
-		{why: "tell systemd", command: []string{"systemctl", "daemon-reload"}},
+		{why: "reload systemd", command: []string{"systemctl", "daemon-reload"}},
 	}, after: "Removed. Settings, data, the program and the account are left as they are.\n"}, nil
 }
 
@@ -192,25 +192,25 @@ func Unit(s Spec) string {
 
 // unit is the text of a unit that begins with the comment. conditions are more lines for [Unit], and prepare those for [Service].
 func (s *Spec) unit(comment, conditions, prepare string) string {
-	about := cmp.Or(s.About, "scomconnector: alerts from Microsoft SCOM to Moogsoft and other destinations, closes back")
+	about := cmp.Or(s.About, "scomconnector: forwards alerts from Microsoft SCOM to Moogsoft and other destinations")
 	var b strings.Builder
 	fmt.Fprintf(&b, `%s
 [Unit]
 Description=%s
 Wants=network-online.target
 After=network-online.target
-# It is tried again for ever: who is paged wants it back, however long the cause lasts.
+# Never stop restarting the service, however long the cause lasts.
 StartLimitIntervalSec=0
 %s
 [Service]
 Type=notify
 ExecStart=%s
 %s%sUser=%s
-# Whatever its exit code: a crash of Go, and what systemd's watchdog ends, have the 2 of wrong flags.
+# Restart on any exit code: a Go panic and a watchdog kill exit with 2, as wrong flags do.
 Restart=always
 RestartSec=5
 TimeoutStartSec=%d
-# A planned stop finishes the batch in flight and hands over within 10 s.
+# A planned stop finishes the batch in flight and fails over within 10 s.
 TimeoutStopSec=%d
 WatchdogSec=60
 LimitNOFILE=65536

@@ -72,11 +72,11 @@ func reachable(address string) (u *url.URL, why string) {
 	case strings.EqualFold(host, "http"), strings.EqualFold(host, "https"):
 		return u, "begins with " + strings.ToLower(host) + ":// twice"
 	case err == nil && ip.IsUnspecified():
-		return u, host + " is not an address that can be reached"
+		return u, host + " is not a reachable address"
 	case err != nil && strings.Trim(host, "0123456789.") == "":
 		return u, host + " is neither an IP address nor a name"
 	case strings.ContainsAny(host, ",;|"):
-		return u, Clip(host) + " is more than one host: each needs an entry of its own"
+		return u, Clip(host) + " is more than one host: each needs its own entry"
 	}
 	return u, ""
 }

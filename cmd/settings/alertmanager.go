@@ -20,7 +20,7 @@ func alertmanagerType() destinationType {
 			e.checkBasic(r, path)
 			e.checkHeaders(r, path)
 			if slices.Contains(e.Streams, StreamEvents) && !r.faulted(path+".Streams") {
-				r.fault(path+".Streams", `["alerts"]`, "names events, which never end, so that Alertmanager could not resolve them")
+				r.fault(path+".Streams", `["alerts"]`, "includes events, which are never closed, so Alertmanager could not resolve them")
 			}
 		},
 		kind: func(e *DestinationEntry, _ string) (publisher.Kind, error) {

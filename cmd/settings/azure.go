@@ -52,7 +52,7 @@ func (e *DestinationEntry) checkAzure(r *reader, path string) {
 	}
 	for key, link := range map[string]string{"Url": e.Url, "Authority": e.Authority} {
 		if strings.HasPrefix(link, "http://") {
-			r.fault(path+"."+key, "an address that begins with https://", "begins with http://, which Azure does not take")
+			r.fault(path+"."+key, "an address that begins with https://", "begins with http://, which Azure does not accept")
 		}
 	}
 	ways := 0

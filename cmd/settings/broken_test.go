@@ -132,7 +132,7 @@ var brokenNodes = []broken{
 		`node.json:12: Meber: unknown key; the nearest known key is Members`,
 	}},
 	{"", `"NodeID": "again",`, []string{
-		`node.json:12: NodeID: is given twice, first on line 2: remove one`,
+		`node.json:12: NodeID: appears twice, first on line 2: remove one`,
 	}},
 	{"", `"AlertPollCycleTime": 45,`, []string{
 		`node.json:12: AlertPollCycleTime: belongs in SCOMConnectorConfig.json, not in this file`,
@@ -156,7 +156,7 @@ var brokenNodes = []broken{
 		`node.json:2: NodeID: no entry of Members has the NodeID "Primary": Members[0] has "primary", and letter case counts`,
 	}},
 	{`"Role": "Primary",`, `"Role": "Boss",`, []string{
-		`node.json:3: Role: "Boss" is none of the possible words (accepted: Primary, Secondary, Witness)`,
+		`node.json:3: Role: "Boss" is not a valid value (accepted: Primary, Secondary, Witness)`,
 	}},
 	{`"Role": "Primary",`, `"Role": "Secondary",`, []string{
 		`node.json:3: Role: is Secondary, but Members[0].Role says Primary`,
@@ -218,12 +218,12 @@ var brokenNodes = []broken{
 	}},
 	{"", `"DataDirr": 1, "Timing": "slow",`, []string{
 		`node.json:12: DataDirr: unknown key; the nearest known key is DataDir`,
-		`node.json:12: Timing: "slow" is none of the possible words (accepted: lan, fast, relaxed)`,
+		`node.json:12: Timing: "slow" is not a valid value (accepted: lan, fast, relaxed)`,
 	}},
 	{`{"NodeID": "witness", "Role": "Witness", "ClusterAddress": "127.0.0.1:8090"},
 	],`, `],
 	"Timing": "fast",`, []string{
-		`node.json:11: Timing: with fast, a pair without a witness could mistake a slow partner for a lost one (accepted: lan, relaxed)`,
+		`node.json:11: Timing: with fast, a pair without a witness could mistake a slow node for a failed one (accepted: lan, relaxed)`,
 	}},
 	{`{"NodeID": "witness", "Role": "Witness", "ClusterAddress": "127.0.0.1:8090"},
 	],`, `],
@@ -231,7 +231,7 @@ var brokenNodes = []broken{
 		`node.json:11: ClaimDir: PairTakeover claim needs a folder that both nodes reach`,
 	}},
 	{"", `"Coordination": "etcd",`, []string{
-		`node.json:7: Members: with Coordination etcd there is no Witness, since the etcd decides: remove it`,
+		`node.json:7: Members: with Coordination etcd there is no Witness, since etcd elects the leader: remove it`,
 		`node.json:12: Etcd.Endpoints: Coordination etcd needs the addresses of your etcd, such as https://etcd1.contoso.com:2379`,
 	}},
 	{"", `"TakeoverAfter": 4,`, []string{
@@ -244,10 +244,10 @@ var brokenNodes = []broken{
 		`node.json:12: Etcd.TTLSeconds: 61 is too large (accepted: 3 to 60 seconds)`,
 		`node.json:12: Etcd.Password: must say where the secret is kept, and not be the secret itself (accepted: env:NAME, file:PATH, sealed:..., plain:TEXT)`,
 		`node.json:12: Etcd.Endpoints[0]: is not a web address (accepted: an address that begins with http:// or https://)`,
-		`warning: node.json:12: Etcd.Endpoints: is not used, since Coordination is raft: if the etcd should decide, set Coordination to etcd`,
+		`warning: node.json:12: Etcd.Endpoints: is not used, since Coordination is raft: to use etcd, set Coordination to etcd`,
 	}},
 	{"", `"Tls": {"CertFile": "a.crt"},`, []string{
-		`node.json:12: Tls: CertFile and KeyFile belong together: one of them is missing`,
+		`node.json:12: Tls: CertFile and KeyFile must be set together: one of them is missing`,
 	}},
 	{"", `"Tls": {"RequireClientCert": true},`, []string{
 		`node.json:12: Tls.RequireClientCert: also needs CertFile, KeyFile and CaFile`,
@@ -262,8 +262,8 @@ var brokenNodes = []broken{
 		`node.json:12: Auth: must be an object, not text (accepted: an object: { ... })`,
 	}},
 	{"", `"Log": {"Level": "LOUD", "Format": "xml", "MaxSizeMB": 0, "MaxBackups": "0"},`, []string{
-		`node.json:12: Log.Level: "LOUD" is none of the possible words (accepted: OFF, FATAL, ERROR, WARN, INFO, DEBUG, ALL)`,
-		`node.json:12: Log.Format: "xml" is none of the possible words (accepted: text, json)`,
+		`node.json:12: Log.Level: "LOUD" is not a valid value (accepted: OFF, FATAL, ERROR, WARN, INFO, DEBUG, ALL)`,
+		`node.json:12: Log.Format: "xml" is not a valid value (accepted: text, json)`,
 		`node.json:12: Log.MaxSizeMB: 0 is too small (accepted: 1 to 1000)`,
 		`node.json:12: Log.MaxBackups: 0 is too small (accepted: 1 to 100)`,
 	}},

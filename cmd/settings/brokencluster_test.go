@@ -92,7 +92,7 @@ var brokenClusters = []broken{
 		`SCC.json:3: ScomServers[0].ServicePrincipalName: is only used with Auth kerberos: remove it`,
 	}},
 	{`"env:SCOM"`, `"env:SCOM", "Auth": "basic"`, []string{
-		`SCC.json:3: ScomServers[0].Auth: "basic" is none of the possible words (accepted: network, windows, kerberos)`,
+		`SCC.json:3: ScomServers[0].Auth: "basic" is not a valid value (accepted: network, windows, kerberos)`,
 	}},
 	{`"env:SCOM"`, `"env:SCOM", "Priority": -1`, []string{
 		`SCC.json:3: ScomServers[0].Priority: -1 is too small (accepted: 0 for last, or 1 to 1000)`,
@@ -135,13 +135,13 @@ var brokenClusters = []broken{
 		`SCC.json:6: MoogServers[0].Password: is empty although there is a Username (accepted: env:NAME, file:PATH, sealed:..., plain:TEXT)`,
 	}},
 	{`"MoogUrl": "https://moog/events/scom"`, `"MoogUrl": "https://moog/", "ClientCertFile": "c.crt"`, []string{
-		`SCC.json:6: MoogServers[0]: ClientCertFile and ClientKeyFile belong together: one of them is missing`,
+		`SCC.json:6: MoogServers[0]: ClientCertFile and ClientKeyFile must be set together: one of them is missing`,
 	}},
 	{`"MoogUrl": "https://moog/events/scom"`, `"MoogUrl": "https://moog/", "Destination": "a/b"`, []string{
 		`SCC.json:6: MoogServers[0].Destination: "a/b" cannot be used as a name (accepted: 1 to 64 of the characters A-Z a-z 0-9 . _ -)`,
 	}},
 	{`"MoogUrl": "https://moog/events/scom"`, `"MoogUrl": "https://moog/", "PreviousName": "default"`, []string{
-		`SCC.json:6: MoogServers[0].PreviousName: "default" is still the name of a destination, which keeps its position`,
+		`SCC.json:6: MoogServers[0].PreviousName: "default" is still the name of a destination, which keeps its cursor`,
 	}},
 	{`"MoogUrl": "https://moog/events/scom"},`, `"MoogUrl": "https://moog/"},
 		{"MoogUrl": "https://moog/"},`, []string{
@@ -172,7 +172,7 @@ var brokenClusters = []broken{
 		`SCC.json:8: MinPollCycleTime: 0.4 is too small (accepted: 0.5 to 3600 seconds)`,
 	}},
 	{"", `"IsActiveEventPolling": true,`, []string{
-		`SCC.json:8: IsActiveEventPolling: no server in ScomServers has events: a web console has alerts only. Set Api of a management server to "sdk", or Url to a gateway's address (scomconnector gateway) (accepted: false, or true with a server that has events)`,
+		`SCC.json:8: IsActiveEventPolling: no server in ScomServers has events: a web console has alerts only. Set Api of a management server to "sdk", or Url to an SDK gateway's address (scomconnector gateway) (accepted: false, or true with a server that has events)`,
 	}},
 	{"", `"IsActiveAlertPolling": false,`, []string{
 		`warning: SCC.json:8: IsActiveAlertPolling: is false: no alert is read from SCOM`,
@@ -215,10 +215,10 @@ var brokenClusters = []broken{
 		`SCC.json:8: MaxPayloadSizeInMB: 101 is too large (accepted: 0.01 to 100)`,
 	}},
 	{"", `"PollCriteriaDateFormat": "MM/dd/yyyy HH:mm:ss",`, []string{
-		`warning: SCC.json:8: PollCriteriaDateFormat: is not used: requests to SCOM have UTC times in ISO format; if a console refuses that, set CriteriaDateForm to "space"`,
+		`warning: SCC.json:8: PollCriteriaDateFormat: is not used: requests to SCOM have UTC times in ISO format; if a console rejects that, set CriteriaDateForm to "space"`,
 	}},
 	{"", `"CriteriaDateForm": "us",`, []string{
-		`SCC.json:8: CriteriaDateForm: "us" is none of the possible words (accepted: iso, space)`,
+		`SCC.json:8: CriteriaDateForm: "us" is not a valid value (accepted: iso, space)`,
 	}},
 	{"", `"ConnectorUrl": "vip",`, []string{
 		`SCC.json:8: ConnectorUrl: is not a web address (accepted: an address that begins with http:// or https://)`,
@@ -228,7 +228,7 @@ var brokenClusters = []broken{
 		`SCC.json:8: SettleSeconds: -1 is too small (accepted: 0 to 3600 seconds)`,
 	}},
 	{"", `"FirstStart": "never", "InitialLookback": "169h",`, []string{
-		`SCC.json:8: FirstStart: "never" is none of the possible words (accepted: open, now)`,
+		`SCC.json:8: FirstStart: "never" is not a valid value (accepted: open, now)`,
 		`SCC.json:8: InitialLookback: 169h is too large (accepted: 0 to 604800 seconds, that is 168h)`,
 	}},
 	{"", `"MaxBatchEvents": 0,`, []string{
@@ -268,11 +268,11 @@ var brokenClusters = []broken{
 		`SCC.json:8: CallbackActions: is not such an object (accepted: an object of numbers from 0 to 255)`,
 	}},
 	{"", `"CloseUnhealthyMonitor": "close",`, []string{
-		`SCC.json:8: CloseUnhealthyMonitor: "close" is none of the possible words (accepted: report, reset)`,
+		`SCC.json:8: CloseUnhealthyMonitor: "close" is not a valid value (accepted: report, reset)`,
 	}},
 	{"", `"CloseWaitSeconds": 31, "CloseUnknownIds": "maybe",`, []string{
 		`SCC.json:8: CloseWaitSeconds: 31 is too large (accepted: 0 to 30 seconds)`,
-		`SCC.json:8: CloseUnknownIds: "maybe" is none of the possible words (accepted: accept, refuse)`,
+		`SCC.json:8: CloseUnknownIds: "maybe" is not a valid value (accepted: accept, refuse)`,
 	}},
 	{"", `"OutboxMaxEntries": 0, "OutboxMaxMB": 0,`, []string{
 		`SCC.json:8: OutboxMaxEntries: 0 is too small (accepted: 1 to 1000000)`,
@@ -282,7 +282,7 @@ var brokenClusters = []broken{
 		`SCC.json:8: HeartbeatSeconds: 5 is too small (accepted: 0 for off, or 10 to 3600 seconds)`,
 	}},
 	{"", `"Failback": "never", "FailbackDelay": "48h",`, []string{
-		`SCC.json:8: Failback: "never" is none of the possible words (accepted: auto, manual)`,
+		`SCC.json:8: Failback: "never" is not a valid value (accepted: auto, manual)`,
 		`SCC.json:8: FailbackDelay: 48h is too large (accepted: 0 to 86400 seconds, that is 24h)`,
 	}},
 	{"", `"DataDir": "x",`, []string{

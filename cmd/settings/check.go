@@ -74,9 +74,9 @@ func (r *Report) Print(w io.Writer) {
 	case !r.OK():
 		fmt.Fprintf(w, "hint: correct the %s above, then check again\n", human.Plural(len(r.Faults), "error", human.Number(len(r.Faults))+" errors"))
 	case len(r.Warnings) > 0:
-		fmt.Fprintf(w, "The files are good; see the %s above.\n", human.Count(len(r.Warnings), "warning", "warnings"))
+		fmt.Fprintf(w, "The settings are valid; see the %s above.\n", human.Count(len(r.Warnings), "warning", "warnings"))
 	default:
-		fmt.Fprintln(w, "The files are good.")
+		fmt.Fprintln(w, "The settings are valid.")
 	}
 }
 
@@ -140,7 +140,7 @@ func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account
 	ofNode, warnedOfNode := len(r.Faults), len(r.Warnings)
 	if n.Role == cluster.Witness {
 		r.Tested = "only " + n.Path
-		r.Notes = append(r.Notes, "a witness needs no "+ClusterFileName+": it polls and posts nothing")
+		r.Notes = append(r.Notes, "a witness needs no "+ClusterFileName+": it does not poll or send")
 		return
 	}
 	tested := r.chooseSubject(n, clusterPath, &active, unknown)
@@ -422,11 +422,11 @@ func (c *checker) ports(n *Node, owner *datadir.Owner) {
 		case answers && owner != nil && s.ClusterID != "" && s.ClusterID != owner.ClusterID:
 			other = "a node of another cluster, which is also called " + s.Node + ","
 		case answers:
-			c.note("%s runs, and answers at %s", n.NodeID, n.OwnURL())
+			c.note("%s is running at %s", n.NodeID, n.OwnURL())
 			return // and then the other address is in use by it, too
 		}
 		if other != "" {
-			c.warn("ListenAddress", "%s answers at %s, so this node cannot start: stop the other one, or use another port", other, n.OwnURL())
+			c.warn("ListenAddress", "%s is running at %s, so this node cannot start: stop the other one, or use another port", other, n.OwnURL())
 			api = false
 		}
 	}
@@ -464,7 +464,8 @@ func (c *checker) claimDir(n *Node) {
 	if err := claims.Check(ctx, n.ClaimDir); err != nil {
 		c.fault("ClaimDir", "%v", err)
 	} else if !n.oneMachine() && onOwnDisk(n.ClaimDir) {
-		c.fault("ClaimDir", "%s is on a disk of this machine, so the other node could not see a claim there, and both would lead: name a folder on a share that both reach", n.ClaimDir)
+		c.fault("ClaimDir", "%s is on a disk of this machine, so the other node could not see a claim there, and both would become leaders: "+
+			"name a folder on a share that both reach", n.ClaimDir)
 	}
 }
 

@@ -98,7 +98,7 @@ func TestCheckOfGoodFiles(t *testing.T) {
 	want := `tested: SCOMConnectorConfig.json; this node has no settings in use yet
 ok: node.json: primary is the Primary of 1 member
 ok: SCOMConnectorConfig.json: 1 SCOM server, 1 destination
-The files are good.
+The settings are valid.
 `
 	if !r.OK() || out != want {
 		t.Errorf("got\n%s\nwant\n%s", out, want)
@@ -119,7 +119,7 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 		{"a secret's variable is missing", func(b *bench) { b.clusterKeys("file:pw", "env:SC_TEST_ABSENT") },
 			"error: SCOMConnectorConfig.json:3: ScomServers[0].Password: the environment variable SC_TEST_ABSENT is not set for this process", ""},
 		{"others may read the secret", func(b *bench) { os.Chmod(filepath.Join(b.dir, "pw"), 0o644) },
-			"warning: SCOMConnectorConfig.json:3: ScomServers[0].Password: other accounts on this machine can read pw: run chmod 600 on it", "The files are good."},
+			"warning: SCOMConnectorConfig.json:3: ScomServers[0].Password: other accounts on this machine can read pw: run chmod 600 on it", "The settings are valid."},
 		{"a blank behind the secret", func(b *bench) { b.file("pw", "secret \r\n", 0o600) },
 			"warning: SCOMConnectorConfig.json:3: ScomServers[0].Password: the text in pw begins or ends with a space, which `echo WORD > FILE` adds in cmd.exe: remove it, unless it is part of the secret", ""},
 		{"init's placeholder", func(b *bench) { b.clusterKeys(`"reader"`, `"EDIT-ME"`) },
@@ -131,7 +131,7 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 		{"an ignored LAM's secret", func(b *bench) {
 			b.clusterKeys("{\"MoogUrl\"", "{\"MoogPort\": 1, \"ProxyPassword\": \"env:SC_TEST_ABSENT\"},\n{\"MoogUrl\"")
 		},
-			"The files are good; see the 1 warning above.", ""},
+			"The settings are valid; see the 1 warning above.", ""},
 		{"a token that is too short", func(b *bench) { b.nodeKeys(`"Auth": {"OperatorTokenFile": "pw"},`) },
 			"warning: node.json:5: Auth.OperatorTokenFile: pw has fewer than 16 characters, so the token can be guessed", ""},
 		{"a token that is missing", func(b *bench) { b.nodeKeys(`"Auth": {"ReadTokenFile": "absent"},`) },
@@ -171,7 +171,7 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 		{"a value that can never work", func(b *bench) { b.clusterKeys(`"MoogServers"`, `"Filter": "severity == 'Eror'", "MoogServers"`) },
 			"error: SCOMConnectorConfig.json:5: Filter: severity is never \"Eror\" (accepted: Information, Warning, Unknown, Error (the same as Critical))", ""},
 		{"a value of node.json that can never work", func(b *bench) { b.nodeKeys(`"AdvertiseUrl": "http://0.0.0.0:8085",`) },
-			"error: node.json:5: AdvertiseUrl: 0.0.0.0 is not an address that can be reached (accepted: such as http://scomc1.contoso.com:8085)", ""},
+			"error: node.json:5: AdvertiseUrl: 0.0.0.0 is not a reachable address (accepted: such as http://scomc1.contoso.com:8085)", ""},
 		{"a broken node.json beside a broken cluster file", func(b *bench) {
 			b.node, b.cluster = "{", "{"
 		}, "hint: correct the 2 errors above, then check again", ""},
@@ -221,10 +221,10 @@ func TestCheckOfAPortInUseIsAWarning(t *testing.T) {
 // The ports of a running node are no fault when its own files are checked; another program's are.
 func TestCheckKnowsTheNodeThatRunsHere(t *testing.T) {
 	for answers, want := range map[string]string{
-		`"primary"`:                        "ok: primary runs, and answers at http://127.0.0.1:",
-		`"primary", "clusterId": "ours"`:   "ok: primary runs, and answers at http://127.0.0.1:",
-		`"secondary"`:                      "warning: node.json:3: ListenAddress: the node secondary answers at http://127.0.0.1:",
-		`"primary", "clusterId": "theirs"`: "warning: node.json:3: ListenAddress: a node of another cluster, which is also called primary, answers at http://127.0.0.1:",
+		`"primary"`:                        "ok: primary is running at http://127.0.0.1:",
+		`"primary", "clusterId": "ours"`:   "ok: primary is running at http://127.0.0.1:",
+		`"secondary"`:                      "warning: node.json:3: ListenAddress: the node secondary is running at http://127.0.0.1:",
+		`"primary", "clusterId": "theirs"`: "warning: node.json:3: ListenAddress: a node of another cluster, which is also called primary, is running at http://127.0.0.1:",
 		"":                                 "ListenAddress: something already listens on ",
 	} {
 		b := newBench(t)
@@ -378,7 +378,7 @@ func TestCheckLooksAtNodeCertificatesAsTheOtherNodesWill(t *testing.T) {
 		usage      []x509.ExtKeyUsage
 		want       string
 	}{
-		{"good", "primary", years, 61 * aDay, both, "\nThe files are good.\n"},
+		{"good", "primary", years, 61 * aDay, both, "\nThe settings are valid.\n"},
 		{"of another node", "secondary", years, 61 * aDay, both, `ClusterTls.CertFile: the certificate must name the NodeID "primary" as DNS name`},
 		{"for one end only", "primary", years, 61 * aDay, both[:1], "ClusterTls.CertFile: CaFile does not accept it as a client:"},
 		{"ending in two months", "primary", years, 59 * aDay, both, "warning: node.json:5: ClusterTls.CertFile: the certificate expires on "},

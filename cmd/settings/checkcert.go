@@ -117,7 +117,8 @@ func (c *checker) certificate(key, path, whose string) {
 		return
 	}
 	c.report.Ends = append(c.report.Ends, End{key, path, cert.NotAfter.UTC(), true})
-	c.warn(key, "the certificate expired on %s: it still works as the %s own, but not as an authority", cert.NotAfter.UTC().Format(time.DateOnly), whose)
+	c.warn(key, "the certificate expired on %s: it still works as the %s own certificate, but not as a CA certificate",
+		cert.NotAfter.UTC().Format(time.DateOnly), whose)
 }
 
 func (c *checker) expiry(key, path string, cert *x509.Certificate, soon time.Duration) {

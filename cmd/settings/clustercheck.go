@@ -37,7 +37,8 @@ func (c *Cluster) check(r *reader, opts Options) {
 	}
 	c.ConnectorUrl = strings.TrimRight(c.ConnectorUrl, "/")
 	if c.PollCriteriaDateFormat != "" {
-		r.warn("PollCriteriaDateFormat", "is not used: requests to SCOM have UTC times in ISO format; if a console refuses that, set CriteriaDateForm to \"space\"")
+		r.warn("PollCriteriaDateFormat",
+			"is not used: requests to SCOM have UTC times in ISO format; if a console rejects that, set CriteriaDateForm to \"space\"")
 	}
 	c.sortServers()
 }
@@ -140,7 +141,7 @@ func (m *MoogServer) check(r *reader, path string) {
 	}
 	m.Name = cmp.Or(m.MoogAddressDisplay, m.Address)
 	if (m.ClientCertFile == "") != (m.ClientKeyFile == "") {
-		r.fault(path, "", "ClientCertFile and ClientKeyFile belong together: one of them is missing")
+		r.fault(path, "", "ClientCertFile and ClientKeyFile must be set together: one of them is missing")
 	}
 	if m.Username != "" && m.Password.IsZero() && !r.faulted(path+".Password") {
 		r.fault(path+".Password", AcceptedSecret, "is empty although there is a Username")
@@ -216,7 +217,7 @@ func (c *Cluster) checkDestinations(r *reader) {
 			continue
 		}
 		if names[m.PreviousName] {
-			r.fault(path+".PreviousName", "", "%q is still the name of a destination, which keeps its position", m.PreviousName)
+			r.fault(path+".PreviousName", "", "%q is still the name of a destination, which keeps its cursor", m.PreviousName)
 		}
 		if p, ok := previous[m.Destination]; ok && p != m.PreviousName {
 			r.fault(path+".PreviousName", "", "destination %q has two previous names, %q and %q", m.Destination, p, m.PreviousName)

@@ -271,7 +271,7 @@ func choices(name string, p *[]string, all ...string) key {
 		for i, w := range given {
 			j := slices.IndexFunc(all, func(a string) bool { return strings.EqualFold(a, w) })
 			if j < 0 {
-				r.fault(fmt.Sprintf("%s[%d]", at, i), k.accepted, "%q is none of the possible words", Clip(w))
+				r.fault(fmt.Sprintf("%s[%d]", at, i), k.accepted, "%q is not a valid value", Clip(w))
 				return
 			}
 			given[i] = all[j]

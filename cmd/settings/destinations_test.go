@@ -79,7 +79,7 @@ func TestAllFaultsOfDestinationsAtOnce(t *testing.T) {
 		`f:7: Destinations[3].Name: "default" is also the name of Destinations[2]`,
 		`f:7: Destinations[3].Name: "default" is a Destination in MoogServers: choose another name, or leave Type out if its LAMs are meant`,
 		"f:8: Destinations[4].Headers.Host: is set by the connector itself",
-		"f:8: Destinations[4].Headers.X Y: is no name of a header (accepted: letters, digits and -)",
+		"f:8: Destinations[4].Headers.X Y: is not a valid header name (accepted: letters, digits and -)",
 		"f:8: Destinations[4].Headers.X-Key: must say where the value is kept",
 		"f:8: Destinations[4].Password: is empty although there is a Username (accepted: env:NAME",
 		"f:8: Destinations[4].Url: is missing (accepted: an address that begins with http:// or https://)",
@@ -87,9 +87,9 @@ func TestAllFaultsOfDestinationsAtOnce(t *testing.T) {
 		`f:9: Destinations[5].Mapping.a: unknown field "nope"`,
 		`f:9: Destinations[5].Name: "a" is also the name of Destinations[4]`,
 		"f:10: Destinations[6].Computers[0]: is not a host name",
-		`f:10: Destinations[6].PreviousName: "default" is still the name of a destination, which keeps its position`,
+		`f:10: Destinations[6].PreviousName: "default" is still the name of a destination, which keeps its cursor`,
 		`f:10: Destinations[6].Streams: without alerts nothing would be sent (accepted: ["alerts"])`,
-		`f:11: Destinations[7].Type: "syslog" is none of the possible words ` +
+		`f:11: Destinations[7].Type: "syslog" is not a valid value ` +
 			`(accepted: lam, webhook, apex-aiops, azure-logs, pagerduty, servicenow, slack, teams, alertmanager)`,
 		"f:11: Destinations[7].Uri: unknown key; the nearest known key is Url",
 	}
@@ -177,8 +177,8 @@ func TestAWebhooksClientHasAllItsSecrets(t *testing.T) {
 // Moogsoft's connector had no destinations, so none of their values can be one that it has encrypted.
 func TestAValueWithoutItsPlaceGetsAdviceThatFitsItsKey(t *testing.T) {
 	for keys, want := range map[string]string{
-		`"Headers": {"Content-Type": "application/json"}`:      "write plain: before a value that is no secret",
-		`"Body": "object", "BodySecrets": {"team": "hunter2"}`: "write plain: before a value that is no secret",
+		`"Headers": {"Content-Type": "application/json"}`:      "write plain: before a value that is not a secret",
+		`"Body": "object", "BodySecrets": {"team": "hunter2"}`: "write plain: before a value that is not a secret",
 		`"Username": "u", "Password": "hunter2"`:               "must say where the secret is kept",
 	} {
 		_, faults := ParseCluster("f", []byte(someDestinations(`{"Name": "h", "Type": "webhook", "Url": "https://h/x", `+keys+`}`)), Options{})

@@ -46,7 +46,8 @@ func (c *Cluster) checkEntries(r *reader) {
 	}
 	c.checkPrevious(r)
 	if n := len(c.Pipelines()); n > mostPipelines && c.IsActiveEventPolling {
-		r.fault("IsActiveEventPolling", "", "makes %d positions of alerts and events, and a cluster keeps %d: leave events out of some Streams", n, mostPipelines)
+		r.fault("IsActiveEventPolling", "", "needs %d cursors for alerts and events, but a cluster keeps at most %d: remove events from some Streams",
+			n, mostPipelines)
 	}
 }
 
@@ -134,7 +135,7 @@ func (c *Cluster) checkPrevious(r *reader) {
 			continue
 		}
 		if names[e.PreviousName] {
-			r.fault(key, "", "%q is still the name of a destination, which keeps its position", e.PreviousName)
+			r.fault(key, "", "%q is still the name of a destination, which keeps its cursor", e.PreviousName)
 		}
 		if other, twice := previous[e.PreviousName]; twice {
 			r.fault(key, "", "%q is also the previous name of destination %q", e.PreviousName, other)

@@ -185,7 +185,7 @@ func consequences(old, text []byte, earlier [][]byte) []string {
 		case before[d.Name] || len(before) == 0:
 		case len(previous) > 0:
 			carried[previous[0]] = true
-			notes = append(notes, fmt.Sprintf("destination %s continues from the position of %s", d.Name, previous[0]))
+			notes = append(notes, fmt.Sprintf("destination %s continues from the cursor of %s", d.Name, previous[0]))
 		default:
 			notes = append(notes, fmt.Sprintf("destination %s is new and starts with %s; if it is a renamed one, set PreviousName to its old name",
 				d.Name, b.firstStart(d)))
@@ -193,7 +193,7 @@ func consequences(old, text []byte, earlier [][]byte) []string {
 	}
 	for _, d := range a.AllDestinations() {
 		if !after[d.Name] && !carried[d.Name] {
-			notes = append(notes, fmt.Sprintf("destination %s is no longer sent anything; its position is kept for 7 days", d.Name))
+			notes = append(notes, fmt.Sprintf("destination %s no longer receives anything; its cursor is kept for 7 days", d.Name))
 		}
 	}
 	if len(before) > 0 {

@@ -26,7 +26,7 @@ func (n *Node) checkEtcd(r *reader) {
 		r.faultAt(r.offset("Coordination"), "Etcd.Endpoints", "", "Coordination etcd needs the addresses of your etcd, such as https://etcd1.contoso.com:2379")
 	}
 	if n.count(cluster.Witness) > 0 {
-		r.fault("Members", "", "with Coordination etcd there is no Witness, since the etcd decides: remove it")
+		r.fault("Members", "", "with Coordination etcd there is no Witness, since etcd elects the leader: remove it")
 	}
 	if !strings.HasSuffix(e.Prefix, "/") {
 		e.Prefix += "/"
@@ -73,6 +73,6 @@ func (c *checker) etcd(n *Node) {
 		}
 	}
 	for _, w := range working {
-		c.note("etcd answers: %s", w)
+		c.note("etcd is reachable: %s", w)
 	}
 }

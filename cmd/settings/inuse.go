@@ -152,7 +152,7 @@ func (n *Node) whileStopped() (Active, error) {
 	s, err := n.peek()
 	switch {
 	case err != nil && copyErr != nil && n.Coordination != "etcd": // the store of a running node looks damaged, so err would mislead
-		return Active{}, fmt.Errorf("the node does not answer at %s, and the settings in use cannot be read from %s", n.OwnURL(), n.DataDir)
+		return Active{}, fmt.Errorf("the node is unreachable at %s, and the settings in use cannot be read from %s", n.OwnURL(), n.DataDir)
 	case err != nil && copyErr != nil:
 		return Active{}, fmt.Errorf("read the settings in use: %w", err)
 	case err != nil:

@@ -97,7 +97,7 @@ func TestTheManualsExamplesFitTheSchema(t *testing.T) {
 // schemaFinds are the faults that need no rule between keys. The range of a number in quotes is not among them.
 var schemaFinds = regexp.MustCompile(`^(unknown key|belongs in|does not belong to|is not accepted|must be |is not such a|` +
 	`has \d+ entries|is neither true|must say where)|` +
-	`^[-\d.e]+ is too (small|large)$|is none of the possible words$|cannot be used as a name$|is not a (whole |port )?number`)
+	`^[-\d.e]+ is too (small|large)$|is not a valid value$|cannot be used as a name$|is not a (whole |port )?number`)
 
 func TestTheSchemaAgreesWithTheProgramOnBrokenFiles(t *testing.T) {
 	found := 0

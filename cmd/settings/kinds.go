@@ -85,7 +85,7 @@ func (r *reader) escaped(at, s string) {
 		return
 	}
 	c, _ := utf8.DecodeRuneInString(s[i:])
-	what, named := map[rune]string{'\b': `a \b`, '\f': `a \f`, '\n': `a line end, \n,`, '\r': `a line end, \r,`, '\t': `a tab, \t,`}[c]
+	what, named := map[rune]string{'\b': `a \b`, '\f': `a \f`, '\n': `a line break, \n,`, '\r': `a line break, \r,`, '\t': `a tab, \t,`}[c]
 	if !named {
 		what = fmt.Sprintf("the character %U", c)
 	}
@@ -156,7 +156,7 @@ func choice[T ~string](name string, p *T, words ...T) key {
 				return w, ""
 			}
 		}
-		return "", fmt.Sprintf("%q is none of the possible words", Clip(s))
+		return "", fmt.Sprintf("%q is not a valid value", Clip(s))
 	})
 	k.schema = func() *jsonSchema { return wordSchema(string(*p), plain) }
 	return k

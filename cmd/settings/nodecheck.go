@@ -22,7 +22,7 @@ func (n *Node) check(r *reader) {
 	n.checkTls(r)
 	n.checkEtcd(r)
 	if n.Timing == "fast" && n.strictPair() {
-		r.fault("Timing", "lan, relaxed", "with fast, a pair without a witness could mistake a slow partner for a lost one")
+		r.fault("Timing", "lan, relaxed", "with fast, a pair without a witness could mistake a slow node for a failed one")
 	}
 	if n.PairTakeover == "claim" && n.ClaimDir == "" && n.strictPair() {
 		r.faultAt(r.offset("PairTakeover"), "ClaimDir", "", "PairTakeover claim needs a folder that both nodes reach")
@@ -205,7 +205,7 @@ func (n *Node) oneMachine() bool {
 func (n *Node) checkTls(r *reader) {
 	both := func(path, cert, key string) {
 		if (cert == "") != (key == "") {
-			r.fault(path, "", "CertFile and KeyFile belong together: one of them is missing")
+			r.fault(path, "", "CertFile and KeyFile must be set together: one of them is missing")
 		}
 	}
 	both("Tls", n.Tls.CertFile, n.Tls.KeyFile)

@@ -60,7 +60,7 @@ func (n *Node) OwnTLS() (*tls.Config, error) {
 	if t.RequireClientCert {
 		pair, err := certfile.LoadKeyPair(t.CertFile, t.KeyFile)
 		if err != nil {
-			return nil, fmt.Errorf("the node asks for a certificate, and its own cannot be read: %w", err)
+			return nil, fmt.Errorf("the node requires a client certificate, and its own cannot be read: %w", err)
 		}
 		// The node accepts its own certificate from any authority, so it is always sent.
 		conf.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }

@@ -105,7 +105,7 @@ func (r *reader) object(path string, start int, obj *hujson.Object, table []key,
 		word := name.Value.(hujson.Literal).String()
 		at := join(path, word)
 		if first, twice := seen[word]; twice {
-			r.faultAt(name.StartOffset, at, "", "is given twice, first on line %d: remove one", r.line(first))
+			r.faultAt(name.StartOffset, at, "", "appears twice, first on line %d: remove one", r.line(first))
 			continue
 		}
 		seen[word] = name.StartOffset

@@ -93,7 +93,7 @@ func (s *ScomServer) checkSDK(r *reader, path string, own bool) {
 		s.Url = "sdk://" + host
 	}
 	if r.given(path + ".Url") {
-		r.fault(path+".Url", "", "is only used with Api rest, also for a gateway: remove it, or remove Api")
+		r.fault(path+".Url", "", "is only used with Api rest, also for an SDK gateway: remove it, or remove Api")
 	}
 	for _, key := range []string{"KeytabFile", "Krb5ConfFile", "ServicePrincipalName", "LoginForm", "CaFile", "InsecureSkipVerify", "ProxyUrl"} {
 		if r.given(path + "." + key) {
@@ -139,7 +139,7 @@ func (c *Cluster) LacksSDK(n *Node) error {
 		return nil
 	}
 	if _, err := sdk.Find(n.SDK(servers[0].Name, hclog.NewNullLogger())); err != nil {
-		return &NoSDKError{fmt.Errorf("it cannot ask %s: %w", servers[0].Name, err)}
+		return &NoSDKError{fmt.Errorf("it cannot query %s: %w", servers[0].Name, err)}
 	}
 	return nil
 }
@@ -154,9 +154,9 @@ func (c *checker) sdk(n *Node, s *Cluster) {
 	found, err := sdk.Find(n.SDK(servers[0].Name, hclog.NewNullLogger()))
 	switch {
 	case err == nil:
-		c.note("SCOM's SDK %s in %s is asked through %s", found.Version, found.Folder, strings.Join(found.Bridge, " "))
+		c.note("SCOM's SDK %s in %s is called through %s", found.Version, found.Folder, strings.Join(found.Bridge, " "))
 	case others:
-		c.warn(key, "this node cannot ask %s: %v", servers[0].Name, err)
+		c.warn(key, "this node cannot query %s: %v", servers[0].Name, err)
 	default:
 		c.fault(key, "this node cannot read alerts: %v", err)
 	}

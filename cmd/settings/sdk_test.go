@@ -10,10 +10,10 @@ func TestWhatDoesNotFitApiSDKIsTold(t *testing.T) {
 		{`"scom1"`, `"scom1", "Api": "sdk"`, nil},
 		{`"scom1"`, `"scom1:5724", "Api": "SDK"`, nil},
 		{`"scom1"`, `"[fd00::1]", "Api": "sdk"`, nil},
-		{`"scom1"`, `"scom1", "Api": "soap"`, []string{`SCC.json:3: ScomServers[0].Api: "soap" is none of the possible words (accepted: rest, sdk)`}},
+		{`"scom1"`, `"scom1", "Api": "soap"`, []string{`SCC.json:3: ScomServers[0].Api: "soap" is not a valid value (accepted: rest, sdk)`}},
 		{`"scom1"`, `"", "Api": "sdk", "Url": "https://gateway:8087/OperationsManager"`, []string{
 			`SCC.json:3: ScomServers[0].ScomAddressHost: is empty: with Api sdk it is the management server`,
-			`SCC.json:3: ScomServers[0].Url: is only used with Api rest, also for a gateway: remove it, or remove Api`,
+			`SCC.json:3: ScomServers[0].Url: is only used with Api rest, also for an SDK gateway: remove it, or remove Api`,
 		}},
 		{`"scom1"`, `"scom1:443", "Api": "sdk", "Auth": "kerberos", "CaFile": "ca.pem"`, []string{
 			`SCC.json:3: ScomServers[0].ScomAddressHost: "scom1:443" is not a management server's name: the SDK has one port, 5724 (accepted: HOST)`,

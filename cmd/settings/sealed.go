@@ -28,7 +28,7 @@ var sealedText = base64.RawURLEncoding
 const ageHeader = "age-encryption.org/v1\n"
 
 // openSealed begins the error of a node that lacks the key, in all releases. Other nodes recognise it.
-const openSealed = "open the sealed secret"
+const openSealed = "decrypt the sealed secret"
 
 var errBrokenSeal = errors.New("is not a complete sealed secret: copy the whole line that scomconnector secret seal printed")
 
@@ -121,7 +121,7 @@ func NewSecretKey(now time.Time) (file []byte, public string, err error) {
 		return nil, "", fmt.Errorf("make a key: %w", err)
 	}
 	public = k.Recipient().String()
-	return fmt.Appendf(nil, `# KEEP THIS SECRET. It opens the sealed secrets (sealed:...) of node.json and %s.
+	return fmt.Appendf(nil, `# KEEP THIS SECRET. It decrypts the sealed secrets (sealed:...) of node.json and %s.
 # Keep it next to node.json, and out of DataDir and of backups that hold the settings.
 # made %s, public key: %s
 %s

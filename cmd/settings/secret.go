@@ -84,7 +84,7 @@ func ParseSecret(text, dir string) (Secret, error) {
 func bareAt(at string) error {
 	switch {
 	case strings.Contains(at, "].Headers."), strings.Contains(at, "].BodySecrets."):
-		return errors.New("must say where the value is kept: write plain: before a value that is no secret")
+		return errors.New("must say where the value is kept: write plain: before a value that is not a secret")
 	case strings.HasPrefix(at, "Destinations["), strings.HasPrefix(at, "Etcd."):
 		return errors.New(bareSecret)
 	}

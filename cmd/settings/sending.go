@@ -72,7 +72,7 @@ func (c *Cluster) looksBack() bool {
 func (c *Cluster) firstStart(d Destination) string {
 	switch s := c.Sending(d); {
 	case s.FirstStart == "now":
-		return "what changes from now on"
+		return "changes from now on"
 	case s.Chat && s.Changes != "all":
 		return "all open alerts"
 	}

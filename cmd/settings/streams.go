@@ -47,7 +47,7 @@ func (c *Cluster) OfEvents() []Destination {
 // eventStart reads the time from which on events are wanted.
 func eventStart(s string) (text, why string) {
 	if _, err := time.Parse(time.RFC3339, s); err != nil && s != "" {
-		return s, "is no time with its zone"
+		return s, "is not a time with a time zone"
 	}
 	return s, ""
 }
@@ -90,7 +90,7 @@ func (c *Cluster) checkEvents(r *reader) {
 	}
 	if len(c.ScomServers) > 0 && !c.HasEvents() && !r.faulted("ScomServers") {
 		r.fault("IsActiveEventPolling", "false, or true with a server that has events", "no server in ScomServers has events: a web console has alerts only. "+
-			`Set Api of a management server to "sdk", or Url to a gateway's address (scomconnector gateway)`)
+			`Set Api of a management server to "sdk", or Url to an SDK gateway's address (scomconnector gateway)`)
 	}
 }
 
@@ -160,18 +160,18 @@ func eventNotes(a, b *Cluster) []string {
 	var notes []string
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		if before[name] == "" {
-			since := "those that come from now on"
+			since := "new events from now on"
 			if b.EventStart != "" {
 				since = "those since " + b.EventStart
 			} else if after[name] != "now" {
 				since = "those of the last " + hours(b.InitialLookback)
 			}
-			notes = append(notes, fmt.Sprintf("destination %s is sent SCOM's events, too, beginning with %s", name, since))
+			notes = append(notes, fmt.Sprintf("destination %s also receives SCOM's events, beginning with %s", name, since))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if after[name] == "" {
-			notes = append(notes, fmt.Sprintf("destination %s is sent no more events; the position is kept for 7 days", name))
+			notes = append(notes, fmt.Sprintf("destination %s no longer receives events; the cursor is kept for 7 days", name))
 		}
 	}
 	return notes

@@ -98,8 +98,8 @@ func TestADifferenceSaysWhoIsSentEventsFromNowOn(t *testing.T) {
 		old, text []byte
 		want      string
 	}{
-		{without, with, "destination default is sent SCOM's events, too, beginning with those of the last 24h"},
-		{with, without, "destination second is sent no more events; the position is kept for 7 days"},
+		{without, with, "destination default also receives SCOM's events, beginning with those of the last 24h"},
+		{with, without, "destination second no longer receives events; the cursor is kept for 7 days"},
 	} {
 		if d, err := Diff(c.old, c.text); err != nil || !slices.Contains(d.Notes, c.want) {
 			t.Errorf("%v, notes %q, want %q", err, d.Notes, c.want)

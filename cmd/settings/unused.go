@@ -57,7 +57,7 @@ func (c *Cluster) checkUnused(r *reader) {
 
 func (n *Node) checkUnused(r *reader) {
 	if n.Coordination != "etcd" && len(n.Etcd.Endpoints) > 0 {
-		r.warn("Etcd.Endpoints", "is not used, since Coordination is raft: if the etcd should decide, set Coordination to etcd")
+		r.warn("Etcd.Endpoints", "is not used, since Coordination is raft: to use etcd, set Coordination to etcd")
 	}
 	if u, err := url.Parse(n.AdvertiseUrl); err == nil && u.Port() == portOf(n.ListenAddress) && isLoopback(n.ListenAddress) && !isLoopback(u.Host) && u.Host != "" {
 		r.warn("ListenAddress", "is %s, which only this machine can reach, but AdvertiseUrl sends others to %s", n.ListenAddress, n.AdvertiseUrl)

@@ -15,7 +15,7 @@ var uselessValues = []broken{
 		`useless: SCC.json:3: ScomServers[0].ScomAddressHost: port 5724 is for SCOM's agents and consoles; the web console has IIS's port, usually 443 or 80 (accepted: such as https://scom1.contoso.com/OperationsManager)`,
 	}},
 	{`"scom1"`, `"scom1;scom2"`, []string{
-		`useless: SCC.json:3: ScomServers[0].ScomAddressHost: scom1;scom2 is more than one host: each needs an entry of its own (accepted: such as https://scom1.contoso.com/OperationsManager)`,
+		`useless: SCC.json:3: ScomServers[0].ScomAddressHost: scom1;scom2 is more than one host: each needs its own entry (accepted: such as https://scom1.contoso.com/OperationsManager)`,
 	}},
 	{`"scom1"`, `"10.0.0.300"`, []string{
 		`useless: SCC.json:3: ScomServers[0].ScomAddressHost: 10.0.0.300 is neither an IP address nor a name (accepted: such as https://scom1.contoso.com/OperationsManager)`,
@@ -33,7 +33,7 @@ var uselessValues = []broken{
 		`useless: SCC.json:3: ScomServers[0].Domain: "CONTOSO\\admin" is not a domain (accepted: the domain alone, such as CONTOSO)`,
 	}},
 	{`"CONTOSO"`, `"CONTOSO\nord"`, []string{
-		`useless: SCC.json:3: ScomServers[0].Domain: contains a line end, \n,: write a backslash as \\, as in C:\\temp`,
+		`useless: SCC.json:3: ScomServers[0].Domain: contains a line break, \n,: write a backslash as \\, as in C:\\temp`,
 	}},
 	{`"env:SCOM"`, `"plain:a\tb"`, []string{
 		`useless: SCC.json:3: ScomServers[0].Password: contains a tab, \t,: write a backslash as \\, as in C:\\temp`,
@@ -54,7 +54,7 @@ var uselessValues = []broken{
 		`useless: SCC.json:8: ConnectorUrl: ends in /event_post, which Moogsoft adds itself: leave it out (accepted: such as http://scomc.contoso.com:8085)`,
 	}},
 	{"", `"ConnectorUrl": "http://0.0.0.0:8085"`, []string{
-		`useless: SCC.json:8: ConnectorUrl: 0.0.0.0 is not an address that can be reached (accepted: such as http://scomc.contoso.com:8085)`,
+		`useless: SCC.json:8: ConnectorUrl: 0.0.0.0 is not a reachable address (accepted: such as http://scomc.contoso.com:8085)`,
 	}},
 	{"", `"Filter": "severity == 'Eror'"`, []string{
 		`useless: SCC.json:8: Filter: severity is never "Eror" (accepted: Information, Warning, Unknown, Error (the same as Critical))`,
@@ -104,7 +104,7 @@ func TestValuesThatDoNotDoWhatOneMayExpect(t *testing.T) {
 	})
 	runBroken(t, goodNode, []broken{
 		{"", `"Etcd": {"Endpoints": ["https://etcd1:2379"]},`, []string{
-			`warning: node.json:12: Etcd.Endpoints: is not used, since Coordination is raft: if the etcd should decide, set Coordination to etcd`,
+			`warning: node.json:12: Etcd.Endpoints: is not used, since Coordination is raft: to use etcd, set Coordination to etcd`,
 		}},
 		{"", `"AdvertiseUrl": "http://scomc1:8085",`, []string{
 			`warning: node.json:4: ListenAddress: is 127.0.0.1:8085, which only this machine can reach, but AdvertiseUrl sends others to http://scomc1:8085`,

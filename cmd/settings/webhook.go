@@ -44,7 +44,7 @@ func (e *DestinationEntry) checkWebhook(r *reader, path string) {
 		r.warn(path+".WrapName", "is not used, since Body is %s", e.Body)
 	}
 	if len(e.BodySecrets) > 0 && e.Body == publisher.BodyList {
-		r.fault(path+".BodySecrets", "", "has no place in a list: set Body to object or wrapped")
+		r.fault(path+".BodySecrets", "", "cannot be used when Body is a list: set Body to object or wrapped")
 	}
 	e.checkHeaders(r, path)
 }
@@ -54,7 +54,7 @@ func (e *DestinationEntry) headersKey() key { return secrets("Headers", &e.Heade
 func (e *DestinationEntry) checkHeaders(r *reader, path string) {
 	for name := range e.Headers {
 		if !isHeaderName(name) {
-			r.fault(path+".Headers."+name, "letters, digits and -", "is no name of a header")
+			r.fault(path+".Headers."+name, "letters, digits and -", "is not a valid header name")
 		} else if slices.ContainsFunc(ownHeaders, func(h string) bool { return strings.EqualFold(h, name) }) {
 			r.fault(path+".Headers."+name, "", "is set by the connector itself")
 		}

@@ -34,11 +34,11 @@ func TestAGatewayOnABootedSystemd(t *testing.T) {
 		t.Errorf("install: %s", out)
 	}
 	const start = "./scomconnector service start --gateway"
-	if out := m.try(start); !strings.Contains(out, "cluster.crt: permission denied\nhint: let the account that runs the gateway read that file") {
+	if out := m.try(start); !strings.Contains(out, "cluster.crt: permission denied\nhint: let the account that runs the SDK gateway read that file") {
 		t.Errorf("of a file of root's it says:\n%s", out)
 	}
 	m.do("chown -R scomconnector: /etc/scomconnector-gateway")
-	if out := m.do(start); out != "Started: the gateway serves." {
+	if out := m.do(start); out != "Started: the SDK gateway is running." {
 		t.Errorf("start: %s", out)
 	}
 	m.do("echo " + secret + " > /root/password")

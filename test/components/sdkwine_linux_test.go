@@ -86,7 +86,7 @@ func TestSCOMsSDKUnderWine(t *testing.T) {
 	says("the account needs SCOM's role Administrators", "agents", "list", "--scom", service.Host) // this program's own is an Operator
 
 	address := freeport.Take(t)
-	says("Made an authority", "cert", "ca", "--out", `C:\ca`)
+	says("Created a CA", "cert", "ca", "--out", `C:\ca`)
 	says("Made cluster.crt", "cert", "issue", "--ca", `C:\ca`, "--node", "gateway", "--host", "127.0.0.1", "--out", `C:\ProgramData\scomconnector-gateway`)
 	says("Start it: "+program+" service start --gateway", "service", "install", "--gateway", "--scom", service.Host, "--listen", address,
 		"--cert", `C:\ProgramData\scomconnector-gateway\cluster.crt`, "--key", `C:\ProgramData\scomconnector-gateway\cluster.key`)

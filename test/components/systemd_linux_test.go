@@ -154,7 +154,7 @@ func (m *booted) awaitServing(before string) (pid string) {
 	m.t.Helper()
 	rig.Await(m.t, "the service serves", 60*time.Second, func() bool {
 		pid = m.try("systemctl show -P MainPID scomconnector")
-		return pid != before && pid != "0" && m.try("systemctl is-active scomconnector") == "active" && strings.Contains(m.try("scomconnector members"), "leader")
+		return pid != before && pid != "0" && m.try("systemctl is-active scomconnector") == "active" && strings.Contains(m.try("scomconnector members"), "Leader")
 	})
 	return pid
 }

@@ -145,7 +145,7 @@ func TestTheWindowsServiceUnderWine(t *testing.T) {
 	node := p.Procs[0]
 	file := "Z:" + strings.ReplaceAll(filepath.Join(node.Dir, "node.json"), "/", `\`)
 	w.do("sc.exe", "create", "scomconnector", "binPath=", `C:\scomconnector.exe run --node `+file)
-	if said := w.awaitStart(`C:\scomconnector.exe`); !strings.Contains(said, "Started: the node serves.") {
+	if said := w.awaitStart(`C:\scomconnector.exe`); !strings.Contains(said, "Started: the node is running.") {
 		t.Errorf("service start: %s", said)
 	}
 	rig.RaiseOf741(p.Group, 10)

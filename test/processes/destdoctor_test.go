@@ -56,7 +56,7 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 	node.Start()
 	id := p.Group.Raise(scomtest.Alert{Name: "disk full", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
 	rig.Await(t, "all have it", time.Minute, func() bool { return apex.IDs() == 1 && azure.IDs() == 1 && p.LAM.IDs() == 1 })
-	says(0, "doctor --probe-lam", "ok destination incidents event: it took an event marked as a test", "ok destination azure log-on: it accepts requests: address, authentication and permissions are correct")
+	says(0, "doctor --probe-lam", "ok destination incidents event: it accepted a test event", "ok destination azure logon: it accepts requests: address, authentication and permissions are correct")
 	recorded := func(text, want string) {
 		t.Helper()
 		rig.Await(t, "the record has "+text, time.Minute, func() bool { // it is written a moment later
@@ -75,7 +75,7 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 		_, out := rig.RunProgram(t, nil, "status", "--node", filepath.Join(node.Dir, "node.json"))
 		return strings.Count(out, "waiting for the destination") == 2
 	})
-	says(1, "doctor", "fail destination azure log-on: denies access: the role is missing", "do: "+azurelogs.CauseRole.Do())
+	says(1, "doctor", "fail destination azure logon: denies access: the role is missing", "do: "+azurelogs.CauseRole.Do())
 	recorded("sql08", "Moogsoft accepted it at")
 	says(0, "trace sql08", "has been down since", "Moogsoft accepted it at")
 	if _, out := rig.RunProgram(t, nil, "trace", "sql08", "--node", filepath.Join(node.Dir, "node.json")); strings.Contains(out, "No LAM") {

@@ -130,8 +130,8 @@ func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
 	p.Group.Raise(rig.AlertOf("after the restart"))
 	p.AwaitAll(time.Minute)
 	p.Put(d.file, strings.Replace(good, classOne, `"Filter": "category == 'no such category'",`, 1))
-	d.hangUp("would be sent nothing")
-	d.types("config reload", 1, "would be sent nothing", "config apply --force")
+	d.hangUp("would no longer receive anything")
+	d.types("config reload", 1, "would no longer receive anything", "config apply --force")
 
 	p.Put(d.file, "\ufeff"+strings.NewReplacer("class-one", "class-two", "\n", "\r\n").Replace(good))
 	p.Edit(d.node, `"DataDir"`, `"RecordDays": 3, "DataDir"`)

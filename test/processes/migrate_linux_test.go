@@ -75,7 +75,7 @@ func migratesToAnEtcdAndBack(t *testing.T, v etcdrig.Version) {
 	if code, out := migrate(p.Procs[1], "raft", "--yes"); code == 0 {
 		t.Fatalf("to raft on the Secondary:\n%s", out)
 	}
-	if code, out := migrate(last, "etcd"); code == 0 || !strings.Contains(out, "nobody has confirmed it") {
+	if code, out := migrate(last, "etcd"); code == 0 || !strings.Contains(out, "it was not confirmed") {
 		t.Fatalf("without a word: exit code %d\n%s", code, out)
 	}
 	code, out := migrate(last, "etcd", "--yes")
@@ -168,7 +168,7 @@ func migratesAFullStateAfterAKill(t *testing.T, v etcdrig.Version) {
 		t.Fatalf("what is half written counts: exit code %d\n%s", code, out)
 	}
 	code, there := rig.RunProgram(t, nil, args("etcd")...)
-	if code != 0 || !strings.Contains(there, fmt.Sprintf("%d wait", requests)) || !strings.Contains(there, "1000 parked") {
+	if code != 0 || !strings.Contains(there, fmt.Sprintf("%d waiting", requests)) || !strings.Contains(there, "1000 parked") {
 		t.Fatalf("exit code %d\n%s", code, there)
 	}
 	t.Log(there)

@@ -91,7 +91,7 @@ func TestTheMigrationPageIsFollowed(t *testing.T) {
 	t.Run("the LAM drops events", func(t *testing.T) {
 		s, _, _ := tried(t, publishertest.Drops)
 		s.run("doctor --probe-lam", 0, "arrival: a LAM may accept an event and then drop it")
-		s.run(steps.prove+" --moogsoft-wait 1s", 1, "arrival: the LAM accepted the event and dropped it", "The job cannot run")
+		s.run(steps.prove+" --moogsoft-wait 1s", 1, "arrival: the LAM accepted the event and dropped it", "The failures above prevent delivery")
 		if alerts := s.moogsoft.Alerts(); len(alerts) != 3 {
 			t.Errorf("Moogsoft has %v", alerts)
 		}

@@ -25,7 +25,7 @@ func TestSimulateSaysWhyAlertsOfTheOldConnectorAreNotSent(t *testing.T) {
 	}, nil)
 	s.run(compareLine, 1, "NOTHING TO COMPARE")
 	s.sentByOld(scomtest.Alert{Name: "only \x1b[2Jnews", Severity: scomtest.Information})
-	s.run(compareLine, 3, "Tried on 1 alerts", "NO FIELD WAS COMPARED", `1 not sent: filtered out by severity != "Information"`)
+	s.run(compareLine, 3, "Simulated 1 alerts", "NO FIELD WAS COMPARED", `1 not sent: filtered out by severity != "Information"`)
 
 	s.sentByOld(scomtest.Alert{Name: "disk full", Severity: scomtest.Error})
 	s.Group.SetState(s.sentByOld(rig.AlertOf("closed now")), scomtest.Closed, "somebody")
@@ -89,7 +89,7 @@ func TestSimulateDoesNotLogOnWhileTheNodePausesTheAccount(t *testing.T) {
 		status, err := s.Procs[0].Status()
 		return err == nil && doctor.SparedAccount(status) != ""
 	})
-	s.run(compareLine, 1, "another one could lock the account")
+	s.run(compareLine, 1, "logons are paused to avoid a lockout")
 	if n := s.Group.BadLogons(user); n != 1 {
 		t.Errorf("%d refused log-ons, want only the node's", n)
 	}
@@ -108,12 +108,12 @@ func TestSimulateWorksBeforeWhileAndAfterTheNodeRuns(t *testing.T) {
 		t.Helper()
 		s.run("simulate", 0, way, "1 of the 1 alerts would be sent")
 		s.run("simulate --alert "+id, 0, "Its event:", `"signature": "CONTOSO-MG::`+id)
-		s.run("simulate "+none, 3, "1 that are sent now would be held back")
+		s.run("simulate "+none, 3, "1 that are sent now would be filtered out")
 		if out := s.run("simulate "+broken, 1, broken+":3:", "correct these lines"); strings.Contains(out, "SCOM") {
 			t.Error("a syntax error is blamed on SCOM, or on another file")
 		}
 	}
-	each("No node answers here, so this command has read SCOM itself, with " + own)
+	each("No node is running here, so this command has read SCOM itself, with " + own)
 	s.run("simulate --url "+node.URL, 1, "cannot reach")
 
 	node.Start()

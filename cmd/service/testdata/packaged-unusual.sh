@@ -45,7 +45,7 @@ CapabilityBoundingSet=CAP_NET_BIND_SERVICE
 AmbientCapabilities=CAP_NET_BIND_SERVICE
 END
 
-# tell systemd
+# reload systemd
 systemctl daemon-reload
 
 # start it with the machine

@@ -10,7 +10,7 @@ chown -R scomconnector: /etc/scomconnector
 # the package's unit is enough for this node
 rm -f /etc/systemd/system/scomconnector.service.d/node.conf
 
-# tell systemd
+# reload systemd
 systemctl daemon-reload
 
 # start it with the machine

@@ -7,6 +7,6 @@ systemctl disable --now second
 # the unit
 rm -f /etc/systemd/system/second.service
 
-# tell systemd
+# reload systemd
 systemctl daemon-reload
 # Removed. Settings, data, the program and the account are left as they are.

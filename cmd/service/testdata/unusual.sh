@@ -17,10 +17,10 @@ chown -R svc-moog: /var/lib/second
 cat > /etc/systemd/system/second.service <<'END'
 # Written by scomconnector service install.
 [Unit]
-Description=scomconnector: alerts from Microsoft SCOM to Moogsoft and other destinations, closes back
+Description=scomconnector: forwards alerts from Microsoft SCOM to Moogsoft and other destinations
 Wants=network-online.target
 After=network-online.target
-# It is tried again for ever: who is paged wants it back, however long the cause lasts.
+# Never stop restarting the service, however long the cause lasts.
 StartLimitIntervalSec=0
 
 [Service]
@@ -28,11 +28,11 @@ Type=notify
 ExecStart=/opt/scomconnector/scomconnector run --node "/srv/second $$node/node.json" --config "/srv/second $$node/100%%.json"
 ExecReload=/opt/scomconnector/scomconnector config reload --node "/srv/second $$node/node.json"
 User=svc-moog
-# Whatever its exit code: a crash of Go, and what systemd's watchdog ends, have the 2 of wrong flags.
+# Restart on any exit code: a Go panic and a watchdog kill exit with 2, as wrong flags do.
 Restart=always
 RestartSec=5
 TimeoutStartSec=90
-# A planned stop finishes the batch in flight and hands over within 10 s.
+# A planned stop finishes the batch in flight and fails over within 10 s.
 TimeoutStopSec=20
 WatchdogSec=60
 LimitNOFILE=65536
@@ -73,7 +73,7 @@ SystemCallErrorNumber=EPERM
 WantedBy=multi-user.target
 END
 
-# tell systemd
+# reload systemd
 systemctl daemon-reload
 
 # start it with the machine

@@ -49,7 +49,8 @@ func (im *importer) api(path, asked string) {
 		im.assign(path+".ScomAddressHost", plain)
 	}
 	im.assign(path+".Api", sdk)
-	im.find(path+".ScomAddressHost", false, "is asked through SCOM's SDK on port 5724, as before: Api is sdk, %s. Each node runs on Windows with SCOM's console, and "+
+	im.find(path+".ScomAddressHost", false, "is queried through SCOM's SDK on port 5724, as before: Api is sdk, %s. "+
+		"Each node runs on Windows with SCOM's console, and "+
 		"scomsdk.exe next to the program. With a web console (SCOM 1801 or later) neither is needed: --api rest", why)
 }
 

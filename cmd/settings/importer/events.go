@@ -18,8 +18,9 @@ func (im *importer) events(position time.Time) {
 	}
 	if c, _ := settings.ParseCluster("imported", im.root.Pack(), settings.Options{}); !c.HasEvents() {
 		im.at[key].value.Value = hujson.Bool(false)
-		im.comment(key, "was true; a web console has alerts only, no events: they need a server with Api sdk, or a gateway")
-		im.find(key, false, "was true and is now false: SCOM gives events to its SDK alone, not to a web console. To have them, import with --api sdk, or add a gateway to "+
+		im.comment(key, "was true; a web console has alerts only, no events: they need a server with Api sdk, or an SDK gateway")
+		im.find(key, false, "was true and is now false: SCOM provides events only through its SDK, not through a web console. To read them, "+
+			"import with --api sdk, or add an SDK gateway to "+
 			"ScomServers (docs/scom.md) and set it to true")
 		return
 	}

@@ -216,9 +216,20 @@ func (im *importer) secrets() {
 		}
 		im.at[path].value.Value = hujson.String("")
 		im.comment(path, "Moogsoft's connector had encrypted this, and no other program can read it; write env:NAME, file:PATH or plain:TEXT")
+		if lam, ok := strings.CutSuffix(path, ".ProxyPassword"); ok && !im.usesProxy(lam) {
+			continue // the old connector's file usually has an example LAM with a proxy
+		}
 		im.find(path, true, "is encrypted, and only Moogsoft's connector can read it: say where the password is, env:NAME, file:PATH or plain:TEXT")
 		im.report[len(im.report)-1].Secret = true
 	}
+}
+
+func (im *importer) hasAddress(lam string) bool {
+	return im.textOf(lam+".MoogUrl") != "" || im.textOf(lam+".MoogIp") != ""
+}
+
+func (im *importer) usesProxy(lam string) bool {
+	return im.hasAddress(lam) && strings.EqualFold(strings.TrimSpace(im.textOf(lam+".IsProxyRequired")), "true")
 }
 
 // addresses checks the servers' addresses.
@@ -235,13 +246,13 @@ func (im *importer) addresses(api string) {
 		if _, ok := im.at[path]; !ok {
 			break
 		}
-		if im.textOf(path+".MoogUrl") == "" && im.textOf(path+".MoogIp") == "" {
+		if !im.hasAddress(path) {
 			im.comment(path, "this LAM has no address and is ignored; set MoogUrl, or MoogIp and MoogPort, or delete it")
 			im.find(path, true, "has no address and is ignored: set MoogUrl, or MoogIp and MoogPort, or delete it")
 			continue
 		}
 		if cert := im.textOf(path + ".MoogPublicKey"); cert != "" {
-			im.find(path+".MoogPublicKey", false, "%s must exist on each connector node, at this path", settings.Clip(cert))
+			im.find(path+".MoogPublicKey", false, "copy %s to each node; if its path is different there, correct this key", settings.Clip(cert))
 		}
 	}
 }
@@ -251,10 +262,11 @@ func (im *importer) differences() {
 	if im.textOf("PollCriteriaDateFormat") != "" {
 		im.comment("PollCriteriaDateFormat", "not used: requests to SCOM have UTC times in ISO format")
 		im.find("PollCriteriaDateFormat", false, `is not used: requests to SCOM have UTC times in ISO format, where day and month cannot be confused; `+
-			`if a console refuses that, set CriteriaDateForm to "space"`)
+			`if a console rejects that, set CriteriaDateForm to "space"`)
 	}
 	if mb, err := strconv.ParseFloat(im.textOf("MaxPayloadSizeInMB"), 64); err == nil && mb > 1 {
-		im.find("MaxPayloadSizeInMB", false, "%g MB is more than Nginx accepts by default (client_max_body_size 1m): if a LAM answers 413, batches are halved; 1.0 avoids that", mb)
+		im.find("MaxPayloadSizeInMB", false,
+			"%g MB is more than Nginx accepts by default (client_max_body_size 1m): if a LAM returns 413, batches are halved; 1.0 avoids that", mb)
 	}
 }
 

@@ -60,10 +60,10 @@ func TestImportListsWhatIsLeftToAnswer(t *testing.T) {
 	}
 	golden(t, "import.report", []byte(strings.Join(lines, "\n")+"\n"))
 	golden(t, "import.json", out)
-	if want := []string{"ScomServers[0].Password", "MoogServers[1]", "MoogServers[1].ProxyPassword"}; !slices.Equal(open, want) {
+	if want := []string{"ScomServers[0].Password", "MoogServers[1]"}; !slices.Equal(open, want) {
 		t.Errorf("left to answer: %q, want %q", open, want)
 	}
-	if want := []string{"ScomServers[0].Password", "MoogServers[1].ProxyPassword"}; !slices.Equal(secrets, want) {
+	if want := []string{"ScomServers[0].Password"}; !slices.Equal(secrets, want) {
 		t.Errorf("secrets: %q, want %q", secrets, want)
 	}
 	if !strings.Contains(strings.Join(lines, "\n"), "PollCriteriaDateFormat: is not used") {
@@ -71,6 +71,23 @@ func TestImportListsWhatIsLeftToAnswer(t *testing.T) {
 	}
 	if strings.Contains(string(out), "5wZmZrCfMPH2PJ5") || strings.Contains(string(out), "MIg1FG7XrUWys9N") {
 		t.Error("the encrypted passwords are still there")
+	}
+}
+
+func TestAProxyPasswordIsNeededOnlyIfTheProxyIsUsed(t *testing.T) {
+	for lam, want := range map[string]bool{
+		`"MoogUrl": "https://moog/e", "IsProxyRequired": true`:  true,
+		`"MoogIp": "moog", "IsProxyRequired": "True"`:           true,
+		`"MoogUrl": "https://moog/e", "IsProxyRequired": false`: false,
+		`"IsProxyRequired": true`:                               false,
+	} {
+		out, report, err := Import("old.json", []byte(`{"MoogServers": [{`+lam+`, "ProxyPassword": "encrypted-text"}]}`), nil, Past{})
+		if err != nil || strings.Contains(string(out), "encrypted-text") {
+			t.Fatalf("%s: %v\n%s", lam, err, out)
+		}
+		if got := slices.ContainsFunc(report, func(f Finding) bool { return f.Secret }); got != want {
+			t.Errorf("%s: asks for the password: got %v, want %v", lam, got, want)
+		}
 	}
 }
 
@@ -140,7 +157,7 @@ func TestImportReportsWhatHasChanged(t *testing.T) {
 	}
 	want := []string{
 		"line 2: ScomServers[0].ScomAddressHost: is now the web console's host (SCOM 1801 or later), https://s/OperationsManager; ports 5723 and 5724 are no longer used; if the console has another address, set Url. For an older SCOM, or one without a web console: --api sdk",
-		"line 3: IsActiveEventPolling: was true and is now false: SCOM gives events to its SDK alone, not to a web console. To have them, import with --api sdk, or add a gateway to ScomServers (docs/scom.md) and set it to true",
+		"line 3: IsActiveEventPolling: was true and is now false: SCOM provides events only through its SDK, not through a web console. To read them, import with --api sdk, or add an SDK gateway to ScomServers (docs/scom.md) and set it to true",
 		"line 3: AmountOfTimeouts: 0 is too small (accepted: -1 for no limit, or 1 to 1000000)",
 		"line 3: Unheard: unknown key, and no known key is similar",
 	}

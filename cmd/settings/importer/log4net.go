@@ -59,7 +59,7 @@ func (a *appender) intoFile(log *settings.Log, note func(string, string, ...any)
 	case "OFF", "FATAL", "ERROR", "WARN", "INFO", "DEBUG", "ALL":
 		log.Level = level
 	default:
-		note(a.name, "levelMin %s is no level: INFO is used", settings.Clip(a.min))
+		note(a.name, "levelMin %s is not a level: INFO is used", settings.Clip(a.min))
 	}
 	if max := strings.ToUpper(a.max); max != "" && max != "FATAL" && max != "OFF" && max != "ALL" {
 		note(a.name, "levelMax %s is not used: more severe messages are logged as well", settings.Clip(a.max))

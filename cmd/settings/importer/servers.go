@@ -26,7 +26,7 @@ func AddServers(text []byte, scom, moog []string) ([]byte, error) {
 		}
 		arr, ok := at.Value.(*hujson.Array)
 		if !ok {
-			return nil, fmt.Errorf("%s is no list", list)
+			return nil, fmt.Errorf("%s is not a list", list)
 		}
 		before := hujson.Extra("\n")
 		if n := len(arr.Elements); n > 0 {

@@ -62,9 +62,10 @@ func (a Azure) Make(out io.Writer) error {
 	case a.Workspace == "" || a.Location == "" || a.Out == "":
 		return usage("init --azure needs --workspace ID, --location REGION and --out DIR")
 	case group == nil:
-		return usage(fmt.Sprintf("--workspace %q: accepted is a resource id, /subscriptions/.../resourceGroups/.../providers/Microsoft.OperationalInsights/workspaces/NAME", a.Workspace))
+		return usage(fmt.Sprintf("--workspace %q: expected a resource id, "+
+			"/subscriptions/.../resourceGroups/.../providers/Microsoft.OperationalInsights/workspaces/NAME", a.Workspace))
 	case !region.MatchString(a.Location):
-		return usage(fmt.Sprintf("--location %q is no region: accepted is a name such as westeurope", a.Location))
+		return usage(fmt.Sprintf("--location %q: expected a name such as westeurope", a.Location))
 	}
 	tag := tagOf(a.Workspace)
 	data := map[string]string{

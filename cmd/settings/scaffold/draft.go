@@ -5,8 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"io"
-	"slices"
-	"strings"
 
 	"scomconnector/cmd/settings"
 )
@@ -43,7 +41,6 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 	}
 	p.CallbackToken = o.Import == "" // the old moobot sends none
 	d := &Draft{Settings: p.Config, Secrets: p.Secrets, Imported: o.Import != ""}
-	d.dropUnusedProxyPasswords()
 	for i := range p.Machines {
 		m := &p.Machines[i]
 		text, err := p.nodeText(m)
@@ -64,21 +61,6 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 		d.Notes = append(d.Notes, "The SCOM account "+o.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
 	}
 	return d, nil
-}
-
-// dropUnusedProxyPasswords spares the operator a question: the old connector's file usually has an example LAM with a proxy.
-func (d *Draft) dropUnusedProxyPasswords() {
-	c, _ := settings.ParseCluster("", d.Settings, settings.Options{})
-	for _, ref := range c.Refs() {
-		uses := func(m settings.MoogServer) bool {
-			return m.ProxyPassword == ref.Secret && m.IsProxyRequired && m.Address != ""
-		}
-		i := slices.IndexFunc(d.Secrets, func(s SecretFile) bool { return "file:"+s.File == ref.Secret.String() })
-		if i >= 0 && strings.HasSuffix(ref.Key, ".ProxyPassword") && !slices.ContainsFunc(c.MoogServers, uses) {
-			d.Settings = bytes.ReplaceAll(d.Settings, []byte(quote(ref.Secret.String())), []byte(`""`))
-			d.Secrets = slices.Delete(d.Secrets, i, i+1)
-		}
-	}
 }
 
 // askForInstall asks for optional values only if no flag names SCOM, or with an import, if none names a node.

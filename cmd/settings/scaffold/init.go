@@ -54,7 +54,7 @@ type Options struct {
 var ErrUsage = errors.New("wrong use of init")
 
 // ErrThere means that a folder exists already.
-var ErrThere = errors.New("is there already")
+var ErrThere = errors.New("already exists")
 
 // usage is an error in the flags.
 type usage string
@@ -147,31 +147,31 @@ func (o *Options) validate() error {
 	}
 	for i, s := range o.Scom {
 		if o.Scom[i] = consoleHost(s); strings.ContainsAny(strings.TrimPrefix(o.Scom[i], "http://"), "/?#") {
-			return usage(fmt.Sprintf("--scom %q: accepted is HOST, HOST:PORT or https://HOST/OperationsManager. "+
+			return usage(fmt.Sprintf("--scom %q: expected HOST, HOST:PORT or https://HOST/OperationsManager. "+
 				"A console at another path needs its whole address as Url in the SCOMConnectorConfig.json that init makes", s))
 		}
 	}
 	for _, l := range o.Lam {
 		if !webAddress(l) {
-			return usage(fmt.Sprintf("--lam %q: accepted is the LAM's whole address, such as https://moog.contoso.com/events/scom_lam; it becomes MoogUrl", l))
+			return usage(fmt.Sprintf("--lam %q: expected the LAM's whole address, such as https://moog.contoso.com/events/scom_lam; it becomes MoogUrl", l))
 		}
 	}
 	for _, e := range o.Etcd {
 		if !webAddress(e) {
-			return usage(fmt.Sprintf("--etcd %q: accepted is an address such as https://etcd1.contoso.com:2379; it becomes one of Etcd.Endpoints", e))
+			return usage(fmt.Sprintf("--etcd %q: expected an address such as https://etcd1.contoso.com:2379; it becomes one of Etcd.Endpoints", e))
 		}
 	}
 	if err := service.CheckConnectorName(o.Name); o.Name != "" && err != nil {
 		return usage("--name " + err.Error())
 	}
 	if o.Port < 0 || o.Port > maxPort {
-		return usage(fmt.Sprintf("--port %d: accepted is 1 to %d", o.Port, maxPort))
+		return usage(fmt.Sprintf("--port %d: expected 1 to %d", o.Port, maxPort))
 	}
 	if o.Witness != "" && o.Secondary == "" {
 		return usage("a witness only helps a Primary and a Secondary: add --secondary, or leave out --witness")
 	}
 	if o.Witness != "" && len(o.Etcd) > 0 {
-		return usage("an etcd decides instead of a witness: use only one of --etcd and --witness")
+		return usage("etcd replaces the witness: use only one of --etcd and --witness")
 	}
 	if n := len(o.ScomUser); n > 1 && o.ScomUser[0] == '\'' && o.ScomUser[n-1] == '\'' {
 		return usage(fmt.Sprintf("--scom-user %s: cmd.exe keeps single quotes; leave them out, or use double quotes", o.ScomUser))

@@ -332,7 +332,7 @@ func TestInitRefusesWrongUse(t *testing.T) {
 		{func(o *Options) { o.Primary, o.Lam = "", nil }, nil, "init needs --primary HOST"},
 		{func(o *Options) { o.Primary = "scomc1:8085" }, nil, `"scomc1:8085" is not a host name: give only the name or the IP address, without port`},
 		{func(o *Options) { o.Secondary = `a", "x` }, nil, `"a\", \"x" is not a host name: give only the name or the IP address, without port`},
-		{func(o *Options) { o.Etcd = []string{"https://etcd1:2379"} }, nil, "an etcd decides instead of a witness: use only one of --etcd and --witness"},
+		{func(o *Options) { o.Etcd = []string{"https://etcd1:2379"} }, nil, "etcd replaces the witness: use only one of --etcd and --witness"},
 		{func(o *Options) { o.Secondary = "" }, nil, "a witness only helps a Primary and a Secondary: add --secondary, or leave out --witness"},
 		{func(o *Options) { o.Primary = "" }, strings.NewReader("\n\n\n\n"), "no answer to: Host name of the Primary"},
 		{func(o *Options) { o.Primary = "" }, strings.NewReader(""), "the questions were not answered: use flags instead"},
@@ -403,7 +403,7 @@ func TestInitNeverOverwrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := Init(o, nil, new(bytes.Buffer))
-	if want := mine + " is there already, and init overwrites nothing"; err == nil || err.Error() != want {
+	if want := mine + " already exists, and init overwrites nothing"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 	if got := listing(t, o.Out); got != "witness\n" {
