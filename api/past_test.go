@@ -117,7 +117,7 @@ func TestTheHistoryFitsItsAgeAndAgreesWithTheStatus(t *testing.T) {
 		overview, history string
 		edge              string // the class of the strip's right end
 	}{
-		{"healthy", healthy(), young(5), "last 5 min · 100 % uptime History", "Last 5 min Uptime 100 %. No outage.", "ok1"},
+		{"healthy", healthy(), young(5), "last 6 min · 100 % uptime History", "Last 6 min Uptime 100 %. No outage.", "ok1"},
 		{"just stopped", stopped, young(5), "90.1 % uptime, 1 outage", "30 s, ongoing Stopped SCOM is unreachable", "bad1"},
 		{"still stopped", stopped, outage, "68 % uptime, 1 outage", "Uptime 68 %. Outage since 03:02. Delivery was stopped for 1 min 37 s.", "bad1"},
 		{"just recovered", healthy(), outage, "68 % uptime, 1 outage", "Uptime 68 %. Outage at 03:02.", "ok1"},

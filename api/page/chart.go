@@ -54,9 +54,13 @@ func (*Pages) newChart(f Frame, h v1.History) chart {
 	return c
 }
 
+// medianDelay has no fractions: delays are measured by SCOM's clock, which a node knows only to the second.
 func medianDelay(h v1.HistoryHour) string {
-	if h.MedianDelaySeconds == nil {
+	switch {
+	case h.MedianDelaySeconds == nil:
 		return "–"
+	case *h.MedianDelaySeconds < 1:
+		return "< 1 s"
 	}
-	return lag(*h.MedianDelaySeconds)
+	return delayText(*h.MedianDelaySeconds)
 }

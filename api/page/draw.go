@@ -3,6 +3,7 @@ package page
 import (
 	"fmt"
 	"html/template"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -186,7 +187,7 @@ func (t *timeline) drawCharts() template.HTML {
 	if s := t.series(func(s v1.HistorySlot) float64 { return float64(s.HeldBack) }, countText); s.most > 0 {
 		bars("Filtered out", "held1", 36, s)
 	}
-	if s := t.series(func(s v1.HistorySlot) float64 { return s.DelaySeconds }, delayText); s.most > 0 {
+	if s := t.series(func(s v1.HistorySlot) float64 { return math.Ceil(s.DelaySeconds) }, delayText); s.most > 0 {
 		bars("Longest delay", "bar", 36, s)
 	}
 	row("State", "", 18, func(y int) { t.drawStates(&b, y, 18, t.from, t.to) })
@@ -197,9 +198,6 @@ func (t *timeline) drawCharts() template.HTML {
 }
 
 func delayText(seconds float64) string {
-	if seconds < 10 {
-		return lag(seconds)
-	}
 	return human.Duration(time.Duration(seconds * float64(time.Second)))
 }
 

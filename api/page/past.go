@@ -200,7 +200,7 @@ func outcomesOfTheHour(h v1.HistoryHour) []pastOutcome {
 		for _, c := range all {
 			what := c.What
 			if code && what != "others" && what != "the settings" {
-				what = "`" + strings.ReplaceAll(what, "`", "'") + "`"
+				what = "did not match `" + strings.ReplaceAll(what, "`", "'") + "`"
 			}
 			parts = append(parts, what+": "+human.Number(c.Count))
 		}

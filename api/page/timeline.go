@@ -84,16 +84,16 @@ func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
-// length is the time that the charts show, in words.
+// length is the time that the charts show, in words. It is rounded up, so that no outage is longer.
 func (t *timeline) length() string {
 	d := t.now.Sub(latest(t.from, t.since))
 	switch {
 	case t.to.Sub(t.from) >= 24*time.Hour:
 		return "24 hours"
-	case d < 90*time.Second:
+	case d <= time.Minute:
 		return "minute"
 	}
-	return human.Duration(d.Round(time.Minute))
+	return human.Duration((d + time.Minute - 1).Truncate(time.Minute))
 }
 
 // clock is a time of the charts.

@@ -152,11 +152,11 @@ func (s *stage) write(n *demoNode, scom, lam, others string) error {
 		return nil
 	}
 	return writeNew(filepath.Join(n.dir, settings.ClusterFileName), fmt.Appendf(nil, `{
-  "ScomServers": [{"ScomAddressHost": %q, "Url": %q, "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:simulated", "Priority": 1}],
+  "ScomServers": [{"ScomAddressHost": "simulated-scom", "Url": %q, "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:simulated", "Priority": 1}],
   "MoogServers": [{"MoogUrl": %q, "MoogAddressDisplay": "simulated LAM"}],
   "ConnectorName": "demo", "Destinations": [%s],
 }
-`, scom, "http://"+scom+"/OperationsManager", "http://"+lam+"/events/scom_lam", others))
+`, "http://"+scom+"/OperationsManager", "http://"+lam+"/events/scom_lam", others))
 }
 
 func (n *demoNode) run(ctx context.Context) error {
