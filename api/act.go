@@ -35,33 +35,33 @@ type fields map[string]string
 var acts = map[string]act{
 	"send": sendAct,
 	"transfer": {
-		title: "Transfer leadership", button: "Transfer now", outlook: handingOver, choices: whoMayLead,
+		title: "Planned failover", button: "Fail over now", outlook: handingOver, choices: whoMayLead,
 		do: func(s *server, ctx context.Context, by string, f fields) (page.Outcome, error) {
 			force, err := f.ticked("force")
 			if err != nil {
 				return page.Outcome{}, err
 			}
 			l, err := s.deps.Office.Transfer(ctx, v1.TransferOrder{To: f["to"], Force: force}, by)
-			return page.Outcome{Text: l.Leader + " is the leader.", Next: "Nothing more. With Failback auto the Primary takes over again after it has been healthy for a while."}, err
+			return page.Outcome{Text: l.Leader + " is the leader.", Next: "With Failback auto, the Primary becomes leader again after it has been healthy for FailbackDelay."}, err
 		},
 	},
 	"retry-request": {
-		title: "Retry a refused close request", names: []string{"id"}, button: "Retry now",
+		title: "Retry a parked close request", names: []string{"id"}, button: "Retry now",
 		outlook: func(s *server, _ v1.Status, f fields) ([]string, error) {
 			r, err := s.refusedRequest(f["id"])
 			return []string{
-				fmt.Sprintf("The request for alert %s (%s, from %s) goes back into the outbox, and the leader asks SCOM again.", r.Alert, page.Asked(r.OutboxEntry), r.From),
-				human.Sentence("SCOM's last answer was: "+page.Brief(r.Reason)) +
-					" If that has not been fixed, SCOM refuses the request again, and it is parked again.",
+				fmt.Sprintf("The request for alert %s (%s, from %s) returns to the outbox, and the leader sends it to SCOM again.", r.Alert, page.Asked(r.OutboxEntry), r.From),
+				human.Sentence("SCOM's last response was: "+page.Brief(r.Reason)) +
+					" If that has not been fixed, SCOM rejects the request and it is parked again.",
 			}, err
 		},
 		do: func(s *server, ctx context.Context, _ string, f fields) (page.Outcome, error) {
-			is := page.Outcome{Text: fmt.Sprintf("Request %s is in the outbox again.", f["id"]), Next: "Look at the close requests on the status page: they show its state."}
+			is := page.Outcome{Text: fmt.Sprintf("Request %s is in the outbox again.", f["id"]), Next: "The Cluster page shows its state under Close requests."}
 			return is, s.deps.Closes.Retry(ctx, f["id"])
 		},
 	},
 	"remove-request": {
-		title: "Remove a refused close request", names: []string{"id"}, button: "Remove it",
+		title: "Remove a parked close request", names: []string{"id"}, button: "Remove it",
 		outlook: func(s *server, _ v1.Status, f fields) ([]string, error) {
 			r, err := s.refusedRequest(f["id"])
 			return []string{
@@ -76,10 +76,10 @@ var acts = map[string]act{
 	"rewind": {
 		title: "Rewind a cursor", names: []string{"pipeline", "to"}, button: "Rewind now", outlook: rewinding,
 		ask: func(s *server, f fields) page.Choice {
-			c := page.Choice{Name: "to", Label: "Send again what SCOM shows from (UTC)", Selected: f["to"]}
+			c := page.Choice{Name: "to", Label: "Send alerts again from this time (UTC)", Selected: f["to"]}
 			if at, err := s.cursorOf(f["pipeline"], time.Time{}); err == nil {
 				c.Selected = cmp.Or(c.Selected, page.Stamp(at.Cursor.Add(-time.Hour)))
-				c.Hint = fmt.Sprintf("The cursor is at %s; the earliest is %s. A length of time, such as 6h or 7d, is taken from now.", page.Stamp(at.Cursor), page.Stamp(at.Earliest))
+				c.Hint = fmt.Sprintf("The cursor is at %s; the earliest is %s. A duration, such as 6h or 7d, counts back from now.", page.Stamp(at.Cursor), page.Stamp(at.Earliest))
 			}
 			return c
 		},
@@ -91,7 +91,7 @@ var acts = map[string]act{
 			back, err := s.deps.Cursors.Rewind(ctx, v1.RewindOrder{Pipeline: f["pipeline"], To: to}, by)
 			return page.Outcome{
 				Text: fmt.Sprintf("The cursor of %s is at %s again; it was at %s.", back.Pipeline, page.Stamp(back.To), page.Stamp(back.From)),
-				Next: "Look at the pipeline on the status page: it shows the progress.",
+				Next: "The Destinations page shows the progress.",
 			}, err
 		},
 	},
@@ -100,9 +100,9 @@ var acts = map[string]act{
 		outlook: func(s *server, _ v1.Status, f fields) ([]string, error) {
 			p, err := s.deps.Parked.Entry(f["pipeline"], f["key"])
 			return []string{
-				fmt.Sprintf("The leader sends what %s has parked as %s again, as SCOM shows it now, and this page waits for the answer.", f["pipeline"], f["key"]),
+				fmt.Sprintf("The leader sends parked entry %s of %s again, in its current state in SCOM. This page waits for the result.", f["key"], f["pipeline"]),
 				human.Sentence("The reason was: "+page.Brief(p.Entry.Reason)) +
-					" If that has not been fixed, the alert is refused again and stays parked.",
+					" If that has not been fixed, the alert is rejected again and stays parked.",
 			}, err
 		},
 		do: func(s *server, ctx context.Context, _ string, f fields) (page.Outcome, error) {
@@ -110,7 +110,7 @@ var acts = map[string]act{
 			if d.Status == v1.RetryOvertaken {
 				return page.Outcome{Text: fmt.Sprintf("Entry %s is no longer parked: the destination has a later state of that alert, or needs none.", f["key"])}, err
 			}
-			return page.Outcome{Text: fmt.Sprintf("The destination has taken entry %s; it is no longer parked.", f["key"])}, err
+			return page.Outcome{Text: fmt.Sprintf("The destination has accepted entry %s; it is no longer parked.", f["key"])}, err
 		},
 	},
 	"remove-alert": {
@@ -118,7 +118,7 @@ var acts = map[string]act{
 		outlook: func(s *server, _ v1.Status, f fields) ([]string, error) {
 			p, err := s.deps.Parked.Entry(f["pipeline"], f["key"])
 			return []string{
-				fmt.Sprintf("The entry %s of %s is removed permanently, with the event that was refused (%d bytes). Nothing is sent.",
+				fmt.Sprintf("The entry %s of %s is removed permanently, with the event that was rejected (%d bytes). Nothing is sent.",
 					f["key"], f["pipeline"], len(p.Payload)),
 				human.Sentence("The reason was: "+page.Brief(p.Entry.Reason)) + " Later changes of that alert are sent as usual.",
 			}, err
@@ -128,7 +128,7 @@ var acts = map[string]act{
 		},
 	},
 	"try": {
-		title: "Try again now", names: []string{"what"}, button: "Try now", limit: tryDeadline, outlook: trying, choices: wordOnAccount,
+		title: "Retry a server that is down", names: []string{"what"}, button: "Retry now", limit: tryDeadline, outlook: trying, choices: wordOnAccount,
 		do: func(s *server, ctx context.Context, _ string, f fields) (page.Outcome, error) {
 			unlocked, err := f.ticked("unlocked")
 			if err != nil {
@@ -153,16 +153,16 @@ func rewinding(s *server, _ v1.Status, f fields) ([]string, error) {
 	case to.Before(at.Earliest):
 		return nil, fmt.Errorf("%w: the earliest is %s, since SCOM has groomed what was resolved before", ErrRewind, page.Stamp(at.Earliest))
 	case !to.Before(at.Cursor):
-		return nil, fmt.Errorf("%w: the cursor is at %s already; it can go back, not forward past alerts that were not delivered", ErrRewind, page.Stamp(at.Cursor))
+		return nil, fmt.Errorf("%w: the cursor is at %s; it can only move back, so that no alert is skipped", ErrRewind, page.Stamp(at.Cursor))
 	}
 	back := fmt.Sprintf("The cursor of %s goes back from %s to %s, %s.", at.Pipeline, page.Stamp(at.Cursor), page.Stamp(to), human.Duration(at.Cursor.Sub(to)))
 	if at.OfEvents() {
-		return []string{back, "All events that SCOM has got since then are sent again. The destination counts them again.", "Alerts are not affected."}, nil
+		return []string{back, "All events that SCOM has received since then are sent again, and the destination counts them twice.", "Alerts are not affected."}, nil
 	}
 	return []string{
 		back,
-		human.Number(at.Again) + " alerts whose last sent state is from after that are sent again, and closed ones that were forgotten already. " +
-			"A destination that merges by signature shows no duplicates.",
+		human.Number(at.Again) + " alerts that changed after that time are sent again, as well as closed alerts that the connector no longer tracks. " +
+			"A destination that deduplicates by signature shows no duplicates.",
 		"Nothing is lost. The oldest alerts are sent first; new alerts wait until then.",
 	}, nil
 }
@@ -199,9 +199,9 @@ func (s *server) refusedRequest(id string) (v1.ParkedRequest, error) {
 func handingOver(_ *server, now v1.Status, _ fields) ([]string, error) {
 	switch {
 	case len(page.Workers(now)) < 2:
-		return nil, fmt.Errorf("%w: the cluster has no other node that could lead", ErrUnfit)
+		return nil, fmt.Errorf("%w: the cluster has no other node that can become leader", ErrUnfit)
 	case now.Leader == "":
-		return nil, fmt.Errorf("%w to hand over", ErrNoLeader)
+		return nil, fmt.Errorf("%w to fail over from", ErrNoLeader)
 	}
 	return page.HandingOver(now), nil
 }
@@ -213,5 +213,5 @@ func whoMayLead(now v1.Status, f fields) []page.Choice {
 			to.Options = append(to.Options, m.Node)
 		}
 	}
-	return []page.Choice{to, {Name: "force", Label: "Force: also if that node does not reach SCOM or a destination, or has another password"}}
+	return []page.Choice{to, {Name: "force", Label: "Force, even if that node cannot reach SCOM or a destination, or has a different password"}}
 }

@@ -64,16 +64,16 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 			func(n *node) []string { return n.office.got }, "transfer to= force=false by somebody on this machine", "done secondary is the leader.", "page: transfer"},
 		{"/act/transfer", url.Values{"to": {"secondary"}, "force": {"true"}}, nil,
 			func(n *node) []string { return n.office.got }, "transfer to=secondary force=true by somebody on this machine", "done secondary is the leader.", "page: transfer"},
-		{"/act/retry-request?id=00c0ffee00c0fff0", nil, []string{"goes back into the outbox", "resolution state 249", "the monitor is unhealthy", "refuses the request again"},
+		{"/act/retry-request?id=00c0ffee00c0fff0", nil, []string{"returns to the outbox", "resolution state 249", "the monitor is unhealthy", "rejects the request and it is parked again"},
 			func(n *node) []string { return n.closes.called }, "retry 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is in the outbox again.", `page: retry-request id=\"00c0ffee00c0fff0\"`},
 		{"/act/remove-request?id=00c0ffee00c0fff0", nil, []string{"removed permanently. Nothing is sent to SCOM.", "continue to disagree"},
 			func(n *node) []string { return n.closes.called }, "discard 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is removed.", `page: remove-request id=\"00c0ffee00c0fff0\"`},
 		{"/act/rewind?pipeline=alerts%2Fdefault&to=2026-01-01T21:04:05Z", nil,
 			[]string{"The cursor of alerts/default goes back from 2026-01-02T03:04:05Z to 2026-01-01T21:04:05Z, 6 h.",
-				"6 alerts whose last sent state is from after that are sent again", "shows no duplicates"},
+				"6 alerts that changed after that time are sent again", "shows no duplicates"},
 			func(n *node) []string { return n.cursors.asked }, "alerts/default 2026-01-01T21:04:05Z somebody on this machine", "done The cursor of alerts/default is at 2026-01-01T21:04:05Z again", `page: rewind pipeline=\"alerts/default\" to=\"2026-01-01T21:04:05Z\"`},
-		{"/act/retry-alert?pipeline=alerts%2Fdefault&key=k", nil, []string{"sends what alerts/default has parked as k again, as SCOM shows it", "The reason was: refused", "stays parked"},
-			func(n *node) []string { return n.parked.retried }, "alerts/default k", "done The destination has taken entry k", `page: retry-alert pipeline=\"alerts/default\" key=\"k\"`},
+		{"/act/retry-alert?pipeline=alerts%2Fdefault&key=k", nil, []string{"sends parked entry k of alerts/default again", "The reason was: refused", "stays parked"},
+			func(n *node) []string { return n.parked.retried }, "alerts/default k", "done The destination has accepted entry k", `page: retry-alert pipeline=\"alerts/default\" key=\"k\"`},
 		{parkedAlert, nil, []string{"The entry k of alerts/default is removed permanently", "The reason was: refused"},
 			func(n *node) []string { return n.parked.removed }, "alerts/default k", "done Entry k is removed.", `page: remove-alert pipeline=\"alerts/default\" key=\"k\"`},
 	} {
@@ -119,15 +119,15 @@ func TestActsThatCannotBeDone(t *testing.T) {
 		says   string
 		form   bool
 	}{
-		{alone, "/act/transfer", 409, "no other node that could lead", false},
+		{alone, "/act/transfer", 409, "no other node that can become leader", false},
 		{none, "/act/transfer", 503, "no leader", false},
 		{away, "/act/transfer", 200, "it would be refused: secondary is out of contact (timeout)", true},
 		{acted(), "/act/retry-request?id=nonsense", 404, "not found", false},
 		{acted(), "/act/retry-request", 404, "not found", false},
 		{acted(), "/act/remove-alert?pipeline=p&key=k", 404, "not found", false},
-		{acted(), "/act/rewind?pipeline=alerts/default", 200, "Send again what SCOM shows from (UTC) The cursor is at 2026-01-02T03:04:05Z; the earliest is 2025-12-26T03:04:05Z.", true},
+		{acted(), "/act/rewind?pipeline=alerts/default", 200, "Send alerts again from this time (UTC) The cursor is at 2026-01-02T03:04:05Z; the earliest is 2025-12-26T03:04:05Z.", true},
 		{acted(), "/act/rewind?pipeline=alerts/default&to=2025-01-01T00:00:00Z", 422, "the earliest is 2025-12-26T03:04:05Z", true},
-		{acted(), "/act/rewind?pipeline=alerts/default&to=2026-01-02T03:04:05Z", 422, "not forward past", true},
+		{acted(), "/act/rewind?pipeline=alerts/default&to=2026-01-02T03:04:05Z", 422, "can only move back", true},
 		{acted(), "/act/rewind?pipeline=alerts/default&to=yesterday", 400, "accepted is a time with its zone", true},
 		{acted(), "/act/rewind?pipeline=p&to=2026-01-01T00:00:00Z", 404, "not found", true},
 	} {
@@ -161,11 +161,11 @@ func TestRefusedActs(t *testing.T) {
 		"another site's frame":   {nil, []func(*http.Request){header("Sec-Fetch-Site", "cross-site")}, 403, "another site's page"},
 		"a name that is foreign": {nil, []func(*http.Request){host("evil.example"), header("Origin", "http://evil.example")}, 403, "not a name of this node"},
 		"through a proxy":        {nil, []func(*http.Request){header("X-Forwarded-For", "10.0.0.1")}, 403, "through a proxy"},
-		"without a code":         {url.Values{"code": {""}}, nil, 403, "too old"},
-		"the code of another":    {url.Values{"id": {"00c0ffee00c0fff1"}}, nil, 403, "too old"},
+		"without a code":         {url.Values{"code": {""}}, nil, 403, "has expired"},
+		"the code of another":    {url.Values{"id": {"00c0ffee00c0fff1"}}, nil, 403, "has expired"},
 		"a field that is not":    {url.Values{"more": {"x"}}, nil, 400, "no field"},
 		"a field twice":          {url.Values{"id": {"00c0ffee00c0fff0", "00c0ffee00c0fff0"}}, nil, 400, "2 times"},
-		"as JSON":                {nil, []func(*http.Request){header("Content-Type", "application/json")}, 415, "not of a type"},
+		"as JSON":                {nil, []func(*http.Request){header("Content-Type", "application/json")}, 415, "does not accept that content type"},
 	} {
 		n := acted()
 		w := press(t, n.handler(""), target, c.more, c.change...)
@@ -199,7 +199,7 @@ func TestActsTakeTheOperatorTokenOnceAndDoNotRepeatIt(t *testing.T) {
 	elsewhere := from("192.0.2.9:5000")
 	for _, given := range []string{"", "wrong"} {
 		w := press(t, h, target, url.Values{"token": {given}})
-		if w.Code != 401 || len(n.closes.called) > 0 || !strings.Contains(text(w.Body.String()), "type the content of the file") {
+		if w.Code != 401 || len(n.closes.called) > 0 || !strings.Contains(text(w.Body.String()), "paste the content of the token file") {
 			t.Errorf("token %q: %d", given, w.Code)
 		}
 	}

@@ -99,7 +99,7 @@ func (s *server) refuseForm(w http.ResponseWriter, r *http.Request, token string
 func formHint(err error, hint string) string {
 	switch {
 	case errors.Is(err, errNoToken), errors.Is(err, errWrongToken):
-		return "type the content of the file that Auth.OperatorTokenFile names in this node's node.json"
+		return "paste the content of the token file, which is named below the field"
 	case errors.Is(err, ErrWarned):
 		return "review the reasons; tick Force to accept them"
 	}

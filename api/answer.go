@@ -23,7 +23,7 @@ func answerText(w http.ResponseWriter, code int, lines ...string) {
 func answerJSON(w http.ResponseWriter, code int, body any) {
 	text, err := json.Marshal(body)
 	if err != nil { // only by a NaN or an impossible date in our own values
-		fail(w, "the answer cannot be written as JSON: "+err.Error(), "report this as a bug")
+		fail(w, "the response cannot be written as JSON: "+err.Error(), "report this as a bug")
 		return
 	}
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")

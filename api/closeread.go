@@ -77,7 +77,7 @@ func readClose(r *http.Request) (closeOrder, error) {
 	}
 	if d, there := given["detail"]; there {
 		if d.kind != '"' {
-			return o, malformed(`"detail" must be a text, such as "Closed"`)
+			return o, malformed(`"detail" must be a string, such as "Closed"`)
 		}
 		o.detail = strings.TrimSpace(d.text)
 	}
@@ -116,11 +116,11 @@ func readMembers(body []byte) (map[string][]member, error) {
 	}
 	dec := jsontext.NewDecoder(bytes.NewReader(body), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 	if dec.PeekKind() != '{' {
-		return nil, malformed("its body is no JSON object")
+		return nil, malformed("its body is not a JSON object")
 	}
 	given, err := members(dec)
 	if err != nil {
-		return nil, malformed("its body is no JSON: %s", human.Clip(err.Error(), 200))
+		return nil, malformed("its body is not JSON: %s", human.Clip(err.Error(), 200))
 	}
 	if name := twice(given); name != "" {
 		return nil, malformed("%q is given twice", human.Clip(name, 40))
@@ -225,7 +225,7 @@ func (o *closeOrder) setID(m member) error {
 	case m.kind == 0 || m.kind == '"' && text == "":
 		return malformed(`"id" is missing: the alert's id in SCOM (external_id), or its signature`)
 	case m.kind != '"':
-		return malformed(`"id" must be a text: the alert's id in SCOM (external_id), or its signature`)
+		return malformed(`"id" must be a string: the alert's id in SCOM (external_id), or its signature`)
 	case isOwn(text):
 		o.own, o.ownID = true, human.Truncate(withoutControls(text), 200)
 		return nil
@@ -257,7 +257,7 @@ func readWait(r *http.Request) (time.Duration, error) {
 		d, err = time.Duration(seconds*float64(time.Second)), nil
 	}
 	if err != nil || d < 0 || d > maxWait {
-		return 0, malformed("wait must be a time from 0s to %.0fs, such as wait=5s, not %q", maxWait.Seconds(), human.Clip(text, 20))
+		return 0, malformed("wait must be a duration from 0s to %.0fs, such as wait=5s, not %q", maxWait.Seconds(), human.Clip(text, 20))
 	}
 	return d, nil
 }
@@ -266,7 +266,7 @@ func readKey(r *http.Request) (string, error) {
 	const most = 128
 	key := strings.TrimSpace(r.Header.Get("Idempotency-Key"))
 	if len(key) > most || !utf8.ValidString(key) {
-		return "", malformed("Idempotency-Key must be a text of at most %d bytes", most)
+		return "", malformed("Idempotency-Key must be a string of at most %d bytes", most)
 	}
 	return key, nil
 }
@@ -301,7 +301,7 @@ func (o *closeOrder) setFields(given map[string]member) error {
 			continue
 		}
 		if m.kind != '"' && m.kind != '0' {
-			return malformed("%q must be a text", name)
+			return malformed("%q must be a string", name)
 		}
 		if name == "comment" {
 			o.request.Comment = shortened(withoutControls(m.text), maxCommentLength)
@@ -370,7 +370,7 @@ func understand(o *closeOrder, rules CloseRules) error {
 	case ok:
 		o.request.State = state
 	case !strings.EqualFold(detail, keepState):
-		return malformed(`"detail" %q is none of the settings' CallbackActions: %s; or %s, to change fields only`,
+		return malformed(`"detail" %q is not one of the CallbackActions in the settings: %s; or %s, to change fields only`,
 			human.Clip(detail, 40), strings.Join(slices.Sorted(maps.Keys(rules.Actions)), ", "), keepState)
 	case len(o.request.Fields) == 0:
 		return malformed(`"detail" %s needs something to change: ticketId, owner, customField1 to customField10`, keepState)

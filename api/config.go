@@ -86,7 +86,7 @@ func (s *server) applyConfig(r *http.Request, by string) (done, error) {
 	}
 	text, err := io.ReadAll(r.Body)
 	if err != nil {
-		return done{}, cmp.Or(tooLarge(err), fmt.Errorf("%w: its body ends too early: %w", errRequest, err))
+		return done{}, cmp.Or(tooLarge(err), fmt.Errorf("%w: its body is incomplete: %w", errRequest, err))
 	}
 	applied, err := s.deps.Settings.Apply(r.Context(), Change{Text: text, Expect: expect, From: from, Author: by + ", from " + r.RemoteAddr})
 	if err != nil {

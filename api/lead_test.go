@@ -148,9 +148,9 @@ func TestRefusalsOfTheOffice(t *testing.T) {
 		{"wrapped once more", fmt.Errorf("hand over: %w", &Unfit{Err: ErrUnfit, Hint: "stop primary"}), 409, "hand over", "stop primary"},
 		{"alive", fmt.Errorf("%w: primary", ErrLeaderAlive), 409, "has a leader", "transfer"},
 		{"warned", fmt.Errorf("%w: 3 entries are missing", ErrWarned), 409, "3 entries", "--force"},
-		{"no leader", fmt.Errorf("%w", ErrNoLeader), 503, "no leader", "try again"},
+		{"no leader", fmt.Errorf("%w", ErrNoLeader), 503, "no leader", "retry"},
 		{"unknown outcome", fmt.Errorf("%w", ErrUnknownOutcome), 503, "not known", "again"},
-		{"too late", fmt.Errorf("transfer: %w", context.DeadlineExceeded), 503, "deadline", "again"},
+		{"too late", fmt.Errorf("transfer: %w", context.DeadlineExceeded), 503, "deadline", "retry"},
 		{"not found", fmt.Errorf("member x: %w", ErrNotFound), 404, "member x", "/api/v1/members"},
 		{"a bug", errors.New("the moon is full"), 500, "moon", "log"},
 	} {

@@ -304,10 +304,10 @@ func TestRefusedForms(t *testing.T) {
 		code   int
 		says   string
 	}{
-		{"no code", without("code"), nil, 403, "too old, or not from a page of this node"},
-		{"an invented code", with("code", "AAAA"), nil, 403, "too old, or not from a page of this node"},
-		{"no base64", with("code", "§"), nil, 403, "too old, or not from a page of this node"},
-		{"a code of the takeover's", with("action", "takeover"), nil, 403, "too old, or not from a page of this node"},
+		{"no code", without("code"), nil, 403, "has expired, or was not issued to you"},
+		{"an invented code", with("code", "AAAA"), nil, 403, "has expired, or was not issued to you"},
+		{"no base64", with("code", "§"), nil, 403, "has expired, or was not issued to you"},
+		{"a code of the takeover's", with("action", "takeover"), nil, 403, "has expired, or was not issued to you"},
 		{"another machine", nil, []func(*http.Request){from("192.0.2.9:1")}, 403, "this machine only"},
 		{"no action", without("action"), nil, 400, `action must be "enter" or "leave"`},
 		{"a node that is not there", with("node", "x"), nil, 400, "no member is called"},
@@ -315,7 +315,7 @@ func TestRefusedForms(t *testing.T) {
 		{"a field twice", func(v url.Values) { v.Add("node", "secondary") }, nil, 400, `"node" is there 2 times`},
 		{"neither yes nor no", with("force", "maybe"), nil, 400, "force must be true or false"},
 		{"too long", with("node", strings.Repeat("x", maxBodyBytes)), []func(*http.Request){func(r *http.Request) { r.ContentLength = -1 }}, 413, "too large"},
-		{"no form", nil, []func(*http.Request){header("Content-Type", "text/plain")}, 415, "not of a type"},
+		{"no form", nil, []func(*http.Request){header("Content-Type", "text/plain")}, 415, "does not accept that content type"},
 		{"a broken form", nil, []func(*http.Request){func(r *http.Request) { r.Body = http.NoBody; r.URL.RawQuery = "%zz" }}, 400, "cannot be read"},
 
 		{"another site's page", nil, []func(*http.Request){header("Origin", "https://evil.example")}, 403, "another site"},
@@ -415,7 +415,7 @@ func TestFormWithTheOperatorToken(t *testing.T) {
 		"wrong":                 {"s3cre", nil, 401, "not the operator token"},
 		"in the header only":    {"", []func(*http.Request){header("Authorization", "Bearer s3cret")}, 401, "a token is needed"},
 		"a browser's password":  {"", []func(*http.Request){header("Authorization", "Basic YW55Ym9keTpzM2NyZXQ=")}, 401, "a token is needed"},
-		"another's page":        {"s3cret", []func(*http.Request){from("192.0.2.66:50000")}, 403, "not from a page of this node that was shown to you"},
+		"another's page":        {"s3cret", []func(*http.Request){from("192.0.2.66:50000")}, 403, "was not issued to you by this node"},
 		"right, from elsewhere": {"s3cret", []func(*http.Request){header("Origin", "https://evil.example")}, 403, "another site"},
 	} {
 		n := &node{status: healthy(), operators: "s3cret"}

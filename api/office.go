@@ -24,12 +24,12 @@ type Office interface {
 // Errors of Office. Their wrapping is of type *Unfit where there is more to say about what to do.
 var (
 	// ErrUnfit: the node that should lead cannot; nothing was changed.
-	ErrUnfit = newRefusal(http.StatusConflict, "no handover", "fix the problem named above; /maintenance shows what each node can do")
+	ErrUnfit = newRefusal(http.StatusConflict, "no failover", "fix the problem named above; /maintenance shows what each node can do")
 	// ErrLeaderAlive: there is nothing to take over.
 	ErrLeaderAlive = newRefusal(http.StatusConflict, "the cluster has a leader",
-		"there is nothing to take over: to make another node the leader use transfer, or maintenance")
+		"no takeover is needed; for a planned failover, use transfer or maintenance")
 	// ErrWarned: force is needed, for the reasons that are wrapped.
-	ErrWarned = newRefusal(http.StatusConflict, "not without force", "review the reasons; repeat with --force, or \"force\": true, to accept them")
+	ErrWarned = newRefusal(http.StatusConflict, "force is required", "review the reasons; repeat with --force, or \"force\": true, to accept them")
 )
 
 // Unfit is a refusal with what to do about it, which takes the place of the general hint.

@@ -22,10 +22,10 @@ const (
 
 // Errors of forms.
 var (
-	errOldForm = newRefusal(http.StatusForbidden, "this form is too old, or not from a page of this node that was shown to you",
-		"nothing was changed; send the form below, which is new, to the node that shows it")
+	errOldForm = newRefusal(http.StatusForbidden, "this form has expired, or was not issued to you by this node",
+		"nothing was changed; use the new form below")
 	errSentForm = newRefusal(http.StatusConflict, "this form was sent before; nothing was done this time",
-		"check the current state below; to change it, send the form below, which is new")
+		"check the current state; to change it, use the new form below")
 	errManyForms = newRefusal(http.StatusServiceUnavailable, "too many forms were sent within ten minutes", "use the command line, or wait ten minutes")
 )
 

@@ -1,11 +1,11 @@
-# What a node answers over HTTP. A test compares this file with the routes and with the Go types.
+# The HTTP API of a node, which serves this file at /openapi.yaml. A test compares it with the routes and with the Go types.
 openapi: 3.1.0
 info:
   title: scomconnector
   version: v1
   description: >-
-    Every node answers the same questions; what only the leader knows (lag, last errors, health of servers) is zero or
-    "unknown" elsewhere. Times are UTC; one that is not there means never. Fields may be added, never renamed.
+    Every node serves the same API. What only the leader knows (lag, last errors, health of servers) is zero or
+    "unknown" on the other nodes. Times are UTC; a missing time means never. Fields may be added, and are never renamed.
 security:
   - {}
   - readToken: []
@@ -52,7 +52,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /settings:
     get:
-      summary: A page with the settings in use, or an earlier version, passwords as references; it changes nothing
+      summary: A page with the settings in use, or an earlier version; secrets are hidden
       parameters:
         - name: version
           in: query
@@ -62,17 +62,17 @@ paths:
         "200":
           description: HTML. It needs no JavaScript.
         "400":
-          description: HTML. The version is no number.
+          description: HTML. The version is not a number.
         "401":
           $ref: "#/components/responses/Refused"
         "404":
           description: HTML. There is no such version.
   /act/{act}:
     get:
-      summary: A page that says what an act would do, and has its form; it changes nothing
+      summary: A page that says what an action would do, with its form; it changes nothing
       description: >-
-        Acts are try (with what, lam or scom), transfer, retry-request and remove-request (with id), retry-alert and remove-alert (with pipeline and key), rewind (with pipeline and to; without
-        to the page asks for it).
+        The actions are try (with what, lam or scom), transfer, send (with id and destination), retry-request and remove-request (with id),
+        retry-alert and remove-alert (with pipeline and key), and rewind (with pipeline and to; without to, the page asks for it).
       parameters:
         - $ref: "#/components/parameters/act"
       responses:
@@ -81,17 +81,17 @@ paths:
         "401":
           $ref: "#/components/responses/Refused"
         "404":
-          description: There is no such act, or what it is to be done to is gone.
+          description: There is no such action, or its target no longer exists.
         "409":
           description: HTML. It would be refused.
         "503":
           description: HTML. The cluster has no leader.
     post:
-      summary: The page's own form
+      summary: Submit the page's form
       description: >-
-        It needs the one-time code of the page, good for ten minutes, one sending, this act, its target, and the machine that was shown it.
-        The operator token, where one is configured, is a field of the form. Every answer is the page, with what was done or why it was
-        refused. Programs use /api/v1.
+        It needs the page's one-time code, which is valid for ten minutes, for this action and target, and for the machine that loaded the page.
+        The operator token, if one is configured, is a field of the form. The response is the page, with the result or the reason for a
+        refusal. Programs use /api/v1.
       security: []
       parameters:
         - $ref: "#/components/parameters/act"
@@ -111,13 +111,13 @@ paths:
         "200":
           description: HTML. Done, and what may be done next.
         "400":
-          description: HTML. The form makes no sense.
+          description: HTML. The form is not valid.
         "401":
           description: HTML. The operator token is missing or wrong.
         "403":
-          description: HTML. Not from there, or the form is too old.
+          description: HTML. Changes are not accepted from this client, or the form has expired.
         "404":
-          description: There is no such act, or what it was to be done to is gone.
+          description: There is no such action, or its target no longer exists.
         "409":
           description: HTML. Refused, or sent before.
         "415":
@@ -153,7 +153,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /maintenance:
     get:
-      summary: A page with who leads, what would happen, and the form; it changes nothing
+      summary: A page with the leader, the effect of maintenance, and the form; it changes nothing
       parameters:
         - $ref: "#/components/parameters/formNode"
         - $ref: "#/components/parameters/formAction"
@@ -163,11 +163,11 @@ paths:
         "401":
           $ref: "#/components/responses/Refused"
     post:
-      summary: The page's own form
+      summary: Submit the page's form
       description: >-
-        Has a node enter or leave maintenance, or this node take over. It needs the one-time code of the page, good for ten minutes,
-        one sending and the machine that was shown it; programs use /api/v1/maintenance and /api/v1/takeover. The operator token, where
-        one is configured, is a field of the form. Every answer is the page, with what was done or why it was refused.
+        Starts or ends maintenance of a node, or makes this node take over. It needs the page's one-time code, which is valid for ten minutes
+        and for the machine that loaded the page; programs use /api/v1/maintenance and /api/v1/takeover. The operator token, if
+        one is configured, is a field of the form. The response is the page, with the result or the reason for a refusal.
       security: []
       requestBody:
         required: true
@@ -194,11 +194,11 @@ paths:
         "200":
           description: HTML. Done, and what may be done next.
         "400":
-          description: HTML. The form makes no sense.
+          description: HTML. The form is not valid.
         "401":
           description: HTML. The operator token is missing or wrong.
         "403":
-          description: HTML. Not from this machine or not from this node's page, or the code is none or too old.
+          description: HTML. Not from this machine or not from this node's page, or the code is missing or has expired.
         "404":
           description: HTML. There is no such node.
         "409":
@@ -206,16 +206,17 @@ paths:
         "413":
           description: HTML. The form is too large.
         "415":
-          description: HTML. This is no form.
+          description: HTML. Not a form.
         "503":
           description: HTML. No leader, the outcome is not known, or too many forms.
   /event_post/:
     post:
       summary: Close an alert in SCOM, or change it; for moobots, on any node
       description: >-
-        With or without slashes at the end, and more of them at either; any Content-Type. Open unless a callback token is configured.
-        The body is the original's, and may have 512 KiB: room for the whole text of any event that Moogsoft was sent. What is answered 200 is in the replicated outbox and is carried out, or parked where SCOM refuses it,
-        whatever happens to this node. Sent again it does no harm. Ids of the connector's own events are answered already_closed.
+        Any number of slashes may precede and follow the name, and any Content-Type is accepted. Open unless a callback token is configured.
+        The body is that of Moogsoft's connector and may have 512 KiB, enough for any event that was sent to Moogsoft.
+        After a 200 the request is in the replicated outbox. It is carried out, or parked if SCOM rejects it,
+        even if this node fails. Repeating a request does no harm. For ids of the connector's own events the status is already_closed.
       security:
         - {}
         - callbackToken: []
@@ -236,10 +237,10 @@ paths:
                   description: The alert's GUID in SCOM, which is external_id in Moogsoft, or its default signature GROUP::GUID; with or without braces, in any case
                 managementGroup:
                   type: string
-                  description: The answer is 421 if this connector reads another management group, and does not remember having sent the alert
+                  description: The response is 421 if this connector reads another management group, and does not remember having sent the alert
                 onlyIfSent:
                   type: boolean
-                  description: The answer is 421 if this connector does not remember having sent the alert. It forgets closed alerts after some minutes
+                  description: The response is 421 if this connector does not remember having sent the alert. It forgets closed alerts after some minutes
                 externalId:
                   description: Not used
                 description:
@@ -248,11 +249,11 @@ paths:
                   type: string
                   description: >-
                     One of the settings' CallbackActions; or Update, to change fields only. Missing, null or empty it means Closed, but the
-                    answer is 400 if an unknown key plainly asks for something else. That is a misspelt detail with another value than Closed,
+                    response is 400 if an unknown key plainly asks for something else. That is a misspelt detail with another value than Closed,
                     a key like state, status or action with a word like acknowledged, assigned or in progress, or resolutionState below 254.
                 ticketId:
                   type: string
-                  description: At most 150 characters; as all fields, null leaves it as it is, and an empty text clears it
+                  description: At most 150 characters; as all fields, null leaves it as it is, and an empty string clears it
                 owner:
                   type: string
                   description: At most 255 characters
@@ -261,7 +262,7 @@ paths:
                   description: At most 255 characters; customField2 to customField10 likewise
                 comment:
                   type: string
-                  description: Stands in the alert's history; cut after 1000 characters
+                  description: Added to the alert's history; cut after 1000 characters
       responses:
         "200":
           description: Accepted, or nothing needs to be done
@@ -278,7 +279,7 @@ paths:
         "404":
           $ref: "#/components/responses/NotTaken"
         "409":
-          description: SCOM refuses, and the request is parked; only with wait
+          description: SCOM rejected the request, which is now parked; only with wait
           content:
             application/json:
               schema:
@@ -293,7 +294,7 @@ paths:
           $ref: "#/components/responses/NotTaken"
   /healthz:
     get:
-      summary: Whether this process can do its part, whatever the other nodes do
+      summary: Liveness of this process, regardless of the other nodes
       security: []
       responses:
         "200":
@@ -302,7 +303,7 @@ paths:
           description: It is stopping, or its store has failed; the reasons, one a line. Without the read token, where one is configured, no reasons.
   /readyz:
     get:
-      summary: Whether this node can take a close request
+      summary: Whether this node can accept a close request
       security: []
       responses:
         "200":
@@ -331,7 +332,7 @@ paths:
       summary: All that the status page shows
       responses:
         "200":
-          description: This node's view of everything
+          description: The status as this node sees it
           content:
             application/json:
               schema:
@@ -357,12 +358,12 @@ paths:
         "404":
           $ref: "#/components/responses/Refused"
     put:
-      summary: Put other settings into use
+      summary: Apply new settings
       description: >-
-        The body is the text of SCOMConnectorConfig.json. It is checked by the node that takes it, with the secrets and
-        certificates it names (a witness, which has none, checks the text alone); the other members do not check it before it
-        is in use. Where the text has plain:(hidden), the secret is kept, as long as address and account beside it are
-        unchanged. A text that is in use already is no new version, and no conflict either.
+        The body is the text of SCOMConnectorConfig.json. Every reachable node checks it before it is used. The Primary and the Secondary
+        also check the secrets and certificates that it names.
+        Where the text has plain:(hidden), the secret is kept, as long as the address and account beside it are
+        unchanged. A text that is already in use makes no new version and no conflict.
       security:
         - {}
         - operatorToken: []
@@ -377,7 +378,7 @@ paths:
               type: object
       responses:
         "200":
-          description: The version in use now; the leader takes it up within a second
+          description: The version now in use; the leader applies it within a second
           content:
             application/json:
               schema:
@@ -400,7 +401,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/config/versions:
     get:
-      summary: The versions of the settings that are kept for a roll-back
+      summary: The versions of the settings that are kept for a rollback
       responses:
         "200":
           description: Newest first
@@ -424,10 +425,10 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/parked:
     get:
-      summary: All that was refused for good and is kept for a person
+      summary: Parked alerts, which were rejected permanently
       responses:
         "200":
-          description: Newest first, without what was refused
+          description: Newest first, without the rejected events
           content:
             application/json:
               schema:
@@ -436,8 +437,8 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/parked/{pipeline}/{key}:
     get:
-      summary: One parked entry with what was refused
-      description: The slash in a pipeline's name stands in the address as it is, as in /api/v1/parked/alerts/default/KEY
+      summary: One parked entry, with the rejected event
+      description: The slash in a pipeline's name is not escaped, as in /api/v1/parked/alerts/default/KEY
       responses:
         "200":
           description: The entry
@@ -450,7 +451,7 @@ paths:
         "404":
           $ref: "#/components/responses/Refused"
     delete:
-      summary: Remove a parked entry, because somebody has dealt with it; nothing is sent again
+      summary: Remove a parked entry without sending it
       security:
         - {}
         - operatorToken: []
@@ -467,16 +468,16 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/parked/{pipeline}/{key}/retry:
     post:
-      summary: Have the leader send a parked event again, and wait for the LAM's answer
+      summary: Send a parked alert again, and wait for the destination's response
       description: >-
-        Any node takes it. The alert is read from SCOM again and sent with the present Mapping; the stored event is used only where SCOM no longer
-        has it. What is answered 200 has left the shelf; else it stays, and after a new refusal (409) with the new answer.
+        Any node accepts this request. The alert is read from SCOM again and sent with the current Mapping; the stored event is used only if SCOM no longer
+        has the alert. After a 200 the entry is no longer parked. Otherwise it stays, and after a new rejection (409) it has the new response.
       security:
         - {}
         - operatorToken: []
       responses:
         "200":
-          description: It has left the shelf
+          description: The entry is no longer parked
           content:
             application/json:
               schema:
@@ -493,7 +494,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/outbox:
     get:
-      summary: Accepted close requests that SCOM has not answered yet, and the newest that it has
+      summary: Close requests that are waiting for SCOM, and the latest completed ones
       responses:
         "200":
           description: The oldest first
@@ -505,7 +506,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/parked-requests:
     get:
-      summary: Close requests that SCOM has refused for good
+      summary: Parked close requests, which SCOM rejected permanently
       responses:
         "200":
           description: Newest first
@@ -517,7 +518,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/parked-requests/{id}:
     delete:
-      summary: Remove a parked close request, because somebody has dealt with it; SCOM is not asked again
+      summary: Remove a parked close request without sending it to SCOM
       security:
         - {}
         - operatorToken: []
@@ -534,13 +535,13 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/parked-requests/{id}/retry:
     post:
-      summary: Put a parked close request back into the outbox, behind all others
+      summary: Return a parked close request to the end of the outbox
       security:
         - {}
         - operatorToken: []
       responses:
         "204":
-          description: It waits for SCOM again
+          description: The request is waiting for SCOM again
         "401":
           $ref: "#/components/responses/Refused"
         "403":
@@ -556,7 +557,7 @@ paths:
       summary: The nodes of the cluster, as this one sees them
       responses:
         "200":
-          description: Who leads, and all members
+          description: The leader and all members
           content:
             application/json:
               schema:
@@ -565,7 +566,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/compatibility:
     get:
-      summary: What a program must know to run in this cluster; the node asks all members
+      summary: What a release must support to run in this cluster; the node queries all members
       parameters:
         - name: release
           in: query
@@ -589,7 +590,7 @@ paths:
         - operatorToken: []
       responses:
         "200":
-          description: What is stored afterwards; a member with a fault has not done it
+          description: What is stored afterwards; a member with a fault has not compacted its log
           content:
             application/json:
               schema:
@@ -602,13 +603,13 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/members/{id}:
     delete:
-      summary: Drop a member that no node.json names any more
+      summary: Remove a member that no node.json lists any more
       security:
         - {}
         - operatorToken: []
       responses:
         "204":
-          description: Dropped
+          description: Removed
         "401":
           $ref: "#/components/responses/Refused"
         "403":
@@ -621,7 +622,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/maintenance:
     get:
-      summary: Who leads, and who must not
+      summary: The leader, and the nodes in maintenance
       responses:
         "200":
           description: As this node knows it
@@ -632,10 +633,10 @@ paths:
         "401":
           $ref: "#/components/responses/Refused"
     post:
-      summary: Have a node enter or leave maintenance, in which it does not lead
+      summary: Start or end maintenance of a node; a node in maintenance does not become leader
       description: >-
-        Where the node leads, the other one takes over first; the answer comes when it does, within 10 seconds. The node may then be
-        stopped. Refused with 409 where the other node could not take over; force skips only that it does not reach SCOM or a LAM, or has another password.
+        If the node is the leader, a planned failover comes first, and the response follows it within 10 seconds. The node may then be stopped.
+        409 if the other node cannot become leader. force overrides only that it cannot reach SCOM or a destination, or has a different password.
       security:
         - {}
         - operatorToken: []
@@ -647,7 +648,7 @@ paths:
               $ref: "#/components/schemas/MaintenanceOrder"
       responses:
         "200":
-          description: Who leads now, and who is in maintenance
+          description: The leader, and the nodes in maintenance
           content:
             application/json:
               schema:
@@ -670,10 +671,11 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/simulate:
     post:
-      summary: What other settings would do with SCOM's alerts, without sending or changing anything
+      summary: Simulate other settings with SCOM's alerts, without sending or changing anything
       description: >-
-        The body is the text of the settings, as for PUT /api/v1/config. Any node takes it; the leader asks SCOM once, within 30 seconds. One trial at a time.
-        With list=true the answer has up to 1,000 alerts; with alert=ID only that one is tried, and the answer has its event before and after.
+        The body is the text of the settings, as for PUT /api/v1/config. Any node accepts this request; the leader queries SCOM once, within
+        30 seconds. One simulation runs at a time.
+        With list=true the response has up to 1,000 alerts. With alert=ID only that alert is simulated, and the response has its event before and after.
       security:
         - {}
         - operatorToken: []
@@ -683,7 +685,7 @@ paths:
           application/json: {}
       responses:
         "200":
-          description: How many alerts would be sent and held back, and what would change
+          description: How many alerts would be sent and filtered out, and what would change
           content:
             application/json:
               schema:
@@ -711,11 +713,11 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/history:
     get:
-      summary: How the last 24 hours and 7 days went
-      description: Any node answers, from its own history and its copies of the others'. It is made once a minute.
+      summary: Uptime, outages and delivery counts of the last 24 hours and 7 days
+      description: Any node responds, from its own history and its copies of the other nodes' histories. The result is computed once a minute.
       responses:
         "200":
-          description: Spans, quarters of an hour, faults, and what became of the last hour's changes
+          description: Spans, quarters of an hour, faults, and the outcomes of the last hour's changes
           content:
             application/json:
               schema:
@@ -731,7 +733,7 @@ paths:
           content:
             text/html: {}
         "400":
-          description: The page says what is wrong with what was typed
+          description: The page says what is wrong with the search
         "401":
           $ref: "#/components/responses/Refused"
         "404":
@@ -742,13 +744,13 @@ paths:
     get:
       summary: Find alerts, with their outcome at each destination
       description: >-
-        Any node answers from its own disk, a witness by asking another one. Texts are for people, with code between backticks.
+        Any node responds from its own disk; a witness queries another node. Texts are for people, with code between backticks.
         Parameters are q (parts of a host, a name or an id, and a time such as 02:10), from, to, what (held, waiting, parked, late, delivered, quiet),
         and zone with offset, the reader's time zone and its minutes east of UTC. A zone such as Europe/Berlin follows daylight saving and
         needs no offset. With what, allDestinations=true also returns the other destinations of each alert. At most 20 alerts are returned.
       responses:
         "200":
-          description: The alerts that were found, and what became of each
+          description: The alerts that were found, and the outcome of each
           content:
             application/json:
               schema:
@@ -763,10 +765,10 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/alerts/{id}/send:
     post:
-      summary: Send an alert now, whatever the Filter says
+      summary: Send an alert now, bypassing the Filter
       description: >-
-        Any node takes it. The cluster keeps the order until the alert is sent or refused for good, also through a change of leaders. The answer comes when that
-        is done, or after 20 seconds.
+        Any node accepts this request. The cluster keeps it, also across a failover, until the alert is delivered or parked. The response comes
+        then, or after 20 seconds.
       parameters:
         - $ref: "#/components/parameters/alertId"
         - $ref: "#/components/parameters/destination"
@@ -775,7 +777,7 @@ paths:
         - operatorToken: []
       responses:
         "200":
-          description: How it ended, or that it is not done yet
+          description: The outcome, or that the alert is still waiting
           content:
             application/json:
               schema:
@@ -796,10 +798,10 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/try:
     post:
-      summary: Have a LAM or SCOM that is away tried now, in place of at the end of the pause
+      summary: Retry a destination or SCOM server that is down, without waiting for the next automatic retry
       description: >-
-        Any node takes it; the leader tries, and the answer comes when that has ended, within 40 seconds. At most once in 5 seconds (429).
-        When it is tried again by itself is in the status under nextTries.
+        Any node accepts this request. The leader retries, and the response comes within 40 seconds. At most once in 5 seconds (429).
+        The status has the next automatic retry under nextTries.
       security:
         - {}
         - operatorToken: []
@@ -811,7 +813,7 @@ paths:
               $ref: "#/components/schemas/TryOrder"
       responses:
         "200":
-          description: How it ended, also where it was in vain
+          description: The result, also if the retry failed
           content:
             application/json:
               schema:
@@ -834,8 +836,8 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/transfer:
     post:
-      summary: Have another node lead
-      description: The answer comes when it does, within 10 seconds.
+      summary: Planned failover to another node
+      description: The response comes when that node is the leader, within 10 seconds.
       security:
         - {}
         - operatorToken: []
@@ -847,7 +849,7 @@ paths:
               $ref: "#/components/schemas/TransferOrder"
       responses:
         "200":
-          description: Who leads now
+          description: The new leader
           content:
             application/json:
               schema:
@@ -870,10 +872,10 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/takeover:
     post:
-      summary: Have this node lead although the nodes that it needs for that are gone
+      summary: Takeover, which makes this node the leader without a majority
       description: >-
-        The answer comes when it leads, within 20 seconds. Refused with 409 where the cluster has a leader, also with force; and where
-        something may be lost, without force. What may be lost is in the status under takeover.
+        The response comes when it is the leader, within 20 seconds. 409 if the cluster has a leader, even with force. Without force, also 409 if
+        something may be lost. The status lists that under takeover.
       security:
         - {}
         - operatorToken: []
@@ -885,7 +887,7 @@ paths:
               $ref: "#/components/schemas/TakeoverOrder"
       responses:
         "200":
-          description: This node leads
+          description: This node is the leader
           content:
             application/json:
               schema:
@@ -906,7 +908,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/loglevel:
     get:
-      summary: How much this node logs
+      summary: This node's log level
       responses:
         "200":
           description: The level
@@ -917,7 +919,7 @@ paths:
         "401":
           $ref: "#/components/responses/Refused"
     put:
-      summary: Have this node log more or less, until its next start; what is changed by people is logged whatever the level
+      summary: Set this node's log level until its next start; operators' changes are logged at any level
       security:
         - {}
         - operatorToken: []
@@ -929,7 +931,7 @@ paths:
               $ref: "#/components/schemas/LogLevel"
       responses:
         "200":
-          description: The level now
+          description: The new level
           content:
             application/json:
               schema:
@@ -945,7 +947,7 @@ paths:
         "415":
           $ref: "#/components/responses/Refused"
     post:
-      summary: Have this node log more or less, until its next start; what is changed by people is logged whatever the level
+      summary: Set this node's log level until its next start; operators' changes are logged at any level
       security:
         - {}
         - operatorToken: []
@@ -957,7 +959,7 @@ paths:
               $ref: "#/components/schemas/LogLevel"
       responses:
         "200":
-          description: The level now
+          description: The new level
           content:
             application/json:
               schema:
@@ -974,7 +976,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/cursors:
     get:
-      summary: How far each pipeline has delivered, and how far back that may be put
+      summary: The cursor of each pipeline, and how far it can be rewound
       security:
         - {}
         - readToken: []
@@ -987,7 +989,7 @@ paths:
             format: date-time
       responses:
         "200":
-          description: The pipelines that the settings want
+          description: The pipelines that the settings define
           content:
             application/json:
               schema:
@@ -998,10 +1000,10 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/cursors/rewind:
     post:
-      summary: Have a pipeline deliver again what SCOM shows from a time on
+      summary: Rewind a pipeline's cursor, to send alerts again from a given time
       description: >-
-        At most seven days back, and never forward. What was sent since then is sent again; Moogsoft folds it by its signature.
-        Any node takes it.
+        At most seven days back, and never forward. What was sent since then is sent again; Moogsoft deduplicates it by signature.
+        Any node accepts this request.
       security:
         - {}
         - operatorToken: []
@@ -1013,7 +1015,7 @@ paths:
               $ref: "#/components/schemas/RewindOrder"
       responses:
         "200":
-          description: The cursor has been put back
+          description: The cursor was rewound
           content:
             application/json:
               schema:
@@ -1036,13 +1038,13 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/reconcile/confirm:
     post:
-      summary: Say that alerts which SCOM does not show any more are really gone; the next reconcile closes them in Moogsoft
+      summary: Confirm that alerts missing from SCOM were deleted; the next reconcile closes them at the destinations
       security:
         - {}
         - operatorToken: []
       responses:
         "200":
-          description: How many were held back for that word
+          description: How many alerts were waiting for the confirmation
           content:
             application/json:
               schema:
@@ -1058,12 +1060,12 @@ components:
     readToken:
       type: http
       scheme: bearer
-      description: The content of ReadTokenFile, if one is configured. Also taken as the password of Basic. The operator token is taken in its place.
+      description: The content of ReadTokenFile, if one is configured. Also accepted as the password of Basic. The operator token is accepted too.
     operatorToken:
       type: http
       scheme: bearer
       description: >-
-        The content of OperatorTokenFile. Where none is configured, changes are taken from the node's own machine only, under one
+        The content of OperatorTokenFile. If none is configured, changes are accepted only from the node's own machine, under one
         of its own names, and not through a proxy.
     callbackToken:
       type: http
@@ -1077,13 +1079,13 @@ components:
     wait:
       name: wait
       in: query
-      description: How long to wait for SCOM's verdict, such as 5s, at most 30s; without it the answer is queued
+      description: How long to wait for SCOM's response, such as 5s, at most 30s; without it the status is queued
       schema:
         type: string
     idempotencyKey:
       name: Idempotency-Key
       in: header
-      description: At most 128 bytes; a request with the key of an earlier one stands for that one
+      description: At most 128 bytes; a request with the key of an earlier one counts as that request
       schema:
         type: string
     act:
@@ -1134,7 +1136,7 @@ components:
     from:
       name: from
       in: query
-      description: The version whose text was taken, if that is not the one in use; its hidden secrets are kept
+      description: The version that the text is based on, if that is not the one in use; its hidden secrets are kept
       schema:
         type: integer
   responses:
@@ -1145,7 +1147,7 @@ components:
           schema:
             $ref: "#/components/schemas/Error"
     NotTaken:
-      description: Not accepted; what was wrong, and what to do. 429 and 503 say in Retry-After when to come again.
+      description: Not accepted; what was wrong, and what to do. 429 and 503 have a Retry-After header.
       content:
         application/json:
           schema:
@@ -1168,22 +1170,22 @@ components:
         cursor:
           type: string
           format: date-time
-          description: SCOM's time up to which all was delivered
+          description: SCOM's time up to which everything was delivered
         earliest:
           type: string
           format: date-time
-          description: How far back it may be put
+          description: The earliest time to which it can be rewound
         rewinds:
           type: integer
-          description: How often it was put back
+          description: How often it was rewound
         remembered:
           type: integer
-          description: Alerts of which it is known what was sent
+          description: Alerts whose last sent state is known
         again:
           type: integer
           description: >-
-            Of these, how many were sent with a state from the time in the query on, and would be sent again. Closed ones that were
-            forgotten already come on top of them. 0 without a time
+            How many of these changed at or after the time in the query, and would be sent again. Closed alerts that are
+            no longer tracked are sent in addition. 0 without a time
     Simulation:
       type: object
       required: [tried, open, hours, more, destinations]
@@ -1213,7 +1215,7 @@ components:
           type: boolean
         fault:
           type: string
-          description: Why they could not be tried; empty if they were
+          description: Why they could not be simulated; empty if they were
         destinations:
           type: array
           items:
@@ -1251,12 +1253,12 @@ components:
             type: string
         alerts:
           type: array
-          description: Only with list or alert; those first that are treated in another way
+          description: Only with list or alert; alerts whose outcome changes come first
           items:
             $ref: "#/components/schemas/SimulatedAlert"
         moreAlerts:
           type: integer
-          description: That are not listed
+          description: How many alerts are not listed
     SimulatedAlert:
       type: object
       required: [alert, name, host, severity, sentNow, sentThen, part]
@@ -1275,10 +1277,10 @@ components:
           type: boolean
         part:
           type: string
-          description: Of the Filter that holds it back
+          description: The part of the Filter that filters it out
         eventNow:
           type: string
-          description: As JSON, also of an alert that is held back; only with alert
+          description: As JSON, also for an alert that is filtered out; only with alert
         eventThen:
           type: string
           description: With the other settings
@@ -1405,8 +1407,8 @@ components:
         unlocked:
           type: boolean
           description: >-
-            The operator's word that the account whose log-on SCOM refuses was unlocked, or its password put right in the directory. Without it
-            a refused log-on is not tried (409), since one too many locks the account.
+            Confirms that the account whose authentication failed was unlocked, or that its password was corrected in the directory. Without it
+            the logon is not retried (409), to avoid a lockout.
     History:
       type: object
       required: [time, spans, slots, faults, hour]
@@ -1470,7 +1472,7 @@ components:
         level:
           type: string
           enum: [ok, degraded, stopped, none]
-          description: The worst in it
+          description: The worst level in this period
         delivered:
           type: integer
         heldBack:
@@ -1504,12 +1506,12 @@ components:
           type: string
         late:
           type: integer
-          description: Alerts that came late by it
+          description: Alerts that it delayed
         delaySeconds:
           type: number
         now:
           type: boolean
-          description: It is still so
+          description: The fault continues
         caughtUp:
           type: boolean
           description: All that SCOM showed from this time is delivered
@@ -1534,7 +1536,7 @@ components:
       properties:
         known:
           type: boolean
-          description: The node that answers keeps a record
+          description: This node keeps a record
         more:
           type: boolean
           description: There were more than could be counted
@@ -1555,12 +1557,12 @@ components:
           description: Of those delivered
         to:
           type: array
-          description: Who took them
+          description: The servers that accepted them
           items:
             $ref: "#/components/schemas/HistoryCount"
         by:
           type: array
-          description: Parts of the Filter that held them back
+          description: The parts of the Filter that filtered them out
           items:
             $ref: "#/components/schemas/HistoryCount"
         quiet:
@@ -1594,20 +1596,20 @@ components:
         status:
           type: string
           enum: [delivered, parked, waiting]
-          description: What waits is kept by the cluster, and the leader carries it out
+          description: The cluster keeps a request that is waiting, and the leader carries it out
         text:
           type: string
-          description: That in a sentence
+          description: The outcome in a sentence
     Tried:
       type: object
       required: [works, text]
       properties:
         works:
           type: boolean
-          description: It answers as it should
+          description: The retry succeeded
         text:
           type: string
-          description: That in a sentence, or why it does not and when it is tried again
+          description: The result in a sentence; after a failure, the reason and the next retry
     NextTry:
       type: object
       required: [what, name, pipeline, why, try, watched, account, logOn]
@@ -1617,32 +1619,32 @@ components:
           enum: [lam, scom]
         name:
           type: string
-          description: Of the LAM or the web console
+          description: The name of the destination's server or of the SCOM server
         pipeline:
           type: string
         at:
           type: string
           format: date-time
-          description: When it is tried again by itself; not there while it is being tried
+          description: The next automatic retry; absent while a retry is in progress
         since:
           type: string
           format: date-time
-          description: Since when it has taken nothing; only of a LAM or another destination
+          description: Since when it has been down; only for a destination
         why:
           type: string
-          description: So, in a few words
+          description: The reason in a few words
         try:
           type: integer
-          description: How many tries there were in a row, with that one
+          description: The number of consecutive attempts, including this one
         watched:
           type: boolean
-          description: Its port is watched, and it is tried at once when that answers again
+          description: Its port is watched, and it is retried at once when the port is reachable again
         account:
           type: string
-          description: Whose log-on SCOM refuses; at is when the next one is. Empty where none is refused
+          description: The account whose authentication failed, in which case at is the next logon; otherwise empty
         logOn:
           type: integer
-          description: The number that this log-on has with the same password; many directories lock an account after 5
+          description: The number of this logon with the same password; many directories lock an account after 5
     HeldAlert:
       type: object
       required: [alert, name, host, severity]
@@ -1660,8 +1662,8 @@ components:
       type: object
       required: [passed, held]
       description: >-
-        Alerts that were never sent before, by what the settings' Filter says of them, each once. Zero where there is no Filter, and where nobody
-        knows.
+        Counts new alerts by the result of the Filter, each alert once. Zero if there is no Filter, or if the counts are not
+        known.
       properties:
         since:
           type: string
@@ -1671,7 +1673,7 @@ components:
           type: integer
         held:
           type: integer
-          description: Held back
+          description: Filtered out
     SetAside:
       type: object
       required: [count, oldest]
@@ -1703,12 +1705,12 @@ components:
           type: string
         httpStatus:
           type: integer
-          description: 0 where there was no answer
+          description: 0 if there was no response
         answer:
           type: string
         reason:
           type: string
-          description: Who refuses it, in a sentence
+          description: Which server rejected it, in a sentence
         do:
           type: string
           description: What to do about it; may be empty
@@ -1718,7 +1720,7 @@ components:
       properties:
         pipeline:
           type: string
-          description: Not needed where there is only one
+          description: Not needed if there is only one
         to:
           type: string
           format: date-time
@@ -1746,11 +1748,11 @@ components:
           type: boolean
         id:
           type: string
-          description: The alert's, as SCOM writes it
+          description: The alert's id, as SCOM writes it
         status:
           type: string
           enum: [queued, closed, already_closed, done, already_done, refused]
-          description: done and already_done where something else than closing was asked for
+          description: done and already_done if the request was for something other than a close
         reason:
           type: string
           description: >-
@@ -1758,12 +1760,12 @@ components:
             the connector's account, or has removed it since it was closed
         request:
           type: string
-          description: Names the request in /api/v1/outbox
+          description: The request's id in /api/v1/outbox
         ignored:
           type: array
           items:
             type: string
-          description: Keys of the body that mean nothing here, at most 10, such as a mistyped ticketId; what the original's moobot sends is not named
+          description: Unknown keys of the body, at most 10, such as a mistyped ticketId; keys that Moogsoft's own moobot sends are not listed
         addresses:
           type: array
           items:
@@ -1784,7 +1786,7 @@ components:
           format: date-time
         error:
           type: string
-          description: Why nothing moves; empty while it does
+          description: Why the requests are blocked; empty if they are not
         entries:
           type: array
           items:
@@ -1817,13 +1819,13 @@ components:
           description: Who asked, and from where
         node:
           type: string
-          description: That accepted it
+          description: The node that accepted it
         at:
           type: string
           format: date-time
         stands:
           type: string
-          description: Where it stands, in words
+          description: Its state, in words
     SettledEntry:
       type: object
       required: [id, alert, state, from, status, asked, at]
@@ -1844,7 +1846,7 @@ components:
         status:
           type: string
           enum: [closed, already_closed, done, already_done, refused]
-          description: done and already_done where something else than closing was asked for
+          description: done and already_done if the request was for something other than a close
         reason:
           type: string
           description: As in CloseAnswer
@@ -1886,7 +1888,7 @@ components:
           description: Who asked, and from where
         node:
           type: string
-          description: That accepted it
+          description: The node that accepted it
         at:
           type: string
           format: date-time
@@ -1894,7 +1896,7 @@ components:
           type: string
         reason:
           type: string
-          description: SCOM's own words
+          description: SCOM's response
         parkedAt:
           type: string
           format: date-time
@@ -1910,13 +1912,13 @@ components:
           type: string
         logLevel:
           type: string
-          description: How much this node logs, OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL
+          description: This node's log level, OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL
         cluster:
           type: string
           description: Name of the connector, that is ConnectorName, else the management group, else the Primary's NodeID
         clusterId:
           type: string
-          description: Made with the cluster, and its own; not there while the node belongs to none
+          description: A unique id, made when the cluster was formed; absent while the node belongs to no cluster
         time:
           type: string
           format: date-time
@@ -1929,7 +1931,7 @@ components:
           type: integer
         token:
           type: string
-          description: That term's name in the log, such as 1.primary.16 for term 16 of epoch 1, which primary began; empty while nobody has led yet
+          description: The term's name in the log, such as 1.primary.16 for term 16 of epoch 1, which primary began; empty before the first leader
         verdict:
           $ref: "#/components/schemas/Verdict"
         totals:
@@ -1950,7 +1952,7 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/NextTry"
-          description: The servers that are away and hold delivery up, and when each is tried again
+          description: The servers that are down and block delivery, with the next retry of each
         members:
           type: array
           items:
@@ -1961,12 +1963,12 @@ components:
           $ref: "#/components/schemas/Parked"
         setAside:
           $ref: "#/components/schemas/SetAside"
-          description: Alerts that a LAM refuses and that are not parked yet
+          description: Alerts that a destination has rejected and that are retrying; they are not parked yet
         heldBack:
           type: array
           items:
             $ref: "#/components/schemas/HeldAlert"
-          description: Some of the alerts that the Filter holds back, the newest first; each pipeline counts them
+          description: Some of the alerts that are filtered out, newest first; each pipeline counts them
         parkedRequests:
           $ref: "#/components/schemas/ParkedRequestList"
         maintenance:
@@ -1988,37 +1990,37 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Note"
-          description: What was merged from a node that had gone on alone, newest first
+          description: What was merged from a node after its takeover, newest first
         archives:
           type: array
           items:
             $ref: "#/components/schemas/Archive"
-          description: Copies of the state that this node has put aside, newest first
+          description: Copies of the state that this node has archived, newest first
         warnings:
           type: array
           items:
             type: string
-          description: Facts to mend some day; they stop nothing
+          description: Problems that do not stop delivery
         store:
           $ref: "#/components/schemas/Store"
         certificates:
           type: array
           items:
             $ref: "#/components/schemas/Certificate"
-          description: Those that this node works with and the authorities behind them, the first to end first
+          description: This node's certificates and their CA certificates, the first to expire first
     Store:
       type: object
       required: [fault, writeMs, freeBytes]
       properties:
         fault:
           type: string
-          description: Why the disk under DataDir was given up; empty while it works
+          description: Why the store in DataDir has failed; empty while it works
         writeMs:
           type: number
           description: How long the last write took
         freeBytes:
           type: integer
-          description: What may still be written there; -1 if that cannot be told
+          description: Free space; -1 if it is not known
     Certificate:
       type: object
       required: [name, fault]
@@ -2042,7 +2044,7 @@ components:
           description: ok, degraded or stopped
         text:
           type: string
-          description: The state of affairs in one sentence
+          description: The state in one sentence
         do:
           type: string
           description: What to do; empty when there is nothing to do
@@ -2067,7 +2069,7 @@ components:
       properties:
         processed:
           type: integer
-          description: Alert versions and events that a LAM accepted, over all destinations; survives restarts and leader changes
+          description: Alert versions and events accepted by all destinations; survives restarts and failovers
         events:
           type: integer
           description: How many of those were SCOM's events
@@ -2083,16 +2085,16 @@ components:
         cursor:
           type: string
           format: date-time
-          description: SCOM's time up to which all was delivered
+          description: SCOM's time up to which everything was delivered
         latenessSeconds:
           type: number
-          description: The longest time from a change to SCOM showing it that the present term has seen, without the time in which nobody asked
+          description: The longest delay in this term between a change and SCOM showing it, not counting the time between polls
         lagSeconds:
           type: number
           description: Age of the oldest undelivered alert
         lagKnown:
           type: boolean
-          description: Where false, lagSeconds says nothing, since SCOM was never read to its end yet or another node leads
+          description: If false, lagSeconds has no meaning, because no poll has completed yet or another node is the leader
         sent:
           type: integer
         parked:
@@ -2103,14 +2105,14 @@ components:
         lastPoll:
           type: string
           format: date-time
-          description: SCOM's last completely read answer that the answering node knows of, under this leader or one before; absent, it knows of none
+          description: The last completed poll that this node knows of, under this leader or an earlier one; absent if it knows of none
         lastSent:
           type: string
           format: date-time
-          description: When a LAM last accepted events, as far as the answering node knows, under this leader or one before
+          description: When the destination last accepted events, as far as this node knows, under this leader or an earlier one
         phase:
           type: string
-          description: What it is doing, in words; empty on a node that does not lead
+          description: What the pipeline is doing, in words; empty on a node that is not the leader
         progress:
           type: string
         lastError:
@@ -2121,7 +2123,7 @@ components:
           $ref: "#/components/schemas/Filtered"
     Flow:
       type: object
-      description: What has gone through a pipeline since it began, step by step, which is with its leader's term, or when its settings, secrets or cursor changed last
+      description: A pipeline's counts since it started, which is when the leader's term began or when its settings, secrets or cursor last changed
       required: [ratesKnown, polls, read, sent, accepted, waiting, moreWaiting]
       properties:
         since:
@@ -2130,7 +2132,7 @@ components:
           description: When it began
         ratesKnown:
           type: boolean
-          description: Else perMinute says nothing, since it began just now
+          description: If false, perMinute has no meaning, because the pipeline has just started
         polls:
           $ref: "#/components/schemas/Step"
         read:
@@ -2144,7 +2146,7 @@ components:
           description: Read and not yet accepted
         moreWaiting:
           type: boolean
-          description: SCOM is not being read up to the present, so that more may wait there
+          description: SCOM has not been read up to the present, so more may be waiting there
     Step:
       type: object
       required: [count, perMinute]
@@ -2168,11 +2170,11 @@ components:
           type: boolean
         state:
           type: string
-          description: ok, failing, unknown, or reachable (it failed, another one is in use, and this one can be connected to again)
+          description: ok, failing, unknown, or reachable (it failed, another server is in use, and this one is reachable again)
         lastOk:
           type: string
           format: date-time
-          description: Its last good answer that the answering node knows of, under this leader or one before; absent, it knows of none
+          description: Its last successful response that this node knows of, under this leader or an earlier one; absent if it knows of none
         latencyMs:
           type: number
         lastError:
@@ -2194,7 +2196,7 @@ components:
         lastTry:
           type: string
           format: date-time
-          description: When it was asked or probed last, whatever came of it
+          description: When it was last queried or probed, whatever the result
         nextTry:
           type: string
           format: date-time
@@ -2203,7 +2205,7 @@ components:
           $ref: "#/components/schemas/ConsoleFeatures"
     ConsoleFeatures:
       type: object
-      description: What this console has that not every SCOM has, since the answering node's last log-on there; absent before it.
+      description: The optional features of this SCOM server, as of this node's last logon there; absent before the first logon.
       required: [version, role, group, csrf, alertColumns, managementGroup, alertDetails, resetMonitorByAlertId, utcColumns, dateForm, times]
       properties:
         logOn:
@@ -2254,11 +2256,11 @@ components:
           type: boolean
         state:
           type: string
-          description: ok, failing, unknown, or reachable (it failed, another one is in use, and this one can be connected to again)
+          description: ok, failing, unknown, or reachable (it failed, another server is in use, and this one is reachable again)
         lastOk:
           type: string
           format: date-time
-          description: Its last good answer that the answering node knows of, under this leader or one before; absent, it knows of none
+          description: Its last successful response that this node knows of, under this leader or an earlier one; absent if it knows of none
         latencyMs:
           type: number
         lastError:
@@ -2299,22 +2301,22 @@ components:
           type: string
         maintenance:
           type: boolean
-          description: It must not lead
+          description: It must not become leader
         sticky:
           type: boolean
-          description: Its maintenance is ended by nobody but an operator
+          description: Only an operator ends its maintenance
         behind:
           type: integer
-          description: Log entries that it has not applied and the answering node has
+          description: Log entries that it has not applied and this node has
         fault:
           type: string
-          description: Why it is out of contact; empty while it is in contact
+          description: Why it is unreachable; empty while it is reachable
         slow:
           type: string
-          description: That its machine is too slow for the cluster's Timing, as a clause that follows "its machine"; empty, nothing is known of it
+          description: A clause that follows "its machine" and says that the machine is too slow for the cluster's Timing; empty if that is not known
         notReady:
           type: string
-          description: Why a planned handover to it is refused unless forced, which is that its password for SCOM differs from the leader's, or that it cannot decrypt a secret
+          description: Why a planned failover to it needs force. Its SCOM password differs from the leader's, or it cannot decrypt a secret
     Etcd:
       type: object
       description: Only with Coordination etcd
@@ -2324,10 +2326,10 @@ components:
           type: string
         leaseSeconds:
           type: number
-          description: After so long without renewal the leadership is free
+          description: The leader's lease expires after this time without renewal
         leaseLeftSeconds:
           type: number
-          description: Until the answering node, which leads, stops unless it renews; 0 on any other node
+          description: The time until this node's lease expires unless it is renewed; 0 on a node that is not the leader
         endpoints:
           type: array
           items:
@@ -2343,12 +2345,12 @@ components:
           description: Why it cannot be used, and what to do; empty while it works
         alarm:
           type: string
-          description: What etcd itself complains about
+          description: The alarm that etcd reports
         version:
           type: string
         leader:
           type: boolean
-          description: Of that etcd
+          description: It is etcd's own leader
         sizeBytes:
           type: integer
         latencyMs:
@@ -2359,7 +2361,7 @@ components:
       properties:
         possible:
           type: boolean
-          description: Whether the answering node could be made leader by force
+          description: Whether this node can take over
         refusal:
           type: string
           description: Why not
@@ -2371,11 +2373,11 @@ components:
           type: array
           items:
             type: string
-          description: What may be lost, and what a takeover is refused for without force
+          description: What may be lost; a takeover then needs force
         at:
           type: string
           format: date-time
-          description: When it takes over by itself if nothing changes
+          description: When it takes over automatically if nothing changes
     Note:
       type: object
       required: [at, node, text]
@@ -2419,12 +2421,12 @@ components:
           description: The format that the present state needs
         orders:
           type: integer
-          description: Alerts that were ordered to be sent, and wait
+          description: Alerts that an operator has asked to send, and that are waiting
         refused:
           type: array
           items:
             type: string
-          description: What the release cannot use of the settings in use, each with its cure
+          description: What the release cannot use of the settings in use, each with its remedy
         members:
           type: array
           items:
@@ -2448,7 +2450,7 @@ components:
           description: What the release cannot use of its node.json
         fault:
           type: string
-          description: Why nothing is known of it; empty if it has answered
+          description: Why nothing is known about it; empty if it has responded
     Leadership:
       type: object
       required: [leader, maintenance]
@@ -2460,32 +2462,32 @@ components:
           type: array
           items:
             type: string
-          description: Nodes that must not lead
+          description: The nodes in maintenance
     MaintenanceOrder:
       type: object
       required: [action]
       properties:
         node:
           type: string
-          description: NodeID; without it the node that is asked
+          description: NodeID; by default the node that receives the request
         action:
           type: string
           enum: [enter, leave]
         force:
           type: boolean
-          description: Also when the other node does not reach SCOM or a LAM, or has another password
+          description: Even if the other node cannot reach SCOM or a destination, or has a different password
         sticky:
           type: boolean
-          description: To enter; a restart does not end it
+          description: With enter; a restart does not end the maintenance
     TransferOrder:
       type: object
       properties:
         to:
           type: string
-          description: NodeID; without it the one other node that can lead
+          description: NodeID; by default the other node that can become leader
         force:
           type: boolean
-          description: Also when that node does not reach SCOM or a LAM, or has another password
+          description: Even if that node cannot reach SCOM or a destination, or has a different password
     LogLevel:
       type: object
       required: [level]
@@ -2498,7 +2500,7 @@ components:
       properties:
         force:
           type: boolean
-          description: Although something may be lost
+          description: Even if something may be lost
     Parked:
       type: object
       required: [count, newest]
@@ -2588,7 +2590,7 @@ components:
           type: integer
         author:
           type: string
-          description: Who put it into use, and from where
+          description: Who applied it, and from where
         at:
           type: string
           format: date-time
@@ -2636,7 +2638,7 @@ components:
           description: Why the member has no usable key
         unanswered:
           type: string
-          description: Why nothing is known. The member is out of contact, or of an earlier release
+          description: Why nothing is known. The member is unreachable, or runs an earlier release
     SettingsApplied:
       type: object
       required: [version, unchecked]
@@ -2646,7 +2648,7 @@ components:
           description: In use now; the same as before if the text was in use already
         unchecked:
           type: array
-          description: Members that were out of contact when the text was checked, so that nobody knows whether they can use it
+          description: Members that were unreachable when the text was checked, so it is not known whether they can use it
           items:
             type: string
     ParkedList:
@@ -2675,7 +2677,7 @@ components:
         status:
           type: string
           enum: [delivered, overtaken]
-          description: A LAM has accepted it; or a newer state of the alert was delivered meanwhile, so nothing was sent
+          description: The destination has accepted it; or a newer state of the alert was delivered meanwhile, so nothing was sent
         entry:
           $ref: "#/components/schemas/ParkedEntry"
     Vanished:
@@ -2684,7 +2686,7 @@ components:
       properties:
         vanished:
           type: integer
-          description: Alerts that were held back for that word
+          description: Alerts that were waiting for the confirmation
     Error:
       type: object
       required: [error, hint]

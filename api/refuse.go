@@ -25,30 +25,30 @@ var (
 	ErrNotFound = newRefusal(http.StatusNotFound, "not found",
 		"see the lists: /api/v1/config/versions, /api/v1/parked, /api/v1/parked-requests, /api/v1/members")
 	// ErrStale: the settings are not the ones that were changed.
-	ErrStale = newRefusal(http.StatusPreconditionFailed, "the settings have been changed by somebody else",
+	ErrStale = newRefusal(http.StatusPreconditionFailed, "the settings were changed by someone else",
 		"read /api/v1/config again, make the change there, and send its version")
 	// ErrInvalid: the settings cannot be used; all faults are wrapped.
 	ErrInvalid = newRefusal(http.StatusUnprocessableEntity, "the settings are not usable",
 		"fix the problems named above and send the text again; nothing was changed")
 	// ErrRewind: a cursor cannot be moved there.
 	ErrRewind = newRefusal(http.StatusUnprocessableEntity, "the cursor was not moved",
-		"scomconnector cursors show, and /api/v1/cursors, name the pipelines and how far back each can go")
+		"scomconnector cursors show and /api/v1/cursors list the pipelines and how far each can be rewound")
 	// ErrNoLeader: no node could take the write; nothing was changed.
 	ErrNoLeader = newRefusal(http.StatusServiceUnavailable, "the cluster has no leader",
-		"nothing was changed; /api/v1/status shows what the cluster waits for; then try again")
+		"nothing was changed; the status page shows why there is no leader; retry when there is one")
 	// ErrStalled: no node can take writes at present; nothing was changed.
-	ErrStalled = newRefusal(http.StatusServiceUnavailable, "nothing was changed", "the status page says what to fix; then try again")
+	ErrStalled = newRefusal(http.StatusServiceUnavailable, "nothing was changed", "fix the problem that the status page shows, then retry")
 	// ErrElsewhere: another node must be asked; the wrapping names it.
-	ErrElsewhere = newRefusal(http.StatusConflict, "this node does not poll", "ask the leader: /api/v1/status names it")
+	ErrElsewhere = newRefusal(http.StatusConflict, "this node does not poll", "send the request to the leader, which /api/v1/status names")
 	// ErrNoEvent: a parked entry has no event that a LAM could be sent.
 	ErrNoEvent = newRefusal(http.StatusConflict, "this cannot be sent again",
 		"after the cause is fixed, scomconnector cursors rewind reads SCOM again from a given time; parked remove deletes the entry")
 	// ErrAway: the destination takes nothing at present.
-	ErrAway = newRefusal(http.StatusServiceUnavailable, "the destination has not taken it",
-		"it stays parked; try again when SCOM answers and the destination takes events: the status page shows that")
+	ErrAway = newRefusal(http.StatusServiceUnavailable, "the destination has not accepted it",
+		"it stays parked; retry when the status page shows that SCOM and the destination are up")
 	// ErrRefusedAgain: a LAM refuses what was sent again.
-	ErrRefusedAgain = newRefusal(http.StatusConflict, "it was sent again and refused",
-		"it stays parked, with the new answer; fix what the destination reports, or remove it")
+	ErrRefusedAgain = newRefusal(http.StatusConflict, "it was sent again and rejected",
+		"it stays parked, with the new response; fix what the destination reports, or remove it")
 	// ErrUnknownOutcome: the write may or may not have happened.
 	ErrUnknownOutcome = newRefusal(http.StatusServiceUnavailable, "it is not known whether this was done",
 		"send the same request again: what was done already is not done twice")
@@ -56,18 +56,18 @@ var (
 
 // What this package refuses by itself.
 var (
-	errNoRoute   = newRefusal(http.StatusNotFound, "there is nothing at this address", "the status page is at /, its figures at /api/v1/status")
-	errMethod    = newRefusal(http.StatusMethodNotAllowed, "this address does not take that method", "the header Allow names what it takes")
+	errNoRoute   = newRefusal(http.StatusNotFound, "there is nothing at this address", "the status page is at /, and /openapi.yaml describes the API")
+	errMethod    = newRefusal(http.StatusMethodNotAllowed, "this address does not allow that method", "the Allow header lists the allowed methods")
 	errReadToken = newRefusal(http.StatusUnauthorized, "a token is needed to read",
 		"send Authorization: Bearer with the content of ReadTokenFile; in a browser give it as the password, with any name")
 	errNoToken = newRefusal(http.StatusUnauthorized, "a token is needed to change anything",
-		"send Authorization: Bearer with the content of OperatorTokenFile; scomconnector takes it with --token-file")
+		"send Authorization: Bearer with the content of OperatorTokenFile; on the command line, use --token-file")
 	errWrongToken = newRefusal(http.StatusUnauthorized, "this is not the operator token",
 		"send the content of the file that Auth.OperatorTokenFile names in this node's node.json")
 	errNotLocal = newRefusal(http.StatusForbidden, "without an operator token changes are accepted from this machine only",
 		"run the command on the node itself, or set Auth.OperatorTokenFile in its node.json, restart it, and use --token-file")
 	errForwarded = newRefusal(http.StatusForbidden, "without an operator token changes are not accepted through a proxy",
-		"ask the node directly, or set Auth.OperatorTokenFile in its node.json, restart it, and use --token-file")
+		"connect to the node directly, or set Auth.OperatorTokenFile in its node.json, restart it, and use --token-file")
 	errForeignHost = newRefusal(http.StatusForbidden, "this is not a name of this node",
 		"address the node as localhost, by one of its IP addresses, or as AdvertiseUrl, Members or ConnectorUrl name it")
 	errForeignPage = newRefusal(http.StatusForbidden, "changes are not accepted from another site's page",
@@ -77,18 +77,18 @@ var (
 	errNoMatch = newRefusal(http.StatusPreconditionRequired, "If-Match is missing",
 		`read /api/v1/config, change its text, and send its version: If-Match: "N"`)
 	errRequest   = newRefusal(http.StatusBadRequest, "the request is not valid", "fix the problem named above")
-	errMediaType = newRefusal(http.StatusUnsupportedMediaType, "the body is not of a type that this address takes",
-		"send Content-Type: application/json; a form of a page is sent as it is")
+	errMediaType = newRefusal(http.StatusUnsupportedMediaType, "this address does not accept that content type",
+		"send Content-Type: application/json, or application/x-www-form-urlencoded for a page's form")
 	errCallback = newRefusal(http.StatusUnauthorized, "a token is needed to close alerts",
 		"send the content of the file that Auth.CallbackTokenFile names: as Authorization: Bearer, or as the password of Basic with any name")
 	errMalformed = newRefusal(http.StatusBadRequest, "the request cannot be understood",
 		`fix the problem named above; only "id" is needed, as in {"id":"5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"}`)
 	errTooMany = newRefusal(http.StatusTooManyRequests, "too many requests from this address cannot be understood",
-		"look at the answers of the earlier ones for what is wrong; requests that can be understood are still taken")
-	errBusy       = newRefusal(http.StatusServiceUnavailable, "too many close requests are being taken at this moment", "nothing was accepted; send it again")
+		"the earlier responses say what is wrong; valid requests are still accepted")
+	errBusy       = newRefusal(http.StatusServiceUnavailable, "too many close requests are in progress", "nothing was accepted; send it again")
 	errNoSettings = newRefusal(http.StatusServiceUnavailable, "this node does not know the cluster's settings yet",
-		"nothing was accepted; send it again, or to another node; /api/v1/status shows what this one waits for")
-	errSCOMRefuses = newRefusal(http.StatusConflict, "SCOM refuses",
+		"nothing was accepted; send it again, or to another node; /api/v1/status shows what this node is waiting for")
+	errSCOMRefuses = newRefusal(http.StatusConflict, "SCOM rejected the request",
 		"it is parked: scomconnector parked list shows it, and parked retry sends it again after the cause is fixed")
 )
 
@@ -104,7 +104,7 @@ func judged(err error) (code int, hint string) {
 	if r, ok := errors.AsType[*statusError](err); ok {
 		code, hint = r.code, r.hint
 	} else if errors.Is(err, context.DeadlineExceeded) {
-		code, hint = http.StatusServiceUnavailable, "the node is busy; try again"
+		code, hint = http.StatusServiceUnavailable, "the node is busy; retry later"
 	}
 	if u, ok := errors.AsType[*Unfit](err); ok && u.Hint != "" {
 		hint = u.Hint

@@ -18,9 +18,9 @@ import (
 var (
 	// ErrNotShown: SCOM has no such alert for the connector's account.
 	ErrNotShown = newRefusal(http.StatusNotFound, "SCOM shows no alert with this id",
-		"copy the id from SCOM's console again; if the console shows the alert, the account's role does not reach it")
+		"copy the id from SCOM's console again; if the console shows the alert, it is outside the scope of the account's role")
 	// ErrDestination: the wrapping names the destinations that there are.
-	ErrDestination = newRefusal(http.StatusUnprocessableEntity, "it is not known where to send it", "with scomconnector send it is --destination NAME")
+	ErrDestination = newRefusal(http.StatusUnprocessableEntity, "the destination is missing or unknown", "with scomconnector send, use --destination NAME")
 )
 
 // sendAlert has an alert sent whatever the Filter says.
@@ -29,9 +29,9 @@ func (s *server) sendAlert(r *http.Request, by string) (done, error) {
 	sent, err := s.send(r.Context(), o, by)
 	if err != nil {
 		to := human.Clip(cmp.Or(o.Destination, "the destination"), 80)
-		return done{what: "send alert " + human.Clip(o.Alert, 40) + " to " + to + " whatever the Filter says"}, err
+		return done{what: "send alert " + human.Clip(o.Alert, 40) + " to " + to + ", bypassing the Filter"}, err
 	}
-	return done{body: sent, what: "alert " + sent.Alert + " sent to " + sent.Destination + " whatever the Filter says: " + sent.Status}, nil
+	return done{body: sent, what: "alert " + sent.Alert + " sent to " + sent.Destination + ", bypassing the Filter: " + sent.Status}, nil
 }
 
 func (s *server) send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error) {
@@ -64,8 +64,8 @@ var sendAct = act{
 			to = "Destination " + human.Clip(f["destination"], 80)
 		}
 		return []string{
-			to + " is sent this alert as SCOM shows it now: " + id + ".",
-			"The Filter stays as it is, and holds back others like it. Later changes of this alert are sent, and its close.",
+			to + " receives alert " + id + " in its current state in SCOM.",
+			"Later changes to this alert, including its close, are sent too. The Filter does not change, so similar alerts are still filtered out.",
 		}, nil
 	},
 	do: func(s *server, ctx context.Context, by string, f fields) (page.Outcome, error) {

@@ -64,10 +64,10 @@ type CloseRules struct {
 // Errors of Submitter.
 var (
 	// ErrOutboxFull: nothing was accepted; too much waits for SCOM already.
-	ErrOutboxFull = newRefusal(http.StatusTooManyRequests, "too many close requests wait already",
-		"nothing was accepted; /api/v1/outbox shows why the requests wait; send it again when SCOM takes them")
+	ErrOutboxFull = newRefusal(http.StatusTooManyRequests, "too many close requests are waiting",
+		"nothing was accepted; /api/v1/outbox shows why they are waiting; send it again when SCOM accepts them")
 	// ErrOtherGroup: SCOM would not know the alert, and the request would count as done.
-	ErrOtherGroup = newRefusal(http.StatusNotFound, "the signature is of another management group",
+	ErrOtherGroup = newRefusal(http.StatusNotFound, "the signature belongs to another management group",
 		"nothing was accepted; send it to the connector of that management group")
 	// ErrUnknownAlert: this cluster has never sent such an alert, and the settings refuse it.
 	ErrUnknownAlert = newRefusal(http.StatusNotFound, "no such alert is known", `nothing was accepted; check the id, or set CloseUnknownIds to "accept"`)

@@ -13,19 +13,19 @@ import (
 // Errors of Actions.Try.
 var (
 	// ErrJustTried: another try by hand was made a moment ago.
-	ErrJustTried = newRefusal(http.StatusTooManyRequests, "a try was made by hand less than 5 seconds ago",
-		"look at the status page for how it ended, or try again in 5 seconds")
+	ErrJustTried = newRefusal(http.StatusTooManyRequests, "the last manual retry was less than 5 seconds ago",
+		"see its result on the status page, or retry in 5 seconds")
 	// ErrLogOnRefused: SCOM refuses the log-on of an account, which is tried only with the operator's word. The wrapping says which number it has.
-	ErrLogOnRefused = newRefusal(http.StatusConflict, "not without confirmation that the account was unlocked",
-		"have the account unlocked, or its password corrected in the directory, then: scomconnector try scom --unlocked; "+
-			"a password changed in the settings is tried at once")
+	ErrLogOnRefused = newRefusal(http.StatusConflict, "confirm that the account was unlocked",
+		"unlock the account or correct its password in the directory, then run: scomconnector try scom --unlocked; "+
+			"a password changed in the settings is used at once")
 	// ErrNotTried: nobody could make the try, or say how it ended; the wrapping says why.
-	ErrNotTried = newRefusal(http.StatusServiceUnavailable, "it was not tried",
-		"unreachable servers are also tried automatically: the status page shows when, and whether there is a leader")
+	ErrNotTried = newRefusal(http.StatusServiceUnavailable, "the retry was not made",
+		"servers that are down are also retried automatically: the status page shows when, and whether there is a leader")
 )
 
 // errNothingAway is the reason for which there is no form.
-var errNothingAway = newRefusal(http.StatusConflict, "no server is unreachable", "there is nothing to try: look at the status page")
+var errNothingAway = newRefusal(http.StatusConflict, "no server is down", "there is nothing to retry; see the status page")
 
 // try makes the leader try an unreachable server now.
 func (s *server) try(r *http.Request, _ string, o v1.TryOrder) (done, error) {
@@ -54,9 +54,9 @@ func trying(_ *server, now v1.Status, f fields) ([]string, error) {
 	case len(text) == 0:
 		return nil, fmt.Errorf("%w, as far as %s knows", errNothingAway, now.Node)
 	case f["what"] == v1.TryLAM:
-		return append(text, "The leader posts the oldest waiting alert now, and this page waits up to 30 s for the result."), nil
+		return append(text, "The leader sends the oldest waiting alert now, and this page waits up to 30 s for the result."), nil
 	}
-	return append(text, "The leader asks SCOM now, and this page waits up to 30 s for the result."), nil
+	return append(text, "The leader queries SCOM now, and this page waits up to 30 s for the result."), nil
 }
 
 // wordOnAccount is the box that must be ticked before a refused log-on is tried again. With nil fields it is what the form may have.

@@ -36,7 +36,7 @@ func TestTryingByHand(t *testing.T) {
 		{"a good end", `{"what":"scom"}`, fakeTry{ends: v1.Tried{Works: true, Text: "scom1 answers again."}}, 200, `{"works":true,"text":"scom1 answers again."}`},
 		{"too soon", `{"what":"lam"}`, fakeTry{err: ErrJustTried}, 429, "less than 5 seconds ago"},
 		{"a refused log-on", `{"what":"scom"}`, fakeTry{err: fmt.Errorf("%w: %s", ErrLogOnRefused, v1.LogOnWarning(4))}, 409, "This is log-on number 4 with the same password."},
-		{"nobody leads", `{"what":"lam"}`, fakeTry{err: fmt.Errorf("%w: no leader is known", ErrNotTried)}, 503, "it was not tried: no leader is known"},
+		{"nobody leads", `{"what":"lam"}`, fakeTry{err: fmt.Errorf("%w: no leader is known", ErrNotTried)}, 503, "the retry was not made: no leader is known"},
 		{"something else", `{"what":"tea"}`, fakeTry{}, 400, `must be \"lam\" or \"scom\"`},
 		{"nothing", `{}`, fakeTry{}, 400, `must be \"lam\" or \"scom\"`},
 		{"a mistyped key", `{"whatt":"lam"}`, fakeTry{}, 400, "whatt"},

@@ -134,7 +134,7 @@ func TestAParkedEventStaysWhileItCannotBeSent(t *testing.T) {
 		w.raise(1)
 		w.pass(10 * time.Second)
 		_, err := w.operator("witness").RetryParked(ctx, entry.Pipeline, entry.Key)
-		w.refusedWith(err, 503, "the destination has not taken it")
+		w.refusedWith(err, 503, "the destination has not accepted it")
 		w.stop("primary")
 		w.stop("secondary")
 		_, err = w.operator("witness").RetryParked(ctx, entry.Pipeline, entry.Key)

@@ -51,7 +51,7 @@ func TestAnAlertThatWasHeldBackIsSentByOrder(t *testing.T) {
 			"At TT it was filtered out by the Filter (settings version 1). It was sent manually by somebody on witness at TT."; got != want {
 			t.Errorf("\n got %s\nwant %s", got, want)
 		}
-		if !strings.Contains(w.log.String(), "alert "+id+" sent to default whatever the Filter says: delivered") {
+		if !strings.Contains(w.log.String(), "alert "+id+" sent to default, bypassing the Filter: delivered") {
 			t.Error("it is not in the audit")
 		}
 		w.group.SetState(id, scomtest.Closed, `CONTOSO\ann`)
