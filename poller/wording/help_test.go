@@ -19,3 +19,20 @@ func TestEachCauseHasAnAnchorOfItsOwn(t *testing.T) {
 		owners[anchor] = row.Name
 	}
 }
+
+func TestAGeneralTextNamesItsFacts(t *testing.T) {
+	for template, want := range map[string]string{
+		`{.Node} is down{with .Time} since {.}{end}.`:            "‹node› is down since ‹time›.",
+		`{.Count} {plural .Count "alert waits" "alerts wait"}`:   "‹n› alerts wait",
+		`{or .Advice "start it"}`:                                "start it",
+		`{if .Advice}{.Advice}{else}check {.Subject}{end}`:       "check ‹name›",
+		`{with .Version}undo {.}{if $.More} and more{end}{end}`:  "undo ‹version› and more",
+		`{if eq .Count 1}once{else}{.Count} times{end} rejected`: "‹n› times rejected",
+		`{.Subject}: {.Detail}`:                                  "",
+	} {
+		wording.Use(t, "[cause]\nexplanation: "+template)
+		if got := wording.Of("cause").Explanation.General(); got != want {
+			t.Errorf("%s: got %q, want %q", template, got, want)
+		}
+	}
+}

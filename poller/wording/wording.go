@@ -2,8 +2,8 @@
 // Code decides by the cause and only shows the text, so a row can be reworded freely: only the golden files in testdata change.
 //
 // A row begins with its name in brackets, which is the value of an alert.Cause or of a Phrase. Each further line is "field: text", with the
-// fields of Row. A text is a text/template with the delimiters { and }, over Facts. Use only fields, if, with, or and plural: package
-// wordingtest derives patterns from them.
+// fields of Row. A text is a text/template with the delimiters { and }, over Facts. Use only fields, if, with, or and plural: the Help
+// page and package wordingtest derive their forms from them. A line that begins with # is the Help page's heading for the rows below it.
 package wording
 
 import (
@@ -20,10 +20,12 @@ import (
 // Row is the wording of one cause. Fields that do not apply are empty.
 type Row struct {
 	Name        string
+	Group       string // the heading above it
 	Headline    Text // a few words without tense, since the history shows it too
 	Explanation Text
 	Action      Text
 	Elsewhere   Text // replaces Action at a destination that is no LAM, whose settings have other names
+	Help        Text // added on the Help page, where Explanation or Action only passes on the text of an underlying cause
 	Log         Text // replaces Explanation and Action in the log, where they name details that keep changing
 	Over        Text // logged when the fault ends
 	Alarm       Text // sent to destinations
@@ -91,13 +93,18 @@ var table = sync.OnceValue(func() []Row { return parse(source) })
 // parse panics on a malformed table, which is part of the program.
 func parse(source string) []Row {
 	var rows []Row
+	var group string
 	for line := range strings.Lines(source) {
 		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' {
+		if line == "" {
+			continue
+		}
+		if line[0] == '#' {
+			group = strings.TrimSpace(line[1:])
 			continue
 		}
 		if line[0] == '[' {
-			rows = append(rows, Row{Name: strings.Trim(line, "[]")})
+			rows = append(rows, Row{Name: strings.Trim(line, "[]"), Group: group})
 			continue
 		}
 		r := &rows[len(rows)-1]
@@ -116,7 +123,7 @@ func parse(source string) []Row {
 
 func (r *Row) fields() map[string]*Text {
 	return map[string]*Text{
-		"headline": &r.Headline, "explanation": &r.Explanation, "action": &r.Action, "elsewhere": &r.Elsewhere,
+		"headline": &r.Headline, "explanation": &r.Explanation, "action": &r.Action, "elsewhere": &r.Elsewhere, "help": &r.Help,
 		"log": &r.Log, "over": &r.Over, "alarm": &r.Alarm, "cleared": &r.Cleared,
 	}
 }
