@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/human"
 )
@@ -20,6 +21,8 @@ type Settings interface {
 	Version(n uint64) (v1.Settings, error)
 	// Versions lists those that are kept, newest first, without their texts.
 	Versions() []v1.SettingsVersion
+	// Values lists what the text of a version sets, and the defaults that it leaves in force.
+	Values(text string) []page.Setting
 	// PublicKeys asks the members that need secrets for their public keys. It blocks until they have answered or ctx ends.
 	PublicKeys(ctx context.Context) []v1.MemberKey
 	// Apply puts the text into use if c.Expect is still the current version. It returns when this node knows the new version. A text

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 )
 
@@ -29,6 +30,12 @@ func (f *fakeSettings) Version(n uint64) (v1.Settings, error) {
 		return v1.Settings{Version: 1, Author: "file of primary", At: now, Text: "{}"}, nil
 	}
 	return v1.Settings{}, fmt.Errorf("version %d: %w", n, ErrNotFound)
+}
+
+func (f *fakeSettings) Values(string) []page.Setting {
+	return []page.Setting{
+		{Entry: "ScomServers[0]", Key: "UserId", Text: "<b>svc</b>"}, {Key: "Filter", Text: "Severity > 0"}, {Key: "Failback", Text: "auto", Default: true},
+	}
 }
 
 func (f *fakeSettings) Versions() []v1.SettingsVersion {

@@ -270,7 +270,7 @@ func span(name string, p *time.Duration, unit, lo, hi time.Duration) key {
 	if unit == time.Minute {
 		word = "minutes"
 	}
-	k := key{name: name, accepted: fmt.Sprintf("%g to %g %s", in(lo), in(hi), word), alone: never()}
+	k := key{name: name, accepted: fmt.Sprintf("%g to %g %s", in(lo), in(hi), word), unit: word, alone: never()}
 	if hi >= 24*time.Hour {
 		k.accepted += fmt.Sprintf(", that is %gh", hi.Hours())
 	}

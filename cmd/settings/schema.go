@@ -20,6 +20,7 @@ const maxShownKey = 100
 type key struct {
 	name     string
 	accepted string // the range, for people
+	unit     string // of a duration that is written as a number
 	required bool
 	secret   bool
 	named    bool     // an object of secrets, whose names the file chooses

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/api"
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
@@ -65,6 +66,15 @@ func (s Settings) version(n uint64) (state.ConfigVersion, error) {
 
 // Versions implements api.Settings.
 func (s Settings) Versions() []v1.SettingsVersion { return health.Versions(s.State) }
+
+// Values implements api.Settings.
+func (Settings) Values(text string) []page.Setting {
+	var all []page.Setting
+	for _, v := range settings.Values([]byte(text)) {
+		all = append(all, page.Setting(v))
+	}
+	return all
+}
 
 // Apply implements api.Settings.
 func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) {

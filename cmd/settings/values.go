@@ -1,0 +1,95 @@
+package settings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tailscale/hujson"
+)
+
+// Value is one key of SCOMConnectorConfig.json, for people.
+type Value struct {
+	Entry   string // the server or destination that has the key, such as ScomServers[0]; empty at the top level
+	Key     string // a path such as Mapping.class
+	Text    string
+	Default bool // the file does not set the key
+}
+
+// Values lists the keys that a text sets, in its order, and then the defaults of the top level that it leaves in force. Secrets are
+// hidden. The defaults of an entry are left out, since they depend on its type.
+func Values(text []byte) []Value {
+	text = Masked(text)
+	root, fault := Parse(ClusterFileName, text)
+	if fault != nil {
+		return nil
+	}
+	c, _ := ParseCluster(ClusterFileName, text, Options{}) // a hidden secret is a fault, and all other keys are still read
+	all := givenValues("", "", &root, c.table())
+	for _, d := range storedValues(c.table()) {
+		if !slices.ContainsFunc(all, func(v Value) bool { return v.Entry == "" && v.Key == d.Key }) {
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+// givenValues are the members of an object. They include keys that the table lacks, which a later release may have written.
+func givenValues(entry, path string, object *hujson.Value, table []key) []Value {
+	obj, is := object.Value.(*hujson.Object)
+	if !is {
+		return nil
+	}
+	var all []Value
+	for i := range obj.Members {
+		name, v := obj.Members[i].Name.Value.(hujson.Literal).String(), &obj.Members[i].Value
+		k, known := find(table, name)
+		if !known {
+			k = &key{}
+		}
+		switch kind := v.Value.Kind(); {
+		case kind == 'n': // not given
+		case kind == '{':
+			all = append(all, givenValues(entry, join(path, name), v, k.sub)...)
+		case k.list && entry == "":
+			for n, element := range elements(v) {
+				all = append(all, givenValues(fmt.Sprintf("%s[%d]", name, n), "", element, k.sub)...)
+			}
+		case kind == '"':
+			all = append(all, Value{Entry: entry, Key: join(path, name), Text: v.Value.(hujson.Literal).String()})
+		default:
+			all = append(all, Value{Entry: entry, Key: join(path, name), Text: k.withUnit(compact(v))})
+		}
+	}
+	return all
+}
+
+// storedValues are the values that the table points to, as defaults. Keys without a value are left out.
+func storedValues(table []key) []Value {
+	var all []Value
+	add := func(name, text string) { all = append(all, Value{Key: name, Text: text, Default: true}) }
+	for _, k := range table {
+		switch stored := k.schema().Default.(type) {
+		case string:
+			add(k.name, stored)
+		case bool:
+			add(k.name, strconv.FormatBool(stored))
+		case float64:
+			add(k.name, k.withUnit(strconv.FormatFloat(stored, 'f', -1, 64)))
+		case map[string]int:
+			for _, name := range slices.Sorted(maps.Keys(stored)) {
+				add(join(k.name, name), strconv.Itoa(stored[name]))
+			}
+		}
+	}
+	return all
+}
+
+func (k key) withUnit(number string) string {
+	if number == "1" {
+		return strings.TrimSpace("1 " + strings.TrimSuffix(k.unit, "s"))
+	}
+	return strings.TrimSpace(number + " " + k.unit)
+}

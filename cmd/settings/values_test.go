@@ -1,0 +1,37 @@
+package settings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestValuesAreThoseOfTheTextAndTheRemainingDefaults(t *testing.T) {
+	all := Values([]byte(`{
+		// "SettleSeconds": 5,
+		"ScomServers": [{"Url": "https://scom1/OperationsManager", "UserId": "svc", "Password": "plain:hunter2"}],
+		"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "https://hook/", "Headers": {"X-Key": "plain:hunter3"}, "HoldSeconds": 90}],
+		"OverlapSeconds": "2m", "MaxBatchEvents": null, "CallbackActions": {"Closed": 250}, "OfALaterRelease": [1, 2],
+	}`))
+	for _, want := range []Value{
+		{Entry: "ScomServers[0]", Key: "Password", Text: "plain:(hidden)"},
+		{Entry: "Destinations[0]", Key: "Headers.X-Key", Text: "plain:(hidden)"},
+		{Entry: "Destinations[0]", Key: "HoldSeconds", Text: "90 seconds"},
+		{Key: "OverlapSeconds", Text: "2m"},
+		{Key: "CallbackActions.Closed", Text: "250"},
+		{Key: "OfALaterRelease", Text: "[1,2]"},
+		{Key: "CallbackActions.Resolved", Text: "254", Default: true},
+		{Key: "SettleSeconds", Text: "30 seconds", Default: true},
+		{Key: "MinPollCycleTime", Text: "1 second", Default: true},
+		{Key: "MaxBatchEvents", Text: "500", Default: true},
+	} {
+		got := slices.DeleteFunc(slices.Clone(all), func(v Value) bool { return v.Entry != want.Entry || v.Key != want.Key })
+		if !slices.Equal(got, []Value{want}) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+	if text := fmt.Sprint(all); strings.Contains(text, "hunter") {
+		t.Errorf("a secret is shown: %s", text)
+	}
+}
