@@ -17,7 +17,7 @@ type act struct {
 	title string
 	names []string // the target: fields of the address and of the form
 	// ask is a field that must be known before the page can say what will happen; nil: none. It is one of names.
-	ask func(s *server, f fields) page.Choice
+	ask func(s *server, f fields, zone *time.Location) page.Choice
 	// outlook is what would happen, a sentence each; an error says why it cannot be done.
 	outlook func(s *server, now v1.Status, f fields) ([]string, error)
 	// choices are further fields of the form; nil: none.
@@ -42,7 +42,7 @@ var acts = map[string]act{
 				return page.Outcome{}, err
 			}
 			l, err := s.deps.Office.Transfer(ctx, v1.TransferOrder{To: f["to"], Force: force}, by)
-			return page.Outcome{Text: l.Leader + " is the leader.", Next: "With Failback auto, the Primary becomes leader again after it has been healthy for FailbackDelay."}, err
+			return page.Outcome{Text: l.Leader + " is the leader. With Failback auto, the Primary becomes leader again once it has been healthy for FailbackDelay."}, err
 		},
 	},
 	"retry-request": {
@@ -56,7 +56,7 @@ var acts = map[string]act{
 			}, err
 		},
 		do: func(s *server, ctx context.Context, _ string, f fields) (page.Outcome, error) {
-			is := page.Outcome{Text: fmt.Sprintf("Request %s is in the outbox again.", f["id"]), Next: "The Cluster page shows its state under Close requests."}
+			is := page.Outcome{Text: fmt.Sprintf("Request %s is in the outbox again.", f["id"]), Next: "Check its state on the Cluster page, under Close requests."}
 			return is, s.deps.Closes.Retry(ctx, f["id"])
 		},
 	},
@@ -75,11 +75,12 @@ var acts = map[string]act{
 	},
 	"rewind": {
 		title: "Rewind a cursor", names: []string{"pipeline", "to"}, button: "Rewind now", outlook: rewinding,
-		ask: func(s *server, f fields) page.Choice {
-			c := page.Choice{Name: "to", Label: "Send alerts again from this time (UTC)", Selected: f["to"]}
+		ask: func(s *server, f fields, zone *time.Location) page.Choice {
+			c := page.Choice{Name: "to", Label: "Send alerts again from this time", Selected: f["to"]}
 			if at, err := s.cursorOf(f["pipeline"], time.Time{}); err == nil {
-				c.Selected = cmp.Or(c.Selected, page.Stamp(at.Cursor.Add(-time.Hour)))
-				c.Hint = fmt.Sprintf("The cursor is at %s; the earliest is %s. A duration, such as 6h or 7d, counts back from now.", page.Stamp(at.Cursor), page.Stamp(at.Earliest))
+				c.Selected = cmp.Or(c.Selected, at.Cursor.Add(-time.Hour).In(zone).Format(time.RFC3339))
+				c.Hint = fmt.Sprintf("The cursor is at %s; the earliest is %s. A duration, such as 6h or 7d, counts back from now.",
+					page.InText(at.Cursor), page.InText(at.Earliest))
 			}
 			return c
 		},
@@ -90,8 +91,8 @@ var acts = map[string]act{
 			}
 			back, err := s.deps.Cursors.Rewind(ctx, v1.RewindOrder{Pipeline: f["pipeline"], To: to}, by)
 			return page.Outcome{
-				Text: fmt.Sprintf("The cursor of %s is at %s again; it was at %s.", back.Pipeline, page.Stamp(back.To), page.Stamp(back.From)),
-				Next: "The Destinations page shows the progress.",
+				Text: fmt.Sprintf("The cursor of %s is at %s again; it was at %s.", back.Pipeline, page.InText(back.To), page.InText(back.From)),
+				Next: "Follow the progress on the Destinations page.",
 			}, err
 		},
 	},
@@ -151,11 +152,11 @@ func rewinding(s *server, _ v1.Status, f fields) ([]string, error) {
 	case err != nil:
 		return nil, err
 	case to.Before(at.Earliest):
-		return nil, fmt.Errorf("%w: the earliest is %s, since SCOM has groomed what was resolved before", ErrRewind, page.Stamp(at.Earliest))
+		return nil, fmt.Errorf("%w: the earliest is %s, since SCOM has groomed what was resolved before", ErrRewind, page.InText(at.Earliest))
 	case !to.Before(at.Cursor):
-		return nil, fmt.Errorf("%w: the cursor is at %s; it can only move back, so that no alert is skipped", ErrRewind, page.Stamp(at.Cursor))
+		return nil, fmt.Errorf("%w: the cursor is at %s; it can only move back, so that no alert is skipped", ErrRewind, page.InText(at.Cursor))
 	}
-	back := fmt.Sprintf("The cursor of %s goes back from %s to %s, %s.", at.Pipeline, page.Stamp(at.Cursor), page.Stamp(to), human.Duration(at.Cursor.Sub(to)))
+	back := fmt.Sprintf("The cursor of %s goes back from %s to %s, %s.", at.Pipeline, page.InText(at.Cursor), page.InText(to), human.Duration(at.Cursor.Sub(to)))
 	if at.OfEvents() {
 		return []string{back, "All events that SCOM has received since then are sent again, and the destination counts them twice.", "Alerts are not affected."}, nil
 	}

@@ -60,7 +60,7 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 		done   string
 		audit  string
 	}{
-		{"/act/transfer", nil, []string{"primary finishes the work in progress and hands over to secondary", "No node enters maintenance", "secondary is asked first"},
+		{"/act/transfer", nil, []string{"and secondary becomes the leader", "No node enters maintenance", "If secondary cannot reach SCOM"},
 			func(n *node) []string { return n.office.got }, "transfer to= force=false by somebody on this machine", "done secondary is the leader.", "page: transfer"},
 		{"/act/transfer", url.Values{"to": {"secondary"}, "force": {"true"}}, nil,
 			func(n *node) []string { return n.office.got }, "transfer to=secondary force=true by somebody on this machine", "done secondary is the leader.", "page: transfer"},
@@ -69,9 +69,9 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 		{"/act/remove-request?id=00c0ffee00c0fff0", nil, []string{"removed permanently. Nothing is sent to SCOM.", "continue to disagree"},
 			func(n *node) []string { return n.closes.called }, "discard 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is removed.", `page: remove-request id=\"00c0ffee00c0fff0\"`},
 		{"/act/rewind?pipeline=alerts%2Fdefault&to=2026-01-01T21:04:05Z", nil,
-			[]string{"The cursor of alerts/default goes back from 2026-01-02T03:04:05Z to 2026-01-01T21:04:05Z, 6 h.",
+			[]string{"The cursor of alerts/default goes back from 2026-01-02 04:04:05 to 2026-01-01 22:04:05, 6 h.",
 				"6 alerts that changed after that time are sent again", "shows no duplicates"},
-			func(n *node) []string { return n.cursors.asked }, "alerts/default 2026-01-01T21:04:05Z somebody on this machine", "done The cursor of alerts/default is at 2026-01-01T21:04:05Z again", `page: rewind pipeline=\"alerts/default\" to=\"2026-01-01T21:04:05Z\"`},
+			func(n *node) []string { return n.cursors.asked }, "alerts/default 2026-01-01T21:04:05Z somebody on this machine", "done The cursor of alerts/default is at 2026-01-01 22:04:05 again", `page: rewind pipeline=\"alerts/default\" to=\"2026-01-01T21:04:05Z\"`},
 		{"/act/retry-alert?pipeline=alerts%2Fdefault&key=k", nil, []string{"sends parked entry k of alerts/default again", "The reason was: refused", "stays parked"},
 			func(n *node) []string { return n.parked.retried }, "alerts/default k", "done The destination has accepted entry k", `page: retry-alert pipeline=\"alerts/default\" key=\"k\"`},
 		{parkedAlert, nil, []string{"The entry k of alerts/default is removed permanently", "The reason was: refused"},
@@ -121,14 +121,14 @@ func TestActsThatCannotBeDone(t *testing.T) {
 	}{
 		{alone, "/act/transfer", 409, "no other node that can become leader", false},
 		{none, "/act/transfer", 503, "no leader", false},
-		{away, "/act/transfer", 200, "it would be refused: secondary is out of contact (timeout)", true},
+		{away, "/act/transfer", 200, "it would be refused: secondary is unreachable (timeout)", true},
 		{acted(), "/act/retry-request?id=nonsense", 404, "not found", false},
 		{acted(), "/act/retry-request", 404, "not found", false},
 		{acted(), "/act/remove-alert?pipeline=p&key=k", 404, "not found", false},
-		{acted(), "/act/rewind?pipeline=alerts/default", 200, "Send alerts again from this time (UTC) The cursor is at 2026-01-02T03:04:05Z; the earliest is 2025-12-26T03:04:05Z.", true},
-		{acted(), "/act/rewind?pipeline=alerts/default&to=2025-01-01T00:00:00Z", 422, "the earliest is 2025-12-26T03:04:05Z", true},
+		{acted(), "/act/rewind?pipeline=alerts/default", 200, "Send alerts again from this time The cursor is at 2026-01-02 04:04:05; the earliest is 2025-12-26 04:04:05.", true},
+		{acted(), "/act/rewind?pipeline=alerts/default&to=2025-01-01T00:00:00Z", 422, "the earliest is 2025-12-26 04:04:05", true},
 		{acted(), "/act/rewind?pipeline=alerts/default&to=2026-01-02T03:04:05Z", 422, "can only move back", true},
-		{acted(), "/act/rewind?pipeline=alerts/default&to=yesterday", 400, "accepted is a time with its zone", true},
+		{acted(), "/act/rewind?pipeline=alerts/default&to=yesterday", 400, "expected a time with its zone", true},
 		{acted(), "/act/rewind?pipeline=p&to=2026-01-01T00:00:00Z", 404, "not found", true},
 	} {
 		w := openAct(c.n.handler(""), c.target)
@@ -242,9 +242,9 @@ func TestSettingsPageShowsEveryVersion(t *testing.T) {
 		code int
 		says []string
 	}{
-		"/settings":               {200, []string{"Version 2", "by alice", `{"Filter": ""}`, "Versions that are kept", "file of primary"}},
+		"/settings":               {200, []string{"Version 2", "by alice", `{"Filter": ""}`, "General Filter Severity > 0 ScomServers[0] UserId <b>svc</b> Defaults", "Failback auto", "Versions Version 2", "file of primary"}},
 		"/settings?version=1":     {200, []string{"Version 1", "{}"}},
-		"/settings?version=9":     {404, []string{"version 9: not found", "Versions that are kept"}},
+		"/settings?version=9":     {404, []string{"version 9: not found", "Versions Version 2"}},
 		"/settings?version=bogus": {400, []string{"version must be a number"}},
 	} {
 		w := ask(h, "GET", target)

@@ -106,13 +106,17 @@ func formHint(err error, hint string) string {
 	return hint
 }
 
+func (s *server) formAccess(r *http.Request) page.Access {
+	return page.Access{Barred: s.barred(r), AsksToken: s.operators.set(), TokenFile: s.tokenFile}
+}
+
 func (s *server) showAct(w http.ResponseWriter, r *http.Request, code int, a act, f fields, is *page.Outcome) {
-	v := page.Form{Frame: s.lenientFrame(r), Title: a.title, Outcome: is, Hidden: fields{}, AsksToken: s.operators.set(), Barred: s.barred(r), Path: r.URL.EscapedPath()}
+	v := page.Form{Frame: s.lenientFrame(r), Title: a.title, Outcome: is, Hidden: fields{}, Access: s.formAccess(r), Path: r.URL.EscapedPath()}
 	for _, name := range a.names {
 		v.Hidden[name] = f[name]
 	}
 	if a.ask != nil && (is == nil || is.Refused) {
-		c := a.ask(s, f)
+		c := a.ask(s, f, v.Zone)
 		v.Ask = &c
 	}
 	if asked := v.Ask == nil || f[v.Ask.Name] != ""; asked && (is == nil || is.Refused) {

@@ -22,6 +22,8 @@ type Config struct {
 	OperatorToken Secret         // nil: only requests from this machine may write
 	CallbackToken Secret         // nil: any client may send close requests, as with Moogsoft's connector
 	Location      *time.Location // the zone shown next to UTC; nil: the machine's
+	// OperatorTokenFile is where OperatorToken comes from. Forms name it.
+	OperatorTokenFile string
 	// Addresses are those of this machine; nil: net.InterfaceAddrs.
 	Addresses func() ([]net.Addr, error)
 }
@@ -91,7 +93,7 @@ func New(cfg Config, deps Deps) http.Handler {
 		deps: deps, zone: cmp.Or(cfg.Location, time.Local), audit: &audit{log: deps.Log}, codes: newCodes(),
 		access:    &access{token{cfg.ReadToken}, token{cfg.OperatorToken}, token{cfg.CallbackToken}, cfg.Addresses, deps.Names},
 		strangers: newStrangers(), taking: make(chan struct{}, maxTaking), waiting: make(chan struct{}, maxWaiting),
-		listeners: make(chan struct{}, maxListeners),
+		listeners: make(chan struct{}, maxListeners), tokenFile: cfg.OperatorTokenFile,
 	}
 	if cfg.Addresses == nil {
 		s.addresses = net.InterfaceAddrs
@@ -131,6 +133,8 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/page.js", s.reading(script(page.Script)))
 	get("/zone.js", s.reading(script(page.ZoneScript)))
 	get("/settings", s.reading(http.HandlerFunc(s.settingsPage)))
+	get("/help", s.reading(http.HandlerFunc(s.helpPage)))
+	get("/openapi.yaml", s.reading(http.HandlerFunc(serveOpenAPI)))
 	get("/maintenance", s.reading(http.HandlerFunc(s.maintenancePage)))
 	get("/act/{act}", s.reading(http.HandlerFunc(s.actPage)))
 	get("/api/v1/trace", s.reading(http.HandlerFunc(s.trace)))
@@ -206,6 +210,7 @@ type server struct {
 	*access
 	pages     page.Pages
 	zone      *time.Location // of pages for a browser that does not tell its own
+	tokenFile string         // of the operator token
 	strangers *strangers
 	audit     *audit
 	codes     *codes

@@ -55,7 +55,8 @@ func (n *node) handler(token string) http.Handler {
 	c := prometheus.NewCounter(prometheus.CounterOpts{Name: "scomconnector_test_total", Help: "a series"})
 	reg.MustRegister(c)
 	c.Add(3)
-	return New(Config{ReadToken: secret(token), OperatorToken: secret(n.operators), CallbackToken: secret(n.callers), Location: time.FixedZone("CET", 3600), Addresses: n.addresses}, Deps{
+	return New(Config{ReadToken: secret(token), OperatorToken: secret(n.operators), CallbackToken: secret(n.callers),
+		OperatorTokenFile: "/etc/scomconnector/operator-token", Location: time.FixedZone("CET", 3600), Addresses: n.addresses}, Deps{
 		Status: n.current, Ready: func() []string { return n.ready }, Alive: func() []string { return n.unfit },
 		Leader: func() bool { return n.leads }, Gatherer: reg,
 		Settings: &n.settings, Parked: &n.parked, Office: &n.office, Closes: &n.closes, Levels: &n.levels, Cursors: &n.cursors, Log: hclog.New(&hclog.LoggerOptions{Output: &n.log}),

@@ -90,8 +90,7 @@ func (f fields) ticked(name string) (bool, error) {
 func (s *server) showMaintenance(w http.ResponseWriter, r *http.Request, code int, o formOrder, is *page.Outcome) {
 	text, err := s.pages.Maintenance(page.Maintenance{
 		Frame: s.lenientFrame(r), Outcome: is, Node: o.node, Action: o.action, Sticky: is != nil && is.Refused && o.sticky,
-		Barred: s.barred(r), AsksToken: s.operators.set(),
-		Code: s.codes.issue("maintenance", r.RemoteAddr), TakeoverCode: s.codes.issue("takeover", r.RemoteAddr),
+		Access: s.formAccess(r), Code: s.codes.issue("maintenance", r.RemoteAddr), TakeoverCode: s.codes.issue("takeover", r.RemoteAddr),
 	})
 	showForm(w, code, text, err)
 }

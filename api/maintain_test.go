@@ -63,7 +63,7 @@ func order(t *testing.T, h http.Handler, fields ...string) url.Values {
 	return v
 }
 
-var inline = regexp.MustCompile(`</?(b|strong|a|span)\b[^>]*>`)
+var inline = regexp.MustCompile(`</?(b|strong|a|span|time|code|var)\b[^>]*>`)
 
 // text is a page's words as a person reads them.
 func text(page string) string {
@@ -102,18 +102,18 @@ func TestMaintenancePageSaysWhatWillHappen(t *testing.T) {
 		s    v1.Status
 		want []string
 	}{
-		"a healthy leader": {healthy(), []string{"Leader primary, this node", "In maintenance nobody", "primary enters maintenance primary finishes the work in progress and hands over to secondary",
-			"secondary enters maintenance primary is the leader and remains it", "secondary is asked first whether it reaches SCOM and a destination; " +
-				"if it does not, this is refused unless forced"}},
-		"an only node":           {alone, []string{"This is refused: the cluster has no other node that could lead"}},
-		"one in maintenance":     {both, []string{"primary enters maintenance This is refused, also with force: secondary is in maintenance", "secondary leaves maintenance secondary may lead again. primary remains the leader."}},
-		"no leader":              {unknown, []string{"This is refused while no leader is known"}},
-		"a sibling out of reach": {func() v1.Status { s := broken(); s.Members[1].Maintenance = false; return s }(), []string{"secondary is out of contact (secondary does not answer: connect: no route to host)", "If primary must stop anyway, stop it"}},
-		"a sibling without vote": {novote, []string{"This is refused, also with force: secondary has no vote yet"}},
+		"a healthy leader": {healthy(), []string{"Leader primary, this node", "In maintenance none",
+			"Start maintenance of primary primary finishes its work in progress, and secondary becomes the leader",
+			"Start maintenance of secondary… primary remains the leader", "If secondary cannot reach SCOM and a destination, this is refused unless forced"}},
+		"an only node":           {alone, []string{"This is refused: the cluster has no other node that can become leader"}},
+		"one in maintenance":     {both, []string{"Start maintenance of primary This is refused, even with force: secondary is in maintenance", "End maintenance of secondary… secondary can become leader again. primary remains the leader."}},
+		"no leader":              {unknown, []string{"This is refused while there is no leader"}},
+		"a sibling out of reach": {func() v1.Status { s := broken(); s.Members[1].Maintenance = false; return s }(), []string{"secondary is unreachable (secondary does not answer: connect: no route to host)", "If you stop primary anyway"}},
+		"a sibling without vote": {novote, []string{"This is refused, even with force: secondary has no vote yet"}},
 		"a sibling one behind":   {nearly, []string{"secondary is 1 entry behind"}},
 		"a sibling behind":       {behind, []string{"secondary is 1,234 entries behind"}},
-		"a fail-back":            {failback, []string{"primary leaves maintenance primary may lead again. secondary remains the leader, until primary has been healthy"}},
-		"a takeover": {lonely(), []string{"It takes over by itself in 8 s, at 04:04:13", "as old as its last contact with a leader: 40 s, from 2026-01-02 03:03:25 UTC", "are sent again",
+		"a fail-back":            {failback, []string{"End maintenance of primary… primary can become leader again. secondary remains the leader until primary has been healthy"}},
+		"a takeover": {lonely(), []string{"It takes over automatically in 8 s, at 04:04:13", "as old as its last contact with a leader: 40 s, from 2026-01-02 04:03:25", "are sent again",
 			"if it never does, they are lost", "Warning: primary had committed 3 entries", "Take over on secondary"}},
 		"no takeover": {func() v1.Status { s := standby(); s.Takeover.Refusal = "primary leads."; return s }(), []string{"Not possible here: primary leads."}},
 	} {
@@ -141,10 +141,10 @@ func TestMaintenanceLinkFillsInTheForm(t *testing.T) {
 		{healthy(), "?node=secondary&action=leave", "secondary", "leave", "secondary is not in maintenance"},
 		{healthy(), "?node=primary&action=enter", "primary", "enter", ""},
 		{in, "?node=secondary", "secondary", "leave", ""},
-		{in, "?node=secondary&action=enter", "secondary", "enter", "secondary is in maintenance already"},
+		{in, "?node=secondary&action=enter", "secondary", "enter", "secondary is already in maintenance"},
 	} {
 		page := open((&node{status: c.s}).handler(""), c.query).Body.String()
-		for _, want := range []string{`<option value="` + c.node + `" selected>`, `value="` + c.action + `" required checked`, c.notice} {
+		for _, want := range []string{`name="node" value="` + c.node + `"`, `name="action" value="` + c.action + `"`, c.notice} {
 			if !strings.Contains(page, want) {
 				t.Errorf("%q: the page lacks %s", c.query, want)
 			}
@@ -155,22 +155,35 @@ func TestMaintenanceLinkFillsInTheForm(t *testing.T) {
 	}
 }
 
+func TestFormsSayWhereTheTokenIs(t *testing.T) {
+	n := &node{status: healthy(), operators: "s3cret"}
+	for _, path := range []string{"/maintenance?node=primary&action=enter", "/act/transfer"} {
+		page := text(ask(n.handler(""), "GET", path).Body.String())
+		if !strings.Contains(page, "in /etc/scomconnector/operator-token") {
+			t.Errorf("%s does not name the token's file:\n%s", path, page)
+		}
+		if got := strings.Count(page, "finishes its work in progress"); got != 1 {
+			t.Errorf("%s says %d times what will happen, want once", path, got)
+		}
+	}
+}
+
 // Who mistypes a link must not find the button set for something else.
 func TestALinkWithATypoPresetsNothing(t *testing.T) {
 	for query, notice := range map[string]string{
-		"?node=witness":                 "There is no node &#34;witness&#34; that could lead",
+		"?node=witness":                 "There is no node &#34;witness&#34; that can become leader",
 		"?node=secondry&action=leave":   "There is no node &#34;secondry&#34;",
 		"?node=%3Cscript%3E":            "There is no node &#34;&lt;script&gt;&#34;",
 		"?action=explode":               "There is no action &#34;explode&#34;",
 		"?node=secondary&action=leaves": "There is no action &#34;leaves&#34;",
 	} {
 		page := open((&node{status: healthy()}).handler(""), query).Body.String()
-		for _, want := range []string{notice, `<option value="" selected>`, "Nothing is chosen yet"} {
+		for _, want := range []string{notice, `href="/maintenance?node=primary&amp;action=enter"`, `href="/maintenance?node=secondary&amp;action=enter"`} {
 			if !strings.Contains(page, want) {
 				t.Errorf("%q: the page lacks %s", query, want)
 			}
 		}
-		if strings.Contains(page, " checked") || strings.Count(page, " selected>") != 1 {
+		if strings.Contains(page, `method="post"`) {
 			t.Errorf("%q: something is preset", query)
 		}
 	}
@@ -264,15 +277,15 @@ func TestMaintenanceByForm(t *testing.T) {
 		says   []string
 	}{
 		{healthy(), []string{"node", "primary", "action", "enter"}, "enter primary force=false sticky=false" + me,
-			[]string{"done primary is in maintenance. secondary is the leader.", "You can stop primary now.", "ends when it starts again after a normal stop"}},
+			[]string{"done primary is in maintenance. secondary is the leader.", "You can stop primary now.", "ends when it restarts"}},
 		{healthy(), []string{"node", "primary", "action", "enter", "force", "true", "sticky", "true"}, "enter primary force=true sticky=true" + me,
-			[]string{"You can stop primary now.", "until it is told to leave"}},
+			[]string{"You can stop primary now.", "until you end it"}},
 		{healthy(), []string{"node", "secondary", "action", "enter"}, "enter secondary force=false sticky=false" + me, // the fake says that it leads all the same
 			[]string{"done secondary is in maintenance. secondary is the leader.", "Do not stop it until"}},
 		{broken(), []string{"node", "secondary", "action", "leave", "sticky", "true"}, "leave secondary force=false sticky=false" + me,
-			[]string{"done secondary has left maintenance and may lead again."}},
+			[]string{"done secondary has left maintenance and can become leader again."}},
 		{lonely(), []string{"node", "secondary", "action", "takeover", "force", "true"}, "takeover force=true" + me,
-			[]string{"done primary is the leader.", "status page"}},
+			[]string{"done primary is the leader.", "Cluster page"}},
 	} {
 		n := &node{status: c.s}
 		h := n.handler("")
@@ -337,7 +350,7 @@ func TestRefusedForms(t *testing.T) {
 		if w.Code != c.code || !strings.Contains(text(page), "refused") || !strings.Contains(text(page), c.says) || !strings.Contains(text(page), "What to do:") {
 			t.Errorf("%s: got %d, want %d and %q:\n%s", c.name, w.Code, c.code, c.says, text(page))
 		}
-		if fresh := codesOf(t, page); fresh[0] == sent {
+		if !strings.Contains(page, "Choose one below") && codesOf(t, page)[0] == sent { // for an unknown node there are links instead
 			t.Errorf("%s: the form has the old code again", c.name)
 		}
 		if len(n.office.got) > 0 {
@@ -370,7 +383,7 @@ func TestFormsThatTheOfficeRefuses(t *testing.T) {
 				t.Errorf("%v: got %d, want %d and %q:\n%s", c.err, w.Code, c.code, want, text(page))
 			}
 		}
-		for _, want := range []string{`<option value="secondary" selected>`, `name="sticky" value="true" checked`, `role="alert"`} {
+		for _, want := range []string{`name="node" value="secondary"`, `name="sticky" value="true" checked`, `role="alert"`} {
 			if !strings.Contains(page, want) {
 				t.Errorf("%v: the form lacks %s", c.err, want)
 			}

@@ -67,6 +67,22 @@ paths:
           $ref: "#/components/responses/Refused"
         "404":
           description: HTML. There is no such version.
+  /help:
+    get:
+      summary: A page with the explanation and the action for each cause
+      responses:
+        "200":
+          description: HTML. It needs no JavaScript.
+        "401":
+          $ref: "#/components/responses/Refused"
+  /openapi.yaml:
+    get:
+      summary: This file
+      responses:
+        "200":
+          description: YAML, as text/plain
+        "401":
+          $ref: "#/components/responses/Refused"
   /act/{act}:
     get:
       summary: A page that says what an action would do, with its form; it changes nothing
@@ -1531,7 +1547,7 @@ components:
           type: string
     HistoryHour:
       type: object
-      description: What became of the changes of the last hour; read is the sum
+      description: The outcomes of the last hour's changes; read is the sum
       required: [known, more, read, delivered, heldBack, nothingNew, parked, waiting, late, to, by, quiet, changes]
       properties:
         known:

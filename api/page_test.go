@@ -73,11 +73,11 @@ func TestThePageClaimsNoLagBeforeSCOMWasRead(t *testing.T) {
 	s := healthy()
 	s.Pipelines = []v1.Pipeline{{Name: "alerts/default", Phase: "waiting for SCOM"}}
 	page := string(show(t, s))
-	if !strings.Contains(page, "SCOM not read to its end yet") || !strings.Contains(page, "unknown: SCOM not read to its end yet") || strings.Contains(page, ">0.0 s<") {
+	if !strings.Contains(page, "no poll has completed yet") || strings.Contains(page, ">0.0 s<") {
 		t.Errorf("the page claims to know how far behind it is:\n%s", page)
 	}
 	s.Pipelines = nil // not even begun
-	if page := string(show(t, s)); !strings.Contains(page, "None yet: SCOM has not been read to its end once.") {
+	if page := string(show(t, s)); !strings.Contains(page, "Its pipeline has not started yet.") {
 		t.Errorf("the page claims to know how far behind it is:\n%s", page)
 	}
 }
@@ -87,11 +87,11 @@ func TestPageShowsWhatTheOriginalShowedAndMore(t *testing.T) {
 	for _, want := range []string{
 		"Total Alerts Processed", "1,284,377", "MOOG Server Status", "SCOM Server Status", // the original's three
 		"start the LAM", "<title>Stopped · ",
-		"46,800; last", "30/min", "→ Accepted", "0/min</span>", "412 waiting", "write past its deadline of 10 s", "Tls.CertFile /etc/scomconnector/api.crt cannot be used", "ClusterTls.CertFile /etc/scomconnector/cluster.crt: ends on",
+		"46,800 polls (30/min)", "90,209 accepted (0/min)", "412 waiting", "write past its deadline of 10 s", "Tls.CertFile /etc/scomconnector/api.crt cannot be used", "ClusterTls.CertFile /etc/scomconnector/cluster.crt", "expires <time",
 		"the Primary took over again after maintenance", "11 min ago", ">04:03:33</time>",
 		"custom_info is no object", "HTTP 502 Bad Gateway", "connect: no route to host", "anybody on the way can read the password",
-		"Out of contact:</b> secondary does not answer", "1,204", "in maintenance, sticky", "<b>fail-back</b>: the Primary took over", "3 close requests that it had accepted alone",
-		"archive-2-secondary", `href="/maintenance?node=secondary&amp;action=leave"`, "secondary", "The newest 2 of 25;", `content="5"`,
+		"Unreachable:</b> secondary does not answer", "1,204", "on, sticky", "Failback", "3 close requests that it had accepted alone",
+		"archive-2-secondary", `href="/maintenance?node=secondary&amp;action=leave"`, "secondary", "the newest 2 of 25;", `content="5"`,
 		`href="/act/transfer"`, `href="/act/remove-alert?pipeline=alerts%2fdefault&amp;key=5d0c6c2e-0000-4000-8000-000000000001"`, `href="/act/retry-request?id=00c0ffee00c0fff0"`,
 	} {
 		if !strings.Contains(page, want) {
@@ -122,7 +122,7 @@ func TestPageSetsCommandsApart(t *testing.T) {
 func TestPageShowsRatesOnceThereAreSome(t *testing.T) {
 	s := healthy()
 	page := string(show(t, s))
-	for _, want := range []string{"<span>30/min</span>", `Counts are since <time datetime="2026-01-01T01:04:05Z"`} {
+	for _, want := range []string{"polls (30/min)", `Since <time datetime="2026-01-01T01:04:05Z"`} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}
@@ -135,12 +135,12 @@ func TestPageShowsRatesOnceThereAreSome(t *testing.T) {
 
 func TestPageOffersTheTakeoverWhereItIsPossible(t *testing.T) {
 	page := string(show(t, lonely()))
-	for _, want := range []string{">04:04:13</time>", ">in 8 s</time>", ">04:03:25</time>", "3 entries that this node does not have", `<a href="/maintenance">Take over on this node`} {
+	for _, want := range []string{">04:04:13</time>", ">in 8 s</time>", ">04:03:25</time>", "3 entries that this node does not have", `href="/maintenance">Take over on this node`} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}
 	}
-	if page := string(show(t, healthy())); strings.Contains(page, "Take over on this node") || strings.Contains(page, "Archived copies") || strings.Contains(page, "did alone") {
+	if page := string(show(t, healthy())); strings.Contains(page, "Take over on this node") || strings.Contains(page, "Archived copies") || strings.Contains(page, "Merged after") {
 		t.Error("a healthy node's page speaks of takeovers, notes or archives that are not there")
 	}
 }
@@ -148,15 +148,15 @@ func TestPageOffersTheTakeoverWhereItIsPossible(t *testing.T) {
 func TestPageShowsWhoAskedWhatWhenAndWhereItStands(t *testing.T) {
 	page := string(show(t, broken()))
 	for _, want := range []string{
-		"<b>Nothing moves:</b> SCOM does not answer", "moogsoft from 192.0.2.20", "8 min ago</time> by secondary", "waiting for SCOM since 02:56 UTC", "change, set Owner, TicketId",
-		"The oldest 2 of 3", "refused: the monitor is unhealthy", "<span>unknown to SCOM: it never had this alert</span>", "<span>was so already</span>", "resolution state 249", "by the night shift", "AlertMonitorUnhealthyException",
+		"<b>Blocked:</b> SCOM does not answer", "moogsoft from 192.0.2.20", "8 min ago</time> by secondary", "waiting for SCOM since 03:56", "change, set Owner, TicketId",
+		"the oldest 2 of 3", "rejected: the monitor is unhealthy", "<span>unknown to SCOM: it never had this alert</span>", "<span>no change needed</span>", "resolution state 249", "by the night shift", "AlertMonitorUnhealthyException",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}
 	}
-	if page := string(show(t, healthy())); strings.Contains(page, "Close requests from") || strings.Contains(page, "that SCOM refuses") {
-		t.Error("a page without close requests has sections for them")
+	if page := string(show(t, healthy())); strings.Contains(page, "Recently completed") || strings.Contains(page, "rejected by SCOM") {
+		t.Error("a page without close requests has lists of them")
 	}
 }
 

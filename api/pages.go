@@ -69,6 +69,7 @@ func (s *server) settingsPage(w http.ResponseWriter, r *http.Request) {
 	if v.Shown, err = s.askedVersion(r); err != nil {
 		code, v.Outcome = refusedOutcome(err)
 	}
+	v.Values = s.deps.Settings.Values(v.Shown.Text)
 	text, err := s.pages.Settings(v)
 	showPage(w, code, text, err)
 }

@@ -74,7 +74,6 @@ var unshown = map[string]string{
 	"leaderChanges[].epoch":            "its token has it",
 	"verdict.impasse":                  "for programs: text and do are for people",
 	"clusterId":                        "for programs: Cluster is its name",
-	"config.version":                   "the Settings page has it",
 	"config.versions[].version":        "the Settings page has it",
 	"config.versions[].author":         "the Settings page has it",
 	"config.versions[].at":             "the Settings page has it",
@@ -90,12 +89,12 @@ var unshown = map[string]string{
 	"scom[].lastFailed":                "of the first, which has not failed, it says nothing",
 	"scom[].nextTry":                   "of one that was never tried it says nothing",
 	"lams[].brief":                     "the first line says it",
-	"lams[].do":                        "the first line says it",
 	"takeover.refusal":                 "the maintenance page says it",
-	"nextTries[].pipeline":             "its server is named, and the pipeline says for whom it waits",
 	"nextTries[].logOn":                "the page to try it says it",
 	"nextTries[].since":                "the first line says it",
 	"nextTries[].why":                  "the first line says it",
+	"members[].part":                   "its known values select the state",
+	"maintenance[]":                    "each member has it",
 	"members[].sticky":                 "of the first, which is not in maintenance, it says nothing",
 }
 

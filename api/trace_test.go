@@ -60,7 +60,7 @@ func TestASearchIsTakenAsItWasTyped(t *testing.T) {
 		{"q=" + strings.Repeat("%C3%BC", 200), 200, "ü"},
 		{"q=" + strings.Repeat("x", 201), 400, "it has 201 characters; the limit is 200"},
 		{"q=x&what=lost", 400, "what must be one of held, waiting"},
-		{"q=x&from=yesterday", 400, "from: accepted is"},
+		{"q=x&from=yesterday", 400, "from: expected"},
 		{"q=x&offset=99999", 400, "offset must be the minutes"},
 		{"q=busy", 429, "two searches are already running"},
 		{"q=witness", 404, "Use scomc1 or scomc2"},

@@ -35,7 +35,7 @@ func TestTryingByHand(t *testing.T) {
 		{"in vain", `{"what":"lam"}`, fakeTry{ends: away}, 200, `{"works":false,"text":"lam1 still cannot serve (HTTP 502 Bad Gateway). It is tried again at 02:18:10 UTC."}`},
 		{"a good end", `{"what":"scom"}`, fakeTry{ends: v1.Tried{Works: true, Text: "scom1 answers again."}}, 200, `{"works":true,"text":"scom1 answers again."}`},
 		{"too soon", `{"what":"lam"}`, fakeTry{err: ErrJustTried}, 429, "less than 5 seconds ago"},
-		{"a refused log-on", `{"what":"scom"}`, fakeTry{err: fmt.Errorf("%w: %s", ErrLogOnRefused, v1.LogOnWarning(4))}, 409, "This is log-on number 4 with the same password."},
+		{"a refused log-on", `{"what":"scom"}`, fakeTry{err: fmt.Errorf("%w: %s", ErrLogOnRefused, v1.LogOnWarning(4))}, 409, v1.LogOnWarning(4)},
 		{"nobody leads", `{"what":"lam"}`, fakeTry{err: fmt.Errorf("%w: no leader is known", ErrNotTried)}, 503, "the retry was not made: no leader is known"},
 		{"something else", `{"what":"tea"}`, fakeTry{}, 400, `must be \"lam\" or \"scom\"`},
 		{"nothing", `{}`, fakeTry{}, 400, `must be \"lam\" or \"scom\"`},
@@ -60,7 +60,7 @@ func TestTryingOnThePage(t *testing.T) {
 	const target = "/act/try?what=lam"
 	n := &node{status: broken()}
 	h := n.handler("")
-	if got := text(openAct(h, target).Body.String()); !strings.Contains(got, "moog1 is tried again at 03:06:38 UTC, in 2 min 33 s (try 9; at once when its port answers again).") || strings.Contains(got, "log-on") {
+	if got := text(openAct(h, target).Body.String()); !strings.Contains(got, "moog1 will be retried at 04:06:38, in 2 min 33 s") || strings.Contains(got, "logon") {
 		t.Errorf("before it is tried the page says %s", got)
 	}
 	if len(n.try.got) > 0 {
@@ -94,7 +94,7 @@ func TestARefusedLogOnNeedsAWord(t *testing.T) {
 	h := n.handler("")
 	page := openAct(h, target).Body.String()
 	for _, want := range []string{
-		"This is log-on number 4 with the same password. Many directories lock an account after 5.",
+		v1.LogOnWarning(4),
 		`<input type="checkbox" id="unlocked" name="unlocked" value="true" required><label for="unlocked">The account was unlocked, or its password corrected in the directory.</label>`,
 	} {
 		if !strings.Contains(page, want) {
@@ -129,9 +129,10 @@ func TestThePageSaysWhenItIsTriedAgain(t *testing.T) {
 func TestThePageNamesARefusedAlert(t *testing.T) {
 	page := text(string(show(t, broken())))
 	for _, want := range []string{
-		`"Logical disk is low" on sql08.contoso.com 3 min ago , alerts/default Alert 0b9aa6d5-7a5e-4b39-8a4f-0d7f2a1c9e11 Why a web firewall or proxy in front of LAM moog1 refuses it (HTTP 403 Forbidden) LAM moog1, HTTP status 403 It said blocked by rule 942100 Do have the web firewall let this text through`,
-		"They hold no other alert up. Each is tried again by itself", "the oldest 1 of 22",
-		`"Transaction log is full" on sql07.contoso.com`, "Refused by moog1 HTTP status 400 It said", "Send again… Remove…",
+		`"Logical disk is low" on sql08.contoso.com default, 3 min ago`, "a web firewall or proxy in front of LAM moog1 refuses it (HTTP 403 Forbidden)",
+		"Alert ID 0b9aa6d5-7a5e-4b39-8a4f-0d7f2a1c9e11 Rejected by moog1, HTTP 403 Response blocked by rule 942100 What to do have the web firewall",
+		"They are retried automatically and do not delay other alerts", "the oldest 1 of 22",
+		`"Transaction log is full" on sql07.contoso.com`, "Rejected by moog1, HTTP 400 Response", "Send again… Remove…",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q:\n%s", want, page)

@@ -29,23 +29,39 @@ type Choice struct {
 	Required    bool   // of a box: it must be ticked
 }
 
+// Access is what a form needs from its reader.
+type Access struct {
+	Barred    string // why the form would be refused from where it is read
+	AsksToken bool
+	TokenFile string // where the token is; may be empty
+}
+
+type tokenField struct{ ID, File string }
+
+// Field is the token's field with this id, or nil if no token is needed.
+func (a Access) Field(id string) *tokenField {
+	if !a.AsksToken {
+		return nil
+	}
+	return &tokenField{id, a.TokenFile}
+}
+
 // Form is what the page of one action shows.
 type Form struct {
 	Frame
-	Title     string
-	Outcome   *Outcome // nil: nothing was sent yet
-	Outlook   []string // what would happen
-	Hidden    map[string]string
-	Ask       *Choice // what has to be known first
-	Choices   []Choice
-	Button    string // empty: there is nothing to press
-	Barred    string // why the form would be refused from where it is read
-	AsksToken bool
-	Code      string
-	Path      string
+	Title   string
+	Outcome *Outcome // nil: nothing was sent yet
+	Outlook []string // what would happen
+	Hidden  map[string]string
+	Ask     *Choice // what has to be known first
+	Choices []Choice
+	Button  string // empty: there is nothing to press
+	Access  Access
+	Code    string
+	Path    string
 }
 
 // Form is the page of one action.
 func (p *Pages) Form(f Form) (string, error) {
-	return p.render(f.Frame, layout{Page: "act", Title: f.Outcome.titled(f.Title), Form: true}, f)
+	return p.render(f.Frame, layout{Page: "action", Title: f.Outcome.titled(f.Title), Form: true}, f)
 }

@@ -1,6 +1,75 @@
 package page
 
+import (
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+)
+
 // Destinations is the page with the details of the destinations.
 func (p *Pages) Destinations(f Frame) (string, error) {
-	return p.render(f, layout{Page: "destinations", Title: "Destinations", Live: true}, newView(f.Status))
+	v, all := destinationsView{Frame: f}, destinationsOf(&f.Status)
+	for _, r := range destinationRows(&f.Status) {
+		d := all[slices.IndexFunc(all, func(d destination) bool { return d.Name == r.Name })]
+		v.All = append(v.All, destinationView{d, r.state})
+	}
+	return p.render(f, layout{Page: "destinations", Title: "Destinations", Live: true}, v)
+}
+
+// destinationsView is the value of destinations.html.
+type destinationsView struct {
+	Frame
+	All []destinationView // in the order of the Overview
+}
+
+type destinationView struct {
+	destination
+	State state
+}
+
+// ServerState is the state of one of its servers.
+func (d destinationView) ServerState(l v1.LAM) state {
+	return serverState(l.State, l.InUse, slices.ContainsFunc(d.Servers, func(l v1.LAM) bool { return l.InUse }))
+}
+
+// OwnError is the last error of a pipeline, unless the table of servers shows that error.
+func (d destinationView) OwnError(p v1.Pipeline) string {
+	if slices.ContainsFunc(d.Servers, func(l v1.LAM) bool { return l.LastError != "" && strings.Contains(p.LastError, l.LastError) }) {
+		return ""
+	}
+	return p.LastError
+}
+
+// NextRetry is nil unless the destination is down.
+func (v destinationsView) NextRetry(d destinationView) *v1.NextTry {
+	for _, n := range v.NextTries {
+		if n.What == v1.TryLAM && slices.ContainsFunc(d.Pipelines, func(p v1.Pipeline) bool { return p.Name == n.Pipeline }) {
+			return &n
+		}
+	}
+	return nil
+}
+
+// LeaderURL is the address of the leader's pages, without a final slash. It is empty on the leader.
+func (v destinationsView) LeaderURL() string {
+	for _, m := range v.Members {
+		if m.Node == v.Leader && m.Node != v.Node {
+			return strings.TrimSuffix(m.URL, "/")
+		}
+	}
+	return ""
+}
+
+// Filtering are the pipelines whose filter has seen anything.
+func (v destinationsView) Filtering() []v1.Pipeline {
+	return slices.DeleteFunc(slices.Clone(v.Pipelines), func(p v1.Pipeline) bool { return p.Filter.Held+p.Filter.Passed == 0 })
+}
+
+// DestinationOf names the destination of a pipeline, and its stream unless that is alerts.
+func (destinationsView) DestinationOf(pipeline string) string {
+	if name, is := strings.CutPrefix(pipeline, "events/"); is {
+		return name + " (SCOM events)"
+	}
+	return strings.TrimPrefix(pipeline, "alerts/")
 }

@@ -12,8 +12,7 @@ import (
 func Loss(s v1.Status) []string {
 	age := "This node has not heard from a leader since it started, so the age of its copy of the state is not known."
 	if heard := s.Takeover.LastHeard; !heard.IsZero() {
-		age = fmt.Sprintf("This node's copy of the state is as old as its last contact with a leader: %s, from %s UTC.",
-			human.Duration(s.Time.Sub(heard)), heard.UTC().Format("2006-01-02 15:04:05"))
+		age = fmt.Sprintf("This node's copy of the state is as old as its last contact with a leader: %s, from %s.", human.Duration(s.Time.Sub(heard)), InText(heard))
 	}
 	return []string{
 		age,
@@ -25,9 +24,9 @@ func Loss(s v1.Status) []string {
 // ends says when maintenance ends without an order.
 func ends(sticky bool) string {
 	if sticky {
-		return "Its maintenance lasts, also over restarts, until it is told to leave."
+		return "Its maintenance lasts until you end it, even across restarts."
 	}
-	return "Its maintenance ends when it starts again after a normal stop, 5 minutes after it starts again after a crash, or when it is told to leave."
+	return "Its maintenance ends when it restarts (after a crash, 5 minutes later), or when you end it."
 }
 
 // prospect is what an order for a node would do, as this node sees the cluster.
@@ -36,6 +35,14 @@ type prospect struct {
 	Action  string // the one that changes something: a node in maintenance can leave it
 	Text    string
 	Refused bool // also with force
+}
+
+// Title names the order.
+func (p prospect) Title() string {
+	if p.Action == "leave" {
+		return "End maintenance of " + p.Node
+	}
+	return "Start maintenance of " + p.Node
 }
 
 // prospects has one entry for each node that could lead.
@@ -72,8 +79,7 @@ func sibling(s v1.Status, node string) v1.Member {
 func HandingOver(s v1.Status) []string {
 	other := sibling(s, s.Leader)
 	text := []string{
-		fmt.Sprintf("%s finishes the work in progress and hands over to %s, which continues from there: nothing is lost or sent twice. No node enters maintenance.", s.Leader, other.Node),
-		fmt.Sprintf("%s is asked first whether it reaches SCOM and a destination; if it does not, the transfer is refused unless forced.", other.Node),
+		failingOver(s.Leader, other.Node) + " No node enters maintenance.", checkedFirst(other.Node),
 	}
 	if why := unable(other); why != "" {
 		return append(text, "Now it would be refused: "+why+".")
@@ -82,9 +88,17 @@ func HandingOver(s v1.Status) []string {
 		return append(text, fmt.Sprintf("Now it would be refused: %s is in maintenance.", other.Node))
 	}
 	if other.NotReady != "" {
-		return append(text, fmt.Sprintf("Now it would be refused unless forced: %s is not ready to take over: %s.", other.Node, other.NotReady))
+		return append(text, fmt.Sprintf("Now it would be refused unless forced: %s is not ready for a failover: %s.", other.Node, other.NotReady))
 	}
 	return text
+}
+
+func failingOver(from, to string) string {
+	return fmt.Sprintf("%s finishes its work in progress, and %s becomes the leader. Nothing is lost or sent twice.", from, to)
+}
+
+func checkedFirst(node string) string {
+	return fmt.Sprintf("If %s cannot reach SCOM and a destination, this is refused unless forced.", node)
 }
 
 // entering says what maintenance of a node would do, and whether it would be refused.
@@ -92,25 +106,23 @@ func entering(s v1.Status, m v1.Member) (text string, refused bool) {
 	other := sibling(s, m.Node)
 	switch {
 	case other.Node == "":
-		return fmt.Sprintf("This is refused: the cluster has no other node that could lead. You can still stop %s: nothing is delivered until it "+
-			"is back, and nothing is lost, since SCOM keeps the alerts.", m.Node), true
+		return fmt.Sprintf("This is refused: the cluster has no other node that can become leader. You can still stop %s. Nothing is delivered "+
+			"until it restarts, but nothing is lost, because SCOM keeps the alerts.", m.Node), true
 	case other.Maintenance:
-		return fmt.Sprintf("This is refused, also with force: %s is in maintenance, and one of the two must be able to lead. Tell %[1]s to leave maintenance first.", other.Node), true
+		return fmt.Sprintf("This is refused, even with force: %s is in maintenance. End that first, so that one node can be leader.", other.Node), true
 	case s.Leader == "":
-		return "This is refused while no leader is known: only a leader can record it.", true
+		return "This is refused while there is no leader.", true
 	case s.Leader != m.Node:
-		return fmt.Sprintf("%s is the leader and remains it. %s does not take over until it leaves maintenance, whatever happens to the other node; you can then stop it.",
-			s.Leader, m.Node), false
+		return fmt.Sprintf("%s remains the leader, and you can stop %s. There is no failover to %[2]s until its maintenance ends.", s.Leader, m.Node), false
 	}
 	if why := unable(other); why != "" {
-		return fmt.Sprintf("This is refused, also with force: %s, so no node could take over. Fix that first. If %s must stop anyway, stop it: "+
-			"nothing is delivered until one of the two is back, or until %s has taken over, which its own maintenance page offers.", why, m.Node, other.Node), true
+		return fmt.Sprintf("This is refused, even with force: %s. Fix that first. If you stop %s anyway, "+
+			"nothing is delivered until one of the two nodes is available, or until you take over on the maintenance page of %s.", why, m.Node, other.Node), true
 	}
 	if other.NotReady != "" {
-		return fmt.Sprintf("This is refused unless forced: %s is not ready to take over: %s.", other.Node, other.NotReady), true
+		return fmt.Sprintf("This is refused unless forced: %s is not ready for a failover: %s.", other.Node, other.NotReady), true
 	}
-	text = fmt.Sprintf("%s finishes the work in progress and hands over to %s, which continues from there: nothing is lost or sent twice. You can then stop %s. "+
-		"%[2]s is asked first whether it reaches SCOM and a destination; if it does not, this is refused unless forced.", m.Node, other.Node, m.Node)
+	text = fmt.Sprintf("%s You can then stop %s. %s", failingOver(m.Node, other.Node), m.Node, checkedFirst(other.Node))
 	if other.Behind > 0 {
 		text += fmt.Sprintf(" At the moment %s is %s behind and catches up first.", other.Node, human.Count(other.Behind, "entry", "entries"))
 	}
@@ -121,24 +133,24 @@ func entering(s v1.Status, m v1.Member) (text string, refused bool) {
 func unable(m v1.Member) string {
 	switch {
 	case m.Fault != "":
-		return fmt.Sprintf("%s is out of contact (%s)", m.Node, Brief(m.Fault))
+		return fmt.Sprintf("%s is unreachable (%s)", m.Node, Brief(m.Fault))
 	case m.Part == v1.PartAway:
-		return m.Node + " is out of contact"
+		return m.Node + " is unreachable"
 	case m.Part == v1.PartWithout:
-		return fmt.Sprintf("%s does not reach the etcd", m.Node)
+		return fmt.Sprintf("%s cannot reach etcd", m.Node)
 	case !m.Voter:
-		return fmt.Sprintf("%s has no vote yet: it is new, or was away and is catching up", m.Node)
+		return fmt.Sprintf("%s has no vote yet: it is still catching up", m.Node)
 	}
 	return ""
 }
 
 func leaving(s v1.Status, m v1.Member) string {
 	if s.Leader == "" {
-		return fmt.Sprintf("This fails while no leader is known: only a leader can record it. A takeover on %s also ends its maintenance.", m.Node)
+		return fmt.Sprintf("This is refused while there is no leader. A takeover on %s also ends its maintenance.", m.Node)
 	}
-	text := fmt.Sprintf("%s may lead again. %s remains the leader", m.Node, s.Leader)
+	text := fmt.Sprintf("%s can become leader again. %s remains the leader", m.Node, s.Leader)
 	if m.Role == "Primary" && s.Leader != m.Node {
-		text += fmt.Sprintf(`, until %s has been healthy for FailbackDelay (60 s, unless set otherwise) and takes over again automatically. With Failback "manual" it waits for a transfer`, m.Node)
+		text += fmt.Sprintf(` until %s has been healthy for FailbackDelay (60 s by default) or, with Failback "manual", until a planned failover`, m.Node)
 	}
 	return text + "."
 }
@@ -151,9 +163,9 @@ func Happened(action, node string, sticky bool, leader string, s v1.Status) (tex
 	}
 	switch {
 	case action == "takeover":
-		return leads + ".", "Check the status page from time to time: it shows what comes back from the other node when that returns."
+		return leads + ".", "When the other node returns, check on the Cluster page what was merged from it."
 	case action == "leave":
-		return fmt.Sprintf("%s has left maintenance and may lead again. %s.", node, leads), ""
+		return fmt.Sprintf("%s has left maintenance and can become leader again. %s.", node, leads), ""
 	case leader == "" || leader == node:
 		return fmt.Sprintf("%s is in maintenance. %s.", node, leads), "Do not stop it until the other node is the leader; the status page shows that."
 	}

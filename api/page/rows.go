@@ -199,6 +199,9 @@ func destinationRows(s *v1.Status) []row {
 	return worstFirst(rows)
 }
 
+// isOther reports whether a destination of this type is no LAM. An older leader names no type.
+func isOther(kind string) bool { return kind != "" && kind != "lam" }
+
 var products = map[string]string{
 	"": "Moogsoft", "lam": "Moogsoft", "webhook": "Webhook", "pagerduty": "PagerDuty", "servicenow": "ServiceNow", "slack": "Slack", "teams": "Teams",
 	"alertmanager": "Alertmanager", "apex-aiops": "APEX AIOps", "azure-logs": "Azure Monitor Logs",

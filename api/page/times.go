@@ -103,6 +103,9 @@ func NextTry(n v1.NextTry, now time.Time) string {
 	return before + n.At.UTC().Format("15:04:05 UTC") + after
 }
 
+// InText is a time for a sentence, in the form that local converts.
+func InText(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }
+
 // Stamp is a time as commands and addresses take it.
 func Stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 

@@ -1,7 +1,6 @@
 package page
 
 import (
-	"cmp"
 	"fmt"
 	"html/template"
 	"maps"
@@ -21,7 +20,7 @@ func words(c *clock) template.FuncMap {
 	return template.FuncMap{
 		"style": func() template.CSS { return template.CSS(style) }, // our own files, whose hash is in the policy
 
-		"number": human.Number, "bytes": human.Size[int64], "rate": rate, "count": count, "lag": lag, "ms": milliseconds, "millis": millis,
+		"number": human.Number, "bytes": human.Size[int64], "rate": rate, "lag": lag, "ms": milliseconds, "millis": millis,
 
 		"when": c.when, "age": c.age, "answered": c.answered, "clock": c.text, "zone": c.zone, "offset": c.offset, "lasting": lasting, "stamp": Stamp,
 		"minute": func(t time.Time) int64 { return t.Unix() / 60 },
@@ -31,7 +30,7 @@ func words(c *clock) template.FuncMap {
 
 		"fateSign": fateSign, "sending": sending,
 
-		"word": word, "other": isOther, "cause": causeWord, "scomLine": scomLine, "asked": Asked, "wanted": wanted, "ending": ending,
+		"scomLine": scomLine, "asked": Asked,
 	}
 }
 
@@ -53,9 +52,6 @@ func rate(perMinute float64) string {
 	}
 	return human.Number(int64(min(perMinute, 1e15)+.5)) + "/min"
 }
-
-// count is a rate as the number of one minute.
-func count(perMinute float64) string { return human.Number(int64(min(perMinute, 1e15) + .5)) }
 
 // millis is a duration that may be short.
 func millis(ms float64) string {
@@ -91,19 +87,6 @@ func milliseconds(ms float64) string {
 	return millis(ms)
 }
 
-// word is a server's state in plain words.
-func word(state string) string {
-	switch state {
-	case "ok":
-		return "Connected"
-	case "failing":
-		return "Failing"
-	case "reachable":
-		return "Reachable again"
-	}
-	return "Not known yet"
-}
-
 // Asked is what a close request asks for.
 func Asked(e v1.OutboxEntry) string {
 	text := fmt.Sprintf("resolution state %d", e.State)
@@ -117,24 +100,6 @@ func Asked(e v1.OutboxEntry) string {
 		text += ", set " + strings.Join(slices.Sorted(maps.Keys(e.Fields)), ", ")
 	}
 	return text
-}
-
-// wanted is what a settled request asked for.
-func wanted(e v1.SettledEntry) string { return Asked(v1.OutboxEntry{State: e.State, Fields: e.Fields}) }
-
-// ending is how a close request ended, in words.
-func ending(status string) string {
-	words := map[string]string{"closed": "done", "already_closed": "was so already", "already_done": "was so already", "refused": "refused"}
-	return cmp.Or(words[status], status)
-}
-
-// causeWord is why leadership changed, in a word; the reason next to it says it in full.
-func causeWord(cause string) string {
-	words := map[string]string{
-		"formed": "first leader", "elected": "elected again", "lost": "leader lost", "takeover": "takeover", "alone": "went on alone", "transfer": "transfer",
-		"maintenance": "maintenance", "stop": "planned stop", "failback": "fail-back", "work": "lack of work", "witness": "witness handed on",
-	}
-	return cmp.Or(words[cause], cause)
 }
 
 // icons show the level in the browser's tab. They are constants, so that the template may trust them.

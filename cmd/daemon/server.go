@@ -16,8 +16,8 @@ import (
 
 // server is the API's. Its certificate and its tokens are read again whenever their files change.
 func (n *node) server() (*http.Server, error) {
-	var cfg api.Config
 	auth, log := n.opts.Node.Auth, n.log.Named("api")
+	cfg := api.Config{OperatorTokenFile: auth.OperatorTokenFile}
 	for _, t := range []struct {
 		key, path string
 		to        *api.Secret

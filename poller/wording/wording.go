@@ -25,7 +25,7 @@ type Row struct {
 	Explanation Text
 	Action      Text
 	Elsewhere   Text // replaces Action at a destination that is no LAM, whose settings have other names
-	Help        Text // added on the Help page, where Explanation or Action only passes on the text of an underlying cause
+	Help        Text // replaces Action on the Help page, where that only passes on the action of an underlying cause
 	Log         Text // replaces Explanation and Action in the log, where they name details that keep changing
 	Over        Text // logged when the fault ends
 	Alarm       Text // sent to destinations
