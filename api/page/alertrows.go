@@ -129,7 +129,8 @@ func alertRowOf(lines []v1.TracedAlert, names []string) alertRow {
 	})
 	for i := range r.Lines {
 		l := &r.Lines[i]
-		l.Expanded, r.Expanded = len(names) <= maxColumns || l.problem && i < maxNamed, r.Expanded || l.problem
+		r.Expanded = r.Expanded || l.problem
+		l.Expanded = l.problem && i < maxNamed || !r.Expanded && len(names) <= maxColumns
 	}
 	if len(names) > maxColumns {
 		r.Cells = countedOutcomes(r.Lines)

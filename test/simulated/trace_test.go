@@ -72,7 +72,7 @@ func TestAnotherNodeAnswersForALostLeader(t *testing.T) {
 			}
 			w.await(node+" answers for "+lost, time.Minute, func() bool {
 				found, err := w.operator(node).Trace(context.Background(), v1.TraceQuery{Text: id, Zone: "UTC"})
-				return err == nil && len(found.Alerts) == 1 && found.Alerts[0].Word == "Delivered" && strings.Contains(found.Alerts[0].Why, "LAM lam1 (default) accepted it") &&
+				return err == nil && len(found.Alerts) == 1 && found.Alerts[0].Word == "Delivered" && strings.Contains(found.Alerts[0].Why, "It went to LAM lam1 (default)") &&
 					strings.Contains(found.Searched, "Missing: the record of "+lost+" after ")
 			})
 		}
@@ -142,6 +142,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 			quick, func(w *world) (string, string) {
 				w.lams[0].Set(publishertest.Faults{Rejects: []publishertest.Reject{{If: func(b []byte) bool { return strings.Contains(string(b), "sql07") }, Status: 400, Body: "Invalid severity"}}})
 				id := w.group.Raise(disk("sql07.contoso.com"))
+				w.traced("sql07", id, "Retrying")
 				w.await("it is parked", 10*time.Minute, func() bool {
 					w.raise(1)
 					w.pass(5 * time.Second)
@@ -154,7 +155,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 		},
 		"6 sent and accepted": {
 			`"ManagementGroup": "CONTOSO-MG",`, func(w *world) (string, string) { return "sql07", w.group.Raise(disk("sql07.contoso.com")) }, "Delivered",
-			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Do: if nobody was " +
+			"Moogsoft accepted it at TT, N s after it was raised. It went to LAM lam1 (default), as severity 4, Major. Do: if nobody was " +
 				"notified, search Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
 		"7 an echo of our own close": {
@@ -203,7 +204,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(2 * time.Second)
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
+			"Moogsoft accepted it at TT, N s after it was raised. It went to LAM lam1 (default), as severity 4, Major. It was closed in SCOM, " +
 				"last modified by CONTOSO\\jdoe; Moogsoft accepted the close at TT. Do: if nobody was notified, search Moogsoft for the signature " +
 				"`CONTOSO-MG::ID`",
 		},
@@ -289,7 +290,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(2 * time.Second)
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was closed in SCOM, " +
+			"Moogsoft accepted it at TT, N s after it was raised. It went to LAM lam1 (default), as severity 4, Major. It was closed in SCOM, " +
 				"last modified by System; Moogsoft accepted the close at TT. Do: if nobody was notified, search Moogsoft for the signature " +
 				"`CONTOSO-MG::ID`",
 		},
@@ -304,7 +305,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				}
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. Last request: moogsoft " +
+			"Moogsoft accepted it at TT, N s after it was raised. It went to LAM lam1 (default), as severity 4, Major. Last request: moogsoft " +
 				"asked at TT to close it; the request was parked: The current alert cannot be closed as the monitor that has generated this alert is " +
 				"still unhealthy. Do: if nobody was notified, search Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
@@ -317,7 +318,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(2 * time.Hour)
 				return "sql07", id
 			}, "Delivered",
-			"Moogsoft accepted it at TT, N s after it was raised. LAM lam1 (default) accepted it, as severity 4, Major. It was no longer in SCOM; " +
+			"Moogsoft accepted it at TT, N s after it was raised. It went to LAM lam1 (default), as severity 4, Major. It was no longer in SCOM; " +
 				"Moogsoft accepted the close at TT. Do: if nobody was notified, search Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
 		"SCOM was away": {

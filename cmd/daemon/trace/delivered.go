@@ -22,7 +22,7 @@ func (s *story) delivered(out *v1.TracedAlert) {
 		out.Fate, out.Word = v1.TracedLate, "Delivered late"
 		out.Why, out.Do = s.lateness(e)
 	case s.dest.LAM:
-		out.Why = fmt.Sprintf("LAM %s (%s) accepted it%s.", v1.OneLine(e.LAM), destination(s.dest.Pipeline), as(&e.Facts))
+		out.Why = fmt.Sprintf("It went to LAM %s (%s)%s.", v1.OneLine(e.LAM), destination(s.dest.Pipeline), as(&e.Facts))
 		out.Do = "if nobody was notified, search Moogsoft for the " + s.key()
 	default:
 		out.Do = "if it is missing at the destination, search there for the " + s.key()

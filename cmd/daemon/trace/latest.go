@@ -20,7 +20,7 @@ func Recent(ctx context.Context, r *record.Record) record.Found {
 // no sentences, steps or statements about delivery, because these need an alert's earlier entries.
 func Latest(q Question, k Known, recent record.Found) v1.Trace {
 	in := &inquiry{Question: q, Known: k, found: recent}
-	out := v1.Trace{Now: in.unread(), Since: recent.Extent.Since.UTC(), Searched: in.gaps()}
+	out := v1.Trace{Now: in.unread(), Searched: in.gaps()}
 	for _, a := range in.changedLast() {
 		for _, s := range in.stories(a, Shown{}) {
 			line, full := s.heading(), v1.TracedAlert{}

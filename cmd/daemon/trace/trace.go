@@ -84,7 +84,7 @@ func (in *inquiry) find(search Search) {
 }
 
 // ranks is the order of an answer: what needs attention comes first.
-var ranks = []string{v1.TracedHeld, v1.TracedWaiting, v1.TracedParked, v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
+var ranks = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedHeld, v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
 
 func byRank(a, b v1.TracedAlert) int {
 	return cmp.Compare(slices.Index(ranks, a.Fate), slices.Index(ranks, b.Fate))
@@ -169,6 +169,9 @@ func (in *inquiry) gaps() string {
 	return strings.TrimSpace(text)
 }
 
+// maxObstacles bounds the destinations that unread names.
+const maxObstacles = 3
+
 // unread says why the newest changes may not be in the answer.
 func (in *inquiry) unread() string {
 	var all []string
@@ -180,7 +183,10 @@ func (in *inquiry) unread() string {
 	if len(all) == 0 {
 		return ""
 	}
-	text := strings.Join(all, " ") + " Newer changes are waiting in SCOM and may be missing here."
+	if more := len(all) - maxObstacles; more > 0 {
+		all = append(all[:maxObstacles], human.Count(more, "more destination is", "more destinations are")+" down or behind.")
+	}
+	text := strings.Join(all, " ") + " Changes that have not been read from SCOM yet may be missing here."
 	if len(in.Away) > 0 && !in.Away[0].At.IsZero() {
 		text += fmt.Sprintf(" The next retry of %s is at %s.", v1.OneLine(in.Away[0].Name), in.at(alert.MillisOf(in.Away[0].At)))
 	}
