@@ -47,7 +47,7 @@ func TestAnAlertThatWasHeldBackIsSentByOrder(t *testing.T) {
 		if _, came := w.lams[0].Latest(other); came {
 			t.Error("the LAM has another one that the Filter holds back")
 		}
-		if got, want := w.traced(id, id, "Delivered late"), "Moogsoft accepted it at TT, 5 min N s after it was raised. "+
+		if got, want := w.traced(id, id, "Delivered late"), "Moogsoft accepted it at TT, 5 min after it was raised. "+
 			"At TT it was filtered out by the Filter (settings version 1). It was sent manually by somebody on witness at TT."; got != want {
 			t.Errorf("\n got %s\nwant %s", got, want)
 		}

@@ -27,7 +27,7 @@ func TestAnAlertIsLateSinceNobodyLed(t *testing.T) {
 		w.pass(5 * time.Second)
 		got := w.traced(id, id, "Delivered late")
 		away := wording.NodesAway.Fill(wording.Facts{Node: "secondary and witness", Count: 2})
-		if got != "Moogsoft accepted it at TT, 2 min N s after it was raised. "+
+		if got != "Moogsoft accepted it at TT, 2 min after it was raised. "+
 			"Node primary had no leader from TT to TT. Recorded at the time: "+away+"." {
 			t.Errorf("got %s", got)
 		}
