@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/poller/wording"
@@ -20,17 +19,22 @@ import (
 
 var anyTag = regexp.MustCompile(`<[^>]*>`)
 
-// page is what a person reads on a node's status page, without its style.
+// page is what a person reads on the pages that show a node's status.
 func (w *world) page(id string) string {
 	w.t.Helper()
-	_, body, _ := strings.Cut(w.get(id, "/"), "</head>")
+	body := ""
+	for _, path := range []string{"/", "/destinations", "/cluster"} {
+		_, part, _ := strings.Cut(w.get(id, path), `<div id="live"`)
+		body += "<div" + part
+	}
+	body = strings.NewReplacer("<code>", "`", "</code>", "`").Replace(body) // as the findings mark commands
 	return strings.Join(strings.Fields(html.UnescapeString(anyTag.ReplaceAllString(body, " "))), " ")
 }
 
 // source is a fault that the page shows.
 type source struct {
 	harm  func(w *world)
-	level string // of the first line: Green, Amber or Red
+	level string // as the pages write it
 	says  []string
 	mend  func(w *world) // nil: it stays broken
 }
@@ -42,40 +46,40 @@ func spareDown(cause alert.Cause, server string) string {
 // memberAway is the explanation and the action for a node that is out of contact.
 func memberAway(id string) []string {
 	facts := wording.Facts{Subject: id, Node: id + anyText}
-	return []string{deliveringBut(explanation(alert.CauseMemberAway, facts)), "Do: " + action(alert.CauseMemberAway, facts)}
+	return []string{explanation(alert.CauseMemberAway, facts), "What to do: " + action(alert.CauseMemberAway, facts)}
 }
 
 // sources are all that can break, one by one, in a cluster of three with two consoles and two LAMs.
 var sources = map[string]source{
-	"the console in use": {func(w *world) { w.consoles[0].Set(scomtest.Faults{Down: true}) }, "Amber",
-		[]string{spareDown(alert.CauseSpareConsoleDown, "scom1"), "Do: " + alert.CauseUnreachable.Do(), "Failing"}, func(w *world) { w.consoles[0].Heal() }},
+	"the console in use": {func(w *world) { w.consoles[0].Set(scomtest.Faults{Down: true}) }, "Degraded",
+		[]string{spareDown(alert.CauseSpareConsoleDown, "scom1"), "What to do: " + alert.CauseUnreachable.Do(), "scom1 Down"}, func(w *world) { w.consoles[0].Heal() }},
 	"every console": {func(w *world) {
 		for _, c := range w.consoles {
 			c.Set(scomtest.Faults{Status: 503})
 		}
-	}, "Red", []string{notDelivering, "503", "waiting for SCOM", "SCOM Server Status Failing", "Do: " + alert.CauseServer.Do()}, func(w *world) {
+	}, "Stopped", []string{"Stopped for ", "503", "waiting for SCOM", "SCOM Server Status scom1 Down", "What to do: " + alert.CauseServer.Do()}, func(w *world) {
 		for _, c := range w.consoles {
 			c.Heal()
 		}
 	}},
-	"the LAM in use": {func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 502}) }, "Amber",
-		[]string{spareDown(alert.CauseSpareLAMDown, "lam1"), "502", "Do: " + alert.CauseLAMServer.Do(), "MOOG Server Status Connected lam2; failing: lam1"},
+	"the LAM in use": {func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 502}) }, "Degraded",
+		[]string{spareDown(alert.CauseSpareLAMDown, "lam1"), "502", "What to do: " + alert.CauseLAMServer.Do(), "lam1 is down"},
 		healLAM},
 	"every LAM refuses the token": {func(w *world) {
 		for _, l := range w.lams {
 			l.Set(publishertest.Faults{Status: 401})
 		}
-	}, "Red", []string{notDelivering, "401", "Do: " + alert.CauseLAMAccess.Do(), "waiting for the LAM", "MOOG Server Status Failing"}, func(w *world) {
+	}, "Stopped", []string{"Stopped for ", "401", "What to do: " + alert.CauseLAMAccess.Do(), "waiting for the LAM", "MOOG Server Status default Down"}, func(w *world) {
 		for _, l := range w.lams {
 			l.Set(publishertest.Faults{})
 		}
 	}},
-	"the secondary": {func(w *world) { w.cut("primary", "secondary"); w.cut("witness", "secondary") }, "Amber",
-		append(memberAway("secondary"), "Out of contact:"), func(w *world) { w.heal("primary", "secondary"); w.heal("witness", "secondary") }},
-	"the witness": {func(w *world) { w.cut("primary", "witness"); w.cut("secondary", "witness") }, "Amber",
+	"the secondary": {func(w *world) { w.cut("primary", "secondary"); w.cut("witness", "secondary") }, "Degraded",
+		append(memberAway("secondary"), "Unreachable:"), func(w *world) { w.heal("primary", "secondary"); w.heal("witness", "secondary") }},
+	"the witness": {func(w *world) { w.cut("primary", "witness"); w.cut("secondary", "witness") }, "Degraded",
 		memberAway("witness"), func(w *world) { w.heal("primary", "witness"); w.heal("secondary", "witness") }},
-	"everybody else": {func(w *world) { w.cut("primary", "secondary"); w.cut("primary", "witness") }, "Red",
-		[]string{notDelivering, "Leader None", "How far behind –"}, func(w *world) { w.heal("primary", "secondary"); w.heal("primary", "witness") }},
+	"everybody else": {func(w *world) { w.cut("primary", "secondary"); w.cut("primary", "witness") }, "Stopped",
+		[]string{"there is no leader", "Backlog unknown"}, func(w *world) { w.heal("primary", "secondary"); w.heal("primary", "witness") }},
 	"an alert that a LAM refuses for good": {func(w *world) {
 		refuses := publishertest.Faults{RefuseIf: func(e []byte) bool { return strings.Contains(string(e), "Poison") }}
 		w.lams[0].Set(refuses)
@@ -83,24 +87,24 @@ var sources = map[string]source{
 		w.raiseNamed("Poison", 1)
 		w.pass(time.Minute)
 		w.raiseNamed("Fine", 3)
-	}, "Amber", []string{
-		deliveringBut(explanation(alert.CauseParked, wording.Facts{Count: 1, Alert: `"Poison" on srv.contoso.com`, Detail: "LAM lam" + anyText})),
-		"Do: " + strings.ReplaceAll(action(alert.CauseParked, wording.Facts{Count: 1}), "`", ""), // the page sets commands as code
-		"Parked 1", "HTTP status 400", "Send again…",
+	}, "Degraded", []string{
+		explanation(alert.CauseParked, wording.Facts{Count: 1, Alert: `"Poison" on srv.contoso.com`, Detail: "LAM lam" + anyText}),
+		"What to do: " + action(alert.CauseParked, wording.Facts{Count: 1}),
+		"Parked 1", "HTTP 400", "Send again…",
 	}, nil},
 	"an alert that a LAM refuses, and nothing else comes": {func(w *world) {
 		refuses := publishertest.Faults{RefuseIf: func(e []byte) bool { return strings.Contains(string(e), "Poison") }}
 		w.lams[0].Set(refuses)
 		w.lams[1].Set(refuses)
 		w.raiseNamed("Poison", 1)
-	}, "Amber", []string{`"Poison" on srv.contoso.com`}, nil},
+	}, "Degraded", []string{`"Poison" on srv.contoso.com`}, nil},
 	"a close that SCOM refuses for good": {func(w *world) {
 		id := w.group.Raise(scomtest.Alert{Name: "Disk", Severity: scomtest.Error, PrincipalName: "srv.contoso.com", IsMonitorAlert: true, Unhealthy: true})
 		w.awaitDelivered(time.Minute)
 		w.post("witness", "/event_post/?wait=10s", fmt.Sprintf(`{"id": %q}`, id))
-	}, "Amber", []string{
+	}, "Degraded", []string{
 		explanation(alert.CauseClosesRefused, wording.Facts{Count: 1}),
-		"Close requests that SCOM refuses, kept for you", "still unhealthy", "Try again…", "Parked 1",
+		"Parked: rejected by SCOM", "still unhealthy", "Retry…", "Parked 1",
 	}, nil},
 	"closes that SCOM does not take": {func(w *world) {
 		ids := w.raise(1)
@@ -109,8 +113,8 @@ var sources = map[string]source{
 			c.Set(scomtest.Faults{Status: 500, Path: "data/alertResolutionStates"})
 		}
 		w.post("secondary", "/event_post/", fmt.Sprintf(`{"id": %q}`, ids[0]))
-	}, "Amber", []string{
-		explanation(alert.CauseClosesWait, wording.Facts{Count: 1, Detail: anyText}), "Nothing moves:", "Close requests waiting 1", "by secondary",
+	}, "Degraded", []string{
+		explanation(alert.CauseClosesWait, wording.Facts{Count: 1, Detail: anyText}), "Blocked:", "Pending closes 1", "by secondary",
 	}, func(w *world) {
 		for _, c := range w.consoles {
 			c.Heal()
@@ -120,23 +124,23 @@ var sources = map[string]source{
 		if _, err := w.maintain("secondary", "primary", "enter", true); err != nil {
 			w.t.Error(err)
 		}
-	}, "Green", []string{
-		"Leader secondary", "in maintenance, sticky", "maintenance : maintenance of primary", wording.OtherInMaintenance.Fill(wording.Facts{Node: "primary"}),
+	}, "OK", []string{
+		"secondary Leader", "on, sticky", "Maintenance maintenance of primary", wording.OtherInMaintenance.Fill(wording.Facts{Node: "primary"}),
 	}, func(w *world) {
 		if _, err := w.maintain("secondary", "primary", "leave", false); err != nil {
 			w.t.Error(err)
 		}
 	}},
-	"other settings": {func(w *world) { w.change("secondary", `"MaxBatchEvents": 20`, `"MaxBatchEvents": 21`) }, "Green",
-		[]string{"Version 2 is in use", "somebody on this machine"},
+	"other settings": {func(w *world) { w.change("secondary", `"MaxBatchEvents": 20`, `"MaxBatchEvents": 21`) }, "OK",
+		[]string{"Settings version 2"},
 		func(w *world) { w.change("primary", `"MaxBatchEvents": 21`, `"MaxBatchEvents": 20`) }},
 	"a Filter that nothing passes": {func(w *world) {
 		w.change("secondary", `"MaxBatchEvents": 20`, `"Filter": "category == 'no such category'", "MaxBatchEvents": 20`)
 		w.pass(10 * time.Second)
 		w.raise(25)
-	}, "Amber", []string{
+	}, "Degraded", []string{
 		explanation(alert.CauseAllFiltered, wording.Facts{Fresh: true, Time: anyText, Count: anyCount}),
-		"Do: " + action(alert.CauseAllFiltered, wording.Facts{Version: 1}), "What the Filter holds back",
+		"What to do: " + action(alert.CauseAllFiltered, wording.Facts{Version: 1}), "Examples, newest first",
 	},
 		func(w *world) {
 			w.change("secondary", `"Filter": "category == 'no such category'", `, "")
@@ -145,7 +149,7 @@ var sources = map[string]source{
 		for _, c := range w.consoles {
 			c.Set(scomtest.Faults{ClockOffset: -10 * time.Minute})
 		}
-	}, "Green", []string{"clock is behind the cursor"}, func(w *world) {
+	}, "OK", []string{"clock is behind the cursor"}, func(w *world) {
 		for _, c := range w.consoles {
 			c.Heal()
 		}
@@ -154,7 +158,7 @@ var sources = map[string]source{
 
 // spared is the level if, after everything is fixed, a spare has failed when it was last tried, and nothing but an event can show that
 // this is over.
-var spared = map[string]string{"every LAM refuses the token": "Amber"}
+var spared = map[string]string{"every LAM refuses the token": "Degraded"}
 
 // Each source is broken in whole daemons, and the page changes: the leader's and, where the two can still speak, that of the other
 // node, in the same words. After the fault is fixed the page no longer mentions it.
@@ -166,7 +170,7 @@ func TestThePageTellsOfEverySource(t *testing.T) {
 				w.formed()
 				node := "primary"
 				first := w.page(node)
-				if !strings.HasPrefix(first, "Gone") || !strings.Contains(first, "Green ok "+explanation(alert.CauseDelivering, wording.Facts{})) {
+				if !strings.Contains(first, "OK for ") || !strings.Contains(first, "default Up to date") {
 					t.Fatalf("at first the page says %s", first)
 				}
 				s.harm(w)
@@ -182,7 +186,7 @@ func TestThePageTellsOfEverySource(t *testing.T) {
 					return
 				}
 				s.mend(w)
-				w.pageUntil(node, cmp.Or(spared[name], "Green"), nil, "")
+				w.pageUntil(node, cmp.Or(spared[name], "OK"), nil, "")
 				w.await("the page does not speak of it any more", 2*time.Minute, func() bool { return !contains(w.page(node), s.says[0]) })
 			})
 		})
@@ -243,7 +247,7 @@ func (w *world) pageUntil(node, level string, says []string, before string) (pag
 		}
 		w.pass(2 * time.Second)
 		page = w.page(node)
-		for _, s := range append([]string{level + " " + string(levelOf[level])}, says...) {
+		for _, s := range append([]string{level + " for "}, says...) {
 			if !contains(page, s) {
 				lacks = s
 			}
@@ -252,8 +256,6 @@ func (w *world) pageUntil(node, level string, says []string, before string) (pag
 	})
 	return page
 }
-
-var levelOf = map[string]v1.Level{"Green": v1.OK, "Amber": v1.Degraded, "Red": v1.Stopped}
 
 // A certificate that ends soon, or cannot be used, is on the page of the node that has it.
 func TestThePageTellsOfCertificates(t *testing.T) {
@@ -271,7 +273,7 @@ func TestThePageTellsOfCertificates(t *testing.T) {
 		w.await("the page says that it ends", 3*time.Minute, func() bool {
 			page := w.page("primary")
 			return contains(page, expires+"; "+alert.CauseServerEnds.Do()) &&
-				strings.Contains(page, "Tls.CaFile "+file+": ends on") && !strings.Contains(page, "no such file")
+				strings.Contains(page, "Tls.CaFile "+file+" expires in 20 days") && !strings.Contains(page, "no such file")
 		})
 	})
 }
@@ -285,7 +287,7 @@ func TestThePageTellsOfADiskThatFails(t *testing.T) {
 		w.await("secondary's page tells who leads, and why", time.Minute, func() bool {
 			w.raise(1)
 			page := w.page("secondary")
-			return strings.Contains(page, "Leader secondary") && strings.Contains(page, "leader lost") && strings.Contains(page, "Out of contact:") && page != before
+			return strings.Contains(page, "secondary Leader") && strings.Contains(page, " Failover ") && strings.Contains(page, "Unreachable:") && page != before
 		})
 	})
 }

@@ -69,8 +69,9 @@ func TestAnUnaffectedPipelineKeepsItsCountsAndTracesTheNewVersion(t *testing.T) 
 		if other := s.Pipelines[1].Flow; !other.Since.After(before[1].Flow.Since) || other.Accepted.Count != 0 {
 			t.Errorf("the webhook's flow is %+v, want it to begin again", other)
 		}
-		if n := strings.Count(w.get("primary", "/"), "counts since"); n != 1 || s.Verdict.Level != v1.OK {
-			t.Errorf("the page gives %d pipelines a beginning of their own and is %s, want 1 and ok", n, s.Verdict.Level)
+		since := `Since <time datetime="` + s.Pipelines[1].Flow.Since.UTC().Format(time.RFC3339)
+		if n := strings.Count(w.get("primary", "/destinations"), since); n != 1 || s.Verdict.Level != v1.OK {
+			t.Errorf("the page gives %d pipelines the new beginning and is %s, want 1 and ok", n, s.Verdict.Level)
 		}
 		if trace := w.get("primary", "/api/v1/trace?q="+id); strings.Contains(trace, "settings version 1") || !strings.Contains(trace, "settings version 2") {
 			t.Errorf("want only version %d of the settings in the trace: %s", version, trace)

@@ -62,7 +62,7 @@ func TestSettingsAreTriedOnSCOMsAlerts(t *testing.T) {
 		}
 		w.consoles[0].Set(scomtest.Faults{Status: 503})
 		_, err = w.operator("primary").Simulate(context.Background(), []byte(text), v1.SimulateQuery{})
-		w.refusedWith(err, 503, "the settings could not be simulated with SCOM's alerts: SCOM does not answer")
+		w.refusedWith(err, 503, "the settings could not be simulated with SCOM's alerts: SCOM does not respond")
 		w.consoles[0].Heal()
 	})
 }

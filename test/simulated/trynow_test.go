@@ -37,7 +37,8 @@ func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
 				w.await("every node says when it is tried again", 3*time.Minute, func() bool {
 					for _, id := range w.members {
 						next := w.status(id).NextTries
-						if len(next) != 1 || next[0].Name != c.next || next[0].What != c.what || !next[0].At.After(time.Now()) || !strings.Contains(w.page(id), c.sentence) {
+						if len(next) != 1 || next[0].Name != c.next || next[0].What != c.what || !next[0].At.After(time.Now()) ||
+							!strings.Contains(w.page(id), "Retry now") || !strings.Contains(w.get(id, "/act/try?what="+c.what), c.sentence) {
 							return false
 						}
 					}
@@ -77,7 +78,8 @@ func TestARefusedLogOnIsTriedByHand(t *testing.T) {
 		w.consoles[0].DropSessions()
 		w.await("the witness says when the next log-on is", 2*time.Minute, func() bool {
 			next := w.status("witness").NextTries
-			return len(next) == 1 && next[0].Account == `CONTOSO\svc-moogsoft` && next[0].LogOn > 1 && strings.Contains(w.page("witness"), `The next logon of CONTOSO\svc-moogsoft is at`)
+			return len(next) == 1 && next[0].Account == `CONTOSO\svc-moogsoft` && next[0].LogOn > 1 && strings.Contains(w.page("witness"), "Next logon in ") &&
+				strings.Contains(w.get("witness", "/act/try?what=scom"), `The next logon of CONTOSO\svc-moogsoft is at`)
 		})
 		before := w.consoles[0].Counters().BadLogons
 		_, err := w.operator("witness").Try(context.Background(), v1.TryOrder{What: v1.TrySCOM})
