@@ -105,7 +105,7 @@ func (e *exam) askNode(ctx context.Context, p *part) *running {
 }
 
 func judgeVerdict(s v1.Status) finding {
-	f := finding{OK, "running: " + s.Verdict.Text, s.Verdict.Do}
+	f := finding{OK, s.Verdict.Text, s.Verdict.Do}
 	switch s.Verdict.Level {
 	case v1.Stopped:
 		f.result = Fail

@@ -13,7 +13,7 @@ import (
 )
 
 var agentCertCommand = command{
-	group: agentsGroup, name: "agentcert", short: "certificates for SCOM's agents in domains that SCOM does not trust",
+	group: agentsGroup, name: "agentcert", short: "issue certificates for SCOM agents in untrusted domains",
 	about: `An agent in a domain that SCOM does not trust needs a certificate. You make the request on the agent's machine, where
 the private key stays. sign then writes an installer: a script that installs the certificate and the CA certificate, and
 restarts the agent. No network connection is needed.`,

@@ -119,7 +119,7 @@ func agentsAccess(fs *flag.FlagSet) *access {
 	fs.StringVar(&a.scom, "scom", "", "`HOST` a management server; SCOM's console must be on this Windows machine")
 	fs.StringVar(&a.url, "url", "", "`URL` an SDK gateway (scomconnector gateway --help), from any machine")
 	fs.StringVar(&a.user, "user", "", "`DOMAIN\\USER` the account, in SCOM's role Administrators (default with --scom: your own)")
-	fs.StringVar(&a.passwordFile, "password-file", "", "`FILE` its password")
+	fs.StringVar(&a.passwordFile, "password-file", "", "`FILE` the password of --user")
 	fs.StringVar(&a.ca, "ca", "", "`FILE` the CA certificate of the SDK gateway, in PEM or DER")
 	a.json = jsonFlag(fs)
 	return &a

@@ -78,7 +78,7 @@ appear as plain:(hidden), and applying that text keeps the current password.`,
 // forcing is changing with the flag --force.
 func forcing(do func(t terminal, n *node, file string, force bool) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
-		force := fs.Bool("force", false, "with --yes: also if a destination would no longer receive anything")
+		force := fs.Bool("force", false, "together with --yes, apply even if a destination would no longer receive anything")
 		return changes(fs, func(t terminal, n *node, file string) error { return do(t, n, file, *force) })
 	}
 }

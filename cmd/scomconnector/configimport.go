@@ -20,8 +20,9 @@ type past struct {
 
 func pastFlags(fs *flag.FlagSet) *past {
 	p := past{answers: pairs{}}
-	fs.StringVar(&p.pollTime, "poll-time", "", "`FILE` that connector's SCOMLastPollTime.json, if it is not next to its settings")
-	fs.StringVar(&p.logConfig, "log-config", "", "`FILE` that connector's SCOMConnector.exe.config, if it is neither next to its settings nor in the folder above")
+	fs.StringVar(&p.pollTime, "poll-time", "", "`FILE` the old connector's SCOMLastPollTime.json, if it is not next to its settings")
+	fs.StringVar(&p.logConfig, "log-config", "", "`FILE` the old connector's SCOMConnector.exe.config, "+
+		"if it is neither next to its settings nor in the folder above")
 	fs.Func("api", "`rest|sdk` how to query SCOM: through its web console, or through SCOM's SDK on each node (default rest, "+
 		"or sdk where the imported file suggests it)", func(s string) error {
 		if p.api = strings.ToLower(s); p.api != "rest" && p.api != "sdk" {

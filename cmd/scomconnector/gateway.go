@@ -49,7 +49,7 @@ func gatewayFlags(fs *flag.FlagSet) *gatewayOptions {
 	fs.StringVar(&g.listen, "listen", defaultGatewayAddress, "`HOST:PORT` the address to listen on (default "+defaultGatewayAddress+")")
 	fs.StringVar(&g.scom, "scom", "localhost", "`HOST` the management server (default this machine)")
 	fs.StringVar(&g.cert, "cert", "", "`FILE` the SDK gateway's certificate, in PEM or DER; may be left out if --listen is a loopback address")
-	fs.StringVar(&g.key, "key", "", "`FILE` its key, in PEM")
+	fs.StringVar(&g.key, "key", "", "`FILE` the certificate's private key, in PEM")
 	fs.StringVar(&g.folder, "sdk", "", "`FOLDER` the files of SCOM's SDK (default those of SCOM's console or management server on this machine)")
 	fs.StringVar(&g.bridge, "bridge", "", "`COMMAND` the program that calls the SDK (default scomsdk.exe next to this program)")
 	fs.StringVar(&g.logFile, "log", "", "`FILE` the log (default standard error; for a service on Windows a file in %ProgramData%\\scomconnector-gateway)")

@@ -21,7 +21,8 @@ func moogsoftFlags(fs *flag.FlagSet, purpose string) *moogsoft {
 	m := &moogsoft{flags: fs}
 	fs.StringVar(&m.url, "moogsoft", "", "`URL` Moogsoft's web interface: "+purpose)
 	fs.StringVar(&m.user, "moogsoft-user", "graze", "`USER` a user of Moogsoft with the role Grazer (default graze)")
-	fs.StringVar(&m.passwordFile, "moogsoft-password-file", "", "`FILE` that user's password (default: asked for on a terminal, else standard input)")
+	fs.StringVar(&m.passwordFile, "moogsoft-password-file", "", "`FILE` the password of --moogsoft-user (default: asked for on a terminal, "+
+		"else standard input)")
 	fs.StringVar(&m.ca, "moogsoft-ca", "", "`FILE` Moogsoft's certificate or its CA certificate (default: MoogPublicKey of a LAM at the same address)")
 	fs.StringVar(&m.destination, "moogsoft-destination", "", "`NAME` the destination that feeds this Moogsoft, if there are several")
 	return m

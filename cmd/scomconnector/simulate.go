@@ -38,8 +38,9 @@ none of the old connector's alerts would be sent, and 1 if it has none to compar
 		fs.BoolVar(&s.query.List, "list", false, "also print each alert, first those whose outcome changes")
 		fs.StringVar(&s.query.Alert, "alert", "", "`ID` simulate only this alert, and print its event before and after")
 		m := moogsoftFlags(fs, "compare our events with the old connector's open alerts, which are read through the Graze API")
-		fs.StringVar(&s.filter, "moogsoft-filter", graze.OpenFromSCOM, "`FILTER` selects those alerts (default "+graze.OpenFromSCOM+")")
-		fs.IntVar(&s.limit, "moogsoft-limit", 200, fmt.Sprintf("`N` read at most this many of them, up to %d (default 200)", mostCompared))
+		fs.StringVar(&s.filter, "moogsoft-filter", graze.OpenFromSCOM, "`FILTER` the Moogsoft filter that selects the old connector's "+
+			"alerts (default "+graze.OpenFromSCOM+")")
+		fs.IntVar(&s.limit, "moogsoft-limit", 200, fmt.Sprintf("`N` read at most this many alerts from Moogsoft, up to %d (default 200)", mostCompared))
 		return asks(fs, func(t terminal, n *node, file string) (err error) {
 			switch {
 			case s.limit < 1 || s.limit > mostCompared:

@@ -70,6 +70,9 @@ func printStatus(t terminal, s *v1.Status) error {
 	}
 	printOpen(t, s)
 	printOutlook(t, s)
+	if len(s.Notes)+len(s.Archives)+len(s.Warnings) > 0 {
+		fmt.Fprintln(t.out)
+	}
 	for _, n := range s.Notes {
 		fmt.Fprintf(t.out, "note: %s, %s: %s\n", stamp(n.At), v1.OneLine(n.Node), v1.OneLine(n.Text))
 	}

@@ -10,8 +10,9 @@ import (
 
 var tryCommand = command{
 	group: deliverGroup, name: "try", arg: "lam|scom", short: "retry a destination or SCOM server that is down, without waiting",
-	about: `Makes the leader retry a destination or SCOM server that is down now, and shows the result. This takes up to 30 seconds,
-works through any node, and is limited to once in 5 seconds. scomconnector status shows the next automatic retry.
+	about: `Makes the leader retry a failed destination or SCOM server immediately, and shows the result. This takes up to 30
+seconds, works through any node, and is limited to once in 5 seconds. scomconnector status shows the next automatic
+retry.
 
   lam     the destinations, of any type, that are down
   scom    the SCOM servers that are down`,
