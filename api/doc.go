@@ -4,15 +4,15 @@
 //	srv := api.Server(h)
 //	go srv.Serve(listener)
 //
-//	GET /                the status page, with /page.js to keep it up to date
-//	GET /settings        a page with the settings in use and earlier versions
+//	GET /                the Overview, with /page.js to keep it up to date
+//	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /cluster, /settings, /help
 //	GET /act/...         pages that say what an action would do (transfer, retry, remove), with a form; POST is that form
 //	GET /maintenance     a page that shows the leader and what maintenance would do, with a form; POST is that form
 //	GET /healthz         200 while the process can work, else 503 and a reason a line
 //	GET /readyz          200 when this node can take a close request, else 503 and a reason a line
 //	GET /leader          200 on the node that polls, else 503: for a load balancer in front of the nodes
 //	GET /metrics         Prometheus
-//	GET /api/v1/...      the status, the settings, the outbox and the parked entries as JSON (openapi.yaml)
+//	GET /api/v1/...      the status, the settings, the outbox and the parked entries as JSON (/openapi.yaml)
 //	GET /api/v1/events   server-sent events of the status
 //	POST /event_post/    a moobot's request to close an alert, or to change it, on any node
 //	PUT, POST, DELETE    an operator's changes: settings, parked entries, leadership
@@ -24,11 +24,11 @@
 //
 // The pages (package page) work without JavaScript and load nothing from other hosts, because the machines
 // that show them often have no access to the internet. Names in alerts come from strangers. A content
-// security policy that allows no script except the node's own, on the status page alone, keeps them text.
+// security policy that allows no script except the node's own, and none on pages with a form, keeps them text.
 //
-// One template makes the status page and the part of it that an event carries; the script only puts that
-// part in place. The script adds what only a browser knows: the reader's time zone, and that the node no
-// longer answers, with links to the other nodes. Without the script the browser reloads the page. Each
+// One template makes a page and the part of it that an event carries; the script only puts that
+// part in place. Scripts add what only a browser knows: the reader's time zone, and that the node no
+// longer responds, with links to the other nodes. Without the script the browser reloads the page. Each
 // action has a page of its own, so that no reload removes a half-typed token.
 //
 // Reading is open unless a read token is configured, as with Moogsoft's connector. The three probes stay

@@ -71,6 +71,9 @@ func storedValues(table []key) []Value {
 	var all []Value
 	add := func(name, text string) { all = append(all, Value{Key: name, Text: text, Default: true}) }
 	for _, k := range table {
+		if k.name == "IsPrimary" { // ignored, and "false" would mislead on the Primary
+			continue
+		}
 		switch stored := k.schema().Default.(type) {
 		case string:
 			add(k.name, stored)
