@@ -28,14 +28,13 @@ const (
 var errListeners = newRefusal(http.StatusServiceUnavailable, "too many listeners at this moment",
 	"read /api/v1/status every few seconds instead, or close pages that are not needed")
 
-// live holds the newest events. A listener makes one only if no other listener of the same topic has done so within lookEvery.
-// The zero value is ready to use.
+// live holds the newest status, and the events made of it, which all listeners of a topic share. The zero value is ready to use.
 type live struct {
 	mu     sync.Mutex // guards what follows
 	at     time.Time
 	status v1.Status
 	news   string
-	events map[topicKey]string // as server-sent events
+	events map[topicKey]func() (string, error) // each makes its event once, outside the lock: a page may have to read the record
 }
 
 // The forms of an event.
@@ -52,28 +51,24 @@ type topic struct {
 
 type topicKey struct{ form, page, zone string }
 
-// latest is the newest event and its news: while the news stays the same, listeners are sent an event every few seconds only.
-// If the news equals known, no event is made.
-func (s *server) latest(ctx context.Context, t topic, known string) (event, news string, err error) {
+// latest is the news, and a function that gives the newest event. While the news stays the same, listeners are sent an event every
+// few seconds only.
+func (s *server) latest(ctx context.Context, t topic) (news string, event func() (string, error)) {
 	l := &s.live
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.events == nil || time.Since(l.at) >= lookEvery*9/10 {
 		l.status = s.deps.Status()
-		l.at, l.news, l.events = time.Now(), headline(l.status), map[topicKey]string{}
+		l.at, l.news, l.events = time.Now(), headline(l.status), map[topicKey]func() (string, error){}
 	}
-	if l.news == known {
-		return "", known, nil
+	key, now := topicKey{t.form, t.page, t.zone.String() + l.at.In(t.zone).Format("-0700")}, l.status
+	if l.events[key] == nil {
+		l.events[key] = sync.OnceValues(func() (string, error) {
+			text, err := s.update(context.WithoutCancel(ctx), t, now) // other listeners may outlast this one
+			return "event: " + t.form + "\n" + dataOf(text) + "\n", err
+		})
 	}
-	key := topicKey{t.form, t.page, t.zone.String() + l.at.In(t.zone).Format("-0700")}
-	if l.events[key] == "" {
-		text, err := s.update(ctx, t, l.status)
-		if err != nil {
-			return "", "", err
-		}
-		l.events[key] = "event: " + t.form + "\n" + dataOf(text) + "\n"
-	}
-	return l.events[key], l.news, nil
+	return l.news, l.events[key]
 }
 
 // update is the data of an event.
@@ -146,16 +141,12 @@ func (s *server) tell(ctx context.Context, to stream, wanted topic) {
 	var told string
 	var last time.Time
 	for {
-		if time.Since(last) >= paceEvery-lookEvery/2 {
-			told = ""
-		}
-		event, news, err := s.latest(ctx, wanted, told)
-		if err != nil { // only by values of our own that cannot be written
-			return
-		}
-		if event == "" {
-			event = ":\n\n" // a heartbeat: proxies close silent connections, and a lost listener is noticed
-		} else {
+		event := ":\n\n" // a heartbeat: proxies close silent connections, and a lost listener is noticed
+		if news, latest := s.latest(ctx, wanted); news != told || time.Since(last) >= paceEvery-lookEvery/2 {
+			var err error
+			if event, err = latest(); err != nil { // only by values of our own that cannot be written
+				return
+			}
 			told, last = news, time.Now()
 		}
 		if to.send(event) != nil {

@@ -86,7 +86,7 @@ func TestPageShowsWhatTheOriginalShowedAndMore(t *testing.T) {
 	page := string(show(t, broken()))
 	for _, want := range []string{
 		"Total Alerts Processed", "1,284,377", "MOOG Server Status", "SCOM Server Status", // the original's three
-		"start the LAM", "<title>Stopped · ",
+		"start the LAM", "<title>Not delivering · ",
 		"46,800 polls (30/min)", "90,209 accepted (0/min)", "412 waiting", "write past its deadline of 10 s", "Tls.CertFile /etc/scomconnector/api.crt cannot be used", "ClusterTls.CertFile /etc/scomconnector/cluster.crt", "expires <time",
 		"the Primary took over again after maintenance", "11 min ago", ">04:03:33</time>",
 		"custom_info is no object", "HTTP 502 Bad Gateway", "connect: no route to host", "anybody on the way can read the password",

@@ -115,7 +115,7 @@ func TestARefusedLogOnNeedsAWord(t *testing.T) {
 // While a server is down the banner says when it is retried, and offers to retry now.
 func TestThePageSaysWhenItIsTriedAgain(t *testing.T) {
 	banner, _, _ := strings.Cut(showAt(t, broken(), "/"), "</section>")
-	for _, want := range []string{"Retrying moog1 in 2 min 33 s", " 04:06:38, ", `href="/act/try?what=lam">Retry now…`, "Next logon in 29 min", `CONTOSO\svc-moogsoft`} {
+	for _, want := range []string{"moog1: Next retry in 2 min 33 s", " 04:06:38, ", `href="/act/try?what=lam">Retry now…`, "Next logon in 29 min", `CONTOSO\svc-moogsoft`} {
 		if !strings.Contains(banner, want) {
 			t.Errorf("the banner does not say %s", want)
 		}

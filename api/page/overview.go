@@ -54,8 +54,10 @@ func newCard(rows []row, moreURL string) card {
 			words = append(words, word)
 		}
 	}
-	for i, word := range words {
-		words[i] = human.Number(counts[word]) + " " + word
+	if len(words) > 1 {
+		for i, word := range words {
+			words[i] = human.Number(counts[word]) + " " + word
+		}
 	}
 	return card{Rows: rows[:cardRows], More: human.Number(len(rows)-cardRows) + " more: " + strings.Join(words, ", "), MoreURL: moreURL}
 }
@@ -67,7 +69,7 @@ func (o overview) Explanation() string { return cmp.Or(o.Verdict.Explanation, o.
 func (o overview) HelpURL() string { return "/help#" + wording.Anchor(o.Verdict.Cause) }
 
 // retry is when SCOM, or a destination, is tried next.
-type retry struct{ What, When, Sentence string }
+type retry struct{ What, Name, When, Sentence string }
 
 // Retries has the next retry of each kind; the button of a kind retries all its servers.
 func (o overview) Retries() []retry {
@@ -77,13 +79,13 @@ func (o overview) Retries() []retry {
 		if slices.ContainsFunc(all, func(r retry) bool { return r.What == n.What }) {
 			continue
 		}
-		r := retry{What: n.What, When: "Retrying " + n.Name, Sentence: NextTry(n, o.Time)}
+		r := retry{What: n.What, Name: n.Name, When: "Retrying now", Sentence: NextTry(n, o.Time)}
 		switch wait := human.Duration(max(n.At.Sub(o.Time), 0)); {
 		case n.At.IsZero():
 		case n.Account != "":
 			r.When = "Next logon in " + wait
 		default:
-			r.When += " in " + wait
+			r.When = "Next retry in " + wait
 		}
 		all = append(all, r)
 	}

@@ -42,7 +42,7 @@ func level(l v1.Level) string {
 	case v1.Degraded:
 		return "Degraded"
 	}
-	return "Stopped"
+	return "Not delivering"
 }
 
 // rate is a flow for people.

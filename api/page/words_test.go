@@ -16,7 +16,7 @@ func TestWordsForPeople(t *testing.T) {
 		{ago(now, before(5*time.Hour)), "5 h ago"}, {ago(now, before(80*time.Hour)), "3 days ago"}, {ago(now, now.Add(time.Minute)), "in 1 min"},
 		{lag(0.84), "0.8 s"}, {lag(673), "11 min"}, {lag(1e300), "11574 days"}, {rate(0), "0/min"}, {rate(0.25), "0.2/min"}, {rate(1234.5), "1,235/min"},
 		{millis(0.31), "0.3 ms"}, {milliseconds(0), "–"}, {milliseconds(143.2), "143 ms"},
-		{level("ok"), "OK"}, {level("degraded"), "Degraded"}, {level("stopped"), "Stopped"}, {level("never heard of"), "Stopped"},
+		{level("ok"), "OK"}, {level("degraded"), "Degraded"}, {level("stopped"), "Not delivering"}, {level("never heard of"), "Not delivering"},
 	} {
 		if c.got != c.want {
 			t.Errorf("got %q, want %q", c.got, c.want)

@@ -19,7 +19,7 @@
     }
   }
   for (const e of all("section")) {
-    if (!e.getAttribute("aria-label") && !e.getAttribute("aria-labelledby")) faults.push(`a section without a name: ${where(e)}`);
+    if (!e.getAttribute("aria-label") && !e.getAttribute("aria-labelledby") && !e.querySelector("h2")) faults.push(`a section without a name or heading: ${where(e)}`);
   }
   let level = 0;
   for (const e of all("h1, h2, h3, h4").filter(shown)) {

@@ -46,16 +46,22 @@ type message struct {
 // browserTime bounds a whole test with a browser; a busy machine needs seconds to start one.
 const browserTime = 5 * time.Minute
 
-// New starts one for the test. Without Chromium the test is skipped, or fails with SCOMCONNECTOR_REAL=1.
-func New(t *testing.T) *Browser {
+// Need gives the path of Chromium. Without one the test is skipped, or fails with SCOMCONNECTOR_REAL=1.
+func Need(t *testing.T) string {
 	t.Helper()
-	path := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		if p, err := exec.LookPath(name); err == nil && path == "" {
-			path = p
+		if path, err := exec.LookPath(name); err == nil {
+			return path
 		}
 	}
-	rig.Need(t, path != "", "chromium")
+	rig.Need(t, false, "chromium")
+	return ""
+}
+
+// New starts a browser for the test.
+func New(t *testing.T) *Browser {
+	t.Helper()
+	path := Need(t)
 	ctx, cancel := context.WithTimeout(t.Context(), browserTime)
 	profile, err := os.MkdirTemp("", "chromium-")
 	if err != nil {
@@ -184,10 +190,25 @@ func (b *Browser) open() {
 	}
 }
 
+// Screen is the size of a window's content, in CSS pixels.
+type Screen struct{ Width, Height int }
+
+// The screens that the pages are designed for. A phone's height is what its browser's bars leave.
+var (
+	Laptop = Screen{1366, 768}
+	Phone  = Screen{390, 664}
+)
+
 // Load shows the address in a window of that width, and waits until it is whole.
 func (b *Browser) Load(url string, width int) {
 	b.T.Helper()
-	b.Call("Emulation.setDeviceMetricsOverride", Object{"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": width < 600}, nil)
+	b.LoadOn(url, Screen{width, 900})
+}
+
+// LoadOn is Load on a screen.
+func (b *Browser) LoadOn(url string, s Screen) {
+	b.T.Helper()
+	b.Call("Emulation.setDeviceMetricsOverride", Object{"width": s.Width, "height": s.Height, "deviceScaleFactor": 1, "mobile": s.Width < 600}, nil)
 	b.mu.Lock()
 	b.events = nil
 	b.mu.Unlock()
@@ -238,6 +259,23 @@ func (b *Browser) Ask(expression string, into any) {
 	if err := json.Unmarshal(r.Result.Value, into); err != nil {
 		b.T.Fatalf("%s: %v in %s", expression, err, r.Result.Value)
 	}
+}
+
+// Texts are those of the elements that the selector finds.
+func (b *Browser) Texts(selector string) []string {
+	b.T.Helper()
+	var texts []string
+	b.Ask(fmt.Sprintf(`[...document.querySelectorAll(%q)].map(e => e.textContent.trim())`, selector), &texts)
+	return texts
+}
+
+// OnFirstScreen reports whether the first element that the selector finds can be seen whole without scrolling.
+func (b *Browser) OnFirstScreen(selector string) bool {
+	b.T.Helper()
+	var seen bool
+	b.Ask(fmt.Sprintf(`(r => !!r && r.height > 0 && r.top >= 0 && r.bottom <= innerHeight && r.left >= 0 && r.right <= innerWidth)`+
+		`(document.querySelector(%q)?.getBoundingClientRect())`, selector), &seen)
+	return seen
 }
 
 // Complaints are what the browser's console, its auditor and dialogs have told since the last load, and

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -59,57 +61,53 @@ func TestThePageInARealBrowser(t *testing.T) {
 	for _, width := range []int{360, 1920} {
 		t.Run(fmt.Sprintf("%d pixels", width), func(t *testing.T) {
 			b.T = t
-			b.Load(node.URL+"/", width)
-			b.Sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`) // what is shown then came as an event
-			var text string
-			b.Ask("document.body.textContent", &text)
-			for _, want := range []string{"Total Alerts Processed", "SCOM Server Status", "MOOG Server Status", "Do: ", "alerts/default", "refused: <script>alert(1)</script>"} {
-				if !strings.Contains(text, want) {
-					t.Errorf("the page does not show %q", want)
+			for path, wanted := range map[string][]string{
+				"/":             {"What to do: ", "<script>alert(1)</script>"},
+				"/destinations": {"refused: <script>alert(1)</script>"},
+			} {
+				b.Load(node.URL+path, width)
+				b.Sees("it lives", 20*time.Second, isLive) // what is shown then came as an event
+				text := b.Texts("body")[0]
+				for _, want := range wanted {
+					if !strings.Contains(text, want) {
+						t.Errorf("%s does not show %q", path, want)
+					}
 				}
-			}
-			checkTiles(t, b)
-			var harm []string
-			b.Ask(`[...document.querySelectorAll("script:not([src='/page.js']), img, iframe, form:not(.find), [onerror], [onclick], a[href^='javascript']")].map(e => e.outerHTML)`, &harm)
-			if len(harm) > 0 {
-				t.Errorf("the page holds %q", harm)
-			}
-			var over int
-			b.Ask("document.documentElement.scrollWidth - document.documentElement.clientWidth", &over)
-			if over > 0 {
-				t.Errorf("the page is %d pixels wider than the window", over)
-			}
-			b.Ask(`(document.querySelectorAll("time:not(.age)").forEach(e => { e.textContent = "2026-11-28 14:41:26 UTC (2026-11-29 01:41:26 AEDT)"; }),
-				document.documentElement.scrollWidth - document.documentElement.clientWidth)`, &over)
-			if over > 0 {
-				t.Errorf("without its script, and of a node in another zone, the page is %d pixels wider than the window", over)
-			}
-			b.CheckAccess()
-			for _, c := range b.Complaints(node.URL) {
-				t.Error(c)
+				if path == "/" {
+					checkOverview(t, b)
+				}
+				var harm []string
+				b.Ask(`[...document.querySelectorAll("script:not([src='/page.js'], [src='/zone.js']), img, iframe, form:not([role=search]), `+
+					`[onerror], [onclick], a[href^='javascript']")].map(e => e.outerHTML)`, &harm)
+				if len(harm) > 0 {
+					t.Errorf("%s holds %q", path, harm)
+				}
+				b.CheckAccess()
+				for _, c := range b.Complaints(node.URL) {
+					t.Error(c)
+				}
 			}
 		})
 	}
 }
 
-// checkTiles reads the page as a person does who looks for a moment: how many, and whether both sides answer.
-func checkTiles(t *testing.T, b *browser.Browser) {
+// isLive is true in a page that has had an event.
+const isLive = `document.getElementById("pace").textContent.startsWith("Live")`
+
+// checkOverview reads the page as a person does who looks for a moment: how many, and whether both sides respond.
+func checkOverview(t *testing.T, b *browser.Browser) {
 	t.Helper()
-	var tiles map[string]string
-	b.Ask(`Object.fromEntries([...document.querySelectorAll(".tile")].map(e => [e.querySelector("h2").textContent, e.querySelector(".big").textContent]))`, &tiles)
-	if tiles["SCOM Server Status"] != "Connected" || tiles["MOOG Server Status"] != "Connected" || tiles["Parked"] != "1" || tiles["Leader"] != "n1" {
-		t.Errorf("the tiles are %q", tiles)
+	if got, want := strings.Join(b.Texts(".rows .state"), ", "), "Connected, Leader, Rejected"; got != want {
+		t.Errorf("SCOM, the node and the LAM are %s, want %s", got, want)
 	}
-	var total int
-	if fmt.Sscan(strings.ReplaceAll(tiles["Total Alerts Processed"], ",", ""), &total); total < 40 {
-		t.Errorf("total alerts processed: %q, want at least 40", tiles["Total Alerts Processed"])
+	labels, totals := b.Texts(".totals h2"), b.Texts(".totals .big")
+	if processed, _ := strconv.Atoi(totals[0]); processed < 40 || totals[slices.Index(labels, "Parked")] != "1" {
+		t.Errorf("%q are %q, want at least 40 processed and 1 parked", labels, totals)
 	}
-	var verdict string
-	if b.Ask(`document.querySelector("header.verdict").textContent`, &verdict); !wordingtest.Says(verdict, alert.CauseParked) {
-		t.Errorf("the verdict says %q, and an alert is parked", verdict)
+	if headline := b.Texts("#headline")[0]; !wordingtest.Has(headline, alert.CauseParked.Wording().Headline) {
+		t.Errorf("the headline is %q, and an alert is parked", headline)
 	}
-	var seen bool
-	if b.Ask(`(r => r.top >= 0 && r.bottom <= innerHeight)(document.querySelector("header.verdict").getBoundingClientRect())`, &seen); !seen {
+	if !b.OnFirstScreen(".verdict") {
 		t.Error("the verdict is not on the first screen")
 	}
 }

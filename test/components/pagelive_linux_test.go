@@ -1,7 +1,6 @@
 package components
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -12,12 +11,14 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/wording/wordingtest"
-	"scomconnector/publisher/publishertest"
 	"scomconnector/test/browser"
 	"scomconnector/test/rig"
 )
 
-var screenshots = flag.String("screenshots", "", "folder to write screenshots of the status page to")
+// leaderIs is true in an Overview that shows this node as the leader.
+func leaderIs(node string) string {
+	return fmt.Sprintf(`document.querySelector("[aria-labelledby=h-nodes] [data-key=%s] .state").textContent === "Leader"`, node)
+}
 
 // operated is three nodes that take an operator token.
 func operated(t *testing.T) *rig.Plant {
@@ -64,11 +65,12 @@ func TestThePageLives(t *testing.T) {
 	}
 	part("what a screen reader is given", func(t *testing.T) {
 		for _, width := range []int{360, 1920} {
-			b.Load(n1.URL+"/", width)
-			b.Sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
+			b.Load(n1.URL+"/cluster", width)
+			b.Sees("it lives", 20*time.Second, isLive)
 			spoken := b.Spoken()
 			for role, want := range map[string]string{
-				"banner": "", "main": "", "contentinfo": "", "status": "", "region": "Members", "table": "", "columnheader": "State", "rowheader": "alerts/default", "heading": "Who led, and why", "link": "enter…",
+				"banner": "", "navigation": "", "search": "", "main": "", "contentinfo": "", "status": "",
+				"region": "Members", "table": "", "columnheader": "State", "rowheader": "n2", "heading": "Cluster", "link": "Overview",
 			} {
 				names := spoken[role]
 				if len(names) == 0 || want != "" && !slices.ContainsFunc(names, func(s string) bool { return strings.Contains(s, want) }) {
@@ -107,32 +109,43 @@ func TestThePageLives(t *testing.T) {
 	})
 	part("by keyboard", func(t *testing.T) {
 		b.Load(n1.URL+"/", 1920)
-		b.Press("Tab", 9)
-		var outline string
-		b.Ask(`document.activeElement.tagName + " " + getComputedStyle(document.activeElement).outlineStyle`, &outline)
-		if outline != "INPUT solid" {
-			t.Errorf("the first Tab leads to %q, want the search with an outline", outline)
+		var stops []string
+		for range 10 {
+			b.Press("Tab", 9)
+			var stop string
+			b.Ask(`(e => (e.textContent || e.name) + ": " + getComputedStyle(e).outlineStyle)(document.activeElement)`, &stop)
+			stops = append(stops, strings.TrimSuffix(stop, ": solid"))
+		}
+		want := "Skip to the content, scomconnector, Overview, Alerts, History, Destinations, Cluster, Settings, Help, q"
+		if got := strings.Join(stops, ", "); got != want {
+			t.Errorf("Tab leads to %s, want %s, each with an outline", got, want)
 		}
 	})
-	part("the reader's own time", func(t *testing.T) {
+	part("one time zone on all pages", func(t *testing.T) {
 		b.Call("Emulation.setTimezoneOverride", browser.Object{"timezoneId": "Asia/Tokyo"}, nil)
-		b.Load(n1.URL+"/", 1920)
-		b.Sees("times of Tokyo, with UTC", 10*time.Second, `/\d\d:\d\d:\d\d GMT\+9 \(\d\d:\d\d:\d\d UTC\)/.test(document.querySelector(".since time").textContent)`)
-		b.Call("Emulation.setTimezoneOverride", browser.Object{"timezoneId": ""}, nil)
+		defer b.Call("Emulation.setTimezoneOverride", browser.Object{"timezoneId": ""}, nil)
+		const inTokyo = `document.querySelector("footer")?.textContent.includes("JST (UTC+09:00)")`
+		for _, path := range []string{"/", "/alerts", "/history", "/destinations", "/settings", "/maintenance", "/cluster"} {
+			b.Load(n1.URL+path, 1920)
+			b.Sees(path+" in Tokyo's time", 20*time.Second, inTokyo)
+		}
+		b.Sees("Tokyo's time in an update", 20*time.Second, isLive+` && (t => t.textContent.endsWith(`+
+			`new Date(t.dateTime).toLocaleTimeString("en-GB")))(document.querySelector("main time[title$=Z]"))`)
 	})
 	part("figures follow, and nothing else moves", func(t *testing.T) {
 		b.Load(n1.URL+"/", 1920)
-		b.Ask(`(() => { window.mark = 1; document.querySelector(".act").focus(); window.kept = document.activeElement; return 1 })()`, new(int))
+		b.Sees("it lives in the browser's own zone", 20*time.Second, `document.querySelector("footer") && `+isLive)
+		b.Ask(`(() => { window.mark = 1; document.querySelector(".rows a").focus(); window.kept = document.activeElement; return 1 })()`, new(int))
 		for range 5 {
 			p.Group.Raise(rig.AlertOf("one more"))
 		}
 		p.AwaitAll(30 * time.Second)
-		b.Sees("more alerts processed", 20*time.Second, `+[...document.querySelectorAll(".tile")].find(e => e.textContent.includes("Total Alerts")).querySelector(".big").textContent >= 35`)
+		b.Sees("more alerts processed", 20*time.Second, `+document.querySelector(".totals .big").textContent >= 35`)
 		b.Sees("the same page with the same focus", time.Second, `window.mark === 1 && document.activeElement === window.kept && window.kept.isConnected`)
 	})
 	part("maintenance by click", func(t *testing.T) {
 		makeLeader(n1)
-		b.Load(n1.URL+"/", 1920)
+		b.Load(n1.URL+"/cluster", 1920)
 		b.Click(`a[href^="/maintenance?node=n1"]`)
 		var says string
 		b.Ask(`document.querySelector("#effect").textContent`, &says)
@@ -144,7 +157,8 @@ func TestThePageLives(t *testing.T) {
 		b.Sees("done", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 is in maintenance. n2 is the leader.")`)
 		rig.Await(t, "n2 leads", 10*time.Second, n2.Leads)
 		b.Load(n1.URL+"/", 1920)
-		b.Sees("the page tells", 20*time.Second, `document.querySelector("a[href='/maintenance?node=n1&action=leave']") && document.querySelector(".lead .big").textContent === "n2"`)
+		b.Sees("the page tells", 20*time.Second, leaderIs("n2"))
+		b.Click(`nav a[href="/cluster"]`)
 		b.Click(`a[href="/maintenance?node=n1&action=leave"]`)
 		b.Fill("#token", "s3cret")
 		b.Click(`form[aria-labelledby=order] button`)
@@ -157,42 +171,42 @@ func TestThePageLives(t *testing.T) {
 		b.Call("Emulation.setScriptExecutionDisabled", browser.Object{"value": true}, nil)
 		defer b.Call("Emulation.setScriptExecutionDisabled", browser.Object{"value": false}, nil)
 		makeLeader(n2)
-		b.Load(n2.URL+"/", 1920)
+		b.Load(n2.URL+"/cluster", 1920)
 		b.Click(`a[href="/act/transfer"]`)
 		b.Fill("#token", "wrong")
-		b.Click("form button")
+		b.Click("form[method=post] button")
 		b.Sees("refused", 5*time.Second, `document.querySelector(".verdict").textContent.includes("not the operator token")`)
 		if n1.Leads() {
 			t.Error("a wrong token has handed over")
 		}
 		b.Fill("#token", "s3cret")
-		b.Click("form button")
+		b.Click("form[method=post] button")
 		b.Sees("done", 20*time.Second, `document.querySelector(".verdict").textContent.includes("n1 is the leader.")`)
 		rig.Await(t, "n1 leads", 10*time.Second, n1.Leads)
 	})
 	part("a fail-over as it happens", func(t *testing.T) {
 		makeLeader(n1)
 		b.Load(n2.URL+"/", 1920)
-		b.Sees("n1 leads", 20*time.Second, `document.querySelector(".lead .big").textContent === "n1"`)
+		b.Sees("n1 leads", 20*time.Second, leaderIs("n1"))
 		b.Ask(`window.mark = 2`, new(int))
 		n1.Kill()
 		began := time.Now()
-		b.Sees("n2 leads, and why", 30*time.Second, `document.querySelector(".lead .big").textContent === "n2" && document.querySelector(".lead .small").textContent.includes("n1")`)
+		b.Sees("n2 leads", 30*time.Second, leaderIs("n2"))
 		t.Logf("the page shows the new leader %v after the old one was killed", time.Since(began).Round(time.Millisecond))
-		away := wordingtest.Pattern(alert.CauseMemberAway.Wording().Explanation)
+		away := wordingtest.Pattern(alert.CauseMemberAway.Wording().Headline)
 		b.Sees("that n1 is away", 30*time.Second, fmt.Sprintf(`[%q, "n1"].every(pattern => document.querySelector("h1").textContent.match(pattern)) &&
-			document.title.startsWith("Amber") && document.querySelector("link[rel=icon]").href.includes("bf8700")`, away))
+			document.title.startsWith("Degraded") && document.querySelector("link[rel=icon]").href.includes("bf8700")`, away))
 		b.Sees("the same page", time.Second, `window.mark === 2`)
 		for _, c := range b.Complaints(n2.URL) {
 			t.Error(c)
 		}
 		n1.Start()
-		b.Sees("that n1 is back", 60*time.Second, `document.title.startsWith("Green")`)
+		b.Sees("that n1 is back", 60*time.Second, `document.title.startsWith("OK")`)
 	})
 	part("its node hangs, and is killed", func(t *testing.T) {
 		b.Load(n1.URL+"/", 1920)
-		b.Sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
-		const gone = `!document.getElementById("gone").hidden && document.title.startsWith("Gone: ")`
+		b.Sees("it lives", 20*time.Second, isLive)
+		const gone = `!document.getElementById("gone").hidden && document.title.startsWith("Unreachable")`
 		for _, how := range []string{"hangs", "is killed", "is stopped"} {
 			began := time.Now()
 			switch how {
@@ -214,7 +228,7 @@ func TestThePageLives(t *testing.T) {
 			}
 			var text string
 			b.Ask(`document.getElementById("gone-text").textContent`, &text)
-			if want := map[bool]string{true: "n1 was stopped", false: "n1 does not answer"}[how == "is stopped"]; !strings.HasPrefix(text, want) {
+			if want := map[bool]string{true: "n1 was stopped", false: "n1 is unreachable"}[how == "is stopped"]; !strings.HasPrefix(text, want) {
 				t.Errorf("it says %q, want %q", text, want)
 			}
 			if how == "hangs" {
@@ -222,47 +236,7 @@ func TestThePageLives(t *testing.T) {
 			} else {
 				n1.Start()
 			}
-			b.Sees("that it is back", 60*time.Second, `document.getElementById("gone").hidden && !document.title.startsWith("Gone")`)
+			b.Sees("that it is back", 60*time.Second, `document.getElementById("gone").hidden && !document.title.startsWith("Unreachable")`)
 		}
 	})
-}
-
-// The pictures of the README: go test ./test/components -run Screenshots -screenshots ../../deploy/screenshots.
-// Look at them before you commit them.
-func TestScreenshots(t *testing.T) {
-	dir := *screenshots
-	if dir == "" { // only check that the page reaches the states that are pictured
-		rig.Long(t)
-		dir = t.TempDir()
-	}
-	b := browser.New(t)
-	p := operated(t)
-	n1 := p.Procs[0]
-	for i := range 40 {
-		p.Group.Raise(rig.AlertOf(fmt.Sprintf("alert %d", i)))
-	}
-	p.AwaitAll(30 * time.Second)
-	rig.Await(t, "there are rates", 2*time.Minute, func() bool {
-		s, err := n1.Status()
-		return err == nil && s.Pipelines[0].Flow.RatesKnown
-	})
-	// shoot takes the picture of what the window shows then.
-	shoot := func(name string, width, height int, dark bool) {
-		b.Load(n1.URL+"/", width)
-		b.Dark(dark)
-		b.Sees("it lives", 20*time.Second, `document.getElementById("pace").textContent.startsWith("Live")`)
-		b.Shoot(filepath.Join(dir, name), width, height)
-	}
-	shoot("page-light.png", 1280, 900, false)
-	shoot("page-phone.png", 390, 844, false)
-	p.LAM.Set(publishertest.Faults{Status: 401})
-	p.Group.Raise(rig.AlertOf("nobody is told of this one"))
-	rig.Await(t, "the page is red", 30*time.Second, func() bool {
-		s, err := n1.Status()
-		return err == nil && s.Verdict.Level == "stopped" && s.Pipelines[0].LagSeconds > 8
-	})
-	shoot("page-red-dark.png", 1280, 720, true)
-	b.Load(n1.URL+"/maintenance?node=n1&action=enter", 1280)
-	b.Dark(false)
-	b.Shoot(filepath.Join(dir, "maintenance.png"), 1280, 1150)
 }

@@ -3,7 +3,6 @@ package components
 import (
 	"fmt"
 	"net/url"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +34,7 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 	rig.Await(t, "the history has begun", time.Minute, func() bool {
 		var drawn bool
 		b.Load(node.URL+"/", 1280)
-		b.Ask(`!!document.querySelector("#past svg")`, &drawn)
+		b.Ask(`!!document.querySelector(".chart svg")`, &drawn)
 		return drawn
 	})
 	for _, width := range []int{390, 1280} {
@@ -61,13 +60,6 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 				for _, c := range b.Complaints(node.URL) {
 					t.Error(c)
 				}
-				if *screenshots != "" {
-					for _, dark := range []bool{false, true} {
-						b.Dark(dark)
-						b.Shoot(filepath.Join(*screenshots, fmt.Sprintf("past-%s-%d-%v.png", name, width, dark)), width, 1700)
-					}
-					b.Dark(false)
-				}
 			})
 		}
 	}
@@ -75,7 +67,7 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 	b.Load(answer, 1280)
 	b.Click(`a[href^="/act/send"]`)
 	b.Click(`form[method=post] button`)
-	b.Sees("it is delivered", time.Minute, `document.querySelector("header").textContent.includes("It was delivered to default.")`)
+	b.Sees("it is delivered", time.Minute, `document.querySelector(".verdict").textContent.includes("It was delivered to default.")`)
 	if _, came := p.LAM.Latest(id); !came {
 		t.Error("the LAM does not have it")
 	}
@@ -86,5 +78,5 @@ func TestTheAnswerInARealBrowser(t *testing.T) {
 	b.Load(node.URL+"/alerts?q="+url.QueryEscape("sql07* "+typed), 1280)
 	b.Sees("the alert is found by its local time", time.Minute, `!!document.querySelector(".fate.delivered, .fate.late")`)
 	b.Load(node.URL+"/history", 1280)
-	b.Sees("the history is in that zone", time.Minute, `document.querySelector("#past")?.dataset.offset === "-570"`)
+	b.Sees("the history is in that zone", time.Minute, `document.querySelector("footer")?.textContent.includes("UTC-09:30")`)
 }

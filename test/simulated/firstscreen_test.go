@@ -1,0 +1,234 @@
+package simulated
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/api/page"
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/browser"
+)
+
+var (
+	screenshots   = flag.String("screenshots", "", "TestTheFirstScreen writes a picture of every page in every state into this folder")
+	readmePicture = flag.String("readme-picture", "", "TestTheFirstScreen simulates a whole day, and writes the healthy Overview to this file")
+)
+
+const maintenanceLink = "/maintenance?node=primary&action=enter"
+
+var allPages = []string{"/", "/alerts", "/history", "/destinations", "/cluster", "/settings", "/help", maintenanceLink}
+
+// scene is the pages of a node at one moment, by address.
+type scene struct {
+	name    string
+	verdict v1.Verdict
+	pages   map[string]string
+}
+
+func (w *world) scene(name, node string, level v1.Level) scene {
+	w.t.Helper()
+	s := scene{name: name, verdict: w.status(node).Verdict, pages: map[string]string{}}
+	if s.verdict.Level != level {
+		w.t.Fatalf("%s: the verdict is %+v, want %s", name, s.verdict, level)
+	}
+	for _, path := range allPages {
+		s.pages[path] = w.get(node, path)
+	}
+	return s
+}
+
+const (
+	pagerKey          = "simulatedRoutingKey0123456789abc"
+	threeDestinations = `"Filter": "severity != 'Information'", "Destinations": [
+		{"Name": "on-call", "Type": "pagerduty", "Url": "http://pager:80", "RoutingKey": "plain:` + pagerKey + `", "Filter": "severity == 'Error'"},
+		{"Name": "tickets", "Type": "webhook", "Url": "http://hook:80/events/scom", "Body": "wrapped"}],`
+)
+
+// playScenes takes three nodes through a history of that length, and then through one fault after another.
+func playScenes(w *world, history time.Duration) (scenes []scene) {
+	tickets := w.openHook()
+	defer tickets.Close()
+	pager := publishertest.NewPagerDuty(pagerKey)
+	defer pager.Close()
+	ln, err := w.net.Listen("pager:80")
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	pager.Serve(ln)
+	w.formed()
+	live := func(d time.Duration, perMinute float64) {
+		ctx, cancel := context.WithTimeout(w.t.Context(), d)
+		defer cancel()
+		w.group.Live(ctx, scomtest.LifeOptions{PerMinute: perMinute}) //nolint:errcheck // it is the context's
+	}
+
+	for hour, perMinute := range []float64{9, 10, 11, 9, 8, 6, 5, 4, 3, 3, 2, 2, 2, 3, 5, 4, 2, 3, 5, 8, 11, 12, 10, 9} {
+		live(history/24, perMinute)
+		if hour == 14 {
+			w.lams[0].Set(publishertest.Faults{Status: http.StatusBadGateway})
+			live(history/60, perMinute)
+			w.lams[0].Set(publishertest.Faults{})
+		}
+	}
+	live(6*time.Minute, 9) // longer than any pause between retries
+	w.pass(5 * time.Second)
+	scenes = append(scenes, w.scene("healthy", "primary", v1.OK), w.scene("standby", "secondary", v1.OK))
+
+	tickets.Set(publishertest.Faults{Status: http.StatusServiceUnavailable})
+	live(2*time.Minute, 9)
+	scenes = append(scenes, w.scene("destination-down", "primary", v1.Degraded))
+	tickets.Set(publishertest.Faults{})
+
+	for _, c := range w.consoles {
+		c.Set(scomtest.Faults{Status: http.StatusServiceUnavailable})
+	}
+	live(2*time.Minute, 9)
+	scenes = append(scenes, w.scene("scom-down", "primary", v1.Stopped))
+	for _, c := range w.consoles {
+		c.Heal()
+	}
+	w.await("the first console is used again", 15*time.Minute, func() bool {
+		w.pass(5 * time.Second)
+		return w.console("primary", 0).InUse && w.status("primary").Verdict.Level == v1.OK
+	})
+
+	more := `"Destinations": [`
+	for i := range 29 {
+		server := "hook"
+		if i == 28 {
+			server = "nowhere"
+		}
+		more += fmt.Sprintf(`{"Name": "team-%02d", "Type": "webhook", "Url": "http://%s:80/events/scom", "Body": "wrapped", "FirstStart": "now"},`, i, server)
+	}
+	w.change("primary", `"Destinations": [`, more)
+	live(time.Minute, 20)
+	scenes = append(scenes, w.scene("32-destinations", "primary", v1.Degraded))
+
+	w.crash("primary")
+	w.crash("witness")
+	w.pass(time.Minute)
+	return append(scenes, w.scene("no-leader", "secondary", v1.Stopped))
+}
+
+// Whole nodes make the pages in simulated time, and a real browser shows them on a laptop and on a phone.
+func TestTheFirstScreen(t *testing.T) {
+	t.Parallel()
+	browser.Need(t)
+	history := 4 * time.Minute
+	if *readmePicture != "" {
+		history = 24 * time.Hour
+	}
+	var scenes []scene
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, site{nodes: 3, consoles: 2, unnamed: true, node: `"Timing": "relaxed",`, settings: threeDestinations})
+		defer w.close()
+		for _, id := range w.members {
+			w.start(id)
+		}
+		scenes = playScenes(w, history)
+	})
+	for _, s := range scenes {
+		t.Run(s.name, func(t *testing.T) { showScene(t, s) })
+	}
+}
+
+func showScene(t *testing.T, s scene) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Security-Policy", page.LivePolicy)
+		w.Write([]byte(s.pages[r.URL.RequestURI()])) // the scripts are empty: the node that they would follow is gone
+	}))
+	t.Cleanup(server.Close)
+	b := browser.New(t)
+	paths := []string{"/", maintenanceLink}
+	if *screenshots != "" || s.name == "32-destinations" { // which has the most on every page
+		paths = allPages
+	}
+	for _, screen := range []browser.Screen{browser.Laptop, browser.Phone} {
+		for _, path := range paths {
+			t.Run(fmt.Sprint(screen.Width, path), func(t *testing.T) {
+				b.T = t
+				b.LoadOn(server.URL+path, screen)
+				checkFirstScreen(b, s, path, screen)
+				b.CheckAccess()
+				takePictures(b, s, path, screen)
+			})
+		}
+	}
+}
+
+func checkFirstScreen(b *browser.Browser, s scene, path string, screen browser.Screen) {
+	t := b.T
+	wanted := []string{".brand", "nav a:last-child", "#q"}
+	switch {
+	case path == "/":
+		wanted = append(wanted, "#headline", "#cause")
+		if s.verdict.Do != "" {
+			wanted = append(wanted, "#action")
+		}
+		if screen == browser.Laptop {
+			wanted = append(wanted, ".flow", ".totals", "main > :last-child", "footer")
+		}
+	case path == maintenanceLink && s.name != "no-leader":
+		wanted = append(wanted, ".stateline", "form[method=post] button")
+	default:
+		wanted = append(wanted, ".stateline", "h1")
+	}
+	for _, selector := range wanted {
+		if !b.OnFirstScreen(selector) {
+			t.Errorf("%s: %s is not on the first screen", path, selector)
+		}
+	}
+	if brand := strings.Join(b.Texts(".brand"), ""); !strings.Contains(brand, "CONTOSO-MG") {
+		t.Errorf("%s: the header says %q, want the management group", path, brand)
+	}
+	headline := strings.Join(b.Texts("#headline, .stateline"), "")
+	if !strings.HasSuffix(headline, s.verdict.Headline) || len(strings.Fields(s.verdict.Headline)) > 8 {
+		t.Errorf("%s: the headline is %q, want %q, of at most 8 words", path, headline, s.verdict.Headline)
+	}
+	if path != "/" {
+		return
+	}
+	// The rows of SCOM, of the nodes and of the destinations.
+	states := map[string]string{
+		"healthy":          "Connected, Standby, Leader, Standby, Witness, Up to date, Up to date, Up to date",
+		"standby":          "Connected, Standby, Leader, Standby, Witness, Up to date, Up to date, Up to date",
+		"destination-down": "Connected, Standby, Leader, Standby, Witness, Down, Connected, Connected",
+		"scom-down":        "Down, Down, Leader, Standby, Witness, Waiting for SCOM, Waiting for SCOM, Waiting for SCOM",
+		"32-destinations":  "Connected, Standby, Leader, Standby, Witness, Down, Connected, Connected",
+		"no-leader":        "Unknown, Unknown, Unreachable, Standby, Unreachable, Waiting, Waiting, Waiting",
+	}
+	if got := strings.Join(b.Texts(".rows .state"), ", "); got != states[s.name] {
+		t.Errorf("got %s, want %s", got, states[s.name])
+	}
+	labels := b.Texts("h2")
+	for _, want := range []string{"Total Alerts Processed", "SCOM Server Status", "MOOG Server Status and other destinations"} {
+		if !slices.Contains(labels, want) {
+			t.Errorf("the labels are %q, want %q among them", labels, want)
+		}
+	}
+}
+
+func takePictures(b *browser.Browser, s scene, path string, screen browser.Screen) {
+	if *readmePicture != "" && s.name == "healthy" && path == "/" && screen == browser.Laptop {
+		b.Shoot(*readmePicture, screen.Width, screen.Height)
+	}
+	if *screenshots == "" {
+		return
+	}
+	name, _, _ := strings.Cut(path[1:], "?")
+	for _, mode := range []string{"dark", "light"} {
+		b.Dark(mode == "dark")
+		b.Shoot(filepath.Join(*screenshots, fmt.Sprintf("%s-%s-%d-%s.png", s.name, name, screen.Width, mode)), screen.Width, 2*screen.Height)
+	}
+}
