@@ -16,7 +16,6 @@ import (
 type overview struct {
 	Frame
 	Consoles, Nodes, Destinations card
-	OtherKinds                    bool // one of the destinations is no LAM
 	Chart                         chart
 }
 
@@ -28,7 +27,6 @@ func (p *Pages) Overview(f Frame, h v1.History) (string, error) {
 		Consoles:     newCard(scomRows(s), "/cluster#scom"),
 		Nodes:        newCard(nodeRows(s), "/cluster"),
 		Destinations: newCard(destinationRows(s), "/destinations"),
-		OtherKinds:   slices.ContainsFunc(s.LAMs, func(l v1.LAM) bool { return isOther(l.Type) }),
 	})
 }
 
@@ -60,6 +58,17 @@ func newCard(rows []row, moreURL string) card {
 		}
 	}
 	return card{Rows: rows[:cardRows], More: human.Number(len(rows)-cardRows) + " more: " + strings.Join(words, ", "), MoreURL: moreURL}
+}
+
+// DestinationsTitle has the label of Moogsoft's connector, unless the site has no Moogsoft.
+func (o overview) DestinationsTitle() string {
+	switch {
+	case !slices.ContainsFunc(o.LAMs, func(l v1.LAM) bool { return isOther(l.Type) }):
+		return "MOOG Server Status"
+	case slices.ContainsFunc(o.LAMs, func(l v1.LAM) bool { return !isOther(l.Type) }):
+		return "MOOG Server Status and other destinations"
+	}
+	return "Destination Status"
 }
 
 // Explanation is the cause, without the headline.

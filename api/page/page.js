@@ -7,6 +7,7 @@
   const live = document.getElementById("live");
   const gone = document.getElementById("gone");
   const pace = document.getElementById("pace");
+  const asOf = pace.textContent; // stays true of a page of which only the state line is updated
   const icon = document.querySelector("link[rel=icon]");
   const parser = new DOMParser();
   let heard = performance.now(); // when the last update came
@@ -73,7 +74,7 @@
     stopping = false;
     become(live, next);
     gone.hidden = true;
-    pace.textContent = how;
+    pace.textContent = query.get("page") === "state" ? asOf : how;
     brand(live.dataset.level, live.dataset.icon);
   }
 
@@ -109,15 +110,16 @@
     }
   }
 
-  // listen keeps a stream open while the page is visible. A browser has only six connections to a node, so hidden tabs poll.
+  // listen keeps a stream open while the page is visible. A browser has only six connections to a node, so hidden tabs poll,
+  // which the browser may slow down. An Overview keeps its stream: people leave it open to watch the tab's icon.
   function listen() {
-    if (document.hidden) {
+    if (document.hidden && query.get("page") !== "overview") {
       source?.close();
       return;
     }
     if (source && source.readyState !== EventSource.CLOSED) return;
     source = new EventSource("/api/v1/events?as=page&" + query);
-    source.addEventListener("page", e => show(e.data, "Live: changes show within a second."));
+    source.addEventListener("page", e => show(e.data, "Live updates."));
     source.addEventListener("stopping", () => { stopping = true; });
     source.addEventListener("error", poll);
   }

@@ -286,7 +286,11 @@ func (b *Browser) Complaints(origin string) []string {
 	var all []string
 	for _, e := range b.events {
 		switch e.Method {
-		case "Log.entryAdded", "Runtime.consoleAPICalled", "Runtime.exceptionThrown", "Audits.issueAdded", "Page.javascriptDialogOpening":
+		case "Audits.issueAdded":
+			if !bytes.Contains(e.Params, []byte(`"DocumentCookie"`)) { // a hint that reading a cookie takes time, which zone.js does once
+				all = append(all, fmt.Sprintf("%s %s", e.Method, e.Params))
+			}
+		case "Log.entryAdded", "Runtime.consoleAPICalled", "Runtime.exceptionThrown", "Page.javascriptDialogOpening":
 			all = append(all, fmt.Sprintf("%s %s", e.Method, e.Params))
 		case "Network.requestWillBeSent":
 			var r struct{ Request struct{ URL string } }
