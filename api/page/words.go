@@ -26,7 +26,7 @@ func words(c *clock) template.FuncMap {
 		"minute": func(t time.Time) int64 { return t.Unix() / 60 },
 
 		"coded": func(text string) template.HTML { return coded(c.local(text)) },
-		"local": c.local, "sentence": human.Sentence, "brief": Brief, "level": level, "levelSign": levelSign, "icon": icon, "alertTitle": v1.AlertTitle,
+		"contains": strings.Contains, "local": c.local, "sentence": human.Sentence, "brief": Brief, "level": level, "levelSign": levelSign, "icon": icon, "alertTitle": v1.AlertTitle,
 
 		"fateSign": fateSign, "sending": sending,
 
@@ -63,7 +63,7 @@ func millis(ms float64) string {
 
 // lag is a delay in seconds for people.
 func lag(seconds float64) string {
-	if seconds < 120 {
+	if seconds < 60 {
 		return strconv.FormatFloat(seconds, 'f', 1, 64) + " s"
 	}
 	return human.Duration(time.Duration(min(seconds, 1e9)) * time.Second)
