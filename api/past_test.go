@@ -79,7 +79,8 @@ func TestThePastIsToldInTheReadersTime(t *testing.T) {
 	for zone, hours := range map[string]int{"": 1, "?as=part&zone=EST&offset=-300": -5, "?zone=IST&offset=330": 5} {
 		w := ask(h, "GET", "/history"+zone)
 		want := outage.In(time.FixedZone("", hours*3600+map[int]int{5: 1800}[hours])).Format("15:04")
-		if got := text("<main>" + w.Body.String()); !strings.Contains(got, "Uptime 98.1 %. 2 outages, the longest at "+want) || !strings.Contains(got, "No alert was lost.") {
+		got := text("<main>" + w.Body.String())
+		if !strings.Contains(got, "Uptime 98.1 %. 2 outages, the longest at "+want) || !strings.Contains(got, "No alert was lost.") {
 			t.Errorf("%s: got %s, want the outage from %s on", zone, got, want)
 		}
 	}

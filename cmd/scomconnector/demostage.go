@@ -100,10 +100,12 @@ func (s *stage) openServiceNow(_ string, ip netip.Addr) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	instance := publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: func(r *http.Request) bool { return r.Header.Get("X-Sn-Apikey") == "simulated" }})
+	hasKey := func(r *http.Request) bool { return r.Header.Get("X-Sn-Apikey") == "simulated" }
+	instance := publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: hasKey})
 	instance.Serve(ln)
 	s.others = append(s.others, demoReceiver{"ServiceNow", instance.LAM})
-	return fmt.Sprintf(`{"Name": "servicenow", "Type": "servicenow", "Url": "http://%s", "ApiKey": "plain:simulated", "Filter": "severity == 'Error'"}`, ln.Addr()), nil
+	return fmt.Sprintf(`{"Name": "servicenow", "Type": "servicenow", "Url": "http://%s", "ApiKey": "plain:simulated",
+      "Filter": "severity == 'Error'"}`, ln.Addr()), nil
 }
 
 // Close ends the simulators.
@@ -152,7 +154,8 @@ func (s *stage) write(n *demoNode, scom, lam, others string) error {
 		return nil
 	}
 	return writeNew(filepath.Join(n.dir, settings.ClusterFileName), fmt.Appendf(nil, `{
-  "ScomServers": [{"ScomAddressHost": "simulated-scom", "Url": %q, "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:simulated", "Priority": 1}],
+  "ScomServers": [{"ScomAddressHost": "simulated-scom", "Url": %q,
+    "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:simulated", "Priority": 1}],
   "MoogServers": [{"MoogUrl": %q, "MoogAddressDisplay": "simulated LAM"}],
   "ConnectorName": "demo", "Destinations": [%s],
 }

@@ -156,7 +156,8 @@ func TestFaultsAreTimesInWhichSomethingWasWrong(t *testing.T) {
 	b.sees(t0.Add(37*time.Minute), 3, Second{Level: OK, Leader: "a"})
 	b.sees(t0.Add(60*time.Minute), 2, Second{Level: Degraded, Leader: "a", Cause: "slow", Key: "slow"})
 	got := Faults(b.Minutes(t0, t0.Add(62*time.Minute)))
-	if len(got) != 3 || got[0].Level != Unknown || !got[1].knows("LAM lam1 could not serve") || got[1].Late != 3 || got[1].Delay != 27*time.Minute || !got[2].knows("slow") {
+	if len(got) != 3 || got[0].Level != Unknown || !got[1].knows("LAM lam1 could not serve") ||
+		got[1].Late != 3 || got[1].Delay != 27*time.Minute || !got[2].knows("slow") {
 		t.Errorf("got %+v", got)
 	}
 }
