@@ -50,7 +50,8 @@ var acts = map[string]act{
 		outlook: func(s *server, _ v1.Status, f fields) ([]string, error) {
 			r, err := s.refusedRequest(f["id"])
 			return []string{
-				fmt.Sprintf("The request for alert %s (%s, from %s) returns to the outbox, and the leader sends it to SCOM again.", r.Alert, page.Asked(r.OutboxEntry), r.From),
+				fmt.Sprintf("The request for alert %s (%s, from %s) returns to the outbox, and the leader sends it to SCOM again.",
+					r.Alert, page.Asked(r.OutboxEntry), r.From),
 				human.Sentence("SCOM's last response was: "+page.Brief(r.Reason)) +
 					" If that has not been fixed, SCOM rejects the request and it is parked again.",
 			}, err

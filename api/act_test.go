@@ -242,7 +242,8 @@ func TestSettingsPageShowsEveryVersion(t *testing.T) {
 		code int
 		says []string
 	}{
-		"/settings":               {200, []string{"Version 2", "by alice", `{"Filter": ""}`, "General Filter Severity > 0 ScomServers[0] UserId <b>svc</b> Defaults", "Failback auto", "Versions Version 2", "file of primary"}},
+		"/settings": {200, []string{"Version 2", "by alice", `{"Filter": ""}`,
+			"General Filter Severity > 0 ScomServers[0] UserId <b>svc</b> Defaults", "Failback auto", "Versions Version 2", "file of primary"}},
 		"/settings?version=1":     {200, []string{"Version 1", "{}"}},
 		"/settings?version=9":     {404, []string{"version 9: not found", "Versions Version 2"}},
 		"/settings?version=bogus": {400, []string{"version must be a number"}},

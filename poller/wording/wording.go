@@ -21,7 +21,7 @@ import (
 type Row struct {
 	Name        string
 	Group       string // the heading above it
-	Headline    Text // a few words without tense, since the history shows it too
+	Headline    Text   // a few words without tense, since the history shows it too
 	Explanation Text
 	Action      Text
 	Elsewhere   Text // replaces Action at a destination that is no LAM, whose settings have other names
