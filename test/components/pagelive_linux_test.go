@@ -70,7 +70,7 @@ func TestThePageLives(t *testing.T) {
 			spoken := b.Spoken()
 			for role, want := range map[string]string{
 				"banner": "", "navigation": "", "search": "", "main": "", "contentinfo": "", "status": "",
-				"region": "Members", "table": "", "columnheader": "State", "rowheader": "n2", "heading": "Cluster", "link": "Overview",
+				"table": "", "columnheader": "State", "rowheader": "n2", "heading": "Members", "link": "Overview",
 			} {
 				names := spoken[role]
 				if len(names) == 0 || want != "" && !slices.ContainsFunc(names, func(s string) bool { return strings.Contains(s, want) }) {
@@ -149,7 +149,7 @@ func TestThePageLives(t *testing.T) {
 		b.Click(`a[href^="/maintenance?node=n1"]`)
 		var says string
 		b.Ask(`document.querySelector("#effect").textContent`, &says)
-		if !strings.Contains(says, "n1 finishes the work in progress and hands over to n2") {
+		if !strings.Contains(says, "n1 finishes its work in progress, and n2 becomes the leader") {
 			t.Errorf("before it is done the page says %q", says)
 		}
 		b.Fill("#token", "s3cret")
