@@ -132,7 +132,7 @@ func TestAnAlarmIsToldOnceIfTheLAMRefusesAnother(t *testing.T) {
 		told := slices.Clone(r.enc.told)
 		r.enc.mu.Unlock()
 		for _, text := range told {
-			if strings.Contains(text, "about odd") {
+			if strings.Contains(text, "update on odd") {
 				tries++
 			} else if strings.Contains(text, "DROP TABLE") {
 				tries += 100

@@ -95,7 +95,8 @@ func TestThePauseGrowsAndIsForgotten(t *testing.T) {
 
 // Windows numbers the failures of sockets in its own way, and says them in its own language.
 func TestWhatWindowsSaysOfASocketIsKnown(t *testing.T) {
-	for number, want := range map[syscall.Errno]string{10061: "refuses connections", 10054: "closed the connection without a response", 10053: "closed the connection without a response"} {
+	for number, want := range map[syscall.Errno]string{10061: "refuses connections", 10054: "closed the connection without a response",
+		10053: "closed the connection without a response"} {
 		if got := explain(os.NewSyscallError("connectex", number), time.Second); got.text != want {
 			t.Errorf("%d: got %q, want %q", number, got.text, want)
 		}

@@ -123,13 +123,13 @@ func TestWhoRefusesAnEvent(t *testing.T) {
 		cause  alert.Cause
 		said   string
 	}{
-		{publishertest.Firewall(sql, 403), "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 403 Forbidden)",
+		{publishertest.Firewall(sql, 403), "a web firewall or proxy in front of LAM lam1 rejects it (HTTP 403 Forbidden)",
 			alert.CauseEventFirewall, "Your support ID is: 4711"},
-		{publishertest.Firewall(sql, 200), "a web firewall or proxy in front of LAM lam1 refuses it (HTTP 200 OK)",
+		{publishertest.Firewall(sql, 200), "a web firewall or proxy in front of LAM lam1 rejects it (HTTP 200 OK)",
 			alert.CauseEventFirewall, "Your support ID is: 4711"},
 		{publishertest.MappingFails(sql, 500), "LAM lam1 fails on it (HTTP 500 Internal Server Error)", alert.CauseEventFails, "TypeError"},
 		{publishertest.MappingFails(sql, 200), "LAM lam1 does not accept it", alert.CauseEventFails, "TypeError"},
-		{publishertest.MappingFails(sql, 403), "LAM lam1 refuses it (HTTP 403 Forbidden)", alert.CauseEventRefused, "TypeError"},
+		{publishertest.MappingFails(sql, 403), "LAM lam1 rejects it (HTTP 403 Forbidden)", alert.CauseEventRefused, "TypeError"},
 		{publishertest.MappingFails(sql, 413), "too large for LAM lam1", alert.CauseEventSize, "TypeError"},
 		{publishertest.Resets(sql), "LAM lam1 does not respond to it", alert.CauseEventLost, "EOF"},
 	} {

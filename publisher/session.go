@@ -55,7 +55,7 @@ func (l *lam) judge(res *http.Response, body []byte) (out outcome, renewed bool)
 	case j.What != "":
 		out.text, out.why = j.What+" ("+said+")", j.Why
 	case out.class == accepted, out.label == labelNotTaken:
-		out.text, out.why = "answered "+said+", which does not confirm that it accepted the events", alert.CauseLAMFailure
+		out.text, out.why = "returned "+said+", which does not confirm that it accepted the events", alert.CauseLAMFailure
 	case out.label == labelWrongPath && !out.page && out.why == alert.CauseLAMPath:
 		out.text = "accepts nothing at this path (" + said + ")"
 	case out.label == labelWrongPath && out.page:

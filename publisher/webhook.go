@@ -148,7 +148,7 @@ func (s *headers) Judge(a Answer) Judgement {
 	case a.Page:
 		return Judgement{What: "returns a web page instead of a confirmation", Why: alert.CauseNoReceipt}
 	case a.Denial != "":
-		return Judgement{What: "answers " + a.Denial, Why: alert.CauseNoReceipt}
+		return Judgement{What: "returns " + a.Denial, Why: alert.CauseNoReceipt}
 	}
 	return Judgement{Accepted: true}
 }

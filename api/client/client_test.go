@@ -47,11 +47,12 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		{"a stranger's", func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusBadGateway)
 			w.Write([]byte("<html>Bad Gateway"))
-		}, 502, "answers 502 Bad Gateway", "check the address"},
-		{"a login page", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("<html>Log in")) }, 200, "does not respond like a scomconnector node", "check the address"},
+		}, 502, "returned 502 Bad Gateway", "check the address"},
+		{"a login page", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("<html>Log in")) }, 200, "does not respond like a scomconnector node",
+			"check the address"},
 		{"a redirect", func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "http://127.0.0.1:1/", http.StatusFound)
-		}, 302, "answers 302 Found", "check the address"},
+		}, 302, "returned 302 Found", "check the address"},
 		{"a flood", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(strings.Repeat(" ", most+1))) }, 200, "larger than", "check the address"},
 		{"a cut answer", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "100")

@@ -8,13 +8,18 @@ import (
 func TestTheNextTryInWords(t *testing.T) {
 	now := time.Date(2026, 1, 2, 2, 12, 7, 0, time.UTC)
 	for want, n := range map[string]NextTry{
-		"lam1 is tried again at {02:14:40}, in 2 min 33 s (try 9; at once when its port answers again).": {What: TryLAM, Name: "lam1", At: now.Add(153 * time.Second), Try: 9, Watched: true},
-		"lam1 is tried again at {02:12:19}, in 12 s (try 2).":                                            {What: TryLAM, Name: "lam1", At: now.Add(12 * time.Second), Try: 2},
-		"lam1 is tried again at {02:12:06}, in 0 s (try 2).":                                             {What: TryLAM, Name: "lam1", At: now.Add(-time.Second), Try: 2},
-		"lam1 is being tried now.":                                                                       {What: TryLAM, Name: "lam1", Try: 2},
-		"scom1 is asked again at {02:14:40}, in 2 min 33 s.":                                             {What: TrySCOM, Name: "scom1", At: now.Add(153 * time.Second), Try: 9},
-		"scom1 is being asked now.":                                                                      {What: TrySCOM, Name: "scom1"},
-		`The next log-on of CONTOSO\svc-moogsoft is at {02:41:07}, in 29 min, so that the account is not locked. A new password is tried at once.`: {What: TrySCOM, Name: "scom1", At: now.Add(29 * time.Minute), Account: `CONTOSO\svc-moogsoft`},
+		"lam1 will be retried at {02:14:40}, in 2 min 33 s (attempt 9; sooner if its port becomes reachable).": {What: TryLAM, Name: "lam1",
+			At: now.Add(153 * time.Second), Try: 9, Watched: true},
+		"lam1 will be retried at {02:12:19}, in 12 s (attempt 2).": {What: TryLAM, Name: "lam1",
+			At: now.Add(12 * time.Second), Try: 2},
+		"lam1 will be retried at {02:12:06}, in 0 s (attempt 2).": {What: TryLAM, Name: "lam1",
+			At: now.Add(-time.Second), Try: 2},
+		"lam1 is being retried now.": {What: TryLAM, Name: "lam1", Try: 2},
+		"scom1 will be polled again at {02:14:40}, in 2 min 33 s.": {What: TrySCOM, Name: "scom1",
+			At: now.Add(153 * time.Second), Try: 9},
+		"scom1 is being polled now.": {What: TrySCOM, Name: "scom1"},
+		`The next logon of CONTOSO\svc-moogsoft is at {02:41:07}, in 29 min, to avoid a lockout. A new password is used at once.`: {What: TrySCOM, Name: "scom1",
+			At: now.Add(29 * time.Minute), Account: `CONTOSO\svc-moogsoft`},
 	} {
 		got, after := n.Words(now)
 		if !n.At.IsZero() {

@@ -37,8 +37,8 @@ func (s Survey) Findings() (findings []Finding, working []string) {
 			add(e.URL, false, "it reports: %s", e.Alarm)
 		}
 		if e.Large() {
-			add(e.URL, false, "its database size is %s, and it accepts no writes once it reaches its quota (%s): "+
-				"compact and defragment it", human.Size(e.SizeBytes), e.Quota())
+			add(e.URL, false, "its database size is %s, and it accepts no writes once it reaches its quota (%s): compact and defragment it", human.Size(e.SizeBytes),
+				e.Quota())
 		}
 	}
 	if !s.Works() {

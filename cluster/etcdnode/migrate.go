@@ -67,8 +67,8 @@ func Export(ctx context.Context, cfg Config, log hclog.Logger) (Copy, error) {
 	case c.Format > format:
 		return Copy{}, errors.New("the keys in etcd were written by a newer scomconnector: use that version")
 	case r.later != "":
-		return Copy{}, fmt.Errorf("the key %s%s belongs to a newer scomconnector: use that version, "+
-			"or delete the key if another program wrote it", cfg.Prefix, r.later)
+		return Copy{}, fmt.Errorf("the key %s%s belongs to a newer scomconnector: use that version, or delete the key if another program wrote it", cfg.Prefix,
+			r.later)
 	case cfg.foreign(c.Members):
 		return Copy{}, fmt.Errorf("the keys that begin with %s belong to another cluster, whose members are %v", cfg.Prefix, c.Members)
 	case k.leader != nil:
@@ -101,8 +101,8 @@ func Import(ctx context.Context, cfg Config, log hclog.Logger, st *state.State, 
 	if id, err := loadIdentity(cfg.DataDir, cfg.NodeID); err != nil {
 		return err
 	} else if id.ClusterID != "" && id.ClusterID != st.ClusterID() {
-		return fmt.Errorf("this node belonged to another cluster on etcd, and would not join this one: "+
-			"delete %s on every node that has one", identityPath(cfg.DataDir))
+		return fmt.Errorf("this node belonged to another cluster on etcd, and would not join this one: delete %s on every node that has one",
+			identityPath(cfg.DataDir))
 	}
 	out, err := awaitNoLeader(ctx, cfg, kv)
 	if err != nil {
@@ -139,8 +139,8 @@ func awaitNoLeader(ctx context.Context, cfg Config, kv kv) (outcome, error) {
 }
 
 func (c Config) stillLed(leader *keyValue) error {
-	return fmt.Errorf("%s holds the leader's lease: stop all nodes; if none is running, "+
-		"wait %v for the lease to expire", decodeValue[leaderValue](leader).Node, max(c.TTL, importTTL))
+	return fmt.Errorf("%s holds the leader's lease: stop all nodes; if none is running, wait %v for the lease to expire",
+		decodeValue[leaderValue](leader).Node, max(c.TTL, importTTL))
 }
 
 // connectEtcd returns the way to the etcd for a process that takes no part in the cluster.

@@ -92,19 +92,19 @@ func (f *follower) restore(ctx context.Context, rev int64, clusterID string, see
 	f.older = true
 	f.mu.Unlock()
 	if f.depose(errOtherHistory) { // the leader's key may be in the backup, with its lease, and the term go on
-		return &trouble{text: "etcd has gone back to an older state; this node ends its term, to write back what is newer", advice: waitForIt}
+		return &trouble{text: "etcd has reverted to an older state; this node ends its term, to write back what is newer", advice: waitForIt}
 	}
 	own := int64(0)
 	switch by := decodeValue[leaderValue](seen.leader); {
 	case !f.mayWriteBack():
-		return f.waitToWriteBack("etcd has gone back to an older state")
+		return f.waitToWriteBack("etcd has reverted to an older state")
 	case seen.leader != nil && by.Process == f.process:
 		own = seen.leader.Lease
 	case seen.leader != nil:
-		return &trouble{text: "etcd has gone back to an older state, and to the lease that " + by.Node + " held then; waiting for it to expire before " +
-			"writing back the newer state", advice: waitForIt}
+		return &trouble{text: "etcd has reverted to an older state, and to the lease that " + by.Node + " held then; " +
+			"waiting for it to expire before writing back the newer state", advice: waitForIt}
 	}
-	f.log.Error("etcd has gone back to an older state, as after a restore from a backup; writing back what this node has; "+
+	f.log.Error("etcd has reverted to an older state, as after a restore from a backup; writing back what this node has; "+
 		"close requests that no running node has seen may be lost", "revision", rev, "seen", f.highestRevision())
 	return f.writeBack(ctx, seen.cluster, own)
 }

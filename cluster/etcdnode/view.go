@@ -93,11 +93,11 @@ func (n *Node) waiting(k keys, leader string, gone bool) (string, cluster.Advice
 	case n.copy.usesOurName(held):
 		return "the leader's lease of this node's previous process has not expired", passing("it expires within %v", held.ttl(n.cfg.TTL))
 	case gone:
-		return "the process of " + held.Node + " that was the leader has stopped, and its lease has not expired", passing("a new leader is elected "+
-			"within %v", held.ttl(n.cfg.TTL))
+		return "the process of " + held.Node + " that was the leader has stopped, and its lease has not expired", passing("a new leader is elected within %v",
+			held.ttl(n.cfg.TTL))
 	case k.leader == nil && n.copy.mayStillLead(k.vacated):
-		return "the leader's key was deleted early, and that leader may continue until its lease expires", passing("a new leader is elected after "+
-			"%v at most", k.vacated.by.ttl(n.cfg.TTL))
+		return "the leader's key was deleted early, and that leader may continue until its lease expires", passing("a new leader is elected after %v at most",
+			k.vacated.by.ttl(n.cfg.TTL))
 	case leader == "" && n.contact.lapsed():
 		return n.contact.silent(), cluster.Advice{Impasse: cluster.ImpasseEtcdUnusable}
 	case leader == "":

@@ -160,7 +160,7 @@ func (p *Port) ask(ctx context.Context, kind byte, nodeID string, raw *trackedCo
 		return nil, Greeting{}, err
 	}
 	if r.Greeting.NodeID != nodeID {
-		return nil, Greeting{}, fmt.Errorf("%q answers at its address", r.Greeting.NodeID)
+		return nil, Greeting{}, fmt.Errorf("%q responds at its address", r.Greeting.NodeID)
 	}
 	if r.Refusal != "" {
 		return nil, r.Greeting, &refusedError{nodeID, r.Refusal}

@@ -26,7 +26,7 @@ const (
 	authorityKeyNote = "KEEP THIS SECRET, and off the nodes: the key of the CA that signs the certificates of this cluster's nodes.\n" +
 		"Anyone who has it can join the cluster, read and change all that the nodes share, and stop the alerts.\n" +
 		"Only \"scomconnector members add\", \"cert issue\" and \"cert renew\" need it.\n"
-	nodeCertNote = `The certificate of node %s for its connections to the other nodes, until %s. This file is no secret.
+	nodeCertNote = `The certificate of node %s for its connections to the other nodes, until %s. This file is not secret.
 It names %s. "scomconnector cert renew" makes the next one, for the same key.
 `
 	nodeKeyNote = `KEEP THIS SECRET: the key of node %s for its connections to the other nodes. Anyone who has it can act as this node.

@@ -131,7 +131,8 @@ func TestNoCertificateOutlivesItsAuthority(t *testing.T) {
 	if err != nil || !n.Ends.Equal(a.Ends()) {
 		t.Errorf("in the last years it ends %v, want %v; %v", n.Ends, a.Ends(), err)
 	}
-	if _, err := a.Issue("primary", "", start.AddDate(10, 0, 1)); err == nil || !strings.Contains(err.Error(), "the CA certificate expired on 2036-01-02: create a new one") {
+	if _, err := a.Issue("primary", "", start.AddDate(10, 0, 1)); err == nil ||
+		!strings.Contains(err.Error(), "the CA certificate expired on 2036-01-02: create a new one") {
 		t.Errorf("after its end: got %v", err)
 	}
 }
@@ -144,10 +145,11 @@ func TestFilesSayWhatTheyAre(t *testing.T) {
 	node := issue(t, a, "primary", "scomc1", start)
 	for path, want := range map[string]string{
 		filepath.Join(dir, AuthorityKey):   "KEEP THIS SECRET, and off the nodes",
-		filepath.Join(dir, AuthorityCert):  "until 2036-01-02. This file is no secret",
-		filepath.Join(node, AuthorityCert): "until 2036-01-02. This file is no secret",
+		filepath.Join(dir, AuthorityCert):  "until 2036-01-02. This file is not secret",
+		filepath.Join(node, AuthorityCert): "until 2036-01-02. This file is not secret",
 		filepath.Join(node, NodeKey):       "KEEP THIS SECRET: the key of node primary",
-		filepath.Join(node, NodeCert):      "certificate of node primary for its connections to the other nodes, until 2028-01-02. This file is no secret.\nIt names primary, scomc1.",
+		filepath.Join(node, NodeCert): "certificate of node primary for its connections to the other nodes, " +
+			"until 2028-01-02. This file is not secret.\nIt names primary, scomc1.",
 	} {
 		text, err := os.ReadFile(path)
 		if err != nil || !strings.Contains(string(text), want) {
@@ -233,7 +235,7 @@ func TestShow(t *testing.T) {
 		start.AddDate(0, 0, -3):       "not valid yet",
 		start.AddDate(2, 0, 1):        "expired",
 		start.AddDate(2, 0, -1):       "24 hours left",
-		start.Add(time.Second):        "scomconnector nodes, 2026-01-02: an authority\n  valid      2026-01-01 to 2036-01-02, 365",
+		start.Add(time.Second):        "scomconnector nodes, 2026-01-02: a CA certificate\n  valid      2026-01-01 to 2036-01-02, 365",
 		start.AddDate(0, 0, 1).UTC():  "\n  SHA-256    ",
 		start.AddDate(0, 0, 2).UTC():  "\n  serial     ",
 		start.AddDate(1, 11, 0).UTC(): " 31 days left",

@@ -133,12 +133,11 @@ const makeAlike = "set the same in node.json of each node, and restart those tha
 func (c *contacts) compare(g greeting) {
 	var what []string
 	if c.pair != nil && g.PairTakeover != "" && g.PairTakeover != c.cfg.PairTakeover {
-		what = append(what, fmt.Sprintf("PairTakeover is %s here and %s on %s, "+
-			"so both could become leader if they lose contact", c.cfg.PairTakeover, g.PairTakeover, g.NodeID))
+		what = append(what,
+			fmt.Sprintf("PairTakeover is %s here and %s on %s, so both could become leader if they lose contact", c.cfg.PairTakeover, g.PairTakeover, g.NodeID))
 	}
 	if g.Timing != "" && g.Timing != c.cfg.Timing {
-		what = append(what, fmt.Sprintf("Timing is %s here and %s on %s, "+
-			"so one may be elected before the other has stepped down", c.cfg.Timing, g.Timing, g.NodeID))
+		what = append(what, fmt.Sprintf("Timing is %s here and %s on %s, so one may be elected before the other has stepped down", c.cfg.Timing, g.Timing, g.NodeID))
 	}
 	text := strings.Join(what, "; ")
 	if text != "" {
@@ -149,8 +148,8 @@ func (c *contacts) compare(g greeting) {
 	case text == "":
 		c.log.Info("a member has the same settings again", "member", g.NodeID)
 	default:
-		c.log.Error("a member has different values for settings that must be the same on "+
-			"all nodes", "member", g.NodeID, "what", strings.Join(what, "; "), "do", makeAlike)
+		c.log.Error("a member has different values for settings that must be the same on all nodes", "member", g.NodeID, "what", strings.Join(what, "; "), "do",
+			makeAlike)
 	}
 }
 

@@ -63,7 +63,8 @@ func ledOnce(t *testing.T, cfg raftnode.Config) (token state.Token) {
 func TestImportedStateIsLedInAHigherEpochAndReadBack(t *testing.T) {
 	t.Parallel()
 	cfg, st := imported(t)
-	if err := raftnode.Export(cfg, hclog.NewNullLogger(), func(folder.Copy) error { return nil }); err == nil || !strings.Contains(err.Error(), "wait until it is the leader") {
+	if err := raftnode.Export(cfg, hclog.NewNullLogger(), func(folder.Copy) error { return nil }); err == nil ||
+		!strings.Contains(err.Error(), "wait until it is the leader") {
 		t.Errorf("before the first term: got %v", err)
 	}
 	token := ledOnce(t, cfg)

@@ -184,8 +184,8 @@ func (t *term) goOnAlone(ctx context.Context, p *remote, lost string) (err error
 	next := state.Epoch{Number: t.state.Token().Epoch.Number + 1, Node: t.cfg.NodeID}
 	if t.takeover.claims != nil {
 		if err := t.takeover.claim(ctx, next.Number, t.pair.share); err != nil {
-			t.log.Error("no longer leader: the other node is lost, "+
-				"and this node did not get the claim to continue alone", "member", p.NodeID, "lost", lost, "error", err)
+			t.log.Error("no longer leader: the other node is lost, and this node did not get the claim to continue alone", "member", p.NodeID, "lost", lost, "error",
+				err)
 			t.drop("the claim was not won")
 			return errClaimLost
 		}

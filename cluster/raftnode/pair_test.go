@@ -361,7 +361,7 @@ func TestNodeThatFormedTheClusterAsksBeforeItLeadsAgain(t *testing.T) {
 		b.Jump("primary", time.Hour) // its term ends
 		c.Eventually(5*time.Second, "the term ends", func() bool { return !c.Node("primary").View().Leading })
 		leadsNot(t, c, "primary", "again beside the node whose claim stands")
-		if got := c.Node("primary").View().Waiting; !strings.Contains(got, "secondary has claimed") {
+		if got := c.Node("primary").View().Waiting; !strings.Contains(got, "secondary holds the claim") {
 			t.Errorf("it waits for %q", got)
 		}
 		c.Heal("primary")

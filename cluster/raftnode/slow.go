@@ -124,8 +124,8 @@ func (s *slowness) now(at time.Time) cluster.Slowness {
 		do = append(do, `or set Timing to "relaxed" in every node.json and restart one node at a time`)
 	}
 	return cluster.Slowness{
-		Text: fmt.Sprintf("is too slow for Timing %s: within %d minutes %s. "+
-			"This can cause needless failovers", s.timing, int(slowWithin/time.Minute), strings.Join(what, ", and ")),
+		Text: fmt.Sprintf("is too slow for Timing %s: within %d minutes %s. This can cause needless failovers", s.timing, int(slowWithin/time.Minute),
+			strings.Join(what, ", and ")),
 		Do: strings.Join(do, "; "),
 	}
 }

@@ -262,8 +262,8 @@ func (n *Node) reason(before string) cluster.Reason {
 	case before == n.cfg.NodeID && left.IsZero():
 		return cluster.Reason{Cause: cluster.CauseElected, Text: n.cfg.NodeID + " was started again, and elected again"}
 	case before == n.cfg.NodeID:
-		return cluster.Reason{Cause: cluster.CauseElected, Text: fmt.Sprintf("%s was elected again, "+
-			"%v after it was paused or lost the majority", n.cfg.NodeID, since(left))}
+		return cluster.Reason{Cause: cluster.CauseElected,
+			Text: fmt.Sprintf("%s was elected again, %v after it was paused or lost the majority", n.cfg.NodeID, since(left))}
 	case p != nil && p.Now().Reached():
 		return cluster.Reason{Cause: cluster.CauseLost, Text: before + " was restarted or lost its leadership"}
 	}

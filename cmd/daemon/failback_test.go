@@ -60,7 +60,7 @@ func TestFailbackWaitsForAPrimaryThatIsWell(t *testing.T) {
 		"manual":                {settings: `"Failback": "manual",`, held: "Failback is manual: scomconnector transfer --to primary"},
 		"in maintenance":        {before: func(c *fakeCluster) { c.apply(state.SetMaintenance{Node: "primary", On: true}) }, held: "primary is in maintenance"},
 		"without a vote":        {before: edit("primary", func(m *cluster.MemberView) { m.Suffrage = "nonvoter" }), held: "no vote yet"},
-		"out of contact":        {before: away, held: "out of contact (timeout)"},
+		"out of contact":        {before: away, held: "unreachable (timeout)"},
 		"behind":                {before: edit("secondary", func(m *cluster.MemberView) { m.Applied = 9 }), held: "applied entry 0 of 9"},
 		"unable to work":        {before: unable, held: "cannot reach SCOM"},
 		"nothing committed":     {before: func(c *fakeCluster) { c.view.Stall.Text = "etcd takes no writes" }, held: "etcd takes no writes"},

@@ -43,19 +43,22 @@ func TestOrdersAreRefusedWithWhatToDo(t *testing.T) {
 		forced  bool // it is done with force
 		noForce bool // force has nothing to do with it
 	}{
-		"maintenance of the only node":               {1, nil, enter, api.ErrUnfit, "one node", "nothing is lost", false, false},
-		"maintenance, sibling away":                  {2, away, enter, api.ErrUnfit, "secondary is unreachable (i/o timeout)", "the page /maintenance of secondary", false, false},
-		"maintenance, sibling away, witness":         {3, away, enter, api.ErrUnfit, "unreachable", "nothing is lost", false, false},
-		"maintenance, sibling without vote":          {3, noVote, enter, api.ErrUnfit, "has no vote yet", "wait", false, false},
-		"maintenance of both":                        {3, flagged, enter, api.ErrUnfit, "even with force", "maintenance leave secondary", false, false},
-		"maintenance, sibling cannot work":           {3, unable, enter, api.ErrUnfit, "secondary cannot reach SCOM", "force", true, false},
-		"maintenance, sibling says nothing":          {3, silent, enter, api.ErrUnfit, "it hangs", "force", true, false},
-		"maintenance of the witness":                 {3, nil, v1.MaintenanceOrder{Node: "witness", Action: "enter"}, api.ErrUnfit, "cannot become leader", "name the Primary", false, false},
-		"maintenance of nobody":                      {3, nil, v1.MaintenanceOrder{Node: "other", Action: "enter"}, api.ErrNotFound, "other", "", false, false},
-		"maintenance without a leader":               {3, leaderless, enter, api.ErrNoLeader, "", "takeover", false, false},
-		"transfer without a leader":                  {3, leaderless, v1.TransferOrder{}, api.ErrNoLeader, "", "takeover", false, false},
-		"transfer of the only node":                  {1, nil, v1.TransferOrder{}, api.ErrUnfit, "one node", "add a Secondary", false, false},
-		"transfer to the witness":                    {3, nil, v1.TransferOrder{To: "witness"}, api.ErrUnfit, "cannot become leader", "name the Primary", false, false},
+		"maintenance of the only node": {1, nil, enter, api.ErrUnfit, "one node", "nothing is lost", false, false},
+		"maintenance, sibling away": {2, away, enter, api.ErrUnfit, "secondary is unreachable (i/o timeout)",
+			"the page /maintenance of secondary", false, false},
+		"maintenance, sibling away, witness": {3, away, enter, api.ErrUnfit, "unreachable", "nothing is lost", false, false},
+		"maintenance, sibling without vote":  {3, noVote, enter, api.ErrUnfit, "has no vote yet", "wait", false, false},
+		"maintenance of both":                {3, flagged, enter, api.ErrUnfit, "even with force", "maintenance leave secondary", false, false},
+		"maintenance, sibling cannot work":   {3, unable, enter, api.ErrUnfit, "secondary cannot reach SCOM", "force", true, false},
+		"maintenance, sibling says nothing":  {3, silent, enter, api.ErrUnfit, "it hangs", "force", true, false},
+		"maintenance of the witness": {3, nil, v1.MaintenanceOrder{Node: "witness", Action: "enter"}, api.ErrUnfit, "cannot become leader",
+			"name the Primary", false, false},
+		"maintenance of nobody":        {3, nil, v1.MaintenanceOrder{Node: "other", Action: "enter"}, api.ErrNotFound, "other", "", false, false},
+		"maintenance without a leader": {3, leaderless, enter, api.ErrNoLeader, "", "takeover", false, false},
+		"transfer without a leader":    {3, leaderless, v1.TransferOrder{}, api.ErrNoLeader, "", "takeover", false, false},
+		"transfer of the only node":    {1, nil, v1.TransferOrder{}, api.ErrUnfit, "one node", "add a Secondary", false, false},
+		"transfer to the witness": {3, nil, v1.TransferOrder{To: "witness"}, api.ErrUnfit, "cannot become leader", "name the Primary", false,
+			false},
 		"transfer to nobody":                         {3, nil, v1.TransferOrder{To: "other"}, api.ErrNotFound, "other", "", false, false},
 		"transfer to one in maintenance":             {3, flagged, v1.TransferOrder{}, api.ErrUnfit, "in maintenance", "maintenance leave secondary", false, false},
 		"transfer to one away":                       {3, away, v1.TransferOrder{}, api.ErrUnfit, "unreachable", "start secondary", false, false},
@@ -69,7 +72,8 @@ func TestOrdersAreRefusedWithWhatToDo(t *testing.T) {
 		}, v1.TransferOrder{}, api.ErrStalled, "etcd is full", "free it", false, false},
 		"takeover of a living leader":     {3, func(c *fakeCluster) { c.takeover = fmt.Errorf("%w: primary", cluster.ErrLeaderAlive) }, v1.TakeoverOrder{}, api.ErrLeaderAlive, "primary", "", false, true},
 		"takeover with something to lose": {3, func(c *fakeCluster) { c.takeover = fmt.Errorf("%w: the copy is old", cluster.ErrWarned) }, v1.TakeoverOrder{}, api.ErrWarned, "the copy is old", "", true, false},
-		"takeover by a witness":           {3, func(c *fakeCluster) { c.takeover = errors.New("a witness cannot become leader") }, v1.TakeoverOrder{}, api.ErrUnfit, "cannot become leader", "/maintenance", false, true},
+		"takeover by a witness": {3, func(c *fakeCluster) { c.takeover = errors.New("a witness cannot become leader") }, v1.TakeoverOrder{},
+			api.ErrUnfit, "cannot become leader", "/maintenance", false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, force := range []bool{false, true} {
@@ -209,7 +213,8 @@ func TestRemovingAMember(t *testing.T) {
 		t.Errorf("who is in the file: got %v", err)
 	}
 	o.Node.Coordination = "etcd"
-	if u, ok := errors.AsType[*api.Unfit](o.RemoveMember(t.Context(), "witness", "alice")); !ok || !strings.Contains(u.Hint, "with etcd there is nothing to remove") {
+	if u, ok := errors.AsType[*api.Unfit](o.RemoveMember(t.Context(), "witness", "alice")); !ok ||
+		!strings.Contains(u.Hint, "with etcd there is nothing to remove") {
 		t.Errorf("who is in the file, with an etcd: got %v", u)
 	}
 	f.takeover = nil

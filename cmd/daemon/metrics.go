@@ -28,7 +28,7 @@ var (
 	descCommitAge  = desc("commit_age_seconds", "Age of the newest command this node has applied; NaN without any since the start.")
 	descConfig     = desc("config_version", "Version of the cluster-wide settings in use.")
 	descParked     = desc("parked", "Entries that were rejected permanently and wait for an operator.")
-	descOldest     = desc("outbox_oldest_timestamp_seconds", "When the oldest close request that is not settled was accepted, as seconds since 1970; 0 without any.")
+	descOldest     = desc("outbox_oldest_timestamp_seconds", "When the oldest pending close request was accepted, as seconds since 1970; 0 without any.")
 	descVerdict    = desc("verdict", "1 for the level that the status page shows, 0 for the others.", "level")
 	descDisk       = desc("disk_free_bytes", "Free space for this process on the disk that holds DataDir; NaN if unknown.")
 	descOutbox     = desc("outbox_pending", "Accepted close requests not yet settled.")
@@ -36,8 +36,8 @@ var (
 	descCursor     = desc("cursor_timestamp_seconds", "SCOM's time up to which the pipeline has delivered, as seconds since 1970.", "pipeline")
 	descCertExpiry = desc("cert_expiry_timestamp_seconds", "When the first certificate in a file of this node or of its CA expires, "+
 		"as seconds since 1970; 0 where none is set up, NaN if the file cannot be read.", "certificate")
-	descLease = desc("lease_left_seconds", "Time until this node, the leader, steps down unless its lease in etcd is renewed; 0 otherwise, "+
-		"and with Coordination raft.")
+	descLease = desc("lease_left_seconds",
+		"Time until this node, the leader, steps down unless its lease in etcd is renewed; 0 otherwise, and with Coordination raft.")
 	descEtcdUp       = desc("etcd_endpoint_up", "1 while the endpoint of the etcd can be used. Only with Coordination etcd.", "endpoint")
 	descEtcdSize     = desc("etcd_database_bytes", "Size of the database of that member of the etcd. Only with Coordination etcd.", "endpoint")
 	handoverReasons  = []string{"transfer", "maintenance", "stop", "failback", "work", "witness"}

@@ -260,10 +260,10 @@ func TestTheAPIDoesNotStartWithoutItsFiles(t *testing.T) {
 	d.put("key", key)
 	at := func(name string) string { return filepath.Join(d.dir, name) }
 	for want, files := range map[string]settings.Tls{
-		"certificate of the API": {CertFile: at("none"), KeyFile: at("key")},
-		"needs Tls.CaFile":       {CertFile: at("crt"), KeyFile: at("key"), RequireClientCert: true},
-		"authority of the API's": {CertFile: at("crt"), KeyFile: at("key"), CaFile: at("none")},
-		"holds no certificate":   {CertFile: at("crt"), KeyFile: at("key"), CaFile: at("key")},
+		"certificate of the API":      {CertFile: at("none"), KeyFile: at("key")},
+		"needs Tls.CaFile":            {CertFile: at("crt"), KeyFile: at("key"), RequireClientCert: true},
+		"CA certificate of the API's": {CertFile: at("crt"), KeyFile: at("key"), CaFile: at("none")},
+		"holds no certificate":        {CertFile: at("crt"), KeyFile: at("key"), CaFile: at("key")},
 	} {
 		if _, err := serverTLS(files, hclog.NewNullLogger()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)

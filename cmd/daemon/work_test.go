@@ -151,9 +151,9 @@ func TestWhoMayTakeOverByItself(t *testing.T) {
 		"no settings":                     {all, "has no settings"},
 		"no SCOM":                         {map[string]*httptest.Server{"lam": scom}, "cannot reach SCOM"},
 		"no LAM":                          {map[string]*httptest.Server{"scom": console}, "cannot reach destination default"},
-		"the other one answers, with 500": {with("primary", page), "primary answers at http://primary:8085"},
-		"only its cluster port answers":   {with("primary:8086", secure), "primary answers at primary:8086"},
-		"the other one answers in TLS":    {with("primary", secure), "primary answers at http://primary:8085"},
+		"the other one answers, with 500": {with("primary", page), "primary responds at http://primary:8085"},
+		"only its cluster port answers":   {with("primary:8086", secure), "primary responds at primary:8086"},
+		"the other one answers in TLS":    {with("primary", secure), "primary responds at http://primary:8085"},
 	} {
 		stored := newFakeCluster(t, 2, "secondary", "primary")
 		if name != "no settings" {
@@ -181,7 +181,7 @@ func TestTakeoverIsRefusedWhileTheOtherPageSaysItLeads(t *testing.T) {
 			return (&net.Dialer{}).DialContext(ctx, network, page.Listener.Addr().String())
 		}).leadership
 		_, err := carryOut(t.Context(), o, nil, true)
-		if alive := code == http.StatusOK; (err != nil) != alive || alive && !strings.Contains(err.Error(), "primary answers") {
+		if alive := code == http.StatusOK; (err != nil) != alive || alive && !strings.Contains(err.Error(), "primary reports") {
 			t.Errorf("its page answers %d: got %v", code, err)
 		}
 		page.Close()

@@ -20,7 +20,7 @@ func TestFaultsInPlainWords(t *testing.T) {
 		kind Kind
 		text string
 	}{
-		{&net.DNSError{Name: "scom1"}, UnknownName, "cannot be found: the name scom1 is not known"},
+		{&net.DNSError{Name: "scom1"}, UnknownName, "cannot be found: the name scom1 does not resolve"},
 		{&net.OpError{Err: syscall.ECONNREFUSED}, Refused, "refuses connections"},
 		{syscall.Errno(10061), Refused, "refuses connections"}, // as Windows has it
 		{fmt.Errorf("post: %w", syscall.ECONNRESET), Other, ""},

@@ -168,8 +168,8 @@ func compileComputers(all []string) ([]computer, []error) {
 	for i, text := range all {
 		text = strings.TrimSpace(text)
 		if text == "" || strings.ContainsAny(text, `\/ ,;`) {
-			return nil, []error{&Fault{fmt.Sprintf("Computers[%d]", i), errors.New("is not a host name: give one name, without a domain and backslash; " +
-				"* may replace any part")}}
+			return nil, []error{&Fault{fmt.Sprintf("Computers[%d]", i),
+				errors.New("is not a host name: give one name, without a domain and backslash; * may replace any part")}}
 		}
 		x := "(?i)^" + strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") + "$"
 		out = append(out, computer{regexp.MustCompile(x), !strings.Contains(text, ".")})

@@ -65,7 +65,8 @@ func TestEventsOfOtherDestinationsAreShortened(t *testing.T) {
 
 func TestListedFieldsAreChecked(t *testing.T) {
 	for field, want := range map[string]string{
-		"a b": "is not a valid field name", "a..b": "is not a valid field name", "": "is not a valid field name", "payload": "cannot have a value, since payload.x is part of it",
+		"a b": "is not a valid field name", "a..b": "is not a valid field name", "": "is not a valid field name",
+		"payload": "cannot have a value, since payload.x is part of it",
 	} {
 		_, err := Compile(Config{Shape: Listed, Mapping: map[string]string{field: "id", "payload.x": "id"}})
 		if err == nil || !strings.Contains(err.Error(), want) {

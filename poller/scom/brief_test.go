@@ -27,27 +27,31 @@ func TestAFailureInAFewPlainWords(t *testing.T) {
 		return &rest.Failure{Cause: causeOf(err), Away: true, Unsent: true, Err: fmt.Errorf("no connection: %w", err)}
 	}
 	for want, f := range map[string]*rest.Failure{
-		"refuses connections":                                                     dial(syscall.ECONNREFUSED),
-		"refuses connections ":                                                    dial(os.NewSyscallError("connectex", syscall.Errno(10061))), // so Windows says it
-		"is unreachable: there is no route to it":                                 dial(syscall.EHOSTUNREACH),
-		"is unreachable: there is no route to it ":                                dial(os.NewSyscallError("connectex", syscall.Errno(10065))),
-		"is unreachable: there is no route to it  ":                               dial(os.NewSyscallError("connectex", syscall.Errno(10051))),
-		"cannot be found: the name scom1 is not known":                            dial(&net.DNSError{Err: "no such host", Name: "scom1", IsNotFound: true}),
-		"cannot be found: no DNS response for scom1":                              dial(&net.DNSError{Err: "i/o timeout", Name: "scom1", IsTimeout: true}),
-		"is unreachable":                                                          dial(errors.New("something odd")),
-		"dropped the connection":                                                  rest.Failf(alert.CauseUnreachable, "connection lost: %w", io.EOF),
-		"dropped the connection ":                                                 dial(os.NewSyscallError("wsarecv", syscall.Errno(10054))),
-		"hangs: no response within 10 s":                                          {Class: alert.FaultTimeout, Err: &rest.Timeout{Text: noAnswer, After: 10 * time.Second}},
-		"cannot be reached: no connection within 5 s":                             {Class: alert.FaultTimeout, Err: &rest.Timeout{Text: noConnection, After: 5 * time.Second}},
-		"hangs in the middle of its answer: no byte within 10 s":                  {Class: alert.FaultTimeout, Err: &rest.Timeout{Text: noByte, After: 10 * time.Second}},
+		"refuses connections":                              dial(syscall.ECONNREFUSED),
+		"refuses connections ":                             dial(os.NewSyscallError("connectex", syscall.Errno(10061))), // so Windows says it
+		"is unreachable: there is no route to it":          dial(syscall.EHOSTUNREACH),
+		"is unreachable: there is no route to it ":         dial(os.NewSyscallError("connectex", syscall.Errno(10065))),
+		"is unreachable: there is no route to it  ":        dial(os.NewSyscallError("connectex", syscall.Errno(10051))),
+		"cannot be found: the name scom1 does not resolve": dial(&net.DNSError{Err: "no such host", Name: "scom1", IsNotFound: true}),
+		"cannot be found: no DNS response for scom1":       dial(&net.DNSError{Err: "i/o timeout", Name: "scom1", IsTimeout: true}),
+		"is unreachable":                                   dial(errors.New("something odd")),
+		"dropped the connection":                           rest.Failf(alert.CauseUnreachable, "connection lost: %w", io.EOF),
+		"dropped the connection ":                          dial(os.NewSyscallError("wsarecv", syscall.Errno(10054))),
+		"timed out: no response within 10 s": {Class: alert.FaultTimeout,
+			Err: &rest.Timeout{Text: noAnswer, After: 10 * time.Second}},
+		"is unreachable: no connection within 5 s": {Class: alert.FaultTimeout,
+			Err: &rest.Timeout{Text: noConnection, After: 5 * time.Second}},
+		"timed out in the middle of its response: no data within 10 s": {Class: alert.FaultTimeout,
+			Err: &rest.Timeout{Text: noByte, After: 10 * time.Second}},
 		"presents a certificate that is not trusted here":                         dial(x509.UnknownAuthorityError{}),
 		"presents a certificate that is not for scom1":                            dial(x509.HostnameError{Certificate: &x509.Certificate{}, Host: "scom1"}),
 		"presents a certificate that is valid from 2025-01-01 to 2026-01-01 only": dial(x509.CertificateInvalidError{Cert: ended, Reason: x509.Expired}),
-		"shows a web page instead of SCOM's data":                                 {Err: rest.ErrHTML},
-		"answers 503 Service Unavailable":                                         refused(response{status: 503, header: http.Header{}}),
-		"answers 404 Not Found":                                                   refused(response{status: 404, header: http.Header{}}),
+		"returns a web page instead of SCOM's data":                               {Err: rest.ErrHTML},
+		"returns 503 Service Unavailable":                                         refused(response{status: 503, header: http.Header{}}),
+		"returns 404 Not Found":                                                   refused(response{status: 404, header: http.Header{}}),
 		"returns 440 Login Time-out":                                              refused(response{status: 440, header: http.Header{}}),
-		"refuses the query":                                                       {Class: alert.FaultCriteria, Err: errors.New("the console refused the query: HTTP 400")},
+		"rejects the query": {Class: alert.FaultCriteria,
+			Err: errors.New("the console refused the query: HTTP 400")},
 	} {
 		if got := brief(f); got != strings.TrimSpace(want) {
 			t.Errorf("got %q, want %q", got, want)

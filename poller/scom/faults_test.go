@@ -27,17 +27,21 @@ func TestFaultsOfASingleConsole(t *testing.T) {
 	}{
 		{"down", scomtest.Faults{Down: true}, alert.FaultTransport, alert.CauseUnreachable, "connection", 0},
 		{"hanging from the start", scomtest.Faults{Hang: true}, alert.FaultTimeout, alert.CauseSlow, "no response within 10 s", 10 * time.Second},
-		{"hanging at the log-on", scomtest.Faults{Hang: true, Path: "authenticate"}, alert.FaultTimeout, alert.CauseSlow, "no response within 10 s", 10 * time.Second},
+		{"hanging at the log-on", scomtest.Faults{Hang: true, Path: "authenticate"}, alert.FaultTimeout, alert.CauseSlow, "no response within 10 s",
+			10 * time.Second},
 		{"hanging at the rows", scomtest.Faults{Hang: true, Path: "data/alert"}, alert.FaultTimeout, alert.CauseSlow, "no response within 10 s", 10 * time.Second},
-		{"hanging after the head", scomtest.Faults{HangBody: true, Path: "data/alert"}, alert.FaultTimeout, alert.CauseSlow, "the response stopped: no data within 10 s", 10 * time.Second},
+		{"hanging after the head", scomtest.Faults{HangBody: true, Path: "data/alert"}, alert.FaultTimeout, alert.CauseSlow,
+			"the response stopped: no data within 10 s", 10 * time.Second},
 		{"503", scomtest.Faults{Status: 503}, alert.FaultTransport, alert.CauseServer, "HTTP 503 Service Unavailable", 0},
 		{"404", scomtest.Faults{Status: 404}, alert.FaultTransport, alert.CausePath, "is the path in the console's URL right", 0},
 		{"HTML", scomtest.Faults{HTML: true}, alert.FaultTransport, alert.CausePath, "got HTML instead of JSON", 0},
 		{"HTML instead of rows", scomtest.Faults{HTML: true, Path: "data/alert"}, alert.FaultTransport, alert.CausePath, "got HTML instead of JSON", 0},
-		{"redirect", scomtest.Faults{RedirectToLogin: true}, alert.FaultTransport, alert.CausePath, "HTTP 302: the console redirects to /operationsmanager/login.aspx", 0},
+		{"redirect", scomtest.Faults{RedirectToLogin: true}, alert.FaultTransport, alert.CausePath,
+			"HTTP 302: the console redirects to /operationsmanager/login.aspx", 0},
 		{"broken JSON", scomtest.Faults{BadJSON: true, Path: "data/alert"}, alert.FaultAnswer, alert.CauseAnswer, "broken JSON", 0},
 		{"cut", scomtest.Faults{CutAfter: 20000, Path: "data/alert"}, alert.FaultAnswer, alert.CauseAnswer, "the response was cut after 20000 bytes", 0},
-		{"cut as if whole", scomtest.Faults{CutAfter: 20000, CutCleanly: true, Path: "data/alert"}, alert.FaultAnswer, alert.CauseAnswer, "the response was cut after 20000 bytes", 0},
+		{"cut as if whole", scomtest.Faults{CutAfter: 20000, CutCleanly: true, Path: "data/alert"}, alert.FaultAnswer, alert.CauseAnswer,
+			"the response was cut after 20000 bytes", 0},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

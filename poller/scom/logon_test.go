@@ -65,7 +65,7 @@ func TestWrongPasswordCostsOneBadLogOnThenMinutes(t *testing.T) {
 			if left := 5*time.Minute - time.Since(start); !f.All || f.RetryAfter != left {
 				t.Fatalf("got %+v, want one for all consoles to retry after %v", f, left)
 			}
-			if !strings.Contains(f.Error(), `log-on of CONTOSO\svc-moogsoft was refused (HTTP 401 Unauthorized: The user name or password is incorrect.)`) {
+			if !strings.Contains(f.Error(), `authentication failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized: The user name or password is incorrect.)`) {
 				t.Fatalf("got %v", f)
 			}
 			time.Sleep(2 * time.Second)

@@ -262,8 +262,8 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 		return nil, &rest.Failure{Class: alert.FaultTransport, Cause: alert.CausePath, Err: rest.ErrHTML}
 	case !s.has(rest.CookieSession):
 		c.account.Accept(ctx)
-		return nil, rest.Failf(alert.CauseAnswer, "logon: the console accepted it but sent no %s cookie: "+
-			"is there a proxy in between that removes it?", rest.CookieSession)
+		return nil, rest.Failf(alert.CauseAnswer, "logon: the console accepted it but sent no %s cookie: is there a proxy in between that removes it?",
+			rest.CookieSession)
 	}
 	c.account.Accept(ctx)
 	c.sessions.remember(s)
@@ -301,7 +301,7 @@ func (c *console) logOnFailed(a response, cause alert.Cause) *rest.Failure {
 	case alert.CauseService:
 		f.Plain = "cannot reach SCOM's own service or database"
 	case alert.CauseMayNotRead:
-		f.Class, f.Plain = alert.FaultAuth, "refuses "+c.account.Name
+		f.Class, f.Plain = alert.FaultAuth, "denies access to "+c.account.Name
 	case alert.CauseDelegation:
 		f.Class, f.Plain = alert.FaultAuth, "accepts the account, but SCOM behind it does not"
 		f.Err = fmt.Errorf("logon: %s", c.logOnReason(a))

@@ -119,7 +119,7 @@ func TestWrongPasswordOnTheConnectionCostsOneBadLogOn(t *testing.T) {
 					if left := 5*time.Minute - time.Since(start); !f.All || f.RetryAfter != left {
 						t.Fatalf("got %+v, want one for all consoles to retry after %v", f, left)
 					}
-					if !strings.Contains(f.Error(), `log-on of CONTOSO\svc-moogsoft was refused (HTTP 401 Unauthorized at the end of the handshake)`) {
+					if !strings.Contains(f.Error(), `authentication failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized at the end of the handshake)`) {
 						t.Fatalf("got %v", f)
 					}
 					for i := range w.consoles {

@@ -142,8 +142,8 @@ func (s Settlement) label() string {
 // NewMetrics registers the series, all at zero. With a nil reg they are counted, but not exported.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{settled: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "scomconnector_outbox_settled_total", Help: "Settled close requests: SCOM has carried it out, already had that state, " +
-			"does not know the alert, or rejects it permanently."}, []string{"outcome"})}
+		Name: "scomconnector_outbox_settled_total",
+		Help: "Settled close requests: SCOM has carried it out, already had that state, does not know the alert, or rejects it permanently."}, []string{"outcome"})}
 	for _, o := range outcomeNames {
 		m.settled.WithLabelValues(o)
 	}

@@ -251,8 +251,9 @@ func TestRealWrongPassword(t *testing.T) {
 		bad     func() int
 		says    string
 	}{
-		"NTLM":     {w.windows("ntlm", true), w.apache.badLogOns, "log-on of SCOM\\alice was refused (HTTP 401 Unauthorized at the end of the handshake)"},
-		"Kerberos": {w.kerberos("krb", true), w.realm.badLogOns, "log-on of alice@scom.test was refused (SCOM.TEST: wrong password or key (KDC_ERR_PREAUTH_FAILED))"},
+		"NTLM": {w.windows("ntlm", true), w.apache.badLogOns, "authentication failed for SCOM\\alice (HTTP 401 Unauthorized at the end of the handshake)"},
+		"Kerberos": {w.kerberos("krb", true), w.realm.badLogOns,
+			"authentication failed for alice@scom.test (SCOM.TEST: wrong password or key (KDC_ERR_PREAUTH_FAILED))"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.console.Password = "wrong"

@@ -56,7 +56,8 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 	node.Start()
 	id := p.Group.Raise(scomtest.Alert{Name: "disk full", Severity: scomtest.Error, PrincipalName: "sql07.contoso.com"})
 	rig.Await(t, "all have it", time.Minute, func() bool { return apex.IDs() == 1 && azure.IDs() == 1 && p.LAM.IDs() == 1 })
-	says(0, "doctor --probe-lam", "ok destination incidents event: it accepted a test event", "ok destination azure logon: it accepts requests: address, authentication and permissions are correct")
+	says(0, "doctor --probe-lam", "ok destination incidents event: it accepted a test event",
+		"ok destination azure logon: it accepts requests: address, authentication and permissions are correct")
 	recorded := func(text, want string) {
 		t.Helper()
 		rig.Await(t, "the record has "+text, time.Minute, func() bool { // it is written a moment later

@@ -182,8 +182,8 @@ func TestAFollowerThatCannotConnectToItsLeaderSaysWhy(t *testing.T) {
 		p := newFarPlant(t, withTiming(2, "relaxed"), 0)
 		leader, follower := p.Works(), p.Procs[1]
 		p.wan.closedFrom.Store(2)
-		isCutOff(follower, "n1.site.test:8086 does not answer")
-		if code, out := runCommand(leader, "transfer"); code == 0 || !strings.Contains(out, "n1.site.test:8086 does not answer") {
+		isCutOff(follower, "n1.site.test:8086 does not respond")
+		if code, out := runCommand(leader, "transfer"); code == 0 || !strings.Contains(out, "n1.site.test:8086 does not respond") {
 			t.Errorf("a transfer to it: exit code %d\n%s\nwant a refusal with the cause", code, out)
 		}
 		p.wan.closedFrom.Store(0)

@@ -217,7 +217,8 @@ func TestTransferAsksWhetherTheOtherNodeCanWork(t *testing.T) {
 				w.formed()
 				w.sever("secondary", link)
 				_, err := w.operator("primary").Transfer(context.Background(), v1.TransferOrder{})
-				if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != 409 || !strings.Contains(e.Message, "secondary cannot reach") || !strings.Contains(e.Hint, "force") {
+				if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != 409 || !strings.Contains(e.Message, "secondary cannot reach") ||
+					!strings.Contains(e.Hint, "force") {
 					t.Errorf("got %v, want 409 that says what secondary does not reach", err)
 				}
 				if w.leader() != "primary" {

@@ -52,9 +52,8 @@ func (w *Watch) Look(ctx context.Context) {
 		return
 	}
 	if w.fault == "" {
-		w.Log.Error("ClaimDir is unusable: if the other node fails now, "+
-			"there is no automatic "+
-			"failover", "error", err, "do", "mount the share of ClaimDir, and let this account write there; if ClaimDir is new in node.json, scomconnector service install lets the service do so")
+		w.Log.Error("ClaimDir is unusable: if the other node fails now, there is no automatic failover", "error", err,
+			"do", "mount the share of ClaimDir, and let this account write there; if ClaimDir is new in node.json, run scomconnector service install")
 	}
 	w.fault = fmt.Sprintf("ClaimDir is unusable: %v; if the other node fails now, there is no automatic failover", err)
 }

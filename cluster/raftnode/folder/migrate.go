@@ -40,8 +40,8 @@ func (f *Folder) Export() (Copy, error) {
 		return out, nil
 	}
 	if leader := c.State.Leader(); leader != f.opts.NodeID {
-		out.Doubts = append(out.Doubts, fmt.Sprintf("as far as this node knows, %s was the last leader and not %s: "+
-			"%s may have what is missing here", leader, f.opts.NodeID, leader))
+		out.Doubts = append(out.Doubts,
+			fmt.Sprintf("as far as this node knows, %s was the last leader and not %s: %s may have what is missing here", leader, f.opts.NodeID, leader))
 	}
 	if !id.Clean {
 		out.Doubts = append(out.Doubts, f.opts.NodeID+" was not shut down cleanly: another node may have been the leader after it")

@@ -38,7 +38,7 @@ func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
 	in.Pipelines = []health.Pipeline{{Title: s.titleOf, Status: poller.Status{Name: "alerts/default", SetAside: 1, Refused: []poller.RefusedAlert{{ID: id, LAM: "lam1", HTTPStatus: 403, Said: "rule 7", Since: time.Now()}}}}}
 	shown := health.New(time.Now()).Status(in).SetAside
 	if shown.Count != 1 || len(shown.Oldest) != 1 || shown.Oldest[0].Name != "Disk is full" || shown.Oldest[0].Host != "sql07" ||
-		shown.Oldest[0].Reason != "lam1 refuses it (HTTP 403 Forbidden)" {
+		shown.Oldest[0].Reason != "lam1 rejects it (HTTP 403 Forbidden)" {
 		t.Errorf("got %+v", shown)
 	}
 	lam.next = alert.Delivery{Verdicts: make([]alert.Verdict, 1), Err: &alert.Away{LAM: "lam1", ID: alert.ID{3}, Err: errors.New("HTTP 502"), Back: make(chan struct{})}}

@@ -68,8 +68,8 @@ func (c *Controller) Unfit(id string) error {
 	case !m.Candidate() && etcd:
 		return Refuse("fix the network between "+id+" and etcd"+anyway, "%s cannot reach etcd", id)
 	case !m.Candidate():
-		return Refuse("wait until it has a vote, which takes a few seconds once it is reachable"+anyway, "%s has no vote yet: it is new, "+
-			"or was unreachable and is catching up", id)
+		return Refuse("wait until it has a vote, which takes a few seconds once it is reachable"+anyway,
+			"%s has no vote yet: it is new, or was unreachable and is catching up", id)
 	}
 	return nil
 }
@@ -82,8 +82,8 @@ func (c *Controller) unable(ctx context.Context, id string) error {
 		return Refuse("retry, or use force if "+id+" is known to reach SCOM and a destination",
 			"%s did not respond to the readiness check: %w", id, err)
 	case theirs.Lacks() != "":
-		return Refuse("fix that, or use force: nothing is lost then, but nothing is delivered until it is fixed", "%s is not ready to "+
-			"deliver: %s", id, theirs.Lacks())
+		return Refuse("fix that, or use force: nothing is lost then, but nothing is delivered until it is fixed", "%s is not ready to deliver: %s", id,
+			theirs.Lacks())
 	}
 	return c.wrongPassword(ctx, id)
 }

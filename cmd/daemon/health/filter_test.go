@@ -154,7 +154,8 @@ func TestTheLogSaysHowManyAlertsAreHeldBack(t *testing.T) {
 		held := min(minute*3, 300)
 		l.note(begin.Add(time.Duration(minute)*time.Minute), log, []v1.Pipeline{{}, {Filter: v1.Filtered{Since: begin, Held: held, Passed: 7}}})
 	}
-	if got := out.String(); strings.Count(got, "\n") != 3 || !strings.HasPrefix(got, "[INFO]  alerts were filtered out: held=3 passed=7 since=2026-01-02T03:00:00Z\n") || !strings.Contains(got, "held=300 ") {
+	if got := out.String(); strings.Count(got, "\n") != 3 ||
+		!strings.HasPrefix(got, "[INFO]  alerts were filtered out: held=3 passed=7 since=2026-01-02T03:00:00Z\n") || !strings.Contains(got, "held=300 ") {
 		t.Errorf("got\n%s", got)
 	}
 }

@@ -45,8 +45,7 @@ func (l Leadership) Maintain(ctx context.Context, order v1.MaintenanceOrder, by 
 func (l Leadership) enter(ctx context.Context, m cluster.MemberView, order v1.MaintenanceOrder, by string) (v1.Leadership, error) {
 	others := l.workersWithout(m.NodeID)
 	if len(others) == 0 {
-		return v1.Leadership{}, failover.Refuse("stop it when you must: nothing is delivered until it runs again, and nothing is lost, "+
-			"since SCOM keeps the alerts",
+		return v1.Leadership{}, failover.Refuse("stop it when you must: nothing is delivered until it runs again, and nothing is lost, since SCOM keeps the alerts",
 			"this cluster has only one node that can be the leader, so no failover from %s is possible", m.NodeID)
 	}
 	for _, other := range others {
@@ -106,8 +105,8 @@ func (l Leadership) Transfer(ctx context.Context, order v1.TransferOrder, by str
 		others = l.workersWithout(v.Leader)
 	}
 	if len(others) == 0 {
-		return v1.Leadership{}, failover.Refuse("add a Secondary, so that delivery continues while this machine is down", "this cluster has only one node "+
-			"that can be the leader")
+		return v1.Leadership{}, failover.Refuse("add a Secondary, so that delivery continues while this machine is down",
+			"this cluster has only one node that can be the leader")
 	}
 	if order.To == v.Leader {
 		return l.now(), nil

@@ -174,8 +174,7 @@ func (a *Account) Begin(ctx context.Context, now time.Time) (err error) {
 	defer cancel()
 	refused, err := a.book.Begin(ctx, a.Name, a.secret, now, a.Pause(0))
 	if err != nil {
-		return &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseCluster, Unsent: true, Err: fmt.Errorf("the logon of %s is "+
-			"paused: %w", a.Name, err)}
+		return &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseCluster, Unsent: true, Err: fmt.Errorf("the logon of %s is paused: %w", a.Name, err)}
 	}
 	if refused.Number > 0 {
 		a.mu.Lock()

@@ -307,8 +307,8 @@ func kdcWords(err error) string {
 
 // explainKDC is a failure that says nothing about the account.
 func (t *tickets) explainKDC(err error) *rest.Failure {
-	f := &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseRealm, Away: true, Unsent: true, Err: fmt.Errorf("logon: "+
-		"no ticket from %s: %s", t.realm, t.to.Hide(rest.Clip(err.Error())))}
+	f := &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseRealm, Away: true, Unsent: true,
+		Err: fmt.Errorf("logon: no ticket from %s: %s", t.realm, t.to.Hide(rest.Clip(err.Error())))}
 	switch code := kdcError.FindString(err.Error()); code {
 	case "KDC_ERR_S_PRINCIPAL_UNKNOWN":
 		f = logOnFailure(alert.CauseServiceName, "the realm %s knows no service %s (%s): register it (setspn -S), "+

@@ -217,8 +217,8 @@ func (g *Gateway) open(id identity, c credentials, now time.Time) (*account, err
 	a := g.accounts[id]
 	if a == nil {
 		if len(g.accounts) >= maxAccounts {
-			return nil, logOnError{verdict: verdict{status: http.StatusServiceUnavailable, message: fmt.Sprintf("the SDK gateway serves %d "+
-				"accounts at most", maxAccounts)}}
+			return nil, logOnError{verdict: verdict{status: http.StatusServiceUnavailable,
+				message: fmt.Sprintf("the SDK gateway serves %d accounts at most", maxAccounts)}}
 		}
 		a = &account{name: c.name(), deserted: now, events: c.events}
 		g.accounts[id] = a
