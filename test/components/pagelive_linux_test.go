@@ -70,7 +70,7 @@ func TestThePageLives(t *testing.T) {
 			spoken := b.Spoken()
 			for role, want := range map[string]string{
 				"banner": "", "navigation": "", "search": "", "main": "", "contentinfo": "", "status": "",
-				"table": "", "columnheader": "State", "rowheader": "n2", "heading": "Members", "link": "Overview",
+				"table": "", "columnheader": "State", "rowheader": "n2", "heading": "Members", "region": "Members", "link": "Overview",
 			} {
 				names := spoken[role]
 				if len(names) == 0 || want != "" && !slices.ContainsFunc(names, func(s string) bool { return strings.Contains(s, want) }) {
@@ -98,6 +98,8 @@ func TestThePageLives(t *testing.T) {
 			}
 		}
 		b.Load(n1.URL+"/settings", 360)
+		var unfolded bool
+		b.Ask(`document.querySelector("details").open = true`, &unfolded)
 		// A line of code stays one line, which scrolls inside its block, and its indentation leaves room for it.
 		var lines, shown, indent float64
 		b.Ask(`document.querySelector("pre").textContent.trimEnd().split("\n").length`, &lines)
