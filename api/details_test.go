@@ -33,7 +33,7 @@ func TestFailingDestinationsComeFirstEachWithItsOwnDetails(t *testing.T) {
 
 func TestLinksBetweenPagesFindTheirAnchors(t *testing.T) {
 	s := broken()
-	s.Verdict.Cause = "LAM: server"
+	s.Verdict.Cause = "lam-server"
 	paths := append(slices.Clone(statusPages), "/help")
 	pages := map[string]string{}
 	for _, path := range paths {

@@ -9,7 +9,6 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/human"
-	"scomconnector/poller/wording"
 )
 
 // overview is the value of overview.html.
@@ -75,7 +74,7 @@ func (o overview) DestinationsTitle() string {
 func (o overview) Explanation() string { return cmp.Or(o.Verdict.Explanation, o.Verdict.Text) }
 
 // HelpURL leads to the cause on the Help page.
-func (o overview) HelpURL() string { return "/help#" + wording.Anchor(o.Verdict.Cause) }
+func (o overview) HelpURL() string { return "/help#" + o.Verdict.Cause }
 
 // retry is when SCOM, or a destination, is tried next.
 type retry struct{ What, Name, When, Sentence string }

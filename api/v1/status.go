@@ -70,7 +70,7 @@ type Verdict struct {
 	Text  string    `json:"text"`
 	Do    string    `json:"do"` // what to do; empty when there is nothing to do
 	Since time.Time `json:"since,omitzero"`
-	// Headline is a few words, and Explanation is Text without the level and Since. Cause names the entry of the Help page.
+	// Headline is a few words, and Explanation is Text without the level and Since. Cause is the anchor of its entry on the Help page.
 	// All three are empty from releases up to 8674215.
 	Headline    string `json:"headline,omitempty"`
 	Explanation string `json:"explanation,omitempty"`

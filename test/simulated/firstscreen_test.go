@@ -221,7 +221,9 @@ func checkFirstScreen(b *browser.Browser, s scene, path string, screen browser.S
 
 func takePictures(b *browser.Browser, s scene, path string, screen browser.Screen) {
 	if *readmePicture != "" && s.name == "healthy" && path == "/" && screen == browser.Laptop {
-		b.Shoot(*readmePicture, screen.Width, screen.Height)
+		var height int
+		b.Ask("document.body.offsetHeight", &height)
+		b.Shoot(*readmePicture, screen.Width, height)
 	}
 	if *screenshots == "" {
 		return

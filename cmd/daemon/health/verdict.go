@@ -70,7 +70,7 @@ func (m *Monitor) verdict(s *v1.Status, in judged) v1.Verdict {
 	since := m.remember(findings, worst)
 	return v1.Verdict{
 		Level: worst.level, Text: withOtherSide(sentence(worst, since), findings, worst), Do: worst.do, Since: since, Impasse: string(worst.impasse),
-		Headline: worst.headline, Explanation: paragraph(withOtherSide(worst.text, findings, worst), s), Cause: worst.topic,
+		Headline: worst.headline, Explanation: paragraph(withOtherSide(worst.text, findings, worst), s), Cause: wording.Anchor(worst.topic),
 	}
 }
 

@@ -152,11 +152,11 @@ func TestAStandbyShowsTheLeadersHeadlineAndCause(t *testing.T) {
 	}
 	r := leader.Report(s)
 	got := onStandby(r)
-	if got.Headline != s.Verdict.Headline || got.Cause != string(alert.CauseLAMPort) || !strings.Contains(got.Explanation, down.LAMBrief) {
+	if got.Headline != s.Verdict.Headline || got.Cause != wording.Anchor(alert.CauseLAMPort) || !strings.Contains(got.Explanation, down.LAMBrief) {
 		t.Errorf("got %+v, want the parts of %+v", got, s.Verdict)
 	}
 	r.Headline, r.Explanation, r.Topic = "", "", ""
-	if got := onStandby(r); got.Headline == "" || got.Cause != string(alert.CauseLeaderReports) || !strings.Contains(got.Explanation, down.LAMBrief) {
+	if got := onStandby(r); got.Headline == "" || got.Cause != wording.Anchor(alert.CauseLeaderReports) || !strings.Contains(got.Explanation, down.LAMBrief) {
 		t.Errorf("with an older leader: got %+v", got)
 	}
 }
