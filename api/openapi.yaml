@@ -2075,7 +2075,7 @@ components:
           description: The text without the level and the time
         cause:
           type: string
-          description: The name of the cause, as listed on the Help page. More causes may be added
+          description: The anchor of the cause on the Help page. More causes may be added
         impasse:
           type: string
           description: The kind of state while this node knows no leader that delivers, such as leader-lost or etcd-full. More kinds may be added

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -57,7 +58,8 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 		if cause := m.Found().Key.Cause; got.Level != c.level || cause != c.cause {
 			t.Errorf("%s: got %s %q, want %s %q", name, got.Level, cause, c.level, c.cause)
 		}
-		if got.Headline == "" || got.Explanation == "" || wording.Of(got.Cause).Name == "" || (got.Do == "") != (got.Level == v1.OK) {
+		onHelp := slices.ContainsFunc(wording.All(), func(r wording.Row) bool { return wording.Anchor(r.Name) == got.Cause })
+		if got.Headline == "" || got.Explanation == "" || !onHelp || (got.Do == "") != (got.Level == v1.OK) {
 			t.Errorf("%s: a part is missing in %+v", name, got)
 		}
 	}
