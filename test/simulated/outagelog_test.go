@@ -160,7 +160,7 @@ var outages = map[string]outage{
 		want: []string{
 			awayLine("primary", deliveringBut(explanation(alert.CauseMemberAway, wording.Facts{Node: "secondary"})), "secondary"),
 			overLine("primary", alert.CauseMemberAway, "secondary"),
-			"[WARN]  witness: " + explanation(alert.CauseLinkDown, wording.Facts{Node: "secondary"}) + ":" + anySaid,
+			"[WARN]  witness: " + explanation(alert.CauseLinkDown, wording.Facts{Node: "secondary"}) + anyText + ":" + anySaid,
 			overLine("witness", alert.CauseLinkDown, "secondary"),
 		},
 	},

@@ -53,7 +53,7 @@ func TestAParkedEventIsSentAgainThroughAnyNode(t *testing.T) {
 		id, entry := w.poison()
 		ctx := context.Background()
 		_, err := w.operator("witness").RetryParked(ctx, entry.Pipeline, entry.Key)
-		w.refusedWith(err, 409, "lam1 answers 400")
+		w.refusedWith(err, 409, "lam1 returned 400")
 		w.await("it stays, with the new time", time.Second, func() bool {
 			list := w.status("primary").Parked.Newest
 			return len(list) == 1 && list[0].At.After(entry.At)

@@ -85,7 +85,7 @@ func TestARefusedLogOnIsTriedByHand(t *testing.T) {
 		_, err := w.operator("witness").Try(context.Background(), v1.TryOrder{What: v1.TrySCOM})
 		w.refusedWith(err, 409, "with the same password. Many domains lock an account after 5.")
 		tried, err := w.operator("secondary").Try(context.Background(), v1.TryOrder{What: v1.TrySCOM, Unlocked: true})
-		if err != nil || tried.Works || !strings.Contains(tried.Text, "authentication failed") {
+		if err != nil || tried.Works || !strings.Contains(tried.Text, "rejects the logon") {
 			t.Errorf("while it is refused: got %+v, %v", tried, err)
 		}
 		if got := w.consoles[0].Counters().BadLogons - before; got != 1 {

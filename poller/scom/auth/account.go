@@ -381,7 +381,7 @@ func (a *Account) leftAlone(r Refused) *rest.Failure {
 		f.Err = fmt.Errorf("logon of %s: "+NoVerdict+" for the last two; the next retry is at %s, "+LeftAlone, a.Name, next.Format("15:04:05 UTC"))
 		return f
 	}
-	f.Plain = fmt.Sprintf("reports that authentication failed for %s (%s); next retry at %s", a.Name, r.Brief(), next.Format("15:04 UTC"))
+	f.Plain = fmt.Sprintf("rejects the logon of %s (%s); next retry %s", a.Name, r.Brief(), next.Format("15:04 UTC"))
 	f.Err = &RefusedError{RefusedAccount{a.Name, r}}
 	return f
 }
