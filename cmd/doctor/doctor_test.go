@@ -195,7 +195,7 @@ func TestWindowsMode(t *testing.T) {
 		bad                  int
 	}{
 		{"as it should be", "windows", "simulated", OK, "as Operator", 0},
-		{"wrong password", "windows", "wrong", Fail, "was refused", 1},
+		{"wrong password", "windows", "wrong", Fail, "authentication failed", 1},
 		{"settings say network", "network", "simulated", Fail, "requires Windows authentication", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -241,7 +241,7 @@ func TestABadPasswordIsTriedOnce(t *testing.T) {
 	if n := w.group.BadLogons(scomtest.DefaultAccount.User); n != 1 {
 		t.Errorf("%d bad log-ons, want 1", n)
 	}
-	w.must(r, "scom scom1 log-on", Fail, "refused")
+	w.must(r, "scom scom1 log-on", Fail, "authentication failed")
 	for i := range 3 {
 		w.must(r, fmt.Sprintf("scom scom%d log-on", i+2), NotTried, "would lock it")
 	}

@@ -157,8 +157,10 @@ func TestEtcdFaultsShowAtTheirHops(t *testing.T) {
 		{name: "lease", step: "lease", want: OK, says: "primary is the leader; its lease expires in 4s", fine: true},
 		{name: "a user", more: user, step: "{end} log-on", want: OK, says: "as scom", fine: true},
 
-		{name: "wrong password", more: user, fault: func(s *etcdSim) { s.logOn = rpctypes.ErrGRPCAuthFailed }, step: "{end} log-on", want: Fail, says: `refuses user "scom"`, skips: "{end} quorum"},
-		{name: "user missing", fault: func(s *etcdSim) { s.refusal = rpctypes.ErrGRPCUserEmpty }, step: "{end} log-on", want: Fail, says: "asks for a user", skips: "{end} rights"},
+		{name: "wrong password", more: user, fault: func(s *etcdSim) { s.logOn = rpctypes.ErrGRPCAuthFailed },
+			step: "{end} log-on", want: Fail, says: `failed for user "scom"`, skips: "{end} quorum"},
+		{name: "user missing", fault: func(s *etcdSim) { s.refusal = rpctypes.ErrGRPCUserEmpty },
+			step: "{end} log-on", want: Fail, says: "requires a user", skips: "{end} rights"},
 		{name: "may not read", more: user, fault: func(s *etcdSim) { s.refusal = rpctypes.ErrGRPCPermissionDenied }, step: "{end} rights", want: Fail, says: "may not read", skips: "{end} database"},
 		{name: "no majority", fault: func(s *etcdSim) { s.refusal = rpctypes.ErrGRPCNoLeader }, step: "{end} quorum", want: Fail, says: "no majority", skips: "lease"},
 		{name: "may not write", more: user, fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCPermissionDenied }, step: "keys", want: Fail, says: "may not read and write"},
@@ -168,7 +170,7 @@ func TestEtcdFaultsShowAtTheirHops(t *testing.T) {
 		{name: "full", fault: func(s *etcdSim) { s.alarm = "memberID:7 alarm:NOSPACE" }, step: "{end} database", want: Fail,
 			says: "10 MB: it is full, and rejects writes"},
 		{name: "full, the lease", fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCNoSpace }, step: "lease", want: OK, says: "primary is the leader; its lease expires in 4s"},
-		{name: "full, the keys", fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCNoSpace }, step: "keys", want: Fail, says: "takes no writes"},
+		{name: "full, the keys", fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCNoSpace }, step: "keys", want: Fail, says: "accepts no writes"},
 		{name: "full, nobody leads", fault: func(s *etcdSim) { s.writes = rpctypes.ErrGRPCNoSpace; delete(s.keys, "/scomconnector/leader") }, step: "lease", want: Warning, says: "no node holds"},
 		{name: "one member", fault: func(s *etcdSim) { s.members = 1 }, step: "members", want: Warning, says: "when one machine is lost", fine: true},
 		{name: "not compacted yet", fault: func(s *etcdSim) { s.oldest = 0 }, step: "compaction", want: NotTried, says: "during the first retention period", fine: true},
@@ -219,7 +221,7 @@ func TestEtcdBehindTLS(t *testing.T) {
 		{"trusted", `"CaFile": "ca.crt",`, tls.NoClientCert, "tls", OK, "signed by Contoso CA, valid until"},
 		{"a stranger's", "", tls.NoClientCert, "tls", Fail, "not signed by a CA"},
 		{"skipped", "", tls.NoClientCert, "log-on", NotTried, "the connection failed"},
-		{"asks for ours", `"CaFile": "ca.crt",`, tls.RequireAnyClientCert, "log-on", Fail, "asks for a certificate of this node"},
+		{"asks for ours", `"CaFile": "ca.crt",`, tls.RequireAnyClientCert, "log-on", Fail, "requires a client certificate"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -286,7 +288,7 @@ func doctorAtARealEtcd(t *testing.T, v etcdrig.Version) {
 	e.Members[0].Start()
 	e.Ready()
 	r = w.examine()
-	w.must(r, "etcd compaction", OK, "dropped")
+	w.must(r, "etcd compaction", OK, "compacted")
 	if !r.OK {
 		t.Errorf("two of three are enough, and it says %s", r.Text)
 	}
@@ -298,7 +300,7 @@ func doctorAtARealEtcd(t *testing.T, v etcdrig.Version) {
 	w.onEtcd("", e.URLs()...)
 	w.must(w.examine(), "etcd "+e.Members[2].URL+" log-on", Fail, "user")
 	w.onEtcd(`"User": "scom", "Password": "plain:wrong",`, e.URLs()...)
-	w.must(w.examine(), "etcd "+e.Members[2].URL+" log-on", Fail, "refuses user")
+	w.must(w.examine(), "etcd "+e.Members[2].URL+" log-on", Fail, "failed for user")
 	w.onEtcd(`"User": "scom", "Password": "plain:s",`, e.URLs()...)
 	r = w.examine()
 	w.must(r, "etcd "+e.Members[2].URL+" log-on", OK, "as scom")
