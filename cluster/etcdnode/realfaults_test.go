@@ -323,8 +323,7 @@ func realEtcdThatIsFull(t *testing.T, v etcdrig.Version) {
 	w.Eventually(20*time.Second, "both say so", func() bool {
 		return !slices.ContainsFunc(ids, func(id string) bool { return !strings.Contains(w.Node(id).View().Stall.Text, "is full") })
 	})
-	_, cure, _ := strings.Cut(alert.CauseEtcdFull.Do(), ": ")
-	for i, command := range strings.Split(cure, "`") {
+	for i, command := range strings.Split(alert.CauseEtcdFull.Do(), "`") {
 		if i%2 == 1 {
 			e.Shell(command)
 		}

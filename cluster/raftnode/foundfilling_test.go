@@ -209,7 +209,7 @@ func TestNodeThatHoldsOnlyTheBeginningOfTheLogNeverLeads(t *testing.T) {
 				c.Crash("primary")
 				c.Start("primary")
 			}
-			if err := c.TakeOver(t.Context(), "primary", "alice", false); err == nil || !strings.Contains(err.Error(), "beginning") {
+			if err := c.TakeOver(t.Context(), "primary", "alice", false); err == nil || !strings.Contains(err.Error(), "only part") {
 				t.Errorf("takeover without force: got %v, want it to say what this node holds", err)
 			}
 			c.Start("secondary")
