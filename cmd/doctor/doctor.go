@@ -79,7 +79,7 @@ func (p *part) skip(why string, steps ...string) {
 
 func (p *part) doing(what string) {
 	if f := p.exam.opt.Progress; f != nil {
-		f(strings.TrimSpace(p.kind + " " + p.of + " " + what))
+		f(stepWords.Replace(Hop{Part: p.kind, Name: p.of, Step: what}.where()))
 	}
 }
 

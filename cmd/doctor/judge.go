@@ -50,7 +50,7 @@ func judgeName(host string, err error) finding {
 func judgeDial(address string, err error) finding {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, wsaConnRefused):
-		return finding{Fail, address + " refuses the connection", "nothing listens there: check the port, and that the service runs"}
+		return finding{Fail, address + " refuses the connection", "check the port, and that the service is running"}
 	case errors.Is(err, context.DeadlineExceeded), isTimeout(err):
 		return finding{Fail, address + " does not respond", "a firewall may block the connection, or the machine is down: open the port from this machine"}
 	}

@@ -56,7 +56,7 @@ func (r *Report) Print(w io.Writer) {
 		}
 		line := fmt.Sprintf("%-10s %s: %s", string(h.Result), stepWords.Replace(h.where()), h.Seen)
 		if h.Do != "" {
-			line += "; do: " + h.Do
+			line = strings.TrimSuffix(line, ".") + ". Action: " + h.Do
 		}
 		fmt.Fprintln(w, v1.OneLine(line)) // a server's own words may be in it
 	}

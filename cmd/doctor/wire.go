@@ -51,7 +51,7 @@ func (p *part) wire(ctx context.Context, r route) bool {
 	}
 	defer conn.Close()
 	if r.target.Scheme != "https" {
-		p.add("tls", finding{Warning, "none, since the address begins with http://: " + r.plain, "use https: " + p.setting(r.target, "https")})
+		p.add("tls", finding{Warning, "the address begins with http://, so " + r.plain, p.setting(r.target, "https")})
 		return true
 	}
 	if r.proxy != nil {

@@ -109,7 +109,7 @@ func oneCursor(list []v1.Cursor, name string) (v1.Cursor, error) {
 		names += " " + cell(p.Pipeline, 80)
 	}
 	if name == "" {
-		return v1.Cursor{}, usageError{fmt.Errorf("name the pipeline:%s", names)}
+		return v1.Cursor{}, usageError{fmt.Errorf("there are several pipelines; name one after rewind:%s", names)}
 	}
 	return v1.Cursor{}, hinted{fmt.Errorf("no pipeline is called %q", clip(name, 100)), "there are:" + names}
 }

@@ -80,7 +80,7 @@ func nameSimulators(out io.Writer, host string) {
 	fmt.Fprintf(out, "Simulated SCOM:       %s/OperationsManager\n", at(simScomPort))
 	fmt.Fprintf(out, "                      account %s, password %s\n", scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
 	fmt.Fprintf(out, "Simulated LAM:        %s/events/scom_lam\n", at(simLamPort))
-	fmt.Fprintf(out, "Simulated Graze API:  %s (for --moogsoft)\n", at(simTallyPort))
+	fmt.Fprintf(out, "Simulated Graze API:  %s (for doctor and simulate with --moogsoft)\n", at(simTallyPort))
 	fmt.Fprintf(out, "                      user %s, password %s\n", publishertest.GrazeUser, publishertest.GrazePassword)
 	fmt.Fprintf(out, "Missing alerts:       %s/ (includes those that are filtered out)\n", at(simTallyPort))
 }

@@ -26,7 +26,7 @@ a running node adds the cluster's state. It takes at most four minutes.
 The first line says which settings were tested: the file that --config names, else the settings in use, else the node's
 file. The last line counts failures, warnings and skipped checks. A skipped check shows "not tried".
 
-It changes nothing and posts nothing. It logs on once to each web console, and not at all while logons are paused to
+It changes nothing and sends no alert. It logs on once to each web console, and not at all while logons are paused to
 avoid a lockout.`,
 	notes: `The JSON is {"node","version","time","ok","text","hops":[{"part","name","step","result","seen","do","ms"}]}; result is
 "ok", "warning", "fail" or "not tried". Fields may be added, but are never renamed.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -43,23 +42,29 @@ func showMaintenance(t terminal, n *node, _ string) error {
 		return err
 	}
 	out := []string{}
-	said := "No node is in maintenance."
 	for _, one := range m.Members {
 		if one.Maintenance {
 			out = append(out, one.Node)
-			said = "In maintenance: " + strings.Join(out, ", ") + "."
 		}
 	}
 	if n.json {
 		return printJSON(t, v1.Leadership{Leader: m.Leader, Maintenance: out})
 	}
-	fmt.Fprintln(t.out, leads(m.Leader), v1.OneLine(said))
+	fmt.Fprintln(t.out, leads(m.Leader), maintained(out))
 	for _, one := range m.Members {
 		if one.Maintenance && one.Sticky {
 			fmt.Fprintf(t.out, "%s stays in maintenance after a restart.\n", v1.OneLine(one.Node))
 		}
 	}
 	return nil
+}
+
+// maintained is a sentence that names the nodes in maintenance.
+func maintained(nodes []string) string {
+	if len(nodes) == 0 {
+		return "No node is in maintenance."
+	}
+	return "In maintenance: " + v1.OneLine(strings.Join(nodes, ", ")) + "."
 }
 
 func changeMaintenance(fs *flag.FlagSet, o *v1.MaintenanceOrder) action {
@@ -78,7 +83,7 @@ func changeMaintenance(fs *flag.FlagSet, o *v1.MaintenanceOrder) action {
 		if n.json {
 			return printJSON(t, l)
 		}
-		fmt.Fprintln(t.out, leads(l.Leader), "In maintenance:", cmp.Or(v1.OneLine(strings.Join(l.Maintenance, ", ")), "nobody")+".")
+		fmt.Fprintln(t.out, leads(l.Leader), maintained(l.Maintenance))
 		if o.Action == "enter" && l.Leader != "" && l.Leader != o.Node {
 			fmt.Fprintf(t.out, "%s may be stopped now.\n", v1.OneLine(o.Node))
 		}

@@ -39,7 +39,7 @@ func printStatus(t terminal, s *v1.Status) error {
 	for _, n := range s.NextTries {
 		now := "To retry now: scomconnector try " + n.What
 		if n.Account != "" {
-			now = "Once it is unlocked: scomconnector try " + n.What + " --unlocked"
+			now = "Once the account is unlocked: scomconnector try " + n.What + " --unlocked"
 		}
 		fmt.Fprintf(t.out, "%s %s\n", v1.OneLine(page.NextTry(n, s.Time)), v1.OneLine(now))
 	}

@@ -91,15 +91,17 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 		if a.About != "" {
 			line(human.Join(", ", a.Host, a.About))
 		}
+		if a.Alert != "" {
+			line("ID " + a.Alert)
+		}
 		line(human.Join(" ", a.Answer, a.Why))
 		if a.Do != "" {
-			line("Do: " + a.Do)
+			line("Action: " + a.Do)
 		}
 		if all {
 			for _, s := range a.Steps {
 				line(s.Clock + "  " + s.Text)
 			}
-			line("ID " + a.Alert)
 		}
 	}
 	if found.More > 0 {
@@ -115,7 +117,11 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 // runnable is a command between backticks. Other code keeps them.
 var runnable = regexp.MustCompile("`(scomconnector [^`]*)`")
 
-// folded is a node's text in lines, safe for a terminal.
+// folded is a node's text in lines, safe for a terminal. A command stays on one line, so that it can be copied.
 func folded(text string, indent int) string {
-	return human.Wrap(runnable.ReplaceAllString(v1.OneLine(text), "$1"), indent, traceWidth)
+	const glue = "\x00" // OneLine leaves no control characters
+	text = runnable.ReplaceAllStringFunc(v1.OneLine(text), func(command string) string {
+		return strings.ReplaceAll(strings.Trim(command, "`"), " ", glue)
+	})
+	return strings.ReplaceAll(human.Wrap(text, indent, traceWidth), glue, " ")
 }

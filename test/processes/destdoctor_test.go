@@ -76,7 +76,7 @@ func TestDestinationsAreCalledByTheirNames(t *testing.T) {
 		_, out := rig.RunProgram(t, nil, "status", "--node", filepath.Join(node.Dir, "node.json"))
 		return strings.Count(out, "waiting for the destination") == 2
 	})
-	says(1, "doctor", "fail destination azure logon: denies access: the role is missing", "do: "+azurelogs.CauseRole.Do())
+	says(1, "doctor", "fail destination azure logon: denies access: the role is missing", "Action: "+azurelogs.CauseRole.Do())
 	recorded("sql08", "Moogsoft accepted it at")
 	says(0, "trace sql08", "has been down since", "Moogsoft accepted it at")
 	if _, out := rig.RunProgram(t, nil, "trace", "sql08", "--node", filepath.Join(node.Dir, "node.json")); strings.Contains(out, "No LAM") {

@@ -263,8 +263,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(time.Minute)
 				return id, id
 			}, "Not recorded",
-			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry for it at this destination. It was last changed " +
-				"before TT, and `FirstStart` selects only later changes. The record of primary is known to be complete only since TT.",
+			"Delivery to Moogsoft is unconfirmed: no acceptance is recorded. The record has no entry for it at this destination. It was last changed " +
+				"before TT, and `FirstStart` selects only later changes. " +
+				"The record of primary is complete only since TT, so an earlier delivery cannot be ruled out.",
 		},
 		"10 the cluster remembers more than the record": {
 			"", func(w *world) (string, string) {
@@ -278,8 +279,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.await("it leads again", time.Minute, func() bool { return w.leader() == "primary" })
 				return id, id
 			}, "Not recorded",
-			"Delivery to Moogsoft is unconfirmed: no receipt is recorded. The record has no entry for it at this destination. The cluster state " +
-				"shows its change of TT as handled: delivered, parked or skipped. The record of primary is known to be complete only since TT.",
+			"Delivery to Moogsoft is unconfirmed: no acceptance is recorded. The record has no entry for it at this destination. The cluster state " +
+				"shows its change of TT as handled: delivered, parked or skipped. " +
+				"The record of primary is complete only since TT, so an earlier delivery cannot be ruled out.",
 		},
 		"closed by SCOM": {
 			"", func(w *world) (string, string) {

@@ -22,7 +22,7 @@ func TestWhatIsAwayIsTriedByHandThroughAnyNode(t *testing.T) {
 		sentence   string // of the page, without its time
 	}{
 		"a LAM": {v1.TryLAM, func(w *world) { w.lams[0].Set(publishertest.Faults{Status: 502}) }, func(w *world) { w.lams[0].Set(publishertest.Faults{}) },
-			"lam1", "It failed again: LAM lam1 " + anyText + "(HTTP 502 Bad Gateway). It will be tried again at ",
+			"lam1", "It failed again: LAM lam1 " + anyText + "(HTTP 502 Bad Gateway). The next retry is at ",
 			"lam1 accepts events again", "lam1 will be retried at "},
 		"SCOM": {v1.TrySCOM, func(w *world) { w.consoles[0].Set(scomtest.Faults{Status: 503}) }, func(w *world) { w.consoles[0].Heal() },
 			"scom1", "It failed again: SCOM console scom1 ", "scom1 is reachable again and is being polled.", "scom1 will be polled again at "},

@@ -158,7 +158,7 @@ func tryLAM(ctx context.Context, p *poller.Pipeline) tryAnswer {
 			}
 			return tryAnswer{Works: true, Text: text + "."}, true
 		case failedAgain(before.LAMTries, s.LAMTries, before.LAMNextTry, s.LAMNextTry):
-			return tryAnswer{Text: vain(s.LAMBrief, " It will be tried", s.LAMNextTry)}, true
+			return tryAnswer{Text: vain(s.LAMBrief, " The next retry is", s.LAMNextTry)}, true
 		}
 		return tryAnswer{Text: before.LAMName + " has not responded yet; the status page will show the result."}, false
 	})
@@ -180,7 +180,7 @@ func trySCOM(ctx context.Context, p *poller.Pipeline) tryAnswer {
 			if s.SCOMFault == alert.FaultAuth { // which says itself when the next log-on is
 				next = time.Time{}
 			}
-			return tryAnswer{Text: vain(s.SCOMBrief, " It will be polled", next)}, true
+			return tryAnswer{Text: vain(s.SCOMBrief, " The next poll is", next)}, true
 		}
 		return tryAnswer{Text: before.SCOMConsole + " has not responded yet; the status page will show the result."}, false
 	})
@@ -208,7 +208,7 @@ func failedAgain(tries, now int, pause, next time.Time) bool {
 func vain(brief, next string, at time.Time) string {
 	text := "It failed again: " + human.Sentence(brief)
 	if !at.IsZero() {
-		text += next + " again at " + at.UTC().Format("15:04:05 UTC") + "."
+		text += next + " at " + at.UTC().Format("15:04:05 UTC") + "."
 	}
 	return text
 }

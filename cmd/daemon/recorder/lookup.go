@@ -77,7 +77,7 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 	case known:
 		return a.Shown
 	case soon:
-		return trace.Shown{Why: "SCOM was queried for another alert less than 5 seconds ago; try again"}
+		return trace.Shown{Why: "SCOM was queried for another alert less than 5 seconds ago; repeat the search"}
 	}
 	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout-time.Second)
 	defer cancel()

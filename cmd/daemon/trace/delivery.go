@@ -24,7 +24,7 @@ func (s *story) delivery(out *v1.TracedAlert) (doubt string) {
 		doubt = s.doubt(min(s.raised, s.latest.LastModified), 0)
 		switch out.Delivery = withoutReceipt(doubt); {
 		case doubt != "":
-			out.Answer = "Delivery to " + s.whom(s.dest.Pipeline) + " is unconfirmed: no receipt is recorded."
+			out.Answer = "Delivery to " + s.whom(s.dest.Pipeline) + " is unconfirmed: no acceptance is recorded."
 		case out.Fate == v1.TracedHeld:
 			out.Answer = "It was not sent to " + s.whom(s.dest.Pipeline) + "."
 		case out.Fate == v1.TracedWaiting:
@@ -39,7 +39,7 @@ func (s *story) delivery(out *v1.TracedAlert) (doubt string) {
 	case out.LatestDelivery == v1.DeliveryUnconfirmed:
 		out.Answer += " Its last change is unconfirmed."
 	case out.LatestDelivery == v1.DeliveryNone && out.Fate != v1.TracedQuiet: // whose cause says so
-		out.Answer += " It does not have its last change."
+		out.Answer += " Its last change has not been delivered."
 	}
 	return latestDoubt
 }
@@ -49,7 +49,7 @@ func (s *story) since() string {
 	e, who := s.first, s.who(s.dest.Pipeline)
 	switch {
 	case s.stream == streamAlerts && s.receipt.State == alert.StateClosed && e.State == alert.StateClosed:
-		return fmt.Sprintf("%s accepted its close at %s; no earlier receipt is recorded.", who, s.at(e.At))
+		return fmt.Sprintf("%s accepted its close at %s; no earlier delivery is recorded.", who, s.at(e.At))
 	case s.last.NotFound() || s.dest.removed:
 		return fmt.Sprintf("%s accepted it at %s.", who, s.at(e.At))
 	}
@@ -124,7 +124,7 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 			return "The current record of " + g.Node + " is not available."
 		}
 		if until := alert.MillisOf(g.Until); from <= until {
-			return fmt.Sprintf("The record of %s is known to be complete only since %s.", g.Node, s.at(until))
+			return fmt.Sprintf("The record of %s is complete only since %s, so an earlier delivery cannot be ruled out.", g.Node, s.at(until))
 		}
 	}
 	return ""

@@ -131,7 +131,7 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 		text += " Delivery is unconfirmed for " + human.Count(unconfirmed, "alert", "alerts") + "."
 	}
 	if outdated > 0 {
-		text += " The last change of " + human.Count(outdated, "alert", "alerts") + " has no receipt."
+		text += " The last change of " + human.Count(outdated, "alert", "alerts") + " is not known to be delivered."
 	}
 	switch {
 	case denied+unconfirmed+outdated > 0:
