@@ -118,7 +118,8 @@ func TestStepsNotTriedForOneReasonShareALine(t *testing.T) {
 	}}
 	var out bytes.Buffer
 	r.Print(&out)
-	want := fmt.Sprintf("%-10s scom a tcp: refused\uFFFD. Action: look\n%-10s scom a tls, logon: no way\n%-10s scom b logon: no way\n\nDone.\n", "fail", "not tried", "not tried")
+	want := fmt.Sprintf("%-10s scom a tcp: refused\uFFFD. Action: look\n%-10s scom a tls, logon: no way\n%-10s scom b logon: no way\n\nDone.\n",
+		"fail", "not tried", "not tried")
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", out.String(), want)
 	}

@@ -57,7 +57,9 @@ func TestStatusNamesTheCommandThatIsTaken(t *testing.T) {
 	if err := printStatus(terminal{out: &out}, &s); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"holds back; roll back\n", " To retry now: scomconnector try lam\n", " Once the account is unlocked: scomconnector try scom --unlocked\n"} {
+	for _, want := range []string{
+		"holds back; roll back\n", " To retry now: scomconnector try lam\n", " Once the account is unlocked: scomconnector try scom --unlocked\n",
+	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("got\n%s\nwant %q", out.String(), want)
 		}
