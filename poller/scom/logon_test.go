@@ -68,6 +68,9 @@ func TestWrongPasswordCostsOneBadLogOnThenMinutes(t *testing.T) {
 			if !strings.Contains(f.Error(), `authentication failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized: The user name or password is incorrect.)`) {
 				t.Fatalf("got %v", f)
 			}
+			if !strings.Contains(f.Error(), "so that the account is not locked") {
+				t.Fatalf("the doctor of release 7742a0b would not see the pause in %v", f)
+			}
 			time.Sleep(2 * time.Second)
 		}
 		if got := bad(); got != 1 {

@@ -357,8 +357,8 @@ func (a *Account) Next(now time.Time) (at time.Time, number int) {
 }
 
 // LeftAlone ends the words of each failure that is caused by the pause after a refused log-on, and
-// by no console.
-const LeftAlone = "to avoid a lockout"
+// by no console. The doctor of release 7742a0b looks for these words in a node's status, and logs on if they are missing.
+const LeftAlone = "so that the account is not locked"
 
 // Paused is the failure to report while no log-on may be made, else nil.
 func (a *Account) Paused(now time.Time) *rest.Failure {
