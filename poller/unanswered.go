@@ -78,8 +78,10 @@ func (r *reader) unread(gap span, f *alert.Fault) {
 
 // faultText describes a fault in an operator's words.
 func faultText(f *alert.Fault) string {
-	what := "returns an invalid response"
+	what := "cannot be queried"
 	switch f.Class {
+	case alert.FaultAnswer:
+		what = "returns an invalid response"
 	case alert.FaultTimeout:
 		what = "timed out"
 	case alert.FaultAuth:
