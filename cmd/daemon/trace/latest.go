@@ -17,7 +17,7 @@ func Recent(ctx context.Context, r *record.Record) record.Found {
 }
 
 // Latest lists the alerts that SCOM changed last, the newest first, with the outcome of that change at each destination. Its lines have
-// no sentences, steps or statements about delivery, because these need an alert's earlier entries.
+// no sentences or steps, and neither confirm nor deny a delivery, because these need an alert's earlier entries.
 func Latest(q Question, k Known, recent record.Found) v1.Trace {
 	in := &inquiry{Question: q, Known: k, found: recent}
 	out := v1.Trace{Now: in.unread(), Searched: in.gaps()}
@@ -28,6 +28,9 @@ func Latest(q Question, k Known, recent record.Found) v1.Trace {
 			line.Fate, line.Word = full.Fate, full.Word
 			if line.Fate == v1.TracedLate && s.latest.LastModified.Sub(s.raised) > late { // an alert is late only by its first delivery
 				line.Fate, line.Word = v1.TracedDelivered, "Delivered"
+			}
+			if line.Fate == v1.TracedDelivered && !s.accepted(s.latest) { // the receipt is that of an earlier change
+				line.LatestDelivery = v1.DeliveryUnconfirmed
 			}
 			out.Alerts = append(out.Alerts, line)
 		}

@@ -64,3 +64,18 @@ func TestLatestHasEachDestinationOfRecordedAndQueuedAlerts(t *testing.T) {
 		}
 	}
 }
+
+func TestLatestDoesNotCountTheReceiptOfAnEarlierChange(t *testing.T) {
+	k, e := oneLAM(), receipt(time.Now().Add(-time.Hour))
+	changed := alert.Version{ID: e.ID, LastModified: alert.MillisOf(time.Now().Add(-time.Minute))}
+	k.Destinations[0].Cursor = alert.MillisOf(time.Now())
+	k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/hook"})
+	k.Waiting = []Waiting{{Pipeline: "alerts/hook", Version: changed}}
+	q, err := Read(v1.TraceQuery{}, time.Now(), time.UTC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := Latest(q, k, Recent(t.Context(), recordOf(t, e))).Alerts; len(got) != 2 || got[0].LatestDelivery != v1.DeliveryUnconfirmed {
+		t.Errorf("got %+v, want the last change unconfirmed at the first destination", got)
+	}
+}
