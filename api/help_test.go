@@ -24,7 +24,7 @@ func TestHelpExplainsEveryCause(t *testing.T) {
 			continue
 		}
 		entry, _, _ := strings.Cut(parts[1], "</div>")
-		if strings.Contains(entry, "<p></p>") {
+		if explanation, _, _ := strings.Cut(entry, "</p>"); strings.HasSuffix(explanation, "<p>") || strings.HasSuffix(explanation, "…") {
 			t.Errorf("%q has no explanation of its own", row.Name)
 		}
 		if row.Action.Template != nil && !strings.Contains(entry, "What to do") {

@@ -21,6 +21,7 @@ var Placeholder = regexp.MustCompile(`‹([^›]*)›`)
 // placeholders name the facts whose field is not the operator's word.
 var placeholders = map[string]string{
 	"Subject": "name", "Detail": "…", "Answer": "response", "Advice": "action", "Away": "nodes", "Receiver": "name", "Count": "n", "URL": "URL",
+	"Leader": "node",
 }
 
 // General is the text without facts, for the Help page: "‹node› is unreachable". Of several forms it is the one that says most.

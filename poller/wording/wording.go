@@ -3,7 +3,8 @@
 //
 // A row begins with its name in brackets, which is the value of an alert.Cause or of a Phrase. Each further line is "field: text", with the
 // fields of Row. A text is a text/template with the delimiters { and }, over Facts. Use only fields, if, with, or and plural: the Help
-// page and package wordingtest derive their forms from them. A line that begins with # is the Help page's heading for the rows below it.
+// page and package wordingtest derive their forms from them; the page shows the fallback of an or, so give Detail one that explains the
+// cause. A line that begins with # is the Help page's heading for the rows below it.
 package wording
 
 import (
