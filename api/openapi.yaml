@@ -2105,6 +2105,9 @@ components:
         latenessSeconds:
           type: number
           description: The longest delay in this term between a change and SCOM showing it, not counting the time between polls
+        onHold:
+          type: integer
+          description: Alerts that the destination's HoldSeconds delays. They are not counted as waiting
         lagSeconds:
           type: number
           description: Age of the oldest undelivered alert
@@ -2332,7 +2335,9 @@ components:
           description: A clause that follows "its machine" and says that the machine is too slow for the cluster's Timing; empty if that is not known
         notReady:
           type: string
-          description: Why a planned failover to it needs force. Its SCOM password differs from the leader's, or it cannot decrypt a secret
+          description: >-
+            Why a planned failover to it needs force. Its SCOM password differs from the leader's, or it cannot decrypt a secret.
+            The responding node also reports its own missing files, and a lost connection to the leader
     Etcd:
       type: object
       description: Only with Coordination etcd

@@ -126,9 +126,12 @@ func nodeRows(s *v1.Status) []row {
 	return rows
 }
 
+// inContact is how long a member may be out of contact without a fault, such as one that is in no node.json. The verdict allows the same.
+const inContact = 10 * time.Second
+
 func nodeState(s *v1.Status, m v1.Member) (state, string) {
 	switch {
-	case m.Fault != "" || m.Part == v1.PartAway:
+	case m.Fault != "" || m.Part == v1.PartAway || m.Node != s.Node && s.Time.Sub(m.LastContact) >= inContact:
 		unreachable := state{toneBad, "Unreachable"}
 		if m.Maintenance { // somebody has planned it
 			unreachable = state{toneWarning, "Maintenance"}
@@ -220,22 +223,24 @@ const onTheWay = 10 * time.Second
 
 // progress sums up the pipelines of a destination.
 type progress struct {
-	running, lagKnown, moreWaiting bool
-	waiting, parked, retrying      int
-	lag                            time.Duration
-	lastSent                       time.Time
-	phases                         map[string]bool
+	running, lagKnown, moreWaiting    bool
+	waiting, onHold, parked, retrying int
+	lag                               time.Duration
+	lastSent                          time.Time
+	phases                            map[string]bool
 }
 
 func (d destination) progress(s *v1.Status) progress {
+	hasAlerts := slices.ContainsFunc(d.Pipelines, func(p v1.Pipeline) bool { return p.Phase != "" && !p.OfEvents() })
 	g := progress{lagKnown: true, phases: map[string]bool{}}
 	for _, p := range d.Pipelines {
 		g.running, g.phases[p.Phase] = g.running || p.Phase != "", true
-		g.waiting, g.parked = g.waiting+p.Flow.Waiting, g.parked+p.Parked
+		g.waiting, g.onHold, g.parked = g.waiting+p.Flow.Waiting, g.onHold+p.OnHold, g.parked+p.Parked
 		if p.LastSent.After(g.lastSent) {
 			g.lastSent = p.LastSent
 		}
-		if !p.OfEvents() || len(d.Pipelines) == 1 { // events are read at leisure
+		// Events are polled less often, so next to alerts their lag counts only if something holds them up.
+		if routine := p.Phase == "idle" || p.Phase == "polling"; p.Phase != "" && (!p.OfEvents() || !hasAlerts || !routine) {
 			g.lagKnown, g.moreWaiting = g.lagKnown && p.LagKnown, g.moreWaiting || p.Flow.MoreWaiting
 			g.lag = max(g.lag, time.Duration(min(p.LagSeconds, 1e9)*float64(time.Second)))
 		}
@@ -251,8 +256,12 @@ func (d destination) progress(s *v1.Status) progress {
 // backlog says how much waits, and for how long.
 func (g progress) backlog() string {
 	switch {
+	case !g.running:
+		return "backlog unknown"
 	case !g.lagKnown:
 		return "SCOM has not been read completely yet"
+	case g.waiting == 0 && g.moreWaiting && g.lag < onTheWay:
+		return "changes may be waiting in SCOM"
 	case g.waiting == 0 && g.moreWaiting:
 		return "SCOM was read up to " + human.Duration(g.lag) + " ago"
 	case g.waiting == 0:
@@ -279,6 +288,9 @@ func (d destination) state(s *v1.Status) (state, string) {
 	if !g.lastSent.IsZero() {
 		last = "last alert " + ago(s.Time, g.lastSent)
 	}
+	if g.onHold > 0 {
+		last = human.Number(g.onHold) + " on hold · " + last
+	}
 	switch {
 	case g.phases["waiting for the LAM"] || g.phases["waiting for the destination"] || slices.ContainsFunc(failing, func(l v1.LAM) bool { return l.InUse }):
 		return stateDown, g.backlog()
@@ -298,7 +310,7 @@ func (d destination) state(s *v1.Status) (state, string) {
 		return state{toneWarning, "Retrying"}, g.backlog()
 	case g.parked > 0:
 		return state{toneWarning, "Rejected"}, human.Number(g.parked) + " parked"
-	case g.phases["first read"] || g.phases["catching up"] || !g.lagKnown || g.lag >= onTheWay && (g.waiting > 0 || g.moreWaiting):
+	case g.phases["first read"] || g.phases["catching up"] || !g.lagKnown || g.moreWaiting || g.waiting > 0 && g.lag >= onTheWay:
 		return state{toneIdle, "Catching up"}, g.backlog()
 	case len(failing) > 0:
 		return state{toneWarning, "Connected"}, failing[0].Name + " is down"

@@ -22,14 +22,26 @@ func TestADestinationIsUpToDateOnlyIfThatIsKnown(t *testing.T) {
 	backlog := func(waiting int, seconds float64) func(*v1.Status) {
 		return func(s *v1.Status) { s.Pipelines[0].Flow.Waiting, s.Pipelines[0].LagSeconds = waiting, seconds }
 	}
+	events := func(phase string, waiting int) func(*v1.Status) {
+		return func(s *v1.Status) {
+			s.Pipelines = append(s.Pipelines, v1.Pipeline{Name: "events/default", Phase: phase, LagKnown: true, LagSeconds: 240, Flow: v1.Flow{Waiting: waiting}})
+		}
+	}
 	for name, c := range map[string]struct {
 		change func(*v1.Status)
 		want   string
 	}{
-		"all delivered":         {func(*v1.Status) {}, "Up to date: Moogsoft · last alert 3 s ago"},
-		"one on its way":        {backlog(1, 0.8), "Up to date: Moogsoft · last alert 3 s ago"},
-		"a backlog":             {backlog(1300, 240), "Catching up: Moogsoft · 1,300 waiting · oldest 4 min"},
-		"SCOM never read":       {func(s *v1.Status) { s.Pipelines[0].LagKnown = false }, "Catching up: Moogsoft · SCOM has not been read completely yet"},
+		"all delivered":       {func(*v1.Status) {}, "Up to date: Moogsoft · last alert 3 s ago"},
+		"one on its way":      {backlog(1, 0.8), "Up to date: Moogsoft · last alert 3 s ago"},
+		"a backlog":           {backlog(1300, 240), "Catching up: Moogsoft · 1,300 waiting · oldest 4 min"},
+		"SCOM never read":     {func(s *v1.Status) { s.Pipelines[0].LagKnown = false }, "Catching up: Moogsoft · SCOM has not been read completely yet"},
+		"a poll hangs":        {func(s *v1.Status) { s.Pipelines[0].Flow.MoreWaiting = true }, "Catching up: Moogsoft · changes may be waiting in SCOM"},
+		"alerts on hold":      {func(s *v1.Status) { s.Pipelines[0].OnHold = 3 }, "Up to date: Moogsoft · 3 on hold · last alert 3 s ago"},
+		"an event on its way": {events("polling", 1), "Up to date: Moogsoft · last alert 3 s ago"},
+		"events are behind":   {events("catching up", 500), "Catching up: Moogsoft · 500 waiting · oldest 4 min"},
+		"only events are polled": {
+			func(s *v1.Status) { events("idle", 0)(s); s.Pipelines[0].Phase, s.Pipelines[0].LagKnown = "", false }, "Up to date: Moogsoft · last alert 3 s ago",
+		},
 		"another finding":       {func(s *v1.Status) { s.Verdict.Level = v1.Degraded }, "Connected: Moogsoft · last alert 3 s ago"},
 		"its server fails":      {func(s *v1.Status) { s.LAMs[0].State = "failing"; backlog(13, 240)(s) }, "Down: Moogsoft · 13 waiting · oldest 4 min"},
 		"its standby fails":     {func(s *v1.Status) { s.LAMs[1].State = "failing" }, "Connected: Moogsoft · moog2 is down"},
@@ -70,5 +82,13 @@ func TestOnlyMembersAddressesBecomeLinks(t *testing.T) {
 	want := `open <a href="http://b:8085/maintenance">http://b:8085/maintenance</a>, not http://b:8085.example.com/ or http://c/&#34;x`
 	if string(got) != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestAMemberOutOfContactIsNotReadyEvenWithoutAFault(t *testing.T) {
+	for contact, want := range map[time.Time]string{before(time.Second): "Standby", before(inContact): "Unreachable", {}: "Unreachable"} {
+		if got := NodeState(working(), v1.Member{Node: "b", Voter: true, LastContact: contact}); got != want {
+			t.Errorf("last contact at %v: got %q, want %q", contact, got, want)
+		}
 	}
 }

@@ -25,7 +25,7 @@ func words(c *clock) template.FuncMap {
 		"when": c.when, "age": c.age, "answered": c.answered, "clock": c.text, "zone": c.zone, "offset": c.offset, "lasting": lasting, "stamp": Stamp,
 		"minute": func(t time.Time) int64 { return t.Unix() / 60 },
 
-		"coded": func(text string) template.HTML { return coded(c.local(text)) },
+		"coded":    func(text string) template.HTML { return coded(c.local(text)) },
 		"contains": strings.Contains, "local": c.local, "sentence": human.Sentence, "brief": Brief, "level": level, "levelSign": levelSign, "icon": icon, "alertTitle": v1.AlertTitle,
 
 		"fateSign": fateSign, "sending": sending,

@@ -112,6 +112,8 @@ type Pipeline struct {
 	Filter     Filtered  `json:"filter"`
 	// LatenessSeconds is the longest time from a change to SCOM showing it that the present term has seen.
 	LatenessSeconds float64 `json:"latenessSeconds"`
+	// OnHold counts the alerts that the destination's HoldSeconds delays. They are not in Flow.Waiting.
+	OnHold int `json:"onHold,omitempty"`
 }
 
 // OfEvents reports whether it carries SCOM's events, and not its alerts.
@@ -234,7 +236,7 @@ type Member struct {
 	Fault       string    `json:"fault"`  // why it is out of contact; empty while it is in contact
 	Slow        string    `json:"slow"`   // that its machine is too slow for the cluster's Timing, as what follows "its machine"; empty: nothing is known of it
 	// NotReady is why a planned handover to it is refused unless forced: its password for SCOM differs from the leader's,
-	// or it cannot decrypt a secret.
+	// or it cannot decrypt a secret. The answering node also reports its own missing files, and a lost connection to the leader.
 	NotReady string `json:"notReady,omitempty"`
 }
 

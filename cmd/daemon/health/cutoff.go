@@ -47,7 +47,7 @@ func (c *cutOff) findings(in judged) []finding {
 	if !is {
 		return nil
 	}
-	f := finding{Key: Key{AreaNode, alert.CauseCutOff, ""}, level: v1.Degraded, since: why.Since}
+	f := finding{Key: Key{AreaNode, alert.CauseCutOff, ""}, level: v1.Degraded, since: why.Since, unready: why.Text}
 	leader, _ := in.View.Member(c.leader)
 	f.server, f.link = c.leader, leader.Unreachable.Cause
 	return []finding{f.worded(wording.Facts{Detail: human.Sentence(why.Text), Advice: why.Do})}

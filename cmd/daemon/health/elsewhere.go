@@ -23,7 +23,7 @@ func withoutLeader(s *v1.Status, in judged) finding {
 	if id := in.Elsewhere.Leader; id != "" {
 		i := notFollowing(v, id)
 		f := finding{Key: Key{AreaNode, alert.CauseLeaderElsewhere, ""}, circumstances: i.circumstances, level: v1.Degraded}
-		f.server = id
+		f.server, f.unready = id, "it has lost contact with the leader, "+id
 		return f.worded(wording.Facts{Leader: id, Detail: human.Sentence(i.what), Advice: i.do})
 	}
 	i := impasseOf(v)

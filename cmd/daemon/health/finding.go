@@ -89,6 +89,8 @@ type finding struct {
 	// The texts are set by worded; see wording.Row.
 	headline, text, do, line, over string
 	topic                          string // the row of the most specific cause
+
+	unready string // why this node could not become leader, if the finding says so
 }
 
 // circumstances are the details of a fault whose change is worth another line in the log. Counts and times are not among them.

@@ -75,8 +75,9 @@ func (f *flows) of(now time.Time, p poller.Status) v1.Flow {
 		}
 		return s
 	}
+	more := p.MoreWaiting || p.Starting && p.Undelivered == 0 // until a read up to the present is delivered, an empty queue proves nothing
 	return v1.Flow{
 		Polls: step(p.Flow.Polls, old.flow.Polls), Read: step(p.Flow.Read, old.flow.Read), Sent: step(p.Flow.Posted, old.flow.Posted),
-		Accepted: step(p.Flow.Accepted, old.flow.Accepted), Waiting: p.Undelivered, MoreWaiting: p.MoreWaiting, Since: f.began[p.Name].UTC(), RatesKnown: known,
+		Accepted: step(p.Flow.Accepted, old.flow.Accepted), Waiting: p.Undelivered, MoreWaiting: more, Since: f.began[p.Name].UTC(), RatesKnown: known,
 	}
 }

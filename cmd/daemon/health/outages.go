@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -42,6 +43,7 @@ func (o outages) hear(r Report) {
 	}
 	f := finding{Key: key, level: r.Level, since: r.Since}.worded(with)
 	f.text, f.do = r.Text, r.Do
+	f.headline, f.topic = cmp.Or(r.Headline, f.headline), cmp.Or(r.Topic, f.topic) // the key lacks the underlying cause
 	o[key] = outage{since: r.Since, seen: r.at, finding: f}
 }
 

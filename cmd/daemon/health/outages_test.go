@@ -153,3 +153,15 @@ func TestAlertsOnTheirWayHaveNotArrived(t *testing.T) {
 		t.Errorf("of a second ago: got %s", got)
 	}
 }
+
+func TestANewLeaderKeepsTheHeadlineOfAnOutage(t *testing.T) {
+	const name = "alerts/default"
+	row, m := alert.CauseLogOn.Wording(), &Monitor{}
+	r := Report{from: "a", at: time.Now(), Level: v1.Stopped, Since: time.Now(), Cause: "scom " + name}
+	r.Headline, r.Topic = row.Headline.Fill(wording.Facts{}), row.Name
+	m.lasting(cluster.View{NodeID: "b", Leader: "a"}, r, nil)
+	got := m.lasting(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, []poller.Status{{Name: name}})
+	if len(got) != 1 || got[0].headline != r.Headline || got[0].topic != r.Topic {
+		t.Errorf("got %+v, want the headline %q and the topic %q", got, r.Headline, r.Topic)
+	}
+}

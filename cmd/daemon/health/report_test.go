@@ -6,6 +6,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/state"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 )
@@ -142,5 +143,14 @@ func TestCausesOnTheWireAreThoseOfReleasedVersions(t *testing.T) {
 	}
 	if got := keyOf("events lam events/default"); got.Area != AreaOther {
 		t.Errorf("a fault of events is read as the outage %v", got)
+	}
+}
+
+func TestThePipelinesSayWhatTheVerdictKnows(t *testing.T) {
+	running := []poller.Status{{Name: "alerts/default", Starting: true, OnHold: 3}}
+	st := stateOf(t, state.SetPipelines{Names: []string{"alerts/default"}, At: time.Now()}, state.Commit{Pipeline: "alerts/default"})
+	got, _ := New(time.Now()).pipelines(st, running)
+	if len(got) != 1 || !got[0].Flow.MoreWaiting || got[0].OnHold != 3 {
+		t.Errorf("got %+v, want more waiting and 3 on hold", got)
 	}
 }

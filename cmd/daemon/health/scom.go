@@ -62,7 +62,7 @@ func (t Trouble) finding() finding {
 
 // unable is for a node that could not do the work if it took over, as its own files and programs are.
 func unable(why error) finding {
-	f := finding{Key: Key{AreaNode, alert.CauseStandbyUnable, ""}, level: v1.Degraded}
+	f := finding{Key: Key{AreaNode, alert.CauseStandbyUnable, ""}, level: v1.Degraded, unready: why.Error()}
 	if _, is := errors.AsType[*settings.NoSDKError](why); is {
 		f.reason = alert.CauseNoSDK
 	}

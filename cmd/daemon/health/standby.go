@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -23,6 +24,17 @@ func standbyFindings(s *v1.Status, leading bool) []finding {
 		}
 	}
 	return out
+}
+
+// showUnready marks this node among the members if a finding says that it could not become leader.
+func showUnready(s *v1.Status, findings []finding) {
+	for i := range s.Members {
+		if m := &s.Members[i]; m.Node == s.Node {
+			for _, f := range findings {
+				m.NotReady = cmp.Or(m.NotReady, v1.OneLine(f.unready))
+			}
+		}
+	}
 }
 
 // secretWarnings are about the differences that bar no handover.

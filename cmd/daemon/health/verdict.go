@@ -56,6 +56,7 @@ func (m *Monitor) verdict(s *v1.Status, in judged) v1.Verdict {
 	defer m.mu.Unlock()
 	m.sawLeader = m.sawLeader || in.View.Leader != ""
 	findings := m.findings(s, in)
+	showUnready(s, findings)
 	well := allIsWell(in)
 	worst := well
 	for _, f := range findings {
