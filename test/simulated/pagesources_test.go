@@ -57,7 +57,8 @@ var sources = map[string]source{
 		for _, c := range w.consoles {
 			c.Set(scomtest.Faults{Status: 503})
 		}
-	}, "Stopped", []string{"Stopped for ", "503", "waiting for SCOM", "SCOM Server Status scom1 Down", "What to do: " + alert.CauseServer.Do()}, func(w *world) {
+	}, "Not delivering", []string{"Not delivering for ", "503",
+		"waiting for SCOM", "SCOM Server Status scom1 Down", "What to do: " + alert.CauseServer.Do()}, func(w *world) {
 		for _, c := range w.consoles {
 			c.Heal()
 		}
@@ -69,7 +70,8 @@ var sources = map[string]source{
 		for _, l := range w.lams {
 			l.Set(publishertest.Faults{Status: 401})
 		}
-	}, "Stopped", []string{"Stopped for ", "401", "What to do: " + alert.CauseLAMAccess.Do(), "waiting for the LAM", "MOOG Server Status default Down"}, func(w *world) {
+	}, "Not delivering", []string{"Not delivering for ", "401",
+		"What to do: " + alert.CauseLAMAccess.Do(), "waiting for the LAM", "MOOG Server Status default Down"}, func(w *world) {
 		for _, l := range w.lams {
 			l.Set(publishertest.Faults{})
 		}
@@ -78,7 +80,7 @@ var sources = map[string]source{
 		append(memberAway("secondary"), "Unreachable:"), func(w *world) { w.heal("primary", "secondary"); w.heal("witness", "secondary") }},
 	"the witness": {func(w *world) { w.cut("primary", "witness"); w.cut("secondary", "witness") }, "Degraded",
 		memberAway("witness"), func(w *world) { w.heal("primary", "witness"); w.heal("secondary", "witness") }},
-	"everybody else": {func(w *world) { w.cut("primary", "secondary"); w.cut("primary", "witness") }, "Stopped",
+	"everybody else": {func(w *world) { w.cut("primary", "secondary"); w.cut("primary", "witness") }, "Not delivering",
 		[]string{"there is no leader", "Backlog unknown"}, func(w *world) { w.heal("primary", "secondary"); w.heal("primary", "witness") }},
 	"an alert that a LAM refuses for good": {func(w *world) {
 		refuses := publishertest.Faults{RefuseIf: func(e []byte) bool { return strings.Contains(string(e), "Poison") }}
@@ -170,7 +172,7 @@ func TestThePageTellsOfEverySource(t *testing.T) {
 				w.formed()
 				node := "primary"
 				first := w.page(node)
-				if !strings.Contains(first, "OK for ") || !strings.Contains(first, "default Up to date") {
+				if !strings.Contains(first, levelOnPage("OK")) || !strings.Contains(first, "default Up to date") {
 					t.Fatalf("at first the page says %s", first)
 				}
 				s.harm(w)
@@ -227,6 +229,14 @@ func TestOneAlertIsNoFaultOfTheCredentials(t *testing.T) {
 	})
 }
 
+// levelOnPage is how the Overview shows a level: a fault with its age, and OK before the warnings, which every world has.
+func levelOnPage(level string) string {
+	if level == "OK" {
+		return "OK · "
+	}
+	return level + " for "
+}
+
 // pageUntil waits until a node's page has the level and says all that, which it did not before.
 func (w *world) pageUntil(node, level string, says []string, before string) (page string) {
 	w.t.Helper()
@@ -247,7 +257,7 @@ func (w *world) pageUntil(node, level string, says []string, before string) (pag
 		}
 		w.pass(2 * time.Second)
 		page = w.page(node)
-		for _, s := range append([]string{level + " for "}, says...) {
+		for _, s := range append([]string{levelOnPage(level)}, says...) {
 			if !contains(page, s) {
 				lacks = s
 			}
