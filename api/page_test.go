@@ -87,7 +87,8 @@ func TestPageShowsWhatTheOriginalShowedAndMore(t *testing.T) {
 	for _, want := range []string{
 		"Total Alerts Processed", "1,284,377", "MOOG Server Status", "SCOM Server Status", // the original's three
 		"start the LAM", "<title>Not delivering · ",
-		"46,800 polls (30/min)", "90,209 accepted (0/min)", "412 waiting", "write past its deadline of 10 s", "Tls.CertFile /etc/scomconnector/api.crt cannot be used", "ClusterTls.CertFile /etc/scomconnector/cluster.crt", "expires <time",
+		"46,800 polls (30/min)", "90,209 accepted (0/min)", "412 waiting", "write past its deadline of 10 s",
+		"Tls.CertFile /etc/scomconnector/api.crt cannot be used", "ClusterTls.CertFile /etc/scomconnector/cluster.crt", "expires <time",
 		"the Primary took over again after maintenance", "11 min ago", ">04:03:33</time>",
 		"custom_info is no object", "HTTP 502 Bad Gateway", "connect: no route to host", "anybody on the way can read the password",
 		"Unreachable:</b> secondary does not answer", "1,204", "on, sticky", "Failback", "3 close requests that it had accepted alone",
@@ -110,7 +111,8 @@ func TestPageSetsCommandsApart(t *testing.T) {
 	s.Verdict.Do = "look at `scomconnector parked list`"
 	page := string(show(t, s))
 	for _, want := range []string{
-		"<li>the file differs: <code>scomconnector config show &gt; FILE</code> takes it over</li>", "<li>a lone <code> and </code>&lt;script&gt;`</li>", "look at <code>scomconnector parked list</code>",
+		"<li>the file differs: <code>scomconnector config show &gt; FILE</code> takes it over</li>", "<li>a lone <code> and </code>&lt;script&gt;`</li>",
+		"look at <code>scomconnector parked list</code>",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
@@ -135,12 +137,14 @@ func TestPageShowsRatesOnceThereAreSome(t *testing.T) {
 
 func TestPageOffersTheTakeoverWhereItIsPossible(t *testing.T) {
 	page := string(show(t, lonely()))
-	for _, want := range []string{">04:04:13</time>", ">in 8 s</time>", ">04:03:25</time>", "3 entries that this node does not have", `href="/maintenance">Take over on this node`} {
+	for _, want := range []string{">04:04:13</time>", ">in 8 s</time>", ">04:03:25</time>", "3 entries that this node does not have",
+		`href="/maintenance">Take over on this node`} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}
 	}
-	if page := string(show(t, healthy())); strings.Contains(page, "Take over on this node") || strings.Contains(page, "Archived copies") || strings.Contains(page, "Merged after") {
+	if page := string(show(t, healthy())); strings.Contains(page, "Take over on this node") || strings.Contains(page, "Archived copies") ||
+		strings.Contains(page, "Merged after") {
 		t.Error("a healthy node's page speaks of takeovers, notes or archives that are not there")
 	}
 }
@@ -148,8 +152,10 @@ func TestPageOffersTheTakeoverWhereItIsPossible(t *testing.T) {
 func TestPageShowsWhoAskedWhatWhenAndWhereItStands(t *testing.T) {
 	page := string(show(t, broken()))
 	for _, want := range []string{
-		"<b>Blocked:</b> SCOM does not answer", "moogsoft from 192.0.2.20", "8 min ago</time> by secondary", "waiting for SCOM since 03:56", "change, set Owner, TicketId",
-		"the oldest 2 of 3", "rejected: the monitor is unhealthy", "<span>unknown to SCOM: it never had this alert</span>", "<span>no change needed</span>", "resolution state 249", "by the night shift", "AlertMonitorUnhealthyException",
+		"<b>Blocked:</b> SCOM does not answer", "moogsoft from 192.0.2.20", "8 min ago</time> by secondary", "waiting for SCOM since 03:56",
+		"change, set Owner, TicketId",
+		"the oldest 2 of 3", "rejected: the monitor is unhealthy", "<span>unknown to SCOM: it never had this alert</span>", "<span>no change needed</span>",
+		"resolution state 249", "by the night shift", "AlertMonitorUnhealthyException",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)

@@ -60,7 +60,8 @@ func TestTryingOnThePage(t *testing.T) {
 	const target = "/act/try?what=lam"
 	n := &node{status: broken()}
 	h := n.handler("")
-	if got := text(openAct(h, target).Body.String()); !strings.Contains(got, "moog1 will be retried at 04:06:38, in 2 min 33 s") || strings.Contains(got, "logon") {
+	if got := text(openAct(h, target).Body.String()); !strings.Contains(got, "moog1 will be retried at 04:06:38, in 2 min 33 s") ||
+		strings.Contains(got, "logon") {
 		t.Errorf("before it is tried the page says %s", got)
 	}
 	if len(n.try.got) > 0 {
@@ -115,7 +116,8 @@ func TestARefusedLogOnNeedsAWord(t *testing.T) {
 // While a server is down the banner says when it is retried, and offers to retry now.
 func TestThePageSaysWhenItIsTriedAgain(t *testing.T) {
 	banner, _, _ := strings.Cut(showAt(t, broken(), "/"), "</section>")
-	for _, want := range []string{"moog1: Next retry in 2 min 33 s", " 04:06:38, ", `href="/act/try?what=lam">Retry now…`, "Next logon in 29 min", `CONTOSO\svc-moogsoft`} {
+	for _, want := range []string{"moog1: Next retry in 2 min 33 s", " 04:06:38, ", `href="/act/try?what=lam">Retry now…`, "Next logon in 29 min",
+		`CONTOSO\svc-moogsoft`} {
 		if !strings.Contains(banner, want) {
 			t.Errorf("the banner does not say %s", want)
 		}

@@ -26,7 +26,8 @@ func words(c *clock) template.FuncMap {
 		"minute": func(t time.Time) int64 { return t.Unix() / 60 },
 
 		"coded":    func(text string) template.HTML { return coded(c.local(text)) },
-		"contains": strings.Contains, "local": c.local, "sentence": human.Sentence, "brief": Brief, "level": level, "levelSign": levelSign, "icon": icon, "alertTitle": v1.AlertTitle,
+		"contains": strings.Contains, "local": c.local, "sentence": human.Sentence, "brief": Brief, "level": level, "levelSign": levelSign, "icon": icon,
+		"alertTitle": v1.AlertTitle,
 
 		"fateSign": fateSign, "sending": sending,
 

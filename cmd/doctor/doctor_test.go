@@ -139,7 +139,8 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 
 		{name: "no such secret", fault: func(w *ward) { os.Remove(filepath.Join(w.dir, "scom-password")) },
 			hop: "settings", want: OK, says: "primary is the Primary", skips: "scom"},
-		{name: "data folder is gone", fault: func(w *ward) { os.RemoveAll(filepath.Join(w.dir, "data")) }, hop: "disk " + "DIR" + " fdatasync", want: NotTried, says: "the first start creates it", fine: true},
+		{name: "data folder is gone", fault: func(w *ward) { os.RemoveAll(filepath.Join(w.dir, "data")) }, hop: "disk " + "DIR" + " fdatasync",
+			want: NotTried, says: "the first start creates it", fine: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

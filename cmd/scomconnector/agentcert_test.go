@@ -68,7 +68,8 @@ func TestAPersonSignsForAgents(t *testing.T) {
 		t.Errorf("%d, %v: %s", code, err, out)
 	}
 	metrics := filepath.Join(share, "x.prom")
-	if out, _, code := typed("", "agentcert", "list", "--ca", ca, "--within", "900", "--metrics", metrics); code != exitFail || !strings.Contains(out, "expires soon") {
+	if out, _, code := typed("", "agentcert", "list", "--ca", ca, "--within", "900", "--metrics", metrics); code != exitFail ||
+		!strings.Contains(out, "expires soon") {
 		t.Errorf("certificates that end within 900 days: exit code %d\n%s", code, out)
 	}
 	if text, err := os.ReadFile(metrics); err != nil || !strings.Contains(string(text), `scomconnector_agentcert_expiry_timestamp_seconds{name="a.example.com"}`) {

@@ -218,7 +218,8 @@ func TestChangesThatAskFirst(t *testing.T) {
 		{"yes\n", "takeover --url NODE/calm", 0, "Take over on secondary? [y/N] secondary is the leader.\n"},
 		{"y\n", "takeover --force --url NODE/lone", 0, "Take over on secondary? [y/N] secondary is the leader.\n"},
 		{"n\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/lone", 1, "Rewind alerts/default? [y/N] Nothing was changed.\n"},
-		{"y\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/lone", 0, "Rewound to 2026-01-02 01:00:00Z; cursors show and the status page show its progress.\n"},
+		{"y\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/lone", 0,
+			"Rewound to 2026-01-02 01:00:00Z; cursors show and the status page show its progress.\n"},
 		{"no\n", "members remove witness --url NODE/pair", 1, "[y/N] Nothing was changed.\n"},
 		{"y\n", "members remove witness --url NODE/pair", 0, "[y/N] Removed witness.\n"},
 	} {

@@ -172,7 +172,8 @@ var brokenClusters = []broken{
 		`SCC.json:8: MinPollCycleTime: 0.4 is too small (accepted: 0.5 to 3600 seconds)`,
 	}},
 	{"", `"IsActiveEventPolling": true,`, []string{
-		`SCC.json:8: IsActiveEventPolling: no server in ScomServers has events: a web console has alerts only. Set Api of a management server to "sdk", or Url to an SDK gateway's address (scomconnector gateway) (accepted: false, or true with a server that has events)`,
+		`SCC.json:8: IsActiveEventPolling: no server in ScomServers has events: a web console has alerts only. Set Api of a management server to "sdk", or ` +
+			`Url to an SDK gateway's address (scomconnector gateway) (accepted: false, or true with a server that has events)`,
 	}},
 	{"", `"IsActiveAlertPolling": false,`, []string{
 		`warning: SCC.json:8: IsActiveAlertPolling: is false: no alert is read from SCOM`,
@@ -215,7 +216,8 @@ var brokenClusters = []broken{
 		`SCC.json:8: MaxPayloadSizeInMB: 101 is too large (accepted: 0.01 to 100)`,
 	}},
 	{"", `"PollCriteriaDateFormat": "MM/dd/yyyy HH:mm:ss",`, []string{
-		`warning: SCC.json:8: PollCriteriaDateFormat: is not used: requests to SCOM have UTC times in ISO format; if a console rejects that, set CriteriaDateForm to "space"`,
+		`warning: SCC.json:8: PollCriteriaDateFormat: is not used: requests to SCOM have UTC times in ISO format; if a console rejects that, set ` +
+			`CriteriaDateForm to "space"`,
 	}},
 	{"", `"CriteriaDateForm": "us",`, []string{
 		`SCC.json:8: CriteriaDateForm: "us" is not a valid value (accepted: iso, space)`,

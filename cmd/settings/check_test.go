@@ -221,11 +221,12 @@ func TestCheckOfAPortInUseIsAWarning(t *testing.T) {
 // The ports of a running node are no fault when its own files are checked; another program's are.
 func TestCheckKnowsTheNodeThatRunsHere(t *testing.T) {
 	for answers, want := range map[string]string{
-		`"primary"`:                        "ok: primary is running at http://127.0.0.1:",
-		`"primary", "clusterId": "ours"`:   "ok: primary is running at http://127.0.0.1:",
-		`"secondary"`:                      "warning: node.json:3: ListenAddress: the node secondary is running at http://127.0.0.1:",
-		`"primary", "clusterId": "theirs"`: "warning: node.json:3: ListenAddress: a node of another cluster, which is also called primary, is running at http://127.0.0.1:",
-		"":                                 "ListenAddress: something already listens on ",
+		`"primary"`:                      "ok: primary is running at http://127.0.0.1:",
+		`"primary", "clusterId": "ours"`: "ok: primary is running at http://127.0.0.1:",
+		`"secondary"`:                    "warning: node.json:3: ListenAddress: the node secondary is running at http://127.0.0.1:",
+		`"primary", "clusterId": "theirs"`: "warning: node.json:3: ListenAddress: a node of another cluster, which is also called primary, is running at " +
+			"http://127.0.0.1:",
+		"": "ListenAddress: something already listens on ",
 	} {
 		b := newBench(t)
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -15,7 +15,8 @@ var uselessValues = []broken{
 		`useless: SCC.json:3: ScomServers[0].ScomAddressHost: port 5724 is for SCOM's agents and consoles; the web console has IIS's port, usually 443 or 80 (accepted: such as https://scom1.contoso.com/OperationsManager)`,
 	}},
 	{`"scom1"`, `"scom1;scom2"`, []string{
-		`useless: SCC.json:3: ScomServers[0].ScomAddressHost: scom1;scom2 is more than one host: each needs its own entry (accepted: such as https://scom1.contoso.com/OperationsManager)`,
+		`useless: SCC.json:3: ScomServers[0].ScomAddressHost: scom1;scom2 is more than one host: each needs its own entry (accepted: such as ` +
+			`https://scom1.contoso.com/OperationsManager)`,
 	}},
 	{`"scom1"`, `"10.0.0.300"`, []string{
 		`useless: SCC.json:3: ScomServers[0].ScomAddressHost: 10.0.0.300 is neither an IP address nor a name (accepted: such as https://scom1.contoso.com/OperationsManager)`,

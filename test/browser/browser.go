@@ -331,7 +331,8 @@ func (b *Browser) where(selector string) spot {
 	b.T.Helper()
 	var at *spot
 	rig.Await(b.T, selector+" to click", 20*time.Second, func() bool {
-		b.Ask(fmt.Sprintf(`(e => { if (!e) return null; e.scrollIntoView({block: "center"}); const r = e.getBoundingClientRect(); return {X: r.left + r.width / 2, Y: r.top + r.height / 2} })(document.querySelector(%q))`, selector), &at)
+		b.Ask(fmt.Sprintf(`(e => { if (!e) return null; e.scrollIntoView({block: "center"}); const r = e.getBoundingClientRect(); `+
+			`return {X: r.left + r.width / 2, Y: r.top + r.height / 2} })(document.querySelector(%q))`, selector), &at)
 		return at != nil
 	})
 	return *at
@@ -376,14 +377,16 @@ func (b *Browser) Sees(what string, limit time.Duration, expression string) {
 // Dark has the page as somebody sees it who prefers dark colours.
 func (b *Browser) Dark(on bool) {
 	b.T.Helper()
-	b.Call("Emulation.setEmulatedMedia", Object{"features": []Object{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[on]}}}, nil)
+	b.Call("Emulation.setEmulatedMedia",
+		Object{"features": []Object{{"name": "prefers-color-scheme", "value": map[bool]string{true: "dark", false: "light"}[on]}}}, nil)
 }
 
 // Shoot writes what the window shows, at most so high.
 func (b *Browser) Shoot(file string, width, height int) {
 	b.T.Helper()
 	var shot struct{ Data string }
-	b.Call("Page.captureScreenshot", Object{"format": "png", "captureBeyondViewport": true, "clip": Object{"x": 0, "y": 0, "width": width, "height": height, "scale": 1}}, &shot)
+	b.Call("Page.captureScreenshot",
+		Object{"format": "png", "captureBeyondViewport": true, "clip": Object{"x": 0, "y": 0, "width": width, "height": height, "scale": 1}}, &shot)
 	png, err := base64.StdEncoding.DecodeString(shot.Data)
 	if err != nil {
 		b.T.Fatal(err)

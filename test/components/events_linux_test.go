@@ -128,7 +128,8 @@ func TestAnEventFilterIsTried(t *testing.T) {
 		code   int
 		want   []string
 	}{
-		{`level == 'Error'`, 0, []string{"Simulated 60 events of the last 24 hours.", "sent              60", "30  -30", `by level == "Error"  30, such as Application Error 100`}},
+		{`level == 'Error'`, 0, []string{"Simulated 60 events of the last 24 hours.", "sent              60", "30  -30",
+			`by level == "Error"  30, such as Application Error 100`}},
 		{`level == 'Error' and channel == 'Other'`, 3, []string{"Warning: NOTHING WOULD BE SENT. The EventFilter lets none of 60 events through."}},
 		{``, 0, []string{"does the same as the settings in use to all 60 events."}},
 	} {

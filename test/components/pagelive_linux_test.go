@@ -103,7 +103,8 @@ func TestThePageLives(t *testing.T) {
 		// A line of code stays one line, which scrolls inside its block, and its indentation leaves room for it.
 		var lines, shown, indent float64
 		b.Ask(`document.querySelector("pre").textContent.trimEnd().split("\n").length`, &lines)
-		b.Ask(`(s => (document.querySelector("pre").clientHeight - parseFloat(s.paddingTop) - parseFloat(s.paddingBottom)) / parseFloat(s.lineHeight))(getComputedStyle(document.querySelector("pre")))`, &shown)
+		b.Ask(`(s => (document.querySelector("pre").clientHeight - parseFloat(s.paddingTop) - parseFloat(s.paddingBottom)) / `+
+			`parseFloat(s.lineHeight))(getComputedStyle(document.querySelector("pre")))`, &shown)
 		b.Ask(`Number(getComputedStyle(document.querySelector("pre")).tabSize)`, &indent)
 		if shown > lines+1.5 || shown < lines-0.5 || indent > 2 {
 			t.Errorf("the settings' %v lines take the room of %.1f at 360 pixels, with tabs of %v; want one each, and at most 2", lines, shown, indent)

@@ -52,7 +52,8 @@ func memberAway(id string) []string {
 // sources are all that can break, one by one, in a cluster of three with two consoles and two LAMs.
 var sources = map[string]source{
 	"the console in use": {func(w *world) { w.consoles[0].Set(scomtest.Faults{Down: true}) }, "Degraded",
-		[]string{spareDown(alert.CauseSpareConsoleDown, "scom1"), "What to do: " + alert.CauseUnreachable.Do(), "scom1 Down"}, func(w *world) { w.consoles[0].Heal() }},
+		[]string{spareDown(alert.CauseSpareConsoleDown, "scom1"), "What to do: " + alert.CauseUnreachable.Do(), "scom1 Down"},
+		func(w *world) { w.consoles[0].Heal() }},
 	"every console": {func(w *world) {
 		for _, c := range w.consoles {
 			c.Set(scomtest.Faults{Status: 503})

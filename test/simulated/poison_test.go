@@ -20,8 +20,10 @@ func TestOneAlertThatFailsDoesNotStopTheOthers(t *testing.T) {
 		first  publishertest.Faults // of the first of two LAMs
 		says   string
 	}{
-		"a web firewall":                     {reject: publishertest.Firewall(sql, 403), says: "a web firewall or proxy in front of LAM lam1 rejects it (HTTP 403 Forbidden)"},
-		"a web firewall that answers 200":    {reject: publishertest.Firewall(sql, 200), says: "a web firewall or proxy in front of LAM lam1 rejects it (HTTP 200 OK)"},
+		"a web firewall": {reject: publishertest.Firewall(sql, 403),
+			says: "a web firewall or proxy in front of LAM lam1 rejects it (HTTP 403 Forbidden)"},
+		"a web firewall that answers 200": {reject: publishertest.Firewall(sql, 200),
+			says: "a web firewall or proxy in front of LAM lam1 rejects it (HTTP 200 OK)"},
 		"a mapping that fails":               {reject: publishertest.MappingFails(sql, 500), says: "LAM lam1 fails on it (HTTP 500"},
 		"a mapping that succeeds in nothing": {reject: publishertest.MappingFails(sql, 200), says: "LAM lam1 does not accept it"},
 		"a cut connection":                   {reject: publishertest.Resets(sql), says: "LAM lam1 does not respond to it"},

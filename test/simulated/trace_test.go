@@ -72,7 +72,8 @@ func TestAnotherNodeAnswersForALostLeader(t *testing.T) {
 			}
 			w.await(node+" answers for "+lost, time.Minute, func() bool {
 				found, err := w.operator(node).Trace(context.Background(), v1.TraceQuery{Text: id, Zone: "UTC"})
-				return err == nil && len(found.Alerts) == 1 && found.Alerts[0].Word == "Delivered" && strings.Contains(found.Alerts[0].Why, "It went to LAM lam1 (default)") &&
+				return err == nil && len(found.Alerts) == 1 && found.Alerts[0].Word == "Delivered" &&
+					strings.Contains(found.Alerts[0].Why, "It went to LAM lam1 (default)") &&
 					strings.Contains(found.Searched, "Missing: the record of "+lost+" after ")
 			})
 		}

@@ -157,7 +157,8 @@ func TestImportReportsWhatHasChanged(t *testing.T) {
 	}
 	want := []string{
 		"line 2: ScomServers[0].ScomAddressHost: is now the web console's host (SCOM 1801 or later), https://s/OperationsManager; ports 5723 and 5724 are no longer used; if the console has another address, set Url. For an older SCOM, or one without a web console: --api sdk",
-		"line 3: IsActiveEventPolling: was true and is now false: SCOM provides events only through its SDK, not through a web console. To read them, import with --api sdk, or add an SDK gateway to ScomServers (docs/scom.md) and set it to true",
+		"line 3: IsActiveEventPolling: was true and is now false: SCOM provides events only through its SDK, not through a web console. To read them, import " +
+			"with --api sdk, or add an SDK gateway to ScomServers (docs/scom.md) and set it to true",
 		"line 3: AmountOfTimeouts: 0 is too small (accepted: -1 for no limit, or 1 to 1000000)",
 		"line 3: Unheard: unknown key, and no known key is similar",
 	}
