@@ -28,7 +28,7 @@ var sealedText = base64.RawURLEncoding
 const ageHeader = "age-encryption.org/v1\n"
 
 // openSealed begins the error of a node that lacks the key, in all releases. Other nodes recognise it.
-const openSealed = "decrypt the sealed secret"
+const openSealed = "open the sealed secret"
 
 var errBrokenSeal = errors.New("is not a complete sealed secret: copy the whole line that scomconnector secret seal printed")
 

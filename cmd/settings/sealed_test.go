@@ -144,7 +144,7 @@ func TestCheckKnowsSealedSecrets(t *testing.T) {
 		}
 	}
 	os.Remove(key)
-	want := "error: " + filepath.Join(dir, ClusterFileName) + ":3: ScomServers[0].Password: decrypt the sealed secret: there is no key file " + key
+	want := "error: " + filepath.Join(dir, ClusterFileName) + ":3: ScomServers[0].Password: open the sealed secret: there is no key file " + key
 	if out := check(); !strings.Contains(out, want) {
 		t.Errorf("got\n%s\nwant %s", out, want)
 	}
