@@ -150,7 +150,7 @@ func judgeHandshake(server string, err error) finding {
 	case netfault.Expired:
 		f.seen = "the certificate has expired, or is not valid yet by this machine's clock"
 	case netfault.NoTLS:
-		f.seen = "the server does not speak TLS on this port"
+		f.seen = "the server does not use TLS on this port"
 	case netfault.HandshakeCut: // the table's action is to run doctor
 		f.do = "check that the service runs, and has a certificate for this port and an ECDHE cipher suite; " +
 			"check any firewall or load balancer on the way; if the port has no TLS, use http"
