@@ -110,6 +110,15 @@ func TestThePageLives(t *testing.T) {
 			t.Errorf("the settings' %v lines take the room of %.1f at 360 pixels, with tabs of %v; want one each, and at most 2", lines, shown, indent)
 		}
 	})
+	part("maintenance on a phone's first screen", func(t *testing.T) {
+		b.LoadOn(n1.URL+"/maintenance?node=n1&action=enter", browser.Phone)
+		if !b.OnFirstScreen("#token") || !b.OnFirstScreen("form[method=post] button") {
+			t.Error("the token's field and the button are not both on the first screen")
+		}
+		if form := b.Texts("form[method=post]")[0]; !strings.Contains(form, filepath.Join(n1.Dir, "operator.token")) {
+			t.Errorf("the form says %q, want the token's file", form)
+		}
+	})
 	part("by keyboard", func(t *testing.T) {
 		b.Load(n1.URL+"/", 1920)
 		var stops []string
