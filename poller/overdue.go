@@ -18,7 +18,7 @@ type deadlines struct{ behind, overdue time.Time }
 
 // deadlines are those of the poll that has just been answered; zero if it did not reach the present.
 func (r *reader) deadlines(began time.Time) deadlines {
-	if !r.upToDate() || r.w.lastFull.IsZero() || r.p.standing.incomplete() {
+	if !r.upToDate() || r.w.lastFull.IsZero() || r.recon.owed || r.p.standing.incomplete() {
 		return deadlines{}
 	}
 	interval := r.cadence.interval

@@ -88,7 +88,8 @@ func newReader(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *reader {
 	r.filterCount = newFilterCount(p.cfg.Reconcile, &p.board)
 	r.recon.begin(p.rand(), time.Now(), p.ledger.Merged())
 	r.planCount()
-	if p.standing.incomplete() {
+	r.recon.owed = p.cfg.Reconcile > 0 && !p.ledger.Position().Started && len(p.ledger.Open()) > 0
+	if r.recon.owed || p.standing.incomplete() {
 		r.recon.next = time.Now()
 	}
 	return r

@@ -45,6 +45,9 @@ type reconcile struct {
 	// any more.
 	confirmed bool
 	merged    time.Time // the last Ledger.Merged that needs no further pass
+	// owed: an earlier pipeline has sent alerts and ended before its first read was recorded. This one's look-back begins later, so only a
+	// pass finds the closes in between. Until then the polls do not vouch for the destination.
+	owed bool
 }
 
 // part is a span of the open alerts, and how many it had when it was read last.
@@ -164,7 +167,7 @@ func (r *reader) endPass(ctx context.Context) {
 	}
 	// One alert that SCOM never answers for must not hide that all others were compared.
 	if !p.skipped && (p.found || p.unknown < 2) {
-		c.whole, c.late = time.Now(), false
+		c.whole, c.late, c.owed = time.Now(), false, false
 		r.p.standing.passEnded()
 		r.p.record.Note(alert.Change{Fate: alert.FateCompared, At: alert.MillisOf(c.whole)})
 		r.p.board.warn(warnReconcile, "")

@@ -391,3 +391,24 @@ func TestPartsThatHaveBecomeSmallAreReadTogether(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+// A first read sends an alert and ends unfinished. The alert closes, and the next first read does not look back that far.
+func TestAfterAnUnfinishedFirstReadNothingIsVouchedForBeforeAPass(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.InitialLookback = time.Minute })
+		open := r.scom.set(1, alert.StateNew, 0)
+		r.state.get(func(s *fakeState) { s.sent[open.ID] = open })
+		r.pass(time.Second)
+		r.scom.set(1, alert.StateClosed, 0)
+		r.pass(5 * time.Minute)
+		r.begin()
+		defer r.end()
+		for waited := time.Duration(0); r.p.Status().Starting; waited += 10 * time.Millisecond {
+			if waited >= soonest {
+				t.Fatal("the pass did not begin at once")
+			}
+			r.pass(10 * time.Millisecond)
+		}
+		r.delivered()
+	})
+}
