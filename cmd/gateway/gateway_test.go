@@ -136,8 +136,8 @@ func TestAGatewayServesAndStops(t *testing.T) {
 func TestAGatewayThatCannotStartSaysWhy(t *testing.T) {
 	for says, change := range map[string]func(*Options){
 		"SCOM's SDK exists only for Windows": func(o *Options) { o.SDK.Folder = "" },
-		"--cert and --key: open /nowhere":     func(o *Options) { o.Cert, o.Key = "/nowhere.crt", "/nowhere.key" },
-		"cannot be used: listen tcp":          func(o *Options) { o.Listener = nil }, // it is taken
+		"--cert and --key: open /nowhere":    func(o *Options) { o.Cert, o.Key = "/nowhere.crt", "/nowhere.key" },
+		"cannot be used: listen tcp":         func(o *Options) { o.Listener = nil }, // it is taken
 	} {
 		s := serve(t, change)
 		if err := <-s.ended; err == nil || !strings.Contains(err.Error(), says) {

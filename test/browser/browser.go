@@ -94,11 +94,11 @@ func New(t *testing.T) *Browser {
 	t.Cleanup(func() {
 		ourOut.Close() // Chromium ends when its pipe does
 		ended := make(chan struct{})
-		go func() { cmd.Wait(); close(ended) }()
+		go func() { cmd.Wait(); close(ended) }() //nolint:errcheck // how it ends does not matter
 		select {
 		case <-ended:
 		case <-time.After(10 * time.Second):
-			cmd.Process.Kill()
+			cmd.Process.Kill() //nolint:errcheck // it may have ended meanwhile
 			<-ended
 		}
 		cancel()
