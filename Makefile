@@ -32,11 +32,11 @@ soak:
 
 # Is it as fast as it was, and as others? Delivers the same backlog with an older program, with this one and with Benthos, in turn, to
 # one destination and to four, and prints the medians: five rounds, at most 15 minutes.
-# `make bench ROUNDS=1` is the short way, OLD=COMMIT compares with another commit than the last release, 8674215.
+# `make bench ROUNDS=1` is the short way, OLD=COMMIT compares with another commit than the last release, 854f264.
 bench:
 	go test ./test/bench -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 
-# The figures of docs/performance.md.
+# The figures of docs/performance.md. The long benchmarks run once; AfterAStorm also selects PageAfterAStorm.
 figures:
 	go test -run '^$$' -bench . -skip 'OldAndNew|LoadOnSCOM|AfterAStorm' -benchtime 3x -timeout 60m ./test/bench
 	go test -run '^$$' -bench 'LoadOnSCOM|AfterAStorm' -benchtime 1x -timeout 15m ./test/bench

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"time"
@@ -70,11 +71,13 @@ type Actions interface {
 	Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error)
 	// Send has an alert sent whatever the Filter says. ErrNotShown, ErrDestination and those of any write, wrapped.
 	Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent, error)
+	// SendOpen has the alerts that are open at a destination sent to it again. ErrDestination and ErrUnconfirmed, wrapped.
+	SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error)
 	// Simulate says what a text of the settings would do with SCOM's alerts. ErrNotSimulated, wrapped.
 	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
-	// ConfirmVanished confirms that the alerts which SCOM no longer shows are really gone, and returns how many were waiting for
-	// that. ErrElsewhere, wrapped, on a node that does not poll.
-	ConfirmVanished() (int, error)
+	// Confirm confirms that the alerts which SCOM no longer shows are really gone, and that those skipped after a restore need not be
+	// sent. It returns how many were waiting for that. ErrElsewhere, wrapped, on a node that does not poll; those of any write.
+	Confirm(ctx context.Context) (v1.Vanished, error)
 }
 
 // Limits of a request.
@@ -153,6 +156,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle("/api/v1/compact", s.writing(writeDeadline, s.compact)).Methods(http.MethodPost)
 	r.Handle("/api/v1/simulate", s.writing(tryDeadline, s.simulate)).Methods(http.MethodPost)
 	r.Handle("/api/v1/alerts/{id}/send", s.writing(tryDeadline, s.sendAlert)).Methods(http.MethodPost)
+	r.Handle("/api/v1/alerts/send-open", s.writing(tryDeadline, ordered(s.sendOpen))).Methods(http.MethodPost)
 	r.Handle("/api/v1/try", s.writing(tryDeadline, ordered(s.try))).Methods(http.MethodPost)
 	r.Handle("/api/v1/maintenance", s.writing(writeDeadline, ordered(s.maintain))).Methods(http.MethodPost)
 	r.Handle("/api/v1/transfer", s.writing(writeDeadline, ordered(s.transferTo))).Methods(http.MethodPost)
@@ -220,12 +224,16 @@ type server struct {
 	live      live
 }
 
-func (s *server) confirmVanished(*http.Request, string) (done, error) {
-	held, err := s.deps.Actions.ConfirmVanished()
+func (s *server) confirmVanished(r *http.Request, _ string) (done, error) {
+	confirmed, err := s.deps.Actions.Confirm(r.Context())
 	if err != nil {
 		return done{}, err
 	}
-	return done{body: v1.Vanished{Vanished: held}, what: "reconcile: vanished alerts confirmed as gone"}, nil
+	what := "reconcile: vanished alerts confirmed as gone"
+	if confirmed.Skipped > 0 {
+		what += fmt.Sprintf("; alerts skipped after a restore accepted as not sent: %d", confirmed.Skipped)
+	}
+	return done{body: confirmed, what: what}, nil
 }
 
 func (s *server) healthz(w http.ResponseWriter, r *http.Request) {

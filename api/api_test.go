@@ -65,11 +65,11 @@ func (n *node) handler(token string) http.Handler {
 	})
 }
 
-func (n *node) ConfirmVanished() (int, error) {
+func (n *node) Confirm(context.Context) (v1.Vanished, error) {
 	if !n.leads {
-		return 0, fmt.Errorf("%w; primary leads", ErrElsewhere)
+		return v1.Vanished{}, fmt.Errorf("%w; primary leads", ErrElsewhere)
 	}
-	return 7, nil
+	return v1.Vanished{Vanished: 7}, nil
 }
 
 func (n *node) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) { return n.try.Try(ctx, o) }
@@ -83,6 +83,10 @@ func (*node) Send(_ context.Context, o v1.SendOrder, by string) (v1.Sent, error)
 		return v1.Sent{}, fmt.Errorf("%w: there is no destination", ErrDestination)
 	}
 	return v1.Sent{SendOrder: o, Status: v1.SentDelivered, Text: "sent for " + by}, nil
+}
+
+func (*node) SendOpen(_ context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
+	return v1.OpenSent{OpenOrder: o, Open: 5}, nil
 }
 
 func (n *node) History(context.Context) v1.History { return n.past }

@@ -45,6 +45,7 @@ type Applied struct {
 	Changed []string // the keys; none if the text was in use already
 	// Unchecked are the members that could not be asked whether the text is usable there.
 	Unchecked []string
+	Moves     []v1.Move
 }
 
 func (s *server) config(w http.ResponseWriter, r *http.Request) {
@@ -102,7 +103,7 @@ func (s *server) applyConfig(r *http.Request, by string) (done, error) {
 	if len(applied.Unchecked) > 0 {
 		what += "; not checked by " + strings.Join(applied.Unchecked, ", ")
 	}
-	answer := v1.SettingsApplied{Version: applied.Version, Unchecked: applied.Unchecked}
+	answer := v1.SettingsApplied{Version: applied.Version, Unchecked: applied.Unchecked, Moves: applied.Moves}
 	fill(&answer.Unchecked)
 	return done{body: answer, what: what, etag: etag(applied.Version)}, nil
 }

@@ -779,6 +779,40 @@ paths:
           $ref: "#/components/responses/Refused"
         "429":
           $ref: "#/components/responses/Refused"
+  /api/v1/alerts/send-open:
+    post:
+      summary: Send every alert again that is open at a destination; a pager pages for each
+      description: >-
+        For a destination with a new address or key. Any node accepts this request. The response comes once the leader uses the current
+        settings and the cluster has saved the request, which is before the alerts are delivered.
+      security:
+        - {}
+        - operatorToken: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/OpenOrder"
+      responses:
+        "200":
+          description: How many alerts are sent
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/OpenSent"
+        "400":
+          $ref: "#/components/responses/Refused"
+        "401":
+          $ref: "#/components/responses/Refused"
+        "403":
+          $ref: "#/components/responses/Refused"
+        "413":
+          $ref: "#/components/responses/Refused"
+        "422":
+          $ref: "#/components/responses/Refused"
+        "503":
+          $ref: "#/components/responses/Refused"
   /api/v1/alerts/{id}/send:
     post:
       summary: Send an alert now, bypassing the Filter
@@ -1054,7 +1088,8 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/reconcile/confirm:
     post:
-      summary: Confirm that alerts missing from SCOM were deleted; the next reconcile closes them at the destinations
+      summary: Confirm that alerts missing from SCOM were deleted; a reconcile closes them at the destinations
+      description: It covers the alerts that the last reconcile found missing. It also accepts that the open alerts which were skipped after a restore from a backup are not sent.
       security:
         - {}
         - operatorToken: []
@@ -1070,6 +1105,8 @@ paths:
         "403":
           $ref: "#/components/responses/Refused"
         "409":
+          $ref: "#/components/responses/Refused"
+        "503":
           $ref: "#/components/responses/Refused"
 components:
   securitySchemes:
@@ -1204,7 +1241,7 @@ components:
             no longer tracked are sent in addition. 0 without a time
     Simulation:
       type: object
-      required: [tried, open, hours, more, destinations]
+      required: [tried, open, hours, more, destinations, moves]
       properties:
         tried:
           type: integer
@@ -1220,6 +1257,10 @@ components:
             $ref: "#/components/schemas/SimulatedDestination"
         events:
           $ref: "#/components/schemas/SimulatedEvents"
+        moves:
+          type: array
+          items:
+            $ref: "#/components/schemas/Move"
     SimulatedEvents:
       type: object
       description: The same for SCOM's events, if the other settings read them
@@ -1616,6 +1657,37 @@ components:
         text:
           type: string
           description: The outcome in a sentence
+    OpenOrder:
+      type: object
+      required: []
+      properties:
+        destination:
+          type: string
+          description: Its name; may be left out if there is only one
+        dryRun:
+          type: boolean
+          description: Only count the alerts
+    OpenSent:
+      type: object
+      required: [open]
+      properties:
+        destination:
+          type: string
+        dryRun:
+          type: boolean
+        open:
+          type: integer
+    Move:
+      type: object
+      description: A destination that gets other hosts, another UrlSecret or another RoutingKey
+      required: [destination]
+      properties:
+        destination:
+          type: string
+          description: Its name in the new settings
+        open:
+          type: integer
+          description: The open alerts that stay at the old receiver; /api/v1/alerts/send-open sends them to the new one
     Tried:
       type: object
       required: [works, text]
@@ -2108,6 +2180,9 @@ components:
         onHold:
           type: integer
           description: Alerts that the destination's HoldSeconds delays. They are not counted as waiting
+        rereadSeconds:
+          type: number
+          description: How often maintenance or groups are read for the alerts that depend on them. Missing if there are none
         lagSeconds:
           type: number
           description: Age of the oldest undelivered alert
@@ -2672,6 +2747,10 @@ components:
           description: Members that were unreachable when the text was checked, so it is not known whether they can use it
           items:
             type: string
+        moves:
+          type: array
+          items:
+            $ref: "#/components/schemas/Move"
     ParkedList:
       type: object
       required: [count, entries]
@@ -2708,6 +2787,9 @@ components:
         vanished:
           type: integer
           description: Alerts that were waiting for the confirmation
+        skipped:
+          type: integer
+          description: Alerts that were skipped after a restore and stay unsent, summed over the destinations; absent if there were none
     Error:
       type: object
       required: [error, hint]

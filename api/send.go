@@ -14,14 +14,29 @@ import (
 	"scomconnector/poller/human"
 )
 
-// Errors of Actions.Send.
+// Errors of Actions.Send and SendOpen.
 var (
 	// ErrNotShown: SCOM has no such alert for the connector's account.
 	ErrNotShown = newRefusal(http.StatusNotFound, "SCOM shows no alert with this id",
 		"copy the id from SCOM's console again; if the console shows the alert, it is outside the scope of the account's role")
 	// ErrDestination: the wrapping names the destinations that there are.
 	ErrDestination = newRefusal(http.StatusUnprocessableEntity, "the destination is missing or unknown", "with scomconnector send, use --destination NAME")
+	// ErrUnconfirmed: the leader has not said that it sends the open alerts; the wrapping says why.
+	ErrUnconfirmed = newRefusal(http.StatusServiceUnavailable, "the leader has not confirmed the request",
+		"check the status page; repeat the request only if the alerts do not arrive, because each request sends all of them")
 )
+
+// sendOpen has the alerts that are open at a destination sent to it again.
+func (s *server) sendOpen(r *http.Request, _ string, o v1.OpenOrder) (done, error) {
+	sent, err := s.deps.Actions.SendOpen(r.Context(), o)
+	switch {
+	case err != nil:
+		return done{what: "send the open alerts again to " + human.Clip(cmp.Or(o.Destination, "the destination"), 80)}, err
+	case o.DryRun:
+		return done{body: sent, what: "open alerts of " + sent.Destination + " counted; nothing was sent"}, nil
+	}
+	return done{body: sent, what: fmt.Sprintf("open alerts are sent again to %s: %d", sent.Destination, sent.Open)}, nil
+}
 
 // sendAlert has an alert sent whatever the Filter says.
 func (s *server) sendAlert(r *http.Request, by string) (done, error) {

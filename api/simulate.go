@@ -28,5 +28,6 @@ func (s *server) simulate(r *http.Request, _ string) (done, error) {
 		}
 	}
 	result, err := s.deps.Actions.Simulate(r.Context(), text, q)
+	fill(&result.Moves)
 	return done{body: result, what: fmt.Sprintf("settings simulated with %d alerts; nothing was changed", result.Tried)}, err
 }

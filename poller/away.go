@@ -157,7 +157,7 @@ func (s *sender) lamAnswered(taken bool) {
 		s.log.Debug("the destination accepts events again", "after", now.Sub(s.awaySince).Round(time.Second).String())
 		s.fault = ""
 	}
-	if now.Sub(s.awaySince) >= s.p.cfg.OutageAlertAfter && !s.p.cfg.AlarmsOnly {
+	if now.Sub(s.awaySince) >= s.p.cfg.OutageAlertAfter && !s.p.policy.NoTests {
 		s.own.lamWasAway(s.awaySince, now, s.clock.now())
 	}
 	s.awaySince = time.Time{}

@@ -29,7 +29,7 @@ const (
 // future. The delivered map forgets it when that time is past.
 func (r *reader) broken(ctx context.Context, row alert.Row) error {
 	key, now := rowKey(row), cmp.Or(r.clock.now(), alert.MillisOf(r.asked))
-	if _, _, pending := r.inFlight.newest(key); pending {
+	if _, pending := r.inFlight.newest(key); pending {
 		return nil
 	}
 	old, known := r.p.ledger.Sent(key)

@@ -15,12 +15,24 @@ import (
 //
 // The zero value is ready, and safe for concurrent use.
 type Budget struct {
-	spooled atomic.Int64 // bytes of rows that wait for slower riders
+	spooled   atomic.Int64 // bytes of rows that wait for slower riders
+	ahead     atomic.Int64 // see SCOMAhead
+	ends      recentEnds
+	vanishing vanishing
 
 	mu      sync.Mutex // guards what follows, and the shares, members and rounds of this budget
 	shares  map[string]*share
 	rounds  uint64   // begun so far
 	backlog []*round // under way in laneBacklog
+}
+
+// SCOMAhead is the most that SCOM's clock has been ahead of this node's. An alert keeps its times when that clock is corrected.
+func (b *Budget) SCOMAhead() time.Duration { return time.Duration(b.ahead.Load()) }
+
+func (b *Budget) noteAhead(by time.Duration) {
+	for most := b.ahead.Load(); int64(by) > most && !b.ahead.CompareAndSwap(most, int64(by)); {
+		most = b.ahead.Load()
+	}
 }
 
 type lane uint8

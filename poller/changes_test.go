@@ -6,6 +6,13 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+)
+
+// The life cycles of the types pagerduty and slack.
+var (
+	pager = decide.LifeCycle{EndsAt: alert.StateResolved, OnlyNews: true, SilentEnds: true, Escalates: true, NoTests: true}
+	chat  = decide.LifeCycle{OnlyNews: true, ReadsEnds: true, Escalates: true, NoTests: true}
 )
 
 // states are those of the events that the LAM has taken of an alert.
@@ -32,10 +39,10 @@ func (r *rig) restart() {
 
 func TestChangesSelectsTheSameThroughRestartsAndReconciles(t *testing.T) {
 	life := []uint8{0, 0, 249, 249, 254, 0, 255, 255, 249, 0, 255}
-	for changes, want := range map[Changes][]uint8{
-		ChangesAll:       life,
-		ChangesState:     {0, 249, 254, 0, 255, 249, 0, 255},
-		ChangesOpenClose: {0, 255, 249, 255},
+	for changes, want := range map[decide.Changes][]uint8{
+		decide.ChangesAll:       life,
+		decide.ChangesState:     {0, 249, 254, 0, 255, 249, 0, 255},
+		decide.ChangesOpenClose: {0, 255, 249, 255},
 	} {
 		t.Run(string(changes), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -77,7 +84,7 @@ func TestAChangeIsSentIfTheOneBeforeItMayBeMissing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				r := newRig(t, func(c *Config) { c.Changes = ChangesOpenClose })
+				r := newRig(t, func(c *Config) { c.Changes = decide.ChangesOpenClose })
 				r.begin()
 				r.pass(5 * time.Second)
 				miss(r)
@@ -99,8 +106,8 @@ func TestAReopeningOpensAgainAfterACrashBetweenTheCloseAndItsCommit(t *testing.T
 		alerts int
 		set    func(*Config)
 	}{
-		"a pager that is sent all changes": {1, func(c *Config) { c.Pager, c.AlarmsOnly = true, true }},
-		"a chat in a storm":                {stormBatch, func(c *Config) { c.Changes, c.AlarmsOnly = ChangesOpenClose, true }},
+		"a pager that is sent all changes": {1, func(c *Config) { c.LifeCycle = pager }},
+		"a chat in a storm":                {stormBatch, func(c *Config) { c.Changes, c.LifeCycle = decide.ChangesOpenClose, chat }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
@@ -133,7 +140,7 @@ func TestAReopeningOpensAgainAfterACrashBetweenTheCloseAndItsCommit(t *testing.T
 func TestAChatIsToldOfEachCloseOnceAndOfNoneFromBeforeIt(t *testing.T) {
 	for _, first := range []string{FirstOpen, FirstNow} {
 		bubble(t, func(t *testing.T) {
-			r := newRig(t, func(c *Config) { c.Changes, c.Chat, c.FirstStart = ChangesOpenClose, true, first })
+			r := newRig(t, func(c *Config) { c.Changes, c.LifeCycle, c.FirstStart = decide.ChangesOpenClose, chat, first })
 			closed := map[int]time.Time{1: r.scom.now().Add(-5 * time.Hour), 2: r.scom.now().Add(-10 * time.Second), 3: r.scom.now().Add(time.Minute)}
 			put := func(n int, at time.Time) {
 				r.scom.put(alert.Alert{ID: id(n), ResolutionState: alert.StateClosed, TimeResolved: closed[n], LastModified: at}, 0)
@@ -169,7 +176,7 @@ func (r *rig) putEdited(n int, closed, edited time.Time) {
 // Restored data lacks the alerts that were sent after the backup, and a rewind forgets the closes.
 func TestACloseThatNoPollHasPassedIsSentAlthoughItWasEdited(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.Changes, c.Chat = ChangesOpenClose, true })
+		r := newRig(t, func(c *Config) { c.Changes, c.LifeCycle = decide.ChangesOpenClose, chat })
 		r.begin()
 		r.pass(5 * time.Second)
 		r.end()
@@ -181,5 +188,36 @@ func TestACloseThatNoPollHasPassedIsSentAlthoughItWasEdited(t *testing.T) {
 		r.pass(time.Minute)
 		r.end()
 		r.wantStates(0, 255)
+	})
+}
+
+func TestAPagerIsSentTheResolveOfAnUnconfirmedTriggerWhateverTheFilter(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.Changes, c.LifeCycle = decide.ChangesState, pager })
+		r.enc.wants = func(a *alert.Alert) bool { return a.ResolutionState == alert.StateNew }
+		r.lam.onTaken = func([]alert.Event) { r.state.ledger() }
+		r.scom.set(1, 0, 0)
+		r.begin()
+		r.pass(5 * time.Second)
+		_ = r.stop() // the crash ends it with an error
+		r.lam.set(func(l *fakeLAM) { l.onTaken = nil })
+		r.scom.set(1, alert.StateResolved, 0)
+		r.begin()
+		r.pass(5 * time.Second)
+		r.end()
+		r.wantStates(1, 0, 254)
+	})
+}
+
+func TestAPagerIsTriggeredByAnAlertThatWasFirstReadAsResolved(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.Changes, c.LifeCycle = decide.ChangesOpenClose, pager })
+		r.begin()
+		for _, state := range []uint8{alert.StateResolved, alert.StateNew} {
+			r.scom.set(1, state, 0)
+			r.pass(5 * time.Second)
+		}
+		r.end()
+		r.wantStates(1, 254, 0)
 	})
 }

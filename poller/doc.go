@@ -28,6 +28,9 @@
 // the reconcile compares everything that is open with everything that was sent. It asks one
 // question between two polls, so that it delays no new alert for longer.
 //
+// What becomes of a row is up to the package decide; known.go gathers its inputs. Alerts that need a decision when no poll shows them
+// are read again by id (reread.go). A pager's waiting events are pruned and reordered (priority.go).
+//
 // The map also says which alerts the destination may have, whose closes pass any Filter (mayhave.go).
 //
 // The delivered map has a limit. The cursor stays before the oldest alert that has no place there,

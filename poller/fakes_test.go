@@ -85,6 +85,14 @@ func (s *fakeSCOM) put(a alert.Alert, late time.Duration) alert.Version {
 	return a.Version()
 }
 
+// replace makes a the only version of its alert, whatever its time.
+func (s *fakeSCOM) replace(a alert.Alert) {
+	s.mu.Lock()
+	delete(s.alerts, a.ID)
+	s.mu.Unlock()
+	s.put(a, 0)
+}
+
 func (s *fakeSCOM) groom(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -291,8 +299,9 @@ type fakeLAM struct {
 }
 
 type taken struct {
-	v  alert.Version
-	at time.Time
+	v                  alert.Version
+	at                 time.Time
+	follows, escalated bool
 }
 
 func (l *fakeLAM) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
@@ -355,7 +364,7 @@ func (l *fakeLAM) keep(events []alert.Event) {
 		} else if got, want := string(e.Body), body(e.Version); got != want {
 			panic("event of " + want + " has the body " + got)
 		}
-		l.got = append(l.got, taken{e.Version, time.Now()})
+		l.got = append(l.got, taken{e.Version, time.Now(), e.Follows, e.Escalated})
 	}
 	if l.onTaken != nil {
 		l.onTaken(events)
@@ -409,6 +418,7 @@ func body(v alert.Version) string {
 type fakeEncoder struct {
 	wants  func(a *alert.Alert) bool
 	refuse func(a *alert.Alert) bool
+	key    func(a *alert.Alert) string
 
 	mu   sync.Mutex
 	told []string // descriptions of own events
@@ -423,13 +433,16 @@ func (e *fakeEncoder) Append(dst []byte, a *alert.Alert) ([]byte, error) {
 	return append(dst, body(a.Version())...), nil
 }
 
-func (e *fakeEncoder) WantsAsNew(a *alert.Alert) bool {
-	fresh := *a
-	fresh.ResolutionState = alert.StateNew
-	return e.Wants(&fresh)
-}
+func (e *fakeEncoder) Key(identity string) string { return identity }
 
-func (e *fakeEncoder) Identity(*alert.Alert) string { return "" }
+func (e *fakeEncoder) HasEnded([]byte) bool { return false }
+
+func (e *fakeEncoder) Identity(a *alert.Alert) string {
+	if e.key == nil {
+		return ""
+	}
+	return e.key(a)
+}
 
 func (e *fakeEncoder) AppendVanished(dst []byte, a *alert.Alert, _ string) ([]byte, bool) {
 	return append(dst, body(a.Version())...), true

@@ -15,26 +15,29 @@ import (
 
 // fakeState is the replicated state of one pipeline; ledgers of terms come and go.
 type fakeState struct {
-	mu      sync.Mutex
-	pos     Position
-	sent    map[alert.ID]alert.Version
-	parked  map[alert.ID]Parked
-	raised  map[string]bool
-	room    int // ids the map may hold
-	term    int
-	rewinds int
-	commits []Commit
-	maxPark int
-	slow    time.Duration
-	faults  int // the next so many commits fail with an error nobody knows
-	largest int // payload of a parked entry that fits; zero: any does
-	tried   int // commits of parked entries
-	count   int // versions accepted, as the replicated state counts them
+	mu        sync.Mutex
+	pos       Position
+	sent      map[alert.ID]alert.Version
+	rated     map[alert.ID]alert.Severity
+	oldFormat bool
+	parked    map[alert.ID]Parked
+	raised    map[string]bool
+	room      int // ids the map may hold
+	term      int
+	rewinds   int
+	commits   []Commit
+	maxPark   int
+	slow      time.Duration
+	faults    int // the next so many commits fail with an error nobody knows
+	largest   int // payload of a parked entry that fits; zero: any does
+	tried     int // commits of parked entries
+	count     int // versions accepted, as the replicated state counts them
 }
 
 func newState() *fakeState {
 	return &fakeState{
-		sent: make(map[alert.ID]alert.Version), parked: make(map[alert.ID]Parked), raised: make(map[string]bool), room: 500_000, maxPark: 1000,
+		rated: map[alert.ID]alert.Severity{},
+		sent:  make(map[alert.ID]alert.Version), parked: make(map[alert.ID]Parked), raised: make(map[string]bool), room: 500_000, maxPark: 1000,
 	}
 }
 
@@ -75,6 +78,37 @@ func (l *fakeLedger) Sent(id alert.ID) (alert.Version, bool) {
 	defer l.s.mu.Unlock()
 	v, ok := l.s.sent[id]
 	return v, ok
+}
+
+func (l *fakeLedger) Severity(id alert.ID) alert.Severity {
+	l.s.mu.Lock()
+	defer l.s.mu.Unlock()
+	return l.s.rated[id]
+}
+
+func (l *fakeLedger) Amend(_ context.Context, a Amendment) error {
+	s := l.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.term != l.term:
+		return ErrTermOver
+	case s.oldFormat:
+		return ErrOldFormat
+	case a.SetBack != 0:
+		s.pos.Cursor, s.pos.Floor = min(s.pos.Cursor, a.SetBack), min(s.pos.Floor, a.SetBack)
+	}
+	for _, v := range a.Replaced {
+		if _, known := s.sent[v.ID]; known {
+			s.sent[v.ID] = v
+		}
+	}
+	for _, r := range a.Severities {
+		if _, known := s.sent[r.ID]; known {
+			s.rated[r.ID] = r.Severity
+		}
+	}
+	return nil
 }
 
 func (l *fakeLedger) Open() []alert.Version {

@@ -2,8 +2,6 @@ package poller
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -62,35 +60,6 @@ func TestNoLateRowIsMissed(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestTheCursorWaitsWhereTheConsolesClockStandsBeforeIt(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.Reconcile = 0 })
-		r.begin()
-		for n := range 100 {
-			r.scom.set(n, 0, 0)
-			r.pass(time.Second)
-		}
-		r.pass(time.Minute)
-		before := r.state.pos.Cursor
-		r.scom.mu.Lock()
-		r.scom.skew = -5 * time.Minute
-		r.scom.mu.Unlock()
-		for n := range 30 {
-			r.scom.set(1000+n, 0, 0)
-			r.pass(time.Second)
-		}
-		r.pass(20 * time.Second)
-		if got := r.state.pos.Cursor; got != before {
-			t.Errorf("the cursor moved from %s to %s", before, got)
-		}
-		if s := r.p.Status(); !slices.ContainsFunc(s.Warnings, func(w string) bool { return strings.Contains(w, "clock is behind the cursor") }) {
-			t.Errorf("no warning: %q", s.Warnings)
-		}
-		r.end()
-		r.delivered()
-	})
 }
 
 func TestARowFromTheFarFutureStopsNothing(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/retry"
 )
 
@@ -47,7 +48,7 @@ func (r *reader) orderDue() bool {
 
 // sending reports whether a version of the alert is on its way.
 func (r *reader) sending(id alert.ID) bool {
-	_, _, is := r.inFlight.newest(id)
+	_, is := r.inFlight.newest(id)
 	return is
 }
 
@@ -60,10 +61,7 @@ func (r *reader) sendOrdered(ctx context.Context) {
 	for _, id := range o.due {
 		o.now[id] = true
 	}
-	shown := map[alert.ID]bool{}
-	held, full := r.held, r.full
-	_, _, err := r.askWith(ctx, alert.Query{IDs: slices.Clone(o.due)}, func(row alert.Row) { shown[row.ID] = row.Err == nil })
-	r.held, r.full = held, full // this answer says nothing about the alerts that there is no room for
+	shown, err := r.askByID(ctx, alert.Query{IDs: slices.Clone(o.due)})
 	o.now = nil
 	if !slices.ContainsFunc(o.due, func(id alert.ID) bool { return !r.sending(id) }) {
 		o.next = time.Time{} // nothing is left to be asked again, and the next order need not wait
@@ -89,11 +87,11 @@ func (r *reader) takeOrdered(ctx context.Context, a *alert.Alert, v alert.Versio
 	if r.sending(v.ID) {
 		return nil
 	}
-	old, known := r.p.ledger.Sent(v.ID)
-	switch {
-	case known && old.Supersedes(v): // a database that is behind: it is asked again
+	switch k := r.p.known(v.ID); {
+	case k.Found && k.Last.LastModified > v.LastModified: // it is asked for again, until that is verified or has passed
+		r.readLater(a, k, olderRow)
 		return nil
-	case !known && !r.hasRoom():
+	case !k.Found && !r.hasRoom():
 		r.unsent(a, alert.FateNoRoom)
 		return nil
 	}
@@ -101,5 +99,6 @@ func (r *reader) takeOrdered(ctx context.Context, a *alert.Alert, v alert.Versio
 		return err
 	}
 	r.inFlight.setUnplaced(v.ID, false)
+	r.rereads.decided(v.ID, decide.Send)
 	return r.encode(ctx, a, v)
 }

@@ -18,7 +18,7 @@ type deadlines struct{ behind, overdue time.Time }
 
 // deadlines are those of the poll that has just been answered; zero if it did not reach the present.
 func (r *reader) deadlines(began time.Time) deadlines {
-	if !r.upToDate() || r.w.lastFull.IsZero() || r.recon.owed || r.p.standing.incomplete() {
+	if !r.upToDate() || r.w.lastFull.IsZero() || r.recon.owed || r.p.standing.incomplete() || r.recon.late && r.needsPasses() {
 		return deadlines{}
 	}
 	interval := r.cadence.interval
@@ -26,12 +26,25 @@ func (r *reader) deadlines(began time.Time) deadlines {
 	if interval > usualInterval {
 		limit += interval
 	}
-	return deadlines{behind: began.Add(interval + behindAfter), overdue: r.w.lastFull.Add(limit)} // a fast poll may miss late rows
+	complete := r.w.lastFull // a fast poll may miss late rows
+	if late := r.rereads.late; !late.IsZero() && late.Before(complete) {
+		complete = late
+	}
+	return deadlines{behind: began.Add(interval + behindAfter), overdue: complete.Add(limit)}
 }
 
 // showDeadlines extends the deadlines in the status, unless something of the reads so far is undelivered.
 func (s *sender) showDeadlines() {
-	if d := s.deadlines; !d.overdue.IsZero() && s.aside.empty() {
+	d := s.deadlines
+	if m := s.p.standing; m != nil { // the destination may have lost what a slow round has not repeated yet
+		if m.repeated.IsZero() {
+			return
+		}
+		if limit := m.repeated.Add(2 * repeatEvery); limit.Before(d.overdue) {
+			d.overdue = limit
+		}
+	}
+	if !d.overdue.IsZero() && s.aside.empty() {
 		s.p.board.set(func(st *Status) { st.Starting, st.BehindAt, st.OverdueAt = false, d.behind, d.overdue })
 	}
 }

@@ -81,7 +81,7 @@ func (o *ownEvents) caughtUp(began time.Time) { o.complete = began }
 
 // testEvent is an event that does no harm; nil if the destination gets none.
 func (s *sender) testEvent() []byte {
-	if s.p.cfg.AlarmsOnly {
+	if s.p.policy.NoTests {
 		return nil
 	}
 	body, err := s.p.encoder.AppendOwn(nil, alert.Own{

@@ -17,10 +17,13 @@ const (
 // pacer stands between the reader and the sender of a destination with a limit of requests. It collects what the polls hand over, and
 // fills one batch at the moment when the next request may be made. So alerts that had to wait go out together. One goroutine owns it.
 type pacer struct {
-	p       *Pipeline
-	in, out *queue
-	waiting []item // in the order in which they were read
-	bytes   int    // of their events
+	p        *Pipeline
+	in, out  *queue
+	inFlight *inFlight
+	sinceEnd int           // requests for other events while an end has waited
+	rated    []alert.Rated // they need no request, and have no order
+	waiting  []item        // in the order in which they were read
+	bytes    int           // of their events
 }
 
 // item is one part of the reader's work; one field is set.
@@ -45,10 +48,10 @@ func (i item) id() alert.ID {
 }
 
 // newPacer takes the work of in. The sender gets its own from out, which has a single batch.
-func newPacer(p *Pipeline, in *queue) *pacer {
+func newPacer(p *Pipeline, in *queue, f *inFlight) *pacer {
 	out := &queue{work: make(chan work, 1), free: make(chan *batch, 1)}
 	out.free <- &batch{}
-	return &pacer{p: p, in: in, out: out}
+	return &pacer{p: p, in: in, out: out, inFlight: f}
 }
 
 // run works until ctx ends. What still waits then is read again by the next pipeline.
@@ -90,21 +93,34 @@ func (c *pacer) collect(w work) {
 		for _, v := range b.quiet {
 			c.waiting = append(c.waiting, item{quiet: &v})
 		}
+		if len(c.rated) < maxPaced { // in an outage, each poll repeats them
+			c.rated = append(c.rated, b.rated...)
+		}
 		for _, e := range b.events {
 			e.Body = bytes.Clone(e.Body)
 			c.waiting, c.bytes = append(c.waiting, item{event: &e}), c.bytes+len(e.Body)
 		}
 		c.in.free <- b // has room for every batch there is
 	}
-	if w.e != nil {
-		c.waiting = append(c.waiting, item{end: w.e})
+	if w.e == nil {
+		return
 	}
+	if n := len(c.waiting) - 1; n >= 0 && c.waiting[n].end != nil { // or the polls of a long wait would fill the list
+		c.waiting = c.waiting[:n]
+	}
+	c.waiting = append(c.waiting, item{end: w.e})
 }
 
 // fill moves into b what one request can take; without mayPost, only what needs none. As with the reader, a batch has one version of
 // an alert. An end stays behind everything that was read before it.
 func (c *pacer) fill(b *batch, mayPost bool) work {
 	b.reset(0)
+	b.rated, c.rated = c.rated, nil
+	var next *alert.Event // nil: any
+	if mayPost && c.p.policy.SilentEnds {
+		c.prune()
+		next = c.choose()
+	}
 	w, left, size := work{b: b}, c.waiting[:0], 0
 	behind := map[alert.ID]bool{}
 	for _, i := range c.waiting {
@@ -115,9 +131,11 @@ func (c *pacer) fill(b *batch, mayPost bool) work {
 		case i.end != nil && len(left) == 0:
 			w.e = i.end
 			continue
-		case i.end != nil, behind[i.id()], i.event != nil && !mayPost, i.parked != nil && len(b.parked) >= maxParkedPerBatch:
+		case i.end != nil, behind[i.id()], i.event != nil && (!mayPost || next != nil && i.event != next),
+			i.parked != nil && len(b.parked) >= maxParkedPerBatch:
 			left = append(left, i)
 		case i.event != nil:
+			c.chosen(i.event)
 			b.events, size, c.bytes = append(b.events, *i.event), size+len(i.event.Body)+1, c.bytes-len(i.event.Body)
 		case i.parked != nil:
 			b.parked = append(b.parked, *i.parked)

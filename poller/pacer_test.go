@@ -32,7 +32,7 @@ func withPace(t *testing.T, perMinute int, body publisher.Body, f func(r *rig, h
 			MaxRequestsPerMinute: perMinute, Paces: &retry.Paces{},
 		}, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry()))
 		defer h.dest.Close()
-		r := newRig(t, func(c *Config) { c.AlarmsOnly, c.Reconcile = true, 0 })
+		r := newRig(t, func(c *Config) { c.LifeCycle.NoTests, c.Reconcile = true, 0 })
 		if h.dest.OneByOne() {
 			r.cfg.MaxBatchEvents = 1
 		}

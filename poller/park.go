@@ -3,6 +3,7 @@ package poller
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -66,15 +67,19 @@ func (s *sender) parkRows(ctx context.Context) (err error) {
 	return err
 }
 
-// settled are the unrecorded versions that make older parked entries needless: the accepted ones, and closes that needed no delivery.
+// settled are the unrecorded versions that make their alerts' parked entries needless: the accepted ones, and closes that needed no
+// delivery. They come after those entries, whatever SCOM's clock said, so they are given the latest time.
 func (s *sender) settled() []alert.Version {
-	all := slices.Clip(s.sent)
+	s.overtaking = append(s.overtaking[:0], s.sent...)
 	for _, v := range s.quiet {
 		if v.State == alert.StateClosed {
-			all = append(all, v)
+			s.overtaking = append(s.overtaking, v)
 		}
 	}
-	return all
+	for i := range s.overtaking {
+		s.overtaking[i].LastModified = math.MaxInt64
+	}
+	return s.overtaking
 }
 
 // unpark removes the entries of these versions and of older ones. It is repeated like commit.

@@ -54,10 +54,12 @@ type Encoder interface {
 	Wants(a *alert.Alert) bool
 	Append(dst []byte, a *alert.Alert) ([]byte, error)
 	AppendOwn(dst []byte, o alert.Own) ([]byte, error)
-	// WantsAsNew reports whether Wants would have let a through before anybody worked on it.
-	WantsAsNew(a *alert.Alert) bool
+	// HasEnded reports whether an event ends its alert at a destination that forgets. Mapping may decide that.
+	HasEnded(event []byte) bool
 	// Identity is what AppendVanished needs to know of an open alert; empty if its id is enough.
 	Identity(a *alert.Alert) string
+	// Key is the part of an Identity by which a pager knows the alert. Mapping may give several alerts the same one.
+	Key(identity string) string
 	// AppendVanished appends the close of an alert that SCOM no longer shows, so that a has only its version. It returns false if it
 	// cannot make an event that reaches the alert at the destination.
 	AppendVanished(dst []byte, a *alert.Alert, identity string) ([]byte, bool)
@@ -71,6 +73,8 @@ type Ledger interface {
 	Position() Position
 	// Sent is the newest version of id that this pipeline has delivered and still remembers, or a mark: see alert.Version.Due and Attempt.
 	Sent(id alert.ID) (alert.Version, bool)
+	// Severity is the highest that was sent since the alert opened, where an Amendment has recorded it.
+	Severity(id alert.ID) alert.Severity
 	// Open lists what was sent and not closed since; a copy.
 	Open() []alert.Version
 	// Recovered is when data may last have been lost, by a node's clock: Sent may lack alerts that were delivered before.
@@ -86,6 +90,8 @@ type Ledger interface {
 	// Entry is the whole parked entry of this key.
 	Entry(key alert.ID) (Parked, bool)
 	Commit(ctx context.Context, c Commit) error
+	// Amend has the errors of Commit, and ErrOldFormat.
+	Amend(ctx context.Context, a Amendment) error
 	// Unpark removes the parked entries of these versions and of older ones, and is cheap if there are none. Errors as Commit's.
 	Unpark(ctx context.Context, delivered []alert.Version) error
 }
@@ -120,6 +126,8 @@ var (
 	ErrUnknownOutcome = errors.New("outcome of the commit is unknown")
 	// ErrParkedFull: nothing was changed, since the destination's parked entries are at their limit.
 	ErrParkedFull = errors.New("parked entries are at their limit")
+	// ErrOldFormat: nothing was changed, since the state must stay readable for an earlier release.
+	ErrOldFormat = errors.New("the state cannot be amended at present")
 	// ErrTooLarge: nothing was changed, since one of the parked entries is too large to be recorded.
 	ErrTooLarge = errors.New("a parked entry is too large to be recorded")
 )
@@ -128,7 +136,7 @@ var (
 type Position struct {
 	// Started is false for a pipeline that has never finished its first read.
 	Started bool
-	// Cursor is SCOM's time up to which everything was delivered. Only a rewind moves it back, and
+	// Cursor is SCOM's time up to which everything was delivered. Only an Amendment moves it back, or a rewind, which
 	// ends the pipeline.
 	Cursor alert.Millis
 	// Floor excludes what was last modified before it (FirstStart "now"); zero excludes nothing.
@@ -151,6 +159,13 @@ type Commit struct {
 	Parked  []Parked
 	// Raised and Cleared are kinds of self-alerts that have gone out.
 	Raised, Cleared []string
+}
+
+// Amendment changes what a Commit cannot. Alerts that the delivered map lacks are passed over.
+type Amendment struct {
+	SetBack    alert.Millis    // the cursor and the floor are lowered to this time; zero: they stay
+	Replaced   []alert.Version // they take the places of the recorded versions, also of newer ones
+	Severities []alert.Rated
 }
 
 // Parked is something that will not be delivered by itself, kept for a person.

@@ -21,15 +21,17 @@ type batch struct {
 	ends   []int         // of each event in buf
 	quiet  []alert.Version
 	parked []Parked
+	rated  []alert.Rated // of open alerts whose entries have no severity
 }
 
 func (b *batch) reset(seq uint64) {
 	clear(b.parked) // their payloads are not reused
 	b.read = alert.MillisOf(time.Now())
 	b.seq, b.buf, b.events, b.ends, b.quiet, b.parked = seq, b.buf[:0], b.events[:0], b.ends[:0], b.quiet[:0], b.parked[:0]
+	b.rated = b.rated[:0]
 }
 
-func (b *batch) empty() bool { return len(b.events)+len(b.quiet)+len(b.parked) == 0 }
+func (b *batch) empty() bool { return len(b.events)+len(b.quiet)+len(b.parked)+len(b.rated) == 0 }
 
 // size is what the events take in a request: their bytes, and one comma each.
 func (b *batch) size() int { return len(b.buf) + len(b.events) }
@@ -56,6 +58,7 @@ type end struct {
 	began     time.Time
 	deadlines deadlines
 	forget    alert.Millis // what the delivered map may forget although the cursor is held; zero: nothing
+	setBacks  int          // before it; after another one, its position is void
 	// mayWait: the next poll is due soon, and its end can stand for this one.
 	mayWait bool
 }
@@ -113,9 +116,12 @@ type inFlight struct {
 
 type pending struct {
 	newest alert.Version
+	ended  alert.Millis // the time of the newest version that is Resolved or Closed
 	oldest alert.Millis
 	n      int    // versions of this id in flight
 	seq    uint64 // batch of the newest
+	// unopened is an end that is only to be recorded, because the destination did not have the alert.
+	unopened alert.Version
 
 	subject subject // of the newest
 }
@@ -124,12 +130,17 @@ func newInFlight() *inFlight {
 	return &inFlight{pending: make(map[alert.ID]pending), parking: make(map[alert.ID]struct{}), unplaced: make(map[alert.ID]alert.Version)}
 }
 
-// newest is the newest version of id in flight, and its batch.
-func (f *inFlight) newest(id alert.ID) (v alert.Version, seq uint64, ok bool) {
+func (f *inFlight) get(id alert.ID) (pending, bool) {
 	f.mu.Lock()
 	p, ok := f.pending[id]
 	f.mu.Unlock()
-	return p.newest, p.seq, ok
+	return p, ok
+}
+
+// newest is the newest version of id in flight.
+func (f *inFlight) newest(id alert.ID) (alert.Version, bool) {
+	p, ok := f.get(id)
+	return p.newest, ok
 }
 
 func (f *inFlight) add(v alert.Version, seq uint64) { f.addEvent(v, seq, subject{}) }
@@ -140,7 +151,9 @@ func (f *inFlight) addEvent(v alert.Version, seq uint64, s subject) {
 	if p.n == 0 {
 		p.oldest = max(v.LastModified, s.due)
 	}
-	p.newest, p.seq, p.subject = v, seq, s
+	if p.newest, p.seq, p.subject = v, seq, s; v.State >= alert.StateResolved {
+		p.ended = v.LastModified
+	}
 	p.n++
 	f.count++
 	f.most = max(f.most, f.count)
@@ -149,6 +162,15 @@ func (f *inFlight) addEvent(v alert.Version, seq uint64, s subject) {
 		f.unplaced[v.ID] = v
 	}
 	f.mu.Unlock()
+}
+
+// setUnopened says that v, which is in flight, ends an alert that is not open at the destination.
+func (f *inFlight) setUnopened(v alert.Version) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	p := f.pending[v.ID]
+	p.unopened = v
+	f.pending[v.ID] = p
 }
 
 // setUnplaced says whether commits leave the id out. The sender must have no version of it.

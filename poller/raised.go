@@ -25,9 +25,11 @@ func unconfirmed(kind string) string { return unconfirmedMark + kind }
 
 // OpenAlarms are the kinds of the alarms that may be open at a destination, given those that its pipeline has committed as raised.
 func OpenAlarms(raised []string) []string {
-	kinds := make([]string, len(raised))
-	for i, kind := range raised {
-		kinds[i] = strings.TrimPrefix(kind, unconfirmedMark)
+	var kinds []string
+	for _, kind := range raised {
+		if !strings.HasPrefix(kind, FlagPrefix) {
+			kinds = append(kinds, strings.TrimPrefix(kind, unconfirmedMark))
+		}
 	}
 	slices.Sort(kinds)
 	return slices.Compact(kinds)

@@ -37,7 +37,7 @@ func (b *board) limited(l rateLimit, d time.Duration) {
 	b.limit = l
 }
 
-// showRateLimit adds to s what waits for a limit. The old resolves of a pager do, since they yield to new alerts.
+// showRateLimit adds to s what waits for a limit. So do a pager's ends that are left in SCOM for now.
 func (p *Pipeline) showRateLimit(s *Status, l rateLimit) {
 	resolves := int(p.board.resolves.Load())
 	s.Undelivered += resolves

@@ -15,9 +15,9 @@ const (
 	// soonest and latest are when a term's first pass begins: right after a fail-over the consoles
 	// have other work.
 	soonest, latest = 30 * time.Second, 90 * time.Second
-	// maxAsked bounds the ids that one pass asks for. There are only many if something is wrong; the
-	// next pass asks for the rest.
-	maxAsked = 1000
+	// maxAbsent is after how many alerts that SCOM does not show a pass asks for no more. There are only many if something is wrong;
+	// the next pass asks for the rest.
+	maxAbsent = 1000
 	// reconcileLate is after how many intervals without a whole pass there is a warning.
 	reconcileLate = 2
 	// freshMerge is for how long a pipeline that starts makes up for the pass after a merge: the merged settings may have restarted it.
@@ -41,12 +41,17 @@ type reconcile struct {
 	ids    retry.Portion // how many alerts a question by id asks for
 	gone   map[alert.ID]absence
 	byHand map[alert.ID][]alert.Version // to be closed by a person, by the key of the parked entry that says so
-	// confirmed: a person has confirmed that what has vanished is gone. It holds until no alert waits
-	// any more.
-	confirmed bool
+	// missed are the alerts that the last pass found absent or left unasked; nil before the first one has ended.
+	missed map[alert.ID]alert.Version
+	// confirmed are those of which a person has said that they are gone, until their closes are recorded or they return.
+	confirmed map[alert.ID]alert.Version
+	// inherited is Deps.Vanished, until a person confirms or no alert is missing. Until then, the status asks about even a few.
+	inherited int
 	merged    time.Time // the last Ledger.Merged that needs no further pass
-	// owed: an earlier pipeline has sent alerts and ended before its first read was recorded. This one's look-back begins later, so only a
-	// pass finds the closes in between. Until then the polls do not vouch for the destination.
+	began     time.Time // the last pass
+	// wanted: one pass is needed, even if the settings want none.
+	wanted bool
+	// owed: the destination may lack changes that only a pass finds. Until one is done, the polls do not vouch for it.
 	owed bool
 }
 
@@ -63,37 +68,63 @@ type pass struct {
 	seen    map[alert.ID]struct{}
 	part    int             // the next one to read
 	missing []alert.Version // not seen; to be asked for by id
-	unasked int             // missing alerts that the next pass asks for
+	unasked []alert.Version // missing alerts that the next pass asks for
 	absent  []alert.Version
 	found   bool // SCOM has answered a question by id
 	unknown int  // alerts for which it never does
 	skipped bool // some part could not be read
 }
 
-func (c *reconcile) begin(random float64, now, merged time.Time) {
+// planFirstPass says when the pipeline's first pass begins.
+func (r *reader) planFirstPass() {
+	c, cfg, now := &r.recon, r.p.cfg, time.Now()
+	*c = reconcile{
+		next: now.Add(soonest + time.Duration(r.p.rand()*float64(latest-soonest))), whole: now, began: now,
+		gone: map[alert.ID]absence{}, byHand: map[alert.ID][]alert.Version{}, parts: []part{{}}, ids: retry.NewPortion(alert.MaxQueryIDs),
+		confirmed: map[alert.ID]alert.Version{}, inherited: r.p.Status().Vanished,
+	}
+	if cfg.Stream != StreamAlerts {
+		return
+	}
+	merged, open := r.p.ledger.Merged(), r.p.ledger.Open()
 	if now.Sub(merged) >= freshMerge {
 		c.merged = merged
 	}
-	c.next = now.Add(soonest + time.Duration(random*float64(latest-soonest)))
-	c.whole = now
-	c.gone = make(map[alert.ID]absence)
-	c.byHand = make(map[alert.ID][]alert.Version)
-	c.parts = []part{{}}
-	c.ids = retry.NewPortion(alert.MaxQueryIDs)
+	// The pass counts the skipped alerts, and finds those in maintenance.
+	skips := !r.w.started && cfg.FirstStart == FirstNow
+	c.wanted = skips || r.w.floor != 0 || cfg.Maintenance || !merged.IsZero()
+	if skips || r.w.floor != 0 && cfg.SendSkipped || r.w.started && (cfg.Maintenance || cfg.Grouped) || r.p.standing.incomplete() {
+		c.next = now
+	}
+	if c.inherited > 0 {
+		r.alarm(c.inherited, len(open))
+		r.member.budget.vanishing.set(cfg.Name, true)
+		c.next = now
+	}
+	// After an unfinished first read, this one's look-back begins later. And a mark may be far behind the cursor.
+	marked := func(v alert.Version) bool { return v.State == alert.StateDue && v.LastModified < r.w.reach() }
+	if !r.w.started && len(open) > 0 || slices.ContainsFunc(open, marked) {
+		c.owe()
+	}
 }
+
+// owe has a pass begin at once. One that is under way may have passed the alerts in question.
+func (c *reconcile) owe() { c.pass, c.next, c.wanted, c.owed = nil, time.Now(), true, true }
 
 // reconcileWish says whether this pipeline wants its next question to be one of a pass. A pass waits for room in the Budget here, so that the
 // polls go on meanwhile.
 func (r *reader) reconcileWish() agenda {
 	c := &r.recon
-	if r.p.confirm.CompareAndSwap(true, false) {
-		if c.confirmed = true; c.pass == nil {
-			c.next = time.Now()
-		}
+	if r.takeConfirmation() && c.pass == nil {
+		c.next = time.Now()
 	}
 	// A node that has rejoined may have added alerts to the delivered map whose closes the polls have passed.
-	if at := r.p.ledger.Merged(); c.pass == nil && !at.Equal(c.merged) {
-		c.next, c.merged = time.Now(), at
+	if at := r.p.ledger.Merged(); (r.p.marked.CompareAndSwap(true, false) || !at.Equal(c.merged)) && r.p.cfg.Stream == StreamAlerts {
+		c.merged = at
+		c.owe()
+	}
+	if c.pass == nil && r.member.budget.vanishing.noticedAfter(c.began) {
+		c.next, c.began = time.Now(), time.Now()
 	}
 	due := r.mayReconcile() && !time.Now().Before(c.next) && r.member.budget.hasRoom()
 	return agenda{beginPass: due && c.pass == nil, continues: due && c.pass != nil}
@@ -101,7 +132,7 @@ func (r *reader) reconcileWish() agenda {
 
 // mayReconcile: a pass never competes with catching up, and there is always a poll between two of its questions.
 func (r *reader) mayReconcile() bool {
-	return (r.p.cfg.Reconcile > 0 || r.skipped.uncounted) && r.recon.polled && r.upToDate()
+	return (r.p.cfg.Reconcile > 0 || r.p.cfg.Grouped || r.recon.wanted) && r.recon.polled && r.upToDate()
 }
 
 // reconciles reports whether the next question is one of a pass. A pipeline begins its pass early if another one's is due, so that they share it.
@@ -119,17 +150,23 @@ func (r *reader) reconcile(ctx context.Context) {
 	c.polled, r.steady = false, false
 	r.p.board.phase(PhaseReconciling, "")
 	if c.pass == nil {
-		c.pass = &pass{began: time.Now(), seen: make(map[alert.ID]struct{})}
-		if r.p.cfg.Reconcile > 0 { // otherwise it only counts the skipped alerts, and no later pass would end a finding
-			c.pass.sent = r.p.ledger.Open()
+		if r.p.cfg.Grouped {
+			r.showInterval(time.Since(c.began))
 		}
+		c.began = time.Now()
+		c.pass = &pass{began: c.began, sent: r.p.ledger.Open(), seen: make(map[alert.ID]struct{})}
 	}
+	p := c.pass
 	ask := r.readPart
-	if c.pass.part == len(c.parts) {
-		ask = r.askFor
+	if p.part == len(c.parts) {
+		ask = r.askForMissing
 	}
-	took, err := ask(ctx)
-	if !r.handOver(ctx, nil) {
+	ans, err := ask(ctx, p)
+	took := r.turn.took
+	if err == nil && ans.Console != "" {
+		r.note(ans)
+	}
+	if !r.handOver(ctx, nil) || c.pass != p {
 		return
 	}
 	switch {
@@ -159,6 +196,7 @@ func (r *reader) endPass(ctx context.Context) {
 	p := c.pass
 	c.pass = nil
 	r.skipped.compared(p.began)
+	c.wanted = c.owed
 	if err := r.vanished(ctx, p); err != nil { // the next pass finds them again
 		r.log.Debug("not all vanished alerts are closed yet", "error", err)
 	}
@@ -167,7 +205,7 @@ func (r *reader) endPass(ctx context.Context) {
 	}
 	// One alert that SCOM never answers for must not hide that all others were compared.
 	if !p.skipped && (p.found || p.unknown < 2) {
-		c.whole, c.late, c.owed = time.Now(), false, false
+		c.whole, c.late, c.owed, c.wanted = time.Now(), false, false, false
 		r.p.standing.passEnded()
 		r.p.record.Note(alert.Change{Fate: alert.FateCompared, At: alert.MillisOf(c.whole)})
 		r.p.board.warn(warnReconcile, "")
@@ -180,9 +218,15 @@ func (r *reader) endPass(ctx context.Context) {
 	r.showRoom()
 }
 
+// needsPasses reports whether only a pass shows who has joined or left a group, or which alerts are in maintenance.
+func (r *reader) needsPasses() bool { return r.p.cfg.Grouped || r.p.cfg.Maintenance && r.recon.wanted }
+
 // interval is the time to the next pass: shorter while alerts have been absent once.
 func (r *reader) interval() time.Duration {
 	d := r.p.cfg.Reconcile
+	if r.needsPasses() || r.recon.owed || len(r.recon.confirmed) > 0 || d == 0 {
+		return watchEvery
+	}
 	if len(r.recon.gone) > 0 {
 		d = min(d, goneAfter)
 	}
@@ -191,31 +235,27 @@ func (r *reader) interval() time.Duration {
 
 // readPart reads a part of the open alerts and delivers what is newer than what was sent. The last
 // part shows which alerts to ask for by id.
-func (r *reader) readPart(ctx context.Context) (time.Duration, error) {
-	c := &r.recon
-	p, part := c.pass, &c.parts[c.pass.part]
-	ans, took, err := r.askWith(ctx, part.query(), func(row alert.Row) {
+func (r *reader) readPart(ctx context.Context, p *pass) (alert.Answer, error) {
+	part := &r.recon.parts[p.part]
+	ans, err := r.askWith(ctx, part.query(), func(row alert.Row) {
 		p.seen[row.ID] = struct{}{}
 	})
-	if err != nil {
-		return took, err
+	if err == nil {
+		part.rows = ans.Rows
+		r.partRead()
 	}
-	r.note(ans)
-	part.rows = ans.Rows
-	r.partRead()
-	return took, nil
+	return ans, err
 }
 
 func (r *reader) partRead() {
 	c := &r.recon
 	if c.pass.part++; c.pass.part == len(c.parts) {
-		c.pass.missing, c.pass.unasked = r.notSeen(c.pass)
+		c.pass.missing = r.notSeen(c.pass)
 	}
 }
 
-// notSeen are the alerts that were sent and not shown, and how many more there are than one pass
-// asks for.
-func (r *reader) notSeen(p *pass) (missing []alert.Version, unasked int) {
+// notSeen are the alerts that were sent and not shown.
+func (r *reader) notSeen(p *pass) (missing []alert.Version) {
 	for _, v := range p.sent {
 		if _, ok := p.seen[v.ID]; !ok && r.current(v) {
 			missing = append(missing, v)
@@ -228,10 +268,7 @@ func (r *reader) notSeen(p *pass) (missing []alert.Version, unasked int) {
 		}
 		return slices.Compare(a.ID[:], b.ID[:])
 	})
-	if len(missing) > maxAsked {
-		return missing[:maxAsked], len(missing) - maxAsked
-	}
-	return missing, 0
+	return missing
 }
 
 // toldByHand reports whether a parked entry is about to tell a person to close v.
@@ -251,9 +288,22 @@ func (c *reconcile) rank(id alert.ID) int {
 	return 1
 }
 
+// askForMissing asks by id for as many of the missing as one turn has time for.
+func (r *reader) askForMissing(ctx context.Context, p *pass) (ans alert.Answer, err error) {
+	var took time.Duration
+	for began := time.Now(); err == nil && len(p.missing) > 0 && time.Since(began) < r.turnTime(); took += r.turn.took {
+		ans, err = r.askFor(ctx)
+		if len(p.absent) >= maxAbsent {
+			p.missing, p.unasked = nil, append(p.unasked, p.missing...)
+		}
+	}
+	r.turn.took = took
+	return ans, err
+}
+
 // askFor asks for some of the missing by id. If SCOM shows one, its version goes out like any other
 // row.
-func (r *reader) askFor(ctx context.Context) (time.Duration, error) {
+func (r *reader) askFor(ctx context.Context) (alert.Answer, error) {
 	c := &r.recon
 	// Polls may have delivered their closes since, which the ledger may have forgotten already. A
 	// question about them would send them again.
@@ -261,24 +311,23 @@ func (r *reader) askFor(ctx context.Context) (time.Duration, error) {
 	some := c.pass.missing[:min(c.ids.Size, len(c.pass.missing))]
 	if len(some) == 0 {
 		r.turn.took = 0
-		return 0, nil
+		return alert.Answer{}, nil
 	}
 	ids := make([]alert.ID, len(some))
 	for i, v := range some {
 		ids[i] = v.ID
 	}
 	found := make(map[alert.ID]struct{}, len(some))
-	ans, took, err := r.askWith(ctx, alert.Query{IDs: ids}, func(row alert.Row) { found[row.ID] = struct{}{} })
+	ans, err := r.askWith(ctx, alert.Query{IDs: ids}, func(row alert.Row) { found[row.ID] = struct{}{} })
 	if err != nil {
-		return took, err
+		return ans, err
 	}
-	r.note(ans)
 	c.pass.found = true
 	if _, nameless := found[alert.ID{}]; nameless {
 		// A row without a readable id is one of these. Asked for alone, it is known.
 		if len(some) > 1 {
 			c.ids.Size = len(some) / 2
-			return took, nil
+			return ans, nil
 		}
 		found[some[0].ID] = struct{}{}
 	}
@@ -289,7 +338,7 @@ func (r *reader) askFor(ctx context.Context) (time.Duration, error) {
 	}
 	c.pass.missing = c.pass.missing[len(some):]
 	c.ids.Answered(len(some), time.Now())
-	return took, nil
+	return ans, nil
 }
 
 // narrowPass makes the question smaller that was not answered, or goes on without what it was
@@ -298,7 +347,7 @@ func (r *reader) narrowPass(f *alert.Fault) {
 	c := &r.recon
 	c.fails++
 	r.log.Debug("a reconcile query failed", "console", f.Console, "class", f.Class.String(), "error", f.Err)
-	if time.Since(c.whole) > reconcileLate*r.p.cfg.Reconcile {
+	if time.Since(c.whole) > reconcileLate*max(r.interval(), watchEvery) {
 		r.p.board.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
 			"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
 			utc(c.whole), faultText(f)))
@@ -330,7 +379,7 @@ func (r *reader) narrowPass(f *alert.Fault) {
 		p.missing, c.fails = p.missing[1:], 0 // it may be gone, or not
 		p.unknown++
 		if c.gaps++; c.gaps > maxGaps { // SCOM answers no such question: the next read of open alerts must not wait
-			p.missing, p.unasked, p.skipped = nil, p.unasked+len(p.missing), true
+			p.missing, p.unasked, p.skipped = nil, append(p.unasked, p.missing...), true
 		}
 	}
 }
@@ -353,8 +402,9 @@ func merge(parts []part) []part {
 }
 
 // askWith is ask that also calls note for every row.
-func (r *reader) askWith(ctx context.Context, q alert.Query, note func(alert.Row)) (alert.Answer, time.Duration, error) {
+func (r *reader) askWith(ctx context.Context, q alert.Query, note func(alert.Row)) (alert.Answer, error) {
 	r.onRow = note
 	defer func() { r.onRow = nil }()
-	return r.ask(ctx, request{q: q, likeness: identical, lane: laneBacklog})
+	ans, _, err := r.ask(ctx, request{q: q, likeness: identical, lane: laneBacklog})
+	return ans, err
 }

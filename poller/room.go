@@ -39,7 +39,7 @@ func (r *reader) admit(a *alert.Alert, v alert.Version) bool {
 // place has an alert recorded that was sent without a place, if there is one by now. Until then the
 // cursor stays before it, so that another term reads it again.
 func (r *reader) place(ctx context.Context, sent alert.Version) error {
-	if _, _, pending := r.inFlight.newest(sent.ID); pending || !r.hasRoom() {
+	if _, pending := r.inFlight.newest(sent.ID); pending || !r.hasRoom() {
 		r.held = oldestOf(r.held, sent.LastModified)
 		return nil
 	}

@@ -112,7 +112,8 @@ func (rd *round) fits(req request) bool {
 	a, b := rd.q, req.q
 	switch {
 	case rd.likeness != req.likeness, rd.lane != req.lane, rd.long != req.long,
-		a.Open != b.Open, a.OpenOr != b.OpenOr, !slices.Equal(a.IDs, b.IDs), (a.From == 0) != (b.From == 0), (a.To == 0) != (b.To == 0):
+		a.InGroups != b.InGroups, a.Open != b.Open, a.OpenOr != b.OpenOr, !slices.Equal(a.IDs, b.IDs),
+		(a.From == 0) != (b.From == 0), (a.To == 0) != (b.To == 0):
 		return false
 	case req.likeness == identical:
 		return a.From == b.From && a.To == b.To

@@ -31,12 +31,17 @@ type sender struct {
 	gate     *gate
 	count    rowCounters
 
-	sent    []alert.Version // accepted, not yet recorded
-	quiet   []alert.Version // not to be sent, not yet recorded
-	taken   uint64          // alerts ever accepted
-	had     uint64          // the same before the last post
-	aside   aside
-	probing probing
+	sent       []alert.Version // accepted, not yet recorded
+	quiet      []alert.Version // not to be sent, not yet recorded
+	ends       postedEnds      // of sent and quiet
+	overtaking []alert.Version // the memory of settled
+	amend      Amendment       // not yet recorded
+	replay     bool            // FlagReplay was set when the pipeline began, and is still set
+	caughtUp   bool            // a read has reached the present
+	taken      uint64          // alerts ever accepted
+	had        uint64          // the same before the last post
+	aside      aside
+	probing    probing
 	// want is the position once nothing is set aside.
 	want      Position
 	deadlines deadlines // likewise
@@ -59,7 +64,7 @@ func newSender(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *sender {
 	s := &sender{p: p, log: p.log.Named("send"), clock: c, inFlight: f, queue: l, gate: g, count: p.metrics.rowCounters(p.cfg.Stream)}
 	s.aside.byID = make(map[alert.ID]*refused)
 	s.own.refused = map[string]refusedOwn{}
-	s.want = p.ledger.Position()
+	s.want, s.replay = p.ledger.Position(), p.ledger.Raised(FlagReplay)
 	p.board.mu.Lock()
 	p.board.inFlight, p.board.clock = f, c
 	p.board.mu.Unlock()
@@ -69,7 +74,7 @@ func newSender(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *sender {
 // run works until ctx ends or Drain is called (retry.ErrEnded), or the ledger ends the term.
 func (s *sender) run(ctx context.Context) error {
 	test := s.testEvent
-	if s.p.cfg.AlarmsOnly {
+	if s.p.policy.NoTests {
 		test = nil // the sink may have that of an earlier pipeline
 	}
 	s.p.sink.TestWith(test)
@@ -82,8 +87,8 @@ func (s *sender) run(ctx context.Context) error {
 			return retry.ErrEnded
 		}
 		next := s.queue.work
-		if s.aside.full() {
-			next = nil // until there is room again
+		if !s.takesWork() {
+			next = nil
 		}
 		var err error
 		select {
@@ -113,7 +118,7 @@ func (s *sender) run(ctx context.Context) error {
 // was read must not wait for several. Later work waits for the tick, so that neither starves the other.
 func (s *sender) deliverWaiting(ctx context.Context) error {
 	for range len(s.queue.work) {
-		if s.fails == 0 || s.aside.full() {
+		if s.fails == 0 || !s.takesWork() {
 			break
 		}
 		if err := s.deliver(ctx, <-s.queue.work); err != nil {
@@ -124,6 +129,13 @@ func (s *sender) deliverWaiting(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// takesWork is false until there is room again. In an outage a pager takes only the event that it tries next: its pacer keeps the
+// others, and knows which are the most urgent afterwards.
+func (s *sender) takesWork() bool {
+	untried := func(x *refused) bool { return x.held && x.probes == 0 }
+	return !s.aside.full() && (!s.p.policy.SilentEnds || !s.probing.on || !slices.ContainsFunc(s.aside.list, untried))
 }
 
 func (s *sender) ended(ctx context.Context) bool {
@@ -147,6 +159,11 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 		}
 		events = s.aside.behind(w.b.events)
 		s.recordQuietly(w.b.quiet)
+		for _, r := range w.b.rated {
+			if s.p.ledger.Severity(r.ID) == alert.SeverityUnknown {
+				s.amend.Severities = append(s.amend.Severities, r)
+			}
+		}
 	}
 	for {
 		var away *alert.Away
@@ -207,7 +224,13 @@ func (s *sender) recordQuietly(quiet []alert.Version) {
 // order, and shares no memory with events.
 func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.Event, refusals []alert.Refusal, away *alert.Away) {
 	s.posted, s.had = time.Now(), s.taken
+	if len(events) == 1 && s.p.withdraws(&events[0], s.inFlight) {
+		return nil, nil, nil
+	}
 	s.p.board.posted.Add(uint64(alerts(events)))
+	if len(s.ends.versions) == 0 {
+		s.ends.merged = s.p.ledger.Merged()
+	}
 	trying, done := s.trying(ctx)
 	d := s.p.sink.Publish(trying, events)
 	done()
@@ -227,6 +250,9 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 		if i < len(d.Verdicts) {
 			verdict = d.Verdicts[i]
 		}
+		if (verdict == alert.Accepted || verdict == alert.Unneeded) && e.Kind == "" && !e.Logged && s.p.policy.Ends(e.State) {
+			s.ends.versions = append(s.ends.versions, e.Version)
+		}
 		switch verdict {
 		case alert.Accepted:
 			accepted++
@@ -235,6 +261,8 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 				continue
 			}
 			s.sent = append(s.sent, e.Version)
+			s.rate(e)
+			s.p.standing.accepted(e, s.p.encoder)
 			s.delivered(e, d.LAM, now, at)
 			if now > e.LastModified && s.p.cfg.Stream == StreamAlerts {
 				s.p.metrics.lag.Observe(delay(now, max(e.LastModified, e.Due)).Seconds())
@@ -243,6 +271,7 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 		case alert.Unneeded:
 			if e.Kind == "" {
 				s.quiet = append(s.quiet, e.Version)
+				s.rate(e)
 				s.unneeded(e, now, at)
 			}
 		case alert.Pending:
@@ -258,6 +287,17 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 	return rest, d.Refusals, d.Err
 }
 
+// rate notes the severity that the destination has after e.
+func (s *sender) rate(e *alert.Event) {
+	if !s.p.policy.Escalates {
+		return
+	}
+	recorded := s.p.ledger.Severity(e.ID)
+	if severity := s.p.policy.SeverityAfter(e, recorded); severity != recorded {
+		s.amend.Severities = append(s.amend.Severities, alert.Rated{ID: e.ID, Severity: severity})
+	}
+}
+
 // alerts counts the events that are not our own.
 func alerts(events []alert.Event) (n int) {
 	for i := range events {
@@ -270,21 +310,29 @@ func alerts(events []alert.Event) (n int) {
 
 // setTarget sets the position that the commits lead to.
 func (s *sender) setTarget(e end) {
+	if e.setBacks != s.p.setBacks.counted() {
+		return
+	}
 	s.want.Started = s.want.Started || e.position.Started
 	s.want.Floor = e.position.Floor
 	s.want.Cursor = max(s.want.Cursor, e.position.Cursor)
 	s.forget = e.forget
 	if e.upToDate {
 		s.own.caughtUp(e.began)
-		s.deadlines = e.deadlines
+		s.deadlines, s.caughtUp = e.deadlines, true
 	}
 }
 
 // record commits what was accepted since the last commit, and moves the cursor as far as everything
 // before it is delivered.
 func (s *sender) record(ctx context.Context) error {
+	if err := s.recordAmendment(ctx); err != nil {
+		return err
+	}
+	s.quiet = slices.DeleteFunc(s.quiet, s.openedMeanwhile)
 	pos := s.p.ledger.Position()
-	c := Commit{Sent: s.sent, Handled: s.quiet}
+	overtaken := s.overtakenEnds()
+	c := Commit{Sent: s.sent, Handled: slices.Concat(s.quiet, overtaken)}
 	cursor := s.want.Cursor
 	if held := s.aside.oldest(); held != 0 {
 		cursor = min(cursor, held-1)
@@ -302,7 +350,10 @@ func (s *sender) record(ctx context.Context) error {
 		c.Cursor, c.Forget = 0, 0
 	}
 	c.Forget, s.forget = max(c.Forget, s.forget), 0
-	if len(c.Sent)+len(c.Handled) == 0 && c.Cursor == 0 && c.Forget == 0 && !c.Start {
+	if s.replay && s.caughtUp && s.aside.empty() {
+		c.Cleared, s.replay = []string{FlagReplay}, false
+	}
+	if len(c.Sent)+len(c.Handled)+len(c.Cleared) == 0 && c.Cursor == 0 && c.Forget == 0 && !c.Start {
 		return nil
 	}
 	// First: after a crash in between, the newer versions are sent again, while an outdated entry would stay.
@@ -314,8 +365,27 @@ func (s *sender) record(ctx context.Context) error {
 	}
 	s.inFlight.landed(s.sent)
 	s.inFlight.landed(s.quiet)
-	s.sent, s.quiet = s.sent[:0], s.quiet[:0]
+	s.sent, s.quiet, s.ends.versions = s.sent[:0], s.quiet[:0], s.ends.versions[:0]
+	if len(overtaken) > 0 {
+		s.p.marked.Store(true)
+	}
 	return nil
+}
+
+// recordAmendment comes before the commit: after a crash in between, a severity that was accepted is not sent again. Without the
+// format for it, severities stay unknown, and each pipeline sets its cursor back by itself.
+func (s *sender) recordAmendment(ctx context.Context) error {
+	if to := s.p.setBacks.take(); to != 0 {
+		s.amend.SetBack, s.want.Cursor, s.want.Floor = to, min(s.want.Cursor, to), min(s.want.Floor, to)
+	}
+	if s.amend.SetBack == 0 && len(s.amend.Severities) == 0 {
+		return nil
+	}
+	err := s.until(ctx, func(ctx context.Context) error { return s.p.ledger.Amend(ctx, s.amend) })
+	if s.amend = (Amendment{}); errors.Is(err, ErrOldFormat) {
+		return nil
+	}
+	return err
 }
 
 // over reports whether the ledger accepts nothing more from this pipeline.
@@ -331,7 +401,9 @@ func (s *sender) commit(ctx context.Context, c Commit) error {
 }
 
 func (s *sender) until(ctx context.Context, record func(context.Context) error) error {
-	final := func(err error) bool { return over(err) || errors.Is(err, ErrParkedFull) || errors.Is(err, ErrTooLarge) }
+	final := func(err error) bool {
+		return over(err) || errors.Is(err, ErrParkedFull) || errors.Is(err, ErrTooLarge) || errors.Is(err, ErrOldFormat)
+	}
 	err := retry.UntilRecorded(ctx, func() error { return retry.Record(ctx, record) }, final, s.commitFailed)
 	if err == nil {
 		s.commits()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 )
 
 func TestOpenAlertsThatFirstNowSkipsAreCountedUntilTheyAreSent(t *testing.T) {
@@ -37,27 +38,30 @@ func TestOpenAlertsThatFirstNowSkipsAreCountedUntilTheyAreSent(t *testing.T) {
 }
 
 func TestAPagerThatStartsNowGetsOldResolvesBehindNewAlerts(t *testing.T) {
-	const old = 200
+	const old = longQueue + 500
 	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.FirstStart, c.Changes, c.Pager = FirstNow, ChangesState, true })
+		r := newRig(t, func(c *Config) { c.FirstStart, c.Changes, c.LifeCycle = FirstNow, decide.ChangesState, pager })
 		ago := func(n int, state uint8, d time.Duration) { r.scom.setAt(n, state, r.scom.now().Add(-d), 0) }
 		ago(0, 0, time.Hour)
 		ago(1, 249, time.Hour)
 		ago(2, 254, time.Hour)
 		ago(3, 255, 25*time.Hour)
 		for n := range old {
-			ago(10+n, 255, time.Duration(n+1)*time.Minute)
+			ago(10+n, 255, time.Duration(n+1)*time.Second)
 		}
+		r.lam.slow = 100 * time.Millisecond
 		r.begin()
 		r.pass(3 * time.Second)
 		r.scom.set(4, 0, 0)
 		r.pass(3 * time.Second)
 		r.wantStates(4, 0)
-		if s, sent := r.p.Status(), len(r.lam.taken()); sent > old/2 || s.Undelivered < old/2 {
-			t.Errorf("%d were sent and %d are shown as waiting, want most of %d to wait", sent, s.Undelivered, old)
+		if s := r.p.Status(); s.Undelivered < old-100 || r.p.board.inFlight.ids() > longQueue {
+			t.Errorf("%d are shown as waiting, %d in memory; want most of %d, and at most %d", s.Undelivered, r.p.board.inFlight.ids(), old, longQueue)
 		}
+		r.p.Drain()
+		r.pass(time.Second)
 		r.restart()
-		r.pass(3 * time.Minute)
+		r.pass(4 * time.Minute)
 		r.end()
 		r.wantStates(2, 254)
 		if got := len(r.lam.taken()); got != old+2 || r.repeated() > 0 {
@@ -68,7 +72,7 @@ func TestAPagerThatStartsNowGetsOldResolvesBehindNewAlerts(t *testing.T) {
 
 func TestAPagerGetsAnOldResolveThatWasEditedAfterItsClose(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		r := newRig(t, func(c *Config) { c.FirstStart, c.Changes, c.Pager = FirstNow, ChangesState, true })
+		r := newRig(t, func(c *Config) { c.FirstStart, c.Changes, c.LifeCycle = FirstNow, decide.ChangesState, pager })
 		r.putEdited(0, r.scom.now().Add(-2*time.Hour), r.scom.now().Add(-time.Hour))
 		r.scom.setAt(1, 0, r.scom.now().Add(-time.Minute), 0)
 		r.begin()

@@ -93,10 +93,14 @@ type Status struct {
 	// Vanished counts alerts that SCOM no longer shows, if there are too many to close them without
 	// ConfirmVanished.
 	Vanished int
+	// Confirmed counts the alerts that ConfirmVanished has covered, until their closes are recorded.
+	Confirmed int
 	// Skipped counts the open alerts that FirstNow has left out, from the term's first reconcile on.
 	Skipped int
 	// OnHold counts the alerts that wait for Config.Hold.
 	OnHold int
+	// RereadEvery is how often maintenance or groups are read for the alerts that depend on them; zero: there are none.
+	RereadEvery time.Duration
 	// Unrepeated counts the open alerts that the destination will forget: beyond the limit of those that are repeated, or refused.
 	Unrepeated int
 	// Lateness is the longest time in this term from a change until SCOM showed it, without the time
@@ -158,7 +162,8 @@ type board struct {
 	read, posted, accepted atomic.Uint64 // of Flow; counted for each alert
 	passed, heldBack       atomic.Int64  // of Filter
 	skipped, onHold        atomic.Int64  // of Skipped and OnHold
-	resolves               atomic.Int64  // a pager's old resolves that wait
+	resolves               atomic.Int64  // a pager's ends that wait in SCOM
+	rereadEvery            atomic.Int64  // of RereadEvery
 }
 
 func (b *board) set(change func(*Status)) {
@@ -352,7 +357,7 @@ func (p *Pipeline) Status() Status {
 		oldest, s.Undelivered = f.oldest()
 	}
 	p.showRateLimit(&s, limit)
-	s.Skipped, s.OnHold = int(b.skipped.Load()), int(b.onHold.Load())
+	s.Skipped, s.OnHold, s.RereadEvery = int(b.skipped.Load()), int(b.onHold.Load()), time.Duration(b.rereadEvery.Load())
 	s.MoreWaiting = s.MoreWaiting || !s.BehindAt.IsZero() && time.Now().After(s.BehindAt) || s.Starting && s.Undelivered > s.SetAside
 	// What keeps the pipeline from working comes before what it would be doing.
 	switch {
@@ -387,10 +392,9 @@ func (p *Pipeline) Status() Status {
 }
 
 // warningKeys is the closed set of warnings, in the order in which they are shown.
-var warningKeys = []string{warnClock, warnNoDate, warnLate, warnVanished, warnRefused, warnParked, warnUnread, warnReconcile}
+var warningKeys = []string{warnNoDate, warnLate, warnVanished, warnRefused, warnParked, warnUnread, warnReconcile}
 
 const (
-	warnClock     = "clock"
 	warnNoDate    = "no-date"
 	warnLate      = "late"
 	warnVanished  = "vanished"

@@ -5,6 +5,9 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -17,6 +20,10 @@ const (
 	// is more likely a change of the account's scope or an incomplete answer than grooming.
 	vanishedAlways = 20
 	vanishedShare  = 20 // 1/20 = 5 %
+	// vanishedMost is from how many on it is also suspicious if they are most of a destination's alerts.
+	vanishedMost = 5
+	// restartTime is how long a pipeline's alarm outlasts it: until its successor has had its first pass.
+	restartTime = 5 * time.Minute
 )
 
 // absence is since when SCOM has not shown an alert, neither open nor by its id.
@@ -26,16 +33,76 @@ type absence struct {
 }
 
 // tooMany reports whether so many of all alerts must not be closed before a person confirms it.
-func tooMany(vanished, all int) bool { return vanished > max(vanishedAlways, all/vanishedShare) }
+func tooMany(vanished, all int) bool {
+	return vanished > max(vanishedAlways, all/vanishedShare) || vanished >= vanishedMost && vanished > all/2
+}
+
+// vanishing is what all pipelines know of vanished alerts: an account that has lost its scope has lost it for each of them. The zero
+// value is ready, and safe for concurrent use.
+type vanishing struct {
+	mu      sync.Mutex
+	noticed time.Time            // when the last pass began that missed an alert for the first time
+	alarms  map[string]time.Time // by pipeline: until when it counts; zero: while the pipeline runs
+}
+
+func (v *vanishing) notice(at time.Time) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if at.After(v.noticed) {
+		v.noticed = at
+	}
+}
+
+// noticedAfter reports whether a pipeline whose last pass began then must look, too, before another one closes anything. Passes that
+// were shared begin within a second.
+func (v *vanishing) noticedAfter(t time.Time) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.noticed.Sub(t) > time.Second
+}
+
+// set says whether a pipeline waits for a confirmation, and reports whether any does.
+func (v *vanishing) set(pipeline string, waits bool) (anyWaits bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.alarms == nil {
+		v.alarms = map[string]time.Time{}
+	}
+	v.alarms[pipeline] = time.Time{}
+	maps.DeleteFunc(v.alarms, func(name string, until time.Time) bool {
+		return name == pipeline && !waits || !until.IsZero() && time.Now().After(until)
+	})
+	return len(v.alarms) > 0
+}
+
+func (v *vanishing) leave(pipeline string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if until, waits := v.alarms[pipeline]; waits && until.IsZero() {
+		v.alarms[pipeline] = time.Now().Add(restartTime)
+	}
+}
 
 // vanished closes what this pass did not find and what was gone long enough before.
 func (r *reader) vanished(ctx context.Context, p *pass) error {
-	gone := r.absentTwice(p.absent, time.Now())
-	if n := len(p.absent) + p.unasked; tooMany(n, len(p.sent)) && !r.recon.confirmed {
-		r.alarm(n, len(p.sent))
+	if r.p.cfg.Reconcile == 0 { // no later pass would end a finding
 		return nil
 	}
-	r.alarm(0, 0)
+	c := &r.recon
+	r.noteMissed(p)
+	gone := r.absentTwice(p, time.Now())
+	n := 0
+	for id := range c.missed {
+		if _, confirmed := c.confirmed[id]; !confirmed {
+			n++
+		}
+	}
+	if n == 0 || c.inherited == 0 && !tooMany(n, len(p.sent)) {
+		n, c.inherited = 0, 0
+	}
+	if r.alarm(n, len(p.sent)); r.member.budget.vanishing.set(r.p.cfg.Name, n > 0) {
+		gone = slices.DeleteFunc(gone, func(v alert.Version) bool { return c.confirmed[v.ID] != v })
+	}
 	var byHand []alert.Version
 	for _, v := range gone {
 		if r.recon.toldByHand(v) {
@@ -50,16 +117,47 @@ func (r *reader) vanished(ctx context.Context, p *pass) error {
 		}
 		delete(r.recon.gone, v.ID)
 	}
-	if len(r.recon.gone) == 0 && p.unasked == 0 {
-		r.recon.confirmed = false
-	}
 	return r.toCloseByHand(ctx, byHand)
+}
+
+// noteMissed remembers what a pass has missed. A confirmation that came during the pass is about the pass before.
+func (r *reader) noteMissed(p *pass) {
+	c := &r.recon
+	r.takeConfirmation()
+	first := c.missed == nil
+	c.missed = make(map[alert.ID]alert.Version, len(p.absent)+len(p.unasked))
+	for _, v := range slices.Concat(p.absent, p.unasked) {
+		c.missed[v.ID] = v
+	}
+	if first && len(c.missed) > c.inherited { // more than the status has shown
+		r.p.confirm.Store(false)
+	}
+	maps.DeleteFunc(c.confirmed, func(id alert.ID, v alert.Version) bool { return c.missed[id] != v && r.current(v) })
+	if first {
+		r.takeConfirmation()
+	}
+}
+
+// takeConfirmation applies a new confirmation to the alerts that the last pass has missed, and reports whether there is one. Before the
+// first pass has ended, it stays pending. It also updates Status.Confirmed.
+func (r *reader) takeConfirmation() (is bool) {
+	c := &r.recon
+	if is = c.missed != nil && r.p.confirm.CompareAndSwap(true, false); is {
+		maps.Copy(c.confirmed, c.missed)
+		c.inherited = 0
+	}
+	maps.DeleteFunc(c.confirmed, func(id alert.ID, v alert.Version) bool {
+		recorded, _ := r.p.ledger.Sent(id)
+		return recorded != v
+	})
+	r.p.board.set(func(s *Status) { s.Confirmed = len(c.confirmed) })
+	return is
 }
 
 // current reports whether v is still the newest version of its alert, and nothing of it is in
 // flight.
 func (r *reader) current(v alert.Version) bool {
-	if _, _, pending := r.inFlight.newest(v.ID); pending {
+	if _, pending := r.inFlight.newest(v.ID); pending {
 		return false
 	}
 	now, ok := r.p.ledger.Sent(v.ID)
@@ -67,17 +165,18 @@ func (r *reader) current(v alert.Version) bool {
 }
 
 // absentTwice remembers the absent alerts and returns those that were absent, in the same version,
-// long enough ago.
-func (r *reader) absentTwice(absent []alert.Version, now time.Time) (gone []alert.Version) {
+// long enough ago, or are confirmed as gone.
+func (r *reader) absentTwice(p *pass, now time.Time) (gone []alert.Version) {
 	before := r.recon.gone
-	r.recon.gone = make(map[alert.ID]absence, len(absent))
-	for _, v := range absent {
-		a, ok := before[v.ID]
-		if !ok || a.v != v {
+	r.recon.gone = make(map[alert.ID]absence, len(p.absent))
+	for _, v := range p.absent {
+		a := before[v.ID]
+		if a.v != v {
 			a = absence{since: now, v: v}
+			r.member.budget.vanishing.notice(p.began)
 		}
 		r.recon.gone[v.ID] = a
-		if now.Sub(a.since) >= goneAfter {
+		if now.Sub(a.since) >= goneAfter || r.recon.confirmed[v.ID] == v {
 			gone = append(gone, v)
 		}
 	}
@@ -125,7 +224,7 @@ func (r *reader) closeGone(ctx context.Context, v alert.Version) (bool, error) {
 		return false, nil
 	}
 	r.log.Info("closing an alert that SCOM no longer shows", "alert", v.ID.String(), "modified", v.Modified().String())
-	r.identities.forget(v.ID)
+	defer r.identities.forget(v.ID)
 	r.repeats.forget(v.ID)
 	return true, r.push(ctx, buf, start, a)
 }

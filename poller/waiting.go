@@ -1,10 +1,6 @@
 package poller
 
-import (
-	"time"
-
-	"scomconnector/poller/alert"
-)
+import "scomconnector/poller/alert"
 
 // subject is what a search needs of an alert that waits.
 type subject struct {
@@ -39,15 +35,4 @@ func (p *Pipeline) Waiting() []alert.Change {
 		}
 	}
 	return all
-}
-
-// SCOMAhead is how far SCOM's clock is ahead of this node's; zero if it is behind, or has not been seen.
-func (p *Pipeline) SCOMAhead() time.Duration {
-	p.board.mu.Lock()
-	c := p.board.clock
-	p.board.mu.Unlock()
-	if c == nil {
-		return 0
-	}
-	return delay(c.now(), alert.MillisOf(time.Now()))
 }

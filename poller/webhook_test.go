@@ -113,11 +113,11 @@ func withTickets(t *testing.T, name string, f func(r *rig, h *tickets)) {
 					Kind: publisher.Webhook{Body: body}, LAMs: []publisher.LAM{{Name: "hook", URL: "http://hook"}}, Dial: network.Dialer("node"),
 				}, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry()))
 				defer h.dest.Close()
-				r := newRig(t, func(c *Config) { c.AlarmsOnly, c.MaxBatchEvents, c.Reconcile = true, batch, 0 })
+				r := newRig(t, func(c *Config) { c.LifeCycle.NoTests, c.MaxBatchEvents, c.Reconcile = true, batch, 0 })
 				r.sink, r.real = h.dest, &ticketEncoder{}
 				f(r, h)
 				r.end()
-				if h.tests > 0 && r.cfg.AlarmsOnly {
+				if h.tests > 0 && r.cfg.LifeCycle.NoTests {
 					t.Errorf("got %d test events, want none", h.tests)
 				}
 			})
@@ -145,7 +145,7 @@ func (h *tickets) settled(r *rig, open, parked int) {
 func TestClosesOfUnknownTicketsStopNoOtherAlert(t *testing.T) {
 	for _, mapped := range []bool{true, false} {
 		withTickets(t, fmt.Sprint("mapped ", mapped), func(r *rig, h *tickets) {
-			r.cfg.AlarmsOnly = mapped
+			r.cfg.LifeCycle.NoTests = mapped
 			r.setRange(0, 60, 0)
 			r.begin()
 			r.pass(time.Minute)
@@ -287,7 +287,7 @@ func TestAWebhooksOutageEndsWhenOnlyAnOwnEventHadFailed(t *testing.T) {
 
 func TestARateLimitIsFlowControl(t *testing.T) {
 	withTickets(t, "order and rate", func(r *rig, h *tickets) {
-		r.cfg.AlarmsOnly, r.cfg.MaxBatchEvents, h.gap = false, 1, time.Second
+		r.cfg.LifeCycle.NoTests, r.cfg.MaxBatchEvents, h.gap = false, 1, time.Second
 		var read []string
 		r.real.(*ticketEncoder).wants = func(a *alert.Alert) bool { h.with(func() { read = append(read, a.ID.String()) }); return true }
 		r.setRange(0, 60, 0)

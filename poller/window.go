@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 )
 
 const (
@@ -85,18 +86,19 @@ type window struct {
 	// through is the server time up to which answers were read to their end; zero at the beginning of
 	// a term. Unlike the cursor it may follow the clock: it decides how much to ask for, never what to
 	// skip.
-	through  alert.Millis
-	whole    alert.Millis // what through was before the present question was made smaller
-	seen     alert.Millis // newest lastModified of answers read to their end, without fast polls
-	seenAt   time.Time    // when it was shown
-	calm     bool         // no row up to seen can still appear late
-	newest   alert.Millis // the same without rows from the future; fast polls begin there
-	newestAt time.Time    // when that was first shown
-	date     alert.Millis // the console's last date; zero: it sends none
-	slice    time.Duration
-	catching bool
-	lastFull time.Time     // when the last read began that showed everything since the cursor
-	rest     time.Duration // the least time until the next one
+	through         alert.Millis
+	whole           alert.Millis // what through was before the present question was made smaller
+	seen            alert.Millis // newest lastModified of answers read to their end, without fast polls
+	seenAt          time.Time    // when it was shown
+	calm            bool         // no row up to seen can still appear late
+	newest          alert.Millis // the same without rows from the future; fast polls begin there
+	newestAt        time.Time    // when that was first shown
+	date            alert.Millis // the console's last date; zero: it sends none
+	asked, answered time.Time    // when the last answer with a date began and ended; zero: there was none
+	slice           time.Duration
+	catching        bool
+	lastFull        time.Time     // when the last read began that showed everything since the cursor
+	rest            time.Duration // the least time until the next one
 	// lastRead is when the last read began that reached the present, lastFrom the time from which it
 	// read.
 	lastRead time.Time
@@ -136,15 +138,8 @@ func (w *window) start() alert.Millis {
 	return from
 }
 
-// reach is how far back any later read may begin. If the server's clock is behind the cursor (set
-// back, or a replica that is behind), its new rows may be, too.
-func (w *window) reach() alert.Millis {
-	from := w.cursor
-	if w.date != 0 {
-		from = min(from, w.date)
-	}
-	return max(from.Add(-w.cfg.Overlap), 1)
-}
+// reach is how far back any later read may begin, unless SCOM's clock is set back.
+func (w *window) reach() alert.Millis { return max(w.cursor.Add(-w.cfg.Overlap), 1) }
 
 // next is the question to ask now. server is the estimate of the server's clock, zero if unknown.
 func (w *window) next(now time.Time, server alert.Millis) plan {
@@ -156,7 +151,7 @@ func (w *window) next(now time.Time, server alert.Millis) plan {
 	case !w.started:
 		return w.first(server)
 	case server == 0 && w.cfg.Selective: // which closes are sent depends on the difference between the clocks
-		return plan{kind: readDate, q: nothing}
+		return datePlan
 	}
 	from := w.start()
 	reach := max(w.through, from)
@@ -219,6 +214,8 @@ func (w *window) fastFrom() alert.Millis {
 // No alert has this id, so the answer is empty. Only its date matters, or that there is an answer.
 var nothing = alert.Query{IDs: []alert.ID{{}}}
 
+var datePlan = plan{kind: readDate, q: nothing}
+
 // wholeSecond is the last whole second up to m, but at least the first one after from. SCOM
 // compares whole seconds: with any other bound the smallest slice would be two seconds wide.
 func wholeSecond(m, from alert.Millis) alert.Millis {
@@ -232,7 +229,7 @@ func wholeSecond(m, from alert.Millis) alert.Millis {
 
 func (w *window) first(server alert.Millis) plan {
 	if server == 0 {
-		return plan{kind: readDate, q: nothing}
+		return datePlan
 	}
 	if w.firstFrom == 0 {
 		w.firstFrom = server.Add(-w.cfg.InitialLookback)
@@ -280,8 +277,8 @@ func (w *window) done(p plan, s shown, at time.Time) {
 	case readDate:
 		if !w.started && w.cfg.FirstStart == FirstNow {
 			w.startAt(cmp.Or(s.date, s.local.Add(-unprovenBack)))
-			if w.floor = w.cursor; w.cfg.Pager {
-				w.cursor = w.floor.Add(-w.cfg.InitialLookback) // see oldResolve
+			if w.floor = w.cursor; w.cfg.LifeCycle.SilentEnds {
+				w.cursor = w.floor.Add(-w.cfg.InitialLookback) // see decide.Policy.Lookback
 			}
 		}
 		return
@@ -362,6 +359,9 @@ func (w *window) reached(p plan, s shown, at time.Time) {
 	}
 	if s.hint > w.newest {
 		w.newest, w.newestAt = s.hint, s.end
+	}
+	if s.date != 0 { // after the clock was set back, new rows have earlier times than those from before
+		w.newest = min(w.newest, s.date.Add(decide.ClockError))
 	}
 	end := server
 	if p.q.To != 0 {

@@ -38,8 +38,6 @@ func TestWindowAsksFor(t *testing.T) {
 			readSlice, alert.Query{From: t0 + 900_000, To: t0 + 1_800_000, Slow: true}},
 		{"the last one is open", func(w *window) { steady(w); w.catching, w.through = true, t0+900_000 }, time.Hour, t0 + 1_000_000,
 			readLast, alert.Query{From: t0 + 900_000, Slow: true}},
-		{"a server before the cursor is read from its own time", func(w *window) { steady(w); w.date = t0 - 300_000 }, 15 * time.Second, t0 - 300_000,
-			readFull, alert.Query{From: t0 - 360_000}},
 	} {
 		w := started(t0)
 		c.set(w)
@@ -200,4 +198,15 @@ func FuzzWindow(f *testing.F) {
 			at = at.Add(time.Second)
 		}
 	})
+}
+
+func TestACursorIsSetBackToTheBeginningOfALongAnswer(t *testing.T) {
+	t0 := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	w := newWindow(Defaults(), Position{Started: true, Cursor: alert.MillisOf(t0), Floor: alert.MillisOf(t0)})
+	w.followClock(alert.MillisOf(t0), t0, t0.Add(time.Minute))
+	next := t0.Add(61 * time.Second) // the clock went back by ten minutes at some time since t0
+	w.followClock(alert.MillisOf(next.Add(-10*time.Minute)), next, next)
+	if want := alert.MillisOf(t0.Add(-10 * time.Minute)); w.cursor != want || w.floor != want {
+		t.Errorf("got the cursor %s and the floor %s, want %s", w.cursor, w.floor, want)
+	}
 }

@@ -41,6 +41,8 @@ func whatHappened(e *alert.Event) string {
 		return "Event"
 	case !e.Follows:
 		return "New"
+	case e.Escalated:
+		return "Escalated"
 	case e.State == e.Previous:
 	case e.State == alert.StateAcknowledged:
 		return "Acknowledged"

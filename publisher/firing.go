@@ -1,7 +1,6 @@
 package publisher
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,6 +27,8 @@ const (
 	listWithin           = 10 * time.Second
 	// maxListed bounds the alerts whose labels are kept, and maxListBytes the answer that lists them.
 	maxListed, maxListBytes = 100_000, 512 << 20
+	// keepEnded outlasts the pipeline's repeats of an end.
+	keepEnded = 6 * time.Minute
 
 	idLabel = "scom_alert_id"
 )
@@ -42,8 +43,15 @@ type Firing struct {
 	session  *alertmanager
 	began    time.Time
 	sets     map[string][]labelSet // that may be firing, by idLabel
+	ended    map[string]endedSets  // by idLabel
 	complete bool                  // sets has all of them
 	nextList time.Time
+}
+
+// endedSets were resolved at that time. Alertmanager has them only in memory, so they are resolved again with each post of their alert.
+type endedSets struct {
+	sets []labelSet
+	at   time.Time
 }
 
 // labelSet is a JSON object with sorted names, so that equal sets are equal texts.
@@ -69,11 +77,8 @@ func (d *Destination) Firing() (*Firing, bool) {
 	if !is {
 		return nil, false
 	}
-	return &Firing{Destination: d, session: s, began: time.Now(), sets: map[string][]labelSet{}}, true
+	return &Firing{Destination: d, session: s, began: time.Now(), sets: map[string][]labelSet{}, ended: map[string]endedSets{}}, true
 }
-
-// Fires reports whether the event is an alert that has not ended.
-func (f *Firing) Fires(event []byte) bool { return !bytes.HasPrefix(event, []byte(`{"endsAt":`)) }
 
 // Publish is that of Destination.
 func (f *Firing) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
@@ -102,19 +107,33 @@ func (f *Firing) expand(event []byte) (body []byte, id string, firing []labelSet
 	}
 	id, own, now := labels[idLabel], setOf(labels), time.Now().Add(f.session.ahead).UTC().Truncate(time.Millisecond)
 	outdated := slices.Clone(f.sets[id])
-	if len(outdated) == 0 && !f.complete && p.StartsAt.Before(f.began.Add(time.Minute)) {
+	recent := f.ended[id]
+	if time.Since(recent.at) > keepEnded {
+		recent = endedSets{}
+	}
+	if len(outdated)+len(recent.sets) == 0 && !f.complete && p.StartsAt.Before(f.began.Add(time.Minute)) {
 		outdated = everySeverity(labels)
 	}
 	var all []posted
-	if f.Fires(event) {
+	if p.EndsAt.IsZero() {
 		firing, outdated = []labelSet{own}, slices.DeleteFunc(outdated, func(s labelSet) bool { return s == own })
 		f.keep(id, slices.Concat(outdated, firing)) // the answer may get lost
 		if p.EndsAt = now.Add(firesFor); p.StartsAt.After(now) {
 			p.StartsAt = now
 		}
 		all = append(all, p)
-	} else if len(outdated) == 0 { // after a restart, Alertmanager still has to notify the end
+	} else if len(outdated)+len(recent.sets) == 0 { // after a restart, Alertmanager still has to notify the end
 		outdated = []labelSet{own}
+	}
+	if len(outdated) > 0 {
+		recent.at = time.Now()
+	}
+	outdated = slices.DeleteFunc(slices.Concat(outdated, recent.sets), func(s labelSet) bool { return slices.Contains(firing, s) })
+	slices.Sort(outdated)
+	if outdated = slices.Compact(outdated); len(outdated) == 0 {
+		delete(f.ended, id)
+	} else if len(f.ended) < maxListed {
+		f.ended[id] = endedSets{outdated, recent.at}
 	}
 	for _, set := range outdated {
 		all = append(all, posted{Labels: json.RawMessage(set), Annotations: p.Annotations, EndsAt: now.Add(-endedSince), GeneratorURL: p.GeneratorURL})
@@ -153,6 +172,7 @@ func (f *Firing) listIfDue(ctx context.Context) *alert.Away {
 	if time.Now().Before(f.nextList) {
 		return nil
 	}
+	maps.DeleteFunc(f.ended, func(_ string, e endedSets) bool { return time.Since(e.at) > keepEnded })
 	out := f.list(ctx)
 	if first := f.nextList.IsZero(); first && out.class != accepted {
 		if !out.rateLimited() {

@@ -62,7 +62,7 @@ func (p PagerDuty) compose(events []alert.Event) [][]byte {
 	}
 	fields["routing_key"] = compact(p.RoutingKey)
 	var bodies [][]byte
-	for _, action := range p.actions(action, e.Follows && e.Previous != alert.StateResolved) {
+	for _, action := range p.actions(action, e.Follows && !e.Escalated) {
 		fields["event_action"] = compact(action)
 		bodies = append(bodies, compact(fields))
 	}

@@ -66,8 +66,13 @@ func (c *Client) RetryParked(ctx context.Context, pipeline, key string) (v1.Park
 // ConfirmVanished says that alerts which SCOM does not show any more are really gone, and returns how many were held
 // back for that word. It is for the leader; any other node refuses with 409.
 func (c *Client) ConfirmVanished(ctx context.Context) (int, error) {
-	v, err := fetch[v1.Vanished](ctx, c, call{method: http.MethodPost, path: "/api/v1/reconcile/confirm"})
+	v, err := c.Confirm(ctx)
 	return v.Vanished, err
+}
+
+// Confirm is ConfirmVanished with the whole answer. Both also accept that the alerts which were skipped after a restore are not sent.
+func (c *Client) Confirm(ctx context.Context) (v1.Vanished, error) {
+	return fetch[v1.Vanished](ctx, c, call{method: http.MethodPost, path: "/api/v1/reconcile/confirm"})
 }
 
 // Try has the leader try at once what is away, and waits up to half a minute for how that ends.

@@ -41,6 +41,11 @@ func (c *Client) Send(ctx context.Context, o v1.SendOrder) (v1.Sent, error) {
 	return fetch[v1.Sent](ctx, c, call{method: http.MethodPost, path: path, deadline: tryDeadline})
 }
 
+// SendOpen has every alert that is open at a destination sent to it again, as for a new receiver. A pager pages for each.
+func (c *Client) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
+	return fetch[v1.OpenSent](ctx, c, call{method: http.MethodPost, path: "/api/v1/alerts/send-open", payload: o, deadline: tryDeadline})
+}
+
 // Simulate says what a text of the settings would do with the alerts that SCOM has. It changes nothing.
 func (c *Client) Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error) {
 	path := "/api/v1/simulate"

@@ -28,6 +28,7 @@ type SettingsApplied struct {
 	Version uint64 `json:"version"` // in use now; the same as before if the text was
 	// Unchecked are the members that were out of contact, so that nobody knows whether they can use it.
 	Unchecked []string `json:"unchecked"`
+	Moves     []Move   `json:"moves,omitempty"`
 }
 
 // PublicKeys answers GET /api/v1/config/public-keys: for which keys a secret of the settings must be encrypted.
@@ -70,7 +71,8 @@ type ParkedPayload struct {
 
 // Vanished is the answer of POST /api/v1/reconcile/confirm.
 type Vanished struct {
-	Vanished int `json:"vanished"` // alerts that were held back for that word; the next reconcile closes them
+	Vanished int `json:"vanished"`          // alerts that were held back for that word; a reconcile closes them now
+	Skipped  int `json:"skipped,omitempty"` // alerts that were skipped after a restore, and stay unsent; summed over the destinations
 }
 
 // LogLevel is how much a node logs: OFF, FATAL, ERROR, WARN, INFO, DEBUG or ALL.

@@ -19,3 +19,21 @@ type Sent struct {
 	Status string `json:"status"` // one of those above
 	Text   string `json:"text"`   // that in a sentence
 }
+
+// OpenOrder asks that every alert which is open at a destination be sent to it again.
+type OpenOrder struct {
+	Destination string `json:"destination,omitempty"` // its name; may be empty if there is only one
+	DryRun      bool   `json:"dryRun,omitempty"`      // only count them
+}
+
+// OpenSent is the answer. Unless it is a dry run, the cluster keeps the request, and its leader carries it out.
+type OpenSent struct {
+	OpenOrder
+	Open int `json:"open"`
+}
+
+// Move is a destination to which other settings give another address or key. Its open alerts stay at the old receiver.
+type Move struct {
+	Destination string `json:"destination"`    // its name in the other settings
+	Open        *int   `json:"open,omitempty"` // nil: no running node was asked
+}

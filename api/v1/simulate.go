@@ -14,6 +14,7 @@ type Simulation struct {
 	More         bool                   `json:"more"` // SCOM has more; these are the first that it showed
 	Destinations []SimulatedDestination `json:"destinations"`
 	Events       *SimulatedEvents       `json:"events,omitempty"` // nil: the other settings read none, or a single alert was asked for
+	Moves        []Move                 `json:"moves"`            // nil: the node runs an earlier release, which does not tell
 }
 
 // SimulatedEvents is the same for SCOM's events, those of the last hours. Their counts are of events.

@@ -114,6 +114,8 @@ type Pipeline struct {
 	LatenessSeconds float64 `json:"latenessSeconds"`
 	// OnHold counts the alerts that the destination's HoldSeconds delays. They are not in Flow.Waiting.
 	OnHold int `json:"onHold,omitempty"`
+	// RereadSeconds is how often maintenance or groups are read for the alerts that depend on them; 0: there are none.
+	RereadSeconds float64 `json:"rereadSeconds,omitempty"`
 }
 
 // OfEvents reports whether it carries SCOM's events, and not its alerts.

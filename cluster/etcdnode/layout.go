@@ -36,8 +36,8 @@ const (
 // upgrade and after going back, so:
 //
 //   - What exists stays as it is, to the byte. What is new gets a key of its own, of a kind that older
-//     nodes do not know and ignore.
-//   - Such a key is written when a new command first needs it, not before all members know its kind
+//     nodes do not know and ignore. What they must not ignore follows at the end of a value, which stops them.
+//   - Either is written when a new command first needs it, not before all members know its kind
 //     (see allKnow), and always together with keyCommit.
 //   - The values in JSON may get new fields. Older nodes ignore them, and drop them when they write
 //     that key.

@@ -164,7 +164,7 @@ func (w *writing) add(op state.Op, parts state.Parts) {
 	for _, p := range parts {
 		switch p.Kind {
 		case state.PartDelta:
-			w.deltas = append(w.deltas, delta{pipeline: p.Pipeline, content: state.Delta(op.(state.Commit))})
+			w.deltas = append(w.deltas, delta{pipeline: p.Pipeline, content: state.Delta(op)})
 		case state.PartBase:
 			w.whole = append(w.whole, p.Pipeline)
 		default:

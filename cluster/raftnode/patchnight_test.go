@@ -193,14 +193,10 @@ func opened(n byte) state.Commit {
 }
 
 func TestTheReturningPartnerHandsOverWhatTheOlderCopyLacks(t *testing.T) {
-	for name, c := range map[string]struct {
-		commits     int
-		closedAgain bool
-	}{
-		"its log reaches back to the older copy": {0, false},
-		"its log was compacted since":            {1500, true},
+	for name, commits := range map[string]int{
+		"its log reaches back to the older copy": 0,
+		"its log was compacted since":            1500,
 	} {
-		commits, closedAgain := c.commits, c.closedAgain
 		t.Run(name, func(t *testing.T) {
 			pair(t, "availability", func(t *testing.T, c *clustertest.Cluster, _ *clustertest.Memory) {
 				p := c.Node("primary")
@@ -228,8 +224,8 @@ func TestTheReturningPartnerHandsOverWhatTheOlderCopyLacks(t *testing.T) {
 				if _, known := st.Sent("p", alert.ID{2}); !known {
 					t.Error("the alert that only the primary sent would never be closed")
 				}
-				if _, known := st.Sent("p", alert.ID{1}); known != closedAgain {
-					t.Errorf("the alert that both knew and the winner closed is open again: %v, want %v", known, closedAgain)
+				if _, known := st.Sent("p", alert.ID{1}); !known {
+					t.Error("the primary went on alone and may have repeated the alert that the winner closed, but its close is not sent again")
 				}
 				if got := st.Outbox(10); len(got) != 1 || got[0].ID != request.ID {
 					t.Errorf("close requests: got %+v, want the one that the primary accepted", got)

@@ -91,6 +91,7 @@ func (k *keeper) reachedBy(ctx context.Context, nodeID string, from state.Epoch,
 
 // unshared returns a test for the alerts whose delivery the winner may not know of. In a pair, the log that the winner went on with is a
 // beginning of this one, so these are the alerts in the later entries. If those entries are gone, or the logs may differ, it is all alerts.
+// So it is if this node went on alone: it may have repeated any of them, which leaves no entry.
 func (k *keeper) unshared(ctx context.Context, winner string, own folder.Content) func(alert.ID) bool {
 	all := func(alert.ID) bool { return true }
 	reached := func(last uint64) bool { return k.reachedBy(ctx, winner, own.State.Token().Epoch, last) }
@@ -106,12 +107,12 @@ func (k *keeper) unshared(ctx context.Context, winner string, own folder.Content
 			lacked = middle
 		}
 	}
-	ids, err := k.folder.AlertsIn(shared+1, own.Index)
+	ids, alone, err := k.folder.AlertsIn(shared+1, own.Index)
 	if err != nil {
 		k.log.Debug("the end of the log cannot be read: passing all open alerts to the leader", "error", err)
 		return all
 	}
-	return func(id alert.ID) bool { return ids[id] }
+	return func(id alert.ID) bool { return alone || ids[id] }
 }
 
 // sendUnreplicated has the winner's side commit what only this node has, however long that takes.
@@ -129,9 +130,9 @@ func (k *keeper) sendUnreplicated(ctx context.Context, held *state.State, unshar
 			return fmt.Errorf("send what only this node has: %w", err)
 		}
 		r := request{Command: data}
-		c, alerts := op.(state.Commit)
-		if alerts {
-			r.Names = k.cfg.OtherNames(held.ConfigHistory(), c.Pipeline)
+		_, alerts := op.(state.Commit)
+		if pipeline := state.PipelineOf(op); pipeline != "" {
+			r.Names = k.cfg.OtherNames(held.ConfigHistory(), pipeline)
 		}
 		for {
 			err := k.sendOne(ctx, r, alerts)
@@ -220,8 +221,8 @@ func (n *Node) answerAdopt(ctx context.Context, r request) response {
 	}
 	return peer.Carry(ctx, r.Command, func(ctx context.Context, op state.Op) (state.Result, error) {
 		names := r.Names
-		if c, ok := op.(state.Commit); ok {
-			for _, name := range append([]string{c.Pipeline}, r.Names...) {
+		if pipeline := state.PipelineOf(op); pipeline != "" {
+			for _, name := range append([]string{pipeline}, r.Names...) {
 				names = append(names, n.cfg.OtherNames(n.state.ConfigHistory(), name)...)
 			}
 		}

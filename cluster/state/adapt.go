@@ -9,7 +9,7 @@ import (
 )
 
 // Adapt is the leader's half of a merge. It turns an op of Merge or SentAlerts into the op that has the intended effect on this state,
-// or returns nil if nothing is missing. otherNames are the names that a Commit's pipeline may have here after a rename.
+// or returns nil if nothing is missing. otherNames are the names that the op's pipeline may have here after a rename.
 //
 // The leader decides this before it proposes, because the effect of a command in the log must never change between versions. If the state
 // changes in between, the op is refused with ErrStale or ErrRewound, and may be adapted again.
@@ -21,6 +21,9 @@ func (s *State) Adapt(op Op, otherNames []string) Op {
 		return s.configs.adapt(op)
 	case Commit:
 		return s.pipes.adapt(op, otherNames)
+	case AdoptPipeline:
+		op.Pipeline, _ = s.pipes.nameHere(op.Pipeline, otherNames)
+		return op
 	}
 	return op
 }
@@ -79,14 +82,13 @@ func (s *State) Conflict() (Conflict, bool) {
 // adapt keeps the alerts that this side does not know to be open at the destination. A pipeline that only the other side has is taken
 // whole; any other keeps its own position.
 func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
-	names := append([]string{theirs.Pipeline}, otherNames...)
-	i := slices.IndexFunc(names, func(name string) bool { return !ps.get(name).isBlank() })
-	if i < 0 {
-		theirs.Rewinds = ps.get(theirs.Pipeline).rewinds
+	name, known := ps.nameHere(theirs.Pipeline, otherNames)
+	p := ps.get(name)
+	if !known {
+		theirs.Rewinds = p.rewinds
 		return theirs
 	}
-	p := ps[names[i]]
-	missing := Commit{Pipeline: names[i], Rewinds: p.rewinds}
+	missing := Commit{Pipeline: name, Rewinds: p.rewinds}
 	for _, v := range theirs.Handled {
 		switch own, known := p.delivered.get(v.ID); {
 		case !known && p.delivered.n+len(missing.Handled) < MaxRemembered: // a full map must not keep a node from rejoining
@@ -95,6 +97,9 @@ func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
 			// It was reopened. Which side posted last is not known, so it is sent again.
 			v.LastModified = v.Modified()
 			missing.Handled = append(missing.Handled, v.Due())
+		case known && own.State >= alert.StateResolved && v.State < own.State:
+			// The other side may have posted or repeated it after this side's close, so the close is sent again.
+			missing.Handled = append(missing.Handled, own.Unsure())
 		}
 	}
 	if len(missing.Handled) == 0 {
@@ -103,14 +108,34 @@ func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
 	return missing
 }
 
+// nameHere is the first of the names under which something was read or delivered here; otherwise name.
+func (ps pipelines) nameHere(name string, otherNames []string) (_ string, known bool) {
+	for _, candidate := range append([]string{name}, otherNames...) {
+		if !ps.get(candidate).isBlank() {
+			return candidate, true
+		}
+	}
+	return name, false
+}
+
+// PipelineOf is the pipeline of an op that Adapt may give another name; empty for other ops.
+func PipelineOf(op Op) string {
+	switch op := op.(type) {
+	case Commit:
+		return op.Pipeline
+	case AdoptPipeline:
+		return op.Pipeline
+	}
+	return ""
+}
+
 // sentPerCommit leaves room in a command for the longest names of a pipeline and a token.
 const sentPerCommit = (MaxCommand - 2<<10) / maxVersionBytes
 
 // SentAlerts is the part of a merge that needs Adapt: for each pipeline its position, and the alerts that are open at its destination.
 // The winner may have the older copy, and must close them even if its Filter would not select them any more.
 //
-// The winner may also have closed and forgotten an alert that both sides knew, and would then close it again. So only alerts are included
-// for which unshared returns true.
+// The winner closes each of them again that it has closed since the split. So only alerts are included for which unshared returns true.
 func SentAlerts(yielded *State, unshared func(alert.ID) bool) (ops []Commit) {
 	for _, p := range yielded.Pipelines() {
 		c := Commit{Pipeline: p.Name, Start: p.Started, Cursor: p.Cursor, Floor: p.Floor}

@@ -77,7 +77,7 @@ func TestTheWinnerLearnsWhichAlertsAreOpenAtTheDestination(t *testing.T) {
 		{"closed there", none, closed, none},
 		{"closed there, and still to be closed here", open, closed, open},
 		{"newer there, and still to be sent here", open, reopened, open},
-		{"closed here", closed, open, closed},
+		{"closed here, and perhaps repeated there since", closed, open, closed.Unsure()},
 		{"reopened there", closed, reopened, reopened.Due()},
 		{"reopened there without a receipt", closed, reopened.Attempt(), reopened.Due()},
 	} {
@@ -135,5 +135,14 @@ func TestAFullMapDoesNotRefuseAMerge(t *testing.T) {
 	mustApply(t, winner, 1, winner.Adapt(theirs, nil))
 	if room := winner.Room(theirs.Pipeline); room != 0 || winner.Adapt(theirs, nil) != nil {
 		t.Errorf("room for %d, and left to merge: %+v; want neither", room, winner.Adapt(theirs, nil))
+	}
+}
+
+func TestAnAlarmOfTheOtherSideFollowsARename(t *testing.T) {
+	winner := started(t)
+	mustApply(t, winner, 1, Commit{Pipeline: "renamed", Start: true, Cursor: ms0})
+	merged(t, winner, AdoptPipeline{Node: "n", Epoch: epoch2, Pipeline: "p", Raised: []string{"scom-outage"}}, "renamed")
+	if !winner.Raised("renamed", "scom-outage") {
+		t.Errorf("got %+v, want the alarm under the new name", winner.Pipelines())
 	}
 }

@@ -64,6 +64,10 @@ func everyOp() []Op {
 		CancelSend{Pipeline: "alerts/default", Alerts: []alert.ID{testID(1), testID(2)}},
 		CancelSend{Pipeline: "p"},
 		Rewind{Pipeline: "p", To: 1500, Keep: true},
+		Amend{Pipeline: "alerts/pager", Rewinds: 2, SetBack: ms0, Replaced: []alert.Version{{ID: testID(1), LastModified: ms0 - 3, State: 249}},
+			Severities: []alert.Rated{{ID: testID(1), Severity: alert.Error}, {ID: testID(2)}}},
+		Amend{Pipeline: "p"},
+		Downgrade{},
 	}
 }
 

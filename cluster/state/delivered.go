@@ -57,20 +57,29 @@ func (a *shards) all(yield func(int, []entry) bool) {
 	}
 }
 
-// entry is one version: last modified and resolution state share a word.
+// entry is one version, and the severity that was sent. They share a word.
 type entry struct {
 	id     alert.ID
-	packed int64 // Millis << 8 | state
+	packed int64 // Millis << 10 | severity << 8 | state
 }
+
+const severityBits = 3 << 8
 
 func newEntry(v alert.Version) entry {
-	return entry{id: v.ID, packed: int64(v.LastModified)<<8 | int64(v.State)}
+	return entry{id: v.ID, packed: int64(v.LastModified)<<10 | int64(v.State)}
 }
 
-func (e entry) lastModified() alert.Millis { return alert.Millis(e.packed >> 8) }
+func (e entry) lastModified() alert.Millis { return alert.Millis(e.packed >> 10) }
+func (e entry) severity() alert.Severity   { return alert.Severity(e.packed & severityBits >> 8) }
 func (e entry) isClosed() bool             { return uint8(e.packed) == alert.StateClosed }
 func (e entry) version() alert.Version {
 	return alert.Version{ID: e.id, LastModified: e.lastModified(), State: uint8(e.packed)}
+}
+
+func (e entry) withVersion(v alert.Version) entry { return newEntry(v).withSeverity(e.severity()) }
+
+func (e entry) withSeverity(s alert.Severity) entry {
+	return entry{id: e.id, packed: e.packed&^severityBits | int64(s)<<8}
 }
 
 // forgettable reports whether e is closed and older than bound.
@@ -128,13 +137,18 @@ func find(list []entry, id alert.ID) (int, bool) {
 	return lo, lo < len(list) && list[lo].id == id
 }
 
-func (d *delivered) get(id alert.ID) (alert.Version, bool) {
+func (d *delivered) entry(id alert.ID) (entry, bool) {
 	shard := d.shards.slice(sliceOf(id))
 	i, ok := find(shard, id)
 	if !ok {
-		return alert.Version{}, false
+		return entry{}, false
 	}
-	return shard[i].version(), true
+	return shard[i], true
+}
+
+func (d *delivered) get(id alert.ID) (alert.Version, bool) {
+	e, ok := d.entry(id)
+	return e.version(), ok
 }
 
 // put records v unless the version that is there is v itself or newer; it reports whether it did.
@@ -146,7 +160,7 @@ func (d *delivered) put(v alert.Version) bool {
 	}
 	shard := d.writable(s)
 	if known {
-		shard[i] = newEntry(v)
+		shard[i] = shard[i].withVersion(v)
 	} else {
 		d.set(s, slices.Insert(roomy(shard), i, newEntry(v)))
 		d.n++
@@ -292,7 +306,7 @@ func (d *delivered) markDue(to alert.Millis) {
 	for s, list := range d.shards.all {
 		for i, e := range list {
 			if e.lastModified() >= to {
-				d.writable(s)[i] = newEntry(e.version().Due())
+				d.writable(s)[i] = e.withVersion(e.version().Due())
 			}
 		}
 	}

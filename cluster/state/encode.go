@@ -37,11 +37,13 @@ const (
 	kindSend               kind = 21
 	kindCancelSend         kind = 22
 	kindRewindKeeping      kind = 23 // a Rewind with Keep
+	kindAmend              kind = 24
+	kindDowngrade          kind = 25
 )
 
 // MaxKind is the highest number of an op that this program knows. A leader proposes an op (KindOf) only if
 // every member knows it, since a member that does not must stop.
-const MaxKind = byte(kindRewindKeeping)
+const MaxKind = byte(kindDowngrade)
 
 // KindOf is the number of the op in commands.
 func KindOf(op Op) byte { return byte(op.kind()) }
@@ -63,6 +65,8 @@ func (AdoptOutbox) kind() kind        { return kindAdoptOutbox }
 func (Begin) kind() kind              { return kindBegin }
 func (Send) kind() kind               { return kindSend }
 func (CancelSend) kind() kind         { return kindCancelSend }
+func (Amend) kind() kind              { return kindAmend }
+func (Downgrade) kind() kind          { return kindDowngrade }
 
 // kind makes a difference so that logs from before there were rewinds are understood.
 func (c Commit) kind() kind {

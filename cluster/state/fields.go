@@ -181,6 +181,8 @@ var ops = map[kind]func(*fields, Op) Op{
 		f.string(&x.Pipeline)
 		each(f, &x.Alerts, len(alert.ID{}), (*fields).id)
 	}),
+	kindAmend:     opOf((*fields).amend),
+	kindDowngrade: opOf(func(*fields, *Downgrade) {}),
 }
 
 // opOf appends op, or returns the one that was read.
@@ -330,6 +332,9 @@ func (f *fields) position(x *position, version byte) {
 	f.number(&x.accepted, &x.parkedEver)
 	f.strings(&x.raised)
 	f.time(&x.removedAt)
+	if version > withOrders {
+		f.bool(&x.amended)
+	}
 }
 
 func (f *fields) rewind(x *Rewind) {

@@ -40,6 +40,8 @@ func (h *history) command() Command {
 		}
 		c.Token = h.token(h.term)
 		c.Op = TermStart{Node: fmt.Sprint("n", h.IntN(3)), ClusterID: "c", Reason: "why", At: at}
+	case n < 9:
+		c.Op = h.amend()
 	case n < 30:
 		c.Op = h.commit(at)
 	case n < 60:
@@ -67,6 +69,19 @@ func (h *history) command() Command {
 		c.Op = op
 	}
 	return c
+}
+
+func (h *history) amend() Op {
+	if h.IntN(6) == 0 {
+		return Downgrade{}
+	}
+	op := Amend{Pipeline: h.pipe(), SetBack: alert.Millis(h.IntN(2)) * (h.now - 100_000)}
+	op.Rewinds = h.rewinds[op.Pipeline] + uint64(h.IntN(10)/9)
+	for range h.IntN(10) {
+		op.Replaced = append(op.Replaced, alert.Version{ID: testID(h.IntN(100)), LastModified: h.now - 200_000, State: uint8(255 * h.IntN(2))})
+		op.Severities = append(op.Severities, alert.Rated{ID: testID(h.IntN(100)), Severity: alert.Severity(h.IntN(4))})
+	}
+	return op
 }
 
 func (h *history) token(term uint64) Token {

@@ -40,6 +40,7 @@ type modelPipe struct {
 	started       bool
 	cursor, floor alert.Millis
 	sent          map[alert.ID]alert.Version
+	severities    map[alert.ID]alert.Severity
 	parked        map[alert.ID]string
 	raised        map[string]bool
 	totals        Totals
@@ -73,6 +74,12 @@ func (m *model) apply(c Command) error {
 			return ErrRewound
 		}
 		m.pipe(op.Pipeline).commit(op)
+	case Amend:
+		return m.amend(op)
+	case Downgrade:
+		for _, p := range m.pipes {
+			clear(p.severities)
+		}
 	case SetConfig:
 		if op.Expect != uint64(len(m.text)) {
 			return ErrStale
@@ -93,6 +100,7 @@ func (m *model) apply(c Command) error {
 		for id, v := range p.sent {
 			if v.LastModified >= op.To {
 				delete(p.sent, id)
+				delete(p.severities, id)
 			}
 		}
 	case Unpark:
@@ -118,7 +126,9 @@ func (m *model) apply(c Command) error {
 
 func (m *model) pipe(name string) *modelPipe {
 	if m.pipes[name] == nil {
-		m.pipes[name] = &modelPipe{sent: map[alert.ID]alert.Version{}, parked: map[alert.ID]string{}, raised: map[string]bool{}}
+		m.pipes[name] = &modelPipe{
+			sent: map[alert.ID]alert.Version{}, severities: map[alert.ID]alert.Severity{}, parked: map[alert.ID]string{}, raised: map[string]bool{},
+		}
 	}
 	return m.pipes[name]
 }
@@ -236,6 +246,7 @@ func (p *modelPipe) commit(c Commit) {
 		// Whole tens of seconds only.
 		if v.State == 255 && v.LastModified < c.Forget-c.Forget%10_000 {
 			delete(p.sent, id)
+			delete(p.severities, id)
 		}
 	}
 	for _, e := range c.Parked {
@@ -387,20 +398,6 @@ func checkHistory(t *testing.T, seed uint64, commands int) {
 	}
 }
 
-// checkCursors holds each cursor against where it was.
-func checkCursors(t *testing.T, c Command, before []PipelineInfo, s *State) {
-	t.Helper()
-	switch c.Op.(type) {
-	case Rewind, SetPipelines:
-		return
-	}
-	for _, was := range before {
-		if is, ok := s.Pipeline(was.Name); !ok || is.Cursor < was.Cursor {
-			t.Errorf("%T moved the cursor of %s from %v back to %v", c.Op, was.Name, was.Cursor, is.Cursor)
-		}
-	}
-}
-
 func compareModel(t *testing.T, s *State, m *model) {
 	t.Helper()
 	totals := m.gone
@@ -418,7 +415,7 @@ func compareModel(t *testing.T, s *State, m *model) {
 		}
 		open := 0
 		for id, v := range want.sent {
-			if is, ok := s.Sent(name, id); !ok || is != v {
+			if is, ok := s.Sent(name, id); !ok || is != v || s.Severity(name, id) != want.severities[id] {
 				t.Errorf("pipeline %s: remembers %v (%v), the model %v", name, is, ok, v)
 			}
 			if v.State != 255 {

@@ -40,6 +40,7 @@ type position struct {
 	raised     []string  // kinds, sorted
 	removedAt  time.Time // zero while the settings want it
 	orders     orders
+	amended    bool // since the last Downgrade; only then may entries have a severity
 }
 
 // rewind lowers the cursor, so that everything from there on is read and sent again. A

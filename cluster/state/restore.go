@@ -69,7 +69,7 @@ func (in *recordReader) state() (data, error) {
 	if err := in.outbox(&d.outbox, &n); err != nil {
 		return d, err
 	}
-	last, ordered := "", false
+	last, needed := "", byte(withoutOrders)
 	for i := range n.pipes {
 		name, p, err := in.pipeline()
 		if err != nil {
@@ -79,9 +79,9 @@ func (in *recordReader) state() (data, error) {
 			return d, errOrder
 		}
 		d.pipes[name], last = p, name
-		ordered = ordered || len(p.orders) > 0
+		needed = max(needed, p.format())
 	}
-	if in.version > withoutOrders && !ordered {
+	if in.version > needed {
 		return d, errRecord
 	}
 	return d, nil
@@ -129,7 +129,7 @@ func (in *recordReader) pipeline() (name string, p *pipeline, err error) {
 			return "", nil, errOrder
 		}
 	}
-	if err := in.versions(&p.delivered, versions); err != nil {
+	if err := in.versions(&p.delivered, versions, p.amended); err != nil {
 		return "", nil, err
 	}
 	entries, err := readRecords(in, recordParked, parked, (*fields).parked, func(a, b *Parked) bool { return compareIDs(a.Key, b.Key) < 0 })
@@ -140,7 +140,7 @@ func (in *recordReader) pipeline() (name string, p *pipeline, err error) {
 	return name, p, err
 }
 
-func (in *recordReader) versions(d *delivered, n int) error {
+func (in *recordReader) versions(d *delivered, n int, rated bool) error {
 	last := -1
 	var lastID alert.ID
 	for d.n < n {
@@ -158,7 +158,9 @@ func (in *recordReader) versions(d *delivered, n int) error {
 			if r.err != nil {
 				return r.err
 			}
-			d.put(v)
+			if d.put(v); rated {
+				d.amend(nil, []alert.Rated{{ID: v.ID, Severity: r.severity()}})
+			}
 			last, lastID, prev = int(s), v.ID, v.LastModified
 		}
 		if err := r.end(); err != nil {

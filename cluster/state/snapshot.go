@@ -16,8 +16,10 @@ import (
 const (
 	snapshotMagic = "scomconnector state\n"
 	// A new version is written only by a state that needs it, see doc.go. In version 1 neither rewinds were counted, nor was it known which
-	// requests were begun, or which log-ons refused. Version 3 has orders to send alerts; mostly there are none.
-	snapshotVersion = 3
+	// requests were begun, or which log-ons refused. Version 3 has orders to send alerts; mostly there are none. Version 4 has amended
+	// pipelines, in which a severity follows each version.
+	snapshotVersion = 4
+	withOrders      = 3
 	withoutOrders   = 2
 	chunk           = 1024 // versions in a record
 )
@@ -118,8 +120,20 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 
 // version is the oldest format that has a place for everything.
 func (s *Snapshot) version() byte {
-	if slices.ContainsFunc(s.pipes, func(p pipeSnapshot) bool { return len(p.orders) > 0 }) {
+	version := byte(withoutOrders)
+	for i := range s.pipes {
+		version = max(version, s.pipes[i].format())
+	}
+	return version
+}
+
+// format is the oldest version of a snapshot that has a place for p.
+func (p *position) format() byte {
+	switch {
+	case p.amended:
 		return snapshotVersion
+	case len(p.orders) > 0:
+		return withOrders
 	}
 	return withoutOrders
 }
@@ -143,7 +157,9 @@ func (p *pipeSnapshot) writeVersions(o *recordWriter) {
 	for _, shard := range p.shards.all {
 		for _, e := range shard {
 			v := e.version()
-			b = appendVersion(b, v, prev)
+			if b = appendVersion(b, v, prev); p.amended {
+				b = appendByte(b, e.severity())
+			}
 			prev = v.LastModified
 			if n++; n == chunk {
 				o.record(recordVersions, b)

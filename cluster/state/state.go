@@ -68,6 +68,10 @@ func (s *State) apply(raftTerm uint64, c Command) (Result, Parts) {
 	switch op := c.Op.(type) {
 	case Commit:
 		return s.pipes.commit(&op)
+	case Amend:
+		return s.pipes.amend(&op)
+	case Downgrade:
+		return s.pipes.downgrade()
 	case SetConfig:
 		return s.steered(s.configs.set(op))
 	case SetManagementGroup:

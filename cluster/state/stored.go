@@ -248,7 +248,7 @@ func writePipe(s *State, part Part, b []byte) ([]byte, bool) {
 		return nil, false
 	}
 	f := fields{b: b}
-	f.position(&p.position, snapshotVersion)
+	f.position(&p.position, p.format())
 	return f.b, true
 }
 
@@ -258,7 +258,10 @@ func putPipe(s *State, part Part, _ uint64, r *reader) error {
 		p = newPipeline()
 	}
 	before := p.rewinds
-	(&fields{r: r}).position(&p.position, snapshotVersion)
+	(&fields{r: r}).position(&p.position, withOrders)
+	if p.amended = len(r.b) > 0 && r.b[0] == 1; p.amended { // the field is left out while it is false
+		r.byte()
+	}
 	if p.rewinds != before {
 		s.rewound()
 	}

@@ -21,7 +21,7 @@ func (b byParts) follow(from *State, c Command, parts Parts) {
 	for _, p := range parts {
 		switch p.Kind {
 		case PartDelta:
-			if err := b.s.InstallDelta(p.Pipeline, Delta(c.Op.(Commit))); err != nil {
+			if err := b.s.InstallDelta(p.Pipeline, Delta(c.Op)); err != nil {
 				b.t.Fatal(err)
 			}
 		case PartBase:

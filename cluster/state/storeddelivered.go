@@ -11,10 +11,23 @@ import (
 // Shards is in how many pieces a delivered map is stored.
 const Shards = 256
 
-// Delta is what a Commit has recorded and forgotten, as it is stored. Deltas may be put in again, in their order, over a base that has
-// them already: the newest version of each alert stays, and what was forgotten is forgotten again.
-func Delta(c Commit) []byte {
-	return appendVersions(appendVersions(appendMillis(nil, c.Forget), c.Sent), c.Handled)
+// Delta is what a Commit has recorded and forgotten, or an Amend has changed, as it is stored. Deltas may be put in again, in their
+// order, over a base that has them already: the last version of each alert stays, and what was forgotten is forgotten again.
+func Delta(op Op) []byte {
+	c, _ := op.(Commit)
+	b := appendVersions(appendVersions(appendMillis(nil, c.Forget), c.Sent), c.Handled)
+	if a, is := op.(Amend); is {
+		return appended(b, &a, (*fields).amendments)
+	}
+	return b
+}
+
+// amendments reads what follows the fields of the second format in a Delta or a Shard.
+func (r *reader) amendments() (a Amend) {
+	if len(r.b) > 0 {
+		(&fields{r: r}).amendments(&a)
+	}
+	return a
 }
 
 // InstallDelta puts a Delta into the pipeline's delivered map. Totals are the pipeline's own part's business.
@@ -22,6 +35,7 @@ func (s *State) InstallDelta(pipeline string, content []byte) error {
 	r := &reader{b: content}
 	forget := r.millis()
 	lists := slices.Concat(r.versions(), r.versions())
+	amended := r.amendments()
 	if err := r.endOfPart(); err != nil {
 		return fmt.Errorf("what was delivered to %s: %w", pipeline, err)
 	}
@@ -36,6 +50,7 @@ func (s *State) InstallDelta(pipeline string, content []byte) error {
 		p.delivered.put(v)
 	}
 	p.delivered.forget(forget)
+	p.delivered.amend(amended.Replaced, amended.Severities)
 	return nil
 }
 
@@ -57,12 +72,19 @@ func (s *State) Shard(pipeline string, shard uint8) []byte {
 	}
 	b := binary.AppendUvarint(make([]byte, 0, 8+20*n), uint64(n))
 	var prev alert.Millis
+	var rated Amend
 	for _, list := range all {
 		for _, e := range list {
 			v := e.version()
 			b = appendVersion(b, v, prev)
 			prev = v.LastModified
+			if e.severity() != alert.SeverityUnknown {
+				rated.Severities = append(rated.Severities, alert.Rated{ID: e.id, Severity: e.severity()})
+			}
 		}
+	}
+	if len(rated.Severities) > 0 {
+		return appended(b, &rated, (*fields).amendments)
 	}
 	return b
 }
@@ -70,7 +92,7 @@ func (s *State) Shard(pipeline string, shard uint8) []byte {
 // InstallShard adds what Shard wrote to the pipeline's delivered map.
 func (s *State) InstallShard(pipeline string, content []byte) error {
 	r := &reader{b: content}
-	list := r.versions()
+	list, amended := r.versions(), r.amendments()
 	if err := r.endOfPart(); err != nil {
 		return fmt.Errorf("what was delivered to %s: %w", pipeline, err)
 	}
@@ -83,6 +105,7 @@ func (s *State) InstallShard(pipeline string, content []byte) error {
 	for _, v := range list {
 		p.delivered.put(v)
 	}
+	p.delivered.amend(nil, amended.Severities)
 	return nil
 }
 

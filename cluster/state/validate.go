@@ -19,6 +19,10 @@ func validate(c Command) error {
 			checkOptionalName("cause", op.Cause), checkTime(op.At))
 	case Commit:
 		return validateCommit(&op)
+	case Amend:
+		return validateAmend(&op)
+	case Downgrade:
+		return nil
 	case SetConfig:
 		return errors.Join(checkText(op.Text), checkTime(op.At))
 	case SetManagementGroup:

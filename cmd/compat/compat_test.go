@@ -12,6 +12,7 @@ import (
 const (
 	own        = "v2.0.0"
 	secondLong = "0.0.0~git20261225064113.86742157d03a"
+	thirdLong  = "0.0.0~git20261226184808.854f2645d6e0"
 )
 
 func with(keys string) []byte {
@@ -20,7 +21,9 @@ func with(keys string) []byte {
 }
 
 func TestVersionsNameReleases(t *testing.T) {
-	for version, want := range map[string]string{first: first, second: second, secondLong: second, first + "-dirty": first, "dev": "", own: "", "": ""} {
+	for version, want := range map[string]string{
+		first: first, second: second, secondLong: second, thirdLong: third, first + "-dirty": first, "dev": "", own: "", "": "",
+	} {
 		if r, known := Find(version); r.Name != want || known != (want != "") {
 			t.Errorf("%q is the release %q, want %q", version, r.Name, want)
 		}
@@ -51,6 +54,9 @@ func TestObstacles(t *testing.T) {
 		"a state of a later release":          {runs: "v3", to: own, stored: stored(now.Snapshot+1, v1.MemberStore{}), want: []Cause{CauseState}},
 		"back, with all that the second has":  {runs: own, to: second, stored: stored(3, v1.MemberStore{Command: 22, Snapshot: 3})},
 		"back after a rewind":                 {runs: own, to: second, stored: stored(2, v1.MemberStore{Command: 23}), want: []Cause{CauseLog}},
+		"back to the third after a rewind":    {runs: own, to: third, stored: stored(3, v1.MemberStore{Command: 23, Snapshot: 3})},
+		"back to the third with severities":   {runs: own, to: third, stored: stored(4, v1.MemberStore{Command: 24}), want: []Cause{CauseState, CauseLog}},
+		"the third on etcd 3.7":               {runs: secondLong, to: third, etcd: "3.7.0"},
 		"back with an order in the snapshot":  {runs: own, to: first, stored: stored(2, v1.MemberStore{Snapshot: 3}), want: []Cause{CauseLog}},
 		"back from a node that cannot say":    {runs: secondLong, to: first, want: []Cause{CauseUnknown}},
 		"back from a member that is silent":   {runs: own, to: second, stored: stored(2, v1.MemberStore{Fault: "no answer"}), want: []Cause{CauseUnknown}},
@@ -88,6 +94,8 @@ func TestExpressionsThatChangeTheirMeaningAreNamed(t *testing.T) {
 		{second, own, empty, ""},
 		{second, own, host, "Filter"},
 		{first, second, host, ""},
+		{second, third, host, "Filter"},
+		{third, own, host, ""},
 		{own, own, host, ""},
 		{second, own, `"Destinations": [{"Name": "default", ` + host + `}],`, "Destinations[0].Filter"},
 		{first, own, `"Filter": "severity == 'Error' and name contains 'host'",`, ""},

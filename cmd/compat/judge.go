@@ -121,6 +121,11 @@ func (v *Verdict) state(s v1.Compatibility, target Release) {
 			Cause: CauseState, Text: fmt.Sprintf("the state has pending requests of scomconnector send (%d)", s.Orders),
 			Cure: "wait until they are delivered, or remove their destination from the settings; then run scomconnector compact",
 		})
+	case s.Snapshot <= state.Known().Snapshot:
+		v.add(Finding{
+			Cause: CauseState, Text: "the state has severities that were sent, or was corrected after SCOM's clock went back",
+			Cure: "run scomconnector compact, and start the first node of the earlier release within an hour",
+		})
 	default:
 		v.add(Finding{Cause: CauseState, Text: "the state uses a feature of a later release", Cure: `see "Going back" in that release's upgrade notes`})
 	}
@@ -148,7 +153,7 @@ func (v *Verdict) member(c Cluster, m v1.Member, target Release, earlier bool) {
 	}
 	if s.Command > target.Command || s.Snapshot > target.Snapshot {
 		v.add(Finding{
-			Cause: CauseLog, Node: m.Node, Text: "the log of " + m.Node + " has entries of a later release, as after send or cursors rewind",
+			Cause: CauseLog, Node: m.Node, Text: "the log of " + m.Node + " has entries of a later release",
 			Cure: "run scomconnector compact",
 		})
 	}

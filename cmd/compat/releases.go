@@ -28,13 +28,14 @@ type Release struct {
 const (
 	first  = "7742a0b"
 	second = "8674215"
+	third  = "854f264"
 )
 
 //go:embed releases/*.json
 var files embed.FS
 
 var releases = sync.OnceValue(func() []Release {
-	all := []Release{{Name: first}, {Name: second}}
+	all := []Release{{Name: first}, {Name: second}, {Name: third}}
 	for i := range all {
 		all[i].rank = i
 		text, err := files.ReadFile("releases/" + all[i].Name + ".json")

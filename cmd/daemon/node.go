@@ -98,7 +98,7 @@ func (n *node) assemble(c coordination) {
 		Dial: n.opts.Dial, SDK: n.sdk.Dial, Log: n.log, Changes: n.changes(), Registry: n.reg, Publishing: n.publishing,
 	})
 	n.tracer = recorder.NewTracer(n.recorder, n.settings, n.delivery, n.status)
-	n.cluster = operator.Cluster{Coordinator: c, Node: node, State: n.live, InUse: n.settings, Peers: n.peers}
+	n.cluster = operator.Cluster{Coordinator: c, Node: node, State: n.live, InUse: n.settings, Peers: n.peers, KeepOldFormat: n.delivery.KeepOldFormat}
 	n.failover = failover.New(failover.Config{
 		Node: node, Cluster: c, Settings: n.settings, Peers: n.peers, Delivery: n.delivery, Undecryptable: n.cluster.Undecryptable,
 		Dial: n.opts.Dial, SDK: n.sdk.Dial, Started: time.Now(), Log: n.log, Changes: n.changes(),

@@ -12,7 +12,10 @@ var compactCommand = command{
 	group: operateGroup, name: "compact", short: "drop log entries that prevent going back to an earlier release",
 	about: `Makes every member take a snapshot and drop the log entries that an earlier release cannot read, such as those of send
 and cursors rewind. Their effect stays, and delivery continues. Pending send requests for a destination that was removed
-from the settings are dropped. upgrade-check --to says when this is needed.`,
+from the settings are dropped. upgrade-check --to says when this is needed.
+
+For an hour afterwards, the nodes write nothing new that would prevent going back. In that time a rise in severity is sent
+only where Changes is all.`,
 	notes: `example: scomconnector compact
 exit code: 1 if a member has not done it`,
 	flags: asking(func(t terminal, n *node, _ string) error {
@@ -32,6 +35,7 @@ exit code: 1 if a member has not done it`,
 				}
 				fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node), v1.OneLine(result))
 			}
+			fmt.Fprintln(t.out, "For one hour, a rise in severity is sent only to destinations whose Changes is all.")
 			fmt.Fprintln(t.out, "scomconnector upgrade-check --to VERSION says whether anything else prevents going back.")
 		})
 	}),

@@ -198,6 +198,8 @@ type plan struct {
 	force   bool   // put it into use even if a destination would be sent nothing any more
 	diff    settings.Difference
 	earlier [][]byte // of a rollback: the versions from that one up to the one in use
+
+	movesShown bool // by the preview, which needs SCOM
 }
 
 // planned reads the file and the settings in use.
@@ -360,6 +362,9 @@ func (p *plan) apply(t terminal) error {
 		fmt.Fprintf(t.out, "Version %d is in use; the leader uses it within a second.\n", applied.Version)
 		if away := applied.Unchecked; len(away) > 0 {
 			fmt.Fprintf(t.out, "warning: not checked by %s, which is unreachable: it may lack a file that the settings name\n", human.List(away, "and"))
+		}
+		if !p.movesShown {
+			printMoves(t.out, applied.Moves)
 		}
 		if p.current.Version > 0 {
 			fmt.Fprintf(t.out, "To undo it: scomconnector config rollback %d\n", p.current.Version)

@@ -64,7 +64,8 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 		return s.occupied(err)
 	}
 	if len(node.Members) == 1 && !install.HasRun(node.DataDir) {
-		s.Tell("This is a single node, which sends the open alerts again. If nodes were added after this backup, use members add on one of them instead.")
+		s.Tell("This is a single node, which sends the open alerts again, except to destinations with FirstStart now: for those, its status asks you. " +
+			"If nodes were added after this backup, use members add on one of them instead.")
 	}
 	s.Tell("Wrote %s: the node %s as of %s.", s.Dir, node.NodeID, f.Created.Format("2006-01-02 15:04 MST"))
 	if err := s.installService(node); err != nil {

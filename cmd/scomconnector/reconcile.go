@@ -3,28 +3,39 @@ package main
 import (
 	"context"
 	"fmt"
-
-	v1 "scomconnector/api/v1"
+	"strings"
 )
 
 var reconcileCommand = command{
-	group: deliverGroup, name: "reconcile", short: "confirm closing many alerts that have disappeared from SCOM",
+	group: deliverGroup, name: "reconcile", short: "confirm that many alerts have disappeared from SCOM, or that skipped ones stay unsent",
 	about: `Alerts that were sent and that SCOM no longer shows are closed at the destinations. If many disappear at once (more than
-20, and more than 5 %), none is closed, because a change of the SCOM account's scope looks the same. The status page
-shows how many. With several consoles, one that shows none of the alerts is not used at all, since it may belong to
-another management group. If the alerts really were removed from SCOM, confirm it:`,
+20 and more than 5 %, or at least 5 and more than half), none is closed, because a change of the SCOM account's scope
+looks the same. The status page shows how many. With several consoles, one that shows none of the alerts is not used at
+all, since it may belong to another management group. If the alerts really were removed from SCOM, confirm it.
+That covers the alerts that the last reconcile found missing. If a restart interrupts their closes, the status asks again.
+
+After a cluster was rebuilt from a backup, its status is degraded while a pager or chat has skipped open alerts. The same
+command accepts that they are not sent.`,
 	subs: []command{{
-		name: "confirm", about: "lets the next reconcile close them",
+		name: "confirm", about: "closes the missing alerts at the destinations, and accepts the skipped ones; run it on the leader",
 		flags: changing(func(t terminal, n *node, _ string) error {
-			if err := n.agreed(t, "Close at the destinations all alerts that SCOM no longer shows, however many?"); err != nil {
+			const question = "Close at the destinations all alerts that the last reconcile found missing, and leave unsent any that were skipped after a restore?"
+			if err := n.agreed(t, question); err != nil {
 				return err
 			}
-			held, err := n.ConfirmVanished(context.Background())
+			confirmed, err := n.Confirm(context.Background())
 			if err != nil {
 				return err
 			}
-			return n.say(t, v1.Vanished{Vanished: held}, fmt.Sprintf("Confirmed for %d alerts. "+
-				"The next reconcile closes those that are still missing from SCOM.", held))
+			var said []string
+			if confirmed.Vanished > 0 || confirmed.Skipped == 0 {
+				said = append(said, fmt.Sprintf("Confirmed for %d alerts, summed over the destinations.", confirmed.Vanished),
+					"A reconcile begins now, and closes those that are still missing from SCOM.")
+			}
+			if confirmed.Skipped > 0 {
+				said = append(said, fmt.Sprintf("Accepted: %s, skipped after the restore, will not be sent.", openAlerts(confirmed.Skipped)))
+			}
+			return n.say(t, confirmed, strings.Join(said, " "))
 		}),
 	}},
 	notes: `example: scomconnector reconcile confirm`,

@@ -65,6 +65,9 @@ func secretSet(t terminal, n *node, key string) error {
 	for _, warning := range diff.Notes {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
+	if !n.json {
+		printMoves(t.out, result.Moves)
+	}
 	return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret. scomconnector status shows whether it works.", result.Version))
 }
 

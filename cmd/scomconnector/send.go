@@ -2,28 +2,88 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/human"
 )
 
 var sendCommand = command{
-	group: deliverGroup, name: "send", arg: "ID", short: "send an alert that was filtered out, or send one again",
+	group: deliverGroup, name: "send", arg: "[ID]", short: "send an alert that was filtered out, or send open alerts again",
 	about: `Sends one alert as SCOM shows it now, even if it is filtered out. Later changes of this alert and its close are sent
 too. The Filter is not changed. ID is the alert's id in SCOM, which scomconnector trace shows. The command works through
 any node. If SCOM or the destination is down, the cluster keeps the request and sends the alert later, also after a
-failover.`,
+failover.
+
+With --open, it sends every alert again that is open at the destination. Use it after the destination has got a new
+address or key, because the new receiver has none of them. A pager pages for each alert, and a chat posts each.`,
 	notes: `example: scomconnector send 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
-exit code: 0 if it is delivered, 1 if not or not yet`,
+         scomconnector send --open --destination servicenow
+exit code: 0 if it is delivered, 1 if not or not yet; with --open, 0 once the cluster has saved the request`,
 	flags: func(fs *flag.FlagSet) action {
 		to := fs.String("destination", "", "`NAME` where to send it; needed if the settings have several destinations")
-		return asks(fs, func(t terminal, n *node, id string) error {
+		open := fs.Bool("open", false, "instead of one alert, send all that are open at the destination; asks for confirmation")
+		send := changes(fs, func(t terminal, n *node, id string) error {
+			if *open {
+				return sendOpen(t, n, *to)
+			}
 			sent, err := n.Send(context.Background(), v1.SendOrder{Alert: id, Destination: *to})
 			if err != nil {
 				return err
 			}
 			return conclude(t, n.json, sent, sent.Status == v1.SentDelivered, func() { fmt.Fprintln(t.out, v1.OneLine(sent.Text)) })
 		})
+		return func(t terminal, id string) error {
+			if *open == (id != "") {
+				return usageError{errors.New("send needs either ID or --open")}
+			}
+			return send(t, id)
+		}
 	},
+}
+
+func sendOpen(t terminal, n *node, destination string) error {
+	sent, err := n.SendOpen(context.Background(), v1.OpenOrder{Destination: destination, DryRun: true})
+	switch {
+	case notFound(err):
+		return hinted{errors.New("this node runs an earlier release, which has no send --open"), "upgrade it, or name an upgraded node with --url"}
+	case err != nil:
+		return err
+	case sent.Open == 0:
+		return n.say(t, sent, fmt.Sprintf("No alert is open at %s: nothing was sent.", sent.Destination))
+	case !n.json:
+		fmt.Fprintf(t.out, "This sends %s to %s again. A pager pages for each, and a chat posts each.\n", openAlerts(sent.Open), v1.OneLine(sent.Destination))
+	}
+	if err := n.agreed(t, "Send them?"); err != nil {
+		return err
+	}
+	if sent, err = n.SendOpen(context.Background(), v1.OpenOrder{Destination: sent.Destination}); err != nil {
+		return err
+	}
+	return n.say(t, sent, fmt.Sprintf("The request is saved: the leader reads %s from SCOM, and sends each to %s.", openAlerts(sent.Open), sent.Destination))
+}
+
+func openAlerts(n int) string {
+	return fmt.Sprintf("%d open %s", n, human.Plural(n, "alert", "alerts"))
+}
+
+// printMoves says what stays at the old receivers of destinations, and how to send it to the new ones.
+func printMoves(w io.Writer, moves []v1.Move) {
+	for _, m := range moves {
+		fmt.Fprintln(w) // it is not about the destination that the preview has printed last
+		name, open := v1.OneLine(m.Destination), "its open alerts"
+		if m.Open != nil && *m.Open == 0 {
+			fmt.Fprintf(w, "Destination %s gets a new address or key. No alert is open at the old receiver.\n", name)
+			continue
+		}
+		if m.Open != nil {
+			open = openAlerts(*m.Open)
+		}
+		fmt.Fprintf(w, "Warning: destination %s gets a new address or key. The old receiver keeps %s, which the connector will not close there.\n"+
+			"Nothing is sent again automatically. Once the change is in use, this sends each of them to the new receiver:\n"+
+			"  scomconnector send --open --destination %[1]s\n", name, open)
+	}
 }

@@ -136,6 +136,7 @@ func (s *simulation) print(t terminal, result v1.Simulation) {
 		return
 	}
 	printSimulation(t, result, s.file, s.file != "")
+	printMoves(t.out, result.Moves)
 	printSimulatedAlerts(t, result.Destinations, "ALERT")
 	if result.Events != nil {
 		printSimulatedAlerts(t, result.Events.Destinations, "EVENT")
@@ -228,8 +229,8 @@ func printSimulation(t terminal, s v1.Simulation, name string, whole bool) {
 		if s.More {
 			fmt.Fprintln(t.out, "SCOM has more than these.")
 		}
-		printDestinations(t, s.Destinations, s.Tried, "alerts", name, whole)
-		if whole {
+		printDestinations(t, s.Destinations, s.Moves, s.Tried, "alerts", name, whole)
+		if whole && s.Moves != nil && len(s.Moves) == 0 {
 			fmt.Fprintln(t.out, "The destination keeps what it has: alerts that were sent before are still updated and closed.")
 		}
 	}
@@ -246,19 +247,20 @@ func printSimulation(t terminal, s v1.Simulation, name string, whole bool) {
 			latest = ", the latest of them"
 		}
 		fmt.Fprintf(t.out, "\nSimulated %d events of the last %d hours%s.\n", e.Tried, s.Hours, latest)
-		printDestinations(t, e.Destinations, e.Tried, "events", name, whole)
+		printDestinations(t, e.Destinations, s.Moves, e.Tried, "events", name, whole)
 	}
 }
 
-func printDestinations(t terminal, all []v1.SimulatedDestination, tried int, what, name string, whole bool) {
+func printDestinations(t terminal, all []v1.SimulatedDestination, moves []v1.Move, tried int, what, name string, whole bool) {
 	for _, d := range all {
 		if len(all) > 1 {
 			fmt.Fprintf(t.out, "\nDestination %s\n", v1.OneLine(d.Name))
 		}
+		mayMove := moves == nil || slices.ContainsFunc(moves, func(m v1.Move) bool { return m.Destination == d.Name })
 		switch same := d.Held+d.Freed+len(d.Fields) == 0; {
 		case name == "":
 			fmt.Fprintf(t.out, "%d of the %d %s would be sent, and %d filtered out.\n", d.SentThen, tried, what, tried-d.SentThen)
-		case same && d.HoldSeconds > 0:
+		case same && (d.HoldSeconds > 0 || mayMove):
 			fmt.Fprintf(t.out, "%s selects the same %d %s as the settings in use.\n", name, d.SentThen, what)
 		case same:
 			fmt.Fprintf(t.out, "%s does the same as the settings in use to all %d %s.\n", name, tried, what)
@@ -315,9 +317,11 @@ var selects = []string{"Filter", "Mapping", "SeverityMap", "Destinations", "Even
 // simulated prints what the plan would do with the last day's alerts, if it changes that at all. It reports whether some
 // destination would be sent nothing any more.
 func (p *plan) simulated(t terminal) (nothing bool) {
+	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{}) // masks do not hide the addresses
+	next, _ := settings.ParseCluster("", p.text, settings.Options{})
 	if !slices.ContainsFunc(p.diff.Keys(), func(key string) bool {
 		return slices.ContainsFunc(selects, func(s string) bool { return strings.HasPrefix(key, s) })
-	}) || p.current.Version == 0 {
+	}) && len(inUse.Moves(next)) == 0 || p.current.Version == 0 {
 		return false
 	}
 	s, err := p.node.Simulate(context.Background(), p.text, v1.SimulateQuery{})
@@ -329,6 +333,10 @@ func (p *plan) simulated(t terminal) (nothing bool) {
 	}
 	if !p.node.json && (s.Tried > 0 || s.Events != nil) {
 		printSimulation(t, s, p.name, false)
+	}
+	if !p.node.json {
+		printMoves(t.out, s.Moves)
+		p.movesShown = true
 	}
 	return sendsNothing(s)
 }

@@ -134,5 +134,9 @@ func (s *simulation) read(ctx context.Context, shown *progress, own *settings.No
 	ctx, cancel = context.WithTimeout(ctx, directEvents)
 	defer cancel()
 	result.Simulation, err = run.Simulate(ctx, s.query)
+	result.Moves = []v1.Move{}
+	for _, m := range inUse.Moves(tried) {
+		result.Moves = append(result.Moves, v1.Move{Destination: m.To.Name})
+	}
 	return result, err
 }

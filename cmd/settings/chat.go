@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"slices"
 
+	"scomconnector/poller/decide"
 	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
 )
@@ -26,10 +27,11 @@ func teamsType() destinationType { return chatType(TypeTeams, publisher.Teams{},
 func chatType(name string, kind publisher.Kind, perMinute int) destinationType {
 	return destinationType{
 		name: name, shape: normalise.Chat,
-		sending: Sending{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute, Chat: true},
-		keys:    func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey()) },
-		check:   (*DestinationEntry).checkChat,
-		kind:    func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },
+		sending:   Sending{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
+		lifeCycle: decide.LifeCycle{OnlyNews: true, ReadsEnds: true, Escalates: true},
+		keys:      func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey()) },
+		check:     (*DestinationEntry).checkChat,
+		kind:      func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },
 	}
 }
 

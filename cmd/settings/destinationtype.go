@@ -3,6 +3,7 @@ package settings
 import (
 	"slices"
 
+	"scomconnector/poller/decide"
 	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
 )
@@ -23,7 +24,8 @@ type destinationType struct {
 	// kind makes the sender, with all secrets read.
 	kind func(e *DestinationEntry, stream string) (publisher.Kind, error)
 
-	sending            Sending // its defaults
+	sending            Sending          // its defaults
+	lifeCycle          decide.LifeCycle // see Destination.LifeCycle
 	shape              normalise.Shape
 	mappingListsFields bool // with a Mapping of its own, its events have the listed fields instead of shape
 	moogsoft           bool // it asks for closes, and an echo would open a resolved alert again

@@ -13,7 +13,8 @@ const (
 )
 
 // Echoes decides that for a destination of alerts. A request does not say which destination it comes from. So by default an echo is withheld
-// only from a single Moogsoft, where it would open a resolved alert again, and a close only if no other destination can have asked for it.
+// only from a single Moogsoft, where it would open a resolved alert again, and a close only if it would not clear the alert
+// there and no other destination can have asked for it. A repeat that was under way may have opened it again after an operator's close.
 func (c *Cluster) Echoes(d Destination) Echoes {
 	others := slices.DeleteFunc(c.OfAlerts(), func(o Destination) bool { return o.Name == d.Name })
 	send := c.SendOwnChanges || !d.isMoogsoft() || slices.ContainsFunc(others, Destination.isMoogsoft)
@@ -25,7 +26,7 @@ func (c *Cluster) Echoes(d Destination) Echoes {
 	switch {
 	case send:
 		return AllEchoes
-	case len(others) > 0:
+	case len(others) > 0, c.SeverityMap["Closed"] == 0:
 		return OnlyCloses
 	}
 	return NoEchoes

@@ -10,17 +10,20 @@ func TestADestinationsSendOwnChangesReplacesTheDefault(t *testing.T) {
 	const hook = `{"Name": "hook", "Type": "webhook", "Url": "https://hook/", "SendOwnChanges": false}`
 	for _, c := range []struct {
 		shared  bool
+		closed  int
 		entries string
 		want    []Echoes
 	}{
-		{false, `{"Name": "default"}`, []Echoes{NoEchoes}},
-		{true, `{"Name": "default"}`, []Echoes{AllEchoes}},
-		{false, `{"Name": "default", "SendOwnChanges": true}`, []Echoes{AllEchoes}},
-		{true, `{"Name": "default", "SendOwnChanges": false}`, []Echoes{NoEchoes}},
-		{true, hook, []Echoes{AllEchoes, OnlyCloses}},
+		{false, 0, `{"Name": "default"}`, []Echoes{OnlyCloses}},
+		{false, 1, `{"Name": "default"}`, []Echoes{NoEchoes}},
+		{true, 1, `{"Name": "default"}`, []Echoes{AllEchoes}},
+		{false, 0, `{"Name": "default", "SendOwnChanges": true}`, []Echoes{AllEchoes}},
+		{true, 0, `{"Name": "default", "SendOwnChanges": false}`, []Echoes{OnlyCloses}},
+		{true, 1, hook, []Echoes{AllEchoes, OnlyCloses}},
 	} {
 		cfg, faults := ParseCluster("", fmt.Appendf(nil, `{"ScomServers": [{"ScomAddressHost": "scom", "Domain": "D", "UserId": "u", "Password": "plain:p"}],
-			"MoogServers": [{"MoogUrl": "https://lam/"}], "SendOwnChanges": %t, "Destinations": [%s]}`, c.shared, c.entries), Options{})
+			"MoogServers": [{"MoogUrl": "https://lam/"}], "SendOwnChanges": %t, "SeverityMap": {"Closed": %d},
+			"Destinations": [%s]}`, c.shared, c.closed, c.entries), Options{})
 		if err := faults.Err(); err != nil {
 			t.Fatal(err)
 		}

@@ -87,9 +87,6 @@ func (a *Active) Compare(n *Node) (FileState, Loaded) {
 	return FileDiverged, a.Loaded
 }
 
-// SeedAuthor is the author of first settings that come from this node's file.
-func SeedAuthor(n *Node) string { return "file of " + n.NodeID }
-
 // noticed reports whether the copy knows it if the node's file equals the settings in use. A reload of the next edit depends on that.
 func (a *Active) noticed(n *Node) bool {
 	file, loaded := a.Compare(n)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
 )
@@ -14,7 +16,8 @@ const TypePagerDuty = "pagerduty"
 func pagerDutyType() destinationType {
 	return destinationType{
 		name: TypePagerDuty, shape: normalise.PagerDuty, url: "https://events.pagerduty.com/v2/enqueue",
-		sending: Sending{Changes: "state", FirstStart: "now", MaxRequestsPerMinute: 120, Pager: true},
+		sending:   Sending{Changes: "state", FirstStart: "now", MaxRequestsPerMinute: 120},
+		lifeCycle: decide.LifeCycle{EndsAt: alert.StateResolved, OnlyNews: true, SilentEnds: true, Escalates: true},
 		keys: func(e *DestinationEntry) []key {
 			return e.addressKeys(secret("RoutingKey", &e.RoutingKey).boundTo("Url"))
 		},

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"scomconnector/poller/decide"
 )
 
 // Sending says when a destination is sent what it selects. In a destinationType it holds the defaults; there, empty is the shared key.
@@ -14,8 +16,8 @@ type Sending struct {
 	MaxRequestsPerMinute int           // 0: no limit
 	HoldSeconds          time.Duration //nolint:staticcheck // named as the key
 
-	// Chat and Pager belong to the type, and SendSkipped is an entry's own FirstStart "open". poller.Config explains them.
-	Chat, Pager, SendSkipped bool
+	// SendSkipped is an entry's own FirstStart "open"; see decide.Policy.
+	SendSkipped bool
 }
 
 const (
@@ -60,11 +62,20 @@ func (c *Cluster) Sending(d Destination) Sending {
 	return s
 }
 
+// LifeCycle is how the destination treats an alert. SCOM's events have none.
+func (d Destination) LifeCycle() (l decide.LifeCycle) {
+	if d.Stream != StreamEvents {
+		l = typeNamed(d.Type).lifeCycle
+	}
+	l.NoTests = d.Shape().ForPeople()
+	l.ReadsEnds = l.ReadsEnds && cmp.Or(d.entry.Changes, typeNamed(d.Type).sending.Changes, "all") != "all"
+	return l
+}
+
 // looksBack reports whether InitialLookback has an effect on some destination.
 func (c *Cluster) looksBack() bool {
 	return c.FirstStart != "now" || slices.ContainsFunc(c.AllDestinations(), func(d Destination) bool {
-		s := c.Sending(d)
-		return s.Pager || s.FirstStart != "now"
+		return d.LifeCycle().SilentEnds || c.Sending(d).FirstStart != "now"
 	})
 }
 
@@ -73,7 +84,7 @@ func (c *Cluster) firstStart(d Destination) string {
 	switch s := c.Sending(d); {
 	case s.FirstStart == "now":
 		return "changes from now on"
-	case s.Chat && s.Changes != "all":
+	case d.LifeCycle().ReadsEnds:
 		return "all open alerts"
 	}
 	return "all open alerts and what changed in the last " + hours(c.InitialLookback)

@@ -3,6 +3,8 @@ package settings
 import (
 	"fmt"
 
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
 )
@@ -13,6 +15,8 @@ const TypeServiceNow = "servicenow"
 func serviceNowType() destinationType {
 	return destinationType{
 		name: TypeServiceNow, shape: normalise.ServiceNow,
+		// Any event for an alert that people have closed there would open it again.
+		sending: Sending{Changes: "open-close"}, lifeCycle: decide.LifeCycle{EndsAt: alert.StateResolved, Escalates: true},
 		keys: func(e *DestinationEntry) []key {
 			return append(e.addressKeys(e.apiKeyKey(), e.usernameKey(), e.passwordKey(), e.clientCertKey()), e.oauthKeys()...)
 		},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"scomconnector/poller/decide"
 	"scomconnector/publisher"
 )
 
@@ -14,7 +15,7 @@ const TypeWebhook = "webhook"
 
 func webhookType() destinationType {
 	return destinationType{
-		name: TypeWebhook, mappingListsFields: true, sending: Sending{Chat: true},
+		name: TypeWebhook, mappingListsFields: true, lifeCycle: decide.LifeCycle{ReadsEnds: true},
 		keys: (*DestinationEntry).webhookKeys, check: (*DestinationEntry).checkWebhook, kind: (*DestinationEntry).webhook,
 	}
 }

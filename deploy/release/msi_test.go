@@ -96,8 +96,8 @@ func number(text string) int {
 	return n
 }
 
-// lastPackage has the tables that `msiinfo export` shows of the package of 8674215.
-func lastPackage(t *testing.T) database {
+// secondPackage has the tables that `msiinfo export` shows of the package of 8674215.
+func secondPackage(t *testing.T) database {
 	return func(table string) []map[string]string {
 		idt, err := os.ReadFile(filepath.Join("deploy/release/testdata/8674215", table+".idt"))
 		if err != nil {
@@ -225,7 +225,7 @@ func TestEachPackageUpgradesTheEarlierOnes(t *testing.T) {
 		database
 		sdk string // the version of scomsdk.exe itself
 	}{
-		{"8674215", lastPackage(t), "1.0.0.0"},
+		{"8674215", secondPackage(t), "1.0.0.0"},
 		{"a later commit", packageOf(t, "dev", "1.0.0.0"), "1.0.0.0"},
 		{"a first tag", packageOf(t, "v0.1.0", "1.0.0.0"), "1.0.0.0"},
 	}

@@ -112,6 +112,12 @@ func (s Severity) String() string {
 	return "Unknown"
 }
 
+// Rated is the severity of one alert.
+type Rated struct {
+	ID       ID
+	Severity Severity
+}
+
 // Priority is SCOM's priority. Its zero value is Normal, which is what SCOM itself defaults to.
 type Priority int8
 

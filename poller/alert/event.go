@@ -25,6 +25,13 @@ type Event struct {
 	// destination that people read.
 	Follows  bool
 	Previous uint8
+	// Escalated marks such a version whose severity is higher than all that were sent.
+	Escalated bool
+
+	// For a pager:
+	Ordered   bool   // a person has asked for it
+	Untracked bool   // the destination may have the alert although the delivered map lacks it
+	Key       string // equal for alerts that Mapping gives the same key; empty if the id is the key
 }
 
 // Own is an event about the connector itself, before it is encoded.

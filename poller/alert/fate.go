@@ -31,7 +31,15 @@ const (
 	FateEarlier   // it was closed before the destination existed
 	FateHolding   // it waits for HoldSeconds, until Delay after the change
 	FateSpared    // it was closed before HoldSeconds had passed
+
+	FateNoNews      // people are not told of it: it is old and somebody works on it, or it is resolved
+	FateNeverOpened // it ended before a pager was sent it
 )
+
+// Repeats reports whether the same version may get this fate again each time it is read.
+func (f Fate) Repeats() bool {
+	return f == FateHeld || f == FateNoRoom || f == FateOrdered || f == FateNoNews
+}
 
 // Facts are what people ask about an alert later. Descriptions and custom fields are left out: SCOM has
 // them, and they are what makes alerts large and confidential.

@@ -14,6 +14,7 @@ const (
 	CauseAccountUnanswered   Cause = "logon: unanswered"
 	CauseNoAlertsVisible     Cause = "blind"
 	CauseVanished            Cause = "vanished"
+	CauseSkippedAfterLoss    Cause = "skipped"
 	CauseUnrepeated          Cause = "unrepeated"
 	CauseDestinationDown     Cause = "lam"
 	CauseSpareLAMDown        Cause = "spare lam"

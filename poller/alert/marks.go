@@ -34,3 +34,11 @@ func (v Version) Modified() Millis {
 	}
 	return v.LastModified
 }
+
+// Unsure marks an alert as open in an unknown state, also if v is its close.
+func (v Version) Unsure() Version {
+	if v.State == StateClosed {
+		v.State = StateNew
+	}
+	return v.Due()
+}

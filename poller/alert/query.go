@@ -13,10 +13,12 @@ type Query struct {
 	// hold, with OpenOr true either (all open alerts, and all that changed since From).
 	Open   bool
 	OpenOr bool
-	IDs    []ID // exactly these; at most MaxQueryIDs; excludes all else
+	IDs    []ID // exactly these; at most MaxQueryIDs; excludes the bounds and Open
 	// Group limits the answer to alerts of the objects in a group of SCOM: its id or its name. Empty: no
 	// limit.
 	Group string
+	// InGroups limits a query by id to the groups of a source that has some, as its other queries are.
+	InGroups bool
 	// Slow grants the answer the longer first-byte deadline: slices and full reads.
 	Slow bool
 }

@@ -1,6 +1,7 @@
 package normalise
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"regexp"
@@ -97,3 +98,6 @@ func clipped(all []field, limit int) []field {
 	}
 	return all
 }
+
+// HasEnded reports whether an event of the shape Alertmanager is that of an alert that has ended.
+func (*Normaliser) HasEnded(event []byte) bool { return bytes.HasPrefix(event, []byte(`{"endsAt":`)) }

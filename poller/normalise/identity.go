@@ -106,6 +106,21 @@ func (n *Normaliser) Identity(a *alert.Alert) string {
 	return strconv.Itoa(len(e.text[signature])) + ":" + e.text[signature] + e.text[externalID]
 }
 
+// Key is the signature in an Identity of the shape PagerDuty; empty if that is made of the id.
+func (*Normaliser) Key(identity string) string {
+	key, _, _ := splitIdentity(identity)
+	return key
+}
+
+func splitIdentity(identity string) (key, external string, ok bool) {
+	length, texts, _ := strings.Cut(identity, ":")
+	split, err := strconv.Atoi(length)
+	if err != nil {
+		return "", "", false
+	}
+	return texts[:split], texts[split:], true
+}
+
 // applyQuietly is apply for some entries of Mapping. It counts no errors, since Append has counted those of this alert.
 func (n *Normaliser) applyQuietly(e *event, a *alert.Alert, wanted func(mapped) bool) {
 	r := n.runners.Get().(*runner)
@@ -133,9 +148,8 @@ func (n *Normaliser) AppendVanished(dst []byte, a *alert.Alert, identity string)
 	}
 	e := n.event(a)
 	n.apply(&e, a)
-	length, texts, _ := strings.Cut(identity, ":")
-	if split, err := strconv.Atoi(length); err == nil {
-		e.text[signature], e.text[externalID] = texts[:split], texts[split:]
+	if key, external, ok := splitIdentity(identity); ok {
+		e.text[signature], e.text[externalID] = key, external
 	}
 	dst, err := n.bounded(dst, &e, a)
 	return dst, err == nil

@@ -37,3 +37,15 @@ func TestAVanishedAlertIsClosedWithoutAMemoryOnlyIfItsIDIsTheKey(t *testing.T) {
 		}
 	}
 }
+
+func TestAlertsWithOneMappedSignatureHaveOneKey(t *testing.T) {
+	n, err := Compile(Config{ManagementGroup: "MG", Shape: PagerDuty, Mapping: map[string]string{"signature": "name"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, id := range []alert.ID{{1}, {2}} {
+		if got := n.Key(n.Identity(&alert.Alert{ID: id, Name: "disk: full"})); got != "disk: full" {
+			t.Errorf("got the key %q", got)
+		}
+	}
+}

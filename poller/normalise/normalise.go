@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 	"unicode/utf8"
 
 	"scomconnector/poller/alert"
@@ -141,19 +140,6 @@ func (n *Normaliser) Wants(a *alert.Alert) bool {
 		return true
 	}
 	return wanted
-}
-
-// WantsAsNew reports whether Wants would have let the alert through before anybody worked on it, with or without its repeats. SCOM does
-// not show what its other properties were then.
-func (n *Normaliser) WantsAsNew(a *alert.Alert) bool {
-	fresh := *a
-	fresh.ResolutionState, fresh.InMaintenance, fresh.LastModifiedBy = alert.StateNew, false, "System"
-	fresh.Owner, fresh.TicketID, fresh.ResolvedBy, fresh.TimeResolved = "", "", "", time.Time{}
-	if n.Wants(&fresh) {
-		return true
-	}
-	fresh.RepeatCount, fresh.LastModified = 0, fresh.TimeAdded
-	return n.Wants(&fresh)
 }
 
 // Append appends the alert's event, at most MaxEventBytes of JSON. If it would be longer, its

@@ -18,7 +18,7 @@ const (
 // encodeServiceNow appends a record of Event Management.
 func (n *Normaliser) encodeServiceNow(dst []byte, e *event, a *alert.Alert) []byte {
 	severity, state := 6-e.severity, "New" // 1 is its worst
-	if n.ends(e, a) || e.severity == 0 {
+	if n.ends(e, a) || e.severity == 0 || a != nil && a.ResolutionState == alert.StateResolved {
 		severity, state = 0, "Closing"
 	}
 	object := ""

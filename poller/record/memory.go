@@ -43,7 +43,7 @@ func (m *Memory) First(v alert.Version, fate alert.Fate, pipeline string, settin
 
 // learn remembers the entry if its fate is noted once for each change, however often it is decided.
 func (m *Memory) learn(e *Entry) {
-	if e.Fate == alert.FateHeld || e.Fate == alert.FateNoRoom || e.Fate == alert.FateOrdered {
+	if e.Fate.Repeats() {
 		m.First(e.Version, e.Fate, e.Pipeline, e.Settings)
 	}
 }

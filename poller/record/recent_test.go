@@ -13,7 +13,7 @@ import (
 // One destination is blocks behind the other, and some alerts change again and again.
 func TestRecentHasTheLastChangesWithAllTheirEntries(t *testing.T) {
 	const n = 50
-	r, rnd, now := Open(config(t.TempDir())), rand.New(rand.NewPCG(1, 2)), time.Now()
+	r, rnd, now := Open(config(t.TempDir())), rand.New(rand.NewPCG(1, 2)), noon()
 	fast := some(rnd, 3*full, now.Add(-time.Hour))
 	for i := range fast {
 		fast[i].Fate, fast[i].ID = alert.FateDelivered, fast[rnd.IntN(200)].ID

@@ -60,7 +60,7 @@ func everything(r *Record) []Entry {
 // What was noted comes back as it was, from memory, from the tail and from blocks, and after a crash at any moment.
 func TestWhatWasNotedComesBack(t *testing.T) {
 	dir, rnd := t.TempDir(), rand.New(rand.NewPCG(1, 2))
-	want := some(rnd, 3*full+77, time.Now())
+	want := some(rnd, 3*full+77, noon())
 	r := Open(config(dir))
 	for i, e := range want {
 		r.Note(e)
@@ -85,7 +85,7 @@ func TestWhatWasNotedComesBack(t *testing.T) {
 
 func TestSearchFindsPartsOfHostsNamesAndIDs(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(3, 4))
-	all := some(rnd, 2*full+10, time.Now())
+	all := some(rnd, 2*full+10, noon())
 	all[5].Host, all[5].Name = "SQL07.contoso.com", "Transaction log of ORDERS is full"
 	all[2*full+1].Host, all[2*full+1].Name = "sql07.contoso.com", "Größe überschritten"
 	later := all[5]
@@ -123,7 +123,7 @@ func TestSearchFindsPartsOfHostsNamesAndIDs(t *testing.T) {
 func TestASearchHoldsNoMoreThanItNeeds(t *testing.T) {
 	r := Open(config(t.TempDir()))
 	const n = maxEntries + 6*full
-	now := time.Now()
+	now := noon()
 	for i := range n {
 		at := alert.MillisOf(now.Add(time.Duration(i-n) * time.Second))
 		r.Note(Entry{Change: alert.Change{
@@ -150,7 +150,7 @@ func TestASearchHoldsNoMoreThanItNeeds(t *testing.T) {
 func TestABrokenBlockIsSkipped(t *testing.T) {
 	dir := t.TempDir()
 	r := Open(config(dir))
-	for _, e := range some(rand.New(rand.NewPCG(5, 6)), 4*full, time.Now()) {
+	for _, e := range some(rand.New(rand.NewPCG(5, 6)), 4*full, noon()) {
 		r.Note(e)
 		if len(r.queue) == full {
 			r.save()
@@ -183,7 +183,7 @@ func TestADiskThatCannotBeWritten(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
-	all := some(rand.New(rand.NewPCG(7, 8)), 100, time.Now())
+	all := some(rand.New(rand.NewPCG(7, 8)), 100, noon())
 	r.Note(all[0])
 	r.save()
 	f := r.Fault()
@@ -214,7 +214,7 @@ func TestADiskThatIsNearlyFullIsLeftAlone(t *testing.T) {
 	cfg, full := config(t.TempDir()), "the disk has only 60 MB left"
 	cfg.Full = func() string { return full }
 	r := Open(cfg)
-	all := some(rand.New(rand.NewPCG(19, 20)), 3*4096, time.Now())
+	all := some(rand.New(rand.NewPCG(19, 20)), 3*4096, noon())
 	for _, e := range all {
 		r.Note(e)
 	}
@@ -236,7 +236,7 @@ func TestOldEntriesAreDeleted(t *testing.T) {
 	cfg := config(t.TempDir())
 	cfg.MaxBytes = 1 << 20
 	r := Open(cfg)
-	rnd, now := rand.New(rand.NewPCG(9, 10)), time.Now()
+	rnd, now := rand.New(rand.NewPCG(9, 10)), noon()
 	for day := 20; day >= 0; day-- {
 		for _, e := range some(rnd, full, now.Add(-time.Duration(day)*24*time.Hour)) {
 			r.Note(e)
@@ -263,7 +263,7 @@ func TestOldEntriesAreDeleted(t *testing.T) {
 func TestAChangeIsNewOnce(t *testing.T) {
 	dir := t.TempDir()
 	r := Open(config(dir))
-	e := some(rand.New(rand.NewPCG(11, 12)), 1, time.Now())[0]
+	e := some(rand.New(rand.NewPCG(11, 12)), 1, noon())[0]
 	e.Fate = alert.FateHeld
 	first := func(r *Record) bool { return r.cfg.Memory.First(e.Version, e.Fate, e.Pipeline, e.Settings) }
 	if !first(r) || first(r) {
@@ -284,7 +284,7 @@ func TestAChangeIsNewOnce(t *testing.T) {
 // Another node has the same history, in whatever pieces it comes, and after either of them has lost its own.
 func TestACopyHasTheSameHistory(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(15, 16))
-	all := some(rnd, 6*full+99, time.Now())
+	all := some(rnd, 6*full+99, noon())
 	own, there := Open(config(t.TempDir())), config(t.TempDir())
 	there.Node = "scomc2"
 	other := Open(there)
@@ -340,7 +340,7 @@ func TestNoShareIsTooLargeToBeSent(t *testing.T) {
 		other := Open(cfg)
 		noted := 0
 		for _, n := range []int{full, 2*full - 1, full - 1} { // the last ones are not a block yet
-			for _, e := range some(rnd, n, time.Now()) {
+			for _, e := range some(rnd, n, noon()) {
 				e.Why = string(noise[noted*why : (noted+1)*why])
 				own.Note(e)
 				noted++
@@ -364,7 +364,7 @@ func TestNoShareIsTooLargeToBeSent(t *testing.T) {
 
 func FuzzBlock(f *testing.F) {
 	var p packer
-	f.Add(p.pack(nil, some(rand.New(rand.NewPCG(13, 14)), 3, time.Now()), 7))
+	f.Add(p.pack(nil, some(rand.New(rand.NewPCG(13, 14)), 3, noon()), 7))
 	f.Fuzz(func(_ *testing.T, b []byte) {
 		h, err := readHead(b)
 		if err != nil || h.size > len(b) {
@@ -381,7 +381,7 @@ func FuzzBlock(f *testing.F) {
 
 func BenchmarkNote(b *testing.B) {
 	r := Open(config(b.TempDir()))
-	all := some(rand.New(rand.NewPCG(1, 2)), 1<<16, time.Now())
+	all := some(rand.New(rand.NewPCG(1, 2)), 1<<16, noon())
 	ctx, cancel := context.WithCancel(b.Context())
 	done := make(chan struct{})
 	go func() { r.Run(ctx); close(done) }()
@@ -396,7 +396,7 @@ func BenchmarkNote(b *testing.B) {
 // BenchmarkSave is what writing costs, for each entry.
 func BenchmarkSave(b *testing.B) {
 	r := Open(config(b.TempDir()))
-	all := some(rand.New(rand.NewPCG(1, 2)), full, time.Now())
+	all := some(rand.New(rand.NewPCG(1, 2)), full, noon())
 	b.ReportAllocs()
 	for n := 0; n < b.N; n += full {
 		r.own.add(all, 0)

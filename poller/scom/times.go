@@ -209,7 +209,8 @@ type sample struct {
 
 func (o sample) ahead() time.Duration { return o.at.Sub(o.seen) }
 func (o sample) clock() string {
-	return "the console's own clock says " + o.seen.Time().Format(time.RFC3339)
+	return "the console's own clock says " + o.seen.Time().Format(time.RFC3339) +
+		" (if that clock was set back instead, change this alert in SCOM, or wait until the clock has caught up)"
 }
 
 // settleTimes makes sure that the session's times are UTC, if there is an alert to test them on.

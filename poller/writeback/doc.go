@@ -16,4 +16,6 @@
 // Two workers share the requests (worker.go), so that alerts that SCOM cannot change delay no
 // others. A write comes back with the next poll as a change; echo.go recognizes it, so that
 // Moogsoft, where the request comes from, is not told again.
+//
+// A request that SCOM refuses is parked. It is removed once SCOM shows that it is no longer needed (parked.go).
 package writeback

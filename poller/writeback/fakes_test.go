@@ -329,14 +329,15 @@ func (f *fakeTarget) get(read func()) {
 
 // rig is a writeback in its world; it lives in a bubble.
 type rig struct {
-	t    *testing.T
-	scom *fakeTarget
-	out  *fakeOutbox
-	cfg  Config
-	log  logbuf.Buffer
-	w    *Writer
-	stop func() error
-	done chan error
+	t      *testing.T
+	scom   *fakeTarget
+	out    *fakeOutbox
+	parked fakeParked
+	cfg    Config
+	log    logbuf.Buffer
+	w      *Writer
+	stop   func() error
+	done   chan error
 }
 
 func newRig(t *testing.T) *rig {
@@ -346,7 +347,7 @@ func newRig(t *testing.T) *rig {
 // begin starts a term.
 func (r *rig) begin() {
 	ctx, cancel := context.WithCancel(r.t.Context())
-	r.w = New(r.cfg, Deps{Target: r.scom, Outbox: r.out, Rand: seeded.Float64(1), Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
+	r.w = New(r.cfg, Deps{Target: r.scom, Outbox: r.out, Parked: &r.parked, Rand: seeded.Float64(1), Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
 	r.done = make(chan error, 1)
 	w, done := r.w, r.done
 	go func() { done <- w.Run(ctx) }()

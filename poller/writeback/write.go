@@ -34,12 +34,20 @@ func (n view) blind() bool { return 2*n.present < n.witnesses }
 
 // look reads the alerts as SCOM shows them now.
 func (w *Writer) look(ctx context.Context, group []Request) (view, error) {
-	now := view{alerts: make(map[alert.ID]*alert.Alert, len(group)), broken: make(map[alert.ID]bool), began: time.Now()}
 	ids := make([]alert.ID, len(group), len(group)+maxWitnesses)
 	for i, q := range group {
 		ids[i] = q.Alert
 	}
-	witnesses := w.witnesses(group, maxWitnesses)
+	now, err := w.read(ctx, ids, w.witnesses(group, maxWitnesses))
+	if err == nil {
+		now.known = w.notePresence(group, now)
+	}
+	return now, err
+}
+
+// read asks SCOM once, for the alerts and the witnesses.
+func (w *Writer) read(ctx context.Context, ids, witnesses []alert.ID) (view, error) {
+	now := view{alerts: make(map[alert.ID]*alert.Alert, len(ids)), broken: make(map[alert.ID]bool), began: time.Now()}
 	ans, err := w.target.Poll(ctx, alert.Query{IDs: append(ids, witnesses...)}, func(r alert.Row) error {
 		if r.Alert == nil {
 			now.broken[r.ID] = true
@@ -59,7 +67,6 @@ func (w *Writer) look(ctx context.Context, group []Request) (view, error) {
 			now.present++
 		}
 	}
-	now.known = w.notePresence(group, now)
 	return now, nil
 }
 
@@ -111,6 +118,11 @@ func (w *Writer) carryOut(ctx context.Context, group []Request, now view) error 
 	return err
 }
 
+// stale reports whether a says nothing about the present.
+func (w *Writer) stale(a *alert.Alert) bool {
+	return w.echoes.stale(a.Version()) || w.outdated(a.Version())
+}
+
 // satisfied reports whether SCOM shows what is asked for, so that no write is needed. For a change
 // of fields only its own call can tell.
 func (w *Writer) satisfied(q Request, now view) bool {
@@ -118,7 +130,7 @@ func (w *Writer) satisfied(q Request, now view) bool {
 	if a == nil || now.broken[q.Alert] || q.Keep || a.ResolutionState != q.State {
 		return false
 	}
-	return (len(q.Fields) == 0 || w.progressOf(q.ID).fieldsDone) && !w.echoes.stale(a.Version())
+	return (len(q.Fields) == 0 || w.progressOf(q.ID).fieldsDone) && !w.stale(a)
 }
 
 // done is the settlement of a request whose state SCOM shows, or has accepted.
@@ -324,7 +336,7 @@ func (w *Writer) writeFields(ctx context.Context, q Request, now view) (settled 
 		}
 		p.fieldsDone, p.faults, p.doubt, p.unsure = true, 0, false, false
 	}
-	shows := !q.Keep && a != nil && a.ResolutionState == q.State && !w.echoes.stale(a.Version())
+	shows := !q.Keep && a != nil && a.ResolutionState == q.State && !w.stale(a)
 	if q.Keep && q.Comment == "" || shows {
 		return []Settlement{p.done(q)}, true, nil
 	}

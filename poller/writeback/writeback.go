@@ -111,9 +111,12 @@ type Config struct {
 type Deps struct {
 	Target  Target
 	Outbox  Outbox
+	Parked  Parked         // nil: parked requests stay until a person ends them
 	Log     hclog.Logger   // nil: silent
 	Metrics *Metrics       // nil: counted, but not exported
 	Rand    func() float64 // in [0,1); nil: math/rand
+	// Outdated reports whether a pipeline has delivered a later version, so that the console is behind; nil: it never is.
+	Outdated func(v alert.Version) bool
 	// Previous is the Writer that this one replaces within a term, so that Echo still knows its writes; nil: none.
 	Previous *Writer
 }
@@ -138,14 +141,16 @@ const (
 
 // Writer carries out the requests of the outbox, for one term.
 type Writer struct {
-	cfg     Config
-	target  Target
-	outbox  Outbox
-	log     hclog.Logger
-	metrics *Metrics
-	rand    func() float64
-	echoes  *echoes
-	board   board
+	cfg      Config
+	target   Target
+	outbox   Outbox
+	parked   Parked
+	log      hclog.Logger
+	metrics  *Metrics
+	rand     func() float64
+	echoes   *echoes
+	outdated func(alert.Version) bool
+	board    board
 
 	mu   sync.Mutex           // guards what follows, but not a progress, which belongs to its request's worker
 	work map[string]*progress // by request
@@ -166,7 +171,7 @@ type Writer struct {
 // New is a Writer that has not begun. It is bound to one term, as its Outbox is.
 func New(cfg Config, deps Deps) *Writer {
 	w := &Writer{
-		cfg: cfg, target: deps.Target, outbox: deps.Outbox, log: deps.Log, metrics: deps.Metrics, rand: deps.Rand,
+		cfg: cfg, target: deps.Target, outbox: deps.Outbox, parked: deps.Parked, log: deps.Log, metrics: deps.Metrics, rand: deps.Rand,
 		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool), presence: newPresence(),
 		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1),
 	}
@@ -176,6 +181,9 @@ func New(cfg Config, deps Deps) *Writer {
 	} else {
 		w.echoes = &echoes{}
 		w.echoes.init()
+	}
+	if w.outdated = deps.Outdated; w.outdated == nil {
+		w.outdated = func(alert.Version) bool { return false }
 	}
 	if w.log == nil {
 		w.log = hclog.NewNullLogger()
@@ -204,8 +212,12 @@ func (w *Writer) Wake() {
 // ErrTermOver. It gives up for no other reason, however long SCOM is away. It is called once.
 func (w *Writer) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
+	var wg, watching sync.WaitGroup
+	defer watching.Wait()
 	defer cancel()
-	var wg sync.WaitGroup
+	if w.parked != nil {
+		watching.Go(func() { w.watchParked(ctx) })
+	}
 	errs := make([]error, 2)
 	for i, slow := range []bool{false, true} {
 		wg.Go(func() {

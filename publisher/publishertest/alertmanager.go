@@ -19,6 +19,7 @@ type Alertmanager struct {
 
 	mu       sync.Mutex // guards what follows
 	alerts   map[string]PromAlert
+	seen     map[string]bool // also before a restart
 	phantoms int
 }
 
@@ -61,6 +62,14 @@ func (m *Alertmanager) Firing() []PromAlert {
 		}
 	}
 	return all
+}
+
+// Ended counts the resolved alerts that it holds, of which it has yet to notify receivers.
+func (m *Alertmanager) Ended() int {
+	firing := len(m.Firing())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.alerts) - firing
 }
 
 // Phantoms counts the alerts that arrived resolved and had never fired. Receivers are notified of them.
@@ -158,9 +167,13 @@ func (m *Alertmanager) put(a PromAlert) {
 	old, known := m.alerts[key]
 	within := func(t time.Time) bool { return t.After(old.StartsAt) && t.Before(old.EndsAt) }
 	resolved := !a.EndsAt.After(now)
-	if !known && resolved {
+	if !m.seen[key] && resolved {
 		m.phantoms++
 	}
+	if m.seen == nil {
+		m.seen = map[string]bool{}
+	}
+	m.seen[key] = true
 	if known && (within(a.StartsAt) || within(a.EndsAt)) {
 		if old.StartsAt.Before(a.StartsAt) {
 			a.StartsAt = old.StartsAt

@@ -19,6 +19,7 @@ var floors = map[string]int{
 	"cluster/state":         1,
 	"deploy/moogsoft":       1,
 	"poller/normalise":      1,
+	"poller/decide":         1,
 	"poller/certfile":       1,
 	"poller/redact":         1,
 	"poller/retry":          1,

@@ -1,16 +1,13 @@
 package components
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,40 +18,17 @@ import (
 	"scomconnector/test/rig"
 )
 
-// onCall receives Alertmanager's notifications.
-type onCall struct {
-	mu   sync.Mutex // guards told
-	told []string   // "firing NAME SEVERITY", or "resolved ..."
-}
-
-func (o *onCall) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
-	var note struct {
-		Alerts []struct {
-			Status string
-			Labels map[string]string
-		}
+// heard are the distinct notifications: "firing NAME SEVERITY", or "resolved ...".
+func heard(o *rig.OnCall) (told []string) {
+	for _, a := range o.Notified() {
+		told = append(told, a.Status+" "+a.Labels["alertname"]+" "+a.Labels["severity"])
 	}
-	json.NewDecoder(r.Body).Decode(&note)
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, a := range note.Alerts {
-		o.told = append(o.told, a.Status+" "+a.Labels["alertname"]+" "+a.Labels["severity"])
-	}
-}
-
-func (o *onCall) heard() []string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.Compact(slices.Sorted(slices.Values(o.told)))
+	slices.Sort(told)
+	return slices.Compact(told)
 }
 
 func firingAt(address string) (names []string, all []publishertest.PromAlert) {
-	resp, err := http.Get("http://" + address + "/api/v2/alerts")
-	if err != nil {
-		return nil, nil
-	}
-	defer resp.Body.Close()
-	json.NewDecoder(resp.Body).Decode(&all)
+	all, _ = rig.FiringAt(address)
 	for _, a := range all {
 		names = append(names, a.Labels["alertname"]+" "+a.Labels["severity"])
 	}
@@ -66,7 +40,7 @@ func TestTheManualsEntryWorksWithARealAlertmanager(t *testing.T) {
 	program, err := exec.LookPath("prometheus-alertmanager")
 	rig.Need(t, err == nil, "prometheus-alertmanager")
 	rig.Parallel(t)
-	address, person := freeport.Take(t), &onCall{}
+	address, person := freeport.Take(t), &rig.OnCall{}
 	pager := httptest.NewServer(person)
 	defer pager.Close()
 	entry := strings.Replace(rig.DestinationEntry(t, "alertmanager"), "localhost:9093", address, 1)
@@ -90,8 +64,8 @@ receivers: [{name: pager, webhook_configs: [{url: %q}]}]
 	}
 	hears := func(want ...string) {
 		t.Helper()
-		defer func() { t.Logf("the person on call has heard %q", person.heard()) }()
-		rig.Await(t, fmt.Sprintf("a person hears %q", want), 20*time.Second, func() bool { return slices.Equal(person.heard(), want) })
+		defer func() { t.Logf("the person on call has heard %q", heard(person)) }()
+		rig.Await(t, fmt.Sprintf("a person hears %q", want), 20*time.Second, func() bool { return slices.Equal(heard(person), want) })
 	}
 	raise := func(name string) string {
 		return p.Group.Raise(scomtest.Alert{Name: name, Description: "<b>Grüße</b>", Severity: scomtest.Warning, PrincipalName: "db1.contoso.com"})
@@ -125,5 +99,5 @@ receivers: [{name: pager, webhook_configs: [{url: %q}]}]
 	fire("a critical")
 	p.Group.SetState(a, scomtest.Closed, "System")
 	fire()
-	rig.Await(t, "a person hears of the end", 20*time.Second, func() bool { return slices.Contains(person.heard(), "resolved a critical") })
+	rig.Await(t, "a person hears of the end", 20*time.Second, func() bool { return slices.Contains(heard(person), "resolved a critical") })
 }

@@ -16,8 +16,8 @@ import (
 
 func (m *moogfarmd) outcome(key string) string { return m.noted(key).(goja.Value).String() }
 
-// lastRelease answers as 8674215 does: it accepts any alert, and names the keys that it does not know.
-func lastRelease(t *testing.T, c *counter) string {
+// secondRelease answers as 8674215 does: it accepts any alert, and names the keys that it does not know.
+func secondRelease(t *testing.T, c *counter) string {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		c.Submit(r.Context(), api.CloseRequest{})
@@ -50,7 +50,7 @@ func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
 		sender    string
 		forgotten bool   // A does not remember the alert
 		otherName bool   // the groups have different names
-		faults    string // -a1: stopped; !a1: wants another token; ~a1: last release; *a1: Moogsoft's; ?a1: refuses unknown ids; /a1: not listed
+		faults    string // -a1: stopped; !a1: wants another token; ~a1: second release; *a1: Moogsoft's; ?a1: refuses unknown ids; /a1: not listed
 		want      string
 		a, b      int // requests that each connector has accepted
 	}{
@@ -65,12 +65,12 @@ func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
 		{name: "B has A's old address, A not listed", connector: ours, sender: "b1", otherName: true, faults: "/a1 /a2", want: "waiting"},
 		{name: "B refuses for good", connector: ours, sender: "a1", faults: "-a1 ?b1 ?b2", want: "successful", a: 1},
 		{name: "A refuses for good", connector: ours, sender: "a1", faults: "?a1", want: "failed"},
-		{name: "B of the last release", connector: ours, sender: "a1", faults: "-a1 ~b1 -b2", want: "successful", a: 1, b: 1},
-		{name: "B of the last release, A stopped", connector: ours, sender: "a1", faults: "-a1 -a2 ~b1 -b2", want: "waiting", b: 1},
+		{name: "B of the second release", connector: ours, sender: "a1", faults: "-a1 ~b1 -b2", want: "successful", a: 1, b: 1},
+		{name: "B of the second release, A stopped", connector: ours, sender: "a1", faults: "-a1 -a2 ~b1 -b2", want: "waiting", b: 1},
 		{name: "B is Moogsoft's", connector: ours, sender: "a1", faults: "-a1 *b1 -b2", want: "successful", a: 1, b: 1},
 		{name: "B is Moogsoft's, A stopped", connector: ours, sender: "a1", faults: "-a1 -a2 *b1 -b2", want: "waiting", b: 1},
 		{name: "A is Moogsoft's, and stopped", connector: vendors, sender: "a1", forgotten: true, faults: "-a1 /a2", want: "waiting"},
-		{name: "sender of the last release", connector: ours, sender: "a1", faults: "~a1", want: "successful", a: 1},
+		{name: "sender of the second release", connector: ours, sender: "a1", faults: "~a1", want: "successful", a: 1},
 		{name: "old connector's alert", connector: vendors, sender: "gone", want: "successful", a: 1},
 		{name: "old connector's alert, unknown", connector: vendors, sender: "gone", forgotten: true, faults: "-a1 -b1", want: "successful", a: 1, b: 1},
 		{name: "old connector's alert, A stopped", connector: vendors, sender: "gone", forgotten: true, faults: "-a1 -a2", want: "waiting"},
@@ -92,7 +92,7 @@ func TestMoobotFindsTheConnectorOfTheAlertsGroup(t *testing.T) {
 					case has("!"):
 						urls[name] = n.serve(t, "another")
 					case has("~"):
-						urls[name] = lastRelease(t, n)
+						urls[name] = secondRelease(t, n)
 					case has("*"):
 						urls[name] = notMigrated(t, n)
 					case has("?"):

@@ -26,7 +26,7 @@ func (w *wine) msiOf(name, src, epoch string, flags ...string) (msi string) {
 }
 
 // The msi, by Wine's installer and service manager: nothing starts before there are settings; then the service delivers, goes on doing so
-// through upgrades from the last release and from this version, and leaves its settings behind when the package is removed. So does a
+// through upgrades from the second release and from this version, and leaves its settings behind when the package is removed. So does a
 // gateway that runs the same program.
 func TestTheMSIUnderWine(t *testing.T) {
 	rig.Long(t)
@@ -41,7 +41,7 @@ func TestTheMSIUnderWine(t *testing.T) {
 	w.build("this.exe", "scomconnector/cmd/scomconnector")
 	program, other := filepath.Join(drive, "this.exe"), filepath.Join(drive, "next.exe")
 	p.Put(other, string(p.Read(program))+"other bytes")
-	last := w.msiOf("last", rig.SourceOf(t, rig.LastRelease), "1798180873")
+	second := w.msiOf("second", rig.SourceOf(t, rig.SecondRelease), "1798180873")
 	this := w.msiOf("this", "../..", "1798200000", "-program", program)
 	next := w.msiOf("next", "../..", "1798300000", "-program", other)
 
@@ -69,16 +69,16 @@ func TestTheMSIUnderWine(t *testing.T) {
 	windows(server2012R2) // where a package is installed already, it can be removed and upgraded
 	w.do("msiexec", "/x", this, "/qn")
 
-	w.do("msiexec", "/i", last, "/qn")
+	w.do("msiexec", "/i", second, "/qn")
 	settings := filepath.Join(home, "node.json")
 	if out, err := exec.Command("cp", "-r", p.Procs[0].Dir+"/.", home).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	before := p.Read(settings)
 	w.awaitStart(installed)
-	p.Put(filepath.Join(drive, "last", "Microsoft.EnterpriseManagement.OperationsManager.dll"), "") // nobody logs on to the gateway
+	p.Put(filepath.Join(drive, "second", "Microsoft.EnterpriseManagement.OperationsManager.dll"), "") // nobody logs on to the gateway
 	for _, name := range []string{"gateway", "resting"} {
-		w.do(installed, "service", "install", "--gateway", "--name", name, "--sdk", `C:\last`, "--listen", freeport.Take(t))
+		w.do(installed, "service", "install", "--gateway", "--name", name, "--sdk", `C:\second`, "--listen", freeport.Take(t))
 	}
 	w.awaitStart(installed, "--name", "gateway")
 	is := func(name, state string) {
@@ -106,7 +106,7 @@ func TestTheMSIUnderWine(t *testing.T) {
 		rig.RaiseOf741(p.Group, 5)
 		p.AwaitAll(time.Minute)
 	}
-	// The last release leaves the gateway running. Windows' installer then moves the file in use aside, and Wine's does not.
+	// The second release leaves the gateway running. Windows' installer then moves the file in use aside, and Wine's does not.
 	inUse, aside := filepath.Join(folder, "scomconnector.exe"), filepath.Join(drive, "aside")
 	if err := errors.Join(os.Rename(inUse, aside), os.WriteFile(inUse, p.Read(aside), 0o755)); err != nil {
 		t.Fatal(err)

@@ -81,6 +81,10 @@ func (s *site) restartAlertmanagers() {
 
 // awaitsRepeat reports whether the receiver has lost its alerts less than a minute and one slow round ago.
 func (d difference) awaitsRepeat() (waits bool) {
-	d.destination.change(func() { waits = time.Since(d.destination.labelSets.restarted) < time.Minute+moment })
+	round := moment
+	if d.destination.usual != healthy {
+		round = time.Minute
+	}
+	d.destination.change(func() { waits = time.Since(d.destination.labelSets.restarted) < time.Minute+round })
 	return waits
 }

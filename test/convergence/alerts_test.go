@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing/synctest"
+	"time"
 
 	"scomconnector/poller/scom/scomtest"
 )
@@ -17,17 +18,53 @@ const (
 // alert is the life of one alert in SCOM.
 type alert struct {
 	id, name  string
-	versions  []scomtest.Alert // oldest first
+	versions  []version // in the order in which they were written
+	written   int       // how many of them are rows of SCOM; the others are changes of a group
 	groomed   bool
 	untouched bool // no action changes it
-	// silent: the last change left LastModified as it was, so no poll shows it.
-	silent bool
 	// ordered are the receivers for which an operator has overruled the Filter.
 	ordered map[*receiver]bool
+	// closedThere is when somebody last closed it at a receiver.
+	closedThere map[*receiver]time.Time
 }
 
-func (a *alert) now() scomtest.Alert { return a.versions[len(a.versions)-1] }
-func (a *alert) closed() bool        { return a.now().ResolutionState == scomtest.Closed }
+// version is one state of an alert. Its LastModified is only a name: it is by SCOM's clock, which makes steps.
+type version struct {
+	scomtest.Alert
+	at     time.Time // by the test's clock
+	groups []string  // that its object is in
+	silent bool      // it has the LastModified of the version before, so no poll shows it
+}
+
+func (a *alert) now() version      { return a.versions[len(a.versions)-1] }
+func (a *alert) closed() bool      { return a.now().ResolutionState == scomtest.Closed }
+func (a *alert) raised() time.Time { return a.versions[0].at }
+
+// index is that of the first version with this LastModified, or -1.
+func (a *alert) index(modified time.Time) int {
+	return slices.IndexFunc(a.versions, func(v version) bool { return v.LastModified.Equal(modified) })
+}
+
+// changed is when the alert got its present LastModified.
+func (a *alert) changed() time.Time { return a.versions[a.index(a.now().LastModified)].at }
+
+// upTo are the versions until the alert lost this LastModified.
+func (a *alert) upTo(modified time.Time) []version {
+	end := a.index(modified) + 1
+	for end < len(a.versions) && a.versions[end].silent {
+		end++
+	}
+	return a.versions[:end]
+}
+
+// since is the first of the last versions for which holds is true. It is true for the present one.
+func (a *alert) since(holds func(version) bool) version {
+	i := len(a.versions) - 1
+	for i > 0 && holds(a.versions[i-1]) {
+		i--
+	}
+	return a.versions[i]
+}
 
 // selectedByAll passes every filter and firewall.
 var selectedByAll = scomtest.Alert{PrincipalName: db1, Severity: scomtest.Error, RepeatCount: 1, Description: "The disk is full."}
@@ -47,26 +84,27 @@ func (s *site) raise(row scomtest.Alert) *alert {
 	row.Name, row.ObjectDisplayName, row.Priority = fmt.Sprintf("alert-%d", len(s.alerts)+1), row.PrincipalName, 1
 	row.ObjectID = objectIDs[row.PrincipalName]
 	row.ID = fmt.Sprintf("%08x-0000-4000-8000-%012d", s.rand.Uint32(), len(s.alerts)+1)
-	a := &alert{id: row.ID, name: row.Name, ordered: map[*receiver]bool{}}
+	a := &alert{id: row.ID, name: row.Name, ordered: map[*receiver]bool{}, closedThere: map[*receiver]time.Time{}}
 	s.alerts = append(s.alerts, a)
 	s.scom.Raise(row)
-	s.observe(a)
+	if s.observe(a); !row.LastModified.IsZero() { // from before the history
+		a.versions[0].at = row.LastModified
+	}
 	for _, d := range s.versions[0].destinations {
 		d.change(func() { d.names[d.key(a)] = a.name })
 	}
 	return a
 }
 
-// observe adds the version that SCOM has now, which the connector may have written.
+// observe adds the versions that SCOM has got, of which the connector may have written some.
 func (s *site) observe(a *alert) {
-	row, ok := s.scom.Get(a.id)
-	if !ok || len(a.versions) > 0 && row == a.now() {
-		return
+	for _, row := range s.scom.Past(a.id, a.written) {
+		silent := a.written > 0 && row.LastModified.Equal(a.now().LastModified)
+		a.versions, a.written = append(a.versions, version{row.Alert, row.At, s.groupsOf(row.ObjectID), silent}), a.written+1
+		s.journal.noteAt(row.At, a.name, "SCOM has the version of %s: %s, state %d, severity %d, maintenance %t, owner %q, ticket %q, %d repeats, by %s",
+			clock(row.LastModified), row.PrincipalName, row.ResolutionState, row.Severity, row.InMaintenance, row.Owner, row.TicketID,
+			row.RepeatCount, row.LastModifiedBy)
 	}
-	a.silent = len(a.versions) > 0 && row.LastModified.Equal(a.now().LastModified)
-	a.versions = append(a.versions, row)
-	s.note(a.name, "SCOM has the version of %s: %s, state %d, severity %d, maintenance %t, owner %q, %d repeats, by %s",
-		clock(row.LastModified), row.PrincipalName, row.ResolutionState, row.Severity, row.InMaintenance, row.Owner, row.RepeatCount, row.LastModifiedBy)
 }
 
 // onAlert makes an action that changes a random open or closed alert, if there is one.
@@ -103,7 +141,7 @@ func (s *site) repeat(a *alert) { s.scom.Repeat(a.id) }
 func (s *site) toggleMaintenance(a *alert) {
 	synctest.Wait() // no write of the connector comes between reading and replacing the row
 	s.observe(a)
-	row := a.now()
+	row := a.now().Alert
 	row.InMaintenance = !row.InMaintenance
 	s.scom.Raise(row)
 }
@@ -128,10 +166,38 @@ func (s *site) vanish(a *alert) {
 	s.groom(a)
 }
 
+// closeAt closes an alert at a receiver, as a person there does.
+func (s *site) closeAt(d destination, a *alert) {
+	d.change(func() { d.open[d.key(a)] = false })
+	a.closedThere[d.receiver] = time.Now()
+	s.note(a.name, "somebody closes it at %s", d.host)
+}
+
 // closeByHand closes an alert at a receiver, and then in SCOM.
 func (s *site) closeByHand(a *alert) {
-	d := pick(s, s.versions[0].destinations...)
-	d.change(func() { d.open[d.key(a)] = false })
-	s.note(a.name, "somebody closes it at %s", d.host)
+	s.closeAt(pick(s, s.versions[0].destinations...), a)
 	s.scom.SetState(a.id, scomtest.Closed, person)
+}
+
+// closeInMoogsoft has an operator close an alert there while a repeat may be on its way. The moobot posts the close request.
+func (s *site) closeInMoogsoft(a *alert) {
+	has := slices.DeleteFunc(slices.Clone(s.versions[0].destinations), func(d destination) bool {
+		open, _ := d.state(d.key(a))
+		return !open || !d.moogsoft
+	})
+	if len(has) == 0 {
+		return
+	}
+	d := pick(s, has...)
+	s.repeat(a)
+	if s.oneIn(3) { // a short outage keeps the repeat on its way
+		s.setFault(d, unavailable)
+		s.after(3*pollEvery, func() { s.setFault(d, d.usual) })
+	}
+	s.after(s.between(0, 2*pollEvery), func() {
+		if s.observe(a); !a.closed() && !a.groomed {
+			s.closeAt(d, a)
+			s.post(a, "Closed")
+		}
+	})
 }

@@ -15,6 +15,10 @@ const (
 	moment = 2 * lookEvery
 	// overdue is how long a change may be missing at a destination while the status is OK.
 	overdue = time.Minute
+	// unpolled is the same for a change that no poll shows: the end of maintenance, or one that depends on the members of a group.
+	unpolled = 2 * time.Minute
+	// secondLook is when a row that looks older than the version that was sent is read again, and believed.
+	secondLook = 2 * time.Minute
 	// twoReconciles allows for the first one of a term, which begins after up to 90 s.
 	twoReconciles = 90*time.Second + reconcileEvery
 	// vanishTime is how long SCOM must not show an alert until a reconcile closes it.
@@ -31,28 +35,40 @@ type difference struct {
 	text        string
 }
 
+// The kinds of difference.
+const (
+	stillOpen  = "has ended in SCOM and is open"
+	oldLabels  = "also fires under old labels"
+	notOpen    = "is open in SCOM and not open"
+	lessSevere = "has become more severe than it is"
+	outOfDate  = "is out of date"
+)
+
 // differences are those without an exception. parked are the entries that the operator is shown.
 func (s *site) differences(c config, parked []v1.ParkedPayload) (all []difference) {
+	active := c.active()
 	for _, a := range s.alerts {
 		s.observe(a)
-		for _, d := range c.active() {
+		for _, d := range active {
 			open, received := d.state(d.key(a))
 			diff := difference{site: s, config: c, alert: a, destination: d, received: received}
 			switch {
-			case a.closed() && open:
-				diff.text = "is closed in SCOM and open"
+			case diff.ended() && open:
+				diff.text = stillOpen
 			case d.firesTwice(d.key(a)):
-				diff.text = "also fires under old labels"
-			case a.closed() || !d.selects(a.now()) || diff.pagerAgrees(open):
+				diff.text = oldLabels
+			case diff.ended() || !d.selects(a.now()) && (!open || !diff.confirmed()):
 				continue
 			case !open:
-				diff.text = "is open in SCOM and not open"
-			case !received[len(received)-1].modified.Equal(a.now().LastModified):
-				diff.text = "is out of date"
+				diff.text = notOpen
+			case diff.missesRise():
+				diff.text = lessSevere
+			case !diff.last().modified.Equal(a.now().LastModified) && !diff.pagerAgrees():
+				diff.text = outOfDate
 			default:
 				continue
 			}
-			if !diff.shownIn(parked) && !diff.suppressed() && !diff.leftOut() && !diff.lostWithData() && !diff.unsentAfterLoss() && !diff.denied() {
+			if !diff.allowed(parked) {
 				all = append(all, diff)
 			}
 		}
@@ -60,22 +76,80 @@ func (s *site) differences(c config, parked []v1.ParkedPayload) (all []differenc
 	return all
 }
 
+func (d difference) ended() bool { return d.destination.ends(d.alert.now()) }
+func (d difference) last() event { return d.received[len(d.received)-1] }
+
+// confirmed reports whether the connector must know that the alert is open at the receiver. Only then can it update one that the settings
+// no longer select: otherwise the update might open it.
+func (d difference) confirmed() bool {
+	for _, e := range slices.Backward(d.received) {
+		switch {
+		case e.closes, d.mayBeForgotten(e):
+			return false
+		case !e.unanswered && !d.nodeFaults.overlap(span{e.at, d.recorded(e)}):
+			return true
+		}
+	}
+	return false
+}
+
+// recorded is a time by which e's batch is recorded. That follows its last request, and the search for refused alerts takes many.
+func (d difference) recorded(e event) (at time.Time) {
+	const longestBatch = 3 * time.Minute
+	r := d.destination.receiver
+	r.change(func() { at = r.busy.after(e.at) })
+	return e.at.Add(min(at.Sub(e.at), longestBatch) + 2*moment)
+}
+
+// everHad reports whether is holds for the destination in some version of the settings.
+func (d difference) everHad(is func(destination) bool) bool {
+	i := slices.IndexFunc(d.destinations, func(o destination) bool { return o.receiver == d.destination.receiver })
+	return slices.ContainsFunc(d.versions, func(c config) bool { return is(c.destinations[i]) })
+}
+
 func (d difference) String() string {
 	return fmt.Sprintf("%s (%s) %s at %s", d.alert.name, d.alert.id, d.text, d.destination.host)
 }
 
-// pollable reports whether a poll could show the change. The others are left to the reconcile.
-func (d difference) pollable() bool {
-	if d.outsideGroups() || !d.alert.closed() && d.awaitsRepeat() {
+// late reports whether the difference has lasted too long for the status OK. What is left to the reconcile is never late.
+func (d difference) late(status v1.Status) bool {
+	change := d.alert.versions[d.alert.index(d.alert.now().LastModified)]
+	if d.text == notOpen || d.text == outOfDate && !d.confirmed() {
+		if selected := d.alert.since(d.destination.selects); selected.at.After(change.at) {
+			change = selected
+		}
+	}
+	runs := slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == d.destination.pipeline() })
+	switch {
+	case d.alert.groomed, d.missedStep(change):
+		return false
+	case !runs && time.Since(d.applied) < lookEvery: // the destination has just been added
+		return false
+	case d.ended() && d.olderCopy.has(change.at):
+		return false
+	case !d.ended() && (d.awaitsRepeat() || !change.at.After(d.applied) || !change.at.After(d.dataLost)): // other settings may select an unchanged alert
 		return false
 	}
-	if d.alert.groomed || d.alert.closed() {
-		return !d.alert.groomed && !d.olderCopy.has(d.alert.now().LastModified)
+	shown := d.shownFrom(change)
+	switch {
+	case d.alert.looksOlder():
+		return time.Since(latest(shown, d.okSince, d.restarted(status))) >= secondLook+overdue
+	case change.silent, d.outsideGroups(), d.split.has(change.at), len(d.received) > 0 && d.split.has(d.last().at):
+		return time.Since(latest(shown, d.okSince)) >= unpolled
 	}
-	// Other settings may select an alert that has not changed.
-	changed := d.alert.now().LastModified
-	return !d.alert.silent && changed.After(d.applied) && changed.After(d.dataLost)
+	return time.Since(shown) >= overdue
 }
+
+// restarted is a time after the last start of the destination's pipeline.
+func (d difference) restarted(status v1.Status) time.Time {
+	at := latest(d.applied, d.rewound)
+	if len(status.Changes) > 0 {
+		at = latest(at, status.Changes[0].At)
+	}
+	return at
+}
+
+func latest(all ...time.Time) time.Time { return slices.MaxFunc(all, time.Time.Compare) }
 
 // span is a stretch of time.
 type span struct{ from, to time.Time }
@@ -91,14 +165,33 @@ func (all spans) overlap(with span) bool {
 	return slices.ContainsFunc(all, func(s span) bool { return !with.to.Before(s.from) && !with.from.After(s.to) })
 }
 
+// after is the end of the span that t is in, or t.
+func (all spans) after(t time.Time) time.Time {
+	for _, s := range all {
+		if !t.Before(s.from) && t.Before(s.to) {
+			t = s.to
+		}
+	}
+	return t
+}
+
 // add appends a span that begins now.
 func (all *spans) add(lasts time.Duration) {
 	*all = append(*all, span{time.Now(), time.Now().Add(lasts)})
 }
 
+// prolong has the last span end d from now. The end of a fault may come late, since other actions take time.
+func (all spans) prolong(d time.Duration) { all[len(all)-1].to = time.Now().Add(d) }
+
 // look is what an operator does now and then: check the leader's status, and take over if there is none for long.
 func (s *site) look() {
+	s.checkPages()
 	leader, status := s.leader()
+	if status.Verdict.Level != v1.OK {
+		s.okSince = time.Time{}
+	} else if s.okSince.IsZero() {
+		s.okSince = time.Now()
+	}
 	if leader == nil {
 		if s.leaderless++; s.leaderless > s.patience() {
 			s.takeOver()
@@ -114,7 +207,7 @@ func (s *site) look() {
 		return
 	}
 	for _, d := range s.differences(c, nil) {
-		if d.pollable() && status.Time.Sub(d.alert.now().LastModified) >= overdue {
+		if d.late(status) {
 			s.fail(d.alert.name, "the status of %s is OK, but %s", leader.id, d)
 		}
 	}
@@ -142,6 +235,7 @@ func (s *site) settle() {
 		s.after(d, func() { s.raise(selectedByAll) })
 	}
 	s.pass(twoReconciles)
+	s.reconcileOften()
 	s.checkAgreement()
 	s.checkRequests()
 	s.checkPromptness()
@@ -156,11 +250,28 @@ func (s *site) settle() {
 	s.checkRetryWorked()
 	s.checkNothingExcludedWasSent()
 	s.checkHolds()
+	s.checkOldAlerts()
 	s.checkOtherKeys()
 	s.checkStatusRecovers()
 	for range 10 {
 		s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...))
 	}
+}
+
+// reconcileOften brings on what is left to the reconcile. Until now, the status OK has had to hold without one.
+func (s *site) reconcileOften() {
+	for range 5 {
+		leader := s.awaitWhole()
+		c, inUse := s.settingsAt(leader, 0)
+		if inUse != 0 && c.reconcile == everyMinute {
+			return
+		}
+		if c.reconcile = everyMinute; inUse != 0 {
+			s.putSettings(leader, "apply", c, inUse)
+		}
+		s.pass(lookEvery)
+	}
+	s.fail("", "ReconcileMinutes cannot be changed")
 }
 
 // awaitWhole returns the leader once all nodes take part.
@@ -200,13 +311,13 @@ func (s *site) checkAgreement() {
 		if all = slices.DeleteFunc(all, func(d difference) bool { return d.unrepeated(status) && d.firewalled() }); len(all) == 0 {
 			return
 		}
-		waited, term := time.Since(began), time.Duration(0)
-		if len(status.Changes) > 0 {
-			term = time.Since(status.Changes[0].At) // after a late fail-back, the reconciles begin again
-		}
+		s.confirmVanished(status)
+		waited := time.Since(began)
 		for _, d := range all {
 			toBeParked := slices.ContainsFunc(status.SetAside.Oldest, func(r v1.RefusedAlert) bool { return r.Alert == d.alert.id })
-			early := term < twoReconciles || d.alert.groomed && min(waited, term) < vanishTime || toBeParked || d.paced(status) || d.unrepeated(status)
+			term := time.Since(d.restarted(status)) // after a late fail-back, the reconciles begin again
+			early := term < twoReconciles || d.alert.looksOlder() && min(waited, term) < twoReconciles+secondLook ||
+				d.alert.groomed && min(waited, term) < vanishTime || toBeParked || d.paced(status) || d.unrepeated(status)
 			if !early || waited > 3*vanishTime {
 				s.fail(d.alert.name, "%s; the status is %s: %s", d, status.Verdict.Level, status.Verdict.Text)
 			}
@@ -219,10 +330,9 @@ func (s *site) checkAgreement() {
 
 func (s *site) checkRequests() {
 	for _, r := range s.requests {
-		done := slices.ContainsFunc(s.scom.Versions(), func(v scomtest.Version) bool {
-			return v.ID == r.alert.id && v.State == scomtest.Closed && v.LastModified.After(r.after)
-		})
-		if !done && !r.destroyed {
+		s.observe(r.alert)
+		done := slices.ContainsFunc(r.alert.versions[r.after:], func(v version) bool { return v.ResolutionState == scomtest.Closed })
+		if !done && !r.destroyed && !s.precedesReopening(r) {
 			s.fail(r.alert.name, "the accepted request to close %s was not carried out", r.alert.name)
 		}
 	}
@@ -247,11 +357,16 @@ func (s *site) checkNothingExcludedWasSent() {
 			if first < 0 || a.ordered[d.receiver] {
 				continue
 			}
-			selected := func(v scomtest.Alert) bool {
-				return !v.LastModified.After(received[first].modified) &&
-					slices.ContainsFunc(s.versions, func(c config) bool { return c.destinations[i].selects(v) })
+			selected := func(v version) bool {
+				return slices.ContainsFunc(s.versions, func(c config) bool { return c.destinations[i].selects(v) })
 			}
-			if !slices.ContainsFunc(a.versions, selected) {
+			sent, row := slices.Clone(a.upTo(received[first].modified)), max(a.index(received[first].modified), 0)
+			for _, later := range a.versions[row+1:] { // a lagging console shows an old row in the groups of the present
+				if later.at.Before(received[first].at) && s.lags.overlap(span{later.at, received[first].at}) {
+					sent = append(sent, version{Alert: a.versions[row].Alert, groups: later.groups})
+				}
+			}
+			if !slices.ContainsFunc(sent, selected) {
 				s.fail(a.name, "%s was opened at %s, whose settings exclude it", a.name, d.host)
 			}
 		}
@@ -280,24 +395,4 @@ func (s *site) mustBeCleared(d destination, key string) bool {
 	denied := false
 	d.change(func() { denied = d.deniedCloses[key] })
 	return strings.Contains(key, "-outage") && s.dataLost.IsZero() && !removed && !denied
-}
-
-// checkStatusRecovers keeps look from passing only because the status is never OK.
-func (s *site) checkStatusRecovers() {
-	for waited := time.Duration(0); ; waited += lookEvery {
-		leader, status := s.leader()
-		switch {
-		case status.Verdict.Level == v1.OK:
-			return
-		case leader != nil && leader != s.nodes[0], len(status.Maintenance) > 0, status.Refused.Count > 0, status.Outbox.Pending > 0:
-			return // amber for another reason than delivery
-		case waited >= 2*time.Minute:
-			s.fail("", "everything agrees, but the status is %s: %s", status.Verdict.Level, status.Verdict.Text)
-		}
-		for _, e := range status.Parked.Newest {
-			leader.api.RemoveParked(s.t.Context(), e.Pipeline, e.Key)
-		}
-		s.raise(selectedByAll)
-		s.pass(lookEvery)
-	}
 }

@@ -58,3 +58,20 @@ func runSeed(t *testing.T, seed uint64) {
 		s.settle()
 	})
 }
+
+// These seeds have found faults that need a rare order of events. A change of the histories makes them ordinary ones.
+func TestSeedsThatFoundFaults(t *testing.T) {
+	for fault, seed := range map[string]uint64{
+		"a step of the clock during a long answer hides an alert": 845069660195,
+		"a hold is judged by a date from before an outage":        845069661946,
+		"parked retry pages for an alert that has ended":          845069662577,
+		"trace denies what only the cluster state has":            845069660487,
+		"trace forgets that the clock was ahead":                  845069660900,
+		"the status is OK before slow repeats are done":           489612739577,
+		"a merge misses a close that is not recorded yet":         936264107949,
+		"a close from the future is filtered after a loss":        936264108090,
+		"trace takes a replaced version for the newest":           421564669286,
+	} {
+		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
+	}
+}

@@ -16,12 +16,14 @@ type dialect struct {
 	unknownClose unknownClose
 	decode       func(body []byte) ([]event, error)
 
-	moogsoft  bool
-	vendor    *sending          // the defaults of a vendor's own type; nil for others
-	entry     map[string]string // keys of its entry in Destinations
-	mapping   map[string]string // without the next two fields
-	keyField  string
-	textField string
+	moogsoft       bool
+	news           bool // people read it, so it is told of no alert that has been dealt with
+	endsAtResolved bool
+	vendor         *sending          // the defaults of a vendor's own type; nil for others
+	entry          map[string]string // keys of its entry in Destinations
+	mapping        map[string]string // without the next two fields
+	keyField       string
+	textField      string
 }
 
 // unknownClose is what a receiver does with the close of something that is not open.

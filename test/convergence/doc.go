@@ -7,19 +7,30 @@
 //
 // A seed draws:
 //
-//   - Site: one node, a pair, or a pair with a witness; 1 to 5 destinations with filters, mapped keys, and the same or different Groups.
+//   - Site: one node, a pair, or a pair with a witness; 1 to 5 destinations with filters, mapped keys, and the same or different Groups;
+//     a reconcile every minute, every half hour or never.
 //   - Receivers: a LAM, APEX AIOps, a pager, a ticket system that answers 404 to an unknown close, an append-only table. They can be slow,
 //     rate-limited or down, lose answers, refuse some texts, or answer 200 with a web page: for a while, or for the whole history next to
 //     healthy ones.
 //   - SCOM: alerts repeat, change severity, enter maintenance, are acknowledged, resolved, closed, reopened and groomed. Storms leave a
-//     slow receiver minutes behind. The console can be slow or down, also while one of another management group is listed.
-//   - Operators: close requests, apply, rollback, rename, rewind, send, parked retry, maintenance, takeover.
+//     slow receiver minutes behind. The console can be slow or down, also while one of another management group is listed, and can lag
+//     by up to a minute. Maintenance and the members of groups change without a new LastModified. A storm ends before a pager has had
+//     all of it. SCOM's clock steps back by up to 15 minutes, and forward by up to 60 days (clock_test.go).
+//   - Operators: close requests, closes in Moogsoft while a repeat is under way, apply, rollback, rename, rewind, send, parked retry, maintenance,
+//     takeover.
 //   - Nodes: stop, crash, are cut off, far apart or behind a one-way firewall, and come back with their own, old or empty data; a pair is
-//     left with its older copy.
+//     left with its older copy, or has two leaders, of which one may not reach SCOM.
 //
-// During the run, the leader's status and trace are compared with the receivers. Two reconciles after the last fault, the receivers are
-// compared with SCOM; a groomed alert gets the ten minutes for which SCOM must not show it. While SCOM and the nodes are well, a healthy
-// receiver that lacks a new alert may be left idle for at most a poll cycle and 2 s.
+// LastModified only names a version. Its order and its age are the test's own (alerts_test.go).
+//
+// During the run, the leader's status and trace are compared with the receivers. Under the status OK a change may take a minute, one that no
+// poll shows two, and one that looks older than its predecessor three. No trigger may begin more than a second after a poll has shown its
+// sender the alert's end (pages_test.go). While SCOM and the nodes are well, a healthy receiver that lacks a new alert may be left idle for
+// at most a poll cycle and 2 s.
+//
+// After the last fault the site gets a reconcile every minute. Two reconciles later, the receivers are compared with SCOM; a groomed alert
+// gets the ten minutes for which SCOM must not show it. Then the status must become OK, with an operator who deals only with what is really
+// wrong (amber_test.go).
 //
 // A feature that affects delivery joins this test with a setting in drawSettings, a row in actions, or a dialect of receiver.
 //

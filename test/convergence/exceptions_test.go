@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	cause "scomconnector/poller/alert"
@@ -16,10 +17,11 @@ import (
 var exceptions = []string{
 	"What the status shows",                               // difference.shownIn, unrepeated
 	"What the settings suppress or an operator confirmed", // difference.suppressed, leftOut
+	"What is closed at a receiver without our being told", // difference.untold
 	"Close requests whose every copy was destroyed",       // request.destroyed
 	"After a loss of data, closes that cannot be found",   // difference.lostWithData, unsentAfterLoss
 	"Closes that a webhook wrongly denies",                // difference.denied
-	"Changes while two nodes lead",                        // site.isolate
+	"Changes other than closes while two nodes lead",      // difference.unordered
 }
 
 func TestTheManualListsTheSameExceptions(t *testing.T) {
@@ -39,7 +41,12 @@ func TestTheManualListsTheSameExceptions(t *testing.T) {
 	}
 }
 
-// shownIn reports whether a parked entry names the alert. No history makes so many alerts vanish that they need a confirmation.
+// allowed reports whether an exception applies. parked are the entries that the operator is shown.
+func (d difference) allowed(parked []v1.ParkedPayload) bool {
+	return d.shownIn(parked) || d.suppressed() || d.leftOut() || d.untold() || d.lostWithData() || d.unsentAfterLoss() || d.denied() || d.unordered()
+}
+
+// shownIn reports whether a parked entry names the alert.
 func (d difference) shownIn(parked []v1.ParkedPayload) bool {
 	return slices.ContainsFunc(parked, func(p v1.ParkedPayload) bool {
 		return p.Entry.Pipeline == d.destination.pipeline() && (p.Entry.Alert == d.alert.id || strings.Contains(p.Payload, d.alert.id))
@@ -49,7 +56,7 @@ func (d difference) shownIn(parked []v1.ParkedPayload) bool {
 // unrepeated reports whether the status says that open alerts are not repeated to the destination.
 func (d difference) unrepeated(status v1.Status) bool {
 	text := status.Verdict.Text
-	return !d.alert.closed() && wordingtest.Says(text, cause.CauseUnrepeated) && strings.Contains(text, d.destination.name)
+	return !d.ended() && wordingtest.Says(text, cause.CauseUnrepeated) && strings.Contains(text, d.destination.name)
 }
 
 // firewalled reports whether the destination's firewall refuses the alert.
@@ -61,72 +68,90 @@ func (d difference) firewalled() (refuses bool) {
 
 // suppressed reports whether the receiver lacks nothing but repeats and echoes that some version of the settings withholds.
 func (d difference) suppressed() bool {
-	if len(d.received) == 0 {
+	if len(d.received) == 0 || d.ended() || d.text == lessSevere {
 		return false
 	}
-	last, versions := d.received[len(d.received)-1], d.alert.versions
-	withheld := false
-	for i := 1; i < len(versions); i++ {
+	last, versions := d.last(), d.alert.versions
+	sent, withheld := max(d.alert.index(last.modified), 0), false
+	for i := sent + 1; i < len(versions); i++ {
 		v := versions[i]
-		if !v.LastModified.After(last.modified) || v.LastModified.Equal(versions[i-1].LastModified) {
+		if v.silent {
 			continue
 		}
-		echo := d.echo(v)
-		if echo && v.ResolutionState == scomtest.Closed && d.alert.closed() {
-			return true // Moogsoft is taken to have asked for this close, whatever follows it
-		}
 		// Changes that undo each other between two polls look like a repeat.
-		withheld = echo || (!d.repeats || d.destination.noRepeats) && slices.ContainsFunc(versions[:i], func(before scomtest.Alert) bool {
-			return !before.LastModified.Before(last.modified) && alike(before, v) && (withheld || before.LastModified.Equal(last.modified))
+		withheld = d.echo(v) || (!d.repeats || d.destination.noRepeats) && slices.ContainsFunc(versions[sent:i], func(before version) bool {
+			return alike(before, v) && (withheld || before.LastModified.Equal(last.modified))
 		})
 	}
 	return withheld && !last.closes
 }
 
 // echo reports whether some version of the settings withholds v as the connector's own change.
-func (d difference) echo(v scomtest.Alert) bool {
-	return v.LastModifiedBy == scomtest.DefaultAccount.User && slices.ContainsFunc(d.versions, func(c config) bool { return c.withholdsEcho(d.destination, v) })
+func (d difference) echo(v version) bool {
+	return v.LastModifiedBy == scomtest.DefaultAccount.User && v.ResolutionState != scomtest.Closed &&
+		slices.ContainsFunc(d.versions, func(c config) bool { return c.withholdsEchoes(d.destination) })
 }
 
-func alike(a, b scomtest.Alert) bool {
+func alike(a, b version) bool {
 	return a.ResolutionState == b.ResolutionState && a.Severity == b.Severity && a.Owner == b.Owner
 }
 
-// withholdsEcho reports whether d is not sent a version that the connector has written.
-func (c config) withholdsEcho(d destination, v scomtest.Alert) bool {
-	others := slices.DeleteFunc(c.active(), func(o destination) bool { return o.receiver == d.receiver })
-	if c.ownChanges || d.ownChanges || !d.moogsoft || slices.ContainsFunc(others, func(o destination) bool { return o.moogsoft }) {
-		return false
-	}
-	return len(others) == 0 || v.ResolutionState != scomtest.Closed
+// withholdsEchoes reports whether d is not sent the open versions that the connector has written.
+func (c config) withholdsEchoes(d destination) bool {
+	another := slices.ContainsFunc(c.active(), func(o destination) bool { return o.moogsoft && o.receiver != d.receiver })
+	return d.moogsoft && !c.ownChanges && !d.ownChanges && !another
 }
 
+// untold reports whether somebody has closed the alert at the receiver, and no close has reached SCOM since.
+func (d difference) untold() bool {
+	at := d.alert.closedThere[d.destination.receiver]
+	return d.text == notOpen && len(d.received) > 0 && !at.Before(d.last().at) &&
+		!slices.ContainsFunc(d.alert.versions, func(v version) bool { return v.ResolutionState == scomtest.Closed && !v.at.Before(at) })
+}
+
+// lookback is the default of InitialLookback.
+const lookback = 24 * time.Hour
+
 // lostWithData reports whether the connector cannot know that the close is needed: the alert was last sent before a loss of data, and SCOM
-// no longer shows it, or it would not pass the Filter as a new alert.
+// no longer shows it, or dates it too far back, or it would not pass the Filter as a new alert.
 func (d difference) lostWithData() bool {
-	if !d.alert.closed() || !d.sentBeforeLoss() {
+	if !d.ended() || !d.sentBeforeLoss() {
 		return false
 	}
-	i := slices.IndexFunc(d.destinations, func(o destination) bool { return o.receiver == d.destination.receiver })
+	if end := d.alert.since(d.destination.ends); d.missedStep(end) && d.steppedIn(span{d.dataLost, end.at}) {
+		return true // it is dated before the cursor, and a reconcile asks only for known alerts
+	}
 	fresh := d.alert.now()
 	fresh.ResolutionState, fresh.Owner, fresh.TicketID, fresh.InMaintenance = 0, "", "", false
 	unrepeated := fresh
 	unrepeated.RepeatCount = 0
-	return d.alert.groomed || slices.ContainsFunc(d.versions, func(c config) bool {
-		return !c.destinations[i].selects(fresh) && !c.destinations[i].selects(unrepeated)
-	})
+	return d.alert.groomed || d.scom.Now().Sub(fresh.LastModified) > lookback || d.outsideGroups() ||
+		d.everHad(func(o destination) bool { return !o.selects(fresh) && !o.selects(unrepeated) })
 }
 
-func (d difference) sentBeforeLoss() bool { return !d.received[len(d.received)-1].at.After(d.dataLost) }
+func (d difference) sentBeforeLoss() bool { return !d.last().at.After(d.dataLost) }
+
+// mayBeForgotten reports whether the leader may lack the record of an event.
+func (d difference) mayBeForgotten(e event) bool {
+	return !e.at.After(d.dataLost) || d.olderCopy.has(e.at) || d.split.has(e.at)
+}
 
 // denied reports whether a webhook has given wrong 404s that nobody could tell from right ones: to the close of an alert that was lost
-// with the data or that only the missing node of a pair had sent, or to the same close in two outages.
+// with the data or that only the other node of a pair had sent, or to the same close in two outages.
 func (d difference) denied() (denied bool) {
-	if !d.alert.closed() || d.destination.moogsoft {
+	if !d.ended() || d.destination.moogsoft {
 		return false
 	}
 	r, key := d.destination.receiver, d.destination.key(d.alert)
-	precaution := d.sentBeforeLoss() || d.olderCopy.has(d.received[len(d.received)-1].at)
+	precaution := d.mayBeForgotten(d.last())
 	r.change(func() { denied = r.deniedCloses[key] && precaution || len(r.denials[key]) > 1 })
 	return denied
+}
+
+// unordered reports whether the receiver last heard of an open alert while two nodes led, whose requests have no common order.
+func (d difference) unordered() bool {
+	if d.text == oldLabels { // repeats go on after the merge
+		return slices.ContainsFunc(d.received, func(e event) bool { return d.split.has(e.at) })
+	}
+	return !d.ended() && len(d.received) > 0 && d.split.has(d.last().at) && !d.alert.changed().After(d.split.after(d.last().at))
 }

@@ -33,7 +33,7 @@ func (s *site) listForeignConsole(leader *node) time.Duration {
 	s.excused.add(before + lasts + recovery)
 	s.after(before, func() {
 		s.note("", "SCOM answers 503, and a foreign console works")
-		s.console.Set(scomtest.Faults{Status: 503})
+		s.setConsole(scomtest.Faults{Status: 503})
 		if s.oneIn(2) {
 			s.kill(leader)
 			s.startAfter(s.between(time.Second, lasts), leader, ownData)
@@ -41,7 +41,7 @@ func (s *site) listForeignConsole(leader *node) time.Duration {
 	})
 	s.after(before+lasts, func() {
 		s.note("", "SCOM works, and the foreign console does not")
-		s.console.Heal()
+		s.setConsole(scomtest.Faults{})
 		s.foreign.Set(scomtest.Faults{Status: 503})
 	})
 	s.after(before+lasts+moment, s.unlistForeignConsole)

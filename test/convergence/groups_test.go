@@ -2,8 +2,7 @@ package convergence
 
 import (
 	"slices"
-
-	"scomconnector/poller/scom/scomtest"
+	"time"
 )
 
 // The ids of SCOM's groups.
@@ -22,7 +21,7 @@ var objectIDs = map[string]string{
 	web3: "00000000-0000-4000-a000-000000000003",
 }
 
-// members are the objects of each group.
+// members are the objects of each group at first.
 var members = map[string][]string{
 	databases:  {objectIDs[db1]},
 	backends:   {objectIDs[db1], objectIDs[app2]},
@@ -43,12 +42,47 @@ func (s *site) drawGroups(all []destination) {
 	}
 }
 
-func (d destination) inGroups(a scomtest.Alert) bool {
-	return len(d.groups) == 0 || slices.ContainsFunc(d.groups, func(g string) bool { return slices.Contains(members[g], objectIDs[a.PrincipalName]) })
+// groupsOf are the groups that an object is in now.
+func (s *site) groupsOf(object string) (groups []string) {
+	for group, objects := range s.scom.Groups() {
+		if slices.Contains(objects, object) {
+			groups = append(groups, group)
+		}
+	}
+	return groups
 }
 
-// outsideGroups reports whether some settings kept the destination's polls from showing the alert, which it has by an order or by other Groups.
+// regroup has an object join or leave a group. db1 stays, so that selectedByAll is.
+func (s *site) regroup() {
+	s.toggleMember(pick(s, databases, backends, webServers), pick(s, app2, web3))
+}
+
+func (s *site) toggleMember(group, host string) {
+	object, objects, verb := objectIDs[host], slices.Clone(s.scom.Groups()[group]), "joins"
+	if i := slices.Index(objects, object); i < 0 {
+		objects = append(objects, object)
+	} else {
+		objects, verb = slices.Delete(objects, i, i+1), "leaves"
+	}
+	for _, a := range s.alerts {
+		s.observe(a)
+	}
+	s.scom.SetMembers(group, objects)
+	s.note("", "%s %s the group %s", host, verb, group)
+	for _, a := range s.alerts {
+		if v := a.now(); v.ObjectID == object && !a.groomed {
+			a.versions = append(a.versions, version{v.Alert, time.Now(), s.groupsOf(object), true})
+		}
+	}
+}
+
+func (d destination) inGroups(v version) bool {
+	return len(d.groups) == 0 || slices.ContainsFunc(d.groups, func(g string) bool { return slices.Contains(v.groups, g) })
+}
+
+// outsideGroups reports whether Groups may have kept the destination's polls from showing the alert's present LastModified.
 func (d difference) outsideGroups() bool {
-	i := slices.IndexFunc(d.destinations, func(o destination) bool { return o.receiver == d.destination.receiver })
-	return slices.ContainsFunc(d.versions, func(c config) bool { return !c.destinations[i].inGroups(d.alert.now()) })
+	return slices.ContainsFunc(d.alert.versions[d.alert.index(d.alert.now().LastModified):], func(v version) bool {
+		return d.everHad(func(o destination) bool { return !o.inGroups(v) })
+	})
 }

@@ -1,6 +1,7 @@
 package convergence
 
 import (
+	"slices"
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
@@ -25,16 +26,19 @@ var actions = []action{
 	{30, 1, func(s *site) { s.raise(s.drawAlert()) }},
 	{1, 5, storm(40)},
 	{1, 5, (*site).largeStorm},
+	{2, 2, (*site).passingStorm},
 	{10, 1, (*site).probe},
 	{15, 1, onOpen((*site).repeat)},
 	{8, 1, onOpen(update(func(a *scomtest.Alert) { a.Severity = scomtest.Error + scomtest.Warning - a.Severity }))},
 	{8, 1, onOpen(update(func(a *scomtest.Alert) { a.InMaintenance = !a.InMaintenance }))},
 	{5, 1, onOpen((*site).toggleMaintenance)},
+	{4, 2, (*site).regroup},
 	{5, 1, onOpen(update(func(a *scomtest.Alert) { a.Owner = person }))},
 	{8, 1, onOpen(setState(acknowledged))},
 	{4, 1, onOpen(setState(resolved))},
 	{20, 1, onOpen(setState(scomtest.Closed))},
 	{3, 2, onOpen((*site).closeByHand)},
+	{5, 1, onOpen((*site).closeInMoogsoft)},
 	{4, 1, onClosed(setState(0))},
 	{2, 1, onClosed(update(func(a *scomtest.Alert) { a.TicketID = "INC1" }))},
 	{2, 6, onClosed((*site).groom)},
@@ -44,6 +48,8 @@ var actions = []action{
 	{3, 2, (*site).breakReceiver},
 	{2, 2, (*site).breakReceiver},
 	{2, 3, (*site).breakSCOM},
+	{2, 4, (*site).lag},
+	{3, 3, (*site).drawStep},
 	{2, 1, (*site).restartAlertmanagers},
 	{2, 1, (*site).revokeTokens},
 
@@ -77,6 +83,9 @@ func (s *site) live() {
 		old := s.drawAlert()
 		old.LastModified, old.ResolutionState = time.Now().Add(-s.between(time.Minute, 48*time.Hour)), pick(s, 0, 0, acknowledged, scomtest.Closed)
 		s.raise(old)
+	}
+	if s.oneIn(4) {
+		s.raiseFilteredOut()
 	}
 	s.drawNeighbours(s.versions[0].destinations)
 	for _, n := range s.nodes {
@@ -113,6 +122,22 @@ func (s *site) largeStorm() {
 	}
 }
 
+// passingStorm raises alerts that end before a pager's rate limit has let all of them through.
+func (s *site) passingStorm() {
+	const alerts = 25
+	if len(s.alerts) > 4*alerts || !slices.ContainsFunc(s.versions[0].destinations, func(d destination) bool { return d.dialect == pagerDuty }) {
+		return
+	}
+	storm(alerts)(s)
+	raised, end := s.alerts[len(s.alerts)-alerts:], pick(s, scomtest.Closed, scomtest.Closed, resolved)
+	s.after(s.between(time.Second, 10*time.Second), func() {
+		for _, a := range raised {
+			setState(end)(s, a)
+			s.observe(a)
+		}
+	})
+}
+
 // faultTime is how long a server's fault lasts: often longer than the minute after which the status must show it.
 func (s *site) faultTime() time.Duration { return s.between(5*time.Second, 2*time.Minute) }
 
@@ -131,7 +156,7 @@ func (s *site) breakSCOM() {
 		faults scomtest.Faults
 	}
 	set := func(f scomFault) {
-		s.console.Set(f.faults)
+		s.setConsole(f.faults)
 		s.note("", "SCOM %s", f.text)
 	}
 	set(pick(s,

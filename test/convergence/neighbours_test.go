@@ -85,7 +85,8 @@ func (s *site) checkPromptness() (judged int) {
 				due = d.busy.idleFor(p.raised, prompt)
 				excused = d.excused.overlap(span{p.raised, due}) || d.fault != healthy && d.faultSince.Before(due)
 			})
-			if excused || d.delays() || s.excused.overlap(span{p.raised, due}) {
+			hidden := s.lags.overlap(span{p.raised, due}) || s.steppedIn(span{p.raised.Add(-moment), due})
+			if excused || hidden || d.delays() || s.excused.overlap(span{p.raised, due}) {
 				continue
 			}
 			if judged++; wait.to.After(due) {

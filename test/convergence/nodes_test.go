@@ -96,6 +96,7 @@ func (s *site) start(n *node) {
 		opts.ClusterText = s.versions[len(s.versions)-1].text()
 	}
 	n.process = p
+	s.pages.noteStart(n.host)
 	s.processes.Go(func() {
 		defer close(p.ended)
 		if err := daemon.Run(ctx, opts); err != nil && !p.killed.Load() {
@@ -145,6 +146,7 @@ func ifWhole(fault func(s *site, leader *node) time.Duration) func(*site) {
 			began, lasts := time.Now(), fault(s, leader)
 			if lasts > 0 {
 				s.excused = append(s.excused, span{began, time.Now().Add(lasts + moment)})
+				s.nodeFaults = append(s.nodeFaults, span{began, time.Now().Add(lasts)})
 			}
 			s.after(lasts+lookEvery, func() { s.nodeFault = false })
 		}
@@ -272,12 +274,27 @@ func (s *site) hinder(*node) time.Duration {
 	return lasts
 }
 
-// isolate cuts the leader off from the other nodes. It spares a pair with "availability": both nodes would lead, and post in no common order.
+// isolate cuts the leader off from the other nodes. In a pair with "availability" both nodes then lead, and one may lose SCOM, too.
 func (s *site) isolate(leader *node) time.Duration {
-	if len(s.nodes) == 2 && s.pairTakeover == "availability" {
-		return 0
-	}
 	away := s.between(5*time.Second, 80*time.Second)
+	if len(s.nodes) == 2 && s.pairTakeover == "availability" {
+		away += 30 * time.Second
+		s.split.add(away + moment)
+		s.after(away, func() { s.split.prolong(moment) })
+		if s.oneIn(2) {
+			s.cutFromSCOM(pick(s, s.nodes...), away)
+		}
+	}
+	return s.cutOff(leader, away)
+}
+
+func (s *site) cutFromSCOM(n *node, away time.Duration) {
+	s.note("", "%s cannot reach SCOM for %v", n.id, away)
+	s.net.Cut(n.host, "scom")
+	s.after(away, func() { s.net.Heal(n.host, "scom") })
+}
+
+func (s *site) cutOff(leader *node, away time.Duration) time.Duration {
 	for _, n := range s.nodes {
 		if n == leader {
 			continue

@@ -10,13 +10,15 @@ import (
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
 )
 
 // request is a close request that a node has accepted.
 type request struct {
 	alert     *alert
-	after     time.Time // the alert's LastModified when it was made
-	destroyed bool      // all data folders were lost or restored since
+	after     int  // how many versions the alert had when it was made
+	unseen    bool // no receiver had been sent an open version since its last close
+	destroyed bool // all data folders were lost or restored since
 }
 
 func (s *site) request(a *alert) {
@@ -25,7 +27,16 @@ func (s *site) request(a *alert) {
 
 // post calls /event_post/, as a moobot or a runbook does.
 func (s *site) post(a *alert, detail string) {
-	n := pick(s, s.nodes...)
+	s.observe(a)
+	n, after := pick(s, s.nodes...), len(a.versions)
+	seen := slices.ContainsFunc(s.versions[0].destinations, func(d destination) bool {
+		open, received := d.state(d.key(a))
+		if !open || len(received) == 0 {
+			return false
+		}
+		later := a.versions[a.index(received[len(received)-1].modified)+1:]
+		return !slices.ContainsFunc(later, func(v version) bool { return v.ResolutionState == scomtest.Closed })
+	})
 	body := fmt.Sprintf(`{"id": %q, "detail": %q}`, a.id, detail)
 	resp, err := n.api.HTTP.Post("http://"+n.host+":8085/event_post/", "application/json", strings.NewReader(body))
 	if err != nil {
@@ -34,8 +45,20 @@ func (s *site) post(a *alert, detail string) {
 	resp.Body.Close()
 	s.note(a.name, "%s answers %d to the request %s", n.id, resp.StatusCode, detail)
 	if resp.StatusCode < http.StatusMultipleChoices && detail == "Closed" {
-		s.requests = append(s.requests, request{alert: a, after: a.now().LastModified})
+		s.requests = append(s.requests, request{alert: a, after: after, unseen: !seen})
 	}
+}
+
+// precedesReopening reports whether r counts as made before the alert was reopened: no receiver had it open, and the console still showed
+// it closed. The receivers are then sent the reopening.
+func (s *site) precedesReopening(r request) bool {
+	versions := r.alert.versions[:r.after]
+	for i := len(versions) - 1; i > 0 && r.unseen; i-- {
+		if versions[i-1].ResolutionState == scomtest.Closed {
+			return s.shownFrom(versions[i]).After(versions[len(versions)-1].at)
+		}
+	}
+	return false
 }
 
 // command runs through a random node while the history goes on. It may fail: that node may be down.
@@ -98,7 +121,7 @@ func (s *site) putSettings(n *node, verb string, c config, inUse uint64) {
 		}
 	}
 	_, err := n.api.ApplySettings(s.t.Context(), c.text(), inUse, 0)
-	s.applied = time.Now()
+	s.applied = s.split.after(time.Now()) // the other node of a pair gets them with the merge
 	s.note("", "operator: config %s (error: %v): %s", verb, err, c)
 }
 
@@ -110,7 +133,8 @@ func (s *site) someDestination() destination {
 func (s *site) rewind() {
 	d := s.someDestination()
 	d.excuse()
-	order := v1.RewindOrder{Pipeline: d.pipeline(), To: time.Now().Add(-pick(s, time.Minute, 5*time.Minute, 6*time.Hour))}
+	s.rewound = time.Now()
+	order := v1.RewindOrder{Pipeline: d.pipeline(), To: s.scom.Now().Add(-pick(s, time.Minute, 5*time.Minute, 6*time.Hour))}
 	s.command("", fmt.Sprintf("cursors rewind %s to %s", order.Pipeline, clock(order.To)), func(ctx context.Context, api *client.Client) error {
 		_, err := api.Rewind(ctx, order)
 		return err

@@ -96,7 +96,7 @@ func TestAlertsThatOnlyTheReturningNodeSentAreClosed(t *testing.T) {
 				n.expect(n.to, early, "open open close")
 				n.do(setState(scomtest.Closed), late)
 				n.expect(n.to, late, "open open close")
-				n.expect(n.to, shared, "open close")
+				n.expect(n.to, shared, "open close close") // a merge sends the closes since the split again
 			})
 		})
 	}

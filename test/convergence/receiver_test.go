@@ -22,9 +22,11 @@ type event struct {
 	text     string
 	at       time.Time // of its arrival
 
-	resolved  bool // it closes because of SCOM's state Resolved
-	needsOpen bool // it opens nothing, as a pager's acknowledge
-	dropped   bool // it needed an open alert, and there was none
+	escalated  bool // a chat says so
+	resolved   bool // it closes because of SCOM's state Resolved
+	needsOpen  bool // it opens nothing, as a pager's acknowledge
+	unanswered bool // the connection was dropped after it was stored
+	dropped    bool // it needed an open alert, and there was none
 }
 
 // fault is how a receiver misbehaves.
@@ -66,10 +68,11 @@ type receiver struct {
 	host    string
 	server  *http.Server
 	journal *journal
+	pages   *pages
 	tokens  atomic.Pointer[publishertest.OAuth] // nil: it demands none
-	// startedBy is the test goroutine's: see site.noteStarts.
-	startedBy time.Time
-	usual     fault // between other faults; only the test's goroutine uses it
+	// startedBy, and the same by SCOM's clock, are the test goroutine's: see site.noteStarts.
+	startedBy, startDate time.Time
+	usual                fault // between other faults; only the test's goroutine uses it
 
 	mu           sync.Mutex // guards all below
 	fault        fault
@@ -89,7 +92,7 @@ type receiver struct {
 
 func (s *site) newReceiver(host string, d *dialect) *receiver {
 	r := &receiver{
-		dialect: d, host: host, journal: &s.journal, usual: healthy, fault: healthy, firewall: s.oneIn(2),
+		dialect: d, host: host, journal: &s.journal, pages: &s.pages, usual: healthy, fault: healthy, firewall: s.oneIn(2),
 		deniedCloses: map[string]bool{}, denials: map[string][]int{},
 		names: map[string]string{}, stored: map[string][]event{}, open: map[string]bool{},
 	}
@@ -102,6 +105,9 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	body, err := io.ReadAll(req.Body)
 	if err != nil {
 		return
+	}
+	if r.dialect == pagerDuty {
+		r.pages.noteRequest(r, req.RemoteAddr, body)
 	}
 	r.mu.Lock()
 	fault := r.fault
@@ -194,7 +200,7 @@ func (r *receiver) store(e event) {
 	default:
 		r.note(e, "stores")
 	}
-	e.at, e.dropped = time.Now(), e.needsOpen && !r.open[e.key]
+	e.at, e.dropped, e.unanswered = time.Now(), e.needsOpen && !r.open[e.key], r.fault == mute
 	r.stored[e.key], r.open[e.key] = append(r.stored[e.key], e), !e.closes && !e.dropped
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/scom/scomtest"
 )
 
 // sending are a destination's keys that say when it is sent an alert. The zero value sets none.
@@ -56,6 +55,9 @@ func (k sending) describe() string {
 	return fmt.Sprint(", ", entry)
 }
 
+// some reports whether Changes leaves changes out.
+func (k sending) some() bool { return k.changes != "" && k.changes != "all" }
+
 // delays reports whether a new alert may have to wait.
 func (k sending) delays() bool { return k.perMinute > 0 || k.hold > 0 }
 
@@ -64,7 +66,7 @@ func (s *site) noteStarts(c config, status v1.Status) {
 	for _, d := range c.active() {
 		started := slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == d.pipeline() && !p.Cursor.IsZero() })
 		if started && !d.startedBy.After(s.dataLost) {
-			d.startedBy = time.Now()
+			d.startedBy, d.startDate = time.Now(), s.peak()
 		}
 	}
 }
@@ -74,41 +76,70 @@ func (d difference) beforeStart(t time.Time) bool {
 	return !d.destination.startedBy.After(d.dataLost) || t.Before(d.destination.startedBy)
 }
 
+// datedBeforeStart also allows for a version that nothing tells from an old one, since SCOM's clock was behind unseen.
+func (d difference) datedBeforeStart(v version) bool {
+	return d.beforeStart(v.at) || v.LastModified.Before(d.destination.startDate) && d.missedStep(v)
+}
+
 // leftOut reports whether the destination's own keys explain the difference of an open alert.
 func (d difference) leftOut() bool {
 	k, now := d.destination.sending, d.alert.now()
-	opened := len(d.received) > 0 && !d.received[len(d.received)-1].closes && !d.received[len(d.received)-1].dropped
+	opened := len(d.received) > 0 && !d.last().closes && !d.last().dropped
+	known := opened && !d.mayBeForgotten(d.last())
 	switch {
-	case d.alert.closed():
+	case d.ended():
 		return false
-	case k.startNow && d.beforeStart(now.LastModified) && (len(d.received) == 0 || d.sentBeforeLoss()):
+	case k.startNow && d.datedBeforeStart(d.alert.versions[d.alert.index(now.LastModified)]) && (!opened || d.sentBeforeLoss()):
 		return true
-	case k.hold > 0 && time.Since(now.TimeAdded) < k.hold+overdue && (!opened || d.sentBeforeLoss()):
+	case d.destination.news && !known && (now.ResolutionState == resolved || k.startNow && d.datedBeforeStart(d.alert.versions[0]) && !now.unattended()):
 		return true
-	case k.changes == "" || !opened:
+	case k.hold > 0 && d.mayBeHeld() && (!opened || d.sentBeforeLoss()):
+		return true
+	case !k.some() || !opened || d.text == lessSevere:
 		return false
 	}
-	return k.changes == "open-close" || slices.ContainsFunc(d.alert.versions, func(v scomtest.Alert) bool {
-		last := d.received[len(d.received)-1].modified
-		return v.ResolutionState == now.ResolutionState && (v.LastModified.Equal(last) || v.LastModified.After(last) && d.echo(v))
+	last := d.alert.index(d.last().modified)
+	return k.changes == "open-close" || slices.ContainsFunc(d.alert.versions[max(last, 0):], func(v version) bool {
+		return v.ResolutionState == now.ResolutionState && (v.LastModified.Equal(d.last().modified) || d.echo(v))
 	})
+}
+
+// unattended reports whether nobody has taken the alert up.
+func (v version) unattended() bool {
+	return v.ResolutionState == 0 && v.Owner == "" && v.TicketID == ""
+}
+
+// mayBeHeld reports whether the alert's hold may have lasted until less than a minute ago. It is measured by SCOM's clock.
+func (d difference) mayBeHeld() bool {
+	lasts := d.destination.hold + overdue
+	if d.lags.overlap(span{time.Now().Add(-lasts), time.Now()}) {
+		lasts += mostLag
+	}
+	age := d.scom.Now().Sub(d.alert.now().TimeAdded)
+	return age > -time.Minute-moment && age < lasts || d.steppedIn(span{time.Now().Add(-lasts), time.Now()})
 }
 
 // unsentAfterLoss reports whether the destination's own keys withhold a change that only the lost data showed to be needed.
 func (d difference) unsentAfterLoss() bool {
-	k, now := d.destination.sending, d.alert.now()
+	k := d.destination.sending
 	// A pager ignores the acknowledgement of an incident whose resolve only the lost data knew of.
-	for n := len(d.received); n > 1 && d.received[n-1].needsOpen && d.received[n-1].dropped && !d.alert.closed(); n-- {
-		d.received = d.received[:n-1]
+	for len(d.received) > 1 && d.last().needsOpen && d.last().dropped && !d.ended() {
+		d.received = d.received[:len(d.received)-1]
 	}
-	if len(d.received) == 0 || !d.sentBeforeLoss() && !d.olderCopy.has(d.received[len(d.received)-1].at) {
+	if len(d.received) == 0 || !d.sentBeforeLoss() && !d.olderCopy.has(d.last().at) {
 		return false
 	}
-	if !d.alert.closed() { // restored data may have the state that the alert is in again
-		return k.changes != ""
+	if !d.ended() { // restored data may have the state that the alert is in again
+		return k.some()
 	}
-	chat := k.changes != "" && !d.destination.moogsoft
-	return (k.startNow || chat) && d.beforeStart(now.TimeResolved) || now.TimeResolved.Sub(now.TimeAdded) < k.hold
+	wasResolved := slices.ContainsFunc(d.alert.upTo(d.last().modified), func(v version) bool { return v.ResolutionState == resolved })
+	if k.some() && wasResolved && !d.alert.closed() { // likewise; only a close has a TimeResolved that shows it to be another one
+		return true
+	}
+	end := d.alert.since(d.destination.ends)
+	noEarlier := k.startNow || k.some() && !d.destination.moogsoft && d.destination.dialect != serviceNow
+	chat := d.destination.news && d.destination.dialect != pagerDuty
+	return noEarlier && d.beforeStart(end.at) || chat && d.beforeStart(d.alert.raised()) || k.hold > 0 && end.LastModified.Sub(end.TimeAdded) < k.hold
 }
 
 // paced reports whether the status shows that the destination's changes wait for its own limit.
@@ -117,14 +148,46 @@ func (d difference) paced(status v1.Status) bool {
 		slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == d.destination.pipeline() && p.Phase == "rate-limited" })
 }
 
-// checkHolds looks for alerts that were opened at a receiver before their hold had ended.
+// checkHolds looks for alerts that were opened at a receiver before their hold had ended. A step of SCOM's clock may cut a hold short.
 func (s *site) checkHolds() {
+	const rounding = 4 * time.Millisecond // of SCOM's times
 	for _, d := range s.versions[0].destinations {
 		for _, a := range s.alerts {
 			_, received := d.state(d.key(a))
-			early := func(e event) bool { return !e.closes && e.at.Before(a.now().TimeAdded.Add(d.hold)) }
+			dated := a.raised().Add(-moment) // when the connector has read SCOM's clock; a slow answer has an old date
+			if s.excused.has(a.raised()) {
+				dated = a.raised().Add(-overdue)
+			}
+			early := func(e event) bool {
+				return !e.closes && e.at.Sub(a.raised()) < d.hold-rounding && !s.steppedIn(span{dated, e.at})
+			}
 			if d.hold > 0 && !a.ordered[d.receiver] && slices.ContainsFunc(received, early) {
 				s.fail(a.name, "%s was opened at %s during its hold", a.name, d.host)
+			}
+		}
+	}
+}
+
+// checkOldAlerts looks for alerts from before the history that people were told of although they were no news.
+func (s *site) checkOldAlerts() {
+	if !s.rewound.IsZero() || slices.ContainsFunc(s.steps, func(st step) bool { return st.behind > 0 }) { // an old alert may look like a new one
+		return
+	}
+	for _, d := range s.versions[0].destinations {
+		for _, a := range s.alerts {
+			_, received := d.state(d.key(a))
+			if !d.news || !d.startNow || !a.raised().Before(s.began) || a.ordered[d.receiver] || len(received) == 0 {
+				continue
+			}
+			first := slices.IndexFunc(received, func(e event) bool { return !e.closes })
+			news := func(e event) bool {
+				return slices.ContainsFunc(a.upTo(e.modified)[1:], func(v version) bool { return !v.silent && v.unattended() })
+			}
+			switch {
+			case first != 0 && d.dialect != pagerDuty && !news(received[0]): // or its announcement was tried
+				s.fail(a.name, "%s was told of the close of %s, which it had not announced", d.host, a.name)
+			case first >= 0 && !news(received[first]):
+				s.fail(a.name, "%s announced %s, which is older than its first start and no news", d.host, a.name)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
-// reconcileEvery is ReconcileMinutes: the least there is, since simulated time is what a seed costs.
+// reconcileEvery is ReconcileMinutes, unless a config has another: the least there is, since simulated time is what a seed costs.
 const reconcileEvery = time.Minute
 
 // pollEvery is MinPollCycleTime.
@@ -24,9 +24,21 @@ type config struct {
 	repeats      bool // SendRepeatCounts
 	ownChanges   bool // SendOwnChanges
 	smallBatches bool // MaxBatchEvents is 10, so that a storm of 100 is more than a pipeline holds
+	reconcile    reconciling
 
 	foreignPriority int // of a console of another management group; 0: none is listed
 }
+
+// reconciling is a value of ReconcileMinutes. Frequent reconciles hide what only they deliver.
+type reconciling int
+
+const (
+	everyMinute reconciling = iota
+	byDefault
+	never
+)
+
+func (r reconciling) minutes() float64 { return [...]float64{reconcileEvery.Minutes(), 30, 0}[r] }
 
 type destination struct {
 	*receiver
@@ -68,9 +80,13 @@ func inEMEA(a scomtest.Alert) bool {
 }
 
 func (s *site) drawSettings() config {
-	c := config{repeats: !s.oneIn(5), ownChanges: s.oneIn(8), smallBatches: s.oneIn(3)}
-	for i := range pick(s, 1, 2, 2, 3, 4, 5) {
+	c := config{repeats: !s.oneIn(5), ownChanges: s.oneIn(8), smallBatches: s.oneIn(3), reconcile: pick(s, everyMinute, everyMinute, byDefault, never)}
+	count := pick(s, 1, 2, 2, 3, 4, 5)
+	for i := range count {
 		kind := pick(s, lam, lam, apex, pager, pager, tickets, tickets, table, alertmanager, pagerDuty, pagerDuty, serviceNow, slack, teams)
+		if count == 1 && s.oneIn(2) { // the commonest site
+			kind = lam
+		}
 		name := fmt.Sprintf("%s%d", kind.name, i+1)
 		c.destinations = append(c.destinations, destination{
 			receiver: s.newReceiver(name, kind), name: name, filter: pick(s, filters...), emeaOnly: s.oneIn(6), mappedKey: s.oneIn(3), ownChanges: s.oneIn(8),
@@ -78,7 +94,7 @@ func (s *site) drawSettings() config {
 	}
 	s.drawGroups(c.destinations)
 	s.drawSending(c.destinations)
-	useDefaults(c.destinations)
+	s.useDefaults(c.destinations)
 	s.drawTokens(c.destinations)
 	return c
 }
@@ -90,8 +106,8 @@ func (c config) active() []destination {
 
 func (d destination) pipeline() string { return "alerts/" + d.name }
 
-func (d destination) selects(a scomtest.Alert) bool {
-	return d.filter.passes(a) && (!d.emeaOnly || inEMEA(a)) && d.inGroups(a)
+func (d destination) selects(v version) bool {
+	return d.filter.passes(v.Alert) && (!d.emeaOnly || inEMEA(v.Alert)) && d.inGroups(v)
 }
 
 // key is what the receiver knows the alert by.
@@ -125,7 +141,7 @@ func (c config) text() []byte {
 	file := object{
 		"ScomServers":  c.scomServers(),
 		"Destinations": entries, "SendRepeatCounts": c.repeats, "SendOwnChanges": c.ownChanges,
-		"ReconcileMinutes": reconcileEvery.Minutes(), "MinPollCycleTime": pollEvery.Seconds(), "UpperTimeoutBound": 20, "OutageAlertAfter": 60,
+		"ReconcileMinutes": c.reconcile.minutes(), "MinPollCycleTime": pollEvery.Seconds(), "UpperTimeoutBound": 20, "OutageAlertAfter": 60,
 		"ConnectorDescription": c.label(),
 	}
 	if c.smallBatches {
@@ -178,7 +194,8 @@ func (c config) label() string {
 }
 
 func (c config) String() string {
-	text := fmt.Sprintf("SendRepeatCounts %t, SendOwnChanges %t, small batches %t", c.repeats, c.ownChanges, c.smallBatches)
+	text := fmt.Sprintf("SendRepeatCounts %t, SendOwnChanges %t, small batches %t, ReconcileMinutes %v",
+		c.repeats, c.ownChanges, c.smallBatches, c.reconcile.minutes())
 	if c.foreignPriority != 0 {
 		text += fmt.Sprint(", a foreign console with Priority ", c.foreignPriority)
 	}

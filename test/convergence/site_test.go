@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,16 +29,24 @@ type site struct {
 	log     logbuf.Buffer
 
 	pairTakeover string
-	scomAhead    atomic.Int64 // of the nodes' clocks, in nanoseconds; only stories set it
+	steps        []step // of SCOM's clock
+	lags         spans  // when the console showed the past
+	pages        pages
+
+	filteredOut bool // there are many old alerts that most filters exclude
 
 	alerts   []*alert
 	requests []request
 	versions []config // all settings that were offered to the cluster, oldest first
+	began    time.Time
 	applied  time.Time
+	rewound  time.Time // when a rewind was last ordered
 	dataLost time.Time // when the cluster last continued without its newest data
 
 	// olderCopy is when a pair ran without the list of alerts that its other node had sent. The reconcile after the merge finds their closes.
-	olderCopy spans
+	olderCopy  spans
+	nodeFaults spans
+	split      spans // when both nodes of a pair may have led
 
 	probes  []probe
 	excused spans // when SCOM or the nodes may have delayed any destination
@@ -49,6 +56,7 @@ type site struct {
 	processes  sync.WaitGroup // nodes, also crashed ones that have not returned yet
 	nodeFault  bool           // one is under way
 	leaderless int            // looks in a row
+	okSince    time.Time      // the first of the last looks that all found the status OK; zero: the last one did not
 }
 
 type appointment struct {
@@ -57,11 +65,9 @@ type appointment struct {
 }
 
 func newSite(t *testing.T, seed uint64) *site {
-	s := &site{t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 0)), net: pipenet.New()}
-	s.scom = scomtest.New(scomtest.Options{
-		Seed: seed, Groups: members, Now: func() time.Time { return time.Now().Add(time.Duration(s.scomAhead.Load())) },
-	})
-	s.console = s.scom.Console(scomtest.ConsoleOptions{})
+	s := &site{t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 0)), net: pipenet.New(), began: time.Now()}
+	s.scom = scomtest.New(scomtest.Options{Seed: seed, Groups: members, KeepPast: true})
+	s.console = s.scom.Console(scomtest.ConsoleOptions{OnPoll: s.pages.notePoll})
 	s.console.Serve(s.listen("scom:80"))
 	return s
 }
@@ -75,6 +81,7 @@ func (s *site) install(nodes int, c config) {
 
 func (s *site) close() {
 	for _, a := range s.nodes { // a failure may have ended the history
+		s.net.Heal(a.host, "scom")
 		for _, b := range s.nodes {
 			s.net.Heal(a.host, b.host)
 			s.net.Unblock(a.host, b.host)
@@ -151,6 +158,7 @@ type journal struct {
 }
 
 type line struct {
+	at    time.Time
 	alert string // its name; empty for lines about the whole site
 	text  string
 }
@@ -158,9 +166,13 @@ type line struct {
 func (s *site) note(alert, format string, args ...any) { s.journal.note(alert, format, args...) }
 
 func (j *journal) note(alert, format string, args ...any) {
+	j.noteAt(time.Now(), alert, format, args...)
+}
+
+func (j *journal) noteAt(at time.Time, alert, format string, args ...any) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.lines = append(j.lines, line{alert, clock(time.Now()) + " " + fmt.Sprintf(format, args...)})
+	j.lines = append(j.lines, line{at, alert, clock(at) + " " + fmt.Sprintf(format, args...)})
 }
 
 // of is the history of one alert, marked with *, among the events of the site.
@@ -168,6 +180,7 @@ func (j *journal) of(alert string) string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	var b strings.Builder
+	slices.SortStableFunc(j.lines, func(a, b line) int { return a.at.Compare(b.at) })
 	for _, l := range j.lines {
 		switch l.alert {
 		case "":

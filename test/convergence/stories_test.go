@@ -122,7 +122,7 @@ func TestAfterALossOfDataClosesPassTheFilter(t *testing.T) {
 		for _, behind := range []time.Duration{0, time.Hour} {
 			t.Run(fmt.Sprintf("%s, the node's clock %v behind", with, behind), func(t *testing.T) {
 				story(t, []*dialect{lam, tickets}, func(s *site, to []destination) {
-					s.scomAhead.Store(int64(behind))
+					s.stepClock(behind)
 					s.backUp(nil)
 					early, late, held := s.delivered(), s.delivered(), s.heldBack()
 					s.do((*site).fade, early, late)
@@ -233,13 +233,13 @@ func TestAVanishedAlertIsClosedUnderItsKey(t *testing.T) {
 }
 
 func TestWhoGetsTheEchoOfARequest(t *testing.T) {
-	const none, onlyClose, all = "open", "open close", "open open close"
+	const onlyClose, all = "open close", "open open close"
 	for _, c := range []struct {
 		kinds []*dialect
 		want  []string
 	}{
-		{[]*dialect{lam}, []string{none}},
-		{[]*dialect{apex}, []string{none}},
+		{[]*dialect{lam}, []string{onlyClose}},
+		{[]*dialect{apex}, []string{onlyClose}},
 		{[]*dialect{pager}, []string{all}},
 		{[]*dialect{lam, pager}, []string{onlyClose, all}},
 		{[]*dialect{lam, apex}, []string{all, all}},

@@ -28,11 +28,22 @@ func (s *site) checkTrace(n *node, a *alert) {
 		case line.Delivery == v1.DeliveryConfirmed && !a.hasVersion(received, line.Delivered),
 			line.LatestDelivery == v1.DeliveryConfirmed && !a.hasVersion(received, line.Latest):
 			s.fail(a.name, "trace on %s claims a delivery of %s that %s lacks: %+v", n.id, a.name, d.host, line)
+		case s.aheadUnseen(a):
 		case line.Delivery == v1.DeliveryNone && len(before) > 0,
 			line.LatestDelivery == v1.DeliveryNone && !a.groomed && !repeated && a.hasVersion(before, line.Latest):
 			s.fail(a.name, "trace on %s denies a delivery of %s to %s: %+v", n.id, a.name, d.host, line)
 		}
 	}
+}
+
+// aheadUnseen reports whether the alert has a time from a clock that was ahead, and no running node may have seen by how much. Then
+// nothing shows that it is older than a gap in the record.
+func (s *site) aheadUnseen(a *alert) bool {
+	return slices.ContainsFunc(a.versions, func(v version) bool {
+		return v.LastModified.After(v.at) && slices.ContainsFunc(s.steps, func(st step) bool {
+			return st.behind > 0 && st.at.After(v.at) && s.nodeFaults.overlap(span{st.at, time.Now()})
+		})
+	})
 }
 
 // hasVersion reports whether v is one of the events. The close of a groomed alert has no time of its own.

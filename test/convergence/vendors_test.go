@@ -1,10 +1,12 @@
 package convergence
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -19,8 +21,8 @@ import (
 
 var pagerDuty = &dialect{
 	name: "pagerduty", item: "incident", status: http.StatusAccepted, receipt: `{"status":"success"}`, unknownClose: ignoreClose,
-	entry:   map[string]string{"Type": "pagerduty", "RoutingKey": "plain:simulatedRoutingKey0123456789abc"},
-	vendor:  &sending{changes: "state", startNow: true, perMinute: 120},
+	entry:  map[string]string{"Type": "pagerduty", "RoutingKey": "plain:simulatedRoutingKey0123456789abc"},
+	vendor: &sending{changes: "state", startNow: true, perMinute: 120}, news: true, endsAtResolved: true,
 	mapping: map[string]string{"custom_info.modified": "lastModified"}, keyField: "signature", textField: "description",
 	decode: func(body []byte) ([]event, error) {
 		var e struct {
@@ -44,14 +46,21 @@ var pagerDuty = &dialect{
 
 var serviceNow = &dialect{
 	name: "servicenow", item: "alert", status: http.StatusOK, receipt: `{"result":{}}`, unknownClose: ignoreClose,
-	entry: map[string]string{"Type": "servicenow", "ApiKey": "plain:now-key"}, vendor: &sending{}, keyField: "signature", textField: "description",
+	entry: map[string]string{"Type": "servicenow", "ApiKey": "plain:now-key"}, keyField: "signature", textField: "description",
+	vendor: &sending{changes: "open-close"}, endsAtResolved: true,
 	decode: func(body []byte) (events []event, err error) {
 		var request struct{ Records []map[string]string }
 		err = json.Unmarshal(body, &request)
 		for _, r := range request.Records {
-			var info struct{ LastModified time.Time }
+			var info struct {
+				LastModified    time.Time
+				ResolutionState string
+			}
 			err = errors.Join(err, json.Unmarshal([]byte(r["additional_info"]), &info))
-			events = append(events, event{key: r["message_key"], closes: r["severity"] == "0", modified: info.LastModified, text: r["description"]})
+			events = append(events, event{
+				key: r["message_key"], closes: r["severity"] == "0", modified: info.LastModified, text: r["description"],
+				resolved: info.ResolutionState == strconv.Itoa(resolved),
+			})
 		}
 		return events, err
 	},
@@ -78,8 +87,8 @@ var chatTitle = regexp.MustCompile(`^(\w+): (?:([-0-9a-f]{36}) (\d+)|scomconnect
 func chatDialect(name string, status int, receipt string, perMinute int, text func(body []byte) (string, error)) *dialect {
 	return &dialect{
 		name: name, item: "topic", status: status, receipt: receipt,
-		entry:   map[string]string{"Type": name, "UrlSecret": "plain:simulated-secret"},
-		vendor:  &sending{changes: "open-close", startNow: true, perMinute: perMinute},
+		entry:  map[string]string{"Type": name, "UrlSecret": "plain:simulated-secret"},
+		vendor: &sending{changes: "open-close", startNow: true, perMinute: perMinute}, news: true,
 		mapping: map[string]string{"type": "id + ' ' + string(lastModified.UnixMicro())"}, textField: "description",
 		decode: func(body []byte) (events []event, err error) {
 			message, err := text(body)
@@ -93,7 +102,9 @@ func chatDialect(name string, status int, receipt string, perMinute int, text fu
 					events = append(events, event{key: "scomconnector", closes: m[1] == "Closed"})
 				default:
 					micros, _ := strconv.ParseInt(m[3], 10, 64) // the pattern has only digits
-					events = append(events, event{key: "CONTOSO-MG::" + m[2], closes: m[1] == "Closed", modified: time.UnixMicro(micros)})
+					events = append(events, event{
+						key: "CONTOSO-MG::" + m[2], closes: m[1] == "Closed", escalated: m[1] == "Escalated", modified: time.UnixMicro(micros),
+					})
 				}
 			}
 			return events, err
@@ -101,27 +112,44 @@ func chatDialect(name string, status int, receipt string, perMinute int, text fu
 	}
 }
 
-// useDefaults gives the destinations of a vendor's type its defaults, and keeps their hold.
-func useDefaults(all []destination) {
+// useDefaults gives the destinations of a vendor's type its defaults, and keeps their hold and Changes.
+func (s *site) useDefaults(all []destination) {
 	for i := range all {
 		if d := &all[i]; d.vendor != nil {
-			hold := d.hold
+			drawn := d.sending
 			d.sending, d.mappedKey = *d.vendor, d.mappedKey && d.keyField != ""
-			d.hold = hold
+			d.hold, d.changes = drawn.hold, cmp.Or(drawn.changes, d.changes)
+			if d.dialect == serviceNow && s.oneIn(3) {
+				d.changes = "all"
+			}
 		}
 	}
 }
 
-// pagerAgrees reports whether a difference is none by PagerDuty's rules: Resolved ends an incident, and going back to New changes none.
-func (d difference) pagerAgrees(open bool) bool {
-	switch state := d.alert.now().ResolutionState; {
-	case d.destination.dialect != pagerDuty, state == scomtest.Closed:
+// ends reports whether the receiver should have the alert closed in this version.
+func (k *dialect) ends(v version) bool {
+	return v.ResolutionState == scomtest.Closed || k.endsAtResolved && v.ResolutionState == resolved
+}
+
+// pagerAgrees reports whether an open incident is right by PagerDuty's rules: going back to New changes none.
+func (d difference) pagerAgrees() bool {
+	return d.destination.dialect == pagerDuty && d.alert.now().ResolutionState == 0
+}
+
+// missesRise reports whether an open alert is more severe than all that a vendor's receiver was told since it opened there.
+func (d difference) missesRise() bool {
+	if d.destination.vendor == nil || d.alert.now().ResolutionState == resolved {
 		return false
-	case state == resolved:
-		return !open
-	default:
-		return state == 0 && open
 	}
+	for _, e := range slices.Backward(d.received) {
+		switch i := d.alert.index(e.modified); {
+		case e.closes:
+			return true
+		case d.mayBeForgotten(e), !e.needsOpen && i >= 0 && d.alert.versions[i].Severity >= d.alert.now().Severity:
+			return false
+		}
+	}
+	return true
 }
 
 func TestARewindHidesNoReopeningThatIsStillUndelivered(t *testing.T) {

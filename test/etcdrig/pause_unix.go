@@ -4,8 +4,16 @@ package etcdrig
 
 import "syscall"
 
-// Pause and Go suspend and resume the process.
-func (m *Member) Pause() { m.signal(syscall.SIGSTOP) }
+// Pause suspends the process, which must be running. It waits until all threads have stopped: on a busy machine, they answer requests
+// for some milliseconds after the signal was sent.
+func (m *Member) Pause() {
+	m.etcd.t.Helper()
+	m.signal(syscall.SIGSTOP)
+	var status syscall.WaitStatus
+	if _, err := syscall.Wait4(m.cmd.Process.Pid, &status, syscall.WUNTRACED, nil); err != nil || !status.Stopped() {
+		m.etcd.t.Fatalf("%s was not suspended: status %#x, error %v", m.name, status, err)
+	}
+}
 
 // Go ends Pause.
 func (m *Member) Go() { m.signal(syscall.SIGCONT) }

@@ -60,8 +60,8 @@ func TestWhatEachReleaseKnowsIsOnFile(t *testing.T) {
 			t.Errorf("%s is not what %s says (%v):\n%s", file, r.Name, err, got)
 		}
 	}
-	if all := compat.Releases(); all[0].Name != rig.FirstRelease || all[len(all)-1].Name != rig.LastRelease {
-		t.Errorf("cmd/compat knows the releases %s to %s, the tests %s to %s", all[0].Name, all[len(all)-1].Name, rig.FirstRelease, rig.LastRelease)
+	if !slices.EqualFunc(compat.Releases(), allReleases, func(r compat.Release, commit string) bool { return r.Name == commit }) {
+		t.Errorf("cmd/compat knows other releases than the tests, which know %v", allReleases)
 	}
 }
 
@@ -87,13 +87,13 @@ func TestNoKeyAcceptsMoreThanInAReleaseUnnoticed(t *testing.T) {
 var knownChanges = map[string][][2]string{rig.FirstRelease: {
 	{"Filter", "text of at most 4096 bytes"},                // a lower limit
 	{"MoogServers", "a list of 1 to 32 objects: [ {...} ]"}, // may be missing only with Destinations, which is unknown
-}, rig.LastRelease: {
+}, rig.SecondRelease: {
 	{"Destinations[].Type", "lam, webhook, apex-aiops, azure-logs, pagerduty, servicenow, slack, teams, alertmanager"}, // has a rule
 }}
 
 // The verdict about settings is that of each release's own program.
 func TestSettingsAreRefusedAsEachReleaseRefusesThem(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, older string) {
+	forReleases(t, allReleases, func(t *testing.T, older string) {
 		release, _ := compat.Find(commitOf(older))
 		for _, c := range []struct{ shared, node string }{
 			{},

@@ -146,11 +146,12 @@ func etcdPairReportsARestore(t *testing.T, v etcdrig.Version) {
 // that wait for SCOM during a change are carried out after it.
 func TestAnEtcdPairIsUpgradedNodeByNode(t *testing.T) {
 	etcdrig.Need(t)
-	forEachRelease(t, upgradeEtcdPair)
+	// TestTheCuresOpenTheWayBackToEachRelease upgrades the second release.
+	forReleases(t, []string{rig.FirstRelease, rig.LastRelease}, upgradeEtcdPair)
 }
 
 func upgradeEtcdPair(t *testing.T, old string) {
-	o := rig.EtcdPair(etcdrig.Installed.Start(t, 1), 3) // the last release keeps no term on 3.7
+	o := rig.EtcdPair(etcdrig.Installed.Start(t, 1), 3)
 	o.More += `"SendOwnChanges": true,`
 	p := rig.NewPlant(t, o)
 	for _, pr := range p.Procs {

@@ -31,8 +31,8 @@ func TestTheCuresOpenTheWayBackToEachRelease(t *testing.T) {
 	}{
 		{rig.FirstRelease, "witness", []compat.Cause{compat.CauseLog, compat.CauseNodeFile, compat.CauseSettings, compat.CauseState}},
 		{rig.FirstRelease, "etcd", []compat.Cause{compat.CauseNodeFile, compat.CauseSettings, compat.CauseState}},
-		{rig.LastRelease, "pair", []compat.Cause{compat.CauseLog, compat.CauseSettings}},
-		{rig.LastRelease, "etcd", []compat.Cause{compat.CauseSettings}},
+		{rig.SecondRelease, "pair", []compat.Cause{compat.CauseLog, compat.CauseSettings}},
+		{rig.SecondRelease, "etcd", []compat.Cause{compat.CauseSettings}},
 	} {
 		t.Run(c.release+"/"+c.shape, func(t *testing.T) {
 			rig.Long(t)
@@ -144,7 +144,7 @@ func mustRun(p *rig.Plant, args ...string) string {
 
 // The refusal is not just caution: the release ends on such a log. After compact it starts on the same folder.
 func TestAReleaseStopsAtTheLogThatUpgradeCheckRefuses(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, older string) {
+	forReleases(t, earlyReleases, func(t *testing.T, older string) {
 		p := rig.NewPlant(t, rig.PlantOptions{More: rig.Haste})
 		node := p.Works()
 		rig.Await(t, "the cursor is put back", time.Minute, func() bool {
@@ -169,7 +169,7 @@ func TestAReleaseStopsAtTheLogThatUpgradeCheckRefuses(t *testing.T) {
 	})
 }
 
-// The last release keeps no term on the newest etcd.
+// The second release keeps no term on the newest etcd. The last one does.
 func TestTheEtcdsVersionCanPreventGoingBack(t *testing.T) {
 	onEachEtcd(t, func(t *testing.T, v etcdrig.Version) {
 		p := rig.NewPlant(t, rig.EtcdPair(v.Start(t, 1), 5))
@@ -178,8 +178,11 @@ func TestTheEtcdsVersionCanPreventGoingBack(t *testing.T) {
 			s, err := leader.Status()
 			return err == nil && s.Etcd.Endpoints[0].Version != ""
 		})
-		if _, found := obstacles(p, leader, rig.LastRelease); found[compat.CauseEtcd] != strings.HasSuffix(t.Name(), "newest") {
+		if _, found := obstacles(p, leader, rig.SecondRelease); found[compat.CauseEtcd] != strings.HasSuffix(t.Name(), "newest") {
 			t.Errorf("the obstacles are %v", found)
+		}
+		if _, found := obstacles(p, leader, rig.LastRelease); found[compat.CauseEtcd] {
+			t.Errorf("the obstacles for %s are %v", rig.LastRelease, found)
 		}
 	})
 }
@@ -199,7 +202,7 @@ func TestAnUnchangedValueIsOnlyWarnedOf(t *testing.T) {
 			o.More += filter
 			p := rig.NewPlant(t, o)
 			node := p.Procs[0]
-			p.Procs[1].Runs = rig.ReleasedProgram(t, rig.LastRelease)
+			p.Procs[1].Runs = rig.ReleasedProgram(t, rig.SecondRelease)
 			check := []string{"check", "--node", filepath.Join(node.Dir, "node.json")}
 			refused := func(args ...string) {
 				t.Helper()

@@ -257,7 +257,7 @@ func TestAnEditIsKeptUntilItIsApplied(t *testing.T) {
 	}
 }
 
-// An earlier release writes no copy of the settings, and leaves one stale.
+// The second release writes no copy of the settings, and leaves one stale.
 func TestTheSettingsInUseAreKnownAfterGoingBack(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"raft", "etcd"} {
@@ -285,7 +285,7 @@ func TestTheSettingsInUseAreKnownAfterGoingBack(t *testing.T) {
 			d.awaitVersion(1)
 			inUse(1, "class-one")
 			d.Kill()
-			d.Runs = rig.ReleasedProgram(t, rig.LastRelease)
+			d.Runs = rig.ReleasedProgram(t, rig.SecondRelease)
 			d.Start()
 			d.awaitVersion(1)
 			p.Put(p.Path("new.json"), strings.Replace(string(p.Read(d.file)), "class-one", "class-two", 1))

@@ -26,9 +26,9 @@ func setPassword(t *testing.T, through *rig.Process, password string) (string, e
 	return string(out), err
 }
 
-// A standby of a release tells no public key. The leader is repaired all the same, and the standby can take over once it has the leader's key.
+// A standby of an early release tells no public key. The leader is repaired all the same, and the standby can take over once it has the leader's key.
 func TestASecretIsSetBesideAnOlderNode(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, older string) {
+	forReleases(t, earlyReleases, func(t *testing.T, older string) {
 		p := rig.NewPlant(t, rig.PlantOptions{Nodes: 2, More: rig.Haste + `"Failback": "manual",`})
 		old := p.Procs[1]
 		old.Runs = older

@@ -107,9 +107,9 @@ func changePasswordNodeByNode(t *testing.T, o rig.PlantOptions) {
 	}
 }
 
-// A release cannot compare passwords. Whichever side runs it, nothing is known and nothing is refused.
+// An early release cannot compare passwords. Whichever side runs it, nothing is known and nothing is refused.
 func TestThePasswordOfAnOlderNodeIsUnknown(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, older string) {
+	forReleases(t, earlyReleases, func(t *testing.T, older string) {
 		p := rig.NewPlant(t, rig.PlantOptions{Nodes: 2, More: rig.Haste + `"Failback": "manual",`})
 		ownPasswords(p)
 		old := p.Procs[1]

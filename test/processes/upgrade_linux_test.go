@@ -33,10 +33,16 @@ func commitOf(program string) string {
 	return strings.TrimPrefix(filepath.Base(program), "scomconnector-")
 }
 
-// forEachRelease runs a long test with the program of each release.
-func forEachRelease(t *testing.T, test func(t *testing.T, older string)) {
+var (
+	allReleases = []string{rig.FirstRelease, rig.SecondRelease, rig.LastRelease}
+	// earlyReleases know no rewind, tell no public key and cannot compare passwords.
+	earlyReleases = []string{rig.FirstRelease, rig.SecondRelease}
+)
+
+// forReleases runs a long test with the program of each of these releases.
+func forReleases(t *testing.T, commits []string, test func(t *testing.T, older string)) {
 	t.Parallel()
-	for _, commit := range []string{rig.FirstRelease, rig.LastRelease} {
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			rig.Long(t)
 			test(t, rig.ReleasedProgram(t, commit))
@@ -47,11 +53,21 @@ func forEachRelease(t *testing.T, test func(t *testing.T, older string)) {
 // A running cluster of a release is upgraded under flow, node by node in the order that upgrade-check says: nothing is lost, nothing
 // comes twice, Moogsoft does not notice, and closes that waited for SCOM all the while are carried out. Then it goes back in the same way:
 // the old program reads what the new one has written.
-func TestARollingUpgradeOfEachReleaseIsNotNoticed(t *testing.T) { forEachRelease(t, rollingUpgrade) }
+func TestARollingUpgradeOfEachReleaseIsNotNoticed(t *testing.T) {
+	forReleases(t, allReleases, rollingUpgrade)
+}
+
+// rolledShapes are the numbers of nodes by the name of their shape. Each case takes long, so the later releases have one of the two.
+// TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover upgrades the last release with a witness.
+var rolledShapes = map[string]map[string]int{
+	rig.FirstRelease:  {"pair": 2, "pair with a witness": 3},
+	rig.SecondRelease: {"pair with a witness": 3},
+	rig.LastRelease:   {"pair": 2},
+}
 
 func rollingUpgrade(t *testing.T, older string) {
 	newer := built(t, "v2.0.0")
-	for shape, nodes := range map[string]int{"pair": 2, "pair with a witness": 3} {
+	for shape, nodes := range rolledShapes[commitOf(older)] {
 		t.Run(shape, func(t *testing.T) {
 			p := rig.NewPlant(t, rig.PlantOptions{Nodes: nodes, Node: `"Timing": "relaxed",`, More: rig.Haste + `"SendOwnChanges": true,`})
 			for _, pr := range p.Procs {
@@ -74,7 +90,7 @@ func rollingUpgrade(t *testing.T, older string) {
 
 // A single node has nobody to hand over to: alerts wait in SCOM while it is replaced. Its folder is taken over whole, after a kill too, and
 // read by the old program again.
-func TestTheFolderOfEachReleaseIsTakenOver(t *testing.T) { forEachRelease(t, takeOverFolder) }
+func TestTheFolderOfEachReleaseIsTakenOver(t *testing.T) { forReleases(t, allReleases, takeOverFolder) }
 
 func takeOverFolder(t *testing.T, older string) {
 	p := rig.NewPlant(t, rig.PlantOptions{More: rig.Haste + `"SendOwnChanges": true,`})

@@ -20,7 +20,7 @@ type ManualPage struct {
 var Fenced = regexp.MustCompile("(?ms)^ *```[a-z]*\n(.*?)^ *```$")
 
 // ReadManualPage reads a page by its path from the repository's root.
-func ReadManualPage(t *testing.T, name string) ManualPage {
+func ReadManualPage(t testing.TB, name string) ManualPage {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("../..", filepath.FromSlash(name)))
 	if err != nil {
@@ -37,7 +37,7 @@ func ReadManualPage(t *testing.T, name string) ManualPage {
 }
 
 // DestinationEntry is the first entry of this Type in docs/destinations.md, as printed.
-func DestinationEntry(t *testing.T, typeName string) string {
+func DestinationEntry(t testing.TB, typeName string) string {
 	t.Helper()
 	for _, block := range ReadManualPage(t, "docs/destinations.md").Blocks {
 		if strings.HasPrefix(block, "{") && strings.Contains(block, `"Type": "`+typeName+`"`) {

@@ -56,14 +56,19 @@ func RunProgram(t testing.TB, env []string, args ...string) (code int, out strin
 // SampleSettings is a settings file of Moogsoft's connector.
 const SampleSettings = "../../cmd/settings/testdata/original.json"
 
-// The commits of the releases. Upgrades are tested from both, and speed is compared with the last.
+// The commits of the releases. Upgrades are tested from each, and speed is compared with the last.
 const (
-	FirstRelease = "7742a0b"
-	LastRelease  = "8674215"
+	FirstRelease  = "7742a0b"
+	SecondRelease = "8674215"
+	LastRelease   = "854f264"
 )
 
 // releaseVersions are what the Makefile of each release calls it.
-var releaseVersions = map[string]string{FirstRelease: FirstRelease, LastRelease: "0.0.0~git20261225064113.86742157d03a"}
+var releaseVersions = map[string]string{
+	FirstRelease:  FirstRelease,
+	SecondRelease: "0.0.0~git20261225064113.86742157d03a",
+	LastRelease:   "0.0.0~git20261226184808.854f2645d6e0",
+}
 
 // ProgramOf builds the program of a commit from git's history.
 func ProgramOf(t testing.TB, commit string) string {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -187,18 +188,25 @@ func TestNewLabelsAndRemovedAlertsLeaveNothingFiring(t *testing.T) {
 	})
 }
 
-func TestAResolvedAlertIsNotRepeatedIfSeverityMapClearsIt(t *testing.T) {
-	withAlertmanager(t, site{settings: quick + `"SeverityMap": {"Resolved": 0},`}, func(w *world, am *alertmanager) {
-		id := w.warning("a")
-		am.shows(5*time.Second, "a warning")
-		w.group.SetState(id, 254, "bob")
-		am.shows(5 * time.Second)
-		am.Restart()
-		w.pass(3 * time.Minute)
-		if am.shows(0); am.Phantoms() > 0 {
-			t.Error("its end was repeated")
-		}
-	})
+// Alertmanager notifies of an end only at its group's next interval, and a restart before that loses it.
+func TestAnEndIsRepeatedForFiveMinutes(t *testing.T) {
+	for _, state := range []int{254, scomtest.Closed} {
+		t.Run(strconv.Itoa(state), func(t *testing.T) {
+			withAlertmanager(t, site{settings: quick + `"SeverityMap": {"Resolved": 0},`}, func(w *world, am *alertmanager) {
+				id := w.warning("a")
+				am.shows(5*time.Second, "a warning")
+				w.group.Update(id, "bob", func(a *scomtest.Alert) { a.ResolutionState, a.Severity = state, scomtest.Error })
+				am.shows(5 * time.Second)
+				for _, want := range []int{1, 1, 0} {
+					am.Restart()
+					w.pass(170 * time.Second)
+					if am.shows(0); am.Ended() != want || am.Phantoms() > 0 {
+						t.Errorf("it has %d ended alerts, want %d; %d had never fired", am.Ended(), want, am.Phantoms())
+					}
+				}
+			})
+		})
+	}
 }
 
 func TestThePageIsAmberBeyondTheLimitOfRepeatedAlerts(t *testing.T) {

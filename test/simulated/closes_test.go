@@ -180,8 +180,8 @@ func TestCloseThroughAnyNode(t *testing.T) {
 		w.await("a node leads", 20*time.Second, func() bool { return w.leader() != "" })
 		w.pass(12 * time.Minute)
 		for _, id := range ids {
-			if n := w.sentAs(id, scomtest.Closed); n != 0 {
-				t.Errorf("Moogsoft was sent %d times that %s is closed, which it has asked for itself", n, id)
+			if n := w.sentAs(id, scomtest.Closed); n != 1 {
+				t.Errorf("Moogsoft was sent %d times that %s is closed, want once", n, id)
 			}
 		}
 		if d := w.duplicates(); d > 0 {
@@ -225,7 +225,8 @@ func (w *world) mustHold(id string, p posted) {
 // What a person does right after our close, or right before it, is sent to Moogsoft, also where SCOM shows both as one row.
 func TestChangeByAPersonAfterOurCloseIsSent(t *testing.T) {
 	const person = `CONTOSO\a.jensen`
-	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+	// Only then is the echo of a close withheld.
+	inWorld(t, site{nodes: 3, settings: quick + `"SeverityMap": {"Closed": 1},`}, func(w *world) {
 		w.formed()
 		ids := w.raise(5)
 		w.awaitDelivered(15 * time.Second)

@@ -2,6 +2,7 @@ package simulated
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -76,6 +77,7 @@ func TestADestinationAwayForADayHoldsUpNoOther(t *testing.T) {
 		if n := w.duplicates() + l.Counts().Duplicates; n != 0 {
 			t.Errorf("%d events arrived twice, want none", n)
 		}
+		w.await("the LAM has the clear of the outage", time.Minute, func() bool { return slices.Contains(w.own("destination-outage-hook"), 0) })
 		before := w.lams[0].Counts().Events
 		if _, err := w.operator("primary").Rewind(context.Background(), v1.RewindOrder{Pipeline: "alerts/hook", To: time.Now().Add(-90 * time.Minute)}); err != nil {
 			t.Fatal(err)

@@ -148,15 +148,6 @@ var sources = map[string]source{
 		func(w *world) {
 			w.change("secondary", `"Filter": "category == 'no such category'", `, "")
 		}},
-	"a console whose clock is behind": {func(w *world) {
-		for _, c := range w.consoles {
-			c.Set(scomtest.Faults{ClockOffset: -10 * time.Minute})
-		}
-	}, "OK", []string{"clock is behind the cursor"}, func(w *world) {
-		for _, c := range w.consoles {
-			c.Heal()
-		}
-	}},
 }
 
 // spared is the level if, after everything is fixed, a spare has failed when it was last tried, and nothing but an event can show that

@@ -59,7 +59,7 @@ func (v *vendorSite) live(want string) {
 
 const (
 	everyVersion   = "0, 0, 0, 249, 254, 255, 255, 0, 255"
-	serviceNowLife = "open, open, open, open, open, closed, closed, open, closed"
+	serviceNowLife = "open, open, open, open, closed, closed, closed, open, closed"
 	chatLife       = "New, New, New, New, New, New Closed, New Closed, New Closed New, New Closed New Closed"
 )
 
@@ -83,7 +83,7 @@ func TestEachPrintedEntryCarriesAnAlertThroughItsLife(t *testing.T) {
 	}
 }
 
-func TestTheWebhookRecipesOfTheLastReleaseWorkAsBefore(t *testing.T) {
+func TestTheWebhookRecipesOfTheSecondReleaseWorkAsBefore(t *testing.T) {
 	t.Parallel()
 	var messages []string
 	for said, n := strings.Fields("New New New New New Closed Closed New Closed"), 1; n <= len(said); n++ {
@@ -91,7 +91,8 @@ func TestTheWebhookRecipesOfTheLastReleaseWorkAsBefore(t *testing.T) {
 	}
 	lives := map[string]string{
 		"pagerduty":  "triggered, triggered, triggered, triggered, triggered, resolved, resolved, resolved triggered, resolved resolved",
-		"servicenow": serviceNowLife, "slack": strings.Join(messages, ", "), "teams": strings.Join(messages, ", "),
+		"servicenow": "open, open, open, open, open, closed, closed, open, closed", // as a webhook, it does not end at Resolved
+		"slack":      strings.Join(messages, ", "), "teams": strings.Join(messages, ", "),
 	}
 	for _, r := range releasedRecipes(t) {
 		t.Run(r.text("Name"), func(t *testing.T) {

@@ -64,7 +64,7 @@ func TestAnAlertThatWasHeldBackIsSentByOrder(t *testing.T) {
 		_, err = w.operator("secondary").Send(ctx, v1.SendOrder{Alert: "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"})
 		w.refusedWith(err, 404, "SCOM shows no alert with this id")
 		_, err = w.operator("secondary").Send(ctx, v1.SendOrder{Alert: id, Destination: "pager"})
-		w.refusedWith(err, 422, `there is no destination "pager", but default`)
+		w.refusedWith(err, 422, `there is no destination "pager"; the settings have default`)
 	})
 }
 

@@ -105,7 +105,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				return "sql07", w.group.Raise(a)
 			}, "Filtered out",
 			"It was not sent to Moogsoft. It did not match the Filter: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: stop " +
-				"maintenance mode in SCOM; the alert is then sent within 30 min. To send it now: `scomconnector send ID`",
+				"maintenance mode in SCOM; the alert is then sent within two minutes. To send it now: `scomconnector send ID`",
 		},
 		"2 the account sees no such alert": {
 			"", func(w *world) (string, string) {
@@ -117,9 +117,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 		},
 		"3 SCOM showed it late": {
 			`"OverlapSeconds": 3600,`, func(w *world) (string, string) {
-				return "sql07", w.group.RaiseLate(disk("sql07.contoso.com"), 15*time.Minute)
+				return "sql07", w.group.RaiseLate(disk("sql07.contoso.com"), 15*time.Minute+30*time.Second) // far from where the text rounds
 			}, "Delivered late",
-			"Moogsoft accepted it at TT, 15 min after it was raised. It first appeared in a poll at TT, at least 14 min after its time in SCOM. " +
+			"Moogsoft accepted it at TT, 15 min after it was raised. It first appeared in a poll at TT, at least 15 min after its time in SCOM. " +
 				"Do: compare the clocks of the management servers and of SCOM's database, and check the database's load.",
 		},
 		"4 the LAM was away": {
@@ -160,7 +160,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				"notified, search Moogsoft for the signature `CONTOSO-MG::ID`",
 		},
 		"7 an echo of our own close": {
-			"", func(w *world) (string, string) {
+			`"SeverityMap": {"Closed": 1},`, func(w *world) (string, string) {
 				id := w.group.Raise(disk("sql07.contoso.com"))
 				w.awaitDelivered(time.Minute)
 				if p := w.ask("primary", id, ""); p.code != 200 {
@@ -208,15 +208,6 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 			"Moogsoft accepted it at TT, N s after it was raised. It went to LAM lam1 (default), as severity 4, Major. It was closed in SCOM, " +
 				"last modified by CONTOSO\\jdoe; Moogsoft accepted the close at TT. Do: if nobody was notified, search Moogsoft for the signature " +
 				"`CONTOSO-MG::ID`",
-		},
-		"1 held back in maintenance, without a reconcile": {
-			`"ReconcileMinutes": 0, "Filter": "!inMaintenance",`, func(w *world) (string, string) {
-				a := disk("sql07.contoso.com")
-				a.InMaintenance = true
-				return "sql07", w.group.Raise(a)
-			}, "Filtered out",
-			"It was not sent to Moogsoft. It did not match the Filter: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: stop " +
-				"maintenance mode in SCOM; the alert is then sent with its next change. To send it now: `scomconnector send ID`",
 		},
 		"4 a backlog": {
 			`"MaxBatchEvents": 1,` + quick, func(w *world) (string, string) {
@@ -267,6 +258,18 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 			"Delivery to Moogsoft is unconfirmed: no acceptance is recorded. The record has no entry for it at this destination. It was last changed " +
 				"before TT, and `FirstStart` selects only later changes. " +
 				"The record of primary is complete only since TT, so an earlier delivery cannot be ruled out.",
+		},
+		"in maintenance, and from before the first start": {
+			`"FirstStart": "now", "Filter": "!inMaintenance",`, func(w *world) (string, string) {
+				a := disk("sql07.contoso.com")
+				a.LastModified, a.InMaintenance = time.Now().Add(-time.Hour), true
+				id := w.group.Raise(a)
+				w.pass(35 * time.Minute)
+				return id, id
+			}, "Filtered out",
+			"Delivery to Moogsoft is unconfirmed: no acceptance is recorded. It did not match the Filter: `not inMaintenance` was false, since SCOM " +
+				"had it in maintenance mode. It has not changed since the destination's first start, so `FirstStart` skips it, too. The record of " +
+				"primary is complete only since TT, so an earlier delivery cannot be ruled out. Do: to send it now: `scomconnector send ID`",
 		},
 		"10 the cluster remembers more than the record": {
 			"", func(w *world) (string, string) {

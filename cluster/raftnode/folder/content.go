@@ -72,15 +72,17 @@ func (c *Content) replay(s *Store) error {
 }
 
 // AlertsIn returns the alerts whose delivery the entries from first to last record. It fails if the log no longer has all of these.
-func (f *Folder) AlertsIn(first, last uint64) (map[alert.ID]bool, error) {
-	ids := map[alert.ID]bool{}
-	return ids, f.Guard(func() error {
+// alone reports whether a term or a change of the voters is among them.
+func (f *Folder) AlertsIn(first, last uint64) (ids map[alert.ID]bool, alone bool, err error) {
+	ids = map[alert.ID]bool{}
+	err = f.Guard(func() error {
 		for i := first; i <= last; i++ {
 			var l raft.Log
 			if err := f.Store.GetLog(i, &l); err != nil {
 				return fmt.Errorf("entry %d: %w", i, err)
 			}
 			if l.Type != raft.LogCommand {
+				alone = alone || l.Type == raft.LogConfiguration || l.Type == raft.LogNoop
 				continue
 			}
 			command, err := state.Decode(l.Data)
@@ -95,4 +97,5 @@ func (f *Folder) AlertsIn(first, last uint64) (map[alert.ID]bool, error) {
 		}
 		return nil
 	})
+	return ids, alone, err
 }

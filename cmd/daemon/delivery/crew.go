@@ -134,6 +134,11 @@ func (l *line) precedes(next *line, removed bool, earlier func() []*settings.Clu
 
 // start runs the worker of a plan, in place of the one that has ended.
 func (c *crew) start(ctx context.Context, f *feed, p plan) error {
+	if p.line != nil {
+		if err := c.flagRestored(ctx, p.line); err != nil {
+			return err
+		}
+	}
 	w, err := c.newWorker(f, p)
 	if err != nil {
 		return err

@@ -174,7 +174,7 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 	c.Reconcile = cfg.ReconcileMinutes
 	c.LowerBackoff, c.UpperBackoff = cfg.LowerTimeoutBound, cfg.UpperTimeoutBound
 	c.AmountOfTimeouts, c.OutageAlertAfter = cfg.AmountOfTimeouts, cfg.OutageAlertAfter
-	c.AlertsOnly, c.AlarmsOnly = !d.TakesOwn(), d.Shape().ForPeople()
+	c.AlertsOnly, c.LifeCycle = !d.TakesOwn(), d.LifeCycle()
 	if d.Type != settings.TypeLAM {
 		c.Receiver = d.Name
 	}
@@ -182,7 +182,8 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 		c.Heartbeat = cfg.HeartbeatSeconds
 	}
 	applySending(&c, cfg.Sending(d), d.Stream)
-	c.Selective = d.Selection() != ""
+	uses, _ := normalise.Reading(d.Filter)
+	c.Selective, c.Grouped, c.Maintenance = d.Selection() != "", len(d.Groups) > 0, slices.Contains(uses, "inMaintenance")
 	if d.Stream == settings.StreamEvents {
 		asEvents(&c, cfg, d)
 	}

@@ -24,6 +24,7 @@ func (c *crew) finish(ctx context.Context) {
 	for _, name := range drain(ctx, c.shown) {
 		c.Log.Warn("the request in progress did not finish in time; the next leader may send it again", "pipeline", name)
 	}
+	c.updateFlags(ctx)
 }
 
 // isPrompt reports whether w is a pipeline whose destination answered its last request within promptWithin, and is not late now.

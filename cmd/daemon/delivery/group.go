@@ -159,12 +159,7 @@ var errNoGroup = errors.New("the management group is not known yet")
 // Wants implements poller.Encoder.
 func (g *grouped) Wants(a *alert.Alert) bool {
 	full := g.encoder()
-	if full == nil || full.Wants(a) {
-		return true
-	}
-	g.held.note(a, full.Append)
-	g.notes.Held(a, full.WhyHeld)
-	return false
+	return full == nil || full.Wants(a)
 }
 
 // Append implements poller.Encoder.
@@ -176,8 +171,18 @@ func (g *grouped) Append(dst []byte, a *alert.Alert) ([]byte, error) {
 	return full.Append(dst, a)
 }
 
-// WantsAsNew implements poller.Encoder. Like the next two, it is called only after prepare.
-func (g *grouped) WantsAsNew(a *alert.Alert) bool { return g.encoder().WantsAsNew(a) }
+// HasEnded implements poller.Encoder.
+func (g *grouped) HasEnded(event []byte) bool { return g.early.HasEnded(event) }
+
+// Key implements poller.Encoder.
+func (g *grouped) Key(identity string) string { return g.early.Key(identity) }
+
+// filteredOut notes an alert for the pages and the record. Like the next two, it is called only after prepare.
+func (g *grouped) filteredOut(a *alert.Alert) {
+	full := g.encoder()
+	g.held.note(a, full.Append)
+	g.notes.Held(a, full.WhyHeld)
+}
 
 // Identity implements poller.Encoder.
 func (g *grouped) Identity(a *alert.Alert) string { return g.encoder().Identity(a) }

@@ -19,7 +19,11 @@ func TestTheNewestAlertsHeldBackAreNamed(t *testing.T) {
 		}
 		g := grouped{full: full, notes: newSite(t, "").Recorder.Pipeline(settings.Destination{Name: "default"}, 1)}
 		one := func(id byte, severity alert.Severity) bool {
-			return g.Wants(&alert.Alert{ID: alert.ID{id}, Name: "alert " + string(rune('a'+id)), PrincipalName: "sql07.contoso.com", Severity: severity})
+			a := &alert.Alert{ID: alert.ID{id}, Name: "alert " + string(rune('a'+id)), PrincipalName: "sql07.contoso.com", Severity: severity}
+			if !g.Wants(a) {
+				g.filteredOut(a)
+			}
+			return g.Wants(a)
 		}
 		if !one(0, alert.Error) || one(1, alert.Warning) || one(1, alert.Warning) || one(2, alert.Warning) {
 			t.Error("the Filter decides otherwise")

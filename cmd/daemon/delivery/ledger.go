@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,13 +19,14 @@ type ledger struct {
 	term      cluster.Term
 	state     *state.State
 	pipeline  string
-	rewinds   uint64    // when the ledger was made
-	unplanned time.Time // when a term last began without a handover
+	rewinds   uint64      // when the ledger was made
+	unplanned time.Time   // when a term last began without a handover
+	oldFormat func() bool // see Runner.KeepOldFormat
 }
 
-func newLedger(term cluster.Term, st *state.State, pipeline string) *ledger {
+func newLedger(term cluster.Term, st *state.State, pipeline string, oldFormat func() bool) *ledger {
 	p, _ := st.Pipeline(pipeline)
-	l := &ledger{term: term, state: st, pipeline: pipeline, rewinds: p.Rewinds}
+	l := &ledger{term: term, state: st, pipeline: pipeline, rewinds: p.Rewinds, oldFormat: oldFormat}
 	for _, c := range st.Changes() { // newest first
 		if l.unplanned = c.At; !cluster.Cause(c.Cause).HandedOver() {
 			break
@@ -59,6 +61,31 @@ func (l *ledger) Sent(id alert.ID) (alert.Version, bool) { return l.state.Sent(l
 func (l *ledger) Open() []alert.Version                  { return l.state.Open(l.pipeline) }
 func (l *ledger) Room() int                              { return l.state.Room(l.pipeline) }
 func (l *ledger) Parked(key alert.ID) bool               { return l.state.HasParked(l.pipeline, key) }
+
+// Severity implements poller.Ledger.
+func (l *ledger) Severity(id alert.ID) alert.Severity { return l.state.Severity(l.pipeline, id) }
+
+// Amend implements poller.Ledger.
+func (l *ledger) Amend(ctx context.Context, a poller.Amendment) error {
+	if l.oldFormat() {
+		return poller.ErrOldFormat
+	}
+	for {
+		replaced, rated := min(len(a.Replaced), state.MaxAmended), min(len(a.Severities), state.MaxAmended)
+		err := l.propose(ctx, state.Amend{
+			Pipeline: l.pipeline, Rewinds: l.rewinds, SetBack: a.SetBack, Replaced: a.Replaced[:replaced], Severities: a.Severities[:rated],
+		})
+		a.Replaced, a.Severities = a.Replaced[replaced:], a.Severities[rated:]
+		switch {
+		case errors.Is(err, cluster.ErrOldMember):
+			return poller.ErrOldFormat
+		case errors.Is(err, state.ErrUnknown): // nothing was committed yet
+			return nil
+		case err != nil || len(a.Replaced)+len(a.Severities) == 0:
+			return err
+		}
+	}
+}
 
 // Entry implements poller.Ledger.
 func (l *ledger) Entry(key alert.ID) (poller.Parked, bool) {
@@ -123,11 +150,28 @@ func (l *ledger) Commit(ctx context.Context, c poller.Commit) error {
 		return fmt.Errorf("commit of %s: %w", l.pipeline, err)
 	}
 	for _, piece := range pieces {
-		if err := l.propose(ctx, piece); err != nil {
+		if err := l.propose(ctx, piece); errors.Is(err, poller.ErrRewound) {
+			return cmp.Or(l.keepOpened(ctx, c.Sent), err)
+		} else if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// keepOpened records which alerts a request has opened although a rewind has voided its commit. Otherwise they would count as merely
+// attempted, and the Filter could keep their updates from the destination. The mark has them sent again, as the rewind wants.
+func (l *ledger) keepOpened(ctx context.Context, sent []alert.Version) error {
+	var marks []alert.Version
+	for _, v := range sent {
+		if entry, _ := l.Sent(v.ID); entry.IsAttempt() && v.State != alert.StateClosed {
+			marks = append(marks, v.Due())
+		}
+	}
+	if len(marks) == 0 {
+		return nil
+	}
+	return newLedger(l.term, l.state, l.pipeline, l.oldFormat).Commit(ctx, poller.Commit{Handled: marks})
 }
 
 func (l *ledger) propose(ctx context.Context, op state.Op) error {

@@ -14,7 +14,7 @@ import (
 // testLedger is a ledger whose proposals are applied at once.
 func testLedger(t *testing.T) *ledger {
 	c := newSolo(t)
-	return newLedger(cluster.Term{Token: c.state.Token(), Propose: c.Propose}, c.state, "alerts/default")
+	return newLedger(cluster.Term{Token: c.state.Token(), Propose: c.Propose}, c.state, "alerts/default", func() bool { return false })
 }
 
 func TestTheLedgerRemembersWhatWasHandledAndCountsWhatWasSent(t *testing.T) {
@@ -47,5 +47,25 @@ func TestTheLedgerNamesAParkedEntryThatIsTooLarge(t *testing.T) {
 	}
 	if err := l.Commit(t.Context(), poller.Commit{Parked: []poller.Parked{{Key: alert.ID{1}, Payload: noise[:1<<15]}}}); err != nil {
 		t.Errorf("a smaller one: %v", err)
+	}
+}
+
+func TestARewindDuringARequestLeavesItsAlertOpen(t *testing.T) {
+	l := testLedger(t)
+	v := alert.Version{ID: alert.ID{1}, LastModified: 9000}
+	if err := l.Commit(t.Context(), poller.Commit{Start: true, Cursor: 5000, Handled: []alert.Version{v.Attempt()}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.propose(t.Context(), state.Rewind{Pipeline: l.pipeline, To: 1000}); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.Commit(t.Context(), poller.Commit{Cursor: 9000, Sent: []alert.Version{v}}); !errors.Is(err, poller.ErrRewound) {
+		t.Fatalf("the commit after the rewind: got %v, want %v", err, poller.ErrRewound)
+	}
+	if got, _ := l.Sent(v.ID); got != v.Due() {
+		t.Errorf("remembered %v, want %v", got, v.Due())
+	}
+	if got := l.Position().Cursor; got != 1000 {
+		t.Errorf("the cursor is at %v, want where the rewind put it", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
@@ -56,6 +57,9 @@ type Runner struct {
 	recent   recentStatuses
 	budget   poller.Budget
 	stopping atomic.Bool
+	// skippedMu is held while a flag of skipped alerts is read and changed, so that a new count does not undo an operator's acceptance.
+	skippedMu      sync.Mutex
+	oldFormatUntil atomic.Pointer[time.Time] // see KeepOldFormat
 
 	mu        sync.Mutex        // guards what follows
 	feed      *feed             // of the last term here, or the present one; nil before
@@ -75,6 +79,14 @@ func New(cfg Config) *Runner {
 
 // Stop says that the node is stopping: pipelines that end are not started again.
 func (r *Runner) Stop() { r.stopping.Store(true) }
+
+// KeepOldFormat keeps the pipelines from amending the state for so long, as if a member did not know that format.
+func (r *Runner) KeepOldFormat(d time.Duration) { r.oldFormatUntil.Store(new(time.Now().Add(d))) }
+
+func (r *Runner) keepsOldFormat() bool {
+	until := r.oldFormatUntil.Load()
+	return until != nil && time.Now().Before(*until)
+}
 
 // Close signs out of SCOM and closes all connections, after the last Lead has returned.
 func (r *Runner) Close() {
@@ -123,6 +135,25 @@ func (r *Runner) Hold() (all []*poller.Pipeline, done func()) {
 			w.holders.Done()
 		}
 	}
+}
+
+// HoldCurrent is Hold for one pipeline; nil unless it runs with the settings and secrets that are in use now. After a change, the old
+// pipeline runs until its request has ended, and would send to the old address.
+func (r *Runner) HoldCurrent(pipeline string) (p *poller.Pipeline, done func()) {
+	f := r.currentFeed()
+	if f == nil || f.version != r.state.ConfigNumber() || f.stale() {
+		return nil, func() {}
+	}
+	plans := r.plans(f)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, w := range r.pipelines {
+		if w.name == pipeline && !isClosed(w.done) && slices.ContainsFunc(plans, w.equal) {
+			w.holders.Add(1)
+			return w.pipeline, w.holders.Done
+		}
+	}
+	return nil, func() {}
 }
 
 // Statuses are those of the running pipelines. stopped reports whether something keeps pipelines from running that should.
@@ -213,6 +244,9 @@ func (r *Runner) openAlerts(most int) (ids []alert.ID) {
 	}
 	return ids
 }
+
+// SCOMAhead is the most that SCOM's clock has been ahead of this node's.
+func (r *Runner) SCOMAhead() time.Duration { return r.budget.SCOMAhead() }
 
 // ConfirmGroup lets a console be used that shows none of the delivered alerts, if no other one works.
 func (r *Runner) ConfirmGroup() {

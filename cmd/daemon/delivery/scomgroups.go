@@ -22,10 +22,10 @@ func ofGroups(s poller.Source, names []string) poller.Source {
 	return scomGroups{s, names}
 }
 
-// Poll implements poller.Source. Questions by id are about alerts that the destination has already:
+// Poll implements poller.Source. Most queries by id are about alerts that the destination has already:
 // their last state belongs there, also after their object has left the group.
 func (g scomGroups) Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
-	if len(q.IDs) > 0 {
+	if len(q.IDs) > 0 && !q.InGroups {
 		return g.Source.Poll(ctx, q, row)
 	}
 	var all alert.Answer

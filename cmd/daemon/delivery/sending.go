@@ -3,6 +3,7 @@ package delivery
 import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/decide"
 )
 
 // applySending gives a pipeline the destination's own keys. An event has a single version, so only FirstStart applies to events.
@@ -10,6 +11,6 @@ func applySending(c *poller.Config, s settings.Sending, stream string) {
 	if c.FirstStart = s.FirstStart; stream == settings.StreamEvents {
 		return
 	}
-	c.Changes, c.SendRepeatCounts, c.Hold = poller.Changes(s.Changes), s.SendRepeatCounts, s.HoldSeconds
-	c.Chat, c.Pager, c.SendSkipped = s.Chat, s.Pager, s.SendSkipped
+	c.Changes, c.SendRepeatCounts, c.Hold = decide.Changes(s.Changes), s.SendRepeatCounts, s.HoldSeconds
+	c.SendSkipped = s.SendSkipped
 }

@@ -164,7 +164,7 @@ func (r *DryRun) trials(destinations []settings.Destination) ([]*trial.Trial, er
 			compare = trial.OfEvents
 		}
 		t := compare(d.Name, now, then)
-		t.Hold(pipelineConfig(r.tried, d, 0).Hold)
+		t.Follow(pipelineConfig(r.tried, d, 0).Policy(then))
 		all = append(all, t)
 	}
 	return all, nil

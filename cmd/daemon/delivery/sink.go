@@ -31,12 +31,12 @@ func newSink(to poller.Sink, pipeline string, log hclog.Logger) *sink {
 	return &sink{Sink: to, pipeline: pipeline, log: log, titles: map[alert.ID]health.Title{}}
 }
 
-// receiver is the line's destination for one pipeline. For fires see poller.Deps.
-func (l *line) receiver() (to poller.Sink, fires func(event []byte) bool) {
+// receiver is the line's destination for one pipeline.
+func (l *line) receiver() poller.Sink {
 	if firing, is := l.dest.Firing(); is {
-		return firing, firing.Fires
+		return firing
 	}
-	return l.dest, nil
+	return l.dest
 }
 
 // maxTitles are remembered; a pipeline shows far fewer.

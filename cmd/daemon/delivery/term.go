@@ -43,6 +43,7 @@ func (r *Runner) Lead(ctx context.Context, term cluster.Term) error {
 			continue
 		}
 		changed := r.state.SteeringChanged()
+		c.updateFlags(ctx)
 		c.steer(ctx)
 		select {
 		case <-ctx.Done():
@@ -82,6 +83,9 @@ func (c *crew) steer(ctx context.Context) {
 		c.dismiss(nil)
 		c.setTrouble(health.TroubleOf(err))
 		return
+	}
+	if err := c.flagNewFilters(ctx, f); err != nil {
+		c.Log.Debug("a flag was not recorded", "error", err) // it only matters to the status, so the settings do not wait for it
 	}
 	plans := c.plans(f)
 	c.goesOn(f, c.retire(plans))

@@ -65,17 +65,19 @@ func (c *crew) asPipeline(w *worker, f *feed) error {
 	if !l.events() {
 		source.answered = func() { c.writer.Load().Wake() }
 	}
-	to, fires := l.receiver()
-	sink, book := newSink(notes.Sink(to), l.name, r.Log.Named("send")), newLedger(c.term, r.state, l.name)
+	sink, book := newSink(notes.Sink(l.receiver()), l.name, r.Log.Named("send")), newLedger(c.term, r.state, l.name, r.keepsOldFormat)
 	deps := poller.Deps{
 		Source: source, Sink: sink, Encoder: source, Ledger: book, Orders: orders{book, notes}, Record: notes.Record(),
-		Log: r.Log.Named("poller"), Metrics: r.polling, Pace: l.dest.Pace(), Fires: fires, Sharing: f.sharing(&r.budget, l, source),
-		Alarms:  func() []poller.Alarm { return r.alarms(f, l.name) },
-		Orphans: func() []string { return r.orphans(f, l) },
+		Log: r.Log.Named("poller"), Metrics: r.polling, Pace: l.dest.Pace(), Sharing: f.sharing(&r.budget, l, source),
+		FilteredOut: source.filteredOut,
+		Alarms:      func() []poller.Alarm { return r.alarms(f, l.name) },
+		Orphans:     func() []string { return r.orphans(f, l) },
 	}
+	stored, _ := r.state.Pipeline(l.name)
+	_, deps.Vanished = poller.FlagVanished.In(stored.Raised)
 	if echoes := w.values.echoes; echoes != settings.AllEchoes {
 		deps.Echo = func(a *alert.Alert, old alert.Version) bool {
-			return (echoes == settings.NoEchoes || !a.Closed()) && c.writer.Load().Echo(a, old)
+			return (echoes == settings.NoEchoes || !l.cfg.LifeCycle.Ends(a.ResolutionState)) && c.writer.Load().Echo(a, old)
 		}
 	}
 	w.values.rewinds = book.rewinds // a rename has carried them over since the plan was made

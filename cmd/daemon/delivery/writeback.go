@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"scomconnector/cluster"
@@ -22,8 +23,10 @@ func writebackConfig(cfg *settings.Cluster) writeback.Config {
 // asWriteback makes w the worker that carries out close requests.
 func (c *crew) asWriteback(w *worker) {
 	changed := make(chan struct{}, 1)
+	requests := outbox{c.term, c.state, changed, c.Recorder}
 	w.writer = writeback.New(w.values.writeback, writeback.Deps{
-		Target: w.scom, Outbox: outbox{c.term, c.state, changed, c.Recorder}, Log: c.Log.Named("closes"), Metrics: c.writing, Previous: c.writer.Load(),
+		Target: w.scom, Outbox: requests, Parked: parkedRequests{requests, c.Runner}, Outdated: c.outdated,
+		Log: c.Log.Named("closes"), Metrics: c.writing, Previous: c.writer.Load(),
 	})
 	c.writer.Store(w.writer)
 	w.drain = w.writer.Drain
@@ -31,6 +34,14 @@ func (c *crew) asWriteback(w *worker) {
 		c.goroutines.Go(func() { c.announce(ctx, changed) }) // ctx ends with the worker
 		return w.writer.Run(ctx)
 	}
+}
+
+// outdated reports whether some destination was sent a later version than v, in another state.
+func (r *Runner) outdated(v alert.Version) bool {
+	return slices.ContainsFunc(r.state.Pipelines(), func(p state.PipelineInfo) bool {
+		sent, _ := r.state.Sent(p.Name, v.ID)
+		return p.RemovedAt.IsZero() && sent.Modified() > v.LastModified && sent.State != v.State
+	})
 }
 
 // gather is how long the writeback waits for more requests, so that one call to SCOM carries them all.
@@ -116,3 +127,25 @@ func (o outbox) propose(ctx context.Context, op state.Op, what string) error {
 	}
 	return fmt.Errorf("%s: %w", what, err)
 }
+
+// parkedRequests are those of an outbox. It is a writeback.Parked.
+type parkedRequests struct {
+	outbox
+	runner *Runner
+}
+
+// List implements writeback.Parked.
+func (p parkedRequests) List() (all []writeback.ParkedRequest) {
+	for _, q := range p.state.ParkedRequests() {
+		all = append(all, writeback.ParkedRequest{Request: closesOf([]state.Request{q.Request})[0], Refused: q.At})
+	}
+	return all
+}
+
+// Discard implements writeback.Parked.
+func (p parkedRequests) Discard(ctx context.Context, ids []string) error {
+	return p.propose(ctx, state.Discard{IDs: ids}, "remove parked close requests")
+}
+
+// Delivered implements writeback.Parked.
+func (p parkedRequests) Delivered(most int) []alert.ID { return p.runner.openAlerts(most) }

@@ -36,15 +36,19 @@ func (m *Monitor) backlogFindings(in judged) []finding {
 			out = append(out, f.worded(wording.Facts{Detail: backlog(p)}))
 		case p.SetAside > 0 || len(pipelineFindings(p)) > 0: // these name the cause
 		case p.Starting && !now.Before(deadline) && (p.OverdueAt.IsZero() || now.Before(p.OverdueAt)):
-			// Every start passes through this state, so the log leaves it out.
-			f := finding{Key: Key{Cause: alert.CauseFirstRead}, level: v1.Degraded, heard: true}
-			out = append(out, f.worded(wording.Facts{Subject: p.Name, Detail: delayOf(p)}))
+			out = append(out, firstRead(p))
 		case passed(deadline), p.Starting && deadline.IsZero():
 			f := finding{Key: Key{AreaOther, alert.CauseOverdue, p.Name}, level: v1.Degraded, but: true}
 			out = append(out, f.worded(wording.Facts{Detail: delayOf(p)}))
 		}
 	}
 	return out
+}
+
+// firstRead is left out of the log, since every start passes through it.
+func firstRead(p poller.Status) finding {
+	f := finding{Key: Key{Cause: alert.CauseFirstRead}, level: v1.Degraded, heard: true}
+	return f.worded(wording.Facts{Subject: p.Name, Detail: delayOf(p)})
 }
 
 // Starting reports whether the verdict says only that the first read is under way.

@@ -23,6 +23,9 @@ const (
 	takenUp = 2 * time.Minute
 )
 
+// FlagNewFilter is raised for a pipeline from a change of its Filter, Groups or Computers until an alert has passed them.
+const FlagNewFilter = poller.FlagPrefix + "new-filter"
+
 // filterUse says since when the Filter is in use, and which kept version has another one.
 type filterUse struct {
 	version uint64 // of the settings in use
@@ -94,6 +97,8 @@ type filtered struct {
 	run   time.Time
 	until v1.Filtered // when the present pipeline began
 	now   v1.Filtered
+	// uncounted: the destination had accepted alerts before this node began to count, for example before a restart.
+	uncounted bool
 }
 
 // count takes what the present pipeline has counted. Each new pipeline counts the alerts that are held back again, and not those
@@ -128,18 +133,23 @@ func (m *Monitor) countFiltered(s *v1.Status, use filterUse, pipes []poller.Stat
 		}
 		text := use.of(p.Name)
 		if !p.Filter.Since.IsZero() { // from the leader
-			*f = filtered{text: text, now: p.Filter}
+			*f = filtered{text: text, now: p.Filter, uncounted: p.Sent > 0}
 		}
 		for _, running := range pipes {
 			if running.Name == p.Name && text != "" {
-				p.Filter = f.count(text, running.Filter)
+				begins := f.text != text || f.now.Since.IsZero()
+				if p.Filter = f.count(text, running.Filter); begins {
+					f.uncounted = p.Sent > 0
+				}
 			}
 		}
 	}
 }
 
-// filterFinding is for a Filter that lets nothing through: everything else works then, and nobody would notice.
-func filterFinding(s *v1.Status, use filterUse) []finding {
+// filterFinding is for a Filter that lets nothing through: everything else works then, and nobody would notice. The counts begin again
+// after a restart, when a reconcile shows only the alerts that are filtered out. So earlier deliveries count as passed, unless the Filter
+// has changed since. m.mu is held.
+func (m *Monitor) filterFinding(s *v1.Status, use filterUse, st *state.State) []finding {
 	if use.text == "" {
 		return nil
 	}
@@ -152,6 +162,9 @@ func filterFinding(s *v1.Status, use filterUse) []finding {
 		text := use.of(p.Name)
 		all, known := counts[text]
 		all.Passed, all.Held = all.Passed+p.Filter.Passed, max(all.Held, p.Filter.Held)
+		if f := m.filters[p.Name]; f != nil && f.uncounted && !st.Raised(p.Name, FlagNewFilter) {
+			all.Passed++
+		}
 		if !known || p.Filter.Since.Before(all.Since) {
 			all.Since = p.Filter.Since
 		}

@@ -62,7 +62,7 @@ func TestAFilterThatLetsNothingThroughIsTold(t *testing.T) {
 		c.counts.Since = first.Add(c.since)
 		s := v1.Status{Pipelines: []v1.Pipeline{{Name: "alerts/default"}}}
 		m.countFiltered(&s, use, []poller.Status{{Name: "alerts/default", Filter: c.counts}})
-		found := filterFinding(&s, use)
+		found := m.filterFinding(&s, use, st)
 		if c.want.Count == 0 {
 			if len(found) > 0 {
 				t.Errorf("%s: got %+v", name, found)

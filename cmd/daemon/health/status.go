@@ -291,6 +291,7 @@ func (m *Monitor) pipelines(st *state.State, running []poller.Status) ([]v1.Pipe
 		if s, ok := live[info.Name]; ok {
 			delete(live, info.Name)
 			p.LagSeconds, p.LagKnown, p.OnHold = s.Lag.Seconds(), s.LagKnown, s.OnHold
+			p.RereadSeconds = s.RereadEvery.Round(time.Second).Seconds()
 			p.LatenessSeconds, p.LastPoll, p.LastSent = s.Lateness.Seconds(), s.LastPoll, s.LastSent
 			p.Phase, p.Progress, p.LastError, p.Flow = s.Phase, s.Progress, s.LastError, m.flows.of(time.Now(), s)
 		}

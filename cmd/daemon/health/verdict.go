@@ -270,7 +270,8 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 	out = append(out, eventFindings(in.events, in.pipes)...)
 	out = append(out, logonFindings(in.Accounts)...)
 	if in.View.Leading {
-		out = append(out, filterFinding(s, in.filter)...)
+		out = append(out, m.filterFinding(s, in.filter, in.View.State)...)
+		out = append(out, skippedFindings(in)...)
 		out = append(out, m.blind(in.Settings, in.Consoles)...)
 	}
 	out = append(out, standbyFindings(s, in.View.Leading)...)

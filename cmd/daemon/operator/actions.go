@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
 )
@@ -42,19 +43,25 @@ func NewActions(c Cluster, delivery Delivery, alerts Alerts, status func() v1.St
 	resendCall.Serve(c.Peers, a.serveResend)
 	tryCall.Serve(c.Peers, a.serveTry)
 	simulateCall.Serve(c.Peers, a.serveSimulate)
+	sendOpenCall.Serve(c.Peers, a.serveSendOpen)
+	movesCall.Serve(c.Peers, c.serveMoves)
 	judgeCall.Serve(c.Peers, c.serveJudge)
 	publicKeyCall.Serve(c.Peers, c.servePublicKey)
 	storeCall.Serve(c.Peers, c.serveStore)
 	return a
 }
 
-// ConfirmVanished implements api.Actions. Only the running pipelines know of the confirmation: after a change of leadership the new
-// leader counts and asks again.
-func (a *Actions) ConfirmVanished() (int, error) {
+// Confirm implements api.Actions. Only the running pipelines know of the confirmation for vanished alerts: after a change of leadership
+// the new leader asks again about those that are not closed yet.
+func (a *Actions) Confirm(ctx context.Context) (v1.Vanished, error) {
 	running, done := a.delivery.Hold()
 	defer done()
 	if len(running) == 0 {
-		return 0, fmt.Errorf("%w; %s is the leader", api.ErrElsewhere, cmp.Or(a.View().Leader, "nobody"))
+		return v1.Vanished{}, fmt.Errorf("%w; %s is the leader", api.ErrElsewhere, cmp.Or(a.View().Leader, "nobody"))
+	}
+	skipped, err := a.delivery.AcceptSkipped(ctx)
+	if err != nil {
+		return v1.Vanished{}, proposed(state.Result{}, err)
 	}
 	a.delivery.ConfirmGroup()
 	held := 0
@@ -62,5 +69,5 @@ func (a *Actions) ConfirmVanished() (int, error) {
 		held += p.Status().Vanished
 		p.ConfirmVanished()
 	}
-	return held, nil
+	return v1.Vanished{Vanished: held, Skipped: skipped}, nil
 }

@@ -12,6 +12,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/poller"
 	"scomconnector/poller/alert"
 )
 
@@ -73,6 +74,11 @@ func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, auth
 	before, _ := c.State.Pipeline(pipeline)
 	// Events are never open, so there is nothing to keep of them.
 	op := state.Rewind{Pipeline: pipeline, To: alert.MillisOf(to), Author: author, At: time.Now().UTC(), Keep: !v1.Cursor{Pipeline: pipeline}.OfEvents()}
+	if op.Keep { // first, since the pipeline starts again with the rewind
+		if err := proposed(c.Propose(ctx, state.Commit{Pipeline: pipeline, Rewinds: before.Rewinds, Raised: []string{poller.FlagReplay}})); err != nil {
+			return err
+		}
+	}
 	res, err := c.Propose(ctx, op)
 	if errors.Is(err, cluster.ErrOldMember) {
 		res, err = c.rewindInSteps(ctx, op, before.Rewinds)

@@ -29,16 +29,22 @@ type Cluster struct {
 	State *state.State
 	InUse *settings.Current
 	Peers *rpc.Peers
+	// KeepOldFormat keeps this node, if it leads, from amending the state for a while.
+	KeepOldFormat func(time.Duration)
 }
 
 // Delivery is the leader's pipelines and its writeback. Calls may overlap.
 type Delivery interface {
 	// Hold returns the pipelines that run here. The term does not end before done is called.
 	Hold() (all []*poller.Pipeline, done func())
+	// HoldCurrent is Hold for one pipeline; nil unless it runs here with the settings and secrets that are in use now.
+	HoldCurrent(pipeline string) (p *poller.Pipeline, done func())
 	// TrySCOM ends the pauses of the consoles' client; unlocked: also those after a refused log-on.
 	TrySCOM(unlocked bool)
 	// ConfirmGroup lets a console be used that shows none of the delivered alerts, if no other one works.
 	ConfirmGroup()
+	// AcceptSkipped records that the alerts which were skipped after a restore need not be sent, and returns their number.
+	AcceptSkipped(ctx context.Context) (int, error)
 	// Simulate tries a text of the settings on SCOM's alerts.
 	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
 	// CloseProgress says for each waiting close request how far it is, and what holds all of them up; only a leader knows.

@@ -112,7 +112,7 @@ func (a *Actions) destination(name string) (settings.Destination, error) {
 	if name == "" {
 		return settings.Destination{}, fmt.Errorf("%w: name one of the destinations %s", api.ErrDestination, strings.Join(names, ", "))
 	}
-	return settings.Destination{}, fmt.Errorf("%w: there is no destination %q, but %s",
+	return settings.Destination{}, fmt.Errorf("%w: there is no destination %q; the settings have %s",
 		api.ErrDestination, human.Clip(v1.OneLine(name), 80), strings.Join(names, ", "))
 }
 

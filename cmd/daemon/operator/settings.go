@@ -98,6 +98,7 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 	if err != nil {
 		return api.Applied{}, err
 	}
+	moves := s.moves(ctx, text)
 	res, err := s.Propose(ctx, state.SetConfig{Expect: c.Expect, Text: text, Author: c.Author, At: time.Now().UTC()})
 	if errors.Is(res.Err, state.ErrStale) { // this node did not know yet
 		return api.Applied{}, stale(res.Version, c.Expect)
@@ -106,7 +107,7 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 		return api.Applied{}, err
 	}
 	s.awaitVersion(ctx, res.Version)
-	return api.Applied{Version: res.Version, Changed: changedKeys(current.Text, text), Unchecked: unchecked}, nil
+	return api.Applied{Version: res.Version, Changed: changedKeys(current.Text, text), Unchecked: unchecked, Moves: moves}, nil
 }
 
 func stale(current, expected uint64) error {

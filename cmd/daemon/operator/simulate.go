@@ -9,6 +9,7 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/retry"
 )
 
@@ -40,6 +41,7 @@ func (a *Actions) Simulate(ctx context.Context, text []byte, asked v1.SimulateQu
 		case answer.Fault != "":
 			return v1.Simulation{}, fmt.Errorf("%w: %s", api.ErrNotSimulated, answer.Fault)
 		case answer.Result != nil:
+			answer.Result.Moves = a.moves(ctx, settings.Unmasked(text, a.State.Config().Text))
 			return *answer.Result, nil
 		}
 		if !retry.Sleep(ctx, errandLook) {

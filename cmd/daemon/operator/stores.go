@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"sync"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
@@ -21,9 +22,14 @@ type storeRequest struct {
 	Store storeQuestion `json:"store,omitzero"`
 }
 
+// goingBackTime is how long an operator has after a compact to start the first node of an earlier release.
+const goingBackTime = time.Hour
+
 // storeQuestion asks a member about its own files.
 type storeQuestion struct {
 	Release string `json:"release,omitempty"`
+	// Pause: the member does not use the third format for goingBackTime.
+	Pause bool `json:"pause,omitempty"`
 	// Compact: the member compacts its log first, once it has applied as much as the node that asks.
 	Compact bool   `json:"compact,omitempty"`
 	Applied uint64 `json:"applied,omitempty"`
@@ -36,6 +42,13 @@ func (s Stores) Compatibility(ctx context.Context, release string) v1.Compatibil
 
 // Compact implements api.Stores. Orders for a destination that was removed would otherwise stay for as long as its position does.
 func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
+	s.survey(ctx, storeQuestion{Pause: true}) // first, or the next delivery would undo the downgrade
+	if s.State.Amended() {
+		if err := proposed(s.Propose(ctx, state.Downgrade{})); err != nil {
+			return v1.Compatibility{}, err
+		}
+		awaitHere(ctx, func() bool { return !s.State.Amended() })
+	}
 	for _, p := range s.State.Pipelines() {
 		cancel := state.CancelSend{Pipeline: p.Name}
 		for _, o := range s.State.Orders(p.Name) {
@@ -80,6 +93,10 @@ func (s Stores) survey(ctx context.Context, q storeQuestion) v1.Compatibility {
 func (c Cluster) serveStore(ctx context.Context, request storeRequest) (v1.MemberStore, error) {
 	q := request.Store
 	var own v1.MemberStore
+	if q.Pause {
+		c.KeepOldFormat(goingBackTime)
+		return own, nil
+	}
 	if r, known := compat.Find(q.Release); known {
 		text, err := settings.ReadBounded(c.Node.Path, settings.MaxFileBytes) // as the next start will find it
 		if err != nil {

@@ -267,6 +267,9 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 		case alert.FateSpared:
 			h.NothingNew++
 			quiet[withinHold]++
+		case alert.FateNeverOpened, alert.FateNoNews:
+			h.NothingNew++
+			quiet["already ended, or older than the destination"]++
 		case alert.FateParked:
 			h.Parked++
 		default:

@@ -22,6 +22,7 @@ type Notes struct {
 	events   bool          // the pipeline carries SCOM's events, which the history does not count: a day's backlog of them is not late
 	began    time.Time
 	started  atomic.Bool // the pipeline has finished its first read; kept, since the state would be asked for each alert
+	compared atomic.Bool
 }
 
 // Pipeline returns the Notes of a pipeline that begins now, under this version of the settings.
@@ -72,13 +73,19 @@ func (n *Notes) Note(c alert.Change) {
 	if !n.events {
 		n.count(&c)
 	}
-	if c.Fate != alert.FateNoRoom || n.recorder.seen.First(c.Version, c.Fate, n.pipeline, n.settings.Load()) {
+	if !c.Fate.Repeats() || n.recorder.seen.First(c.Version, c.Fate, n.pipeline, n.settings.Load()) {
 		n.recorder.record.Note(record.Entry{Change: c, Pipeline: n.pipeline, Settings: n.settings.Load()})
 	}
 }
 
-// count adds a delivery to the history.
+// Compared reports whether the pipeline has read all open alerts in a reconcile.
+func (n *Notes) Compared() bool { return n.compared.Load() }
+
+// count adds a delivery to the history, and notes the end of a reconcile.
 func (n *Notes) count(c *alert.Change) {
+	if c.Fate == alert.FateCompared {
+		n.compared.Store(true)
+	}
 	if c.Fate != alert.FateDelivered || c.Status == http.StatusNotFound {
 		return
 	}

@@ -46,6 +46,8 @@ type Delivery interface {
 	Hold() (all []*poller.Pipeline, done func())
 	// SCOM returns the leader's connection to SCOM, or why it must not be used now.
 	SCOM() (poller.Source, error)
+	// SCOMAhead is the most that SCOM's clock has been ahead of this node's.
+	SCOMAhead() time.Duration
 }
 
 // Tracer answers questions from the Recorder's data and from the running pipelines. It is an api.Records. The pipelines write to
@@ -158,13 +160,15 @@ func (t *Tracer) known(ctx context.Context) trace.Known {
 	if err != nil {
 		return k
 	}
-	k.Account, k.Reconcile = account(cfg), cfg.ReconcileMinutes
+	k.Account = account(cfg)
 	for _, d := range cfg.Pipelines() {
 		name := d.Pipeline()
 		position, _ := t.state.Pipeline(name)
+		_, vanished := poller.FlagVanished.In(position.Raised)
 		k.Destinations = append(k.Destinations, trace.Destination{
 			Pipeline: name, LAM: d.Type == settings.TypeLAM, Mapped: d.Mapping["signature"] != "", Groups: d.Groups, Selection: d.Selection(),
 			Cursor: position.Cursor, Floor: position.Floor, Repeats: cfg.Sending(d).SendRepeatCounts,
+			SendSkipped: cfg.Sending(d).SendSkipped, Vanished: vanished,
 			Behind: slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting }),
 		})
 	}

@@ -43,12 +43,11 @@ type unrecorded struct {
 func (t *Tracer) unrecorded(ctx context.Context, words []string) unrecorded {
 	ctx, cancel := context.WithTimeout(ctx, gatherTime)
 	defer cancel()
-	var u unrecorded
+	u := unrecorded{Ahead: t.delivery.SCOMAhead()}
 	q := record.Query{Words: words}
 	running, done := t.delivery.Hold()
 	for _, p := range running {
 		name := p.Status().Name
-		u.Ahead = max(u.Ahead, p.SCOMAhead())
 		for _, c := range p.Waiting() {
 			if q.Matches(&record.Entry{Change: c}) {
 				c.Host, c.Name = human.Clip(c.Host, maxSubject), human.Clip(c.Name, maxSubject)

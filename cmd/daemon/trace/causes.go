@@ -59,7 +59,8 @@ func (s *story) decided(out *v1.TracedAlert) {
 	case e.Fate == alert.FateEcho:
 		out.Fate, out.Word = v1.TracedQuiet, "Nothing new"
 		out.Why = "Its change of " + s.at(e.LastModified) + " was the connector's own write to SCOM, and was not sent to this destination."
-	case e.Fate == alert.FateUnchanged, e.Fate == alert.FateEarlier, e.Fate == alert.FateHolding, e.Fate == alert.FateSpared:
+	case e.Fate == alert.FateUnchanged, e.Fate == alert.FateEarlier, e.Fate == alert.FateHolding, e.Fate == alert.FateSpared,
+		e.Fate == alert.FateNoNews, e.Fate == alert.FateNeverOpened:
 		s.withheld(out)
 	default:
 		out.Fate, out.Word, out.Why = v1.TracedNone, "Unknown", "Its last entry is of a kind that this release does not know."
@@ -134,12 +135,11 @@ func (s *story) held(out *v1.TracedAlert) {
 	switch {
 	case s.stream == streamEvents:
 		out.Do = "to send such events, change " + s.holder(s.last) + "."
+	case s.latest.LastModified < s.dest.Floor && !s.dest.SendSkipped && s.latest.State != alert.StateClosed:
+		out.Why += " It has not changed since the destination's first start, so `FirstStart` skips it, too."
+		out.Do = "to send it now: " + code(send)
 	case !computers && len(parts) == 1 && inMaintenance(parts[0]) && s.latest.State != alert.StateClosed:
-		when := "with its next change"
-		if s.Reconcile > 0 {
-			when = "within " + human.Duration(s.Reconcile)
-		}
-		out.Do = "stop maintenance mode in SCOM; the alert is then sent " + when + ". To send it now: " + code(send)
+		out.Do = "stop maintenance mode in SCOM; the alert is then sent within two minutes. To send it now: " + code(send)
 	default:
 		out.Do = "to send such alerts, change " + s.holder(s.last) +
 			"; `scomconnector simulate new.json` previews the effect. To send this one now: " + code(send)

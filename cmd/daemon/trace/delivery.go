@@ -50,6 +50,8 @@ func (s *story) since() string {
 	switch {
 	case s.stream == streamAlerts && s.receipt.State == alert.StateClosed && e.State == alert.StateClosed:
 		return fmt.Sprintf("%s accepted its close at %s; no earlier delivery is recorded.", who, s.at(e.At))
+	case s.stream == streamAlerts && s.receipt.State >= alert.StateResolved && e.State == alert.StateResolved:
+		return fmt.Sprintf("%s accepted it as Resolved at %s; no earlier delivery is recorded.", who, s.at(e.At))
 	case s.last.NotFound() || s.dest.removed:
 		return fmt.Sprintf("%s accepted it at %s.", who, s.at(e.At))
 	}
@@ -106,6 +108,9 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 		}
 	}
 	from := began.Add(-s.Ahead)
+	if v, _ := s.Handled(s.dest.Pipeline, s.id); len(s.entries) == 0 && v.LastModified > 0 && v.LastModified >= oldest {
+		from = 0 // its entry is missing, whatever the times say
+	}
 	for i := range s.all {
 		e := &s.all[i]
 		if e.LastModified < oldest {

@@ -51,7 +51,6 @@ func TestEveryRecordHasAnAnswer(t *testing.T) {
 		k.Handled = func(string, alert.ID) (alert.Version, bool) { return alert.Version{}, rnd.IntN(2) == 0 }
 		k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/hook", Cursor: some()})[:rnd.IntN(3)]
 		k.Waiting = []Waiting{{Pipeline: pick("alerts/hook", "odd"), Version: entry(alert.ID{1}).Version}}
-		k.Reconcile = time.Duration(rnd.IntN(2)) * time.Hour
 		if got := Answer(q, k, func(record.Query) record.Found { return f }); got.Summary == "" {
 			t.Fatalf("no answer to %+v", f)
 		}

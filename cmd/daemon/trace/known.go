@@ -19,9 +19,9 @@ type Known struct {
 	// Requests are the close requests that wait for SCOM. They have no Fate yet.
 	Requests []record.Entry
 
-	Group     string        // the management group: the beginning of a signature
-	Account   string        // with which SCOM is read; empty: not known
-	Reconcile time.Duration // ReconcileMinutes; 0: never
+	Group   string // the management group: the beginning of a signature
+	Account string // with which SCOM is read; empty: not known
+
 	// Parked is the key of the parked entry of an alert.
 	Parked func(pipeline string, id alert.ID) (key string, ok bool)
 	// Handled is the version in the delivered map, which also holds what was parked or withheld.
@@ -43,6 +43,8 @@ type Destination struct {
 	Selection     string
 	Cursor, Floor alert.Millis
 	Behind        bool // its changes wait, and SCOM may have more that it has not read
+	SendSkipped   bool // the open alerts from before Floor are sent after all
+	Vanished      int  // open alerts that SCOM no longer shows, and that wait for a confirmation
 	removed       bool
 }
 
@@ -58,7 +60,7 @@ type Live struct {
 	Waiting     []Waiting // that match the words of the question
 	MoreWaiting bool      // Waiting is cut short
 	Gaps        []Gap
-	Ahead       time.Duration // how far SCOM's clock is ahead of the nodes'
+	Ahead       time.Duration // the most that SCOM's clock has been seen ahead of the nodes'
 }
 
 // Post is an event that was posted, and for which the record may have no receipt.

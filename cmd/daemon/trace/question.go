@@ -135,7 +135,7 @@ var fates = map[string][]alert.Fate{
 	v1.TracedParked:    {alert.FateParked},
 	v1.TracedLate:      {alert.FateDelivered},
 	v1.TracedDelivered: {alert.FateDelivered},
-	v1.TracedQuiet:     {alert.FateRepeat, alert.FateEcho, alert.FateUnchanged, alert.FateEarlier, alert.FateSpared},
+	v1.TracedQuiet:     {alert.FateRepeat, alert.FateEcho, alert.FateUnchanged, alert.FateEarlier, alert.FateSpared, alert.FateNoNews, alert.FateNeverOpened},
 }
 
 // outcomes are the words for what a search can be limited to.

@@ -9,7 +9,7 @@ import (
 	"scomconnector/poller/record"
 )
 
-// withheld tells a last entry that Changes or HoldSeconds have decided.
+// withheld tells a last entry that the rules for sending have decided.
 func (s *story) withheld(out *v1.TracedAlert) {
 	e := s.last
 	out.Fate, out.Word = v1.TracedQuiet, "Nothing new"
@@ -22,6 +22,17 @@ func (s *story) withheld(out *v1.TracedAlert) {
 		out.Word, out.Why = "Closed on hold", "It was closed in SCOM while on hold, before `HoldSeconds` had passed."
 	case alert.FateEarlier:
 		out.Word, out.Why = "Closed earlier", "It was closed before this destination's first start. `Changes` skips such closes."
+	case alert.FateNeverOpened:
+		if out.Why = "It has ended in SCOM, and was not open at the destination any more."; s.first == nil {
+			out.Word, out.Why = "Ended first", "It was resolved or closed in SCOM before it was sent, so it needed no request."
+		}
+	case alert.FateNoNews:
+		out.Why = "It was raised before this destination's first start. Pagers and chats hear of such an alert only if it changes while it is " +
+			"New, without owner or ticket."
+		if e.State == alert.StateResolved {
+			out.Why = "It was already Resolved, and pagers and chats are not told of such an alert."
+		}
+		out.Do = "to send it now: " + code(s.sendCommand(out))
 	default:
 		out.Why = "Its change of " + s.at(e.LastModified) + " is not one that this destination's `Changes` selects."
 	}

@@ -83,6 +83,10 @@ func (s *story) step(e *record.Entry) string {
 		return "on hold until " + s.at(holdEnd(e))
 	case alert.FateSpared:
 		return "skipped: it was closed while on hold"
+	case alert.FateNeverOpened:
+		return "skipped: it has ended, and was not open at the destination"
+	case alert.FateNoNews:
+		return "skipped: it is resolved, or from before the destination's first start"
 	case alert.FateNoRoom:
 		return "postponed: the limit of open alerts was reached"
 	}

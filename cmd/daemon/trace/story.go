@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
@@ -72,6 +73,8 @@ func (in *inquiry) stories(a record.Alert, shown Shown) []*story {
 func (in *inquiry) subjectOf(a record.Alert, shown Shown) *subject {
 	s := &subject{id: a.ID, stream: streamAlerts}
 	s.see(shown.Version, shown.Facts)
+	last := map[string]*record.Entry{} // by pipeline
+	var replaced []alert.Version       // by one with an earlier time; a slow destination may get it still later
 	for _, e := range a.Entries {
 		if e.Fate == alert.FateClosed || e.Fate == alert.FateCloseRefused {
 			s.requests = append(s.requests, e)
@@ -80,7 +83,12 @@ func (in *inquiry) subjectOf(a record.Alert, shown Shown) *subject {
 		e.Pipeline = in.current(e.Pipeline, e.Settings)
 		s.all, s.stream = append(s.all, e), streamOf(e.Pipeline)
 		if e.Fate != alert.FateOrdered { // which has the time of the order in place of a version
-			s.see(e.Version, e.Facts)
+			if before := last[e.Pipeline]; before != nil && setBack(&e, before) {
+				s.newest, replaced = alert.Version{}, append(replaced, before.Version)
+			}
+			if last[e.Pipeline] = &e; !slices.Contains(replaced, e.Version) {
+				s.see(e.Version, e.Facts)
+			}
 		}
 	}
 	for i := range in.Waiting {
@@ -95,6 +103,12 @@ func (in *inquiry) subjectOf(a record.Alert, shown Shown) *subject {
 		}
 	}
 	return s
+}
+
+// setBack reports whether e is the later version although it has the earlier time. A pipeline accepts such a row only if SCOM still shows
+// it after two minutes, so that SCOM's clock must have been set back.
+func setBack(e, before *record.Entry) bool {
+	return e.LastModified < before.LastModified && e.Fate != alert.FateHeld && e.Read.Sub(cmp.Or(before.Read, before.At)) >= time.Minute
 }
 
 func (s *subject) see(v alert.Version, f alert.Facts) {
@@ -126,11 +140,11 @@ func (in *inquiry) storyOf(sub *subject, d Destination) *story {
 		if e.Fate != alert.FateHeld {
 			s.order = nil
 		}
-		if e.Receipt() && (s.receipt == nil || e.LastModified >= s.receipt.LastModified) {
+		if e.Receipt() && (s.receipt == nil || e.LastModified >= s.receipt.LastModified || setBack(e, s.receipt)) {
 			s.first, s.receipt = cmp.Or(s.first, e), e
 		}
 		// After a rewind a changed Filter may hold back a version that the destination has.
-		if (s.last == nil || e.LastModified >= s.last.LastModified) && (e.Fate != alert.FateHeld || !s.accepted(e.Version)) {
+		if (s.last == nil || e.LastModified >= s.last.LastModified || setBack(e, s.last)) && (e.Fate != alert.FateHeld || !s.accepted(e.Version)) {
 			s.last = e
 		}
 	}
@@ -185,6 +199,9 @@ func (s *story) tell() v1.TracedAlert {
 	s.cause(&out)
 	doubt := s.delivery(&out)
 	out.Why = sentences(out.Why, doubt)
+	if s.dest.Vanished > 0 && s.first != nil && s.latest.State != alert.StateClosed {
+		out.Why = sentences(out.Why, fmt.Sprintf("SCOM no longer shows %d of this destination's open alerts, and this may be one of them.", s.dest.Vanished))
+	}
 	if n := len(s.requests); n > 0 {
 		out.Why = sentences(out.Why, human.Sentence("Last request: "+s.request(&s.requests[n-1])))
 	}

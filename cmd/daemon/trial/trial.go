@@ -10,10 +10,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 	"scomconnector/poller/human"
 	"scomconnector/poller/normalise"
 )
@@ -43,7 +43,7 @@ type Trial struct {
 	errors    int // alerts sent now whose severity is Error
 	left      int // of those, sent then
 	tried     int
-	hold      time.Duration
+	policy    decide.Policy   // of the tried settings
 	renamed   int             // open alerts with another key
 	keys      map[string]bool // the fields of that key that change
 	buf       [2][]byte
@@ -64,7 +64,7 @@ var (
 // New compares the settings in use with others. A nil now sends nothing: the destination is a new one.
 func New(name string, now, then *normalise.Normaliser) *Trial {
 	return &Trial{
-		name: name, of: ofAlerts, now: now, then: then,
+		name: name, of: ofAlerts, now: now, then: then, policy: decide.Policy{Filter: then},
 		reasons: map[string]*v1.SimulatedReason{}, fields: map[string]*v1.SimulatedField{}, keys: map[string]bool{},
 	}
 }
@@ -91,8 +91,8 @@ func (t *Trial) List(each, event bool, most int) {
 	}
 }
 
-// Hold has the result count the alerts that this HoldSeconds would have spared.
-func (t *Trial) Hold(d time.Duration) { t.hold, t.result.HoldSeconds = d, d.Seconds() }
+// Follow has the trial apply a pipeline's rules, whose Filter must be the tried one.
+func (t *Trial) Follow(p decide.Policy) { t.policy, t.result.HoldSeconds = p, p.Hold.Seconds() }
 
 // listed notes what becomes of an alert.
 func (t *Trial) listed(a *alert.Alert, now, then bool) {
@@ -132,16 +132,16 @@ func eventOf(n *normalise.Normaliser, a *alert.Alert) string {
 	return human.Clip(string(b), maxEvent)
 }
 
-// Add tries one alert. A closed one is taken as it was while it was open, since Filters decide about new alerts.
-func (t *Trial) Add(a *alert.Alert) {
-	open, brief := !a.Closed(), t.hold > 0 && a.ClosedWithin(t.hold)
-	if !open {
-		fresh := *a
-		fresh.ResolutionState = alert.StateNew
-		a = &fresh
-	}
+// Add tries one alert. One that has ended is taken as it was while it was new, since Filters decide about new alerts.
+func (t *Trial) Add(row *alert.Alert) {
+	open, brief := !row.Closed(), t.policy.ClosedInHold(row, &decide.Times{Now: row.ClosedAt()})
 	t.tried++
-	now, then := t.now != nil && t.now.Wants(a), t.then.Wants(a)
+	a, then := t.policy.AsJudged(row)
+	now := false
+	if t.now != nil {
+		inUse := decide.Policy{LifeCycle: t.policy.LifeCycle, Filter: t.now}
+		_, now = inUse.AsJudged(row)
+	}
 	r := &t.result
 	if now {
 		r.SentNow++

@@ -29,6 +29,7 @@ func TestWhatOtherSettingsWouldDo(t *testing.T) {
 	}{
 		"the same":                       {sent: [2]int{40, 40}},
 		"closed ones count as they were": {then: "not closed", sent: [2]int{40, 40}},
+		"before anybody worked on them":  {then: `owner == ""`, sent: [2]int{40, 40}},
 		"less":                           {then: `priority != "Low" and severity != "Error"`, sent: [2]int{40, 20}, reasons: []string{`priority != "Low"`}, warnings: []string{"No alert of severity Error would be sent; there were 10."}},
 		"more":                           {now: `priority != "Low"`, sent: [2]int{20, 40}},
 		"nothing":                        {then: `category == "nonsense"`, sent: [2]int{40, 0}, reasons: []string{`category == "nonsense"`}, warnings: []string{"NOTHING WOULD BE SENT. The Filter lets none of 40 alerts through."}},
@@ -45,7 +46,7 @@ func TestWhatOtherSettingsWouldDo(t *testing.T) {
 					a.Severity = alert.Error
 				}
 				if i < 20 {
-					a.ResolutionState = alert.StateClosed
+					a.ResolutionState, a.Owner = alert.StateClosed, "operator"
 				}
 				trial.Add(&a)
 			}

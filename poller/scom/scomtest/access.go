@@ -24,7 +24,7 @@ func (g *Group) Select(criteria string, objects []string) ([]Alert, error) {
 			in[strings.ToLower(id)] = true
 		}
 	}
-	found := g.find(where, in, nil)
+	found := g.find(where, in, nil, 0)
 	list := make([]Alert, len(found.rows))
 	for i, v := range found.rows {
 		list[i] = v.alert
@@ -62,4 +62,8 @@ func (g *Group) StateNames() map[int]string {
 func (g *Group) Identity() (name, id string) { return g.opt.Name, g.id }
 
 // Groups are the ids of the objects in each group.
-func (g *Group) Groups() map[string][]string { return g.opt.Groups }
+func (g *Group) Groups() map[string][]string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.members
+}

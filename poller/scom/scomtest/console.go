@@ -43,6 +43,9 @@ type ConsoleOptions struct {
 	RawToken bool
 	// Gzip compresses answers for clients that accept it.
 	Gzip bool
+	// OnPoll is called when the last row of an answer has been written to the client's connection, unless the query named ids.
+	// Calls may overlap, and must not change the rows.
+	OnPoll func(client string, rows []*Alert)
 }
 
 // Console is one web console: an http.Handler with its own sessions, faults and counters.

@@ -19,6 +19,9 @@
 // [Group.Confirmed] keep account of every version that an answer showed, so that a test can demand
 // that each of them arrived.
 //
+// LastModified is no version number: [Group.StepClock] makes a later version look older, [Faults.Lag] shows an older one
+// again, and [Group.SetMembers] changes what a query shows without it. [Group.Past] has the true order.
+//
 // Everything drawn at random comes from [Options.Seed]. Data is stamped by [Options.Now], waiting is
 // done by package time; both are simulated inside a testing/synctest bubble.
 package scomtest

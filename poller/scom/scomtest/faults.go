@@ -32,6 +32,10 @@ type Faults struct {
 	SessionGone     bool   // the session is forgotten and answered as expired; then the fault is over
 	WrongPassword   bool   // every log-on is refused, as if the password had been changed; with Count, set Path to authenticate
 
+	// Lag has data/alert show the alerts as they were so long ago, as a replica that is behind does. The Date header, the members of
+	// groups and all changes are of the present. It needs Options.KeepPast.
+	Lag time.Duration
+
 	Latency time.Duration // before the database is read
 	// ReadThenWait is a pause between the database's read and the first byte, so that the answer is
 	// older than its Date.

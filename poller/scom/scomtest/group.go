@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -66,6 +67,8 @@ type Options struct {
 	// NoRecord keeps no account of versions, for a demo that runs for days. Otherwise the account
 	// is limited to maxRecords versions, beyond which Raise and Update panic.
 	NoRecord bool
+	// KeepPast keeps every version whole, for [Group.Past] and [Faults.Lag].
+	KeepPast bool
 }
 
 // Account is a log-on.
@@ -91,6 +94,8 @@ type Group struct {
 	release int    // index into versions
 	id      string // of the management group
 
+	stepped atomic.Int64 // the sum of all steps of the clock, in nanoseconds
+
 	mu        sync.Mutex // guards all below
 	rnd       *rand.Rand
 	shape     Shape
@@ -100,6 +105,8 @@ type Group struct {
 	answers   uint64                // rows are shuffled by the number of the answer
 	plans     map[string]*plan      // by what was asked and shape
 	badLogons map[string]*badLogons // by lower-case user
+	members   map[string][]string   // by group; replaced, never changed
+	past      archive
 }
 
 // New makes an empty management group. It panics on an unknown version: that is a typo in a test.
@@ -141,6 +148,7 @@ func New(opt Options) *Group {
 		plans:     map[string]*plan{},
 		states:    maps.Clone(opt.States),
 		badLogons: map[string]*badLogons{},
+		members:   opt.Groups,
 	}
 	g.store = store{alerts: map[string]*entry{}, record: !opt.NoRecord, cacheLimit: opt.CacheBytes}
 	g.id = newGUID(g.rnd)
@@ -159,6 +167,16 @@ func (g *Group) SetScope(see func(*Alert) bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.scope = see
+}
+
+// SetMembers replaces the objects of a group. No alert gets a new LastModified by that.
+func (g *Group) SetMembers(group string, objects []string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	members := map[string][]string{}
+	maps.Copy(members, g.members)
+	members[group] = slices.Clone(objects)
+	g.members = members
 }
 
 // Raise adds an alert and returns its id. Times that are zero are now; a LastModified that is given
@@ -237,7 +255,7 @@ func (g *Group) UpdateLate(id, by string, late time.Duration, change func(*Alert
 func (g *Group) Delete(id string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.store.remove(strings.ToLower(id))
+	return g.remove(strings.ToLower(id))
 }
 
 // Groom removes the closed alerts that were last modified before the given time and returns how
@@ -253,7 +271,7 @@ func (g *Group) Groom(before time.Time) int {
 		}
 	}
 	for _, id := range gone {
-		g.store.remove(id)
+		g.remove(id)
 	}
 	return len(gone)
 }
@@ -275,7 +293,7 @@ func (g *Group) Snapshot() []Alert {
 
 // Lines are the rows of all alerts with these columns, one on a line, as data/alert has them in its list.
 func (g *Group) Lines(columns []string) []byte {
-	f := g.find(anything, nil, columns)
+	f := g.find(anything, nil, columns, 0)
 	var b []byte
 	for _, v := range f.rows {
 		b = append(f.plan.appendRow(b, &v.alert, f.now), '\n')
@@ -302,7 +320,7 @@ func (g *Group) Len() int {
 	return len(g.store.alerts)
 }
 
-func (g *Group) now() time.Time { return g.opt.Now().UTC() }
+func (g *Group) now() time.Time { return g.opt.Now().Add(time.Duration(g.stepped.Load())).UTC() }
 
 func (g *Group) atLeast(version string) bool { return g.release >= slices.Index(versions, version) }
 
@@ -338,7 +356,7 @@ func (g *Group) raise(a Alert, visible time.Time) string {
 		&a.TimeStateModified, &a.StateLastModified, &a.MaintenanceChanged} {
 		*t = sqlTime(*t)
 	}
-	g.store.add(a, now, visible)
+	g.add(a, now, visible)
 	return a.ID
 }
 
@@ -363,15 +381,16 @@ func (g *Group) changeLocked(id string, late time.Duration, row *HistoryRow, edi
 	}
 	now := g.now()
 	// Two versions of one alert never carry the same LastModified: one transaction takes longer
-	// than a step of SQL Server's clock.
-	if a.LastModified = sqlTime(now); !a.LastModified.After(e.newest.alert.LastModified) {
-		a.LastModified = sqlNext(e.newest.alert.LastModified)
+	// than a step of SQL Server's clock. Only a clock that was set back makes the later one look older.
+	last, setBack := e.newest.alert.LastModified, e.newest.stepped > g.stepped.Load()
+	if a.LastModified = sqlTime(now); a.LastModified.Equal(last) || a.LastModified.Before(last) && !setBack {
+		a.LastModified = sqlNext(last)
 	}
 	if row != nil {
 		row.ID, row.TimeModified = newGUID(g.rnd), a.LastModified
 		e.remember(*row)
 	}
-	g.store.add(a, now, now.Add(late))
+	g.add(a, now, now.Add(late))
 	return true
 }
 

@@ -41,7 +41,7 @@ func (c *Console) alerts(w http.ResponseWriter, r *request) {
 		refuse(w, c.group.opt.RefusalStatus, err.Error())
 		return
 	}
-	found := c.group.find(where, objects, q.DisplayColumns)
+	found := c.group.find(where, objects, q.DisplayColumns, r.faults.Lag)
 	c.stamp(w, r.faults) // IIS dates an answer when it begins to send it
 	c.pause(r.Context(), r.faults.ReadThenWait)
 	if c.send(w, r, found) != nil {
@@ -54,6 +54,13 @@ func (c *Console) alerts(w http.ResponseWriter, r *request) {
 	c.group.markShown(found.rows)
 	if conn, ok := r.Context().Value(connKey{}).(*connState); ok {
 		conn.swap(found.rows)
+	}
+	if c.opt.OnPoll != nil && where.ids == nil && http.NewResponseController(unwrap(w)).Flush() == nil {
+		rows := make([]*Alert, len(found.rows))
+		for i, v := range found.rows {
+			rows[i] = &v.alert
+		}
+		c.opt.OnPoll(r.RemoteAddr, rows)
 	}
 }
 
@@ -109,6 +116,7 @@ func parseForm(body string) (*alertQuery, error) {
 // objects are the monitored objects a query is limited to; nil: any.
 func (g *Group) objects(q *alertQuery) (map[string]bool, error) {
 	var set map[string]bool
+	groups := g.Groups()
 	if len(q.ObjectIDs) > 0 {
 		set = map[string]bool{}
 		for id, kind := range q.ObjectIDs {
@@ -119,7 +127,7 @@ func (g *Group) objects(q *alertQuery) (map[string]bool, error) {
 				set[strings.ToLower(id)] = true
 				continue
 			}
-			for _, member := range g.opt.Groups[id] {
+			for _, member := range groups[id] {
 				set[strings.ToLower(member)] = true
 			}
 		}
@@ -127,7 +135,7 @@ func (g *Group) objects(q *alertQuery) (map[string]bool, error) {
 	if q.GroupID == nil || *q.GroupID == "" || !g.atLeast("2022") {
 		return set, nil
 	}
-	members, ok := g.opt.Groups[*q.GroupID]
+	members, ok := groups[*q.GroupID]
 	if !ok {
 		return nil, fmt.Errorf("groupId: there is no group %q", *q.GroupID)
 	}
@@ -148,13 +156,17 @@ type found struct {
 }
 
 // find reads the database: the rows come in no order, and some of them twice.
-func (g *Group) find(where criteria, objects map[string]bool, asked []string) found {
+func (g *Group) find(where criteria, objects map[string]bool, asked []string, lag time.Duration) found {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f := found{now: g.now(), plan: g.planFor(asked)}
 	g.store.settle(f.now)
-	for _, v := range g.candidates(where) {
-		if v.live && where.match(&v.alert) && (objects == nil || objects[strings.ToLower(v.alert.ObjectID)]) && g.sees(&v.alert) {
+	candidates := g.candidates(where)
+	if lag > 0 {
+		candidates = g.asOf(g.opt.Now().Add(-lag))
+	}
+	for _, v := range candidates {
+		if (v.live || lag > 0) && where.match(&v.alert) && (objects == nil || objects[strings.ToLower(v.alert.ObjectID)]) && g.sees(&v.alert) {
 			f.rows = append(f.rows, v)
 		}
 	}

@@ -34,12 +34,13 @@ type entry struct {
 	history []HistoryRow
 }
 
-// version is one state of one alert. All but live, row and again are set once.
+// version is one state of one alert. All but visible, live, row and again are set once.
 type version struct {
 	alert   Alert
 	entry   *entry
 	visible time.Time
 	seq     uint64
+	stepped int64 // Group.stepped when it was written
 	note    *note // its line in the account; nil without one
 	live    bool  // it is what its entry shows; guarded by the group's mutex
 	row     atomic.Pointer[encodedRow]

@@ -1,0 +1,114 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+)
+
+// setFlags raises and clears flags of a pipeline. It proposes nothing if they are so already.
+func (r *Runner) setFlags(ctx context.Context, propose func(context.Context, state.Op) (state.Result, error), pipeline string, raise, drop []string) error {
+	p, _ := r.state.Pipeline(pipeline)
+	op := state.Commit{Pipeline: pipeline, Rewinds: p.Rewinds}
+	op.Raised = slices.DeleteFunc(slices.Clone(raise), func(flag string) bool { return slices.Contains(p.Raised, flag) })
+	op.Cleared = slices.DeleteFunc(p.Raised, func(flag string) bool { return !slices.Contains(drop, flag) || slices.Contains(raise, flag) })
+	if len(op.Raised)+len(op.Cleared) == 0 {
+		return nil
+	}
+	if res, err := propose(ctx, op); err != nil || res.Err != nil {
+		return fmt.Errorf("record the flags of %s: %w", pipeline, cmp.Or(err, res.Err))
+	}
+	return nil
+}
+
+// flagNewFilters flags the pipelines that select other alerts in the feed than they did before: what they have delivered no longer
+// shows that anything passes.
+func (c *crew) flagNewFilters(ctx context.Context, f *feed) error {
+	if c.feed == nil || c.feed.cfg == f.cfg {
+		return nil
+	}
+	for _, d := range f.cfg.OfAlerts() {
+		if old, known := c.feed.cfg.Predecessor(d); known && d.Selection() != "" && d.Selection() != old.Selection() {
+			if err := c.setFlags(ctx, c.term.Propose, old.Pipeline(), []string{health.FlagNewFilter}, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// updateFlags records what the running pipelines have found out, for later terms.
+func (c *crew) updateFlags(ctx context.Context) {
+	for _, w := range c.shown {
+		if w.pipeline == nil || w.retired {
+			continue
+		}
+		s := w.pipeline.Status()
+		err := c.setCount(ctx, w.name, poller.FlagVanished, max(s.Vanished, s.Confirmed))
+		if s.Filter.Passed > 0 {
+			err = cmp.Or(err, c.setFlags(ctx, c.term.Propose, w.name, nil, []string{health.FlagNewFilter}))
+		}
+		if err := cmp.Or(err, c.countSkipped(ctx, w)); err != nil { // the next call tries again
+			c.Log.Debug("a flag was not recorded", "error", err)
+		}
+	}
+}
+
+// flagRestored flags a pipeline that is about to skip the open alerts because its cluster was rebuilt from a backup. One that was added
+// since is an ordinary new destination.
+func (c *crew) flagRestored(ctx context.Context, l *line) error {
+	p, _ := c.state.Pipeline(l.name)
+	if flags, _ := poller.FlagSkipped.In(p.Raised); p.Started || len(flags) > 0 || l.events() || l.cfg.FirstStart != poller.FirstNow {
+		return nil
+	}
+	if _, restored := settings.Restored(c.state.ConfigHistory()).Predecessor(l.destination); !restored {
+		return nil
+	}
+	return c.setFlags(ctx, c.term.Propose, l.name, []string{poller.FlagSkipped.With(0)}, nil)
+}
+
+// countSkipped keeps the count in the flag of such a pipeline up to date. Before the first reconcile, the pipeline knows only a part.
+func (c *crew) countSkipped(ctx context.Context, w *worker) error {
+	c.skippedMu.Lock()
+	defer c.skippedMu.Unlock()
+	p, _ := c.state.Pipeline(w.name)
+	if flags, _ := poller.FlagSkipped.In(p.Raised); len(flags) == 0 || !w.notes.Compared() {
+		return nil
+	}
+	return c.setCount(ctx, w.name, poller.FlagSkipped, w.pipeline.Status().Skipped)
+}
+
+// setCount clears the flag if n is zero.
+func (c *crew) setCount(ctx context.Context, pipeline string, flag poller.CountFlag, n int) error {
+	p, _ := c.state.Pipeline(pipeline)
+	before, _ := flag.In(p.Raised)
+	var counted []string
+	if n > 0 {
+		counted = []string{flag.With(n)}
+	}
+	return c.setFlags(ctx, c.term.Propose, pipeline, counted, before)
+}
+
+// AcceptSkipped records that the alerts which were skipped after a restore need not be sent, and returns their number, summed over the
+// destinations. What the status does not show yet is not accepted.
+func (r *Runner) AcceptSkipped(ctx context.Context) (accepted int, err error) {
+	r.skippedMu.Lock()
+	defer r.skippedMu.Unlock()
+	running, _ := r.Statuses()
+	for _, s := range running {
+		p, _ := r.state.Pipeline(s.Name)
+		if flags, count := poller.FlagSkipped.In(p.Raised); len(flags) > 0 && max(count, s.Skipped) > 0 {
+			if err := r.setFlags(ctx, r.Cluster.Propose, s.Name, nil, flags); err != nil {
+				return accepted, err
+			}
+			accepted += max(count, s.Skipped)
+		}
+	}
+	return accepted, nil
+}

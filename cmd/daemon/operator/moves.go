@@ -1,0 +1,109 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"scomconnector/api"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+	"scomconnector/poller/decide"
+	"scomconnector/poller/retry"
+)
+
+const (
+	movesCall    rpc.Call[judgeQuestion, []v1.Move] = "moves"
+	sendOpenCall rpc.Call[v1.OpenOrder, openAnswer] = "send open"
+)
+
+// moves are the destinations to which a text of the settings, without masks, gives another receiver. The leader can decrypt the secrets
+// and so tell one that was only sealed again, which a witness cannot. If it is away or of an earlier release, this node's answer counts.
+func (c Cluster) moves(ctx context.Context, text []byte) []v1.Move {
+	own, _ := c.serveMoves(ctx, judgeQuestion{text}) // never fails
+	if len(own) > 0 {
+		if leaders, err := movesCall.AskLeader(ctx, c.Peers, judgeQuestion{text}); err == nil {
+			return leaders
+		}
+	}
+	return own
+}
+
+func (c Cluster) serveMoves(_ context.Context, q judgeQuestion) (all []v1.Move, _ error) {
+	parse := func(text []byte) *settings.Cluster {
+		cfg, _ := settings.ParseCluster("", text, settings.Options{Dir: c.Node.Dir}) // faults do not hide the addresses
+		return cfg
+	}
+	for _, m := range parse(c.State.Config().Text).Moves(parse(q.Settings)) {
+		all = append(all, v1.Move{Destination: m.To.Name, Open: new(c.openAt(m.From))})
+	}
+	return all, nil
+}
+
+// openAt counts the alerts that were delivered to the destination, and have not ended there.
+func (c Cluster) openAt(d settings.Destination) (n int) {
+	lifeCycle := d.LifeCycle()
+	for _, v := range c.State.Open(d.Pipeline()) {
+		if lifeCycle.IsOpen(decide.Known{Last: v, Found: true}) {
+			n++
+		}
+	}
+	return n
+}
+
+// openAnswer is the leader's answer to an order to send the open alerts.
+type openAnswer struct {
+	Open    int  `json:"open"`
+	Pending bool `json:"pending,omitempty"` // nothing was done: the pipeline does not run here with the settings in use
+}
+
+// SendOpen implements api.Actions. After a change of the settings, it waits until the old pipeline has finished its request. A question
+// without an answer is not repeated, since people would be paged twice.
+func (a *Actions) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
+	var d settings.Destination
+	var err error
+	awaitHere(ctx, func() bool { // another node may just have renamed it
+		d, err = a.destination(o.Destination)
+		return err == nil || o.Destination == ""
+	})
+	if err != nil {
+		return v1.OpenSent{}, err
+	}
+	o.Destination = d.Name
+	for {
+		if leader := a.View().Leader; leader != "" {
+			answer, err := sendOpenCall.Ask(ctx, a.Peers, leader, o)
+			if err != nil {
+				return v1.OpenSent{}, fmt.Errorf("%w: %w", api.ErrUnconfirmed, err)
+			}
+			if !answer.Pending {
+				return v1.OpenSent{OpenOrder: o, Open: answer.Open}, nil
+			}
+		}
+		if !retry.Sleep(ctx, errandLook) {
+			return v1.OpenSent{}, fmt.Errorf("%w: no node delivers to %s with the settings in use", api.ErrStalled, d.Name)
+		}
+	}
+}
+
+func (a *Actions) serveSendOpen(ctx context.Context, o v1.OpenOrder) (openAnswer, error) {
+	d, err := a.destination(o.Destination)
+	if err != nil {
+		return openAnswer{}, err
+	}
+	p, done := a.delivery.HoldCurrent(d.Pipeline())
+	defer done()
+	switch {
+	case p == nil:
+		return openAnswer{Pending: true}, nil
+	case o.DryRun:
+		return openAnswer{Open: a.openAt(d)}, nil
+	}
+	n, err := p.SendOpen(ctx)
+	if errors.Is(err, poller.ErrTermOver) || errors.Is(err, poller.ErrRewound) {
+		return openAnswer{Pending: true}, nil
+	}
+	return openAnswer{Open: n}, err
+}

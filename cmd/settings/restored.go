@@ -1,0 +1,35 @@
+package settings
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"scomconnector/cluster/state"
+)
+
+// RestoredName is a file next to node.json, which join leaves there with the backup of a node that had run. If that node then has to give
+// a cluster its first settings, the state of the earlier cluster is lost.
+const RestoredName = "restored"
+
+// backupAuthor begins the author of such first settings. So the same command records them and the loss, or neither.
+const backupAuthor = "backup of "
+
+// SeedAuthor is the author of first settings that come from this node's file.
+func SeedAuthor(n *Node) string {
+	if _, err := os.Stat(filepath.Join(n.Dir, RestoredName)); err == nil {
+		return backupAuthor + n.NodeID
+	}
+	return "file of " + n.NodeID
+}
+
+// Restored are the first settings of a cluster that was rebuilt from a backup, while they are kept. For any other cluster they are empty.
+func Restored(newestFirst []state.ConfigVersion) *Cluster {
+	for _, v := range newestFirst {
+		if v.Version == 1 && strings.HasPrefix(v.Author, backupAuthor) {
+			cfg, _ := ParseCluster(InUse, v.Text, Options{}) // faults do not hide the names
+			return cfg
+		}
+	}
+	return &Cluster{}
+}

@@ -1,0 +1,119 @@
+package decide
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// Policy is the part of a destination's settings that decides what it is sent.
+type Policy struct {
+	LifeCycle
+	Filter  Filter
+	Changes Changes
+	Hold    time.Duration // how long after it was raised an alert must still be open to be sent
+	// Lookback is how long before the first start an end may lie that is still sent, with SilentEnds.
+	Lookback time.Duration
+	// Selective is set if the destination is sent only some alerts or changes, so that a close depends on the delivered map.
+	Selective bool
+	// SendSkipped sends the open alerts that a first start with FirstStart "now" has left out.
+	SendSkipped bool
+}
+
+// LifeCycle is how a receiver treats an alert. The zero value is that of Moogsoft.
+type LifeCycle struct {
+	// EndsAt is the lowest resolution state that ends an alert there; zero: Closed.
+	EndsAt uint8
+	// OnlyNews: each event that opens an alert interrupts a person.
+	OnlyNews bool
+	// SilentEnds: the end of an alert that is not open there reaches nobody, so one that has ended already is not opened for it.
+	SilentEnds bool
+	// ReadsEnds: people read each end, so those from before the first start are left out.
+	ReadsEnds bool
+	// Escalates: it is sent a rise in severity, whatever Changes says.
+	Escalates bool
+	// NoTests: it gets no test events, and no reports of finished outages.
+	NoTests bool
+	// Forgets: it drops open alerts unless they are repeated.
+	Forgets bool
+}
+
+// Ends reports whether an alert in this resolution state has ended at the receiver.
+func (l LifeCycle) Ends(state uint8) bool {
+	return state == alert.StateClosed || l.EndsAt != 0 && state >= l.EndsAt
+}
+
+// IsOpen reports whether the destination has the alert, and has not been sent its end.
+func (l LifeCycle) IsOpen(k Known) bool {
+	return k.Found && !k.Last.IsAttempt() && !l.Ends(k.Last.State)
+}
+
+// escalates reports whether a version is worse than all that were sent since its alert opened.
+func (p *Policy) escalates(state uint8, severity alert.Severity, k Known) bool {
+	return !p.Ends(state) && k.Severity != alert.SeverityUnknown && severity > k.Severity
+}
+
+// Filter is the operator's selection. It decides only whether an alert is opened.
+type Filter interface {
+	Wants(a *alert.Alert) bool
+}
+
+// Changes says which changes of an alert a destination is sent. The zero value is ChangesAll.
+type Changes string
+
+// The choices.
+const (
+	ChangesAll       Changes = "all"
+	ChangesState     Changes = "state"      // of the resolution state
+	ChangesOpenClose Changes = "open-close" // that it opens, and that it ends
+)
+
+// Partial reports whether changes are left out.
+func (c Changes) Partial() bool { return c == ChangesState || c == ChangesOpenClose }
+
+// Times are by SCOM's clock. Zero is none.
+type Times struct {
+	Now alert.Millis
+	// Floor is the first start with FirstStart "now". LookbackFrom is where the first read with "open" begins.
+	Floor, LookbackFrom alert.Millis
+	// Reach is how far back a poll may read now. Began is when the pipeline began, and BeganReach its Reach then.
+	Reach, Began, BeganReach alert.Millis
+	// Recovered is when data may last have been lost: the delivered map may lack alerts that were sent before.
+	Recovered alert.Millis
+	// Rewound is up to when closes are read again because of some rewind.
+	Rewound alert.Millis
+	// Replay: this pipeline carries out a rewind, so people have asked for the changes from BeganReach to Began.
+	Replay bool
+}
+
+// MayBeForgotten reports whether the destination may have an alert that the delivered map lacks: the map may have lost it, or a rewind
+// shows a close again that the destination has lost.
+func (t *Times) MayBeForgotten(a *alert.Alert) bool {
+	setBack := a.TimeAdded.Sub(a.LastModified) > closeTakes // so TimeAdded is by a clock that was ahead
+	modified := alert.MillisOf(a.LastModified)
+	return a.TimeAdded.IsZero() || setBack || t.beforeRecovery(alert.MillisOf(a.TimeAdded)) || t.beforeRecovery(modified) || modified <= t.Rewound
+}
+
+// beforeRecovery allows for a time in the future, which is from before SCOM's clock was set back.
+func (t *Times) beforeRecovery(m alert.Millis) bool {
+	return m <= t.Recovered || t.Now != 0 && m.Sub(t.Now) > clockSlack
+}
+
+// Known is what the pipeline knows of one alert at the destination.
+type Known struct {
+	// Last is the newest version that was sent or is on its way, or a mark: see alert.Version.Due and Attempt.
+	Last     alert.Version
+	Found    bool // there is a Last
+	InFlight bool // Last is not recorded yet
+	Parked   bool // the destination has rejected Last
+	// Severity is the highest that was sent since the alert opened, with Escalates.
+	Severity alert.Severity
+
+	// Of the row:
+	OnlyRepeat    bool // nothing but its repeat count has changed since Last, and such changes are not sent
+	Echo          bool // it shows only this program's own write since Last, and that is not sent
+	EndSeen       bool // another query has just shown a later version that has ended
+	OutsideGroups bool // its query was not limited to the destination's Groups
+	OnHold        bool // an earlier row waits for its hold
+	NoHold        bool // there is no room for it to wait
+}

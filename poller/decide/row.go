@@ -1,0 +1,240 @@
+package decide
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+const (
+	// closeTakes is how far apart TimeResolved and LastModified of one close may be.
+	closeTakes = time.Second
+	// clockSlack is how far the time of an alert may be ahead of the console's clock and still count as the present.
+	clockSlack = time.Minute
+	// ClockError is how far the estimate of that clock may be ahead after a slow answer.
+	ClockError = 2 * time.Second
+)
+
+// Action is what becomes of a row. Only Send and Record change the delivered map.
+type Action uint8
+
+// The actions.
+const (
+	Send        Action = iota
+	Record             // as if it had been sent
+	Hold               // it is read again at HoldEnd
+	Verify             // it is older than a version seen before, and is read again once no console can be behind any more
+	Duplicate          // it is the version that was sent
+	Covered            // by the version in flight. To record it would hide it if that one is parked
+	Filtered           // the Filter excludes it
+	Watch              // the Filter excludes it only while it is in maintenance, whose end no poll shows
+	Skipped            // it is open and selected, but from before the first start
+	FilteredOld        // the Filter excludes it, and it was last changed before the first start
+	Ignore
+)
+
+// Decision is the result for one row. The zero value is to send it.
+type Decision struct {
+	Action Action
+	Fate   alert.Fate // why it is not sent, if that is worth an entry in the record
+}
+
+// Row compares what the destination should have of an alert with what it may have.
+func (p *Policy) Row(a *alert.Alert, k Known, t *Times) Decision {
+	v := a.Version()
+	older, ended := k.Found && v != k.Last && !v.Supersedes(k.Last), p.Ends(v.State)
+	switch {
+	case k.Found && v == k.Last:
+		return Decision{Action: Duplicate}
+	case older, k.EndSeen && !ended:
+		return Decision{Action: Verify}
+	case p.IsOpen(k), k.Found && ended:
+		return p.update(a, k, t)
+	case ended:
+		return p.unknownEnd(a, k, t)
+	}
+	return p.opening(a, k, t)
+}
+
+// update decides about an alert that is open at the destination, or ends after it may have been. The Filter has no say.
+func (p *Policy) update(a *alert.Alert, k Known, t *Times) Decision {
+	unchanged := p.unchanged(a, k, t)
+	switch {
+	case unchanged && k.InFlight:
+		return Decision{Action: Covered}
+	case k.Last.State == alert.StateClosed && p.ClosedInHold(a, t):
+		return Decision{Record, alert.FateSpared}
+	case !p.SilentEnds && k.Last.State == alert.StateClosed && !unconfirmed(a, k) && p.raisedBeforeStart(a, t):
+		return Decision{Record, alert.FateNoNews}
+	case unchanged:
+		return Decision{Record, alert.FateUnchanged}
+	case k.OnlyRepeat:
+		return Decision{Record, alert.FateRepeat}
+	case k.Echo:
+		return Decision{Record, alert.FateEcho}
+	}
+	return Decision{}
+}
+
+// unchanged reports whether Changes leaves out a's change.
+func (p *Policy) unchanged(a *alert.Alert, k Known, t *Times) bool {
+	v, old := a.Version(), k.Last
+	if !p.Changes.Partial() || unconfirmed(a, k) || p.escalates(v.State, a.Severity, k) {
+		return false
+	}
+	if a.Closed() && !a.TimeResolved.IsZero() && a.ClosedAt().Sub(old.LastModified) > closeTakes && t.MayBeForgotten(a) {
+		return false // it was open in between, at a time of which the delivered map may have lost what was sent
+	}
+	return v.State == old.State || p.Changes == ChangesOpenClose && !p.Ends(v.State) && !p.Ends(old.State)
+}
+
+// unconfirmed reports whether the destination may lack k.Last, or is to be sent it again.
+func unconfirmed(a *alert.Alert, k Known) bool {
+	return k.Last.IsAttempt() || k.Last.State == alert.StateDue || k.Last == a.Version().Due() || k.Parked
+}
+
+// opening decides about an alert that has not ended, and is not known to be open at the destination.
+func (p *Policy) opening(a *alert.Alert, k Known, t *Times) Decision {
+	unchangedSinceStart := !k.Found && !p.SendSkipped && alert.MillisOf(a.LastModified) < t.Floor
+	if k.OutsideGroups {
+		return Decision{Action: Ignore}
+	}
+	switch wanted := p.Filter.Wants(a); {
+	case !wanted && unchangedSinceStart:
+		return Decision{Action: FilteredOld}
+	case !wanted && p.wantedAfterMaintenance(a):
+		return Decision{Action: Watch}
+	case !wanted:
+		return Decision{Action: Filtered}
+	case unchangedSinceStart:
+		return Decision{Action: Skipped}
+	case p.OnlyNews && a.ResolutionState == alert.StateResolved && !k.Last.IsAttempt():
+		return Decision{Ignore, alert.FateNoNews}
+	case !k.Last.IsAttempt() && p.raisedBeforeStart(a, t) && workedOn(a):
+		return Decision{Skipped, alert.FateNoNews}
+	case !k.NoHold && !k.Last.IsAttempt() && p.HoldEnd(a, t).Add(ClockError) > t.Now && p.HoldEnd(a, t) != 0:
+		return Decision{Hold, alert.FateHolding}
+	}
+	return Decision{}
+}
+
+func (p *Policy) wantedAfterMaintenance(a *alert.Alert) bool {
+	if !a.InMaintenance {
+		return false
+	}
+	after := *a
+	after.InMaintenance = false
+	return p.Filter.Wants(&after)
+}
+
+// raisedBeforeStart reports whether a change of a is that of an old alert to people, unless they have asked for it.
+func (p *Policy) raisedBeforeStart(a *alert.Alert, t *Times) bool {
+	modified := alert.MillisOf(a.LastModified)
+	replayed := t.Replay && t.BeganReach <= modified && modified <= t.Began
+	return p.OnlyNews && !p.SendSkipped && !replayed && !a.TimeAdded.IsZero() && alert.MillisOf(a.TimeAdded) < t.Floor
+}
+
+func workedOn(a *alert.Alert) bool {
+	return a.ResolutionState != alert.StateNew || a.Owner != "" || a.TicketID != ""
+}
+
+// unknownEnd decides about an alert that has ended and is not in the delivered map: it has lived between two polls, it was
+// never selected, or the map has lost or forgotten it.
+func (p *Policy) unknownEnd(a *alert.Alert, k Known, t *Times) Decision {
+	// A first start cannot be told from one after a loss of data, so ends from before it are sent where nobody notices.
+	if age := t.Floor.Sub(alert.MillisOf(a.LastModified)); age > 0 && (!p.SilentEnds || age > p.Lookback) {
+		return Decision{Action: Ignore}
+	}
+	switch {
+	case !p.selectsEnd(a, k, t):
+		return Decision{Action: Filtered}
+	case p.spared(a, k, t):
+		return Decision{Record, alert.FateSpared}
+	case p.SilentEnds && !p.MayBeUntracked(a, t):
+		return Decision{Record, alert.FateNeverOpened}
+	case p.SilentEnds:
+		return Decision{}
+	case p.ReadsEnds && a.ClosedAt() < max(t.Floor, t.LookbackFrom):
+		return Decision{Record, alert.FateEarlier}
+	case p.raisedBeforeStart(a, t):
+		return Decision{Record, alert.FateNoNews}
+	case p.Changes.Partial() && editedAfterClose(a, t):
+		return Decision{Record, alert.FateUnchanged}
+	}
+	return Decision{}
+}
+
+// selectsEnd also lets through a precaution: the end of an alert that the Filter would have selected while it was new.
+func (p *Policy) selectsEnd(a *alert.Alert, k Known, t *Times) bool {
+	if k.OnHold && p.ClosedInHold(a, t) {
+		return true
+	}
+	if p.Selective && p.MayBeUntracked(a, t) {
+		if _, wanted := p.AsJudged(a); wanted {
+			return true
+		}
+	}
+	return p.Filter.Wants(a)
+}
+
+// MayBeUntracked reports whether the destination may have an alert although the delivered map lacks it.
+func (p *Policy) MayBeUntracked(a *alert.Alert, t *Times) bool {
+	return t.MayBeForgotten(a) || p.SilentEnds && alert.MillisOf(a.TimeAdded) < t.Floor
+}
+
+// spared reports whether an alert was closed during its hold, and needs no close. One that is first read after its hold is sent as a
+// precaution where the delivered map may be incomplete, unless people would read that.
+func (p *Policy) spared(a *alert.Alert, k Known, t *Times) bool {
+	return p.ClosedInHold(a, t) && (k.OnHold || t.Now < p.HoldEnd(a, t) || !t.MayBeForgotten(a) || p.ReadsEnds)
+}
+
+// editedAfterClose reports whether a poll has shown a's close, and the delivered map has forgotten that since. A close that was already
+// overwritten when this pipeline began, and that no earlier one had passed, was shown to nobody.
+func editedAfterClose(a *alert.Alert, t *Times) bool {
+	closed, modified := a.ClosedAt(), alert.MillisOf(a.LastModified)
+	return a.Closed() && modified.Sub(closed) > closeTakes && closed < t.Reach && (closed < t.BeganReach || modified > t.Began)
+}
+
+// AsJudged returns the alert as the Filter judges it, and the verdict. One that has ended is taken as it was before anybody worked on
+// it, with or without its repeats. SCOM does not show what its other properties were then.
+func (p *Policy) AsJudged(a *alert.Alert) (judged *alert.Alert, wanted bool) {
+	if !p.Ends(a.ResolutionState) {
+		return a, p.Filter.Wants(a)
+	}
+	fresh := *a
+	fresh.ResolutionState, fresh.InMaintenance, fresh.LastModifiedBy = alert.StateNew, false, "System"
+	fresh.Owner, fresh.TicketID, fresh.ResolvedBy, fresh.TimeResolved = "", "", "", time.Time{}
+	if p.Filter.Wants(&fresh) {
+		return &fresh, true
+	}
+	first := fresh
+	first.RepeatCount, first.LastModified = 0, fresh.TimeAdded
+	if p.Filter.Wants(&first) {
+		return &first, true
+	}
+	return &fresh, false
+}
+
+// HoldEnd is when a's hold ends; zero if it has none, or no credible time.
+func (p *Policy) HoldEnd(a *alert.Alert, t *Times) alert.Millis {
+	if p.Hold == 0 || a.TimeAdded.IsZero() || alert.MillisOf(a.TimeAdded).Sub(t.Now) > clockSlack {
+		return 0
+	}
+	return alert.MillisOf(a.TimeAdded).Add(p.Hold)
+}
+
+// ClosedInHold reports whether a was closed before its hold ended.
+func (p *Policy) ClosedInHold(a *alert.Alert, t *Times) bool {
+	return p.HoldEnd(a, t) != 0 && a.ClosedWithin(p.Hold)
+}
+
+// Backdated is the entry that takes the place of k.Last once SCOM has confirmed the older version v. It says the same of the
+// destination, at a time that v supersedes. A parked entry is found by its version, so in that case the new one says
+// that nothing is confirmed.
+func Backdated(v alert.Version, k Known) alert.Version {
+	entry := k.Last
+	if entry.LastModified = v.LastModified - 2; k.Parked { // a millisecond before a close is the mark of a rewind
+		return entry.Unsure()
+	}
+	return entry
+}

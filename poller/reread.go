@@ -1,0 +1,256 @@
+package poller
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/poller/retry"
+)
+
+// Some alerts need a decision at a time when no poll shows them. Only their ids are kept, and they are read again by id, so that
+// the decision is about SCOM's state at that time.
+
+const (
+	// watchEvery is how often facts are read that change without a new LastModified. It leaves more than a minute for the reading.
+	watchEvery = 45 * time.Second
+	// consoleLag is how far a console may be behind another one.
+	consoleLag = 2 * time.Minute
+	// rereadAgain is the pause after a read that decided nothing.
+	rereadAgain = 10 * time.Second
+	// maxRereads bounds their memory. Beyond it a hold is left out, and the reconcile finds the others.
+	maxRereads = 200_000
+	// longQueue is the number of waiting changes from which a pager's ends stay in SCOM, so that there is room for new alerts.
+	longQueue = 1000
+)
+
+// rereadCause is why an alert is read again.
+type rereadCause uint8
+
+const (
+	holdEnded rereadCause = iota + 1
+	olderRow
+	maintenance
+	queueShort
+)
+
+type reread struct {
+	cause   rereadCause
+	version alert.Version // as shown
+	stored  alert.Version // in the delivered map then
+	shown   time.Time
+	due     time.Time
+	late    time.Time // from when on it counts as undelivered; zero: it does not
+	missed  bool      // the last read did not show it
+}
+
+// rereads are those alerts. The zero value is empty.
+type rereads struct {
+	of     map[alert.ID]reread
+	ids    retry.Portion // how many alerts a query asks for
+	next   time.Time     // no query before
+	polled bool          // there was a poll since the last query
+	late   time.Time     // the earliest of all
+	// verifying is set during a query for older rows. confirmed are those that SCOM still shows.
+	verifying bool
+	confirmed []*alert.Alert
+}
+
+func (c *rereads) has(id alert.ID, cause rereadCause) bool { return c.of[id].cause == cause }
+
+// readLater reports whether there is room to remember a.
+func (r *reader) readLater(a *alert.Alert, k decide.Known, cause rereadCause) bool {
+	c, now := &r.rereads, time.Now()
+	before, known := c.of[a.ID]
+	if !known && len(c.of) >= maxRereads || r.p.cfg.Stream != StreamAlerts { // events cannot be asked for by id
+		return false
+	}
+	x := reread{cause: cause, version: a.Version(), stored: k.Last, shown: now}
+	switch cause {
+	case holdEnded:
+		x.due = r.asked.Add(r.p.policy.HoldEnd(a, &r.times).Sub(r.times.Now) + decide.ClockError)
+		x.late = x.due
+	case maintenance: // at the same moments for all alerts and pipelines, so that few queries serve them
+		x.due = now.Add(watchEvery - now.Sub(now.Truncate(watchEvery)))
+	case olderRow:
+		if before.cause == olderRow && before.stored == k.Last {
+			if c.verifying && !k.InFlight && !k.EndSeen {
+				own := *a
+				c.confirmed = append(c.confirmed, &own)
+			}
+			return true
+		}
+		x.due = now.Add(consoleLag)
+	}
+	if c.of == nil {
+		c.of = map[alert.ID]reread{}
+	}
+	c.of[a.ID] = x
+	return true
+}
+
+// decided forgets an alert of which a row has needed no waiting. A duplicate may come from a console that is behind.
+func (c *rereads) decided(id alert.ID, action decide.Action) {
+	if len(c.of) > 0 && (action != decide.Duplicate || c.verifying || !c.has(id, olderRow)) {
+		delete(c.of, id)
+	}
+}
+
+// dueRereads are ordered by their cause, so that few queries serve them, and then by their time.
+func (r *reader) dueRereads(now time.Time) (due []reread) {
+	room := longQueue - r.inFlight.ids()
+	if room < alert.MaxQueryIDs { // not a query for each request
+		room = 0
+	}
+	for _, x := range r.rereads.of {
+		if x.cause == queueShort {
+			room--
+		}
+		if !now.Before(x.due) && (x.cause != queueShort || room >= 0) {
+			due = append(due, x)
+		}
+	}
+	slices.SortFunc(due, func(a, b reread) int {
+		return cmp.Or(cmp.Compare(a.cause, b.cause), a.due.Compare(b.due), slices.Compare(a.version.ID[:], b.version.ID[:]))
+	})
+	return due
+}
+
+// turnTime is for how long queries by id may follow each other before the next poll.
+func (r *reader) turnTime() time.Duration { return max(r.cadence.interval/4, 250*time.Millisecond) }
+
+// reread reads the alerts that are due, and reports whether there were any.
+func (r *reader) reread(ctx context.Context) bool {
+	c, began := &r.rereads, time.Now()
+	if len(c.of) == 0 || !c.polled || began.Before(c.next) || r.w.midway() {
+		return false
+	}
+	due := r.dueRereads(began)
+	if len(due) == 0 {
+		return false
+	}
+	c.polled = false
+	var took time.Duration
+	for err := error(nil); err == nil && len(due) > 0 && (took == 0 || time.Since(began) < r.turnTime()); took += r.turn.took {
+		var ids []alert.ID
+		cause := due[0].cause
+		for ; len(due) > 0 && due[0].cause == cause && len(ids) < c.ids.Size; due = due[1:] {
+			ids = append(ids, due[0].version.ID)
+		}
+		err = r.rereadSome(ctx, ids, cause)
+	}
+	r.turn.took = took
+	c.next = time.Now().Add(r.afterBacklog(r.turn))
+	r.handOver(ctx, nil)
+	return true
+}
+
+// rereadSome asks one query. What it leaves undecided is due again soon.
+func (r *reader) rereadSome(ctx context.Context, ids []alert.ID, cause rereadCause) error {
+	c, now := &r.rereads, time.Now()
+	if cause == maintenance {
+		r.showInterval(now.Sub(c.of[ids[0]].shown))
+	}
+	// An alert that is open at the destination is updated also outside its groups.
+	c.verifying, r.steady = cause == olderRow, false
+	shown, err := r.askByID(ctx, alert.Query{IDs: ids, InGroups: !c.verifying})
+	r.acceptOlder(ctx)
+	c.verifying = false
+	switch {
+	case err == nil:
+		c.ids.Answered(len(ids), now)
+	case !errors.Is(err, errStuck):
+		c.ids.Failed(len(ids), now)
+		r.log.Debug("alerts cannot be read again by id", "error", err)
+	}
+	for _, id := range ids {
+		x, waits := c.of[id]
+		switch {
+		case !waits || x.due.After(now):
+			continue
+		case err != nil || shown[id]:
+			x.due, x.late = now.Add(rereadAgain), cmp.Or(x.late, now)
+		case x.missed: // it was deleted, or has left the groups
+			delete(c.of, id)
+			continue
+		default:
+			x.due, x.late, x.missed = now.Add(consoleLag), time.Time{}, true
+		}
+		c.of[id] = x
+	}
+	return err
+}
+
+// askByID returns the alerts that SCOM has shown in a row that can be understood.
+func (r *reader) askByID(ctx context.Context, q alert.Query) (shown map[alert.ID]bool, err error) {
+	shown = make(map[alert.ID]bool, len(q.IDs))
+	held, full := r.held, r.full
+	_, err = r.askWith(ctx, q, func(row alert.Row) { shown[row.ID] = row.Err == nil })
+	r.held, r.full = held, full // this answer says nothing about the alerts that there is no room for
+	return shown, err
+}
+
+// acceptOlder makes the confirmed rows the current versions: SCOM's clock was set back. Once their entries are older still, they are
+// changes like any other.
+func (r *reader) acceptOlder(ctx context.Context) {
+	rows := r.rereads.confirmed
+	if r.rereads.confirmed = nil; len(rows) == 0 {
+		return
+	}
+	var stored, backdated []alert.Version
+	for _, a := range rows {
+		k := r.p.withParked(r.p.known(a.ID))
+		stored, backdated = append(stored, k.Last), append(backdated, decide.Backdated(a.Version(), k))
+	}
+	err := retry.Record(ctx, func(ctx context.Context) error { return r.p.ledger.Amend(ctx, Amendment{Replaced: backdated}) })
+	for i, a := range rows {
+		switch {
+		case err == nil:
+		case !errors.Is(err, ErrOldFormat):
+			return
+		case r.p.policy.Ends(a.ResolutionState):
+			a.LastModified = stored[i].LastModified.Time() // with another state, this supersedes the entry as it is
+		default:
+			delete(r.rereads.of, a.ID)
+			continue
+		}
+		if r.take(ctx, a) != nil {
+			return
+		}
+	}
+}
+
+// keepCursor keeps e's cursor before the alerts that wait, so that the next term reads them again. A reconcile finds those in maintenance.
+func (r *reader) keepCursor(e *end) {
+	var count [queueShort + 1]int64
+	c := &r.rereads
+	if c.late = (time.Time{}); len(c.of) == 0 {
+		c.of = nil // a map does not shrink
+	}
+	for _, x := range c.of {
+		if count[x.cause]++; x.cause != maintenance {
+			e.position.Cursor = min(e.position.Cursor, x.version.LastModified-1)
+		}
+		if !x.late.IsZero() && (c.late.IsZero() || x.late.Before(c.late)) {
+			c.late = x.late
+		}
+	}
+	r.p.board.resolves.Store(count[queueShort])
+	r.p.board.onHold.Store(count[holdEnded])
+	switch {
+	case r.p.cfg.Grouped:
+	case count[maintenance] == 0:
+		r.p.board.rereadEvery.Store(0)
+	default:
+		r.p.board.rereadEvery.CompareAndSwap(0, int64(watchEvery))
+	}
+}
+
+// showInterval shows how long ago maintenance or groups were read before.
+func (r *reader) showInterval(d time.Duration) {
+	r.p.board.rereadEvery.Store(int64(max(d, watchEvery)))
+}

@@ -1,0 +1,108 @@
+package writeback
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/retry"
+)
+
+// ownWrite is how much later than a refusal the same request's write may seem to be: a console tells its time in whole seconds.
+const ownWrite = 5 * time.Second
+
+// ParkedRequest is a request that SCOM has refused.
+type ParkedRequest struct {
+	Request
+	Refused time.Time
+}
+
+// Parked is the parked requests, bound to the term.
+type Parked interface {
+	// List is local and cheap.
+	List() []ParkedRequest
+	// Discard removes those of the requests that are still parked.
+	Discard(ctx context.Context, ids []string) error
+	// Delivered lists up to most alerts that are open at a destination, so that SCOM should show them.
+	Delivered(most int) []alert.ID
+}
+
+// watchParked discards the parked requests that no longer need a person, until ctx ends. While none is parked, SCOM is not asked.
+func (w *Writer) watchParked(ctx context.Context) {
+	var absent map[string]time.Time
+	for retry.Sleep(ctx, lookAgain) {
+		var ended []ParkedRequest
+		if ended, absent = w.reviewParked(ctx, absent); len(ended) == 0 {
+			continue
+		}
+		var ids []string
+		for _, q := range ended {
+			ids = append(ids, q.ID)
+		}
+		if err := w.parked.Discard(ctx, ids); err != nil { // the next review finds them again
+			w.log.Debug("parked close requests could not be removed", "error", err)
+			continue
+		}
+		for _, q := range ended {
+			_, gone := absent[q.ID]
+			w.log.Info("a parked close request is no longer needed, and was removed", "request", q.ID, "alert", q.Alert.String(), "unknown_to_scom", gone)
+		}
+	}
+}
+
+// reviewParked asks SCOM for the alerts of all parked requests. before and absent say, by request, since when SCOM has not shown its alert.
+// As for a waiting request, that counts only after goneAfter, and not while SCOM seems to hide alerts from the account.
+func (w *Writer) reviewParked(ctx context.Context, before map[string]time.Time) (ended []ParkedRequest, absent map[string]time.Time) {
+	absent = map[string]time.Time{}
+	var gone []ParkedRequest
+	all := w.parked.List()
+	for some := range slices.Chunk(all, maxGroup) {
+		var ids, witnesses []alert.ID
+		for _, q := range some {
+			ids = append(ids, q.Alert)
+		}
+		if len(before) > 0 {
+			witnesses = slices.DeleteFunc(w.parked.Delivered(maxWitnesses), func(id alert.ID) bool { return slices.Contains(ids, id) })
+		}
+		now, err := w.read(ctx, ids, witnesses)
+		if err != nil { // the pipelines report SCOM's faults
+			w.log.Debug("the alerts of parked close requests could not be read", "error", err)
+			continue
+		}
+		for _, q := range some {
+			if a := now.alerts[q.Alert]; a != nil && q.needless(a, now) {
+				ended = append(ended, q)
+			}
+			if now.shows(q.Alert) {
+				continue
+			}
+			if absent[q.ID] = now.began; !before[q.ID].IsZero() && !now.blind() {
+				absent[q.ID] = before[q.ID]
+			}
+			if now.began.Sub(absent[q.ID]) >= goneAfter {
+				gone = append(gone, q)
+			}
+		}
+	}
+	if len(absent) > max(fewUnknown, len(all)-len(absent)) {
+		return ended, absent
+	}
+	return append(ended, gone...), absent
+}
+
+// needless reports whether SCOM shows what the request asks for, or has closed its alert. A close from before the refusal does not end a
+// request to reopen the alert, or one whose fields or comment were refused: nobody would see that it had failed.
+func (q ParkedRequest) needless(a *alert.Alert, now view) bool {
+	refused := q.Refused
+	if now.date != 0 {
+		refused = refused.Add(now.date.Time().Sub(now.began)) // on SCOM's clock
+	}
+	switch {
+	case a.Closed() && a.LastModified.Sub(refused) > ownWrite:
+		return true
+	case q.Keep, with(a, q.Fields) != *a:
+		return false
+	}
+	return a.ResolutionState == q.State || a.Closed() && q.State != alert.StateNew
+}

@@ -1,0 +1,125 @@
+package processes
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/pki"
+	"scomconnector/cmd/install"
+	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/members"
+	"scomconnector/cmd/settings"
+	"scomconnector/test/rig"
+)
+
+var keepFiles = flag.String("keep-files", "", "write testdata/files/`VERSION`, once for each release")
+
+// What the frozen files hold.
+const (
+	frozenToken    = "the operator's token"
+	frozenPassword = "plain:simulated"
+)
+
+// A backup may be opened years after it was written. The files in testdata/files are never written again. The test joins without the
+// command, whose doctor would call the addresses that the simulators had then.
+func TestJoinFilesAndBackupsOfEveryReleaseOpen(t *testing.T) {
+	rig.Parallel(t)
+	if *keepFiles != "" {
+		freezeFiles(t, filepath.Join("testdata", "files", *keepFiles))
+	}
+	dirs, err := filepath.Glob(filepath.Join("testdata", "files", "*"))
+	if err != nil || len(dirs) == 0 {
+		t.Fatalf("there are no files of any release: %v", err)
+	}
+	for _, dir := range dirs {
+		t.Run(filepath.Base(dir), func(t *testing.T) {
+			backup := openFrozen(t, dir, "n1.backup", joinfile.Manifest{Kind: joinfile.Backup, NodeID: "n1", Role: cluster.Primary})
+			joinFrozen(t, backup, 1)
+			second := openFrozen(t, dir, "secondary.join", joinfile.Manifest{Kind: joinfile.Node, NodeID: "secondary", Role: cluster.Secondary, NewMembers: true})
+			if node := joinFrozen(t, second, 2); len(second.Files[pki.NodeCert]) == 0 || node.ClusterTls.CaFile == "" {
+				t.Errorf("the new member has no certificates: %+v", node.ClusterTls)
+			}
+			ca := openFrozen(t, dir, joinfile.CAFileName, joinfile.Manifest{Kind: joinfile.CA})
+			if len(ca.Files[pki.AuthorityKey]) == 0 || !bytes.Equal(ca.Files[pki.AuthorityCert], second.Files[pki.AuthorityCert]) {
+				t.Error("the CA's file lacks the key, or the certificate that the member trusts")
+			}
+			a, err := (&settings.Node{DataDir: dir}).ReadActive()
+			if err != nil || a.Version != 1 || a.At.IsZero() || a.NodeDigest == "" || !bytes.Equal(a.Text, backup.Files[settings.ClusterFileName]) {
+				t.Errorf("settings.json: got %+v, %v; want version 1, with the text in the backup", a, err)
+			}
+		})
+	}
+}
+
+func openFrozen(t *testing.T, dir, name string, want joinfile.Manifest) *joinfile.File {
+	t.Helper()
+	path := filepath.Join(dir, name)
+	f, err := joinfile.Read(path, func() (string, error) {
+		passphrase, err := os.ReadFile(path + ".passphrase")
+		return string(passphrase), err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want.Created = f.Created; f.Created.IsZero() || !reflect.DeepEqual(f.Manifest, want) {
+		t.Errorf("%s: got %+v, want %+v with a time", name, f.Manifest, want)
+	}
+	return f
+}
+
+// joinFrozen writes the file's folder, and checks that it has usable settings and their secrets.
+func joinFrozen(t *testing.T, f *joinfile.File, wantMembers int) *settings.Node {
+	t.Helper()
+	folder := install.Folder{Dir: t.TempDir(), Tell: t.Logf, Protect: func(string) error { return nil }}
+	node, err := folder.Join(f)
+	if err != nil {
+		t.Fatalf("join %s: %v", f.NodeID, err)
+	}
+	if token, err := os.ReadFile(node.Auth.OperatorTokenFile); err != nil || string(token) != frozenToken || len(node.Members) != wantMembers {
+		t.Errorf("%s has the token %q (%v) and the members %+v, want %q and %d", f.NodeID, token, err, node.Members, frozenToken, wantMembers)
+	}
+	for name, want := range map[string]string{settings.ClusterFileName: frozenPassword, settings.SecretKeyName: "AGE-SECRET-KEY-"} {
+		if text, err := os.ReadFile(filepath.Join(folder.Dir, name)); err != nil || !bytes.Contains(text, []byte(want)) {
+			t.Errorf("%s of %s lacks %q: %v", name, f.NodeID, want, err)
+		}
+	}
+	return node
+}
+
+// freezeFiles keeps what a running single node writes for a backup, and for a second member.
+func freezeFiles(t *testing.T, dir string) {
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	p := rig.NewPlant(t, rig.PlantOptions{Node: rig.AsInitWrites + `"Auth": {"OperatorTokenFile": "token"},`})
+	pr := p.Procs[0]
+	node, backup, active := filepath.Join(pr.Dir, "node.json"), p.Path("n1.backup"), filepath.Join(pr.Dir, "data", "settings.json")
+	rig.WriteSecret(t, pr.Dir, "token", frozenToken)
+	p.Tool("secret", "keygen", "--node", node)
+	pr.Start()
+	rig.Await(t, "the node has saved the settings in use", time.Minute, func() bool {
+		a, err := (&settings.Node{DataDir: filepath.Dir(active)}).ReadActive()
+		return err == nil && a.Version == 1
+	})
+	keep := func(path string) { p.Put(filepath.Join(dir, filepath.Base(path)), string(p.Read(path))) }
+	keep(active)
+	passphrase := joinfile.NewPassphrase()
+	p.Put(p.Path("passphrase"), passphrase)
+	p.Tool("backup", backup, "--node", node, "--passphrase-file", p.Path("passphrase"))
+	said := p.Tool("members", "add", "127.0.0.2", "--role", "secondary", "--json", "--node", node, "--out", t.TempDir())
+	var added members.Result
+	if err := json.Unmarshal([]byte(said), &added); err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range append(added.Files, install.Handout{Path: backup, Passphrase: passphrase}) {
+		keep(f.Path)
+		p.Put(filepath.Join(dir, filepath.Base(f.Path)+".passphrase"), f.Passphrase)
+	}
+}
