@@ -42,7 +42,7 @@ func (s *Server) notSent(leader string, err error) error {
 
 // telling is the error of the newest try, unless the end of ctx has cut that short: then it shows only a time-out, whatever is wrong.
 func telling(ctx context.Context, before, newest error) error {
-	if ctx.Err() != nil && before != nil {
+	if retry.Ended(ctx) && before != nil {
 		return before
 	}
 	return newest

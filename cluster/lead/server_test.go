@@ -3,6 +3,8 @@ package lead
 import (
 	"context"
 	"errors"
+	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -164,6 +166,37 @@ func TestAWitnessPausesBetweenCallsToHeirsThatRefuse(t *testing.T) {
 		s.Serve(t.Context(), Term{Ctx: ctx}, nil)
 		if n := calls.Load(); n < most/2 || n > most {
 			t.Errorf("%d calls within a second, want %d to %d", n, most/2, most)
+		}
+	})
+}
+
+// lateTimer is a context whose own timer runs after the deadline, as on a busy machine.
+type lateTimer struct {
+	context.Context
+	deadline time.Time
+}
+
+func (l lateTimer) Deadline() (time.Time, bool) { return l.deadline, true }
+
+// rejected is the backend of a node whose leader rejects each connection. A dial after the deadline fails at once, as net's does.
+type rejected struct{ fake }
+
+func (*rejected) Call(ctx context.Context, _ string, _ peer.Request) (peer.Response, error) {
+	if peer.Patience(ctx) <= 0 {
+		return peer.Response{}, errors.Join(peer.ErrNotSent, os.ErrDeadlineExceeded)
+	}
+	return peer.Response{}, errors.Join(peer.ErrNotSent, errors.New("the certificate has expired"))
+}
+
+func TestTheDeadlineOfTheLastTryDoesNotHideWhyTheOthersFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := server(nil)
+		s.NodeID, s.Backend = "secondary", &rejected{}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second+3*retryEvery/2)
+		defer cancel()
+		_, err := s.Propose(lateTimer{ctx, time.Now().Add(time.Second)}, state.Rewind{Pipeline: "alerts/default"})
+		if why, _ := errors.AsType[cluster.Stall](err); !strings.Contains(why.Text, "the certificate has expired") {
+			t.Errorf("got %v, want the cause of the earlier tries", err)
 		}
 	})
 }

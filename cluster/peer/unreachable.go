@@ -33,7 +33,7 @@ func (c *Contact) probe(ctx context.Context, port *Port) {
 
 // opened records how an attempt to open a connection has ended, unless its caller gave it up. c may be nil.
 func (c *Contact) opened(ctx context.Context, err error) {
-	if c == nil || ctx.Err() != nil {
+	if c == nil || retry.Ended(ctx) {
 		return
 	}
 	c.mu.Lock()

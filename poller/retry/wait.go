@@ -31,6 +31,13 @@ func Sleep(ctx context.Context, d time.Duration, early ...<-chan struct{}) bool 
 	return true
 }
 
+// Ended reports whether ctx has ended or its deadline has passed. The network's calls fail at the deadline, which can be before the
+// context's own timer has run.
+func Ended(ctx context.Context) bool {
+	deadline, has := ctx.Deadline()
+	return ctx.Err() != nil || has && !time.Now().Before(deadline)
+}
+
 // Wake sends on c unless that would block, and reports whether it did. With a buffer of one, the signal stays until it is received,
 // however often it was sent. Without a buffer, it reaches only a goroutine that is waiting already.
 func Wake(c chan<- struct{}) bool {
