@@ -69,6 +69,8 @@ type Greeting struct {
 	MemberCount int `json:",omitempty"`
 	// Adopts is that it answers the request "adopt" of a node that rejoins; an older node does not.
 	Adopts bool `json:",omitempty"`
+	// Settings is the version in use, for a node that rejoins. Zero: none, or an older node, which does not say.
+	Settings state.ConfigSum `json:",omitzero"`
 	// Older names the members whose data folders it takes for older copies that were put back.
 	Older []string `json:",omitempty"`
 	// Standstill is why no leader can be elected, as it sees it.

@@ -67,7 +67,7 @@ func (n *Node) describe(id folder.Identity) greeting {
 		Protocol: peer.Protocol, NodeID: n.cfg.NodeID, Incarnation: id.Incarnation, Start: id.Start,
 		Version: n.cfg.Version, Empty: true, Members: n.members, MemberCount: len(n.cfg.Members), Process: n.process, Knows: state.MaxKind, Forcing: id.Forced.Pending(),
 		Space: n.space.Trouble(), Slow: n.slow.now(time.Now()), Place: n.share.Place(),
-		Timing: n.cfg.Timing, Older: n.others.older(), Adopts: true,
+		Timing: n.cfg.Timing, Older: n.others.older(), Adopts: true, Settings: n.state.ConfigSum(),
 	}
 	if n.pair != nil {
 		g.PairTakeover = n.cfg.PairTakeover

@@ -47,7 +47,7 @@ func (k *keeper) rejoin(ctx context.Context, winner *remote) error {
 			return err
 		}
 		if held.Leader() != theirs.Node || !k.reachedBy(ctx, theirs.Node, held.Token().Epoch, content.Index) {
-			spare, err = "", k.sendUnreplicated(ctx, held, k.unshared(ctx, theirs.Node, content))
+			spare, err = "", k.sendUnreplicated(ctx, held, winner.Now().Settings, k.unshared(ctx, theirs.Node, content))
 		}
 		if errors.Is(err, errWinnerGone) {
 			k.log.Warn("the node of the newer epoch is unreachable: continuing in the old epoch until it is reachable again", "member", winner.NodeID)
@@ -117,12 +117,13 @@ func (k *keeper) unshared(ctx context.Context, winner string, own folder.Content
 
 // sendUnreplicated has the winner's side commit what only this node has, however long that takes.
 // Its error is ctx's or the node's.
-func (k *keeper) sendUnreplicated(ctx context.Context, held *state.State, unshared func(alert.ID) bool) error {
+func (k *keeper) sendUnreplicated(ctx context.Context, held *state.State, theirSettings state.ConfigSum, unshared func(alert.ID) bool) error {
 	// The alerts come first: the settings may rename their pipelines, and the notes make the winner reconcile.
 	var ops []state.Op
 	for _, c := range state.SentAlerts(held, unshared) {
 		ops = append(ops, c)
 	}
+	ops = append(ops, state.EarlierSettings(k.cfg.NodeID, held, theirSettings)...)
 	said, reached := "", time.Now()
 	for _, op := range append(ops, state.Merge(k.cfg.NodeID, held, time.Now().UTC())...) {
 		data, err := state.Encode(state.Command{Op: op})

@@ -62,6 +62,31 @@ func TestTheSettingsOfTheOnlySideThatChangedThemWin(t *testing.T) {
 	}
 }
 
+func TestAMergeBringsEachVersionOfTheOnlySideThatChangedTheSettings(t *testing.T) {
+	for _, c := range []struct{ here, there, want string }{
+		{"a", "a x y z", "a x y z"},
+		{"a b", "a b x b", "a b x b"},
+		{"a", "a x x y z", "a x z"},
+		{"a b", "a x y z", "a b z b"},
+		{"a b c", "a b", "a b c"},
+	} {
+		s, yielded := settings(t, strings.Fields(c.here)...), started(t)
+		for i, text := range strings.Fields(c.there) {
+			mustApply(t, yielded, 1, SetConfig{Expect: uint64(i), Text: []byte(text), At: t0.Add(time.Duration(i) * time.Minute)})
+		}
+		for _, op := range append(EarlierSettings("primary", yielded, s.ConfigSum()), Merge("primary", yielded, t0)...) {
+			merged(t, s, op)
+		}
+		var got []string
+		for _, v := range slices.Backward(s.ConfigHistory()) {
+			got = append(got, string(v.Text))
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%q here and %q there: got %q, want %s", c.here, c.there, got, c.want)
+		}
+	}
+}
+
 func TestTheWinnerLearnsWhichAlertsAreOpenAtTheDestination(t *testing.T) {
 	version := func(at alert.Millis, state uint8) alert.Version {
 		return alert.Version{ID: testID(1), LastModified: ms0 + at, State: state}

@@ -52,6 +52,13 @@ func (s *State) ConfigNumber() uint64 {
 	return s.configs.current().Version
 }
 
+// ConfigSum identifies the current version of the settings.
+func (s *State) ConfigSum() ConfigSum {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.configs.current().sum()
+}
+
 // ConfigHistory lists the versions that are kept, newest first.
 func (s *State) ConfigHistory() []ConfigVersion {
 	s.mu.RLock()

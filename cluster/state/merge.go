@@ -77,15 +77,30 @@ func (m *merger) ownSince() (first Change, forked bool) {
 func (m *merger) own(at time.Time) bool { return !m.forked || !at.Before(m.fork.At) }
 
 func (m *merger) settings() {
-	c := m.state.Config()
-	if c.Version == 0 {
-		return
+	if history := m.state.ConfigHistory(); len(history) > 0 {
+		m.add(adoptSettings(m.node, m.epoch, history))
 	}
-	op := AdoptSettings{Node: m.node, Epoch: m.epoch, Text: c.Text, Author: c.Author, At: c.At}
-	for _, v := range slices.Backward(m.state.ConfigHistory()) {
+}
+
+// EarlierSettings go before Merge, if only the yielded side has changed the settings: the versions between the winner's and the newest.
+// A version has only one previous name of a destination. Without these, the winner would take one that was renamed twice for a new one.
+func EarlierSettings(node string, yielded *State, winner ConfigSum) (ops []Op) {
+	history := yielded.ConfigHistory()
+	shared := slices.IndexFunc(history, func(v ConfigVersion) bool { return v.sum() == winner })
+	// Adapt drops a repeated text, after which the two sides would number the versions differently.
+	for i := shared - 1; i > 0 && history[i].Sum() != history[i+1].Sum(); i-- {
+		ops = append(ops, adoptSettings(node, yielded.Token().Epoch, history[i:]))
+	}
+	return ops
+}
+
+// adoptSettings hands over the first, which is the newest, of a history.
+func adoptSettings(node string, epoch Epoch, history []ConfigVersion) AdoptSettings {
+	op := AdoptSettings{Node: node, Epoch: epoch, Text: history[0].Text, Author: history[0].Author, At: history[0].At}
+	for _, v := range slices.Backward(history) {
 		op.Known = append(op.Known, v.sum())
 	}
-	m.add(op)
+	return op
 }
 
 // noteTerms says who led in the yielded epoch, and how far it came.
