@@ -89,7 +89,7 @@ func (s *site) steps() (all []step) {
 	for _, o := range []outcome{accepted, waits, crashBeforePost, crashBeforeCommit, crashInStorm, parked} {
 		all = append(all, step{"poll, " + string(o), func(w *world) { s.poll(w, o) }})
 	}
-	return append(all, step{"clock set back", (*world).setBack}, step{"rewind", (*world).rewind}, step{"forget", (*world).forget})
+	return append(all, step{"clock set back", (*world).setBack}, step{"rewind", s.rewind}, step{"forget", (*world).forget})
 }
 
 // explore visits every world that the steps can reach, and lets each of them settle.

@@ -48,6 +48,14 @@ func (l LifeCycle) IsOpen(k Known) bool {
 	return k.Found && !k.Last.IsAttempt() && !l.Ends(k.Last.State)
 }
 
+// BeforeRewind is the mark that an entry needs before a rewind, which takes all but closed entries for open. Without it, the Filter would
+// have no say if an alert that has ended at the receiver is reopened.
+func (l LifeCycle) BeforeRewind(k Known) (mark alert.Version, needed bool) {
+	mark = k.Last
+	mark.State = alert.StateClosed
+	return mark, k.Found && !k.Parked && !k.Last.IsAttempt() && l.Ends(k.Last.State) && mark != k.Last
+}
+
 // escalates reports whether a version is worse than all that were sent since its alert opened.
 func (p *Policy) escalates(state uint8, severity alert.Severity, k Known) bool {
 	return !p.Ends(state) && k.Severity != alert.SeverityUnknown && severity > k.Severity

@@ -40,6 +40,7 @@ type world struct {
 	// For the checks:
 	disturbed bool // something has happened that allows a second notice
 	stepped   bool // SCOM's clock was set back
+	mayBeOpen bool // since the destination last accepted an end, a version that the Filter wants was to be sent, or one was parked
 	fault     string
 }
 
@@ -100,8 +101,11 @@ func (w *world) crash() {
 	w.down = true
 }
 
-func (w *world) rewind() {
+func (s *site) rewind(w *world) {
 	w.restart()
+	if mark, needed := s.BeforeRewind(w.known()); needed {
+		w.put(mark)
+	}
 	if w.rewound, w.cursor = w.now, 0; w.found && !w.entry.IsAttempt() {
 		w.entry = w.entry.Due()
 	}
@@ -165,6 +169,9 @@ func (s *site) read(w *world) {
 	case Record:
 		w.queue[w.queued], w.queued = queued{Version: a.Version()}, w.queued+1
 	case Send:
+		if w.mayBeOpen = w.mayBeOpen || s.Filter.Wants(a); !w.mayBeOpen && !s.Ends(w.state) {
+			w.fault = "it is opened although the Filter excludes it"
+		}
 		e := alert.Event{Version: a.Version()}
 		MarkClose(&e, a, k, t)
 		w.queue[w.queued] = queued{e.Version, a.Severity, true, s.MayBeUntracked(a, t), e.Precaution, e.Doubtful}
@@ -203,7 +210,7 @@ func (s *site) post(w *world, e *alert.Event, o outcome) bool {
 		return false
 	case parked:
 		w.put(e.Version)
-		w.parked, w.disturbed = e.Version, true
+		w.parked, w.disturbed, w.mayBeOpen = e.Version, true, true
 		return true
 	}
 	s.receive(w, e)
@@ -214,7 +221,7 @@ func (s *site) post(w *world, e *alert.Event, o outcome) bool {
 		w.sentSeverity = s.SeverityAfter(e, w.sentSeverity)
 	}
 	w.put(e.Version)
-	w.parked = alert.Version{}
+	w.parked, w.mayBeOpen = alert.Version{}, w.mayBeOpen && (!s.Ends(e.State) || e.Version != s.row(w).Version())
 	return true
 }
 

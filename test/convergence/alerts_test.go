@@ -48,11 +48,11 @@ func (a *alert) index(modified time.Time) int {
 // changed is when the alert got its present LastModified.
 func (a *alert) changed() time.Time { return a.versions[a.index(a.now().LastModified)].at }
 
-// upTo are the versions until the alert lost this LastModified.
+// upTo are the versions until the alert lost this LastModified for good. After a step of the clock, it may get the same one twice.
 func (a *alert) upTo(modified time.Time) []version {
-	end := a.index(modified) + 1
-	for end < len(a.versions) && a.versions[end].silent {
-		end++
+	end := len(a.versions)
+	for end > 0 && !a.versions[end-1].LastModified.Equal(modified) {
+		end--
 	}
 	return a.versions[:end]
 }

@@ -72,6 +72,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a close from the future is filtered after a loss":        936264108090,
 		"trace takes a replaced version for the newest":           421564669286,
 		"a merge loses a destination that was renamed twice":      384954325291,
+		"a rewind bypasses the Filter after Resolved":             384954325565,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}

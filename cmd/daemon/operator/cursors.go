@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 )
 
 // rewindReach is how far back a cursor may be put. By default SCOM grooms resolved alerts after seven days, so that
@@ -75,7 +76,7 @@ func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, auth
 	// Events are never open, so there is nothing to keep of them.
 	op := state.Rewind{Pipeline: pipeline, To: alert.MillisOf(to), Author: author, At: time.Now().UTC(), Keep: !v1.Cursor{Pipeline: pipeline}.OfEvents()}
 	if op.Keep { // first, since the pipeline starts again with the rewind
-		if err := proposed(c.Propose(ctx, state.Commit{Pipeline: pipeline, Rewinds: before.Rewinds, Raised: []string{poller.FlagReplay}})); err != nil {
+		if err := c.prepare(ctx, op, before.Rewinds); err != nil {
 			return err
 		}
 	}
@@ -91,6 +92,33 @@ func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, auth
 		return !known || p.Rewinds > before.Rewinds
 	})
 	return nil
+}
+
+// prepare records that people have asked for the rewind, and which of its alerts have ended at the destination.
+func (c Cursors) prepare(ctx context.Context, op state.Rewind, rewinds uint64) error {
+	var lifeCycle decide.LifeCycle
+	if cfg, err := c.InUse.Now(); err == nil { // a node that cannot read the settings can still rewind
+		for _, d := range cfg.OfAlerts() {
+			if d.Pipeline() == op.Pipeline {
+				lifeCycle = d.LifeCycle()
+			}
+		}
+	}
+	parked := map[alert.Version]bool{}
+	for _, e := range c.State.ParkedList(op.Pipeline) {
+		parked[e.Version] = true
+	}
+	commit := state.Commit{Pipeline: op.Pipeline, Rewinds: rewinds, Raised: []string{poller.FlagReplay}}
+	for _, v := range c.State.Open(op.Pipeline) {
+		if mark, needed := lifeCycle.BeforeRewind(decide.Known{Last: v, Found: true, Parked: parked[v]}); needed && v.LastModified >= op.To {
+			commit.Handled = append(commit.Handled, mark)
+		}
+	}
+	pieces, err := state.SplitCommit(c.State.Token(), commit)
+	for i := 0; i < len(pieces) && err == nil; i++ {
+		err = proposed(c.Propose(ctx, pieces[i]))
+	}
+	return err
 }
 
 // rewindInSteps is for a cluster with a member that does not know Keep: it forgets the open alerts, and then records them again as a
