@@ -44,6 +44,7 @@ func (a *attempt) sendPiece(ctx context.Context, l *lam, piece []int, deadline t
 	for {
 		out := a.send(ctx, l, []alert.Event{{Body: bodies[l.progress.accepted]}}, []int{0}, deadline)
 		if out.class != accepted {
+			out.partial = l.progress.accepted > 0
 			return out
 		}
 		if l.progress.accepted++; l.progress.accepted == len(bodies) {

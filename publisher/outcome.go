@@ -76,6 +76,7 @@ type outcome struct {
 	denial string // see Answer.Denial
 
 	repeated bool // the request was sent twice, and the first one is unconfirmed
+	partial  bool // an earlier request of the same event was accepted
 	paced    bool // it was not sent, since the Pace did not allow it yet
 
 	answer string // the answer, at most maxQuote bytes, without secrets

@@ -6,5 +6,5 @@ func (o outcome) unconfirmed() bool {
 	if o.class == accepted {
 		return false
 	}
-	return o.repeated || o.class == lost || o.label == labelCancelled || o.status != 0 && o.status/100 != 4
+	return o.repeated || o.partial || o.class == lost || o.label == labelCancelled || o.status != 0 && o.status/100 != 4
 }

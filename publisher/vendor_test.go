@@ -83,6 +83,23 @@ func TestAVendorsWrongKeyOrAddressIsNamed(t *testing.T) {
 	}
 }
 
+func TestAnEventWhoseFirstRequestWasAcceptedIsUnconfirmed(t *testing.T) {
+	pager, ln := publishertest.NewPagerDuty(rightKey), must(net.Listen("tcp", "127.0.0.1:0"))
+	pager.Serve(ln)
+	defer pager.Close()
+	d := destination(t, publisher.Config{
+		Name: "pager", Kind: publisher.PagerDuty{RoutingKey: rightKey}, LAMs: []publisher.LAM{{URL: "http://" + ln.Addr().String()}},
+	})
+	d.DrainWith(func() bool { return pager.Counts().Requests > 0 })
+	got := d.Publish(t.Context(), []alert.Event{{
+		Version: alert.Version{ID: alert.ID{1}, State: alert.StateAcknowledged},
+		Body:    []byte(`{"event_action":"acknowledge","dedup_key":"k","payload":{"summary":"disk full","source":"db1","severity":"critical"}}`),
+	}})
+	if pager.Counts().Events != 1 || got.Verdicts[0] != alert.Pending || len(got.Unconfirmed) != 1 {
+		t.Errorf("PagerDuty has %d events, and the result is %+v; want the trigger alone, and a pending, unconfirmed event", pager.Counts().Events, got)
+	}
+}
+
 func TestOneRefusedAlertKeepsNoOtherOutOfAChat(t *testing.T) {
 	teams, ln := publishertest.NewTeams(), must(net.Listen("tcp", "127.0.0.1:0"))
 	teams.Serve(ln)
