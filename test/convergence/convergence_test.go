@@ -73,6 +73,8 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"trace takes a replaced version for the newest":           421564669286,
 		"a merge loses a destination that was renamed twice":      384954325291,
 		"a rewind bypasses the Filter after Resolved":             384954325565,
+		"a merge makes a close as a precaution bypass the Filter": 801526412019,
+		"trace denies a trigger whose acknowledgement waits":      384954325936,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}
