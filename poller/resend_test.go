@@ -54,6 +54,9 @@ func TestAParkedEventIsSentAgain(t *testing.T) {
 			groom(r, v)
 			r.state.get(func(s *fakeState) { delete(s.sent, v.ID) })
 		}},
+		"from before the clock was set back": {outcome: Delivered, sent: 1, shelf: func(p *Parked) {
+			p.Version.LastModified, p.At = p.Version.LastModified.Add(time.Hour), time.Now()
+		}},
 		"closed just now": {before: func(r *rig, _ alert.Version) { r.scom.setAt(1, 255, r.scom.now(), 0) }, outcome: Delivered},
 		"LAM away":        {shelf: func(p *Parked) { p.Answer = "old" }, before: func(r *rig, _ alert.Version) { r.lam.set(func(l *fakeLAM) { l.away = true }) }, err: ErrAway, stays: "old"},
 		"a slow disk":     {before: func(r *rig, _ alert.Version) { r.state.get(func(s *fakeState) { s.faults = 3 }) }, outcome: Delivered, sent: 1},
