@@ -102,11 +102,15 @@ func (c config) withholdsEchoes(d destination) bool {
 	return d.moogsoft && !c.ownChanges && !d.ownChanges && !another
 }
 
-// untold reports whether somebody has closed the alert at the receiver, and no close has reached SCOM since.
+// untold reports whether somebody has closed the alert at the receiver, and the connector has neither written nor read a close since.
 func (d difference) untold() bool {
 	at := d.alert.closedThere[d.destination.receiver]
-	return d.text == notOpen && len(d.received) > 0 && !at.Before(d.last().at) &&
-		!slices.ContainsFunc(d.alert.versions, func(v version) bool { return v.ResolutionState == scomtest.Closed && !v.at.Before(at) })
+	told := func(v version) bool {
+		known := v.LastModifiedBy == scomtest.DefaultAccount.User || d.pages.shown(d.alert.id, v.LastModified)
+		return v.ResolutionState == scomtest.Closed && !v.at.Before(at) && known
+	}
+	reopens := func(e event) bool { return e.at.After(at) && !e.needsOpen }
+	return d.text == notOpen && len(d.received) > 0 && !slices.ContainsFunc(d.received, reopens) && !slices.ContainsFunc(d.alert.versions, told)
 }
 
 // lookback is the default of InitialLookback.
@@ -118,7 +122,7 @@ func (d difference) lostWithData() bool {
 	if !d.ended() || !d.sentBeforeLoss() {
 		return false
 	}
-	if end := d.alert.since(d.destination.ends); d.missedStep(end) && d.steppedIn(span{d.dataLost, end.at}) {
+	if end := d.alert.since(d.destination.ends); d.missedStep(end) && d.steppedIn(span{d.dataFrom, end.at}) {
 		return true // it is dated before the cursor, and a reconcile asks only for known alerts
 	}
 	fresh := d.alert.now()

@@ -177,6 +177,7 @@ func (s *site) startAfter(d time.Duration, n *node, with comeback) {
 
 func (s *site) backUp(*node) time.Duration {
 	s.note("", "all machines get a snapshot")
+	s.backedUp = time.Now()
 	for _, n := range s.nodes {
 		n.backup = s.copyOf(n.data)
 	}
@@ -211,6 +212,9 @@ func (s *site) crashAll(*node) time.Duration {
 	}
 	if with != ownData {
 		s.dataLost = time.Now().Add(away)
+		if s.dataFrom = s.dataLost; with == oldData && !s.backedUp.IsZero() {
+			s.dataFrom = s.backedUp
+		}
 		for i := range s.requests {
 			s.requests[i].destroyed = true
 		}

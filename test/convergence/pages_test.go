@@ -58,6 +58,18 @@ func (p *pages) notePoll(client string, rows []*scomtest.Alert) {
 	}
 }
 
+// shown reports whether a poll has shown this end to a node since its process started.
+func (p *pages) shown(id string, modified time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, ends := range p.ends {
+		if slices.ContainsFunc(ends[id], func(e shownEnd) bool { return e.modified.Equal(modified) }) {
+			return true
+		}
+	}
+	return false
+}
+
 func (p *pages) noteRequest(to *receiver, client string, body []byte) {
 	events, err := to.decode(body)
 	if err != nil || events[0].closes || events[0].needsOpen {

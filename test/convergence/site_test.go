@@ -43,6 +43,8 @@ type site struct {
 	rewound  time.Time // when a rewind was last ordered
 	dataLost time.Time // when the cluster last continued without its newest data
 
+	dataFrom time.Time // when the cursors that it then had were made
+	backedUp time.Time // when the machines last got a snapshot
 	// olderCopy is when a pair ran without the list of alerts that its other node had sent. The reconcile after the merge finds their closes.
 	olderCopy  spans
 	nodeFaults spans
