@@ -2,6 +2,7 @@ package convergence
 
 import (
 	"slices"
+	"testing"
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
@@ -70,4 +71,31 @@ func (c config) scomServers() []object {
 		return []object{server("scom", 2)}
 	}
 	return []object{server("scom", 2), server("foreign", c.foreignPriority)}
+}
+
+// While a renamed destination finishes its request, its alerts belong to a pipeline that the settings no longer have.
+func TestARenameLetsNoForeignConsoleIn(t *testing.T) {
+	story(t, []*dialect{pager, lam}, func(s *site, to []destination) {
+		change := func(edit func(*config)) {
+			c, version := s.settingsAt(s.nodes[0], 0)
+			c.destinations = slices.Clone(c.destinations)
+			edit(&c)
+			s.putSettings(s.nodes[0], "apply", c, version)
+			s.pass(moment)
+		}
+		change(func(c *config) { c.destinations[1].removed = true })
+		a := s.delivered()
+		s.foreign = scomtest.New(scomtest.Options{Version: "2019UR1"}).Console(scomtest.ConsoleOptions{})
+		s.foreign.Serve(s.listen("foreign:80"))
+		s.setUsual(to[0], slow)
+		storm(3)(s)
+		<-time.After(4 * time.Second) // a poll; the requests then take 12 s
+		change(func(c *config) {
+			s.rename(&c.destinations[0])
+			c.destinations[1].removed, c.foreignPriority = false, 1 // its pipeline polls at once
+		})
+		s.do(setState(scomtest.Closed), a)
+		s.pass(moment)
+		s.expect(to[0], a, "open close")
+	})
 }

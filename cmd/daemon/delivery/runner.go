@@ -232,7 +232,7 @@ func (r *Runner) readableFeed() (*feed, error) {
 func (r *Runner) openAlerts(most int) (ids []alert.ID) {
 	var open []alert.Version
 	for _, p := range r.state.Pipelines() {
-		if p.RemovedAt.IsZero() {
+		if p.RemovedAt.IsZero() || time.Since(p.RemovedAt) < 2*changeTime { // a renamed one counts as removed until its request has ended
 			open = append(open, r.state.Open(p.Name)...)
 		}
 	}
