@@ -66,6 +66,7 @@ func (d difference) missedStep(v version) bool {
 		r := d.destination.receiver
 		r.change(func() { away = r.excused.overlap(around) || r.fault != healthy })
 		away = away || d.excused.overlap(around) || d.dataLost.After(st.at) || d.olderCopy.overlap(span{st.at, time.Now()})
+		away = away || st.at.Before(d.applied) && d.everHad(func(o destination) bool { return o.removed })
 		return away && v.at.After(st.at) && v.LastModified.Before(st.peak)
 	})
 }

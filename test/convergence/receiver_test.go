@@ -110,7 +110,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		r.pages.noteRequest(r, req.RemoteAddr, body)
 	}
 	r.mu.Lock()
-	fault := r.fault
+	fault, at := r.fault, time.Now()
 	status, answer := r.answer(req.Method, body)
 	r.busy.add(fault.latency())
 	r.mu.Unlock()
@@ -125,8 +125,20 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Retry-After", "2")
 	}
 	<-time.After(fault.latency()) // a node may crash after its events were stored and before it has the answer
+	if req.Context().Err() != nil {
+		r.change(func() { r.noteAbandoned(at) })
+	}
 	w.WriteHeader(status)
 	io.WriteString(w, answer)
+}
+
+// noteAbandoned notes that the sender has not waited for the answer to the events that were stored at this time. r.mu is held.
+func (r *receiver) noteAbandoned(at time.Time) {
+	for _, events := range r.stored {
+		if last := &events[len(events)-1]; last.at.Equal(at) {
+			last.unanswered = true
+		}
+	}
 }
 
 // answer stores all events of a request, or none. r.mu is held.
