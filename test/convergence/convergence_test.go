@@ -75,6 +75,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a rewind bypasses the Filter after Resolved":             384954325565,
 		"a merge makes a close as a precaution bypass the Filter": 801526412019,
 		"trace denies a trigger whose acknowledgement waits":      384954325936,
+		"a rewind voids the receipts of a long batch":             733310231311,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}
