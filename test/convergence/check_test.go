@@ -341,6 +341,11 @@ func (s *site) checkRequests() {
 // checkRetryWorked keeps the exception for parked entries from hiding a retry that does not work.
 func (s *site) checkRetryWorked() {
 	c, _ := s.shown()
+	if slices.ContainsFunc(s.differences(c, nil), func(d difference) bool { return d.alert.looksOlder() }) {
+		s.pass(secondLook + overdue) // until then a retry is refused, since the console may merely be behind
+		s.retryParked()
+		s.commands.Wait()
+	}
 	for _, d := range s.differences(c, nil) {
 		if !d.alert.groomed {
 			s.fail(d.alert.name, "after parked retry, %s", d)
