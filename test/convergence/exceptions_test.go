@@ -122,8 +122,12 @@ func (d difference) lostWithData() bool {
 	if !d.ended() || !d.sentBeforeLoss() {
 		return false
 	}
-	if end := d.alert.since(d.destination.ends); d.missedStep(end) && d.steppedIn(span{d.dataFrom, end.at}) {
+	end := d.alert.since(d.destination.ends)
+	if d.missedStep(end) && d.steppedIn(span{d.dataFrom, end.at}) {
 		return true // it is dated before the cursor, and a reconcile asks only for known alerts
+	}
+	if d.destination.some() && d.scom.Now().Sub(end.LastModified) > lookback {
+		return true // Changes leaves out later edits of a closed alert
 	}
 	fresh := d.alert.now()
 	fresh.ResolutionState, fresh.Owner, fresh.TicketID, fresh.InMaintenance = 0, "", "", false
