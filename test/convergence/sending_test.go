@@ -71,9 +71,9 @@ func (s *site) noteStarts(c config, status v1.Status) {
 	}
 }
 
-// beforeStart reports whether t may be before the destination's first start.
+// beforeStart reports whether t may be before the destination's first start. A node of a pair that has missed it makes its own.
 func (d difference) beforeStart(t time.Time) bool {
-	return !d.destination.startedBy.After(d.dataLost) || t.Before(d.destination.startedBy)
+	return !d.destination.startedBy.After(d.dataLost) || t.Before(d.olderCopy.after(d.destination.startedBy))
 }
 
 // datedBeforeStart also allows for a version that nothing tells from an old one, since SCOM's clock was behind unseen.
