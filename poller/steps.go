@@ -42,7 +42,7 @@ func (b *setBacks) take() (to alert.Millis) {
 // step while the reader was held up.
 func (r *reader) needsDate() bool {
 	old := !r.w.asked.IsZero() && min(time.Since(r.w.asked), time.Since(r.dated)) > fullEvery
-	return r.p.cfg.Hold > 0 && r.w.started && !r.inStep && !r.w.limit.doubt && old
+	return r.p.cfg.Hold > 0 && !r.inStep && !r.w.limit.doubt && old
 }
 
 // followClock sets the cursor and the floor back if changes since the last answer may have earlier times, and returns where to; else

@@ -76,6 +76,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a merge makes a close as a precaution bypass the Filter": 801526412019,
 		"trace denies a trigger whose acknowledgement waits":      384954325936,
 		"a rewind voids the receipts of a long batch":             733310231311,
+		"a first read judges a hold by an old date":               454231432088,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}
