@@ -325,7 +325,10 @@ func noLeader(t *testing.T, s Suite, c *Cluster) {
 		t.Log("this takes a network that can be cut")
 		return
 	}
-	c.Eventually(s.Patience, "the last node knows no leader", func() bool { return c.Node(left).View().Leader == "" })
+	c.Eventually(s.Patience, "the last node knows no leader", func() bool {
+		leader := c.Node(left).View().Leader
+		return leader == "" || len(c.shape) == 2 && leader == left // a pair by claim may go on between two looks
+	})
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond) // before a pair by claim goes on
 	defer cancel()
 	err := propose(ctx, c.Node(left), 1)

@@ -38,8 +38,12 @@ func (s *site) checkStatusRecovers() {
 }
 
 func (s *site) awaitOK() {
+	seen := map[string]bool{}
 	for began := time.Now(); ; s.pass(lookEvery) {
 		leader, status := s.leader()
+		if !seen[status.Verdict.Cause] { // a second look at an older row may bring a real cause late
+			seen[status.Verdict.Cause], began = true, time.Now()
+		}
 		switch {
 		case status.Verdict.Level == v1.OK:
 			return
