@@ -35,6 +35,13 @@ func TestSettingsAreTriedOnSCOMsAlerts(t *testing.T) {
 		if d := s.Destinations[0]; s.Tried != 35 || s.Open != 29 || d.SentNow != 35 || d.SentThen != 25 || len(d.Reasons) != 1 || d.Reasons[0].Part != `priority != "Low"` {
 			t.Errorf("got %+v", s)
 		}
+		renamed := strings.Replace(text, `"MoogServers": [{`, `"MoogServers": [{"Destination": "noc", "PreviousName": "default",`, 1)
+		if s, err = w.operator("witness").Simulate(context.Background(), []byte(renamed), v1.SimulateQuery{}); err != nil {
+			t.Fatal(err)
+		}
+		if d := s.Destinations[0]; d.Name != "noc" || d.SentNow != 35 {
+			t.Errorf("a renamed destination: got %+v, want it compared with its predecessor", d)
+		}
 		listed, err := w.operator("secondary").Simulate(context.Background(), []byte(text), v1.SimulateQuery{List: true})
 		if err != nil {
 			t.Fatal(err)

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,8 +153,9 @@ func (r *DryRun) trials(destinations []settings.Destination) ([]*trial.Trial, er
 			return nil, err
 		}
 		var now *normalise.Normaliser
+		before, _ := r.inUse.Predecessor(d) // it may be renamed
 		for _, used := range r.inUse.Pipelines() {
-			if used.Pipeline() == d.Pipeline() {
+			if used.Stream == d.Stream && used.Name == cmp.Or(before.Name, d.Name) {
 				if now, err = normalise.Compile(eventConfig(r.node, r.inUse, r.groupInUse, used, normalise.MaxEventBytes)); err != nil {
 					return nil, err
 				}
