@@ -303,10 +303,11 @@ func (b *Browser) Complaints(origin string) []string {
 }
 
 // Click presses the mouse on the first element that the selector finds, and what it leads to is loaded when this returns. A page that lives
-// may move the element between the look and the press, as it does under a person's hand, who presses again then; one that has not moved must do.
+// may move the element between the look and the press, and move it back when a finding passes. So it is pressed again, as a person would.
 func (b *Browser) Click(selector string) {
 	b.T.Helper()
-	for {
+	const presses = 4
+	for range presses {
 		at := b.where(selector)
 		b.mu.Lock()
 		b.events = nil
@@ -318,10 +319,8 @@ func (b *Browser) Click(selector string) {
 			b.loaded(selector)
 			return
 		}
-		if b.where(selector) == at {
-			b.T.Fatalf("a click on %s leads nowhere", selector)
-		}
 	}
+	b.T.Fatalf("%d clicks on %s lead nowhere", presses, selector)
 }
 
 type spot struct{ X, Y float64 }
