@@ -16,6 +16,8 @@ type Policy struct {
 	Lookback time.Duration
 	// Selective is set if the destination is sent only some alerts or changes, so that a close depends on the delivered map.
 	Selective bool
+	// Grouped is set if polls show only the alerts in the destination's Groups.
+	Grouped bool
 	// SendSkipped sends the open alerts that a first start with FirstStart "now" has left out.
 	SendSkipped bool
 }
@@ -81,7 +83,9 @@ func (c Changes) Partial() bool { return c == ChangesState || c == ChangesOpenCl
 
 // Times are by SCOM's clock. Zero is none.
 type Times struct {
-	Now alert.Millis
+	// Now is when the query began, and Elapsed for how long it has been answered: a row may be from any moment in between.
+	Now     alert.Millis
+	Elapsed time.Duration
 	// Floor is the first start with FirstStart "now". LookbackFrom is where the first read with "open" begins.
 	Floor, LookbackFrom alert.Millis
 	// Reach is how far back a poll may read now. Began is when the pipeline began, and BeganReach its Reach then.
@@ -102,10 +106,12 @@ func (t *Times) MayBeForgotten(a *alert.Alert) bool {
 	return a.TimeAdded.IsZero() || setBack || t.beforeRecovery(alert.MillisOf(a.TimeAdded)) || t.beforeRecovery(modified) || modified <= t.Rewound
 }
 
-// beforeRecovery allows for a time in the future, which is from before SCOM's clock was set back.
 func (t *Times) beforeRecovery(m alert.Millis) bool {
-	return m <= t.Recovered || t.Now != 0 && m.Sub(t.Now) > clockSlack
+	return m <= t.Recovered || t.Now != 0 && t.inFuture(m)
 }
+
+// inFuture reports whether m must be from before SCOM's clock was set back.
+func (t *Times) inFuture(m alert.Millis) bool { return m.Sub(t.Now) > t.Elapsed+clockSlack }
 
 // Known is what the pipeline knows of one alert at the destination.
 type Known struct {

@@ -158,7 +158,7 @@ func (p *Policy) unknownEnd(a *alert.Alert, k Known, t *Times) Decision {
 		return Decision{Record, alert.FateEarlier}
 	case p.raisedBeforeStart(a, t):
 		return Decision{Record, alert.FateNoNews}
-	case p.Changes.Partial() && editedAfterClose(a, t):
+	case p.Changes.Partial() && p.editedAfterClose(a, t):
 		return Decision{Record, alert.FateUnchanged}
 	}
 	return Decision{}
@@ -190,7 +190,10 @@ func (p *Policy) spared(a *alert.Alert, k Known, t *Times) bool {
 
 // editedAfterClose reports whether a poll has shown a's close, and the delivered map has forgotten that since. A close that was already
 // overwritten when this pipeline began, and that no earlier one had passed, was shown to nobody.
-func editedAfterClose(a *alert.Alert, t *Times) bool {
+func (p *Policy) editedAfterClose(a *alert.Alert, t *Times) bool {
+	if p.Grouped && t.MayBeForgotten(a) { // it may have closed outside the groups, where only alerts in the delivered map are read
+		return false
+	}
 	closed, modified := a.ClosedAt(), alert.MillisOf(a.LastModified)
 	return a.Closed() && modified.Sub(closed) > closeTakes && closed < t.Reach && (closed < t.BeganReach || modified > t.Began)
 }
@@ -217,7 +220,7 @@ func (p *Policy) AsJudged(a *alert.Alert) (judged *alert.Alert, wanted bool) {
 
 // HoldEnd is when a's hold ends; zero if it has none, or no credible time.
 func (p *Policy) HoldEnd(a *alert.Alert, t *Times) alert.Millis {
-	if p.Hold == 0 || a.TimeAdded.IsZero() || alert.MillisOf(a.TimeAdded).Sub(t.Now) > clockSlack {
+	if p.Hold == 0 || a.TimeAdded.IsZero() || t.inFuture(alert.MillisOf(a.TimeAdded)) {
 		return 0
 	}
 	return alert.MillisOf(a.TimeAdded).Add(p.Hold)

@@ -1,0 +1,42 @@
+package decide
+
+import (
+	"testing"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// These cases need groups, a loss of data or a slow answer, which the histories do not have.
+
+func TestAnAlertThatIsRaisedDuringALongAnswerIsHeld(t *testing.T) {
+	p := &Policy{Filter: filters["none"], Hold: hold}
+	at := raised.Add(90 * time.Second).Time()
+	a := &alert.Alert{TimeAdded: at, LastModified: at}
+	for elapsed, want := range map[time.Duration]Action{0: Send, 90 * time.Second: Hold} {
+		if got := p.Row(a, Known{}, &Times{Now: raised, Elapsed: elapsed}).Action; got != want {
+			t.Errorf("%v after the query: got action %d, want %d", elapsed, got, want)
+		}
+	}
+}
+
+func TestAnEditOfAClosedAlertIsSentOnlyIfItsCloseMayHaveBeenMissed(t *testing.T) {
+	closed, edited := raised.Add(tick), raised.Add(3*tick)
+	a := &alert.Alert{ResolutionState: alert.StateClosed, TimeAdded: raised.Time(), TimeResolved: closed.Time(), LastModified: edited.Time()}
+	for _, c := range []struct {
+		name      string
+		grouped   bool
+		recovered alert.Millis
+		want      Action
+	}{
+		{"polls show every alert", false, raised + 1, Record},
+		{"the delivered map is complete", true, raised - 1, Record},
+		{"it may have closed outside the groups after a loss", true, raised + 1, Send},
+	} {
+		p := &Policy{Filter: filters["none"], Changes: ChangesOpenClose, Grouped: c.grouped}
+		times := &Times{Now: edited, Reach: edited.Add(-tick), Began: c.recovered, Recovered: c.recovered}
+		if got := p.Row(a, Known{}, times).Action; got != c.want {
+			t.Errorf("%s: got action %d, want %d", c.name, got, c.want)
+		}
+	}
+}
