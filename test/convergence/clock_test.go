@@ -19,6 +19,7 @@ const (
 // step is a sudden change of SCOM's clock.
 type step struct {
 	at     time.Time     // by the test's clock
+	by     time.Duration // negative: back
 	peak   time.Time     // the latest time that SCOM's clock had shown until then
 	behind time.Duration // how far the step has left it behind peak
 }
@@ -44,8 +45,19 @@ func (s *site) peak() time.Time {
 func (s *site) stepClock(by time.Duration) {
 	peak := s.peak()
 	s.scom.StepClock(by)
-	s.steps = append(s.steps, step{time.Now(), peak, max(0, peak.Sub(s.scom.Now()))})
+	s.steps = append(s.steps, step{time.Now(), by, peak, max(0, peak.Sub(s.scom.Now()))})
 	s.note("", "SCOM's clock steps by %v to %s", by.Round(time.Millisecond), clock(s.scom.Now()))
+}
+
+// dateAt is what SCOM's clock showed at t.
+func (s *site) dateAt(t time.Time) time.Time {
+	date := t
+	for _, st := range s.steps {
+		if !st.at.After(t) {
+			date = date.Add(st.by)
+		}
+	}
+	return date
 }
 
 func (s *site) steppedIn(during span) bool {

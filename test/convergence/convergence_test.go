@@ -80,6 +80,9 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a lagging console shows a groomed alert in a new group":  2197751429,
 		"a lagging console shows a refused row in a new group":    911186275197,
 		"an end waits for the next group of a shared poll":        990825974383,
+		"an edit hides a close outside the groups after a loss":   448922824512,
+		"an alert that is raised during a long read has no hold":  448922824202,
+		"a step before a loss makes an old alert look new":        448922824757,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}

@@ -126,6 +126,9 @@ func (d difference) lostWithData() bool {
 	if d.missedStep(end) && d.steppedIn(span{d.dataFrom, end.at}) {
 		return true // it is dated before the cursor, and a reconcile asks only for known alerts
 	}
+	if d.steppedIn(span{d.alert.raised(), d.dataLost}) && end.TimeAdded.After(d.dateAt(d.dataLost)) && !end.LastModified.Before(end.TimeAdded) {
+		return true // its row is that of an alert that was raised after the loss
+	}
 	if d.destination.some() && d.scom.Now().Sub(end.LastModified) > lookback {
 		return true // Changes leaves out later edits of a closed alert
 	}
