@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // access decides who may read, who may change things, and who may close alerts.

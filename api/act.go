@@ -8,7 +8,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // act is something that an operator can do from a page of its own. The page says what will happen and has a form, which is under the

@@ -14,7 +14,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // actPage shows what would happen.

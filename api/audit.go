@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 const (

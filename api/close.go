@@ -9,7 +9,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Limits of close requests.

@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/normalise"
 )
 

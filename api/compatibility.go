@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Stores are the stored data of all members. Calls may overlap, and block until the members have answered or ctx ends.

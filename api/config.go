@@ -11,7 +11,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Settings are the settings of the cluster as an operator sees and changes them. Calls may overlap. Errors are those of this package;

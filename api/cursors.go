@@ -7,7 +7,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Cursors are the positions of the pipelines. Calls may overlap. Errors are those of this package.

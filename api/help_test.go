@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 func TestHelpExplainsEveryCause(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/gorilla/mux"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // maintain carries out an order of maintenance, from the API and from the form.

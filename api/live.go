@@ -11,7 +11,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Limits of the event stream.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Deadlines of a write.

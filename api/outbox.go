@@ -7,7 +7,7 @@ import (
 	"github.com/gorilla/mux"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 func (s *server) outbox(w http.ResponseWriter, _ *http.Request) {

@@ -7,7 +7,7 @@ import (
 	"github.com/gorilla/mux"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Parked is what was refused and kept for a person. Calls may overlap. Errors are those of this package.

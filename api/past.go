@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // historyPage is how the last days went: a page, the part of the status page, or a table.

@@ -11,7 +11,7 @@ import (
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Errors of Actions.Send and SendOpen.

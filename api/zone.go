@@ -9,7 +9,7 @@ import (
 	"time"
 	_ "time/tzdata" // Windows and empty container images have no database of zones
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // zoneCookie is set by the pages' script to "OFFSET:NAME": minutes east of UTC, and the zone's name in the IANA database.

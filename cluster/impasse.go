@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 // Impasse is a kind of state in which a node knows no leader that delivers. States of one kind have the same remedy.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 // The limits are those of a destination's parked entries, where the events may end up. One batch

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // While a destination takes nothing, the oldest waiting event is posted alone every 10 to 15 s.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // fakeState is the replicated state of one pipeline; ledgers of terms come and go.

@@ -2,7 +2,7 @@ package poller
 
 import (
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // orderAgain is how soon SCOM is asked again for an alert that was ordered and could not be sent.

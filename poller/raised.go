@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Before an alarm is raised or cleared, the ledger gets a mark among the raised kinds, which the commit of the result removes. If

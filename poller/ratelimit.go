@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // limitedFor is how long after a pause a backlog is still attributed to the rate limit: quotas are often by the minute.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

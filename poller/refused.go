@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // proofsWanted is how often an event must be refused alone, each time after the same LAM has taken

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording/wordingtest"
 )
 
 // While the parked entries are at their limit, a refused alert waits, the others are delivered, and a parked one can be sent again.

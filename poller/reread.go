@@ -9,7 +9,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Some alerts need a decision at a time when no poll shows them. Only their ids are kept, and they are read again by id, so that

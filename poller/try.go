@@ -1,6 +1,6 @@
 package poller
 
-import "scomconnector/poller/retry"
+import "scomconnector/poller/kit/retry"
 
 // TrySCOM ends the pause after a failed question to SCOM, so that the next one is asked now. It reports whether there was a pause.
 // The channel has no buffer, so a try at another time does not shorten a later pause.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // failed decides how to go on after a poll that failed, and says how long to pause. took is how

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 )
 

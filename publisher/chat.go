@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 )
 
 // TLS is the configuration for connections to the first address of a destination: how its

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 )
 
 const (

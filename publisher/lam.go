@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/netfault"
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/netfault"
+	"scomconnector/poller/kit/redact"
 )
 
 // lam is one LAM: how to reach it, and its state.

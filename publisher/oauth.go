@@ -15,9 +15,9 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/netfault"
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/netfault"
+	"scomconnector/poller/kit/redact"
 )
 
 // Causes of a log-on with OAuth2.

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 )
 
 // FuzzClassify: whatever a stranger answers, it is one of the table's rows, and nothing is taken for

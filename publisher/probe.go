@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"time"
 
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 )
 
 // probe tests one LAM's address until ctx ends, unless deliveries show more than a test could. It

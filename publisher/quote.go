@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 )
 
 func TestAPageIsQuotedAsPeopleSeeIt(t *testing.T) {

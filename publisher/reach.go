@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 )
 
 // Reach says why no LAM of the destination can be reached from this machine, or returns nil if one

@@ -4,7 +4,7 @@ import (
 	"encoding/base64"
 	"net/url"
 
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 )
 
 // secretsOf are the configured secrets of one LAM and of its proxy.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Causes of Slack.

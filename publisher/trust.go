@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"scomconnector/poller/certfile"
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/netfault"
 )
 
 // trust decides which server is the LAM, and which certificate we show, from files that may change

@@ -8,7 +8,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Alerts is what the Alerts page shows: the latest alerts, or the result of a search.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // chart is what the Overview shows of the history.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Cluster is the page with the details of the cluster.

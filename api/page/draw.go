@@ -9,7 +9,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // The pictures are as wide as the page: x is in percent and letters keep their shape; bars are in an inner drawing that

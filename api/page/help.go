@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/poller/human"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
 )
 
 // Help is the page with the explanation and the action for each cause.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Frame is what every page needs: the status, and how the reader wants it shown.

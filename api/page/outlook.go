@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Loss is what a takeover by the node of this status may cost, a sentence each, without its warnings.

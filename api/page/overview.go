@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // overview is the value of overview.html.

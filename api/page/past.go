@@ -9,7 +9,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // past is the value of past.html.

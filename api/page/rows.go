@@ -9,7 +9,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // row is a SCOM server, a node or a destination at a glance. Every page takes its state words from here, so that no two disagree.

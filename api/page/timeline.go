@@ -8,7 +8,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // timeline is a history as the Overview and the History page show it: cut to the time that it covers, and continued up to the status,

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // clock shows the times of one page, all in one zone, which the footer names.

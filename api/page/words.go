@@ -12,7 +12,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // words are the functions of the templates. Text of findings goes through coded, which also puts its times into the page's zone.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Status is what GET /api/v1/status answers: one node's view of everything.

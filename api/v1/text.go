@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // OneLine makes a stranger's text safe to show in a line of a log, a table or a sentence: it ends no line, moves no cursor, and does not turn

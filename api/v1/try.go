@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // What can be tried by hand.

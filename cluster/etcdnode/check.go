@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Finding is one thing that a Survey shows to be fixed, in an operator's words.

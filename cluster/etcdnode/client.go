@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"scomconnector/cluster"
-	"scomconnector/poller/resolve"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/resolve"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/peer"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // Config is what a node needs to know of itself, of its cluster and of the etcd.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // replica is this node's copy of what etcd holds. Others read its state at any time. It is filled

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"scomconnector/cluster"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // endpoint is one of Etcd.Endpoints.

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 )
 
 // explain finds what is wrong with an endpoint. gRPC hides what happened below it, so if a call got no answer the endpoint is dialled

@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"scomconnector/cluster"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // fake is an etcd in memory, with what goes wrong with one. Its clients are cut off one by one.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
 )
 
 // Fault is why an endpoint, or the etcd behind it, cannot be used. The zero value is none.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Deltas are folded into the base when there are this many, or have this many bytes.

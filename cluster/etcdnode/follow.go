@@ -12,7 +12,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // identity is what this node keeps in its DataDir: its name, and the newest of what it has seen in

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // tenure is how long a term may last: until the end of its lease, less a margin, counted on this

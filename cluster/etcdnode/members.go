@@ -13,7 +13,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // coordination is what a greeting says of this backend.

@@ -10,7 +10,7 @@ import (
 
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // This file carries the state of a cluster that does not run from another backend to an etcd, and

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // missing holds the accepted close requests that this node's copy lacks: its watch has not shown

@@ -17,7 +17,7 @@ import (
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Node is this node's part of the cluster. It implements cluster.Coordinator, cluster.Peers and cluster.Members.

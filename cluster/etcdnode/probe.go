@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // probe checks etcd itself, in addition to the watch, which can hang: whether a majority answers,

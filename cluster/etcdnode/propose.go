@@ -9,7 +9,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // retryPropose is the pause before a call that found no leader, or got no answer, is tried again.

@@ -14,7 +14,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

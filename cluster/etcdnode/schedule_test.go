@@ -19,7 +19,7 @@ import (
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/test/testmain"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/resolve"
+	"scomconnector/poller/kit/resolve"
 )
 
 // Survey is the result of asking an etcd for everything that a node needs from it, without changing

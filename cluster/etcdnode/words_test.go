@@ -21,7 +21,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/logbuf"
 )

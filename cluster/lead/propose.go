@@ -8,7 +8,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Propose has op committed, from any node; see cluster.Coordinator.

@@ -12,7 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Backend is what differs between a raft and an etcd. All methods may be called concurrently.

@@ -16,7 +16,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // fake is a backend with one other member, which lacks the newest entries until it was asked how it is.

@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // authoritiesEvery is how often the file of the authorities is read.

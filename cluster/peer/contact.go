@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Contact is what this node knows of another member by asking it.

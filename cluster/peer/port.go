@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // maxCallers bounds the connections that others may hold open to this node: two members need a dozen.

@@ -9,7 +9,7 @@ import (
 	"net"
 	"sync"
 
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // TLS gives the settings for each handshake, so that renewed certificates are used at once. The

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/poller/netfault"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/netfault"
+	"scomconnector/poller/kit/retry"
 )
 
 // probeEvery is how often a new connection to the leader is tried. Open connections outlive a firewall's new rule, a certificate and a

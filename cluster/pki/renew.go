@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // ErrNotVouched is about a certificate that the node's authorities do not vouch for.

@@ -11,7 +11,7 @@ import (
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // claimOf is the claim that the data folder of that identity makes.

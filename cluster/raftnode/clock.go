@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

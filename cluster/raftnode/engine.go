@@ -14,7 +14,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Limits of the log. Together they keep the store's file, which never shrinks, in the tens of megabytes.

@@ -10,7 +10,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/lead"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // watchCommits proves, while the term lasts, that this leader can still commit. A leader whose disk

@@ -19,7 +19,7 @@ import (
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Node is this node's part of the cluster. It implements cluster.Coordinator. Its parts each own

@@ -12,7 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 var _ cluster.Members = (*Node)(nil)

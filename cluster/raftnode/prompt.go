@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // late is how much too late a look may come before it counts as a pause of this process.

@@ -12,7 +12,7 @@ import (
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

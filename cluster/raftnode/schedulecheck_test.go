@@ -10,7 +10,7 @@ import (
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // ack is a proposal that was acknowledged.

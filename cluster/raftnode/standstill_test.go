@@ -8,7 +8,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording/wordingtest"
 )
 
 // snapshots makes a copy of each node's disk as a snapshot of its machine does, one after the other, with a restart after each.

@@ -13,8 +13,8 @@ import (
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/human"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/lead"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

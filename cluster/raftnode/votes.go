@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"scomconnector/cluster"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // This file is about votes: which candidate gets this node's, and when this node asks for the

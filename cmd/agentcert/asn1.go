@@ -11,7 +11,7 @@ import (
 	der "golang.org/x/crypto/cryptobyte/asn1"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 var (

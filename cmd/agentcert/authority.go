@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/pki"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // The names of the files in the authority's folder.

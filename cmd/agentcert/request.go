@@ -11,8 +11,8 @@ import (
 	"fmt"
 	"strings"
 
-	"scomconnector/poller/certfile"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/human"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/datadir"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // mostRequests is how many files of a share are looked at: it may hold anything.

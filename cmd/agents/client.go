@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 )
 
 // Client asks SCOM through a gateway. It implements SCOM.

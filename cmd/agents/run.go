@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // SCOM is what carries a plan out. Calls block until ctx ends.

@@ -14,8 +14,8 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
-	"scomconnector/poller/certfile"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 )
 

@@ -15,7 +15,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/pipenet"
 )

@@ -20,7 +20,7 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/resolve"
+	"scomconnector/poller/kit/resolve"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/publisher"
 )

@@ -21,8 +21,8 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/publisher"
 )
 

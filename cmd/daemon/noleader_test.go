@@ -14,7 +14,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/publisher/publishertest"
 )
 

@@ -9,7 +9,7 @@ import (
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/rpc"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // reportCall asks a member how it is doing.

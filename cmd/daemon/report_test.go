@@ -16,8 +16,8 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 )
 
 // Whoever is woken opens any node's page: it says what the leader says, as long as that is known.

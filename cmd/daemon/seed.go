@@ -7,7 +7,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // secondarySeedsAfter is how long the Primary has, once there is a leader, to seed the cluster with

@@ -18,8 +18,8 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/kit/wording"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"scomconnector/cluster/peer"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // serverTLS is the API's side of TLS. Renewed files are used without a restart.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/scom"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/publisher"
 	"scomconnector/publisher/graze"
 )

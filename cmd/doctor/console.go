@@ -12,7 +12,7 @@ import (
 
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/sdk"

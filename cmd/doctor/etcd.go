@@ -10,7 +10,7 @@ import (
 
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // What is asked of each endpoint once there is a connection, and of the etcd as a whole.

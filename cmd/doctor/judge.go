@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom"
 )
 

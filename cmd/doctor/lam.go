@@ -18,8 +18,8 @@ import (
 
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/publisher"
 )
 

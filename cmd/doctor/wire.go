@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 )
 
 // step bounds each of name, connection and handshake.

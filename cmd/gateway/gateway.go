@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/api"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/scom/sdk"
 )
 

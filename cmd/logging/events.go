@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // eventID is the same for all lines, which differ by their text. The message file that EventCreate brings knows 1 to 1000.

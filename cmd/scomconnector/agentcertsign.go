@@ -15,7 +15,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/agentcert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // signing is one run of agentcert sign.

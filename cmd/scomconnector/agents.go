@@ -22,7 +22,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/agents"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/scom/sdk"
 )
 

@@ -19,7 +19,7 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // node is a running node to ask, and how.

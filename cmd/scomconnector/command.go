@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // group is a heading of --help.

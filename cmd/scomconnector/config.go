@@ -13,7 +13,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 var configCommand = command{

@@ -14,7 +14,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // reloadConfig applies the edited file of this machine's node, as config apply --yes would.

@@ -14,8 +14,8 @@ import (
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )

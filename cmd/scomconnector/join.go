@@ -9,7 +9,7 @@ import (
 
 	"scomconnector/cmd/install"
 	"scomconnector/cmd/joinfile"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 var joinCommand = command{

@@ -19,7 +19,7 @@ import (
 	"scomconnector/cmd/members"
 	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 var membersAddCommand = command{

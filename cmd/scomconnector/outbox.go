@@ -8,7 +8,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 var outboxCommand = command{

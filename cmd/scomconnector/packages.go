@@ -10,7 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/service"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // packageCommands are asked by packages and shells, not by people, and are in no help.

@@ -15,7 +15,7 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/publisher/graze"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trial"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/publisher/graze"
 )
 

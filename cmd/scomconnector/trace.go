@@ -10,7 +10,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 var traceCommand = command{

@@ -14,8 +14,8 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/compat"
-	"scomconnector/poller/human"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/retry"
 )
 
 var upgradeCommand = command{

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/windows/svc/eventlog"
 	"golang.org/x/sys/windows/svc/mgr"
 
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const description = "Forwards alerts from Microsoft SCOM to Moogsoft and other destinations, and close requests to SCOM."

@@ -22,7 +22,7 @@ import (
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cmd/service"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/publisher"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 	"scomconnector/publisher/azure"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/normalise"
 	"scomconnector/poller/scom"
 )

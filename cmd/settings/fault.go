@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Fault is something wrong or unusual in a file.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/publisher/graze"
 )
 

@@ -20,7 +20,7 @@ import (
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // ErrNoneInUse means that the node has never had settings in use, so the file is all there is.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // The kinds of values. Each function makes a row of

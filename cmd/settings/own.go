@@ -13,7 +13,7 @@ import (
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 const (

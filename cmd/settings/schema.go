@@ -7,7 +7,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // maxFaults bounds the report: a file with more faults is probably the wrong file.

@@ -13,7 +13,7 @@ import (
 
 	"filippo.io/age"
 
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // SecretKeyName is the file whose key opens the sealed secrets of both

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // Secret is a reference to a password or token. It never prints what it refers to: not with %v, not with %#v, not as JSON.

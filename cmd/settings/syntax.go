@@ -13,7 +13,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // MaxFileBytes bounds both files. The cluster's file travels as one command of the replicated log,

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode"
 
-	"scomconnector/poller/certfile"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/human"
 )
 
 // Text as people's programs save it: with a byte order mark, in UTF-16, with invisible characters.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // asUTF16 is what PowerShell 5.1 makes of a text with >, and other programs the other way round.

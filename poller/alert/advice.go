@@ -3,7 +3,7 @@ package alert
 import (
 	"strings"
 
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 // elsewhereMark begins the causes that Elsewhere makes.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // ID is a SCOM alert's GUID, in the byte order in which it is written.

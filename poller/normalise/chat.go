@@ -2,7 +2,7 @@ package normalise
 
 import (
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // The limits of one alert in a chat, in characters. Together they fit into a message of Slack and of Teams.

@@ -11,7 +11,7 @@ import (
 	"github.com/expr-lang/expr/parser"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 const (

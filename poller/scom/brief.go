@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )

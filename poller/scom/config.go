@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/capture"
 )

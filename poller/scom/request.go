@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/capture"
 	"scomconnector/poller/scom/rest"

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )

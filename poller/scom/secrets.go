@@ -4,7 +4,7 @@ import (
 	"net/url"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 )
 
 // loginsOf are the accounts for the consoles and their proxies.

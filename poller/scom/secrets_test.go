@@ -16,7 +16,7 @@ import (
 	"unicode/utf16"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/scomtest"
 )

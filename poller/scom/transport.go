@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"scomconnector/poller/netfault"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/rest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/scom/rest"
 )
 

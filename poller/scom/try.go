@@ -3,7 +3,7 @@ package scom
 import (
 	"time"
 
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // tryEvery is the least time between two orders that have an effect: a button that is pressed again and again must not lock an account.

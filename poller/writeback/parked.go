@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // ownWrite is how much later than a refusal the same request's write may seem to be: a console tells its time in whole seconds.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 func TestAResetIsSentOnceAndHoldsUpNoOtherClose(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // maxSettled bounds one Settle: even with the longest reasons it is far smaller than a command may

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // worker carries out requests, one group after the other. There are two. The slow one has the

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // view is what SCOM showed of a group before it is written.

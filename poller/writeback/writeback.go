@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Request is one accepted request of the outbox.

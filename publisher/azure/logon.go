@@ -22,9 +22,9 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/certfile"
-	"scomconnector/poller/netfault"
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/netfault"
+	"scomconnector/poller/kit/redact"
 	"scomconnector/publisher"
 )
 

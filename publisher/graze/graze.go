@@ -15,11 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/poller/certfile"
-	"scomconnector/poller/human"
-	"scomconnector/poller/netfault"
-	"scomconnector/poller/redact"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/netfault"
+	"scomconnector/poller/kit/redact"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/publisher"
 )
 

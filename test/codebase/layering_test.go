@@ -14,17 +14,17 @@ import (
 // allowed only along the arrows below. A package that is missing here fails the test: it needs a home.
 var floors = map[string]int{
 	"poller/alert":          0,
-	"poller/human":          0,
-	"poller/wording":        0,
+	"poller/kit/human":      0,
+	"poller/kit/wording":    0,
 	"cluster/state":         1,
 	"deploy/moogsoft":       1,
 	"poller/normalise":      1,
 	"poller/decide":         1,
-	"poller/certfile":       1,
-	"poller/redact":         1,
-	"poller/retry":          1,
-	"poller/netfault":       1,
-	"poller/resolve":        1,
+	"poller/kit/certfile":   1,
+	"poller/kit/redact":     1,
+	"poller/kit/retry":      1,
+	"poller/kit/netfault":   1,
+	"poller/kit/resolve":    1,
 	"cluster":               2,
 	"cluster/peer":          2,
 	"cluster/datadir":       2,
@@ -80,8 +80,8 @@ var floors = map[string]int{
 
 // sideways are the arrows allowed within a floor.
 var sideways = map[string][]string{
-	"poller/alert":          {"poller/wording", "poller/human"},
-	"poller/wording":        {"poller/human"},
+	"poller/alert":          {"poller/kit/wording", "poller/kit/human"},
+	"poller/kit/wording":    {"poller/kit/human"},
 	"cluster/peer":          {"cluster"},
 	"cluster/pki":           {"cluster/datadir"},
 	"cluster/lead":          {"cluster", "cluster/peer"},
@@ -119,7 +119,7 @@ var fakes = []string{
 	"poller/scom/scomtest", "poller/scom/sdk/sdktest", "publisher/publishertest", "cluster/clustertest", "test/seeded", "test/convergence",
 	"test/rig", "test/browser", "test/simulated", "test/processes", "test/components", "test/codebase", "test/bench",
 	"test/pipenet", "test/memdisk", "test/etcdrig", "test/freeport", "test/logbuf", "test/testmain", "test/agenttools", "test/sdkrelay",
-	"cmd/settings/scaffold/aztest", "poller/wording/wordingtest",
+	"cmd/settings/scaffold/aztest", "poller/kit/wording/wordingtest",
 }
 
 // fakeMayImport are exceptions to "nothing of ours".
@@ -136,7 +136,7 @@ var fakeMayImport = map[string][]string{
 	"test/agenttools":     {},
 	"test/sdkrelay":       {},
 
-	"poller/wording/wordingtest": {"poller/alert", "poller/wording"},
+	"poller/kit/wording/wordingtest": {"poller/alert", "poller/kit/wording"},
 
 	"poller/scom/sdk/sdktest": {"poller/scom/scomtest", "poller/scom/sdk/scomsdk"},
 }

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/poller/scom/sdk/sdktest"
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 )

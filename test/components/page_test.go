@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/test/browser"
 	"scomconnector/test/rig"
 )

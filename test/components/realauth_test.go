@@ -15,9 +15,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/rig"
 )
 

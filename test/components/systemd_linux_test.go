@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/test/rig"
 )
 

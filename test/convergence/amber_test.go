@@ -6,8 +6,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	cause "scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording/wordingtest"
 )
 
 // raiseFilteredOut raises so many old alerts that most filters exclude that a Filter might seem to let nothing through.

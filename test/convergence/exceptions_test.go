@@ -9,8 +9,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	cause "scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording/wordingtest"
 )
 
 // exceptions are all differences between SCOM and a destination that the promise allows, each with the code that applies it.

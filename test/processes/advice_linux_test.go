@@ -12,7 +12,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
 )

@@ -12,9 +12,9 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/pki"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
 )

@@ -6,7 +6,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/test/rig"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/test/rig"
 )
 

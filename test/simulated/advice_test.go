@@ -17,7 +17,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/test/memdisk"
 )
 

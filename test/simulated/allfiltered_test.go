@@ -6,8 +6,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording/wordingtest"
 )
 
 const onlyErrors = `"Filter": "severity == 'Error'",` + quick

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"

@@ -10,8 +10,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording/wordingtest"
 )
 
 // scom2019 does not name its management group.

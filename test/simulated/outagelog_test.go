@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
 )

@@ -8,7 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/test/memdisk"
 	"scomconnector/test/rig"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording"
 	"scomconnector/publisher/publishertest"
 )
 

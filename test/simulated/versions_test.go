@@ -8,8 +8,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/poller/wording/wordingtest"
 )
 
 // The whole job, alerts out and closes and fields back in, with each version of SCOM, as whole and as bare as it may be; and the

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 )
 
 // Expected texts are filled from the table of package wording. These stand for facts that vary.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/datadir"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Share keeps claims as files of a folder on a share that both nodes reach, one "claim-EPOCH" each.

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"scomconnector/cluster/datadir"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

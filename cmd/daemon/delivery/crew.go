@@ -12,7 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/writeback"
 )
 

@@ -15,7 +15,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/scom"
 )
 

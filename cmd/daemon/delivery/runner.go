@@ -20,7 +20,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/writeback"
 	"scomconnector/publisher"

@@ -10,7 +10,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/writeback"
 )
 

@@ -22,7 +22,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 // Mismatch is how the secrets of a standby differ from the leader's, in an operator's words. It has no fingerprints, so any node may

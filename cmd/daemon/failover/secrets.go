@@ -11,8 +11,8 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/human"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/retry"
 )
 
 // Fingerprints go from a standby to the leader and no further: pages, logs and a witness get only the outcome.

@@ -9,8 +9,8 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
 )
 
 // backlogFindings are about changes that are late, or may be, although nothing has failed. m.mu is held.

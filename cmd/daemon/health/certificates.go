@@ -9,7 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
 )
 
 // Events of SCOM's wake nobody: whatever is wrong with them alone turns the page amber, and the first line

@@ -13,8 +13,8 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/scom"
-	"scomconnector/poller/wording"
 )
 
 // configured are settings that have had these Filters, an hour apart, the first at 12:05 UTC.

@@ -9,7 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 // Key identifies a finding. Decisions use it and the finding's other typed fields; text is only shown.

@@ -7,7 +7,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 const (

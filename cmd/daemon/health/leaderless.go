@@ -10,7 +10,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 // Working reports whether a node leads that may and can: the cluster knows of a leader, and its term has begun. A witness or a node in

@@ -11,7 +11,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 // outageGap is how long an outage may be out of sight, over a change of leader or settings, and still count as the same one: a new term's first question to a console that hangs may take a minute.

@@ -11,8 +11,8 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 )
 
 // An outage lasts since it began, whoever has led meanwhile and however often the settings have changed.

@@ -13,8 +13,8 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
 )
 
 // newestParked is how many parked entries of each kind a status has; lists of their own have the rest.

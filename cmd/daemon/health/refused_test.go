@@ -8,7 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 func TestAnAlertIsCalledWhatItsEventOrItsRowSays(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/scom"
-	"scomconnector/poller/wording"
 )
 
 // AboutConsole is what to do about a web console that failed for this cause.

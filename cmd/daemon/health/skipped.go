@@ -3,7 +3,7 @@ package health
 import (
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 // skippedFindings are about alerts that may have been raised while the cluster had no data, and of which nobody was told.

@@ -7,8 +7,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
 )
 
 // standbyFindings are about standbys whose password differs from the leader's. The leader and that standby each tell it themselves.

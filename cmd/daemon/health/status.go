@@ -17,7 +17,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/writeback"
 	"scomconnector/publisher"

@@ -10,8 +10,8 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
 )
 
 // verdictMemory remembers the first line, and since when each thing has been so that was found with it.

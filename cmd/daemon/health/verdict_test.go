@@ -12,8 +12,8 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 )
 
 func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 const (

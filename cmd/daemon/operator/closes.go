@@ -17,7 +17,7 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 const (

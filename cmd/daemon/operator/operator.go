@@ -19,7 +19,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // Cluster is the cluster as the node sees it whose API takes the orders.

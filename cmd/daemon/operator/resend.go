@@ -13,7 +13,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

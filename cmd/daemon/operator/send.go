@@ -13,7 +13,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // sendTime is how long an answer waits for an alert to be sent. The order lasts longer than that.

@@ -10,7 +10,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/retry"
 )
 
 // simulateTime bounds a trial of settings on SCOM's alerts.

@@ -14,8 +14,8 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
-	"scomconnector/poller/retry"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/retry"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/history"
 	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/record"
-	"scomconnector/poller/retry"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"scomconnector/cmd/daemon/history"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/normalise"
 	"scomconnector/poller/record"
 )

@@ -8,7 +8,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 const (

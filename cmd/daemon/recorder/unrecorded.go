@@ -11,7 +11,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/record"
 )
 

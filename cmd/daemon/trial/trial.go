@@ -14,7 +14,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/normalise"
 )
 

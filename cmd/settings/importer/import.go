@@ -13,7 +13,7 @@ import (
 	"github.com/tailscale/hujson"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // Finding is something about the import that a person should know.

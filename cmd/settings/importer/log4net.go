@@ -12,7 +12,7 @@ import (
 
 	"scomconnector/cmd/logging"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // logSettings converts the log4net section of SCOMConnector.exe.config to node.json's Log. The

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/poller/certfile"
+	"scomconnector/poller/kit/certfile"
 )
 
 // pollTime reads the position from SCOMLastPollTime.json. The file's format is not documented, so

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 	"scomconnector/poller/scom/rest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 	"scomconnector/poller/scom/rest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/scom/rest"
 )
 

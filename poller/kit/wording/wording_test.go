@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
-	"scomconnector/poller/wording/wordingtest"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/kit/wording/wordingtest"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -86,8 +86,8 @@ func constants(t *testing.T, path, typeName, prefix string) []string {
 
 // serverCauses are the shared causes, and those that the types of destinations declare.
 func serverCauses(t *testing.T) []string {
-	causes := constants(t, "../alert/cause.go", "Cause", "")
-	for _, pattern := range []string{"../../publisher/*.go", "../../publisher/*/*.go"} {
+	causes := constants(t, "../../alert/cause.go", "Cause", "")
+	for _, pattern := range []string{"../../../publisher/*.go", "../../../publisher/*/*.go"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -101,8 +101,8 @@ func serverCauses(t *testing.T) []string {
 
 func TestEveryCauseHasExactlyOneRow(t *testing.T) {
 	causes := slices.Concat(
-		serverCauses(t), constants(t, "../alert/findings.go", "Cause", ""),
-		constants(t, "../../cluster/impasse.go", "Impasse", "impasse: "),
+		serverCauses(t), constants(t, "../../alert/findings.go", "Cause", ""),
+		constants(t, "../../../cluster/impasse.go", "Impasse", "impasse: "),
 	)
 	rows := map[string]int{}
 	for _, row := range wording.All() {

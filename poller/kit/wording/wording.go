@@ -15,7 +15,7 @@ import (
 	"sync"
 	"text/template"
 
-	"scomconnector/poller/human"
+	"scomconnector/poller/kit/human"
 )
 
 // Row is the wording of one cause. Fields that do not apply are empty.

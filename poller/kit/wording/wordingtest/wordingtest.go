@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 // Says reports whether text contains the explanation of a cause, or a phrase.

@@ -3,7 +3,7 @@ package wording_test
 import (
 	"testing"
 
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 func TestEachCauseHasAnAnchorOfItsOwn(t *testing.T) {

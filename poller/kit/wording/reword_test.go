@@ -25,7 +25,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/wording"
+	"scomconnector/poller/kit/wording"
 )
 
 var overlayDir = flag.String("reword", "", "write a reworded table into this folder, and overlay.json for go test -overlay")

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 )
 
 func TestEveryFormIsHidden(t *testing.T) {

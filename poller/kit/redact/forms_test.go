@@ -13,7 +13,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"scomconnector/poller/redact"
+	"scomconnector/poller/kit/redact"
 )
 
 // forms are the ways in which a server may repeat a secret.
