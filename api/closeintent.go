@@ -10,7 +10,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // stateResolved is the lowest resolution state that ends an alert.

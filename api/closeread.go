@@ -20,7 +20,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // closeOrder is a close request as it was read.

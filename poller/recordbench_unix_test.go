@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/record"
+	"scomconnector/publisher/normalise"
 )
 
 // benchRecord does what a node does for each alert.

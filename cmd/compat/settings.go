@@ -11,8 +11,8 @@ import (
 	"github.com/tailscale/hujson"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/scom"
+	"scomconnector/publisher/normalise"
 )
 
 // RefusedNode is what the release cannot use of a node.json, each with its cure. It shows no value.

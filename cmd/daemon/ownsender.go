@@ -8,8 +8,8 @@ import (
 
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // ownSender posts the connector's own alarms without a pipeline, over connections of its own.

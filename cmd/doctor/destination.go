@@ -12,8 +12,8 @@ import (
 
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // destination looks at one that is no LAM, and leaves no trace there unless --probe-lam asks for one.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"scomconnector/poller/decide"
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // TypeAlertmanager is one instance of Prometheus' Alertmanager.

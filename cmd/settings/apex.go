@@ -3,8 +3,8 @@ package settings
 import (
 	"fmt"
 
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // TypeApex is Moogsoft's cloud, APEX AIOps Incident Management.

@@ -5,9 +5,9 @@ import (
 	"regexp"
 	"strings"
 
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
 	"scomconnector/publisher/azure"
+	"scomconnector/publisher/normalise"
 )
 
 // TypeAzure is a table in Azure Monitor Logs.

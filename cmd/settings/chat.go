@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"scomconnector/poller/decide"
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // The types of chats. The address of each is its key.

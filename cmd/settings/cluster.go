@@ -7,8 +7,8 @@ import (
 	"runtime"
 	"time"
 
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/scom/rest"
+	"scomconnector/publisher/normalise"
 )
 
 // Cluster is SCOMConnectorConfig.json: what all nodes share. Its fields have the names of the keys,

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/scom"
+	"scomconnector/publisher/normalise"
 )
 
 // check applies the rules between keys, and derives what the file leaves out. A value that was

@@ -9,8 +9,8 @@ import (
 
 	"github.com/tailscale/hujson"
 
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // DestinationEntry is one entry of Destinations: a destination that is no LAM, or what a LAM's destination is

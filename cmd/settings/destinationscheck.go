@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // checkEntries applies the rules of Destinations, after those of MoogServers.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // The examples of docs/destinations.md are accepted without a warning, and their events are complete.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"scomconnector/poller/decide"
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // TypeLAM is the type of Moogsoft's LAMs. MoogServers has their addresses, so its entry only selects alerts.

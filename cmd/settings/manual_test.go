@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // manualRow is one key of the manual's tables, whose rows have keys, default, accepted and meaning.

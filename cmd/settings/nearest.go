@@ -3,7 +3,7 @@ package settings
 import (
 	"strings"
 
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // nearest is the known name that word was probably meant to be, if any.

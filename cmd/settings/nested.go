@@ -8,7 +8,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // The kinds of values that contain others.

@@ -6,8 +6,8 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // TypePagerDuty is one integration of PagerDuty's Events API v2.

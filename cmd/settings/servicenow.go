@@ -5,8 +5,8 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // TypeServiceNow is the Event Management of one ServiceNow instance.

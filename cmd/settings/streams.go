@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // What SCOM has to send.

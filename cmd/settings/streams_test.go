@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // withEvents is a file with these servers, and more keys.

@@ -18,7 +18,7 @@ var floors = map[string]int{
 	"poller/kit/wording":    0,
 	"cluster/state":         1,
 	"deploy/moogsoft":       1,
-	"poller/normalise":      1,
+	"publisher/normalise":   1,
 	"poller/decide":         1,
 	"poller/kit/certfile":   1,
 	"poller/kit/redact":     1,

@@ -266,7 +266,7 @@ func TestLAMMapsEveryFieldOfOurEvents(t *testing.T) {
 			t.Errorf("%s is converted by %s, which is nowhere", rule["name"], c)
 		}
 	}
-	b, err := os.ReadFile("../../poller/normalise/testdata/closed.json")
+	b, err := os.ReadFile("../../publisher/normalise/testdata/closed.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,10 +13,10 @@ import (
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/publisher/graze"
+	"scomconnector/publisher/normalise"
 )
 
 // DryRun tries settings on SCOM's alerts with the encoders of the pipelines. It only reads SCOM, and has neither destinations nor state.

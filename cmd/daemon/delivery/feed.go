@@ -12,9 +12,9 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/scom"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // feed is what one version of the settings describes: the consoles and the destinations. It is kept for

@@ -17,7 +17,7 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // grouped is the source and the encoder of one pipeline. It first has the cluster agree on the management group, which is

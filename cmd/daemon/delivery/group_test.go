@@ -11,7 +11,7 @@ import (
 
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // flaky answers the first question and fails all others.

@@ -8,7 +8,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 func TestTheNewestAlertsHeldBackAreNamed(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/writeback"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // writebackName is the writeback's name among the workers. Those of pipelines have a slash.

@@ -11,7 +11,7 @@ import (
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // errEnough ends a read that has shown enough alerts.

@@ -15,8 +15,8 @@ import (
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/record"
+	"scomconnector/publisher/normalise"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/record"
+	"scomconnector/publisher/normalise"
 )
 
 // Notes is one pipeline's way into the record and the history.

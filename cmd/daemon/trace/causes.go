@@ -9,8 +9,8 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/normalise"
 	"scomconnector/poller/record"
+	"scomconnector/publisher/normalise"
 )
 
 // cause sets the line's fate, why it has that, and what to do.

@@ -9,7 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 // with appends a recorded reason to a clause, if there is one. The reason is never reworded: it may contain a user's text.

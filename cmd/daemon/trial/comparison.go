@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
 	"scomconnector/publisher/graze"
+	"scomconnector/publisher/normalise"
 )
 
 // Compared says how our events differ from the alerts that another connector has open in Moogsoft.

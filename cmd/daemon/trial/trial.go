@@ -15,7 +15,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 const (

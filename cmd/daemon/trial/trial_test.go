@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 func compile(t *testing.T, filter string, mapping map[string]string) *normalise.Normaliser {

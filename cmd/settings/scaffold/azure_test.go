@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 const workspace = "/subscriptions/11-22/resourceGroups/rg-mon/providers/Microsoft.OperationalInsights/workspaces/logs1"

@@ -8,7 +8,7 @@ import (
 
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller/normalise"
+	"scomconnector/publisher/normalise"
 )
 
 func main() {
