@@ -11,7 +11,7 @@ import (
 )
 
 // raftLog brings raft's own lines to our levels: its Info and Warn lines are part of any election. That a member is away is
-// shown by the view. cmd/logging leaves out lines that repeat.
+// shown by the view. cmd/system/logging leaves out lines that repeat.
 type raftLog struct{ hclog.Logger }
 
 func newRaftLog(log hclog.Logger) hclog.Logger { return raftLog{log} }

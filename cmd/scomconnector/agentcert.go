@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"scomconnector/cmd/agentcert"
+	"scomconnector/cmd/tools/agentcert"
 	"scomconnector/poller/kit/certfile"
 )
 

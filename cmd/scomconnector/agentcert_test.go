@@ -15,7 +15,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"scomconnector/cmd/agentcert"
+	"scomconnector/cmd/tools/agentcert"
 )
 
 // agentRequests is an authority and a folder with requests of these machines.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/agentcert"
+	"scomconnector/cmd/tools/agentcert"
 	"scomconnector/poller/kit/retry"
 )
 

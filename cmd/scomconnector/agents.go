@@ -20,8 +20,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/agents"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/tools/agents"
 	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/scom/sdk"
 )

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 
-	"scomconnector/cmd/agents"
+	"scomconnector/cmd/tools/agents"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/poller/scom/sdk/sdktest"

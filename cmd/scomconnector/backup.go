@@ -8,10 +8,10 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/pki"
-	"scomconnector/cmd/install"
-	"scomconnector/cmd/joinfile"
-	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/cmd/system/service"
 )
 
 var backupCommand = command{

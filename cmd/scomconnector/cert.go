@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"scomconnector/cluster/pki"
-	"scomconnector/cmd/joinfile"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/joinfile"
 )
 
 var certCommand = command{

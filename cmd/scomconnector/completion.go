@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/cmd/logging"
+	"scomconnector/cmd/system/logging"
 )
 
 var completionCommand = command{

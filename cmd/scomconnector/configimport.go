@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/settings/importer"
+	"scomconnector/cmd/setup/importer"
 )
 
 // past says what to import besides the settings of Moogsoft's connector.

@@ -14,8 +14,8 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon"
-	"scomconnector/cmd/logging"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/logging"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )

@@ -11,8 +11,8 @@ import (
 	"syscall"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/doctor"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/alert"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"scomconnector/cmd/doctor"
+	"scomconnector/cmd/tools/doctor"
 )
 
 // bundleDoctor is doctor with --bundle. The list of files goes to standard error, so that standard output is as without the flag.

@@ -11,10 +11,10 @@ import (
 	"runtime"
 	"strings"
 
-	"scomconnector/cmd/gateway"
-	"scomconnector/cmd/logging"
-	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/logging"
+	"scomconnector/cmd/system/service"
+	"scomconnector/cmd/tools/gateway"
 	"scomconnector/poller/scom/sdk"
 )
 

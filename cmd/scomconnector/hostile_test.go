@@ -14,7 +14,7 @@ import (
 	"unicode"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/agents"
+	"scomconnector/cmd/tools/agents"
 )
 
 // hostile is a name that somebody has given to an alert, an agent or a member. It would colour the terminal, name its window, hide the line

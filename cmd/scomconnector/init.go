@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"scomconnector/cluster/pki"
-	"scomconnector/cmd/settings/scaffold"
+	"scomconnector/cmd/setup/scaffold"
 )
 
 var initCommand = command{

@@ -12,11 +12,11 @@ import (
 	"strings"
 
 	"scomconnector/cluster/pki"
-	"scomconnector/cmd/install"
-	"scomconnector/cmd/joinfile"
-	"scomconnector/cmd/members"
 	"scomconnector/cmd/settings"
-	"scomconnector/cmd/settings/scaffold"
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/cmd/setup/members"
+	"scomconnector/cmd/setup/scaffold"
 	"scomconnector/poller/scom"
 )
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"scomconnector/cmd/install"
-	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/poller/kit/retry"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/logging"
+	"scomconnector/cmd/system/logging"
 	"scomconnector/test/freeport"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/logging"
+	"scomconnector/cmd/system/logging"
 )
 
 var logLevelCommand = command{

@@ -151,7 +151,7 @@ func (s *machine) put(name, text string) {
 }
 
 func (s *machine) fill(text string) string {
-	original, err := filepath.Abs("../settings/testdata/original.json")
+	original, err := filepath.Abs("../setup/testdata/original.json")
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -212,7 +212,7 @@ var (
 )
 
 func (s *machine) plain(text string) string {
-	original, _ := filepath.Abs("../settings/testdata/original.json")
+	original, _ := filepath.Abs("../setup/testdata/original.json")
 	text = strings.NewReplacer(s.node, "{node}", s.taken, "{taken}", s.free, "{free}", s.free2, "{free2}", original, "{original}", s.dir, "{dir}").Replace(text)
 	for _, m := range s.more {
 		text = strings.ReplaceAll(text, m.address, m.name)

@@ -14,11 +14,11 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
-	"scomconnector/cmd/install"
-	"scomconnector/cmd/joinfile"
-	"scomconnector/cmd/members"
-	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/cmd/setup/members"
+	"scomconnector/cmd/system/service"
 	"scomconnector/poller/kit/retry"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/cmd/doctor"
+	"scomconnector/cmd/tools/doctor"
 	"scomconnector/publisher/graze"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/service"
+	"scomconnector/cmd/system/service"
 	"scomconnector/poller/kit/retry"
 )
 

@@ -6,7 +6,7 @@ import (
 	"flag"
 	"fmt"
 
-	"scomconnector/cmd/service"
+	"scomconnector/cmd/system/service"
 )
 
 // systemCommands are those that only this system's package runs.

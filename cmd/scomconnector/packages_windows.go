@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"scomconnector/cmd/service"
+	"scomconnector/cmd/system/service"
 )
 
 // systemCommands are those that only this system's package runs.

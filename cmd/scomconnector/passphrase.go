@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/term"
 
-	"scomconnector/cmd/joinfile"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/joinfile"
 )
 
 func passphraseFlag(fs *flag.FlagSet) *string {

@@ -22,9 +22,9 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/daemon"
-	"scomconnector/cmd/logging"
-	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/logging"
+	"scomconnector/cmd/system/service"
 )
 
 // defaultNodeFile is where a node's settings are without --node.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/service"
 )
 
 var serviceCommand = command{

@@ -14,10 +14,10 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/doctor"
-	"scomconnector/cmd/install"
-	"scomconnector/cmd/service"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/system/service"
+	"scomconnector/cmd/tools/doctor"
 )
 
 // setup is what init --install and join do with a node's folder: install the service, run doctor, start.

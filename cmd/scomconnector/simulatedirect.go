@@ -13,8 +13,8 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/daemon/trial"
-	"scomconnector/cmd/doctor"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/scom/rest"
 	"scomconnector/publisher/graze"
 )

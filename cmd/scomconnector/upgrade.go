@@ -13,7 +13,7 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cmd/compat"
+	"scomconnector/cmd/settings/compat"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
 )

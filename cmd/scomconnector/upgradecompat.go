@@ -10,7 +10,7 @@ import (
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/compat"
+	"scomconnector/cmd/settings/compat"
 )
 
 // compatible asks the node for what it has stored, and says whether the version to can run with that.

@@ -5,7 +5,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/compat"
+	"scomconnector/cmd/settings/compat"
 )
 
 // sceneStores is a cluster that has used what earlier releases do not know, and whose witness does not answer.

@@ -21,7 +21,7 @@ import (
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/cluster/raftnode/claims"
-	"scomconnector/cmd/service"
+	"scomconnector/cmd/system/service"
 	"scomconnector/poller/kit/human"
 	"scomconnector/publisher"
 )

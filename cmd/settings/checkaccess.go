@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"scomconnector/cmd/service"
+	"scomconnector/cmd/system/service"
 )
 
 // files are those that the settings make a node read.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"scomconnector/cmd/service"
+	"scomconnector/cmd/system/service"
 )
 
 func TestFilesAreTestedAsTheService(t *testing.T) {

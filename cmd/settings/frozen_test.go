@@ -31,7 +31,7 @@ func freezeSettings(t *testing.T, to string) {
 	if err := os.Mkdir(to, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	const golden = "scaffold/testdata/"
+	const golden = "../setup/scaffold/testdata/"
 	for _, from := range []string{golden + "one", golden + "three", golden + "etcd", golden + "imported", "testdata/full"} {
 		dir := filepath.Join(to, filepath.Base(from))
 		if err := os.Mkdir(dir, 0o755); err != nil {

@@ -9,7 +9,7 @@ import (
 
 // Whatever a stranger writes into a file: no panic, bounded messages, and nothing that is plain is shown.
 func FuzzParseCluster(f *testing.F) {
-	text, err := os.ReadFile(filepath.Join("testdata", "original.json"))
+	text, err := os.ReadFile(filepath.FromSlash("../setup/testdata/original.json"))
 	if err != nil {
 		f.Fatal(err)
 	}

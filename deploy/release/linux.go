@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"scomconnector/cmd/service"
+	"scomconnector/cmd/system/service"
 )
 
 // nfpm builds debs and rpms. It is run as a program of its own, so that its modules stay out of go.mod, where they would raise the

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"scomconnector/cmd/daemon"
-	"scomconnector/cmd/logging"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/logging"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"

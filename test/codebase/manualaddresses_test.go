@@ -116,7 +116,7 @@ func TestTheSecurityPageNamesSecretsAndPorts(t *testing.T) {
 			t.Errorf("docs/security.md does not name the secret %s", key)
 		}
 	}
-	source, err := os.ReadFile("../../cmd/settings/scaffold/testdata/three/node.json")
+	source, err := os.ReadFile("../../cmd/setup/scaffold/testdata/three/node.json")
 	if err != nil {
 		t.Fatal(err)
 	}

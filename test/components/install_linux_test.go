@@ -10,7 +10,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/install"
+	"scomconnector/cmd/setup/install"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/rig"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"scomconnector/cmd/doctor"
+	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/scomtest"

@@ -17,8 +17,8 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon"
-	"scomconnector/cmd/logging"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/logging"
 	"scomconnector/test/memdisk"
 )
 

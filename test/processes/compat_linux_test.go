@@ -3,6 +3,7 @@ package processes
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"flag"
 	"os"
 	"os/exec"
@@ -11,11 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"scomconnector/cmd/compat"
+	"scomconnector/cmd/settings/compat"
 	"scomconnector/test/rig"
 )
 
-var keepRelease = flag.String("keep-release", "", "write cmd/compat/releases/`COMMIT`.json, and for the last release testdata/meaning.txt, with its own code")
+var keepRelease = flag.String("keep-release", "", "write cmd/settings/compat/releases/`COMMIT`.json, and for the last release testdata/meaning.txt, with its own code")
 
 // probe is what a source tree says that it can read, as JSON.
 func probe(t *testing.T, source string) []byte {
@@ -27,6 +28,15 @@ func probe(t *testing.T, source string) []byte {
 	added := map[string]string{}
 	for name, dir := range map[string]string{"main.go": "cmd/probe", "settings.go": "cmd/settings", "state.go": "cluster/state"} {
 		if added[filepath.Join(source, dir, "probe.go")], err = filepath.Abs(filepath.Join("testdata", "probe", name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := os.Stat(filepath.Join(source, "poller", "normalise")); err == nil { // its place up to 854f264
+		main := filepath.Join(source, "cmd", "probe", "probe.go")
+		text, err := os.ReadFile(added[main])
+		added[main] = filepath.Join(t.TempDir(), "main.go")
+		text = bytes.ReplaceAll(text, []byte("publisher/normalise"), []byte("poller/normalise"))
+		if err := errors.Join(err, os.WriteFile(added[main], text, 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -49,7 +59,7 @@ func probe(t *testing.T, source string) []byte {
 func TestWhatEachReleaseKnowsIsOnFile(t *testing.T) {
 	rig.Long(t)
 	for _, r := range compat.Releases() {
-		file := filepath.Join("../..", "cmd", "compat", "releases", r.Name+".json")
+		file := filepath.Join("../..", "cmd", "settings", "compat", "releases", r.Name+".json")
 		got := probe(t, rig.SourceOf(t, r.Name))
 		if *keepRelease == r.Name {
 			if err := os.WriteFile(file, got, 0o644); err != nil {
@@ -61,11 +71,11 @@ func TestWhatEachReleaseKnowsIsOnFile(t *testing.T) {
 		}
 	}
 	if !slices.EqualFunc(compat.Releases(), allReleases, func(r compat.Release, commit string) bool { return r.Name == commit }) {
-		t.Errorf("cmd/compat knows other releases than the tests, which know %v", allReleases)
+		t.Errorf("cmd/settings/compat knows other releases than the tests, which know %v", allReleases)
 	}
 }
 
-// A new key is unknown to earlier releases by itself. A new value of an old key is not: it needs a rule in cmd/compat.
+// A new key is unknown to earlier releases by itself. A new value of an old key is not: it needs a rule in cmd/settings/compat.
 func TestNoKeyAcceptsMoreThanInAReleaseUnnoticed(t *testing.T) {
 	rig.Long(t)
 	var now compat.Release
@@ -76,7 +86,7 @@ func TestNoKeyAcceptsMoreThanInAReleaseUnnoticed(t *testing.T) {
 		for _, file := range [][2]map[string]string{{r.Settings, now.Settings}, {r.Node, now.Node}} {
 			for key, then := range file[0] {
 				if file[1][key] != then && !slices.Contains(knownChanges[r.Name], [2]string{key, file[1][key]}) {
-					t.Errorf("%s accepts %q, in %s %q: add a rule to cmd/compat", key, file[1][key], r.Name, then)
+					t.Errorf("%s accepts %q, in %s %q: add a rule to cmd/settings/compat", key, file[1][key], r.Name, then)
 				}
 			}
 		}

@@ -12,10 +12,10 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
-	"scomconnector/cmd/install"
-	"scomconnector/cmd/joinfile"
-	"scomconnector/cmd/members"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/cmd/setup/members"
 	"scomconnector/test/rig"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/compat"
+	"scomconnector/cmd/settings/compat"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"

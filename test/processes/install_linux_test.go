@@ -23,8 +23,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"scomconnector/cluster/datadir"
-	"scomconnector/cmd/install"
-	"scomconnector/cmd/joinfile"
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/etcdrig"

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"scomconnector/cluster/pki"
-	"scomconnector/cmd/install"
-	"scomconnector/cmd/joinfile"
-	"scomconnector/cmd/members"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/cmd/setup/members"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/compat"
+	"scomconnector/cmd/settings/compat"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/freeport"

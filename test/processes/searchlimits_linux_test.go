@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"scomconnector/cmd/daemon/recorder/record"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/record"
 	"scomconnector/test/rig"
 )
 

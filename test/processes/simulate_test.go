@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/daemon/trial"
-	"scomconnector/cmd/doctor"
+	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/freeport"

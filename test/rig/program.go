@@ -54,7 +54,7 @@ func RunProgram(t testing.TB, env []string, args ...string) (code int, out strin
 }
 
 // SampleSettings is a settings file of Moogsoft's connector.
-const SampleSettings = "../../cmd/settings/testdata/original.json"
+const SampleSettings = "../../cmd/setup/testdata/original.json"
 
 // The commits of the releases. Upgrades are tested from each, and speed is compared with the last.
 const (

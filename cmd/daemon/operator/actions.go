@@ -11,7 +11,7 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/trace"
+	"scomconnector/cmd/daemon/recorder/trace"
 	"scomconnector/poller/alert"
 )
 

@@ -8,9 +8,9 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/compat"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/settings/compat"
 )
 
 // Stores says what the members have stored, and makes it readable for earlier releases. It is an api.Stores.

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/cmd/daemon/history"
+	"scomconnector/cmd/daemon/recorder/history"
+	"scomconnector/cmd/daemon/recorder/record"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/poller/kit/retry"
-	"scomconnector/poller/record"
 )
 
 const (

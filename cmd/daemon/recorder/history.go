@@ -11,11 +11,11 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/history"
+	"scomconnector/cmd/daemon/recorder/history"
+	"scomconnector/cmd/daemon/recorder/record"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/record"
 	"scomconnector/publisher/normalise"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"scomconnector/cmd/daemon/history"
+	"scomconnector/cmd/daemon/recorder/history"
 	"scomconnector/cmd/settings"
 )
 

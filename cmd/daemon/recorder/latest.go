@@ -9,9 +9,9 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/cmd/daemon/recorder/trace"
 	"scomconnector/cmd/daemon/rpc"
-	"scomconnector/cmd/daemon/trace"
-	"scomconnector/poller/record"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"scomconnector/cmd/daemon/recorder/trace"
 	"scomconnector/cmd/daemon/rpc"
-	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/recorder/record"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/record"
 	"scomconnector/publisher/normalise"
 )
 

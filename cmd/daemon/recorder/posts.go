@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"scomconnector/cmd/daemon/trace"
+	"scomconnector/cmd/daemon/recorder/trace"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 )

@@ -11,11 +11,11 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/history"
+	"scomconnector/cmd/daemon/recorder/history"
+	"scomconnector/cmd/daemon/recorder/record"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/record"
 	"scomconnector/poller/writeback"
 )
 

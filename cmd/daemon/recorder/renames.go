@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/trace"
+	"scomconnector/cmd/daemon/recorder/trace"
 	"scomconnector/cmd/settings"
 )
 

@@ -13,13 +13,13 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/cmd/daemon/recorder/trace"
 	"scomconnector/cmd/daemon/rpc"
-	"scomconnector/cmd/daemon/trace"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/record"
 )
 
 const (

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/cmd/daemon/recorder/trace"
 	"scomconnector/cmd/daemon/rpc"
-	"scomconnector/cmd/daemon/trace"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
-	"scomconnector/poller/record"
 )
 
 const (

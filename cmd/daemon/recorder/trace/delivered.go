@@ -1,0 +1,142 @@
+package trace
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// late is how long after SCOM's time of a change a delivery is late.
+const late = time.Minute
+
+// delivered is for a destination whose last entry is a receipt.
+func (s *story) delivered(out *v1.TracedAlert) {
+	out.Fate, out.Word = v1.TracedDelivered, "Delivered"
+	switch e := s.first; {
+	case e.Delay > late && !e.Gone: // the close of a vanished alert has the time of the change before it
+		out.Fate, out.Word = v1.TracedLate, "Delivered late"
+		out.Why, out.Do = s.lateness(e)
+	case s.dest.LAM:
+		out.Why = fmt.Sprintf("It went to LAM %s (%s)%s.", v1.OneLine(e.LAM), destination(s.dest.Pipeline), as(&e.Facts))
+		out.Do = "if nobody was notified, search Moogsoft for the " + s.key()
+	default:
+		out.Do = "if it is missing at the destination, search there for the " + s.key()
+	}
+	out.Why = sentences(out.Why, s.again(), s.closed())
+}
+
+// key is what to look for at the destination.
+func (s *story) key() string {
+	if !s.dest.LAM || s.dest.Mapped || s.Group == "" || s.stream == streamEvents {
+		return "ID " + code(s.id.String())
+	}
+	return "signature " + code(s.Group+"::"+s.id.String())
+}
+
+// lateness is what was recorded between a change and its late receipt.
+func (s *story) lateness(e *record.Entry) (why, do string) {
+	why = sentences(s.before(e), s.outage(e))
+	if e.First {
+		why = sentences("It was part of this destination's initial sync with SCOM.", why)
+	}
+	switch began := s.found.Extent.Since; {
+	case why != "":
+		return why, ""
+	case e.LastModified.Time().Before(began):
+		return "It changed before the record begins, at " + s.at(alert.MillisOf(began)) + ".", ""
+	case e.Shown >= e.Delay/2:
+		return fmt.Sprintf("It first appeared in a poll at %s, at least %s after its time in SCOM.", s.at(e.Read), human.Duration(e.Shown)),
+			"compare the clocks of the management servers and of SCOM's database, and check the database's load."
+	case e.Read != 0:
+		return "It was read at " + s.at(e.Read) + ". No cause of the delay is recorded.", ""
+	}
+	return "No cause of the delay is recorded.", ""
+}
+
+// before is the last decision about the same version before its receipt, and who ordered it to be sent.
+func (s *story) before(receipt *record.Entry) string {
+	var why, order string
+	for i := 0; &s.entries[i] != receipt; i++ {
+		switch e := &s.entries[i]; {
+		case e.Fate == alert.FateOrdered:
+			order = fmt.Sprintf("It was sent manually by %s at %s.", cmp.Or(v1.OneLine(e.By), "somebody"), s.at(e.LastModified))
+		case e.Version == receipt.Version:
+			why = human.Sentence(fmt.Sprintf("At %s it was %s", s.at(e.At), s.step(e)))
+		}
+	}
+	return sentences(why, order)
+}
+
+// outage is the recorded outage that covers most of the delay.
+func (s *story) outage(e *record.Entry) string {
+	var longest record.Entry
+	var most alert.Millis
+	for _, o := range s.found.Outages {
+		overlap := min(o.At, e.At) - max(o.LastModified, e.At.Add(-e.Delay))
+		if overlap > most && (o.Pipeline == "" || s.current(o.Pipeline, o.Settings) == s.dest.Pipeline) {
+			longest, most = o, overlap
+		}
+	}
+	var what string
+	switch longest.Fate {
+	case alert.FateLAMAway:
+		what = s.who(s.dest.Pipeline) + " was down"
+	case alert.FateSCOMAway:
+		what = "SCOM could not be polled"
+	case alert.FateNoLeader:
+		what = "Node " + longest.Node + " had no leader"
+	default:
+		return ""
+	}
+	text := fmt.Sprintf("%s from %s to %s.", what, s.at(longest.LastModified), s.at(longest.At))
+	if longest.Said == "" {
+		return text
+	}
+	return sentences(text, human.Sentence(with("Recorded at the time", longest.Said))) // in the present tense
+}
+
+// again tells the last time that a version was accepted once more. Of the possible causes only an order is recorded.
+func (s *story) again() (text string) {
+	var order *record.Entry // since the last receipt
+	seen := map[alert.Version]bool{}
+	for i := range s.entries {
+		e := &s.entries[i]
+		if e.Fate == alert.FateOrdered {
+			order = e
+		}
+		switch {
+		case !e.Receipt():
+			continue
+		case seen[e.Version] && order != nil:
+			text = fmt.Sprintf("It was resent by %s at %s.", cmp.Or(v1.OneLine(order.By), "somebody"), s.at(order.LastModified))
+		case seen[e.Version]:
+			text = fmt.Sprintf("Its change of %s was accepted again at %s.", s.at(e.LastModified), s.at(e.At))
+		}
+		seen[e.Version], order = true, nil
+	}
+	return text
+}
+
+// closed tells the close, if that is the newest version with a receipt.
+func (s *story) closed() string {
+	e := s.receipt
+	if s.stream == streamEvents || e.State != alert.StateClosed {
+		return ""
+	}
+	told := fmt.Sprintf("; %s accepted the close at %s.", s.whom(s.dest.Pipeline), s.at(e.At))
+	if e == s.first { // the first sentence has said so
+		told = "."
+	}
+	switch {
+	case e.Gone:
+		return "It was no longer in SCOM" + told
+	case e.By == "":
+		return "It was closed in SCOM" + told
+	}
+	return "It was closed in SCOM, last modified by " + v1.OneLine(e.By) + told
+}

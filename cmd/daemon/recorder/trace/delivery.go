@@ -1,0 +1,140 @@
+package trace
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// delivery sets the statements about the destination and the sentence that repeats them. It returns why one is unconfirmed.
+func (s *story) delivery(out *v1.TracedAlert) (doubt string) {
+	who := s.who(s.dest.Pipeline)
+	latestDoubt := ""
+	out.LatestDelivery = v1.DeliveryConfirmed
+	if !s.accepted(s.latest) {
+		latestDoubt = s.doubt(s.latest.LastModified, s.latest.LastModified)
+		out.LatestDelivery = withoutReceipt(latestDoubt)
+	}
+	if s.first == nil {
+		doubt = s.doubt(min(s.raised, s.latest.LastModified), 0)
+		switch out.Delivery = withoutReceipt(doubt); {
+		case doubt != "":
+			out.Answer = "Delivery to " + s.whom(s.dest.Pipeline) + " is unconfirmed: no acceptance is recorded."
+		case out.Fate == v1.TracedHeld:
+			out.Answer = "It was not sent to " + s.whom(s.dest.Pipeline) + "."
+		case out.Fate == v1.TracedWaiting:
+			out.Answer = who + " does not have it yet."
+		default:
+			out.Answer = who + " does not have it."
+		}
+		return doubt
+	}
+	out.Delivery, out.Delivered, out.Answer = v1.DeliveryConfirmed, traced(s.receipt.Version), s.since()
+	switch {
+	case out.LatestDelivery == v1.DeliveryUnconfirmed:
+		out.Answer += " Its last change is unconfirmed."
+	case out.LatestDelivery == v1.DeliveryNone && out.Fate != v1.TracedQuiet: // whose cause says so
+		out.Answer += " Its last change has not been delivered."
+	}
+	return latestDoubt
+}
+
+// since is the sentence about the first receipt.
+func (s *story) since() string {
+	e, who := s.first, s.who(s.dest.Pipeline)
+	switch {
+	case s.stream == streamAlerts && s.receipt.State == alert.StateClosed && e.State == alert.StateClosed:
+		return fmt.Sprintf("%s accepted its close at %s; no earlier delivery is recorded.", who, s.at(e.At))
+	case s.stream == streamAlerts && s.receipt.State >= alert.StateResolved && e.State == alert.StateResolved:
+		return fmt.Sprintf("%s accepted it as Resolved at %s; no earlier delivery is recorded.", who, s.at(e.At))
+	case s.last.NotFound() || s.dest.removed:
+		return fmt.Sprintf("%s accepted it at %s.", who, s.at(e.At))
+	}
+	delay, after := e.Delay, "its change"
+	if age := e.LastModified.Sub(s.raised); s.afterHold() {
+		after = "its hold expired"
+	} else if s.raised != 0 && age >= 0 && age <= late {
+		delay, after = delay+age, "it was raised"
+	}
+	took := human.Duration(delay)
+	if delay < time.Second {
+		took = "less than 1 s"
+	}
+	return fmt.Sprintf("%s accepted it at %s, %s after %s.", who, s.at(e.At), took, after)
+}
+
+func withoutReceipt(doubt string) string {
+	if doubt == "" {
+		return v1.DeliveryNone
+	}
+	return v1.DeliveryUnconfirmed
+}
+
+func traced(v alert.Version) v1.TracedVersion {
+	return v1.TracedVersion{LastModified: v.LastModified.Time(), State: v.State}
+}
+
+// accepted reports whether a receipt for the version is recorded.
+func (s *story) accepted(v alert.Version) bool {
+	return slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.Version == v && e.Receipt() })
+}
+
+// answered is like accepted, but also true of a close that ended with 404.
+func (s *story) answered(v alert.Version) bool {
+	return slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.Version == v && e.Fate == alert.FateDelivered })
+}
+
+// doubt says why the destination may have a version from oldest on without a recorded receipt; empty: it cannot. began is SCOM's time
+// before which no such version existed, zero if that is not known.
+func (s *story) doubt(began, oldest alert.Millis) string {
+	for _, p := range s.Posts {
+		if p.Version.ID != s.id || p.Version.LastModified < oldest {
+			continue
+		}
+		switch name := s.current(p.Pipeline, 0); {
+		case name != s.dest.Pipeline && s.current(p.Pipeline, 1) != s.dest.Pipeline:
+			if !s.configured(name) {
+				return sentToRemoved(name)
+			}
+		case !p.Current:
+			return "A request that contained it got no clear response, so it may have arrived."
+		case !s.accepted(p.Version):
+			return "It is in the batch that is being sent."
+		}
+	}
+	from := began.Add(-s.Ahead)
+	if v, _ := s.Handled(s.dest.Pipeline, s.id); len(s.entries) == 0 && v.LastModified > 0 && v.LastModified >= oldest {
+		from = 0 // its entry is missing, whatever the times say
+	}
+	for i := range s.all {
+		e := &s.all[i]
+		if e.LastModified < oldest {
+			continue
+		}
+		if e.Receipt() && e.Pipeline != s.dest.Pipeline && !s.configured(e.Pipeline) {
+			return sentToRemoved(e.Pipeline)
+		}
+		from = min(from, e.At)
+	}
+	if s.found.Reached != 0 || s.found.Broken > 0 {
+		return "Part of the record was not searched."
+	}
+	for _, g := range s.Gaps {
+		if g.Until.IsZero() {
+			return "The current record of " + g.Node + " is not available."
+		}
+		if until := alert.MillisOf(g.Until); from <= until {
+			return fmt.Sprintf("The record of %s is complete only since %s, so an earlier delivery cannot be ruled out.", g.Node, s.at(until))
+		}
+	}
+	return ""
+}
+
+func sentToRemoved(pipeline string) string {
+	return "It was sent to the removed destination " + destination(pipeline) + ", which may be the same receiver."
+}

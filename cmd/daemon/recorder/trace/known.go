@@ -1,0 +1,151 @@
+package trace
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
+)
+
+// Known is what an answer needs besides the record.
+type Known struct {
+	Live
+	Destinations []Destination // as configured
+	Renames      []Rename      // oldest first
+	// Requests are the close requests that wait for SCOM. They have no Fate yet.
+	Requests []record.Entry
+
+	Group   string // the management group: the beginning of a signature
+	Account string // with which SCOM is read; empty: not known
+
+	// Parked is the key of the parked entry of an alert.
+	Parked func(pipeline string, id alert.ID) (key string, ok bool)
+	// Handled is the version in the delivered map, which also holds what was parked or withheld.
+	Handled func(pipeline string, id alert.ID) (alert.Version, bool)
+	// Away are the servers that fail now.
+	Away []v1.NextTry
+	// Ask asks SCOM for an alert that the record does not have.
+	Ask func(id alert.ID) Shown
+}
+
+// Destination is the receiving end of one pipeline.
+type Destination struct {
+	Pipeline string
+	LAM      bool
+	Mapped   bool // Mapping changes signatures
+	Repeats  bool // SendRepeatCounts
+	Groups   []string
+	// Selection is Filter, Groups and Computers as one text; empty: it is sent everything.
+	Selection     string
+	Cursor, Floor alert.Millis
+	Behind        bool // its changes wait, and SCOM may have more that it has not read
+	SendSkipped   bool // the open alerts from before Floor are sent after all
+	Vanished      int  // open alerts that SCOM no longer shows, and that wait for a confirmation
+	removed       bool
+}
+
+// Rename says that a version of the settings gave a pipeline another name.
+type Rename struct {
+	From, To string
+	Settings uint64
+}
+
+// Live is what the nodes know beyond their records.
+type Live struct {
+	Posts       []Post
+	Waiting     []Waiting // that match the words of the question
+	MoreWaiting bool      // Waiting is cut short
+	Gaps        []Gap
+	Ahead       time.Duration // the most that SCOM's clock has been seen ahead of the nodes'
+}
+
+// Post is an event that was posted, and for which the record may have no receipt.
+type Post struct {
+	Pipeline string
+	Version  alert.Version
+	Current  bool // it is in the pipeline's last batch; false: its request has ended without a clear answer
+}
+
+// Waiting is a change in a pipeline's queue.
+type Waiting struct {
+	Pipeline string
+	Version  alert.Version
+	Facts    alert.Facts
+}
+
+// Gap says that the record may lack what a node did until some time; zero: until now.
+type Gap struct {
+	Node  string
+	Until time.Time
+}
+
+// Shown is SCOM's answer about one alert.
+type Shown struct {
+	Known bool // it was asked, and has answered
+	Found bool
+	Why   string // why it was not asked
+	// Version and Facts are zero if the row cannot be read, or the leader runs an older release.
+	Version alert.Version
+	Facts   alert.Facts
+}
+
+func (k *Known) configured(pipeline string) bool {
+	return slices.ContainsFunc(k.Destinations, func(d Destination) bool { return d.Pipeline == pipeline })
+}
+
+// current is today's name of a pipeline in that version of the settings; version 0 is unknown. A name may have been reused.
+func (k *Known) current(pipeline string, settings uint64) string {
+	for _, r := range k.Renames {
+		if pipeline == r.From && (settings != 0 && settings < r.Settings || !k.configured(pipeline)) {
+			pipeline = r.To
+		}
+	}
+	return pipeline
+}
+
+// of lists the destinations of a stream.
+func (k *Known) of(stream string) []Destination {
+	return slices.DeleteFunc(slices.Clone(k.Destinations), func(d Destination) bool { return streamOf(d.Pipeline) != stream })
+}
+
+// isMoogsoft reports whether "Moogsoft" names the pipeline's destination and no other.
+func (k *Known) isMoogsoft(pipeline string) bool {
+	lams := slices.DeleteFunc(k.of(streamOf(pipeline)), func(d Destination) bool { return !d.LAM })
+	return len(lams) == 1 && lams[0].Pipeline == pipeline
+}
+
+// who is a pipeline's destination at the beginning of a sentence.
+func (k *Known) who(pipeline string) string {
+	if k.isMoogsoft(pipeline) {
+		return "Moogsoft"
+	}
+	return "Destination " + destination(pipeline)
+}
+
+// whom is who within a sentence.
+func (k *Known) whom(pipeline string) string {
+	if k.isMoogsoft(pipeline) {
+		return "Moogsoft"
+	}
+	return "destination " + destination(pipeline)
+}
+
+// A pipeline's name is STREAM/DESTINATION.
+const (
+	streamAlerts = "alerts"
+	streamEvents = "events"
+)
+
+func streamOf(pipeline string) string {
+	stream, _, _ := strings.Cut(pipeline, "/")
+	return stream
+}
+
+func destination(pipeline string) string {
+	_, name, _ := strings.Cut(pipeline, "/")
+	return cmp.Or(name, pipeline)
+}

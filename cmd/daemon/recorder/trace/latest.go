@@ -1,0 +1,58 @@
+package trace
+
+import (
+	"context"
+	"slices"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+)
+
+// latest is how many alerts Latest lists.
+const latest = 50
+
+// Recent reads from the record what Latest needs.
+func Recent(ctx context.Context, r *record.Record) record.Found {
+	return r.Recent(ctx, latest, streamAlerts+"/")
+}
+
+// Latest lists the alerts that SCOM changed last, the newest first, with the outcome of that change at each destination. Its lines have
+// no sentences or steps, and neither confirm nor deny a delivery, because these need an alert's earlier entries.
+func Latest(q Question, k Known, recent record.Found) v1.Trace {
+	in := &inquiry{Question: q, Known: k, found: recent}
+	out := v1.Trace{Now: in.unread(), Searched: in.gaps()}
+	for _, a := range in.changedLast() {
+		for _, s := range in.stories(a, Shown{}) {
+			line, full := s.heading(), v1.TracedAlert{}
+			s.cause(&full)
+			line.Fate, line.Word = full.Fate, full.Word
+			if line.Fate == v1.TracedLate && s.latest.LastModified.Sub(s.raised) > late { // an alert is late only by its first delivery
+				line.Fate, line.Word = v1.TracedDelivered, "Delivered"
+			}
+			if line.Fate == v1.TracedDelivered && !s.accepted(s.latest) { // the receipt is that of an earlier change
+				line.LatestDelivery = v1.DeliveryUnconfirmed
+			}
+			out.Alerts = append(out.Alerts, line)
+		}
+	}
+	return out
+}
+
+// changedLast merges the recorded alerts with those that are queued and have no entry yet.
+func (in *inquiry) changedLast() []record.Alert {
+	all := slices.Clone(in.found.Alerts)
+	for _, w := range in.Waiting {
+		if streamOf(w.Pipeline) != streamAlerts {
+			continue
+		}
+		i := slices.IndexFunc(all, func(a record.Alert) bool { return a.ID == w.Version.ID })
+		if i < 0 {
+			i, all = len(all), append(all, record.Alert{ID: w.Version.ID})
+		}
+		if w.Version.LastModified > all[i].Match.LastModified {
+			all[i].Match.Version = w.Version
+		}
+	}
+	slices.SortFunc(all, func(a, b record.Alert) int { return record.NewestFirst(a.Match.Version, b.Match.Version) })
+	return all[:min(len(all), latest)]
+}

@@ -1,0 +1,81 @@
+package trace
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
+)
+
+// wideSite has 32 destinations and 60 alerts, one a second. The first destination filters out all of them.
+func wideSite(t *testing.T) (Known, *record.Record) {
+	k := oneLAM()
+	for i := range 31 {
+		k.Destinations = append(k.Destinations, Destination{Pipeline: fmt.Sprint("alerts/hook", i)})
+	}
+	var all []record.Entry
+	for i := range byte(60) {
+		e := receipt(time.Now().Add(time.Duration(i)*time.Second - time.Hour))
+		e.ID, e.Fate = alert.ID{1 + i}, alert.FateHeld
+		for _, d := range k.Destinations {
+			e.Pipeline = d.Pipeline
+			all, e.Fate = append(all, e), alert.FateDelivered
+		}
+	}
+	return k, recordOf(t, all...)
+}
+
+func TestTheLimitCountsAlertsNotLines(t *testing.T) {
+	k, r := wideSite(t)
+	for asked, each := range map[v1.TraceQuery]int{{Text: "sql07"}: 32, {What: v1.TracedHeld}: 1, {What: v1.TracedHeld, AllDestinations: true}: 32} {
+		if got := answerFor(t, k, asked, r); len(got.Alerts) != listed*each || got.More != 60-listed {
+			t.Errorf("%+v: got %d lines and %d more alerts", asked, len(got.Alerts), got.More)
+		}
+	}
+}
+
+func TestLatestHasEachDestinationOfRecordedAndQueuedAlerts(t *testing.T) {
+	k, r := wideSite(t)
+	queued := alert.Version{ID: alert.ID{99}, LastModified: alert.MillisOf(time.Now())}
+	k.Waiting = []Waiting{{Pipeline: "alerts/hook3", Version: queued, Facts: alert.Facts{Host: "web01", Severity: alert.Warning}}}
+	q, err := Read(v1.TraceQuery{}, time.Now(), time.UTC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := slices.Collect(slices.Chunk(Latest(q, k, Recent(t.Context(), r)).Alerts, 32))
+	if len(rows) != latest {
+		t.Fatalf("got %d alerts, want %d", len(rows), latest)
+	}
+	for i, row := range rows {
+		for j, line := range row {
+			id, fate := alert.ID{byte(61 - i)}, v1.TracedDelivered
+			if i == 0 {
+				id, fate = queued.ID, v1.TracedWaiting
+			} else if j == 0 {
+				fate = v1.TracedHeld
+			}
+			if line.Alert != id.String() || line.Fate != fate || line.Pipeline != k.Destinations[j].Pipeline || line.Severity == "" {
+				t.Fatalf("alert %d: got %+v, want %s as %s", i, line, id, fate)
+			}
+		}
+	}
+}
+
+func TestLatestDoesNotCountTheReceiptOfAnEarlierChange(t *testing.T) {
+	k, e := oneLAM(), receipt(time.Now().Add(-time.Hour))
+	changed := alert.Version{ID: e.ID, LastModified: alert.MillisOf(time.Now().Add(-time.Minute))}
+	k.Destinations[0].Cursor = alert.MillisOf(time.Now())
+	k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/hook"})
+	k.Waiting = []Waiting{{Pipeline: "alerts/hook", Version: changed}}
+	q, err := Read(v1.TraceQuery{}, time.Now(), time.UTC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := Latest(q, k, Recent(t.Context(), recordOf(t, e))).Alerts; len(got) != 2 || got[0].LatestDelivery != v1.DeliveryUnconfirmed {
+		t.Errorf("got %+v, want the last change unconfirmed at the first destination", got)
+	}
+}

@@ -1,0 +1,95 @@
+package trace
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// none answers a search without a match. That says nothing about SCOM or a destination.
+func (in *inquiry) none(search Search, out *v1.Trace) {
+	out.Summary = "No match" + in.describe(" for ") + "."
+	if in.found.More || in.found.Reached != 0 {
+		out.Summary += " Only part of the record was searched."
+	}
+	began := in.found.Extent.Since
+	a := v1.TracedAlert{
+		Fate: v1.TracedNone, Word: "No match", Name: v1.OneLine(strings.Join(in.words, " ")), Steps: []v1.TracedStep{},
+		Delivery: v1.DeliveryUnconfirmed, LatestDelivery: v1.DeliveryUnconfirmed,
+		Answer: "Every word must be part of the alert's host, name or ID.",
+		Do:     "use fewer words, or search for the alert's ID from the SCOM console, which also queries SCOM",
+	}
+	id, whole := in.wholeID()
+	if whole {
+		a.Alert = id.String()
+	}
+	out.Summary = sentences(out.Summary, in.wider(search))
+	switch {
+	case !in.to.IsZero() && in.to.Before(began):
+		a.Word, a.Answer = "Not recorded", "The record begins on "+began.In(in.zone).Format("2 January, 15:04 MST")+"."
+		a.Why, a.Do = "Earlier alerts cannot be searched.", ""
+	case len(in.words) == 0:
+		return
+	case in.limited():
+		a.Answer, a.Do = "The search was limited to alerts"+in.limits()+".", "search without that limit"
+	case whole:
+		if lines := in.askSCOM(id, &a); len(lines) > 0 {
+			out.Summary, out.Alerts = in.summary([][]v1.TracedAlert{lines}), lines
+			return
+		}
+	}
+	out.Alerts = []v1.TracedAlert{a}
+}
+
+// maxWider bounds the searches for a suggestion.
+const maxWider = 5
+
+// wider says what a search without the limits, or with fewer words, finds; empty: nothing.
+func (in *inquiry) wider(search Search) string {
+	var tries [][]string
+	if in.limited() && len(in.words) > 0 {
+		tries = append(tries, in.words)
+	}
+	for n := len(in.words) - 1; n > 0; n-- {
+		tries = append(tries, in.words[:n])
+	}
+	for n := 1; n < len(in.words); n++ {
+		tries = append(tries, in.words[n:])
+	}
+	for _, words := range tries[:min(len(tries), maxWider)] {
+		f := search(record.Query{Words: words})
+		if len(f.Alerts) == 0 {
+			continue
+		}
+		return counted(len(f.Alerts), f.More || f.Reached != 0) + human.Plural(len(f.Alerts), " matches ", " match ") + quoted(words) + " alone."
+	}
+	return ""
+}
+
+// askSCOM is for an id that the record does not have. It returns the alert's lines if SCOM or the cluster knows it, and else fills a.
+func (in *inquiry) askSCOM(id alert.ID, a *v1.TracedAlert) []v1.TracedAlert {
+	shown := in.Ask(id)
+	handled := slices.ContainsFunc(in.of(streamAlerts), func(d Destination) bool {
+		_, ok := in.Handled(d.Pipeline, id)
+		return ok
+	})
+	a.Answer, a.Do = "No entry with this ID was found.", ""
+	switch {
+	case shown.Found || handled:
+		return in.lines(record.Alert{ID: id}, shown)
+	case shown.Known:
+		a.Word = "Not in SCOM"
+		a.Answer = "SCOM returned no alert with this ID to " + cmp.Or(v1.OneLine(in.Account), "the connector's account") +
+			", open or closed, when queried within the last minute."
+		a.Do = "copy the ID from the SCOM console again. If the console shows the alert, check the scope of the account's role. " +
+			"By default SCOM deletes a closed alert after 7 days."
+	default:
+		a.Why = human.Sentence(with("SCOM could not be checked", shown.Why))
+	}
+	return nil
+}

@@ -1,0 +1,56 @@
+package trace
+
+import (
+	"fmt"
+	"slices"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
+)
+
+// withheld tells a last entry that the rules for sending have decided.
+func (s *story) withheld(out *v1.TracedAlert) {
+	e := s.last
+	out.Fate, out.Word = v1.TracedQuiet, "Nothing new"
+	switch e.Fate {
+	case alert.FateHolding:
+		out.Fate, out.Word = v1.TracedWaiting, "On hold"
+		out.Why = sentences(fmt.Sprintf("It is on hold until %s (`HoldSeconds`), and is sent if it is still open then.", s.at(holdEnd(e))), s.obstacle(s.dest))
+		out.Do = "to send it now: " + code(s.sendCommand(out))
+	case alert.FateSpared:
+		out.Word, out.Why = "Closed on hold", "It was closed in SCOM while on hold, before `HoldSeconds` had passed."
+	case alert.FateEarlier:
+		out.Word, out.Why = "Closed earlier", "It was closed before this destination's first start. `Changes` skips such closes."
+	case alert.FateNeverOpened:
+		if out.Why = "It has ended in SCOM, and was not open at the destination any more."; s.first == nil {
+			out.Word, out.Why = "Ended first", "It was resolved or closed in SCOM before it was sent, so it needed no request."
+		}
+	case alert.FateNoNews:
+		out.Why = "It was raised before this destination's first start. Pagers and chats hear of such an alert only if it changes while it is " +
+			"New, without owner or ticket."
+		if e.State == alert.StateResolved {
+			out.Why = "It was already Resolved, and pagers and chats are not told of such an alert."
+		}
+		out.Do = "to send it now: " + code(s.sendCommand(out))
+	default:
+		out.Why = "Its change of " + s.at(e.LastModified) + " is not one that this destination's `Changes` selects."
+	}
+}
+
+// holdEnd is until when an entry with FateHolding waits.
+func holdEnd(e *record.Entry) alert.Millis { return e.LastModified.Add(e.Delay) }
+
+// afterHold reports whether the delay of the first receipt counts from the end of a hold.
+func (s *story) afterHold() bool {
+	return slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.Fate == alert.FateHolding && e.Version == s.first.Version }) &&
+		!slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.Fate == alert.FateOrdered && e.At <= s.first.At })
+}
+
+// sendCommand sends the alert to this destination.
+func (s *story) sendCommand(out *v1.TracedAlert) string {
+	if len(s.of(streamAlerts)) > 1 {
+		return "scomconnector send " + out.Alert + " --destination " + destination(s.dest.Pipeline)
+	}
+	return "scomconnector send " + out.Alert
+}

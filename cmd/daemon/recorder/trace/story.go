@@ -1,0 +1,237 @@
+package trace
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// subject is what is known of one alert, from all destinations.
+type subject struct {
+	id       alert.ID
+	stream   string
+	all      []record.Entry // of all pipelines, under their current names; oldest first
+	requests []record.Entry // close requests, which belong to no destination
+	facts    alert.Facts    // of newest
+	newest   alert.Version  // that SCOM has shown
+	raised   alert.Millis
+}
+
+// story is what happened to one alert on its way to one destination.
+type story struct {
+	*inquiry
+	*subject
+	dest    Destination
+	entries []record.Entry // its own, oldest first
+	first   *record.Entry  // the first receipt
+	receipt *record.Entry  // that of the newest version
+	last    *record.Entry  // the last decision about the newest version that has one
+	order   *record.Entry  // an order to send it, with no result yet
+	queued  bool           // a version without a receipt is in the pipeline's queue
+	latest  alert.Version  // newest, or this pipeline's own close of a vanished alert
+}
+
+// lines are those of an alert that the question asks for.
+func (in *inquiry) lines(a record.Alert, shown Shown) []v1.TracedAlert {
+	var lines, others []v1.TracedAlert
+	for _, s := range in.stories(a, shown) {
+		if line := s.tell(); s.wanted(line.Fate) {
+			lines = append(lines, line)
+		} else {
+			others = append(others, line)
+		}
+	}
+	slices.SortStableFunc(lines, byRank)
+	if len(lines) > 0 && in.asked.AllDestinations {
+		return append(lines, others...)
+	}
+	return lines
+}
+
+// stories are one for each configured destination, and for each removed one that has entries.
+func (in *inquiry) stories(a record.Alert, shown Shown) []*story {
+	sub := in.subjectOf(a, shown)
+	all := in.of(sub.stream)
+	for _, e := range sub.all {
+		if !slices.ContainsFunc(all, func(d Destination) bool { return d.Pipeline == e.Pipeline }) {
+			all = append(all, Destination{Pipeline: e.Pipeline, removed: len(in.Destinations) > 0})
+		}
+	}
+	stories := make([]*story, len(all))
+	for i, d := range all {
+		stories[i] = in.storyOf(sub, d)
+	}
+	return stories
+}
+
+func (in *inquiry) subjectOf(a record.Alert, shown Shown) *subject {
+	s := &subject{id: a.ID, stream: streamAlerts}
+	s.see(shown.Version, shown.Facts)
+	last := map[string]*record.Entry{} // by pipeline
+	var replaced []alert.Version       // by one with an earlier time; a slow destination may get it still later
+	for _, e := range a.Entries {
+		if e.Fate == alert.FateClosed || e.Fate == alert.FateCloseRefused {
+			s.requests = append(s.requests, e)
+			continue
+		}
+		e.Pipeline = in.current(e.Pipeline, e.Settings)
+		s.all, s.stream = append(s.all, e), streamOf(e.Pipeline)
+		if e.Fate != alert.FateOrdered { // which has the time of the order in place of a version
+			if before := last[e.Pipeline]; before != nil && setBack(&e, before) {
+				s.newest, replaced = alert.Version{}, append(replaced, before.Version)
+			}
+			if last[e.Pipeline] = &e; !slices.Contains(replaced, e.Version) {
+				s.see(e.Version, e.Facts)
+			}
+		}
+	}
+	for i := range in.Waiting {
+		if w := &in.Waiting[i]; w.Version.ID == a.ID {
+			s.stream = streamOf(w.Pipeline)
+			s.see(w.Version, w.Facts)
+		}
+	}
+	for i := range in.Requests {
+		if in.Requests[i].ID == a.ID {
+			s.requests = append(s.requests, in.Requests[i])
+		}
+	}
+	return s
+}
+
+// setBack reports whether e is the later version although it has the earlier time. A pipeline accepts such a row only if SCOM still shows
+// it after two minutes, so that SCOM's clock must have been set back.
+func setBack(e, before *record.Entry) bool {
+	return e.LastModified < before.LastModified && e.Fate != alert.FateHeld && e.Read.Sub(cmp.Or(before.Read, before.At)) >= time.Minute
+}
+
+func (s *subject) see(v alert.Version, f alert.Facts) {
+	if f.Gone {
+		return
+	}
+	s.raised = cmp.Or(s.raised, f.Raised)
+	if v.LastModified < s.newest.LastModified {
+		return
+	}
+	if s.newest = v; f.Name != "" || f.Host != "" {
+		s.facts = f
+	}
+}
+
+func (in *inquiry) storyOf(sub *subject, d Destination) *story {
+	s := &story{inquiry: in, subject: sub, dest: d, latest: sub.newest}
+	for i := range sub.all {
+		if sub.all[i].Pipeline == d.Pipeline {
+			s.entries = append(s.entries, sub.all[i])
+		}
+	}
+	for i := range s.entries {
+		e := &s.entries[i]
+		if e.Fate == alert.FateOrdered {
+			s.order = e
+			continue
+		}
+		if e.Fate != alert.FateHeld {
+			s.order = nil
+		}
+		if e.Receipt() && (s.receipt == nil || e.LastModified >= s.receipt.LastModified || setBack(e, s.receipt)) {
+			s.first, s.receipt = cmp.Or(s.first, e), e
+		}
+		// After a rewind a changed Filter may hold back a version that the destination has.
+		if (s.last == nil || e.LastModified >= s.last.LastModified || setBack(e, s.last)) && (e.Fate != alert.FateHeld || !s.accepted(e.Version)) {
+			s.last = e
+		}
+	}
+	if s.last != nil && s.last.Gone && s.last.LastModified >= s.latest.LastModified {
+		s.latest = s.last.Version
+	}
+	for i := range in.Waiting {
+		w := &in.Waiting[i]
+		if w.Version.ID != s.id || in.current(w.Pipeline, 0) != d.Pipeline || s.answered(w.Version) {
+			continue
+		}
+		if s.queued = true; w.Version.Supersedes(s.latest) {
+			s.latest = w.Version
+		}
+	}
+	return s
+}
+
+// wanted reports whether the question asks for a line of this fate. A span with an end also finds what had that fate then.
+func (s *story) wanted(fate string) bool {
+	what := s.asked.What
+	if what == "" || what == fate || what == v1.TracedDelivered && fate == v1.TracedLate {
+		return true
+	}
+	if s.to.IsZero() {
+		return false
+	}
+	for _, e := range slices.Backward(s.entries) {
+		if !e.At.Time().After(s.to) {
+			return slices.Contains(fates[what], e.Fate) && !e.NotFound() && (what != v1.TracedLate || e.Delay > late)
+		}
+	}
+	return false
+}
+
+// heading is the part of a line that names the alert and the destination.
+func (s *story) heading() v1.TracedAlert {
+	out := v1.TracedAlert{
+		Alert: s.id.String(), Pipeline: s.dest.Pipeline, Removed: s.dest.removed,
+		Name: v1.OneLine(s.facts.Name), Host: v1.OneLine(s.facts.Host), Latest: traced(s.latest),
+	}
+	if s.facts != (alert.Facts{}) {
+		out.Severity = s.facts.Severity.String()
+	}
+	return out
+}
+
+// tell makes a line of the story.
+func (s *story) tell() v1.TracedAlert {
+	out := s.heading()
+	out.About, out.Steps = s.about(), s.steps()
+	s.cause(&out)
+	doubt := s.delivery(&out)
+	out.Why = sentences(out.Why, doubt)
+	if s.dest.Vanished > 0 && s.first != nil && s.latest.State != alert.StateClosed {
+		out.Why = sentences(out.Why, fmt.Sprintf("SCOM no longer shows %d of this destination's open alerts, and this may be one of them.", s.dest.Vanished))
+	}
+	if n := len(s.requests); n > 0 {
+		out.Why = sentences(out.Why, human.Sentence("Last request: "+s.request(&s.requests[n-1])))
+	}
+	if s.dest.removed {
+		out.Why, out.Do = sentences(out.Why, "This destination is no longer in the settings."), ""
+	}
+	return out
+}
+
+// about is the line below the alert's name.
+func (s *story) about() string {
+	if s.facts == (alert.Facts{}) {
+		return ""
+	}
+	if s.stream == streamEvents {
+		text := fmt.Sprintf("an event, %s", s.facts.Severity)
+		if s.raised != 0 {
+			text += ", logged " + s.brief(s.raised)
+		}
+		return text
+	}
+	text := fmt.Sprintf("%s, priority %s", s.facts.Severity, s.facts.Priority)
+	if s.raised != 0 {
+		text += ", raised " + s.brief(s.raised)
+	}
+	switch {
+	case s.newest.State == alert.StateClosed:
+		return text + ", closed as of " + s.brief(s.newest.LastModified)
+	case s.latest.State == alert.StateClosed:
+		return text + ", no longer in SCOM"
+	}
+	return text + ", open at the last poll"
+}

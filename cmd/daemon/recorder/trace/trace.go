@@ -1,0 +1,214 @@
+// Package trace says what became of alerts, in words that the page and the command line share.
+//
+// Read takes a question as it was typed, and Answer makes one line for each alert and destination. A line begins with what is known of
+// the delivery (delivery.go): it is claimed only with a recorded receipt, denied only if nothing can be missing, and otherwise
+// unconfirmed. The cause that follows (causes.go) is a recorded entry or the present state of a pipeline, never an inference.
+// Latest lists the alerts that changed last, with outcomes only.
+package trace
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// listed is how many alerts an answer has, each with all its lines.
+const listed = 20
+
+// Search looks into the record.
+type Search func(record.Query) record.Found
+
+// inquiry is a question with all that is known about it.
+type inquiry struct {
+	Question
+	Known
+	found record.Found
+}
+
+// Answer searches, and makes sentences of what was found.
+func Answer(q Question, k Known, search Search) v1.Trace {
+	in := &inquiry{Question: q, Known: k}
+	in.find(search)
+	out := v1.Trace{
+		Query: q.asked.Text, Now: in.unread(), Alerts: []v1.TracedAlert{}, Since: in.found.Extent.Since.UTC(), Searched: in.searched(),
+	}
+	var alerts [][]v1.TracedAlert
+	for _, a := range in.found.Alerts {
+		if lines := in.lines(a, Shown{}); len(lines) > 0 {
+			alerts = append(alerts, lines)
+		}
+	}
+	if len(alerts) == 0 {
+		in.none(search, &out)
+		return out
+	}
+	slices.SortStableFunc(alerts, func(a, b []v1.TracedAlert) int { return byRank(a[0], b[0]) })
+	out.Summary = in.summary(alerts)
+	out.Alerts, out.More = slices.Concat(alerts[:min(len(alerts), listed)]...), max(len(alerts)-listed, 0)
+	return out
+}
+
+// find searches for the question's alerts, including those that wait and have no entry yet.
+func (in *inquiry) find(search Search) {
+	q := in.query()
+	waiting := in.asked.What == v1.TracedWaiting
+	if waiting || in.asked.What == "" {
+		for _, w := range in.Waiting {
+			if q.To == 0 || w.Version.LastModified <= q.To {
+				q.Also = append(q.Also, w.Version.ID)
+			}
+		}
+	}
+	in.found = search(q)
+	f := &in.found
+	f.More = f.More || len(q.Also) > 0 && in.MoreWaiting
+	if !waiting || len(in.Destinations) < 2 {
+		return
+	}
+	// What one destination has not read yet is known only from the entries of the others.
+	slowest := slices.MinFunc(in.Destinations, func(a, b Destination) int { return cmp.Compare(a.Cursor, b.Cursor) })
+	q.From, q.Fates, q.Also = max(q.From, slowest.Cursor), nil, nil
+	more := search(q)
+	for _, a := range more.Alerts {
+		if !slices.ContainsFunc(f.Alerts, func(b record.Alert) bool { return a.ID == b.ID }) {
+			f.Alerts = append(f.Alerts, a)
+		}
+	}
+	f.More, f.Reached, f.Broken = f.More || more.More, max(f.Reached, more.Reached), max(f.Broken, more.Broken)
+}
+
+// ranks is the order of an answer: what needs attention comes first.
+var ranks = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedHeld, v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
+
+func byRank(a, b v1.TracedAlert) int {
+	return cmp.Compare(slices.Index(ranks, a.Fate), slices.Index(ranks, b.Fate))
+}
+
+// summary counts the alerts, each by the worst of its lines.
+func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
+	text := counted(len(alerts), in.found.More) + in.wording() + "."
+	if in.asked.What != "" { // the lines of other destinations are left out
+		return text
+	}
+	to := "Moogsoft"
+	var denied, unconfirmed, outdated int
+	for _, lines := range alerts {
+		some := func(is func(v1.TracedAlert) bool) bool {
+			return slices.ContainsFunc(lines, func(a v1.TracedAlert) bool { return !a.Removed && is(a) })
+		}
+		if some(func(a v1.TracedAlert) bool { return !in.isMoogsoft(a.Pipeline) }) {
+			to = "all destinations"
+		}
+		switch {
+		case !some(func(v1.TracedAlert) bool { return true }):
+			return text // no destination takes its stream any more
+		case some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryNone }):
+			denied++
+		case some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryUnconfirmed }):
+			unconfirmed++
+		case some(func(a v1.TracedAlert) bool {
+			return a.LatestDelivery != v1.DeliveryConfirmed && a.Fate != v1.TracedQuiet
+		}):
+			outdated++
+		}
+	}
+	count := func(n int) string {
+		if len(alerts) == 1 {
+			return "It was"
+		}
+		return human.Count(n, "was", "were")
+	}
+	if denied > 0 {
+		text += " " + count(denied) + " not sent to " + to + "."
+	}
+	if unconfirmed > 0 {
+		text += " Delivery is unconfirmed for " + human.Count(unconfirmed, "alert", "alerts") + "."
+	}
+	if outdated > 0 {
+		text += " The last change of " + human.Count(outdated, "alert", "alerts") + " is not known to be delivered."
+	}
+	switch {
+	case denied+unconfirmed+outdated > 0:
+	case len(alerts) > 1 && !in.found.More:
+		text += " All were delivered to " + to + "."
+	default:
+		text += " " + count(len(alerts)) + " delivered to " + to + "."
+	}
+	return text
+}
+
+// searched says whose record this is, and what it lacks.
+func (in *inquiry) searched() string {
+	f := &in.found
+	text := fmt.Sprintf("Searched: %s, at %s %s.", human.List(f.Extent.Nodes, "and"), in.at(alert.MillisOf(f.Extent.Until)), in.now.Format("MST"))
+	return sentences(text, in.gaps())
+}
+
+// gaps says what was not searched; empty: everything was.
+func (in *inquiry) gaps() string {
+	f, text := &in.found, ""
+	for _, m := range f.Extent.Missing {
+		text += " Missing: the record of " + m.Node
+		if !m.After.IsZero() {
+			text += " after " + in.at(alert.MillisOf(m.After))
+		}
+		text += "."
+	}
+	if f.Reached != 0 {
+		text += " Searched back to " + f.Reached.Time().In(in.zone).Format("2 January, 15:04") + ". For older alerts, narrow the search or add a time."
+	}
+	if f.Broken > 0 {
+		text += " " + human.Count(f.Broken, "damaged part", "damaged parts") + " of the record could not be read."
+	}
+	return strings.TrimSpace(text)
+}
+
+// maxObstacles bounds the destinations that unread names.
+const maxObstacles = 3
+
+// unread says why the newest changes may not be in the answer.
+func (in *inquiry) unread() string {
+	var all []string
+	for _, d := range in.Destinations {
+		if text := in.obstacle(d); text != "" && !slices.Contains(all, text) {
+			all = append(all, text)
+		}
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	if more := len(all) - maxObstacles; more > 0 {
+		all = append(all[:maxObstacles], human.Count(more, "more destination is", "more destinations are")+" down or behind.")
+	}
+	text := strings.Join(all, " ") + " Changes that have not been read from SCOM yet may be missing here."
+	if len(in.Away) > 0 && !in.Away[0].At.IsZero() {
+		text += fmt.Sprintf(" The next retry of %s is at %s.", v1.OneLine(in.Away[0].Name), in.at(alert.MillisOf(in.Away[0].At)))
+	}
+	return text
+}
+
+// obstacle is what holds a pipeline up now; empty: nothing is known to.
+func (in *inquiry) obstacle(d Destination) string {
+	for _, n := range in.Away {
+		state := " is down"
+		if !n.Since.IsZero() {
+			state = " has been down since " + in.at(alert.MillisOf(n.Since))
+		}
+		if n.What == v1.TrySCOM {
+			return "SCOM" + state + "."
+		}
+		if n.Pipeline == d.Pipeline {
+			return human.Sentence(with(in.who(d.Pipeline)+state, n.Why))
+		}
+	}
+	if d.Behind {
+		return in.who(d.Pipeline) + " has a backlog."
+	}
+	return ""
+}

@@ -1,0 +1,134 @@
+package install
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"scomconnector/cluster/datadir"
+	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/cmd/setup/scaffold"
+)
+
+// Folder is where a node is installed.
+type Folder struct {
+	Dir string // absolute
+	// Protect closes a file or folder to all but administrators and the node's account. It is called before a secret is written there.
+	Protect func(path string) error
+	// Tell shows a sentence to the operator.
+	Tell func(format string, args ...any)
+}
+
+// ErrInstalled means that the folder has a node, which was left as it is.
+var ErrInstalled = errors.New("already has a node")
+
+// NodeFile is the path of node.json.
+func (d Folder) NodeFile() string { return d.path(joinfile.NodeFile) }
+
+func (d Folder) path(name string) string { return filepath.Join(d.Dir, filepath.FromSlash(name)) }
+
+// Node reads node.json.
+func (d Folder) Node() (*settings.Node, error) {
+	node, faults := settings.LoadNode(d.NodeFile())
+	if err := faults.Err(); err != nil {
+		return nil, fmt.Errorf("the settings are not usable:\n%w", err)
+	}
+	return node, nil
+}
+
+// HasRun reports whether DataDir has more than a failed start leaves there.
+func HasRun(dataDir string) bool {
+	entries, _ := os.ReadDir(dataDir) // a missing folder has none
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		inside, err := os.ReadDir(filepath.Join(dataDir, e.Name()))
+		emptyFolder := err == nil && len(inside) == 0
+		return !emptyFolder && !slices.Contains([]string{scaffold.MarkFile, "logs", "lock", "lost+found"}, e.Name())
+	})
+}
+
+// hasRun looks at the DataDir of node.json, or without one at the usual place.
+func (d Folder) hasRun() bool {
+	node, _ := settings.LoadNode(d.NodeFile())
+	return HasRun(cmp.Or(node.DataDir, d.path("data")))
+}
+
+func (d Folder) create() error {
+	if err := os.MkdirAll(d.Dir, 0o700); err != nil {
+		return fmt.Errorf("make the node's folder: %w", err)
+	}
+	if err := d.Protect(d.Dir); err != nil {
+		return fmt.Errorf("set the permissions of %s: %w", d.Dir, err)
+	}
+	return nil
+}
+
+// write replaces a file of the folder in one step. The folder belongs to the node's account, so root follows no link that leaves it.
+func (d Folder) write(name string, text []byte) error {
+	root, err := os.OpenRoot(d.Dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // only a handle
+	name = filepath.FromSlash(name)
+	if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return fmt.Errorf("write %s: %w", d.path(name), err)
+	}
+	unfinished := name + datadir.Unfinished
+	_ = root.Remove(unfinished) // if one stays, the next line fails
+	file, err := root.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return fmt.Errorf("write %s: %w", d.path(name), err)
+	}
+	_, err = file.Write(text)
+	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
+		err = datadir.Rename(d.path(unfinished), d.path(name))
+	}
+	if err != nil {
+		_ = root.Remove(unfinished) // the next run tries again
+		return err
+	}
+	return datadir.SyncDir(filepath.Dir(d.path(name)))
+}
+
+// read reads a file of the folder, and follows no link that leaves it.
+func (d Folder) read(name string) ([]byte, error) {
+	file, err := os.OpenInRoot(d.Dir, filepath.FromSlash(name))
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", d.path(name), err)
+	}
+	defer file.Close()
+	return io.ReadAll(file)
+}
+
+// keepCopy saves a file that is about to be replaced, unless it has the expected text.
+func (d Folder) keepCopy(name string, expected []byte) error {
+	old, err := d.read(name)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && bytes.Equal(old, expected) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	d.Tell("Replacing %s. The previous file is kept as %s.old.", d.path(name), filepath.Base(name))
+	return d.write(name+".old", old)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// remove removes a file, if there is one.
+func remove(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,162 @@
+package install
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/pki"
+	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/cmd/setup/scaffold"
+	"scomconnector/deploy/moogsoft"
+)
+
+// Handout is a file for another machine.
+type Handout struct {
+	Kind       string `json:"kind"` // node, ca, moobot
+	Node       string `json:"node,omitempty"`
+	Host       string `json:"host,omitempty"`
+	Path       string `json:"path"`
+	Passphrase string `json:"passphrase,omitempty"`
+}
+
+// KindMoobot is the one kind of Handout that is not a joinfile.Kind.
+const KindMoobot = "moobot"
+
+// handouts lists the files that HandOut may write into out.
+func (f *First) handouts(out string) []Handout {
+	var all []Handout
+	for _, n := range f.Draft.Nodes[1:] {
+		all = append(all, Handout{Kind: string(joinfile.Node), Node: n.ID, Host: n.Host, Path: filepath.Join(out, joinfile.FileName(n.ID))})
+	}
+	if len(all) > 0 {
+		all = append(all, Handout{Kind: string(joinfile.CA), Path: filepath.Join(out, joinfile.CAFileName)})
+	}
+	return append(all, Handout{Kind: KindMoobot, Path: filepath.Join(out, "AlertMgr.js")})
+}
+
+// CheckOut returns pki.ErrExists if out has files of another installation.
+func (f *First) CheckOut(out string) error {
+	for _, h := range f.handouts(out) {
+		if exists(h.Path) && !slices.Contains(f.Written, h.Path) {
+			return fmt.Errorf("%s %w", h.Path, pki.ErrExists)
+		}
+	}
+	return nil
+}
+
+// HandOut writes the join files, the CA's file and, if there is a LAM, the moobot into the absolute folder out. name is the connector's.
+func (f *First) HandOut(node *settings.Node, name, out string) ([]Handout, error) {
+	text, err := SettingsOf(node)
+	if err != nil {
+		return nil, err
+	}
+	all := f.handouts(out)
+	if c, _ := settings.ParseCluster("", text, settings.Options{}); len(c.MoogServers) == 0 {
+		all = all[:len(all)-1]
+	}
+	if err := errors.Join(f.CheckOut(out), f.TakeBack()); err != nil {
+		return nil, err
+	}
+	for _, h := range all {
+		f.Written = append(f.Written, h.Path)
+	}
+	if err := f.save(); err != nil {
+		return nil, err
+	}
+	for i := range all {
+		if all[i].Kind == KindMoobot {
+			err = writeMoobot(node, all[i].Path)
+		} else {
+			all[i].Passphrase = joinfile.NewPassphrase()
+			err = f.writeEncrypted(all[i], node, name, text)
+		}
+		if err != nil {
+			return nil, errors.Join(err, f.TakeBack())
+		}
+	}
+	return all, nil
+}
+
+func (f *First) writeEncrypted(h Handout, first *settings.Node, name string, clusterText []byte) error {
+	i := slices.IndexFunc(f.Draft.Nodes, func(n scaffold.DraftNode) bool { return n.ID == h.Node })
+	if i < 0 {
+		file, err := joinfile.OfCA(f.ca, name)
+		if err != nil {
+			return err
+		}
+		return file.Write(h.Path, h.Passphrase)
+	}
+	nodeText, err := f.nodeFile(first, f.Draft.Nodes[i])
+	if err != nil {
+		return err
+	}
+	file, lacks, err := joinfile.Collect(joinfile.Source{Dir: f.Dir, Node: nodeText, Settings: clusterText, Own: f.certs[h.Node]})
+	if err != nil {
+		return err
+	}
+	for _, lack := range lacks {
+		f.Tell("Not in %s: %s.", filepath.Base(h.Path), lack)
+	}
+	file.Name, file.Stopped = name, f.Draft.Imported && !f.hasRun()
+	return file.Write(h.Path, h.Passphrase)
+}
+
+// nodeFile is another node's node.json, with the operator's edits of the first one: Timing, Etcd and Auth must be the same on all nodes.
+func (f *First) nodeFile(first *settings.Node, other scaffold.DraftNode) ([]byte, error) {
+	text, err := settings.ReadBounded(first.Path, settings.MaxFileBytes)
+	if err != nil || bytes.Equal(text, f.Draft.Nodes[0].Text) {
+		return other.Text, err
+	}
+	f.Tell("The node %s gets your edits of %s, except for addresses, DataDir, Log.File and its own certificates.", other.ID, first.Path)
+	m, _ := cluster.FindMember(first.Members, other.ID) // Write has compared the Members
+	return f.NodeFileOf(first, text, m)
+}
+
+func writeMoobot(node *settings.Node, path string) (err error) {
+	token := ""
+	if file := node.Auth.CallbackTokenFile; file != "" {
+		if token, err = settings.ReadToken(file); err != nil {
+			return fmt.Errorf("read the callback token: %w", err)
+		}
+	}
+	addresses := []string{node.AdvertiseUrl}
+	for _, m := range node.Members {
+		if m.NodeID != node.NodeID && m.Role != cluster.Witness {
+			addresses = append(addresses, m.Url)
+		}
+	}
+	return joinfile.WriteForUser(path, moogsoft.Moobot(addresses, token))
+}
+
+// TakeBack removes what HandOut has written, if its passphrases were never shown.
+func (f *First) TakeBack() error {
+	for _, path := range f.Written {
+		if err := remove(path); err != nil {
+			return err
+		}
+	}
+	f.Written = nil
+	return f.save()
+}
+
+// SettingsOf returns the settings in use, or before the first start the node's file. It is empty for a witness, and if there are neither.
+func SettingsOf(node *settings.Node) ([]byte, error) {
+	if node.Role == cluster.Witness {
+		return nil, nil
+	}
+	active, err := settings.ReadInUse(node)
+	if !errors.Is(err, settings.ErrNoneInUse) {
+		return active.Text, err
+	}
+	text, err := settings.ReadBounded(filepath.Join(node.Dir, settings.ClusterFileName), settings.MaxFileBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return settings.AsUTF8(text), err
+}

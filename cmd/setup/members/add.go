@@ -1,0 +1,231 @@
+package members
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/pki"
+	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/cmd/system/service"
+)
+
+// Options say which node to add.
+type Options struct {
+	Host    string
+	Role    cluster.Role
+	OwnHost string // a new name for a single node; may be empty
+	Out     string // the folder for the join files
+	Name    string // of the connector; empty: the usual one
+
+	// Settings reads the settings in use, and CA opens the cluster's CA; it is nil if none was given. Both may take time or ask a
+	// person, so they are called once the other options are found valid.
+	Settings func() ([]byte, error)
+	CA       func() (*pki.Authority, error)
+	// Running is the Url of each member, by NodeID, that this node has read at its start; nil: it does not run.
+	Running map[string]string
+}
+
+// ErrNoCA means that the cluster has a CA, and Options have none.
+var ErrNoCA = errors.New("the new node needs a certificate from this cluster's CA")
+
+// Add changes this node's node.json, and writes the join files. After an error nothing has changed.
+func Add(n *settings.Node, o Options) (Result, error) {
+	members, added, err := plan(n, o)
+	if err != nil {
+		return Result{}, err
+	}
+	a := addition{Options: o, node: n, members: members, added: added, now: time.Now()}
+	for _, step := range []func() error{a.editOwnFile, a.openCA, a.makeOwnKeys, a.collect, a.write} {
+		if err := step(); err != nil {
+			return Result{}, err
+		}
+	}
+	return a.result(), nil
+}
+
+// addition prepares everything in memory, and writes it in its last step.
+type addition struct {
+	Options
+	node     *settings.Node // as it was before
+	members  []cluster.Member
+	added    cluster.Member
+	now      time.Time
+	ca       *pki.Authority
+	nodeText []byte     // this node's new node.json
+	ownKeys  []pki.File // new files in this node's folder
+	files    []encryptedFile
+	lacks    []string // what the new node's file could not include
+}
+
+func (a *addition) self() cluster.Member {
+	m, _ := cluster.FindMember(a.members, a.node.NodeID)
+	return m
+}
+
+func (a *addition) renamed() bool { return a.self().ClusterAddress != a.node.ClusterAddress }
+
+func (a *addition) editOwnFile() error {
+	n := a.node
+	f, err := readNodeFile(n)
+	if err != nil {
+		return err
+	}
+	f.setMembers(a.members)
+	if self := a.self(); a.renamed() {
+		f.setText("ClusterAddress", self.ClusterAddress)
+		f.reset("/AdvertiseUrl", quote(self.Url))
+		if loopback(hostOf(n.ListenAddress)) {
+			f.setText("ListenAddress", listenAddress(n, self))
+		}
+	}
+	if n.ClusterTls.CertFile == "" {
+		f.useClusterTls()
+	}
+	a.nodeText = f.text()
+	return f.check(n)
+}
+
+// openCA makes a CA for a single node that has none.
+func (a *addition) openCA() (err error) {
+	if a.CA != nil {
+		a.ca, err = a.CA()
+		return err
+	}
+	if a.node.ClusterTls.CaFile != "" {
+		return ErrNoCA
+	}
+	if a.ca, err = pki.NewAuthority(a.now); err != nil {
+		return err
+	}
+	file, err := joinfile.OfCA(a.ca, a.Name)
+	if err == nil {
+		a.files = append(a.files, a.encrypted(file, joinfile.CAFileName, ""))
+	}
+	return err
+}
+
+// makeOwnKeys makes what a single node has not needed so far: a certificate, and a secret.key to share.
+func (a *addition) makeOwnKeys() (err error) {
+	if a.node.ClusterTls.CertFile != "" {
+		return nil
+	}
+	if a.ownKeys, err = a.issue(a.self()); err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(a.node.Dir, settings.SecretKeyName)); !errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	key, _, err := settings.NewSecretKey(a.now)
+	a.ownKeys = append(a.ownKeys, pki.File{Name: settings.SecretKeyName, Text: key})
+	return err
+}
+
+func (a *addition) issue(m cluster.Member) ([]pki.File, error) {
+	var ids []string
+	for _, m := range a.members {
+		ids = append(ids, m.NodeID)
+	}
+	issued, err := a.ca.Issue(m.NodeID, pki.HostOf(m.NodeID, hostOf(m.ClusterAddress), ids), a.now)
+	if err != nil {
+		return nil, err
+	}
+	return issued.Files, nil
+}
+
+// collect makes the join files, in the order in which they are to be used.
+func (a *addition) collect() error {
+	inUse, err := a.Settings()
+	if err != nil {
+		return err
+	}
+	for _, m := range a.joining() {
+		source, err := a.sourceOf(m)
+		if err != nil {
+			return err
+		}
+		source.Settings, source.Reader = inUse, service.ReaderOf(a.node.Path)
+		file, lacks, err := joinfile.Collect(source)
+		if err != nil {
+			return err
+		}
+		if m == a.added {
+			a.lacks = lacks
+		}
+		file.Name, file.NewMembers, file.Early = a.Name, true, a.restartsLast()
+		a.files = append(a.files, a.encrypted(file, joinfile.FileName(m.NodeID), hostOf(m.ClusterAddress)))
+	}
+	return nil
+}
+
+// sourceOf is a member's folder: this node's, without what only fits this machine.
+func (a *addition) sourceOf(m cluster.Member) (joinfile.Source, error) {
+	text, err := NodeFileOf(a.node, a.nodeText, m)
+	if err != nil {
+		return joinfile.Source{}, err
+	}
+	issued, err := a.issue(m)
+	if err != nil {
+		return joinfile.Source{}, err
+	}
+	own := joinfile.ByName(a.ownKeys)
+	maps.Copy(own, joinfile.ByName(issued))
+	if trusted := a.node.ClusterTls.CaFile; trusted != "" { // it lists two CAs while one replaces the other
+		if err := pki.Verify(own[pki.NodeCert], trusted); err != nil {
+			return joinfile.Source{}, fmt.Errorf("the nodes would refuse a certificate from --ca: %w", err)
+		}
+		own[pki.AuthorityCert], err = os.ReadFile(trusted)
+	}
+	return joinfile.Source{Dir: a.node.Dir, Node: text, Own: own}, err
+}
+
+// encryptedFile is a file in Options.Out.
+type encryptedFile struct {
+	install.Handout
+	content *joinfile.File
+}
+
+func (a *addition) encrypted(f *joinfile.File, name, host string) encryptedFile {
+	return encryptedFile{install.Handout{
+		Kind: string(f.Kind), Node: f.NodeID, Host: host, Path: filepath.Join(a.Out, name), Passphrase: joinfile.NewPassphrase(),
+	}, f}
+}
+
+// write replaces node.json last and in one step: until then, the new files have no effect.
+func (a *addition) write() (err error) {
+	var made []string
+	if _, err := os.Stat(a.Out); errors.Is(err, fs.ErrNotExist) {
+		made = append(made, a.Out)
+	}
+	defer func() {
+		if err != nil {
+			for _, path := range slices.Backward(made) {
+				os.Remove(path)
+			}
+		}
+	}()
+	for _, f := range a.files {
+		if err := f.content.Write(f.Path, f.Passphrase); err != nil {
+			return err
+		}
+		made = append(made, f.Path)
+	}
+	if err := pki.Write(a.node.Dir, a.ownKeys); err != nil {
+		return err
+	}
+	for _, f := range a.ownKeys {
+		made = append(made, filepath.Join(a.node.Dir, f.Name))
+	}
+	if slices.Equal(a.members, a.node.Members) {
+		return nil
+	}
+	return pki.Replace(a.node.Path, a.nodeText)
+}
