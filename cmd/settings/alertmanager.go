@@ -13,7 +13,7 @@ const TypeAlertmanager = "alertmanager"
 
 func alertmanagerType() destinationType {
 	return destinationType{
-		name: TypeAlertmanager, shape: normalise.Alertmanager, lifeCycle: decide.LifeCycle{Forgets: true},
+		name: TypeAlertmanager, product: "Alertmanager", shape: normalise.Alertmanager, lifeCycle: decide.LifeCycle{Forgets: true},
 		keys: func(e *DestinationEntry) []key {
 			return e.addressKeys(e.usernameKey(), e.passwordKey(), e.clientCertKey(), e.headersKey())
 		},

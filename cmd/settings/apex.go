@@ -12,7 +12,7 @@ const TypeApex = "apex-aiops"
 
 func apexType() destinationType {
 	return destinationType{
-		name: TypeApex, shape: normalise.Apex, moogsoft: true,
+		name: TypeApex, product: "APEX AIOps", shape: normalise.Apex, moogsoft: true,
 		keys: func(e *DestinationEntry) []key { return e.addressKeys(e.apiKeyKey()) },
 		check: func(e *DestinationEntry, r *reader, path string) {
 			e.required(r, path, "ApiKey", AcceptedSecret, !e.ApiKey.IsZero())

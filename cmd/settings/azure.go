@@ -15,7 +15,7 @@ const TypeAzure = "azure-logs"
 
 func azureType() destinationType {
 	return destinationType{
-		name: TypeAzure, shape: normalise.Row, ownCertificate: true,
+		name: TypeAzure, product: "Azure Monitor Logs", shape: normalise.Row, ownCertificate: true,
 		keys: (*DestinationEntry).azureKeys, check: (*DestinationEntry).checkAzure, kind: (*DestinationEntry).azure,
 	}
 }

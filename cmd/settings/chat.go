@@ -16,17 +16,17 @@ const (
 )
 
 func slackType() destinationType {
-	t := chatType(TypeSlack, publisher.Slack{}, 60)
+	t := chatType(TypeSlack, "Slack", publisher.Slack{}, 60)
 	t.url = "https://hooks.slack.com"
 	return t
 }
 
 // teamsType keeps to the 25 cards in five minutes of the bot that posts them. The workflow itself would take more, and lose them.
-func teamsType() destinationType { return chatType(TypeTeams, publisher.Teams{}, 5) }
+func teamsType() destinationType { return chatType(TypeTeams, "Teams", publisher.Teams{}, 5) }
 
-func chatType(name string, kind publisher.Kind, perMinute int) destinationType {
+func chatType(name, product string, kind publisher.Kind, perMinute int) destinationType {
 	return destinationType{
-		name: name, shape: normalise.Chat,
+		name: name, product: product, shape: normalise.Chat,
 		sending:   Sending{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
 		lifeCycle: decide.LifeCycle{OnlyNews: true, ReadsEnds: true, Escalates: true},
 		keys:      func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey()) },

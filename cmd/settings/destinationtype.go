@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"slices"
 
 	"scomconnector/poller/decide"
@@ -13,8 +14,9 @@ const TypeLAM = "lam"
 
 // destinationType is all that the settings know about one Type of destination. Each has a file of its own.
 type destinationType struct {
-	name string
-	url  string // the default of Url; empty: it has none
+	name    string
+	product string // its name for people
+	url     string // the default of Url; empty: it has none
 	// keys are the keys besides commonKeys. It may set their defaults. Types that share a key take it from one function below.
 	keys func(e *DestinationEntry) []key
 	// check applies the rules between the type's keys. Those of Url are applied before.
@@ -35,7 +37,7 @@ type destinationType struct {
 // destinationTypes are in the order in which messages list them.
 func destinationTypes() []destinationType {
 	return []destinationType{
-		{name: TypeLAM, keys: func(*DestinationEntry) []key { return nil }, moogsoft: true},
+		{name: TypeLAM, product: "Moogsoft", keys: func(*DestinationEntry) []key { return nil }, moogsoft: true},
 		webhookType(),
 		apexType(),
 		azureType(),
@@ -59,6 +61,14 @@ func typeNames() []string {
 func typeNamed(name string) destinationType {
 	all := destinationTypes()
 	return all[max(slices.IndexFunc(all, func(t destinationType) bool { return t.name == name }), 0)]
+}
+
+// ProductName is the name of a type for people. An older leader names no type, and has only LAMs; a newer one may name a type that is unknown here.
+func ProductName(typ string) string {
+	if t := typeNamed(typ); t.name == cmp.Or(typ, TypeLAM) {
+		return t.product
+	}
+	return typ
 }
 
 // addressKeys are the keys of every type that has an address of its own, followed by more.

@@ -15,7 +15,7 @@ const TypePagerDuty = "pagerduty"
 
 func pagerDutyType() destinationType {
 	return destinationType{
-		name: TypePagerDuty, shape: normalise.PagerDuty, url: "https://events.pagerduty.com/v2/enqueue",
+		name: TypePagerDuty, product: "PagerDuty", shape: normalise.PagerDuty, url: "https://events.pagerduty.com/v2/enqueue",
 		sending:   Sending{Changes: "state", FirstStart: "now", MaxRequestsPerMinute: 120},
 		lifeCycle: decide.LifeCycle{EndsAt: alert.StateResolved, OnlyNews: true, SilentEnds: true, Escalates: true},
 		keys: func(e *DestinationEntry) []key {

@@ -14,7 +14,7 @@ const TypeServiceNow = "servicenow"
 
 func serviceNowType() destinationType {
 	return destinationType{
-		name: TypeServiceNow, shape: normalise.ServiceNow,
+		name: TypeServiceNow, product: "ServiceNow", shape: normalise.ServiceNow,
 		// Any event for an alert that people have closed there would open it again.
 		sending: Sending{Changes: "open-close"}, lifeCycle: decide.LifeCycle{EndsAt: alert.StateResolved, Escalates: true},
 		keys: func(e *DestinationEntry) []key {

@@ -15,7 +15,7 @@ const TypeWebhook = "webhook"
 
 func webhookType() destinationType {
 	return destinationType{
-		name: TypeWebhook, mappingListsFields: true, lifeCycle: decide.LifeCycle{ReadsEnds: true},
+		name: TypeWebhook, product: "Webhook", mappingListsFields: true, lifeCycle: decide.LifeCycle{ReadsEnds: true},
 		keys: (*DestinationEntry).webhookKeys, check: (*DestinationEntry).checkWebhook, kind: (*DestinationEntry).webhook,
 	}
 }
