@@ -273,6 +273,7 @@ func filled(s v1.Status) v1.Status {
 	fill(&s.Pipelines)
 	fill(&s.SCOM)
 	fill(&s.LAMs)
+	fill(&s.Destinations)
 	fill(&s.NextTries)
 	fill(&s.Members)
 	fill(&s.Parked.Newest)

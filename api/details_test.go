@@ -15,6 +15,7 @@ func TestFailingDestinationsComeFirstEachWithItsOwnDetails(t *testing.T) {
 	s.Pipelines = append(s.Pipelines, v1.Pipeline{
 		Name: "alerts/on-call", Phase: "waiting for the destination", LastError: "on-call: HTTP 503", Flow: v1.Flow{Waiting: 13},
 	})
+	s.Destinations = append(s.Destinations, v1.Destination{Name: "on-call", State: "Down", Condition: v1.ConditionFailing})
 	s.NextTries = []v1.NextTry{{What: v1.TryLAM, Name: "hook.contoso.com", Pipeline: "alerts/on-call"}}
 	_, rest, _ := strings.Cut(showAt(t, s, "/destinations"), `id="d-on-call"`)
 	failing, working, found := strings.Cut(rest, `id="d-default"`)

@@ -12,6 +12,11 @@ var now = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
 func before(d time.Duration) time.Time { return now.Add(-d) }
 
+// only is the judgement of the fixtures' one destination.
+func only(c v1.Condition, state, detail string) []v1.Destination {
+	return []v1.Destination{{Name: "default", Product: "Moogsoft", State: state, Condition: c, Detail: detail}}
+}
+
 // healthy is what the leader of a working three-node cluster shows.
 func healthy() v1.Status {
 	return v1.Status{
@@ -30,6 +35,7 @@ func healthy() v1.Status {
 		LAMs: []v1.LAM{
 			{Name: "moog1", URL: "https://moog1.contoso.com/events/scom_lam_microsoftscom1", Destination: "default", InUse: true, State: "ok", LastOK: before(9 * time.Second), LatencyMS: 12},
 		},
+		Destinations: only(v1.ConditionOK, "Up to date", "last alert 9 s ago"),
 		Members: []v1.Member{
 			{Node: "primary", Role: "Primary", URL: "http://scomc1.contoso.com:8085", Voter: true, Leader: true, LastContact: now, Version: "v0.1.0"},
 			{Node: "secondary", Role: "Secondary", URL: "http://scomc2.contoso.com:8085", Voter: true, LastContact: before(300 * time.Millisecond), Version: "v0.1.0"},
@@ -56,6 +62,7 @@ func broken() v1.Status {
 		Do:   "start the LAM, or the web server in front of it; nothing is lost meanwhile: SCOM keeps the alerts",
 	}
 	s.Totals.Parked = 27
+	s.Destinations = only(v1.ConditionFailing, "Down", "at least 412 waiting · oldest 11 min")
 	p := &s.Pipelines[0]
 	p.LagSeconds, p.Parked, p.Phase, p.Progress = 673, 2, "waiting for the LAM", "412 alerts in hand"
 	p.LastError = "LAM moog1: HTTP 502 Bad Gateway from https://moog1.contoso.com/events/scom_lam_microsoftscom1; trying again in 42 s"
@@ -124,6 +131,7 @@ func standby() v1.Status {
 		s.SCOM[i] = v1.Console{Name: s.SCOM[i].Name, URL: s.SCOM[i].URL, Priority: i + 1, State: "unknown"}
 	}
 	s.LAMs[0] = v1.LAM{Name: "moog1", URL: s.LAMs[0].URL, Destination: "default", State: "unknown"}
+	s.Destinations = only(v1.ConditionUnknown, "Unknown", "known to the leader, primary")
 	return s
 }
 
@@ -145,6 +153,7 @@ func arbitrated() v1.Status {
 func lonely() v1.Status {
 	s := standby()
 	s.Leader, s.Members = "", s.Members[:2]
+	s.Destinations = only(v1.ConditionCaution, "Waiting", "there is no leader")
 	s.Verdict = v1.Verdict{Level: v1.Stopped, Text: "NOT DELIVERING since 03:03:25: primary is lost.", Do: "start primary, or take over on this node's maintenance page", Since: before(40 * time.Second)}
 	s.Members[0].Leader, s.Members[0].LastContact, s.Members[0].Fault = false, before(40*time.Second), "primary does not answer: i/o timeout"
 	s.Takeover = v1.Takeover{Possible: true, LastHeard: before(40 * time.Second), Warnings: []string{"primary had committed 3 entries that this node does not have"}, At: now.Add(8 * time.Second)}
@@ -158,6 +167,8 @@ func hostile() v1.Status {
 	s.Cluster, s.Version, s.Leader = evil, evil, evil
 	s.Verdict.Text, s.Verdict.Do, s.Verdict.Level = evil, evil, v1.Level(evil)
 	s.Pipelines[0].Name, s.Pipelines[0].LastError, s.Pipelines[0].Phase = evil, evil, evil
+	s.Destinations = append(only(v1.ConditionFailing, "Down", "backlog unknown"),
+		v1.Destination{Name: s.Pipelines[0].Destination(), State: "Retrying", Condition: v1.ConditionCaution, Detail: s.Destinations[0].Detail})
 	s.SCOM[0].URL, s.SCOM[0].State, s.SCOM[0].LastError = "javascript:alert(1)", evil, evil
 	s.LAMs[0].Name, s.LAMs[0].LastError = evil, strings.Repeat("very-long-word", 300)
 	s.Members[0].URL, s.Members[1].URL, s.Members[1].Node = "javascript:alert(1)", "data:text/html,<script>alert(1)</script>", evil

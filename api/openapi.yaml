@@ -1990,7 +1990,7 @@ components:
           format: date-time
     Status:
       type: object
-      required: [node, role, version, logLevel, cluster, time, leader, term, epoch, token, verdict, totals, pipelines, scom, lams, nextTries, members, outbox, parked, setAside, heldBack, parkedRequests, maintenance, config, leaderChanges, takeover, notes, archives, warnings, store, certificates]
+      required: [node, role, version, logLevel, cluster, time, leader, term, epoch, token, verdict, totals, pipelines, scom, lams, destinations, nextTries, members, outbox, parked, setAside, heldBack, parkedRequests, maintenance, config, leaderChanges, takeover, notes, archives, warnings, store, certificates]
       properties:
         node:
           type: string
@@ -2036,6 +2036,11 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/LAM"
+        destinations:
+          type: array
+          items:
+            $ref: "#/components/schemas/Destination"
+          description: The state of each destination, in the order of the settings. Releases up to 854f264 do not send it
         nextTries:
           type: array
           items:
@@ -2180,6 +2185,9 @@ components:
         onHold:
           type: integer
           description: Alerts that the destination's HoldSeconds delays. They are not counted as waiting
+        retrying:
+          type: integer
+          description: Alerts that the destination has rejected and that are not parked yet. Missing if there are none, or the leader is of an older release
         rereadSeconds:
           type: number
           description: How often maintenance or groups are read for the alerts that depend on them. Missing if there are none
@@ -2333,6 +2341,25 @@ components:
         times:
           type: string
           description: what shows that the times in rows are UTC
+    Destination:
+      type: object
+      required: [name, product, state, condition, detail]
+      properties:
+        name:
+          type: string
+        product:
+          type: string
+          description: Its type for people, such as PagerDuty; empty while its servers are unknown
+        state:
+          type: string
+          description: Up to date, Connected, Idle, Catching up, Retrying, Rejected, Rate-limited, Waiting, Waiting for SCOM, Blocked, Down or Unknown. More may be added
+        condition:
+          type: string
+          enum: [ok, unknown, caution, failing]
+          description: How much attention it needs. With unknown, no fault is known, nor that it is up to date
+        detail:
+          type: string
+          description: The backlog, the last alert or the cause, for people
     LAM:
       type: object
       required: [name, url, destination, type, inUse, state, latencyMs, lastError]

@@ -9,10 +9,11 @@ import (
 
 // Destinations is the page with the details of the destinations.
 func (p *Pages) Destinations(f Frame) (string, error) {
-	v, all := destinationsView{Frame: f}, destinationsOf(&f.Status)
+	v := destinationsView{Frame: f}
 	for _, r := range destinationRows(&f.Status) {
-		d := all[slices.IndexFunc(all, func(d destination) bool { return d.Name == r.Name })]
-		v.All = append(v.All, destinationView{d, r.state})
+		d := f.Destinations[slices.IndexFunc(f.Destinations, func(d v1.Destination) bool { return d.Name == r.Name })]
+		servers, pipelines := f.PartsOf(d.Name)
+		v.All = append(v.All, destinationView{d.Name, d.Product, r.state, servers, pipelines})
 	}
 	return p.render(f, layout{Page: "destinations", Title: "Destinations", Live: true}, v)
 }
@@ -24,8 +25,10 @@ type destinationsView struct {
 }
 
 type destinationView struct {
-	destination
-	State state
+	Name, Product string
+	State         state
+	Servers       []v1.LAM
+	Pipelines     []v1.Pipeline
 }
 
 // ServerState is the state of one of its servers.

@@ -59,15 +59,10 @@ func newCard(rows []row, moreURL string) card {
 	return card{Rows: rows[:cardRows], More: human.Number(len(rows)-cardRows) + " more: " + strings.Join(words, ", "), MoreURL: moreURL}
 }
 
-// DestinationsTitle has the label of Moogsoft's connector, unless the site has no Moogsoft.
-func (o overview) DestinationsTitle() string {
-	switch {
-	case !slices.ContainsFunc(o.LAMs, func(l v1.LAM) bool { return isOther(l.Type) }):
-		return "MOOG Server Status"
-	case slices.ContainsFunc(o.LAMs, func(l v1.LAM) bool { return !isOther(l.Type) }):
-		return "MOOG Server Status and other destinations"
-	}
-	return "Destination Status"
+// HasLAMs and HasOthers select the heading of the destinations. Sites with LAMs keep the one that they know from the old connector.
+func (o overview) HasLAMs() bool { return slices.ContainsFunc(o.LAMs, v1.LAM.IsLAM) }
+func (o overview) HasOthers() bool {
+	return slices.ContainsFunc(o.LAMs, func(l v1.LAM) bool { return !l.IsLAM() })
 }
 
 // Explanation is the cause, without the headline.

@@ -23,16 +23,3 @@ func SCOMState(s *v1.Status, c v1.Console) string {
 func LAMState(s *v1.Status, l v1.LAM) string {
 	return serverState(l.State, l.InUse, slices.ContainsFunc(s.LAMs, func(o v1.LAM) bool { return o.InUse && o.Destination == l.Destination })).Word
 }
-
-// DestinationState is a destination as the Overview shows it.
-type DestinationState struct{ Name, Product, Word, Detail string }
-
-// DestinationStates are in the order of the settings.
-func DestinationStates(s *v1.Status) []DestinationState {
-	var all []DestinationState
-	for _, d := range destinationsOf(s) {
-		st, detail := d.state(s)
-		all = append(all, DestinationState{d.Name, d.Product(), st.Word, detail})
-	}
-	return all
-}

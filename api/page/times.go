@@ -34,7 +34,9 @@ func (c *clock) text(t time.Time) string {
 func (c *clock) when(t time.Time) template.HTML { return timeElement(t, Stamp(t), c.text(t)) }
 
 // age is how long ago something was, by the node's clock. The time itself shows when the pointer is on it.
-func (c *clock) age(now, t time.Time) template.HTML { return timeElement(t, c.text(t), ago(now, t)) }
+func (c *clock) age(now, t time.Time) template.HTML {
+	return timeElement(t, c.text(t), human.Ago(now, t))
+}
 
 // answered is the age of a good response. A server without one may have responded to another leader.
 func (c *clock) answered(now, t time.Time) template.HTML {
@@ -110,17 +112,3 @@ func InText(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" 
 func Stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 
 func lasting(now, t time.Time) string { return human.Duration(now.Sub(t)) }
-
-// ago is the age of t, by the node's clock.
-func ago(now, t time.Time) string {
-	d := now.Sub(t)
-	switch {
-	case t.IsZero():
-		return "never"
-	case d < -5*time.Second:
-		return "in " + human.Duration(-d)
-	case d < time.Second:
-		return "just now"
-	}
-	return human.Duration(d) + " ago"
-}

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +26,8 @@ type Status struct {
 	Pipelines []Pipeline `json:"pipelines"`
 	SCOM      []Console  `json:"scom"`
 	LAMs      []LAM      `json:"lams"`
+	// Destinations are in the order of the settings; nil from releases up to 854f264.
+	Destinations []Destination `json:"destinations"`
 	// NextTries are the servers that are away and hold delivery up, and when each is tried again.
 	NextTries []NextTry  `json:"nextTries"`
 	Members   []Member   `json:"members"`
@@ -52,6 +55,24 @@ type Status struct {
 	Store    Store    `json:"store"`
 	// Certificates are those that this node works with and the authorities behind them, the first to end first.
 	Certificates []Certificate `json:"certificates"`
+}
+
+// PartsOf are the servers and the pipelines of a destination.
+func (s *Status) PartsOf(destination string) (servers []LAM, pipelines []Pipeline) {
+	servers = slices.DeleteFunc(slices.Clone(s.LAMs), func(l LAM) bool { return l.Destination != destination })
+	pipelines = slices.DeleteFunc(slices.Clone(s.Pipelines), func(p Pipeline) bool { return p.Destination() != destination })
+	return servers, pipelines
+}
+
+// WhyUnknown says why the answering node knows nothing of a server or a destination.
+func (s *Status) WhyUnknown() string {
+	switch s.Leader {
+	case "":
+		return "there is no leader"
+	case s.Node:
+		return "no response yet"
+	}
+	return "known to the leader, " + s.Leader
 }
 
 // Level is how bad it is.
@@ -114,12 +135,40 @@ type Pipeline struct {
 	LatenessSeconds float64 `json:"latenessSeconds"`
 	// OnHold counts the alerts that the destination's HoldSeconds delays. They are not in Flow.Waiting.
 	OnHold int `json:"onHold,omitempty"`
+	// Retrying counts the alerts that the destination has rejected and that are not parked yet; 0 from releases up to 854f264.
+	Retrying int `json:"retrying,omitempty"`
 	// RereadSeconds is how often maintenance or groups are read for the alerts that depend on them; 0: there are none.
 	RereadSeconds float64 `json:"rereadSeconds,omitempty"`
 }
 
 // OfEvents reports whether it carries SCOM's events, and not its alerts.
 func (p Pipeline) OfEvents() bool { return strings.HasPrefix(p.Name, "events/") }
+
+// Destination is the name of the destination that it sends to.
+func (p Pipeline) Destination() string {
+	_, name, _ := strings.Cut(p.Name, "/")
+	return name
+}
+
+// Destination is how delivery to one destination goes.
+type Destination struct {
+	Name      string    `json:"name"`
+	Product   string    `json:"product"` // its type for people; empty while its servers are unknown
+	State     string    `json:"state"`   // "Up to date", "Catching up", "Retrying", "Down", ...
+	Condition Condition `json:"condition"`
+	Detail    string    `json:"detail"` // the backlog, the last alert or the cause, as of the status' Time
+}
+
+// Condition is how much attention a destination needs.
+type Condition string
+
+// The conditions.
+const (
+	ConditionOK      Condition = "ok"
+	ConditionUnknown Condition = "unknown" // no fault is known, nor that it is up to date
+	ConditionCaution Condition = "caution"
+	ConditionFailing Condition = "failing"
+)
 
 // Filtered counts the alerts that were never sent before by what the settings' Filter says of them, each once. Zero where there is no Filter, and
 // where nobody knows.
@@ -214,6 +263,9 @@ type LAM struct {
 	LastFailed time.Time `json:"lastFailed,omitzero"`
 	Warning    string    `json:"warning,omitempty"`
 }
+
+// IsLAM is false for the server of another type of destination. An older leader names no type, and has only LAMs.
+func (l LAM) IsLAM() bool { return l.Type == "" || l.Type == "lam" }
 
 // What a member's Part may be.
 const (

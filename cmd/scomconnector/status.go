@@ -12,7 +12,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/settings"
+	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/kit/human"
 )
 
@@ -26,6 +26,9 @@ exit code: 0 also if something is wrong; 1 if the node is unreachable`,
 		s, err := n.Status(context.Background())
 		if err != nil {
 			return err
+		}
+		if s.Destinations == nil { // the node is of an older release
+			s.Destinations = health.Destinations(&s)
 		}
 		if n.json {
 			return printJSON(t, s)
@@ -50,8 +53,8 @@ func printStatus(t terminal, s *v1.Status) error {
 	fmt.Fprintf(t.out, "\nnode %s (%s), leader %s, term %s, settings version %d\ntotal alerts processed: %d%s, parked: %d\n\n",
 		v1.OneLine(s.Node), v1.OneLine(s.Role), orNone(s.Leader), orNone(s.Token), s.Config.Version, s.Totals.Processed, events, s.Parked.Count)
 	w := newTable(t.out, "DESTINATION\tTYPE\tSTATE\tDETAIL")
-	for _, d := range page.DestinationStates(s) {
-		row(w, d.Name, d.Product, d.Word, strings.ReplaceAll(d.Detail, " · ", ", "))
+	for _, d := range s.Destinations {
+		row(w, d.Name, d.Product, d.State, strings.ReplaceAll(d.Detail, " · ", ", "))
 	}
 	printServers(w, s)
 	fmt.Fprintln(w)
@@ -104,7 +107,7 @@ func printVerdict(t terminal, s *v1.Status) {
 // printServers prints the tables of the destinations' servers and of the SCOM servers.
 func printServers(w io.Writer, s *v1.Status) {
 	what := "MOOG SERVER"
-	if slices.ContainsFunc(s.LAMs, isOther) {
+	if slices.ContainsFunc(s.LAMs, func(l v1.LAM) bool { return !l.IsLAM() }) {
 		what = "DESTINATION SERVER"
 	}
 	fmt.Fprintln(w, "\n"+what+"\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
@@ -133,9 +136,6 @@ func row(w io.Writer, cells ...string) {
 	}
 	fmt.Fprintln(w, strings.Join(cells, "\t"))
 }
-
-// isOther reports whether it is no LAM. An older leader names no type.
-func isOther(l v1.LAM) bool { return l.Type != "" && l.Type != settings.TypeLAM }
 
 // lastError includes its time, since it remains when the server works again.
 func lastError(text string, at time.Time) string {

@@ -143,6 +143,7 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 	s.Warnings = leader.others(in.warnings())
 	alerts, events := byStream(pipes)
 	s.Verdict = m.verdict(&s, judged{in, alerts, events, leader, filter})
+	s.Destinations = Destinations(&s)
 	return s
 }
 
@@ -262,14 +263,16 @@ func acceptedEvents(st *state.State) (n uint64) {
 	return n
 }
 
+// phaseDestinationDown is poller.PhaseAwayLAM for the other types of destination.
+const phaseDestinationDown = "waiting for the destination"
+
 // nameReceivers corrects what a pipeline waits for where that is no LAM.
 func nameReceivers(s *v1.Status) {
 	for i := range s.Pipelines {
 		p := &s.Pipelines[i]
-		_, name, _ := strings.Cut(p.Name, "/")
-		elsewhere := slices.ContainsFunc(s.LAMs, func(l v1.LAM) bool { return l.Destination == name && l.Type != settings.TypeLAM })
+		elsewhere := slices.ContainsFunc(s.LAMs, func(l v1.LAM) bool { return l.Destination == p.Destination() && l.Type != settings.TypeLAM })
 		if elsewhere && p.Phase == poller.PhaseAwayLAM {
-			p.Phase = "waiting for the destination"
+			p.Phase = phaseDestinationDown
 		}
 	}
 }
@@ -290,7 +293,7 @@ func (m *Monitor) pipelines(st *state.State, running []poller.Status) ([]v1.Pipe
 		}
 		if s, ok := live[info.Name]; ok {
 			delete(live, info.Name)
-			p.LagSeconds, p.LagKnown, p.OnHold = s.Lag.Seconds(), s.LagKnown, s.OnHold
+			p.LagSeconds, p.LagKnown, p.OnHold, p.Retrying = s.Lag.Seconds(), s.LagKnown, s.OnHold, s.SetAside
 			p.RereadSeconds = s.RereadEvery.Round(time.Second).Seconds()
 			p.LatenessSeconds, p.LastPoll, p.LastSent = s.Lateness.Seconds(), s.LastPoll, s.LastSent
 			p.Phase, p.Progress, p.LastError, p.Flow = s.Phase, s.Progress, s.LastError, m.flows.of(time.Now(), s)

@@ -32,6 +32,20 @@ func Duration(d time.Duration) string {
 	return fmt.Sprintf("%d days", d/day)
 }
 
+// Ago is the age of t at the time now.
+func Ago(now, t time.Time) string {
+	d := now.Sub(t)
+	switch {
+	case t.IsZero():
+		return "never"
+	case d < -5*time.Second:
+		return "in " + Duration(-d)
+	case d < time.Second:
+		return "just now"
+	}
+	return Duration(d) + " ago"
+}
+
 // Number groups the digits of an integer by thousands. It takes any type, because templates call it.
 func Number(n any) string {
 	digits := fmt.Sprint(n)

@@ -1,0 +1,120 @@
+package health
+
+import (
+	"slices"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+	"scomconnector/poller/kit/human"
+)
+
+// Destinations judges each destination by the rest of the status, including its verdict. It needs nothing else, so that it also
+// serves for the report of an older leader and the status of an older node.
+func Destinations(s *v1.Status) []v1.Destination {
+	names := slices.Concat(each(s.LAMs, func(l v1.LAM) string { return l.Destination }), each(s.Pipelines, v1.Pipeline.Destination))
+	all := []v1.Destination{}
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
+			continue
+		}
+		d := v1.Destination{Name: name}
+		servers, pipelines := s.PartsOf(name)
+		if len(servers) > 0 {
+			d.Product = settings.ProductName(servers[0].Type)
+		}
+		d.Condition, d.State, d.Detail = destinationState(s, servers, progressOf(s, pipelines))
+		all = append(all, d)
+	}
+	return all
+}
+
+// destinationState says "Up to date" only under an OK verdict: some findings, such as alerts that have vanished from SCOM, show in no pipeline.
+func destinationState(s *v1.Status, servers []v1.LAM, g progress) (_ v1.Condition, state, detail string) {
+	failing := slices.DeleteFunc(slices.Clone(servers), func(l v1.LAM) bool { return l.State != "failing" })
+	last := "no alert sent yet"
+	if !g.lastSent.IsZero() {
+		last = "last alert " + human.Ago(s.Time, g.lastSent)
+	}
+	if g.onHold > 0 {
+		last = human.Number(g.onHold) + " on hold · " + last
+	}
+	switch {
+	case g.phases[poller.PhaseAwayLAM] || g.phases[phaseDestinationDown] || slices.ContainsFunc(failing, func(l v1.LAM) bool { return l.InUse }):
+		return v1.ConditionFailing, "Down", g.backlog()
+	case s.Leader == "":
+		return v1.ConditionCaution, "Waiting", s.WhyUnknown()
+	case !g.running:
+		return v1.ConditionUnknown, "Unknown", s.WhyUnknown()
+	case g.phases[poller.PhaseBlocked] || g.phases[poller.PhaseStopped]:
+		return v1.ConditionFailing, "Blocked", g.backlog()
+	case g.phases[poller.PhaseAwaySCOM]:
+		return v1.ConditionCaution, "Waiting for SCOM", last
+	case g.phases[poller.PhaseAwayLedger]:
+		return v1.ConditionCaution, "Waiting", "the cluster cannot store the cursor"
+	case g.phases[poller.PhaseRateLimited]:
+		return v1.ConditionCaution, "Rate-limited", g.backlog()
+	case g.retrying:
+		return v1.ConditionCaution, "Retrying", g.backlog()
+	case g.parked > 0:
+		return v1.ConditionCaution, "Rejected", human.Number(g.parked) + " parked"
+	case g.phases[poller.PhaseFirst] || g.phases[poller.PhaseCatchingUp] || !g.lagKnown || g.moreWaiting || g.waiting > 0 && g.lag >= onTheWay:
+		return v1.ConditionUnknown, "Catching up", g.backlog()
+	case len(failing) > 0:
+		return v1.ConditionCaution, "Connected", failing[0].Name + " is down"
+	case s.Verdict.Level == v1.OK:
+		return v1.ConditionOK, "Up to date", last
+	case slices.ContainsFunc(servers, func(l v1.LAM) bool { return l.State == "ok" }):
+		return v1.ConditionOK, "Connected", last
+	}
+	return v1.ConditionUnknown, "Idle", last
+}
+
+// progress sums up the pipelines of a destination.
+type progress struct {
+	running, lagKnown, moreWaiting, retrying bool
+	waiting, onHold, parked                  int
+	lag                                      time.Duration
+	lastSent                                 time.Time
+	phases                                   map[string]bool
+}
+
+func progressOf(s *v1.Status, pipelines []v1.Pipeline) progress {
+	hasAlerts := slices.ContainsFunc(pipelines, func(p v1.Pipeline) bool { return p.Phase != "" && !p.OfEvents() })
+	g := progress{lagKnown: true, phases: map[string]bool{}}
+	for _, p := range pipelines {
+		g.running, g.phases[p.Phase] = g.running || p.Phase != "", true
+		g.waiting, g.onHold, g.parked = g.waiting+p.Flow.Waiting, g.onHold+p.OnHold, g.parked+p.Parked
+		g.lastSent = later(g.lastSent, p.LastSent)
+		// Events are polled less often, so next to alerts their lag counts only if something holds them up.
+		routine := p.Phase == poller.PhaseIdle || p.Phase == poller.PhasePolling
+		if p.Phase != "" && (!p.OfEvents() || !hasAlerts || !routine) {
+			g.lagKnown, g.moreWaiting = g.lagKnown && p.LagKnown, g.moreWaiting || p.Flow.MoreWaiting
+			g.lag = max(g.lag, time.Duration(min(p.LagSeconds, 1e9)*float64(time.Second)))
+		}
+		// An older leader does not count by pipeline. Its list is cut, so it may miss a destination.
+		listed := slices.ContainsFunc(s.SetAside.Oldest, func(a v1.RefusedAlert) bool { return a.Pipeline == p.Name })
+		g.retrying = g.retrying || p.Retrying > 0 || listed
+	}
+	return g
+}
+
+// backlog says how much waits, and for how long.
+func (g progress) backlog() string {
+	switch {
+	case !g.running:
+		return "backlog unknown"
+	case !g.lagKnown:
+		return "SCOM has not been read completely yet"
+	case g.waiting == 0 && g.moreWaiting && g.lag < onTheWay:
+		return "changes may be waiting in SCOM"
+	case g.waiting == 0 && g.moreWaiting:
+		return "SCOM was read up to " + human.Duration(g.lag) + " ago"
+	case g.waiting == 0:
+		return "nothing waiting"
+	case g.moreWaiting:
+		return "at least " + human.Number(g.waiting) + " waiting · oldest " + human.Duration(g.lag)
+	}
+	return human.Number(g.waiting) + " waiting · oldest " + human.Duration(g.lag)
+}

@@ -1,0 +1,94 @@
+package health
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+)
+
+// working is a leader with one destination that has everything.
+func working() *v1.Status {
+	now := time.Now()
+	return &v1.Status{
+		Node: "a", Leader: "a", Time: now, Verdict: v1.Verdict{Level: v1.OK},
+		LAMs:      []v1.LAM{{Name: "moog1", Destination: "default", InUse: true, State: "ok"}, {Name: "moog2", Destination: "default", State: "unknown"}},
+		Pipelines: []v1.Pipeline{{Name: "alerts/default", Phase: "idle", LagKnown: true, LastSent: now.Add(-3 * time.Second)}},
+	}
+}
+
+func TestADestinationIsUpToDateOnlyIfThatIsKnown(t *testing.T) {
+	phase := func(name string) func(*v1.Status) { return func(s *v1.Status) { s.Pipelines[0].Phase = name } }
+	backlog := func(waiting int, seconds float64) func(*v1.Status) {
+		return func(s *v1.Status) { s.Pipelines[0].Flow.Waiting, s.Pipelines[0].LagSeconds = waiting, seconds }
+	}
+	events := func(phase string, waiting int) func(*v1.Status) {
+		return func(s *v1.Status) {
+			s.Pipelines = append(s.Pipelines, v1.Pipeline{Name: "events/default", Phase: phase, LagKnown: true, LagSeconds: 240, Flow: v1.Flow{Waiting: waiting}})
+		}
+	}
+	for name, c := range map[string]struct {
+		change func(*v1.Status)
+		want   string
+	}{
+		"all delivered":       {func(*v1.Status) {}, "Up to date: Moogsoft · last alert 3 s ago"},
+		"one on its way":      {backlog(1, 0.8), "Up to date: Moogsoft · last alert 3 s ago"},
+		"a backlog":           {backlog(1300, 240), "Catching up: Moogsoft · 1,300 waiting · oldest 4 min"},
+		"SCOM never read":     {func(s *v1.Status) { s.Pipelines[0].LagKnown = false }, "Catching up: Moogsoft · SCOM has not been read completely yet"},
+		"a poll hangs":        {func(s *v1.Status) { s.Pipelines[0].Flow.MoreWaiting = true }, "Catching up: Moogsoft · changes may be waiting in SCOM"},
+		"alerts on hold":      {func(s *v1.Status) { s.Pipelines[0].OnHold = 3 }, "Up to date: Moogsoft · 3 on hold · last alert 3 s ago"},
+		"an event on its way": {events("polling", 1), "Up to date: Moogsoft · last alert 3 s ago"},
+		"events are behind":   {events("catching up", 500), "Catching up: Moogsoft · 500 waiting · oldest 4 min"},
+		"only events are polled": {
+			func(s *v1.Status) { events("idle", 0)(s); s.Pipelines[0].Phase, s.Pipelines[0].LagKnown = "", false }, "Up to date: Moogsoft · last alert 3 s ago",
+		},
+		"another finding":        {func(s *v1.Status) { s.Verdict.Level = v1.Degraded }, "Connected: Moogsoft · last alert 3 s ago"},
+		"its server fails":       {func(s *v1.Status) { s.LAMs[0].State = "failing"; backlog(13, 240)(s) }, "Down: Moogsoft · 13 waiting · oldest 4 min"},
+		"its standby fails":      {func(s *v1.Status) { s.LAMs[1].State = "failing" }, "Connected: Moogsoft · moog2 is down"},
+		"SCOM is down":           {phase("waiting for SCOM"), "Waiting for SCOM: Moogsoft · last alert 3 s ago"},
+		"blocked":                {phase("blocked"), "Blocked: Moogsoft · nothing waiting"},
+		"a parked alert":         {func(s *v1.Status) { s.Pipelines[0].Parked = 2 }, "Rejected: Moogsoft · 2 parked"},
+		"a rejected alert":       {func(s *v1.Status) { s.Pipelines[0].Retrying = 1 }, "Retrying: Moogsoft · nothing waiting"},
+		"an older leader's list": {func(s *v1.Status) { s.SetAside.Oldest = []v1.RefusedAlert{{Pipeline: "alerts/default"}} }, "Retrying: Moogsoft · nothing waiting"},
+		"no leader":              {func(s *v1.Status) { s.Leader = "" }, "Waiting: Moogsoft · there is no leader"},
+		"no report of a leader":  {func(s *v1.Status) { s.Leader, s.Pipelines[0].Phase = "b", "" }, "Unknown: Moogsoft · known to the leader, b"},
+	} {
+		s := working()
+		c.change(s)
+		d := Destinations(s)[0]
+		if got := d.State + ": " + d.Product + " · " + d.Detail; got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestADestinationIsRetryingEvenIfAnotherFillsTheListOfRejectedAlerts(t *testing.T) {
+	names := []string{"alerts/first", "alerts/second"}
+	st := stateOf(t, state.SetPipelines{Names: names, At: time.Now()}, state.Commit{Pipeline: names[0]}, state.Commit{Pipeline: names[1]})
+	rejected := func(name string, n int, age time.Duration) Pipeline {
+		s := poller.Status{Name: name, Phase: poller.PhaseIdle, LagKnown: true, Lag: age, Undelivered: n, SetAside: n}
+		s.Refused = slices.Grow(s.Refused, n)[:n]
+		for i := range s.Refused {
+			s.Refused[i].Since = time.Now().Add(-age)
+		}
+		return Pipeline{Status: s}
+	}
+	node := func(id string, pipelines ...Pipeline) Snapshot {
+		view := cluster.View{NodeID: id, Leader: "a", Leading: id == "a", State: st}
+		view.Members = []cluster.MemberView{{Member: cluster.Member{NodeID: "a"}, LastContact: time.Now()}}
+		return Snapshot{Node: &settings.Node{NodeID: id}, View: view, FreeBytes: -1, Pipelines: pipelines}
+	}
+	leader, standby := New(time.Now()), New(time.Now())
+	s := leader.Status(node("a", rejected(names[0], newestParked, time.Hour), rejected(names[1], 1, time.Minute)))
+	standby.Hear("a", leader.Report(s))
+	for _, s := range []v1.Status{s, standby.Status(node("b"))} {
+		if got := each(s.Destinations, func(d v1.Destination) string { return d.State }); !slices.Equal(got, []string{"Retrying", "Retrying"}) {
+			t.Errorf("node %s: got %q, want both retrying", s.Node, got)
+		}
+	}
+}
