@@ -34,8 +34,9 @@ var (
 
 // Unfit is a refusal with what to do about it, which takes the place of the general hint.
 type Unfit struct {
-	Err  error // wraps one of this package's
-	Hint string
+	Err   error // wraps one of this package's
+	Hint  string
+	Cause string // of v1.Error
 }
 
 func (u *Unfit) Error() string { return u.Err.Error() }

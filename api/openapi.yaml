@@ -2821,6 +2821,9 @@ components:
       type: object
       required: [error, hint]
       properties:
+        cause:
+          type: string
+          description: For programs, where the HTTP status does not tell. "invalid settings" if a simulation fails by a mistake in the settings. More may be added
         error:
           type: string
         hint:

@@ -116,7 +116,11 @@ func judged(err error) (code int, hint string) {
 func refuse(w http.ResponseWriter, err error) {
 	code, hint := judged(err)
 	challenge(w, code, err)
-	answerJSON(w, code, v1.Error{Error: err.Error(), Hint: hint})
+	body := v1.Error{Error: err.Error(), Hint: hint}
+	if u, ok := errors.AsType[*Unfit](err); ok {
+		body.Cause = u.Cause
+	}
+	answerJSON(w, code, body)
 }
 
 // challenge sets the headers that say when to try again, or with which credentials.

@@ -76,6 +76,7 @@ type Error struct {
 	Message string // what went wrong
 	Hint    string // what to do; may be empty
 	Err     error  // what is underneath; nil for a node's own refusal
+	Cause   string // of v1.Error; may be empty
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -203,7 +204,7 @@ func unreached(base string, err error) *Error {
 func refused(base string, code int, body []byte) *Error {
 	var e v1.Error
 	if json.Unmarshal(body, &e) == nil && e.Error != "" {
-		return &Error{Code: code, Message: e.Error, Hint: e.Hint}
+		return &Error{Code: code, Message: e.Error, Hint: e.Hint, Cause: e.Cause}
 	}
 	return &Error{Code: code, Message: fmt.Sprintf("%s returned %d %s", base, code, http.StatusText(code)), Hint: stranger}
 }

@@ -416,4 +416,8 @@ type Change struct {
 type Error struct {
 	Error string `json:"error"`
 	Hint  string `json:"hint"`
+	Cause string `json:"cause,omitempty"` // for programs, where the HTTP status does not tell; empty from releases up to 854f264
 }
+
+// CauseInvalidSettings is the Cause of a simulation that has failed by a mistake in the settings.
+const CauseInvalidSettings = "invalid settings"

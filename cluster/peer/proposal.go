@@ -9,7 +9,7 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// Faults that a caller acts upon; any other fault is plain words.
+// The codes of the faults that a caller acts upon. They never change; any other fault is plain words.
 const (
 	FaultNotLeader = "not the leader" // nothing was changed
 	FaultUnknown   = "outcome unknown"

@@ -112,17 +112,27 @@ type reply struct {
 	Refusal  string // why the connection goes no further; empty: it does
 }
 
-// refusals are the errors that cross the wire and come out as themselves.
-var refusals = []error{state.ErrTermOver, state.ErrStale, state.ErrParkedFull, state.ErrOutboxFull, state.ErrFull, state.ErrMaintenance, state.ErrUnknown, state.ErrRewound}
+// refusals are the errors that cross the wire and come out as themselves, by their codes. Releases up to 854f264 send and compare an error's
+// text, so each code is the text of that time, and never changes. The errors themselves may be reworded.
+var refusals = map[string]error{
+	"term is over":                               state.ErrTermOver,
+	"the version has changed meanwhile":          state.ErrStale,
+	"the pipeline was rewound meanwhile":         state.ErrRewound,
+	"parked entries are at their limit":          state.ErrParkedFull,
+	"too many close requests wait already":       state.ErrOutboxFull,
+	"a limit of the replicated state is reached": state.ErrFull,
+	"another node is in maintenance already":     state.ErrMaintenance,
+	"not found":                                  state.ErrUnknown,
+}
 
-// wireRefusal is a refusal of the state machine as it crosses the wire.
+// wireRefusal is a refusal of the state machine as it crosses the wire: its code, or else its text.
 func wireRefusal(err error) string {
 	if err == nil {
 		return ""
 	}
-	for _, r := range refusals {
-		if errors.Is(err, r) {
-			return r.Error()
+	for code, refusal := range refusals {
+		if errors.Is(err, refusal) {
+			return code
 		}
 	}
 	return err.Error()
@@ -133,12 +143,7 @@ func RefusalFromWire(s string) error {
 	if s == "" {
 		return nil
 	}
-	for _, r := range refusals {
-		if r.Error() == s {
-			return r
-		}
-	}
-	return errors.New(s)
+	return cmp.Or(refusals[s], errors.New(s))
 }
 
 // frames are buffers: nodes at rest exchange some ten frames a second.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
 	"reflect"
 	"testing"
@@ -58,5 +59,20 @@ func TestAFrameIsReadAsEncodingJSONReadsIt(t *testing.T) {
 	var got, want Response
 	if err := errors.Join(err, json.Unmarshal(b.Bytes()[4:], &want), ReadFrame(&b, &got)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v, want %+v", got.Greeting, err, want.Greeting)
+	}
+}
+
+func TestARefusalCrossesTheWireAsReleasedWhateverItsText(t *testing.T) {
+	for released, refusal := range map[string]error{
+		"term is over": state.ErrTermOver, "the version has changed meanwhile": state.ErrStale, "the pipeline was rewound meanwhile": state.ErrRewound,
+		"parked entries are at their limit": state.ErrParkedFull, "too many close requests wait already": state.ErrOutboxFull,
+		"a limit of the replicated state is reached": state.ErrFull, "another node is in maintenance already": state.ErrMaintenance, "not found": state.ErrUnknown,
+	} {
+		if got := wireRefusal(fmt.Errorf("in other words: %w", refusal)); got != released {
+			t.Errorf("%v is sent as %q, want %q", refusal, got, released)
+		}
+		if got := RefusalFromWire(released); !errors.Is(got, refusal) {
+			t.Errorf("%q is read as %v, want %v", released, got, refusal)
+		}
 	}
 }

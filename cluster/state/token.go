@@ -36,7 +36,7 @@ func (t Token) IsZero() bool { return t == Token{} }
 func (t Token) String() string { return fmt.Sprintf("%d.%s.%d", t.Epoch.Number, t.Epoch.Node, t.Term) }
 
 // Refusals of the state machine. They are part of a Result: the command was committed, and changed
-// nothing. Nodes send each other their texts, so those never change.
+// nothing. One that another node must recognise needs a code in package peer.
 var (
 	// ErrTermOver: the command's token is not the current term's.
 	ErrTermOver = errors.New("term is over")

@@ -98,6 +98,12 @@ func (s *simulation) run(t terminal, n *node) error {
 	return s.direct(t, own, nil, n.json)
 }
 
+// invalidSettings reports whether a node has refused a simulation for a mistake in the text. Releases up to 854f264 give no cause.
+func invalidSettings(err error) bool {
+	refusal, is := errors.AsType[*client.Error](err)
+	return is && (refusal.Cause == v1.CauseInvalidSettings || strings.Contains(refusal.Message, settings.ClusterFileName+":"))
+}
+
 func (s *simulation) throughNode(t terminal, n *node) error {
 	text := s.text
 	if s.file == "" {
@@ -112,8 +118,7 @@ func (s *simulation) throughNode(t terminal, n *node) error {
 	result, err := n.Simulate(context.Background(), text, s.query)
 	if err != nil {
 		// The node reports a mistake in the text under the usual file name, and as if SCOM were at fault.
-		if _, faults := settings.ParseCluster(s.file, settings.WithoutMasks(text), settings.Options{}); s.file != "" && len(faults) > 0 &&
-			strings.Contains(err.Error(), settings.ClusterFileName+":") {
+		if _, faults := settings.ParseCluster(s.file, settings.WithoutMasks(text), settings.Options{}); s.file != "" && len(faults) > 0 && invalidSettings(err) {
 			return unusableSettings(faults)
 		}
 		return err

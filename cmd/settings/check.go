@@ -317,6 +317,7 @@ func (c *checker) reference(ref Ref) {
 	text, err := ref.Secret.Resolve()
 	if err != nil {
 		c.fault(ref.Key, "%v", err)
+		c.report.Faults[len(c.report.Faults)-1].noKey = errors.Is(err, errNoKey)
 		return
 	}
 	path, inFile := ref.Secret.file()

@@ -17,6 +17,7 @@ type Fault struct {
 	Message  string // says what to do; never contains a secret
 	Accepted string // what would be valid; may be empty
 	useless  bool   // of a warning: it can never work
+	noKey    bool   // the secret is sealed, and this node cannot decrypt it
 }
 
 // InUse is the File of a fault in the cluster's copy of the settings, which is not a file.
@@ -31,6 +32,17 @@ func (f Fault) String() string {
 		line = ":" + strconv.Itoa(f.Line)
 	}
 	return f.File + line + ": " + f.WithoutPlace()
+}
+
+// Code identifies a fault that other nodes act upon, whatever its message; it is empty for the others. Codes never change.
+func (f Fault) Code() string {
+	switch {
+	case f.noKey:
+		return "no key: " + f.Key
+	case f.useless:
+		return "useless: " + f.Key
+	}
+	return ""
 }
 
 // WithoutPlace is the fault without its file and line.

@@ -27,8 +27,8 @@ var sealedText = base64.RawURLEncoding
 // ageHeader begins everything that age encrypts.
 const ageHeader = "age-encryption.org/v1\n"
 
-// openSealed begins the error of a node that lacks the key, in all releases. Other nodes recognise it.
-const openSealed = "open the sealed secret"
+// errNoKey is the error of a node that lacks the key of a sealed secret. Releases up to 854f264 search for its text, so that never changes.
+var errNoKey = errors.New("open the sealed secret")
 
 var errBrokenSeal = errors.New("is not a complete sealed secret: copy the whole line that scomconnector secret seal printed")
 
@@ -62,7 +62,7 @@ func checkSealed(rest string) error {
 func unseal(rest, keyFile string) (string, error) {
 	keys, err := ReadSecretKey(keyFile)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", openSealed, err)
+		return "", fmt.Errorf("%w: %w", errNoKey, err)
 	}
 	all := make([]age.Identity, len(keys))
 	for i, k := range keys {
@@ -74,8 +74,8 @@ func unseal(rest, keyFile string) (string, error) {
 	}
 	r, err := age.Decrypt(bytes.NewReader(sealed), all...)
 	if _, other := errors.AsType[*age.NoIdentityMatchError](err); other {
-		return "", fmt.Errorf("%s: it was not sealed for the key in %s: run scomconnector secret set again, or secret seal with --for %s",
-			openSealed, keyFile, keys[0].Recipient())
+		return "", fmt.Errorf("%w: it was not sealed for the key in %s: run scomconnector secret set again, or secret seal with --for %s",
+			errNoKey, keyFile, keys[0].Recipient())
 	}
 	if err != nil {
 		return "", errBrokenSeal

@@ -39,9 +39,9 @@ func (c *Cluster) SetSecrets() []Ref {
 	return slices.DeleteFunc(c.SealedSecrets(), func(r Ref) bool { return !wasSet(r.Secret.String()) })
 }
 
-// Undecrypted reports whether a fault, as a node of any release prints it, says that it cannot decrypt this secret.
-func (r Ref) Undecrypted(fault string) bool {
-	return strings.Contains(fault, ": "+r.Key+": "+openSealed)
+// Undecrypted reports whether a node's fault says that it cannot decrypt this secret. Releases up to 854f264 send only the text.
+func (r Ref) Undecrypted(text, code string) bool {
+	return code == Fault{Key: r.Key, noKey: true}.Code() || strings.Contains(text, ": "+r.Key+": "+errNoKey.Error())
 }
 
 // SecretRollback is what becomes of the secrets of secret set in a rollback.

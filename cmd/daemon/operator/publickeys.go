@@ -50,7 +50,7 @@ func (c Cluster) servePublicKey(context.Context, rpc.None) (v1.MemberKey, error)
 // withoutMissedSecrets leaves out a member's faults about the secrets that secret set could not encrypt for it. They must not keep the
 // other members from being repaired, and the status shows them. Such a secret is in use already, or the member is of an older release,
 // which does not tell its public key. A new secret that the leader cannot decrypt would stop the delivery, and stays a fault.
-func (s Settings) withoutMissedSecrets(ctx context.Context, member string, cfg *settings.Cluster, faults []string) []string {
+func (s Settings) withoutMissedSecrets(ctx context.Context, member string, cfg *settings.Cluster, faults []reportedFault) []reportedFault {
 	missed := cfg.SetSecrets()
 	if len(faults) == 0 || len(missed) == 0 {
 		return faults
@@ -61,8 +61,8 @@ func (s Settings) withoutMissedSecrets(ctx context.Context, member string, cfg *
 			return !slices.ContainsFunc(inUse.SetSecrets(), func(old settings.Ref) bool { return old.Secret.String() == r.Secret.String() })
 		})
 	}
-	return slices.DeleteFunc(faults, func(fault string) bool {
-		return slices.ContainsFunc(missed, func(r settings.Ref) bool { return r.Undecrypted(fault) })
+	return slices.DeleteFunc(faults, func(f reportedFault) bool {
+		return slices.ContainsFunc(missed, func(r settings.Ref) bool { return r.Undecrypted(f.text, f.code) })
 	})
 }
 
@@ -76,7 +76,7 @@ func (c Cluster) Undecryptable(ctx context.Context, member string) ([]string, er
 	opinion, err := judgeCall.Ask(ctx, c.Peers, member, judgeQuestion{cfg.Text})
 	var keys []string
 	for _, r := range cfg.SealedSecrets() {
-		if !slices.ContainsFunc(opinion.Faults, r.Undecrypted) {
+		if !slices.ContainsFunc(opinion.faults(), func(f reportedFault) bool { return r.Undecrypted(f.text, f.code) }) {
 			continue
 		}
 		if _, err := r.Secret.Resolve(); err == nil {

@@ -141,13 +141,20 @@ func (c Cluster) serveJudge(_ context.Context, q judgeQuestion) (Opinion, error)
 // Opinion is what a node finds wrong with a text of the settings, one fault a line. Nodes send it to each other as JSON.
 type Opinion struct {
 	Faults []string `json:"faults"`
+	Codes  []string `json:"codes,omitempty"` // the settings.Fault.Code of each; none from releases up to 854f264
 }
 
-// without are the faults apart from the excused ones. The node that asks leaves them out, since members of older releases excuse none.
-func (o Opinion) without(excused settings.Faults) []string {
-	return slices.DeleteFunc(o.Faults, func(line string) bool {
-		return slices.ContainsFunc(excused, func(f settings.Fault) bool { return f.String() == line })
-	})
+// reportedFault is one line of an Opinion.
+type reportedFault struct{ text, code string }
+
+func (o Opinion) faults() []reportedFault {
+	all := make([]reportedFault, len(o.Faults))
+	for i, text := range o.Faults {
+		if all[i].text = text; i < len(o.Codes) {
+			all[i].code = o.Codes[i]
+		}
+	}
+	return all
 }
 
 // Judge reads the text as the node would as leader. Primary and Secondary also read the secrets and certificates that it
@@ -157,10 +164,29 @@ func Judge(node *settings.Node, text []byte) Opinion {
 	if len(faults) == 0 && node.Role != cluster.Witness {
 		faults = cfg.Examine(settings.ClusterFileName)
 	}
-	if err := faults.Err(); err != nil {
-		return Opinion{Faults: strings.Split(err.Error(), "\n")}
+	var o Opinion
+	for _, f := range faults {
+		for line := range strings.SplitSeq(f.String(), "\n") {
+			o.Faults, o.Codes = append(o.Faults, line), append(o.Codes, f.Code())
+		}
 	}
-	return Opinion{}
+	return o
+}
+
+// objections are the faults of a member that keep cfg from being used. The node that asks leaves out the unchanged values, since
+// members of older releases excuse none.
+func (s Settings) objections(ctx context.Context, member string, o Opinion, cfg *settings.Cluster, unchanged settings.Faults) []string {
+	faults := slices.DeleteFunc(o.faults(), func(r reportedFault) bool {
+		// This node's own texts are exact, also where one key has two faults.
+		return slices.ContainsFunc(unchanged, func(f settings.Fault) bool {
+			return f.String() == r.text || member != s.Node.NodeID && f.Code() == r.code
+		})
+	})
+	var lines []string
+	for _, f := range s.withoutMissedSecrets(ctx, member, cfg, faults) {
+		lines = append(lines, f.text)
+	}
+	return lines
 }
 
 // checkTime bounds the other members' check of the settings: an operator waits.
@@ -171,7 +197,7 @@ const checkTime = 3 * time.Second
 func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, err error) {
 	cfg, _ := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: s.Node.Dir})
 	unchanged := cfg.Unchanged(s.State.ConfigHistory)
-	own := s.withoutMissedSecrets(ctx, s.Node.NodeID, cfg, Judge(s.Node, text).without(unchanged))
+	own := s.objections(ctx, s.Node.NodeID, Judge(s.Node, text), cfg, unchanged)
 	if len(own) > 0 { // mostly the same on all nodes: once is enough
 		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(own, "\n"))
 	}
@@ -196,7 +222,7 @@ func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, e
 			unchecked = append(unchecked, m.NodeID)
 			s.Log.Warn("a member did not check the new settings", "member", m.NodeID, "reason", faults[i])
 		}
-		for _, f := range s.withoutMissedSecrets(ctx, m.NodeID, cfg, opinions[i].without(unchanged)) {
+		for _, f := range s.objections(ctx, m.NodeID, opinions[i], cfg, unchanged) {
 			lines = append(lines, "on "+m.NodeID+": "+f)
 		}
 	}

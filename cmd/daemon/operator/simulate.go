@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -27,6 +28,7 @@ type trialQuestion struct {
 type trialAnswer struct {
 	Pending bool           `json:"pending,omitempty"`
 	Fault   string         `json:"fault,omitempty"` // why it could not be made
+	Cause   string         `json:"cause,omitempty"` // of v1.Error
 	Result  *v1.Simulation `json:"result,omitempty"`
 }
 
@@ -39,7 +41,7 @@ func (a *Actions) Simulate(ctx context.Context, text []byte, asked v1.SimulateQu
 		case err != nil:
 			return v1.Simulation{}, fmt.Errorf("%w: %w", api.ErrNotSimulated, err)
 		case answer.Fault != "":
-			return v1.Simulation{}, fmt.Errorf("%w: %s", api.ErrNotSimulated, answer.Fault)
+			return v1.Simulation{}, &api.Unfit{Err: fmt.Errorf("%w: %s", api.ErrNotSimulated, answer.Fault), Cause: answer.Cause}
 		case answer.Result != nil:
 			answer.Result.Moves = a.moves(ctx, settings.Unmasked(text, a.State.Config().Text))
 			return *answer.Result, nil
@@ -61,6 +63,9 @@ func (a *Actions) serveSimulate(_ context.Context, q trialQuestion) (trialAnswer
 			ctx, cancel := context.WithTimeout(context.Background(), simulateTime)
 			defer cancel()
 			result, err := a.delivery.Simulate(ctx, q.Settings, v1.SimulateQuery{List: q.List, Alert: q.Key})
+			if _, invalid := errors.AsType[settings.Faults](err); invalid {
+				return trialAnswer{Fault: err.Error(), Cause: v1.CauseInvalidSettings}
+			}
 			if err != nil {
 				return trialAnswer{Fault: cmp.Or(err.Error(), "it failed")}
 			}

@@ -1,0 +1,77 @@
+package daemon
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	sealing "filippo.io/age"
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/api"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/operator"
+	"scomconnector/cmd/settings"
+)
+
+func TestAMembersMissingKeyIsRecognisedByItsCodeOrItsReleasedText(t *testing.T) {
+	const key, released = "ScomServers[0].Password", "SCOMConnectorConfig.json:1: ScomServers[0].Password: open the sealed secret: "
+	identity, err := sealing.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	sealed, err := settings.Seal("p", identity.Recipient())
+	if err := errors.Join(err, os.WriteFile(filepath.Join(dir, settings.SecretKeyName), []byte(identity.String()+"\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	text := []byte(strings.Replace(settingsText(""), "plain:p", sealed, 1))
+	own := operator.Judge(&settings.Node{Dir: t.TempDir()}, text)
+	if len(own.Faults) != 1 || !strings.HasPrefix(own.Faults[0], released) || !slices.Equal(own.Codes, []string{"no key: " + key}) {
+		t.Fatalf("a node without the key says %q, want the released text and the code", own)
+	}
+	for name, c := range map[string]struct {
+		said operator.Opinion
+		want []string
+	}{
+		"reworded":      {operator.Opinion{Faults: []string{"in other words"}, Codes: own.Codes}, []string{key}},
+		"older release": {operator.Opinion{Faults: []string{released + "no such file"}}, []string{key}},
+		"another fault": {operator.Opinion{Faults: []string{"in other words"}, Codes: []string{""}}, nil},
+	} {
+		f := newFakeCluster(t, 2, "primary", "primary")
+		f.apply(state.SetConfig{Text: text, At: time.Now()})
+		f.answer("secondary", c.said)
+		local := localOf(f.View())
+		local.Dir = dir
+		n := newNode(Options{Node: local, Log: hclog.NewNullLogger()})
+		n.assemble(f)
+		if got, err := n.cluster.Undecryptable(t.Context(), "secondary"); err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, %v, want %q", name, got, err, c.want)
+		}
+	}
+}
+
+func TestAMembersFaultAboutAnUnchangedValueIsExcusedByItsCodeOrItsText(t *testing.T) {
+	const useless = `"CallbackActions": {"Closed": 0},`
+	text := []byte(settingsText(useless + ` "ReconcileMinutes": 20,`))
+	own := operator.Judge(&settings.Node{}, text)
+	for name, c := range map[string]struct {
+		said operator.Opinion
+		want error
+	}{
+		"reworded":      {operator.Opinion{Faults: []string{"in other words"}, Codes: []string{"useless: CallbackActions.Closed"}}, nil},
+		"older release": {operator.Opinion{Faults: own.Faults}, nil},
+		"another key":   {operator.Opinion{Faults: []string{"in other words"}, Codes: []string{"useless: ConnectorUrl"}}, api.ErrInvalid},
+	} {
+		f := newFakeCluster(t, 2, "primary", "primary").seeded(useless)
+		f.answer("secondary", c.said)
+		n := nodeOf(f, nil)
+		if _, err := (operator.Settings{Cluster: n.cluster, Log: n.log}).Apply(t.Context(), api.Change{Text: text, Expect: 1}); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", name, err, c.want)
+		}
+	}
+}
