@@ -74,7 +74,7 @@ func TestPipelinesThatCatchUpApartTogetherUseHalfOfSCOMsTime(t *testing.T) {
 		s.flow(time.Minute)
 		s.each((*rig).end)
 		for range 12 {
-			s.raise(fewRows)
+			s.raise(1000) // so many that the slices do not grow
 			s.pass(15 * time.Minute)
 		}
 		s.scom.takes = func(q alert.Query) time.Duration { return time.Duration(boolInt(q.Slow)) * 2 * time.Second }
@@ -105,4 +105,22 @@ func TestReadsThatWaitForSlowDestinationsLeaveRoomForOthers(t *testing.T) {
 		s.pass(time.Minute)
 		s.finish()
 	})
+}
+
+func TestPause(t *testing.T) {
+	for _, c := range []struct {
+		what       string
+		catchingUp bool
+		took, want time.Duration
+	}{
+		{"a quick poll: the shortest interval", false, 50 * time.Millisecond, 950 * time.Millisecond},
+		{"load decides", false, time.Second, 9 * time.Second},
+		{"never longer than the cycle", false, 10 * time.Second, 35 * time.Second},
+		{"at least as long as the poll", false, 30 * time.Second, 30 * time.Second},
+		{"catching up: as much rest as work", true, 3 * time.Second, 3 * time.Second},
+	} {
+		if got := pause(Defaults(), c.catchingUp, c.took, load{}); got != c.want {
+			t.Errorf("%s: got %v, want %v", c.what, got, c.want)
+		}
+	}
 }

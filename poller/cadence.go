@@ -1,6 +1,10 @@
 package poller
 
-import "time"
+import (
+	"time"
+
+	"scomconnector/poller/window"
+)
 
 const (
 	// pollShare: SCOM works on the polls for one part in so many of the time, unless that would exceed the Cycle.
@@ -48,34 +52,35 @@ func (r *reader) afterBacklog(t turn) time.Duration {
 }
 
 // afterPoll charges a poll that was answered with so many rows, news of them new, and returns the pause.
-func (r *reader) afterPoll(p plan, t turn, rows int, news uint64) time.Duration {
+func (r *reader) afterPoll(p window.Plan, t turn, rows int, news uint64) time.Duration {
 	cfg, c := r.p.cfg, &r.cadence
-	if rows < manyRows && (p.kind == readFast || c.cheap == 0) || t.took < c.cheap {
+	if rows < manyRows && (p.Kind == window.Fast || c.cheap == 0) || t.took < c.cheap {
 		c.cheap = t.took
 	}
 	if rows >= manyRows && r.upToDate() {
-		r.w.passNewest()
+		r.w.PassNewest()
 	}
 	least := c.cheap
 	switch {
-	case p.narrow:
+	case p.Narrow:
 		least = t.took // SCOM rests at least as long as it has worked on narrow polls, however many alerts are new
 	case r.steady:
 		c.others = r.member.charge(r.pollLane(), t, func(l load) time.Duration { return 2 * pause(cfg, false, t.took, l) })
 		c.interval = min(t.took+pause(cfg, false, t.took, c.others), cfg.Cycle)
 		// One that took the storm later than the others would read it again alone. It waits for their next look back.
 		storm := news >= stormChanges && time.Since(t.ended) < missesPolls
-		r.w.wideAt = t.ended.Add(pause(cfg, storm, t.took, c.others))
+		r.w.NarrowUntil(t.ended.Add(pause(cfg, storm, t.took, c.others)))
 	default:
 		c.interval = min(t.took+pause(cfg, false, t.took, load{}), cfg.Cycle)
-		r.w.wideAt = time.Now().Add(r.afterBacklog(t))
+		r.w.NarrowUntil(time.Now().Add(r.afterBacklog(t)))
 	}
-	wide := time.Until(r.w.wideAt)
+	wideAt, canNarrow := r.w.WideAt()
+	wide := time.Until(wideAt)
 	interval := c.cheap + pause(cfg, false, c.cheap, c.others)
-	if narrow := max(interval-t.took, least); r.upToDate() && r.w.newest != 0 && narrow+interval <= wide {
+	if narrow := max(interval-t.took, least); r.upToDate() && canNarrow && narrow+interval <= wide {
 		return narrow
 	}
-	if p.narrow {
+	if p.Narrow {
 		return max(wide, least)
 	}
 	return max(wide, 0)
@@ -90,15 +95,15 @@ func (r *reader) pollLane() lane {
 }
 
 // requestOf says how the query of a plan may be shared, and what it waits for.
-func (r *reader) requestOf(p plan) request {
-	req := request{q: p.q, likeness: similar, lane: laneBacklog}
-	req.long = p.q.Open || p.q.Slow && r.cadence.catchUp >= longCatchUp
+func (r *reader) requestOf(p window.Plan) request {
+	req := request{q: p.Query, likeness: similar, lane: laneBacklog}
+	req.long = p.Query.Open || p.Query.Slow && r.cadence.catchUp >= longCatchUp
 	switch {
-	case r.unanswered > 0, r.held != 0:
+	case r.unanswered > 0, r.oldestUntracked != 0:
 		req.likeness = identical
 	case r.inStep && r.steady:
 		req.likeness, req.lane = recent, r.pollLane()
-	case r.w.limit.rows != 0:
+	case r.w.Progress().Limited:
 		req.likeness = identical
 	}
 	return req

@@ -101,7 +101,7 @@ func TestThreeDaysAreCaughtUpOldestFirstInSlices(t *testing.T) {
 		r.delivered()
 		slices := r.scom.polls[polls:]
 		for i, q := range slices {
-			if q.To != 0 && q.To.Sub(q.From) > maxSlice {
+			if q.To != 0 && q.To.Sub(q.From) > 24*time.Hour {
 				t.Errorf("slice %d is %v wide", i, q.To.Sub(q.From))
 			}
 			if i > 0 && q.From < slices[i-1].From {
@@ -111,7 +111,7 @@ func TestThreeDaysAreCaughtUpOldestFirstInSlices(t *testing.T) {
 		t.Logf("%d questions, %v", len(slices), took)
 		var last alert.Millis
 		for _, x := range r.lam.taken() {
-			if x.v.LastModified < last.Add(-maxSlice) {
+			if x.v.LastModified < last.Add(-24*time.Hour) {
 				t.Errorf("%s was delivered after %s", x.v.LastModified, last)
 			}
 			last = max(last, x.v.LastModified)

@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/window"
 )
 
 const (
@@ -252,5 +253,5 @@ func (f *fanOut) show(c *chunk, own alert.Query, count *int, row func(alert.Row)
 // before reports whether a is in the answer only because another rider's query begins earlier. The rider's delivered map may have forgotten
 // such a row, and it would be sent again. Rows after the end of its query do no harm: the answer is complete up to them.
 func (f *fanOut) before(own alert.Query, a *alert.Alert) bool {
-	return own.From > f.q.From && alert.MillisOf(a.LastModified) < own.From.Add(-leastSpan) && (!own.OpenOr || a.Closed())
+	return own.From > f.q.From && alert.MillisOf(a.LastModified) < own.From.Add(-window.Resolution) && (!own.OpenOr || a.Closed())
 }

@@ -52,7 +52,7 @@ func (r *reader) late(v alert.Version) (shown time.Duration) {
 		return 0
 	}
 	d := now.Sub(v.LastModified)
-	shown = max(d-r.w.unseen(v.LastModified, time.Now()), 0)
+	shown = max(d-r.w.Unseen(v.LastModified, time.Now()), 0)
 	if r.p.cfg.Stream == StreamAlerts {
 		r.p.metrics.lateness.Observe(shown.Seconds())
 	}

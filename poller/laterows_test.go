@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/window"
 )
 
 func TestLateRowsAreDelivered(t *testing.T) {
@@ -92,7 +93,7 @@ func TestAStormThatIsOverIsNotReadWithEveryPoll(t *testing.T) {
 			rows += len(r.scom.answer(q))
 			return nil
 		})
-		r.pass(20 * fullEvery)
+		r.pass(20 * window.FullEvery)
 		r.end()
 		if rows > 20*100 {
 			t.Errorf("%d rows were read, want at most the 100 of each of 20 full reads", rows)
@@ -111,7 +112,7 @@ func TestFastPollsFindWhatIsALittleLate(t *testing.T) {
 			for n := range 60 {
 				r.scom.set(2*n, 0, 0)
 				r.pass(time.Duration(n) * 230 * time.Millisecond)
-				r.scom.setAt(2*n+1, 0, r.scom.now().Add(-hintBack), 0)
+				r.scom.setAt(2*n+1, 0, r.scom.now().Add(-5*time.Second), 0)
 				r.pass(1100 * time.Millisecond)
 				r.delivered()
 			}

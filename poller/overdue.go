@@ -18,7 +18,7 @@ type deadlines struct{ behind, overdue time.Time }
 
 // deadlines are those of the poll that has just been answered; zero if it did not reach the present.
 func (r *reader) deadlines(began time.Time) deadlines {
-	if !r.upToDate() || r.w.lastFull.IsZero() || r.recon.owed || r.p.standing.incomplete() || r.recon.late && r.needsPasses() {
+	if !r.upToDate() || r.w.Progress().LastFull.IsZero() || r.recon.owed || r.p.standing.incomplete() || r.recon.late && r.needsPasses() {
 		return deadlines{}
 	}
 	interval := r.cadence.interval
@@ -26,7 +26,7 @@ func (r *reader) deadlines(began time.Time) deadlines {
 	if interval > usualInterval {
 		limit += interval
 	}
-	complete := r.w.lastFull // a fast poll may miss late rows
+	complete := r.w.Progress().LastFull // a fast poll may miss late rows
 	if late := r.rereads.late; !late.IsZero() && late.Before(complete) {
 		complete = late
 	}

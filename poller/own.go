@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
 // Kinds of own events, a closed set: the kind is part of the signature.
@@ -139,7 +140,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	}
 	level(kindSCOM, down, since.IsZero() && readOnce,
 		fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: delivery resumes when a web console responds. "+
-			"Check the web consoles and the connector's account. Last error: %s", utc(since), text),
+			"Check the web consoles and the connector's account. Last error: %s", human.UTC(since), text),
 		"SCOM can be read again; the backlog is being delivered.")
 	why := s.p.board.blockedText()
 	level(kindFull, why != "", why == "" && readOnce,
@@ -151,7 +152,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	o := s.own.lamGone
 	report := o != nil && (s.own.complete.After(o.to) || now.Sub(o.to) >= reportAnyway) && !s.p.ledger.Raised(kindLAM)
 	if report {
-		s.own.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late, none was lost.", s.receiver(), utc(o.from), utc(o.to), o.late)
+		s.own.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late, none was lost.", s.receiver(), human.UTC(o.from), human.UTC(o.to), o.late)
 	}
 	level(kindLAM, report, !report, s.own.report, cmp.Or(s.own.report, s.receiver()+" accepts events again."))
 	works := readOnce && since.IsZero() && why == ""
@@ -172,8 +173,6 @@ func (s *sender) receiver() string {
 	}
 	return "Destination " + s.p.cfg.Receiver
 }
-
-func utc(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
 // sendOwn posts own events and records which alarms are out.
 func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c Commit) error {

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/window"
 )
 
 const (
@@ -18,6 +20,8 @@ const (
 	// maxAbsent is after how many alerts that SCOM does not show a pass asks for no more. There are only many if something is wrong;
 	// the next pass asks for the rest.
 	maxAbsent = 1000
+	// maxGaps is how many queries in a row a pass may skip. If the next one fails too, the reason is not a single alert that SCOM cannot show.
+	maxGaps = 3
 	// reconcileLate is after how many intervals without a whole pass there is a warning.
 	reconcileLate = 2
 	// freshMerge is for how long a pipeline that starts makes up for the pass after a merge: the merged settings may have restarted it.
@@ -37,7 +41,7 @@ type reconcile struct {
 	late   bool          // the log has a warning that this is long ago
 	fails  int           // questions in a row that were not answered
 	gaps   int           // questions skipped since the last answer
-	parts  []part        // of the open alerts; several if one answer cannot hold all
+	parts  []window.Part // of the open alerts; several if one answer cannot hold all
 	ids    retry.Portion // how many alerts a question by id asks for
 	gone   map[alert.ID]absence
 	byHand map[alert.ID][]alert.Version // to be closed by a person, by the key of the parked entry that says so
@@ -53,12 +57,6 @@ type reconcile struct {
 	wanted bool
 	// owed: the destination may lack changes that only a pass finds. Until one is done, the polls do not vouch for it.
 	owed bool
-}
-
-// part is a span of the open alerts, and how many it had when it was read last.
-type part struct {
-	span
-	rows int
 }
 
 // pass is one comparison.
@@ -80,7 +78,7 @@ func (r *reader) planFirstPass() {
 	c, cfg, now := &r.recon, r.p.cfg, time.Now()
 	*c = reconcile{
 		next: now.Add(soonest + time.Duration(r.p.rand()*float64(latest-soonest))), whole: now, began: now,
-		gone: map[alert.ID]absence{}, byHand: map[alert.ID][]alert.Version{}, parts: []part{{}}, ids: retry.NewPortion(alert.MaxQueryIDs),
+		gone: map[alert.ID]absence{}, byHand: map[alert.ID][]alert.Version{}, parts: []window.Part{{}}, ids: retry.NewPortion(alert.MaxQueryIDs),
 		confirmed: map[alert.ID]alert.Version{}, inherited: r.p.Status().Vanished,
 	}
 	if cfg.Stream != StreamAlerts {
@@ -91,9 +89,9 @@ func (r *reader) planFirstPass() {
 		c.merged = merged
 	}
 	// The pass counts the skipped alerts, and finds those in maintenance.
-	skips := !r.w.started && cfg.FirstStart == FirstNow
-	c.wanted = skips || r.w.floor != 0 || cfg.Maintenance || !merged.IsZero()
-	if skips || r.w.floor != 0 && cfg.SendSkipped || r.w.started && (cfg.Maintenance || cfg.Grouped) || r.p.standing.incomplete() {
+	skips := !r.w.Position().Started && cfg.FirstStart == FirstNow
+	c.wanted = skips || r.w.Position().Floor != 0 || cfg.Maintenance || !merged.IsZero()
+	if skips || r.w.Position().Floor != 0 && cfg.SendSkipped || r.w.Position().Started && (cfg.Maintenance || cfg.Grouped) || r.p.standing.incomplete() {
 		c.next = now
 	}
 	if c.inherited > 0 {
@@ -102,8 +100,8 @@ func (r *reader) planFirstPass() {
 		c.next = now
 	}
 	// After an unfinished first read, this one's look-back begins later. And a mark may be far behind the cursor.
-	marked := func(v alert.Version) bool { return v.State == alert.StateDue && v.LastModified < r.w.reach() }
-	if !r.w.started && len(open) > 0 || slices.ContainsFunc(open, marked) {
+	marked := func(v alert.Version) bool { return v.State == alert.StateDue && v.LastModified < r.w.Reach() }
+	if !r.w.Position().Started && len(open) > 0 || slices.ContainsFunc(open, marked) {
 		c.owe()
 	}
 }
@@ -211,7 +209,7 @@ func (r *reader) endPass(ctx context.Context) {
 		r.p.board.warn(warnReconcile, "")
 		r.p.board.warn(warnUnread, "")
 	}
-	c.parts = merge(c.parts)
+	c.parts = window.Merge(c.parts)
 	if next := p.began.Add(r.interval()); next.After(c.next) {
 		c.next = next
 	}
@@ -237,11 +235,11 @@ func (r *reader) interval() time.Duration {
 // part shows which alerts to ask for by id.
 func (r *reader) readPart(ctx context.Context, p *pass) (alert.Answer, error) {
 	part := &r.recon.parts[p.part]
-	ans, err := r.askWith(ctx, part.query(), func(row alert.Row) {
+	ans, err := r.askWith(ctx, part.Query(), func(row alert.Row) {
 		p.seen[row.ID] = struct{}{}
 	})
 	if err == nil {
-		part.rows = ans.Rows
+		part.Rows = ans.Rows
 		r.partRead()
 	}
 	return ans, err
@@ -350,9 +348,9 @@ func (r *reader) narrowPass(f *alert.Fault) {
 	if time.Since(c.whole) > reconcileLate*max(r.interval(), watchEvery) {
 		r.p.board.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
 			"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
-			utc(c.whole), faultText(f)))
+			human.UTC(c.whole), faultText(f)))
 		if !c.late {
-			r.log.Warn("the reconcile keeps failing", "since", utc(c.whole), "console", f.Console, "error", f.Err)
+			r.log.Warn("the reconcile keeps failing", "since", human.UTC(c.whole), "console", f.Console, "error", f.Err)
 		}
 		c.late = true
 	}
@@ -361,13 +359,13 @@ func (r *reader) narrowPass(f *alert.Fault) {
 	}
 	p := c.pass
 	if p.part < len(c.parts) {
-		halves := c.parts[p.part].split(r.clock.now())
+		halves := c.parts[p.part].Split(r.clock.now())
 		if len(halves) > 1 {
-			c.parts = slices.Replace(c.parts, p.part, p.part+1, part{span: halves[0]}, part{span: halves[1]})
+			c.parts = slices.Replace(c.parts, p.part, p.part+1, window.Part{Span: halves[0]}, window.Part{Span: halves[1]})
 		} else if c.fails >= retry.SameQuestion {
 			p.skipped, c.fails = true, 0
 			if c.gaps++; c.gaps > maxGaps { // SCOM answers no such question: the next pass begins with the whole
-				c.pass, c.parts = nil, []part{{}}
+				c.pass, c.parts = nil, []window.Part{{}}
 				return
 			}
 			r.unread(halves[0], f)
@@ -382,23 +380,6 @@ func (r *reader) narrowPass(f *alert.Fault) {
 			p.missing, p.unasked, p.skipped = nil, append(p.unasked, p.missing...), true
 		}
 	}
-}
-
-// merge joins neighbouring parts that have become small: a term may last for months.
-func merge(parts []part) []part {
-	most := leastRows
-	for _, p := range parts {
-		most = max(most, p.rows)
-	}
-	merged := parts[:1]
-	for _, p := range parts[1:] {
-		if last := &merged[len(merged)-1]; last.rows+p.rows <= most/2 {
-			last.to, last.rows = p.to, last.rows+p.rows
-		} else {
-			merged = append(merged, p)
-		}
-	}
-	return merged
 }
 
 // askWith is ask that also calls note for every row.

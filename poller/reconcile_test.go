@@ -384,14 +384,6 @@ func TestReconcileFindsTheAlertWithoutAReadableId(t *testing.T) {
 	})
 }
 
-func TestPartsThatHaveBecomeSmallAreReadTogether(t *testing.T) {
-	parts := []part{{span{0, 10}, 10}, {span{10, 20}, 20}, {span{20, 30}, 400}, {span{30, 40}, 90}, {span{40, 50}, 90}, {span{50, 0}, 90}}
-	want := []part{{span{0, 20}, 30}, {span{20, 30}, 400}, {span{30, 50}, 180}, {span{50, 0}, 90}}
-	if got := merge(parts); !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
-
 // A first read sends an alert and ends unfinished. The alert closes, and the next first read does not look back that far.
 func TestAfterAnUnfinishedFirstReadNothingIsVouchedForBeforeAPass(t *testing.T) {
 	bubble(t, func(t *testing.T) {

@@ -126,7 +126,7 @@ func (r *reader) turnTime() time.Duration { return max(r.cadence.interval/4, 250
 // reread reads the alerts that are due, and reports whether there were any.
 func (r *reader) reread(ctx context.Context) bool {
 	c, began := &r.rereads, time.Now()
-	if len(c.of) == 0 || !c.polled || began.Before(c.next) || r.w.midway() {
+	if len(c.of) == 0 || !c.polled || began.Before(c.next) || r.w.Midway() {
 		return false
 	}
 	due := r.dueRereads(began)
@@ -188,9 +188,9 @@ func (r *reader) rereadSome(ctx context.Context, ids []alert.ID, cause rereadCau
 // askByID returns the alerts that SCOM has shown in a row that can be understood.
 func (r *reader) askByID(ctx context.Context, q alert.Query) (shown map[alert.ID]bool, err error) {
 	shown = make(map[alert.ID]bool, len(q.IDs))
-	held, full := r.held, r.full
+	held, full := r.oldestUntracked, r.full
 	_, err = r.askWith(ctx, q, func(row alert.Row) { shown[row.ID] = row.Err == nil })
-	r.held, r.full = held, full // this answer says nothing about the alerts that there is no room for
+	r.oldestUntracked, r.full = held, full // this answer says nothing about the alerts that there is no room for
 	return shown, err
 }
 

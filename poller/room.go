@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/window"
 )
 
 // newError is how old an error may be to take one of the last places of the delivered map.
@@ -25,7 +26,7 @@ func (r *reader) admit(a *alert.Alert, v alert.Version) bool {
 	if r.hasRoomBeyond(kept) {
 		return true
 	}
-	r.held = oldestOf(r.held, v.LastModified)
+	r.oldestUntracked = alert.Oldest(r.oldestUntracked, v.LastModified)
 	switch {
 	case events, len(r.inFlight.unplaced) >= r.p.cfg.MaxUnplaced:
 		r.full = r.full || r.room <= 0
@@ -40,7 +41,7 @@ func (r *reader) admit(a *alert.Alert, v alert.Version) bool {
 // cursor stays before it, so that another term reads it again.
 func (r *reader) place(ctx context.Context, sent alert.Version) error {
 	if _, pending := r.inFlight.newest(sent.ID); pending || !r.hasRoom() {
-		r.held = oldestOf(r.held, sent.LastModified)
+		r.oldestUntracked = alert.Oldest(r.oldestUntracked, sent.LastModified)
 		return nil
 	}
 	if err := r.handled(ctx, sent); err != nil {
@@ -63,14 +64,6 @@ func (r *reader) hasRoomBeyond(kept int) bool {
 	}
 	r.room--
 	return true
-}
-
-// oldestOf is the older of two times; zero is none.
-func oldestOf(a, b alert.Millis) alert.Millis {
-	if a == 0 || b != 0 && b < a {
-		return b
-	}
-	return a
 }
 
 // overflow makes room while the delivered map is full. The cursor then stays before the oldest
@@ -98,9 +91,9 @@ func (c *overflow) remember(v alert.Version) {
 
 // answered handles an answer that was read to its end. It returns up to where the map may forget,
 // or zero. Later full reads begin at start.
-func (c *overflow) answered(kind readKind, held, newest, start alert.Millis) alert.Millis {
+func (c *overflow) answered(kind window.Kind, held, newest, start alert.Millis) alert.Millis {
 	switch {
-	case kind == readFast:
+	case kind == window.Fast:
 	case held == 0:
 		c.on = false
 		maps.DeleteFunc(c.closed, func(_ alert.ID, v alert.Version) bool { return v.LastModified.Add(forgetStep) < start })
@@ -124,10 +117,10 @@ func (r *reader) showRoom() {
 		why = blockedBy(alert.CauseTooManyEvents, wording.Facts{})
 	case r.full:
 		why = blockedBy(alert.CauseTooManyAlerts, wording.Facts{})
-	case r.held != 0:
+	case r.oldestUntracked != 0:
 		why = blockedBy(alert.CauseOnlyErrors, wording.Facts{})
 	}
 	if r.p.board.block(blockFull, why) && why.cause != "" {
-		r.log.Error("the limit of open alerts is reached", "oldest", r.held.String())
+		r.log.Error("the limit of open alerts is reached", "oldest", r.oldestUntracked.String())
 	}
 }

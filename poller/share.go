@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"scomconnector/poller/window"
 )
 
 // How long a query waits for other pipelines that may want the same answer. It goes on as soon as none is missing.
@@ -59,7 +61,7 @@ type member struct {
 
 // agenda is what the members at a meeting do next: all that any of them needs.
 type agenda struct {
-	depth     depth
+	depth     window.Depth
 	beginPass bool      // a reconcile begins
 	continues bool      // a reconcile that is under way asks its next query
 	at        time.Time // when the meeting ended; zero: there was none

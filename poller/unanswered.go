@@ -8,11 +8,12 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/window"
 )
 
 // failed decides how to go on after a poll that failed, and says how long to pause. took is how
 // long the poll took.
-func (r *reader) failed(ctx context.Context, p plan, took time.Duration, err error) time.Duration {
+func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, err error) time.Duration {
 	r.recon.polled = false
 	if ctx.Err() != nil {
 		return 0
@@ -27,18 +28,20 @@ func (r *reader) failed(ctx context.Context, p plan, took time.Duration, err err
 	}
 	f := alert.AsFault(err)
 	r.tries++
-	if p.kind != readSign {
+	if p.Kind != window.Probe {
 		r.unanswered++
-		r.signs = 0
+		r.probes = 0
 	}
 	there, narrowed := false, false
 	if !f.Cause.OfGroups() { // no smaller question helps with that, and no part of time may be skipped for it
-		there = r.w.limit.answersSome()
-		narrowed = r.w.failed(p, r.w.limit.rows != 0 || retry.TooMuch(f, r.unanswered), r.clock.now())
-		r.warnSkipped(f)
+		there = r.w.AnswersSome()
+		var skipped window.Span
+		if narrowed, skipped = r.w.Failed(p, retry.TooMuch(f, r.unanswered), r.clock.now()); skipped != (window.Span{}) {
+			r.unread(skipped, f)
+		}
 	}
-	behind := max(r.w.through, r.w.cursor)
-	if r.w.through == 0 && !r.p.ledger.Position().Started {
+	behind := max(r.w.Progress().Through, r.w.Position().Cursor)
+	if r.w.Progress().Through == 0 && !r.p.ledger.Position().Started {
 		behind = 0 // nothing was ever read
 	}
 	if r.p.board.failed(f, time.Now().Add(-took), behind, narrowed) {
@@ -57,18 +60,8 @@ func (r *reader) failed(ctx context.Context, p plan, took time.Duration, err err
 	return retry.Backoff(r.p.cfg.LowerBackoff, r.p.cfg.UpperBackoff, r.tries-1, r.turn.random, f.RetryAfter)
 }
 
-// warnSkipped warns of the part of time that the window has just skipped, if any.
-func (r *reader) warnSkipped(f *alert.Fault) {
-	gap := r.w.limit.gap
-	if gap == (span{}) {
-		return
-	}
-	r.w.limit.gap = span{}
-	r.unread(gap, f)
-}
-
 // unread warns of a part of time that SCOM does not show.
-func (r *reader) unread(gap span, f *alert.Fault) {
+func (r *reader) unread(gap window.Span, f *alert.Fault) {
 	text := fmt.Sprintf("SCOM does not show the alerts last modified %s, although it shows others: look at them in its console. %s", gap, faultText(f))
 	if r.p.cfg.Stream == StreamEvents {
 		text = fmt.Sprintf("SCOM does not show the events added %s, although it shows others: they are not sent. %s", gap, faultText(f))

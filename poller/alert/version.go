@@ -107,3 +107,11 @@ func (v Version) Supersedes(old Version) bool {
 	}
 	return v.State != old.State
 }
+
+// Oldest is the older of two times; zero is none.
+func Oldest(a, b Millis) Millis {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
+}

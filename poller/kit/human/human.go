@@ -132,3 +132,6 @@ func Wrap(text string, indent, width int) string {
 	}
 	return b.String()
 }
+
+// UTC is a time in a sentence, to the second.
+func UTC(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }

@@ -1,4 +1,4 @@
-package poller
+package window
 
 import (
 	"scomconnector/poller/alert"
@@ -14,32 +14,31 @@ const (
 
 // limit is what is known of how much a console can answer at a time.
 //
-// A question that is too large and a console that is away fail in the same ways: a time-out, a 500,
-// a broken connection. To distinguish them, each question that fails is followed by the smallest
-// question there is, as a test. If it is answered, the console is there. If the question then must
+// A query that is too large and a console that is away fail in the same ways: a time-out, a 500,
+// a broken connection. To distinguish them, each query that fails is followed by the smallest
+// query there is, as a probe. If it is answered, the console is there. If the query then must
 // be made smaller, the size of the next answer is remembered as the limit.
 type limit struct {
-	doubt  bool // the next question is the test
-	away   bool // the last test was not answered
-	proven bool // the test right after the last failure was answered
-	shrunk bool // the question was made smaller since the last answer
-	rows   int  // the most that an answer may have; zero: no limit is known
-	at     alert.Millis
-	blame  int // failures in a row of the smallest question possible, each followed by an answered test
-	gaps   int // questions skipped since the last answer
+	needsProbe bool // the next query is the probe
+	away       bool // the last probe was not answered
+	proven     bool // the probe right after the last failure was answered
+	shrunk     bool // the query was made smaller since the last answer
+	rows       int  // the most that an answer may have; zero: no limit is known
+	at         alert.Millis
+	blame      int // failures in a row of the smallest query possible, each followed by an answered probe
+	gaps       int // queries skipped since the last answer
 
 	passed alert.Millis // end of the part of time skipped last
-	gap    span         // that part, until there is a warning about it
 }
 
 // exceeded reports whether so many rows are more than one answer may have.
 func (l *limit) exceeded(rows int) bool { return l.rows != 0 && rows > l.rows }
 
-// failed records a question that was not answered, and reports whether it is to be skipped. smaller
-// says that the next question is smaller. If a question is tooMuch and cannot be made smaller, the
+// failed records a query that was not answered, and reports whether it is to be skipped. smaller
+// says that the next query is smaller. If a query is tooMuch and cannot be made smaller, the
 // fault is in what it asks for.
 func (l *limit) failed(tooMuch, smaller bool) bool {
-	l.doubt = true
+	l.needsProbe = true
 	switch {
 	case smaller:
 		l.shrunk, l.blame = true, 0
@@ -53,10 +52,6 @@ func (l *limit) failed(tooMuch, smaller bool) bool {
 	*l = limit{passed: l.passed, gaps: l.gaps + 1} // it was not the size
 	return true
 }
-
-// answersSome reports whether the console answers some questions, so that another one may follow
-// soon.
-func (l *limit) answersSome() bool { return l.proven && l.gaps < maxGaps }
 
 // answered records an answer with so many rows.
 func (l *limit) answered(rows int, now alert.Millis) {
@@ -75,14 +70,14 @@ func (l *limit) answered(rows int, now alert.Millis) {
 	}
 }
 
-// alive records that the test was answered. It reports whether the console had been away, so that
-// no question was at fault.
+// alive records that the probe was answered. It reports whether the console had been away, so that
+// no query was at fault.
 func (l *limit) alive() (returned bool) {
 	returned = l.away
-	l.doubt, l.away, l.proven = false, false, !returned
+	l.needsProbe, l.away, l.proven = false, false, !returned
 	l.shrunk = l.shrunk && !returned
 	return returned
 }
 
-// silent records that the test was not answered.
-func (l *limit) silent() { l.doubt, l.away, l.proven = false, true, false }
+// silent records that the probe was not answered.
+func (l *limit) silent() { l.needsProbe, l.away, l.proven = false, true, false }

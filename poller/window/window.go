@@ -1,0 +1,549 @@
+// Package window chooses a pipeline's next query to SCOM, and moves the cursor by the answers. It has no clock, lock or I/O.
+//
+// The caller asks what Next returns, and reports the result to Answered or Failed. A query that SCOM does not answer is made smaller
+// (limit.go, span.go).
+package window
+
+import (
+	"cmp"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+)
+
+const (
+	// maxGuess bounds how far before the console's clock a cursor is set that was ahead of it when its term began.
+	maxGuess = 24 * time.Hour
+	// FullEvery is how often the whole overlap is read; polls in between read only what is new.
+	FullEvery = 15 * time.Second
+	// hintBack is how far before the newest known change a fast poll begins at first.
+	hintBack = 5 * time.Second
+	// Resolution is the shortest time that a query covers: SCOM compares whole seconds.
+	Resolution = time.Second
+	// maxSlice is the longest slice, so that progress stays visible.
+	maxSlice = 24 * time.Hour
+	// A slice of fewer rows than fewRows may grow beyond the configured width. A quiet weekend then
+	// takes ten queries instead of three hundred.
+	fewRows = 1000
+	// unprovenAhead limits the cursor if no console sends its date, because of single rows from the
+	// far future.
+	unprovenAhead = 24 * time.Hour
+	// unprovenBack is how far back "now" is if no console sends its date.
+	unprovenBack = 10 * time.Minute
+	// maxBlame is how often in a row the smallest query must fail, while the console answers
+	// others, before it is skipped.
+	maxBlame = 3
+	// maxGaps is how many queries in a row may be skipped. If the next one fails too, the reason is
+	// not a single alert that SCOM cannot show.
+	maxGaps = 3
+)
+
+// Config is the part of a pipeline's settings that decides the queries.
+type Config struct {
+	Overlap, Settle, Slice, InitialLookback time.Duration
+
+	Events bool         // the rows are SCOM's events, so none is open
+	Since  alert.Millis // where a new cursor of events begins; zero: InitialLookback before the first answer
+	// FromNow begins a new cursor at the present, which becomes the floor. With ReadsBeforeFloor it begins InitialLookback earlier.
+	FromNow, ReadsBeforeFloor bool
+	// DateFirst reads SCOM's clock before any row: which closes are sent depends on the difference between the clocks.
+	DateFirst bool
+}
+
+// Position is how far a pipeline has come.
+type Position struct {
+	Started bool         // the first read is complete
+	Cursor  alert.Millis // everything up to here was read
+	Floor   alert.Millis // see Config.FromNow; zero: there is none
+}
+
+// Kind is the purpose of a query.
+type Kind uint8
+
+const (
+	Date      Kind = iota // reads only the server's clock
+	Probe                 // tests whether the console answers at all
+	First                 // all open alerts and the look-back
+	FirstPart             // a part of the open alerts, after First was too much
+	Slice                 // a bounded part of the past
+	Last                  // from the last slice to now
+	Full                  // the overlap
+	Fast                  // what is new
+)
+
+// ShowsAll reports whether the answer shows everything that there was no room for in an earlier one.
+func (k Kind) ShowsAll() bool { return k != Date && k != Probe && k != Fast }
+
+// CatchingUp reports whether the query reads changes that were missed.
+func (k Kind) CatchingUp() bool { return k == Slice || k == Last }
+
+// Plan is the next query.
+type Plan struct {
+	Kind  Kind
+	Query alert.Query
+	Left  int // slices still to come, this one included
+	// Narrow marks a fast poll that leaves out the rows of the last long answer; see NarrowUntil.
+	Narrow bool
+}
+
+// Depth is how far back a poll reads.
+type Depth uint8
+
+const (
+	DepthNarrow Depth = iota
+	DepthFast
+	DepthFull
+)
+
+// Window is the reading position. It lives for one term, and one goroutine owns it.
+type Window struct {
+	cfg Config
+
+	started bool
+	floor   alert.Millis
+	// cursor is what the committed cursor will be once everything that was read is delivered.
+	cursor alert.Millis
+	// through is the server time up to which answers were read to their end; zero at the beginning of
+	// a term. Unlike the cursor it may follow the clock: it decides how much to ask for, never what to
+	// skip.
+	through         alert.Millis
+	whole           alert.Millis // what through was before the present query was made smaller
+	seen            alert.Millis // newest lastModified of answers read to their end, without fast polls
+	seenAt          time.Time    // when it was shown
+	calm            bool         // no row up to seen can still appear late
+	newest          alert.Millis // the same without rows from the future; fast polls begin there
+	newestAt        time.Time    // when that was first shown
+	date            alert.Millis // the console's last date; zero: it sends none
+	asked, answered time.Time    // when the last answer with a date began and ended; zero: there was none
+	slice           time.Duration
+	catching        bool
+	lastFull        time.Time     // when the last read began that showed everything since the cursor
+	rest            time.Duration // the least time until the next one
+	// lastRead is when the last read began that reached the present, lastFrom the time from which it
+	// read.
+	lastRead time.Time
+	lastFrom alert.Millis
+	wantFull bool // another pipeline's full read is due, which this one shares
+
+	// Until wideAt polls are narrow, and begin no earlier than edge. The next fast poll makes up for them, from skipped on.
+	wideAt        time.Time
+	edge, skipped alert.Millis
+
+	// Of the slices that together show everything since the cursor:
+	began time.Time // when the first was asked for
+	rows  int       // in all of them
+	// young is the console's date at the first slice that reached the time in which late rows may
+	// still appear; zero: none has.
+	young alert.Millis
+
+	firstFrom alert.Millis // where the look-back begins; zero until a date is known
+	parts     []Span       // of the open alerts still to be read by a first read that was too much
+
+	limit limit
+}
+
+// New begins at the committed position.
+func New(cfg Config, pos Position) *Window {
+	return &Window{cfg: cfg, started: pos.Started, floor: pos.Floor, cursor: pos.Cursor, slice: cfg.Slice}
+}
+
+// Position is what may be committed once everything that was read is delivered.
+func (w *Window) Position() Position { return Position{w.started, w.cursor, w.floor} }
+
+// Progress is what the answers so far have covered.
+type Progress struct {
+	UpToDate     bool         // they have reached the present
+	Through      alert.Millis // SCOM's time up to which they were read; zero: none was
+	Newest       alert.Millis // the newest row that full reads and slices have shown
+	LookbackFrom alert.Millis // where the first read's look-back begins; zero: not known, or there was no first read
+	LastFull     time.Time    // when the last read began that showed everything since the cursor; zero: one is needed
+	Limited      bool         // the console has a limit of rows
+}
+
+// Progress changes only with Next, Answered, Failed and FollowClock.
+func (w *Window) Progress() Progress {
+	return Progress{w.started && !w.catching && w.through != 0, w.through, w.seen, w.firstFrom, w.lastFull, w.limit.rows != 0}
+}
+
+// start is where a read begins that must show everything since the cursor.
+func (w *Window) start() alert.Millis {
+	from := w.Reach()
+	if w.calm && w.cursor == w.seen && w.cursor <= w.date {
+		from = w.cursor // otherwise the last minute of a storm would be read again all night
+	}
+	if passed := w.limit.passed; passed <= w.date {
+		from = max(from, passed)
+	}
+	return from
+}
+
+// Reach is how far back any later read may begin, unless SCOM's clock is set back.
+func (w *Window) Reach() alert.Millis { return max(w.cursor.Add(-w.cfg.Overlap), 1) }
+
+// Next is the query to ask now. server is the estimate of the server's clock, zero if unknown.
+func (w *Window) Next(now time.Time, server alert.Millis) Plan {
+	switch {
+	case w.limit.needsProbe:
+		return Plan{Kind: Probe, Query: probeQuery}
+	case !w.started && w.cfg.Events && server != 0:
+		w.startAt(cmp.Or(min(w.cfg.Since, server), server.Add(-w.cfg.InitialLookback))) // the slices that follow read what there is
+	case !w.started:
+		return w.first(server)
+	case server == 0 && w.cfg.DateFirst:
+		return DatePlan
+	}
+	from := w.start()
+	reach := max(w.through, from)
+	due := w.Due(now)
+	full := w.newest == 0 || due == DepthFull
+	if w.catching {
+		from = w.through
+	} else if full && w.limit.exceeded(w.rows) {
+		reach = from
+	}
+	switch {
+	case server == 0 || server.Sub(reach) > w.slice:
+		p := Plan{Kind: Slice, Query: alert.Query{From: from, To: wholeSecond(reach.Add(w.slice), from), Slow: true}, Left: 1}
+		if server != 0 {
+			p.Left = int((server.Sub(reach) + w.slice - 1) / w.slice)
+		}
+		return p
+	case w.catching:
+		return Plan{Kind: Last, Query: alert.Query{From: from, Slow: true}, Left: 1}
+	case full:
+		return Plan{Kind: Full, Query: alert.Query{From: from}}
+	case due == DepthNarrow:
+		return Plan{Kind: Fast, Query: alert.Query{From: max(from, w.fastFrom(), w.edge)}, Narrow: true}
+	}
+	return Plan{Kind: Fast, Query: alert.Query{From: max(from, alert.Oldest(w.fastFrom(), w.skipped))}}
+}
+
+// Due is the depth that a poll needs now.
+func (w *Window) Due(now time.Time) Depth {
+	switch {
+	case w.lastFull.IsZero() || w.wantFull:
+		return DepthFull
+	case now.Before(w.wideAt):
+		return DepthNarrow
+	case now.Sub(w.lastFull) >= max(FullEvery, w.rest):
+		return DepthFull
+	}
+	return DepthFast
+}
+
+// Deepen makes the next poll at least as deep as d. From then on this window's deep polls are due with those of the others in its share.
+func (w *Window) Deepen(d Depth) {
+	if d > DepthNarrow {
+		w.wideAt = time.Time{}
+	}
+	w.wantFull = d == DepthFull
+}
+
+// SpaceFullReads keeps at least d between two full reads.
+func (w *Window) SpaceFullReads(d time.Duration) { w.rest = d }
+
+// NarrowUntil makes polls narrow until t, to fill the pause after a long answer.
+func (w *Window) NarrowUntil(t time.Time) { w.wideAt = t }
+
+// WideAt is when polls stop being narrow, and whether a narrow one has a row to begin at.
+func (w *Window) WideAt() (t time.Time, canNarrow bool) { return w.wideAt, w.newest != 0 }
+
+// PassNewest has narrow polls begin after the newest row so far.
+func (w *Window) PassNewest() { w.edge = wholeSecond(w.newest, w.newest) }
+
+// fastFrom is where a fast poll begins. It looks for rows that are up to hintBack late, so while nothing newer is shown it moves on with
+// time, until it has passed the newest row. Otherwise the end of a storm would be read with every poll, and each long answer delays the
+// Next query. It goes no further, and uses no clock of SCOM's, so that it stays before whatever comes next.
+func (w *Window) fastFrom() alert.Millis {
+	quiet := max(w.lastRead.Sub(w.newestAt), 0)
+	return w.newest.Add(min(quiet-hintBack, Resolution))
+}
+
+// No alert has this id, so the answer is empty. Only its date matters, or that there is an answer.
+var probeQuery = alert.Query{IDs: []alert.ID{{}}}
+
+// DatePlan reads only the console's clock.
+var DatePlan = Plan{Kind: Date, Query: probeQuery}
+
+// wholeSecond is the last whole second up to m, but at least the first one after from. SCOM
+// compares whole seconds: with any other bound the smallest slice would be two seconds wide.
+func wholeSecond(m, from alert.Millis) alert.Millis {
+	const second = 1000
+	m -= m % second
+	if m <= from {
+		m = from - from%second + second
+	}
+	return m
+}
+
+func (w *Window) first(server alert.Millis) Plan {
+	if server == 0 {
+		return DatePlan
+	}
+	if w.firstFrom == 0 {
+		w.firstFrom = server.Add(-w.cfg.InitialLookback)
+	}
+	if len(w.parts) > 0 {
+		return Plan{Kind: FirstPart, Query: w.parts[0].Query(), Left: len(w.parts)}
+	}
+	q := alert.Query{Open: true, Slow: true}
+	if w.cfg.InitialLookback > 0 {
+		q.OpenOr, q.From = true, w.firstFrom
+	}
+	return Plan{Kind: First, Query: q}
+}
+
+// Answer is what an answer said that was read to its end.
+type Answer struct {
+	Date   alert.Millis // zero if the console sent none
+	Local  alert.Millis // this node's clock, used only where there is no date
+	End    time.Time    // when the last row had come
+	Rows   int
+	Newest alert.Millis // greatest lastModified
+	Hint   alert.Millis // the same, without rows that are far ahead of the server's clock
+	// OldestUntracked, if not zero, is the oldest row for which the delivered map had no room.
+	OldestUntracked alert.Millis
+	Full            bool // nor has it for a new error
+	OtherConsole    bool // it is not from the console that failed last
+}
+
+// Answered records an answer to p that was read to its end. The query was asked at the time at.
+func (w *Window) Answered(p Plan, s Answer, at time.Time) {
+	w.date = s.Date
+	if p.Kind == Probe {
+		if s.OtherConsole { // what another console did not answer says nothing about this one
+			w.limit.silent()
+		}
+		if w.limit.alive() { // the query was not too large
+			w.slice = w.cfg.Slice
+			if !w.catching {
+				w.through = max(w.through, w.whole)
+			}
+		}
+		return
+	}
+	w.limit.answered(s.Rows, cmp.Or(s.Date, s.Local))
+	if s.OldestUntracked != 0 && !w.started {
+		return // the first read is not complete
+	}
+	switch p.Kind {
+	case Date:
+		if !w.started && w.cfg.FromNow {
+			w.startAt(cmp.Or(s.Date, s.Local.Add(-unprovenBack)))
+			if w.floor = w.cursor; w.cfg.ReadsBeforeFloor {
+				w.cursor = w.floor.Add(-w.cfg.InitialLookback) // see decide.Policy.Lookback
+			}
+		}
+		return
+	case First:
+		w.startAt(w.firstFrom)
+	case FirstPart:
+		w.partDone()
+		return
+	}
+	if !w.catching {
+		w.began, w.rows, w.young = at, 0, 0
+	}
+	w.rows += s.Rows
+	if p.Kind != Fast {
+		// Fast polls begin where late rows may be missing. If they moved the cursor, those rows would
+		// never be read.
+		w.advance(p, s)
+	}
+	if s.OldestUntracked != 0 && p.Kind == Slice && w.cfg.Events {
+		// The slice is read again, as far back as the map remembers. If it is made smaller then, the
+		// cursor must not go to the rows of this answer.
+		w.through, w.catching, w.seen = max(p.Query.From, w.Reach()), true, min(w.seen, s.OldestUntracked)
+		return
+	}
+	w.reached(p, s, at)
+	if s.OldestUntracked != 0 && s.Full {
+		w.lastFull = time.Time{} // the row is behind the hint: only a full read shows it again
+	}
+}
+
+// Midway reports whether some slices of alerts were read, and the others are still to come.
+func (w *Window) Midway() bool { return w.catching && !w.cfg.Events }
+
+func (w *Window) startAt(cursor alert.Millis) { w.started, w.cursor = true, cursor }
+
+func (w *Window) partDone() {
+	if w.parts = w.parts[1:]; len(w.parts) == 0 {
+		w.startAt(w.firstFrom)
+	}
+}
+
+// advance moves the cursor up to the rows shown, but never into the time in which late rows may
+// still appear, and never by the clock alone.
+func (w *Window) advance(p Plan, s Answer) {
+	if s.Newest > w.seen {
+		w.seen, w.seenAt, w.calm = s.Newest, s.End, false
+	}
+	to := w.seen // even if this answer was empty: earlier rows may be old enough now
+	if s.OldestUntracked != 0 {
+		to = min(to, s.OldestUntracked-1)
+	}
+	settled := s.Local.Add(unprovenAhead)
+	if s.Date != 0 {
+		settled = w.lastWord(p, s.Date).Add(-w.cfg.Settle)
+	}
+	w.cursor = max(w.cursor, min(to, settled))
+}
+
+// lastWord is the console's date up to which the slices read so far have shown everything. A young
+// slice may still get late rows after it was read, which the slices after it do not show.
+func (w *Window) lastWord(p Plan, date alert.Millis) alert.Millis {
+	if w.young == 0 && (p.Query.To == 0 || date.Sub(p.Query.To) < w.cfg.Overlap+w.cfg.Settle) {
+		w.young = date
+	}
+	if w.young != 0 {
+		return min(date, w.young)
+	}
+	return date
+}
+
+// reached widens or ends the catch-up after an answer.
+func (w *Window) reached(p Plan, s Answer, at time.Time) {
+	server := cmp.Or(s.Date, s.Local)
+	if p.Narrow {
+		w.skipped = alert.Oldest(w.skipped, w.fastFrom())
+	} else {
+		w.skipped = 0
+	}
+	if s.Hint > w.newest {
+		w.newest, w.newestAt = s.Hint, s.End
+	}
+	if s.Date != 0 { // after the clock was set back, new rows have earlier times than those from before
+		w.newest = min(w.newest, s.Date.Add(decide.ClockError))
+	}
+	end := server
+	if p.Query.To != 0 {
+		end = min(end, p.Query.To)
+	}
+	width := end.Sub(p.Query.From)
+	if p.Query.To != 0 && p.Query.To < server {
+		w.through, w.catching = p.Query.To, true
+		w.grow(s.Rows, width)
+		return
+	}
+	if p.Kind != Fast {
+		w.lastFull, w.wantFull = w.began, false
+		w.calm = w.calm || w.began.Sub(w.seenAt) >= w.cfg.Overlap+w.cfg.Settle
+	}
+	w.through, w.catching = server, false
+	w.lastRead, w.lastFrom = at, p.Query.From
+	w.grow(s.Rows, width)
+	w.slice = min(w.slice, w.cfg.Slice)
+}
+
+// Unseen is how long a version may have existed without a read that asked for it.
+func (w *Window) Unseen(modified alert.Millis, now time.Time) time.Duration {
+	last := w.lastFull
+	if modified >= w.lastFrom && w.lastRead.After(last) {
+		last = w.lastRead
+	}
+	return now.Sub(last)
+}
+
+// grow makes the slices wider after an answer that covered so much time.
+func (w *Window) grow(rows int, width time.Duration) {
+	wider := 2 * w.slice
+	switch {
+	case w.limit.exceeded(int(float64(rows) * wider.Seconds() / max(width, Resolution).Seconds())):
+	case rows < fewRows:
+		w.slice = min(wider, maxSlice)
+	case w.slice < w.cfg.Slice:
+		w.slice = min(wider, w.cfg.Slice)
+	}
+}
+
+// Failed records that p was not answered. If it asked for tooMuch, or the console has a limit, the next query is smaller where that is
+// possible. skipped is the time that is given up; mostly zero.
+func (w *Window) Failed(p Plan, tooMuch bool, server alert.Millis) (smaller bool, skipped Span) {
+	w.wideAt, tooMuch = time.Time{}, tooMuch || w.limit.rows != 0
+	switch {
+	case p.Kind == Date:
+		return false, Span{}
+	case p.Kind == Probe:
+		w.limit.silent()
+		return false, Span{}
+	case tooMuch:
+		smaller = w.halve(p, server)
+	}
+	if w.limit.failed(tooMuch, smaller) {
+		skipped = w.skip(p)
+	}
+	return smaller, skipped
+}
+
+// AnswersSome reports whether the console answers some queries, so that another one may follow soon.
+func (w *Window) AnswersSome() bool { return w.limit.proven && w.limit.gaps < maxGaps }
+
+// ProbeAgain makes the next query a probe.
+func (w *Window) ProbeAgain() { w.limit.needsProbe = true }
+
+// halve reports whether the next query is smaller than p.
+func (w *Window) halve(p Plan, server alert.Millis) bool {
+	switch p.Kind {
+	case First:
+		// The slices that follow read the changes of the look-back.
+		w.parts = Span{To: w.firstFrom}.Split(server)
+		return true
+	case FirstPart:
+		halves := w.parts[0].Split(server)
+		w.parts = append(halves, w.parts[1:]...)
+		return len(halves) > 1
+	}
+	width := min(cmp.Or(p.Query.To, server).Sub(p.Query.From), w.slice)
+	w.slice = max(width/2, Resolution)
+	if !w.catching {
+		w.whole, w.through = max(w.whole, w.through), 0
+	}
+	return w.slice < width || p.Query.To == 0
+}
+
+// skip goes on after p, which cannot be made smaller and which the console does not answer,
+// although it answers others. One alert that SCOM cannot show must not delay all others. The
+// reconcile looks for what is open there.
+func (w *Window) skip(p Plan) Span {
+	if p.Kind == FirstPart {
+		gap := w.parts[0]
+		if w.limit.gaps == maxGaps { // new alerts matter more than what is open already
+			gap, w.parts = Span{From: w.parts[0].From}, w.parts[:1]
+		}
+		w.partDone()
+		return gap
+	}
+	w.limit.passed, w.through, w.catching = p.Query.To, p.Query.To, true
+	return Span{From: p.Query.From, To: p.Query.To}
+}
+
+// DateIsOld reports whether the console's clock was last read more than FullEvery ago, and no probe is about to read it.
+func (w *Window) DateIsOld(now time.Time) bool {
+	return !w.limit.needsProbe && !w.asked.IsZero() && now.Sub(w.asked) > FullEvery
+}
+
+// FollowClock sets the cursor and the floor back if changes since the last answer may have earlier times, and returns where to; else
+// zero. The answer with this date was under way from began to end. guessed: there was no answer before, so nobody knows since when the
+// clock is behind.
+func (w *Window) FollowClock(date alert.Millis, began, end time.Time) (to alert.Millis, guessed bool) {
+	if date == 0 {
+		return 0, false
+	}
+	position := max(w.cursor, w.floor)
+	to = date.Add(-began.Sub(w.answered)) // the present clock's time at the last answer
+	if guessed = w.answered.IsZero(); guessed {
+		to = date.Add(-min(max(position.Sub(date), 0), maxGuess))
+	}
+	lasted := w.answered.Sub(w.asked)
+	w.asked, w.answered = began, end
+	if position <= to.Add(decide.ClockError) || guessed && position <= date.Add(decide.ClockError) {
+		return 0, false
+	}
+	to = to.Add(-lasted) // the step may have come while the last answer was being read
+	w.cursor, w.floor = min(w.cursor, to), min(w.floor, to)
+	w.date, w.seen, w.through, w.whole, w.newest, w.edge, w.skipped = date, min(w.seen, to), 0, 0, 0, 0, 0
+	w.calm, w.catching, w.lastFull, w.limit.passed = false, false, time.Time{}, 0
+	return to, guessed
+}
