@@ -5,24 +5,8 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/share"
 )
-
-func TestTheCostOfAQueryAmongOthers(t *testing.T) {
-	for _, c := range []struct {
-		what       string
-		others     load
-		took, want time.Duration
-	}{
-		{"alone", load{}, time.Second, time.Second},
-		{"among equals", load{reads: 3, took: 3 * time.Second}, time.Second, 4 * time.Second},
-		{"a cheap one does not pay for a long one", load{reads: 1, took: time.Minute}, time.Second, 2 * time.Second},
-		{"a long one does not pay for the number of cheap ones", load{reads: 9, took: time.Second}, 5 * time.Second, 6 * time.Second},
-	} {
-		if got := c.others.cost(c.took); got != c.want {
-			t.Errorf("%s: got %v, want %v", c.what, got, c.want)
-		}
-	}
-}
 
 func TestPollsOfDifferentGroupsTogetherUseATenthOfSCOMsTime(t *testing.T) {
 	bubble(t, func(t *testing.T) {
@@ -55,7 +39,7 @@ func TestLongReadsTakeTurnsAndDoNotDelayNewAlerts(t *testing.T) {
 			r.begin()
 		}
 		s.flow(30 * time.Second)
-		if used := s.scom.meter.take(); used.longAtOnce != backlogAtOnce {
+		if used := s.scom.meter.take(); used.longAtOnce != share.BacklogAtOnce {
 			t.Errorf("%d first reads at a time", used.longAtOnce)
 		}
 		if d := s.delays(s.rig, began); d[len(d)-1] > 1500*time.Millisecond {
@@ -91,7 +75,7 @@ func TestPipelinesThatCatchUpApartTogetherUseHalfOfSCOMsTime(t *testing.T) {
 
 func TestReadsThatWaitForSlowDestinationsLeaveRoomForOthers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		s := newSite(t, backlogAtOnce+1)
+		s := newSite(t, share.BacklogAtOnce+1)
 		s.apart()
 		s.old(3000)
 		for _, r := range s.all[1:] {
@@ -119,7 +103,7 @@ func TestPause(t *testing.T) {
 		{"at least as long as the poll", false, 30 * time.Second, 30 * time.Second},
 		{"catching up: as much rest as work", true, 3 * time.Second, 3 * time.Second},
 	} {
-		if got := pause(Defaults(), c.catchingUp, c.took, load{}); got != c.want {
+		if got := pause(Defaults(), c.catchingUp, c.took, share.Load{}); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.what, got, c.want)
 		}
 	}

@@ -3,6 +3,7 @@ package poller
 import (
 	"time"
 
+	"scomconnector/poller/share"
 	"scomconnector/poller/window"
 )
 
@@ -27,15 +28,15 @@ const (
 // for that, so narrow polls fill such a pause: they ask only for what is newer than the long answer, and are paced by their own cost.
 type cadence struct {
 	interval time.Duration // from the last poll that was not narrow to the next
-	others   load          // of the lane at that poll
+	others   share.Load    // of the lane at that poll
 	cheap    time.Duration // how long a poll with few rows takes
 	catchUp  time.Duration // SCOM's time used since the pipeline was last in step
 }
 
 // pause is how long to wait after a poll that took so long. The interval is ten times its cost, within its bounds, and the pause is at least as
 // long as the poll. So the load decides, and not how much happens. While catching up, and in a storm, SCOM rests as long as it has worked.
-func pause(cfg Config, catchingUp bool, took time.Duration, others load) time.Duration {
-	cost := others.cost(took)
+func pause(cfg Config, catchingUp bool, took time.Duration, others share.Load) time.Duration {
+	cost := others.Cost(took)
 	if catchingUp {
 		return 2*cost - took
 	}
@@ -45,17 +46,17 @@ func pause(cfg Config, catchingUp bool, took time.Duration, others load) time.Du
 
 // afterBacklog charges a query of a first read, of catching up or of a reconcile, and returns the pause. It counts from the end of the answer,
 // so that those who shared it ask the next query together.
-func (r *reader) afterBacklog(t turn) time.Duration {
-	r.cadence.catchUp += t.took
-	others := r.member.charge(laneBacklog, t, func(l load) time.Duration { return 2*l.cost(t.took) + r.p.cfg.MinCycle })
-	return max(pause(r.p.cfg, true, t.took, others)-time.Since(t.ended), 0)
+func (r *reader) afterBacklog(t share.Turn) time.Duration {
+	r.cadence.catchUp += t.Took
+	others := r.member.Charge(share.LaneBacklog, t, func(l share.Load) time.Duration { return 2*l.Cost(t.Took) + r.p.cfg.MinCycle })
+	return max(pause(r.p.cfg, true, t.Took, others)-time.Since(t.Ended), 0)
 }
 
 // afterPoll charges a poll that was answered with so many rows, news of them new, and returns the pause.
-func (r *reader) afterPoll(p window.Plan, t turn, rows int, news uint64) time.Duration {
+func (r *reader) afterPoll(p window.Plan, t share.Turn, rows int, news uint64) time.Duration {
 	cfg, c := r.p.cfg, &r.cadence
-	if rows < manyRows && (p.Kind == window.Fast || c.cheap == 0) || t.took < c.cheap {
-		c.cheap = t.took
+	if rows < manyRows && (p.Kind == window.Fast || c.cheap == 0) || t.Took < c.cheap {
+		c.cheap = t.Took
 	}
 	if rows >= manyRows && r.upToDate() {
 		r.w.PassNewest()
@@ -63,21 +64,21 @@ func (r *reader) afterPoll(p window.Plan, t turn, rows int, news uint64) time.Du
 	least := c.cheap
 	switch {
 	case p.Narrow:
-		least = t.took // SCOM rests at least as long as it has worked on narrow polls, however many alerts are new
+		least = t.Took // SCOM rests at least as long as it has worked on narrow polls, however many alerts are new
 	case r.steady:
-		c.others = r.member.charge(r.pollLane(), t, func(l load) time.Duration { return 2 * pause(cfg, false, t.took, l) })
-		c.interval = min(t.took+pause(cfg, false, t.took, c.others), cfg.Cycle)
+		c.others = r.member.Charge(r.pollLane(), t, func(l share.Load) time.Duration { return 2 * pause(cfg, false, t.Took, l) })
+		c.interval = min(t.Took+pause(cfg, false, t.Took, c.others), cfg.Cycle)
 		// One that took the storm later than the others would read it again alone. It waits for their next look back.
-		storm := news >= stormChanges && time.Since(t.ended) < missesPolls
-		r.w.NarrowUntil(t.ended.Add(pause(cfg, storm, t.took, c.others)))
+		storm := news >= stormChanges && time.Since(t.Ended) < missesPolls
+		r.w.NarrowUntil(t.Ended.Add(pause(cfg, storm, t.Took, c.others)))
 	default:
-		c.interval = min(t.took+pause(cfg, false, t.took, load{}), cfg.Cycle)
+		c.interval = min(t.Took+pause(cfg, false, t.Took, share.Load{}), cfg.Cycle)
 		r.w.NarrowUntil(time.Now().Add(r.afterBacklog(t)))
 	}
 	wideAt, canNarrow := r.w.WideAt()
 	wide := time.Until(wideAt)
 	interval := c.cheap + pause(cfg, false, c.cheap, c.others)
-	if narrow := max(interval-t.took, least); r.upToDate() && canNarrow && narrow+interval <= wide {
+	if narrow := max(interval-t.Took, least); r.upToDate() && canNarrow && narrow+interval <= wide {
 		return narrow
 	}
 	if p.Narrow {
@@ -87,24 +88,24 @@ func (r *reader) afterPoll(p window.Plan, t turn, rows int, news uint64) time.Du
 }
 
 // pollLane is the lane of a poll that reaches the present.
-func (r *reader) pollLane() lane {
+func (r *reader) pollLane() share.Lane {
 	if r.inStep && r.p.cfg.Stream == StreamAlerts {
-		return laneNew
+		return share.LaneNew
 	}
-	return laneBacklog
+	return share.LaneBacklog
 }
 
 // requestOf says how the query of a plan may be shared, and what it waits for.
-func (r *reader) requestOf(p window.Plan) request {
-	req := request{q: p.Query, likeness: similar, lane: laneBacklog}
-	req.long = p.Query.Open || p.Query.Slow && r.cadence.catchUp >= longCatchUp
+func (r *reader) requestOf(p window.Plan) share.Request {
+	req := share.Request{Query: p.Query, Likeness: share.Similar, Lane: share.LaneBacklog}
+	req.Long = p.Query.Open || p.Query.Slow && r.cadence.catchUp >= longCatchUp
 	switch {
 	case r.unanswered > 0, r.oldestUntracked != 0:
-		req.likeness = identical
+		req.Likeness = share.Identical
 	case r.inStep && r.steady:
-		req.likeness, req.lane = recent, r.pollLane()
+		req.Likeness, req.Lane = share.Recent, r.pollLane()
 	case r.w.Progress().Limited:
-		req.likeness = identical
+		req.Likeness = share.Identical
 	}
 	return req
 }

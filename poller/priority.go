@@ -28,7 +28,7 @@ func (p *Pipeline) hasEnded(e *alert.Event, f *inFlight) bool {
 		return false
 	}
 	flying, _ := f.get(e.ID)
-	return p.policy.Withdrawn(e, flying.ended > e.LastModified || p.sharing.Budget.ends.after(e.Version))
+	return p.policy.Withdrawn(e, flying.ended > e.LastModified || p.shared.ends.after(e.Version))
 }
 
 // prune drops the waiting events that need no request any more. The sender has no batch, so the delivered map has all that it has posted.

@@ -123,12 +123,12 @@ func TestRequestsWithTheSameKeyKeepTheirOrder(t *testing.T) {
 
 func TestAnEndThatAnotherPipelineHasSeenWithdrawsATrigger(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		budget := &Budget{}
-		r := newPager(t, func(r *rig) { r.sharing.Budget = budget })
+		shared := &Shared{}
+		r := newPager(t, func(r *rig) { r.shared = shared })
 		r.raiseRange(0, 10, 0, r.scom.now())
 		r.pass(2 * time.Second)
 		for n := range 10 {
-			budget.ends.note(alert.Version{ID: id(n), LastModified: alert.MillisOf(r.scom.now()), State: alert.StateClosed})
+			shared.ends.note(alert.Version{ID: id(n), LastModified: alert.MillisOf(r.scom.now()), State: alert.StateClosed})
 		}
 		if r.pass(time.Minute); len(r.lam.taken()) > 4 {
 			t.Errorf("got %d triggers", len(r.lam.taken()))

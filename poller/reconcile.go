@@ -10,6 +10,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/share"
 	"scomconnector/poller/window"
 )
 
@@ -96,7 +97,7 @@ func (r *reader) planFirstPass() {
 	}
 	if c.inherited > 0 {
 		r.alarm(c.inherited, len(open))
-		r.member.budget.vanishing.set(cfg.Name, true)
+		r.p.shared.vanishing.set(cfg.Name, true)
 		c.next = now
 	}
 	// After an unfinished first read, this one's look-back begins later. And a mark may be far behind the cursor.
@@ -111,7 +112,7 @@ func (c *reconcile) owe() { c.pass, c.next, c.wanted, c.owed = nil, time.Now(), 
 
 // reconcileWish says whether this pipeline wants its next question to be one of a pass. A pass waits for room in the Budget here, so that the
 // polls go on meanwhile.
-func (r *reader) reconcileWish() agenda {
+func (r *reader) reconcileWish() share.Agenda {
 	c := &r.recon
 	if r.takeConfirmation() && c.pass == nil {
 		c.next = time.Now()
@@ -121,11 +122,11 @@ func (r *reader) reconcileWish() agenda {
 		c.merged = at
 		c.owe()
 	}
-	if c.pass == nil && r.member.budget.vanishing.noticedAfter(c.began) {
+	if c.pass == nil && r.p.shared.vanishing.noticedAfter(c.began) {
 		c.next, c.began = time.Now(), time.Now()
 	}
-	due := r.mayReconcile() && !time.Now().Before(c.next) && r.member.budget.hasRoom()
-	return agenda{beginPass: due && c.pass == nil, continues: due && c.pass != nil}
+	due := r.mayReconcile() && !time.Now().Before(c.next) && r.p.shared.budget.HasRoom()
+	return share.Agenda{BeginPass: due && c.pass == nil, Continues: due && c.pass != nil}
 }
 
 // mayReconcile: a pass never competes with catching up, and there is always a poll between two of its questions.
@@ -134,11 +135,11 @@ func (r *reader) mayReconcile() bool {
 }
 
 // reconciles reports whether the next question is one of a pass. A pipeline begins its pass early if another one's is due, so that they share it.
-func (r *reader) reconciles(todo agenda) bool {
+func (r *reader) reconciles(todo share.Agenda) bool {
 	if r.recon.pass == nil {
-		return todo.beginPass && r.mayReconcile()
+		return todo.BeginPass && r.mayReconcile()
 	}
-	return todo.continues && r.mayReconcile()
+	return todo.Continues && r.mayReconcile()
 }
 
 // reconcile asks one question, hands over the rows, and ends the pass after the last question. The
@@ -160,7 +161,7 @@ func (r *reader) reconcile(ctx context.Context) {
 		ask = r.askForMissing
 	}
 	ans, err := ask(ctx, p)
-	took := r.turn.took
+	took := r.turn.Took
 	if err == nil && ans.Console != "" {
 		r.note(ans)
 	}
@@ -168,7 +169,7 @@ func (r *reader) reconcile(ctx context.Context) {
 		return
 	}
 	switch {
-	case errors.Is(err, errStuck):
+	case errors.Is(err, share.ErrStuck):
 		r.awaitSender(ctx)
 	case err != nil:
 		r.narrowPass(alert.AsFault(err))
@@ -289,13 +290,13 @@ func (c *reconcile) rank(id alert.ID) int {
 // askForMissing asks by id for as many of the missing as one turn has time for.
 func (r *reader) askForMissing(ctx context.Context, p *pass) (ans alert.Answer, err error) {
 	var took time.Duration
-	for began := time.Now(); err == nil && len(p.missing) > 0 && time.Since(began) < r.turnTime(); took += r.turn.took {
+	for began := time.Now(); err == nil && len(p.missing) > 0 && time.Since(began) < r.turnTime(); took += r.turn.Took {
 		ans, err = r.askFor(ctx)
 		if len(p.absent) >= maxAbsent {
 			p.missing, p.unasked = nil, append(p.unasked, p.missing...)
 		}
 	}
-	r.turn.took = took
+	r.turn.Took = took
 	return ans, err
 }
 
@@ -308,7 +309,7 @@ func (r *reader) askFor(ctx context.Context) (alert.Answer, error) {
 	c.pass.missing = slices.DeleteFunc(c.pass.missing, func(v alert.Version) bool { return !r.current(v) })
 	some := c.pass.missing[:min(c.ids.Size, len(c.pass.missing))]
 	if len(some) == 0 {
-		r.turn.took = 0
+		r.turn.Took = 0
 		return alert.Answer{}, nil
 	}
 	ids := make([]alert.ID, len(some))
@@ -386,6 +387,6 @@ func (r *reader) narrowPass(f *alert.Fault) {
 func (r *reader) askWith(ctx context.Context, q alert.Query, note func(alert.Row)) (alert.Answer, error) {
 	r.onRow = note
 	defer func() { r.onRow = nil }()
-	ans, _, err := r.ask(ctx, request{q: q, likeness: identical, lane: laneBacklog})
+	ans, _, err := r.ask(ctx, share.Request{Query: q, Likeness: share.Identical, Lane: share.LaneBacklog})
 	return ans, err
 }

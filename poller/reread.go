@@ -10,6 +10,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/share"
 )
 
 // Some alerts need a decision at a time when no poll shows them. Only their ids are kept, and they are read again by id, so that
@@ -135,7 +136,7 @@ func (r *reader) reread(ctx context.Context) bool {
 	}
 	c.polled = false
 	var took time.Duration
-	for err := error(nil); err == nil && len(due) > 0 && (took == 0 || time.Since(began) < r.turnTime()); took += r.turn.took {
+	for err := error(nil); err == nil && len(due) > 0 && (took == 0 || time.Since(began) < r.turnTime()); took += r.turn.Took {
 		var ids []alert.ID
 		cause := due[0].cause
 		for ; len(due) > 0 && due[0].cause == cause && len(ids) < c.ids.Size; due = due[1:] {
@@ -143,7 +144,7 @@ func (r *reader) reread(ctx context.Context) bool {
 		}
 		err = r.rereadSome(ctx, ids, cause)
 	}
-	r.turn.took = took
+	r.turn.Took = took
 	c.next = time.Now().Add(r.afterBacklog(r.turn))
 	r.handOver(ctx, nil)
 	return true
@@ -163,7 +164,7 @@ func (r *reader) rereadSome(ctx context.Context, ids []alert.ID, cause rereadCau
 	switch {
 	case err == nil:
 		c.ids.Answered(len(ids), now)
-	case !errors.Is(err, errStuck):
+	case !errors.Is(err, share.ErrStuck):
 		c.ids.Failed(len(ids), now)
 		r.log.Debug("alerts cannot be read again by id", "error", err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/share"
 	"scomconnector/test/logbuf"
 	"scomconnector/test/seeded"
 )
@@ -38,7 +39,8 @@ type rig struct {
 	alarms  func() []Alarm
 	echo    func(*alert.Alert, alert.Version) bool
 	orders  Orders
-	sharing Sharing
+	shared  *Shared
+	sharing share.Config
 	pace    *retry.Pace
 	stop    func() error // ends the term and returns what Run did
 }
@@ -63,7 +65,7 @@ func (r *rig) begin() {
 	sink := cmp.Or[Sink](r.sink, &session{fakeLAM: r.lam})
 	r.p = New(r.cfg, Deps{
 		Source: r.scom, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: seeded.Float64(1), Echo: r.echo, Alarms: r.alarms, Orders: r.orders,
-		Pace: r.pace, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), Sharing: r.sharing,
+		Pace: r.pace, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), Shared: r.shared, Sharing: r.sharing,
 	})
 	done := make(chan error, 1)
 	p := r.p

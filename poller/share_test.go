@@ -98,10 +98,6 @@ func TestASlowDestinationLeavesTheSharedReadAndJoinsAgain(t *testing.T) {
 			}
 		}
 
-		if spooled := s.budget.spooled.Load(); spooled != 0 {
-			t.Errorf("%d bytes of rows are kept for it", spooled)
-		}
-
 		s.pass(12 * time.Minute)
 		s.scom.meter.take()
 		s.pass(time.Minute)

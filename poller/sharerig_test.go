@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/share"
 )
 
 // usage is the load on a fakeSCOM.
@@ -50,11 +51,11 @@ func (m *meter) take() usage {
 	return used
 }
 
-// site is several pipelines that read one SCOM, with one Budget.
+// site is several pipelines that read one SCOM.
 type site struct {
 	*rig   // the first
 	all    []*rig
-	budget Budget
+	common Shared
 	raised map[alert.ID]time.Time
 }
 
@@ -67,7 +68,7 @@ func newSite(t *testing.T, pipelines int) *site {
 		s.add()
 	}
 	for _, r := range s.all {
-		r.sharing = Sharing{Budget: &s.budget, Pipelines: pipelines}
+		r.shared, r.sharing.Members = &s.common, pipelines
 	}
 	return s
 }
@@ -75,7 +76,7 @@ func newSite(t *testing.T, pipelines int) *site {
 // add makes a pipeline that has not begun.
 func (s *site) add() *rig {
 	r := newRig(s.t, func(c *Config) { c.Name = fmt.Sprint("other", len(s.all)) })
-	r.scom, r.sharing = s.scom, Sharing{Budget: &s.budget}
+	r.scom, r.shared = s.scom, &s.common
 	s.all = append(s.all, r)
 	return r
 }
@@ -83,7 +84,7 @@ func (s *site) add() *rig {
 // apart gives each pipeline a selection of its own.
 func (s *site) apart() {
 	for _, r := range s.all {
-		r.sharing = Sharing{Budget: &s.budget, Selection: r.cfg.Name}
+		r.sharing = share.Config{Selection: r.cfg.Name}
 	}
 }
 
@@ -141,8 +142,5 @@ func (s *site) finish() {
 			s.t.Errorf("%s got %d changes twice", r.cfg.Name, n)
 		}
 		r.end()
-	}
-	if b := &s.budget; len(b.shares)+len(b.backlog) > 0 || b.spooled.Load() != 0 {
-		s.t.Errorf("the budget keeps %d shares, %d reads and %d bytes of pipelines that have ended", len(b.shares), len(b.backlog), b.spooled.Load())
 	}
 }

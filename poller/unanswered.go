@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/share"
 	"scomconnector/poller/window"
 )
 
@@ -22,7 +23,7 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 	if !r.handOver(ctx, nil) {
 		return 0
 	}
-	if errors.Is(err, errStuck) {
+	if errors.Is(err, share.ErrStuck) {
 		r.awaitSender(ctx)
 		return took
 	}
@@ -57,7 +58,7 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 		return max(least, min(took, r.p.cfg.LowerBackoff))
 	}
 	r.back = f.Back
-	return retry.Backoff(r.p.cfg.LowerBackoff, r.p.cfg.UpperBackoff, r.tries-1, r.turn.random, f.RetryAfter)
+	return retry.Backoff(r.p.cfg.LowerBackoff, r.p.cfg.UpperBackoff, r.tries-1, r.turn.Random, f.RetryAfter)
 }
 
 // unread warns of a part of time that SCOM does not show.

@@ -100,7 +100,7 @@ func (r *reader) vanished(ctx context.Context, p *pass) error {
 	if n == 0 || c.inherited == 0 && !tooMany(n, len(p.sent)) {
 		n, c.inherited = 0, 0
 	}
-	if r.alarm(n, len(p.sent)); r.member.budget.vanishing.set(r.p.cfg.Name, n > 0) {
+	if r.alarm(n, len(p.sent)); r.p.shared.vanishing.set(r.p.cfg.Name, n > 0) {
 		gone = slices.DeleteFunc(gone, func(v alert.Version) bool { return c.confirmed[v.ID] != v })
 	}
 	var byHand []alert.Version
@@ -173,7 +173,7 @@ func (r *reader) absentTwice(p *pass, now time.Time) (gone []alert.Version) {
 		a := before[v.ID]
 		if a.v != v {
 			a = absence{since: now, v: v}
-			r.member.budget.vanishing.notice(p.began)
+			r.p.shared.vanishing.notice(p.began)
 		}
 		r.recon.gone[v.ID] = a
 		if now.Sub(a.since) >= goneAfter || r.recon.confirmed[v.ID] == v {

@@ -9,10 +9,10 @@ import (
 
 func TestNoDestinationClosesVanishedAlertsWhileAnyWaitsForAConfirmation(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		budget := &Budget{}
+		shared := &Shared{}
 		all := newRig(t, func(c *Config) { c.Reconcile = 24 * time.Hour })
 		few := newRig(t, func(c *Config) { c.Name = "few" })
-		all.sharing, few.sharing = Sharing{Budget: budget, Selection: "a"}, Sharing{Budget: budget, Selection: "b"}
+		all.shared, few.shared, few.sharing.Selection = shared, shared, "few"
 		few.scom, few.enc.wants = all.scom, func(a *alert.Alert) bool { return a.ID[15] <= 4 }
 		all.setRange(0, 108, 0)
 		all.begin()

@@ -17,6 +17,7 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/share"
 	"scomconnector/publisher/normalise"
 )
 
@@ -64,11 +65,11 @@ func (f *feed) group(r *Runner, term cluster.Term, l *line, notes *recorder.Note
 }
 
 // sharing says with which pipelines the line's reads SCOM: those that ask the same client for the same selection.
-func (f *feed) sharing(budget *poller.Budget, l *line, g *grouped) poller.Sharing {
-	s := poller.Sharing{Budget: budget, Selection: fmt.Sprintf("%p %s", f.scom, l.selection()), Prepare: g.prepare}
+func (f *feed) sharing(l *line, g *grouped) share.Config {
+	s := share.Config{Selection: fmt.Sprintf("%p %s", f.scom, l.selection()), Prepare: g.prepare}
 	for _, other := range f.lines {
 		if other.selection() == l.selection() {
-			s.Pipelines++
+			s.Members++
 		}
 	}
 	return s

@@ -55,7 +55,7 @@ type Runner struct {
 	logons   *logonBook
 	paces    retry.Paces
 	recent   recentStatuses
-	budget   poller.Budget
+	shared   poller.Shared
 	stopping atomic.Bool
 	// skippedMu is held while a flag of skipped alerts is read and changed, so that a new count does not undo an operator's acceptance.
 	skippedMu      sync.Mutex
@@ -246,7 +246,7 @@ func (r *Runner) openAlerts(most int) (ids []alert.ID) {
 }
 
 // SCOMAhead is the most that SCOM's clock has been ahead of this node's.
-func (r *Runner) SCOMAhead() time.Duration { return r.budget.SCOMAhead() }
+func (r *Runner) SCOMAhead() time.Duration { return r.shared.SCOMAhead() }
 
 // ConfirmGroup lets a console be used that shows none of the delivered alerts, if no other one works.
 func (r *Runner) ConfirmGroup() {

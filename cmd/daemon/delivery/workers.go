@@ -68,7 +68,7 @@ func (c *crew) asPipeline(w *worker, f *feed) error {
 	sink, book := newSink(notes.Sink(l.receiver()), l.name, r.Log.Named("send")), newLedger(c.term, r.state, l.name, r.keepsOldFormat)
 	deps := poller.Deps{
 		Source: source, Sink: sink, Encoder: source, Ledger: book, Orders: orders{book, notes}, Record: notes.Record(),
-		Log: r.Log.Named("poller"), Metrics: r.polling, Pace: l.dest.Pace(), Sharing: f.sharing(&r.budget, l, source),
+		Log: r.Log.Named("poller"), Metrics: r.polling, Pace: l.dest.Pace(), Shared: &r.shared, Sharing: f.sharing(l, source),
 		FilteredOut: source.filteredOut,
 		Alarms:      func() []poller.Alarm { return r.alarms(f, l.name) },
 		Orphans:     func() []string { return r.orphans(f, l) },

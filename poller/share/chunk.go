@@ -1,4 +1,4 @@
-package poller
+package share
 
 import (
 	"slices"
@@ -16,7 +16,7 @@ const (
 	rowOverhead = 1 << 10
 )
 
-// chunk holds decoded rows for all riders of a shared read, which only read it.
+// chunk holds decoded rows for all subscribers of a shared read, which only read it.
 type chunk struct {
 	rows    []spooled
 	bytes   int

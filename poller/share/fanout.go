@@ -1,4 +1,4 @@
-package poller
+package share
 
 import (
 	"context"
@@ -13,26 +13,26 @@ import (
 )
 
 const (
-	// A rider may always be spoolChunks behind the answer, which is about as much memory as its batches have. It may be further behind while
+	// A subscriber may always be spoolChunks behind the answer, which is about as much memory as its batches have. It may be further behind while
 	// the chunks of all shared reads take less than maxSpooled: about 12,000 rows.
 	spoolChunks = 8
 	maxSpooled  = 16 << 20
 
-	// Beyond that, riders may keep an idle one waiting for holdUpTime, and a holdUpShare of the answer's duration, in all. Equally fast
+	// Beyond that, subscribers may keep an idle one waiting for holdUpTime, and a holdUpShare of the answer's duration, in all. Equally fast
 	// destinations take turns at being last, and to leave one behind means that SCOM is read again.
 	holdUpTime  = 100 * time.Millisecond
 	holdUpShare = 10
 	holdUpCheck = 25 * time.Millisecond
 )
 
-// spool holds the chunks that one rider has still to take. The fanOut's lock guards it.
+// spool holds the chunks that one subscriber has still to take. The fanOut's lock guards it.
 type spool struct {
 	chunks []*chunk
-	behind bool          // the rider was left behind
+	behind bool          // the subscriber was left behind
 	filled chan struct{} // one slot; there is a chunk, or there will be none
 }
 
-// fanOut reads one answer in a goroutine of its own, so that any rider may leave, and gives each row to all of them. Each takes the rows in its
+// fanOut reads one answer in a goroutine of its own, so that any subscriber may leave, and gives each row to all of them. Each takes the rows in its
 // own goroutine and at its own speed.
 type fanOut struct {
 	q       alert.Query
@@ -45,40 +45,37 @@ type fanOut struct {
 	// Only the reading goroutine uses these:
 	began  time.Time
 	waited time.Duration // for room in the spools
-	heldUp time.Duration // of that, while a rider was idle
+	heldUp time.Duration // of that, while a subscriber was idle
 
-	mu     sync.Mutex // guards what follows
-	riders []*rider   // that have neither left nor been left behind
-	ended  bool       // the answer has; the next three are set
-	answer alert.Answer
-	turn   turn
-	err    error
+	mu          sync.Mutex    // guards what follows
+	subscribers []*subscriber // that have neither left nor been left behind
+	ended       bool          // the answer has; the next three are set
+	answer      alert.Answer
+	turn        Turn
+	err         error
 }
 
-// startFanOut asks the first rider's Source.
+// startFanOut asks the first subscriber's Reader.
 func startFanOut(b *Budget, rd *round) *fanOut {
-	ctx, cancel := context.WithCancel(context.Background()) // the last rider to leave ends it
+	ctx, cancel := context.WithCancel(context.Background()) // the last subscriber to leave ends it
 	f := &fanOut{
-		q: rd.q, spooled: &b.spooled, cancel: cancel, taken: make(chan struct{}, 1), done: make(chan struct{}),
-		began: time.Now(), riders: slices.Clone(rd.riders),
+		q: rd.Query, spooled: &b.spooled, cancel: cancel, taken: make(chan struct{}, 1), done: make(chan struct{}),
+		began: time.Now(), subscribers: slices.Clone(rd.subscribers),
 	}
-	for _, r := range f.riders {
+	for _, r := range f.subscribers {
 		r.filled = make(chan struct{}, 1)
 	}
 	go func() {
 		defer close(f.done)
 		defer b.finish(rd)
-		f.read(ctx, rd.riders[0].p, rd.turn)
+		f.read(ctx, rd.subscribers[0].reader, rd.turn)
 	}()
 	return f
 }
 
-func (f *fanOut) read(ctx context.Context, p *Pipeline, t turn) {
+func (f *fanOut) read(ctx context.Context, from Reader, t Turn) {
 	var c *chunk
-	answer, err := p.source.Poll(ctx, f.q, func(row alert.Row) error {
-		if row.Err == nil && p.cfg.Stream == StreamAlerts { // the chunk may wait for the query of another group
-			p.sharing.Budget.ends.note(row.Alert.Version())
-		}
+	answer, err := from.Poll(ctx, f.q, func(row alert.Row) error {
 		if c == nil {
 			c = newChunk()
 		}
@@ -89,16 +86,16 @@ func (f *fanOut) read(ctx context.Context, p *Pipeline, t turn) {
 		c = nil
 		return f.awaitRoom(ctx)
 	})
-	t.ended = time.Now()
-	t.took = max(t.ended.Sub(f.began)-f.waited, 0)
-	p.metrics.polled(p.cfg.Stream, outcome(ctx, err), t.took)
+	t.Ended = time.Now()
+	t.Took = max(t.Ended.Sub(f.began)-f.waited, 0)
+	from.Polled(ctx, err, t.Took)
 	if c != nil { // also after an error: what was read is valid
 		f.publish(c)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.ended, f.answer, f.turn, f.err = true, answer, t, err
-	for _, r := range f.riders {
+	for _, r := range f.subscribers {
 		retry.Wake(r.filled)
 	}
 }
@@ -106,8 +103,8 @@ func (f *fanOut) read(ctx context.Context, p *Pipeline, t turn) {
 func (f *fanOut) publish(c *chunk) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c.seal(len(f.riders)+1, f.spooled) // there may be no rider left
-	for _, r := range f.riders {
+	c.seal(len(f.subscribers)+1, f.spooled) // there may be no subscriber left
+	for _, r := range f.subscribers {
 		r.chunks = append(r.chunks, c)
 		retry.Wake(r.filled)
 	}
@@ -129,15 +126,15 @@ func (f *fanOut) awaitRoom(ctx context.Context) error {
 	return nil
 }
 
-// makeRoom reports whether the next chunk may be read, after a wait of so long. It leaves behind the riders that hold up the others for too long.
+// makeRoom reports whether the next chunk may be read, after a wait of so long. It leaves behind the subscribers that hold up the others for too long.
 func (f *fanOut) makeRoom(waited time.Duration) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for {
 		longest, hungry, idle := 0, false, false
-		for _, r := range f.riders {
+		for _, r := range f.subscribers {
 			longest, hungry = max(longest, len(r.chunks)), hungry || len(r.chunks) == 0
-			idle = idle || len(r.chunks) == 0 && r.queue.idle()
+			idle = idle || len(r.chunks) == 0 && r.reader.Idle()
 		}
 		if longest < spoolChunks || hungry && f.spooled.Load() < maxSpooled {
 			return true
@@ -148,7 +145,7 @@ func (f *fanOut) makeRoom(waited time.Duration) bool {
 		if f.heldUp, waited = f.heldUp+waited, 0; f.heldUp <= holdUpTime+time.Since(f.began)/holdUpShare {
 			return false
 		}
-		for _, r := range slices.Clone(f.riders) {
+		for _, r := range slices.Clone(f.subscribers) {
 			if len(r.chunks) == longest {
 				r.behind = true
 				f.remove(r)
@@ -157,9 +154,9 @@ func (f *fanOut) makeRoom(waited time.Duration) bool {
 	}
 }
 
-// remove gives the rider no more chunks, and takes back those in its spool. f.mu is held.
-func (f *fanOut) remove(r *rider) {
-	f.riders = slices.DeleteFunc(f.riders, func(other *rider) bool { return other == r })
+// remove gives the subscriber no more chunks, and takes back those in its spool. f.mu is held.
+func (f *fanOut) remove(r *subscriber) {
+	f.subscribers = slices.DeleteFunc(f.subscribers, func(other *subscriber) bool { return other == r })
 	for _, c := range r.chunks {
 		c.release()
 	}
@@ -167,11 +164,11 @@ func (f *fanOut) remove(r *rider) {
 	retry.Wake(f.taken)
 }
 
-// leave ends a rider's part. The last one ends the query and waits for it, so that no read outlives its pipelines.
-func (f *fanOut) leave(r *rider) {
+// leave ends a subscriber's part. The last one ends the query and waits for it, so that no read outlives its pipelines.
+func (f *fanOut) leave(r *subscriber) {
 	f.mu.Lock()
 	f.remove(r)
-	last := len(f.riders) == 0
+	last := len(f.subscribers) == 0
 	f.mu.Unlock()
 	if last {
 		f.cancel()
@@ -179,12 +176,12 @@ func (f *fanOut) leave(r *rider) {
 	}
 }
 
-// follow calls row for each row that the rider's own query asks for.
-func (f *fanOut) follow(ctx context.Context, r *rider, row func(alert.Row) error) (alert.Answer, turn, error) {
+// follow calls row for each row that the subscriber's own query asks for.
+func (f *fanOut) follow(ctx context.Context, r *subscriber, row func(alert.Row) error) (alert.Answer, Turn, error) {
 	rows := 0
 	for first := true; ; first = false {
 		c, err := f.next(ctx, r)
-		if prepare := r.p.sharing.Prepare; first && err == nil && prepare != nil && (c != nil || f.err == nil) {
+		if prepare := r.cfg.Prepare; first && err == nil && prepare != nil && (c != nil || f.err == nil) {
 			err = prepare(ctx)
 		}
 		if c != nil {
@@ -194,19 +191,19 @@ func (f *fanOut) follow(ctx context.Context, r *rider, row func(alert.Row) error
 			c.release()
 		}
 		if err != nil {
-			return alert.Answer{}, turn{ended: time.Now()}, err
+			return alert.Answer{}, Turn{Ended: time.Now()}, err
 		}
 		if c == nil {
 			answer := f.answer
 			answer.Rows = rows
-			answer.Duration += time.Since(f.turn.ended) // the reader dates the console's clock by it
+			answer.Duration += time.Since(f.turn.Ended) // the reader dates the console's clock by it
 			return answer, f.turn, f.err
 		}
 	}
 }
 
-// next waits for the rider's next chunk; nil: the answer has ended.
-func (f *fanOut) next(ctx context.Context, r *rider) (*chunk, error) {
+// next waits for the subscriber's next chunk; nil: the answer has ended.
+func (f *fanOut) next(ctx context.Context, r *subscriber) (*chunk, error) {
 	for ctx.Err() == nil {
 		f.mu.Lock()
 		var c *chunk
@@ -218,7 +215,7 @@ func (f *fanOut) next(ctx context.Context, r *rider) (*chunk, error) {
 		f.mu.Unlock()
 		switch {
 		case behind:
-			return nil, errStuck
+			return nil, ErrStuck
 		case c != nil || ended:
 			return c, nil
 		}
@@ -250,7 +247,7 @@ func (f *fanOut) show(c *chunk, own alert.Query, count *int, row func(alert.Row)
 	return nil
 }
 
-// before reports whether a is in the answer only because another rider's query begins earlier. The rider's delivered map may have forgotten
+// before reports whether a is in the answer only because another subscriber's query begins earlier. The subscriber's delivered map may have forgotten
 // such a row, and it would be sent again. Rows after the end of its query do no harm: the answer is complete up to them.
 func (f *fanOut) before(own alert.Query, a *alert.Alert) bool {
 	return own.From > f.q.From && alert.MillisOf(a.LastModified) < own.From.Add(-window.Resolution) && (!own.OpenOr || a.Closed())

@@ -1,0 +1,66 @@
+package poller
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/share"
+)
+
+// Shared is what all pipelines of one management group have in common. The zero value is ready, and safe for concurrent use.
+type Shared struct {
+	budget    share.Budget
+	ahead     atomic.Int64 // see SCOMAhead
+	ends      recentEnds
+	vanishing vanishing
+}
+
+// SCOMAhead is the most that SCOM's clock has been ahead of this node's. An alert keeps its times when that clock is corrected.
+func (s *Shared) SCOMAhead() time.Duration { return time.Duration(s.ahead.Load()) }
+
+func (s *Shared) noteAhead(by time.Duration) {
+	for most := s.ahead.Load(); int64(by) > most && !s.ahead.CompareAndSwap(most, int64(by)); {
+		most = s.ahead.Load()
+	}
+}
+
+// sharedReader is a pipeline's share.Reader.
+type sharedReader struct {
+	p     *Pipeline
+	queue *queue
+}
+
+// Poll notes an end as soon as SCOM shows it: in a shared read, the row may wait for the query of another group.
+func (r sharedReader) Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
+	return r.p.source.Poll(ctx, q, func(shown alert.Row) error {
+		if shown.Err == nil && r.p.cfg.Stream == StreamAlerts {
+			r.p.shared.ends.note(shown.Alert.Version())
+		}
+		return row(shown)
+	})
+}
+
+func (r sharedReader) Polled(ctx context.Context, err error, took time.Duration) {
+	r.p.metrics.polled(r.p.cfg.Stream, outcome(ctx, err), took)
+}
+
+func (r sharedReader) Idle() bool      { return r.queue.idle() }
+func (r sharedReader) Blocked() bool   { return r.p.board.queueFull.Load() }
+func (r sharedReader) Random() float64 { return r.p.rand() }
+
+// outcome is a poll's label.
+func outcome(ctx context.Context, err error) string {
+	if err == nil {
+		return "ok"
+	}
+	if f, ok := alert.FaultOf(err); ok {
+		return f.Class.String()
+	}
+	if ctx.Err() != nil || errors.Is(err, share.ErrStuck) {
+		return "cancelled"
+	}
+	return "transport"
+}
