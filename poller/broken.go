@@ -10,16 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"scomconnector/poller/alert"
 )
 
 const (
 	// maxParkedPayload bounds what is kept of a row or event; the ledger compresses it.
 	maxParkedPayload = 1 << 20
-	// maxParkedPerBatch keeps a commit of parked entries small.
-	maxParkedPerBatch = 16
 	// rememberRow is how long a row that was parked is remembered after SCOM last showed it.
 	rememberRow = 30 * 24 * time.Hour
 )
@@ -37,23 +33,13 @@ func (r *reader) broken(ctx context.Context, row alert.Row) error {
 	case known && old.LastModified.Sub(now) > rememberRow/2:
 		return nil
 	case !known && !r.p.ledger.Parked(key):
-		return r.park(ctx, r.count.broken, Parked{
+		return r.out.park(ctx, r.count.broken, Parked{
 			Key: key, Version: alert.Version{ID: row.ID}, Reason: "a row from SCOM cannot be decoded: " + row.Err.Error(), Payload: row.Raw,
 		})
-	case !known && !r.hasRoom():
+	case !known && !r.capacity.hasRoom():
 		return nil
 	}
-	return r.handled(ctx, alert.Version{ID: key, LastModified: now.Add(rememberRow), State: alert.StateClosed})
-}
-
-// handled has v recorded as if it had been sent.
-func (r *reader) handled(ctx context.Context, v alert.Version) error {
-	if err := r.acquire(ctx); err != nil {
-		return err
-	}
-	r.b.quiet = append(r.b.quiet, v)
-	r.inFlight.add(v, r.b.seq)
-	return nil
+	return r.out.handled(ctx, alert.Version{ID: key, LastModified: now.Add(rememberRow), State: alert.StateClosed})
 }
 
 // unencodable parks an alert that cannot be made into an event. It counts as handled: a newer
@@ -65,31 +51,10 @@ func (r *reader) unencodable(ctx context.Context, a *alert.Alert, v alert.Versio
 	}
 	r.repeats.forget(v.ID)
 	r.unsent(a, alert.FateParked, cause.Error())
-	return r.park(ctx, r.count.broken, Parked{Key: versionKey(v), Version: v, Reason: "it cannot be converted to an event: " + cause.Error(), Payload: payload})
-}
-
-// park puts an entry into the batch in hand, and counts it, unless it is parked or in flight
-// already. For an alert that was ordered it is recorded again, which ends the order.
-func (r *reader) park(ctx context.Context, count prometheus.Counter, p Parked) error {
-	if r.ordered.now == nil && r.p.ledger.Parked(p.Key) || !r.inFlight.park(p.Key) {
+	if r.ordered.now == nil && r.p.ledger.Parked(versionKey(v)) { // for an order it is recorded again, which ends the order
 		return nil
 	}
-	if err := r.acquire(ctx); err != nil {
-		r.inFlight.unpark([]Parked{p})
-		return err
-	}
-	count.Inc()
-	r.log.Warn("parked", "alert", p.Version.ID.String(), "reason", p.Reason)
-	p.At = time.Now().UTC()
-	p.Payload = append([]byte(nil), p.Payload[:min(len(p.Payload), maxParkedPayload)]...)
-	r.b.parked = append(r.b.parked, p)
-	if p.Version.LastModified != 0 {
-		r.inFlight.add(p.Version, r.b.seq)
-	}
-	if len(r.b.parked) >= maxParkedPerBatch && !r.handOver(ctx, nil) {
-		return ctx.Err()
-	}
-	return nil
+	return r.out.park(ctx, r.count.broken, Parked{Key: versionKey(v), Version: v, Reason: "it cannot be converted to an event: " + cause.Error(), Payload: payload})
 }
 
 // volatile columns change from poll to poll without the alert changing.

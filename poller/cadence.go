@@ -100,7 +100,7 @@ func (r *reader) requestOf(p window.Plan) share.Request {
 	req := share.Request{Query: p.Query, Likeness: share.Similar, Lane: share.LaneBacklog}
 	req.Long = p.Query.Open || p.Query.Slow && r.cadence.catchUp >= longCatchUp
 	switch {
-	case r.unanswered > 0, r.oldestUntracked != 0:
+	case r.unanswered > 0, r.capacity.oldestUntracked != 0:
 		req.Likeness = share.Identical
 	case r.inStep && r.steady:
 		req.Likeness, req.Lane = share.Recent, r.pollLane()
@@ -109,3 +109,6 @@ func (r *reader) requestOf(p window.Plan) share.Request {
 	}
 	return req
 }
+
+// turnTime is for how long queries by id may follow each other before the next poll.
+func (c *cadence) turnTime() time.Duration { return max(c.interval/4, 250*time.Millisecond) }

@@ -8,46 +8,46 @@ import (
 )
 
 const (
-	// maxHeld bounds the memory of alerts held back. Further ones are not counted.
-	maxHeld = 200_000
+	// maxCounted bounds the memory of filtered or skipped alerts. Further ones are not counted.
+	maxCounted = 200_000
 	// sweepEvery is how often alerts are forgotten that SCOM no longer shows.
 	sweepEvery = time.Hour
 )
 
 // filterCount counts alerts that were never sent by the decision of the operator's Filter. Each
-// counts once, however often SCOM shows it. One that is held back first and passes later counts
+// counts once, however often SCOM shows it. One that is filtered out first and passes later counts
 // only as passed.
 type filterCount struct {
-	board *board
-	held  map[alert.ID]time.Time // when SCOM last showed it
-	keep  time.Duration          // after which an alert that was not shown will not be shown again
-	swept time.Time
+	board    *board
+	filtered map[alert.ID]time.Time // when SCOM last showed it
+	keep     time.Duration          // after which an alert that was not shown will not be shown again
+	swept    time.Time
 }
 
 func newFilterCount(reconcile time.Duration, b *board) *filterCount {
-	return &filterCount{board: b, held: make(map[alert.ID]time.Time), keep: 3*reconcile + sweepEvery}
+	return &filterCount{board: b, filtered: make(map[alert.ID]time.Time), keep: 3*reconcile + sweepEvery}
 }
 
-// hold counts an alert that the Filter holds back.
-func (s *filterCount) hold(id alert.ID, now time.Time) {
-	if _, again := s.held[id]; !again {
+// filter counts an alert that is filtered out.
+func (s *filterCount) filter(id alert.ID, now time.Time) {
+	if _, again := s.filtered[id]; !again {
 		if now.Sub(s.swept) > sweepEvery {
-			maps.DeleteFunc(s.held, func(_ alert.ID, last time.Time) bool { return now.Sub(last) > s.keep })
+			maps.DeleteFunc(s.filtered, func(_ alert.ID, last time.Time) bool { return now.Sub(last) > s.keep })
 			s.swept = now
 		}
-		if len(s.held) >= maxHeld {
+		if len(s.filtered) >= maxCounted {
 			return
 		}
-		s.board.heldBack.Add(1)
+		s.board.filtered.Add(1)
 	}
-	s.held[id] = now
+	s.filtered[id] = now
 }
 
 // pass counts an alert that passes.
 func (s *filterCount) pass(id alert.ID) {
 	s.board.passed.Add(1)
-	if _, held := s.held[id]; held {
-		delete(s.held, id)
-		s.board.heldBack.Add(-1)
+	if _, filtered := s.filtered[id]; filtered {
+		delete(s.filtered, id)
+		s.board.filtered.Add(-1)
 	}
 }

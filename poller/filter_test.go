@@ -54,11 +54,11 @@ func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
 	s := newFilterCount(30*time.Minute, &b)
 	now := time.Now()
 	for n := range 1000 {
-		s.hold(id(n), now)
-		s.hold(id(0), now) // shown again and again
+		s.filter(id(n), now)
+		s.filter(id(0), now) // shown again and again
 		now = now.Add(time.Minute)
 	}
-	if len(s.held) > 300 || b.heldBack.Load() != 1000 {
-		t.Errorf("%d remembered, %d counted; want few, and all", len(s.held), b.heldBack.Load())
+	if len(s.filtered) > 300 || b.filtered.Load() != 1000 {
+		t.Errorf("%d remembered, %d counted; want few, and all", len(s.filtered), b.filtered.Load())
 	}
 }

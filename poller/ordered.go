@@ -66,7 +66,7 @@ func (r *reader) sendOrdered(ctx context.Context) {
 	if !slices.ContainsFunc(o.due, func(id alert.ID) bool { return !r.sending(id) }) {
 		o.next = time.Time{} // nothing is left to be asked again, and the next order need not wait
 	}
-	if !r.handOver(ctx, nil) || err != nil {
+	if !r.out.handOver(ctx, nil) || err != nil {
 		if err != nil {
 			r.log.Debug("alerts requested with the send command cannot be read yet", "error", err)
 		}
@@ -91,11 +91,11 @@ func (r *reader) takeOrdered(ctx context.Context, a *alert.Alert, v alert.Versio
 	case k.Found && k.Last.LastModified > v.LastModified: // it is asked for again, until that is verified or has passed
 		r.readLater(a, k, olderRow)
 		return nil
-	case !k.Found && !r.hasRoom():
+	case !k.Found && !r.capacity.hasRoom():
 		r.unsent(a, alert.FateNoRoom)
 		return nil
 	}
-	if err := r.acquire(ctx); err != nil {
+	if err := r.out.acquire(ctx); err != nil {
 		return err
 	}
 	r.inFlight.setUnplaced(v.ID, false)

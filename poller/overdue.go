@@ -18,7 +18,7 @@ type deadlines struct{ behind, overdue time.Time }
 
 // deadlines are those of the poll that has just been answered; zero if it did not reach the present.
 func (r *reader) deadlines(began time.Time) deadlines {
-	if !r.upToDate() || r.w.Progress().LastFull.IsZero() || r.recon.owed || r.p.standing.incomplete() || r.recon.late && r.needsPasses() {
+	if !r.upToDate() || r.w.Progress().LastFull.IsZero() || r.recon.owed || r.p.standing.incomplete() || r.recon.late && r.recon.needsPasses() {
 		return deadlines{}
 	}
 	interval := r.cadence.interval

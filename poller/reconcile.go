@@ -1,11 +1,13 @@
 package poller
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
@@ -29,31 +31,27 @@ const (
 	freshMerge = 5 * time.Minute
 )
 
-// reconcile compares all open alerts with what was sent and is not closed. It finds what the polls
+// reconciler compares all open alerts with what was sent and is not closed. It finds what the polls
 // never showed, and closes what SCOM no longer shows. Its memory lives for one term.
 //
-// A pass consists of many questions, with a poll between any two. So a pass delays new alerts by
-// one question at most, and a question that fails is repeated without those before it.
-type reconcile struct {
+// A pass consists of many queries, with a poll between any two. So a pass delays new alerts by
+// one query at most, and a query that fails is repeated without those before it.
+type reconciler struct {
+	p        *Pipeline
+	log      hclog.Logger
+	vanished *vanished
+
 	pass   *pass         // in progress; nil: none
-	next   time.Time     // no question before
-	polled bool          // the last question was a poll, and was answered
+	next   time.Time     // no query before
+	polled bool          // the last query was a poll, and was answered
 	whole  time.Time     // when a pass last compared everything, or the term began
 	late   bool          // the log has a warning that this is long ago
-	fails  int           // questions in a row that were not answered
-	gaps   int           // questions skipped since the last answer
+	fails  int           // queries in a row that were not answered
+	gaps   int           // queries skipped since the last answer
 	parts  []window.Part // of the open alerts; several if one answer cannot hold all
-	ids    retry.Portion // how many alerts a question by id asks for
-	gone   map[alert.ID]absence
-	byHand map[alert.ID][]alert.Version // to be closed by a person, by the key of the parked entry that says so
-	// missed are the alerts that the last pass found absent or left unasked; nil before the first one has ended.
-	missed map[alert.ID]alert.Version
-	// confirmed are those of which a person has said that they are gone, until their closes are recorded or they return.
-	confirmed map[alert.ID]alert.Version
-	// inherited is Deps.Vanished, until a person confirms or no alert is missing. Until then, the status asks about even a few.
-	inherited int
-	merged    time.Time // the last Ledger.Merged that needs no further pass
-	began     time.Time // the last pass
+	ids    retry.Portion // how many alerts a query by id asks for
+	merged time.Time     // the last Ledger.Merged that needs no further pass
+	began  time.Time     // the last pass
 	// wanted: one pass is needed, even if the settings want none.
 	wanted bool
 	// owed: the destination may lack changes that only a pass finds. Until one is done, the polls do not vouch for it.
@@ -69,264 +67,193 @@ type pass struct {
 	missing []alert.Version // not seen; to be asked for by id
 	unasked []alert.Version // missing alerts that the next pass asks for
 	absent  []alert.Version
-	found   bool // SCOM has answered a question by id
+	found   bool // SCOM has answered a query by id
 	unknown int  // alerts for which it never does
 	skipped bool // some part could not be read
 }
 
-// planFirstPass says when the pipeline's first pass begins.
-func (r *reader) planFirstPass() {
-	c, cfg, now := &r.recon, r.p.cfg, time.Now()
-	*c = reconcile{
-		next: now.Add(soonest + time.Duration(r.p.rand()*float64(latest-soonest))), whole: now, began: now,
-		gone: map[alert.ID]absence{}, byHand: map[alert.ID][]alert.Version{}, parts: []window.Part{{}}, ids: retry.NewPortion(alert.MaxQueryIDs),
-		confirmed: map[alert.ID]alert.Version{}, inherited: r.p.Status().Vanished,
+// askFunc asks SCOM, hands over the rows, and also gives each to note.
+type askFunc func(ctx context.Context, q alert.Query, note func(alert.Row)) (alert.Answer, time.Duration, error)
+
+// newReconciler plans the first pass of a pipeline that begins at pos, and whose polls read back to reach.
+func newReconciler(p *Pipeline, log hclog.Logger, f *inFlight, pos window.Position, reach alert.Millis) *reconciler {
+	cfg, now := p.cfg, time.Now()
+	c := &reconciler{
+		p: p, log: log, vanished: newVanished(p, log, f), parts: []window.Part{{}}, ids: retry.NewPortion(alert.MaxQueryIDs),
+		next: now.Add(soonest + time.Duration(p.rand()*float64(latest-soonest))), whole: now, began: now,
 	}
 	if cfg.Stream != StreamAlerts {
-		return
+		return c
 	}
-	merged, open := r.p.ledger.Merged(), r.p.ledger.Open()
+	merged, open := p.ledger.Merged(), p.ledger.Open()
 	if now.Sub(merged) >= freshMerge {
 		c.merged = merged
 	}
 	// The pass counts the skipped alerts, and finds those in maintenance.
-	skips := !r.w.Position().Started && cfg.FirstStart == FirstNow
-	c.wanted = skips || r.w.Position().Floor != 0 || cfg.Maintenance || !merged.IsZero()
-	if skips || r.w.Position().Floor != 0 && cfg.SendSkipped || r.w.Position().Started && (cfg.Maintenance || cfg.Grouped) || r.p.standing.incomplete() {
+	skips := !pos.Started && cfg.FirstStart == FirstNow
+	c.wanted = skips || pos.Floor != 0 || cfg.Maintenance || !merged.IsZero()
+	if skips || pos.Floor != 0 && cfg.SendSkipped || pos.Started && (cfg.Maintenance || cfg.Grouped) || p.standing.incomplete() {
 		c.next = now
 	}
-	if c.inherited > 0 {
-		r.alarm(c.inherited, len(open))
-		r.p.shared.vanishing.set(cfg.Name, true)
+	if n := c.vanished.inherited; n > 0 {
+		c.vanished.alarm(n, len(open))
 		c.next = now
 	}
 	// After an unfinished first read, this one's look-back begins later. And a mark may be far behind the cursor.
-	marked := func(v alert.Version) bool { return v.State == alert.StateDue && v.LastModified < r.w.Reach() }
-	if !r.w.Position().Started && len(open) > 0 || slices.ContainsFunc(open, marked) {
+	marked := func(v alert.Version) bool { return v.State == alert.StateDue && v.LastModified < reach }
+	if !pos.Started && len(open) > 0 || slices.ContainsFunc(open, marked) {
 		c.owe()
 	}
+	return c
 }
 
-// owe has a pass begin at once. One that is under way may have passed the alerts in question.
-func (c *reconcile) owe() { c.pass, c.next, c.wanted, c.owed = nil, time.Now(), true, true }
+// owe has a pass begin at once. One that is under way may have passed the alerts in query.
+func (c *reconciler) owe() { c.pass, c.next, c.wanted, c.owed = nil, time.Now(), true, true }
 
-// reconcileWish says whether this pipeline wants its next question to be one of a pass. A pass waits for room in the Budget here, so that the
+// wish says whether this pipeline wants its next query to be one of a pass. A pass waits for room in the Budget here, so that the
 // polls go on meanwhile.
-func (r *reader) reconcileWish() share.Agenda {
-	c := &r.recon
-	if r.takeConfirmation() && c.pass == nil {
+func (c *reconciler) wish(upToDate bool) share.Agenda {
+	if c.vanished.takeConfirmation() && c.pass == nil {
 		c.next = time.Now()
 	}
 	// A node that has rejoined may have added alerts to the delivered map whose closes the polls have passed.
-	if at := r.p.ledger.Merged(); (r.p.marked.CompareAndSwap(true, false) || !at.Equal(c.merged)) && r.p.cfg.Stream == StreamAlerts {
+	if at := c.p.ledger.Merged(); (c.p.marked.CompareAndSwap(true, false) || !at.Equal(c.merged)) && c.p.cfg.Stream == StreamAlerts {
 		c.merged = at
 		c.owe()
 	}
-	if c.pass == nil && r.p.shared.vanishing.noticedAfter(c.began) {
+	if c.pass == nil && c.p.shared.vanishing.noticedAfter(c.began) {
 		c.next, c.began = time.Now(), time.Now()
 	}
-	due := r.mayReconcile() && !time.Now().Before(c.next) && r.p.shared.budget.HasRoom()
+	due := c.mayAsk(upToDate) && !time.Now().Before(c.next) && c.p.shared.budget.HasRoom()
 	return share.Agenda{BeginPass: due && c.pass == nil, Continues: due && c.pass != nil}
 }
 
-// mayReconcile: a pass never competes with catching up, and there is always a poll between two of its questions.
-func (r *reader) mayReconcile() bool {
-	return (r.p.cfg.Reconcile > 0 || r.p.cfg.Grouped || r.recon.wanted) && r.recon.polled && r.upToDate()
+// mayAsk: a pass never competes with catching up, and there is always a poll between two of its queries.
+func (c *reconciler) mayAsk(upToDate bool) bool {
+	return (c.p.cfg.Reconcile > 0 || c.p.cfg.Grouped || c.wanted) && c.polled && upToDate
 }
 
-// reconciles reports whether the next question is one of a pass. A pipeline begins its pass early if another one's is due, so that they share it.
-func (r *reader) reconciles(todo share.Agenda) bool {
-	if r.recon.pass == nil {
-		return todo.BeginPass && r.mayReconcile()
-	}
-	return todo.Continues && r.mayReconcile()
-}
-
-// reconcile asks one question, hands over the rows, and ends the pass after the last question. The
-// console then gets a pause as long as the question took.
-func (r *reader) reconcile(ctx context.Context) {
-	c := &r.recon
-	c.polled, r.steady = false, false
-	r.p.board.phase(PhaseReconciling, "")
+// isNext reports whether the next query is one of a pass. A pipeline begins its pass early if another one's is due, so that they share it.
+func (c *reconciler) isNext(todo share.Agenda, upToDate bool) bool {
 	if c.pass == nil {
-		if r.p.cfg.Grouped {
-			r.showInterval(time.Since(c.began))
+		return todo.BeginPass && c.mayAsk(upToDate)
+	}
+	return todo.Continues && c.mayAsk(upToDate)
+}
+
+// ask makes one turn of the pass, and begins a pass if there is none. Queries by id follow each other for the length of a turn.
+func (c *reconciler) ask(ctx context.Context, ask askFunc, turn time.Duration) (ans alert.Answer, took time.Duration, err error) {
+	c.polled = false
+	c.p.board.phase(PhaseReconciling, "")
+	if c.pass == nil {
+		if c.p.cfg.Grouped {
+			c.p.board.showInterval(time.Since(c.began))
 		}
 		c.began = time.Now()
-		c.pass = &pass{began: c.began, sent: r.p.ledger.Open(), seen: make(map[alert.ID]struct{})}
+		c.pass = &pass{began: c.began, sent: c.p.ledger.Open(), seen: make(map[alert.ID]struct{})}
 	}
 	p := c.pass
-	ask := r.readPart
-	if p.part == len(c.parts) {
-		ask = r.askForMissing
-	}
-	ans, err := ask(ctx, p)
-	took := r.turn.Took
-	if err == nil && ans.Console != "" {
-		r.note(ans)
-	}
-	if !r.handOver(ctx, nil) || c.pass != p {
-		return
-	}
-	switch {
-	case errors.Is(err, share.ErrStuck):
-		r.awaitSender(ctx)
-	case err != nil:
-		r.narrowPass(alert.AsFault(err))
-		took = max(took, r.p.cfg.LowerBackoff)
-	default:
-		c.fails, c.gaps = 0, 0
-		r.recovered(time.Now())
-		took = r.afterBacklog(r.turn)
-	}
-	c.next = time.Now().Add(took)
-	if c.pass == nil {
-		c.next = time.Now().Add(r.interval())
-		return
-	}
-	if c.pass.part == len(c.parts) && len(c.pass.missing) == 0 {
-		r.endPass(ctx)
-	}
-}
-
-// endPass closes what has vanished and plans the next pass.
-func (r *reader) endPass(ctx context.Context) {
-	c := &r.recon
-	p := c.pass
-	c.pass = nil
-	r.skipped.compared(p.began)
-	c.wanted = c.owed
-	if err := r.vanished(ctx, p); err != nil { // the next pass finds them again
-		r.log.Debug("not all vanished alerts are closed yet", "error", err)
-	}
-	if !r.handOver(ctx, nil) {
-		return
-	}
-	// One alert that SCOM never answers for must not hide that all others were compared.
-	if !p.skipped && (p.found || p.unknown < 2) {
-		c.whole, c.late, c.owed, c.wanted = time.Now(), false, false, false
-		r.p.standing.passEnded()
-		r.p.record.Note(alert.Change{Fate: alert.FateCompared, At: alert.MillisOf(c.whole)})
-		r.p.board.warn(warnReconcile, "")
-		r.p.board.warn(warnUnread, "")
-	}
-	c.parts = window.Merge(c.parts)
-	if next := p.began.Add(r.interval()); next.After(c.next) {
-		c.next = next
-	}
-	r.showRoom()
-}
-
-// needsPasses reports whether only a pass shows who has joined or left a group, or which alerts are in maintenance.
-func (r *reader) needsPasses() bool { return r.p.cfg.Grouped || r.p.cfg.Maintenance && r.recon.wanted }
-
-// interval is the time to the next pass: shorter while alerts have been absent once.
-func (r *reader) interval() time.Duration {
-	d := r.p.cfg.Reconcile
-	if r.needsPasses() || r.recon.owed || len(r.recon.confirmed) > 0 || d == 0 {
-		return watchEvery
-	}
-	if len(r.recon.gone) > 0 {
-		d = min(d, goneAfter)
-	}
-	return d + time.Duration(r.p.rand()*float64(d)/10)
-}
-
-// readPart reads a part of the open alerts and delivers what is newer than what was sent. The last
-// part shows which alerts to ask for by id.
-func (r *reader) readPart(ctx context.Context, p *pass) (alert.Answer, error) {
-	part := &r.recon.parts[p.part]
-	ans, err := r.askWith(ctx, part.Query(), func(row alert.Row) {
-		p.seen[row.ID] = struct{}{}
-	})
-	if err == nil {
-		part.Rows = ans.Rows
-		r.partRead()
-	}
-	return ans, err
-}
-
-func (r *reader) partRead() {
-	c := &r.recon
-	if c.pass.part++; c.pass.part == len(c.parts) {
-		c.pass.missing = r.notSeen(c.pass)
-	}
-}
-
-// notSeen are the alerts that were sent and not shown.
-func (r *reader) notSeen(p *pass) (missing []alert.Version) {
-	for _, v := range p.sent {
-		if _, ok := p.seen[v.ID]; !ok && r.current(v) {
-			missing = append(missing, v)
+	if p.part < len(c.parts) {
+		if ans, took, err = ask(ctx, c.parts[p.part].Query(), func(row alert.Row) { p.seen[row.ID] = struct{}{} }); err == nil {
+			c.parts[p.part].Rows = ans.Rows
+			c.partRead()
 		}
+		return ans, took, err
 	}
-	// Those that were absent before come first, so that this pass can finish what another began.
-	slices.SortFunc(missing, func(a, b alert.Version) int {
-		if d := r.recon.rank(a.ID) - r.recon.rank(b.ID); d != 0 {
-			return d
-		}
-		return slices.Compare(a.ID[:], b.ID[:])
-	})
-	return missing
-}
-
-// toldByHand reports whether a parked entry is about to tell a person to close v.
-func (c *reconcile) toldByHand(v alert.Version) bool {
-	for _, list := range c.byHand {
-		if slices.Contains(list, v) {
-			return true
-		}
-	}
-	return false
-}
-
-func (c *reconcile) rank(id alert.ID) int {
-	if _, ok := c.gone[id]; ok {
-		return 0
-	}
-	return 1
-}
-
-// askForMissing asks by id for as many of the missing as one turn has time for.
-func (r *reader) askForMissing(ctx context.Context, p *pass) (ans alert.Answer, err error) {
-	var took time.Duration
-	for began := time.Now(); err == nil && len(p.missing) > 0 && time.Since(began) < r.turnTime(); took += r.turn.Took {
-		ans, err = r.askFor(ctx)
-		if len(p.absent) >= maxAbsent {
+	for began := time.Now(); err == nil && len(p.missing) > 0 && time.Since(began) < turn; {
+		var last time.Duration
+		ans, last, err = c.askForMissing(ctx, ask)
+		if took += last; len(p.absent) >= maxAbsent {
 			p.missing, p.unasked = nil, append(p.unasked, p.missing...)
 		}
 	}
-	r.turn.Took = took
-	return ans, err
+	return ans, took, err
 }
 
-// askFor asks for some of the missing by id. If SCOM shows one, its version goes out like any other
+// pause plans the next query after so long, and reports whether the pass has asked its last one.
+func (c *reconciler) pause(d time.Duration) (complete bool) {
+	c.next = time.Now().Add(d)
+	switch {
+	case c.pass == nil: // it was given up
+		c.next = time.Now().Add(c.interval())
+	case c.pass.part == len(c.parts) && len(c.pass.missing) == 0:
+		c.pass, c.wanted, complete = nil, c.owed, true
+	}
+	return complete
+}
+
+// end plans the pass after p, whose closes are handed over.
+func (c *reconciler) end(p *pass) {
+	// One alert that SCOM never answers for must not hide that all others were compared.
+	if !p.skipped && (p.found || p.unknown < 2) {
+		c.whole, c.late, c.owed, c.wanted = time.Now(), false, false, false
+		c.p.standing.passEnded()
+		c.p.record.Note(alert.Change{Fate: alert.FateCompared, At: alert.MillisOf(c.whole)})
+		c.p.board.warn(warnReconcile, "")
+		c.p.board.warn(warnUnread, "")
+	}
+	c.parts = window.Merge(c.parts)
+	if next := p.began.Add(c.interval()); next.After(c.next) {
+		c.next = next
+	}
+}
+
+// needsPasses reports whether only a pass shows who has joined or left a group, or which alerts are in maintenance.
+func (c *reconciler) needsPasses() bool { return c.p.cfg.Grouped || c.p.cfg.Maintenance && c.wanted }
+
+// interval is the time to the next pass: shorter while alerts have been absent once.
+func (c *reconciler) interval() time.Duration {
+	d := c.p.cfg.Reconcile
+	if c.needsPasses() || c.owed || len(c.vanished.confirmed) > 0 || d == 0 {
+		return watchEvery
+	}
+	if len(c.vanished.absent) > 0 {
+		d = min(d, goneAfter)
+	}
+	return d + time.Duration(c.p.rand()*float64(d)/10)
+}
+
+// partRead goes on to the next part. After the last one, the alerts that were sent and not shown are missing.
+func (c *reconciler) partRead() {
+	p := c.pass
+	if p.part++; p.part < len(c.parts) {
+		return
+	}
+	for _, v := range p.sent {
+		if _, ok := p.seen[v.ID]; !ok && c.vanished.current(v) {
+			p.missing = append(p.missing, v)
+		}
+	}
+	slices.SortFunc(p.missing, func(a, b alert.Version) int {
+		return cmp.Or(c.vanished.rank(a.ID)-c.vanished.rank(b.ID), slices.Compare(a.ID[:], b.ID[:]))
+	})
+}
+
+// askForMissing asks for some of the missing by id. If SCOM shows one, its version goes out like any other
 // row.
-func (r *reader) askFor(ctx context.Context) (alert.Answer, error) {
-	c := &r.recon
+func (c *reconciler) askForMissing(ctx context.Context, ask askFunc) (alert.Answer, time.Duration, error) {
 	// Polls may have delivered their closes since, which the ledger may have forgotten already. A
-	// question about them would send them again.
-	c.pass.missing = slices.DeleteFunc(c.pass.missing, func(v alert.Version) bool { return !r.current(v) })
+	// query about them would send them again.
+	c.pass.missing = slices.DeleteFunc(c.pass.missing, func(v alert.Version) bool { return !c.vanished.current(v) })
 	some := c.pass.missing[:min(c.ids.Size, len(c.pass.missing))]
 	if len(some) == 0 {
-		r.turn.Took = 0
-		return alert.Answer{}, nil
+		return alert.Answer{}, 0, nil
 	}
 	ids := make([]alert.ID, len(some))
 	for i, v := range some {
 		ids[i] = v.ID
 	}
 	found := make(map[alert.ID]struct{}, len(some))
-	ans, err := r.askWith(ctx, alert.Query{IDs: ids}, func(row alert.Row) { found[row.ID] = struct{}{} })
+	ans, took, err := ask(ctx, alert.Query{IDs: ids}, func(row alert.Row) { found[row.ID] = struct{}{} })
 	if err != nil {
-		return ans, err
+		return ans, took, err
 	}
 	c.pass.found = true
 	if _, nameless := found[alert.ID{}]; nameless {
 		// A row without a readable id is one of these. Asked for alone, it is known.
 		if len(some) > 1 {
 			c.ids.Size = len(some) / 2
-			return ans, nil
+			return ans, took, nil
 		}
 		found[some[0].ID] = struct{}{}
 	}
@@ -337,21 +264,20 @@ func (r *reader) askFor(ctx context.Context) (alert.Answer, error) {
 	}
 	c.pass.missing = c.pass.missing[len(some):]
 	c.ids.Answered(len(some), time.Now())
-	return ans, nil
+	return ans, took, nil
 }
 
-// narrowPass makes the question smaller that was not answered, or goes on without what it was
+// failed makes the query smaller that was not answered, or goes on without what it was
 // about. SCOM answers polls between two tries, so it is there.
-func (r *reader) narrowPass(f *alert.Fault) {
-	c := &r.recon
+func (c *reconciler) failed(f *alert.Fault, server alert.Millis) {
 	c.fails++
-	r.log.Debug("a reconcile query failed", "console", f.Console, "class", f.Class.String(), "error", f.Err)
-	if time.Since(c.whole) > reconcileLate*max(r.interval(), watchEvery) {
-		r.p.board.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
+	c.log.Debug("a reconcile query failed", "console", f.Console, "class", f.Class.String(), "error", f.Err)
+	if time.Since(c.whole) > reconcileLate*max(c.interval(), watchEvery) {
+		c.p.board.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
 			"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
 			human.UTC(c.whole), faultText(f)))
 		if !c.late {
-			r.log.Warn("the reconcile keeps failing", "since", human.UTC(c.whole), "console", f.Console, "error", f.Err)
+			c.log.Warn("the reconcile keeps failing", "since", human.UTC(c.whole), "console", f.Console, "error", f.Err)
 		}
 		c.late = true
 	}
@@ -360,33 +286,25 @@ func (r *reader) narrowPass(f *alert.Fault) {
 	}
 	p := c.pass
 	if p.part < len(c.parts) {
-		halves := c.parts[p.part].Split(r.clock.now())
+		halves := c.parts[p.part].Split(server)
 		if len(halves) > 1 {
 			c.parts = slices.Replace(c.parts, p.part, p.part+1, window.Part{Span: halves[0]}, window.Part{Span: halves[1]})
 		} else if c.fails >= retry.SameQuestion {
 			p.skipped, c.fails = true, 0
-			if c.gaps++; c.gaps > maxGaps { // SCOM answers no such question: the next pass begins with the whole
+			if c.gaps++; c.gaps > maxGaps { // SCOM answers no such query: the next pass begins with the whole
 				c.pass, c.parts = nil, []window.Part{{}}
 				return
 			}
-			r.unread(halves[0], f)
-			r.partRead()
+			c.p.warnUnread(halves[0], f)
+			c.partRead()
 		}
 		return
 	}
 	if !c.ids.Failed(min(c.ids.Size, len(p.missing)), time.Now()) && c.fails >= retry.SameQuestion {
 		p.missing, c.fails = p.missing[1:], 0 // it may be gone, or not
 		p.unknown++
-		if c.gaps++; c.gaps > maxGaps { // SCOM answers no such question: the next read of open alerts must not wait
+		if c.gaps++; c.gaps > maxGaps { // SCOM answers no such query: the next read of open alerts must not wait
 			p.missing, p.unasked, p.skipped = nil, append(p.unasked, p.missing...), true
 		}
 	}
-}
-
-// askWith is ask that also calls note for every row.
-func (r *reader) askWith(ctx context.Context, q alert.Query, note func(alert.Row)) (alert.Answer, error) {
-	r.onRow = note
-	defer func() { r.onRow = nil }()
-	ans, _, err := r.ask(ctx, share.Request{Query: q, Likeness: share.Identical, Lane: share.LaneBacklog})
-	return ans, err
 }

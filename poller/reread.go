@@ -121,9 +121,6 @@ func (r *reader) dueRereads(now time.Time) (due []reread) {
 	return due
 }
 
-// turnTime is for how long queries by id may follow each other before the next poll.
-func (r *reader) turnTime() time.Duration { return max(r.cadence.interval/4, 250*time.Millisecond) }
-
 // reread reads the alerts that are due, and reports whether there were any.
 func (r *reader) reread(ctx context.Context) bool {
 	c, began := &r.rereads, time.Now()
@@ -136,7 +133,7 @@ func (r *reader) reread(ctx context.Context) bool {
 	}
 	c.polled = false
 	var took time.Duration
-	for err := error(nil); err == nil && len(due) > 0 && (took == 0 || time.Since(began) < r.turnTime()); took += r.turn.Took {
+	for err := error(nil); err == nil && len(due) > 0 && (took == 0 || time.Since(began) < r.cadence.turnTime()); took += r.turn.Took {
 		var ids []alert.ID
 		cause := due[0].cause
 		for ; len(due) > 0 && due[0].cause == cause && len(ids) < c.ids.Size; due = due[1:] {
@@ -146,7 +143,7 @@ func (r *reader) reread(ctx context.Context) bool {
 	}
 	r.turn.Took = took
 	c.next = time.Now().Add(r.afterBacklog(r.turn))
-	r.handOver(ctx, nil)
+	r.out.handOver(ctx, nil)
 	return true
 }
 
@@ -154,7 +151,7 @@ func (r *reader) reread(ctx context.Context) bool {
 func (r *reader) rereadSome(ctx context.Context, ids []alert.ID, cause rereadCause) error {
 	c, now := &r.rereads, time.Now()
 	if cause == maintenance {
-		r.showInterval(now.Sub(c.of[ids[0]].shown))
+		r.p.board.showInterval(now.Sub(c.of[ids[0]].shown))
 	}
 	// An alert that is open at the destination is updated also outside its groups.
 	c.verifying, r.steady = cause == olderRow, false
@@ -189,9 +186,9 @@ func (r *reader) rereadSome(ctx context.Context, ids []alert.ID, cause rereadCau
 // askByID returns the alerts that SCOM has shown in a row that can be understood.
 func (r *reader) askByID(ctx context.Context, q alert.Query) (shown map[alert.ID]bool, err error) {
 	shown = make(map[alert.ID]bool, len(q.IDs))
-	held, full := r.oldestUntracked, r.full
-	_, err = r.askWith(ctx, q, func(row alert.Row) { shown[row.ID] = row.Err == nil })
-	r.oldestUntracked, r.full = held, full // this answer says nothing about the alerts that there is no room for
+	before := r.capacity
+	_, _, err = r.askWith(ctx, q, func(row alert.Row) { shown[row.ID] = row.Err == nil })
+	r.capacity.oldestUntracked, r.capacity.full = before.oldestUntracked, before.full // this answer says nothing about the alerts that there is no room for
 	return shown, err
 }
 
@@ -249,9 +246,4 @@ func (r *reader) keepCursor(e *end) {
 	default:
 		r.p.board.rereadEvery.CompareAndSwap(0, int64(watchEvery))
 	}
-}
-
-// showInterval shows how long ago maintenance or groups were read before.
-func (r *reader) showInterval(d time.Duration) {
-	r.p.board.rereadEvery.Store(int64(max(d, watchEvery)))
 }

@@ -2,9 +2,10 @@ package poller
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
@@ -14,55 +15,53 @@ import (
 // newError is how old an error may be to take one of the last places of the delivered map.
 const newError = time.Hour
 
+// capacity keeps track of the free places in the delivered map. The reader's goroutine owns it.
+type capacity struct {
+	p        *Pipeline
+	log      hclog.Logger
+	clock    *clock
+	inFlight *inFlight
+
+	// Of the present query:
+	oldestUntracked alert.Millis // oldest row there was no room for
+	full            bool         // there was no room for a new error either
+	room            int          // ids that still fit, at least
+}
+
 // admit reports whether an alert that is not in the delivered map may be sent. The last places are
 // kept for new errors, and once those are taken such an error is sent without a place.
-func (r *reader) admit(a *alert.Alert, v alert.Version) bool {
-	kept, events := r.p.cfg.ErrorRoom, r.p.cfg.Stream == StreamEvents
-	now := cmp.Or(r.clock.now(), alert.MillisOf(r.asked))
-	urgent := a.Severity == alert.Error && !a.Closed() && now.Sub(v.LastModified) <= newError
+func (c *capacity) admit(a *alert.Alert, v alert.Version, asked time.Time) bool {
+	kept, events := c.p.cfg.ErrorRoom, c.p.cfg.Stream == StreamEvents
+	urgent := a.Severity == alert.Error && !a.Closed() && cmp.Or(c.clock.now(), alert.MillisOf(asked)).Sub(v.LastModified) <= newError
 	if events || urgent {
 		kept = 0
 	}
-	if r.hasRoomBeyond(kept) {
+	if c.hasRoomBeyond(kept) {
 		return true
 	}
-	r.oldestUntracked = alert.Oldest(r.oldestUntracked, v.LastModified)
+	c.oldestUntracked = alert.Oldest(c.oldestUntracked, v.LastModified)
 	switch {
-	case events, len(r.inFlight.unplaced) >= r.p.cfg.MaxUnplaced:
-		r.full = r.full || r.room <= 0
+	case events, len(c.inFlight.unplaced) >= c.p.cfg.MaxUnplaced:
+		c.full = c.full || c.room <= 0
 	case urgent:
-		r.inFlight.setUnplaced(v.ID, true)
+		c.inFlight.setUnplaced(v.ID, true)
 		return true
 	}
 	return false
 }
 
-// place has an alert recorded that was sent without a place, if there is one by now. Until then the
-// cursor stays before it, so that another term reads it again.
-func (r *reader) place(ctx context.Context, sent alert.Version) error {
-	if _, pending := r.inFlight.newest(sent.ID); pending || !r.hasRoom() {
-		r.oldestUntracked = alert.Oldest(r.oldestUntracked, sent.LastModified)
-		return nil
-	}
-	if err := r.handled(ctx, sent); err != nil {
-		return err
-	}
-	r.inFlight.setUnplaced(sent.ID, false)
-	return nil
-}
-
 // hasRoom reports whether one more id fits into the delivered map, and reserves its place.
-func (r *reader) hasRoom() bool { return r.hasRoomBeyond(0) }
+func (c *capacity) hasRoom() bool { return c.hasRoomBeyond(0) }
 
-func (r *reader) hasRoomBeyond(kept int) bool {
-	if r.room <= kept {
-		pending := r.inFlight.ids() // first: what lands in between then counts twice, instead of not at all
-		r.room = r.p.ledger.Room() - pending
+func (c *capacity) hasRoomBeyond(kept int) bool {
+	if c.room <= kept {
+		pending := c.inFlight.ids() // first: what lands in between then counts twice, instead of not at all
+		c.room = c.p.ledger.Room() - pending
 	}
-	if r.room <= kept {
+	if c.room <= kept {
 		return false
 	}
-	r.room--
+	c.room--
 	return true
 }
 
@@ -91,10 +90,10 @@ func (c *overflow) remember(v alert.Version) {
 
 // answered handles an answer that was read to its end. It returns up to where the map may forget,
 // or zero. Later full reads begin at start.
-func (c *overflow) answered(kind window.Kind, held, newest, start alert.Millis) alert.Millis {
+func (c *overflow) answered(kind window.Kind, untracked, newest, start alert.Millis) alert.Millis {
 	switch {
 	case kind == window.Fast:
-	case held == 0:
+	case untracked == 0:
 		c.on = false
 		maps.DeleteFunc(c.closed, func(_ alert.ID, v alert.Version) bool { return v.LastModified.Add(forgetStep) < start })
 	case !c.on: // the next read completes the memory
@@ -108,19 +107,19 @@ func (c *overflow) answered(kind window.Kind, held, newest, start alert.Millis) 
 	return 0
 }
 
-// showRoom shows that the delivered map is full. Known alerts are still delivered, above all their
+// show shows that the delivered map is full. Known alerts are still delivered, above all their
 // closes, which make room again.
-func (r *reader) showRoom() {
+func (c *capacity) show() {
 	var why blockage
 	switch {
-	case r.full && r.p.cfg.Stream == StreamEvents:
+	case c.full && c.p.cfg.Stream == StreamEvents:
 		why = blockedBy(alert.CauseTooManyEvents, wording.Facts{})
-	case r.full:
+	case c.full:
 		why = blockedBy(alert.CauseTooManyAlerts, wording.Facts{})
-	case r.oldestUntracked != 0:
+	case c.oldestUntracked != 0:
 		why = blockedBy(alert.CauseOnlyErrors, wording.Facts{})
 	}
-	if r.p.board.block(blockFull, why) && why.cause != "" {
-		r.log.Error("the limit of open alerts is reached", "oldest", r.oldestUntracked.String())
+	if c.p.board.block(blockFull, why) && why.cause != "" {
+		c.log.Error("the limit of open alerts is reached", "oldest", c.oldestUntracked.String())
 	}
 }

@@ -16,7 +16,7 @@ func (s *skipped) add(id alert.ID, at time.Time) {
 	if s.shown == nil {
 		s.shown = map[alert.ID]time.Time{}
 	}
-	if _, again := s.shown[id]; again || len(s.shown) < maxHeld {
+	if _, again := s.shown[id]; again || len(s.shown) < maxCounted {
 		s.shown[id] = at
 	}
 }

@@ -160,7 +160,7 @@ type board struct {
 	blocks   [blockCauses]blockage
 
 	read, posted, accepted atomic.Uint64 // of Flow; counted for each alert
-	passed, heldBack       atomic.Int64  // of Filter
+	passed, filtered       atomic.Int64  // of Filter
 	skipped, onHold        atomic.Int64  // of Skipped and OnHold
 	resolves               atomic.Int64  // a pager's ends that wait in SCOM
 	rereadEvery            atomic.Int64  // of RereadEvery
@@ -174,6 +174,11 @@ func (b *board) set(change func(*Status)) {
 
 func (b *board) phase(phase, progress string) {
 	b.set(func(s *Status) { s.Phase, s.Progress = phase, progress })
+}
+
+// showInterval shows how long ago maintenance or groups were read before.
+func (b *board) showInterval(d time.Duration) {
+	b.rereadEvery.Store(int64(max(d, watchEvery)))
 }
 
 // Sources of errors.
@@ -351,7 +356,7 @@ func (p *Pipeline) Status() Status {
 
 	s.Name, s.Stream, s.Receiver = p.cfg.Name, p.cfg.Stream, p.cfg.Receiver
 	s.Flow.Accepted, s.Flow.Posted, s.Flow.Read = b.accepted.Load(), b.posted.Load(), b.read.Load() // in this order, so that no count is ahead of its source
-	s.Filter.Passed, s.Filter.Held = int(b.passed.Load()), int(b.heldBack.Load())
+	s.Filter.Passed, s.Filter.Held = int(b.passed.Load()), int(b.filtered.Load())
 	var oldest alert.Millis
 	if f != nil {
 		oldest, s.Undelivered = f.oldest()

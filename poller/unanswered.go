@@ -20,11 +20,11 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 		return 0
 	}
 	// What was read is valid, so it is sent now.
-	if !r.handOver(ctx, nil) {
+	if !r.out.handOver(ctx, nil) {
 		return 0
 	}
 	if errors.Is(err, share.ErrStuck) {
-		r.awaitSender(ctx)
+		r.out.awaitSender(ctx)
 		return took
 	}
 	f := alert.AsFault(err)
@@ -38,7 +38,7 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 		there = r.w.AnswersSome()
 		var skipped window.Span
 		if narrowed, skipped = r.w.Failed(p, retry.TooMuch(f, r.unanswered), r.clock.now()); skipped != (window.Span{}) {
-			r.unread(skipped, f)
+			r.p.warnUnread(skipped, f)
 		}
 	}
 	behind := max(r.w.Progress().Through, r.w.Position().Cursor)
@@ -61,16 +61,16 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 	return retry.Backoff(r.p.cfg.LowerBackoff, r.p.cfg.UpperBackoff, r.tries-1, r.turn.Random, f.RetryAfter)
 }
 
-// unread warns of a part of time that SCOM does not show.
-func (r *reader) unread(gap window.Span, f *alert.Fault) {
+// warnUnread warns of a part of time that SCOM does not show.
+func (p *Pipeline) warnUnread(gap window.Span, f *alert.Fault) {
 	text := fmt.Sprintf("SCOM does not show the alerts last modified %s, although it shows others: look at them in its console. %s", gap, faultText(f))
-	if r.p.cfg.Stream == StreamEvents {
+	if p.cfg.Stream == StreamEvents {
 		text = fmt.Sprintf("SCOM does not show the events added %s, although it shows others: they are not sent. %s", gap, faultText(f))
 	}
-	if !r.p.board.warn(warnUnread, text) {
+	if !p.board.warn(warnUnread, text) {
 		return
 	}
-	r.log.Error("SCOM does not show some "+r.p.cfg.Stream+"; continuing with the others", "modified", gap.String(), "console", f.Console, "error", f.Err)
+	p.log.Named("read").Error("SCOM does not show some "+p.cfg.Stream+"; continuing with the others", "modified", gap.String(), "console", f.Console, "error", f.Err)
 }
 
 // faultText describes a fault in an operator's words.

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"scomconnector/poller/alert"
 )
 
@@ -83,14 +85,33 @@ func (v *vanishing) leave(pipeline string) {
 	}
 }
 
-// vanished closes what this pass did not find and what was gone long enough before.
-func (r *reader) vanished(ctx context.Context, p *pass) error {
-	if r.p.cfg.Reconcile == 0 { // no later pass would end a finding
+// vanished keeps the alerts that a pipeline's reconciles miss, until they are closed or return.
+type vanished struct {
+	p        *Pipeline
+	log      hclog.Logger
+	inFlight *inFlight
+
+	absent map[alert.ID]absence
+	byHand map[alert.ID][]alert.Version // to be closed by a person, by the key of the parked entry that says so
+	// missed are the alerts that the last pass found absent or left unasked; nil before the first one has ended.
+	missed map[alert.ID]alert.Version
+	// confirmed are those of which a person has said that they are gone, until their closes are recorded or they return.
+	confirmed map[alert.ID]alert.Version
+	// inherited is Deps.Vanished, until a person confirms or no alert is missing. Until then, the status asks about even a few.
+	inherited int
+}
+
+func newVanished(p *Pipeline, log hclog.Logger, f *inFlight) *vanished {
+	return &vanished{p: p, log: log, inFlight: f, byHand: map[alert.ID][]alert.Version{}, confirmed: map[alert.ID]alert.Version{}, inherited: p.Status().Vanished}
+}
+
+// toClose are the alerts that p did not find, and that were gone long enough before.
+func (c *vanished) toClose(p *pass) []alert.Version {
+	if c.p.cfg.Reconcile == 0 { // no later pass would end a finding
 		return nil
 	}
-	c := &r.recon
-	r.noteMissed(p)
-	gone := r.absentTwice(p, time.Now())
+	c.noteMissed(p)
+	gone := c.absentTwice(p, time.Now())
 	n := 0
 	for id := range c.missed {
 		if _, confirmed := c.confirmed[id]; !confirmed {
@@ -100,100 +121,101 @@ func (r *reader) vanished(ctx context.Context, p *pass) error {
 	if n == 0 || c.inherited == 0 && !tooMany(n, len(p.sent)) {
 		n, c.inherited = 0, 0
 	}
-	if r.alarm(n, len(p.sent)); r.p.shared.vanishing.set(r.p.cfg.Name, n > 0) {
-		gone = slices.DeleteFunc(gone, func(v alert.Version) bool { return c.confirmed[v.ID] != v })
+	anyWaits := c.alarm(n, len(p.sent))
+	return slices.DeleteFunc(gone, func(v alert.Version) bool { return anyWaits && c.confirmed[v.ID] != v || c.toldByHand(v) })
+}
+
+// toldByHand reports whether a parked entry is about to tell a person to close v.
+func (c *vanished) toldByHand(v alert.Version) bool {
+	for _, list := range c.byHand {
+		if slices.Contains(list, v) {
+			return true
+		}
 	}
-	var byHand []alert.Version
-	for _, v := range gone {
-		if r.recon.toldByHand(v) {
-			continue
-		}
-		closed, err := r.closeGone(ctx, v)
-		if err != nil {
-			return err
-		}
-		if !closed {
-			byHand = append(byHand, v)
-		}
-		delete(r.recon.gone, v.ID)
+	return false
+}
+
+// rank puts the alerts first that were absent before, so that a pass can finish what another began.
+func (c *vanished) rank(id alert.ID) int {
+	if _, ok := c.absent[id]; ok {
+		return 0
 	}
-	return r.toCloseByHand(ctx, byHand)
+	return 1
 }
 
 // noteMissed remembers what a pass has missed. A confirmation that came during the pass is about the pass before.
-func (r *reader) noteMissed(p *pass) {
-	c := &r.recon
-	r.takeConfirmation()
+func (c *vanished) noteMissed(p *pass) {
+	c.takeConfirmation()
 	first := c.missed == nil
 	c.missed = make(map[alert.ID]alert.Version, len(p.absent)+len(p.unasked))
 	for _, v := range slices.Concat(p.absent, p.unasked) {
 		c.missed[v.ID] = v
 	}
 	if first && len(c.missed) > c.inherited { // more than the status has shown
-		r.p.confirm.Store(false)
+		c.p.confirm.Store(false)
 	}
-	maps.DeleteFunc(c.confirmed, func(id alert.ID, v alert.Version) bool { return c.missed[id] != v && r.current(v) })
+	maps.DeleteFunc(c.confirmed, func(id alert.ID, v alert.Version) bool { return c.missed[id] != v && c.current(v) })
 	if first {
-		r.takeConfirmation()
+		c.takeConfirmation()
 	}
 }
 
 // takeConfirmation applies a new confirmation to the alerts that the last pass has missed, and reports whether there is one. Before the
 // first pass has ended, it stays pending. It also updates Status.Confirmed.
-func (r *reader) takeConfirmation() (is bool) {
-	c := &r.recon
-	if is = c.missed != nil && r.p.confirm.CompareAndSwap(true, false); is {
+func (c *vanished) takeConfirmation() (is bool) {
+	if is = c.missed != nil && c.p.confirm.CompareAndSwap(true, false); is {
 		maps.Copy(c.confirmed, c.missed)
 		c.inherited = 0
 	}
 	maps.DeleteFunc(c.confirmed, func(id alert.ID, v alert.Version) bool {
-		recorded, _ := r.p.ledger.Sent(id)
+		recorded, _ := c.p.ledger.Sent(id)
 		return recorded != v
 	})
-	r.p.board.set(func(s *Status) { s.Confirmed = len(c.confirmed) })
+	c.p.board.set(func(s *Status) { s.Confirmed = len(c.confirmed) })
 	return is
 }
 
 // current reports whether v is still the newest version of its alert, and nothing of it is in
 // flight.
-func (r *reader) current(v alert.Version) bool {
-	if _, pending := r.inFlight.newest(v.ID); pending {
+func (c *vanished) current(v alert.Version) bool {
+	if _, pending := c.inFlight.newest(v.ID); pending {
 		return false
 	}
-	now, ok := r.p.ledger.Sent(v.ID)
+	now, ok := c.p.ledger.Sent(v.ID)
 	return ok && now == v
 }
 
 // absentTwice remembers the absent alerts and returns those that were absent, in the same version,
 // long enough ago, or are confirmed as gone.
-func (r *reader) absentTwice(p *pass, now time.Time) (gone []alert.Version) {
-	before := r.recon.gone
-	r.recon.gone = make(map[alert.ID]absence, len(p.absent))
+func (c *vanished) absentTwice(p *pass, now time.Time) (gone []alert.Version) {
+	before := c.absent
+	c.absent = make(map[alert.ID]absence, len(p.absent))
 	for _, v := range p.absent {
 		a := before[v.ID]
 		if a.v != v {
 			a = absence{since: now, v: v}
-			r.p.shared.vanishing.notice(p.began)
+			c.p.shared.vanishing.notice(p.began)
 		}
-		r.recon.gone[v.ID] = a
-		if now.Sub(a.since) >= goneAfter || r.recon.confirmed[v.ID] == v {
+		c.absent[v.ID] = a
+		if now.Sub(a.since) >= goneAfter || c.confirmed[v.ID] == v {
 			gone = append(gone, v)
 		}
 	}
 	return gone
 }
 
-// alarm shows how many vanished alerts wait for a person; zero ends it.
-func (r *reader) alarm(n, all int) {
+// alarm shows how many vanished alerts wait for a person; zero ends it. It reports whether those of any pipeline wait.
+func (c *vanished) alarm(n, all int) (anyWaits bool) {
 	text := ""
 	if n > 0 {
 		text = fmt.Sprintf("%d of %d open alerts have vanished from SCOM. Nothing is closed: check whether the connector's account still sees all of SCOM. "+
 			"If they were deleted: scomconnector reconcile confirm", n, all)
 	}
-	if r.p.board.warn(warnVanished, text) && n > 0 {
-		r.log.Error("too many alerts have vanished from SCOM; nothing is closed", "vanished", n, "open", all)
+	if c.p.board.warn(warnVanished, text) && n > 0 {
+		c.log.Error("too many alerts have vanished from SCOM; nothing is closed", "vanished", n, "open", all)
 	}
-	r.p.board.set(func(s *Status) { s.Vanished = n })
+	c.p.board.set(func(s *Status) { s.Vanished = n })
+	return c.p.shared.vanishing.set(c.p.cfg.Name, n > 0)
 }
 
 // groomed is the name of an alert whose own is not known any more.
@@ -208,29 +230,8 @@ func removed(v alert.Version) *alert.Alert {
 	}
 }
 
-// closeGone sends the close of an alert that SCOM no longer shows. It returns false if the alert's
-// key at the destination is not known: the close would miss it and create another alert.
-func (r *reader) closeGone(ctx context.Context, v alert.Version) (bool, error) {
-	if !r.current(v) {
-		return true, nil
-	}
-	if err := r.acquire(ctx); err != nil {
-		return false, err
-	}
-	a := removed(v)
-	start := len(r.b.buf)
-	buf, known := r.p.encoder.AppendVanished(r.b.buf, a, r.identities.of[v.ID])
-	if !known {
-		return false, nil
-	}
-	r.log.Info("closing an alert that SCOM no longer shows", "alert", v.ID.String(), "modified", v.Modified().String())
-	defer r.identities.forget(v.ID)
-	r.repeats.forget(v.ID)
-	return true, r.push(ctx, buf, start, a)
-}
-
 // toCloseByHand parks an entry that names alerts which a person must close at the destination.
-func (r *reader) toCloseByHand(ctx context.Context, gone []alert.Version) error {
+func (c *vanished) toCloseByHand(ctx context.Context, out *batcher, gone []alert.Version) error {
 	if len(gone) == 0 {
 		return nil
 	}
@@ -253,8 +254,10 @@ func (r *reader) toCloseByHand(ctx context.Context, gone []alert.Version) error 
 		which = fmt.Sprintf("%d alerts, listed in this entry,", len(gone))
 	}
 	key := alert.ID(h.Sum(nil)[:16])
-	r.recon.byHand[key] = gone
-	return r.park(ctx, r.count.parked, Parked{
+	if c.byHand[key] = gone; c.p.ledger.Parked(key) {
+		return nil
+	}
+	return out.park(ctx, c.p.metrics.rowCounters(c.p.cfg.Stream).parked, Parked{
 		Key: key, Version: alert.Version{ID: gone[0].ID}, Payload: payload,
 		Reason: "close by hand at the destination: " + which + " which SCOM no longer shows. Mapping makes the key from more than the id, " +
 			"and this node does not know what was sent",
@@ -263,14 +266,14 @@ func (r *reader) toCloseByHand(ctx context.Context, gone []alert.Version) error 
 
 // recordToldByHand records alerts as closed once the parked entry about them exists, so that there
 // is only one.
-func (r *reader) recordToldByHand(ctx context.Context) error {
-	for key, gone := range r.recon.byHand {
-		if !r.p.ledger.Parked(key) {
+func (c *vanished) recordToldByHand(ctx context.Context, out *batcher) error {
+	for key, gone := range c.byHand {
+		if !c.p.ledger.Parked(key) {
 			continue
 		}
-		delete(r.recon.byHand, key)
+		delete(c.byHand, key)
 		for _, v := range gone {
-			if err := r.handled(ctx, removed(v).Version()); err != nil {
+			if err := out.handled(ctx, removed(v).Version()); err != nil {
 				return err
 			}
 		}
