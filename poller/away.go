@@ -3,24 +3,16 @@ package poller
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/refusals"
 )
 
-// While a destination takes nothing, the oldest waiting event is posted alone every 10 to 15 s.
-// Behind a proxy only a post shows that a LAM is back, and one small request does no harm.
-const (
-	tryAfter  = 10 * time.Second
-	tryWithin = 5 * time.Second // beyond that, at random
-	// tryAtLeast is the pause after a try that itself took long.
-	tryAtLeast = time.Second
-	// lastAnswer is how long a drain waits for such a try if the one before got no answer: one that hangs must not hold up a
-	// handover, or the settings that correct its address.
-	lastAnswer = time.Second
-)
+// lastAnswer is how long a drain waits for a post if the one before got no answer: one that hangs must not hold up a
+// handover, or the settings that correct its address.
+const lastAnswer = time.Second
 
 // trying is the context of a post: shorter while the destination gives no answers, and the pipeline is drained.
 func (s *sender) trying(ctx context.Context) (_ context.Context, done func()) {
@@ -73,7 +65,7 @@ func (s *sender) waitForLAM(ctx context.Context, away *alert.Away) error {
 	if away.RateLimited {
 		s.pace(ctx, away)
 	} else {
-		s.probing = probing{}
+		s.refusals.SetProbing(false)
 		retry.Sleep(ctx, s.noteOutage(away), away.Back, s.p.tryLAM, s.p.draining.Done())
 		s.p.board.set(func(st *Status) { st.LAMNextTry = time.Time{} })
 	}
@@ -112,28 +104,21 @@ func (s *sender) noteOutage(away *alert.Away) time.Duration {
 // pause is how long to wait after a try that took so long. The LAM may ask for more, up to the
 // upper bound: a longer time is probably a mistake in a proxy.
 func (s *sender) pause(away *alert.Away, took time.Duration) time.Duration {
-	d := s.retryPause(s.fails)
-	d = max(d-took, min(d, tryAtLeast))
+	d := s.refusals.Pause(s.fails)
+	d = max(d-took, min(d, refusals.LeastPause))
 	return max(d, min(away.RetryAfter, s.p.cfg.UpperBackoff))
-}
-
-// retryPause is the pause between two tries of one event: 10 to 15 s, or less after n tries if the
-// operator's bounds say so.
-func (s *sender) retryPause(n int) time.Duration {
-	d := tryAfter + time.Duration(s.p.rand()*float64(tryWithin))
-	return min(d, retry.Backoff(s.p.cfg.LowerBackoff, s.p.cfg.UpperBackoff, n, s.p.rand(), 0))
 }
 
 // postTest posts a harmless event if the destination is away and no other event waits. Without it
 // the pipeline would not notice that the destination is back. Where a test event is not allowed or proves
 // nothing, the outage ends with the last waiting event: the next alert shows whether there still is one.
 func (s *sender) postTest(ctx context.Context) error {
-	if s.fails == 0 || s.own.pending || slices.ContainsFunc(s.aside.list, func(x *refused) bool { return !x.answered() }) {
+	if s.fails == 0 || s.own.pending || s.refusals.HasProbe() {
 		return nil
 	}
 	if body := s.testEvent(); len(body) > 0 {
-		if rest, _, away := s.post(ctx, []alert.Event{{Kind: kindTest, Body: body, Precaution: true}}); len(rest) > 0 {
-			return s.waitForLAM(ctx, away)
+		if rest, d := s.post(ctx, []alert.Event{{Kind: kindTest, Body: body, Precaution: true}}); len(rest) > 0 {
+			return s.waitForLAM(ctx, d.Err)
 		}
 	}
 	if s.fails > 0 {
@@ -146,7 +131,8 @@ func (s *sender) postTest(ctx context.Context) error {
 // lamAnswered ends an outage of the destination, if there was one. A LAM that refuses the events it
 // was sent but takes others is back, too; the log does not mention that.
 func (s *sender) lamAnswered(taken bool) {
-	s.fails, s.probing = 0, probing{}
+	s.fails = 0
+	s.refusals.SetProbing(false)
 	if s.awaySince.IsZero() {
 		return
 	}
@@ -170,4 +156,6 @@ func (s *sender) lamAnswered(taken bool) {
 }
 
 // openGate lets the reader go on unless there is another reason to wait.
-func (s *sender) openGate() { s.gate.set(!s.awaySince.IsZero() && !s.probing.on || s.aside.full()) }
+func (s *sender) openGate() {
+	s.gate.set(!s.awaySince.IsZero() && !s.refusals.Probing() || s.setAsideFull())
+}

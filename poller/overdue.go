@@ -44,7 +44,7 @@ func (s *sender) showDeadlines() {
 			d.overdue = limit
 		}
 	}
-	if !d.overdue.IsZero() && s.aside.empty() {
+	if !d.overdue.IsZero() && s.setAsideCount() == 0 {
 		s.p.board.set(func(st *Status) { st.Starting, st.BehindAt, st.OverdueAt = false, d.behind, d.overdue })
 	}
 }

@@ -112,7 +112,7 @@ func (s *sender) onTick(ctx context.Context) error {
 // sendDueOwn sends the own events that are due.
 func (s *sender) sendDueOwn(ctx context.Context) error {
 	now := time.Now()
-	if s.p.cfg.AlertsOnly || s.probing.on && (now.Before(s.probing.next) || s.aside.holds()) {
+	if s.p.cfg.AlertsOnly || s.refusals.DefersOwn(now) {
 		return nil
 	}
 	s.own.pending = false
@@ -192,7 +192,7 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 	if err := s.markUnconfirmed(ctx, c); err != nil {
 		return err
 	}
-	rest, refusals, away := s.post(ctx, batch)
+	rest, d := s.post(ctx, batch)
 	out := map[string]bool{}
 	for _, o := range owns {
 		out[o.Kind] = true
@@ -200,7 +200,7 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 	for _, e := range rest {
 		delete(out, e.Kind)
 	}
-	for _, r := range refusals {
+	for _, r := range d.Refusals {
 		delete(out, owns[r.Index].Kind)
 		s.ownRefused(now, owns[r.Index].Kind, r)
 	}
@@ -227,12 +227,12 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 		return err
 	}
 	if s.own.pending = len(rest) > 0; s.own.pending {
-		if away != nil && away.Ambiguous {
-			s.ownAmbiguous(now, owns, away)
+		if d.Err != nil && d.Err.Ambiguous {
+			s.ownAmbiguous(now, owns, d.Err)
 			return nil
 		}
 		// The next tick decides again what is due: a heartbeat from before the outage would be wrong.
-		return s.waitForLAM(ctx, away)
+		return s.waitForLAM(ctx, d.Err)
 	}
 	return nil
 }
@@ -245,10 +245,10 @@ func (s *sender) ownAmbiguous(now time.Time, owns []alert.Own, away *alert.Away)
 		kind := owns[why.Index].Kind
 		r := s.own.refused[kind]
 		if !r.suspect || r.status != why.Status {
-			r.suspect, r.status, r.taken = true, why.Status, s.taken
+			r.suspect, r.status, r.taken = true, why.Status, s.refusals.Accepted()
 			s.own.refused[kind] = r
 		}
-		explained = explained && s.taken > r.taken
+		explained = explained && s.refusals.Accepted() > r.taken
 	}
 	if !explained {
 		s.startProbing(away)

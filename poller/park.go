@@ -13,10 +13,17 @@ import (
 // parkAgain is the pause after an entry for which there was no room.
 const parkAgain = 10 * time.Second
 
+// parking is the sender's state while the parked entries are at their limit.
+type parking struct {
+	rows []Parked  // broken rows for which there is no room; they hold the cursor
+	full bool      // there was no room for the last entry
+	next time.Time // no entry is parked before
+}
+
 // park records entries, and their versions as handled. It returns those for which there is no room.
 // The caller must keep them, or they are lost.
 func (s *sender) park(ctx context.Context, ps []Parked) (left []Parked, err error) {
-	if time.Now().Before(s.aside.nextPark) {
+	if time.Now().Before(s.parking.next) {
 		return ps, nil
 	}
 	c := Commit{Parked: slices.Clone(ps)}
@@ -29,7 +36,7 @@ func (s *sender) park(ctx context.Context, ps []Parked) (left []Parked, err erro
 		err := s.commit(ctx, c)
 		switch {
 		case err == nil:
-			s.aside.parkFull = false
+			s.parking.full = false
 			s.inFlight.unpark(ps)
 			s.inFlight.landed(c.Handled)
 			return nil, nil
@@ -40,7 +47,7 @@ func (s *sender) park(ctx context.Context, ps []Parked) (left []Parked, err erro
 			s.log.Warn("a parked entry is too large; truncating it", "alert", ps[0].Version.ID.String(), "error", err)
 			c.Parked[0].Payload = c.Parked[0].Payload[:len(c.Parked[0].Payload)/2]
 		case errors.Is(err, ErrParkedFull), errors.Is(err, ErrTooLarge):
-			s.aside.parkFull, s.aside.nextPark = true, time.Now().Add(parkAgain)
+			s.parking.full, s.parking.next = true, time.Now().Add(parkAgain)
 			return ps, nil
 		default:
 			return ps, err
@@ -61,8 +68,8 @@ func (s *sender) parkEach(ctx context.Context, ps []Parked) (left []Parked, err 
 
 // parkRows parks the broken rows for which there was no room.
 func (s *sender) parkRows(ctx context.Context) (err error) {
-	if len(s.aside.rows) > 0 {
-		s.aside.rows, err = s.park(ctx, s.aside.rows)
+	if len(s.parking.rows) > 0 {
+		s.parking.rows, err = s.park(ctx, s.parking.rows)
 	}
 	return err
 }

@@ -41,7 +41,7 @@ func TestAPagerIsNotPagedForAStormThatHasEnded(t *testing.T) {
 			r.lam.set(func(l *fakeLAM) { l.away = false })
 			r.setRaised(5000, 0, r.scom.now())
 			if r.pass(3 * time.Second); away {
-				r.pass(tryAfter + tryWithin)
+				r.pass(15 * time.Second)
 			}
 			r.wantStates(5000, 0)
 			r.pass(time.Minute)

@@ -63,7 +63,7 @@ func (s *sender) pace(ctx context.Context, away *alert.Away) bool {
 
 // endRateLimit ends the period once its backlog is delivered, so that later changes are not attributed to it.
 func (s *sender) endRateLimit() {
-	if s.inFlight.ids() > len(s.aside.list) {
+	if s.inFlight.ids() > s.refusals.Alerts() {
 		return
 	}
 	b := &s.p.board

@@ -2,205 +2,103 @@ package poller
 
 import (
 	"context"
-	"net/http"
-	"slices"
+	"fmt"
 	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/refusals"
 )
 
-// proofsWanted is how often an event must be refused alone, each time after the same LAM has taken
-// others, before it is parked. Once is enough if the answer judges the content. A fault that may be
-// anyone's must happen again: good alerts must not be parked because a LAM fails now and then.
-func proofsWanted(why alert.Refusal) int {
-	if why.Unproven && !judgesContent(why.Status) {
-		return 5 // each may have been the start of another outage
+// The sender's part in refusals: it posts, parks and shows what the package refusals decides.
+
+// setAside keeps e, which the destination has refused.
+func (s *sender) setAside(e alert.Event, why alert.Refusal) {
+	if s.refusals.Add(e, why, time.Now()) {
+		s.reportRefused(&e, why)
 	}
-	switch why.Status {
-	case 0, http.StatusRequestTimeout, http.StatusTooEarly:
-		return 3
-	}
-	if why.Status >= 500 {
-		return 3
-	}
-	return 1
 }
 
-// judgesContent reports whether a receiver that checks its input refuses single events with this status.
-func judgesContent(status int) bool {
-	switch status {
-	case http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusGone, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
-		return true
+// reportRefused notes the first refusal of an event.
+func (s *sender) reportRefused(e *alert.Event, why alert.Refusal) {
+	s.refused(e, why, alert.FateRefused, 0)
+	if s.refusals.Alerts() <= maxShown { // not a line for each event of a storm
+		s.log.Warn("an alert was rejected and will be retried; the others are delivered", "alert", e.ID.String(), "lam", why.LAM, "status", why.Status,
+			"why", why.What, "answer", why.Answer, "do", why.Do)
 	}
-	return false
 }
 
-// proven reports whether the LAM that refused x has taken another alert since. Own events do not
-// count: a LAM whose mapping is broken for alerts may still take a heartbeat.
-func (s *sender) proven(x *refused) bool { return s.taken > x.taken && s.p.sink.Proven(x.why) }
+// setAsideCount counts the events and rows that wait to be retried or parked.
+func (s *sender) setAsideCount() int { return s.refusals.Events() + len(s.parking.rows) }
 
-// retryAside tries events again whose LAM has taken another one since. Otherwise it tries one event
-// from time to time, to find out whether the LAM was at fault and is repaired.
+func (s *sender) setAsideFull() bool { return s.refusals.Full(len(s.parking.rows)) }
+
+// retryAside posts the events that are due, and then parks what has waited for room.
 func (s *sender) retryAside(ctx context.Context) error {
-	if s.aside.empty() {
+	if s.setAsideCount() == 0 {
 		return nil
 	}
 	defer s.showAside()
 	for {
-		due := s.due(time.Now())
+		due := s.refusals.Due(time.Now(), s.fails > 0)
 		if len(due) == 0 {
-			if err := s.makeRoom(ctx); err != nil {
-				return err
-			}
-			return s.parkRows(ctx)
-		}
-		// Only a request of its own shows whether an event still fails as it did.
-		if i := slices.IndexFunc(due, func(x *refused) bool { return x.why.Unproven && !x.fresh }); i >= 0 {
-			due = due[i : i+1]
+			break
 		}
 		if s.ended(ctx) {
 			return retry.ErrEnded
 		}
-		if away, err := s.retry(ctx, due[:min(len(due), s.p.cfg.MaxBatchEvents)]); away || err != nil {
+		if down, err := s.retry(ctx, due); down || err != nil {
 			return err
 		}
 	}
-}
-
-// makeRoom parks events without proof while they fill the set-aside list: no other alert could be read to give that proof.
-func (s *sender) makeRoom(ctx context.Context) error {
-	for s.aside.full() && s.fails == 0 {
-		i := slices.IndexFunc(s.aside.list, (*refused).answered)
-		if i < 0 {
+	for s.setAsideFull() && s.fails == 0 {
+		a, ok := s.refusals.Unproven()
+		if !ok {
 			break
 		}
-		x := s.aside.list[i]
-		if parked, err := s.giveUp(ctx, x, "too many rejected events are waiting"); !parked {
+		if parked, err := s.giveUp(ctx, a, "too many rejected events are waiting"); err != nil {
 			return err
-		}
-		s.aside.drop(x)
-	}
-	return nil
-}
-
-// fewAside is how many events a LAM may refuse, while nothing shows that it takes any alert, before
-// the LAM is probably at fault.
-const fewAside = 3
-
-// due are those whose first event is to be tried now: all whose LAM has taken others, otherwise one
-// from time to time. While the destination is away, it is one.
-func (s *sender) due(now time.Time) []*refused {
-	list := s.aside.list
-	if s.fails > 0 {
-		return s.probe(now)
-	}
-	var due []*refused
-	for _, x := range list {
-		if x.fresh || x.held || s.proven(x) && (x.proofs == 0 || !now.Before(x.next)) {
-			due = append(due, x)
+		} else if !parked {
+			break
 		}
 	}
-	if len(due) > 0 || len(list) == 0 || now.Before(s.aside.nextProbe) {
-		return due
-	}
-	x := slices.MinFunc(list, func(a, b *refused) int { return a.tries - b.tries })
-	pause := s.retryPause(x.tries)
-	if len(list) < fewAside {
-		pause = retry.Backoff(s.p.cfg.LowerBackoff, s.p.cfg.UpperBackoff, x.tries, s.p.rand(), 0)
-	}
-	s.aside.nextProbe = now.Add(pause)
-	return []*refused{x}
+	return s.parkRows(ctx)
 }
 
-// retry posts the first event of each x. It reports whether the destination is away.
-func (s *sender) retry(ctx context.Context, xs []*refused) (gone bool, err error) {
-	events := make([]alert.Event, len(xs))
-	proven := make([]bool, len(xs))
-	for i, x := range xs {
-		events[i], proven[i] = x.events[0], !x.fresh && !x.why.Together && s.proven(x)
-	}
-	rest, refusals, away := s.post(ctx, events)
-	why := make(map[int]alert.Refusal, len(refusals))
-	for _, r := range refusals {
-		why[r.Index] = r
-	}
-	// An event that fails as it did before other alerts were accepted is no sign of an outage.
-	ambiguous := away != nil && away.Ambiguous
-	explained := ambiguous && s.fails == 0 && len(away.Suspects) > 0 && !slices.ContainsFunc(away.Suspects, func(r alert.Refusal) bool {
-		x := xs[r.Index]
-		return r.Status != x.why.Status || !proven[r.Index] && x.proofs == 0
-	})
+// retry posts events that were set aside. It reports whether the destination is down.
+func (s *sender) retry(ctx context.Context, events []alert.Event) (down bool, err error) {
+	rest, d := s.post(ctx, events)
+	actions, explained := s.refusals.Observe(events, rest, d, time.Now(), s.fails > 0)
 	if explained {
 		s.p.sink.ForgetFailure()
-		for _, r := range away.Suspects {
-			why[r.Index] = r
-		}
 	}
-	for i, x := range xs {
-		x.events[0].Doubtful = events[i].Doubtful
-		r, refused := why[i]
-		if !refused && slices.ContainsFunc(rest, func(e alert.Event) bool { return e.ID == x.id }) {
-			x.held = x.held || x.answered() && !explained && away != nil && !away.RateLimited // it has met an outage, and must show its end
-			continue
-		}
-		if refused {
-			if parked, err := s.blame(ctx, x, r, proven[i]); err != nil {
+	for _, a := range actions {
+		switch a.Kind {
+		case refusals.Report:
+			s.reportRefused(&a.Event, a.Why)
+		case refusals.Unneeded:
+			s.quiet = append(s.quiet, a.Event.Version)
+			s.unneeded(&a.Event, s.clock.now(), alert.MillisOf(time.Now()))
+		case refusals.Park:
+			if _, err := s.giveUp(ctx, a, "accepts others"); err != nil {
 				return false, err
-			} else if !parked {
-				continue
 			}
-		} else if s.taken > s.had {
-			s.aside.acquit(x)
 		}
-		s.aside.drop(x)
 	}
 	if err := s.record(ctx); err != nil || len(rest) == 0 || explained {
 		return false, err
 	}
-	if ambiguous {
-		s.startProbing(away)
+	if d.Err != nil && d.Err.Ambiguous {
+		s.startProbing(d.Err)
 		return true, nil
 	}
-	return away == nil || !away.RateLimited, s.waitWithAlerts(ctx, away)
+	return d.Err == nil || !d.Err.RateLimited, s.waitWithAlerts(ctx, d.Err)
 }
 
-// distrust404 is how long after a 404 to an open alert the same answer does not show that a close is needless. The address may be
-// wrong now and then, as behind a load balancer with one bad server, so such a close is parked.
-const distrust404 = time.Hour
-
-// deniesAnOpening reports whether d has a 404 to an event that is no close. A 404 to a close is always an unproven refusal.
-func deniesAnOpening(d alert.Delivery) bool {
-	return d.Err != nil && d.Err.Status == http.StatusNotFound ||
-		slices.ContainsFunc(d.Refusals, func(r alert.Refusal) bool { return r.Status == http.StatusNotFound && !r.Unproven })
-}
-
-// blame decides about an event that was refused again, and reports whether it was parked or is not needed. proven:
-// the LAM has taken another alert since it refused this one alone.
-func (s *sender) blame(ctx context.Context, x *refused, why alert.Refusal, proven bool) (parked bool, err error) {
-	if x.held && x.tries == 0 {
-		s.reportRefused(&x.events[0], why)
-	}
-	if proven && (why.Status == x.why.Status || !why.Unproven && !x.why.Unproven) {
-		x.proofs++
-	}
-	x.why, x.taken, x.fresh, x.held = why, s.had, false, false
-	x.next = time.Now().Add(s.retryPause(x.tries))
-	x.tries++
-	if x.proofs < proofsWanted(why) {
-		return false, nil
-	}
-	if e := &x.events[0]; e.Doubtful && why.Status == http.StatusNotFound && x.since.Sub(s.false404) > distrust404 {
-		s.quiet = append(s.quiet, e.Version)
-		s.unneeded(e, s.clock.now(), alert.MillisOf(time.Now()))
-		return true, nil
-	}
-	return s.giveUp(ctx, x, "accepts others")
-}
-
-// giveUp parks the first event of x, if there is room. because completes the refusal's sentence.
-func (s *sender) giveUp(ctx context.Context, x *refused, because string) (parked bool, err error) {
-	e, why := &x.events[0], x.why
+// giveUp parks an event, if there is room. because completes the refusal's sentence.
+func (s *sender) giveUp(ctx context.Context, a refusals.Action, because string) (parked bool, err error) {
+	e, why := &a.Event, a.Why
 	left, err := s.park(ctx, []Parked{{
 		Key: versionKey(e.Version), Version: e.Version, At: time.Now().UTC(), Reason: why.What + ", and " + because + ": " + why.Do,
 		LAM: why.LAM, Status: why.Status, Answer: why.Answer, Payload: e.Body[:min(len(e.Body), maxParkedPayload)],
@@ -210,6 +108,55 @@ func (s *sender) giveUp(ctx context.Context, x *refused, because string) (parked
 	}
 	s.log.Error("parked a rejected alert", "alert", e.ID.String(), "lam", why.LAM, "status", why.Status, "why", why.What, "answer", why.Answer, "do", why.Do)
 	s.count.parked.Inc()
-	s.refused(e, why, alert.FateParked, x.tries)
+	s.refused(e, why, alert.FateParked, a.Tries)
+	s.refusals.Remove(e.ID)
 	return true, nil
+}
+
+// startProbing shows an ambiguous outage, during which reading continues.
+func (s *sender) startProbing(away *alert.Away) {
+	s.refusals.StartProbing(away, time.Now(), s.noteOutage(away))
+	s.openGate()
+}
+
+// showAside puts the events that are set aside into the status, and stops the reader if there are too many.
+func (s *sender) showAside() {
+	text, do := "", ""
+	shown, n := s.refusals.Refused(maxShown)
+	if n > 0 {
+		first := shown[0]
+		text, do = fmt.Sprintf("alert %s is not delivered: %s", first.ID, first.What), first.Do
+		if first.Said != "" {
+			text += fmt.Sprintf(", with the response %q", first.Said)
+		}
+		text += "; the others are. It is retried, and parked if it still fails: " + do
+	}
+	s.p.board.warn(warnRefused, text)
+	var full, refuses blockage
+	if s.parking.full = s.parking.full && s.setAsideCount() > 0; s.parking.full {
+		full = blockedBy(alert.CauseTooManyParked, wording.Facts{Count: s.setAsideCount()})
+	}
+	s.p.board.warn(warnParked, full.text())
+	s.p.board.set(func(st *Status) { st.SetAside, st.Refused = n, shown })
+	switch {
+	case !s.setAsideFull():
+		full = blockage{}
+	case full.cause == "" && n == s.refusals.Events():
+		refuses = blockedBy(alert.CauseAllRefused, wording.Facts{Advice: do})
+	}
+	s.block(blockParked, full)
+	s.block(blockRefused, refuses)
+	s.openGate()
+}
+
+// block shows why nothing more is read; the zero value ends the blockage.
+func (s *sender) block(slot int, why blockage) {
+	if !s.p.board.block(slot, why) {
+		return
+	}
+	if why.cause != "" {
+		s.log.Error("the pipeline is blocked", "why", why.text())
+	} else {
+		s.log.Info("a cause of the blockage is resolved")
+	}
 }

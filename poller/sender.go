@@ -10,6 +10,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/refusals"
 )
 
 const (
@@ -38,10 +39,8 @@ type sender struct {
 	amend      Amendment       // not yet recorded
 	replay     bool            // FlagReplay was set when the pipeline began, and is still set
 	caughtUp   bool            // a read has reached the present
-	taken      uint64          // alerts ever accepted
-	had        uint64          // the same before the last post
-	aside      aside
-	probing    probing
+	refusals   *refusals.List
+	parking    parking
 	// want is the position once nothing is set aside.
 	want      Position
 	deadlines deadlines // likewise
@@ -52,7 +51,6 @@ type sender struct {
 	brief       string    // why the destination takes nothing, and which LAM was asked last
 	asked       string
 	awaySince   time.Time // with its monotonic reading, so that a wall clock set back delays no alarm
-	false404    time.Time // when the destination last answered 404 to an event that is no close
 	fails       int       // posts in a row that no LAM took
 	silent      bool      // the last of them got no answer
 	fault       string
@@ -62,7 +60,10 @@ type sender struct {
 
 func newSender(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *sender {
 	s := &sender{p: p, log: p.log.Named("send"), clock: c, inFlight: f, queue: l, gate: g, count: p.metrics.rowCounters(p.cfg.Stream)}
-	s.aside.byID = make(map[alert.ID]*refused)
+	s.refusals = refusals.New(refusals.Config{
+		LowerBackoff: p.cfg.LowerBackoff, UpperBackoff: p.cfg.UpperBackoff, MaxBatchEvents: p.cfg.MaxBatchEvents, Random: p.rand,
+		Proven: func(r alert.Refusal) bool { return p.sink.Proven(r) },
+	})
 	s.own.refused = map[string]refusedOwn{}
 	s.want, s.replay = p.ledger.Position(), p.ledger.Raised(FlagReplay)
 	p.board.mu.Lock()
@@ -90,6 +91,10 @@ func (s *sender) run(ctx context.Context) error {
 		if !s.takesWork() {
 			next = nil
 		}
+		var tryNow <-chan struct{} // an operator may end the pause between two probes
+		if s.refusals.Probing() {
+			tryNow = s.p.tryLAM
+		}
 		var err error
 		select {
 		case <-ctx.Done():
@@ -98,8 +103,8 @@ func (s *sender) run(ctx context.Context) error {
 			err = s.deliver(ctx, w)
 		case r := <-s.p.resends:
 			err = s.resend(ctx, r)
-		case <-s.tryNow():
-			s.probing = probing{on: true}
+		case <-tryNow:
+			s.refusals.SetProbing(true)
 			err = s.onTick(ctx)
 		case <-tick.C:
 			if err = s.deliverWaiting(ctx); err == nil {
@@ -134,8 +139,7 @@ func (s *sender) deliverWaiting(ctx context.Context) error {
 // takesWork is false until there is room again. In an outage a pager takes only the event that it tries next: its pacer keeps the
 // others, and knows which are the most urgent afterwards.
 func (s *sender) takesWork() bool {
-	untried := func(x *refused) bool { return x.held && x.probes == 0 }
-	return !s.aside.full() && (!s.p.policy.SilentEnds || !s.probing.on || !slices.ContainsFunc(s.aside.list, untried))
+	return !s.setAsideFull() && (!s.p.policy.SilentEnds || !s.refusals.HasUntriedProbe())
 }
 
 func (s *sender) ended(ctx context.Context) bool {
@@ -152,12 +156,12 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 			if err != nil {
 				return err
 			}
-			s.aside.rows = append(s.aside.rows, left...)
+			s.parking.rows = append(s.parking.rows, left...)
 		}
 		if err := s.beforePost(ctx, w.b.events); err != nil {
 			return err
 		}
-		events = s.aside.behind(w.b.events)
+		events = s.refusals.Pass(w.b.events)
 		s.recordQuietly(w.b.quiet)
 		for _, r := range w.b.rated {
 			if s.p.ledger.Severity(r.ID) == alert.SeverityUnknown {
@@ -168,24 +172,24 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 	for {
 		var away *alert.Away
 		back := true
-		if len(events) > 0 && !s.probing.on {
+		if len(events) > 0 && !s.refusals.Probing() {
 			now := s.next(events)
-			rest, refusals, why := s.post(ctx, now)
-			if len(rest)+len(refusals) > 0 {
+			rest, d := s.post(ctx, now)
+			if len(rest)+len(d.Refusals) > 0 {
 				if err := s.recordAttempts(ctx, events); err != nil {
 					return err
 				}
 			}
-			for _, r := range refusals {
+			for _, r := range d.Refusals {
 				s.setAside(now[r.Index], r)
 			}
-			if len(refusals) > 0 {
+			if len(d.Refusals) > 0 {
 				s.showAside()
 			}
-			back, away, events = len(rest) == 0, why, append(rest, events[len(now):]...)
+			back, away, events = len(rest) == 0, d.Err, append(rest, events[len(now):]...)
 		}
-		if ambiguous := away != nil && away.Ambiguous; ambiguous || s.probing.on {
-			s.hold(events)
+		if ambiguous := away != nil && away.Ambiguous; ambiguous || s.refusals.Probing() {
+			s.refusals.AwaitRecovery(events, time.Now())
 			if events = nil; ambiguous {
 				s.startProbing(away)
 			}
@@ -212,7 +216,7 @@ func (s *sender) deliver(ctx context.Context, w work) error {
 // version is set aside: after a crash the alert would be lost.
 func (s *sender) recordQuietly(quiet []alert.Version) {
 	for _, v := range quiet {
-		if s.aside.byID[v.ID] == nil {
+		if !s.refusals.Has(v.ID) {
 			s.quiet = append(s.quiet, v)
 		} else {
 			s.inFlight.landed([]alert.Version{v})
@@ -222,21 +226,19 @@ func (s *sender) recordQuietly(quiet []alert.Version) {
 
 // post publishes events once and adds accepted versions to sent. rest is still to be delivered, in
 // order, and shares no memory with events.
-func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.Event, refusals []alert.Refusal, away *alert.Away) {
-	s.posted, s.had = time.Now(), s.taken
+func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.Event, d alert.Delivery) {
+	s.posted = time.Now()
 	if len(events) == 1 && s.p.withdraws(&events[0], s.inFlight) {
-		return nil, nil, nil
+		s.refusals.Posted(d, 0, s.posted)
+		return nil, d
 	}
 	s.p.board.posted.Add(uint64(alerts(events)))
 	if len(s.ends.versions) == 0 {
 		s.ends.merged = s.p.ledger.Merged()
 	}
 	trying, done := s.trying(ctx)
-	d := s.p.sink.Publish(trying, events)
+	d = s.p.sink.Publish(trying, events)
 	done()
-	if deniesAnOpening(d) {
-		s.false404 = time.Now()
-	}
 	taken := slices.Contains(d.Verdicts, alert.Accepted)
 	if taken || slices.ContainsFunc(d.Refusals, func(r alert.Refusal) bool { return !r.Unproven }) {
 		// A LAM has answered, even if it refused. This comes first: the batch that ends an outage is
@@ -279,12 +281,12 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 		}
 	}
 	s.count.sent.Add(float64(accepted - ours))
-	s.taken += uint64(accepted - ours)
+	s.refusals.Posted(d, accepted-ours, time.Now())
 	s.p.board.accepted.Add(uint64(accepted - ours))
 	if accepted > 0 {
 		s.p.board.set(func(st *Status) { st.LastSent = time.Now().UTC() })
 	}
-	return rest, d.Refusals, d.Err
+	return rest, d
 }
 
 // rate notes the severity that the destination has after e.
@@ -334,23 +336,23 @@ func (s *sender) record(ctx context.Context) error {
 	overtaken := s.overtakenEnds()
 	c := Commit{Sent: s.sent, Handled: slices.Concat(s.quiet, overtaken)}
 	cursor := s.want.Cursor
-	if held := s.aside.oldest(); held != 0 {
-		cursor = min(cursor, held-1)
+	if oldest := s.refusals.Oldest(); oldest != 0 {
+		cursor = min(cursor, oldest-1)
 	}
-	if len(s.aside.rows) > 0 {
+	if len(s.parking.rows) > 0 {
 		cursor = 0 // their times are not known
 	}
 	if cursor > pos.Cursor && (s.want.Started || pos.Started) {
 		c.Cursor = cursor
 		c.Forget = cursor.Add(-s.p.cfg.Overlap - forgetAfter)
 	}
-	if s.want.Started && !pos.Started && s.aside.empty() {
+	if s.want.Started && !pos.Started && s.setAsideCount() == 0 {
 		c.Start, c.Floor = true, s.want.Floor
 	} else if !pos.Started {
 		c.Cursor, c.Forget = 0, 0
 	}
 	c.Forget, s.forget = max(c.Forget, s.forget), 0
-	if s.replay && s.caughtUp && s.aside.empty() {
+	if s.replay && s.caughtUp && s.setAsideCount() == 0 {
 		c.Cleared, s.replay = []string{FlagReplay}, false
 	}
 	if len(c.Sent)+len(c.Handled)+len(c.Cleared) == 0 && c.Cursor == 0 && c.Forget == 0 && !c.Start {

@@ -9,6 +9,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/refusals"
 )
 
 // Phases that a person is shown.
@@ -86,7 +87,7 @@ type Status struct {
 	MoreWaiting bool
 	SetAside    int // of those, refused by a LAM and tried again
 	// Refused are the alerts that SetAside counts, the oldest first, at most maxShown of them.
-	Refused   []RefusedAlert
+	Refused   []refusals.Alert
 	Blocked   string // why nothing new is read; otherwise empty
 	BlockedDo string // what to do about it
 	BlockedBy alert.Cause
@@ -109,16 +110,6 @@ type Status struct {
 	Warnings []string
 	Flow     Flow
 	Filter   Filter
-}
-
-// RefusedAlert is an alert that a LAM refuses while it takes others. It is tried again, and parked if it is refused again.
-type RefusedAlert struct {
-	ID         alert.ID
-	LAM        string // the LAM that was asked last
-	HTTPStatus int    // 0 without an answer
-	Said       string // the answer, at most 1 KiB, without secrets
-	What, Do   string // what refuses it, in plain words, and what to do about it
-	Since      time.Time
 }
 
 // maxShown bounds lists that are made for people.

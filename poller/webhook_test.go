@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/refusals"
 	"scomconnector/publisher"
 	"scomconnector/test/pipenet"
 )
@@ -199,7 +200,7 @@ func TestAWebhooksOutageParksNothing(t *testing.T) {
 			r.setRange(0, 5, alert.StateClosed)
 			waiting := 30
 			if status == http.StatusServiceUnavailable {
-				waiting = maxAside + 100
+				waiting = refusals.MaxEvents + 100
 			}
 			r.setRange(5, 5+waiting, 0)
 			r.pass(6 * time.Minute)
@@ -356,7 +357,7 @@ func TestA404ToAPrecautionIsDone(t *testing.T) {
 
 func TestMoreRefusedClosesThanCanBeSetAsideStopNoOtherAlert(t *testing.T) {
 	withTickets(t, "storm", func(r *rig, h *tickets) {
-		const storm = maxAside + 50
+		const storm = refusals.MaxEvents + 50
 		r.setRange(0, storm, 0)
 		r.begin()
 		r.pass(10 * time.Second)

@@ -1,0 +1,203 @@
+// Package refusals decides whether a refused event is at fault, or the destination. It has no clock, lock or I/O.
+//
+// A List keeps such events, and what follows them for the same alerts, while the others are delivered. The caller posts what Due returns,
+// gives the result to Observe, and carries out the Actions. An event is parked only with proof: it was refused alone after the same
+// endpoint had accepted another alert. Own events are no proof: an endpoint whose mapping is broken for alerts may still take a heartbeat.
+//
+// An outage is ambiguous if the destination answers and accepts nothing, and no test event can show who is at fault. Only other alerts
+// can. So reading continues, all events wait in the List without blame, and different ones are posted as probes until one is accepted.
+package refusals
+
+import (
+	"bytes"
+	"cmp"
+	"net/http"
+	"slices"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// The limits are those of a destination's parked entries, where the events may end up. One batch
+// more may be added, since a batch is judged as a whole.
+const (
+	MaxEvents = 1000
+	maxBytes  = 16 << 20
+)
+
+// Config is what a List needs of its pipeline.
+type Config struct {
+	LowerBackoff, UpperBackoff time.Duration
+	MaxBatchEvents             int
+	Random                     func() float64 // in [0,1)
+	// Proven reports whether the endpoint that refused has accepted another event since.
+	Proven func(alert.Refusal) bool
+}
+
+// Alert is one that an endpoint refuses while it takes others. It is tried again, and parked if it is refused again.
+type Alert struct {
+	ID         alert.ID
+	LAM        string // the endpoint that was asked last
+	HTTPStatus int    // 0 without an answer
+	Said       string // the answer, at most 1 KiB, without secrets
+	What, Do   string // what refuses it, in plain words, and what to do about it
+	Since      time.Time
+}
+
+// entry is an event that was refused, with what came after it for the same alert.
+type entry struct {
+	id       alert.ID
+	events   []alert.Event // own copies; the first is the one refused, the others wait behind it
+	since    time.Time
+	why      alert.Refusal
+	accepted uint64    // alerts that the destination had accepted by then
+	fresh    bool      // the first one was not refused itself: it waited behind one that is gone, or met an outage
+	tries    int       // posts of the first one alone
+	proofs   int       // how often it was refused alone after the same endpoint had taken others
+	next     time.Time // no try before
+	probes   int       // posts alone during ambiguous outages
+	// awaitsRecovery: it waits for the end of such an outage, and does not count as refused.
+	awaitsRecovery bool
+	proven         bool // the try under way counts as proof if it fails
+}
+
+// unproven reports whether x was refused in a way that says nothing about an outage, so that it is useless as a probe.
+func (x *entry) unproven() bool { return x.why.Unproven && !x.awaitsRecovery && !x.fresh }
+
+// List holds the events of one pipeline. The cursor must stay before the Oldest. One goroutine owns it.
+type List struct {
+	cfg     Config
+	entries []*entry // the oldest first
+	byID    map[alert.ID]*entry
+	events  int
+	bytes   int
+
+	accepted, before uint64    // alerts ever accepted; the same before the last post
+	false404         time.Time // when the destination last answered 404 to an event that is no close
+	nextTry          time.Time // no event is tried before whose endpoint has taken no other since
+
+	probing     bool      // an ambiguous outage lasts
+	nextProbe   time.Time // no post before
+	nextUntried time.Time // the same for an alert that was never posted alone; not after nextProbe
+}
+
+// New returns an empty List.
+func New(cfg Config) *List { return &List{cfg: cfg, byID: map[alert.ID]*entry{}} }
+
+// Posted must be told of each post, and of how many alerts were accepted.
+func (l *List) Posted(d alert.Delivery, accepted int, now time.Time) {
+	l.before = l.accepted
+	l.accepted += uint64(accepted)
+	// A 404 to a close is always an unproven refusal.
+	toAnOpening := func(r alert.Refusal) bool { return r.Status == http.StatusNotFound && !r.Unproven }
+	if d.Err != nil && d.Err.Status == http.StatusNotFound || slices.ContainsFunc(d.Refusals, toAnOpening) {
+		l.false404 = now
+	}
+}
+
+// Accepted counts the alerts of all posts.
+func (l *List) Accepted() uint64 { return l.accepted }
+
+// Add keeps a refused event, and reports whether it is the first of its alert.
+func (l *List) Add(e alert.Event, why alert.Refusal, now time.Time) (first bool) {
+	if l.events == 0 {
+		l.nextTry = now.Add(l.Pause(0))
+	}
+	x := &entry{id: e.ID, since: now.UTC(), why: why, accepted: l.before}
+	if !why.Together {
+		x.tries = 1
+	}
+	first = !l.Has(e.ID)
+	l.keep(cmp.Or(l.byID[e.ID], x), e)
+	return first
+}
+
+// AwaitRecovery keeps events until the destination accepts one.
+func (l *List) AwaitRecovery(events []alert.Event, now time.Time) {
+	for _, e := range events {
+		l.keep(cmp.Or(l.byID[e.ID], &entry{id: e.ID, since: now.UTC(), fresh: true, awaitsRecovery: true}), e)
+	}
+}
+
+// Pass keeps the events that must wait behind a refused version of the same alert, and returns the others, in place.
+func (l *List) Pass(events []alert.Event) []alert.Event {
+	if l.events == 0 {
+		return events
+	}
+	free := events[:0]
+	for _, e := range events {
+		if x := l.byID[e.ID]; x != nil {
+			l.keep(x, e)
+		} else {
+			free = append(free, e)
+		}
+	}
+	return free
+}
+
+// keep appends e to its alert's entry, which may be a new one.
+func (l *List) keep(x *entry, e alert.Event) {
+	if len(x.events) == 0 {
+		l.byID[e.ID], l.entries = x, append(l.entries, x)
+	}
+	e.Body = bytes.Clone(e.Body)
+	x.events = append(x.events, e)
+	l.events++
+	l.bytes += len(e.Body)
+}
+
+// Remove drops the alert's first event, which was parked. The next one is due at once.
+func (l *List) Remove(id alert.ID) {
+	x := l.byID[id]
+	l.events--
+	l.bytes -= len(x.events[0].Body)
+	if x.events = x.events[1:]; len(x.events) > 0 {
+		x.fresh, x.tries, x.proofs, x.probes = true, 0, 0, 0
+		return
+	}
+	delete(l.byID, id)
+	l.entries = slices.DeleteFunc(l.entries, func(y *entry) bool { return y == x })
+}
+
+// Has reports whether an event of the alert waits here.
+func (l *List) Has(id alert.ID) bool { return l.byID[id] != nil }
+
+// Tries is how often the alert's first event was posted alone.
+func (l *List) Tries(id alert.ID) int {
+	if x := l.byID[id]; x != nil {
+		return x.tries
+	}
+	return 0
+}
+
+// Events counts all that wait.
+func (l *List) Events() int { return l.events }
+
+// Alerts counts the alerts that they belong to.
+func (l *List) Alerts() int { return len(l.entries) }
+
+// Full reports whether no more should be added, given so many others that wait to be parked.
+func (l *List) Full(others int) bool { return l.events+others >= MaxEvents || l.bytes >= maxBytes }
+
+// Oldest is the lastModified of the oldest event, or zero.
+func (l *List) Oldest() (oldest alert.Millis) {
+	for _, x := range l.entries {
+		for _, e := range x.events {
+			oldest = alert.Oldest(oldest, e.LastModified)
+		}
+	}
+	return oldest
+}
+
+// Refused are the oldest refused alerts, at most so many, and the number of the events of all. Those that await a recovery are left out.
+func (l *List) Refused(most int) (oldest []Alert, events int) {
+	for _, x := range l.entries {
+		if x.awaitsRecovery {
+			continue
+		}
+		if events += len(x.events); len(oldest) < most {
+			oldest = append(oldest, Alert{x.id, x.why.LAM, x.why.Status, x.why.Answer, x.why.What, x.why.Do, x.since})
+		}
+	}
+	return oldest, events
+}
