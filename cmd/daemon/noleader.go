@@ -2,20 +2,13 @@ package daemon
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
-	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/recorder"
@@ -50,6 +43,7 @@ type noLeader struct {
 	log        hclog.Logger
 	recorder   *recorder.Recorder
 	lookout    *lookout
+	file       alarmFile // of told
 
 	term  sighting  // the zero value: nobody leads
 	gap   time.Time // since when nobody leads; zero: somebody does
@@ -77,7 +71,7 @@ type told struct {
 func newNoLeader(n *node) *noLeader {
 	return &noLeader{
 		opts: n.opts, cluster: n.coord, settings: n.settings, publishing: n.publishing, stopping: &n.stopping, log: n.log, recorder: n.recorder,
-		tried: map[string]time.Time{}, lookout: n.lookout,
+		tried: map[string]time.Time{}, lookout: n.lookout, file: alarmFileOf(n.opts, "noleader.json"),
 	}
 }
 
@@ -86,7 +80,9 @@ func (a *noLeader) run(ctx context.Context) {
 	if a.opts.Node.Role == cluster.Witness {
 		return // it has no LAM
 	}
-	a.load()
+	if err := a.file.read(&a.told); err != nil { // the alarm may stay in Moogsoft then
+		a.log.Warn("it is not known whether a destination received the no-leader alarm; clear that alert by hand if it is open", "error", err)
+	}
 	for range retry.Every(ctx, time.Second) {
 		v, elsewhere := a.cluster.View(), a.lookout.now()
 		switch {
@@ -226,75 +222,26 @@ func (a *noLeader) usable() *settings.Cluster {
 	return cfg
 }
 
-// post sends the alarm to these destinations at once, since one of them may hang, and returns those that took it.
+// post sends the alarm to these destinations, and returns those that took it.
 func (a *noLeader) post(ctx context.Context, cfg *settings.Cluster, to []settings.Destination, severity int, text string) (took []settings.Destination) {
-	errs := make([]error, len(to))
-	var wg sync.WaitGroup
-	for i, d := range to {
-		a.tried[d.Name] = time.Now()
-		wg.Go(func() { errs[i] = a.tryPost(ctx, cfg, d, severity, text) })
-	}
-	wg.Wait()
-	for i, d := range to {
-		if errs[i] == nil {
-			took = append(took, d)
+	from := ownSender{opts: a.opts, publishing: a.publishing, log: a.log, group: a.group(), cluster: a.told.Cluster, node: a.opts.Node.NodeID}
+	began := time.Now()
+	for i, err := range from.sendAll(ctx, noLeaderPost, cfg, to, alert.Own{Kind: noLeaderKind, Severity: severity, Description: text}) {
+		a.tried[to[i].Name] = began
+		if err == nil {
+			took = append(took, to[i])
 			continue
 		}
-		a.log.Warn("the no-leader alarm or its clear was not delivered to a destination; retrying", "destination", d.Name, "error", errs[i])
+		a.log.Warn("the no-leader alarm or its clear was not delivered to a destination; retrying", "destination", to[i].Name, "error", err)
 	}
 	return took
 }
 
-func (a *noLeader) tryPost(ctx context.Context, cfg *settings.Cluster, d settings.Destination, severity int, text string) error {
-	ctx, cancel := context.WithTimeout(ctx, noLeaderPost)
-	defer cancel()
-	from := ownSender{opts: a.opts, publishing: a.publishing, log: a.log, group: a.group(), cluster: a.told.Cluster, node: a.opts.Node.NodeID}
-	return from.send(ctx, cfg, d, alert.Own{Kind: noLeaderKind, Class: "connector", Severity: severity, Description: text, At: time.Now().UTC()})
-}
-
 func (a *noLeader) group() string { return a.cluster.View().State.ManagementGroup() }
-
-// path is where told is kept; empty: nowhere.
-func (a *noLeader) path() string {
-	if a.opts.Memory != nil || a.opts.Node.DataDir == "" {
-		return ""
-	}
-	return filepath.Join(a.opts.Node.DataDir, "noleader.json")
-}
-
-func (a *noLeader) load() {
-	if a.path() == "" {
-		return
-	}
-	text, err := os.ReadFile(a.path())
-	if err == nil {
-		err = json.Unmarshal(text, &a.told)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the alarm may stay in Moogsoft then
-		a.log.Warn("it is not known whether a destination received the no-leader alarm; clear that alert by hand if it is open", "error", err)
-	}
-}
 
 // save writes told to the disk. If that fails the alarm is raised anyway.
 func (a *noLeader) save() {
-	if a.path() == "" {
-		return
-	}
-	if err := a.trySave(); err != nil {
+	if err := a.file.write(a.told, len(a.told.At)); err != nil {
 		a.log.Warn("the state of the no-leader alarm cannot be saved; after a restart of this node it may not be cleared", "error", err)
 	}
-}
-
-func (a *noLeader) trySave() error {
-	if len(a.told.At) == 0 {
-		if err := os.Remove(a.path()); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
-	}
-	text, err := json.Marshal(a.told)
-	if err != nil {
-		return err
-	}
-	return datadir.Replace(a.path(), text)
 }

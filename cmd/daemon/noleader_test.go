@@ -121,18 +121,20 @@ func TestTheAlarmsFileOfAnOlderVersionIsRead(t *testing.T) {
 	n := nodeOf(newFakeCluster(t, 3, "secondary", "primary"), nil)
 	n.opts.Node.DataDir = t.TempDir()
 	a := newNoLeader(n)
-	if err := os.WriteFile(a.path(), []byte(old), 0o600); err != nil {
+	if err := os.WriteFile(string(a.file), []byte(old), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	a.load()
+	if err := a.file.read(&a.told); err != nil {
+		t.Fatal(err)
+	}
 	want := told{Cluster: "prod", At: map[string]time.Time{"default": time.Date(2026, 11, 30, 23, 59, 58, 123456789, time.UTC), "east": {}}}
 	if !reflect.DeepEqual(a.told, want) {
 		t.Errorf("got %+v, want %+v", a.told, want)
 	}
-	if err := a.trySave(); err != nil {
+	if err := a.file.write(a.told, len(a.told.At)); err != nil {
 		t.Fatal(err)
 	}
-	if saved, err := os.ReadFile(a.path()); string(saved) != old {
+	if saved, err := os.ReadFile(string(a.file)); string(saved) != old {
 		t.Errorf("saved again it is %s, %v; want %s", saved, err, old)
 	}
 }

@@ -95,18 +95,12 @@ func (s *stopAlarms) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.watchStore(ctx) })
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
+	s.prepare(file)
+	for range retry.Every(ctx, time.Second) {
+		s.clear(ctx)
 		s.prepare(file)
-		select {
-		case <-ctx.Done():
-			file.save(s.possiblyOpen())
-			return
-		case <-tick.C:
-			s.clear(ctx)
-		}
 	}
+	file.save(s.possiblyOpen())
 }
 
 // prepare saves this node's alarm under the cluster's current name. A name is used only once it is on disk, where the clear finds it.
@@ -223,44 +217,24 @@ func (s *stopAlarms) clear(ctx context.Context) {
 	}
 }
 
-// post sends the alarm to all destinations that take own events, except those that are done, and returns those that took it. It does
-// not wait for its goroutines beyond the limit: they read secrets, perhaps from the disk that hangs.
+// post sends the alarm to all destinations that take own events, except those that are done, and returns those that took it.
 func (s *stopAlarms) post(ctx context.Context, limit time.Duration, a stopAlarm, severity int, text string, done []string) (took []string, err error) {
 	n := s.node
 	cfg, err := n.settings.Now()
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	from := ownSender{
 		opts: n.opts, publishing: n.publishing, log: hclog.NewNullLogger(),
 		group: n.live.ManagementGroup(), cluster: cmp.Or(a.Cluster, s.clusterName(cfg)), node: a.Node,
 	}
-	event := alert.Own{Kind: "stopped-" + a.Node, Class: "connector", Severity: severity, Description: text, At: time.Now().UTC()}
-	type result struct {
-		destination string
-		err         error
-	}
-	all := cfg.AllDestinations()
-	results, posts := make(chan result, len(all)), 0
-	for _, d := range all {
-		if d.TakesOwn() && !slices.Contains(done, d.Name) {
-			posts++
-			go func() { results <- result{d.Name, from.send(ctx, cfg, d, event)} }()
+	to := slices.DeleteFunc(slices.Clone(cfg.AllDestinations()), func(d settings.Destination) bool { return !d.TakesOwn() || slices.Contains(done, d.Name) })
+	for i, fault := range from.sendAll(ctx, limit, cfg, to, alert.Own{Kind: "stopped-" + a.Node, Severity: severity, Description: text}) {
+		if fault != nil {
+			err = errors.Join(err, fmt.Errorf("destination %s: %w", to[i].Name, fault))
+			continue
 		}
-	}
-	for range posts {
-		select {
-		case <-ctx.Done():
-			return took, errors.Join(err, ctx.Err())
-		case r := <-results:
-			if r.err != nil {
-				err = errors.Join(err, fmt.Errorf("destination %s: %w", r.destination, r.err))
-				continue
-			}
-			took = append(took, r.destination)
-		}
+		took = append(took, to[i].Name)
 	}
 	return took, err
 }

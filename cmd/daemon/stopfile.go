@@ -2,22 +2,15 @@ package daemon
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-
-	"scomconnector/cluster/datadir"
 )
 
 // stopFile keeps the stop alarms that may be open for the next process.
 type stopFile struct {
-	path string // empty: the node has no DataDir
+	path alarmFile
 	log  hclog.Logger
 
 	writing chan struct{} // holds a token during a write, and guards what follows
@@ -26,16 +19,8 @@ type stopFile struct {
 }
 
 func openStopFile(opts Options) *stopFile {
-	f := &stopFile{log: opts.Log, writing: make(chan struct{}, 1)}
-	if opts.Memory != nil || opts.Node.DataDir == "" {
-		return f
-	}
-	f.path = filepath.Join(opts.Node.DataDir, "stopped.json")
-	text, err := os.ReadFile(f.path)
-	if err == nil {
-		err = json.Unmarshal(text, &f.saved)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	f := &stopFile{path: alarmFileOf(opts, "stopped.json"), log: opts.Log, writing: make(chan struct{}, 1)}
+	if err := f.path.read(&f.saved); err != nil {
 		f.log.Warn("it is not known whether an alarm about a stopped node is open; if so, close it by hand", "error", err)
 	}
 	return f
@@ -59,7 +44,7 @@ func (f *stopFile) save(alarms []stopAlarm) bool {
 	}
 	done := make(chan bool, 1)
 	go func() {
-		err := f.write(alarms)
+		err := f.path.write(alarms, len(alarms))
 		if err == nil {
 			f.saved, f.warned = alarms, false
 		} else if !f.warned {
@@ -75,15 +60,4 @@ func (f *stopFile) save(alarms []stopAlarm) bool {
 	case <-time.After(time.Second):
 		return false
 	}
-}
-
-func (f *stopFile) write(alarms []stopAlarm) error {
-	if len(alarms) == 0 {
-		return os.RemoveAll(f.path)
-	}
-	text, err := json.Marshal(alarms)
-	if err != nil {
-		return err
-	}
-	return datadir.Replace(f.path, text)
 }
