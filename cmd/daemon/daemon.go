@@ -14,6 +14,7 @@ import (
 	"scomconnector/api"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/service"
 )
 
 // Options are what a node is started with.
@@ -40,7 +41,7 @@ type Options struct {
 	// RecordDir replaces the folder of the record of alerts. With Memory and without it there is no record.
 	RecordDir string
 	// Supervisor is told how the node fares; nil: nobody asks.
-	Supervisor Supervisor
+	Supervisor service.Supervisor
 }
 
 // How long the parts of a planned stop may take; with what closing the store takes they stay below ten seconds.

@@ -20,6 +20,7 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/service"
 	"scomconnector/poller/kit/resolve"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/publisher"
@@ -63,7 +64,7 @@ type node struct {
 
 func newNode(opts Options) *node {
 	if opts.Supervisor == nil {
-		opts.Supervisor = unsupervised{}
+		opts.Supervisor = service.Nobody{}
 	}
 	dialMember := opts.Dial
 	if opts.Dial == nil {
