@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"maps"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -80,11 +81,7 @@ func (c *codes) use(code, form, remoteAddr string) error {
 	nonce := codeNonce(raw[8:signed])
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for n, e := range c.used {
-		if now >= e {
-			delete(c.used, n)
-		}
-	}
+	maps.DeleteFunc(c.used, func(_ codeNonce, e time.Duration) bool { return now >= e })
 	if _, sent := c.used[nonce]; sent {
 		return errSentForm
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"maps"
 	"net"
 	"net/netip"
 	"sync"
@@ -37,11 +38,7 @@ func (s *strangers) allow(remoteAddr string) bool {
 	defer s.mu.Unlock()
 	now := time.Since(s.begun)
 	if _, known := s.all[who]; !known && len(s.all) >= maxStrangers {
-		for other, empty := range s.all {
-			if empty <= now {
-				delete(s.all, other)
-			}
-		}
+		maps.DeleteFunc(s.all, func(_ string, empty time.Duration) bool { return empty <= now })
 		if len(s.all) >= maxStrangers {
 			who = "all others"
 		}

@@ -3,6 +3,7 @@ package page
 import (
 	"cmp"
 	"html/template"
+	"slices"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -64,13 +65,7 @@ func (f framed) TabTitle() string {
 
 // Others are the members to look at when this node is unreachable.
 func (f framed) Others() []v1.Member {
-	var others []v1.Member
-	for _, m := range f.Members {
-		if m.Node != f.Node && m.URL != "" {
-			others = append(others, m)
-		}
-	}
-	return others
+	return slices.DeleteFunc(slices.Clone(f.Members), func(m v1.Member) bool { return m.Node == f.Node || m.URL == "" })
 }
 
 // Headline is the state in a few words.

@@ -67,15 +67,12 @@ type Memory struct {
 	Log hclog.Logger
 	// WriteDeadline is each store's; zero: raftnode's own.
 	WriteDeadline time.Duration
-	// PairTakeover and TakeoverAfter are each node's; empty and zero: raftnode's own.
-	PairTakeover  string
-	TakeoverAfter time.Duration
+	// PairTakeover is each node's; empty: raftnode's own.
+	PairTakeover string
 	// MayTakeOver is each node's; nil: it may. It may be set again while nodes run.
 	MayTakeOver func(nodeID string) error
 	// Claims is the arbiter where PairTakeover is claim.
 	Claims *Claims
-	// OnHandover, if not nil, is called after each handover by a node.
-	OnHandover func(nodeID string, cause cluster.Cause, err error)
 
 	disks map[string]*Disk
 
@@ -134,11 +131,11 @@ func (b *Memory) Open(nodeID string) (Node, error) {
 }
 
 func (b *Memory) config(m cluster.Member) raftnode.Config {
-	cfg := raftnode.Config{
+	return raftnode.Config{
 		NodeID: m.NodeID, Role: m.Role, Members: b.Shape, Timing: b.Timing, Version: "test",
 		Dial: b.Net.Dialer(cmp.Or(b.Host, m.NodeID)), Memory: b.disks[m.NodeID].data,
 		BeforeWrite: b.disks[m.NodeID].beforeWrite, Space: b.disks[m.NodeID].space, WriteDeadline: b.WriteDeadline,
-		PairTakeover: b.PairTakeover, TakeoverAfter: b.TakeoverAfter, Claims: b.Claims.of(m.NodeID),
+		PairTakeover: b.PairTakeover, Claims: b.Claims.of(m.NodeID),
 		Wall: func() time.Time { return b.wall(m.NodeID) }, Serve: Answers(m.NodeID),
 		MayTakeOver: func(context.Context, state.ConfigVersion) error {
 			if b.MayTakeOver == nil {
@@ -147,10 +144,6 @@ func (b *Memory) config(m cluster.Member) raftnode.Config {
 			return b.MayTakeOver(m.NodeID)
 		},
 	}
-	if b.OnHandover != nil {
-		cfg.OnHandover = func(cause cluster.Cause, err error) { b.OnHandover(m.NodeID, cause, err) }
-	}
-	return cfg
 }
 
 // Answers is what each node of a Backend must answer requests with: who it is, who asks, and what was asked.

@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,9 +34,7 @@ type Suite struct {
 
 // Conformance runs what every backend of cluster.Coordinator must keep.
 func Conformance(t *testing.T, s Suite) {
-	if s.Patience == 0 {
-		s.Patience = time.Minute
-	}
+	s.Patience = cmp.Or(s.Patience, time.Minute)
 	for _, c := range []struct {
 		name string
 		test func(*testing.T, Suite, *Cluster)

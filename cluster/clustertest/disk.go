@@ -140,10 +140,8 @@ func (d *Disk) beforeWrite(string) error {
 	if delay == 0 {
 		return err
 	}
-	timer := time.NewTimer(delay)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(delay):
 		return err
 	case <-ended:
 		return errBroken

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -144,12 +145,7 @@ const noAnswerYet = "etcd has not responded yet"
 
 // unasked reports whether no endpoint's health is known.
 func (c *contact) unasked() bool {
-	for _, e := range c.endpoints() {
-		if e.Fault != notAsked {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(c.endpoints(), func(e cluster.Endpoint) bool { return e.Fault != notAsked })
 }
 
 // faults is what is wrong with the endpoints; empty: at least one works.
@@ -225,10 +221,7 @@ func (c *contact) wrote(err error) {
 // stall is why nothing can be written now, whichever node leads. A node that does not write sees a full etcd by its alarm, which is looked
 // at every few seconds: a write that was taken since says more.
 func (c *contact) stall() cluster.Stall {
-	full := false
-	for _, e := range c.endpoints() {
-		full = full || e.Full()
-	}
+	full := slices.ContainsFunc(c.endpoints(), cluster.Endpoint.Full)
 	applied := c.applied()
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,6 +1,7 @@
 package etcdnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -172,9 +173,7 @@ func readAll(ctx context.Context, kv kv) (int64, []keyValue, error) {
 		if err != nil {
 			return 0, nil, err
 		}
-		if revision == 0 {
-			revision = p.Revision
-		}
+		revision = cmp.Or(revision, p.Revision)
 		items = append(items, p.Items...)
 		if !p.More || len(p.Items) == 0 {
 			return revision, items, nil

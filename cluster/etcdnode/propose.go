@@ -115,7 +115,7 @@ func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
 }
 
 func (t *term) proposeOne(ctx context.Context, op state.Op) (state.Result, error) {
-	p, err := newProposal(ctx, t.token, op)
+	p, err := newProposal(t.token, op)
 	if err != nil {
 		return state.Result{}, err
 	}

@@ -326,7 +326,7 @@ func (n *Node) begin(ctx context.Context, t *term) error {
 	}
 	why := n.reason(n.replica.state.Leader(), k)
 	start := state.TermStart{Node: n.cfg.NodeID, ClusterID: n.record.now().ClusterID, Cause: string(why.Cause), Reason: why.Text, At: t.since}
-	p, err := newProposal(both, t.token, start)
+	p, err := newProposal(t.token, start)
 	if err == nil {
 		t.write([]*proposal{p}, ops)
 		a := <-p.reply

@@ -62,7 +62,7 @@ func (b backend) Call(ctx context.Context, nodeID string, r peer.Request) (peer.
 // resign deletes the leader's key behind everything that was proposed before.
 func (t *term) resign(ctx context.Context, to string, why cluster.Reason) error {
 	h := handoverValue{From: t.copy.cfg.NodeID, To: to, Cause: why.Cause, Text: why.Text, Until: time.Now().UTC().Add(handoverFor)}
-	p := &proposal{ctx: ctx, resign: &h, reply: make(chan answer, 1)}
+	p := &proposal{resign: &h, reply: make(chan answer, 1)}
 	select {
 	case t.queue <- p:
 	case <-t.tenure.ctx.Done():

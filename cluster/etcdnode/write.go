@@ -18,7 +18,6 @@ import (
 
 // proposal is one command on its way, or the order to resign.
 type proposal struct {
-	ctx    context.Context // of the caller
 	op     state.Op
 	data   []byte
 	resign *handoverValue
@@ -32,12 +31,12 @@ type answer struct {
 	err error
 }
 
-func newProposal(ctx context.Context, token state.Token, op state.Op) (*proposal, error) {
+func newProposal(token state.Token, op state.Op) (*proposal, error) {
 	data, err := state.Encode(state.Command{Token: token, Op: op})
 	if err != nil {
 		return nil, fmt.Errorf("propose: %w", err)
 	}
-	return &proposal{ctx: ctx, op: op, data: data, reply: make(chan answer, 1)}, nil
+	return &proposal{op: op, data: data, reply: make(chan answer, 1)}, nil
 }
 
 // maxGroup limits how many commands go into one transaction: each has at most 64 KiB.

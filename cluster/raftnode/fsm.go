@@ -31,7 +31,6 @@ type fsm struct {
 
 // applied is what Apply answers the proposer.
 type applied struct {
-	term   uint64
 	result state.Result
 	err    error
 }
@@ -41,7 +40,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 		return applied{err: errStopped}
 	}
 	if l.Index <= f.index.Load() {
-		return applied{term: l.Term}
+		return applied{}
 	}
 	res, _, err := f.state.Apply(l.Term, l.Index, l.Data)
 	if err != nil {
@@ -58,7 +57,7 @@ func (f *fsm) Apply(l *raft.Log) any {
 		f.last = token
 		f.begun()
 	}
-	return applied{term: l.Term, result: res}
+	return applied{result: res}
 }
 
 // reset empties the state; raft must not run.

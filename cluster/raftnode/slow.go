@@ -44,8 +44,8 @@ type slowness struct {
 type occasions []occasion
 
 type occasion struct {
-	from, last time.Time
-	worst      time.Duration
+	last  time.Time
+	worst time.Duration
 }
 
 func newSlowness(c Config, log hclog.Logger) *slowness {
@@ -90,7 +90,7 @@ func (o *occasions) add(took time.Duration, now time.Time) {
 	if len(*o) == slowKept {
 		*o = append((*o)[:0], (*o)[1:]...)
 	}
-	*o = append(*o, occasion{now, now, took})
+	*o = append(*o, occasion{now, took})
 }
 
 // within counts the occasions that have lasted until less than slowWithin ago, and the longest of them.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
 func TestEachChangeOfTheOutboxIsSignalled(t *testing.T) {
@@ -131,7 +132,7 @@ func TestASplitSettleFitsAndLeavesNothingOut(t *testing.T) {
 		t.Errorf("%d settlements in %d pieces, want 5100 in 4", len(got), len(pieces))
 	}
 	for i, x := range got {
-		if want := whole.Settled[i]; x.ID != want.ID || x.Outcome != want.Outcome || x.Reason != clipTo(want.Reason, maxReason) {
+		if want := whole.Settled[i]; x.ID != want.ID || x.Outcome != want.Outcome || x.Reason != human.Truncate(want.Reason, maxReason) {
 			t.Fatalf("settlement %d is %.80v, want that of %s", i, x, want.ID)
 		}
 	}

@@ -1,12 +1,15 @@
 package state
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"time"
+
+	"scomconnector/poller/kit/human"
 )
 
 // Merge is what node, which yields the epoch of its state, hands over to the cluster that went on
@@ -58,7 +61,7 @@ type merger struct {
 func (m *merger) add(op Op) { m.ops = append(m.ops, op) }
 
 func (m *merger) note(text string) {
-	m.add(AdoptNote{Node: m.node, Epoch: m.epoch, Text: clipTo(text, maxNoteText), At: m.at})
+	m.add(AdoptNote{Node: m.node, Epoch: m.epoch, Text: human.Truncate(text, maxNoteText), At: m.at})
 }
 
 // ownSince finds the first term of the yielded epoch. Terms of the epoch before it, if any are kept, were common to both
@@ -174,12 +177,7 @@ func (m *merger) noteMaintenance() {
 	}
 }
 
-func author(name string) string {
-	if name == "" {
-		return "somebody"
-	}
-	return name
-}
+func author(name string) string { return cmp.Or(name, "somebody") }
 
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05Z") }
 

@@ -3,6 +3,8 @@ package state
 import (
 	"slices"
 	"time"
+
+	"scomconnector/poller/kit/human"
 )
 
 // Note is a sentence for people about what a node did in an epoch that it has yielded.
@@ -26,7 +28,7 @@ func (s *State) Notes() []Note {
 type notes []Note
 
 func (l *notes) adopt(op AdoptNote) (Result, Parts) {
-	n := Note{Node: op.Node, Epoch: op.Epoch, Text: clipTo(op.Text, maxNoteText), At: op.At}
+	n := Note{Node: op.Node, Epoch: op.Epoch, Text: human.Truncate(op.Text, maxNoteText), At: op.At}
 	// The time is that of the attempt to hand over.
 	if slices.ContainsFunc(*l, func(o Note) bool { return o.Node == n.Node && o.Epoch == n.Epoch && o.Text == n.Text }) {
 		return Result{}, nil

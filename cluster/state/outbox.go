@@ -132,13 +132,7 @@ func (o *outbox) chunkOf(p *pending) int {
 }
 
 // all is what waits, in its order.
-func (o *outbox) all() []*pending {
-	list := make([]*pending, 0, len(o.byID))
-	for _, c := range o.chunks {
-		list = append(list, c...)
-	}
-	return list
-}
+func (o *outbox) all() []*pending { return slices.Concat(o.chunks...) }
 
 // doubt puts a doubtful copy in p's place.
 func (o *outbox) doubt(p *pending, seen alert.Millis) {

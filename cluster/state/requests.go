@@ -1,6 +1,10 @@
 package state
 
-import "fmt"
+import (
+	"fmt"
+
+	"scomconnector/poller/kit/human"
+)
 
 // apply applies one op to the outbox, or refuses it and returns no parts.
 func (o *outbox) apply(op Op) (Result, []Part) {
@@ -81,7 +85,7 @@ func (o *outbox) settle(op *Settle) (Result, []Part) {
 		if !waits {
 			continue
 		}
-		reason := clipTo(x.Reason, maxReason)
+		reason := human.Truncate(x.Reason, maxReason)
 		o.remove(p)
 		o.end(p.Request, x.Outcome, reason, op.At)
 		parts = append(parts, Part{Kind: PartOutbox, Request: x.ID}, Part{Kind: PartSettled, Request: x.ID})
@@ -109,7 +113,7 @@ func (o *outbox) fitsRefused(op *Settle) bool {
 		seen[x.ID] = true
 		if x.Outcome == Refused {
 			n++
-			bytes += p.size + len(clipTo(x.Reason, maxReason))
+			bytes += p.size + len(human.Truncate(x.Reason, maxReason))
 		}
 	}
 	return n <= MaxParked && bytes <= MaxParkedBytes
@@ -215,7 +219,7 @@ func (o *outbox) unknown(op *AdoptOutbox) (requests []Request, parked []ParkedRe
 	for i := range op.Parked {
 		if fresh(&op.Parked[i].Request) {
 			p := op.Parked[i]
-			p.Reason = clipTo(p.Reason, maxReason)
+			p.Reason = human.Truncate(p.Reason, maxReason)
 			parked = append(parked, p)
 		}
 	}

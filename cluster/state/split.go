@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
 // ErrTooLarge is SplitCommit's: a single parked entry does not fit into a command. It helps to keep less
@@ -98,7 +99,7 @@ func (s *splitter) next() {
 func SplitSettle(s Settle) []Settle {
 	settled := slices.Clone(s.Settled)
 	for i := range settled {
-		settled[i].Reason = clipTo(settled[i].Reason, maxReason)
+		settled[i].Reason = human.Truncate(settled[i].Reason, maxReason)
 	}
 	var out []Settle
 	for _, piece := range packed(settled, roomIn(Settle{At: s.At}), (*fields).settlement) {

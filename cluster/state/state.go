@@ -1,9 +1,11 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
-	"strings"
 	"sync"
+
+	"scomconnector/poller/kit/human"
 )
 
 // State is the replicated state of one node. One goroutine applies; any number may read at the same
@@ -134,9 +136,7 @@ func (s *State) termStart(token Token, op TermStart) (Result, Parts) {
 		}
 	}
 	s.token, s.leader = token, op.Node
-	if s.clusterID == "" {
-		s.clusterID = op.ClusterID
-	}
+	s.clusterID = cmp.Or(s.clusterID, op.ClusterID)
 	s.changes = append(s.changes, Change{At: op.At, Node: op.Node, Token: token, Cause: op.Cause, Reason: clip(op.Reason)})
 	if n := len(s.changes) - maxChanges; n > 0 {
 		s.changes = append([]Change(nil), s.changes[n:]...)
@@ -146,14 +146,7 @@ func (s *State) termStart(token Token, op TermStart) (Result, Parts) {
 
 // clip bounds what a person wrote. It is done here and not refused, since no term may fail to begin
 // for a long sentence.
-func clip(s string) string { return clipTo(s, maxText) }
-
-func clipTo(s string, n int) string {
-	if len(s) > n {
-		s = s[:n]
-	}
-	return strings.ToValidUTF8(s, "")
-}
+func clip(s string) string { return human.Truncate(s, maxText) }
 
 func (s *State) setGroup(op SetManagementGroup) (Result, Parts) {
 	if s.group != "" && s.group != op.Name && !op.Force {

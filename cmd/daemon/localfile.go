@@ -10,6 +10,7 @@ import (
 	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/retry"
 )
 
 // localFile compares this node's SCOMConnectorConfig.json with the settings in use, and keeps the copy of these in DataDir.
@@ -62,10 +63,7 @@ func (f *localFile) compare(st *state.State) (settings.FileState, string) {
 		f.state, f.active.Loaded = f.active.Compare(f.node)
 	}
 	if newer || before.Loaded != f.active.Loaded {
-		select {
-		case f.changed <- struct{}{}:
-		default:
-		}
+		retry.Wake(f.changed)
 	}
 	return f.state, f.state.Advice(f.path)
 }

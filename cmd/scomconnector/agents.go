@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -272,9 +273,7 @@ func (a *access) balance(t terminal, run applying, file string, o agents.Options
 		if err != nil {
 			return err
 		}
-		if file == "" {
-			file = "agents-undo-" + time.Now().Format("20060102-150405") + ".json"
-		}
+		file = cmp.Or(file, "agents-undo-"+time.Now().Format("20060102-150405")+".json")
 		return a.carryOut(ctx, t, c, p, run, file)
 	})
 }

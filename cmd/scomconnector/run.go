@@ -52,12 +52,8 @@ func filesFlags(fs *flag.FlagSet) *files {
 }
 
 func (f *files) complete() {
-	if f.node == "" {
-		f.node = defaultNodeFile()
-	}
-	if f.cluster == "" {
-		f.cluster = filepath.Join(filepath.Dir(f.node), settings.ClusterFileName)
-	}
+	f.node = cmp.Or(f.node, defaultNodeFile())
+	f.cluster = cmp.Or(f.cluster, filepath.Join(filepath.Dir(f.node), settings.ClusterFileName))
 	// Messages have the full path, so that the file can be found from any folder.
 	if abs, err := filepath.Abs(f.cluster); err == nil {
 		f.cluster = abs

@@ -1,6 +1,7 @@
 package scom
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -54,9 +55,7 @@ func (c *Client) sameGroup(con *console, group string) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.group == "" {
-		c.group = group
-	}
+	c.group = cmp.Or(c.group, group)
 	whose, text := "the other consoles to", ""
 	if c.bound {
 		whose = "what this connector delivers belongs to"

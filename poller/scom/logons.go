@@ -11,7 +11,6 @@ const (
 
 // What callers see of the log-ons; package auth describes it.
 type (
-	LogonBook      = auth.LogonBook
 	Secret         = auth.Secret
 	Refused        = auth.Refused
 	RefusedAccount = auth.RefusedAccount

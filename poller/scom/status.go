@@ -32,9 +32,6 @@ type ConsoleStatus struct {
 	// looks at it again, or may ask it again after a pause that the console itself wanted; zero: it
 	// is next asked when a caller has a question.
 	LastTry, NextTry time.Time
-	// UsedAgain is when a better console than that in use is used again, if it keeps answering;
-	// zero: not yet known.
-	UsedAgain time.Time
 	// NextLogOn is when its account may be logged on again; zero: at any time. LogOn is the number that this log-on has with the same
 	// password, counted from the last one that was accepted; see Client.Try.
 	NextLogOn time.Time
@@ -65,10 +62,6 @@ func (c *Client) Status() []ConsoleStatus {
 	now := time.Now()
 	c.mu.Lock()
 	current, probed, probeAt, each := c.choice.current, c.probed(), c.choice.probeAt, slices.Clone(c.choice.each)
-	needed := make([]time.Duration, len(c.consoles))
-	for i := range needed {
-		needed[i] = c.returnAfter(i)
-	}
 	c.mu.Unlock()
 	list := make([]ConsoleStatus, len(c.consoles))
 	for i, con := range c.consoles {
@@ -87,9 +80,6 @@ func (c *Client) Status() []ConsoleStatus {
 			continue
 		}
 		list[i].State = StateReachable
-		if i < current && !each[i].goodSince.IsZero() {
-			list[i].UsedAgain = each[i].goodSince.Add(needed[i])
-		}
 	}
 	return list
 }

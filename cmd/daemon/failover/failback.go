@@ -3,6 +3,7 @@ package failover
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"scomconnector/cluster"
@@ -127,8 +128,7 @@ func backoff(delay time.Duration, bad int) time.Duration {
 // ends the row; one that ended as planned does not count.
 func undone(newestFirst []state.Change, primary string, now time.Time) int {
 	bad := 0
-	for i := len(newestFirst) - 1; i >= 0; i-- {
-		c := newestFirst[i]
+	for i, c := range slices.Backward(newestFirst) {
 		if c.Node != primary || c.Cause != string(cluster.CauseFailback) {
 			continue
 		}

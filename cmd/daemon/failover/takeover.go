@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -39,13 +40,8 @@ func (c *Controller) MayTakeOver(ctx context.Context, stored state.ConfigVersion
 }
 
 // others are the members whose API can be asked.
-func (c *Controller) others() (all []cluster.Member) {
-	for _, m := range c.cfg.Node.Members {
-		if m.NodeID != c.cfg.Node.NodeID && m.Url != "" {
-			all = append(all, m)
-		}
-	}
-	return all
+func (c *Controller) others() []cluster.Member {
+	return slices.DeleteFunc(slices.Clone(c.cfg.Node.Members), func(m cluster.Member) bool { return m.NodeID == c.cfg.Node.NodeID || m.Url == "" })
 }
 
 // othersAnswer is an error that names a member whose machine answers on either port: its node may lead. On the cluster port, only a refusal

@@ -31,9 +31,9 @@ func beyondLAMs(cfg *settings.Cluster) bool {
 	return cfg != nil && slices.ContainsFunc(cfg.AllDestinations(), func(d settings.Destination) bool { return d.Type != settings.TypeLAM })
 }
 
-// sideline lowers what stops only destinations that are no LAM, as long as others are delivered to:
+// downgrade lowers what stops only destinations that are no LAM, as long as others are delivered to:
 // the page turns amber, and nobody is woken.
-func sideline(cfg *settings.Cluster, found []finding) []finding {
+func downgrade(cfg *settings.Cluster, found []finding) []finding {
 	if cfg == nil || len(found) == 0 {
 		return found
 	}

@@ -207,11 +207,7 @@ func own(p Found) []finding {
 
 // forget drops what the next leader will log if it still lasts.
 func (l *Log) forget() {
-	for key, m := range l.matters {
-		if m.Area != AreaNode {
-			delete(l.matters, key)
-		}
-	}
+	maps.DeleteFunc(l.matters, func(_ Key, m *matter) bool { return m.Area != AreaNode })
 }
 
 // order sorts the lines of one second: first what has ended, then the worst.

@@ -266,7 +266,7 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 	if in.View.Leading && in.Trouble.Cause != "" {
 		out = append(out, in.Trouble.finding())
 	}
-	out = append(out, sideline(in.Settings, m.lasting(in.View, in.leader, in.pipes))...)
+	out = append(out, downgrade(in.Settings, m.lasting(in.View, in.leader, in.pipes))...)
 	out = append(out, eventFindings(in.events, in.pipes)...)
 	out = append(out, logonFindings(in.Accounts)...)
 	if in.View.Leading {

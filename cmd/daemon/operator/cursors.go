@@ -42,13 +42,7 @@ func earliest(now time.Time) time.Time { return now.Add(-rewindReach).UTC().Trun
 
 // wanted are the pipelines that the settings want: others are kept for a while and do nothing.
 func (c Cursors) wanted() []state.PipelineInfo {
-	var all []state.PipelineInfo
-	for _, p := range c.State.Pipelines() {
-		if p.RemovedAt.IsZero() {
-			all = append(all, p)
-		}
-	}
-	return all
+	return slices.DeleteFunc(c.State.Pipelines(), func(p state.PipelineInfo) bool { return !p.RemovedAt.IsZero() })
 }
 
 // Rewind implements api.Cursors.

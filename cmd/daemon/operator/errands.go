@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -40,11 +41,7 @@ type job[A any] struct {
 func (j *jobs[A]) ask(id string, begin func() (run func() A, answer A)) (answer A, pending bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for id, old := range j.all {
-		if old.done && time.Since(old.began) > keepErrand {
-			delete(j.all, id)
-		}
-	}
+	maps.DeleteFunc(j.all, func(_ string, old *job[A]) bool { return old.done && time.Since(old.began) > keepErrand })
 	if old := j.all[id]; old != nil {
 		if !old.done {
 			return answer, true

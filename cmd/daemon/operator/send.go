@@ -14,6 +14,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/retry"
 )
 
 // sendTime is how long an answer waits for an alert to be sent. The order lasts longer than that.
@@ -46,7 +47,7 @@ func (a *Actions) Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent,
 	case err != nil:
 		return v1.Sent{}, err
 	}
-	awaitHere(ctx, func() bool { return isClosed(news) || a.State.Ordered(pipeline, id) })
+	awaitHere(ctx, func() bool { return retry.Closed(news) || a.State.Ordered(pipeline, id) })
 	waiting, cancel := context.WithTimeout(ctx, sendTime)
 	defer cancel()
 	await(waiting, func() bool { return !a.State.Ordered(pipeline, id) })
@@ -114,13 +115,4 @@ func (a *Actions) destination(name string) (settings.Destination, error) {
 	}
 	return settings.Destination{}, fmt.Errorf("%w: there is no destination %q; the settings have %s",
 		api.ErrDestination, human.Clip(v1.OneLine(name), 80), strings.Join(names, ", "))
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }

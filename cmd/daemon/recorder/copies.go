@@ -2,6 +2,7 @@ package recorder
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -93,13 +94,8 @@ func (r *Recorder) copyRecord(ctx context.Context, member string) (more bool, er
 
 // otherKeepers are the other members that keep a record.
 func (r *Recorder) otherKeepers() []cluster.MemberView {
-	var all []cluster.MemberView
-	for _, m := range r.Cluster.View().Members {
-		if m.NodeID != r.Node.NodeID && m.Role != cluster.Witness {
-			all = append(all, m)
-		}
-	}
-	return all
+	members := slices.Clone(r.Cluster.View().Members)
+	return slices.DeleteFunc(members, func(m cluster.MemberView) bool { return m.NodeID == r.Node.NodeID || m.Role == cluster.Witness })
 }
 
 // missing says which nodes' newest entries are not here.

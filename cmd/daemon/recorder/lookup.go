@@ -2,6 +2,7 @@ package recorder
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -62,11 +63,7 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 	}
 	s, at := &t.lookups, time.Now()
 	s.mu.Lock()
-	for other, a := range s.known {
-		if q.Now || at.Sub(a.at) >= keepShown {
-			delete(s.known, other)
-		}
-	}
+	maps.DeleteFunc(s.known, func(_ string, a answer) bool { return q.Now || at.Sub(a.at) >= keepShown })
 	a, known := s.known[q.Key]
 	soon := !q.Now && !s.asked.IsZero() && at.Sub(s.asked) < askAgain
 	if !known && !soon {

@@ -30,13 +30,7 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 		p.add("tls", finding{Fail, err.Error(), "correct CaFile or ClientCertFile"})
 		return
 	}
-	r := route{target: target, tls: conf, plain: "alerts and credentials are sent unencrypted"}
-	if l.ProxyURL != "" {
-		r.proxy = &url.URL{Scheme: "http", Host: l.ProxyURL}
-		if l.ProxyUsername != "" {
-			r.proxy.User = url.UserPassword(l.ProxyUsername, l.ProxyPassword)
-		}
-	}
+	r := route{target: target, tls: conf, proxy: proxyOf(l), plain: "alerts and credentials are sent unencrypted"}
 	if !p.wire(ctx, r) {
 		p.skip("the connection failed", "log-on", "event")
 		return

@@ -106,10 +106,7 @@ func subject(c *x509.Certificate) string {
 	if len(c.DNSNames) > 0 {
 		return c.DNSNames[0]
 	}
-	if c.Subject.CommonName != "" {
-		return c.Subject.CommonName
-	}
-	return "a certificate without a name"
+	return cmp.Or(c.Subject.CommonName, "a certificate without a name")
 }
 
 func issuer(c *x509.Certificate) string {

@@ -80,13 +80,7 @@ func (p *part) lam(ctx context.Context, cfg publisher.Config, proof *arrival) {
 		return
 	}
 	target.User = nil
-	r := route{target: target, tls: conf, plain: "events and token are sent unencrypted"}
-	if l.ProxyURL != "" {
-		r.proxy = &url.URL{Scheme: "http", Host: l.ProxyURL}
-		if l.ProxyUsername != "" {
-			r.proxy.User = url.UserPassword(l.ProxyUsername, l.ProxyPassword)
-		}
-	}
+	r := route{target: target, tls: conf, proxy: proxyOf(l), plain: "events and token are sent unencrypted"}
 	if !p.wire(ctx, r) {
 		p.skip("the connection failed", steps...)
 		return
@@ -108,6 +102,17 @@ func (p *part) lam(ctx context.Context, cfg publisher.Config, proof *arrival) {
 	default:
 		p.post(ctx, cfg)
 	}
+}
+
+// proxyOf is nil for a server that is reached directly.
+func proxyOf(l publisher.LAM) *url.URL {
+	switch {
+	case l.ProxyURL == "":
+		return nil
+	case l.ProxyUsername == "":
+		return &url.URL{Scheme: "http", Host: l.ProxyURL}
+	}
+	return &url.URL{Scheme: "http", Host: l.ProxyURL, User: url.UserPassword(l.ProxyUsername, l.ProxyPassword)}
 }
 
 // mostPage is what is read of an answer to GET.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
 )
 
 // Result is the result of one check.
@@ -68,12 +69,4 @@ func sameReason(a, b Hop) bool {
 }
 
 // where names the hop in a line.
-func (h Hop) where() string {
-	var parts []string
-	for _, p := range []string{h.Part, h.Name, h.Step} {
-		if p != "" {
-			parts = append(parts, p)
-		}
-	}
-	return strings.Join(parts, " ")
-}
+func (h Hop) where() string { return human.Join(" ", h.Part, h.Name, h.Step) }

@@ -188,8 +188,6 @@ func deadline(ctx context.Context, conn net.Conn) (end func()) {
 
 func address(u *url.URL) string {
 	port := u.Port()
-	if port == "" {
-		port = map[string]string{"http": "80", "https": "443", "socks5": "1080"}[u.Scheme]
-	}
+	port = cmp.Or(port, map[string]string{"http": "80", "https": "443", "socks5": "1080"}[u.Scheme])
 	return net.JoinHostPort(u.Hostname(), port)
 }

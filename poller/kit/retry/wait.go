@@ -49,6 +49,16 @@ func Wake(c chan<- struct{}) bool {
 	}
 }
 
+// Closed reports, without waiting, whether a channel on which nothing is sent has been closed.
+func Closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
 // Every yields the ticks of a time.Ticker until ctx ends. The first one comes after the interval.
 func Every(ctx context.Context, interval time.Duration) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {

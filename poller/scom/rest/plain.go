@@ -73,13 +73,7 @@ func (r *RowsReader) plainRows(row func(alert.Row) error, follows bool) (n int, 
 func (r *RowsReader) resume(unread []byte, follows bool) error {
 	prefix, tokens := r.before(follows)
 	r.short.putBack(prefix, unread)
-	r.start()
-	for range tokens {
-		if _, err := r.dec.ReadToken(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.restart(tokens)
 }
 
 // plainRow reads the row at b[p:], and the comma before it if it follows another one. end is the position behind it.

@@ -279,6 +279,11 @@ func (r *RowsReader) again(follows bool) error {
 	prefix, tokens := r.before(follows)
 	r.short.begin(prefix, r.dec.UnreadBuffer())
 	r.dec = new(jsontext.Decoder) // and with the old one goes its large buffer
+	return r.restart(tokens)
+}
+
+// restart starts the decoder, and has it read the tokens that lead to a row.
+func (r *RowsReader) restart(tokens int) error {
 	r.start()
 	for range tokens {
 		if _, err := r.dec.ReadToken(); err != nil {

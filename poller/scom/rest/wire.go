@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -54,10 +55,7 @@ func ErrorMessage(body []byte) string {
 	if json.Unmarshal(body, &said, lenient) != nil {
 		return ""
 	}
-	if said.Message == "" {
-		said.Message = said.Other
-	}
-	return Clip(said.Message)
+	return Clip(cmp.Or(said.Message, said.Other))
 }
 
 // Clip shortens a text of others for a log line.

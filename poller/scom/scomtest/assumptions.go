@@ -2,6 +2,7 @@ package scomtest
 
 import (
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -31,11 +32,7 @@ func ofConsole(name string, apply func(*ConsoleOptions)) Alternative {
 
 // Assumptions lists them all. Alternatives of different assumptions can be combined.
 func Assumptions() []Assumption {
-	var all []Assumption
-	for _, some := range [][]Assumption{aboutTimes(), aboutColumns(), aboutCriteria(), aboutGroups(), aboutLogOns(), aboutErrors()} {
-		all = append(all, some...)
-	}
-	return all
+	return slices.Concat(aboutTimes(), aboutColumns(), aboutCriteria(), aboutGroups(), aboutLogOns(), aboutErrors())
 }
 
 func aboutTimes() []Assumption {

@@ -1,6 +1,7 @@
 package scomtest
 
 import (
+	"cmp"
 	"encoding/base64"
 	"math/rand/v2"
 	"net/http"
@@ -63,9 +64,7 @@ func (g *Group) logOn(user string, right func(password string) bool) (Account, b
 		locked := g.opt.LockAfter > 0 && b.inARow >= g.opt.LockAfter
 		if strings.EqualFold(a.User, user) && right(a.Password) && !locked {
 			b.inARow = 0
-			if a.Role == "" {
-				a.Role = "Operator"
-			}
+			a.Role = cmp.Or(a.Role, "Operator")
 			return a, true
 		}
 	}

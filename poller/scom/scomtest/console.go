@@ -385,11 +385,7 @@ func readJSON(body []byte, v any) error {
 
 func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", jsonType)
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic(err) // ours: all we print is plain data
-	}
-	w.Write(b)
+	w.Write(mustJSON(v))
 }
 
 // refuse answers with an error as SCOM words it.

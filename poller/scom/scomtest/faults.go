@@ -149,10 +149,8 @@ func (c *Console) pause(ctx context.Context, d time.Duration) {
 	if d <= 0 {
 		return
 	}
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 	case <-ctx.Done():
 		panic(http.ErrAbortHandler)
 	case <-c.closing:

@@ -1,6 +1,7 @@
 package scomtest
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
@@ -129,37 +130,25 @@ type Group struct {
 
 // New makes an empty management group. It panics on an unknown version: that is a typo in a test.
 func New(opt Options) *Group {
-	if opt.Version == "" {
-		opt.Version = "2022"
-	}
+	opt.Version = cmp.Or(opt.Version, "2022")
 	release := slices.Index(versions, opt.Version)
 	if release < 0 {
 		panic("scomtest: no SCOM " + opt.Version + ", there are " + strings.Join(versions, ", "))
 	}
-	if opt.Name == "" {
-		opt.Name = "CONTOSO-MG"
-	}
+	opt.Name = cmp.Or(opt.Name, "CONTOSO-MG")
 	if opt.Accounts == nil {
 		opt.Accounts = []Account{DefaultAccount}
 	}
-	if opt.SessionLife == 0 {
-		opt.SessionLife = 24 * time.Hour
-	}
+	opt.SessionLife = cmp.Or(opt.SessionLife, 24*time.Hour)
 	if opt.Now == nil {
 		opt.Now = time.Now
 	}
-	if opt.DuplicateEvery == 0 {
-		opt.DuplicateEvery = 50
-	}
-	if opt.RefusalStatus == 0 {
-		opt.RefusalStatus = 400
-	}
+	opt.DuplicateEvery = cmp.Or(opt.DuplicateEvery, 50)
+	opt.RefusalStatus = cmp.Or(opt.RefusalStatus, 400)
 	if opt.States == nil {
 		opt.States = States()
 	}
-	if opt.CacheBytes == 0 {
-		opt.CacheBytes = 64 << 20
-	}
+	opt.CacheBytes = cmp.Or(opt.CacheBytes, 64<<20)
 	g := &Group{
 		opt: opt, release: release, shape: opt.Shape,
 		rnd:       rand.New(rand.NewPCG(opt.Seed, 0x5c0)),
@@ -367,9 +356,7 @@ func (g *Group) raise(a Alert, visible time.Time) string {
 			*t = a.LastModified
 		}
 	}
-	if a.LastModifiedBy == "" {
-		a.LastModifiedBy = "System"
-	}
+	a.LastModifiedBy = cmp.Or(a.LastModifiedBy, "System")
 	for _, t := range []*time.Time{&a.TimeRaised, &a.TimeAdded, &a.LastModified, &a.TimeResolved,
 		&a.TimeStateModified, &a.StateLastModified, &a.MaintenanceChanged} {
 		*t = sqlTime(*t)

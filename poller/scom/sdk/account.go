@@ -13,6 +13,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/redact"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -94,14 +95,7 @@ func failedConnection(err error) *connection {
 	return c
 }
 
-func (c *connection) isReady() bool {
-	select {
-	case <-c.ready:
-		return true
-	default:
-		return false
-	}
-}
+func (c *connection) isReady() bool { return retry.Closed(c.ready) }
 
 // logOnPatience is how long a request waits for its process to log on. It is less than a client waits
 // for an answer: that would not know whether a change was made, and take SCOM for unreachable.

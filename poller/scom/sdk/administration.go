@@ -29,11 +29,7 @@ type agent struct {
 // agentStates lists the agents without their fail-over servers, which takes two calls to SCOM.
 func (g *Gateway) agentStates(w http.ResponseWriter, r *request) {
 	list, err := readAgents(r.Context(), r.polls)
-	if err != nil {
-		g.failed(w, r, err, false)
-		return
-	}
-	answer(w, list)
+	g.answerRead(w, r, list, err)
 }
 
 func readAgents(ctx context.Context, c *connection) (agentList, error) {
@@ -55,11 +51,7 @@ func (g *Gateway) agentFailover(w http.ResponseWriter, r *request) {
 		return
 	}
 	lists, err := readFailover(r.Context(), r.polls, q.IDs)
-	if err != nil {
-		g.failed(w, r, err, false)
-		return
-	}
-	answer(w, lists)
+	g.answerRead(w, r, lists, err)
 }
 
 // readFailover takes a call to SCOM for each agent.
@@ -90,11 +82,7 @@ func (g *Gateway) agents(w http.ResponseWriter, r *request) {
 			some[i].Failover = lists[a.ID]
 		}
 	}
-	if err != nil {
-		g.failed(w, r, err, false)
-		return
-	}
-	answer(w, list)
+	g.answerRead(w, r, list, err)
 }
 
 // into collects rows.

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -124,14 +125,7 @@ func (b *bridge) explain(err error) error {
 	return fmt.Errorf("%w (%s)", err, how)
 }
 
-func (b *bridge) alive() bool {
-	select {
-	case <-b.gone:
-		return false
-	default:
-		return true
-	}
-}
+func (b *bridge) alive() bool { return !retry.Closed(b.gone) }
 
 // ask sends a request and calls row for each row of the answer, which is valid until row returns. It
 // returns the last line without its sign. If ctx ends after the request was sent, the answer is read

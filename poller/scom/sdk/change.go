@@ -201,9 +201,5 @@ func (g *Gateway) states(w http.ResponseWriter, r *request) {
 		list = append(list, map[string]any{"name": s.Name, "value": strconv.Itoa(s.ResolutionState), "selected": false})
 		return nil
 	})
-	if err != nil {
-		g.failed(w, r, err, false)
-		return
-	}
-	answer(w, list)
+	g.answerRead(w, r, list, err)
 }

@@ -51,9 +51,5 @@ func (g *Gateway) sdkCheck(w http.ResponseWriter, r *request) {
 	if err == nil {
 		result, err = check(r.Context(), c.bridge)
 	}
-	if err != nil {
-		g.failed(w, r, err, false)
-		return
-	}
-	answer(w, result)
+	g.answerRead(w, r, result, err)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
@@ -98,11 +99,7 @@ func (g *Gateway) forget(id identity) {
 	}
 	a.vacate(g)
 	delete(g.accounts, id)
-	for cookie, s := range g.sessions {
-		if s.account == id {
-			delete(g.sessions, cookie)
-		}
-	}
+	maps.DeleteFunc(g.sessions, func(_ string, s *session) bool { return s.account == id })
 }
 
 // note keeps what a log-on has shown, for those who ask whether SCOM can be reached, and for the log.
@@ -241,9 +238,5 @@ func (g *Gateway) sweep(now time.Time) {
 			g.forget(id)
 		}
 	}
-	for id, r := range g.refused {
-		if !now.Before(r.until) {
-			delete(g.refused, id)
-		}
-	}
+	maps.DeleteFunc(g.refused, func(_ [32]byte, r refusal) bool { return !now.Before(r.until) })
 }

@@ -244,3 +244,12 @@ func refuse(w http.ResponseWriter, status int, message string) {
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(map[string]string{"errorMessage": message})
 }
+
+// answerRead answers with the result of a call that changes nothing, or with its error.
+func (g *Gateway) answerRead(w http.ResponseWriter, r *request, result any, err error) {
+	if err != nil {
+		g.failed(w, r, err, false)
+		return
+	}
+	answer(w, result)
+}

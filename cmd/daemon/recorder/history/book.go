@@ -162,10 +162,7 @@ func (b *Book) Run(ctx context.Context) {
 
 func (b *Book) save() {
 	b.mu.Lock()
-	rings := []*ring{b.own}
-	for _, r := range b.others {
-		rings = append(rings, r)
-	}
+	rings := b.rings()
 	all := make([]changes, len(rings))
 	for i, r := range rings {
 		all[i] = r.changes()

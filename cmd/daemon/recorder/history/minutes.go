@@ -1,6 +1,7 @@
 package history
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -42,11 +43,7 @@ func (b *Book) first() time.Time {
 
 // rings are this node's own and then the copies. b.mu is held.
 func (b *Book) rings() []*ring {
-	all := []*ring{b.own}
-	for _, r := range b.others {
-		all = append(all, r)
-	}
-	return all
+	return slices.AppendSeq([]*ring{b.own}, maps.Values(b.others))
 }
 
 // Minutes are those from one time to another, which is not included, oldest first. A minute in which no node ran is Unknown.

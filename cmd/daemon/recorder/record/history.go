@@ -52,7 +52,6 @@ type segment struct {
 	path   string
 	size   int64
 	blocks []block // oldest first
-	broken int     // places that could not be read
 }
 
 type block struct {
@@ -94,13 +93,11 @@ func readSegment(path string) segment {
 	s := segment{path: path}
 	f, err := os.Open(path)
 	if err != nil {
-		s.broken++
 		return s
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		s.broken++
 		return s
 	}
 	b := make([]byte, headBytes)
@@ -112,7 +109,6 @@ func readSegment(path string) segment {
 			s.size += int64(h.size)
 			continue
 		}
-		s.broken++
 		next := nextBlock(f, s.size+1)
 		if next < 0 {
 			break

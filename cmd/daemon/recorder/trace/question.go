@@ -197,29 +197,20 @@ func (q *Question) limits() string {
 }
 
 // minute is a time of a span.
-func (q *Question) minute(t time.Time) string {
-	if t = t.In(q.zone); !sameDay(t, q.now) {
-		return t.Format("2 January, 15:04")
-	}
-	return t.Format("15:04")
-}
+func (q *Question) minute(t time.Time) string { return q.format(t, "2 January, ", "15:04") }
 
 // at is a time in a sentence.
-func (q *Question) at(m alert.Millis) string {
-	t := m.Time().In(q.zone)
-	if !sameDay(t, q.now) {
-		return t.Format("2 January, 15:04:05")
-	}
-	return t.Format("15:04:05")
-}
+func (q *Question) at(m alert.Millis) string { return q.format(m.Time(), "2 January, ", time.TimeOnly) }
 
 // brief is a time in a list.
-func (q *Question) brief(m alert.Millis) string {
-	t := m.Time().In(q.zone)
-	if !sameDay(t, q.now) {
-		return t.Format("2 Jan 15:04:05")
+func (q *Question) brief(m alert.Millis) string { return q.format(m.Time(), "2 Jan ", time.TimeOnly) }
+
+// format puts the date before the time, unless that is today.
+func (q *Question) format(t time.Time, date, timeOfDay string) string {
+	if t = t.In(q.zone); !sameDay(t, q.now) {
+		return t.Format(date + timeOfDay)
 	}
-	return t.Format("15:04:05")
+	return t.Format(timeOfDay)
 }
 
 func sameDay(a, b time.Time) bool { return a.YearDay() == b.YearDay() && a.Year() == b.Year() }

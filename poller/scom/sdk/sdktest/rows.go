@@ -47,19 +47,9 @@ func ticks(t time.Time) string {
 	return strconv.FormatInt((t.Unix()+62135596800)*1e7+int64(t.Nanosecond()/100), 10)
 }
 
-func orNull(s string) string {
-	if s == "" {
-		return null
-	}
-	return s
-}
+func orNull(s string) string { return cmp.Or(s, null) }
 
-func guid(s string) string {
-	if s == "" {
-		return "00000000-0000-0000-0000-000000000000"
-	}
-	return s
-}
+func guid(s string) string { return cmp.Or(s, "00000000-0000-0000-0000-000000000000") }
 
 func bit(b bool) string {
 	if b {
