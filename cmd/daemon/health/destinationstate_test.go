@@ -47,16 +47,18 @@ func TestADestinationIsUpToDateOnlyIfThatIsKnown(t *testing.T) {
 		"only events are polled": {
 			func(s *v1.Status) { events("idle", 0)(s); s.Pipelines[0].Phase, s.Pipelines[0].LagKnown = "", false }, "Up to date: Moogsoft · last alert 3 s ago",
 		},
-		"another finding":        {func(s *v1.Status) { s.Verdict.Level = v1.Degraded }, "Connected: Moogsoft · last alert 3 s ago"},
-		"its server fails":       {func(s *v1.Status) { s.LAMs[0].State = "failing"; backlog(13, 240)(s) }, "Down: Moogsoft · 13 waiting · oldest 4 min"},
-		"its standby fails":      {func(s *v1.Status) { s.LAMs[1].State = "failing" }, "Connected: Moogsoft · moog2 is down"},
-		"SCOM is down":           {phase("waiting for SCOM"), "Waiting for SCOM: Moogsoft · last alert 3 s ago"},
-		"blocked":                {phase("blocked"), "Blocked: Moogsoft · nothing waiting"},
-		"a parked alert":         {func(s *v1.Status) { s.Pipelines[0].Parked = 2 }, "Rejected: Moogsoft · 2 parked"},
-		"a rejected alert":       {func(s *v1.Status) { s.Pipelines[0].Retrying = 1 }, "Retrying: Moogsoft · nothing waiting"},
-		"an older leader's list": {func(s *v1.Status) { s.SetAside.Oldest = []v1.RefusedAlert{{Pipeline: "alerts/default"}} }, "Retrying: Moogsoft · nothing waiting"},
-		"no leader":              {func(s *v1.Status) { s.Leader = "" }, "Waiting: Moogsoft · there is no leader"},
-		"no report of a leader":  {func(s *v1.Status) { s.Leader, s.Pipelines[0].Phase = "b", "" }, "Unknown: Moogsoft · known to the leader, b"},
+		"another finding":   {func(s *v1.Status) { s.Verdict.Level = v1.Degraded }, "Connected: Moogsoft · last alert 3 s ago"},
+		"its server fails":  {func(s *v1.Status) { s.LAMs[0].State = "failing"; backlog(13, 240)(s) }, "Down: Moogsoft · 13 waiting · oldest 4 min"},
+		"its standby fails": {func(s *v1.Status) { s.LAMs[1].State = "failing" }, "Connected: Moogsoft · moog2 is down"},
+		"SCOM is down":      {phase("waiting for SCOM"), "Waiting for SCOM: Moogsoft · last alert 3 s ago"},
+		"blocked":           {phase("blocked"), "Blocked: Moogsoft · nothing waiting"},
+		"a parked alert":    {func(s *v1.Status) { s.Pipelines[0].Parked = 2 }, "Rejected: Moogsoft · 2 parked"},
+		"a rejected alert":  {func(s *v1.Status) { s.Pipelines[0].Retrying = 1 }, "Retrying: Moogsoft · nothing waiting"},
+		"an older leader's list": {
+			func(s *v1.Status) { s.SetAside.Oldest = []v1.RefusedAlert{{Pipeline: "alerts/default"}} }, "Retrying: Moogsoft · nothing waiting",
+		},
+		"no leader":             {func(s *v1.Status) { s.Leader = "" }, "Waiting: Moogsoft · there is no leader"},
+		"no report of a leader": {func(s *v1.Status) { s.Leader, s.Pipelines[0].Phase = "b", "" }, "Unknown: Moogsoft · known to the leader, b"},
 	} {
 		s := working()
 		c.change(s)
