@@ -13,7 +13,7 @@ const CauseNoAlertmanager alert.Cause = "Alertmanager: path"
 
 const alertsPath = "/api/v2/alerts"
 
-// Alertmanager is one instance of Prometheus' Alertmanager, by its API v2. Publish to it through Firing.
+// Alertmanager is one instance of Prometheus' Alertmanager, by its API v2.
 type Alertmanager struct {
 	Headers map[string]string // secrets among them; they are never shown
 }
@@ -41,7 +41,7 @@ func (s *alertmanager) Judge(a Answer) Judgement {
 	if a.Status/100 == 2 && !a.Page && !a.Text && a.Denial == "" {
 		return Judgement{Accepted: true}
 	}
-	return wrongAddress(a, "Alertmanager", CauseNoAlertmanager)
+	return WrongAddress(a, "Alertmanager", CauseNoAlertmanager)
 }
 
 func (s *alertmanager) setClock(h http.Header) {

@@ -29,12 +29,10 @@ func (a Apex) Open(Way) (Session, error) {
 	if a.Key == "" {
 		return nil, errors.New("there is no API key")
 	}
-	return apex{newHeaders(map[string]string{"apiKey": a.Key}, nil)}, nil
+	return NewSession(judgeApex, map[string]string{"apiKey": a.Key}), nil
 }
 
-type apex struct{ *headers }
-
-func (s apex) Judge(a Answer) Judgement {
+func judgeApex(a Answer) Judgement {
 	switch {
 	case a.Page:
 		return Judgement{} // it speaks JSON only
@@ -42,8 +40,6 @@ func (s apex) Judge(a Answer) Judgement {
 		return Judgement{What: "does not accept the API key", Why: CauseApexKey}
 	case a.Status == http.StatusForbidden, a.Status == http.StatusNotFound:
 		return Judgement{What: "has no such address, or the API key may not send events", Why: CauseApexRight}
-	case a.Text, a.Denial != "":
-		return Judgement{}
 	}
-	return s.headers.Judge(a)
+	return Judgement{Accepted: a.Status/100 == 2 && !a.Text && a.Denial == ""}
 }

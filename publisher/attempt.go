@@ -44,8 +44,8 @@ type suspect struct {
 	piece []int
 }
 
-// kindTest is the Kind of events that only test a destination.
-const kindTest = "test"
+// KindTest is the Kind of events that only test a destination.
+const KindTest = "test"
 
 const (
 	// smallest is the smallest limit that is learned from a connection that broke without an answer.
@@ -281,7 +281,7 @@ func (a *attempt) post(ctx context.Context, l *lam, piece []int, deadline time.D
 }
 
 func (a *attempt) sendOnce(ctx context.Context, l *lam, batch []alert.Event, pick []int, deadline time.Duration) outcome {
-	if a.d.form.bare && batch[pick[0]].Kind == kindTest {
+	if a.d.form.bare && batch[pick[0]].Kind == KindTest {
 		pick = nil
 	}
 	n := a.d.form.size(batch, pick)

@@ -66,7 +66,7 @@ func notices(events []alert.Event, listed bool) []notice {
 	return all
 }
 
-func (c chat) fit(events []alert.Event) int {
+func (c chat) Fit(events []alert.Event) int {
 	first := noticeOf(&events[0], true)
 	one := len(c.message([]notice{first}))
 	size := one
@@ -78,7 +78,7 @@ func (c chat) fit(events []alert.Event) int {
 	return len(events)
 }
 
-func (c chat) compose(events []alert.Event) [][]byte {
+func (c chat) Compose(events []alert.Event) [][]byte {
 	if len(events) <= detailed {
 		if body := c.message(notices(events, false)); len(body) <= c.limit {
 			return [][]byte{body}

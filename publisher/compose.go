@@ -9,12 +9,12 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// composer is a Kind whose bodies are not its events side by side. Its Form has no Head and no Tail.
-type composer interface {
-	// fit is how many of the first events go into one call of compose; at least one.
-	fit(events []alert.Event) int
-	// compose makes the bodies of the requests that deliver the events, in order. None: the receiver needs no request for them.
-	compose(events []alert.Event) [][]byte
+// Composer is a Kind whose bodies are not its events side by side. Its Form has no Head and no Tail.
+type Composer interface {
+	// Fit is how many of the first events go into one call of Compose; at least one.
+	Fit(events []alert.Event) int
+	// Compose makes the bodies of the requests that deliver the events, in order. None: the receiver needs no request for them.
+	Compose(events []alert.Event) [][]byte
 }
 
 // progress is how many requests of one event were accepted. Without it, a receiver that takes one request at a time and answers 429 to
@@ -26,11 +26,11 @@ type progress struct {
 
 // sendPiece sends the requests for the events of a piece, up to the first one that is not accepted.
 func (a *attempt) sendPiece(ctx context.Context, l *lam, piece []int, deadline time.Duration) outcome {
-	c, composes := a.d.cfg.Kind.(composer)
+	c, composes := a.d.cfg.Kind.(Composer)
 	if !composes {
 		return a.send(ctx, l, a.batch, piece, deadline)
 	}
-	bodies := c.compose(a.events(piece))
+	bodies := c.Compose(a.events(piece))
 	if len(bodies) == 0 {
 		for _, i := range piece {
 			a.verdicts[i] = alert.Unneeded
@@ -56,14 +56,14 @@ func (a *attempt) sendPiece(ctx context.Context, l *lam, piece []int, deadline t
 
 // fitted cuts the pieces further, as the Kind needs them.
 func (a *attempt) fitted(pieces [][]int) [][]int {
-	c, composes := a.d.cfg.Kind.(composer)
+	c, composes := a.d.cfg.Kind.(Composer)
 	if !composes {
 		return pieces
 	}
 	var all [][]int
 	for _, piece := range pieces {
 		for events := a.events(piece); len(piece) > 0; {
-			n := c.fit(events)
+			n := c.Fit(events)
 			all, piece, events = append(all, piece[:n:n]), piece[n:], events[n:]
 		}
 	}
@@ -78,8 +78,8 @@ func (a *attempt) events(piece []int) []alert.Event {
 	return events
 }
 
-// compact is JSON without the escapes for HTML, which would multiply the size of some texts.
-func compact(v any) []byte {
+// Compact is JSON without the escapes for HTML, which would multiply the size of some texts.
+func Compact(v any) []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)

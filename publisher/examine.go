@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net/http"
+	"net/url"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -76,21 +77,8 @@ func (l *lam) look(ctx context.Context, deadline time.Duration) (found string, e
 	if _, err := l.trust.refresh(); err != nil {
 		return "", l.away(l.explain(err))
 	}
-	header, out, ok := l.sign(ctx, deadline)
-	if !ok {
-		return "", l.away(out)
-	}
-	w := newWatch(ctx, l.connectTimeout, deadline)
-	defer w.stop()
-	req, err := l.request(w, http.MethodGet, header)
-	if err != nil {
-		return "", l.away(l.transportFault(w, err))
-	}
-	res, err := netfault.RoundTrip(l.transport, req)
-	if err != nil {
-		return "", l.away(l.transportFault(w, err))
-	}
-	if out, _ = l.read(w, res); out.label == labelAuth || out.class == lost || out.class == away && !out.rateLimited() {
+	out, answered := l.get(ctx, nil, deadline, nil)
+	if !answered || out.label == labelAuth || out.class == lost || out.class == away && !out.rateLimited() {
 		return "", l.away(out)
 	}
 	if out.why == alert.CauseNoReceipt {
@@ -100,6 +88,36 @@ func (l *lam) look(ctx context.Context, deadline time.Duration) (found string, e
 		found = "the logon returns a token, and "
 	}
 	return found + "it returns HTTP " + statusText(out.status) + " to a GET; only an event shows whether it accepts any", nil
+}
+
+// get sends a GET. An answer 2xx goes to read, unless that is nil; all others are judged like those to events.
+func (l *lam) get(ctx context.Context, query url.Values, deadline time.Duration, read func(*http.Response, func()) error) (out outcome, answered bool) {
+	header, out, ok := l.sign(ctx, deadline)
+	if !ok {
+		return out, false
+	}
+	w := newWatch(ctx, l.connectTimeout, deadline)
+	defer w.stop()
+	req, err := l.request(w, http.MethodGet, header)
+	if err != nil {
+		return l.transportFault(w, err), false
+	}
+	if query != nil {
+		req.URL.RawQuery = query.Encode()
+	}
+	res, err := netfault.RoundTrip(l.transport, req)
+	if err != nil {
+		return l.transportFault(w, err), false
+	}
+	if read == nil || res.StatusCode/100 != 2 {
+		out, _ = l.read(w, res)
+		return out, true
+	}
+	defer res.Body.Close()
+	if err := read(res, w.progress); err != nil {
+		return outcome{err: l.secrets().HideError(err)}, true
+	}
+	return outcome{class: accepted}, true
 }
 
 func (l *lam) away(out outcome) *alert.Away {

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/netfault"
 )
 
 const (
@@ -33,13 +32,13 @@ const (
 	idLabel = "scom_alert_id"
 )
 
-// Firing is a Destination of the Kind Alertmanager, for one pipeline's life.
+// firing keeps track of the label sets at an Alertmanager, for one pipeline's life.
 //
 // Alertmanager knows an alert by all its labels. A new severity, a new Mapping or the close of an alert that SCOM has removed would
-// miss the firing one. So each post also resolves the alert's other label sets. Firing remembers those that it has posted, and asks
+// miss the firing one. So each post also resolves the alert's other label sets. It remembers those that it has posted, and asks
 // Alertmanager for those of earlier leaders: resolving every possible set would notify people of alerts that never fired.
-type Firing struct {
-	*Destination
+type firing struct {
+	dest     *Destination
 	session  *alertmanager
 	began    time.Time
 	sets     map[string][]labelSet // that may be firing, by idLabel
@@ -71,35 +70,31 @@ type posted struct {
 	GeneratorURL string          `json:"generatorURL,omitempty"`
 }
 
-// Firing returns false for another Kind than Alertmanager.
-func (d *Destination) Firing() (*Firing, bool) {
-	s, is := d.lams[0].session.(*alertmanager)
-	if !is {
-		return nil, false
-	}
-	return &Firing{Destination: d, session: s, began: time.Now(), sets: map[string][]labelSet{}, ended: map[string]endedSets{}}, true
+// Track is part of Tracker.
+func (s *alertmanager) Track(d *Destination) PublishFunc {
+	f := &firing{dest: d, session: s, began: time.Now(), sets: map[string][]labelSet{}, ended: map[string]endedSets{}}
+	return f.publish
 }
 
-// Publish is that of Destination.
-func (f *Firing) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
+func (f *firing) publish(ctx context.Context, batch []alert.Event) alert.Delivery {
 	if away := f.listIfDue(ctx); away != nil {
 		return alert.Delivery{Verdicts: make([]alert.Verdict, len(batch)), Err: away}
 	}
-	expanded, ids, firing := slices.Clone(batch), make([]string, len(batch)), make([][]labelSet, len(batch))
+	expanded, ids, active := slices.Clone(batch), make([]string, len(batch)), make([][]labelSet, len(batch))
 	for i := range expanded {
-		expanded[i].Body, ids[i], firing[i] = f.expand(batch[i].Body)
+		expanded[i].Body, ids[i], active[i] = f.expand(batch[i].Body)
 	}
-	d := f.Destination.Publish(ctx, expanded)
+	d := f.dest.Publish(ctx, expanded)
 	for i, v := range d.Verdicts {
 		if v == alert.Accepted {
-			f.keep(ids[i], firing[i])
+			f.keep(ids[i], active[i])
 		}
 	}
 	return d
 }
 
-// expand makes of an event the alerts to post, with commas between. firing is what fires once they are accepted.
-func (f *Firing) expand(event []byte) (body []byte, id string, firing []labelSet) {
+// expand makes of an event the alerts to post, with commas between. active is what fires once they are accepted.
+func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet) {
 	var p posted
 	var labels map[string]string
 	if json.Unmarshal(event, &p) != nil || json.Unmarshal(p.Labels, &labels) != nil {
@@ -116,8 +111,8 @@ func (f *Firing) expand(event []byte) (body []byte, id string, firing []labelSet
 	}
 	var all []posted
 	if p.EndsAt.IsZero() {
-		firing, outdated = []labelSet{own}, slices.DeleteFunc(outdated, func(s labelSet) bool { return s == own })
-		f.keep(id, slices.Concat(outdated, firing)) // the answer may get lost
+		active, outdated = []labelSet{own}, slices.DeleteFunc(outdated, func(s labelSet) bool { return s == own })
+		f.keep(id, slices.Concat(outdated, active)) // the answer may get lost
 		if p.EndsAt = now.Add(firesFor); p.StartsAt.After(now) {
 			p.StartsAt = now
 		}
@@ -128,7 +123,7 @@ func (f *Firing) expand(event []byte) (body []byte, id string, firing []labelSet
 	if len(outdated) > 0 {
 		recent.at = time.Now()
 	}
-	outdated = slices.DeleteFunc(slices.Concat(outdated, recent.sets), func(s labelSet) bool { return slices.Contains(firing, s) })
+	outdated = slices.DeleteFunc(slices.Concat(outdated, recent.sets), func(s labelSet) bool { return slices.Contains(active, s) })
 	slices.Sort(outdated)
 	if outdated = slices.Compact(outdated); len(outdated) == 0 {
 		delete(f.ended, id)
@@ -142,7 +137,7 @@ func (f *Firing) expand(event []byte) (body []byte, id string, firing []labelSet
 	if err != nil { // a time beyond the year 9999
 		return event, "", nil
 	}
-	return list[1 : len(list)-1], id, firing
+	return list[1 : len(list)-1], id, active
 }
 
 // everySeverity is the best guess of an alert's label sets, where Alertmanager cannot be asked.
@@ -156,7 +151,7 @@ func everySeverity(labels map[string]string) []labelSet {
 	return sets
 }
 
-func (f *Firing) keep(id string, sets []labelSet) {
+func (f *firing) keep(id string, sets []labelSet) {
 	switch {
 	case len(sets) == 0:
 		delete(f.sets, id)
@@ -168,60 +163,39 @@ func (f *Firing) keep(id string, sets []labelSet) {
 }
 
 // listIfDue holds up the first post until there is a list, or Alertmanager has shown that it takes posts and gives none.
-func (f *Firing) listIfDue(ctx context.Context) *alert.Away {
+func (f *firing) listIfDue(ctx context.Context) *alert.Away {
 	if time.Now().Before(f.nextList) {
 		return nil
 	}
 	maps.DeleteFunc(f.ended, func(_ string, e endedSets) bool { return time.Since(e.at) > keepEnded })
-	out := f.list(ctx)
-	if first := f.nextList.IsZero(); first && out.class != accepted {
-		if !out.rateLimited() {
-			if d := f.Destination.Publish(ctx, []alert.Event{{Kind: kindTest}}); d.Err != nil {
+	away := f.list(ctx)
+	if first := f.nextList.IsZero(); first && away != nil {
+		if !away.RateLimited {
+			if d := f.dest.Publish(ctx, []alert.Event{{Kind: KindTest}}); d.Err != nil {
 				return d.Err
 			}
-			out = f.list(ctx) // an outage may just have ended
+			away = f.list(ctx) // an outage may just have ended
 		}
-		if out.rateLimited() {
-			return f.lams[0].away(out)
+		if away != nil && away.RateLimited {
+			return away
 		}
 	}
-	if f.nextList = time.Now().Add(listEvery); out.class != accepted {
+	if f.nextList = time.Now().Add(listEvery); away != nil {
 		f.nextList = time.Now().Add(listAgain)
-		f.log.Debug("the firing alerts cannot be listed", "error", out.cause())
 	}
 	return nil
 }
 
 // list replaces the label sets by those that are firing.
-func (f *Firing) list(ctx context.Context) outcome {
-	l := f.lams[0]
-	header, out, ok := l.sign(ctx, listWithin)
-	if !ok {
-		return out
-	}
-	w := newWatch(ctx, l.connectTimeout, listWithin)
-	defer w.stop()
-	req, err := l.request(w, http.MethodGet, header)
-	if err != nil {
-		return l.transportFault(w, err)
-	}
-	req.URL.RawQuery = url.Values{"filter": {idLabel + `=~".+"`}}.Encode()
-	res, err := netfault.RoundTrip(l.transport, req)
-	if err != nil {
-		return l.transportFault(w, err)
-	}
-	if res.StatusCode/100 != 2 {
-		out, _ = l.read(w, res)
-		return out
-	}
-	defer res.Body.Close()
-	f.session.setClock(res.Header)
-	sets, err := readFiring(io.LimitReader(res.Body, maxListBytes), w.progress)
-	if err != nil {
-		return outcome{err: l.secrets().HideError(err)}
-	}
-	f.sets, f.complete = sets, len(sets) < maxListed
-	return outcome{class: accepted}
+func (f *firing) list(ctx context.Context) *alert.Away {
+	return f.dest.Get(ctx, url.Values{"filter": {idLabel + `=~".+"`}}, listWithin, func(res *http.Response, progress func()) error {
+		f.session.setClock(res.Header)
+		sets, err := readFiring(io.LimitReader(res.Body, maxListBytes), progress)
+		if err == nil {
+			f.sets, f.complete = sets, len(sets) < maxListed
+		}
+		return err
+	})
 }
 
 // readFiring reads Alertmanager's list of alerts one by one, and calls progress after each.

@@ -68,6 +68,15 @@ type Session interface {
 	Secrets() []string
 }
 
+// Tracker is a Session whose requests depend on what was posted before.
+type Tracker interface {
+	// Track returns what takes the place of d.Publish for one pipeline's life.
+	Track(d *Destination) PublishFunc
+}
+
+// PublishFunc has the contract of Destination.Publish.
+type PublishFunc func(ctx context.Context, batch []alert.Event) alert.Delivery
+
 // Answer is a complete answer.
 type Answer struct {
 	Status int

@@ -25,7 +25,7 @@ type PagerDuty struct {
 // Form is part of Kind.
 func (p PagerDuty) Form() Form {
 	return Form{MaxEvents: 1, Strict: true, Trial: Trial{
-		Body:  string(compact(map[string]string{"routing_key": p.RoutingKey, "event_action": "resolve", "dedup_key": "scomconnector::doctor-test"})),
+		Body:  string(Compact(map[string]string{"routing_key": p.RoutingKey, "event_action": "resolve", "dedup_key": "scomconnector::doctor-test"})),
 		Shows: "it accepts the resolve of an unknown incident, which nobody sees. Only an alert shows which service the key belongs to",
 	}}
 }
@@ -35,8 +35,8 @@ func (p PagerDuty) Open(w Way) (Session, error) {
 	if p.RoutingKey == "" {
 		return nil, errors.New("there is no RoutingKey")
 	}
-	completePath(w.URL, "/v2/enqueue")
-	return vendor{&headers{secrets: []string{p.RoutingKey}}, judgePagerDuty}, nil
+	CompletePath(w.URL, "/v2/enqueue")
+	return NewSession(judgePagerDuty, nil, p.RoutingKey), nil
 }
 
 var aboutRoutingKey = regexp.MustCompile(`(?i)routing[ _]key`)
@@ -45,26 +45,28 @@ func judgePagerDuty(a Answer) Judgement {
 	switch {
 	case a.Status == http.StatusAccepted && !a.Page && a.Denial == "":
 		return Judgement{Accepted: true}
-	case a.Status == http.StatusBadRequest && aboutRoutingKey.Match(a.Body), a.deniesAccess():
+	case a.Status == http.StatusBadRequest && aboutRoutingKey.Match(a.Body), a.DeniesAccess():
 		return Judgement{Everything: true, What: "does not accept the routing key", Why: CausePagerDutyKey}
 	}
-	return wrongAddress(a, "PagerDuty", CausePagerDutyAddress)
+	return WrongAddress(a, "PagerDuty", CausePagerDutyAddress)
 }
 
-func (p PagerDuty) fit([]alert.Event) int { return 1 }
+// Fit is part of Composer.
+func (p PagerDuty) Fit([]alert.Event) int { return 1 }
 
-func (p PagerDuty) compose(events []alert.Event) [][]byte {
+// Compose is part of Composer.
+func (p PagerDuty) Compose(events []alert.Event) [][]byte {
 	e := &events[0]
 	var fields map[string]json.RawMessage
 	var action string
 	if json.Unmarshal(e.Body, &fields) != nil || json.Unmarshal(fields["event_action"], &action) != nil {
 		return [][]byte{e.Body} // parked under another Type: PagerDuty says what is wrong with it
 	}
-	fields["routing_key"] = compact(p.RoutingKey)
+	fields["routing_key"] = Compact(p.RoutingKey)
 	var bodies [][]byte
 	for _, action := range p.actions(action, e.Follows && !e.Escalated) {
-		fields["event_action"] = compact(action)
-		bodies = append(bodies, compact(fields))
+		fields["event_action"] = Compact(action)
+		bodies = append(bodies, Compact(fields))
 	}
 	return bodies
 }

@@ -223,7 +223,7 @@ func (x *search) triedAlone(i int) bool {
 // takesTest reports whether the LAM accepts the test event. Without one, it reports whether the LAM
 // has accepted another event.
 func (x *search) takesTest(ctx context.Context) bool {
-	batch := []alert.Event{{Kind: kindTest}}
+	batch := []alert.Event{{Kind: KindTest}}
 	switch {
 	case x.d.form.bare: // needs no event
 	case x.untested():

@@ -30,12 +30,12 @@ func (s ServiceNow) Form() Form {
 
 // Open is part of Kind.
 func (s ServiceNow) Open(w Way) (Session, error) {
-	completePath(w.URL, "/api/global/em/jsonv2")
-	fixed := map[string]string{}
+	CompletePath(w.URL, "/api/global/em/jsonv2")
+	headers := map[string]string{}
 	if s.Key != "" {
-		fixed["x-sn-apikey"] = s.Key
+		headers["x-sn-apikey"] = s.Key
 	}
-	return vendor{newHeaders(fixed, nil), judgeServiceNow}, nil
+	return NewSession(judgeServiceNow, headers), nil
 }
 
 func judgeServiceNow(a Answer) Judgement {
@@ -48,10 +48,10 @@ func judgeServiceNow(a Answer) Judgement {
 		return Judgement{Accepted: true}
 	case a.Status == http.StatusUnauthorized:
 		return Judgement{Everything: true, What: "does not accept the credentials", Why: CauseServiceNowLogOn}
-	case a.deniesAccess():
+	case a.DeniesAccess():
 		return Judgement{Everything: true, What: "does not let this user send events", Why: CauseServiceNowRole}
 	case a.Status == http.StatusBadRequest && bytes.Contains(a.Body, []byte("Requested URI does not represent any resource")):
 		return Judgement{Everything: true, What: "has no Event Management at this address", Why: CauseServiceNowAddress}
 	}
-	return wrongAddress(a, "ServiceNow", CauseServiceNowAddress)
+	return WrongAddress(a, "ServiceNow", CauseServiceNowAddress)
 }

@@ -21,8 +21,8 @@ type Slack struct{}
 // slackChat stays below the 40,000 characters at which Slack cuts a text.
 var slackChat = chat{limit: 39_000, message: slackMessage}
 
-func (Slack) fit(events []alert.Event) int          { return slackChat.fit(events) }
-func (Slack) compose(events []alert.Event) [][]byte { return slackChat.compose(events) }
+func (Slack) Fit(events []alert.Event) int          { return slackChat.Fit(events) }
+func (Slack) Compose(events []alert.Event) [][]byte { return slackChat.Compose(events) }
 
 // Form is part of Kind.
 func (Slack) Form() Form {
@@ -30,7 +30,7 @@ func (Slack) Form() Form {
 }
 
 // Open is part of Kind.
-func (Slack) Open(Way) (Session, error) { return vendor{&headers{}, judgeSlack}, nil }
+func (Slack) Open(Way) (Session, error) { return NewSession(judgeSlack, nil), nil }
 
 // slackEscaper replaces the characters with which a text could notify a channel, or hide a link behind a label.
 var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
@@ -45,7 +45,7 @@ func slackMessage(all []notice) []byte {
 		}
 		texts[i] = slackEscaper.Replace(human.Join(separator, n.title, n.text, n.link))
 	}
-	return compact(map[string]any{"text": strings.Join(texts, "\n"), "mrkdwn": false, "unfurl_links": false, "unfurl_media": false})
+	return Compact(map[string]any{"text": strings.Join(texts, "\n"), "mrkdwn": false, "unfurl_links": false, "unfurl_media": false})
 }
 
 func judgeSlack(a Answer) Judgement {
@@ -55,8 +55,8 @@ func judgeSlack(a Answer) Judgement {
 		return Judgement{Accepted: true}
 	case a.Status/100 == 4 && a.Text && (strings.Contains(word, "channel") || word == "action_prohibited"):
 		return Judgement{Everything: true, What: "cannot post into the webhook's channel", Why: CauseSlackChannel}
-	case a.deniesAccess(), a.Status == http.StatusBadRequest && word == "invalid_token":
+	case a.DeniesAccess(), a.Status == http.StatusBadRequest && word == "invalid_token":
 		return Judgement{Everything: true, What: "does not accept the webhook's address", Why: CauseSlackAddress}
 	}
-	return wrongAddress(a, "Slack", CauseSlackAddress)
+	return WrongAddress(a, "Slack", CauseSlackAddress)
 }

@@ -2,14 +2,12 @@ package publisher
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 
 	"golang.org/x/net/http/httpguts"
 
@@ -100,45 +98,12 @@ func (w Webhook) Open(Way) (Session, error) {
 			return nil, errors.New("an accepted status is between 200 and 599")
 		}
 	}
-	s := newHeaders(w.Headers, w.Accept)
-	s.secrets = slices.AppendSeq(s.secrets, maps.Values(w.Fields))
-	return s, nil
+	return NewSession(w.judge, w.Headers, slices.Collect(maps.Values(w.Fields))...), nil
 }
 
-// headers is a Session of fixed headers.
-type headers struct {
-	fixed   map[string]string
-	accept  []int // none: any 2xx
-	secrets []string
-}
-
-// open are headers whose values nobody has to hide.
-var open = []string{"Accept", "Content-Type", "User-Agent"}
-
-func newHeaders(fixed map[string]string, accept []int) *headers {
-	s := &headers{fixed: fixed, accept: accept}
-	for name, value := range fixed {
-		if slices.Contains(open, http.CanonicalHeaderKey(name)) {
-			continue
-		}
-		// "Bearer KEY" and "Token token=KEY" may be repeated without their first word.
-		key := value[strings.LastIndexByte(value, ' ')+1:]
-		_, named, _ := strings.Cut(key, "=")
-		s.secrets = append(s.secrets, value, key, strings.Trim(named, `"`))
-	}
-	return s
-}
-
-func (s *headers) Sign(_ context.Context, h http.Header) error {
-	for name, value := range s.fixed {
-		h.Set(name, value)
-	}
-	return nil
-}
-
-func (s *headers) Judge(a Answer) Judgement {
-	if len(s.accept) > 0 {
-		return Judgement{Accepted: slices.Contains(s.accept, a.Status)}
+func (w Webhook) judge(a Answer) Judgement {
+	if len(w.Accept) > 0 {
+		return Judgement{Accepted: slices.Contains(w.Accept, a.Status)}
 	}
 	switch {
 	case a.Status < 200 || a.Status > 299:
@@ -152,5 +117,3 @@ func (s *headers) Judge(a Answer) Judgement {
 	}
 	return Judgement{Accepted: true}
 }
-
-func (s *headers) Secrets() []string { return s.secrets }

@@ -191,7 +191,7 @@ func (d Destination) Beats() bool { return d.Shape() == normalise.Moogsoft }
 
 // TakesOwn reports whether the connector's own alarms are sent there. A table of alerts has no place
 // for them.
-func (d Destination) TakesOwn() bool { return d.Shape() != normalise.Row }
+func (d Destination) TakesOwn() bool { return !d.Shape().AlertsOnly }
 
 // Selection is what selects its alerts, as one text; empty: it is sent all.
 func (d Destination) Selection() string {
@@ -206,14 +206,14 @@ func (d Destination) Selection() string {
 }
 
 // Shape says which fields the destination's events have.
-func (d Destination) Shape() normalise.Shape {
+func (d Destination) Shape() *normalise.Shape {
 	if d.entry == nil {
 		return normalise.Moogsoft
 	}
 	return d.entry.shape(d.Stream)
 }
 
-func (e *DestinationEntry) shape(stream string) normalise.Shape {
+func (e *DestinationEntry) shape(stream string) *normalise.Shape {
 	own := e.Mapping
 	if stream == StreamEvents {
 		own = e.EventMapping

@@ -28,7 +28,7 @@ type destinationType struct {
 
 	sending            Sending          // its defaults
 	lifeCycle          decide.LifeCycle // see Destination.LifeCycle
-	shape              normalise.Shape
+	shape              *normalise.Shape
 	mappingListsFields bool // with a Mapping of its own, its events have the listed fields instead of shape
 	moogsoft           bool // it asks for closes, and an echo would open a resolved alert again
 	ownCertificate     bool // ClientCertFile logs on at a log-on server, and is not used in TLS
@@ -37,7 +37,7 @@ type destinationType struct {
 // destinationTypes are in the order in which messages list them.
 func destinationTypes() []destinationType {
 	return []destinationType{
-		{name: TypeLAM, product: "Moogsoft", keys: func(*DestinationEntry) []key { return nil }, moogsoft: true},
+		{name: TypeLAM, product: "Moogsoft", shape: normalise.Moogsoft, keys: func(*DestinationEntry) []key { return nil }, moogsoft: true},
 		webhookType(),
 		apexType(),
 		azureType(),

@@ -67,7 +67,7 @@ func (d Destination) LifeCycle() (l decide.LifeCycle) {
 	if d.Stream != StreamEvents {
 		l = typeNamed(d.Type).lifeCycle
 	}
-	l.NoTests = d.Shape().ForPeople()
+	l.NoTests = d.Shape().ForPeople
 	l.ReadsEnds = l.ReadsEnds && cmp.Or(d.entry.Changes, typeNamed(d.Type).sending.Changes, "all") != "all"
 	return l
 }

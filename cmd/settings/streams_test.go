@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"scomconnector/publisher/normalise"
 )
 
 // withEvents is a file with these servers, and more keys.
@@ -33,14 +31,14 @@ func TestWhoIsSentEvents(t *testing.T) {
 	}
 	var got []string
 	for _, d := range c.Pipelines() {
-		got = append(got, fmt.Sprintf("%s %q %v %v shape %d", d.Pipeline(), d.Filter, d.Mapping, d.Computers, d.Shape()))
+		got = append(got, fmt.Sprintf("%s %q %v %v key %q", d.Pipeline(), d.Filter, d.Mapping, d.Computers, d.Shape().KeyField))
 	}
 	want := []string{
-		`alerts/default "severity == 'Error'" map[] [] shape 0`, `alerts/second "severity == 'Error'" map[] [] shape 0`,
-		`alerts/hook "severity == 'Error'" map[] [] shape 0`, `alerts/both "severity == 'Error'" map[] [] shape 0`,
-		`events/default "level == 'Error'" map[class:channel] [] shape 0`,
-		fmt.Sprintf(`events/both "" map[what:source] [] shape %d`, normalise.Listed),
-		fmt.Sprintf(`events/azure "level == 'Error'" map[class:channel] [sql*] shape %d`, normalise.Row),
+		`alerts/default "severity == 'Error'" map[] [] key "signature"`, `alerts/second "severity == 'Error'" map[] [] key "signature"`,
+		`alerts/hook "severity == 'Error'" map[] [] key "signature"`, `alerts/both "severity == 'Error'" map[] [] key "signature"`,
+		`events/default "level == 'Error'" map[class:channel] [] key "signature"`,
+		`events/both "" map[what:source] [] key ""`,
+		`events/azure "level == 'Error'" map[class:channel] [sql*] key "AlertId"`,
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

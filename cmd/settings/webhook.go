@@ -8,6 +8,7 @@ import (
 
 	"scomconnector/poller/decide"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // TypeWebhook is anything that takes JSON by POST.
@@ -15,7 +16,7 @@ const TypeWebhook = "webhook"
 
 func webhookType() destinationType {
 	return destinationType{
-		name: TypeWebhook, product: "Webhook", mappingListsFields: true, lifeCycle: decide.LifeCycle{ReadsEnds: true},
+		name: TypeWebhook, product: "Webhook", shape: normalise.Moogsoft, mappingListsFields: true, lifeCycle: decide.LifeCycle{ReadsEnds: true},
 		keys: (*DestinationEntry).webhookKeys, check: (*DestinationEntry).checkWebhook, kind: (*DestinationEntry).webhook,
 	}
 }

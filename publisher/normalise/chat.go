@@ -1,9 +1,9 @@
 package normalise
 
-import (
-	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/human"
-)
+import "scomconnector/poller/kit/human"
+
+// Chat is what a chat is told of an alert. It finds no alert again, and Mapping cannot change the link.
+var Chat = &Shape{Append: encodeChat, KeyField: "link", FixedKey: true, KeepsClose: true, ForPeople: true}
 
 // The limits of one alert in a chat, in characters. Together they fit into a message of Slack and of Teams.
 const (
@@ -13,30 +13,30 @@ const (
 )
 
 // encodeChat appends what a chat is told of an alert; the publisher makes messages of it. A close has no severity.
-func (n *Normaliser) encodeChat(dst []byte, e *event, a *alert.Alert) []byte {
-	severity, text := severityWords[e.severity], clipChars(e.details(a), maxChatText)
-	switch ends := n.ends(e, a); {
-	case ends && a != nil && !a.TimeAdded.IsZero(): // the channel has the description already
+func encodeChat(dst []byte, e *Event) []byte {
+	severity, text := e.SeverityWord(), ClipChars(e.Details(), maxChatText)
+	switch ends := e.Ends(); {
+	case ends && e.Alert != nil && !e.Alert.TimeAdded.IsZero(): // the channel has the description already
 		severity, text = "", ""
 	case ends:
 		severity = ""
 	default:
-		text = human.Join("\n", text, clipChars(chatFields(e, a), maxChatFields))
+		text = human.Join("\n", text, ClipChars(chatFields(e), maxChatFields))
 	}
-	return appendFields(dst, []field{
-		{"name", clipChars(e.name(a), maxChatName)}, {"source", e.host()}, {"severity", severity}, {"text", text}, {"link", n.link(a)},
+	return AppendFields(dst, []Field{
+		{"name", ClipChars(e.Name(), maxChatName)}, {"source", e.Host()}, {"severity", severity}, {"text", text}, {"link", e.Link()},
 	})
 }
 
 // chatFields are the lines below the description.
-func chatFields(e *event, a *alert.Alert) string {
-	fields, lines := e.mappedFields(maxChatFields), ""
-	if a != nil && a.ObjectDisplayName != e.text[source] {
-		fields = append([]field{{"Object", clipChars(a.ObjectDisplayName, maxChatName)}}, fields...)
+func chatFields(e *Event) string {
+	fields, lines := e.MappedFields(maxChatFields), ""
+	if e.Alert != nil && e.Alert.ObjectDisplayName != e.Text[Source] {
+		fields = append([]Field{{"Object", ClipChars(e.Alert.ObjectDisplayName, maxChatName)}}, fields...)
 	}
 	for _, f := range fields {
-		if f.text != "" {
-			lines = human.Join("\n", lines, f.name+": "+f.text)
+		if f.Text != "" {
+			lines = human.Join("\n", lines, f.Name+": "+f.Text)
 		}
 	}
 	return lines

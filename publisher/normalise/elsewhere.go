@@ -3,11 +3,15 @@ package normalise
 import (
 	"cmp"
 	"strconv"
-
-	"scomconnector/poller/alert"
 )
 
 // The events of destinations that are no LAM. Mapping has changed e already, so it works for them, too.
+
+// Apex is an event of APEX AIOps.
+var Apex = &Shape{Append: encodeApex, Omits: []int{SourceID, Agent}, KeyField: "deduplication_key"}
+
+// Row is a row of a table.
+var Row = &Shape{Append: encodeRow, Omits: []int{AgentLocation, Agent, Manager}, HasNotes: true, KeyField: "AlertId", FixedKey: true, AlertsOnly: true}
 
 // apexSeverities are Moogsoft's severities in the words of its cloud.
 var apexSeverities = [...]string{"clear", "unknown", "warning", "minor", "major", "critical"}
@@ -16,100 +20,104 @@ var apexSeverities = [...]string{"clear", "unknown", "warning", "minor", "major"
 const maxApexText = 32_500
 
 // encodeApex appends an event of APEX AIOps. Its tags are flat, and all of them are text.
-func (n *Normaliser) encodeApex(dst []byte, e *event, a *alert.Alert) []byte {
-	dst = appendString(append(dst, `{"source":`...), clip(cmp.Or(e.text[source], "unknown"), maxApexText))
-	dst = appendString(append(dst, `,"check":`...), cmp.Or(e.text[typ], "SCOM alert"))
-	dst = appendString(append(dst, `,"severity":`...), apexSeverities[e.severity])
-	dst = appendString(append(dst, `,"description":`...), clip(cmp.Or(e.wholeDescription(), "no description"), maxApexText))
-	dst = n.appendSignature(append(dst, `,"deduplication_key":`...), e)
-	dst = strconv.AppendInt(append(dst, `,"time":`...), e.agentTime, 10)
-	dst = appendString(append(dst, `,"manager":`...), e.text[manager])
-	dst = appendString(append(dst, `,"manager_id":`...), e.text[agentLocation])
-	dst = appendString(append(dst, `,"class":`...), e.text[class])
-	dst = appendString(append(dst, `,"tags":{"connector":`...), n.cfg.ConnectorAddress)
-	dst = appendString(append(dst, `,"node":`...), n.cfg.Node)
-	if a != nil && n.cfg.Events {
-		dst = appendEntryTags(dst, e, a)
+func encodeApex(dst []byte, e *Event) []byte {
+	a := e.Alert
+	dst = AppendString(append(dst, `{"source":`...), Clip(cmp.Or(e.Text[Source], "unknown"), maxApexText))
+	dst = AppendString(append(dst, `,"check":`...), cmp.Or(e.Text[Type], "SCOM alert"))
+	dst = AppendString(append(dst, `,"severity":`...), apexSeverities[e.Severity])
+	dst = AppendString(append(dst, `,"description":`...), Clip(cmp.Or(e.WholeDescription(), "no description"), maxApexText))
+	dst = e.AppendSignature(append(dst, `,"deduplication_key":`...))
+	dst = strconv.AppendInt(append(dst, `,"time":`...), e.AgentTime, 10)
+	dst = AppendString(append(dst, `,"manager":`...), e.Text[Manager])
+	dst = AppendString(append(dst, `,"manager_id":`...), e.Text[AgentLocation])
+	dst = AppendString(append(dst, `,"class":`...), e.Text[Class])
+	dst = AppendString(append(dst, `,"tags":{"connector":`...), e.Config().ConnectorAddress)
+	dst = AppendString(append(dst, `,"node":`...), e.Config().Node)
+	if a != nil && e.Config().Events {
+		dst = appendEntryTags(dst, e)
 	} else if a != nil {
-		dst = appendExternalID(append(dst, `,"scomAlertId":`...), e)
+		dst = e.AppendExternalID(append(dst, `,"scomAlertId":`...))
 		if !a.LastModified.IsZero() { // null would be no text
-			dst = appendTime(append(dst, `,"lastModified":`...), a.LastModified)
+			dst = AppendTime(append(dst, `,"lastModified":`...), a.LastModified)
 		}
 		dst = append(strconv.AppendInt(append(dst, `,"resolutionState":"`...), int64(a.ResolutionState), 10), '"')
-		dst = appendString(append(dst, `,"scomSeverity":`...), a.Severity.String())
-		dst = appendString(append(dst, `,"path":`...), e.text[path])
-		dst = appendString(append(dst, `,"owner":`...), e.text[owner])
-		dst = appendString(append(dst, `,"ticketId":`...), e.text[ticketID])
+		dst = AppendString(append(dst, `,"scomSeverity":`...), a.Severity.String())
+		dst = AppendString(append(dst, `,"path":`...), e.Text[Path])
+		dst = AppendString(append(dst, `,"owner":`...), e.Text[Owner])
+		dst = AppendString(append(dst, `,"ticketId":`...), e.Text[TicketID])
 	}
-	for _, c := range e.custom {
-		dst = append(appendString(append(dst, ','), c.name), ':')
-		dst = appendString(dst, c.text+unquoted(c.raw))
+	for _, c := range e.Custom {
+		dst = append(AppendString(append(dst, ','), c.Name), ':')
+		dst = AppendString(dst, c.Text())
 	}
 	return append(dst, "}}"...)
 }
 
 // encodeRow appends a row of Azure's table ScomAlerts_CL. Without an alert it is an empty one, which is
 // never stored.
-func (n *Normaliser) encodeRow(dst []byte, e *event, a *alert.Alert) []byte {
+func encodeRow(dst []byte, e *Event) []byte {
+	a := e.Alert
 	if a == nil {
 		return append(dst, "{}"...)
 	}
-	if n.cfg.Events {
-		return n.encodeEntryRow(dst, e, a)
+	if e.Config().Events {
+		return appendEntryRow(dst, e)
 	}
-	dst = appendTime(append(dst, `{"LastModified":`...), a.LastModified)
-	dst = appendTime(append(dst, `,"TimeRaised":`...), a.TimeAdded)
-	dst = append(e.id.Append(append(dst, `,"AlertId":"`...)), '"')
-	dst = appendString(append(dst, `,"AlertName":`...), e.text[typ])
-	dst = appendString(append(dst, `,"Description":`...), e.ownDescription(a.Name))
-	dst = appendString(append(dst, `,"Severity":`...), a.Severity.String())
+	dst = AppendTime(append(dst, `{"LastModified":`...), a.LastModified)
+	dst = AppendTime(append(dst, `,"TimeRaised":`...), a.TimeAdded)
+	dst = append(e.ID.Append(append(dst, `,"AlertId":"`...)), '"')
+	dst = AppendString(append(dst, `,"AlertName":`...), e.Text[Type])
+	dst = AppendString(append(dst, `,"Description":`...), e.OwnDescription(a.Name))
+	dst = AppendString(append(dst, `,"Severity":`...), a.Severity.String())
 	dst = strconv.AppendInt(append(dst, `,"Priority":`...), int64(a.Priority.Number()), 10)
 	dst = strconv.AppendInt(append(dst, `,"ResolutionState":`...), int64(a.ResolutionState), 10)
-	dst = appendString(append(dst, `,"Category":`...), e.text[class])
-	dst = appendString(append(dst, `,"Computer":`...), e.text[source])
-	dst = appendString(append(dst, `,"Path":`...), e.text[path])
-	dst = appendString(append(dst, `,"ManagementGroup":`...), n.cfg.ManagementGroup)
+	dst = AppendString(append(dst, `,"Category":`...), e.Text[Class])
+	dst = AppendString(append(dst, `,"Computer":`...), e.Text[Source])
+	dst = AppendString(append(dst, `,"Path":`...), e.Text[Path])
+	dst = AppendString(append(dst, `,"ManagementGroup":`...), e.Config().ManagementGroup)
 	dst = strconv.AppendInt(append(dst, `,"RepeatCount":`...), a.RepeatCount, 10)
-	dst = appendString(append(dst, `,"Owner":`...), e.text[owner])
-	dst = appendString(append(dst, `,"TicketId":`...), e.text[ticketID])
+	dst = AppendString(append(dst, `,"Owner":`...), e.Text[Owner])
+	dst = AppendString(append(dst, `,"TicketId":`...), e.Text[TicketID])
 	dst = strconv.AppendBool(append(dst, `,"IsMonitorAlert":`...), a.IsMonitorAlert)
 	dst = strconv.AppendBool(append(dst, `,"InMaintenance":`...), a.InMaintenance)
-	dst = appendString(append(dst, `,"Node":`...), n.cfg.Node)
-	dst = appendString(append(dst, `,"Details":{"ObjectId":`...), e.text[sourceID])
-	dst = appendString(append(dst, `,"Object":`...), a.ObjectDisplayName)
-	return e.endRow(dst)
+	dst = AppendString(append(dst, `,"Node":`...), e.Config().Node)
+	dst = AppendString(append(dst, `,"Details":{"ObjectId":`...), e.Text[SourceID])
+	dst = AppendString(append(dst, `,"Object":`...), a.ObjectDisplayName)
+	return append(e.AppendNotes(e.AppendCustom(dst)), "}}"...)
 }
 
-// endRow ends a row with what Mapping adds to its Details.
-func (e *event) endRow(dst []byte) []byte {
-	for _, c := range e.custom {
-		dst = append(appendString(append(dst, ','), c.name), ':')
-		dst = c.appendValue(dst)
+// appendEntryTags appends the tags of an event in APEX AIOps.
+func appendEntryTags(dst []byte, e *Event) []byte {
+	l := EntryOf(e.Alert)
+	dst = e.AppendExternalID(append(dst, `,"scomEventId":`...))
+	if !e.Alert.LastModified.IsZero() {
+		dst = AppendTime(append(dst, `,"timeAdded":`...), e.Alert.LastModified)
 	}
-	return append(e.appendNotes(dst), "}}"...)
+	dst = append(strconv.AppendInt(append(dst, `,"number":"`...), l.Number, 10), '"')
+	dst = AppendString(append(dst, `,"level":`...), l.Level.String())
+	dst = AppendString(append(dst, `,"user":`...), Clip(l.User, MaxLabel))
+	return AppendString(append(dst, `,"path":`...), e.Text[Path])
 }
 
-// wholeDescription is the name and SCOM's text, as Moogsoft gets them.
-func (e *event) wholeDescription() string {
-	if e.text[description] != "" && e.tail != "" {
-		return e.text[description] + ": " + e.tail
-	}
-	return e.text[description] + e.tail
-}
-
-// ownDescription is SCOM's text alone, where the name has a column of its own, unless Mapping has
-// another one.
-func (e *event) ownDescription(name string) string {
-	if e.tail != "" || e.text[description] == name {
-		return e.tail
-	}
-	return e.text[description]
-}
-
-// unquoted is raw JSON as text: a time is a string already.
-func unquoted(raw string) string {
-	if len(raw) > 1 && raw[0] == '"' {
-		return raw[1 : len(raw)-1]
-	}
-	return raw
+// appendEntryRow appends a row of Azure's table ScomEvents_CL.
+func appendEntryRow(dst []byte, e *Event) []byte {
+	l := EntryOf(e.Alert)
+	dst = AppendTime(append(dst, `{"TimeAdded":`...), e.Alert.LastModified)
+	dst = AppendTime(append(dst, `,"TimeLogged":`...), l.Generated)
+	dst = append(e.ID.Append(append(dst, `,"EventId":"`...)), '"')
+	dst = strconv.AppendInt(append(dst, `,"Number":`...), l.Number, 10)
+	dst = AppendString(append(dst, `,"Source":`...), Clip(l.Publisher, MaxLabel))
+	dst = AppendString(append(dst, `,"Channel":`...), e.Text[Class])
+	dst = AppendString(append(dst, `,"Level":`...), l.Level.String())
+	dst = AppendString(append(dst, `,"Description":`...), e.OwnDescription(EventName(l)))
+	dst = AppendString(append(dst, `,"Computer":`...), e.Text[Source])
+	dst = AppendString(append(dst, `,"User":`...), Clip(l.User, MaxLabel))
+	dst = AppendString(append(dst, `,"Path":`...), e.Text[Path])
+	dst = AppendString(append(dst, `,"ManagementGroup":`...), e.Config().ManagementGroup)
+	dst = AppendString(append(dst, `,"Node":`...), e.Config().Node)
+	dst = AppendString(append(dst, `,"Details":{"ObjectId":`...), e.Text[SourceID])
+	dst = AppendString(append(dst, `,"Object":`...), e.Alert.ObjectDisplayName)
+	dst = AppendString(append(dst, `,"RuleId":`...), l.RuleID)
+	dst = AppendString(append(dst, `,"Data":`...), e.Text[EventData])
+	return append(e.AppendNotes(e.AppendCustom(dst)), "}}"...)
 }

@@ -14,8 +14,8 @@ import (
 // EventPrefix begins the external_id of an event of SCOM's.
 const EventPrefix = "event::"
 
-// maxLabel bounds channel, source and user where an event names them next to its own fields.
-const maxLabel = 512
+// MaxLabel bounds channel, source and user where an event names them next to its own fields.
+const MaxLabel = 512
 
 // entryFields is what an expression sees of an event.
 type entryFields struct {
@@ -48,7 +48,8 @@ type entryMappingFields struct {
 // noEntry is that of an alert without one, which no answer of SCOM's has.
 var noEntry alert.LogEntry
 
-func entryOf(a *alert.Alert) *alert.LogEntry {
+// EntryOf is the log entry of an event of SCOM's; never nil.
+func EntryOf(a *alert.Alert) *alert.LogEntry {
 	if a.Logged == nil {
 		return &noEntry
 	}
@@ -56,7 +57,7 @@ func entryOf(a *alert.Alert) *alert.LogEntry {
 }
 
 func entryFieldsOf(a *alert.Alert, host, group string) entryFields {
-	l := entryOf(a)
+	l := EntryOf(a)
 	return entryFields{
 		ID: a.ID.String(), Number: int(l.Number), Channel: l.Channel, Source: l.Publisher, Level: l.Level.String(), User: l.User,
 		Description: a.Description, Data: l.Data, Host: host, Computer: a.PrincipalName, ObjectID: a.ObjectID, DisplayName: a.ObjectDisplayName,
@@ -70,74 +71,38 @@ func EventName(l *alert.LogEntry) string {
 }
 
 // eventOfEntry is the event without a mapping.
-func (n *Normaliser) eventOfEntry(a *alert.Alert) event {
-	l := entryOf(a)
+func (n *Normaliser) eventOfEntry(a *alert.Alert) Event {
+	l := EntryOf(a)
 	host, rule := hostOf(a)
 	name := EventName(l)
 	at := l.Generated
 	if at.IsZero() {
 		at = a.LastModified
 	}
-	e := event{id: a.ID, hostRule: rule, severity: n.severity.ofEvent(a.Severity), agentTime: unixSeconds(at), tail: a.Description}
+	e := Event{n: n, Alert: a, ID: a.ID, hostRule: rule, Severity: n.severity.ofEvent(a.Severity), AgentTime: unixSeconds(at), tail: a.Description}
 	number := strconv.FormatInt(l.Number, 10)
-	e.text = [texts]string{
-		signature:  bounded(n.signature + EventPrefix + l.Channel + "::" + l.Publisher + "::" + number + "::" + host),
-		externalID: EventPrefix + a.ID.String(), source: host, sourceID: a.ObjectID, manager: "SCOM", agent: "SCOM",
-		agentLocation: n.cfg.ManagementGroup, class: l.Channel, typ: name, description: name, path: a.ObjectPath, eventData: l.Data,
+	e.Text = [texts]string{
+		Signature:  bounded(n.signature + EventPrefix + l.Channel + "::" + l.Publisher + "::" + number + "::" + host),
+		ExternalID: EventPrefix + a.ID.String(), Source: host, SourceID: a.ObjectID, Manager: "SCOM", Agent: "SCOM",
+		AgentLocation: n.cfg.ManagementGroup, Class: l.Channel, Type: name, Description: name, Path: a.ObjectPath, EventData: l.Data,
 	}
 	return e
 }
 
-// encodeEntry appends custom_info.scomEvent.
-func (n *Normaliser) encodeEntry(dst []byte, e *event, a *alert.Alert) []byte {
-	l := entryOf(a)
-	dst = appendTime(append(dst, `,"scomEvent":{"timeAdded":`...), a.LastModified)
-	dst = appendTime(append(dst, `,"timeGenerated":`...), l.Generated)
+// appendEntry appends custom_info.scomEvent.
+func appendEntry(dst []byte, e *Event) []byte {
+	l := EntryOf(e.Alert)
+	dst = AppendTime(append(dst, `,"scomEvent":{"timeAdded":`...), e.Alert.LastModified)
+	dst = AppendTime(append(dst, `,"timeGenerated":`...), l.Generated)
 	dst = strconv.AppendInt(append(dst, `,"number":`...), l.Number, 10)
-	dst = appendString(append(dst, `,"source":`...), clip(l.Publisher, maxLabel))
-	dst = appendString(append(dst, `,"channel":`...), clip(l.Channel, maxLabel))
+	dst = AppendString(append(dst, `,"source":`...), Clip(l.Publisher, MaxLabel))
+	dst = AppendString(append(dst, `,"channel":`...), Clip(l.Channel, MaxLabel))
 	dst = append(append(append(dst, `,"level":"`...), l.Level.String()...), '"')
-	dst = appendOrNull(append(dst, `,"user":`...), clip(l.User, maxLabel))
-	dst = appendString(append(dst, `,"path":`...), e.text[path])
+	dst = appendOrNull(append(dst, `,"user":`...), Clip(l.User, MaxLabel))
+	dst = AppendString(append(dst, `,"path":`...), e.Text[Path])
 	dst = append(append(append(dst, `,"hostRule":"`...), e.hostRule...), '"')
-	dst = appendString(append(dst, `,"managementGroup":`...), n.cfg.ManagementGroup)
+	dst = AppendString(append(dst, `,"managementGroup":`...), e.n.cfg.ManagementGroup)
 	dst = appendOrNull(append(dst, `,"ruleId":`...), l.RuleID)
-	dst = appendOrNull(append(dst, `,"data":`...), e.text[eventData])
-	return append(e.appendNotes(dst), '}')
-}
-
-// appendEntryTags appends the tags of an event in APEX AIOps.
-func appendEntryTags(dst []byte, e *event, a *alert.Alert) []byte {
-	l := entryOf(a)
-	dst = appendExternalID(append(dst, `,"scomEventId":`...), e)
-	if !a.LastModified.IsZero() {
-		dst = appendTime(append(dst, `,"timeAdded":`...), a.LastModified)
-	}
-	dst = append(strconv.AppendInt(append(dst, `,"number":"`...), l.Number, 10), '"')
-	dst = appendString(append(dst, `,"level":`...), l.Level.String())
-	dst = appendString(append(dst, `,"user":`...), clip(l.User, maxLabel))
-	return appendString(append(dst, `,"path":`...), e.text[path])
-}
-
-// encodeEntryRow appends a row of Azure's table ScomEvents_CL.
-func (n *Normaliser) encodeEntryRow(dst []byte, e *event, a *alert.Alert) []byte {
-	l := entryOf(a)
-	dst = appendTime(append(dst, `{"TimeAdded":`...), a.LastModified)
-	dst = appendTime(append(dst, `,"TimeLogged":`...), l.Generated)
-	dst = append(e.id.Append(append(dst, `,"EventId":"`...)), '"')
-	dst = strconv.AppendInt(append(dst, `,"Number":`...), l.Number, 10)
-	dst = appendString(append(dst, `,"Source":`...), clip(l.Publisher, maxLabel))
-	dst = appendString(append(dst, `,"Channel":`...), e.text[class])
-	dst = appendString(append(dst, `,"Level":`...), l.Level.String())
-	dst = appendString(append(dst, `,"Description":`...), e.ownDescription(EventName(l)))
-	dst = appendString(append(dst, `,"Computer":`...), e.text[source])
-	dst = appendString(append(dst, `,"User":`...), clip(l.User, maxLabel))
-	dst = appendString(append(dst, `,"Path":`...), e.text[path])
-	dst = appendString(append(dst, `,"ManagementGroup":`...), n.cfg.ManagementGroup)
-	dst = appendString(append(dst, `,"Node":`...), n.cfg.Node)
-	dst = appendString(append(dst, `,"Details":{"ObjectId":`...), e.text[sourceID])
-	dst = appendString(append(dst, `,"Object":`...), a.ObjectDisplayName)
-	dst = appendString(append(dst, `,"RuleId":`...), l.RuleID)
-	dst = appendString(append(dst, `,"Data":`...), e.text[eventData])
-	return e.endRow(dst)
+	dst = appendOrNull(append(dst, `,"data":`...), e.Text[EventData])
+	return append(e.AppendNotes(dst), '}')
 }

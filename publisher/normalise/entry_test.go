@@ -116,10 +116,10 @@ func TestFilterAndMappingSeeTheFieldsOfEvents(t *testing.T) {
 func TestAnEventThatIsTooLargeIsShortened(t *testing.T) {
 	a := crash()
 	a.Logged.Data, a.Description, a.Logged.Publisher, a.Logged.User = strings.Repeat("<x/>", 50_000), strings.Repeat("y", 100_000), strings.Repeat("p", 5000), strings.Repeat("u", 5000)
-	for _, shape := range []Shape{Moogsoft, Apex, Row} {
+	for _, shape := range []*Shape{Moogsoft, Apex, Row} {
 		body, err := compile(t, forEvents(func(c *Config) { c.Shape = shape })).Append(nil, a)
 		if err != nil || len(body) > MaxEventBytes || !json.Valid(body) {
-			t.Errorf("shape %d: %d bytes, %v", shape, len(body), err)
+			t.Errorf("shape with %s: %d bytes, %v", shape.KeyField, len(body), err)
 		}
 	}
 	// The pipeline makes one of an alert that has nothing but an id, to learn what names look like.

@@ -14,73 +14,80 @@ import (
 // there, and two alerts could become one.
 const maxSignature = 767
 
-// The texts of an event, in the order in which they are written.
+// The indices of Event.Text, in the order in which they are written.
 const (
-	signature = iota // empty: the default, which is written from the id without making a string of it
-	externalID
-	source
-	sourceID
-	manager
-	agent
-	agentLocation
-	class
-	typ
-	description
-	path
-	owner
-	ticketID
-	eventData
+	Signature = iota // empty: the default, which is written from the id without making a string of it
+	ExternalID
+	Source
+	SourceID
+	Manager
+	Agent
+	AgentLocation
+	Class
+	Type
+	Description
+	Path
+	Owner
+	TicketID
+	EventData
 	texts
 )
 
-// textNames are the fields as the LAM and the operator know them; Mapping takes those before path.
+// textNames are the fields as the LAM and the operator know them; Mapping takes those before Path.
 var textNames = [texts]string{
 	"signature", "external_id", "source", "source_id", "manager", "agent", "agent_location", "class", "type",
 	"description", "path", "owner", "ticketId", "data",
 }
 
-// event is what encode writes besides the alert's own numbers: the defaults, until a mapping or
-// shortening has changed them.
-type event struct {
-	id        alert.ID
-	text      [texts]string
-	tail      string // of the description: "<text>: <tail>"
-	severity  int
-	agentTime int64 // seconds since 1970
-	hostRule  string
+// Event is what a Shape writes: the fields of Moogsoft's event, after Mapping and shortening.
+type Event struct {
+	Alert     *alert.Alert // nil: the event is about the connector itself
+	ID        alert.ID
+	Text      [texts]string
+	Severity  int   // Moogsoft's, from 0, which clears, to 5
+	AgentTime int64 // seconds since 1970
+	Custom    []Custom
 
-	custom       []custom // mapped custom_info
+	n            *Normaliser
+	tail         string // of the description: "<text>: <tail>"
+	hostRule     string
 	mappingError string
 	truncated    []string
 }
 
-// custom is one mapped field of custom_info: text, or raw JSON.
-type custom struct {
-	name string
+// Config is what the event was made with.
+func (e *Event) Config() *Config { return &e.n.cfg }
+
+// Custom is a field that Mapping adds, such as one of custom_info: text, or raw JSON.
+type Custom struct {
+	Name string
 	text string
 	raw  string // a number, true or false; then text is unused
 }
 
+// Text is the value as text. A time is a JSON string already.
+func (c *Custom) Text() string { return c.text + strings.Trim(c.raw, `"`) }
+
 // event is the alert's event without a mapping.
-func (n *Normaliser) event(a *alert.Alert) event {
+func (n *Normaliser) event(a *alert.Alert) Event {
 	host, rule := hostOf(a)
-	e := event{id: a.ID, hostRule: rule, severity: n.severity.of(a), agentTime: unixSeconds(a.LastModified), tail: a.Description}
-	e.text[source] = host
-	e.text[sourceID] = a.ObjectID
-	e.text[manager] = "SCOM"
-	e.text[agent] = "SCOM"
-	e.text[agentLocation] = n.cfg.ManagementGroup
-	e.text[class] = a.Category
-	e.text[typ] = a.Name
-	e.text[description] = a.Name
+	e := Event{n: n, Alert: a, ID: a.ID, hostRule: rule, Severity: n.severity.of(a), AgentTime: unixSeconds(a.LastModified), tail: a.Description}
+	e.Text[Source] = host
+	e.Text[SourceID] = a.ObjectID
+	e.Text[Manager] = "SCOM"
+	e.Text[Agent] = "SCOM"
+	e.Text[AgentLocation] = n.cfg.ManagementGroup
+	e.Text[Class] = a.Category
+	e.Text[Type] = a.Name
+	e.Text[Description] = a.Name
 	if a.Name == "" && a.Description == "" {
 		// SCOM does send such rows. An empty line in a console would not show that there is something to
 		// look up.
-		e.text[description] = "SCOM alert without name and description"
+		e.Text[Description] = "SCOM alert without name and description"
 	}
-	e.text[path] = a.ObjectPath
-	e.text[owner] = a.Owner
-	e.text[ticketID] = a.TicketID
+	e.Text[Path] = a.ObjectPath
+	e.Text[Owner] = a.Owner
+	e.Text[TicketID] = a.TicketID
 	return e
 }
 
@@ -88,56 +95,63 @@ func (n *Normaliser) event(a *alert.Alert) event {
 // accepts.
 func unixSeconds(t time.Time) int64 { return max(t.Unix(), 0) }
 
-// encodeMoogsoft appends Moogsoft's event.
-func (n *Normaliser) encodeMoogsoft(dst []byte, e *event, a *alert.Alert) []byte {
-	dst = n.appendSignature(append(dst, `{"signature":`...), e)
-	dst = appendExternalID(append(dst, `,"external_id":`...), e)
-	dst = appendString(append(dst, `,"source":`...), e.text[source])
-	dst = appendString(append(dst, `,"source_id":`...), e.text[sourceID])
-	dst = appendString(append(dst, `,"manager":`...), e.text[manager])
-	dst = appendString(append(dst, `,"agent":`...), e.text[agent])
-	dst = appendString(append(dst, `,"agent_location":`...), e.text[agentLocation])
-	dst = appendString(append(dst, `,"class":`...), e.text[class])
-	dst = appendString(append(dst, `,"type":`...), e.text[typ])
-	dst = strconv.AppendInt(append(dst, `,"severity":`...), int64(e.severity), 10)
+// appendMoogsoft appends Moogsoft's event.
+func appendMoogsoft(dst []byte, e *Event) []byte {
+	dst = e.AppendSignature(append(dst, `{"signature":`...))
+	dst = e.AppendExternalID(append(dst, `,"external_id":`...))
+	dst = AppendString(append(dst, `,"source":`...), e.Text[Source])
+	dst = AppendString(append(dst, `,"source_id":`...), e.Text[SourceID])
+	dst = AppendString(append(dst, `,"manager":`...), e.Text[Manager])
+	dst = AppendString(append(dst, `,"agent":`...), e.Text[Agent])
+	dst = AppendString(append(dst, `,"agent_location":`...), e.Text[AgentLocation])
+	dst = AppendString(append(dst, `,"class":`...), e.Text[Class])
+	dst = AppendString(append(dst, `,"type":`...), e.Text[Type])
+	dst = strconv.AppendInt(append(dst, `,"severity":`...), int64(e.Severity), 10)
 	dst = append(dst, `,"description":"`...)
-	dst = appendEscaped(dst, e.text[description])
-	if e.text[description] != "" && e.tail != "" {
+	dst = appendEscaped(dst, e.Text[Description])
+	if e.Text[Description] != "" && e.tail != "" {
 		dst = append(dst, ": "...)
 	}
 	dst = appendEscaped(dst, e.tail)
-	dst = strconv.AppendInt(append(dst, `","agent_time":`...), e.agentTime, 10)
-	dst = appendString(append(dst, `,"custom_info":{"MoogConnector":{"ConnectorAddress":`...), n.cfg.ConnectorAddress)
-	dst = appendString(append(dst, `,"Node":`...), n.cfg.Node)
+	dst = strconv.AppendInt(append(dst, `","agent_time":`...), e.AgentTime, 10)
+	dst = AppendString(append(dst, `,"custom_info":{"MoogConnector":{"ConnectorAddress":`...), e.n.cfg.ConnectorAddress)
+	dst = AppendString(append(dst, `,"Node":`...), e.n.cfg.Node)
 	dst = append(dst, '}')
-	dst = n.encodeSCOM(dst, e, a)
-	for _, c := range e.custom {
-		dst = appendString(append(dst, ','), c.name)
-		dst = append(dst, ':')
+	dst = appendSCOM(dst, e)
+	return append(e.AppendCustom(dst), "}}"...)
+}
+
+// AppendCustom appends the fields that Mapping adds, each after a comma.
+func (e *Event) AppendCustom(dst []byte) []byte {
+	for _, c := range e.Custom {
+		dst = append(AppendString(append(dst, ','), c.Name), ':')
 		dst = c.appendValue(dst)
 	}
-	return append(dst, "}}"...)
+	return dst
 }
 
-func (n *Normaliser) appendSignature(dst []byte, e *event) []byte {
-	if e.text[signature] != "" {
-		return appendString(dst, e.text[signature])
+// AppendSignature appends the signature as a JSON string.
+func (e *Event) AppendSignature(dst []byte) []byte {
+	if e.Text[Signature] != "" {
+		return AppendString(dst, e.Text[Signature])
 	}
-	dst = appendEscaped(append(dst, '"'), n.signature)
-	return append(e.id.Append(dst), '"')
+	dst = appendEscaped(append(dst, '"'), e.n.signature)
+	return append(e.ID.Append(dst), '"')
 }
 
-func appendExternalID(dst []byte, e *event) []byte {
-	if e.text[externalID] != "" {
-		return appendString(dst, e.text[externalID])
+// AppendExternalID appends the external id as a JSON string.
+func (e *Event) AppendExternalID(dst []byte) []byte {
+	if e.Text[ExternalID] != "" {
+		return AppendString(dst, e.Text[ExternalID])
 	}
-	return append(e.id.Append(append(dst, '"')), '"')
+	return append(e.ID.Append(append(dst, '"')), '"')
 }
 
-// encodeSCOM appends custom_info.scom.
-func (n *Normaliser) encodeSCOM(dst []byte, e *event, a *alert.Alert) []byte {
-	if a != nil && n.cfg.Events {
-		return n.encodeEntry(dst, e, a)
+// appendSCOM appends custom_info.scom.
+func appendSCOM(dst []byte, e *Event) []byte {
+	a := e.Alert
+	if a != nil && e.n.cfg.Events {
+		return appendEntry(dst, e)
 	}
 	if a == nil {
 		if len(e.truncated) == 0 {
@@ -146,30 +160,30 @@ func (n *Normaliser) encodeSCOM(dst []byte, e *event, a *alert.Alert) []byte {
 		dst = appendList(append(dst, `,"scom":{"truncated":`...), e.truncated)
 		return append(dst, '}')
 	}
-	dst = appendTime(append(dst, `,"scom":{"lastModified":`...), a.LastModified)
+	dst = AppendTime(append(dst, `,"scom":{"lastModified":`...), a.LastModified)
 	dst = strconv.AppendInt(append(dst, `,"resolutionState":`...), int64(a.ResolutionState), 10)
 	dst = append(dst, `,"severity":"`...)
 	dst = append(append(dst, a.Severity.String()...), '"')
 	dst = strconv.AppendInt(append(dst, `,"priority":`...), int64(a.Priority.Number()), 10)
 	dst = strconv.AppendInt(append(dst, `,"repeatCount":`...), a.RepeatCount, 10)
 	dst = strconv.AppendBool(append(dst, `,"isMonitorAlert":`...), a.IsMonitorAlert)
-	dst = appendString(append(dst, `,"path":`...), e.text[path])
+	dst = AppendString(append(dst, `,"path":`...), e.Text[Path])
 	dst = append(dst, `,"hostRule":"`...)
 	dst = append(append(dst, e.hostRule...), '"')
-	dst = appendString(append(dst, `,"managementGroup":`...), n.cfg.ManagementGroup)
-	dst = appendOrNull(append(dst, `,"owner":`...), e.text[owner])
-	dst = appendOrNull(append(dst, `,"ticketId":`...), e.text[ticketID])
+	dst = AppendString(append(dst, `,"managementGroup":`...), e.n.cfg.ManagementGroup)
+	dst = appendOrNull(append(dst, `,"owner":`...), e.Text[Owner])
+	dst = appendOrNull(append(dst, `,"ticketId":`...), e.Text[TicketID])
 	dst = strconv.AppendBool(append(dst, `,"inMaintenance":`...), a.InMaintenance)
-	return append(e.appendNotes(dst), '}')
+	return append(e.AppendNotes(dst), '}')
 }
 
-// appendNotes appends the members that name shortened texts and failed entries of Mapping, if there are any.
-func (e *event) appendNotes(dst []byte) []byte {
+// AppendNotes appends the members that name shortened texts and failed entries of Mapping, if there are any.
+func (e *Event) AppendNotes(dst []byte) []byte {
 	if len(e.truncated) > 0 {
 		dst = appendList(append(dst, `,"truncated":`...), e.truncated)
 	}
 	if e.mappingError != "" {
-		dst = appendString(append(dst, `,"mappingError":`...), e.mappingError)
+		dst = AppendString(append(dst, `,"mappingError":`...), e.mappingError)
 	}
 	return dst
 }

@@ -287,7 +287,7 @@ func plainError(err error) error {
 	if !ok {
 		return err
 	}
-	message := clip(f.Message, MaxExpressionBytes) // it may quote a value
+	message := Clip(f.Message, MaxExpressionBytes) // it may quote a value
 	for _, slip := range slips {
 		if strings.HasPrefix(message, slip.says) {
 			message += ": " + slip.cure

@@ -37,22 +37,15 @@ func (m mapped) usesRow() bool {
 	return slices.ContainsFunc(m.expr.uses, func(f string) bool { return !slices.Contains(lasting, f) })
 }
 
-func keysOf(shape Shape, mapping []mapped) keys {
-	byID := !slices.ContainsFunc(mapping, func(m mapped) bool { return m.isKeyText() && m.usesRow() })
-	switch shape {
-	case Listed:
+func keysOf(shape *Shape, mapping []mapped) keys {
+	if shape == Listed {
 		return listedKeys(mapping)
-	case Chat:
-		return keys{[]string{"link"}, true} // it finds nothing again, and Mapping cannot change the link
-	case Row:
-		return keys{[]string{"AlertId"}, true}
-	case Alertmanager:
-		return keys{[]string{"labels." + idLabel}, true}
 	}
-	return keys{[]string{shape.keyField()}, byID}
+	needsRow := slices.ContainsFunc(mapping, func(m mapped) bool { return m.isKeyText() && m.usesRow() })
+	return keys{[]string{shape.KeyField}, shape.FixedKey || !needsRow}
 }
 
-func (m mapped) isKeyText() bool { return m.text == signature || m.text == externalID }
+func (m mapped) isKeyText() bool { return m.text == Signature || m.text == ExternalID }
 
 // listedKeys trusts the id only if a field is plainly a key, and no field that might be one needs more. A close under a wrong key
 // would be accepted, and leave the alert open.
@@ -85,17 +78,17 @@ func (n *Normaliser) MayBeKey(path string) bool {
 // Identity is what AppendVanished needs to know of an open alert; empty if its id is enough. For some shapes it is the whole
 // close: any field of a webhook's own Mapping may be the key, and people need the alert's name.
 func (n *Normaliser) Identity(a *alert.Alert) string {
-	if n.keys.byID && (n.cfg.Shape == Listed || !n.cfg.Shape.keepsClose()) {
+	if n.keys.byID && (n.cfg.Shape == Listed || !n.cfg.Shape.KeepsClose) {
 		return ""
 	}
-	if n.cfg.Shape.keepsClose() {
+	if n.cfg.Shape.KeepsClose {
 		closed := *a
 		if closed.ResolutionState = alert.StateClosed; n.cfg.Shape != Listed {
 			closed.Description = "SCOM no longer shows this alert."
 		}
 		e := n.event(&closed)
 		n.applyQuietly(&e, &closed, func(mapped) bool { return true })
-		event, err := n.bounded(nil, &e, &closed)
+		event, err := n.bounded(nil, &e)
 		if err != nil {
 			return ""
 		}
@@ -103,10 +96,10 @@ func (n *Normaliser) Identity(a *alert.Alert) string {
 	}
 	e := n.event(a)
 	n.applyQuietly(&e, a, mapped.isKeyText)
-	return strconv.Itoa(len(e.text[signature])) + ":" + e.text[signature] + e.text[externalID]
+	return strconv.Itoa(len(e.Text[Signature])) + ":" + e.Text[Signature] + e.Text[ExternalID]
 }
 
-// Key is the signature in an Identity of the shape PagerDuty; empty if that is made of the id.
+// Key is the signature in an Identity of a shape without KeepsClose; empty if that is made of the id.
 func (*Normaliser) Key(identity string) string {
 	key, _, _ := splitIdentity(identity)
 	return key
@@ -122,10 +115,10 @@ func splitIdentity(identity string) (key, external string, ok bool) {
 }
 
 // applyQuietly is apply for some entries of Mapping. It counts no errors, since Append has counted those of this alert.
-func (n *Normaliser) applyQuietly(e *event, a *alert.Alert, wanted func(mapped) bool) {
+func (n *Normaliser) applyQuietly(e *Event, a *alert.Alert, wanted func(mapped) bool) {
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
-	r.load(a, e.text[source], n.cfg.ManagementGroup)
+	r.load(a, e.Text[Source], n.cfg.ManagementGroup)
 	r.sees(n.defaults(e))
 	for _, m := range n.mapping {
 		if !wanted(m) {
@@ -143,14 +136,14 @@ func (n *Normaliser) AppendVanished(dst []byte, a *alert.Alert, identity string)
 	switch {
 	case identity == "" && !n.keys.byID:
 		return dst, false
-	case identity != "" && n.cfg.Shape.keepsClose():
+	case identity != "" && n.cfg.Shape.KeepsClose:
 		return append(dst, identity...), true
 	}
 	e := n.event(a)
 	n.apply(&e, a)
 	if key, external, ok := splitIdentity(identity); ok {
-		e.text[signature], e.text[externalID] = key, external
+		e.Text[Signature], e.Text[ExternalID] = key, external
 	}
-	dst, err := n.bounded(dst, &e, a)
+	dst, err := n.bounded(dst, &e)
 	return dst, err == nil
 }

@@ -9,7 +9,7 @@ import (
 func TestAVanishedAlertIsClosedWithoutAMemoryOnlyIfItsIDIsTheKey(t *testing.T) {
 	type fields = map[string]string
 	for _, c := range []struct {
-		shape   Shape
+		shape   *Shape
 		mapping fields
 		byID    bool
 		key     string

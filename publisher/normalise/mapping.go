@@ -40,24 +40,17 @@ var customName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,63}$`)
 
 // MappableFields are the fields that Mapping accepts, in addition to custom_info.NAME.
 func MappableFields() []string {
-	return append(slices.Clone(textNames[:path]), "severity", "agent_time")
+	return append(slices.Clone(textNames[:Path]), "severity", "agent_time")
 }
 
-func (l *language) compileMapping(own map[string]string, shape Shape) ([]mapped, []error) {
+func (l *language) compileMapping(own map[string]string, shape *Shape) ([]mapped, []error) {
 	var all []mapped
 	var faults []error
 	if len(own) > maxMapped {
 		return nil, []error{&Fault{"Mapping", fmt.Errorf("has %d entries (accepted: up to %d)", len(own), maxMapped)}}
 	}
 	for _, field := range slices.Sorted(maps.Keys(own)) {
-		compile := l.compileEntry
-		switch shape {
-		case Listed:
-			compile = l.compileListed
-		case Alertmanager:
-			compile = l.compileLabel
-		}
-		m, err := compile(field, own[field])
+		m, err := l.compileEntry(shape, field, own[field])
 		if err != nil {
 			faults = append(faults, &Fault{"Mapping." + field, err})
 			continue
@@ -70,8 +63,25 @@ func (l *language) compileMapping(own map[string]string, shape Shape) ([]mapped,
 	return all, faults
 }
 
-func (l *language) compileEntry(field, text string) (mapped, error) {
-	m := mapped{field: field, text: slices.Index(textNames[:path], field)}
+func (l *language) compileEntry(shape *Shape, field, text string) (mapped, error) {
+	m, err := l.target(shape, field)
+	if err != nil {
+		return m, err
+	}
+	if m.expr, err = l.compileValue(text); err != nil || m.any {
+		return m, err
+	}
+	return m, m.checkType(m.expr.program.Node())
+}
+
+// target finds the field that an entry of Mapping sets.
+func (l *language) target(shape *Shape, field string) (mapped, error) {
+	if shape.OwnField != nil {
+		if own, err := shape.OwnField(field); own || err != nil {
+			return mapped{field: field, text: -1, name: field, any: shape == Listed}, err
+		}
+	}
+	m := mapped{field: field, text: slices.Index(textNames[:Path], field)}
 	if name, ok := strings.CutPrefix(field, customPrefix); ok {
 		if name == "scom" || name == "MoogConnector" || name == "scomEvent" && l == &ofEvents {
 			return m, errors.New("is written by the connector itself and needed to close alerts: choose another name")
@@ -83,12 +93,7 @@ func (l *language) compileEntry(field, text string) (mapped, error) {
 	} else if m.text < 0 && field != "severity" && field != "agent_time" {
 		return m, unknown("event field", field, append(MappableFields(), customPrefix+"NAME"))
 	}
-	x, err := l.compileValue(text)
-	if err != nil {
-		return m, err
-	}
-	m.expr = x
-	return m, m.checkType(x.program.Node())
+	return m, nil
 }
 
 // checkType refuses types that can never be right. Types that are only known at run time are
@@ -104,7 +109,6 @@ func (m *mapped) checkType(node ast.Node) error {
 	kind := t.Kind()
 	integer := kind >= reflect.Int && kind <= reflect.Uint64
 	switch {
-	case m.any:
 	case m.name != "":
 		simple := []reflect.Kind{reflect.String, reflect.Bool, reflect.Float32, reflect.Float64}
 		if integer || slices.Contains(simple, kind) || t == reflect.TypeFor[time.Time]() {
@@ -126,10 +130,10 @@ func (m *mapped) checkType(node ast.Node) error {
 // mapped: an expression that rates by name or priority would ignore the close, and the alert would
 // stay open in Moogsoft for ever. SeverityMap's Closed sets another one. The same holds for a
 // resolved alert if SeverityMap has Resolved.
-func (n *Normaliser) apply(e *event, a *alert.Alert) {
+func (n *Normaliser) apply(e *Event, a *alert.Alert) {
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
-	r.load(a, e.text[source], n.cfg.ManagementGroup)
+	r.load(a, e.Text[Source], n.cfg.ManagementGroup)
 	r.sees(n.defaults(e))
 	// The close of an alert that SCOM no longer shows is made without the alert's properties. An
 	// expression that fails on these is no fault of the settings.
@@ -152,23 +156,23 @@ func (n *Normaliser) apply(e *event, a *alert.Alert) {
 			failed = append(failed, m.field+": "+err.Error())
 		}
 	}
-	if n.cfg.Shape == Moogsoft || n.cfg.Shape == Row {
-		e.mappingError = clip(strings.Join(failed, "; "), maxMappingError)
+	if n.cfg.Shape.HasNotes {
+		e.mappingError = Clip(strings.Join(failed, "; "), maxMappingError)
 	}
 }
 
 // defaults is e as expressions see it.
-func (n *Normaliser) defaults(e *event) eventFields {
-	id := e.id.String()
+func (n *Normaliser) defaults(e *Event) eventFields {
+	id := e.ID.String()
 	return eventFields{
-		Signature: cmp.Or(e.text[signature], n.signature+id), ExternalID: cmp.Or(e.text[externalID], id), Source: e.text[source], SourceID: e.text[sourceID],
-		Manager: e.text[manager], Agent: e.text[agent], AgentLocation: e.text[agentLocation], Class: e.text[class],
-		Type: e.text[typ], Severity: e.severity, Description: e.wholeDescription(), AgentTime: int(e.agentTime),
+		Signature: cmp.Or(e.Text[Signature], n.signature+id), ExternalID: cmp.Or(e.Text[ExternalID], id), Source: e.Text[Source], SourceID: e.Text[SourceID],
+		Manager: e.Text[Manager], Agent: e.Text[Agent], AgentLocation: e.Text[AgentLocation], Class: e.Text[Class],
+		Type: e.Text[Type], Severity: e.Severity, Description: e.WholeDescription(), AgentTime: int(e.AgentTime),
 	}
 }
 
 // set puts a value into the event. nil leaves the default.
-func (m *mapped) set(e *event, v any) error {
+func (m *mapped) set(e *Event, v any) error {
 	if v == nil {
 		return nil
 	}
@@ -190,41 +194,41 @@ func (m *mapped) set(e *event, v any) error {
 		if i < 0 {
 			return fmt.Errorf("gave %d, a time before 1970", i)
 		}
-		e.agentTime = i
+		e.AgentTime = i
 		return nil
 	}
 	if i < 0 || i > 5 {
 		return fmt.Errorf("gave %d (accepted: 0-5)", i)
 	}
-	e.severity = int(i)
+	e.Severity = int(i)
 	return nil
 }
 
-func (m *mapped) setText(e *event, s string) error {
+func (m *mapped) setText(e *Event, s string) error {
 	switch m.text {
-	case signature, externalID:
+	case Signature, ExternalID:
 		if s == "" {
 			return errors.New("gave an empty text; alerts would be folded into one")
 		}
-		if m.text == signature {
+		if m.text == Signature {
 			s = bounded(s)
 		}
-	case description:
+	case Description:
 		e.tail = ""
 	}
-	e.text[m.text] = s
+	e.Text[m.text] = s
 	return nil
 }
 
-func (m *mapped) setCustom(e *event, v any) error {
-	c := custom{name: m.name}
+func (m *mapped) setCustom(e *Event, v any) error {
+	c := Custom{Name: m.name}
 	switch x := v.(type) {
 	case string:
 		c.text = x
 	case bool:
 		c.raw = strconv.FormatBool(x)
 	case time.Time:
-		c.raw = string(appendTime(nil, x))
+		c.raw = string(AppendTime(nil, x))
 	case float64:
 		raw, err := json.Marshal(x) // rare, and the only correct way to print any float as JSON
 		if err != nil {
@@ -246,7 +250,7 @@ func (m *mapped) setCustom(e *event, v any) error {
 		}
 		c.raw = strconv.FormatInt(i, 10)
 	}
-	e.custom = append(e.custom, c)
+	e.Custom = append(e.Custom, c)
 	return nil
 }
 
@@ -269,5 +273,5 @@ func wholeNumber(v any) (int64, bool) {
 // describe names a value in a message, shortened.
 func describe(v any) string {
 	s := fmt.Sprintf("%v (%T)", v, v)
-	return clip(s, 80)
+	return Clip(s, 80)
 }

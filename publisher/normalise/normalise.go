@@ -33,7 +33,7 @@ type Config struct {
 	Mapping     map[string]string // event field -> expression
 	// Computers are the hosts whose alerts are wanted, with * for any part of a name; none wants all.
 	Computers []string
-	Shape     Shape
+	Shape     *Shape // nil: Moogsoft
 	// Events: it makes events of SCOM's events, not of its alerts. Filter and Mapping see their fields.
 	Events bool
 	// MaxEventBytes lowers the limit of the constant MaxEventBytes; zero does not.
@@ -65,6 +65,7 @@ type Normaliser struct {
 	parts     []part
 
 	runners sync.Pool // of *runner
+	events  sync.Pool // of *Event
 	errors  atomic.Uint64
 	last    atomic.Pointer[Fault]
 }
@@ -72,6 +73,7 @@ type Normaliser struct {
 // Compile checks the settings and makes a Normaliser of them. Its error joins one *Fault for each
 // setting that is wrong; FaultsOf takes them apart.
 func Compile(cfg Config) (*Normaliser, error) {
+	cfg.Shape = cmp.Or(cfg.Shape, Moogsoft)
 	n := &Normaliser{cfg: cfg}
 	n.cfg.ManagementGroup = strings.ToValidUTF8(cfg.ManagementGroup, string(utf8.RuneError))
 	if n.cfg.MaxEventBytes <= 0 || n.cfg.MaxEventBytes > MaxEventBytes {
@@ -83,6 +85,7 @@ func Compile(cfg Config) (*Normaliser, error) {
 		n.language = &ofEvents
 	}
 	n.runners.New = func() any { return n.language.newRunner() }
+	n.events.New = func() any { return new(Event) }
 
 	var faults, ofMapping, ofComputers []error
 	n.severity, faults = compileSeverities(cfg.SeverityMap)
@@ -146,7 +149,7 @@ func (n *Normaliser) Wants(a *alert.Alert) bool {
 // longest texts are shortened and named in custom_info.scom.truncated. If that is not enough,
 // Append returns an error, and dst as it was.
 func (n *Normaliser) Append(dst []byte, a *alert.Alert) ([]byte, error) {
-	var e event
+	var e Event
 	if n.cfg.Events {
 		e = n.eventOfEntry(a)
 	} else {
@@ -155,23 +158,23 @@ func (n *Normaliser) Append(dst []byte, a *alert.Alert) ([]byte, error) {
 	if n.mapping != nil {
 		n.apply(&e, a)
 	}
-	return n.bounded(dst, &e, a)
+	return n.bounded(dst, &e)
 }
 
 // AppendOwn appends an event about the connector itself, with the same bound as Append's.
 func (n *Normaliser) AppendOwn(dst []byte, o alert.Own) ([]byte, error) {
 	cluster := cmp.Or(n.cfg.Cluster, n.cfg.ManagementGroup)
 	key := bounded("scomconnector::" + cluster + "::" + o.Kind)
-	e := event{severity: min(max(o.Severity, 0), 5), agentTime: unixSeconds(o.At)}
-	e.text = [texts]string{
-		signature: key, externalID: key, source: n.cfg.Node, sourceID: n.cfg.Node, manager: "SCOM",
-		agent: "scomconnector", agentLocation: n.cfg.ManagementGroup, class: o.Class, typ: o.Class,
-		description: o.Description,
+	e := Event{n: n, Severity: min(max(o.Severity, 0), 5), AgentTime: unixSeconds(o.At)}
+	e.Text = [texts]string{
+		Signature: key, ExternalID: key, Source: n.cfg.Node, SourceID: n.cfg.Node, Manager: "SCOM",
+		Agent: "scomconnector", AgentLocation: n.cfg.ManagementGroup, Class: o.Class, Type: o.Class,
+		Description: o.Description,
 	}
 	if n.cfg.Shape == Listed {
 		n.applyOwn(&e, o)
 	}
-	return n.bounded(dst, &e, nil)
+	return n.bounded(dst, &e)
 }
 
 // Errors counts the expressions that failed at run time; each one left a default in place.
@@ -191,14 +194,14 @@ func (n *Normaliser) count(key string, err error) {
 }
 
 // bounded appends e and shortens it if necessary.
-func (n *Normaliser) bounded(dst []byte, e *event, a *alert.Alert) ([]byte, error) {
+func (n *Normaliser) bounded(dst []byte, e *Event) ([]byte, error) {
 	start := len(dst)
-	dst = n.encode(dst, e, a)
+	dst = n.encode(dst, e)
 	size := len(dst) - start
 	if size <= n.cfg.MaxEventBytes {
 		return dst, nil
 	}
-	dst, ok := n.shorten(dst[:start], size, *e, a)
+	dst, ok := n.shorten(dst[:start], size, *e)
 	if !ok {
 		do := "raise MaxPayloadSizeInMB"
 		if n.cfg.MaxEventBytes == MaxEventBytes {

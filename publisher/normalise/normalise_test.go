@@ -249,7 +249,7 @@ func TestTimesAreUTCAndUnrounded(t *testing.T) {
 	} {
 		at := time.Date(2026, 1, 2, 3, 4, 5, c.nanoseconds, time.UTC)
 		want := `"2026-01-02T03:04:` + c.want + `"`
-		if got := string(appendTime(nil, at)); got != want {
+		if got := string(AppendTime(nil, at)); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -2,9 +2,13 @@ package normalise
 
 import (
 	"strconv"
+	"time"
 
 	"scomconnector/poller/alert"
 )
+
+// PagerDuty is an event of the Events API v2.
+var PagerDuty = &Shape{Append: encodePagerDuty, KeyField: "dedup_key", ForPeople: true}
 
 // PagerDuty's limits, in characters.
 const (
@@ -15,51 +19,51 @@ const (
 
 // encodePagerDuty appends an event of the Events API v2, without the routing key. Its action stands for the alert's state: the
 // publisher knows whether there is an incident already, and chooses the requests.
-func (n *Normaliser) encodePagerDuty(dst []byte, e *event, a *alert.Alert) []byte {
-	dst = appendString(append(dst, `{"event_action":`...), n.pagerAction(e, a))
-	dst = appendString(append(dst, `,"dedup_key":`...), n.key(e, maxPagerKey))
-	dst = appendFields(append(dst, `,"payload":`...), n.pagerPayload(e, a))
+func encodePagerDuty(dst []byte, e *Event) []byte {
+	dst = AppendString(append(dst, `{"event_action":`...), pagerAction(e))
+	dst = AppendString(append(dst, `,"dedup_key":`...), e.Key(maxPagerKey))
+	dst = AppendFields(append(dst, `,"payload":`...), pagerPayload(e))
 	dst = append(dst[:len(dst)-1], `,"custom_details":`...)
-	dst = appendFields(dst, append(n.pagerDetails(e, a), e.mappedFields(MaxEventBytes)...))
+	dst = AppendFields(dst, append(pagerDetails(e), e.MappedFields(MaxEventBytes)...))
 	dst = append(dst, `},"client":"SCOM"`...)
-	if link := n.link(a); link != "" {
-		dst = appendString(append(dst, `,"client_url":`...), link)
-		dst = append(appendFields(append(dst, `,"links":[`...), []field{{"href", link}, {"text", "Open in SCOM"}}), ']')
+	if link := e.Link(); link != "" {
+		dst = AppendString(append(dst, `,"client_url":`...), link)
+		dst = append(AppendFields(append(dst, `,"links":[`...), []Field{{"href", link}, {"text", "Open in SCOM"}}), ']')
 	}
 	return append(dst, '}')
 }
 
-func (n *Normaliser) pagerAction(e *event, a *alert.Alert) string {
+func pagerAction(e *Event) string {
 	switch {
-	case n.ends(e, a), a != nil && a.ResolutionState == alert.StateResolved:
+	case e.Ends(), e.Alert != nil && e.Alert.ResolutionState == alert.StateResolved:
 		return "resolve"
-	case a != nil && a.ResolutionState == alert.StateAcknowledged:
+	case e.Alert != nil && e.Alert.ResolutionState == alert.StateAcknowledged:
 		return "acknowledge"
 	}
 	return "trigger"
 }
 
-func (n *Normaliser) pagerPayload(e *event, a *alert.Alert) []field {
-	where := " on " + e.host()
-	summary, object := clipChars(e.name(a), maxPagerSummary-len(where))+where, ""
-	if a == nil { // its name says nothing
-		summary = clipChars(summary+": "+oneLine(e.details(a)), maxPagerSummary)
+func pagerPayload(e *Event) []Field {
+	where := " on " + e.Host()
+	summary, object := ClipChars(e.Name(), maxPagerSummary-len(where))+where, ""
+	if e.Alert == nil { // its name says nothing
+		summary = ClipChars(summary+": "+OneLine(e.Details()), maxPagerSummary)
 	} else {
-		object = a.ObjectDisplayName
+		object = e.Alert.ObjectDisplayName
 	}
-	return []field{
-		{"summary", summary}, {"source", e.host()}, {"severity", severityWords[e.severity]}, {"timestamp", e.timeAs(isoSeconds)},
-		{"class", clipChars(e.name(a), maxPagerLabel)}, {"component", clipChars(object, maxPagerLabel)}, {"group", clipChars(e.text[class], maxPagerLabel)},
+	return []Field{
+		{"summary", summary}, {"source", e.Host()}, {"severity", e.SeverityWord()}, {"timestamp", e.TimeAs(time.RFC3339)},
+		{"class", ClipChars(e.Name(), maxPagerLabel)}, {"component", ClipChars(object, maxPagerLabel)}, {"group", ClipChars(e.Text[Class], maxPagerLabel)},
 	}
 }
 
-func (n *Normaliser) pagerDetails(e *event, a *alert.Alert) []field {
-	all := []field{{"description", e.details(a)}, {"managementGroup", n.cfg.ManagementGroup}}
-	if a == nil || n.cfg.Events {
+func pagerDetails(e *Event) []Field {
+	all := []Field{{"description", e.Details()}, {"managementGroup", e.Config().ManagementGroup}}
+	if e.Alert == nil || e.Config().Events {
 		return all
 	}
 	return append(all,
-		field{"scomAlertId", e.id.String()}, field{"resolutionState", strconv.Itoa(int(a.ResolutionState))},
-		field{"path", e.text[path]}, field{"owner", e.text[owner]}, field{"ticketId", e.text[ticketID]},
+		Field{"scomAlertId", e.ID.String()}, Field{"resolutionState", strconv.Itoa(int(e.Alert.ResolutionState))},
+		Field{"path", e.Text[Path]}, Field{"owner", e.Text[Owner]}, Field{"ticketId", e.Text[TicketID]},
 	)
 }

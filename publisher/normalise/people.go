@@ -11,83 +11,94 @@ import (
 
 // What the shapes have in common that people read: on a pager, in a chat, in a ticket.
 
-// severityWords are Moogsoft's severities in PagerDuty's words, which also do for a chat.
-var severityWords = [...]string{"info", "info", "warning", "error", "error", "critical"}
+// SeverityWord is the severity as pagers name it, which also does for a chat.
+func (e *Event) SeverityWord() string {
+	return [...]string{"info", "info", "warning", "error", "error", "critical"}[e.Severity]
+}
+
+// OpenSeverity is what SeverityMap gives the alert while it is open.
+func (e *Event) OpenSeverity() int {
+	open := *e.Alert
+	open.ResolutionState = alert.StateNew
+	return e.n.severity.of(&open)
+}
 
 // maxHost is the length of a name in DNS, and a little more.
 const maxHost = 255
 
-// name is the alert's name in one line.
-func (e *event) name(a *alert.Alert) string {
-	if a == nil {
+// Name is the alert's name in one line.
+func (e *Event) Name() string {
+	if e.Alert == nil {
 		return "scomconnector"
 	}
-	return cmp.Or(oneLine(e.text[typ]), "SCOM alert")
+	return cmp.Or(OneLine(e.Text[Type]), "SCOM alert")
 }
 
-func (e *event) host() string { return cmp.Or(clipChars(oneLine(e.text[source]), maxHost), "unknown") }
+// Host is the source in one line.
+func (e *Event) Host() string { return cmp.Or(ClipChars(OneLine(e.Text[Source]), maxHost), "unknown") }
 
-// details is the description without the name.
-func (e *event) details(a *alert.Alert) string {
-	if a == nil {
-		return e.text[description]
+// Details is the description without the name.
+func (e *Event) Details() string {
+	if e.Alert == nil {
+		return e.Text[Description]
 	}
-	return e.ownDescription(a.Name)
+	return e.OwnDescription(e.Alert.Name)
 }
 
-// ends reports whether the event ends an alert or an own alarm, whatever SeverityMap says of closed alerts.
-func (n *Normaliser) ends(e *event, a *alert.Alert) bool {
-	if a == nil {
-		return e.severity == 0
+// Ends reports whether the event ends an alert or an own alarm, whatever SeverityMap says of closed alerts.
+func (e *Event) Ends() bool {
+	if e.Alert == nil {
+		return e.Severity == 0
 	}
-	return a.Closed() && !n.cfg.Events
+	return e.Alert.Closed() && !e.n.cfg.Events
 }
 
-// field is a member of an object of texts.
-type field struct{ name, text string }
+// Field is a member of an object of texts. As an alias, it lets other packages list fields without keys.
+type Field = struct{ Name, Text string }
 
-// mappedFields are the entries custom_info.NAME of Mapping, each with at most limit characters.
-func (e *event) mappedFields(limit int) []field {
-	all := make([]field, len(e.custom))
-	for i, c := range e.custom {
-		all[i] = field{c.name, clipChars(c.text+unquoted(c.raw), limit)}
+// MappedFields are the entries custom_info.NAME of Mapping, each with at most limit characters.
+func (e *Event) MappedFields(limit int) []Field {
+	all := make([]Field, len(e.Custom))
+	for i, c := range e.Custom {
+		all[i] = Field{c.Name, ClipChars(c.Text(), limit)}
 	}
 	return all
 }
 
-// appendFields appends an object without the empty texts. Of two fields with one name the last counts, so that Mapping replaces ours.
-func appendFields(dst []byte, fields []field) []byte {
+// AppendFields appends an object without the empty texts. Of two fields with one name the last counts, so that Mapping replaces ours.
+func AppendFields(dst []byte, fields []Field) []byte {
 	last := make(map[string]int, len(fields))
 	for i, f := range fields {
-		last[f.name] = i
+		last[f.Name] = i
 	}
 	dst = append(dst, '{')
 	start := len(dst)
 	for i, f := range fields {
-		if f.text == "" || last[f.name] != i {
+		if f.Text == "" || last[f.Name] != i {
 			continue
 		}
 		if len(dst) > start {
 			dst = append(dst, ',')
 		}
-		dst = appendString(append(appendString(dst, f.name), ':'), f.text)
+		dst = AppendString(append(AppendString(dst, f.Name), ':'), f.Text)
 	}
 	return append(dst, '}')
 }
 
-// key is the signature, or its hash if it has more than limit bytes.
-func (n *Normaliser) key(e *event, limit int) string {
-	key := cmp.Or(e.text[signature], n.signature+e.id.String())
+// Key is the signature, or its hash if it has more than limit bytes.
+func (e *Event) Key(limit int) string {
+	key := cmp.Or(e.Text[Signature], e.n.signature+e.ID.String())
 	if len(key) > limit {
 		return digest(key)
 	}
 	return key
 }
 
-func oneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
+// OneLine puts one space in place of any white space.
+func OneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
 
-// clipChars cuts s between characters, to at most limit of them. An emoji counts as two, as it does in Java and JavaScript.
-func clipChars(s string, limit int) string {
+// ClipChars cuts s between characters, to at most limit of them. An emoji counts as two, as it does in Java and JavaScript.
+func ClipChars(s string, limit int) string {
 	used, end := 0, 0
 	for i, r := range s {
 		if used < limit {
@@ -100,12 +111,41 @@ func clipChars(s string, limit int) string {
 	return s
 }
 
-const isoSeconds = "2006-01-02T15:04:05Z"
+// LastModified is the time of the alert's last change, as AppendTime writes it.
+func (e *Event) LastModified() string {
+	return strings.Trim(string(AppendTime(nil, e.Alert.LastModified)), `"`)
+}
 
-// timeAs is the event's time in UTC; empty if SCOM has sent none.
-func (e *event) timeAs(layout string) string {
-	if e.agentTime == 0 {
+// TimeAs is the event's time in UTC; empty if SCOM has sent none.
+func (e *Event) TimeAs(layout string) string {
+	if e.AgentTime == 0 {
 		return ""
 	}
-	return time.Unix(e.agentTime, 0).UTC().Format(layout)
+	return time.Unix(e.AgentTime, 0).UTC().Format(layout)
+}
+
+// WholeDescription is the name and SCOM's text, as Moogsoft gets them.
+func (e *Event) WholeDescription() string {
+	if e.Text[Description] != "" && e.tail != "" {
+		return e.Text[Description] + ": " + e.tail
+	}
+	return e.Text[Description] + e.tail
+}
+
+// OwnDescription is SCOM's text alone, where the name has a column of its own, unless Mapping has
+// another one.
+func (e *Event) OwnDescription(name string) string {
+	if e.tail != "" || e.Text[Description] == name {
+		return e.tail
+	}
+	return e.Text[Description]
+}
+
+// Link is the alert's page in SCOM's web console. It is empty without a console, and for one of SCOM's events or an event about
+// the connector itself, which have no page.
+func (e *Event) Link() string {
+	if e.Alert == nil || e.n.cfg.Events || e.n.cfg.WebConsole == "" {
+		return ""
+	}
+	return e.n.cfg.WebConsole + "/#/monitoring/drilldown/alert/" + e.Alert.ID.String()
 }

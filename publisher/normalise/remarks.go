@@ -31,7 +31,7 @@ func (n *Normaliser) Remarks() []Remark {
 		m := &n.mapping[i]
 		key := "Mapping." + m.field
 		doubts(key, m.expr)
-		if n.cfg.Shape == Listed || n.cfg.Shape == Alertmanager || n.cfg.Events {
+		if n.cfg.Shape.OwnField != nil || n.cfg.Events {
 			continue
 		}
 		if m.field == "signature" || m.field == "external_id" {

@@ -7,6 +7,9 @@ import (
 	"scomconnector/poller/alert"
 )
 
+// ServiceNow is a record of Event Management.
+var ServiceNow = &Shape{Append: encodeServiceNow, KeyField: "message_key", KeepsClose: true, ForPeople: true}
+
 // ServiceNow's limits, in characters.
 const (
 	maxNowLabel = 100
@@ -16,37 +19,37 @@ const (
 )
 
 // encodeServiceNow appends a record of Event Management.
-func (n *Normaliser) encodeServiceNow(dst []byte, e *event, a *alert.Alert) []byte {
-	severity, state := 6-e.severity, "New" // 1 is its worst
-	if n.ends(e, a) || e.severity == 0 || a != nil && a.ResolutionState == alert.StateResolved {
+func encodeServiceNow(dst []byte, e *Event) []byte {
+	severity, state := 6-e.Severity, "New" // 1 is its worst
+	if e.Ends() || e.Severity == 0 || e.Alert != nil && e.Alert.ResolutionState == alert.StateResolved {
 		severity, state = 0, "Closing"
 	}
 	object := ""
-	if a != nil {
-		object = a.ObjectDisplayName
+	if e.Alert != nil {
+		object = e.Alert.ObjectDisplayName
 	}
-	label := func(s string) string { return clipChars(s, maxNowLabel) }
-	return appendFields(dst, []field{
-		{"node", label(e.host())}, {"metric_name", label(e.name(a))}, {"source", label(e.text[manager])}, {"event_class", label(e.text[agentLocation])},
-		{"resource", label(object)}, {"type", label(e.text[class])}, {"message_key", n.key(e, maxNowKey)},
-		{"severity", strconv.Itoa(severity)}, {"resolution_state", state}, {"description", clipChars(e.wholeDescription(), maxNowText)},
-		{"time_of_event", e.timeAs(time.DateTime)}, {"additional_info", n.additionalInfo(e, a)},
+	label := func(s string) string { return ClipChars(s, maxNowLabel) }
+	return AppendFields(dst, []Field{
+		{"node", label(e.Host())}, {"metric_name", label(e.Name())}, {"source", label(e.Text[Manager])}, {"event_class", label(e.Text[AgentLocation])},
+		{"resource", label(object)}, {"type", label(e.Text[Class])}, {"message_key", e.Key(maxNowKey)},
+		{"severity", strconv.Itoa(severity)}, {"resolution_state", state}, {"description", ClipChars(e.WholeDescription(), maxNowText)},
+		{"time_of_event", e.TimeAs(time.DateTime)}, {"additional_info", additionalInfo(e)},
 	})
 }
 
 // additionalInfo is a text of JSON. ServiceNow would cut a longer one and then not understand it, so fields that do not fit are left out.
-func (n *Normaliser) additionalInfo(e *event, a *alert.Alert) string {
-	var all []field
-	if a != nil && !n.cfg.Events {
-		all = []field{
-			{"scomAlertId", e.id.String()}, {"scomLink", n.link(a)}, {"scomSeverity", a.Severity.String()},
-			{"resolutionState", strconv.Itoa(int(a.ResolutionState))}, {"lastModified", unquoted(string(appendTime(nil, a.LastModified)))},
-			{"path", clipChars(e.text[path], maxNowValue)}, {"owner", e.text[owner]}, {"ticketId", e.text[ticketID]},
+func additionalInfo(e *Event) string {
+	var all []Field
+	if e.Alert != nil && !e.Config().Events {
+		all = []Field{
+			{"scomAlertId", e.ID.String()}, {"scomLink", e.Link()}, {"scomSeverity", e.Alert.Severity.String()},
+			{"resolutionState", strconv.Itoa(int(e.Alert.ResolutionState))}, {"lastModified", e.LastModified()},
+			{"path", ClipChars(e.Text[Path], maxNowValue)}, {"owner", e.Text[Owner]}, {"ticketId", e.Text[TicketID]},
 		}
 	}
-	all = append(all, e.mappedFields(maxNowValue)...)
+	all = append(all, e.MappedFields(maxNowValue)...)
 	for {
-		if info := string(appendFields(nil, all)); clipChars(info, maxNowText) == info {
+		if info := string(AppendFields(nil, all)); ClipChars(info, maxNowText) == info {
 			return info
 		}
 		all = all[:len(all)-1]

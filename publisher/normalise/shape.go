@@ -1,7 +1,6 @@
 package normalise
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -10,88 +9,65 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Shape says which fields an event has.
-type Shape uint8
+// Shape is the form of the events of one type of destination. Shapes are compared by identity, and never changed.
+type Shape struct {
+	// Append appends the event as one JSON object. It must not keep e.
+	Append func(dst []byte, e *Event) []byte
+	// Omits are the texts that Append leaves out, so that shortening them would save nothing.
+	Omits []int
+	// HasNotes: Append calls AppendNotes.
+	HasNotes bool
+	// OwnField, which may be nil, reports whether an entry of Mapping names a field of this shape, and not one of Moogsoft's event.
+	// Its value is then in Event.Custom. The error says why there can be no such field.
+	OwnField func(name string) (bool, error)
 
-// The shapes of events.
-const (
+	// KeyField is where an event has the key by which the destination finds its alert again. Dots separate the names of objects.
+	KeyField string
+	// FixedKey: the key is made of the alert's id, whatever Mapping says.
+	FixedKey bool
+	// KeepsClose: the close of an alert shows more than its key, and is therefore remembered whole in case the alert vanishes.
+	KeepsClose bool
+	// HasEnded reports whether an event ends its alert. Only a destination that forgets alerts needs it.
+	HasEnded func(event []byte) bool
+
+	// ForPeople: each event may page somebody or show in a channel, so that the destination gets no test events.
+	ForPeople bool
+	// AlertsOnly: it has no place for the connector's own alarms.
+	AlertsOnly bool
+}
+
+// The shapes that belong to no single type of destination.
+var (
 	// Moogsoft is the section "What an event is" of doc.go.
-	Moogsoft Shape = iota
-	// Listed has the fields that Mapping lists, and no others. A dot in a name makes an object:
-	// "payload.summary".
-	Listed
-	// Apex is an event of APEX AIOps, Moogsoft's cloud.
-	Apex
-	// Row is a row of a table in Azure Monitor Logs.
-	Row
-	// PagerDuty is an event of its Events API v2.
-	PagerDuty
-	// ServiceNow is a record of its Event Management.
-	ServiceNow
-	// Chat is what Slack and Teams are told of an alert.
-	Chat
-	// Alertmanager is an alert of Prometheus' Alertmanager. Mapping may also set labels.NAME and annotations.NAME.
-	Alertmanager
+	Moogsoft = &Shape{Append: appendMoogsoft, HasNotes: true, KeyField: "signature"}
+	// Listed has the fields that Mapping lists, and no others. A dot in a name makes an object: "payload.summary".
+	Listed = &Shape{Append: appendListed, OwnField: listedField, KeepsClose: true, ForPeople: true}
 )
 
-// encode appends e as JSON. a is nil for an event about the connector itself. A table of functions would move e to the heap.
-func (n *Normaliser) encode(dst []byte, e *event, a *alert.Alert) []byte {
-	switch n.cfg.Shape {
-	case Listed:
-		return appendListed(dst, e.custom)
-	case Apex:
-		return n.encodeApex(dst, e, a)
-	case Row:
-		return n.encodeRow(dst, e, a)
-	case PagerDuty:
-		return n.encodePagerDuty(dst, e, a)
-	case ServiceNow:
-		return n.encodeServiceNow(dst, e, a)
-	case Chat:
-		return n.encodeChat(dst, e, a)
-	case Alertmanager:
-		return n.encodeAlertmanager(dst, e, a)
+// encode appends e as JSON. Passing e itself to a function value would move every event to the heap.
+func (n *Normaliser) encode(dst []byte, e *Event) []byte {
+	if n.cfg.Shape == Moogsoft {
+		return appendMoogsoft(dst, e)
 	}
-	return n.encodeMoogsoft(dst, e, a)
+	pooled := n.events.Get().(*Event)
+	defer n.events.Put(pooled)
+	*pooled = *e
+	return n.cfg.Shape.Append(dst, pooled)
 }
 
-// keyField is the field in which the event has its signature.
-func (s Shape) keyField() string {
-	return cmp.Or(map[Shape]string{
-		Apex: "deduplication_key", PagerDuty: "dedup_key", ServiceNow: "message_key",
-	}[s], "signature")
-}
-
-// ForPeople reports whether each event may page somebody or show in a channel, so that the destination gets no test events.
-func (s Shape) ForPeople() bool { return s != Moogsoft && s != Apex && s != Row }
-
-// keepsClose reports whether the close of an alert shows more than its key, and is therefore remembered whole in case the alert vanishes.
-func (s Shape) keepsClose() bool { return s == Listed || s == ServiceNow || s == Chat }
-
-// writes reports whether the text with this index is part of such an event.
-func (s Shape) writes(text int) bool {
-	switch s {
-	case Listed:
-		return false
-	case Apex:
-		return text != sourceID && text != agent
-	case Row:
-		return text != agentLocation && text != agent && text != manager
-	}
-	return true
+// HasEnded reports whether an event ends its alert at a destination that forgets alerts.
+func (n *Normaliser) HasEnded(event []byte) bool {
+	return n.cfg.Shape.HasEnded != nil && n.cfg.Shape.HasEnded(event)
 }
 
 // listedName is a field of somebody else's event, perhaps within objects.
 var listedName = regexp.MustCompile(`^[A-Za-z0-9_@$-]{1,64}(\.[A-Za-z0-9_@$-]{1,64}){0,7}$`)
 
-func (l *language) compileListed(field, text string) (mapped, error) {
-	m := mapped{field: field, text: -1, name: field, any: true}
-	if !listedName.MatchString(field) {
-		return m, fmt.Errorf("%q is not a valid field name (accepted: letters, digits, _ and -, and dots between the names of objects)", field)
+func listedField(name string) (bool, error) {
+	if !listedName.MatchString(name) {
+		return false, fmt.Errorf("%q is not a valid field name (accepted: letters, digits, _ and -, and dots between the names of objects)", name)
 	}
-	x, err := l.compileValue(text)
-	m.expr = x
-	return m, err
+	return true, nil
 }
 
 // doubled finds fields that would be a value and an object at once. The names are sorted.
@@ -109,11 +85,11 @@ func doubled(all []mapped) (faults []error) {
 
 // appendListed writes the fields as an object. Fields of one object follow each other, as their names
 // are sorted.
-func appendListed(dst []byte, fields []custom) []byte {
+func appendListed(dst []byte, e *Event) []byte {
 	var open []string // the objects around the field before
 	dst = append(dst, '{')
-	for i, f := range fields {
-		path := strings.Split(f.name, ".")
+	for i, f := range e.Custom {
+		path := strings.Split(f.Name, ".")
 		same := 0
 		for same < len(open) && same < len(path)-1 && open[same] == path[same] {
 			same++
@@ -125,10 +101,10 @@ func appendListed(dst []byte, fields []custom) []byte {
 			dst = append(dst, ',')
 		}
 		for _, name := range path[same : len(path)-1] {
-			dst = append(appendString(dst, name), ":{"...)
+			dst = append(AppendString(dst, name), ":{"...)
 		}
 		open = path[:len(path)-1]
-		dst = append(appendString(dst, path[len(path)-1]), ':')
+		dst = append(AppendString(dst, path[len(path)-1]), ':')
 		dst = f.appendValue(dst)
 	}
 	for range open {
@@ -137,16 +113,16 @@ func appendListed(dst []byte, fields []custom) []byte {
 	return append(dst, '}')
 }
 
-func (c *custom) appendValue(dst []byte) []byte {
+func (c *Custom) appendValue(dst []byte) []byte {
 	if c.raw != "" {
 		return append(dst, c.raw...)
 	}
-	return appendString(dst, c.text)
+	return AppendString(dst, c.text)
 }
 
 // applyOwn maps an event about the connector itself as if it were an alert: of the node's, closed
 // when it clears.
-func (n *Normaliser) applyOwn(e *event, o alert.Own) {
+func (n *Normaliser) applyOwn(e *Event, o alert.Own) {
 	a := alert.Alert{
 		LastModified: o.At, TimeAdded: o.At, Severity: alert.Error, Priority: alert.High,
 		Name: "scomconnector", Description: o.Description, Category: o.Class, ObjectDisplayName: n.cfg.Node,

@@ -1,10 +1,6 @@
 package normalise
 
-import (
-	"slices"
-
-	"scomconnector/poller/alert"
-)
+import "slices"
 
 // ellipsis ends a text that was cut, for those who see it without custom_info.
 const ellipsis = "…"
@@ -21,9 +17,9 @@ const shortenRounds = 8
 
 // shorten appends e with its longest texts cut to one common length, so that it fits. Shorter texts
 // are unchanged. The identity (signature, external_id) is never cut: a close must find its alert.
-func (n *Normaliser) shorten(dst []byte, size int, e event, a *alert.Alert) ([]byte, bool) {
+func (n *Normaliser) shorten(dst []byte, size int, e Event) ([]byte, bool) {
 	start := len(dst)
-	e.text[description], e.tail = e.wholeDescription(), ""
+	e.Text[Description], e.tail = e.WholeDescription(), ""
 	pieces := e.pieces(n.cfg.Shape)
 	for range shortenRounds {
 		limit, ok := commonLength(pieces, size-n.cfg.MaxEventBytes)
@@ -34,12 +30,12 @@ func (n *Normaliser) shorten(dst []byte, size int, e event, a *alert.Alert) ([]b
 			if escapedLen(*p.text) <= limit {
 				continue
 			}
-			*p.text = clip(*p.text, limit)
+			*p.text = Clip(*p.text, limit)
 			if !slices.Contains(e.truncated, p.name) {
 				e.truncated = append(e.truncated, p.name)
 			}
 		}
-		dst = n.encode(dst[:start], &e, a)
+		dst = n.encode(dst[:start], &e)
 		if size = len(dst) - start; size <= n.cfg.MaxEventBytes {
 			return dst, true
 		}
@@ -70,21 +66,21 @@ func commonLength(pieces []piece, excess int) (int, bool) {
 	return lengths[len(lengths)-1], true
 }
 
-func (e *event) pieces(shape Shape) []piece {
+func (e *Event) pieces(shape *Shape) []piece {
 	var all []piece
-	for i := range e.text {
-		if i != signature && i != externalID && shape.writes(i) {
-			all = append(all, piece{textNames[i], &e.text[i]})
+	for i := range e.Text {
+		if i != Signature && i != ExternalID && shape != Listed && !slices.Contains(shape.Omits, i) {
+			all = append(all, piece{textNames[i], &e.Text[i]})
 		}
 	}
-	for i := range e.custom {
-		all = append(all, piece{"custom_info." + e.custom[i].name, &e.custom[i].text})
+	for i := range e.Custom {
+		all = append(all, piece{"custom_info." + e.Custom[i].Name, &e.Custom[i].text})
 	}
 	return append(all, piece{"mappingError", &e.mappingError})
 }
 
-// clip is the beginning of s that takes at most limit bytes once escaped, cut between characters.
-func clip(s string, limit int) string {
+// Clip is the beginning of s that takes at most limit bytes once escaped, cut between characters.
+func Clip(s string, limit int) string {
 	if limit <= len(ellipsis) {
 		return ""
 	}

@@ -31,14 +31,6 @@ func newSink(to poller.Sink, pipeline string, log hclog.Logger) *sink {
 	return &sink{Sink: to, pipeline: pipeline, log: log, titles: map[alert.ID]health.Title{}}
 }
 
-// receiver is the line's destination for one pipeline.
-func (l *line) receiver() poller.Sink {
-	if firing, is := l.dest.Firing(); is {
-		return firing
-	}
-	return l.dest
-}
-
 // maxTitles are remembered; a pipeline shows far fewer.
 const maxTitles = 1000
 
