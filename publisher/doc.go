@@ -1,13 +1,12 @@
-// Package publisher delivers batches of events to one destination: Moogsoft's LAMs, a webhook, a vendor's
-// service such as PagerDuty or, by package azure, a table in Azure Monitor Logs. What differs between them is a Kind.
+// Package publisher delivers batches of events to one destination: Moogsoft's LAMs, a webhook or a vendor's
+// service. What differs between them is a Kind. Each vendor has a package below this one, with its Kind, the Shape of its events and its life cycle.
 //
 // It finds out whether a LAM or an event is at fault, because the remedies are opposite. If the
 // destination is at fault or away, everything is kept and nothing is given up. If a LAM refuses one
 // event and takes others, that event is refused and the others are delivered. One answer alone does
 // not show which of the two it is. outcome.go says what each answer may mean, attempt.go offers a
 // batch to the LAMs, and search.go finds the events at fault. strict.go has what differs for webhooks,
-// and ratelimit.go handles 429, which is nobody's fault. oauth.go adds a log-on to any Kind, and firing.go
-// keeps track of Alertmanager's label sets.
+// and ratelimit.go handles 429, which is nobody's fault. oauth.go adds a log-on to any Kind, and vendor.go has what the vendors' Kinds share.
 //
 // What is said here of LAMs holds for every Kind. A Destination is an ordered list of LAMs of one
 // Moogsoft instance. All of them feed the same bus, so exactly one is used at a time: a batch given

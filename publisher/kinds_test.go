@@ -15,6 +15,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
+	"scomconnector/publisher/apex"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -173,7 +174,7 @@ func TestApexTakesEventsWithItsKey(t *testing.T) {
 	t.Cleanup(l.Close)
 	with := func(key string) publisher.Config {
 		cfg := to(l)
-		cfg.Kind = publisher.NewApex(publisher.Apex{Key: key})
+		cfg.Kind = apex.Kind{Key: key}
 		return cfg
 	}
 	batch := []alert.Event{apexEvent(1), apexEvent(2), apexEvent(3)}
@@ -193,7 +194,7 @@ func TestApexTakesEventsWithItsKey(t *testing.T) {
 		d     alert.Delivery
 		what  string
 		cause alert.Cause
-	}{{wrong, "does not accept the API key", publisher.CauseApexKey}, {silent, "the API key may not send events", publisher.CauseApexRight}} {
+	}{{wrong, "does not accept the API key", apex.CauseKey}, {silent, "the API key may not send events", apex.CauseRight}} {
 		check(t, c.d, 0, 0, 1)
 		if !strings.Contains(c.d.Err.What, c.what) || c.d.Err.Cause != c.cause {
 			t.Errorf("got %s; %s", c.d.Err.What, c.d.Err.Cause)
@@ -259,7 +260,7 @@ func TestAnErrorWithoutMarkupIsNoPage(t *testing.T) {
 
 // For a LAM and for APEX AIOps, 404 is a wrong path even for a precaution, and 429 is flow control as for a webhook.
 func TestWhatMoogsoftMeansBy404And429(t *testing.T) {
-	for _, kind := range []publisher.Kind{nil, publisher.NewApex(publisher.Apex{Key: "key"})} {
+	for _, kind := range []publisher.Kind{nil, apex.Kind{Key: "key"}} {
 		l := lam(t, publishertest.Options{})
 		cfg, batch := to(l), events(1)
 		cfg.Kind, batch[0].Precaution = kind, true

@@ -9,7 +9,10 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
+	"scomconnector/publisher/chat"
+	"scomconnector/publisher/pagerduty"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/publisher/servicenow"
 )
 
 const (
@@ -39,25 +42,25 @@ func TestAVendorsWrongKeyOrAddressIsNamed(t *testing.T) {
 		secret string // of the address
 		want   alert.Cause
 	}{
-		"PagerDuty":               {pager(), publisher.PagerDuty{RoutingKey: rightKey}, "", ""},
-		"PagerDuty, key":          {pager(), publisher.PagerDuty{RoutingKey: wrongKey}, "", publisher.CausePagerDutyKey},
-		"PagerDuty, short key":    {pager(), publisher.PagerDuty{RoutingKey: "short"}, "", publisher.CausePagerDutyKey},
-		"PagerDuty, path":         {pager(), publisher.PagerDuty{RoutingKey: rightKey}, "/v3/enqueue", publisher.CausePagerDutyAddress},
-		"PagerDuty, other server": {other(), publisher.PagerDuty{RoutingKey: rightKey}, "", publisher.CausePagerDutyAddress},
-		"ServiceNow":              {serviceNow(false), publisher.ServiceNow{Key: rightKey}, "", ""},
-		"ServiceNow, key":         {serviceNow(false), publisher.ServiceNow{Key: wrongKey}, "", publisher.CauseServiceNowLogOn},
-		"ServiceNow, role":        {serviceNow(true), publisher.ServiceNow{Key: rightKey}, "", publisher.CauseServiceNowRole},
-		"ServiceNow, path":        {serviceNow(false), publisher.ServiceNow{Key: rightKey}, "/api/now/em", publisher.CauseServiceNowAddress},
-		"ServiceNow, asleep":      {asleep, publisher.ServiceNow{Key: rightKey}, "", publisher.CauseServiceNowAddress},
-		"Slack":                   {publishertest.NewSlack().LAM, publisher.Slack{}, publishertest.SlackPath, ""},
-		"Slack, token":            {publishertest.NewSlack().LAM, publisher.Slack{}, slackPath + wrongKey, publisher.CauseSlackAddress},
-		"Slack, no such webhook":  {publishertest.NewSlack().LAM, publisher.Slack{}, "/services/T1/B1/" + wrongKey, publisher.CauseSlackAddress},
-		"Slack, archived":         {archived.LAM, publisher.Slack{}, publishertest.SlackPath, publisher.CauseSlackChannel},
-		"Slack, other server":     {other(), publisher.Slack{}, publishertest.SlackPath, publisher.CauseSlackAddress},
-		"Teams":                   {publishertest.NewTeams().LAM, publisher.Teams{}, publishertest.TeamsPath + publishertest.TeamsQuery, ""},
-		"Teams, signature":        {publishertest.NewTeams().LAM, publisher.Teams{}, publishertest.TeamsPath + "?sig=" + wrongKey, publisher.CauseTeamsAccess},
-		"Teams, workflow":         {publishertest.NewTeams().LAM, publisher.Teams{}, "/workflows/gone?sig=" + wrongKey, publisher.CauseTeamsAddress},
-		"Teams, other server":     {other(), publisher.Teams{}, publishertest.TeamsPath, publisher.CauseTeamsAddress},
+		"PagerDuty":               {pager(), pagerduty.Kind{RoutingKey: rightKey}, "", ""},
+		"PagerDuty, key":          {pager(), pagerduty.Kind{RoutingKey: wrongKey}, "", pagerduty.CauseKey},
+		"PagerDuty, short key":    {pager(), pagerduty.Kind{RoutingKey: "short"}, "", pagerduty.CauseKey},
+		"PagerDuty, path":         {pager(), pagerduty.Kind{RoutingKey: rightKey}, "/v3/enqueue", pagerduty.CauseAddress},
+		"PagerDuty, other server": {other(), pagerduty.Kind{RoutingKey: rightKey}, "", pagerduty.CauseAddress},
+		"ServiceNow":              {serviceNow(false), servicenow.Kind{Key: rightKey}, "", ""},
+		"ServiceNow, key":         {serviceNow(false), servicenow.Kind{Key: wrongKey}, "", servicenow.CauseLogOn},
+		"ServiceNow, role":        {serviceNow(true), servicenow.Kind{Key: rightKey}, "", servicenow.CauseRole},
+		"ServiceNow, path":        {serviceNow(false), servicenow.Kind{Key: rightKey}, "/api/now/em", servicenow.CauseAddress},
+		"ServiceNow, asleep":      {asleep, servicenow.Kind{Key: rightKey}, "", servicenow.CauseAddress},
+		"Slack":                   {publishertest.NewSlack().LAM, chat.Slack, publishertest.SlackPath, ""},
+		"Slack, token":            {publishertest.NewSlack().LAM, chat.Slack, slackPath + wrongKey, chat.CauseSlackAddress},
+		"Slack, no such webhook":  {publishertest.NewSlack().LAM, chat.Slack, "/services/T1/B1/" + wrongKey, chat.CauseSlackAddress},
+		"Slack, archived":         {archived.LAM, chat.Slack, publishertest.SlackPath, chat.CauseSlackChannel},
+		"Slack, other server":     {other(), chat.Slack, publishertest.SlackPath, chat.CauseSlackAddress},
+		"Teams":                   {publishertest.NewTeams().LAM, chat.Teams, publishertest.TeamsPath + publishertest.TeamsQuery, ""},
+		"Teams, signature":        {publishertest.NewTeams().LAM, chat.Teams, publishertest.TeamsPath + "?sig=" + wrongKey, chat.CauseTeamsAccess},
+		"Teams, workflow":         {publishertest.NewTeams().LAM, chat.Teams, "/workflows/gone?sig=" + wrongKey, chat.CauseTeamsAddress},
+		"Teams, other server":     {other(), chat.Teams, publishertest.TeamsPath, chat.CauseTeamsAddress},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ln := must(net.Listen("tcp", "127.0.0.1:0"))
@@ -66,7 +69,7 @@ func TestAVendorsWrongKeyOrAddressIsNamed(t *testing.T) {
 			cfg := publisher.Config{Name: "vendor", Kind: c.kind, LAMs: []publisher.LAM{{URL: "http://" + ln.Addr().String(), URLSecret: c.secret}}}
 			_, err := publisher.Examine(t.Context(), cfg)
 			if c.want == "" {
-				if _, isPager := c.kind.(publisher.PagerDuty); err != nil || !isPager && c.server.Counts().Events > 0 {
+				if _, isPager := c.kind.(pagerduty.Kind); err != nil || !isPager && c.server.Counts().Events > 0 {
 					t.Errorf("got %v and %d events, want neither", err, c.server.Counts().Events)
 				}
 				return
@@ -88,7 +91,7 @@ func TestAnEventWhoseFirstRequestWasAcceptedIsUnconfirmed(t *testing.T) {
 	pager.Serve(ln)
 	defer pager.Close()
 	d := destination(t, publisher.Config{
-		Name: "pager", Kind: publisher.PagerDuty{RoutingKey: rightKey}, LAMs: []publisher.LAM{{URL: "http://" + ln.Addr().String()}},
+		Name: "pager", Kind: pagerduty.Kind{RoutingKey: rightKey}, LAMs: []publisher.LAM{{URL: "http://" + ln.Addr().String()}},
 	})
 	d.DrainWith(func() bool { return pager.Counts().Requests > 0 })
 	got := d.Publish(t.Context(), []alert.Event{{
@@ -110,7 +113,7 @@ func TestOneRefusedAlertKeepsNoOtherOutOfAChat(t *testing.T) {
 		batch[i] = alert.Event{Version: alert.Version{ID: alert.ID{byte(i + 1)}}, Body: []byte(`{"name":"Disk full","source":"db1","severity":"error"}`)}
 	}
 	batch[7].Body = []byte(`{"name":"DROP TABLE","source":"db1","severity":"error"}`)
-	cfg := publisher.Config{Name: "teams", Kind: publisher.Teams{}, LAMs: []publisher.LAM{{URL: teams.URL()}}}
+	cfg := publisher.Config{Name: "teams", Kind: chat.Teams, LAMs: []publisher.LAM{{URL: teams.URL()}}}
 	check(t, destination(t, cfg).Publish(t.Context(), batch), 19, 1, 0)
 	told := 0
 	for _, m := range teams.Messages() {

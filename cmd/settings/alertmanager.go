@@ -3,9 +3,8 @@ package settings
 import (
 	"slices"
 
-	"scomconnector/poller/decide"
 	"scomconnector/publisher"
-	"scomconnector/publisher/normalise"
+	"scomconnector/publisher/alertmanager"
 )
 
 // TypeAlertmanager is one instance of Prometheus' Alertmanager.
@@ -13,7 +12,7 @@ const TypeAlertmanager = "alertmanager"
 
 func alertmanagerType() destinationType {
 	return destinationType{
-		name: TypeAlertmanager, product: "Alertmanager", shape: normalise.Alertmanager, lifeCycle: decide.LifeCycle{Forgets: true},
+		name: TypeAlertmanager, product: "Alertmanager", shape: alertmanager.Shape, lifeCycle: alertmanager.LifeCycle,
 		keys: func(e *DestinationEntry) []key {
 			return e.addressKeys(e.usernameKey(), e.passwordKey(), e.clientCertKey(), e.headersKey())
 		},
@@ -26,7 +25,7 @@ func alertmanagerType() destinationType {
 		},
 		kind: func(e *DestinationEntry, _ string) (publisher.Kind, error) {
 			headers, err := resolved("header", e.Headers)
-			return publisher.Alertmanager{Headers: headers}, err
+			return alertmanager.Kind{Headers: headers}, err
 		},
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"scomconnector/publisher"
-	"scomconnector/publisher/normalise"
+	"scomconnector/publisher/apex"
 )
 
 // TypeApex is Moogsoft's cloud, APEX AIOps Incident Management.
@@ -12,7 +12,7 @@ const TypeApex = "apex-aiops"
 
 func apexType() destinationType {
 	return destinationType{
-		name: TypeApex, product: "APEX AIOps", shape: normalise.Apex, moogsoft: true,
+		name: TypeApex, product: "APEX AIOps", shape: apex.Shape, moogsoft: true,
 		keys: func(e *DestinationEntry) []key { return e.addressKeys(e.apiKeyKey()) },
 		check: func(e *DestinationEntry, r *reader, path string) {
 			e.required(r, path, "ApiKey", AcceptedSecret, !e.ApiKey.IsZero())
@@ -22,7 +22,7 @@ func apexType() destinationType {
 			if err != nil {
 				return nil, fmt.Errorf("its ApiKey: %w", err)
 			}
-			return publisher.NewApex(publisher.Apex{Key: key}), nil
+			return apex.Kind{Key: key}, nil
 		},
 	}
 }

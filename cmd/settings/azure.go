@@ -7,7 +7,6 @@ import (
 
 	"scomconnector/publisher"
 	"scomconnector/publisher/azure"
-	"scomconnector/publisher/normalise"
 )
 
 // TypeAzure is a table in Azure Monitor Logs.
@@ -15,7 +14,7 @@ const TypeAzure = "azure-logs"
 
 func azureType() destinationType {
 	return destinationType{
-		name: TypeAzure, product: "Azure Monitor Logs", shape: normalise.Row, ownCertificate: true,
+		name: TypeAzure, product: "Azure Monitor Logs", shape: azure.Shape, ownCertificate: true,
 		keys: (*DestinationEntry).azureKeys, check: (*DestinationEntry).checkAzure, kind: (*DestinationEntry).azure,
 	}
 }

@@ -4,9 +4,8 @@ import (
 	"net/url"
 	"slices"
 
-	"scomconnector/poller/decide"
 	"scomconnector/publisher"
-	"scomconnector/publisher/normalise"
+	"scomconnector/publisher/chat"
 )
 
 // The types of chats. The address of each is its key.
@@ -16,19 +15,19 @@ const (
 )
 
 func slackType() destinationType {
-	t := chatType(TypeSlack, "Slack", publisher.Slack{}, 60)
+	t := chatType(TypeSlack, "Slack", chat.Slack, 60)
 	t.url = "https://hooks.slack.com"
 	return t
 }
 
 // teamsType keeps to the 25 cards in five minutes of the bot that posts them. The workflow itself would take more, and lose them.
-func teamsType() destinationType { return chatType(TypeTeams, "Teams", publisher.Teams{}, 5) }
+func teamsType() destinationType { return chatType(TypeTeams, "Teams", chat.Teams, 5) }
 
 func chatType(name, product string, kind publisher.Kind, perMinute int) destinationType {
 	return destinationType{
-		name: name, product: product, shape: normalise.Chat,
+		name: name, product: product, shape: chat.Shape,
 		sending:   Sending{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
-		lifeCycle: decide.LifeCycle{OnlyNews: true, ReadsEnds: true, Escalates: true},
+		lifeCycle: chat.LifeCycle,
 		keys:      func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey()) },
 		check:     (*DestinationEntry).checkChat,
 		kind:      func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },

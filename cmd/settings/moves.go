@@ -10,11 +10,11 @@ import (
 type Move struct{ From, To Destination }
 
 // Moves are the destinations of alerts that have other hosts, another UrlSecret or another RoutingKey in next. A LAM that stays shows that
-// it is still the same Moogsoft. An Alertmanager is left out, because it is sent all open alerts again and again anyway.
+// it is still the same Moogsoft. One that forgets alerts is left out, because it is sent all open alerts again and again anyway.
 func (c *Cluster) Moves(next *Cluster) (all []Move) {
 	for _, to := range next.OfAlerts() {
 		from, known := c.Predecessor(to)
-		if !known || to.Type == TypeAlertmanager {
+		if !known || to.LifeCycle().Forgets {
 			continue
 		}
 		same := overlap(from.hosts(), to.hosts())

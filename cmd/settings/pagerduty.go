@@ -4,10 +4,8 @@ import (
 	"fmt"
 	"regexp"
 
-	"scomconnector/poller/alert"
-	"scomconnector/poller/decide"
 	"scomconnector/publisher"
-	"scomconnector/publisher/normalise"
+	"scomconnector/publisher/pagerduty"
 )
 
 // TypePagerDuty is one integration of PagerDuty's Events API v2.
@@ -15,9 +13,9 @@ const TypePagerDuty = "pagerduty"
 
 func pagerDutyType() destinationType {
 	return destinationType{
-		name: TypePagerDuty, product: "PagerDuty", shape: normalise.PagerDuty, url: "https://events.pagerduty.com/v2/enqueue",
+		name: TypePagerDuty, product: "PagerDuty", shape: pagerduty.Shape, url: "https://events.pagerduty.com/v2/enqueue",
 		sending:   Sending{Changes: "state", FirstStart: "now", MaxRequestsPerMinute: 120},
-		lifeCycle: decide.LifeCycle{EndsAt: alert.StateResolved, OnlyNews: true, SilentEnds: true, Escalates: true},
+		lifeCycle: pagerduty.LifeCycle,
 		keys: func(e *DestinationEntry) []key {
 			return e.addressKeys(secret("RoutingKey", &e.RoutingKey).boundTo("Url"))
 		},
@@ -30,7 +28,7 @@ func pagerDutyType() destinationType {
 			if err != nil {
 				return nil, fmt.Errorf("its RoutingKey: %w", err)
 			}
-			return publisher.PagerDuty{RoutingKey: trimmed(key), Updates: e.Changes == "all"}, nil
+			return pagerduty.Kind{RoutingKey: trimmed(key), Updates: e.Changes == "all"}, nil
 		},
 	}
 }

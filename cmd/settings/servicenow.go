@@ -3,10 +3,8 @@ package settings
 import (
 	"fmt"
 
-	"scomconnector/poller/alert"
-	"scomconnector/poller/decide"
 	"scomconnector/publisher"
-	"scomconnector/publisher/normalise"
+	"scomconnector/publisher/servicenow"
 )
 
 // TypeServiceNow is the Event Management of one ServiceNow instance.
@@ -14,9 +12,9 @@ const TypeServiceNow = "servicenow"
 
 func serviceNowType() destinationType {
 	return destinationType{
-		name: TypeServiceNow, product: "ServiceNow", shape: normalise.ServiceNow,
+		name: TypeServiceNow, product: "ServiceNow", shape: servicenow.Shape,
 		// Any event for an alert that people have closed there would open it again.
-		sending: Sending{Changes: "open-close"}, lifeCycle: decide.LifeCycle{EndsAt: alert.StateResolved, Escalates: true},
+		sending: Sending{Changes: "open-close"}, lifeCycle: servicenow.LifeCycle,
 		keys: func(e *DestinationEntry) []key {
 			return append(e.addressKeys(e.apiKeyKey(), e.usernameKey(), e.passwordKey(), e.clientCertKey()), e.oauthKeys()...)
 		},
@@ -26,7 +24,7 @@ func serviceNowType() destinationType {
 			if err != nil {
 				return nil, fmt.Errorf("its ApiKey: %w", err)
 			}
-			return e.withOAuth(publisher.OAuth2{Kind: publisher.ServiceNow{Key: trimmed(key)}, TokenURL: "/oauth_token.do", InForm: true})
+			return e.withOAuth(publisher.OAuth2{Kind: servicenow.Kind{Key: trimmed(key)}, TokenURL: "/oauth_token.do", InForm: true})
 		},
 	}
 }

@@ -1,33 +1,37 @@
-package normalise
+package normalise_test
 
 import (
 	"testing"
 
 	"scomconnector/poller/alert"
+	"scomconnector/publisher/apex"
+	"scomconnector/publisher/azure"
+	"scomconnector/publisher/normalise"
+	"scomconnector/publisher/pagerduty"
 )
 
 func TestAVanishedAlertIsClosedWithoutAMemoryOnlyIfItsIDIsTheKey(t *testing.T) {
 	type fields = map[string]string
 	for _, c := range []struct {
-		shape   *Shape
+		shape   *normalise.Shape
 		mapping fields
 		byID    bool
 		key     string
 	}{
-		{Moogsoft, fields{"source": "name"}, true, "signature"},
-		{Moogsoft, fields{"signature": "managementGroup + id"}, true, "signature"},
-		{Apex, nil, true, "deduplication_key"},
-		{Apex, fields{"signature": "host + '::' + name"}, false, "deduplication_key"},
-		{Row, fields{"signature": "name"}, true, "AlertId"},
-		{Listed, fields{"dedup_key": "event.signature", "payload.source": "host"}, true, "dedup_key"},
-		{Listed, fields{"ticket": "event.signature", "routing_key": "'fixed'"}, true, "ticket"},
-		{Listed, fields{"alias": "id", "text": "name"}, true, "alias"},
-		{Listed, fields{"dedup_key": "host + '/' + name", "scom": "event.signature"}, false, "dedup_key"},
-		{Listed, fields{"ticket": "host + '/' + name"}, false, "ticket"},
-		{Listed, fields{"ticket": "host + '/' + name", "scom_id": "id"}, false, "ticket"},
-		{Listed, fields{"incidentId": "event.source", "scom": "event.signature"}, false, "incidentId"},
+		{normalise.Moogsoft, fields{"source": "name"}, true, "signature"},
+		{normalise.Moogsoft, fields{"signature": "managementGroup + id"}, true, "signature"},
+		{apex.Shape, nil, true, "deduplication_key"},
+		{apex.Shape, fields{"signature": "host + '::' + name"}, false, "deduplication_key"},
+		{azure.Shape, fields{"signature": "name"}, true, "AlertId"},
+		{normalise.Listed, fields{"dedup_key": "event.signature", "payload.source": "host"}, true, "dedup_key"},
+		{normalise.Listed, fields{"ticket": "event.signature", "routing_key": "'fixed'"}, true, "ticket"},
+		{normalise.Listed, fields{"alias": "id", "text": "name"}, true, "alias"},
+		{normalise.Listed, fields{"dedup_key": "host + '/' + name", "scom": "event.signature"}, false, "dedup_key"},
+		{normalise.Listed, fields{"ticket": "host + '/' + name"}, false, "ticket"},
+		{normalise.Listed, fields{"ticket": "host + '/' + name", "scom_id": "id"}, false, "ticket"},
+		{normalise.Listed, fields{"incidentId": "event.source", "scom": "event.signature"}, false, "incidentId"},
 	} {
-		n, err := Compile(Config{ManagementGroup: "MG", Shape: c.shape, Mapping: c.mapping})
+		n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Shape: c.shape, Mapping: c.mapping})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,7 +43,7 @@ func TestAVanishedAlertIsClosedWithoutAMemoryOnlyIfItsIDIsTheKey(t *testing.T) {
 }
 
 func TestAlertsWithOneMappedSignatureHaveOneKey(t *testing.T) {
-	n, err := Compile(Config{ManagementGroup: "MG", Shape: PagerDuty, Mapping: map[string]string{"signature": "name"}})
+	n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Shape: pagerduty.Shape, Mapping: map[string]string{"signature": "name"}})
 	if err != nil {
 		t.Fatal(err)
 	}

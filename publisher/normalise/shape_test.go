@@ -1,4 +1,4 @@
-package normalise
+package normalise_test
 
 import (
 	"encoding/json"
@@ -7,13 +7,16 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/publisher/apex"
+	"scomconnector/publisher/azure"
+	"scomconnector/publisher/normalise"
 )
 
 // shapes are the settings of the goldens for destinations that are no LAM.
-func shapes() map[string]Config {
-	apex, row, listed := settings(), settings(), settings()
-	apex.Shape, row.Shape, listed.Shape = Apex, Row, Listed
-	apex.Mapping = map[string]string{"source": "lower(host)", "custom_info.repeats": "repeatCount"}
+func shapes() map[string]normalise.Config {
+	cloud, row, listed := normalise.Settings(), normalise.Settings(), normalise.Settings()
+	cloud.Shape, row.Shape, listed.Shape = apex.Shape, azure.Shape, normalise.Listed
+	cloud.Mapping = map[string]string{"source": "lower(host)", "custom_info.repeats": "repeatCount"}
 	row.Mapping = map[string]string{"custom_info.team": "'ops'", "class": "upper(category)"}
 	listed.Mapping = map[string]string{
 		"event_action":               "closed ? 'resolve' : 'trigger'",
@@ -25,23 +28,23 @@ func shapes() map[string]Config {
 		"payload.custom_details.ids": "[id, objectId]",
 		"payload-2":                  "repeatCount",
 	}
-	return map[string]Config{"apex": apex, "row": row, "listed": listed}
+	return map[string]normalise.Config{"apex": cloud, "row": row, "listed": listed}
 }
 
 func TestEventsOfOtherDestinations(t *testing.T) {
-	closed := typical()
+	closed := normalise.Typical()
 	closed.ResolutionState = alert.StateClosed
 	own := alert.Own{Kind: "scom-outage", Class: "connector", Severity: 5, Description: "no console answers", At: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
 	for name, cfg := range shapes() {
-		n := compile(t, cfg)
-		golden(t, name, mustAppend(t, cfg, typical()))
-		golden(t, name+"-closed", mustAppend(t, cfg, closed))
+		n := normalise.MustCompile(t, cfg)
+		normalise.Golden(t, name, normalise.MustAppend(t, cfg, normalise.Typical()))
+		normalise.Golden(t, name+"-closed", normalise.MustAppend(t, cfg, closed))
 		event, err := n.AppendOwn(nil, own)
 		if err != nil {
 			t.Fatal(err)
 		}
-		golden(t, name+"-own", event)
-		for which, a := range nasty() {
+		normalise.Golden(t, name+"-own", event)
+		for which, a := range normalise.Nasty() {
 			if got, err := n.Append(nil, a); err != nil || !json.Valid(got) {
 				t.Errorf("%s, %s: %v: %s", name, which, err, got)
 			}
@@ -55,9 +58,9 @@ func TestEventsOfOtherDestinations(t *testing.T) {
 func TestEventsOfOtherDestinationsAreShortened(t *testing.T) {
 	for name, cfg := range shapes() {
 		cfg.MaxEventBytes = 3000
-		a := typical()
+		a := normalise.Typical()
 		a.Description = strings.Repeat("long \" text ", 5000)
-		if got := mustAppend(t, cfg, a); len(got) > 3000 || len(got) < 2000 || !json.Valid(got) || !strings.Contains(string(got), guid.String()) {
+		if got := normalise.MustAppend(t, cfg, a); len(got) > 3000 || len(got) < 2000 || !json.Valid(got) || !strings.Contains(string(got), normalise.GUID.String()) {
 			t.Errorf("%s: got %d bytes: %s", name, len(got), got)
 		}
 	}
@@ -68,7 +71,7 @@ func TestListedFieldsAreChecked(t *testing.T) {
 		"a b": "is not a valid field name", "a..b": "is not a valid field name", "": "is not a valid field name",
 		"payload": "cannot have a value, since payload.x is part of it",
 	} {
-		_, err := Compile(Config{Shape: Listed, Mapping: map[string]string{field: "id", "payload.x": "id"}})
+		_, err := normalise.Compile(normalise.Config{Shape: normalise.Listed, Mapping: map[string]string{field: "id", "payload.x": "id"}})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", field, err, want)
 		}
@@ -77,7 +80,7 @@ func TestListedFieldsAreChecked(t *testing.T) {
 
 func TestComputers(t *testing.T) {
 	at := func(principal, netbios, path string) *alert.Alert {
-		return &alert.Alert{ID: guid, PrincipalName: principal, NetbiosComputer: netbios, ObjectPath: path, Severity: alert.Error}
+		return &alert.Alert{ID: normalise.GUID, PrincipalName: principal, NetbiosComputer: netbios, ObjectPath: path, Severity: alert.Error}
 	}
 	for _, c := range []struct {
 		computers string
@@ -92,12 +95,12 @@ func TestComputers(t *testing.T) {
 		{"web*|sql*", at("sql01.emea.contoso.com", "SQL01", ""), true},
 		{"sql01.contoso.com", at("sql01xcontoso.com", "", ""), false},
 	} {
-		n := compile(t, Config{Computers: strings.Split(c.computers, "|")})
+		n := normalise.MustCompile(t, normalise.Config{Computers: strings.Split(c.computers, "|")})
 		if got := n.Wants(c.a); got != c.want {
 			t.Errorf("%s: %s: got %v", c.computers, c.a.PrincipalName, got)
 		}
 	}
-	if _, err := Compile(Config{Computers: []string{"ok", `CONTOSO\sql01`}}); err == nil || !strings.Contains(err.Error(), "Computers[1]") {
+	if _, err := normalise.Compile(normalise.Config{Computers: []string{"ok", `CONTOSO\sql01`}}); err == nil || !strings.Contains(err.Error(), "Computers[1]") {
 		t.Errorf("a domain with a backslash: %v", err)
 	}
 }

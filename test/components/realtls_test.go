@@ -20,6 +20,7 @@ import (
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher"
+	"scomconnector/publisher/apex"
 	"scomconnector/publisher/azure"
 	"scomconnector/test/freeport"
 	"scomconnector/test/rig"
@@ -245,7 +246,7 @@ func (f *fronts) ask(t *testing.T, address string) map[string]string {
 		}
 	}
 	for who, kind := range map[string]publisher.Kind{
-		"LAM": nil, "webhook": publisher.NewWebhook(publisher.Webhook{}), "APEX": publisher.NewApex(publisher.Apex{Key: "key"}),
+		"LAM": nil, "webhook": publisher.NewWebhook(publisher.Webhook{}), "APEX": apex.Kind{Key: "key"},
 		"Azure's log-on": azure.New(azure.Config{RuleID: "dcr-" + strings.Repeat("0", 32), Stream: "Custom-A",
 			TenantID: "t", ClientID: "c", ClientSecret: "secret", Authority: address}),
 	} {

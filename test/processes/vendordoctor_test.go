@@ -9,8 +9,10 @@ import (
 	"testing"
 
 	"scomconnector/poller/alert"
-	"scomconnector/publisher"
+	"scomconnector/publisher/chat"
+	"scomconnector/publisher/pagerduty"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/publisher/servicenow"
 	"scomconnector/test/rig"
 )
 
@@ -24,10 +26,10 @@ func TestDoctorFindsAVendorsWrongKeyAndShowsPeopleNothing(t *testing.T) {
 		server                  *publishertest.LAM
 		cause                   alert.Cause
 	}{
-		{"pagerduty", "RoutingKey", right, wrong, pager.LAM, publisher.CausePagerDutyKey},
-		{"servicenow", "ApiKey", right, wrong, now.LAM, publisher.CauseServiceNowLogOn},
-		{"slack", "UrlSecret", publishertest.SlackPath, "/services/T1/B1/" + wrong, slack.LAM, publisher.CauseSlackAddress},
-		{"teams", "UrlSecret", publishertest.TeamsPath + publishertest.TeamsQuery, publishertest.TeamsPath + "?sig=" + wrong, teams.LAM, publisher.CauseTeamsAccess},
+		{"pagerduty", "RoutingKey", right, wrong, pager.LAM, pagerduty.CauseKey},
+		{"servicenow", "ApiKey", right, wrong, now.LAM, servicenow.CauseLogOn},
+		{"slack", "UrlSecret", publishertest.SlackPath, "/services/T1/B1/" + wrong, slack.LAM, chat.CauseSlackAddress},
+		{"teams", "UrlSecret", publishertest.TeamsPath + publishertest.TeamsQuery, publishertest.TeamsPath + "?sig=" + wrong, teams.LAM, chat.CauseTeamsAccess},
 	}
 	entries := ""
 	for _, v := range vendors {

@@ -13,8 +13,10 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
-	"scomconnector/publisher"
+	"scomconnector/publisher/chat"
+	"scomconnector/publisher/pagerduty"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/publisher/servicenow"
 	"scomconnector/test/rig"
 )
 
@@ -259,10 +261,10 @@ func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
 		cause      alert.Cause
 		seen       string // not for a chat, which may get both in one message
 	}{
-		"pagerduty":  {"pagerduty-key", secret, publisher.CausePagerDutyKey, "triggered"},
-		"servicenow": {"servicenow-key", secret, publisher.CauseServiceNowLogOn, "open"},
-		"slack":      {"slack-address", "/services/T1/B1/" + secret, publisher.CauseSlackAddress, ""},
-		"teams":      {"teams-address", publishertest.TeamsPath + "?sig=" + secret, publisher.CauseTeamsAccess, ""},
+		"pagerduty":  {"pagerduty-key", secret, pagerduty.CauseKey, "triggered"},
+		"servicenow": {"servicenow-key", secret, servicenow.CauseLogOn, "open"},
+		"slack":      {"slack-address", "/services/T1/B1/" + secret, chat.CauseSlackAddress, ""},
+		"teams":      {"teams-address", publishertest.TeamsPath + "?sig=" + secret, chat.CauseTeamsAccess, ""},
 	}
 	atEach(t, vendors, site{settings: `"OutageAlertAfter": 30,`}, func(v *vendorSite, name string) {
 		c := wrong[name]

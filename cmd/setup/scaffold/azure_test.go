@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/publisher/azure"
 	"scomconnector/publisher/normalise"
 )
 
@@ -39,7 +40,7 @@ func TestTheTablesHaveAColumnForEachFieldOfARow(t *testing.T) {
 		events  bool
 		columns []column
 	}{"table.json": {false, columns}, "events.json": {true, eventColumns}} {
-		n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Shape: normalise.Row, Events: c.events})
+		n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Shape: azure.Shape, Events: c.events})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -21,6 +21,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom"
 	"scomconnector/publisher"
+	"scomconnector/publisher/apex"
 	"scomconnector/publisher/azure"
 )
 
@@ -52,7 +53,7 @@ var clients = map[string]client{
 		return publish(t, publisher.Config{Kind: publisher.NewWebhook(publisher.Webhook{})}, at)
 	}},
 	"APEX": {false, func(t *testing.T, said string) []string {
-		return publish(t, publisher.Config{Kind: publisher.NewApex(publisher.Apex{Key: secret})}, refusing(t, said))
+		return publish(t, publisher.Config{Kind: apex.Kind{Key: secret}}, refusing(t, said))
 	}},
 	"Azure, log-on": {false, func(t *testing.T, said string) []string {
 		return toAzure(t, func(w http.ResponseWriter, _ *http.Request) {

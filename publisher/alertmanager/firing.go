@@ -1,4 +1,4 @@
-package publisher
+package alertmanager
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/publisher"
 )
 
 const (
@@ -28,8 +29,6 @@ const (
 	maxListed, maxListBytes = 100_000, 512 << 20
 	// keepEnded outlasts the pipeline's repeats of an end.
 	keepEnded = 6 * time.Minute
-
-	idLabel = "scom_alert_id"
 )
 
 // firing keeps track of the label sets at an Alertmanager, for one pipeline's life.
@@ -38,8 +37,8 @@ const (
 // miss the firing one. So each post also resolves the alert's other label sets. It remembers those that it has posted, and asks
 // Alertmanager for those of earlier leaders: resolving every possible set would notify people of alerts that never fired.
 type firing struct {
-	dest     *Destination
-	session  *alertmanager
+	dest     *publisher.Destination
+	session  *session
 	began    time.Time
 	sets     map[string][]labelSet // that may be firing, by idLabel
 	ended    map[string]endedSets  // by idLabel
@@ -70,8 +69,8 @@ type posted struct {
 	GeneratorURL string          `json:"generatorURL,omitempty"`
 }
 
-// Track is part of Tracker.
-func (s *alertmanager) Track(d *Destination) PublishFunc {
+// Track is part of publisher.Tracker.
+func (s *session) Track(d *publisher.Destination) publisher.PublishFunc {
 	f := &firing{dest: d, session: s, began: time.Now(), sets: map[string][]labelSet{}, ended: map[string]endedSets{}}
 	return f.publish
 }
@@ -171,7 +170,7 @@ func (f *firing) listIfDue(ctx context.Context) *alert.Away {
 	away := f.list(ctx)
 	if first := f.nextList.IsZero(); first && away != nil {
 		if !away.RateLimited {
-			if d := f.dest.Publish(ctx, []alert.Event{{Kind: KindTest}}); d.Err != nil {
+			if d := f.dest.Publish(ctx, []alert.Event{{Kind: publisher.KindTest}}); d.Err != nil {
 				return d.Err
 			}
 			away = f.list(ctx) // an outage may just have ended

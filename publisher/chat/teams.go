@@ -1,10 +1,11 @@
-package publisher
+package chat
 
 import (
 	"bytes"
 	"net/http"
 
 	"scomconnector/poller/alert"
+	"scomconnector/publisher"
 )
 
 // Causes of Microsoft Teams.
@@ -13,20 +14,9 @@ const (
 	CauseTeamsAccess  alert.Cause = "Teams: access"
 )
 
-// Teams is a workflow that posts cards into a channel or a chat. Its address is the key.
-type Teams struct{}
-
-// teamsChat stays below the 28 KB of a message. A larger one would get 202 as well, and fail in the workflow.
-var teamsChat = chat{limit: 27_000, message: teamsMessage}
-
-func (Teams) Fit(events []alert.Event) int          { return teamsChat.Fit(events) }
-func (Teams) Compose(events []alert.Event) [][]byte { return teamsChat.Compose(events) }
-
-// Form is part of Kind. It has no Trial, since every POST runs the workflow.
-func (Teams) Form() Form { return Form{Strict: true} }
-
-// Open is part of Kind.
-func (Teams) Open(Way) (Session, error) { return NewSession(judgeTeams, nil), nil }
+// Teams is a workflow that posts cards into a channel or a chat. Its address is the key. It has no trial, since every POST runs the workflow.
+// The limit is below the 28 KB of a message: a larger one would get 202 as well, and fail in the workflow.
+var Teams = &Kind{limit: 27_000, message: teamsMessage, judge: judgeTeams}
 
 // teamsMessage uses text runs, since a TextBlock is Markdown. All are in one block, which leaves more room for alerts.
 func teamsMessage(all []notice) []byte {
@@ -47,17 +37,17 @@ func teamsMessage(all []notice) []byte {
 	}
 	card := object{"type": "AdaptiveCard", "version": "1.4", "msteams": object{"width": "Full"}, "body": []object{{"type": "RichTextBlock", "inlines": runs}}}
 	attachment := object{"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": nil, "content": card}
-	return Compact(object{"type": "message", "attachments": []object{attachment}})
+	return publisher.Compact(object{"type": "message", "attachments": []object{attachment}})
 }
 
-func judgeTeams(a Answer) Judgement {
+func judgeTeams(a publisher.Answer) publisher.Judgement {
 	switch {
 	case a.Status == http.StatusAccepted && !a.Page && a.Denial == "", a.Status == http.StatusOK && len(a.Body) == 0:
-		return Judgement{Accepted: true}
+		return publisher.Judgement{Accepted: true}
 	case a.DeniesAccess():
-		return Judgement{Everything: true, What: "does not accept the signature in the workflow's address", Why: CauseTeamsAccess}
+		return publisher.Judgement{Everything: true, What: "does not accept the signature in the workflow's address", Why: CauseTeamsAccess}
 	case a.Status == http.StatusBadRequest && bytes.Contains(a.Body, []byte("WorkflowTriggerIsNotEnabled")):
-		return Judgement{Everything: true, What: "has a workflow that is switched off", Why: CauseTeamsAddress}
+		return publisher.Judgement{Everything: true, What: "has a workflow that is switched off", Why: CauseTeamsAddress}
 	}
-	return WrongAddress(a, "a workflow", CauseTeamsAddress)
+	return publisher.WrongAddress(a, "a workflow", CauseTeamsAddress)
 }

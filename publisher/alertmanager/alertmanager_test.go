@@ -1,0 +1,67 @@
+package alertmanager_test
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"scomconnector/poller/alert"
+	"scomconnector/publisher"
+	"scomconnector/publisher/alertmanager"
+	"scomconnector/publisher/normalise"
+	"scomconnector/publisher/publishertest"
+)
+
+func TestExamineFindsAlertmanagerOrSaysThatTheAddressIsWrong(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.Handle("/am/", http.StripPrefix("/am", &publishertest.Alertmanager{}))
+	mux.HandleFunc("/portal/", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "<html><body>Welcome</body></html>") })
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	for path, want := range map[string]alert.Cause{
+		"/am": "", "/am/": "", "/am/api/v2/alerts": "",
+		"": alertmanager.CausePath, "/am/api/v1/alerts": alertmanager.CausePath, "/portal": alertmanager.CausePath,
+	} {
+		cfg := publisher.Config{Name: "am", Kind: alertmanager.Kind{}, LAMs: []publisher.LAM{{URL: server.URL + path}}}
+		_, err := publisher.Examine(t.Context(), cfg)
+		if away, _ := errors.AsType[*alert.Away](err); (err == nil) != (want == "") || away != nil && away.Cause != want {
+			t.Errorf("%q: %v, want the cause %q", path, err, want)
+		}
+	}
+}
+
+func TestMappingSetsLabelsAndAnnotations(t *testing.T) {
+	n, err := normalise.Compile(normalise.Config{ManagementGroup: "MG", Shape: alertmanager.Shape, Mapping: map[string]string{
+		"type": "'Disk'", "labels.severity": "'page'", "labels.management_group": "''", "labels.repeats": "repeatCount",
+		"annotations.summary": "name", "custom_info.on-call": "true",
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := alert.Alert{ID: alert.ID{1}, Name: "C: is full", PrincipalName: "db1", RepeatCount: 7, Severity: alert.Error}
+	event, err := n.Append(nil, &a)
+	var got struct{ Labels, Annotations map[string]string }
+	if err != nil || json.Unmarshal(event, &got) != nil {
+		t.Fatalf("%v: %s", err, event)
+	}
+	want := map[string]string{"alertname": "Disk", "instance": "db1", "severity": "page", "repeats": "7", "scom_alert_id": a.ID.String()}
+	if !maps.Equal(got.Labels, want) || got.Annotations["summary"] != a.Name || got.Annotations["on_call"] != "true" {
+		t.Errorf("got %s, want the labels %v, and the mapped annotations", event, want)
+	}
+}
+
+func TestAMappingThatAlertmanagerWouldRefuseIsAFault(t *testing.T) {
+	for field, text := range map[string]string{
+		"labels.on-call": "name", "annotations.1st": "name", "labels.": "name", "labels.a.b": "name", "labels." + "scom_alert_id": "name", "labels.list": "[name]",
+		"endsAt": "lastModified",
+	} {
+		_, err := normalise.Compile(normalise.Config{Shape: alertmanager.Shape, Mapping: map[string]string{field: text}})
+		if faults := normalise.FaultsOf(err); len(faults) != 1 || faults[0].Key != "Mapping."+field {
+			t.Errorf("%s: %v, want one fault of that entry", field, err)
+		}
+	}
+}

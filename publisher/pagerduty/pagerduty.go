@@ -1,0 +1,154 @@
+// Package pagerduty triggers, acknowledges and resolves incidents through PagerDuty's Events API v2.
+package pagerduty
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"regexp"
+	"strconv"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
+)
+
+// Causes of PagerDuty.
+const (
+	CauseKey     alert.Cause = "PagerDuty: key"
+	CauseAddress alert.Cause = "PagerDuty: address"
+)
+
+// LifeCycle is that of an incident, which Resolved ends.
+var LifeCycle = decide.LifeCycle{EndsAt: alert.StateResolved, OnlyNews: true, SilentEnds: true, Escalates: true}
+
+// Kind is one integration of PagerDuty's Events API v2.
+type Kind struct {
+	RoutingKey string
+	// Updates sends the changes of an open alert as triggers. Such a trigger pages again if somebody has resolved the incident.
+	Updates bool
+}
+
+// Form is part of publisher.Kind.
+func (k Kind) Form() publisher.Form {
+	return publisher.Form{MaxEvents: 1, Strict: true, Trial: publisher.Trial{
+		Body:  string(publisher.Compact(map[string]string{"routing_key": k.RoutingKey, "event_action": "resolve", "dedup_key": "scomconnector::doctor-test"})),
+		Shows: "it accepts the resolve of an unknown incident, which nobody sees. Only an alert shows which service the key belongs to",
+	}}
+}
+
+// Open is part of publisher.Kind.
+func (k Kind) Open(w publisher.Way) (publisher.Session, error) {
+	if k.RoutingKey == "" {
+		return nil, errors.New("there is no RoutingKey")
+	}
+	publisher.CompletePath(w.URL, "/v2/enqueue")
+	return publisher.NewSession(judge, nil, k.RoutingKey), nil
+}
+
+var aboutRoutingKey = regexp.MustCompile(`(?i)routing[ _]key`)
+
+func judge(a publisher.Answer) publisher.Judgement {
+	switch {
+	case a.Status == http.StatusAccepted && !a.Page && a.Denial == "":
+		return publisher.Judgement{Accepted: true}
+	case a.Status == http.StatusBadRequest && aboutRoutingKey.Match(a.Body), a.DeniesAccess():
+		return publisher.Judgement{Everything: true, What: "does not accept the routing key", Why: CauseKey}
+	}
+	return publisher.WrongAddress(a, "PagerDuty", CauseAddress)
+}
+
+// Fit is part of publisher.Composer.
+func (k Kind) Fit([]alert.Event) int { return 1 }
+
+// Compose is part of publisher.Composer.
+func (k Kind) Compose(events []alert.Event) [][]byte {
+	e := &events[0]
+	var fields map[string]json.RawMessage
+	var action string
+	if json.Unmarshal(e.Body, &fields) != nil || json.Unmarshal(fields["event_action"], &action) != nil {
+		return [][]byte{e.Body} // parked under another Type: PagerDuty says what is wrong with it
+	}
+	fields["routing_key"] = publisher.Compact(k.RoutingKey)
+	var bodies [][]byte
+	for _, action := range k.actions(action, e.Follows && !e.Escalated) {
+		fields["event_action"] = publisher.Compact(action)
+		bodies = append(bodies, publisher.Compact(fields))
+	}
+	return bodies
+}
+
+// actions are the requests that bring an incident into the state that action stands for.
+func (k Kind) actions(action string, triggered bool) []string {
+	switch {
+	case action == "acknowledge" && !triggered:
+		return []string{"trigger", action} // alone, it would be dropped
+	case action == "trigger" && triggered && !k.Updates:
+		return nil
+	}
+	return []string{action}
+}
+
+// Shape is an event of the Events API v2.
+var Shape = &normalise.Shape{Append: appendEvent, KeyField: "dedup_key", ForPeople: true}
+
+// PagerDuty's limits, in characters.
+const (
+	maxSummary = 1024
+	maxKey     = 255
+	maxLabel   = 255
+)
+
+// appendEvent appends an event of the Events API v2, without the routing key. Its action stands for the alert's state:
+// Compose knows whether there is an incident already, and chooses the requests.
+func appendEvent(dst []byte, e *normalise.Event) []byte {
+	dst = normalise.AppendString(append(dst, `{"event_action":`...), actionOf(e))
+	dst = normalise.AppendString(append(dst, `,"dedup_key":`...), e.Key(maxKey))
+	dst = normalise.AppendFields(append(dst, `,"payload":`...), payload(e))
+	dst = append(dst[:len(dst)-1], `,"custom_details":`...)
+	dst = normalise.AppendFields(dst, append(details(e), e.MappedFields(normalise.MaxEventBytes)...))
+	dst = append(dst, `},"client":"SCOM"`...)
+	if link := e.Link(); link != "" {
+		dst = normalise.AppendString(append(dst, `,"client_url":`...), link)
+		dst = append(normalise.AppendFields(append(dst, `,"links":[`...), []normalise.Field{{"href", link}, {"text", "Open in SCOM"}}), ']')
+	}
+	return append(dst, '}')
+}
+
+func actionOf(e *normalise.Event) string {
+	switch {
+	case e.Ends(), e.Alert != nil && e.Alert.ResolutionState == alert.StateResolved:
+		return "resolve"
+	case e.Alert != nil && e.Alert.ResolutionState == alert.StateAcknowledged:
+		return "acknowledge"
+	}
+	return "trigger"
+}
+
+func payload(e *normalise.Event) []normalise.Field {
+	where := " on " + e.Host()
+	summary, object := normalise.ClipChars(e.Name(), maxSummary-len(where))+where, ""
+	if e.Alert == nil { // its name says nothing
+		summary = normalise.ClipChars(summary+": "+normalise.OneLine(e.Details()), maxSummary)
+	} else {
+		object = e.Alert.ObjectDisplayName
+	}
+	return []normalise.Field{
+		{"summary", summary}, {"source", e.Host()}, {"severity", e.SeverityWord()}, {"timestamp", e.TimeAs(time.RFC3339)},
+		{"class", normalise.ClipChars(e.Name(), maxLabel)}, {"component", normalise.ClipChars(object, maxLabel)},
+		{"group", normalise.ClipChars(e.Text[normalise.Class], maxLabel)},
+	}
+}
+
+func details(e *normalise.Event) []normalise.Field {
+	all := []normalise.Field{{"description", e.Details()}, {"managementGroup", e.Config().ManagementGroup}}
+	if e.Alert == nil || e.Config().Events {
+		return all
+	}
+	return append(all,
+		normalise.Field{"scomAlertId", e.ID.String()}, normalise.Field{"resolutionState", strconv.Itoa(int(e.Alert.ResolutionState))},
+		normalise.Field{"path", e.Text[normalise.Path]}, normalise.Field{"owner", e.Text[normalise.Owner]}, normalise.Field{"ticketId", e.Text[normalise.TicketID]},
+	)
+}
