@@ -12,6 +12,7 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
 // sink is one pipeline's destination while the pipeline runs. It remembers the titles of alerts that were not accepted, and logs
@@ -31,8 +32,8 @@ func newSink(to poller.Sink, pipeline string, log hclog.Logger) *sink {
 	return &sink{Sink: to, pipeline: pipeline, log: log, titles: map[alert.ID]health.Title{}}
 }
 
-// maxTitles are remembered; a pipeline shows far fewer.
-const maxTitles = 1000
+// maxTitles are remembered; a pipeline shows far fewer. maxTitle bounds a name and a host, as in SCOM's own console.
+const maxTitles, maxTitle = 1000, 255
 
 // Publish implements poller.Sink.
 func (s *sink) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
@@ -87,9 +88,14 @@ func (s *sink) note(batch []alert.Event, d alert.Delivery) {
 
 // name remembers what an alert is called. s.mu is held.
 func (s *sink) name(e alert.Event) {
-	if _, known := s.titles[e.ID]; !known && e.Kind == "" {
-		s.titles[e.ID] = health.TitleOf(bytes.NewReader(e.Body))
+	if _, known := s.titles[e.ID]; known || e.Kind != "" {
+		return
 	}
+	title := health.Title{Name: human.Clip(e.Facts.Name, maxTitle), Host: human.Clip(e.Facts.Host, maxTitle)}
+	if title.Name == "" || e.Facts.Gone { // without a record there are no facts, and SCOM has none of an alert that it has removed
+		title = health.TitleOf(bytes.NewReader(e.Body))
+	}
+	s.titles[e.ID] = title
 }
 
 // titleOf is the title of an alert that a LAM has not accepted; empty for others.

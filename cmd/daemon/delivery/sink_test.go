@@ -14,6 +14,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/refusals"
 )
 
 // answering is a destination that answers as it says.
@@ -35,7 +36,8 @@ func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
 	}
 	s.Publish(t.Context(), []alert.Event{event(alert.ID{2}, "fine"), event(id, "Disk is full")})
 	in := health.Snapshot{Node: &settings.Node{NodeID: "primary"}, View: newSolo(t).View()}
-	in.Pipelines = []health.Pipeline{{Title: s.titleOf, Status: poller.Status{Name: "alerts/default", SetAside: 1, Refused: []poller.RefusedAlert{{ID: id, LAM: "lam1", HTTPStatus: 403, Said: "rule 7", Since: time.Now()}}}}}
+	refused := []refusals.Alert{{ID: id, LAM: "lam1", HTTPStatus: 403, Said: "rule 7", Since: time.Now()}}
+	in.Pipelines = []health.Pipeline{{Title: s.titleOf, Status: poller.Status{Name: "alerts/default", SetAside: 1, Refused: refused}}}
 	shown := health.New(time.Now()).Status(in).SetAside
 	if shown.Count != 1 || len(shown.Oldest) != 1 || shown.Oldest[0].Name != "Disk is full" || shown.Oldest[0].Host != "sql07" ||
 		shown.Oldest[0].Reason != "lam1 rejects it (HTTP 403 Forbidden)" {
@@ -50,6 +52,19 @@ func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
 		`events=1 accepted=0 refused=0`, `lam=lam1 error="HTTP 502"`} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log lacks %s:\n%s", want, log.String())
+		}
+	}
+}
+
+func TestARefusedAlertKeepsItsNameWhateverAWebhookMaps(t *testing.T) {
+	id := alert.ID{1}
+	for _, body := range []string{`{"server":"sql07","title":"Disk is full"}`, `{"source":"SCOM","type":"incident"}`} {
+		hook := &answering{next: alert.Delivery{Verdicts: []alert.Verdict{alert.Refused}, Refusals: []alert.Refusal{{ID: id}}}}
+		s := newSink(hook, "alerts/hook", hclog.NewNullLogger())
+		facts := alert.Facts{Name: "Disk is full", Host: "sql07"}
+		s.Publish(t.Context(), []alert.Event{{Version: alert.Version{ID: id}, Facts: facts, Body: []byte(body)}})
+		if got, want := s.titleOf(id), (health.Title{Name: "Disk is full", Host: "sql07"}); got != want {
+			t.Errorf("%s: got %v, want %v", body, got, want)
 		}
 	}
 }
