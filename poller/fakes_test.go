@@ -435,6 +435,8 @@ func (e *fakeEncoder) Append(dst []byte, a *alert.Alert) ([]byte, error) {
 
 func (e *fakeEncoder) Key(identity string) string { return identity }
 
+func (e *fakeEncoder) SeverityIn([]byte) int { return 0 }
+
 func (e *fakeEncoder) HasEnded([]byte) bool { return false }
 
 func (e *fakeEncoder) Identity(a *alert.Alert) string {

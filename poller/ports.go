@@ -56,6 +56,8 @@ type Encoder interface {
 	AppendOwn(dst []byte, o alert.Own) ([]byte, error)
 	// HasEnded reports whether an event ends its alert at a destination that forgets. Mapping may decide that.
 	HasEnded(event []byte) bool
+	// SeverityIn is the value of alert.Facts.As for an event.
+	SeverityIn(event []byte) int
 	// Identity is what AppendVanished needs to know of an open alert; empty if its id is enough.
 	Identity(a *alert.Alert) string
 	// Key is the part of an Identity by which a pager knows the alert. Mapping may give several alerts the same one.

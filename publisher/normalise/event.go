@@ -1,6 +1,7 @@
 package normalise
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"strconv"
@@ -186,6 +187,22 @@ func (e *Event) AppendNotes(dst []byte) []byte {
 		dst = AppendString(append(dst, `,"mappingError":`...), e.mappingError)
 	}
 	return dst
+}
+
+// SeverityIn is the severity in an event for Moogsoft, counted from 1; 0 if there is none. Within a text the
+// quotation marks would be escaped.
+func (*Normaliser) SeverityIn(event []byte) int {
+	const key, rare = `,"severity":`, len(`,"se`) // no other key of an event has a v so early: that is much faster to find
+	for from := 0; ; {
+		i := bytes.Index(event[from:], []byte(key[rare:]))
+		if i < 0 || from+i+len(key)-rare >= len(event) {
+			return 0
+		}
+		from += i + len(key) - rare
+		if c := event[from]; '0' <= c && c <= '5' && bytes.HasSuffix(event[:from], []byte(key)) {
+			return int(c-'0') + 1
+		}
+	}
 }
 
 // signaturePrefix is what comes before the id; a management group too long for the column is

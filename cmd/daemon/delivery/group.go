@@ -172,6 +172,9 @@ func (g *grouped) Append(dst []byte, a *alert.Alert) ([]byte, error) {
 // HasEnded implements poller.Encoder.
 func (g *grouped) HasEnded(event []byte) bool { return g.early.HasEnded(event) }
 
+// SeverityIn implements poller.Encoder.
+func (g *grouped) SeverityIn(event []byte) int { return g.early.SeverityIn(event) }
+
 // Key implements poller.Encoder.
 func (g *grouped) Key(identity string) string { return g.early.Key(identity) }
 
