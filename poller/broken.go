@@ -54,7 +54,9 @@ func (r *reader) unencodable(ctx context.Context, a *alert.Alert, v alert.Versio
 	if r.ordered.now == nil && r.p.ledger.Parked(versionKey(v)) { // for an order it is recorded again, which ends the order
 		return nil
 	}
-	return r.out.park(ctx, r.count.broken, Parked{Key: versionKey(v), Version: v, Reason: "it cannot be converted to an event: " + cause.Error(), Payload: payload})
+	return r.out.park(ctx, r.count.broken, Parked{
+		Key: versionKey(v), Version: v, Reason: "it cannot be converted to an event: " + cause.Error(), Payload: payload,
+	})
 }
 
 // volatile columns change from poll to poll without the alert changing.

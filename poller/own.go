@@ -152,7 +152,8 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	o := s.own.lamGone
 	report := o != nil && (s.own.complete.After(o.to) || now.Sub(o.to) >= reportAnyway) && !s.p.ledger.Raised(kindLAM)
 	if report {
-		s.own.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late, none was lost.", s.receiver(), human.UTC(o.from), human.UTC(o.to), o.late)
+		s.own.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late, none was lost.",
+			s.receiver(), human.UTC(o.from), human.UTC(o.to), o.late)
 	}
 	level(kindLAM, report, !report, s.own.report, cmp.Or(s.own.report, s.receiver()+" accepts events again."))
 	works := readOnce && since.IsZero() && why == ""

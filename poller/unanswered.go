@@ -70,7 +70,8 @@ func (p *Pipeline) warnUnread(gap window.Span, f *alert.Fault) {
 	if !p.board.warn(warnUnread, text) {
 		return
 	}
-	p.log.Named("read").Error("SCOM does not show some "+p.cfg.Stream+"; continuing with the others", "modified", gap.String(), "console", f.Console, "error", f.Err)
+	p.log.Named("read").Error("SCOM does not show some "+p.cfg.Stream+"; continuing with the others",
+		"modified", gap.String(), "console", f.Console, "error", f.Err)
 }
 
 // faultText describes a fault in an operator's words.

@@ -48,7 +48,7 @@ func validator(t *testing.T, schema []byte) func(text string) error {
 func TestEverySettingsFileFitsItsSchema(t *testing.T) {
 	validators := map[string]func(string) error{"node.json": validator(t, NodeSchema()), ClusterFileName: validator(t, ClusterSchema())}
 	files := 0
-	for _, root := range []string{".", "../../deploy"} {
+	for _, root := range []string{".", "../setup", "../../deploy"} {
 		err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || validators[d.Name()] == nil {
 				return err

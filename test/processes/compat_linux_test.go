@@ -16,7 +16,8 @@ import (
 	"scomconnector/test/rig"
 )
 
-var keepRelease = flag.String("keep-release", "", "write cmd/settings/compat/releases/`COMMIT`.json, and for the last release testdata/meaning.txt, with its own code")
+var keepRelease = flag.String("keep-release", "",
+	"write cmd/settings/compat/releases/`COMMIT`.json, and for the last release testdata/meaning.txt, with its own code")
 
 // probe is what a source tree says that it can read, as JSON.
 func probe(t *testing.T, source string) []byte {
