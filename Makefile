@@ -4,7 +4,7 @@ VERSION ?= $(shell git describe --tags --dirty 2>/dev/null || \
 	TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format='0.0.0~git%cd.%h' 2>/dev/null || echo dev)
 LDFLAGS  = -s -w -X main.version=$(VERSION)
 
-.PHONY: build demo test ci soak bench figures lint release scomsdk
+.PHONY: build demo test check ci soak bench figures lint release scomsdk
 
 build:
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o scomconnector ./cmd/scomconnector
@@ -23,10 +23,15 @@ demo:
 test:
 	go test ./...
 
+# For use while working: format, vet, lint and the tests of the changed packages. .ci/changed says what counts as changed;
+# `make check BASE=COMMIT` compares with that commit.
+check:
+	BASE='$(BASE)' .ci/check
+
 ci:
 	.ci/run
 
-# The random tests with new seeds. `make soak DURATION=1m SCHEDULES=100` is the short way.
+# The long tests at their full size, and the random tests with new seeds. `make soak FULL=no DURATION=1m SCHEDULES=100` is the short way.
 soak:
 	.ci/soak
 
@@ -43,4 +48,4 @@ figures:
 	go test -run '^$$' -bench . ./poller/... ./publisher/... ./cluster/...
 
 lint:
-	go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run
+	.ci/lint
