@@ -18,6 +18,7 @@ import (
 	"scomconnector/poller/scom/sdk/sdktest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // eventsAtLAM counts how often each of SCOM's events has arrived.
@@ -153,10 +154,7 @@ func TestAFailoverAmongEventsLosesNone(t *testing.T) {
 	})
 	service := sdktest.Serve(t, p.Group)
 	p.ThroughSDK(built, `{"ScomAddressHost": "`+service.Host+`", "Api": "sdk", `+rig.SCOMAccount+`}`, 0, 1)
-	n := 20_000
-	if rig.Real() {
-		n = 100_000
-	}
+	n := testmain.Size(20_000, 100_000)
 	ids := rig.LogEvents(service, n, time.Minute)
 	for _, pr := range p.Procs {
 		pr.Start()

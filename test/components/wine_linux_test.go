@@ -99,10 +99,12 @@ func (w *wine) awaitStart(program string, flags ...string) (said string) {
 // build makes a program for Windows in drive C.
 func (w *wine) build(name, source string) {
 	w.t.Helper()
-	build := exec.Command("go", "build", "-o", filepath.Join(w.dir, "drive_c", name), source)
-	build.Env = append(os.Environ(), "GOOS=windows", "GOARCH=amd64", "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		w.t.Fatalf("build: %v\n%s", err, out)
+	built, err := rig.Build(filepath.Base(source)+".exe", []string{"GOOS=windows", "GOARCH=amd64", "CGO_ENABLED=0"}, source)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	if out, err := exec.Command("install", "-D", built, filepath.Join(w.dir, "drive_c", name)).CombinedOutput(); err != nil {
+		w.t.Fatalf("%v\n%s", err, out)
 	}
 }
 

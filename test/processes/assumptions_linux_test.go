@@ -17,6 +17,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // consoleLimit is a reason for which a node may fail to deliver, with the alternatives that must all apply. Any other console must work.
@@ -46,7 +47,13 @@ var (
 	}
 )
 
-var combinations = flag.Uint64("combinations", 16, "how many seeded combinations of wrong assumptions about SCOM are tried")
+var combinations = flag.Uint64("combinations", testmain.Size[uint64](4, 16), "how many seeded combinations of wrong assumptions about SCOM are tried")
+
+// needsItsOwnSite reports whether the alternative could hide others, or stop delivery together with them.
+func needsItsOwnSite(name string) bool {
+	return slices.Contains(triedAlone, name) ||
+		slices.ContainsFunc(consoleLimits, func(l consoleLimit) bool { return slices.Contains(slices.Concat(l.needs...), name) })
+}
 
 func TestANodeDeliversOrNamesTheCureWhicheverAssumptionIsWrong(t *testing.T) {
 	t.Parallel()
@@ -58,10 +65,24 @@ func TestANodeDeliversOrNamesTheCureWhicheverAssumptionIsWrong(t *testing.T) {
 			tryConsole(t, wrong)
 		})
 	}
+	// Each site takes seconds, so the alternatives that a node copes with share a few, with one of each assumption. `make soak` tries each alone.
+	var shared [][]scomtest.Alternative
 	for _, a := range scomtest.Assumptions() {
+		site := 0
 		for _, one := range a.Alternatives {
-			run(one.Name, one.Name == "utc columns for display" || one.Name == "no form of dates", one)
+			if testmain.Full() || needsItsOwnSite(one.Name) {
+				run(one.Name, one.Name == "utc columns for display" || one.Name == "no form of dates", one)
+				continue
+			}
+			if site == len(shared) {
+				shared = append(shared, nil)
+			}
+			shared[site] = append(shared[site], one)
+			site++
 		}
+	}
+	for site, wrong := range shared {
+		run(fmt.Sprint("shared=", site), false, wrong...)
 	}
 	for seed := range *combinations {
 		random := rand.New(rand.NewPCG(seed, 0))

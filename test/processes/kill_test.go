@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // tripwire is a proxy between a node and the LAM. It kills the node when it is told to, at the one
@@ -83,10 +84,7 @@ func (w *tripwire) arm(kill func()) {
 func TestKillNineLosesNothing(t *testing.T) {
 	rig.Parallel(t)
 	const batch = 20
-	kills := 100
-	if !rig.Real() {
-		kills = 12 // a laptop's two minutes are for everything
-	}
+	kills := testmain.Size(12, 100)
 	wire := &tripwire{accepted: map[string]bool{}}
 	p := rig.NewPlant(t, rig.PlantOptions{
 		Front: func(lam http.Handler) http.Handler { wire.lam = lam; return wire },

@@ -17,6 +17,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // farPlant is a plant whose nodes are a round trip apart, and whose first name server is silent.
@@ -63,6 +64,9 @@ func TestADistantClusterWorksWhileTheFirstNameServerIsSilent(t *testing.T) {
 	}
 	for roundTrip, timing := range map[time.Duration]string{100 * time.Millisecond: near, 300 * time.Millisecond: "relaxed"} {
 		for nodes := 2; nodes <= 3; nodes++ {
+			if !testmain.Full() && (nodes == 2) != (roundTrip == 300*time.Millisecond) {
+				continue // each distance and each shape once
+			}
 			t.Run(fmt.Sprint(timing, "/", roundTrip, "/", nodes), func(t *testing.T) {
 				rig.Long(t)
 				newFarPlant(t, withTiming(nodes, timing), roundTrip).formsAndForwards()

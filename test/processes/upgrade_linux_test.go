@@ -15,15 +15,15 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // built is the program as a release of that version.
 func built(t testing.TB, version string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "scomconnector-"+version)
-	out, err := exec.Command("go", "build", "-ldflags", "-s -w -X main.version="+version, "-o", path, "scomconnector/cmd/scomconnector").CombinedOutput()
+	path, err := rig.Build("scomconnector-"+version, nil, "-ldflags=-s -w -X main.version="+version, "scomconnector/cmd/scomconnector")
 	if err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
+		t.Fatal(err)
 	}
 	return path
 }
@@ -57,10 +57,10 @@ func TestARollingUpgradeOfEachReleaseIsNotNoticed(t *testing.T) {
 	forReleases(t, allReleases, rollingUpgrade)
 }
 
-// rolledShapes are the numbers of nodes by the name of their shape. Each case takes long, so the later releases have one of the two.
+// rolledShapes are the numbers of nodes by the name of their shape. Each case takes long, so a release has one of the two.
 // TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover upgrades the last release with a witness.
 var rolledShapes = map[string]map[string]int{
-	rig.FirstRelease:  {"pair": 2, "pair with a witness": 3},
+	rig.FirstRelease:  testmain.Size(map[string]int{"pair": 2}, map[string]int{"pair": 2, "pair with a witness": 3}),
 	rig.SecondRelease: {"pair with a witness": 3},
 	rig.LastRelease:   {"pair": 2},
 }

@@ -31,10 +31,5 @@ func Long(t *testing.T) {
 	Parallel(t)
 }
 
-// Part is how much of a long test is done: the race detector takes ten times as long, so with it a quarter. .ci/run has the whole without it.
-func Part[N ~int | ~int64](whole N) N {
-	if testmain.Race {
-		return whole / 4
-	}
-	return whole
-}
+// Part is how much of a long test is done: a quarter, and in `make soak` the whole.
+func Part[N ~int | ~int64](whole N) N { return testmain.Size(whole/4, whole) }

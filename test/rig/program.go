@@ -16,21 +16,27 @@ import (
 
 // Program is the program of this tree, built once for all packages of a run.
 var Program = sync.OnceValues(func() (string, error) {
-	held, err := lock("program")
+	return Build("scomconnector", nil, "-ldflags=-s -w", "scomconnector/cmd/scomconnector") // as a release is linked
+})
+
+// Build runs `go build` once for each name in all packages of a run, since Go links anew each time. Nobody may change the file.
+func Build(name string, env []string, args ...string) (path string, err error) {
+	held, err := lock("build-" + name)
 	if err != nil {
 		return "", err
 	}
 	defer held.Close()
-	path := filepath.Join(runDir, "scomconnector")
+	path = filepath.Join(runDir, name)
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, "scomconnector/cmd/scomconnector").CombinedOutput() // as a release is linked
-	if err != nil {
+	build := exec.Command("go", append([]string{"build", "-o", path}, args...)...)
+	build.Env = append(os.Environ(), env...)
+	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build: %w\n%s", err, out)
 	}
 	return path, nil
-})
+}
 
 // RunProgram runs the real program to its end.
 func RunProgram(t testing.TB, env []string, args ...string) (code int, out string) {

@@ -17,7 +17,6 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
-	"scomconnector/test/testmain"
 )
 
 // alertmanager is the receiver of the manual's entry.
@@ -211,8 +210,8 @@ func TestAnEndIsRepeatedForFiveMinutes(t *testing.T) {
 
 func TestThePageIsAmberBeyondTheLimitOfRepeatedAlerts(t *testing.T) {
 	const limit = 20_000
-	if !rig.Real() || testmain.Race {
-		t.Skip("takes long: set SCOMCONNECTOR_REAL=1, without -race")
+	if !rig.Real() {
+		t.Skip("takes long: set SCOMCONNECTOR_REAL=1")
 	}
 	withAlertmanager(t, site{settings: slowly + `"ReconcileMinutes": 1,`}, func(w *world, am *alertmanager) {
 		ids := w.raise(limit + 3)

@@ -10,7 +10,6 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
-	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
 )
 
@@ -56,10 +55,7 @@ func (w *world) openHook() *publishertest.LAM {
 }
 
 func TestADestinationAwayForADayHoldsUpNoOther(t *testing.T) {
-	hours := 2
-	if rig.Real() && !testmain.Race { // see part
-		hours = 24
-	}
+	hours := testmain.Size(2, 24)
 	inWorld(t, site{settings: slowly + hook}, func(w *world) {
 		for hour := range hours {
 			w.raise(10)

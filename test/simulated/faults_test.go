@@ -34,32 +34,33 @@ func TestConsoleFaultLosesNothing(t *testing.T) {
 }
 
 func consoleFaults(t *testing.T, windows bool) {
+	outage := rig.Part(20 * time.Minute)
 	for name, c := range map[string]struct {
 		faults scomtest.Faults
 		lasts  time.Duration
 		says   string // on the page during the fault; empty: it must continue to deliver
 	}{
-		"down":                   {scomtest.Faults{Down: true}, 20 * time.Minute, notDelivering},
-		"hanging":                {scomtest.Faults{Hang: true}, 20 * time.Minute, notDelivering},
-		"silent after the head":  {scomtest.Faults{HangBody: true}, 20 * time.Minute, notDelivering},
-		"503":                    {scomtest.Faults{Status: 503}, 20 * time.Minute, "503"},
-		"HTML":                   {scomtest.Faults{HTML: true}, 20 * time.Minute, notDelivering},
-		"a log-in page":          {scomtest.Faults{RedirectToLogin: true}, 20 * time.Minute, notDelivering},
-		"broken JSON":            {scomtest.Faults{BadJSON: true}, 20 * time.Minute, notDelivering},
-		"cut in the middle":      {scomtest.Faults{CutAfter: 2000, Path: "data/alert"}, 20 * time.Minute, notDelivering},
-		"ended cleanly too soon": {scomtest.Faults{CutAfter: 2000, CutCleanly: true, Path: "data/alert"}, 20 * time.Minute, notDelivering},
-		"every third answer 502": {scomtest.Faults{Status: 502, Every: 3}, 20 * time.Minute, ""},
+		"down":                   {scomtest.Faults{Down: true}, outage, notDelivering},
+		"hanging":                {scomtest.Faults{Hang: true}, outage, notDelivering},
+		"silent after the head":  {scomtest.Faults{HangBody: true}, outage, notDelivering},
+		"503":                    {scomtest.Faults{Status: 503}, outage, "503"},
+		"HTML":                   {scomtest.Faults{HTML: true}, outage, notDelivering},
+		"a log-in page":          {scomtest.Faults{RedirectToLogin: true}, outage, notDelivering},
+		"broken JSON":            {scomtest.Faults{BadJSON: true}, outage, notDelivering},
+		"cut in the middle":      {scomtest.Faults{CutAfter: 2000, Path: "data/alert"}, outage, notDelivering},
+		"ended cleanly too soon": {scomtest.Faults{CutAfter: 2000, CutCleanly: true, Path: "data/alert"}, outage, notDelivering},
+		"every third answer 502": {scomtest.Faults{Status: 502, Every: 3}, outage, ""},
 		"session gone":           {scomtest.Faults{SessionGone: true}, time.Minute, ""},
 		"clock 10 min ahead":     {scomtest.Faults{ClockOffset: 10 * time.Minute}, 40 * time.Minute, ""},
 		"clock 10 min behind":    {scomtest.Faults{ClockOffset: -10 * time.Minute}, 40 * time.Minute, ""},
-		"no Date header":         {scomtest.Faults{NoDate: true}, 20 * time.Minute, ""},
+		"no Date header":         {scomtest.Faults{NoDate: true}, outage, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{settings: quick, windows: windows}, func(w *world) {
 				ids := w.raise(30)
 				w.awaitDelivered(30 * time.Second)
 				w.consoles[0].Set(c.faults)
-				half := rig.Part(c.lasts) / 2
+				half := c.lasts / 2
 				w.pass(half)
 				for i, id := range ids {
 					if i%3 == 0 {

@@ -15,31 +15,32 @@ import (
 // A fault of the LAM holds the position; nothing is parked and nothing is lost.
 func TestLAMFaultLosesNothing(t *testing.T) {
 	t.Parallel()
+	outage := rig.Part(30 * time.Minute)
 	for name, c := range map[string]struct {
 		faults publishertest.Faults
 		lasts  time.Duration
 		says   string
 		twice  int // events that may arrive more than once
 	}{
-		"down for hours":         {publishertest.Faults{Down: true}, 2 * time.Hour, notDelivering, 0},
-		"hanging":                {publishertest.Faults{Hang: true}, 30 * time.Minute, notDelivering, 0},
-		"502 every third":        {publishertest.Faults{Every: 3}, 30 * time.Minute, "", 0},
-		"503 with Retry-After":   {publishertest.Faults{Status: 503, RetryAfter: "30"}, 30 * time.Minute, "503", 0},
-		"429":                    {publishertest.Faults{Status: 429}, 30 * time.Minute, "429", 0},
+		"down for hours":         {publishertest.Faults{Down: true}, rig.Part(2 * time.Hour), notDelivering, 0},
+		"hanging":                {publishertest.Faults{Hang: true}, outage, notDelivering, 0},
+		"502 every third":        {publishertest.Faults{Every: 3}, outage, "", 0},
+		"503 with Retry-After":   {publishertest.Faults{Status: 503, RetryAfter: "30"}, outage, "503", 0},
+		"429":                    {publishertest.Faults{Status: 429}, outage, "429", 0},
 		"413 at 1 MB":            {publishertest.Faults{Limit: 1 << 20}, time.Minute, "", 0},
 		"413 at 4 KB":            {publishertest.Faults{Limit: 4 << 10}, time.Minute, "", 0},
-		"HTML log-in page":       {publishertest.Faults{HTMLLogin: true}, 30 * time.Minute, "web page", 0},
-		"success:false":          {publishertest.Faults{SuccessFalse: true}, 30 * time.Minute, notDelivering, 0},
-		"404":                    {publishertest.Faults{Status: 404}, 30 * time.Minute, "404", 0},
+		"HTML log-in page":       {publishertest.Faults{HTMLLogin: true}, outage, "web page", 0},
+		"success:false":          {publishertest.Faults{SuccessFalse: true}, outage, notDelivering, 0},
+		"404":                    {publishertest.Faults{Status: 404}, outage, "404", 0},
 		"taken but cut":          {publishertest.Faults{TakenThenCut: true}, 5 * time.Minute, notDelivering, 1 << 30},
-		"401 as for a bad token": {publishertest.Faults{Status: 401}, 30 * time.Minute, "401", 0},
+		"401 as for a bad token": {publishertest.Faults{Status: 401}, outage, "401", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{settings: quick + `"MaxPayloadSizeInMB": 10, "MaxBatchEvents": 5000,`}, func(w *world) {
 				ids := w.raise(30)
 				w.awaitDelivered(30 * time.Second)
 				w.lams[0].Set(c.faults)
-				half := rig.Part(c.lasts) / 2
+				half := c.lasts / 2
 				w.pass(half)
 				for i, id := range ids {
 					if i%3 == 0 {

@@ -10,7 +10,6 @@ import (
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
-	"scomconnector/test/testmain"
 )
 
 // linesSince is what an operator finds in the log since it had so many bytes: in that of the primary, for each node has its own.
@@ -43,9 +42,6 @@ func TestAnHourOfOutageIsFewLines(t *testing.T) {
 		{"the leader alone", 3, func(w *world) { w.stop("secondary"); w.stop("witness") }, func(w *world) { w.start("secondary"); w.start("witness") },
 			[]string{notDelivering, leaderAgain + orElse + leadsAgain}},
 	} {
-		if testmain.Race && c.nodes == 1 && c.says != nil {
-			continue // see part
-		}
 		t.Run(c.name, func(t *testing.T) {
 			inWorld(t, site{nodes: c.nodes, settings: quick}, func(w *world) {
 				w.raise(3)

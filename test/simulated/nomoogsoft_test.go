@@ -71,6 +71,9 @@ func TestASiteWithoutMoogsoftIsNeverToldOfIt(t *testing.T) {
 func (w *world) hasNoMoogsoft(where, text string) {
 	w.t.Helper()
 	text = strings.ReplaceAll(text, `"cause":"LAM: `, "") // a key for programs
+	if !strings.Contains(text, "Moog") && !strings.Contains(text, "MOOG") && !strings.Contains(text, "LAM") {
+		return // the expression takes long over whole pages
+	}
 	if found := moogsoftsWords.FindString(text); found != "" {
 		w.t.Errorf("%s: %s", where, found)
 	}

@@ -15,12 +15,10 @@ import (
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
-	"scomconnector/test/testmain"
 )
 
 // outage is half an hour in which something fails, in a whole daemon, with alerts going on.
 type outage struct {
-	raced              bool // also with the race detector
 	site               site
 	begin, middle, end func(w *world) // middle, after a quarter of an hour, is mostly nil
 	// want are the lines of the log from the begin to a quarter of an hour after the end.
@@ -109,7 +107,7 @@ func awayLine(node, text, member string) string {
 }
 
 var outages = map[string]outage{
-	"the LAM is down": {raced: true, begin: lamDown, end: healLAM, want: []string{lamBegins("primary"), lamEnds("primary")}},
+	"the LAM is down": {begin: lamDown, end: healLAM, want: []string{lamBegins("primary"), lamEnds("primary")}},
 	"the LAM is down, then refuses the token": {begin: lamDown, middle: lamSet(publishertest.Faults{Status: 401}), end: healLAM, want: []string{
 		lamBegins("primary"),
 		stopLine("primary", about("lam1", "401"), alert.CauseLAMAccess.Do(), lamURL+` said="{\"success\":false,\"message\":\"Unauthorized\"}"`),
@@ -166,7 +164,7 @@ var outages = map[string]outage{
 	},
 	// The new leader says it once, since when it has lasted; the other says whom it follows.
 	"another leader in the middle": {
-		raced: true, site: site{nodes: 3, settings: `"Failback": "manual",`},
+		site:  site{nodes: 3, settings: `"Failback": "manual",`},
 		begin: lamDown, middle: func(w *world) { w.stop("primary") }, end: healLAM, only: aboutDelivery,
 		want: []string{
 			lamBegins("primary"),
@@ -254,21 +252,24 @@ func (o outage) logged(lines []string) bool {
 	return len(lines) == 0
 }
 
+func (o outage) check(t *testing.T, lines []string) {
+	t.Helper()
+	if !o.logged(lines) {
+		t.Errorf("the log says\n%s\nwant\n%s", strings.Join(lines, "\n"), strings.Join(o.want, "\n"))
+	}
+}
+
 // Who opens the log after half an hour of outage reads when it began, why, what to do, when it was over and what it cost: a line
 // for each change, and none for each try.
 func TestAnOutageInTheLog(t *testing.T) {
 	t.Parallel()
 	for name, o := range outages {
-		if testmain.Race && !o.raced {
-			continue // see part
+		if o.site.nodes <= 1 {
+			continue // TestGoldenOutageLogs checks these
 		}
 		t.Run(name, func(t *testing.T) {
 			o.site.settings += quick
-			inWorld(t, o.site, func(w *world) {
-				if got := o.run(w); !o.logged(got) {
-					t.Errorf("the log says\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(o.want, "\n"))
-				}
-			})
+			inWorld(t, o.site, func(w *world) { o.check(w.t, o.run(w)) })
 		})
 	}
 }
@@ -281,18 +282,20 @@ var (
 	tries     = regexp.MustCompile(`(\{long\}\D*)\d+`)
 )
 
-// The whole text of the outages of a single node, without what changes by chance. Those of three nodes take long, and have the same lines.
+// The outages of a single node: their lines, and also their whole text, without what changes by chance.
 func TestGoldenOutageLogs(t *testing.T) {
 	t.Parallel()
 	for name, o := range outages {
-		if o.site.nodes > 1 || testmain.Race && !o.raced {
+		if o.site.nodes > 1 {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
 			o.site.settings += quick
 			inWorld(t, o.site, func(w *world) {
+				lines := o.run(w)
+				o.check(w.t, lines)
 				var got strings.Builder
-				for _, line := range o.run(w) {
+				for _, line := range lines {
 					line, _, _ = strings.Cut(line, ": url=")
 					line = duration.ReplaceAllString(clockTime.ReplaceAllString(line, "{time}"), "{long}")
 					if len(line) > 210 {

@@ -428,10 +428,5 @@ func (w *world) leader() string {
 }
 
 // fewHeartbeats is for node.json in tests that let an hour pass on three nodes and do not look at how soon a lost node is missed. Much
-// of what that hour costs is heartbeats. Without the race detector, .ci/run gives them the default Timing.
-func fewHeartbeats() string {
-	if rig.Real() && !testmain.Race {
-		return ""
-	}
-	return `"Timing": "relaxed",`
-}
+// of what that hour costs is heartbeats. `make soak` gives them the default Timing.
+func fewHeartbeats() string { return testmain.Size(rig.AsInitWrites, "") }

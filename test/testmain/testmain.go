@@ -3,6 +3,7 @@ package testmain
 
 import (
 	"flag"
+	"os"
 	"runtime"
 	"strconv"
 	"testing"
@@ -15,6 +16,17 @@ const (
 	// collected thousands of times. A higher GOGC would also multiply the few large heaps, and fresh pages cost more than that saves.
 	ballastBytes = 96 << 20
 )
+
+// Full reports whether tests run at their full size, as in `make soak`. Elsewhere they simulate fewer hours and repeat less.
+func Full() bool { return os.Getenv("SCOMCONNECTOR_FULL") == "1" }
+
+// Size is how much of a long test is done: the usual amount, or the full one.
+func Size[N any](usual, full N) N {
+	if Full() {
+		return full
+	}
+	return usual
+}
 
 // Run is m.Run with defaults that suit such tests. It obeys -parallel, and leaves benchmarks the collector that they would have.
 func Run(m *testing.M) int { return RunParallel(m, perProcessor*runtime.GOMAXPROCS(0)) }
