@@ -9,15 +9,14 @@
 // SCOM's REST interface neither sorts nor pages. So an answer is an unordered stream: rows go out
 // in batches while the answer is still being read, and the cursor moves only after its last byte.
 //
-// Two goroutines do the work. The reader (reader.go, rows.go, reconcile.go) asks one question at a
-// time, which window.go chooses, and fills batches. What SCOM does not answer is asked for in
-// smaller parts (unanswered.go, limit.go). The sender (sender.go, own.go) posts a batch, commits
-// it, and takes the next. What a LAM refuses is set aside (aside.go), tried again (refused.go) and
-// parked (park.go), while the other events go on; away.go waits while a LAM takes nothing.
+// Two goroutines do the work. The reader (reader.go, rows.go) asks one query at a time, which the
+// package window chooses, and fills batches (batcher.go). The sender (sender.go, own.go) posts a
+// batch, commits it, and takes the next. What an endpoint refuses is set aside, tried again and
+// parked as the package refusals decides (refused.go, park.go), while the other events go on;
+// away.go waits while the destination takes nothing.
 //
-// Each pipeline has its own position, but not its own answers. Those with the same selection meet
-// before each question (share.go), one query serves all that ask alike (round.go), and its rows are
-// decoded once (fanout.go). The pauses (cadence.go) account for all reads together (budget.go).
+// Each pipeline has its own position, but not its own answers: the package share joins the queries
+// of those with the same selection. The pauses (cadence.go) account for all reads together.
 //
 // Three batches circulate between reader and sender (queue.go), so memory is bounded, whatever
 // the size of an answer. While a LAM is away nothing is read: a console's connection must not hang
@@ -25,8 +24,8 @@
 //
 // SCOM shows rows up to half a minute after the time they carry. Three things handle that: the
 // cursor stays Settle behind the console's clock, full reads begin Overlap before the cursor, and
-// the reconcile compares everything that is open with everything that was sent. It asks one
-// question between two polls, so that it delays no new alert for longer.
+// the reconcile (reconcile.go, vanished.go) compares everything that is open with everything that
+// was sent. It asks one query between two polls, so that it delays no new alert for longer.
 //
 // What becomes of a row is up to the package decide; known.go gathers its inputs. Alerts that need a decision when no poll shows them
 // are read again by id (reread.go). A pager's waiting events are pruned and reordered (priority.go).
