@@ -1,6 +1,9 @@
 package window
 
 import (
+	"cmp"
+	"time"
+
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 )
@@ -10,6 +13,12 @@ const (
 	leastRows = 100
 	// unlimited is a limit that is no longer one: the doubling ends.
 	unlimited = 1_000_000
+	// maxBlame is how often in a row the smallest query must fail, while the console answers
+	// others, before it is skipped.
+	maxBlame = 3
+	// maxGaps is how many queries in a row may be skipped. If the next one fails too, the reason is
+	// not a single alert that SCOM cannot show.
+	maxGaps = 3
 )
 
 // limit is what is known of how much a console can answer at a time.
@@ -81,3 +90,64 @@ func (l *limit) alive() (returned bool) {
 
 // silent records that the probe was not answered.
 func (l *limit) silent() { l.needsProbe, l.away, l.proven = false, true, false }
+
+// Failed records that p was not answered. If it asked for tooMuch, or the console has a limit, the next query is smaller where that is
+// possible. skipped is the time that is given up; mostly zero.
+func (w *Window) Failed(p Plan, tooMuch bool, server alert.Millis) (smaller bool, skipped Span) {
+	w.wideAt, tooMuch = time.Time{}, tooMuch || w.limit.rows != 0
+	switch {
+	case p.Kind == Date:
+		return false, Span{}
+	case p.Kind == Probe:
+		w.limit.silent()
+		return false, Span{}
+	case tooMuch:
+		smaller = w.halve(p, server)
+	}
+	if w.limit.failed(tooMuch, smaller) {
+		skipped = w.skip(p)
+	}
+	return smaller, skipped
+}
+
+// AnswersSome reports whether the console answers some queries, so that another one may follow soon.
+func (w *Window) AnswersSome() bool { return w.limit.proven && w.limit.gaps < maxGaps }
+
+// ProbeAgain makes the next query a probe.
+func (w *Window) ProbeAgain() { w.limit.needsProbe = true }
+
+// halve reports whether the next query is smaller than p.
+func (w *Window) halve(p Plan, server alert.Millis) bool {
+	switch p.Kind {
+	case First:
+		// The slices that follow read the changes of the look-back.
+		w.parts = Span{To: w.firstFrom}.Split(server)
+		return true
+	case FirstPart:
+		halves := w.parts[0].Split(server)
+		w.parts = append(halves, w.parts[1:]...)
+		return len(halves) > 1
+	}
+	width := min(cmp.Or(p.Query.To, server).Sub(p.Query.From), w.slice)
+	w.slice = max(width/2, Resolution)
+	if !w.catching {
+		w.whole, w.through = max(w.whole, w.through), 0
+	}
+	return w.slice < width || p.Query.To == 0
+}
+
+// skip goes on after p, which cannot be made smaller and which the console does not answer,
+// although it answers others. One alert that SCOM cannot show must not delay all others. The
+// reconcile looks for what is open there.
+func (w *Window) skip(p Plan) Span {
+	if p.Kind == FirstPart {
+		gap := w.parts[0]
+		if w.limit.gaps == maxGaps { // new alerts matter more than what is open already
+			gap, w.parts = Span{From: w.parts[0].From}, w.parts[:1]
+		}
+		w.partDone()
+		return gap
+	}
+	w.limit.passed, w.through, w.catching = p.Query.To, p.Query.To, true
+	return Span{From: p.Query.From, To: p.Query.To}
+}
