@@ -127,9 +127,8 @@ type Window struct {
 	// Of the slices that together show everything since the cursor:
 	began time.Time // when the first was asked for
 	rows  int       // in all of them
-	// young is the console's date at the first slice that reached the time in which late rows may
-	// still appear; zero: none has.
-	young alert.Millis
+	// completeAt is the console's date at the last slice before which no row can have been missed.
+	completeAt alert.Millis
 
 	firstFrom alert.Millis // where the look-back begins; zero until a date is known
 	parts     []Span       // of the open alerts still to be read by a first read that was too much
@@ -294,6 +293,7 @@ type Answer struct {
 	Local  alert.Millis // this node's clock, used only where there is no date
 	End    time.Time    // when the last row had come
 	Rows   int
+	Oldest alert.Millis // least lastModified
 	Newest alert.Millis // greatest lastModified
 	Hint   alert.Millis // the same, without rows that are far ahead of the server's clock
 	// OldestUntracked, if not zero, is the oldest row for which the delivered map had no room.
@@ -337,18 +337,22 @@ func (w *Window) Answered(p Plan, s Answer, at time.Time) {
 		return
 	}
 	if !w.catching {
-		w.began, w.rows, w.young = at, 0, 0
+		w.began, w.rows = at, 0
 	}
 	w.rows += s.Rows
+	complete := w.isComplete(p, s)
 	if p.Kind != Fast {
 		// Fast polls begin where late rows may be missing. If they moved the cursor, those rows would
 		// never be read.
-		w.advance(p, s)
+		w.advance(s, complete)
 	}
 	if s.OldestUntracked != 0 && p.Kind == Slice && w.cfg.Events {
 		// The slice is read again, as far back as the map remembers. If it is made smaller then, the
 		// cursor must not go to the rows of this answer.
-		w.through, w.catching, w.seen = max(p.Query.From, w.Reach()), true, min(w.seen, s.OldestUntracked)
+		w.through, w.catching, w.seen = w.Reach(), true, min(w.seen, s.OldestUntracked)
+		if complete {
+			w.through = max(w.through, p.Query.From)
+		}
 		return
 	}
 	w.reached(p, s, at)
@@ -370,31 +374,32 @@ func (w *Window) partDone() {
 
 // advance moves the cursor up to the rows shown, but never into the time in which late rows may
 // still appear, and never by the clock alone.
-func (w *Window) advance(p Plan, s Answer) {
+func (w *Window) advance(s Answer, complete bool) {
 	if s.Newest > w.seen {
 		w.seen, w.seenAt, w.calm = s.Newest, s.End, false
 	}
+	if !complete {
+		return
+	}
+	w.completeAt = s.Date
 	to := w.seen // even if this answer was empty: earlier rows may be old enough now
 	if s.OldestUntracked != 0 {
 		to = min(to, s.OldestUntracked-1)
 	}
 	settled := s.Local.Add(unprovenAhead)
 	if s.Date != 0 {
-		settled = w.lastWord(p, s.Date).Add(-w.cfg.Settle)
+		settled = s.Date.Add(-w.cfg.Settle)
 	}
 	w.cursor = max(w.cursor, min(to, settled))
 }
 
-// lastWord is the console's date up to which the slices read so far have shown everything. A young
-// slice may still get late rows after it was read, which the slices after it do not show.
-func (w *Window) lastWord(p Plan, date alert.Millis) alert.Millis {
-	if w.young == 0 && (p.Query.To == 0 || date.Sub(p.Query.To) < w.cfg.Overlap+w.cfg.Settle) {
-		w.young = date
+// isComplete reports whether the slices up to this answer have shown everything since the cursor. An earlier slice may get late rows
+// after it was read. Its age does not rule that out, since SCOM's clock may have stepped forward. A later row that was old enough by then does.
+func (w *Window) isComplete(p Plan, s Answer) bool {
+	if !w.catching || p.Query.From <= w.Reach() || s.Date == 0 || w.completeAt == 0 {
+		return true
 	}
-	if w.young != 0 {
-		return min(date, w.young)
-	}
-	return date
+	return s.Oldest != 0 && w.completeAt.Sub(s.Oldest) >= w.cfg.Overlap+w.cfg.Settle
 }
 
 // reached widens or ends the catch-up after an answer.
