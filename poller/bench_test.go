@@ -39,7 +39,7 @@ type benchSink struct {
 	verdicts []alert.Verdict
 }
 
-func (s *benchSink) Publish(_ context.Context, batch []alert.Event) alert.Delivery {
+func (s *benchSink) Publish(_ context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	for len(s.verdicts) < len(batch) {
 		s.verdicts = append(s.verdicts, alert.Accepted)
 	}
@@ -49,13 +49,9 @@ func (s *benchSink) Publish(_ context.Context, batch []alert.Event) alert.Delive
 	return alert.Delivery{Verdicts: s.verdicts[:len(batch)]}
 }
 
-func (s *benchSink) DrainWith(func() bool) {}
-
-func (s *benchSink) PaceWith(func(context.Context, *alert.Away) bool) {}
-func (s *benchSink) ForgetFailure()                                   {}
+func (s *benchSink) ForgetFailure() {}
 
 func (s *benchSink) Proven(alert.Refusal) bool { return false }
-func (s *benchSink) TestWith(func() []byte)    {}
 
 // benchEncoder copies an event of the usual size.
 type benchEncoder struct {

@@ -304,7 +304,7 @@ type taken struct {
 	follows, escalated bool
 }
 
-func (l *fakeLAM) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
+func (l *fakeLAM) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	l.mu.Lock()
 	slow := l.slow
 	l.mu.Unlock()
@@ -345,12 +345,12 @@ type session struct {
 	inside atomic.Bool
 }
 
-func (s *session) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
+func (s *session) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	if !s.inside.CompareAndSwap(false, true) {
 		panic("calls of Publish overlap")
 	}
 	defer s.inside.Store(false)
-	return s.fakeLAM.Publish(ctx, batch)
+	return s.fakeLAM.Publish(ctx, batch, o)
 }
 
 func (l *fakeLAM) keep(events []alert.Event) {
@@ -372,12 +372,7 @@ func (l *fakeLAM) keep(events []alert.Event) {
 }
 
 // TestWith: this one knows what it refuses.
-func (l *fakeLAM) TestWith(func() []byte) {}
-
-func (l *fakeLAM) DrainWith(func() bool) {}
-
-func (l *fakeLAM) PaceWith(func(context.Context, *alert.Away) bool) {}
-func (l *fakeLAM) ForgetFailure()                                   {}
+func (l *fakeLAM) ForgetFailure() {}
 
 func (l *fakeLAM) Proven(r alert.Refusal) bool {
 	l.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -169,10 +170,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 
 // receiver names the destination at the beginning of a sentence.
 func (s *sender) receiver() string {
-	if s.p.cfg.Receiver == "" {
-		return "Moogsoft"
-	}
-	return "Destination " + s.p.cfg.Receiver
+	return strings.ToUpper(s.p.cfg.Called[:1]) + s.p.cfg.Called[1:]
 }
 
 // sendOwn posts own events and records which alarms are out.

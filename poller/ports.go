@@ -28,20 +28,10 @@ type Source interface {
 // Proven reports whether the LAM that refused has accepted another event since. That is the
 // difference between a broken event and a broken LAM.
 //
-// TestWith gives Publish a harmless event. Publish sends it alone when no alert can show whether a
-// LAM takes any. Without it one refused alert at a quiet time looks like an outage.
-//
-// PaceWith gives Publish the function with which it waits out a rate limit while it searches for a refused event.
-//
-// DrainWith gives Publish the function that says when to begin no further request. What is left then stays Pending.
-//
 // ForgetFailure says that the last failed Publish no longer counts as an outage, although nothing was accepted since.
 type Sink interface {
-	PaceWith(wait func(context.Context, *alert.Away) bool)
-	DrainWith(draining func() bool)
 	ForgetFailure()
-	TestWith(event func() []byte)
-	Publish(ctx context.Context, batch []alert.Event) alert.Delivery
+	Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery
 	Proven(r alert.Refusal) bool
 }
 

@@ -81,7 +81,6 @@ func (s *sender) withdraw(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, withdrawWithin)
 	defer cancel()
-	s.p.sink.DrainWith(func() bool { return false })
-	s.p.sink.PaceWith(func(ctx context.Context, away *alert.Away) bool { return retry.Sleep(ctx, away.RetryAfter) })
+	s.options.Draining, s.options.Wait = nil, func(ctx context.Context, away *alert.Away) bool { return retry.Sleep(ctx, away.RetryAfter) }
 	return s.sendOwn(ctx, now, owns, Commit{Cleared: kinds})
 }

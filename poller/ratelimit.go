@@ -18,14 +18,6 @@ type rateLimit struct {
 	since, until time.Time
 }
 
-// paced is the limit of the pipeline's own Pace.
-func (p *Pipeline) paced() rateLimit {
-	if p.cfg.Receiver == "" {
-		return rateLimit{by: "Moogsoft", paced: true}
-	}
-	return rateLimit{by: "destination " + p.cfg.Receiver, paced: true}
-}
-
 // limited shows that changes wait for l during d.
 func (b *board) limited(l rateLimit, d time.Duration) {
 	b.mu.Lock()
@@ -46,7 +38,7 @@ func (p *Pipeline) showRateLimit(s *Status, l rateLimit) {
 	case time.Now().Before(l.until):
 		s.RateLimitedBy, s.RateLimitedSince, s.Paced = l.by, l.since.UTC(), l.paced
 	case resolves > 0 && p.pace != nil:
-		s.RateLimitedBy, s.RateLimitedSince, s.Paced = p.paced().by, s.Filter.Since, true
+		s.RateLimitedBy, s.RateLimitedSince, s.Paced = p.cfg.Called, s.Filter.Since, true
 	}
 }
 
@@ -54,7 +46,7 @@ func (p *Pipeline) showRateLimit(s *Status, l rateLimit) {
 func (s *sender) pace(ctx context.Context, away *alert.Away) bool {
 	d, l := min(away.RetryAfter, max(s.p.cfg.UpperBackoff, time.Second)), rateLimit{by: away.Named()}
 	if away.Paced {
-		l = s.p.paced()
+		l = rateLimit{by: s.p.cfg.Called, paced: true}
 	}
 	s.p.board.limited(l, d)
 	retry.Sleep(ctx, d, s.p.draining.Done())

@@ -31,6 +31,7 @@ type sender struct {
 	queue    *queue
 	gate     *gate
 	count    rowCounters
+	options  alert.PublishOptions
 
 	sent       []alert.Version // accepted, not yet recorded
 	quiet      []alert.Version // not to be sent, not yet recorded
@@ -64,6 +65,10 @@ func newSender(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *sender {
 		LowerBackoff: p.cfg.LowerBackoff, UpperBackoff: p.cfg.UpperBackoff, MaxBatchEvents: p.cfg.MaxBatchEvents, Random: p.rand,
 		Proven: func(r alert.Refusal) bool { return p.sink.Proven(r) },
 	})
+	s.options = alert.PublishOptions{Wait: s.pace, Draining: func() bool { return p.draining.Err() != nil }}
+	if !p.policy.NoTests {
+		s.options.Test = s.testEvent
+	}
 	s.own.refused = map[string]refusedOwn{}
 	s.want, s.replay = p.ledger.Position(), p.ledger.Raised(FlagReplay)
 	p.board.mu.Lock()
@@ -74,13 +79,6 @@ func newSender(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *sender {
 
 // run works until ctx ends or Drain is called (retry.ErrEnded), or the ledger ends the term.
 func (s *sender) run(ctx context.Context) error {
-	test := s.testEvent
-	if s.p.policy.NoTests {
-		test = nil // the sink may have that of an earlier pipeline
-	}
-	s.p.sink.TestWith(test)
-	s.p.sink.PaceWith(s.pace)
-	s.p.sink.DrainWith(func() bool { return s.p.draining.Err() != nil })
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	for {
@@ -237,7 +235,7 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 		s.ends.merged = s.p.ledger.Merged()
 	}
 	trying, done := s.trying(ctx)
-	d = s.p.sink.Publish(trying, events)
+	d = s.p.sink.Publish(trying, events, s.options)
 	done()
 	taken := slices.Contains(d.Verdicts, alert.Accepted)
 	if taken || slices.ContainsFunc(d.Refusals, func(r alert.Refusal) bool { return !r.Unproven }) {

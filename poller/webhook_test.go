@@ -262,11 +262,11 @@ func TestAnOutageThatComesBackLosesNoClose(t *testing.T) {
 // doubtful makes a possible repeat of every close, as a restart does.
 type doubtful struct{ Sink }
 
-func (d doubtful) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
+func (d doubtful) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	for i := range batch {
 		batch[i].Doubtful = batch[i].State == alert.StateClosed
 	}
-	return d.Sink.Publish(ctx, batch)
+	return d.Sink.Publish(ctx, batch, o)
 }
 
 func TestAWebhooksOutageEndsWhenOnlyAnOwnEventHadFailed(t *testing.T) {
@@ -319,11 +319,11 @@ func TestARateLimitIsFlowControl(t *testing.T) {
 // cautious makes a precaution of every close.
 type cautious struct{ Sink }
 
-func (c cautious) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
+func (c cautious) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	for i := range batch {
 		batch[i].Precaution = batch[i].State == alert.StateClosed
 	}
-	return c.Sink.Publish(ctx, batch)
+	return c.Sink.Publish(ctx, batch, o)
 }
 
 func TestA404ToAPrecautionIsDone(t *testing.T) {

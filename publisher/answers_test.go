@@ -81,7 +81,7 @@ func TestEveryAnswerHasItsMeaning(t *testing.T) {
 				cfg.AnswerTimeout = 50 * time.Millisecond
 			}
 			d, got := destinationWithMetrics(t, cfg)
-			delivery := d.Publish(t.Context(), events(2))
+			delivery := d.Publish(t.Context(), events(2), noOptions)
 			switch c.want {
 			case accepted:
 				check(t, delivery, 2, 0, 0)
@@ -98,7 +98,7 @@ func TestEveryAnswerHasItsMeaning(t *testing.T) {
 				t.Errorf("not counted as %s: %v", c.label, got())
 			}
 			l.Set(publishertest.Faults{})
-			check(t, d.Publish(t.Context(), events(2)), 2, 0, 0)
+			check(t, d.Publish(t.Context(), events(2), noOptions), 2, 0, 0)
 			if s := d.Status()[0]; s.State != "ok" || s.LastError != "" || s.LastOK.IsZero() || !s.InUse {
 				t.Errorf("after recovery: %+v", s)
 			}
@@ -125,13 +125,13 @@ func TestRetryAfterIsHandedOn(t *testing.T) {
 		l := lam(t, publishertest.Options{})
 		l.Set(publishertest.Faults{Status: 503, RetryAfter: c.header})
 		d := destination(t, to(l))
-		got := d.Publish(t.Context(), events(1))
+		got := d.Publish(t.Context(), events(1), noOptions)
 		check(t, got, 0, 0, 1)
 		if got.Err.RetryAfter < c.min || got.Err.RetryAfter > c.max {
 			t.Errorf("Retry-After %q: got %v, want %v to %v", c.header, got.Err.RetryAfter, c.min, c.max)
 		}
 		l.Set(publishertest.Faults{})
-		check(t, d.Publish(t.Context(), events(1)), 1, 0, 0)
+		check(t, d.Publish(t.Context(), events(1), noOptions), 1, 0, 0)
 	}
 }
 
@@ -143,7 +143,7 @@ func TestTooLargeIsHalvedAndRemembered(t *testing.T) {
 	for i := range batch {
 		batch[i] = event(i, 9000)
 	}
-	check(t, d.Publish(t.Context(), batch), 100, 0, 0)
+	check(t, d.Publish(t.Context(), batch, noOptions), 100, 0, 0)
 	if got := order(l); !slices.Equal(got, upTo(100)) {
 		t.Errorf("arrived as %v", got)
 	}
@@ -151,7 +151,7 @@ func TestTooLargeIsHalvedAndRemembered(t *testing.T) {
 	if first == 0 {
 		t.Fatal("nothing was too large: the test tests nothing")
 	}
-	check(t, d.Publish(t.Context(), batch), 100, 0, 0)
+	check(t, d.Publish(t.Context(), batch, noOptions), 100, 0, 0)
 	if again := l.Counts().ByStatus[413]; again != first {
 		t.Errorf("the second batch met %d more 413s, want none", again-first)
 	}
@@ -187,7 +187,7 @@ func TestGuiltyEventsAreSetAsideAndTheOthersPass(t *testing.T) {
 		l := lam(t, publishertest.Options{})
 		l.Set(refuse(bad...))
 		d := destination(t, to(l))
-		got := d.Publish(t.Context(), events(n))
+		got := d.Publish(t.Context(), events(n), noOptions)
 		check(t, got, n-len(bad), len(bad), 0)
 		var guilty []int
 		for _, r := range got.Refusals {
@@ -210,7 +210,7 @@ func TestOrderIsKeptAroundAGuiltyEvent(t *testing.T) {
 	l := lam(t, publishertest.Options{})
 	l.Set(refuse(17))
 	d := destination(t, to(l))
-	check(t, d.Publish(t.Context(), events(50)), 49, 1, 0)
+	check(t, d.Publish(t.Context(), events(50), noOptions), 49, 1, 0)
 	want := append([]int{49}, slices.Delete(upTo(49), 17, 18)...)
 	if got := order(l); !slices.Equal(got, want) {
 		t.Errorf("arrived as %v", got)
@@ -221,22 +221,21 @@ func TestProofIsAnotherEventAcceptedByTheSameLAM(t *testing.T) {
 	l := lam(t, publishertest.Options{})
 	l.Set(refuse(0))
 	d := destination(t, to(l))
-	got := d.Publish(t.Context(), events(1))
+	got := d.Publish(t.Context(), events(1), noOptions)
 	check(t, got, 0, 0, 1)
 	if got.Err.Status != 400 || got.Err.ID != event(0, 0).ID {
 		t.Errorf("got %+v, want the status and the alert", got.Err)
 	}
-	d.TestWith(testEvent)
-	got = d.Publish(t.Context(), events(1))
+	got = d.Publish(t.Context(), events(1), withTest)
 	check(t, got, 0, 0, 1) // the same answer as a moment ago: not tested again yet
-	check(t, d.Publish(t.Context(), []alert.Event{event(1, 300)}), 1, 0, 0)
-	got = d.Publish(t.Context(), events(1))
+	check(t, d.Publish(t.Context(), []alert.Event{event(1, 300)}, withTest), 1, 0, 0)
+	got = d.Publish(t.Context(), events(1), withTest)
 	check(t, got, 0, 1, 0)
 	r := got.Refusals[0]
 	if d.Proven(r) {
 		t.Fatal("proven before the LAM has accepted another alert")
 	}
-	check(t, d.Publish(t.Context(), []alert.Event{event(2, 300)}), 1, 0, 0)
+	check(t, d.Publish(t.Context(), []alert.Event{event(2, 300)}, withTest), 1, 0, 0)
 	if !d.Proven(r) {
 		t.Fatal("not proven, though the LAM has accepted another event")
 	}
@@ -252,8 +251,7 @@ func TestALAMThatRefusesEverythingIsNotBelieved(t *testing.T) {
 		l := lam(t, publishertest.Options{})
 		l.Set(publishertest.Faults{Status: status})
 		d := destination(t, to(l))
-		d.TestWith(testEvent)
-		got := d.Publish(t.Context(), events(500))
+		got := d.Publish(t.Context(), events(500), withTest)
 		check(t, got, 0, 0, 500)
 		most := 3
 		if status == 413 {
@@ -266,7 +264,7 @@ func TestALAMThatRefusesEverythingIsNotBelieved(t *testing.T) {
 			t.Errorf("got state %s", s.State)
 		}
 		for range 5 { // tries with one event while that is so
-			check(t, d.Publish(t.Context(), events(1)), 0, 0, 1)
+			check(t, d.Publish(t.Context(), events(1), withTest), 0, 0, 1)
 		}
 		if n := l.Counts().Requests; n > most+5 {
 			t.Errorf("HTTP %d: %d requests with five tries, want one for each", status, n)
@@ -280,8 +278,7 @@ func TestARowOfBrokenEventsDoesNotHideWhatIsBehindIt(t *testing.T) {
 	bad := upTo(40)
 	l.Set(refuse(bad...))
 	d := destination(t, to(l))
-	d.TestWith(testEvent)
-	got := d.Publish(t.Context(), events(100))
+	got := d.Publish(t.Context(), events(100), withTest)
 	check(t, got, 60, 40, 0)
 }
 
@@ -294,7 +291,7 @@ func TestTheNewestEventIsNotTriedBeforeAnEarlierOneOfItsAlert(t *testing.T) {
 	later := event(98, 300)
 	later.LastModified += 1000
 	batch[99] = later
-	check(t, d.Publish(t.Context(), batch), 60, 40, 0)
+	check(t, d.Publish(t.Context(), batch, noOptions), 60, 40, 0)
 	if arrived := order(l); arrived[0] != 97 {
 		t.Errorf("event %d was tried first, want 97, the newest that waits for no other", arrived[0])
 	}
@@ -305,8 +302,7 @@ func TestEventsThatAreAllBrokenAreRefusedAtOnce(t *testing.T) {
 	l := lam(t, publishertest.Options{})
 	l.Set(refuse(upTo(200)...))
 	d := destination(t, to(l))
-	d.TestWith(testEvent)
-	got := d.Publish(t.Context(), events(200))
+	got := d.Publish(t.Context(), events(200), withTest)
 	check(t, got, 0, 200, 0)
 	if n := l.Counts().Requests; n > 25 {
 		t.Errorf("took %d requests, want at most 25", n)
@@ -320,7 +316,7 @@ func TestEventsThatAreAllBrokenAreRefusedAtOnce(t *testing.T) {
 	if together == 0 {
 		t.Error("none is marked as refused together with others")
 	}
-	check(t, d.Publish(t.Context(), []alert.Event{event(300, 300)}), 1, 0, 0)
+	check(t, d.Publish(t.Context(), []alert.Event{event(300, 300)}, withTest), 1, 0, 0)
 }
 
 // TestALAMThatSlamsTheDoorOnLargeBodies: some front ends reset the connection instead of saying 413.
@@ -330,14 +326,13 @@ func TestALAMThatSlamsTheDoorOnLargeBodies(t *testing.T) {
 	cfg := to(l)
 	cfg.MaxPayloadBytes = 4 << 20
 	d := destination(t, cfg)
-	d.TestWith(testEvent)
 	batch := make([]alert.Event, 300)
 	for i := range batch {
 		batch[i] = event(i, 10_000)
 	}
-	check(t, d.Publish(t.Context(), batch), 300, 0, 0)
+	check(t, d.Publish(t.Context(), batch, withTest), 300, 0, 0)
 	before := l.Counts().ByStatus[0]
-	check(t, d.Publish(t.Context(), batch), 300, 0, 0)
+	check(t, d.Publish(t.Context(), batch, withTest), 300, 0, 0)
 	if n := l.Counts().ByStatus[0] - before; before < 3 || n > 0 {
 		t.Errorf("%d requests were cut, and %d of the second batch: want the size remembered", before, n)
 	}
@@ -354,7 +349,7 @@ func TestAnAnswerBeforeTheEventsIsNoAcceptance(t *testing.T) {
 	for i := range batch {
 		batch[i] = event(i, 1<<20) // far more than the sockets' buffers hold
 	}
-	check(t, d.Publish(t.Context(), batch), 0, 0, 32)
+	check(t, d.Publish(t.Context(), batch, noOptions), 0, 0, 32)
 }
 
 func TestSecretsDoNotComeBackWithAnswers(t *testing.T) {
@@ -371,7 +366,7 @@ func TestSecretsDoNotComeBackWithAnswers(t *testing.T) {
 		cfg.LAMs[0].URL += apiKey
 		cfg.LAMs[0].Username, cfg.LAMs[0].Password = "u", `pw"hunter2`
 		d := destination(t, cfg)
-		got := d.Publish(t.Context(), events(1))
+		got := d.Publish(t.Context(), events(1), noOptions)
 		for _, s := range []string{got.Err.Error(), got.Err.Said, d.Status()[0].LastError} {
 			if strings.Contains(s, "hunter2") || strings.Contains(s, "dTpwdy") || !strings.Contains(s, "***") {
 				t.Errorf("got %q", s)
@@ -385,7 +380,7 @@ func TestTheCureForALAMThatRefusesEverything(t *testing.T) {
 	for status, want := range map[int]alert.Cause{413: alert.CauseLAMSize, 400: alert.CauseLAMRefuses, 500: alert.CauseLAMServer} {
 		l := lam(t, publishertest.Options{})
 		l.Set(publishertest.Faults{Status: status})
-		got := destination(t, to(l)).Publish(t.Context(), events(20))
+		got := destination(t, to(l)).Publish(t.Context(), events(20), noOptions)
 		if got.Err == nil || got.Err.Cause != want {
 			t.Errorf("HTTP %d: got %+v, want the cause %q", status, got.Err, want)
 		}

@@ -16,6 +16,7 @@ import (
 type attempt struct {
 	d        *Destination
 	batch    []alert.Event
+	options  alert.PublishOptions
 	verdicts []alert.Verdict
 	refusals map[int]alert.Refusal // by index
 	back     <-chan struct{}       // Destination.comeback, from before the first LAM was asked
@@ -26,7 +27,7 @@ type attempt struct {
 	began     time.Time
 	searching bool            // a refused request is being narrowed down
 	limited   *fault          // the last LAM that answered 429; it is sent nothing more
-	drained   bool            // a request was withheld: see DrainWith
+	drained   bool            // a request was withheld: see Draining
 	ambiguous bool            // see alert.Away
 	unproven  []alert.Refusal // its Suspects
 	doubtful  []int           // see alert.Delivery.Unconfirmed
@@ -55,8 +56,8 @@ const (
 	trialTimeout = 5 * time.Second
 )
 
-func newAttempt(d *Destination, batch []alert.Event) *attempt {
-	return &attempt{d: d, began: time.Now(), back: d.comeback(), batch: batch, verdicts: make([]alert.Verdict, len(batch))}
+func newAttempt(d *Destination, batch []alert.Event, o alert.PublishOptions) *attempt {
+	return &attempt{d: d, began: time.Now(), back: d.comeback(), batch: batch, options: o, verdicts: make([]alert.Verdict, len(batch))}
 }
 
 func (a *attempt) run(ctx context.Context) {
@@ -147,7 +148,7 @@ func (a *attempt) offer(ctx context.Context, g leg) {
 }
 
 // untested reports whether the destination is a strict one that gets no test event.
-func (a *attempt) untested() bool { return a.d.form.strict && a.d.test == nil }
+func (a *attempt) untested() bool { return a.d.form.strict && a.options.Test == nil }
 
 // accept notes that l has taken events.
 func (a *attempt) accept(l *lam, piece []int) {

@@ -25,7 +25,7 @@ func BenchmarkPublish(b *testing.B) {
 	b.SetBytes(int64(size))
 	b.ReportAllocs()
 	for b.Loop() {
-		if got := d.Publish(b.Context(), batch); got.Err != nil {
+		if got := d.Publish(b.Context(), batch, noOptions); got.Err != nil {
 			b.Fatal(got.Err)
 		}
 	}
@@ -43,7 +43,7 @@ func BenchmarkHalving(b *testing.B) {
 	d := destination(b, to(l))
 	batch := events(500)
 	for b.Loop() {
-		if got := d.Publish(b.Context(), batch); len(got.Refusals) != 1 {
+		if got := d.Publish(b.Context(), batch, noOptions); len(got.Refusals) != 1 {
 			b.Fatal(got)
 		}
 	}

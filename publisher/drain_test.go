@@ -31,9 +31,7 @@ func TestADrainEndsAPublishAfterTheRequestUnderWay(t *testing.T) {
 				}
 				l.Set(c.faults)
 				d, batch := destination(t, cfg), events(n)
-				d.TestWith(testEvent)
-				d.DrainWith(func() bool { return l.Counts().Requests >= allowed })
-				got := d.Publish(t.Context(), batch)
+				got := d.Publish(t.Context(), batch, alert.PublishOptions{Test: testEvent, Draining: func() bool { return l.Counts().Requests >= allowed }})
 				if requests, state := l.Counts().Requests, d.Status()[0].State; requests != allowed || state == "failing" || len(got.Unconfirmed) > 0 {
 					t.Fatalf("drained after %d requests: %d were made, the receiver is %s, unconfirmed are %v", allowed, requests, state, got.Unconfirmed)
 				}
@@ -47,9 +45,8 @@ func TestADrainEndsAPublishAfterTheRequestUnderWay(t *testing.T) {
 					}
 				}
 				if pending = len(rest); pending > 0 {
-					d.DrainWith(func() bool { return false })
 					refused := c.refused - len(got.Refusals)
-					check(t, d.Publish(t.Context(), rest), pending-refused, refused, 0)
+					check(t, d.Publish(t.Context(), rest, withTest), pending-refused, refused, 0)
 				}
 			}
 		})

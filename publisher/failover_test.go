@@ -58,7 +58,7 @@ func (s *site) publish(t *testing.T, n int) (alert.Delivery, time.Duration) {
 		s.next++
 	}
 	start := time.Now()
-	return s.d.Publish(t.Context(), batch), time.Since(start)
+	return s.d.Publish(t.Context(), batch, noOptions), time.Since(start)
 }
 
 func (s *site) inUse() string {
@@ -313,7 +313,6 @@ func TestALAMClosingAnIdleConnectionIsNoFailure(t *testing.T) {
 // TestALostAnswerRepeatsOneBatchAtMost on each LAM that loses one.
 func TestALostAnswerRepeatsOneBatchAtMost(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *site) {
-		s.d.TestWith(testEvent)
 		got, _ := s.publish(t, 5) // the connection is kept now
 		check(t, got, 5, 0, 0)
 		s.lams[0].Set(publishertest.Faults{TakenThenCut: true})
@@ -321,9 +320,9 @@ func TestALostAnswerRepeatsOneBatchAtMost(t *testing.T) {
 		for i := range batch {
 			batch[i] = event(100+i, 300)
 		}
-		check(t, s.d.Publish(t.Context(), batch), 0, 0, 20)
+		check(t, s.d.Publish(t.Context(), batch, withTest), 0, 0, 20)
 		s.lams[0].Set(publishertest.Faults{})
-		check(t, s.d.Publish(t.Context(), batch), 20, 0, 0)
+		check(t, s.d.Publish(t.Context(), batch, withTest), 20, 0, 0)
 		if n := s.lams[0].Counts().Duplicates; n > 40 {
 			t.Errorf("%d duplicates of 20 events, want at most one for each answer that was lost", n)
 		}
@@ -336,11 +335,11 @@ func TestLongOutageThenRecovery(t *testing.T) {
 		batch := events(50)
 		start := time.Now()
 		for time.Since(start) < 5*time.Hour {
-			check(t, s.d.Publish(t.Context(), batch), 0, 0, 50)
+			check(t, s.d.Publish(t.Context(), batch, noOptions), 0, 0, 50)
 			time.Sleep(3 * time.Minute)
 		}
 		s.lams[0].Set(publishertest.Faults{})
-		check(t, s.d.Publish(t.Context(), batch), 50, 0, 0)
+		check(t, s.d.Publish(t.Context(), batch, noOptions), 50, 0, 0)
 		if c := s.lams[0].Counts(); c.Events != 50 || c.Duplicates != 0 {
 			t.Errorf("got %+v", c)
 		}

@@ -38,7 +38,8 @@ func TestWebhookFieldsAreInTheBody(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer d.Close()
-		if out := d.Publish(t.Context(), []alert.Event{{Version: alert.Version{ID: alert.ID{1}}, Body: []byte(c.event)}}); out.Verdicts[0] != alert.Accepted {
+		batch := []alert.Event{{Version: alert.Version{ID: alert.ID{1}}, Body: []byte(c.event)}}
+		if out := d.Publish(t.Context(), batch, noOptions); out.Verdicts[0] != alert.Accepted {
 			t.Fatalf("%+v", out)
 		}
 		if body := <-got; body != c.want {

@@ -75,7 +75,7 @@ type Tracker interface {
 }
 
 // PublishFunc has the contract of Destination.Publish.
-type PublishFunc func(ctx context.Context, batch []alert.Event) alert.Delivery
+type PublishFunc func(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery
 
 // Answer is a complete answer.
 type Answer struct {

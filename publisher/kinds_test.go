@@ -52,7 +52,7 @@ func TestAWebhookGetsItsBodyAndHeaders(t *testing.T) {
 	} {
 		l := hook(t, publishertest.Webhook{Body: c.expects, Headers: key, Answer: http.StatusAccepted})
 		d := destination(t, toHook(l, publisher.Webhook{Body: c.body, Wrap: c.wrap, Headers: key}))
-		check(t, d.Publish(t.Context(), events(20)), 20, 0, 0)
+		check(t, d.Publish(t.Context(), events(20), noOptions), 20, 0, 0)
 		if got := l.Counts(); got.Requests != c.requests || got.Events != 20 || l.IDs() != 20 {
 			t.Errorf("%s: got %+v, want 20 events in %d requests", c.expects, got, c.requests)
 		}
@@ -65,7 +65,7 @@ func TestAWebhookRefusesOneEvent(t *testing.T) {
 		l := hook(t, publishertest.Webhook{Body: string(body)})
 		l.Set(refuse(7))
 		d := destination(t, toHook(l, publisher.Webhook{Body: body}))
-		got := d.Publish(t.Context(), events(50))
+		got := d.Publish(t.Context(), events(50), noOptions)
 		check(t, got, 49, 1, 0)
 		if r := got.Refusals[0]; r.Index != 7 || !strings.HasPrefix(r.What, "destination hook rejects it") || !strings.Contains(r.Answer, "cannot be mapped") {
 			t.Errorf("%s: got %+v", body, r)
@@ -101,7 +101,7 @@ func TestWhatAWebhookAccepts(t *testing.T) {
 	} {
 		l := hook(t, publishertest.Webhook{})
 		l.Set(publishertest.Faults{Status: c.status, Body: c.body, ContentType: c.contentType})
-		got := destination(t, toHook(l, publisher.Webhook{Accept: c.accept})).Publish(t.Context(), events(1))
+		got := destination(t, toHook(l, publisher.Webhook{Accept: c.accept})).Publish(t.Context(), events(1), noOptions)
 		if accepted, _, _ := count(got); accepted != c.want {
 			t.Errorf("%s: accepted %d, want %d (%v)", c.name, accepted, c.want, got.Err)
 		}
@@ -123,14 +123,14 @@ func TestAWebhooksAnswerMayBreakOff(t *testing.T) {
 	}))
 	defer l.Close()
 	cfg := publisher.Config{LAMs: []publisher.LAM{{URL: l.URL}}, Kind: publisher.NewWebhook(publisher.Webhook{})}
-	check(t, destination(t, cfg).Publish(t.Context(), events(2)), 2, 0, 0)
+	check(t, destination(t, cfg).Publish(t.Context(), events(2), noOptions), 2, 0, 0)
 }
 
 // A receiver repeats the key that it refuses, with or without the word before it.
 func TestAWebhooksSecretsAreNotShown(t *testing.T) {
 	l := hook(t, publishertest.Webhook{Headers: map[string]string{"Authorization": "other"}})
 	d := destination(t, toHook(l, publisher.Webhook{Headers: map[string]string{"Authorization": "GenieKey 0123-4567-89ab"}}))
-	got := d.Publish(t.Context(), events(1))
+	got := d.Publish(t.Context(), events(1), noOptions)
 	check(t, got, 0, 0, 1)
 	if !strings.Contains(got.Err.Said, "wrong Authorization") || strings.Contains(got.Err.Error()+got.Err.Said, "0123") {
 		t.Errorf("got %s (%s)", got.Err.Said, got.Err)
@@ -179,17 +179,17 @@ func TestApexTakesEventsWithItsKey(t *testing.T) {
 	}
 	batch := []alert.Event{apexEvent(1), apexEvent(2), apexEvent(3)}
 	d := destination(t, with("a very secret key"))
-	check(t, d.Publish(t.Context(), batch), 3, 0, 0)
+	check(t, d.Publish(t.Context(), batch, noOptions), 3, 0, 0)
 	batch[1].Body = []byte(strings.Replace(string(batch[1].Body), "major", "terrible", 1))
-	got := d.Publish(t.Context(), batch)
+	got := d.Publish(t.Context(), batch, noOptions)
 	check(t, got, 2, 1, 0)
 	if !strings.Contains(got.Refusals[0].Answer, "terrible") {
 		t.Errorf("got %+v", got.Refusals)
 	}
 
-	wrong := destination(t, with("another key")).Publish(t.Context(), batch[:1])
+	wrong := destination(t, with("another key")).Publish(t.Context(), batch[:1], noOptions)
 	mayWrite = false
-	silent := d.Publish(t.Context(), batch[:1])
+	silent := d.Publish(t.Context(), batch[:1], noOptions)
 	for _, c := range []struct {
 		d     alert.Delivery
 		what  string
@@ -222,7 +222,7 @@ func TestAWebhookIsReachedByEveryWay(t *testing.T) {
 	cfg := toHook(l, publisher.Webhook{})
 	cfg.LAMs[0] = publisher.LAM{Name: "hook", URL: l.URL(), PublicKeyFile: caFile, ClientCertFile: certFile, ClientKeyFile: certFile,
 		Username: "scott", Password: "tiger", ProxyURL: proxy.Addr()}
-	check(t, destination(t, cfg).Publish(t.Context(), events(3)), 3, 0, 0)
+	check(t, destination(t, cfg).Publish(t.Context(), events(3), noOptions), 3, 0, 0)
 	if n := len(proxy.Requests()); n != 1 {
 		t.Errorf("%d connections through the proxy, want one", n)
 	}
@@ -239,7 +239,7 @@ func TestAWebhookIsReachedByEveryWay(t *testing.T) {
 		wrong := cfg
 		wrong.LAMs = slices.Clone(cfg.LAMs)
 		c.change(&wrong.LAMs[0])
-		got := destination(t, wrong).Publish(t.Context(), events(1))
+		got := destination(t, wrong).Publish(t.Context(), events(1), noOptions)
 		check(t, got, 0, 0, 1)
 		// The server's close may reset the connection before its TLS alert is read.
 		reset := c.cause == alert.CauseLAMWants && got.Err != nil && got.Err.Cause == alert.CauseLAMMayWant.Elsewhere()
@@ -252,7 +252,7 @@ func TestAWebhookIsReachedByEveryWay(t *testing.T) {
 func TestAnErrorWithoutMarkupIsNoPage(t *testing.T) {
 	l := hook(t, publishertest.Webhook{})
 	l.Set(publishertest.Faults{Status: 403, Body: "invalid_token", ContentType: "text/html"})
-	got := destination(t, toHook(l, publisher.Webhook{})).Publish(t.Context(), events(1))
+	got := destination(t, toHook(l, publisher.Webhook{})).Publish(t.Context(), events(1), noOptions)
 	if want := alert.CauseLAMAccess.Elsewhere(); got.Err == nil || got.Err.Cause != want {
 		t.Errorf("got %v, want the advice %q", got.Err, want)
 	}
@@ -265,13 +265,12 @@ func TestWhatMoogsoftMeansBy404And429(t *testing.T) {
 		cfg, batch := to(l), events(1)
 		cfg.Kind, batch[0].Precaution = kind, true
 		d := destination(t, cfg)
-		d.TestWith(testEvent)
 		l.Set(publishertest.Faults{Status: 429})
-		got := d.Publish(t.Context(), batch)
+		got := d.Publish(t.Context(), batch, withTest)
 		if got.Err == nil || !got.Err.RateLimited || l.Counts().Requests != 1 || d.Status()[0].State == "failing" {
 			t.Errorf("%T: got %+v after %d requests, want a rate limit after one", kind, got.Err, l.Counts().Requests)
 		}
 		l.Set(publishertest.Faults{Status: 404})
-		check(t, d.Publish(t.Context(), batch), 0, 0, 1)
+		check(t, d.Publish(t.Context(), batch, withTest), 0, 0, 1)
 	}
 }

@@ -69,7 +69,7 @@ func TestATokenThatIsAlwaysRefusedIsRenewedOnceAndNeverShown(t *testing.T) {
 	}
 	defer d.Close()
 	for _, want := range []int{2, 3} {
-		got := d.Publish(t.Context(), []alert.Event{{Body: []byte("{}")}, {Body: []byte("{}")}})
+		got := d.Publish(t.Context(), []alert.Event{{Body: []byte("{}")}, {Body: []byte("{}")}}, noOptions)
 		if got.Err == nil || got.Err.Cause != publisher.CauseOAuthToken || len(got.Refusals) > 0 || tokens.Issued() != want {
 			t.Fatalf("%+v after %d tokens, want it away after %d", got, tokens.Issued(), want)
 		}

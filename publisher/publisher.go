@@ -26,7 +26,7 @@ type Config struct {
 	ConnectTimeout  time.Duration // TCP, proxy and TLS together; default 5 s
 	AnswerTimeout   time.Duration // without progress of the body or an answer; default 30 s
 	ProbeEvery      time.Duration // between two connection tests of an idle LAM; default 10 s
-	// MaxRequestsPerMinute limits the requests with events, if there are Paces to count them. Publish waits by PaceWith.
+	// MaxRequestsPerMinute limits the requests with events, if there are Paces to count them. Publish waits by its option Wait.
 	MaxRequestsPerMinute int
 	Paces                *retry.Paces
 	// Dial replaces the network in tests.
@@ -78,10 +78,6 @@ type Destination struct {
 	lams    []*lam
 	wires   *wires // every open connection
 	pace    *retry.Pace
-	test    func() []byte
-	wait    func(context.Context, *alert.Away) bool
-
-	draining func() bool
 
 	mu    sync.Mutex    // guards what follows
 	inUse int           // index of the LAM that took something last
@@ -159,19 +155,14 @@ func (d *Destination) Pace() *retry.Pace { return d.pace }
 // MostEvents is how many events a request takes; 0: as many as fit.
 func (d *Destination) MostEvents() int { return d.form.events }
 
-// TestWith gives Publish a harmless event, which it sends alone if nothing else can show whether a
-// LAM accepts any. Without one, a single event that is refused stays Pending. Publish calls event;
-// TestWith must not be called during a Publish.
-func (d *Destination) TestWith(event func() []byte) { d.test = event }
-
 // Publish sends the batch once, to the LAM in use and, where that one is wrong or away, to the
-// others in turn; it never parks, and waits only by PaceWith. An event that a LAM refuses while it takes
+// others in turn; it never parks, and waits only by o.Wait. An event that a LAM refuses while it takes
 // others is Refused. Versions of one alert keep their order. What comes back as Pending may still
 // have reached a LAM whose answer was lost. It returns at ctx's end, or after at most one answer
 // deadline for each LAM and split. It keeps no reference to the batch, in which it sets Doubtful
 // on the closes whose answer was lost.
-func (d *Destination) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
-	a := newAttempt(d, batch)
+func (d *Destination) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
+	a := newAttempt(d, batch, o)
 	a.run(ctx)
 	return a.delivery(ctx)
 }

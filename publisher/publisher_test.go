@@ -26,6 +26,8 @@ func event(i, n int) alert.Event {
 	return alert.Event{Version: alert.Version{ID: id, LastModified: at}, Body: []byte(body)}
 }
 
+var noOptions, withTest = alert.PublishOptions{}, alert.PublishOptions{Test: testEvent}
+
 // testEvent is what a LAM is tested with.
 func testEvent() []byte {
 	return []byte(`{"signature":"scomconnector::test","external_id":"scomconnector::test","severity":0}`)
@@ -150,7 +152,7 @@ func TestPublishDeliversABatchInOrder(t *testing.T) {
 	cfg.AuthToken = `to"k<en>`
 	d := destination(t, cfg)
 	batch := events(100)
-	check(t, d.Publish(t.Context(), batch), 100, 0, 0)
+	check(t, d.Publish(t.Context(), batch, noOptions), 100, 0, 0)
 	if got := order(l); !slices.Equal(got, upTo(100)) {
 		t.Errorf("arrived as %v", got)
 	}
@@ -160,7 +162,7 @@ func TestPublishDeliversABatchInOrder(t *testing.T) {
 	if c := l.Counts(); c.Requests != 1 || c.Duplicates != 0 {
 		t.Errorf("got %+v, want one request", c)
 	}
-	check(t, d.Publish(t.Context(), nil), 0, 0, 0)
+	check(t, d.Publish(t.Context(), nil, noOptions), 0, 0, 0)
 	if c := l.Counts(); c.Requests != 1 {
 		t.Errorf("an empty batch was posted")
 	}
@@ -174,7 +176,7 @@ func TestPublishKeepsTheHardCap(t *testing.T) {
 		cfg.MaxPayloadBytes = 1200
 		l.Set(publishertest.Faults{Limit: 1200}) // one byte more is a 413
 		d := destination(t, cfg)
-		check(t, d.Publish(t.Context(), events(n)), n, 0, 0)
+		check(t, d.Publish(t.Context(), events(n), noOptions), n, 0, 0)
 		if got := order(l); !slices.Equal(got, upTo(n)) {
 			t.Errorf("%d events arrived as %v", n, got)
 		}
@@ -195,7 +197,7 @@ func TestRoomIsWhatTheCallerMayFill(t *testing.T) {
 	for _, e := range batch {
 		cfg.MaxPayloadBytes += len(e.Body) + 1
 	}
-	check(t, destination(t, cfg).Publish(t.Context(), batch), 20, 0, 0)
+	check(t, destination(t, cfg).Publish(t.Context(), batch, noOptions), 20, 0, 0)
 	if c := l.Counts(); c.Requests != 1 || c.Bytes > int64(cfg.MaxPayloadBytes) {
 		t.Errorf("got %d requests of %d bytes, want one of at most %d", c.Requests, c.Bytes, cfg.MaxPayloadBytes)
 	}
@@ -207,7 +209,7 @@ func TestAnEventAboveTheCapIsRefusedWithoutSendingIt(t *testing.T) {
 	cfg.MaxPayloadBytes = 2000
 	d := destination(t, cfg)
 	batch := []alert.Event{event(0, 300), event(1, 5000), event(2, 300)}
-	got := d.Publish(t.Context(), batch)
+	got := d.Publish(t.Context(), batch, noOptions)
 	check(t, got, 2, 1, 0)
 	if got.Refusals[0].Index != 1 || got.Refusals[0].Status != 413 || !strings.Contains(got.Refusals[0].Answer, "MaxPayloadSizeInMB") || got.Refusals[0].Do != "raise MaxPayloadSizeInMB" {
 		t.Errorf("got %+v", got.Refusals[0])
@@ -246,7 +248,7 @@ func TestPublishStopsWithItsContext(t *testing.T) {
 	d := destination(t, to(l))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan alert.Delivery)
-	go func() { done <- d.Publish(ctx, events(3)) }()
+	go func() { done <- d.Publish(ctx, events(3), noOptions) }()
 	if err := l.WaitUntil(t.Context(), func(c publishertest.Counts, _ int) bool { return c.Requests == 1 }); err != nil {
 		t.Fatal(err)
 	}
@@ -260,7 +262,7 @@ func TestPublishStopsWithItsContext(t *testing.T) {
 		t.Errorf("our own stop counts as the LAM's fault: %+v", s)
 	}
 	l.Set(publishertest.Faults{})
-	check(t, d.Publish(t.Context(), events(3)), 3, 0, 0)
+	check(t, d.Publish(t.Context(), events(3), noOptions), 3, 0, 0)
 }
 
 // TestTheBatchMayBeReusedAfterPublish runs into the race detector if the HTTP client still reads.
@@ -273,7 +275,7 @@ func TestTheBatchMayBeReusedAfterPublish(t *testing.T) {
 	}
 	for _, f := range []publishertest.Faults{{Status: 503}, {Limit: 1000}, {Status: 401}, {HTMLLogin: true}, {Down: true}} {
 		l.Set(f)
-		d.Publish(t.Context(), batch)
+		d.Publish(t.Context(), batch, noOptions)
 		for i := range batch {
 			for k := range batch[i].Body {
 				batch[i].Body[k] ^= 1
@@ -299,7 +301,7 @@ func TestMetricsStartAtZeroAndCount(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	d.Publish(t.Context(), events(5))
+	d.Publish(t.Context(), events(5), noOptions)
 	got := gather(t, reg)
 	for series, want := range map[string]float64{
 		"publish_total default accepted": 1,

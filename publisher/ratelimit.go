@@ -17,10 +17,6 @@ const (
 	longestLimit = 2 * time.Minute
 )
 
-// PaceWith gives Publish a way to wait for the Pace, and to wait out a 429 while it narrows down a refused request. If it returned instead, the
-// next Publish would spend the quota on the same refused request. wait reports whether to continue. PaceWith must not be called during a Publish.
-func (d *Destination) PaceWith(wait func(context.Context, *alert.Away) bool) { d.wait = wait }
-
 // send sends one request. During a search it repeats the request while the rate limit lasts.
 func (a *attempt) send(ctx context.Context, l *lam, batch []alert.Event, pick []int, deadline time.Duration) outcome {
 	if a.limited != nil && a.limited.lam == l {
@@ -39,7 +35,7 @@ func (a *attempt) send(ctx context.Context, l *lam, batch []alert.Event, pick []
 		if !out.rateLimited() {
 			return out
 		}
-		if !a.mayWait() || time.Since(began) >= longestLimit || !a.d.wait(ctx, l.away(out)) {
+		if !a.mayWait() || time.Since(began) >= longestLimit || !a.options.Wait(ctx, l.away(out)) {
 			a.limited = &fault{l, out}
 			l.mu.Lock()
 			l.health.limitedUntil = time.Now().Add(min(out.retryAfter, longestWait))
@@ -47,6 +43,12 @@ func (a *attempt) send(ctx context.Context, l *lam, batch []alert.Event, pick []
 			return out
 		}
 	}
+}
+
+// withholds reports whether the next request must not begin.
+func (a *attempt) withholds() bool {
+	a.drained = a.drained || a.options.Draining != nil && a.options.Draining()
+	return a.drained
 }
 
 // awaitPace waits until the Pace allows a request; call end after it. If the caller gives up, the attempt is limited.
@@ -57,7 +59,7 @@ func (a *attempt) awaitPace(ctx context.Context, l *lam) (end func(), ok bool) {
 			return end, true
 		}
 		out := outcome{class: away, paced: true, retryAfter: wait, text: "waits for MaxRequestsPerMinute"}
-		if a.d.wait == nil || !a.d.wait(ctx, l.away(out)) {
+		if a.options.Wait == nil || !a.options.Wait(ctx, l.away(out)) {
 			a.limited = &fault{l, out}
 			return nil, false
 		}
@@ -66,5 +68,5 @@ func (a *attempt) awaitPace(ctx context.Context, l *lam) (end func(), ok bool) {
 
 func (a *attempt) mayWait() bool {
 	decided := slices.ContainsFunc(a.verdicts, func(v alert.Verdict) bool { return v != alert.Pending })
-	return a.searching && a.d.wait != nil && (!decided || time.Since(a.began) < reportAfter)
+	return a.searching && a.options.Wait != nil && (!decided || time.Since(a.began) < reportAfter)
 }

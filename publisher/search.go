@@ -173,7 +173,7 @@ func (x *search) takes(ctx context.Context) (anything, alerts bool) {
 	switch {
 	case tested && x.settle(ctx):
 		return true, true
-	case !tested && (x.d.test != nil || x.d.form.bare || x.first.class == lost):
+	case !tested && (x.options.Test != nil || x.d.form.bare || x.first.class == lost):
 		return false, false
 	case !tested:
 		samples = sampledUntested
@@ -228,10 +228,10 @@ func (x *search) takesTest(ctx context.Context) bool {
 	case x.d.form.bare: // needs no event
 	case x.untested():
 		return false
-	case x.d.test == nil:
+	case x.options.Test == nil:
 		return x.largest > 0
 	default:
-		if batch[0].Body = x.d.test(); len(batch[0].Body) == 0 {
+		if batch[0].Body = x.options.Test(); len(batch[0].Body) == 0 {
 			return false
 		}
 	}

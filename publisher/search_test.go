@@ -44,10 +44,9 @@ func TestNoAnswerToOneEventStopsTheOthers(t *testing.T) {
 					reject.If = publishertest.Resets(sql).If
 				}
 				l.Set(publishertest.Faults{Rejects: []publishertest.Reject{reject}})
-				s.d.TestWith(testEvent)
 				for _, bad := range [][]int{{0}, {19}, {7}, {0, 19}, {17, 18, 19}, {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 19}} {
 					l.Forget()
-					got := s.d.Publish(t.Context(), guilty(20, bad...))
+					got := s.d.Publish(t.Context(), guilty(20, bad...), withTest)
 					check(t, got, 20-len(bad), len(bad), 0)
 					for _, r := range got.Refusals {
 						if !slices.Contains(bad, r.Index) || r.Status != reject.Status || r.LAM != "lam1" || r.ID != event(r.Index, 0).ID || r.What == "" || r.Do == "" {
@@ -59,7 +58,7 @@ func TestNoAnswerToOneEventStopsTheOthers(t *testing.T) {
 						t.Errorf("with %v bad: %d requests, %d duplicates", bad, c.Requests, c.Duplicates)
 					}
 				}
-				got := s.d.Publish(t.Context(), guilty(1, 0)) // at a quiet time
+				got := s.d.Publish(t.Context(), guilty(1, 0), withTest) // at a quiet time
 				check(t, got, 0, 1, 0)
 				if st := s.d.Status()[0]; st.State != "ok" {
 					t.Errorf("the LAM counts as %s: %s", st.State, st.LastError)
@@ -75,9 +74,8 @@ func TestTheGuiltyEventIsFoundBehindASecondLAM(t *testing.T) {
 		bubble(t, 2, func(t *testing.T, s *site) {
 			s.lams[0].Set(first)
 			s.lams[1].Set(publishertest.Faults{Rejects: []publishertest.Reject{publishertest.Firewall(sql, 403)}})
-			s.d.TestWith(testEvent)
 			for range 3 {
-				got := s.d.Publish(t.Context(), guilty(20, 4))
+				got := s.d.Publish(t.Context(), guilty(20, 4), withTest)
 				check(t, got, 19, 1, 0)
 				if len(got.Refusals) == 1 && got.Refusals[0].LAM != "lam2" {
 					t.Errorf("%+v: got %+v", first, got.Refusals[0])
@@ -92,9 +90,8 @@ func TestTheGuiltyEventIsFoundBehindASecondLAM(t *testing.T) {
 func TestAnEventThatTheLAMHangsOn(t *testing.T) {
 	bubble(t, 1, func(t *testing.T, s *site) {
 		s.lams[0].Set(publishertest.Faults{Rejects: []publishertest.Reject{publishertest.Hangs(sql)}})
-		s.d.TestWith(testEvent)
 		start := time.Now()
-		check(t, s.d.Publish(t.Context(), guilty(500, 77)), 499, 1, 0)
+		check(t, s.d.Publish(t.Context(), guilty(500, 77), withTest), 499, 1, 0)
 		if took := time.Since(start); took > 2*time.Minute {
 			t.Errorf("the search took %v", took)
 		}
@@ -104,10 +101,9 @@ func TestAnEventThatTheLAMHangsOn(t *testing.T) {
 // What one LAM refuses alone and another takes is delivered, whatever becomes of the rest.
 func TestAnEventThatAnotherLAMHasTakenIsNotRefused(t *testing.T) {
 	bubble(t, 2, func(t *testing.T, s *site) {
-		s.d.TestWith(testEvent)
 		s.lams[0].Set(publishertest.Faults{Limit: 400, Rejects: []publishertest.Reject{publishertest.Firewall(sql, 403)}}) // one at a time
 		s.lams[1].Set(publishertest.Faults{Limit: 400, Every: 5})
-		got := s.d.Publish(t.Context(), guilty(6, 0))
+		got := s.d.Publish(t.Context(), guilty(6, 0), withTest)
 		check(t, got, 6, 0, 0)
 		if a, b := order(s.lams[0]), order(s.lams[1]); !slices.Contains(b, 0) || len(a)+len(b) != 6 {
 			t.Errorf("lam1 has %v, lam2 has %v", a, b)
@@ -135,8 +131,7 @@ func TestWhoRefusesAnEvent(t *testing.T) {
 	} {
 		bubble(t, 1, func(t *testing.T, s *site) {
 			s.lams[0].Set(publishertest.Faults{Rejects: []publishertest.Reject{c.reject}})
-			s.d.TestWith(testEvent)
-			got := s.d.Publish(t.Context(), guilty(5, 2))
+			got := s.d.Publish(t.Context(), guilty(5, 2), withTest)
 			check(t, got, 4, 1, 0)
 			if r := got.Refusals[0]; !strings.Contains(r.What, c.what) || r.Do != c.cause.Do() || !strings.Contains(r.Answer, c.said) ||
 				strings.Contains(r.What, "credentials") {
@@ -152,14 +147,13 @@ func TestASizeThatIsRefusedWithoutBeingNamedIsFound(t *testing.T) {
 		l := lam(t, publishertest.Options{})
 		l.Set(f)
 		d := destination(t, to(l))
-		d.TestWith(testEvent)
 		batch := make([]alert.Event, 600)
 		for i := range batch {
 			batch[i] = event(i, 741)
 		}
-		check(t, d.Publish(t.Context(), batch), 600, 0, 0)
+		check(t, d.Publish(t.Context(), batch, withTest), 600, 0, 0)
 		first := l.Counts().Requests
-		check(t, d.Publish(t.Context(), batch), 600, 0, 0)
+		check(t, d.Publish(t.Context(), batch, withTest), 600, 0, 0)
 		if c := l.Counts(); c.Requests-first > first*3/4 || c.Dropped > 0 {
 			t.Errorf("%+v: %d requests for the first batch and %d for the second: the size was not remembered", f, first, c.Requests-first)
 		}
@@ -176,7 +170,6 @@ func TestAFlakyLAMMakesNoEventGuilty(t *testing.T) {
 			s := newSite(t, 1)
 			defer s.close()
 			s.lams[0].Set(publishertest.Faults{Every: every})
-			s.d.TestWith(testEvent)
 			sizes := rand.New(rand.NewPCG(uint64(every), 1))
 			for range 200 {
 				got, _ := s.publish(t, 1+sizes.IntN(30))
@@ -193,7 +186,6 @@ func TestAFlakyLAMMakesNoEventGuilty(t *testing.T) {
 func TestALAMThatGoesDownDuringTheSearch(t *testing.T) {
 	for after := 1; after < 25; after++ {
 		bubble(t, 1, func(t *testing.T, s *site) {
-			s.d.TestWith(testEvent)
 			l := s.lams[0]
 			firewall := publishertest.Firewall(sql, 403)
 			n, text := 0, firewall.If
@@ -204,7 +196,7 @@ func TestALAMThatGoesDownDuringTheSearch(t *testing.T) {
 				return text(e)
 			}
 			l.Set(publishertest.Faults{Rejects: []publishertest.Reject{firewall}})
-			got := s.d.Publish(t.Context(), guilty(100, 3, 77))
+			got := s.d.Publish(t.Context(), guilty(100, 3, 77), withTest)
 			for _, r := range got.Refusals {
 				if r.Index != 3 && r.Index != 77 {
 					t.Errorf("event %d is refused: %+v", r.Index, r)
@@ -218,7 +210,7 @@ func TestALAMThatGoesDownDuringTheSearch(t *testing.T) {
 func TestAnswersOfOlderLAMs(t *testing.T) {
 	l := lam(t, publishertest.Options{})
 	l.Set(publishertest.Faults{Old: true, RefuseIf: publishertest.Resets(sql).If})
-	got := destination(t, to(l)).Publish(t.Context(), guilty(9, 5))
+	got := destination(t, to(l)).Publish(t.Context(), guilty(9, 5), noOptions)
 	check(t, got, 8, 1, 0)
 	if a := got.Refusals[0].Answer; a != `{"message":"Event cannot be mapped"}` {
 		t.Errorf("got %q", a)

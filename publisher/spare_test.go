@@ -78,7 +78,7 @@ func TestARepeatedFailureIsLoggedOnce(t *testing.T) {
 		for _, f := range []publishertest.Faults{{Down: true}, {Status: 503}, {}, {Down: true}, {}} {
 			l.Set(f)
 			for range 10 {
-				d.Publish(t.Context(), events(2))
+				d.Publish(t.Context(), events(2), noOptions)
 				time.Sleep(time.Minute)
 			}
 		}

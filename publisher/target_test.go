@@ -63,9 +63,9 @@ func TestTheSecretPartOfAnAddressIsNotShown(t *testing.T) {
 			log := new(strings.Builder)
 			cfg := publisher.Config{LAMs: []publisher.LAM{{URL: l.URL + "/hook", URLSecret: secret}}, Kind: publisher.NewWebhook(publisher.Webhook{})}
 			d := loud(t, cfg, log)
-			got := d.Publish(t.Context(), events(1))
+			got := d.Publish(t.Context(), events(1), noOptions)
 			l.Close()
-			away := d.Publish(t.Context(), events(1))
+			away := d.Publish(t.Context(), events(1), noOptions)
 			d.Close()
 			if uri := <-asked; uri != "/hook/"+secret {
 				t.Errorf("asked for %s", uri)

@@ -76,7 +76,7 @@ func TestWhoIsTrusted(t *testing.T) {
 				cfg.LAMs[0].PublicKeyFile = filepath.Join(t.TempDir(), "server.crt")
 				write(t, cfg.LAMs[0].PublicKeyFile, c.file)
 			}
-			got := destination(t, cfg).Publish(t.Context(), events(2))
+			got := destination(t, cfg).Publish(t.Context(), events(2), noOptions)
 			if c.want == "" {
 				check(t, got, 2, 0, 0)
 				return
@@ -100,7 +100,7 @@ func TestAChangedPublicKeyFileIsUsedAtOnce(t *testing.T) {
 	d := destination(t, cfg)
 	away := func(want string) {
 		t.Helper()
-		got := d.Publish(t.Context(), events(1))
+		got := d.Publish(t.Context(), events(1), noOptions)
 		check(t, got, 0, 0, 1)
 		if got.Err != nil && !strings.Contains(got.Err.Error(), want) {
 			t.Errorf("got %q, want %q in it", got.Err, want)
@@ -108,14 +108,14 @@ func TestAChangedPublicKeyFileIsUsedAtOnce(t *testing.T) {
 	}
 	away("MoogPublicKey cannot be read")
 	write(t, file, a.CertPEM)
-	check(t, d.Publish(t.Context(), events(1)), 1, 0, 0)
+	check(t, d.Publish(t.Context(), events(1), noOptions), 1, 0, 0)
 	if w := d.Status()[0].Warning; !strings.Contains(w, "expires on") {
 		t.Errorf("no warning a day before the end: %q", w)
 	}
 	write(t, file, b.CertPEM) // also the kept connection must not be used any more
 	away("presents a different certificate")
 	current.Store(&b.TLS)
-	check(t, d.Publish(t.Context(), events(1)), 1, 0, 0)
+	check(t, d.Publish(t.Context(), events(1), noOptions), 1, 0, 0)
 	if w := d.Status()[0].Warning; w != "" {
 		t.Errorf("got warning %q, want none for a certificate of 100 days", w)
 	}
@@ -134,7 +134,7 @@ func TestClientCertificates(t *testing.T) {
 	cfg.LAMs[0].PublicKeyFile = filepath.Join(dir, "ca.crt")
 	write(t, cfg.LAMs[0].PublicKeyFile, ca.PEM())
 
-	got := destination(t, cfg).Publish(t.Context(), events(1))
+	got := destination(t, cfg).Publish(t.Context(), events(1), noOptions)
 	check(t, got, 0, 0, 1)
 	if got.Err != nil && !strings.Contains(got.Err.Error(), alert.CauseLAMWants.Do()) {
 		t.Errorf("without a client certificate: got %q", got.Err)
@@ -157,7 +157,7 @@ func TestClientCertificates(t *testing.T) {
 			write(t, cfg.LAMs[0].ClientCertFile, c.cert)
 			write(t, cfg.LAMs[0].ClientKeyFile, c.key)
 		}
-		got := d.Publish(t.Context(), events(1))
+		got := d.Publish(t.Context(), events(1), noOptions)
 		if c.want == "" {
 			check(t, got, 1, 0, 0)
 		} else if got.Err == nil || !strings.Contains(got.Err.Error(), c.want) {
@@ -170,7 +170,7 @@ func TestPlainHTTPOnATLSAddressAndTheOtherWayRound(t *testing.T) {
 	plain := lam(t, publishertest.Options{})
 	cfg := to(plain)
 	cfg.LAMs[0].URL = strings.Replace(plain.URL(), "http:", "https:", 1)
-	got := destination(t, cfg).Publish(t.Context(), events(1))
+	got := destination(t, cfg).Publish(t.Context(), events(1), noOptions)
 	check(t, got, 0, 0, 1)
 	if !strings.Contains(got.Err.Error(), "does not use TLS") {
 		t.Errorf("got %q", got.Err)
@@ -179,7 +179,7 @@ func TestPlainHTTPOnATLSAddressAndTheOtherWayRound(t *testing.T) {
 	secure := lam(t, publishertest.Options{TLS: server(must(publishertest.SelfSigned(publishertest.Leaf{})))})
 	cfg = to(secure)
 	cfg.LAMs[0].URL = strings.Replace(secure.URL(), "https:", "http:", 1)
-	got = destination(t, cfg).Publish(t.Context(), events(1))
+	got = destination(t, cfg).Publish(t.Context(), events(1), noOptions)
 	_, refused, _ := count(got)
 	if refused > 1 || len(secure.Received()) > 0 {
 		t.Errorf("got %+v", got)
@@ -203,7 +203,7 @@ func TestBasicCredentials(t *testing.T) {
 		cfg.LAMs[0].URL = strings.Replace(cfg.LAMs[0].URL, "http://", "http://"+c.inURL, 1) + "?key=hunter2"
 		cfg.LAMs[0].Name = ""
 		d := destination(t, cfg)
-		got := d.Publish(t.Context(), events(1))
+		got := d.Publish(t.Context(), events(1), noOptions)
 		if (got.Err == nil) != c.ok {
 			t.Errorf("%s: got %v", c.what, got.Err)
 		}
@@ -227,23 +227,23 @@ func TestProxies(t *testing.T) {
 		proxy := must(publishertest.ListenProxy("127.0.0.1:0", "scott", "ti:ger hunter2"))
 		cfg := to(l)
 		cfg.LAMs[0].PublicKeyFile = file
-		check(t, destination(t, cfg).Publish(t.Context(), events(1)), 1, 0, 0) // the environment does not count
+		check(t, destination(t, cfg).Publish(t.Context(), events(1), noOptions), 1, 0, 0) // the environment does not count
 
 		cfg.LAMs[0].ProxyURL = proxy.Addr()
 		cfg.LAMs[0].ProxyUsername, cfg.LAMs[0].ProxyPassword = "scott", "ti:ger hunter2"
-		check(t, destination(t, cfg).Publish(t.Context(), events(1)), 1, 0, 0)
+		check(t, destination(t, cfg).Publish(t.Context(), events(1), noOptions), 1, 0, 0)
 		if r := proxy.Requests(); len(r) != 1 || !strings.Contains(r[0], strings.TrimPrefix(strings.TrimPrefix(l.URL(), "http://"), "https://")[:14]) {
 			t.Errorf("%s: the proxy saw %q", l.URL(), r)
 		}
 
 		cfg.LAMs[0].ProxyPassword = "wrong"
-		got := destination(t, cfg).Publish(t.Context(), events(1))
+		got := destination(t, cfg).Publish(t.Context(), events(1), noOptions)
 		check(t, got, 0, 0, 1)
 		if got.Err == nil || !strings.Contains(got.Err.Error(), alert.CauseLAMProxy.Do()) || strings.Contains(got.Err.Error(), "hunter") {
 			t.Errorf("%s: got %v", l.URL(), got.Err)
 		}
 		proxy.Close()
-		got = destination(t, cfg).Publish(t.Context(), events(1))
+		got = destination(t, cfg).Publish(t.Context(), events(1), noOptions)
 		check(t, got, 0, 0, 1)
 	}
 }

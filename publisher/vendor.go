@@ -90,8 +90,8 @@ func (d *Destination) Tracked() Tracked {
 }
 
 // Publish is that of Destination.
-func (t Tracked) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
-	return t.publish(ctx, batch)
+func (t Tracked) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
+	return t.publish(ctx, batch, o)
 }
 
 // Get sends a query to the first endpoint, and gives an answer 2xx to read, whose calls of progress renew the deadline. It must not

@@ -78,7 +78,7 @@ func TestAVendorsWrongKeyOrAddressIsNamed(t *testing.T) {
 				t.Errorf("got %v, want the cause %q without the key", err, c.want)
 			}
 			precaution := alert.Event{Version: alert.Version{ID: alert.ID{1}, State: alert.StateClosed}, Precaution: true, Body: []byte(`{"event_action":"resolve"}`)}
-			got := destination(t, cfg).Publish(t.Context(), []alert.Event{precaution})
+			got := destination(t, cfg).Publish(t.Context(), []alert.Event{precaution}, noOptions)
 			if got.Verdicts[0] != alert.Pending || got.Err.Cause != c.want || got.Err.Ambiguous {
 				t.Errorf("got %v and %+v, want the close to wait for %q", got.Verdicts, got.Err, c.want)
 			}
@@ -93,11 +93,10 @@ func TestAnEventWhoseFirstRequestWasAcceptedIsUnconfirmed(t *testing.T) {
 	d := destination(t, publisher.Config{
 		Name: "pager", Kind: pagerduty.Kind{RoutingKey: rightKey}, LAMs: []publisher.LAM{{URL: "http://" + ln.Addr().String()}},
 	})
-	d.DrainWith(func() bool { return pager.Counts().Requests > 0 })
 	got := d.Publish(t.Context(), []alert.Event{{
 		Version: alert.Version{ID: alert.ID{1}, State: alert.StateAcknowledged},
 		Body:    []byte(`{"event_action":"acknowledge","dedup_key":"k","payload":{"summary":"disk full","source":"db1","severity":"critical"}}`),
-	}})
+	}}, alert.PublishOptions{Draining: func() bool { return pager.Counts().Requests > 0 }})
 	if pager.Counts().Events != 1 || got.Verdicts[0] != alert.Pending || len(got.Unconfirmed) != 1 {
 		t.Errorf("PagerDuty has %d events, and the result is %+v; want the trigger alone, and a pending, unconfirmed event", pager.Counts().Events, got)
 	}
@@ -114,7 +113,7 @@ func TestOneRefusedAlertKeepsNoOtherOutOfAChat(t *testing.T) {
 	}
 	batch[7].Body = []byte(`{"name":"DROP TABLE","source":"db1","severity":"error"}`)
 	cfg := publisher.Config{Name: "teams", Kind: chat.Teams, LAMs: []publisher.LAM{{URL: teams.URL()}}}
-	check(t, destination(t, cfg).Publish(t.Context(), batch), 19, 1, 0)
+	check(t, destination(t, cfg).Publish(t.Context(), batch, noOptions), 19, 1, 0)
 	told := 0
 	for _, m := range teams.Messages() {
 		told += strings.Count(m.Text, "New: Disk full on db1")

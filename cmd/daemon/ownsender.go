@@ -56,7 +56,7 @@ func (s ownSender) send(ctx context.Context, cfg *settings.Cluster, d settings.D
 		return err
 	}
 	defer dest.Close()
-	got := dest.Tracked().Publish(ctx, []alert.Event{{Kind: event.Kind, Body: body, Precaution: event.Severity == 0}})
+	got := dest.Tracked().Publish(ctx, []alert.Event{{Kind: event.Kind, Body: body, Precaution: event.Severity == 0}}, alert.PublishOptions{})
 	switch {
 	case len(got.Refusals) > 0 && got.Refusals[0].Unproven && event.Severity == 0:
 		return nil // a webhook that refuses the clear of an unknown alarm would do so for ever

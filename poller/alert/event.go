@@ -2,6 +2,7 @@ package alert
 
 import (
 	"cmp"
+	"context"
 	"time"
 )
 
@@ -54,6 +55,19 @@ const (
 	Refused          // a LAM does not take it, but takes others; see Refusal.Unproven
 	Unneeded         // a precaution for an unknown alert, or a change that the receiver has no request for: done, but no proof that the receiver works
 )
+
+// PublishOptions are what a caller gives Publish besides the batch. Each may be nil.
+type PublishOptions struct {
+	// Test returns a harmless event. It is sent alone if no alert can show whether the destination accepts any. Without it, a single
+	// event that is refused stays Pending, and looks like an outage.
+	Test func() []byte
+	// Wait waits for MaxRequestsPerMinute, or for a 429 during the search for a refused event, and reports whether to continue. If
+	// Publish returned instead, the next one would spend the quota on the same refused request.
+	Wait func(context.Context, *Away) bool
+	// Draining reports that no further request may begin. The remaining events stay Pending, without blame for them or an endpoint.
+	// Ending the context instead would cut off the request under way, which would then be sent twice.
+	Draining func() bool
+}
 
 // Delivery is what became of a batch. Verdicts are in the batch's order.
 type Delivery struct {

@@ -75,15 +75,15 @@ func (s *session) Track(d *publisher.Destination) publisher.PublishFunc {
 	return f.publish
 }
 
-func (f *firing) publish(ctx context.Context, batch []alert.Event) alert.Delivery {
-	if away := f.listIfDue(ctx); away != nil {
+func (f *firing) publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
+	if away := f.listIfDue(ctx, o); away != nil {
 		return alert.Delivery{Verdicts: make([]alert.Verdict, len(batch)), Err: away}
 	}
 	expanded, ids, active := slices.Clone(batch), make([]string, len(batch)), make([][]labelSet, len(batch))
 	for i := range expanded {
 		expanded[i].Body, ids[i], active[i] = f.expand(batch[i].Body)
 	}
-	d := f.dest.Publish(ctx, expanded)
+	d := f.dest.Publish(ctx, expanded, o)
 	for i, v := range d.Verdicts {
 		if v == alert.Accepted {
 			f.keep(ids[i], active[i])
@@ -162,7 +162,7 @@ func (f *firing) keep(id string, sets []labelSet) {
 }
 
 // listIfDue holds up the first post until there is a list, or Alertmanager has shown that it takes posts and gives none.
-func (f *firing) listIfDue(ctx context.Context) *alert.Away {
+func (f *firing) listIfDue(ctx context.Context, o alert.PublishOptions) *alert.Away {
 	if time.Now().Before(f.nextList) {
 		return nil
 	}
@@ -170,7 +170,7 @@ func (f *firing) listIfDue(ctx context.Context) *alert.Away {
 	away := f.list(ctx)
 	if first := f.nextList.IsZero(); first && away != nil {
 		if !away.RateLimited {
-			if d := f.dest.Publish(ctx, []alert.Event{{Kind: publisher.KindTest}}); d.Err != nil {
+			if d := f.dest.Publish(ctx, []alert.Event{{Kind: publisher.KindTest}}, o); d.Err != nil {
 				return d.Err
 			}
 			away = f.list(ctx) // an outage may just have ended

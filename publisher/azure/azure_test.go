@@ -108,7 +108,7 @@ func wantAll(t *testing.T, d alert.Delivery, want alert.Verdict) {
 func TestRowsArriveInCallsThatAzureTakes(t *testing.T) {
 	a, cfg := workspace(t, publishertest.Azure{})
 	d := open(t, cfg)
-	wantAll(t, d.Publish(t.Context(), rows(500, 5000)), alert.Accepted)
+	wantAll(t, d.Publish(t.Context(), rows(500, 5000), alert.PublishOptions{}), alert.Accepted)
 	c := a.Counts()
 	if c.Events != 500 || c.Requests != 3 || c.ByStatus[http.StatusNoContent] != 3 {
 		t.Errorf("got %+v, want 500 rows in three calls", c)
@@ -144,11 +144,11 @@ func TestTheLogOnTakesACertificate(t *testing.T) {
 	s := settings(a)
 	s.ClientSecret, s.ClientCertFile = "", file
 	cfg.Kind = azure.New(s)
-	wantAll(t, open(t, cfg).Publish(t.Context(), rows(2, 10)), alert.Accepted)
+	wantAll(t, open(t, cfg).Publish(t.Context(), rows(2, 10), alert.PublishOptions{}), alert.Accepted)
 
 	a.Revoke()
 	a.SetAzure(publishertest.AzureFaults{ClockAhead: 20 * time.Minute})
-	got := open(t, cfg).Publish(t.Context(), rows(1, 10))
+	got := open(t, cfg).Publish(t.Context(), rows(1, 10), alert.PublishOptions{})
 	if got.Err == nil || !strings.Contains(got.Err.What, "clock is off by 20m") {
 		t.Errorf("with clocks that differ: %v", got.Err)
 	}
@@ -168,12 +168,12 @@ func TestAManagedIdentityIsAskedWithinTheProcess(t *testing.T) {
 	if asked != 0 {
 		t.Error("it was asked before there was anything to send")
 	}
-	wantAll(t, d.Publish(t.Context(), rows(2, 10)), alert.Accepted)
+	wantAll(t, d.Publish(t.Context(), rows(2, 10), alert.PublishOptions{}), alert.Accepted)
 	if asked != 1 {
 		t.Errorf("asked %d times, want once", asked)
 	}
 	a.SetAzure(publishertest.AzureFaults{NoIdentity: true})
-	got := open(t, cfg).Publish(t.Context(), rows(1, 10))
+	got := open(t, cfg).Publish(t.Context(), rows(1, 10), alert.PublishOptions{})
 	if got.Err == nil || !strings.Contains(got.Err.What, "managed identity") || got.Err.Cause != azure.CauseMachine {
 		t.Errorf("without an identity: %v", got.Err)
 	}
@@ -218,7 +218,7 @@ func TestWhatIsWrongWithAzureIsSaid(t *testing.T) {
 				c.change(&s)
 				cfg.Kind = azure.New(s)
 			}
-			got := open(t, cfg).Publish(t.Context(), rows(3, 10))
+			got := open(t, cfg).Publish(t.Context(), rows(3, 10), alert.PublishOptions{})
 			wantAll(t, got, alert.Pending)
 			if got.Err.Status != c.status || !strings.Contains(got.Err.What, c.what) ||
 				c.cause != "" && got.Err.Cause != c.cause || !strings.Contains(got.Err.Said, c.said) {
@@ -239,31 +239,31 @@ func TestRowsFollowOnceTheRoleIsInForce(t *testing.T) {
 	a.SetAzure(publishertest.AzureFaults{NoRole: true})
 	d := open(t, cfg)
 	for range 5 {
-		wantAll(t, d.Publish(t.Context(), rows(20, 10)), alert.Pending)
+		wantAll(t, d.Publish(t.Context(), rows(20, 10), alert.PublishOptions{}), alert.Pending)
 	}
 	if c, logOns := a.Counts(), a.LogOns(); c.Requests > 8 || logOns != 1 {
 		t.Errorf("%d requests and %d log-ons for five tries", c.Requests, logOns)
 	}
 	a.SetAzure(publishertest.AzureFaults{})
-	wantAll(t, d.Publish(t.Context(), rows(20, 10)), alert.Accepted)
+	wantAll(t, d.Publish(t.Context(), rows(20, 10), alert.PublishOptions{}), alert.Accepted)
 }
 
 func TestATokenIsRenewed(t *testing.T) {
 	a, cfg := workspace(t, publishertest.Azure{TokenLife: 2 * time.Minute}) // less than what is left at a renewal
 	d := open(t, cfg)
 	for range 3 {
-		wantAll(t, d.Publish(t.Context(), rows(1, 10)), alert.Accepted)
+		wantAll(t, d.Publish(t.Context(), rows(1, 10), alert.PublishOptions{}), alert.Accepted)
 	}
 	if n := a.LogOns(); n != 3 {
 		t.Errorf("%d log-ons, want one for each call", n)
 	}
 	// A log-on server that is away holds up nothing while the token lasts.
 	a.SetAzure(publishertest.AzureFaults{LogOnDown: 500})
-	wantAll(t, d.Publish(t.Context(), rows(1, 10)), alert.Accepted)
+	wantAll(t, d.Publish(t.Context(), rows(1, 10), alert.PublishOptions{}), alert.Accepted)
 	a.Revoke()
-	wantAll(t, d.Publish(t.Context(), rows(1, 10)), alert.Pending)
+	wantAll(t, d.Publish(t.Context(), rows(1, 10), alert.PublishOptions{}), alert.Pending)
 	a.SetAzure(publishertest.AzureFaults{})
-	wantAll(t, d.Publish(t.Context(), rows(1, 10)), alert.Accepted)
+	wantAll(t, d.Publish(t.Context(), rows(1, 10), alert.PublishOptions{}), alert.Accepted)
 }
 
 func TestOneRefusedRowStopsNoOther(t *testing.T) {
@@ -272,7 +272,7 @@ func TestOneRefusedRowStopsNoOther(t *testing.T) {
 	batch := rows(100, 10)
 	batch[41].Body = []byte(strings.Replace(string(batch[41].Body), `"ResolutionState":0`, `"ResolutionState":7`, 1))
 	d := open(t, cfg)
-	got := d.Publish(t.Context(), batch)
+	got := d.Publish(t.Context(), batch, alert.PublishOptions{})
 	if len(got.Refusals) != 1 || got.Refusals[0].Index != 41 || !d.Proven(got.Refusals[0]) {
 		t.Fatalf("got %+v, %v", got.Refusals, got.Err)
 	}
@@ -295,7 +295,7 @@ func TestExamineLeavesNoRow(t *testing.T) {
 		t.Errorf("got %+v, want one request and no row", c)
 	}
 	// The test of a destination that was away is none either.
-	wantAll(t, open(t, cfg).Publish(t.Context(), []alert.Event{{Kind: "test", Body: []byte("{}")}}), alert.Accepted)
+	wantAll(t, open(t, cfg).Publish(t.Context(), []alert.Event{{Kind: "test", Body: []byte("{}")}}, alert.PublishOptions{}), alert.Accepted)
 	if c := a.Counts(); c.Requests != 2 || c.Events != 0 {
 		t.Errorf("got %+v, want two requests and no row", c)
 	}
@@ -329,12 +329,12 @@ func TestEverythingPassesTheProxy(t *testing.T) {
 	}
 	defer proxy.Close()
 	cfg.LAMs[0].ProxyURL, cfg.LAMs[0].ProxyUsername, cfg.LAMs[0].ProxyPassword = proxy.Addr(), "scott", "tiger"
-	wantAll(t, open(t, cfg).Publish(t.Context(), rows(1, 10)), alert.Accepted)
+	wantAll(t, open(t, cfg).Publish(t.Context(), rows(1, 10), alert.PublishOptions{}), alert.Accepted)
 	if n, all := len(proxy.Requests()), a.Counts().Connections; n != 2 || all != n {
 		t.Errorf("%d of %d connections came through the proxy, want two", n, all)
 	}
 	cfg.LAMs[0].ProxyPassword = "wrong"
-	got := open(t, cfg).Publish(t.Context(), rows(1, 10))
+	got := open(t, cfg).Publish(t.Context(), rows(1, 10), alert.PublishOptions{})
 	if got.Err == nil || !strings.Contains(got.Err.What, "proxy authentication failed") || got.Err.Cause != alert.CauseLAMProxy.Elsewhere() {
 		t.Errorf("with a wrong password: %v", got.Err)
 	}
@@ -343,7 +343,7 @@ func TestEverythingPassesTheProxy(t *testing.T) {
 func TestAzureMayAskForAPause(t *testing.T) {
 	a, cfg := workspace(t, publishertest.Azure{})
 	a.Set(publishertest.Faults{Status: http.StatusTooManyRequests, RetryAfter: "42"})
-	got := open(t, cfg).Publish(t.Context(), rows(5, 10))
+	got := open(t, cfg).Publish(t.Context(), rows(5, 10), alert.PublishOptions{})
 	wantAll(t, got, alert.Pending)
 	if got.Err.RetryAfter != 42*time.Second || a.Counts().Requests != 1 {
 		t.Errorf("got a pause of %v after %d requests", got.Err.RetryAfter, a.Counts().Requests)
@@ -356,7 +356,7 @@ func TestALowerLimitIsFound(t *testing.T) {
 		a, cfg := workspace(t, publishertest.Azure{})
 		a.Set(f)
 		d := open(t, cfg)
-		wantAll(t, d.Publish(t.Context(), rows(200, 4000)), alert.Accepted)
+		wantAll(t, d.Publish(t.Context(), rows(200, 4000), alert.PublishOptions{}), alert.Accepted)
 		if c := a.Counts(); c.Events != 200 || c.Duplicates != 0 {
 			t.Errorf("%s: got %+v", name, c)
 		}
@@ -366,7 +366,7 @@ func TestALowerLimitIsFound(t *testing.T) {
 func TestARowLargerThanACallIsRefusedAlone(t *testing.T) {
 	_, cfg := workspace(t, publishertest.Azure{})
 	cfg.MaxPayloadBytes = 5 << 20
-	got := open(t, cfg).Publish(t.Context(), append(rows(3, 10), rows(4, 1_000_000)[3]))
+	got := open(t, cfg).Publish(t.Context(), append(rows(3, 10), rows(4, 1_000_000)[3]), alert.PublishOptions{})
 	if len(got.Refusals) != 1 || got.Refusals[0].Index != 3 || !strings.Contains(got.Refusals[0].What, "1000000 bytes") {
 		t.Errorf("got %+v, %v", got.Refusals, got.Err)
 	}

@@ -257,7 +257,7 @@ func (f *fronts) ask(t *testing.T, address string) map[string]string {
 		}
 		defer to.Close()
 		said[who] = "no failure"
-		if away := to.Publish(t.Context(), []alert.Event{{Body: []byte(`{"a":1}`)}}).Err; away != nil {
+		if away := to.Publish(t.Context(), []alert.Event{{Body: []byte(`{"a":1}`)}}, alert.PublishOptions{}).Err; away != nil {
 			said[who] = away.What + ": " + away.Cause.Do()
 		}
 	}

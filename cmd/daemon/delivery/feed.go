@@ -176,8 +176,8 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 	c.LowerBackoff, c.UpperBackoff = cfg.LowerTimeoutBound, cfg.UpperTimeoutBound
 	c.AmountOfTimeouts, c.OutageAlertAfter = cfg.AmountOfTimeouts, cfg.OutageAlertAfter
 	c.AlertsOnly, c.LifeCycle = !d.TakesOwn(), d.LifeCycle()
-	if d.Type != settings.TypeLAM {
-		c.Receiver = d.Name
+	if c.Called = "Moogsoft"; d.Type != settings.TypeLAM {
+		c.Receiver, c.Called = d.Name, "destination "+d.Name
 	}
 	if d.Beats() {
 		c.Heartbeat = cfg.HeartbeatSeconds

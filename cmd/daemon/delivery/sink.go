@@ -36,12 +36,12 @@ func newSink(to poller.Sink, pipeline string, log hclog.Logger) *sink {
 const maxTitles, maxTitle = 1000, 255
 
 // Publish implements poller.Sink.
-func (s *sink) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
+func (s *sink) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	began := time.Now()
 	s.mu.Lock()
 	s.posting = began
 	s.mu.Unlock()
-	d := s.Sink.Publish(ctx, batch)
+	d := s.Sink.Publish(ctx, batch, o)
 	if s.log.IsDebug() {
 		s.tell(batch, d, time.Since(began))
 	}

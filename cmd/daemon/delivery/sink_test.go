@@ -23,7 +23,7 @@ type answering struct {
 	next alert.Delivery
 }
 
-func (a *answering) Publish(context.Context, []alert.Event) alert.Delivery { return a.next }
+func (a *answering) Publish(context.Context, []alert.Event, alert.PublishOptions) alert.Delivery { return a.next }
 
 // The alert is named on the page as soon as it is refused, and each post is in the log of level DEBUG.
 func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
@@ -34,7 +34,7 @@ func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
 	event := func(id alert.ID, name string) alert.Event {
 		return alert.Event{Version: alert.Version{ID: id}, Body: []byte(`{"source":"sql07","type":"` + name + `"}`)}
 	}
-	s.Publish(t.Context(), []alert.Event{event(alert.ID{2}, "fine"), event(id, "Disk is full")})
+	s.Publish(t.Context(), []alert.Event{event(alert.ID{2}, "fine"), event(id, "Disk is full")}, alert.PublishOptions{})
 	in := health.Snapshot{Node: &settings.Node{NodeID: "primary"}, View: newSolo(t).View()}
 	refused := []refusals.Alert{{ID: id, LAM: "lam1", HTTPStatus: 403, Said: "rule 7", Since: time.Now()}}
 	in.Pipelines = []health.Pipeline{{Title: s.titleOf, Status: poller.Status{Name: "alerts/default", SetAside: 1, Refused: refused}}}
@@ -44,7 +44,7 @@ func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
 		t.Errorf("got %+v", shown)
 	}
 	lam.next = alert.Delivery{Verdicts: make([]alert.Verdict, 1), Err: &alert.Away{LAM: "lam1", ID: alert.ID{3}, Err: errors.New("HTTP 502"), Back: make(chan struct{})}}
-	s.Publish(t.Context(), []alert.Event{event(alert.ID{3}, "Only one")})
+	s.Publish(t.Context(), []alert.Event{event(alert.ID{3}, "Only one")}, alert.PublishOptions{})
 	if !s.isWatched() || s.titleOf(alert.ID{3}).Name != "Only one" || s.titleOf(alert.ID{2}) != (health.Title{}) {
 		t.Errorf("after an outage: watched %v, titles %v", s.isWatched(), s.titles)
 	}
@@ -62,7 +62,7 @@ func TestARefusedAlertKeepsItsNameWhateverAWebhookMaps(t *testing.T) {
 		hook := &answering{next: alert.Delivery{Verdicts: []alert.Verdict{alert.Refused}, Refusals: []alert.Refusal{{ID: id}}}}
 		s := newSink(hook, "alerts/hook", hclog.NewNullLogger())
 		facts := alert.Facts{Name: "Disk is full", Host: "sql07"}
-		s.Publish(t.Context(), []alert.Event{{Version: alert.Version{ID: id}, Facts: facts, Body: []byte(body)}})
+		s.Publish(t.Context(), []alert.Event{{Version: alert.Version{ID: id}, Facts: facts, Body: []byte(body)}}, alert.PublishOptions{})
 		if got, want := s.titleOf(id), (health.Title{Name: "Disk is full", Host: "sql07"}); got != want {
 			t.Errorf("%s: got %v, want %v", body, got, want)
 		}

@@ -36,9 +36,9 @@ type tracedSink struct {
 }
 
 // Publish implements poller.Sink.
-func (s tracedSink) Publish(ctx context.Context, batch []alert.Event) alert.Delivery {
+func (s tracedSink) Publish(ctx context.Context, batch []alert.Event, o alert.PublishOptions) alert.Delivery {
 	s.posts.begin(s.pipeline, batch)
-	d := s.Sink.Publish(ctx, batch)
+	d := s.Sink.Publish(ctx, batch, o)
 	s.posts.end(s.pipeline, batch, d)
 	return d
 }

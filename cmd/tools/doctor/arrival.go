@@ -93,7 +93,7 @@ func (p *part) prove(ctx context.Context, cfg publisher.Config, a *arrival) {
 	defer lam.Close()
 	word, start := strings.ToLower(rand.Text()), time.Now()
 	event := p.exam.probeEvent(word, 1)
-	posted := judgeDelivery(lam.Publish(ctx, []alert.Event{event}))
+	posted := judgeDelivery(lam.Publish(ctx, []alert.Event{event}, alert.PublishOptions{}))
 	p.timed("event", posted, start)
 	var stored *graze.Alert
 	if posted.result == OK {
@@ -108,7 +108,7 @@ func (p *part) prove(ctx context.Context, cfg publisher.Config, a *arrival) {
 	p.doing("clear")
 	clearing, cancel := context.WithTimeout(context.WithoutCancel(ctx), clearTime)
 	defer cancel()
-	cleared := judgeDelivery(lam.Publish(clearing, []alert.Event{p.exam.probeEvent(word, 0)}))
+	cleared := judgeDelivery(lam.Publish(clearing, []alert.Event{p.exam.probeEvent(word, 0)}, alert.PublishOptions{}))
 	switch {
 	case cleared.result != OK && stored != nil:
 		p.add("clear", finding{Fail, cleared.seen, fmt.Sprintf("close alert %d in Moogsoft by hand", stored.ID)})

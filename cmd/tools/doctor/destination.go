@@ -104,7 +104,7 @@ func (p *part) postBody(ctx context.Context, cfg publisher.Config, body []byte) 
 	}
 	defer to.Close()
 	start := time.Now()
-	got := to.Publish(ctx, []alert.Event{{Kind: "doctor-test", Body: body}})
+	got := to.Publish(ctx, []alert.Event{{Kind: "doctor-test", Body: body}}, alert.PublishOptions{})
 	f := judgeDelivery(got)
 	if f.result == Fail && (got.Err == nil || got.Err.Cause == "") {
 		f.do = "check this destination in the settings, and the receiver's log"

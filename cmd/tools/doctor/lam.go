@@ -174,7 +174,7 @@ func (p *part) post(ctx context.Context, cfg publisher.Config) {
 	}
 	defer d.Close()
 	start := time.Now()
-	small := d.Publish(ctx, []alert.Event{p.exam.testEvent(0)})
+	small := d.Publish(ctx, []alert.Event{p.exam.testEvent(0)}, alert.PublishOptions{})
 	f := judgeDelivery(small)
 	p.timed("event", f, start)
 	if small.Verdicts[0] != alert.Accepted {
@@ -184,7 +184,7 @@ func (p *part) post(ctx context.Context, cfg publisher.Config) {
 	p.add("arrival", notTried("a LAM may accept an event and then drop it: --moogsoft URL reads one back from Moogsoft"))
 	start = time.Now()
 	most := d.Room() - 1
-	large := d.Publish(ctx, []alert.Event{p.exam.testEvent(most)})
+	large := d.Publish(ctx, []alert.Event{p.exam.testEvent(most)}, alert.PublishOptions{})
 	p.timed("size", judgeSize(large, uint64(cfg.MaxPayloadBytes)), start)
 }
 

@@ -143,7 +143,7 @@ func publish(t *testing.T, cfg publisher.Config, at publisher.LAM) []string {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	got := d.Publish(t.Context(), []alert.Event{{Body: []byte(`{"severity":4}`)}})
+	got := d.Publish(t.Context(), []alert.Event{{Body: []byte(`{"severity":4}`)}}, alert.PublishOptions{})
 	if got.Err == nil || got.Verdicts[0] != alert.Pending {
 		t.Fatalf("got %+v, want the event to wait", got)
 	}
