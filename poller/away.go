@@ -67,7 +67,7 @@ func (s *sender) waitForLAM(ctx context.Context, away *alert.Away) error {
 	} else {
 		s.refusals.SetProbing(false)
 		retry.Sleep(ctx, s.noteOutage(away), away.Back, s.p.tryLAM, s.p.draining.Done())
-		s.p.board.set(func(st *Status) { st.LAMNextTry = time.Time{} })
+		s.p.live.set(func(st *Status) { st.LAMNextTry = time.Time{} })
 	}
 	if s.ended(ctx) {
 		return retry.ErrEnded
@@ -93,8 +93,8 @@ func (s *sender) noteOutage(away *alert.Away) time.Duration {
 	s.brief, s.asked, s.silent = brief, away.LAM, away.Status == 0
 	d := s.pause(away, now.Sub(s.posted))
 	s.fails++
-	s.p.board.setError(errorOfLAM, text)
-	s.p.board.set(func(st *Status) {
+	s.p.live.setError(errorOfLAM, text)
+	s.p.live.set(func(st *Status) {
 		st.LAMAwaySince, st.LAMBrief, st.LAMCause, st.LAMName, st.LAMSaid, st.LAMTries = s.awaySince.UTC(), brief, away.Cause, away.LAM, away.Said, s.fails
 		st.LAMHTTPStatus, st.LAMNextTry = away.Status, now.Add(d).UTC()
 	})
@@ -138,7 +138,7 @@ func (s *sender) lamAnswered(taken bool) {
 	}
 	now := time.Now()
 	s.wasAway(now)
-	s.p.standing.outageEnded()
+	s.p.firing.outageEnded()
 	if taken {
 		s.log.Debug("the destination accepts events again", "after", now.Sub(s.awaySince).Round(time.Second).String())
 		s.fault = ""
@@ -148,8 +148,8 @@ func (s *sender) lamAnswered(taken bool) {
 	}
 	s.awaySince = time.Time{}
 	s.openGate()
-	s.p.board.setError(errorOfLAM, "")
-	s.p.board.set(func(st *Status) {
+	s.p.live.setError(errorOfLAM, "")
+	s.p.live.set(func(st *Status) {
 		st.LAMAwaySince, st.LAMBrief, st.LAMCause, st.LAMName, st.LAMSaid, st.LAMTries = time.Time{}, "", "", "", "", 0
 		st.LAMHTTPStatus, st.LAMNextTry = 0, time.Time{}
 	})

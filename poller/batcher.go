@@ -46,8 +46,8 @@ func (o *batcher) acquire(ctx context.Context) error {
 	select {
 	case o.b = <-o.queue.free:
 	default:
-		o.p.board.queueFull.Store(true)
-		defer o.p.board.queueFull.Store(false)
+		o.p.live.queueFull.Store(true)
+		defer o.p.live.queueFull.Store(false)
 		began := time.Now()
 		defer func() { o.blocked += time.Since(began) }()
 		if err := o.await(ctx, began); err != nil {
@@ -85,8 +85,8 @@ func (o *batcher) await(ctx context.Context, began time.Time) error {
 // awaitSender waits until the sender has finished everything that was read, so that the next read
 // can go on for longer than a batch.
 func (o *batcher) awaitSender(ctx context.Context) {
-	o.p.board.queueFull.Store(true)
-	defer o.p.board.queueFull.Store(false)
+	o.p.live.queueFull.Store(true)
+	defer o.p.live.queueFull.Store(false)
 	var idle []*batch
 	if o.b != nil {
 		idle, o.b = append(idle, o.b), nil
@@ -105,7 +105,7 @@ func (o *batcher) awaitSender(ctx context.Context) {
 
 // handOver gives the batch in hand, if there is one, and e to the sender. False: ctx has ended.
 func (o *batcher) handOver(ctx context.Context, e *end) bool {
-	o.p.board.skipped.Store(int64(len(o.skipped.shown)))
+	o.p.live.skipped.Store(int64(len(o.skipped.shown)))
 	// While the last poll still waits for the sender, the batch in hand takes the next poll's rows too. With a batch for each poll, a destination
 	// that is slower than the polls would hold up its reader, which would then read SCOM by itself for good.
 	if e != nil && e.mayWait && o.endedLast && len(o.queue.work) > 0 {

@@ -35,7 +35,7 @@
 // The delivered map has a limit. The cursor stays before the oldest alert that has no place there,
 // and new errors are sent all the same (room.go).
 //
-// A destination that forgets open alerts is sent them again each minute, from memory (standing.go).
+// A destination that forgets open alerts is sent them again each minute, from memory (firing.go).
 //
 // The way back, from Moogsoft to SCOM, is the package writeback.
 package poller

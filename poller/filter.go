@@ -18,14 +18,14 @@ const (
 // counts once, however often SCOM shows it. One that is filtered out first and passes later counts
 // only as passed.
 type filterCount struct {
-	board    *board
+	live     *liveStatus
 	filtered map[alert.ID]time.Time // when SCOM last showed it
 	keep     time.Duration          // after which an alert that was not shown will not be shown again
 	swept    time.Time
 }
 
-func newFilterCount(reconcile time.Duration, b *board) *filterCount {
-	return &filterCount{board: b, filtered: make(map[alert.ID]time.Time), keep: 3*reconcile + sweepEvery}
+func newFilterCount(reconcile time.Duration, live *liveStatus) *filterCount {
+	return &filterCount{live: live, filtered: make(map[alert.ID]time.Time), keep: 3*reconcile + sweepEvery}
 }
 
 // filter counts an alert that is filtered out.
@@ -38,16 +38,16 @@ func (s *filterCount) filter(id alert.ID, now time.Time) {
 		if len(s.filtered) >= maxCounted {
 			return
 		}
-		s.board.filtered.Add(1)
+		s.live.filtered.Add(1)
 	}
 	s.filtered[id] = now
 }
 
 // pass counts an alert that passes.
 func (s *filterCount) pass(id alert.ID) {
-	s.board.passed.Add(1)
+	s.live.passed.Add(1)
 	if _, filtered := s.filtered[id]; filtered {
 		delete(s.filtered, id)
-		s.board.filtered.Add(-1)
+		s.live.filtered.Add(-1)
 	}
 }

@@ -50,15 +50,15 @@ func TestTheFilterIsCountedByAlertAndNotByRow(t *testing.T) {
 }
 
 func TestTheFiltersMemoryForgetsWhatSCOMShowsNoLonger(t *testing.T) {
-	var b board
-	s := newFilterCount(30*time.Minute, &b)
+	var live liveStatus
+	s := newFilterCount(30*time.Minute, &live)
 	now := time.Now()
 	for n := range 1000 {
 		s.filter(id(n), now)
 		s.filter(id(0), now) // shown again and again
 		now = now.Add(time.Minute)
 	}
-	if len(s.filtered) > 300 || b.filtered.Load() != 1000 {
-		t.Errorf("%d remembered, %d counted; want few, and all", len(s.filtered), b.filtered.Load())
+	if len(s.filtered) > 300 || live.filtered.Load() != 1000 {
+		t.Errorf("%d remembered, %d counted; want few, and all", len(s.filtered), live.filtered.Load())
 	}
 }

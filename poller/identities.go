@@ -30,7 +30,7 @@ func (m *identities) replace(a *alert.Alert) {
 
 // remember remembers the identity of an alert that the destination may have, unless it is known.
 func (m *identities) remember(a *alert.Alert) {
-	m.p.standing.remember(a, m.p.encoder)
+	m.p.firing.remember(a, m.p.encoder)
 	if a.Closed() || len(m.of) >= maxIdentities || m.bytes >= maxIdentityBytes || m.of[a.ID] != "" {
 		return
 	}

@@ -56,8 +56,8 @@ func (r *reader) late(v alert.Version) (shown time.Duration) {
 	if r.p.cfg.Stream == StreamAlerts {
 		r.p.metrics.lateness.Observe(shown.Seconds())
 	}
-	b := &r.p.board
-	b.set(func(s *Status) { s.Lateness = max(s.Lateness, shown) })
+	live := &r.p.live
+	live.set(func(s *Status) { s.Lateness = max(s.Lateness, shown) })
 	why := r.lateRows.judge(shown, limit)
 	if why <= r.lateRows.told {
 		return shown
@@ -70,7 +70,7 @@ func (r *reader) late(v alert.Version) (shown time.Duration) {
 		text = fmt.Sprintf("SCOM shows changes %s after their time by the console's clock: the console's clock may be ahead of the database's; compare them. If they agree, raise OverlapSeconds: a change more than %s late would be missed until the next reconcile",
 			shown.Round(time.Second), missed)
 	}
-	b.warn(warnLate, text)
+	live.warn(warnLate, text)
 	r.log.Warn("SCOM shows changes late", "alert", v.ID.String(), "seconds", shown.Seconds(), "limit", limit.Seconds(), "clock", why == lateClock)
 	return shown
 }

@@ -18,7 +18,7 @@ type deadlines struct{ behind, overdue time.Time }
 
 // deadlines are those of the poll that has just been answered; zero if it did not reach the present.
 func (r *reader) deadlines(began time.Time) deadlines {
-	if !r.upToDate() || r.w.Progress().LastFull.IsZero() || r.recon.owed || r.p.standing.incomplete() || r.recon.late && r.recon.needsPasses() {
+	if !r.upToDate() || r.w.Progress().LastFull.IsZero() || r.recon.owed || r.p.firing.incomplete() || r.recon.late && r.recon.needsPasses() {
 		return deadlines{}
 	}
 	interval := r.cadence.interval
@@ -36,7 +36,7 @@ func (r *reader) deadlines(began time.Time) deadlines {
 // showDeadlines extends the deadlines in the status, unless something of the reads so far is undelivered.
 func (s *sender) showDeadlines() {
 	d := s.deadlines
-	if m := s.p.standing; m != nil { // the destination may have lost what a slow round has not repeated yet
+	if m := s.p.firing; m != nil { // the destination may have lost what a slow round has not repeated yet
 		if m.repeated.IsZero() {
 			return
 		}
@@ -45,6 +45,6 @@ func (s *sender) showDeadlines() {
 		}
 	}
 	if !d.overdue.IsZero() && s.setAsideCount() == 0 {
-		s.p.board.set(func(st *Status) { st.Starting, st.BehindAt, st.OverdueAt = false, d.behind, d.overdue })
+		s.p.live.set(func(st *Status) { st.Starting, st.BehindAt, st.OverdueAt = false, d.behind, d.overdue })
 	}
 }

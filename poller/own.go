@@ -117,7 +117,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		return nil
 	}
 	s.own.pending = false
-	since, down, readOnce, text := s.p.board.outage(s.p.cfg, now)
+	since, down, readOnce, text := s.p.live.outage(s.p.cfg, now)
 	var c Commit
 	var events []alert.Own
 	event := func(kind, class string, severity int, description string) bool {
@@ -133,7 +133,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	}
 	level := func(kind string, on, off bool, raise, clear string) {
 		out, unknown := s.p.ledger.Raised(kind), s.p.ledger.Raised(unconfirmed(kind))
-		if on && (!out || unknown || s.p.standing.lacksAlarm(kind)) && event(kind, classConnector, severityAlarm, raise) {
+		if on && (!out || unknown || s.p.firing.lacksAlarm(kind)) && event(kind, classConnector, severityAlarm, raise) {
 			c.Raised = append(c.Raised, kind)
 		} else if off && (out || unknown) && event(kind, classConnector, severityClear, clear) {
 			c.Cleared = append(c.Cleared, kind)
@@ -143,7 +143,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: delivery resumes when a web console responds. "+
 			"Check the web consoles and the connector's account. Last error: %s", human.UTC(since), text),
 		"SCOM can be read again; the backlog is being delivered.")
-	why := s.p.board.blockedText()
+	why := s.p.live.blockedText()
 	level(kindFull, why != "", why == "" && readOnce,
 		"The connector delivers nothing new: "+why, "The connector delivers again.")
 	for _, a := range s.p.alarms() {
@@ -207,7 +207,7 @@ func (s *sender) sendOwn(ctx context.Context, now time.Time, owns []alert.Own, c
 		if !out[o.Kind] {
 			continue
 		}
-		s.p.standing.rememberAlarm(o.Kind, batch[i].Body)
+		s.p.firing.rememberAlarm(o.Kind, batch[i].Body)
 		delete(s.own.refused, o.Kind)
 		switch o.Kind {
 		case kindHeartbeat:

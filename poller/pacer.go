@@ -66,7 +66,7 @@ func (c *pacer) run(ctx context.Context) {
 				b = nil
 				continue
 			}
-			c.p.board.limited(rateLimit{by: c.p.cfg.Called, paced: true}, d)
+			c.p.live.limited(rateLimit{by: c.p.cfg.Called, paced: true}, d)
 			turn = time.After(d)
 		}
 		in := c.in.work

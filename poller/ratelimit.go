@@ -19,19 +19,19 @@ type rateLimit struct {
 }
 
 // limited shows that changes wait for l during d.
-func (b *board) limited(l rateLimit, d time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (live *liveStatus) limited(l rateLimit, d time.Duration) {
+	live.mu.Lock()
+	defer live.mu.Unlock()
 	now := time.Now()
-	if l.since, l.until = b.limit.since, now.Add(d+limitedFor); now.After(b.limit.until) {
+	if l.since, l.until = live.limit.since, now.Add(d+limitedFor); now.After(live.limit.until) {
 		l.since = now
 	}
-	b.limit = l
+	live.limit = l
 }
 
 // showRateLimit adds to s what waits for a limit. So do a pager's ends that are left in SCOM for now.
 func (p *Pipeline) showRateLimit(s *Status, l rateLimit) {
-	resolves := int(p.board.resolves.Load())
+	resolves := int(p.live.resolves.Load())
 	s.Undelivered += resolves
 	switch {
 	case s.Undelivered <= s.SetAside || !s.LAMAwaySince.IsZero():
@@ -48,7 +48,7 @@ func (s *sender) pace(ctx context.Context, away *alert.Away) bool {
 	if away.Paced {
 		l = rateLimit{by: s.p.cfg.Called, paced: true}
 	}
-	s.p.board.limited(l, d)
+	s.p.live.limited(l, d)
 	retry.Sleep(ctx, d, s.p.draining.Done())
 	return !s.ended(ctx)
 }
@@ -58,8 +58,8 @@ func (s *sender) endRateLimit() {
 	if s.inFlight.ids() > s.refusals.Alerts() {
 		return
 	}
-	b := &s.p.board
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.limit = rateLimit{}
+	live := &s.p.live
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	live.limit = rateLimit{}
 }

@@ -92,7 +92,7 @@ func newReconciler(p *Pipeline, log hclog.Logger, f *inFlight, pos window.Positi
 	// The pass counts the skipped alerts, and finds those in maintenance.
 	skips := !pos.Started && cfg.FirstStart == FirstNow
 	c.wanted = skips || pos.Floor != 0 || cfg.Maintenance || !merged.IsZero()
-	if skips || pos.Floor != 0 && cfg.SendSkipped || pos.Started && (cfg.Maintenance || cfg.Grouped) || p.standing.incomplete() {
+	if skips || pos.Floor != 0 && cfg.SendSkipped || pos.Started && (cfg.Maintenance || cfg.Grouped) || p.firing.incomplete() {
 		c.next = now
 	}
 	if n := c.vanished.inherited; n > 0 {
@@ -144,10 +144,10 @@ func (c *reconciler) isNext(todo share.Agenda, upToDate bool) bool {
 // ask makes one turn of the pass, and begins a pass if there is none. Queries by id follow each other for the length of a turn.
 func (c *reconciler) ask(ctx context.Context, ask askFunc, turn time.Duration) (ans alert.Answer, took time.Duration, err error) {
 	c.polled = false
-	c.p.board.phase(PhaseReconciling, "")
+	c.p.live.phase(PhaseReconciling, "")
 	if c.pass == nil {
 		if c.p.cfg.Grouped {
-			c.p.board.showInterval(time.Since(c.began))
+			c.p.live.showInterval(time.Since(c.began))
 		}
 		c.began = time.Now()
 		c.pass = &pass{began: c.began, sent: c.p.ledger.Open(), seen: make(map[alert.ID]struct{})}
@@ -187,10 +187,10 @@ func (c *reconciler) end(p *pass) {
 	// One alert that SCOM never answers for must not hide that all others were compared.
 	if !p.skipped && (p.found || p.unknown < 2) {
 		c.whole, c.late, c.owed, c.wanted = time.Now(), false, false, false
-		c.p.standing.passEnded()
+		c.p.firing.passEnded()
 		c.p.record.Note(alert.Change{Fate: alert.FateCompared, At: alert.MillisOf(c.whole)})
-		c.p.board.warn(warnReconcile, "")
-		c.p.board.warn(warnUnread, "")
+		c.p.live.warn(warnReconcile, "")
+		c.p.live.warn(warnUnread, "")
 	}
 	c.parts = window.Merge(c.parts)
 	if next := p.began.Add(c.interval()); next.After(c.next) {
@@ -273,7 +273,7 @@ func (c *reconciler) failed(f *alert.Fault, server alert.Millis) {
 	c.fails++
 	c.log.Debug("a reconcile query failed", "console", f.Console, "class", f.Class.String(), "error", f.Err)
 	if time.Since(c.whole) > reconcileLate*max(c.interval(), watchEvery) {
-		c.p.board.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
+		c.p.live.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
 			"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
 			human.UTC(c.whole), faultText(f)))
 		if !c.late {

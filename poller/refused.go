@@ -131,13 +131,13 @@ func (s *sender) showAside() {
 		}
 		text += "; the others are. It is retried, and parked if it still fails: " + do
 	}
-	s.p.board.warn(warnRefused, text)
+	s.p.live.warn(warnRefused, text)
 	var full, refuses blockage
 	if s.parking.full = s.parking.full && s.setAsideCount() > 0; s.parking.full {
 		full = blockedBy(alert.CauseTooManyParked, wording.Facts{Count: s.setAsideCount()})
 	}
-	s.p.board.warn(warnParked, full.text())
-	s.p.board.set(func(st *Status) { st.SetAside, st.Refused = n, shown })
+	s.p.live.warn(warnParked, full.text())
+	s.p.live.set(func(st *Status) { st.SetAside, st.Refused = n, shown })
 	switch {
 	case !s.setAsideFull():
 		full = blockage{}
@@ -151,7 +151,7 @@ func (s *sender) showAside() {
 
 // block shows why nothing more is read; the zero value ends the blockage.
 func (s *sender) block(slot int, why blockage) {
-	if !s.p.board.block(slot, why) {
+	if !s.p.live.block(slot, why) {
 		return
 	}
 	if why.cause != "" {

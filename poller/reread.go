@@ -151,7 +151,7 @@ func (r *reader) reread(ctx context.Context) bool {
 func (r *reader) rereadSome(ctx context.Context, ids []alert.ID, cause rereadCause) error {
 	c, now := &r.rereads, time.Now()
 	if cause == maintenance {
-		r.p.board.showInterval(now.Sub(c.of[ids[0]].shown))
+		r.p.live.showInterval(now.Sub(c.of[ids[0]].shown))
 	}
 	// An alert that is open at the destination is updated also outside its groups.
 	c.verifying, r.steady = cause == olderRow, false
@@ -237,13 +237,13 @@ func (r *reader) keepCursor(e *end) {
 			c.late = x.late
 		}
 	}
-	r.p.board.resolves.Store(count[queueShort])
-	r.p.board.onHold.Store(count[holdEnded])
+	r.p.live.resolves.Store(count[queueShort])
+	r.p.live.onHold.Store(count[holdEnded])
 	switch {
 	case r.p.cfg.Grouped:
 	case count[maintenance] == 0:
-		r.p.board.rereadEvery.Store(0)
+		r.p.live.rereadEvery.Store(0)
 	default:
-		r.p.board.rereadEvery.CompareAndSwap(0, int64(watchEvery))
+		r.p.live.rereadEvery.CompareAndSwap(0, int64(watchEvery))
 	}
 }

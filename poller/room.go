@@ -119,7 +119,7 @@ func (c *capacity) show() {
 	case c.oldestUntracked != 0:
 		why = blockedBy(alert.CauseOnlyErrors, wording.Facts{})
 	}
-	if c.p.board.block(blockFull, why) && why.cause != "" {
+	if c.p.live.block(blockFull, why) && why.cause != "" {
 		c.log.Error("the limit of open alerts is reached", "oldest", c.oldestUntracked.String())
 	}
 }

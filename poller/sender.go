@@ -71,9 +71,9 @@ func newSender(p *Pipeline, c *clock, f *inFlight, l *queue, g *gate) *sender {
 	}
 	s.own.refused = map[string]refusedOwn{}
 	s.want, s.replay = p.ledger.Position(), p.ledger.Raised(FlagReplay)
-	p.board.mu.Lock()
-	p.board.inFlight, p.board.clock = f, c
-	p.board.mu.Unlock()
+	p.live.mu.Lock()
+	p.live.inFlight, p.live.clock = f, c
+	p.live.mu.Unlock()
 	return s
 }
 
@@ -230,7 +230,7 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 		s.refusals.Posted(d, 0, s.posted)
 		return nil, d
 	}
-	s.p.board.posted.Add(uint64(alerts(events)))
+	s.p.live.posted.Add(uint64(alerts(events)))
 	if len(s.ends.versions) == 0 {
 		s.ends.merged = s.p.ledger.Merged()
 	}
@@ -262,7 +262,7 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 			}
 			s.sent = append(s.sent, e.Version)
 			s.rate(e)
-			s.p.standing.accepted(e, s.p.encoder)
+			s.p.firing.accepted(e, s.p.encoder)
 			s.delivered(e, d.LAM, now, at)
 			if now > e.LastModified && s.p.cfg.Stream == StreamAlerts {
 				s.p.metrics.lag.Observe(delay(now, max(e.LastModified, e.Due)).Seconds())
@@ -280,9 +280,9 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 	}
 	s.count.sent.Add(float64(accepted - ours))
 	s.refusals.Posted(d, accepted-ours, time.Now())
-	s.p.board.accepted.Add(uint64(accepted - ours))
+	s.p.live.accepted.Add(uint64(accepted - ours))
 	if accepted > 0 {
-		s.p.board.set(func(st *Status) { st.LastSent = time.Now().UTC() })
+		s.p.live.set(func(st *Status) { st.LastSent = time.Now().UTC() })
 	}
 	return rest, d
 }
@@ -414,7 +414,7 @@ func (s *sender) until(ctx context.Context, record func(context.Context) error) 
 // commitFailed shows a commit that will be repeated, and commits one that succeeds. The next try
 // may fail in other words, so the log has only the first.
 func (s *sender) commitFailed(err error) {
-	s.p.board.setError(errorOfLedger, "the cluster does not record what was delivered: "+err.Error())
+	s.p.live.setError(errorOfLedger, "the cluster does not record what was delivered: "+err.Error())
 	if s.commitFails {
 		return
 	}
@@ -428,5 +428,5 @@ func (s *sender) commits() {
 	}
 	s.commitFails = false
 	s.log.Info("commits succeed again")
-	s.p.board.setError(errorOfLedger, "")
+	s.p.live.setError(errorOfLedger, "")
 }

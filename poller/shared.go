@@ -48,7 +48,7 @@ func (r sharedReader) Polled(ctx context.Context, err error, took time.Duration)
 }
 
 func (r sharedReader) Idle() bool      { return r.queue.idle() }
-func (r sharedReader) Blocked() bool   { return r.p.board.queueFull.Load() }
+func (r sharedReader) Blocked() bool   { return r.p.live.queueFull.Load() }
 func (r sharedReader) Random() float64 { return r.p.rand() }
 
 // outcome is a poll's label.

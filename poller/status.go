@@ -130,8 +130,8 @@ type Flow struct {
 	Accepted uint64
 }
 
-// board holds what Status shows.
-type board struct {
+// liveStatus holds what Status shows.
+type liveStatus struct {
 	queueFull atomic.Bool // the reader waits for the sender, so more changes wait than are counted
 
 	mu       sync.Mutex
@@ -157,19 +157,19 @@ type board struct {
 	rereadEvery            atomic.Int64  // of RereadEvery
 }
 
-func (b *board) set(change func(*Status)) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	change(&b.status)
+func (live *liveStatus) set(change func(*Status)) {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	change(&live.status)
 }
 
-func (b *board) phase(phase, progress string) {
-	b.set(func(s *Status) { s.Phase, s.Progress = phase, progress })
+func (live *liveStatus) phase(phase, progress string) {
+	live.set(func(s *Status) { s.Phase, s.Progress = phase, progress })
 }
 
 // showInterval shows how long ago maintenance or groups were read before.
-func (b *board) showInterval(d time.Duration) {
-	b.rereadEvery.Store(int64(max(d, watchEvery)))
+func (live *liveStatus) showInterval(d time.Duration) {
+	live.rereadEvery.Store(int64(max(d, watchEvery)))
 }
 
 // Sources of errors.
@@ -181,20 +181,20 @@ const (
 )
 
 // setError shows a source's error until it is replaced or, with an empty text, has passed.
-func (b *board) setError(source int, text string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.setErrorLocked(source, text)
+func (live *liveStatus) setError(source int, text string) {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	live.setErrorLocked(source, text)
 }
 
-func (b *board) setErrorLocked(source int, text string) {
-	if b.errors[source] = text; text != "" {
-		b.newest = source
+func (live *liveStatus) setErrorLocked(source int, text string) {
+	if live.errors[source] = text; text != "" {
+		live.newest = source
 	}
-	s := &b.status
-	s.SCOMTries = b.failures
-	s.SCOMError, s.LastError = b.errors[errorOfSCOM], b.errors[b.newest]
-	for _, older := range b.errors {
+	s := &live.status
+	s.SCOMTries = live.failures
+	s.SCOMError, s.LastError = live.errors[errorOfSCOM], live.errors[live.newest]
+	for _, older := range live.errors {
 		s.LastError = cmp.Or(s.LastError, older)
 	}
 }
@@ -205,70 +205,70 @@ const downAfter = time.Minute
 
 // failed records a poll that was begun at asked and failed with f, and reports whether the fault is
 // a new one. narrowed says that a smaller question is left to try.
-func (b *board) failed(f *alert.Fault, asked time.Time, behind alert.Millis, narrowed bool) (isNew bool) {
+func (live *liveStatus) failed(f *alert.Fault, asked time.Time, behind alert.Millis, narrowed bool) (isNew bool) {
 	text := faultText(f)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s := &b.status
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	s := &live.status
 	s.SCOMFault, s.SCOMCause, s.SCOMConsole, s.SCOMSaid, s.SCOMBrief = f.Class, f.Cause, f.Console, f.Err.Error(), text
 	if f.What != "" {
 		s.SCOMBrief = "SCOM console " + f.Console + " " + f.What
 	}
-	if b.failures++; b.failures == 1 {
-		b.failing = asked
+	if live.failures++; live.failures == 1 {
+		live.failing = asked
 	}
-	b.noOther = b.noOther || f.All
-	b.allDown = b.allDown || f.All && !narrowed
-	b.behind = behind
-	isNew = b.errors[errorOfSCOM] != text
-	b.setErrorLocked(errorOfSCOM, text)
+	live.noOther = live.noOther || f.All
+	live.allDown = live.allDown || f.All && !narrowed
+	live.behind = behind
+	isNew = live.errors[errorOfSCOM] != text
+	live.setErrorLocked(errorOfSCOM, text)
 	return isNew
 }
 
 // answered records an answer that was read to its end. It returns since when there had been none,
 // or zero.
-func (b *board) answered(now time.Time) time.Time {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	since := b.failing
-	b.failures, b.failing, b.allDown, b.noOther, b.readOnce = 0, time.Time{}, false, false, true
-	b.status.LastPoll = now.UTC()
-	b.status.Flow.Polls++
-	b.setErrorLocked(errorOfSCOM, "")
+func (live *liveStatus) answered(now time.Time) time.Time {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	since := live.failing
+	live.failures, live.failing, live.allDown, live.noOther, live.readOnce = 0, time.Time{}, false, false, true
+	live.status.LastPoll = now.UTC()
+	live.status.Flow.Polls++
+	live.setErrorLocked(errorOfSCOM, "")
 	return since
 }
 
-func (b *board) progress(behind alert.Millis) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.behind = behind
+func (live *liveStatus) progress(behind alert.Millis) {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	live.behind = behind
 }
 
 // outage returns what decides about a self-alert: since when no poll has succeeded, zero if the
 // last one has, and whether the alert is due.
-func (b *board) outage(cfg Config, now time.Time) (since time.Time, due, readOnce bool, text string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.failing, b.due(cfg, now), b.readOnce, b.errors[errorOfSCOM]
+func (live *liveStatus) outage(cfg Config, now time.Time) (since time.Time, due, readOnce bool, text string) {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	return live.failing, live.due(cfg, now), live.readOnce, live.errors[errorOfSCOM]
 }
 
-// due reports whether polls have failed for long enough, or often enough, for a self-alert. b.mu is
+// due reports whether polls have failed for long enough, or often enough, for a self-alert. live.mu is
 // held.
-func (b *board) due(cfg Config, now time.Time) bool {
-	return b.failures > 0 &&
-		(cfg.AmountOfTimeouts > 0 && b.failures >= cfg.AmountOfTimeouts || now.Sub(b.failing) >= cfg.OutageAlertAfter)
+func (live *liveStatus) due(cfg Config, now time.Time) bool {
+	return live.failures > 0 &&
+		(cfg.AmountOfTimeouts > 0 && live.failures >= cfg.AmountOfTimeouts || now.Sub(live.failing) >= cfg.OutageAlertAfter)
 }
 
-// showOutage sets since when SCOM is not read. b.mu is held.
-func (b *board) showOutage(s *Status, cfg Config, now time.Time) {
-	if b.failures == 0 {
+// showOutage sets since when SCOM is not read. live.mu is held.
+func (live *liveStatus) showOutage(s *Status, cfg Config, now time.Time) {
+	if live.failures == 0 {
 		return
 	}
-	if b.allDown || now.Sub(b.failing) >= downAfter || b.due(cfg, now) {
-		s.ConsolesDownSince = b.failing.UTC()
+	if live.allDown || now.Sub(live.failing) >= downAfter || live.due(cfg, now) {
+		s.ConsolesDownSince = live.failing.UTC()
 	}
-	if b.noOther {
-		s.UnansweredSince = b.failing.UTC()
+	if live.noOther {
+		s.UnansweredSince = live.failing.UTC()
 	}
 }
 
@@ -294,66 +294,67 @@ func blockedBy(cause alert.Cause, with wording.Facts) blockage {
 func (b blockage) text() string { return human.Join("; ", b.why, b.do) }
 
 // block sets or removes a blockage, and reports whether its cause has changed.
-func (b *board) block(slot int, why blockage) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	changed := b.blocks[slot].cause != why.cause
-	b.blocks[slot] = why
-	first := cmp.Or(b.blocks[:]...)
-	b.status.Blocked, b.status.BlockedDo, b.status.BlockedBy = first.why, first.do, first.cause
+func (live *liveStatus) block(slot int, why blockage) bool {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	changed := live.blocks[slot].cause != why.cause
+	live.blocks[slot] = why
+	first := cmp.Or(live.blocks[:]...)
+	live.status.Blocked, live.status.BlockedDo, live.status.BlockedBy = first.why, first.do, first.cause
 	return changed
 }
 
-func (b *board) blockedText() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return cmp.Or(b.blocks[:]...).text()
+func (live *liveStatus) blockedText() string {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	return cmp.Or(live.blocks[:]...).text()
 }
 
 // warn shows text under the key until it is replaced or, with an empty text, removed. It reports
 // whether it has changed, which is when the log gets a line.
-func (b *board) warn(key, text string) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.warned[key] == text {
+func (live *liveStatus) warn(key, text string) bool {
+	live.mu.Lock()
+	defer live.mu.Unlock()
+	if live.warned[key] == text {
 		return false
 	}
-	if b.warned == nil {
-		b.warned = make(map[string]string)
+	if live.warned == nil {
+		live.warned = make(map[string]string)
 	}
 	if text == "" {
-		delete(b.warned, key)
+		delete(live.warned, key)
 	} else {
-		b.warned[key] = text
+		live.warned[key] = text
 	}
 	return true
 }
 
 // Status is safe to call at any time, also before and after Run.
 func (p *Pipeline) Status() Status {
-	b := &p.board
-	b.mu.Lock()
-	s := b.status
+	live := &p.live
+	live.mu.Lock()
+	s := live.status
 	for _, key := range warningKeys {
-		if text := b.warned[key]; text != "" {
+		if text := live.warned[key]; text != "" {
 			s.Warnings = append(s.Warnings, text)
 		}
 	}
-	b.showOutage(&s, p.cfg, time.Now())
-	f, c, behind, unrecorded := b.inFlight, b.clock, b.behind, b.errors[errorOfLedger]
-	limit := b.limit
-	s.MoreWaiting = b.queueFull.Load() || !b.readOnce || behind != 0 || !s.LAMAwaySince.IsZero() || s.Blocked != ""
-	b.mu.Unlock()
+	live.showOutage(&s, p.cfg, time.Now())
+	f, c, behind, unrecorded := live.inFlight, live.clock, live.behind, live.errors[errorOfLedger]
+	limit := live.limit
+	s.MoreWaiting = live.queueFull.Load() || !live.readOnce || behind != 0 || !s.LAMAwaySince.IsZero() || s.Blocked != ""
+	live.mu.Unlock()
 
 	s.Name, s.Stream, s.Receiver = p.cfg.Name, p.cfg.Stream, p.cfg.Receiver
-	s.Flow.Accepted, s.Flow.Posted, s.Flow.Read = b.accepted.Load(), b.posted.Load(), b.read.Load() // in this order, so that no count is ahead of its source
-	s.Filter.Passed, s.Filter.Held = int(b.passed.Load()), int(b.filtered.Load())
+	// In this order, so that no count is ahead of its source.
+	s.Flow.Accepted, s.Flow.Posted, s.Flow.Read = live.accepted.Load(), live.posted.Load(), live.read.Load()
+	s.Filter.Passed, s.Filter.Held = int(live.passed.Load()), int(live.filtered.Load())
 	var oldest alert.Millis
 	if f != nil {
 		oldest, s.Undelivered = f.oldest()
 	}
 	p.showRateLimit(&s, limit)
-	s.Skipped, s.OnHold, s.RereadEvery = int(b.skipped.Load()), int(b.onHold.Load()), time.Duration(b.rereadEvery.Load())
+	s.Skipped, s.OnHold, s.RereadEvery = int(live.skipped.Load()), int(live.onHold.Load()), time.Duration(live.rereadEvery.Load())
 	s.MoreWaiting = s.MoreWaiting || !s.BehindAt.IsZero() && time.Now().After(s.BehindAt) || s.Starting && s.Undelivered > s.SetAside
 	// What keeps the pipeline from working comes before what it would be doing.
 	switch {

@@ -169,13 +169,13 @@ func TestATimeOutThatCannotBeNarrowedIsAnOutage(t *testing.T) {
 
 // A wall clock that is set back must not delay the alarm: what is counted from keeps its monotonic reading.
 func TestOutagesAreCountedByTheMonotonicClock(t *testing.T) {
-	var b board
+	var live liveStatus
 	now := time.Now()
-	b.failed(&alert.Fault{All: true, Err: errors.New("switched off")}, now, 0, false)
-	if since, _, _, _ := b.outage(Defaults(), now); since != now {
+	live.failed(&alert.Fault{All: true, Err: errors.New("switched off")}, now, 0, false)
+	if since, _, _, _ := live.outage(Defaults(), now); since != now {
 		t.Errorf("counted from %v, want %v", since, now)
 	}
-	if since := b.answered(now.Add(time.Minute)); since != now {
+	if since := live.answered(now.Add(time.Minute)); since != now {
 		t.Errorf("the outage began at %v, want %v", since, now)
 	}
 }

@@ -45,7 +45,7 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 	if r.w.Progress().Through == 0 && !r.p.ledger.Position().Started {
 		behind = 0 // nothing was ever read
 	}
-	if r.p.board.failed(f, time.Now().Add(-took), behind, narrowed) {
+	if r.p.live.failed(f, time.Now().Add(-took), behind, narrowed) {
 		r.log.Debug("poll failed", "console", f.Console, "class", f.Class.String(), "error", f.Err)
 	}
 	r.back = nil
@@ -67,7 +67,7 @@ func (p *Pipeline) warnUnread(gap window.Span, f *alert.Fault) {
 	if p.cfg.Stream == StreamEvents {
 		text = fmt.Sprintf("SCOM does not show the events added %s, although it shows others: they are not sent. %s", gap, faultText(f))
 	}
-	if !p.board.warn(warnUnread, text) {
+	if !p.live.warn(warnUnread, text) {
 		return
 	}
 	p.log.Named("read").Error("SCOM does not show some "+p.cfg.Stream+"; continuing with the others",

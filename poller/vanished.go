@@ -171,7 +171,7 @@ func (c *vanished) takeConfirmation() (is bool) {
 		recorded, _ := c.p.ledger.Sent(id)
 		return recorded != v
 	})
-	c.p.board.set(func(s *Status) { s.Confirmed = len(c.confirmed) })
+	c.p.live.set(func(s *Status) { s.Confirmed = len(c.confirmed) })
 	return is
 }
 
@@ -211,10 +211,10 @@ func (c *vanished) alarm(n, all int) (anyWaits bool) {
 		text = fmt.Sprintf("%d of %d open alerts have vanished from SCOM. Nothing is closed: check whether the connector's account still sees all of SCOM. "+
 			"If they were deleted: scomconnector reconcile confirm", n, all)
 	}
-	if c.p.board.warn(warnVanished, text) && n > 0 {
+	if c.p.live.warn(warnVanished, text) && n > 0 {
 		c.log.Error("too many alerts have vanished from SCOM; nothing is closed", "vanished", n, "open", all)
 	}
-	c.p.board.set(func(s *Status) { s.Vanished = n })
+	c.p.live.set(func(s *Status) { s.Vanished = n })
 	return c.p.shared.vanishing.set(c.p.cfg.Name, n > 0)
 }
 

@@ -19,9 +19,9 @@ func subjectOf(e *alert.Event) subject {
 
 // Waiting lists, for each alert, the newest change that was read to be sent and is not committed yet. It is safe to call at any time.
 func (p *Pipeline) Waiting() []alert.Change {
-	p.board.mu.Lock()
-	f := p.board.inFlight
-	p.board.mu.Unlock()
+	p.live.mu.Lock()
+	f := p.live.inFlight
+	p.live.mu.Unlock()
 	if f == nil {
 		return nil
 	}

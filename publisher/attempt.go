@@ -21,8 +21,8 @@ type attempt struct {
 	refusals map[int]alert.Refusal // by index
 	back     <-chan struct{}       // Destination.comeback, from before the first LAM was asked
 	suspects []suspect
-	faults   []fault // of LAMs that are at fault or away
-	user     *lam    // the LAM that took something last
+	faults   []fault   // of LAMs that are at fault or away
+	user     *endpoint // the LAM that took something last
 
 	began     time.Time
 	searching bool            // a refused request is being narrowed down
@@ -35,8 +35,8 @@ type attempt struct {
 
 // fault is why one LAM did not take everything.
 type fault struct {
-	lam *lam
-	out outcome
+	endpoint *endpoint
+	out      outcome
 }
 
 // suspect is a LAM that did not accept a request, and may be right.
@@ -85,9 +85,9 @@ func (a *attempt) refuseOversized() {
 	}
 	for i := range a.batch {
 		if len(a.batch[i].Body) > most {
-			l := a.d.lams[0]
-			a.refuse(l, i, alert.Refusal{
-				Status: 413, Answer: "not sent: larger " + limit, Mark: l.accepted.Load(),
+			ep := a.d.endpoints[0]
+			a.refuse(ep, i, alert.Refusal{
+				Status: 413, Answer: "not sent: larger " + limit, Mark: ep.accepted.Load(),
 				What: "it is larger " + limit + ", and was not sent", Do: do,
 			})
 		}
@@ -109,20 +109,20 @@ func (a *attempt) waiting() []int {
 func (a *attempt) offer(ctx context.Context, g leg) {
 	todo := a.waiting()
 	if g.trial {
-		if out := a.post(ctx, g.lam, todo[:1], min(trialTimeout, a.d.cfg.AnswerTimeout)); out.class != accepted {
-			a.fail(ctx, g.lam, out)
+		if out := a.post(ctx, g.endpoint, todo[:1], min(trialTimeout, a.d.cfg.AnswerTimeout)); out.class != accepted {
+			a.fail(ctx, g.endpoint, out)
 			return
 		}
 		todo = todo[1:]
 	}
-	pieces := a.cut(g.lam, todo)
+	pieces := a.cut(g.endpoint, todo)
 	misses, repeated := 0, false // since the last accepted request: events decided alone, and whether a request was sent twice
 	for len(pieces) > 0 {
 		if p := pieces[0]; misses > 1 && len(p) > 1 { // halving a run of unknown closes would double the requests
 			pieces = slices.Concat([][]int{p[:1], p[1:]}, pieces[1:])
 		}
 		piece := pieces[0]
-		out := a.post(ctx, g.lam, piece, a.d.cfg.AnswerTimeout)
+		out := a.post(ctx, g.endpoint, piece, a.d.cfg.AnswerTimeout)
 		switch {
 		case out.class == accepted:
 			pieces, misses, repeated = pieces[1:], 0, false
@@ -133,15 +133,15 @@ func (a *attempt) offer(ctx context.Context, g leg) {
 			a.searching = true
 			pieces = slices.Concat(a.halve(piece), pieces[1:])
 		case out.class == tooLarge && len(piece) > 1:
-			g.lam.learn(a.size(piece)/2, out.status, time.Now())
+			g.endpoint.learn(a.size(piece)/2, out.status, time.Now())
 			pieces = slices.Concat(a.halve(piece), pieces[1:])
 		case out.class == away || ctx.Err() != nil:
-			a.fail(ctx, g.lam, out)
+			a.fail(ctx, g.endpoint, out)
 			return
-		case a.untested() && out.label == labelServerError && out.retryAfter == 0 && !repeated && !g.lam.failing():
+		case a.untested() && out.label == labelServerError && out.retryAfter == 0 && !repeated && !g.endpoint.failing():
 			repeated = true // a single 503 is no outage
 		default:
-			a.suspects = append(a.suspects, suspect{fault{g.lam, out}, piece})
+			a.suspects = append(a.suspects, suspect{fault{g.endpoint, out}, piece})
 			return
 		}
 	}
@@ -150,33 +150,33 @@ func (a *attempt) offer(ctx context.Context, g leg) {
 // untested reports whether the destination is a strict one that gets no test event.
 func (a *attempt) untested() bool { return a.d.form.strict && a.options.Test == nil }
 
-// accept notes that l has taken events.
-func (a *attempt) accept(l *lam, piece []int) {
+// accept notes that ep has taken events.
+func (a *attempt) accept(ep *endpoint, piece []int) {
 	for _, i := range piece {
 		a.verdicts[i] = alert.Accepted
 	}
-	l.accepted.Add(1)
-	if a.user != l {
-		a.user = l
-		a.d.use(l)
+	ep.accepted.Add(1)
+	if a.user != ep {
+		a.user = ep
+		a.d.use(ep)
 	}
 }
 
-func (a *attempt) refuse(l *lam, i int, r alert.Refusal) {
+func (a *attempt) refuse(ep *endpoint, i int, r alert.Refusal) {
 	if a.refusals == nil {
 		a.refusals = map[int]alert.Refusal{}
 	}
-	r.Index, r.ID, r.LAM = i, a.batch[i].ID, l.name
+	r.Index, r.ID, r.LAM = i, a.batch[i].ID, ep.name
 	a.refusals[i], a.verdicts[i] = r, alert.Refused
 }
 
-// fail records that l is at fault or away. After ctx's end or a drain, neither is known. A rate limit is neither.
-func (a *attempt) fail(ctx context.Context, l *lam, out outcome) {
-	if ctx.Err() != nil || a.drained || a.limited != nil && a.limited.lam == l {
+// fail records that ep is at fault or away. After ctx's end or a drain, neither is known. A rate limit is neither.
+func (a *attempt) fail(ctx context.Context, ep *endpoint, out outcome) {
+	if ctx.Err() != nil || a.drained || a.limited != nil && a.limited.endpoint == ep {
 		return
 	}
-	a.faults = append(a.faults, fault{l, out})
-	l.failed(a.d.log, time.Now(), out)
+	a.faults = append(a.faults, fault{ep, out})
+	ep.failed(a.d.log, time.Now(), out)
 }
 
 func (a *attempt) delivery(ctx context.Context) alert.Delivery {
@@ -194,17 +194,17 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 		return out
 	}
 	if a.limited != nil && ctx.Err() == nil {
-		out.Err = a.limited.lam.away(a.limited.out)
+		out.Err = a.limited.endpoint.away(a.limited.out)
 		return out
 	}
-	out.Err = &alert.Away{LAM: a.d.lams[0].name, Who: a.d.lams[0].who(), Err: ctx.Err()}
+	out.Err = &alert.Away{LAM: a.d.endpoints[0].name, Who: a.d.endpoints[0].who(), Err: ctx.Err()}
 	if len(left) == 1 {
 		out.Err.ID = a.batch[left[0]].ID
 	}
 	if n := len(a.faults); n > 0 && ctx.Err() == nil {
 		f := a.faults[n-1]
 		out.Err.Ambiguous, out.Err.Suspects = a.ambiguous, a.unproven
-		out.Err.LAM, out.Err.Who, out.Err.Status = f.lam.name, f.lam.who(), f.out.status
+		out.Err.LAM, out.Err.Who, out.Err.Status = f.endpoint.name, f.endpoint.who(), f.out.status
 		out.Err.What, out.Err.Cause, out.Err.Said = f.out.text, f.out.why, f.out.said()
 		if out.Err.RetryAfter, out.Err.Err = a.why(); out.Err.RetryAfter == 0 {
 			out.Err.Back = a.back
@@ -225,14 +225,14 @@ func (a *attempt) why() (pause time.Duration, err error) {
 			continue
 		}
 		pause = min(pause, f.out.retryAfter)
-		err = fmt.Errorf("%w; before it, %s: %w", err, f.lam.who(), f.out.cause())
+		err = fmt.Errorf("%w; before it, %s: %w", err, f.endpoint.who(), f.out.cause())
 	}
 	return pause, err
 }
 
 // cut makes pieces that fit into the configured limit, and into what this LAM is known to accept.
-func (a *attempt) cut(l *lam, events []int) [][]int {
-	limit := l.limit(a.d.form.most, time.Now())
+func (a *attempt) cut(ep *endpoint, events []int) [][]int {
+	limit := ep.limit(a.d.form.most, time.Now())
 	empty := a.d.form.size(nil, nil)
 	var pieces [][]int
 	start, used := 0, empty
@@ -268,33 +268,33 @@ func (a *attempt) halve(piece []int) [][]int {
 func (a *attempt) size(piece []int) int { return a.d.form.size(a.batch, piece) }
 
 // post sends one piece, counts it, and records what was accepted.
-func (a *attempt) post(ctx context.Context, l *lam, piece []int, deadline time.Duration) outcome {
-	out := a.sendPiece(ctx, l, piece, deadline)
+func (a *attempt) post(ctx context.Context, ep *endpoint, piece []int, deadline time.Duration) outcome {
+	out := a.sendPiece(ctx, ep, piece, deadline)
 	if out.unconfirmed() {
 		a.doubtful = append(a.doubtful, piece...)
 	}
 	if out.class == accepted {
-		a.accept(l, piece)
-	} else if len(piece) == 1 && a.decide(l, piece[0], out) {
+		a.accept(ep, piece)
+	} else if len(piece) == 1 && a.decide(ep, piece[0], out) {
 		out.class = decided
 	}
 	return out
 }
 
-func (a *attempt) sendOnce(ctx context.Context, l *lam, batch []alert.Event, pick []int, deadline time.Duration) outcome {
+func (a *attempt) sendOnce(ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, deadline time.Duration) outcome {
 	if a.d.form.bare && batch[pick[0]].Kind == KindTest {
 		pick = nil
 	}
 	n := a.d.form.size(batch, pick)
-	out := l.post(ctx, &a.d.form, batch, pick, deadline)
+	out := ep.post(ctx, &a.d.form, batch, pick, deadline)
 	a.d.metrics.observe(a.d.cfg.Name, out, n)
 	if a.d.log.IsDebug() {
-		a.d.log.Debug("posted to a server", "lam", l.name, "events", len(pick), "bytes", n, "outcome", string(out.label), "status", out.status,
+		a.d.log.Debug("posted to a server", "lam", ep.name, "events", len(pick), "bytes", n, "outcome", string(out.label), "status", out.status,
 			"took", out.took.Round(time.Millisecond).String(), "answer", out.said())
 	}
 	if out.class == accepted {
-		l.doubt, l.invalid = doubt{}, nil
-		l.took(a.d.log, time.Now(), out.took)
+		ep.doubt, ep.invalid = doubt{}, nil
+		ep.took(a.d.log, time.Now(), out.took)
 	}
 	return out
 }

@@ -25,10 +25,10 @@ type progress struct {
 }
 
 // sendPiece sends the requests for the events of a piece, up to the first one that is not accepted.
-func (a *attempt) sendPiece(ctx context.Context, l *lam, piece []int, deadline time.Duration) outcome {
+func (a *attempt) sendPiece(ctx context.Context, ep *endpoint, piece []int, deadline time.Duration) outcome {
 	c, composes := a.d.cfg.Kind.(Composer)
 	if !composes {
-		return a.send(ctx, l, a.batch, piece, deadline)
+		return a.send(ctx, ep, a.batch, piece, deadline)
 	}
 	bodies := c.Compose(a.events(piece))
 	if len(bodies) == 0 {
@@ -38,17 +38,17 @@ func (a *attempt) sendPiece(ctx context.Context, l *lam, piece []int, deadline t
 		return outcome{class: decided}
 	}
 	first := a.batch[piece[0]].Version
-	if l.progress.Version != first || l.progress.accepted >= len(bodies) {
-		l.progress = progress{Version: first}
+	if ep.progress.Version != first || ep.progress.accepted >= len(bodies) {
+		ep.progress = progress{Version: first}
 	}
 	for {
-		out := a.send(ctx, l, []alert.Event{{Body: bodies[l.progress.accepted]}}, []int{0}, deadline)
+		out := a.send(ctx, ep, []alert.Event{{Body: bodies[ep.progress.accepted]}}, []int{0}, deadline)
 		if out.class != accepted {
-			out.partial = l.progress.accepted > 0
+			out.partial = ep.progress.accepted > 0
 			return out
 		}
-		if l.progress.accepted++; l.progress.accepted == len(bodies) {
-			l.progress = progress{}
+		if ep.progress.accepted++; ep.progress.accepted == len(bodies) {
+			ep.progress = progress{}
 			return out
 		}
 	}

@@ -47,82 +47,82 @@ func Examine(ctx context.Context, cfg Config) (found string, err error) {
 	}
 	w := newWires(cfg.Dial, cfg.ConnectTimeout)
 	defer w.close()
-	l, err := newLAM(cfg.LAMs[0], cfg, w)
+	ep, err := newEndpoint(cfg.LAMs[0], cfg, w)
 	if err != nil {
 		return "", err
 	}
-	defer l.transport.CloseIdleConnections()
+	defer ep.transport.CloseIdleConnections()
 	if trial := cfg.Kind.Form().Trial; trial.Body != "" {
-		return l.try(ctx, trial, cfg.AnswerTimeout)
+		return ep.try(ctx, trial, cfg.AnswerTimeout)
 	}
 	if !f.bare {
-		return l.look(ctx, cfg.AnswerTimeout)
+		return ep.look(ctx, cfg.AnswerTimeout)
 	}
-	if out := l.post(ctx, &f, nil, nil, cfg.AnswerTimeout); out.class != accepted {
-		return "", l.away(out)
+	if out := ep.post(ctx, &f, nil, nil, cfg.AnswerTimeout); out.class != accepted {
+		return "", ep.away(out)
 	}
 	return "it accepts requests: address, authentication and permissions are correct. This does not test how it handles events", nil
 }
 
-func (l *lam) try(ctx context.Context, t Trial, deadline time.Duration) (found string, err error) {
-	out := l.post(ctx, &form{head: []byte(t.Body)}, nil, nil, deadline)
+func (ep *endpoint) try(ctx context.Context, t Trial, deadline time.Duration) (found string, err error) {
+	out := ep.post(ctx, &form{head: []byte(t.Body)}, nil, nil, deadline)
 	if out.class != accepted && (out.class != unclear || out.page || out.status != t.Refusal) {
-		return "", l.away(out)
+		return "", ep.away(out)
 	}
 	return t.Shows, nil
 }
 
 // look sends a GET, which changes nothing, with the credentials of events.
-func (l *lam) look(ctx context.Context, deadline time.Duration) (found string, err error) {
-	if _, err := l.trust.refresh(); err != nil {
-		return "", l.away(l.explain(err))
+func (ep *endpoint) look(ctx context.Context, deadline time.Duration) (found string, err error) {
+	if _, err := ep.trust.refresh(); err != nil {
+		return "", ep.away(ep.explain(err))
 	}
-	out, answered := l.get(ctx, nil, deadline, nil)
+	out, answered := ep.get(ctx, nil, deadline, nil)
 	if !answered || out.label == labelAuth || out.class == lost || out.class == away && !out.rateLimited() {
-		return "", l.away(out)
+		return "", ep.away(out)
 	}
 	if out.why == alert.CauseNoReceipt {
 		return "to a GET it " + out.text + "; alerts that get this response wait, unless Accept lists the status", nil
 	}
-	if _, is := l.session.(*oauthSession); is {
+	if _, is := ep.session.(*oauthSession); is {
 		found = "the logon returns a token, and "
 	}
 	return found + "it returns HTTP " + statusText(out.status) + " to a GET; only an event shows whether it accepts any", nil
 }
 
 // get sends a GET. An answer 2xx goes to read, unless that is nil; all others are judged like those to events.
-func (l *lam) get(ctx context.Context, query url.Values, deadline time.Duration, read func(*http.Response, func()) error) (out outcome, answered bool) {
-	header, out, ok := l.sign(ctx, deadline)
+func (ep *endpoint) get(ctx context.Context, query url.Values, deadline time.Duration, read func(*http.Response, func()) error) (out outcome, answered bool) {
+	header, out, ok := ep.sign(ctx, deadline)
 	if !ok {
 		return out, false
 	}
-	w := newWatch(ctx, l.connectTimeout, deadline)
+	w := newWatch(ctx, ep.connectTimeout, deadline)
 	defer w.stop()
-	req, err := l.request(w, http.MethodGet, header)
+	req, err := ep.request(w, http.MethodGet, header)
 	if err != nil {
-		return l.transportFault(w, err), false
+		return ep.transportFault(w, err), false
 	}
 	if query != nil {
 		req.URL.RawQuery = query.Encode()
 	}
-	res, err := netfault.RoundTrip(l.transport, req)
+	res, err := netfault.RoundTrip(ep.transport, req)
 	if err != nil {
-		return l.transportFault(w, err), false
+		return ep.transportFault(w, err), false
 	}
 	if read == nil || res.StatusCode/100 != 2 {
-		out, _ = l.read(w, res)
+		out, _ = ep.read(w, res)
 		return out, true
 	}
 	defer res.Body.Close()
 	if err := read(res, w.progress); err != nil {
-		return outcome{err: l.secrets().HideError(err)}, true
+		return outcome{err: ep.secrets().HideError(err)}, true
 	}
 	return outcome{class: accepted}, true
 }
 
-func (l *lam) away(out outcome) *alert.Away {
+func (ep *endpoint) away(out outcome) *alert.Away {
 	return &alert.Away{
-		LAM: l.name, Who: l.who(), Status: out.status, RetryAfter: out.retryAfter, RateLimited: out.rateLimited(), Paced: out.paced,
+		LAM: ep.name, Who: ep.who(), Status: out.status, RetryAfter: out.retryAfter, RateLimited: out.rateLimited(), Paced: out.paced,
 		Err: out.cause(), What: out.text, Cause: out.why, Said: out.said(),
 	}
 }

@@ -116,7 +116,7 @@ func (h *health) state() string {
 
 // leg is one step of a Publish: a LAM, and how it is tried.
 type leg struct {
-	lam *lam
+	endpoint *endpoint
 	// trial: one event with a short deadline first, since a working LAM follows.
 	trial bool
 	// last: it is failing, and is asked only if no other LAM helps.
@@ -131,27 +131,27 @@ type leg struct {
 // caller has already waited.
 func (d *Destination) route(now time.Time) []leg {
 	var good, limited, bad, waiting []leg
-	var trial *lam
-	for _, l := range d.lams {
-		l.mu.Lock()
-		h := l.health
-		l.mu.Unlock()
+	var trial *endpoint
+	for _, ep := range d.endpoints {
+		ep.mu.Lock()
+		h := ep.health
+		ep.mu.Unlock()
 		switch {
 		case h.waiting(now):
-			waiting = append(waiting, leg{lam: l, last: true})
+			waiting = append(waiting, leg{endpoint: ep, last: true})
 		case now.Before(h.limitedUntil):
-			limited = append(limited, leg{lam: l})
+			limited = append(limited, leg{endpoint: ep})
 		case !h.open:
-			good = append(good, leg{lam: l})
+			good = append(good, leg{endpoint: ep})
 		case len(good) == 0 && trial == nil && h.due(now):
-			trial = l
+			trial = ep
 		default:
-			bad = append(bad, leg{lam: l, last: true, due: h.due(now)})
+			bad = append(bad, leg{endpoint: ep, last: true, due: h.due(now)})
 		}
 	}
 	good = append(good, limited...)
 	if trial != nil {
-		good = append([]leg{{lam: trial, trial: len(good) > 0}}, good...)
+		good = append([]leg{{endpoint: trial, trial: len(good) > 0}}, good...)
 	}
 	if good = append(good, bad...); len(good) > 0 {
 		return good
@@ -160,8 +160,8 @@ func (d *Destination) route(now time.Time) []leg {
 }
 
 // failing reports whether its last delivery failed.
-func (l *lam) failing() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.health.open
+func (ep *endpoint) failing() bool {
+	ep.mu.Lock()
+	defer ep.mu.Unlock()
+	return ep.health.open
 }

@@ -12,16 +12,16 @@ import (
 // probe tests one LAM's address until ctx ends, unless deliveries show more than a test could. It
 // only connects: no request and no log-on, since a test must neither show in Moogsoft nor lock an
 // account.
-func (d *Destination) probe(ctx context.Context, l *lam) {
+func (d *Destination) probe(ctx context.Context, ep *endpoint) {
 	tick := time.NewTicker(d.cfg.ProbeEvery)
 	defer tick.Stop()
 	for {
-		if l.wantsProbe(time.Now(), d.cfg.ProbeEvery) {
-			err := l.connect(ctx, false)
+		if ep.wantsProbe(time.Now(), d.cfg.ProbeEvery) {
+			err := ep.connect(ctx, false)
 			if ctx.Err() != nil {
 				return
 			}
-			d.tested(l, err)
+			d.tested(ep, err)
 		}
 		select {
 		case <-tick.C:
@@ -32,25 +32,25 @@ func (d *Destination) probe(ctx context.Context, l *lam) {
 }
 
 // tested records a connection test, and logs what deliveries have not shown already.
-func (d *Destination) tested(l *lam, err error) {
+func (d *Destination) tested(ep *endpoint, err error) {
 	text, out := "", outcome{}
 	if err != nil {
-		out = l.explain(err)
+		out = ep.explain(err)
 		text = out.words()
 	}
-	l.mu.Lock()
-	isNew := l.health.probeErr != text && l.health.err == ""
-	returned := l.health.probeErr != "" && err == nil
-	l.health.tested(time.Now(), text, out)
-	l.mu.Unlock()
+	ep.mu.Lock()
+	isNew := ep.health.probeErr != text && ep.health.err == ""
+	returned := ep.health.probeErr != "" && err == nil
+	ep.health.tested(time.Now(), text, out)
+	ep.mu.Unlock()
 	if returned {
 		d.cameBack()
 	}
 	switch {
 	case isNew && err != nil:
-		d.log.Debug("server is unreachable", "lam", l.name, "error", text, "cause", err)
+		d.log.Debug("server is unreachable", "lam", ep.name, "error", text, "cause", err)
 	case isNew:
-		d.log.Debug("server is reachable", "lam", l.name)
+		d.log.Debug("server is reachable", "lam", ep.name)
 	}
 }
 
@@ -68,40 +68,40 @@ func (d *Destination) cameBack() {
 	d.back = make(chan struct{})
 }
 
-func (l *lam) wantsProbe(now time.Time, every time.Duration) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.health.open || now.Sub(l.health.lastOK) >= every
+func (ep *endpoint) wantsProbe(now time.Time, every time.Duration) bool {
+	ep.mu.Lock()
+	defer ep.mu.Unlock()
+	return ep.health.open || now.Sub(ep.health.lastOK) >= every
 }
 
 // connect opens a connection as far as that needs no credentials. through says to go on through a
 // proxy, up to TLS, unless the proxy wants credentials, which it gets only with a request.
-func (l *lam) connect(ctx context.Context, through bool) error {
-	through = l.proxy == nil || through && l.proxy.User == nil && l.target.Scheme == "https"
-	host := address(l.target)
-	if l.proxy != nil {
-		host = l.proxy.Host
+func (ep *endpoint) connect(ctx context.Context, through bool) error {
+	through = ep.proxy == nil || through && ep.proxy.User == nil && ep.target.Scheme == "https"
+	host := address(ep.target)
+	if ep.proxy != nil {
+		host = ep.proxy.Host
 	}
 	if through {
-		if _, err := l.trust.refresh(); err != nil {
+		if _, err := ep.trust.refresh(); err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, l.connectTimeout, errNoConnection)
+	ctx, cancel := context.WithTimeoutCause(ctx, ep.connectTimeout, errNoConnection)
 	defer cancel()
-	c, err := l.wires.dial(ctx, "tcp", host)
+	c, err := ep.wires.dial(ctx, "tcp", host)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	switch {
-	case !through || l.target.Scheme == "http":
+	case !through || ep.target.Scheme == "http":
 		return nil
-	case l.proxy != nil:
+	case ep.proxy != nil:
 		defer context.AfterFunc(ctx, func() { c.SetDeadline(time.Unix(1, 0)) })() //nolint:errcheck // it is about to be closed
-		err = l.tunnel(ctx, c)
+		err = ep.tunnel(ctx, c)
 	default:
-		err = netfault.Handshake(ctx, c, l.trust.config(l.target.Hostname()))
+		err = netfault.Handshake(ctx, c, ep.trust.config(ep.target.Hostname()))
 	}
 	if cause := context.Cause(ctx); err != nil && cause != nil {
 		return cause

@@ -71,13 +71,13 @@ func (c *Config) defaults() {
 // Destination delivers to one destination. Publish calls must not overlap; everything else is
 // safe for concurrent use. Close it when it is no longer needed.
 type Destination struct {
-	cfg     Config
-	log     hclog.Logger
-	metrics *Metrics
-	form    form
-	lams    []*lam
-	wires   *wires // every open connection
-	pace    *retry.Pace
+	cfg       Config
+	log       hclog.Logger
+	metrics   *Metrics
+	form      form
+	endpoints []*endpoint
+	wires     *wires // every open connection
+	pace      *retry.Pace
 
 	mu    sync.Mutex    // guards what follows
 	inUse int           // index of the LAM that took something last
@@ -106,18 +106,18 @@ func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 	d.wires, d.pace = newWires(cfg.Dial, cfg.ConnectTimeout), cfg.Paces.Of(cfg.Name, cfg.MaxRequestsPerMinute)
 	taken := map[string]bool{}
 	for _, c := range cfg.LAMs {
-		l, err := newLAM(c, cfg, d.wires)
+		ep, err := newEndpoint(c, cfg, d.wires)
 		if err != nil {
 			return nil, fmt.Errorf("destination %s: %w", cfg.Name, err)
 		}
-		l.name = unique(taken, l.name)
-		d.lams = append(d.lams, l)
+		ep.name = unique(taken, ep.name)
+		d.endpoints = append(d.endpoints, ep)
 	}
 	m.declare(cfg.Name)
 	ctx, stop := context.WithCancel(context.Background())
 	d.stop = stop
-	for _, l := range d.lams {
-		d.probes.Go(func() { d.probe(ctx, l) })
+	for _, ep := range d.endpoints {
+		d.probes.Go(func() { d.probe(ctx, ep) })
 	}
 	return d, nil
 }
@@ -136,8 +136,8 @@ func unique(taken map[string]bool, name string) string {
 func (d *Destination) Close() {
 	d.stop()
 	d.wires.close()
-	for _, l := range d.lams {
-		l.transport.CloseIdleConnections()
+	for _, ep := range d.endpoints {
+		ep.transport.CloseIdleConnections()
 	}
 	d.probes.Wait()
 }
@@ -170,9 +170,9 @@ func (d *Destination) Publish(ctx context.Context, batch []alert.Event, o alert.
 // Proven reports whether the LAM that refused has accepted another event since. It is false for a
 // LAM this Destination does not know.
 func (d *Destination) Proven(r alert.Refusal) bool {
-	for _, l := range d.lams {
-		if l.name == r.LAM {
-			return l.accepted.Load() > r.Mark
+	for _, ep := range d.endpoints {
+		if ep.name == r.LAM {
+			return ep.accepted.Load() > r.Mark
 		}
 	}
 	return false
@@ -207,9 +207,9 @@ func (d *Destination) Status() []LAMStatus {
 	inUse := d.inUse
 	d.mu.Unlock()
 	now := time.Now()
-	all := make([]LAMStatus, len(d.lams))
-	for i, l := range d.lams {
-		all[i] = l.status(now)
+	all := make([]LAMStatus, len(d.endpoints))
+	for i, ep := range d.endpoints {
+		all[i] = ep.status(now)
 		all[i].InUse = i == inUse
 	}
 	// Of a spare a connection is all there is to know until it is needed; one before the one in use
@@ -222,17 +222,17 @@ func (d *Destination) Status() []LAMStatus {
 	return all
 }
 
-// use records that l accepted something, and logs it if another LAM did before.
-func (d *Destination) use(l *lam) {
+// use records that ep accepted something, and logs it if another LAM did before.
+func (d *Destination) use(ep *endpoint) {
 	d.mu.Lock()
-	before := d.lams[d.inUse]
-	for i := range d.lams {
-		if d.lams[i] == l {
+	before := d.endpoints[d.inUse]
+	for i := range d.endpoints {
+		if d.endpoints[i] == ep {
 			d.inUse = i
 		}
 	}
 	d.mu.Unlock()
-	if before != l {
-		d.log.Debug("delivering to another server", "lam", l.name, "before", before.name)
+	if before != ep {
+		d.log.Debug("delivering to another server", "lam", ep.name, "before", before.name)
 	}
 }

@@ -30,9 +30,9 @@ func TestAPageIsQuotedAsPeopleSeeIt(t *testing.T) {
 
 // A doubt saves the search for a bad event only while the LAM's answer is the same, however it is shown.
 func TestAnswersThatAreWithheldStillDiffer(t *testing.T) {
-	l := &lam{trust: &trust{}, configured: redact.Set{Logins: []redact.Login{{User: "u", Password: "Tr0ub4dor&3-horse"}}}}
+	ep := &endpoint{trust: &trust{}, configured: redact.Set{Logins: []redact.Login{{User: "u", Password: "Tr0ub4dor&3-horse"}}}}
 	read := func(body string) outcome {
-		out, _ := l.read(nil, &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))})
+		out, _ := ep.read(nil, &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))})
 		return out
 	}
 	first, other := read("Tr0ub4dor... is locked"), read("Tr0ub4dor... sent a bad event")

@@ -18,28 +18,28 @@ const (
 )
 
 // send sends one request. During a search it repeats the request while the rate limit lasts.
-func (a *attempt) send(ctx context.Context, l *lam, batch []alert.Event, pick []int, deadline time.Duration) outcome {
-	if a.limited != nil && a.limited.lam == l {
+func (a *attempt) send(ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, deadline time.Duration) outcome {
+	if a.limited != nil && a.limited.endpoint == ep {
 		return a.limited.out
 	}
 	for began := time.Now(); ; {
 		if a.withholds() {
 			return outcome{class: away}
 		}
-		end, ok := a.awaitPace(ctx, l)
+		end, ok := a.awaitPace(ctx, ep)
 		if !ok {
 			return a.limited.out
 		}
-		out := a.sendOnce(ctx, l, batch, pick, deadline)
+		out := a.sendOnce(ctx, ep, batch, pick, deadline)
 		end()
 		if !out.rateLimited() {
 			return out
 		}
-		if !a.mayWait() || time.Since(began) >= longestLimit || !a.options.Wait(ctx, l.away(out)) {
-			a.limited = &fault{l, out}
-			l.mu.Lock()
-			l.health.limitedUntil = time.Now().Add(min(out.retryAfter, longestWait))
-			l.mu.Unlock()
+		if !a.mayWait() || time.Since(began) >= longestLimit || !a.options.Wait(ctx, ep.away(out)) {
+			a.limited = &fault{ep, out}
+			ep.mu.Lock()
+			ep.health.limitedUntil = time.Now().Add(min(out.retryAfter, longestWait))
+			ep.mu.Unlock()
 			return out
 		}
 	}
@@ -52,15 +52,15 @@ func (a *attempt) withholds() bool {
 }
 
 // awaitPace waits until the Pace allows a request; call end after it. If the caller gives up, the attempt is limited.
-func (a *attempt) awaitPace(ctx context.Context, l *lam) (end func(), ok bool) {
+func (a *attempt) awaitPace(ctx context.Context, ep *endpoint) (end func(), ok bool) {
 	for {
 		end, wait := a.d.pace.Begin()
 		if end != nil {
 			return end, true
 		}
 		out := outcome{class: away, paced: true, retryAfter: wait, text: "waits for MaxRequestsPerMinute"}
-		if a.options.Wait == nil || !a.options.Wait(ctx, l.away(out)) {
-			a.limited = &fault{l, out}
+		if a.options.Wait == nil || !a.options.Wait(ctx, ep.away(out)) {
+			a.limited = &fault{ep, out}
 			return nil, false
 		}
 	}

@@ -24,25 +24,25 @@ func Reach(ctx context.Context, cfg Config) error {
 	}
 	w := newWires(cfg.Dial, cfg.ConnectTimeout)
 	defer w.close()
-	lams := make([]*lam, len(cfg.LAMs))
+	endpoints := make([]*endpoint, len(cfg.LAMs))
 	for i, c := range cfg.LAMs {
 		var err error
-		if lams[i], err = newLAM(c, cfg, w); err != nil {
+		if endpoints[i], err = newEndpoint(c, cfg, w); err != nil {
 			return fmt.Errorf("destination %s: %w", cfg.Name, err)
 		}
 	}
 	ctx, done := context.WithCancel(ctx)
 	defer done()
-	faults := make([]error, len(lams))
+	faults := make([]error, len(endpoints))
 	var wg sync.WaitGroup
-	for i, l := range lams {
+	for i, ep := range endpoints {
 		wg.Go(func() {
-			err := l.connect(ctx, true)
+			err := ep.connect(ctx, true)
 			if err == nil {
 				done() // one is enough
 				return
 			}
-			faults[i] = fmt.Errorf("%s: %s", l.who(), l.explain(err).words())
+			faults[i] = fmt.Errorf("%s: %s", ep.who(), ep.explain(err).words())
 		})
 	}
 	wg.Wait()
@@ -53,8 +53,8 @@ func Reach(ctx context.Context, cfg Config) error {
 }
 
 // tunnel asks the proxy for a connection to the LAM and goes through TLS in it.
-func (l *lam) tunnel(ctx context.Context, c net.Conn) error {
-	host := address(l.target)
+func (ep *endpoint) tunnel(ctx context.Context, c net.Conn) error {
+	host := address(ep.target)
 	if _, err := fmt.Fprintf(c, "CONNECT %s HTTP/1.1\r\nHost: %[1]s\r\n\r\n", host); err != nil {
 		return err
 	}
@@ -70,5 +70,5 @@ func (l *lam) tunnel(ctx context.Context, c net.Conn) error {
 	default:
 		return &proxyError{status: res.StatusCode}
 	}
-	return netfault.Handshake(ctx, c, l.trust.config(l.target.Hostname()))
+	return netfault.Handshake(ctx, c, ep.trust.config(ep.target.Hostname()))
 }

@@ -63,7 +63,7 @@ func (a *attempt) judge(ctx context.Context) {
 		case slices.Contains(a.verdicts, alert.Pending):
 			sound = a.examine(ctx, s) || sound
 		case !sound: // another one has taken what this one refused
-			a.fail(ctx, s.lam, s.out)
+			a.fail(ctx, s.endpoint, s.out)
 		}
 	}
 	a.suspects = nil
@@ -71,14 +71,14 @@ func (a *attempt) judge(ctx context.Context) {
 
 // examine reports whether the LAM accepts events. Those that it does not accept are then refused.
 func (a *attempt) examine(ctx context.Context, s suspect) bool {
-	x := &search{attempt: a, lam: s.lam, first: s.out, deadline: a.d.cfg.AnswerTimeout}
+	x := &search{attempt: a, endpoint: s.endpoint, first: s.out, deadline: a.d.cfg.AnswerTimeout}
 	if s.out.class == lost { // the next answers may not come either, and each would cost its whole deadline
 		x.deadline = min(x.deadline, trialTimeout)
 	}
 	if len(s.piece) == 1 && a.verdicts[s.piece[0]] == alert.Pending {
-		x.alone = append(x.alone, single{s.piece[0], s.out, s.lam.accepted.Load()})
+		x.alone = append(x.alone, single{s.piece[0], s.out, s.endpoint.accepted.Load()})
 	}
-	if s.lam.doubt.holds(s.out, time.Now()) && !a.untested() || s.out.retryAfter > 0 && !s.lam.failing() {
+	if s.endpoint.doubt.holds(s.out, time.Now()) && !a.untested() || s.out.retryAfter > 0 && !s.endpoint.failing() {
 		x.giveUp(ctx) // a LAM that asks for a pause gets it, once
 		return false
 	}
@@ -88,13 +88,13 @@ func (a *attempt) examine(ctx context.Context, s suspect) bool {
 
 // giveUp ends a search in which the LAM accepts nothing more.
 func (x *search) giveUp(ctx context.Context) {
-	x.fail(ctx, x.lam, x.first)
+	x.fail(ctx, x.endpoint, x.first)
 	if x.ambiguous = x.d.form.strict && x.first.class != away; !x.ambiguous {
 		return
 	}
 	for _, s := range x.alone {
-		r := x.lam.refusal(s.out, s.mark)
-		r.Index, r.ID, r.LAM, r.Unproven = s.event, x.batch[s.event].ID, x.lam.name, true
+		r := x.endpoint.refusal(s.out, s.mark)
+		r.Index, r.ID, r.LAM, r.Unproven = s.event, x.batch[s.event].ID, x.endpoint.name, true
 		x.unproven = append(x.unproven, r)
 	}
 }
@@ -102,7 +102,7 @@ func (x *search) giveUp(ctx context.Context) {
 // search holds what is found out about one LAM.
 type search struct {
 	*attempt
-	lam      *lam
+	endpoint *endpoint
 	first    outcome // how it refused everything that was left
 	deadline time.Duration
 	alone    []single // refused alone since it last accepted anything
@@ -122,20 +122,20 @@ func (x *search) run(ctx context.Context) bool {
 	for {
 		takes, alerts := x.takes(ctx)
 		switch {
-		case x.drained, x.limited != nil && x.limited.lam == x.lam:
+		case x.drained, x.limited != nil && x.limited.endpoint == x.endpoint:
 			return false
 		case !takes:
-			x.lam.doubt = doubt{text: x.first.text, digest: x.first.digest, at: time.Now()}
+			x.endpoint.doubt = doubt{text: x.first.text, digest: x.first.digest, at: time.Now()}
 			x.giveUp(ctx)
 			return false
 		case !alerts:
 			for _, i := range x.waiting() {
-				x.blame(single{i, x.first, x.lam.accepted.Load()}, true)
+				x.blame(single{i, x.first, x.endpoint.accepted.Load()}, true)
 			}
 			return true
 		}
 		if out := x.halveAll(ctx); out.class != accepted {
-			x.fail(ctx, x.lam, out)
+			x.fail(ctx, x.endpoint, out)
 			return false
 		}
 		if !slices.Contains(x.verdicts, alert.Pending) {
@@ -165,7 +165,7 @@ func (x *search) takes(ctx context.Context) (anything, alerts bool) {
 			x.first = out
 			return false, false
 		}
-		x.alone = append(x.alone, single{i, out, x.lam.accepted.Load()})
+		x.alone = append(x.alone, single{i, out, x.endpoint.accepted.Load()})
 		free = free[:n-1]
 	}
 	tested = tested || x.takesTest(ctx)
@@ -184,7 +184,7 @@ func (x *search) takes(ctx context.Context) (anything, alerts bool) {
 		case out.class == accepted, out.class == decided:
 			return true, true
 		case out.class != away && x.untested():
-			x.alone = append(x.alone, single{i, out, x.lam.accepted.Load()})
+			x.alone = append(x.alone, single{i, out, x.endpoint.accepted.Load()})
 		}
 	}
 	return tested, false
@@ -192,7 +192,7 @@ func (x *search) takes(ctx context.Context) (anything, alerts bool) {
 
 // try posts one piece. If the LAM accepts it, those that it refused alone before are at fault.
 func (x *search) try(ctx context.Context, piece []int, deadline time.Duration) outcome {
-	out := x.post(ctx, x.lam, piece, deadline)
+	out := x.post(ctx, x.endpoint, piece, deadline)
 	if out.class == accepted {
 		x.largest = max(x.largest, x.size(piece))
 		x.settle(ctx)
@@ -235,7 +235,7 @@ func (x *search) takesTest(ctx context.Context) bool {
 			return false
 		}
 	}
-	return x.send(ctx, x.lam, batch, []int{0}, x.deadline).class == accepted
+	return x.send(ctx, x.endpoint, batch, []int{0}, x.deadline).class == accepted
 }
 
 // settle decides about the events that were refused alone, now that the LAM has accepted another
@@ -247,7 +247,7 @@ func (x *search) settle(ctx context.Context) (taken bool) {
 	x.alone = nil
 	for _, s := range alone {
 		for tries := 0; s.out.passing() && s.out.class != away && tries < 2; tries++ {
-			s.out = x.post(ctx, x.lam, []int{s.event}, x.deadline)
+			s.out = x.post(ctx, x.endpoint, []int{s.event}, x.deadline)
 		}
 		switch s.out.class {
 		case accepted:
@@ -261,22 +261,22 @@ func (x *search) settle(ctx context.Context) (taken bool) {
 }
 
 func (x *search) blame(s single, together bool) {
-	r := x.lam.refusal(s.out, s.mark)
+	r := x.endpoint.refusal(s.out, s.mark)
 	r.Together = together
-	x.refuse(x.lam, s.event, r)
+	x.refuse(x.endpoint, s.event, r)
 }
 
 // refusal describes out as the answer to one event.
-func (l *lam) refusal(out outcome, mark uint64) alert.Refusal {
-	what, why := out.blame(l.who())
-	return alert.Refusal{Status: out.status, Answer: out.said(), Mark: mark, What: what, Do: l.cause(why).Do()}
+func (ep *endpoint) refusal(out outcome, mark uint64) alert.Refusal {
+	what, why := out.blame(ep.who())
+	return alert.Refusal{Status: out.status, Answer: out.said(), Mark: mark, What: what, Do: ep.cause(why).Do()}
 }
 
 // halveAll sends the remaining events in smaller and smaller pieces. It ends when all are decided
 // about, when too many in a row were refused alone, or when the LAM cannot be reached, which is the
 // result.
 func (x *search) halveAll(ctx context.Context) outcome {
-	pieces := x.cut(x.lam, slices.DeleteFunc(x.waiting(), x.triedAlone))
+	pieces := x.cut(x.endpoint, slices.DeleteFunc(x.waiting(), x.triedAlone))
 	if len(pieces) > 0 && !x.first.passing() { // else the same may be accepted now
 		pieces = x.split(pieces)
 	}
@@ -295,7 +295,7 @@ func (x *search) halveAll(ctx context.Context) outcome {
 			}
 			pieces = x.split(pieces)
 		default:
-			x.alone = append(x.alone, single{piece[0], out, x.lam.accepted.Load()})
+			x.alone = append(x.alone, single{piece[0], out, x.endpoint.accepted.Load()})
 			pieces = pieces[1:]
 		}
 	}
@@ -319,5 +319,5 @@ func (x *search) learn() {
 	if x.first.class == lost {
 		limit, status = max(limit, smallest), 0
 	}
-	x.lam.learn(limit, status, time.Now())
+	x.endpoint.learn(limit, status, time.Now())
 }

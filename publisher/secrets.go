@@ -14,13 +14,13 @@ func secretsOf(token string, target *url.URL, c LAM, user, password string) reda
 		Tokens: append(c.secretsIn(target), token),
 	}
 	// As a token, an echoed Authorization header is masked, and the explanation around it stays.
-	for _, l := range s.Logins {
-		if l.Password != "" {
-			s.Tokens = append(s.Tokens, base64.StdEncoding.EncodeToString([]byte(l.User+":"+l.Password)))
+	for _, login := range s.Logins {
+		if login.Password != "" {
+			s.Tokens = append(s.Tokens, base64.StdEncoding.EncodeToString([]byte(login.User+":"+login.Password)))
 		}
 	}
 	return s
 }
 
 // secrets are the configured ones and those of the last request.
-func (l *lam) secrets() redact.Set { return l.configured.With(l.signed...) }
+func (ep *endpoint) secrets() redact.Set { return ep.configured.With(ep.signed...) }

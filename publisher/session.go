@@ -10,20 +10,20 @@ import (
 )
 
 // sign makes the headers of a request. ok is false if there can be no request; out says why.
-func (l *lam) sign(ctx context.Context, deadline time.Duration) (h http.Header, out outcome, ok bool) {
+func (ep *endpoint) sign(ctx context.Context, deadline time.Duration) (h http.Header, out outcome, ok bool) {
 	h = http.Header{"Content-Type": {"application/json"}, "Accept": {"application/json"}, "User-Agent": {"scomconnector"}}
-	if l.session == nil {
+	if ep.session == nil {
 		return h, outcome{}, true
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, l.connectTimeout+deadline, errNoAnswer)
+	ctx, cancel := context.WithTimeoutCause(ctx, ep.connectTimeout+deadline, errNoAnswer)
 	defer cancel()
-	err := l.session.Sign(ctx, h)
-	l.signed = l.session.Secrets()
+	err := ep.session.Sign(ctx, h)
+	ep.signed = ep.session.Secrets()
 	if err == nil {
 		return h, outcome{}, true
 	}
 	if f, isFault := errors.AsType[*Fault](err); isFault {
-		out = outcome{label: labelAuth, text: f.What, why: f.Why, err: l.secrets().HideError(f.Err)}
+		out = outcome{label: labelAuth, text: f.What, why: f.Why, err: ep.secrets().HideError(f.Err)}
 		if f.Passing {
 			out.label = labelServerError
 		}
@@ -32,26 +32,26 @@ func (l *lam) sign(ctx context.Context, deadline time.Duration) (h http.Header, 
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
-	out = l.explain(err)
+	out = ep.explain(err)
 	out.text = "cannot log on: the token endpoint " + out.text
-	out.err = l.secrets().HideError(out.err)
+	out.err = ep.secrets().HideError(out.err)
 	return nil, out, false
 }
 
 // judge is what a complete answer means.
-func (l *lam) judge(res *http.Response, body []byte) (out outcome, renewed bool) {
+func (ep *endpoint) judge(res *http.Response, body []byte) (out outcome, renewed bool) {
 	out = classify(res.StatusCode, res.Header.Get("Content-Type"), body)
-	if l.session == nil {
+	if ep.session == nil {
 		return out, false
 	}
-	j := l.session.Judge(Answer{Status: res.StatusCode, Header: res.Header, Body: body, Page: out.page, Text: out.plain, Denial: out.denial})
+	j := ep.session.Judge(Answer{Status: res.StatusCode, Header: res.Header, Body: body, Page: out.page, Text: out.plain, Denial: out.denial})
 	if j.Accepted {
 		return outcome{class: accepted, label: labelAccepted, status: res.StatusCode}, false
 	}
 	said := "HTTP " + statusText(res.StatusCode)
 	switch {
 	case j.Code != "":
-		out.text, out.why = j.What+", with "+l.secrets().Hide(j.Code)+" ("+said+")", j.Why
+		out.text, out.why = j.What+", with "+ep.secrets().Hide(j.Code)+" ("+said+")", j.Why
 	case j.What != "":
 		out.text, out.why = j.What+" ("+said+")", j.Why
 	case out.class == accepted, out.label == labelNotTaken:
@@ -67,21 +67,21 @@ func (l *lam) judge(res *http.Response, body []byte) (out outcome, renewed bool)
 	if j.Everything {
 		out.class = away
 	}
-	out.why = l.cause(out.why)
+	out.why = ep.cause(out.why)
 	return out, j.Renewed
 }
 
 // cause is c with the advice for this address.
-func (l *lam) cause(c alert.Cause) alert.Cause {
-	if l.session == nil {
+func (ep *endpoint) cause(c alert.Cause) alert.Cause {
+	if ep.session == nil {
 		return c
 	}
 	return c.Elsewhere()
 }
 
 // explain describes a fault without an answer.
-func (l *lam) explain(err error) outcome {
-	out := explain(err, l.connectTimeout)
-	out.why = l.cause(out.why)
+func (ep *endpoint) explain(err error) outcome {
+	out := explain(err, ep.connectTimeout)
+	out.why = ep.cause(out.why)
 	return out
 }

@@ -18,12 +18,12 @@ const fewRefused = 3
 func isClose(e *alert.Event) bool { return e.Precaution || e.State == alert.StateClosed && !e.Logged }
 
 // decide gives a verdict on event i, which was posted alone and not accepted, if the answer allows one.
-func (a *attempt) decide(l *lam, i int, out outcome) bool {
+func (a *attempt) decide(ep *endpoint, i int, out outcome) bool {
 	if !a.d.form.strict || out.class != unclear && out.class != tooLarge {
 		return false
 	}
 	e := &a.batch[i]
-	r := l.refusal(out, l.accepted.Load())
+	r := ep.refusal(out, ep.accepted.Load())
 	switch out.status {
 	case http.StatusNotFound, http.StatusGone:
 		if e.Precaution && out.status == http.StatusNotFound {
@@ -33,27 +33,27 @@ func (a *attempt) decide(l *lam, i int, out outcome) bool {
 		if !isClose(e) {
 			return false
 		}
-		r.What, r.Do = l.who()+" rejects its close (HTTP "+statusText(out.status)+")", alert.CauseEventUnknown.Do()
+		r.What, r.Do = ep.who()+" rejects its close (HTTP "+statusText(out.status)+")", alert.CauseEventUnknown.Do()
 	case http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
-		if e.Kind == "" && !isClose(e) && l.refusesAll(e.ID) {
+		if e.Kind == "" && !isClose(e) && ep.refusesAll(e.ID) {
 			return false
 		}
 	default:
 		return false
 	}
 	r.Unproven = true
-	a.refuse(l, i, r)
+	a.refuse(ep, i, r)
 	return true
 }
 
 // refusesAll counts an open alert that was refused as invalid, and reports whether the receiver is the likelier cause by now.
-func (l *lam) refusesAll(id alert.ID) bool {
-	if len(l.invalid) < fewRefused && !slices.Contains(l.invalid, id) {
-		l.invalid = append(l.invalid, id)
+func (ep *endpoint) refusesAll(id alert.ID) bool {
+	if len(ep.invalid) < fewRefused && !slices.Contains(ep.invalid, id) {
+		ep.invalid = append(ep.invalid, id)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.invalid) == fewRefused && time.Since(l.health.lastOK) >= doubtFor
+	ep.mu.Lock()
+	defer ep.mu.Unlock()
+	return len(ep.invalid) == fewRefused && time.Since(ep.health.lastOK) >= doubtFor
 }
 
 // hidesUnknownClose reports whether the answer to several events may concern only a close among them.
@@ -74,9 +74,9 @@ func markUnanswered(batch []alert.Event, pick []int, out outcome) {
 
 // ForgetFailure ends the state "failing" that a delivery has caused. The caller has found an event at fault, or has none left to try.
 func (d *Destination) ForgetFailure() {
-	for _, l := range d.lams {
-		l.mu.Lock()
-		l.health.forget()
-		l.mu.Unlock()
+	for _, ep := range d.endpoints {
+		ep.mu.Lock()
+		ep.health.forget()
+		ep.mu.Unlock()
 	}
 }

@@ -83,7 +83,7 @@ type Tracked struct {
 
 // Tracked returns the Destination with a new memory of its posts, if its Session is a Tracker.
 func (d *Destination) Tracked() Tracked {
-	if t, is := d.lams[0].session.(Tracker); is {
+	if t, is := d.endpoints[0].session.(Tracker); is {
 		return Tracked{d, t.Track(d)}
 	}
 	return Tracked{d, d.Publish}
@@ -97,11 +97,11 @@ func (t Tracked) Publish(ctx context.Context, batch []alert.Event, o alert.Publi
 // Get sends a query to the first endpoint, and gives an answer 2xx to read, whose calls of progress renew the deadline. It must not
 // overlap a Publish.
 func (d *Destination) Get(ctx context.Context, query url.Values, deadline time.Duration, read func(res *http.Response, progress func()) error) *alert.Away {
-	endpoint := d.lams[0]
-	out, _ := endpoint.get(ctx, query, deadline, read)
+	ep := d.endpoints[0]
+	out, _ := ep.get(ctx, query, deadline, read)
 	if out.class == accepted {
 		return nil
 	}
 	d.log.Debug("a query fails", "error", out.cause())
-	return endpoint.away(out)
+	return ep.away(out)
 }

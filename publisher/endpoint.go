@@ -20,8 +20,8 @@ import (
 	"scomconnector/poller/kit/redact"
 )
 
-// lam is one LAM: how to reach it, and its state.
-type lam struct {
+// endpoint is one address of a destination, such as a LAM: how to reach it, and its state.
+type endpoint struct {
 	name           string // unique within the destination
 	target         *url.URL
 	shown          string // target without credentials, query and its secret part
@@ -55,60 +55,60 @@ const (
 	idleTimeout = 30 * time.Second
 )
 
-func newLAM(c LAM, d Config, w *wires) (*lam, error) {
+func newEndpoint(c LAM, d Config, w *wires) (*endpoint, error) {
 	target, err := c.Target()
 	if err != nil {
 		return nil, fmt.Errorf("server %q: %w", c.Name, err)
 	}
 	open, _ := parseTarget(c.URL) // Target has done so as well
-	l := &lam{name: c.Name, user: c.Username, password: c.Password, wires: w, connectTimeout: d.ConnectTimeout}
-	if u := target.User; u != nil && l.user == "" {
-		l.user = u.Username()
-		l.password, _ = u.Password()
+	ep := &endpoint{name: c.Name, user: c.Username, password: c.Password, wires: w, connectTimeout: d.ConnectTimeout}
+	if u := target.User; u != nil && ep.user == "" {
+		ep.user = u.Username()
+		ep.password, _ = u.Password()
 	}
 	target.User = nil
-	l.target, l.shown = target, show(open)
-	if l.name == "" {
-		l.name = l.shown
+	ep.target, ep.shown = target, show(open)
+	if ep.name == "" {
+		ep.name = ep.shown
 	}
 	if c.ProxyURL != "" {
 		if _, _, err := net.SplitHostPort(c.ProxyURL); err != nil {
 			return nil, fmt.Errorf("server %q: proxy %q is not HOST:PORT", c.Name, c.ProxyURL)
 		}
-		l.proxy = &url.URL{Scheme: "http", Host: c.ProxyURL}
+		ep.proxy = &url.URL{Scheme: "http", Host: c.ProxyURL}
 		if c.ProxyUsername != "" {
-			l.proxy.User = url.UserPassword(c.ProxyUsername, c.ProxyPassword)
+			ep.proxy.User = url.UserPassword(c.ProxyUsername, c.ProxyPassword)
 		}
 	}
-	l.configured = secretsOf(d.AuthToken, target, c, l.user, l.password)
-	l.trust = trustOf(c, d.Kind)
-	_, _ = l.trust.refresh() // for the status; the first delivery reports a fault
-	l.transport = l.newTransport(target.Hostname())
+	ep.configured = secretsOf(d.AuthToken, target, c, ep.user, ep.password)
+	ep.trust = trustOf(c, d.Kind)
+	_, _ = ep.trust.refresh() // for the status; the first delivery reports a fault
+	ep.transport = ep.newTransport(target.Hostname())
 	if d.Kind != nil {
-		way := Way{URL: target, Transport: l.newTransport, Dial: w.dial}
-		if l.session, err = d.Kind.Open(way); err != nil {
+		way := Way{URL: target, Transport: ep.newTransport, Dial: w.dial}
+		if ep.session, err = d.Kind.Open(way); err != nil {
 			return nil, err
 		}
 	}
-	return l, nil
+	return ep, nil
 }
 
 // who is its name with what it is.
-func (l *lam) who() string {
-	if l.session != nil {
-		return "destination " + l.name
+func (ep *endpoint) who() string {
+	if ep.session != nil {
+		return "destination " + ep.name
 	}
-	return "LAM " + l.name
+	return "LAM " + ep.name
 }
 
 // newTransport makes connections to one host.
-func (l *lam) newTransport(host string) *http.Transport {
+func (ep *endpoint) newTransport(host string) *http.Transport {
 	proto := new(http.Protocols)
 	proto.SetHTTP1(true) // LAMs speak 1.1; one request at a time gains nothing from 2
 	t := &http.Transport{
-		DialContext:            l.wires.dial,
-		TLSClientConfig:        l.trust.config(host),
-		TLSHandshakeTimeout:    l.connectTimeout,
+		DialContext:            ep.wires.dial,
+		TLSClientConfig:        ep.trust.config(host),
+		TLSHandshakeTimeout:    ep.connectTimeout,
 		DisableCompression:     true,
 		MaxIdleConnsPerHost:    1, // requests do not overlap
 		IdleConnTimeout:        idleTimeout,
@@ -116,8 +116,8 @@ func (l *lam) newTransport(host string) *http.Transport {
 		WriteBufferSize:        64 << 10,
 		Protocols:              proto,
 	}
-	if l.proxy != nil {
-		t.Proxy = http.ProxyURL(l.proxy)
+	if ep.proxy != nil {
+		t.Proxy = http.ProxyURL(ep.proxy)
 		t.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, res *http.Response) error {
 			if res.StatusCode == http.StatusOK {
 				return nil
@@ -129,23 +129,23 @@ func (l *lam) newTransport(host string) *http.Transport {
 }
 
 // post sends the picked events in one request.
-func (l *lam) post(ctx context.Context, f *form, batch []alert.Event, pick []int, deadline time.Duration) outcome {
+func (ep *endpoint) post(ctx context.Context, f *form, batch []alert.Event, pick []int, deadline time.Duration) outcome {
 	start := time.Now()
-	changed, err := l.trust.refresh()
+	changed, err := ep.trust.refresh()
 	if err != nil {
-		out := l.explain(err)
+		out := ep.explain(err)
 		out.took = time.Since(start)
 		return out
 	}
 	if changed {
-		l.transport.CloseIdleConnections()
+		ep.transport.CloseIdleConnections()
 	}
-	out, again := l.once(ctx, f, batch, pick, deadline)
+	out, again := ep.once(ctx, f, batch, pick, deadline)
 	markUnanswered(batch, pick, out)
 	if again && ctx.Err() == nil {
-		l.transport.CloseIdleConnections()
+		ep.transport.CloseIdleConnections()
 		first := out
-		out, _ = l.once(ctx, f, batch, pick, deadline)
+		out, _ = ep.once(ctx, f, batch, pick, deadline)
 		markUnanswered(batch, pick, out)
 		out.repeated = first.unconfirmed()
 	}
@@ -156,65 +156,65 @@ func (l *lam) post(ctx context.Context, f *form, batch []alert.Event, pick []int
 // once sends one request. again reports that credentials had run out, or that a kept connection had
 // died without any answer. This is no fault of the LAM: it had closed an idle connection just when
 // we used it again. To send the batch again may repeat it, as after any lost answer.
-func (l *lam) once(ctx context.Context, f *form, batch []alert.Event, pick []int, deadline time.Duration) (out outcome, again bool) {
-	header, out, ok := l.sign(ctx, deadline)
+func (ep *endpoint) once(ctx context.Context, f *form, batch []alert.Event, pick []int, deadline time.Duration) (out outcome, again bool) {
+	header, out, ok := ep.sign(ctx, deadline)
 	if !ok {
 		return out, false
 	}
-	w := newWatch(ctx, l.connectTimeout, deadline)
+	w := newWatch(ctx, ep.connectTimeout, deadline)
 	defer w.stop()
 	body := newPayload(f, batch, pick, w.progress)
 	total := body.left
-	req, err := l.request(w, http.MethodPost, header)
+	req, err := ep.request(w, http.MethodPost, header)
 	if err != nil {
-		return outcome{label: labelTransport, text: "the request could not be made", err: l.secrets().HideError(err)}, false
+		return outcome{label: labelTransport, text: "the request could not be made", err: ep.secrets().HideError(err)}, false
 	}
 	req.Body, req.ContentLength = body, int64(total)
-	res, err := netfault.RoundTrip(l.transport, req)
+	res, err := netfault.RoundTrip(ep.transport, req)
 	if err != nil {
 		body.detach()
-		out = l.transportFault(w, err)
+		out = ep.transportFault(w, err)
 		broke := out.class == lost && out.label != labelTimeout
 		return out, broke && w.reused.Load() && !w.answered.Load()
 	}
-	out, again = l.read(w, res)
+	out, again = ep.read(w, res)
 	if !body.detach() && out.class == accepted {
 		// It cannot have accepted what it has not read.
-		out = outcome{label: labelNotTaken, status: out.status, text: "responded before it had received the events", why: l.cause(alert.CauseLAMPath)}
+		out = outcome{label: labelNotTaken, status: out.status, text: "responded before it had received the events", why: ep.cause(alert.CauseLAMPath)}
 	}
 	return out, again
 }
 
-func (l *lam) request(w *watch, method string, header http.Header) (*http.Request, error) {
-	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(w.ctx, w.trace()), method, l.target.String(), nil)
+func (ep *endpoint) request(w *watch, method string, header http.Header) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(httptrace.WithClientTrace(w.ctx, w.trace()), method, ep.target.String(), nil)
 	if err != nil {
 		return nil, err
 	}
 	req.Header = header
-	if l.user != "" {
-		req.SetBasicAuth(l.user, l.password)
+	if ep.user != "" {
+		req.SetBasicAuth(ep.user, ep.password)
 	}
 	return req, nil
 }
 
 // read reads the answer.
-func (l *lam) read(w *watch, res *http.Response) (out outcome, again bool) {
+func (ep *endpoint) read(w *watch, res *http.Response) (out outcome, again bool) {
 	defer res.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer+1))
 	success := res.StatusCode >= 200 && res.StatusCode <= 299
-	if err != nil && success && l.session == nil {
+	if err != nil && success && ep.session == nil {
 		// The end may have been "success": false. Other receivers are judged by the part that has arrived.
-		out := l.transportFault(w, err)
+		out := ep.transportFault(w, err)
 		out.status = res.StatusCode
 		return out, false
 	}
-	out, again = l.judge(res, body)
-	if out.class != accepted && out.page && netfault.RefusesStranger(out.status) && l.trust.lacks() {
+	out, again = ep.judge(res, body)
+	if out.class != accepted && out.page && netfault.RefusesStranger(out.status) && ep.trust.lacks() {
 		out.text = "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
-		out.why = l.cause(alert.CauseLAMMayWant)
+		out.why = ep.cause(alert.CauseLAMMayWant)
 	}
 	if out.class != accepted {
-		out.answer = quote(body, out.page, out.status, l.secrets())
+		out.answer = quote(body, out.page, out.status, ep.secrets())
 		out.digest = crc32.ChecksumIEEE([]byte(quote(body, out.page, out.status, redact.Set{})))
 		out.retryAfter = retryAfter(res.Header, time.Now())
 	}
@@ -224,11 +224,11 @@ func (l *lam) read(w *watch, res *http.Response) (out outcome, again bool) {
 	return out, again
 }
 
-func (l *lam) transportFault(w *watch, err error) outcome {
+func (ep *endpoint) transportFault(w *watch, err error) outcome {
 	if cause := context.Cause(w.ctx); cause != nil {
 		err = cause
 	}
-	out := l.explain(err)
+	out := ep.explain(err)
 	kind, _ := netfault.Of(err)
 	if w.connected.Load() && (out.label == labelTransport || out.label == labelTimeout || kind == netfault.OtherTLS) {
 		out.class = lost
@@ -236,55 +236,55 @@ func (l *lam) transportFault(w *watch, err error) outcome {
 	if w.parent.Err() != nil {
 		out = outcome{label: labelCancelled, text: "cancelled by the connector", err: w.parent.Err()}
 	}
-	out.err = l.secrets().HideError(out.err)
+	out.err = ep.secrets().HideError(out.err)
 	return out
 }
 
 // failed records a failed delivery, and logs it unless it is the same as the last one.
-func (l *lam) failed(log hclog.Logger, now time.Time, out outcome) {
-	l.mu.Lock()
-	isNew := l.health.failed(now, out)
-	l.mu.Unlock()
+func (ep *endpoint) failed(log hclog.Logger, now time.Time, out outcome) {
+	ep.mu.Lock()
+	isNew := ep.health.failed(now, out)
+	ep.mu.Unlock()
 	if isNew {
-		log.Debug("server fails", "lam", l.name, "error", out.cause())
+		log.Debug("server fails", "lam", ep.name, "error", out.cause())
 	}
 }
 
-func (l *lam) took(log hclog.Logger, now time.Time, latency time.Duration) {
-	l.mu.Lock()
-	recovered := l.health.took(now, latency)
-	l.mu.Unlock()
+func (ep *endpoint) took(log hclog.Logger, now time.Time, latency time.Duration) {
+	ep.mu.Lock()
+	recovered := ep.health.took(now, latency)
+	ep.mu.Unlock()
 	if recovered {
-		log.Debug("server works again", "lam", l.name)
+		log.Debug("server works again", "lam", ep.name)
 	}
 }
 
 // learn notes that larger requests than limit are refused, with this HTTP status or, if it is 0,
 // without an answer.
-func (l *lam) learn(limit, status int, now time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.learned, l.refused, l.until = limit, status, now.Add(forgetLimit)
+func (ep *endpoint) learn(limit, status int, now time.Time) {
+	ep.mu.Lock()
+	defer ep.mu.Unlock()
+	ep.learned, ep.refused, ep.until = limit, status, now.Add(forgetLimit)
 }
 
 // limit is the size of the largest request to try.
-func (l *lam) limit(hardCap int, now time.Time) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.learned == 0 || !now.Before(l.until) {
+func (ep *endpoint) limit(hardCap int, now time.Time) int {
+	ep.mu.Lock()
+	defer ep.mu.Unlock()
+	if ep.learned == 0 || !now.Before(ep.until) {
 		return hardCap
 	}
-	return min(hardCap, l.learned)
+	return min(hardCap, ep.learned)
 }
 
-func (l *lam) status(now time.Time) LAMStatus {
-	l.mu.Lock()
-	h, learned, refused := l.health, l.learned, l.refused
-	if !now.Before(l.until) {
+func (ep *endpoint) status(now time.Time) LAMStatus {
+	ep.mu.Lock()
+	h, learned, refused := ep.health, ep.learned, ep.refused
+	if !now.Before(ep.until) {
 		refused = 0
 	}
-	l.mu.Unlock()
-	s := LAMStatus{Name: l.name, URL: l.shown, State: h.state(), LastOK: h.lastOK, Latency: h.latency, LastError: h.err}
+	ep.mu.Unlock()
+	s := LAMStatus{Name: ep.name, URL: ep.shown, State: h.state(), LastOK: h.lastOK, Latency: h.latency, LastError: h.err}
 	s.LastFailed, s.reachable = h.failedAt, h.reachable(now)
 	out := h.failure
 	if s.LastError == "" {
@@ -292,7 +292,7 @@ func (l *lam) status(now time.Time) LAMStatus {
 	}
 	s.Brief, s.Cause, s.HTTPStatus, s.Said = out.text, out.why, out.status, out.said()
 	var warn, found warnings
-	if l.target.Scheme == "http" {
+	if ep.target.Scheme == "http" {
 		warn.add("events and credentials are sent in clear text: use https")
 	}
 	if refused != 0 {
@@ -300,9 +300,9 @@ func (l *lam) status(now time.Time) LAMStatus {
 		if refused != http.StatusRequestEntityTooLarge {
 			why = alert.CauseLAMLimit
 		}
-		found.add(fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s", statusText(refused), learned>>10, l.cause(why).Do()))
+		found.add(fmt.Sprintf("returned HTTP %s to requests of more than %d KiB: %s", statusText(refused), learned>>10, ep.cause(why).Do()))
 	}
-	found.expiry(l.trust.caKey, l.trust.expiry(), now)
+	found.expiry(ep.trust.caKey, ep.trust.expiry(), now)
 	s.Found = found.String()
 	s.Warning = append(warn, found...).String()
 	return s

@@ -14,8 +14,8 @@ const (
 	// repeatEvery is how long a destination that has lost its alerts is without them.
 	repeatEvery = time.Minute
 	// The limits of what is repeated. Further alerts are sent when they change, and the status counts them.
-	maxStanding      = 20_000
-	maxStandingBytes = 32 << 20
+	maxFiring      = 20_000
+	maxFiringBytes = 32 << 20
 
 	// repeatEndFor is how long an end is repeated: the destination may be restarted before it has notified anybody.
 	repeatEndFor = 5 * time.Minute
@@ -23,21 +23,21 @@ const (
 	kindRepeat = "repeat"
 )
 
-// standing keeps the events of the open alerts for a destination that forgets them, and the sender repeats them from here: also while
+// firingCache keeps the events of the open alerts for a destination that forgets them, and the sender repeats them from here: also while
 // SCOM is away. The reader fills it. A new pipeline learns the alerts of its predecessor from a reconcile pass, which it begins at
 // once. Only the ledger says what is open: an event is repeated while its alert is open there and no other version is on its way.
-// A nil *standing repeats nothing.
-type standing struct {
+// A nil *firingCache repeats nothing.
+type firingCache struct {
 	mu       sync.Mutex // guards what follows
-	alerts   map[alert.ID]standingAlert
+	alerts   map[alert.ID]cachedAlert
 	events   int // how many of them have a body
 	bytes    int
 	recalled bool // it has all alerts that were open when the pipeline began
 	next     time.Time
 
 	// The sender's own:
-	alarms     map[string]standingAlert // the last event of each kind
-	ended      map[alert.ID]standingAlert
+	alarms     map[string]cachedAlert // the last event of each kind
+	ended      map[alert.ID]cachedAlert
 	endedBytes int
 	round      []alert.Event // still to be repeated
 	missing    int           // alerts that this round has left out, or that were refused
@@ -45,15 +45,15 @@ type standing struct {
 	repeated   time.Time     // when the last whole round began; zero: there was none
 }
 
-type standingAlert struct {
+type cachedAlert struct {
 	version alert.Version
 	since   time.Time
 	body    []byte // nil: there was no room
 }
 
-func newStanding(deps Deps) *standing {
-	m := &standing{
-		alerts: map[alert.ID]standingAlert{}, alarms: map[string]standingAlert{}, ended: map[alert.ID]standingAlert{},
+func newFiringCache(deps Deps) *firingCache {
+	m := &firingCache{
+		alerts: map[alert.ID]cachedAlert{}, alarms: map[string]cachedAlert{}, ended: map[alert.ID]cachedAlert{},
 		next:     time.Now().Add(repeatEvery),
 		recalled: !deps.Ledger.Position().Started || len(deps.Ledger.Open()) == 0,
 	}
@@ -64,7 +64,7 @@ func newStanding(deps Deps) *standing {
 }
 
 // incomplete reports whether the pipeline has yet to learn the alerts that its predecessor has sent.
-func (m *standing) incomplete() bool {
+func (m *firingCache) incomplete() bool {
 	if m == nil {
 		return false
 	}
@@ -74,7 +74,7 @@ func (m *standing) incomplete() bool {
 }
 
 // passEnded notes that SCOM has shown all open alerts. After the first such pass they are repeated at once.
-func (m *standing) passEnded() {
+func (m *firingCache) passEnded() {
 	if m.incomplete() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -83,7 +83,7 @@ func (m *standing) passEnded() {
 }
 
 // outageEnded has everything repeated at once: the destination may have been restarted.
-func (m *standing) outageEnded() {
+func (m *firingCache) outageEnded() {
 	if m != nil {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -92,14 +92,14 @@ func (m *standing) outageEnded() {
 }
 
 // remember keeps the event of an alert that the destination has, or is about to get.
-func (m *standing) remember(a *alert.Alert, encoder Encoder) {
+func (m *firingCache) remember(a *alert.Alert, encoder Encoder) {
 	if m == nil {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	v := a.Version()
-	if old := m.alerts[a.ID]; old.version == v && (old.body != nil || m.events >= maxStanding) {
+	if old := m.alerts[a.ID]; old.version == v && (old.body != nil || m.events >= maxFiring) {
 		return
 	}
 	m.forget(a.ID)
@@ -110,8 +110,8 @@ func (m *standing) remember(a *alert.Alert, encoder Encoder) {
 	if err != nil || encoder.HasEnded(body) { // one that cannot be encoded is parked
 		return
 	}
-	kept := standingAlert{version: v, since: time.Now()}
-	if m.events < maxStanding && m.bytes+len(body) <= maxStandingBytes {
+	kept := cachedAlert{version: v, since: time.Now()}
+	if m.events < maxFiring && m.bytes+len(body) <= maxFiringBytes {
 		kept.body = slices.Clone(body) // without the room that Append has left
 		m.events, m.bytes = m.events+1, m.bytes+len(body)
 	}
@@ -119,7 +119,7 @@ func (m *standing) remember(a *alert.Alert, encoder Encoder) {
 }
 
 // forget needs m.mu.
-func (m *standing) forget(id alert.ID) {
+func (m *firingCache) forget(id alert.ID) {
 	if body := m.alerts[id].body; body != nil {
 		m.events, m.bytes = m.events-1, m.bytes-len(body)
 	}
@@ -127,34 +127,34 @@ func (m *standing) forget(id alert.ID) {
 }
 
 // accepted keeps an event that has ended an alert which the destination may have had. Only the sender calls it.
-func (m *standing) accepted(e *alert.Event, encoder Encoder) {
+func (m *firingCache) accepted(e *alert.Event, encoder Encoder) {
 	if m == nil {
 		return
 	}
 	m.forgetEnd(e.ID)
-	if !e.Precaution && encoder.HasEnded(e.Body) && len(m.ended) < maxStanding && m.endedBytes+len(e.Body) <= maxStandingBytes {
-		m.ended[e.ID] = standingAlert{version: e.Version, since: time.Now(), body: slices.Clone(e.Body)}
+	if !e.Precaution && encoder.HasEnded(e.Body) && len(m.ended) < maxFiring && m.endedBytes+len(e.Body) <= maxFiringBytes {
+		m.ended[e.ID] = cachedAlert{version: e.Version, since: time.Now(), body: slices.Clone(e.Body)}
 		m.endedBytes += len(e.Body)
 	}
 }
 
-func (m *standing) forgetEnd(id alert.ID) {
+func (m *firingCache) forgetEnd(id alert.ID) {
 	m.endedBytes -= len(m.ended[id].body)
 	delete(m.ended, id)
 }
 
 // rememberAlarm keeps an own event that was accepted.
-func (m *standing) rememberAlarm(kind string, body []byte) {
+func (m *firingCache) rememberAlarm(kind string, body []byte) {
 	if m != nil {
-		m.alarms[kind] = standingAlert{since: time.Now(), body: body}
+		m.alarms[kind] = cachedAlert{since: time.Now(), body: body}
 	}
 }
 
 // lacksAlarm reports whether an alarm that is out must be sent again, since an earlier pipeline has made its event.
-func (m *standing) lacksAlarm(kind string) bool { return m != nil && m.alarms[kind].body == nil }
+func (m *firingCache) lacksAlarm(kind string) bool { return m != nil && m.alarms[kind].body == nil }
 
 // beginRound lists what is to be repeated, if that is due, and forgets what has ended.
-func (s *sender) beginRound(m *standing) (begun bool) {
+func (s *sender) beginRound(m *firingCache) (begun bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
@@ -176,7 +176,7 @@ func (s *sender) beginRound(m *standing) (begun bool) {
 		}
 	}
 	for id, a := range m.alerts {
-		switch open, sending := s.stands(id); {
+		switch open, sending := s.isOpen(id); {
 		case open && a.body == nil:
 			m.missing++
 		case open:
@@ -188,14 +188,14 @@ func (s *sender) beginRound(m *standing) (begun bool) {
 	return true
 }
 
-// stands reports whether the alert is open at the destination, and whether a version of it is on its way.
-func (s *sender) stands(id alert.ID) (open, sending bool) {
+// isOpen reports whether the alert is open at the destination, and whether a version of it is on its way.
+func (s *sender) isOpen(id alert.ID) (open, sending bool) {
 	_, sending = s.inFlight.newest(id)
 	return s.p.policy.IsOpen(s.p.known(id)), sending
 }
 
 // repeatBody is the event that e of a round has by now; nil if it must not be repeated.
-func (s *sender) repeatBody(m *standing, e alert.Event) []byte {
+func (s *sender) repeatBody(m *firingCache, e alert.Event) []byte {
 	if e.Kind != kindRepeat {
 		alarm := m.alarms[e.Kind]
 		justCleared := s.p.encoder.HasEnded(alarm.body) && time.Since(alarm.since) <= repeatEndFor
@@ -204,7 +204,7 @@ func (s *sender) repeatBody(m *standing, e alert.Event) []byte {
 		}
 		return alarm.body
 	}
-	open, sending := s.stands(e.ID)
+	open, sending := s.isOpen(e.ID)
 	if end, is := m.ended[e.ID]; is && !sending {
 		return end.body
 	}
@@ -218,7 +218,7 @@ func (s *sender) repeatBody(m *standing, e alert.Event) []byte {
 }
 
 // nextRepeats takes one batch from the round: a single event while the destination is away.
-func (s *sender) nextRepeats(m *standing) (events []alert.Event) {
+func (s *sender) nextRepeats(m *firingCache) (events []alert.Event) {
 	for size := 0; len(m.round) > 0 && len(events) < s.p.cfg.MaxBatchEvents && size < s.p.cfg.MaxBatchBytes/2; {
 		e := m.round[0]
 		m.round = m.round[1:]
@@ -234,7 +234,7 @@ func (s *sender) nextRepeats(m *standing) (events []alert.Event) {
 
 // repeat posts the events of a round, and leaves the rest to the next tick once changes wait.
 func (s *sender) repeat(ctx context.Context) error {
-	m := s.p.standing
+	m := s.p.firing
 	if m == nil || len(m.round) == 0 && !s.beginRound(m) {
 		return nil
 	}
@@ -250,6 +250,6 @@ func (s *sender) repeat(ctx context.Context) error {
 		}
 	}
 	m.repeated = m.began
-	s.p.board.set(func(st *Status) { st.Unrepeated = m.missing })
+	s.p.live.set(func(st *Status) { st.Unrepeated = m.missing })
 	return nil
 }
