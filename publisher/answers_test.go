@@ -223,8 +223,8 @@ func TestProofIsAnotherEventAcceptedByTheSameLAM(t *testing.T) {
 	d := destination(t, to(l))
 	got := d.Publish(t.Context(), events(1), noOptions)
 	check(t, got, 0, 0, 1)
-	if got.Err.Status != 400 || got.Err.ID != event(0, 0).ID {
-		t.Errorf("got %+v, want the status and the alert", got.Err)
+	if got.Err.Status != 400 {
+		t.Errorf("got %+v, want the status", got.Err)
 	}
 	got = d.Publish(t.Context(), events(1), withTest)
 	check(t, got, 0, 0, 1) // the same answer as a moment ago: not tested again yet

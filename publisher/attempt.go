@@ -198,9 +198,6 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 		return out
 	}
 	out.Err = &alert.Away{LAM: a.d.endpoints[0].name, Who: a.d.endpoints[0].who(), Err: ctx.Err()}
-	if len(left) == 1 {
-		out.Err.ID = a.batch[left[0]].ID
-	}
 	if n := len(a.faults); n > 0 && ctx.Err() == nil {
 		f := a.faults[n-1]
 		out.Err.Ambiguous, out.Err.Suspects = a.ambiguous, a.unproven

@@ -347,7 +347,7 @@ type ParkedEntry struct {
 	Key      string    `json:"key"`
 	Pipeline string    `json:"pipeline"`
 	Alert    string    `json:"alert"`
-	Name     string    `json:"name"` // of the alert, as in the event; empty where what was refused does not tell
+	Name     string    `json:"name"` // of the alert, from the record or else from the event; empty where neither tells
 	Host     string    `json:"host"` // likewise
 	At       time.Time `json:"at"`
 	Reason   string    `json:"reason"`

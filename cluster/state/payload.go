@@ -34,16 +34,10 @@ func Inflate(packed []byte) ([]byte, error) {
 	if len(packed) == 0 {
 		return nil, nil
 	}
-	r := Inflating(packed)
-	defer r.Close()
-	return io.ReadAll(r)
+	return io.ReadAll(Inflating(packed))
 }
 
-// Inflating is Inflate for a reader that may need only the beginning.
-func Inflating(packed []byte) io.ReadCloser {
-	r := flate.NewReader(bytes.NewReader(packed))
-	return struct {
-		io.Reader
-		io.Closer
-	}{io.LimitReader(r, maxPayload), r}
+// Inflating is Inflate for a reader that may need only the beginning. It holds nothing that must be closed.
+func Inflating(packed []byte) io.Reader {
+	return io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxPayload)
 }

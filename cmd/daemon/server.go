@@ -36,7 +36,7 @@ func (n *node) server() (*http.Server, error) {
 		Gatherer: n.reg, Log: n.opts.Audit, Levels: n.opts.Levels,
 		Records: n.tracer, Actions: n.actions, Closes: n.closes, Office: n.leadership,
 		Settings: operator.Settings{Cluster: n.cluster, Log: n.log},
-		Parked:   operator.Parked{Cluster: n.cluster},
+		Parked:   operator.Parked{Cluster: n.cluster, Titles: n.tracer.Title},
 		Cursors:  operator.Cursors{Cluster: n.cluster},
 		Stores:   operator.Stores{Cluster: n.cluster},
 	})

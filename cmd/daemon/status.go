@@ -24,7 +24,7 @@ func (n *node) snapshot() health.Snapshot {
 	view := n.coord.View()
 	in := health.Snapshot{
 		Node: n.opts.Node, Version: n.opts.Version, View: view, Cluster: n.coord.Health(), FreeBytes: n.freeBytes(),
-		Return: n.failover.Return(), Mismatches: n.failover.Mismatches(view), Elsewhere: n.lookout.now(),
+		Return: n.failover.Return(), Mismatches: n.failover.Mismatches(view), Elsewhere: n.lookout.now(), Titles: n.tracer.Title,
 	}
 	if n.opts.Levels != nil {
 		in.LogLevel = n.opts.Levels.Level()

@@ -103,7 +103,6 @@ type Away struct {
 	LAM        string        // the last one tried
 	Who        string        // the same with what it is: "LAM moog1", "destination hook"
 	Status     int           // the HTTP status that it answered with; 0 without an answer
-	ID         ID            // the alert that was posted alone; zero: there were several, or it was an own event
 	RetryAfter time.Duration // the pause that the LAM asked for, otherwise zero
 	Err        error
 	// Back is closed once a LAM that could not be reached can be: a reason to try again before a pause

@@ -41,6 +41,9 @@ func (f Fate) Repeats() bool {
 	return f == FateHeld || f == FateNoRoom || f == FateOrdered || f == FateNoNews
 }
 
+// MaxTitle bounds what is shown of an alert's name and of its host, in characters, as in SCOM's own console.
+const MaxTitle = 255
+
 // Facts are what people ask about an alert later. Descriptions and custom fields are left out: SCOM has
 // them, and they are what makes alerts large and confidential.
 type Facts struct {

@@ -42,6 +42,7 @@ type Alert struct {
 	Said       string // the answer, at most 1 KiB, without secrets
 	What, Do   string // what refuses it, in plain words, and what to do about it
 	Since      time.Time
+	Event      []byte // never changed
 }
 
 // entry is an event that was refused, with what came after it for the same alert.
@@ -196,7 +197,7 @@ func (l *List) Refused(most int) (oldest []Alert, events int) {
 			continue
 		}
 		if events += len(x.events); len(oldest) < most {
-			oldest = append(oldest, Alert{x.id, x.why.LAM, x.why.Status, x.why.Answer, x.why.What, x.why.Do, x.since})
+			oldest = append(oldest, Alert{x.id, x.why.LAM, x.why.Status, x.why.Answer, x.why.What, x.why.Do, x.since, x.events[0].Body})
 		}
 	}
 	return oldest, events

@@ -73,7 +73,10 @@ const (
 )
 
 // Shape is an alert of API v2. Mapping may also set labels.NAME and annotations.NAME.
-var Shape = &normalise.Shape{Append: appendAlert, OwnField: ownField, KeyField: "labels." + idLabel, FixedKey: true, HasEnded: hasEnded, ForPeople: true}
+var Shape = &normalise.Shape{
+	Append: appendAlert, OwnField: ownField, HasEnded: hasEnded, ForPeople: true,
+	KeyField: "labels." + idLabel, FixedKey: true, NameField: "labels.alertname", HostField: "labels.instance",
+}
 
 // severities are the words that routes and dashboards commonly match. SCOM's console calls an Error critical, too.
 var severities = [...]string{"info", "info", "warning", "critical", "critical", "critical"}

@@ -1,6 +1,7 @@
 package alertmanager_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -51,6 +52,9 @@ func TestMappingSetsLabelsAndAnnotations(t *testing.T) {
 	want := map[string]string{"alertname": "Disk", "instance": "db1", "severity": "page", "repeats": "7", "scom_alert_id": a.ID.String()}
 	if !maps.Equal(got.Labels, want) || got.Annotations["summary"] != a.Name || got.Annotations["on_call"] != "true" {
 		t.Errorf("got %s, want the labels %v, and the mapped annotations", event, want)
+	}
+	if name, host := alertmanager.Shape.Title(bytes.NewReader(event), nil); name != "Disk" || host != "db1" {
+		t.Errorf("its title is %q on %q", name, host)
 	}
 }
 

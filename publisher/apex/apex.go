@@ -47,7 +47,9 @@ func judge(a publisher.Answer) publisher.Judgement {
 }
 
 // Shape is an event of APEX AIOps.
-var Shape = &normalise.Shape{Append: appendEvent, Omits: []int{normalise.SourceID, normalise.Agent}, KeyField: "deduplication_key"}
+var Shape = &normalise.Shape{
+	Append: appendEvent, Omits: []int{normalise.SourceID, normalise.Agent}, KeyField: "deduplication_key", NameField: "check", HostField: "source",
+}
 
 // severities are Moogsoft's severities in the words of its cloud.
 var severities = [...]string{"clear", "unknown", "warning", "minor", "major", "critical"}

@@ -9,7 +9,7 @@ import (
 // Shape is a row of a table.
 var Shape = &normalise.Shape{
 	Append: appendRow, Omits: []int{normalise.AgentLocation, normalise.Agent, normalise.Manager}, HasNotes: true,
-	KeyField: "AlertId", FixedKey: true, AlertsOnly: true,
+	KeyField: "AlertId", NameField: "AlertName", HostField: "Computer", FixedKey: true, AlertsOnly: true,
 }
 
 // appendRow appends a row of Azure's table ScomAlerts_CL. Without an alert it is an empty one, which is

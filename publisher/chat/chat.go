@@ -107,7 +107,7 @@ func (k *Kind) Compose(events []alert.Event) [][]byte {
 }
 
 // Shape is what a chat is told of an alert. It finds no alert again, and Mapping cannot change the link.
-var Shape = &normalise.Shape{Append: appendEvent, KeyField: "link", FixedKey: true, KeepsClose: true, ForPeople: true}
+var Shape = &normalise.Shape{Append: appendEvent, KeyField: "link", NameField: "name", HostField: "source", FixedKey: true, KeepsClose: true, ForPeople: true}
 
 // The limits of one alert in a chat, in characters. Together they fit into a message of Slack and of Teams.
 const (

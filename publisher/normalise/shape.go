@@ -23,6 +23,8 @@ type Shape struct {
 
 	// KeyField is where an event has the key by which the destination finds its alert again. Dots separate the names of objects.
 	KeyField string
+	// NameField and HostField are where it has the alert's name and host, for Title.
+	NameField, HostField string
 	// FixedKey: the key is made of the alert's id, whatever Mapping says.
 	FixedKey bool
 	// KeepsClose: the close of an alert shows more than its key, and is therefore remembered whole in case the alert vanishes.
@@ -39,7 +41,7 @@ type Shape struct {
 // The shapes that belong to no single type of destination.
 var (
 	// Moogsoft is the section "What an event is" of doc.go.
-	Moogsoft = &Shape{Append: appendMoogsoft, HasNotes: true, KeyField: "signature"}
+	Moogsoft = &Shape{Append: appendMoogsoft, HasNotes: true, KeyField: "signature", NameField: "type", HostField: "source"}
 	// Listed has the fields that Mapping lists, and no others. A dot in a name makes an object: "payload.summary".
 	Listed = &Shape{Append: appendListed, OwnField: listedField, KeepsClose: true, ForPeople: true}
 )

@@ -92,7 +92,7 @@ func (k Kind) actions(action string, triggered bool) []string {
 }
 
 // Shape is an event of the Events API v2.
-var Shape = &normalise.Shape{Append: appendEvent, KeyField: "dedup_key", ForPeople: true}
+var Shape = &normalise.Shape{Append: appendEvent, KeyField: "dedup_key", NameField: "payload.class", HostField: "payload.source", ForPeople: true}
 
 // PagerDuty's limits, in characters.
 const (

@@ -66,7 +66,7 @@ func judge(a publisher.Answer) publisher.Judgement {
 }
 
 // Shape is a record of Event Management.
-var Shape = &normalise.Shape{Append: appendRecord, KeyField: "message_key", KeepsClose: true, ForPeople: true}
+var Shape = &normalise.Shape{Append: appendRecord, KeyField: "message_key", NameField: "metric_name", HostField: "node", KeepsClose: true, ForPeople: true}
 
 // ServiceNow's limits, in characters.
 const (

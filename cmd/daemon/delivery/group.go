@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,10 +12,10 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
-	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/share"
 	"scomconnector/publisher/normalise"
 )
@@ -180,9 +179,8 @@ func (g *grouped) Key(identity string) string { return g.early.Key(identity) }
 
 // filteredOut notes an alert for the pages and the record. Like the next two, it is called only after prepare.
 func (g *grouped) filteredOut(a *alert.Alert) {
-	full := g.encoder()
-	g.held.note(a, full.Append)
-	g.notes.Held(a, full.WhyHeld)
+	g.held.note(a, g.notes)
+	g.notes.Held(a, g.encoder().WhyHeld)
 }
 
 // Identity implements poller.Encoder.
@@ -237,14 +235,11 @@ type heldBack struct {
 	noted time.Time
 }
 
-// note takes an alert, and what its event would look like.
-func (h *heldBack) note(a *alert.Alert, event func([]byte, *alert.Alert) ([]byte, error)) {
+func (h *heldBack) note(a *alert.Alert, notes *recorder.Notes) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, id := range h.ids {
-		if id == a.ID {
-			return
-		}
+	if slices.Contains(h.ids, a.ID) {
+		return
 	}
 	now := time.Now()
 	if len(h.all) >= mostHeld && now.Sub(h.noted) < heldEvery {
@@ -252,12 +247,9 @@ func (h *heldBack) note(a *alert.Alert, event func([]byte, *alert.Alert) ([]byte
 	}
 	h.noted = now
 	keep := min(len(h.all), mostHeld-1)
-	body, err := event(nil, a)
-	if err != nil {
-		return
-	}
-	t := health.TitleOf(bytes.NewReader(body))
-	h.all = append([]v1.HeldAlert{{Alert: a.ID.String(), Name: t.Name, Host: t.Host, Severity: a.Severity.String()}}, h.all[:keep]...)
+	facts := notes.Facts(a)
+	name, host := human.Clip(facts.Name, alert.MaxTitle), human.Clip(facts.Host, alert.MaxTitle)
+	h.all = append([]v1.HeldAlert{{Alert: a.ID.String(), Name: name, Host: host, Severity: a.Severity.String()}}, h.all[:keep]...)
 	h.ids = append([]alert.ID{a.ID}, h.ids[:keep]...)
 }
 

@@ -65,7 +65,8 @@ func (c *crew) asPipeline(w *worker, f *feed) error {
 	if !l.events() {
 		source.answered = func() { c.writer.Load().Wake() }
 	}
-	sink, book := newSink(notes.Sink(l.dest.Tracked()), l.name, r.Log.Named("send")), newLedger(c.term, r.state, l.name, r.keepsOldFormat)
+	sink := &sink{Sink: notes.Sink(l.dest.Tracked()), pipeline: l.name, log: r.Log.Named("send")}
+	book := newLedger(c.term, r.state, l.name, r.keepsOldFormat)
 	deps := poller.Deps{
 		Source: source, Sink: sink, Encoder: source, Ledger: book, Orders: orders{book, notes}, Record: notes.Record(),
 		Log: r.Log.Named("poller"), Metrics: r.polling, Pace: l.dest.Pace(), Shared: &r.shared, Sharing: f.sharing(l, source),

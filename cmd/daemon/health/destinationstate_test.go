@@ -83,7 +83,7 @@ func TestADestinationIsRetryingEvenIfAnotherFillsTheListOfRejectedAlerts(t *test
 	node := func(id string, pipelines ...Pipeline) Snapshot {
 		view := cluster.View{NodeID: id, Leader: "a", Leading: id == "a", State: st}
 		view.Members = []cluster.MemberView{{Member: cluster.Member{NodeID: "a"}, LastContact: time.Now()}}
-		return Snapshot{Node: &settings.Node{NodeID: id}, View: view, FreeBytes: -1, Pipelines: pipelines}
+		return Snapshot{Node: &settings.Node{NodeID: id}, View: view, FreeBytes: -1, Pipelines: pipelines, Titles: titleInEvent}
 	}
 	leader, standby := New(time.Now()), New(time.Now())
 	s := leader.Status(node("a", rejected(names[0], newestParked, time.Hour), rejected(names[1], 1, time.Minute)))

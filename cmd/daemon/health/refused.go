@@ -1,27 +1,24 @@
 package health
 
 import (
-	"cmp"
-	"fmt"
+	"bytes"
 	"io"
-	"net/http"
 	"slices"
-	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
-	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
 )
 
 // newestParked is how many parked entries of each kind a status has; lists of their own have the rest.
 const newestParked = 20
 
+// Titles finds the name and host of an alert that a pipeline retries or has parked. stored is its event, or else its row from SCOM.
+type Titles func(pipeline string, id alert.ID, stored io.Reader, isRow bool) (name, host string)
+
 // ParkedEntries lists the newest of what is parked in any pipeline, newest first, and counts all.
-func ParkedEntries(st *state.State, most int) (newest []v1.ParkedEntry, count int) {
+func ParkedEntries(st *state.State, most int, titles Titles) (newest []v1.ParkedEntry, count int) {
 	type entry struct {
 		pipeline string
 		state.Parked
@@ -35,38 +32,33 @@ func ParkedEntries(st *state.State, most int) (newest []v1.ParkedEntry, count in
 	slices.SortStableFunc(all, func(a, b entry) int { return b.At.Compare(a.At) })
 	newest = []v1.ParkedEntry{}
 	for _, e := range all[:min(len(all), most)] {
-		newest = append(newest, ParkedEntry(e.pipeline, e.Parked))
+		newest = append(newest, ParkedEntry(e.pipeline, e.Parked, titles))
 	}
 	return newest, len(all)
 }
 
 // ParkedEntry is one entry of a pipeline, as the API shows it.
-func ParkedEntry(pipeline string, e state.Parked) v1.ParkedEntry {
+func ParkedEntry(pipeline string, e state.Parked, titles Titles) v1.ParkedEntry {
 	entry := v1.ParkedEntry{
 		Key: e.Key.String(), Pipeline: pipeline, At: e.At, Reason: e.Reason, LAM: e.LAM, Status: e.Status, Answer: e.Answer,
 	}
 	if !e.Version.ID.IsZero() {
 		entry.Alert = e.Version.ID.String()
 	}
-	t := parkedTitle(e.Payload)
-	entry.Name, entry.Host = t.Name, t.Host
+	entry.Name, entry.Host = titles(pipeline, e.Version.ID, state.Inflating(e.Payload), e.LAM == "")
 	return entry
 }
 
 // setAside are the alerts that LAMs refuse and that are not parked yet.
-func setAside(pipes []Pipeline) v1.SetAside {
+func setAside(pipes []Pipeline, titles Titles) v1.SetAside {
 	s := v1.SetAside{Oldest: []v1.RefusedAlert{}}
 	for _, p := range pipes {
 		s.Count += p.SetAside
 		for _, r := range p.Refused {
 			one := v1.RefusedAlert{
-				Pipeline: p.Name, Alert: r.ID.String(), Since: r.Since, LAM: r.LAM, Status: r.HTTPStatus, Answer: r.Said, Do: r.Do,
-				Reason: cmp.Or(r.What, r.LAM+" rejects it ("+httpAnswer(r.HTTPStatus)+")"),
+				Pipeline: p.Name, Alert: r.ID.String(), Since: r.Since, LAM: r.LAM, Status: r.HTTPStatus, Answer: r.Said, Reason: r.What, Do: r.Do,
 			}
-			if p.Title != nil {
-				t := p.Title(r.ID)
-				one.Name, one.Host = t.Name, t.Host
-			}
+			one.Name, one.Host = titles(p.Name, r.ID, bytes.NewReader(r.Event), false)
 			s.Oldest = append(s.Oldest, one)
 		}
 	}
@@ -94,64 +86,4 @@ func refusedFindings(s *v1.Status, leading bool) []finding {
 		out = append(out, f.worded(wording.Facts{Count: n, Alert: v1.AlertTitle(e.Name, e.Host, e.Alert), Detail: e.Reason}))
 	}
 	return out
-}
-
-// httpAnswer is a status as people look it up.
-func httpAnswer(status int) string {
-	if status == 0 {
-		return "no response"
-	}
-	return strings.TrimSpace(fmt.Sprintf("HTTP %d %s", status, http.StatusText(status)))
-}
-
-// maxTitle bounds what is shown of an alert's name and of its host, as in SCOM's own console.
-const maxTitle = 255
-
-// Title is what people call an alert.
-type Title struct{ Name, Host string }
-
-// TitleOf reads the title from an alert's event, or from SCOM's row if no event could be made. The end of the text may be missing.
-func TitleOf(text io.Reader) Title {
-	dec := jsontext.NewDecoder(text, jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
-	if token, err := dec.ReadToken(); err != nil || token.Kind() != '{' {
-		return Title{}
-	}
-	found := map[string]string{}
-	for found["type"] == "" || found["source"] == "" { // an event has both near its beginning
-		key, err := dec.ReadToken()
-		if err != nil || key.Kind() != '"' {
-			break
-		}
-		field := strings.ToLower(key.String())
-		if (field == "payload" || field == "labels") && dec.PeekKind() == '{' { // PagerDuty and Alertmanager have name and host there
-			_, _ = dec.ReadToken() // PeekKind has seen it
-			continue
-		}
-		if dec.PeekKind() != '"' {
-			if dec.SkipValue() != nil {
-				break
-			}
-			continue
-		}
-		value, err := dec.ReadToken()
-		if err != nil {
-			break
-		}
-		found[field] = human.Clip(value.String(), maxTitle)
-	}
-	return Title{
-		cmp.Or(found["metric_name"], found["type"], found["check"], found["alertname"], found["name"], found["class"]),
-		cmp.Or(found["node"], found["source"], found["computer"], found["instance"], found["principalname"], found["netbioscomputername"],
-			found["monitoringobjectdisplayname"]),
-	}
-}
-
-// parkedTitle is the same for a parked entry's payload. It unpacks only as much as it needs.
-func parkedTitle(packed []byte) Title {
-	if len(packed) == 0 {
-		return Title{}
-	}
-	r := state.Inflating(packed)
-	defer r.Close()
-	return TitleOf(r)
 }

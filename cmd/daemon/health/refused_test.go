@@ -1,29 +1,29 @@
 package health
 
 import (
-	"strings"
+	"io"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
+	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/refusals"
+	"scomconnector/publisher/normalise"
 )
 
-func TestAnAlertIsCalledWhatItsEventOrItsRowSays(t *testing.T) {
-	long := strings.Repeat("ü", 300)
-	for text, want := range map[string]Title{
-		`{"signature":"s","source":"sql07.contoso.com","source_id":"x","type":"Disk is full","severity":4,"custom_info":{"type":"no"}}`: {"Disk is full", "sql07.contoso.com"},
-		`{"custom_info":{"source":"no"},"type":"Disk is full","source":"sql07","desc`:                                                   {"Disk is full", "sql07"}, // cut
-		`{"id":"1","name":"Disk is full","netbioscomputername":"SQL07","principalname":"sql07.contoso.com","severity":2,"lastm`:         {"Disk is full", "sql07.contoso.com"},
-		`{"Name":"Disk is full","NetbiosComputer":"SQL07","MonitoringObjectDisplayName":"C:"}`:                                          {"Disk is full", "C:"},
-		`{"type":"` + long + `","source":null}`: {strings.Repeat("ü", maxTitle-1) + "…", ""},
-		`{"type":5,"source":{"a":1}}`:           {}, `{"type`: {}, `["type"]`: {}, ``: {}, `Disk is full`: {},
-	} {
-		if got := TitleOf(strings.NewReader(text)); got != want {
-			t.Errorf("%.80s: got %q, want %q", text, got, want)
-		}
+func titleInEvent(_ string, _ alert.ID, stored io.Reader, _ bool) (name, host string) {
+	return normalise.Moogsoft.Title(stored, nil)
+}
+
+func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
+	refused := []refusals.Alert{{ID: alert.ID{1}, What: "lam1 rejects it", Event: []byte(`{"source":"sql07","type":"Disk is full"}`)}}
+	shown := setAside([]Pipeline{{Status: poller.Status{Name: "alerts/default", SetAside: 1, Refused: refused}}}, titleInEvent)
+	if shown.Count != 1 || len(shown.Oldest) != 1 || shown.Oldest[0].Name != "Disk is full" || shown.Oldest[0].Host != "sql07" ||
+		shown.Oldest[0].Reason != "lam1 rejects it" {
+		t.Errorf("got %+v", shown)
 	}
 }
 
@@ -55,7 +55,7 @@ func TestTheFirstLineNamesARefusedAlert(t *testing.T) {
 			st = stateOf(t, state.SetPipelines{Names: []string{"alerts/default"}, At: time.Now()}, state.Commit{Pipeline: "alerts/default", Parked: c.parked})
 		}
 		s := v1.Status{SetAside: v1.SetAside{Count: len(c.aside), Oldest: c.aside}}
-		s.Parked.Newest, s.Parked.Count = ParkedEntries(st, newestParked)
+		s.Parked.Newest, s.Parked.Count = ParkedEntries(st, newestParked, titleInEvent)
 		found := refusedFindings(&s, true)
 		want := degraded(Key{Cause: c.cause}, c.want)
 		if len(found) != 1 || found[0].level != v1.Degraded || !found[0].but || found[0].Key != want.Key || found[0].text != want.text || found[0].do != want.do {

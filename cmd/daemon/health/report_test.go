@@ -149,7 +149,7 @@ func TestCausesOnTheWireAreThoseOfReleasedVersions(t *testing.T) {
 func TestThePipelinesSayWhatTheVerdictKnows(t *testing.T) {
 	running := []poller.Status{{Name: "alerts/default", Starting: true, OnHold: 3}}
 	st := stateOf(t, state.SetPipelines{Names: []string{"alerts/default"}, At: time.Now()}, state.Commit{Pipeline: "alerts/default"})
-	got, _ := New(time.Now()).pipelines(st, running)
+	got := New(time.Now()).pipelines(st, running)
 	if len(got) != 1 || !got[0].Flow.MoreWaiting || got[0].OnHold != 3 {
 		t.Errorf("got %+v, want more waiting and 3 on hold", got)
 	}

@@ -16,7 +16,6 @@ import (
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
-	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/writeback"
@@ -40,6 +39,7 @@ type Snapshot struct {
 	Ends       []Certificate // the certificates of this node's connections, the first to end first
 	Unread     []string      // and those that cannot be read
 
+	Titles        Titles
 	Outbox        v1.OutboxList
 	RefusedCloses []v1.ParkedRequest
 	Unreadable    error                 // why this node could not use the settings as leader
@@ -59,11 +59,10 @@ type Snapshot struct {
 // Pipeline is one that runs, with what is known at its ends.
 type Pipeline struct {
 	poller.Status
-	Watched  bool                 // its destination is away, and is tried as soon as its port answers
-	Title    func(alert.ID) Title // of an alert that was not taken
-	Held     []v1.HeldAlert       // by the Filter
-	Failures uint64               // of expressions
-	Failure  error                // the last one
+	Watched  bool           // its destination is away, and is tried as soon as its port answers
+	Held     []v1.HeldAlert // by the Filter
+	Failures uint64         // of expressions
+	Failure  error          // the last one
 }
 
 // LAM is one of a destination.
@@ -124,12 +123,13 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 		Cluster: in.clusterName(), ClusterID: st.ClusterID(), Outbox: in.Outbox,
 		Refused: v1.ParkedRequestList{Count: len(in.RefusedCloses), Requests: in.RefusedCloses[:min(len(in.RefusedCloses), newestParked)]},
 		Members: in.members(), Etcd: in.etcd(), Changes: each(st.Changes(), change),
-		SetAside: setAside(in.Pipelines), NextTries: nextTries(in.leading(), in.Accounts),
+		SetAside: setAside(in.Pipelines, in.Titles), NextTries: nextTries(in.leading(), in.Accounts),
 	}
 	if id := in.Elsewhere.Leader; id != "" {
 		s.Takeover.At, s.Takeover.Warnings = time.Time{}, append(s.Takeover.Warnings, id+" is the leader: after a takeover both nodes would deliver")
 	}
-	s.Pipelines, s.Parked = m.pipelines(st, pipes)
+	s.Pipelines = m.pipelines(st, pipes)
+	s.Parked.Newest, s.Parked.Count = ParkedEntries(st, newestParked, in.Titles)
 	s.SCOM, s.LAMs = in.endpoints()
 	nameReceivers(&s)
 	for _, p := range in.leading() {
@@ -278,7 +278,7 @@ func nameReceivers(s *v1.Status) {
 }
 
 // pipelines joins what is replicated with what the running pipelines know.
-func (m *Monitor) pipelines(st *state.State, running []poller.Status) ([]v1.Pipeline, v1.Parked) {
+func (m *Monitor) pipelines(st *state.State, running []poller.Status) []v1.Pipeline {
 	live := map[string]poller.Status{}
 	for _, s := range running {
 		live[s.Name] = s
@@ -305,8 +305,7 @@ func (m *Monitor) pipelines(st *state.State, running []poller.Status) ([]v1.Pipe
 			out = append(out, v1.Pipeline{Name: s.Name, LastPoll: s.LastPoll, Phase: s.Phase, Progress: s.Progress, LastError: s.LastError, Flow: m.flows.of(time.Now(), s)})
 		}
 	}
-	newest, count := ParkedEntries(st, newestParked)
-	return out, v1.Parked{Count: count, Newest: newest}
+	return out
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

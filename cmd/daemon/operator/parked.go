@@ -15,11 +15,14 @@ import (
 )
 
 // Parked is the parked entries of all pipelines, including removed pipelines that are still kept. It is an api.Parked.
-type Parked struct{ Cluster }
+type Parked struct {
+	Cluster
+	Titles health.Titles
+}
 
 // List implements api.Parked.
 func (p Parked) List() []v1.ParkedEntry {
-	all, _ := health.ParkedEntries(p.State, math.MaxInt)
+	all, _ := health.ParkedEntries(p.State, math.MaxInt, p.Titles)
 	return all
 }
 
@@ -29,17 +32,15 @@ func (p Parked) Entry(pipeline, key string) (v1.ParkedPayload, error) {
 	if err != nil {
 		return v1.ParkedPayload{}, err
 	}
-	for _, e := range p.State.ParkedList(pipeline) {
-		if e.Key != id {
-			continue
-		}
-		payload, err := state.Inflate(e.Payload)
-		if err != nil {
-			return v1.ParkedPayload{}, fmt.Errorf("unpack what was parked: %w", err)
-		}
-		return v1.ParkedPayload{Entry: health.ParkedEntry(pipeline, e), Payload: strings.ToValidUTF8(string(payload), "\uFFFD")}, nil
+	e, ok := p.State.ParkedEntry(pipeline, id)
+	if !ok {
+		return v1.ParkedPayload{}, notParked(pipeline, key)
 	}
-	return v1.ParkedPayload{}, notParked(pipeline, key)
+	payload, err := state.Inflate(e.Payload)
+	if err != nil {
+		return v1.ParkedPayload{}, fmt.Errorf("unpack what was parked: %w", err)
+	}
+	return v1.ParkedPayload{Entry: health.ParkedEntry(pipeline, e, p.Titles), Payload: strings.ToValidUTF8(string(payload), "\uFFFD")}, nil
 }
 
 // Remove implements api.Parked.

@@ -73,6 +73,7 @@ func (n *Notes) Note(c alert.Change) {
 	if !n.events {
 		n.count(&c)
 	}
+	n.recorder.seen.KeepTitle(&c)
 	if !c.Fate.Repeats() || n.recorder.seen.First(c.Version, c.Fate, n.pipeline, n.settings.Load()) {
 		n.recorder.record.Note(record.Entry{Change: c, Pipeline: n.pipeline, Settings: n.settings.Load()})
 	}

@@ -33,7 +33,7 @@ type Config struct {
 type Recorder struct {
 	Config
 	state   *state.State
-	seen    *record.Memory // changes that are noted only once
+	seen    *record.Memory // changes that are noted only once, and titles
 	record  *record.Record // nil: none is kept
 	history *history.Book  // which a witness has, too
 	copies  copies

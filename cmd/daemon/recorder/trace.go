@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/publisher/normalise"
 )
 
 const (
@@ -187,6 +189,23 @@ func account(cfg *settings.Cluster) string {
 		}
 	}
 	return strings.TrimPrefix(s.Domain+`\`+s.UserId, `\`)
+}
+
+// Title is a health.Titles. It prefers the record, which has SCOM's name and host whatever Mapping makes of them.
+func (t *Tracer) Title(pipeline string, id alert.ID, stored io.Reader, isRow bool) (name, host string) {
+	if name, host, known := t.seen.Title(id); known {
+		return name, host
+	}
+	if isRow {
+		name, host = normalise.RowTitle(stored)
+	} else if cfg, err := t.settings.Now(); err == nil {
+		for _, d := range cfg.Pipelines() {
+			if d.Pipeline() == pipeline {
+				name, host = d.Shape().Title(stored, d.Mapping)
+			}
+		}
+	}
+	return human.Clip(name, alert.MaxTitle), human.Clip(host, alert.MaxTitle)
 }
 
 // parkedKey is the key of an alert's parked entry.

@@ -2,23 +2,31 @@ package record
 
 import (
 	"hash/maphash"
+	"strings"
 	"sync"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
-// maxSeen bounds a Memory.
-const maxSeen = 500_000
+// maxSeen and maxTitles bound a Memory. A pipeline retries and parks at most 1,000 entries each.
+const maxSeen, maxTitles = 500_000, 50_000
 
-// Memory knows which changes were noted. SCOM shows a change that is held back again and again.
+// Memory knows which changes were noted, since SCOM shows a change that is held back again and again. It also knows the titles of
+// rejected alerts, which each status needs.
 type Memory struct {
-	seed maphash.Seed
-	mu   sync.Mutex // guards seen
-	seen map[uint64]struct{}
+	seed   maphash.Seed
+	mu     sync.Mutex // guards what follows
+	seen   map[uint64]struct{}
+	titles map[alert.ID]title
 }
 
+type title struct{ name, host string }
+
 // NewMemory returns one that knows nothing.
-func NewMemory() *Memory { return &Memory{seed: maphash.MakeSeed(), seen: map[uint64]struct{}{}} }
+func NewMemory() *Memory {
+	return &Memory{seed: maphash.MakeSeed(), seen: map[uint64]struct{}{}, titles: map[alert.ID]title{}}
+}
 
 // First reports whether a change of this fate is new, and remembers it.
 func (m *Memory) First(v alert.Version, fate alert.Fate, pipeline string, settings uint64) bool {
@@ -41,8 +49,31 @@ func (m *Memory) First(v alert.Version, fate alert.Fate, pipeline string, settin
 	return true
 }
 
-// learn remembers the entry if its fate is noted once for each change, however often it is decided.
+// KeepTitle remembers the name and host of an alert that is rejected or parked. The close of a vanished alert has neither.
+func (m *Memory) KeepTitle(c *alert.Change) {
+	if c.Fate != alert.FateRefused && c.Fate != alert.FateParked || c.Gone || c.Name+c.Host == "" {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.titles) >= maxTitles {
+		clear(m.titles)
+	}
+	// Copies, so that no row or block stays in memory.
+	m.titles[c.ID] = title{strings.Clone(human.Clip(c.Name, alert.MaxTitle)), strings.Clone(human.Clip(c.Host, alert.MaxTitle))}
+}
+
+// Title is what KeepTitle has remembered.
+func (m *Memory) Title(id alert.ID) (name, host string, known bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	t, known := m.titles[id]
+	return t.name, t.host, known
+}
+
+// learn remembers the entry's title, and the entry if its fate is noted once for each change, however often it is decided.
 func (m *Memory) learn(e *Entry) {
+	m.KeepTitle(&e.Change)
 	if e.Fate.Repeats() {
 		m.First(e.Version, e.Fate, e.Pipeline, e.Settings)
 	}
@@ -51,5 +82,5 @@ func (m *Memory) learn(e *Entry) {
 func (m *Memory) full() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.seen) >= maxSeen
+	return len(m.seen) >= maxSeen || len(m.titles) >= maxTitles
 }

@@ -1,0 +1,52 @@
+package normalise
+
+import (
+	"cmp"
+	"io"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// Title reads an alert's name and host from a stored event. In a Listed event they are the fields to which the mapping gives just these
+// values: the names of a webhook's fields say nothing.
+func (s *Shape) Title(event io.Reader, mapping map[string]string) (name, host string) {
+	var fields map[string]any
+	decodeStart(event, &fields)
+	if s != Listed {
+		return fieldText(fields, s.NameField), fieldText(fields, s.HostField)
+	}
+	for field, expression := range mapping {
+		switch strings.TrimSpace(expression) {
+		case "name", "event.type":
+			name = cmp.Or(name, fieldText(fields, field))
+		case "host", "event.source":
+			host = cmp.Or(host, fieldText(fields, field))
+		}
+	}
+	return name, host
+}
+
+// RowTitle is the same for a row of SCOM that has not become an event.
+func RowTitle(row io.Reader) (name, host string) {
+	var r struct{ Name, PrincipalName, NetbiosComputerName, MonitoringObjectDisplayName string }
+	decodeStart(row, &r)
+	return r.Name, cmp.Or(r.PrincipalName, r.NetbiosComputerName, r.MonitoringObjectDisplayName)
+}
+
+// decodeStart keeps what it has decoded before an error, since a stored text may be truncated or broken.
+func decodeStart(text io.Reader, into any) {
+	_ = json.UnmarshalRead(io.LimitReader(text, MaxEventBytes), into,
+		json.MatchCaseInsensitiveNames(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
+}
+
+// fieldText is empty unless there is a text at the path.
+func fieldText(value any, path string) string {
+	for name := range strings.SplitSeq(path, ".") {
+		object, _ := value.(map[string]any)
+		value = object[name]
+	}
+	text, _ := value.(string)
+	return text
+}
