@@ -278,13 +278,18 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 			rest = append(rest, *e)
 		}
 	}
+	s.countAccepted(d, accepted, ours)
+	return rest, d
+}
+
+// countAccepted counts the events that a post has delivered. ours of them are own events.
+func (s *sender) countAccepted(d alert.Delivery, accepted, ours int) {
 	s.count.sent.Add(float64(accepted - ours))
 	s.refusals.Posted(d, accepted-ours, time.Now())
 	s.p.live.accepted.Add(uint64(accepted - ours))
 	if accepted > 0 {
 		s.p.live.set(func(st *Status) { st.LastSent = time.Now().UTC() })
 	}
-	return rest, d
 }
 
 // rate notes the severity that the destination has after e.
