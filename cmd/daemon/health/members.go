@@ -20,7 +20,7 @@ func clusterFindings(s *v1.Status, in judged) []finding {
 		}
 		out = append(out, memberFinding(m, len(s.Members) == 2, s.Etcd != nil)...)
 	}
-	out = append(out, refusedFindings(s, in.View.Leading)...)
+	out = append(out, refusedFindings(s, in.View.State, in.View.Leading)...)
 	out = append(out, closeFindings(s, in)...)
 	out = append(out, etcdFindings(s, in.Cluster.Endpoints)...)
 	return append(out, spareFindings(s, in.LAMs)...)

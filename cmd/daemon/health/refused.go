@@ -2,6 +2,7 @@ package health
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"slices"
 
@@ -69,10 +70,10 @@ func setAside(pipes []Pipeline, titles Titles) v1.SetAside {
 
 // refusedFindings name the alert that a LAM refuses, and what refuses it: first the alerts that are tried again by themselves, then
 // those that wait for a person.
-func refusedFindings(s *v1.Status, leading bool) []finding {
+func refusedFindings(s *v1.Status, st *state.State, leading bool) []finding {
 	var out []finding
-	if n := s.SetAside.Count; n > 0 && leading && len(s.SetAside.Oldest) > 0 {
-		r := s.SetAside.Oldest[0]
+	if leading && len(s.SetAside.Oldest) > 0 {
+		r, n := s.SetAside.Oldest[0], retriedAlerts(s.SetAside)
 		f := finding{Key: Key{Cause: alert.CauseSetAside}, level: v1.Degraded, but: true}
 		f.facts = []any{"alert", r.Alert, "name", r.Name, "host", r.Host, "reason", r.Reason, "said", r.Answer, "do", r.Do}
 		out = append(out, f.worded(wording.Facts{Count: n, Alert: v1.AlertTitle(r.Name, r.Host, r.Alert), Detail: r.Reason, Advice: r.Do}))
@@ -83,7 +84,30 @@ func refusedFindings(s *v1.Status, leading bool) []finding {
 		f.facts = []any{
 			"count", n, "alert", e.Alert, "name", e.Name, "host", e.Host, "reason", e.Reason, "lam", e.LAM, "status", e.Status, "said", e.Answer, "key", e.Key,
 		}
-		out = append(out, f.worded(wording.Facts{Count: n, Alert: v1.AlertTitle(e.Name, e.Host, e.Alert), Detail: e.Reason}))
+		out = append(out, f.worded(wording.Facts{Count: parkedAlerts(st), Alert: v1.AlertTitle(e.Name, e.Host, e.Alert), Detail: e.Reason}))
 	}
 	return out
+}
+
+// retriedAlerts counts each alert once, however many versions and destinations it has. If the list is cut, only events can be counted.
+func retriedAlerts(s v1.SetAside) int {
+	if len(s.Oldest) == newestParked {
+		return s.Count
+	}
+	ids := map[string]bool{}
+	for _, r := range s.Oldest {
+		ids[r.Alert] = true
+	}
+	return len(ids)
+}
+
+// parkedAlerts counts each alert once, too. A row without an id counts by its key.
+func parkedAlerts(st *state.State) int {
+	ids := map[alert.ID]bool{}
+	for _, p := range st.Pipelines() {
+		for _, e := range st.ParkedList(p.Name) {
+			ids[cmp.Or(e.Version.ID, e.Key)] = true
+		}
+	}
+	return len(ids)
 }

@@ -34,7 +34,8 @@ func TestTheFirstLineNamesARefusedAlert(t *testing.T) {
 		t.Fatal(err)
 	}
 	parked := func(key byte, reason, lam string) state.Parked {
-		return state.Parked{Key: alert.ID{key}, Version: alert.Version{ID: alert.ID{9}}, At: time.Unix(int64(key), 0), Reason: reason, LAM: lam, Status: 400, Answer: "no", Payload: payload}
+		v := alert.Version{ID: alert.ID{key}}
+		return state.Parked{Key: v.ID, Version: v, At: time.Unix(int64(key), 0), Reason: reason, LAM: lam, Status: 400, Answer: "no", Payload: payload}
 	}
 	const log = `"Transaction log is full" on sql07.contoso.com`
 	for name, c := range map[string]struct {
@@ -56,7 +57,7 @@ func TestTheFirstLineNamesARefusedAlert(t *testing.T) {
 		}
 		s := v1.Status{SetAside: v1.SetAside{Count: len(c.aside), Oldest: c.aside}}
 		s.Parked.Newest, s.Parked.Count = ParkedEntries(st, newestParked, titleInEvent)
-		found := refusedFindings(&s, true)
+		found := refusedFindings(&s, st, true)
 		want := degraded(Key{Cause: c.cause}, c.want)
 		if len(found) != 1 || found[0].level != v1.Degraded || !found[0].but || found[0].Key != want.Key || found[0].text != want.text || found[0].do != want.do {
 			t.Errorf("%s: got %+v\nwant %+v", name, found, want)
