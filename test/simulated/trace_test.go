@@ -152,7 +152,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				return "sql07", id
 			}, "Parked",
 			"Moogsoft does not have it. It was parked at TT: the request to LAM lam1 failed with HTTP 400 Bad Request, \"Invalid severity\". Do: check the " +
-				"destination, and Mapping in the settings; then run `scomconnector parked retry KEY`",
+				"destination, and Mapping in the settings; then run `scomconnector parked retry alerts/default/KEY`",
 		},
 		"6 sent and accepted": {
 			`"ManagementGroup": "CONTOSO-MG",`, func(w *world) (string, string) { return "sql07", w.group.Raise(disk("sql07.contoso.com")) }, "Delivered",

@@ -199,7 +199,8 @@ func (s *story) parked(out *v1.TracedAlert) {
 	out.Fate, out.Word = v1.TracedParked, "Parked"
 	out.Why = human.Sentence(fmt.Sprintf("It was parked at %s: %s", s.at(s.last.At), s.refusal(s.last)))
 	key, ok := s.Parked(s.dest.Pipeline, s.id)
-	switch retry := code("scomconnector parked retry " + key); {
+	// With the pipeline, since each destination that rejects this version parks it under the same key.
+	switch retry := code("scomconnector parked retry " + s.dest.Pipeline + "/" + key); {
 	case !ok:
 		out.Why += " It is not in the parked list now."
 	case s.last.LAM == "":

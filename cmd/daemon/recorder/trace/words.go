@@ -79,10 +79,7 @@ func fieldWords(field string) string {
 
 // answered is a refusal's status with the LAM's own words: HTTP 400 Bad Request, "Invalid severity".
 func answered(status int, said string) string {
-	text := ""
-	if status != 0 {
-		text = strings.TrimSpace(fmt.Sprintf("HTTP %d %s", status, http.StatusText(status)))
-	}
+	text := strings.TrimSpace(fmt.Sprintf("HTTP %d %s", status, http.StatusText(status)))
 	if said = v1.OneLine(strings.TrimSpace(said)); said != "" {
 		return human.Join(", ", text, `"`+human.Clip(said, 200)+`"`)
 	}
