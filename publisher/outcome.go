@@ -193,10 +193,7 @@ func classifyClient(out *outcome) {
 }
 
 func statusText(status int) string {
-	if t := http.StatusText(status); t != "" {
-		return strconv.Itoa(status) + " " + t
-	}
-	return strconv.Itoa(status)
+	return strings.TrimSpace(strconv.Itoa(status) + " " + http.StatusText(status))
 }
 
 // blame says what refuses one event while others are accepted, and why.

@@ -14,8 +14,7 @@ import (
 // sink is one pipeline's destination while the pipeline runs. It remembers how posting goes, and logs each post at level DEBUG.
 type sink struct {
 	poller.Sink
-	pipeline string
-	log      hclog.Logger
+	log hclog.Logger
 
 	mu      sync.Mutex // guards what follows
 	watched bool       // the destination is away, and is tried at once when its port answers again
@@ -46,7 +45,7 @@ func (s *sink) tell(batch []alert.Event, d alert.Delivery, took time.Duration) {
 			accepted++
 		}
 	}
-	args := []any{"pipeline", s.pipeline, "events", len(batch), "accepted", accepted, "refused", len(d.Refusals), "took", took.Round(time.Millisecond).String()}
+	args := []any{"events", len(batch), "accepted", accepted, "refused", len(d.Refusals), "took", took.Round(time.Millisecond).String()}
 	if d.Err != nil {
 		args = append(args, "lam", d.Err.LAM, "error", d.Err.Err)
 	}

@@ -26,7 +26,7 @@ func (a *answering) Publish(context.Context, []alert.Event, alert.PublishOptions
 func TestEachPostIsLoggedAndAnOutageIsWatched(t *testing.T) {
 	var log bytes.Buffer
 	lam := &answering{next: alert.Delivery{Verdicts: []alert.Verdict{alert.Accepted, alert.Refused}, Refusals: []alert.Refusal{{Index: 1}}}}
-	s := &sink{Sink: lam, pipeline: "alerts/default", log: hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug})}
+	s := &sink{Sink: lam, log: hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug}).With("pipeline", "alerts/default")}
 	if s.Publish(t.Context(), make([]alert.Event, 2), alert.PublishOptions{}); s.isWatched() {
 		t.Error("it is watched after a refusal")
 	}

@@ -65,7 +65,7 @@ func (c *crew) asPipeline(w *worker, f *feed) error {
 	if !l.events() {
 		source.answered = func() { c.writer.Load().Wake() }
 	}
-	sink := &sink{Sink: notes.Sink(l.dest.Tracked()), pipeline: l.name, log: r.Log.Named("send")}
+	sink := &sink{Sink: notes.Sink(l.dest.Tracked()), log: r.Log.Named("send").With("pipeline", l.name)}
 	book := newLedger(c.term, r.state, l.name, r.keepsOldFormat)
 	deps := poller.Deps{
 		Source: source, Sink: sink, Encoder: source, Ledger: book, Orders: orders{book, notes}, Record: notes.Record(),
