@@ -31,12 +31,12 @@ type capacity struct {
 // admit reports whether an alert that is not in the delivered map may be sent. The last places are
 // kept for new errors, and once those are taken such an error is sent without a place.
 func (c *capacity) admit(a *alert.Alert, v alert.Version, asked time.Time) bool {
-	kept, events := c.p.cfg.ErrorRoom, c.p.cfg.Stream == StreamEvents
-	urgent := a.Severity == alert.Error && !a.Closed() && cmp.Or(c.clock.now(), alert.MillisOf(asked)).Sub(v.LastModified) <= newError
-	if events || urgent {
-		kept = 0
+	if c.hasRoomBeyond(c.p.cfg.ErrorRoom) { // first, so that a backlog does not read the clock for each row
+		return true
 	}
-	if c.hasRoomBeyond(kept) {
+	events := c.p.cfg.Stream == StreamEvents
+	urgent := a.Severity == alert.Error && !a.Closed() && cmp.Or(c.clock.now(), alert.MillisOf(asked)).Sub(v.LastModified) <= newError
+	if (events || urgent) && c.hasRoom() {
 		return true
 	}
 	c.oldestUntracked = alert.Oldest(c.oldestUntracked, v.LastModified)

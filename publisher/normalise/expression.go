@@ -120,9 +120,6 @@ var (
 // FieldNames are the alert's fields that an expression may use, sorted.
 func FieldNames() []string { return ofAlerts.names() }
 
-// EventFieldNames are those of an event of SCOM's.
-func EventFieldNames() []string { return ofEvents.names() }
-
 func (l *language) names() []string { return slices.Sorted(maps.Keys(l.kinds())) }
 
 // kinds are Go's names for the types of the fields.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -35,8 +36,9 @@ type grouped struct {
 	held  heldBack
 	notes *recorder.Notes
 
-	mu   sync.Mutex            // guards what follows
-	full *normalise.Normaliser // nil until the group is known
+	full atomic.Pointer[normalise.Normaliser] // nil until the group is known
+
+	mu sync.Mutex // guards what follows
 	// told are alarms that were raised under the early name: to clear them takes the same signature.
 	told map[string]bool
 }
@@ -127,7 +129,7 @@ func (g *grouped) tell(q alert.Query, answer alert.Answer, err error, took time.
 }
 
 func (g *grouped) complete(ctx context.Context) error {
-	if g.encoder() != nil {
+	if g.full.Load() != nil {
 		return nil
 	}
 	group, err := g.agree(ctx)
@@ -138,16 +140,8 @@ func (g *grouped) complete(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.full = full
+	g.full.Store(full)
 	return nil
-}
-
-func (g *grouped) encoder() *normalise.Normaliser {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.full
 }
 
 // errNoGroup cannot happen: rows come only after prepare.
@@ -155,13 +149,13 @@ var errNoGroup = errors.New("the management group is not known yet")
 
 // Wants implements poller.Encoder.
 func (g *grouped) Wants(a *alert.Alert) bool {
-	full := g.encoder()
+	full := g.full.Load()
 	return full == nil || full.Wants(a)
 }
 
 // Append implements poller.Encoder.
 func (g *grouped) Append(dst []byte, a *alert.Alert) ([]byte, error) {
-	full := g.encoder()
+	full := g.full.Load()
 	if full == nil {
 		return dst, errNoGroup
 	}
@@ -180,23 +174,23 @@ func (g *grouped) Key(identity string) string { return g.early.Key(identity) }
 // filteredOut notes an alert for the pages and the record. Like the next two, it is called only after prepare.
 func (g *grouped) filteredOut(a *alert.Alert) {
 	g.held.note(a, g.notes)
-	g.notes.Held(a, g.encoder().WhyHeld)
+	g.notes.Held(a, g.full.Load().WhyHeld)
 }
 
 // Identity implements poller.Encoder.
-func (g *grouped) Identity(a *alert.Alert) string { return g.encoder().Identity(a) }
+func (g *grouped) Identity(a *alert.Alert) string { return g.full.Load().Identity(a) }
 
 // AppendVanished implements poller.Encoder.
 func (g *grouped) AppendVanished(dst []byte, a *alert.Alert, identity string) ([]byte, bool) {
-	return g.encoder().AppendVanished(dst, a, identity)
+	return g.full.Load().AppendVanished(dst, a, identity)
 }
 
 // AppendOwn implements poller.Encoder; our own events do not wait for SCOM.
 func (g *grouped) AppendOwn(dst []byte, o alert.Own) ([]byte, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.full != nil && !g.told[o.Kind] {
-		return g.full.AppendOwn(dst, o)
+	if full := g.full.Load(); full != nil && !g.told[o.Kind] {
+		return full.AppendOwn(dst, o)
 	}
 	if g.told[o.Kind] = o.Severity > 0; o.Severity == 0 {
 		delete(g.told, o.Kind)
@@ -206,7 +200,7 @@ func (g *grouped) AppendOwn(dst []byte, o alert.Own) ([]byte, error) {
 
 // Errors and LastError are the expressions' failures so far.
 func (g *grouped) Errors() uint64 {
-	if full := g.encoder(); full != nil {
+	if full := g.full.Load(); full != nil {
 		return full.Errors()
 	}
 	return 0
@@ -214,7 +208,7 @@ func (g *grouped) Errors() uint64 {
 
 // LastError is the newest of them, nil if there was none.
 func (g *grouped) LastError() error {
-	if full := g.encoder(); full != nil {
+	if full := g.full.Load(); full != nil {
 		return full.LastError()
 	}
 	return nil

@@ -17,7 +17,8 @@ func TestTheNewestAlertsHeldBackAreNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		g := grouped{full: full, notes: newSite(t, "").Recorder.Pipeline(settings.Destination{Name: "default"}, 1)}
+		g := grouped{notes: newSite(t, "").Recorder.Pipeline(settings.Destination{Name: "default"}, 1)}
+		g.full.Store(full)
 		one := func(id byte, severity alert.Severity) bool {
 			a := &alert.Alert{ID: alert.ID{id}, Name: "alert " + string(rune('a'+id)), PrincipalName: "sql07.contoso.com", Severity: severity}
 			if !g.Wants(a) {
