@@ -12,7 +12,7 @@
 // Two goroutines do the work. The reader (reader.go, rows.go) asks one query at a time, which the
 // package window chooses, and fills batches (batcher.go). The sender (sender.go, own.go) posts a
 // batch, commits it, and takes the next. What an endpoint refuses is set aside, tried again and
-// parked as the package refusals decides (refused.go, park.go), while the other events go on;
+// parked as the package refusals decides (refused.go), while the other events go on;
 // away.go waits while the destination takes nothing.
 //
 // Each pipeline has its own position, but not its own answers: the package share joins the queries
@@ -28,7 +28,7 @@
 // was sent. It asks one query between two polls, so that it delays no new alert for longer.
 //
 // What becomes of a row is up to the package decide; known.go gathers its inputs. Alerts that need a decision when no poll shows them
-// are read again by id (reread.go). A pager's waiting events are pruned and reordered (priority.go).
+// are read again by id (reread.go). A pager's waiting events are pruned and reordered (pacer.go).
 //
 // The map also says which alerts the destination may have, whose closes pass any Filter (mayhave.go).
 //
