@@ -238,15 +238,14 @@ func (m MemberView) Candidate() bool { return m.Suffrage == "voter" || m.Suffrag
 
 // Health is what the watchdogs know.
 type Health struct {
-	Voters       int
-	LastCommit   time.Time // of a command this node has applied; zero: none since the start
-	CommitIndex  uint64
-	Applied      uint64
-	StoreWrite   time.Duration // how long the last write to the store took
-	StoreFault   string        // why the store was given up; empty while it works
-	LeaderSince  time.Time
-	ElectionLost uint64 // terms this node has lost since the start
-	Slow         Slowness
+	Voters      int
+	LastCommit  time.Time // of a command this node has applied; zero: none since the start
+	CommitIndex uint64
+	Applied     uint64
+	StoreWrite  time.Duration // how long the last write to the store took
+	StoreFault  string        // why the store was given up; empty while it works
+	LeaderSince time.Time
+	Slow        Slowness
 	// Lease and Endpoints are of a cluster that is coordinated by an etcd; Voters, CommitIndex and Applied are then its members in
 	// contact, and revisions.
 	Lease     Lease

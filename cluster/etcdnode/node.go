@@ -38,7 +38,6 @@ type Node struct {
 
 	terms      *lead.Server
 	term       atomic.Pointer[term] // nil between terms
-	lost       atomic.Uint64        // terms that were lost
 	planned    atomic.Bool          // Run has ended as planned
 	left       atomic.Bool          // Run has ended before its lead
 	ran        atomic.Pointer[chan struct{}]

@@ -219,7 +219,6 @@ func (n *Node) contest(ctx context.Context, work func(context.Context, cluster.T
 	n.term.Store(nil)
 	held := time.Time{}
 	if t.tenure.ctx.Err() != nil && !errors.Is(context.Cause(t.tenure.ctx), errResigned) {
-		n.lost.Add(1)
 		held = t.tenure.until()
 	}
 	n.copy.held(held)

@@ -108,7 +108,7 @@ func (n *Node) waiting(k keys, leader string, gone bool) (string, cluster.Advice
 
 // Health is what the watchdogs know.
 func (n *Node) Health() cluster.Health {
-	h := cluster.Health{StoreWrite: time.Duration(n.last.Load()), ElectionLost: n.lost.Load(), Endpoints: n.kv.Endpoints()}
+	h := cluster.Health{StoreWrite: time.Duration(n.last.Load()), Endpoints: n.kv.Endpoints()}
 	if at := n.replica.lastCommit(); !at.IsZero() {
 		h.LastCommit = at.UTC()
 	}

@@ -366,7 +366,6 @@ type leadership struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	inst    *instance
-	lost    uint64
 	changed chan struct{} // one slot
 }
 
@@ -408,7 +407,6 @@ func (l *leadership) endLocked() {
 	}
 	l.cancel()
 	l.ctx, l.cancel, l.inst = nil, nil, nil
-	l.lost++
 }
 
 // now is the context of the present leadership, and the instance that has it; nil without.
@@ -416,10 +414,4 @@ func (l *leadership) now() (context.Context, *instance) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.ctx, l.inst
-}
-
-func (l *leadership) losses() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.lost
 }

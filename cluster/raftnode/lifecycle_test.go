@@ -395,9 +395,6 @@ func TestRaftNeverWaitsForItsNotificationsToBeRead(t *testing.T) {
 		if ctx == nil || ctx.Err() != nil || of != i {
 			t.Errorf("after the last one, which said that it leads: %v of %p", ctx, of)
 		}
-		if got := l.losses(); got != 500 {
-			t.Errorf("lost %d times, want 500", got)
-		}
 		close(i.done)
 		<-i.watched
 		if ctx.Err() == nil {

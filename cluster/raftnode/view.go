@@ -74,7 +74,7 @@ func (n *Node) memberView(m cluster.Member, suffrage string) cluster.MemberView 
 
 // Health is what the watchdogs know.
 func (n *Node) Health() cluster.Health {
-	h := cluster.Health{Voters: n.raft.voters(), StoreWrite: n.folder.Store.LastWrite(), ElectionLost: n.raft.led.losses(), Slow: n.slow.now(time.Now())}
+	h := cluster.Health{Voters: n.raft.voters(), StoreWrite: n.folder.Store.LastWrite(), Slow: n.slow.now(time.Now())}
 	if err := n.folder.Store.Trouble(); err != nil {
 		h.StoreFault = err.Error()
 	}

@@ -19,9 +19,9 @@ func TestClockJumpDropsTheTermAndAGreaterOneFollows(t *testing.T) {
 			leader := c.Leader(10 * time.Second)
 			c.Voters(len(shape), 10*time.Second)
 			for _, by := range []time.Duration{time.Hour, -time.Hour} {
-				before, lost := c.Node(leader).View().Token, c.Node(leader).Health().ElectionLost
+				before := c.Node(leader).View().Token
 				b.Jump(leader, by)
-				c.Eventually(2*time.Second, "the term is dropped", func() bool { return c.Node(leader).Health().ElectionLost > lost })
+				c.Eventually(2*time.Second, "the term is dropped", func() bool { v := c.Node(leader).View(); return v.Leader != leader || v.Token != before })
 				leader = c.Leader(10 * time.Second)
 				mustSet(t, c.Node(leader), by.String())
 				if after := c.Node(leader).View().Token; after.Compare(before) <= 0 {

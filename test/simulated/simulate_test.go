@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 )
@@ -60,6 +61,10 @@ func TestSettingsAreTriedOnSCOMsAlerts(t *testing.T) {
 		events, err := w.operator("witness").Simulate(context.Background(), []byte(strings.Replace(text, "{", `{"IsActiveEventPolling": true,`, 1)), v1.SimulateQuery{})
 		if err != nil || events.Tried != 35 || events.Events == nil || !strings.Contains(events.Events.Fault, "no events") && !strings.Contains(events.Events.Fault, "SDK") {
 			t.Errorf("a web console has no events, but the alerts are tried: %+v, %v", events, err)
+		}
+		_, err = w.operator("witness").Simulate(context.Background(), []byte(strings.Replace(text, "{", `{"Filtr": "true",`, 1)), v1.SimulateQuery{})
+		if refusal, is := errors.AsType[*client.Error](err); !is || refusal.Cause != v1.CauseInvalidSettings {
+			t.Errorf("with an unknown key: got %#v, want the cause %q", err, v1.CauseInvalidSettings)
 		}
 		_, err = w.operator("witness").Simulate(context.Background(), []byte(text), v1.SimulateQuery{Alert: "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"})
 		w.refusedWith(err, 503, "SCOM shows no alert with the id 5d0c")
