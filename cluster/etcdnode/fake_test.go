@@ -118,6 +118,14 @@ func (f *fake) drop() {
 	f.change(func() { f.compact, f.log, f.past = f.revision, nil, map[int64]map[string]keyValue{} })
 }
 
+// bump is what a restore with --bump-revision and --mark-compacted adds. Both come at once: a watch that ran in between would not end.
+func (f *fake) bump() {
+	f.change(func() {
+		f.revision += 1_000_000_000
+		f.compact, f.log, f.past = f.revision, nil, map[int64]map[string]keyValue{}
+	})
+}
+
 // hand changes keys as etcdctl does.
 func (f *fake) hand(ops ...op) {
 	f.change(func() { f.apply(ops) })

@@ -51,8 +51,7 @@ func TestRequestsThatTheLeaderNeverSawOutliveALossOfEtcd(t *testing.T) {
 		},
 		"higher revisions": func(f *fake, old, _ func()) {
 			old()
-			f.change(func() { f.revision += 1_000_000_000 })
-			f.drop()
+			f.bump()
 		},
 	}
 	for name, lose := range losses {

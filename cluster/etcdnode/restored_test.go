@@ -111,8 +111,7 @@ func TestARequestThatABackupLacksIsWrittenBack(t *testing.T) {
 		})
 		c.Agree(time.Minute)
 		restore()
-		r.etcd.change(func() { r.etcd.revision += 1_000_000_000 })
-		r.etcd.drop()
+		r.etcd.bump()
 		c.Eventually(time.Minute, "the request is in etcd", func() (there bool) {
 			r.etcd.change(func() { _, there = r.etcd.keys[dirOutbox+accepted.ID] })
 			return there

@@ -255,8 +255,7 @@ func (s *schedule) restoreBackup(string) {
 		s.r.etcd.change(func() { s.r.etcd.revision += 10_000 })
 		s.saved = nil
 	case 1: // restored with higher revisions than there ever were
-		s.r.etcd.change(func() { s.r.etcd.revision += 1_000_000_000 })
-		s.r.etcd.drop()
+		s.r.etcd.bump()
 		s.saved = nil
 	}
 	s.c.Eventually(time.Minute, "what is newer is written back", func() (back bool) {
