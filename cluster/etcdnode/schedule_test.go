@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: 100, or 20 with -race")
+	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: 30, or 5 with -race")
 	seedFlag  = flag.Uint64("seed", 0, "run only the schedule of this seed; with -schedules that many from it on; 0: from 1 on")
 )
 
@@ -33,9 +33,9 @@ func seeds() (first uint64, n int) {
 	case *seedFlag != 0:
 		return *seedFlag, max(*schedules, 1)
 	case testmain.Race:
-		return 1, cmp.Or(*schedules, 20)
+		return 1, cmp.Or(*schedules, testmain.Size(5, 20))
 	}
-	return 1, cmp.Or(*schedules, 100)
+	return 1, cmp.Or(*schedules, testmain.Size(30, 100))
 }
 
 // schedule is one run of random faults over the fake.

@@ -25,14 +25,14 @@ import (
 )
 
 var (
-	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: as many as SCOMCONNECTOR_SCHEDULES says, else 200, or 20 with -race")
+	schedules = flag.Int("schedules", 0, "how many random fault schedules are run; 0: as many as SCOMCONNECTOR_SCHEDULES says, else 40, or 5 with -race")
 	seedFlag  = flag.Uint64("seed", 0, "run only the schedule of this seed, with all that the nodes log; with -schedules that many from it on, without")
 	keepGoing = flag.Bool("keep-going", false, "go on after a schedule that failed, and list all of them in the end")
 )
 
 // scheduleCount is how many schedules are run, and their first seed.
 func scheduleCount(t *testing.T) (first uint64, n int) {
-	first, n = 1, 200
+	first, n = 1, testmain.Size(40, 200)
 	if *seedFlag != 0 {
 		return *seedFlag, max(*schedules, 1)
 	}
@@ -45,7 +45,7 @@ func scheduleCount(t *testing.T) (first uint64, n int) {
 			t.Fatalf("SCOMCONNECTOR_SCHEDULES is %q: it must be a number above 0", os.Getenv("SCOMCONNECTOR_SCHEDULES"))
 		}
 	case testmain.Race:
-		n = 20 // each takes more than ten times as long
+		n = testmain.Size(5, 20) // each takes more than ten times as long
 	}
 	return first, n
 }
