@@ -40,11 +40,22 @@ func Need(t testing.TB) {
 // Each is Need, and a subtest for each version. The race detector looks at our side alone, for which one version is enough.
 func Each(t *testing.T, test func(*testing.T, Version)) {
 	t.Helper()
-	Need(t)
-	versions := []Version{Installed, newest}
 	if testmain.Race {
-		versions = []Version{newest}
+		run(t, test, newest)
+		return
 	}
+	run(t, test, Installed, newest)
+}
+
+// Any is Each for a test that is about nodes more than about the etcd: only `make soak` runs it with both versions.
+func Any(t *testing.T, test func(*testing.T, Version)) {
+	t.Helper()
+	run(t, test, testmain.Size([]Version{newest}, []Version{Installed, newest})...)
+}
+
+func run(t *testing.T, test func(*testing.T, Version), versions ...Version) {
+	t.Helper()
+	Need(t)
 	for _, v := range versions {
 		t.Run(v.name, func(t *testing.T) { test(t, v) })
 	}

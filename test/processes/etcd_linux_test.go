@@ -17,11 +17,11 @@ import (
 	"scomconnector/test/rig"
 )
 
-// onEachEtcd runs a test of real time for each version of etcd.
-func onEachEtcd(t *testing.T, test func(*testing.T, etcdrig.Version)) {
+// onAnEtcd runs a test of real time with a real etcd.
+func onAnEtcd(t *testing.T, test func(*testing.T, etcdrig.Version)) {
 	t.Helper()
 	t.Parallel()
-	etcdrig.Each(t, func(t *testing.T, v etcdrig.Version) {
+	etcdrig.Any(t, func(t *testing.T, v etcdrig.Version) {
 		rig.Parallel(t)
 		test(t, v)
 	})
@@ -29,9 +29,13 @@ func onEachEtcd(t *testing.T, test func(*testing.T, etcdrig.Version)) {
 
 // Whole nodes under a steady flow: the leader is killed, the etcd's members are killed and restarted one by one, all of them are
 // paused for longer than the lease, and the leader is stopped in good order.
-func TestEtcdPairLosesNothing(t *testing.T) { onEachEtcd(t, etcdPairLosesNothing) }
+func TestEtcdPairLosesNothing(t *testing.T) {
+	t.Parallel()
+	etcdrig.Each(t, etcdPairLosesNothing)
+}
 
 func etcdPairLosesNothing(t *testing.T, v etcdrig.Version) {
+	rig.Parallel(t)
 	e := v.Start(t, 3)
 	p := rig.NewPlant(t, rig.EtcdPair(e, 5))
 	leader := p.Works()
@@ -85,7 +89,7 @@ func etcdPairLosesNothing(t *testing.T, v etcdrig.Version) {
 // The member that leads the etcd dies for good, and it is the one that both nodes talk to. Closes that were accepted before and after
 // that are carried out.
 func TestEtcdPairOutlivesTheLeadingMember(t *testing.T) {
-	onEachEtcd(t, etcdPairOutlivesTheLeadingMember)
+	onAnEtcd(t, etcdPairOutlivesTheLeadingMember)
 }
 
 func etcdPairOutlivesTheLeadingMember(t *testing.T, v etcdrig.Version) {
@@ -105,7 +109,7 @@ func etcdPairOutlivesTheLeadingMember(t *testing.T, v etcdrig.Version) {
 }
 
 // Both nodes are killed while closes wait, and the etcd is restored from an earlier snapshot. The closes are lost, and the operator is told.
-func TestEtcdPairReportsARestore(t *testing.T) { onEachEtcd(t, etcdPairReportsARestore) }
+func TestEtcdPairReportsARestore(t *testing.T) { onAnEtcd(t, etcdPairReportsARestore) }
 
 func etcdPairReportsARestore(t *testing.T, v etcdrig.Version) {
 	e := v.Start(t, 1)
@@ -182,7 +186,7 @@ func TestEtcdPairLeaderPaused(t *testing.T) {
 	t.Parallel()
 	for _, still := range []time.Duration{5 * time.Second, 12 * time.Second} {
 		t.Run(still.String(), func(t *testing.T) {
-			onEachEtcd(t, func(t *testing.T, v etcdrig.Version) {
+			onAnEtcd(t, func(t *testing.T, v etcdrig.Version) {
 				p := rig.NewPlant(t, rig.EtcdPair(v.Start(t, 1), 3))
 				leader := p.Works()
 				paused := time.Now()
@@ -204,7 +208,7 @@ func TestEtcdPairLeaderPaused(t *testing.T) {
 }
 
 // A node on an etcd exports what rules and dashboard ask of it, and shows there that an endpoint fails.
-func TestSeriesOfAnEtcd(t *testing.T) { onEachEtcd(t, seriesOfAnEtcd) }
+func TestSeriesOfAnEtcd(t *testing.T) { onAnEtcd(t, seriesOfAnEtcd) }
 
 func seriesOfAnEtcd(t *testing.T, v etcdrig.Version) {
 	e := v.Start(t, 3)

@@ -171,7 +171,9 @@ func TestAReleaseStopsAtTheLogThatUpgradeCheckRefuses(t *testing.T) {
 
 // The second release keeps no term on the newest etcd. The last one does.
 func TestTheEtcdsVersionCanPreventGoingBack(t *testing.T) {
-	onEachEtcd(t, func(t *testing.T, v etcdrig.Version) {
+	t.Parallel()
+	etcdrig.Each(t, func(t *testing.T, v etcdrig.Version) {
+		rig.Parallel(t)
 		p := rig.NewPlant(t, rig.EtcdPair(v.Start(t, 1), 5))
 		leader := p.Works()
 		rig.Await(t, "the etcd's version is known", time.Minute, func() bool {

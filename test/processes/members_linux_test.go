@@ -204,7 +204,7 @@ func TestThePartnerOfAPairIsAddedAndReplaced(t *testing.T) {
 }
 
 func TestThePartnerOnAnEtcdIsAddedAndReplaced(t *testing.T) {
-	onEachEtcd(t, func(t *testing.T, v etcdrig.Version) { partnerIsAddedAndReplaced(t, rig.EtcdPair(v.Start(t, 1), 5)) })
+	onAnEtcd(t, func(t *testing.T, v etcdrig.Version) { partnerIsAddedAndReplaced(t, rig.EtcdPair(v.Start(t, 1), 5)) })
 }
 
 func partnerIsAddedAndReplaced(t *testing.T, o rig.PlantOptions) {

@@ -49,7 +49,7 @@ func stopPair(p *rig.Plant) {
 var counted = regexp.MustCompile(`(?m)^  pipeline .*$`)
 
 // A pair moves from its own log to an etcd and back while alerts go on: nothing is lost, and nothing comes twice.
-func TestMigratesToAnEtcdAndBack(t *testing.T) { onEachEtcd(t, migratesToAnEtcdAndBack) }
+func TestMigratesToAnEtcdAndBack(t *testing.T) { onAnEtcd(t, migratesToAnEtcdAndBack) }
 
 func migratesToAnEtcdAndBack(t *testing.T, v etcdrig.Version) {
 	e := v.Start(t, 1)
@@ -132,7 +132,7 @@ func migratesToAnEtcdAndBack(t *testing.T, v etcdrig.Version) {
 var carried = regexp.MustCompile(`(?m)^  (pipeline|close requests|settings).*$`)
 
 // A full state moves to an etcd with TLS and users, and back into an empty folder, each time after a run that was killed half-way.
-func TestMigratesAFullStateAfterAKill(t *testing.T) { onEachEtcd(t, migratesAFullStateAfterAKill) }
+func TestMigratesAFullStateAfterAKill(t *testing.T) { onAnEtcd(t, migratesAFullStateAfterAKill) }
 
 func migratesAFullStateAfterAKill(t *testing.T, v etcdrig.Version) {
 	const requests = 5000
