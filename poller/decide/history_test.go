@@ -8,10 +8,17 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 // depth is the number of steps of a history. A step is a change in SCOM, a poll with one of its outcomes, or an operator's order.
-const depth = 6
+// Each further step takes several times as long, so the sixth is left to CI.
+func depth() int {
+	if testmain.Real() {
+		return 6
+	}
+	return 5
+}
 
 const (
 	raised = alert.Millis(1_700_000_000_000)
@@ -121,7 +128,7 @@ func (s *site) explore(t *testing.T) {
 			history = history[:len(history)-1]
 		}
 	}
-	visit(first, depth)
+	visit(first, depth())
 	t.Log(len(left), "states")
 }
 

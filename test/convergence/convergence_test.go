@@ -61,6 +61,7 @@ func runSeed(t *testing.T, seed uint64) {
 
 // These seeds have found faults that need a rare order of events. A change of the histories makes them ordinary ones.
 func TestSeedsThatFoundFaults(t *testing.T) {
+	testmain.Long(t)
 	for fault, seed := range map[string]uint64{
 		"a step of the clock during a long answer hides an alert": 845069660195,
 		"a hold is judged by a date from before an outage":        845069661946,

@@ -246,7 +246,7 @@ func TestTwoDemosAtOnce(t *testing.T) { // not parallel: other demos take and fr
 
 // With all its flags the demo leaves its address on a screen of 24 lines.
 func TestDemoDrainsAStormAndFitsAScreen(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	skipWithoutSignals(t)
 	s := demo(t, "--storm", "2000", "--azure", "--fault", "alert")
 	m := s.await("end of the storm", 60*time.Second, regexp.MustCompile(`Storm: 2,000 alerts delivered .*, (\d+) duplicate`))
@@ -267,7 +267,7 @@ func TestDemoDrainsAStormAndFitsAScreen(t *testing.T) {
 
 // The command that the README shows works from the sources.
 func TestGoRunDemo(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	gotool, err := exec.LookPath("go")
 	if err != nil {
 		rig.Need(t, false, "the go command")

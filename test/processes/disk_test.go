@@ -98,7 +98,7 @@ func TestDamagedMemberRejoinsFromTheOthers(t *testing.T) {
 // A full disk: the running node ends with the reason, a start on it is refused, and once there is
 // room everything goes on. Needs root for a small file system.
 func TestFullDisk(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	rig.Need(t, os.Getuid() == 0, "root, to mount a small tmpfs")
 	p := rig.NewPlant(t, rig.PlantOptions{More: `"LowerTimeoutBound": 0.1, "UpperTimeoutBound": 0.5, "MinPollCycleTime": 0.5,`})
 	node := p.Procs[0]

@@ -97,7 +97,7 @@ func TestThreeNodesLeaderKilled(t *testing.T) {
 // The leader is suspended for five seconds, as when a virtual machine is moved: another one leads, and the old
 // leader, when it goes on, publishes nothing more than what was in flight and becomes a follower.
 func TestThreeNodesLeaderPaused(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	p := rig.NewPlant(t, rig.LAN3)
 	leader := p.Works()
 	paused := time.Now()
@@ -138,7 +138,7 @@ func TestThreeNodesFollowerPaused(t *testing.T) {
 // The link between the leader and both others is cut without a word, and SCOM and the LAM remain in its reach: it stops
 // before another begins, and follows once the link works again.
 func TestThreeNodesLeaderCutOffFromTheOthers(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	l := newLAN(t, 3)
 	p := newPlantOn(l, rig.LAN3)
 	leader := p.Works()

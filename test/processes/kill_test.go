@@ -153,7 +153,7 @@ func TestStopAndStartSendsNothingTwice(t *testing.T) {
 // The leader of three real nodes is killed again and again under a steady flow: another one goes on,
 // the killed one comes back as a voter, nothing is lost.
 func TestKillingLeadersOfThreeLosesNothing(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	const kills, batch = 5, 50
 	p := rig.NewPlant(t, rig.PlantOptions{
 		Nodes: 3,

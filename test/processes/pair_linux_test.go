@@ -66,7 +66,7 @@ func publishers(p *rig.Plant, since time.Time) string {
 
 // The follower's process is killed: the leader demotes it within its lease, goes on, and takes it back.
 func TestPairFollowerKilled(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	p := rig.NewPlant(t, rig.PairOf("operator"))
 	leader, follower := p.Works(), p.Procs[1]
 	killed := time.Now()

@@ -11,7 +11,7 @@ import (
 )
 
 func TestANodeFromABackupAsksAboutSkippedAlerts(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	p, pr := withHook(t)
 	const passphrase = "correct horse battery"
 	prints(pr, passphrase, "backup ../n1.backup --passphrase-file - --node node.json", "Wrote")

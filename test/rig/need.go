@@ -1,14 +1,13 @@
 package rig
 
 import (
-	"os"
 	"testing"
 
 	"scomconnector/test/testmain"
 )
 
-// Real reports whether nothing may be skipped: CI installs what the tests of real components need.
-func Real() bool { return os.Getenv("SCOMCONNECTOR_REAL") == "1" }
+// Real is testmain.Real.
+func Real() bool { return testmain.Real() }
 
 // Need skips the test where a real component is missing, or fails it where none may be.
 func Need(t testing.TB, have bool, what string) {
@@ -25,9 +24,7 @@ func Need(t testing.TB, have bool, what string) {
 // Long is a test of real time that the two minutes of a laptop have no room for.
 func Long(t *testing.T) {
 	t.Helper()
-	if !Real() {
-		t.Skip("takes long: set SCOMCONNECTOR_REAL=1")
-	}
+	testmain.Long(t)
 	Parallel(t)
 }
 

@@ -17,6 +17,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // alertmanager is the receiver of the manual's entry.
@@ -210,9 +211,7 @@ func TestAnEndIsRepeatedForFiveMinutes(t *testing.T) {
 
 func TestThePageIsAmberBeyondTheLimitOfRepeatedAlerts(t *testing.T) {
 	const limit = 20_000
-	if !rig.Real() {
-		t.Skip("takes long: set SCOMCONNECTOR_REAL=1")
-	}
+	testmain.Long(t)
 	withAlertmanager(t, site{settings: slowly + `"ReconcileMinutes": 1,`}, func(w *world, am *alertmanager) {
 		ids := w.raise(limit + 3)
 		w.pass(70 * time.Second)

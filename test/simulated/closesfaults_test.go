@@ -13,6 +13,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // stateCalls is the path of the call that sets resolution states.
@@ -173,6 +174,7 @@ func TestHandoverInTheMiddleOfCloses(t *testing.T) {
 // SCOM is down for an hour, and 5,000 closes are asked for: all are taken, everybody sees that they wait and why, they outlive a
 // restart of all nodes, and all are done within ten seconds once SCOM answers.
 func TestFiveThousandClosesWaitForSCOM(t *testing.T) {
+	testmain.Long(t)
 	n := rig.Part(5000)
 	inWorld(t, site{nodes: 3, node: fewHeartbeats(), settings: quick}, func(w *world) {
 		w.formed()

@@ -7,6 +7,7 @@ import (
 
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // Three nodes form by themselves, in any order of start, and the Primary leads; any of them shows the cluster.
@@ -200,6 +201,7 @@ func (w *world) leads(id string) bool {
 // An alert is at the LAM within 0.6 s of its own time at the median in a flow, and within 1 s alone after an
 // hour of silence. SCOM reads no more rows for that than if all open alerts of a small site, 500, were asked for every 45 s.
 func TestLatencyOfAFlowAndAfterSilence(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{nodes: 1}, func(w *world) {
 		w.pass(time.Minute)
 		rows, start := w.consoles[0].Counters().Rows, time.Now()

@@ -55,6 +55,7 @@ func (w *world) openHook() *publishertest.LAM {
 }
 
 func TestADestinationAwayForADayHoldsUpNoOther(t *testing.T) {
+	testmain.Long(t)
 	hours := testmain.Size(2, 24)
 	inWorld(t, site{settings: slowly + hook}, func(w *world) {
 		for hour := range hours {

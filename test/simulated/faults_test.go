@@ -15,6 +15,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // quick makes back-offs short against the hours that pass in a bubble, long against its milliseconds.
@@ -30,6 +31,7 @@ func inBothModes(t *testing.T, test func(t *testing.T, windows bool)) {
 // A fault of SCOM's web console holds alerts back for as long as it lasts; then all of them arrive,
 // and the page has said why.
 func TestConsoleFaultLosesNothing(t *testing.T) {
+	testmain.Long(t)
 	inBothModes(t, consoleFaults)
 }
 
@@ -286,7 +288,10 @@ func lateCommitsArrive(t *testing.T, windows bool) {
 }
 
 // 15,000 rows in one answer: duplicates among them, in no order.
-func TestStormOf15000(t *testing.T) { inBothModes(t, stormOf15000) }
+func TestStormOf15000(t *testing.T) {
+	testmain.Long(t)
+	inBothModes(t, stormOf15000)
+}
 
 func stormOf15000(t *testing.T, windows bool) {
 	inWorld(t, site{windows: windows, scom: scomtest.Options{DuplicateEvery: 10}, settings: quick}, func(w *world) {
@@ -373,6 +378,7 @@ func secondConsoleTakesOver(t *testing.T, windows bool) {
 
 // After hours without SCOM or LAM a back-off has grown to minutes. An alert that was raised during the outage must not wait for that.
 func TestWhatWasAwayForHoursIsUsedAgainWithinSeconds(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	slow := `"LowerTimeoutBound": 3600, "UpperTimeoutBound": 7200,`
 	t.Run("SCOM", func(t *testing.T) {

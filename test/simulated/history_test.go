@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // past is the history as a node has it.
@@ -26,6 +27,7 @@ func (w *world) past(node string) v1.History {
 
 // A night with an outage and a lost leader: every node has it, without the disk of the leader that was lost.
 func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{nodes: 3, node: fewHeartbeats(), settings: noLow}, func(w *world) {
 		w.formed()
 		w.lowly("sql01.contoso.com") // which the LAM never gets
@@ -87,6 +89,7 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 
 // What is held back for days is one count, and the last hour adds up.
 func TestTheLastHourAddsUp(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{settings: `"SendRepeatCounts": false,` + noLow}, func(w *world) {
 		w.await("it leads", 10*time.Second, func() bool { return w.leader() == "primary" })
 		ids := w.raise(5)

@@ -10,6 +10,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // A fault of the LAM holds the position; nothing is parked and nothing is lost.
@@ -109,6 +110,7 @@ func TestOneBadEventIsParked(t *testing.T) {
 
 // The LAM is down for half a day: nothing but time is lost.
 func TestHalfADayWithoutALAM(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{settings: quick}, func(w *world) {
 		w.raise(5)
 		w.awaitDelivered(30 * time.Second)

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 func TestACloseIsCarriedOutOrParkedWhateverTheFormOfTheRefusal(t *testing.T) {
+	testmain.Long(t)
 	const unknown = "11111111-2222-3333-4444-555555555555"
 	for _, language := range []string{"", "de", "ja"} {
 		for _, status := range []int{200, 400, 404, 500} {
@@ -44,6 +46,7 @@ func TestACloseIsCarriedOutOrParkedWhateverTheFormOfTheRefusal(t *testing.T) {
 }
 
 func TestOnlyAnErrorThatNamesNoOutageParksTheOnlyClose(t *testing.T) {
+	testmain.Long(t)
 	for name, c := range map[string]struct {
 		fault  scomtest.Faults
 		parked bool

@@ -17,6 +17,7 @@ import (
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // passwordFiles writes two files with a password each, and returns their paths.
@@ -94,7 +95,10 @@ func (l *lockWatch) upheaval(i int) {
 // A password that is wrong costs one bad log-on, and then minutes of quiet for all nodes together, whatever is restarted, handed
 // over or probed: no directory may see three bad log-ons within half an hour. Moogsoft is told at once, and a password
 // that was corrected is used at once.
-func TestTheClusterNeverLocksTheAccount(t *testing.T) { inBothModes(t, neverLocksTheAccount) }
+func TestTheClusterNeverLocksTheAccount(t *testing.T) {
+	testmain.Long(t)
+	inBothModes(t, neverLocksTheAccount)
+}
 
 func neverLocksTheAccount(t *testing.T, windows bool) {
 	file, _ := passwordFiles(t, scomtest.DefaultAccount.Password, "")

@@ -10,6 +10,7 @@ import (
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // linesSince is what an operator finds in the log since it had so many bytes: in that of the primary, for each node has its own.
@@ -23,6 +24,7 @@ func (w *world) linesSince(begin int) []string {
 // An outage is told when it begins, when it is told in Moogsoft, and when it ends, and not each time that something is tried
 // again: who opens the log after an hour sees what has happened on one screen.
 func TestAnHourOfOutageIsFewLines(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	const screen = 24
 	again := wording.DeliveringAgain.Fill(wording.Facts{Detail: anyText})
@@ -43,7 +45,7 @@ func TestAnHourOfOutageIsFewLines(t *testing.T) {
 			[]string{notDelivering, leaderAgain + orElse + leadsAgain}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inWorld(t, site{nodes: c.nodes, settings: quick}, func(w *world) {
+			inWorld(t, site{nodes: c.nodes, node: fewHeartbeats(), settings: quick}, func(w *world) {
 				w.raise(3)
 				w.awaitDelivered(time.Minute)
 				w.pass(10 * time.Second)

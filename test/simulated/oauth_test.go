@@ -12,6 +12,7 @@ import (
 	"scomconnector/publisher"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 var oauthRecipes = []string{"events", "now"}
@@ -31,6 +32,7 @@ func (v *vendorSite) oauthStandIn(r recipe) {
 }
 
 func TestATokenIsKeptAndRenewedWithoutDelayingAnAlert(t *testing.T) {
+	testmain.Long(t)
 	atEach(t, oauthRecipes, site{}, func(v *vendorSite, _ string) {
 		delivers := func(when string, tokens int) {
 			v.t.Helper()

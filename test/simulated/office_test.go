@@ -16,6 +16,7 @@ import (
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // shapes are those in which another node can take over.
@@ -138,6 +139,7 @@ func maintenanceUnderFlow(w *world) {
 
 // Maintenance that is sticky survives a restart, and ends when somebody has the node leave it.
 func TestStickyMaintenanceSurvivesARestart(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	inShapes(t, site{settings: quick}, func(w *world) {
 		w.formed()
@@ -237,6 +239,7 @@ func TestTransferAsksWhetherTheOtherNodeCanWork(t *testing.T) {
 // A leader that has not reached SCOM, or no LAM, for five minutes hands over to a node that does; once it could work again for
 // long enough the Primary takes over again.
 func TestLeaderThatCannotWorkHandsOver(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	for what, link := range map[string]string{"SCOM": "scom1", "a LAM": "lam1"} {
 		t.Run(what, func(t *testing.T) {
@@ -271,6 +274,7 @@ func TestLeaderThatCannotWorkHandsOver(t *testing.T) {
 
 // If nobody reaches SCOM the leader keeps its term: another one could do no better.
 func TestNobodyHandsOverWhenNobodyCanWork(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
 		w.sever("primary", "scom1")
@@ -286,6 +290,7 @@ func TestNobodyHandsOverWhenNobodyCanWork(t *testing.T) {
 
 // A console that refuses the account, or fails for everybody, is no lack of work: two nodes would lock the account.
 func TestRefusedLogOnIsNoReasonToHandOver(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{nodes: 3, settings: quick, password: "plain:wrong"}, func(w *world) {
 		w.await("the Primary leads", 10*time.Second, func() bool { return w.leader() == "primary" })
 		w.awaitVoters()
@@ -298,6 +303,7 @@ func TestRefusedLogOnIsNoReasonToHandOver(t *testing.T) {
 
 // Nodes that have known no leader for a minute tell Moogsoft, repeat it every quarter of an hour, and clear it when there is one.
 func TestNoLeaderIsToldInMoogsoft(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
 		w.cut("primary", "secondary")

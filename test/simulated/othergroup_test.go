@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // scom2019 does not name its management group.
@@ -53,6 +54,7 @@ func (w *world) confirm() {
 }
 
 func TestAConsoleOfAnotherGroupIsRecognisedByItsAlerts(t *testing.T) {
+	testmain.Long(t)
 	for _, c := range []struct {
 		name          string
 		scom          scomtest.Options

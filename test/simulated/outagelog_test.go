@@ -15,6 +15,7 @@ import (
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // outage is half an hour in which something fails, in a whole daemon, with alerts going on.
@@ -152,7 +153,7 @@ var outages = map[string]outage{
 	},
 	// The leader says what it means that a member is away, the others that they do not reach it: a line each, and one when it is back.
 	"a follower of three": {
-		site:  site{nodes: 3, settings: `"Failback": "manual",`},
+		site:  site{nodes: 3, node: fewHeartbeats(), settings: `"Failback": "manual",`},
 		begin: func(w *world) { w.stop("secondary") }, end: func(w *world) { w.start("secondary") },
 		only: regexp.MustCompile(` scomconnector\.(primary|witness)`).MatchString,
 		want: []string{
@@ -164,7 +165,7 @@ var outages = map[string]outage{
 	},
 	// The new leader says it once, since when it has lasted; the other says whom it follows.
 	"another leader in the middle": {
-		site:  site{nodes: 3, settings: `"Failback": "manual",`},
+		site:  site{nodes: 3, node: fewHeartbeats(), settings: `"Failback": "manual",`},
 		begin: lamDown, middle: func(w *world) { w.stop("primary") }, end: healLAM, only: aboutDelivery,
 		want: []string{
 			lamBegins("primary"),
@@ -262,6 +263,7 @@ func (o outage) check(t *testing.T, lines []string) {
 // Who opens the log after half an hour of outage reads when it began, why, what to do, when it was over and what it cost: a line
 // for each change, and none for each try.
 func TestAnOutageInTheLog(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	for name, o := range outages {
 		if o.site.nodes <= 1 {

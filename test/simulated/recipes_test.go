@@ -18,6 +18,7 @@ import (
 	"scomconnector/publisher/publishertest"
 	"scomconnector/publisher/servicenow"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 var vendors = []string{"pagerduty", "servicenow", "slack", "teams"}
@@ -238,6 +239,7 @@ func TestAChatIsToldOfAStormWithinAMinute(t *testing.T) {
 }
 
 func TestAVanishedAlertIsClosedByItsName(t *testing.T) {
+	testmain.Long(t)
 	atEach(t, vendors, site{settings: `"ReconcileMinutes": 5, "MinPollCycleTime": 15,`}, func(v *vendorSite, name string) {
 		id := v.group.Raise(diskFull)
 		v.await("it arrives", time.Minute, func() bool { return v.seen() != "" })

@@ -11,6 +11,7 @@ import (
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/test/memdisk"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // fromBackup replaces a stopped node by what join makes of its backup.
@@ -109,6 +110,7 @@ func TestABackupInAClusterThatHasItsStateIsNoFinding(t *testing.T) {
 }
 
 func TestVanishedAlertsAreAFindingUntilTheyAreClosed(t *testing.T) {
+	testmain.Long(t)
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{nodes: 3, node: fewHeartbeats(), settings: `"ReconcileMinutes": 5,`}, func(v *vendorSite) {
 		ids := v.raise(6)
 		v.sees("the errors", strings.TrimSpace(strings.Repeat("triggered ", 6)))
@@ -142,6 +144,7 @@ func TestVanishedAlertsAreAFindingUntilTheyAreClosed(t *testing.T) {
 }
 
 func TestTheStatusAsksAgainIfTheClosesOfVanishedAlertsAreInterrupted(t *testing.T) {
+	testmain.Long(t)
 	for name, interrupt := range map[string]func(v *vendorSite){
 		"failover": func(v *vendorSite) { v.crashAndStart(v.leader()) },
 		"settings": func(v *vendorSite) { v.change(v.leader(), `"MaxRequestsPerMinute":6`, `"MaxRequestsPerMinute":7`) },

@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // fleet is a world with 300 open alerts and 40 new ones a minute, all of which go to each of its destinations.
@@ -27,6 +28,7 @@ type scomLoad struct{ requests, rows int }
 
 // SCOM works about as much for six destinations as for one. Only a destination that is behind may read for itself, until it has caught up.
 func TestSCOMIsReadOnceForAllDestinations(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name  string

@@ -14,6 +14,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/memdisk"
+	"scomconnector/test/testmain"
 )
 
 var (
@@ -82,6 +83,7 @@ func TestAnotherNodeAnswersForALostLeader(t *testing.T) {
 
 // Every answer to "why was nobody woken?" comes from a running site and has its exact words.
 func TestWhyWasNobodyWoken(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		settings string

@@ -28,6 +28,17 @@ func Size[N any](usual, full N) N {
 	return usual
 }
 
+// Real reports whether nothing may be skipped: CI installs what the tests of real components need, and has time for the long tests.
+func Real() bool { return os.Getenv("SCOMCONNECTOR_REAL") == "1" }
+
+// Long leaves a test to CI, so that a plain `go test ./...` stays short.
+func Long(t *testing.T) {
+	t.Helper()
+	if !Real() {
+		t.Skip("takes long: set SCOMCONNECTOR_REAL=1")
+	}
+}
+
 // Run is m.Run with defaults that suit such tests. It obeys -parallel, and leaves benchmarks the collector that they would have.
 func Run(m *testing.M) int { return RunParallel(m, perProcessor*runtime.GOMAXPROCS(0)) }
 
