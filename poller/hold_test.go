@@ -63,6 +63,7 @@ func TestOnlyAnAlertThatOutlivesItsHoldIsSent(t *testing.T) {
 						t.Errorf("it was sent after %s, want %s", took, hold)
 					}
 				}
+				r.pass(30 * time.Second) // the cursor waits at the beginning of a term
 				if s := r.p.Status(); s.Lateness > 0 || s.Cursor < alert.MillisOf(added.Add(8*time.Minute)) {
 					t.Errorf("got a lateness of %s and the cursor %s afterwards", s.Lateness, s.Cursor)
 				}

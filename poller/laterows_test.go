@@ -120,3 +120,40 @@ func TestFastPollsFindWhatIsALittleLate(t *testing.T) {
 		})
 	}
 }
+
+// A row from after the step is shown at once. Its overlap does not reach the late rows from before.
+func TestLateRowsFromBeforeAStepOfTheClockArrive(t *testing.T) {
+	for _, step := range []time.Duration{time.Minute, 10 * time.Minute, 6 * time.Hour, 72 * time.Hour} {
+		for _, stopped := range []bool{false, true} {
+			t.Run(fmt.Sprintf("step %v, while stopped %v", step, stopped), func(t *testing.T) {
+				bubble(t, func(t *testing.T) {
+					r := newRig(t, func(c *Config) { c.Reconcile = 0 })
+					r.scom.set(0, 0, 0)
+					r.begin()
+					if r.pass(5 * time.Minute); stopped {
+						r.end()
+					}
+					const alerts = 8
+					for n := range alerts {
+						r.scom.set(1+n, 0, time.Duration(n)*10*time.Second)
+					}
+					r.pass(time.Second)
+					r.stepClock(step)
+					r.scom.set(100, 0, 0)
+					if stopped {
+						r.begin()
+					}
+					r.pass(3 * time.Minute)
+					for n := range alerts {
+						r.wantStates(1+n, 0)
+					}
+					r.wantStates(100, 0)
+					if s := r.p.Status(); s.Lateness > 90*time.Second || s.Cursor < alert.MillisOf(r.scom.now().Add(-3*time.Minute)) {
+						t.Errorf("got a lateness of %s and the cursor %s, want no more than is true, and the newest row", s.Lateness, s.Cursor)
+					}
+					r.end()
+				})
+			})
+		}
+	}
+}

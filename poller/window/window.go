@@ -6,6 +6,7 @@ package window
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -13,8 +14,6 @@ import (
 )
 
 const (
-	// maxGuess bounds how far before the console's clock a cursor is set that was ahead of it when its term began.
-	maxGuess = 24 * time.Hour
 	// FullEvery is how often the whole overlap is read; polls in between read only what is new.
 	FullEvery = 15 * time.Second
 	// hintBack is how far before the newest known change a fast poll begins at first.
@@ -77,6 +76,8 @@ type Plan struct {
 	Kind  Kind
 	Query alert.Query
 	Left  int // slices still to come, this one included
+	// Old is the latest time of a row that no late one can precede; see Answer.NewestOld.
+	Old alert.Millis
 	// Narrow marks a fast poll that leaves out the rows of the last long answer; see NarrowUntil.
 	Narrow bool
 }
@@ -110,6 +111,7 @@ type Window struct {
 	newestAt        time.Time    // when that was first shown
 	date            alert.Millis // the console's last date; zero: it sends none
 	asked, answered time.Time    // when the last answer with a date began and ended; zero: there was none
+	lastDate        alert.Millis // of that answer
 	slice           time.Duration
 	catching        bool
 	lastFull        time.Time     // when the last read began that showed everything since the cursor
@@ -133,6 +135,7 @@ type Window struct {
 	firstFrom alert.Millis // where the look-back begins; zero until a date is known
 	parts     []Span       // of the open alerts still to be read by a first read that was too much
 
+	step  step
 	limit limit
 }
 
@@ -176,6 +179,15 @@ func (w *Window) Reach() alert.Millis { return max(w.cursor.Add(-w.cfg.Overlap),
 
 // Next is the query to ask now. server is the estimate of the server's clock, zero if unknown.
 func (w *Window) Next(now time.Time, server alert.Millis) Plan {
+	p := w.next(now, server)
+	p.Old = w.completeAt.Add(-w.cfg.Overlap - w.cfg.Settle)
+	if now.Before(w.step.until) && (!w.catching || w.step.old < p.Old) {
+		p.Old = w.step.old
+	}
+	return p
+}
+
+func (w *Window) next(now time.Time, server alert.Millis) Plan {
 	switch {
 	case w.limit.needsProbe:
 		return Plan{Kind: Probe, Query: probeQuery}
@@ -293,9 +305,10 @@ type Answer struct {
 	Local  alert.Millis // this node's clock, used only where there is no date
 	End    time.Time    // when the last row had come
 	Rows   int
-	Oldest alert.Millis // least lastModified
 	Newest alert.Millis // greatest lastModified
 	Hint   alert.Millis // the same, without rows that are far ahead of the server's clock
+	// NewestOld is the greatest lastModified up to Plan.Old.
+	NewestOld alert.Millis
 	// OldestUntracked, if not zero, is the oldest row for which the delivered map had no room.
 	OldestUntracked alert.Millis
 	Full            bool // nor has it for a new error
@@ -344,7 +357,7 @@ func (w *Window) Answered(p Plan, s Answer, at time.Time) {
 	if p.Kind != Fast {
 		// Fast polls begin where late rows may be missing. If they moved the cursor, those rows would
 		// never be read.
-		w.advance(s, complete)
+		w.advance(s, complete, at)
 	}
 	if s.OldestUntracked != 0 && p.Kind == Slice && w.cfg.Events {
 		// The slice is read again, as far back as the map remembers. If it is made smaller then, the
@@ -374,7 +387,7 @@ func (w *Window) partDone() {
 
 // advance moves the cursor up to the rows shown, but never into the time in which late rows may
 // still appear, and never by the clock alone.
-func (w *Window) advance(s Answer, complete bool) {
+func (w *Window) advance(s Answer, complete bool, at time.Time) {
 	if s.Newest > w.seen {
 		w.seen, w.seenAt, w.calm = s.Newest, s.End, false
 	}
@@ -383,6 +396,9 @@ func (w *Window) advance(s Answer, complete bool) {
 	}
 	w.completeAt = s.Date
 	to := w.seen // even if this answer was empty: earlier rows may be old enough now
+	if at.Before(w.step.until) {
+		to = min(s.NewestOld, w.step.old)
+	}
 	if s.OldestUntracked != 0 {
 		to = min(to, s.OldestUntracked-1)
 	}
@@ -396,10 +412,7 @@ func (w *Window) advance(s Answer, complete bool) {
 // isComplete reports whether the slices up to this answer have shown everything since the cursor. An earlier slice may get late rows
 // after it was read. Its age does not rule that out, since SCOM's clock may have stepped forward. A later row that was old enough by then does.
 func (w *Window) isComplete(p Plan, s Answer) bool {
-	if !w.catching || p.Query.From <= w.Reach() || s.Date == 0 || w.completeAt == 0 {
-		return true
-	}
-	return s.Oldest != 0 && w.completeAt.Sub(s.Oldest) >= w.cfg.Overlap+w.cfg.Settle
+	return !w.catching || p.Query.From <= w.Reach() || s.Date == 0 || w.completeAt == 0 || s.NewestOld != 0
 }
 
 // reached widens or ends the catch-up after an answer.
@@ -438,6 +451,9 @@ func (w *Window) reached(p Plan, s Answer, at time.Time) {
 
 // Unseen is how long a version may have existed without a read that asked for it.
 func (w *Window) Unseen(modified alert.Millis, now time.Time) time.Duration {
+	if now.Before(w.step.until) && modified < w.step.after {
+		return math.MaxInt64 // its age may include a step of the clock
+	}
 	last := w.lastFull
 	if modified >= w.lastFrom && w.lastRead.After(last) {
 		last = w.lastRead
@@ -455,33 +471,4 @@ func (w *Window) grow(rows int, width time.Duration) {
 	case w.slice < w.cfg.Slice:
 		w.slice = min(wider, w.cfg.Slice)
 	}
-}
-
-// DateIsOld reports whether the console's clock was last read more than FullEvery ago, and no probe is about to read it.
-func (w *Window) DateIsOld(now time.Time) bool {
-	return !w.limit.needsProbe && !w.asked.IsZero() && now.Sub(w.asked) > FullEvery
-}
-
-// FollowClock sets the cursor and the floor back if changes since the last answer may have earlier times, and returns where to; else
-// zero. The answer with this date was under way from began to end. guessed: there was no answer before, so nobody knows since when the
-// clock is behind.
-func (w *Window) FollowClock(date alert.Millis, began, end time.Time) (to alert.Millis, guessed bool) {
-	if date == 0 {
-		return 0, false
-	}
-	position := max(w.cursor, w.floor)
-	to = date.Add(-began.Sub(w.answered)) // the present clock's time at the last answer
-	if guessed = w.answered.IsZero(); guessed {
-		to = date.Add(-min(max(position.Sub(date), 0), maxGuess))
-	}
-	lasted := w.answered.Sub(w.asked)
-	w.asked, w.answered = began, end
-	if position <= to.Add(decide.ClockError) || guessed && position <= date.Add(decide.ClockError) {
-		return 0, false
-	}
-	to = to.Add(-lasted) // the step may have come while the last answer was being read
-	w.cursor, w.floor = min(w.cursor, to), min(w.floor, to)
-	w.date, w.seen, w.through, w.whole, w.newest, w.edge, w.skipped = date, min(w.seen, to), 0, 0, 0, 0, 0
-	w.calm, w.catching, w.lastFull, w.limit.passed = false, false, time.Time{}, 0
-	return to, guessed
 }

@@ -92,12 +92,12 @@ func TestWindowReadsTheYoungEndOfACatchUpAgain(t *testing.T) {
 	w := started(t0)
 	const date = t0 + 880_000
 	slice := w.Next(time.Unix(0, 0), date)
-	w.Answered(slice, Answer{Date: date, Oldest: date - 60_000, Newest: date - 60_000, Hint: date - 60_000}, time.Unix(0, 0))
+	w.Answered(slice, Answer{Date: date, Newest: date - 60_000, Hint: date - 60_000}, time.Unix(0, 0))
 	last := w.Next(time.Unix(80, 0), date+80_000)
 	if slice.Kind != Slice || last.Kind != Last {
 		t.Fatalf("got %+v and %+v, want a slice and the last one", slice, last)
 	}
-	w.Answered(last, Answer{Date: date + 80_000, Oldest: date + 79_000, Newest: date + 79_000, Hint: date + 79_000}, time.Unix(80, 0))
+	w.Answered(last, Answer{Date: date + 80_000, Newest: date + 79_000, Hint: date + 79_000}, time.Unix(80, 0))
 	if p := w.Next(time.Unix(81, 0), date+81_000); p.Kind != Full || p.Query.From > date-90_000 {
 		t.Errorf("then %+v, want all that may have been missing in the slice", p)
 	}
@@ -112,12 +112,14 @@ func TestWindowReadsAgainWhatPrecedesAStepOfTheClock(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := started(t0)
-			w.Answered(w.Next(time.Unix(0, 0), t0+step), Answer{Date: t0 + step, Rows: 1, Oldest: t0 + 1000, Newest: t0 + 1000}, time.Unix(0, 0))
+			w.Answered(w.Next(time.Unix(0, 0), t0+step), Answer{Date: t0 + step, Rows: 1, Newest: t0 + 1000}, time.Unix(0, 0))
 			const date = t0 + step + 300_000 // the destination has held up the reader
 			for at := time.Unix(300, 0); !w.Progress().UpToDate; {
 				p, s := w.Next(at, date), Answer{Date: date}
 				if p.Query.From <= c.second && (p.Query.To == 0 || c.second < p.Query.To) {
-					s.Rows, s.Oldest, s.Newest = 1, c.second, c.second
+					if s.Rows, s.Newest = 1, c.second; c.second <= p.Old {
+						s.NewestOld = c.second
+					}
 				}
 				w.Answered(p, s, at)
 			}

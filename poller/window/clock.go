@@ -1,0 +1,61 @@
+package window
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+)
+
+// maxGuess bounds how far before the console's clock a cursor is set that was ahead of it when its term began.
+const maxGuess = 24 * time.Hour
+
+// step is a step forward that SCOM's clock has made, or may have made. Rows from before it can still appear late, and the overlap of a
+// row from after it would not reach them. So the cursor waits before the step.
+type step struct {
+	after alert.Millis // the first date since
+	until time.Time    // by this node's clock
+	old   alert.Millis // until then the cursor goes only to rows up to this time
+}
+
+// noteStep looks for a step before an answer that has ended now. One just before the term would look like a quiet time, so it is assumed.
+func (w *Window) noteStep(date alert.Millis, now time.Time) {
+	late := w.cfg.Overlap + w.cfg.Settle
+	switch {
+	case w.answered.IsZero() && w.started:
+		w.step = step{date, now.Add(late), date.Add(-late)}
+	case !w.answered.IsZero() && date.Sub(w.lastDate) > now.Sub(w.asked)+decide.ClockError:
+		w.step = step{date, now.Add(late), w.lastDate.Add(-w.cfg.Settle)}
+	}
+	w.lastDate = date
+}
+
+// DateIsOld reports whether the console's clock was last read more than FullEvery ago, and no probe is about to read it.
+func (w *Window) DateIsOld(now time.Time) bool {
+	return !w.limit.needsProbe && !w.asked.IsZero() && now.Sub(w.asked) > FullEvery
+}
+
+// FollowClock sets the cursor and the floor back if changes since the last answer may have earlier times, and returns where to; else
+// zero. The answer with this date was under way from began to end. guessed: there was no answer before, so nobody knows since when the
+// clock is behind.
+func (w *Window) FollowClock(date alert.Millis, began, end time.Time) (to alert.Millis, guessed bool) {
+	if date == 0 {
+		return 0, false
+	}
+	w.noteStep(date, end)
+	position := max(w.cursor, w.floor)
+	to = date.Add(-began.Sub(w.answered)) // the present clock's time at the last answer
+	if guessed = w.answered.IsZero(); guessed {
+		to = date.Add(-min(max(position.Sub(date), 0), maxGuess))
+	}
+	lasted := w.answered.Sub(w.asked)
+	w.asked, w.answered = began, end
+	if position <= to.Add(decide.ClockError) || guessed && position <= date.Add(decide.ClockError) {
+		return 0, false
+	}
+	to = to.Add(-lasted) // the step may have come while the last answer was being read
+	w.cursor, w.floor = min(w.cursor, to), min(w.floor, to)
+	w.date, w.seen, w.through, w.whole, w.newest, w.edge, w.skipped = date, min(w.seen, to), 0, 0, 0, 0, 0
+	w.calm, w.catching, w.lastFull, w.limit.passed = false, false, time.Time{}, 0
+	return to, guessed
+}
