@@ -2,7 +2,10 @@
 package chat
 
 import (
+	"bytes"
 	"encoding/json"
+	"net/http"
+	"strings"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
@@ -144,4 +147,89 @@ func fieldLines(e *normalise.Event) string {
 		}
 	}
 	return lines
+}
+
+// Causes of Slack.
+const (
+	CauseSlackAddress alert.Cause = "Slack: address"
+	CauseSlackChannel alert.Cause = "Slack: channel"
+)
+
+// Slack is an incoming webhook. Its address is the key. The limit is below the 40,000 characters at which Slack cuts a text.
+var Slack = &Kind{
+	limit: 39_000, message: slackMessage, judge: judgeSlack,
+	trial: publisher.Trial{Body: "{}", Refusal: http.StatusBadRequest, Shows: "it knows the address. No message was posted"},
+}
+
+// slackEscaper replaces the characters with which a text could notify a channel, or hide a link behind a label.
+var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+
+// slackMessage switches off the rest of the markup, which has no escapes. Slack makes links of bare addresses.
+func slackMessage(all []notice) []byte {
+	texts := make([]string, len(all))
+	for i, n := range all {
+		separator := "\n"
+		if n.text == "" {
+			separator = " "
+		}
+		texts[i] = slackEscaper.Replace(human.Join(separator, n.title, n.text, n.link))
+	}
+	return publisher.Compact(map[string]any{"text": strings.Join(texts, "\n"), "mrkdwn": false, "unfurl_links": false, "unfurl_media": false})
+}
+
+func judgeSlack(a publisher.Answer) publisher.Judgement {
+	word := string(bytes.TrimSpace(a.Body))
+	switch {
+	case a.Status == http.StatusOK && word == "ok":
+		return publisher.Judgement{Accepted: true}
+	case a.Status/100 == 4 && a.Text && (strings.Contains(word, "channel") || word == "action_prohibited"):
+		return publisher.Judgement{Everything: true, What: "cannot post into the webhook's channel", Why: CauseSlackChannel}
+	case a.DeniesAccess(), a.Status == http.StatusBadRequest && word == "invalid_token":
+		return publisher.Judgement{Everything: true, What: "does not accept the webhook's address", Why: CauseSlackAddress}
+	}
+	return publisher.WrongAddress(a, "Slack", CauseSlackAddress)
+}
+
+// Causes of Microsoft Teams.
+const (
+	CauseTeamsAddress alert.Cause = "Teams: address"
+	CauseTeamsAccess  alert.Cause = "Teams: access"
+)
+
+// Teams is a workflow that posts cards into a channel or a chat. Its address is the key. It has no trial, since every POST runs the workflow.
+// The limit is below the 28 KB of a message: a larger one would get 202 as well, and fail in the workflow.
+var Teams = &Kind{limit: 27_000, message: teamsMessage, judge: judgeTeams}
+
+// teamsMessage uses text runs, since a TextBlock is Markdown. All are in one block, which leaves more room for alerts.
+func teamsMessage(all []notice) []byte {
+	type object = map[string]any
+	var runs []object
+	for i, n := range all {
+		if i > 0 {
+			n.title = "\n" + n.title
+		}
+		title := object{"type": "TextRun", "text": n.title}
+		if n.link != "" {
+			title["selectAction"] = object{"type": "Action.OpenUrl", "url": n.link}
+		}
+		if runs = append(runs, title); n.text != "" {
+			title["weight"] = "Bolder"
+			runs = append(runs, object{"type": "TextRun", "text": "\n" + n.text})
+		}
+	}
+	card := object{"type": "AdaptiveCard", "version": "1.4", "msteams": object{"width": "Full"}, "body": []object{{"type": "RichTextBlock", "inlines": runs}}}
+	attachment := object{"contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": nil, "content": card}
+	return publisher.Compact(object{"type": "message", "attachments": []object{attachment}})
+}
+
+func judgeTeams(a publisher.Answer) publisher.Judgement {
+	switch {
+	case a.Status == http.StatusAccepted && !a.Page && a.Denial == "", a.Status == http.StatusOK && len(a.Body) == 0:
+		return publisher.Judgement{Accepted: true}
+	case a.DeniesAccess():
+		return publisher.Judgement{Everything: true, What: "does not accept the signature in the workflow's address", Why: CauseTeamsAccess}
+	case a.Status == http.StatusBadRequest && bytes.Contains(a.Body, []byte("WorkflowTriggerIsNotEnabled")):
+		return publisher.Judgement{Everything: true, What: "has a workflow that is switched off", Why: CauseTeamsAddress}
+	}
+	return publisher.WrongAddress(a, "a workflow", CauseTeamsAddress)
 }
