@@ -54,17 +54,6 @@ const impasseMark = "impasse: "
 // Cause names the row with the kind's remedy.
 func (i Impasse) Cause() alert.Cause { return alert.Cause(impasseMark + i) }
 
-// Impasses lists all kinds.
-func Impasses() []Impasse {
-	var all []Impasse
-	for _, row := range wording.All() {
-		if kind, is := strings.CutPrefix(row.Name, impasseMark); is {
-			all = append(all, Impasse(kind))
-		}
-	}
-	return all
-}
-
 // String says in a clause what to do; empty without an Impasse.
 func (a Advice) String() string {
 	return a.Impasse.Cause().Wording().Action.Fill(wording.Facts{

@@ -19,7 +19,7 @@ import (
 
 // A new kind of leaderless state on an etcd needs a test of its advice. test/simulated checks the other kinds.
 func TestEveryImpasseOfAnEtcdHasAStateWhoseAdviceIsFollowed(t *testing.T) {
-	for _, kind := range cluster.Impasses() {
+	for _, kind := range rig.Impasses() {
 		if strings.HasPrefix(string(kind), "etcd-") && !slices.ContainsFunc(etcdStates, func(s etcdState) bool { return s.impasse == kind }) {
 			t.Errorf("%s has no row in etcdStates", kind)
 		}

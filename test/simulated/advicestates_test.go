@@ -21,7 +21,7 @@ import (
 
 // A new kind of leaderless state needs a test of its advice. test/processes checks the kinds that only an etcd has.
 func TestEveryImpasseHasAStateWhoseAdviceIsFollowed(t *testing.T) {
-	for _, kind := range cluster.Impasses() {
+	for _, kind := range rig.Impasses() {
 		onRaft := slices.ContainsFunc(leaderlessStates, func(s leaderless) bool { return s.impasse == kind && len(s.ways) > 0 })
 		if !onRaft && !strings.HasPrefix(string(kind), "etcd-") {
 			t.Errorf("%s has no row in leaderlessStates", kind)
