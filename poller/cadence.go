@@ -63,6 +63,8 @@ func (r *reader) afterPoll(p window.Plan, t share.Turn, rows int, news uint64) t
 	}
 	least := c.cheap
 	switch {
+	case p.Kind == window.Date: // it is slow only if it waits for the log-on, as the others do. Nothing has been read yet
+		return t.Took
 	case p.Narrow:
 		least = t.Took // SCOM rests at least as long as it has worked on narrow polls, however many alerts are new
 	case r.steady:

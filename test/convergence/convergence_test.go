@@ -85,6 +85,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"an alert that is raised during a long read has no hold":  448922824202,
 		"a step before a loss makes an old alert look new":        448922824757,
 		"a catch-up passes a late row before a step of the clock": 357964376940,
+		"a slow log-on delays the first poll by minutes":          993341327169,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}
