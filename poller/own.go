@@ -151,13 +151,13 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		level(a.Kind, a.Raised, !a.Raised, a.Text, a.Cleared)
 	}
 	// The report is an alarm that ends as soon as it is out. So its clear follows in a later request, even after a crash.
-	o := s.own.lamGone
+	o, receiver := s.own.lamGone, strings.ToUpper(s.p.cfg.Called[:1])+s.p.cfg.Called[1:]
 	report := o != nil && (s.own.complete.After(o.to) || now.Sub(o.to) >= reportAnyway) && !s.p.ledger.Raised(kindLAM)
 	if report {
 		s.own.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late, none was lost.",
-			s.receiver(), human.UTC(o.from), human.UTC(o.to), o.late)
+			receiver, human.UTC(o.from), human.UTC(o.to), o.late)
 	}
-	level(kindLAM, report, !report, s.own.report, cmp.Or(s.own.report, s.receiver()+" accepts events again."))
+	level(kindLAM, report, !report, s.own.report, cmp.Or(s.own.report, receiver+" accepts events again."))
 	works := readOnce && since.IsZero() && why == ""
 	beat := works && s.p.cfg.Heartbeat > 0 && now.Sub(s.own.beat) >= s.p.cfg.Heartbeat
 	if beat {
@@ -167,11 +167,6 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		return nil
 	}
 	return s.sendOwn(ctx, now, events, c)
-}
-
-// receiver names the destination at the beginning of a sentence.
-func (s *sender) receiver() string {
-	return strings.ToUpper(s.p.cfg.Called[:1]) + s.p.cfg.Called[1:]
 }
 
 // sendOwn posts own events and records which alarms are out.

@@ -231,8 +231,8 @@ func (s *sender) post(ctx context.Context, events []alert.Event) (rest []alert.E
 		return nil, d
 	}
 	s.p.live.posted.Add(uint64(alerts(events)))
-	if len(s.ends.versions) == 0 {
-		s.ends.merged = s.p.ledger.Merged()
+	if s.options.Merged = s.p.ledger.Merged(); len(s.ends.versions) == 0 {
+		s.ends.merged = s.options.Merged
 	}
 	trying, done := s.trying(ctx)
 	d = s.p.sink.Publish(trying, events, s.options)

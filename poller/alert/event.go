@@ -56,7 +56,7 @@ const (
 	Unneeded         // a precaution for an unknown alert, or a change that the receiver has no request for: done, but no proof that the receiver works
 )
 
-// PublishOptions are what a caller gives Publish besides the batch. Each may be nil.
+// PublishOptions are what a caller gives Publish besides the batch. Each may be zero.
 type PublishOptions struct {
 	// Test returns a harmless event. It is sent alone if no alert can show whether the destination accepts any. Without it, a single
 	// event that is refused stays Pending, and looks like an outage.
@@ -67,6 +67,7 @@ type PublishOptions struct {
 	// Draining reports that no further request may begin. The remaining events stay Pending, without blame for them or an endpoint.
 	// Ending the context instead would cut off the request under way, which would then be sent twice.
 	Draining func() bool
+	Merged   time.Time // when a second leader's state was last merged: it has posted to the destination, too
 }
 
 // Delivery is what became of a batch. Verdicts are in the batch's order.

@@ -9,6 +9,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
@@ -67,5 +70,33 @@ func TestAMappingThatAlertmanagerWouldRefuseIsAFault(t *testing.T) {
 		if faults := normalise.FaultsOf(err); len(faults) != 1 || faults[0].Key != "Mapping."+field {
 			t.Errorf("%s: %v, want one fault of that entry", field, err)
 		}
+	}
+}
+
+func TestAnEndAfterAMergeResolvesTheOtherLeadersLabels(t *testing.T) {
+	am := &publishertest.Alertmanager{}
+	server := httptest.NewServer(am)
+	defer server.Close()
+	leader := func() publisher.Tracked {
+		cfg := publisher.Config{Name: "am", Kind: alertmanager.Kind{}, LAMs: []publisher.LAM{{URL: server.URL}}}
+		d, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(d.Close)
+		return d.Tracked()
+	}
+	post := func(by publisher.Tracked, owner, end string, o alert.PublishOptions) {
+		body := `{` + end + `"labels":{"alertname":"disk full","scom_alert_id":"1","owner":"` + owner + `"}}`
+		if d := by.Publish(t.Context(), []alert.Event{{Body: []byte(body)}}, o); d.Verdicts[0] != alert.Accepted {
+			t.Fatalf("%s: %+v", body, d)
+		}
+	}
+	winner := leader()
+	post(winner, "first", "", alert.PublishOptions{})
+	post(leader(), "second", "", alert.PublishOptions{})
+	post(winner, "first", `"endsAt":"2020-01-01T00:00:00Z",`, alert.PublishOptions{Merged: time.Now()})
+	if firing := am.Firing(); len(firing) > 0 {
+		t.Errorf("still firing: %v", firing)
 	}
 }

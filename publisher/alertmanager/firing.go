@@ -44,6 +44,7 @@ type firing struct {
 	ended    map[string]endedSets  // by idLabel
 	complete bool                  // sets has all of them
 	nextList time.Time
+	merged   time.Time // of the last post's options
 }
 
 // endedSets were resolved at that time. Alertmanager has them only in memory, so they are resolved again with each post of their alert.
@@ -163,6 +164,9 @@ func (f *firing) keep(id string, sets []labelSet) {
 
 // listIfDue holds up the first post until there is a list, or Alertmanager has shown that it takes posts and gives none.
 func (f *firing) listIfDue(ctx context.Context, o alert.PublishOptions) *alert.Away {
+	if !o.Merged.Equal(f.merged) { // the ends that are sent again must also resolve the other leader's label sets
+		f.merged, f.nextList = o.Merged, time.Time{}
+	}
 	if time.Now().Before(f.nextList) {
 		return nil
 	}

@@ -86,6 +86,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a step before a loss makes an old alert look new":        448922824757,
 		"a catch-up passes a late row before a step of the clock": 357964376940,
 		"a slow log-on delays the first poll by minutes":          993341327169,
+		"the other leader's labels fire on after a merge":         806774358279,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}
