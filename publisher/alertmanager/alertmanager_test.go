@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"scomconnector/poller/alert"
 	"scomconnector/publisher"
@@ -79,7 +80,7 @@ func TestAnEndAfterAMergeResolvesTheOtherLeadersLabels(t *testing.T) {
 	defer server.Close()
 	leader := func() publisher.Tracked {
 		cfg := publisher.Config{Name: "am", Kind: alertmanager.Kind{}, LAMs: []publisher.LAM{{URL: server.URL}}}
-		d, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(nil))
+		d, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry()))
 		if err != nil {
 			t.Fatal(err)
 		}
