@@ -107,6 +107,9 @@ func (c *pacer) collect(w work) {
 	if w.e == nil {
 		return
 	}
+	if c.p.policy.SilentEnds { // an outage may last longer than the ends that other pipelines have read are remembered
+		c.prune(false)
+	}
 	if n := len(c.waiting) - 1; n >= 0 && c.waiting[n].end != nil { // or the polls of a long wait would fill the list
 		c.waiting = c.waiting[:n]
 	}
@@ -120,7 +123,7 @@ func (c *pacer) fill(b *batch, mayPost bool) work {
 	b.rated, c.rated = c.rated, nil
 	var next *alert.Event // nil: any
 	if mayPost && c.p.policy.SilentEnds {
-		c.prune()
+		c.prune(true)
 		next = c.choose()
 	}
 	w, left, size := work{b: b}, c.waiting[:0], 0
@@ -178,8 +181,8 @@ func (p *Pipeline) hasEnded(e *alert.Event, f *inFlight) bool {
 	return p.policy.Withdrawn(e, flying.ended > e.LastModified || p.shared.ends.after(e.Version))
 }
 
-// prune drops the waiting events that need no request any more. The sender has no batch, so the delivered map has all that it has posted.
-func (c *pacer) prune() {
+// prune drops the waiting events that need no request any more. idle: the sender has no batch, so the delivered map has all its posts.
+func (c *pacer) prune(idle bool) {
 	left, earlier := c.waiting[:0], map[alert.ID]bool{}
 	for _, i := range c.waiting {
 		switch e := i.event; {
@@ -187,9 +190,10 @@ func (c *pacer) prune() {
 		case c.p.withdraws(e, c.inFlight):
 			c.bytes -= len(e.Body)
 			continue
-		case !earlier[e.ID] && c.p.policy.Needless(e, c.p.known(e.ID)):
+		case idle && !earlier[e.ID] && c.p.policy.Needless(e, c.p.known(e.ID)):
 			c.bytes -= len(e.Body)
 			c.p.record.Note(alert.Change{Version: e.Version, Facts: e.Facts, Fate: alert.FateNeverOpened, At: e.Facts.Read})
+			c.inFlight.setUnopened(e.Version)
 			i = item{quiet: &e.Version}
 		default:
 			earlier[e.ID] = true

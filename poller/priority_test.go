@@ -222,3 +222,24 @@ func TestPeopleHearOnlyNews(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEndIsSentIfAMergeOpensItsAlertBeforeItIsRecorded(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newPager(t, func(r *rig) { r.lam.slow = 20 * time.Second })
+		added := r.scom.now()
+		r.setRaised(1, 0, added)
+		r.pass(5 * time.Second)
+		r.setRaised(2, 0, added)
+		opened := alert.Version{ID: id(2), LastModified: alert.MillisOf(r.scom.now())}
+		r.pass(5 * time.Second)
+		r.setRaised(2, alert.StateClosed, added)
+		r.setRaised(3, 0, added)
+		r.pass(20 * time.Second) // the end was found needless, and waits for the post of alert 3
+		if err := r.p.ledger.Commit(t.Context(), Commit{Handled: []alert.Version{opened}}); err != nil {
+			t.Fatal(err)
+		}
+		r.pass(2 * time.Minute)
+		r.end()
+		r.wantStates(2, alert.StateClosed)
+	})
+}

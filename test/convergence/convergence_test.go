@@ -87,6 +87,8 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a catch-up passes a late row before a step of the clock": 357964376940,
 		"a slow log-on delays the first poll by minutes":          993341327169,
 		"the other leader's labels fire on after a merge":         806774358279,
+		"a merge opens an alert whose end was found needless":     780268694577,
+		"an outage outlasts the memory of an end":                 780268694600,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}
