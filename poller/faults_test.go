@@ -338,7 +338,7 @@ func TestARewindEndsThePipelineAndTheNextOneFollowsIt(t *testing.T) {
 		}
 		r.lam.set(func(l *fakeLAM) { l.slow = 0 })
 		r.begin()
-		r.pass(time.Minute)
+		r.pass(2 * time.Minute) // the cursor waits for late rows after a start
 		r.end()
 		if again := len(r.lam.taken()) - before; again < 90 || again > 110 {
 			t.Errorf("%d events again, want about 94", again)

@@ -157,3 +157,28 @@ func TestLateRowsFromBeforeAStepOfTheClockArrive(t *testing.T) {
 		}
 	}
 }
+
+// The clock is set back, and corrected just before a start. A row from before both steps then looks old, though late rows precede it.
+func TestLateRowsFromBetweenTwoStepsOfTheClockArrive(t *testing.T) {
+	const back = 15 * time.Minute
+	for _, forward := range []time.Duration{back + time.Minute, 72 * time.Hour} {
+		t.Run(forward.String(), func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newRig(t, func(c *Config) { c.Reconcile = 0 })
+				r.begin()
+				r.pass(5 * time.Minute)
+				r.setNow(0, 0)
+				r.pass(10 * time.Second)
+				r.stepClock(-back)
+				r.pass(3 * time.Minute)
+				r.end()
+				r.scom.set(1, 0, time.Minute)
+				r.stepClock(forward)
+				r.begin()
+				r.pass(3 * time.Minute)
+				r.wantStates(1, 0)
+				r.end()
+			})
+		})
+	}
+}

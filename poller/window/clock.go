@@ -7,15 +7,19 @@ import (
 	"scomconnector/poller/decide"
 )
 
-// maxGuess bounds how far before the console's clock a cursor is set that was ahead of it when its term began.
-const maxGuess = 24 * time.Hour
+const (
+	// maxGuess bounds how far before the console's clock a cursor is set that was ahead of it when its term began.
+	maxGuess = 24 * time.Hour
+	// maxBehind is how far a row's time may be behind an earlier row's, after the clock was set back. Beyond it, a logon refuses the console.
+	maxBehind = 20 * time.Minute
+)
 
 // step is a step forward that SCOM's clock has made, or may have made. Rows from before it can still appear late, and the overlap of a
 // row from after it would not reach them. So the cursor waits before the step.
 type step struct {
 	after alert.Millis // the first date since
 	until time.Time    // by this node's clock
-	old   alert.Millis // until then the cursor goes only to rows up to this time
+	old   alert.Millis // until then only rows up to this time move the cursor
 }
 
 // noteStep looks for a step before an answer that has ended now. One just before the term would look like a quiet time, so it is assumed.

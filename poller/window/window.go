@@ -397,7 +397,7 @@ func (w *Window) advance(s Answer, complete bool, at time.Time) {
 	w.completeAt = s.Date
 	to := w.seen // even if this answer was empty: earlier rows may be old enough now
 	if at.Before(w.step.until) {
-		to = min(s.NewestOld, w.step.old)
+		to = min(s.NewestOld, w.step.old).Add(-maxBehind) // the step may have undone one backward
 	}
 	if s.OldestUntracked != 0 {
 		to = min(to, s.OldestUntracked-1)

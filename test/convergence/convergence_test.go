@@ -89,6 +89,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"the other leader's labels fire on after a merge":         806774358279,
 		"a merge opens an alert whose end was found needless":     780268694577,
 		"an outage outlasts the memory of an end":                 780268694600,
+		"a row from before two steps moves the cursor":            680656983211,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}
