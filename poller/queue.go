@@ -121,7 +121,7 @@ type pending struct {
 	n      int    // versions of this id in flight
 	seq    uint64 // batch of the newest
 	// unopened is an end that is only to be recorded, because the destination did not have the alert.
-	unopened alert.Version
+	unopened *alert.Version
 
 	subject subject // of the newest
 }
@@ -169,7 +169,7 @@ func (f *inFlight) setUnopened(v alert.Version) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	p := f.pending[v.ID]
-	p.unopened = v
+	p.unopened = &v
 	f.pending[v.ID] = p
 }
 
