@@ -77,8 +77,10 @@ func (t Text) Fill(f Facts) string {
 // Of is the row of a cause or a phrase. An unknown name, such as the empty cause, has an empty row.
 func Of[Name ~string](name Name) Row {
 	rows := table()
-	if i := slices.IndexFunc(rows, func(r Row) bool { return r.Name == string(name) }); i >= 0 {
-		return rows[i]
+	for i := range rows { // by index: rows are large
+		if rows[i].Name == string(name) {
+			return rows[i]
+		}
 	}
 	return Row{}
 }
