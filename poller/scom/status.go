@@ -32,11 +32,9 @@ type ConsoleStatus struct {
 	// looks at it again, or may ask it again after a pause that the console itself wanted; zero: it
 	// is next asked when a caller has a question.
 	LastTry, NextTry time.Time
-	// NextLogOn is when its account may be logged on again; zero: at any time. LogOn is the number that this log-on has with the same
-	// password, counted from the last one that was accepted; see Client.Try.
-	NextLogOn time.Time
-	LogOn     int
-	Group     string // its management group; empty if the server does not show it
+	// LogOn is the number of its account's next log-on with the same password, counted from the last accepted one; see Client.Try.
+	LogOn int
+	Group string // its management group; empty if the server does not show it
 	// NothingSince is since when it shows the account no alert at all, neither an open one nor one of the last 24 hours; zero: it does.
 	NothingSince time.Time
 	Warning      string // a fact that an operator should fix; empty if there is none
@@ -73,7 +71,7 @@ func (c *Client) Status() []ConsoleStatus {
 		if each[i].notBefore.After(now) {
 			list[i].NextTry = each[i].notBefore
 		}
-		list[i].NextLogOn, list[i].LogOn = con.account.Next(now)
+		list[i].LogOn = con.account.Next(now)
 	}
 	for i, con := range c.consoles {
 		if i == current || list[current].State != StateOK || !con.health.reachable() {

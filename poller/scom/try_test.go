@@ -73,8 +73,8 @@ func TestARefusedLogOnIsTriedAgainOnlyWithThePersonsWord(t *testing.T) {
 			if got := w.group.BadLogons(account); got != n {
 				t.Fatalf("%d bad log-ons after %d orders", got, n-1)
 			}
-			if s := w.client.Status()[0]; s.LogOn != n+1 || s.NextLogOn.Before(time.Now()) || w.client.RefusedAccounts()[0].Next() != n+1 {
-				t.Errorf("the next log-on has number %d, at %v; want number %d", s.LogOn, s.NextLogOn, n+1)
+			if s, r := w.client.Status()[0], w.client.RefusedAccounts()[0]; s.LogOn != n+1 || r.Until.Before(time.Now()) || r.Next() != n+1 {
+				t.Errorf("the next log-on has number %d, at %v; want number %d", s.LogOn, r.Until, n+1)
 			}
 			time.Sleep(5 * time.Second)
 			w.client.Try(false)
@@ -87,8 +87,8 @@ func TestARefusedLogOnIsTriedAgainOnlyWithThePersonsWord(t *testing.T) {
 		}
 		w.group.SetPassword(account, "simulated")
 		w.mustPoll()
-		if s := w.client.Status()[0]; s.LogOn != 1 || !s.NextLogOn.IsZero() {
-			t.Errorf("after an accepted log-on the next one has number %d, at %v", s.LogOn, s.NextLogOn)
+		if s := w.client.Status()[0]; s.LogOn != 1 || len(w.client.RefusedAccounts()) != 0 {
+			t.Errorf("after an accepted log-on the next one has number %d, and %v are refused", s.LogOn, w.client.RefusedAccounts())
 		}
 	})
 }

@@ -329,16 +329,12 @@ func (a *Account) Left(now time.Time) time.Duration {
 	return max(0, left)
 }
 
-// Next is when a log-on may be made again, zero if one may now, and which number it has with the
-// same secret.
-func (a *Account) Next(now time.Time) (at time.Time, number int) {
-	left := a.Left(now)
+// Next is the number of the next log-on with the same secret.
+func (a *Account) Next(now time.Time) int {
+	a.Left(now) // learns of other nodes' log-ons
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if left > 0 {
-		at = a.known.Until
-	}
-	return at, a.known.Next()
+	return a.known.Next()
 }
 
 // LeftAlone ends the words of each failure that is caused by the pause after a refused log-on, and
