@@ -314,7 +314,8 @@ func (s *site) checkAgreement() {
 		s.confirmVanished(status)
 		waited := time.Since(began)
 		for _, d := range all {
-			toBeParked := slices.ContainsFunc(status.SetAside.Oldest, func(r v1.RefusedAlert) bool { return r.Alert == d.alert.id })
+			toBeParked := slices.ContainsFunc(status.SetAside.Oldest, func(r v1.RefusedAlert) bool { return r.Alert == d.alert.id }) ||
+				status.SetAside.Count > len(status.SetAside.Oldest) && d.firewalled() // the status counts all, and names only the oldest
 			term := time.Since(d.restarted(status)) // after a late fail-back, the reconciles begin again
 			early := term < twoReconciles || d.alert.looksOlder() && min(waited, term) < twoReconciles+secondLook ||
 				d.alert.groomed && min(waited, term) < vanishTime || toBeParked || d.paced(status) || d.unrepeated(status)

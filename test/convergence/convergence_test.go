@@ -90,6 +90,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a merge opens an alert whose end was found needless":     780268694577,
 		"an outage outlasts the memory of an end":                 780268694600,
 		"a row from before two steps moves the cursor":            680656983211,
+		"more alerts are retried than the status names":           492604580834,
 	} {
 		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
 	}
