@@ -173,6 +173,16 @@ func (f *inFlight) setUnopened(v alert.Version) {
 	f.pending[v.ID] = p
 }
 
+// setEnded says that the alert has ended after all its versions in flight, although the end has an older time.
+func (f *inFlight) setEnded(id alert.ID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if p, ok := f.pending[id]; ok {
+		p.ended = p.newest.LastModified + 1
+		f.pending[id] = p
+	}
+}
+
 // setUnplaced says whether commits leave the id out. The sender must have no version of it.
 func (f *inFlight) setUnplaced(id alert.ID, on bool) {
 	f.mu.Lock()

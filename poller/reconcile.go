@@ -29,6 +29,8 @@ const (
 	reconcileLate = 2
 	// freshMerge is for how long a pipeline that starts makes up for the pass after a merge: the merged settings may have restarted it.
 	freshMerge = 5 * time.Minute
+	// leastInterval is the time between two passes, however often SCOM fails.
+	leastInterval = 5 * time.Minute
 )
 
 // reconciler compares all open alerts with what was sent and is not closed. It finds what the polls
@@ -109,6 +111,13 @@ func newReconciler(p *Pipeline, log hclog.Logger, f *inFlight, pos window.Positi
 
 // owe has a pass begin at once. One that is under way may have passed the alerts in query.
 func (c *reconciler) owe() { c.pass, c.next, c.wanted, c.owed = nil, time.Now(), true, true }
+
+// afterOutage brings the next pass forward. SCOM's clock may have been behind meanwhile, and no poll shows what it dated before the cursor.
+func (c *reconciler) afterOutage(now time.Time) {
+	if at := now.Add(max(soonest, leastInterval-now.Sub(c.began))); at.Before(c.next) {
+		c.next = at
+	}
+}
 
 // wish says whether this pipeline wants its next query to be one of a pass. A pass waits for room in the Budget here, so that the
 // polls go on meanwhile.

@@ -50,6 +50,12 @@ func (p *Policy) Withdrawn(e *alert.Event, endSeen bool) bool {
 	return p.SilentEnds && endSeen && !p.Ends(e.State) && !e.Ordered
 }
 
+// EndsWaiting reports whether a, which looks older than the version in flight, withdraws it without waiting to be verified. That version
+// lies in the future, so SCOM's clock was set back. If the console is merely behind, a later poll shows it again.
+func (p *Policy) EndsWaiting(a *alert.Alert, k Known, t *Times) bool {
+	return p.SilentEnds && k.InFlight && p.Ends(a.ResolutionState) && t.Now != 0 && k.Last.LastModified.Sub(t.Now) > t.Elapsed+ClockError
+}
+
 // Needless reports whether e ends an alert that was never posted. k is from the delivered map alone.
 func (p *Policy) Needless(e *alert.Event, k Known) bool {
 	return p.SilentEnds && p.Ends(e.State) && !k.Found && !e.Untracked && !e.Ordered

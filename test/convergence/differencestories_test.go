@@ -123,6 +123,56 @@ func TestWhatNoPollShowsArrivesWithinTwoMinutes(t *testing.T) {
 	}
 }
 
+func TestAnAlertThatEndsAfterTheClockWasSetBackPagesNobody(t *testing.T) {
+	plainStory(t, 1, pagerDuty, nil, func(s *site, to destination) {
+		s.setFault(to, unavailable)
+		ended, open := s.delivered(), s.delivered()
+		s.stepClock(-5 * time.Minute)
+		s.do(setState(scomtest.Closed), ended)
+		s.setFault(to, healthy)
+		s.pass(secondLook + overdue)
+		s.expect(to, ended, "close") // its first request was not confirmed
+		s.expect(to, open, "open")
+	})
+}
+
+func TestAnEarlierEndFromALaggingConsoleLosesNoPage(t *testing.T) {
+	plainStory(t, 1, pagerDuty, nil, func(s *site, to destination) {
+		s.setFault(to, unavailable)
+		a := s.delivered()
+		s.do(setState(resolved), a)
+		s.do(setState(0), a)
+		s.stepClock(-time.Minute)
+		s.lags.add(moment)
+		s.console.Set(scomtest.Faults{Lag: 2 * moment})
+		s.pass(moment)
+		s.console.Set(scomtest.Faults{})
+		s.setFault(to, healthy)
+		s.pass(overdue)
+		s.expectOpen(to, a, true)
+	})
+}
+
+func TestChangesArriveThatAWrongClockDatedDuringAnOutage(t *testing.T) {
+	plainStory(t, 1, lam, nil, func(s *site, to destination) {
+		closed := s.delivered()
+		s.pass(10 * time.Minute)
+		s.moveOn()
+		s.excused.add(time.Minute + recovery)
+		s.setConsole(scomtest.Faults{Status: 503})
+		s.stepClock(-5 * time.Minute)
+		s.pass(lookEvery)
+		opened := s.raise(selectedByAll)
+		s.do(setState(scomtest.Closed), closed)
+		s.stepClock(5 * time.Minute)
+		s.pass(moment)
+		s.setConsole(scomtest.Faults{})
+		s.pass(2 * time.Minute)
+		s.expect(to, opened, "open")
+		s.expect(to, closed, "open close")
+	})
+}
+
 func TestACloseArrivesAfterTheClockWasSetBack(t *testing.T) {
 	for _, kind := range []*dialect{lam, pagerDuty} {
 		plainStory(t, 1, kind, nil, func(s *site, to destination) {
