@@ -26,14 +26,14 @@ func unknown(what, name string, known []string) error {
 	return fmt.Errorf("unknown %s %q (nearest: %q)", what, name, near)
 }
 
-// plainText is a short text without quotes, brackets or a backslash.
-var plainText = regexp.MustCompile(`^[\pL\pN _.,:/@-]{1,100}$`)
+// plainText has no quotes, brackets or backslash. A limit of length in the pattern would take 4 MB and 10 ms at each start of the program.
+var plainText = regexp.MustCompile(`^[\pL\pN _.,:/@-]+$`)
 
 // looksLikeText reports whether a faulty expression is probably a fixed text without its quotes: none of its words is a field,
 // or nearly one.
 func looksLikeText(text string, fields []string) bool {
 	words := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	return plainText.MatchString(text) && !slices.ContainsFunc(words, func(word string) bool {
+	return len([]rune(text)) <= 100 && plainText.MatchString(text) && !slices.ContainsFunc(words, func(word string) bool {
 		_, errors := Nearest(word, fields)
 		return errors <= len(word)/3
 	})
