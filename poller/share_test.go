@@ -5,9 +5,11 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 func TestManyPipelinesCostSCOMAsMuchAsOne(t *testing.T) {
+	testmain.Long(t)
 	last := func(s *site) *rig { return s.all[len(s.all)-1] }
 	// Each history ends with the time that is measured.
 	for name, history := range map[string]func(s *site){

@@ -24,6 +24,7 @@ import (
 	"scomconnector/poller/kit/wording"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/logbuf"
+	"scomconnector/test/testmain"
 )
 
 // lone is the settings of a cluster of one.
@@ -217,6 +218,7 @@ func wordsForAPrefixOfAnotherCluster(t *testing.T, v etcdrig.Version) {
 }
 
 func TestWordsForAWebServer(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(web.Close)

@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
 	"scomconnector/cluster/state"
+	"scomconnector/test/testmain"
 )
 
 // forward has the node propose something, within the time that a close request has.
@@ -52,6 +53,7 @@ func keepsItsShape(t *testing.T, c *clustertest.Cluster, shape clustertest.Shape
 }
 
 func TestAClusterWorksOverALongDistance(t *testing.T) {
+	testmain.Long(t)
 	for timing, roundTrip := range map[string]time.Duration{"lan": 100 * time.Millisecond, "relaxed": 300 * time.Millisecond} {
 		for _, shape := range []clustertest.Shape{clustertest.Pair, clustertest.Three} {
 			t.Run(fmt.Sprint(timing, "/", len(shape)), func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"scomconnector/cluster/raftnode"
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
+	"scomconnector/test/testmain"
 )
 
 func stoppedPrimary(t *testing.T) raftnode.Config {
@@ -128,6 +129,7 @@ func TestImportCutShortMayBeRepeated(t *testing.T) {
 }
 
 func TestExportIsRefused(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	cfg, _ := imported(t)
 	ledOnce(t, cfg)
@@ -157,6 +159,7 @@ func TestExportIsRefused(t *testing.T) {
 
 // A copy that may be behind says so: another node led last, or this one was killed.
 func TestExportDoubtsACopyThatMayBeBehind(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	cfg, _ := imported(t)
 	ledOnce(t, cfg)

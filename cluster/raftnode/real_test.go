@@ -25,6 +25,7 @@ import (
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode"
 	"scomconnector/test/freeport"
+	"scomconnector/test/testmain"
 )
 
 // real runs nodes on real files and loopback TCP.
@@ -67,6 +68,7 @@ func (r *real) Heal(string)         {}
 
 // Only tests that mostly wait may be parallel in this package: next to one that keeps the processors busy, these leaders lose their leases.
 func TestConformanceOnFilesAndTCP(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	for name, shape := range map[string]clustertest.Shape{"one": clustertest.One, "three": clustertest.Three} {
 		t.Run(name, func(t *testing.T) {

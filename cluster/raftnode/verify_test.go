@@ -22,6 +22,7 @@ import (
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
+	"scomconnector/test/testmain"
 )
 
 // soloConfig is a single node on real files.
@@ -214,6 +215,7 @@ func TestDamagedFolderStartsWholeOrNotAtAll(t *testing.T) {
 }
 
 func TestFlippedBitsStartWholeOrNotAtAll(t *testing.T) {
+	testmain.Long(t)
 	dir, entries := sample(t)
 	var files []string
 	for name := range hashes(t, dir) {

@@ -25,6 +25,7 @@ import (
 	"scomconnector/poller/scom"
 	"scomconnector/publisher"
 	"scomconnector/test/freeport"
+	"scomconnector/test/testmain"
 )
 
 // certificateFile is one way to save a certificate.
@@ -86,6 +87,7 @@ var certificateKeys = []string{
 const webhookPair, azurePair = "Destinations[0].ClientCertFile", "Destinations[1].ClientCertFile"
 
 func TestCheckAndANodeAgreeOnEveryCertificateFile(t *testing.T) {
+	testmain.Long(t)
 	files, cert, key := certificateFiles(t)
 	dir := t.TempDir()
 	write := func(name string, content []byte) {

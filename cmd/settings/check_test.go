@@ -25,6 +25,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/test/freeport"
+	"scomconnector/test/testmain"
 )
 
 // bench is a folder with both files, and ports that nobody listens on.
@@ -204,6 +205,7 @@ func TestCheckReadsACertificateThatPowerShellHasWritten(t *testing.T) {
 }
 
 func TestCheckOfAPortInUseIsAWarning(t *testing.T) {
+	testmain.Long(t)
 	b := newBench(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -268,6 +270,7 @@ func (b *bench) identity(name, node, clusterID string) {
 
 // A data folder that was copied from another node is found before run refuses it.
 func TestCheckKnowsWhoseDataFolderItIs(t *testing.T) {
+	testmain.Long(t)
 	etcd := func(b *bench) { b.nodeKeys(`"Coordination": "etcd", "Etcd": {"Endpoints": ["http://127.0.0.1:1"]},`) }
 	for _, c := range []struct {
 		name string

@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 func TestFirstConsoleHangsWhileTheSecondIsFine(t *testing.T) {
@@ -70,6 +71,7 @@ func TestReturningToAConsoleThatOnlyPassesProbesGetsRarer(t *testing.T) {
 
 // A console whose web server answers while SCOM behind it is down is not said to work, costs no poll, and is known to work again soon.
 func TestAConsoleIsNotSaidToWorkBeforeItDoes(t *testing.T) {
+	testmain.Long(t)
 	for what, fault := range map[string]scomtest.Faults{
 		"questions fail": {Path: "data/alert", Status: 500, Says: "The Data Access service is not running."},
 		"questions hang": {Path: "data/alert", Hang: true},

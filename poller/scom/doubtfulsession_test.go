@@ -8,10 +8,12 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // SCOM may lose a session and say so in words that nobody has listed: a new log-on follows, at most one a minute, and fewer if they do not help.
 func TestASessionInDoubtIsRenewed(t *testing.T) {
+	testmain.Long(t)
 	for _, c := range []struct {
 		status  int
 		message string

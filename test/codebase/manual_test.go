@@ -177,7 +177,7 @@ func runnable(p rig.ManualPage) []string {
 // The manual's commands are run as they are printed, against a pair that works, as far as they need no machine of their own: nobody who
 // is paged must be the first to type them.
 func TestTheManualsCommandsWork(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 2, Node: `"Timing": "relaxed",`})
 	for i, name := range []string{"primary", "secondary"} { // as init names them
 		for _, pr := range p.Procs {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // These stories are about differences that the order of LastModified does not show.
@@ -88,6 +89,7 @@ func TestAfterAStormAPagerGetsTheNewAlertFirst(t *testing.T) {
 }
 
 func TestWhatNoPollShowsArrivesWithinTwoMinutes(t *testing.T) {
+	testmain.Long(t)
 	onApp2 := selectedByAll
 	onApp2.PrincipalName = app2
 	for _, c := range []struct {
@@ -215,6 +217,7 @@ func TestALaggingConsoleUndoesNothing(t *testing.T) {
 
 // The Primary cannot know of the close, and goes on repeating the alert.
 func TestAfterTwoLeadersAnAlertmanagerHasTheCloses(t *testing.T) {
+	testmain.Long(t)
 	plainStory(t, 2, alertmanager, nil, func(s *site, to destination) {
 		const away = 10 * time.Minute // longer than an ended alert is repeated
 		a := s.delivered()

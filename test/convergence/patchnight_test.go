@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // night is a pair whose Primary runs alone first, and whose Secondary then runs alone with the older copy. No operator takes over.
@@ -74,6 +75,7 @@ func (n night) expectSettings(want config, warned bool) {
 
 // The severity has fallen, so no precaution finds these closes.
 func TestAlertsThatOnlyTheReturningNodeSentAreClosed(t *testing.T) {
+	testmain.Long(t)
 	for _, renamedBy := range []string{"nobody", "primary", "secondary"} {
 		t.Run("renamed by "+renamedBy, func(t *testing.T) {
 			patchNight(t, func(n night) {

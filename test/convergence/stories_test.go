@@ -9,6 +9,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // Stories are fixed histories. They keep results that a change of the random ones might no longer reach, and also check that nothing more
@@ -222,6 +223,7 @@ func TestTheRetryOfACloseOpensNoExcludedAlert(t *testing.T) {
 }
 
 func TestAVanishedAlertIsClosedUnderItsKey(t *testing.T) {
+	testmain.Long(t)
 	story(t, []*dialect{lam, apex, pager, tickets, table}, func(s *site, to []destination) {
 		a := s.delivered()
 		s.do((*site).vanish, a)

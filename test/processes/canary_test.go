@@ -180,7 +180,7 @@ func ways(canary string) []string {
 // most talkative, the pages, the API, the metrics, the commands, the support bundle, the errors of servers that are away, refuse, or
 // repeat what they were sent, and the stack of a crash show none of them.
 func TestNoSecretIsEverShown(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	a := newAviary(t)
 	p := a.Plant
 	a.run("check", "--node", a.file("node.json"))

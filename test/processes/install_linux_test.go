@@ -31,6 +31,7 @@ import (
 	"scomconnector/test/freeport"
 	"scomconnector/test/logbuf"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // emptySite is simulators for init --install --dir. The console has a certificate that the system does not trust, as most have.
@@ -140,6 +141,7 @@ func (s *emptySite) tree(dir string) map[string]string {
 }
 
 func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
+	testmain.Long(t)
 	s := newEmptySite(t)
 	args := s.initArgs("a", append(s.servers(), "--secondary", s.host(1), "--witness", s.host(2))...)
 	s.run(1, "", args, "password of the account that reads SCOM is missing")
@@ -242,6 +244,7 @@ func (s *emptySite) closeAsTheMoobot(path string, through *rig.Process, id strin
 }
 
 func TestWhatIsRefusedChangesNothing(t *testing.T) {
+	testmain.Long(t)
 	s := newEmptySite(t)
 	more := append(s.servers(), "--force", "--secondary", s.host(1), "--witness", s.host(2))
 	ours, theirs := s.handouts(s.run(0, "simulated", s.initArgs("a", more...))), s.handouts(s.run(0, "simulated", s.initArgs("other", more...)))
@@ -292,6 +295,7 @@ func TestJoinFollowsNoLinkOutOfTheFolder(t *testing.T) {
 }
 
 func TestASingleNodeIsRebuiltWithTheSettingsInUse(t *testing.T) {
+	testmain.Long(t)
 	s := newEmptySite(t)
 	withoutLAM := s.initArgs("a", s.servers()[:4]...)
 	s.run(1, "simulated", withoutLAM, "complete one entry of Destinations")

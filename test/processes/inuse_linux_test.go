@@ -87,7 +87,7 @@ func (d *desk) awaitVersion(version uint64) {
 const classOne = `"Mapping": {"class": "'class-one'"},`
 
 func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	p := rig.NewPlant(t, rig.PlantOptions{More: classOne})
 	d := deskAt(t, p.Procs[0])
 	good := string(p.Read(d.file))
@@ -140,7 +140,7 @@ func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
 }
 
 func TestAnOlderFileIsHarmless(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 3, More: classOne})
 	for _, pr := range p.Procs {
 		p.Edit(filepath.Join(pr.Dir, settings.ClusterFileName), "plain:simulated", "file:password")
@@ -192,7 +192,7 @@ func TestAnOlderFileIsHarmless(t *testing.T) {
 
 // The service's account can make links in its folder, and a change of the settings is made by root.
 func TestAChangeWritesNoFileOutsideOfTheNodesFolder(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	p := rig.NewPlant(t, rig.PlantOptions{More: classOne})
 	d, outside := deskAt(t, p.Procs[0]), p.Path("outside.json")
 	if err := errors.Join(os.Rename(d.file, outside), os.Symlink(outside, d.file)); err != nil {

@@ -82,7 +82,7 @@ func (w *tripwire) arm(kill func()) {
 // The real program is killed again and again under a steady flow, half of the times between the
 // LAM's acceptance and its own commit. Nothing is lost, and at most one batch comes twice per kill.
 func TestKillNineLosesNothing(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	const batch = 20
 	kills := testmain.Size(12, 100)
 	wire := &tripwire{accepted: map[string]bool{}}

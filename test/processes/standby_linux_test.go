@@ -18,6 +18,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // ownPasswords has each node read the password of SCOM from a file in its own folder.
@@ -52,6 +53,7 @@ func enterMaintenanceByPage(pr *rig.Process) (code int, page string) {
 
 // An operator changes the password on the leader only, is stopped by command and page, and finishes the change.
 func TestThePasswordIsChangedNodeByNode(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	t.Run("raft", func(t *testing.T) {
 		rig.Parallel(t)

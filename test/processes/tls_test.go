@@ -65,7 +65,7 @@ func renewAll(p *rig.Plant, ca string) {
 // Three processes with what init made form a cluster over mutual TLS and deliver. Their certificates are renewed under way, and
 // the authority itself is replaced, without a restart; a node that is killed and comes back is taken in with what is there then.
 func TestCertificatesAreRenewedUnderARunningCluster(t *testing.T) {
-	rig.Parallel(t)
+	rig.Long(t)
 	p := rig.PlantFromInit(t)
 	primary, secondary := p.Procs[0], p.Procs[1]
 	for _, pr := range p.Procs {

@@ -19,6 +19,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/test/memdisk"
+	"scomconnector/test/testmain"
 )
 
 // remedy is one thing that an advice says, and an operator who does it. Nodes and addresses come from the words on the page.
@@ -137,6 +138,7 @@ func either(all ...remedy) (ways [][]remedy) {
 
 // Whatever the page of a node without a leader advises, an operator who does it gets a leader that delivers.
 func TestFollowingTheAdviceEndsWithALeader(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	for _, state := range leaderlessStates {
 		for _, way := range state.ways {

@@ -9,6 +9,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 var wholeDay = flag.Bool("whole-day", false, "TestABusyDay runs at full size, for 24 simulated hours")
@@ -17,6 +18,7 @@ var wholeDay = flag.Bool("whole-day", false, "TestABusyDay runs at full size, fo
 // 15,000 agents. Every change arrives once and soon, and the node remembers no more at the end than is open. Without -whole-day it is
 // six minutes with a hundredth of the alerts.
 func TestABusyDay(t *testing.T) {
+	testmain.Long(t)
 	const quarters, perSecond = 4, 24
 	open, storm, quarter := 4300, 150, 90*time.Second
 	if *wholeDay {

@@ -19,6 +19,7 @@ import (
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/memdisk"
+	"scomconnector/test/testmain"
 )
 
 // posted is what a moobot gets for its POST.
@@ -137,6 +138,7 @@ func (w *world) sentAs(id string, state int) (n int) {
 // A close request is taken by every node in every spelling of the alert and the address, is done in SCOM once, and is not sent
 // back to where it comes from, not by the next leader either.
 func TestCloseThroughAnyNode(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{nodes: 3, node: fewHeartbeats(), settings: quick + `"ReconcileMinutes": 5,`}, func(w *world) {
 		w.formed()
 		ids := w.raise(4)

@@ -248,6 +248,7 @@ func (w *world) drainedWithin(limit time.Duration) {
 // A follower is away for so long that its log cannot be continued: it is sent a snapshot, with an outbox of 2,000 requests;
 // SCOM has carried out a group whose end nobody could record. It leads then, finds that group, and does the others once.
 func TestAFollowerThatWasSentAFullOutboxLeads(t *testing.T) {
+	testmain.Long(t)
 	const n = 2000
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()

@@ -333,7 +333,10 @@ func TestEveryShapeOfAnAnswer(t *testing.T) {
 }
 
 // One broken row is parked; the others of its page arrive.
-func TestBrokenRowIsParkedAndOthersArrive(t *testing.T) { inBothModes(t, brokenRowIsParked) }
+func TestBrokenRowIsParkedAndOthersArrive(t *testing.T) {
+	testmain.Long(t)
+	inBothModes(t, brokenRowIsParked)
+}
 
 func brokenRowIsParked(t *testing.T, windows bool) {
 	for _, b := range []scomtest.Breakage{scomtest.BadID, scomtest.NoID, scomtest.BadDate, scomtest.NoDate, scomtest.ObjectAsText, scomtest.NotAnObject} {
@@ -352,7 +355,10 @@ func brokenRowIsParked(t *testing.T, windows bool) {
 }
 
 // The first console hangs while the second is fine: delivery goes on there, and returns to the first.
-func TestSecondConsoleTakesOver(t *testing.T) { inBothModes(t, secondConsoleTakesOver) }
+func TestSecondConsoleTakesOver(t *testing.T) {
+	testmain.Long(t)
+	inBothModes(t, secondConsoleTakesOver)
+}
 
 func secondConsoleTakesOver(t *testing.T, windows bool) {
 	inWorld(t, site{windows: windows, consoles: 2, settings: quick}, func(w *world) {

@@ -118,6 +118,7 @@ func TestTheLastHourAddsUp(t *testing.T) {
 
 // Without a record the history counts the same: what is held back once, also by the next leader.
 func TestTheHistoryCountsWithoutARecord(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{nodes: 3, settings: `"ReconcileMinutes": 2,` + noLow, node: `"RecordDays": 0,`}, func(w *world) {
 		w.formed()
 		low := disk("sql01.contoso.com")

@@ -15,6 +15,7 @@ import (
 
 // A fault of the LAM holds the position; nothing is parked and nothing is lost.
 func TestLAMFaultLosesNothing(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	outage := rig.Part(30 * time.Minute)
 	for name, c := range map[string]struct {

@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // moves is the preview of an edit through a node, as "NAME:OPEN" for each destination.
@@ -28,6 +29,7 @@ func (w *world) moves(id string, edit ...string) string {
 
 // The order comes through the witness, while the old pipeline still waits for its LAM's answer.
 func TestOpenAlertsAreSentToANewAddressOnlyByOrder(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{nodes: 3, settings: quick, node: fewHeartbeats()}, func(w *world) {
 		w.formed() // with 5 alerts
 		next := publishertest.New(publishertest.Options{})

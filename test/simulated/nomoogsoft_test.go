@@ -11,12 +11,14 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 // moogsoftsWords leaves out names that scripts rely on, such as "lams" in JSON, and the test's account svc-moogsoft.
 var moogsoftsWords = regexp.MustCompile(`.{0,80}(Moog|MOOG|\bLAMs?\b).{0,80}`)
 
 func TestASiteWithoutMoogsoftIsNeverToldOfIt(t *testing.T) {
+	testmain.Long(t)
 	const entry = `"Destinations": [{"Name": "default", "Type": "webhook", "Url": "http://hook:80/scom", "Body": "wrapped", "Filter": "name != 'held'",
 		"Mapping": {"key": "event.signature", "text": "description"}}], "OutageAlertAfter": 30,`
 	inWorld(t, site{nodes: 2, lams: noLAM, settings: quick + entry, level: "DEBUG"}, func(w *world) {

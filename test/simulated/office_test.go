@@ -83,6 +83,7 @@ func (w *world) seenBy(via, node string) v1.Member {
 //
 // In a pair with claims the node that comes back finds a higher epoch, and starts from nothing.
 func TestMaintenanceUnderFlow(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	inShapes(t, site{settings: quick}, maintenanceUnderFlow)
 	t.Run("pair with claims", func(t *testing.T) {
@@ -162,6 +163,7 @@ func TestStickyMaintenanceSurvivesARestart(t *testing.T) {
 
 // A node that comes back after a crash must run for five minutes before its maintenance ends: a crash loop must not end it.
 func TestMaintenanceOutlastsACrashByFiveMinutes(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.formed()
 		if _, err := w.maintain("primary", "primary", "enter", false); err != nil {

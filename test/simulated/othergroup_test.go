@@ -231,6 +231,7 @@ func TestAnAdmittedAddressThatLeadsToAnotherGroupIsNotUsed(t *testing.T) {
 }
 
 func TestAStandbyIsComparedOnceAndLocksNoAccount(t *testing.T) {
+	testmain.Long(t)
 	t.Run("same group", func(t *testing.T) {
 		inWorld(t, site{consoles: 2, scom: scom2019, settings: quick}, func(w *world) {
 			w.raise(1)

@@ -15,6 +15,7 @@ import (
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
 )
 
 var anyTag = regexp.MustCompile(`<[^>]*>`)
@@ -157,6 +158,7 @@ var spared = map[string]string{"every LAM refuses the token": "Degraded"}
 // Each source is broken in whole daemons, and the page changes: the leader's and, where the two can still speak, that of the other
 // node, in the same words. After the fault is fixed the page no longer mentions it.
 func TestThePageTellsOfEverySource(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	for name, s := range sources {
 		t.Run(name, func(t *testing.T) {
@@ -261,6 +263,7 @@ func (w *world) pageUntil(node, level string, says []string, before string) (pag
 
 // A certificate that ends soon, or cannot be used, is on the page of the node that has it.
 func TestThePageTellsOfCertificates(t *testing.T) {
+	testmain.Long(t)
 	file := filepath.Join(t.TempDir(), "ca.crt")
 	inWorld(t, site{settings: quick, node: fmt.Sprintf(`"Tls": {"CaFile": %q},`, file)}, func(w *world) {
 		w.await("the page says that the file is missing", time.Minute, func() bool { return strings.Contains(w.page("primary"), "no such file") })

@@ -39,6 +39,7 @@ func afterLoss(t *testing.T, s site, f func(v *vendorSite, ids []string)) {
 }
 
 func TestSkippedAlertsAfterARestoreAreAFindingUntilTheyAreAccepted(t *testing.T) {
+	testmain.Long(t)
 	afterLoss(t, site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite, _ []string) {
 		if _, err := v.maintain("primary", "primary", "enter", true); err != nil {
 			v.t.Fatal(err)
@@ -97,6 +98,7 @@ func TestAPagerThatIsAddedAfterARestoreSkipsWithoutAFinding(t *testing.T) {
 }
 
 func TestABackupInAClusterThatHasItsStateIsNoFinding(t *testing.T) {
+	testmain.Long(t)
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite) {
 		v.formed()
 		v.raise(3)

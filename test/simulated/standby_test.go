@@ -13,6 +13,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // folder is where the relative paths of a node start; empty: the site has no home.
@@ -100,6 +101,7 @@ func TestAStandbyWithAnotherPasswordIsNotReady(t *testing.T) {
 
 // What hands over to a standby with another password, and what does not.
 func TestHandoversToAStandbyWithAnotherPassword(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	transfer := func(force bool) func(*world) {
 		return func(w *world) {
@@ -144,6 +146,7 @@ func TestHandoversToAStandbyWithAnotherPassword(t *testing.T) {
 }
 
 func TestFailbackWaitsForThePasswordOfThePrimary(t *testing.T) {
+	testmain.Long(t)
 	inWorld(t, withOwnSecrets(t, 2), func(w *world) {
 		w.formed()
 		w.stop("primary")

@@ -24,6 +24,7 @@ import (
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/setup/members"
 	"scomconnector/cmd/setup/scaffold"
+	"scomconnector/test/testmain"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -292,6 +293,7 @@ func TestANodeOnTheSameMachineTakesFreePorts(t *testing.T) {
 }
 
 func TestNodeFilesAsPeopleSaveThem(t *testing.T) {
+	testmain.Long(t)
 	t.Parallel()
 	const start = `{"NodeID": "secondary", "Role": "primary", "ListenAddress": "0.0.0.0:18285", "ClusterAddress": "c1.invalid:18286", "DataDir": "data",`
 	const member = `{"NodeID": "secondary", "Role": "Primary", "ClusterAddress": "c1.invalid:18286"}`

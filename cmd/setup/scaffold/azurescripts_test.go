@@ -13,6 +13,7 @@ import (
 
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/scaffold/aztest"
+	"scomconnector/test/testmain"
 )
 
 // site is a tenant, a shell in which az is logged in to it, and the folder of a node that sends there.
@@ -147,6 +148,7 @@ func (s *site) holds(resources, apps, roles int) {
 }
 
 func TestEachWorkspaceHasItsOwnRuleAndApplication(t *testing.T) {
+	testmain.Long(t)
 	s := newSite(t)
 	long := strings.Repeat("contoso-monitor-", 3)
 	all := []string{workspaceIn("a", long+"1"), workspaceIn("a", long+"10"), workspaceIn("b", long+"1")}
@@ -172,6 +174,7 @@ func TestEachWorkspaceHasItsOwnRuleAndApplication(t *testing.T) {
 }
 
 func TestASiteWithTheOldNamesKeepsThem(t *testing.T) {
+	testmain.Long(t)
 	s := newSite(t)
 	production, other, trial := workspaceIn("a", "production"), workspaceIn("b", "other"), workspaceIn("a", "trial")
 	entry, otherEntry := s.setUp(s.released(production)), s.setUp(s.released(other))
@@ -200,6 +203,7 @@ func TestASiteWithTheOldNamesKeepsThem(t *testing.T) {
 }
 
 func TestARuleThatWasTurnedToAnotherWorkspaceIsLeftAlone(t *testing.T) {
+	testmain.Long(t)
 	s := newSite(t)
 	first, second := workspaceIn("a", "first"), workspaceIn("a", "second")
 	dir := s.scripts(first)
@@ -233,6 +237,7 @@ func TestTheScriptsStopAtAnError(t *testing.T) {
 }
 
 func TestSetupGivesUpOnATableThatIsNeverReady(t *testing.T) {
+	testmain.Long(t)
 	s := newSite(t)
 	s.change(func(t *aztest.Tenant) { t.Stuck = true })
 	if out, code := s.run(s.scripts(workspace), "setup.sh", ""); code != 1 || !strings.Contains(out, "InProgress") {
