@@ -20,6 +20,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/poller/scom/sdk/sdktest"
+	"scomconnector/test/testmain"
 )
 
 // agentsGateway is a management group behind a real gateway.
@@ -127,11 +128,12 @@ func TestUndoRestoresEmptyListsFromAFileInAnyEncoding(t *testing.T) {
 	}
 }
 
-// A management group of 3,000 agents behind a real gateway; the third server has no agents.
-func TestThreeThousandAgentsAreSpread(t *testing.T) {
+// A large management group behind a real gateway; the third server has no agents.
+func TestManyAgentsAreSpread(t *testing.T) {
 	t.Parallel()
+	n := testmain.Size(600, 3000)
 	servers := []sdktest.Server{{Name: "ms1.contoso.com"}, {Name: "ms2.contoso.com"}, {Name: "ms3.contoso.com"}}
-	all := agentsOn(3000, servers[0].Name, servers[1].Name)
+	all := agentsOn(n, servers[0].Name, servers[1].Name)
 	g := newAgentsGateway(t, servers, slices.Clone(all))
 	service, dir := g.service, t.TempDir()
 	service.SetLatency(0) // all are read ten times
@@ -145,17 +147,18 @@ func TestThreeThousandAgentsAreSpread(t *testing.T) {
 	text := run(exitOK, "balance", "--json")
 	t.Logf("the plan took %v", time.Since(begun))
 	var p agents.Plan
-	if err := json.Unmarshal([]byte(text), &p); err != nil || len(p.Moves) != 1000 || p.Loads[2].After != 1000 {
+	if err := json.Unmarshal([]byte(text), &p); err != nil || len(p.Moves) != n/3 || p.Loads[2].After != n/3 {
 		t.Errorf("%v: %d moves, %+v", err, len(p.Moves), p.Loads)
 	}
-	if text := run(exitOK, "balance"); !strings.Contains(text, "1000 agents get other servers.") || !strings.Contains(text, "Nothing was changed") {
+	if text := run(exitOK, "balance"); !strings.Contains(text, fmt.Sprint(n/3, " agents get other servers.")) || !strings.Contains(text, "Nothing was changed") {
 		t.Errorf("got %s", text)
 	}
 	metrics := filepath.Join(dir, "agents.prom")
-	if text := run(exitOK, "list", "--metrics", metrics); !strings.Contains(text, "srv2999.contoso.com") {
+	if text := run(exitOK, "list", "--metrics", metrics); !strings.Contains(text, fmt.Sprintf("srv%04d.contoso.com", n-1)) {
 		t.Errorf("got %.2000s", text)
 	}
-	if text, err := os.ReadFile(metrics); err != nil || !strings.Contains(string(text), `scomconnector_agents{server="ms1.contoso.com"} 1500`) || !strings.Contains(string(text), `scomconnector_agents{server="ms3.contoso.com"} 0`) {
+	if text, err := os.ReadFile(metrics); err != nil || !strings.Contains(string(text), fmt.Sprint(`scomconnector_agents{server="ms1.contoso.com"} `, n/2)) ||
+		!strings.Contains(string(text), `scomconnector_agents{server="ms3.contoso.com"} 0`) {
 		t.Errorf("%v: %s", err, text)
 	}
 
@@ -165,12 +168,12 @@ func TestThreeThousandAgentsAreSpread(t *testing.T) {
 	undo := filepath.Join(dir, "undo.json")
 	begun = time.Now()
 	run(exitOK, "balance", "--apply", "--yes", "--settle", settle.String(), "--undo-file", undo)
-	t.Logf("1,000 agents have moved after %v", time.Since(begun))
+	t.Logf("%d agents have moved after %v", n/3, time.Since(begun))
 	on := map[string]int{}
 	for _, a := range service.Agents() {
 		on[cmp.Or(a.Reports, a.Primary)]++
 	}
-	if want := map[string]int{"ms1.contoso.com": 1000, "ms2.contoso.com": 1000, "ms3.contoso.com": 1000}; !maps.Equal(on, want) {
+	if want := map[string]int{"ms1.contoso.com": n / 3, "ms2.contoso.com": n / 3, "ms3.contoso.com": n / 3}; !maps.Equal(on, want) {
 		t.Errorf("the agents report to %v", on)
 	}
 	if text := run(exitOK, "balance", "--json", "--apply", "--yes"); json.Unmarshal([]byte(text), &p) != nil {

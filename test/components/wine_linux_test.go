@@ -24,20 +24,36 @@ type wine struct {
 	env []string
 }
 
+func wineIn(t *testing.T, dir string) *wine {
+	w := &wine{t: t, dir: dir}
+	w.env = append(os.Environ(), "WINEPREFIX="+w.dir, "WINEARCH=win64", "WINEDEBUG=-all", "WINEDLLOVERRIDES=mscoree,mshtml=", "DISPLAY=")
+	t.Cleanup(func() { w.server("--kill"); w.server("--wait") })
+	return w
+}
+
+// initWine makes a prefix, which takes ten times as long as copying one.
+func initWine(t *testing.T, dir string) {
+	t.Helper()
+	w := wineIn(t, dir)
+	w.do("wineboot", "--init")
+	// Wine gives a service ten seconds to start, which a busy machine may not have.
+	w.do("reg", "add", `HKLM\System\CurrentControlSet\Control`, "/v", "ServicesPipeTimeout", "/d", "90000", "/f")
+	w.server("--wait") // it writes the registry when it ends
+	// Go's runtime takes its random numbers from a library that Wine 8 has not.
+	library := forwarder("bcryptprimitives.dll", "ProcessPrng", "advapi32.SystemFunction036")
+	if err := os.WriteFile(filepath.Join(dir, "drive_c/windows/system32/bcryptprimitives.dll"), library, 0o755); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func newWine(t *testing.T) *wine {
 	t.Helper()
 	_, err := exec.LookPath("wine")
 	rig.Need(t, err == nil, "wine")
-	w := &wine{t: t, dir: t.TempDir()}
-	w.env = append(os.Environ(), "WINEPREFIX="+w.dir, "WINEARCH=win64", "WINEDEBUG=-all", "WINEDLLOVERRIDES=mscoree,mshtml=", "DISPLAY=")
-	t.Cleanup(func() { w.server("--kill"); w.server("--wait") })
-	w.do("wineboot", "--init")
-	// Wine gives a service ten seconds to start, which a busy machine may not have.
-	w.do("reg", "add", `HKLM\System\CurrentControlSet\Control`, "/v", "ServicesPipeTimeout", "/d", "90000", "/f")
-	w.server("--wait") // or there would be two service managers for a while
-	// Go's runtime takes its random numbers from a library that Wine 8 has not.
-	if err := os.WriteFile(filepath.Join(w.dir, "drive_c/windows/system32/bcryptprimitives.dll"), forwarder("bcryptprimitives.dll", "ProcessPrng", "advapi32.SystemFunction036"), 0o755); err != nil {
-		t.Fatal(err)
+	prefix := rig.Shared(t, "wine", func(dir string) { initWine(t, dir) })
+	w := wineIn(t, t.TempDir())
+	if out, err := exec.CommandContext(t.Context(), "cp", "-a", prefix+"/.", w.dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
 	// Wine ends its services with the last program that a person has started.
 	person := exec.Command("wine", "cmd.exe")

@@ -113,12 +113,20 @@ func ProgramIn(t testing.TB, source string, flags ...string) string {
 // ReleasedProgram is the program of a release, built from git's history once for all packages of a run.
 func ReleasedProgram(t testing.TB, commit string) string {
 	t.Helper()
-	defer mustLock(t, "releases").Close()
-	path := filepath.Join(runDir, "scomconnector-"+commit)
-	if _, err := os.Stat(path); err != nil {
+	return Shared(t, "scomconnector-"+commit, func(path string) {
 		if err := os.Rename(ProgramOf(t, commit), path); err != nil {
 			t.Fatal(err)
 		}
+	})
+}
+
+// Shared is the path of a file or folder that is created once for all packages of a run. Nobody may change it.
+func Shared(t testing.TB, name string, create func(path string)) string {
+	t.Helper()
+	defer mustLock(t, "shared").Close() // one at a time, since each keeps all processors busy
+	path := filepath.Join(runDir, name)
+	if _, err := os.Stat(path); err != nil {
+		create(path)
 	}
 	return path
 }
