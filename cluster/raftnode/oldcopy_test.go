@@ -134,8 +134,13 @@ func TestNodeThatYieldsToAnOlderCopyOfItsLeaderHandsOver(t *testing.T) {
 				c.Crash("secondary")
 				old := b.Disk("secondary").Clone()
 				c.Start("secondary")
-				c.Leader(20*time.Second, "primary")
+				elected := c.Leader(20 * time.Second)
 				c.Voters(2, 10*time.Second)
+				if elected != "secondary" { // either node may win, and the story needs the secondary to lead last
+					if err := c.Node("secondary").Transfer(t.Context(), "secondary", askedFor); err != nil {
+						t.Fatal(err)
+					}
+				}
 				mustPropose(t, c.Node("secondary"), state.Commit{Pipeline: "p", Parked: []state.Parked{{Key: alert.ID{1}, At: time.Now(), Reason: "x"}}})
 				c.Agree(time.Second)
 				c.Crash("primary")
