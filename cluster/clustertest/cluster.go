@@ -2,7 +2,9 @@ package clustertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
@@ -61,10 +63,7 @@ func (c *Cluster) Start(nodeIDs ...string) {
 		}
 	}
 	for _, id := range nodeIDs {
-		n, err := c.backend.Open(id)
-		if err != nil {
-			c.t.Fatalf("start %s: %v", id, err)
-		}
+		n := c.open(id)
 		ctx, stop := context.WithCancel(context.Background())
 		r := &running{Node: n, stop: stop, done: make(chan struct{})}
 		c.nodes[id] = r
@@ -73,6 +72,22 @@ func (c *Cluster) Start(nodeIDs ...string) {
 			close(r.done)
 		}()
 	}
+}
+
+// open waits for the node's port. A child process of any test keeps a closed listener alive between its fork and its exec.
+func (c *Cluster) open(nodeID string) Node {
+	c.t.Helper()
+	n, err := c.backend.Open(nodeID)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		c.Eventually(10*time.Second, "the port of "+nodeID+" is free", func() bool {
+			n, err = c.backend.Open(nodeID)
+			return !errors.Is(err, syscall.EADDRINUSE)
+		})
+	}
+	if err != nil {
+		c.t.Fatalf("start %s: %v", nodeID, err)
+	}
+	return n
 }
 
 // Node is the running node of that name, nil if it does not run.
