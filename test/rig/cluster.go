@@ -76,6 +76,7 @@ func (p *Plant) Works() (leader *Process) {
 	p.StopFlow = StartFlow(p.Group)
 	p.T.Cleanup(func() { p.StopFlow() })
 	p.FlowsBy(leader)
+	AwaitVoters(p.T, leader, len(p.Procs)) // if the machine has stalled meanwhile, the leader of a pair has continued alone
 	return leader
 }
 
