@@ -53,7 +53,10 @@ func Examine(ctx context.Context, cfg Config) (found string, err error) {
 	}
 	defer ep.transport.CloseIdleConnections()
 	if trial := cfg.Kind.Form().Trial; trial.Body != "" {
-		return ep.try(ctx, trial, cfg.AnswerTimeout)
+		if out := ep.try(ctx, trial, cfg.AnswerTimeout); out.class != accepted {
+			return "", ep.away(out)
+		}
+		return trial.Shows, nil
 	}
 	if !f.bare {
 		return ep.look(ctx, cfg.AnswerTimeout)
@@ -64,12 +67,12 @@ func Examine(ctx context.Context, cfg Config) (found string, err error) {
 	return "it accepts requests: address, authentication and permissions are correct. This does not test how it handles events", nil
 }
 
-func (ep *endpoint) try(ctx context.Context, t Trial, deadline time.Duration) (found string, err error) {
+func (ep *endpoint) try(ctx context.Context, t Trial, deadline time.Duration) outcome {
 	out := ep.post(ctx, &form{head: []byte(t.Body)}, nil, nil, deadline)
-	if out.class != accepted && (out.class != unclear || out.page || out.status != t.Refusal) {
-		return "", ep.away(out)
+	if out.class == unclear && !out.page && out.status == t.Refusal {
+		out.class = accepted
 	}
-	return t.Shows, nil
+	return out
 }
 
 // look sends a GET, which changes nothing, with the credentials of events.

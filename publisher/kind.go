@@ -43,6 +43,7 @@ type Trial struct {
 	Body    string
 	Refusal int    // the status with which the receiver may refuse the body once it has accepted address and credentials; 0: none
 	Shows   string // what a success means, in plain words
+	AnyKey  bool   // the receiver may also accept a key that it does not know
 }
 
 // Way is how requests travel to one address.

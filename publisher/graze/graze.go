@@ -26,7 +26,7 @@ import (
 const (
 	// OpenFromSCOM is the filter for the open alerts of a SCOM connector. Its moobot recognises them by the same agent.
 	OpenFromSCOM = fromSCOM + ` and state != 9`
-	fromSCOM     = `agent = "SCOM"`
+	fromSCOM     = `agent = 'SCOM'` // people copy it into --moogsoft-filter, where PowerShell 5.1 drops double quotes
 
 	// idsPerOpenAlert limits the search for open alerts among closed ones, each of which costs a request.
 	idsPerOpenAlert = 10

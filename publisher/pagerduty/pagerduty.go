@@ -34,8 +34,9 @@ type Kind struct {
 // Form is part of publisher.Kind.
 func (k Kind) Form() publisher.Form {
 	return publisher.Form{MaxEvents: 1, Strict: true, Trial: publisher.Trial{
-		Body:  string(publisher.Compact(map[string]string{"routing_key": k.RoutingKey, "event_action": "resolve", "dedup_key": "scomconnector::doctor-test"})),
-		Shows: "it accepts the resolve of an unknown incident, which nobody sees. Only an alert shows which service the key belongs to",
+		Body:   string(publisher.Compact(map[string]string{"routing_key": k.RoutingKey, "event_action": "resolve", "dedup_key": "scomconnector::doctor-test"})),
+		Shows:  "it accepts the resolve of an unknown incident, which nobody sees. Only an alert shows which service the key belongs to",
+		AnyKey: true,
 	}}
 }
 

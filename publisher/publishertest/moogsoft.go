@@ -199,7 +199,8 @@ func (m *Moogsoft) graze(r *http.Request) (status int, answer any) {
 }
 
 var comparison = regexp.MustCompile(
-	`^\s*(agent|agent_location|class|description|external_id|manager|severity|signature|source|source_id|state|type)\s*(=|!=|matches)\s*("[^"]*"|\w+)\s*$`)
+	`^\s*(agent|agent_location|class|description|external_id|manager|severity|signature|source|source_id|state|type)\s*(=|!=|matches)\s*` +
+		`("[^"]*"|'[^']*'|\w+)\s*$`)
 
 // parseFilter understands comparisons joined by "and" and "or", without parentheses.
 func parseFilter(query string) (func(Fields) bool, error) {
@@ -211,7 +212,7 @@ func parseFilter(query string) (func(Fields) bool, error) {
 			if parts == nil {
 				return nil, fmt.Errorf("cannot parse the filter at %q", term)
 			}
-			pattern := strings.Trim(parts[3], `"`)
+			pattern := strings.Trim(parts[3], `"'`)
 			if parts[2] != "matches" {
 				pattern = "^" + regexp.QuoteMeta(pattern) + "$"
 			}

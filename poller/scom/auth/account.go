@@ -135,6 +135,12 @@ func (a *Account) Refused() RefusedAccount {
 	return RefusedAccount{a.Name, a.known}
 }
 
+// Secret is what the book knows the password by.
+func (a *Account) Secret() Secret { return a.secret }
+
+// Recorded is the refusal that the book has, which may be another client's.
+func (a *Account) Recorded() Refused { return a.book.Refusal(a.Name, a.secret) }
+
 // Enter waits for the turn to log on; Leave gives it to the next one.
 func (a *Account) Enter(ctx context.Context) error {
 	select {
