@@ -3,10 +3,12 @@ package cluster
 import (
 	"context"
 	"errors"
+	"net"
 	"strings"
 	"time"
 
 	"scomconnector/cluster/state"
+	"scomconnector/poller/kit/human"
 )
 
 // Coordinator is one node's part of the cluster. All methods may be called concurrently.
@@ -134,6 +136,15 @@ type Member struct {
 	Url            string // the member's API, for people and for links
 }
 
+// Host is the member's machine.
+func (m Member) Host() string {
+	host, _, _ := net.SplitHostPort(m.ClusterAddress) // the settings have checked it
+	return host
+}
+
+// Label is the member's name for people, with its host.
+func (m Member) Label() string { return human.NodeOn(m.NodeID, m.Host()) }
+
 // FindMember returns the member with this NodeID.
 func FindMember(members []Member, nodeID string) (Member, bool) {
 	for _, m := range members {
@@ -231,6 +242,11 @@ type MemberView struct {
 	Slow        Slowness  // as it says itself, while it is in contact
 	// Unreachable is why the newest attempt to open a connection to it has failed.
 	Unreachable Unreachable
+	// Unreached are the members that it cannot reach, and ClaimFault is why it cannot use ClaimDir; empty from an older node.
+	Unreached  []string
+	ClaimFault string
+	// MembersHash stands for the Members that it was started with; empty: unknown.
+	MembersHash string
 }
 
 // Candidate reports whether the member may be made the leader, as far as votes or the like decide.

@@ -44,7 +44,7 @@ func (k Known) Reached() bool { return k.Fresh() && k.Fault == "" }
 // View is the member as it is known.
 func (k Known) View(m cluster.Member, suffrage string) cluster.MemberView {
 	v := cluster.MemberView{Member: m, Suffrage: suffrage, Applied: k.Applied, Version: k.Version, Fault: k.Fault, Epoch: k.Epoch, Start: k.Start}
-	v.Unreachable = k.Unreachable
+	v.Unreachable, v.Unreached, v.ClaimFault, v.MembersHash = k.Unreachable, k.Unreached, k.ClaimFault, k.Members
 	if !k.Seen.IsZero() {
 		v.LastContact = k.Seen.UTC()
 	}

@@ -99,6 +99,7 @@ func (p *Port) answer(ctx context.Context, raw *trackedConn) (kind byte, theirs 
 	if err := p.TLS.checkName(conn, theirs.NodeID); err != nil {
 		return 0, theirs, nil, err
 	}
+	theirs.From, _, _ = net.SplitHostPort(raw.RemoteAddr().String()) // only for a message
 	refusal := p.Judge(kind, theirs)
 	if err := WriteFrame(conn, nil, reply{p.Greet(), refusal}); err != nil {
 		return 0, theirs, nil, err

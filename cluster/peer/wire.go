@@ -73,6 +73,11 @@ type Greeting struct {
 	Settings state.ConfigSum `json:",omitzero"`
 	// Older names the members whose data folders it takes for older copies that were put back.
 	Older []string `json:",omitempty"`
+	// Unreached names the members that it cannot reach, and ClaimFault is why it cannot use ClaimDir.
+	Unreached  []string `json:",omitempty"`
+	ClaimFault string   `json:",omitempty"`
+	// From is the address that a caller has connected from. The port fills it in.
+	From string `json:"-"`
 	// Standstill is why no leader can be elected, as it sees it.
 	Standstill Standstill `json:",omitzero"`
 }

@@ -66,7 +66,7 @@ func (n *Node) describe(id folder.Identity) greeting {
 	g := greeting{
 		Protocol: peer.Protocol, NodeID: n.cfg.NodeID, Incarnation: id.Incarnation, Start: id.Start,
 		Version: n.cfg.Version, Empty: true, Members: n.members, MemberCount: len(n.cfg.Members), Process: n.process, Knows: state.MaxKind, Forcing: id.Forced.Pending(),
-		Space: n.space.Trouble(), Slow: n.slow.now(time.Now()), Place: n.share.Place(),
+		Space: n.space.Trouble(), Slow: n.slow.now(time.Now()), Place: n.share.Place(), ClaimFault: n.share.Fault(), Unreached: n.others.unreached(),
 		Timing: n.cfg.Timing, Older: n.others.older(), Adopts: true, Settings: n.state.ConfigSum(),
 	}
 	if n.pair != nil {

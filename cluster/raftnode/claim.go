@@ -187,7 +187,7 @@ func (o *takeover) claimAllows(ctx context.Context) bool {
 	}
 	self, _ := cluster.FindMember(o.cfg.Members, o.cfg.NodeID)
 	hold := func(kind cluster.Impasse, text string) {
-		o.status.hold(text, cluster.Advice{Impasse: kind, Away: []string{o.sibling()}, On: self})
+		o.status.hold(text, cluster.Advice{Impasse: kind, Away: []string{o.peers[o.sibling()].Label()}, On: self})
 	}
 	for {
 		var owner claims.Claim

@@ -178,6 +178,18 @@ func (c *contacts) faults() []string {
 	return slices.Concat(links, slices.Sorted(maps.Values(c.alarms)), slices.Sorted(maps.Values(c.unlike)))
 }
 
+// unreached lists the members to which the newest request or connection has failed.
+func (c *contacts) unreached() (ids []string) {
+	for _, m := range c.cfg.Members {
+		if p := c.peers[m.NodeID]; p != nil {
+			if k := p.Now(); k.Fault != "" || k.Unreachable.Cause != "" {
+				ids = append(ids, m.NodeID)
+			}
+		}
+	}
+	return ids
+}
+
 // allKnow refuses a command that a member could not apply: it would have to stop. For a member that
 // this process has not heard from, what an earlier process has heard counts.
 func (c *contacts) allKnow(op state.Op) error {

@@ -168,12 +168,13 @@ func (p *remote) noteRival(g greeting) {
 
 // twin reports whether two processes of this name run: one goes on answering after the other one
 // has called. A process that answers for the first time after that has replaced both: the node was
-// restarted twice.
-func (p *remote) twin() bool {
+// restarted twice. from is the address of the one that has called.
+func (p *remote) twin() (from string, is bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	k := p.Now()
-	return !p.rivalAt.IsZero() && time.Since(p.rivalAt) < rivalFor && k.Process == p.original && k.Seen.After(p.rivalSince.Add(peer.StatusTimeout))
+	lately := !p.rivalAt.IsZero() && time.Since(p.rivalAt) < rivalFor
+	return p.rival.From, lately && k.Process == p.original && k.Seen.After(p.rivalSince.Add(peer.StatusTimeout))
 }
 
 // hasNothing: the member is in contact and has no data, or an older copy of it. It does not lead,

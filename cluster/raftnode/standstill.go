@@ -91,7 +91,7 @@ func (n *Node) standings(own greeting) (all []standing, away []string, led bool)
 			}
 		}
 		if !there {
-			away = append(away, m.NodeID)
+			away = append(away, m.Label())
 			continue
 		}
 		for _, id := range g.Older {

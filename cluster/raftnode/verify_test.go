@@ -120,7 +120,7 @@ func copyDir(t testing.TB, from string) string {
 	return to
 }
 
-// refusedUnchanged opens the folder and reports the refusal; a refused start must change nothing.
+// openDamaged opens the folder and reports the refusal; a refused start must change nothing.
 func openDamaged(t testing.TB, dir string) error {
 	t.Helper()
 	before := hashes(t, dir)
@@ -132,7 +132,7 @@ func openDamaged(t testing.TB, dir string) error {
 	if after := hashes(t, dir); fmt.Sprint(before) != fmt.Sprint(after) {
 		t.Errorf("the refused start changed the folder: %v became %v; refused for: %v", before, after, err)
 	}
-	if !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "restore") || !strings.Contains(err.Error(), "nothing was changed") {
+	if !strings.Contains(err.Error(), "nothing was changed; move the folder "+dir+" away") {
 		t.Errorf("the refusal does not say what to do: %v", err)
 	}
 	return err

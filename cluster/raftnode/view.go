@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/poller/kit/human"
 )
 
 // View is what this node knows now, perhaps stale.
@@ -22,8 +23,9 @@ func (n *Node) View() cluster.View {
 	v.Start, v.CleanStart = id.Start, n.cleanStart
 	v.Raise(cluster.AlarmMember, n.others.faults()...)
 	for _, p := range n.peers {
-		if p.twin() {
-			v.Raise(cluster.AlarmClone, p.NodeID+": two processes of that name are running: stop the one that was cloned")
+		if from, is := p.twin(); is {
+			v.Raise(cluster.AlarmClone, fmt.Sprintf("%s: two processes of that name are running, on %s: stop the one that was cloned or replaced",
+				p.NodeID, human.Join(" and on ", p.Host(), from)))
 		}
 	}
 	if why := n.standstill(n.describe(id)); why.Text != "" {
@@ -54,7 +56,7 @@ func (n *Node) memberView(m cluster.Member, suffrage string) cluster.MemberView 
 	if m.NodeID == n.cfg.NodeID {
 		mv.LastContact, mv.Version, mv.Space, mv.Slow = time.Now().UTC(), n.cfg.Version, n.space.Trouble(), n.slow.now(time.Now())
 		id := n.ident()
-		mv.Epoch, mv.Start = id.Epoch, id.Start
+		mv.Epoch, mv.Start, mv.Unreached, mv.ClaimFault = id.Epoch, id.Start, n.others.unreached(), n.share.Fault()
 		if i := n.raft.inst.Load(); i != nil {
 			mv.Applied = i.raft.AppliedIndex()
 		}

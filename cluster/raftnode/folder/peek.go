@@ -37,3 +37,9 @@ func Peek(dir string) (_ *state.State, err error) {
 	err = c.replay(&Store{logs: b, stable: b, onFault: func(error) {}})
 	return c.State, errors.Join(err, b.Close())
 }
+
+// CatchingUp reports whether the node has been admitted without data, and has not yet received all of its cluster's log.
+func CatchingUp(dir string) bool {
+	id, _, _ := (&disk{dir: dir}).Load() // zero without an identity
+	return id.Arrival > 0
+}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/state"
 )
 
@@ -48,8 +49,33 @@ func explain(err error, dir string, members int) error {
 	if members > 1 {
 		return fmt.Errorf("%w; nothing was changed; move the folder %s away and start: the node rejoins from the others", err, dir)
 	}
-	return fmt.Errorf("%w; nothing was changed; restore the folder %s from a backup, or move it away and start again: the cursor is then reset, "+
-		"so all open alerts are sent again, and parked entries, changed settings and pending close requests are lost", err, dir)
+	return fmt.Errorf("%w; nothing was changed; move the folder %s away and start: the node begins again with its settings file and SCOM's open alerts; "+
+		"parked entries, pending close requests and settings that are not in that file are lost", err, dir)
+}
+
+// Damage is what Open would find wrong with the store in dir. It changes nothing, and is nil for a store that is in use or may not be read.
+func Damage(dir string, members int) error {
+	d := &disk{dir: dir}
+	if id, _, err := d.Load(); err != nil || id.Wiping {
+		return nil //nolint:nilerr // Owner reports the identity, and Open finishes a wipe
+	}
+	err := d.verify()
+	if err == nil || errors.Is(err, fs.ErrPermission) || d.inUse() { // the store of a running node looks damaged
+		return nil
+	}
+	return explain(err, dir, members)
+}
+
+// inUse creates no lock file, which the node's account could not open if it were root's.
+func (d *disk) inUse() bool {
+	if _, err := os.Stat(filepath.Join(d.dir, "lock")); err != nil {
+		return false
+	}
+	lock, err := datadir.Lock(d.dir)
+	if err == nil {
+		lock.Close()
+	}
+	return err != nil
 }
 
 // verify reads the whole folder without changing it. It finds what a copy that was cut short, a flipped
