@@ -14,7 +14,7 @@ const TypeAzure = "azure-logs"
 
 func azureType() destinationType {
 	return destinationType{
-		name: TypeAzure, product: "Azure Monitor Logs", shape: azure.Shape, ownCertificate: true,
+		name: TypeAzure, product: "Azure Monitor Logs", shape: azure.Shape, ownCertificate: true, usualSecret: "ClientSecret",
 		keys: (*DestinationEntry).azureKeys, check: (*DestinationEntry).checkAzure, kind: (*DestinationEntry).azure,
 	}
 }

@@ -108,6 +108,9 @@ var brokenNodes = []broken{
 	{"all", "{\n}\n/\x00/\x00", []string{
 		`node.json:3: there is a NUL character: PowerShell's >> may have added text in UTF-16; save the whole file as UTF-8`,
 	}},
+	{"all", "{\r// a comment\r}\r", []string{
+		`node.json: the lines end with CR alone, which does not end a comment: save the file with LF or CRLF`,
+	}},
 	{"all", strings.Repeat("[", 30_000) + strings.Repeat("]", 30_000), []string{
 		`node.json:1: brackets are nested more than 20 deep: is it the right file?`,
 	}},

@@ -25,7 +25,7 @@ func teamsType() destinationType { return chatType(TypeTeams, "Teams", chat.Team
 
 func chatType(name, product string, kind publisher.Kind, perMinute int) destinationType {
 	return destinationType{
-		name: name, product: product, shape: chat.Shape,
+		name: name, product: product, shape: chat.Shape, usualSecret: "UrlSecret",
 		sending:   Sending{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
 		lifeCycle: chat.LifeCycle,
 		keys:      func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey()) },

@@ -239,7 +239,7 @@ func (c *checker) node(n *Node) {
 	}
 	c.token("Auth.ReadTokenFile", n.Auth.ReadTokenFile)
 	c.ports(n, c.owner(n))
-	c.folder("DataDir", n.DataDir)
+	c.dataFolder(n)
 	if p := n.Etcd.Password; !p.IsZero() {
 		c.reference(Ref{Key: "Etcd.Password", Secret: p})
 	}

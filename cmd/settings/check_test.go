@@ -23,6 +23,8 @@ import (
 	"testing"
 	"time"
 
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
 	"scomconnector/cluster"
 	"scomconnector/test/freeport"
 	"scomconnector/test/testmain"
@@ -249,7 +251,9 @@ func TestCheckKnowsTheNodeThatRunsHere(t *testing.T) {
 		b.node = strings.ReplaceAll(b.node, n.ClusterAddress, l.Addr().String())
 		b.identity("identity.json", "primary", "ours")
 		r, out := b.check()
-		if !r.OK() || !strings.Contains(out, want) || strings.Contains(out, "listens on") == strings.HasPrefix(want, "ok:") {
+		runs := strings.HasPrefix(want, "ok:") // otherwise the store is read, and this folder has none
+		if r.OK() != runs || len(r.Faults) != strings.Count(out, "raft.db is damaged") ||
+			!strings.Contains(out, want) || strings.Contains(out, "listens on") == runs {
 			t.Errorf("%q answers: got\n%s\nwant in it\n%s", answers, out, want)
 		}
 	}
@@ -277,7 +281,13 @@ func TestCheckKnowsWhoseDataFolderItIs(t *testing.T) {
 		do   func(*bench)
 		want string // empty: nothing about it
 	}{
-		{"its own", func(b *bench) { b.identity("identity.json", "primary", "c") }, ""},
+		{"its own", func(b *bench) {
+			b.identity("identity.json", "primary", "c")
+			os.Mkdir(filepath.Join(b.dir, "data", "raft"), 0o700)
+			store, _ := raftboltdb.NewBoltStore(filepath.Join(b.dir, "data", "raft", "raft.db"))
+			store.Close()
+		}, ""},
+		{"its own, without the store", func(b *bench) { b.identity("identity.json", "primary", "c") }, "raft.db is damaged: it is missing"},
 		{"another's", func(b *bench) { b.identity("identity.json", "secondary", "c") },
 			`error: node.json:2: DataDir: the data folder data belongs to node "secondary", not to "primary": correct NodeID or DataDir; a node cannot use another node's data`},
 		{"damaged", func(b *bench) {

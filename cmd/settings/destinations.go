@@ -89,7 +89,7 @@ func destinationTable(e *DestinationEntry) []key {
 func (e *DestinationEntry) commonKeys() []key {
 	return append([]key{
 		name("Name", &e.Name).must(),
-		choice("Type", &e.Type, typeNames()...),
+		choice("Type", &e.Type, TypeNames()...),
 		lines("Filter", &e.Filter, normalise.MaxExpressionBytes),
 		texts("Mapping", &e.Mapping),
 		lines("EventFilter", &e.EventFilter, normalise.MaxExpressionBytes),

@@ -36,7 +36,7 @@ func (c *Cluster) checkEntries(r *reader) {
 		case e.Type != TypeLAM:
 			e.checkAddress(r, path)
 		case !known && len(e.ownKeys(r, path)) > 0:
-			r.fault(path+".Type", strings.Join(typeNames()[1:], ", "), "is missing")
+			r.fault(path+".Type", strings.Join(TypeNames()[1:], ", "), "is missing")
 		case !has:
 			r.fault(path+".Name", "", "no LAM in MoogServers has the Destination %q and an address", e.Name)
 		}

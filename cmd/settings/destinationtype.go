@@ -17,6 +17,8 @@ type destinationType struct {
 	name    string
 	product string // its name for people
 	url     string // the default of Url; empty: it has none
+	// usualSecret is the key that destination add asks for if the type has several ways to log on.
+	usualSecret string
 	// keys are the keys besides commonKeys. It may set their defaults. Types that share a key take it from one function below.
 	keys func(e *DestinationEntry) []key
 	// check applies the rules between the type's keys. Those of Url are applied before.
@@ -49,7 +51,8 @@ func destinationTypes() []destinationType {
 	}
 }
 
-func typeNames() []string {
+// TypeNames are the values of Type.
+func TypeNames() []string {
 	var names []string
 	for _, t := range destinationTypes() {
 		names = append(names, t.name)

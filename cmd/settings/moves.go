@@ -9,7 +9,7 @@ import (
 // Move is a destination that keeps its cursor and its list of sent alerts, although it may have become another receiver.
 type Move struct{ From, To Destination }
 
-// Moves are the destinations of alerts that have other hosts, another UrlSecret or another RoutingKey in next. A LAM that stays shows that
+// Moves are the destinations of alerts that have other receivers, another UrlSecret or another RoutingKey in next. A LAM that stays shows that
 // it is still the same Moogsoft. One that forgets alerts is left out, because it is sent all open alerts again and again anyway.
 func (c *Cluster) Moves(next *Cluster) (all []Move) {
 	for _, to := range next.OfAlerts() {
@@ -17,7 +17,7 @@ func (c *Cluster) Moves(next *Cluster) (all []Move) {
 		if !known || to.LifeCycle().Forgets {
 			continue
 		}
-		same := overlap(from.hosts(), to.hosts())
+		same := overlap(from.receivers(), to.receivers())
 		if a, b := from.entry, to.entry; same && a != nil && b != nil {
 			same = a.UrlSecret.sameAs(b.UrlSecret) && a.RoutingKey.sameAs(b.RoutingKey)
 		}
@@ -39,11 +39,16 @@ func (c *Cluster) Predecessor(d Destination) (Destination, bool) {
 	return Destination{}, false
 }
 
-// hosts include a port other than the usual two: one machine may run a test instance next to the real one.
-func (d Destination) hosts() (all []string) {
+// receivers are the hosts, with a port other than the usual two: one machine may run a test instance next to the real one. A webhook's
+// path counts too, since one host mostly serves many.
+func (d Destination) receivers() (all []string) {
 	for _, m := range d.LAMs {
 		if u, err := url.Parse(m.Address); err == nil {
-			all = append(all, strings.TrimSuffix(strings.TrimSuffix(u.Host, ":80"), ":443"))
+			receiver := strings.TrimSuffix(strings.TrimSuffix(u.Host, ":80"), ":443")
+			if d.Type == TypeWebhook {
+				receiver += strings.TrimSuffix(u.Path, "/")
+			}
+			all = append(all, receiver)
 		}
 	}
 	return all

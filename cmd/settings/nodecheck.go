@@ -156,14 +156,22 @@ func (n *Node) checkCalled(r *reader) {
 		if why := notOurs(links[path]); why != "" {
 			r.useless(path, "such as http://scomc1.contoso.com:8085", "%s", why)
 		}
+		n.checkScheme(r, path, links[path])
 	}
 	if local >= 0 && remote >= 0 {
 		r.useless(fmt.Sprintf("Members[%d].ClusterAddress", local), "the machine's name, as the others know it",
 			"%s always means the local machine, but Members[%d] is on another one", n.Members[local].ClusterAddress, remote)
 	}
-	own, err := url.Parse(n.AdvertiseUrl)
-	if err == nil && own.Port() == portOf(n.ListenAddress) && own.Scheme != n.scheme() && sameHost(own.Host, n.ClusterAddress) {
-		r.useless("AdvertiseUrl", "", "begins with %s://, but this node uses %s on port %s", own.Scheme, n.scheme(), own.Port())
+}
+
+// checkScheme compares the address of a node's pages with Tls. Only this node's own host and port are certain to be wrong.
+func (n *Node) checkScheme(r *reader, path, link string) {
+	switch u, err := url.Parse(link); {
+	case err != nil || u.Scheme == n.scheme():
+	case u.Port() == portOf(n.ListenAddress) && sameHost(u.Host, n.ClusterAddress):
+		r.useless(path, "", "begins with %s://, but this node uses %s on port %s", u.Scheme, n.scheme(), u.Port())
+	case u.Scheme == "http":
+		r.warn(path, "begins with http://, but Tls is set: write https://, unless this is a proxy or another node without Tls")
 	}
 }
 

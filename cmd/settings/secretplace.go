@@ -109,14 +109,14 @@ func SecretPlacesOf(text []byte, typed string) ([]SecretPlace, error) {
 				set = append(set, "\n  "+p.String())
 			}
 		}
-		what := "is not the key of a secret"
+		what := "is not the key of a secret" // typed is not quoted: it may be the password itself
 		if len(found) > 1 {
 			what = "matches several entries: use the index"
 		}
 		if len(set) == 0 {
-			return nil, fmt.Errorf("KEY %s, and the settings in use have no secret yet", what)
+			return nil, fmt.Errorf("the argument %s, and the settings in use have no secret yet", what)
 		}
-		return nil, fmt.Errorf("KEY %s. The settings in use have these secrets:%s", what, strings.Join(set, "")) // typed may be the password itself
+		return nil, fmt.Errorf("the argument %s. The settings in use have these secrets:%s", what, strings.Join(set, ""))
 	}
 	for _, p := range all {
 		if p.Key != found[0].Key && p.Reference != "" && p.sharesSecret(found[0]) {

@@ -81,7 +81,7 @@ func TestThePlacesOfASecret(t *testing.T) {
 // A new secret's key must be listed, or secret set would not find it.
 func TestEverySecretKeyHasAPlace(t *testing.T) {
 	entries := ""
-	for _, name := range typeNames() {
+	for _, name := range TypeNames() {
 		entries += `{"Name": "` + name + `", "Type": "` + name + `"},`
 	}
 	missing := secretKeys()

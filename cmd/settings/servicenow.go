@@ -12,7 +12,7 @@ const TypeServiceNow = "servicenow"
 
 func serviceNowType() destinationType {
 	return destinationType{
-		name: TypeServiceNow, product: "ServiceNow", shape: servicenow.Shape,
+		name: TypeServiceNow, product: "ServiceNow", shape: servicenow.Shape, usualSecret: "ApiKey",
 		// Any event for an alert that people have closed there would open it again.
 		sending: Sending{Changes: "open-close"}, lifeCycle: servicenow.LifeCycle,
 		keys: func(e *DestinationEntry) []key {

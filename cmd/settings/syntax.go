@@ -75,6 +75,9 @@ func Parse(file string, text []byte) (hujson.Value, *Fault) {
 	if i := bytes.IndexByte(text, 0); i >= 0 {
 		return fault(lineOf(text, i), "there is a NUL character: PowerShell's >> may have added text in UTF-16; save the whole file as UTF-8")
 	}
+	if lines := bytes.TrimSpace(text); bytes.ContainsRune(lines, '\r') && !bytes.ContainsRune(lines, '\n') {
+		return fault(0, "the lines end with CR alone, which does not end a comment: save the file with LF or CRLF")
+	}
 	m := syntaxPlace.FindStringSubmatch(err.Error())
 	if m == nil {
 		return fault(0, "is not JSON")

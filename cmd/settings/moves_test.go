@@ -1,0 +1,18 @@
+package settings
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestAnotherPathIsAnotherWebhook(t *testing.T) {
+	at := func(url string) *Cluster {
+		c, _ := ParseCluster("", fmt.Appendf(nil, `{"Destinations": [{"Name": "hook", "Type": "webhook", "Url": %q}]}`, url), Options{})
+		return c
+	}
+	for url, want := range map[string]int{"https://hook/new": 1, "https://HOOK:443/old/": 0} {
+		if got := len(at("https://hook/old").Moves(at(url))); got != want {
+			t.Errorf("%s: got %d moves, want %d", url, got, want)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package settings
+
+import (
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"scomconnector/publisher"
+	"scomconnector/publisher/publishertest"
+)
+
+const beforeAdding = `{ // first
+	"ScomServers": [{"ScomAddressHost": "scom", "Domain": "D", "UserId": "u", "Password": "plain:p"}],
+	"MoogServers": [{"MoogUrl": "https://lam/events"} // second
+	], MORE
+}`
+
+func TestEachTypeAsksForWhatItNeedsAndKeepsTheComments(t *testing.T) {
+	asks := map[string]string{
+		TypeLAM: "MoogUrl", TypeWebhook: "Url", TypeApex: "Url ApiKey", TypePagerDuty: "RoutingKey", TypeServiceNow: "Url ApiKey",
+		TypeSlack: "UrlSecret", TypeTeams: "UrlSecret", TypeAlertmanager: "Url", TypeAzure: "Url RuleId Stream ClientSecret TenantId ClientId",
+	}
+	answers := map[string]string{
+		"Url": "https://new", "MoogUrl": "https://new/events", "RuleId": "dcr-" + strings.Repeat("0", 32), "Stream": "Custom-A", "TenantId": "t", "ClientId": "12",
+	}
+	for _, more := range []string{"// third", "\"Destinations\": [ // third\r\n],", `"Destinations": [{"Name": "default"}, /* third */]`} {
+		for _, typ := range TypeNames() {
+			n, err := AddDestination([]byte(strings.Replace(beforeAdding, "MORE", more, 1)), typ, "1")
+			if err != nil {
+				t.Fatal(err)
+			}
+			var asked []string
+			for key, _ := n.Missing(); key != ""; key, _ = n.Missing() {
+				if asked = append(asked, key); n.IsSecret(key) {
+					n.SetSecret(key, "https://user@new/unseen?unseen", "file:key")
+				} else {
+					n.Set(key, answers[key])
+				}
+			}
+			c, faults := ParseCluster("", n.Text(), Options{})
+			text := string(n.Text())
+			kept := strings.Contains(text, "first") && strings.Contains(text, "second") && strings.Contains(text, "third")
+			if strings.Join(asked, " ") != asks[typ] || len(faults) > 0 || len(c.AllDestinations()) != 2 || !kept || strings.Contains(text, "unseen") {
+				t.Errorf("%s asks for %q, want %q: %v\n%s", typ, asked, asks[typ], faults, text)
+			}
+		}
+	}
+}
+
+func TestATestFindsAWrongSecretAndClaimsNoMoreThanItKnows(t *testing.T) {
+	const key = "simulatedRoutingKey0123456789abc"
+	hasKey := func(r *http.Request) bool { return r.Header.Get("x-sn-apikey") == key }
+	for _, c := range []struct {
+		typ, key, secret, path string
+		server                 *publishertest.LAM
+		proves                 bool
+	}{
+		{TypeLAM, "Password", key, "/events", publishertest.New(publishertest.Options{User: "u", Password: key}), true},
+		{TypePagerDuty, "RoutingKey", key, "", publishertest.NewPagerDuty(key).LAM, false},
+		{TypeServiceNow, "ApiKey", key, "", publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: hasKey}).LAM, true},
+		{TypeSlack, "UrlSecret", publishertest.SlackPath, "", publishertest.NewSlack().LAM, true},
+		{TypeApex, "ApiKey", key, publishertest.ApexPath, publishertest.NewApex(publishertest.Apex{Key: key}), false},
+	} {
+		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.server.Serve(ln)
+		t.Cleanup(c.server.Close)
+		for secret, right := range map[string]bool{c.secret: true, c.secret[:len(c.secret)-1] + "X": false} {
+			n, _ := AddDestination([]byte(strings.Replace(beforeAdding, "MORE", "", 1)), c.typ, "new")
+			n.Set(n.AddressKey, "http://"+ln.Addr().String()+c.path)
+			if n.Set(c.key, "plain:"+secret); c.key == "Password" {
+				n.Set("Username", "u")
+			}
+			all, _ := ParseCluster("", n.Text(), Options{})
+			cfg, _ := all.Publisher(all.AllDestinations()[1])
+			got, err := publisher.Test(t.Context(), cfg)
+			if err != nil || got.Rejected == right || (got.Fault == nil) != right || got.Proven != (right && c.proves) {
+				t.Errorf("%s, right secret %t: got %+v, %v", c.typ, right, got, err)
+			}
+		}
+		if n := c.server.Counts().Events; n > 0 && c.typ != TypePagerDuty { // which gets a resolve
+			t.Errorf("%s got %d events", c.typ, n)
+		}
+	}
+}
