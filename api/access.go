@@ -185,8 +185,11 @@ func (a *access) caller(r *http.Request) (string, error) {
 		if !ok {
 			given = password
 		}
-		if !a.callers.is(given) {
+		if given == "" {
 			return "", errCallback
+		}
+		if !a.callers.is(given) {
+			return "", errWrongCallback
 		}
 	}
 	host := hostOf(r.RemoteAddr)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/api/page"
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -42,7 +43,8 @@ var acts = map[string]act{
 				return page.Outcome{}, err
 			}
 			l, err := s.deps.Office.Transfer(ctx, v1.TransferOrder{To: f["to"], Force: force}, by)
-			return page.Outcome{Text: l.Leader + " is the leader. With Failback auto, the Primary becomes leader again once it has been healthy for FailbackDelay."}, err
+			text := l.Leader + " is the leader. With Failback auto, the Primary becomes leader again once it has been healthy for FailbackDelay."
+			return page.Outcome{Text: text, Warning: l.Warning}, err
 		},
 	},
 	"retry-request": {
@@ -200,7 +202,7 @@ func (s *server) refusedRequest(id string) (v1.ParkedRequest, error) {
 // handingOver says what a transfer would do.
 func handingOver(_ *server, now v1.Status, _ fields) ([]string, error) {
 	switch {
-	case len(page.Workers(now)) < 2:
+	case len(safety.Workers(&now)) < 2:
 		return nil, fmt.Errorf("%w: the cluster has no other node that can become leader", ErrUnfit)
 	case now.Leader == "":
 		return nil, fmt.Errorf("%w to fail over from", ErrNoLeader)
@@ -210,7 +212,7 @@ func handingOver(_ *server, now v1.Status, _ fields) ([]string, error) {
 
 func whoMayLead(now v1.Status, f fields) []page.Choice {
 	to := page.Choice{Name: "to", Label: "New leader", Selected: f["to"]}
-	for _, m := range page.Workers(now) {
+	for _, m := range safety.Workers(&now) {
 		if m.Node != now.Leader {
 			to.Options = append(to.Options, m.Node)
 		}

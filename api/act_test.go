@@ -60,7 +60,7 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 		done   string
 		audit  string
 	}{
-		{"/act/transfer", nil, []string{"and secondary becomes the leader", "No node enters maintenance", "If secondary cannot reach SCOM"},
+		{"/act/transfer", nil, []string{"and secondary (scomc2.contoso.com) becomes the leader", "No node enters maintenance", "If secondary cannot reach SCOM"},
 			func(n *node) []string { return n.office.got }, "transfer to= force=false by somebody on this machine", "done secondary is the leader.", "page: transfer"},
 		{"/act/transfer", url.Values{"to": {"secondary"}, "force": {"true"}}, nil,
 			func(n *node) []string { return n.office.got }, "transfer to=secondary force=true by somebody on this machine", "done secondary is the leader.", "page: transfer"},
@@ -124,7 +124,7 @@ func TestActsThatCannotBeDone(t *testing.T) {
 	}{
 		{alone, "/act/transfer", 409, "no other node that can become leader", false},
 		{none, "/act/transfer", 503, "no leader", false},
-		{away, "/act/transfer", 200, "it would be refused: secondary is unreachable (timeout)", true},
+		{away, "/act/transfer", 200, "refused, even with force: secondary (scomc2.contoso.com) is unreachable (timeout)", true},
 		{acted(), "/act/retry-request?id=nonsense", 404, "not found", false},
 		{acted(), "/act/retry-request", 404, "not found", false},
 		{acted(), "/act/remove-alert?pipeline=p&key=k", 404, "not found", false},

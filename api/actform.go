@@ -21,7 +21,7 @@ import (
 func (s *server) actPage(w http.ResponseWriter, r *http.Request) {
 	a, ok := acts[mux.Vars(r)["act"]]
 	if !ok {
-		refuse(w, errNoRoute)
+		s.notFound(w, r)
 		return
 	}
 	f := fields{}

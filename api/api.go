@@ -45,12 +45,15 @@ type Deps struct {
 	Cursors  Cursors
 	Office   Office
 	Closes   Submitter
+	Senders  Senders // nil: nobody is told
 	Levels   Levels
 	Stores   Stores
 	Records  Records
 	Actions  Actions
 	Names    func() []string // hosts by which this node is known to others, without ports
 	Log      hclog.Logger    // gets the audit of all writes
+	// Meet takes the MemberHeader of a request from that host, and returns the one of the response; nil: there is none.
+	Meet func(header, host string) string
 }
 
 // Records says what has happened. Calls may overlap.
@@ -75,6 +78,8 @@ type Actions interface {
 	SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error)
 	// Simulate says what a text of the settings would do with SCOM's alerts. ErrNotSimulated, wrapped.
 	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
+	// TestSettings tries the new addresses and secrets in a text of the settings. ErrNotTested and ErrInvalid, wrapped.
+	TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error)
 	// Confirm confirms that the alerts which SCOM no longer shows are really gone, and that those skipped after a restore need not be
 	// sent. It returns how many were waiting for that. ErrElsewhere, wrapped, on a node that does not poll; those of any write.
 	Confirm(ctx context.Context) (v1.Vanished, error)
@@ -98,19 +103,22 @@ func New(cfg Config, deps Deps) http.Handler {
 		strangers: newStrangers(), taking: make(chan struct{}, maxTaking), waiting: make(chan struct{}, maxWaiting),
 		listeners: make(chan struct{}, maxListeners), tokenFile: cfg.OperatorTokenFile,
 	}
+	if deps.Senders == nil {
+		s.deps.Senders = noSenders{}
+	}
 	if cfg.Addresses == nil {
 		s.addresses = net.InterfaceAddrs
 	}
 	metrics := promhttp.HandlerFor(deps.Gatherer, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes, Timeout: 10 * time.Second})
 
-	return guarded(eventPostAnySlash(routes(s, metrics)))
+	return s.guarded(eventPostAnySlash(routes(s, metrics)))
 }
 
 // routes is what openapi.yaml describes.
 func routes(s *server, metrics http.Handler) *mux.Router {
 	// Doubled slashes never redirect: moobots join addresses carelessly and do not follow.
 	r := mux.NewRouter().SkipClean(true)
-	r.NotFoundHandler = http.HandlerFunc(notFound)
+	r.NotFoundHandler = http.HandlerFunc(s.notFound)
 	r.MethodNotAllowedHandler = methodNotAllowed(r)
 	get := func(path string, h http.Handler) { r.Handle(path, h).Methods(http.MethodGet, http.MethodHead) }
 	get("/healthz", http.HandlerFunc(s.healthz))
@@ -149,6 +157,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle("/api/v1/parked-requests/{id}/retry", s.writing(writeDeadline, s.retryRequest)).Methods(http.MethodPost)
 	r.Handle("/api/v1/parked-requests/{id}", s.writing(writeDeadline, s.discardRequest)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/config", s.writing(writeDeadline, s.applyConfig)).Methods(http.MethodPut)
+	r.Handle("/api/v1/config/test", s.writing(tryDeadline, s.testConfig)).Methods(http.MethodPost)
 	r.Handle(parkedPath+"/retry", s.writing(resendDeadline, s.retryParked)).Methods(http.MethodPost)
 	r.Handle(parkedPath, s.writing(writeDeadline, s.removeParked)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/cursors/rewind", s.writing(writeDeadline, ordered(s.rewind))).Methods(http.MethodPost)
@@ -236,7 +245,13 @@ func (s *server) confirmVanished(r *http.Request, _ string) (done, error) {
 	return done{body: confirmed, what: what}, nil
 }
 
+// MemberHeader lets nodes that have no contact on the cluster port tell each other which cluster they belong to.
+const MemberHeader = "X-Scomconnector-Member"
+
 func (s *server) healthz(w http.ResponseWriter, r *http.Request) {
+	if theirs := r.Header.Get(MemberHeader); theirs != "" && s.deps.Meet != nil {
+		w.Header().Set(MemberHeader, s.deps.Meet(theirs, hostOf(r.RemoteAddr)))
+	}
 	s.probe(w, r, "alive", s.deps.Alive())
 }
 

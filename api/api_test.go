@@ -74,6 +74,10 @@ func (n *node) Confirm(context.Context) (v1.Vanished, error) {
 
 func (n *node) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) { return n.try.Try(ctx, o) }
 
+func (*node) TestSettings(context.Context, []byte) ([]v1.ServerTest, error) {
+	return nil, fmt.Errorf("%w: no leader is known", ErrNotTested)
+}
+
 func (*node) Simulate(context.Context, []byte, v1.SimulateQuery) (v1.Simulation, error) {
 	return v1.Simulation{}, fmt.Errorf("%w: SCOM does not answer", ErrNotSimulated)
 }

@@ -48,7 +48,11 @@ func eventPostAnySlash(h http.Handler) http.Handler {
 func (s *server) close(w http.ResponseWriter, r *http.Request) {
 	caller, err := s.caller(r)
 	if err != nil {
-		s.audit.strange(r, err, s.strangers.allow(r.RemoteAddr))
+		logged := err
+		if named := s.countRefusal(w, r, err); len(named) > 0 { // somebody may have to close it by hand
+			logged = fmt.Errorf("alert %s: %w", named[0], err)
+		}
+		s.audit.strange(r, logged, s.strangers.allow(r.RemoteAddr))
 		refuseClose(w, "", err)
 		return
 	}
@@ -58,6 +62,9 @@ func (s *server) close(w http.ResponseWriter, r *http.Request) {
 		if rules, err = s.rules(w, r); err == nil {
 			err = understand(&o, rules)
 		}
+	}
+	if err != nil {
+		s.countRefusal(w, r, err)
 	}
 	if errors.Is(err, errMalformed) || errors.Is(err, errTooLarge) {
 		allowed := s.strangers.allow(r.RemoteAddr)
@@ -81,10 +88,13 @@ func (s *server) close(w http.ResponseWriter, r *http.Request) {
 func (s *server) answerClose(w http.ResponseWriter, r *http.Request, caller string, o closeOrder) {
 	a := v1.CloseAnswer{Success: true, ID: o.id(), Status: "already_closed", Ignored: o.ignored}
 	var err error
-	if !o.own {
+	if o.own {
+		s.deps.Senders.Accepted(hostOf(r.RemoteAddr))
+	} else {
 		a, err = s.submit(w, r, o)
 	}
 	if err != nil {
+		s.countRefusal(w, r, err)
 		s.audit.close(r, caller, o, "not accepted", err)
 		refuseClose(w, o.id(), err)
 		return
@@ -136,6 +146,7 @@ func (s *server) submit(w http.ResponseWriter, r *http.Request, o closeOrder) (v
 	if err != nil {
 		return v1.CloseAnswer{}, err
 	}
+	s.deps.Senders.Accepted(hostOf(r.RemoteAddr))
 	a := v1.CloseAnswer{Success: true, ID: o.id(), Request: id, Status: "queued", Ignored: o.ignored}
 	if verdict, settled := s.await(r.Context(), id, o.wait); settled {
 		a.Status, a.Reason = o.word(verdict.Status), verdict.Reason

@@ -88,9 +88,9 @@ func (s *server) applyConfig(r *http.Request, by string) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	text, err := io.ReadAll(r.Body)
+	text, err := settingsText(r)
 	if err != nil {
-		return done{}, cmp.Or(tooLarge(err), fmt.Errorf("%w: its body is incomplete: %w", errRequest, err))
+		return done{}, err
 	}
 	applied, err := s.deps.Settings.Apply(r.Context(), Change{Text: text, Expect: expect, From: from, Author: by + ", from " + r.RemoteAddr})
 	if err != nil {
@@ -106,6 +106,32 @@ func (s *server) applyConfig(r *http.Request, by string) (done, error) {
 	answer := v1.SettingsApplied{Version: applied.Version, Unchecked: applied.Unchecked, Moves: applied.Moves}
 	fill(&answer.Unchecked)
 	return done{body: answer, what: what, etag: etag(applied.Version)}, nil
+}
+
+// ErrNotTested: new addresses and secrets could not be tried; the wrapping says why.
+var ErrNotTested = newRefusal(http.StatusServiceUnavailable, "the leader could not run the test", "nothing was changed; the status page shows which node leads")
+
+// testConfig sends secrets to the addresses in the body, so it needs the right to change the settings.
+func (s *server) testConfig(r *http.Request, _ string) (done, error) {
+	text, err := settingsText(r)
+	if err != nil {
+		return done{}, err
+	}
+	servers, err := s.deps.Actions.TestSettings(r.Context(), text)
+	what := "test of settings"
+	for _, t := range servers {
+		what += fmt.Sprintf("; %s: %s", t.Server, t.Result)
+	}
+	fill(&servers)
+	return done{body: v1.SettingsTested{Servers: servers}, what: what}, err
+}
+
+func settingsText(r *http.Request) ([]byte, error) {
+	text, err := io.ReadAll(r.Body)
+	if err != nil {
+		return nil, cmp.Or(tooLarge(err), fmt.Errorf("%w: its body is incomplete: %w", errRequest, err))
+	}
+	return text, nil
 }
 
 func etag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }

@@ -20,7 +20,7 @@ var guards = []struct{ name, value string }{
 }
 
 // guarded limits every request and sets the guards of every answer.
-func guarded(h http.Handler) http.Handler {
+func (s *server) guarded(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for _, g := range guards {
 			w.Header().Set(g.name, g.value)
@@ -30,6 +30,9 @@ func guarded(h http.Handler) http.Handler {
 			most = maxCloseBytes
 		}
 		if r.ContentLength > most {
+			if isEventPost(r.URL.Path) {
+				s.countRefusal(w, r, errTooLarge)
+			}
 			turnAway(w, r, errTooLarge)
 			return
 		}

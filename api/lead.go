@@ -8,7 +8,6 @@ import (
 	"io"
 	"mime"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/gorilla/mux"
@@ -24,7 +23,7 @@ func (s *server) maintain(r *http.Request, by string, o v1.MaintenanceOrder) (do
 	}
 	status := s.deps.Status()
 	o.Node = cmp.Or(o.Node, status.Node)
-	if err := known(status, "node", o.Node); err != nil {
+	if err := resolve(status, "node", &o.Node); err != nil {
 		return done{}, err
 	}
 	what := "maintenance: " + o.Action + " " + o.Node + flagged(o.Force, "forced") + flagged(o.Action == "enter" && o.Sticky, "sticky")
@@ -33,7 +32,7 @@ func (s *server) maintain(r *http.Request, by string, o v1.MaintenanceOrder) (do
 
 func (s *server) transferTo(r *http.Request, by string, o v1.TransferOrder) (done, error) {
 	if o.To != "" {
-		if err := known(s.deps.Status(), "to", o.To); err != nil {
+		if err := resolve(s.deps.Status(), "to", &o.To); err != nil {
 			return done{}, err
 		}
 	}
@@ -51,7 +50,7 @@ func carriedOut(what string) func(v1.Leadership, error) (done, error) {
 			return done{what: what}, err
 		}
 		fill(&l.Maintenance)
-		return done{body: l, what: what + "; leader: " + cmp.Or(l.Leader, "none")}, nil
+		return done{body: l, what: human.Join("; ", what, "leader: "+cmp.Or(l.Leader, "none"), l.Warning)}, nil
 	}
 }
 
@@ -62,16 +61,17 @@ func flagged(set bool, word string) string {
 	return ""
 }
 
-// known refuses a name that no member has, before a mistyped one waits for an election.
-func known(s v1.Status, key, node string) error {
-	var names []string
-	for _, m := range s.Members {
-		names = append(names, m.Node)
-	}
-	if len(names) == 0 || slices.Contains(names, node) {
+// resolve replaces a host by its NodeID. It refuses a name that no member has, before a mistyped one waits for an election.
+func resolve(s v1.Status, key string, node *string) error {
+	if len(s.Members) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s: no member is called %q; there are %s", errRequest, key, human.Clip(node, 64), strings.Join(names, ", "))
+	m, err := v1.FindMember(s.Members, *node)
+	if err != nil {
+		return fmt.Errorf("%w: %s: %w", errRequest, key, err)
+	}
+	*node = m.Node
+	return nil
 }
 
 // ordered reads the JSON body of an order and carries it out.

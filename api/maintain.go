@@ -61,8 +61,9 @@ func (s *server) maintenanceForm(w http.ResponseWriter, r *http.Request) {
 		s.refuseForm(w, r, o.token, err, func(code int, is *page.Outcome) { s.showMaintenance(w, r, code, o, is) })
 		return
 	}
-	var is page.Outcome
-	is.Text, is.Next = page.Happened(o.action, o.node, o.sticky, d.body.(v1.Leadership).Leader, s.deps.Status())
+	result := d.body.(v1.Leadership)
+	is := page.Outcome{Warning: result.Warning}
+	is.Text, is.Next = page.Happened(o.action, o.node, o.sticky, result, s.deps.Status())
 	s.showMaintenance(w, r, http.StatusOK, formOrder{node: o.node}, &is) // the form offers the way back
 }
 

@@ -685,6 +685,36 @@ paths:
           $ref: "#/components/responses/Refused"
         "503":
           $ref: "#/components/responses/Refused"
+  /api/v1/config/test:
+    post:
+      summary: Test the new addresses and secrets of other settings, without applying them
+      description: >-
+        The body is the text of the settings, as for PUT /api/v1/config. Any node accepts this request; the leader tests within 30 seconds.
+        It sends no alert, and logs on at most once with each account.
+      security:
+        - {}
+        - operatorToken: []
+      requestBody:
+        required: true
+        content:
+          application/json: {}
+      responses:
+        "200":
+          description: The result for each server that differs from the settings in use
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/SettingsTested"
+        "401":
+          $ref: "#/components/responses/Refused"
+        "403":
+          $ref: "#/components/responses/Refused"
+        "413":
+          $ref: "#/components/responses/Refused"
+        "422":
+          $ref: "#/components/responses/Refused"
+        "503":
+          $ref: "#/components/responses/Refused"
   /api/v1/simulate:
     post:
       summary: Simulate other settings with SCOM's alerts, without sending or changing anything
@@ -1293,6 +1323,9 @@ components:
           type: integer
         holdSeconds:
           type: number
+        startsNow:
+          type: boolean
+          description: The destination is new, with FirstStart now, so it gets the alerts of sentThen only if they change.
         spared:
           type: integer
           description: How many of sentThen were closed within holdSeconds, and would not have been sent.
@@ -1454,6 +1487,28 @@ components:
           type: string
         text:
           type: string
+    SettingsTested:
+      type: object
+      required: [servers]
+      properties:
+        servers:
+          type: array
+          items:
+            $ref: "#/components/schemas/ServerTest"
+    ServerTest:
+      type: object
+      required: [server, result, text, needsForce]
+      properties:
+        server:
+          type: string
+        result:
+          type: string
+          enum: [passed, rejected, failed, not tested]
+        text:
+          type: string
+        needsForce:
+          type: boolean
+          description: The commands apply these settings only with --force.
     TryOrder:
       type: object
       required: [what]
@@ -1461,6 +1516,9 @@ components:
         what:
           type: string
           enum: [lam, scom]
+        destination:
+          type: string
+          description: With lam, the name of the only destination to retry.
         unlocked:
           type: boolean
           description: >-
@@ -1620,6 +1678,11 @@ components:
         by:
           type: array
           description: The parts of the Filter that filtered them out
+          items:
+            $ref: "#/components/schemas/HistoryCount"
+        heldFrom:
+          type: array
+          description: heldBack by destination
           items:
             $ref: "#/components/schemas/HistoryCount"
         quiet:
@@ -2064,6 +2127,11 @@ components:
           description: Some of the alerts that are filtered out, newest first; each pipeline counts them
         parkedRequests:
           $ref: "#/components/schemas/ParkedRequestList"
+        refusedSenders:
+          type: array
+          items:
+            $ref: "#/components/schemas/RefusedSender"
+          description: The last ten addresses whose close requests any node has refused, the blocked ones first
         maintenance:
           type: array
           items:
@@ -2397,6 +2465,26 @@ components:
           format: date-time
         warning:
           type: string
+    RefusedSender:
+      type: object
+      required: [address, count, node, cause, last, blocked]
+      properties:
+        address:
+          type: string
+        count:
+          type: integer
+        node:
+          type: string
+          description: The node that refused the last request
+        cause:
+          type: string
+          description: missing_token, wrong_token, foreign_page, malformed, too_large, unknown_alert, outbox_full or unavailable
+        last:
+          type: string
+          format: date-time
+        blocked:
+          type: boolean
+          description: It has named an open alert without the right token, and none of its requests was accepted since
     Member:
       type: object
       required: [node, role, url, voter, leader, version, maintenance, sticky, behind, fault, slow]
@@ -2438,8 +2526,23 @@ components:
         notReady:
           type: string
           description: >-
-            Why a planned failover to it needs force. Its SCOM password differs from the leader's, or it cannot decrypt a secret.
-            The responding node also reports its own missing files, and a lost connection to the leader
+            Why a planned failover to it needs force. It cannot reach SCOM, a destination or the leader, lacks a file or a secret,
+            or has another SCOM password than the leader
+        host:
+          type: string
+          description: The host of its ClusterAddress
+        safeToStop:
+          type: boolean
+          description: Whether delivery would go on without it
+        whyUnsafe:
+          type: string
+          description: Why it is not safe to stop
+        unreached:
+          type: string
+          description: The NodeIDs of the members that it cannot reach, separated by spaces
+        claimFault:
+          type: string
+          description: Why it cannot use ClaimDir
     Etcd:
       type: object
       description: Only with Coordination etcd
@@ -2586,6 +2689,9 @@ components:
           items:
             type: string
           description: The nodes in maintenance
+        warning:
+          type: string
+          description: Why delivery may stop. Either only force has allowed the order, or the new leader has other secrets
     MaintenanceOrder:
       type: object
       required: [action]
@@ -2598,7 +2704,7 @@ components:
           enum: [enter, leave]
         force:
           type: boolean
-          description: Even if the other node cannot reach SCOM or a destination, or has a different password
+          description: Even if delivery will stop, because the standby is not ready or the other nodes would have no majority
         sticky:
           type: boolean
           description: With enter; a restart does not end the maintenance
@@ -2659,6 +2765,9 @@ components:
           type: string
         lam:
           type: string
+        close:
+          type: boolean
+          description: It is the alert's close, so the destination may still show the alert open
         httpStatus:
           type: integer
         answer:

@@ -29,7 +29,7 @@ func (s *server) livePage(ctx context.Context, name string, f page.Frame) (strin
 	case "history":
 		return s.pages.History(f, s.deps.Records.History(ctx))
 	case "destinations":
-		return s.pages.Destinations(f)
+		return s.pages.Destinations(f, s.deps.Records.History(ctx).Hour)
 	case "cluster":
 		return s.pages.Cluster(f)
 	}
@@ -70,6 +70,12 @@ func (s *server) settingsPage(w http.ResponseWriter, r *http.Request) {
 		code, v.Outcome = refusedOutcome(err)
 	}
 	v.Values = s.deps.Settings.Values(v.Shown.Text)
+	v.Kept = map[uint64][]page.Setting{}
+	for _, version := range v.Versions {
+		if kept, err := s.deps.Settings.Version(version.Version); err == nil { // else it was dropped just now
+			v.Kept[version.Version] = s.deps.Settings.Values(kept.Text)
+		}
+	}
 	text, err := s.pages.Settings(v)
 	showPage(w, code, text, err)
 }

@@ -95,6 +95,8 @@ var unshown = map[string]string{
 	"nextTries[].since":                "the first line says it",
 	"nextTries[].why":                  "the first line says it",
 	"members[].part":                   "its known values select the state",
+	"members[].unreached":              "whyUnsafe has what follows from it",
+	"members[].claimFault":             "whyUnsafe has what follows from it",
 	"maintenance[]":                    "each member has it",
 	"members[].sticky":                 "of the first, which is not in maintenance, it says nothing",
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 
 	v1 "scomconnector/api/v1"
 )
@@ -153,4 +154,14 @@ func turnAway(w http.ResponseWriter, r *http.Request, err error) {
 	refuse(w, err)
 }
 
-func notFound(w http.ResponseWriter, _ *http.Request) { refuse(w, errNoRoute) }
+// notFound gives a browser a page, and programs JSON. The page shows the status, so it needs the same token as the others.
+func (s *server) notFound(w http.ResponseWriter, r *http.Request) {
+	if r.Method != http.MethodGet || strings.HasPrefix(r.URL.Path+"/", "/api/") || !strings.Contains(r.Header.Get("Accept"), "text/html") {
+		refuse(w, errNoRoute)
+		return
+	}
+	s.reading(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		text, err := s.pages.NotFound(s.lenientFrame(r))
+		showPage(w, http.StatusNotFound, text, err)
+	})).ServeHTTP(w, r)
+}

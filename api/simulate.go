@@ -1,9 +1,7 @@
 package api
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"net/http"
 
 	v1 "scomconnector/api/v1"
@@ -16,9 +14,9 @@ var ErrNotSimulated = newRefusal(http.StatusServiceUnavailable, "the settings co
 // simulate says what the settings in the body would do. It changes nothing, but makes SCOM work and runs expressions, so it needs the
 // right to change settings.
 func (s *server) simulate(r *http.Request, _ string) (done, error) {
-	text, err := io.ReadAll(r.Body)
+	text, err := settingsText(r)
 	if err != nil {
-		return done{}, cmp.Or(tooLarge(err), fmt.Errorf("%w: its body is incomplete: %w", errRequest, err))
+		return done{}, err
 	}
 	form := r.URL.Query()
 	q := v1.SimulateQuery{List: form.Get("list") == "true", Alert: form.Get("alert")}

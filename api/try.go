@@ -32,6 +32,9 @@ func (s *server) try(r *http.Request, _ string, o v1.TryOrder) (done, error) {
 	if o.What != v1.TryLAM && o.What != v1.TrySCOM {
 		return done{}, fmt.Errorf(`%w: what must be "lam" or "scom", not %q`, errRequest, human.Clip(o.What, 40))
 	}
+	if o.What == v1.TrySCOM && o.Destination != "" {
+		return done{}, fmt.Errorf(`%w: with a destination, what must be "lam"`, errRequest)
+	}
 	t, err := s.deps.Actions.Try(r.Context(), o)
 	return done{body: t, what: "try " + o.What + ": " + t.Text}, err
 }

@@ -131,7 +131,7 @@ func TestThePageSaysWhenItIsTriedAgain(t *testing.T) {
 func TestThePageNamesARefusedAlert(t *testing.T) {
 	page := text(string(show(t, broken())))
 	for _, want := range []string{
-		`"Logical disk is low" on sql08.contoso.com default, 3 min ago`, "a web firewall or proxy in front of LAM moog1 refuses it (HTTP 403 Forbidden)",
+		`"Logical disk is low" on sql08.contoso.com Moogsoft, 3 min ago`, "a web firewall or proxy in front of LAM moog1 refuses it (HTTP 403 Forbidden)",
 		"Alert ID 0b9aa6d5-7a5e-4b39-8a4f-0d7f2a1c9e11 Rejected by moog1, HTTP 403 Response blocked by rule 942100 What to do have the web firewall",
 		"They are retried automatically and do not delay other alerts", "the oldest 1 of 22",
 		`"Transaction log is full" on sql07.contoso.com`, "Rejected by moog1, HTTP 400 Response", "Send again… Remove…",

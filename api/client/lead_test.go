@@ -43,11 +43,11 @@ func TestRequestsAboutLeadership(t *testing.T) {
 		{"remove", "", 204, func() (any, error) { return nil, c.RemoveMember(ctx, "old node/1") }, "DELETE /api/v1/members/old%20node%2F1  ", "<nil>"},
 		{"maintain", led, 200, func() (any, error) {
 			return c.Maintain(ctx, v1.MaintenanceOrder{Node: "primary", Action: "enter", Force: true})
-		}, `POST /api/v1/maintenance application/json {"node":"primary","action":"enter","force":true,"sticky":false}`, "{secondary [primary]}"},
+		}, `POST /api/v1/maintenance application/json {"node":"primary","action":"enter","force":true,"sticky":false}`, "{secondary [primary] }"},
 		{"transfer", led, 200, func() (any, error) { return c.Transfer(ctx, v1.TransferOrder{To: "secondary"}) },
-			`POST /api/v1/transfer application/json {"to":"secondary","force":false}`, "{secondary [primary]}"},
+			`POST /api/v1/transfer application/json {"to":"secondary","force":false}`, "{secondary [primary] }"},
 		{"take over", led, 200, func() (any, error) { return c.TakeOver(ctx, v1.TakeoverOrder{Force: true}) },
-			`POST /api/v1/takeover application/json {"force":true}`, "{secondary [primary]}"},
+			`POST /api/v1/takeover application/json {"force":true}`, "{secondary [primary] }"},
 		{"leads", "leader", 200, func() (any, error) { return c.Leads(ctx) }, "GET /leader  ", "true"},
 		{"ready", "ready", 200, func() (any, error) { return c.Unready(ctx) }, "GET /readyz  ", "[]"},
 		{"not ready", "no leader\n\nbehind\n", 503, func() (any, error) { return c.Unready(ctx) }, "GET /readyz  ", "[no leader behind]"},

@@ -42,6 +42,12 @@ func (c *Client) ApplySettings(ctx context.Context, text []byte, changed, from u
 	return fetch[v1.SettingsApplied](ctx, c, call{method: http.MethodPut, path: path, ifMatch: fmt.Sprintf("%q", fmt.Sprint(changed)), body: text})
 }
 
+// TestSettings has the leader try the addresses and secrets of a text that differ from those in use. It may cost each account a failed logon.
+func (c *Client) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error) {
+	t, err := fetch[v1.SettingsTested](ctx, c, call{method: http.MethodPost, path: "/api/v1/config/test", body: text, deadline: tryDeadline})
+	return t.Servers, err
+}
+
 // Parked lists what was refused and kept, newest first.
 func (c *Client) Parked(ctx context.Context) ([]v1.ParkedEntry, error) {
 	s, err := get[v1.ParkedList](ctx, c, "/api/v1/parked")

@@ -3,7 +3,8 @@ package page
 // Outcome is the result of a form, or of an address that asks for something that does not exist.
 type Outcome struct {
 	Refused    bool
-	Away       bool // it was tried and did not work
+	Away       bool   // it was tried and did not work
+	Warning    string // it was done, but delivery may stop
 	Text, Next string
 }
 

@@ -47,6 +47,7 @@ type outcome struct {
 // outcomeLine is an outcome with its explanation.
 type outcomeLine struct {
 	outcome
+	Label    string // of the destination
 	Traced   v1.TracedAlert
 	Expanded bool
 }
@@ -67,7 +68,7 @@ func (a Alerts) Table() alertTable {
 		for n < len(lines) && lines[n].Alert == lines[0].Alert {
 			n++
 		}
-		t.Rows, lines = append(t.Rows, alertRowOf(lines[:n], names)), lines[n:]
+		t.Rows, lines = append(t.Rows, a.alertRowOf(lines[:n], names)), lines[n:]
 	}
 	if len(t.Rows) == 1 {
 		t.Rows[0].Expanded = true
@@ -105,12 +106,13 @@ func outcomeOf(l *v1.TracedAlert) outcome {
 }
 
 // alertRowOf makes a row of the lines of one alert. names are all destinations in the table.
-func alertRowOf(lines []v1.TracedAlert, names []string) alertRow {
+func (a Alerts) alertRowOf(lines []v1.TracedAlert, names []string) alertRow {
 	first := &lines[0]
 	r := alertRow{ID: first.Alert, Name: cmp.Or(first.Name, first.Alert), Host: first.Host, Severity: first.Severity, About: first.About}
 	for i := range lines {
 		l := &lines[i]
-		r.Lines = append(r.Lines, outcomeLine{outcome: outcomeOf(l), Traced: *l})
+		o := outcomeOf(l)
+		r.Lines = append(r.Lines, outcomeLine{outcome: o, Label: a.DestinationLabel(o.Where), Traced: *l})
 		if l.Latest.LastModified.After(r.Changed) {
 			r.Changed = l.Latest.LastModified
 		}
@@ -123,7 +125,7 @@ func alertRowOf(lines []v1.TracedAlert, names []string) alertRow {
 			r.State = cmp.Or(r.State, "Open")
 		}
 	}
-	urgency := []string{v1.TracedLate, v1.TracedWaiting, v1.TracedParked}
+	urgency := []string{v1.TracedQuiet, v1.TracedNone, v1.TracedHeld, v1.TracedLate, v1.TracedWaiting, v1.TracedParked}
 	slices.SortFunc(r.Lines, func(a, b outcomeLine) int {
 		return cmp.Or(slices.Index(urgency, b.Fate)-slices.Index(urgency, a.Fate), slices.Index(names, a.Where)-slices.Index(names, b.Where))
 	})
@@ -155,7 +157,7 @@ func countedOutcomes(lines []outcomeLine) []outcome {
 		if names[o.Word] == nil {
 			all = append(all, o)
 		}
-		names[o.Word] = append(names[o.Word], o.Where)
+		names[o.Word] = append(names[o.Word], lines[i].Label)
 	}
 	for i, o := range all {
 		switch list := names[o.Word]; {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
 
@@ -55,7 +56,7 @@ func (a Alerts) Keepers() []link {
 	var all []link
 	for _, m := range a.Members {
 		if m.Node != a.Node && m.URL != "" && m.Role != "Witness" {
-			all = append(all, link{human.Join("?", strings.TrimSuffix(m.URL, "/")+"/alerts", a.Query.Encode()), m.Node})
+			all = append(all, link{human.Join("?", strings.TrimSuffix(m.URL, "/")+"/alerts", a.Query.Encode()), m.Label()})
 		}
 	}
 	return all
@@ -100,10 +101,11 @@ func sending(a v1.TracedAlert) *link {
 		return nil
 	}
 	l := &link{URL: "/act/send?" + url.Values{"id": {a.Alert}, "destination": {destination}}.Encode()}
-	switch a.Fate {
-	case v1.TracedHeld:
+	lacksOpenAlert := a.Delivery != v1.DeliveryConfirmed && a.Latest.State != alert.StateClosed
+	switch {
+	case a.Fate == v1.TracedHeld, lacksOpenAlert && (a.Fate == v1.TracedNone || a.Fate == v1.TracedQuiet):
 		l.Text = "Send now…"
-	case v1.TracedDelivered, v1.TracedLate, v1.TracedQuiet:
+	case a.Fate == v1.TracedDelivered, a.Fate == v1.TracedLate, a.Fate == v1.TracedQuiet:
 		l.Text = "Send again…"
 	default:
 		return nil

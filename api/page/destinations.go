@@ -8,10 +8,10 @@ import (
 )
 
 // Destinations is the page with the details of the destinations.
-func (p *Pages) Destinations(f Frame) (string, error) {
-	v := destinationsView{Frame: f}
+func (p *Pages) Destinations(f Frame, hour v1.HistoryHour) (string, error) {
+	v := destinationsView{Frame: f, Hour: hour}
 	for _, r := range destinationRows(&f.Status) {
-		d := f.Destinations[slices.IndexFunc(f.Destinations, func(d v1.Destination) bool { return d.Name == r.Name })]
+		d := f.Destinations[slices.IndexFunc(f.Destinations, func(d v1.Destination) bool { return destinationURL(d) == r.URL })]
 		servers, pipelines := f.PartsOf(d.Name)
 		v.All = append(v.All, destinationView{d.Name, d.Product, r.state, servers, pipelines})
 	}
@@ -21,7 +21,8 @@ func (p *Pages) Destinations(f Frame) (string, error) {
 // destinationsView is the value of destinations.html.
 type destinationsView struct {
 	Frame
-	All []destinationView // in the order of the Overview
+	Hour v1.HistoryHour
+	All  []destinationView // in the order of the Overview
 }
 
 type destinationView struct {
@@ -70,9 +71,9 @@ func (v destinationsView) Filtering() []v1.Pipeline {
 }
 
 // DestinationOf names the destination of a pipeline, and its stream unless that is alerts.
-func (destinationsView) DestinationOf(pipeline string) string {
+func (v destinationsView) DestinationOf(pipeline string) string {
 	if name, is := strings.CutPrefix(pipeline, "events/"); is {
-		return name + " (SCOM events)"
+		return v.DestinationLabel(name) + " (SCOM events)"
 	}
-	return strings.TrimPrefix(pipeline, "alerts/")
+	return v.DestinationLabel(strings.TrimPrefix(pipeline, "alerts/"))
 }

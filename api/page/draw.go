@@ -215,9 +215,14 @@ func (t *timeline) newSettings() []v1.HistorySlot {
 // led are the spans of the charts by leader, joined over changes of the level.
 func (t *timeline) led() []v1.HistorySpan {
 	var all []v1.HistorySpan
-	for _, s := range t.spans {
+	for i, s := range t.spans {
 		if !s.To.After(t.from) || len(s.Leaders) == 0 {
 			continue
+		}
+		// The minute of a failover has both nodes. It counts for the one that handed over, so that the two do not seem to have led at once.
+		if len(s.Leaders) > 1 && s.To.Sub(s.From) <= time.Minute && i+1 < len(t.spans) && len(t.spans[i+1].Leaders) == 1 {
+			next := t.spans[i+1].Leaders
+			s.Leaders = slices.DeleteFunc(slices.Clone(s.Leaders), func(name string) bool { return name == next[0] })
 		}
 		if n := len(all) - 1; n >= 0 && slices.Equal(all[n].Leaders, s.Leaders) && s.From.Sub(all[n].To) < t.step {
 			all[n].To = s.To
@@ -231,8 +236,13 @@ func (t *timeline) led() []v1.HistorySpan {
 // drawLeaders draws which node was the leader when.
 func (t *timeline) drawLeaders(b *strings.Builder, y int) {
 	for i, s := range t.led() {
-		name, left := v1.OneLine(human.List(s.Leaders, "and")), t.x(s.From)
+		name, left := v1.OneLine(s.Leaders[0]), t.x(s.From)
 		width := max(t.x(s.To)-left, 100*leastWidth)
+		if label := v1.OneLine(t.nodeLabel(s.Leaders[0])); len(s.Leaders) > 1 {
+			name = "several leaders"
+		} else if width > 2.3*float64(len(label)+1) { // it fits on a phone
+			name = label
+		}
 		fmt.Fprintf(b, `<rect class="%s" x="%.2f%%" y="%d" width="%.2f%%" height="17"/>`, [...]string{"led", "led other"}[i%2], left, y, width)
 		class, letters := "in", float64(len([]rune(name))+1)
 		if width < 2.3*letters { // a letter takes so many percent of a phone, and half as many of a tablet
@@ -250,7 +260,7 @@ func (t *timeline) formerLeader() string {
 	for _, s := range slices.Backward(all) {
 		for _, name := range s.Leaders {
 			if !slices.Contains(all[len(all)-1].Leaders, name) {
-				return human.Clip(v1.OneLine(name), 30) + " until " + t.clock(s.To)
+				return human.Clip(v1.OneLine(t.nodeLabel(name)), 36) + " until " + t.clock(s.To)
 			}
 		}
 	}

@@ -37,6 +37,11 @@ type framed struct {
 // StateLine is the update of a page whose content is not live.
 func (p *Pages) StateLine(f Frame) (string, error) { return p.render(f, layout{}, nil) }
 
+// NotFound is the page for an unknown address.
+func (p *Pages) NotFound(f Frame) (string, error) {
+	return p.render(f, layout{Page: "not-found", Title: "Page not found"}, f)
+}
+
 type tab struct{ Page, URL, Label string }
 
 // Tabs are the navigation.
@@ -70,3 +75,14 @@ func (f framed) Others() []v1.Member {
 
 // Headline is the state in a few words.
 func (f Frame) Headline() string { return human.Clip(cmp.Or(f.Verdict.Headline, f.Verdict.Text), 100) }
+
+// NodeLabel is a node with its host.
+func (f Frame) NodeLabel(node string) string { return f.Member(node).Label() }
+
+// DestinationLabel is a destination's name for people.
+func (f Frame) DestinationLabel(name string) string {
+	if i := slices.IndexFunc(f.Destinations, func(d v1.Destination) bool { return d.Name == name }); i >= 0 {
+		return f.Destinations[i].Label()
+	}
+	return name
+}

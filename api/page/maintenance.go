@@ -31,6 +31,9 @@ type maintenanceView struct {
 // Maintenance is the page that shows who leads and what maintenance would change, with the forms for it.
 func (p *Pages) Maintenance(m Maintenance) (string, error) {
 	v := maintenanceView{Status: m.Status, Form: m, Loss: Loss(m.Status)}
+	if meant, err := v1.FindMember(m.Members, m.Node); m.Node != "" && err == nil {
+		m.Node = meant.Node
+	}
 	all := prospects(m.Status)
 	v.Selected, v.Notice = selected(all, m.Leader, m.Node, m.Action)
 	v.Others = slices.DeleteFunc(all, func(p prospect) bool { return p.Node == v.Selected.Node })

@@ -95,6 +95,29 @@ func (o overview) Retries() []retry {
 	return all
 }
 
+// deliveries is how many changes one destination has accepted.
+type deliveries struct {
+	Label string
+	Sent  uint64
+}
+
+// Busiest is the destination that has accepted most; nil if no other has accepted anything. The sum of all would count a change once
+// for each destination.
+func (o overview) Busiest() *deliveries {
+	var most deliveries
+	sent := map[string]uint64{}
+	for _, p := range o.Pipelines {
+		name := p.Destination()
+		if sent[name] += p.Sent; sent[name] > most.Sent {
+			most = deliveries{o.DestinationLabel(name), sent[name]}
+		}
+	}
+	if most.Sent == 0 || most.Sent >= o.Totals.Processed {
+		return nil
+	}
+	return &most
+}
+
 // ParkedNow counts alerts and close requests.
 func (o overview) ParkedNow() int { return o.Parked.Count + o.Refused.Count }
 

@@ -101,7 +101,7 @@ func scomRows(s *v1.Status) []row {
 func nodeRows(s *v1.Status) []row {
 	var rows []row
 	for _, m := range s.Members {
-		r := row{Name: m.Node, URL: m.URL}
+		r := row{Name: m.Label(), URL: m.URL}
 		r.state, r.Detail = nodeState(s, m)
 		if m.Node == s.Node {
 			r.URL, r.Detail = "", human.Join(" · ", "this node", r.Detail)
@@ -148,6 +148,8 @@ func nodeState(s *v1.Status, m v1.Member) (state, string) {
 		return state{toneIdle, "Witness"}, "only votes"
 	case s.Leader == "":
 		return stateStandby, "waits for a leader"
+	case s.Member(s.Leader).WhyUnsafe != "":
+		return stateStandby, "could not continue without the leader"
 	}
 	return stateStandby, "ready for a failover"
 }
@@ -159,7 +161,13 @@ func destinationState(d v1.Destination) state { return state{tone(d.Condition), 
 func destinationRows(s *v1.Status) []row {
 	var rows []row
 	for _, d := range s.Destinations {
-		rows = append(rows, row{d.Name, "/destinations#d-" + url.PathEscape(d.Name), destinationState(d), human.Join(" · ", d.Product, d.Detail)})
+		kind := d.Product
+		if d.Label() == kind {
+			kind = d.Name
+		}
+		rows = append(rows, row{d.Label(), destinationURL(d), destinationState(d), human.Join(" · ", kind, d.Detail)})
 	}
 	return worstFirst(rows)
 }
+
+func destinationURL(d v1.Destination) string { return "/destinations#d-" + url.PathEscape(d.Name) }

@@ -1,9 +1,13 @@
 package page
 
 import (
+	"cmp"
+	"regexp"
 	"slices"
+	"strings"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
 )
 
 // Settings is what the page of the settings shows. Their text and values have the secrets hidden already.
@@ -13,6 +17,7 @@ type Settings struct {
 	Shown    v1.Settings
 	Values   []Setting
 	Versions []v1.SettingsVersion
+	Kept     map[uint64][]Setting // the values of each of the versions
 }
 
 // Setting is one key with its value.
@@ -25,6 +30,7 @@ type Setting struct {
 
 // Settings is the page of the settings in use, or of an earlier version.
 func (p *Pages) Settings(s Settings) (string, error) {
+	s.Shown.Text = shortSeals(s.Shown.Text)
 	return p.render(s.Frame, layout{Page: "settings", Title: "Settings"}, s)
 }
 
@@ -52,4 +58,67 @@ func (s Settings) Groups() []settingsGroup {
 // Defaults are the values that the file does not set.
 func (s Settings) Defaults() []Setting {
 	return slices.DeleteFunc(slices.Clone(s.Values), func(v Setting) bool { return !v.Default })
+}
+
+// ciphertext is a sealed secret. All begin alike, so only their ends tell them apart.
+var ciphertext = regexp.MustCompile(`sealed:[\w+/=-]{40,}([\w+/=-]{8})`)
+
+func shortSeals(text string) string { return ciphertext.ReplaceAllString(text, "sealed:…$1") }
+
+// Short is the value without most of its ciphertext.
+func (v Setting) Short() string { return shortSeals(v.Text) }
+
+var clientPort = regexp.MustCompile(`(, from \S+):\d+$`)
+
+// Who is a version's author without the client's port.
+func (Settings) Who(author string) string { return clientPort.ReplaceAllString(author, "$1") }
+
+// maxChanges are named for one version.
+const maxChanges = 5
+
+// Changes names the keys and entries in which a version differs from the one before; empty: that one is not kept.
+func (s Settings) Changes(version uint64) string {
+	before, after := byName(s.Kept[version-1]), byName(s.Kept[version])
+	if before == nil || after == nil {
+		return ""
+	}
+	var names []string
+	note := func(values, others []Setting, onlyHere string) {
+		for _, v := range values {
+			if slices.Contains(others, v) {
+				continue
+			}
+			name := human.Join(".", v.Entry, v.Key)
+			if !slices.ContainsFunc(others, func(o Setting) bool { return o.Entry == v.Entry }) {
+				name = v.Entry + onlyHere
+			}
+			if !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	note(after, before, " (added)")
+	note(before, after, " (removed)")
+	switch {
+	case len(names) == 0:
+		return "a hidden secret, comments or layout"
+	case len(names) > maxChanges:
+		names = append(names[:maxChanges], human.Number(len(names)-maxChanges)+" more")
+	}
+	return human.List(names, "and")
+}
+
+// byName calls entries by their Name, since the removal of one changes the indexes of the others.
+func byName(values []Setting) (named []Setting) {
+	names := map[string]string{}
+	for _, v := range values {
+		if list, _, isEntry := strings.Cut(v.Entry, "["); isEntry && v.Key == "Name" {
+			names[v.Entry] = list + "[" + v.Text + "]"
+		}
+	}
+	for _, v := range values {
+		v.Entry = cmp.Or(names[v.Entry], v.Entry)
+		named = append(named, v)
+	}
+	return named
 }

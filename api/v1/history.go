@@ -75,6 +75,8 @@ type HistoryHour struct {
 	To         []HistoryCount `json:"to"`    // who accepted them
 	By         []HistoryCount `json:"by"`    // parts of the Filter that filtered them out
 	Quiet      []HistoryCount `json:"quiet"` // why there was nothing new
+	// HeldFrom is HeldBack by destination.
+	HeldFrom []HistoryCount `json:"heldFrom,omitempty"`
 	// Changes counts each change once, however many destinations there are.
 	Changes int `json:"changes"`
 	// MedianDelaySeconds is from the change in SCOM to its delivery, without alerts that are older than their destination. nil: there were none.

@@ -4,13 +4,15 @@ package v1
 type Leadership struct {
 	Leader      string   `json:"leader"`
 	Maintenance []string `json:"maintenance"` // nodes that must not lead
+	// Warning says that delivery may stop: only force has allowed the order, or the new leader has other secrets.
+	Warning string `json:"warning,omitempty"`
 }
 
 // MaintenanceOrder is the body of POST /api/v1/maintenance.
 type MaintenanceOrder struct {
 	Node   string `json:"node"`   // empty: the node that is asked
 	Action string `json:"action"` // "enter", "leave"
-	Force  bool   `json:"force"`  // also when the sibling does not reach SCOM or a LAM, or has another password
+	Force  bool   `json:"force"`  // also when the sibling is not ready, or the others would have no majority
 	Sticky bool   `json:"sticky"` // enter: a restart does not end it
 }
 

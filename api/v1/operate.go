@@ -31,6 +31,31 @@ type SettingsApplied struct {
 	Moves     []Move   `json:"moves,omitempty"`
 }
 
+// SettingsTested answers POST /api/v1/config/test.
+type SettingsTested struct {
+	Servers []ServerTest `json:"servers"` // those with a new address or secret
+}
+
+// ServerTest is the test of one console, LAM or other destination.
+type ServerTest struct {
+	Server string     `json:"server"`
+	Result TestResult `json:"result"`
+	Text   string     `json:"text"`
+	// NeedsForce says that the settings should not be applied: the secret is rejected, unlike the one in use, or could lock the account.
+	NeedsForce bool `json:"needsForce"`
+}
+
+// TestResult is how a ServerTest has ended.
+type TestResult string
+
+// The results.
+const (
+	TestPassed   TestResult = "passed"
+	TestRejected TestResult = "rejected" // the server refuses the secret or the account
+	TestFailed   TestResult = "failed"   // it is unreachable, or has another fault
+	NotTested    TestResult = "not tested"
+)
+
 // PublicKeys answers GET /api/v1/config/public-keys: for which keys a secret of the settings must be encrypted.
 type PublicKeys struct {
 	Members []MemberKey `json:"members"` // without the witness, which needs no secrets

@@ -40,6 +40,8 @@ type SimulatedDestination struct {
 	// Spared is how many of SentThen were closed within the destination's HoldSeconds, and would not have been sent.
 	HoldSeconds float64 `json:"holdSeconds,omitempty"`
 	Spared      int     `json:"spared,omitempty"`
+	// StartsNow: the destination is new, with FirstStart "now". SentThen is what it selects, but it gets these alerts only if they change.
+	StartsNow bool `json:"startsNow,omitempty"`
 }
 
 // SimulatedAlert is what becomes of one alert.

@@ -42,6 +42,8 @@ type Status struct {
 	Maintenance []string          `json:"maintenance"`
 	Config      ConfigState       `json:"config"`
 	Changes     []Change          `json:"leaderChanges"` // newest first
+	// RefusedSenders are the last ten addresses whose close requests were not accepted, the blocked ones first.
+	RefusedSenders []RefusedSender `json:"refusedSenders,omitempty"`
 	// Takeover is whether this node could be made leader by force, as the maintenance page offers it.
 	Takeover Takeover `json:"takeover"`
 	// Etcd is there where an etcd decides who leads, and not the nodes among themselves.
@@ -267,33 +269,6 @@ type LAM struct {
 // IsLAM is false for the server of another type of destination. An older leader names no type, and has only LAMs.
 func (l LAM) IsLAM() bool { return l.Type == "" || l.Type == "lam" }
 
-// What a member's Part may be.
-const (
-	PartReady   = "ready"
-	PartWithout = "without etcd"
-	PartAway    = "out of contact"
-)
-
-// Member is one node of the cluster, as seen by the node that answers.
-type Member struct {
-	Node        string    `json:"node"`
-	Role        string    `json:"role"`
-	URL         string    `json:"url"`
-	Voter       bool      `json:"voter"`          // it has a vote; with an etcd: it is in contact with it, and could lead
-	Part        string    `json:"part,omitempty"` // only with an etcd: what the member could do there
-	Leader      bool      `json:"leader"`
-	LastContact time.Time `json:"lastContact,omitzero"`
-	Version     string    `json:"version"`
-	Maintenance bool      `json:"maintenance"`
-	Sticky      bool      `json:"sticky"` // maintenance that only an operator ends
-	Behind      uint64    `json:"behind"` // log entries it has not applied that the answering node has
-	Fault       string    `json:"fault"`  // why it is out of contact; empty while it is in contact
-	Slow        string    `json:"slow"`   // that its machine is too slow for the cluster's Timing, as what follows "its machine"; empty: nothing is known of it
-	// NotReady is why a planned handover to it is refused unless forced: its password for SCOM differs from the leader's,
-	// or it cannot decrypt a secret. The answering node also reports its own missing files, and a lost connection to the leader.
-	NotReady string `json:"notReady,omitempty"`
-}
-
 // Etcd is what the answering node knows of the etcd.
 type Etcd struct {
 	Prefix           string         `json:"prefix"`
@@ -354,6 +329,7 @@ type ParkedEntry struct {
 	LAM      string    `json:"lam"`
 	Status   int       `json:"httpStatus"`
 	Answer   string    `json:"answer"`
+	Close    bool      `json:"close,omitempty"` // it is the alert's close, so the destination may still show the alert open
 }
 
 // SetAside counts alerts that a LAM refuses while it is not clear yet whether the alert or the LAM is at fault.

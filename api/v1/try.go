@@ -16,6 +16,8 @@ const (
 // TryOrder is the body of POST /api/v1/try.
 type TryOrder struct {
 	What string `json:"what"` // TryLAM or TrySCOM
+	// Destination limits TryLAM to the destination of this name. Leaders of releases up to 854f264 try all.
+	Destination string `json:"destination,omitempty"`
 	// Unlocked is the operator's word that the account whose log-on SCOM refuses was unlocked, or its password put right in the directory.
 	// Without it a refused log-on is not tried: one too many locks the account.
 	Unlocked bool `json:"unlocked,omitempty"`

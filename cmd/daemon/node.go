@@ -19,6 +19,7 @@ import (
 	"scomconnector/cmd/daemon/operator"
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/daemon/senders"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/service"
 	"scomconnector/poller/kit/resolve"
@@ -58,6 +59,8 @@ type node struct {
 	closes     operator.Closes
 	leadership operator.Leadership
 	lookout    *lookout
+	membership *membership
+	senders    *senders.List
 
 	stopAlarms *stopAlarms
 }
@@ -107,7 +110,8 @@ func (n *node) assemble(c coordination) {
 	n.actions = operator.NewActions(n.cluster, n.delivery, n.tracer, n.status)
 	n.closes = operator.Closes{Cluster: n.cluster, Delivery: n.delivery}
 	n.leadership = operator.Leadership{Cluster: n.cluster, Members: c, Failover: n.failover}
-	n.stopAlarms, n.lookout = newStopAlarms(n), newLookout(n)
+	n.senders = senders.New(node.NodeID, n.closes.IsOpen, n.reg)
+	n.stopAlarms, n.lookout, n.membership = newStopAlarms(n), newLookout(n), newMembership(n)
 	n.serveCalls()
 	close(n.up)
 }

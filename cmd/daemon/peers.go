@@ -4,25 +4,34 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/daemon/senders"
 	"scomconnector/poller/kit/retry"
 )
 
 // reportCall asks a member how it is doing.
 const reportCall rpc.Call[rpc.None, health.Report] = "report"
 
+// sendersCall asks a member whose close requests were refused or accepted. Each node asks the others every sendersEvery.
+const (
+	sendersCall  rpc.Call[rpc.None, senders.Copy] = "senders"
+	sendersEvery                                  = 3 * time.Second
+)
+
 // serveCalls serves the calls whose answers need the whole node. Its parts serve the others.
 func (n *node) serveCalls() {
 	reportCall.Serve(n.peers, func(context.Context, rpc.None) (health.Report, error) { return n.health.Report(n.status()), nil })
-	failover.AbilityCall.Serve(n.peers, func(ctx context.Context, _ rpc.None) (failover.Ability, error) {
+	sendersCall.Serve(n.peers, func(context.Context, rpc.None) (senders.Copy, error) { return n.senders.Copy(), nil })
+	failover.AbilityCall.Serve(n.peers, func(ctx context.Context, q failover.AbilityQuestion) (failover.Ability, error) {
 		if cut, is := n.health.CutOff(n.coord.View(), n.coord.Health()); is { // as the leader it would not reach that node either
 			return failover.Ability{}, fmt.Errorf("%s is not ready: %w", n.opts.Node.NodeID, cut)
 		}
-		return n.failover.Ability(ctx), nil
+		return n.failover.Answer(ctx, q), nil
 	})
 }
 
@@ -55,6 +64,21 @@ func (n *node) hearLeader(ctx context.Context) {
 		}
 		if r, err := reportCall.Ask(ctx, n.peers, v.Leader, rpc.None{}); err == nil {
 			n.health.Hear(v.Leader, r)
+		}
+	}
+}
+
+// hearSenders copies from all members in contact, since any of them takes close requests. One of an older version gives no answer.
+func (n *node) hearSenders(ctx context.Context) {
+	for range retry.Every(ctx, sendersEvery) {
+		for _, m := range n.coord.View().Members {
+			if m.NodeID == n.opts.Node.NodeID || !m.Present() {
+				continue
+			}
+			asked := time.Now()
+			if theirs, err := sendersCall.Ask(ctx, n.peers, m.NodeID, rpc.None{}); err == nil {
+				n.senders.Merge(theirs, asked)
+			}
 		}
 	}
 }

@@ -34,7 +34,7 @@ func (n *node) server() (*http.Server, error) {
 	handler := api.New(cfg, api.Deps{
 		Status: n.status, Alive: n.failing, Ready: n.unready, Leader: n.isLeader, Names: n.names,
 		Gatherer: n.reg, Log: n.opts.Audit, Levels: n.opts.Levels,
-		Records: n.tracer, Actions: n.actions, Closes: n.closes, Office: n.leadership,
+		Records: n.tracer, Actions: n.actions, Closes: n.closes, Office: n.leadership, Senders: n.senders, Meet: n.membership.meet,
 		Settings: operator.Settings{Cluster: n.cluster, Log: n.log},
 		Parked:   operator.Parked{Cluster: n.cluster, Titles: n.tracer.Title},
 		Cursors:  operator.Cursors{Cluster: n.cluster},

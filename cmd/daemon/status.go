@@ -24,7 +24,8 @@ func (n *node) snapshot() health.Snapshot {
 	view := n.coord.View()
 	in := health.Snapshot{
 		Node: n.opts.Node, Version: n.opts.Version, View: view, Cluster: n.coord.Health(), FreeBytes: n.freeBytes(),
-		Return: n.failover.Return(), Mismatches: n.failover.Mismatches(view), Elsewhere: n.lookout.now(), Titles: n.tracer.Title,
+		Return: n.failover.Return(), Mismatches: n.failover.Mismatches(view), Lacks: n.failover.Lacks(view),
+		Elsewhere: n.lookout.now(), Titles: n.tracer.Title, Membership: n.membership.disagreements(view), Senders: n.senders.Newest(),
 	}
 	if n.opts.Levels != nil {
 		in.LogLevel = n.opts.Levels.Level()

@@ -127,7 +127,7 @@ func agentsAccess(fs *flag.FlagSet) *access {
 }
 
 // open returns a client and what ends it.
-func (a *access) open() (*agents.Client, func() error, error) {
+func (a *access) open(t terminal) (*agents.Client, func() error, error) {
 	end := func() error { return nil }
 	if (a.scom == "") == (a.url == "") {
 		return nil, end, usageError{errors.New("either --scom HOST or --url URL is needed")}
@@ -138,7 +138,7 @@ func (a *access) open() (*agents.Client, func() error, error) {
 	to := agents.Access{URL: a.url, User: a.user}
 	if a.passwordFile != "" {
 		var err error
-		if to.Password, err = readPassword(a.passwordFile); err != nil {
+		if to.Password, err = hiddenInput(t, a.passwordFile, "Password of "+a.user); err != nil {
 			return nil, end, fmt.Errorf("--password-file: %w", err)
 		}
 	}
@@ -165,15 +165,9 @@ func readText(path string, most int) ([]byte, error) {
 	return certfile.Decode(text), err
 }
 
-// readPassword reads the file that --password-file names.
-func readPassword(path string) (string, error) {
-	text, err := readText(path, 4<<10)
-	return strings.TrimRight(string(text), "\r\n"), err
-}
-
 // with runs do with a client and a context that ends with Ctrl-C.
-func (a *access) with(do func(ctx context.Context, c *agents.Client) error) error {
-	c, end, err := a.open()
+func (a *access) with(t terminal, do func(ctx context.Context, c *agents.Client) error) error {
+	c, end, err := a.open(t)
 	if err != nil {
 		return err
 	}
@@ -209,7 +203,7 @@ func withFailover(ctx context.Context, t terminal, c *agents.Client, all []agent
 }
 
 func (a *access) list(t terminal, metrics string) error {
-	return a.with(func(ctx context.Context, c *agents.Client) error {
+	return a.with(t, func(ctx context.Context, c *agents.Client) error {
 		servers, all, err := c.Read(ctx)
 		if err == nil && metrics != "" {
 			err = writeAgentCounts(metrics, servers, all)
@@ -261,7 +255,7 @@ func writeAgentCounts(file string, servers []agents.Server, all []agents.Agent) 
 }
 
 func (a *access) balance(t terminal, run applying, file string, o agents.Options) error {
-	return a.with(func(ctx context.Context, c *agents.Client) error {
+	return a.with(t, func(ctx context.Context, c *agents.Client) error {
 		servers, all, err := c.Read(ctx)
 		if err == nil {
 			all, err = withFailover(ctx, t, c, all)
@@ -287,7 +281,7 @@ func (a *access) undo(t terminal, run applying, file string) error {
 	if err := json.Unmarshal(text, &done); err != nil {
 		return hinted{fmt.Errorf("%s: %w", file, err), "name a file that `scomconnector agents balance --apply` has written"}
 	}
-	return a.with(func(ctx context.Context, c *agents.Client) error {
+	return a.with(t, func(ctx context.Context, c *agents.Client) error {
 		all, err := c.Agents(ctx)
 		if err != nil {
 			return err
@@ -330,7 +324,7 @@ func (a *access) carryOut(ctx context.Context, t terminal, c *agents.Client, p *
 		if err := writeNew(undoFile, text); err != nil {
 			return err
 		}
-		fmt.Fprintf(t.err, "To undo it: scomconnector agents undo %s\n", undoFile)
+		fmt.Fprintf(t.err, "To undo it: scomconnector agents undo %s\n", typedPath(undoFile))
 	}
 	shown := progressOn(t.err)
 	defer shown.end()

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/user"
 	"slices"
 	"strings"
 
@@ -140,7 +141,12 @@ func (n *node) tls() (*tls.Config, error) {
 
 // person is who types this, for the node's audit log: several people share a token.
 func person() string {
-	name := cmp.Or(os.Getenv("USER"), os.Getenv("USERNAME"))
+	name := cmp.Or(os.Getenv("SUDO_USER"), os.Getenv("USER"), os.Getenv("USERNAME"))
+	if name == "" {
+		if account, err := user.Current(); err == nil {
+			name = account.Username
+		}
+	}
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
 			return -1

@@ -38,9 +38,14 @@ type backedUp struct {
 }
 
 func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) error {
-	f, lacks, err := collectBackup(nodeFile)
+	const hint = "run it with sudo, on Windows in an administrator's terminal; --node names another node.json"
+	node, faults := settings.LoadNode(nodeFile)
+	if err := faults.Err(); err != nil {
+		return hinted{err, hint}
+	}
+	f, lacks, err := collectBackup(node)
 	if err != nil {
-		return hinted{err, "run it with sudo, on Windows in an administrator's terminal; --node names another node.json"}
+		return hinted{err, hint}
 	}
 	result := backedUp{Node: f.NodeID, Path: path, Lacks: lacks}
 	passphrase := joinfile.NewPassphrase()
@@ -55,7 +60,8 @@ func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) erro
 		return err
 	}
 	return conclude(t, asJSON, result, true, func() {
-		fmt.Fprintf(t.out, "Wrote %s. Keep it off this machine. To rebuild %s: scomconnector join FILE\n", path, f.NodeID)
+		fmt.Fprintf(t.out, "Wrote %s. Keep it off this machine. To rebuild %s: %s\n", path, f.NodeID,
+			commandsFor(node.Path, hasService(node, f.Name)).Join(path, node.Dir))
 		if result.Passphrase != "" {
 			fmt.Fprintf(t.out, "    passphrase: %s\nIt is not stored anywhere: save it now.\n", result.Passphrase)
 		}
@@ -65,11 +71,7 @@ func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) erro
 	})
 }
 
-func collectBackup(nodeFile string) (f *joinfile.File, lacks []string, err error) {
-	node, faults := settings.LoadNode(nodeFile)
-	if err := faults.Err(); err != nil {
-		return nil, nil, err
-	}
+func collectBackup(node *settings.Node) (f *joinfile.File, lacks []string, err error) {
 	source := joinfile.Source{Dir: node.Dir, Reader: service.ReaderOf(node.Path)}
 	if source.Node, err = settings.ReadBounded(node.Path, settings.MaxFileBytes); err != nil {
 		return nil, nil, err
@@ -89,19 +91,13 @@ func collectBackup(nodeFile string) (f *joinfile.File, lacks []string, err error
 const minPassphrase = 12
 
 func chosenPassphrase(t terminal, file string) (string, error) {
-	passphrase, err := hiddenInput(t, file, "Passphrase")
+	passphrase, err := secretInput{file: file, prompt: "Passphrase", twice: true}.read(t)
 	if err != nil {
 		return "", err
 	}
+	passphrase = joinfile.Visible(passphrase)
 	if utf8.RuneCountInString(passphrase) < minPassphrase {
 		return "", hinted{fmt.Errorf("the passphrase has fewer than %d characters", minPassphrase), "without --passphrase-file, one is generated"}
 	}
-	if file != "-" || !isTerminal(t.in) {
-		return passphrase, nil
-	}
-	again, err := hiddenInput(t, file, "Type it again")
-	if err == nil && again != passphrase {
-		err = errors.New("the two passphrases differ, and nothing was written")
-	}
-	return passphrase, err
+	return passphrase, nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -15,11 +16,12 @@ import (
 type group string
 
 const (
-	runGroup     group = "Run"
-	setUpGroup   group = "Set up"
-	operateGroup group = "Operate"
-	deliverGroup group = "Fix deliveries"
-	agentsGroup  group = "For SCOM's administrators"
+	everydayGroup group = "Everyday"
+	runGroup      group = "Run"
+	setUpGroup    group = "Set up"
+	operateGroup  group = "Operate"
+	deliverGroup  group = "Fix deliveries"
+	agentsGroup   group = "For SCOM's administrators"
 )
 
 // command is one command, or a subcommand such as "issue" of "cert".
@@ -52,8 +54,8 @@ func (c *command) run(t terminal, args []string) error {
 	fs := flag.NewFlagSet(c.name, flag.ContinueOnError)
 	fs.SetOutput(io.Discard) // report prints
 	do := func(terminal, string) error { return c.noSub(args) }
-	if c.flags != nil {
-		do = c.flags(fs)
+	if flags := c.bare(); flags != nil {
+		do = flags(fs)
 	} else if len(args) > 0 && args[0] != "--help" && args[0] != "-h" {
 		return c.noSub(args)
 	}
@@ -82,6 +84,8 @@ func (c *command) parse(fs *flag.FlagSet, args []string) (arg string, err error)
 		return "", usageError{plainFlagError(err)}
 	case fs.NArg() > 0 && len(c.subs) > 0:
 		return "", c.noSub(fs.Args())
+	case fs.NArg() > 0 && strings.HasPrefix(c.name, "secret "): // the argument may be the secret
+		return "", usageError{errors.New("too many arguments: the secret is asked for, or read from standard input")}
 	case fs.NArg() > 0:
 		return "", usageError{fmt.Errorf("unexpected argument %q", clip(fs.Arg(0), 60))}
 	case arg == "" && c.arg != "" && c.arg[0] != '[':
@@ -103,10 +107,10 @@ func (c *command) noSub(args []string) error {
 	case strings.HasPrefix(args[0], "-"):
 		return usageError{fmt.Errorf("%s needs a subcommand before the flags: %s", c.name, all)}
 	}
-	if slices.ContainsFunc(c.subs, func(sub command) bool { return sub.name == args[0] }) {
+	if slices.ContainsFunc(spellings(c.name, c.subs), func(s string) bool { return strings.HasPrefix(s, args[0]+"\t") }) {
 		return usageError{fmt.Errorf("write %s before the flags: %s %[1]s", args[0], c.name)}
 	}
-	return usageError{fmt.Errorf("%s has no subcommand %q: it has %s", c.name, clip(args[0], 40), all)}
+	return usageError{fmt.Errorf("%s has no subcommand %q%s", c.name, clip(args[0], 40), cmp.Or(didYouMean(args[0], c.name, c.subs), ": it has "+all))}
 }
 
 func printHelp(w io.Writer) {
@@ -115,7 +119,14 @@ func printHelp(w io.Writer) {
 usage: scomconnector COMMAND [flags]
 `)
 	before := group("")
-	for _, c := range commands() {
+	all := commands()
+	for _, name := range slices.Backward(everyday) {
+		if i := slices.IndexFunc(all, func(c command) bool { return c.name == name }); i >= 0 {
+			all[i].group = everydayGroup
+			all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
+		}
+	}
+	for _, c := range all {
 		if c.group != before {
 			before = c.group
 			fmt.Fprintf(w, "\n%s\n", c.group)
@@ -139,7 +150,7 @@ func (c *command) printHelp(w io.Writer) {
 			names = append(names, sub.name)
 		}
 		args = strings.Join(names, "|")
-		if c.flags != nil {
+		if c.bare() != nil {
 			args = "[" + args + "]"
 		}
 	}
@@ -148,6 +159,9 @@ func (c *command) printHelp(w io.Writer) {
 		fmt.Fprintf(w, "\n  %s\n      %s\n", strings.TrimSpace(c.name+" "+sub.name+" "+sub.arg), human.Wrap(sub.about, 6, helpWidth))
 	}
 	fmt.Fprintln(w)
+	if same := c.otherSpellings(); same != "" {
+		fmt.Fprintf(w, "%s\n\n", human.Wrap("also: "+same, 6, helpWidth))
+	}
 	c.printFlags(w)
 	fmt.Fprintf(w, "\n%s\n", c.notes)
 }
@@ -207,6 +221,9 @@ func (c *command) printFlags(w io.Writer) {
 			of = nil
 		}
 		printFlag(w, f, of)
+		if f.Name == "ca" { // members add has one of its own, and one help text gives a flag one meaning
+			elsewhere[0].taken = slices.DeleteFunc(elsewhere[0].taken, func(name string) bool { return name == "--ca" })
+		}
 	}
 	for _, e := range elsewhere {
 		if len(e.taken) > 0 {

@@ -4,9 +4,11 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/system/logging"
 )
 
@@ -119,11 +121,10 @@ func complete(t terminal, words []string) {
 // candidates are all words that may follow the typed ones.
 func candidates(typed []string, word string) (all []string) {
 	if len(typed) == 0 || typed[0] == "help" {
-		for _, c := range commands() {
-			all = append(all, c.name+"\t"+c.short)
-		}
-		return all
+		return spellings("", commands())
 	}
+	afterCommand := len(typed) == 1
+	typed = canonical(typed)
 	i := slices.IndexFunc(commands(), func(c command) bool { return c.name == typed[0] })
 	if i < 0 {
 		return nil
@@ -135,8 +136,8 @@ func candidates(typed []string, word string) (all []string) {
 		}
 	}
 	fs := flag.NewFlagSet(c.name, flag.ContinueOnError)
-	if c.flags != nil {
-		c.flags(fs)
+	if flags := c.bare(); flags != nil {
+		flags(fs)
 	}
 	if len(rest) > 0 {
 		if f := fs.Lookup(strings.TrimLeft(rest[len(rest)-1], "-")); f != nil && strings.HasPrefix(rest[len(rest)-1], "-") && !isSwitch(f) {
@@ -151,10 +152,8 @@ func candidates(typed []string, word string) (all []string) {
 		})
 		return all
 	}
-	if len(rest) == 0 {
-		for _, sub := range c.subs {
-			all = append(all, sub.name+"\t"+oneLine(sub.about))
-		}
+	if afterCommand {
+		all = spellings(c.name, c.subs)
 	}
 	return append(all, valuesOf(strings.Trim(c.arg, "[]"))...)
 }
@@ -166,6 +165,8 @@ func valuesOf(name string) []string {
 		return []string{someFile}
 	case "LEVEL":
 		return logging.Levels
+	case "OUTCOME":
+		return slices.Concat(v1.Traces, slices.Sorted(maps.Keys(outcomeAliases)))
 	}
 	return nil
 }

@@ -29,8 +29,8 @@ func completed(t *testing.T, words ...string) string {
 func TestCompletionKnowsCommandsAndTheirFlags(t *testing.T) {
 	for typed, want := range map[string]string{
 		"mai":                      "maintenance",
-		"maintenance ":             "show enter leave",
-		"maintenance e":            "enter",
+		"maintenance ":             "show enter leave list start end",
+		"maintenance ent":          "enter",
 		"maintenance enter --st":   "--sticky",
 		"check --node ":            ":files",
 		"check --node x --conf":    "--config",
@@ -40,7 +40,7 @@ func TestCompletionKnowsCommandsAndTheirFlags(t *testing.T) {
 		"help trans":               "transfer",
 		"nothing ":                 "",
 		"package":                  "",
-		"maintenance =":            "show enter leave", // PowerShell's empty word
+		"maintenance =":            "show enter leave list start end", // PowerShell's empty word
 	} {
 		if got := completed(t, strings.Split(typed, " ")...); got != want {
 			t.Errorf("%q: got %q, want %q", typed, got, want)
@@ -64,10 +64,10 @@ func TestShellsComplete(t *testing.T) {
 	t.Setenv("HOME", dir)
 	for shell, script := range map[string]string{
 		"bash": `source <(scomconnector completion bash)
-			COMP_WORDS=(scomconnector maintenance e); COMP_CWORD=2; _scomconnector; echo "${COMPREPLY[@]}"`,
+			COMP_WORDS=(scomconnector maintenance ent); COMP_CWORD=2; _scomconnector; echo "${COMPREPLY[@]}"`,
 		"zsh": `autoload -U compinit; compinit -D -u; source <(scomconnector completion zsh)
-			_describe() { print -- ${(P)2%%:*}; }; words=(scomconnector maintenance e); CURRENT=3; _scomconnector`,
-		"fish": `scomconnector completion fish | source; complete -C "scomconnector maintenance e" | string split -f 1 \t`,
+			_describe() { print -- ${(P)2%%:*}; }; words=(scomconnector maintenance ent); CURRENT=3; _scomconnector`,
+		"fish": `scomconnector completion fish | source; complete -C "scomconnector maintenance ent" | string split -f 1 \t`,
 	} {
 		t.Run(shell, func(t *testing.T) {
 			if _, err := exec.LookPath(shell); err != nil {

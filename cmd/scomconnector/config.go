@@ -1,14 +1,17 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
@@ -19,7 +22,7 @@ import (
 var configCommand = command{
 	group: operateGroup, name: "config", short: "show, edit or roll back the cluster's settings",
 	about: `Shows and changes the settings that a running cluster shares, through any of its nodes. Passwords are never shown. They
-appear as plain:(hidden), and applying that text keeps the current password.`,
+appear encrypted (sealed:...) or as plain:(hidden), and applying that text keeps the current password.`,
 	subs: []command{
 		{
 			name: "edit", arg: "[FILE]", about: "opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit is kept, " +
@@ -47,7 +50,7 @@ appear as plain:(hidden), and applying that text keeps the current password.`,
 		}},
 		{name: "diff", arg: "FILE", about: "shows what FILE would change, key by key, and the effects", flags: asking(diffConfig)},
 		{
-			name: "apply", arg: "FILE", about: "shows the diff, asks for confirmation, and applies FILE on all nodes. " +
+			name: "apply", arg: "FILE", about: "shows the diff, asks for confirmation, has the leader test new addresses and secrets, and applies FILE on all nodes. " +
 				"Every reachable node checks the text, and the " +
 				"secrets and certificates that it names; if anything is wrong, it is listed and nothing is changed",
 			flags: forcing(applyConfig),
@@ -78,7 +81,7 @@ appear as plain:(hidden), and applying that text keeps the current password.`,
 // forcing is changing with the flag --force.
 func forcing(do func(t terminal, n *node, file string, force bool) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
-		force := fs.Bool("force", false, "together with --yes, apply even if a destination would no longer receive anything")
+		force := fs.Bool("force", false, "apply even if a new secret is rejected, or a destination would no longer receive anything")
 		return changes(fs, func(t terminal, n *node, file string) error { return do(t, n, file, *force) })
 	}
 }
@@ -182,8 +185,13 @@ func (p *plan) refused(t terminal, why string) error {
 		return nil
 	}
 	hint := "nothing was changed; correct these lines and try again"
-	if p.from > 0 {
+	switch typed := settings.TypedSecrets(p.text); {
+	case p.from > 0:
 		hint = fmt.Sprintf("nothing was changed; scomconnector config show --version %d --out FILE writes that version to a file, which you can correct and apply", p.from)
+	case p.generated:
+		hint = "nothing was changed; correct these values and try again. A secret is given with --secret, and not with --set"
+	case slices.ContainsFunc(faults, func(f settings.Fault) bool { return slices.Contains(typed, f.Key) }):
+		hint = "nothing was changed; scomconnector destination add asks for a new destination's secret and encrypts it, and secret set changes any other"
 	}
 	return hinted{p.named(fmt.Errorf("%s:\n%w", why, faults)), hint}
 }
@@ -195,11 +203,15 @@ type plan struct {
 	name    string // of the text, for messages
 	text    []byte
 	from    uint64 // the version it was taken from; 0: it is a file
-	force   bool   // put it into use even if a destination would be sent nothing any more
+	force   bool   // put it into use even if a secret is rejected, or a destination would be sent nothing any more
 	diff    settings.Difference
-	earlier [][]byte // of a rollback: the versions from that one up to the one in use
+	leftAt  time.Time // of a rollback: when that version was replaced
+	earlier [][]byte  // of a rollback: the versions from that one up to the one in use
 
-	movesShown bool // by the preview, which needs SCOM
+	tests       bool // new addresses and secrets are tested first
+	generated   bool // by destination add, so its lines mean nothing to the person
+	keptSecrets bool // of a rollback: without them it would change more
+	movesShown  bool // by the preview, which needs SCOM
 }
 
 // planned reads the file and the settings in use.
@@ -228,10 +240,19 @@ func (p *plan) compare() error {
 	return nil
 }
 
+var (
+	faultPlace = regexp.MustCompile(regexp.QuoteMeta(settings.ClusterFileName) + `:\d+: `)
+	// sealedText has some 300 characters, of which the last show that it has changed.
+	sealedText = regexp.MustCompile(`sealed:[\w-]{100,}([\w-]{6})`)
+)
+
 // named names the file that was given in place of the usual name.
 func (p *plan) named(err error) error {
 	if p.from > 0 {
 		return err
+	}
+	if p.generated {
+		return errors.New(faultPlace.ReplaceAllString(err.Error(), ""))
 	}
 	return errors.New(strings.ReplaceAll(err.Error(), settings.ClusterFileName+":", p.name+":"))
 }
@@ -247,7 +268,7 @@ func (p *plan) print(t terminal) {
 		fmt.Fprintf(t.out, "%s differs from version %d in comments and layout only\n", p.name, p.current.Version)
 	}
 	for _, c := range p.diff.Changes {
-		fmt.Fprintln(t.out, changeLine(c))
+		fmt.Fprintln(t.out, sealedText.ReplaceAllString(changeLine(c), "sealed:...$1"))
 	}
 	for _, note := range p.diff.Notes {
 		fmt.Fprintf(t.out, "note: %s\n", note)
@@ -271,7 +292,7 @@ func applyConfig(t terminal, n *node, file string, force bool) error {
 	if err != nil {
 		return err
 	}
-	p.force = force
+	p.force, p.tests = force, true
 	return p.apply(t)
 }
 
@@ -289,7 +310,19 @@ func rollbackConfig(t terminal, n *node, typed string, oldSecrets bool) error {
 			return err
 		}
 	}
+	// Hidden secrets may differ, which only the node can tell.
+	if string(p.text) == p.current.Text && bytes.Equal(settings.WithoutMasks(p.text), p.text) {
+		return p.nothingToUndo()
+	}
 	return p.apply(t)
+}
+
+func (p *plan) nothingToUndo() error {
+	if p.keptSecrets {
+		return hinted{fmt.Errorf("nothing was changed: version %d differs from the settings in use only in secrets, which a rollback keeps", p.from),
+			fmt.Sprintf("scomconnector config rollback %d --old-secrets also undoes secret set", p.from)}
+	}
+	return hinted{fmt.Errorf("nothing was changed: version %d is the same as the settings in use", p.from), "config show --versions lists the other versions"}
 }
 
 // older reads the version to go back to, and the one in use.
@@ -314,11 +347,15 @@ func (p *plan) older(ctx context.Context) error {
 		return err
 	}
 	p.name, p.text = fmt.Sprintf("version %d", p.from), []byte(s.Text)
+	p.leftAt = p.current.At
 	for version := p.current.Version - 1; version >= p.from; version-- {
 		if s, err = p.node.Settings(ctx, version); err != nil {
 			return err
 		}
 		p.earlier = append(p.earlier, []byte(s.Text))
+		if version > p.from {
+			p.leftAt = s.At
+		}
 	}
 	return p.compare()
 }
@@ -345,7 +382,7 @@ func (p *plan) apply(t terminal) error {
 	if err := p.node.confirmed(t, question, words...); err != nil {
 		return err
 	}
-	applied, err := p.node.change(t, p.text, p.current.Version, p.from)
+	applied, err := p.testAndChange(t)
 	if err != nil {
 		var h hinted
 		if errors.As(advised(err), &h) {
@@ -354,6 +391,8 @@ func (p *plan) apply(t terminal) error {
 		return err
 	}
 	switch {
+	case p.from > 0 && applied.Version == p.current.Version:
+		return p.nothingToUndo()
 	case p.node.json:
 		return printJSON(t, applied)
 	case applied.Version == p.current.Version:
@@ -365,6 +404,9 @@ func (p *plan) apply(t terminal) error {
 		}
 		if !p.movesShown {
 			printMoves(t.out, applied.Moves)
+		}
+		if p.from > 0 {
+			printRewinds(t.out, applied.Moves, p.leftAt)
 		}
 		if p.current.Version > 0 {
 			fmt.Fprintf(t.out, "To undo it: scomconnector config rollback %d\n", p.current.Version)

@@ -84,6 +84,11 @@ func editConfig(t terminal, n *node, file string, force bool) error {
 		}
 	}
 	fmt.Fprintf(t.err, "Your edit is kept. To resume it: scomconnector config edit %s\n", d.path)
+	kept, _ := settings.ReadBounded(d.path, settings.MaxFileBytes) // apply has reported that fault
+	if keys := settings.TypedSecrets(kept); len(keys) > 0 {
+		fmt.Fprintf(t.err, "warning: the kept edit holds %s unencrypted: unless you resume it, delete the folder %s\n",
+			v1.OneLine(strings.Join(keys, ", ")), filepath.Dir(d.path))
+	}
 	return err
 }
 
@@ -126,7 +131,7 @@ func (d draft) apply(t terminal, n *node, force bool) error {
 	if err := p.undoesNothingSince(base); err != nil {
 		return err
 	}
-	p.force = force
+	p.force, p.tests = force, true
 	return p.apply(t)
 }
 

@@ -27,8 +27,7 @@ Without --lam, SCOMConnectorConfig.json has entries for other destinations, of w
 "node", "ca" or "moobot".
 
 example: scomconnector init --install
-         scomconnector init --primary scomc1 --scom scom1.contoso.com \
-           --lam https://moog/events/scom_lam --out ./nodes
+         scomconnector init --primary scomc1 --scom scom1.contoso.com --lam https://moog/events/scom_lam --out ./nodes
          scomconnector init --azure --workspace /subscriptions/... --location westeurope --out .`,
 	flags: func(fs *flag.FlagSet) action {
 		var o scaffold.Options

@@ -52,7 +52,7 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 		err = s.installService(node)
 	}
 	if err == nil {
-		err = s.doctor()
+		err = s.doctor(allCurrent)
 	}
 	if errors.Is(err, errDoctor) && !hasDestination(node) {
 		return hinted{err, "complete one entry of Destinations in " + filepath.Join(s.Dir, settings.ClusterFileName) + ", and run this command again"}
@@ -142,7 +142,7 @@ func askPasswords(t terminal, file string, wanted []install.Password) (map[strin
 		case attended:
 			passwords[p.File], err = hiddenInput(t, "", "Type "+p.What)
 		case i < len(lines) && lines[i] != "":
-			passwords[p.File], err = checkedSecret([]byte(lines[i]))
+			passwords[p.File], err = secretInput{file: file}.check(t, []byte(lines[i]))
 		}
 		if err != nil {
 			return nil, err
@@ -181,7 +181,7 @@ func finishFirst(t terminal, s *setup, first *install.First, node *settings.Node
 		err = printJSON(t, result)
 	} else {
 		var text strings.Builder
-		printHandouts(&text, files)
+		printHandouts(&text, files, s.commands())
 		s.printState(&text, node, started, untilCutOver)
 		_, err = io.WriteString(t.out, text.String())
 	}
@@ -191,11 +191,11 @@ func finishFirst(t terminal, s *setup, first *install.First, node *settings.Node
 	return first.Finish()
 }
 
-func printHandouts(w io.Writer, files []install.Handout) {
+func printHandouts(w io.Writer, files []install.Handout, c members.Commands) {
 	for _, h := range files {
 		switch h.Kind {
 		case string(joinfile.Node):
-			fmt.Fprintf(w, "\nCopy %s to %s, and run there:\n    %sscomconnector join %s\n", h.Path, h.Host, sudo(), filepath.Base(h.Path))
+			fmt.Fprintf(w, "\nCopy %s to %s, and run there:\n    %s\n", h.Path, h.Host, c.Join(h.Path, h.Node))
 		case string(joinfile.CA):
 			fmt.Fprintf(w, "\nMove %s to a safe place off the nodes. It has the CA's key, which members add and cert renew need.\n", h.Path)
 		case install.KindMoobot:

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"time"
 
+	"scomconnector/cluster"
+	"scomconnector/cluster/raftnode/folder"
+	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/poller/kit/retry"
@@ -17,7 +20,8 @@ var joinCommand = command{
 	about: `Installs this machine's node from the file that init --install or members add wrote for it, or rebuilds it from a backup.
 It asks for the file's passphrase, writes the node's folder, runs doctor, starts the service, and prints the address of the
 status page. After a failure, run it again: it keeps your edits. It never replaces another node, or one that has data:
-from a file of members add, such a node takes only the new Members, and is restarted.`,
+from a file of members add, such a node takes only the new Members, and is restarted. While another node runs, it never logs
+on with a password from the file, which may be outdated.`,
 	notes: `The JSON is {"node","folder","page","started"}.
 
 example: scomconnector join secondary.join`,
@@ -56,7 +60,7 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 	if err := s.checkHost(node); err != nil {
 		return err
 	}
-	if len(node.Members) == 1 && !s.force && !install.HasRun(node.DataDir) && install.IsCalled(node) {
+	if !s.force && len(node.Members) == 1 && !install.HasRun(node.DataDir) && install.IsCalled(node) {
 		return hinted{fmt.Errorf("this backup is of a single node, but other nodes are trying to reach %s: it would start a second cluster", node.NodeID),
 			"nothing was changed. Use a newer backup, or run members add with this host on the node that is left"}
 	}
@@ -77,10 +81,13 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 	othersRun := install.OthersRun(node)
 	untilCutOver := f.Stopped && !othersRun && !install.HasRun(node.DataDir)
 	started := s.dir == "" && !untilCutOver
-	if started && othersRun && !f.Early {
-		err = startThenTest(s)
-	} else {
-		err = testThenStart(s, started)
+	switch {
+	case started && othersRun && !f.Early:
+		err = startThenTest(s, node)
+	case (s.force || othersRun) && node.Role != cluster.Witness: // with force, a failed logon would only bring a lockout nearer
+		err = testThenStart(s, noneCurrent, started)
+	default:
+		err = testThenStart(s, allCurrent, started)
 	}
 	if err != nil {
 		return err
@@ -88,10 +95,11 @@ func joinNode(t terminal, s *setup, f *joinfile.File) error {
 	return conclude(t, *s.asJSON, s.result(node, started), true, func() { s.printState(t.out, node, started, untilCutOver) })
 }
 
-func testThenStart(s *setup, start bool) error {
-	if err := s.doctor(); err != nil {
+func testThenStart(s *setup, known currency, start bool) error {
+	if err := s.doctor(known); err != nil {
 		return hinted{err, "the node was not started. Correct that, and run this command again: it keeps your edits in " + s.Dir +
-			". --force continues despite the failure, for example if the cluster has a newer password than this file"}
+			". --force continues despite the failure. If the password has changed since this file was written, each run is a failed logon: " +
+			"first start another node, or use --force and then secret set on the running node"}
 	}
 	if !start {
 		return nil
@@ -103,20 +111,17 @@ func testThenStart(s *setup, start bool) error {
 const catchUpLimit = 30 * time.Second
 
 // startThenTest is for a cluster that runs. Its settings may be newer than the file's, and doctor must not log on with an old password.
-func startThenTest(s *setup) error {
+func startThenTest(s *setup, own *settings.Node) error {
 	if err := s.start(); err != nil {
-		return err
-	}
-	c, err := (&node{file: s.NodeFile()}).local("")
-	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), catchUpLimit)
 	defer cancel()
 	why := "it does not respond"
 	for {
-		status, err := c.Status(ctx)
-		if err == nil && status.Leader != "" && status.Config.Version > 0 {
+		behind := folder.CatchingUp(own.DataDir) // the start of the log has this node's earlier vote, and earlier passwords
+		status, err := ownStatus(own)
+		if err == nil && !behind && hasJoined(status) && status.Config.Version > 0 {
 			break
 		}
 		if err == nil {
@@ -127,8 +132,17 @@ func startThenTest(s *setup) error {
 				"it keeps retrying. Start the other nodes, and open the ports between them; scomconnector doctor tests both"}
 		}
 	}
-	if err := s.doctor(); errors.Is(err, errDoctor) {
+	if err := s.doctor(currencyOf(own)); errors.Is(err, errDoctor) {
 		return hinted{err, "the node has joined its cluster and is running. Correct that, and run scomconnector doctor"}
 	}
 	return nil
+}
+
+// currencyOf is for a node that has caught up. Secrets in files are not replicated; the leader compares them without a logon.
+func currencyOf(own *settings.Node) currency {
+	text, err := install.SettingsOf(own)
+	if c, _ := settings.ParseCluster(settings.InUse, text, settings.Options{Dir: own.Dir}); err != nil || len(c.LocalSecrets()) > 0 {
+		return settingsCurrent
+	}
+	return allCurrent
 }

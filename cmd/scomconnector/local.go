@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -48,7 +50,40 @@ func (n *node) ownClient(own *settings.Node, token string) (*client.Client, erro
 		return nil, hinted{err, "--url names the node by the name in its certificate"}
 	}
 	c.Trust(config)
+	c.HTTP.Transport = ownTransport{c.HTTP.Transport, own}
 	return c, nil
+}
+
+// ownTransport explains a failure that comes from an edit of node.json: commands use the edit at once, the node only after its restart.
+type ownTransport struct {
+	http.RoundTripper
+	own *settings.Node
+}
+
+func (o ownTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := o.RoundTripper.RoundTrip(r)
+	if header, is := errors.AsType[tls.RecordHeaderError](err); is && string(header.RecordHeader[:]) == "HTTP/" {
+		return nil, hinted{errors.New("it still serves HTTP, although node.json has Tls"), o.restartHint("http://" + r.URL.Host)}
+	}
+	if err == nil && resp.StatusCode == http.StatusBadRequest && !resp.ProtoAtLeast(1, 1) { // how net/http answers HTTP on a port with TLS
+		resp.Body.Close()
+		return nil, hinted{errors.New("it still serves HTTPS, although node.json has no Tls"), o.restartHint("https://HOST:" + r.URL.Port())}
+	}
+	if err == nil {
+		return resp, nil
+	}
+	if started, _ := o.own.ReadActive(); started.NeedsRestart(o.own) { // false without that record
+		return nil, hinted{err, "is the node running? If it is, " + o.restartHint("EARLIER-ADDRESS")}
+	}
+	return nil, err
+}
+
+func (o ownTransport) restartHint(url string) string {
+	hint := "node.json was edited after the node had started: restart the node. Until then, add --url " + url
+	if file := cmp.Or(o.own.Auth.OperatorTokenFile, o.own.Auth.ReadTokenFile); file != "" {
+		hint += " --token-file " + typedPath(file)
+	}
+	return hint
 }
 
 // guessed asks at the usual address, since node.json was not found.

@@ -59,12 +59,15 @@ func commands() []command {
 	return []command{
 		runCommand, gatewayCommand, demoCommand, versionCommand,
 		initCommand, joinCommand, backupCommand, checkCommand, doctorCommand, certCommand, secretCommand, serviceCommand, completionCommand, migrateCommand,
-		statusCommand, configCommand, simulateCommand, membersCommand, maintenanceCommand, transferCommand, takeoverCommand, upgradeCommand,
-		compactCommand, logLevelCommand,
+		statusCommand, configCommand, destinationCommand, simulateCommand, membersCommand, maintenanceCommand, transferCommand, takeoverCommand, upgradeCommand,
+		compactCommand, logsCommand, logLevelCommand,
 		traceCommand, sendCommand, tryCommand, parkedCommand, outboxCommand, cursorsCommand, reconcileCommand,
 		agentsCommand, agentCertCommand,
 	}
 }
+
+// everyday are the commands that --help shows first.
+var everyday = []string{"status", "trace", "parked", "config", "secret", "destination", "maintenance", "doctor"}
 
 // usageError makes the process exit 2.
 type usageError struct{ err error }
@@ -85,7 +88,11 @@ func (h hinted) Unwrap() error { return h.err }
 var errReported = errors.New("already reported")
 
 func dispatch(args []string, t terminal) int {
-	if len(args) == 0 || args[0] == "help" && len(args) == 1 || args[0] == "-h" || args[0] == "--help" {
+	if len(args) > 1 && args[0] == "help" {
+		args = []string{args[1], "--help"}
+	}
+	args = canonical(args)
+	if len(args) == 0 || args[0] == "help" || args[0] == "-h" || args[0] == "--help" {
 		printHelp(t.out)
 		if len(args) == 0 {
 			return exitUsage
@@ -93,9 +100,6 @@ func dispatch(args []string, t terminal) int {
 		return exitOK
 	}
 	name, rest := args[0], args[1:]
-	if name == "help" {
-		name, rest = args[1], []string{"--help"}
-	}
 	if name == "--version" {
 		name = "version"
 	}
@@ -108,7 +112,7 @@ func dispatch(args []string, t terminal) int {
 			return report(t, &c, c.run(t, rest))
 		}
 	}
-	fmt.Fprintf(t.err, "error: there is no command %q\nhint: scomconnector --help lists them all\n", name)
+	fmt.Fprintf(t.err, "error: there is no command %q%s\nhint: scomconnector --help lists them all\n", name, didYouMean(name, "", commands()))
 	return exitUsage
 }
 

@@ -1,18 +1,22 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"strings"
 
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
 )
 
 var maintenanceCommand = command{
 	group: operateGroup, name: "maintenance", short: "put a node into maintenance, so that it can be stopped",
 	about: `A node in maintenance is never the leader, so it can be stopped. If it is the leader, a planned failover to the standby
-comes first, in which nothing is lost or sent twice. The page /maintenance of each node does the same in a browser.`,
+comes first, in which nothing is lost or sent twice. The page /maintenance of each node does the same in a browser.
+It is refused if stopping the node would stop delivery. NODE is a node's name or its host.`,
 	flags: asking(showMaintenance),
 	subs: []command{
 		{name: "show", about: "shows the leader and the nodes in maintenance; this is the default", flags: asking(showMaintenance)},
@@ -21,8 +25,7 @@ comes first, in which nothing is lost or sent twice. The page /maintenance of ea
 				"Maintenance ends when the node restarts after a clean stop, or has been healthy for 5 minutes after a crash",
 			flags: func(fs *flag.FlagSet) action {
 				o := v1.MaintenanceOrder{Action: "enter"}
-				fs.BoolVar(&o.Force, "force", false,
-					"even if the standby cannot reach SCOM or a destination, or has a different password; all other checks still apply")
+				fs.BoolVar(&o.Force, "force", false, "even if delivery will stop, because the standby is not ready or the other nodes would have no majority")
 				fs.BoolVar(&o.Sticky, "sticky", false, "stay in maintenance after a restart")
 				return changeMaintenance(fs, &o)
 			},
@@ -37,7 +40,7 @@ exit code: 0 once another node is the leader and the cluster has recorded it; 1 
 }
 
 func showMaintenance(t terminal, n *node, _ string) error {
-	m, err := n.Members(context.Background())
+	m, err := judgedStatus(n)
 	if err != nil {
 		return err
 	}
@@ -56,6 +59,7 @@ func showMaintenance(t terminal, n *node, _ string) error {
 			fmt.Fprintf(t.out, "%s stays in maintenance after a restart.\n", v1.OneLine(one.Node))
 		}
 	}
+	printUnsafe(t.out, m.Members)
 	return nil
 }
 
@@ -69,24 +73,35 @@ func maintained(nodes []string) string {
 
 func changeMaintenance(fs *flag.FlagSet, o *v1.MaintenanceOrder) action {
 	return changes(fs, func(t terminal, n *node, who string) error {
-		if o.Node = who; who == "" { // asked for, so that the answer can name it
-			s, err := n.Status(context.Background())
-			if err != nil {
-				return err
-			}
-			o.Node = s.Node
+		s, err := judgedStatus(n)
+		if err != nil {
+			return err
+		}
+		m, err := v1.FindMember(s.Members, cmp.Or(who, s.Node))
+		if o.Node = m.Node; err != nil {
+			o.Node = cmp.Or(who, s.Node) // the node refuses it, and audits that
 		}
 		l, err := n.Maintain(context.Background(), *o)
 		if err != nil {
 			return err
 		}
+		if o.Action == "enter" && m.Host == "" && m.WhyUnsafe != "" { // a node of an earlier release does not check
+			l.Warning = cmp.Or(l.Warning, safety.Warning(m.Node, m.WhyUnsafe))
+		}
+		defer warnOfStop(t, l)
 		if n.json {
 			return printJSON(t, l)
 		}
 		fmt.Fprintln(t.out, leads(l.Leader), maintained(l.Maintenance))
-		if o.Action == "enter" && l.Leader != "" && l.Leader != o.Node {
+		if o.Action == "enter" && l.Warning == "" && l.Leader != "" && l.Leader != o.Node {
 			fmt.Fprintf(t.out, "%s may be stopped now.\n", v1.OneLine(o.Node))
 		}
 		return nil
 	})
+}
+
+func warnOfStop(t terminal, l v1.Leadership) {
+	if l.Warning != "" {
+		fmt.Fprintln(t.err, "warning:", human.Sentence(v1.OneLine(l.Warning)))
+	}
 }

@@ -4,17 +4,18 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 
 	"scomconnector/api/page"
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/poller/kit/human"
 )
 
 var membersCommand = command{
 	group: operateGroup, name: "members", short: "list, add, replace or remove the cluster's nodes",
-	about: `Lists the cluster's nodes as one node sees them: the state of each, whether it has a vote or is in maintenance, how many
-log entries it is behind, and why it is unreachable.`,
+	about: `Lists the cluster's nodes as one node sees them: the host and state of each, how many log entries it is behind, and what
+is wrong with it. SAFE TO STOP says whether delivery would go on without that node.`,
 	flags: asking(showMembers),
 	subs: []command{membersAddCommand, {
 		name: "remove", arg: "ID", about: "asks for confirmation, and removes a member that is no longer in any node.json. " +
@@ -23,34 +24,61 @@ log entries it is behind, and why it is unreachable.`,
 		flags: changing(removeMember),
 	}},
 	notes: `example: scomconnector members --url http://scomc1:8085
-         scomconnector members add scomc2.contoso.com --role secondary
+         scomconnector members add scomc2.contoso.com --witness scomw.contoso.com
          scomconnector members remove witness --token-file operator-token`,
 }
 
 func showMembers(t terminal, n *node, _ string) error {
-	m, err := n.Members(context.Background())
+	m, err := judgedStatus(n)
 	if err != nil {
 		return err
 	}
 	if n.json {
-		return printJSON(t, m)
+		return printJSON(t, v1.Members{Leader: m.Leader, Members: m.Members})
 	}
 	w := newTable(t.out, "")
-	printMembers(w, &v1.Status{Leader: m.Leader, Members: m.Members})
+	printMembers(w, &m)
 	if err := w.Flush(); err != nil {
 		return err
 	}
 	if m.Leader == "" {
 		fmt.Fprintln(t.out, "No leader is known.")
+		return nil
 	}
+	printUnsafe(t.out, m.Members)
 	return nil
+}
+
+// judgedStatus is the node's status, with the judgements that a node of an earlier release leaves out.
+func judgedStatus(n *node) (v1.Status, error) {
+	s, err := n.Status(context.Background())
+	if s.Destinations == nil {
+		s.Destinations = health.Destinations(&s)
+	}
+	if len(s.Members) > 0 && s.Members[0].SafeToStop == nil {
+		safety.Mark(&s)
+	}
+	return s, err
+}
+
+func printUnsafe(w io.Writer, members []v1.Member) {
+	for _, m := range members {
+		if m.WhyUnsafe != "" {
+			fmt.Fprintf(w, "It is not safe to stop %s: %s\n", v1.OneLine(m.Label()), human.Sentence(v1.OneLine(m.WhyUnsafe)))
+		}
+	}
 }
 
 // printMembers prints the table for this command and for status.
 func printMembers(w io.Writer, s *v1.Status) {
-	fmt.Fprintln(w, "MEMBER\tROLE\tSTATE\tVOTE\tMAINTENANCE\tBEHIND\tLAST CONTACT\tVERSION\tPROBLEM")
+	fmt.Fprintln(w, "MEMBER\tROLE\tSTATE\tVOTE\tMAINTENANCE\tBEHIND\tLAST CONTACT\tVERSION\tHOST\tSAFE TO STOP\tPROBLEM")
 	for _, m := range s.Members {
-		row(w, m.Node, m.Role, page.NodeState(s, m), yes(m.Voter), inMaintenance(m), count(m.Behind), stamp(m.LastContact), m.Version, trouble(m))
+		safe := "yes"
+		if m.WhyUnsafe != "" {
+			safe = "no"
+		}
+		row(w, m.Node, m.Role, page.NodeState(s, m), yes(m.Voter), inMaintenance(m), count(m.Behind), stamp(m.LastContact), m.Version,
+			m.Machine(), safe, trouble(m))
 	}
 }
 
@@ -79,19 +107,17 @@ func count(n uint64) string {
 	return fmt.Sprint(n)
 }
 
-func removeMember(t terminal, n *node, id string) error {
+func removeMember(t terminal, n *node, name string) error {
 	m, err := n.Members(context.Background())
 	if err != nil {
 		return err
 	}
-	var names []string
-	for _, one := range m.Members {
-		names = append(names, one.Node)
+	one, err := v1.FindMember(m.Members, name)
+	if err != nil {
+		return err
 	}
-	if !slices.Contains(names, id) {
-		return hinted{fmt.Errorf("no member is called %q", clip(id, 100)), "there are " + strings.Join(names, ", ")}
-	}
-	if err := n.agreed(t, "Remove "+id+" from the cluster? To rejoin, it needs an empty DataDir and an entry in every node.json."); err != nil {
+	id := one.Node
+	if err := n.agreed(t, "Remove "+one.Label()+" from the cluster? To rejoin, it needs an empty DataDir and an entry in every node.json."); err != nil {
 		return err
 	}
 	if err := n.RemoveMember(context.Background(), id); err != nil {

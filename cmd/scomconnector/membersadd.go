@@ -1,12 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"maps"
-	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -30,10 +31,11 @@ var membersAddCommand = command{
 		var o members.Options
 		nodeFile, ca, asJSON := nodeFileFlag(fs), caFlag(fs), jsonFlag(fs)
 		role := fs.String("role", "", "`ROLE` secondary or witness; primary replaces the Primary")
+		fs.StringVar(&o.Witness, "witness", "", "`HOST` also add a witness there, which grows a single node to three; --role is then secondary")
 		fs.StringVar(&o.OwnHost, "own-host", "", "`HOST` the name of this machine, for a single node whose address is localhost")
 		fs.StringVar(&o.Out, "out", "", "`DIR` the folder for the join files (default: a new one, such as add-secondary)")
 		return func(t terminal, host string) (err error) {
-			if o.Role, err = parseRole(*role); err != nil {
+			if o.Role, err = parseRole(*role, o.Witness != ""); err != nil {
 				return err
 			}
 			if o.Host = host; *ca.path != "" {
@@ -44,13 +46,18 @@ var membersAddCommand = command{
 	},
 }
 
-func parseRole(text string) (cluster.Role, error) {
+func parseRole(text string, withWitness bool) (cluster.Role, error) {
+	if withWitness {
+		if text = cmp.Or(text, "secondary"); !strings.EqualFold(text, "secondary") {
+			return "", usageError{errors.New("with --witness, the first host is the Secondary's: leave out --role")}
+		}
+	}
 	for _, role := range []cluster.Role{cluster.Primary, cluster.Secondary, cluster.Witness} {
 		if strings.EqualFold(text, string(role)) {
 			return role, nil
 		}
 	}
-	return "", usageError{errors.New("members add needs --role with secondary, witness or primary")}
+	return "", usageError{errors.New("members add needs --role with secondary, witness or primary; --witness HOST adds a Secondary and a witness")}
 }
 
 func addMember(t terminal, nodeFile string, o members.Options, asJSON bool) error {
@@ -58,30 +65,26 @@ func addMember(t terminal, nodeFile string, o members.Options, asJSON bool) erro
 	if err := faults.Err(); err != nil {
 		return hinted{fmt.Errorf("the settings are not usable:\n%w", err), "run members add as root or administrator, on the Primary or the Secondary"}
 	}
-	if o.Out == "" {
-		o.Out = unusedName("add-" + strings.ToLower(string(o.Role)))
-	}
 	o.Name, o.Running = service.ConnectorIn(own.Dir), runningMembers(own)
 	o.Settings = func() ([]byte, error) { return install.SettingsOf(own) }
-	result, err := members.Add(own, o)
+	o.Commands = commandsFor(own.Path, hasService(own, o.Name))
+	err := members.Add(own, o, func(r members.Result) error {
+		if asJSON {
+			return printJSON(t, r)
+		}
+		_, err := fmt.Fprint(t.out, r)
+		return err
+	})
 	if errors.Is(err, members.ErrNoCA) {
 		return hinted{err, "add --ca with the " + joinfile.CAFileName + " that init --install or the first members add wrote, or with init's folder nodes/ca"}
 	}
-	if err != nil {
-		return err
-	}
-	return conclude(t, asJSON, result, true, func() { result.Print(t.out) })
+	return err
 }
 
-// unusedName appends a number to a path that exists.
-func unusedName(path string) string {
-	name := path
-	for i := 2; ; i++ {
-		if _, err := os.Lstat(name); err != nil {
-			return name
-		}
-		name = fmt.Sprintf("%s-%d", path, i)
-	}
+// hasService reports whether the connector's service runs this node.json. A container has the usual folder, but no service manager.
+func hasService(own *settings.Node, connector string) bool {
+	file := cmp.Or(service.NodeFileOf(service.NameOf(connector)), filepath.Join(service.HomeOf(connector), joinfile.NodeFile))
+	return strings.EqualFold(file, own.Path) && !errors.Is(service.Available(), service.ErrNoManager)
 }
 
 // runningMembers is the address of each member as this machine's node knows it; nil if that does not answer.
@@ -134,7 +137,7 @@ func takeMembers(t terminal, s *setup, installed *settings.Node, f *joinfile.Fil
 	case maps.Equal(running, members.URLs(own.Members)):
 		s.Tell("The node %s uses them already.", own.NodeID)
 	case s.dir != "":
-		s.Tell("Restart the node %s, and wait until it knows a leader.", own.NodeID)
+		s.Tell("Restart the node %s. Before that, %s.", own.NodeID, members.BeforeRestart)
 	default:
 		if err := restartAndRejoin(s, own); err != nil {
 			return err
@@ -147,21 +150,23 @@ func takeMembers(t terminal, s *setup, installed *settings.Node, f *joinfile.Fil
 func restartAndRejoin(s *setup, own *settings.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), service.StopLimit+service.StartLimit+catchUpLimit)
 	defer cancel()
-	if err := service.Host().Stop(ctx, s.name); err != nil {
-		return serviceHint(err)
-	}
-	if err := service.Host().Start(ctx, s.name); err != nil {
+	if err := restart(service.Host(), ctx, s.name); err != nil {
 		return serviceHint(err)
 	}
 	ctx, cancel = context.WithTimeout(ctx, catchUpLimit)
 	defer cancel()
 	for retry.Sleep(ctx, 200*time.Millisecond) {
 		status, _ := ownStatus(own) // empty until it answers
-		if status.Leader != "" && slices.ContainsFunc(status.Members, func(m v1.Member) bool { return m.Node == own.NodeID && m.Voter }) {
-			s.Tell("The node %s was restarted, and has its vote again.", own.NodeID)
+		if hasJoined(status) {
+			s.Tell("The node %s was restarted, and has its vote again. Before you restart the next one, %s.", own.NodeID, members.BeforeRestart)
 			return nil
 		}
 	}
 	return hinted{fmt.Errorf("the node %s was restarted, but has no leader or no vote after %v", own.NodeID, catchUpLimit),
 		"scomconnector status says why. Correct that before you restart the next node"}
+}
+
+// hasJoined reports whether the node of this status knows a leader and has a vote, which it gets only after it has caught up.
+func hasJoined(s v1.Status) bool {
+	return s.Leader != "" && slices.ContainsFunc(s.Members, func(m v1.Member) bool { return m.Node == s.Node && m.Voter })
 }

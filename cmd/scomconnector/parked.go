@@ -109,7 +109,11 @@ func printParkedEvents(t terminal, entries []v1.ParkedEntry) {
 		if e.LAM != "" {
 			why = cell(e.LAM, 80) + " rejected it: " + cell(cmp.Or(e.Answer, e.Reason), 200)
 		}
-		fmt.Fprintf(t.out, "    alert %s; %s\n", cell(e.Alert, 40), why)
+		what := "alert"
+		if e.Close {
+			what = "the close of alert"
+		}
+		fmt.Fprintf(t.out, "    %s %s; %s\n", what, cell(e.Alert, 40), why)
 	}
 }
 

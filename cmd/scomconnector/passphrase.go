@@ -7,6 +7,9 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/term"
 
@@ -21,7 +24,7 @@ func passphraseFlag(fs *flag.FlagSet) *string {
 // readJoinFile decrypts a join file, a backup or the CA's file.
 func readJoinFile(t terminal, path, passphraseFile string) (*joinfile.File, error) {
 	f, err := joinfile.Read(path, func() (string, error) {
-		passphrase, err := hiddenInput(t, passphraseFile, "Passphrase of "+path)
+		passphrase, err := secretInput{file: passphraseFile, prompt: "Passphrase of " + path, opens: true}.read(t)
 		if err == nil && passphrase == "" {
 			err = hinted{errors.New("no passphrase was given"), "type it on a terminal, or use --passphrase-file FILE or standard input"}
 		}
@@ -29,24 +32,78 @@ func readJoinFile(t terminal, path, passphraseFile string) (*joinfile.File, erro
 	})
 	switch {
 	case errors.Is(err, joinfile.ErrPassphrase):
-		return nil, hinted{err, "nothing was changed. Each file has its own passphrase, which was printed when the file was written"}
+		return nil, hinted{err, "nothing was changed. The passphrase was printed when the file was written. " +
+			"One of your own may have got a space or quotation marks from echo, or ? for a letter such as ü from PowerShell"}
 	case errors.Is(err, joinfile.ErrDamaged):
 		return nil, hinted{err, "nothing was changed. Copy the file again, in binary mode"}
 	}
 	return f, err
 }
 
-// hiddenInput reads a secret from the file if one is named, else from the terminal without showing it, else from standard input.
-// It is empty if none was given.
+// maxSecret is what the settings take at most.
+const maxSecret = 16 << 10
+
+// secretInput is a password, key or passphrase that a command asks for.
+type secretInput struct {
+	file   string // empty or "-": the terminal, without showing it, else standard input
+	prompt string
+	twice  bool // on a terminal it is typed twice, since a typing error would show too late
+	opens  bool // it opens a file, for which an earlier release may have accepted what is refused now
+}
+
+// hiddenInput reads a secret that is typed once.
 func hiddenInput(t terminal, file, prompt string) (string, error) {
-	b, err := readHidden(t, file, prompt)
+	return secretInput{file: file, prompt: prompt}.read(t)
+}
+
+func (in secretInput) standardInput() bool { return in.file == "" || in.file == "-" }
+
+// read returns the secret as it was given; empty if none was.
+func (in secretInput) read(t terminal) (string, error) {
+	b, err := readHidden(t, in.file, in.prompt)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", prompt, err)
+		return "", fmt.Errorf("%s: %w", in.prompt, err)
 	}
-	if settings.SecretText(b) == "" {
-		return "", nil
+	secret, err := in.check(t, b)
+	if err != nil || secret == "" || !in.twice || !in.standardInput() || !isTerminal(t.in) {
+		return secret, err
 	}
-	return checkedSecret(b)
+	again, err := readUnseen(t, "Type it again")
+	if err == nil && settings.SecretText(again) != secret {
+		err = hinted{errors.New("the two entries differ"), "nothing was changed; run it again"}
+	}
+	return secret, err
+}
+
+// check refuses what cannot be the intended secret, and warns of what may not be.
+func (in secretInput) check(t terminal, b []byte) (string, error) {
+	secret := settings.SecretText(b)
+	switch {
+	case len(b) > maxSecret:
+		return "", hinted{fmt.Errorf("the secret is larger than %d bytes", maxSecret), "no password or token is that long: is it the right file?"}
+	case strings.Contains(secret, "\x00"): // before the lines, which such a file seems to have too
+		return "", hinted{errors.New("the secret is not UTF-8: it has zero bytes, as in UTF-16 without a byte order mark"), "save its file as UTF-8"}
+	case strings.Contains(secret, "\n"):
+		return "", hinted{errors.New("the secret has more than one line"), "a password or token has one line: is it the right file?"}
+	case !utf8.ValidString(secret):
+		return "", hinted{errors.New("the secret holds a character that is not UTF-8, such as ß or é saved as ANSI"),
+			"save its file as UTF-8, or type it on the terminal"}
+	case !in.opens && strings.ContainsFunc(secret, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }):
+		return "", hinted{errors.New("the secret has a control character"), "Ctrl-V and the arrow keys type one in some terminals: paste with the mouse"}
+	case !in.opens && secret == "System.Security.SecureString":
+		return "", hinted{errors.New("PowerShell has passed the name of a type instead of the secret"),
+			"type it on the terminal, or pipe [Net.NetworkCredential]::new('', $secret).Password"}
+	}
+	if n := len(secret); strings.TrimSpace(secret) != secret || n > 2 && secret[0] == secret[n-1] && strings.ContainsAny(secret[:1], `"'`) {
+		fmt.Fprintln(t.err, "warning: the secret has a space or quotation marks around it, as echo leaves them in cmd.exe; they are taken as part of it")
+	}
+	if joinfile.Visible(secret) != secret {
+		fmt.Fprintln(t.err, "warning: the secret has an invisible character, as text from a web page may; it is ignored only in a passphrase")
+	}
+	if piped := in.standardInput() && !isTerminal(t.in); piped && strings.Contains(secret, "?") && !strings.Contains(secret, "/") { // not a URL's query
+		fmt.Fprintln(t.err, "warning: the secret has a question mark, which PowerShell 5.1 pipes in place of a letter such as ü; if so, type it on the terminal")
+	}
+	return secret, nil
 }
 
 func readHidden(t terminal, file, prompt string) ([]byte, error) {

@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"filippo.io/age"
 
@@ -23,8 +21,8 @@ that they were encrypted for can read them; its key is in the file secret.key ne
 		{
 			name: "set", arg: "KEY", about: "changes a password or key on all nodes of a running cluster, in every entry of the same account. KEY is a key of " +
 				"the settings, with the index or the name of its entry. The secret is typed without echo, or read from standard input with --yes, and is " +
-				"encrypted before it is sent",
-			flags: changing(secretSet),
+				"encrypted before it is sent. The leader tests it first",
+			flags: forcing(secretSet),
 		},
 		{
 			name: "keygen", about: "creates this node's key file, and prints the public key. Only this account can read the file; if root makes it, " +
@@ -46,8 +44,8 @@ that they were encrypted for can read them; its key is in the file secret.key ne
 		},
 	},
 	notes: `example: scomconnector secret set "ScomServers[0].Password"
-         scomconnector secret set "Destinations[hook].Headers.X-Key" --yes < new-key
-         scomconnector secret seal < etcd-password`,
+         cat new-key | scomconnector secret set "Destinations[hook].Headers.X-Key" --yes
+         cat etcd-password | scomconnector secret seal`,
 }
 
 func secretKeyFile(nodeFile string) string {
@@ -111,41 +109,11 @@ func recipients(keyFile string, others list) ([]age.Recipient, error) {
 	return append(to, keys[0].Recipient()), nil
 }
 
-// maxSecret is what the settings take at most.
-const maxSecret = 16 << 10
-
-// askSecret reads a secret that cannot be looked at afterwards: on a terminal it is typed twice.
+// askSecret reads a secret that cannot be looked at afterwards.
 func askSecret(t terminal) (string, error) {
-	secret, err := hiddenInput(t, "", "The secret")
-	switch {
-	case err != nil:
-		return "", err
-	case secret == "":
-		return "", hinted{errors.New("no secret was given"), "type it on the terminal, or give it as standard input: < FILE"}
-	case isTerminal(t.in):
-		again, err := hiddenInput(t, "", "Type it again")
-		if err != nil {
-			return "", err
-		}
-		if again != secret {
-			return "", hinted{errors.New("the two entries differ"), "nothing was changed; run it again"}
-		}
+	secret, err := secretInput{prompt: "The secret", twice: true}.read(t)
+	if err == nil && secret == "" {
+		err = hinted{errors.New("no secret was given"), "type it on the terminal, or pipe it into this command"}
 	}
-	if n := len(secret); strings.TrimSpace(secret) != secret || n > 2 && secret[0] == secret[n-1] && strings.ContainsAny(secret[:1], `"'`) {
-		fmt.Fprintln(t.err, "warning: the secret has a space or quotation marks around it, as echo leaves them in cmd.exe; they are taken as part of it")
-	}
-	return secret, nil
-}
-
-func checkedSecret(b []byte) (string, error) {
-	secret := settings.SecretText(b)
-	switch {
-	case len(b) > maxSecret:
-		return "", hinted{fmt.Errorf("the secret is larger than %d bytes", maxSecret), "no password or token is that long: is it the right file?"}
-	case strings.Contains(secret, "\n"):
-		return "", hinted{errors.New("the secret has more than one line"), "a password or token has one line: is it the right file?"}
-	case !utf8.ValidString(secret) || strings.Contains(secret, "\x00"):
-		return "", hinted{errors.New("the secret holds a character that is not UTF-8, such as ß or é saved as ANSI"), "save its file as UTF-8, or type it on the terminal"}
-	}
-	return secret, nil
+	return secret, err
 }

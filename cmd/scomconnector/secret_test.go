@@ -1,9 +1,15 @@
 package main
 
 import (
+	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/joinfile"
+	"scomconnector/test/testmain"
 )
 
 // What is sealed cannot be looked at again: a password that was read wrongly would lock the account.
@@ -17,9 +23,53 @@ func TestSecretsAsPeopleSaveThem(t *testing.T) {
 			t.Errorf("%q: got %q, %v, want %q", in, got, err, want)
 		}
 	}
-	for in, want := range map[string]string{"p\xdf\r\n": "saved as ANSI", "p\x00w\x00": "not UTF-8", "a\nb": "more than one line"} {
+	for in, want := range map[string]string{"p\xdf\r\n": "saved as ANSI", "p\x00w\x00\n\x00": "UTF-16", "a\nb": "more than one line"} {
 		if got, err := askSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %q, %v, want %s", in, got, err, want)
 		}
+	}
+}
+
+func TestEverySecretGetsTheSameWarningsAndRefusals(t *testing.T) {
+	readers := map[string]func(terminal) error{
+		"secret": func(t terminal) error { _, err := askSecret(t); return err },
+		"backup": func(t terminal) error { _, err := chosenPassphrase(t, "-"); return err },
+		"init":   func(t terminal) error { _, err := askPasswords(t, "", []install.Password{{}}); return err },
+		"others": func(t terminal) error { _, err := hiddenInput(t, "", ""); return err },
+	}
+	for in, want := range map[string]string{
+		"my long phrase \r\n":          "warning: the secret has a space",
+		`"my long phrase"`:             "warning: the secret has a space or quotation marks",
+		"gr?ne Wiese lang":             "warning: the secret has a question mark",
+		"my long\u200b phrase":         "warning: the secret has an invisible",
+		"\x16":                         "the secret has a control character",
+		"System.Security.SecureString": "PowerShell has passed",
+		"grüne Wiese lang":             "<nil>",
+		"https://chat.invalid/a?sig=1": "<nil>",
+	} {
+		for name, read := range readers {
+			var said strings.Builder
+			fmt.Fprint(&said, read(terminal{strings.NewReader(in), io.Discard, &said}))
+			if !strings.HasPrefix(said.String(), want) {
+				t.Errorf("%s, %q: got %q, want %q", name, in, &said, want)
+			}
+		}
+	}
+}
+
+func TestAPassphraseIsTriedAsTypedAndThenWithoutInvisibleCharacters(t *testing.T) {
+	testmain.Long(t)
+	const generated, ofARelease = "k3vd-q7ma-x2hp-t5rw-c6ne", "\x16my long\u200b phrase "
+	for written, typed := range map[string]string{generated: "\ufeff\ufeff\"" + generated + "\u200b\" ", ofARelease: ofARelease} {
+		path := filepath.Join(t.TempDir(), "backup")
+		if err := new(joinfile.File).Write(path, written); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := readJoinFile(terminal{strings.NewReader(typed), io.Discard, io.Discard}, path, ""); err != nil {
+			t.Errorf("%q: %v", typed, err)
+		}
+	}
+	if got, err := chosenPassphrase(terminal{strings.NewReader("my long\u200b phrase"), io.Discard, io.Discard}, "-"); got != "my long phrase" {
+		t.Errorf("a new backup gets %q, %v", got, err)
 	}
 }

@@ -15,13 +15,13 @@ import (
 
 // secretChanged is the result of secret set as JSON.
 type secretChanged struct {
-	v1.SettingsApplied
+	testedChange
 	Keys         []string `json:"keys"`
 	EncryptedFor []string `json:"encryptedFor"`
 }
 
 // secretSet encrypts here and not in the node, so that the secret never crosses the network readable.
-func secretSet(t terminal, n *node, key string) error {
+func secretSet(t terminal, n *node, key string, force bool) error {
 	if strings.EqualFold(strings.TrimSpace(key), "Etcd.Password") {
 		return hinted{errors.New("the key Etcd.Password is in each node's node.json, which the cluster does not share"),
 			"on each node, write what scomconnector secret seal prints into node.json, and restart the node"}
@@ -33,7 +33,8 @@ func secretSet(t terminal, n *node, key string) error {
 	}
 	places, err := settings.SecretPlacesOf([]byte(current.Text), key)
 	if err != nil {
-		return hinted{err, "name one of these, or a secret's key that is not set yet, such as Destinations[NAME].Headers.X-Key"}
+		return hinted{err, "name one of these, or a secret's key that is not set yet, such as Destinations[NAME].Headers.X-Key; " +
+			"scomconnector destination add adds a new destination with its secret"}
 	}
 	to, nodes, err := publicKeys(t, n)
 	if err != nil {
@@ -58,6 +59,9 @@ func secretSet(t terminal, n *node, key string) error {
 		places[i].Reference, result.Keys = sealed, append(result.Keys, p.Key)
 	}
 	text := settings.WithSecrets([]byte(current.Text), places)
+	if result.Tests, err = n.test(t, text, force); err != nil {
+		return err
+	}
 	if result.SettingsApplied, err = n.change(t, text, current.Version, 0); err != nil {
 		return err
 	}
@@ -68,7 +72,7 @@ func secretSet(t terminal, n *node, key string) error {
 	if !n.json {
 		printMoves(t.out, result.Moves)
 	}
-	return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret. scomconnector status shows whether it works.", result.Version))
+	return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret.", result.Version))
 }
 
 // publicKeys are the keys to encrypt for, and whose they are. It warns of the nodes that do not answer.
@@ -144,6 +148,7 @@ func (p *plan) keepSecrets(t terminal) error {
 	if len(r.Kept) == 0 {
 		return nil
 	}
+	p.keptSecrets = true
 	p.name, p.text = p.name+" with the new secrets", settings.WithSecrets(p.text, r.Kept)
 	return p.compare()
 }

@@ -63,7 +63,7 @@ func TestSettingASecretInARunningCluster(t *testing.T) {
 	keygen(s.nodes[0])
 	expect(password, set+" --yes", 1, `^$`, `^error: nothing was changed:\nsecondary has no usable key: there is no key file .*\nhint: .*secret keygen`)
 	keygen(s.nodes[1])
-	expect("", "secret set "+password, 1, `^$`, `^error: KEY is not the key of a secret.*\n  ScomServers\[0\].Password \(CONTOSO\\svc-moogsoft at `)
+	expect("", "secret set "+password, 1, `^$`, `^error: the argument is not the key.*\n  ScomServers\[0\].Password \(CONTOSO\\svc-moogsoft at `)
 	expect("", "secret set etcd.password", 1, `^$`, `node.json.*\nhint: .*secret seal`)
 	expect("n\n", set, 1, `^The new secret is encrypted for primary and secondary, and set in:\n  ScomServers\[0\].Password .*\n.*Nothing was changed.\n$`, `^$`)
 	expect(password, set+" --json", 1, `^$`, `it was not confirmed\nhint: add --yes`)
@@ -74,8 +74,8 @@ func TestSettingASecretInARunningCluster(t *testing.T) {
 	write(t, file, strings.Replace(first, `"demo"`, `"demo2"`, 1))
 	expect("", "config apply --yes "+file, 0, `Version 2 is in use`, `^$`)
 
-	expect("mistyped ", set+" --yes", 0, `Version 3 is in use`, `^warning: the secret has a space`)
-	expect("", "config rollback --yes", 0, `^note: ScomServers\[0\].Password .* keeps the secret .*--old-secrets.*\n.*\nVersion 3 is in use, as before`, `^$`)
+	expect("mistyped ", set+" --yes --force", 0, `Version 3 is in use`, `^warning: the secret has a space`)
+	expect("", "config rollback --yes", 1, `^note: ScomServers\[0\].Password .* keeps the secret`, `^error: nothing was changed.*\nhint: .*--old-secrets`)
 	expect("", "config rollback --yes --old-secrets", 0, `-> "plain:\(hidden\)"\nVersion 4 is in use`, `^$`)
 
 	s.group.SetPassword(scomtest.DefaultAccount.User, password)

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
@@ -85,5 +86,14 @@ func printMoves(w io.Writer, moves []v1.Move) {
 		fmt.Fprintf(w, "Warning: destination %s gets a new address or key. The old receiver keeps %s, which the connector will not close there.\n"+
 			"Nothing is sent again automatically. Once the change is in use, this sends each of them to the new receiver:\n"+
 			"  scomconnector send --open --destination %[1]s\n", name, open)
+	}
+}
+
+// printRewinds is for destinations that return to the receiver which they had until that time.
+func printRewinds(w io.Writer, moves []v1.Move, until time.Time) {
+	const margin = 5 * time.Minute // for changes that were still undelivered then
+	for _, m := range moves {
+		fmt.Fprintf(w, "If another receiver got the changes of %s meanwhile, this one lacks them, including closes. This sends them:\n"+
+			"  scomconnector cursors rewind alerts/%[1]s --to %s\n", v1.OneLine(m.Destination), until.Add(-margin).UTC().Format(time.RFC3339))
 	}
 }

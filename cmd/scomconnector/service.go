@@ -49,9 +49,14 @@ scomconnector gateway.`,
 			about: "stops the node, after a planned failover if it is the leader, and returns once it has exited; succeeds if it is already stopped",
 			flags: controls(service.System.Stop, service.StopLimit, func(string) string { return "Stopped." }),
 		},
+		{
+			name: "restart", about: "stops and starts the service, as is needed after an edit of node.json",
+			flags: controls(restart, service.StopLimit+service.StartLimit, func(what string) string { return "Restarted: the " + what + " is running." }),
+		},
+		{name: "status", about: "says whether the service is running, and exits with 1 if not; scomconnector status shows the delivery", flags: serviceStatus},
 	},
 	notes: `example: scomconnector service install --dry-run
-         sudo ./scomconnector service install && sudo ./scomconnector service start`,
+         sudo ./scomconnector service restart`,
 }
 
 func serviceName(fs *flag.FlagSet) (name *string, ofGateway *bool) {
@@ -109,8 +114,8 @@ func namedNodeFile(name string) string {
 func installService(t terminal, s service.Spec, passwordFile string, dry bool) error {
 	if passwordFile != "" {
 		var err error
-		if s.Password, err = readPassword(passwordFile); err != nil {
-			return fmt.Errorf("read the account's password: %w", err)
+		if s.Password, err = hiddenInput(t, passwordFile, "Password of "+accountName(s)); err != nil {
+			return err
 		}
 	}
 	plan, err := service.Host().Install(s)
@@ -120,7 +125,7 @@ func installService(t terminal, s service.Spec, passwordFile string, dry bool) e
 	for _, file := range s.Read {
 		fmt.Fprintf(t.err, "the service's account, %s, must be able to read %s\n", accountName(s), file)
 	}
-	return carry(t, plan, dry, "Installed. Start it: "+startCommand(os.Args[0], s.Name))
+	return carry(t, plan, dry, "Installed. Start it: "+startCommand(typedProgram(), s.Name))
 }
 
 // startCommand calls the program as it was called now: on Windows
@@ -192,6 +197,31 @@ func controls(do func(service.System, context.Context, string) error, limit time
 			fmt.Fprintln(t.out, done(what))
 			return nil
 		}
+	}
+}
+
+func restart(host service.System, ctx context.Context, name string) error {
+	if err := host.Stop(ctx, name); err != nil {
+		return err
+	}
+	return host.Start(ctx, name)
+}
+
+func serviceStatus(fs *flag.FlagSet) action {
+	name, _ := serviceName(fs)
+	return func(t terminal, _ string) error {
+		ctx, cancel := context.WithTimeout(context.Background(), service.StopLimit)
+		defer cancel()
+		running, err := service.Host().Running(ctx, *name)
+		if err != nil {
+			return serviceHint(err)
+		}
+		if !running {
+			fmt.Fprintf(t.out, "The service %s is not running. Start it: %s\n", *name, startCommand(sudo()+typedProgram(), *name))
+			return errReported
+		}
+		fmt.Fprintf(t.out, "The service %s is running.\n", *name)
+		return nil
 	}
 }
 

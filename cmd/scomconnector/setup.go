@@ -16,6 +16,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/install"
+	"scomconnector/cmd/setup/members"
 	"scomconnector/cmd/system/service"
 	"scomconnector/cmd/tools/doctor"
 )
@@ -121,23 +122,42 @@ func (s *setup) installService(node *settings.Node) error {
 
 var errDoctor = errors.New("the node cannot work yet: see the lines that begin with fail")
 
+// currency is how much of a node's folder is taken to be what its cluster uses now.
+type currency int
+
+const (
+	allCurrent      currency = iota
+	settingsCurrent          // its file: and env: secrets may be outdated, so nothing logs on
+	noneCurrent              // so may its addresses, so a server's failure is only a warning
+)
+
 // doctor prints what is wrong. The other nodes may not be installed yet, so neither they nor the lack of a leader count.
-func (s *setup) doctor() error {
+func (s *setup) doctor(known currency) error {
 	shown := progressOn(s.t.err)
 	report := doctor.Run(context.Background(), doctor.Options{
-		NodeFile: s.NodeFile(), Version: version, Progress: func(what string) { shown.show("testing: " + what) },
+		NodeFile: s.NodeFile(), Version: version, NoLogOn: known != allCurrent, Progress: func(what string) { shown.show("testing: " + what) },
 	})
 	shown.end()
 	report.Hops = slices.DeleteFunc(report.Hops, func(h doctor.Hop) bool {
 		absent := h.Part == "peer" && (h.Step != "tls" || h.Result != doctor.Fail)
 		return h.Result == doctor.OK || h.Result == doctor.NotTried || h.Part == "node" || absent
 	})
+	for i, h := range report.Hops {
+		if known == noneCurrent && slices.Contains([]string{"scom", "lam", "destination"}, h.Part) {
+			report.Hops[i].Result = doctor.Warning
+		}
+	}
 	failed := !report.OK && slices.ContainsFunc(report.Hops, func(h doctor.Hop) bool { return h.Result == doctor.Fail })
 	report.Text = "doctor has passed."
 	if failed {
 		report.Text = "doctor has failed."
 	}
 	report.Print(s.t.out)
+	if known != allCurrent {
+		c := s.commands()
+		s.Tell("No logon was tested, because the settings and passwords in the file may be outdated. Once this node runs, this shows what it lacks:\n"+
+			"    %s status%s", c.Program, c.NodeFlag)
+	}
 	if failed && !s.force {
 		return errDoctor
 	}
@@ -157,6 +177,20 @@ func (s *setup) start() error {
 	}
 	return hinted{err, "the service has been stopped now. Correct that, and run this command again"}
 }
+
+// commandsFor says how commands are typed for the node of this node.json.
+func commandsFor(nodeFile string, hasService bool) members.Commands {
+	c := members.Commands{Program: typedProgram(), NoService: !hasService}
+	if hasService {
+		c.Program = sudo() + c.Program
+	}
+	if nodeFile != defaultNodeFile() {
+		c.NodeFlag = " --node " + typedPath(nodeFile)
+	}
+	return c
+}
+
+func (s *setup) commands() members.Commands { return commandsFor(s.NodeFile(), s.dir == "") }
 
 func (s *setup) startCommand() string {
 	if s.dir != "" {
@@ -188,7 +222,7 @@ func (s *setup) printState(w io.Writer, node *settings.Node, started, untilCutOv
 	}
 	fmt.Fprintln(w, ".")
 	if runtime.GOOS == "windows" {
-		fmt.Fprintf(w, "    netsh advfirewall firewall add rule name=%s dir=in action=allow protocol=TCP localport=%s\n", s.name, ports)
+		fmt.Fprintf(w, "    netsh advfirewall firewall add rule name=%s dir=in action=allow protocol=TCP localport=%q\n", s.name, ports)
 	}
 	if s.NodeFile() != defaultNodeFile() {
 		fmt.Fprintf(w, "Other commands need --node %s.\n", typedPath(s.NodeFile()))
@@ -219,16 +253,8 @@ func typedProgram() string {
 	if packaged() {
 		return "scomconnector"
 	}
-	return typedPath(os.Args[0])
+	return service.QuoteProgram(runtime.GOOS, os.Args[0])
 }
 
 // typedPath quotes a path for this system's shell, if it needs that.
-func typedPath(path string) string {
-	switch {
-	case !strings.ContainsAny(path, " \t'\"$&;()<>|*?!#`^"):
-		return path
-	case runtime.GOOS == "windows":
-		return `"` + path + `"`
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-}
+func typedPath(path string) string { return service.Quote(runtime.GOOS, path) }

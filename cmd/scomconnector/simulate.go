@@ -265,6 +265,8 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, moves []v1.Mov
 		switch same := d.Held+d.Freed+len(d.Fields) == 0; {
 		case name == "":
 			fmt.Fprintf(t.out, "%d of the %d %s would be sent, and %d filtered out.\n", d.SentThen, tried, what, tried-d.SentThen)
+		case d.StartsNow:
+			fmt.Fprintf(t.out, "None of these %d %s is sent at the start, because FirstStart is \"now\". If they were new, %d would be sent.\n", tried, what, d.SentThen)
 		case same && (d.HoldSeconds > 0 || mayMove):
 			fmt.Fprintf(t.out, "%s selects the same %d %s as the settings in use.\n", name, d.SentThen, what)
 		case same:
@@ -319,14 +321,19 @@ func shownValue(text string) string { return cmp.Or(v1.OneLine(text), "(none)") 
 // selects are the keys of the settings that decide what is sent, and how it looks.
 var selects = []string{"Filter", "Mapping", "SeverityMap", "Destinations", "EventFilter", "EventMapping"}
 
+// touches reports whether the plan changes a key with one of these beginnings.
+func (p *plan) touches(prefixes []string) bool {
+	return slices.ContainsFunc(p.diff.Keys(), func(key string) bool {
+		return slices.ContainsFunc(prefixes, func(s string) bool { return strings.HasPrefix(key, s) })
+	})
+}
+
 // simulated prints what the plan would do with the last day's alerts, if it changes that at all. It reports whether some
 // destination would be sent nothing any more.
 func (p *plan) simulated(t terminal) (nothing bool) {
 	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{}) // masks do not hide the addresses
 	next, _ := settings.ParseCluster("", p.text, settings.Options{})
-	if !slices.ContainsFunc(p.diff.Keys(), func(key string) bool {
-		return slices.ContainsFunc(selects, func(s string) bool { return strings.HasPrefix(key, s) })
-	}) && len(inUse.Moves(next)) == 0 || p.current.Version == 0 {
+	if !p.touches(selects) && !p.generated && len(inUse.Moves(next)) == 0 || p.current.Version == 0 {
 		return false
 	}
 	s, err := p.node.Simulate(context.Background(), p.text, v1.SimulateQuery{})
@@ -335,6 +342,11 @@ func (p *plan) simulated(t terminal) (nothing bool) {
 			fmt.Fprintln(t.out, "No preview:", v1.OneLine(err.Error()))
 		}
 		return false
+	}
+	if p.generated { // the other destinations stay as they are
+		s.Destinations = slices.DeleteFunc(s.Destinations, func(d v1.SimulatedDestination) bool {
+			return slices.ContainsFunc(inUse.OfAlerts(), func(old settings.Destination) bool { return old.Name == d.Name })
+		})
 	}
 	if !p.node.json && (s.Tried > 0 || s.Events != nil) {
 		printSimulation(t, s, p.name, false)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -12,7 +11,6 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon/health"
 	"scomconnector/poller/kit/human"
 )
 
@@ -23,12 +21,9 @@ follow. The tables show the destinations, the SCOM servers, the nodes and the pi
 	notes: `example: scomconnector status --url http://scomc1:8085
 exit code: 0 also if something is wrong; 1 if the node is unreachable`,
 	flags: asking(func(t terminal, n *node, _ string) error {
-		s, err := n.Status(context.Background())
+		s, err := judgedStatus(n)
 		if err != nil {
 			return err
-		}
-		if s.Destinations == nil { // the node is of an older release
-			s.Destinations = health.Destinations(&s)
 		}
 		if n.json {
 			return printJSON(t, s)
@@ -41,6 +36,9 @@ func printStatus(t terminal, s *v1.Status) error {
 	printVerdict(t, s)
 	for _, n := range s.NextTries {
 		now := "To retry now: scomconnector try " + n.What
+		if name := (v1.Pipeline{Name: n.Pipeline}).Destination(); n.What == v1.TryLAM && len(s.Destinations) > 1 && name != v1.TrySCOM {
+			now = "To retry now: scomconnector try " + name
+		}
 		if n.Account != "" {
 			now = "Once the account is unlocked: scomconnector try " + n.What + " --unlocked"
 		}
@@ -51,11 +49,8 @@ func printStatus(t terminal, s *v1.Status) error {
 		events = fmt.Sprintf(" (%d of them events)", s.Totals.Events)
 	}
 	fmt.Fprintf(t.out, "\nnode %s (%s), leader %s, term %s, settings version %d\ntotal alerts processed: %d%s, parked: %d\n\n",
-		v1.OneLine(s.Node), v1.OneLine(s.Role), orNone(s.Leader), orNone(s.Token), s.Config.Version, s.Totals.Processed, events, s.Parked.Count)
-	w := newTable(t.out, "DESTINATION\tTYPE\tSTATE\tDETAIL")
-	for _, d := range s.Destinations {
-		row(w, d.Name, d.Product, d.State, strings.ReplaceAll(d.Detail, " · ", ", "))
-	}
+		v1.OneLine(s.Node), v1.OneLine(s.Role), orNone(s.Leader), orNone(s.Token), s.Config.Version, s.Totals.Processed, events, s.Parked.Count+s.Refused.Count)
+	w := destinationTable(t, s.Destinations)
 	printServers(w, s)
 	fmt.Fprintln(w)
 	printMembers(w, s)
@@ -223,6 +218,10 @@ func printOutlook(t terminal, s *v1.Status) {
 func printOpen(t terminal, s *v1.Status) {
 	if s.Outbox.Pending > 0 {
 		fmt.Fprintf(t.out, "\nclose requests waiting: %d, the oldest since %s: scomconnector outbox\n", s.Outbox.Pending, stamp(s.Outbox.Oldest))
+	}
+	for _, from := range s.RefusedSenders {
+		fmt.Fprintf(t.out, "close requests refused: %d from %s, the last at %s: %s\n",
+			from.Count, v1.OneLine(from.Address), stamp(from.Last), v1.OneLine(from.Cause.Words()))
 	}
 	printSetAside(t, s.SetAside)
 	if s.Refused.Count > 0 || s.Parked.Count > 0 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -19,11 +20,11 @@ var traceCommand = command{
 TEXT is part of a host or alert name, or an alert ID from SCOM, in any letter case. * matches any text, and all words must
 match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 searches 30 minutes before and after it. Times are in this
 terminal's time zone. The command works on any node.`,
-	notes: `outcomes: held (filtered out), waiting (also retrying or on hold), parked, late (by more than a minute), delivered,
-          quiet (nothing new to send)
+	notes: `outcomes: filtered or held (filtered out), waiting or on-hold (queued, retrying or on hold), parked,
+          late (by more than a minute), delivered, quiet (nothing new to send)
 example: scomconnector trace sql07 02:10
          scomconnector trace 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01 --all
-         scomconnector trace --last 1h --what held
+         scomconnector trace --last 1h --what filtered
 exit code: 0 if the search ran, even if nothing matched`,
 	flags: func(fs *flag.FlagSet) action {
 		all := fs.Bool("all", false, "also print every step of each alert, with its time")
@@ -32,7 +33,7 @@ exit code: 0 if the search ran, even if nothing matched`,
 		to := fs.String("to", "", "`TIME` search up to this time")
 		what := fs.String("what", "", "`OUTCOME` filter by outcome: "+strings.Join(v1.Traces, ", "))
 		return asks(fs, func(t terminal, n *node, text string) error {
-			q := v1.TraceQuery{Text: text, What: *what}
+			q := v1.TraceQuery{Text: text, What: cmp.Or(outcomeAliases[*what], *what)}
 			if q.What != "" && !slices.Contains(v1.Traces, q.What) {
 				return usageError{fmt.Errorf("--what %q: must be one of %s", clip(q.What, 40), strings.Join(v1.Traces, ", "))}
 			}
@@ -69,6 +70,9 @@ exit code: 0 if the search ran, even if nothing matched`,
 		})
 	},
 }
+
+// outcomeAliases are the pages' words for the API's outcomes.
+var outcomeAliases = map[string]string{"filtered": v1.TracedHeld, "on-hold": v1.TracedWaiting}
 
 // traceIndent is where the text about an alert begins, and traceWidth where its lines end.
 const (

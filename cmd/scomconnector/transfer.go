@@ -1,28 +1,34 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"flag"
 
 	v1 "scomconnector/api/v1"
 )
 
 var transferCommand = command{
-	group: operateGroup, name: "transfer", short: "make another node the leader (planned failover)",
+	group: operateGroup, name: "transfer", arg: "[NODE]", short: "make another node the leader (planned failover)",
 	about: `Makes another node the leader in a planned failover. It continues where the old leader stopped, so nothing is lost or
 sent twice. To keep the Primary on standby, use maintenance instead: after a transfer it becomes the leader again
 automatically (Failback).`,
-	notes: `example: scomconnector transfer --to secondary
+	notes: `example: scomconnector transfer secondary
 exit code: 0 once that node is the leader; 1 if it was refused`,
 	flags: func(fs *flag.FlagSet) action {
 		var o v1.TransferOrder
-		fs.StringVar(&o.To, "to", "", "`NODE` the new leader; not needed if there is only one standby")
+		fs.StringVar(&o.To, "to", "", "`NODE` the same as NODE: the new leader or its host; not needed if there is only one standby")
 		fs.BoolVar(&o.Force, "force", false, "even if that node cannot reach SCOM or a destination, or has a different password; all other checks still apply")
-		return changes(fs, func(t terminal, n *node, _ string) error {
+		return changes(fs, func(t terminal, n *node, to string) error {
+			if o.To = cmp.Or(o.To, to); to != "" && to != o.To {
+				return usageError{errors.New("name the new leader only once")}
+			}
 			l, err := n.Transfer(context.Background(), o)
 			if err != nil {
 				return err
 			}
+			defer warnOfStop(t, l)
 			return n.say(t, l, leads(l.Leader))
 		})
 	},

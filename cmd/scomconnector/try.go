@@ -4,32 +4,54 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"strings"
 
 	v1 "scomconnector/api/v1"
 )
 
 var tryCommand = command{
-	group: deliverGroup, name: "try", arg: "lam|scom", short: "retry a destination or SCOM server that is down, without waiting",
+	group: deliverGroup, name: "try", arg: "NAME|lam|scom", short: "retry a destination or SCOM server that is down, without waiting",
 	about: `Makes the leader retry a failed destination or SCOM server immediately, and shows the result. This takes up to 30
 seconds, works through any node, and is limited to once in 5 seconds. scomconnector status shows the next automatic
 retry.
 
+  NAME    the destination of this name
   lam     the destinations, of any type, that are down
   scom    the SCOM servers that are down`,
-	notes: `example: scomconnector try lam
+	notes: `example: scomconnector try pagerduty
 exit code: 0 if it works, 1 if it fails or could not be retried`,
 	flags: func(fs *flag.FlagSet) action {
 		unlocked := fs.Bool("unlocked", false, "with scom: confirm that the account was unlocked, or its password corrected in the directory. "+
 			"Without this flag, a failed logon is not retried, to avoid a lockout")
 		return asks(fs, func(t terminal, n *node, what string) error {
+			order := v1.TryOrder{What: what, Unlocked: *unlocked}
 			if what != v1.TryLAM && what != v1.TrySCOM {
-				return usageError{fmt.Errorf("try %q: expected lam or scom", clip(what, 40))}
+				name, err := n.destinationNamed(what)
+				if err != nil {
+					return err
+				}
+				order.What, order.Destination = v1.TryLAM, name
 			}
-			tried, err := n.Try(context.Background(), v1.TryOrder{What: what, Unlocked: *unlocked})
+			tried, err := n.Try(context.Background(), order)
 			if err != nil {
 				return err
 			}
 			return conclude(t, n.json, tried, tried.Works, func() { fmt.Fprintln(t.out, v1.OneLine(tried.Text)) })
 		})
 	},
+}
+
+// destinationNamed accepts any letter case, and prefers the exact name.
+func (n *node) destinationNamed(typed string) (name string, err error) {
+	s, err := judgedStatus(n)
+	var names []string
+	for _, d := range s.Destinations {
+		if names = append(names, d.Name); name != typed && strings.EqualFold(d.Name, typed) {
+			name = d.Name
+		}
+	}
+	if name == "" && err == nil {
+		err = usageError{fmt.Errorf("try %q: expected lam, scom or a destination: %s", clip(typed, 40), strings.Join(names, ", "))}
+	}
+	return name, err
 }

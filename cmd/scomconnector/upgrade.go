@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"scomconnector/api/client"
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings/compat"
@@ -55,7 +56,7 @@ const newsTime = 3 * time.Second
 
 // freshStatus asks until the node has heard from all others since the first question: otherwise a
 // node that was just restarted would show as it was before. One that is not heard from in time
-// keeps its old contact, which nextUpgrade sees.
+// keeps its old contact, which nextUpgrade sees. The leader's check of a restarted standby takes a moment, too.
 func freshStatus(ctx context.Context, c *client.Client) (v1.Status, error) {
 	first, err := c.Status(ctx)
 	if err != nil {
@@ -68,7 +69,7 @@ func freshStatus(ctx context.Context, c *client.Client) (v1.Status, error) {
 			return s, err
 		}
 		s.Time = first.Time
-		if time.Now().After(deadline) || !slices.ContainsFunc(s.Members, func(m v1.Member) bool { return unheard(m, s) }) {
+		if time.Now().After(deadline) || !slices.ContainsFunc(s.Members, func(m v1.Member) bool { return unheard(m, s) || m.NotReady != "" }) {
 			return s, nil
 		}
 		if !retry.Sleep(ctx, newsTime/15) {
@@ -120,14 +121,11 @@ func nextUpgrade(s v1.Status, unready map[string]string, to string) upgrade {
 	next := slices.MinFunc(left, func(a, b v1.Member) int {
 		return cmp.Or(cmp.Compare(turn(a, s.Leader), turn(b, s.Leader)), cmp.Compare(a.Node, b.Node))
 	})
-	if next.Node == s.Leader {
-		for _, m := range s.Members {
-			if m.Node != next.Node && m.Role != string(cluster.Witness) && m.Maintenance {
-				u.Wait = fmt.Sprintf("%s is the leader, and the standby %s is in maintenance: end that first (scomconnector maintenance leave %[2]s)",
-					next.Node, m.Node)
-				return u
-			}
-		}
+	// The only node that can lead has to be stopped some time; print says what that means.
+	_, replaceable := safety.Successor(&s, next.Node)
+	if obstacle := safety.Stop(&s, next); obstacle != nil && replaceable {
+		u.Wait = fmt.Sprintf("stopping %s would stop delivery: %s; %s", next.Node, obstacle.Why, obstacle.Do)
+		return u
 	}
 	u.Next, u.Leads = next.Node, next.Node == s.Leader
 	return u
@@ -145,21 +143,17 @@ func turn(m v1.Member, leader string) int {
 	return 0
 }
 
-// notYet is why no node may be stopped now; empty: one may.
+// notYet is why the cluster is not whole, as after the restart of the previous node; empty: it is.
 func notYet(s v1.Status, unready map[string]string) string {
 	if s.Leader == "" {
 		return "the cluster has no leader: " + s.Verdict.Text
 	}
 	for _, m := range s.Members {
-		switch {
-		case m.Fault != "":
-			return fmt.Sprintf("%s is unreachable (%s): start it, or find out why", m.Node, m.Fault)
+		switch absent := safety.Absent(&s, m); {
 		case unheard(m, s):
-			return fmt.Sprintf("%s has not responded since this command started: is it running?", m.Node)
-		case !m.Voter && m.Part != "":
-			return m.Node + " cannot reach etcd: fix the network between them"
-		case !m.Voter:
-			return m.Node + " has no vote yet: it is catching up, usually for a few seconds"
+			return fmt.Sprintf("%s has not responded since this command started: check that it is running", m.Label())
+		case absent != nil:
+			return absent.Why + "; " + absent.Do
 		case m.Behind > behindLimit:
 			return fmt.Sprintf("%s is %d log entries behind: it is catching up", m.Node, m.Behind)
 		case unready[m.Node] != "":
@@ -189,7 +183,7 @@ func (u *upgrade) print(t terminal, s v1.Status) {
 		if m.Node == s.Leader {
 			mark = ", leader"
 		}
-		fmt.Fprintf(t.out, "  %-12s %s%s\n", v1.OneLine(m.Node), cmp.Or(v1.OneLine(m.Version), "version unknown"), mark)
+		fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node), v1.OneLine(human.Join(", on ", cmp.Or(m.Version, "version unknown")+mark, m.Machine())))
 	}
 	u.printCompatibility(t)
 	switch {
@@ -199,8 +193,8 @@ func (u *upgrade) print(t terminal, s v1.Status) {
 	case u.Next == "":
 		fmt.Fprintf(t.out, "All nodes run %s; nothing is left to do.\n", u.To)
 		return
-	case u.Leads && len(s.Members) == 1:
-		fmt.Fprintf(t.out, "Stop next: %s. It is the only node: alerts wait in SCOM until it runs again, and arrive late.\n", v1.OneLine(u.Next))
+	case u.Leads && len(safety.Workers(&s)) == 1:
+		fmt.Fprintf(t.out, "Stop next: %s. There is no standby: alerts wait in SCOM until it runs again, and arrive late.\n", v1.OneLine(u.Next))
 	case u.Leads:
 		fmt.Fprintf(t.out, "Stop next: %s. It is the leader, and fails over when it is stopped: nothing is lost or sent twice.\n", v1.OneLine(u.Next))
 	default:

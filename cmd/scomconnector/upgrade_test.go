@@ -57,7 +57,11 @@ func TestNoNodeIsStoppedWhileTheClusterIsNotWhole(t *testing.T) {
 		"secondary has no vote yet":                func(s *v1.Status) { s.Members[1].Voter = false },
 		"secondary is 5000 log entries behind":     func(s *v1.Status) { s.Members[1].Behind = 5000 },
 		"witness is not ready: it reads its store": func(*v1.Status) { unready["witness"] = "it reads its store" },
-		"primary is the leader, and the standby": func(s *v1.Status) {
+		"stopping primary would stop delivery: secondary is not ready": func(s *v1.Status) {
+			s.Members[1].NotReady = "it cannot read a CaFile"
+			s.Members[1].Version, s.Members[2].Version = "2", "2"
+		},
+		"stopping primary would stop delivery: secondary is in maintenance": func(s *v1.Status) {
 			s.Members[1].Maintenance = true
 			s.Members[1].Version, s.Members[2].Version = "2", "2"
 		},

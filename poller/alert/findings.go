@@ -32,6 +32,7 @@ const (
 	CauseClosesBlocked       Cause = "closes blocked"
 	CauseClosesWait          Cause = "closes wait"
 	CauseClosesRefused       Cause = "closes refused"
+	CauseSenderBlocked       Cause = "sender blocked"
 )
 
 // Causes of a blocked pipeline.
@@ -63,10 +64,15 @@ const (
 	CauseDiskLow            Cause = "disk"
 	CauseSlowMachine        Cause = "slow machine"
 	CauseStandbyUnable      Cause = "lacks"
+	CauseStandbyLacks       Cause = "standby lacks"
+	CauseStandbyCut         Cause = "standby cut"
 	CauseStandbyPassword    Cause = "password of"
 	CauseMemberAway         Cause = "member"
 	CauseMemberWithoutEtcd  Cause = "member: without etcd"
 	CauseMemberWithoutVote  Cause = "member: without vote"
+	CauseTwoClusters        Cause = "two clusters"
+	CauseMembersDiffer      Cause = "members differ"
+	CauseMembersEdited      Cause = "members edited"
 	CauseLinkDown           Cause = "link"
 	CauseCutOff             Cause = "cut off"
 	CauseLeaderElsewhere    Cause = "leads elsewhere"

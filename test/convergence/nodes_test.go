@@ -214,6 +214,8 @@ func (s *site) crashAll(*node) time.Duration {
 		s.dataLost = time.Now().Add(away)
 		if s.dataFrom = s.dataLost; with == oldData && !s.backedUp.IsZero() {
 			s.dataFrom = s.backedUp
+		} else {
+			s.emptied = s.dataLost
 		}
 		for i := range s.requests {
 			s.requests[i].destroyed = true

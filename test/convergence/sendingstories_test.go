@@ -106,6 +106,7 @@ func TestAfterALossOfDataThePageSaysHowToSendWhatWasSkipped(t *testing.T) {
 		s.heldBack()
 		s.startAfter(moment, s.nodes[0], emptyData)
 		s.dataLost = time.Now().Add(moment)
+		s.emptied = s.dataLost
 		if s.pass(2 * moment); !warned() {
 			s.t.Error("no warning counts the skipped alerts")
 		}

@@ -43,6 +43,7 @@ type site struct {
 	applied  time.Time
 	rewound  time.Time // when a rewind was last ordered
 	dataLost time.Time // when the cluster last continued without its newest data
+	emptied  time.Time // and without any
 
 	dataFrom time.Time // when the cursors that it then had were made
 	backedUp time.Time // when the machines last got a snapshot

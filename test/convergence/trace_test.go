@@ -22,7 +22,13 @@ func (s *site) checkTrace(n *node, a *alert) {
 			continue
 		}
 		_, received := d.state(d.key(a))
-		before := slices.DeleteFunc(slices.Clone(received), func(e event) bool { return !e.at.Before(asked) })
+		// A cluster that starts empty is a new installation, and doubts nothing from before its destinations were added. One that was
+		// restored from snapshots looks restarted, and trusts its state for an alert that the settings exclude.
+		since := s.emptied
+		if line.Fate == v1.TracedHeld || line.Word == "Skipped" {
+			since = s.dataLost
+		}
+		before := slices.DeleteFunc(slices.Clone(received), func(e event) bool { return !e.at.Before(asked) || !e.at.After(since) })
 		repeated := d.dialect == alertmanager && line.Fate == v1.TracedQuiet // a repeat has the withheld changes
 		switch {
 		case line.Delivery == v1.DeliveryConfirmed && !a.hasVersion(received, line.Delivered),

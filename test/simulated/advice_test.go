@@ -46,8 +46,8 @@ var (
 		kinds(cluster.ImpasseNodesDown, cluster.ImpasseLeaderLost, cluster.ImpasseDataLost, cluster.ImpasseClaimOutdated, cluster.ImpasseClaimLost),
 		func(named wording.Facts) bool { return named.Away != "" },
 		func(o *advised, named wording.Facts) {
-			for id := range strings.SplitSeq(named.Away, " and ") {
-				o.start(id)
+			for label := range strings.SplitSeq(named.Away, " and ") {
+				o.start(strings.Fields(label)[0])
 			}
 		}}
 	reconnect = remedy{"reconnect", kinds(cluster.ImpasseLeaderLost, cluster.ImpasseCutOff, cluster.ImpasseNoElection),
@@ -104,7 +104,8 @@ func (r remedy) offered(v v1.Verdict) (wording.Facts, bool) {
 
 // factsOf reads the facts back from the advice for an impasse.
 func factsOf(kind cluster.Impasse, advice string) (wording.Facts, bool) {
-	groups := strings.NewReplacer("<away>", `(?P<away>\w+(?: and \w+)*)`, "<detail>", `(?P<detail>.+)`, "<subject>", `(?P<subject>\w+)`, "<url>", `(?P<url>\S+)`)
+	groups := strings.NewReplacer("<away>", `(?P<away>\w+ \([\d.]+\)(?: and \w+ \([\d.]+\))*)`,
+		"<detail>", `(?P<detail>.+)`, "<subject>", `(?P<subject>\w+)`, "<url>", `(?P<url>\S+)`)
 	for _, form := range []wording.Facts{{}, {Away: "<away>"}, {Detail: "<detail>"}} {
 		form.Subject, form.URL, form.Node, form.Time = "<subject>", "<url>", anyText, anyText
 		plain := action(kind.Cause(), form)

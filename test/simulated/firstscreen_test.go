@@ -204,8 +204,8 @@ func checkFirstScreen(b *browser.Browser, s scene, path string, screen browser.S
 		"healthy":          "Connected, Standby, Leader, Standby, Witness, Up to date, Up to date, Up to date",
 		"standby":          "Connected, Standby, Leader, Standby, Witness, Up to date, Up to date, Up to date",
 		"destination-down": "Connected, Standby, Leader, Standby, Witness, Down, Connected, Connected",
-		"scom-down":        "Down, Down, Leader, Standby, Witness, Waiting for SCOM, Waiting for SCOM, Waiting for SCOM",
-		"32-destinations":  "Connected, Standby, Leader, Standby, Witness, Down, Connected, Connected",
+		"scom-down":        "Down, Down, Leader, Not ready, Witness, Waiting for SCOM, Waiting for SCOM, Waiting for SCOM",
+		"32-destinations":  "Connected, Standby, Leader, Not ready, Witness, Down, Connected, Connected",
 		"no-leader":        "Unknown, Unknown, Unreachable, Standby, Unreachable, Waiting, Waiting, Waiting",
 	}
 	if got := strings.Join(b.Texts(".rows .state"), ", "); got != states[s.name] {

@@ -357,7 +357,7 @@ func TestSurvivorTakesOverOnceItCanWork(t *testing.T) {
 		w.net.Freeze(host("primary"))
 		defer w.net.Thaw(host("primary"))
 		w.pass(12 * time.Second)
-		away, due := wording.NodesAway.Fill(wording.Facts{Node: "primary", Count: 1}), cluster.ImpasseTakeoverDue.Cause()
+		away, due := wording.NodesAway.Fill(wording.Facts{Node: "primary (127.0.0.1)", Count: 1}), cluster.ImpasseTakeoverDue.Cause()
 		if v := w.status("secondary").Verdict; v.Level != v1.Stopped || !contains(v.Text, away) || !wordingtest.Advises(v.Do, due) {
 			w.t.Errorf("while it is patient the survivor's page says %+v", v)
 		}
@@ -368,7 +368,7 @@ func TestSurvivorTakesOverOnceItCanWork(t *testing.T) {
 		if got := w.own("noleader"); !slices.Equal(got, []int{5}) {
 			w.t.Errorf("Moogsoft has got %v, want one alarm", got)
 		}
-		takeOverHere := action(cluster.ImpasseLeaderLost.Cause(), wording.Facts{Away: "primary", URL: "http://127.0.0.2:8085/maintenance"})
+		takeOverHere := action(cluster.ImpasseLeaderLost.Cause(), wording.Facts{Away: "primary (127.0.0.1)", URL: "http://127.0.0.2:8085/maintenance"})
 		if s := w.status("secondary"); !s.Takeover.Possible || !contains(s.Verdict.Do, takeOverHere) {
 			w.t.Errorf("the survivor's page says %+v and offers %+v", s.Verdict, s.Takeover)
 		}

@@ -157,7 +157,7 @@ var outages = map[string]outage{
 		begin: func(w *world) { w.stop("secondary") }, end: func(w *world) { w.start("secondary") },
 		only: regexp.MustCompile(` scomconnector\.(primary|witness)`).MatchString,
 		want: []string{
-			awayLine("primary", deliveringBut(explanation(alert.CauseMemberAway, wording.Facts{Node: "secondary"})), "secondary"),
+			awayLine("primary", deliveringBut(explanation(alert.CauseMemberAway, wording.Facts{Node: "secondary (127.0.0.2)"})), "secondary"),
 			overLine("primary", alert.CauseMemberAway, "secondary"),
 			"[WARN]  witness: " + explanation(alert.CauseLinkDown, wording.Facts{Node: "secondary"}) + anyText + ":" + anySaid,
 			overLine("witness", alert.CauseLinkDown, "secondary"),
@@ -171,7 +171,7 @@ var outages = map[string]outage{
 			lamBegins("primary"),
 			"[INFO]  witness: " + anyText + explanation(alert.CauseWitness, wording.Facts{Leader: "secondary", Detail: "."}) + ".",
 			lamBegins("secondary"),
-			awayLine("secondary", explanation(alert.CauseMemberAway, wording.Facts{Node: "primary"}), "primary"),
+			awayLine("secondary", explanation(alert.CauseMemberAway, wording.Facts{Node: "primary (127.0.0.1)"}), "primary"),
 			lamEnds("secondary"),
 		},
 	},
@@ -187,7 +187,8 @@ var pipelineLogger = regexp.MustCompile(` scomconnector\.[a-z]+\.(publisher|scom
 func aboutDelivery(line string) bool {
 	return stopsOrResumes(line) || claimsDelivery(line) || pipelineLogger.MatchString(line) ||
 		wordingtest.Says(line, alert.CauseStandby) || wordingtest.Says(line, alert.CauseWitness) ||
-		contains(line, explanation(alert.CauseMemberAway, wording.Facts{Node: "primary"})) || strings.Contains(line, "lam1") || strings.Contains(line, "scom1")
+		contains(line, explanation(alert.CauseMemberAway, wording.Facts{Node: "primary (127.0.0.1)"})) ||
+		strings.Contains(line, "lam1") || strings.Contains(line, "scom1")
 }
 
 // run lets the outage happen, and returns the log's lines without their times.

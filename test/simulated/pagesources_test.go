@@ -73,7 +73,7 @@ var sources = map[string]source{
 			l.Set(publishertest.Faults{Status: 401})
 		}
 	}, "Not delivering", []string{"Not delivering for ", "401",
-		"What to do: " + alert.CauseLAMAccess.Do(), "waiting for the LAM", "MOOG Server Status default Down"}, func(w *world) {
+		"What to do: " + alert.CauseLAMAccess.Do(), "waiting for the LAM", "MOOG Server Status Moogsoft Down"}, func(w *world) {
 		for _, l := range w.lams {
 			l.Set(publishertest.Faults{})
 		}
@@ -129,7 +129,7 @@ var sources = map[string]source{
 			w.t.Error(err)
 		}
 	}, "OK", []string{
-		"secondary Leader", "on, sticky", "Maintenance maintenance of primary", wording.OtherInMaintenance.Fill(wording.Facts{Node: "primary"}),
+		"secondary (127.0.0.2) Leader", "on, sticky", "Maintenance maintenance of primary", wording.OtherInMaintenance.Fill(wording.Facts{Node: "primary"}),
 	}, func(w *world) {
 		if _, err := w.maintain("secondary", "primary", "leave", false); err != nil {
 			w.t.Error(err)
@@ -292,7 +292,8 @@ func TestThePageTellsOfADiskThatFails(t *testing.T) {
 		w.await("secondary's page tells who leads, and why", time.Minute, func() bool {
 			w.raise(1)
 			page := w.page("secondary")
-			return strings.Contains(page, "secondary Leader") && strings.Contains(page, " Failover ") && strings.Contains(page, "Unreachable:") && page != before
+			return strings.Contains(page, "secondary (127.0.0.2) Leader") && strings.Contains(page, " Failover ") &&
+				strings.Contains(page, "Unreachable:") && page != before
 		})
 	})
 }

@@ -77,7 +77,7 @@ func TestAStandbyWithAnotherPasswordIsNotReady(t *testing.T) {
 			if v := w.status(id).Verdict; v.Level != v1.Degraded || !strings.Contains(v.Text, file) || w.seenBy(id, "secondary").NotReady == "" {
 				t.Errorf("%s says %+v, want degraded and the file of the Secondary", id, v)
 			}
-			if page := w.get(id, "/maintenance"); !strings.Contains(page, "This is refused unless forced: secondary is not ready") {
+			if page := w.get(id, "/maintenance"); !strings.Contains(page, "This is refused unless forced: secondary (127.0.0.2) is not ready") {
 				t.Errorf("the maintenance page of %s does not say that it would be refused", id)
 			}
 			_, err := w.operator(id).Transfer(context.Background(), v1.TransferOrder{})

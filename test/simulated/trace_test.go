@@ -97,7 +97,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				a.Priority = 0
 				return "SQL07 disk", w.group.Raise(a)
 			}, "Filtered out",
-			"It was not sent to Moogsoft. It did not match the Filter: `priority != \"Low\"` was false, since its priority was Low. " +
+			"Not sent to Moogsoft: it was excluded by the Filter. " +
+				"It did not match the Filter: `priority != \"Low\"` was false, since its priority was Low. " +
 				"Do: to send such alerts, change the Filter; `scomconnector simulate new.json` previews the effect. To send this one now: `scomconnector send ID`",
 		},
 		"1 held back in maintenance": {
@@ -106,7 +107,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				a.InMaintenance = true
 				return "sql07", w.group.Raise(a)
 			}, "Filtered out",
-			"It was not sent to Moogsoft. It did not match the Filter: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: stop " +
+			"Not sent to Moogsoft: it was excluded by the Filter. " +
+				"It did not match the Filter: `not inMaintenance` was false, since SCOM had it in maintenance mode. Do: stop " +
 				"maintenance mode in SCOM; the alert is then sent within two minutes. To send it now: `scomconnector send ID`",
 		},
 		"2 the account sees no such alert": {
@@ -153,7 +155,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				})
 				return "sql07", id
 			}, "Parked",
-			"Moogsoft does not have it. It was parked at TT: the request to LAM lam1 failed with HTTP 400 Bad Request, \"Invalid severity\". Do: check the " +
+			"Not delivered to Moogsoft: it was rejected. " +
+				"It was parked at TT: the request to LAM lam1 failed with HTTP 400 Bad Request, \"Invalid severity\". Do: check the " +
 				"destination, and Mapping in the settings; then run `scomconnector parked retry alerts/default/KEY`",
 		},
 		"6 sent and accepted": {
@@ -242,7 +245,8 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				id := w.group.Raise(disk("sql07.contoso.com"))
 				return id, id
 			}, "Waiting",
-			"Moogsoft does not have it yet. This destination's cursor has not reached its change of TT. Moogsoft has been down since TT: LAM" +
+			"Not delivered to Moogsoft yet: the destination is down. " +
+				"This destination's cursor has not reached its change of TT. Moogsoft has been down since TT: LAM" +
 				" lam1 is unavailable (HTTP 502 Bad Gateway).",
 		},
 		"9 from before the first start": {
@@ -256,10 +260,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.raise(1)
 				w.pass(time.Minute)
 				return id, id
-			}, "Not recorded",
-			"Delivery to Moogsoft is unconfirmed: no acceptance is recorded. The record has no entry for it at this destination. It was last changed " +
-				"before TT, and `FirstStart` selects only later changes. " +
-				"The record of primary is complete only since TT, so an earlier delivery cannot be ruled out.",
+			}, "Skipped",
+			"Not sent to Moogsoft: it was raised before the destination was added. It was last changed " +
+				"before TT, and `FirstStart` selects only later changes. Do: to send it now: `scomconnector send ID`",
 		},
 		"in maintenance, and from before the first start": {
 			`"FirstStart": "now", "Filter": "!inMaintenance",`, func(w *world) (string, string) {
@@ -269,9 +272,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(35 * time.Minute)
 				return id, id
 			}, "Filtered out",
-			"Delivery to Moogsoft is unconfirmed: no acceptance is recorded. It did not match the Filter: `not inMaintenance` was false, since SCOM " +
-				"had it in maintenance mode. It has not changed since the destination's first start, so `FirstStart` skips it, too. The record of " +
-				"primary is complete only since TT, so an earlier delivery cannot be ruled out. Do: to send it now: `scomconnector send ID`",
+			"Not sent to Moogsoft: it was excluded by the Filter. It did not match the Filter: `not inMaintenance` was false, since SCOM " +
+				"had it in maintenance mode. It has not changed since the destination's first start, so `FirstStart` skips it, too. " +
+				"Do: to send it now: `scomconnector send ID`",
 		},
 		"10 the cluster remembers more than the record": {
 			"", func(w *world) (string, string) {

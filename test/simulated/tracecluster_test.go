@@ -26,7 +26,7 @@ func TestAnAlertIsLateSinceNobodyLed(t *testing.T) {
 		w.awaitDelivered(time.Minute)
 		w.pass(5 * time.Second)
 		got := w.traced(id, id, "Delivered late")
-		away := wording.NodesAway.Fill(wording.Facts{Node: "secondary and witness", Count: 2})
+		away := wording.NodesAway.Fill(wording.Facts{Node: "secondary (127.0.0.2) and witness (127.0.0.3)", Count: 2})
 		if got != "Moogsoft accepted it at TT, 2 min after it was raised. "+
 			"Node primary had no leader from TT to TT. Recorded at the time: "+away+"." {
 			t.Errorf("got %s", got)

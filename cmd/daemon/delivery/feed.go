@@ -82,6 +82,9 @@ func (f *feed) openScom(r *Runner, before *feed) (err error) {
 	if f.scom, err = scom.New(consoles, r.Log.Named("scom")); err != nil {
 		return err
 	}
+	if name := r.failedConsole.Swap(nil); name != nil {
+		f.scom.Skip(*name)
+	}
 	f.users = firstUser(f.scom.Close)
 	return nil
 }

@@ -60,12 +60,18 @@ type Runner struct {
 	// skippedMu is held while a flag of skipped alerts is read and changed, so that a new count does not undo an operator's acceptance.
 	skippedMu      sync.Mutex
 	oldFormatUntil atomic.Pointer[time.Time] // see KeepOldFormat
+	// testTurn holds a value during TestSettings, so that each test knows the failed logons of the one before.
+	testTurn chan struct{}
 
 	mu        sync.Mutex        // guards what follows
 	feed      *feed             // of the last term here, or the present one; nil before
 	pipelines []*worker         // replaced, and never changed
 	writer    *writeback.Writer // nil while none runs
 	trouble   health.Trouble    // why nothing runs, or not all
+
+	failedLogons []failedLogon
+	// failedConsole gave a test's logon no result. A second such logon would pause the account, so the next client begins elsewhere.
+	failedConsole atomic.Pointer[string]
 }
 
 // New returns a Runner that connects to nothing until Lead.
@@ -73,7 +79,8 @@ func New(cfg Config) *Runner {
 	st := cfg.Cluster.View().State
 	return &Runner{
 		Config: cfg, state: st, polling: poller.NewMetrics(cfg.Registry), writing: writeback.NewMetrics(cfg.Registry),
-		logons: &logonBook{cluster: cfg.Cluster, state: st, node: cfg.Node.NodeID, log: cfg.Log, prints: map[scom.Secret]uint16{}},
+		logons:   &logonBook{cluster: cfg.Cluster, state: st, node: cfg.Node.NodeID, log: cfg.Log, prints: map[scom.Secret]uint16{}},
+		testTurn: make(chan struct{}, 1),
 	}
 }
 

@@ -29,7 +29,13 @@ func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQue
 	}
 	group := r.state.ManagementGroup()
 	run := DryRun{node: r.Node, scom: f.scom, inUse: f.cfg, tried: cfg, groupInUse: group, group: group}
-	return run.Simulate(ctx, asked)
+	out, err := run.Simulate(ctx, asked)
+	for i, d := range out.Destinations {
+		if _, resumes := r.state.Pipeline(settings.Destination{Name: d.Name}.Pipeline()); resumes { // it was removed, and still has its cursor
+			out.Destinations[i].StartsNow = false
+		}
+	}
+	return out, err
 }
 
 // Simulate asks SCOM once, for all open alerts and all that changed in the last day, and compares what the settings in use and the tried
@@ -76,6 +82,8 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 	}
 	for i, d := range r.tried.OfAlerts() {
 		result := all[i].Result()
+		_, known := r.inUse.Predecessor(d)
+		result.StartsNow = !known && r.tried.Sending(d).FirstStart == "now"
 		if len(d.Groups) > 0 {
 			result.Warnings = append(result.Warnings, "Groups was not applied: these are the alerts of all groups.")
 		}

@@ -82,6 +82,7 @@ type site struct {
 	lam     *publishertest.LAM
 	hook    *publishertest.LAM
 	console *scomtest.Console
+	wire    *pipenet.Net
 	changes logbuf.Buffer
 }
 
@@ -97,6 +98,7 @@ func newSite(t *testing.T, more string) *site {
 		}
 		serve(ln)
 	}
+	s.wire = wire
 	s.configure(more)
 	node := &settings.Node{NodeID: "primary", Role: cluster.Primary, AdvertiseUrl: "http://primary:8085"}
 	log, reg := hclog.NewNullLogger(), prometheus.NewRegistry()

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ import (
 type Ability struct {
 	Version uint64 `json:"version"` // of the settings that it is about; 0: the node knows none
 	Lines   []Line `json:"lines"`
+	// Missing is a secret, a file or the SDK that the settings need and the node lacks, even if other servers would do.
+	Missing string `json:"missing,omitempty"`
 }
 
 // Line is the Ability for one pipeline.
@@ -73,35 +76,63 @@ const (
 )
 
 // AbilityCall asks a member whether it could deliver as leader. The daemon serves it, since only it knows whether the node is ready.
-const AbilityCall rpc.Call[rpc.None, Ability] = "work"
+const AbilityCall rpc.Call[AbilityQuestion, Ability] = "work"
+
+// AbilityQuestion is the question of AbilityCall.
+type AbilityQuestion struct {
+	// MaxAge marks a routine question, for which any probe of that age will do. Without it, the answer decides on a failover.
+	MaxAge time.Duration `json:"maxAge,omitempty"`
+}
 
 // prober remembers the last Ability. busy has one slot, which a probe takes.
 type prober struct {
-	busy chan struct{}
-	last Ability
-	at   time.Time
+	busy    chan struct{}
+	last    Ability
+	at      time.Time
+	routine bool // a decision does not use it, or it would mostly get an old one
+}
+
+// holds reports whether the last probe answers the question.
+func (p *prober) holds(q AbilityQuestion) bool {
+	switch age := time.Since(p.at); {
+	case q.MaxAge == 0:
+		return age < probeAgain && !p.routine
+	case p.last.Lacks() != "":
+		return age < lackHolds
+	default:
+		return age < q.MaxAge
+	}
 }
 
 func (c *Controller) version() uint64 { return c.cfg.Cluster.View().State.ConfigNumber() }
 
 // Ability finds out what this node could do with the settings in use.
-func (c *Controller) Ability(ctx context.Context) Ability {
-	return c.abilityWith(ctx, c.version(), c.cfg.Settings.Of)
+func (c *Controller) Ability(ctx context.Context) Ability { return c.Answer(ctx, AbilityQuestion{}) }
+
+// Answer is this node's answer to AbilityCall.
+func (c *Controller) Answer(ctx context.Context, q AbilityQuestion) Ability {
+	a := c.abilityWith(ctx, q, c.version(), c.cfg.Settings.Of)
+	if cfg, err := c.cfg.Settings.Of(a.Version); a.Version > 0 && err == nil {
+		if missing := cmp.Or(cfg.Unreadable(), cfg.LacksSDK(c.cfg.Node)); missing != nil {
+			a.Missing = missing.Error()
+		}
+	}
+	return a
 }
 
 // abilityWith is Ability for a version of the settings that read returns.
-func (c *Controller) abilityWith(ctx context.Context, version uint64, read func(version uint64) (*settings.Cluster, error)) Ability {
+func (c *Controller) abilityWith(ctx context.Context, q AbilityQuestion, version uint64, read func(version uint64) (*settings.Cluster, error)) Ability {
 	if version == 0 {
 		return Ability{}
 	}
-	p := &c.prober
+	p, asked := &c.prober, time.Now() // a probe that ends meanwhile is new enough, and there is no time for two
 	select {
 	case p.busy <- struct{}{}:
 		defer func() { <-p.busy }()
 	case <-ctx.Done():
 		return Ability{}
 	}
-	if p.last.Version == version && !p.at.IsZero() && time.Since(p.at) < probeAgain {
+	if p.last.Version == version && (p.holds(q) || p.at.After(asked)) {
 		return p.last
 	}
 	cfg, err := read(version)
@@ -110,7 +141,7 @@ func (c *Controller) abilityWith(ctx context.Context, version uint64, read func(
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ProbeTime) // the next one who asks gets the answer, too
 	defer cancel()
-	p.last, p.at = c.probe(ctx, version, cfg), time.Now()
+	p.last, p.at, p.routine = c.probe(ctx, version, cfg), time.Now(), q.MaxAge > 0
 	return p.last
 }
 

@@ -61,11 +61,12 @@ type Controller struct {
 	mu       sync.Mutex // guards what follows
 	back     Return
 	compared map[string]comparison // by standby
+	ready    map[string]readiness  // by standby
 }
 
 // New returns a Controller that decides nothing until Run.
 func New(cfg Config) *Controller {
-	c := &Controller{cfg: cfg, prober: prober{busy: make(chan struct{}, 1)}, compared: map[string]comparison{}}
+	c := &Controller{cfg: cfg, prober: prober{busy: make(chan struct{}, 1)}, compared: map[string]comparison{}, ready: map[string]readiness{}}
 	fingerprintsCall.Serve(cfg.Peers, c.serveFingerprints)
 	mismatchCall.Serve(cfg.Peers, func(ctx context.Context, q mismatchQuestion) (Mismatch, error) { return c.compare(ctx, q.Standby), nil })
 	return c

@@ -8,7 +8,6 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/rpc"
 )
 
 const (
@@ -93,7 +92,7 @@ func (c *Controller) notReady(ctx context.Context, to string, f *failback) strin
 
 // lacksFor says which part of this node's work the other one could not do; empty: it could do all.
 func (c *Controller) lacksFor(ctx context.Context, id string) string {
-	theirs, err := AbilityCall.Ask(ctx, c.cfg.Peers, id, rpc.None{})
+	theirs, err := AbilityCall.Ask(ctx, c.cfg.Peers, id, AbilityQuestion{})
 	if err != nil {
 		return err.Error()
 	}

@@ -1,14 +1,14 @@
 package failover
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"scomconnector/api"
+	"scomconnector/api/safety"
 	"scomconnector/cluster"
-	"scomconnector/cmd/daemon/rpc"
 )
 
 // HandOver has the other node lead, and returns once its first term has begun here, too.
@@ -28,79 +28,58 @@ func (c *Controller) HandOver(ctx context.Context, to string, why cluster.Reason
 	return Refuse("fix this problem and retry; the leader has not changed", "%w", err)
 }
 
-// Successor returns the first of the nodes that may lead and can do the work; force skips the work.
-func (c *Controller) Successor(ctx context.Context, ids []string, force bool) (string, error) {
-	var first error
-	for _, id := range ids {
-		err := c.Unfit(id)
-		if err == nil && !force {
-			err = c.unable(ctx, id)
-		}
-		if err == nil {
-			return id, nil
-		}
-		first = cmp.Or(first, err)
+// Ready refuses a planned failover to a member that could not deliver. If force overrides that, it returns the reason as a warning.
+// A secret that may rightly differ between the nodes is only a warning.
+func (c *Controller) Ready(ctx context.Context, id string, force bool) (warning string, err error) {
+	if err := c.Unfit(id); err != nil {
+		return "", err
 	}
-	return "", first
+	s := c.Status()
+	m := s.Member(id)
+	m.NotReady = lacking(c.abilityOf(ctx, id, AbilityQuestion{}))
+	if obstacle := safety.TakeOver(s, m); obstacle != nil {
+		err = Refuse(obstacle.Do+", or use force: nothing is lost then, but nothing is delivered until it is fixed", "%s", obstacle.Why)
+	} else {
+		secrets := c.mismatch(ctx, id)
+		if err = secrets.wrongPassword(id); err == nil && len(secrets.Warnings) > 0 {
+			return "Check that " + id + " delivers before you stop the other node: " + strings.Join(secrets.Warnings, "; "), nil
+		}
+	}
+	if err != nil && force {
+		return "Delivery will stop, wholly or in part, until this is fixed: " + Reason(err), nil
+	}
+	return "", err
 }
 
 // Unfit says why the member cannot lead, as this node sees it, and what to do; force does not help. The leader checks again.
 func (c *Controller) Unfit(id string) error {
-	v := c.cfg.Cluster.View()
-	m, ok := v.Member(id)
-	if !ok {
+	v, s := c.cfg.Cluster.View(), c.Status()
+	if _, ok := v.Member(id); !ok {
 		return fmt.Errorf("member %q: %w", id, api.ErrNotFound)
 	}
-	etcd := c.cfg.Node.Coordination == "etcd"
-	anyway := fmt.Sprintf("; if %s must stop anyway, stop it: nothing is lost, but nothing is delivered until one of the two runs again", v.Leader)
-	if len(c.cfg.Node.Members) == 2 && !etcd {
-		anyway += fmt.Sprintf(" or you take over on the page /maintenance of %s", id)
-	}
-	switch {
-	case v.Stall.Text != "":
+	if v.Stall.Text != "" {
 		return Stalled(v.Stall)
-	case m.Role == cluster.Witness:
-		return Refuse("name the Primary or the Secondary", "%s is a witness, which cannot become leader", id)
-	case v.State.InMaintenance(id):
-		return Refuse("end that first: scomconnector maintenance leave "+id, "%s is in maintenance", id)
-	case id != v.NodeID && !m.Present():
-		return Refuse("start "+id+" or fix the network between the nodes"+anyway, "%s is unreachable%s", id, because(m.Fault))
-	case !m.Candidate() && etcd:
-		return Refuse("fix the network between "+id+" and etcd"+anyway, "%s cannot reach etcd", id)
-	case !m.Candidate():
-		return Refuse("wait until it has a vote, which takes a few seconds once it is reachable"+anyway,
-			"%s has no vote yet: it is new, or was unreachable and is catching up", id)
 	}
-	return nil
-}
-
-// unable says why the member could not do the work as leader.
-func (c *Controller) unable(ctx context.Context, id string) error {
-	theirs, err := c.abilityOf(ctx, id)
-	switch {
-	case err != nil:
-		return Refuse("retry, or use force if "+id+" is known to reach SCOM and a destination",
-			"%s did not respond to the readiness check: %w", id, err)
-	case theirs.Lacks() != "":
-		return Refuse("fix that, or use force: nothing is lost then, but nothing is delivered until it is fixed", "%s is not ready to deliver: %s", id,
-			theirs.Lacks())
+	m := s.Member(id)
+	obstacle := safety.TakeOver(s, m)
+	if obstacle == nil {
+		return nil
 	}
-	return c.wrongPassword(ctx, id)
+	if safety.Absent(s, m) != nil && m.Role != string(cluster.Witness) {
+		obstacle.Do += fmt.Sprintf("; if %s must stop anyway, stop it: nothing is lost, but nothing is delivered until one of the two runs again", v.Leader)
+		if len(s.Members) == 2 && m.Part == "" {
+			obstacle.Do += " or you take over on the page /maintenance of " + id
+		}
+	}
+	return Refuse(obstacle.Do, "%s", obstacle.Why)
 }
 
 // abilityOf asks any member, including this one.
-func (c *Controller) abilityOf(ctx context.Context, id string) (Ability, error) {
+func (c *Controller) abilityOf(ctx context.Context, id string, q AbilityQuestion) (Ability, error) {
 	if id == c.cfg.Node.NodeID {
-		return c.Ability(ctx), nil
+		return c.Answer(ctx, q), nil
 	}
-	return AbilityCall.Ask(ctx, c.cfg.Peers, id, rpc.None{})
-}
-
-func because(fault string) string {
-	if fault == "" {
-		return ""
-	}
-	return " (" + fault + ")"
+	return AbilityCall.Ask(ctx, c.cfg.Peers, id, q)
 }
 
 // Refuse refuses a handover, with what to do.

@@ -1,8 +1,6 @@
 package failover
 
 import (
-	"context"
-
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 )
@@ -19,8 +17,8 @@ type Mismatch struct {
 
 // wrongPassword refuses a planned handover that would end in a refused log-on. It is no part of the Ability: when the leader is lost
 // or stopped, a standby with another password is still better than none.
-func (c *Controller) wrongPassword(ctx context.Context, id string) error {
-	if why := c.mismatch(ctx, id).Password; why != "" {
+func (m Mismatch) wrongPassword(id string) error {
+	if why := m.Password; why != "" {
 		cause := alert.CauseStandbyPassword
 		text := cause.Wording().Explanation.Fill(wording.Facts{Node: id, Detail: why})
 		return Refuse(cause.Do()+"; or use force if the password of "+id+" is the current one", "%s", text)

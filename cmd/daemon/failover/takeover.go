@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -25,7 +26,7 @@ func (c *Controller) MayTakeOver(ctx context.Context, stored state.ConfigVersion
 	var alive error
 	var others sync.WaitGroup
 	others.Go(func() { alive = c.othersAnswer(ctx) })
-	able := c.abilityWith(ctx, stored.Version, func(uint64) (*settings.Cluster, error) {
+	able := c.abilityWith(ctx, AbilityQuestion{}, stored.Version, func(uint64) (*settings.Cluster, error) {
 		cfg, faults := settings.ParseCluster(settings.InUse, stored.Text, settings.Options{Dir: c.cfg.Node.Dir})
 		return cfg, faults.Err()
 	})
@@ -50,10 +51,9 @@ func (c *Controller) othersAnswer(ctx context.Context) error {
 	for _, m := range c.others() {
 		refuses := make(chan bool, 1)
 		go func() {
-			_, answers := c.visit(ctx, "https://"+m.ClusterAddress)
-			refuses <- answers
+			refuses <- c.Visit(ctx, "https://"+m.ClusterAddress, nil).Answers
 		}()
-		_, answers := c.visit(ctx, m.Url+"/healthz")
+		answers := c.Visit(ctx, m.Url+"/healthz", nil).Answers
 		switch refused := <-refuses; {
 		case answers:
 			return fmt.Errorf("%s responds at %s: fix the network between the ClusterAddress of the nodes, or stop that node", m.NodeID, m.Url)
@@ -67,7 +67,7 @@ func (c *Controller) othersAnswer(ctx context.Context) error {
 // LeadingElsewhere returns a member whose page says that it leads, although the nodes are out of contact; empty: there is none.
 func (c *Controller) LeadingElsewhere(ctx context.Context) string {
 	for _, m := range c.others() {
-		if status, _ := c.visit(ctx, m.Url+"/leader"); status == http.StatusOK {
+		if c.Visit(ctx, m.Url+"/leader", nil).Status == http.StatusOK {
 			return m.NodeID
 		}
 	}
@@ -77,9 +77,15 @@ func (c *Controller) LeadingElsewhere(ctx context.Context) string {
 // visitTime bounds a request to another node's API.
 const visitTime = 3 * time.Second
 
-// visit asks another node's API. It returns the status of the answer, and whether there was any. A server that refuses our
-// certificate, or whose certificate we do not know, answers, too. Nothing secret is sent, so nothing has to be verified.
-func (c *Controller) visit(ctx context.Context, url string) (status int, answers bool) {
+// Reply is the result of a Visit.
+type Reply struct {
+	Answers bool // also a server that refuses our certificate, or whose certificate we do not know
+	Status  int
+	Header  http.Header
+}
+
+// Visit asks another node's API. Nothing secret is sent, so nothing has to be verified.
+func (c *Controller) Visit(ctx context.Context, url string, header http.Header) Reply {
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
 	defer cancel()
 	dial := c.cfg.Dial
@@ -95,16 +101,17 @@ func (c *Controller) visit(ctx context.Context, url string) (status int, answers
 	client := http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return 0, false
+		return Reply{}
 	}
+	maps.Copy(req.Header, header)
 	res, err := client.Do(req)
 	if err != nil {
 		_, alert := errors.AsType[tls.AlertError](err)
 		_, record := errors.AsType[tls.RecordHeaderError](err)
 		var remote *net.OpError
-		return 0, alert || record || errors.As(err, &remote) && remote.Op == "remote error"
+		return Reply{Answers: alert || record || errors.As(err, &remote) && remote.Op == "remote error"}
 	}
 	defer res.Body.Close()
-	_, _ = io.Copy(io.Discard, io.LimitReader(res.Body, 4<<10)) // only the status counts
-	return res.StatusCode, true
+	_, _ = io.Copy(io.Discard, io.LimitReader(res.Body, 4<<10)) // only the head counts
+	return Reply{true, res.StatusCode, res.Header}
 }

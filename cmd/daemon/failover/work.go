@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"scomconnector/cluster"
-	"scomconnector/cmd/daemon/rpc"
 )
 
 const (
@@ -56,9 +55,9 @@ func (c *Controller) giveWay(ctx context.Context, v cluster.View, why string, fi
 			continue
 		}
 		m, _ := v.Member(to)
-		theirs, err := AbilityCall.Ask(ctx, c.cfg.Peers, to, rpc.None{})
+		theirs, err := AbilityCall.Ask(ctx, c.cfg.Peers, to, AbilityQuestion{})
 		if err == nil {
-			err = c.wrongPassword(ctx, to)
+			err = c.mismatch(ctx, to).wrongPassword(to)
 		}
 		if err != nil || !fits(m, theirs) {
 			c.cfg.Log.Debug("no planned failover", "to", to, "reason", why, "lacks", theirs.Lacks(), "error", err)

@@ -32,13 +32,13 @@ func (m *Monitor) backlogFindings(in judged) []finding {
 		switch {
 		case p.RateLimitedBy != "" && (now.Sub(p.RateLimitedSince) >= usualWait(p) || passed(deadline)):
 			f := finding{Key: Key{AreaOther, limitOf(p), p.Name}, level: v1.Degraded, but: true}
-			f.server = p.RateLimitedBy
+			f.server, f.destination = p.RateLimitedBy, labelOf(p)
 			out = append(out, f.worded(wording.Facts{Detail: backlog(p)}))
 		case p.SetAside > 0 || len(pipelineFindings(p)) > 0: // these name the cause
 		case p.Starting && !now.Before(deadline) && (p.OverdueAt.IsZero() || now.Before(p.OverdueAt)):
 			out = append(out, firstRead(p))
 		case passed(deadline), p.Starting && deadline.IsZero():
-			f := finding{Key: Key{AreaOther, alert.CauseOverdue, p.Name}, level: v1.Degraded, but: true}
+			f := finding{Key: Key{AreaOther, alert.CauseOverdue, p.Name}, level: v1.Degraded, but: true, destination: labelOf(p)}
 			out = append(out, f.worded(wording.Facts{Detail: delayOf(p)}))
 		}
 	}
@@ -47,7 +47,7 @@ func (m *Monitor) backlogFindings(in judged) []finding {
 
 // firstRead is left out of the log, since every start passes through it.
 func firstRead(p poller.Status) finding {
-	f := finding{Key: Key{Cause: alert.CauseFirstRead}, level: v1.Degraded, heard: true}
+	f := finding{Key: Key{Cause: alert.CauseFirstRead}, level: v1.Degraded, heard: true, destination: labelOf(p)}
 	return f.worded(wording.Facts{Subject: p.Name, Detail: delayOf(p)})
 }
 

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 
 	v1 "scomconnector/api/v1"
@@ -19,10 +20,20 @@ func whatIs(kind string) string {
 	return "destination"
 }
 
+// labelOf is a pipeline's destination for a headline. A LAM without a Name is called by its URL, which is too long for one.
+func labelOf(p poller.Status) string {
+	return cmp.Or(p.Receiver, lamsLabel(destinationOf(p.Name)))
+}
+
+func lamsLabel(destination string) string {
+	return v1.Destination{Name: destination, Product: settings.ProductName(settings.TypeLAM)}.Label()
+}
+
 // destinationDown is the outage of a pipeline's destination.
 func destinationDown(p poller.Status) finding {
 	f := finding{Key: lamKey(p.Name), level: v1.Stopped, since: p.LAMAwaySince, tries: p.LAMTries, facts: said(p.LAMSaid)}
 	f.reason, f.server, f.status = p.LAMCause, p.LAMName, p.LAMHTTPStatus
+	f.destination = labelOf(p)
 	return f.worded(wording.Facts{Detail: p.LAMBrief, Receiver: p.Receiver})
 }
 

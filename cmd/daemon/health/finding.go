@@ -83,8 +83,11 @@ type finding struct {
 	since time.Time // zero: since it was first seen
 	but   bool      // alerts are delivered all the same
 	heard bool      // another line or another node's log reports it
+	warn  bool      // if another finding is the verdict, this one becomes a warning
 	tries int       // that failed so far
 	facts []any     // keys and values for the log, such as a server's answer
+
+	destination string // named by the headline, in place of a server or a pipeline
 
 	// The texts are set by worded; see wording.Row.
 	headline, text, do, line, over string
@@ -112,7 +115,7 @@ func (f finding) worded(with wording.Facts) finding {
 	f.headline, f.text, f.do, f.line = row.Headline.Fill(with), row.Explanation.Fill(with), row.Action.Fill(with), row.Log.Fill(with)
 	f.topic = cmp.Or(f.reason.Wording().Name, f.impasse.Cause().Wording().Name, row.Name)
 	f.over = cmp.Or(row.Over.Fill(with), f.fault().Cause.Wording().Over.Fill(with))
-	if about := cmp.Or(with.Alert, with.Server, with.Node, with.Subject); about != "" {
+	if about := cmp.Or(with.Alert, f.destination, with.Server, with.Node, with.Subject); about != "" {
 		f.headline += ": " + about
 	}
 	if f.status != 0 {

@@ -79,7 +79,7 @@ func impasseOf(v cluster.View) impasse {
 // rollCall is who is there, as one node sees it.
 type rollCall struct {
 	self          cluster.Member
-	away          []string // out of contact
+	away          []string // out of contact, with their hosts
 	barred        []string // in contact, and in maintenance
 	worker        bool     // a node that may lead is in contact
 	voters, votes int      // all, and those in contact
@@ -95,7 +95,7 @@ func rollCallOf(v cluster.View) rollCall {
 			r.voters++
 		}
 		if m.NodeID != v.NodeID && !m.Present() {
-			r.away = append(r.away, m.NodeID)
+			r.away = append(r.away, m.Label())
 			continue
 		}
 		if m.Candidate() {

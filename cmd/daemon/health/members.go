@@ -44,7 +44,7 @@ func spareFindings(s *v1.Status, own []LAM) []finding {
 			continue
 		}
 		f := finding{Key: Key{AreaLAM, alert.CauseSpareLAMDown, l.Name}, level: v1.Degraded, but: true}
-		f.server = l.Name
+		f.server, f.destination = l.Name, lamsLabel(l.Destination)
 		if i := slices.IndexFunc(own, func(o LAM) bool { return o.Destination == l.Destination && o.Name == l.Name }); i >= 0 {
 			f.reason, f.status, f.facts = own[i].Cause, own[i].HTTPStatus, said(own[i].Said)
 		}
@@ -134,10 +134,21 @@ func awayFacts(s *v1.Status) []any {
 	return out
 }
 
-// titled is a member with its role, once where both are one word. One that is in no node.json any more has no role.
+// titled is a member with its role, once where both are one word, and its host. One that is in no node.json any more has no role.
 func titled(m v1.Member) string {
 	if strings.EqualFold(m.Role, m.Node) {
-		return m.Node
+		return m.Label()
 	}
-	return strings.TrimSpace(strings.ToLower(m.Role) + " " + m.Node)
+	return strings.TrimSpace(strings.ToLower(m.Role) + " " + m.Label())
+}
+
+// senderFindings are about the last sender of close requests that lacks the right token.
+func (in *Snapshot) senderFindings() []finding {
+	i := slices.IndexFunc(in.Senders, func(s v1.RefusedSender) bool { return s.Blocked })
+	if i < 0 {
+		return nil
+	}
+	s := in.Senders[i]
+	f := finding{Key: Key{Cause: alert.CauseSenderBlocked}, level: v1.Degraded, but: true, warn: true}
+	return []finding{f.worded(wording.Facts{Server: s.Address, Count: s.Count, Detail: s.Cause.Words(), Node: s.Node})}
 }

@@ -45,6 +45,7 @@ func ParkedEntry(pipeline string, e state.Parked, titles Titles) v1.ParkedEntry 
 	}
 	if !e.Version.ID.IsZero() {
 		entry.Alert = e.Version.ID.String()
+		entry.Close = e.Version.State == alert.StateClosed && !v1.Pipeline{Name: pipeline}.OfEvents()
 	}
 	entry.Name, entry.Host = titles(pipeline, e.Version.ID, state.Inflating(e.Payload), e.LAM == "")
 	return entry

@@ -39,8 +39,9 @@ type Report struct {
 	Term   uint64 `json:"term"`
 	// OverdueIn are the milliseconds left until each pipeline's OverdueAt, for the next leader; empty from an older version.
 	OverdueIn map[string]int64 `json:"overdueIn,omitempty"`
-	// NotReady is v1.Member.NotReady by member; empty from an older version.
+	// NotReady and Lacks are v1.Member.NotReady by member: for a password, and for any other reason. Both are empty from an older version.
 	NotReady map[string]string `json:"notReady,omitempty"`
+	Lacks    map[string]string `json:"lacks,omitempty"`
 	// Headline, Explanation and Topic are those of the verdict, whose Cause is the Topic; empty from an older version.
 	Headline    string `json:"headline,omitempty"`
 	Explanation string `json:"explanation,omitempty"`
@@ -62,16 +63,18 @@ func (m *Monitor) Report(s v1.Status) Report {
 	for name, at := range m.overdueAt {
 		left[name] = time.Until(at).Milliseconds()
 	}
-	notReady := map[string]string{}
+	notReady, lacks := map[string]string{}, map[string]string{}
 	for _, member := range s.Members {
-		if member.NotReady != "" {
-			notReady[member.Node] = member.NotReady
+		if password := m.mismatches[member.Node].Password; password != "" {
+			notReady[member.Node] = password
+		} else if member.NotReady != "" {
+			lacks[member.Node] = member.NotReady
 		}
 	}
 	return Report{
 		Level: s.Verdict.Level, Text: m.last.text, Cause: cause.wire(), Do: s.Verdict.Do, Since: s.Verdict.Since, Pipelines: s.Pipelines, SCOM: s.SCOM,
 		LAMs: s.LAMs, SetAside: s.SetAside, NextTries: s.NextTries, HeldBack: s.HeldBack, Outbox: s.Outbox, Warnings: s.Warnings,
-		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left, NotReady: notReady,
+		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left, NotReady: notReady, Lacks: lacks,
 		Headline: s.Verdict.Headline, Explanation: s.Verdict.Explanation, Topic: s.Verdict.Cause,
 	}
 }

@@ -4,36 +4,61 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
 )
 
-// standbyFindings are about standbys whose password differs from the leader's. The leader and that standby each tell it themselves.
-func standbyFindings(s *v1.Status, leading bool) []finding {
+// standbyFindings are about standbys that could not take over. If the password is the reason, the leader and that standby each tell it themselves.
+func standbyFindings(s *v1.Status, in judged) []finding {
 	var out []finding
 	for _, m := range s.Members {
-		if m.NotReady != "" && (leading || m.Node == s.Node) {
+		switch lack := in.Lacks[m.Node]; {
+		case m.NotReady != "" && (in.View.Leading || m.Node == s.Node):
 			f, with := finding{Key: Key{AreaNode, alert.CauseStandbyPassword, m.Node}, level: v1.Degraded}, wording.Facts{Detail: human.Sentence(m.NotReady)}
-			if leading {
-				f.Area, f.but, with.Node = AreaOther, true, m.Node
+			if in.View.Leading {
+				f.Area, f.but, with.Node = AreaOther, true, m.Label()
 			}
 			out = append(out, f.worded(with))
+		case lack.Own && !m.Maintenance:
+			f := finding{Key: Key{AreaOther, alert.CauseStandbyLacks, m.Node}, level: v1.Degraded, but: true}
+			out = append(out, f.worded(wording.Facts{Node: m.Label(), Detail: human.Sentence(lack.Why)}))
 		}
 	}
 	return out
 }
 
-// showUnready marks this node among the members if a finding says that it could not become leader.
-func showUnready(s *v1.Status, findings []finding) {
+// standbyCutFindings are about a standby that cannot reach the third node, although this leader reaches both. m.mu is held.
+func (m *Monitor) standbyCutFindings(s *v1.Status, leading bool) []finding {
+	standby, _ := safety.Successor(s, s.Node)
+	i := slices.IndexFunc(s.Members, func(third v1.Member) bool {
+		return third.Node != s.Node && third.Fault == "" && safety.Cut(standby, third) != nil
+	})
+	if !leading || i < 0 || standby.Fault != "" {
+		m.standbyCut = time.Time{}
+		return nil
+	}
+	if m.standbyCut = cmp.Or(m.standbyCut, time.Now()); time.Since(m.standbyCut) < settling { // the nodes find a restarted one at different times
+		return nil
+	}
+	f := finding{Key: Key{AreaOther, alert.CauseStandbyCut, standby.Node}, level: v1.Degraded, but: true}
+	return []finding{f.worded(wording.Facts{Node: standby.Label(), Away: s.Members[i].Label()})}
+}
+
+// showUnready marks the members that could not take over: by the leader's last check, and this node also by its own findings.
+func showUnready(s *v1.Status, in judged, findings []finding) {
 	for i := range s.Members {
-		if m := &s.Members[i]; m.Node == s.Node {
+		m := &s.Members[i]
+		if m.Node == s.Node {
 			for _, f := range findings {
 				m.NotReady = cmp.Or(m.NotReady, v1.OneLine(f.unready))
 			}
 		}
+		m.NotReady = cmp.Or(m.NotReady, v1.OneLine(in.Lacks[m.Node].Why), in.leader.Lacks[m.Node])
 	}
 }
 

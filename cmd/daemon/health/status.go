@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
@@ -28,10 +29,11 @@ type Snapshot struct {
 	Version  string // of the program
 	LogLevel string
 
-	View      cluster.View
-	Cluster   cluster.Health
-	Elsewhere Elsewhere
-	Settings  *settings.Cluster // in use; nil: there are none, or this version cannot read them
+	View       cluster.View
+	Cluster    cluster.Health
+	Elsewhere  Elsewhere
+	Membership Membership
+	Settings   *settings.Cluster // in use; nil: there are none, or this version cannot read them
 	// File is how this node's file relates to them, and FileAdvice what to do about it.
 	File       settings.FileState
 	FileAdvice string
@@ -42,6 +44,7 @@ type Snapshot struct {
 	Titles        Titles
 	Outbox        v1.OutboxList
 	RefusedCloses []v1.ParkedRequest
+	Senders       []v1.RefusedSender
 	Unreadable    error                 // why this node could not use the settings as leader
 	Accounts      []scom.RefusedAccount // whose log-on SCOM refuses
 
@@ -54,6 +57,7 @@ type Snapshot struct {
 	Return    failover.Return
 
 	Mismatches map[string]failover.Mismatch // by standby
+	Lacks      map[string]failover.Lack     // by standby
 }
 
 // Pipeline is one that runs, with what is known at its ends.
@@ -76,19 +80,21 @@ type Monitor struct {
 	started time.Time
 	flows   flows
 
-	mu        sync.Mutex // guards what follows
-	sawLeader bool       // since the start of this process
-	cutOff    cutOff
-	last      verdictMemory
-	found     Found
-	leaders   Report // the leader's, while another node leads
-	outages   outages
-	filter    filterUse
-	filters   map[string]*filtered // by pipeline
-	before    []finding            // what stopped delivery when this node began to lead; nil: it does not
-	answered  goodAnswers
-	overdueAt map[string]time.Time // by pipeline: its last poller.Status.OverdueAt, here or on the leader
-	asking    map[string]time.Time // since when this term's pipelines ask for their first answer
+	mu         sync.Mutex // guards what follows
+	sawLeader  bool       // since the start of this process
+	cutOff     cutOff
+	standbyCut time.Time // since when the standby cannot reach the third node; zero: it can
+	last       verdictMemory
+	found      Found
+	leaders    Report                       // the leader's, while another node leads
+	mismatches map[string]failover.Mismatch // of the last status
+	outages    outages
+	filter     filterUse
+	filters    map[string]*filtered // by pipeline
+	before     []finding            // what stopped delivery when this node began to lead; nil: it does not
+	answered   goodAnswers
+	overdueAt  map[string]time.Time // by pipeline: its last poller.Status.OverdueAt, here or on the leader
+	asking     map[string]time.Time // since when this term's pipelines ask for their first answer
 }
 
 // New returns the Monitor of a process that started then.
@@ -120,7 +126,7 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 		},
 		Store:  v1.Store{Fault: in.Cluster.StoreFault, WriteMS: milliseconds(in.Cluster.StoreWrite), FreeBytes: in.FreeBytes},
 		Totals: v1.Totals{Processed: totals.Accepted, Parked: totals.Parked, Events: acceptedEvents(st)}, Certificates: in.certificates(),
-		Cluster: in.clusterName(), ClusterID: st.ClusterID(), Outbox: in.Outbox,
+		Cluster: in.clusterName(), ClusterID: st.ClusterID(), Outbox: in.Outbox, RefusedSenders: in.Senders,
 		Refused: v1.ParkedRequestList{Count: len(in.RefusedCloses), Requests: in.RefusedCloses[:min(len(in.RefusedCloses), newestParked)]},
 		Members: in.members(), Etcd: in.etcd(), Changes: each(st.Changes(), change),
 		SetAside: setAside(in.Pipelines, in.Titles), NextTries: nextTries(in.leading(), in.Accounts),
@@ -140,10 +146,12 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 	m.carry(&s)
 	filter := m.filterInUse(in.Node.Dir, in.Settings, st)
 	m.countFiltered(&s, filter, pipes)
-	s.Warnings = leader.others(in.warnings())
+	s.Warnings = in.warnings()
 	alerts, events := byStream(pipes)
 	s.Verdict = m.verdict(&s, judged{in, alerts, events, leader, filter})
+	s.Warnings = leader.others(s.Warnings)
 	s.Destinations = Destinations(&s)
+	safety.Mark(&s)
 	return s
 }
 
@@ -156,37 +164,11 @@ func (in *Snapshot) clusterName() string {
 }
 
 func (in *Snapshot) members() []v1.Member {
-	view := in.View
-	self, _ := view.Member(view.NodeID)
-	out := make([]v1.Member, 0, len(view.Members))
-	for _, m := range view.Members {
-		s := v1.Member{
-			Node: m.NodeID, Role: string(m.Role), URL: m.Url, Voter: m.Candidate(),
-			Leader: m.NodeID == view.Leader, LastContact: m.LastContact, Version: m.Version, Fault: m.Fault, Slow: m.Slow.Text,
-			NotReady: in.Mismatches[m.NodeID].Password,
-		}
-		if in.Node.Coordination == "etcd" {
-			s.Voter = s.Voter && m.Present() // else it is what was last heard
-			switch {
-			case s.Voter:
-				s.Part = v1.PartReady
-			case m.Present():
-				s.Part = v1.PartWithout
-			default:
-				s.Part = v1.PartAway
-			}
-		}
-		if m.Applied < self.Applied {
-			s.Behind = self.Applied - m.Applied
-		}
-		for _, flag := range view.State.Maintenance() {
-			if flag.Node == m.NodeID {
-				s.Maintenance, s.Sticky = true, flag.Sticky
-			}
-		}
-		out = append(out, s)
+	all := failover.Members(in.View, in.Node)
+	for i, m := range all {
+		all[i].NotReady = in.Mismatches[m.Node].Password
 	}
-	return out
+	return all
 }
 
 // etcd is nil where the nodes decide among themselves.

@@ -56,12 +56,18 @@ func (m *Monitor) verdict(s *v1.Status, in judged) v1.Verdict {
 	defer m.mu.Unlock()
 	m.sawLeader = m.sawLeader || in.View.Leader != ""
 	findings := m.findings(s, in)
-	showUnready(s, findings)
+	m.mismatches = in.Mismatches
+	showUnready(s, in, findings)
 	well := allIsWell(in)
 	worst := well
 	for _, f := range findings {
 		if rank[f.level] > rank[worst.level] {
 			worst = f
+		}
+	}
+	for _, f := range findings {
+		if f.warn && wording.Anchor(f.topic) != wording.Anchor(worst.topic) {
+			s.Warnings = append(s.Warnings, v1.Verdict{Text: f.text, Do: f.do}.Sentence())
 		}
 	}
 	m.found = Found{
@@ -260,6 +266,7 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 	}
 	out = append(out, m.cutOff.findings(in)...)
 	out = append(out, m.leadershipFindings(s, in)...)
+	out = append(out, in.membershipFindings()...)
 	if in.Unreadable != nil {
 		out = append(out, unable(in.Unreadable))
 	}
@@ -274,10 +281,12 @@ func (m *Monitor) findings(s *v1.Status, in judged) []finding {
 		out = append(out, skippedFindings(in)...)
 		out = append(out, m.blind(in.Settings, in.Consoles)...)
 	}
-	out = append(out, standbyFindings(s, in.View.Leading)...)
+	out = append(out, standbyFindings(s, in)...)
+	out = append(out, m.standbyCutFindings(s, in.View.Leading)...)
 	out = append(out, in.leader.finding()...)
 	out = append(out, clusterFindings(s, in)...)
 	out = append(out, m.backlogFindings(in)...)
+	out = append(out, in.senderFindings()...)
 	if loss := in.View.Loss; loss.Text != "" { // last, so that it hides nothing that is wrong now: the warnings have it too
 		f := finding{Key: Key{Cause: alert.CauseStateLost}, level: v1.Degraded, heard: true} // the cluster logs it
 		out = append(out, f.worded(wording.Facts{Detail: human.Sentence(loss.Text), Advice: loss.Do}))

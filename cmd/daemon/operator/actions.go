@@ -32,6 +32,7 @@ type Actions struct {
 	trials  jobs[trialAnswer]
 	trying  atomic.Bool // a trial is under way
 	tries   jobs[tryAnswer]
+	tests   jobs[testAnswer]
 
 	mu      sync.Mutex // guards triedAt
 	triedAt time.Time  // when something was last tried by hand
@@ -43,6 +44,7 @@ func NewActions(c Cluster, delivery Delivery, alerts Alerts, status func() v1.St
 	resendCall.Serve(c.Peers, a.serveResend)
 	tryCall.Serve(c.Peers, a.serveTry)
 	simulateCall.Serve(c.Peers, a.serveSimulate)
+	testCall.Serve(c.Peers, a.serveTest)
 	sendOpenCall.Serve(c.Peers, a.serveSendOpen)
 	movesCall.Serve(c.Peers, c.serveMoves)
 	judgeCall.Serve(c.Peers, c.serveJudge)

@@ -119,6 +119,14 @@ func (c Closes) everSent(id alert.ID) bool {
 	})
 }
 
+// IsOpen reports whether a pipeline has sent the alert, and not its close.
+func (c Closes) IsOpen(id alert.ID) bool {
+	return slices.ContainsFunc(c.State.Pipelines(), func(p state.PipelineInfo) bool {
+		sent, known := c.State.Sent(p.Name, id)
+		return known && sent.State != alert.StateClosed && p.RemovedAt.IsZero()
+	})
+}
+
 // Await implements api.Submitter.
 func (c Closes) Await(ctx context.Context, id string) (v1.CloseVerdict, bool) {
 	for {

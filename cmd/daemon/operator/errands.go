@@ -16,6 +16,8 @@ type errand struct {
 	What     string `json:"what,omitempty"` // is to be tried, and so is the next
 	Unlocked bool   `json:"unlocked,omitempty"`
 	List     bool   `json:"list,omitempty"` // of a trial of settings: each alert; with a Key only that one
+
+	Destination string `json:"destination,omitempty"` // the only one to be tried
 }
 
 const (

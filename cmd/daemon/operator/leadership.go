@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"scomconnector/api"
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/poller/kit/human"
 )
 
 // Leadership is what an operator may do with leadership, through any node, a witness too. It is an api.Office.
@@ -31,7 +33,11 @@ func (l Leadership) Maintain(ctx context.Context, order v1.MaintenanceOrder, by 
 		return v1.Leadership{}, fmt.Errorf("member %q: %w", id, api.ErrNotFound)
 	}
 	if m.Role == cluster.Witness {
-		return v1.Leadership{}, failover.Refuse("name the Primary or the Secondary; a witness may be stopped at any time while the other two run",
+		answer := id + " may be stopped now"
+		if obstacle := l.stopObstacle(ctx, id); obstacle != nil {
+			answer = "do not stop " + id + " now: " + obstacle.Why
+		}
+		return v1.Leadership{}, failover.Refuse("name the Primary or the Secondary; "+answer,
 			"%s is a witness, which cannot become leader: it needs no maintenance mode", id)
 	}
 	if order.Action == "leave" {
@@ -44,26 +50,32 @@ func (l Leadership) Maintain(ctx context.Context, order v1.MaintenanceOrder, by 
 // maintenance would lead for a moment.
 func (l Leadership) enter(ctx context.Context, m cluster.MemberView, order v1.MaintenanceOrder, by string) (v1.Leadership, error) {
 	others := l.workersWithout(m.NodeID)
-	if len(others) == 0 {
-		return v1.Leadership{}, failover.Refuse("stop it when you must: nothing is delivered until it runs again, and nothing is lost, since SCOM keeps the alerts",
-			"this cluster has only one node that can be the leader, so no failover from %s is possible", m.NodeID)
-	}
 	for _, other := range others {
 		if l.State.InMaintenance(other) {
 			return v1.Leadership{}, bothInMaintenance(m.NodeID, other)
 		}
 	}
-	v, err := l.awaitLeader(ctx)
-	if err != nil {
+	if _, err := l.awaitLeader(ctx); err != nil {
 		return v1.Leadership{}, err
 	}
-	if v.Leader == m.NodeID {
-		to, err := l.Failover.Successor(ctx, others, order.Force)
-		if err != nil {
+	obstacle := l.stopObstacle(ctx, m.NodeID)
+	leads := l.View().Leader == m.NodeID && len(others) > 0
+	var warning string
+	if leads {
+		var err error
+		if warning, err = l.Failover.Ready(ctx, others[0], order.Force); err != nil {
 			return v1.Leadership{}, err
 		}
+	}
+	if obstacle != nil {
+		if !obstacle.Forceable || !order.Force {
+			return v1.Leadership{}, notSafe(m.NodeID, obstacle)
+		}
+		warning = human.Join(". ", safety.Warning(m.NodeID, obstacle.Why), warning)
+	}
+	if leads {
 		why := cluster.Reason{Cause: cluster.CauseMaintenance, Text: fmt.Sprintf("maintenance of %s, requested by %s", m.NodeID, by)}
-		if err := l.Failover.HandOver(ctx, to, why); err != nil {
+		if err := l.Failover.HandOver(ctx, others[0], why); err != nil {
 			return v1.Leadership{}, err
 		}
 	}
@@ -78,7 +90,26 @@ func (l Leadership) enter(ctx context.Context, m cluster.MemberView, order v1.Ma
 	}
 	// It may have been elected in between, and then gives leadership away by itself.
 	await(ctx, func() bool { return l.State.InMaintenance(m.NodeID) && l.View().Leader != m.NodeID })
-	return l.now(), nil
+	return l.warned(warning), nil
+}
+
+// stopObstacle says why it is not safe to stop the node. It first waits for news of each member: one that was stopped a moment ago
+// still looks reachable.
+func (l Leadership) stopObstacle(ctx context.Context, id string) *safety.Obstacle {
+	asked := time.Now()
+	await(ctx, func() bool {
+		return !slices.ContainsFunc(l.View().Members, func(m cluster.MemberView) bool { return m.Present() && m.LastContact.Before(asked) })
+	})
+	s := l.Failover.Status()
+	return safety.Stop(s, s.Member(id))
+}
+
+func notSafe(id string, obstacle *safety.Obstacle) error {
+	hint := obstacle.Do
+	if obstacle.Forceable {
+		hint += ", or use force: nothing is lost then, but nothing is delivered while " + id + " is stopped"
+	}
+	return &api.Unfit{Err: failover.As(api.ErrUnfit, fmt.Errorf("stopping %s would stop delivery: %s", id, obstacle.Why)), Hint: hint}
 }
 
 func (l Leadership) leave(ctx context.Context, id, by string) (v1.Leadership, error) {
@@ -111,14 +142,14 @@ func (l Leadership) Transfer(ctx context.Context, order v1.TransferOrder, by str
 	if order.To == v.Leader {
 		return l.now(), nil
 	}
-	to, err := l.Failover.Successor(ctx, others, order.Force)
+	warning, err := l.Failover.Ready(ctx, others[0], order.Force)
 	if err != nil {
 		return v1.Leadership{}, err
 	}
-	if err := l.Failover.HandOver(ctx, to, cluster.Reason{Cause: cluster.CauseTransfer, Text: "requested by " + by}); err != nil {
+	if err := l.Failover.HandOver(ctx, others[0], cluster.Reason{Cause: cluster.CauseTransfer, Text: "requested by " + by}); err != nil {
 		return v1.Leadership{}, err
 	}
-	return l.now(), nil
+	return l.warned(warning), nil
 }
 
 func (l Leadership) workersWithout(id string) []string {
@@ -168,6 +199,12 @@ func (l Leadership) RemoveMember(ctx context.Context, id, _ string) error {
 // now is who leads and who must not, as this node sees it.
 func (l Leadership) now() v1.Leadership {
 	return v1.Leadership{Leader: l.View().Leader, Maintenance: health.InMaintenance(l.State)}
+}
+
+func (l Leadership) warned(warning string) v1.Leadership {
+	now := l.now()
+	now.Warning = warning
+	return now
 }
 
 // electionTime is how long an order waits for an election that may be under way.

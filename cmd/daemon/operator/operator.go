@@ -47,6 +47,8 @@ type Delivery interface {
 	AcceptSkipped(ctx context.Context) (int, error)
 	// Simulate tries a text of the settings on SCOM's alerts.
 	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
+	// TestSettings tries the new addresses and secrets in such a text.
+	TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error)
 	// CloseProgress says for each waiting close request how far it is, and what holds all of them up; only a leader knows.
 	CloseProgress(waiting []state.Request) (each []string, fault string, known bool)
 }

@@ -41,7 +41,11 @@ type tryAnswer struct {
 
 // Try implements api.Actions: the leader ends its pause before the next try.
 func (a *Actions) Try(ctx context.Context, o v1.TryOrder) (v1.Tried, error) {
-	q := errand{ID: newID(), What: o.What, Unlocked: o.Unlocked}
+	named := func(d v1.Destination) bool { return d.Name == o.Destination }
+	if o.Destination != "" && !slices.ContainsFunc(a.status().Destinations, named) {
+		return v1.Tried{}, fmt.Errorf("%w: there is no destination %q", api.ErrDestination, human.Clip(o.Destination, 80))
+	}
+	q := errand{ID: newID(), What: o.What, Unlocked: o.Unlocked, Destination: o.Destination}
 	start, begun := time.Now(), false
 	for {
 		answer, err := tryCall.AskLeader(ctx, a.Peers, q)
@@ -100,7 +104,7 @@ func (a *Actions) beginTry(q errand) (run func() tryAnswer, refused tryAnswer) {
 		if q.What == v1.TrySCOM {
 			a.delivery.TrySCOM(q.Unlocked)
 		}
-		return tryAll(ctx, q.What, running)
+		return tryAll(ctx, q, running)
 	}, tryAnswer{}
 }
 
@@ -116,9 +120,13 @@ func (a *Actions) mayTry() bool {
 }
 
 // tryAll tries what is away, and says of each server how that ended.
-func tryAll(ctx context.Context, what string, running []*poller.Pipeline) tryAnswer {
+func tryAll(ctx context.Context, q errand, running []*poller.Pipeline) tryAnswer {
 	one, idle := tryLAM, "All destinations accept events: there is nothing to retry."
-	if what == v1.TrySCOM {
+	if q.Destination != "" {
+		idle = "No delivery to " + q.Destination + " is failing: there is nothing to retry."
+		running = slices.DeleteFunc(running, func(p *poller.Pipeline) bool { return !strings.HasSuffix(p.Status().Name, "/"+q.Destination) })
+	}
+	if q.What == v1.TrySCOM {
 		one, idle = trySCOM, "SCOM is reachable: there is nothing to retry."
 	}
 	all := make([]tryAnswer, len(running))

@@ -220,7 +220,7 @@ func (r *Recorder) Minutes(each func(v1.HistoryMinute) error) error {
 func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 	h := v1.HistoryHour{Known: r.record != nil}
 	began := alert.MillisOf(r.history.Since()) // what changed before was not late by this connector
-	to, by, quiet := map[string]int{}, map[string]int{}, map[string]int{}
+	to, by, heldFrom, quiet := map[string]int{}, map[string]int{}, map[string]int{}, map[string]int{}
 	later, changes := laterChanges{}, map[alert.Version]struct{}{}
 	var delays []time.Duration
 	h.More = h.Known && !r.record.Latest(ctx, alert.MillisOf(now.Add(-time.Hour)), func(e *record.Entry) {
@@ -253,6 +253,7 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			}
 		case alert.FateHeld:
 			h.HeldBack++
+			heldFrom[destination]++
 			first, _, _ := strings.Cut(e.Why, "\n")
 			by[cmp.Or(normalise.ReadFalse(first).Part, "the settings")]++
 		case alert.FateRepeat:
@@ -276,7 +277,7 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			h.Waiting++
 		}
 	})
-	h.To, h.By, h.Quiet = countsOf(to), countsOf(by), countsOf(quiet)
+	h.To, h.By, h.HeldFrom, h.Quiet = countsOf(to), countsOf(by), countsOf(heldFrom), countsOf(quiet)
 	h.Changes = len(changes)
 	if len(delays) > 0 {
 		slices.Sort(delays)

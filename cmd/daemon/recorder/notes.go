@@ -113,7 +113,8 @@ func (n *Notes) Held(a *alert.Alert, why func(*alert.Alert) []normalise.False) {
 		return
 	}
 	// Without a record nobody knows what the last leader has counted: then only what is new counts.
-	if !n.events && (n.recorder.record != nil || a.LastModified.After(n.began)) {
+	// The record has an entry for each version of the settings, but the change counts once.
+	if !n.events && (n.recorder.record != nil || a.LastModified.After(n.began)) && n.recorder.seen.First(a.Version(), alert.FateHeld, n.pipeline, 0) {
 		n.recorder.history.Held()
 	}
 	if n.recorder.record == nil {

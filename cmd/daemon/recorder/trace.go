@@ -150,8 +150,10 @@ func shortened(found v1.Trace) v1.Trace {
 // known is what the words of an answer need besides the record.
 func (t *Tracer) known(ctx context.Context) trace.Known {
 	s := t.status()
+	versions := t.state.ConfigHistory()
+	renames, added := t.renames.in(versions, t.Node.Dir)
 	k := trace.Known{
-		Group: t.state.ManagementGroup(), Away: s.NextTries, Handled: t.state.Sent, Renames: t.renames.in(t.state.ConfigHistory(), t.Node.Dir),
+		Group: t.state.ManagementGroup(), Away: s.NextTries, Handled: t.state.Sent, Renames: renames, Leaderless: s.Leader == "",
 		Parked: func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
 		Ask:    func(id alert.ID) trace.Shown { return t.lookup(ctx, lookupQuestion{Key: id.String()}) },
 	}
@@ -163,15 +165,18 @@ func (t *Tracer) known(ctx context.Context) trace.Known {
 		return k
 	}
 	k.Account = account(cfg)
+	backup := settings.Restored(versions)
 	for _, d := range cfg.Pipelines() {
 		name := d.Pipeline()
 		position, _ := t.state.Pipeline(name)
 		_, vanished := poller.FlagVanished.In(position.Raised)
+		_, restored := backup.Predecessor(d)
 		k.Destinations = append(k.Destinations, trace.Destination{
 			Pipeline: name, LAM: d.Type == settings.TypeLAM, Mapped: d.Mapping["signature"] != "", Groups: d.Groups, Selection: d.Selection(),
 			Cursor: position.Cursor, Floor: position.Floor, Repeats: cfg.Sending(d).SendRepeatCounts,
-			SendSkipped: cfg.Sending(d).SendSkipped, Vanished: vanished,
-			Behind: slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting }),
+			SendSkipped: cfg.Sending(d).SendSkipped, Vanished: vanished, Added: added[name], Restored: restored,
+			RateLimited: slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Phase == poller.PhaseRateLimited }),
+			Behind:      slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting }),
 		})
 	}
 	return k

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -114,12 +115,12 @@ func Read(path string, ask func() (string, error)) (*File, error) {
 }
 
 func decrypt(encrypted []byte, passphrase string) ([]byte, error) {
-	spellings := []string{passphrase}
-	if generated, ok := asGenerated(passphrase); ok && generated != passphrase {
+	spellings := []string{passphrase, Visible(passphrase)} // as typed first: earlier releases have encrypted with invisible characters
+	if generated, ok := asGenerated(strings.Trim(Visible(passphrase), `"' `)); ok {
 		spellings = append(spellings, generated)
 	}
 	var identities []age.Identity
-	for _, s := range spellings {
+	for _, s := range slices.Compact(spellings) {
 		id, err := age.NewScryptIdentity(s)
 		if err != nil { // it is empty
 			return nil, &age.NoIdentityMatchError{}
@@ -132,6 +133,11 @@ func decrypt(encrypted []byte, passphrase string) ([]byte, error) {
 		return nil, err
 	}
 	return io.ReadAll(r)
+}
+
+// Visible is a passphrase without the characters that nobody sees or types, such as a zero-width space or a byte order mark.
+func Visible(passphrase string) string {
+	return string(slices.DeleteFunc([]rune(passphrase), func(r rune) bool { return unicode.Is(unicode.Cf, r) }))
 }
 
 // A generated passphrase has 100 bits: five groups of four characters of base32, which lacks the digits that look like letters.

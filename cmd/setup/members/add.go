@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"scomconnector/cluster"
@@ -20,11 +19,13 @@ import (
 
 // Options say which node to add.
 type Options struct {
-	Host    string
-	Role    cluster.Role
-	OwnHost string // a new name for a single node; may be empty
-	Out     string // the folder for the join files
-	Name    string // of the connector; empty: the usual one
+	Host     string
+	Role     cluster.Role
+	Witness  string // the host of a witness that is added with the Secondary; may be empty
+	OwnHost  string // a new name for a single node; may be empty
+	Out      string // the folder for the join files; empty: a new one
+	Name     string // of the connector; empty: the usual one
+	Commands Commands
 
 	// Settings reads the settings in use, and CA opens the cluster's CA; it is nil if none was given. Both may take time or ask a
 	// person, so they are called once the other options are found valid.
@@ -37,19 +38,20 @@ type Options struct {
 // ErrNoCA means that the cluster has a CA, and Options have none.
 var ErrNoCA = errors.New("the new node needs a certificate from this cluster's CA")
 
-// Add changes this node's node.json, and writes the join files. After an error nothing has changed.
-func Add(n *settings.Node, o Options) (Result, error) {
+// Add writes the join files, shows the result, and changes this node's node.json. After an error nothing has changed.
+func Add(n *settings.Node, o Options, show func(Result) error) error {
 	members, added, err := plan(n, o)
 	if err != nil {
-		return Result{}, err
+		return err
 	}
 	a := addition{Options: o, node: n, members: members, added: added, now: time.Now()}
-	for _, step := range []func() error{a.editOwnFile, a.openCA, a.makeOwnKeys, a.collect, a.write} {
+	a.chooseOut()
+	for _, step := range []func() error{a.editOwnFile, a.openCA, a.makeOwnKeys, a.collect} {
 		if err := step(); err != nil {
-			return Result{}, err
+			return err
 		}
 	}
-	return a.result(), nil
+	return a.write(show)
 }
 
 // addition prepares everything in memory, and writes it in its last step.
@@ -57,13 +59,15 @@ type addition struct {
 	Options
 	node     *settings.Node // as it was before
 	members  []cluster.Member
-	added    cluster.Member
+	added    []cluster.Member
 	now      time.Time
 	ca       *pki.Authority
 	nodeText []byte     // this node's new node.json
 	ownKeys  []pki.File // new files in this node's folder
 	files    []encryptedFile
 	lacks    []string // what the new node's file could not include
+
+	interrupted string // the absolute Out of a first Add that did not finish; empty: none
 }
 
 func (a *addition) self() cluster.Member {
@@ -121,7 +125,8 @@ func (a *addition) makeOwnKeys() (err error) {
 	if a.ownKeys, err = a.issue(a.self()); err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(a.node.Dir, settings.SecretKeyName)); !errors.Is(err, fs.ErrNotExist) {
+	info, err := os.Stat(filepath.Join(a.node.Dir, settings.SecretKeyName))
+	if unwritten := err == nil && info.Size() == 0 && a.interrupted != ""; !unwritten && !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	key, _, err := settings.NewSecretKey(a.now)
@@ -157,7 +162,7 @@ func (a *addition) collect() error {
 		if err != nil {
 			return err
 		}
-		if m == a.added {
+		if m == a.added[0] {
 			a.lacks = lacks
 		}
 		file.Name, file.NewMembers, file.Early = a.Name, true, a.restartsLast()
@@ -197,35 +202,4 @@ func (a *addition) encrypted(f *joinfile.File, name, host string) encryptedFile 
 	return encryptedFile{install.Handout{
 		Kind: string(f.Kind), Node: f.NodeID, Host: host, Path: filepath.Join(a.Out, name), Passphrase: joinfile.NewPassphrase(),
 	}, f}
-}
-
-// write replaces node.json last and in one step: until then, the new files have no effect.
-func (a *addition) write() (err error) {
-	var made []string
-	if _, err := os.Stat(a.Out); errors.Is(err, fs.ErrNotExist) {
-		made = append(made, a.Out)
-	}
-	defer func() {
-		if err != nil {
-			for _, path := range slices.Backward(made) {
-				os.Remove(path)
-			}
-		}
-	}()
-	for _, f := range a.files {
-		if err := f.content.Write(f.Path, f.Passphrase); err != nil {
-			return err
-		}
-		made = append(made, f.Path)
-	}
-	if err := pki.Write(a.node.Dir, a.ownKeys); err != nil {
-		return err
-	}
-	for _, f := range a.ownKeys {
-		made = append(made, filepath.Join(a.node.Dir, f.Name))
-	}
-	if slices.Equal(a.members, a.node.Members) {
-		return nil
-	}
-	return pki.Replace(a.node.Path, a.nodeText)
 }

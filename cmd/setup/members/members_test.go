@@ -2,6 +2,7 @@ package members_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"io"
@@ -102,10 +103,9 @@ func (s *site) add(o members.Options) (string, map[string]*joinfile.File) {
 	out, err := os.MkdirTemp(s.dir, "out")
 	s.must(err)
 	o.Out, o.Settings = out, s.settings
-	result, err := members.Add(s.node("primary"), o)
-	s.must(err)
+	o.Commands.Program = cmp.Or(o.Commands.Program, "sudo scomconnector")
 	var said strings.Builder
-	result.Print(&said)
+	s.must(members.Add(s.node("primary"), o, func(r members.Result) error { _, err := said.WriteString(r.String()); return err }))
 	files := map[string]*joinfile.File{}
 	for _, m := range printedFile.FindAllStringSubmatch(said.String(), -1) {
 		files[filepath.Base(m[2])], err = joinfile.Read(m[2], func() (string, error) { return m[1], nil })
@@ -183,6 +183,7 @@ func TestGoldenSteps(t *testing.T) {
 	three := pair
 	three.Witness = "w.invalid"
 	running := map[string]string{"primary": "http://c1.invalid:18285", "secondary": "http://c2.invalid:18285", "witness": "http://w.invalid:18285"}
+	byHand := members.Commands{Program: "./scomconnector", NodeFlag: " --node a/node.json", NoService: true}
 	var all strings.Builder
 	for _, c := range []struct {
 		name string
@@ -190,6 +191,8 @@ func TestGoldenSteps(t *testing.T) {
 		add  members.Options
 	}{
 		{"a second node", one, members.Options{Host: "c2.invalid", Role: cluster.Secondary}},
+		{"from one to three", one, members.Options{Host: "c2.invalid", Role: cluster.Secondary, Witness: "w.invalid"}},
+		{"without a service", pair, members.Options{Host: "w.invalid", Role: cluster.Witness, Commands: byHand}},
 		{"from localhost", scaffold.Options{Primary: "localhost", Port: 18285}, members.Options{Host: "c2.invalid", Role: cluster.Secondary, OwnHost: "c1.invalid"}},
 		{"a witness, in a named connector", pair, members.Options{Host: "w.invalid", Role: cluster.Witness, Name: "emea"}},
 		{"another machine", three, members.Options{Host: "c3.invalid", Role: cluster.Secondary, Running: running}},
@@ -237,6 +240,9 @@ func TestARefusalOrAFailureChangesNothing(t *testing.T) {
 		"only one of them is local":       {one, members.Options{Host: "127.0.0.1", Role: cluster.Secondary}, nil},
 		"add --own-host":                  {local, second, nil},
 		"is only for a single node":       {pair, members.Options{Host: "w.invalid", Role: cluster.Witness, OwnHost: "c0.invalid"}, nil},
+		"the output is closed":            {one, second, nil},
+		"one node at a time":              {pair, members.Options{Host: "c3.invalid", Role: cluster.Secondary, Witness: "w.invalid"}, nil},
+		`"w:1" is not a host`:             {one, members.Options{Host: "c2.invalid", Role: cluster.Secondary, Witness: "w:1"}, nil},
 		"needs no witness":                {etcd, witness, nil},
 		members.ErrNoCA.Error():           {pair, witness, nil},
 		"would refuse a certificate":      {pair, foreign, nil},
@@ -251,7 +257,8 @@ func TestARefusalOrAFailureChangesNothing(t *testing.T) {
 			}
 			before := s.everything()
 			c.add.Out, c.add.Settings = s.path("out"), s.settings
-			if _, err := members.Add(s.node("primary"), c.add); err == nil || !strings.Contains(err.Error(), want) {
+			show := func(members.Result) error { return errors.New("the output is closed") }
+			if err := members.Add(s.node("primary"), c.add, show); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v", err)
 			}
 			if after := s.everything(); !maps.Equal(after, before) {

@@ -14,20 +14,33 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// plan decides the new Members, and which of them is the node on the host.
-func plan(n *settings.Node, o Options) (members []cluster.Member, added cluster.Member, err error) {
+// plan decides the new Members, and which of them are on the hosts of the options.
+func plan(n *settings.Node, o Options) (members, added []cluster.Member, err error) {
+	members, first, err := planOne(n, n.Members, o)
+	if err != nil || o.Witness == "" {
+		return members, []cluster.Member{first}, err
+	}
+	members, witness, err := planOne(n, members, Options{Host: o.Witness, Role: cluster.Witness})
+	if err == nil && len(o.known(n)) > 1 && !slices.Equal(members, n.Members) {
+		err = errors.New("--witness is only for a single node: in a cluster, add or replace one node at a time, with --role")
+	}
+	return members, []cluster.Member{first, witness}, err
+}
+
+// planOne puts the node on o.Host among the members.
+func planOne(n *settings.Node, before []cluster.Member, o Options) (members []cluster.Member, added cluster.Member, err error) {
 	for _, host := range []string{o.Host, o.OwnHost} {
 		if host != "" && !hostName.MatchString(host) && net.ParseIP(host) == nil {
 			return nil, added, fmt.Errorf("%.80q is not a host name: give only the name or the IP address, without a port", host)
 		}
 	}
-	i, err := slot(n, o)
+	i, err := slot(n, before, o)
 	if err != nil {
 		return nil, added, err
 	}
-	members = slices.Clone(n.Members)
+	members = slices.Clone(before)
 	switch {
-	case len(members) > 1 && n.ClusterTls.CertFile == "":
+	case len(n.Members) > 1 && n.ClusterTls.CertFile == "":
 		return nil, added, errors.New("these nodes have no ClusterTls, which cannot be switched on one node at a time: see scomconnector cert --help")
 	case o.OwnHost == "" || strings.EqualFold(o.OwnHost, hostOf(n.ClusterAddress)):
 	case len(members) > 1:
@@ -61,14 +74,14 @@ func plan(n *settings.Node, o Options) (members []cluster.Member, added cluster.
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
 
 // slot is the index in Members of the node that is replaced, or len(Members) for one more node.
-func slot(n *settings.Node, o Options) (int, error) {
+func slot(n *settings.Node, members []cluster.Member, o Options) (int, error) {
 	var holders []int
-	for i, m := range n.Members {
+	for i, m := range members {
 		if m.Role == o.Role && m.NodeID != n.NodeID {
 			holders = append(holders, i)
 		}
 	}
-	onHost := slices.IndexFunc(holders, func(i int) bool { return strings.EqualFold(hostOf(n.Members[i].ClusterAddress), o.Host) })
+	onHost := slices.IndexFunc(holders, func(i int) bool { return strings.EqualFold(hostOf(members[i].ClusterAddress), o.Host) })
 	switch {
 	case n.Role == cluster.Witness:
 		return 0, errors.New("a witness has neither the settings nor the secrets: run members add on the Primary or the Secondary")
@@ -82,10 +95,10 @@ func slot(n *settings.Node, o Options) (int, error) {
 		return 0, fmt.Errorf("this node is the %s, and cannot replace itself: run members add on the other node, or first add one", n.Role)
 	case o.Role == cluster.Witness && n.Coordination == "etcd":
 		return 0, errors.New("etcd elects the leader, so this cluster needs no witness")
-	case o.Role == cluster.Witness && len(n.Members) == 1:
-		return 0, errors.New("a witness only helps a Primary and a Secondary: first add the Secondary")
+	case o.Role == cluster.Witness && len(members) == 1:
+		return 0, errors.New("a witness only helps a Primary and a Secondary: first add the Secondary, or both with members add HOST --witness HOST")
 	}
-	return len(n.Members), nil
+	return len(members), nil
 }
 
 // freeID is the role's name, as init chooses it, unless a handwritten node.json uses that for another node.

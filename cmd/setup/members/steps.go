@@ -2,12 +2,14 @@ package members
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 
 	"scomconnector/cluster"
+	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/install"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/system/service"
@@ -17,6 +19,7 @@ import (
 type Result struct {
 	Node     string            `json:"node"`
 	Host     string            `json:"host"`
+	Witness  string            `json:"witness,omitempty"` // the host of a witness that was added too
 	Files    []install.Handout `json:"files"`
 	Warnings []string          `json:"warnings,omitempty"`
 	Steps    []Step            `json:"steps"`
@@ -29,9 +32,14 @@ type Step struct {
 	Command string `json:"command,omitempty"`
 }
 
-// Print is the result for a person.
-func (r Result) Print(w io.Writer) {
-	fmt.Fprintf(w, "node.json now lists %s on %s.\n\nFiles and their passphrases, which are not shown again:\n", r.Node, r.Host)
+// String is the result for a person.
+func (r Result) String() string {
+	w := new(strings.Builder)
+	fmt.Fprintf(w, "node.json now lists %s on %s", r.Node, r.Host)
+	if r.Witness != "" {
+		fmt.Fprintf(w, ", and a witness on %s", r.Witness)
+	}
+	fmt.Fprint(w, ".\n\nFiles and their passphrases, which are not shown again:\n")
 	for _, f := range r.Files {
 		fmt.Fprintf(w, "  %s  %s\n", f.Passphrase, f.Path)
 	}
@@ -45,6 +53,7 @@ func (r Result) Print(w io.Writer) {
 			fmt.Fprintf(w, "      %s\n", step.Command)
 		}
 	}
+	return w.String()
 }
 
 // URLs is the Url of each member, by NodeID.
@@ -57,46 +66,69 @@ func URLs(members []cluster.Member) map[string]string {
 }
 
 // known are the members as this node knows them until its restart. They differ from those of its file if Add has run before.
-func (a *addition) known() map[string]string {
-	if a.Running != nil {
-		return a.Running
+func (o Options) known(n *settings.Node) map[string]string {
+	if o.Running != nil {
+		return o.Running
 	}
-	return URLs(a.node.Members)
+	return URLs(n.Members)
 }
 
 // settled reports whether this node runs with the new Members already, as when another one has only lost its disk.
 func (a *addition) settled() bool { return maps.Equal(a.Running, URLs(a.members)) }
 
 // restartsFirst is for a single node: it goes on alone until the others come, and they can only connect to it after its restart.
-func (a *addition) restartsFirst() bool { return len(a.known()) == 1 }
+func (a *addition) restartsFirst() bool { return len(a.known(a.node)) == 1 }
 
 // restartsLast is for a node of a cluster, so that settled also holds for the other members.
 func (a *addition) restartsLast() bool { return !a.restartsFirst() && !a.settled() }
 
-// joining are the members that get a file, the new one first: once the nodes of a pair list three members, neither goes on without
+// joining are the members that get a file, the new ones first: once the nodes of a pair list three members, neither goes on without
 // the other until the third has a vote.
 func (a *addition) joining() []cluster.Member {
-	all := []cluster.Member{a.added}
+	all := slices.Clone(a.added)
 	for _, m := range a.members {
-		if m != a.added && m != a.self() && !a.settled() {
+		if !slices.Contains(a.added, m) && m != a.self() && !a.settled() {
 			all = append(all, m)
 		}
 	}
 	return all
 }
 
-func (a *addition) result() Result {
-	r := Result{Node: a.added.NodeID, Host: a.Host, Warnings: a.lacks}
-	add := func(format string, args ...any) { r.Steps = append(r.Steps, Step{Text: fmt.Sprintf(format, args...)}) }
-	url, listed := a.known()[a.added.NodeID]
-	isNew := !listed || url != a.added.Url
-	if listed && isNew {
-		add("If the old %s still runs, stop and uninstall its service. Delivery may pause during each of the restarts below.", a.added.NodeID)
+// BeforeRestart is the check that precedes the restart of a cluster's node.
+const BeforeRestart = "scomconnector members must show yes under SAFE TO STOP for that node; otherwise delivery pauses during its restart"
+
+// eachAdded lists something of each added member.
+func (a *addition) eachAdded(text func(cluster.Member) string) string {
+	var all []string
+	for _, m := range a.added {
+		all = append(all, text(m))
 	}
-	add("Install this version of scomconnector on %s. Open %d/tcp to it, and %d/tcp between the nodes.",
-		a.Host, portOf(listenAddress(a.node, a.added)), portOf(a.added.ClusterAddress))
+	return strings.Join(slices.Compact(all), " and ")
+}
+
+func (a *addition) result() Result {
+	first := a.added[0]
+	r := Result{Node: first.NodeID, Host: a.Host, Witness: a.Witness, Warnings: a.lacks}
+	add := func(format string, args ...any) { r.Steps = append(r.Steps, Step{Text: fmt.Sprintf(format, args...)}) }
+	hosts := a.eachAdded(func(m cluster.Member) string { return hostOf(m.ClusterAddress) })
+	url, listed := a.known(a.node)[first.NodeID]
+	isNew := !listed || url != first.Url
+	if a.restartsFirst() && len(a.node.Members) > 1 && !slices.Equal(a.members, a.node.Members) {
+		r.Warnings = append(r.Warnings, "the join files of the previous members add are outdated: delete them, and use only these")
+	}
+	if a.Witness != "" {
+		r.Warnings = append(r.Warnings, "while only one of the new nodes has joined, delivery needs both that node and this one")
+	}
+	if listed && isNew {
+		add("If the old %s still runs, stop and uninstall it. Delivery may pause during each of the restarts below.", first.NodeID)
+	}
+	add("Install this version of scomconnector on %s. Open %s there, and %s between the nodes.", hosts,
+		a.eachAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(listenAddress(a.node, m))) }),
+		a.eachAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(m.ClusterAddress)) }))
 	if a.restartsFirst() {
 		r.Steps = append(r.Steps, a.restartStep())
+	} else if !listed {
+		add("Before each restart below, %s.", BeforeRestart)
 	}
 	for _, f := range a.files {
 		if r.Files = append(r.Files, f.Handout); f.content.Kind == joinfile.Node {
@@ -106,18 +138,19 @@ func (a *addition) result() Result {
 	if a.restartsLast() {
 		r.Steps = append(r.Steps, a.restartStep())
 	}
-	add("Check that scomconnector members shows %d nodes with a vote. Then delete the join files.", len(a.members))
+	add("Check that scomconnector members%s shows yes under SAFE TO STOP for %d nodes. Then delete the join files.", a.Commands.NodeFlag, len(a.members))
 	if ca := a.files[0]; ca.content.Kind == joinfile.CA {
 		add("Move %s to a safe place that is not a node, and keep its passphrase: it is the --ca of members add and cert renew.", ca.Path)
 	}
 	if a.node.Tls.CertFile != "" {
-		add("%s serves HTTPS with its cluster certificate, which browsers and Moogsoft do not trust: name yours in Tls of its node.json.", a.Host)
+		add("On %s, HTTPS uses the cluster certificate, which browsers and Moogsoft do not trust: name yours in Tls of node.json there.", hosts)
 	}
 	if a.renamed() {
 		add("Other machines now reach this node at %s: correct its address in the moobot and in Prometheus.", a.self().Url)
 	}
 	if isNew {
-		add("Add %s to Prometheus, and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses.", a.added.Url)
+		add("Add %s to Prometheus, and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses.",
+			a.eachAdded(func(m cluster.Member) string { return m.Url }))
 	}
 	if a.restartsFirst() {
 		add("Delete this node's earlier backups, which would start a second cluster. Run scomconnector backup on each node.")
@@ -128,22 +161,37 @@ func (a *addition) result() Result {
 }
 
 func (a *addition) joinStep(f install.Handout) Step {
-	text := fmt.Sprintf("Copy %s to %s, and install the node there:", f.Path, f.Host)
-	if f.Node != a.added.NodeID {
-		text = fmt.Sprintf("Copy %s to %s. This gives its node the new Members and restarts it, or installs it if it is missing:", f.Path, f.Host)
+	text, dir := ", and install the node there:", f.Node
+	switch {
+	case slices.ContainsFunc(a.added, func(m cluster.Member) bool { return m.NodeID == f.Node }):
+	case a.Commands.NoService:
+		text, dir = ". With its node's folder for DIR, this gives the node the new Members, or installs it. Then restart the node:", "DIR"
+	default:
+		text = ". This gives its node the new Members and restarts it, or installs it if it is missing:"
 	}
-	command := "scomconnector join " + filepath.Base(f.Path)
-	if runtime.GOOS != "windows" {
-		command = "sudo " + command
-	}
-	return Step{text, f.Host, command}
+	return Step{"Copy " + f.Path + " to " + f.Host + text, f.Host, a.Commands.Join(f.Path, dir)}
 }
 
 func (a *addition) restartStep() Step {
-	name := service.NameOf(a.Name)
-	command := "sudo systemctl restart " + name
-	if runtime.GOOS == "windows" {
-		command = fmt.Sprintf("scomconnector service stop%s && scomconnector service start%[1]s", service.NameFlag(name))
+	c, host := a.Commands, hostOf(a.self().ClusterAddress)
+	if c.NoService {
+		return Step{"On this machine, stop the node, and start it as usual or with:", host, c.Program + " run" + c.NodeFlag}
 	}
-	return Step{"On this machine, restart the node:", hostOf(a.self().ClusterAddress), command}
+	return Step{"On this machine, restart the node:", host, c.Program + " service restart" + service.NameFlag(service.NameOf(a.Name))}
+}
+
+// Commands says how to write the commands of the steps. The other machines are taken to be set up like this one.
+type Commands struct {
+	Program   string // as it is typed, with sudo if that is needed
+	NodeFlag  string // names this node.json, with a space in front; empty: commands find it
+	NoService bool   // as after --dir
+}
+
+// Join is the command for a copy of the join file. dir is the node's folder if there is no service.
+func (c Commands) Join(file, dir string) string {
+	command := c.Program + " join " + service.Quote(runtime.GOOS, filepath.Base(file))
+	if c.NoService {
+		command += " --dir " + service.Quote(runtime.GOOS, dir)
+	}
+	return command
 }

@@ -1,11 +1,14 @@
 package scaffold
 
 import (
+	"cmp"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
 	"scomconnector/cluster/pki"
+	"scomconnector/cmd/system/service"
 )
 
 // certificates makes the authority and a certificate for each node, by NodeID.
@@ -61,10 +64,7 @@ func (p *plan) typed(path string) string {
 	if p.windows() {
 		path = strings.ReplaceAll(path, "/", `\`)
 	}
-	if strings.Contains(path, " ") {
-		return `"` + path + `"`
-	}
-	return path
+	return service.Quote(cmp.Or(p.GOOS, runtime.GOOS), path)
 }
 
 // Day of a time, as it is printed.

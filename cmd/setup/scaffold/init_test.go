@@ -134,10 +134,10 @@ func TestThePathsAreThoseOfTheSystem(t *testing.T) {
 	}{
 		{"linux", "a/b", "cert renew --ca a/b/ca --node-file a/b/witness/node.json\n"},
 		{"windows", "c/d", `cert renew --ca c\d\ca --node-file c\d\witness\node.json` + "\n"},
-		{"linux", "e f", `cert renew --ca "e f/ca" --node-file "e f/witness/node.json"` + "\n"},
-		{"windows", "g h", `cert renew --ca "g h\ca" --node-file "g h\witness\node.json"` + "\n"},
-		{"linux", "a b", `scp -r "a b/primary" root@scomc1.contoso.com:/etc/scomconnector` + "\n"},
-		{"windows", "i j", `robocopy /e "i j\primary" \\scomc1.contoso.com\c$\ProgramData\scomconnector` + "\n"},
+		{"linux", "e f", `cert renew --ca 'e f/ca' --node-file 'e f/witness/node.json'` + "\n"},
+		{"windows", "g h", `cert renew --ca 'g h\ca' --node-file 'g h\witness\node.json'` + "\n"},
+		{"linux", "a b", `scp -r 'a b/primary' root@scomc1.contoso.com:/etc/scomconnector` + "\n"},
+		{"windows", "i j", `robocopy /e 'i j\primary' \\scomc1.contoso.com\c$\ProgramData\scomconnector` + "\n"},
 		{"windows", "same", `.\scomconnector.exe check --node same\witness\node.json` + "\n"},
 	} {
 		o := three()

@@ -10,7 +10,7 @@ import (
 )
 
 func cure(account, file string) string {
-	return `run, as administrator, icacls "` + file + `" /grant "` + account + `:R"`
+	return "run in PowerShell, as administrator, icacls " + Quote("windows", file) + " /grant " + Quote("windows", account+":R")
 }
 
 // ReaderOf is the Reader of the service that runs this node.json; nil: there is none, or only an administrator could ask.

@@ -98,6 +98,22 @@ func (systemd) Start(ctx context.Context, name string) error { return control(ct
 // Stop implements System.
 func (systemd) Stop(ctx context.Context, name string) error { return control(ctx, "stop", name) }
 
+// Running implements System.
+func (systemd) Running(ctx context.Context, name string) (bool, error) {
+	if err := cmp.Or(validName(name), booted()); err != nil {
+		return false, err
+	}
+	out, err := exec.CommandContext(ctx, "systemctl", "show", "--property=LoadState,SubState", "--", name+".service").CombinedOutput()
+	switch state := string(out); {
+	case err != nil:
+		return false, fmt.Errorf("systemctl show: %w: %s", err, strings.TrimSpace(state))
+	case strings.Contains(state, "LoadState=not-found"):
+		return false, fmt.Errorf("the service %s is not installed", name)
+	default:
+		return strings.Contains(state, "SubState=running") || strings.Contains(state, "SubState=reload"), nil
+	}
+}
+
 func control(ctx context.Context, verb, name string) error {
 	if err := validName(name); err != nil {
 		return err

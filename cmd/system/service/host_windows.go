@@ -226,6 +226,16 @@ func (scm) Stop(ctx context.Context, name string) error {
 	return with(name, func(s *mgr.Service) error { return stop(ctx, s) })
 }
 
+// Running implements System.
+func (scm) Running(_ context.Context, name string) (running bool, err error) {
+	err = with(name, func(s *mgr.Service) error {
+		now, err := s.Query()
+		running = now.State == svc.Running
+		return err
+	})
+	return running, err
+}
+
 func with(name string, f func(*mgr.Service) error) error {
 	m, err := connect()
 	if err != nil {

@@ -65,7 +65,7 @@ func windowsUninstall(name string) (*windowsPlan, error) {
 
 // firewall is the command that opens the ports. It is only printed: the operator decides who may connect.
 func (p *windowsPlan) firewall() string {
-	return fmt.Sprintf(`netsh advfirewall firewall add rule name="%s" dir=in action=allow protocol=TCP localport=%s program="%s"`,
+	return fmt.Sprintf(`netsh advfirewall firewall add rule name="%s" dir=in action=allow protocol=TCP localport="%s" program="%s"`,
 		p.spec.Name, strings.Join(p.spec.Ports, ","), p.spec.Program)
 }
 

@@ -69,6 +69,8 @@ type System interface {
 	// Start returns once the node serves, Stop once it has ended.
 	Start(ctx context.Context, name string) error
 	Stop(ctx context.Context, name string) error
+	// Running reports whether the service has started and not ended. A service that is not installed is an error.
+	Running(ctx context.Context, name string) (bool, error)
 }
 
 // ErrNoManager: this machine runs no known service manager.

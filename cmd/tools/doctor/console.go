@@ -124,6 +124,10 @@ func (p *part) consoleWire(ctx context.Context, client *scom.Client, i int, c sc
 
 // logOn makes the one log-on, unless the cluster leaves the account alone: another one might lock it.
 func (p *part) logOn(ctx context.Context, client *scom.Client, i int) bool {
+	if p.exam.opt.NoLogOn {
+		p.skip("the secret may be outdated", "log-on")
+		return false
+	}
 	if why := p.exam.live.leftAlone(); why != "" && !p.exam.opt.Force {
 		p.add("log-on", notTried("logons are paused to avoid a lockout: %s (--force logs on anyway, and may lock the account)", why))
 		return false

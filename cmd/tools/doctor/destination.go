@@ -35,6 +35,10 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 		p.skip("the connection failed", "log-on", "event")
 		return
 	}
+	if p.exam.opt.NoLogOn {
+		p.skip("the secret may be outdated", "log-on", "event")
+		return
+	}
 	p.doing("log-on")
 	start := time.Now()
 	found, err := publisher.Examine(ctx, cfg)

@@ -30,6 +30,8 @@ type Options struct {
 	Moogsoft *Moogsoft
 	// Force logs on although the cluster leaves the account alone.
 	Force bool
+	// NoLogOn tests only the connections to SCOM and the destinations, for secrets that may be outdated.
+	NoLogOn bool
 	// Progress is called with what is being checked; may be nil.
 	Progress func(doing string)
 

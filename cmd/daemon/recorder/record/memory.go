@@ -77,6 +77,9 @@ func (m *Memory) learn(e *Entry) {
 	if e.Fate.Repeats() {
 		m.First(e.Version, e.Fate, e.Pipeline, e.Settings)
 	}
+	if e.Fate == alert.FateHeld { // the history has counted it, under whichever settings
+		m.First(e.Version, e.Fate, e.Pipeline, 0)
+	}
 }
 
 func (m *Memory) full() bool {

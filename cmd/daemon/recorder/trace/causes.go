@@ -32,6 +32,9 @@ func (s *story) cause(out *v1.TracedAlert) {
 	if s.dest.removed && out.Fate == v1.TracedWaiting {
 		out.Fate, out.Word = v1.TracedNone, "Removed"
 	}
+	if out.Fate == v1.TracedWaiting && s.reason == "" {
+		s.reason, _ = s.holdUp(s.dest)
+	}
 }
 
 // decided tells the destination's last entry.
@@ -45,9 +48,11 @@ func (s *story) decided(out *v1.TracedAlert) {
 	case e.Fate == alert.FateHeld:
 		s.held(out)
 	case e.Fate == alert.FateNoRoom:
+		s.reason = "too many alerts are open"
 		out.Why = "At " + s.at(e.At) + " the limit of open alerts was reached."
 		out.Do = "close alerts in SCOM, or narrow the Filter. It is then sent automatically."
 	case e.Fate == alert.FateRefused:
+		s.reason = "it was rejected"
 		out.Why = human.Sentence(fmt.Sprintf("It was rejected at %s: %s", s.at(e.At), s.refusal(e)))
 		if s.queued {
 			out.Word, out.Why = "Retrying", out.Why+" It is retried automatically."
@@ -110,8 +115,9 @@ func (s *story) noEntry(out *v1.TracedAlert) {
 		out.Why += " The cluster state shows that its change of " + s.at(v.Modified()) + " was about to be sent, but not the result."
 	case handled && v.LastModified != 0:
 		out.Why += " The cluster state shows its change of " + s.at(v.LastModified) + " as handled: delivered, parked or skipped."
-	case at != 0 && at < s.dest.Floor:
-		out.Why += " It was last changed before " + s.at(s.dest.Floor) + ", and `FirstStart` selects only later changes."
+	case at != 0 && at < s.dest.Floor && (!s.dest.SendSkipped || s.latest.State == alert.StateClosed):
+		s.skipped(out)
+		out.Why = "It was last changed before " + s.at(s.dest.Floor) + ", and `FirstStart` selects only later changes."
 	case len(s.dest.Groups) > 0:
 		out.Why += " The destination gets only the `Groups` " + v1.OneLine(strings.Join(s.dest.Groups, ", ")) + "; other alerts are not recorded."
 	}
@@ -119,6 +125,7 @@ func (s *story) noEntry(out *v1.TracedAlert) {
 
 func (s *story) held(out *v1.TracedAlert) {
 	out.Fate, out.Word, out.Settings = v1.TracedHeld, "Filtered out", s.last.Settings
+	s.reason, s.excluded = "it was excluded by "+s.holder(s.last), true
 	computers, parts := heldBy(s.last)
 	if computers {
 		out.Why = "Its host did not match `Computers`."
@@ -196,7 +203,7 @@ func (s *story) refusal(e *record.Entry) string {
 }
 
 func (s *story) parked(out *v1.TracedAlert) {
-	out.Fate, out.Word = v1.TracedParked, "Parked"
+	out.Fate, out.Word, s.reason = v1.TracedParked, "Parked", "it was rejected"
 	out.Why = human.Sentence(fmt.Sprintf("It was parked at %s: %s", s.at(s.last.At), s.refusal(s.last)))
 	key, ok := s.Parked(s.dest.Pipeline, s.id)
 	// With the pipeline, since each destination that rejects this version parks it under the same key.

@@ -3,6 +3,7 @@ package trace
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -13,7 +14,6 @@ import (
 
 // delivery sets the statements about the destination and the sentence that repeats them. It returns why one is unconfirmed.
 func (s *story) delivery(out *v1.TracedAlert) (doubt string) {
-	who := s.who(s.dest.Pipeline)
 	latestDoubt := ""
 	out.LatestDelivery = v1.DeliveryConfirmed
 	if !s.accepted(s.latest) {
@@ -22,15 +22,19 @@ func (s *story) delivery(out *v1.TracedAlert) (doubt string) {
 	}
 	if s.first == nil {
 		doubt = s.doubt(min(s.raised, s.latest.LastModified), 0)
+		whom := s.whom(s.dest.Pipeline)
 		switch out.Delivery = withoutReceipt(doubt); {
+		case doubt != "" && s.reason != "":
+			out.Answer = strings.ToUpper(s.reason[:1]) + s.reason[1:] + "."
+			return "Delivery to " + whom + " is unconfirmed. " + doubt
 		case doubt != "":
-			out.Answer = "Delivery to " + s.whom(s.dest.Pipeline) + " is unconfirmed: no acceptance is recorded."
-		case out.Fate == v1.TracedHeld:
-			out.Answer = "It was not sent to " + s.whom(s.dest.Pipeline) + "."
+			out.Answer = "Delivery to " + whom + " is unconfirmed: no acceptance is recorded."
 		case out.Fate == v1.TracedWaiting:
-			out.Answer = who + " does not have it yet."
+			out.Answer = with("Not delivered to "+whom+" yet", s.reason) + "."
+		case s.excluded:
+			out.Answer = with("Not sent to "+whom, s.reason) + "."
 		default:
-			out.Answer = who + " does not have it."
+			out.Answer = with("Not delivered to "+whom, s.reason) + "."
 		}
 		return doubt
 	}
@@ -124,6 +128,12 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 	if s.found.Reached != 0 || s.found.Broken > 0 {
 		return "Part of the record was not searched."
 	}
+	if s.excludedFromTheStart() {
+		return ""
+	}
+	if !s.existedEarlier() {
+		from = max(from, s.dest.Added.Add(time.Millisecond))
+	}
 	for _, g := range s.Gaps {
 		if g.Until.IsZero() {
 			return "The current record of " + g.Node + " is not available."
@@ -133,6 +143,22 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 		}
 	}
 	return ""
+}
+
+// existedEarlier reports whether the destination is known to be older than the settings say, as after a loss of data.
+func (s *story) existedEarlier() bool {
+	return s.dest.Restored || len(s.entries) > 0 && s.entries[0].At.Add(late) < s.dest.Added // the nodes' clocks may differ
+}
+
+// excludedFromTheStart reports whether an alert is older than the destination, and the cluster state shows that it was not sent since.
+// That state has an alert from before its first request until after its close, and has no gaps from restarts and failovers.
+func (s *story) excludedFromTheStart() bool {
+	since := s.latest.LastModified
+	if s.latest.State != alert.StateClosed && s.raised != 0 {
+		since = s.raised
+	}
+	_, handled := s.Handled(s.dest.Pipeline, s.id)
+	return s.excluded && s.stream == streamAlerts && since < max(s.dest.Added, s.dest.Floor) && !handled && !s.Leaderless && !s.existedEarlier()
 }
 
 func sentToRemoved(pipeline string) string {

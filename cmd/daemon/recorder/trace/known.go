@@ -26,6 +26,8 @@ type Known struct {
 	Parked func(pipeline string, id alert.ID) (key string, ok bool)
 	// Handled is the version in the delivered map, which also holds what was parked or withheld.
 	Handled func(pipeline string, id alert.ID) (alert.Version, bool)
+	// Leaderless: this node has no leader, so Handled may be out of date.
+	Leaderless bool
 	// Away are the servers that fail now.
 	Away []v1.NextTry
 	// Ask asks SCOM for an alert that the record does not have.
@@ -42,6 +44,9 @@ type Destination struct {
 	// Selection is Filter, Groups and Computers as one text; empty: it is sent everything.
 	Selection     string
 	Cursor, Floor alert.Millis
+	Added         alert.Millis // when it first appeared in the settings; zero: not known
+	Restored      bool         // it is from a backup, so it existed before Added and Floor
+	RateLimited   bool
 	Behind        bool // its changes wait, and SCOM may have more that it has not read
 	SendSkipped   bool // the open alerts from before Floor are sent after all
 	Vanished      int  // open alerts that SCOM no longer shows, and that wait for a confirmation

@@ -42,6 +42,8 @@ func (in *inquiry) none(search Search, out *v1.Trace) {
 			out.Summary, out.Alerts = in.summary([][]v1.TracedAlert{lines}), lines
 			return
 		}
+	case slices.ContainsFunc(in.Destinations, func(d Destination) bool { return d.Floor != 0 }):
+		a.Why = "An alert that `FirstStart` has skipped at every destination is found only by its ID."
 	}
 	out.Alerts = []v1.TracedAlert{a}
 }

@@ -15,14 +15,17 @@ func (s *story) withheld(out *v1.TracedAlert) {
 	out.Fate, out.Word = v1.TracedQuiet, "Nothing new"
 	switch e.Fate {
 	case alert.FateHolding:
-		out.Fate, out.Word = v1.TracedWaiting, "On hold"
+		out.Fate, out.Word, s.reason = v1.TracedWaiting, "On hold", "it is on hold"
 		out.Why = sentences(fmt.Sprintf("It is on hold until %s (`HoldSeconds`), and is sent if it is still open then.", s.at(holdEnd(e))), s.obstacle(s.dest))
 		out.Do = "to send it now: " + code(s.sendCommand(out))
 	case alert.FateSpared:
+		s.reason = "it was closed while on hold"
 		out.Word, out.Why = "Closed on hold", "It was closed in SCOM while on hold, before `HoldSeconds` had passed."
 	case alert.FateEarlier:
+		s.reason = "it was closed before the destination was added"
 		out.Word, out.Why = "Closed earlier", "It was closed before this destination's first start. `Changes` skips such closes."
 	case alert.FateNeverOpened:
+		s.reason = "it had already ended"
 		if out.Why = "It has ended in SCOM, and was not open at the destination any more."; s.first == nil {
 			out.Word, out.Why = "Ended first", "It was resolved or closed in SCOM before it was sent, so it needed no request."
 		}
@@ -30,11 +33,24 @@ func (s *story) withheld(out *v1.TracedAlert) {
 		out.Why = "It was raised before this destination's first start. Pagers and chats hear of such an alert only if it changes while it is " +
 			"New, without owner or ticket."
 		if e.State == alert.StateResolved {
-			out.Why = "It was already Resolved, and pagers and chats are not told of such an alert."
+			s.reason, out.Why = "it had already ended", "It was already Resolved, and pagers and chats are not told of such an alert."
+		} else if s.first == nil {
+			s.skipped(out)
 		}
 		out.Do = "to send it now: " + code(s.sendCommand(out))
 	default:
 		out.Why = "Its change of " + s.at(e.LastModified) + " is not one that this destination's `Changes` selects."
+	}
+}
+
+// skipped is for an alert that FirstStart leaves out.
+func (s *story) skipped(out *v1.TracedAlert) {
+	out.Word, s.reason, s.excluded = "Skipped", "it was raised before the destination was added", true
+	if s.existedEarlier() {
+		s.reason = "it was raised before the connector was restored"
+	}
+	if s.stream == streamAlerts && s.latest.State != alert.StateClosed {
+		out.Do = "to send it now: " + code(s.sendCommand(out))
 	}
 }
 

@@ -35,6 +35,10 @@ type story struct {
 	order   *record.Entry  // an order to send it, with no result yet
 	queued  bool           // a version without a receipt is in the pipeline's queue
 	latest  alert.Version  // newest, or this pipeline's own close of a vanished alert
+
+	// Set by cause.
+	reason   string // why the destination lacks the alert, as a short clause; empty: not known
+	excluded bool   // by Filter, Computers or FirstStart
 }
 
 // lines are those of an alert that the question asks for.

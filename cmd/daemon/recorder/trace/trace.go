@@ -2,7 +2,7 @@
 //
 // Read takes a question as it was typed, and Answer makes one line for each alert and destination. A line begins with what is known of
 // the delivery (delivery.go): it is claimed only with a recorded receipt, denied only if nothing can be missing, and otherwise
-// unconfirmed. The cause that follows (causes.go) is a recorded entry or the present state of a pipeline, never an inference.
+// unconfirmed. The cause (causes.go) is a recorded entry or the present state of a pipeline, never an inference. It precedes any doubt.
 // Latest lists the alerts that changed last, with outcomes only.
 package trace
 
@@ -87,7 +87,13 @@ func (in *inquiry) find(search Search) {
 var ranks = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedHeld, v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
 
 func byRank(a, b v1.TracedAlert) int {
-	return cmp.Compare(slices.Index(ranks, a.Fate), slices.Index(ranks, b.Fate))
+	rank := func(l v1.TracedAlert) int {
+		if l.Fate == v1.TracedNone && l.Do != "" { // skipped, and still open
+			return slices.Index(ranks, v1.TracedHeld)
+		}
+		return slices.Index(ranks, l.Fate)
+	}
+	return cmp.Compare(rank(a), rank(b))
 }
 
 // summary counts the alerts, each by the worst of its lines.
@@ -96,8 +102,12 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 	if in.asked.What != "" { // the lines of other destinations are left out
 		return text
 	}
+	lacking := slices.DeleteFunc(slices.Clone(alerts[0]), func(a v1.TracedAlert) bool { return a.Removed || a.Delivery == v1.DeliveryConfirmed })
+	if len(alerts) == 1 && len(lacking) == 1 && lacking[0].Delivery == v1.DeliveryNone {
+		return sentences(text, lacking[0].Answer)
+	}
 	to := "Moogsoft"
-	var denied, unconfirmed, outdated int
+	var denied, filtered, unconfirmed, outdated int
 	for _, lines := range alerts {
 		some := func(is func(v1.TracedAlert) bool) bool {
 			return slices.ContainsFunc(lines, func(a v1.TracedAlert) bool { return !a.Removed && is(a) })
@@ -110,6 +120,9 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 			return text // no destination takes its stream any more
 		case some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryNone }):
 			denied++
+		case some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryUnconfirmed && a.Fate == v1.TracedHeld }) &&
+			!some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryUnconfirmed && a.Fate != v1.TracedHeld }):
+			filtered++
 		case some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryUnconfirmed }):
 			unconfirmed++
 		case some(func(a v1.TracedAlert) bool {
@@ -127,6 +140,13 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 	if denied > 0 {
 		text += " " + count(denied) + " not sent to " + to + "."
 	}
+	if filtered > 0 {
+		where := " for at least one destination"
+		if len(alerts[0]) == 1 {
+			where = ""
+		}
+		text += " " + count(filtered) + " filtered out" + where + "."
+	}
 	if unconfirmed > 0 {
 		text += " Delivery is unconfirmed for " + human.Count(unconfirmed, "alert", "alerts") + "."
 	}
@@ -134,7 +154,7 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 		text += " The last change of " + human.Count(outdated, "alert", "alerts") + " is not known to be delivered."
 	}
 	switch {
-	case denied+unconfirmed+outdated > 0:
+	case denied+filtered+unconfirmed+outdated > 0:
 	case len(alerts) > 1 && !in.found.More:
 		text += " All were delivered to " + to + "."
 	default:
@@ -195,20 +215,29 @@ func (in *inquiry) unread() string {
 
 // obstacle is what holds a pipeline up now; empty: nothing is known to.
 func (in *inquiry) obstacle(d Destination) string {
+	_, sentence := in.holdUp(d)
+	return sentence
+}
+
+// holdUp is the obstacle as a short clause, and as a sentence with the details.
+func (in *inquiry) holdUp(d Destination) (clause, sentence string) {
 	for _, n := range in.Away {
 		state := " is down"
 		if !n.Since.IsZero() {
 			state = " has been down since " + in.at(alert.MillisOf(n.Since))
 		}
 		if n.What == v1.TrySCOM {
-			return "SCOM" + state + "."
+			return "SCOM is down", "SCOM" + state + "."
 		}
 		if n.Pipeline == d.Pipeline {
-			return human.Sentence(with(in.who(d.Pipeline)+state, n.Why))
+			return "the destination is down", human.Sentence(with(in.who(d.Pipeline)+state, n.Why))
 		}
 	}
-	if d.Behind {
-		return in.who(d.Pipeline) + " has a backlog."
+	switch {
+	case d.RateLimited:
+		return "it waits for a rate limit", in.who(d.Pipeline) + " is rate-limited, by HTTP 429 or by `MaxRequestsPerMinute`."
+	case d.Behind:
+		return "it is part of a backlog", in.who(d.Pipeline) + " has a backlog."
 	}
-	return ""
+	return "", ""
 }

@@ -213,3 +213,38 @@ func TestRecordedTextIsQuotedUnchanged(t *testing.T) {
 		}
 	}
 }
+
+func TestAGapCastsDoubtOnlyWhereTheAlertMayHaveBeenSent(t *testing.T) {
+	now := time.Now()
+	held := receipt(now.Add(-time.Hour))
+	held.Fate, held.At = alert.FateHeld, alert.MillisOf(now.Add(-10*time.Minute))
+	r := recordOf(t, held)
+	for name, c := range map[string]struct {
+		change func(*Known)
+		want   string
+	}{
+		"older than the destination":    {func(*Known) {}, v1.DeliveryNone},
+		"no leader":                     {func(k *Known) { k.Leaderless = true }, v1.DeliveryUnconfirmed},
+		"no leader, and an earlier gap": {func(k *Known) { k.Leaderless, k.Gaps[0].Until = true, now.Add(-20*time.Minute) }, v1.DeliveryNone},
+		"restored from a backup":        {func(k *Known) { k.Destinations[0].Restored = true }, v1.DeliveryUnconfirmed},
+		"recorded before it was added":  {func(k *Known) { k.Destinations[0].Added = alert.MillisOf(now) }, v1.DeliveryUnconfirmed},
+		"in the cluster state": {func(k *Known) {
+			k.Handled = func(string, alert.ID) (alert.Version, bool) { return held.Version, true }
+		}, v1.DeliveryUnconfirmed},
+	} {
+		k := oneLAM()
+		k.Destinations[0].Added, k.Gaps = held.At, []Gap{{Node: "a", Until: now}}
+		c.change(&k)
+		if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts[0]; a.Delivery != c.want || !strings.Contains(a.Answer, "excluded by") {
+			t.Errorf("%s: got %s, %q; want %s, and the cause first", name, a.Delivery, a.Answer, c.want)
+		}
+	}
+}
+
+func TestARateLimitIsNamed(t *testing.T) {
+	k, e := oneLAM(), receipt(time.Now())
+	k.Destinations[0].RateLimited, k.Waiting = true, []Waiting{{e.Pipeline, e.Version, e.Facts}}
+	if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t)).Alerts[0]; !strings.Contains(a.Answer, "rate limit") || !strings.Contains(a.Why, "429") {
+		t.Errorf("got %+v", a)
+	}
+}

@@ -1,0 +1,75 @@
+package api
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+)
+
+// Senders learns what became of each close request. Calls may overlap and must not block.
+type Senders interface {
+	// Refused gets the alerts that the request names, if its token is the cause.
+	Refused(address string, cause v1.CloseRefusal, withoutToken []alert.ID)
+	Accepted(address string)
+}
+
+// noSenders stands in where Deps has none.
+type noSenders struct{}
+
+func (noSenders) Refused(string, v1.CloseRefusal, []alert.ID) {}
+func (noSenders) Accepted(string)                             {}
+
+// errWrongCallback is answered like errCallback.
+var errWrongCallback = fmt.Errorf("%w, and the one that was sent does not match", errCallback)
+
+// countRefusal tells Senders of a close request that was not accepted. It returns the alerts that one without the token names.
+func (s *server) countRefusal(w http.ResponseWriter, r *http.Request, err error) (named []alert.ID) {
+	cause := v1.RefusedUnavailable
+	switch {
+	case errors.Is(err, errMisdirected): // routine where connectors share a moobot
+		return nil
+	case errors.Is(err, errWrongCallback):
+		cause, named = v1.RefusedWrongToken, namedAlerts(w, r)
+	case errors.Is(err, errCallback):
+		cause, named = v1.RefusedMissingToken, namedAlerts(w, r)
+	case errors.Is(err, errForeignPage):
+		cause = v1.RefusedForeignPage
+	case errors.Is(err, errMalformed):
+		cause = v1.RefusedMalformed
+	case errors.Is(err, errTooLarge):
+		cause = v1.RefusedTooLarge
+	case errors.Is(err, ErrUnknownAlert), errors.Is(err, ErrOtherGroup):
+		cause = v1.RefusedUnknownAlert
+	case errors.Is(err, ErrOutboxFull):
+		cause = v1.RefusedOutboxFull
+	}
+	s.deps.Senders.Refused(hostOf(r.RemoteAddr), cause, named)
+	return named
+}
+
+// Limits of what a request without the token may make a node read.
+const (
+	strangerBytes = 4 << 10
+	strangerTime  = 2 * time.Second
+)
+
+var guidPattern = regexp.MustCompile(`[[:xdigit:]]{8}(-?[[:xdigit:]]{4}){3}-?[[:xdigit:]]{12}`)
+
+// namedAlerts finds the ids at the start of the body. That may end in the middle of its JSON, so it is not parsed.
+func namedAlerts(w http.ResponseWriter, r *http.Request) []alert.ID {
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(strangerTime)) // a writer without a connection needs none
+	start, _ := io.ReadAll(io.LimitReader(r.Body, strangerBytes))                   // the part that has arrived will do
+	var ids []alert.ID
+	for _, text := range guidPattern.FindAll(start, -1) {
+		if id, err := alert.ParseID(string(text)); err == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

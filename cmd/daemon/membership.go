@@ -1,0 +1,117 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"scomconnector/api"
+	"scomconnector/cluster"
+	"scomconnector/cluster/peer"
+	"scomconnector/cmd/daemon/failover"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/retry"
+)
+
+const (
+	// introduceEvery is how often a node asks the page of a member that it cannot reach, and introductionHolds how long the result is shown.
+	introduceEvery    = 5 * time.Second
+	introductionHolds = 20 * time.Second
+	// mostIntroduced bounds what strangers can make a node keep.
+	mostIntroduced = 4
+)
+
+// membership finds nodes that disagree on who the cluster is. A node that was restored from a single node's backup has no certificate
+// and knows no other member, so the cluster port tells nothing. The others therefore introduce themselves at its /healthz. Anybody could
+// do that, so it only ever changes the status.
+type membership struct {
+	node  *settings.Node
+	hash  string // of its Members
+	view  func() cluster.View
+	visit func(ctx context.Context, url string, header http.Header) failover.Reply
+
+	mu     sync.Mutex              // guards what follows
+	heard  map[string]introduction // by NodeID
+	edited bool                    // node.json has other Members by now
+}
+
+// introduction is the content of api.MemberHeader.
+type introduction struct {
+	from, to, clusterID, hash string
+
+	host string
+	at   time.Time
+}
+
+const introductionForm = "%q %q %q %q"
+
+func newMembership(n *node) *membership {
+	node := n.opts.Node
+	return &membership{node: node, hash: peer.MembersHash(node.Members), view: n.coord.View, visit: n.failover.Visit, heard: map[string]introduction{}}
+}
+
+// run compares until ctx ends.
+func (m *membership) run(ctx context.Context) {
+	for range retry.Every(ctx, introduceEvery) {
+		file, faults := settings.LoadNode(m.node.Path)
+		m.mu.Lock()
+		m.edited = len(faults) == 0 && peer.MembersHash(file.Members) != m.hash
+		m.mu.Unlock()
+		for _, other := range m.view().Members {
+			if other.Fault == "" || other.Url == "" {
+				continue
+			}
+			reply := m.visit(ctx, other.Url+"/healthz", http.Header{api.MemberHeader: {m.introduce(other.NodeID)}})
+			m.meet(reply.Header.Get(api.MemberHeader), other.Host())
+		}
+	}
+}
+
+func (m *membership) introduce(to string) string {
+	return fmt.Sprintf(introductionForm, m.node.NodeID, to, m.view().State.ClusterID(), m.hash)
+}
+
+// meet takes the introduction of a node on that host, and returns this node's; empty if another node was meant.
+func (m *membership) meet(header, host string) string {
+	i := introduction{host: host, at: time.Now()}
+	if _, err := fmt.Sscanf(header, introductionForm, &i.from, &i.to, &i.clusterID, &i.hash); err != nil || i.to != m.node.NodeID {
+		return ""
+	}
+	i.from = human.Clip(i.from, 64)
+	m.mu.Lock()
+	maps.DeleteFunc(m.heard, func(id string, old introduction) bool { return id == i.from || time.Since(old.at) >= introductionHolds })
+	if len(m.heard) < mostIntroduced {
+		m.heard[i.from] = i
+	}
+	m.mu.Unlock()
+	return m.introduce(i.from)
+}
+
+// disagreements are those that hold now.
+func (m *membership) disagreements(v cluster.View) health.Membership {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	found, own := health.Membership{FileEdited: m.edited}, v.State.ClusterID()
+	for _, other := range v.Members {
+		if other.Fault == "" && other.MembersHash != "" && other.MembersHash != m.hash {
+			found.OtherMembers = append(found.OtherMembers, other.Label())
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.heard)) {
+		i := m.heard[id]
+		switch member, _ := v.Member(id); {
+		case time.Since(i.at) >= introductionHolds, member.Present(): // then the cluster port has newer facts
+		case own != "" && i.clusterID != "" && i.clusterID != own:
+			found.OtherCluster = append(found.OtherCluster, human.NodeOn(id, i.host))
+		case i.hash != m.hash:
+			found.OtherMembers = append(found.OtherMembers, human.NodeOn(id, i.host))
+		}
+	}
+	return found
+}

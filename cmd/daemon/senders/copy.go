@@ -1,0 +1,57 @@
+package senders
+
+import (
+	"time"
+
+	v1 "scomconnector/api/v1"
+)
+
+// Copy is a List as nodes send it to each other, in JSON. It has ages, because their clocks may differ.
+type Copy struct {
+	Refused  []copied                 `json:"refused,omitempty"`
+	Accepted map[string]time.Duration `json:"accepted,omitempty"`
+}
+
+type copied struct {
+	v1.RefusedSender
+	Age time.Duration `json:"age"`
+}
+
+// Copy is for another node's Merge.
+func (l *List) Copy() Copy {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c := Copy{Accepted: map[string]time.Duration{}}
+	for _, e := range l.refused {
+		if !time.Now().Before(e.shown) {
+			c.Refused = append(c.Refused, copied{e.RefusedSender, time.Since(e.last)})
+		}
+	}
+	for address, at := range l.accepted {
+		c.Accepted[address] = time.Since(at)
+	}
+	return c
+}
+
+// Merge takes the Copy that another node was asked for at that time. A refusal is dated as early as it can have been, so that passing
+// it on never renews it. An acceptance is dated as late, since a moobot tries the next node within milliseconds.
+func (l *List) Merge(c Copy, asked time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, theirs := range c.Refused {
+		ours, known := l.refused[route{theirs.Address, theirs.Node}]
+		switch last := asked.Add(-theirs.Age); {
+		case ours.Count == theirs.Count && ours.Last.Equal(theirs.Last): // the same refusal
+			ours.Blocked = ours.Blocked && theirs.Blocked
+			l.put(ours)
+		case !known || last.After(ours.last):
+			l.put(entry{RefusedSender: theirs.RefusedSender, last: last})
+		}
+	}
+	for address, age := range c.Accepted {
+		l.unblock(address, time.Now().Add(-age))
+	}
+	for address, at := range l.accepted {
+		l.unblock(address, at)
+	}
+}

@@ -1,0 +1,140 @@
+// Package senders remembers whose close requests were refused, so that a broken way back shows in the status.
+//
+// The nodes copy the entries from each other, and so they outlive the restart of one node. They are not in the replicated state: anybody
+// can cause a refusal, and must not cause a write to each disk.
+package senders
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+)
+
+const (
+	// blockedFor is how long a sender counts as blocked after its last refusal.
+	blockedFor = time.Hour
+	// challengeTime is how long a sender may take to repeat a request with its token: with Basic, the first attempt has none.
+	challengeTime = 2 * time.Second
+	// mostKept bounds the refusals, and the acceptances, by sender.
+	mostKept = 100
+	// mostShown is how many senders the status has.
+	mostShown = 10
+)
+
+// List is one node's knowledge. Calls may overlap.
+type List struct {
+	node    string
+	isOpen  func(alert.ID) bool
+	counter *prometheus.CounterVec
+
+	mu       sync.Mutex // guards what follows
+	refused  map[route]entry
+	accepted map[string]time.Time // by address: when this node last accepted a request
+}
+
+// route is a sender's way to one node. Only that node counts its refusals.
+type route struct{ address, node string }
+
+// entry has its times by this machine's monotonic clock.
+type entry struct {
+	v1.RefusedSender
+	last  time.Time
+	shown time.Time // when the challengeTime is over
+}
+
+func (e entry) blocked() bool { return e.Blocked && time.Since(e.last) < blockedFor }
+
+// New returns the List of a node. isOpen reports whether a destination has the alert open.
+func New(node string, isOpen func(alert.ID) bool, reg prometheus.Registerer) *List {
+	counter := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "scomconnector_close_refused_total", Help: "Close requests that this node has refused, by cause."}, []string{"cause"})
+	for _, cause := range v1.CloseRefusals() {
+		counter.WithLabelValues(string(cause))
+	}
+	reg.MustRegister(counter)
+	return &List{node: node, isOpen: isOpen, counter: counter, refused: map[route]entry{}, accepted: map[string]time.Time{}}
+}
+
+// Refused implements api.Senders.
+func (l *List) Refused(address string, cause v1.CloseRefusal, withoutToken []alert.ID) {
+	l.counter.WithLabelValues(string(cause)).Inc()
+	namesOpen := slices.ContainsFunc(withoutToken, l.isOpen)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e, now := l.refused[route{address, l.node}], time.Now()
+	if namesOpen && !e.blocked() && cause == v1.RefusedMissingToken {
+		e.shown = now.Add(challengeTime)
+	}
+	if !namesOpen && e.blocked() {
+		cause = e.Cause // the one to fix
+	}
+	e.RefusedSender = v1.RefusedSender{Address: address, Node: l.node, Cause: cause, Count: e.Count + 1, Last: now.UTC(), Blocked: namesOpen || e.blocked()}
+	e.last = now
+	l.put(e)
+}
+
+// Accepted implements api.Senders.
+func (l *List) Accepted(address string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.accepted[address] = time.Now()
+	l.unblock(address, time.Now())
+	if len(l.accepted) > mostKept {
+		delete(l.accepted, slices.MinFunc(slices.Collect(maps.Keys(l.accepted)), func(a, b string) int { return l.accepted[a].Compare(l.accepted[b]) }))
+	}
+}
+
+// Newest lists the last senders, the blocked ones first. Each has the refusals of all nodes.
+func (l *List) Newest() []v1.RefusedSender {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var all []v1.RefusedSender
+	for _, e := range slices.SortedFunc(maps.Values(l.refused), byImportance) {
+		if i := slices.IndexFunc(all, func(s v1.RefusedSender) bool { return s.Address == e.Address }); i >= 0 {
+			if all[i].Count += e.Count; e.last.After(all[i].Last) {
+				all[i].Last = e.last.UTC()
+			}
+		} else if len(all) < mostShown {
+			e.Blocked, e.Last = e.blocked() && !time.Now().Before(e.shown), e.last.UTC()
+			all = append(all, e.RefusedSender)
+		}
+	}
+	return all
+}
+
+// byImportance keeps a scan from many addresses from displacing a blocked sender.
+func byImportance(a, b entry) int {
+	switch {
+	case a.blocked() == b.blocked():
+		return cmp.Or(b.last.Compare(a.last), cmp.Compare(a.Address, b.Address), cmp.Compare(a.Node, b.Node))
+	case a.blocked():
+		return -1
+	}
+	return 1
+}
+
+// put stores an entry. l.mu is held.
+func (l *List) put(e entry) {
+	l.refused[route{e.Address, e.Node}] = e
+	if len(l.refused) > mostKept {
+		least := slices.MaxFunc(slices.Collect(maps.Values(l.refused)), byImportance)
+		delete(l.refused, route{least.Address, least.Node})
+	}
+}
+
+// unblock notes that a node has accepted a request at that time. l.mu is held.
+func (l *List) unblock(address string, accepted time.Time) {
+	for r, e := range l.refused {
+		if r.address == address && !accepted.Before(e.last) {
+			e.Blocked = false
+			l.refused[r] = e
+		}
+	}
+}

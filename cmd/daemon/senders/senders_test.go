@@ -1,0 +1,80 @@
+package senders
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+)
+
+var open = []alert.ID{{1}}
+
+func listOf(node string) *List {
+	return New(node, func(id alert.ID) bool { return id == open[0] }, prometheus.NewRegistry())
+}
+
+// hear copies over a network that takes 50 ms each way.
+func hear(to, from *List) {
+	asked := time.Now()
+	<-time.After(50 * time.Millisecond)
+	c := from.Copy()
+	<-time.After(50 * time.Millisecond)
+	to.Merge(c, asked)
+}
+
+func TestAScanDisplacesNoBlockedSender(t *testing.T) {
+	l := listOf("a")
+	l.Refused("moogsoft", v1.RefusedWrongToken, open)
+	for i := range 3 * mostKept {
+		l.Refused(fmt.Sprint("scanner", i), v1.RefusedMissingToken, nil)
+		l.Accepted(fmt.Sprint("other", i))
+	}
+	got, kept := l.Newest(), l.Copy()
+	if len(got) != mostShown || !got[0].Blocked || got[1].Blocked || len(kept.Refused) != mostKept || len(kept.Accepted) != mostKept {
+		t.Errorf("got %+v of %d refused and %d accepted senders", got, len(kept.Refused), len(kept.Accepted))
+	}
+}
+
+func TestCopyingDoesNotRenewARefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := listOf("a"), listOf("b")
+		a.Refused("moogsoft", v1.RefusedWrongToken, open)
+		for start := time.Now(); time.Since(start) < blockedFor; {
+			hear(b, a)
+			a = listOf("a") // it restarts
+			hear(a, b)
+			if got := a.Newest()[0]; got.Count != 1 || time.Since(start) < blockedFor-time.Second && !got.Blocked {
+				t.Fatalf("after %v: got %+v", time.Since(start), got)
+			}
+		}
+		a.Refused("moogsoft", v1.RefusedWrongToken, []alert.ID{{2}})
+		if a.Newest()[0].Blocked || b.Newest()[0].Blocked {
+			t.Errorf("after an hour: got %+v and %+v", a.Newest(), b.Newest())
+		}
+	})
+}
+
+func TestAnAcceptanceElsewhereEndsOnlyEarlierRefusals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, c := listOf("a"), listOf("b"), listOf("c")
+		a.Refused("moogsoft", v1.RefusedWrongToken, open)
+		b.Accepted("moogsoft")
+		hear(c, a)
+		hear(a, b)
+		hear(c, a)
+		if a.Newest()[0].Blocked || c.Newest()[0].Blocked {
+			t.Errorf("after the acceptance: got %+v and %+v", a.Newest(), c.Newest())
+		}
+		a.Refused("moogsoft", v1.RefusedWrongToken, open)
+		hear(b, a)
+		hear(a, b)
+		if !a.Newest()[0].Blocked || !b.Newest()[0].Blocked {
+			t.Errorf("after another refusal: got %+v and %+v", a.Newest(), b.Newest())
+		}
+	})
+}

@@ -1,0 +1,178 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"filippo.io/age"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/human"
+)
+
+var destinationCommand = command{
+	group: operateGroup, name: "destination", short: "list the destinations, or add one",
+	about: `Lists the destinations with their state, or adds one on all nodes. scomconnector config edit changes or removes one.`,
+	flags: asking(listDestinations),
+	subs: []command{
+		{name: "list", about: "lists the destinations", flags: asking(listDestinations)},
+		{
+			name: "add", arg: "TYPE", flags: addDestinationFlags,
+			about: "asks for what is missing, shows what would be sent, asks for confirmation, tests the destination without paging anybody, and adds it. " +
+				"Secrets are typed without echo, or one is read from standard input with --yes; they are stored encrypted. TYPE is " +
+				human.List(settings.TypeNames(), "or"),
+		},
+	},
+	notes: `example: scomconnector destination add pagerduty --filter "severity == 'Error'"
+         cat slack-address | scomconnector destination add slack --name ops --set HoldSeconds=300 --yes
+         scomconnector destination add webhook --address https://events.contoso.com/scom --secret Headers.X-Key=key-file --yes`,
+}
+
+func listDestinations(t terminal, n *node, _ string) error {
+	s, err := judgedStatus(n)
+	if err != nil {
+		return err
+	}
+	if n.json {
+		return printJSON(t, map[string][]v1.Destination{"destinations": s.Destinations})
+	}
+	return destinationTable(t, s.Destinations).Flush()
+}
+
+func destinationTable(t terminal, all []v1.Destination) *tabwriter.Writer {
+	w := newTable(t.out, "DESTINATION\tTYPE\tSTATE\tDETAIL")
+	for _, d := range all {
+		row(w, d.Name, d.Product, d.State, strings.ReplaceAll(d.Detail, " · ", ", "))
+	}
+	return w
+}
+
+// addition is one run of destination add.
+type addition struct {
+	name, address, filter string
+	values, secrets       []string // KEY=VALUE, and KEY or KEY=FILE
+
+	entry     *settings.NewEntry
+	sealFor   []age.Recipient // nil until the first secret
+	inputUsed bool            // by a secret
+}
+
+func addDestinationFlags(fs *flag.FlagSet) action {
+	var a addition
+	fs.StringVar(&a.name, "name", "", "`NAME` of the destination (default: its type)")
+	fs.StringVar(&a.address, "address", "", "`URL` of the destination; --url is that of a node")
+	fs.StringVar(&a.filter, "filter", "", "`FILTER` selects its alerts, instead of the shared Filter")
+	fs.Func("set", "`KEY=VALUE` any other key of its entry, such as Username=scom; may be repeated",
+		func(s string) error { a.values = append(a.values, s); return nil })
+	fs.Func("secret", "`KEY[=FILE]` a secret to ask for, or to read from FILE, such as Headers.X-Key; may be repeated",
+		func(s string) error { a.secrets = append(a.secrets, s); return nil })
+	return forcing(a.run)(fs)
+}
+
+func (a *addition) run(t terminal, n *node, typ string, force bool) error {
+	if typ = strings.ToLower(typ); !slices.Contains(settings.TypeNames(), typ) {
+		return usageError{fmt.Errorf("the type must be %s", human.List(settings.TypeNames(), "or"))}
+	}
+	if typ == settings.TypeLAM && a.filter != "" {
+		return usageError{errors.New("a LAM with a Filter of its own needs entries in both MoogServers and Destinations: use config edit")}
+	}
+	current, err := n.Settings(context.Background(), 0)
+	if err != nil {
+		return err
+	}
+	name := cmp.Or(a.name, typ)
+	if a.entry, err = settings.AddDestination([]byte(current.Text), typ, name); err != nil {
+		return hinted{err, "--name gives the new one another name; scomconnector secret set and config edit change an existing one"}
+	}
+	if err := a.setFlags(t, n); err != nil {
+		return err
+	}
+	for key, accepted := a.entry.Missing(); key != ""; key, accepted = a.entry.Missing() {
+		if err := a.ask(t, n, key, accepted); err != nil {
+			return err
+		}
+	}
+	p := &plan{node: n, current: current, name: "destination " + name, text: a.entry.Text(), force: force, tests: true, generated: true}
+	if err := p.compare(); err != nil {
+		return err
+	}
+	return p.apply(t)
+}
+
+// setFlags quotes no value in its errors, since a secret may have been given in the wrong place.
+func (a *addition) setFlags(t terminal, n *node) error {
+	if a.address != "" {
+		a.entry.Set(a.entry.AddressKey, a.address)
+	}
+	if a.filter != "" {
+		a.entry.Set("Filter", a.filter)
+	}
+	for _, pair := range a.values {
+		key, value, is := strings.Cut(pair, "=")
+		if !is {
+			return usageError{errors.New("--set needs a key and a value, such as HoldSeconds=300")}
+		}
+		a.entry.Set(key, value)
+	}
+	for _, pair := range a.secrets {
+		key, file, _ := strings.Cut(pair, "=")
+		if !a.entry.IsSecret(key) {
+			return usageError{errors.New("--secret needs the key of a secret that this type has, such as RoutingKey or Headers.X-Key")}
+		}
+		if err := a.setSecret(t, n, key, file); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *addition) ask(t terminal, n *node, key, accepted string) error {
+	if a.entry.IsSecret(key) {
+		return a.setSecret(t, n, key, "")
+	}
+	if t.attended() {
+		fmt.Fprintf(t.err, "%s (%s): ", key, accepted)
+		if line := bufio.NewScanner(t.in); line.Scan() && strings.TrimSpace(line.Text()) != "" {
+			a.entry.Set(key, strings.TrimSpace(line.Text()))
+			return nil
+		}
+	}
+	return hinted{fmt.Errorf("nothing was changed: %s is missing", key), fmt.Sprintf("add --set %s=... (accepted: %s)", key, accepted)}
+}
+
+func (a *addition) setSecret(t terminal, n *node, key, file string) (err error) {
+	if a.sealFor == nil {
+		if a.sealFor, _, err = publicKeys(t, n); err != nil {
+			return err
+		}
+	}
+	switch {
+	case file != "":
+		content, err := settings.ReadBounded(file, maxSecret)
+		if err != nil {
+			return hinted{fmt.Errorf("the file of --secret %s cannot be read, or is too large", key), "after = comes the name of a file, and not the secret itself"}
+		}
+		t.in = strings.NewReader(string(content))
+	case isTerminal(t.in):
+		fmt.Fprintf(t.err, "The destination needs its %s, which is not shown while you type or paste it.\n", key)
+	case a.inputUsed:
+		return hinted{fmt.Errorf("nothing was changed: %s is missing", key), "standard input holds only one secret: add --secret " + key + "=FILE"}
+	default:
+		a.inputUsed = true
+	}
+	secret, err := askSecret(t)
+	if err != nil {
+		return fmt.Errorf("%s: %w", key, err)
+	}
+	sealed, err := settings.SealSet(secret, a.sealFor...)
+	a.entry.SetSecret(key, secret, sealed)
+	return err
+}

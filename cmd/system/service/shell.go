@@ -1,0 +1,31 @@
+package service
+
+import (
+	"regexp"
+	"strings"
+)
+
+var (
+	plainInPowerShell = regexp.MustCompile(`^[\pL\pN_./:\\][\pL\pN_./:\\~-]*$`)
+	powerShellQuote   = regexp.MustCompile(`['‘’‚‛]`)
+)
+
+// Quote writes an argument of a printed command for the shell of that system, which on Windows is PowerShell.
+func Quote(system, word string) string {
+	switch {
+	case system != "windows":
+		return shellQuoted(word)
+	case plainInPowerShell.MatchString(word):
+		return word
+	}
+	return "'" + powerShellQuote.ReplaceAllString(word, "$0$0") + "'"
+}
+
+// QuoteProgram is Quote for the first word. Without & PowerShell would only print a quoted path.
+func QuoteProgram(system, path string) string {
+	quoted := Quote(system, path)
+	if system == "windows" && strings.HasPrefix(quoted, "'") {
+		return "& " + quoted
+	}
+	return quoted
+}

@@ -1,0 +1,90 @@
+package simulated
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/test/rig"
+)
+
+const rightToken = "the-current-callback-token"
+
+func withCallbackToken(t *testing.T, nodes int) site {
+	dir := t.TempDir()
+	rig.WriteSecret(t, dir, "token", rightToken)
+	return site{nodes: nodes, node: fmt.Sprintf(`%s "Auth": {"CallbackTokenFile": %q},`, rig.AsInitWrites, filepath.Join(dir, "token"))}
+}
+
+func (w *world) postWith(token, node, body string, want int) {
+	w.t.Helper()
+	if got := w.post(node, "/event_post/", body, "Authorization", "Bearer "+token); got.code != want {
+		w.t.Fatalf("got %+v, want %d", got, want)
+	}
+}
+
+func TestAWrongTokenShowsOnEveryNodeUntilARequestIsAccepted(t *testing.T) {
+	inWorld(t, withCallbackToken(t, 3), func(w *world) {
+		w.formed()
+		body := fmt.Sprintf(`{"id": %q, "description": %q}`, w.raise(1)[0], strings.Repeat("long ", 2000))
+		w.awaitDelivered(time.Minute)
+		w.pass(time.Second)
+		w.postWith("old", "witness", body, http.StatusUnauthorized)
+		w.awaitLevel(v1.Degraded)
+		for _, id := range w.members {
+			w.stop(id)
+			w.start(id)
+			w.pass(15 * time.Second)
+		}
+		w.wantFinding("after a restart of each node", alert.CauseSenderBlocked)
+		if page := w.get("primary", "/cluster"); !strings.Contains(page, "wrong token") || !strings.Contains(page, "by witness") {
+			t.Errorf("the Cluster page lacks the sender:\n%s", page)
+		}
+		w.postWith(rightToken, "secondary", body, http.StatusOK)
+		w.awaitLevel(v1.OK)
+	})
+}
+
+func TestOnlyARefusalForAnOpenAlertDegradesTheStatus(t *testing.T) {
+	inWorld(t, withCallbackToken(t, 1), func(w *world) {
+		w.formed()
+		ids := w.raise(2)
+		w.awaitDelivered(time.Minute)
+		w.pass(time.Second)
+		closed, open, unknown := `{"id": "`+ids[0]+`"}`, `{"id": "`+ids[1]+`"}`, `{"id": "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01", "onlyIfSent": true}`
+
+		w.postWith("", "primary", closed, http.StatusUnauthorized)
+		if v := w.status("primary").Verdict; v.Level != v1.OK {
+			t.Errorf("between the two attempts of Basic: got %+v", v)
+		}
+		w.postWith(rightToken, "primary", closed, http.StatusOK)
+		w.pass(time.Minute)
+
+		w.postWith("old", "primary", closed, http.StatusUnauthorized)
+		w.postWith("old", "primary", unknown, http.StatusUnauthorized)
+		w.postWith("old", "primary", strings.Repeat(" ", 4<<10)+open, http.StatusUnauthorized)
+		w.postWith(rightToken, "primary", "no JSON", http.StatusBadRequest)
+		w.postWith(rightToken, "primary", unknown, http.StatusMisdirectedRequest)
+		w.wantFinding("without an open alert in the first 4 KiB", "")
+		metrics := w.get("primary", "/metrics")
+		want := map[v1.CloseRefusal]int{v1.RefusedMissingToken: 1, v1.RefusedWrongToken: 3, v1.RefusedMalformed: 1}
+		for _, cause := range v1.CloseRefusals() {
+			if line := fmt.Sprintf("scomconnector_close_refused_total{cause=%q} %d\n", cause, want[cause]); !strings.Contains(metrics, line) {
+				t.Errorf("the metrics lack %s", line)
+			}
+		}
+
+		w.postWith("", "primary", open, http.StatusUnauthorized)
+		if !strings.Contains(w.log.String(), "alert "+strings.ToLower(ids[1])+": a token") {
+			t.Error("the audit log does not name the alert")
+		}
+		w.pass(57 * time.Minute)
+		w.wantFinding("after 59 minutes", alert.CauseSenderBlocked)
+		w.wantFinding("after 61 minutes", "")
+	})
+}

@@ -1,0 +1,44 @@
+package simulated
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+)
+
+func TestTraceDoubtsNothingFromBeforeADestinationExisted(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: noLow}, func(w *world) {
+		defer w.openHook().Close()
+		old := disk("sql06.contoso.com")
+		old.Priority, old.TimeAdded, old.LastModified = 0, time.Now().Add(-time.Hour), time.Now().Add(-time.Hour)
+		filtered, skipped := w.group.Raise(old), w.group.Raise(disk("sql07.contoso.com"))
+		w.pass(5 * time.Minute)
+		w.change("primary", `"Filter"`, strings.Replace(hook, `"Type"`, `"FirstStart": "now", "Type"`, 1)+`"Filter"`)
+		check := func(node string) {
+			t.Helper()
+			w.pass(time.Minute)
+			const answer = "Not sent to destination hook: it was raised before the destination was added."
+			w.checkLine(node, filtered, "default", v1.DeliveryNone, "Not sent to Moogsoft: it was excluded by the Filter.")
+			if got := w.trace(node, skipped); !strings.HasSuffix(got.Summary, answer) || !strings.Contains(got.Alerts[0].Do, "--destination hook") {
+				t.Errorf("got %+v", got)
+			}
+			if page := w.get(node, "/alerts?q="+skipped); !strings.Contains(page, "Send now") || !strings.Contains(page, `"col">Moogsoft<`) {
+				t.Errorf("got %s", page)
+			}
+		}
+		check("primary")
+		w.crash("primary")
+		check("secondary")
+		w.start("primary")
+		check("primary")
+
+		// The filtered alert counts once for each destination on every page, although it was judged again.
+		for path, want := range map[string]string{"/": `from=1h">2</a>`, "/destinations": `from=1h"><b>2</b>`, "/history": "Filtered out</dt><dd>2<"} {
+			if _, page, _ := strings.Cut(w.get("primary", path), "<main"); !strings.Contains(page, want) || strings.Contains(page, "several leaders") {
+				t.Errorf("%s lacks %s: %s", path, want, page)
+			}
+		}
+	})
+}
