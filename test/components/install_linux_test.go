@@ -206,7 +206,7 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 	s.on("scomc2", "sudo scomconnector cert renew --ca cluster-ca.age", passphrases[ca])
 	s.Group.SetPassword(scomtest.DefaultAccount.User, secondPassword)
 	s.on("scomc1", "sudo scomconnector secret set 'ScomServers[0].Password' --yes", secondPassword)
-	s.on("scomc1", "systemctl stop scomconnector", "")
+	s.on("scomc1", "scomconnector service status && systemctl stop scomconnector && ! scomconnector service status", "")
 	s.closeFromMoogsoft(strings.ReplaceAll(moobot, `"http://scomc1:8085"`, `"http://scomc1:8085", "http://scomc2:8085"`)) // the last printed step
 	if twice := s.awaitNoneLost().Duplicates; twice > 0 {
 		t.Errorf("%d events came twice", twice)

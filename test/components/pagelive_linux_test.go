@@ -17,7 +17,7 @@ import (
 
 // leaderIs is true in an Overview that shows this node as the leader.
 func leaderIs(node string) string {
-	return fmt.Sprintf(`document.querySelector("[aria-labelledby=h-nodes] [data-key=%s] .state").textContent === "Leader"`, node)
+	return fmt.Sprintf(`document.querySelector("[aria-labelledby=h-nodes] [data-key^=%s] .state").textContent === "Leader"`, node)
 }
 
 // operated is three nodes that take an operator token.
@@ -240,7 +240,7 @@ func TestThePageLives(t *testing.T) {
 			}
 			var text string
 			b.Ask(`document.getElementById("gone-text").textContent`, &text)
-			if want := map[bool]string{true: "n1 was stopped", false: "n1 is unreachable"}[how == "is stopped"]; !strings.HasPrefix(text, want) {
+			if want := map[bool]string{true: ") was stopped", false: ") is unreachable"}[how == "is stopped"]; !strings.Contains(text, want) {
 				t.Errorf("it says %q, want %q", text, want)
 			}
 			if how == "hangs" {

@@ -56,8 +56,7 @@ func newWine(t *testing.T) *wine {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	// Wine ends its services with the last program that a person has started.
-	person := exec.Command("wine", "cmd.exe")
-	person.Env = w.env
+	person := w.command("cmd.exe")
 	stdin, err := person.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -78,9 +77,16 @@ func (w *wine) server(what string) {
 	}
 }
 
-func (w *wine) try(args ...string) (string, error) {
-	cmd := exec.Command("wine", args...)
+// command runs a Windows program without address randomization, which its children inherit. Debian's Wine does not reserve the fixed
+// address of Windows' shared user data, and a process whose heap happens to lie there exits with 1.
+func (w *wine) command(args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(w.t.Context(), "setarch", append([]string{"--addr-no-randomize", "wine"}, args...)...)
 	cmd.Env = w.env
+	return cmd
+}
+
+func (w *wine) try(args ...string) (string, error) {
+	cmd := w.command(args...)
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	if errors.Is(err, exec.ErrWaitDelay) { // what goes on in the background has inherited the output
@@ -169,6 +175,7 @@ func TestTheWindowsServiceUnderWine(t *testing.T) {
 	rig.RaiseOf741(p.Group, 10)
 	p.AwaitAll(time.Minute)
 	w.changesTheSettings(p, file)
+	w.do(`C:\scomconnector.exe`, "service", "status")
 	if said := w.do(`C:\scomconnector.exe`, "service", "stop"); !strings.Contains(said, "Stopped.") {
 		t.Errorf("service stop: %s", said)
 	}

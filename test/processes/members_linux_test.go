@@ -41,7 +41,12 @@ func growingFrom(t *testing.T, o rig.PlantOptions, program string) *growing {
 // add runs members add on a node, and follows the steps.
 func (g *growing) add(on *rig.Process, args ...string) {
 	g.t.Helper()
-	said := g.Tool(slices.Concat([]string{"members", "add", "--json", "--node", filepath.Join(on.Dir, "node.json"), "--out", g.t.TempDir()}, args, g.ca)...)
+	g.follow(g.Tool(slices.Concat([]string{"members", "add", "--json", "--node", filepath.Join(on.Dir, "node.json"), "--out", g.t.TempDir()}, args, g.ca)...))
+}
+
+// follow carries out the steps in the JSON of members add.
+func (g *growing) follow(said string) {
+	g.t.Helper()
 	var result members.Result
 	g.must(json.Unmarshal([]byte(said), &result))
 	for _, f := range result.Files {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -31,7 +32,7 @@ func ownPasswords(p *rig.Plant) {
 }
 
 // enterMaintenanceByPage fills in the form of the maintenance page, and returns the answer.
-func enterMaintenanceByPage(pr *rig.Process) (code int, page string) {
+func enterMaintenanceByPage(pr *rig.Process, force bool) (code int, page string) {
 	t := pr.Plant.T
 	t.Helper()
 	_, form, err := pr.Get("/maintenance")
@@ -39,7 +40,7 @@ func enterMaintenanceByPage(pr *rig.Process) (code int, page string) {
 	if err != nil || hidden == nil {
 		t.Fatalf("the maintenance page has no form: %v\n%s", err, form)
 	}
-	resp, err := http.PostForm(pr.URL+"/maintenance", url.Values{"code": {hidden[1]}, "node": {pr.ID}, "action": {"enter"}})
+	resp, err := http.PostForm(pr.URL+"/maintenance", url.Values{"code": {hidden[1]}, "node": {pr.ID}, "action": {"enter"}, "force": {strconv.FormatBool(force)}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +90,7 @@ func changePasswordNodeByNode(t *testing.T, o rig.PlantOptions) {
 			t.Logf("%s through %s:\n%s", args[0], pr.ID, out)
 		}
 	}
-	code, page := enterMaintenanceByPage(leader)
+	code, page := enterMaintenanceByPage(leader, false)
 	if code != http.StatusConflict || !wordingtest.Says(page, alert.CauseStandbyPassword) || !strings.Contains(page, file) {
 		t.Fatalf("the form: got %d, want 409 and the reason:\n%s", code, page)
 	}
