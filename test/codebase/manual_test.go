@@ -214,6 +214,10 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue
 			case slices.ContainsFunc(args, func(a string) bool { return a == "KEY" || a == "ID" || a == "FILE" || a == "COMMAND" }):
 				continue
+			case what == "destination add":
+				continue // it would call the vendor: test/processes runs it with a stand-in
+			case args[0] == "logs":
+				continue // only a service has a log file by default
 			case args[0] == "join" || slices.Contains(args, "--install"):
 				continue // they install a service: tested on booted machines
 			case what == "config edit" && runtime.GOOS == "windows":
