@@ -237,11 +237,35 @@ func (s *fleet) awaitDelivery() string {
 }
 
 // awaitNoneLost ends the flow, and waits until the LAM has the last state of every alert.
-func (s *fleet) awaitNoneLost() publishertest.Counts {
+func (s *fleet) awaitNoneLost() {
 	s.t.Helper()
 	s.StopFlow()
 	s.AwaitAll(time.Minute)
 	counts := s.LAM.Counts()
 	s.t.Logf("%d events, %d of them twice, none missing", counts.Events, counts.Duplicates)
-	return counts
+}
+
+// checkRepeatedBatches allows one repeated batch for each election but the planned ones, which follow a start or an orderly stop.
+// It counts the elections, because a busy machine adds some, and batches, because their size depends on the moment.
+func (s *fleet) checkRepeatedBatches(leader string, planned int) {
+	s.t.Helper()
+	type version struct {
+		id, modified string
+		state        int
+	}
+	lastRequest, repeated := map[version]int{}, map[int]int{}
+	for _, e := range s.LAM.Received() {
+		v := version{e.ExternalID, e.LastModified, e.ResolutionState}
+		if request, again := lastRequest[v]; again {
+			repeated[request]++
+		}
+		lastRequest[v] = e.Request
+	}
+	var term uint64
+	rig.Await(s.t, leader+" names its term", time.Minute, func() bool { term = s.status(leader).Term; return term > 0 })
+	unplanned := int(term) - 1 - planned // a new cluster has term 1 before its first election
+	s.t.Logf("%d unplanned elections; repeated events by request: %v", unplanned, repeated)
+	if len(repeated) > max(unplanned, 0) {
+		s.t.Errorf("%d batches came twice after %d unplanned elections", len(repeated), unplanned)
+	}
 }

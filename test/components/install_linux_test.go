@@ -141,9 +141,8 @@ func TestThreeNodesAreInstalledChangedAndRebuilt(t *testing.T) {
 		t.Errorf("%q leads, want the rebuilt Primary", leader)
 	}
 
-	if twice := s.awaitNoneLost().Duplicates; twice > 2*49 { // one batch for the lost leader, and one for an election on a busy machine
-		t.Errorf("%d events came twice", twice)
-	}
+	s.awaitNoneLost()
+	s.checkRepeatedBatches("scomc1", 2) // the first start, and the stop of the Secondary
 	if now := s.Group.BadLogons(scomtest.DefaultAccount.User); now > refused {
 		t.Errorf("SCOM has refused %d logons since secret set", now-refused)
 	}
@@ -208,7 +207,6 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 	s.on("scomc1", "sudo scomconnector secret set 'ScomServers[0].Password' --yes", secondPassword)
 	s.on("scomc1", "scomconnector service status && systemctl stop scomconnector && ! scomconnector service status", "")
 	s.closeFromMoogsoft(strings.ReplaceAll(moobot, `"http://scomc1:8085"`, `"http://scomc1:8085", "http://scomc2:8085"`)) // the last printed step
-	if twice := s.awaitNoneLost().Duplicates; twice > 0 {
-		t.Errorf("%d events came twice", twice)
-	}
+	s.awaitNoneLost()
+	s.checkRepeatedBatches("scomc2", 3) // the first start, and two restarts of the Primary
 }
