@@ -74,13 +74,14 @@ func TestSettingASecretInARunningCluster(t *testing.T) {
 	write(t, file, strings.Replace(first, `"demo"`, `"demo2"`, 1))
 	expect("", "config apply --yes "+file, 0, `Version 2 is in use`, `^$`)
 
-	expect("mistyped ", set+" --yes --force", 0, `Version 3 is in use`, `^warning: the secret has a space`)
-	expect("", "config rollback --yes", 1, `^note: ScomServers\[0\].Password .* keeps the secret`, `^error: nothing was changed.*\nhint: .*--old-secrets`)
-	expect("", "config rollback --yes --old-secrets", 0, `-> "plain:\(hidden\)"\nVersion 4 is in use`, `^$`)
-
 	s.group.SetPassword(scomtest.DefaultAccount.User, password)
 	s.console.DropSessions()
-	expect("\xef\xbb\xbf"+password+"\r\n", set+" --yes --json", 0, `(?s)"version": 5,.*"ScomServers\[0\].Password".*"primary",\s+"secondary"`, `^$`)
+	expect("\xef\xbb\xbf"+password+"\r\n", set+" --yes --json", 0, `(?s)"version": 3,.*"ScomServers\[0\].Password".*"primary",\s+"secondary"`, `^$`)
+
+	// The wrong password comes second. Its failed logon and one with the replaced password would make the change above need --force.
+	expect("mistyped ", set+" --yes --force", 0, `Version 4 is in use`, `^warning: the secret has a space`)
+	expect("", "config rollback --yes", 1, `^note: ScomServers\[0\].Password .* keeps the secret`, `^error: nothing was changed.*\nhint: .*--old-secrets`)
+	expect("", "config rollback --yes --old-secrets", 0, `~ ScomServers\[0\].Password: .*\nVersion 5 is in use`, `^$`)
 	expect("", "config rollback 1 --yes", 0, `keeps the secret .*\n.*\n  ~ ConnectorName: "demo2" -> "demo"\nVersion 6 is in use`, `^$`)
 	id := s.group.RaiseAll([]scomtest.Alert{{Name: "After the change", Severity: scomtest.Error, PrincipalName: "sql01.contoso.com"}})[0]
 	eventually(t, "an alert arrives", func() bool { _, has := s.lam.Latest(strings.ToLower(id)); return has })
