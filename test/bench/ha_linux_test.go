@@ -208,7 +208,7 @@ func BenchmarkPairFollowerKilled(b *testing.B) {
 	for range b.N {
 		var took []time.Duration
 		for range kills {
-			p := rig.NewPlant(b, rig.PairOf("availability"))
+			p := rig.NewPlant(b, rig.PairWith("lan", "availability"))
 			leader := p.Works()
 			killed := time.Now()
 			p.Procs[1].Kill()
@@ -231,7 +231,7 @@ func BenchmarkPairLeaderKilled(b *testing.B) {
 	for range b.N {
 		var took []time.Duration
 		for range kills {
-			p := rig.NewPlant(b, rig.PairOf("availability"))
+			p := rig.NewPlant(b, rig.PairWith("lan", "availability"))
 			leader := p.Works()
 			w := watchPolls(p)
 			killed := time.Now()

@@ -30,7 +30,7 @@
 // /dev/net/tun.
 //
 // How long a failover takes depends on the machine's load, so these tests only log it. On an idle machine, -timed enforces the limits, and
-// gives the nodes that are 100 ms apart Timing lan instead of relaxed:
+// gives the nodes Timing lan instead of relaxed, also those that are 100 ms apart:
 //
 //	SCOMCONNECTOR_REAL=1 go test ./test/processes -run 'TestThreeNodes|TestPair|TestEtcdPair' -timed
 package processes

@@ -98,7 +98,7 @@ func TestThreeNodesLeaderKilled(t *testing.T) {
 // leader, when it goes on, publishes nothing more than what was in flight and becomes a follower.
 func TestThreeNodesLeaderPaused(t *testing.T) {
 	rig.Long(t)
-	p := rig.NewPlant(t, rig.LAN3)
+	p := rig.NewPlant(t, rig.Three())
 	leader := p.Works()
 	paused := time.Now()
 	freeze(leader)
@@ -119,7 +119,7 @@ func TestThreeNodesLeaderPaused(t *testing.T) {
 // A suspended follower costs nothing.
 func TestThreeNodesFollowerPaused(t *testing.T) {
 	rig.Long(t)
-	p := rig.NewPlant(t, rig.LAN3)
+	p := rig.NewPlant(t, rig.Three())
 	leader, follower := p.Works(), p.Procs[1]
 	paused := time.Now()
 	freeze(follower)
@@ -140,7 +140,7 @@ func TestThreeNodesFollowerPaused(t *testing.T) {
 func TestThreeNodesLeaderCutOffFromTheOthers(t *testing.T) {
 	rig.Long(t)
 	l := newLAN(t, 3)
-	p := newPlantOn(l, rig.LAN3)
+	p := newPlantOn(l, rig.Three())
 	leader := p.Works()
 	begun := time.Now()
 	l.cut(0, 1)
@@ -162,7 +162,7 @@ func TestThreeNodesLeaderCutOffFromTheOthers(t *testing.T) {
 func TestThreeNodesLeaderMachineLost(t *testing.T) {
 	rig.Long(t)
 	l := newLAN(t, 3)
-	p := newPlantOn(l, rig.LAN3)
+	p := newPlantOn(l, rig.Three())
 	leader := p.Works()
 	lost := time.Now()
 	l.unplug(0)
@@ -181,7 +181,7 @@ func TestThreeNodesLeaderMachineLost(t *testing.T) {
 func TestThreeNodesLinkOfTheTwoCut(t *testing.T) {
 	rig.Long(t)
 	l := newLAN(t, 3)
-	p := newPlantOn(l, rig.LAN3)
+	p := newPlantOn(l, rig.Three())
 	p.Works()
 	begun := time.Now()
 	l.cut(0, 1)
@@ -211,7 +211,7 @@ func TestThreeNodesFollowerLost(t *testing.T) {
 
 // oneLost kills a node that does not lead.
 func oneLost(t *testing.T, i int) {
-	p := rig.NewPlant(t, rig.LAN3)
+	p := rig.NewPlant(t, rig.Three())
 	leader, lost := p.Works(), p.Procs[i]
 	killed := time.Now()
 	lost.Kill()
@@ -233,7 +233,7 @@ func oneLost(t *testing.T, i int) {
 // With the witness and another one lost nobody can know that it leads alone: nobody publishes, until one is back.
 func TestThreeNodesWitnessAndOneLost(t *testing.T) {
 	rig.Long(t)
-	p := rig.NewPlant(t, rig.LAN3)
+	p := rig.NewPlant(t, rig.Three())
 	leader, other, witness := p.Works(), p.Procs[1], p.Procs[2]
 	other.Kill()
 	witness.Kill()
@@ -254,7 +254,7 @@ func TestThreeNodesWitnessAndOneLost(t *testing.T) {
 // All nodes lose their power at once and come back: they form again by themselves, and know what they knew.
 func TestThreeNodesAllRestarted(t *testing.T) {
 	rig.Long(t)
-	p := rig.NewPlant(t, rig.LAN3)
+	p := rig.NewPlant(t, rig.Three())
 	p.Works()
 	for _, pr := range p.Procs {
 		pr.Cmd.Process.Kill()
@@ -278,7 +278,7 @@ func TestThreeNodesAllRestarted(t *testing.T) {
 // The disk of the leader fills up: another one leads, and the process ends with the reason.
 func TestThreeNodesLeaderDiskFull(t *testing.T) {
 	rig.Long(t)
-	p := rig.NewPlant(t, rig.LAN3)
+	p := rig.NewPlant(t, rig.Three())
 	data := dataOn(p.Procs[0], 4)
 	leader := p.Works()
 	full := time.Now()
@@ -299,7 +299,7 @@ func TestThreeNodesLeaderDiskFull(t *testing.T) {
 // The disk of a follower fills up: the leader goes on.
 func TestThreeNodesFollowerDiskFull(t *testing.T) {
 	rig.Long(t)
-	p := rig.NewPlant(t, rig.LAN3)
+	p := rig.NewPlant(t, rig.Three())
 	follower := p.Procs[1]
 	data := dataOn(follower, 4)
 	leader := p.Works()

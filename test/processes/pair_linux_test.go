@@ -67,7 +67,7 @@ func publishers(p *rig.Plant, since time.Time) string {
 // The follower's process is killed: the leader demotes it within its lease, goes on, and takes it back.
 func TestPairFollowerKilled(t *testing.T) {
 	rig.Long(t)
-	p := rig.NewPlant(t, rig.PairOf("operator"))
+	p := rig.NewPlant(t, rig.PairWith("lan", "operator"))
 	leader, follower := p.Works(), p.Procs[1]
 	killed := time.Now()
 	follower.Kill()

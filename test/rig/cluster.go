@@ -11,6 +11,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/test/etcdrig"
+	"scomconnector/test/testmain"
 )
 
 // BatchSize is the most that may come twice for one crash or unplanned change of leaders.
@@ -36,10 +37,29 @@ var Relaxed3 = PlantOptions{Nodes: 3, Node: AsInitWrites, More: Haste}
 // TakeoverAfter is the shortest patience that can be set.
 const TakeoverAfter = 5 * time.Second
 
+// onLAN reports whether the tests of faults use the Timing lan. With it, each short pause of a shared machine is one more fault.
+func onLAN() bool { return *Timed || testmain.Full() }
+
+// Three is two nodes and a witness, for a test of a fault.
+func Three() PlantOptions {
+	if onLAN() {
+		return LAN3
+	}
+	return Relaxed3
+}
+
 // PairOf is two nodes that do so when their leader is lost.
 func PairOf(takeover string) PlantOptions {
+	if onLAN() {
+		return PairWith("lan", takeover)
+	}
+	return PairWith("relaxed", takeover)
+}
+
+// PairWith is PairOf with a given Timing.
+func PairWith(timing, takeover string) PlantOptions {
 	return PlantOptions{Nodes: 2, More: Haste,
-		Node: fmt.Sprintf(`"Timing": "lan", "PairTakeover": %q, "TakeoverAfter": %d,`, takeover, TakeoverAfter/time.Second)}
+		Node: fmt.Sprintf(`"Timing": %q, "PairTakeover": %q, "TakeoverAfter": %d,`, timing, takeover, TakeoverAfter/time.Second)}
 }
 
 // EtcdPair is two nodes that an etcd coordinates.
@@ -48,16 +68,20 @@ func EtcdPair(e *etcdrig.Etcd, ttl int) PlantOptions {
 		`"Coordination": "etcd", "Etcd": {"Endpoints": ["%s"], "TTLSeconds": %d},`, strings.Join(e.URLs(), `", "`), ttl)}
 }
 
-// AwaitVoters waits until the leader has so many voters in contact.
+// AwaitVoters waits until the leader has exactly so many voters, all in contact.
 func AwaitVoters(t testing.TB, leader *Process, n int) {
 	t.Helper()
 	Await(t, fmt.Sprintf("%d voters", n), 30*time.Second, func() bool {
 		s, err := leader.Status()
 		voters := 0
 		for _, m := range s.Members {
-			if m.Voter && time.Since(m.LastContact) < time.Second {
-				voters++
+			if !m.Voter {
+				continue
 			}
+			if time.Since(m.LastContact) >= time.Second {
+				return false
+			}
+			voters++
 		}
 		return err == nil && voters == n
 	})
