@@ -60,10 +60,11 @@ func followed(p *rig.Plant, url string) {
 	t := p.T
 	t.Helper()
 	client := http.Client{Timeout: 20 * time.Second}
-	for range 3 { // a machine at its limits may change leaders, which ends the stream, and a browser asks again
+	// A machine at its limits may change leaders. That ends the stream, and the proxy has no server until the election is over.
+	rig.Await(t, "a stream brings three events through the proxy", 15*time.Second, func() bool {
 		resp, err := client.Get(url + "/api/v1/events?as=page")
 		if err != nil {
-			continue
+			return false
 		}
 		began, events := time.Now(), 0
 		for lines := bufio.NewScanner(resp.Body); events < 3 && lines.Scan(); {
@@ -72,11 +73,8 @@ func followed(p *rig.Plant, url string) {
 			}
 		}
 		resp.Body.Close()
-		if took := time.Since(began); events == 3 && took < 15*time.Second {
-			return
-		}
-	}
-	t.Error("no stream brought three events through the proxy in some six seconds")
+		return events == 3 && time.Since(began) < 15*time.Second
+	})
 }
 
 // Behind HAProxy people meet the leader, also after it has changed; a close request is taken at any moment.
@@ -116,7 +114,7 @@ func TestHAProxyFollowsTheLeader(t *testing.T) {
 	}
 	rig.Await(t, "HAProxy shows the Primary's page", 30*time.Second, func() bool { return answers() == "n1" })
 	followed(p, url)
-	closes("to the Primary")
+	closes("to the first leader")
 	if code, out := rig.RunProgram(t, nil, "transfer", "--to", "n2", "--url", p.Procs[0].URL); code != 0 {
 		t.Fatalf("transfer: exit code %d\n%s", code, out)
 	}

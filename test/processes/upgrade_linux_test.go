@@ -196,9 +196,17 @@ func roll(p *rig.Plant, program string) {
 // rollBy is roll with the upgrade-check of another program, and its flags.
 func rollBy(p *rig.Plant, program, checker string, flags ...string) {
 	p.T.Helper()
-	leader := p.Assembled()
+	first := p.Assembled()
 	var order []string
-	for next := upgradeCheck(p, checker, flags...); next != ""; next = upgradeCheck(p, checker, flags...) {
+	for {
+		leader := p.NewLeader(nil) // a pause of the machine may have changed it
+		next := upgradeCheck(p, checker, flags...)
+		if next == "" {
+			break
+		}
+		if next == leader.ID && leader.Leads() && len(order) < len(p.Procs)-1 {
+			p.T.Errorf("after %v it says %s, want the leader last", order, next)
+		}
 		if len(order) == len(p.Procs) {
 			p.T.Fatalf("after %v it says %s", order, next)
 		}
@@ -206,8 +214,8 @@ func rollBy(p *rig.Plant, program, checker string, flags ...string) {
 		replaceProgram(p, next, program)
 	}
 	p.T.Logf("replaced %v", order)
-	if len(order) != len(p.Procs) || order[len(order)-1] != leader.ID {
-		p.T.Errorf("replaced %v, want all, and %s, which led, last", order, leader.ID)
+	if len(order) != len(p.Procs) || *rig.Timed && order[len(order)-1] != first.ID {
+		p.T.Errorf("replaced %v, want all, and %s, which led, last", order, first.ID)
 	}
 }
 
