@@ -87,7 +87,12 @@ var timings = map[string]timing{
 	"lan":     {500 * time.Millisecond, 500 * time.Millisecond, 250 * time.Millisecond, 250 * time.Millisecond, 140 * time.Millisecond},
 	"fast":    {300 * time.Millisecond, 300 * time.Millisecond, 150 * time.Millisecond, 100 * time.Millisecond, 60 * time.Millisecond},
 	"relaxed": {2 * time.Second, 2 * time.Second, time.Second, 400 * time.Millisecond, 50 * time.Millisecond},
+
+	TestTiming: {time.Minute, time.Minute, 30 * time.Second, 400 * time.Millisecond, 50 * time.Millisecond},
 }
+
+// TestTiming is for tests in real time that need the same leader throughout, even if their machine pauses. node.json cannot name it.
+const TestTiming = "test"
 
 func (t timing) forRole(r cluster.Role) timing {
 	if r == cluster.Witness {

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"fmt"
+	"os"
 
 	"scomconnector/cluster"
 	"scomconnector/cluster/etcdnode"
@@ -54,10 +55,16 @@ func (n *node) openBackend() (backend, error) {
 	return b, nil
 }
 
+// TestTimingVariable, set to 1 in a node's environment, replaces its Timing with raftnode.TestTiming. Tests of the real program need that.
+const TestTimingVariable = "SCOMCONNECTOR_TEST_TIMING"
+
 func raftConfig(c *settings.Node, version string) raftnode.Config {
 	cfg := raftnode.Config{
 		NodeID: c.NodeID, Role: c.Role, Members: c.Members, ClusterAddress: c.ClusterAddress, DataDir: c.DataDir,
 		Timing: c.Timing, Version: version, PairTakeover: c.PairTakeover, TakeoverAfter: c.TakeoverAfter, ClaimDir: c.ClaimDir,
+	}
+	if os.Getenv(TestTimingVariable) == "1" {
+		cfg.Timing = raftnode.TestTiming
 	}
 	if t := c.ClusterTls; t.CertFile != "" {
 		cfg.TLS = peer.FileTLS(t.CertFile, t.KeyFile, t.CaFile)

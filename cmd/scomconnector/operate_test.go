@@ -14,13 +14,15 @@ import (
 	"unicode/utf16"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 )
 
-// live is a running cluster, with the demo's files and simulators.
+// live is a running cluster, with the demo's files and simulators. Its leader outlasts a pause of the machine.
 func live(t *testing.T) *stage {
 	t.Helper()
+	t.Setenv(daemon.TestTimingVariable, "1")
 	s, err := newStage(t.TempDir(), netip.MustParseAddrPort("127.0.0.1:0"))
 	if err != nil {
 		t.Fatal(err)
@@ -38,6 +40,11 @@ func live(t *testing.T) *stage {
 			}
 		}
 		s.Close()
+		for _, n := range s.nodes {
+			// Shown only if the test fails, or with -v.
+			text, _ := os.ReadFile(filepath.Join(n.dir, "log", "scomconnector.log"))
+			t.Logf("log of %s:\n%s", n.id, text)
+		}
 	})
 	if err := s.awaitLeader(ctx, s.nodes[0].url); err != nil {
 		t.Fatal(err)
@@ -54,7 +61,6 @@ func typed(answer string, args ...string) (out, errs string, code int) {
 }
 
 func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
-	t.Parallel()
 	s := live(t)
 	url := s.nodes[1].url // a follower
 	var text string
@@ -150,7 +156,6 @@ func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
 }
 
 func TestLookingAtParkedEntries(t *testing.T) {
-	t.Parallel()
 	s := live(t)
 	url := s.nodes[2].url // the witness
 	if out, errs, code := typed("", "parked", "list", "--url", url); out != "Nothing is parked.\n" || code != 0 {

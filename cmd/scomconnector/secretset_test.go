@@ -39,7 +39,6 @@ func tapped(t *testing.T, node, text string) (address string, seen *atomic.Bool)
 }
 
 func TestSettingASecretInARunningCluster(t *testing.T) {
-	t.Parallel()
 	const password = "Grüße-2027"
 	s := live(t)
 	witness, seen := tapped(t, s.nodes[2].url, password)

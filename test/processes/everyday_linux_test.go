@@ -20,6 +20,7 @@ import (
 func TestMistakesWithNodesAreRefusedOrReported(t *testing.T) {
 	rig.Long(t)
 	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 3, More: rig.Haste, Node: rig.AsInitWrites + `"Auth": {"CallbackTokenFile": "callback-token"},`})
+	p.KeepLeader = true
 	ownPasswords(p)
 	for _, pr := range p.Procs {
 		rig.WriteSecret(t, pr.Dir, "callback-token", "the-current-callback-token")
@@ -103,7 +104,9 @@ func forgetTheWitnessInOneFile(p *rig.Plant) {
 	undo := keepMembers(standby, 2)
 	awaitReport(alert.CauseMembersEdited, standby)
 	standby.Kill()
+	p.KeepLeader = false // a node of a pair refuses that Timing
 	standby.Start()
+	p.KeepLeader = true
 	awaitReport(alert.CauseMembersDiffer, primary, standby)
 	undo()
 	standby.Kill()
@@ -115,6 +118,7 @@ func restoreASingleNode(p *rig.Plant) {
 	for _, pr := range p.Procs {
 		pr.Kill()
 	}
+	p.KeepLeader = false
 	keepMembers(p.Procs[0], 1)
 	os.RemoveAll(filepath.Join(p.Procs[0].Dir, "data"))
 	for _, pr := range p.Procs {

@@ -18,6 +18,7 @@ import (
 func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning(t *testing.T) {
 	rig.Long(t)
 	p, pager := rig.NewPlant(t, rig.PlantOptions{Nodes: 3, More: rig.Haste + "/* our comment */"}), rig.NewPager(t)
+	p.KeepLeader = true
 	for _, pr := range p.Procs[:2] {
 		p.Tool("secret", "keygen", "--node", filepath.Join(pr.Dir, "node.json"))
 	}

@@ -69,6 +69,7 @@ func TestThePasswordIsChangedNodeByNode(t *testing.T) {
 
 func changePasswordNodeByNode(t *testing.T, o rig.PlantOptions) {
 	p := rig.NewPlant(t, o)
+	p.KeepLeader = true
 	ownPasswords(p)
 	leader, standby := p.Works(), p.Procs[1]
 	const password = "the new password"

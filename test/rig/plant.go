@@ -26,6 +26,8 @@ type Plant struct {
 	More    string // further keys of the cluster's settings
 	Node    string // further keys of each node.json
 	Procs   []*Process
+	// KeepLeader starts three nodes with a lease that outlasts a pause of the machine. Only planned failovers are quick then.
+	KeepLeader bool
 	// StopFlow ends a steady flow of alerts where one was begun; it may be called twice.
 	StopFlow func()
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon"
 )
 
 // Process is one node as an operating system sees it.
@@ -63,6 +64,9 @@ func (pr *Process) Begin(cmd *exec.Cmd) {
 		t.Fatal(err)
 	}
 	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(cmd.Environ(), pr.Env...)
+	if pr.Plant.KeepLeader {
+		cmd.Env = append(cmd.Env, daemon.TestTimingVariable+"=1")
+	}
 	start := cmd.Start
 	if pr.Inside != nil {
 		start = func() error { return pr.Inside(cmd.Start) }
