@@ -1,6 +1,6 @@
 // Package datadir holds what every backend needs for a node's data folder: a lock, so that one
 // process at a time uses it, files that are replaced in one step, and messages about a folder that
-// cannot be used.
+// cannot be used. It also creates the files and folders that hold secrets, wherever they are.
 package datadir
 
 import (
@@ -80,6 +80,11 @@ func Unusable(dir string, err error) error {
 		return fmt.Errorf("the data folder %s cannot be written to: give the account that runs scomconnector full access to it: %w", dir, err)
 	}
 	return fmt.Errorf("use the data folder %s: %w", dir, err)
+}
+
+func hasNode(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "node.json"))
+	return err == nil
 }
 
 // Unfinished ends the name of a file while Replace writes it. A kill may leave such a file behind.

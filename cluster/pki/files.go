@@ -72,17 +72,17 @@ func Write(dir string, files []File) (err error) {
 			return fmt.Errorf("%s %w", path, ErrExists)
 		}
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := datadir.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("make the folder: %w", err)
 	}
 	for _, f := range files {
 		path := filepath.Join(dir, f.Name)
-		out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		out, err := datadir.Create(path, 0o600)
 		if err != nil {
 			takeBack(dir, files, f.Name)
 			return fmt.Errorf("write a file: %w", err)
 		}
-		giveToNode(out, dir)
+		datadir.GiveToNode(out)
 		_, err = out.Write(f.Text)
 		if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
 			os.Remove(path)
@@ -91,14 +91,6 @@ func Write(dir string, files []File) (err error) {
 		}
 	}
 	return nil
-}
-
-// giveToNode gives a file that root creates in a node's folder to the folder's owner: the service's account has to read it.
-func giveToNode(f *os.File, dir string) {
-	folder, err := os.Stat(dir)
-	if _, noNode := os.Stat(filepath.Join(dir, "node.json")); err == nil && noNode == nil && os.Geteuid() == 0 {
-		_ = keepOwner(f, folder) // root may lack that right in a container or on a share; check then reports the file
-	}
 }
 
 // takeBack removes the files before the named one.
@@ -112,22 +104,18 @@ func takeBack(dir string, files []File, until string) {
 }
 
 // Replace replaces the file's text in one step: a reader gets the old text or the new one, never a
-// part. The new file has the owner of the old one: root renews what a service account has to read.
+// part. The new file has the owner and permissions of the old one: root renews what a service account has to read.
 func Replace(path string, text []byte) error {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return err
 	}
-	old, err := os.Stat(path)
-	if err != nil {
-		return err
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new-*")
+	f, err := datadir.CreateLike(path+".new-"+datadir.RandomID()[:8], path)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(text)
-	err = errors.Join(err, f.Chmod(old.Mode().Perm()), keepOwner(f, old), f.Sync(), f.Close())
+	err = errors.Join(err, f.Sync(), f.Close())
 	if err == nil {
 		err = datadir.Rename(f.Name(), path)
 	}

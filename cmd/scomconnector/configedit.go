@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/settings"
 )
 
@@ -26,8 +28,8 @@ const (
 )
 
 func newDraft(base uint64, text []byte) (draft, error) {
-	dir, err := os.MkdirTemp("", draftFolder)
-	if err != nil {
+	dir := filepath.Join(os.TempDir(), fmt.Sprint(draftFolder, rand.Uint32()))
+	if err := datadir.Mkdir(dir, 0o700); err != nil {
 		return draft{}, fmt.Errorf("make a folder for the edit: %w", err)
 	}
 	d := draft{filepath.Join(dir, fmt.Sprintf(draftName, base)), base}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 
+	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/tools/doctor"
 )
 
@@ -23,7 +24,7 @@ func bundleDoctor(ctx context.Context, t terminal, opt doctor.Options, path stri
 
 // collectBundle runs doctor and writes its bundle. The file is made first, so that a wrong path does not cost a logon and minutes.
 func collectBundle(ctx context.Context, opt doctor.Options, path string) (*doctor.Bundle, error) {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	file, err := datadir.Create(path, 0o600)
 	if errors.Is(err, os.ErrExist) {
 		return nil, hinted{fmt.Errorf("%s exists already", path), "existing files are not overwritten: name another file"}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/datadir"
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
@@ -139,7 +140,7 @@ func (f *First) Write(passwords map[string]string) (*settings.Node, error) {
 }
 
 func markBootstrap(dataDir string) error {
-	if err := os.MkdirAll(dataDir, 0o700); err != nil {
+	if err := datadir.MkdirAll(dataDir, 0o700); err != nil {
 		return err
 	}
 	return Folder{Dir: dataDir}.write(scaffold.MarkFile, []byte(scaffold.MarkText))

@@ -60,7 +60,7 @@ func (d Folder) hasRun() bool {
 }
 
 func (d Folder) create() error {
-	if err := os.MkdirAll(d.Dir, 0o700); err != nil {
+	if err := datadir.MkdirAll(d.Dir, 0o700); err != nil {
 		return fmt.Errorf("make the node's folder: %w", err)
 	}
 	if err := d.Protect(d.Dir); err != nil {
@@ -82,7 +82,7 @@ func (d Folder) write(name string, text []byte) error {
 	}
 	unfinished := name + datadir.Unfinished
 	_ = root.Remove(unfinished) // if one stays, the next line fails
-	file, err := root.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	file, err := datadir.CreateIn(root, unfinished)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", d.path(name), err)
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/setup/scaffold"
@@ -161,7 +162,7 @@ func (d Folder) writeProtected(path string, text []byte) error {
 	if err := makeParents(filepath.Dir(path)); err != nil {
 		return err
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	file, err := datadir.Create(path, 0o600)
 	if err != nil {
 		return err
 	}

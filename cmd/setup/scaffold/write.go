@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"scomconnector/cluster/datadir"
 )
 
 // write makes the folders, if none of them exists. If something fails, it removes what it has made.
@@ -19,12 +21,12 @@ func write(out string, folders []folder) (err error) {
 			return err
 		}
 	}
-	if err := os.MkdirAll(out, 0o755); err != nil {
+	if err := datadir.MkdirAll(out, 0o755); err != nil {
 		return fmt.Errorf("make the folder: %w", err)
 	}
 	for _, f := range folders {
 		dir := filepath.Join(out, f.name)
-		if err := os.Mkdir(dir, f.mode); err != nil {
+		if err := datadir.Mkdir(dir, f.mode); err != nil {
 			return fmt.Errorf("make the folder: %w", err)
 		}
 		defer func() {
@@ -41,7 +43,7 @@ func write(out string, folders []folder) (err error) {
 
 func (f *folder) fill(dir string) error {
 	if f.data {
-		if err := os.Mkdir(filepath.Join(dir, dataDir), 0o700); err != nil {
+		if err := datadir.Mkdir(filepath.Join(dir, dataDir), 0o700); err != nil {
 			return fmt.Errorf("make the folder: %w", err)
 		}
 	}
@@ -54,7 +56,7 @@ func (f *folder) fill(dir string) error {
 }
 
 func create(path string, c content) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, c.mode)
+	f, err := datadir.Create(path, c.mode)
 	if err != nil {
 		return fmt.Errorf("write a file: %w", err)
 	}
