@@ -24,15 +24,15 @@ type access struct {
 
 // mayRead takes the token as Bearer or, since a browser cannot send that, as the password of Basic. The
 // operator token allows reading too, so that a command needs only one token.
-func (a *access) mayRead(r *http.Request) bool {
-	if !a.readers.set() {
+func (s *server) mayRead(r *http.Request) bool {
+	if !s.readers.set() {
 		return true
 	}
 	given, ok := bearer(r)
 	if !ok {
 		_, given, _ = r.BasicAuth()
 	}
-	return a.readers.is(given) || a.operators.set() && a.operators.is(given)
+	return s.accepts(r, "read", s.readers, given) || s.accepts(r, "operator", s.operators, given)
 }
 
 // bearer is the token of the Authorization header.
@@ -47,17 +47,32 @@ type token struct{ now Secret }
 
 func (t token) set() bool { return t.now != nil }
 
-func (t token) is(given string) bool {
+func (t token) is(given string) bool { return t.line(given) >= 0 }
+
+// line is 0 for the current token, 1 for the old one, and -1 for any other.
+func (t token) line(given string) int {
 	if t.now == nil {
-		return false
+		return -1
 	}
-	theirs, ours := sha256.Sum256([]byte(given)), sha256.Sum256([]byte(t.now()))
-	return subtle.ConstantTimeCompare(theirs[:], ours[:]) == 1
+	theirs := sha256.Sum256([]byte(given))
+	return slices.IndexFunc(strings.Split(t.now(), "\n"), func(valid string) bool {
+		ours := sha256.Sum256([]byte(valid))
+		return subtle.ConstantTimeCompare(theirs[:], ours[:]) == 1
+	})
+}
+
+// accepts checks the token of a request. It audits who still sends the old one, since that sender is locked out when it is removed.
+func (s *server) accepts(r *http.Request, kind string, t token, given string) bool {
+	line := t.line(given)
+	if line > 0 && s.audit.news(attempt{host: hostOf(r.RemoteAddr), what: kind}) {
+		s.audit.log.Warn("old token used", "kind", kind, "from", r.RemoteAddr, "what", r.Method+" "+human.Clip(r.URL.EscapedPath(), 200))
+	}
+	return line >= 0
 }
 
 // maySee reports whether somebody who has sent a form with this token may see the page.
-func (a *access) maySee(r *http.Request, token string) bool {
-	return a.mayRead(r) || a.operators.is(token)
+func (s *server) maySee(r *http.Request, token string) bool {
+	return s.mayRead(r) || s.operators.is(token)
 }
 
 // operator names the writer, or says why the request may not change anything; given is its token.
@@ -66,20 +81,20 @@ func (a *access) maySee(r *http.Request, token string) bool {
 // things could make a stranger's request look local: a proxy on this machine, which says so in a header;
 // a page open in a browser on this machine, which sends its origin; and a foreign host name that resolves
 // to this machine, which shows in Host.
-func (a *access) operator(r *http.Request, given string, ok bool) (string, error) {
+func (s *server) operator(r *http.Request, given string, ok bool) (string, error) {
 	if foreignPage(r) {
 		return "", errForeignPage
 	}
-	if a.operators.set() {
+	if s.operators.set() {
 		if !ok {
 			return "", errNoToken
 		}
-		if !a.operators.is(given) {
+		if !s.accepts(r, "operator", s.operators, given) {
 			return "", errWrongToken
 		}
 		return named(r, "operator token"), nil
 	}
-	if err := a.atTheMachine(r); err != nil {
+	if err := s.atTheMachine(r); err != nil {
 		return "", err
 	}
 	return named(r, LocalOperator), nil
@@ -175,12 +190,12 @@ func (a *access) ownAddress(ip netip.Addr) bool {
 }
 
 // caller names the sender of a close request, or says why it may not send any.
-func (a *access) caller(r *http.Request) (string, error) {
+func (s *server) caller(r *http.Request) (string, error) {
 	if foreignPage(r) {
 		return "", errForeignPage
 	}
 	name, password, _ := r.BasicAuth()
-	if a.callers.set() {
+	if s.callers.set() {
 		given, ok := bearer(r)
 		if !ok {
 			given = password
@@ -188,7 +203,7 @@ func (a *access) caller(r *http.Request) (string, error) {
 		if given == "" {
 			return "", errCallback
 		}
-		if !a.callers.is(given) {
+		if !s.accepts(r, "callback", s.callers, given) {
 			return "", errWrongCallback
 		}
 	}

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
@@ -28,18 +29,18 @@ func openToken(key, path string, log hclog.Logger) (api.Secret, error) {
 		return nil, nil
 	}
 	f := &tokenFile{key: key, path: path, log: log}
-	good, err := settings.ReadToken(path)
+	good, err := settings.ReadTokens(path)
 	if err != nil {
 		return nil, fmt.Errorf("%s: read the token: %w", key, err)
 	}
-	f.good = good
+	f.good = strings.Join(good, "\n")
 	return f.now, nil
 }
 
 func (f *tokenFile) now() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	token, err := settings.ReadToken(f.path)
+	tokens, err := settings.ReadTokens(f.path)
 	if err != nil {
 		if f.fault != err.Error() {
 			f.fault = err.Error()
@@ -47,6 +48,7 @@ func (f *tokenFile) now() string {
 		}
 		return f.good
 	}
+	token := strings.Join(tokens, "\n")
 	if token != f.good {
 		f.log.Info("the token file has changed and was reloaded", "key", f.key)
 	}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -370,14 +371,16 @@ func (c *checker) token(key, path string) {
 	if path == "" {
 		return
 	}
-	token, err := readSecretFile(path)
-	if err == nil && !utf8.ValidString(token) {
+	tokens, err := ReadTokens(path)
+	if err == nil && !utf8.ValidString(strings.Join(tokens, "\n")) {
 		err = notUTF8(path)
 	}
 	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		c.fault(key, "read the secret: %v: write it into that file, as its only line", err)
 	case err != nil:
-		c.fault(key, "%v", err)
-	case len(token) < minToken:
+		c.fault(key, "read the secret: %v", err)
+	case slices.ContainsFunc(tokens, func(token string) bool { return len(token) < minToken }):
 		c.warn(key, "%s has fewer than %d characters, so the token can be guessed", path, minToken)
 	default:
 		c.private(key, path)

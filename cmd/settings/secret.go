@@ -159,18 +159,6 @@ func readSecretFile(path string) (string, error) {
 	return text, nil
 }
 
-// ReadToken reads a file that holds only a token. Spaces and empty lines around it are ignored.
-func ReadToken(path string) (string, error) {
-	text, err := readLine(path)
-	if err != nil {
-		return "", err
-	}
-	if text = trimmed(text); text == "" {
-		return "", fmt.Errorf("%s is empty", path)
-	}
-	return text, nil
-}
-
 // readLine is the file's text without the line ends and marks that editors add.
 func readLine(path string) (string, error) {
 	b, err := ReadBounded(path, maxSecretBytes)

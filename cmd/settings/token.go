@@ -1,0 +1,36 @@
+package settings
+
+import (
+	"fmt"
+	"strings"
+)
+
+// ReadTokens reads a token file: the current token and, while that replaces another, the old one. Spaces and empty lines are ignored.
+func ReadTokens(path string) ([]string, error) {
+	text, err := readLine(path)
+	if err != nil {
+		return nil, err
+	}
+	if strings.Contains(text, "\x00") {
+		return nil, fmt.Errorf("%s is not readable text: save it as UTF-8", path)
+	}
+	var tokens []string
+	for line := range strings.SplitSeq(text, "\n") {
+		if token := trimmed(line); token != "" {
+			tokens = append(tokens, token)
+		}
+	}
+	if len(tokens) > 2 {
+		return nil, fmt.Errorf("%s has %d lines, and may only have the token and one old token", path, len(tokens))
+	}
+	return tokens, nil
+}
+
+// ReadToken reads the current token of a token file, which is the one to send.
+func ReadToken(path string) (string, error) {
+	tokens, err := ReadTokens(path)
+	if err != nil {
+		return "", err
+	}
+	return tokens[0], nil
+}
