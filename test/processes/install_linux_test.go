@@ -181,6 +181,10 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 	if got := slices.Sorted(maps.Keys(held.Files)); !slices.Equal(got, want) || len(held.Outside) > 0 {
 		t.Errorf("the witness's file has %q and %d more, want %q", got, len(held.Outside), want)
 	}
+	token := s.Read(s.Path("a", "operator-token"))
+	if bytes.Equal(held.Files["operator-token"], token) || !bytes.Equal(s.Read(s.Path("b", "operator-token")), token) {
+		t.Error("the Secondary must get the Primary's operator token, and the witness must not")
+	}
 
 	primary, standby := s.start("a", 0), s.start("b", 1)
 	s.start("w", 2)

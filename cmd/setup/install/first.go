@@ -212,7 +212,7 @@ func (f *First) ensureToken(path string) error {
 	}
 	token, err := scaffold.NewToken(nil)
 	if err != nil {
-		return fmt.Errorf("make a token: %w", err)
+		return err
 	}
 	return f.write(filepath.Base(path), token)
 }

@@ -96,7 +96,8 @@ func (f *First) writeEncrypted(h Handout, first *settings.Node, name string, clu
 	if err != nil {
 		return err
 	}
-	file, lacks, err := joinfile.Collect(joinfile.Source{Dir: f.Dir, Node: nodeText, Settings: clusterText, Own: f.certs[h.Node]})
+	m, _ := cluster.FindMember(first.Members, h.Node) // Write has compared the Members
+	file, lacks, err := CollectFor(m, joinfile.Source{Dir: f.Dir, Node: nodeText, Settings: clusterText, Own: f.certs[h.Node]})
 	if err != nil {
 		return err
 	}
@@ -105,6 +106,16 @@ func (f *First) writeEncrypted(h Handout, first *settings.Node, name string, clu
 	}
 	file.Name, file.Stopped = name, f.Draft.Imported && !f.hasRun()
 	return file.Write(h.Path, h.Passphrase)
+}
+
+// CollectFor makes the join file of another member. A witness gets a new operator token, so that its disk has none that the others accept.
+func CollectFor(m cluster.Member, s joinfile.Source) (f *joinfile.File, lacks []string, err error) {
+	if m.Role == cluster.Witness {
+		if s.Own[scaffold.OperatorTokenFile], err = scaffold.NewToken(nil); err != nil {
+			return nil, nil, err
+		}
+	}
+	return joinfile.Collect(s)
 }
 
 // nodeFile is another node's node.json, with the operator's edits of the first one: Timing, Etcd and Auth must be the same on all nodes.

@@ -158,7 +158,7 @@ func (a *addition) collect() error {
 			return err
 		}
 		source.Settings, source.Reader = inUse, service.ReaderOf(a.node.Path)
-		file, lacks, err := joinfile.Collect(source)
+		file, lacks, err := install.CollectFor(m, source)
 		if err != nil {
 			return err
 		}

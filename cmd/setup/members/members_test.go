@@ -355,3 +355,30 @@ func TestAnInstalledNodeTakesOnlyTheMembers(t *testing.T) {
 		t.Errorf("more or less than one line has changed:\n%s", s.read("secondary/node.json"))
 	}
 }
+
+func TestAWitnessGetsAnOperatorTokenOfItsOwn(t *testing.T) {
+	t.Parallel()
+	for name, auth := range map[string]string{
+		"as init writes it":     `"operator-token",`,
+		"outside of the folder": `"../token",`,
+		"also the other tokens": `"operator-token", "ReadTokenFile": "operator-token", "CallbackTokenFile": "../token",`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, scaffold.Options{Primary: "c1.invalid", Secondary: "c2.invalid", Witness: "w.invalid"})
+			token := s.read("primary/operator-token")
+			if s.read("secondary/operator-token") != token || s.read("witness/operator-token") == token {
+				t.Error("init must give the Primary's token to the Secondary, and not to the witness")
+			}
+			s.write("token", token)
+			s.edit("primary/node.json", `"operator-token",`, auth)
+			_, files := s.add(members.Options{Host: "w.invalid", Role: cluster.Witness, CA: s.ca, Running: members.URLs(s.node("primary").Members)})
+			f := files["witness.join"]
+			if got, want := names(f), "cluster-ca.crt cluster.crt cluster.key node.json operator-token"; got != want {
+				t.Errorf("the witness gets %s, want %s", got, want)
+			}
+			if own := string(f.Files["operator-token"]); own == token || len(own) != len(token) {
+				t.Error("the witness has no token of its own")
+			}
+		})
+	}
+}

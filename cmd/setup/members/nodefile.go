@@ -10,6 +10,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/scaffold"
 )
 
 // nodeFile is a node.json that is edited without losing its comments or its layout.
@@ -52,8 +53,20 @@ func NodeFileOf(n *settings.Node, text []byte, m cluster.Member) ([]byte, error)
 	}
 	if m.Role == cluster.Witness {
 		f.reset("/Sdk", "{}")
+		f.useOwnToken(n.Auth)
 	}
 	return f.text(), nil
+}
+
+// useOwnToken names the token of install.CollectFor instead of the operator token, also where that serves for reading or closing.
+func (f *nodeFile) useOwnToken(a settings.Auth) {
+	operator, _ := settings.ReadToken(a.OperatorTokenFile) // empty if there is none
+	paths := map[string]string{"OperatorTokenFile": a.OperatorTokenFile, "CallbackTokenFile": a.CallbackTokenFile, "ReadTokenFile": a.ReadTokenFile}
+	for key, path := range paths {
+		if token, err := settings.ReadToken(path); path != "" && path == a.OperatorTokenFile || err == nil && token == operator {
+			f.reset("/Auth/"+key, quote(scaffold.OperatorTokenFile))
+		}
+	}
 }
 
 func (f *nodeFile) text() []byte { return f.root.Pack() }

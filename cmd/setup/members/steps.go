@@ -97,6 +97,8 @@ func (a *addition) joining() []cluster.Member {
 // BeforeRestart is the check that precedes the restart of a cluster's node.
 const BeforeRestart = "scomconnector members must show yes under SAFE TO STOP for that node; otherwise delivery pauses during its restart"
 
+const lostDisk = `"After losing a disk, backup or join file" (docs/lost-disk.md)`
+
 // eachAdded lists something of each added member.
 func (a *addition) eachAdded(text func(cluster.Member) string) string {
 	var all []string
@@ -151,6 +153,9 @@ func (a *addition) result() Result {
 	if isNew {
 		add("Add %s to Prometheus, and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses.",
 			a.eachAdded(func(m cluster.Member) string { return m.Url }))
+	}
+	if listed {
+		add("The keys and tokens of the old %s stay valid. Unless its disk was erased, follow %s.", first.NodeID, lostDisk)
 	}
 	if a.restartsFirst() {
 		add("Delete this node's earlier backups, which would start a second cluster. Run scomconnector backup on each node.")

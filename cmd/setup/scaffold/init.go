@@ -68,11 +68,13 @@ func (usage) Is(target error) bool { return target == ErrUsage }
 // The names of files in a node's folder.
 const (
 	nodeFile     = "node.json"
-	tokenFile    = "operator-token"
 	passwordFile = "scom-password"
 	dataDir      = "data"
 	authorityDir = "ca" // next to the nodes' folders, and in none of them
 )
+
+// OperatorTokenFile is the usual name of that file. Primary and Secondary share the token, and a witness has its own.
+const OperatorTokenFile = "operator-token"
 
 // The bootstrap mark in the Primary's DataDir.
 const (
@@ -405,7 +407,7 @@ type content struct {
 func (p *plan) folders() ([]folder, error) {
 	token, err := NewToken(p.Random)
 	if err != nil {
-		return nil, fmt.Errorf("make the operator token: %w", err)
+		return nil, err
 	}
 	certs, authority, err := p.certificates()
 	if err != nil {
@@ -418,7 +420,13 @@ func (p *plan) folders() ([]folder, error) {
 		if err != nil {
 			return nil, err
 		}
-		files := []content{{nodeFile, text, 0o644}, {tokenFile, token, 0o600}}
+		own := token
+		if m.Role == cluster.Witness {
+			if own, err = NewToken(p.Random); err != nil {
+				return nil, err
+			}
+		}
+		files := []content{{nodeFile, text, 0o644}, {OperatorTokenFile, own, 0o600}}
 		if m.Role != cluster.Witness {
 			files = append(files, content{settings.ClusterFileName, p.Config, 0o644})
 		}
@@ -458,7 +466,7 @@ func NewToken(random io.Reader) ([]byte, error) {
 	}
 	raw := make([]byte, tokenBytes)
 	if _, err := io.ReadFull(random, raw); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("make a token: %w", err)
 	}
 	return []byte(base64.RawURLEncoding.EncodeToString(raw) + "\n"), nil
 }

@@ -69,13 +69,8 @@ func Collect(ctx context.Context, opt Options) *Bundle {
 	if node, faults := settings.LoadNode(opt.NodeFile); len(faults) > 0 {
 		b.add("settings, status, log", "", nil, errors.New("node.json cannot be used: see doctor.txt"))
 	} else {
-		token := opt.Token
-		if token == "" && node.Auth.ReadTokenFile != "" {
-			token, _ = settings.ReadToken(node.Auth.ReadTokenFile) // the nodes say what they ask for
-		}
-		own := client.New(cmp.Or(opt.URL, node.OwnURL()), token)
-		own.HTTP.Transport = node.OwnTransport()
-		versions += b.addStatuses(ctx, node, own, token)
+		own, _ := opt.client(node)
+		versions += b.addStatuses(ctx, node, own, opt.readToken(node))
 		b.addSettings(node, own, opt.ClusterFile)
 		b.addLogs(node)
 	}

@@ -163,7 +163,7 @@ func (e *exam) lookAround(ctx context.Context, checked settings.Report) []*part 
 func (e *exam) read() settings.Report {
 	var named *client.Client
 	if n, faults := settings.LoadNode(e.opt.NodeFile); len(faults) == 0 && e.opt.URL+e.opt.Token != "" {
-		named, _ = e.client(n)
+		named, _ = e.opt.client(n)
 	}
 	checked := settings.CheckFiles(e.opt.NodeFile, e.opt.ClusterFile, named)
 	e.node, e.cluster = checked.Node, checked.Cluster

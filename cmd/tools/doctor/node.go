@@ -71,20 +71,26 @@ func orNobody(node string) string {
 	return node + " does"
 }
 
-// client asks the node of this machine, at base.
-func (e *exam) client(n *settings.Node) (c *client.Client, base string) {
-	base, token := cmp.Or(e.opt.URL, n.OwnURL()), e.opt.Token
-	if token == "" && n.Auth.ReadTokenFile != "" {
-		token, _ = settings.ReadToken(n.Auth.ReadTokenFile) // the node says what it asks for
+// readToken is the token for all nodes. The operator token is not sent to them: a witness does not accept it, and must not learn it.
+func (o Options) readToken(n *settings.Node) string {
+	if operator, _ := settings.ReadToken(n.Auth.OperatorTokenFile); o.Token != "" && o.Token != operator {
+		return o.Token
 	}
-	c = client.New(base, token)
+	token, _ := settings.ReadToken(n.Auth.ReadTokenFile) // without one, the nodes say what they ask for
+	return token
+}
+
+// client asks the node of this machine, at base.
+func (o Options) client(n *settings.Node) (c *client.Client, base string) {
+	base = cmp.Or(o.URL, n.OwnURL())
+	c = client.New(base, cmp.Or(o.Token, o.readToken(n)))
 	c.HTTP.Transport = n.OwnTransport()
 	return c, base
 }
 
 // askNode asks the node of this machine for its status.
 func (e *exam) askNode(ctx context.Context, p *part) *running {
-	c, base := e.client(e.node)
+	c, base := e.opt.client(e.node)
 	s, err := c.Status(ctx)
 	refusal, is := errors.AsType[*client.Error](err)
 	switch {
