@@ -14,6 +14,7 @@ type RefusedSender struct {
 	Cause CloseRefusal `json:"cause"`
 	Last  time.Time    `json:"last"`
 	// Blocked: it has named an open alert without the right token, and no request of it was accepted since. The status is degraded.
+	// While the nodes' callback tokens differ, only a request that Node has accepted counts.
 	Blocked bool `json:"blocked"`
 }
 

@@ -44,6 +44,8 @@ type Status struct {
 	Changes     []Change          `json:"leaderChanges"` // newest first
 	// RefusedSenders are the last ten addresses whose close requests were not accepted, the blocked ones first.
 	RefusedSenders []RefusedSender `json:"refusedSenders,omitempty"`
+	// FailedHandshakes are those of all members in contact.
+	FailedHandshakes []FailedHandshakes `json:"failedHandshakes,omitempty"`
 	// Takeover is whether this node could be made leader by force, as the maintenance page offers it.
 	Takeover Takeover `json:"takeover"`
 	// Etcd is there where an etcd decides who leads, and not the nodes among themselves.

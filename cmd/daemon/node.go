@@ -15,11 +15,13 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/daemon/failover"
+	"scomconnector/cmd/daemon/handshakes"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/operator"
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/daemon/senders"
+	"scomconnector/cmd/daemon/tokens"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/service"
 	"scomconnector/poller/kit/resolve"
@@ -38,6 +40,8 @@ type node struct {
 	sdk        *sdk.Local                                              // speaks with management servers that have no web console
 	space      func(dir string, m folder.Medium) (folder.Space, error) // on a disk
 	file       *localFile
+	tokens     tokens.Files
+	handshakes *handshakes.Counts
 	stopping   atomic.Bool
 	// dialMember is opts.Dial for the cluster port, where an election has no time to wait for a name server.
 	dialMember func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -61,6 +65,7 @@ type node struct {
 	lookout    *lookout
 	membership *membership
 	senders    *senders.List
+	survey     *survey
 
 	stopAlarms *stopAlarms
 }
@@ -80,11 +85,12 @@ func newNode(opts Options) *node {
 	n := &node{
 		opts: opts, log: opts.Log, reg: prometheus.NewRegistry(), health: health.New(time.Now()), space: folder.SpaceOf,
 		up: make(chan struct{}), sdk: sdk.NewLocal(opts.Node.SDK("", opts.Log.Named("sdk"))), dialMember: dialMember,
-		file: newLocalFile(opts),
+		file: newLocalFile(opts), tokens: tokens.New(opts.Node.Auth, opts.Log.Named("api")),
 	}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.publishing = publisher.NewMetrics(n.reg, destinationsIn(opts)...)
 	n.handovers = newHandovers(n.reg)
+	n.handshakes = handshakes.New(opts.Node.NodeID, n.reg)
 	return n
 }
 
@@ -111,7 +117,7 @@ func (n *node) assemble(c coordination) {
 	n.closes = operator.Closes{Cluster: n.cluster, Delivery: n.delivery}
 	n.leadership = operator.Leadership{Cluster: n.cluster, Members: c, Failover: n.failover}
 	n.senders = senders.New(node.NodeID, n.closes.IsOpen, n.reg)
-	n.stopAlarms, n.lookout, n.membership = newStopAlarms(n), newLookout(n), newMembership(n)
+	n.stopAlarms, n.lookout, n.membership, n.survey = newStopAlarms(n), newLookout(n), newMembership(n), newSurvey(n)
 	n.serveCalls()
 	close(n.up)
 }

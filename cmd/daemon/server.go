@@ -12,22 +12,16 @@ import (
 	"scomconnector/api"
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/operator"
+	"scomconnector/cmd/daemon/tokens"
 )
 
 // server is the API's. Its certificate and its tokens are read again whenever their files change.
 func (n *node) server() (*http.Server, error) {
 	auth, log := n.opts.Node.Auth, n.log.Named("api")
 	cfg := api.Config{OperatorTokenFile: auth.OperatorTokenFile}
-	for _, t := range []struct {
-		key, path string
-		to        *api.Secret
-	}{
-		{"Auth.ReadTokenFile", auth.ReadTokenFile, &cfg.ReadToken},
-		{"Auth.OperatorTokenFile", auth.OperatorTokenFile, &cfg.OperatorToken},
-		{"Auth.CallbackTokenFile", auth.CallbackTokenFile, &cfg.CallbackToken},
-	} {
+	for key, to := range map[string]*api.Secret{tokens.Read: &cfg.ReadToken, tokens.Operator: &cfg.OperatorToken, tokens.Callback: &cfg.CallbackToken} {
 		var err error
-		if *t.to, err = openToken(t.key, t.path, log); err != nil {
+		if *to, err = n.tokens.Open(key); err != nil {
 			return nil, err
 		}
 	}
@@ -41,6 +35,7 @@ func (n *node) server() (*http.Server, error) {
 		Stores:   operator.Stores{Cluster: n.cluster},
 	})
 	server := api.Server(handler)
+	server.ConnState = n.handshakes.ConnState
 	server.ErrorLog = log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug})
 	if t := n.opts.Node.Tls; t.CertFile != "" {
 		var err error

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -25,7 +26,7 @@ func (n *node) snapshot() health.Snapshot {
 	in := health.Snapshot{
 		Node: n.opts.Node, Version: n.opts.Version, View: view, Cluster: n.coord.Health(), FreeBytes: n.freeBytes(),
 		Return: n.failover.Return(), Mismatches: n.failover.Mismatches(view), Lacks: n.failover.Lacks(view),
-		Elsewhere: n.lookout.now(), Titles: n.tracer.Title, Membership: n.membership.disagreements(view), Senders: n.senders.Newest(),
+		Elsewhere: n.lookout.now(), Titles: n.tracer.Title, Membership: n.membership.disagreements(view),
 	}
 	if n.opts.Levels != nil {
 		in.LogLevel = n.opts.Levels.Level()
@@ -40,6 +41,8 @@ func (n *node) snapshot() health.Snapshot {
 		in.Unreadable = cmp.Or(in.Settings.Unreadable(), in.Settings.LacksSDK(n.opts.Node))
 	}
 	n.delivery.Describe(&in)
+	callbacksDiffer := n.survey.describe(&in)
+	in.Senders = n.senders.Newest(callbacksDiffer)
 	return in
 }
 
@@ -87,6 +90,9 @@ func (n *node) failing() []string {
 
 // watch looks at the status each second. It logs what has changed, tells the Supervisor, and counts changes of leadership.
 func (n *node) watch(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { n.survey.run(ctx) })
 	log := health.NewLog(n.changes())
 	shown := "" // to the Supervisor
 	var term state.Token

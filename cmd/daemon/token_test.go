@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/tokens"
+	"scomconnector/cmd/settings"
 )
 
 // A token is exchanged while the node runs; what is no token leaves the one before in use, and is logged once, without its content.
@@ -28,7 +30,7 @@ func TestATokenIsReadAgainWhenItsFileChanges(t *testing.T) {
 	}
 	var log bytes.Buffer
 	write("first-one\n")
-	now, err := openToken("Auth.OperatorTokenFile", path, hclog.New(&hclog.LoggerOptions{Output: &log}))
+	now, err := tokens.New(settings.Auth{OperatorTokenFile: path}, hclog.New(&hclog.LoggerOptions{Output: &log})).Open(tokens.Operator)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,10 +68,11 @@ func TestATokenIsReadAgainWhenItsFileChanges(t *testing.T) {
 			t.Errorf("the log holds %q", secret)
 		}
 	}
-	if got, err := openToken("Auth.ReadTokenFile", "", hclog.NewNullLogger()); got != nil || err != nil {
+	if got, err := tokens.New(settings.Auth{ReadTokenFile: ""}, hclog.NewNullLogger()).Open(tokens.Read); got != nil || err != nil {
 		t.Errorf("no name: got a token, or %v", err)
 	}
-	if _, err := openToken("Auth.ReadTokenFile", path+".none", hclog.NewNullLogger()); err == nil || !strings.Contains(err.Error(), "Auth.ReadTokenFile") {
+	_, err = tokens.New(settings.Auth{ReadTokenFile: path + ".none"}, hclog.NewNullLogger()).Open(tokens.Read)
+	if err == nil || !strings.Contains(err.Error(), "Auth.ReadTokenFile") {
 		t.Errorf("no file at the start: got %v", err)
 	}
 }

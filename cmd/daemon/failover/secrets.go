@@ -165,5 +165,10 @@ func (c *Controller) read() (version uint64, own []settings.LocalSecret) {
 // print covers the secret alone. The fingerprint of a refused log-on also covers krb5.conf and the proxy, which may rightly differ between machines.
 func (c *Controller) print(s settings.LocalSecret) uint16 {
 	value, _ := s.Value.Resolve() // it was read already
+	return c.Fingerprint(value)
+}
+
+// Fingerprint is the same for a secret on all nodes of this cluster. It must not be shown, or sent to a witness.
+func (c *Controller) Fingerprint(value string) uint16 {
 	return c.cfg.Delivery.Fingerprint(sha256.Sum256(fmt.Appendf(nil, "%q %q", c.cfg.Cluster.View().State.ClusterID(), value)))
 }

@@ -45,6 +45,8 @@ type Snapshot struct {
 	Outbox        v1.OutboxList
 	RefusedCloses []v1.ParkedRequest
 	Senders       []v1.RefusedSender
+	Handshakes    []v1.FailedHandshakes
+	Credentials   []string              // warnings about the tokens and secrets of all members
 	Unreadable    error                 // why this node could not use the settings as leader
 	Accounts      []scom.RefusedAccount // whose log-on SCOM refuses
 
@@ -126,7 +128,7 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 		},
 		Store:  v1.Store{Fault: in.Cluster.StoreFault, WriteMS: milliseconds(in.Cluster.StoreWrite), FreeBytes: in.FreeBytes},
 		Totals: v1.Totals{Processed: totals.Accepted, Parked: totals.Parked, Events: acceptedEvents(st)}, Certificates: in.certificates(),
-		Cluster: in.clusterName(), ClusterID: st.ClusterID(), Outbox: in.Outbox, RefusedSenders: in.Senders,
+		Cluster: in.clusterName(), ClusterID: st.ClusterID(), Outbox: in.Outbox, RefusedSenders: in.Senders, FailedHandshakes: in.Handshakes,
 		Refused: v1.ParkedRequestList{Count: len(in.RefusedCloses), Requests: in.RefusedCloses[:min(len(in.RefusedCloses), newestParked)]},
 		Members: in.members(), Etcd: in.etcd(), Changes: each(st.Changes(), change),
 		SetAside: setAside(in.Pipelines, in.Titles), NextTries: nextTries(in.leading(), in.Accounts),
@@ -321,6 +323,7 @@ func (in *Snapshot) warnings() []string {
 		}
 	}
 	out = append(out, in.secretWarnings()...)
+	out = append(out, in.Credentials...)
 	out = append(out, in.clusterWarnings()...)
 	if in.File.Unapplied() {
 		out = append(out, "the settings file of this node was edited and is not in use: "+in.FileAdvice)

@@ -14,7 +14,8 @@ type Copy struct {
 
 type copied struct {
 	v1.RefusedSender
-	Age time.Duration `json:"age"`
+	Age    time.Duration `json:"age"`
+	AtNode bool          `json:"atNode,omitempty"`
 }
 
 // Copy is for another node's Merge.
@@ -24,7 +25,7 @@ func (l *List) Copy() Copy {
 	c := Copy{Accepted: map[string]time.Duration{}}
 	for _, e := range l.refused {
 		if !time.Now().Before(e.shown) {
-			c.Refused = append(c.Refused, copied{e.RefusedSender, time.Since(e.last)})
+			c.Refused = append(c.Refused, copied{e.RefusedSender, time.Since(e.last), e.atNode})
 		}
 	}
 	for address, at := range l.accepted {
@@ -42,16 +43,16 @@ func (l *List) Merge(c Copy, asked time.Time) {
 		ours, known := l.refused[route{theirs.Address, theirs.Node}]
 		switch last := asked.Add(-theirs.Age); {
 		case ours.Count == theirs.Count && ours.Last.Equal(theirs.Last): // the same refusal
-			ours.Blocked = ours.Blocked && theirs.Blocked
+			ours.Blocked, ours.atNode = ours.Blocked && theirs.Blocked, ours.atNode && theirs.AtNode
 			l.put(ours)
 		case !known || last.After(ours.last):
-			l.put(entry{RefusedSender: theirs.RefusedSender, last: last})
+			l.put(entry{RefusedSender: theirs.RefusedSender, last: last, atNode: theirs.AtNode})
 		}
 	}
 	for address, age := range c.Accepted {
-		l.unblock(address, time.Now().Add(-age))
+		l.unblock(address, time.Now().Add(-age), false)
 	}
 	for address, at := range l.accepted {
-		l.unblock(address, at)
+		l.unblock(address, at, true)
 	}
 }

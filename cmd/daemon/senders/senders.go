@@ -47,9 +47,17 @@ type entry struct {
 	v1.RefusedSender
 	last  time.Time
 	shown time.Time // when the challengeTime is over
+	// atNode is Blocked, except that only an acceptance by the refusing node ends it.
+	atNode bool
 }
 
 func (e entry) blocked() bool { return e.Blocked && time.Since(e.last) < blockedFor }
+
+// strict is the entry without regard to what other nodes have accepted.
+func (e entry) strict() entry {
+	e.Blocked = e.atNode
+	return e
+}
 
 // New returns the List of a node. isOpen reports whether a destination has the alert open.
 func New(node string, isOpen func(alert.ID) bool, reg prometheus.Registerer) *List {
@@ -69,13 +77,14 @@ func (l *List) Refused(address string, cause v1.CloseRefusal, withoutToken []ale
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e, now := l.refused[route{address, l.node}], time.Now()
-	if namesOpen && !e.blocked() && cause == v1.RefusedMissingToken {
+	if namesOpen && !e.strict().blocked() && cause == v1.RefusedMissingToken {
 		e.shown = now.Add(challengeTime)
 	}
-	if !namesOpen && e.blocked() {
+	if !namesOpen && e.strict().blocked() {
 		cause = e.Cause // the one to fix
 	}
 	e.RefusedSender = v1.RefusedSender{Address: address, Node: l.node, Cause: cause, Count: e.Count + 1, Last: now.UTC(), Blocked: namesOpen || e.blocked()}
+	e.atNode = namesOpen || e.strict().blocked()
 	e.last = now
 	l.put(e)
 }
@@ -85,18 +94,26 @@ func (l *List) Accepted(address string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.accepted[address] = time.Now()
-	l.unblock(address, time.Now())
+	l.unblock(address, time.Now(), true)
 	if len(l.accepted) > mostKept {
 		delete(l.accepted, slices.MinFunc(slices.Collect(maps.Keys(l.accepted)), func(a, b string) int { return l.accepted[a].Compare(l.accepted[b]) }))
 	}
 }
 
 // Newest lists the last senders, the blocked ones first. Each has the refusals of all nodes.
-func (l *List) Newest() []v1.RefusedSender {
+// If the nodes' tokens differ, a request that one accepts does not show that the others would.
+func (l *List) Newest(tokensDiffer bool) []v1.RefusedSender {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	entries := slices.Collect(maps.Values(l.refused))
+	if tokensDiffer {
+		for i, e := range entries {
+			entries[i] = e.strict()
+		}
+	}
+	slices.SortFunc(entries, byImportance)
 	var all []v1.RefusedSender
-	for _, e := range slices.SortedFunc(maps.Values(l.refused), byImportance) {
+	for _, e := range entries {
 		if i := slices.IndexFunc(all, func(s v1.RefusedSender) bool { return s.Address == e.Address }); i >= 0 {
 			if all[i].Count += e.Count; e.last.After(all[i].Last) {
 				all[i].Last = e.last.UTC()
@@ -124,16 +141,19 @@ func byImportance(a, b entry) int {
 func (l *List) put(e entry) {
 	l.refused[route{e.Address, e.Node}] = e
 	if len(l.refused) > mostKept {
-		least := slices.MaxFunc(slices.Collect(maps.Values(l.refused)), byImportance)
+		least := slices.MaxFunc(slices.Collect(maps.Values(l.refused)), func(a, b entry) int { return byImportance(a.strict(), b.strict()) })
 		delete(l.refused, route{least.Address, least.Node})
 	}
 }
 
-// unblock notes that a node has accepted a request at that time. l.mu is held.
-func (l *List) unblock(address string, accepted time.Time) {
+// unblock notes that a request was accepted at that time, here or by another node. l.mu is held.
+func (l *List) unblock(address string, accepted time.Time, here bool) {
 	for r, e := range l.refused {
 		if r.address == address && !accepted.Before(e.last) {
 			e.Blocked = false
+			if here && r.node == l.node {
+				e.atNode = false
+			}
 			l.refused[r] = e
 		}
 	}

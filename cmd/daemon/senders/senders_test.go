@@ -34,7 +34,7 @@ func TestAScanDisplacesNoBlockedSender(t *testing.T) {
 		l.Refused(fmt.Sprint("scanner", i), v1.RefusedMissingToken, nil)
 		l.Accepted(fmt.Sprint("other", i))
 	}
-	got, kept := l.Newest(), l.Copy()
+	got, kept := l.Newest(false), l.Copy()
 	if len(got) != mostShown || !got[0].Blocked || got[1].Blocked || len(kept.Refused) != mostKept || len(kept.Accepted) != mostKept {
 		t.Errorf("got %+v of %d refused and %d accepted senders", got, len(kept.Refused), len(kept.Accepted))
 	}
@@ -48,13 +48,13 @@ func TestCopyingDoesNotRenewARefusal(t *testing.T) {
 			hear(b, a)
 			a = listOf("a") // it restarts
 			hear(a, b)
-			if got := a.Newest()[0]; got.Count != 1 || time.Since(start) < blockedFor-time.Second && !got.Blocked {
+			if got := a.Newest(false)[0]; got.Count != 1 || time.Since(start) < blockedFor-time.Second && !got.Blocked {
 				t.Fatalf("after %v: got %+v", time.Since(start), got)
 			}
 		}
 		a.Refused("moogsoft", v1.RefusedWrongToken, []alert.ID{{2}})
-		if a.Newest()[0].Blocked || b.Newest()[0].Blocked {
-			t.Errorf("after an hour: got %+v and %+v", a.Newest(), b.Newest())
+		if a.Newest(false)[0].Blocked || b.Newest(false)[0].Blocked {
+			t.Errorf("after an hour: got %+v and %+v", a.Newest(false), b.Newest(false))
 		}
 	})
 }
@@ -67,14 +67,14 @@ func TestAnAcceptanceElsewhereEndsOnlyEarlierRefusals(t *testing.T) {
 		hear(c, a)
 		hear(a, b)
 		hear(c, a)
-		if a.Newest()[0].Blocked || c.Newest()[0].Blocked {
-			t.Errorf("after the acceptance: got %+v and %+v", a.Newest(), c.Newest())
+		if a.Newest(false)[0].Blocked || c.Newest(false)[0].Blocked {
+			t.Errorf("after the acceptance: got %+v and %+v", a.Newest(false), c.Newest(false))
 		}
 		a.Refused("moogsoft", v1.RefusedWrongToken, open)
 		hear(b, a)
 		hear(a, b)
-		if !a.Newest()[0].Blocked || !b.Newest()[0].Blocked {
-			t.Errorf("after another refusal: got %+v and %+v", a.Newest(), b.Newest())
+		if !a.Newest(false)[0].Blocked || !b.Newest(false)[0].Blocked {
+			t.Errorf("after another refusal: got %+v and %+v", a.Newest(false), b.Newest(false))
 		}
 	})
 }

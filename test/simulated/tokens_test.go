@@ -1,0 +1,162 @@
+package simulated
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/api/client"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/rig"
+)
+
+// withTokenFiles is a site whose three nodes each have the token "first" in a file of their own.
+func withTokenFiles(t *testing.T, key string) site {
+	s := site{nodes: 3, home: t.TempDir(), node: fmt.Sprintf(`%s "Auth": {%q: "token"},`, rig.AsInitWrites, key)}
+	for _, id := range []string{"primary", "secondary", "witness"} {
+		rig.WriteSecret(t, filepath.Join(s.home, id), "token", "first")
+	}
+	return s
+}
+
+func (w *world) writeTokens(text string, nodes ...string) {
+	for _, id := range nodes {
+		rig.WriteSecret(w.t, w.folder(id), "token", text)
+	}
+}
+
+func (w *world) statusWith(token, id string) (v1.Status, error) {
+	c := client.New("http://"+host(id)+":8085", token)
+	c.HTTP = w.operator(id).HTTP
+	return c.Status(w.t.Context())
+}
+
+// wantWarnings checks that every node soon has exactly these warnings on a topic.
+func (w *world) wantWarnings(topic string, want ...string) {
+	w.t.Helper()
+	w.pass(20 * time.Second)
+	for _, id := range w.members {
+		s, err := w.statusWith("first", id)
+		got := slices.DeleteFunc(s.Warnings, func(text string) bool { return !strings.Contains(text, topic) })
+		if err != nil || !slices.EqualFunc(got, want, strings.Contains) {
+			w.t.Fatalf("%s: got %q, %v, want %q", id, got, err, want)
+		}
+	}
+}
+
+func TestAnOldTokenIsAcceptedAndAuditedUntilItIsRemoved(t *testing.T) {
+	for key, path := range map[string]string{"CallbackTokenFile": "/event_post/", "OperatorTokenFile": "/api/v1/loglevel", "ReadTokenFile": ""} {
+		t.Run(key, func(t *testing.T) {
+			inWorld(t, withTokenFiles(t, key), func(w *world) {
+				send := func(token string, want bool, audited int) {
+					w.t.Helper()
+					_, err := w.statusWith(token, "witness")
+					got := err == nil && (path == "" || w.post("witness", path, "{}", "Authorization", "Bearer "+token).code != http.StatusUnauthorized)
+					if lines := strings.Count(w.log.String(), "old token used"); got != want || lines != audited {
+						w.t.Fatalf("%q: got accepted %v and %d audit lines, want %v and %d", token, got, lines, want, audited)
+					}
+				}
+				w.wantWarnings("Auth.")
+				w.writeTokens("first\nearlier", "witness")
+				w.wantWarnings("Auth.", key+" of witness holds an old token, which is still accepted: remove the second line of "+w.folder("witness"))
+				send("first", true, 0)
+				send("", false, 0)
+				send("earlier", true, 1)
+				send("earlier", true, 1)
+				w.pass(10 * time.Minute)
+				send("earlier", true, 2)
+
+				w.writeTokens("third\nfirst\nearlier", "witness")
+				w.wantWarnings("of witness is unusable", "Both tokens")
+				send("third", false, 2)
+				w.writeTokens("first", "witness")
+				w.wantWarnings("Auth.")
+				send("earlier", false, 2)
+				os.Remove(filepath.Join(w.folder("witness"), "token"))
+				w.wantWarnings("of witness is unusable", "The token that it last held still applies")
+				send("first", true, 2)
+			})
+		})
+	}
+}
+
+func TestAWitnessWithoutTheReadTokenIsAWarning(t *testing.T) {
+	inWorld(t, withTokenFiles(t, "ReadTokenFile"), func(w *world) {
+		w.wantWarnings("Auth.")
+		w.stop("witness")
+		w.node = rig.AsInitWrites
+		w.start("witness")
+		w.wantWarnings("Auth.", "ReadTokenFile is set on primary, but not on witness")
+	})
+}
+
+func TestANodeThatKeepsAReplacedOperatorTokenIsAWarning(t *testing.T) {
+	inWorld(t, withTokenFiles(t, "OperatorTokenFile"), func(w *world) {
+		w.wantWarnings("Auth.")
+		w.writeTokens("second", "primary")
+		w.wantWarnings("Auth.", "OperatorTokenFile of secondary differs from that of primary")
+		w.writeTokens("second", "secondary")
+		for _, id := range w.members {
+			w.stop(id)
+			w.start(id)
+			w.wantWarnings("Auth.", "OperatorTokenFile of witness still holds")
+		}
+		w.writeTokens("its own", "witness")
+		w.wantWarnings("Auth.")
+	})
+}
+
+func TestACloseAcceptedElsewhereDoesNotHideANodeWithAnotherToken(t *testing.T) {
+	inWorld(t, withTokenFiles(t, "CallbackTokenFile"), func(w *world) {
+		w.formed()
+		ids := w.raise(2)
+		w.awaitDelivered(time.Minute)
+		w.pass(time.Second)
+		lost, other := fmt.Sprintf(`{"id": %q}`, ids[0]), fmt.Sprintf(`{"id": %q}`, ids[1])
+		for _, repair := range []func(){
+			func() { w.writeTokens("first", "witness") },
+			func() { w.postWith("second", "witness", lost, http.StatusOK) },
+		} {
+			w.writeTokens("second", "witness")
+			w.postWith("first", "witness", lost, http.StatusUnauthorized)
+			w.postWith("first", "primary", other, http.StatusOK)
+			w.wantWarnings("differs", "CallbackTokenFile of witness differs from that of primary")
+			w.wantFinding("after the Primary has accepted a close", alert.CauseSenderBlocked)
+			w.awaitLevel(v1.Degraded)
+			repair()
+			w.awaitLevel(v1.OK)
+		}
+	})
+}
+
+func TestTheLeaderWarnsOfASecretThatItCouldNotOpenAgain(t *testing.T) {
+	s := withOwnSecrets(t, 3)
+	key, public, _ := settings.NewSecretKey(time.Now())
+	another, _, _ := settings.NewSecretKey(time.Now())
+	recipient, _ := settings.Recipient(public)
+	s.password, _ = settings.Seal(scomtest.DefaultAccount.Password, recipient)
+	for _, id := range []string{"primary", "secondary"} {
+		rig.WriteSecret(t, filepath.Join(s.home, id), settings.SecretKeyName, string(key))
+	}
+	inWorld(t, s, func(w *world) {
+		const topic = "primary would be unable to use the settings after a restart"
+		dir := w.folder("primary")
+		w.wantWarnings(topic)
+		rig.WriteSecret(w.t, dir, settings.SecretKeyName, string(another))
+		w.wantWarnings(topic, "not sealed for the key")
+		os.Remove(filepath.Join(dir, settings.SecretKeyName))
+		w.wantWarnings(topic, "no key file")
+		rig.WriteSecret(w.t, dir, settings.SecretKeyName, string(key))
+		w.wantWarnings(topic)
+		os.Remove(filepath.Join(dir, "lam-token"))
+		w.wantWarnings(topic, "lam-token")
+	})
+}
