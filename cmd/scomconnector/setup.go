@@ -67,7 +67,7 @@ func (s *setup) locate(t terminal, connector string) (err error) {
 	s.Tell = func(format string, args ...any) { fmt.Fprintln(t.out, v1.Harmless(fmt.Sprintf(format, args...))) }
 	s.Protect = func(path string) error { return service.Protect(s.name, path) }
 	if s.dir != "" {
-		s.Protect = func(string) error { return nil } // the files are this account's, which runs the node
+		s.Protect = func(string) error { return nil } // the files are created for this account, which runs the node
 	}
 	s.Dir, err = filepath.Abs(cmp.Or(s.dir, service.HomeOf(connector)))
 	if err != nil || s.dir != "" {

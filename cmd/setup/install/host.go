@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"time"
 
@@ -18,7 +17,7 @@ const lookupLimit = 3 * time.Second
 
 // ThisHost is this machine's name, with its domain if that is known.
 func ThisHost() string {
-	name, _ := os.Hostname() // without it --primary is asked for
+	name, _ := hostname() // without it --primary is asked for
 	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
 	defer cancel()
 	full, err := net.DefaultResolver.LookupCNAME(ctx, name)

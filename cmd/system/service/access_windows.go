@@ -30,6 +30,8 @@ func ReaderOf(nodeFile string) Reader {
 	return nil
 }
 
+const administratorsSID = "S-1-5-32-544"
+
 // Every service is in the groups Everyone, Local, Service, Authenticated Users, All Services and Users.
 var serviceGroups = []string{"S-1-1-0", "S-1-2-0", "S-1-5-6", "S-1-5-11", "S-1-5-80-0", "S-1-5-32-545"}
 
@@ -37,11 +39,11 @@ func readerOf(service, name string) Reader {
 	a := accountOf(name, "")
 	sids := append([]string{a.sid, serviceSID(service)}, serviceGroups...)
 	switch a.sid {
-	case "S-1-5-18":
-		sids = append(sids, "S-1-5-32-544") // SYSTEM is an administrator
+	case systemSID:
+		sids = append(sids, administratorsSID) // SYSTEM is an administrator
 	case "":
 		name = strings.TrimPrefix(name, `.\`)
-		sid, _, _, err := windows.LookupSID("", name)
+		sid, err := lookUp(name)
 		if err != nil {
 			return nil
 		}

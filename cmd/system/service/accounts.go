@@ -18,14 +18,16 @@ type account struct {
 	elsewhere string // who it is to other machines; empty: nobody they know
 }
 
+const systemSID = "S-1-5-18"
+
 // virtualAccounts are those that Windows makes for each service.
 const virtualAccounts = `NT SERVICE\`
 
 // systemAccounts are Windows' own. The service manager takes these names in any language of the system, and the look-up of accounts
 // does not know them.
 var systemAccounts = map[string]account{
-	"LOCALSYSTEM":    {sid: "S-1-5-18"},
-	"SYSTEM":         {sid: "S-1-5-18"},
+	"LOCALSYSTEM":    {sid: systemSID},
+	"SYSTEM":         {sid: systemSID},
 	"LOCALSERVICE":   {sid: "S-1-5-19", name: `NT AUTHORITY\LocalService`},
 	"NETWORKSERVICE": {sid: "S-1-5-20", name: `NT AUTHORITY\NetworkService`},
 }
@@ -63,11 +65,13 @@ func serviceSID(name string) string {
 }
 
 // accessList is the folder's whole access list in SDDL: inherited rights are cut off, so that ordinary users of the machine read
-// neither data nor secrets.
-func accessList(sid string) string {
+// neither data nor secrets. Callers list the service's own SID beside its account: datadir.Create recognises a service's folder by it.
+func accessList(sids ...string) string {
 	list := "D:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)"
-	if sid != "" && sid != "S-1-5-18" { // SYSTEM is there already
-		list += "(A;OICI;FA;;;" + sid + ")"
+	for _, sid := range sids {
+		if entry := "(A;OICI;FA;;;" + sid + ")"; sid != systemSID && !strings.Contains(list, entry) {
+			list += entry
+		}
 	}
 	return list
 }

@@ -16,9 +16,9 @@ func (p *windowsPlan) prepareAccount(tell func(string)) (sid string, err error) 
 	if a.sid != "" {
 		return a.sid, nil
 	}
-	found, _, _, err := windows.LookupSID("", a.name)
+	found, err := lookUp(a.name)
 	if err != nil {
-		return "", fmt.Errorf("look up the account %s: %w", a.name, err)
+		return "", err
 	}
 	if a.grant {
 		tell("let " + a.name + " log on as a service")
@@ -30,6 +30,15 @@ func (p *windowsPlan) prepareAccount(tell func(string)) (sid string, err error) 
 		return found.String(), markManaged(p.spec.Name)
 	}
 	return found.String(), nil
+}
+
+// lookUp finds an account by the name that the service manager takes. Only that knows the prefix of a local account.
+func lookUp(name string) (*windows.SID, error) {
+	sid, _, _, err := windows.LookupSID("", strings.TrimPrefix(name, `.\`))
+	if err != nil {
+		return nil, fmt.Errorf("look up the account %s: %w", name, err)
+	}
+	return sid, nil
 }
 
 // markManaged has the service manager ask Active Directory for the password each time. Without it the service starts until the

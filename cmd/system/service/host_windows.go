@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 	"unsafe"
 
@@ -100,9 +99,24 @@ func (p *windowsPlan) complete(made *mgr.Service, tell func(string)) error {
 	}
 	for _, dir := range p.folders {
 		tell("let only SYSTEM, Administrators and the service into " + dir)
-		if err := restrict(dir, sid); err != nil {
+		if err := restrict(dir, sid, serviceSID(p.spec.Name)); err != nil {
 			return fmt.Errorf("access list of %s: %w", dir, err)
 		}
+	}
+	return p.checkProgram(tell) // last, since the program may be in one of the folders
+}
+
+// checkProgram fails if the service cannot read its program, as in a user's Downloads. Its start would say only "Access is denied".
+func (p *windowsPlan) checkProgram(tell func(string)) error {
+	const advice = "copy the program's folder to Program Files, and run this command from there"
+	reader := readerOf(p.spec.Name, p.spec.Account)
+	if reader == nil {
+		return nil
+	}
+	if denial := reader(p.spec.Program); denial != nil && denial.Unsure {
+		tell(fmt.Sprintf("%s may be unable to read %s: if the service does not start, uninstall it, %s", denial.Account, p.spec.Program, advice))
+	} else if denial != nil {
+		return fmt.Errorf("%s cannot read %s: %s", denial.Account, p.spec.Program, advice)
 	}
 	return nil
 }
@@ -159,27 +173,6 @@ func eventSourceThere(name string) bool {
 		return false
 	}
 	return key.Close() == nil
-}
-
-func restrict(dir, sid string) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	return setAccess(dir, sid)
-}
-
-// setAccess replaces the access list of a folder or a file.
-func setAccess(path, sid string) error {
-	sd, err := windows.SecurityDescriptorFromString(accessList(sid))
-	if err != nil {
-		return err
-	}
-	dacl, _, err := sd.DACL()
-	if err != nil {
-		return err
-	}
-	return windows.SetNamedSecurityInfo(path, windows.SE_FILE_OBJECT,
-		windows.DACL_SECURITY_INFORMATION|windows.PROTECTED_DACL_SECURITY_INFORMATION, nil, nil, dacl, nil)
 }
 
 func (p *windowsPlan) uninstall(ctx context.Context, m *mgr.Mgr, tell func(string)) error {

@@ -139,7 +139,7 @@ func pause(ctx context.Context, there *mgr.Service, s Spec) error {
 		return nil
 	}
 	if !exists(s.Home) { // the node has its settings elsewhere
-		if err := restrict(s.Home, ""); err != nil {
+		if err := restrict(s.Home); err != nil {
 			return fmt.Errorf("make %s: %w", s.Home, err)
 		}
 	}

@@ -47,11 +47,11 @@ func TestThePlanForWindows(t *testing.T) {
 
 func TestOnlySystemAdministratorsAndTheServiceReadTheFolders(t *testing.T) {
 	sid := serviceSID(DefaultName)
-	if got, want := accessList(sid), "D:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)(A;OICI;FA;;;"+sid+")"; got != want {
+	if got, want := accessList(sid, sid), "D:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)(A;OICI;FA;;;"+sid+")"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	for _, system := range []string{"", "S-1-5-18"} {
-		if got, want := accessList(system), "D:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)"; got != want {
+	for _, system := range [][]string{nil, {"S-1-5-18"}} {
+		if got, want := accessList(system...), "D:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)"; got != want {
 			t.Errorf("%q: got %s, want %s", system, got, want)
 		}
 	}

@@ -3,9 +3,7 @@ package service
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
 	"golang.org/x/sys/windows"
 	"golang.org/x/sys/windows/svc/mgr"
@@ -54,13 +52,13 @@ func Protect(name, file string) error {
 		return err
 	}
 	if a.sid == "" {
-		found, _, _, err := windows.LookupSID("", strings.TrimPrefix(a.name, `.\`))
+		found, err := lookUp(a.name)
 		if err != nil {
-			return fmt.Errorf("look up the account %s: %w", a.name, err)
+			return err
 		}
 		a.sid = found.String()
 	}
-	return setAccess(file, a.sid)
+	return own(file, a.sid, serviceSID(name))
 }
 
 // Postpone keeps a service from starting with the machine until Start has started it.
