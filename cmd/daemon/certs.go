@@ -54,7 +54,9 @@ func (c *certificates) own() (ends []health.Certificate, unread []string) {
 	defer c.mu.Unlock()
 	if c.at.IsZero() || time.Since(c.at) >= certsReread {
 		c.at, c.ends, c.unread = time.Now(), nil, nil
-		c.read("Tls.CertFile", c.node.Tls.CertFile)
+		if !c.node.ServesClusterCert() { // which has other advice: cert renew
+			c.read("Tls.CertFile", c.node.Tls.CertFile)
+		}
 		c.read("Tls.CaFile", c.node.Tls.CaFile)
 		c.read("ClusterTls.CertFile", c.node.ClusterTls.CertFile)
 		c.read("ClusterTls.CaFile", c.node.ClusterTls.CaFile)

@@ -66,6 +66,9 @@ func asks(fs *flag.FlagSet, do func(t terminal, n *node, arg string) error) acti
 		if n.Client, err = n.connect(); err != nil {
 			return err
 		}
+		if n.tokenFile != "" && settings.Unencrypted(n.url) {
+			fmt.Fprintln(t.err, "warning: with http:// the token is sent unencrypted: run this on the node without --url, or turn on HTTPS (docs/https.md)")
+		}
 		return advised(do(t, &n, arg))
 	}
 }

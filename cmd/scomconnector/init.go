@@ -22,9 +22,12 @@ operator token, for several nodes their certificates, and for the Primary the bo
 An existing folder is not overwritten. On a terminal it asks for what is missing; else it needs --primary, --scom and
 --out.
 
+Without --https the pages and tokens are unencrypted, and without --read-token anybody who reaches the port can read alerts
+and settings. If init asks anything on a terminal, it also asks about these two.
+
 Without --lam, SCOMConnectorConfig.json has entries for other destinations, of which you complete one.`,
 	notes: `The JSON of --install is {"node","folder","page","started","files":[{"kind","node","host","path","passphrase"}]}; kind is
-"node", "ca" or "moobot".
+"node", "ca", "ca-certificate" or "moobot".
 
 example: scomconnector init --install
          scomconnector init --primary scomc1 --scom scom1.contoso.com --lam https://moog/events/scom_lam --out ./nodes
@@ -47,6 +50,8 @@ example: scomconnector init --install
 			"`DIR` where to create the nodes' folders; with --install, the files for other machines (default ./scomconnector-setup)")
 		fs.StringVar(&o.Name, "name", "", "`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")
 		fs.IntVar(&o.Port, "port", 0, "`N` the port of the status page; the nodes use N+1 among themselves (default: the imported file's, or 8085)")
+		fs.BoolVar(&o.HTTPS, "https", false, "serve the pages and the API over HTTPS, with certificates from the cluster's CA; a single node gets a CA too")
+		fs.BoolVar(&o.ReadToken, "read-token", false, "create a token that is needed to read the pages, the metrics and the API")
 		var azure scaffold.Azure
 		toAzure := fs.Bool("azure", false, "instead write the scripts that set up Azure Monitor Logs; needs --workspace, --location and --out")
 		fs.StringVar(&azure.Workspace, "workspace", "", "`ID` with --azure: the resource id of the Log Analytics workspace")

@@ -36,6 +36,7 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 	if o.Out, err = filepath.Abs(cmp.Or(o.Out, s.name+"-setup")); err != nil {
 		return err
 	}
+	o.TypesPassword = typesPassword(t, passwordFile)
 	if err := chooseDraft(s, first, o); err != nil {
 		return err
 	}
@@ -107,12 +108,19 @@ func describing(o scaffold.Options) string {
 	text, _ := json.Marshal([]any{ // of strings and numbers, which cannot fail
 		o.Primary, o.Secondary, o.Witness, o.Etcd, o.Port, o.Scom, o.ScomUser, o.Lam, o.Api, o.Import, o.PollTime, o.LogConfig, fmt.Sprint(o.Answers),
 	})
-	return string(text) + o.Auth // outside the list, so that an unfinished installation of an earlier release continues
+	later := o.Auth // outside the list, so that an unfinished installation of an earlier release continues
+	if o.HTTPS {
+		later += " https"
+	}
+	if o.ReadToken {
+		later += " read-token"
+	}
+	return string(text) + later
 }
 
 // startsOver lets somebody who has mistyped an answer give it again.
 func startsOver(s *setup, first *install.First) bool {
-	if !isTerminal(s.t.in) || first.Flags != describing(scaffold.Options{}) {
+	if !isTerminal(s.t.in) || !strings.HasPrefix(first.Flags, describing(scaffold.Options{})) {
 		return false
 	}
 	fmt.Fprintf(s.t.out, "Keep the earlier answers, and the files in %s? [Y/n] ", s.Dir)
@@ -120,9 +128,13 @@ func startsOver(s *setup, first *install.First) bool {
 	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
 }
 
+func typesPassword(t terminal, file string) bool {
+	return isTerminal(t.in) && (file == "" || file == "-")
+}
+
 // askPasswords asks on a terminal for each password. A file or standard input has a line for each.
 func askPasswords(t terminal, file string, wanted []install.Password) (map[string]string, error) {
-	attended := isTerminal(t.in) && (file == "" || file == "-")
+	attended := typesPassword(t, file)
 	var lines []string
 	if !attended && len(wanted) > 0 {
 		b, err := readHidden(t, file, "")
@@ -181,7 +193,10 @@ func finishFirst(t terminal, s *setup, first *install.First, node *settings.Node
 		err = printJSON(t, result)
 	} else {
 		var text strings.Builder
-		printHandouts(&text, files, s.commands())
+		printHandouts(&text, files, s.commands(), s.name)
+		if file := node.Auth.ReadTokenFile; file != "" {
+			fmt.Fprintf(&text, "\n%s\n", scaffold.ReadAdvice(file))
+		}
 		s.printState(&text, node, started, untilCutOver)
 		_, err = io.WriteString(t.out, text.String())
 	}
@@ -191,13 +206,15 @@ func finishFirst(t terminal, s *setup, first *install.First, node *settings.Node
 	return first.Finish()
 }
 
-func printHandouts(w io.Writer, files []install.Handout, c members.Commands) {
+func printHandouts(w io.Writer, files []install.Handout, c members.Commands, serviceName string) {
 	for _, h := range files {
 		switch h.Kind {
 		case string(joinfile.Node):
 			fmt.Fprintf(w, "\nCopy %s to %s, and run there:\n    %s\n", h.Path, h.Host, c.Join(h.Path, h.Node))
 		case string(joinfile.CA):
 			fmt.Fprintf(w, "\nMove %s to a safe place off the nodes. It has the CA's key, which members add and cert renew need.\n", h.Path)
+		case install.KindCACert:
+			fmt.Fprintf(w, "\n%s\n", scaffold.TrustAdvice(h.Path, serviceName))
 		case install.KindMoobot:
 			fmt.Fprintf(w, "\nInstall the moobot %s in Moogsoft (docs/moogsoft.md). It closes alerts in SCOM through these nodes.\n", h.Path)
 			fmt.Fprintln(w, "To retry closes while no node answers, also run it in Moogsoft's moolet Scheduler (scheduler.conf).")

@@ -65,7 +65,7 @@ func (o ownTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if header, is := errors.AsType[tls.RecordHeaderError](err); is && string(header.RecordHeader[:]) == "HTTP/" {
 		return nil, hinted{errors.New("it still serves HTTP, although node.json has Tls"), o.restartHint("http://" + r.URL.Host)}
 	}
-	if err == nil && resp.StatusCode == http.StatusBadRequest && !resp.ProtoAtLeast(1, 1) { // how net/http answers HTTP on a port with TLS
+	if err == nil && wantsHTTPS(resp) {
 		resp.Body.Close()
 		return nil, hinted{errors.New("it still serves HTTPS, although node.json has no Tls"), o.restartHint("https://HOST:" + r.URL.Port())}
 	}
@@ -76,6 +76,11 @@ func (o ownTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, hinted{err, "is the node running? If it is, " + o.restartHint("EARLIER-ADDRESS")}
 	}
 	return nil, err
+}
+
+// wantsHTTPS recognises how net/http answers HTTP on a port with TLS.
+func wantsHTTPS(resp *http.Response) bool {
+	return resp.StatusCode == http.StatusBadRequest && !resp.ProtoAtLeast(1, 1)
 }
 
 func (o ownTransport) restartHint(url string) string {
@@ -97,6 +102,10 @@ func (g guessed) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := g.RoundTripper.RoundTrip(r)
 	if err != nil {
 		return nil, &guessFault{g, err}
+	}
+	if wantsHTTPS(resp) {
+		resp.Body.Close()
+		return nil, &guessFault{g, errors.New("it serves HTTPS")}
 	}
 	return resp, nil
 }

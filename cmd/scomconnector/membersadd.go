@@ -26,7 +26,7 @@ import (
 var membersAddCommand = command{
 	name: "add", arg: "HOST", about: "adds a node on HOST, or replaces the member that has --role; also for a node that has lost its disk. Run it on the " +
 		"Primary or the Secondary. It changes Members in this node.json, writes a join file for each other node, and prints the steps. It restarts " +
-		"nothing. A cluster needs --ca; a single node makes a CA",
+		"nothing. It needs --ca, except that a single node without a CA makes one",
 	flags: func(fs *flag.FlagSet) action {
 		var o members.Options
 		nodeFile, ca, asJSON := nodeFileFlag(fs), caFlag(fs), jsonFlag(fs)

@@ -227,18 +227,15 @@ func linesOf(text []byte, table []key) func(key string) int {
 
 func (c *checker) node(n *Node) {
 	c.note("node.json: %s is the %s of %s", n.NodeID, n.Role, human.Count(len(n.Members), "member", "members"))
-	c.pair("Tls.CertFile", n.Tls.CertFile, n.Tls.KeyFile)
+	c.https(n)
 	c.firstCertificate("Tls.CaFile", n.Tls.CaFile)
 	c.pairUntil("ClusterTls.CertFile", n.ClusterTls.CertFile, n.ClusterTls.KeyFile, peerExpirySoon)
 	c.firstCertificate("ClusterTls.CaFile", n.ClusterTls.CaFile)
 	c.peer(n)
 	c.token("Auth.OperatorTokenFile", n.Auth.OperatorTokenFile)
 	c.token("Auth.CallbackTokenFile", n.Auth.CallbackTokenFile)
-	if n.Auth.CallbackTokenFile == "" && !n.Tls.RequireClientCert && !isLoopback(n.ListenAddress) {
-		c.warn("Auth.CallbackTokenFile", "is not set, so anybody who reaches %s can close alerts in SCOM: "+
-			"name a file with a token, and give that token to the moobot and to all others who send close requests", n.ListenAddress)
-	}
 	c.token("Auth.ReadTokenFile", n.Auth.ReadTokenFile)
+	c.exposure(n)
 	c.ports(n, c.owner(n))
 	c.dataFolder(n)
 	if p := n.Etcd.Password; !p.IsZero() {

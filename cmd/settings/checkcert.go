@@ -2,6 +2,7 @@ package settings
 
 import (
 	"crypto/x509"
+	"net/url"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -32,6 +33,19 @@ func (c *checker) pairUntil(key, cert, private string, soon time.Duration) {
 	}
 	c.expiry(key, cert, p.Leaf, soon)
 	c.private(key, private)
+}
+
+// https checks the certificate of the pages. The cluster's is checked as ClusterTls, except for the host name, which other nodes ignore.
+func (c *checker) https(n *Node) {
+	if !n.ServesClusterCert() {
+		c.pair("Tls.CertFile", n.Tls.CertFile, n.Tls.KeyFile)
+		return
+	}
+	certs, unread := certfile.Certificates(n.Tls.CertFile)
+	if u, err := url.Parse(n.AdvertiseUrl); unread == nil && err == nil && certs[0].VerifyHostname(u.Hostname()) != nil {
+		c.warn("Tls.CertFile", "the certificate does not name %s, so clients reject it, unless that is a proxy: "+
+			"cert renew adds the host of ClusterAddress; another name needs a certificate of your own", u.Hostname())
+	}
 }
 
 // azurePair checks the file that a node logs on to Azure with, which may also be PFX.

@@ -68,6 +68,11 @@ type ClusterTls struct {
 	CaFile   string
 }
 
+// ServesClusterCert reports whether HTTPS uses the certificate of ClusterTls, as after init --https.
+func (n *Node) ServesClusterCert() bool {
+	return n.Tls.CertFile != "" && n.Tls.CertFile == n.ClusterTls.CertFile && n.Tls.KeyFile == n.ClusterTls.KeyFile
+}
+
 // Auth names files with one token each. Without a file, that token is not needed.
 type Auth struct {
 	OperatorTokenFile string

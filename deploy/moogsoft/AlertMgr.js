@@ -282,8 +282,16 @@ function post(request, address, onlyIfSent) {
         last: has([400, 404, 409, 413], status),
         unreachable: reply.status === 0,
         misdirected: status === 421,
-        nodes: status === 421 ? listOf(says.addresses).map(tidy).concat(address) : []
+        nodes: status === 421 ? withBothSchemes(listOf(says.addresses).map(tidy).concat(address)) : []
     };
+}
+
+// withBothSchemes adds the other form of each address that names a port. After a change to HTTPS, older alerts and CONNECTORS still
+// have http://. That form never answers again, so a request must not wait for it.
+function withBothSchemes(addresses) {
+    return addresses.concat(addresses.filter(function (address) { return /:\d+$/.test(address); }).map(function (address) {
+        return address.replace(/^https?:/, function (scheme) { return scheme === "http:" ? "https:" : "http:"; });
+    }));
 }
 
 // send makes the HTTP request. Without an answer the status is 0.

@@ -210,7 +210,7 @@ func TestTheManualsCommandsWork(t *testing.T) {
 			case slices.Contains([]string{"service", "run", "demo", "secret", "takeover", "migrate", "reconcile", "agentcert", "agents", "gateway", "simulate"}, args[0]):
 				continue // of another machine, or with files of its own: tested elsewhere; or it must not work here
 			case slices.Contains([]string{"cert renew", "cert show", "cert issue", "config apply", "config diff", "config rollback", "config import"}, what),
-				what == "members add", what == "members remove":
+				what == "cert ca", what == "members add", what == "members remove":
 				continue
 			case slices.ContainsFunc(args, func(a string) bool { return a == "KEY" || a == "ID" || a == "FILE" || a == "COMMAND" }):
 				continue

@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -150,5 +152,26 @@ func TestMoobotDoesNotLetAStoppedConnectorHoldUpAnother(t *testing.T) {
 	m.runJob()
 	if len(b.took) != 5 || len(m.posts) != 6 {
 		t.Errorf("B has %d requests after %d posts, want all 5, and one post to A", len(b.took), len(m.posts))
+	}
+}
+
+// The connector does not remember the alert, so the moobot asks all addresses. One form of each never answers.
+func TestMoobotDoesNotWaitForTheOtherSchemeOfANode(t *testing.T) {
+	node := &counter{}
+	plain := node.serve(t, "")
+	target, _ := url.Parse(plain)
+	secure := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(target))
+	defer secure.Close()
+	for actual, other := range map[string]string{plain: "https://" + target.Host, secure.URL: "http://" + secure.Listener.Addr().String()} {
+		for _, listed := range []string{fmt.Sprintf("[%q, %q]", other, actual), fmt.Sprintf("[%q]", actual)} {
+			for _, info := range []string{sentBy(other), "{}"} {
+				m := load(t, moobot(t, "CONNECTORS", listed))
+				m.client = secure.Client()
+				m.expect(m.close(m.raise(alertID, info)), "successful")
+			}
+		}
+	}
+	if len(node.took) != 8 {
+		t.Errorf("the connector got %d requests, want 8", len(node.took))
 	}
 }

@@ -1,6 +1,7 @@
 package components
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,8 +28,10 @@ type moogfarmd struct {
 	t      *testing.T
 	source string
 
-	release7  bool   // there is neither Bot nor updateClosedAlert
-	preempt   func() // called before each use of Constants and of MoogDb
+	release7  bool         // there is neither Bot nor updateClosedAlert
+	lenient   bool         // allows the modules and calls with which the moobot of 854f264 breaks these rules
+	client    *http.Client // with the CAs that Java trusts; nil: the default
+	preempt   func()       // called before each use of Constants and of MoogDb
 	now       time.Time
 	threads   []*mooletThread // of AlertMgr, which take events in turn
 	turn      int
@@ -121,11 +124,11 @@ func (m *moogfarmd) must(err error) {
 func (m *moogfarmd) module(th *mooletThread, name string) (map[string]any, error) {
 	line := func(level string) func(string) { return func(s string) { fmt.Fprintln(&m.log, level, s) } }
 	switch {
-	case name == "Events" && th.moolet != "Scheduler":
+	case name == "Events" && (th.moolet != "Scheduler" || m.lenient):
 		return map[string]any{"onEvent": func(function, event string) map[string]any {
 			return map[string]any{"listen": func() { th.handlers[event] = function }}
 		}}, nil
-	case name == "Scheduler" && th.moolet == "Scheduler":
+	case name == "Scheduler" && (th.moolet == "Scheduler" || m.lenient):
 		return map[string]any{"scheduleJob": func(this *goja.Object, function string, _, _ int, rerun bool) error {
 			if this != th.vm.GlobalObject() {
 				return errors.New("the first argument must be this")
@@ -194,6 +197,9 @@ func (m *moogfarmd) moogDB(th *mooletThread) map[string]any {
 			return write(id, moogOpened, info)
 		},
 	}
+	if m.lenient {
+		db["updateAlert"] = func(any) bool { return false }
+	}
 	if !m.release7 {
 		db["updateClosedAlert"] = func(event map[string]any) bool {
 			value := event["value"].(func(string) any)
@@ -209,12 +215,16 @@ func (m *moogfarmd) cevent(th *mooletThread, a *moogAlert) map[string]any {
 	fields := maps.Clone(a.fields)
 	info, err := json.Marshal(a.info)
 	m.must(err)
-	return map[string]any{
+	event := map[string]any{
 		"value":          func(name string) any { return fields[name] },
 		"set":            func(name string, value any) { fields[name] = value },
 		"evaluateFilter": func(filter string) bool { return filter == fmt.Sprintf("agent == '%v'", fields["agent"]) },
 		"getCustomInfo":  func() (goja.Value, error) { return th.vm.RunString("(" + string(info) + ")") },
 	}
+	if m.lenient {
+		event["setCustomInfo"] = func(any) {}
+	}
+	return event
 }
 
 // sendPost is REST.V2's in both forms: an object of parameters, and the manual's (url, text).
@@ -245,7 +255,7 @@ func (m *moogfarmd) sendPost(first any, body string) (map[string]any, error) {
 		req.Header.Set(name, value)
 	}
 	m.posts = append(m.posts, req)
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := cmp.Or(m.client, http.DefaultClient).Do(req)
 	if err != nil {
 		return map[string]any{"success": false, "status_code": 0, "response": err.Error()}, nil
 	}

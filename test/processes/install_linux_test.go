@@ -378,6 +378,7 @@ func TestTheInstallationAsksOnATerminalAndHidesThePassword(t *testing.T) {
 	}()
 	for _, turn := range [][2]string{
 		{"of this machine", s.host(0)}, {"Secondary", ""}, {"web console", s.scom}, {"Account", scomtest.DefaultAccount.User}, {"LAM", s.lam},
+		{"Use HTTPS?", ""}, {"token for reading", "y"},
 	} {
 		rig.Await(t, "it asks for: "+turn[0], time.Minute, func() bool { return strings.Contains(screen.String(), turn[0]) })
 		fmt.Fprintln(keyboard, turn[1])
@@ -390,7 +391,12 @@ func TestTheInstallationAsksOnATerminalAndHidesThePassword(t *testing.T) {
 	if err := cmd.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	rig.Await(t, "it prints the page's address", time.Minute, func() bool { return strings.Contains(screen.String(), "http://"+s.host(0)+":"+s.port+"/") })
+	rig.Await(t, "it prints the page's address", time.Minute, func() bool { return strings.Contains(screen.String(), "https://"+s.host(0)+":"+s.port+"/") })
+	for _, advice := range []string{"keytool", "ca_file", "credentials_file"} {
+		if !strings.Contains(screen.String(), advice) {
+			t.Errorf("it says nothing of %s", advice)
+		}
+	}
 	if strings.Contains(screen.String(), "simulated") {
 		t.Error("the password is shown")
 	}

@@ -126,7 +126,7 @@ func (f *First) Write(passwords map[string]string) (*settings.Node, error) {
 	if len(f.Draft.Nodes) > 1 && !slices.Equal(node.Members, drafted.Members) {
 		return nil, fmt.Errorf("%s has other Members than the other nodes would get: give the hosts and --port as flags", node.Path)
 	}
-	for _, path := range []string{drafted.Auth.OperatorTokenFile, drafted.Auth.CallbackTokenFile} {
+	for _, path := range []string{drafted.Auth.OperatorTokenFile, drafted.Auth.CallbackTokenFile, drafted.Auth.ReadTokenFile} {
 		if err := f.ensureToken(path); err != nil {
 			return nil, err
 		}
@@ -219,7 +219,7 @@ func (f *First) ensureToken(path string) error {
 
 // issueCertificates makes a new CA in each run, so its key is only in memory until HandOut encrypts it.
 func (f *First) issueCertificates() (err error) {
-	if len(f.Draft.Nodes) == 1 {
+	if !f.Draft.HasCA() {
 		return nil
 	}
 	now := time.Now()

@@ -18,15 +18,18 @@ import (
 
 // Handout is a file for another machine.
 type Handout struct {
-	Kind       string `json:"kind"` // node, ca, moobot
+	Kind       string `json:"kind"` // node, ca, ca-certificate, moobot
 	Node       string `json:"node,omitempty"`
 	Host       string `json:"host,omitempty"`
 	Path       string `json:"path"`
 	Passphrase string `json:"passphrase,omitempty"`
 }
 
-// KindMoobot is the one kind of Handout that is not a joinfile.Kind.
-const KindMoobot = "moobot"
+// The kinds of Handout that are not encrypted. The others are a joinfile.Kind.
+const (
+	KindMoobot = "moobot"
+	KindCACert = "ca-certificate"
+)
 
 // handouts lists the files that HandOut may write into out.
 func (f *First) handouts(out string) []Handout {
@@ -34,8 +37,11 @@ func (f *First) handouts(out string) []Handout {
 	for _, n := range f.Draft.Nodes[1:] {
 		all = append(all, Handout{Kind: string(joinfile.Node), Node: n.ID, Host: n.Host, Path: filepath.Join(out, joinfile.FileName(n.ID))})
 	}
-	if len(all) > 0 {
+	if f.Draft.HasCA() {
 		all = append(all, Handout{Kind: string(joinfile.CA), Path: filepath.Join(out, joinfile.CAFileName)})
+	}
+	if f.Draft.HTTPS {
+		all = append(all, Handout{Kind: KindCACert, Path: filepath.Join(out, pki.AuthorityCert)})
 	}
 	return append(all, Handout{Kind: KindMoobot, Path: filepath.Join(out, "AlertMgr.js")})
 }
@@ -50,7 +56,7 @@ func (f *First) CheckOut(out string) error {
 	return nil
 }
 
-// HandOut writes the join files, the CA's file and, if there is a LAM, the moobot into the absolute folder out. name is the connector's.
+// HandOut writes the join files, the CA's files and, if there is a LAM, the moobot into the absolute folder out. name is the connector's.
 func (f *First) HandOut(node *settings.Node, name, out string) ([]Handout, error) {
 	text, err := SettingsOf(node)
 	if err != nil {
@@ -70,9 +76,12 @@ func (f *First) HandOut(node *settings.Node, name, out string) ([]Handout, error
 		return nil, err
 	}
 	for i := range all {
-		if all[i].Kind == KindMoobot {
+		switch all[i].Kind {
+		case KindMoobot:
 			err = writeMoobot(node, all[i].Path)
-		} else {
+		case KindCACert:
+			err = joinfile.WriteForUser(all[i].Path, f.certs[f.Draft.Nodes[0].ID][pki.AuthorityCert])
+		default:
 			all[i].Passphrase = joinfile.NewPassphrase()
 			err = f.writeEncrypted(all[i], node, name, text)
 		}

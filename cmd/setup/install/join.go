@@ -120,7 +120,7 @@ func (d Folder) mayReplace(f *joinfile.File, theirs *settings.Node) error {
 	return nil
 }
 
-// sameCluster compares the CA certificate and the operator token. One is enough: either can be replaced, and a single node has no CA.
+// sameCluster compares the CA certificate and the operator token. One is enough: either can be replaced, and a single node may have no CA.
 func (d Folder) sameCluster(ours, theirs *settings.Node, f *joinfile.File) bool {
 	same := func(key, ourFile, theirFile string) bool {
 		text, _ := os.ReadFile(ourFile) // empty if there is none

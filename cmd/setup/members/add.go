@@ -38,7 +38,7 @@ type Options struct {
 // ErrNoCA means that the cluster has a CA, and Options have none.
 var ErrNoCA = errors.New("the new node needs a certificate from this cluster's CA")
 
-// Add writes the join files, shows the result, and changes this node's node.json. After an error nothing has changed.
+// Add writes the join files, shows the result, and changes this node's node.json. After an error nothing has changed, unless it says so.
 func Add(n *settings.Node, o Options, show func(Result) error) error {
 	members, added, err := plan(n, o)
 	if err != nil {
@@ -51,7 +51,22 @@ func Add(n *settings.Node, o Options, show func(Result) error) error {
 			return err
 		}
 	}
-	return a.write(show)
+	if err := a.write(show); err != nil {
+		return err
+	}
+	return a.renameCertificate()
+}
+
+// renameCertificate puts a single node's new host into its certificate, since clients of HTTPS compare the two.
+func (a *addition) renameCertificate() error {
+	n := a.node
+	if !a.renamed() || !n.ServesClusterCert() {
+		return nil
+	}
+	if _, err := a.ca.Renew(n.ClusterTls.CertFile, n.ClusterTls.CaFile, n.NodeID, a.certHost(a.self()), a.now); err != nil {
+		return fmt.Errorf("node.json was changed, but the certificate has the old host name, so run cert renew before these steps: %w", err)
+	}
+	return nil
 }
 
 // addition prepares everything in memory, and writes it in its last step.
@@ -134,12 +149,16 @@ func (a *addition) makeOwnKeys() (err error) {
 	return err
 }
 
-func (a *addition) issue(m cluster.Member) ([]pki.File, error) {
+func (a *addition) certHost(m cluster.Member) string {
 	var ids []string
 	for _, m := range a.members {
 		ids = append(ids, m.NodeID)
 	}
-	issued, err := a.ca.Issue(m.NodeID, pki.HostOf(m.NodeID, hostOf(m.ClusterAddress), ids), a.now)
+	return pki.HostOf(m.NodeID, hostOf(m.ClusterAddress), ids)
+}
+
+func (a *addition) issue(m cluster.Member) ([]pki.File, error) {
+	issued, err := a.ca.Issue(m.NodeID, a.certHost(m), a.now)
 	if err != nil {
 		return nil, err
 	}

@@ -180,8 +180,8 @@ func TestGoldenSteps(t *testing.T) {
 		t.Skip("the commands are those of Linux")
 	}
 	one, pair := scaffold.Options{Primary: "c1.invalid", Port: 18285}, scaffold.Options{Primary: "c1.invalid", Secondary: "c2.invalid", Port: 18285}
-	three := pair
-	three.Witness = "w.invalid"
+	three, secure := pair, pair
+	three.Witness, secure.HTTPS = "w.invalid", true
 	running := map[string]string{"primary": "http://c1.invalid:18285", "secondary": "http://c2.invalid:18285", "witness": "http://w.invalid:18285"}
 	byHand := members.Commands{Program: "./scomconnector", NodeFlag: " --node a/node.json", NoService: true}
 	var all strings.Builder
@@ -194,6 +194,7 @@ func TestGoldenSteps(t *testing.T) {
 		{"from one to three", one, members.Options{Host: "c2.invalid", Role: cluster.Secondary, Witness: "w.invalid"}},
 		{"without a service", pair, members.Options{Host: "w.invalid", Role: cluster.Witness, Commands: byHand}},
 		{"from localhost", scaffold.Options{Primary: "localhost", Port: 18285}, members.Options{Host: "c2.invalid", Role: cluster.Secondary, OwnHost: "c1.invalid"}},
+		{"with HTTPS", secure, members.Options{Host: "w.invalid", Role: cluster.Witness}},
 		{"a witness, in a named connector", pair, members.Options{Host: "w.invalid", Role: cluster.Witness, Name: "emea"}},
 		{"another machine", three, members.Options{Host: "c3.invalid", Role: cluster.Secondary, Running: running}},
 		{"a lost disk", three, members.Options{Host: "C2.invalid", Role: cluster.Secondary, Running: running}},

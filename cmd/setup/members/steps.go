@@ -124,6 +124,9 @@ func (a *addition) result() Result {
 	if listed && isNew {
 		add("If the old %s still runs, stop and uninstall it. Delivery may pause during each of the restarts below.", first.NodeID)
 	}
+	if a.node.ServesClusterCert() {
+		add("If --ca is a new CA, make Moogsoft and Prometheus trust it now (docs/https.md): HTTPS on %s uses it.", hosts)
+	}
 	add("Install this version of scomconnector on %s. Open %s there, and %s between the nodes.", hosts,
 		a.eachAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(listenAddress(a.node, m))) }),
 		a.eachAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(m.ClusterAddress)) }))
@@ -144,7 +147,7 @@ func (a *addition) result() Result {
 	if ca := a.files[0]; ca.content.Kind == joinfile.CA {
 		add("Move %s to a safe place that is not a node, and keep its passphrase: it is the --ca of members add and cert renew.", ca.Path)
 	}
-	if a.node.Tls.CertFile != "" {
+	if a.node.Tls.CertFile != "" && !a.node.ServesClusterCert() {
 		add("On %s, HTTPS uses the cluster certificate, which browsers and Moogsoft do not trust: name yours in Tls of node.json there.", hosts)
 	}
 	if a.renamed() {

@@ -28,7 +28,18 @@ func ask(o *Options, in io.Reader, out io.Writer) error {
 	if o.Out == "" {
 		o.Out = q.must("Folder for the nodes' folders")
 	}
+	q.protection(o)
 	return q.err
+}
+
+// protection asks only a person who has something else to answer: a script that gives all flags may run on a terminal too.
+func (q *questions) protection(o *Options) {
+	if !q.asked && !o.TypesPassword {
+		return
+	}
+	// After an import, the original moobot may stay in use, and the open alerts name an address with http://.
+	o.HTTPS = o.HTTPS || q.whether("Use HTTPS? Moogsoft and Prometheus must then trust this connector's CA", o.Import == "")
+	o.ReadToken = o.ReadToken || q.whether("Require a token for reading the pages and metrics?", true)
 }
 
 func (q *questions) partners(o *Options) {
@@ -49,15 +60,17 @@ func (q *questions) lam(o *Options) {
 }
 
 type questions struct {
-	in  *bufio.Scanner
-	out io.Writer
-	err error // the first one; later questions are not asked
+	in    *bufio.Scanner
+	out   io.Writer
+	asked bool
+	err   error // the first one; later questions are not asked
 }
 
 func (q *questions) may(question string) string {
 	if q.err != nil {
 		return ""
 	}
+	q.asked = true
 	fmt.Fprint(q.out, question+": ")
 	if !q.in.Scan() {
 		fmt.Fprintln(q.out)
@@ -81,6 +94,25 @@ func (q *questions) must(question string) string {
 	}
 	q.err = usage("no answer to: " + question)
 	return ""
+}
+
+func (q *questions) whether(question string, usually bool) bool {
+	choices := " [y/N]"
+	if usually {
+		choices = " [Y/n]"
+	}
+	for range maxTries {
+		switch strings.ToLower(q.may(question + choices)) {
+		case "":
+			return usually
+		case "y", "yes":
+			return true
+		case "n", "no":
+			return false
+		}
+	}
+	q.err = usage("no answer to: " + question)
+	return false
 }
 
 func split(answer string) []string {

@@ -15,8 +15,12 @@ type Draft struct {
 	Settings []byte      // SCOMConnectorConfig.json
 	Secrets  []SecretFile
 	Imported bool
+	HTTPS    bool
 	Notes    []string // what the operator should know or has to do
 }
+
+// HasCA reports whether the nodes get certificates.
+func (d *Draft) HasCA() bool { return len(d.Nodes) > 1 || d.HTTPS }
 
 // DraftNode is one node's node.json.
 type DraftNode struct {
@@ -40,7 +44,7 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 		return nil, usage(`init --install needs --scom-user DOMAIN\USER`)
 	}
 	p.CallbackToken = o.Import == "" // the old moobot sends none
-	d := &Draft{Settings: p.Config, Secrets: p.Secrets, Imported: o.Import != ""}
+	d := &Draft{Settings: p.Config, Secrets: p.Secrets, Imported: o.Import != "", HTTPS: o.HTTPS}
 	for i := range p.Machines {
 		m := &p.Machines[i]
 		text, err := p.nodeText(m)
@@ -60,6 +64,9 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 	for _, name := range p.Mixed {
 		d.Notes = append(d.Notes, name+` requires Windows authentication (Mixed mode), so its settings have "Auth": "windows". --auth chooses another.`)
 	}
+	if d.Imported && d.HTTPS {
+		d.Notes = append(d.Notes, "to do: install the new moobot at the cut-over. The original one cannot close alerts that name an address with http://.")
+	}
 	if p.LostDomain() {
 		d.Notes = append(d.Notes, "The SCOM account "+o.ScomUser+` has no domain. If a backslash was lost, the shell needs quotes: 'DOMAIN\user'.`)
 	}
@@ -77,6 +84,7 @@ func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) err
 		q.partners(o)
 	}
 	if o.Import != "" {
+		q.protection(o)
 		return q.err
 	}
 	if guided {
@@ -88,5 +96,6 @@ func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) err
 	if guided && len(o.Lam) == 0 {
 		q.lam(o)
 	}
+	q.protection(o)
 	return q.err
 }

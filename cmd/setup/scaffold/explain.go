@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 
+	"scomconnector/cluster/pki"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/service"
 )
@@ -23,6 +25,44 @@ func (p *plan) explain(out io.Writer) error {
 		return fmt.Errorf("print what to do next: %w", err)
 	}
 	return nil
+}
+
+// Access says what clients need in order to connect, and warns of what is left open.
+func (p *plan) Access() (string, error) {
+	primary := &p.Machines[0]
+	text, err := p.nodeText(primary)
+	if err != nil {
+		return "", err
+	}
+	var lines []string
+	if p.HTTPS {
+		lines = append(lines, TrustAdvice(p.typed(filepath.Join(p.Out, authorityDir, pki.AuthorityCert)), p.Service()))
+	}
+	if p.ReadToken {
+		lines = append(lines, ReadAdvice(p.typed(filepath.Join(p.Out, primary.ID, readTokenFile))))
+	}
+	node, _ := settings.ParseNode(nodeFile, text, "") // nodeText has checked it
+	for _, w := range node.Exposure() {
+		lines = append(lines, "warning: "+w.Key+" "+w.Message)
+	}
+	return strings.Join(lines, "\n"), nil
+}
+
+// TrustAdvice says how clients come to trust the CA certificate in the file. alias tells apart the CAs of several connectors.
+func TrustAdvice(file, alias string) string {
+	return fmt.Sprintf(`Copy the CA certificate %[1]s to all who use HTTPS (docs/https.md). It is not secret.
+    Moogsoft cannot close alerts without it. Run this with the keytool of moogfarmd's Java, then restart moogfarmd:
+        sudo keytool -importcert -cacerts -storepass changeit -noprompt -alias %[2]s -file %[3]s
+    Prometheus needs this in the job:
+        scheme: https
+        tls_config: {ca_file: %[3]s}`, file, alias, pki.AuthorityCert)
+}
+
+// ReadAdvice says how clients send the read token in the file.
+func ReadAdvice(file string) string {
+	return fmt.Sprintf(`Reading needs the token in %s. In a browser it is the password, with any user name.
+    Prometheus needs a copy, and this in the job:
+        authorization: {credentials_file: %s}`, file, readTokenFile)
 }
 
 // Home is the place for a node's folder.

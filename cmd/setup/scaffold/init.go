@@ -41,6 +41,10 @@ type Options struct {
 	Out       string            // folder for the nodes' folders
 	Name      string            // of one of several connectors on a machine; empty: the usual folder and service
 	Port      int               // of the page; the nodes talk to each other on the next one. 0: that of the imported file, or the usual one
+	HTTPS     bool              // the pages and the API use the cluster's certificates
+	ReadToken bool              // reading needs a token
+	// TypesPassword: a person is about to type SCOM's password, so other questions hold up no script.
+	TypesPassword bool
 	// NeedsWindows asks the console at a URL whether it demands Windows authentication; nil: no console is asked.
 	NeedsWindows func(url string) bool
 	// GOOS is the system that the commands are printed for; empty: this one.
@@ -67,10 +71,11 @@ func (usage) Is(target error) bool { return target == ErrUsage }
 
 // The names of files in a node's folder.
 const (
-	nodeFile     = "node.json"
-	passwordFile = "scom-password"
-	dataDir      = "data"
-	authorityDir = "ca" // next to the nodes' folders, and in none of them
+	nodeFile      = "node.json"
+	readTokenFile = "read-token"
+	passwordFile  = "scom-password"
+	dataDir       = "data"
+	authorityDir  = "ca" // next to the nodes' folders, and in none of them
 )
 
 // OperatorTokenFile is the usual name of that file. Primary and Secondary share the token, and a witness has its own.
@@ -215,7 +220,10 @@ func webAddress(s string) bool {
 // same machine, as for a trial, get different ports.
 func (o *Options) machines() []machine {
 	var all []machine
-	taken := map[string]int{}
+	taken, scheme := map[string]int{}, "http"
+	if o.HTTPS {
+		scheme = "https"
+	}
 	for _, m := range []machine{
 		{ID: "primary", Role: cluster.Primary, Host: o.Primary},
 		{ID: "secondary", Role: cluster.Secondary, Host: o.Secondary},
@@ -235,7 +243,7 @@ func (o *Options) machines() []machine {
 			m.Listen = fmt.Sprintf("%s:%d", host, port)
 		}
 		m.ClusterAddr = fmt.Sprintf("%s:%d", host, port+1)
-		m.Url = fmt.Sprintf("http://%s:%d", host, port)
+		m.Url = fmt.Sprintf("%s://%s:%d", scheme, host, port)
 		all = append(all, m)
 	}
 	return all
@@ -267,7 +275,7 @@ type SecretFile struct{ File, What string }
 // Tls reports whether the nodes get certificates for their connections.
 // Nodes on one machine do not need them, but with them a trial works
 // like a real cluster, and a node can be moved to another machine.
-func (p *plan) Tls() bool { return len(p.Machines) > 1 }
+func (p *plan) Tls() bool { return len(p.Machines) > 1 || p.HTTPS }
 
 // NoDestination reports whether the operator has yet to write one into the file.
 func (p *plan) NoDestination() bool { return len(p.Lam) == 0 && p.Import == "" }
@@ -409,6 +417,10 @@ func (p *plan) folders() ([]folder, error) {
 	if err != nil {
 		return nil, err
 	}
+	readToken, err := NewToken(p.Random)
+	if err != nil {
+		return nil, err
+	}
 	certs, authority, err := p.certificates()
 	if err != nil {
 		return nil, err
@@ -427,6 +439,9 @@ func (p *plan) folders() ([]folder, error) {
 			}
 		}
 		files := []content{{nodeFile, text, 0o644}, {OperatorTokenFile, own, 0o600}}
+		if p.ReadToken {
+			files = append(files, content{readTokenFile, readToken, 0o600})
+		}
 		if m.Role != cluster.Witness {
 			files = append(files, content{settings.ClusterFileName, p.Config, 0o644})
 		}

@@ -291,7 +291,7 @@ func mentions(t *testing.T, text string, v any, derived ...string) {
 
 func TestInitAsksOnATerminalForWhatIsMissing(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "made")
-	answers := strings.Join([]string{"", "scomc1", "scomc2", "", "scom1, scom2", `CONTOSO\svc`, "https://moog/", dir}, "\n") + "\n"
+	answers := strings.Join([]string{"", "scomc1", "scomc2", "", "scom1, scom2", `CONTOSO\svc`, "https://moog/", dir, "", "n"}, "\n") + "\n"
 	var out bytes.Buffer
 	if err := Init(Options{Random: zeros{}}, strings.NewReader(answers), &out); err != nil {
 		t.Fatal(err)

@@ -134,3 +134,13 @@ func TestABundleIsWrittenWhateverIsBroken(t *testing.T) {
 		})
 	}
 }
+
+func TestATokenInClearIsAWarning(t *testing.T) {
+	var p part
+	p.tokenInClear("https://c1.invalid", "token")
+	p.tokenInClear("http://c1.invalid", "")
+	p.tokenInClear("http://c1.invalid", "token")
+	if len(p.hops) != 1 || p.hops[0].Result != Warning {
+		t.Errorf("got %v, want one warning", p.hops)
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"scomconnector/cluster/peer"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/certfile"
 )
 
 // running is what the running node of this machine says; nil: it does not answer.
@@ -91,6 +92,7 @@ func (o Options) client(n *settings.Node) (c *client.Client, base string) {
 // askNode asks the node of this machine for its status.
 func (e *exam) askNode(ctx context.Context, p *part) *running {
 	c, base := e.opt.client(e.node)
+	p.tokenInClear(e.opt.URL, cmp.Or(e.opt.Token, e.opt.readToken(e.node)))
 	s, err := c.Status(ctx)
 	refusal, is := errors.AsType[*client.Error](err)
 	switch {
@@ -136,6 +138,9 @@ func (p *part) peer(ctx context.Context, m cluster.Member) {
 		conn.Close()
 	}
 	p.page(ctx, m)
+	if e := p.exam; e.opt.capture != nil { // a bundle asks for the member's status
+		p.tokenInClear(m.Url, e.opt.readToken(e.node))
+	}
 }
 
 // absent turns the last check, a connection that a peer did not accept, into a warning while no node runs here: a cluster is set up one
@@ -195,7 +200,7 @@ func (p *part) page(ctx context.Context, m cluster.Member) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, step)
 	defer cancel()
-	tr := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
+	tr := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pageCAs(p.exam.node)}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(m.Url, "/")+"/healthz", nil)
 	if err != nil {
 		p.add("page", finding{Fail, err.Error(), "correct its Url in Members"})
@@ -220,6 +225,26 @@ func (p *part) page(ctx context.Context, m cluster.Member) {
 		return
 	}
 	p.timed("page", ok("%s is reachable", m.Url), start)
+}
+
+// pageCAs are those that may have signed the certificate of a member's pages: the system's, and the cluster's.
+func pageCAs(n *settings.Node) *x509.CertPool {
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		pool = x509.NewCertPool()
+	}
+	own, _ := certfile.Certificates(n.ClusterTls.CaFile) // check reports a file that cannot be read
+	for _, ca := range own {
+		pool.AddCert(ca)
+	}
+	return pool
+}
+
+// tokenInClear warns if the token is sent to the URL without encryption.
+func (p *part) tokenInClear(link, token string) {
+	if token != "" && settings.Unencrypted(link) {
+		p.add("token", finding{Warning, "with http:// the token is sent unencrypted", "turn on HTTPS (docs/https.md)"})
+	}
 }
 
 func judgePage(at string, err error) finding {

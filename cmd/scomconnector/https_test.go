@@ -1,0 +1,55 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"scomconnector/api/client"
+	"scomconnector/cmd/setup/scaffold"
+)
+
+func TestATokenForARemoteHTTPAddressGetsAWarning(t *testing.T) {
+	token := filepath.Join(t.TempDir(), "token")
+	os.WriteFile(token, []byte("0123456789abcdef"), 0o600)
+	for _, c := range []struct {
+		url, token string
+		want       bool
+	}{
+		{"http://c1.invalid:8085", token, true}, {"HTTP://c1.invalid", token, true}, {"http://c1.invalid:8085", "", false},
+		{"https://c1.invalid:8085", token, false}, {"http://localhost:8085", token, false}, {"http://[::1]:8085", token, false},
+	} {
+		var said strings.Builder
+		flags := flag.NewFlagSet("", flag.ContinueOnError)
+		run := asks(flags, func(terminal, *node, string) error { return nil }) // sends nothing
+		err := errors.Join(flags.Parse([]string{"--url", c.url, "--token-file", c.token}), run(terminal{err: &said}, ""))
+		if err != nil || strings.Contains(said.String(), "unencrypted") != c.want {
+			t.Errorf("%+v: got %q, %v", c, &said, err)
+		}
+	}
+}
+
+func TestWithoutSudoANodeWithHTTPSIsExplained(t *testing.T) {
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	c := client.New("http://"+server.Listener.Addr().String(), "")
+	c.HTTP.Transport = guessed{c.HTTP.Transport, "/etc/x/node.json", fs.ErrPermission}
+	_, err := c.Status(t.Context())
+	if h, _ := errors.AsType[hinted](advised(err)); !strings.Contains(h.hint, "sudo") {
+		t.Errorf("got %v, hint %q", err, h.hint)
+	}
+}
+
+func TestAnUnfinishedInstallationHeedsAnAddedProtection(t *testing.T) {
+	for _, o := range []scaffold.Options{{HTTPS: true}, {ReadToken: true}} {
+		if describing(o) == describing(scaffold.Options{}) {
+			t.Errorf("%+v would continue with the earlier files", o)
+		}
+	}
+}
