@@ -294,3 +294,12 @@ type Endpoint struct {
 
 // Full reports whether its etcd takes no writes, since a member's database has come to its quota.
 func (e Endpoint) Full() bool { return strings.Contains(e.Alarm, "NOSPACE") }
+
+// ErrWitnessSettings refuses settings from a witness. Whoever changes them can have the leader send any secret to any address.
+var ErrWitnessSettings = errors.New("a witness cannot change the settings: use the Primary or the Secondary")
+
+// MayChangeSettings judges a node by these members, and not by the role that it claims.
+func MayChangeSettings(members []Member, nodeID string) bool {
+	m, listed := FindMember(members, nodeID)
+	return listed && m.Role != Witness
+}

@@ -205,12 +205,19 @@ func proposalsReachAll(t *testing.T, s Suite, c *Cluster) {
 	}
 	// A refusal comes back as itself, also over the wire.
 	for _, m := range c.shape {
+		want := state.ErrStale
+		if m.Role == cluster.Witness {
+			want = cluster.ErrWitnessSettings
+		}
 		res, err := c.Node(m.NodeID).Propose(t.Context(), state.SetConfig{Expect: 7, Text: []byte("x"), At: time.Now()})
-		if err != nil || !errors.Is(res.Err, state.ErrStale) {
-			t.Errorf("stale settings through %s: got %v, %v, want ErrStale", m.NodeID, res.Err, err)
+		if err != nil || !errors.Is(res.Err, want) {
+			t.Errorf("stale settings through %s: got %v, %v, want %v", m.NodeID, res.Err, err, want)
 		}
 	}
 	for want, m := range c.shape {
+		if m.Role == cluster.Witness {
+			continue
+		}
 		res, err := c.Node(m.NodeID).Propose(t.Context(), state.SetConfig{Expect: uint64(want), Text: []byte("x"), At: time.Now()})
 		if err != nil || res.Err != nil || res.Version != uint64(want)+1 {
 			t.Errorf("settings through %s: got %+v, %v, want version %d", m.NodeID, res, err, want+1)

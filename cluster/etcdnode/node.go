@@ -212,7 +212,7 @@ func (n *Node) answer(theirs peer.Greeting, r peer.Request) peer.Response {
 	case peer.OpAsk:
 		return peer.AnswerAsk(ctx, n.cfg.NodeID, theirs.NodeID, r.Body, n.cfg.Serve)
 	case peer.OpPropose, peer.OpTransfer:
-		resp := n.terms.Answer(ctx, r)
+		resp := n.terms.Answer(ctx, theirs.NodeID, r)
 		resp.Term, resp.Resigned = 0, int64(resp.Term)
 		return resp
 	}

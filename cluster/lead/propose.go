@@ -92,8 +92,8 @@ func (s *Server) tryPropose(ctx context.Context, op state.Op, data []byte) (stat
 	return resp.Result(leader)
 }
 
-// Answer does what another member asks of the leader: to propose a command, or to hand over.
-func (s *Server) Answer(ctx context.Context, r peer.Request) peer.Response {
+// Answer does what the member from asks of the leader: to propose a command, or to hand over.
+func (s *Server) Answer(ctx context.Context, from string, r peer.Request) peer.Response {
 	v := s.now.Load()
 	switch {
 	case v == nil:
@@ -101,5 +101,5 @@ func (s *Server) Answer(ctx context.Context, r peer.Request) peer.Response {
 	case r.Op == peer.OpTransfer:
 		return peer.Response{Fault: peer.FaultOf(s.order(ctx, v, r.Target, r.Reason)), Term: v.Token.Term}
 	}
-	return peer.Carry(ctx, r.Command, v.Propose)
+	return s.Carry(ctx, from, r.Command, v.Propose)
 }

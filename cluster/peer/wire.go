@@ -128,6 +128,9 @@ var refusals = map[string]error{
 	"a limit of the replicated state is reached": state.ErrFull,
 	"another node is in maintenance already":     state.ErrMaintenance,
 	"not found":                                  state.ErrUnknown,
+
+	// Releases up to 854f264 show a code that they do not know.
+	"a witness cannot change the settings: use the Primary or the Secondary": cluster.ErrWitnessSettings,
 }
 
 // wireRefusal is a refusal of the state machine as it crosses the wire: its code, or else its text.

@@ -190,11 +190,11 @@ func (n *Node) answer(theirs greeting, r request) response {
 		}
 		return response{}
 	case opAdopt:
-		return n.answerAdopt(ctx, r)
+		return n.answerAdopt(ctx, theirs.NodeID, r)
 	case opAsk:
 		return peer.AnswerAsk(ctx, n.cfg.NodeID, theirs.NodeID, r.Body, n.cfg.Serve)
 	case opPropose, opTransfer:
-		return n.terms.Answer(ctx, peer.Request{Op: r.Op, Command: r.Command, Target: r.Target, Reason: r.Reason})
+		return n.terms.Answer(ctx, theirs.NodeID, peer.Request{Op: r.Op, Command: r.Command, Target: r.Target, Reason: r.Reason})
 	}
 	return response{Fault: fmt.Sprintf("it knows no request %q", r.Op)}
 }

@@ -157,7 +157,7 @@ func TestForwardedProposalThatRunsOutOfTimeMayBeTriedAgain(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if got := n.terms.Answer(ctx, peer.Request{Op: opPropose, Command: data}).Fault; got != peer.FaultNotLeader {
+		if got := n.terms.Answer(ctx, "secondary", peer.Request{Op: opPropose, Command: data}).Fault; got != peer.FaultNotLeader {
 			t.Errorf("got %q, want %q", got, peer.FaultNotLeader)
 		}
 	})

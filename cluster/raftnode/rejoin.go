@@ -215,12 +215,12 @@ func (k *keeper) sendOne(ctx context.Context, r request, alerts bool) error {
 }
 
 // answerAdopt commits a part of what a node that rejoins hands over, as far as this cluster lacks it.
-func (n *Node) answerAdopt(ctx context.Context, r request) response {
+func (n *Node) answerAdopt(ctx context.Context, from string, r request) response {
 	t := n.term.Load()
 	if t == nil {
 		return response{Fault: peer.FaultNotLeader}
 	}
-	return peer.Carry(ctx, r.Command, func(ctx context.Context, op state.Op) (state.Result, error) {
+	return n.terms.Carry(ctx, from, r.Command, func(ctx context.Context, op state.Op) (state.Result, error) {
 		names := r.Names
 		if pipeline := state.PipelineOf(op); pipeline != "" {
 			for _, name := range append([]string{pipeline}, r.Names...) {

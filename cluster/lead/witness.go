@@ -1,0 +1,38 @@
+package lead
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/peer"
+	"scomconnector/cluster/state"
+	"scomconnector/poller/kit/human"
+)
+
+// Carry is peer.Carry for a command of the member from, unless it has settings from a witness.
+func (s *Server) Carry(ctx context.Context, from string, command []byte, propose func(context.Context, state.Op) (state.Result, error)) peer.Response {
+	if cluster.MayChangeSettings(s.Members, from) {
+		return peer.Carry(ctx, command, propose)
+	}
+	return peer.Carry(ctx, command, func(ctx context.Context, op state.Op) (state.Result, error) {
+		switch op := op.(type) {
+		case state.SetConfig:
+			s.Log.Warn("refused settings from a witness", "member", from, "author", op.Author)
+			return state.Result{Err: cluster.ErrWitnessSettings}, nil
+		case state.AdoptSettings: // after an error, the witness would repeat its merge for ever
+			if s.State.Adapt(op, nil) == nil {
+				return state.Result{}, nil
+			}
+			return propose(ctx, notAdopted(op))
+		}
+		return propose(ctx, op)
+	})
+}
+
+func notAdopted(op state.AdoptSettings) state.AdoptNote {
+	text := fmt.Sprintf("Its settings of %s, by %s, were not taken over, because a witness cannot change the settings. "+
+		"If that change is missing, repeat it on the Primary or the Secondary.", human.UTC(op.At), human.Clip(op.Author, 100))
+	return state.AdoptNote{Node: op.Node, Epoch: op.Epoch, Text: text, At: time.Now().UTC()}
+}
