@@ -22,17 +22,30 @@ type access struct {
 	names     func() []string            // hosts by which others know this node
 }
 
-// mayRead takes the token as Bearer or, since a browser cannot send that, as the password of Basic. The
-// operator token allows reading too, so that a command needs only one token.
+// mayRead accepts the operator token too, so that a command needs only one token.
 func (s *server) mayRead(r *http.Request) bool {
 	if !s.readers.set() {
 		return true
 	}
+	given := readersToken(r)
+	return s.accepts(r, "read", s.readers, given) || s.accepts(r, "operator", s.operators, given)
+}
+
+// isOperator reports whether a reader could also change things.
+func (s *server) isOperator(r *http.Request) bool {
+	if !s.operators.set() {
+		return s.atTheMachine(r) == nil
+	}
+	return s.accepts(r, "operator", s.operators, readersToken(r))
+}
+
+// readersToken is sent as Bearer or, since a browser cannot do that, as the password of Basic.
+func readersToken(r *http.Request) string {
 	given, ok := bearer(r)
 	if !ok {
 		_, given, _ = r.BasicAuth()
 	}
-	return s.accepts(r, "read", s.readers, given) || s.accepts(r, "operator", s.operators, given)
+	return given
 }
 
 // bearer is the token of the Authorization header.

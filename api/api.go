@@ -29,7 +29,7 @@ type Config struct {
 	Addresses func() ([]net.Addr, error)
 }
 
-// Secret returns the current token, never empty. Each request calls it; calls may overlap.
+// Secret returns the current token, never empty, and on a second line the old one if that is still accepted. Each request calls it; calls may overlap.
 type Secret func() string
 
 // Deps are the sources of the answers. All functions may be called concurrently and must not block; the
@@ -157,6 +157,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle("/api/v1/parked-requests/{id}/retry", s.writing(writeDeadline, s.retryRequest)).Methods(http.MethodPost)
 	r.Handle("/api/v1/parked-requests/{id}", s.writing(writeDeadline, s.discardRequest)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/config", s.writing(writeDeadline, s.applyConfig)).Methods(http.MethodPut)
+	r.Handle("/api/v1/config/preview", s.writing(writeDeadline, s.previewConfig)).Methods(http.MethodPost)
 	r.Handle("/api/v1/config/test", s.writing(tryDeadline, s.testConfig)).Methods(http.MethodPost)
 	r.Handle(parkedPath+"/retry", s.writing(resendDeadline, s.retryParked)).Methods(http.MethodPost)
 	r.Handle(parkedPath, s.writing(writeDeadline, s.removeParked)).Methods(http.MethodDelete)

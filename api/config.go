@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,6 +20,10 @@ import (
 type Settings interface {
 	// Version is one of the versions that are kept, secrets hidden; 0 is the one in use.
 	Version(n uint64) (v1.Settings, error)
+	// Shorten leaves out of a version what only operators may see.
+	Shorten(whole v1.Settings) v1.Settings
+	// Preview returns the warnings about a change.
+	Preview(c Change) ([]string, error)
 	// Versions lists those that are kept, newest first, without their texts.
 	Versions() []v1.SettingsVersion
 	// Values lists what the text of a version sets, and the defaults that it leaves in force.
@@ -46,7 +51,11 @@ type Applied struct {
 	// Unchecked are the members that could not be asked whether the text is usable there.
 	Unchecked []string
 	Moves     []v1.Move
+	Warnings  []string
 }
+
+// ErrWitness refuses a change or a test of the settings.
+var ErrWitness = newRefusal(http.StatusForbidden, "a witness cannot change the settings", "use the Primary or the Secondary; nothing was changed")
 
 func (s *server) config(w http.ResponseWriter, r *http.Request) {
 	settings, err := s.askedVersion(r)
@@ -64,7 +73,11 @@ func (s *server) askedVersion(r *http.Request) (v1.Settings, error) {
 	if err != nil {
 		return v1.Settings{}, err
 	}
-	return s.deps.Settings.Version(n)
+	whole, err := s.deps.Settings.Version(n)
+	if err != nil || s.isOperator(r) {
+		return whole, err
+	}
+	return s.deps.Settings.Shorten(whole), nil
 }
 
 func (s *server) configVersions(w http.ResponseWriter, _ *http.Request) {
@@ -84,15 +97,12 @@ func (s *server) applyConfig(r *http.Request, by string) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	from, err := versionParam(r, "from")
+	change, err := askedChange(r)
 	if err != nil {
 		return done{}, err
 	}
-	text, err := settingsText(r)
-	if err != nil {
-		return done{}, err
-	}
-	applied, err := s.deps.Settings.Apply(r.Context(), Change{Text: text, Expect: expect, From: from, Author: by + ", from " + r.RemoteAddr})
+	change.Expect, change.Author = expect, by+", from "+r.RemoteAddr
+	applied, err := s.deps.Settings.Apply(r.Context(), change)
 	if err != nil {
 		return done{}, err
 	}
@@ -103,9 +113,27 @@ func (s *server) applyConfig(r *http.Request, by string) (done, error) {
 	if len(applied.Unchecked) > 0 {
 		what += "; not checked by " + strings.Join(applied.Unchecked, ", ")
 	}
-	answer := v1.SettingsApplied{Version: applied.Version, Unchecked: applied.Unchecked, Moves: applied.Moves}
+	answer := v1.SettingsApplied{Version: applied.Version, Unchecked: applied.Unchecked, Moves: applied.Moves, Warnings: applied.Warnings}
 	fill(&answer.Unchecked)
-	return done{body: answer, what: what, etag: etag(applied.Version)}, nil
+	return done{body: answer, what: what, warnings: applied.Warnings, etag: etag(applied.Version)}, nil
+}
+
+func askedChange(r *http.Request) (c Change, err error) {
+	if c.From, err = versionParam(r, "from"); err == nil {
+		c.Text, err = settingsText(r)
+	}
+	return c, err
+}
+
+// previewConfig tells whether a value equals a secret in use, so it needs the right to change the settings.
+func (s *server) previewConfig(r *http.Request, _ string) (done, error) {
+	change, err := askedChange(r)
+	if err != nil {
+		return done{}, err
+	}
+	warnings, err := s.deps.Settings.Preview(change)
+	fill(&warnings)
+	return done{body: v1.SettingsPreview{Warnings: warnings}, what: "preview of settings; nothing was changed"}, err
 }
 
 // ErrNotTested: new addresses and secrets could not be tried; the wrapping says why.
@@ -117,13 +145,20 @@ func (s *server) testConfig(r *http.Request, _ string) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
+	warnings, err := s.deps.Settings.Preview(Change{Text: text})
+	if err != nil {
+		return done{}, err
+	}
 	servers, err := s.deps.Actions.TestSettings(r.Context(), text)
+	if errors.Is(err, ErrInvalid) || errors.Is(err, ErrWitness) { // nothing was sent
+		warnings = nil
+	}
 	what := "test of settings"
 	for _, t := range servers {
 		what += fmt.Sprintf("; %s: %s", t.Server, t.Result)
 	}
 	fill(&servers)
-	return done{body: v1.SettingsTested{Servers: servers}, what: what}, err
+	return done{body: v1.SettingsTested{Servers: servers, Warnings: warnings}, what: what, warnings: warnings}, err
 }
 
 func settingsText(r *http.Request) ([]byte, error) {

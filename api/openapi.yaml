@@ -358,6 +358,7 @@ paths:
   /api/v1/config:
     get:
       summary: The cluster-wide settings, with references only in place of secrets
+      description: Without the operator token, the text has neither comments nor sealed values.
       parameters:
         - $ref: "#/components/parameters/version"
       responses:
@@ -379,7 +380,7 @@ paths:
         The body is the text of SCOMConnectorConfig.json. Every reachable node checks it before it is used. The Primary and the Secondary
         also check the secrets and certificates that it names.
         Where the text has plain:(hidden), the secret is kept, as long as the address and account beside it are
-        unchanged. A text that is already in use makes no new version and no conflict.
+        unchanged. A text that is already in use makes no new version and no conflict. A witness responds with 403.
       security:
         - {}
         - operatorToken: []
@@ -414,6 +415,38 @@ paths:
         "428":
           $ref: "#/components/responses/Refused"
         "503":
+          $ref: "#/components/responses/Refused"
+  /api/v1/config/preview:
+    post:
+      summary: The warnings that applying a text would give
+      description: The body is the text of SCOMConnectorConfig.json. Nothing is changed, and no server is contacted.
+      security:
+        - {}
+        - operatorToken: []
+      parameters:
+        - $ref: "#/components/parameters/from"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+      responses:
+        "200":
+          description: The warnings
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/SettingsPreview"
+        "400":
+          $ref: "#/components/responses/Refused"
+        "401":
+          $ref: "#/components/responses/Refused"
+        "403":
+          $ref: "#/components/responses/Refused"
+        "404":
+          $ref: "#/components/responses/Refused"
+        "413":
           $ref: "#/components/responses/Refused"
   /api/v1/config/versions:
     get:
@@ -1495,6 +1528,20 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/ServerTest"
+        warnings:
+          type: array
+          description: As in SettingsPreview
+          items:
+            type: string
+    SettingsPreview:
+      type: object
+      required: [warnings]
+      properties:
+        warnings:
+          type: array
+          description: One for each existing secret that goes to another host or proxy, and one if the text is shortened
+          items:
+            type: string
     ServerTest:
       type: object
       required: [server, result, text, needsForce]
@@ -2127,6 +2174,11 @@ components:
           description: Some of the alerts that are filtered out, newest first; each pipeline counts them
         parkedRequests:
           $ref: "#/components/schemas/ParkedRequestList"
+        failedHandshakes:
+          type: array
+          items:
+            $ref: "#/components/schemas/FailedHandshakes"
+          description: Failed TLS handshakes on the API port of each member in contact, by cause
         refusedSenders:
           type: array
           items:
@@ -2465,6 +2517,24 @@ components:
           format: date-time
         warning:
           type: string
+    FailedHandshakes:
+      type: object
+      required: [node, cause, count, address, last]
+      properties:
+        node:
+          type: string
+        cause:
+          type: string
+          description: untrusted, aborted, plain_http, client_certificate or other
+        count:
+          type: integer
+          description: Since that node started
+        address:
+          type: string
+          description: The last sender
+        last:
+          type: string
+          format: date-time
     RefusedSender:
       type: object
       required: [address, count, node, cause, last, blocked]
@@ -2484,7 +2554,7 @@ components:
           format: date-time
         blocked:
           type: boolean
-          description: It has named an open alert without the right token, and none of its requests was accepted since
+          description: It has named an open alert without the right token, and none of its requests was accepted since (by that node, if tokens differ)
     Member:
       type: object
       required: [node, role, url, voter, leader, version, maintenance, sticky, behind, fault, slow]
@@ -2829,6 +2899,9 @@ components:
         text:
           type: string
           description: SCOMConnectorConfig.json with its comments; plain secrets read plain:(hidden)
+        shortened:
+          type: boolean
+          description: The caller lacks the operator token, so comments are left out, and sealed secrets read plain:(hidden) too
     SettingsVersion:
       type: object
       required: [version, author, at]
@@ -2871,6 +2944,9 @@ components:
         unanswered:
           type: string
           description: Why nothing is known. The member is unreachable, or runs an earlier release
+        replaced:
+          type: boolean
+          description: Another member had the same key, and has replaced it with secret rotate
     SettingsApplied:
       type: object
       required: [version, unchecked]
@@ -2878,6 +2954,11 @@ components:
         version:
           type: integer
           description: In use now; the same as before if the text was in use already
+        warnings:
+          type: array
+          description: As in SettingsPreview
+          items:
+            type: string
         unchecked:
           type: array
           description: Members that were unreachable when the text was checked, so it is not known whether they can use it

@@ -32,6 +32,10 @@ func (f *fakeSettings) Version(n uint64) (v1.Settings, error) {
 	return v1.Settings{}, fmt.Errorf("version %d: %w", n, ErrNotFound)
 }
 
+func (*fakeSettings) Shorten(whole v1.Settings) v1.Settings { return whole }
+
+func (*fakeSettings) Preview(Change) ([]string, error) { return nil, nil }
+
 func (f *fakeSettings) Values(string) []page.Setting {
 	return []page.Setting{
 		{Entry: "ScomServers[0]", Key: "UserId", Text: "<b>svc</b>"}, {Key: "Filter", Text: "Severity > 0"}, {Key: "Failback", Text: "auto", Default: true},

@@ -26,6 +26,8 @@ type done struct {
 	body any    // as JSON; nil: 204
 	what string // for the audit; never a secret
 	etag string
+
+	warnings []string // each gets an audit line
 }
 
 // writing serves clients that may write, and logs what was done and what was refused: by whom, from where, what.
@@ -58,6 +60,9 @@ func (s *server) carryOut(r *http.Request, token string, hasToken bool, limit ti
 	ctx, cancel := context.WithTimeout(r.Context(), limit)
 	defer cancel()
 	d, err := h(r.WithContext(ctx), by)
+	for _, warning := range d.warnings { // also after an error: a test that was cut off may have sent the secret
+		s.audit.log.Warn("operator write with a warning", "who", by, "from", r.RemoteAddr, "what", d.what, "warning", warning)
+	}
 	if err != nil {
 		what := cmp.Or(d.what, r.Method+" "+human.Clip(r.URL.EscapedPath(), 200)) // without the query, where somebody may have put a token
 		s.audit.log.Warn("operator write failed", "who", by, "from", r.RemoteAddr, "what", what, "error", err)

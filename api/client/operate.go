@@ -35,11 +35,20 @@ func (c *Client) PublicKeys(ctx context.Context) ([]v1.MemberKey, error) {
 // ApplySettings puts the text into use in place of the version that was changed, and returns the version in use then, and which
 // members could not check it. Where the text was taken from an older version, from names it, so that its hidden secrets are kept; else it is 0.
 func (c *Client) ApplySettings(ctx context.Context, text []byte, changed, from uint64) (v1.SettingsApplied, error) {
-	path := "/api/v1/config"
-	if from > 0 {
-		path += fmt.Sprintf("?from=%d", from)
-	}
+	path := withFrom("/api/v1/config", from)
 	return fetch[v1.SettingsApplied](ctx, c, call{method: http.MethodPut, path: path, ifMatch: fmt.Sprintf("%q", fmt.Sprint(changed)), body: text})
+}
+
+// PreviewSettings returns the warnings that ApplySettings would give. It changes nothing, and sends no secret to any server.
+func (c *Client) PreviewSettings(ctx context.Context, text []byte, from uint64) (v1.SettingsPreview, error) {
+	return fetch[v1.SettingsPreview](ctx, c, call{method: http.MethodPost, path: withFrom("/api/v1/config/preview", from), body: text})
+}
+
+func withFrom(path string, version uint64) string {
+	if version == 0 {
+		return path
+	}
+	return fmt.Sprintf("%s?from=%d", path, version)
 }
 
 // TestSettings has the leader try the addresses and secrets of a text that differ from those in use. It may cost each account a failed logon.

@@ -9,6 +9,8 @@ type Settings struct {
 	At      time.Time `json:"at"`
 	// Text is SCOMConnectorConfig.json with its comments; what follows plain: is hidden.
 	Text string `json:"text"`
+	// Shortened: the caller lacks the operator token, so Text has no comments, and plain:(hidden) in place of sealed values.
+	Shortened bool `json:"shortened,omitempty"`
 }
 
 // SettingsVersion is a version without its text.
@@ -29,11 +31,19 @@ type SettingsApplied struct {
 	// Unchecked are the members that were out of contact, so that nobody knows whether they can use it.
 	Unchecked []string `json:"unchecked"`
 	Moves     []Move   `json:"moves,omitempty"`
+	Warnings  []string `json:"warnings,omitempty"` // those of SettingsPreview
+}
+
+// SettingsPreview answers POST /api/v1/config/preview.
+type SettingsPreview struct {
+	// Warnings name each existing secret that would go to another host or proxy, and say if the text is a shortened one.
+	Warnings []string `json:"warnings"`
 }
 
 // SettingsTested answers POST /api/v1/config/test.
 type SettingsTested struct {
-	Servers []ServerTest `json:"servers"` // those with a new address or secret
+	Servers  []ServerTest `json:"servers"`            // those with a new address or secret
+	Warnings []string     `json:"warnings,omitempty"` // those of SettingsPreview
 }
 
 // ServerTest is the test of one console, LAM or other destination.
@@ -67,6 +77,7 @@ type MemberKey struct {
 	PublicKey  string `json:"publicKey,omitempty"`  // age1...
 	Fault      string `json:"fault,omitempty"`      // why the member has no usable key
 	Unanswered string `json:"unanswered,omitempty"` // why nothing is known: it is out of contact, or of an earlier release
+	Replaced   bool   `json:"replaced,omitempty"`   // another member had the same key, and has replaced it
 }
 
 // ParkedList is all that is parked.

@@ -30,7 +30,7 @@ func TestAMembersMissingKeyIsRecognisedByItsCodeOrItsReleasedText(t *testing.T) 
 		t.Fatal(err)
 	}
 	text := []byte(strings.Replace(settingsText(""), "plain:p", sealed, 1))
-	own := operator.Judge(&settings.Node{Dir: t.TempDir()}, text)
+	own := operator.Judge(&settings.Node{Dir: t.TempDir()}, text, nil)
 	if len(own.Faults) != 1 || !strings.HasPrefix(own.Faults[0], released) || !slices.Equal(own.Codes, []string{"no key: " + key}) {
 		t.Fatalf("a node without the key says %q, want the released text and the code", own)
 	}
@@ -58,7 +58,7 @@ func TestAMembersMissingKeyIsRecognisedByItsCodeOrItsReleasedText(t *testing.T) 
 func TestAMembersFaultAboutAnUnchangedValueIsExcusedByItsCodeOrItsText(t *testing.T) {
 	const useless = `"CallbackActions": {"Closed": 0},`
 	text := []byte(settingsText(useless + ` "ReconcileMinutes": 20,`))
-	own := operator.Judge(&settings.Node{}, text)
+	own := operator.Judge(&settings.Node{}, text, nil)
 	for name, c := range map[string]struct {
 		said operator.Opinion
 		want error

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -90,9 +89,6 @@ func (n *node) failing() []string {
 
 // watch looks at the status each second. It logs what has changed, tells the Supervisor, and counts changes of leadership.
 func (n *node) watch(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() { n.survey.run(ctx) })
 	log := health.NewLog(n.changes())
 	shown := "" // to the Supervisor
 	var term state.Token

@@ -231,7 +231,7 @@ func TestEveryMemberInContactChecksTheSettings(t *testing.T) {
 func TestAWitnessChecksTheTextAlone(t *testing.T) {
 	text := []byte(strings.Replace(settingsText(""), "plain:p", "env:SC_TEST_NO_PASSWORD", 1))
 	for id, faults := range map[string]int{"secondary": 1, "witness": 0} {
-		if o := operator.Judge(nodeOf(newFakeCluster(t, 3, id, "primary"), nil).opts.Node, text); len(o.Faults) != faults {
+		if o := operator.Judge(nodeOf(newFakeCluster(t, 3, id, "primary"), nil).opts.Node, text, nil); len(o.Faults) != faults {
 			t.Errorf("%s finds %q, want %d faults", id, o.Faults, faults)
 		}
 	}

@@ -59,6 +59,7 @@ func backUp(t terminal, nodeFile, path, passphraseFile string, asJSON bool) erro
 	} else if err != nil {
 		return err
 	}
+	audit(t, node, "backup: keys, tokens and settings written to "+path)
 	return conclude(t, asJSON, result, true, func() {
 		fmt.Fprintf(t.out, "Wrote %s. Keep it off this machine. To rebuild %s: %s\n", path, f.NodeID,
 			commandsFor(node.Path, hasService(node, f.Name)).Join(path, node.Dir))

@@ -60,6 +60,9 @@ ones. These commands renew them, and create them for a new node or for a node.js
 node's certificate with it (if a key may have leaked, issue a new one instead, and copy cluster.crt and cluster.key).
 Then remove the old CA certificate from every cluster-ca.crt.
 
+If HTTPS uses these certificates, Moogsoft and Prometheus must trust the new CA before the first node gets a certificate
+from it, and cert issue needs --host (docs/https.md).
+
 example: scomconnector cert renew --ca cluster-ca.age
          scomconnector cert renew --ca nodes/ca --node nodes/primary/node.json`,
 }
@@ -151,7 +154,8 @@ func certCA(t terminal, out string) error {
 		return err
 	}
 	fmt.Fprintf(t.out, "Created a CA in %s, valid until %s. Keep the folder safe, and not on a node: anyone with %s can\njoin the cluster. Next, "+
-		"for each node: scomconnector cert issue --ca %s --node ID --out DIR\n",
+		"for each node: scomconnector cert issue --ca %s --node ID --host HOST --out DIR\n"+
+		"If HTTPS uses the cluster's certificates, first make Moogsoft and Prometheus trust this CA too (docs/https.md).\n",
 		out, day(a.Ends()), pki.AuthorityKey, out)
 	return nil
 }

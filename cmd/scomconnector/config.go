@@ -21,8 +21,9 @@ import (
 
 var configCommand = command{
 	group: operateGroup, name: "config", short: "show, edit or roll back the cluster's settings",
-	about: `Shows and changes the settings that a running cluster shares, through any of its nodes. Passwords are never shown. They
-appear encrypted (sealed:...) or as plain:(hidden), and applying that text keeps the current password.`,
+	about: `Shows and changes the settings that a running cluster shares. A witness can only show them. Passwords are never shown. They
+appear encrypted (sealed:...) or as plain:(hidden), and applying that text keeps the current password. Without the operator
+token, the text has neither comments nor sealed values.`,
 	subs: []command{
 		{
 			name: "edit", arg: "[FILE]", about: "opens the settings in use in $VISUAL or $EDITOR, then does the same as apply. After an error the edit is kept, " +
@@ -78,11 +79,16 @@ appear encrypted (sealed:...) or as plain:(hidden), and applying that text keeps
          scomconnector config import SCOMConnectorConfig.json --out new/SCOMConnectorConfig.json`,
 }
 
-// forcing is changing with the flag --force.
+// forcing is for a command that changes the settings, and has the flag --force.
 func forcing(do func(t terminal, n *node, file string, force bool) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
 		force := fs.Bool("force", false, "apply even if a new secret is rejected, or a destination would no longer receive anything")
-		return changes(fs, func(t terminal, n *node, file string) error { return do(t, n, file, *force) })
+		return changes(fs, func(t terminal, n *node, file string) error {
+			if err := n.refuseWitness(); err != nil {
+				return err
+			}
+			return do(t, n, file, *force)
+		})
 	}
 }
 
@@ -157,6 +163,7 @@ func diffConfig(t terminal, n *node, file string) error {
 	if err := p.refused(t, "config apply would refuse it"); err != nil {
 		return err
 	}
+	defer p.warn(t)
 	if n.json {
 		return printJSON(t, struct {
 			Version uint64 `json:"version"`
@@ -207,10 +214,12 @@ type plan struct {
 	diff    settings.Difference
 	leftAt  time.Time // of a rollback: when that version was replaced
 	earlier [][]byte  // of a rollback: the versions from that one up to the one in use
+	warned  []string
 
 	tests       bool // new addresses and secrets are tested first
 	generated   bool // by destination add, so its lines mean nothing to the person
 	keptSecrets bool // of a rollback: without them it would change more
+	shortened   bool // the file was read without the operator token
 	movesShown  bool // by the preview, which needs SCOM
 }
 
@@ -228,13 +237,18 @@ func planned(n *node, file string) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.shortened = settings.IsShortened(p.text)
+	p.text = settings.Unmasked(p.text, []byte(p.current.Text)) // a hidden sealed value is no change
 	return p, p.compare()
 }
 
 func (p *plan) compare() error {
-	d, err := settings.Diff([]byte(p.current.Text), p.text, p.earlier...)
+	d, err := settings.Diff([]byte(p.current.Text), p.comparable(), p.earlier...)
 	if err != nil {
 		return hinted{p.named(err), "nothing was changed; correct this line and try again"}
+	}
+	if p.current.Shortened {
+		d.Notes = append(d.Notes, "without the operator token, comments and secrets are not compared")
 	}
 	p.diff = d
 	return nil
@@ -258,7 +272,7 @@ func (p *plan) named(err error) error {
 }
 
 func (p *plan) print(t terminal) {
-	same := strings.TrimSpace(string(settings.Masked(p.text))) == strings.TrimSpace(p.current.Text)
+	same := strings.TrimSpace(string(settings.Masked(p.comparable()))) == strings.TrimSpace(p.current.Text)
 	switch {
 	case len(p.diff.Changes) > 0:
 		fmt.Fprintf(t.out, "%s, against version %d:\n", p.name, p.current.Version)
@@ -299,6 +313,9 @@ func applyConfig(t terminal, n *node, file string, force bool) error {
 func rollbackConfig(t terminal, n *node, typed string, oldSecrets bool) error {
 	from, err := versionOf(typed)
 	if err != nil {
+		return err
+	}
+	if err := n.refuseWitness(); err != nil {
 		return err
 	}
 	p := &plan{node: n, from: from, force: true}
@@ -372,6 +389,7 @@ func (p *plan) apply(t terminal) error {
 		p.print(t)
 	}
 	nothing := p.simulated(t) && !p.force
+	p.warn(t)
 	if nothing && p.node.yes {
 		return hinted{errSendsNothing, "correct the Filter, or repeat with --force"}
 	}

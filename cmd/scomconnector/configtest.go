@@ -64,5 +64,6 @@ func (p *plan) testAndChange(t terminal) (c testedChange, err error) {
 		}
 	}
 	c.SettingsApplied, err = p.node.change(t, p.text, p.current.Version, p.from)
+	p.warnOnce(t, c.Warnings...)
 	return c, err
 }

@@ -41,7 +41,7 @@ func (n *node) local(token string) (*client.Client, error) {
 func (n *node) ownClient(own *settings.Node, token string) (*client.Client, error) {
 	n.own = own
 	if token == "" {
-		token = ownToken(own)
+		token = own.OwnToken()
 	}
 	c := client.New(own.OwnURL(), token)
 	c.Name = person()
@@ -127,15 +127,4 @@ func (f *guessFault) advised(err error) error {
 	}
 	return hinted{fmt.Errorf("there is no node.json at %s, so the default address was tried: %w", f.path, err),
 		"--node FILE names one, init makes one; elsewhere --url names the node to ask"}
-}
-
-// ownToken is the most powerful token that this account
-// can read. Without one, the node says what it needs.
-func ownToken(own *settings.Node) string {
-	for _, file := range []string{own.Auth.OperatorTokenFile, own.Auth.ReadTokenFile} {
-		if token, err := settings.ReadToken(file); err == nil {
-			return token
-		}
-	}
-	return ""
 }

@@ -69,6 +69,11 @@ func addMember(t terminal, nodeFile string, o members.Options, asJSON bool) erro
 	o.Settings = func() ([]byte, error) { return install.SettingsOf(own) }
 	o.Commands = commandsFor(own.Path, hasService(own, o.Name))
 	err := members.Add(own, o, func(r members.Result) error {
+		var paths []string
+		for _, f := range r.Files {
+			paths = append(paths, f.Path)
+		}
+		audit(t, own, fmt.Sprintf("members add: %s on %s; keys and tokens written to %s", r.Node, r.Host, strings.Join(paths, ", ")))
 		if asJSON {
 			return printJSON(t, r)
 		}

@@ -106,11 +106,12 @@ func (f files) run(ctx context.Context, t terminal, s service.Starter) error {
 			opts.Log.Warn("cannot save the stack of a crash next to the log", "error", err)
 		}
 	}
-	var reloads sync.WaitGroup
-	defer reloads.Wait()
+	var helpers sync.WaitGroup
+	defer helpers.Wait()
 	ctx, stop := untilSignal(ctx, opts.Log, s.Signals...)
 	defer stop()
-	reloads.Go(func() { reloadOn(ctx, hangups, opts.Node, opts.Audit) })
+	helpers.Go(func() { log.AuditCommands(ctx, opts.Node.DataDir) })
+	helpers.Go(func() { reloadOn(ctx, hangups, opts.Node, opts.Audit) })
 	if os.Getenv("GOGC") == "" {
 		// Most of what is alive costs the collector nothing, as it has no pointers. So it may run often, for much less memory.
 		debug.SetGCPercent(25)

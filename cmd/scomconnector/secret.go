@@ -25,6 +25,11 @@ that they were encrypted for can read them; its key is in the file secret.key ne
 			flags: forcing(secretSet),
 		},
 		{
+			name: "rotate", about: "puts a new key first in this node's key file, and seals the secrets in the settings for the current keys of " +
+				"Primary and Secondary. Run it on both, while both are running. The earlier keys stay for reading. If it is interrupted, run it again",
+			flags: changing(secretRotate),
+		},
+		{
 			name: "keygen", about: "creates this node's key file, and prints the public key. Only this account can read the file; if root makes it, " +
 				"only the owner of the node's folder",
 			flags: func(fs *flag.FlagSet) action {
@@ -59,7 +64,7 @@ func secretKeygen(t terminal, keyFile string) error {
 	}
 	if _, err := os.Lstat(keyFile); err == nil {
 		return hinted{fmt.Errorf("%s already exists", keyFile),
-			"it is kept, since the secrets that were sealed for it need it; secret seal uses it. To make another key, move this file away first"}
+			"it is kept, since the secrets that were sealed for it need it; secret seal uses it. scomconnector secret rotate replaces the key"}
 	}
 	if err := writeNew(keyFile, text); err != nil {
 		return err

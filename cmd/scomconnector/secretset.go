@@ -66,7 +66,7 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 		return err
 	}
 	diff, _ := settings.Diff([]byte(current.Text), text) // the node has parsed both
-	for _, warning := range diff.Notes {
+	for _, warning := range slices.Concat(diff.Notes, result.Warnings) {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
 	if !n.json {
@@ -86,6 +86,10 @@ func publicKeys(t terminal, n *node) (to []age.Recipient, nodes []string, err er
 	}
 	var known, keyless, silent []string
 	for _, m := range members {
+		if m.Replaced {
+			fmt.Fprintf(t.err, "warning: %s still uses a key that the other node has replaced, so that key opens the new secret: "+
+				"first run scomconnector secret rotate there\n", v1.OneLine(m.Node))
+		}
 		r, err := settings.Recipient(m.PublicKey)
 		switch {
 		case m.Unanswered != "":

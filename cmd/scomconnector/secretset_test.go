@@ -41,14 +41,14 @@ func tapped(t *testing.T, node, text string) (address string, seen *atomic.Bool)
 func TestSettingASecretInARunningCluster(t *testing.T) {
 	const password = "Grüße-2027"
 	s := live(t)
-	witness, seen := tapped(t, s.nodes[2].url, password)
-	eventually(t, "the witness has the settings, and reaches the others", func() bool {
-		_, errs, _ := typed("", "secret", "set", "AuthTokenCode", "--url", witness)
+	standby, seen := tapped(t, s.nodes[1].url, password)
+	eventually(t, "the standby has the settings, and reaches the others", func() bool {
+		_, errs, _ := typed("", "secret", "set", "AuthTokenCode", "--url", standby)
 		return strings.Count(errs, "has no usable key") == 2
 	})
 	expect := func(input, args string, code int, wantOut, wantErrs string) {
 		t.Helper()
-		out, errs, got := typed(input, append(strings.Fields(args), "--url", witness)...)
+		out, errs, got := typed(input, append(strings.Fields(args), "--url", standby)...)
 		if got != code || !regexp.MustCompile(wantOut).MatchString(out) || !regexp.MustCompile(wantErrs).MatchString(errs) || strings.Contains(out+errs, password) {
 			t.Fatalf("%s: exit code %d, prints\n%s%s\nwant %d, %s and %s", args, got, out, errs, code, wantOut, wantErrs)
 		}
@@ -68,7 +68,7 @@ func TestSettingASecretInARunningCluster(t *testing.T) {
 	expect(password, set+" --json", 1, `^$`, `it was not confirmed\nhint: add --yes`)
 	expect("\r\n", set+" --yes", 1, ``, `^error: no secret was given`)
 
-	first, _, _ := typed("", "config", "show", "--url", witness)
+	first, _, _ := typed("", "config", "show", "--url", standby)
 	file := filepath.Join(t.TempDir(), "new.json")
 	write(t, file, strings.Replace(first, `"demo"`, `"demo2"`, 1))
 	expect("", "config apply --yes "+file, 0, `Version 2 is in use`, `^$`)
@@ -85,7 +85,7 @@ func TestSettingASecretInARunningCluster(t *testing.T) {
 	id := s.group.RaiseAll([]scomtest.Alert{{Name: "After the change", Severity: scomtest.Error, PrincipalName: "sql01.contoso.com"}})[0]
 	eventually(t, "an alert arrives", func() bool { _, has := s.lam.Latest(strings.ToLower(id)); return has })
 
-	last, err := client.New(s.nodes[2].url, "").Settings(context.Background(), 0)
+	last, err := client.New(s.nodes[1].url, "").Settings(context.Background(), 0)
 	if got := regexp.MustCompile(`sealed:[\w-]+`).ReplaceAllString(last.Text, "plain:(hidden)"); err != nil || got != first || got == last.Text {
 		t.Errorf("the settings are\n%s\n%v, want those of the start with a sealed password", last.Text, err)
 	}

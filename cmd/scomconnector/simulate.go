@@ -27,7 +27,7 @@ change. If the settings read SCOM's events, it does the same with those of the l
 Nothing is sent and nothing is changed.
 
 A running node does this in up to 30 seconds. If this machine's node does not run, and always with --moogsoft, the command
-logs on to SCOM itself, once, with the node's files.`,
+logs on to SCOM itself, once, with the node's files. It asks first if FILE sends SCOM's password to a new receiver.`,
 	notes: `example: scomconnector simulate new.json     where new.json is from scomconnector config show --out new.json, and then edited
          scomconnector simulate new.json --alert 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
          scomconnector simulate --moogsoft https://moog.contoso.com
@@ -41,7 +41,7 @@ none of the old connector's alerts would be sent, and 1 if it has none to compar
 		fs.StringVar(&s.filter, "moogsoft-filter", graze.OpenFromSCOM, "`FILTER` the Moogsoft filter that selects the old connector's "+
 			"alerts (default "+graze.OpenFromSCOM+")")
 		fs.IntVar(&s.limit, "moogsoft-limit", 200, fmt.Sprintf("`N` read at most this many alerts from Moogsoft, up to %d (default 200)", mostCompared))
-		return asks(fs, func(t terminal, n *node, file string) (err error) {
+		return changes(fs, func(t terminal, n *node, file string) (err error) {
 			switch {
 			case s.limit < 1 || s.limit > mostCompared:
 				return usageError{fmt.Errorf("--moogsoft-limit must be 1 to %d", mostCompared)}
@@ -93,9 +93,9 @@ func (s *simulation) run(t terminal, n *node) error {
 	case s.graze.URL == nil && (runs || refusal != nil && refusal.Code == http.StatusUnauthorized):
 		return s.throughNode(t, n)
 	case runs:
-		return s.direct(t, own, &status, n.json)
+		return s.direct(t, n, own, &status)
 	}
-	return s.direct(t, own, nil, n.json)
+	return s.direct(t, n, own, nil)
 }
 
 // invalidSettings reports whether a node has refused a simulation for a mistake in the text. Releases up to 854f264 give no cause.
@@ -114,6 +114,10 @@ func (s *simulation) throughNode(t terminal, n *node) error {
 		if text = []byte(inUse.Text); !n.json {
 			fmt.Fprintf(t.out, "The running node reads SCOM, with settings version %d. Nothing is sent or changed.\n", inUse.Version)
 		}
+	}
+	if s.file != "" {
+		preview, _ := n.PreviewSettings(context.Background(), text, 0) // earlier releases have none, and Simulate reports other errors
+		defer new(plan).warnOnce(t, preview.Warnings...)
 	}
 	result, err := n.Simulate(context.Background(), text, s.query)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -34,7 +35,7 @@ type directResult struct {
 }
 
 // direct reads SCOM from this process. status is that of the running node; nil if none answers.
-func (s *simulation) direct(t terminal, own *settings.Node, status *v1.Status, asJSON bool) error {
+func (s *simulation) direct(t terminal, n *node, own *settings.Node, status *v1.Status) error {
 	if own.Role == cluster.Witness {
 		return hinted{errors.New("a witness has no account for SCOM"), "run this on the Primary or the Secondary"}
 	}
@@ -43,6 +44,9 @@ func (s *simulation) direct(t terminal, own *settings.Node, status *v1.Status, a
 	}
 	inUse, tried, name, err := s.settings(own)
 	if err != nil {
+		return err
+	}
+	if err := s.confirmLogon(t, n, tried.NewReceivers(inUse)); err != nil {
 		return err
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt) // so that it logs off
@@ -55,7 +59,7 @@ func (s *simulation) direct(t terminal, own *settings.Node, status *v1.Status, a
 	} else if err != nil {
 		return err
 	}
-	if asJSON {
+	if n.json {
 		err = printJSON(t, result)
 	} else {
 		why := "No node is running here, so this command has read SCOM itself"
@@ -77,6 +81,19 @@ func (s *simulation) direct(t terminal, own *settings.Node, status *v1.Status, a
 		return errNothingSent
 	}
 	return s.outcome(result.Simulation)
+}
+
+// confirmLogon names the new receivers, and asks if the simulation itself would send a password to one: that of SCOM, or of the proxy to Graze.
+func (s *simulation) confirmLogon(t terminal, n *node, receivers []settings.NewReceiver) error {
+	sends := false
+	for _, r := range receivers {
+		fmt.Fprintln(t.err, "warning:", v1.OneLine(r.String()))
+		sends = sends || strings.HasPrefix(r.Key, "ScomServers") || s.graze.URL != nil && strings.HasSuffix(r.Key, ".ProxyPassword")
+	}
+	if !sends {
+		return nil
+	}
+	return n.agreed(t, "Log on there for the simulation?")
 }
 
 // settings are those in use, or the node's file before its first start, and those to try, with their name.

@@ -14,6 +14,8 @@ type sceneStores struct{ api.Settings }
 const sceneSettings = `{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:(hidden)"}],
 	"MoogServers": [{"MoogUrl": "https://m/e"}], "SdkLanguage": "DEU", "Filter": "severity == 'Critical' and host != 'lab'"}`
 
+func (sceneStores) Shorten(whole v1.Settings) v1.Settings { return whole }
+
 func (sceneStores) Version(uint64) (v1.Settings, error) {
 	return v1.Settings{Version: 1, Text: sceneSettings}, nil
 }

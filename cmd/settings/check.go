@@ -158,6 +158,9 @@ func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account
 		c := &checker{r, tested.name, linesOf(s.Text, new(Cluster).table()), n.DataDir}
 		c.cluster(s)
 		c.sdk(n, s)
+		if unknown == nil {
+			r.add(n.OwnSecretsIn(s, tested.name, active.History), nil)
+		}
 		files := s.files()
 		if tested.name == active.File(n) {
 			files = append(files, Named{Path: tested.name})

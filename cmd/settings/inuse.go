@@ -133,7 +133,7 @@ func (n *Node) whileRunning(c *client.Client, config v1.ConfigState) (Active, er
 }
 
 func (n *Node) errHidden() error {
-	return fmt.Errorf("the settings in use have plain: secrets, and this account finds no current copy in %s: use sudo, or restart the node",
+	return fmt.Errorf("the settings in use have hidden secrets, and this account finds no current copy in %s: use sudo, or restart the node",
 		filepath.Join(n.DataDir, activeName))
 }
 

@@ -18,16 +18,21 @@ func Masked(text []byte) []byte {
 		return []byte("// not shown: the text is not JSON\n")
 	}
 	mask(&v, secretKeys())
+	changeExtras(&v, maskComment)
+	return v.Pack()
+}
+
+// changeExtras replaces the comments and white space around each value in v.
+func changeExtras(v *hujson.Value, change func(hujson.Extra) hujson.Extra) {
 	for e := range v.All() {
-		e.BeforeExtra, e.AfterExtra = maskComment(e.BeforeExtra), maskComment(e.AfterExtra)
+		e.BeforeExtra, e.AfterExtra = change(e.BeforeExtra), change(e.AfterExtra)
 		switch c := e.Value.(type) {
 		case *hujson.Object:
-			c.AfterExtra = maskComment(c.AfterExtra)
+			c.AfterExtra = change(c.AfterExtra)
 		case *hujson.Array:
-			c.AfterExtra = maskComment(c.AfterExtra)
+			c.AfterExtra = change(c.AfterExtra)
 		}
 	}
-	return v.Pack()
 }
 
 // mask hides each value of a secret's key, at any depth: a key in the wrong place is a fault, but
@@ -85,18 +90,19 @@ func withoutSecrets(s string) string {
 }
 
 func maskedReference(s string) string {
-	if sealed, ok := strings.CutPrefix(s, "sealed:"); ok && checkSealed(sealed) != nil {
+	reference := strings.TrimLeftFunc(s, unseen) // as ParseSecret reads it
+	if sealed, ok := strings.CutPrefix(reference, "sealed:"); ok && checkSealed(trimmed(sealed)) != nil {
 		return hidden // somebody may have written the password itself after sealed:
 	}
 	for _, scheme := range []string{"env:", "file:", "sealed:"} {
-		if strings.HasPrefix(s, scheme) {
+		if strings.HasPrefix(reference, scheme) {
 			return s
 		}
 	}
 	switch {
 	case s == "":
 		return s
-	case strings.HasPrefix(s, "plain:"):
+	case strings.HasPrefix(reference, "plain:"):
 		return "plain:" + hidden
 	case (strings.HasPrefix(s, "http://") || strings.HasPrefix(s, "https://")) && badLink(s) == "":
 		return s // a proxy without a password

@@ -78,13 +78,19 @@ func (n *Node) OwnTransport() *http.Transport {
 	return tr
 }
 
+// OwnToken is the most powerful token that this account can read. Without one, the node says what it needs.
+func (n *Node) OwnToken() string {
+	for _, file := range []string{n.Auth.OperatorTokenFile, n.Auth.ReadTokenFile} {
+		if token, err := ReadToken(file); err == nil {
+			return token
+		}
+	}
+	return ""
+}
+
 // ownClient reads from the node that answers at ListenAddress.
 func (n *Node) ownClient() *client.Client {
-	token := ""
-	if n.Auth.ReadTokenFile != "" {
-		token, _ = ReadToken(n.Auth.ReadTokenFile) // without it the node does not answer
-	}
-	c := client.New(n.OwnURL(), token)
+	c := client.New(n.OwnURL(), n.OwnToken())
 	c.HTTP.Transport = n.OwnTransport()
 	return c
 }

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -22,6 +23,10 @@ func ReadTokens(path string) ([]string, error) {
 	}
 	if len(tokens) > 2 {
 		return nil, fmt.Errorf("%s has %d lines, and may only have the token and one old token", path, len(tokens))
+	}
+	isComment := func(line string) bool { return strings.HasPrefix(line, "#") || strings.HasPrefix(line, "// ") }
+	if len(tokens) == 2 && slices.ContainsFunc(tokens, isComment) { // anybody could guess it
+		return nil, fmt.Errorf("%s has a comment, which would be accepted as a token: remove that line", path)
 	}
 	return tokens, nil
 }

@@ -18,6 +18,7 @@ func TestATokenFileHoldsTheTokenAndOneOldToken(t *testing.T) {
 		"\xff\xfeN\x00\r\x00\n\x00O\x00":   {"N", "O"},
 		"\xfe\xff\x00N\x00\n\x00O":         {"N", "O"},
 		"s3cret\r\nO\x00\r\x00\n\x00":      nil, // Windows PowerShell's >> appends UTF-16
+		"# the token\ns3cret":              nil,
 		"s3cret\ns3cret\ns3cret":           nil,
 		" \r\n\u00a0\n":                    nil,
 	} {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/tailscale/hujson"
 )
@@ -45,7 +46,7 @@ func boundSecrets(list string) map[string][]string {
 	return owners
 }
 
-// Unmasked restores the plain secrets that Masked has hidden in from. If nothing
+// Unmasked restores the secrets that Masked or Shortened has hidden in from. If nothing
 // else was changed, or only secrets were set, it starts with from itself; else it fills in each secret if it
 // is clear which one is meant. ParseCluster refuses those that stay hidden, with
 // their lines. A text that does not parse is returned unchanged.
@@ -54,6 +55,10 @@ func Unmasked(text, from []byte) []byte {
 	if bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(Masked(from))) {
 		return from
 	}
+	if IsShortened(text) && Digest(text) == Digest(Shortened(from)) {
+		return from
+	}
+	text = bytes.ReplaceAll(text, []byte(shortenedMark), nil) // its line stays, for the line numbers in messages
 	if exact, ok := onlySecretsSet(text, from); ok {
 		return exact
 	}
@@ -65,8 +70,8 @@ func Unmasked(text, from []byte) []byte {
 	filled := false
 	root, olds := members(&v), members(&old)
 	for name, m := range root {
-		if isMasked(m) && plainText(olds[name]) != "" {
-			m.Value = hujson.String(plainText(olds[name]))
+		if isMasked(m) && hiddenText(olds[name]) != "" {
+			m.Value = hujson.String(hiddenText(olds[name]))
 			filled = true
 		}
 		for _, e := range elements(m) {
@@ -86,14 +91,14 @@ func Unmasked(text, from []byte) []byte {
 	return v.Pack()
 }
 
-// onlySecretsSet is from with the secrets of secret set that text has, if text differs in nothing else. Then every other mask is restored,
+// onlySecretsSet is from with the sealed secrets that text has, if text differs in nothing else. Then every other mask is restored,
 // also in comments and in entries that share an address.
 func onlySecretsSet(text, from []byte) ([]byte, bool) {
 	olds := secretPlaces(from)
 	var set []SecretPlace
 	for _, p := range secretPlaces(text) {
 		sameEntry := func(old SecretPlace) bool { return old.list == p.list && old.index == p.index }
-		if wasSet(p.Reference) && slices.ContainsFunc(olds, sameEntry) {
+		if strings.HasPrefix(p.Reference, "sealed:") && slices.ContainsFunc(olds, sameEntry) {
 			set = append(set, p)
 		}
 	}
@@ -107,19 +112,22 @@ func foundFor(e map[string]*hujson.Value, place, owner []string, olds []*hujson.
 	if !isMasked(inside(e, place)) {
 		return ""
 	}
-	found := ""
+	var found []string
 	for _, o := range olds {
 		old := members(o)
-		text := plainText(inside(old, place))
+		text := hiddenText(inside(old, place))
 		if text == "" || !sameValues(e, old, owner) {
 			continue
 		}
-		if found != "" && found != text {
-			return ""
+		if name := compact(old["Name"]); name != "" && (name == compact(e["Name"]) || name == compact(e["PreviousName"])) {
+			return text // two chats or pagers have the same address
 		}
-		found = text
+		found = append(found, text)
 	}
-	return found
+	if len(slices.Compact(found)) != 1 {
+		return ""
+	}
+	return found[0]
 }
 
 // placesOf are the key of a secret, or those of each secret in it.
@@ -181,15 +189,15 @@ func elements(v *hujson.Value) []*hujson.Value {
 	return all
 }
 
-func isMasked(v *hujson.Value) bool { return plainText(v) == "plain:"+hidden }
+func isMasked(v *hujson.Value) bool { return hiddenText(v) == "plain:"+hidden }
 
-// plainText is a plain: reference as written, and empty for anything else.
-func plainText(v *hujson.Value) string {
+// hiddenText is a plain: or sealed: reference as written, and empty for anything else.
+func hiddenText(v *hujson.Value) string {
 	if v == nil || v.Value.Kind() != '"' {
 		return ""
 	}
 	s := v.Value.(hujson.Literal).String()
-	if len(s) <= len("plain:") || s[:len("plain:")] != "plain:" {
+	if scheme, rest, _ := strings.Cut(strings.TrimLeftFunc(s, unseen), ":"); rest == "" || scheme != "plain" && scheme != "sealed" {
 		return ""
 	}
 	return s

@@ -2,6 +2,7 @@ package convergence
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -121,6 +122,10 @@ func (s *site) putSettings(n *node, verb string, c config, inUse uint64) {
 		}
 	}
 	_, err := n.api.ApplySettings(s.t.Context(), c.text(), inUse, 0)
+	if refusal, is := errors.AsType[*client.Error](err); is && refusal.Code == http.StatusForbidden && n.id == "witness" {
+		s.note("", "operator: the witness refuses, and names the Primary")
+		_, err = s.nodes[0].api.ApplySettings(s.t.Context(), c.text(), inUse, 0)
+	}
 	s.applied = s.split.after(time.Now()) // the other node of a pair gets them with the merge
 	s.note("", "operator: config %s (error: %v): %s", verb, err, c)
 }

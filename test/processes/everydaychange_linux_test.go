@@ -14,7 +14,7 @@ import (
 	"scomconnector/test/rig"
 )
 
-// All commands go through the witness, which can read no secret.
+// All commands go through the standby, which has the leader run the tests.
 func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning(t *testing.T) {
 	rig.Long(t)
 	p, pager := rig.NewPlant(t, rig.PlantOptions{Nodes: 3, More: rig.Haste + "/* our comment */"}), rig.NewPager(t)
@@ -30,7 +30,7 @@ func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning(t *testing.T) {
 	const key, wrong = "simulatedRoutingKey0123456789abc", "mistypedRoutingKey00123456789abc"
 	run := func(args, input string, code int, want string) {
 		t.Helper()
-		cmd := exec.Command(bin, append(strings.Fields(args), "--url", p.Procs[2].Local())...)
+		cmd := exec.Command(bin, append(strings.Fields(args), "--url", p.Procs[1].Local())...)
 		cmd.Stdin, cmd.Env = strings.NewReader(input), append(os.Environ(), "TMPDIR="+p.Dir, "VISUAL=sed -i -f -") // the input is the edit
 		out, _ := cmd.CombinedOutput()
 		t.Logf("%s\n%s", args, out)
@@ -80,8 +80,8 @@ func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning(t *testing.T) {
 		t.Errorf("the tests have paged: %+v", got)
 	}
 	rig.Await(t, "an alert pages", time.Minute, func() bool { p.Group.Raise(rig.AlertOf("Page")); return len(pager.Triggers()) > 0 })
-	rig.Await(t, "the witness lists it", time.Minute, func() bool {
-		_, out := runCommand(p.Procs[2], "destination")
+	rig.Await(t, "the standby lists it", time.Minute, func() bool {
+		_, out := runCommand(p.Procs[1], "destination")
 		return strings.Contains(out, "PagerDuty")
 	})
 	run("destination list --json", "", 0, `"name": "pagerduty"`)

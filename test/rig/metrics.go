@@ -30,6 +30,7 @@ var SeriesFromTheStart = map[string]Labels{
 	"outbox_oldest_timestamp_seconds": {},
 	"outbox_settled_total":            {"outcome": nil},
 	"close_refused_total":             {"cause": nil},
+	"tls_handshake_failed_total":      {"cause": nil},
 	"verdict":                         {"level": {"ok", "degraded", "stopped"}},
 	"clock_offset_seconds":            {},
 	"disk_free_bytes":                 {},

@@ -80,7 +80,7 @@ func TestSettingsChangeUnderLoad(t *testing.T) {
 			w.raise(60)
 			w.pass(1900 * time.Millisecond)
 			to := fmt.Sprintf(`"MaxBatchEvents": %d`, 21+i)
-			if got, want := w.change([]string{"secondary", "witness", "primary"}[i%3], fmt.Sprintf(`"MaxBatchEvents": %d`, 20+i), to), uint64(i+3); got != want {
+			if got, want := w.change([]string{"secondary", "primary"}[i%2], fmt.Sprintf(`"MaxBatchEvents": %d`, 20+i), to), uint64(i+3); got != want {
 				t.Errorf("change %d made version %d, want %d", i, got, want)
 			}
 		}
@@ -146,7 +146,7 @@ func TestSecondDestinationAppliedLive(t *testing.T) {
 		east.Serve(ln)
 		const first = `"MoogAddressDisplay": "lam1"}`
 		const second = first + `, {"MoogUrl": "http://east:80/events/scom", "Destination": "east"}`
-		w.change("witness", first, second)
+		w.change("secondary", first, second)
 		w.raise(10)
 		w.await("the new one has all", 20*time.Second, func() bool { return east.IDs() == 40 })
 		w.awaitDelivered(15 * time.Second)
@@ -259,7 +259,7 @@ func TestBadSettingsAreRefused(t *testing.T) {
 		w.raise(5)
 		w.awaitDelivered(15 * time.Second)
 		s := w.settingsOf("primary")
-		for _, id := range w.members {
+		for _, id := range w.members[:2] {
 			for name, c := range map[string]struct {
 				edit []string
 				says []string
@@ -317,16 +317,17 @@ func TestSettingsWithoutALeader(t *testing.T) {
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
 		w.await("the Primary leads", 10*time.Second, func() bool { return w.leader() == "primary" })
 		w.awaitVoters()
-		s := w.settingsOf("witness")
-		w.stop("secondary")
-		w.stop("primary")
-		_, err := w.operator("witness").ApplySettings(context.Background(), []byte(strings.Replace(s.Text, `"test"`, `"other"`, 1)), s.Version, 0)
+		s := w.settingsOf("secondary")
+		w.stop("witness")
+		w.crash("primary")
+		w.pass(5 * time.Second)
+		_, err := w.operator("secondary").ApplySettings(context.Background(), []byte(strings.Replace(s.Text, `"test"`, `"other"`, 1)), s.Version, 0)
 		if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != 503 || !strings.Contains(e.Message, "no leader") {
 			t.Errorf("got %v, want 503 for want of a leader", err)
 		}
 		w.start("primary")
-		w.await("the Primary leads", 20*time.Second, func() bool { return w.leader() == "primary" })
-		if v := w.status("primary").Config.Version; v != 1 {
+		w.await("a node leads", 20*time.Second, func() bool { return w.leader() != "" })
+		if v := w.status(w.leader()).Config.Version; v != 1 {
 			t.Errorf("version %d, want 1", v)
 		}
 	})

@@ -75,7 +75,7 @@ func TestANewPasswordIsTriedAtOnce(t *testing.T) {
 		w.raise(5)
 		w.awaitLevel(v1.Stopped)
 		bad := w.group.BadLogons(scomtest.DefaultAccount.User)
-		w.setSecret("witness", "ScomServers[1].Password", "mistyped")
+		w.setSecret("primary", "ScomServers[1].Password", "mistyped")
 		w.pass(10 * time.Second)
 		if tries := w.group.BadLogons(scomtest.DefaultAccount.User) - bad; tries != 1 {
 			t.Errorf("the mistyped password was tried %d times, want once", tries)

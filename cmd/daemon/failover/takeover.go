@@ -109,7 +109,7 @@ func (c *Controller) Visit(ctx context.Context, url string, header http.Header) 
 		_, alert := errors.AsType[tls.AlertError](err)
 		_, record := errors.AsType[tls.RecordHeaderError](err)
 		var remote *net.OpError
-		return Reply{Answers: alert || record || errors.As(err, &remote) && remote.Op == "remote error"}
+		return Reply{Answers: alert || record || errors.Is(err, http.ErrSchemeMismatch) || errors.As(err, &remote) && remote.Op == "remote error"}
 	}
 	defer res.Body.Close()
 	_, _ = io.Copy(io.Discard, io.LimitReader(res.Body, 4<<10)) // only the head counts

@@ -32,11 +32,7 @@ func (c Cluster) moves(ctx context.Context, text []byte) []v1.Move {
 }
 
 func (c Cluster) serveMoves(_ context.Context, q judgeQuestion) (all []v1.Move, _ error) {
-	parse := func(text []byte) *settings.Cluster {
-		cfg, _ := settings.ParseCluster("", text, settings.Options{Dir: c.Node.Dir}) // faults do not hide the addresses
-		return cfg
-	}
-	for _, m := range parse(c.State.Config().Text).Moves(parse(q.Settings)) {
+	for _, m := range c.parse(c.State.Config().Text).Moves(c.parse(q.Settings)) {
 		all = append(all, v1.Move{Destination: m.To.Name, Open: new(c.openAt(m.From))})
 	}
 	return all, nil

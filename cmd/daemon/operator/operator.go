@@ -84,6 +84,8 @@ func proposed(res state.Result, err error) error {
 		return fmt.Errorf("%w: %w", api.ErrUnknownOutcome, err)
 	case errors.Is(err, cluster.ErrOldMember):
 		return fmt.Errorf("%w: %w", api.ErrStalled, err)
+	case errors.Is(err, cluster.ErrWitnessSettings):
+		return api.ErrWitness
 	case errors.Is(err, state.ErrUnknown):
 		return api.ErrNotFound
 	}

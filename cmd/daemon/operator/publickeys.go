@@ -12,7 +12,12 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-const publicKeyCall rpc.Call[rpc.None, v1.MemberKey] = "public key"
+const publicKeyCall rpc.Call[rpc.None, keyAnswer] = "public key"
+
+type keyAnswer struct {
+	v1.MemberKey
+	Earlier []string `json:"earlier,omitempty"` // the public keys of the rest of its key file
+}
 
 // PublicKeys implements api.Settings.
 func (s Settings) PublicKeys(ctx context.Context) []v1.MemberKey {
@@ -20,46 +25,61 @@ func (s Settings) PublicKeys(ctx context.Context) []v1.MemberKey {
 	defer cancel()
 	v := s.View()
 	members := slices.DeleteFunc(slices.Clone(v.Members), func(m cluster.MemberView) bool { return m.Role == cluster.Witness })
-	keys := make([]v1.MemberKey, len(members))
+	answers := make([]keyAnswer, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
 		if m.NodeID != v.NodeID && !m.Present() {
-			keys[i] = v1.MemberKey{Node: m.NodeID, Unanswered: m.NodeID + " is unreachable"}
+			answers[i].MemberKey = v1.MemberKey{Node: m.NodeID, Unanswered: m.NodeID + " is unreachable"}
 			continue
 		}
 		wg.Go(func() {
 			var err error
-			if keys[i], err = publicKeyCall.Ask(ctx, s.Peers, m.NodeID, rpc.None{}); err != nil {
-				keys[i] = v1.MemberKey{Node: m.NodeID, Unanswered: err.Error()}
+			if answers[i], err = publicKeyCall.Ask(ctx, s.Peers, m.NodeID, rpc.None{}); err != nil {
+				answers[i].MemberKey = v1.MemberKey{Node: m.NodeID, Unanswered: err.Error()}
 			}
 		})
 	}
 	wg.Wait()
+	var keys []v1.MemberKey
+	for _, a := range answers {
+		a.Replaced = slices.ContainsFunc(answers, func(other keyAnswer) bool { return slices.Contains(other.Earlier, a.PublicKey) })
+		keys = append(keys, a.MemberKey)
+	}
 	return keys
 }
 
 // servePublicKey reads the key file each time, so that a new one needs no restart.
-func (c Cluster) servePublicKey(context.Context, rpc.None) (v1.MemberKey, error) {
+func (c Cluster) servePublicKey(context.Context, rpc.None) (keyAnswer, error) {
 	keys, err := settings.ReadSecretKey(filepath.Join(c.Node.Dir, settings.SecretKeyName))
 	if err != nil {
-		return v1.MemberKey{Node: c.Node.NodeID, Fault: err.Error()}, nil //nolint:nilerr // it is the answer
+		return keyAnswer{MemberKey: v1.MemberKey{Node: c.Node.NodeID, Fault: err.Error()}}, nil //nolint:nilerr // it is the answer
 	}
-	return v1.MemberKey{Node: c.Node.NodeID, PublicKey: keys[0].Recipient().String()}, nil
+	own := keyAnswer{MemberKey: v1.MemberKey{Node: c.Node.NodeID, PublicKey: keys[0].Recipient().String()}}
+	for _, key := range keys[1:] {
+		own.Earlier = append(own.Earlier, key.Recipient().String())
+	}
+	return own, nil
 }
 
-// withoutMissedSecrets leaves out a member's faults about the secrets that secret set could not encrypt for it. They must not keep the
-// other members from being repaired, and the status shows them. Such a secret is in use already, or the member is of an older release,
-// which does not tell its public key. A new secret that the leader cannot decrypt would stop the delivery, and stays a fault.
+// withoutMissedSecrets leaves out a member's faults about sealed secrets that it cannot decrypt, if they would keep the cluster from being
+// repaired. The status shows them. These are:
+//   - secrets of secret set that are in use already: the member was away;
+//   - all that are in use already, if the change has a newly sealed one: after a key was lost, they are set one by one;
+//   - new ones of secret set, for a standby of a release that does not tell its public key.
 func (s Settings) withoutMissedSecrets(ctx context.Context, member string, cfg *settings.Cluster, faults []reportedFault) []reportedFault {
-	missed := cfg.SetSecrets()
-	if len(faults) == 0 || len(missed) == 0 {
-		return faults
+	if len(faults) == 0 {
+		return nil
 	}
+	inUse := s.parse(s.State.Config().Text).SealedSecrets()
+	isNew := func(r settings.Ref) bool {
+		return !slices.ContainsFunc(inUse, func(old settings.Ref) bool { return old.Secret.String() == r.Secret.String() })
+	}
+	missed := cfg.SetSecrets()
 	if _, err := publicKeyCall.Ask(ctx, s.Peers, member, rpc.None{}); err == nil || member == s.View().Leader {
-		inUse, _ := settings.ParseCluster("", s.State.Config().Text, settings.Options{})
-		missed = slices.DeleteFunc(missed, func(r settings.Ref) bool {
-			return !slices.ContainsFunc(inUse.SetSecrets(), func(old settings.Ref) bool { return old.Secret.String() == r.Secret.String() })
-		})
+		missed = slices.DeleteFunc(missed, isNew)
+	}
+	if sealed := cfg.SealedSecrets(); slices.ContainsFunc(sealed, isNew) {
+		missed = append(missed, slices.DeleteFunc(sealed, isNew)...)
 	}
 	return slices.DeleteFunc(faults, func(f reportedFault) bool {
 		return slices.ContainsFunc(missed, func(r settings.Ref) bool { return r.Undecrypted(f.text, f.code) })

@@ -22,7 +22,7 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-// Settings lets an operator see and change the settings through any node, a witness too. It is an api.Settings.
+// Settings lets an operator see the settings on any node, and change them on the Primary and the Secondary. It is an api.Settings.
 //
 // Every node in contact checks a new text before it is used. Primary and Secondary also check what it points to on their
 // machines: secrets and certificates. A node that was away and cannot read a secret's file says so on its page.
@@ -38,6 +38,44 @@ func (s Settings) Version(n uint64) (v1.Settings, error) {
 		return v1.Settings{}, err
 	}
 	return v1.Settings{Version: c.Version, Author: c.Author, At: c.At, Text: string(settings.Masked(c.Text))}, nil
+}
+
+// Shorten implements api.Settings.
+func (Settings) Shorten(whole v1.Settings) v1.Settings {
+	text := settings.Shortened([]byte(whole.Text))
+	whole.Text, whole.Shortened = string(text), settings.IsShortened(text)
+	return whole
+}
+
+// Preview implements api.Settings.
+func (s Settings) Preview(c api.Change) (warnings []string, err error) {
+	text, err := s.unmasked(c)
+	if err != nil {
+		return nil, err
+	}
+	if settings.IsShortened(c.Text) {
+		warnings = append(warnings, settings.ShortenedWarning)
+	}
+	inUse := s.parse(s.State.Config().Text)
+	for _, r := range s.parse(text).NewReceivers(slices.Insert(s.InUse.Earlier(), 0, inUse)...) {
+		warnings = append(warnings, r.String())
+	}
+	return warnings, nil
+}
+
+// parse reads as much of a text as it can: faults hide neither addresses nor secrets.
+func (c Cluster) parse(text []byte) *settings.Cluster {
+	cfg, _ := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: c.Node.Dir})
+	return cfg
+}
+
+// unmasked is the text of a change with its hidden secrets.
+func (s Settings) unmasked(c api.Change) ([]byte, error) {
+	from, err := s.version(c.From)
+	if err != nil && c.From != 0 { // the first settings have no version before them
+		return nil, err
+	}
+	return settings.Unmasked(c.Text, from.Text), nil
 }
 
 // version is one that is kept; 0 is the one in use.
@@ -80,14 +118,10 @@ func (Settings) Values(text string) []page.Setting {
 func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) {
 	s.awaitVersion(ctx, c.Expect)
 	current := s.State.Config()
-	from := current
-	if c.From != 0 {
-		var err error
-		if from, err = s.version(c.From); err != nil {
-			return api.Applied{}, err
-		}
+	text, err := s.unmasked(c)
+	if err != nil {
+		return api.Applied{}, err
 	}
-	text := settings.Unmasked(c.Text, from.Text)
 	if current.Version > 0 && bytes.Equal(text, current.Text) {
 		return api.Applied{Version: current.Version}, nil
 	}
@@ -95,6 +129,10 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 		return api.Applied{}, stale(current.Version, c.Expect)
 	}
 	unchecked, err := s.check(ctx, text)
+	if err != nil {
+		return api.Applied{}, err
+	}
+	warnings, err := s.Preview(c)
 	if err != nil {
 		return api.Applied{}, err
 	}
@@ -107,7 +145,7 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 		return api.Applied{}, err
 	}
 	s.awaitVersion(ctx, res.Version)
-	return api.Applied{Version: res.Version, Changed: changedKeys(current.Text, text), Unchecked: unchecked, Moves: moves}, nil
+	return api.Applied{Version: res.Version, Changed: changedKeys(current.Text, text), Unchecked: unchecked, Moves: moves, Warnings: warnings}, nil
 }
 
 func stale(current, expected uint64) error {
@@ -135,7 +173,7 @@ type judgeQuestion struct {
 }
 
 func (c Cluster) serveJudge(_ context.Context, q judgeQuestion) (Opinion, error) {
-	return Judge(c.Node, q.Settings), nil
+	return Judge(c.Node, q.Settings, c.State.ConfigHistory), nil
 }
 
 // Opinion is what a node finds wrong with a text of the settings, one fault a line. Nodes send it to each other as JSON.
@@ -159,10 +197,10 @@ func (o Opinion) faults() []reportedFault {
 
 // Judge reads the text as the node would as leader. Primary and Secondary also read the secrets and certificates that it
 // points to; a witness has none of these.
-func Judge(node *settings.Node, text []byte) Opinion {
+func Judge(node *settings.Node, text []byte, stored func() []state.ConfigVersion) Opinion {
 	cfg, faults := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: node.Dir})
 	if len(faults) == 0 && node.Role != cluster.Witness {
-		faults = cfg.Examine(settings.ClusterFileName)
+		faults = append(node.OwnSecretsIn(cfg, settings.ClusterFileName, stored), cfg.Examine(settings.ClusterFileName)...)
 	}
 	var o Opinion
 	for _, f := range faults {
@@ -195,9 +233,12 @@ const checkTime = 3 * time.Second
 // check has every member in contact check the text, and refuses it with all faults that any of them finds. It returns the
 // members that could not be asked. The text is used anyway: a machine that is away must not keep the others from being repaired.
 func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, err error) {
-	cfg, _ := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: s.Node.Dir})
+	if s.Node.Role == cluster.Witness { // the leader refuses it too, unless it is of an earlier release
+		return nil, api.ErrWitness
+	}
+	cfg := s.parse(text)
 	unchanged := cfg.Unchanged(s.State.ConfigHistory)
-	own := s.objections(ctx, s.Node.NodeID, Judge(s.Node, text), cfg, unchanged)
+	own := s.objections(ctx, s.Node.NodeID, Judge(s.Node, text, s.State.ConfigHistory), cfg, unchanged)
 	if len(own) > 0 { // mostly the same on all nodes: once is enough
 		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(own, "\n"))
 	}

@@ -102,7 +102,7 @@ func (c Cluster) serveStore(ctx context.Context, request storeRequest) (v1.Membe
 		if err != nil {
 			return own, err
 		}
-		own.Refused = r.RefusedNode(text)
+		own.Refused = append(r.RefusedNode(text), r.RefusedTokens(c.Node.Auth)...)
 	}
 	log, has := c.Coordinator.(cluster.Log)
 	if !has {

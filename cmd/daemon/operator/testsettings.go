@@ -9,6 +9,7 @@ import (
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/retry"
@@ -51,7 +52,10 @@ func (a *Actions) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTes
 	}
 }
 
-func (a *Actions) serveTest(_ context.Context, q trialQuestion) (testAnswer, error) {
+func (a *Actions) serveTest(ctx context.Context, q trialQuestion) (testAnswer, error) {
+	if !cluster.MayChangeSettings(a.Node.Members, rpc.Caller(ctx)) { // a test sends secrets, as a change does
+		return testAnswer{Fault: cluster.ErrWitnessSettings.Error()}, nil
+	}
 	run := func() testAnswer {
 		ctx, cancel := context.WithTimeout(context.Background(), testTime)
 		defer cancel()

@@ -18,7 +18,17 @@ import (
 // RefusedNode is what the release cannot use of a node.json, each with its cure. It shows no value.
 func (r Release) RefusedNode(text []byte) []string { return r.refusedText(r.Node, text) }
 
-// RefusedSettings is the same for the shared settings.
+// RefusedTokens names the token files with two lines, if the release would take both for one token and refuse every request.
+func (r Release) RefusedTokens(auth settings.Auth) (refused []string) {
+	for _, path := range []string{auth.OperatorTokenFile, auth.CallbackTokenFile, auth.ReadTokenFile} {
+		if tokens, _ := settings.ReadTokens(path); len(tokens) > 1 && r.rank <= rankOf(third) { // the status warns of an unusable file
+			refused = append(refused, "Auth names a file with an old token, so remove the second line of "+path)
+		}
+	}
+	return refused
+}
+
+// RefusedSettings is RefusedNode for the shared settings.
 func (r Release) RefusedSettings(text []byte) []string {
 	if len(text) == 0 {
 		return nil

@@ -15,6 +15,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/setup/scaffold"
+	"scomconnector/cmd/system/logging"
 )
 
 // Folder is where a node is installed.
@@ -49,7 +50,8 @@ func HasRun(dataDir string) bool {
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		inside, err := os.ReadDir(filepath.Join(dataDir, e.Name()))
 		emptyFolder := err == nil && len(inside) == 0
-		return !emptyFolder && !slices.Contains([]string{scaffold.MarkFile, "logs", "lock", "lost+found"}, e.Name())
+		audit, _ := filepath.Match(logging.CommandFiles, e.Name())
+		return !emptyFolder && !audit && !slices.Contains([]string{scaffold.MarkFile, "logs", "lock", "lost+found"}, e.Name())
 	})
 }
 

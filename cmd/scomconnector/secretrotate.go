@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"filippo.io/age"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/human"
+)
+
+// keyRotated is the result of secret rotate as JSON.
+type keyRotated struct {
+	secretChanged
+	PublicKey  string   `json:"publicKey"`
+	Unreadable []string `json:"unreadable,omitempty"`
+}
+
+// secretRotate first adds the key and then changes the settings. Each is one atomic step, after which all nodes can open all secrets.
+func secretRotate(t terminal, n *node, _ string) error {
+	if n.own == nil {
+		return usageError{errors.New("secret rotate is for this machine's node: run it with sudo, name its node.json with --node, and leave out --url")}
+	}
+	if err := n.refuseWitness(); err != nil {
+		return err
+	}
+	// The settings are read before the keys. If the other node rotates in between, this change is refused as outdated.
+	current, err := n.Settings(context.Background(), 0)
+	if err != nil {
+		return err
+	}
+	if current.Shortened {
+		return hinted{errors.New("nothing was changed: the operator token is needed"), "run this command as root or administrator"}
+	}
+	others, err := otherKeyHolders(n)
+	if err != nil {
+		return err
+	}
+	if err := n.agreed(t, "Make a new key for "+n.own.NodeID+", and seal the secrets in the settings again?"); err != nil {
+		return err
+	}
+	var result keyRotated
+	if result.PublicKey, err = settings.RotateKey(n.own.Dir, time.Now()); err != nil {
+		return hinted{fmt.Errorf("nothing was changed: %w", err), "run this command as root or administrator; move a damaged key file away first"}
+	}
+	audit(t, n.own, "secret rotate: new key "+result.PublicKey)
+	if err := result.reseal(t, n, current, append(others, v1.MemberKey{Node: n.own.NodeID, PublicKey: result.PublicKey})); err != nil {
+		return hinted{fmt.Errorf("the new key is stored, but the secrets may not be sealed for it yet: %w", err),
+			"the earlier key still opens them; repeat this command"}
+	}
+	return conclude(t, n.json, result, len(result.Unreadable) == 0, func() { result.print(t, secretKeyFile(n.own.Path), others) })
+}
+
+// otherKeyHolders are the other members that need secrets. One whose key is not known would lose all of them, so that is an error.
+func otherKeyHolders(n *node) ([]v1.MemberKey, error) {
+	members, err := n.PublicKeys(context.Background())
+	if err != nil {
+		return nil, err
+	}
+	members = slices.DeleteFunc(members, func(m v1.MemberKey) bool { return m.Node == n.own.NodeID })
+	for _, m := range members {
+		switch {
+		case m.Unanswered != "":
+			return nil, hinted{fmt.Errorf("nothing was changed: the key of %s is unknown (%s)", m.Node, m.Unanswered),
+				"start, upgrade, replace or remove that node, and repeat this command"}
+		case m.Fault != "":
+			return nil, hinted{fmt.Errorf("nothing was changed: %s has no usable key: %s", m.Node, m.Fault),
+				"run scomconnector secret keygen there, and repeat this command"}
+		}
+	}
+	return members, nil
+}
+
+func (r *keyRotated) reseal(t terminal, n *node, current v1.Settings, members []v1.MemberKey) error {
+	var to []age.Recipient
+	for _, m := range members {
+		recipient, err := settings.Recipient(m.PublicKey)
+		if err != nil {
+			return fmt.Errorf("the key of %s %w", m.Node, err)
+		}
+		to, r.EncryptedFor = append(to, recipient), append(r.EncryptedFor, m.Node)
+	}
+	slices.Sort(r.EncryptedFor)
+	places, unreadable, err := settings.Resealed([]byte(current.Text), n.own.Dir, to...)
+	if err != nil {
+		return err
+	}
+	r.Keys, r.Unreadable = []string{}, unreadable
+	for _, p := range places {
+		r.Keys = append(r.Keys, p.Key)
+	}
+	r.SettingsApplied, err = n.change(t, settings.WithSecrets([]byte(current.Text), places), current.Version, 0)
+	return err
+}
+
+func (r *keyRotated) print(t terminal, keyFile string, others []v1.MemberKey) {
+	fmt.Fprintf(t.out, "%s has a new key, and keeps the earlier ones for reading.\nVersion %d is in use, with %s sealed again for %s.\n",
+		keyFile, r.Version, human.Count(len(r.Keys), "secret", "secrets"), v1.OneLine(human.List(r.EncryptedFor, "and")))
+	for _, m := range others {
+		fmt.Fprintf(t.out, "Run this command on %s too, unless you have just done so.\n", v1.OneLine(m.Node))
+	}
+	fmt.Fprintln(t.out, "The secrets themselves are the same. If somebody else has an earlier key, then change each with secret set. Finally, make a new backup.")
+	if len(r.Unreadable) > 0 {
+		report(t, nil, hinted{fmt.Errorf("no key of this node opens %s", human.List(r.Unreadable, "and")),
+			"run secret rotate on a node that can open them, or enter each again with secret set"})
+	}
+}

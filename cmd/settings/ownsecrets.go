@@ -1,0 +1,44 @@
+package settings
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+
+	"scomconnector/cluster/state"
+)
+
+// OwnSecretsIn refuses the file: values that would send this node's own keys or tokens to a server. A value that a stored version has
+// under the same key is accepted, since a release has run with it. stored is called only if there are any.
+func (n *Node) OwnSecretsIn(c *Cluster, name string, stored func() []state.ConfigVersion) (faults Faults) {
+	own := slices.Clone(n.named)
+	for _, path := range []string{n.Path, filepath.Join(n.Dir, SecretKeyName), filepath.Join(n.Dir, ClusterFileName), filepath.Join(n.DataDir, activeName)} {
+		own = append(own, Named{Key: filepath.Base(path), Path: path})
+	}
+	for _, r := range c.secrets {
+		path, _ := r.Secret.file()
+		i := slices.IndexFunc(own, func(o Named) bool { return sameFile(o.Path, path) })
+		if i >= 0 && !slices.ContainsFunc(stored(), func(v state.ConfigVersion) bool { return r.isIn(v.Text, n.Dir) }) {
+			faults = append(faults, Fault{
+				File: name, Line: r.Line, Key: r.Key,
+				Message: "names the node's own " + own[i].Key + ", which must not be sent to a server: give the server a secret of its own",
+			})
+		}
+	}
+	return faults
+}
+
+// sameFile also sees through links.
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}
+
+// isIn reports whether a text has this reference under the same key, in any entry of the list.
+func (r Ref) isIn(text []byte, dir string) bool {
+	c, _ := ParseCluster("", text, Options{Dir: dir})
+	return slices.ContainsFunc(c.secrets, func(old Ref) bool {
+		return old.Secret.String() == r.Secret.String() && listIndex.ReplaceAllString(old.Key, "") == listIndex.ReplaceAllString(r.Key, "")
+	})
+}
