@@ -1,0 +1,97 @@
+package settings
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// secret resolves one reference, unless it belongs to a LAM that is ignored.
+func (c *checker) secret(s *Cluster, ref Ref) {
+	for i, m := range s.MoogServers {
+		if m.Address == "" && strings.HasPrefix(ref.Key, fmt.Sprintf("MoogServers[%d].", i)) {
+			return
+		}
+	}
+	c.reference(ref)
+}
+
+// reference resolves a secret, and checks who else can read its file.
+func (c *checker) reference(ref Ref) {
+	text, err := ref.Secret.Resolve()
+	if err != nil {
+		c.fault(ref.Key, "%v", err)
+		c.report.Faults[len(c.report.Faults)-1].noKey = errors.Is(err, errNoKey)
+		return
+	}
+	path, inFile := ref.Secret.file()
+	if inFile {
+		c.private(ref.Key, path)
+	}
+	switch {
+	case trimmed(text) == text:
+	case inFile:
+		c.warn(ref.Key, "the text in %s begins or ends with a space, which `echo WORD > FILE` adds in cmd.exe: remove it, unless it is part of the secret", path)
+	default:
+		c.warn(ref.Key, "the secret begins or ends with a space: remove it, unless it is part of the secret")
+	}
+	if n := len(text); n > 2 && text[0] == text[n-1] && (text[0] == '"' || text[0] == '\'') {
+		c.warn(ref.Key, "the secret begins and ends with a quotation mark, which `echo \"WORD\" > FILE` keeps in cmd.exe: remove them, unless they are part of the secret")
+	}
+	if !utf8.ValidString(text) {
+		c.warn(ref.Key, "%v; until then its bytes are sent unchanged, and only a server with the same code page accepts them", notUTF8(cmp.Or(path, "the secret")))
+	}
+	if strings.HasSuffix(ref.Key, ".ProxyUrl") && !isProxy(text) {
+		c.fault(ref.Key, "is not a reference to a proxy's address: http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT")
+	}
+	if keyFile, ok := ref.Secret.sealed(); ok {
+		c.private(ref.Key, keyFile)
+		if c.dataDir != "" && within(keyFile, c.dataDir) {
+			c.warn(ref.Key, "its key %s is in DataDir, so a backup would contain both: move node.json and %s elsewhere", keyFile, SecretKeyName)
+		}
+	}
+	if ref.Secret.plain() {
+		if file, _ := readFile(c.file); Digest(file) != Digest(Masked(AsUTF8(file))) { // the file may have only masks
+			c.private(ref.Key, c.file)
+		}
+	}
+}
+
+// private warns if other accounts can read a secret's file. Windows has no such permission bits.
+func (c *checker) private(key, path string) {
+	if runtime.GOOS == "windows" {
+		return
+	}
+	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o077 != 0 {
+		c.warn(key, "other accounts on this machine can read %s: run chmod 600 on it", path)
+	}
+}
+
+// minToken is the length from which a token cannot be guessed.
+const minToken = 16
+
+func (c *checker) token(key, path string) {
+	if path == "" {
+		return
+	}
+	tokens, err := ReadTokens(path)
+	if err == nil && !utf8.ValidString(strings.Join(tokens, "\n")) {
+		err = notUTF8(path)
+	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		c.fault(key, "read the secret: %v: write it into that file, as its only line", err)
+	case err != nil:
+		c.fault(key, "read the secret: %v", err)
+	case slices.ContainsFunc(tokens, func(token string) bool { return len(token) < minToken }):
+		c.warn(key, "%s has fewer than %d characters, so the token can be guessed", path, minToken)
+	default:
+		c.private(key, path)
+	}
+}
