@@ -722,7 +722,7 @@ paths:
     post:
       summary: Test the new addresses and secrets of other settings, without applying them
       description: >-
-        The body is the text of the settings, as for PUT /api/v1/config. Any node accepts this request; the leader tests within 30 seconds.
+        The body is the text of the settings, as for PUT /api/v1/config. A witness refuses this request; the leader tests within 30 seconds.
         It sends no alert, and logs on at most once with each account.
       security:
         - {}

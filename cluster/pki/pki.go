@@ -12,8 +12,11 @@ import (
 	"net"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
+
+	"scomconnector/poller/kit/certfile"
 )
 
 const (
@@ -48,7 +51,7 @@ func NewAuthority(now time.Time) (*Authority, error) {
 	now = now.UTC()
 	t := &x509.Certificate{
 		// The date tells two authorities apart while one replaces the other.
-		Subject:   pkix.Name{CommonName: "scomconnector nodes, " + now.Format(time.DateOnly)},
+		Subject:   pkix.Name{CommonName: authorityName + now.Format(time.DateOnly)},
 		NotBefore: now.Add(-clockSlack), NotAfter: now.AddDate(authorityYears, 0, 0),
 		BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign, ExtKeyUsage: bothEnds(),
@@ -58,6 +61,16 @@ func NewAuthority(now time.Time) (*Authority, error) {
 		return nil, fmt.Errorf("create the CA certificate: %w", err)
 	}
 	return &Authority{cert, key}, nil
+}
+
+const authorityName = "scomconnector nodes, "
+
+// Replacing reports whether the file has several CAs that this program has made, as it does while one replaces the other.
+// An organisation's own bundle may have several for good.
+func Replacing(caFile string) bool {
+	all, _ := certfile.Certificates(caFile) // an unreadable file has a warning of its own
+	all = slices.DeleteFunc(all, func(c *x509.Certificate) bool { return !strings.HasPrefix(c.Subject.CommonName, authorityName) })
+	return len(slices.CompactFunc(all, (*x509.Certificate).Equal)) > 1
 }
 
 // bothEnds: a node calls the others and is called by them.

@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/pki"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/daemon/tokens"
@@ -41,7 +42,8 @@ type survey struct {
 	// operators has the fingerprint of each operator token that Primary or Secondary has had. They copy it from each other, so that it
 	// outlives the restart of one.
 	operators map[uint16]bool
-	unopened  error // why the leader would be unable to use the settings after a restart
+	unopened  error          // why the leader would be unable to use the settings after a restart
+	keys      []v1.MemberKey // known to the leader, if any secret is sealed
 }
 
 func newSurvey(n *node) *survey {
@@ -54,7 +56,7 @@ func newSurvey(n *node) *survey {
 func (s *survey) run(ctx context.Context) {
 	for range retry.Every(ctx, surveyEvery) {
 		v := s.node.coord.View()
-		s.openSecrets(v.Leading)
+		s.openSecrets(ctx, v.Leading)
 		for _, m := range v.Members {
 			if m.NodeID == v.NodeID || m.Present() {
 				s.ask(ctx, m)
@@ -64,14 +66,18 @@ func (s *survey) run(ctx context.Context) {
 }
 
 // openSecrets tries what the next start will need, since a leader works with what it has read earlier. A standby has a finding for that.
-func (s *survey) openSecrets(leading bool) {
+func (s *survey) openSecrets(ctx context.Context, leading bool) {
 	var unopened error
+	var keys []v1.MemberKey
 	if cfg, err := s.node.settings.Now(); err == nil && leading {
 		unopened = cfg.Unreadable()
+		if len(cfg.SealedSecrets()) > 0 {
+			keys = s.node.cluster.PublicKeys(ctx)
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.unopened = unopened
+	s.unopened, s.keys = unopened, keys
 }
 
 func (s *survey) ask(ctx context.Context, m cluster.MemberView) {
@@ -97,6 +103,10 @@ func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyAnswer, error) {
 	if _, err := own.Etcd.Password.Resolve(); err != nil && own.Coordination == "etcd" {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", own.NodeID, err))
 	}
+	if pki.Replacing(own.ClusterTls.CaFile) {
+		a.Warnings = append(a.Warnings, fmt.Sprintf("%s trusts more than one CA, so the old certificates are still valid: "+
+			"once all nodes have new ones, remove the old CA from %s", own.NodeID, own.ClusterTls.CaFile))
+	}
 	if slices.Contains(own.Workers(), rpc.Caller(ctx)) && n.live.ClusterID() != "" { // the id is the salt
 		a.Prints = n.tokens.Prints(n.failover.Fingerprint)
 		s.mu.Lock()
@@ -112,6 +122,11 @@ func (s *survey) describe(in *health.Snapshot) (callbacksDiffer bool) {
 	defer s.mu.Unlock()
 	if s.unopened != nil && in.View.Leading && in.Trouble.Cause == "" { // with Trouble, the verdict says that it cannot even now
 		in.Credentials = append(in.Credentials, fmt.Sprintf("%s would be unable to use the settings after a restart: %v", in.View.NodeID, s.unopened))
+	}
+	for _, key := range s.keys {
+		if key.Replaced {
+			in.Credentials = append(in.Credentials, key.Node+" still uses the secret.key that the other node has replaced: run scomconnector secret rotate there")
+		}
 	}
 	var known []tokens.Member
 	for _, m := range in.View.Members {

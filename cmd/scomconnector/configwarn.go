@@ -18,6 +18,15 @@ func (n *node) refuseWitness() error {
 	return nil
 }
 
+// warnOfText prints the node's warnings about a text of the settings, and reports whether there are any.
+func (n *node) warnOfText(t terminal, text []byte) bool {
+	preview, _ := n.PreviewSettings(context.Background(), text, 0) // earlier releases have none, and the command's own request reports other errors
+	for _, w := range preview.Warnings {
+		fmt.Fprintln(t.err, "warning:", v1.OneLine(w))
+	}
+	return len(preview.Warnings) > 0
+}
+
 // warnOnce prints the warnings that the preview has not printed already.
 func (p *plan) warnOnce(t terminal, warnings ...string) {
 	for _, w := range warnings {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
 	"filippo.io/age"
 
+	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/human"
@@ -29,7 +31,6 @@ func secretRotate(t terminal, n *node, _ string) error {
 	if err := n.refuseWitness(); err != nil {
 		return err
 	}
-	// The settings are read before the keys. If the other node rotates in between, this change is refused as outdated.
 	current, err := n.Settings(context.Background(), 0)
 	if err != nil {
 		return err
@@ -49,7 +50,11 @@ func secretRotate(t terminal, n *node, _ string) error {
 		return hinted{fmt.Errorf("nothing was changed: %w", err), "run this command as root or administrator; move a damaged key file away first"}
 	}
 	audit(t, n.own, "secret rotate: new key "+result.PublicKey)
-	if err := result.reseal(t, n, current, append(others, v1.MemberKey{Node: n.own.NodeID, PublicKey: result.PublicKey})); err != nil {
+	err = result.reseal(t, n)
+	if refusal, is := errors.AsType[*client.Error](err); is && refusal.Code == http.StatusPreconditionFailed { // the other node has just rotated
+		err = result.reseal(t, n)
+	}
+	if err != nil {
 		return hinted{fmt.Errorf("the new key is stored, but the secrets may not be sealed for it yet: %w", err),
 			"the earlier key still opens them; repeat this command"}
 	}
@@ -66,19 +71,29 @@ func otherKeyHolders(n *node) ([]v1.MemberKey, error) {
 	for _, m := range members {
 		switch {
 		case m.Unanswered != "":
-			return nil, hinted{fmt.Errorf("nothing was changed: the key of %s is unknown (%s)", m.Node, m.Unanswered),
+			return nil, hinted{fmt.Errorf("the key of %s is unknown (%s)", m.Node, m.Unanswered),
 				"start, upgrade, replace or remove that node, and repeat this command"}
 		case m.Fault != "":
-			return nil, hinted{fmt.Errorf("nothing was changed: %s has no usable key: %s", m.Node, m.Fault),
+			return nil, hinted{fmt.Errorf("%s has no usable key: %s", m.Node, m.Fault),
 				"run scomconnector secret keygen there, and repeat this command"}
 		}
 	}
 	return members, nil
 }
 
-func (r *keyRotated) reseal(t terminal, n *node, current v1.Settings, members []v1.MemberKey) error {
+// reseal reads the settings before the keys. If the other node rotates in between, this change is refused as outdated.
+func (r *keyRotated) reseal(t terminal, n *node) error {
+	current, err := n.Settings(context.Background(), 0)
+	if err != nil {
+		return err
+	}
+	others, err := otherKeyHolders(n)
+	if err != nil {
+		return err
+	}
+	r.secretChanged = secretChanged{Keys: []string{}}
 	var to []age.Recipient
-	for _, m := range members {
+	for _, m := range append(others, v1.MemberKey{Node: n.own.NodeID, PublicKey: r.PublicKey}) {
 		recipient, err := settings.Recipient(m.PublicKey)
 		if err != nil {
 			return fmt.Errorf("the key of %s %w", m.Node, err)
@@ -90,7 +105,7 @@ func (r *keyRotated) reseal(t terminal, n *node, current v1.Settings, members []
 	if err != nil {
 		return err
 	}
-	r.Keys, r.Unreadable = []string{}, unreadable
+	r.Unreadable = unreadable
 	for _, p := range places {
 		r.Keys = append(r.Keys, p.Key)
 	}

@@ -59,6 +59,11 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 		places[i].Reference, result.Keys = sealed, append(result.Keys, p.Key)
 	}
 	text := settings.WithSecrets([]byte(current.Text), places)
+	if n.warnOfText(t, text) { // the person may have pasted another secret
+		if err := n.agreed(t, "Send it there?"); err != nil {
+			return err
+		}
+	}
 	if result.Tests, err = n.test(t, text, force); err != nil {
 		return err
 	}
@@ -66,7 +71,7 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 		return err
 	}
 	diff, _ := settings.Diff([]byte(current.Text), text) // the node has parsed both
-	for _, warning := range slices.Concat(diff.Notes, result.Warnings) {
+	for _, warning := range diff.Notes {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
 	if !n.json {

@@ -146,8 +146,11 @@ func (s *setup) doctor(known currency) error {
 		if known == noneCurrent && slices.Contains([]string{"scom", "lam", "destination"}, h.Part) {
 			report.Hops[i].Result = doctor.Warning
 		}
+		if h.Part == "peer" {
+			report.Hops[i].Do += ". If the cluster's CA was replaced after this file was written, get a new file from members add"
+		}
 	}
-	failed := !report.OK && slices.ContainsFunc(report.Hops, func(h doctor.Hop) bool { return h.Result == doctor.Fail })
+	failed := slices.ContainsFunc(report.Hops, func(h doctor.Hop) bool { return h.Result == doctor.Fail && (!report.OK || h.Part == "peer") })
 	report.Text = "doctor has passed."
 	if failed {
 		report.Text = "doctor has failed."

@@ -116,8 +116,7 @@ func (s *simulation) throughNode(t terminal, n *node) error {
 		}
 	}
 	if s.file != "" {
-		preview, _ := n.PreviewSettings(context.Background(), text, 0) // earlier releases have none, and Simulate reports other errors
-		defer new(plan).warnOnce(t, preview.Warnings...)
+		defer n.warnOfText(t, text)
 	}
 	result, err := n.Simulate(context.Background(), text, s.query)
 	if err != nil {

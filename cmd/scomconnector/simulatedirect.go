@@ -12,6 +12,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/delivery"
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
@@ -112,6 +113,7 @@ func (s *simulation) settings(own *settings.Node) (inUse, tried *settings.Cluste
 	if tried = inUse; len(faults) == 0 && s.file != "" {
 		name = s.file
 		tried, faults = settings.ParseCluster(name, settings.Unmasked(s.text, text), settings.Options{Dir: own.Dir})
+		faults = append(faults, own.OwnSecretsIn(tried, name, func() []state.ConfigVersion { return []state.ConfigVersion{{Text: text}} })...)
 	}
 	if len(faults) > 0 {
 		return nil, nil, "", unusableSettings(faults)

@@ -144,6 +144,9 @@ func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account
 		return
 	}
 	s, faults := ParseCluster(tested.name, tested.text, Options{Dir: n.Dir})
+	if unknown == nil {
+		faults = append(faults, n.OwnSecretsIn(s, tested.name, active.History)...) // with a fault, doctor logs on nowhere
+	}
 	r.add(faults, s.Warnings)
 	if unknown == nil {
 		r.excuse(s.Unchanged(active.History))
@@ -153,9 +156,6 @@ func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account
 		c := &checker{r, tested.name, linesOf(s.Text, new(Cluster).table()), n.DataDir}
 		c.cluster(s)
 		c.sdk(n, s)
-		if unknown == nil {
-			r.add(n.OwnSecretsIn(s, tested.name, active.History), nil)
-		}
 		files := s.files()
 		if tested.name == active.File(n) {
 			files = append(files, Named{Path: tested.name})

@@ -73,7 +73,7 @@ func (c *Cluster) secretUses() (all []secretUse) {
 	for _, r := range c.secrets {
 		use := secretUse{key: r.Key, identity: r.Secret.String()}
 		if text, err := r.Secret.Resolve(); err == nil {
-			use.identity = "plain:" + trimmed(text)
+			use.identity = "plain:" + secretPart(trimmed(text))
 		}
 		for _, receiver := range c.receiversOf(r) {
 			if receiver != "" && !slices.Contains(use.receivers, receiver) {
@@ -85,12 +85,27 @@ func (c *Cluster) secretUses() (all []secretUse) {
 	return all
 }
 
+// secretPart leaves out what may differ between two uses of one secret: the host of an address, and the scheme of a header.
+func secretPart(text string) string {
+	if u, err := url.Parse(text); err == nil && u.Host != "" {
+		if password, has := u.User.Password(); has {
+			return password
+		}
+		if path := strings.TrimPrefix(u.RequestURI(), "/"); path != "" {
+			return path
+		}
+	}
+	return strings.TrimPrefix(strings.TrimPrefix(text, "Bearer "), "/")
+}
+
 // receiversOf may have empty and repeated entries.
 func (c *Cluster) receiversOf(r Ref) (all []string) {
 	if c.ignores(r.Secret) {
 		return nil
 	}
-	in := func(list string, i int) bool { return strings.HasPrefix(r.Key, fmt.Sprintf("%s[%d].", list, i)) }
+	if strings.HasSuffix(r.Key, "].ProxyUrl") {
+		return []string{proxyIn(r.Secret)}
+	}
 	for _, s := range c.ScomServers {
 		if r.Secret == s.Password {
 			all = append(all, origin(s.Url), proxyIn(s.ProxyUrl))
@@ -108,7 +123,7 @@ func (c *Cluster) receiversOf(r Ref) (all []string) {
 		if r.Secret == e.ClientSecret {
 			all = append(all, origin(e.TokenUrl), origin(e.Authority))
 		}
-		if in("Destinations", i) && r.Secret != e.ProxyUrl { // Url also gets the token for a ClientSecret
+		if strings.HasPrefix(r.Key, fmt.Sprintf("Destinations[%d].", i)) { // Url also gets the token for a ClientSecret
 			all = append(all, origin(e.Url), proxyIn(e.ProxyUrl))
 		}
 	}

@@ -40,7 +40,7 @@ func TestAShortenedTextHidesAndRestoresSealedValues(t *testing.T) {
 				t.Errorf("%s has another secret", r.Key)
 			}
 		}
-		for _, edit := range [][]string{{"scom1", "scom2"}, {`"two"`, `"three"`}} {
+		for _, edit := range [][]string{{"scom1", "scom2"}, {`"two"`, `"three"`}, {`"two"`, `"one", "PreviousName": "two"`}} {
 			if !hasMasks(Unmasked([]byte(strings.NewReplacer(edit...).Replace(short)), whole)) {
 				t.Errorf("after the edit %q, a secret was guessed", edit)
 			}

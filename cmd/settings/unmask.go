@@ -31,7 +31,8 @@ func hasMasks(text []byte) bool {
 
 // errMaskedSecret refuses "(hidden)", which would be
 // tried as a password until the account is locked.
-var errMaskedSecret = errors.New(hidden + " is shown instead of a secret: write where the secret is kept, or plain: and the secret itself")
+var errMaskedSecret = errors.New(hidden + " is shown instead of a secret: write where the secret is kept, or plain: and the secret itself. " +
+	"A hidden secret is kept only for the same address, account and destination; with the operator token, config show has the sealed: values")
 
 // boundSecrets are the secrets in the entries of a list, each with its owner.
 func boundSecrets(list string) map[string][]string {
@@ -112,7 +113,7 @@ func foundFor(e map[string]*hujson.Value, place, owner []string, olds []*hujson.
 	if !isMasked(inside(e, place)) {
 		return ""
 	}
-	var found []string
+	var found, named []string
 	for _, o := range olds {
 		old := members(o)
 		text := hiddenText(inside(old, place))
@@ -120,9 +121,12 @@ func foundFor(e map[string]*hujson.Value, place, owner []string, olds []*hujson.
 			continue
 		}
 		if name := compact(old["Name"]); name != "" && (name == compact(e["Name"]) || name == compact(e["PreviousName"])) {
-			return text // two chats or pagers have the same address
+			named = append(named, text)
 		}
 		found = append(found, text)
+	}
+	if len(named) > 0 { // two chats or pagers have the same address
+		found = named
 	}
 	if len(slices.Compact(found)) != 1 {
 		return ""

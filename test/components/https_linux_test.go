@@ -52,7 +52,8 @@ func newHTTPSSite(t *testing.T, flags ...string) *httpsSite {
 // take notes the files in a command's JSON.
 func (s *httpsSite) take(said string) {
 	var result struct{ Files []install.Handout }
-	if err := json.NewDecoder(strings.NewReader(said[strings.Index(said, "{\n"):])).Decode(&result); err != nil {
+	_, object, _ := strings.Cut(said, "{\n")
+	if err := json.NewDecoder(strings.NewReader("{" + object)).Decode(&result); err != nil {
 		s.t.Fatalf("%v:\n%s", err, said)
 	}
 	for _, f := range result.Files {
@@ -165,7 +166,8 @@ func TestHTTPSIsTurnedOnAsTheManualSaysAndNoCloseIsLost(t *testing.T) {
 		for line := range strings.Lines(s.printed("cert issue")) {
 			said = s.Tool(strings.Fields(line)[2:]...)
 		}
-		s.Edit(s.Path("primary", "node.json"), `"Auth": {`, said[strings.Index(said, `"ClusterTls"`):]+`"Auth": {`)
+		_, files, _ := strings.Cut(said, `"ClusterTls"`)
+		s.Edit(s.Path("primary", "node.json"), `"Auth": {`, `"ClusterTls"`+files+`"Auth": {`)
 		s.turnOnHTTPS(&moogfarmd{t: t, source: moobot(t)})
 	})
 }

@@ -164,7 +164,11 @@ func (s *securedSite) keepClosing() (stop func() (ids []string)) {
 func (s *securedSite) typeIn(dir, part string, replace ...string) {
 	s.T.Helper()
 	blocks := rig.ReadManualPage(s.T, "docs/lost-disk.md").Blocks
-	line := blocks[slices.IndexFunc(blocks, func(b string) bool { return strings.Contains(b, part) })]
+	i := slices.IndexFunc(blocks, func(b string) bool { return strings.Contains(b, part) })
+	if i < 0 {
+		s.T.Fatalf("the manual has no command with %q", part)
+	}
+	line := blocks[i]
 	cmd := exec.Command("sh", "-ec", strings.NewReplacer(append(replace, "scomconnector", s.command().Path)...).Replace(line))
 	cmd.Dir = s.Path(dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -181,6 +185,9 @@ func (s *securedSite) replaceCA() {
 		for _, id := range threeNodes {
 			s.typeIn(id, part)
 		}
+		if part == ">> cluster-ca.crt" {
+			rig.Await(s.T, "the status warns of the old CA", time.Minute, func() bool { return s.warns("witness trusts more than one CA") })
+		}
 		s.trust("new-ca/cluster-ca.crt")
 		s.awaitWhole()
 	}
@@ -193,7 +200,7 @@ func (s *securedSite) replaceToken(file string) {
 			s.typeIn(".", "/dev/urandom")
 		}
 		s.Put(s.Path(id, "new-token"), string(s.Read(s.Path("new-token"))))
-		s.typeIn(id, "head -n 1", "FILE", file)
+		s.typeIn(id, "tail -n 1", "FILE", file)
 	}
 	rig.Await(s.T, "the status warns of the old token", time.Minute, func() bool { return s.warns(file) })
 	s.useToken()
@@ -223,6 +230,7 @@ func TestALostDiskIsLockedOutAfterAnUpgrade(t *testing.T) {
 		s.Procs[i].Start()
 		s.awaitWhole()
 	}
+	rig.Await(t, "the status warns of the shared token", time.Minute, func() bool { return s.warns("of witness holds a token") })
 	s.lockOutTheSecondary("operator-token", "callback-token")
 }
 
@@ -271,7 +279,7 @@ func (s *securedSite) lockOutTheSecondary(tokens ...string) {
 	s.Group.SetPassword(scomtest.DefaultAccount.User, "the next password")
 	s.on("primary", 0, "the next password", "secret set ScomServers[0].Password --yes")
 	s.on("primary", 0, "the next token", "secret set AuthTokenCode --yes")
-	rig.Await(s.T, "no warning names a token", 2*time.Minute, func() bool { return !s.warns("Auth.") && !s.warns("-token") })
+	rig.Await(s.T, "no warning names a credential", time.Minute, func() bool { return !s.warns("Auth.") && !s.warns("one CA") && !s.warns("secret.key") })
 	s.on("primary", 0, "", "backup new.backup")
 
 	ids := stopClosing()
@@ -281,6 +289,8 @@ func (s *securedSite) lockOutTheSecondary(tokens ...string) {
 	s.T.Logf("%d closes", len(ids))
 	s.Settled(len(s.status("primary").Changes) * rig.BatchSize)
 	s.tryTheCopy(tokens)
+	s.Procs[1].Kill()
+	s.run(1, file.Passphrase, []string{"join", file.Path, "--dir", "outdated"}, "get a new file from members add")
 	for _, command := range []string{"members add", "secret rotate", "backup"} {
 		rig.Await(s.T, command+" is audited", time.Minute, func() bool { return strings.Contains(string(s.Read(s.Path("primary", "log"))), `what="`+command) })
 	}

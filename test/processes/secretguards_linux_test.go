@@ -53,7 +53,9 @@ func (s *securedSite) copyThePasswordToAWebhook() {
 		s.Put(s.Path("hook.json"), strings.Replace(text, "{", entry, 1))
 	}
 	write("file:operator-token")
-	s.on("primary", 1, "", "config apply hook.json --yes", "the node's own Auth.OperatorTokenFile")
+	for command, code := range map[string]int{"config apply --yes": 1, "config diff": 0, "doctor --config": 1, "check --config": 1} {
+		s.on("primary", code, "", command+" hook.json", "the node's own Auth.OperatorTokenFile")
+	}
 
 	write(regexp.MustCompile(`sealed:[\w-]+`).FindString(text))
 	s.on("witness", 1, "", "config apply hook.json --yes", "use the Primary or the Secondary")
@@ -82,11 +84,12 @@ func (s *securedSite) loseTheKeys() {
 	s.on("witness", 1, "", "secret rotate --yes", "use the Primary or the Secondary")
 	s.on("primary", 0, "", "secret rotate --yes", "2 secrets sealed again", "on secondary too")
 	s.on("primary", 1, "", "secret set AuthTokenCode", "secondary still uses a key that the other node has replaced")
+	rig.Await(s.T, "the status says so too", time.Minute, func() bool { return s.warns("secondary still uses the secret.key") })
 
 	// The other node repairs a lost key.
 	lose("secondary")
 	s.awaitWhole()
-	s.on("primary", 1, "", "secret rotate --yes", "nothing was changed: secondary has no usable key")
+	s.on("primary", 1, "", "secret rotate --yes", "secondary has no usable key")
 	s.on("secondary", 1, "", "secret rotate --yes", "no key of this node opens ScomServers[0].Password and Destinations[0].Headers.X-Key")
 	s.on("primary", 0, "", "secret rotate --yes")
 	if n := s.opened("secondary"); n != 2 {
@@ -107,5 +110,7 @@ func (s *securedSite) loseTheKeys() {
 	s.Put(s.Path("moved.json"), strings.ReplaceAll(s.on("primary", 0, "", "config show"), s.scom, "127.0.0.1:1"))
 	s.must(s.Procs[0].Stop())
 	s.on("primary", 1, "", "simulate moved.json", "to a new receiver: https://127.0.0.1:1", "not confirmed")
-	s.on("secondary", 1, "", "secret rotate --yes", "nothing was changed: the key of primary is unknown")
+	s.Put(s.Path("moved.json"), regexp.MustCompile(`sealed:[\w-]+`).ReplaceAllString(string(s.Read(s.Path("moved.json"))), "file:operator-token"))
+	s.on("primary", 1, "", "simulate moved.json --yes", "the node's own Auth.OperatorTokenFile")
+	s.on("secondary", 1, "", "secret rotate --yes", "the key of primary is unknown")
 }

@@ -55,7 +55,12 @@ func (w *world) wantWarnings(topic string, want ...string) {
 func TestAnOldTokenIsAcceptedAndAuditedUntilItIsRemoved(t *testing.T) {
 	for key, path := range map[string]string{"CallbackTokenFile": "/event_post/", "OperatorTokenFile": "/api/v1/loglevel", "ReadTokenFile": ""} {
 		t.Run(key, func(t *testing.T) {
-			inWorld(t, withTokenFiles(t, key), func(w *world) {
+			s := withTokenFiles(t, key)
+			if key == "OperatorTokenFile" { // the witness needs one of its own
+				rig.WriteSecret(t, filepath.Join(s.home, "primary"), "token", "another")
+				rig.WriteSecret(t, filepath.Join(s.home, "secondary"), "token", "another")
+			}
+			inWorld(t, s, func(w *world) {
 				send := func(token string, want bool, audited int) {
 					w.t.Helper()
 					_, err := w.statusWith(token, "witness")
@@ -100,14 +105,15 @@ func TestAWitnessWithoutTheReadTokenIsAWarning(t *testing.T) {
 
 func TestANodeThatKeepsAReplacedOperatorTokenIsAWarning(t *testing.T) {
 	inWorld(t, withTokenFiles(t, "OperatorTokenFile"), func(w *world) {
-		w.wantWarnings("Auth.")
+		const shared = "OperatorTokenFile of witness holds a token"
+		w.wantWarnings("Auth.", shared)
 		w.writeTokens("second", "primary")
-		w.wantWarnings("Auth.", "OperatorTokenFile of secondary differs from that of primary")
+		w.wantWarnings("Auth.", "OperatorTokenFile of secondary differs from that of primary", shared)
 		w.writeTokens("second", "secondary")
 		for _, id := range w.members {
 			w.stop(id)
 			w.start(id)
-			w.wantWarnings("Auth.", "OperatorTokenFile of witness still holds")
+			w.wantWarnings("Auth.", shared)
 		}
 		w.writeTokens("its own", "witness")
 		w.wantWarnings("Auth.")

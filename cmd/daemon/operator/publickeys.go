@@ -20,10 +20,10 @@ type keyAnswer struct {
 }
 
 // PublicKeys implements api.Settings.
-func (s Settings) PublicKeys(ctx context.Context) []v1.MemberKey {
+func (c Cluster) PublicKeys(ctx context.Context) []v1.MemberKey {
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
-	v := s.View()
+	v := c.View()
 	members := slices.DeleteFunc(slices.Clone(v.Members), func(m cluster.MemberView) bool { return m.Role == cluster.Witness })
 	answers := make([]keyAnswer, len(members))
 	var wg sync.WaitGroup
@@ -34,7 +34,7 @@ func (s Settings) PublicKeys(ctx context.Context) []v1.MemberKey {
 		}
 		wg.Go(func() {
 			var err error
-			if answers[i], err = publicKeyCall.Ask(ctx, s.Peers, m.NodeID, rpc.None{}); err != nil {
+			if answers[i], err = publicKeyCall.Ask(ctx, c.Peers, m.NodeID, rpc.None{}); err != nil {
 				answers[i].MemberKey = v1.MemberKey{Node: m.NodeID, Unanswered: err.Error()}
 			}
 		})

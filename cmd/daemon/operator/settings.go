@@ -56,8 +56,11 @@ func (s Settings) Preview(c api.Change) (warnings []string, err error) {
 	if settings.IsShortened(c.Text) {
 		warnings = append(warnings, settings.ShortenedWarning)
 	}
-	inUse := s.parse(s.State.Config().Text)
-	for _, r := range s.parse(text).NewReceivers(slices.Insert(s.InUse.Earlier(), 0, inUse)...) {
+	next, inUse := s.parse(text), s.parse(s.State.Config().Text)
+	for _, f := range s.Node.OwnSecretsIn(next, "", s.State.ConfigHistory) {
+		warnings = append(warnings, "this change will be refused: "+f.WithoutPlace())
+	}
+	for _, r := range next.NewReceivers(slices.Insert(s.InUse.Earlier(), 0, inUse)...) {
 		warnings = append(warnings, r.String())
 	}
 	return warnings, nil
@@ -139,6 +142,7 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 	moves := s.moves(ctx, text)
 	res, err := s.Propose(ctx, state.SetConfig{Expect: c.Expect, Text: text, Author: c.Author, At: time.Now().UTC()})
 	if errors.Is(res.Err, state.ErrStale) { // this node did not know yet
+		s.awaitVersion(ctx, res.Version) // so that the client can start again at once
 		return api.Applied{}, stale(res.Version, c.Expect)
 	}
 	if err = proposed(res, err); err != nil {

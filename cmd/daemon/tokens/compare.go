@@ -29,15 +29,14 @@ type Member struct {
 	Prints  Prints
 }
 
-// Compare warns of tokens that should be equal and are not. operators are all operator tokens that Primary and Secondary are known to have had.
+// Compare warns of tokens that should be equal and are not, and of a witness without an operator token of its own.
+// operators are all operator tokens that Primary and Secondary are known to have had.
 func Compare(all []Member, operators map[uint16]bool) []string {
 	workers := slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.Witness })
 	out := slices.Concat(differences(Operator, workers), differences(Callback, all), differences(Read, all))
 	for _, m := range all {
-		own := m.Prints[Operator]
-		shares := func(worker Member) bool { return slices.Index(worker.Prints[Operator], own[0]) == 0 }
-		if m.Witness && len(own) > 0 && operators[own[0]] && !slices.ContainsFunc(workers, shares) {
-			out = append(out, fmt.Sprintf("%s of %s still holds the token that the other nodes have replaced: give it a new token of its own", Operator, m.Node))
+		if own := m.Prints[Operator]; m.Witness && len(own) > 0 && operators[own[0]] {
+			out = append(out, fmt.Sprintf("%s of %s holds a token that the other nodes use or have used: give it a new token of its own", Operator, m.Node))
 		}
 	}
 	return out

@@ -111,7 +111,7 @@ func (d Folder) mayReplace(f *joinfile.File, theirs *settings.Node) error {
 	case err != nil:
 		return err
 	case !d.sameCluster(ours, theirs, f):
-		return fmt.Errorf("%w: %s belongs to another cluster", ErrForeign, d.Dir)
+		return fmt.Errorf("%w: %s belongs to another cluster, or has replaced its CA and token since this file was written", ErrForeign, d.Dir)
 	case ours.NodeID != theirs.NodeID:
 		return fmt.Errorf("%w: it is for %s, and %s has %s", ErrForeign, theirs.NodeID, d.Dir, ours.NodeID)
 	case HasRun(ours.DataDir):

@@ -353,7 +353,7 @@ func TestANodeWithoutTheFile(t *testing.T) {
 		}
 		w.put("data/raft/raft.db", "")
 		r := Run(t.Context(), w.opt)
-		w.must(r, "settings tested", OK, map[Result]string{OK: "the settings in use (version 7)", NotTried: "have plain: secrets"}[want])
+		w.must(r, "settings tested", OK, map[Result]string{OK: "the settings in use (version 7)", NotTried: "have hidden secrets"}[want])
 		if h, found := hop(r, "scom scom1 log-on"); found != (want == OK) || found && h.Result != OK {
 			t.Errorf("%s: log-on %+v, found: %v", password, h, found)
 		}
