@@ -144,9 +144,11 @@ func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account
 		return
 	}
 	s, faults := ParseCluster(tested.name, tested.text, Options{Dir: n.Dir})
-	if unknown == nil {
-		faults = append(faults, n.OwnSecretsIn(s, tested.name, active.History)...) // with a fault, doctor logs on nowhere
+	if unknown != nil { // the node would start with its own file
+		active.Text, _ = readFile(active.File(n))
+		active.History = active.onlyItself
 	}
+	faults = append(faults, n.OwnSecretsIn(s, tested.name, active.History)...) // with a fault, doctor logs on nowhere
 	r.add(faults, s.Warnings)
 	if unknown == nil {
 		r.excuse(s.Unchanged(active.History))

@@ -175,7 +175,8 @@ func (s *fleet) follow(machine, printed string) map[string]string {
 	return passphrases
 }
 
-// One node grows to three by the printed steps. Nothing is sent again, and all nodes have the first one's settings and tokens.
+// One node grows to three by the printed steps. Nothing is sent again, and all nodes have the first one's settings and tokens,
+// except that the witness has its own operator token.
 func TestOneNodeGrowsToThree(t *testing.T) {
 	s, files := newInstallation(t, "", "scomc1", "scomc2", "scomw")
 	moobot := s.on("scomc1", "cat "+files["AlertMgr.js"].Path, "")
@@ -189,13 +190,17 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 	s.awaitHealthy()
 	s.checkWitnessHasNoSecret("scomw")
 
-	const shared = `cd /etc/scomconnector; cat *-token; grep '^\s*"Timing"' node.json`
+	const shared = `cd /etc/scomconnector; cat callback-token; grep '^\s*"Timing"' node.json`
 	for _, machine := range s.nodes {
 		if now := s.status(machine); now.ClusterID != before.ClusterID || now.Config.Version != before.Config.Version {
 			t.Errorf("%s has version %d of cluster %s, want %d of %s", machine, now.Config.Version, now.ClusterID, before.Config.Version, before.ClusterID)
 		}
 		if s.on(machine, shared, "") != s.on("scomc1", shared, "") {
-			t.Errorf("%s has other tokens or another Timing", machine)
+			t.Errorf("%s has another callback token or Timing", machine)
+		}
+		const operator = "cat /etc/scomconnector/operator-token"
+		if got, want := s.on(machine, operator, "") == s.on("scomc1", operator, ""), machine != "scomw"; got != want {
+			t.Errorf("%s has the Primary's operator token: got %v, want %v", machine, got, want)
 		}
 	}
 	s.on("scomc2", `grep -q '"MaxBatchEvents": 49' /etc/scomconnector/SCOMConnectorConfig.json && scomconnector check`, "")

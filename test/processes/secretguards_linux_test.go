@@ -112,5 +112,7 @@ func (s *securedSite) loseTheKeys() {
 	s.on("primary", 1, "", "simulate moved.json", "to a new receiver: https://127.0.0.1:1", "not confirmed")
 	s.Put(s.Path("moved.json"), regexp.MustCompile(`sealed:[\w-]+`).ReplaceAllString(string(s.Read(s.Path("moved.json"))), "file:operator-token"))
 	s.on("primary", 1, "", "simulate moved.json --yes", "the node's own Auth.OperatorTokenFile")
+	s.must(os.RemoveAll(s.Path("primary", "data"))) // as before the first start
+	s.on("primary", 1, "", "doctor --config moved.json", "the node's own Auth.OperatorTokenFile")
 	s.on("secondary", 1, "", "secret rotate --yes", "the key of primary is unknown")
 }
