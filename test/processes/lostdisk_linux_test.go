@@ -36,8 +36,8 @@ type securedSite struct {
 }
 
 // installThree uses that program, or else the one that is tested.
-func installThree(t *testing.T, program string, flags ...string) *securedSite {
-	s := &securedSite{emptySite: newEmptySite(t), scheme: "http", trusted: x509.NewCertPool()}
+func installThree(site *emptySite, program string, flags ...string) *securedSite {
+	s := &securedSite{emptySite: site, scheme: "http", trusted: x509.NewCertPool()}
 	if slices.Contains(flags, "--https") {
 		s.scheme = "https"
 	}
@@ -215,12 +215,12 @@ func (s *securedSite) warns(of string) bool {
 
 func TestALostDiskIsLockedOut(t *testing.T) {
 	testmain.Long(t)
-	installThree(t, "", "--https", "--read-token").lockOutTheSecondary("operator-token", "callback-token", "read-token")
+	installThree(newEmptySite(t), "", "--https", "--read-token").lockOutTheSecondary("operator-token", "callback-token", "read-token")
 }
 
 func TestALostDiskIsLockedOutAfterAnUpgrade(t *testing.T) {
 	testmain.Long(t)
-	s := installThree(t, rig.ReleasedProgram(t, rig.LastRelease))
+	s := installThree(newEmptySite(t), rig.ReleasedProgram(t, rig.LastRelease))
 	for _, i := range []int{1, 0, 2} {
 		if i == 2 {
 			s.refuseTheOldWitness()

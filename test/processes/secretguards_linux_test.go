@@ -18,7 +18,9 @@ import (
 
 func TestSecretsStayWhereTheyBelong(t *testing.T) {
 	testmain.Long(t)
-	s := installThree(t, "")
+	site := newEmptySite(t)
+	site.KeepLeader = true
+	s := installThree(site, "")
 	s.readWithoutAToken()
 	s.copyThePasswordToAWebhook()
 	s.loseTheKeys()
