@@ -30,6 +30,9 @@ func serviceNowType() destinationType {
 }
 
 func (e *DestinationEntry) checkServiceNow(r *reader, path string) {
+	if servicenow.IsTable(e.Url) {
+		r.useless(path+".Url", "such as https://INSTANCE.service-now.com", "is the Table API, which takes no list of events: remove the path")
+	}
 	e.checkBasic(r, path)
 	e.checkOAuth(r, path, false)
 	hasKey, hasOther := r.given(path+".ApiKey"), e.Username != "" || e.usesOAuth()

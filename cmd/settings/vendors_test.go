@@ -57,3 +57,12 @@ func TestVendorsBringTheirDefaults(t *testing.T) {
 		}
 	}
 }
+
+func TestATableOfServiceNowIsRefusedButStillLoads(t *testing.T) {
+	for path, want := range map[string]int{"/api/now/table/em_event": 1, "/api/now/v2/table/em_event": 1, "/api/mid/em/jsonv2": 0, "": 0} {
+		entry := `{"Name": "d", "Type": "servicenow", "ApiKey": "plain:s3cret", "Url": "https://now` + path + `"}`
+		if cfg, faults := ParseCluster("f", []byte(someDestinations(entry)), Options{}); len(faults) > 0 || len(cfg.Useless()) != want {
+			t.Errorf("%q: got %v and %v, want no fault and %d useless values", path, faults, cfg.Useless(), want)
+		}
+	}
+}

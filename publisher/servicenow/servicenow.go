@@ -3,8 +3,10 @@ package servicenow
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"net/http"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -44,7 +46,31 @@ func (k Kind) Open(w publisher.Way) (publisher.Session, error) {
 	if k.Key != "" {
 		headers["x-sn-apikey"] = k.Key
 	}
-	return publisher.NewSession(judge, headers), nil
+	session := publisher.NewSession(judge, headers)
+	if IsTable(w.URL.Path) {
+		return tableSession{session}, nil
+	}
+	return session, nil
+}
+
+var tablePath = regexp.MustCompile(`(?i)/api/now/(v\d+/)?table(/|$)`)
+
+// IsTable reports whether an address belongs to the Table API, which makes one empty record of a whole list of events.
+func IsTable(address string) bool { return tablePath.MatchString(address) }
+
+const atTable = "has the Table API at this address, which takes no list of events"
+
+// tableSession allows no request, since each retry and each test would leave a record.
+type tableSession struct{ publisher.Session }
+
+func (tableSession) Sign(context.Context, http.Header) error {
+	return &publisher.Fault{What: atTable, Why: CauseAddress}
+}
+
+// isRecord recognises a table behind a gateway's own path. Receipts are not matched instead, since those of MID Servers are not documented.
+func isRecord(a publisher.Answer) bool {
+	var reply struct{ Result map[string]any }
+	return a.Status == http.StatusCreated && json.Unmarshal(a.Body, &reply) == nil && reply.Result["sys_id"] != nil
 }
 
 func judge(a publisher.Answer) publisher.Judgement {
@@ -53,6 +79,8 @@ func judge(a publisher.Answer) publisher.Judgement {
 	switch {
 	case a.Status/100 == 2 && reply.Status == "failure":
 		return publisher.Judgement{What: `returns "status": "failure"`, Why: alert.CauseLAMFailure}
+	case isRecord(a):
+		return publisher.Judgement{Everything: true, What: atTable, Why: CauseAddress}
 	case a.Status/100 == 2 && isObject && a.Denial == "":
 		return publisher.Judgement{Accepted: true}
 	case a.Status == http.StatusUnauthorized:
