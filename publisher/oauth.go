@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -30,12 +31,22 @@ const (
 // renewEarly is how long before its end a token is replaced, unless that is more than half its life.
 const renewEarly = 5 * time.Minute
 
+// renewForbidden is the least time between two renewals for a 403, which more often concerns a permission or one event than the token.
+const renewForbidden = time.Minute
+
+// clientAuth is a way to send id and secret.
+type clientAuth struct {
+	style     oauth2.AuthStyle
+	unencoded bool // for servers that do not undo the percent-encoding which RFC 6749 demands in Basic credentials
+}
+
 // OAuth2 is a Kind whose requests carry a token, which it gets with client credentials.
 type OAuth2 struct {
 	Kind
 	TokenURL               string // a whole address, or a path at the destination's server
 	ClientID, ClientSecret string
 	Scope                  string // names with spaces between; may be empty
+	Audience, Resource     string // further fields of the request; may be empty
 	// InForm sends id and secret as fields. Otherwise they are tried as Basic credentials first, and the way that works is kept.
 	InForm bool
 }
@@ -49,12 +60,23 @@ func (o OAuth2) Open(w Way) (Session, error) {
 	s := &oauthSession{
 		client:    clientcredentials.Config{TokenURL: server.String(), ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scopes: strings.Fields(o.Scope)},
 		transport: w.Transport(server.Hostname()),
+		auths:     o.clientAuths(),
 	}
-	if o.InForm {
-		s.client.AuthStyle = oauth2.AuthStyleInParams
-	}
+	s.client.EndpointParams = url.Values{"audience": {o.Audience}, "resource": {o.Resource}}
+	maps.DeleteFunc(s.client.EndpointParams, func(_ string, values []string) bool { return values[0] == "" })
 	s.Session, err = o.Kind.Open(w)
 	return s, err
+}
+
+func (o OAuth2) clientAuths() []clientAuth {
+	if o.InForm {
+		return []clientAuth{{style: oauth2.AuthStyleInParams}}
+	}
+	all := []clientAuth{{style: oauth2.AuthStyleAutoDetect}}
+	if both := o.ClientID + o.ClientSecret; url.QueryEscape(both) != both {
+		all = append(all, clientAuth{style: oauth2.AuthStyleInHeader, unencoded: true})
+	}
+	return all
 }
 
 // oauthSession keeps the token itself: the library's cache knows no refusal, and drops a token that still serves.
@@ -62,9 +84,12 @@ type oauthSession struct {
 	Session
 	client    clientcredentials.Config
 	transport *http.Transport
+	auths     []clientAuth // to try in this order; after a log-on, only the one that worked
+	auth      clientAuth   // of the current request
 	token     Token
-	earlier   string // the token before, which an answer may still quote
-	refused   bool   // the last answer was 401
+	earlier   string    // the token before, which an answer may still quote
+	refused   bool      // the last answer was 401
+	forbidden time.Time // when a 403 last caused a renewal
 }
 
 func (s *oauthSession) Sign(ctx context.Context, h http.Header) error {
@@ -77,12 +102,18 @@ func (s *oauthSession) Sign(ctx context.Context, h http.Header) error {
 
 func (s *oauthSession) Secrets() []string {
 	basic := base64.StdEncoding.EncodeToString([]byte(url.QueryEscape(s.client.ClientID) + ":" + url.QueryEscape(s.client.ClientSecret)))
-	return append([]string{s.client.ClientSecret, basic, s.token.Text, s.earlier}, s.Session.Secrets()...)
+	unencoded := base64.StdEncoding.EncodeToString([]byte(s.client.ClientID + ":" + s.client.ClientSecret))
+	return append([]string{s.client.ClientSecret, basic, unencoded, s.token.Text, s.earlier}, s.Session.Secrets()...)
 }
 
 // Judge has a refused token replaced. The request is repeated at once only for the first refusal in a row.
 func (s *oauthSession) Judge(a Answer) Judgement {
 	j, again := s.Session.Judge(a), s.refused
+	if a.Status == http.StatusForbidden && !j.Accepted && time.Since(s.forbidden) >= renewForbidden {
+		s.forbidden, j.Renewed = time.Now(), true
+		// The token may well be valid, so it still serves if the log-on fails.
+		s.token.Renew, s.token.End = s.forbidden, cmp.Or(s.token.End, s.forbidden.Add(24*time.Hour))
+	}
 	if s.refused = a.Status == http.StatusUnauthorized && !j.Accepted; !s.refused {
 		return j
 	}
@@ -92,14 +123,33 @@ func (s *oauthSession) Judge(a Answer) Judgement {
 
 // RoundTrip is for the library's requests.
 func (s *oauthSession) RoundTrip(req *http.Request) (*http.Response, error) {
+	if s.auth.unencoded {
+		req = req.Clone(req.Context())
+		req.SetBasicAuth(s.client.ClientID, s.client.ClientSecret)
+	}
 	return netfault.RoundTrip(s.transport, req)
+}
+
+// requestToken returns the first error, since the later way is only a guess.
+func (s *oauthSession) requestToken(ctx context.Context) (*oauth2.Token, error) {
+	var first error
+	for _, auth := range s.auths {
+		s.auth, s.client.AuthStyle = auth, auth.style
+		token, err := s.client.Token(ctx)
+		if err == nil {
+			s.auths = []clientAuth{auth}
+			return token, nil
+		}
+		first = cmp.Or(first, err)
+	}
+	return nil, first
 }
 
 func (s *oauthSession) logOn(ctx context.Context) (Token, error) {
 	defer s.transport.CloseIdleConnections()
 	// A redirect would take the secret to an address that the settings do not name.
 	client := &http.Client{Transport: s, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	got, err := s.client.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+	got, err := s.requestToken(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if unanswered, is := errors.AsType[*url.Error](err); is {
 		out := explain(unanswered.Err, s.transport.TLSHandshakeTimeout)
 		if out.label == labelTLS { // the advice for the destination's own address fits

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
@@ -75,6 +76,49 @@ func TestATokenThatIsAlwaysRefusedIsRenewedOnceAndNeverShown(t *testing.T) {
 		}
 		if shown := fmt.Sprint(got.Err, got.Err.Said, d.Status()); strings.Contains(shown, "simulated-token") || !strings.Contains(shown, "wrong audience") {
 			t.Errorf("the token is shown, or the answer is not: %s", shown)
+		}
+	}
+}
+
+func TestARevokedTokenIsReplacedAtEachKindOfServer(t *testing.T) {
+	for name, tokens := range map[string]*publishertest.OAuth{
+		"unencoded Basic":   {Unencoded: true},
+		"403":               {Forbids: true, Life: time.Hour},
+		"403, no expiry":    {Forbids: true},
+		"audience, in form": {Audience: "https://events", InForm: true},
+		"resource":          {Resource: "urn:events"},
+	} {
+		tokens.Path, tokens.ClientID, tokens.Secret = "/token", "scom connector", clientSecret
+		server := httptest.NewServer(tokens.Guard(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+		t.Cleanup(server.Close)
+		cfg := oauthConfig(server.URL, "/token", clientSecret)
+		kind := cfg.Kind.(publisher.OAuth2)
+		kind.Audience, kind.Resource = tokens.Audience, tokens.Resource
+		cfg.Kind = kind
+		d := destination(t, cfg)
+		for _, want := range []int{1, 2} {
+			if got := d.Publish(t.Context(), []alert.Event{{Body: []byte("{}")}}, noOptions); got.Verdicts[0] != alert.Accepted || tokens.Issued() != want {
+				t.Errorf("%s: got %+v after %d tokens, want it accepted after %d", name, got, tokens.Issued(), want)
+			}
+			tokens.Revoke()
+		}
+	}
+}
+
+func TestA403ForOneEventCostsOneTokenAndNeedsNoTokenServer(t *testing.T) {
+	for status, want := range map[int]int{0: 2, http.StatusServiceUnavailable: 1} {
+		tokens := &publishertest.OAuth{Path: "/token", ClientID: "scom connector", Secret: clientSecret}
+		server := httptest.NewServer(tokens.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			tokens.Fail(status)
+			if strings.Contains(string(must(io.ReadAll(r.Body))), "blocked") {
+				w.WriteHeader(http.StatusForbidden)
+			}
+		})))
+		t.Cleanup(server.Close)
+		d := destination(t, oauthConfig(server.URL, "/token", clientSecret))
+		check(t, d.Publish(t.Context(), []alert.Event{{Body: []byte(`{"name":"blocked"}`)}, {Body: []byte("{}")}, {Body: []byte("{}")}}, noOptions), 2, 1, 0)
+		if tokens.Issued() != want {
+			t.Errorf("token server with status %d: got %d tokens, want %d", status, tokens.Issued(), want)
 		}
 	}
 }

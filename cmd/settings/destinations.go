@@ -64,6 +64,8 @@ type DestinationEntry struct {
 
 	TokenUrl string // with ClientId and ClientSecret: OAuth2
 	Scope    string
+	Audience string
+	Resource string
 
 	// Filters and Mappings that the file does not set are the shared ones.
 	ownFilter, ownMapping, ownEventFilter, ownEventMapping bool

@@ -94,6 +94,7 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"Destinations[].EventStream: " + upTo + "200 bytes", "Destinations[].TenantId: " + upTo + "256 bytes", "Destinations[].ClientId: " + upTo + "100 bytes",
 		"Destinations[].ClientSecret: " + aSecret, "Destinations[].ManagedIdentity: " + boolean, "Destinations[].Authority: " + aLink,
 		"Destinations[].TokenUrl: " + aLink, "Destinations[].Scope: text of at most 1024 bytes",
+		"Destinations[].Audience: text of at most 1024 bytes", "Destinations[].Resource: text of at most 1024 bytes",
 		"IsActiveAlertPolling: " + boolean, "AlertPollCycleTime: 1 to 3600 seconds", "MinPollCycleTime: 0.5 to 3600 seconds",
 		"IsActiveEventPolling: " + boolean, "EventPollCycleTime: 1 to 3600 seconds", "LowerTimeoutBound: 0.1" + aDay, "UpperTimeoutBound: 0.1" + aDay,
 		"AmountOfTimeouts: -1 for no limit, or 1 to 1000000", "OutageAlertAfter: 10" + aDay, "MaxPollRetryAttempt: 1 to 100",

@@ -18,11 +18,14 @@ func (e *DestinationEntry) clientSecretKey() key {
 
 // oauthKeys are the keys of OAuth2's client credentials.
 func (e *DestinationEntry) oauthKeys() []key {
-	return []key{link("TokenUrl", &e.TokenUrl), e.clientIDKey(), e.clientSecretKey(), text("Scope", &e.Scope, 1024)}
+	return []key{
+		link("TokenUrl", &e.TokenUrl), e.clientIDKey(), e.clientSecretKey(), text("Scope", &e.Scope, 1024),
+		text("Audience", &e.Audience, 1024), text("Resource", &e.Resource, 1024),
+	}
 }
 
 func (e *DestinationEntry) usesOAuth() bool {
-	return e.TokenUrl != "" || e.ClientId != "" || !e.ClientSecret.IsZero() || e.Scope != ""
+	return e.TokenUrl != "" || e.ClientId != "" || !e.ClientSecret.IsZero() || e.Scope != "" || e.Audience != "" || e.Resource != ""
 }
 
 // checkOAuth applies if one of its keys is set. needsURL says that TokenUrl has no default.
@@ -60,5 +63,6 @@ func (e *DestinationEntry) withOAuth(o publisher.OAuth2) (publisher.Kind, error)
 		o.TokenURL = e.TokenUrl
 	}
 	o.ClientID, o.ClientSecret, o.Scope = e.ClientId, secret, e.Scope
+	o.Audience, o.Resource = e.Audience, e.Resource
 	return o, nil
 }

@@ -13,11 +13,14 @@ import (
 // OAuth is a server that gives tokens for client credentials (RFC 6749, 4.4), in front of a receiver that demands them. Its errors
 // repeat what they were sent, as careless servers do. It is safe for concurrent use.
 type OAuth struct {
-	Path             string // of the token endpoint
-	ClientID, Secret string
-	Scope            string        // demanded if it is not empty
-	InForm           bool          // it takes id and secret only as fields; otherwise only as Basic credentials
-	Life             time.Duration // of a token; 0: it names none, and the token lasts until it is revoked
+	Path               string // of the token endpoint
+	ClientID, Secret   string
+	Scope              string        // demanded if it is not empty
+	Audience, Resource string        // likewise
+	Unencoded          bool          // it takes Basic credentials as they are, against the RFC
+	Forbids            bool          // the receiver answers 403 to an invalid token, not 401
+	InForm             bool          // it takes id and secret only as fields; otherwise only as Basic credentials
+	Life               time.Duration // of a token; 0: it names none, and the token lasts until it is revoked
 
 	mu     sync.Mutex // guards what follows
 	status int
@@ -58,6 +61,8 @@ func (o *OAuth) Guard(receiver http.Handler) http.Handler {
 		} else if o.admits(r) {
 			receiver.ServeHTTP(w, r)
 			return
+		} else if o.Forbids {
+			status = http.StatusForbidden
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
@@ -80,7 +85,9 @@ func (o *OAuth) admits(r *http.Request) bool {
 func (o *OAuth) grant(r *http.Request) (status int, answer map[string]any) {
 	id, secret := r.PostFormValue("client_id"), r.PostFormValue("client_secret")
 	sent := r.Header.Get("Authorization") + " " + secret
-	if !o.InForm {
+	if o.Unencoded {
+		id, secret, _ = r.BasicAuth()
+	} else if !o.InForm {
 		user, password, _ := r.BasicAuth()
 		id, _ = url.QueryUnescape(user)
 		secret, _ = url.QueryUnescape(password)
@@ -96,6 +103,8 @@ func (o *OAuth) grant(r *http.Request) (status int, answer map[string]any) {
 		return http.StatusUnauthorized, oauthError("invalid_client", sent)
 	case r.PostFormValue("scope") != o.Scope:
 		return http.StatusBadRequest, oauthError("invalid_scope", r.PostFormValue("scope"))
+	case r.PostFormValue("audience") != o.Audience, r.PostFormValue("resource") != o.Resource:
+		return http.StatusBadRequest, oauthError("invalid_target", r.PostFormValue("audience")+r.PostFormValue("resource"))
 	}
 	o.issued++
 	token := fmt.Sprintf("simulated-token-%06d", o.issued)
