@@ -12,15 +12,25 @@ import (
 const PagerDutyPath = "/v2/enqueue"
 
 // PagerDuty is the Events API v2 with one integration, which takes 120 events a minute.
+// The same address serves the part of the REST API that reads log entries, incidents and alerts.
 type PagerDuty struct {
 	*LAM
-	noFront
-	key   string
-	quota quota
+	account
+	key       string
+	quota     quota
+	readQuota quota
+
+	// Guarded by account.state.
+	setup      PagerSetup
+	incidents  []*pagerIncident
+	entries    []pagerEntry
+	newest     map[string]*pagerAlert // of the integration, by key
+	alertCount int
 }
 
-// Incident is what a responder sees. Each was a page.
+// Incident is what a responder sees. Each was a page. Key, payload and links are those of its first alert.
 type Incident struct {
+	Number      int
 	Key, Status string // triggered, acknowledged or resolved
 	PagerPayload
 	Links []string
@@ -43,35 +53,11 @@ type pagerEvent struct {
 
 // NewPagerDuty makes one whose integration has this key.
 func NewPagerDuty(routingKey string) *PagerDuty {
-	p := &PagerDuty{key: routingKey, quota: quota{requests: 120, period: time.Minute}}
+	p := &PagerDuty{key: routingKey, quota: quota{requests: 120, period: time.Minute}, readQuota: quota{requests: 960, period: time.Minute}}
 	p.LAM = New(Options{as: p, path: PagerDutyPath, most: 512 << 10})
+	p.account = account{inbox: p.LAM, process: p.processEvent, runJobs: func() {}}
+	p.newest = map[string]*pagerAlert{}
 	return p
-}
-
-// Incidents lists all incidents, oldest first.
-func (p *PagerDuty) Incidents() []Incident {
-	var all []Incident
-	for _, received := range p.Received() {
-		var e pagerEvent
-		_ = decode(received.Body, &e) // scan has done so
-		i := slices.IndexFunc(all, func(i Incident) bool { return i.Key == e.Key && e.Key != "" && i.Status != "resolved" })
-		switch {
-		case i < 0 && e.Action == "trigger":
-			incident := Incident{Key: e.Key, Status: "triggered", PagerPayload: e.Payload}
-			for _, l := range e.Links {
-				incident.Links = append(incident.Links, l.Href)
-			}
-			all = append(all, incident)
-		case i >= 0 && e.Action != "trigger":
-			all[i].Status = e.Action + "d"
-		}
-	}
-	return all
-}
-
-// Resolve is what a responder does in PagerDuty itself.
-func (p *PagerDuty) Resolve(key string) {
-	p.record(envelope{events: single([]byte(`{"event_action":"resolve","dedup_key":"`+key+`"}`), key)}, 0)
 }
 
 func (p *PagerDuty) admit(r *http.Request) (int, string) {

@@ -13,11 +13,17 @@ import (
 const ServiceNowPath = "/api/global/em/jsonv2"
 
 // ServiceNow is an instance with Event Management. The real one cuts long texts, and fails on a bad record only after its answer.
-// This one refuses both, so that a test sees them.
+// This one refuses both, so that a test sees them. Its Table API lists the alerts.
 type ServiceNow struct {
 	*LAM
-	noFront
+	account
 	access ServiceNowAccess
+
+	// Guarded by account.state.
+	setup         NowSetup
+	rows          []*nowRow
+	newest        map[string]*nowRow // by message key
+	incidentCount int
 }
 
 // ServiceNowAccess says who may send events.
@@ -28,31 +34,19 @@ type ServiceNowAccess struct {
 
 // NowAlert is a row of the list of alerts. It has the fields of its last event.
 type NowAlert struct {
-	Closed bool
-	Fields map[string]string
-	Info   map[string]string // additional_info
+	Closed       bool
+	Acknowledged bool
+	Incident     string // its number
+	Fields       map[string]string
+	Info         map[string]string // additional_info
 }
 
 // NewServiceNow makes an instance.
 func NewServiceNow(access ServiceNowAccess) *ServiceNow {
-	s := &ServiceNow{access: access}
+	s := &ServiceNow{access: access, newest: map[string]*nowRow{}}
 	s.LAM = New(Options{as: s, path: ServiceNowPath})
+	s.account = account{inbox: s.LAM, process: s.processEvent, runJobs: s.closeAfterIncidents}
 	return s
-}
-
-// Alerts lists all alerts, oldest first. An event reopens a closed one, and a clear makes none.
-func (s *ServiceNow) Alerts() []NowAlert {
-	var all []NowAlert
-	for _, e := range s.Received() {
-		a, _ := readRecord(e.Body) // scan has done so
-		i := slices.IndexFunc(all, func(o NowAlert) bool { return o.Fields["message_key"] == a.Fields["message_key"] })
-		if i >= 0 {
-			all[i] = a
-		} else if !a.Closed {
-			all = append(all, a)
-		}
-	}
-	return all
 }
 
 func (s *ServiceNow) admit(r *http.Request) (int, string) {
@@ -113,5 +107,5 @@ func (s *ServiceNow) say(w http.ResponseWriter, status int, message string) int 
 	if status == http.StatusOK {
 		return sayJSON(w, status, map[string]any{"result": map[string]string{"Default Bulk Endpoint": "events were inserted"}})
 	}
-	return sayJSON(w, status, map[string]any{"error": map[string]string{"message": message}, "status": "failure"})
+	return sayJSON(w, status, nowError(message))
 }

@@ -179,7 +179,7 @@ func TestOnlyAReopeningPagesAgain(t *testing.T) {
 	withRecipe(t, printedRecipe(t, "pagerduty"), site{}, func(v *vendorSite) {
 		id := v.group.Raise(diskFull)
 		v.sees("the raise", "triggered")
-		v.pager.Resolve(v.pager.Incidents()[0].Key)
+		v.pager.Resolve(v.pager.Incidents()[0].Key, "Ada")
 		for _, state := range []int{248, 249, 0, 254} {
 			v.server.Set(publishertest.Faults{Status: http.StatusServiceUnavailable})
 			v.group.Repeat(id)

@@ -1,0 +1,276 @@
+package publishertest
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"time"
+)
+
+const (
+	activeInterval   = time.Hour        // after a close, in which an event reopens the same row
+	incidentJobDelay = 16 * time.Second // the job runs every 11 seconds, and skips rows that changed in the last 5
+)
+
+// NowSetup is how an instance behaves.
+type NowSetup struct {
+	NoReadRole   bool                  // the user lacks evt_mgmt_user, and a read gets 403
+	HideRow      func(key string) bool // an access rule, which applies after the limit; it must not call the instance
+	HiddenFields []string              // are left out of rows, and conditions on them are dropped
+
+	AlwaysNewRow bool         // an event never reopens a closed row
+	OnReopen     IncidentRule // evt_mgmt.alert_reopens_incident
+	NoAckOnClose bool         // evt_mgmt.alert_ack_on_close is off
+
+	// The reference leaves these open, so a client must be safe with each.
+	JobUser          string // sys_updated_by for events and jobs; default "system"
+	ClearKeepsFields bool   // a closing event leaves description and additional_info as they were
+	PlatformTime     bool   // last_remote_time is the time of processing instead of time_of_event
+}
+
+// IncidentRule says what becomes of a resolved incident when its alert reopens.
+type IncidentRule int
+
+// The choices of an instance.
+const (
+	NewIncident IncidentRule = iota
+	ReopenIncident
+	LeaveIncident // it stays resolved, and therefore soon closes the alert again
+)
+
+// nowUpdate is the last change of a record.
+type nowUpdate struct {
+	by string
+	at time.Time
+}
+
+type nowRow struct {
+	last         NowAlert          // event
+	columns      map[string]string // those that events fill
+	number       int
+	state        string
+	acknowledged bool
+	updated      nowUpdate
+	incident     *nowIncident
+	secondaries  []*nowRow
+}
+
+func (r *nowRow) closed() bool { return r.state == "Closed" }
+
+type nowIncident struct {
+	number   string
+	resolved bool
+	updated  nowUpdate
+}
+
+// Configure replaces the setup.
+func (s *ServiceNow) Configure(setup NowSetup) {
+	defer s.enter()()
+	s.setup = setup
+}
+
+// Alerts lists all alerts, oldest first. An event reopens one that was closed within an hour, and a clear makes none.
+func (s *ServiceNow) Alerts() []NowAlert {
+	defer s.enter()()
+	var all []NowAlert
+	for _, r := range s.rows {
+		a := r.last
+		a.Closed, a.Acknowledged = r.closed(), r.acknowledged
+		if r.incident != nil {
+			a.Incident = r.incident.number
+		}
+		all = append(all, a)
+	}
+	return all
+}
+
+// CloseAlert has a person close the alert with this message key. Like the other actions on an open alert, it reports whether there is one.
+func (s *ServiceNow) CloseAlert(key, person string) bool {
+	return s.changeOpen(key, func(r *nowRow) {
+		r.acknowledged = r.acknowledged || !s.setup.NoAckOnClose
+		r.close(s.updateBy(person))
+	})
+}
+
+// Acknowledge has a person acknowledge an open alert.
+func (s *ServiceNow) Acknowledge(key, person string) bool {
+	return s.changeOpen(key, func(r *nowRow) { r.acknowledged, r.updated = true, s.updateBy(person) })
+}
+
+// OpenIncident gives an open alert an incident unless it has one, and returns its number. Without a person, a rule does it.
+func (s *ServiceNow) OpenIncident(key, person string) (number string) {
+	s.changeOpen(key, func(r *nowRow) {
+		if r.incident == nil {
+			r.updated = s.updateBy(person)
+			s.addIncident(r)
+		}
+		number = r.incident.number
+	})
+	return number
+}
+
+// ResolveIncident has a person resolve the incident of an open alert. A job closes the alert 16 seconds later, in its own name.
+func (s *ServiceNow) ResolveIncident(key, person string) (done bool) {
+	s.changeOpen(key, func(r *nowRow) { done = r.resolveIncident(s.updateBy(person)) })
+	return done
+}
+
+// Group makes one open alert a secondary of another. Whatever closes the primary then closes both.
+func (s *ServiceNow) Group(key, primaryKey string) (done bool) {
+	s.changeOpen(key, func(r *nowRow) {
+		if primary := s.newest[primaryKey]; primary != nil && primary != r && !primary.closed() {
+			primary.secondaries = append(primary.secondaries, r)
+			r.updated, done = s.updateBy(""), true
+		}
+	})
+	return done
+}
+
+// Reopen has a person reopen an alert, and reports whether it was closed.
+func (s *ServiceNow) Reopen(key, person string) bool {
+	defer s.enter()()
+	r := s.newest[key]
+	if r == nil || !r.closed() {
+		return false
+	}
+	s.reopen(r, person)
+	return true
+}
+
+// Annotate adds a note to every row with this key, even a closed one. Without a person, a job does it.
+func (s *ServiceNow) Annotate(key, person string) {
+	defer s.enter()()
+	for _, r := range s.rows {
+		if r.columns["message_key"] == key {
+			r.updated = s.updateBy(person)
+		}
+	}
+}
+
+// CloseIdle runs the job that closes alerts which have not changed for so long, and returns their keys. The vendor's default is 7 days.
+func (s *ServiceNow) CloseIdle(idle time.Duration) (keys []string) {
+	defer s.enter()()
+	for _, r := range s.rows {
+		if !r.closed() && s.now().Sub(r.updated.at) >= idle {
+			r.close(s.updateBy(""))
+			keys = append(keys, r.columns["message_key"])
+		}
+	}
+	return keys
+}
+
+// Foreign processes an event of another tool.
+func (s *ServiceNow) Foreign(key string) {
+	defer s.enter()()
+	s.apply(NowAlert{Fields: map[string]string{"message_key": key, "source": "Another tool", "severity": "2", "additional_info": "not JSON"}})
+}
+
+func (s *ServiceNow) changeOpen(key string, change func(*nowRow)) bool {
+	defer s.enter()()
+	r := s.newest[key]
+	if r == nil || r.closed() {
+		return false
+	}
+	change(r)
+	return true
+}
+
+func (s *ServiceNow) updateBy(person string) nowUpdate {
+	return nowUpdate{by: cmp.Or(person, s.setup.JobUser, "system"), at: s.now()}
+}
+
+func (s *ServiceNow) processEvent(body []byte) {
+	event, _ := readRecord(body) // scan has done so
+	s.apply(event)
+}
+
+func (s *ServiceNow) apply(event NowAlert) {
+	key := event.Fields["message_key"]
+	r := s.newest[key]
+	switch {
+	case event.Closed && r == nil:
+		return
+	case event.Closed:
+		r.close(s.updateBy(""))
+	case r == nil, r.closed() && (s.setup.AlwaysNewRow || s.now().Sub(r.updated.at) > activeInterval):
+		r = &nowRow{number: len(s.rows) + 1, state: "Open", columns: map[string]string{"sys_created_on": s.now().Format(time.DateTime)}}
+		s.rows, s.newest[key] = append(s.rows, r), r
+	case r.closed():
+		s.reopen(r, "")
+	case maps.Equal(event.Fields, r.last.Fields) && s.now().Sub(r.updated.at) < 24*time.Hour:
+		return
+	}
+	r.last, r.updated = event, s.updateBy("")
+	s.fill(r.columns, event)
+}
+
+func (s *ServiceNow) fill(columns map[string]string, event NowAlert) {
+	processed := s.now().Format(time.DateTime)
+	remote := event.Fields["time_of_event"]
+	if remote == "" || s.setup.PlatformTime {
+		remote = processed
+	}
+	columns["last_event_time"], columns["last_remote_time"] = processed, remote
+	if columns["initial_event_time"] == "" {
+		columns["initial_event_time"], columns["initial_remote_time"] = processed, remote
+	}
+	if !event.Closed {
+		columns["severity"] = event.Fields["severity"]
+	}
+	if !event.Closed || !s.setup.ClearKeepsFields {
+		for _, name := range []string{"message_key", "source", "event_class", "node", "type", "resource", "metric_name", "description", "additional_info"} {
+			columns[name] = event.Fields[name]
+		}
+	}
+}
+
+func (r *nowRow) close(u nowUpdate) {
+	if r.closed() {
+		return
+	}
+	r.state, r.updated = "Closed", u
+	r.resolveIncident(u)
+	for _, secondary := range r.secondaries {
+		secondary.close(u)
+	}
+	r.secondaries = nil
+}
+
+func (r *nowRow) resolveIncident(u nowUpdate) bool {
+	if r.incident == nil || r.incident.resolved {
+		return false
+	}
+	r.incident.resolved, r.incident.updated = true, u
+	return true
+}
+
+func (s *ServiceNow) reopen(r *nowRow, person string) {
+	r.state, r.acknowledged, r.updated = "Reopen", false, s.updateBy(person)
+	switch {
+	case r.incident == nil:
+	case s.setup.OnReopen == NewIncident:
+		s.addIncident(r)
+	case s.setup.OnReopen == ReopenIncident:
+		r.incident.resolved, r.incident.updated = false, r.updated
+	}
+}
+
+func (s *ServiceNow) addIncident(r *nowRow) {
+	s.incidentCount++
+	r.incident = &nowIncident{number: fmt.Sprintf("INC%07d", 10_000+s.incidentCount), updated: r.updated}
+}
+
+// closeAfterIncidents is the job that closes the alerts of resolved incidents. Like the real one, it skips the severity 5.
+func (s *ServiceNow) closeAfterIncidents() {
+	for _, r := range s.rows {
+		if r.incident == nil || !r.incident.resolved || r.columns["severity"] == "5" {
+			continue
+		}
+		quiet := min(s.now().Sub(r.updated.at), s.now().Sub(r.incident.updated.at))
+		if overdue := quiet - incidentJobDelay; overdue >= 0 {
+			u := s.updateBy("")
+			u.at = u.at.Add(-overdue)
+			r.close(u)
+		}
+	}
+}
