@@ -30,7 +30,7 @@ type endpoint struct {
 	proxy          *url.URL // nil: direct
 	trust          *trust
 	wires          *wires
-	transport      *http.Transport
+	transport      *Transport
 	connectTimeout time.Duration
 	configured     redact.Set // secrets
 	signed         []string   // the secrets of session as of its last Sign: Judge may drop a token that the answer repeats
@@ -84,9 +84,10 @@ func newEndpoint(c LAM, d Config, w *wires) (*endpoint, error) {
 	ep.configured = secretsOf(d.AuthToken, target, c, ep.user, ep.password)
 	ep.trust = trustOf(c, d.Kind)
 	_, _ = ep.trust.refresh() // for the status; the first delivery reports a fault
-	ep.transport = ep.newTransport(target.Hostname())
+	ep.transport = ep.newTransport(d, target.Hostname())
+	ep.transport.guarded.Address = target.String()
 	if d.Kind != nil {
-		way := Way{URL: target, Transport: ep.newTransport, Dial: w.dial}
+		way := Way{URL: target, Transport: func(host string) *Transport { return ep.newTransport(d, host) }, Dial: w.dial}
 		if ep.session, err = d.Kind.Open(way); err != nil {
 			return nil, err
 		}
@@ -100,33 +101,6 @@ func (ep *endpoint) who() string {
 		return "destination " + ep.name
 	}
 	return "LAM " + ep.name
-}
-
-// newTransport makes connections to one host.
-func (ep *endpoint) newTransport(host string) *http.Transport {
-	proto := new(http.Protocols)
-	proto.SetHTTP1(true) // LAMs speak 1.1; one request at a time gains nothing from 2
-	t := &http.Transport{
-		DialContext:            ep.wires.dial,
-		TLSClientConfig:        ep.trust.config(host),
-		TLSHandshakeTimeout:    ep.connectTimeout,
-		DisableCompression:     true,
-		MaxIdleConnsPerHost:    1, // requests do not overlap
-		IdleConnTimeout:        idleTimeout,
-		MaxResponseHeaderBytes: 64 << 10,
-		WriteBufferSize:        64 << 10,
-		Protocols:              proto,
-	}
-	if ep.proxy != nil {
-		t.Proxy = http.ProxyURL(ep.proxy)
-		t.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, res *http.Response) error {
-			if res.StatusCode == http.StatusOK {
-				return nil
-			}
-			return &proxyError{status: res.StatusCode}
-		}
-	}
-	return t
 }
 
 // post sends the picked events in one request.

@@ -52,7 +52,7 @@ type Way struct {
 	URL *url.URL
 	// Transport makes connections to another host in the same way: with the same proxy, authorities and
 	// client certificate.
-	Transport func(host string) *http.Transport
+	Transport func(host string) *Transport
 	// Dial connects without a proxy.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }

@@ -83,7 +83,7 @@ func (o OAuth2) clientAuths() []clientAuth {
 type oauthSession struct {
 	Session
 	client    clientcredentials.Config
-	transport *http.Transport
+	transport *Transport
 	auths     []clientAuth // to try in this order; after a log-on, only the one that worked
 	auth      clientAuth   // of the current request
 	token     Token
@@ -152,7 +152,7 @@ func (s *oauthSession) logOn(ctx context.Context) (Token, error) {
 	got, err := s.requestToken(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if unanswered, is := errors.AsType[*url.Error](err); is {
 		out := explain(unanswered.Err, s.transport.TLSHandshakeTimeout)
-		if out.label == labelTLS { // the advice for the destination's own address fits
+		if out.label == labelTLS || out.status != 0 { // the advice for the destination's own address or proxy fits
 			return Token{}, unanswered.Err
 		}
 		return Token{}, &Fault{What: "cannot log on: the server in TokenUrl " + out.text, Why: CauseOAuthServer, Err: out.err, Passing: true}

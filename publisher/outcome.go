@@ -77,6 +77,7 @@ type outcome struct {
 
 	repeated bool // the request was sent twice, and the first one is unconfirmed
 	partial  bool // an earlier request of the same event was accepted
+	paused   bool // its account is paused for retryAfter
 	paced    bool // it was not sent, since the Pace did not allow it yet
 
 	answer string // the answer, at most maxQuote bytes, without secrets

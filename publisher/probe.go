@@ -181,7 +181,7 @@ func (ep *endpoint) tunnel(ctx context.Context, c net.Conn) error {
 	case http.StatusProxyAuthRequired, http.StatusUnauthorized:
 		return nil // it is there, and wants credentials that the settings do not have
 	default:
-		return &proxyError{status: res.StatusCode}
+		return netfault.ProxyRefusal(ep.proxy, res)
 	}
 	return netfault.Handshake(ctx, c, ep.trust.config(ep.target.Hostname()))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -29,6 +30,8 @@ type Config struct {
 	// MaxRequestsPerMinute limits the requests with events, if there are Paces to count them. Publish waits by its option Wait.
 	MaxRequestsPerMinute int
 	Paces                *retry.Paces
+	// Lockout pauses the requests of an account that is rejected; nil: nothing does.
+	Lockout *lockout.Guard
 	// Dial replaces the network in tests.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }

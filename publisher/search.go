@@ -183,6 +183,9 @@ func (x *search) takes(ctx context.Context) (anything, alerts bool) {
 		switch out := x.try(ctx, []int{i}, x.deadline); {
 		case out.class == accepted, out.class == decided:
 			return true, true
+		case out.paused:
+			x.first = out
+			return false, false
 		case out.class != away && x.untested():
 			x.alone = append(x.alone, single{i, out, x.endpoint.accepted.Load()})
 		}
@@ -235,7 +238,11 @@ func (x *search) takesTest(ctx context.Context) bool {
 			return false
 		}
 	}
-	return x.send(ctx, x.endpoint, batch, []int{0}, x.deadline).class == accepted
+	out := x.send(ctx, x.endpoint, batch, []int{0}, x.deadline)
+	if out.paused {
+		x.first = out
+	}
+	return out.class == accepted
 }
 
 // settle decides about the events that were refused alone, now that the LAM has accepted another

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lockout"
 )
 
 // sign makes the headers of a request. ok is false if there can be no request; out says why.
@@ -79,10 +80,18 @@ func (ep *endpoint) cause(c alert.Cause) alert.Cause {
 	return c.Elsewhere()
 }
 
-// explain describes a fault without an answer.
+// explain describes a fault without an answer, or the pause of a rejected account.
 func (ep *endpoint) explain(err error) outcome {
 	out := explain(err, ep.connectTimeout)
 	out.why = ep.cause(out.why)
+	if r, ok := errors.AsType[*lockout.Rejected](err); ok {
+		out, _ = ep.judge(&http.Response{StatusCode: http.StatusUnauthorized, Header: r.Header}, r.Body)
+		out.answer = quote(r.Body, out.page, out.status, ep.secrets())
+	}
+	if p, ok := errors.AsType[*lockout.Paused](err); ok {
+		out.class, out.paused, out.retryAfter = away, true, time.Until(p.Until)
+		out.text += p.Note()
+	}
 	return out
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	stdhtml "html"
 	"net"
-	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -17,11 +16,6 @@ import (
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/redact"
 )
-
-// proxyError is a proxy's refusal to connect us.
-type proxyError struct{ status int }
-
-func (e *proxyError) Error() string { return "proxy returns HTTP " + statusText(e.status) }
 
 // cause is the outcome as one error, in plain words first.
 func (o outcome) cause() error {
@@ -63,15 +57,16 @@ func explain(err error, connect time.Duration) outcome {
 		out.label, out.text, out.why = labelTLS, "presents a different certificate", alert.CauseLAMChanged
 		return out
 	}
-	if refusal, ok := errors.AsType[*proxyError](err); ok {
-		out = classifyProxy(refusal.status)
-		out.err = nil
-		return out
-	}
 	if kind, text := netfault.Of(err); text != "" {
 		out.text, out.why = text, kind.AtLAM()
 		if kind.IsTLS() {
 			out.label = labelTLS
+		}
+		if refusal, ok := errors.AsType[*netfault.ProxyError](err); ok {
+			out.status, out.err = refusal.Status, nil
+			if kind != netfault.ProxyRefuses {
+				out.label = labelAuth
+			}
 		}
 		return out
 	}
@@ -91,16 +86,6 @@ func explain(err error, connect time.Duration) outcome {
 		out.label, out.text = labelTimeout, "is unreachable: the connection timed out"
 	default:
 		out.text = "is unreachable"
-	}
-	return out
-}
-
-func classifyProxy(status int) outcome {
-	out := outcome{label: labelTransport, status: status,
-		text: fmt.Sprintf("the proxy refuses to connect to it (HTTP %s)", statusText(status))}
-	if status == 407 || status == 401 || status == 403 {
-		out = classify(http.StatusProxyAuthRequired, "", nil)
-		out.class = away // nothing has reached the LAM
 	}
 	return out
 }

@@ -15,6 +15,7 @@ import (
 	"scomconnector/cluster/raftnode/folder"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/service"
+	"scomconnector/poller/kit/lockout"
 )
 
 // Options are what a node is started with.
@@ -42,6 +43,8 @@ type Options struct {
 	RecordDir string
 	// Supervisor is told how the node fares; nil: nobody asks.
 	Supervisor service.Supervisor
+
+	lockout *lockout.Guard // set by newNode, for all of the node's requests
 }
 
 // How long the parts of a planned stop may take; with what closing the store takes they stay below ten seconds.

@@ -24,6 +24,7 @@ import (
 	"scomconnector/cmd/daemon/tokens"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/service"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/resolve"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/publisher"
@@ -74,6 +75,7 @@ func newNode(opts Options) *node {
 	if opts.Supervisor == nil {
 		opts.Supervisor = service.Nobody{}
 	}
+	opts.lockout = new(lockout.Guard)
 	dialMember := opts.Dial
 	if opts.Dial == nil {
 		names := resolve.New()
@@ -105,13 +107,13 @@ func (n *node) assemble(c coordination) {
 	n.recorder = recorder.New(recorder.Config{Node: node, Dir: n.opts.RecordDir, Cluster: c, Peers: n.peers, Log: n.log})
 	n.delivery = delivery.New(delivery.Config{
 		Node: node, Cluster: c, Settings: n.settings, Recorder: n.recorder, Health: n.health, Alarms: n.certs.alarms,
-		Dial: n.opts.Dial, SDK: n.sdk.Dial, Log: n.log, Changes: n.changes(), Registry: n.reg, Publishing: n.publishing,
+		Dial: n.opts.Dial, SDK: n.sdk.Dial, Lockout: n.opts.lockout, Log: n.log, Changes: n.changes(), Registry: n.reg, Publishing: n.publishing,
 	})
 	n.tracer = recorder.NewTracer(n.recorder, n.settings, n.delivery, n.status)
 	n.cluster = operator.Cluster{Coordinator: c, Node: node, State: n.live, InUse: n.settings, Peers: n.peers, KeepOldFormat: n.delivery.KeepOldFormat}
 	n.failover = failover.New(failover.Config{
 		Node: node, Cluster: c, Settings: n.settings, Peers: n.peers, Delivery: n.delivery, Undecryptable: n.cluster.Undecryptable,
-		Dial: n.opts.Dial, SDK: n.sdk.Dial, Started: time.Now(), Log: n.log, Changes: n.changes(),
+		Dial: n.opts.Dial, SDK: n.sdk.Dial, Lockout: n.opts.lockout, Started: time.Now(), Log: n.log, Changes: n.changes(),
 	})
 	n.actions = operator.NewActions(n.cluster, n.delivery, n.tracer, n.status)
 	n.closes = operator.Closes{Cluster: n.cluster, Delivery: n.delivery}

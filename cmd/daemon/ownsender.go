@@ -50,7 +50,7 @@ func (s ownSender) send(ctx context.Context, cfg *settings.Cluster, d settings.D
 	if err != nil && len(c.LAMs) == 0 {
 		return err
 	}
-	c.Dial = s.opts.Dial
+	c.Dial, c.Lockout = s.opts.Dial, s.opts.lockout
 	dest, err := publisher.New(c, s.log, s.publishing)
 	if err != nil {
 		return err

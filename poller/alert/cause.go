@@ -31,6 +31,13 @@ const (
 	CauseTLSOther       Cause = "TLS: other"
 )
 
+// Causes at a proxy.
+const (
+	CauseProxyLogin   Cause = "proxy: login"   // that of a console does not accept user or password
+	CauseProxyScheme  Cause = "proxy: scheme"  // it does not offer Basic authentication
+	CauseProxyRefuses Cause = "proxy: refuses" // it blocks the server, or cannot reach it
+)
+
 // Causes behind the connection.
 const (
 	CausePath         Cause = "path"           // something else than a web console answers: usually the URL's path is wrong

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
@@ -31,6 +32,9 @@ func brief(f *rest.Failure) string {
 		return f.Plain
 	}
 	err := f.Err
+	if p, ok := errors.AsType[*lockout.Paused](err); ok {
+		return brief(&rest.Failure{Cause: f.Cause, Unsent: true, Err: p.Err}) + p.Note()
+	}
 	if late, ok := errors.AsType[*rest.Timeout](err); ok {
 		return briefTimeout(late)
 	}

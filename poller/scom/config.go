@@ -13,6 +13,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/capture"
 )
@@ -44,6 +45,8 @@ type Config struct {
 	// Logons is where the nodes of a cluster share refused log-ons; nil: this client remembers them
 	// by itself.
 	Logons auth.LogonBook
+	// Lockout pauses the requests through a proxy that rejects its account; nil: nothing does.
+	Lockout *lockout.Guard
 	// OpenAlerts returns some alerts that were delivered and are still open, by which consoles of the same management group are recognised.
 	// It may be called concurrently. nil: consoles are told apart by the group's name alone.
 	OpenAlerts func(most int) []alert.ID

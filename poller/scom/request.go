@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/capture"
@@ -136,7 +137,7 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 	}
 	c.headers(req, r)
 	start := time.Now()
-	resp, err := netfault.RoundTrip(c.carrierOf(r), req) //nolint:bodyclose // reply.close does it
+	resp, err := netfault.RoundTrip(c.guarded(c.carrierOf(r)), req) //nolint:bodyclose // reply.close does it
 	dog.rest()
 	if err != nil {
 		defer dog.end()
@@ -160,6 +161,15 @@ func (c *console) carrierOf(r request) auth.Transport {
 		return c.bare
 	}
 	return c.transport
+}
+
+// lockoutOwner is what the command try calls the consoles.
+const lockoutOwner = "scom"
+
+// guarded protects the account of the console's proxy.
+func (c *console) guarded(next http.RoundTripper) lockout.Transport {
+	proxy, _ := c.conf.proxy() // complete has parsed it
+	return lockout.Transport{Guard: c.client.cfg.Lockout, Next: next, Owner: lockoutOwner, Proxy: proxy}
 }
 
 func (c *console) headers(req *http.Request, r request) {
@@ -233,7 +243,7 @@ func (c *console) explain(ctx, reqCtx context.Context, err error, unconnected bo
 	if kind.AtConsole() == alert.CauseClientCertificate {
 		err = fmt.Errorf("it %s: %w", plain, err) // the error alone is a reset, or an alert that may mean anything
 	}
-	if unconnected || kind == netfault.WantsCertificate {
+	if _, byProxy := errors.AsType[*netfault.ProxyError](err); byProxy || unconnected || kind == netfault.WantsCertificate {
 		if errors.Is(err, io.EOF) && !kind.IsTLS() {
 			err = errors.New("it was closed at once")
 		}

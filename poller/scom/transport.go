@@ -65,8 +65,6 @@ func newTransport(cfg Config, c Console, asked *atomic.Bool) (*http.Transport, e
 		Protocols:              new(http.Protocols),
 	}
 	t.Protocols.SetHTTP1(true)
-	if proxy != nil {
-		t.Proxy = http.ProxyURL(proxy)
-	}
+	netfault.UseProxy(t, proxy)
 	return t, nil
 }

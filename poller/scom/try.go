@@ -29,6 +29,7 @@ func (c *Client) Try(unlocked bool) bool {
 		return false
 	}
 	ch.ordered = now
+	c.cfg.Lockout.Retry(lockoutOwner)
 	if unlocked {
 		for _, con := range c.consoles {
 			con.account.Order(now)

@@ -229,6 +229,6 @@ func (c *Client) Ping(ctx context.Context, i int) error {
 // byLook are the causes that are over when the console answers a look.
 var byLook = []alert.Cause{
 	alert.CauseUnreachable, alert.CauseUnknownName, alert.CauseNoTLS, alert.CauseWantsTLS, alert.CauseCertificate, alert.CauseAuthority,
-	alert.CauseIntermediate, alert.CauseWrongHost, alert.CauseExpired,
+	alert.CauseIntermediate, alert.CauseWrongHost, alert.CauseExpired, alert.CauseProxyLogin, alert.CauseProxyScheme, alert.CauseProxyRefuses,
 	alert.CauseTLSVersion, alert.CauseTLSCipher, alert.CauseTLSCut, alert.CauseTLSCertificate, alert.CauseTLSOther,
 }

@@ -335,7 +335,7 @@ func TestEverythingPassesTheProxy(t *testing.T) {
 	}
 	cfg.LAMs[0].ProxyPassword = "wrong"
 	got := open(t, cfg).Publish(t.Context(), rows(1, 10), alert.PublishOptions{})
-	if got.Err == nil || !strings.Contains(got.Err.What, "proxy authentication failed") || got.Err.Cause != alert.CauseLAMProxy.Elsewhere() {
+	if got.Err == nil || !strings.Contains(got.Err.What, "proxy that rejects the user name") || got.Err.Cause != alert.CauseLAMProxy.Elsewhere() {
 		t.Errorf("with a wrong password: %v", got.Err)
 	}
 }

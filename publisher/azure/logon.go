@@ -34,16 +34,16 @@ import (
 func (s *session) logOn(ctx context.Context) (publisher.Token, error) {
 	wire := &recorder{next: s.cfg.Machine}
 	if wire.next == nil {
-		t := &http.Transport{DialContext: s.way.Dial} // that service is behind no proxy
+		wire.next = &http.Transport{DialContext: s.way.Dial, DisableKeepAlives: true} // that service is behind no proxy
 		if !s.cfg.ManagedIdentity {
 			u, err := url.Parse(s.cloud.authority)
 			if err != nil {
 				return publisher.Token{}, &publisher.Fault{What: "the token endpoint's address is not a URL", Why: CauseLogOn}
 			}
-			t = s.way.Transport(u.Hostname())
+			t := s.way.Transport(u.Hostname())
+			defer t.CloseIdleConnections()
+			wire.next = t
 		}
-		defer t.CloseIdleConnections()
-		wire.next = t
 	}
 	who, err := s.credential(wire)
 	if err != nil {

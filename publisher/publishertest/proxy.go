@@ -15,6 +15,8 @@ import (
 // http.
 type Proxy struct {
 	User, Password string // "" demands none
+	WindowsOnly    bool   // it offers Negotiate and NTLM in place of Basic, and admits nobody
+	Blocks         bool   // its policy forbids every server
 	server         *http.Server
 	onward         http.Transport // direct; the environment is ignored
 	addr           string
@@ -31,10 +33,16 @@ func ListenProxy(addr, user, password string) (*Proxy, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for the proxy: %w", err)
 	}
-	p := &Proxy{User: user, Password: password, addr: ln.Addr().String()}
+	p := &Proxy{User: user, Password: password}
+	p.Serve(ln, new(net.Dialer).DialContext)
+	return p, nil
+}
+
+// Serve starts the proxy, which reaches servers through dial.
+func (p *Proxy) Serve(ln net.Listener, dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
+	p.addr, p.onward.DialContext = ln.Addr().String(), dial
 	p.server = &http.Server{Handler: p, ReadHeaderTimeout: time.Minute}
 	p.wg.Go(func() { p.server.Serve(ln) })
-	return p, nil
 }
 
 // Addr is its host:port.
@@ -62,7 +70,15 @@ func (p *Proxy) Refused() int {
 }
 
 func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !p.admits(r) {
+	switch {
+	case p.Blocks:
+		w.WriteHeader(http.StatusForbidden)
+		return
+	case p.WindowsOnly:
+		w.Header()["Proxy-Authenticate"] = []string{"Negotiate", "NTLM"}
+		w.WriteHeader(http.StatusProxyAuthRequired)
+		return
+	case !p.admits(r):
 		w.Header().Set("Proxy-Authenticate", `Basic realm="proxy"`)
 		w.WriteHeader(http.StatusProxyAuthRequired)
 		return
@@ -104,10 +120,9 @@ func (p *Proxy) admits(r *http.Request) bool {
 }
 
 func (p *Proxy) tunnel(w http.ResponseWriter, r *http.Request) {
-	var d net.Dialer
 	ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 	defer cancel()
-	far, err := d.DialContext(ctx, "tcp", r.Host)
+	far, err := p.onward.DialContext(ctx, "tcp", r.Host)
 	if err != nil {
 		w.WriteHeader(http.StatusBadGateway)
 		return

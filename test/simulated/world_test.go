@@ -48,6 +48,7 @@ type world struct {
 	node     string   // further keys of each node.json
 	password string   // reference to SCOM's password
 	auth     string   // how to log on to SCOM; empty: as is the default
+	server   string   // see site
 	log      *logbuf.Buffer
 	level    string      // of the log; empty: INFO
 	severed  [][2]string // links of nodes to consoles and LAMs
@@ -71,6 +72,7 @@ type site struct {
 	windows  bool   // the consoles are in Windows mode, and drop every third connection in the middle of its log-on
 	settings string // further keys, such as `"Filter": "..."`; each with a comma behind it
 	node     string // the same of each node.json, such as `"PairTakeover": "operator",`
+	server   string // further keys of each SCOM server, each with a comma before it
 	level    string // of the log; empty: INFO
 	home     string // has a folder for each node, where its relative paths start; empty: there are none
 }
@@ -103,7 +105,7 @@ func newWorld(t *testing.T, s site) *world {
 	w := &world{
 		auth: auth, t: t, net: pipenet.New(), group: scomtest.New(s.scom), more: s.settings, node: s.node, home: s.home, level: s.level,
 		disks: map[string]*memdisk.Disk{}, broken: map[string]*atomic.Bool{}, running: map[string]*running{}, log: &logbuf.Buffer{}, records: t.TempDir(),
-		password: cmp.Or(s.password, "plain:"+scomtest.DefaultAccount.Password), unnamed: s.unnamed,
+		password: cmp.Or(s.password, "plain:"+scomtest.DefaultAccount.Password), unnamed: s.unnamed, server: s.server,
 		members: []string{"primary", "secondary", "witness"}[:s.nodes],
 	}
 	for i := range s.consoles {
@@ -160,9 +162,9 @@ func (w *world) nodeText(id string) string {
 
 func (w *world) clusterText() string {
 	var scom, moog []string
-	more := ""
+	more := w.server
 	if w.auth != "" {
-		more = fmt.Sprintf(`, "Auth": %q`, w.auth)
+		more += fmt.Sprintf(`, "Auth": %q`, w.auth)
 	}
 	for i := range w.consoles {
 		scom = append(scom, fmt.Sprintf(`{"ScomAddressHost": "scom%d", "Url": "http://scom%[1]d:80/OperationsManager", "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": %q, "Priority": %[1]d%[3]s}`, i+1, w.password, more))

@@ -79,6 +79,7 @@ func (f *feed) openScom(r *Runner, before *feed) (err error) {
 	consoles := f.asked
 	consoles.Dial, consoles.SDK, consoles.Logons, consoles.OpenAlerts = r.Dial, r.SDK, r.logons, r.openAlerts
 	consoles.Admissions = r.admissions
+	consoles.Lockout = r.Lockout
 	if f.scom, err = scom.New(consoles, r.Log.Named("scom")); err != nil {
 		return err
 	}
@@ -160,7 +161,10 @@ func (l *line) open(r *Runner, p publisher.Config, old *line) (err error) {
 		l.dest, l.users = old.dest, old.users.join()
 		return nil
 	}
-	p.Dial, p.Paces = r.Dial, &r.paces
+	if old != nil {
+		r.Lockout.Retry(p.Name) // the rejections may have been about another secret, such as a token
+	}
+	p.Dial, p.Paces, p.Lockout = r.Dial, &r.paces, r.Lockout
 	if l.dest, err = publisher.New(p, r.Log, r.Publishing); err != nil {
 		return err
 	}

@@ -20,6 +20,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/writeback"
@@ -38,6 +39,8 @@ type Config struct {
 	// Dial connects to SCOM and the destinations, SDK to a management server as in scom.Config.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	SDK  func(ctx context.Context, server string) (net.Conn, error)
+	// Lockout is shared by all of the node's requests.
+	Lockout *lockout.Guard
 
 	Log        hclog.Logger
 	Changes    hclog.Logger // for what each operator must see: it leaves out no repeated lines
@@ -268,3 +271,6 @@ func (r *Runner) TrySCOM(unlocked bool) {
 		f.scom.Try(unlocked)
 	}
 }
+
+// TryDestination lets the destination's next request pass, even if its account is paused.
+func (r *Runner) TryDestination(name string) { r.Lockout.Retry(name) }

@@ -175,7 +175,7 @@ func (c *Controller) reachSCOM(ctx context.Context, cfg *settings.Cluster) error
 	if err != nil && len(consoles.Consoles) == 0 {
 		return fmt.Errorf("could not log on to SCOM: %w", err)
 	}
-	consoles.Dial, consoles.SDK = c.cfg.Dial, c.cfg.SDK
+	consoles.Dial, consoles.SDK, consoles.Lockout = c.cfg.Dial, c.cfg.SDK, c.cfg.Lockout
 	client, err := scom.New(consoles, hclog.NewNullLogger())
 	if err != nil {
 		return fmt.Errorf("cannot use the SCOM servers' settings: %w", err)

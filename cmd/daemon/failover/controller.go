@@ -22,6 +22,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom"
 )
@@ -45,6 +46,8 @@ type Config struct {
 	Delivery Delivery
 	// Undecryptable asks a member which of the secrets that this node can decrypt it cannot, and returns their keys.
 	Undecryptable func(ctx context.Context, member string) ([]string, error)
+	// Lockout is shared by all of the node's requests.
+	Lockout *lockout.Guard
 	// Dial replaces TCP to SCOM, LAMs and other nodes; nil: TCP.
 	Dial    func(ctx context.Context, network, addr string) (net.Conn, error)
 	SDK     func(ctx context.Context, server string) (net.Conn, error) // as in scom.Config

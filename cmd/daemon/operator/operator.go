@@ -41,6 +41,7 @@ type Delivery interface {
 	HoldCurrent(pipeline string) (p *poller.Pipeline, done func())
 	// TrySCOM ends the pauses of the consoles' client; unlocked: also those after a refused log-on.
 	TrySCOM(unlocked bool)
+	TryDestination(name string)
 	// ConfirmGroup lets a console be used that shows none of the delivered alerts, if no other one works.
 	ConfirmGroup()
 	// AcceptSkipped records that the alerts which were skipped after a restore need not be sent, and returns their number.

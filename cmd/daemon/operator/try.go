@@ -104,6 +104,11 @@ func (a *Actions) beginTry(q errand) (run func() tryAnswer, refused tryAnswer) {
 		if q.What == v1.TrySCOM {
 			a.delivery.TrySCOM(q.Unlocked)
 		}
+		for _, d := range a.status().Destinations {
+			if q.What == v1.TryLAM && (q.Destination == "" || q.Destination == d.Name) {
+				a.delivery.TryDestination(d.Name)
+			}
+		}
 		return tryAll(ctx, q, running)
 	}, tryAnswer{}
 }

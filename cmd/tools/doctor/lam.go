@@ -156,6 +156,9 @@ func (p *part) get(ctx context.Context, r route, hasUser bool) {
 	if lacked.Load() && html && netfault.RefusesStranger(res.StatusCode) {
 		f = finding{Warning, fmt.Sprintf("it asks for a TLS client certificate, and then rejects a GET (HTTP %d)", res.StatusCode), alert.CauseLAMMayWant.Do()}
 	}
+	if r.proxy != nil && res.StatusCode == http.StatusProxyAuthRequired {
+		f = judgeProxy(r, res)
+	}
 	p.timed("path", f, start)
 	date, err := http.ParseTime(res.Header.Get("Date"))
 	if err != nil {

@@ -130,13 +130,19 @@ func tunnel(ctx context.Context, conn net.Conn, r route) finding {
 		return finding{Fail, "the server does not respond like a proxy: " + err.Error(), "check the proxy's address"}
 	}
 	res.Body.Close()
-	switch res.StatusCode {
-	case http.StatusOK:
+	if res.StatusCode == http.StatusOK {
 		return finding{}
-	case http.StatusProxyAuthRequired:
-		return finding{Fail, "proxy authentication failed (HTTP 407)", "check the proxy's user and password in the settings"}
 	}
-	return finding{Fail, fmt.Sprintf("the proxy refuses the connection to %s (HTTP %d)", address(r.target), res.StatusCode), "allow this address on the proxy"}
+	return judgeProxy(r, res)
+}
+
+// judgeProxy is for a refusal by the proxy itself.
+func judgeProxy(r route, res *http.Response) finding {
+	refusal := netfault.ProxyRefusal(r.proxy, res)
+	if refusal.Kind == netfault.ProxyLogin {
+		return finding{Fail, refusal.Error(), "check the proxy's user and password in the settings"}
+	}
+	return finding{Fail, "for " + address(r.target) + ", " + refusal.Error(), refusal.Kind.AtLAM().Do()}
 }
 
 // handshake reports the chain even if it is not accepted.

@@ -25,6 +25,9 @@ const (
 	Other              Kind = iota
 	UnknownName             // the host's name does not resolve
 	Refused                 // no program listens on the port
+	ProxyLogin              // the proxy rejects the user name and password, or the lack of them
+	ProxyScheme             // the proxy does not offer Basic authentication
+	ProxyRefuses            // the proxy blocks the server, or cannot reach it
 	NoTLS                   // the server answers without TLS
 	Untrusted               // the certificate's authority is not known here
 	WrongHost               // the certificate is for another name
@@ -50,6 +53,9 @@ var meanings = [kinds]struct {
 	Other:              {"", alert.CauseUnreachable, ""},
 	UnknownName:        {"", alert.CauseUnknownName, alert.CauseLAMName},
 	Refused:            {"refuses connections", alert.CauseUnreachable, alert.CauseLAMPort},
+	ProxyLogin:         {"", alert.CauseProxyLogin, alert.CauseLAMProxy},
+	ProxyScheme:        {"", alert.CauseProxyScheme, alert.CauseProxyScheme},
+	ProxyRefuses:       {"", alert.CauseProxyRefuses, alert.CauseProxyRefuses},
 	NoTLS:              {"does not use TLS on this port", alert.CauseNoTLS, alert.CauseLAMNoTLS},
 	Untrusted:          {"presents a certificate that is not trusted here", alert.CauseAuthority, alert.CauseLAMUnknown},
 	WrongHost:          {"", alert.CauseWrongHost, alert.CauseLAMHost},
@@ -85,6 +91,9 @@ const (
 // Of returns the kind of an error and a few words that follow the server's name; they are empty for
 // Other, which the caller knows better.
 func Of(err error) (Kind, string) {
+	if e, ok := errors.AsType[*ProxyError](err); ok {
+		return e.Kind, "is behind a proxy that " + e.Does
+	}
 	if e, ok := errors.AsType[*net.DNSError](err); ok {
 		return UnknownName, fmt.Sprintf("cannot be found: the name %s does not resolve", e.Name)
 	}

@@ -1,0 +1,93 @@
+package lockout
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"strings"
+
+	"scomconnector/poller/kit/netfault"
+)
+
+// Transport sends requests unless their account is paused. Its error is then a *Paused.
+type Transport struct {
+	Guard *Guard
+	Next  http.RoundTripper
+	Owner string   // the name by which the command try knows the server
+	Proxy *url.URL // that Next uses; nil: none
+	// Address is the server's, if the Basic credentials of requests are an account. Those for a token endpoint are a key.
+	Address string
+}
+
+// Rejected is a server's response 401. It may repeat secrets.
+type Rejected struct {
+	Header http.Header
+	Body   []byte // at most maxBody
+}
+
+// maxBody has room for a login page.
+const maxBody = 64 << 10
+
+func (*Rejected) Error() string { return "the user name and password are rejected" }
+
+// RoundTrip implements http.RoundTripper.
+func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	g := cmp.Or(t.Guard, new(Guard))
+	var atServer, atProxy use
+	if user, password, ok := req.BasicAuth(); ok && t.Address != "" {
+		atServer = use{account{user, password}, t.Owner, req.Method + " " + t.Address}
+	}
+	if t.Proxy != nil {
+		password, _ := t.Proxy.User.Password()
+		atProxy = use{account{t.Proxy.User.Username(), password}, t.Owner, t.Proxy.Host + " " + req.URL.Host}
+	}
+	end, paused := g.begin(req.Context(), []use{atProxy, atServer})
+	if paused != nil {
+		return nil, paused
+	}
+	defer end()
+	res, err := t.throughProxy(g, atProxy, req)
+	switch {
+	case err != nil || atServer == use{}:
+	case res.StatusCode == http.StatusUnauthorized:
+		body, _ := io.ReadAll(io.LimitReader(res.Body, maxBody)) // the status says enough
+		res.Body.Close()
+		if paused := g.reject(atServer, &Rejected{res.Header, body}); paused != nil {
+			return nil, paused
+		}
+		res.Body = io.NopCloser(bytes.NewReader(body))
+	case res.StatusCode/100 == 2: // any other status may come from something in front of the server
+		g.accept(atServer)
+	}
+	return res, err
+}
+
+// throughProxy sends the request, and notes what the proxy has made of its account.
+func (t Transport) throughProxy(g *Guard, u use, req *http.Request) (*http.Response, error) {
+	if t.Proxy == nil {
+		return t.Next.RoundTrip(req)
+	}
+	connected := false // a tunnel that was open already says nothing of the password
+	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { connected = connected || !c.Reused }}
+	res, err := t.Next.RoundTrip(req.WithContext(httptrace.WithClientTrace(req.Context(), trace)))
+	tunnel := req.URL.Scheme == "https"
+	if err == nil && !tunnel && res.StatusCode == http.StatusProxyAuthRequired {
+		res.Body.Close()
+		res, err = nil, netfault.ProxyRefusal(t.Proxy, res)
+	}
+	refusal, refused := errors.AsType[*netfault.ProxyError](err)
+	switch {
+	case refused && refusal.Kind != netfault.ProxyRefuses,
+		err != nil && strings.HasSuffix(err.Error(), "username/password authentication failed"): // of SOCKS, for which net/http has no type
+		if paused := g.reject(u, err); paused != nil {
+			return nil, paused
+		}
+	case tunnel && connected, !tunnel && err == nil:
+		g.accept(u)
+	}
+	return res, err
+}

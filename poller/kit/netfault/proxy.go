@@ -1,0 +1,54 @@
+package netfault
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+)
+
+// UseProxy sends the requests of t through the proxy, unless that is nil. A refused tunnel is then a *ProxyError.
+func UseProxy(t *http.Transport, proxy *url.URL) {
+	if proxy == nil {
+		return
+	}
+	t.Proxy = http.ProxyURL(proxy)
+	t.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, res *http.Response) error {
+		if res.StatusCode == http.StatusOK {
+			return nil
+		}
+		return ProxyRefusal(proxy, res)
+	}
+}
+
+// ProxyError is a proxy's refusal. Nothing has reached the server behind it.
+type ProxyError struct {
+	Kind   Kind
+	Status int
+	Does   string // follows "the proxy"
+}
+
+func (e *ProxyError) Error() string { return "the proxy " + e.Does }
+
+// schemes are known names only, so that no other text of a proxy is shown.
+var schemes = regexp.MustCompile(`(?i)(?:^|,)\s*(Basic|NTLM|Negotiate|Kerberos|Digest|Bearer)\b`)
+
+// ProxyRefusal explains a response of the proxy itself.
+func ProxyRefusal(proxy *url.URL, res *http.Response) *ProxyError {
+	var names []string
+	for _, match := range schemes.FindAllStringSubmatch(strings.Join(res.Header.Values("Proxy-Authenticate"), ","), 8) {
+		names = append(names, match[1])
+	}
+	kind, does := ProxyLogin, "rejects the user name and password"
+	switch offered := strings.Join(names, " or "); {
+	case res.StatusCode != http.StatusProxyAuthRequired && res.StatusCode != http.StatusUnauthorized:
+		kind, does = ProxyRefuses, "refuses the connection"
+	case offered != "" && !strings.Contains(strings.ToLower(offered), "basic"):
+		kind, does = ProxyScheme, "requires "+offered+" authentication, but only Basic is supported"
+	case proxy.User == nil:
+		does = "requires a user name and password, but none is set"
+	}
+	return &ProxyError{kind, res.StatusCode, fmt.Sprintf("%s (HTTP %d)", does, res.StatusCode)}
+}

@@ -1,0 +1,46 @@
+package publisher_test
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/poller/kit/lockout"
+	"scomconnector/publisher"
+	"scomconnector/publisher/publishertest"
+)
+
+func TestABusyDestinationFollowsItsNameToANewAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, 2)
+		defer s.close()
+		var address atomic.Pointer[string]
+		address.Store(new("lam1:80"))
+		dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return s.net.Dialer("connector")(ctx, network, *address.Load())
+		}
+		s.d = destination(t, publisher.Config{Dial: dial, LAMs: []publisher.LAM{{URL: "http://moog/events/x"}}})
+		for range 30 {
+			s.publish(t, 1)
+			address.Store(new("lam2:80"))
+			<-time.After(10 * time.Second)
+		}
+		if got := s.events(); got[0] != 12 || got[1] != 18 {
+			t.Errorf("the old and the new server got %v events, want 12 and 18", got)
+		}
+	})
+}
+
+func TestAPausedLAMBlamesNoEvent(t *testing.T) {
+	l := lam(t, publishertest.Options{User: "svc", Password: "current"})
+	d := destination(t, publisher.Config{Lockout: new(lockout.Guard), LAMs: []publisher.LAM{{URL: l.URL(), Username: "svc", Password: "outdated"}}})
+	for range 3 {
+		got := d.Publish(t.Context(), events(20), withTest)
+		if _, _, pending := count(got); pending != 20 || got.Err.RetryAfter == 0 || !d.Rejected() || l.Counts().Requests != 3 {
+			t.Fatalf("got %d pending after %d requests: %+v", pending, l.Counts().Requests, got.Err)
+		}
+	}
+}
