@@ -99,7 +99,7 @@ func ownField(name string) (bool, error) {
 
 func hasEnded(event []byte) bool { return bytes.HasPrefix(event, []byte("{"+endsAt)) }
 
-// appendAlert appends an alert of API v2. Only one that has ended has endsAt: firing.go sets that time at each post.
+// appendAlert appends an alert of API v2. Only one that has ended has endsAt: firing.go sets both times at each post.
 func appendAlert(dst []byte, e *normalise.Event) []byte {
 	at := time.Unix(e.AgentTime, 0)
 	id, instance, began, severity := e.Text[normalise.Signature], cmp.Or(e.Config().Cluster, e.Config().ManagementGroup), at, 5 // any node may clear an own alarm
@@ -111,6 +111,9 @@ func appendAlert(dst []byte, e *normalise.Event) []byte {
 		if ended {
 			severity = e.OpenSeverity()
 		}
+	}
+	if e.Alert != nil && !began.IsZero() {
+		notes = append(notes, normalise.Field{"time_added", began.UTC().Format(time.RFC3339)})
 	}
 	labels := []normalise.Field{
 		{"alertname", e.Name()}, {"instance", instance}, {"severity", severities[severity]}, {"management_group", e.Config().ManagementGroup}, {idLabel, id},

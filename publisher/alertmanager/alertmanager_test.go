@@ -78,26 +78,62 @@ func TestAnEndAfterAMergeResolvesTheOtherLeadersLabels(t *testing.T) {
 	am := &publishertest.Alertmanager{}
 	server := httptest.NewServer(am)
 	defer server.Close()
-	leader := func() publisher.Tracked {
-		cfg := publisher.Config{Name: "am", Kind: alertmanager.Kind{}, LAMs: []publisher.LAM{{URL: server.URL}}}
-		d, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(d.Close)
-		return d.Tracked()
-	}
 	post := func(by publisher.Tracked, owner, end string, o alert.PublishOptions) {
 		body := `{` + end + `"labels":{"alertname":"disk full","scom_alert_id":"1","owner":"` + owner + `"}}`
 		if d := by.Publish(t.Context(), []alert.Event{{Body: []byte(body)}}, o); d.Verdicts[0] != alert.Accepted {
 			t.Fatalf("%s: %+v", body, d)
 		}
 	}
-	winner := leader()
+	winner := leader(t, server.URL)
 	post(winner, "first", "", alert.PublishOptions{})
-	post(leader(), "second", "", alert.PublishOptions{})
+	post(leader(t, server.URL), "second", "", alert.PublishOptions{})
 	post(winner, "first", `"endsAt":"2020-01-01T00:00:00Z",`, alert.PublishOptions{Merged: time.Now()})
 	if firing := am.Firing(); len(firing) > 0 {
 		t.Errorf("still firing: %v", firing)
+	}
+}
+
+func leader(t *testing.T, address string) publisher.Tracked {
+	cfg := publisher.Config{Name: "am", Kind: alertmanager.Kind{}, LAMs: []publisher.LAM{{URL: address}}}
+	d, err := publisher.New(cfg, hclog.NewNullLogger(), publisher.NewMetrics(prometheus.NewRegistry()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(d.Close)
+	return d.Tracked()
+}
+
+func TestAnAlertStartsWithItsFirstPostAlsoAfterAFailover(t *testing.T) {
+	am := &publishertest.Alertmanager{}
+	server := httptest.NewServer(am)
+	defer server.Close()
+	batch := []alert.Event{{Body: []byte(`{"labels":{"scom_alert_id":"1"},"startsAt":"2020-01-01T00:00:00Z"}`)}}
+	before := time.Now().Truncate(time.Second)
+	leader(t, server.URL).Publish(t.Context(), batch, alert.PublishOptions{})
+	first := am.Firing()[0].StartsAt
+	am.Ahead = time.Hour
+	leader(t, server.URL).Publish(t.Context(), batch, alert.PublishOptions{})
+	if got := am.Firing()[0].StartsAt; first.Before(before) || !got.Equal(first) {
+		t.Errorf("it starts at %v, then at %v; want the same time, from %v on", first, got, before)
+	}
+}
+
+func TestAnEndlessEntryOfTheListIsGivenUpEarly(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			return
+		}
+		io.WriteString(w, `[{"labels":{"alertname":"`)
+		for range 64 {
+			if _, err := w.Write(bytes.Repeat([]byte("x"), 1<<20)); err != nil {
+				return
+			}
+		}
+		t.Error("64 MB of one entry were read")
+	}))
+	defer server.Close()
+	batch := []alert.Event{{Body: []byte(`{"labels":{"scom_alert_id":"1"}}`)}}
+	if got := leader(t, server.URL).Publish(t.Context(), batch, alert.PublishOptions{}); got.Verdicts[0] != alert.Accepted {
+		t.Errorf("got %+v, want the alert accepted without a list", got)
 	}
 }

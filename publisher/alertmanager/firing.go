@@ -27,6 +27,8 @@ const (
 	listWithin           = 10 * time.Second
 	// maxListed bounds the alerts whose labels are kept, and maxListBytes the answer that lists them.
 	maxListed, maxListBytes = 100_000, 512 << 20
+	// maxEntryBytes bounds one alert in that answer. It is above the largest that a Mapping can make.
+	maxEntryBytes = 4 << 20
 	// keepEnded outlasts the pipeline's repeats of an end.
 	keepEnded = 6 * time.Minute
 )
@@ -113,9 +115,8 @@ func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet
 	if p.EndsAt.IsZero() {
 		active, outdated = []labelSet{own}, slices.DeleteFunc(outdated, func(s labelSet) bool { return s == own })
 		f.keep(id, slices.Concat(outdated, active)) // the answer may get lost
-		if p.EndsAt = now.Add(firesFor); p.StartsAt.After(now) {
-			p.StartsAt = now
-		}
+		// An earlier start would skip group_wait, and with it grouping and inhibition. Of a repeated alert, Alertmanager keeps the first start.
+		p.StartsAt, p.EndsAt = now, now.Add(firesFor)
 		all = append(all, p)
 	} else if len(outdated)+len(recent.sets) == 0 { // after a restart, Alertmanager still has to notify the end
 		outdated = []labelSet{own}
@@ -203,7 +204,8 @@ func (f *firing) list(ctx context.Context) *alert.Away {
 
 // readFiring reads Alertmanager's list of alerts one by one, and calls progress after each.
 func readFiring(r io.Reader, progress func()) (map[string][]labelSet, error) {
-	dec, sets := json.NewDecoder(r), map[string][]labelSet{}
+	entry := &io.LimitedReader{R: r, N: maxEntryBytes}
+	dec, sets := json.NewDecoder(entry), map[string][]labelSet{}
 	if first, err := dec.Token(); err != nil || first != json.Delim('[') {
 		return nil, errors.New("the response is not a list")
 	}
@@ -212,6 +214,7 @@ func readFiring(r io.Reader, progress func()) (map[string][]labelSet, error) {
 		if err := dec.Decode(&a); err != nil {
 			return nil, fmt.Errorf("read the list: %w", err)
 		}
+		entry.N = maxEntryBytes
 		if id := a.Labels[idLabel]; id != "" && len(sets) < maxListed {
 			sets[id] = append(sets[id], setOf(a.Labels))
 		}

@@ -73,6 +73,8 @@ receivers: [{name: pager, webhook_configs: [{url: %q}]}]
 
 	start()
 	a, b := raise("a"), raise("b")
+	p.Group.Update(a, "System", func(a *scomtest.Alert) { a.TimeAdded = a.TimeAdded.Add(-time.Hour) })
+	began := time.Now().Add(-time.Minute)
 	node.Start()
 	hears("firing a warning", "firing b warning")
 	if _, all := firingAt(address); all[0].Labels["instance"] != "db1.contoso.com" || all[0].Annotations["description"] != "<b>Grüße</b>" ||
@@ -83,11 +85,28 @@ receivers: [{name: pager, webhook_configs: [{url: %q}]}]
 		t.Errorf("doctor does not confirm the destination:\n%s", out)
 	}
 
+	starts := func() map[string]time.Time {
+		byID := map[string]time.Time{}
+		_, all := firingAt(address)
+		for _, a := range all {
+			byID[a.Labels["scom_alert_id"]] = a.StartsAt
+		}
+		return byID
+	}
+	first := starts()
+	if first[a].Before(began) {
+		t.Errorf("an old alert starts at %v, so it skips group_wait", first[a])
+	}
+
 	node.Kill()
+	p.Group.Repeat(b)
 	p.Group.Update(a, "System", func(a *scomtest.Alert) { a.Severity = scomtest.Error })
 	node.Start()
 	fire("a critical", "b warning")
 	hears("firing a critical", "firing a warning", "firing b warning", "resolved a warning")
+	if got := starts()[b]; got.After(first[b]) {
+		t.Errorf("a repeat has moved the start from %v to %v", first[b], got)
+	}
 
 	am.Kill()
 	p.Group.SetState(b, scomtest.Closed, "System")
