@@ -284,6 +284,7 @@ func (a *attempt) sendOnce(ctx context.Context, ep *endpoint, batch []alert.Even
 	}
 	n := a.d.form.size(batch, pick)
 	out := ep.post(ctx, &a.d.form, batch, pick, deadline)
+	ep.last = out
 	a.d.metrics.observe(a.d.cfg.Name, out, n)
 	if a.d.log.IsDebug() {
 		a.d.log.Debug("posted to a server", "lam", ep.name, "events", len(pick), "bytes", n, "outcome", string(out.label), "status", out.status,
@@ -309,6 +310,10 @@ const (
 func (a *attempt) send(ctx context.Context, ep *endpoint, batch []alert.Event, pick []int, deadline time.Duration) outcome {
 	if a.limited != nil && a.limited.endpoint == ep {
 		return a.limited.out
+	}
+	if out := ep.last; time.Now().Before(out.notBefore) {
+		out.unsent = true
+		return out
 	}
 	for began := time.Now(); ; {
 		if a.withholds() {

@@ -97,6 +97,8 @@ type Judgement struct {
 	Renewed bool
 	// Everything: no event would be accepted, as with a wrong key. Nothing else is tried, and no event is blamed or taken for done.
 	Everything bool
+	// Pause: the request may have had an effect that each retry would repeat, so nothing is posted for some minutes. It needs Everything.
+	Pause bool
 	// What is wrong if it refuses everything, in a few words that follow its name, and Why. If they are
 	// empty, the status decides.
 	What string

@@ -75,6 +75,7 @@ type outcome struct {
 	plain  bool   // it is neither that, nor JSON, nor empty
 	denial string // see Answer.Denial
 
+	unsent   bool // it is the outcome of an earlier request, whose pause lasts
 	repeated bool // the request was sent twice, and the first one is unconfirmed
 	partial  bool // an earlier request of the same event was accepted
 	paused   bool // its account is paused for retryAfter
@@ -85,6 +86,7 @@ type outcome struct {
 	err    error  // the cause, if there was no answer
 
 	retryAfter time.Duration // what the LAM asked for, at most maxRetryAfter
+	notBefore  time.Time     // the end of a Judgement.Pause
 	took       time.Duration
 }
 
@@ -324,7 +326,7 @@ func retryAfter(h http.Header, now time.Time) time.Duration {
 // unconfirmed reports whether the receiver may have taken the events without a receipt. Only a 4xx status, or a request that never
 // left, shows that it has not: a proxy answers 5xx also after it has passed the request on.
 func (o outcome) unconfirmed() bool {
-	if o.class == accepted {
+	if o.class == accepted || o.unsent {
 		return false
 	}
 	return o.repeated || o.partial || o.class == lost || o.label == labelCancelled || o.status != 0 && o.status/100 != 4

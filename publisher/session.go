@@ -39,6 +39,9 @@ func (ep *endpoint) sign(ctx context.Context, deadline time.Duration) (h http.He
 	return nil, out, false
 }
 
+// repeatPause is the length of Judgement.Pause.
+const repeatPause = 5 * time.Minute
+
 // judge is what a complete answer means.
 func (ep *endpoint) judge(res *http.Response, body []byte) (out outcome, renewed bool) {
 	out = classify(res.StatusCode, res.Header.Get("Content-Type"), body)
@@ -69,6 +72,10 @@ func (ep *endpoint) judge(res *http.Response, body []byte) (out outcome, renewed
 		out.class = away
 	}
 	out.why = ep.cause(out.why)
+	if j.Pause {
+		out.notBefore = time.Now().Add(repeatPause)
+		out.text += "; to avoid duplicates, nothing is posted until " + out.notBefore.UTC().Format("15:04:05 UTC")
+	}
 	return out, j.Renewed
 }
 

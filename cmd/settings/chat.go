@@ -2,6 +2,7 @@ package settings
 
 import (
 	"net/url"
+	"regexp"
 	"slices"
 
 	"scomconnector/publisher"
@@ -17,6 +18,12 @@ const (
 func slackType() destinationType {
 	t := chatType(TypeSlack, "Slack", chat.Slack, 60)
 	t.url = "https://hooks.slack.com"
+	t.kind = func(e *DestinationEntry, _ string) (publisher.Kind, error) {
+		if e.postsTo(slackWorkflow) {
+			return chat.SlackWorkflow, nil
+		}
+		return chat.Slack, nil
+	}
 	return t
 }
 
@@ -26,11 +33,12 @@ func teamsType() destinationType { return chatType(TypeTeams, "Teams", chat.Team
 func chatType(name, product string, kind publisher.Kind, perMinute int) destinationType {
 	return destinationType{
 		name: name, product: product, shape: chat.Shape, usualSecret: "UrlSecret",
-		sending:   Sending{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
-		lifeCycle: chat.LifeCycle,
-		keys:      func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey()) },
-		check:     (*DestinationEntry).checkChat,
-		kind:      func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },
+		sending:      Sending{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
+		lifeCycle:    chat.LifeCycle,
+		keys:         func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey()) },
+		check:        (*DestinationEntry).checkChat,
+		checkSecrets: (*DestinationEntry).checkChatAddress,
+		kind:         func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },
 	}
 }
 
@@ -45,5 +53,28 @@ func (e *DestinationEntry) checkChat(r *reader, path string) {
 		e.required(r, path, "UrlSecret", AcceptedSecret, !e.UrlSecret.IsZero())
 	case e.UrlSecret.IsZero():
 		r.warn(path+".Url", "is shown on the pages and in the log: if it holds a key, give that part in UrlSecret")
+	}
+}
+
+// Addresses that people take for the right kind, as host and path.
+var (
+	slackWorkflow  = regexp.MustCompile(`(?i)^hooks\.slack(-gov)?\.com/(triggers|workflows)/`)
+	teamsConnector = regexp.MustCompile(`(?i)^([^/]+\.webhook|outlook)\.office(365)?\.com/`)
+)
+
+// postsTo is false for an address that cannot be read, which is reported elsewhere.
+func (e *DestinationEntry) postsTo(address *regexp.Regexp) bool {
+	secret, _ := e.UrlSecret.Resolve()
+	u, err := publisher.LAM{URL: e.Url, URLSecret: secret}.Target()
+	return err == nil && address.MatchString(u.Hostname()+u.Path)
+}
+
+// checkChatAddress only warns, since these addresses can work.
+func (e *DestinationEntry) checkChatAddress(c *checker, path string) {
+	switch {
+	case e.postsTo(slackWorkflow):
+		c.warn(path+".UrlSecret", "starts a Slack workflow, which shows alerts only if it posts a variable named text: use an incoming webhook (/services/...)")
+	case e.postsTo(teamsConnector):
+		c.warn(path+".Url", "is an Office 365 connector, which Microsoft is retiring: use the URL of a workflow from the Workflows app")
 	}
 }

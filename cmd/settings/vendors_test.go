@@ -66,3 +66,20 @@ func TestATableOfServiceNowIsRefusedButStillLoads(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckExplainsAChatsAddressOfTheWrongKind(t *testing.T) {
+	for entry, want := range map[string]string{
+		`"Type": "slack", "UrlSecret": "plain:https://hooks.slack.com/triggers/T0/1/s3cret"`:                   "Slack workflow",
+		`"Type": "slack", "UrlSecret": "plain:workflows/T0/A0/1/s3cret"`:                                       "Slack workflow",
+		`"Type": "slack", "UrlSecret": "plain:/services/T0/B0/s3cret"`:                                         "",
+		`"Type": "teams", "Url": "https://contoso.webhook.office.com", "UrlSecret": "plain:/webhookb2/s3cret"`: "Office 365 connector",
+		`"Type": "teams", "Url": "https://flow", "UrlSecret": "plain:/workflows/1/triggers/manual?sig=s3cret"`: "",
+	} {
+		cfg, _ := ParseCluster("f", []byte(someDestinations(`{"Name": "d", `+entry+"}")), Options{})
+		var report Report
+		(&checker{&report, "f", linesOf(cfg.Text, new(Cluster).table()), ""}).cluster(cfg)
+		if got := fmt.Sprint(report.Warnings); !strings.Contains(got, want) || want == "" && len(report.Warnings) > 0 || strings.Contains(got, "s3cret") {
+			t.Errorf("%s: got %s, want %q", entry, got, want)
+		}
+	}
+}

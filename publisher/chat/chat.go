@@ -78,6 +78,14 @@ func (k *Kind) Open(publisher.Way) (publisher.Session, error) {
 	return publisher.NewSession(k.judge, nil), nil
 }
 
+// noReceipt pauses after an unknown 2xx, since people may have seen the message. A firewall's page or an explicit failure may concern
+// a single alert, and must not hold up the others.
+func noReceipt(a publisher.Answer, service string, why alert.Cause) publisher.Judgement {
+	j := publisher.WrongAddress(a, service, why)
+	j.Pause = j.Everything && a.Status/100 == 2
+	return j
+}
+
 func notices(events []alert.Event, listed bool) []notice {
 	all := make([]notice, len(events))
 	for i := range events {
@@ -161,6 +169,9 @@ var Slack = &Kind{
 	trial: publisher.Trial{Body: "{}", Refusal: http.StatusBadRequest, Shows: "it knows the address. No message was posted"},
 }
 
+// SlackWorkflow is a trigger of Slack's Workflow Builder. It has no trial, since every POST runs the workflow.
+var SlackWorkflow = &Kind{limit: Slack.limit, message: slackMessage, judge: judgeSlack}
+
 // slackEscaper replaces the characters with which a text could notify a channel, or hide a link behind a label.
 var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
@@ -179,15 +190,16 @@ func slackMessage(all []notice) []byte {
 
 func judgeSlack(a publisher.Answer) publisher.Judgement {
 	word := string(bytes.TrimSpace(a.Body))
+	var workflow struct{ OK bool }
 	switch {
-	case a.Status == http.StatusOK && word == "ok":
+	case a.Status == http.StatusOK && word == "ok", a.Status/100 == 2 && json.Unmarshal(a.Body, &workflow) == nil && workflow.OK:
 		return publisher.Judgement{Accepted: true}
 	case a.Status/100 == 4 && a.Text && (strings.Contains(word, "channel") || word == "action_prohibited"):
 		return publisher.Judgement{Everything: true, What: "cannot post into the webhook's channel", Why: CauseSlackChannel}
 	case a.DeniesAccess(), a.Status == http.StatusBadRequest && word == "invalid_token":
 		return publisher.Judgement{Everything: true, What: "does not accept the webhook's address", Why: CauseSlackAddress}
 	}
-	return publisher.WrongAddress(a, "Slack", CauseSlackAddress)
+	return noReceipt(a, "Slack", CauseSlackAddress)
 }
 
 // Causes of Microsoft Teams.
@@ -197,8 +209,8 @@ const (
 )
 
 // Teams is a workflow that posts cards into a channel or a chat. Its address is the key. It has no trial, since every POST runs the workflow.
-// The limit is below the 28 KB of a message: a larger one would get 202 as well, and fail in the workflow.
-var Teams = &Kind{limit: 27_000, message: teamsMessage, judge: judgeTeams}
+// The limit is half the 28 KB of a message, since Teams measures a larger form of its own. Too large a card gets 202 as well, and is lost.
+var Teams = &Kind{limit: 14_000, message: teamsMessage, judge: judgeTeams}
 
 // teamsMessage uses text runs, since a TextBlock is Markdown. All are in one block, which leaves more room for alerts.
 func teamsMessage(all []notice) []byte {
@@ -226,10 +238,12 @@ func judgeTeams(a publisher.Answer) publisher.Judgement {
 	switch {
 	case a.Status == http.StatusAccepted && !a.Page && a.Denial == "", a.Status == http.StatusOK && len(a.Body) == 0:
 		return publisher.Judgement{Accepted: true}
+	case a.Status == http.StatusOK && string(bytes.TrimSpace(a.Body)) == "1": // an Office 365 connector, whose errors also come with 200
+		return publisher.Judgement{Accepted: true}
 	case a.DeniesAccess():
 		return publisher.Judgement{Everything: true, What: "does not accept the signature in the workflow's address", Why: CauseTeamsAccess}
 	case a.Status == http.StatusBadRequest && bytes.Contains(a.Body, []byte("WorkflowTriggerIsNotEnabled")):
 		return publisher.Judgement{Everything: true, What: "has a workflow that is switched off", Why: CauseTeamsAddress}
 	}
-	return publisher.WrongAddress(a, "a workflow", CauseTeamsAddress)
+	return noReceipt(a, "a workflow", CauseTeamsAddress)
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -144,6 +145,12 @@ type cardElement struct {
 
 var markdown = regexp.MustCompile(`\*[^*\n]+\*|_[^_\n]+_|\[[^\]]*\]\([^)]*\)`)
 
+// fitsTeams applies the limit of 28 KB to both forms that Teams is reported to measure: the card quoted in another message, and UTF-16.
+func fitsTeams(body []byte) bool {
+	const limit = 28 << 10
+	return len(strconv.Quote(string(body))) <= limit && within("the card", string(body), limit/2) == nil
+}
+
 // ReadCard is what a workflow of Teams shows of a request, and whether it shows anything.
 func ReadCard(body []byte) (m Message, ok bool) {
 	var post struct {
@@ -156,7 +163,7 @@ func ReadCard(body []byte) (m Message, ok bool) {
 			}
 		}
 	}
-	if decode(body, &post) != nil || len(body) > 28_000 || post.Type != "message" || len(post.Attachments) != 1 {
+	if decode(body, &post) != nil || !fitsTeams(body) || post.Type != "message" || len(post.Attachments) != 1 {
 		return m, false
 	}
 	card := post.Attachments[0]

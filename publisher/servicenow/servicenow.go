@@ -80,7 +80,7 @@ func judge(a publisher.Answer) publisher.Judgement {
 	case a.Status/100 == 2 && reply.Status == "failure":
 		return publisher.Judgement{What: `returns "status": "failure"`, Why: alert.CauseLAMFailure}
 	case isRecord(a):
-		return publisher.Judgement{Everything: true, What: atTable, Why: CauseAddress}
+		return publisher.Judgement{Everything: true, Pause: true, What: atTable, Why: CauseAddress}
 	case a.Status/100 == 2 && isObject && a.Denial == "":
 		return publisher.Judgement{Accepted: true}
 	case a.Status == http.StatusUnauthorized:

@@ -209,7 +209,7 @@ func TestAChatNamesEachChangeOfState(t *testing.T) {
 	})
 }
 
-func TestAChatIsToldOfAStormWithinAMinute(t *testing.T) {
+func TestAChatIsToldOfAStormWithin90Seconds(t *testing.T) {
 	atEach(t, []string{"slack", "teams"}, site{}, func(v *vendorSite, _ string) {
 		v.group.Raise(diskFull) // so that the storm waits for the rate limit
 		v.pass(2 * time.Second)
@@ -219,7 +219,7 @@ func TestAChatIsToldOfAStormWithinAMinute(t *testing.T) {
 			v.pass(time.Second)
 		}
 		for _, word := range []string{"New", "Closed"} {
-			v.pass(54 * time.Second)
+			v.pass(84 * time.Second)
 			var lines, links []string
 			for _, m := range v.messages() {
 				lines, links = append(lines, strings.Split(m.Text, "\n")...), append(links, m.Links...)
@@ -228,7 +228,7 @@ func TestAChatIsToldOfAStormWithinAMinute(t *testing.T) {
 				return !strings.HasPrefix(line, word+": Health Service Heartbeat Failure on srv0")
 			})
 			unlinked := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(links, linkTo(id)) })
-			if len(lines) != len(ids) || len(unlinked) > 0 || len(v.messages()) > 12 {
+			if len(lines) != len(ids) || len(unlinked) > 0 || len(v.messages()) > 16 {
 				v.t.Fatalf("%d of %d alerts are told as %s in %d messages, and %d have no link", len(lines), len(ids), word, len(v.messages()), len(unlinked))
 			}
 			for _, id := range ids {
