@@ -2043,8 +2043,8 @@ components:
           type: string
         status:
           type: string
-          enum: [closed, already_closed, done, already_done, refused]
-          description: done and already_done if the request was for something other than a close
+          enum: [closed, already_closed, done, already_done, refused, skipped]
+          description: done and already_done if the request was for something other than a close; skipped if one from SyncBack was not carried out
         reason:
           type: string
           description: As in CloseAnswer

@@ -49,7 +49,7 @@ type SettledEntry struct {
 	State  int               `json:"state"` // asked for, as in OutboxEntry
 	Fields map[string]string `json:"fields,omitempty"`
 	From   string            `json:"from"`
-	Status string            `json:"status"` // closed, already_closed, refused; done and already_done where something else than closing was asked for
+	Status string            `json:"status"` // closed, already_closed, refused, or skipped (only SyncBack); done and already_done for other changes than a close
 	Reason string            `json:"reason,omitempty"`
 	Asked  time.Time         `json:"asked"`
 	At     time.Time         `json:"at"`

@@ -160,7 +160,7 @@ type AdoptNote struct {
 
 // Request is one accepted close request: what is to be changed of one alert in SCOM.
 type Request struct {
-	// ID is random, 16 hex digits, made by the node that accepted it. Each write to SCOM carries it as [sc:ID].
+	// ID is random, 16 hex digits, made by the node that accepted it; package syncback derives its own. Each write to SCOM carries it as [sc:ID].
 	ID    string
 	Key   string // Idempotency-Key of the caller; mostly empty
 	Alert alert.ID
@@ -221,7 +221,7 @@ type Settle struct {
 }
 
 // Settlement is how one request ended. Reason is SCOM's own words, up to 1 KiB; for Refused, and
-// for Already where SCOM does not know the alert.
+// for Already where SCOM does not know the alert. A request of package syncback may have one with any outcome.
 type Settlement struct {
 	ID      string
 	Outcome Outcome

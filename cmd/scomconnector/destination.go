@@ -32,6 +32,7 @@ var destinationCommand = command{
 		},
 	},
 	notes: `example: scomconnector destination add pagerduty --filter "severity == 'Error'"
+         scomconnector destination add servicenow --set 'SyncBack=["close","ticket"]'
          cat slack-address | scomconnector destination add slack --name ops --set HoldSeconds=300 --yes
          scomconnector destination add webhook --address https://events.contoso.com/scom --secret Headers.X-Key=key-file --yes`,
 }
@@ -95,6 +96,9 @@ func (a *addition) run(t terminal, n *node, typ string, force bool) error {
 	if err := a.setFlags(t, n); err != nil {
 		return err
 	}
+	if a.entry.OffersSyncBack() {
+		a.offerSyncBack(t, n, typ)
+	}
 	for key, accepted := a.entry.Missing(); key != ""; key, accepted = a.entry.Missing() {
 		if err := a.ask(t, n, key, accepted); err != nil {
 			return err
@@ -105,6 +109,18 @@ func (a *addition) run(t terminal, n *node, typ string, force bool) error {
 		return err
 	}
 	return p.apply(t)
+}
+
+// offerSyncBack asks only at a terminal and without --yes, so that no script meets a new question.
+func (a *addition) offerSyncBack(t terminal, n *node, typ string) {
+	if n.yes || n.json || !isTerminal(t.in) {
+		return
+	}
+	fmt.Fprintf(t.err, "Shall SCOM follow when people resolve or acknowledge in %s, and get the incident's number? That needs read access there. [y/N] ",
+		settings.ProductName(typ))
+	if line := bufio.NewScanner(t.in); line.Scan() && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line.Text()))) {
+		a.entry.Set("SyncBack", `["close", "acknowledge", "ticket"]`)
+	}
 }
 
 // setFlags quotes no value in its errors, since a secret may have been given in the wrong place.

@@ -129,6 +129,11 @@ func (c *Cluster) Unreadable() error {
 			return fmt.Errorf("destination %s: %w", d.Name, err)
 		}
 	}
+	for _, d := range c.SyncedBack() {
+		if _, err := c.SyncBack(d); err != nil {
+			return fmt.Errorf("destination %s: %w", d.Name, err)
+		}
+	}
 	return nil
 }
 

@@ -53,6 +53,9 @@ type DestinationEntry struct {
 	ApiKey     Secret
 	RoutingKey Secret
 
+	SyncBack []string
+	ApiUrl   string // that SyncBack reads
+
 	RuleId          string
 	Stream          string
 	EventStream     string

@@ -35,6 +35,7 @@ func (c *Cluster) checkEntries(r *reader) {
 			r.fault(path+".Name", "", "%q is a Destination in MoogServers: choose another name, or leave Type out if its LAMs are meant", e.Name)
 		case e.Type != TypeLAM:
 			e.checkAddress(r, path)
+			c.checkSyncBack(r, path, e)
 		case !known && len(e.ownKeys(r, path)) > 0:
 			r.fault(path+".Type", strings.Join(TypeNames()[1:], ", "), "is missing")
 		case !has:

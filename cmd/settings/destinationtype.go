@@ -27,6 +27,8 @@ type destinationType struct {
 	checkSecrets func(e *DestinationEntry, c *checker, path string)
 	// kind makes the sender, with all secrets read.
 	kind func(e *DestinationEntry, stream string) (publisher.Kind, error)
+	// syncBack is nil if the type has no SyncBack.
+	syncBack *syncBackType
 
 	sending            Sending          // its defaults
 	lifeCycle          decide.LifeCycle // see Destination.LifeCycle
@@ -89,11 +91,13 @@ func (e *DestinationEntry) addressKeys(more ...key) []key {
 func (e *DestinationEntry) urlSecretKey() key {
 	return secret("UrlSecret", &e.UrlSecret).boundTo("Url")
 }
-func (e *DestinationEntry) apiKeyKey() key     { return secret("ApiKey", &e.ApiKey).boundTo("Url") }
+func (e *DestinationEntry) apiKeyKey() key {
+	return secret("ApiKey", &e.ApiKey).boundTo("Url", "ApiUrl")
+}
 func (e *DestinationEntry) clientCertKey() key { return file("ClientCertFile", &e.ClientCertFile) }
 func (e *DestinationEntry) usernameKey() key   { return text("Username", &e.Username, 256) }
 func (e *DestinationEntry) passwordKey() key {
-	return secret("Password", &e.Password).boundTo("Url", "Username")
+	return secret("Password", &e.Password).boundTo("Url", "ApiUrl", "Username")
 }
 
 // checkBasic checks the keys of Basic authentication.

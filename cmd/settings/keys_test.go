@@ -85,6 +85,7 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"Destinations[].SendRepeatCounts: true, false", "Destinations[].MaxRequestsPerMinute: 0 to 60000", "Destinations[].HoldSeconds: 0 to 900 seconds",
 		"Destinations[].Url: " + aLink, `Destinations[].Headers: an object such as {"X-Key": "file:hook-key"}, each value ` + aSecret,
 		"Destinations[].UrlSecret: " + aSecret, "Destinations[].RoutingKey: " + aSecret,
+		"Destinations[].SyncBack: a list of close, acknowledge, ticket", "Destinations[].ApiUrl: " + aLink,
 		`Destinations[].BodySecrets: an object such as {"X-Key": "file:hook-key"}, each value ` + aSecret,
 		"Destinations[].Accept: a list of HTTP statuses from 200 to 599", "Destinations[].Body: list, object, wrapped", "Destinations[].WrapName: " + aName,
 		"Destinations[].Username: " + upTo + "256 bytes", "Destinations[].Password: " + aSecret, "Destinations[].CaFile: " + aPath,

@@ -13,7 +13,7 @@ func (e *DestinationEntry) clientIDKey() key { return text("ClientId", &e.Client
 
 // clientSecretKey is bound to the log-on server, which receives it.
 func (e *DestinationEntry) clientSecretKey() key {
-	return secret("ClientSecret", &e.ClientSecret).boundTo("Authority", "TokenUrl", "TenantId", "ClientId", "Url")
+	return secret("ClientSecret", &e.ClientSecret).boundTo("Authority", "TokenUrl", "TenantId", "ClientId", "Url", "ApiUrl")
 }
 
 // oauthKeys are the keys of OAuth2's client credentials.

@@ -3,7 +3,9 @@ package settings
 import (
 	"fmt"
 	"regexp"
+	"strings"
 
+	"scomconnector/poller/syncback"
 	"scomconnector/publisher"
 	"scomconnector/publisher/pagerduty"
 )
@@ -17,10 +19,13 @@ func pagerDutyType() destinationType {
 		sending:   Sending{Changes: "state", FirstStart: "now", MaxRequestsPerMinute: 120},
 		lifeCycle: pagerduty.LifeCycle,
 		keys: func(e *DestinationEntry) []key {
-			return e.addressKeys(secret("RoutingKey", &e.RoutingKey).boundTo("Url"))
+			return append(e.addressKeys(secret("RoutingKey", &e.RoutingKey).boundTo("Url"), e.apiKeyKey()), e.syncBackKeys()...)
 		},
 		check: func(e *DestinationEntry, r *reader, path string) {
 			e.required(r, path, "RoutingKey", AcceptedSecret, !e.RoutingKey.IsZero())
+			if len(e.SyncBack) > 0 && e.ApiKey.IsZero() && !r.faulted(path+".ApiKey") {
+				r.fault(path+".ApiKey", AcceptedSecret, "is missing: SyncBack needs a read-only key of PagerDuty's REST API")
+			}
 		},
 		checkSecrets: (*DestinationEntry).checkRoutingKey,
 		kind: func(e *DestinationEntry, _ string) (publisher.Kind, error) {
@@ -28,9 +33,28 @@ func pagerDutyType() destinationType {
 			if err != nil {
 				return nil, fmt.Errorf("its RoutingKey: %w", err)
 			}
-			return pagerduty.Kind{RoutingKey: trimmed(key), Updates: e.Changes == "all"}, nil
+			return pagerduty.Kind{RoutingKey: trimmed(key), Updates: e.Changes == "all", Marks: len(e.SyncBack) > 0}, nil
 		},
+		syncBack: &syncBackType{apiURL: pagerDutyAPI, reader: (*DestinationEntry).pagerDutyReader},
 	}
+}
+
+// pagerDutyAPI is in the region of the Events API.
+func pagerDutyAPI(events string) string {
+	server := origin(events)
+	if strings.HasSuffix(server, ".pagerduty.com") {
+		return strings.Replace(server, "//events.", "//api.", 1)
+	}
+	return server
+}
+
+func (e *DestinationEntry) pagerDutyReader() (publisher.Kind, syncback.Source, error) {
+	key, err := e.ApiKey.Resolve()
+	if err != nil {
+		return nil, nil, fmt.Errorf("its ApiKey: %w", err)
+	}
+	routing, err := e.RoutingKey.Resolve()
+	return pagerduty.REST{Key: trimmed(key)}, pagerduty.Source{Mark: pagerduty.Mark(trimmed(routing))}, err
 }
 
 var routingKey = regexp.MustCompile(`^[0-9A-Za-z]{32}$`)

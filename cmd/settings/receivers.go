@@ -125,6 +125,9 @@ func (c *Cluster) receiversOf(r Ref) (all []string) {
 		}
 		if strings.HasPrefix(r.Key, fmt.Sprintf("Destinations[%d].", i)) { // Url also gets the token for a ClientSecret
 			all = append(all, origin(e.Url), proxyIn(e.ProxyUrl))
+			if !strings.HasSuffix(r.Key, "].RoutingKey") {
+				all = append(all, origin(e.apiURL()))
+			}
 		}
 	}
 	return all

@@ -2,7 +2,9 @@ package settings
 
 import (
 	"fmt"
+	"slices"
 
+	"scomconnector/poller/syncback"
 	"scomconnector/publisher"
 	"scomconnector/publisher/servicenow"
 )
@@ -16,17 +18,26 @@ func serviceNowType() destinationType {
 		// Any event for an alert that people have closed there would open it again.
 		sending: Sending{Changes: "open-close"}, lifeCycle: servicenow.LifeCycle,
 		keys: func(e *DestinationEntry) []key {
-			return append(e.addressKeys(e.apiKeyKey(), e.usernameKey(), e.passwordKey(), e.clientCertKey()), e.oauthKeys()...)
+			return slices.Concat(e.addressKeys(e.apiKeyKey(), e.usernameKey(), e.passwordKey(), e.clientCertKey()), e.oauthKeys(), e.syncBackKeys())
 		},
 		check: (*DestinationEntry).checkServiceNow,
 		kind: func(e *DestinationEntry, _ string) (publisher.Kind, error) {
-			key, err := e.ApiKey.Resolve()
-			if err != nil {
-				return nil, fmt.Errorf("its ApiKey: %w", err)
-			}
-			return e.withOAuth(publisher.OAuth2{Kind: servicenow.Kind{Key: trimmed(key)}, TokenURL: "/oauth_token.do", InForm: true})
+			return e.serviceNowLogOn(func(k servicenow.Kind) publisher.Kind { return k })
 		},
+		syncBack: &syncBackType{apiURL: origin, reader: func(e *DestinationEntry) (publisher.Kind, syncback.Source, error) {
+			kind, err := e.serviceNowLogOn(func(k servicenow.Kind) publisher.Kind { return servicenow.Table{Kind: k} })
+			return kind, servicenow.Source{User: e.Username}, err
+		}},
 	}
+}
+
+// serviceNowLogOn gives the credentials to one of the instance's APIs.
+func (e *DestinationEntry) serviceNowLogOn(api func(servicenow.Kind) publisher.Kind) (publisher.Kind, error) {
+	key, err := e.ApiKey.Resolve()
+	if err != nil {
+		return nil, fmt.Errorf("its ApiKey: %w", err)
+	}
+	return e.withOAuth(publisher.OAuth2{Kind: api(servicenow.Kind{Key: trimmed(key)}), TokenURL: "/oauth_token.do", InForm: true})
 }
 
 func (e *DestinationEntry) checkServiceNow(r *reader, path string) {

@@ -32,6 +32,7 @@ const (
 	CauseClosesBlocked       Cause = "closes blocked"
 	CauseClosesWait          Cause = "closes wait"
 	CauseClosesRefused       Cause = "closes refused"
+	CauseSyncBack            Cause = "sync back"
 	CauseSenderBlocked       Cause = "sender blocked"
 )
 

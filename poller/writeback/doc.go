@@ -20,4 +20,5 @@
 // Moogsoft, where the request comes from, is not told again.
 //
 // A request that SCOM refuses is parked. It is removed once SCOM shows that it is no longer needed (parked.go).
+// A request from SyncBack is skipped instead, as it is if the alert has changed since the person acted (conditional.go).
 package writeback

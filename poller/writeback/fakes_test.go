@@ -300,6 +300,11 @@ func (f *fakeTarget) ResetResult(context.Context, alert.ID) (ended bool, failure
 	return true, "", nil
 }
 
+// StateSetBetween is only for conditional requests, which test/simulated tries with a whole console.
+func (f *fakeTarget) StateSetBetween(context.Context, alert.Version, alert.Millis, alert.Millis) (bool, error) {
+	return false, alert.ErrUnsupported
+}
+
 func (f *fakeTarget) Marked(_ context.Context, id alert.ID, marks []string) ([]string, error) {
 	if f.noMarks {
 		return nil, alert.ErrUnsupported

@@ -143,7 +143,7 @@ func (b *board) note(id, text string) {
 // Metrics are the series of all Writers of a process.
 type Metrics struct{ settled *prometheus.CounterVec }
 
-var outcomeNames = map[Outcome]string{Done: "closed", Already: "already_closed", Refused: "refused"}
+var outcomeNames = map[Outcome]string{Done: "closed", Already: "already_closed", Refused: "refused", Skipped: "skipped"}
 
 // unknownAlert counts the closes of alerts that SCOM does not know, apart from those that it showed closed.
 const unknownAlert = "unknown_alert"
@@ -159,7 +159,8 @@ func (s Settlement) label() string {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{settled: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "scomconnector_outbox_settled_total",
-		Help: "Settled close requests: SCOM has carried it out, already had that state, does not know the alert, or rejects it permanently."}, []string{"outcome"})}
+		Help: "Settled close requests: SCOM has carried it out, already had that state, does not know the alert, or rejects it permanently. " +
+			"One from SyncBack may be skipped."}, []string{"outcome"})}
 	for _, o := range outcomeNames {
 		m.settled.WithLabelValues(o)
 	}

@@ -111,8 +111,12 @@ func (w *Writer) carryOut(ctx context.Context, group []Request, now view) error 
 		}
 	}
 	if len(todo) > 0 && !w.ended(ctx) && (err == nil || len(marked) > 0) { // one history that cannot be read delays no others
-		more, e := w.write(ctx, todo, now)
-		settled, err = append(settled, more...), cmp.Or(e, err)
+		todo, skipped, e := w.checkConditions(ctx, todo, now)
+		settled, err = append(settled, skipped...), cmp.Or(e, err)
+		if len(todo) > 0 {
+			more, e := w.write(ctx, todo, now)
+			settled, err = append(settled, more...), cmp.Or(e, err)
+		}
 	}
 	// What is known is recorded first, even if the rest failed.
 	if e := w.settle(ctx, settled); e != nil {
@@ -155,6 +159,9 @@ func (p *progress) done(q Request) Settlement {
 const maxReason = 1 << 10
 
 func refusal(q Request, reason string) Settlement {
+	if q.Conditional {
+		return Settlement{ID: q.ID, Outcome: Skipped, Reason: cut(reason, maxReason)}
+	}
 	return Settlement{ID: q.ID, Outcome: Refused, Reason: cut(reason, maxReason)}
 }
 
@@ -350,6 +357,9 @@ func (w *Writer) writeFields(ctx context.Context, q Request, now view) (settled 
 			p.lacking = "SCOM does not change " + names(q.Fields) + ": " + o.Text
 		}
 		p.fieldsDone, p.faults, p.doubt, p.unsure = true, 0, false, false
+	}
+	if q.Conditional && p.touched && w.overwrote(ctx, a) {
+		return []Settlement{{ID: q.ID, Outcome: Done, Reason: overwritten}}, true, nil
 	}
 	shows := !q.Keep && a != nil && a.ResolutionState == q.State && !w.stale(a)
 	if q.Keep && q.Comment == "" || shows {

@@ -22,7 +22,9 @@ type Request struct {
 	Keep    bool // leave the state as it is
 	Comment string
 	Fields  []alert.Field
-	At      time.Time // accepted
+	At      time.Time // accepted; if Conditional, when the person acted
+	// Conditional: it follows an action at a destination, overrides nothing in SCOM (conditional.go), and is never parked.
+	Conditional bool
 	// Doubtful: a leader has begun to write it, or may have. Seen is what that leader recorded: see
 	// Begun.
 	Doubtful bool
@@ -40,7 +42,7 @@ type Begun struct {
 type Settlement struct {
 	ID      string
 	Outcome Outcome
-	Reason  string // of Refused, and of Already if SCOM does not know the alert: plain words, at most 1 KiB
+	Reason  string // of Refused and Skipped, of Already if SCOM does not know the alert, of Done with a side effect: plain words, at most 1 KiB
 }
 
 // Outcome of a request.
@@ -51,6 +53,7 @@ const (
 	Done    Outcome = iota + 1 // SCOM has carried it out
 	Already                    // SCOM showed it before or, with a Reason, does not know the alert; nothing was written
 	Refused                    // SCOM refuses it, and will again: parked for a person
+	Skipped                    // a Conditional request was not carried out
 )
 
 // Outbox is the replicated outbox, bound to the term. Reads are local and cheap, and see every
@@ -95,6 +98,8 @@ type Target interface {
 	// Marked returns those of the marks that are in the alert's history. alert.ErrUnsupported on
 	// servers without a history.
 	Marked(ctx context.Context, id alert.ID, marks []string) ([]string, error)
+	// StateSetBetween reports whether the alert is in v's state, and got it in that span; a zero bound is none.
+	StateSetBetween(ctx context.Context, v alert.Version, from, to alert.Millis) (bool, error)
 	// Account is the name under which SCOM records our changes, "" if it is not known.
 	Account() string
 }
@@ -117,6 +122,8 @@ type Deps struct {
 	Rand    func() float64 // in [0,1); nil: math/rand
 	// Outdated reports whether a pipeline has delivered a later version, so that the console is behind; nil: it never is.
 	Outdated func(v alert.Version) bool
+	// Acknowledged is when a Conditional acknowledgement from before q was written to q's alert; zero: never. Only such requests need it.
+	Acknowledged func(q Request) time.Time
 	// Previous is the Writer that this one replaces within a term, so that Echo still knows its writes; nil: none.
 	Previous *Writer
 }
@@ -152,6 +159,8 @@ type Writer struct {
 	outdated func(alert.Version) bool
 	board    board
 
+	acknowledged func(Request) time.Time
+
 	mu   sync.Mutex           // guards what follows, but not a progress, which belongs to its request's worker
 	work map[string]*progress // by request
 	slow map[string]bool      // requests that belong to the slow worker
@@ -173,7 +182,7 @@ func New(cfg Config, deps Deps) *Writer {
 	w := &Writer{
 		cfg: cfg, target: deps.Target, outbox: deps.Outbox, parked: deps.Parked, log: deps.Log, metrics: deps.Metrics, rand: deps.Rand,
 		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool), presence: newPresence(),
-		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1),
+		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1), acknowledged: deps.Acknowledged,
 	}
 	w.draining, w.drain = context.WithCancel(context.Background())
 	if deps.Previous != nil {
@@ -244,6 +253,7 @@ type progress struct {
 	gone    time.Time // since when SCOM does not show the alert; zero: it does
 	tries   int       // objections of an unknown kind
 	passing int       // temporary objections, in a row
+	stale   int       // reads that showed an outdated version
 	reset   reset
 	// rejected is since when its calls have ended with nothing but faults that are Rejected.
 	rejected time.Time

@@ -205,9 +205,9 @@ func (*Normaliser) SeverityIn(event []byte) int {
 	}
 }
 
-// signaturePrefix is what comes before the id; a management group too long for the column is
+// SignaturePrefix is what comes before the id; a management group too long for the column is
 // hashed, so that the id stays readable.
-func signaturePrefix(group string) string {
+func SignaturePrefix(group string) string {
 	if len(group)+len("::")+36 <= maxSignature {
 		return group + "::"
 	}

@@ -79,7 +79,7 @@ func Compile(cfg Config) (*Normaliser, error) {
 	if n.cfg.MaxEventBytes <= 0 || n.cfg.MaxEventBytes > MaxEventBytes {
 		n.cfg.MaxEventBytes = MaxEventBytes
 	}
-	n.signature = signaturePrefix(n.cfg.ManagementGroup)
+	n.signature = SignaturePrefix(n.cfg.ManagementGroup)
 	n.language = &ofAlerts
 	if cfg.Events {
 		n.language = &ofEvents

@@ -29,6 +29,8 @@ type Kind struct {
 	RoutingKey string
 	// Updates sends the changes of an open alert as triggers. Such a trigger pages again if somebody has resolved the incident.
 	Updates bool
+	// Marks adds markField to each alert.
+	Marks bool
 }
 
 // Form is part of publisher.Kind.
@@ -73,6 +75,9 @@ func (k Kind) Compose(events []alert.Event) [][]byte {
 		return [][]byte{e.Body} // parked under another Type: PagerDuty says what is wrong with it
 	}
 	fields["routing_key"] = publisher.Compact(k.RoutingKey)
+	if k.Marks {
+		fields["payload"] = marked(fields["payload"], Mark(k.RoutingKey))
+	}
 	var bodies [][]byte
 	for _, action := range k.actions(action, e.Follows && !e.Escalated) {
 		fields["event_action"] = publisher.Compact(action)

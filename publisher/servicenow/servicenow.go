@@ -42,15 +42,18 @@ func (k Kind) Form() publisher.Form {
 // Open is part of publisher.Kind.
 func (k Kind) Open(w publisher.Way) (publisher.Session, error) {
 	publisher.CompletePath(w.URL, "/api/global/em/jsonv2")
-	headers := map[string]string{}
-	if k.Key != "" {
-		headers["x-sn-apikey"] = k.Key
-	}
-	session := publisher.NewSession(judge, headers)
+	session := publisher.NewSession(judge, k.headers())
 	if IsTable(w.URL.Path) {
 		return tableSession{session}, nil
 	}
 	return session, nil
+}
+
+func (k Kind) headers() map[string]string {
+	if k.Key == "" {
+		return nil
+	}
+	return map[string]string{"x-sn-apikey": k.Key}
 }
 
 var tablePath = regexp.MustCompile(`(?i)/api/now/(v\d+/)?table(/|$)`)

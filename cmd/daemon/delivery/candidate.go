@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -63,7 +64,7 @@ func (r *Runner) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest
 	inUse, _ := settings.ParseCluster("", current, options) // an entry with a fault differs, and is tested
 	consoles, done := r.consoleCandidates(inUse, next)
 	defer done()
-	all := slices.Concat(consoles, r.destinationCandidates(inUse, next))
+	all := slices.Concat(consoles, r.destinationCandidates(inUse, next), r.syncBackCandidates(inUse, next))
 	testEach(ctx, all, func(c *candidate) {
 		if err := c.reach(ctx); err != nil {
 			c.Result, c.Text = v1.TestFailed, strings.TrimPrefix(err.Error(), c.Server+": ")
@@ -258,7 +259,7 @@ func (r *Runner) destinationCandidate(d settings.Destination, cfg publisher.Conf
 	if c.Server = "LAM " + at.Name; cfg.Kind != nil {
 		c.Server, at.Name = "destination "+d.Name, d.Name
 	}
-	c.user = scom.UserOf(cmp.Or(at.Username, at.ProxyUsername)) // it may be an account of the same directory
+	c.user = userAt(*at)
 	c.logOn = func(ctx context.Context) (v1.TestResult, string) {
 		switch t, err := publisher.Test(ctx, cfg); {
 		case err != nil:
@@ -274,6 +275,48 @@ func (r *Runner) destinationCandidate(d settings.Destination, cfg publisher.Conf
 			return v1.TestPassed, "it accepts a request without alerts"
 		}
 		return v1.NotTested, "it is reachable, but only a real alert shows whether it works: scomconnector send ID --destination " + d.Name
+	}
+	return c
+}
+
+// userAt may be an account of the same directory as SCOM's.
+func userAt(at publisher.LAM) string { return scom.UserOf(cmp.Or(at.Username, at.ProxyUsername)) }
+
+func (r *Runner) syncBackCandidates(inUse, next *settings.Cluster) (all []*candidate) {
+	var known []publisher.Config
+	for _, d := range inUse.SyncedBack() {
+		s, _ := inUse.SyncBack(d) // an unreadable one counts as new
+		known = append(known, s.API)
+	}
+	for _, d := range next.SyncedBack() {
+		if s, err := next.SyncBack(d); err != nil {
+			all = append(all, untestable("SyncBack of "+d.Name, err))
+		} else if !slices.ContainsFunc(known, func(k publisher.Config) bool { return reflect.DeepEqual(k, s.API) }) {
+			all = append(all, r.syncBackCandidate(s))
+		}
+	}
+	return all
+}
+
+func (r *Runner) syncBackCandidate(s settings.SyncBack) *candidate {
+	s.API.Dial = r.Dial
+	c := &candidate{reach: func(ctx context.Context) error { return publisher.Reach(ctx, s.API) }, user: userAt(s.API.LAMs[0])}
+	c.Server = "SyncBack of " + s.Destination
+	c.logOn = func(ctx context.Context) (v1.TestResult, string) {
+		err := publisher.TestSource(ctx, s.API, s.Source)
+		switch away, is := errors.AsType[*alert.Away](err); {
+		case err == nil:
+			return v1.TestPassed, "its API can be read"
+		case !is:
+			return v1.TestFailed, err.Error()
+		case away.Status == http.StatusUnauthorized, away.Status == http.StatusProxyAuthRequired:
+			if c.user != "" {
+				r.noteFailure(c.user)
+			}
+			return v1.TestRejected, away.Err.Error()
+		default:
+			return v1.TestFailed, away.Err.Error()
+		}
 	}
 	return c
 }

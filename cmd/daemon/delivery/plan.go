@@ -12,14 +12,14 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// writebackName is the writeback's name among the workers. Those of pipelines have a slash.
+// writebackName is the writeback's name among the workers. All others have a slash.
 const writebackName = "closes"
 
 // plan is what one worker is made of. A worker runs for as long as its plan stays the same. A plan holds whole configurations and
 // names no keys, so a new key of the settings restarts the workers that it is passed to.
 type plan struct {
 	name string
-	line *line // nil for the writeback
+	line *line // nil unless it is a pipeline
 
 	// The clients are compared by identity: a feed takes over those whose configuration has not changed.
 	scom *scom.Client
@@ -31,6 +31,7 @@ type plan struct {
 // planValues are compared deeply.
 type planValues struct {
 	writeback writeback.Config
+	syncBack  *syncBackPlan
 
 	poller     poller.Config
 	encoder    normalise.Config
@@ -59,6 +60,9 @@ func (r *Runner) plans(f *feed) []plan {
 			v.echoes = f.cfg.Echoes(l.destination)
 		}
 		all = append(all, plan{name: l.name, line: l, scom: f.scom, dest: l.dest, values: v})
+		if !l.events() && l.destination.SyncsBack() {
+			all = append(all, planSyncBack(f.cfg, l))
+		}
 	}
 	return all
 }

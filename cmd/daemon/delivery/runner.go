@@ -23,6 +23,7 @@ import (
 	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom"
+	"scomconnector/poller/syncback"
 	"scomconnector/poller/writeback"
 	"scomconnector/publisher"
 )
@@ -66,11 +67,12 @@ type Runner struct {
 	// testTurn holds a value during TestSettings, so that each test knows the failed logons of the one before.
 	testTurn chan struct{}
 
-	mu        sync.Mutex        // guards what follows
-	feed      *feed             // of the last term here, or the present one; nil before
-	pipelines []*worker         // replaced, and never changed
-	writer    *writeback.Writer // nil while none runs
-	trouble   health.Trouble    // why nothing runs, or not all
+	mu        sync.Mutex         // guards what follows
+	feed      *feed              // of the last term here, or the present one; nil before
+	pipelines []*worker          // replaced, and never changed
+	followers []*syncback.Worker // likewise
+	writer    *writeback.Writer  // nil while none runs
+	trouble   health.Trouble     // why nothing runs, or not all
 
 	failedLogons []failedLogon
 	// failedConsole gave a test's logon no result. A second such logon would pause the account, so the next client begins elsewhere.
@@ -114,11 +116,14 @@ func (r *Runner) currentFeed() *feed {
 func (r *Runner) setRunning(workers []*worker) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.pipelines, r.writer = nil, nil
+	r.pipelines, r.followers, r.writer = nil, nil, nil
 	for _, w := range workers {
-		if w.pipeline != nil {
+		switch {
+		case w.pipeline != nil:
 			r.pipelines = append(r.pipelines, w)
-		} else {
+		case w.follower != nil:
+			r.followers = append(r.followers, w.follower)
+		default:
 			r.writer = w.writer
 		}
 	}
@@ -179,12 +184,15 @@ func (r *Runner) Statuses() (all []poller.Status, stopped bool) {
 // Describe adds to the snapshot what only delivery knows. Its View and Settings must be set.
 func (r *Runner) Describe(in *health.Snapshot) {
 	r.mu.Lock()
-	pipelines, writer, f := r.pipelines, r.writer, r.feed
+	pipelines, followers, writer, f := r.pipelines, r.followers, r.writer, r.feed
 	in.Trouble = r.trouble
 	r.mu.Unlock()
 	in.Accounts = r.refusedAccounts()
 	if writer != nil {
 		in.Closes = writer.Status()
+	}
+	for _, w := range followers {
+		in.SyncBacks = append(in.SyncBacks, w.Status())
 	}
 	for _, w := range pipelines {
 		p, source, sink := w.pipeline, w.source, w.sink

@@ -8,10 +8,11 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/syncback"
 	"scomconnector/poller/writeback"
 )
 
-// worker is one pipeline or the writeback, from its start until its plan changes or the term ends.
+// worker is a pipeline, a SyncBack or the writeback, from its start until its plan changes or the term ends.
 type worker struct {
 	plan
 	run   func(context.Context) error
@@ -24,6 +25,8 @@ type worker struct {
 	notes    *recorder.Notes
 	// Of the writeback.
 	writer *writeback.Writer
+	// Of a SyncBack.
+	follower *syncback.Worker
 
 	clients []*users       // of the SCOM client and the destination
 	holders sync.WaitGroup // see Runner.Hold
@@ -36,6 +39,10 @@ type worker struct {
 // newWorker makes the worker of a plan. Whatever it takes from the settings must be in the plan, or a change of it would have no effect.
 func (c *crew) newWorker(f *feed, p plan) (*worker, error) {
 	w := &worker{plan: p, done: make(chan struct{})}
+	if p.values.syncBack != nil {
+		c.asSyncBack(w)
+		return w, nil
+	}
 	if p.line == nil {
 		c.asWriteback(w)
 	} else if err := c.asPipeline(w, f); err != nil {

@@ -13,6 +13,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/syncback"
 	"scomconnector/poller/writeback"
 )
 
@@ -25,7 +26,7 @@ func (c *crew) asWriteback(w *worker) {
 	changed := make(chan struct{}, 1)
 	requests := outbox{c.term, c.state, changed, c.Recorder}
 	w.writer = writeback.New(w.values.writeback, writeback.Deps{
-		Target: w.scom, Outbox: requests, Parked: parkedRequests{requests, c.Runner}, Outdated: c.outdated,
+		Target: w.scom, Outbox: requests, Parked: parkedRequests{requests, c.Runner}, Outdated: c.outdated, Acknowledged: c.acknowledged,
 		Log: c.Log.Named("closes"), Metrics: c.writing, Previous: c.writer.Load(),
 	})
 	c.writer.Store(w.writer)
@@ -76,6 +77,7 @@ func closesOf(waiting []state.Request) []writeback.Request {
 	out := make([]writeback.Request, 0, len(waiting))
 	for _, r := range waiting {
 		c := writeback.Request{ID: r.ID, Alert: r.Alert, State: r.State, Keep: r.Keep, Comment: r.Comment, At: r.At, Doubtful: r.Doubtful, Seen: r.Seen}
+		c.Conditional = syncback.IsRequest(r.ID)
 		for _, f := range r.Fields {
 			c.Fields = append(c.Fields, alert.Field{Name: f.Name, Value: f.Value})
 		}
@@ -84,7 +86,10 @@ func closesOf(waiting []state.Request) []writeback.Request {
 	return out
 }
 
-var outcomes = map[writeback.Outcome]state.Outcome{writeback.Done: state.Done, writeback.Already: state.Already, writeback.Refused: state.Refused}
+var outcomes = map[writeback.Outcome]state.Outcome{
+	writeback.Done: state.Done, writeback.Already: state.Already, writeback.Refused: state.Refused,
+	writeback.Skipped: state.Already, // with a Reason; every release can store that
+}
 
 // Begin implements writeback.Outbox.
 func (o outbox) Begin(ctx context.Context, begun []writeback.Begun) error {

@@ -19,6 +19,7 @@ import (
 	"scomconnector/poller"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/scom"
+	"scomconnector/poller/syncback"
 	"scomconnector/poller/writeback"
 	"scomconnector/publisher"
 )
@@ -55,6 +56,7 @@ type Snapshot struct {
 	Consoles  []scom.ConsoleStatus // nil: nothing is known yet
 	LAMs      []LAM
 	Closes    writeback.Status
+	SyncBacks []syncback.Status
 	Trouble   Trouble
 	Return    failover.Return
 
@@ -321,6 +323,9 @@ func (in *Snapshot) warnings() []string {
 		if out = append(out, p.Warnings...); p.Skipped > 0 {
 			out = append(out, skippedWarning(p.Status))
 		}
+	}
+	for _, s := range in.SyncBacks {
+		out = append(out, s.Warnings...)
 	}
 	out = append(out, in.secretWarnings()...)
 	out = append(out, in.Credentials...)

@@ -381,7 +381,7 @@ func pipelineFindings(p poller.Status) []finding {
 	return out
 }
 
-// closeFindings are about alerts that Moogsoft has closed and SCOM has not. Alerts are delivered all the same.
+// closeFindings are about alerts that a destination has closed and SCOM has not. Alerts are delivered all the same.
 func closeFindings(s *v1.Status, in judged) []finding {
 	var out []finding
 	if in.Closes.Blocked != "" {
@@ -391,6 +391,13 @@ func closeFindings(s *v1.Status, in judged) []finding {
 		f := finding{Key: Key{AreaSCOM, alert.CauseClosesWait, ""}, level: v1.Degraded, since: in.Closes.Since}
 		f.reason = in.Closes.Cause
 		out = append(out, f.worded(wording.Facts{Count: s.Outbox.Pending, Detail: in.Closes.Error}))
+	}
+	for _, back := range in.SyncBacks {
+		if back.Fault != "" {
+			f := finding{Key: Key{Cause: alert.CauseSyncBack, Subject: back.Destination}, level: v1.Degraded, since: back.Since, but: true, warn: true}
+			f.reason = back.Cause
+			out = append(out, f.worded(wording.Facts{Detail: back.Fault}))
+		}
 	}
 	if s.Refused.Count > 0 {
 		f := finding{Key: Key{Cause: alert.CauseClosesRefused}, level: v1.Degraded, but: true}

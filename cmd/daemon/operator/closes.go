@@ -18,6 +18,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/syncback"
 )
 
 const (
@@ -201,8 +202,12 @@ func (c Closes) Newest(waiting, settled int) v1.OutboxList {
 	}
 	for _, s := range c.State.SettledList(settled) {
 		e := outboxEntry(s.Request)
+		status := endOf(e.State, s.Outcome)
+		if syncback.IsRequest(e.ID) && s.Outcome == state.Already && s.Reason != "" {
+			status = "skipped"
+		}
 		list.Settled = append(list.Settled, v1.SettledEntry{
-			ID: e.ID, Alert: e.Alert, State: e.State, Fields: e.Fields, From: e.From, Status: endOf(e.State, s.Outcome), Reason: s.Reason, Asked: e.At, At: s.At,
+			ID: e.ID, Alert: e.Alert, State: e.State, Fields: e.Fields, From: e.From, Status: status, Reason: s.Reason, Asked: e.At, At: s.At,
 		})
 	}
 	return list

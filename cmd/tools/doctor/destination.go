@@ -53,6 +53,9 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 		p.add("log-on", notTried("%s", found)) // a GET can only show that it fails
 	}
 	p.eventTable(ctx, d)
+	if d.SyncsBack() {
+		p.syncBack(ctx, d)
+	}
 	switch {
 	case !d.TakesOwn():
 		p.add("event", notTried("the test does not show whether rows arrive in the table: see docs/destinations.md"))
@@ -62,6 +65,20 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 		p.doing("test event")
 		p.postTest(ctx, d, cfg)
 	}
+}
+
+// syncBack tests the read access.
+func (p *part) syncBack(ctx context.Context, d settings.Destination) {
+	p.doing("SyncBack")
+	start, f := time.Now(), ok("its API can be read. Only a real alert shows whether SCOM follows")
+	s, err := p.exam.cluster.SyncBack(d)
+	if err == nil {
+		err = publisher.TestSource(ctx, s.API, s.Source)
+	}
+	if err != nil {
+		f = judgeAway(err)
+	}
+	p.timed("syncback", f, start)
 }
 
 // judgeAway is for a destination that would take nothing.

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -49,6 +50,18 @@ func Criteria(q alert.Query, dateForm string) string {
 		return "(" + open + " OR (" + changed + "))"
 	}
 	return open + " AND " + changed
+}
+
+// StateCriteria selects the alerts that got this resolution state in a span; a zero bound is none. Both are rounded down to seconds.
+func StateCriteria(state uint8, from, to alert.Millis, dateForm string) string {
+	text := "(ResolutionState = '" + strconv.Itoa(int(state)) + "')"
+	if from != 0 {
+		text += " AND (TimeResolutionStateLastModified >= '" + criteriaTime(from.Time(), dateForm) + "')"
+	}
+	if to != 0 {
+		text += " AND (TimeResolutionStateLastModified < '" + criteriaTime(to.Time(), dateForm) + "')"
+	}
+	return text
 }
 
 func criteriaTime(t time.Time, form string) string {

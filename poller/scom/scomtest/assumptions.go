@@ -96,6 +96,7 @@ func aboutCriteria() []Assumption {
 			ofGroup("all dates are local", func(o *Options) { o.ISOZone, o.SpaceZone = east, east }),
 		}},
 		{"A console that takes only local dates does not also show only local times, in the same zone.", nil},
+		{"TimeResolutionStateLastModified begins as TimeAdded or earlier, and changes only with the resolution state.", nil},
 		{"Criteria take a list of ids.", []Alternative{
 			ofGroup("lists of ids are refused", func(o *Options) { o.IDLists = "refused" }),
 			ofGroup("lists of ids match nothing", func(o *Options) { o.IDLists = "empty" }),

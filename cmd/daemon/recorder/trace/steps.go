@@ -116,7 +116,7 @@ func (s *story) request(e *record.Entry) string {
 	case e.Fate == alert.FateCloseRefused:
 		result = with("the request was parked", e.Said)
 	case e.Written:
-		result = "SCOM confirmed it at " + s.at(e.At)
+		result = with("SCOM confirmed it at "+s.at(e.At), e.Said)
 	case e.Said != "":
 		result = with("nothing was written", e.Said)
 	case e.Unneeded:

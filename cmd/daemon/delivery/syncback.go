@@ -1,0 +1,133 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/poller/syncback"
+	"scomconnector/poller/writeback"
+	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
+)
+
+// syncBackPlan is the part of planValues for a destination's SyncBack.
+type syncBackPlan struct {
+	settings.SyncBack
+	pipeline  string
+	lifeCycle decide.LifeCycle
+	fault     string // why a secret cannot be read
+}
+
+// planSyncBack reads the secrets each time, so that a new API key replaces this worker and no pipeline.
+func planSyncBack(cfg *settings.Cluster, l *line) plan {
+	s, err := cfg.SyncBack(l.destination)
+	p := &syncBackPlan{SyncBack: s, pipeline: l.name, lifeCycle: l.cfg.LifeCycle}
+	if err != nil {
+		p.fault = err.Error()
+	}
+	return plan{name: "syncback/" + l.destination.Name, values: planValues{syncBack: p}}
+}
+
+// asSyncBack makes w the worker that follows a destination. It has no request that a handover must wait for.
+func (c *crew) asSyncBack(w *worker) {
+	p := w.values.syncBack
+	deps := syncback.Deps{
+		Ledger: sentAlerts{p.lifeCycle, c.state, p.pipeline}, Outbox: syncBackOutbox{c.Runner, c.term},
+		Log: c.Log.Named("syncback").With("destination", p.Destination),
+	}
+	if before := c.workers[w.name]; before != nil {
+		deps.Previous = before.follower
+	}
+	var api *publisher.Querier
+	if p.fault != "" {
+		deps.Unusable = errors.New(p.fault)
+	} else {
+		api, deps.Unusable = c.querier(p.API)
+	}
+	deps.API = api
+	w.follower, w.drain = syncback.New(p.Config, deps), func() { w.cancel() }
+	w.run = func(ctx context.Context) error {
+		if api != nil {
+			defer api.Close()
+		}
+		w.follower.Run(ctx)
+		return nil
+	}
+}
+
+func (r *Runner) querier(cfg publisher.Config) (*publisher.Querier, error) {
+	cfg.Dial, cfg.Lockout = r.Dial, r.Lockout
+	return publisher.NewQuerier(cfg)
+}
+
+// sentAlerts is a syncback.Ledger.
+type sentAlerts struct {
+	decide.LifeCycle
+	state    *state.State
+	pipeline string
+}
+
+func (s sentAlerts) Sent(id alert.ID) (alert.Version, bool) { return s.state.Sent(s.pipeline, id) }
+func (s sentAlerts) Open() []alert.Version                  { return s.state.Open(s.pipeline) }
+
+func (s sentAlerts) Prefix() string {
+	if group := s.state.ManagementGroup(); group != "" {
+		return normalise.SignaturePrefix(group)
+	}
+	return ""
+}
+
+// syncBackOutbox is a syncback.Outbox.
+type syncBackOutbox struct {
+	*Runner
+	term cluster.Term
+}
+
+func (o syncBackOutbox) Accept(ctx context.Context, r syncback.Request) (string, error) {
+	if _, settled := o.state.Settled(r.ID); settled { // saves a commit for most of what a new leader reads
+		return r.ID, nil
+	}
+	q := state.Request{ID: r.ID, Alert: r.Alert, Comment: r.Comment, From: r.From, Node: o.Node.NodeID, At: r.At.UTC()}
+	switch r.Action {
+	case syncback.Close:
+		q.State = alert.StateClosed
+	case syncback.Acknowledge:
+		q.State = alert.StateAcknowledged
+	default:
+		q.Keep, q.Fields = true, []state.Field{{Name: "TicketId", Value: r.Ticket}}
+	}
+	cfg := o.currentFeed().cfg
+	res, err := o.term.Propose(ctx, state.Accept{Request: q, MaxEntries: cfg.OutboxMaxEntries, MaxBytes: cfg.OutboxMaxMB << 20})
+	return res.ID, cmp.Or(err, res.Err)
+}
+
+func (o syncBackOutbox) Result(id string) (problem string, settled bool) {
+	if _, waits := o.state.Request(id); waits {
+		return "", false
+	}
+	e, _ := o.state.Settled(id)
+	return e.Reason, true
+}
+
+// acknowledged is writeback.Deps.Acknowledged.
+func (r *Runner) acknowledged(q writeback.Request) time.Time {
+	const precision = 2 * time.Second // of two times that were read in different polls
+	all := r.state.SettledList(state.MaxSettled)
+	i := slices.IndexFunc(all, func(e state.SettledRequest) bool {
+		asked := &e.Request
+		return syncback.IsRequest(asked.ID) && asked.Alert == q.Alert && asked.State == alert.StateAcknowledged && asked.At.Sub(q.At) < precision &&
+			e.Reason == "" && e.Outcome == state.Done
+	})
+	if i < 0 {
+		return time.Time{}
+	}
+	return all[i].At
+}

@@ -1,0 +1,128 @@
+package syncback
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// Request is a close request for one change.
+type Request struct {
+	ID      string
+	Alert   alert.ID
+	Action  Action
+	Ticket  string
+	Comment string    // for the alert's history
+	From    string    // who acted, and where
+	At      time.Time // when
+}
+
+// Outbox is the replicated outbox, bound to the term.
+type Outbox interface {
+	// Accept adds a request, unless its ID is known. It returns the ID under which it is carried out.
+	Accept(ctx context.Context, r Request) (id string, err error)
+	// Result reports whether a request has left the outbox, and what went wrong, if anything.
+	Result(id string) (problem string, settled bool)
+}
+
+// idPrefix cannot begin the ID of another request, which is hexadecimal.
+const idPrefix = "sb"
+
+// IsRequest reports whether a Worker has made the request with this ID.
+func IsRequest(id string) bool { return strings.HasPrefix(id, idPrefix) }
+
+// read follows the changes of an update. complete is false if it is worth reading again.
+func (w *Worker) read(ctx context.Context, u Update) (complete bool, err error) {
+	if _, open, sure := w.lookUp(u.Key); u.Key != "" && !open {
+		return sure, nil
+	}
+	changes, complete, err := u.Read(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, c := range changes {
+		id, open, sure := w.lookUp(c.Key)
+		if !open {
+			complete = complete && sure
+		} else if err := w.follow(ctx, id, c); err != nil {
+			return false, err
+		}
+	}
+	return complete, nil
+}
+
+// lookUp reports whether a key is that of an alert that was opened at the destination. sure is false while an event may be under way.
+func (w *Worker) lookUp(key string) (id alert.ID, open, sure bool) {
+	text, ours := strings.CutPrefix(key, w.Ledger.Prefix())
+	id, err := alert.ParseID(text)
+	if !ours || err != nil {
+		return id, false, true
+	}
+	v, found := w.Ledger.Sent(id)
+	sure = found && v.State != alert.StateDue
+	return id, sure && !w.Ledger.Ends(v.State), sure
+}
+
+func (w *Worker) follow(ctx context.Context, id alert.ID, c Change) error {
+	if c.Action == Open {
+		w.noteOpen(id, c.At)
+	}
+	if !slices.Contains(w.cfg.Actions, c.Action) || c.Action == Ticket && c.Ended && w.cfg.SendsFields {
+		return nil
+	}
+	r := w.requestOf(id, c)
+	if c.Doubt != "" {
+		w.noteResult(r, c.Doubt)
+	}
+	if w.hasFailed(r) { // a later edit, such as a person's note on an alert that a timer has closed, is no new close
+		return nil
+	}
+	accepted, err := w.Outbox.Accept(ctx, r)
+	if err != nil {
+		return fmt.Errorf("the close request for alert %s was not accepted: %w", id, err)
+	}
+	w.waiting[accepted] = r
+	return nil
+}
+
+func (w *Worker) requestOf(id alert.ID, c Change) Request {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %q %q", c.Action, c.Key, c.ID))
+	who, number := w.plain(c.Who), w.plain(c.Number)
+	r := Request{ID: idPrefix + hex.EncodeToString(sum[:7]), Alert: id, Action: c.Action, At: c.At}
+	r.From = fmt.Sprintf("%s (%s)", human.Join(" in ", who, w.cfg.Product), human.Join(", ", "destination "+w.cfg.Destination, number))
+	// The comment lacks the number, so that one write closes all that a person has resolved together.
+	switch c.Action {
+	case Close:
+		r.Comment = "Resolved in " + w.cfg.Product + " by " + who
+	case Acknowledge:
+		r.Comment = "Acknowledged in " + w.cfg.Product + " by " + who
+	default:
+		r.Ticket = number
+	}
+	return r
+}
+
+// plain is a vendor's name or number as one short line.
+func (w *Worker) plain(text string) string {
+	const maxBytes = 100
+	words := strings.FieldsFunc(w.API.Hide(text), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
+	return human.Truncate(strings.Join(words, " "), maxBytes)
+}
+
+// collect notes the results of the requests that have left the outbox.
+func (w *Worker) collect() {
+	for id, r := range w.waiting {
+		if problem, settled := w.Outbox.Result(id); settled {
+			delete(w.waiting, id)
+			w.noteResult(r, problem)
+		}
+	}
+}

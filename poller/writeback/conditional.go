@@ -1,0 +1,83 @@
+package writeback
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+const (
+	// clockError is how much later an action may seem than it was: the clocks of the destination and of SCOM are read in whole seconds.
+	clockError = 2 * time.Second
+	// staleTries is how often a conditional request waits tryAgain for a console that is behind.
+	staleTries = 90
+
+	changedSince = "its resolution state in SCOM has changed since the action at the destination, so it may have been reopened"
+	overwritten  = "its resolution state changed while its TicketId was written, which has undone that change: check the alert"
+)
+
+// checkConditions returns the requests that may be written now, and the settlements of those that never may. The rest wait.
+func (w *Writer) checkConditions(ctx context.Context, group []Request, now view) (todo []Request, settled []Settlement, err error) {
+	for _, q := range group {
+		a, p := now.alerts[q.Alert], w.progressOf(q.ID)
+		switch {
+		case !q.Conditional:
+			todo = append(todo, q)
+		case !now.shows(q.Alert):
+			settled = append(settled, w.absent(q, alert.Objection{Text: "it is not in its response"}, now)...)
+		case now.broken[q.Alert], p.stale >= staleTries:
+			settled = append(settled, refusal(q, "SCOM does not show the alert's present state"))
+		case w.stale(a):
+			p.stale, p.after = p.stale+1, time.Now().Add(tryAgain)
+		case a.Closed(), q.Keep && a.TicketID != "", q.State == alert.StateAcknowledged && a.ResolutionState != alert.StateNew:
+			settled = append(settled, p.done(q))
+		case q.Keep:
+			todo = append(todo, q)
+		case err == nil:
+			var unchanged bool
+			if unchanged, err = w.stateUnchanged(ctx, q, a, now); err != nil {
+				w.unanswered(q, 1, err)
+			} else if unchanged {
+				todo = append(todo, q)
+			} else {
+				settled = append(settled, refusal(q, changedSince))
+			}
+		}
+	}
+	return todo, settled, err
+}
+
+// stateUnchanged reports whether nobody has set the alert's state since the person acted. LastModified cannot show that, because
+// repeats change it too. Each query asks for the harmless case, so one that SCOM misunderstands closes nothing.
+func (w *Writer) stateUnchanged(ctx context.Context, q Request, a *alert.Alert, now view) (bool, error) {
+	acted, added := now.scomTime(q.At).Add(-clockError), alert.MillisOf(a.TimeAdded)
+	if modified := alert.MillisOf(a.LastModified); modified < acted || modified == added {
+		return true, nil
+	}
+	before := acted
+	if a.ResolutionState == alert.StateAcknowledged {
+		if at := w.acknowledged(q); !at.IsZero() {
+			before = max(before, now.scomTime(at).Add(2*clockError))
+		}
+	}
+	unchanged, err := w.target.StateSetBetween(ctx, a.Version(), 0, before)
+	if from, to := added.Add(-time.Second), added.Add(clockError); err == nil && !unchanged && to > before {
+		return w.target.StateSetBetween(ctx, a.Version(), from, to) // it has had this state from its beginning
+	}
+	return unchanged, err
+}
+
+// scomTime is a time of this node by SCOM's clock.
+func (n view) scomTime(t time.Time) alert.Millis {
+	return cmp.Or(n.date, alert.MillisOf(n.began)).Add(t.Sub(n.began))
+}
+
+// overwrote reports whether a change of fields has set an alert back to the state that it had before: the web console takes fields only
+// together with a state. SCOM does not show which state was lost, so that is left to a person.
+func (w *Writer) overwrote(ctx context.Context, before *alert.Alert) bool {
+	v := before.Version()
+	setAgain, _ := w.target.StateSetBetween(ctx, v, v.LastModified.Add(clockError), 0) // if SCOM cannot be asked, its word stands
+	return setAgain
+}

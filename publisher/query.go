@@ -1,0 +1,95 @@
+package publisher
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"scomconnector/poller/syncback"
+)
+
+// maxQueryAnswer bounds one page of a list. A hundred of our largest alerts fit.
+const maxQueryAnswer = 32 << 20
+
+// Querier reads a destination's API on connections of its own, so that it delays no event. It is a syncback.API. Calls must not overlap.
+type Querier struct {
+	endpoint *endpoint
+	base     *url.URL
+	deadline time.Duration
+	ahead    time.Duration
+}
+
+// NewQuerier connects to nothing. Close it when it is no longer needed.
+func NewQuerier(cfg Config) (*Querier, error) {
+	cfg.defaults()
+	ep, err := newEndpoint(cfg.LAMs[0], cfg, newWires(cfg.Dial, cfg.ConnectTimeout))
+	if err != nil {
+		return nil, err
+	}
+	return &Querier{endpoint: ep, base: ep.target, deadline: cfg.AnswerTimeout}, nil
+}
+
+// TestSource tries the access that a source needs.
+func TestSource(ctx context.Context, cfg Config, source syncback.Source) error {
+	q, err := NewQuerier(cfg)
+	if err != nil {
+		return err
+	}
+	defer q.Close()
+	return source.Test(ctx, q)
+}
+
+// Close closes its connections.
+func (q *Querier) Close() { q.endpoint.wires.close() }
+
+// Ahead is part of syncback.API.
+func (q *Querier) Ahead() time.Duration { return q.ahead }
+
+// Hide is part of syncback.API.
+func (q *Querier) Hide(text string) string { return q.endpoint.secrets().Hide(text) }
+
+// Get is part of syncback.API.
+func (q *Querier) Get(ctx context.Context, path string, query url.Values, into any) (header http.Header, err error) {
+	ep, began := q.endpoint, time.Now()
+	if _, err := ep.trust.refresh(); err != nil {
+		return nil, ep.away(ep.explain(err))
+	}
+	ep.target = q.base.JoinPath(path)
+	out, _ := ep.get(ctx, query, q.deadline, func(res *http.Response, _ func()) error {
+		header = res.Header
+		return decodeAnswer(res.Body, into)
+	})
+	if out.class != accepted {
+		return nil, ep.away(out)
+	}
+	if date, err := http.ParseTime(header.Get("Date")); err == nil {
+		q.ahead = date.Sub(began) // a slow response makes actions look older, which closes nothing by mistake
+	}
+	return header, nil
+}
+
+func decodeAnswer(from io.Reader, into any) error {
+	body, err := io.ReadAll(io.LimitReader(from, maxQueryAnswer+1))
+	switch {
+	case err != nil:
+		return fmt.Errorf("its response was cut: %w", err)
+	case len(body) > maxQueryAnswer:
+		return fmt.Errorf("its response has more than %d MB", maxQueryAnswer>>20)
+	case json.Unmarshal(body, into) != nil:
+		return errors.New("its response is not the JSON of its API, but perhaps a login page")
+	}
+	return nil
+}
+
+// FailedQuery judges an error status that the vendor's own rules have not explained. The usual words would be about events.
+func FailedQuery(a Answer) Judgement {
+	if a.Status == http.StatusTooManyRequests || a.Status == http.StatusProxyAuthRequired {
+		return Judgement{}
+	}
+	return Judgement{Everything: true, What: "returns an error"}
+}
