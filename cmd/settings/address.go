@@ -86,8 +86,31 @@ func steps(path string) []string {
 	return strings.FieldsFunc(strings.ToLower(path), func(r rune) bool { return r == '/' })
 }
 
-// isProxy reports whether the text is the address of a proxy, perhaps with user and password.
-func isProxy(text string) bool {
-	u, err := url.Parse(text)
-	return err == nil && slices.Contains([]string{"http", "https", "socks5"}, u.Scheme) && u.Hostname() != ""
+// parseProxy reads the address of a proxy, perhaps with user and password; nil: it is none. The host follows the last @, so that
+// DOMAIN\user and a password with # or / need no percent-encoding.
+func parseProxy(text string) *url.URL {
+	scheme, rest, _ := strings.Cut(strings.TrimSpace(text), "://")
+	at := strings.LastIndexByte(rest, '@')
+	u, err := url.Parse(scheme + "://" + rest[at+1:])
+	if err != nil || !slices.Contains([]string{"http", "https", "socks5"}, u.Scheme) || u.Hostname() == "" {
+		return nil
+	}
+	if at > 0 {
+		user, password, _ := strings.Cut(rest[:at], ":")
+		u.User = url.UserPassword(percentDecoded(user), percentDecoded(password))
+	}
+	return u
 }
+
+// percentDecoded leaves a text such as 100%sure as it is.
+func percentDecoded(text string) string {
+	if decoded, err := url.PathUnescape(text); err == nil {
+		return decoded
+	}
+	return text
+}
+
+// proxyHasPath is only a warning, since a proxy may serve its own PAC file on the same port.
+const proxyHasPath = "has a path, which is ignored. PAC files and WPAD are not supported: write the proxy's own http://HOST:PORT"
+
+func hasPath(proxy *url.URL) bool { return proxy != nil && len(steps(proxy.Path)) > 0 }

@@ -164,6 +164,10 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 			b.clusterKeys("{\"MoogUrl\"", `{"Username": "u", "Password": "file:pw2", "MoogUrl"`)
 		},
 			"warning: SCOMConnectorConfig.json:6: MoogServers[0].Password: pw2 holds a character that is not UTF-8, such as ß or é saved as ANSI: save it as UTF-8; until then its bytes are sent unchanged, and only a server with the same code page accepts them", ""},
+		{"a PAC file", func(b *bench) { b.clusterKeys(`"reader"`, `"reader", "ProxyUrl": "http://wpad/proxy.pac"`) },
+			"warning: SCOMConnectorConfig.json:3: ScomServers[0].ProxyUrl: " + proxyHasPath, ""},
+		{"a PAC file in a secret", func(b *bench) { b.clusterKeys(`"reader"`, `"reader", "ProxyUrl": "plain:http://u:p@wpad/wpad.dat"`) },
+			"warning: SCOMConnectorConfig.json:3: ScomServers[0].ProxyUrl: " + proxyHasPath, ""},
 		{"a proxy without a scheme", func(b *bench) { b.clusterKeys(`"reader"`, `"reader", "ProxyUrl": "plain:proxy:3128"`) },
 			"error: SCOMConnectorConfig.json:3: ScomServers[0].ProxyUrl: is not a reference to a proxy's address: http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT", ""},
 		{"a certificate that is cut off", func(b *bench) {

@@ -47,7 +47,11 @@ func (c *checker) reference(ref Ref) {
 	if !utf8.ValidString(text) {
 		c.warn(ref.Key, "%v; until then its bytes are sent unchanged, and only a server with the same code page accepts them", notUTF8(cmp.Or(path, "the secret")))
 	}
-	if strings.HasSuffix(ref.Key, ".ProxyUrl") && !isProxy(text) {
+	switch proxy := parseProxy(text); {
+	case !strings.HasSuffix(ref.Key, ".ProxyUrl"):
+	case hasPath(proxy):
+		c.warn(ref.Key, proxyHasPath)
+	case proxy == nil:
 		c.fault(ref.Key, "is not a reference to a proxy's address: http://HOST:PORT, or http://USER:PASSWORD@HOST:PORT")
 	}
 	if keyFile, ok := ref.Secret.sealed(); ok {

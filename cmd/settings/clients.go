@@ -25,6 +25,9 @@ func (c *Cluster) Scom() (scom.Config, error) {
 		if err != nil {
 			return cfg, fmt.Errorf("proxy of SCOM server %s: %w", s.Name, err)
 		}
+		if u := parseProxy(proxy); u != nil {
+			proxy = u.String()
+		}
 		keytab, krb5Conf, err := s.Kerberos()
 		if err != nil {
 			return cfg, fmt.Errorf("SCOM server %s: %w", s.Name, err)

@@ -3,8 +3,6 @@ package settings
 import (
 	"errors"
 	"fmt"
-	"net/url"
-	"strings"
 
 	"scomconnector/publisher"
 )
@@ -52,8 +50,8 @@ func (e *DestinationEntry) proxy() (host, user, password string, err error) {
 	if err != nil || text == "" {
 		return "", "", "", err
 	}
-	u, err := url.Parse(strings.TrimSpace(text))
-	if err != nil || u.Scheme != "http" || u.Hostname() == "" {
+	u := parseProxy(text)
+	if u == nil || u.Scheme != "http" {
 		return "", "", "", errors.New("ProxyUrl is not http://HOST:PORT") // the address may hold a password
 	}
 	host = u.Host

@@ -433,6 +433,9 @@ func secretLink(name string, p *Secret) key {
 			r.fault(at, k.accepted, "%s", why)
 			return
 		}
+		if hasPath(parseProxy(s)) {
+			r.warn(at, proxyHasPath)
+		}
 		*p = Secret{&reference{scheme: schemeAddress, rest: s}}
 	}
 	return k

@@ -155,8 +155,9 @@ func proxyIn(s Secret) string {
 	if s.IsZero() {
 		return ""
 	}
-	if address, _ := s.Resolve(); isProxy(address) {
-		return "the proxy " + origin(address)
+	address, _ := s.Resolve()
+	if proxy := parseProxy(address); proxy != nil {
+		return "the proxy " + origin(proxy.String())
 	}
 	return "the proxy in ProxyUrl"
 }

@@ -2,6 +2,7 @@ package simulated
 
 import (
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -97,6 +98,20 @@ func TestTheStatusSaysWhatAProxyHasAnswered(t *testing.T) {
 				if !strings.Contains(got.Text, says) || strings.Contains(got.Text, "paused") || !wordingtest.Advises(got.Do, c.cause) {
 					v.t.Errorf("got %+v", got)
 				}
+			})
+		})
+	}
+}
+
+func TestAProxyGetsItsPasswordWithOrWithoutEncoding(t *testing.T) {
+	for written, password := range map[string]string{"2026#Winter": "2026#Winter", "100%sure": "100%sure", "a/b?c@d:e": "a/b?c@d:e", "p%40ss%2541": "p@ss%41"} {
+		t.Run(written, func(t *testing.T) {
+			address := `plain:http://CONTOSO\svc:` + written + "@proxy:8080"
+			r := recipe{"Name": "hook", "Type": "webhook", "ProxyUrl": address}
+			withRecipe(t, r, site{server: `, "ProxyUrl": ` + strconv.Quote(address)}, func(v *vendorSite) {
+				v.serveProxy(&publishertest.Proxy{User: `CONTOSO\svc`, Password: password})
+				v.group.Raise(diskFull)
+				v.sees("a new alert", "0")
 			})
 		})
 	}

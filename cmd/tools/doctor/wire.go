@@ -89,7 +89,11 @@ func (p *part) name(ctx context.Context, what, host string) bool {
 	start := time.Now()
 	addresses, err := net.DefaultResolver.LookupHost(ctx, host)
 	if err != nil {
-		p.add(what, judgeName(host, err))
+		f := judgeName(host, err)
+		if key := map[string]string{"lam": "IsProxyRequired", "destination": "ProxyUrl"}[p.kind]; key != "" && what == "name" {
+			f.do += "; if it needs a proxy, set " + key + " (HTTPS_PROXY is ignored)"
+		}
+		p.add(what, f)
 		return false
 	}
 	shown := addresses[:min(len(addresses), 4)]
