@@ -84,6 +84,7 @@ func newEndpoint(c LAM, d Config, w *wires) (*endpoint, error) {
 	}
 	ep.configured = secretsOf(d.AuthToken, target, c, ep.user, ep.password)
 	ep.trust = trustOf(c, d.Kind)
+	ep.trust.host = target.Hostname()
 	_, _ = ep.trust.refresh() // for the status; the first delivery reports a fault
 	ep.transport = ep.newTransport(d, target.Hostname())
 	ep.transport.guarded.Address = target.String()
@@ -261,7 +262,7 @@ func (ep *endpoint) status(now time.Time) LAMStatus {
 	}
 	ep.mu.Unlock()
 	s := LAMStatus{Name: ep.name, URL: ep.shown, State: h.state(), LastOK: h.lastOK, Latency: h.latency, LastError: h.err}
-	s.LastFailed, s.reachable = h.failedAt, h.reachable(now)
+	s.LastFailed, s.reachable, s.Certificate = h.failedAt, h.reachable(now), ep.trust.seen.Expiry()
 	out := h.failure
 	if s.LastError == "" {
 		s.LastError, out = h.probeErr, h.probeFail

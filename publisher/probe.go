@@ -17,7 +17,7 @@ import (
 
 // probe tests one LAM's address until ctx ends, unless deliveries show more than a test could. It
 // only connects: no request and no log-on, since a test must neither show in Moogsoft nor lock an
-// account.
+// account. Only a proxy gets its password now and then, so that the certificate behind it is seen.
 func (d *Destination) probe(ctx context.Context, ep *endpoint) {
 	tick := time.NewTicker(d.cfg.ProbeEvery)
 	defer tick.Stop()
@@ -33,6 +33,10 @@ func (d *Destination) probe(ctx context.Context, ep *endpoint) {
 		case <-tick.C:
 		case <-ctx.Done():
 			return
+		}
+		if ep.proxy != nil && !ep.failing() { // connect ends at the proxy
+			_, _ = ep.trust.refresh() // a delivery reports a fault
+			ep.trust.seen.Refresh(ctx, ep.target, func() http.RoundTripper { return ep.newTransport(d.cfg, ep.target.Hostname()) })
 		}
 	}
 }

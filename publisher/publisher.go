@@ -14,6 +14,7 @@ import (
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lockout"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -197,6 +198,7 @@ type LAMStatus struct {
 	Cause       alert.Cause
 	HTTPStatus  int
 	LastFailed  time.Time
+	Certificate netfault.Expiry
 	reachable   bool
 	// Warning is what should be repaired some day and stops nothing.
 	Warning string

@@ -29,6 +29,9 @@ type trust struct {
 	certFile, keyFile string      // "": no client certificate
 	asked             atomic.Bool // the server has asked for a client certificate
 
+	host string                     // the destination's own, unlike that of its token endpoint
+	seen netfault.ServerCertificate // of host
+
 	mu     sync.Mutex // guards all below
 	loaded bool
 	marks  [3]mark
@@ -118,7 +121,13 @@ func (t *trust) config(host string) *tls.Config {
 	})
 	c.ServerName = host
 	c.InsecureSkipVerify = true // verified below
-	c.VerifyConnection = func(s tls.ConnectionState) error { return t.verify(host, s, time.Now()) }
+	c.VerifyConnection = func(s tls.ConnectionState) error {
+		chains, err := t.verify(host, s, time.Now())
+		if err == nil && host == t.host {
+			t.seen.Note(chains)
+		}
+		return err
+	}
 	return c
 }
 
@@ -127,9 +136,10 @@ func (t *trust) lacks() bool { return t.certFile == "" && t.asked.Load() }
 
 var errNotPinned = errors.New("the server's certificate is not the one in the settings")
 
-func (t *trust) verify(host string, s tls.ConnectionState, now time.Time) error {
+// verify returns no chains for a pinned certificate.
+func (t *trust) verify(host string, s tls.ConnectionState, now time.Time) ([][]*x509.Certificate, error) {
 	if len(s.PeerCertificates) == 0 {
-		return errors.New("the server has no certificate")
+		return nil, errors.New("the server has no certificate")
 	}
 	leaf := s.PeerCertificates[0]
 	o := x509.VerifyOptions{DNSName: host, CurrentTime: now, Intermediates: x509.NewCertPool()}
@@ -144,7 +154,7 @@ func (t *trust) verify(host string, s tls.ConnectionState, now time.Time) error 
 		authority := false
 		for _, c := range certs {
 			if bytes.Equal(c.RawSubjectPublicKeyInfo, leaf.RawSubjectPublicKeyInfo) {
-				return nil
+				return nil, nil
 			}
 			if c.IsCA {
 				authority = true
@@ -152,11 +162,10 @@ func (t *trust) verify(host string, s tls.ConnectionState, now time.Time) error 
 			}
 		}
 		if !authority {
-			return errNotPinned
+			return nil, errNotPinned
 		}
 	}
-	_, err := leaf.Verify(o)
-	return err
+	return leaf.Verify(o)
 }
 
 // expiry is the earliest end of the configured certificates; zero without any, or before they were

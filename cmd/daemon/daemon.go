@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -44,7 +45,9 @@ type Options struct {
 	// Supervisor is told how the node fares; nil: nobody asks.
 	Supervisor service.Supervisor
 
-	lockout *lockout.Guard // set by newNode, for all of the node's requests
+	// newNode sets these for all of the node's requests.
+	lockout *lockout.Guard
+	lookUp  func(ctx context.Context, host string) ([]netip.Addr, error) // nil if Dial was given
 }
 
 // How long the parts of a planned stop may take; with what closing the store takes they stay below ten seconds.

@@ -79,7 +79,7 @@ func newNode(opts Options) *node {
 	dialMember := opts.Dial
 	if opts.Dial == nil {
 		names := resolve.New()
-		opts.Dial, dialMember = names.Dial, names.DialAtOnce
+		opts.Dial, dialMember, opts.lookUp = names.Dial, names.DialAtOnce, names.LookUp
 	}
 	if opts.RecordDir == "" && opts.Memory == nil && opts.Node.DataDir != "" {
 		opts.RecordDir = filepath.Join(opts.Node.DataDir, "record")
@@ -107,7 +107,8 @@ func (n *node) assemble(c coordination) {
 	n.recorder = recorder.New(recorder.Config{Node: node, Dir: n.opts.RecordDir, Cluster: c, Peers: n.peers, Log: n.log})
 	n.delivery = delivery.New(delivery.Config{
 		Node: node, Cluster: c, Settings: n.settings, Recorder: n.recorder, Health: n.health, Alarms: n.certs.alarms,
-		Dial: n.opts.Dial, SDK: n.sdk.Dial, Lockout: n.opts.lockout, Log: n.log, Changes: n.changes(), Registry: n.reg, Publishing: n.publishing,
+		Dial: n.opts.Dial, SDK: n.sdk.Dial, LookUp: n.opts.lookUp, Lockout: n.opts.lockout,
+		Log: n.log, Changes: n.changes(), Registry: n.reg, Publishing: n.publishing,
 	})
 	n.tracer = recorder.NewTracer(n.recorder, n.settings, n.delivery, n.status)
 	n.cluster = operator.Cluster{Coordinator: c, Node: node, State: n.live, InUse: n.settings, Peers: n.peers, KeepOldFormat: n.delivery.KeepOldFormat}

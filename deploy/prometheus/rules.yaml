@@ -185,6 +185,16 @@ groups:
           description: "Renew it: cluster certificates with scomconnector cert renew, the API's where it was issued; cluster-ca is the CA certificate, and scomconnector cert --help says how to replace it. The running node loads the new file automatically. Once the cluster certificate has expired, the nodes cannot connect to each other."
           runbook_url: "docs/alerts.md#scomconnectorcertificateends"
 
+      - alert: ScomconnectorServerCertificateEnds
+        expr: (scomconnector_server_cert_expiry_timestamp_seconds - time()) and scomconnector_server_cert_expiring == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }}: the certificate of {{ $labels.server }} expires in {{ $value | humanizeDuration }}"
+          description: "Renew it on that server, or the CA certificate if that expires first. Once it has expired, the connector cannot connect to that server."
+          runbook_url: "docs/alerts.md#scomconnectorservercertificateends"
+
       - alert: ScomconnectorCertificateUnreadable
         expr: scomconnector_cert_expiry_timestamp_seconds != scomconnector_cert_expiry_timestamp_seconds
         for: 5m

@@ -47,6 +47,7 @@ tests:
       - {eval_time: 110m, alertname: ScomconnectorParked}
       - {eval_time: 110m, alertname: ScomconnectorOutboxOld}
       - {eval_time: 110m, alertname: ScomconnectorCertificateEnds}
+      - {eval_time: 110m, alertname: ScomconnectorServerCertificateEnds}
       - {eval_time: 110m, alertname: ScomconnectorCertificateUnreadable}
       - {eval_time: 110m, alertname: ScomconnectorClockOff}
       - {eval_time: 110m, alertname: ScomconnectorDiskLow}
@@ -445,6 +446,23 @@ tests:
               summary: "a: the cluster certificate expires in 19d 22h 40m 0s"
               description: "Renew it: cluster certificates with scomconnector cert renew, the API's where it was issued; cluster-ca is the CA certificate, and scomconnector cert --help says how to replace it. The running node loads the new file automatically. Once the cluster certificate has expired, the nodes cannot connect to each other."
               runbook_url: "docs/alerts.md#scomconnectorcertificateends"
+  - name: the certificates of two servers expire in two days; one is short-lived
+    interval: 1m
+    input_series:
+      - {series: 'scomconnector_server_cert_expiry_timestamp_seconds{job="scomconnector", instance="a", server="LAM one"}', values: '172800x30'}
+      - {series: 'scomconnector_server_cert_expiring{job="scomconnector", instance="a", server="LAM one"}', values: '1x30'}
+      - {series: 'scomconnector_server_cert_expiry_timestamp_seconds{job="scomconnector", instance="a", server="LAM two"}', values: '172800x30'}
+      - {series: 'scomconnector_server_cert_expiring{job="scomconnector", instance="a", server="LAM two"}', values: '0x30'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: ScomconnectorServerCertificateEnds}
+      - eval_time: 20m
+        alertname: ScomconnectorServerCertificateEnds
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "scomconnector", instance: "a", server: "LAM one"}
+            exp_annotations:
+              summary: "scomconnector: the certificate of LAM one expires in 1d 23h 40m 0s"
+              description: "Renew it on that server, or the CA certificate if that expires first. Once it has expired, the connector cannot connect to that server."
+              runbook_url: "docs/alerts.md#scomconnectorservercertificateends"
   - name: a certificate cannot be read
     interval: 1m
     input_series:

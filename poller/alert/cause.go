@@ -113,6 +113,7 @@ const (
 	CauseNodeEnds      Cause = "node: certificate ends"        // the one by which the other nodes know it
 	CauseAuthorityEnds Cause = "node: authority ends"          // that of the nodes' certificates
 	CauseNodeHandshake Cause = "node: handshake"               // TLS between two nodes fails
+	CauseRemoteEnds    Cause = "server's certificate ends"     // that of a SCOM server or destination
 	CauseServerEnds    Cause = "node: page's certificate ends" // one that somebody else has issued
 )
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -60,6 +61,8 @@ type Config struct {
 	// Capture is given every answer; nil: none is kept.
 	Capture *capture.Log
 
+	// LookUp resolves a host as Dial does, within a time limit; nil: connections are kept after a change in DNS.
+	LookUp func(ctx context.Context, host string) ([]netip.Addr, error)
 	// Dial replaces the net.Dialer, for networks in memory; nil means TCP.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// SDK connects to what speaks with a management server through SCOM's SDK within this process, for consoles with an sdk:// URL. It

@@ -80,6 +80,8 @@ type reply struct {
 	bytes  int64
 	most   int64         // of readResponse
 	waited time.Duration // until the head came
+
+	afterClose func() // may be nil
 }
 
 // Read reads the body under the stall deadline.
@@ -94,6 +96,9 @@ func (r *reply) Read(p []byte) (int, error) {
 func (r *reply) close() {
 	r.Body.Close()
 	r.dog.end()
+	if r.afterClose != nil {
+		r.afterClose()
+	}
 }
 
 // request is one HTTP request to a console.
@@ -125,10 +130,13 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 	if r.logOn && c.gateway.Load() {
 		answer.After = rest.SDKLogOn + cfg.FirstByte // the gateway gives up first, and says why
 	}
-	connected := false // only touched by RoundTrip's goroutine
+	connected, moved := false, false // only touched by RoundTrip's goroutine
 	traced := httptrace.WithClientTrace(reqCtx, &httptrace.ClientTrace{
 		GetConn: func(string) { connected = false; dog.arm(connect) },
-		GotConn: func(httptrace.GotConnInfo) { connected = true; dog.arm(answer) },
+		GotConn: func(conn httptrace.GotConnInfo) {
+			connected, moved = true, c.addresses.use(conn)
+			dog.arm(answer)
+		},
 	})
 	req, err := http.NewRequestWithContext(traced, r.method, c.conf.address(r.path), strings.NewReader(string(r.body)))
 	if err != nil {
@@ -145,6 +153,9 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 	}
 	out := &reply{Response: resp, ctx: reqCtx, dog: dog, stall: &rest.Timeout{Text: noByte, After: cfg.Stall}, waited: time.Since(start)}
 	out.most = cmp.Or(r.most, maxResponse)
+	if moved {
+		out.afterClose = c.closeIdle
+	}
 	if cfg.Capture != nil {
 		cfg.Capture.Watch(capture.Call{Server: c.conf.Name, Method: r.method, Path: r.path, Waited: out.waited, Hide: c.client.hide}, resp)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/redact"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
@@ -35,6 +37,7 @@ type Client struct {
 	// expected is a name by which a console is admitted; empty: none.
 	expected string
 
+	upkeepAt  time.Time // when names and certificates are next looked at
 	compareAt time.Time // when the standby consoles are next compared with the one in use
 	comparing bool      // that is under way
 }
@@ -53,6 +56,9 @@ type console struct {
 	gateway   atomic.Bool            // it has said that it speaks with SCOM's SDK
 	denied    atomic.Pointer[denial] // the first refusal to name its management group; nil: none that counts
 	asked     atomic.Bool            // it has asked for a client certificate
+
+	certificate netfault.ServerCertificate
+	addresses   addresses
 
 	mu      sync.Mutex // guards what follows
 	mode    string     // "Windows" or "Network", as it says itself; "" while it is not known
@@ -74,12 +80,12 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{cfg: cfg, log: log, logins: loginsOf(cfg.Consoles), life: newLifetime()}
+	c := &Client{cfg: cfg, log: log, logins: loginsOf(cfg.Consoles), life: newLifetime(), upkeepAt: time.Now().Add(upkeepEvery)}
 	c.readers.New = func() any { return rest.NewRowsReader() }
 	accounts := map[string]*auth.Account{}
 	for i, conf := range cfg.Consoles {
-		con := &console{client: c, conf: conf, index: i}
-		con.bare, err = newTransport(cfg, conf, &con.asked)
+		con := &console{client: c, conf: conf, index: i, addresses: addresses{misses: map[netip.Addr]int{}}}
+		con.bare, err = newTransport(cfg, conf, &con.asked, &con.certificate)
 		if err != nil {
 			return nil, err
 		}
@@ -129,6 +135,7 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	if err := ctx.Err(); err != nil {
 		return alert.Answer{}, err
 	}
+	c.upkeepSoon(time.Now())
 	con, err := c.choose(time.Now())
 	if err != nil {
 		return alert.Answer{}, err
@@ -201,8 +208,7 @@ func (c *Client) Close() {
 	for _, con := range c.consoles {
 		wg.Go(func() {
 			con.signOut(ctx)
-			con.bare.CloseIdleConnections()
-			con.transport.CloseIdleConnections()
+			con.closeIdle()
 		})
 	}
 	wg.Wait()

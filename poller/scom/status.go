@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )
@@ -39,6 +40,7 @@ type ConsoleStatus struct {
 	NothingSince time.Time
 	Warning      string // a fact that an operator should fix; empty if there is none
 	Features     Features
+	Certificate  netfault.Expiry
 	// Found is the part of Warning that only the console's answers have shown, not its settings.
 	Found string
 }
@@ -87,6 +89,7 @@ func (c *console) describe() ConsoleStatus {
 	defer c.mu.Unlock()
 	s := ConsoleStatus{
 		Name: c.conf.Name, URL: c.conf.URL, Priority: c.conf.Priority, Group: c.group, Warning: c.conf.warning(), NothingSince: c.nothing,
+		Certificate: c.certificate.Expiry(),
 	}
 	c.health.into(&s)
 	if session := c.sessions.present(); session != nil {

@@ -16,7 +16,7 @@ import (
 // newTransport is one console's own: HTTP/1.1 only (IIS' log-on schemes belong to connections),
 // nothing taken from the environment, redirects and cookies left to the caller. asked is set when
 // the console asks for a client certificate.
-func newTransport(cfg Config, c Console, asked *atomic.Bool) (*http.Transport, error) {
+func newTransport(cfg Config, c Console, asked *atomic.Bool, seen *netfault.ServerCertificate) (*http.Transport, error) {
 	proxy, err := c.proxy()
 	if err != nil {
 		return nil, err
@@ -33,9 +33,14 @@ func newTransport(cfg Config, c Console, asked *atomic.Bool) (*http.Transport, e
 	case c.InsecureSkipVerify:
 		tlsConfig.InsecureSkipVerify = true
 	case c.CAFile != "":
-		roots := &rootsFile{path: c.CAFile}
+		roots := &rootsFile{path: c.CAFile, seen: seen}
 		tlsConfig.InsecureSkipVerify = true // VerifyConnection does it, with authorities that may change
 		tlsConfig.VerifyConnection = func(s tls.ConnectionState) error { return roots.verify(s, u.Hostname()) }
+	default:
+		tlsConfig.VerifyConnection = func(s tls.ConnectionState) error {
+			seen.Note(s.VerifiedChains)
+			return nil
+		}
 	}
 	dial := cfg.Dial
 	if dial == nil {

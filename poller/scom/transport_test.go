@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/logbuf"
 )
@@ -84,7 +85,7 @@ func TestCertificatesAreVerifiedByTheCAFileWhichMayChange(t *testing.T) {
 func TestCAFileIsReadAgainWhenItChanges(t *testing.T) {
 	srv := httptest.NewTLSServer(scomtest.New(scomtest.Options{}).Console(scomtest.ConsoleOptions{}))
 	t.Cleanup(srv.Close)
-	roots := &rootsFile{path: filepath.Join(t.TempDir(), "ca.pem")}
+	roots := &rootsFile{seen: new(netfault.ServerCertificate), path: filepath.Join(t.TempDir(), "ca.pem")}
 	if _, err := roots.load(); err == nil {
 		t.Error("a missing file: got no error")
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"scomconnector/poller/kit/certfile"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -24,6 +25,7 @@ import (
 // for these name and dates count.
 type rootsFile struct {
 	path string
+	seen *netfault.ServerCertificate
 
 	mu    sync.Mutex // guards what follows
 	mtime time.Time
@@ -48,6 +50,7 @@ func (r *rootsFile) verify(s tls.ConnectionState, host string) error {
 	opts := x509.VerifyOptions{Roots: x509.NewCertPool(), DNSName: host, Intermediates: x509.NewCertPool()}
 	for _, cert := range certs {
 		if bytes.Equal(cert.RawSubjectPublicKeyInfo, leaf.RawSubjectPublicKeyInfo) {
+			r.seen.Note(nil)
 			return nil
 		}
 		opts.Roots.AddCert(cert)
@@ -55,7 +58,10 @@ func (r *rootsFile) verify(s tls.ConnectionState, host string) error {
 	for _, cert := range s.PeerCertificates[1:] {
 		opts.Intermediates.AddCert(cert)
 	}
-	_, err = leaf.Verify(opts)
+	chains, err := leaf.Verify(opts)
+	if err == nil {
+		r.seen.Note(chains)
+	}
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
 		if missing := issuerOf(s.PeerCertificates, certs); missing != nil {
 			return missing

@@ -357,7 +357,7 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 			series, ok := rig.SeriesFromTheStart[name[1]]
 			if !ok {
 				if series, ok = rig.SeriesWithTheSettings[name[1]]; !ok {
-					series = rig.SeriesWithAnEtcd[name[1]]
+					series = rig.SeriesOfSomeNodes[name[1]]
 				}
 			}
 			for label := range series {
@@ -367,7 +367,7 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 			}
 		}
 	}
-	for _, all := range []map[string]rig.Labels{rig.SeriesFromTheStart, rig.SeriesWithTheSettings, rig.SeriesWithAnEtcd} {
+	for _, all := range []map[string]rig.Labels{rig.SeriesFromTheStart, rig.SeriesWithTheSettings, rig.SeriesOfSomeNodes} {
 		for name := range all {
 			want = append(want, name)
 		}

@@ -92,7 +92,7 @@ func TestRulesAndDashboardAskForWhatThereIs(t *testing.T) {
 			}
 			_, early := rig.SeriesFromTheStart[base]
 			_, late := rig.SeriesWithTheSettings[base]
-			_, etcd := rig.SeriesWithAnEtcd[base]
+			_, etcd := rig.SeriesOfSomeNodes[base]
 			if !early && !late && !etcd {
 				t.Errorf("%s asks for scomconnector_%s, which no node has", where, name)
 			}
@@ -109,7 +109,7 @@ func TestRulesAndDashboardAskForWhatThereIs(t *testing.T) {
 			check("the panel "+panel, e)
 		}
 	}
-	for _, list := range []map[string]rig.Labels{rig.SeriesFromTheStart, rig.SeriesWithTheSettings, rig.SeriesWithAnEtcd} {
+	for _, list := range []map[string]rig.Labels{rig.SeriesFromTheStart, rig.SeriesWithTheSettings, rig.SeriesOfSomeNodes} {
 		for name := range list {
 			if !shown[name] {
 				t.Errorf("the dashboard does not show scomconnector_%s", name)

@@ -63,7 +63,7 @@ func checkSeriesAreKnown(s rig.Scrape, t *testing.T) {
 	for name, series := range s.Labels {
 		_, early := rig.SeriesFromTheStart[name]
 		_, late := rig.SeriesWithTheSettings[name]
-		_, etcd := rig.SeriesWithAnEtcd[name]
+		_, etcd := rig.SeriesOfSomeNodes[name]
 		if !early && !late && !etcd {
 			t.Errorf("scomconnector_%s is on no list of promised series", name)
 		}

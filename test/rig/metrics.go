@@ -58,10 +58,12 @@ var SeriesWithTheSettings = map[string]Labels{
 	"cursor_timestamp_seconds": {"pipeline": pipelines},
 }
 
-// SeriesWithAnEtcd are those of nodes that an etcd coordinates.
-var SeriesWithAnEtcd = map[string]Labels{
-	"etcd_endpoint_up":    {"endpoint": nil},
-	"etcd_database_bytes": {"endpoint": nil},
+// SeriesOfSomeNodes are those of nodes that an etcd coordinates, and of a leader whose servers use TLS.
+var SeriesOfSomeNodes = map[string]Labels{
+	"server_cert_expiry_timestamp_seconds": {"server": nil},
+	"server_cert_expiring":                 {"server": nil},
+	"etcd_endpoint_up":                     {"endpoint": nil},
+	"etcd_database_bytes":                  {"endpoint": nil},
 }
 
 // Scrape is one answer of /metrics: series by name without prefix, each the set of its labels, and values.

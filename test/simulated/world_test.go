@@ -52,6 +52,8 @@ type world struct {
 	log      *logbuf.Buffer
 	level    string      // of the log; empty: INFO
 	severed  [][2]string // links of nodes to consoles and LAMs
+
+	consoleURL string // with %d for the console's number; empty: over HTTP
 }
 
 type running struct {
@@ -167,7 +169,10 @@ func (w *world) clusterText() string {
 		more += fmt.Sprintf(`, "Auth": %q`, w.auth)
 	}
 	for i := range w.consoles {
-		scom = append(scom, fmt.Sprintf(`{"ScomAddressHost": "scom%d", "Url": "http://scom%[1]d:80/OperationsManager", "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": %q, "Priority": %[1]d%[3]s}`, i+1, w.password, more))
+		address := fmt.Sprintf(cmp.Or(w.consoleURL, "http://scom%d:80/OperationsManager"), i+1)
+		scom = append(scom, fmt.Sprintf(`{"ScomAddressHost": "scom%d", "Url": %q, "Domain": "CONTOSO", "UserId": "svc-moogsoft", `+
+			`"Password": %q, "Priority": %[1]d%[4]s}`,
+			i+1, address, w.password, more))
 	}
 	for i := range w.lams {
 		moog = append(moog, fmt.Sprintf(`{"MoogUrl": "http://lam%d:80/events/scom", "MoogAddressDisplay": "lam%[1]d"}`, i+1))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,6 +41,8 @@ type Config struct {
 	// Dial connects to SCOM and the destinations, SDK to a management server as in scom.Config.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	SDK  func(ctx context.Context, server string) (net.Conn, error)
+	// LookUp resolves a host as Dial does; it may be nil.
+	LookUp func(ctx context.Context, host string) ([]netip.Addr, error)
 	// Lockout is shared by all of the node's requests.
 	Lockout *lockout.Guard
 

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/wording"
 )
 
@@ -43,7 +46,33 @@ func (in *Snapshot) certificateWarnings(now time.Time) []string {
 			out = append(out, fmt.Sprintf("%s; %s", c.ends(now), c.howToRenew()))
 		}
 	}
+	for _, s := range in.ServerCertificates() {
+		if s.Soon(now) {
+			c := Certificate{What: "the certificate of " + s.Server, End: s.End}
+			out = append(out, fmt.Sprintf("%s; %s", c.ends(now), alert.CauseRemoteEnds.Do()))
+		}
+	}
 	return out
+}
+
+// ServerCertificate is that of a SCOM server or destination.
+type ServerCertificate struct {
+	Server string // such as "LAM moog1"
+	netfault.Expiry
+}
+
+// ServerCertificates are those whose dates count, one for each name. Only the leader has any.
+func (in *Snapshot) ServerCertificates() []ServerCertificate {
+	var all []ServerCertificate
+	for _, c := range in.Consoles {
+		all = append(all, ServerCertificate{"SCOM server " + c.Name, c.Certificate})
+	}
+	for _, l := range in.LAMs {
+		all = append(all, ServerCertificate{whatIs(l.Type) + " " + l.Name, l.Certificate})
+	}
+	all = slices.DeleteFunc(all, func(s ServerCertificate) bool { return s.End.IsZero() })
+	slices.SortFunc(all, func(a, b ServerCertificate) int { return cmp.Or(cmp.Compare(a.Server, b.Server), a.End.Compare(b.End)) })
+	return slices.CompactFunc(all, func(a, b ServerCertificate) bool { return a.Server == b.Server })
 }
 
 // Alarm tells Moogsoft before the certificate ends, which is the first of the node's to end.

@@ -65,6 +65,11 @@ func (d *Dialer) DialAtOnce(ctx context.Context, network, address string) (net.C
 	return d.dial(ctx, network, address, 0)
 }
 
+// LookUp returns the addresses that Dial would use.
+func (d *Dialer) LookUp(ctx context.Context, name string) ([]netip.Addr, error) {
+	return d.addresses(ctx, name, patience)
+}
+
 func (d *Dialer) dial(ctx context.Context, network, address string, patience time.Duration) (net.Conn, error) {
 	name, port, err := net.SplitHostPort(address)
 	if _, notLiteral := netip.ParseAddr(name); err != nil || name == "" || notLiteral == nil {

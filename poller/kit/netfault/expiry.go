@@ -1,0 +1,83 @@
+package netfault
+
+import (
+	"context"
+	"crypto/x509"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	warnBefore = 14 * 24 * time.Hour
+	// warnShare limits the warning to the last sixth of a certificate's life. Automatic renewal comes with a third or a fifth left.
+	warnShare = 6
+)
+
+// Expiry is when a server's certificate stops being accepted. It is zero if that is unknown, or if dates do not count, as for a pinned one.
+type Expiry struct{ End, WarnFrom time.Time }
+
+// Soon reports whether a renewal is overdue.
+func (e Expiry) Soon(now time.Time) bool { return !e.End.IsZero() && !now.Before(e.WarnFrom) }
+
+// ServerCertificate remembers what the last handshake with one server has shown. It is safe for concurrent use.
+type ServerCertificate struct {
+	mu     sync.Mutex // guards what follows
+	expiry Expiry
+	due    time.Time // of the next handshake
+}
+
+// Note takes the verified chains of a handshake. In a chain, the certificate with the first warning counts. One valid chain is enough.
+func (s *ServerCertificate) Note(chains [][]*x509.Certificate) {
+	var e Expiry
+	for _, chain := range chains {
+		c := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return warnFrom(a).Compare(warnFrom(b)) })
+		if warnFrom(c).After(e.WarnFrom) {
+			e = Expiry{c.NotAfter, warnFrom(c)}
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expiry = e
+	s.schedule()
+}
+
+func warnFrom(c *x509.Certificate) time.Time {
+	return c.NotAfter.Add(-min(warnBefore, c.NotAfter.Sub(c.NotBefore)/warnShare))
+}
+
+// schedule has the certificate read again every hour, and often from shortly before its warning. s.mu is held.
+func (s *ServerCertificate) schedule() {
+	if s.due = time.Now().Add(time.Hour); s.expiry.Soon(s.due) {
+		s.due = time.Now().Add(5 * time.Minute)
+	}
+}
+
+// Expiry is that of the last handshake.
+func (s *ServerCertificate) Expiry() Expiry {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.expiry
+}
+
+// Refresh causes a handshake if one is due, since neither a kept connection nor an unused server shows a renewal. It sends the server
+// no request. fresh makes a transport without connections, whose verification calls Note.
+func (s *ServerCertificate) Refresh(ctx context.Context, server *url.URL, fresh func() http.RoundTripper) {
+	s.mu.Lock()
+	due := server.Scheme == "https" && !time.Now().Before(s.due)
+	if due {
+		s.schedule()
+	}
+	s.mu.Unlock()
+	if !due {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // twice the usual time for a connection
+	defer cancel()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { c.Conn.Close() }})
+	req := &http.Request{Method: http.MethodHead, URL: &url.URL{Scheme: server.Scheme, Host: server.Host}, Header: http.Header{}}
+	_, _ = fresh().RoundTrip(req.WithContext(ctx)) //nolint:bodyclose // it always fails; real requests report the faults
+}

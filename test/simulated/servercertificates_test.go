@@ -1,0 +1,72 @@
+package simulated
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+)
+
+// The servers are a console in use, a standby, and two quiet destinations, of which one is behind a proxy.
+func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, site{consoles: 2, home: t.TempDir(), server: `, "CaFile": "ca.crt"`, settings: `"Destinations": [
+			{"Name": "direct", "Type": "webhook", "Url": "https://hook/", "CaFile": "ca.crt"},
+			{"Name": "far", "Type": "webhook", "Url": "https://hook/", "CaFile": "ca.crt", "ProxyUrl": "plain:http://svc:word@proxy:8080"}],`})
+		defer w.close()
+		ca, err := publishertest.NewCA("site")
+		if err != nil {
+			t.Fatal(err)
+		}
+		rig.WriteSecret(t, filepath.Join(w.home, "primary"), "ca.crt", string(ca.PEM()))
+		var current atomic.Pointer[tls.Certificate]
+		issue := func(age, left time.Duration) {
+			cert, err := ca.Issue(publishertest.Leaf{Hosts: []string{"scom1", "scom2", "hook"}, NotBefore: time.Now().Add(-age), NotAfter: time.Now().Add(left)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			current.Store(&cert.TLS)
+		}
+		hook := publishertest.NewWebhook(publishertest.Webhook{})
+		defer hook.Close()
+		for name, serve := range map[string]func(net.Listener){"scom1": w.consoles[0].Serve, "scom2": w.consoles[1].Serve, "hook": hook.Serve} {
+			ln, err := w.net.Listen(name + ":443")
+			if err != nil {
+				t.Fatal(err)
+			}
+			serve(tls.NewListener(ln, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current.Load(), nil }}))
+		}
+		w.serveProxy(&publishertest.Proxy{User: "svc", Password: "word"})
+		expect := func(want int) {
+			t.Helper()
+			w.pass(7 * time.Minute)
+			warnings, metrics := strings.Join(w.status("primary").Warnings, "\n"), w.get("primary", "/metrics")
+			for _, server := range []string{"SCOM server scom1", "SCOM server scom2", "destination direct", "destination far"} {
+				series := fmt.Sprintf("server_cert_expiring{server=%q} %d", server, want)
+				if strings.Count(warnings, "certificate of "+server) != want || !strings.Contains(metrics, series) {
+					t.Errorf("want %s, and as many warnings; got %s", series, warnings)
+				}
+			}
+		}
+		const day = 24 * time.Hour
+		issue(352*day, 13*day)
+		w.consoleURL = "https://scom%d/OperationsManager"
+		w.start("primary")
+		expect(1)
+		logons := w.consoles[0].Counters().Logons
+		issue(4*day, 2*day) // short-lived, and not overdue
+		expect(0)
+		if more := w.consoles[0].Counters().Logons - logons; more != 0 || hook.Counts().Requests != 0 {
+			t.Errorf("reading the certificates took %d logons and %d requests", more, hook.Counts().Requests)
+		}
+	})
+}
