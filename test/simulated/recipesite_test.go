@@ -60,7 +60,7 @@ const vendorHost = "vendor.test"
 var recipeSecrets = map[string]string{
 	"hook-key": "simulated-hook-key", "apex-key": "simulated-apex-key", "azure-secret": "simulated-azure-secret",
 	"pagerduty-key": "simulatedRoutingKey0123456789abc", "servicenow-key": "simulated-now-key", "servicenow-password": "simulated-now-password",
-	"client-secret": "simulated+client/secret",
+	"client-secret": "simulated+client/secret", "pagerduty-api-key": "simulated-rest-key",
 	"slack-address": "https://" + vendorHost + publishertest.SlackPath,
 	"teams-address": "https://" + vendorHost + publishertest.TeamsPath + publishertest.TeamsQuery,
 }
@@ -134,6 +134,7 @@ func (v *vendorSite) standIn(r recipe) {
 		v.server = publishertest.NewAzure(publishertest.Azure{TenantID: r.text("TenantId"), ClientID: r.text("ClientId"), Secret: recipeSecrets["azure-secret"]}).LAM
 	case "pagerduty":
 		v.pager = publishertest.NewPagerDuty(recipeSecrets["pagerduty-key"])
+		v.pager.Configure(publishertest.PagerSetup{APIKey: recipeSecrets["pagerduty-api-key"]})
 		v.server = v.pager.LAM
 	case "servicenow":
 		v.now = publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: func(r *http.Request) bool {

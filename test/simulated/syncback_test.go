@@ -1,0 +1,278 @@
+package simulated
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
+)
+
+const responder = "responder"
+
+// withSyncBack runs f for the printed recipe of one type, or of each if that is empty.
+func withSyncBack(t *testing.T, typ string, s site, f func(v *vendorSite)) {
+	t.Parallel()
+	for _, block := range rig.ReadManualPage(t, "docs/sync-back.md").Blocks {
+		r := parseRecipes(t, "["+block+"]")[0]
+		if typ != "" && r["Type"] != typ {
+			continue
+		}
+		t.Run(r.text("Type"), func(t *testing.T) { withRecipe(t, r, s, f) })
+	}
+}
+
+func (v *vendorSite) keyOf(id string) string {
+	group, _ := v.group.Identity()
+	return group + "::" + id
+}
+
+// incident raises an alert, and waits until it has an incident.
+func (v *vendorSite) incident(a scomtest.Alert) string {
+	id := v.group.Raise(a)
+	v.await("the incident", time.Minute, func() bool {
+		if v.now != nil {
+			return v.now.OpenIncident(v.keyOf(id), "") != ""
+		}
+		_, open := v.pager.IncidentOf(v.keyOf(id))
+		return open
+	})
+	return id
+}
+
+func (v *vendorSite) resolve(id string) {
+	v.t.Helper()
+	if v.now != nil && !v.now.CloseAlert(v.keyOf(id), responder) || v.pager != nil && len(v.pager.Resolve(v.keyOf(id), responder)) == 0 {
+		v.t.Fatal("the alert is not open at the destination")
+	}
+}
+
+func (v *vendorSite) acknowledge(id string) {
+	if v.now != nil {
+		v.now.Acknowledge(v.keyOf(id), responder)
+	} else {
+		v.pager.Acknowledge(v.keyOf(id), responder)
+	}
+}
+
+func (v *vendorSite) setConditions(c publishertest.Conditions) {
+	if v.now != nil {
+		v.now.SetConditions(c)
+	} else {
+		v.pager.SetConditions(c)
+	}
+}
+
+// scomShows checks the alert's state after a minute.
+func (v *vendorSite) scomShows(id string, state int) scomtest.Alert {
+	v.t.Helper()
+	v.pass(time.Minute)
+	a, _ := v.group.Get(id)
+	if a.ResolutionState != state {
+		s := v.status(v.leader())
+		v.t.Fatalf("got the state %d, want %d; %s %q", a.ResolutionState, state, s.Verdict.Text, s.Warnings)
+	}
+	return a
+}
+
+func (v *vendorSite) warnsOf(text string, want bool) {
+	v.t.Helper()
+	if all := v.status(v.leader()).Warnings; slices.ContainsFunc(all, func(w string) bool { return strings.Contains(w, text) }) != want {
+		v.t.Fatalf("a warning with %q: want %v, got %q", text, want, all)
+	}
+}
+
+func (v *vendorSite) traceHas(id, text string) {
+	v.t.Helper()
+	if got := fmt.Sprint(v.trace(v.leader(), id)); !strings.Contains(got, text) {
+		v.t.Fatalf("no %q in %s", text, got)
+	}
+}
+
+func TestSyncBackFollowsAnAlertThatKeepsRepeating(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		v.setConditions(publishertest.Conditions{ClockAhead: -20 * time.Minute})
+		id := v.incident(diskFull)
+		v.acknowledge(id)
+		v.group.Repeat(id)
+		if a := v.scomShows(id, 249); a.TicketID == "" {
+			v.t.Error("there is no TicketId")
+		}
+		v.resolve(id)
+		v.group.Repeat(id)
+		v.scomShows(id, scomtest.Closed)
+		v.traceHas(id, responder+" in ")
+		v.warnsOf(id, false)
+	})
+}
+
+func TestSyncBackKeepsTheSitesOwnStateAndTicket(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		assigned := diskFull
+		assigned.ResolutionState, assigned.TicketID = 248, "CHG7"
+		id := v.incident(assigned)
+		v.acknowledge(id)
+		if a := v.scomShows(id, 248); a.TicketID != "CHG7" {
+			v.t.Errorf("got the TicketId %q", a.TicketID)
+		}
+		v.warnsOf(id, false)
+	})
+}
+
+// The requests wait in the outbox, and no poll sees the reopening. The connector's own late acknowledgement must not look like one.
+func TestSyncBackDecidesWhenSCOMReturns(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		reopened, acknowledged := v.incident(diskFull), v.incident(diskFull)
+		v.pass(30 * time.Second)
+		v.consoles[0].Set(scomtest.Faults{Down: true})
+		v.acknowledge(acknowledged)
+		v.pass(30 * time.Second)
+		v.resolve(acknowledged)
+		v.resolve(reopened)
+		v.group.SetState(reopened, scomtest.Closed, onCall)
+		v.group.SetState(reopened, 0, onCall)
+		v.pass(30 * time.Second)
+		v.consoles[0].Heal()
+		v.scomShows(acknowledged, scomtest.Closed)
+		v.scomShows(reopened, 0)
+		v.warnsOf("may have been reopened", true)
+	})
+}
+
+func unhealthyDisk() scomtest.Alert {
+	a := diskFull
+	a.IsMonitorAlert, a.Unhealthy = true, true
+	return a
+}
+
+func TestSyncBackWarnsOfAnUnhealthyMonitorAcrossARestart(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		id := v.incident(unhealthyDisk())
+		v.resolve(id)
+		v.scomShows(id, 0)
+		v.stop("primary")
+		v.start("primary")
+		v.scomShows(id, 0)
+		v.warnsOf("still unhealthy", true)
+		v.traceHas(id, "still unhealthy")
+		if s := v.status("primary"); s.Refused.Count != 0 || s.Outbox.Settled[0].Status != "skipped" || s.Verdict.Level != v1.OK {
+			v.t.Errorf("got %+v, %+v, %s; want a skipped request", s.Refused, s.Outbox, s.Verdict.Text)
+		}
+		if err := v.group.ResetMonitor(id); err != nil {
+			v.t.Fatal(err)
+		}
+		v.group.SetState(id, scomtest.Closed, "Auto-resolve")
+		v.scomShows(id, scomtest.Closed)
+		v.warnsOf(id, false)
+	})
+}
+
+func TestSyncBackResetsAMonitorIfTheSettingsSaySo(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{settings: `"CloseUnhealthyMonitor": "reset",`}, func(v *vendorSite) {
+		id := v.incident(unhealthyDisk())
+		v.resolve(id)
+		v.scomShows(id, scomtest.Closed)
+	})
+}
+
+func TestSyncBackThatFailsIsAmberAndCatchesUp(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		for _, c := range []publishertest.Conditions{{ReadStatus: http.StatusForbidden}, {ReadStatus: http.StatusOK}, {ReadHangs: true}} {
+			v.setConditions(c)
+			id := v.incident(diskFull)
+			v.resolve(id)
+			v.scomShows(id, 0)
+			v.pass(6 * time.Minute)
+			if got := v.status("primary").Verdict; got.Level != v1.Degraded || !wordingtest.Says(got.Text, alert.CauseSyncBack) {
+				v.t.Errorf("with %+v: got %+v", c, got)
+			}
+			v.setConditions(publishertest.Conditions{})
+			v.scomShows(id, scomtest.Closed)
+			v.awaitLevel(v1.OK)
+		}
+	})
+}
+
+func TestSyncBackClosesNothingForMergesTimersAndOtherServices(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		merged, target, timedOut := v.incident(diskFull), v.incident(diskFull), v.incident(diskFull)
+		v.pager.Merge(v.keyOf(merged), v.keyOf(target), responder)
+		v.pager.AutoResolve(v.keyOf(timedOut))
+		v.pager.Foreign(v.keyOf(timedOut), responder)
+		v.pager.Foreign(v.keyOf(target), "")
+		v.scomShows(merged, 0)
+		v.resolve(target)
+		v.scomShows(merged, scomtest.Closed)
+		v.scomShows(target, scomtest.Closed)
+		v.scomShows(timedOut, 0)
+		v.warnsOf(timedOut, true)
+	})
+}
+
+func TestSyncBackTellsServiceNowsIdleCloseFromAResolvedIncident(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		idle, resolved := v.incident(diskFull), v.incident(diskFull)
+		v.pass(time.Minute)
+		const week = 7 * 24 * time.Hour
+		v.setConditions(publishertest.Conditions{ClockAhead: week})
+		v.now.Configure(publishertest.NowSetup{JobUser: "admin"})
+		v.now.ResolveIncident(v.keyOf(resolved), responder)
+		v.scomShows(resolved, scomtest.Closed)
+		v.now.CloseIdle(week)
+		v.now.Annotate(v.keyOf(idle), responder)
+		v.scomShows(idle, 0)
+		v.warnsOf("idle", true)
+	})
+}
+
+func TestSyncBackWarnsIfTheAccountShowsNoneOfTheAlerts(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		v.pager.Configure(publishertest.PagerSetup{APIKey: recipeSecrets["pagerduty-api-key"], NobodyOnCall: true})
+		v.group.Raise(diskFull)
+		v.pass(5 * time.Minute)
+		v.warnsOf("finds none", true)
+		v.pager.Configure(publishertest.PagerSetup{APIKey: recipeSecrets["pagerduty-api-key"]})
+		v.incident(diskFull)
+		v.pass(5 * time.Minute)
+		v.warnsOf("finds none", false)
+	})
+}
+
+func TestSyncBackReportsACloseThatItsTicketHasUndone(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		v.consoles[0].Set(scomtest.Faults{Path: "alertdetails", Latency: 4 * time.Second})
+		id := v.incident(diskFull)
+		v.await("the write of the ticket", time.Minute, func() bool { return v.consoles[0].Counters().Faulted == 2 })
+		v.group.SetState(id, scomtest.Closed, "Auto-resolve")
+		v.scomShows(id, 0)
+		v.warnsOf("undone", true)
+	})
+}
+
+func TestSyncBackPutsClosesBeforeTheTicketsOfAStorm(t *testing.T) {
+	testmain.Long(t)
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		ids := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 1100))
+		v.pass(30 * time.Second)
+		v.consoles[0].Set(scomtest.Faults{Latency: 50 * time.Millisecond})
+		for _, id := range ids {
+			v.now.OpenIncident(v.keyOf(id), "")
+		}
+		v.pass(20 * time.Second)
+		v.resolve(ids[0])
+		v.scomShows(ids[0], scomtest.Closed)
+		v.pass(4 * time.Minute)
+		if slices.ContainsFunc(v.group.Snapshot(), func(a scomtest.Alert) bool { return a.TicketID == "" }) {
+			v.t.Error("some alert has no TicketId")
+		}
+	})
+}
