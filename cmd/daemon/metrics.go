@@ -38,8 +38,7 @@ var (
 		"as seconds since 1970; 0 where none is set up, NaN if the file cannot be read.", "certificate")
 	descServerExpiry = desc("server_cert_expiry_timestamp_seconds",
 		"When the certificate of a SCOM server or destination expires, as seconds since 1970. Only on the leader.", "server")
-	descServerExpiring = desc("server_cert_expiring", "1 while the status warns of that certificate's expiry. Only on the leader.", "server")
-	descLease          = desc("lease_left_seconds",
+	descLease = desc("lease_left_seconds",
 		"Time until this node, the leader, steps down unless its lease in etcd is renewed; 0 otherwise, and with Coordination raft.")
 	descEtcdUp       = desc("etcd_endpoint_up", "1 while the endpoint of the etcd can be used. Only with Coordination etcd.", "endpoint")
 	descEtcdSize     = desc("etcd_database_bytes", "Size of the database of that member of the etcd. Only with Coordination etcd.", "endpoint")
@@ -54,7 +53,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 func (g gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descIsLeader, descTerm, descEpoch, descVoters, descChanges, descPeer,
 		descCommitAge, descConfig, descParked, descOutbox, descOldest, descVerdict, descDisk, descBuild, descCursor, descCertExpiry,
-		descServerExpiry, descServerExpiring, descLease, descEtcdUp, descEtcdSize} {
+		descServerExpiry, descLease, descEtcdUp, descEtcdSize} {
 		ch <- d
 	}
 }
@@ -98,7 +97,6 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	snapshot := g.node.snapshot()
 	for _, c := range snapshot.ServerCertificates() {
 		gauge(descServerExpiry, seconds(c.End), c.Server)
-		gauge(descServerExpiring, boolean(c.Soon(time.Now())), c.Server)
 	}
 	level := g.node.health.Status(snapshot).Verdict.Level
 	for _, l := range []v1.Level{v1.OK, v1.Degraded, v1.Stopped} {

@@ -186,7 +186,7 @@ groups:
           runbook_url: "docs/alerts.md#scomconnectorcertificateends"
 
       - alert: ScomconnectorServerCertificateEnds
-        expr: (scomconnector_server_cert_expiry_timestamp_seconds - time()) and scomconnector_server_cert_expiring == 1
+        expr: scomconnector_server_cert_expiry_timestamp_seconds - time() < 14 * 86400
         for: 15m
         labels:
           severity: warning

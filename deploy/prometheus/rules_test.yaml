@@ -446,13 +446,11 @@ tests:
               summary: "a: the cluster certificate expires in 19d 22h 40m 0s"
               description: "Renew it: cluster certificates with scomconnector cert renew, the API's where it was issued; cluster-ca is the CA certificate, and scomconnector cert --help says how to replace it. The running node loads the new file automatically. Once the cluster certificate has expired, the nodes cannot connect to each other."
               runbook_url: "docs/alerts.md#scomconnectorcertificateends"
-  - name: the certificates of two servers expire in two days; one is short-lived
+  - name: the certificates of two servers expire in 2 and in 20 days
     interval: 1m
     input_series:
       - {series: 'scomconnector_server_cert_expiry_timestamp_seconds{job="scomconnector", instance="a", server="LAM one"}', values: '172800x30'}
-      - {series: 'scomconnector_server_cert_expiring{job="scomconnector", instance="a", server="LAM one"}', values: '1x30'}
-      - {series: 'scomconnector_server_cert_expiry_timestamp_seconds{job="scomconnector", instance="a", server="LAM two"}', values: '172800x30'}
-      - {series: 'scomconnector_server_cert_expiring{job="scomconnector", instance="a", server="LAM two"}', values: '0x30'}
+      - {series: 'scomconnector_server_cert_expiry_timestamp_seconds{job="scomconnector", instance="a", server="LAM two"}', values: '1728000x30'}
     alert_rule_test:
       - {eval_time: 10m, alertname: ScomconnectorServerCertificateEnds}
       - eval_time: 20m

@@ -61,7 +61,6 @@ var SeriesWithTheSettings = map[string]Labels{
 // SeriesOfSomeNodes are those of nodes that an etcd coordinates, and of a leader whose servers use TLS.
 var SeriesOfSomeNodes = map[string]Labels{
 	"server_cert_expiry_timestamp_seconds": {"server": nil},
-	"server_cert_expiring":                 {"server": nil},
 	"etcd_endpoint_up":                     {"endpoint": nil},
 	"etcd_database_bytes":                  {"endpoint": nil},
 }

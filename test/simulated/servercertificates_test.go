@@ -29,8 +29,10 @@ func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
 		}
 		rig.WriteSecret(t, filepath.Join(w.home, "primary"), "ca.crt", string(ca.PEM()))
 		var current atomic.Pointer[tls.Certificate]
+		var end time.Time
 		issue := func(age, left time.Duration) {
-			cert, err := ca.Issue(publishertest.Leaf{Hosts: []string{"scom1", "scom2", "hook"}, NotBefore: time.Now().Add(-age), NotAfter: time.Now().Add(left)})
+			end = time.Now().Add(left)
+			cert, err := ca.Issue(publishertest.Leaf{Hosts: []string{"scom1", "scom2", "hook"}, NotBefore: time.Now().Add(-age), NotAfter: end})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -51,9 +53,9 @@ func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
 			w.pass(7 * time.Minute)
 			warnings, metrics := strings.Join(w.status("primary").Warnings, "\n"), w.get("primary", "/metrics")
 			for _, server := range []string{"SCOM server scom1", "SCOM server scom2", "destination direct", "destination far"} {
-				series := fmt.Sprintf("server_cert_expiring{server=%q} %d", server, want)
+				series := fmt.Sprintf("server_cert_expiry_timestamp_seconds{server=%q} %g", server, float64(end.Unix()))
 				if strings.Count(warnings, "certificate of "+server) != want || !strings.Contains(metrics, series) {
-					t.Errorf("want %s, and as many warnings; got %s", series, warnings)
+					t.Errorf("want %s and %d warnings; got %s", series, want, warnings)
 				}
 			}
 		}
@@ -63,7 +65,7 @@ func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
 		w.start("primary")
 		expect(1)
 		logons := w.consoles[0].Counters().Logons
-		issue(4*day, 2*day) // short-lived, and not overdue
+		issue(day, 15*day)
 		expect(0)
 		if more := w.consoles[0].Counters().Logons - logons; more != 0 || hook.Counts().Requests != 0 {
 			t.Errorf("reading the certificates took %d logons and %d requests", more, hook.Counts().Requests)

@@ -11,17 +11,13 @@ import (
 	"time"
 )
 
-const (
-	warnBefore = 14 * 24 * time.Hour
-	// warnShare limits the warning to the last sixth of a certificate's life. Automatic renewal comes with a third or a fifth left.
-	warnShare = 6
-)
+const warnBefore = 14 * 24 * time.Hour
 
 // Expiry is when a server's certificate stops being accepted. It is zero if that is unknown, or if dates do not count, as for a pinned one.
-type Expiry struct{ End, WarnFrom time.Time }
+type Expiry struct{ End time.Time }
 
-// Soon reports whether a renewal is overdue.
-func (e Expiry) Soon(now time.Time) bool { return !e.End.IsZero() && !now.Before(e.WarnFrom) }
+// Soon reports whether a renewal is due.
+func (e Expiry) Soon(now time.Time) bool { return !e.End.IsZero() && e.End.Sub(now) <= warnBefore }
 
 // ServerCertificate remembers what the last handshake with one server has shown. It is safe for concurrent use.
 type ServerCertificate struct {
@@ -30,23 +26,19 @@ type ServerCertificate struct {
 	due    time.Time // of the next handshake
 }
 
-// Note takes the verified chains of a handshake. In a chain, the certificate with the first warning counts. One valid chain is enough.
+// Note takes the verified chains of a handshake. In a chain, the certificate that expires first counts. One valid chain is enough.
 func (s *ServerCertificate) Note(chains [][]*x509.Certificate) {
 	var e Expiry
 	for _, chain := range chains {
-		c := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return warnFrom(a).Compare(warnFrom(b)) })
-		if warnFrom(c).After(e.WarnFrom) {
-			e = Expiry{c.NotAfter, warnFrom(c)}
+		c := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+		if c.NotAfter.After(e.End) {
+			e.End = c.NotAfter
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.expiry = e
 	s.schedule()
-}
-
-func warnFrom(c *x509.Certificate) time.Time {
-	return c.NotAfter.Add(-min(warnBefore, c.NotAfter.Sub(c.NotBefore)/warnShare))
 }
 
 // schedule has the certificate read again every hour, and often from shortly before its warning. s.mu is held.
