@@ -37,7 +37,8 @@ type report struct {
 // difference is an action that SCOM has not followed. It lasts while its alert is open.
 type difference struct {
 	Request
-	why string
+	why   string
+	noted time.Time
 }
 
 // Status may be called at any time.
@@ -65,6 +66,9 @@ func (w *Worker) Status() Status {
 func (w *Worker) warnings() (all []string) {
 	count, newest := map[Action]int{}, map[Action]difference{}
 	for _, d := range w.report.differences {
+		if w.hasEnded(d.Alert) {
+			continue
+		}
 		count[d.Action]++
 		if n := newest[d.Action]; cmp.Or(d.At.Compare(n.At), cmp.Compare(d.ID, n.ID)) > 0 {
 			newest[d.Action] = d
@@ -83,15 +87,18 @@ func (w *Worker) warnings() (all []string) {
 	return all
 }
 
+func (w *Worker) hasEnded(id alert.ID) bool {
+	v, found := w.Ledger.Sent(id)
+	return !found || w.Ledger.Ends(v.State)
+}
+
 func (w *Worker) notePoll(err error) {
 	behind := slices.ContainsFunc(slices.Collect(maps.Values(w.queue)), func(q *queued) bool { return q.Urgent })
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := &w.report
-	maps.DeleteFunc(r.differences, func(id alert.ID, _ difference) bool {
-		v, found := w.Ledger.Sent(id)
-		return !found || w.Ledger.Ends(v.State)
-	})
+	// An alert that a ticket has reopened may look ended until the next poll of SCOM.
+	maps.DeleteFunc(r.differences, func(id alert.ID, d difference) bool { return w.hasEnded(id) && time.Since(d.noted) > overdue })
 	if r.err = err; err != nil {
 		r.failures++
 		return
@@ -108,11 +115,11 @@ func (w *Worker) noteResult(r Request, problem string) {
 	switch old := w.report.differences[r.Alert]; {
 	case old.ID == r.ID, old.Action == Close && r.Action != Close:
 	case problem != "":
-		w.report.differences[r.Alert] = difference{r, problem}
+		w.report.differences[r.Alert] = difference{r, problem, time.Now()}
 		if r.Action != Ticket { // an old console rejects each ticket
 			w.Log.Warn("SCOM does not follow the destination", "alert", r.Alert.String(), "action", r.Action, "from", r.From, "why", problem)
 		}
-	case old.Action == r.Action:
+	case old.Action == r.Action && r.Action != Ticket:
 		delete(w.report.differences, r.Alert)
 	}
 }

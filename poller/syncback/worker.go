@@ -45,7 +45,7 @@ type Deps struct {
 	Previous *Worker
 }
 
-// Ledger is what the destination was sent.
+// Ledger is what the destination was sent. Calls may overlap.
 type Ledger interface {
 	// Prefix is what comes before the id in a signature; empty while the management group is unknown.
 	Prefix() string
