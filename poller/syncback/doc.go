@@ -5,7 +5,8 @@
 //
 // Three checks keep an alert from being closed by mistake:
 //
-//   - The Source reports a close only if a person has made it, and the alert is not open there again.
+//   - The Source reports a close only if a person has made it, and the alert is not open there again. A close that has waited
+//     is read once more before it is written (confirm.go).
 //   - The Worker takes only alerts that were sent to this destination, and whose end was not.
 //   - Package writeback leaves an alert alone if its state in SCOM has changed since the person acted. That check is made just
 //     before the write, since a request may wait for hours.

@@ -23,6 +23,8 @@ type Request struct {
 	Comment string    // for the alert's history
 	From    string    // who acted, and where
 	At      time.Time // when
+
+	doubted bool // its result was noted when it was made
 }
 
 // Outbox is the replicated outbox, bound to the term.
@@ -31,6 +33,8 @@ type Outbox interface {
 	Accept(ctx context.Context, r Request) (id string, err error)
 	// Result reports whether a request has left the outbox, and what went wrong, if anything.
 	Result(id string) (problem string, settled bool)
+	// Oldest is the earliest time of the waiting requests; the present if there is none.
+	Oldest() time.Time
 }
 
 // idPrefix cannot begin the ID of another request, which is hexadecimal.
@@ -52,7 +56,7 @@ func (w *Worker) read(ctx context.Context, u Update) (complete bool, err error) 
 		id, open, sure := w.lookUp(c.Key)
 		if !open {
 			complete = complete && sure
-		} else if err := w.follow(ctx, id, c); err != nil {
+		} else if err := w.follow(ctx, id, c, u); err != nil {
 			return false, err
 		}
 	}
@@ -71,7 +75,7 @@ func (w *Worker) lookUp(key string) (id alert.ID, open, sure bool) {
 	return id, sure && !w.Ledger.Ends(v.State), sure
 }
 
-func (w *Worker) follow(ctx context.Context, id alert.ID, c Change) error {
+func (w *Worker) follow(ctx context.Context, id alert.ID, c Change, u Update) error {
 	if c.Action == Open {
 		w.noteOpen(id, c.At)
 	}
@@ -79,17 +83,33 @@ func (w *Worker) follow(ctx context.Context, id alert.ID, c Change) error {
 		return nil
 	}
 	r := w.requestOf(id, c)
-	if c.Doubt != "" {
-		w.noteResult(r, c.Doubt)
+	for problem, _ := w.Outbox.Result(r.ID); problem == withdrawn; problem, _ = w.Outbox.Result(r.ID) {
+		c.ID += "+" // it was reopened, and is closed again
+		r = w.requestOf(id, c)
 	}
-	if w.hasFailed(r) { // a later edit, such as a person's note on an alert that a timer has closed, is no new close
-		return nil
+	if why := w.failure(r); why != "" {
+		if _, settled := w.Outbox.Result(r.ID); settled {
+			return nil
+		}
+		c.Doubt = why
+	}
+	// A close in doubt is requested too, and skipped. The next leader then knows that a person's later note on that alert is no close.
+	if c.Action == Close {
+		w.confirm(r.ID, u, c.Doubt)
 	}
 	accepted, err := w.Outbox.Accept(ctx, r)
 	if err != nil {
 		return fmt.Errorf("the close request for alert %s was not accepted: %w", id, err)
 	}
-	w.waiting[accepted] = r
+	if accepted != r.ID { // an earlier request asks the same
+		w.forget(r.ID)
+		w.confirm(accepted, u, c.Doubt)
+		r.ID = accepted
+	}
+	if r.doubted = c.Doubt != ""; r.doubted {
+		w.noteResult(r, c.Doubt)
+	}
+	w.waiting[r.ID] = r
 	return nil
 }
 
@@ -120,9 +140,19 @@ func (w *Worker) plain(text string) string {
 // collect notes the results of the requests that have left the outbox.
 func (w *Worker) collect() {
 	for id, r := range w.waiting {
-		if problem, settled := w.Outbox.Result(id); settled {
-			delete(w.waiting, id)
+		problem, settled := w.Outbox.Result(id)
+		if settled {
+			w.forget(id)
+		}
+		if settled && !r.doubted && problem != withdrawn {
 			w.noteResult(r, problem)
 		}
 	}
+}
+
+func (w *Worker) forget(id string) {
+	delete(w.waiting, id)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.closes, id)
 }

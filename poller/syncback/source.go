@@ -25,7 +25,7 @@ type Source interface {
 	Test(ctx context.Context, api API) error
 	// List returns the updates since that time, at least those of the keys with the prefix.
 	List(ctx context.Context, api API, prefix string, since time.Time) ([]Update, error)
-	// Shows reports whether the API shows an alert with this key, in any state.
+	// Shows reports whether the API shows our alert with this key, in any state.
 	Shows(ctx context.Context, api API, key string) (bool, error)
 }
 

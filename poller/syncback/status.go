@@ -28,6 +28,7 @@ type Status struct {
 // report is what Status is made of.
 type report struct {
 	current     time.Time // when a poll last left nothing urgent unread
+	started     bool      // one has
 	err         error     // of the last poll
 	failures    int       // in a row
 	hidden      bool      // see checkSample
@@ -82,7 +83,8 @@ func (w *Worker) warnings() (all []string) {
 	}
 	if w.report.hidden {
 		all = append(all, fmt.Sprintf("destination %s: SyncBack finds none of the latest open alerts in %s, so SCOM cannot follow them. "+
-			"Check that they arrive with their key, and that the credentials may read them", w.cfg.Destination, w.cfg.Product))
+			"Check that the credentials may read them, and that event rules keep their key and details. Those from before SyncBack was set may not count",
+			w.cfg.Destination, w.cfg.Product))
 	}
 	return all
 }
@@ -104,7 +106,7 @@ func (w *Worker) notePoll(err error) {
 		return
 	}
 	if r.failures = 0; !behind {
-		r.current = time.Now()
+		r.current, r.started = time.Now(), true
 	}
 }
 
@@ -124,10 +126,14 @@ func (w *Worker) noteResult(r Request, problem string) {
 	}
 }
 
-func (w *Worker) hasFailed(r Request) bool {
+// failure is why SCOM has not followed this very request; empty if that is not known.
+func (w *Worker) failure(r Request) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.report.differences[r.Alert].ID == r.ID
+	if d := w.report.differences[r.Alert]; d.ID == r.ID {
+		return d.why
+	}
+	return ""
 }
 
 // noteOpen ends the difference of an alert that is open at the destination again.
@@ -152,11 +158,12 @@ func retryAfter(err error) time.Duration {
 type sample struct {
 	alerts []alert.Version
 	due    time.Time
+	failed bool // at its last check
 }
 
 const (
 	sampleSize  = 5
-	sampleAfter = 2 * time.Minute
+	sampleAfter = time.Minute
 )
 
 // checkSample looks for sent alerts, because a key of another account, or a user without a role, gets empty lists and no error.
@@ -168,17 +175,21 @@ func (w *Worker) checkSample(ctx context.Context) error {
 	for _, v := range w.sample.alerts {
 		shown, err := w.cfg.Source.Shows(ctx, w.API, w.Ledger.Prefix()+v.ID.String())
 		if err != nil {
+			w.sample.failed = true
 			return err
 		}
 		if hidden = !shown; shown {
 			break
 		}
 	}
+	if w.sample.failed && !hidden { // the lists were incomplete meanwhile
+		w.readFrom(time.Now().Add(-lookback))
+	}
 	open := slices.DeleteFunc(w.Ledger.Open(), func(v alert.Version) bool {
 		return v.IsAttempt() || v.State == alert.StateDue || w.Ledger.Ends(v.State)
 	})
 	slices.SortFunc(open, func(a, b alert.Version) int { return cmp.Compare(b.LastModified, a.LastModified) })
-	w.sample = sample{alerts: slices.Clone(open[:min(len(open), sampleSize)]), due: time.Now().Add(sampleAfter)}
+	w.sample = sample{alerts: slices.Clone(open[:min(len(open), sampleSize)]), due: time.Now().Add(sampleAfter), failed: hidden}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.report.hidden = hidden

@@ -66,7 +66,8 @@ type Worker struct {
 	waiting map[string]Request   // in the outbox, by ID
 	sample  sample
 
-	mu     sync.Mutex // guards report
+	mu     sync.Mutex              // guards what follows
+	closes map[string]confirmation // by request
 	report report
 }
 
@@ -79,14 +80,24 @@ type queued struct {
 func New(cfg Config, deps Deps) *Worker {
 	w := &Worker{
 		cfg: cfg, Deps: deps, since: time.Now().Add(-lookback),
-		queue: map[string]*queued{}, done: map[string]time.Time{}, waiting: map[string]Request{},
+		queue: map[string]*queued{}, done: map[string]time.Time{}, waiting: map[string]Request{}, closes: map[string]confirmation{},
 		report: report{current: time.Now(), differences: map[alert.ID]difference{}},
 	}
-	if p := deps.Previous; p != nil && p.since.Before(w.since) {
-		w.since = p.since
+	w.readFrom(deps.Outbox.Oldest())
+	if p := deps.Previous; p != nil {
+		w.readFrom(p.since)
+		maps.Copy(w.report.differences, p.report.differences)
 	}
 	w.Previous = nil // or a chain of them would stay in memory
 	return w
+}
+
+// readFrom has the next list begin at t or earlier, with all of its updates read again.
+func (w *Worker) readFrom(t time.Time) {
+	if t.Before(w.since) {
+		w.since = t
+	}
+	clear(w.done)
 }
 
 // Run polls until ctx ends.
@@ -122,7 +133,8 @@ func (w *Worker) poll(ctx context.Context) error {
 	if listErr != nil && len(w.queue) < MaxUpdates {
 		return listErr
 	}
-	if err := cmp.Or(w.readQueue(ctx, time.Now().Add(interval)), listErr); err != nil {
+	until := time.Now().Add(interval)
+	if err := cmp.Or(w.confirmAgain(ctx, until), w.readQueue(ctx, until), listErr); err != nil {
 		return err
 	}
 	return w.checkSample(ctx)
@@ -157,7 +169,7 @@ func (w *Worker) readQueue(ctx context.Context, until time.Time) error {
 		for !q.Urgent && len(w.waiting) >= fewWaiting && time.Now().Before(until) && retry.Sleep(ctx, 100*time.Millisecond) {
 			w.collect()
 		}
-		if ctx.Err() != nil || !time.Now().Before(until) {
+		if retry.Ended(ctx) || !time.Now().Before(until) {
 			break
 		}
 		complete, err := w.read(ctx, q.Update)

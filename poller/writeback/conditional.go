@@ -18,13 +18,30 @@ const (
 	overwritten  = "its resolution state changed while its TicketId was written, which has undone that change: check the alert"
 )
 
+// Origins knows where Conditional requests come from. Calls may overlap, and do not block.
+type Origins interface {
+	// Confirmed reports whether a close still holds at its destination, or why it does not. With neither, that is being read.
+	Confirmed(q Request) (ok bool, objection string)
+	// Acknowledged is when a Conditional acknowledgement from before q was written to q's alert; zero: never.
+	Acknowledged(q Request) time.Time
+}
+
 // checkConditions returns the requests that may be written now, and the settlements of those that never may. The rest wait.
 func (w *Writer) checkConditions(ctx context.Context, group []Request, now view) (todo []Request, settled []Settlement, err error) {
 	for _, q := range group {
 		a, p := now.alerts[q.Alert], w.progressOf(q.ID)
+		confirmed, objection := true, ""
+		if q.Conditional && q.State == alert.StateClosed {
+			confirmed, objection = w.origins.Confirmed(q)
+		}
 		switch {
 		case !q.Conditional:
 			todo = append(todo, q)
+		case objection != "":
+			settled = append(settled, refusal(q, objection))
+		case !confirmed:
+			p.after = time.Now().Add(tryAgain)
+			w.board.note(q.ID, "its destination is asked whether the alert is still resolved there")
 		case !now.shows(q.Alert):
 			settled = append(settled, w.absent(q, alert.Objection{Text: "it is not in its response"}, now)...)
 		case now.broken[q.Alert], p.stale >= staleTries:
@@ -58,7 +75,7 @@ func (w *Writer) stateUnchanged(ctx context.Context, q Request, a *alert.Alert, 
 	}
 	before := acted
 	if a.ResolutionState == alert.StateAcknowledged {
-		if at := w.acknowledged(q); !at.IsZero() {
+		if at := w.origins.Acknowledged(q); !at.IsZero() {
 			before = max(before, now.scomTime(at).Add(2*clockError))
 		}
 	}

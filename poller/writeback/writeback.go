@@ -122,8 +122,8 @@ type Deps struct {
 	Rand    func() float64 // in [0,1); nil: math/rand
 	// Outdated reports whether a pipeline has delivered a later version, so that the console is behind; nil: it never is.
 	Outdated func(v alert.Version) bool
-	// Acknowledged is when a Conditional acknowledgement from before q was written to q's alert; zero: never. Only such requests need it.
-	Acknowledged func(q Request) time.Time
+	// Origins is needed only for Conditional requests.
+	Origins Origins
 	// Previous is the Writer that this one replaces within a term, so that Echo still knows its writes; nil: none.
 	Previous *Writer
 }
@@ -158,8 +158,7 @@ type Writer struct {
 	echoes   *echoes
 	outdated func(alert.Version) bool
 	board    board
-
-	acknowledged func(Request) time.Time
+	origins  Origins
 
 	mu   sync.Mutex           // guards what follows, but not a progress, which belongs to its request's worker
 	work map[string]*progress // by request
@@ -182,7 +181,7 @@ func New(cfg Config, deps Deps) *Writer {
 	w := &Writer{
 		cfg: cfg, target: deps.Target, outbox: deps.Outbox, parked: deps.Parked, log: deps.Log, metrics: deps.Metrics, rand: deps.Rand,
 		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool), presence: newPresence(),
-		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1), acknowledged: deps.Acknowledged,
+		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1), origins: deps.Origins,
 	}
 	w.draining, w.drain = context.WithCancel(context.Background())
 	if deps.Previous != nil {

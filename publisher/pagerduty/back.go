@@ -88,9 +88,19 @@ func (Source) Test(ctx context.Context, api syncback.API) error {
 }
 
 // Shows is part of syncback.Source.
-func (Source) Shows(ctx context.Context, api syncback.API, key string) (bool, error) {
-	some, _, err := page[incident](ctx, api, "/incidents", url.Values{"incident_key": {key}, "date_range": {"all"}, "limit": {"1"}})
-	return len(some) > 0, err
+func (s Source) Shows(ctx context.Context, api syncback.API, key string) (bool, error) {
+	some, _, err := page[incident](ctx, api, "/incidents", url.Values{"incident_key": {key}, "date_range": {"all"}})
+	for _, i := range some {
+		alerts, err := alertsOf(ctx, api, i.ID, url.Values{"alert_key": {key}})
+		if err != nil || slices.ContainsFunc(alerts, func(a incidentAlert) bool { return string(a.Body.Details) == s.Mark }) {
+			return err == nil, err
+		}
+	}
+	return false, err
+}
+
+func alertsOf(ctx context.Context, api syncback.API, incident string, query url.Values) ([]incidentAlert, error) {
+	return list[incidentAlert](ctx, api, "/incidents/"+url.PathEscape(incident)+"/alerts", query)
 }
 
 // List is part of syncback.Source.
@@ -143,7 +153,7 @@ func (e *logEntry) action() syncback.Action {
 
 // read reads the incident's alerts anew for each entry, since grouping and merging move them.
 func (s Source) read(ctx context.Context, api syncback.API, e *logEntry, at time.Time) (changes []syncback.Change, complete bool, err error) {
-	alerts, err := list[incidentAlert](ctx, api, "/incidents/"+url.PathEscape(e.Incident.ID)+"/alerts", url.Values{})
+	alerts, err := alertsOf(ctx, api, e.Incident.ID, url.Values{})
 	if away, is := errors.AsType[*alert.Away](err); is && away.Status == http.StatusNotFound {
 		return nil, false, nil
 	} else if err != nil {

@@ -102,8 +102,8 @@ func page(ctx context.Context, api syncback.API, query, fields string, offset, l
 		return nil, 0, err
 	case body.Result == nil:
 		return nil, 0, errors.New("the response is not a list of ServiceNow's Table API")
-	case slices.ContainsFunc(body.Result, func(r row) bool { return r.ID == "" || r.State == "" || r.Updated.IsZero() }):
-		return nil, 0, hidden("the id, state or time of alerts")
+	case slices.ContainsFunc(body.Result, func(r row) bool { return r.ID == "" || r.State == "" || r.Updated.IsZero() || r.UpdatedBy == "" }):
+		return nil, 0, hidden("the id, state, time or last writer of alerts")
 	}
 	total, _ = strconv.Atoi(header.Get("X-Total-Count")) // without it, the size of the page decides
 	return body.Result, total, nil

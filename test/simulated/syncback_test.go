@@ -276,3 +276,48 @@ func TestSyncBackPutsClosesBeforeTheTicketsOfAStorm(t *testing.T) {
 		}
 	})
 }
+
+func TestSyncBackWithdrawsAWaitingCloseWhoseIncidentIsReopened(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		for _, restart := range []bool{false, true} {
+			reopened, resolved := v.incident(diskFull), v.incident(diskFull)
+			v.pass(30 * time.Second)
+			v.consoles[0].Set(scomtest.Faults{Path: "data/", Status: http.StatusServiceUnavailable})
+			v.resolve(reopened)
+			v.resolve(resolved)
+			v.pass(25 * time.Second)
+			if v.now != nil {
+				v.now.Reopen(v.keyOf(reopened), responder)
+			} else {
+				v.pager.Reopen(v.keyOf(reopened), responder)
+			}
+			v.pass(time.Minute)
+			if restart {
+				v.stop("primary")
+				v.start("primary")
+			}
+			v.consoles[0].Heal()
+			v.scomShows(resolved, scomtest.Closed)
+			v.scomShows(reopened, 0)
+			v.warnsOf(reopened, false)
+			if v.now != nil {
+				v.resolve(reopened)
+				v.scomShows(reopened, scomtest.Closed)
+			}
+		}
+	})
+}
+
+func TestSyncBackTakesNoNoteForACloseAfterARestart(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		id := v.incident(diskFull)
+		v.now.CloseAlert(v.keyOf(id), "system")
+		v.scomShows(id, 0)
+		v.now.Annotate(v.keyOf(id), responder)
+		v.scomShows(id, 0)
+		v.stop("primary")
+		v.start("primary")
+		v.scomShows(id, 0)
+		v.warnsOf(id, true)
+	})
+}

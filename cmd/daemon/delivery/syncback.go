@@ -117,10 +117,32 @@ func (o syncBackOutbox) Result(id string) (problem string, settled bool) {
 	return e.Reason, true
 }
 
-// acknowledged is writeback.Deps.Acknowledged.
-func (r *Runner) acknowledged(q writeback.Request) time.Time {
+func (o syncBackOutbox) Oldest() time.Time {
+	oldest := time.Now()
+	for _, q := range o.state.Outbox(state.MaxSettled) { // the first ones are enough
+		if syncback.IsRequest(q.ID) && q.At.Before(oldest) {
+			oldest = q.At
+		}
+	}
+	return oldest
+}
+
+// origins is a writeback.Origins.
+type origins struct{ *Runner }
+
+func (o origins) Confirmed(q writeback.Request) (ok bool, objection string) {
+	o.mu.Lock()
+	followers, listed := o.followers, o.writer != nil // the writeback may run a moment before the workers are listed
+	o.mu.Unlock()
+	if !listed {
+		return false, ""
+	}
+	return syncback.Confirmed(followers, q.ID)
+}
+
+func (o origins) Acknowledged(q writeback.Request) time.Time {
 	const precision = 2 * time.Second // of two times that were read in different polls
-	all := r.state.SettledList(state.MaxSettled)
+	all := o.state.SettledList(state.MaxSettled)
 	i := slices.IndexFunc(all, func(e state.SettledRequest) bool {
 		asked := &e.Request
 		return syncback.IsRequest(asked.ID) && asked.Alert == q.Alert && asked.State == alert.StateAcknowledged && asked.At.Sub(q.At) < precision &&

@@ -26,7 +26,7 @@ func (c *crew) asWriteback(w *worker) {
 	changed := make(chan struct{}, 1)
 	requests := outbox{c.term, c.state, changed, c.Recorder}
 	w.writer = writeback.New(w.values.writeback, writeback.Deps{
-		Target: w.scom, Outbox: requests, Parked: parkedRequests{requests, c.Runner}, Outdated: c.outdated, Acknowledged: c.acknowledged,
+		Target: w.scom, Outbox: requests, Parked: parkedRequests{requests, c.Runner}, Outdated: c.outdated, Origins: origins{c.Runner},
 		Log: c.Log.Named("closes"), Metrics: c.writing, Previous: c.writer.Load(),
 	})
 	c.writer.Store(w.writer)

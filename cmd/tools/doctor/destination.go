@@ -67,6 +67,8 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 	}
 }
 
+const stepSyncBack = "syncback"
+
 // syncBack tests the read access.
 func (p *part) syncBack(ctx context.Context, d settings.Destination) {
 	p.doing("SyncBack")
@@ -78,7 +80,7 @@ func (p *part) syncBack(ctx context.Context, d settings.Destination) {
 	if err != nil {
 		f = judgeAway(err)
 	}
-	p.timed("syncback", f, start)
+	p.timed(stepSyncBack, f, start)
 }
 
 // judgeAway is for a destination that would take nothing.

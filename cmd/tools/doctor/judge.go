@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -351,7 +352,7 @@ func conclude(hops []Hop, spare []bool) (fine bool, text string) {
 	switch {
 	case !fine && onlyGraze:
 		text = "Arrival in Moogsoft could not be verified. "
-	case !fine:
+	case !fine && slices.ContainsFunc(hops, func(h Hop) bool { return h.Result == Fail && h.Step != stepSyncBack }):
 		text = "The failures above prevent delivery. "
 	case n[Fail] > 0:
 		text = "Alerts can be delivered despite the failures above. "
