@@ -1,0 +1,145 @@
+package processes
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+)
+
+// syncBackSite is a node with one recipe of docs/sync-back.md, and one alert.
+type syncBackSite struct {
+	*rig.Plant
+	name, product        string
+	incident             func(key string) (number string) // empty while the alert has not arrived
+	acknowledge, resolve func(key string)
+	id, ticket           string
+}
+
+const responder = "dana.lee"
+
+// syncBackRecipe is the entry of this Type, as printed.
+func syncBackRecipe(t *testing.T, typeName string) string {
+	blocks := rig.ReadManualPage(t, "docs/sync-back.md").Blocks
+	i := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, `"Type": "`+typeName+`"`) })
+	if i < 0 {
+		t.Fatalf("the page has no recipe for %s", typeName)
+	}
+	return blocks[i]
+}
+
+func newPagerDutySite(t *testing.T) *syncBackSite {
+	const routingKey, apiKey = "simulatedRoutingKey0123456789abc", "simulated-read-key"
+	pager, ln := publishertest.NewPagerDuty(routingKey), rig.Listen(t)
+	pager.Configure(publishertest.PagerSetup{APIKey: apiKey})
+	pager.Serve(ln)
+	t.Cleanup(pager.Close)
+	entry := strings.Replace(syncBackRecipe(t, "pagerduty"), "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)
+	p := rig.NewPlant(t, rig.PlantOptions{More: `"Destinations": [` + entry + "],"})
+	p.Put(p.Path("n1", "pagerduty-key"), routingKey+"\n")
+	p.Put(p.Path("n1", "pagerduty-api-key"), apiKey+"\n")
+	return &syncBackSite{
+		Plant: p, name: "pagerduty", product: "PagerDuty",
+		incident: func(key string) string {
+			if i, open := pager.IncidentOf(key); open {
+				return strconv.Itoa(i.Number)
+			}
+			return ""
+		},
+		acknowledge: func(key string) { pager.Acknowledge(key, responder) },
+		resolve:     func(key string) { pager.Resolve(key, responder) },
+	}
+}
+
+func newServiceNowSite(t *testing.T) *syncBackSite {
+	const apiKey = "simulated-instance-key"
+	access := publishertest.ServiceNowAccess{LoggedOn: func(r *http.Request) bool { return r.Header.Get("x-sn-apikey") == apiKey }}
+	instance, ln := publishertest.NewServiceNow(access), rig.Listen(t)
+	instance.Serve(ln)
+	t.Cleanup(instance.Close)
+	p := rig.NewPlant(t, rig.PlantOptions{More: `"Destinations": [` + syncBackRecipe(t, "servicenow") + "],"})
+	p.Edit(p.Path("n1", "SCOMConnectorConfig.json"), "https://INSTANCE.service-now.com", "http://"+ln.Addr().String())
+	p.Put(p.Path("n1", "servicenow-key"), apiKey+"\n")
+	return &syncBackSite{
+		Plant: p, name: "servicenow", product: "ServiceNow",
+		incident:    func(key string) string { return instance.OpenIncident(key, "") },
+		acknowledge: func(key string) { instance.Acknowledge(key, responder) },
+		resolve:     func(key string) { instance.CloseAlert(key, responder) },
+	}
+}
+
+// Each step waits for a poll of 15 seconds, so both sites take it together.
+func TestTheRecipesOfSyncBackFollowAnAlertsLife(t *testing.T) {
+	rig.Long(t)
+	sites := []*syncBackSite{newPagerDutySite(t), newServiceNowSite(t)}
+	for _, s := range sites {
+		if out := s.run("doctor"); !strings.Contains(out, "ok destination "+s.name+" syncback") {
+			t.Errorf("doctor has not tested the read access: %s", out)
+		}
+		s.startAndRaise()
+	}
+	for _, s := range sites {
+		s.awaitInSCOM("the ticket", func(a scomtest.Alert) bool { return a.TicketID == s.ticket && a.ResolutionState == 0 })
+		s.acknowledge(s.key())
+	}
+	for _, s := range sites {
+		s.awaitInSCOM("the acknowledgement", func(a scomtest.Alert) bool { return a.ResolutionState == 249 })
+		s.resolve(s.key())
+	}
+	for _, s := range sites {
+		s.awaitInSCOM("the close", func(a scomtest.Alert) bool { return a.ResolutionState == scomtest.Closed && a.TicketID == s.ticket })
+		s.checkEnd()
+	}
+}
+
+func (s *syncBackSite) key() string { return "CONTOSO-MG::" + s.id }
+
+func (s *syncBackSite) startAndRaise() {
+	s.Procs[0].Start()
+	rig.Await(s.T, "the first start of "+s.name, time.Minute, func() bool { // PagerDuty gets no earlier alert
+		status, _ := s.Procs[0].Status()
+		return slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Name == "alerts/"+s.name && !p.Cursor.IsZero() })
+	})
+	s.id = s.Group.Raise(rig.AlertOf("The disk is full"))
+	rig.Await(s.T, "the incident in "+s.product, time.Minute, func() bool {
+		s.ticket = s.incident(s.key())
+		return s.ticket != ""
+	})
+}
+
+func (s *syncBackSite) awaitInSCOM(what string, holds func(scomtest.Alert) bool) {
+	rig.Await(s.T, what+" from "+s.product, time.Minute, func() bool {
+		a, _ := s.Group.Get(s.id)
+		return holds(a)
+	})
+}
+
+func (s *syncBackSite) checkEnd() {
+	rig.Await(s.T, "the close at the other destination, and the status OK", time.Minute, func() bool {
+		last, _ := s.LAM.Latest(s.id)
+		status, _ := s.Procs[0].Status()
+		return last.ResolutionState == scomtest.Closed && status.Verdict.Level == v1.OK && status.Outbox.Pending == 0
+	})
+	history := s.Group.History(s.id)
+	if got, want := history[len(history)-1].Comments, "Resolved in "+s.product+" by "+responder; !strings.Contains(got, want) {
+		s.T.Errorf("the alert's history ends with %q, want %q", got, want)
+	}
+	who := fmt.Sprintf("%s in %s (destination %s, %s)", responder, s.product, s.name, s.ticket)
+	want := regexp.MustCompile(regexp.QuoteMeta(who) + ` asked at [^;]+ to close it; SCOM confirmed it`)
+	rig.Await(s.T, "trace to say "+want.String(), time.Minute, func() bool { return want.MatchString(s.run("trace", s.id)) })
+}
+
+// run returns a command's output as one line.
+func (s *syncBackSite) run(command ...string) string {
+	out := s.Tool(append(command, "--node", s.Path("n1", "node.json"))...)
+	return strings.Join(strings.Fields(out), " ")
+}
