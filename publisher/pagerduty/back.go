@@ -160,12 +160,9 @@ func (s Source) read(ctx context.Context, api syncback.API, e *logEntry, at time
 		return nil, false, err
 	}
 	complete = true
-	for _, a := range alerts {
+	for _, a := range s.ours(alerts) {
 		c := syncback.Change{Action: e.action(), Key: a.Key, ID: e.ID, At: at, Who: e.Agent.Summary, Ended: a.Status == resolved}
 		c.Number = strconv.FormatInt(e.Incident.Number, 10)
-		if string(a.Body.Details) != s.Mark {
-			continue
-		}
 		if closes := c.Action == syncback.Close; closes != c.Ended {
 			complete = complete && !closes // an alert may be resolved a moment after its incident
 			continue
@@ -182,6 +179,21 @@ func (s Source) read(ctx context.Context, api syncback.API, e *logEntry, at time
 		changes = append(changes, ticket, c)
 	}
 	return changes, complete, nil
+}
+
+// ours are the alerts with our mark, and of each key only the last: a reopened alert can join the incident that it was in before.
+func (s Source) ours(alerts []incidentAlert) (ours []incidentAlert) {
+	place := map[string]int{}
+	for _, a := range alerts {
+		switch i, twice := place[a.Key]; {
+		case string(a.Body.Details) != s.Mark:
+		case !twice:
+			place[a.Key], ours = len(ours), append(ours, a)
+		case ours[i].Status == resolved && (a.Status != resolved || a.ResolvedAt.After(ours[i].ResolvedAt)):
+			ours[i] = a
+		}
+	}
+	return ours
 }
 
 // doubt says why the resolve of an incident with so many alerts may not be a person's wish for this one.
