@@ -37,6 +37,7 @@ type NowAlert struct {
 	Closed       bool
 	Acknowledged bool
 	Incident     string // its number
+	UpdatedBy    string
 	Fields       map[string]string
 	Info         map[string]string // additional_info
 }

@@ -74,14 +74,27 @@ func (s *ServiceNow) Alerts() []NowAlert {
 	defer s.enter()()
 	var all []NowAlert
 	for _, r := range s.rows {
-		a := r.last
-		a.Closed, a.Acknowledged = r.closed(), r.acknowledged
-		if r.incident != nil {
-			a.Incident = r.incident.number
-		}
-		all = append(all, a)
+		all = append(all, r.alert())
 	}
 	return all
+}
+
+// AlertOf returns the newest alert with this message key.
+func (s *ServiceNow) AlertOf(key string) (alert NowAlert, found bool) {
+	defer s.enter()()
+	if r := s.newest[key]; r != nil {
+		return r.alert(), true
+	}
+	return NowAlert{}, false
+}
+
+func (r *nowRow) alert() NowAlert {
+	a := r.last
+	a.Closed, a.Acknowledged, a.UpdatedBy = r.closed(), r.acknowledged, r.updated.by
+	if r.incident != nil {
+		a.Incident = r.incident.number
+	}
+	return a
 }
 
 // CloseAlert has a person close the alert with this message key. Like the other actions on an open alert, it reports whether there is one.
@@ -194,6 +207,7 @@ func (s *ServiceNow) apply(event NowAlert) {
 		r.close(s.updateBy(""))
 	case r == nil, r.closed() && (s.setup.AlwaysNewRow || s.now().Sub(r.updated.at) > activeInterval):
 		r = &nowRow{number: len(s.rows) + 1, state: "Open", columns: map[string]string{"sys_created_on": s.now().Format(time.DateTime)}}
+		r.columns["sys_created_by"] = s.updateBy("").by
 		s.rows, s.newest[key] = append(s.rows, r), r
 	case r.closed():
 		s.reopen(r, "")

@@ -33,6 +33,15 @@ func (a *account) SetConditions(c Conditions) {
 	a.conditions = c
 }
 
+// Take adds the events of a request that a test's own server has accepted, regardless of faults and quota.
+func (a *account) Take(body []byte) error {
+	events, err := a.inbox.opts.as.scan(body)
+	if err == nil {
+		a.inbox.record(envelope{events: events}, len(body))
+	}
+	return err
+}
+
 // Reads counts the requests to the read API. Counts leaves them out.
 func (a *account) Reads() int {
 	defer a.enter()()

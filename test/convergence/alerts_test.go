@@ -26,6 +26,8 @@ type alert struct {
 	ordered map[*receiver]bool
 	// closedThere is when somebody last closed it at a receiver.
 	closedThere map[*receiver]time.Time
+	closePosted bool // a node was sent a request to close it, whatever it has answered
+	deeds       []deed
 }
 
 // version is one state of an alert. Its LastModified is only a name: it is by SCOM's clock, which makes steps.

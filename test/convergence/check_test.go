@@ -186,6 +186,7 @@ func (all spans) prolong(d time.Duration) { all[len(all)-1].to = time.Now().Add(
 // look is what an operator does now and then: check the leader's status, and take over if there is none for long.
 func (s *site) look() {
 	s.checkPages()
+	s.checkCloses()
 	leader, status := s.leader()
 	if status.Verdict.Level != v1.OK {
 		s.okSince = time.Time{}
@@ -203,6 +204,7 @@ func (s *site) look() {
 		s.noteTerm(change.At)
 	}
 	c, version := s.settingsAt(leader, status.Config.Version)
+	s.checkFollowed(c, status, s.hadItsMinute)
 	if s.noteStarts(c, status); status.Verdict.Level != v1.OK || version == 0 {
 		return
 	}
@@ -253,6 +255,7 @@ func (s *site) settle() {
 	s.checkOldAlerts()
 	s.checkOtherKeys()
 	s.checkStatusRecovers()
+	s.checkAllFollowed()
 	for range 10 {
 		s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...))
 	}

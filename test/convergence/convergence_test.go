@@ -16,10 +16,11 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("seeds", 4, "run the seeds from 1 to this one")
-	oneSeed = flag.Uint64("seed", 0, "run only this seed")
-	soak    = flag.Duration("soak", 0, "run new seeds for this long")
-	showLog = flag.Bool("log", false, "print the nodes' log with a failure")
+	seeds        = flag.Uint64("seeds", 4, "run the seeds from 1 to this one")
+	oneSeed      = flag.Uint64("seed", 0, "run only this seed")
+	soak         = flag.Duration("soak", 0, "run new seeds for this long")
+	withSyncBack = flag.Bool("syncback", false, "draw only small sites with SyncBack")
+	showLog      = flag.Bool("log", false, "print the nodes' log with a failure")
 )
 
 func TestMain(m *testing.M) { os.Exit(testmain.Run(m)) }

@@ -19,6 +19,8 @@
 //     forms of times, dates or ids.
 //   - Operators: close requests, closes in Moogsoft while a repeat is under way, apply, rollback, rename, rewind, send, parked retry, maintenance,
 //     takeover.
+//   - SyncBack (people_test.go): people at PagerDuty and ServiceNow resolve, acknowledge and merge, timers end alerts, and other senders
+//     use the same ids. The vendor's API fails, its events and log entries are late, and its clock is wrong.
 //   - Nodes: stop, crash, are cut off, far apart or behind a one-way firewall, and come back with their own, old or empty data; a pair is
 //     left with its older copy, or has two leaders, of which one may not reach SCOM.
 //
@@ -28,6 +30,9 @@
 // poll shows two, and one that looks older than its predecessor three. No trigger may begin more than a second after a poll has shown its
 // sender the alert's end (pages_test.go). While SCOM and the nodes are well, a healthy receiver that lacks a new alert may be left idle for
 // at most a poll cycle and 2 s.
+//
+// SCOM must follow a person within a minute in which all is well, and the connector may close no alert that nobody has asked to close since
+// it was reopened (syncback_test.go).
 //
 // After the last fault the site gets a reconcile every minute. Two reconciles later, the receivers are compared with SCOM; a groomed alert
 // gets the ten minutes for which SCOM must not show it. Then the status must become OK, with an operator who deals only with what is really
@@ -39,4 +44,5 @@
 //
 //	go test ./test/convergence -seed 17 -count 20 -log
 //	go test ./test/convergence -soak 5m -v   # new seeds
+//	go test ./test/convergence -soak 5m -syncback
 package convergence

@@ -103,6 +103,7 @@ func (s *site) live() {
 		do := pick(s, urn...)
 		s.after(s.between(0, historyTime), func() { do(s) })
 	}
+	s.planPeople()
 	s.pass(historyTime)
 }
 
@@ -168,5 +169,6 @@ func (s *site) breakSCOM() {
 	))
 	lasts := s.faultTime()
 	s.excused.add(lasts + recovery)
+	s.slowSCOM.add(lasts)
 	s.after(lasts, func() { set(scomFault{text: "works"}) })
 }

@@ -38,6 +38,7 @@ func (s *site) post(a *alert, detail string) {
 		later := a.versions[a.index(received[len(received)-1].modified)+1:]
 		return !slices.ContainsFunc(later, func(v version) bool { return v.ResolutionState == scomtest.Closed })
 	})
+	a.closePosted = a.closePosted || detail == "Closed"
 	body := fmt.Sprintf(`{"id": %q, "detail": %q}`, a.id, detail)
 	resp, err := n.api.HTTP.Post("http://"+n.host+":8085/event_post/", "application/json", strings.NewReader(body))
 	if err != nil {

@@ -70,6 +70,7 @@ type receiver struct {
 	journal *journal
 	pages   *pages
 	tokens  atomic.Pointer[publishertest.OAuth] // nil: it demands none
+	account *account                            // nil: it has no SyncBack
 	// startedBy, and the same by SCOM's clock, are the test goroutine's: see site.noteStarts.
 	startedBy, startDate time.Time
 	usual                fault // between other faults; only the test's goroutine uses it
@@ -102,6 +103,10 @@ func (s *site) newReceiver(host string, d *dialect) *receiver {
 }
 
 func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	if r.account != nil && req.Method == http.MethodGet && req.URL.Path != "/events" {
+		r.account.ServeHTTP(w, req)
+		return
+	}
 	body, err := io.ReadAll(req.Body)
 	if err != nil {
 		return
@@ -177,6 +182,11 @@ func (r *receiver) answer(method string, body []byte) (status int, answer string
 		case e.closes && !r.open[e.key] && r.unknownClose == refuseClose:
 			r.note(e, "answers 404 to")
 			return http.StatusNotFound, `{"message":"no such ticket"}`
+		}
+	}
+	if r.account != nil {
+		if err := r.account.Take(body); err != nil {
+			return http.StatusBadRequest, fmt.Sprintf(`{"message":%q}`, err)
 		}
 	}
 	for _, e := range events {

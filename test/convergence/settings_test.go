@@ -82,10 +82,16 @@ func inEMEA(a scomtest.Alert) bool {
 func (s *site) drawSettings() config {
 	c := config{repeats: !s.oneIn(5), ownChanges: s.oneIn(8), smallBatches: s.oneIn(3), reconcile: pick(s, everyMinute, everyMinute, byDefault, never)}
 	count := pick(s, 1, 2, 2, 3, 4, 5)
+	if *withSyncBack {
+		count = min(count, 2)
+	}
 	for i := range count {
 		kind := pick(s, lam, lam, apex, pager, pager, tickets, tickets, table, alertmanager, pagerDuty, pagerDuty, serviceNow, slack, teams)
 		if count == 1 && s.oneIn(2) { // the commonest site
 			kind = lam
+		}
+		if i == 0 && *withSyncBack {
+			kind = pick(s, pagerDuty, serviceNow)
 		}
 		name := fmt.Sprintf("%s%d", kind.name, i+1)
 		c.destinations = append(c.destinations, destination{
@@ -96,6 +102,7 @@ func (s *site) drawSettings() config {
 	s.drawSending(c.destinations)
 	s.useDefaults(c.destinations)
 	s.drawTokens(c.destinations)
+	s.drawSyncBack(c.destinations)
 	return c
 }
 
@@ -176,6 +183,7 @@ func (d destination) selection() object {
 	}
 	d.addTo(entry)
 	d.addLogOn(entry)
+	d.addSyncBack(entry)
 	if d.groups != nil {
 		entry["Groups"] = d.groups
 	}

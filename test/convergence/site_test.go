@@ -32,6 +32,7 @@ type site struct {
 	pairTakeover string
 	steps        []step // of SCOM's clock
 	lags         spans  // when the console showed the past
+	slowSCOM     spans  // when it was slow or failed
 	pages        pages
 
 	filteredOut bool // there are many old alerts that most filters exclude
@@ -212,5 +213,9 @@ func (s *site) fail(alert, format string, args ...any) {
 	if *showLog {
 		s.t.Logf("the nodes' log:\n%s", &s.log)
 	}
-	s.t.Fatalf("seed %d at %s: %s\n%srepeat: go test ./test/convergence -seed %[1]d -log", s.seed, clock(time.Now()), fmt.Sprintf(format, args...), s.journal.of(alert))
+	repeat := fmt.Sprintf("go test ./test/convergence -seed %d -log", s.seed)
+	if *withSyncBack {
+		repeat += " -syncback"
+	}
+	s.t.Fatalf("seed %d at %s: %s\n%srepeat: %s", s.seed, clock(time.Now()), fmt.Sprintf(format, args...), s.journal.of(alert), repeat)
 }

@@ -19,9 +19,11 @@ import (
 
 // The vendors' own types. Their events have no place for the time of a version, so Mapping adds it.
 
+const routingKey = "simulatedRoutingKey0123456789abc"
+
 var pagerDuty = &dialect{
 	name: "pagerduty", item: "incident", status: http.StatusAccepted, receipt: `{"status":"success"}`, unknownClose: ignoreClose,
-	entry:  map[string]string{"Type": "pagerduty", "RoutingKey": "plain:simulatedRoutingKey0123456789abc"},
+	entry:  map[string]string{"Type": "pagerduty", "RoutingKey": "plain:" + routingKey},
 	vendor: &sending{changes: "state", startNow: true, perMinute: 120}, news: true, endsAtResolved: true,
 	mapping: map[string]string{"custom_info.modified": "lastModified"}, keyField: "signature", textField: "description",
 	decode: func(body []byte) ([]event, error) {

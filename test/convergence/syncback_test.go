@@ -1,0 +1,235 @@
+package convergence
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+)
+
+// The checks of SyncBack. They allow only the differences that docs/sync-back.md states.
+
+// justBefore is how long before a person's action a change of state in SCOM may count as a later one.
+const justBefore = 5 * time.Second
+
+// deed is what was done to an alert at a destination with SyncBack.
+type deed struct {
+	to      destination
+	verb    verb
+	byTimer bool // nobody has asked for it
+	byJob   bool // a person has resolved the incident, and ServiceNow closes the alert later
+
+	alert    *alert
+	at       time.Time
+	version  int    // of the alert in SCOM at that time
+	incident string // likewise
+}
+
+func (d deed) String() string {
+	return fmt.Sprintf("the %s of %s at %s at %s (incident %q, by a timer: %t, through the incident: %t)",
+		d.verb, d.alert.name, d.to.host, clock(d.at), d.incident, d.byTimer, d.byJob)
+}
+
+// noteDeed notes that d has just been done to the alerts with these keys.
+func (s *site) noteDeed(d deed, keys ...string) {
+	for _, a := range s.alerts {
+		if !slices.Contains(keys, d.to.key(a)) {
+			continue
+		}
+		s.observe(a)
+		d.alert, d.at, d.version, d.incident = a, time.Now(), len(a.versions)-1, d.to.screen(a).incident
+		a.deeds = append(a.deeds, d)
+		s.note(a.name, "%s", d)
+		if d.verb == toClose && !d.byJob {
+			s.closeAt(d.to, a)
+		}
+	}
+}
+
+// wanted reports whether the settings ask SCOM to follow it.
+func (d deed) wanted() bool { return slices.Contains(d.to.account.verbs, d.verb) }
+
+func (v version) byConnector() bool {
+	return v.LastModifiedBy == scomtest.DefaultAccount.User && !v.silent
+}
+
+// bySyncBack reports whether the alert's history names a vendor for this version.
+func (s *site) bySyncBack(v version) bool {
+	return v.byConnector() && slices.ContainsFunc(s.scom.History(v.ID), func(row scomtest.HistoryRow) bool {
+		named := strings.Contains(row.Comments, " in PagerDuty by ") || strings.Contains(row.Comments, " in ServiceNow by ")
+		return named && row.TimeModified.Equal(v.LastModified)
+	})
+}
+
+// checkCloses looks for alerts that the connector has closed although nobody has asked for that since they were last reopened.
+func (s *site) checkCloses() {
+	for _, a := range s.alerts {
+		s.observe(a)
+		for i, v := range a.versions {
+			if !v.byConnector() || v.ResolutionState != scomtest.Closed || a.versions[i-1].ResolutionState == scomtest.Closed {
+				continue
+			}
+			posted := a.closePosted && !s.bySyncBack(v)
+			if !posted && !slices.ContainsFunc(a.deeds, func(d deed) bool { return s.asksToClose(d, i) }) {
+				s.fail(a.name, "%s was closed at %s, and nobody had asked for that", a.name, clock(v.at))
+			}
+		}
+	}
+}
+
+// asksToClose reports whether the deed justifies the close that has this index among its alert's versions.
+func (s *site) asksToClose(d deed, closed int) bool {
+	if d.verb != toClose || d.byTimer || !d.wanted() || d.version >= closed {
+		return false
+	}
+	versions := d.alert.versions
+	for i := d.version + 1; i < closed; i++ {
+		reopened := d.to.ends(versions[i-1]) && !d.to.ends(versions[i])
+		if reopened && !s.hidden(versions[i], versions[closed]) && !s.setForward(versions[i], versions[closed]) {
+			return false
+		}
+	}
+	return true
+}
+
+// hidden reports whether SCOM may not have shown v when the connector checked the alert for its write.
+func (s *site) hidden(v, written version) bool {
+	check, age := span{written.at.Add(-moment), written.at}, written.at.Sub(v.at)
+	return age < time.Second || s.slowSCOM.overlap(check) && age < moment || s.lags.overlap(check) && age < mostLag
+}
+
+// setForward reports whether a step of SCOM's clock has made v look older before the connector's write.
+func (s *site) setForward(v, written version) bool {
+	return s.dateAt(written.at).Sub(s.dateAt(v.at)) > written.at.Sub(v.at)
+}
+
+// checkFollowed looks for deeds that SCOM has not followed although they are due.
+func (s *site) checkFollowed(c config, status v1.Status, due func(deed) bool) {
+	for _, to := range c.syncedBack() {
+		for _, a := range s.alerts {
+			s.observe(a)
+			for _, d := range a.deeds {
+				if d.to.receiver != to.receiver || !d.wanted() || d.followed() || !d.stands() || s.forgotten(d) || !due(d) {
+					continue
+				}
+				if !s.mayDiffer(d) {
+					s.fail(a.name, "SCOM has not followed %s; the status is %s: %s %q", d, status.Verdict.Level, status.Verdict.Text, status.Warnings)
+				}
+				if !s.warnsOf(d, to.name, status) {
+					s.fail(a.name, "nothing warns that SCOM has not followed %s: %q", d, status.Warnings)
+				}
+			}
+		}
+	}
+}
+
+// hadItsMinute reports whether the vendor has shown the deed for a minute in which all was well.
+func (s *site) hadItsMinute(d deed) bool {
+	k, minute, troubled := d.to.account, span{time.Now().Add(-overdue), time.Now()}, false
+	d.to.change(func() { troubled = d.to.excused.overlap(minute) })
+	if troubled || s.excused.overlap(minute) || s.lags.overlap(minute) || k.unreadable.overlap(minute) {
+		return false
+	}
+	if s.rewound.After(d.lastSent()) && d.alert.looksOlder() { // it waits to be sent again
+		return false
+	}
+	shown := d.at.Add(k.entryDelay)
+	if d.byJob {
+		shown = latest(shown, d.lastEvent()).Add(incidentJob)
+	}
+	return latest(shown, s.applied).Before(minute.from)
+}
+
+// followed reports whether SCOM has got the deed's result since, or has not needed it.
+func (d deed) followed() bool {
+	return slices.ContainsFunc(d.alert.versions[d.version:], func(v version) bool {
+		return d.to.ends(v) || d.verb == toAcknowledge && v.ResolutionState != 0 || d.verb == toTicket && v.TicketID != ""
+	})
+}
+
+// lastSent is when the vendor accepted the newest event that can open or close the alert.
+func (d deed) lastSent() time.Time {
+	_, events := d.to.state(d.to.key(d.alert))
+	events = slices.DeleteFunc(events, func(e event) bool { return e.needsOpen })
+	return events[len(events)-1].at
+}
+
+// lastEvent is when that event takes effect.
+func (d deed) lastEvent() time.Time { return d.lastSent().Add(d.to.account.usual.EventDelay) }
+
+// stands reports whether the vendor still shows the deed's result.
+func (d deed) stands() bool {
+	now := d.to.screen(d.alert)
+	if d.verb == toClose {
+		return !now.open && (d.byJob || !d.lastEvent().After(d.at))
+	}
+	if d.verb == toAcknowledge && d.to.dialect == serviceNow && now.lastWriter != responder {
+		return false
+	}
+	return now.open && now.incident == d.incident && (now.acknowledged || d.verb == toTicket)
+}
+
+// forgotten reports whether only lost data knew that the alert was sent.
+func (s *site) forgotten(d deed) bool { return !d.lastSent().After(s.dataLost) }
+
+// mayDiffer is the table "When SCOM does not follow".
+func (s *site) mayDiffer(d deed) bool {
+	if d.verb == toTicket {
+		return false
+	}
+	setBack := slices.ContainsFunc(s.steps, func(st step) bool { return st.by < 0 && st.at.After(d.alert.raised()) })
+	return setBack || d.byTimer || d.verb == toClose && d.alert.now().Unhealthy || s.stateChangedSince(d)
+}
+
+// stateChangedSince does not count an earlier acknowledgement that SyncBack has written late.
+func (s *site) stateChangedSince(d deed) bool {
+	acted, acknowledgedLater := d.at, false
+	for _, o := range d.alert.deeds {
+		if o.byJob && o.incident == d.incident && o.at.Before(acted) { // ServiceNow cannot show that a later edit was a second close
+			acted = o.at
+		}
+		acknowledgedLater = acknowledgedLater || o.verb == toAcknowledge && o.at.After(acted)
+	}
+	versions := d.alert.versions
+	for i := 1; i < len(versions); i++ {
+		v := versions[i]
+		changed := !v.TimeStateModified.Equal(versions[i-1].TimeStateModified)
+		if changed && acted.Sub(v.at) <= justBefore && (acknowledgedLater || !s.bySyncBack(v)) {
+			return true
+		}
+	}
+	return false
+}
+
+// warnsOf reports whether the status has a warning about the destination of this name, and the log names the alert.
+func (s *site) warnsOf(d deed, name string, status v1.Status) bool {
+	what := map[verb]string{toClose: "ended there", toAcknowledge: "acknowledged there"}[d.verb]
+	warning := func(text string) bool {
+		return strings.HasPrefix(text, "destination "+name+":") && strings.Contains(text, what)
+	}
+	for line := range strings.Lines(s.log.String()) {
+		if strings.Contains(line, "SCOM does not follow") && strings.Contains(line, d.alert.id) {
+			return slices.ContainsFunc(status.Warnings, warning)
+		}
+	}
+	return false
+}
+
+// checkAllFollowed is for the end of a history, when nothing excuses a delay. A late fail-back still gets its minute.
+func (s *site) checkAllFollowed() {
+	if len(s.versions[0].syncedBack()) == 0 {
+		return
+	}
+	for s.excused.overlap(span{time.Now().Add(-overdue), time.Now()}) || time.Since(s.applied) < overdue {
+		s.pass(lookEvery)
+	}
+	leader, status := s.leader()
+	if leader == nil {
+		s.fail("", "no node leads")
+	}
+	c, _ := s.settingsAt(leader, 0)
+	s.checkFollowed(c, status, func(deed) bool { return true })
+}

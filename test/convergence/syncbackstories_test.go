@@ -1,0 +1,92 @@
+package convergence
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+)
+
+// syncBackStory runs once for each kind, with one destination that has all of SyncBack.
+func syncBackStory(t *testing.T, nodes int, kinds []*dialect, tell func(s *site, to destination)) {
+	for _, kind := range kinds {
+		t.Run(kind.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSite(t, 0)
+				d := destination{receiver: s.newReceiver(kind.name, kind), name: kind.name, filter: notInMaintenance, sending: *kind.vendor}
+				d.openAccount(allVerbs)
+				s.install(nodes, config{repeats: true, destinations: []destination{d}})
+				defer s.close()
+				for _, n := range s.nodes {
+					s.start(n)
+				}
+				s.pass(moment)
+				tell(s, d)
+				s.checkAllFollowed()
+			})
+		})
+	}
+}
+
+var bothVendors = []*dialect{pagerDuty, serviceNow}
+
+func (s *site) expectState(a *alert, want int) {
+	if s.observe(a); a.now().ResolutionState != want {
+		s.fail(a.name, "%s has the state %d, want %d", a.name, a.now().ResolutionState, want)
+	}
+}
+
+func TestANewLeaderFollowsWhatWasMissedAndSparesWhatWasReopened(t *testing.T) {
+	syncBackStory(t, 3, bothVendors, func(s *site, to destination) {
+		followed, missed, taken, reopened := s.raise(selectedByAll), s.raise(selectedByAll), s.raise(selectedByAll), s.delivered()
+		s.resolveThere(to, followed)
+		s.pass(moment)
+		s.expectState(followed, scomtest.Closed)
+		s.do(setState(0), followed)
+
+		s.kill(s.awaitWhole())
+		s.resolveThere(to, missed)
+		s.acknowledgeThere(to, taken)
+		s.resolveThere(to, reopened)
+		setState(scomtest.Closed)(s, reopened) // no poll shows this close
+		setState(0)(s, reopened)
+		s.pass(overdue)
+		s.expectState(followed, 0)
+		s.expectState(missed, scomtest.Closed)
+		s.expectState(taken, acknowledged)
+		s.expectState(reopened, 0)
+	})
+}
+
+func TestAnOldResolveClosesNothingWhileTheVendorProcessesTheReopening(t *testing.T) {
+	syncBackStory(t, 1, bothVendors, func(s *site, to destination) {
+		to.account.usual.ClockAhead = 10 * time.Minute // by its own time, the resolve is later than the reopening
+		to.account.SetConditions(to.account.usual)
+		a := s.delivered()
+		to.account.usual.EventDelay = 2 * time.Minute
+		s.breakReads(to, publishertest.Conditions{ReadStatus: http.StatusServiceUnavailable}, 3*moment)
+		s.resolveThere(to, a)
+		s.after(moment, func() { setState(scomtest.Closed)(s, a) })
+		s.after(2*moment, func() { setState(0)(s, a) })
+		s.pass(3 * time.Minute)
+		s.expectState(a, 0)
+		s.resolveThere(to, a)
+		s.pass(moment)
+		s.expectState(a, scomtest.Closed)
+	})
+}
+
+func TestAResolveClosesAnAlertThatIsTwiceInItsIncident(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+		to.account.pager.Configure(publishertest.PagerSetup{APIKey: readKey, Group: true})
+		first, twice := s.delivered(), s.delivered()
+		s.do(setState(scomtest.Closed), twice)
+		s.do(setState(0), twice)
+		s.resolveThere(to, first)
+		s.pass(moment)
+		s.expectState(twice, scomtest.Closed)
+	})
+}
