@@ -228,6 +228,7 @@ func (s *site) settle() {
 	for _, d := range s.versions[0].destinations {
 		s.setUsual(d, healthy)
 	}
+	s.pass(time.Until(s.chatsResume))
 	s.note("", "the faults have ended")
 	s.commands.Wait()
 	s.awaitWhole()

@@ -11,6 +11,8 @@ const (
 	prompt = pollEvery + 2*time.Second
 	// recovery is how long a fault may be felt after its end: the longest pause between tries, or the rest after a slow answer.
 	recovery = time.Minute
+	// chatPause is how long nothing is posted to a chat that has answered with a web page.
+	chatPause = 5 * time.Minute
 )
 
 // probe is an alert that nothing changes, raised to see how long it takes.
@@ -43,6 +45,9 @@ func (s *site) setFault(d destination, f fault) {
 	d.change(func() {
 		if d.fault != healthy {
 			d.excused = append(d.excused, span{d.faultSince, now.Add(recovery)})
+		}
+		if d.fault == webPage && (d.dialect == slack || d.dialect == teams) {
+			s.chatsResume = now.Add(chatPause)
 		}
 		d.fault, d.faultSince = f, now
 	})

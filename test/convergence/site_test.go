@@ -53,6 +53,8 @@ type site struct {
 	nodeFaults spans
 	split      spans // when both nodes of a pair may have led
 
+	chatsResume time.Time // when the last chatPause ends
+
 	probes  []probe
 	excused spans // when SCOM or the nodes may have delayed any destination
 
