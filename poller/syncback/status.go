@@ -116,6 +116,7 @@ func (w *Worker) noteResult(r Request, problem string) {
 	defer w.mu.Unlock()
 	switch old := w.report.differences[r.Alert]; {
 	case old.ID == r.ID, old.Action == Close && r.Action != Close:
+	case old.Action == r.Action && r.At.Before(old.At): // a new leader reads the newest first
 	case problem != "":
 		w.report.differences[r.Alert] = difference{r, problem, time.Now()}
 		if r.Action != Ticket { // an old console rejects each ticket
