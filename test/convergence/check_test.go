@@ -63,7 +63,7 @@ func (s *site) differences(c config, parked []v1.ParkedPayload) (all []differenc
 				diff.text = notOpen
 			case diff.missesRise():
 				diff.text = lessSevere
-			case !diff.last().modified.Equal(a.now().LastModified) && !diff.pagerAgrees():
+			case !diff.last().modified.Equal(a.now().LastModified) && !diff.pagerAgrees() && !a.justGotTicket():
 				diff.text = outOfDate
 			default:
 				continue

@@ -106,11 +106,18 @@ func (c config) withholdsEchoes(d destination) bool {
 func (d difference) untold() bool {
 	at := d.alert.closedThere[d.destination.receiver]
 	told := func(v version) bool {
-		known := v.LastModifiedBy == scomtest.DefaultAccount.User || d.pages.shown(d.alert.id, v.LastModified)
+		known := v.LastModifiedBy == scomtest.DefaultAccount.User || d.pages.shown(d.alert.id, v.LastModified) && !d.leftBehind(v.at)
 		return v.ResolutionState == scomtest.Closed && !v.at.Before(at) && known
 	}
 	reopens := func(e event) bool { return e.at.After(at) && !e.needsOpen }
 	return d.text == notOpen && len(d.received) > 0 && !slices.ContainsFunc(d.received, reopens) && !slices.ContainsFunc(d.alert.versions, told)
+}
+
+// leftBehind reports whether the destination had such a backlog at t that only the polls of others went on.
+func (d difference) leftBehind(t time.Time) (behind bool) {
+	r := d.destination.receiver
+	r.change(func() { behind = r.busy.after(t).Sub(t) > overdue })
+	return behind && d.smallBatches && len(d.destinations) > 1
 }
 
 // lookback is the default of InitialLookback.

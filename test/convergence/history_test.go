@@ -11,6 +11,7 @@ const (
 	// historyTime is long enough for the connector to forget a delivered close, which takes three minutes.
 	historyTime = 6 * time.Minute
 	historySize = 200 // actions
+	peopleSize  = 30  // further ones at each destination with SyncBack
 )
 
 // action is something that can happen at a site.
@@ -103,7 +104,7 @@ func (s *site) live() {
 		do := pick(s, urn...)
 		s.after(s.between(0, historyTime), func() { do(s) })
 	}
-	s.planPeople()
+	s.planPeople(peopleSize)
 	s.pass(historyTime)
 }
 

@@ -212,7 +212,7 @@ func (s *site) crashAll(*node) time.Duration {
 	}
 	if with != ownData {
 		s.dataLost = time.Now().Add(away)
-		if s.dataFrom = s.dataLost; with == oldData && !s.backedUp.IsZero() {
+		if s.dataFrom = s.dataLost; with == oldData && s.backedUp.After(s.emptied) { // an empty folder has no snapshot
 			s.dataFrom = s.backedUp
 		} else {
 			s.emptied = s.dataLost

@@ -149,8 +149,7 @@ var vendorActions = []struct {
 }
 
 // planPeople adds what happens at the vendors to the history.
-func (s *site) planPeople() {
-	const actionsEach = 30
+func (s *site) planPeople(actionsEach int) {
 	var urn []vendorAction
 	for _, a := range vendorActions {
 		urn = append(urn, slices.Repeat([]vendorAction{a.do}, a.weight)...)

@@ -56,6 +56,12 @@ func (v version) byConnector() bool {
 	return v.LastModifiedBy == scomtest.DefaultAccount.User && !v.silent
 }
 
+// justGotTicket reports whether SyncBack has just changed the alert, as it also does after the history has ended.
+func (a *alert) justGotTicket() bool {
+	now := a.now()
+	return now.byConnector() && now.TicketID != a.versions[len(a.versions)-2].TicketID && time.Since(now.at) < moment
+}
+
 // bySyncBack reports whether the alert's history names a vendor for this version.
 func (s *site) bySyncBack(v version) bool {
 	return v.byConnector() && slices.ContainsFunc(s.scom.History(v.ID), func(row scomtest.HistoryRow) bool {
@@ -181,7 +187,8 @@ func (s *site) mayDiffer(d deed) bool {
 		return false
 	}
 	setBack := slices.ContainsFunc(s.steps, func(st step) bool { return st.by < 0 && st.at.After(d.alert.raised()) })
-	return setBack || d.byTimer || d.verb == toClose && d.alert.now().Unhealthy || s.stateChangedSince(d)
+	overtaken := d.byJob && d.lastEvent().After(d.at)
+	return setBack || overtaken || d.byTimer || d.verb == toClose && d.alert.now().Unhealthy || s.stateChangedSince(d)
 }
 
 // stateChangedSince does not count an earlier acknowledgement that SyncBack has written late.

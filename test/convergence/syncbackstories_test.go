@@ -58,6 +58,9 @@ func TestANewLeaderFollowsWhatWasMissedAndSparesWhatWasReopened(t *testing.T) {
 		s.expectState(missed, scomtest.Closed)
 		s.expectState(taken, acknowledged)
 		s.expectState(reopened, 0)
+		if _, status := s.leader(); !s.warnsOf(reopened.deeds[0], to.name, status) {
+			s.fail(reopened.name, "nothing warns of %s: %q", reopened.name, status.Warnings)
+		}
 	})
 }
 
@@ -88,5 +91,31 @@ func TestAResolveClosesAnAlertThatIsTwiceInItsIncident(t *testing.T) {
 		s.resolveThere(to, first)
 		s.pass(moment)
 		s.expectState(twice, scomtest.Closed)
+	})
+}
+
+func TestAnEarlierResolveEndsNoWarningAfterARestart(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+		a := s.delivered()
+		s.resolveThere(to, a)
+		s.pass(moment)
+		s.do(setState(0), a)
+		s.timeOut(to, a)
+		s.restart(s.nodes[0])
+		s.pass(overdue)
+		s.expectState(a, 0)
+	})
+}
+
+// Random histories have so many faults that they excuse most delays. Here only the vendor has some.
+func TestSCOMFollowsPeopleWithinAMinute(t *testing.T) {
+	syncBackStory(t, 1, bothVendors, func(s *site, _ destination) {
+		for range 60 {
+			s.after(s.between(0, historyTime), func() { s.raise(selectedByAll) })
+			s.after(s.between(0, historyTime), func() { onOpen((*site).repeat)(s) })
+		}
+		s.planPeople(60)
+		s.pass(historyTime)
+		s.pass(2 * overdue)
 	})
 }
