@@ -105,8 +105,9 @@ func (c config) withholdsEchoes(d destination) bool {
 // untold reports whether somebody has closed the alert at the receiver, and the connector has neither written nor read a close since.
 func (d difference) untold() bool {
 	at := d.alert.closedThere[d.destination.receiver]
+	needsPoll := d.destination.account != nil && d.destination.some() // a limit in docs/sync-back.md
 	told := func(v version) bool {
-		known := v.LastModifiedBy == scomtest.DefaultAccount.User || d.pages.shown(d.alert.id, v.LastModified) && !d.leftBehind(v.at)
+		known := v.byConnector() && !needsPoll || d.pages.shown(d.alert.id, v.LastModified) && !d.leftBehind(v.at)
 		return v.ResolutionState == scomtest.Closed && !v.at.Before(at) && known
 	}
 	reopens := func(e event) bool { return e.at.After(at) && !e.needsOpen }
