@@ -107,6 +107,9 @@ func (a *attempt) waiting() []int {
 
 // offer offers the remaining events to one LAM.
 func (a *attempt) offer(ctx context.Context, g leg) {
+	if !a.d.form.strict && g.endpoint.last.pausedByServer() { // the one request after a pause must not be the same event each time
+		(&search{attempt: a, endpoint: g.endpoint, deadline: a.d.cfg.AnswerTimeout}).takesTest(ctx)
+	}
 	todo := a.waiting()
 	if g.trial {
 		if out := a.post(ctx, g.endpoint, todo[:1], min(trialTimeout, a.d.cfg.AnswerTimeout)); out.class != accepted {
@@ -200,9 +203,10 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 	out.Err = &alert.Away{LAM: a.d.endpoints[0].name, Who: a.d.endpoints[0].who(), Err: ctx.Err()}
 	if n := len(a.faults); n > 0 && ctx.Err() == nil {
 		f := a.faults[n-1]
-		out.Err.Ambiguous, out.Err.Suspects = a.ambiguous, a.unproven
+		out.Err.Ambiguous, out.Err.Suspects = a.ambiguous || a.d.form.strict && f.out.pausedByServer(), a.unproven
 		out.Err.LAM, out.Err.Who, out.Err.Status = f.endpoint.name, f.endpoint.who(), f.out.status
 		out.Err.What, out.Err.Cause, out.Err.Said = f.out.text, f.out.why, f.out.said()
+		out.Err.Back = f.out.lifted
 		if out.Err.RetryAfter, out.Err.Err = a.why(); out.Err.RetryAfter == 0 {
 			out.Err.Back = a.back
 		}
@@ -311,8 +315,8 @@ func (a *attempt) send(ctx context.Context, ep *endpoint, batch []alert.Event, p
 	if a.limited != nil && a.limited.endpoint == ep {
 		return a.limited.out
 	}
-	if out := ep.last; time.Now().Before(out.notBefore) {
-		out.unsent = true
+	if out := ep.last; !a.d.ordered.Swap(false) && time.Now().Before(out.notBefore) {
+		out.unsent, out.retryAfter = true, time.Until(out.notBefore)
 		return out
 	}
 	for began := time.Now(); ; {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
 )
 
 // Tested is what Test has shown. The zero value says that only an alert can show whether the credentials work.
@@ -51,7 +52,12 @@ func (ep *endpoint) test(ctx context.Context, cfg Config, f *form) (out outcome,
 		return out, out.class != accepted || !t.AnyKey
 	}
 	switch cfg.Kind.(type) {
-	case Webhook, OAuth2: // even a GET may start whatever is behind a webhook, so only its token endpoint is asked
+	case Webhook, OAuth2: // even a GET may start whatever is behind a webhook, so only its proxy and its token endpoint are asked
+		if ep.proxy != nil {
+			if err := netfault.Connect(ctx, ep.target, ep.transport); netfault.ProxyRejects(err) {
+				return ep.explain(err), true
+			}
+		}
 		_, out, signed := ep.sign(ctx, cfg.AnswerTimeout)
 		return out, !signed
 	}

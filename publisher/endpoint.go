@@ -193,7 +193,7 @@ func (ep *endpoint) read(w *watch, res *http.Response) (out outcome, again bool)
 	if out.class != accepted {
 		out.answer = quote(body, out.page, out.status, ep.secrets())
 		out.digest = crc32.ChecksumIEEE([]byte(quote(body, out.page, out.status, redact.Set{})))
-		out.retryAfter = retryAfter(res.Header, time.Now())
+		out.retryAfter = max(out.retryAfter, retryAfter(res.Header, time.Now()))
 	}
 	if out.rateLimited() && out.retryAfter == 0 {
 		out.retryAfter = defaultRetryAfter

@@ -52,7 +52,7 @@ func (h *health) failed(now time.Time, out outcome) (isNew bool) {
 	h.until = now.Add(min(basePause<<min(h.strikes-1, 10), maxPause))
 	h.since = time.Time{}
 	h.waitUntil = time.Time{}
-	if out.retryAfter > 0 && !out.paused { // an operator can end the pause of an account
+	if out.retryAfter > 0 && !out.paused { // an operator can end our own pauses
 		h.waitUntil = now.Add(min(out.retryAfter, longestWait))
 	}
 	isNew = h.failure.why != out.why || h.failure.status != out.status || h.err == ""

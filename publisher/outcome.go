@@ -78,15 +78,16 @@ type outcome struct {
 	unsent   bool // it is the outcome of an earlier request, whose pause lasts
 	repeated bool // the request was sent twice, and the first one is unconfirmed
 	partial  bool // an earlier request of the same event was accepted
-	paused   bool // its account is paused for retryAfter
+	paused   bool // it or its account is paused for retryAfter
 	paced    bool // it was not sent, since the Pace did not allow it yet
 
 	answer string // the answer, at most maxQuote bytes, without secrets
 	digest uint32 // of the answer before redaction, which makes different answers look the same
 	err    error  // the cause, if there was no answer
 
-	retryAfter time.Duration // what the LAM asked for, at most maxRetryAfter
-	notBefore  time.Time     // the end of a Judgement.Pause
+	retryAfter time.Duration   // what the LAM asked for, at most maxRetryAfter
+	notBefore  time.Time       // the end of a Judgement.Pause
+	lifted     <-chan struct{} // see lockout.Paused
 	took       time.Duration
 }
 
@@ -112,6 +113,9 @@ func (o outcome) lasting() bool {
 func (o outcome) passing() bool {
 	return o.class == lost || o.label == labelServerError || o.label == labelBusy
 }
+
+// pausedByServer reports whether the receiver's own rejections have paused the account. They may all have been about one event.
+func (o outcome) pausedByServer() bool { return o.paused && o.status == http.StatusUnauthorized }
 
 // rateLimited reports whether the receiver, not a proxy on the way, asks for fewer requests.
 func (o outcome) rateLimited() bool {

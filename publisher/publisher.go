@@ -8,6 +8,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -82,6 +83,7 @@ type Destination struct {
 	endpoints []*endpoint
 	wires     *wires // every open connection
 	pace      *retry.Pace
+	ordered   atomic.Bool // by EndPause, since the last request
 
 	mu    sync.Mutex    // guards what follows
 	inUse int           // index of the LAM that took something last
@@ -170,6 +172,9 @@ func (d *Destination) Publish(ctx context.Context, batch []alert.Event, o alert.
 	a.run(ctx)
 	return a.delivery(ctx)
 }
+
+// EndPause lets the next request pass despite a Judgement.Pause.
+func (d *Destination) EndPause() { d.ordered.Store(true) }
 
 // Proven reports whether the LAM that refused has accepted another event since. It is false for a
 // LAM this Destination does not know.

@@ -3,6 +3,7 @@ package publisher
 import (
 	"context"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"time"
 
@@ -89,14 +90,19 @@ func (a *attempt) examine(ctx context.Context, s suspect) bool {
 // giveUp ends a search in which the LAM accepts nothing more.
 func (x *search) giveUp(ctx context.Context) {
 	x.fail(ctx, x.endpoint, x.first)
-	if x.ambiguous = x.d.form.strict && x.first.class != away; !x.ambiguous {
+	if x.ambiguous = x.d.form.strict && (x.first.class != away || x.first.pausedByServer()); !x.ambiguous {
 		return
 	}
 	for _, s := range x.alone {
-		r := x.endpoint.refusal(s.out, s.mark)
-		r.Index, r.ID, r.LAM, r.Unproven = s.event, x.batch[s.event].ID, x.endpoint.name, true
-		x.unproven = append(x.unproven, r)
+		x.suspectEvent(x.endpoint, s)
 	}
+}
+
+// suspectEvent has the caller try other events first.
+func (a *attempt) suspectEvent(ep *endpoint, s single) {
+	r := ep.refusal(s.out, s.mark)
+	r.Index, r.ID, r.LAM, r.Unproven = s.event, a.batch[s.event].ID, ep.name, true
+	a.unproven = append(a.unproven, r)
 }
 
 // search holds what is found out about one LAM.
@@ -313,6 +319,9 @@ func (x *search) halveAll(ctx context.Context) outcome {
 func (x *search) split(pieces [][]int) [][]int {
 	if len(pieces[0]) < 2 {
 		return pieces
+	}
+	if x.first.status == http.StatusUnauthorized { // halves could be rejected often enough in a row to pause the account
+		return slices.Concat(slices.Collect(slices.Chunk(pieces[0], 1)), pieces[1:])
 	}
 	return slices.Concat(x.halve(pieces[0]), pieces[1:])
 }

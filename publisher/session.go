@@ -68,12 +68,12 @@ func (ep *endpoint) judge(res *http.Response, body []byte) (out outcome, renewed
 	if out.class == accepted {
 		out.class, out.label = unclear, labelNotTaken
 	}
-	if j.Everything {
+	if j.Everything && (ep.user == "" || out.status != http.StatusUnauthorized) { // the repeats of one event must not pause an account
 		out.class = away
 	}
 	out.why = ep.cause(out.why)
 	if j.Pause {
-		out.notBefore = time.Now().Add(repeatPause)
+		out.paused, out.retryAfter, out.notBefore = true, repeatPause, time.Now().Add(repeatPause)
 		out.text += "; to avoid duplicates, nothing is posted until " + out.notBefore.UTC().Format("15:04:05 UTC")
 	}
 	return out, j.Renewed
@@ -97,6 +97,7 @@ func (ep *endpoint) explain(err error) outcome {
 	}
 	if p, ok := errors.AsType[*lockout.Paused](err); ok {
 		out.class, out.paused, out.retryAfter = away, true, time.Until(p.Until)
+		out.unsent, out.lifted = !p.Sent, p.Lifted
 		out.text += p.Note()
 	}
 	return out

@@ -19,6 +19,9 @@ func isClose(e *alert.Event) bool { return e.Precaution || e.State == alert.Stat
 
 // decide gives a verdict on event i, which was posted alone and not accepted, if the answer allows one.
 func (a *attempt) decide(ep *endpoint, i int, out outcome) bool {
+	if a.d.form.strict && out.pausedByServer() && !out.unsent {
+		a.suspectEvent(ep, single{i, out, ep.accepted.Load()})
+	}
 	if !a.d.form.strict || out.class != unclear && out.class != tooLarge {
 		return false
 	}

@@ -1,6 +1,7 @@
 package publisher_test
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/lockout"
 	"scomconnector/publisher"
 	"scomconnector/publisher/publishertest"
@@ -43,4 +45,16 @@ func TestAPausedLAMBlamesNoEvent(t *testing.T) {
 			t.Fatalf("got %d pending after %d requests: %+v", pending, l.Counts().Requests, got.Err)
 		}
 	}
+}
+
+func TestOneEventThatGets401DoesNotKeepALAMPaused(t *testing.T) {
+	l, guard, batch := lam(t, publishertest.Options{}), new(lockout.Guard), events(64)
+	l.Set(publishertest.Faults{Rejects: []publishertest.Reject{{Status: 401, If: func(e []byte) bool { return bytes.Equal(e, batch[0].Body) }}}})
+	d := destination(t, publisher.Config{Name: "lam", Lockout: guard, LAMs: []publisher.LAM{{URL: l.URL(), Username: "svc", Password: "current"}}})
+	check(t, d.Publish(t.Context(), batch, withTest), 63, 1, 0)
+	for range 3 { // without a test event, this causes a pause
+		d.Publish(t.Context(), batch[:1], alert.PublishOptions{})
+	}
+	guard.Retry("lam")
+	check(t, d.Publish(t.Context(), batch[:1], withTest), 0, 1, 0)
 }

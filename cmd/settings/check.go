@@ -171,13 +171,21 @@ func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account
 // Examine checks what valid settings name on this machine: secrets and certificates. If one is
 // missing, this node could lead but not deliver.
 func (c *Cluster) Examine(name string) Faults {
-	var report Report
-	ch := &checker{&report, name, linesOf(c.Text, new(Cluster).table()), ""}
-	ch.cluster(c)
+	report := c.examined(name)
 	addCures(report.Faults, c.files())
 	report.add(c.Useless(), nil)
 	sortByLine(report.Faults)
 	return report.Faults
+}
+
+func (c *Cluster) examined(name string) (report Report) {
+	(&checker{&report, name, linesOf(c.Text, new(Cluster).table()), ""}).cluster(c)
+	return report
+}
+
+// NewWarnings are those about secrets and certificates that the settings before do not have. Diff has those about the text.
+func (c *Cluster) NewWarnings(before *Cluster) []string {
+	return c.examined("").Warnings.without(before.examined("").Warnings)
 }
 
 // Useless are the values that can never work. A node starts with them, since it may have run with

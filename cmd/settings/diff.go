@@ -202,13 +202,14 @@ func consequences(old, text []byte, earlier [][]byte) []string {
 	if a.ManagementGroup != b.ManagementGroup && b.ManagementGroup != "" && len(before) > 0 {
 		notes = append(notes, "ManagementGroup is part of every signature: if its value changes, alerts that are open at a destination will not be closed")
 	}
-	known := map[string]bool{}
-	for _, w := range a.Warnings {
-		known[w.WithoutPlace()] = true
-	}
-	for _, w := range b.Warnings.others() {
-		if !known[w.WithoutPlace()] {
-			notes = append(notes, w.WithoutPlace())
+	return append(notes, b.Warnings.others().without(a.Warnings)...)
+}
+
+// without lists the warnings that are not known, whatever their lines.
+func (w Warnings) without(known Warnings) (notes []string) {
+	for _, f := range w {
+		if !slices.ContainsFunc(known, func(k Fault) bool { return k.WithoutPlace() == f.WithoutPlace() }) {
+			notes = append(notes, f.WithoutPlace())
 		}
 	}
 	return notes

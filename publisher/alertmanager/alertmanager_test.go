@@ -137,3 +137,24 @@ func TestAnEndlessEntryOfTheListIsGivenUpEarly(t *testing.T) {
 		t.Errorf("got %+v, want the alert accepted without a list", got)
 	}
 }
+
+func TestAnEndIsDatedBackOnlyIfAlertmanagerHasIgnoredOne(t *testing.T) {
+	am := &publishertest.Alertmanager{Ahead: -30 * time.Second}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // a proxy with its own Date
+		answer := httptest.NewRecorder()
+		am.ServeHTTP(answer, r)
+		answer.Body.WriteTo(w)
+	}))
+	defer server.Close()
+	d, end := leader(t, server.URL), `"endsAt":"2020-01-01T00:00:00Z",`
+	for i, step := range []struct {
+		end    string
+		firing int
+	}{{"", 1}, {end, 1}, {end, 0}} {
+		batch := []alert.Event{{Body: []byte(`{` + step.end + `"labels":{"scom_alert_id":"1"}}`)}}
+		d.Publish(t.Context(), batch, alert.PublishOptions{Merged: time.Unix(int64(i), 0)}) // which makes it list
+		if got := len(am.Firing()); got != step.firing {
+			t.Errorf("post %d: %d fire, want %d", i, got, step.firing)
+		}
+	}
+}

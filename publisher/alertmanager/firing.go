@@ -19,9 +19,9 @@ import (
 const (
 	// firesFor outlasts a change of leader and an outage of SCOM. It is also the longest that an alert can fire by mistake.
 	firesFor = 24 * time.Hour
-	// endedSince puts an end into Alertmanager's past, also if the Date of its answers is a proxy's. It would ignore an end in its future,
-	// since the stored one is later.
-	endedSince = time.Minute
+	// An end must be in Alertmanager's past, or it is ignored. But it is also the start, and an early one skips group_wait. So endedSince
+	// is only for a clock that is in doubt: the Date of the answers may be a proxy's.
+	justEnded, endedSince = 2 * time.Second, time.Minute
 	// listEvery is how often the firing alerts are listed again, to find those that another leader has posted; listAgain after a failure.
 	listEvery, listAgain = 10 * time.Minute, time.Minute
 	listWithin           = 10 * time.Second
@@ -45,6 +45,7 @@ type firing struct {
 	sets     map[string][]labelSet // that may be firing, by idLabel
 	ended    map[string]endedSets  // by idLabel
 	complete bool                  // sets has all of them
+	slow     bool                  // Alertmanager has ignored an end
 	nextList time.Time
 	merged   time.Time // of the last post's options
 }
@@ -123,6 +124,9 @@ func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet
 	}
 	if len(outdated) > 0 {
 		recent.at = time.Now()
+		if time.Until(f.nextList) > listAgain { // to see an ignored end while it is still repeated
+			f.nextList = time.Now().Add(listAgain)
+		}
 	}
 	outdated = slices.DeleteFunc(slices.Concat(outdated, recent.sets), func(s labelSet) bool { return slices.Contains(active, s) })
 	slices.Sort(outdated)
@@ -131,8 +135,12 @@ func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet
 	} else if len(f.ended) < maxListed {
 		f.ended[id] = endedSets{outdated, recent.at}
 	}
+	since := min(justEnded+f.session.ahead.Abs(), endedSince)
+	if f.slow || !f.complete {
+		since = endedSince
+	}
 	for _, set := range outdated {
-		all = append(all, posted{Labels: json.RawMessage(set), Annotations: p.Annotations, EndsAt: now.Add(-endedSince), GeneratorURL: p.GeneratorURL})
+		all = append(all, posted{Labels: json.RawMessage(set), Annotations: p.Annotations, EndsAt: now.Add(-since), GeneratorURL: p.GeneratorURL})
 	}
 	list, err := json.Marshal(all)
 	if err != nil { // a time beyond the year 9999
@@ -196,6 +204,9 @@ func (f *firing) list(ctx context.Context) *alert.Away {
 		f.session.setClock(res.Header)
 		sets, err := readFiring(io.LimitReader(res.Body, maxListBytes), progress)
 		if err == nil {
+			for id := range f.ended {
+				f.slow = f.slow || len(sets[id]) > len(f.sets[id])
+			}
 			f.sets, f.complete = sets, len(sets) < maxListed
 		}
 		return err

@@ -1,7 +1,10 @@
 package simulated
 
 import (
+	"bytes"
+	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -115,4 +118,96 @@ func TestAProxyGetsItsPasswordWithOrWithoutEncoding(t *testing.T) {
 			})
 		})
 	}
+}
+
+// edited is the text of the settings in use, after a replacement.
+func (w *world) edited(old, next string) []byte {
+	current, err := w.operator("primary").Settings(w.t.Context(), 0)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return []byte(strings.ReplaceAll(current.Text, old, next))
+}
+
+func TestANewProxyAddressIsTestedAndChecked(t *testing.T) {
+	r := recipe{"Name": "hook", "Type": "webhook", "ProxyUrl": "http://proxy:8080"}
+	withRecipe(t, r, site{server: `, "ProxyUrl": "http://proxy:8080"`}, func(v *vendorSite) {
+		v.serveProxy(&publishertest.Proxy{User: "svc", Password: "current"})
+		for _, password := range []string{"mistyped", "current"} {
+			text := v.edited("http://proxy:8080", "plain:http://svc:"+password+"@proxy:8080/proxy.pac")
+			all, err := v.operator("primary").TestSettings(v.t.Context(), text)
+			wrong := func(s v1.ServerTest) bool { return (s.Result == v1.TestRejected) != (password == "mistyped") }
+			if err != nil || len(all) < 2 || slices.ContainsFunc(all, wrong) || v.server.Counts().Requests > 0 {
+				v.t.Errorf("%s: got %+v, %v, and %d requests", password, all, err, v.server.Counts().Requests)
+			}
+			if got, err := v.operator("primary").PreviewSettings(v.t.Context(), text, 0); !strings.Contains(fmt.Sprint(got), "PAC files") {
+				v.t.Errorf("the preview: got %v, %v", got, err)
+			}
+		}
+	})
+}
+
+func TestDestinationsShareThePauseOfTheirProxy(t *testing.T) {
+	r := recipe{"Name": "hook", "Type": "webhook"}
+	withRecipe(t, r, site{}, func(v *vendorSite) {
+		proxy, list := v.serveProxy(&publishertest.Proxy{User: "svc", Password: "locked"}), `"Destinations": [`
+		for i := range 7 {
+			list += fmt.Sprintf(`{"Name": "h%d", "Type": "webhook", "Url": "https://vendor.test/%[1]d", "CaFile": "vendor.crt",
+				"ProxyUrl": "plain:http://svc:current@proxy:8080"},`, i)
+		}
+		if _, err := v.operator("primary").ApplySettings(v.t.Context(), v.edited(`"Destinations": [`, list), 1, 0); err != nil {
+			v.t.Fatal(err)
+		}
+		v.pass(time.Minute)
+		v.group.Raise(diskFull)
+		if v.pass(time.Minute); proxy.Refused() != 3 {
+			v.t.Errorf("got %d rejections, want 3", proxy.Refused())
+		}
+		proxy.Close()
+		v.serveProxy(&publishertest.Proxy{User: "svc", Password: "current"})
+		v.operator("primary").Try(v.t.Context(), v1.TryOrder{What: v1.TryLAM, Destination: "h5"})
+		v.pass(5 * time.Second)
+		if got := v.status("primary").NextTries; len(got) > 0 {
+			v.t.Errorf("still paused: %+v", got)
+		}
+	})
+}
+
+func TestOneAlertThatGets401DoesNotHoldUpTheOthers(t *testing.T) {
+	for _, r := range []recipe{{"Name": "servicenow", "Type": "servicenow"}, printedRecipe(t, "tickets")} {
+		for _, along := range []int{0, 30} {
+			t.Run(fmt.Sprint(r["Name"], along), func(t *testing.T) {
+				r["Username"], r["Password"] = "svc", "file:servicenow-password"
+				delete(r, "Headers")
+				withRecipe(t, r, site{}, func(v *vendorSite) {
+					isOdd := func(event []byte) bool { return bytes.Contains(event, []byte("an odd text")) }
+					v.server.Set(publishertest.Faults{Rejects: []publishertest.Reject{{If: isOdd, Status: 401}}})
+					odd := diskFull
+					odd.Name = "an odd text"
+					v.group.Raise(odd)
+					for range along {
+						v.group.Raise(diskFull)
+					}
+					v.pass(2 * time.Minute)
+					v.group.Raise(diskFull)
+					if v.pass(6 * time.Minute); len(v.server.Received()) <= along {
+						v.t.Errorf("got %d events; the status: %s", len(v.server.Received()), v.status("primary").Verdict.Text)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestTryEndsThePauseOfAChat(t *testing.T) {
+	withRecipe(t, printedRecipe(t, "slack"), site{}, func(v *vendorSite) {
+		v.operator("primary").ApplySettings(v.t.Context(), v.edited(quick, ""), 1, 0) // for the usual UpperTimeoutBound
+		v.server.Set(publishertest.Faults{Status: 200, Body: "thanks"})
+		v.group.Raise(diskFull)
+		v.pass(v.hold + time.Minute)
+		tried, err := v.operator("primary").Try(v.t.Context(), v1.TryOrder{What: v1.TryLAM})
+		if v.pass(time.Minute); v.server.Counts().Requests != 2 || strings.Count(tried.Text, " 00:06:") != 2 {
+			v.t.Errorf("got %d posts, want 2, and one time; try: %+v, %v", v.server.Counts().Requests, tried, err)
+		}
+	})
 }

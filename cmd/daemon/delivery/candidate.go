@@ -18,6 +18,8 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/lockout"
+	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom"
 	"scomconnector/publisher"
 )
@@ -68,6 +70,9 @@ func (r *Runner) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest
 	testEach(ctx, all, func(c *candidate) {
 		if err := c.reach(ctx); err != nil {
 			c.Result, c.Text = v1.TestFailed, strings.TrimPrefix(err.Error(), c.Server+": ")
+			if netfault.ProxyRejects(err) {
+				c.Result, c.repair = v1.TestRejected, false // repair is about the server's account
+			}
 		}
 	})
 	r.limitLogons(all)
@@ -149,7 +154,7 @@ func untestable(server string, why error) *candidate {
 // testClient has all readable consoles, as a feed's has: only then does the logonBook know its passwords as the same ones.
 func (r *Runner) testClient(cfg *settings.Cluster) (*scom.Client, error) {
 	consoles, unreadable := cfg.ReadableScom()
-	consoles.Dial, consoles.SDK, consoles.Logons = r.Dial, r.SDK, r.logons
+	consoles.Dial, consoles.SDK, consoles.Logons, consoles.Lockout = r.Dial, r.SDK, r.logons, new(lockout.Guard)
 	client, err := scom.New(consoles, hclog.NewNullLogger())
 	return client, cmp.Or(unreadable, err)
 }

@@ -283,5 +283,12 @@ func (r *Runner) TrySCOM(unlocked bool) {
 	}
 }
 
-// TryDestination lets the destination's next request pass, even if its account is paused.
-func (r *Runner) TryDestination(name string) { r.Lockout.Retry(name) }
+// TryDestination lets the destination's next request pass, even if it or its account is paused.
+func (r *Runner) TryDestination(name string) {
+	r.Lockout.Retry(name)
+	for _, l := range cmp.Or(r.currentFeed(), new(feed)).lines {
+		if l.destination.Name == name {
+			l.dest.EndPause()
+		}
+	}
+}

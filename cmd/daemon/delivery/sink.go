@@ -34,7 +34,7 @@ func (s *sink) Publish(ctx context.Context, batch []alert.Event, o alert.Publish
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.posting = time.Time{}
-	s.watched = d.Err != nil && d.Err.Back != nil && !d.Err.Ambiguous
+	s.watched = d.Err != nil && d.Err.Back != nil && !d.Err.Ambiguous && d.Err.RetryAfter == 0
 	return d
 }
 

@@ -57,7 +57,11 @@ func (s Settings) Preview(c api.Change) (warnings []string, err error) {
 		warnings = append(warnings, settings.ShortenedWarning)
 	}
 	next, inUse := s.parse(text), s.parse(s.State.Config().Text)
-	for _, f := range s.Node.OwnSecretsIn(next, "", s.State.ConfigHistory) {
+	forbidden := s.Node.OwnSecretsIn(next, "", s.State.ConfigHistory)
+	if len(forbidden) == 0 && s.Node.Role != cluster.Witness {
+		warnings = append(warnings, next.NewWarnings(inUse)...)
+	}
+	for _, f := range forbidden {
 		warnings = append(warnings, "this change will be refused: "+f.WithoutPlace())
 	}
 	for _, r := range next.NewReceivers(slices.Insert(s.InUse.Earlier(), 0, inUse)...) {

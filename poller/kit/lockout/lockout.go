@@ -1,10 +1,12 @@
 // Package lockout pauses requests whose user name and password a destination or proxy keeps rejecting.
 //
 // Rejections are counted for each account, since one directory may be behind several servers. But a pause holds only where the account
-// was rejected: one misconfigured server, or a query that is not allowed, must not stop deliveries that work.
+// was rejected: one misconfigured server, or a query that is not allowed, must not stop deliveries that work. Only a proxy that has
+// rejected the account for two uses is paused for all.
 package lockout
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"sync"
@@ -26,8 +28,9 @@ const (
 
 // Guard counts the rejections of one node, in memory. The zero value is ready, and nil never pauses. It is safe for concurrent use.
 type Guard struct {
-	mu       sync.Mutex // guards rejected, and what it holds
-	rejected map[use]*rejections
+	mu      sync.Mutex // guards what follows, and the records
+	records map[use]*record
+	lifted  chan struct{} // see Paused
 }
 
 type account struct{ user, password string }
@@ -36,22 +39,27 @@ type account struct{ user, password string }
 type use struct {
 	account
 	owner, place string
+	proxy        string // whose account it is; empty: the server's
 }
 
-// rejections are those of one use since it was last accepted.
-type rejections struct {
+// record has the rejections of one use since it was last accepted.
+type record struct {
 	count   int
-	last    time.Time
+	last    time.Time // of the last rejection; without one, when the record was made
 	err     error
+	first   bool          // the next request is the first at a proxy, or after a pause
+	local   bool          // the proxy has accepted the account for another use since the first rejection
 	ordered bool          // the next request need not wait
 	trying  chan struct{} // closed when the request in progress ends; nil: there is none
 }
 
 // Paused is the error of a request that was not sent, or whose rejection has begun a pause.
 type Paused struct {
-	Until time.Time
-	Err   error // the last rejection: a *Rejected, or that of a proxy
-	owner string
+	Until  time.Time
+	Err    error // the last rejection: a *Rejected, or that of a proxy
+	Sent   bool
+	Lifted <-chan struct{} // closed when the pause may have ended early
+	owner  string
 }
 
 func (p *Paused) Error() string { return p.Err.Error() + p.Note() }
@@ -69,61 +77,83 @@ func (g *Guard) Retry(owner string) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for u, r := range g.rejected {
+	for u, r := range g.records {
 		r.ordered = r.ordered || u.owner == owner
 	}
 }
 
-// paused returns the pause of a use, or nil. If it waits for a request in progress, that one's channel is returned too. g.mu is held.
-func (g *Guard) paused(u use) (_ *Paused, trying <-chan struct{}) {
-	own := g.rejected[u]
-	if own == nil {
-		return nil, nil
-	}
-	count, last, wait := 0, own.last, pause
-	for other, r := range g.rejected {
-		if other.account != u.account {
+// paused returns the pause of a use, or nil. g.mu is held.
+func (g *Guard) paused(u use) *Paused {
+	own := cmp.Or(g.records[u], new(record))
+	count, atProxy, wait, err := 0, 0, pause, own.err
+	var last time.Time
+	for other, r := range g.records {
+		if other.account != u.account || r.count == 0 {
 			continue
 		}
-		if r.trying != nil {
-			return &Paused{time.Now().Add(patience), own.err, u.owner}, r.trying
+		if u.proxy != "" && other.proxy == u.proxy && !r.local {
+			atProxy, err = atProxy+1, cmp.Or(err, r.err)
 		}
 		count += r.count
 		if r.last.After(last) {
 			last = r.last
-		} else if r.last.Before(own.last) {
+		}
+		if own.count > 0 && r.last.Before(own.last) {
 			wait += giveWay
 		}
 	}
-	if count < mostRejections || own.ordered || time.Since(last) >= wait {
-		return nil, nil
+	if own.count > 0 && atProxy > 1 { // to the uses that were not rejected themselves
+		wait += giveWay
 	}
-	return &Paused{last.Add(wait), own.err, u.owner}, nil
+	if own.count == 0 && atProxy < 2 || count < mostRejections || own.ordered || time.Since(last) >= wait {
+		return nil
+	}
+	return &Paused{Until: last.Add(wait), Err: err, Lifted: g.lifted, owner: u.owner}
 }
 
-// begin admits a request, or returns its pause. After a rejection, the requests of an account go one at a time, until end is called.
+// begin admits a request, or returns its pause. An account's first requests at a proxy, and those after a rejection, go one at a time,
+// until end is called.
 func (g *Guard) begin(ctx context.Context, uses []use) (end func(), _ *Paused) {
 	for deadline := time.Now().Add(patience); ; {
-		end, p, trying := g.admit(uses)
-		if trying == nil || ctx.Err() != nil || !time.Now().Before(deadline) {
+		end, p, trying := g.admit(uses, ctx.Err() == nil && time.Now().Before(deadline))
+		if trying == nil {
 			return end, p
 		}
 		retry.Sleep(ctx, time.Until(deadline), trying)
 	}
 }
 
-func (g *Guard) admit(uses []use) (end func(), _ *Paused, trying <-chan struct{}) {
+func (g *Guard) admit(uses []use, mayWait bool) (end func(), _ *Paused, trying <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	maps.DeleteFunc(g.rejected, func(_ use, r *rejections) bool { return time.Since(r.last) > forgetAfter })
-	var tried []*rejections
+	if g.records == nil {
+		g.records, g.lifted = map[use]*record{}, make(chan struct{})
+	}
+	maps.DeleteFunc(g.records, func(_ use, r *record) bool { return time.Since(r.last) > forgetAfter })
+	var tried []*record
 	for _, u := range uses {
-		if p, trying := g.paused(u); p != nil {
-			return nil, p, trying
+		if u.password == "" {
+			continue
 		}
-		if r := g.rejected[u]; r != nil {
-			tried = append(tried, r)
+		own := cmp.Or(g.records[u], &record{last: time.Now(), first: u.proxy != ""})
+		g.records[u] = own
+		if p := g.paused(u); p != nil {
+			own.first = true
+			return nil, p, nil
 		}
+		if own.count == 0 && !own.first {
+			continue
+		}
+		for other, r := range g.records {
+			switch {
+			case other.account != u.account || r.trying == nil:
+			case mayWait:
+				return nil, nil, r.trying
+			case own.count > 0:
+				return nil, &Paused{Until: time.Now().Add(patience), Err: own.err, owner: u.owner}, nil
+			}
+		}
+		tried = append(tried, own)
 	}
 	done := make(chan struct{})
 	for _, r := range tried {
@@ -133,35 +163,37 @@ func (g *Guard) admit(uses []use) (end func(), _ *Paused, trying <-chan struct{}
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		for _, r := range tried {
-			r.trying = nil
+			r.trying, r.first = nil, false
 		}
 		close(done)
 	}, nil, nil
 }
 
 // reject counts a rejection, and returns the pause that it begins, or nil.
-func (g *Guard) reject(u use, err error) *Paused {
+func (g *Guard) reject(u use, err error) (p *Paused) {
 	if u.password == "" { // a key in place of a user name cannot be locked
 		return nil
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.rejected == nil {
-		g.rejected = map[use]*rejections{}
+	before := cmp.Or(g.records[u], new(record))
+	g.records[u] = &record{count: before.count + 1, last: time.Now(), err: err, local: before.local}
+	if p = g.paused(u); p != nil {
+		p.Sent = true
 	}
-	r := &rejections{count: 1, last: time.Now(), err: err}
-	if before := g.rejected[u]; before != nil {
-		r.count += before.count
-	}
-	g.rejected[u] = r
-	if p, trying := g.paused(u); trying == nil {
-		return p
-	}
-	return nil
+	return p
 }
 
+// accept also lets the other uses at a proxy try again, but only once: it may reject the account for certain servers.
 func (g *Guard) accept(u use) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	delete(g.rejected, u)
+	g.records[u] = &record{last: time.Now()}
+	for other, r := range g.records {
+		if u.proxy != "" && other.proxy == u.proxy && other.account == u.account && r.count > 0 && !r.local {
+			r.local, r.ordered = true, true
+			close(g.lifted)
+			g.lifted = make(chan struct{})
+		}
+	}
 }

@@ -3,12 +3,10 @@ package lockout
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"io"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"strings"
 
 	"scomconnector/poller/kit/netfault"
 )
@@ -39,11 +37,11 @@ func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	g := cmp.Or(t.Guard, new(Guard))
 	var atServer, atProxy use
 	if user, password, ok := req.BasicAuth(); ok && t.Address != "" {
-		atServer = use{account{user, password}, t.Owner, req.Method + " " + t.Address}
+		atServer = use{account{user, password}, t.Owner, req.Method + " " + t.Address, ""}
 	}
 	if t.Proxy != nil {
 		password, _ := t.Proxy.User.Password()
-		atProxy = use{account{t.Proxy.User.Username(), password}, t.Owner, t.Proxy.Host + " " + req.URL.Host}
+		atProxy = use{account{t.Proxy.User.Username(), password}, t.Owner, req.URL.Host, t.Proxy.Host}
 	}
 	end, paused := g.begin(req.Context(), []use{atProxy, atServer})
 	if paused != nil {
@@ -79,10 +77,8 @@ func (t Transport) throughProxy(g *Guard, u use, req *http.Request) (*http.Respo
 		res.Body.Close()
 		res, err = nil, netfault.ProxyRefusal(t.Proxy, res)
 	}
-	refusal, refused := errors.AsType[*netfault.ProxyError](err)
 	switch {
-	case refused && refusal.Kind != netfault.ProxyRefuses,
-		err != nil && strings.HasSuffix(err.Error(), "username/password authentication failed"): // of SOCKS, for which net/http has no type
+	case netfault.ProxyRejects(err):
 		if paused := g.reject(u, err); paused != nil {
 			return nil, paused
 		}

@@ -64,12 +64,17 @@ func (s *ServerCertificate) Refresh(ctx context.Context, server *url.URL, fresh 
 		s.schedule()
 	}
 	s.mu.Unlock()
-	if !due {
-		return
+	if due {
+		_ = Connect(ctx, server, fresh()) // real requests report the faults
 	}
+}
+
+// Connect opens a connection, also through a proxy, and closes it before a request is sent. So it always returns an error.
+func Connect(ctx context.Context, server *url.URL, t http.RoundTripper) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // twice the usual time for a connection
 	defer cancel()
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { c.Conn.Close() }})
 	req := &http.Request{Method: http.MethodHead, URL: &url.URL{Scheme: server.Scheme, Host: server.Host}, Header: http.Header{}}
-	_, _ = fresh().RoundTrip(req.WithContext(ctx)) //nolint:bodyclose // it always fails; real requests report the faults
+	_, err := t.RoundTrip(req.WithContext(ctx)) //nolint:bodyclose // there is no response
+	return err
 }

@@ -2,6 +2,7 @@ package netfault
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -31,6 +32,14 @@ type ProxyError struct {
 }
 
 func (e *ProxyError) Error() string { return "the proxy " + e.Does }
+
+// ProxyRejects reports whether a logon at a proxy has failed.
+func ProxyRejects(err error) bool {
+	if refusal, is := errors.AsType[*ProxyError](err); is {
+		return refusal.Kind != ProxyRefuses
+	}
+	return err != nil && strings.HasSuffix(err.Error(), "username/password authentication failed") // of SOCKS, for which net/http has no type
+}
 
 // schemes are known names only, so that no other text of a proxy is shown.
 var schemes = regexp.MustCompile(`(?i)(?:^|,)\s*(Basic|NTLM|Negotiate|Kerberos|Digest|Bearer)\b`)
