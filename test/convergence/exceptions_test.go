@@ -105,20 +105,23 @@ func (c config) withholdsEchoes(d destination) bool {
 // untold reports whether somebody has closed the alert at the receiver, and the connector has neither written nor read a close since.
 func (d difference) untold() bool {
 	at := d.alert.closedThere[d.destination.receiver]
-	needsPoll := d.destination.account != nil && d.destination.some() // a limit in docs/sync-back.md
 	told := func(v version) bool {
-		known := v.byConnector() && !needsPoll || d.pages.shown(d.alert.id, v.LastModified) && !d.leftBehind(v.at)
+		shown := d.pages.shown(d.alert.id, v.LastModified)
+		known := v.LastModifiedBy == scomtest.DefaultAccount.User || shown
+		if d.destination.account != nil && d.destination.some() { // a limit in docs/sync-back.md
+			known = shown && !d.mayHaveWaited(v)
+		}
 		return v.ResolutionState == scomtest.Closed && !v.at.Before(at) && known
 	}
 	reopens := func(e event) bool { return e.at.After(at) && !e.needsOpen }
 	return d.text == notOpen && len(d.received) > 0 && !slices.ContainsFunc(d.received, reopens) && !slices.ContainsFunc(d.alert.versions, told)
 }
 
-// leftBehind reports whether the destination had such a backlog at t that only the polls of others went on.
-func (d difference) leftBehind(t time.Time) (behind bool) {
-	r := d.destination.receiver
-	r.change(func() { behind = r.busy.after(t).Sub(t) > overdue })
-	return behind && d.smallBatches && len(d.destinations) > 1
+// mayHaveWaited reports whether the destination could not be sent v at once. A backlog ends with its pipeline.
+func (d difference) mayHaveWaited(v version) (waited bool) {
+	r, soon := d.destination.receiver, span{v.at, v.at.Add(moment)}
+	r.change(func() { waited = r.fault != healthy || r.excused.overlap(soon) })
+	return waited || d.excused.overlap(soon)
 }
 
 // lookback is the default of InitialLookback.
