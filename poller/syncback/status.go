@@ -2,7 +2,6 @@ package syncback
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -35,13 +34,6 @@ type report struct {
 	differences map[alert.ID]difference
 }
 
-// difference is an action that SCOM has not followed. It lasts while its alert is open.
-type difference struct {
-	Request
-	why   string
-	noted time.Time
-}
-
 // Status may be called at any time.
 func (w *Worker) Status() Status {
 	w.mu.Lock()
@@ -67,7 +59,7 @@ func (w *Worker) Status() Status {
 func (w *Worker) warnings() (all []string) {
 	count, newest := map[Action]int{}, map[Action]difference{}
 	for _, d := range w.report.differences {
-		if w.hasEnded(d.Alert) {
+		if d.why == "" || w.hasEnded(d.Alert) {
 			continue
 		}
 		count[d.Action]++
@@ -89,11 +81,6 @@ func (w *Worker) warnings() (all []string) {
 	return all
 }
 
-func (w *Worker) hasEnded(id alert.ID) bool {
-	v, found := w.Ledger.Sent(id)
-	return !found || w.Ledger.Ends(v.State)
-}
-
 func (w *Worker) notePoll(err error) {
 	behind := slices.ContainsFunc(slices.Collect(maps.Values(w.queue)), func(q *queued) bool { return q.Urgent })
 	w.mu.Lock()
@@ -110,89 +97,10 @@ func (w *Worker) notePoll(err error) {
 	}
 }
 
-// noteResult remembers why SCOM has not followed a request, or that it has.
-func (w *Worker) noteResult(r Request, problem string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	switch old := w.report.differences[r.Alert]; {
-	case old.ID == r.ID, old.Action == Close && r.Action != Close:
-	case old.Action == r.Action && r.At.Before(old.At): // a new leader reads the newest first
-	case problem != "":
-		w.report.differences[r.Alert] = difference{r, problem, time.Now()}
-		if r.Action != Ticket { // an old console rejects each ticket
-			w.Log.Warn("SCOM does not follow the destination", "alert", r.Alert.String(), "action", r.Action, "from", r.From, "why", problem)
-		}
-	case old.Action == r.Action && r.Action != Ticket:
-		delete(w.report.differences, r.Alert)
-	}
-}
-
-// failure is why SCOM has not followed this very request; empty if that is not known.
-func (w *Worker) failure(r Request) string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if d := w.report.differences[r.Alert]; d.ID == r.ID {
-		return d.why
-	}
-	return ""
-}
-
-// noteOpen ends the difference of an alert that is open at the destination again.
-func (w *Worker) noteOpen(id alert.ID, at time.Time) {
-	const precision = 2 * time.Second
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if d := w.report.differences[id]; d.Action == Close && d.At.Sub(at) < precision {
-		delete(w.report.differences, id)
-	}
-}
-
 // retryAfter is the pause that the server has asked for, within reason.
 func retryAfter(err error) time.Duration {
 	if away, is := errors.AsType[*alert.Away](err); is && away.RateLimited {
 		return min(away.RetryAfter, overlap)
 	}
 	return 0
-}
-
-// sample is some alerts that the API must show once they have been processed.
-type sample struct {
-	alerts []alert.Version
-	due    time.Time
-	failed bool // at its last check
-}
-
-const (
-	sampleSize  = 5
-	sampleAfter = time.Minute
-)
-
-// checkSample looks for sent alerts, because a key of another account, or a user without a role, gets empty lists and no error.
-func (w *Worker) checkSample(ctx context.Context) error {
-	if time.Now().Before(w.sample.due) {
-		return nil
-	}
-	hidden := false
-	for _, v := range w.sample.alerts {
-		shown, err := w.cfg.Source.Shows(ctx, w.API, w.Ledger.Prefix()+v.ID.String())
-		if err != nil {
-			w.sample.failed = true
-			return err
-		}
-		if hidden = !shown; shown {
-			break
-		}
-	}
-	if w.sample.failed && !hidden { // the lists were incomplete meanwhile
-		w.readFrom(time.Now().Add(-lookback))
-	}
-	open := slices.DeleteFunc(w.Ledger.Open(), func(v alert.Version) bool {
-		return v.IsAttempt() || v.State == alert.StateDue || w.Ledger.Ends(v.State)
-	})
-	slices.SortFunc(open, func(a, b alert.Version) int { return cmp.Compare(b.LastModified, a.LastModified) })
-	w.sample = sample{alerts: slices.Clone(open[:min(len(open), sampleSize)]), due: time.Now().Add(sampleAfter), failed: hidden}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.report.hidden = hidden
-	return nil
 }

@@ -41,6 +41,8 @@ type Deps struct {
 	Ledger   Ledger
 	Outbox   Outbox
 	Log      hclog.Logger
+	// OpenInSCOM returns those of the alerts that SCOM shows as open; none if it cannot be asked.
+	OpenInSCOM func(ctx context.Context, ids []alert.ID) []alert.ID
 	// Previous is the ended Worker that this one replaces within a term, so that a new key loses nothing; nil: none.
 	Previous *Worker
 }
@@ -110,6 +112,7 @@ func (w *Worker) Run(ctx context.Context) {
 		}
 		w.collect()
 		w.notePoll(err)
+		w.checkReopened(ctx)
 		if !retry.Sleep(ctx, max(time.Until(next), retryAfter(err))) {
 			return
 		}

@@ -108,7 +108,7 @@ func (d difference) untold() bool {
 	told := func(v version) bool {
 		shown := d.pages.shown(d.alert.id, v.LastModified)
 		known := v.LastModifiedBy == scomtest.DefaultAccount.User || shown
-		if d.destination.account != nil && d.destination.some() { // a limit in docs/sync-back.md
+		if d.destination.account != nil && d.destination.some() { // docs/sync-back.md: reopened before its close was sent
 			known = shown && !d.mayHaveWaited(v)
 		}
 		return v.ResolutionState == scomtest.Closed && !v.at.Before(at) && known

@@ -321,3 +321,21 @@ func TestSyncBackTakesNoNoteForACloseAfterARestart(t *testing.T) {
 		v.warnsOf(id, true)
 	})
 }
+
+func TestSyncBackWarnsOfAReopeningThatNoPollHasSeen(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		id := v.incident(diskFull)
+		v.pass(time.Minute)
+		v.resolve(id)
+		for range time.Minute / time.Millisecond {
+			if a, _ := v.group.Get(id); a.ResolutionState == scomtest.Closed {
+				break
+			}
+			v.pass(time.Millisecond)
+		}
+		v.group.SetState(id, 0, onCall)
+		v.pass(time.Minute)
+		v.scomShows(id, 0)
+		v.warnsOf("reopened in SCOM", !strings.HasSuffix(v.seen(), "triggered") && v.seen() != "open")
+	})
+}

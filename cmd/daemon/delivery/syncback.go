@@ -41,7 +41,7 @@ func (c *crew) asSyncBack(w *worker) {
 	p := w.values.syncBack
 	deps := syncback.Deps{
 		Ledger: sentAlerts{p.lifeCycle, c.state, p.pipeline}, Outbox: syncBackOutbox{c.Runner, c.term},
-		Log: c.Log.Named("syncback").With("destination", p.Destination),
+		Log: c.Log.Named("syncback").With("destination", p.Destination), OpenInSCOM: c.openInSCOM,
 	}
 	if before := c.workers[w.name]; before != nil {
 		deps.Previous = before.follower
@@ -66,6 +66,20 @@ func (c *crew) asSyncBack(w *worker) {
 func (r *Runner) querier(cfg publisher.Config) (*publisher.Querier, error) {
 	cfg.Dial, cfg.Lockout = r.Dial, r.Lockout
 	return publisher.NewQuerier(cfg)
+}
+
+func (r *Runner) openInSCOM(ctx context.Context, ids []alert.ID) (open []alert.ID) {
+	source, err := r.SCOM()
+	if err != nil {
+		return nil
+	}
+	_, _ = source.Poll(ctx, alert.Query{IDs: ids}, func(row alert.Row) error { // the pipelines report a fault
+		if row.Alert != nil && !row.Alert.Closed() {
+			open = append(open, row.ID)
+		}
+		return nil
+	})
+	return open
 }
 
 // sentAlerts is a syncback.Ledger.
