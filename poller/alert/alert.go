@@ -40,6 +40,8 @@ type Alert struct {
 	TimeAdded    time.Time // UTC; zero if unknown
 	TimeResolved time.Time // UTC; zero if unknown
 
+	Workflow *Workflow // nil: not looked up. A poll never sets it
+
 	Logged *LogEntry // set for an event; valid as long as the alert
 
 	// Host is the host that the alert is about, and HostRule how it was found. They are not SCOM's:

@@ -28,7 +28,8 @@ type Client struct {
 	readers  sync.Pool  // of *rest.RowsReader
 	logins   []redact.Login
 
-	life *lifetime
+	life      *lifetime
+	workflows *workflowCache
 
 	mu     sync.Mutex // guards what follows; taken before any console's
 	choice choice
@@ -80,7 +81,7 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{cfg: cfg, log: log, logins: loginsOf(cfg.Consoles), life: newLifetime(), upkeepAt: time.Now().Add(upkeepEvery)}
+	c := &Client{cfg: cfg, log: log, logins: loginsOf(cfg.Consoles), life: newLifetime(), workflows: newWorkflowCache(), upkeepAt: time.Now().Add(upkeepEvery)}
 	c.readers.New = func() any { return rest.NewRowsReader() }
 	accounts := map[string]*auth.Account{}
 	for i, conf := range cfg.Consoles {

@@ -28,6 +28,8 @@ type session struct {
 
 	doubted atomic.Bool  // a new log-on may help
 	ids     atomic.Int32 // the rest.IDForm that is known to work; zero: none yet
+	// selectsByRule: the console is known not to ignore a rule in criteria.
+	selectsByRule atomic.Bool
 	// readOnly: a change was forbidden right after this log-on, so another log-on does not help.
 	readOnly atomic.Bool
 	// lacks are the paths that this server is known not to have. What one console lacks another may

@@ -11,6 +11,11 @@ const (
 
 	PathResetResult = "/data/monitorResetResult" // and the alert's id; see ResetResult
 	PathSDKCheck    = "/resources/sdkCheck"      // see SDKCheck
+
+	// The id of a rule or monitor follows these.
+	PathSDKRule      = "/data/sdkRule"
+	PathSDKMonitor   = "/data/sdkMonitor"
+	PathSDKKnowledge = "/data/sdkKnowledge"
 )
 
 // SDKLogOn is how long a log-on through the SDK may take. It fetches a cache of types from the server.

@@ -32,7 +32,7 @@ func ofConsole(name string, apply func(*ConsoleOptions)) Alternative {
 
 // Assumptions lists them all. Alternatives of different assumptions can be combined.
 func Assumptions() []Assumption {
-	return slices.Concat(aboutTimes(), aboutColumns(), aboutCriteria(), aboutGroups(), aboutLogOns(), aboutErrors())
+	return slices.Concat(aboutTimes(), aboutColumns(), aboutCriteria(), aboutGroups(), aboutLogOns(), aboutErrors(), aboutRules())
 }
 
 func aboutTimes() []Assumption {
@@ -155,5 +155,23 @@ func aboutErrors() []Assumption {
 			ofConsole("a rejected close is 400", func(c *ConsoleOptions) { c.RefusedCloseStatus = http.StatusBadRequest }),
 			ofConsole("a rejected close is 500", func(c *ConsoleOptions) { c.RefusedCloseStatus = http.StatusInternalServerError }),
 		}},
+	}
+}
+
+func aboutRules() []Assumption {
+	return []Assumption{
+		{"Criteria take MonitoringRuleId, also for monitors, together with 500 ids.", []Alternative{
+			ofGroup("rules in criteria are refused", func(o *Options) { o.RuleCriteria = "refused" }),
+			ofGroup("rules in criteria match nothing", func(o *Options) { o.RuleCriteria = "empty" }),
+			ofGroup("rules in criteria are ignored", func(o *Options) { o.RuleCriteria = "ignored" }),
+		}},
+		{"An unknown rule is answered with 404 and SCOM's words.", []Alternative{
+			ofConsole("an unknown rule is an exception", func(c *ConsoleOptions) { c.UnknownRuleThrows = true }),
+		}},
+		{"A rule without knowledge has an empty list of articles.", []Alternative{
+			ofConsole("no article is an error", func(c *ConsoleOptions) { c.NoArticleIsError = true }),
+		}},
+		{"An operator may read rules, and a rule's identifier has the same form in each language.", nil}, // doctor shows one
+		{"All alerts of a rule have the same knowledge, and product knowledge is that of sealed packs.", nil},
 	}
 }

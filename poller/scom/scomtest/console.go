@@ -51,6 +51,9 @@ type ConsoleOptions struct {
 	// Statuses where the documentation is silent: an expired session (440), none (401), a wrong
 	// password (401), a missing CSRF token (403).
 	ExpiredStatus, NoSessionStatus, BadLogonStatus, NoTokenStatus int
+	// UnknownRuleThrows answers for an unknown rule with 500 and the name of the exception, instead of 404.
+	// NoArticleIsError answers for a rule without knowledge as for an unknown one.
+	UnknownRuleThrows, NoArticleIsError bool
 	// NoColumnList leaves out resources/alertColumns, NoStateList resources/alertResolutionStates.
 	NoColumnList, NoStateList bool
 	// TokenCookie demands the CSRF token as a cookie in addition to the header. ASP.NET's check of a header needs none, and clients in use send none.
@@ -238,7 +241,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	req.faults = c.take(req.path)
+	req.faults = c.take(req)
 	a := &answer{ResponseWriter: w, console: c, ctx: r.Context(), path: req.path, faults: req.faults}
 	defer func() { c.count(func(n *Counters) { n.Bytes += a.n }) }()
 	c.pause(r.Context(), req.faults.Latency)
@@ -323,6 +326,12 @@ func (c *Console) route(w http.ResponseWriter, r *request) {
 		c.setStates(w, r)
 	case key == "GET data/alertinformation":
 		c.information(w, r)
+	case key == "GET data/ruleinformation":
+		c.ruleInformation(w, r, "rule")
+	case key == "GET data/monitorinformation":
+		c.ruleInformation(w, r, "monitor")
+	case key == "GET data/knowledgearticle/alert":
+		c.knowledge(w, r)
 	case key == "GET resources/alertcolumns" && !c.opt.NoColumnList:
 		c.columnList(w)
 	case key == "GET resources/alertresolutionstates" && !c.opt.NoStateList:

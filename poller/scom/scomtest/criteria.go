@@ -228,7 +228,7 @@ func (p *parser) comparison() (criteria, error) {
 		return criteria{}, fmt.Errorf("a property name is expected at position %d, not %q", name.pos, name.text)
 	}
 	prop, ok := properties[name.text]
-	if !ok || name.text == "Id" && p.rules.noIDs {
+	if !ok || name.text == "Id" && p.rules.noIDs || name.text == "MonitoringRuleId" && p.rules.ruleCriteria == "refused" {
 		return criteria{}, fmt.Errorf("the property %q at position %d is not known", name.text, name.pos)
 	}
 	if p.keyword("IS") {
@@ -254,7 +254,9 @@ func (p *parser) comparison() (criteria, error) {
 		return criteria{}, err
 	}
 	switch {
-	case name.text == "Id" && p.rules.idsMatchNothing:
+	case name.text == "MonitoringRuleId" && p.rules.ruleCriteria == "ignored":
+		return anything, nil
+	case name.text == "Id" && p.rules.idsMatchNothing, name.text == "MonitoringRuleId" && p.rules.ruleCriteria == "empty":
 		return nothing, nil
 	case name.text == "LastModified" && (operator == ">" || strings.Contains(operator, "=") && !strings.ContainsAny(operator, "<!")):
 		c.from = v.at

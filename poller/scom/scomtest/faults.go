@@ -8,11 +8,15 @@ import (
 	"time"
 )
 
+// LookUps as Faults.Path selects the requests for rules, for knowledge and for the rules of alerts, but no polls.
+// Changes of fields and, before 2022, searches of a history use some of the same paths.
+const LookUps = "look-ups"
+
 // Faults are what is wrong with a console. The zero value is a healthy one. Several may be set at
 // once; of those that answer instead of SCOM the first in this list wins.
 type Faults struct {
 	// Path limits the faults to requests whose path contains it ("data/alert", "authenticate");
-	// empty: all requests.
+	// empty: all requests. It may also be LookUps, or the id with which a path ends.
 	Path string
 	// Every limits them to each n-th of those; 0 and 1: all.
 	Every int
@@ -55,6 +59,7 @@ type Faults struct {
 type Counters struct {
 	// Requests by path below the base path, lower case, without ids: "data/alert".
 	Requests   map[string]int
+	LookUps    int // requests that the path LookUps selects
 	Logons     int // successful ones
 	BadLogons  int
 	Handshakes int   // connections that were logged on
@@ -96,12 +101,17 @@ func (f Faults) infront() bool {
 	return f.Path == "" && f.Every <= 1 && f.Count == 0 && (f.Down || f.Hang || f.HangBody || f.RedirectToLogin || f.HTML || f.Status != 0 || f.BadJSON)
 }
 
-// take returns the faults that hit a request for path.
-func (c *Console) take(path string) Faults {
+// take returns the faults that hit a request.
+func (c *Console) take(r *request) Faults {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	f := c.faults
-	if f == (Faults{}) || !strings.Contains(path, strings.ToLower(f.Path)) {
+	f, path := c.faults, r.path
+	selected := strings.Contains(path, strings.ToLower(f.Path)) || f.Path == r.id
+	if r.isLookUp() {
+		c.counters.LookUps++
+		selected = selected || f.Path == LookUps
+	}
+	if f == (Faults{}) || !selected {
 		return Faults{}
 	}
 	if f.SessionGone && (path == "authenticate" || path == "authenticationmode") {

@@ -50,6 +50,8 @@ type Options struct {
 	OddDatesMatchNothing bool
 	// IDLists is what becomes of Id IN (...): "refused", "empty" (it matches nothing), or by default what it says.
 	IDLists string
+	// RuleCriteria is what becomes of a comparison with MonitoringRuleId: "refused", "empty", "ignored", or by default what it says.
+	RuleCriteria string
 	// NoIDs refuses any criteria that name Id. With IDsMatchNothing they are accepted.
 	NoIDs, IDsMatchNothing bool
 	// RowLimit leaves out all but the oldest so many rows of an answer; 0: no limit.
@@ -113,6 +115,7 @@ type Group struct {
 	release int    // index into versions
 	id      string // of the management group
 
+	rules   sync.Map     // of Rule, by id
 	stepped atomic.Int64 // the sum of all steps of the clock, in nanoseconds
 
 	mu        sync.Mutex // guards all below

@@ -132,11 +132,12 @@ func (p *parser) value(k kind) (value, error) {
 
 // criteriaRules is which dates and ids criteria may hold.
 type criteriaRules struct {
-	fractions bool
-	iso       bool           // 2026-01-02T03:04:05Z
-	isoZone   *time.Location // see Options.ISOZone; nil: UTC
-	space     *time.Location // 2026-01-02 03:04:05, and where that is; nil: refused
-	us        bool           // 01/02/2026 03:04:05
+	ruleCriteria string
+	fractions    bool
+	iso          bool           // 2026-01-02T03:04:05Z
+	isoZone      *time.Location // see Options.ISOZone; nil: UTC
+	space        *time.Location // 2026-01-02 03:04:05, and where that is; nil: refused
+	us           bool           // 01/02/2026 03:04:05
 
 	oddDatesMatchNothing, noIDs, idsMatchNothing bool
 	idLists                                      string
@@ -144,7 +145,8 @@ type criteriaRules struct {
 
 func (o *Options) rules() criteriaRules {
 	r := criteriaRules{
-		fractions: o.DateFractions, iso: o.DateForms == "" || o.DateForms == "iso", isoZone: o.ISOZone, us: o.DateForms == "us",
+		ruleCriteria: o.RuleCriteria,
+		fractions:    o.DateFractions, iso: o.DateForms == "" || o.DateForms == "iso", isoZone: o.ISOZone, us: o.DateForms == "us",
 		oddDatesMatchNothing: o.OddDatesMatchNothing, noIDs: o.NoIDs, idsMatchNothing: o.IDsMatchNothing, idLists: o.IDLists,
 	}
 	if o.DateForms == "" || o.DateForms == "space" {

@@ -1,0 +1,184 @@
+package rest
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/go-json-experiment/json"
+	"golang.org/x/net/html"
+
+	"scomconnector/poller/kit/human"
+)
+
+// maxKnowledge bounds the text of a rule's articles, in bytes. It bounds the cache, and fits the descriptions of tickets.
+const maxKnowledge = 4000
+
+// article is a knowledge article in one language.
+type article struct {
+	IsProductKnowledge       bool
+	LanguageCode             string
+	HTMLContent, MAMLContent string // only the SDK gives MAML
+	KnowledgeSections        []struct{ Title, HTML string }
+}
+
+// ParseKnowledge makes plain text of the answer of PathKnowledge or PathSDKKnowledge: the company's articles, then the product's.
+func ParseKnowledge(body []byte, language string) (string, error) {
+	members, _ := ParseObject(body)
+	list := cmp.Or(find(members, "knowledgeArticleElements"), find(members, "rows"))
+	var articles []article
+	if list == nil || json.Unmarshal(list.value, &articles, lenient) != nil {
+		return "", ErrUnreadable
+	}
+	text := strings.Join(append(textsOf(articles, false, language), textsOf(articles, true, language)...), "\n\n")
+	if len(text) > maxKnowledge {
+		text = human.Truncate(text, maxKnowledge-len("…")) + "…"
+	}
+	return text, nil
+}
+
+// textsOf returns the product's or the company's articles in one language: the wanted one, else English, else the first by its code.
+func textsOf(articles []article, product bool, language string) []string {
+	texts := map[string][]string{}
+	for _, a := range articles {
+		if a.IsProductKnowledge != product {
+			continue
+		}
+		if code, text := strings.ToUpper(a.LanguageCode), a.text(); text != "" {
+			texts[code] = append(texts[code], text)
+		}
+	}
+	for _, code := range append([]string{language, DefaultLanguage}, slices.Sorted(maps.Keys(texts))...) {
+		if found := texts[code]; found != nil {
+			slices.Sort(found) // SCOM promises no order
+			return found
+		}
+	}
+	return nil
+}
+
+func (a article) text() string {
+	var sections strings.Builder
+	for _, s := range a.KnowledgeSections {
+		sections.WriteString("<h1>" + html.EscapeString(s.Title) + "</h1>" + s.HTML)
+	}
+	return cmp.Or(markupText(sections.String()), markupText(a.MAMLContent), markupText(a.HTMLContent))
+}
+
+// markupText makes the same plain text of MAML and of the HTML that a web console makes of it.
+func markupText(markup string) string {
+	var p prose
+	tokens := html.NewTokenizer(strings.NewReader(markup))
+	tokens.AllowCDATA(true)
+	for p.text.Len() <= maxKnowledge && tokens.Next() != html.ErrorToken {
+		switch t := tokens.Token(); t.Type {
+		case html.TextToken:
+			if p.hiddenBy == "" {
+				p.line.WriteString(t.Data)
+			}
+		case html.StartTagToken:
+			p.open(t)
+		case html.EndTagToken:
+			p.close(t)
+		case html.SelfClosingTagToken:
+			tokens.NextIsNotRawText()
+			p.open(t)
+			p.close(t)
+		}
+	}
+	p.endLine()
+	return strings.TrimSpace(p.text.String())
+}
+
+// prose collects plain text, with a line for each paragraph, list item and table row.
+type prose struct {
+	text, line strings.Builder
+	title      string // waits for a line, since a web console also lists the sections that are empty
+	link       string // the address of the open link
+	hiddenBy   string // the open element whose content is not for the reader
+	inRow      bool   // paragraphs do not end the line
+}
+
+const bullet = "•"
+
+func localName(t html.Token) string { return t.Data[strings.IndexByte(t.Data, ':')+1:] }
+
+func (p *prose) open(t html.Token) {
+	switch name := localName(t); name {
+	case "head", "script", "style", "iframe", "noscript":
+		p.hiddenBy = cmp.Or(p.hiddenBy, name)
+	case "body": // the head needs no end tag
+		p.hiddenBy = ""
+	case "a", "uri":
+		for _, a := range t.Attr {
+			if a.Key == "href" && (strings.HasPrefix(a.Val, "https://") || strings.HasPrefix(a.Val, "http://")) { // others work only in SCOM's console
+				p.link = a.Val
+			}
+		}
+	case "h1", "title", "tr", "row":
+		p.endLine()
+		p.inRow = true
+	case "li", "listitem":
+		p.endLine()
+		p.inRow = true
+		p.line.WriteString(bullet + " ")
+	case "td", "th", "entry", "headerentry":
+		if before := strings.TrimSpace(p.line.String()); before != "" && before != bullet { // a web console makes tables of lists
+			p.line.WriteString(" |")
+		}
+		p.line.WriteString(" ")
+	default:
+		p.separate(name)
+	}
+}
+
+func (p *prose) close(t html.Token) {
+	switch name := localName(t); name {
+	case p.hiddenBy:
+		p.hiddenBy = ""
+	case "a", "navigationlink":
+		if !strings.HasSuffix(strings.TrimSpace(p.line.String()), p.link) {
+			p.line.WriteString(" (" + p.link + ")")
+		}
+		p.link = ""
+	case "h1", "title":
+		p.title, p.inRow = p.takeLine(), false
+	case "tr", "row", "li", "listitem", "table", "ul", "ol":
+		p.endLine()
+		p.inRow = false
+	default:
+		p.separate(name)
+	}
+}
+
+var paragraphs = strings.Fields("p para br linebreak hr div section subtitle h2 h3 h4 h5 h6 pre example blockquote dt dd")
+
+// separate ends a paragraph, if the element is one.
+func (p *prose) separate(name string) {
+	switch {
+	case !slices.Contains(paragraphs, name):
+	case p.inRow:
+		p.line.WriteString(" ")
+	default:
+		p.endLine()
+	}
+}
+
+func (p *prose) endLine() {
+	line := p.takeLine()
+	if line == "" {
+		return
+	}
+	if p.title != "" {
+		line, p.title = "\n"+p.title+"\n"+line, ""
+	}
+	p.text.WriteString(line + "\n")
+}
+
+func (p *prose) takeLine() string {
+	words := strings.FieldsFunc(p.line.String(), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) })
+	p.line.Reset()
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,140 @@
+package scom
+
+import (
+	"context"
+	"hash/crc32"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// The cache keeps at least so many of the entries that were used last, and at most twice as many.
+const (
+	cachedAlerts = 200_000 // some 50 bytes each
+	cachedRules  = 2_000   // up to 8 KB each
+	cachedHints  = 20_000  // names of alerts, and alerts whose look-up has failed
+)
+
+// recentRules is among how many rules an alert with an unknown name is searched. Twice as many cost one more query.
+const recentRules = 16
+
+// workflowCache is what is known of rules and their alerts. It holds for all consoles, since they share a database.
+type workflowCache struct {
+	ruleOf   cache[alert.ID, alert.ID] // by alert; it never changes. Zero: SCOM has no such alert, or names no rule
+	rules    cache[alert.ID, knownRule]
+	byName   cache[uint32, alert.ID] // the last rule of an alert with this nameKey; only a guess
+	failures cache[alert.ID, int]    // by alert or rule
+	renewing atomic.Bool             // an expired rule is being read
+
+	mu     sync.Mutex                 // guards what follows
+	recent []alert.ID                 // rules, the latest first; replaced, never changed
+	busy   map[alert.ID]chan struct{} // alerts and rules that are being looked up; closed after that
+}
+
+// knownRule is a rule or monitor.
+type knownRule struct {
+	plain, withKnowledge *alert.Workflow // nil: not looked up
+	renewAt              time.Time
+}
+
+func (r knownRule) workflow(knowledge bool) *alert.Workflow {
+	if knowledge {
+		return r.withKnowledge
+	}
+	return r.plain
+}
+
+func newWorkflowCache() *workflowCache {
+	w := &workflowCache{busy: map[alert.ID]chan struct{}{}}
+	w.ruleOf.size, w.rules.size, w.byName.size, w.failures.size = cachedAlerts, cachedRules, cachedHints, cachedHints
+	return w
+}
+
+func nameKey(a alert.WorkflowRef) uint32 { return crc32.ChecksumIEEE([]byte(a.Name)) }
+
+// learn notes what SCOM has confirmed.
+func (w *workflowCache) learn(a alert.WorkflowRef, rule alert.ID) {
+	w.ruleOf.put(a.ID, rule)
+	if rule.IsZero() {
+		return
+	}
+	w.byName.put(nameKey(a), rule)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	others := slices.DeleteFunc(slices.Clone(w.recent), func(id alert.ID) bool { return id == rule })
+	w.recent = slices.Insert(others[:min(len(others), recentRules-1)], 0, rule)
+}
+
+func (w *workflowCache) latestRules() []alert.ID {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.recent
+}
+
+// claim waits until no other caller looks up any of the ids, and then keeps the others waiting until release.
+func (w *workflowCache) claim(ctx context.Context, ids ...alert.ID) (release func(), err error) {
+	done := make(chan struct{})
+	for other := w.tryClaim(ids, done); other != nil; other = w.tryClaim(ids, done) {
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		for _, id := range ids {
+			delete(w.busy, id)
+		}
+		close(done)
+	}, nil
+}
+
+func (w *workflowCache) tryClaim(ids []alert.ID, done chan struct{}) (other chan struct{}) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if i := slices.IndexFunc(ids, func(id alert.ID) bool { return w.busy[id] != nil }); i >= 0 {
+		return w.busy[ids[i]]
+	}
+	for _, id := range ids {
+		w.busy[id] = done
+	}
+	return nil
+}
+
+// cache is a map that forgets the entries that were not used while size others were. A list in order of use would double its memory.
+type cache[K comparable, V any] struct {
+	size int
+
+	mu         sync.Mutex // guards what follows
+	young, old map[K]V
+}
+
+func (c *cache[K, V]) get(key K) (value V, known bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if value, known = c.young[key]; known {
+		return value, true
+	}
+	if value, known = c.old[key]; known {
+		c.store(key, value)
+	}
+	return value, known
+}
+
+func (c *cache[K, V]) put(key K, value V) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.store(key, value)
+}
+
+func (c *cache[K, V]) store(key K, value V) {
+	if c.young == nil || len(c.young) >= c.size {
+		c.young, c.old = map[K]V{}, c.young
+	}
+	c.young[key] = value
+}

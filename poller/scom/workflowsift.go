@@ -1,0 +1,108 @@
+package scom
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/rest"
+)
+
+const (
+	// siftedAtOnce bounds the alerts in a query: 20 KB of criteria, and well below SQL Server's 2,100 parameters.
+	siftedAtOnce = 500
+	// worthSearching is the number of alerts from which a search without a guess is likely to save requests.
+	worthSearching = 8
+)
+
+// suspects are alerts, and the rules that may have raised them.
+type suspects struct {
+	alerts []alert.WorkflowRef
+	rules  []alert.ID
+}
+
+// halves splits the rules. The first half is never empty.
+func (s suspects) halves() (first, second []alert.ID) {
+	middle := (len(s.rules) + 1) / 2
+	return s.rules[:middle], s.rules[middle:]
+}
+
+// siftByName has SCOM confirm, in one query, that alerts have the rules of earlier alerts with their names.
+func (l *lookUp) siftByName(ctx context.Context, alerts []alert.WorkflowRef) {
+	alerts = l.withoutRule(alerts)
+	if len(alerts) < 2 {
+		return
+	}
+	guesses := map[alert.ID][]alert.WorkflowRef{}
+	for _, a := range alerts {
+		if rule, known := l.cache.byName.get(nameKey(a)); known {
+			guesses[rule] = append(guesses[rule], a)
+		}
+	}
+	var groups []suspects
+	for rule, named := range guesses {
+		groups = append(groups, suspects{named, []alert.ID{rule}})
+	}
+	l.sift(ctx, groups)
+}
+
+func (l *lookUp) siftAmong(ctx context.Context, alerts []alert.WorkflowRef, rules []alert.ID) {
+	if alerts = l.withoutRule(alerts); len(alerts) >= worthSearching && len(rules) > 0 {
+		l.sift(ctx, []suspects{{alerts, rules}})
+	}
+}
+
+// sift halves the rules of all groups with each query. An alert gets a rule only when SCOM shows it for that rule alone, so a missing row
+// cannot give it a wrong one. The alerts that remain are asked for one by one.
+func (l *lookUp) sift(ctx context.Context, groups []suspects) {
+	for len(groups) > 0 && !l.noSifting && !l.givenUp(ctx) {
+		shown, err := l.inFirstHalves(ctx, groups)
+		if err != nil {
+			l.noSifting = true
+			l.console.client.log.Debug("alerts could not be searched by rule", "console", l.console.conf.Name, "error", err)
+			return
+		}
+		var next []suspects
+		for _, g := range groups {
+			var first, second suspects
+			first.rules, second.rules = g.halves()
+			for _, a := range g.alerts {
+				switch {
+				case !shown[a.ID]:
+					second.alerts = append(second.alerts, a)
+				case len(first.rules) == 1:
+					l.cache.learn(a, first.rules[0])
+				default:
+					first.alerts = append(first.alerts, a)
+				}
+			}
+			next = append(next, first, second)
+		}
+		groups = slices.DeleteFunc(next, func(g suspects) bool { return len(g.alerts) == 0 || len(g.rules) == 0 })
+	}
+}
+
+// inFirstHalves returns the alerts whose rule is in the first half of their group's.
+func (l *lookUp) inFirstHalves(ctx context.Context, groups []suspects) (map[alert.ID]bool, error) {
+	clauses := make([]string, len(groups))
+	for i, g := range groups {
+		first, _ := g.halves()
+		clauses[i] = rest.RuleCriteria(idsOf(g.alerts), l.idForm(), first)
+	}
+	shown, err := l.selectIDs(ctx, "("+strings.Join(clauses, " OR ")+")")
+	if err != nil || len(shown) == 0 || l.session.selectsByRule.Load() {
+		return shown, err
+	}
+	// A console that ignores the criterion would confirm every guess. It also shows these alerts for a rule that does not exist.
+	some := slices.Collect(maps.Keys(shown))[:min(len(shown), worthSearching)]
+	noRule := some[:1] // the id of an alert is not that of a rule
+	wrong, err := l.selectIDs(ctx, rest.RuleCriteria(some, l.idForm(), noRule))
+	if len(wrong) > 0 {
+		err = errors.New("the console ignores MonitoringRuleId in criteria")
+	}
+	l.session.selectsByRule.Store(err == nil)
+	return shown, err
+}
