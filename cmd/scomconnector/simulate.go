@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/human"
 	"scomconnector/publisher/graze"
@@ -26,10 +28,12 @@ hours. It shows how many would be sent or filtered out, by which part of the Fil
 change. If the settings read SCOM's events, it does the same with those of the last 24 hours and the EventFilter.
 Nothing is sent and nothing is changed.
 
-A running node does this in up to 30 seconds. If this machine's node does not run, and always with --moogsoft, the command
-logs on to SCOM itself, once, with the node's files. It asks first if FILE sends SCOM's password to a new receiver.`,
+A running node does this in up to 30 seconds. If this machine's node does not run, and always with --moogsoft or --noise,
+the command logs on to SCOM itself, once, with the node's files. It asks first if FILE sends SCOM's password to a new
+receiver.`,
 	notes: `example: scomconnector simulate new.json     where new.json is from scomconnector config show --out new.json, and then edited
          scomconnector simulate new.json --alert 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
+         scomconnector simulate --noise --days 3
          scomconnector simulate --moogsoft https://moog.contoso.com
 exit code: 3 if a destination would no longer receive any alert, or any event; with --moogsoft also 3 if
 none of the old connector's alerts would be sent, and 1 if it has none to compare`,
@@ -37,6 +41,13 @@ none of the old connector's alerts would be sent, and 1 if it has none to compar
 		var s simulation
 		fs.BoolVar(&s.query.List, "list", false, "also print each alert, first those whose outcome changes")
 		fs.StringVar(&s.query.Alert, "alert", "", "`ID` simulate only this alert, and print its event before and after")
+		fs.BoolVar(&s.noise, "noise", false, "instead show each destination's most frequent and short-lived alerts, with the settings that would remove them")
+		fs.Func("days", fmt.Sprintf("`N` how many days --noise reads, 1 to %d (default %[1]d)", trial.NoiseDays), func(text string) (err error) {
+			if s.days, err = strconv.Atoi(text); err != nil || s.days < 1 || s.days > trial.NoiseDays {
+				return fmt.Errorf("accepted are 1 to %d", trial.NoiseDays)
+			}
+			return nil
+		})
 		m := moogsoftFlags(fs, "compare our events with the old connector's open alerts, which are read through the Graze API")
 		fs.StringVar(&s.filter, "moogsoft-filter", graze.OpenFromSCOM, "`FILTER` the Moogsoft filter that selects the old connector's "+
 			"alerts (default "+graze.OpenFromSCOM+")")
@@ -47,6 +58,12 @@ none of the old connector's alerts would be sent, and 1 if it has none to compar
 				return usageError{fmt.Errorf("--moogsoft-limit must be 1 to %d", mostCompared)}
 			case s.query.Alert != "" && m.url != "":
 				return usageError{errors.New("--alert and --moogsoft cannot be used together")}
+			case s.days != 0 && !s.noise:
+				return usageError{errors.New("--days needs --noise")}
+			case s.noise && (s.query.List || s.query.Alert != "" || m.url != ""):
+				return usageError{errors.New("--noise cannot be used with --list, --alert or --moogsoft")}
+			case s.noise && n.url != "":
+				return usageError{errors.New("--noise reads SCOM with a node's files: run it on the Primary or the Secondary, with --node FILE instead of --url")}
 			}
 			if s.file, s.destination = file, m.destination; file != "" {
 				if s.text, err = settings.ReadBounded(file, settings.MaxFileBytes); err != nil {
@@ -70,6 +87,8 @@ type simulation struct {
 	file  string // empty: the node's own settings
 	text  []byte // of file
 	query v1.SimulateQuery
+	noise bool
+	days  int // 0: as many as possible
 
 	graze               graze.Config // its URL is nil without --moogsoft
 	destination, filter string
@@ -77,20 +96,23 @@ type simulation struct {
 }
 
 // run chooses who reads SCOM. A running node has a session already, but its API does not show each alert's event, which --moogsoft needs.
+// --noise would keep that session busy for minutes.
 func (s *simulation) run(t terminal, n *node) error {
 	own, faults := settings.LoadNode(cmp.Or(n.file, defaultNodeFile()))
-	switch compares := s.graze.URL != nil; {
-	case !compares && (n.url != "" || len(faults) > 0):
+	direct := s.graze.URL != nil || s.noise
+	switch {
+	case !direct && (n.url != "" || len(faults) > 0):
 		return s.throughNode(t, n)
 	case len(faults) > 0:
-		return hinted{fmt.Errorf("--moogsoft needs a node's files:\n%w", faults), "run it on the Primary or the Secondary; --node FILE names its node.json"}
+		return hinted{fmt.Errorf("--moogsoft and --noise need a node's files:\n%w", faults),
+			"run it on the Primary or the Secondary; --node FILE names its node.json"}
 	}
 	// Before the cut-over, the old connector may be what answers on the node's port.
 	status, err := n.Status(context.Background())
 	runs := err == nil && (status.Node == own.NodeID || n.url != "")
 	refusal, _ := errors.AsType[*client.Error](err)
 	switch {
-	case s.graze.URL == nil && (runs || refusal != nil && refusal.Code == http.StatusUnauthorized):
+	case !direct && (runs || refusal != nil && refusal.Code == http.StatusUnauthorized):
 		return s.throughNode(t, n)
 	case runs:
 		return s.direct(t, n, own, &status)

@@ -28,6 +28,8 @@ const (
 	directEvents = 90 * time.Second
 )
 
+const doctorTestsSCOM = "scomconnector doctor tests each step of the connection to SCOM"
+
 // directResult is what simulate prints with --json if it has read SCOM itself.
 type directResult struct {
 	v1.Simulation
@@ -53,6 +55,19 @@ func (s *simulation) direct(t terminal, n *node, own *settings.Node, status *v1.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt) // so that it logs off
 	defer stop()
 	shown := progressOn(t.err)
+	if s.noise {
+		report, err := s.readNoise(ctx, shown, own, inUse, tried)
+		switch {
+		case ctx.Err() != nil:
+			return errors.New("interrupted")
+		case err != nil:
+			return hinted{err, doctorTestsSCOM}
+		case n.json:
+			return printJSON(t, report)
+		}
+		printNoise(t.out, report, name)
+		return nil
+	}
 	result, err := s.read(ctx, shown, own, inUse, tried)
 	shown.end()
 	if refusal, is := errors.AsType[*graze.Error](err); is {
@@ -142,7 +157,7 @@ func (s *simulation) read(ctx context.Context, shown *progress, own *settings.No
 	defer cancel()
 	run, err := delivery.OpenDryRun(ctx, own, inUse, tried)
 	if err != nil {
-		return result, hinted{err, "scomconnector doctor tests each step of the connection to SCOM"}
+		return result, hinted{err, doctorTestsSCOM}
 	}
 	defer run.Close()
 	if s.graze.URL != nil {

@@ -1,5 +1,5 @@
 // Package trial compares what settings do with SCOM's alerts: with another version of the settings (Trial), or with what another
-// connector has sent to Moogsoft (Comparison). It sends nothing.
+// connector has sent to Moogsoft (Comparison). Noise finds the alerts that settings could remove. It sends nothing.
 package trial
 
 import (

@@ -1,0 +1,60 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"scomconnector/cmd/daemon/trial"
+	"scomconnector/poller/alert"
+	"scomconnector/publisher/normalise"
+)
+
+// noiseSlice is the time that one query covers: a console builds each answer whole in its memory.
+const noiseSlice = 6 * time.Hour
+
+// Noise reports on the alerts that were raised in the last days. progress is told the share of that time and the alerts that are read.
+func (r *DryRun) Noise(ctx context.Context, days int, progress func(percent, alerts int)) (trial.NoiseReport, error) {
+	var selections []trial.Selection
+	byGroup := map[string][]int{} // the indexes of the destinations that get a group's alerts; "": all alerts
+	for i, d := range r.tried.OfAlerts() {
+		filter, err := normalise.Compile(eventConfig(r.node, r.tried, r.group, d, normalise.MaxEventBytes))
+		if err != nil {
+			return trial.NoiseReport{}, err
+		}
+		selections = append(selections, trial.Selection{Name: d.Name, Filter: d.Filter, Policy: pipelineConfig(r.tried, d, 0).Policy(filter)})
+		if len(d.Groups) == 0 {
+			byGroup[""] = append(byGroup[""], i)
+		}
+		for _, group := range d.Groups {
+			byGroup[group] = append(byGroup[group], i)
+		}
+	}
+	since := time.Now().UTC().Truncate(time.Second).AddDate(0, 0, -days)
+	noise := trial.NewNoise(since, selections)
+	// The oldest slice is first and the last has no end, so an alert that changes meanwhile moves to one that is still to be read.
+	steps, rows := days*int(24*time.Hour/noiseSlice), 0
+	for step := range steps {
+		progress(100*step/steps, noise.Len())
+		q := alert.Query{From: alert.MillisOf(since).Add(time.Duration(step) * noiseSlice), Slow: true}
+		if step < steps-1 {
+			q.To = q.From.Add(noiseSlice)
+		}
+		for group, destinations := range byGroup {
+			q.Group = group
+			_, err := r.scom.Poll(ctx, q, func(row alert.Row) error {
+				if rows++; rows%1000 == 0 { // a storm is all in one slice
+					progress(100*step/steps, noise.Len())
+				}
+				return noise.Add(row, destinations)
+			})
+			if errors.Is(err, trial.ErrFull) {
+				return noise.Result(), nil
+			} else if err != nil {
+				return trial.NoiseReport{}, fmt.Errorf("read SCOM's alerts: %w", err)
+			}
+		}
+	}
+	return noise.Result(), nil
+}

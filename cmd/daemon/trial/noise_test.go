@@ -1,0 +1,87 @@
+package trial
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+)
+
+func FuzzAClauseExcludesItsAlert(f *testing.F) {
+	for _, name := range []string{"", `'"\`, "a\r\nb\x00\x7f", "\u2028\ufffd\U0010ffff", strings.Repeat("\x01", 999), strings.Repeat("é", 128)} {
+		f.Add(name)
+	}
+	f.Fuzz(func(t *testing.T, name string) {
+		kept, host := beginning(name), "sql07"
+		if !utf8.ValidString(name) || name == "other" { // the client repairs SCOM's texts
+			t.Skip()
+		}
+		clause := subject{name: &kept, host: &host, object: &kept}.clause()
+		filter := compile(t, clause, nil)
+		a := alert.Alert{Name: name, PrincipalName: "SQL07", ObjectDisplayName: name}
+		other := a
+		other.Name = "other"
+		if filter.Wants(&a) || !filter.Wants(&other) || v1.OneLine(clause) != clause {
+			t.Errorf("%q has the clause %q", name, clause)
+		}
+	})
+}
+
+type everything struct{}
+
+func (everything) Wants(*alert.Alert) bool { return true }
+
+// noisy adds alerts for 10 destinations, with so many different names, hosts and objects.
+func noisy(alerts, different, nameBytes int) (*Noise, error) {
+	var selections []Selection
+	var all []int
+	for i := range 10 {
+		selections, all = append(selections, Selection{Policy: decide.Policy{Filter: everything{}}}), append(all, i)
+	}
+	n := NewNoise(time.Time{}, selections)
+	for i := range alerts {
+		k := i % different
+		a := alert.Alert{Name: fmt.Sprintf("%-*d", nameBytes, k), PrincipalName: fmt.Sprintf("s%d.contoso.com", k), ObjectDisplayName: fmt.Sprint("disk ", k)}
+		binary.BigEndian.PutUint64(a.ID[:], uint64(i))
+		if err := n.Add(alert.Row{Alert: &a}, all); err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+func TestAReportThatLacksAlertsSaysSo(t *testing.T) {
+	n, _ := noisy(3, 1, 10)
+	if n.Result().More {
+		t.Error("a complete report is called incomplete")
+	}
+	n.textBytes = mostNoiseTextBytes
+	if err := n.Add(alert.Row{Alert: &alert.Alert{ID: alert.ID{1}}}, nil); !errors.Is(err, ErrFull) || !n.Result().More || n.Len() != 3 {
+		t.Errorf("got %v and %+v", err, n.Result())
+	}
+}
+
+func BenchmarkNoise(b *testing.B) {
+	for _, c := range []struct{ alerts, different, nameBytes int }{{200_000, 500, 60}, {200_000, 200_000, 60}, {200_000, 200_000, 5000}, {1e6, 1e6, 100}} {
+		b.Run(fmt.Sprintf("alerts=%d/different=%d/nameBytes=%d", c.alerts, c.different, c.nameBytes), func(b *testing.B) {
+			var memory runtime.MemStats
+			for b.Loop() {
+				n, _ := noisy(c.alerts, c.different, c.nameBytes)
+				runtime.GC()
+				runtime.ReadMemStats(&memory)
+				if got := n.Result(); got.Read != min(c.alerts, mostNoiseAlerts) || got.More != (got.Read < c.alerts) {
+					b.Fatalf("read %d alerts; more: %t", got.Read, got.More)
+				}
+			}
+			b.ReportMetric(float64(memory.HeapAlloc)/1e6, "MB-kept")
+		})
+	}
+}
