@@ -57,7 +57,10 @@ func (s *stage) show(ctx context.Context, out *demoScreen, o demoOptions) error 
 // examples raises three alerts, and says what became of each once the simulators show it.
 func (s *stage) examples(ctx context.Context, out *demoScreen) error {
 	raise := func(host, name string, severity int) string {
-		return s.group.Raise(scomtest.Alert{Name: name, Description: "A demo alert.", Severity: severity, Priority: 1, PrincipalName: host + ".contoso.com"})
+		rule := scomtest.Rule{Name: "Contoso.Demo." + host, DisplayName: name, Pack: "Contoso.Demo", Target: "Windows Computer", Unsealed: true}
+		rule.Articles = []scomtest.Article{{Company: true, HTML: "<p>Call the owner of the server.</p>"}}
+		s.group.SetRule(rule)
+		return s.group.Raise(rule.Alert(scomtest.Alert{Description: "A demo alert.", Severity: severity, Priority: 1, PrincipalName: host + ".contoso.com"}))
 	}
 	warning := raise("web03", "Certificate expires in 20 days", scomtest.Warning)
 	failure := raise("sql07", "Database log is full", scomtest.Error)

@@ -26,6 +26,10 @@
 //
 // What consoles say goes into the log, the page and the replicated state only as far as it repeats no secret (secrets.go).
 //
+// # Rules
+//
+// The rule or monitor of an alert is looked up only on demand, and cached (workflow.go).
+//
 // # Changes
 //
 // Changes (write.go) use the same session and the same pauses, and are never repeated here: a fault says whether the change may have

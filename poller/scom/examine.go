@@ -44,6 +44,13 @@ func (c *Client) GroupAt(ctx context.Context, i int, name string) (id string, er
 	return id, con.faultOf(err)
 }
 
+// WorkflowAt looks an alert's rule up at a console, without the cache. If only its knowledge fails, the rest comes with the error.
+func (c *Client) WorkflowAt(ctx context.Context, i int, a alert.WorkflowRef) (*alert.Workflow, error) {
+	found := newWorkflowCache()
+	err := c.consoles[i].lookUp(ctx, found, []alert.WorkflowRef{a}, true)
+	return found.of(a.ID, err == nil), err
+}
+
 // CheckSDKAt asks a gateway whether its SDK has all members that are used. The error is
 // alert.ErrUnsupported for an older gateway.
 func (c *Client) CheckSDKAt(ctx context.Context, i int) (rest.SDKCheck, error) {

@@ -30,37 +30,27 @@ var noWorkflow = &alert.Workflow{}
 
 // Workflow returns an alert's rule from the cache, or nil. It never waits for SCOM.
 func (c *Client) Workflow(id alert.ID, knowledge bool) *alert.Workflow {
-	rule, known := c.workflows.ruleOf.get(id)
-	switch {
-	case !known:
-		return nil
-	case rule.IsZero():
-		return noWorkflow
-	}
-	r, _ := c.workflows.rules.get(rule)
-	return r.workflow(knowledge)
+	return c.workflows.of(id, knowledge)
 }
 
 // LookUpWorkflows fills the cache for Workflow as it goes, in the given order; alerts whose look-up has failed before come last.
 // Concurrent calls share their requests. It uses the session of the polls, and neither logs on nor changes the console.
 // The error is the first *alert.Fault, or ctx's. The caller repeats the call, after a pause, for the alerts that are still unknown.
 func (c *Client) LookUpWorkflows(ctx context.Context, alerts []alert.WorkflowRef, knowledge bool) error {
-	return c.LookUpWorkflowsAt(ctx, c.inUse().index, alerts, knowledge)
+	return c.inUse().lookUp(ctx, c.workflows, alerts, knowledge)
 }
 
-// LookUpWorkflowsAt is LookUpWorkflows at the console with this index in Status.
-func (c *Client) LookUpWorkflowsAt(ctx context.Context, i int, alerts []alert.WorkflowRef, knowledge bool) error {
-	con := c.consoles[i]
+func (c *console) lookUp(ctx context.Context, into *workflowCache, alerts []alert.WorkflowRef, knowledge bool) error {
 	l := &lookUp{
-		ruleReader: ruleReader{con, con.sessions.present()}, cache: c.workflows, knowledge: knowledge,
+		ruleReader: ruleReader{c, c.sessions.present()}, cache: into, knowledge: knowledge,
 		begun: map[alert.ID]bool{}, slots: make(chan struct{}, mostSteps),
 	}
 	err := l.run(ctx, alerts)
-	if !slices.ContainsFunc(alerts, func(a alert.WorkflowRef) bool { return c.Workflow(a.ID, knowledge) == nil }) {
+	if !slices.ContainsFunc(alerts, func(a alert.WorkflowRef) bool { return into.of(a.ID, knowledge) == nil }) {
 		return nil
 	}
 	if f, ok := errors.AsType[*rest.Failure](err); ok {
-		return con.fault(f)
+		return c.fault(f)
 	}
 	return err
 }

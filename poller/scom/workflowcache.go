@@ -53,6 +53,15 @@ func newWorkflowCache() *workflowCache {
 	return w
 }
 
+func (w *workflowCache) of(id alert.ID, knowledge bool) *alert.Workflow {
+	rule, known := w.ruleOf.get(id)
+	if known && rule.IsZero() {
+		return noWorkflow
+	}
+	r, _ := w.rules.get(rule)
+	return r.workflow(knowledge)
+}
+
 func nameKey(a alert.WorkflowRef) uint32 { return crc32.ChecksumIEEE([]byte(a.Name)) }
 
 // learn notes what SCOM has confirmed.

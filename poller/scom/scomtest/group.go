@@ -162,6 +162,9 @@ func New(opt Options) *Group {
 	}
 	g.store = store{alerts: map[string]*entry{}, record: !opt.NoRecord, cacheLimit: opt.CacheBytes}
 	g.id = newGUID(g.rnd)
+	for i := range packs {
+		g.SetRule(packs[i].rule())
+	}
 	return g
 }
 

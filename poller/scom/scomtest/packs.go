@@ -1,10 +1,12 @@
 package scomtest
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // agent is a computer that SCOM watches.
@@ -35,6 +37,9 @@ func agents(r *rand.Rand, n int) []agent {
 type trouble struct {
 	name     string
 	monitor  string // its monitor; empty: raised by a rule
+	pack     string
+	class    string // its rule's target
+	advice   string // in its knowledge article
 	category string
 	severity int
 	priority int
@@ -49,67 +54,81 @@ type trouble struct {
 var packs = []trouble{
 	{
 		name: "Health Service Heartbeat Failure", monitor: "Health Service Heartbeat Failure", category: "StateCollection", severity: Error, priority: 2,
+		pack: "Microsoft.SystemCenter.2007", class: "Health Service Watcher", advice: "Restart the agent.",
 		text: "The Health Service on computer {fqdn} failed to heartbeat.", display: "{fqdn}", path: "Microsoft.SystemCenter.AgentWatchersGroup",
 	},
 	{
 		name: "Failed to Connect to Computer", monitor: "Computer Not Reachable", category: "StateCollection", severity: Error, priority: 1, flaps: true,
+		pack: "Microsoft.SystemCenter.2007", class: "Health Service Watcher", advice: "Check power and network.",
 		text: "The computer {fqdn} was not accessible.\r\n\r\nThe reason is ping failed.", display: "{fqdn}", path: "Microsoft.SystemCenter.AgentWatchersGroup",
 	},
 	{
 		name: "Logical Disk Free Space is low", monitor: "Windows Server 2016 and above Logical Disk Free Space (%) Low", category: "PerformanceHealth", severity: Warning, priority: 1,
+		pack: "Microsoft.Windows.Server.2016.Monitoring", class: "Logical Disk", advice: "Delete old files, or extend the disk.",
 		text:    "The disk {drive} on computer {fqdn} is running out of disk space. The value that exceeded the threshold is {few}% free space.",
 		display: "{drive}", path: "{fqdn}",
 	},
 	{
 		name: "Total CPU Utilization Percentage is too high", monitor: "Total CPU Utilization Percentage", category: "PerformanceHealth", severity: Error, priority: 1, flaps: true,
+		pack: "Microsoft.Windows.Server.2016.Monitoring", class: "Windows Server Operating System", advice: "Find the busiest process.",
 		text:    "The threshold for the Processor Information\\% Processor Time\\_Total performance counter has been exceeded. The value is 9{few}.{many}.",
 		display: "Microsoft Windows Server 2019 Standard", path: "{fqdn}",
 	},
 	{
 		name: "Available Megabytes of Memory is too low", monitor: "Available Megabytes of Memory", category: "PerformanceHealth", severity: Error, priority: 1,
+		pack: "Microsoft.Windows.Server.2016.Monitoring", class: "Windows Server Operating System", advice: "Find the largest process.",
 		text:    "The threshold for the Memory\\Available MBytes performance counter has been exceeded. The value that exceeded the threshold is 2{few}.",
 		display: "Microsoft Windows Server 2019 Standard",
 	},
 	{
 		name: "MSSQL on Windows: Database is offline, in recovery pending, suspect, or emergency state", monitor: "Database Status", category: "AvailabilityHealth", severity: Error, priority: 2, hostless: true,
+		pack: "Microsoft.SQLServer.Windows.Monitoring", class: "SQL Server Database", advice: "Read the error log of the instance.",
 		text:    `The database "{database}" in the SQL instance "{host}\MSSQLSERVER" is in the RECOVERY PENDING state.`,
 		display: "{database}", path: "{fqdn};MSSQLSERVER",
 	},
 	{
 		name: "MSSQL on Windows: Transaction log for the database is full", category: "Alert", severity: Error, priority: 1, hostless: true,
+		pack: "Microsoft.SQLServer.Windows.Monitoring", class: "SQL Server Database", advice: "Back up the log.",
 		text: "The transaction log for database '{database}' is full due to 'LOG_BACKUP'.", display: "{database}", path: `{fqdn}\MSSQLSERVER`,
 	},
 	{
 		name: "Application Pool is unavailable", monitor: "Application Pool Availability", category: "AvailabilityHealth", severity: Error, priority: 1,
+		pack: "Microsoft.Windows.InternetInformationServices.2016", class: "IIS Application Pool", advice: "Start the pool.",
 		text:    `Application pool 'Intranet & "HR"' on IIS web server {fqdn} is unavailable because it has been stopped.`,
 		display: `Intranet & "HR"`, path: `{fqdn}\IIS`,
 	},
 	{
 		name: "Web Site is unavailable", monitor: "Web Site Availability", category: "AvailabilityHealth", severity: Error, priority: 1,
+		pack: "Microsoft.Windows.InternetInformationServices.2016", class: "IIS Web Site", advice: "Start the site.",
 		text: "Web site 'Default Web Site' on server {fqdn} is unavailable as it has been stopped.", display: "Default Web Site", path: `{fqdn}\IIS`,
 	},
 	{
 		name: "Service Terminated Unexpectedly", category: "EventCollection", severity: Error, priority: 1,
+		pack: "Microsoft.Windows.Server.2016.Monitoring", class: "Windows Server Operating System", advice: "Start the service.",
 		text:    "The Print Spooler service terminated unexpectedly.  It has done this {few} time(s).",
 		display: "Microsoft Windows Server 2022 Datacenter",
 	},
 	{
 		name: "Power Shell Script failed to run", category: "Operations", severity: Warning, priority: 1, flaps: true,
+		pack: "Microsoft.SystemCenter.2007", class: "Health Service", advice: "Run the script by hand.",
 		text: "The PowerShell script failed with below exception\n\nSystem.Management.Automation.RuntimeException: Überlauf – Zeitüberschreitung\n" +
 			"Workflow name: Microsoft.Windows.Server.10.0.LogicalDisk\nInstance name: {fqdn}",
 		display: "{fqdn}",
 	},
 	{
 		name: "Backup completed with warnings", category: "Custom", severity: Information, priority: 0,
+		pack: "Contoso.Backup", class: "Windows Computer", advice: "Read the log of the job.",
 		text: "Backup job NIGHTLY-{few} of {host} completed with {many} files skipped.", display: "{fqdn}",
 	},
 	{
 		name: "Cluster resource group offline or partial online", monitor: "Resource Group State", category: "AvailabilityHealth", severity: Error, priority: 2, hostless: true,
+		pack: "Microsoft.Windows.Cluster.Management.Monitoring", class: "Cluster Resource Group", advice: "Bring the group online.",
 		text:    "Cluster resource group 'SQL Server (INST1)' is offline or partially online. Owner: {host}",
 		display: "SQL Server (INST1)", path: "CONTOSO-CLU1",
 	},
 	{
 		name: "Alert generation was temporarily suspended due to too many alerts.", category: "Operations", severity: Warning, priority: 1,
+		pack: "Microsoft.SystemCenter.2007", class: "Health Service", advice: "Correct the rule.",
 		text: "A rule has generated 50 alerts in the last 60 seconds. Usually, when a rule generates this many alerts, it is because the rule definition is misconfigured. " +
 			"Source: {fqdn}",
 		display: "{fqdn}",
@@ -125,6 +144,18 @@ func (t trouble) fill(r *rand.Rand, a agent) trouble {
 	return t
 }
 
+// rule is what raises the trouble. Each management group has it.
+func (t *trouble) rule() Rule {
+	name := cmp.Or(t.monitor, t.name)
+	return Rule{
+		Name:        t.pack + "." + strings.Join(strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) }), ""),
+		DisplayName: name, Pack: t.pack, Target: t.class, Monitor: t.monitor != "",
+		Articles: []Article{{Sections: []Section{
+			{Title: "Summary", Text: t.name}, {Title: "Resolutions", Text: "Try these steps:", Items: []string{t.advice, "Call the owner of the server."}},
+		}}},
+	}
+}
+
 // alert is one alert of this trouble on a computer.
 func (t *trouble) alert(r *rand.Rand, a agent) Alert {
 	filled := t.fill(r, a)
@@ -133,7 +164,7 @@ func (t *trouble) alert(r *rand.Rand, a agent) Alert {
 		IsMonitorAlert: t.monitor != "", Unhealthy: t.monitor != "", MonitorName: t.monitor,
 		ObjectID: a.id, ObjectName: filled.display, ObjectDisplayName: filled.display, ObjectPath: filled.path, ObjectFullName: t.category + ":" + a.fqdn + ";" + filled.display,
 		AlertSource: filled.display, NetbiosComputer: a.host, NetbiosDomain: agentNetbios, PrincipalName: a.fqdn,
-		RuleID: newGUID(r), ClassID: newGUID(r),
+		RuleID: t.rule().ID(), ProblemID: newGUID(r), ClassID: newGUID(r),
 		Context: `<DataItem type="System.PropertyBagData" sourceHealthServiceId="` + a.id + `"><Property Name="State" VariantType="8">BAD</Property></DataItem>`,
 	}
 	if t.hostless {

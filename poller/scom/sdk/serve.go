@@ -45,7 +45,7 @@ type route struct {
 type methods = map[string]func(*Gateway, http.ResponseWriter, *request)
 
 // routes are the URLs below /OperationsManager, in lower case as IIS compares them. Those about
-// events, agents, the result of a reset and the check of the SDK are our own: no web console has them.
+// events, agents, rules, the result of a reset and the check of the SDK are our own: no web console has them.
 var routes = map[string]route{
 	"authenticationmode":              {open: true, serve: methods{http.MethodGet: (*Gateway).mode}},
 	"authenticate":                    {open: true, serve: methods{http.MethodPost: (*Gateway).authenticate}},
@@ -66,6 +66,9 @@ var routes = map[string]route{
 	"data/agentservers":               {serve: methods{http.MethodPost: (*Gateway).setAgentServers}},
 	"data/resetmonitorbyalertid":      {serve: methods{http.MethodPost: (*Gateway).resetMonitor}},
 	"data/monitorresetresult/":        {hasID: true, serve: methods{http.MethodGet: (*Gateway).resetResult}},
+	"data/sdkrule/":                   {hasID: true, serve: methods{http.MethodGet: aboutRule("rule")}},
+	"data/sdkmonitor/":                {hasID: true, serve: methods{http.MethodGet: aboutRule("monitor")}},
+	"data/sdkknowledge/":              {hasID: true, serve: methods{http.MethodGet: aboutRule("knowledge")}},
 	"resources/sdkcheck":              {serve: methods{http.MethodGet: (*Gateway).sdkCheck}},
 }
 

@@ -58,6 +58,15 @@ func (g *Gateway) history(w http.ResponseWriter, r *request) {
 	g.stream(w, r, r.singles, []string{"history", id.String(), "id", "modifiedby", "comments", "timemodified"})
 }
 
+// aboutRule serves a request of scomsdk.exe that takes the id of a rule or monitor.
+func aboutRule(what string) func(*Gateway, http.ResponseWriter, *request) {
+	return func(g *Gateway, w http.ResponseWriter, r *request) {
+		if id, ok := parseID(w, r.id); ok {
+			g.stream(w, r, r.quick(), []string{what, id.String()})
+		}
+	}
+}
+
 // stream answers with a table whose rows are sent as they come. If they end too early, the connection
 // is cut: half an answer must not look whole.
 func (g *Gateway) stream(w http.ResponseWriter, r *request, c *connection, words []string) {

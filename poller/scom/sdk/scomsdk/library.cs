@@ -29,11 +29,13 @@ static class Library
         return File.Exists(path) ? Assembly.LoadFrom(path) : null;
     }
 
-    // Find returns a type of the SDK or of the namespace System. NAME[] is a list, and NAME? may be null.
+    // Find returns a type of the SDK or of the namespace System. NAME[] is a list, NAME? may be null, and NAME<TYPE> is generic.
     public static Type Find(string name)
     {
         if (name.EndsWith("[]", StringComparison.Ordinal)) return typeof(IList<>).MakeGenericType(Find(name.Substring(0, name.Length - 2)));
         if (name.EndsWith("?", StringComparison.Ordinal)) return typeof(Nullable<>).MakeGenericType(Find(name.Substring(0, name.Length - 1)));
+        string[] parts = name.Split('<', '>');
+        if (parts.Length > 1) return Find(parts[0] + "`1").MakeGenericType(Find(parts[1]));
         Type type = typeof(object).Assembly.GetType("System." + name, false);
         for (int i = 0; type == null && i < assemblies.Count; i++) type = assemblies[i].GetType(Ns + name, false);
         if (type == null) throw new MissingMemberException("this SDK has no type " + Ns + name);

@@ -6,7 +6,7 @@ static class Members
 {
     // What does not work without a member, in the words that doctor shows.
     const string Polls = "polls", Closes = "closes", Groups = "Groups", Events = "events", Resets = "resets of monitors", Agents = "agents";
-    const string MonitorNames = "monitorName";
+    const string MonitorNames = "monitorName", Workflows = "the fields of rules", Articles = "knowledge";
 
     public const string Alert = "Monitoring.MonitoringAlert", Event = "Monitoring.MonitoringEvent";
     public const string Agent = "Administration.AgentManagedComputer", Server = "Administration.ManagementServer";
@@ -16,6 +16,8 @@ static class Members
     const string Admin = "Administration.IAdministrationManagement", Partial = "Administration.PartialAgentManagedComputer";
     const string Failure = "Monitoring.MonitoringAlertUpdateFailure", History = "Monitoring.MonitoringAlertHistory";
     const string State = "Monitoring.MonitoringAlertResolutionState", Task = "Runtime.TaskResult";
+    const string Pack = "Configuration.ManagementPack", Rule = Pack + "Rule", Element = Pack + "Element", Article = Pack + "KnowledgeArticle";
+    const string Target = Element + "Reference<" + Class + ">";
 
     public static readonly List<Member> All = new List<Member>();
 
@@ -44,6 +46,25 @@ static class Members
         Monitoring = Getter(MonitorNames, "IMonitoringConfigurationManagement", Group, "Monitoring"),
         GetMonitor = Method(MonitorNames, Monitor, "IMonitoringConfigurationManagement", "GetMonitor", "Guid"), // server, unless it is cached
         MonitorDisplayName = Getter(MonitorNames, "String", Monitor, "DisplayName"), // server, the first time
+
+        GetRule = Method(Workflows, Rule, "IMonitoringConfigurationManagement", "GetRule", "Guid"), // server, unless it is cached
+        GetClass = Method(Workflows, Class, "IEntityTypeManagement", "GetClass", "Guid"), // server, unless it is cached
+        RuleTarget = Getter(Workflows, Target, Rule, "Target"),
+        MonitorTarget = Getter(Workflows, Target, Monitor, "Target"),
+        TargetId = Getter(Workflows, "Guid", Target, "Id"),
+        ElementName = Getter(Workflows, "String", Element, "Name"),
+        ElementDisplayName = Getter(Workflows, "String", Element, "DisplayName"), // server, the first time
+        ElementPack = Method(Workflows, Pack, Element, "GetManagementPack"),
+        PackName = Getter(Workflows, "String", Pack, "Name"),
+
+        Knowledge = Getter(Articles, "IKnowledgeManagement", Group, "Knowledge"),
+        GetArticles = Method(Articles, ListOf(Article), "IKnowledgeManagement", "GetKnowledgeArticles", "Guid"), // server
+        ArticleVisible = Getter(Articles, "Boolean", Article, "Visible"),
+        ArticleLanguage = Getter(Articles, "String", Article, "LanguageCode"),
+        ArticleMaml = Getter(Articles, "String", Article, "MamlContent"),
+        ArticleHtml = Getter(Articles, "String", Article, "HtmlContent"),
+        ArticlePack = Method(Articles, Pack, Article, "GetManagementPack"),
+        PackSealed = Getter(Articles, "Boolean", Pack, "Sealed"),
 
         UpdateAlerts = Method(Closes, ListOf(Failure), Data, "UpdateMonitoringAlerts<" + Alert + ">", ListOf(Alert), "String"), // server
         FailedAlert = Getter(Closes, Alert, Failure, "MonitoringAlert"),

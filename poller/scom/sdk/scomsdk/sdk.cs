@@ -24,6 +24,9 @@ partial class Sdk
             case "events": Rows(Events(r[1], r[2]), r, 3, last); return; // group, criteria, columns
             case "states": Rows(List(Members.OperationalData, Members.GetStates), r, 1, last); return; // columns
             case "history": Rows(History(r[1]), r, 2, last); return; // id, columns
+            case "rule": Workflow(Members.GetRule, Members.RuleTarget, r[1]); break; // id
+            case "monitor": Workflow(Members.GetMonitor, Members.MonitorTarget, r[1]); break; // id
+            case "knowledge": Articles(r[1]); break; // id of a rule or monitor
             case "update": Update(r[1].Split(','), r[2], r); break; // ids, comment, properties and values in turn
             case "reset": StartReset(r[1]); break; // id
             case "resetresult": ResetResult(r[1], last); return; // id

@@ -196,8 +196,32 @@ namespace Microsoft.EnterpriseManagement.Configuration
         public ManagementPackClassCriteria(string criteria) { Criteria = criteria; }
         public string Criteria { get; private set; }
     }
-    public class ManagementPackClass { public string Name { get; internal set; } }
-    public class ManagementPackMonitor { public string DisplayName { get; internal set; } }
+    public class ManagementPack
+    {
+        public string Name { get; internal set; }
+        public bool Sealed { get; internal set; }
+    }
+    public abstract class ManagementPackItem
+    {
+        internal ManagementPack pack;
+        public ManagementPack GetManagementPack() { return pack; }
+    }
+    public abstract class ManagementPackElement : ManagementPackItem
+    {
+        public string Name { get; internal set; }
+        public string DisplayName { get; internal set; }
+    }
+    public class ManagementPackElementReference<T> where T : ManagementPackElement { public Guid Id { get; internal set; } }
+    public class ManagementPackClass : ManagementPackElement { }
+    public class ManagementPackMonitor : ManagementPackElement { public ManagementPackElementReference<ManagementPackClass> Target { get; internal set; } }
+    public class ManagementPackRule : ManagementPackElement { public ManagementPackElementReference<ManagementPackClass> Target { get; internal set; } }
+    public class ManagementPackKnowledgeArticle : ManagementPackItem
+    {
+        public bool Visible { get; internal set; }
+        public string LanguageCode { get; internal set; }
+        public string MamlContent { get; internal set; }
+        public string HtmlContent { get; internal set; }
+    }
 
     public enum HealthState { Uninitialized, Success, Warning, Error }
     public enum ManagementPackAlertSeverity { Information, Warning, Error, MatchMonitorHealth }
@@ -214,9 +238,11 @@ namespace Microsoft.EnterpriseManagement
     using Common;
     using Configuration;
 
-    public interface IEntityTypeManagement { IList<ManagementPackClass> GetClasses(ManagementPackClassCriteria criteria); }
+    public interface IEntityTypeManagement { IList<ManagementPackClass> GetClasses(ManagementPackClassCriteria criteria); ManagementPackClass GetClass(Guid id); }
 
-    public interface IMonitoringConfigurationManagement { ManagementPackMonitor GetMonitor(Guid id); }
+    public interface IMonitoringConfigurationManagement { ManagementPackMonitor GetMonitor(Guid id); ManagementPackRule GetRule(Guid id); }
+
+    public interface IKnowledgeManagement { IList<ManagementPackKnowledgeArticle> GetKnowledgeArticles(Guid id); }
 
     public interface IEntityObjectsManagement
     {
@@ -249,6 +275,7 @@ namespace Microsoft.EnterpriseManagement
         public IEntityTypeManagement EntityTypes { get { return new Types(service); } }
         public IMonitoringConfigurationManagement Monitoring { get { return new Monitors(service); } }
         public IEntityObjectsManagement EntityObjects { get { return new Objects(this); } }
+        public IKnowledgeManagement Knowledge { get { return new Articles(service); } }
         public void Reconnect() { service.Open(); }
     }
 
@@ -256,6 +283,17 @@ namespace Microsoft.EnterpriseManagement
     {
         readonly Service service;
         internal Types(Service service) { this.service = service; }
+
+        static readonly Dictionary<Guid, string> targets = new Dictionary<Guid, string>();
+
+        internal static ManagementPackElementReference<ManagementPackClass> Refer(string displayName)
+        {
+            Guid id = Guid.NewGuid();
+            targets[id] = displayName;
+            return new ManagementPackElementReference<ManagementPackClass> { Id = id };
+        }
+
+        ManagementPackClass IEntityTypeManagement.GetClass(Guid id) { return new ManagementPackClass { Name = "Some.Class", DisplayName = targets[id] }; }
 
         IList<ManagementPackClass> IEntityTypeManagement.GetClasses(ManagementPackClassCriteria criteria)
         {
@@ -272,7 +310,28 @@ namespace Microsoft.EnterpriseManagement
 
         ManagementPackMonitor IMonitoringConfigurationManagement.GetMonitor(Guid id)
         {
-            return new ManagementPackMonitor { DisplayName = service.Ask("monitor", id.ToString())[0][0] };
+            string[] f = service.Ask("monitor", id.ToString())[0];
+            return new ManagementPackMonitor { DisplayName = f[0], Name = f[1], pack = new ManagementPack { Name = f[2] }, Target = Types.Refer(f[3]) };
+        }
+
+        ManagementPackRule IMonitoringConfigurationManagement.GetRule(Guid id)
+        {
+            string[] f = service.Ask("rule", id.ToString())[0];
+            return new ManagementPackRule { DisplayName = f[0], Name = f[1], pack = new ManagementPack { Name = f[2] }, Target = Types.Refer(f[3]) };
+        }
+    }
+
+    class Articles : IKnowledgeManagement
+    {
+        readonly Service service;
+        internal Articles(Service service) { this.service = service; }
+
+        IList<ManagementPackKnowledgeArticle> IKnowledgeManagement.GetKnowledgeArticles(Guid id)
+        {
+            return service.Ask("knowledge", id.ToString()).ConvertAll(f => new ManagementPackKnowledgeArticle
+            {
+                pack = new ManagementPack { Sealed = f[0] == "1" }, Visible = f[1] == "1", LanguageCode = f[2], MamlContent = f[3], HtmlContent = f[4]
+            });
         }
     }
 

@@ -127,7 +127,7 @@ func (c *client) monitor(id string) ([][]string, error) {
 	if err != nil || len(list) == 0 || list[0].MonitorName == "" {
 		return nil, thrown{"ObjectNotFoundException", "The monitor " + id + " was not found."}
 	}
-	return [][]string{{list[0].MonitorName}}, nil
+	return [][]string{{list[0].MonitorName, "Unlisted.Monitor", "Unlisted", null}}, nil
 }
 
 // settable is the number of values that the SDK sends back for each alert.

@@ -47,7 +47,7 @@ type Service struct {
 
 // Faults are what is wrong with the service. The zero value is a healthy one.
 type Faults struct {
-	Request string // such as connect, alerts, update, or task for the agent's part of a reset: see answer. Empty: all
+	Request string // such as connect, alerts, update, rule, monitor, knowledge, or task for the agent's part of a reset: see answer. Empty: all
 	Count   int    // ends the faults after so many requests; 0: they stay
 
 	Wait  time.Duration // before the request is looked at
@@ -328,8 +328,10 @@ func (c *client) answer(f []string, stopAt int) ([][]string, error) {
 		return rows, nil
 	case "groups":
 		return c.groups(f[1]), nil
-	case "monitor":
-		return c.monitor(f[1])
+	case "rule", "monitor":
+		return c.workflow(f[0], f[1])
+	case "knowledge":
+		return c.articles(f[1])
 	case "object":
 		c.mu.Lock()
 		defer c.mu.Unlock()

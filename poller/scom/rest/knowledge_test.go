@@ -1,0 +1,55 @@
+package rest
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+var markups = map[string]string{
+	`<p>a &lt;b&gt; &amp; <b>c</b>d&nbsp;e<br>f < 5`:                                                    "a <b> & cd e\nf < 5",
+	`<head><title>x</title><style>p{}</style><body><!-- > --><script>"<p>"</script><p title=">">a`:      "a",
+	`<script/>a<![CDATA[ <b> ]]>&#27;c`:                                                                 "a <b> c",
+	`<h1>A</h1><p/><h1>B</h1><ul><li><p>c<li>d</ul>e<h1>F</h1>g`:                                        "B\n• c\n• d\ne\n\nF\ng",
+	`<table><tr><td>•</td><td><p>a</p></td></tr><tr><td>b<td>c</table>`:                                 "• a\nb | c",
+	`<m:table><m:row><m:entry><m:para>b</m:para></m:entry><m:entry>c</m:entry></m:row></m:table>`:       "b | c",
+	`<section><title>A</title><para>b</para></section>`:                                                 "A\nb",
+	`<a href="https://kb.example/?a&amp;b">KB</a> <a href="MOM.Console.Exe?x">task</a>`:                 "KB (https://kb.example/?a&b) task",
+	`<m:navigationLink><m:linkText>KB</m:linkText><m:uri href="http://kb.example"/></m:navigationLink>`: "KB (http://kb.example)",
+	`<a href="http://kb.example">http://kb.example</a>`:                                                 "http://kb.example",
+}
+
+func TestMarkupBecomesPlainText(t *testing.T) {
+	for markup, want := range markups {
+		if got := markupText(markup); got != want {
+			t.Errorf("%s: got %q, want %q", markup, got, want)
+		}
+	}
+}
+
+func TestKnowledgeIsTheCompanysThenTheProductsInOneLanguage(t *testing.T) {
+	body := []byte(`{"knowledgeArticleElements": [
+		{"isProductKnowledge": true, "languageCode": "DEU", "htmlContent": "Produkt"},
+		{"isProductKnowledge": true, "languageCode": "ENU", "htmlContent": "product"},
+		{"languageCode": "ENU", "htmlContent": null, "knowledgeSections": [{"title": "Summary", "html": ""}]},
+		{"languageCode": "NLD", "htmlContent": "bedrijf"}]}`)
+	for language, want := range map[string]string{"DEU": "bedrijf\n\nProdukt", "FRA": "bedrijf\n\nproduct"} {
+		if got, err := ParseKnowledge(body, language); got != want {
+			t.Errorf("%s: got %q, %v, want %q", language, got, err, want)
+		}
+	}
+}
+
+func FuzzKnowledge(f *testing.F) {
+	for markup := range markups {
+		f.Add(markup)
+	}
+	f.Add(strings.Repeat("<div>日本", 5000))
+	f.Fuzz(func(t *testing.T, markup string) {
+		body, _ := json.Marshal(map[string][]map[string]string{"rows": {{"mamlContent": markup}}})
+		if text, err := ParseKnowledge(body, "ENU"); err != nil || len(text) > maxKnowledge || !utf8.ValidString(text) {
+			t.Errorf("got %q, %v", text, err)
+		}
+	})
+}
