@@ -119,7 +119,8 @@ func (c *Console) ruleInformation(w http.ResponseWriter, r *request, kind string
 	}
 	var rows []map[string]any
 	for i, value := range []any{
-		link(rule.DisplayName, kind, r.id), "Raises an alert.", nil, "true", "1|" + pack + "|1.0.0.0|" + rule.Name + "||", link(rule.Target, "class", GroupID(rule.Target)),
+		link(rule.DisplayName, kind, r.id), "Raises an alert.", nil, "true",
+		"1|" + pack + "|1.0.0.0|" + rule.Name + "||", link(rule.Target, "class", GroupID(rule.Target)),
 	} {
 		rows = append(rows, map[string]any{"name": labels[i], "value": value})
 	}

@@ -238,7 +238,11 @@ namespace Microsoft.EnterpriseManagement
     using Common;
     using Configuration;
 
-    public interface IEntityTypeManagement { IList<ManagementPackClass> GetClasses(ManagementPackClassCriteria criteria); ManagementPackClass GetClass(Guid id); }
+    public interface IEntityTypeManagement
+    {
+        IList<ManagementPackClass> GetClasses(ManagementPackClassCriteria criteria);
+        ManagementPackClass GetClass(Guid id);
+    }
 
     public interface IMonitoringConfigurationManagement { ManagementPackMonitor GetMonitor(Guid id); ManagementPackRule GetRule(Guid id); }
 
