@@ -46,9 +46,10 @@ type firingCache struct {
 }
 
 type cachedAlert struct {
-	version alert.Version
-	since   time.Time
-	body    []byte // nil: there was no room
+	version  alert.Version
+	workflow *alert.Workflow // it may be looked up after the first event was made
+	since    time.Time
+	body     []byte // nil: there was no room
 }
 
 func newFiringCache(deps Deps) *firingCache {
@@ -99,7 +100,7 @@ func (m *firingCache) remember(a *alert.Alert, encoder Encoder) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	v := a.Version()
-	if old := m.alerts[a.ID]; old.version == v && (old.body != nil || m.events >= maxFiring) {
+	if old := m.alerts[a.ID]; old.version == v && (a.Workflow == nil || a.Workflow == old.workflow) && (old.body != nil || m.events >= maxFiring) {
 		return
 	}
 	m.forget(a.ID)
@@ -110,7 +111,7 @@ func (m *firingCache) remember(a *alert.Alert, encoder Encoder) {
 	if err != nil || encoder.HasEnded(body) { // one that cannot be encoded is parked
 		return
 	}
-	kept := cachedAlert{version: v, since: time.Now()}
+	kept := cachedAlert{version: v, workflow: a.Workflow, since: time.Now()}
 	if m.events < maxFiring && m.bytes+len(body) <= maxFiringBytes {
 		kept.body = slices.Clone(body) // without the room that Append has left
 		m.events, m.bytes = m.events+1, m.bytes+len(body)

@@ -95,6 +95,11 @@ func (r *reader) takeOrdered(ctx context.Context, a *alert.Alert, v alert.Versio
 		r.unsent(a, alert.FateNoRoom)
 		return nil
 	}
+	r.unlooked = r.p.attach(a) < r.p.needs.Mapping && !r.p.policy.Ends(v.State)
+	if r.unlooked && r.lookups.of[v.ID].waited() < orderAgain/2 { // a person waits, so it is put off only once
+		r.lookUp(a, r.p.needs.Most(), true)
+		return nil
+	}
 	if err := r.out.acquire(ctx); err != nil {
 		return err
 	}

@@ -18,7 +18,8 @@ type deadlines struct{ behind, overdue time.Time }
 
 // deadlines are those of the poll that has just been answered; zero if it did not reach the present.
 func (r *reader) deadlines(began time.Time) deadlines {
-	if !r.upToDate() || r.w.Progress().LastFull.IsZero() || r.recon.owed || r.p.firing.incomplete() || r.recon.late && r.recon.needsPasses() {
+	incomplete := r.recon.owed || r.rereads.unjudged || r.p.firing.incomplete() || r.recon.late && r.recon.needsPasses()
+	if !r.upToDate() || r.w.Progress().LastFull.IsZero() || incomplete {
 		return deadlines{}
 	}
 	interval := r.cadence.interval

@@ -18,6 +18,18 @@ type Source interface {
 	Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error)
 }
 
+// Workflows knows the rule or monitor of each alert, for all pipelines. Calls may overlap.
+//
+// Workflow answers from memory, with nil for an unknown alert. LookUpWorkflows asks SCOM, and fills that memory as it goes, also if it
+// returns an error. It blocks until ctx ends or its own deadlines do. The caller decides when to try again.
+type Workflows interface {
+	Workflow(id alert.ID, knowledge bool) *alert.Workflow
+	LookUpWorkflows(ctx context.Context, alerts []alert.WorkflowRef, knowledge bool) error
+}
+
+// MaxLookups is how many alerts one call of LookUpWorkflows is given. Their results must fit into its memory.
+const MaxLookups = 5000
+
 // Sink is one destination: an ordered list of LAMs. One is in use at a time.
 //
 // Publish sends the batch once: to the LAM in use and, if that one fails, to the others in turn. It

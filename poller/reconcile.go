@@ -103,7 +103,8 @@ func newReconciler(p *Pipeline, log hclog.Logger, f *inFlight, pos window.Positi
 	}
 	// After an unfinished first read, this one's look-back begins later. And a mark may be far behind the cursor.
 	marked := func(v alert.Version) bool { return v.State == alert.StateDue && v.LastModified < reach }
-	if !pos.Started && len(open) > 0 || slices.ContainsFunc(open, marked) {
+	mayHaveWaited := pos.Started && p.needs != alert.Needs{} // for a look-up, behind the cursor
+	if mayHaveWaited || !pos.Started && len(open) > 0 || slices.ContainsFunc(open, marked) {
 		c.owe()
 	}
 	return c

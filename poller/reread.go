@@ -33,11 +33,15 @@ const (
 type rereadCause uint8
 
 const (
-	holdEnded rereadCause = iota + 1
+	holdEnded   rereadCause = iota + 1
+	lookupBrief             // decide.LookUp
 	olderRow
 	maintenance
+	lookupLong // decide.LookUpFirst
 	queueShort
 )
+
+func (c rereadCause) isLookup() bool { return c == lookupBrief || c == lookupLong }
 
 type reread struct {
 	cause   rereadCause
@@ -49,13 +53,19 @@ type reread struct {
 	missed  bool      // the last read did not show it
 }
 
+// outdates reports whether v is from a console that may be behind the one that has shown x.
+func (x reread) outdates(v alert.Version) bool {
+	return v.LastModified < x.version.LastModified && time.Since(x.shown) < consoleLag
+}
+
 // rereads are those alerts. The zero value is empty.
 type rereads struct {
-	of     map[alert.ID]reread
-	ids    retry.Portion // how many alerts a query asks for
-	next   time.Time     // no query before
-	polled bool          // there was a poll since the last query
-	late   time.Time     // the earliest of all
+	of       map[alert.ID]reread
+	ids      retry.Portion // how many alerts a query asks for
+	next     time.Time     // no query before
+	polled   bool          // there was a poll since the last query
+	late     time.Time     // the earliest of all
+	unjudged bool          // older alerts wait for their look-up
 	// verifying is set during a query for older rows. confirmed are those that SCOM still shows.
 	verifying bool
 	confirmed []*alert.Alert
@@ -77,6 +87,8 @@ func (r *reader) readLater(a *alert.Alert, k decide.Known, cause rereadCause) bo
 		x.late = x.due
 	case maintenance: // at the same moments for all alerts and pipelines, so that few queries serve them
 		x.due = now.Add(watchEvery - now.Sub(now.Truncate(watchEvery)))
+	case lookupBrief, lookupLong: // in case SCOM deletes the alert. The end of the wait brings this forward
+		x.due = now.Add(consoleLag)
 	case olderRow:
 		if before.cause == olderRow && before.stored == k.Last {
 			if c.verifying && !k.InFlight && !k.EndSeen {
@@ -222,7 +234,7 @@ func (r *reader) acceptOlder(ctx context.Context) {
 	}
 }
 
-// keepCursor keeps e's cursor before the alerts that wait, so that the next term reads them again. A reconcile finds those in maintenance.
+// keepCursor keeps e's cursor before the alerts that wait, so that the next term reads them again.
 func (r *reader) keepCursor(e *end) {
 	var count [queueShort + 1]int64
 	c := &r.rereads
@@ -230,13 +242,14 @@ func (r *reader) keepCursor(e *end) {
 		c.of = nil // a map does not shrink
 	}
 	for _, x := range c.of {
-		if count[x.cause]++; x.cause != maintenance {
+		if count[x.cause]++; r.keepsCursor(x) {
 			e.position.Cursor = min(e.position.Cursor, x.version.LastModified-1)
 		}
 		if !x.late.IsZero() && (c.late.IsZero() || x.late.Before(c.late)) {
 			c.late = x.late
 		}
 	}
+	c.unjudged = count[lookupLong] > 0
 	r.p.live.resolves.Store(count[queueShort])
 	r.p.live.onHold.Store(count[holdEnded])
 	switch {
@@ -246,4 +259,12 @@ func (r *reader) keepCursor(e *end) {
 	default:
 		r.p.live.rereadEvery.CompareAndSwap(0, int64(watchEvery))
 	}
+}
+
+// keepsCursor is false for the open alerts that may be of any age. The next term begins with a reconcile, which finds them.
+func (r *reader) keepsCursor(x reread) bool {
+	if x.cause.isLookup() && x.version.State != alert.StateClosed {
+		return x.cause == lookupBrief && x.version.LastModified >= r.times.LookbackFrom
+	}
+	return x.cause != maintenance
 }

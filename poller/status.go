@@ -99,7 +99,8 @@ type Status struct {
 	// Skipped counts the open alerts that FirstNow has left out, from the term's first reconcile on.
 	Skipped int
 	// OnHold counts the alerts that wait for Config.Hold.
-	OnHold int
+	OnHold  int
+	Lookups Lookups
 	// RereadEvery is how often maintenance or groups are read for the alerts that depend on them; zero: there are none.
 	RereadEvery time.Duration
 	// Unrepeated counts the open alerts that the destination will forget: beyond the limit of those that are repeated, or refused.

@@ -119,6 +119,14 @@ func (c *Cluster) checkSelection(r *reader, path string, e *DestinationEntry) {
 		cfg.Mapping = e.Mapping
 	}
 	checkExpressions(r, path+".", cfg)
+	if !e.ownMapping && cfg.Shape != nil && cfg.Shape.Identifies != nil { // the shared Mapping was checked only for Moogsoft's keys
+		_, err := normalise.Compile(normalise.Config{Mapping: c.Mapping, Shape: cfg.Shape})
+		for _, f := range normalise.FaultsOf(err) {
+			if !r.faulted(f.Key) {
+				r.fault(f.Key, "", "%s. Give destination %s its own Mapping", oneLine(f.Err), e.Name)
+			}
+		}
+	}
 }
 
 // checkPrevious checks the names that destinations had before.

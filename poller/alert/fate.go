@@ -53,6 +53,7 @@ type Facts struct {
 	Priority      Priority
 	InMaintenance bool
 	Gone          bool // SCOM no longer shows it: this is the close that SCOM never showed
+	NoWorkflow    bool // it was sent without the look-up that the Filter or Mapping needs
 	Repeats       int64
 	Raised        Millis
 	Read          Millis        // when it was read, by this node's clock

@@ -16,6 +16,7 @@ const (
 	CauseVanished            Cause = "vanished"
 	CauseSkippedAfterLoss    Cause = "skipped"
 	CauseUnrepeated          Cause = "unrepeated"
+	CauseLookups             Cause = "look-ups"
 	CauseDestinationDown     Cause = "lam"
 	CauseSpareLAMDown        Cause = "spare lam"
 	CauseRateLimited         Cause = "rate limit"

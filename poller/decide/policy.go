@@ -10,6 +10,7 @@ import (
 type Policy struct {
 	LifeCycle
 	Filter  Filter
+	Surely  Filter // as Filter, but false where that is true only for lack of the alert's workflow
 	Changes Changes
 	Hold    time.Duration // how long after it was raised an alert must still be open to be sent
 	// Lookback is how long before the first start an end may lie that is still sent, with SilentEnds.
@@ -96,6 +97,8 @@ type Times struct {
 	Rewound alert.Millis
 	// Replay: this pipeline carries out a rewind, so people have asked for the changes from BeganReach to Began.
 	Replay bool
+	// Resumed: this pipeline began at a cursor, and not with a first read.
+	Resumed bool
 }
 
 // MayBeForgotten reports whether the destination may have an alert that the delivered map lacks: the map may have lost it, or a rewind
@@ -130,4 +133,9 @@ type Known struct {
 	OutsideGroups bool // its query was not limited to the destination's Groups
 	OnHold        bool // an earlier row waits for its hold
 	NoHold        bool // there is no room for it to wait
+
+	// Of the alert's workflow:
+	FilterLacks, MappingLacks bool          // they use fields that are not looked up yet
+	InLookup                  bool          // an earlier row waits for it
+	Waited                    time.Duration // since it was first wanted
 }

@@ -31,6 +31,8 @@ const (
 	Skipped            // it is open and selected, but from before the first start
 	FilteredOld        // the Filter excludes it, and it was last changed before the first start
 	Ignore
+	LookUp      // it waits for its workflow, at most LookupWait
+	LookUpFirst // it waits for its workflow, however long that takes
 )
 
 // Decision is the result for one row. The zero value is to send it.
@@ -41,6 +43,13 @@ type Decision struct {
 
 // Row compares what the destination should have of an alert with what it may have.
 func (p *Policy) Row(a *alert.Alert, k Known, t *Times) Decision {
+	if k.FilterLacks || k.MappingLacks {
+		return p.withoutWorkflow(a, k, t, p.row(a, k, t))
+	}
+	return p.row(a, k, t)
+}
+
+func (p *Policy) row(a *alert.Alert, k Known, t *Times) Decision {
 	v := a.Version()
 	older, ended := k.Found && v != k.Last && !v.Supersedes(k.Last), p.Ends(v.State)
 	switch {
@@ -158,7 +167,7 @@ func (p *Policy) unknownEnd(a *alert.Alert, k Known, t *Times) Decision {
 		return Decision{Record, alert.FateEarlier}
 	case p.raisedBeforeStart(a, t):
 		return Decision{Record, alert.FateNoNews}
-	case p.Changes.Partial() && p.editedAfterClose(a, t):
+	case p.Changes.Partial() && !k.InLookup && p.editedAfterClose(a, t):
 		return Decision{Record, alert.FateUnchanged}
 	}
 	return Decision{}

@@ -74,7 +74,7 @@ const (
 
 // Shape is an alert of API v2. Mapping may also set labels.NAME and annotations.NAME.
 var Shape = &normalise.Shape{
-	Append: appendAlert, OwnField: ownField, HasEnded: hasEnded, ForPeople: true,
+	Append: appendAlert, OwnField: ownField, Identifies: isLabel, HasEnded: hasEnded, ForPeople: true,
 	KeyField: "labels." + idLabel, FixedKey: true, NameField: "labels.alertname", HostField: "labels.instance",
 }
 
@@ -95,6 +95,11 @@ func ownField(name string) (bool, error) {
 		return false, fmt.Errorf("%s is written by the connector itself and needed to resolve alerts: choose another name", idLabel)
 	}
 	return true, nil
+}
+
+// isLabel includes the fields of which alertname, instance and severity are made.
+func isLabel(field string) bool {
+	return strings.HasPrefix(field, "labels.") || field == "type" || field == "source" || field == "severity"
 }
 
 func hasEnded(event []byte) bool { return bytes.HasPrefix(event, []byte("{"+endsAt)) }

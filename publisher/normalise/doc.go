@@ -40,6 +40,7 @@
 //	repeatCount          number
 //	lastModified, timeAdded                 time, UTC
 //	managementGroup      text
+//	rule, ruleName, managementPack, targetClass, knowledge   text that the caller looks up (workflow.go)
 //
 // Filter says which alerts are wanted, as in
 //

@@ -1,6 +1,7 @@
 package normalise
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -80,6 +81,11 @@ type fields struct {
 	InMaintenance   bool      `expr:"inMaintenance"`
 	LastModified    time.Time `expr:"lastModified"`
 	TimeAdded       time.Time `expr:"timeAdded"`
+	Rule            string    `expr:"rule"`
+	RuleName        string    `expr:"ruleName"`
+	ManagementPack  string    `expr:"managementPack"`
+	TargetClass     string    `expr:"targetClass"`
+	Knowledge       string    `expr:"knowledge"`
 
 	budget *budget
 }
@@ -150,7 +156,7 @@ func (l *language) compileValue(text string) (*expression, error) {
 	}
 	known := append(l.names(), "event")
 	x, _, err := l.inspect(text, known)
-	if err != nil && looksLikeText(text, known) {
+	if err != nil && looksLikeText(text, known) && workflowFields[text] == alert.NeedNothing {
 		return nil, fmt.Errorf(`unknown field %q; a fixed text needs single quotes: "'%[1]s'"`, text)
 	}
 	if err != nil {
@@ -160,7 +166,8 @@ func (l *language) compileValue(text string) (*expression, error) {
 }
 
 func (l *language) compile(x *expression, text string, rewrite func(*ast.Node), options ...expr.Option) (_ *expression, err error) {
-	options = append(options, expr.DisableBuiltin("now"), expr.MaxNodes(maxExpressionNodes), expr.Patch(&comparer{kinds: l.kinds()}))
+	options = append(options, expr.DisableBuiltin("now"), expr.MaxNodes(maxExpressionNodes))
+	options = append(options, expr.Patch(visitor(renameVariable)), expr.Patch(&comparer{kinds: l.kinds()}))
 	x.program, err = build(text, rewrite, options)
 	switch {
 	case err != nil && len(x.doubts) > 0: // these say more than that types differ
@@ -211,6 +218,7 @@ func (l *language) inspect(text string, known []string) (*expression, ast.Node, 
 	if err := checkComplexity(&tree.Node); err != nil {
 		return nil, nil, err
 	}
+	walk(&tree.Node, renameVariable)
 	v := &inspector{known: known}
 	ast.Walk(&tree.Node, v)
 	for _, name := range v.names {
@@ -230,6 +238,9 @@ func (l *language) inspect(text string, known []string) (*expression, ast.Node, 
 
 // unknownField explains a word that has probably lost its quotation marks.
 func unknownField(name string, known []string) error {
+	if workflowFields[name] != alert.NeedNothing {
+		return fmt.Errorf("unknown field %q: only alerts have it, and events have ruleId", name)
+	}
 	for _, field := range slices.Sorted(maps.Keys(words)) {
 		if !slices.Contains(known, field) {
 			continue
@@ -341,7 +352,7 @@ func (r *runner) load(a *alert.Alert, host, group string) {
 		r.entry.entryFields = entryFieldsOf(a, host, group)
 		return
 	}
-	c := &a.CustomFields
+	c, w := &a.CustomFields, cmp.Or(a.Workflow, &alert.Workflow{})
 	r.env.fields = fields{
 		ID: a.ID.String(), Name: a.Name, Description: a.Description, Category: a.Category, Owner: a.Owner,
 		TicketID: a.TicketID, ResolvedBy: a.ResolvedBy, LastModifiedBy: a.LastModifiedBy,
@@ -354,6 +365,7 @@ func (r *runner) load(a *alert.Alert, host, group string) {
 		ResolutionState: int(a.ResolutionState), RepeatCount: int(a.RepeatCount), Closed: a.Closed(),
 		IsMonitorAlert: a.IsMonitorAlert, InMaintenance: a.InMaintenance,
 		LastModified: a.LastModified.UTC(), TimeAdded: a.TimeAdded.UTC(),
+		Rule: w.Rule, RuleName: w.RuleName, ManagementPack: w.ManagementPack, TargetClass: w.TargetClass, Knowledge: w.Knowledge,
 	}
 }
 
@@ -402,6 +414,7 @@ func Reading(text string) (uses []string, literal string) {
 	if err != nil {
 		return nil, ""
 	}
+	walk(&tree.Node, renameVariable)
 	var v inspector
 	ast.Walk(&tree.Node, &v)
 	written := tree.Node.String()

@@ -205,8 +205,8 @@ func TestMappedTextsAreShortenedToo(t *testing.T) {
 func TestFieldNamesAreAPromise(t *testing.T) {
 	want := strings.Fields(`alertSource category closed customField1 customField10 customField2 customField3 customField4
 		customField5 customField6 customField7 customField8 customField9 description displayName host id inMaintenance
-		isMonitorAlert lastModified lastModifiedBy managementGroup monitorName name netbiosComputer netbiosDomain objectId
-		objectName owner path principalName priority repeatCount resolutionState resolvedBy severity siteName ticketId timeAdded`)
+		isMonitorAlert knowledge lastModified lastModifiedBy managementGroup managementPack monitorName name netbiosComputer netbiosDomain objectId
+		objectName owner path principalName priority repeatCount resolutionState resolvedBy rule ruleName severity siteName targetClass ticketId timeAdded`)
 	if got := FieldNames(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"unicode/utf8"
 
+	"github.com/expr-lang/expr/parser"
+
 	"scomconnector/poller/alert"
 )
 
@@ -58,6 +60,8 @@ type Normaliser struct {
 	signature string // what comes before an alert's id in its signature
 	severity  severities
 	filter    *expression
+	undecided partial // in place of a filter that needs the workflow, while that is unknown
+	needs     alert.Needs
 	mapping   []mapped
 	keys      keys
 	computers []computer
@@ -98,10 +102,17 @@ func Compile(cfg Config) (*Normaliser, error) {
 	}
 	n.mapping, ofMapping = n.language.compileMapping(cfg.Mapping, cfg.Shape)
 	n.computers, ofComputers = compileComputers(cfg.Computers)
-	if faults = slices.Concat(faults, ofMapping, ofComputers); len(faults) > 0 {
+	if faults = slices.Concat(faults, ofMapping, lookedUpKeys(cfg.Shape, n.mapping), ofComputers); len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}
 	n.keys = keysOf(cfg.Shape, n.mapping)
+	for _, m := range n.mapping {
+		n.needs.Mapping = max(n.needs.Mapping, m.expr.need())
+	}
+	if n.filter != nil && n.filter.need() != alert.NeedNothing {
+		tree, _ := parser.Parse(cfg.Filter) // it has been compiled
+		n.needs.Filter, n.undecided = n.filter.need(), n.language.withoutWorkflow(tree.Node)
+	}
 	return n, nil
 }
 
@@ -122,27 +133,35 @@ func FaultsOf(err error) []*Fault {
 }
 
 // Wants reports whether the filter wants the alert, and its host is one of Computers. If the filter
-// fails, the alert is wanted: a mistake in an expression must not lose any.
-func (n *Normaliser) Wants(a *alert.Alert) bool {
+// fails, the alert is wanted: a mistake in an expression must not lose any. So is one that the filter may want once its Workflow is known.
+func (n *Normaliser) Wants(a *alert.Alert) bool { return n.verdicts(a)&yes != 0 }
+
+// SurelyWants is Wants, but false if that depends on a Workflow that the alert lacks.
+func (n *Normaliser) SurelyWants(a *alert.Alert) bool { return n.verdicts(a) == yes }
+
+func (n *Normaliser) verdicts(a *alert.Alert) answers {
 	if n.filter == nil && n.computers == nil {
-		return true
+		return yes
 	}
 	host, _ := hostOf(a)
 	if n.computers != nil && !isOneOf(n.computers, a, host) {
-		return false
+		return no
 	}
 	if n.filter == nil {
-		return true
+		return yes
 	}
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
 	r.load(a, host, n.cfg.ManagementGroup)
+	if a.Workflow == nil && n.undecided != nil {
+		return n.undecided(r)
+	}
 	wanted, err := r.wants(n.filter)
 	if err != nil {
 		n.count("Filter", err)
-		return true
+		return yes
 	}
-	return wanted
+	return answer(wanted)
 }
 
 // Append appends the alert's event, at most MaxEventBytes of JSON. If it would be longer, its

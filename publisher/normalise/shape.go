@@ -23,6 +23,8 @@ type Shape struct {
 
 	// KeyField is where an event has the key by which the destination finds its alert again. Dots separate the names of objects.
 	KeyField string
+	// Identifies, which may be nil, reports whether an entry of Mapping, other than the signature, is part of an alert's identity there.
+	Identifies func(field string) bool
 	// NameField and HostField are where it has the alert's name and host, for Title.
 	NameField, HostField string
 	// FixedKey: the key is made of the alert's id, whatever Mapping says.

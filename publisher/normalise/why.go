@@ -58,6 +58,9 @@ func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 		all = append(all, False{Part: PartComputers})
 	}
 	for _, p := range n.parts {
+		if a.Workflow == nil && p.x.need() != alert.NeedNothing {
+			continue
+		}
 		if wanted, err := r.wants(p.x); err != nil || wanted || len(all) == maxFalse {
 			continue
 		}
@@ -66,13 +69,13 @@ func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 	return all
 }
 
-// values are the fields with what they are. The description is left out: it may be confidential.
+// values are the fields with what they are. Long texts are left out: they may be confidential.
 func (r *runner) values(names []string) []Value {
 	var all []Value
 	fields := reflect.ValueOf(r.filter).Elem()
 	for i := range fields.NumField() {
 		name := fields.Type().Field(i).Tag.Get("expr")
-		if name == "description" || name == "data" || !slices.Contains(names, name) {
+		if name == "description" || name == "data" || name == "knowledge" || !slices.Contains(names, name) {
 			continue
 		}
 		is := strings.ToValidUTF8(fmt.Sprint(fields.Field(i).Interface()), "\uFFFD")

@@ -379,7 +379,7 @@ func (s *site) checkNothingExcludedWasSent() {
 					}
 				}
 			}
-			if !slices.ContainsFunc(sent, selected) {
+			if !slices.ContainsFunc(append(sent, s.unlooked(a, sent, received[first].at)...), selected) {
 				s.fail(a.name, "%s was opened at %s, whose settings exclude it", a.name, d.host)
 			}
 		}

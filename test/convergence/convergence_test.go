@@ -53,6 +53,7 @@ func runSeed(t *testing.T, seed uint64) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, seed)
 		c := s.drawSettings()
+		s.drawPacks(c.destinations)
 		s.install(pick(s, 1, 1, 2, 2, 3), c)
 		defer s.close()
 		s.live()

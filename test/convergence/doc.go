@@ -8,7 +8,7 @@
 // A seed draws:
 //
 //   - Site: one node, a pair, or a pair with a witness; 1 to 5 destinations with filters, mapped keys, and the same or different Groups;
-//     a reconcile every minute, every half hour or never.
+//     a reconcile every minute, every half hour or never. Some Filters ask for the management pack, whose look-ups fail (packs_test.go).
 //   - Receivers: a LAM, APEX AIOps, a pager, a ticket system that answers 404 to an unknown close, an append-only table. They can be slow,
 //     rate-limited or down, lose answers, refuse some texts, or answer 200 with a web page: for a while, or for the whole history next to
 //     healthy ones.

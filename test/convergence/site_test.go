@@ -34,6 +34,7 @@ type site struct {
 	lags         spans  // when the console showed the past
 	slowSCOM     spans  // when it was slow or failed
 	pages        pages
+	packs        packs
 
 	filteredOut bool // there are many old alerts that most filters exclude
 

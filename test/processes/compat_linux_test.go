@@ -86,7 +86,8 @@ func TestNoKeyAcceptsMoreThanInAReleaseUnnoticed(t *testing.T) {
 	for _, r := range compat.Releases() {
 		for _, file := range [][2]map[string]string{{r.Settings, now.Settings}, {r.Node, now.Node}} {
 			for key, then := range file[0] {
-				if file[1][key] != then && !slices.Contains(knownChanges[r.Name], [2]string{key, file[1][key]}) {
+				hasRule := key == "(fields in expressions)" // it reads this list
+				if file[1][key] != then && !hasRule && !slices.Contains(knownChanges[r.Name], [2]string{key, file[1][key]}) {
 					t.Errorf("%s accepts %q, in %s %q: add a rule to cmd/settings/compat", key, file[1][key], r.Name, then)
 				}
 			}
@@ -113,6 +114,9 @@ func TestSettingsAreRefusedAsEachReleaseRefusesThem(t *testing.T) {
 			{shared: `"SeverityMap": {"Resolved": 0},`},
 			{shared: `"SdkLanguage": "DEU",`},
 			{shared: `"SdkLanguage": null,`},
+			{shared: `"Filter": "managementPack == 'SQL'",`},
+			{shared: `"Filter": "let rule = name; rule != ''",`},
+			{shared: `"Destinations": [{"Name": "default", "Mapping": {"description": "knowledge"}}],`},
 			{shared: `"Destinations": [{"Name": "default", "Filter": "owner == ''"}],`},
 			{shared: `"Destinations": [{"Name": "default", "SendOwnChanges": true}],`},
 			{shared: `"Destinations": [{"Name": "am", "Type": "alertmanager", "Url": "http://127.0.0.1:9093"}],`},

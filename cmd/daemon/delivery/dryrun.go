@@ -114,16 +114,20 @@ func (r *DryRun) Compare(ctx context.Context, old InMoogsoft) (*trial.Compared, 
 			return nil
 		}
 	}
-	if _, err := ofGroups(r.scom, d.Groups).Poll(ctx, alert.Query{Open: true, Slow: true}, take(skipped)); err != nil {
+	source := &lookedUp{Source: r.scom, workflows: r.scom, encoders: []*normalise.Normaliser{ours}}
+	if _, err := ofGroups(source, d.Groups).Poll(ctx, alert.Query{Open: true, Slow: true}, take(skipped)); err != nil {
 		return nil, fmt.Errorf("read SCOM's open alerts: %w", err)
 	}
 	if len(d.Groups) > 0 { // an open alert that was not in that answer
 		skipped = "filtered out by Groups"
 	}
 	for ids := range slices.Chunk(c.Waiting(), alert.MaxQueryIDs) {
-		if _, err := r.scom.Poll(ctx, alert.Query{IDs: ids}, take(skipped)); err != nil {
+		if _, err := source.Poll(ctx, alert.Query{IDs: ids}, take(skipped)); err != nil {
 			return nil, fmt.Errorf("look up Moogsoft's alerts in SCOM: %w", err)
 		}
+	}
+	if source.affects(ours) {
+		return nil, errors.New(source.warning())
 	}
 	result := c.Result()
 	result.Destination = d.Name

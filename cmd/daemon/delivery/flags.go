@@ -109,12 +109,12 @@ func (c *crew) flagRestored(ctx context.Context, l *line) error {
 	return c.setFlags(ctx, c.term.Propose, l.name, []string{poller.FlagSkipped.With(0)}, nil)
 }
 
-// countSkipped keeps the count in the flag of such a pipeline up to date. Before the first reconcile, the pipeline knows only a part.
+// countSkipped keeps the count in the flag of such a pipeline up to date. Before the first reconcile and its look-ups, the pipeline knows only a part.
 func (c *crew) countSkipped(ctx context.Context, w *worker) error {
 	c.skippedMu.Lock()
 	defer c.skippedMu.Unlock()
 	p, _ := c.state.Pipeline(w.name)
-	if flags, _ := poller.FlagSkipped.In(p.Raised); len(flags) == 0 || !w.notes.Compared() {
+	if flags, _ := poller.FlagSkipped.In(p.Raised); len(flags) == 0 || !w.notes.Compared() || len(w.pipeline.Status().Lookups.Waiting) > 0 {
 		return nil
 	}
 	return c.setCount(ctx, w.name, poller.FlagSkipped, w.pipeline.Status().Skipped)

@@ -171,11 +171,13 @@ func (g *grouped) SeverityIn(event []byte) int { return g.early.SeverityIn(event
 // Key implements poller.Encoder.
 func (g *grouped) Key(identity string) string { return g.early.Key(identity) }
 
-// filteredOut notes an alert for the pages and the record. Like the next two, it is called only after prepare.
+// filteredOut notes an alert for the pages and the record. Like the next three, it is called only after prepare.
 func (g *grouped) filteredOut(a *alert.Alert) {
 	g.held.note(a, g.notes)
 	g.notes.Held(a, g.full.Load().WhyHeld)
 }
+
+func (g *grouped) surelyWants(a *alert.Alert) bool { return g.full.Load().SurelyWants(a) }
 
 // Identity implements poller.Encoder.
 func (g *grouped) Identity(a *alert.Alert) string { return g.full.Load().Identity(a) }

@@ -47,7 +47,9 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		return out, err
 	}
 	q := alert.Query{Open: true, OpenOr: true, From: alert.MillisOf(time.Now().Add(-trial.Hours * time.Hour)), Slow: true}
+	source := &lookedUp{Source: r.scom, workflows: r.scom}
 	for _, t := range all {
+		source.encoders = append(source.encoders, t.Encoders()...)
 		t.List(asked.List, asked.Alert != "", trial.Listed/len(all))
 	}
 	if asked.Alert != "" {
@@ -58,7 +60,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		q = alert.Query{IDs: []alert.ID{id}}
 	}
 	seen := map[alert.ID]bool{} // SCOM may show a row twice
-	_, err = r.scom.Poll(ctx, q, func(row alert.Row) error {
+	_, err = source.Poll(ctx, q, func(row alert.Row) error {
 		if row.Alert == nil || seen[row.Alert.ID] { // nil: it cannot be understood, and would be parked
 			return nil
 		}
@@ -84,6 +86,9 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		result := all[i].Result()
 		_, known := r.inUse.Predecessor(d)
 		result.StartsNow = !known && r.tried.Sending(d).FirstStart == "now"
+		if source.affects(all[i].Encoders()...) {
+			result.Warnings = append(result.Warnings, source.warning())
+		}
 		if len(d.Groups) > 0 {
 			result.Warnings = append(result.Warnings, "Groups was not applied: these are the alerts of all groups.")
 		}

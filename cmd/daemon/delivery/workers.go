@@ -77,6 +77,7 @@ func (c *crew) asPipeline(w *worker, f *feed) error {
 	deps := poller.Deps{
 		Source: source, Sink: sink, Encoder: source, Ledger: book, Orders: orders{book, notes}, Record: notes.Record(),
 		Log: r.Log.Named("poller"), Metrics: r.polling, Pace: l.dest.Pace(), Shared: &r.shared, Sharing: f.sharing(l, source),
+		Needs: source.early.Needs(), Workflows: f.scom, Surely: source.surelyWants,
 		FilteredOut: source.filteredOut,
 		Alarms:      func() []poller.Alarm { return r.alarms(f, l.name) },
 		Orphans:     func() []string { return r.orphans(f, l) },

@@ -375,6 +375,9 @@ func pipelineFindings(p poller.Status) []finding {
 	if p.Vanished > 0 {
 		out = append(out, degraded(Key{AreaOther, alert.CauseVanished, p.Name}, wording.Facts{Count: p.Vanished}))
 	}
+	if l := p.Lookups; l.Longest >= onTheWay {
+		out = append(out, degraded(Key{AreaOther, alert.CauseLookups, p.Name}, wording.Facts{Count: len(l.Waiting), Detail: l.Error}))
+	}
 	if p.Unrepeated > 0 {
 		out = append(out, degraded(Key{AreaOther, alert.CauseUnrepeated, p.Name}, wording.Facts{Count: p.Unrepeated, Receiver: p.Receiver}))
 	}

@@ -47,11 +47,15 @@ func (t *Tracer) unrecorded(ctx context.Context, words []string) unrecorded {
 	q := record.Query{Words: words}
 	running, done := t.delivery.Hold()
 	for _, p := range running {
-		name := p.Status().Name
-		for _, c := range p.Waiting() {
+		status, waiting := p.Status(), p.Waiting()
+		queued := len(waiting)
+		for _, c := range status.Lookups.Waiting {
+			waiting = append(waiting, *c)
+		}
+		for i, c := range waiting {
 			if q.Matches(&record.Entry{Change: c}) {
 				c.Host, c.Name = human.Clip(c.Host, maxSubject), human.Clip(c.Name, maxSubject)
-				u.Waiting = append(u.Waiting, trace.Waiting{Pipeline: name, Version: c.Version, Facts: c.Facts})
+				u.Waiting = append(u.Waiting, trace.Waiting{Pipeline: status.Name, Version: c.Version, Facts: c.Facts, Lookup: i >= queued})
 			}
 		}
 	}

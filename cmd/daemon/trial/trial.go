@@ -91,6 +91,11 @@ func (t *Trial) List(each, event bool, most int) {
 	}
 }
 
+// Encoders are those that Add uses.
+func (t *Trial) Encoders() []*normalise.Normaliser {
+	return []*normalise.Normaliser{t.then, cmp.Or(t.now, t.then)}
+}
+
 // Follow has the trial apply a pipeline's rules, whose Filter must be the tried one.
 func (t *Trial) Follow(p decide.Policy) { t.policy, t.result.HoldSeconds = p, p.Hold.Seconds() }
 

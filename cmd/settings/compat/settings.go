@@ -33,7 +33,7 @@ func (r Release) RefusedSettings(text []byte) []string {
 	if len(text) == 0 {
 		return nil
 	}
-	refused := r.refusedText(r.Settings, text)
+	refused := append(r.refusedText(r.Settings, text), r.laterFields(text)...)
 	if r.rank <= rankOf(third) {
 		refused = append(refused, laterCombinations(parse(text))...)
 	}
@@ -47,6 +47,19 @@ func (r Release) RefusedSettings(text []byte) []string {
 	for _, x := range expressionsIn(settings.Masked(text)) {
 		if x.shared && x.literal != "" {
 			refused = append(refused, fmt.Sprintf("%s is compared literally, so write it as: %s", x.key, x.literal))
+		}
+	}
+	return refused
+}
+
+// laterFields are the fields of alerts that expressions use, and that the release lacks.
+func (r Release) laterFields(text []byte) (refused []string) {
+	known := strings.Split(r.Settings["(fields in expressions)"], ", ")
+	for _, x := range expressionsIn(text) {
+		for _, field := range normalise.FieldNames() {
+			if x.usesAny(field) && !slices.Contains(known, field) {
+				refused = append(refused, fmt.Sprintf("%s uses the unknown field %s, so remove that", x.key, field))
+			}
 		}
 	}
 	return refused
@@ -144,7 +157,7 @@ func parse(text []byte) *settings.Cluster {
 
 var anyPlatform = settings.Options{GOOS: "windows"} // which accepts all that the others do
 
-// expression is a Filter, or an entry of the shared Mapping.
+// expression is a Filter, or an entry of a Mapping.
 type expression struct {
 	key     string
 	filter  bool
@@ -167,6 +180,9 @@ func expressionsIn(text []byte) (all []expression) {
 	for i, d := range c.Destinations {
 		add(expression{key: fmt.Sprintf("Destinations[%d].Filter", i), filter: true}, d.Filter)
 		add(expression{key: fmt.Sprintf("Destinations[%d].EventFilter", i), filter: true}, d.EventFilter)
+		for _, field := range slices.Sorted(maps.Keys(d.Mapping)) {
+			add(expression{key: fmt.Sprintf("Destinations[%d].Mapping.%s", i, field)}, d.Mapping[field])
+		}
 	}
 	return all
 }

@@ -10,3 +10,16 @@ func TestALaterTypeOfDestinationPreventsGoingBack(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterFieldOfAlertsPreventsGoingBack(t *testing.T) {
+	r, _ := Find(third)
+	for keys, want := range map[string]int{
+		`"Filter": "managementPack == 'x'",`:           1,
+		`"Filter": "let rule = name; rule == 'rule'",`: 0,
+		`"Destinations": [{"Name": "d", "Type": "webhook", "Url": "https://d", "Filter": "rule != ''", "Mapping": {"text": "knowledge"}}],`: 2,
+	} {
+		if refused := r.RefusedSettings(with(keys)); len(refused) != want {
+			t.Errorf("%s: got %q, want %d", keys, refused, want)
+		}
+	}
+}

@@ -17,6 +17,10 @@ import (
 func (s *story) cause(out *v1.TracedAlert) {
 	out.Fate, out.Word = v1.TracedWaiting, "Waiting"
 	switch {
+	case s.lookup:
+		s.reason = "its rule is being looked up"
+		out.Why = sentences("It waits for SCOM to return its rule, management pack or article, which the Filter or Mapping uses.", s.obstacle(s.dest))
+		out.Do = "to send it now: " + code(s.sendCommand(out))
 	case s.queued && (s.last == nil || s.last.Fate != alert.FateRefused):
 		out.Why = sentences("It was read from SCOM, and is in this destination's queue.", s.obstacle(s.dest))
 	case s.order != nil:

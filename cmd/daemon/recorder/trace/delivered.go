@@ -14,6 +14,9 @@ import (
 // late is how long after SCOM's time of a change a delivery is late.
 const late = time.Minute
 
+const unlooked = "It was sent although the look-up of its rule or article had not succeeded in time. " +
+	"A Filter lets such an alert pass, and the missing fields are empty in a Mapping."
+
 // delivered is for a destination whose last entry is a receipt.
 func (s *story) delivered(out *v1.TracedAlert) {
 	out.Fate, out.Word = v1.TracedDelivered, "Delivered"
@@ -45,7 +48,7 @@ func (s *story) lateness(e *record.Entry) (why, do string) {
 		why = sentences("It was part of this destination's initial sync with SCOM.", why)
 	}
 	switch began := s.found.Extent.Since; {
-	case why != "":
+	case why != "", e.NoWorkflow:
 		return why, ""
 	case e.LastModified.Time().Before(began):
 		return "It changed before the record begins, at " + s.at(alert.MillisOf(began)) + ".", ""

@@ -80,6 +80,7 @@ type Waiting struct {
 	Pipeline string
 	Version  alert.Version
 	Facts    alert.Facts
+	Lookup   bool `json:",omitempty"` // it waits for its workflow, and may yet be filtered out
 }
 
 // Gap says that the record may lack what a node did until some time; zero: until now.

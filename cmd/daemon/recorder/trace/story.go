@@ -34,6 +34,7 @@ type story struct {
 	last    *record.Entry  // the last decision about the newest version that has one
 	order   *record.Entry  // an order to send it, with no result yet
 	queued  bool           // a version without a receipt is in the pipeline's queue
+	lookup  bool           // it waits there for its workflow
 	latest  alert.Version  // newest, or this pipeline's own close of a vanished alert
 
 	// Set by cause.
@@ -160,7 +161,7 @@ func (in *inquiry) storyOf(sub *subject, d Destination) *story {
 		if w.Version.ID != s.id || in.current(w.Pipeline, 0) != d.Pipeline || s.answered(w.Version) {
 			continue
 		}
-		if s.queued = true; w.Version.Supersedes(s.latest) {
+		if s.queued, s.lookup = true, s.lookup || w.Lookup; w.Version.Supersedes(s.latest) {
 			s.latest = w.Version
 		}
 	}
@@ -203,6 +204,9 @@ func (s *story) tell() v1.TracedAlert {
 	s.cause(&out)
 	doubt := s.delivery(&out)
 	out.Why = sentences(out.Why, doubt)
+	if s.first != nil && (s.first.NoWorkflow || s.receipt.NoWorkflow) {
+		out.Why = sentences(out.Why, unlooked)
+	}
 	if s.dest.Vanished > 0 && s.first != nil && s.latest.State != alert.StateClosed {
 		out.Why = sentences(out.Why, fmt.Sprintf("SCOM no longer shows %d of this destination's open alerts, and this may be one of them.", s.dest.Vanished))
 	}

@@ -243,7 +243,7 @@ func TestAGapCastsDoubtOnlyWhereTheAlertMayHaveBeenSent(t *testing.T) {
 
 func TestARateLimitIsNamed(t *testing.T) {
 	k, e := oneLAM(), receipt(time.Now())
-	k.Destinations[0].RateLimited, k.Waiting = true, []Waiting{{e.Pipeline, e.Version, e.Facts}}
+	k.Destinations[0].RateLimited, k.Waiting = true, []Waiting{{e.Pipeline, e.Version, e.Facts, false}}
 	if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t)).Alerts[0]; !strings.Contains(a.Answer, "rate limit") || !strings.Contains(a.Why, "429") {
 		t.Errorf("got %+v", a)
 	}

@@ -1,0 +1,56 @@
+package decide
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+const (
+	// LookupWait is how long LookUp lasts.
+	LookupWait = time.Minute
+	// staysNew is the age up to which an alert counts as new. It covers a failover or a restart, but not the backlog of a long outage.
+	staysNew = 10 * time.Minute
+)
+
+// FilterFunc is a function as a Filter.
+type FilterFunc func(*alert.Alert) bool
+
+// Wants implements Filter.
+func (f FilterFunc) Wants(a *alert.Alert) bool { return f(a) }
+
+// withoutWorkflow has a row wait for its look-up if d, or its event, depends on that. d takes an undecided Filter for true.
+func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) Decision {
+	strict := *p
+	strict.Filter = p.Surely
+	undecided, ended := k.FilterLacks && strict.row(a, k, t) != d, p.Ends(a.ResolutionState)
+	switch {
+	case d.Action == Skipped && undecided: // only selected alerts count as skipped
+		return Decision{Action: LookUpFirst}
+	case d.Action != Send, !undecided && (ended || !k.MappingLacks):
+		return d
+	case ended && p.ReadsEnds && (p.OnlyNews || !p.MayBeUntracked(a, t)): // people would read the closes of all other teams
+		return Decision{Action: LookUpFirst}
+	case !ended && !p.IsOpen(k) && !k.Last.IsAttempt() && !p.wasNew(a, k, t):
+		return Decision{Action: LookUpFirst}
+	case k.Waited < LookupWait:
+		return Decision{Action: LookUp}
+	}
+	return d
+}
+
+// wasNew reports whether a was new when its wait began. An old alert that has changed is not: it has probably been filtered out before.
+func (p *Policy) wasNew(a *alert.Alert, k Known, t *Times) bool {
+	raised, unseenFrom := alert.MillisOf(a.TimeAdded), t.Began
+	if t.Resumed && !t.Replay {
+		unseenFrom = t.BeganReach
+	}
+	return raised >= min(unseenFrom, t.Began) && !t.inFuture(raised) && t.Now.Sub(raised) < staysNew+p.Hold+k.Waited
+}
+
+// Misses reports whether a row that is sent has gone without fields that its selection or, if it is open, its event needs.
+func (p *Policy) Misses(a *alert.Alert, k Known) bool {
+	ended := p.Ends(a.ResolutionState)
+	selects := !k.Found || !ended && !p.IsOpen(k)
+	return k.MappingLacks && !ended || k.FilterLacks && selects && !p.Surely.Wants(a)
+}

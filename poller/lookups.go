@@ -1,0 +1,249 @@
+package poller
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+	"scomconnector/poller/kit/retry"
+)
+
+// A row that needs its workflow waits among the rereads. Its look-up runs beside the reader, so that it holds up neither other rows nor
+// the pipelines that share the read.
+
+const (
+	// keptFor is how long a row is taken again from memory, which saves the queries by id in a storm. maxKeptBytes bounds these rows.
+	keptFor      = 10 * time.Second
+	maxKeptBytes = 16 << 20
+	// urgentCalls may be under way for new changes, so that one which hangs does not stop the next. All other look-ups share one more.
+	urgentCalls = 3
+	// lookupAgain is the longest pause after a failed look-up.
+	lookupAgain = 30 * time.Second
+	// unawaitedFor is how long a look-up is tried for which no row waits.
+	unawaitedFor = 10 * time.Minute
+)
+
+// lookup is an alert whose workflow is wanted.
+type lookup struct {
+	ref       alert.WorkflowRef
+	need      alert.Need
+	change    *alert.Change // for searches; never changed
+	row       *alert.Alert  // as last shown; nil: it must be read again
+	ungrouped bool          // of that row's query
+	urgent    bool
+	resumed   bool // that row's wait is over
+	shown     time.Time
+	since     time.Time // of the first chance to ask
+	next      time.Time // no call before
+	asking    atomic.Bool
+}
+
+func (x *lookup) waited() time.Duration {
+	if x == nil || x.since.IsZero() {
+		return 0
+	}
+	return time.Since(x.since)
+}
+
+// lookups belong to the reader, which waits for their calls. A call uses only the atomic fields and ended.
+type lookups struct {
+	of             map[alert.ID]*lookup
+	keptBytes      int
+	calls          sync.WaitGroup
+	urgent, others atomic.Int32  // calls under way
+	ended          chan struct{} // one slot; a call has
+}
+
+// keep replaces x's row. a may be nil.
+func (c *lookups) keep(x *lookup, a *alert.Alert) {
+	const overhead = 1 << 10
+	if x.row != nil {
+		c.keptBytes -= overhead + x.row.TextBytes()
+	}
+	if x.row = nil; a != nil && c.keptBytes < maxKeptBytes {
+		x.row = new(*a)
+		c.keptBytes += overhead + a.TextBytes()
+	}
+}
+
+// attach gives a its workflow from memory, and returns how much of it that is. A missing article must not leave a Filter by pack undecided.
+func (p *Pipeline) attach(a *alert.Alert) alert.Need {
+	for has := p.needs.Most(); has >= max(p.needs.Filter, alert.NeedRule); has-- {
+		if a.Workflow = p.workflows.Workflow(a.ID, has == alert.NeedKnowledge); a.Workflow != nil {
+			return has
+		}
+	}
+	return alert.NeedNothing
+}
+
+// awaitLookup has the row wait if d says so. Without room for that, a new change is sent, and a reconcile finds the others.
+func (r *reader) awaitLookup(a *alert.Alert, k decide.Known, d decide.Decision) decide.Decision {
+	if d.Action == decide.LookUpFirst {
+		r.readLater(a, k, lookupLong)
+	} else if d.Action == decide.LookUp && !r.readLater(a, k, lookupBrief) {
+		d.Action = decide.Send
+	}
+	r.planLookup(a, k, d.Action)
+	r.unlooked = d.Action == decide.Send && r.p.policy.Misses(a, k)
+	return d
+}
+
+// planLookup begins, continues or ends the look-up of a row that was decided. That of an alert which the destination has serves its
+// later events, also the close.
+func (r *reader) planLookup(a *alert.Alert, k decide.Known, action decide.Action) {
+	ended := r.p.policy.Ends(a.ResolutionState)
+	open := !ended && (action == decide.Send || action == decide.Hold || r.p.policy.IsOpen(k))
+	switch x := r.lookups.of[a.ID]; {
+	case action == decide.LookUp, action == decide.LookUpFirst, k.MappingLacks && open, k.FilterLacks && (action == decide.Hold || action == decide.Watch):
+		need := r.p.needs.Mapping
+		if k.FilterLacks { // other teams' alerts need no article
+			need = r.p.needs.Filter
+		}
+		r.lookUp(a, need, action == decide.Hold || action == decide.LookUp && !ended || ended && r.steady)
+	case x != nil && !slices.Contains(r.ordered.due, a.ID):
+		if action == decide.Duplicate && open {
+			r.identities.replace(a)
+		}
+		r.lookups.keep(x, nil)
+		x.shown, x.resumed = time.Time{}, true
+	}
+}
+
+// lookUp has a's workflow asked for.
+func (r *reader) lookUp(a *alert.Alert, need alert.Need, urgent bool) {
+	c := &r.lookups
+	x := c.of[a.ID]
+	if x == nil {
+		if len(c.of) >= maxRereads && !urgent && r.rereads.of[a.ID].cause == 0 { // the rereads have their own limit
+			return
+		}
+		x = &lookup{ref: a.WorkflowRef()}
+		c.of[a.ID] = x
+	}
+	if need != x.need {
+		x.need, x.next = need, time.Time{}
+	}
+	x.change = &alert.Change{Version: a.Version(), Facts: r.p.record.Facts(a)}
+	x.shown, x.ungrouped, x.urgent, x.resumed = time.Now(), r.ungrouped, urgent, false
+	c.keep(x, a)
+}
+
+// tendLookups ends the waits that are over, and begins the calls that are due. It reports whether a query should follow at once.
+func (r *reader) tendLookups(ctx context.Context) (query bool) {
+	c, now := &r.lookups, time.Now()
+	var ready, urgent, others []*lookup
+	for id, x := range c.of {
+		x.since = cmp.Or(x.since, now)
+		cause, expired := r.rereads.of[id].cause, x.waited() >= decide.LookupWait
+		found := r.p.workflows.Workflow(id, x.need == alert.NeedKnowledge) != nil
+		switch {
+		case cause == 0 && (now.Sub(x.shown) > unawaitedFor || x.resumed):
+			c.keep(x, nil)
+			delete(c.of, id)
+		case !x.resumed && (found || cause == lookupBrief && expired):
+			ready = append(ready, x)
+		case found || x.asking.Load() || now.Before(x.next):
+		case x.urgent && !expired:
+			urgent = append(urgent, x)
+		default:
+			others = append(others, x)
+		}
+	}
+	r.call(ctx, urgent, &c.urgent, urgentCalls)
+	r.call(ctx, others, &c.others, 1)
+	query = len(ready) > 0 && r.resume(ctx, ready)
+	r.showLookups()
+	return query
+}
+
+// call looks up the first of the due alerts, unless the most calls are under way. Those that have failed come last.
+func (r *reader) call(ctx context.Context, due []*lookup, underWay *atomic.Int32, most int32) {
+	if len(due) == 0 || underWay.Load() >= most {
+		return
+	}
+	slices.SortFunc(due, func(a, b *lookup) int {
+		return cmp.Or(a.next.Compare(b.next), cmp.Compare(b.change.Severity, a.change.Severity), byVersion(a, b))
+	})
+	need := due[0].need
+	due = slices.DeleteFunc(due, func(x *lookup) bool { return x.need != need })
+	due = due[:min(len(due), MaxLookups)]
+	refs := make([]alert.WorkflowRef, len(due))
+	for i, x := range due {
+		refs[i], x.next = x.ref, time.Now().Add(min(time.Second+x.waited()/2, lookupAgain))
+		x.asking.Store(true)
+	}
+	underWay.Add(1)
+	r.lookups.calls.Go(func() {
+		if err := r.p.workflows.LookUpWorkflows(ctx, refs, need == alert.NeedKnowledge); err != nil && ctx.Err() == nil {
+			r.p.live.set(func(s *Status) { s.Lookups.Error = err.Error() })
+		}
+		for _, x := range due {
+			x.asking.Store(false)
+		}
+		underWay.Add(-1)
+		retry.Wake(r.lookups.ended)
+	})
+}
+
+func byVersion(a, b *lookup) int {
+	return cmp.Or(cmp.Compare(a.change.LastModified, b.change.LastModified), slices.Compare(a.ref.ID[:], b.ref.ID[:]))
+}
+
+// resume decides about the rows again, and reports whether some must be read for that.
+func (r *reader) resume(ctx context.Context, ready []*lookup) (query bool) {
+	r.member.SetInStep(false) // the destination may hold this up, and no other pipeline must wait for that
+	r.asked, r.steady, r.ordered.next, r.capacity.room = time.Now(), false, time.Time{}, 0
+	r.setTimes()
+	before := r.capacity
+	slices.SortFunc(ready, byVersion)
+	var err error
+	for _, x := range ready {
+		id, a := x.ref.ID, x.row
+		later := r.rereads.of[id]
+		if x.resumed = true; later.cause.isLookup() {
+			later.due = r.asked
+			r.rereads.of[id] = later
+		}
+		if err != nil || a == nil || time.Since(x.shown) > keptFor && r.p.known(id).Last != a.Version() {
+			query = query || later.cause.isLookup()
+			continue
+		}
+		r.ungrouped = x.ungrouped
+		err = r.take(ctx, a)
+		if !x.resumed && x.next.IsZero() { // the article is next
+			retry.Wake(r.lookups.ended)
+		}
+	}
+	r.capacity.oldestUntracked, r.capacity.full = before.oldestUntracked, before.full // as in askByID
+	r.out.handOver(ctx, nil)
+	r.inStep = r.inStep && time.Since(r.asked) < missesPolls
+	return query || r.orderDue()
+}
+
+// showLookups puts the rows that wait into the status.
+func (r *reader) showLookups() {
+	var shown Lookups
+	for id, x := range r.lookups.of {
+		if r.rereads.of[id].cause.isLookup() {
+			shown.Waiting, shown.Longest = append(shown.Waiting, x.change), max(shown.Longest, x.waited())
+		}
+	}
+	r.p.live.set(func(s *Status) {
+		if len(shown.Waiting) > 0 {
+			shown.Error = s.Lookups.Error
+		}
+		s.Lookups = shown
+	})
+}
+
+// Lookups are the changes that wait for their alert's workflow.
+type Lookups struct {
+	Waiting []*alert.Change // read only
+	Longest time.Duration
+	Error   string // of the last look-up that has failed meanwhile
+}
