@@ -21,6 +21,7 @@ type alertCount struct {
 	rows, open, closed, broken int
 	noSeverity, noTimeAdded    int
 	newest                     alert.Version
+	newestRef                  alert.WorkflowRef
 	modified                   map[alert.ID]alert.Millis // of the open ones
 	took                       time.Duration
 	firstError                 string
@@ -63,7 +64,7 @@ func (c *alertCount) add(a *alert.Alert) {
 		c.noTimeAdded++
 	}
 	if v := a.Version(); v.LastModified > c.newest.LastModified {
-		c.newest = v
+		c.newest, c.newestRef = v, a.WorkflowRef()
 	}
 }
 
@@ -90,6 +91,7 @@ func (p *part) openAlerts(ctx context.Context, client *scom.Client, i int, recen
 	}
 	start = time.Now()
 	p.timed("search", findAgain(ctx, client, i, open.newest), start)
+	p.rule(ctx, client, i, open.newestRef)
 }
 
 // leavesOut reports whether the console's list of open alerts is incomplete. A limit of rows would be a round number, so only then is

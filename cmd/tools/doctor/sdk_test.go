@@ -96,6 +96,7 @@ func TestMembersOfTheSDKAreResolvedWithoutCalls(t *testing.T) {
 		{"another parameter", []string{"ResetMonitoringState(Guid monitorId)", "ResetMonitoringState(object monitorId)"},
 			Warning, "the method Monitoring.MonitoringObject.ResetMonitoringState(Guid)"},
 		{"another type", []string{"public string ManagementServerName", "public object ManagementServerName"}, Warning, "needed for agents"},
+		{"no knowledge", []string{"IKnowledgeManagement", "IArticles"}, Warning, "needed for knowledge"},
 		{"a column", []string{"string SiteName", "string Site"}, Warning, "Monitoring.MonitoringAlert.sitename"},
 		{"no closes", []string{"UpdateMonitoringAlerts", "UpdateAlerts"}, Fail, "needed for closes"},
 	} {
