@@ -40,6 +40,9 @@ func printNoise(w io.Writer, r trial.NoiseReport, settingsName string) {
 	for _, d := range r.Destinations {
 		fmt.Fprintf(w, "\nDestination %s: %s would be sent, including %s.\n",
 			v1.OneLine(d.Name), human.Count(d.Sent.Alerts, "alert", "alerts"), human.Count(d.Sent.Errors, "error", "errors"))
+		if d.Inexact != "" {
+			fmt.Fprintln(w, "NOT EXACT:", v1.OneLine(d.Inexact))
+		}
 		if d.HoldSeconds > 0 {
 			fmt.Fprintf(w, "Its HoldSeconds %g already removes %s more.\n", d.HoldSeconds, human.Number(d.Selected-d.Sent.Alerts))
 		}

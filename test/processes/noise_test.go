@@ -142,3 +142,27 @@ func TestTheNoiseReportCountsWhatEachDestinationSelects(t *testing.T) {
 	s.Group.Raise(scomtest.Alert{Name: "broken", Broken: scomtest.BadDate})
 	s.run("simulate --noise", 0, "Read 5 alerts", "1 alert that cannot be decoded")
 }
+
+func TestTheNoiseReportLooksUpWhatAFilterNeeds(t *testing.T) {
+	rig.Parallel(t)
+	const filter = `"Filter": "managementPack == 'Contoso.SQL'"`
+	s := newOldSite(t, rig.PlantOptions{SCOM: scomtest.Options{DuplicateEvery: 1}, More: filter + ","}, nil)
+	for _, pack := range []string{"Contoso.SQL", "Contoso.Web"} {
+		rule := scomtest.Rule{Name: pack + ".Stopped", DisplayName: "Stopped", Pack: pack, Target: "Service"}
+		s.Group.SetRule(rule)
+		for i := range time.Duration(3) {
+			s.Group.Raise(lived(rule.Alert(scomtest.Alert{Name: "stopped", Severity: scomtest.Error}), i*30*time.Hour, i*time.Minute))
+		}
+	}
+	if out := s.run("simulate --noise", 0, "Read 6 alerts", "3 3 name != 'stopped'"); strings.Contains(out, "NOT EXACT") {
+		t.Error("exact counts are called inexact")
+	}
+	s.Console.Set(scomtest.Faults{Path: scomtest.LookUps, Status: 500})
+	s.run("simulate --noise", 0, "6 alerts would be sent", "NOT EXACT")
+
+	before := s.Console.Counters().LookUps
+	s.Edit(filepath.Join(s.Procs[0].Dir, "SCOMConnectorConfig.json"), filter, `"Mapping": {"description": "knowledge"}`)
+	if s.run("simulate --noise", 0); s.Console.Counters().LookUps != before {
+		t.Error("a Mapping has cost look-ups")
+	}
+}

@@ -18,11 +18,14 @@ const noiseSlice = 6 * time.Hour
 func (r *DryRun) Noise(ctx context.Context, days int, progress func(percent, alerts int)) (trial.NoiseReport, error) {
 	var selections []trial.Selection
 	byGroup := map[string][]int{} // the indexes of the destinations that get a group's alerts; "": all alerts
+	source := &lookedUp{Source: r.scom, workflows: r.scom}
 	for i, d := range r.tried.OfAlerts() {
+		d.Mapping = nil // it selects nothing, so its fields need no look-up
 		filter, err := normalise.Compile(eventConfig(r.node, r.tried, r.group, d, normalise.MaxEventBytes))
 		if err != nil {
 			return trial.NoiseReport{}, err
 		}
+		source.encoders = append(source.encoders, filter)
 		selections = append(selections, trial.Selection{Name: d.Name, Filter: d.Filter, Policy: pipelineConfig(r.tried, d, 0).Policy(filter)})
 		if len(d.Groups) == 0 {
 			byGroup[""] = append(byGroup[""], i)
@@ -35,6 +38,7 @@ func (r *DryRun) Noise(ctx context.Context, days int, progress func(percent, ale
 	noise := trial.NewNoise(since, selections)
 	// The oldest slice is first and the last has no end, so an alert that changes meanwhile moves to one that is still to be read.
 	steps, rows := days*int(24*time.Hour/noiseSlice), 0
+read:
 	for step := range steps {
 		progress(100*step/steps, noise.Len())
 		q := alert.Query{From: alert.MillisOf(since).Add(time.Duration(step) * noiseSlice), Slow: true}
@@ -43,18 +47,24 @@ func (r *DryRun) Noise(ctx context.Context, days int, progress func(percent, ale
 		}
 		for group, destinations := range byGroup {
 			q.Group = group
-			_, err := r.scom.Poll(ctx, q, func(row alert.Row) error {
+			_, err := source.Poll(ctx, q, func(row alert.Row) error {
 				if rows++; rows%1000 == 0 { // a storm is all in one slice
 					progress(100*step/steps, noise.Len())
 				}
 				return noise.Add(row, destinations)
 			})
 			if errors.Is(err, trial.ErrFull) {
-				return noise.Result(), nil
+				break read
 			} else if err != nil {
 				return trial.NoiseReport{}, fmt.Errorf("read SCOM's alerts: %w", err)
 			}
 		}
 	}
-	return noise.Result(), nil
+	report := noise.Result()
+	for i, filter := range source.encoders {
+		if source.affects(filter) {
+			report.Destinations[i].Inexact = source.warning()
+		}
+	}
+	return report, nil
 }

@@ -50,6 +50,7 @@ type DestinationNoise struct {
 	Hosts       []Clause `json:"hosts"`
 	Recurring   []Clause `json:"recurring"`
 	Holds       []Hold   `json:"holds"`
+	Inexact     string   `json:"inexact,omitempty"` // why the counts may be too high
 }
 
 // Tally is a number of alerts, and how many of them have severity Error.
