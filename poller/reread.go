@@ -65,7 +65,7 @@ type rereads struct {
 	next     time.Time     // no query before
 	polled   bool          // there was a poll since the last query
 	late     time.Time     // the earliest of all
-	unjudged bool          // older alerts wait for their look-up
+	unjudged bool          // changes that may be overdue wait for their look-up
 	// verifying is set during a query for older rows. confirmed are those that SCOM still shows.
 	verifying bool
 	confirmed []*alert.Alert
@@ -238,18 +238,19 @@ func (r *reader) acceptOlder(ctx context.Context) {
 func (r *reader) keepCursor(e *end) {
 	var count [queueShort + 1]int64
 	c := &r.rereads
-	if c.late = (time.Time{}); len(c.of) == 0 {
+	if c.late, c.unjudged = (time.Time{}), false; len(c.of) == 0 {
 		c.of = nil // a map does not shrink
 	}
 	for _, x := range c.of {
 		if count[x.cause]++; r.keepsCursor(x) {
 			e.position.Cursor = min(e.position.Cursor, x.version.LastModified-1)
 		}
+		aged := r.times.Now.Sub(x.version.LastModified) > max(r.cadence.interval, usualInterval)+decide.ClockError
+		c.unjudged = c.unjudged || x.cause == lookupLong || x.cause == lookupBrief && aged
 		if !x.late.IsZero() && (c.late.IsZero() || x.late.Before(c.late)) {
 			c.late = x.late
 		}
 	}
-	c.unjudged = count[lookupLong] > 0
 	r.p.live.resolves.Store(count[queueShort])
 	r.p.live.onHold.Store(count[holdEnded])
 	switch {

@@ -29,7 +29,7 @@ func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) 
 		return Decision{Action: LookUpFirst}
 	case d.Action != Send, !undecided && (ended || !k.MappingLacks):
 		return d
-	case ended && p.ReadsEnds && (p.OnlyNews || !p.MayBeUntracked(a, t)): // people would read the closes of all other teams
+	case ended && (p.OnlyNews && !p.SilentEnds || p.ReadsEnds && !p.MayBeUntracked(a, t)): // people would read the closes of all other teams
 		return Decision{Action: LookUpFirst}
 	case !ended && !p.IsOpen(k) && !k.Last.IsAttempt() && !p.wasNew(a, k, t):
 		return Decision{Action: LookUpFirst}

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -36,9 +37,9 @@ func measureLookUps(b *testing.B, keys string) {
 	defer p.End()
 	p.Console.Set(scomtest.Faults{Latency: 50 * time.Millisecond})
 	p.Procs[0].Start()
-	rig.Await(b, "the status is OK", time.Minute, func() bool {
+	rig.Await(b, "the first reads are done", time.Minute, func() bool {
 		s, err := p.Procs[0].Status()
-		return err == nil && s.Verdict.Level == v1.OK
+		return err == nil && len(s.Pipelines) > 0 && !slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Cursor.IsZero() })
 	})
 	// deliver returns when the last alert arrived at the webhook, and how much later at the LAM.
 	deliver := func(n, firstRule int) (took, later time.Duration) {

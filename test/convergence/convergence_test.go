@@ -71,6 +71,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"trace denies what only the cluster state has":            845069660487,
 		"trace forgets that the clock was ahead":                  845069660900,
 		"the status is OK before slow repeats are done":           489612739577,
+		"a new leader is OK while a late alert is looked up":      879482843529,
 		"a merge misses a close that is not recorded yet":         936264107949,
 		"a close from the future is filtered after a loss":        936264108090,
 		"trace takes a replaced version for the newest":           421564669286,

@@ -2,6 +2,7 @@ package convergence
 
 import (
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
@@ -86,4 +87,11 @@ func (s *site) unlooked(a *alert, sent []version, at time.Time) (all []version) 
 		all = append(all, v)
 	}
 	return all
+}
+
+// mapKnowledge has some of these destinations use the article too, so that their updates also wait for look-ups.
+func (d destination) mapKnowledge(mapping map[string]string) {
+	if strings.Contains(d.filter.text, "managementPack") && !d.mappedKey && d.dialect != slack && d.dialect != teams {
+		mapping["custom_info.help"] = "knowledge"
+	}
 }

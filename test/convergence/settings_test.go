@@ -168,6 +168,7 @@ func (c config) text() []byte {
 func (d destination) selection() object {
 	mapping := map[string]string{}
 	maps.Copy(mapping, d.mapping)
+	d.mapKnowledge(mapping)
 	if !d.moogsoft && d.vendor == nil {
 		mapping[d.keyField], mapping[d.textField] = "event.signature", "event.description"
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,9 +52,9 @@ func runRuleRecipes(t *testing.T, connect func(*rig.Plant)) {
 	rig.WriteSecret(t, node.Dir, "servicenow-key", "simulated-now-key")
 	connect(p)
 	node.Start()
-	rig.Await(t, "the status is OK", time.Minute, func() bool {
+	rig.Await(t, "the first reads are done", time.Minute, func() bool {
 		s, err := node.Status()
-		return err == nil && s.Verdict.Level == v1.OK
+		return err == nil && len(s.Pipelines) > 0 && !slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Cursor.IsZero() })
 	})
 
 	article := scomtest.Article{Sections: []scomtest.Section{{Title: "Resolution", Text: "Back up the log if free space < 10% & falling."}}}
@@ -73,7 +74,8 @@ func runRuleRecipes(t *testing.T, connect func(*rig.Plant)) {
 			t.Errorf("the ticket has %q, want %q", got, want)
 		}
 	}
-	out := p.Tool("simulate", "--direct", "--json", "--node", filepath.Join(node.Dir, "node.json"))
+	node.Kill() // so that simulate reads SCOM itself
+	out := p.Tool("simulate", "--json", "--node", filepath.Join(node.Dir, "node.json"))
 	if got := strings.Count(strings.ReplaceAll(out, " ", ""), `"sentThen":1,`); got != 2 {
 		t.Errorf("simulate: got %s, want one alert for each team", out)
 	}
