@@ -88,7 +88,7 @@ func (r *reader) readLater(a *alert.Alert, k decide.Known, cause rereadCause) bo
 	case maintenance: // at the same moments for all alerts and pipelines, so that few queries serve them
 		x.due = now.Add(watchEvery - now.Sub(now.Truncate(watchEvery)))
 	case lookupBrief, lookupLong: // in case SCOM deletes the alert. The end of the wait brings this forward
-		x.due = now.Add(consoleLag)
+		x.due, x.late = now.Add(consoleLag), cmp.Or(before.late, now)
 	case olderRow:
 		if before.cause == olderRow && before.stored == k.Last {
 			if c.verifying && !k.InFlight && !k.EndSeen {
