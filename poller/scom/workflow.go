@@ -61,9 +61,10 @@ type lookUp struct {
 	cache     *workflowCache
 	knowledge bool
 	begun     map[alert.ID]bool // rules
-	noSifting bool              // a query has failed
+	noSifting bool              // a query has failed, or has missed an alert
 	slots     chan struct{}     // holds a value for each running step
 	steps     sync.WaitGroup
+	prompt    sync.WaitGroup // the steps that are not slow yet
 
 	mu           sync.Mutex // guards what follows
 	firstError   error
@@ -107,10 +108,13 @@ func (l *lookUp) batch(ctx context.Context, alerts []alert.WorkflowRef) {
 			if rule, _ := l.cache.ruleOf.get(asked[i].ID); !rule.IsZero() {
 				l.describe(ctx, asked[i])
 				l.siftAmong(ctx, alerts, []alert.ID{rule})
+				l.proveSifting(ctx, alerts, asked[i], rule)
 			}
 			asked = slices.Delete(asked, i, i+1)
 		}
 	}
+	l.prompt.Wait()
+	l.describe(ctx, asked...)
 }
 
 func (l *lookUp) identify(ctx context.Context, a alert.WorkflowRef) error {
@@ -194,7 +198,8 @@ func (l *lookUp) renew(ctx context.Context, rule alert.ID, a alert.WorkflowRef) 
 	<-patience.Done()
 }
 
-// step runs the requests about one alert or rule. If they are slow, it returns before they end.
+// step runs the requests about one alert or rule. It waits for them, since their answer may save others, unless they are slow or
+// the console cannot sift.
 func (l *lookUp) step(ctx context.Context, id alert.ID, requests func() error) {
 	l.slots <- struct{}{} // the running steps end with ctx
 	if l.givenUp(ctx) {
@@ -207,7 +212,10 @@ func (l *lookUp) step(ctx context.Context, id alert.ID, requests func() error) {
 		l.note(id, requests())
 		<-l.slots
 	})
-	<-patience.Done()
+	l.prompt.Go(func() { <-patience.Done() })
+	if !l.noSifting {
+		l.prompt.Wait()
+	}
 }
 
 func (l *lookUp) note(id alert.ID, err error) {

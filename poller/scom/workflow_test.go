@@ -111,6 +111,39 @@ func TestAStormOfTenRulesCostsAtMost100Requests(t *testing.T) {
 	}
 }
 
+func TestAConsoleThatCannotSiftIsAskedInParallel(t *testing.T) {
+	for _, how := range []string{"refused", "empty", "ignored"} {
+		withRules(t, how, scomtest.Options{RuleCriteria: how}, scomtest.ConsoleOptions{}, func(t *testing.T, w ruleWorld) {
+			w.consoles[0].Set(scomtest.Faults{Latency: 300 * time.Millisecond})
+			start := time.Now()
+			w.mustLookUp(w.raise(600, 10, ownName))
+			if t.Log(time.Since(start)); time.Since(start) >= time.Minute {
+				t.Error("want less than a minute")
+			}
+		})
+	}
+}
+
+func TestAServerErrorMeansADeletedRuleOnlyIfItSaysSo(t *testing.T) {
+	rule, _ := numberedRule(0)
+	for says, deleted := range map[string]bool{
+		"An object of class ManagementPackRule with ID " + rule.ID() + " was not found.":                     true,
+		`Ein Objekt der Klasse "ManagementPackMonitor" mit der ID "` + rule.ID() + `" wurde nicht gefunden.`: true,
+		"An object of class ManagementPackClass with ID " + testID + " was not found.":                       false,
+		"Timeout while reading ManagementPackRule " + rule.ID():                                              false,
+		"Reading " + rule.ID() + " failed. The server was not found.":                                        false,
+	} {
+		withUsualRules(t, says, func(t *testing.T, w ruleWorld) {
+			refs := w.raise(1, 1, nameOfRule)
+			w.consoles[0].Set(scomtest.Faults{Status: 500, Says: says, Path: rule.ID()})
+			err := w.lookUp(refs)
+			if got := w.client.Workflow(refs[0].ID, true); (got == noWorkflow) != deleted || (err == nil) != deleted {
+				t.Errorf("got %+v, %v", got, err)
+			}
+		})
+	}
+}
+
 func TestRulesAreRightUnderEachAssumption(t *testing.T) {
 	all := []scomtest.Alternative{{Name: "1801", Apply: func(o *scomtest.Options, _ *scomtest.ConsoleOptions) { o.Version = "1801" }}}
 	for _, a := range scomtest.Assumptions() {

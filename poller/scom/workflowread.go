@@ -106,7 +106,7 @@ func askAbout[T any](ctx context.Context, r ruleReader, ask request, parse func(
 	f := refused(a)
 	f.Rejected = a.status <= http.StatusInternalServerError
 	switch {
-	case rest.NoSuchObject(a.status, a.body):
+	case rest.NoSuchObject(ask.path, a.status, a.body):
 		f.Err = fmt.Errorf("%w: %s", errNoObject, a.said)
 	case a.status == http.StatusNotFound && r.session.sdk != "":
 		f.Cause, f.Plain = alert.CauseGatewaySDK, "is an SDK gateway that is too old to look up rules"

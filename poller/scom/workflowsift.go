@@ -55,6 +55,14 @@ func (l *lookUp) siftAmong(ctx context.Context, alerts []alert.WorkflowRef, rule
 	}
 }
 
+// proveSifting searches for an alert whose rule is known, since a console that cannot search by rule may simply show nothing.
+func (l *lookUp) proveSifting(ctx context.Context, alerts []alert.WorkflowRef, known alert.WorkflowRef, rule alert.ID) {
+	if !l.session.selectsByRule.Load() && len(l.withoutRule(alerts)) >= worthSearching {
+		l.sift(ctx, []suspects{{[]alert.WorkflowRef{known}, []alert.ID{rule}}})
+		l.noSifting = !l.session.selectsByRule.Load()
+	}
+}
+
 // sift halves the rules of all groups with each query. An alert gets a rule only when SCOM shows it for that rule alone, so a missing row
 // cannot give it a wrong one. The alerts that remain are asked for one by one.
 func (l *lookUp) sift(ctx context.Context, groups []suspects) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -76,7 +77,7 @@ func markupText(markup string) string {
 		switch t := tokens.Token(); t.Type {
 		case html.TextToken:
 			if p.hiddenBy == "" {
-				p.line.WriteString(t.Data)
+				p.write(t.Data)
 			}
 		case html.StartTagToken:
 			p.open(t)
@@ -99,15 +100,26 @@ type prose struct {
 	link       string // the address of the open link
 	hiddenBy   string // the open element whose content is not for the reader
 	inRow      bool   // paragraphs do not end the line
+	inPre      bool   // line breaks are kept, also in a row
+	lists      []int  // the next number of each open list; 0 for bullets
 }
 
 const bullet = "•"
 
 func localName(t html.Token) string { return t.Data[strings.IndexByte(t.Data, ':')+1:] }
 
+func (p *prose) write(text string) {
+	for line := range strings.Lines(text) {
+		p.line.WriteString(line)
+		if p.inPre && strings.HasSuffix(line, "\n") {
+			p.endLine()
+		}
+	}
+}
+
 func (p *prose) open(t html.Token) {
 	switch name := localName(t); name {
-	case "head", "script", "style", "iframe", "noscript":
+	case "head", "script", "style", "iframe", "noscript", "xml":
 		p.hiddenBy = cmp.Or(p.hiddenBy, name)
 	case "body": // the head needs no end tag
 		p.hiddenBy = ""
@@ -120,10 +132,26 @@ func (p *prose) open(t html.Token) {
 	case "h1", "title", "tr", "row":
 		p.endLine()
 		p.inRow = true
+	case "pre", "example":
+		p.separate("p")
+		p.inPre = true
+	case "ul":
+		p.lists = append(p.lists, 0)
+	case "ol":
+		start := 1
+		if i := slices.IndexFunc(t.Attr, func(a html.Attribute) bool { return a.Key == "start" }); i >= 0 {
+			start, _ = strconv.Atoi(t.Attr[i].Val) // an invalid number gives bullets
+		}
+		p.lists = append(p.lists, start)
 	case "li", "listitem":
 		p.endLine()
 		p.inRow = true
-		p.line.WriteString(bullet + " ")
+		mark := bullet
+		if last := len(p.lists) - 1; last >= 0 && p.lists[last] > 0 {
+			mark = strconv.Itoa(p.lists[last]) + "."
+			p.lists[last]++
+		}
+		p.line.WriteString(mark + " ")
 	case "td", "th", "entry", "headerentry":
 		if before := strings.TrimSpace(p.line.String()); before != "" && before != bullet { // a web console makes tables of lists
 			p.line.WriteString(" |")
@@ -145,7 +173,13 @@ func (p *prose) close(t html.Token) {
 		p.link = ""
 	case "h1", "title":
 		p.title, p.inRow = p.takeLine(), false
-	case "tr", "row", "li", "listitem", "table", "ul", "ol":
+	case "pre", "example":
+		p.endLine()
+		p.inPre = false
+	case "ul", "ol":
+		p.lists = p.lists[:max(len(p.lists)-1, 0)]
+		fallthrough
+	case "tr", "row", "li", "listitem", "table":
 		p.endLine()
 		p.inRow = false
 	default:
@@ -153,13 +187,13 @@ func (p *prose) close(t html.Token) {
 	}
 }
 
-var paragraphs = strings.Fields("p para br linebreak hr div section subtitle h2 h3 h4 h5 h6 pre example blockquote dt dd")
+var paragraphs = strings.Fields("p para br linebreak hr div section subtitle h2 h3 h4 h5 h6 blockquote dt dd")
 
 // separate ends a paragraph, if the element is one.
 func (p *prose) separate(name string) {
 	switch {
 	case !slices.Contains(paragraphs, name):
-	case p.inRow:
+	case p.inRow && !p.inPre:
 		p.line.WriteString(" ")
 	default:
 		p.endLine()

@@ -18,6 +18,11 @@ var markups = map[string]string{
 	`<a href="https://kb.example/?a&amp;b">KB</a> <a href="MOM.Console.Exe?x">task</a>`:                 "KB (https://kb.example/?a&b) task",
 	`<m:navigationLink><m:linkText>KB</m:linkText><m:uri href="http://kb.example"/></m:navigationLink>`: "KB (http://kb.example)",
 	`<a href="http://kb.example">http://kb.example</a>`:                                                 "http://kb.example",
+
+	`</ol><ol><li>a<ul><li>b</ul><li>c<ol><li>d</ol></ol><ol start=3><li>e</ol><li>f`: "1. a\n• b\n2. c\n1. d\n3. e\n• f",
+	"a<pre>\r\nnet stop <b>x</b>\r\nnet start x</pre>b\nc":                            "a\nnet stop x\nnet start x\nb c",
+	"<ol><li><pre>a\nb<br>c</pre><pre>d</pre></ol><m:example>e\nf</m:example>":        "1. a\nb\nc\nd\ne\nf",
+	`<o:p>a</o:p><xml><w:View>Normal</w:View></xml> b`:                                "a\nb",
 }
 
 func TestMarkupBecomesPlainText(t *testing.T) {

@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"net/http"
+	"path"
 	"regexp"
 	"strings"
 
@@ -20,9 +21,12 @@ const (
 )
 
 // NoSuchObject reports whether an error says for certain that SCOM lacks what was asked for. Words such as "not found" are
-// not enough: they are also said of a database server.
-func NoSuchObject(status int, body []byte) bool {
-	return SCOMSays(body) != "" && (status == http.StatusNotFound || mentions(Gist(body), "objectnotfoundexception"))
+// also said of a database server, so they count only with a rule's class and the id in the path. The translations were not seen in a real error.
+func NoSuchObject(asked string, status int, body []byte) bool {
+	said := SCOMSays(body)
+	noRule := strings.Contains(said, "ManagementPack") && mentions(said, path.Base(asked)) && mentions(said, "not found", "nicht gefunden",
+		"introuvable", "no se encontró", "non trovato", "não foi encontrado", "не найден", "見つかりません", "找不到", "未找到", "찾을 수 없")
+	return said != "" && (noRule || status == http.StatusNotFound || mentions(Gist(body), "objectnotfoundexception"))
 }
 
 // ParseRuleID reads the id of an alert's rule or monitor from PathDetails or PathInformation. It is zero if the alert has none.
