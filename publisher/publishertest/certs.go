@@ -36,15 +36,18 @@ type Cert struct {
 	DER     []byte
 }
 
-// NewCA makes a CA of its own.
-func NewCA(name string) (*CA, error) {
+// NewCA makes a CA of its own, for one day.
+func NewCA(name string) (*CA, error) { return NewCAUntil(name, time.Now().Add(24*time.Hour)) }
+
+// NewCAUntil makes one that expires at end.
+func NewCAUntil(name string, end time.Time) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
 	t := &x509.Certificate{
 		SerialNumber: serial(), Subject: pkix.Name{CommonName: name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(10, 0, 0),
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: end,
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, &key.PublicKey, key)

@@ -23,7 +23,7 @@ func TestAServersCertificateIsAWarningUntilItIsRenewed(t *testing.T) {
 			{"Name": "direct", "Type": "webhook", "Url": "https://hook/", "CaFile": "ca.crt"},
 			{"Name": "far", "Type": "webhook", "Url": "https://hook/", "CaFile": "ca.crt", "ProxyUrl": "plain:http://svc:word@proxy:8080"}],`})
 		defer w.close()
-		ca, err := publishertest.NewCA("site")
+		ca, err := publishertest.NewCAUntil("site", time.Now().AddDate(10, 0, 0))
 		if err != nil {
 			t.Fatal(err)
 		}
