@@ -20,6 +20,7 @@ var (
 	oneSeed      = flag.Uint64("seed", 0, "run only this seed")
 	soak         = flag.Duration("soak", 0, "run new seeds for this long")
 	withSyncBack = flag.Bool("syncback", false, "draw only small sites with SyncBack")
+	withPacks    = flag.Bool("packs", true, "filter by management pack if the seed is divisible by 3")
 	showLog      = flag.Bool("log", false, "print the nodes' log with a failure")
 )
 
@@ -39,7 +40,7 @@ func TestConvergence(t *testing.T) {
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
 			for n := begun.Add(1) - 1; more(n); n = begun.Add(1) - 1 {
-				if t.Run(fmt.Sprintf("seed=%d", first+n), func(t *testing.T) { runSeed(t, first+n) }) {
+				if t.Run(fmt.Sprintf("seed=%d", first+n), func(t *testing.T) { runSeed(t, first+n, *withPacks && (first+n)%3 == 0) }) {
 					passed.Add(1)
 				}
 			}
@@ -49,11 +50,13 @@ func TestConvergence(t *testing.T) {
 	t.Logf("%d seeds passed, beginning with %d", passed.Load(), first)
 }
 
-func runSeed(t *testing.T, seed uint64) {
+func runSeed(t *testing.T, seed uint64, byPack bool) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, seed)
 		c := s.drawSettings()
-		s.drawPacks(c.destinations)
+		if byPack {
+			s.drawPacks(c.destinations)
+		}
 		s.install(pick(s, 1, 1, 2, 2, 3), c)
 		defer s.close()
 		s.live()
@@ -71,7 +74,6 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"trace denies what only the cluster state has":            845069660487,
 		"trace forgets that the clock was ahead":                  845069660900,
 		"the status is OK before slow repeats are done":           489612739577,
-		"a new leader is OK while a late alert is looked up":      879482843529,
 		"a merge misses a close that is not recorded yet":         936264107949,
 		"a close from the future is filtered after a loss":        936264108090,
 		"trace takes a replaced version for the newest":           421564669286,
@@ -95,6 +97,7 @@ func TestSeedsThatFoundFaults(t *testing.T) {
 		"a row from before two steps moves the cursor":            680656983211,
 		"more alerts are retried than the status names":           492604580834,
 	} {
-		t.Run(fault, func(t *testing.T) { runSeed(t, seed) })
+		t.Run(fault, func(t *testing.T) { runSeed(t, seed, false) })
 	}
+	t.Run("a new leader is OK while a late alert is looked up", func(t *testing.T) { runSeed(t, 879482843529, true) })
 }

@@ -19,13 +19,11 @@ type packs struct {
 	failing spans // when look-ups may have failed
 }
 
-// drawPacks adds a pack to some Filters of every third site, and plans faults of the look-ups. It draws from a stream of its own.
+// drawPacks adds a pack to some Filters, and plans faults of the look-ups. It draws from a stream of its own.
 func (s *site) drawPacks(all []destination) {
 	defer func(shared *rand.Rand) { s.rand = shared }(s.rand)
 	s.rand = rand.New(rand.NewPCG(s.seed, 1))
-	if s.packs.used = s.seed%3 == 0; !s.packs.used {
-		return
-	}
+	s.packs.used = true
 	s.scom.SetRule(sqlRule)
 	s.scom.SetRule(webRule)
 	for i := range all {

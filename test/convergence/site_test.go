@@ -217,6 +217,9 @@ func (s *site) fail(alert, format string, args ...any) {
 		s.t.Logf("the nodes' log:\n%s", &s.log)
 	}
 	repeat := fmt.Sprintf("go test ./test/convergence -seed %d -log", s.seed)
+	if !s.packs.used {
+		repeat += " -packs=false"
+	}
 	if *withSyncBack {
 		repeat += " -syncback"
 	}
