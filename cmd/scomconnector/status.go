@@ -150,14 +150,19 @@ func lastTry(c v1.Console) string {
 
 // printFilter says how many alerts are filtered out, if there is one.
 func printFilter(t terminal, s *v1.Status) {
+	filters := 0
 	for _, p := range s.Pipelines {
 		if f := p.Filter; !f.Since.IsZero() {
+			filters++
 			by, what := "Filter", "alerts"
 			if p.OfEvents() {
 				by, what = "EventFilter", "events"
 			}
 			fmt.Fprintf(t.out, "\n%s of %s since %s: %d %s filtered out, %d passed\n", by, v1.OneLine(p.Name), stamp(f.Since), f.Held, what, f.Passed)
 		}
+	}
+	if filters > 1 && len(s.HeldBack) > 0 {
+		fmt.Fprintln(t.out, "\nFiltered out for at least one destination:")
 	}
 	for _, h := range s.HeldBack[:min(len(s.HeldBack), 3)] {
 		fmt.Fprintf(t.out, "  such as %s, %s\n", v1.AlertTitle(h.Name, h.Host, h.Alert), v1.OneLine(h.Severity))
