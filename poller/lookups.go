@@ -28,6 +28,10 @@ const (
 	unawaitedFor = 10 * time.Minute
 )
 
+// judgedKey is recorded like a closed alert, with the time at which the newest alert was raised that a look-up has filtered out. The cursor
+// alone is too far behind to tell the next term which alerts are new. The delivered map forgets the entry once the cursor has passed it.
+var judgedKey = alert.ID([]byte("filtered-through"))
+
 // lookup is an alert whose workflow is wanted.
 type lookup struct {
 	ref       alert.WorkflowRef
@@ -37,6 +41,7 @@ type lookup struct {
 	ungrouped bool          // of that row's query
 	urgent    bool
 	resumed   bool // that row's wait is over
+	missed    bool // it was sent without its workflow, so the calls go on and show when the fault ends
 	shown     time.Time
 	since     time.Time // of the first chance to ask
 	next      time.Time // no call before
@@ -54,6 +59,7 @@ func (x *lookup) waited() time.Duration {
 type lookups struct {
 	of             map[alert.ID]*lookup
 	keptBytes      int
+	judged         alert.Millis // for judgedKey; zero once it is on its way
 	calls          sync.WaitGroup
 	urgent, others atomic.Int32  // calls under way
 	ended          chan struct{} // one slot; a call has
@@ -90,7 +96,24 @@ func (r *reader) awaitLookup(a *alert.Alert, k decide.Known, d decide.Decision) 
 	}
 	r.planLookup(a, k, d.Action)
 	r.unlooked = d.Action == decide.Send && r.p.policy.Misses(a, k)
+	if x := r.lookups.of[a.ID]; x != nil && r.unlooked {
+		x.missed = true
+	}
+	byLookup := d.Action == decide.Filtered && r.p.needs.Filter != alert.NeedNothing && !k.FilterLacks
+	if raised := alert.MillisOf(a.TimeAdded); byLookup && raised > r.w.Reach() {
+		r.lookups.judged = max(r.lookups.judged, min(raised, r.clock.now().Add(decide.ClockError)))
+	}
 	return d
+}
+
+// recordJudged brings the entry of judgedKey up to date.
+func (r *reader) recordJudged(ctx context.Context) error {
+	v := alert.Version{ID: judgedKey, LastModified: r.lookups.judged, State: alert.StateClosed}
+	if _, pending := r.inFlight.newest(v.ID); pending || v.LastModified <= r.p.known(v.ID).Last.LastModified || !r.capacity.hasRoom() {
+		return nil
+	}
+	r.lookups.judged = 0
+	return r.out.handled(ctx, v)
 }
 
 // planLookup begins, continues or ends the look-up of a row that was decided. That of an alert which the destination has serves its
@@ -141,8 +164,9 @@ func (r *reader) tendLookups(ctx context.Context) (query bool) {
 		x.since = cmp.Or(x.since, now)
 		cause, expired := r.rereads.of[id].cause, x.waited() >= decide.LookupWait
 		found := r.p.workflows.Workflow(id, x.need == alert.NeedKnowledge) != nil
+		x.missed = x.missed && !found && (x.waited() < unawaitedFor || r.p.policy.IsOpen(r.p.known(id)))
 		switch {
-		case cause == 0 && (now.Sub(x.shown) > unawaitedFor || x.resumed):
+		case cause == 0 && !x.missed && (now.Sub(x.shown) > unawaitedFor || x.resumed):
 			c.keep(x, nil)
 			delete(c.of, id)
 		case !x.resumed && (found || cause == lookupBrief && expired):
@@ -220,30 +244,46 @@ func (r *reader) resume(ctx context.Context, ready []*lookup) (query bool) {
 		}
 	}
 	r.capacity.oldestUntracked, r.capacity.full = before.oldestUntracked, before.full // as in askByID
+	_ = r.recordJudged(ctx)                                                           // the next poll meets the same error
 	r.out.handOver(ctx, nil)
 	r.inStep = r.inStep && time.Since(r.asked) < missesPolls
 	return query || r.orderDue()
 }
 
-// showLookups puts the rows that wait into the status.
+// showLookups puts the rows that wait, or went without their workflow, into the status.
 func (r *reader) showLookups() {
-	var shown Lookups
+	var shown, before Lookups
+	var oldest *lookup
 	for id, x := range r.lookups.of {
-		if r.rereads.of[id].cause.isLookup() {
-			shown.Waiting, shown.Longest = append(shown.Waiting, x.change), max(shown.Longest, x.waited())
+		switch later := r.rereads.of[id]; {
+		case later.cause.isLookup() && !later.missed:
+			shown.Waiting = append(shown.Waiting, x.change)
+		case x.missed:
+			shown.Missed++
+		default:
+			continue
 		}
+		if oldest == nil || byVersion(x, oldest) < 0 {
+			oldest, shown.Example = x, id
+		}
+		shown.Longest = max(shown.Longest, x.waited())
 	}
 	r.p.live.set(func(s *Status) {
-		if len(shown.Waiting) > 0 {
+		if oldest != nil {
 			shown.Error = s.Lookups.Error
 		}
-		s.Lookups = shown
+		before, s.Lookups = s.Lookups, shown
 	})
+	if before.Missed == 0 && shown.Missed > 0 {
+		r.log.Warn("alerts are sent without their rule, management pack or article", "alerts", shown.Missed, "error", shown.Error)
+	}
 }
 
 // Lookups are the changes that wait for their alert's workflow.
 type Lookups struct {
 	Waiting []*alert.Change // read only
+	Missed  int             // alerts that were sent without it, and still lack it
+	Example alert.ID        // of either kind
 	Longest time.Duration
 	Error   string // of the last look-up that has failed meanwhile
 }

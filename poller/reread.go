@@ -47,6 +47,7 @@ type reread struct {
 	cause   rereadCause
 	version alert.Version // as shown
 	stored  alert.Version // in the delivered map then
+	raised  alert.Millis  // of a new alert that waits for its look-up. It stays new only while the cursor is before that
 	shown   time.Time
 	due     time.Time
 	late    time.Time // from when on it counts as undelivered; zero: it does not
@@ -89,6 +90,11 @@ func (r *reader) readLater(a *alert.Alert, k decide.Known, cause rereadCause) bo
 		x.due = now.Add(watchEvery - now.Sub(now.Truncate(watchEvery)))
 	case lookupBrief, lookupLong: // in case SCOM deletes the alert. The end of the wait brings this forward
 		x.due, x.late = now.Add(consoleLag), cmp.Or(before.late, now)
+		if cause == lookupLong && len(c.of) <= alert.MaxQueryIDs {
+			x.due = now.Add(lookupAgain)
+		} else if cause == lookupBrief && !k.Found && !r.p.policy.Ends(a.ResolutionState) {
+			x.raised = alert.MillisOf(a.TimeAdded)
+		}
 	case olderRow:
 		if before.cause == olderRow && before.stored == k.Last {
 			if c.verifying && !k.InFlight && !k.EndSeen {
@@ -184,7 +190,7 @@ func (r *reader) rereadSome(ctx context.Context, ids []alert.ID, cause rereadCau
 			continue
 		case err != nil || shown[id]:
 			x.due, x.late = now.Add(rereadAgain), cmp.Or(x.late, now)
-		case x.missed: // it was deleted, or has left the groups
+		case x.missed && now.Sub(x.shown) >= consoleLag: // it was deleted, or has left the groups
 			delete(c.of, id)
 			continue
 		default:
@@ -243,10 +249,10 @@ func (r *reader) keepCursor(e *end) {
 	}
 	for _, x := range c.of {
 		if count[x.cause]++; r.keepsCursor(x) {
-			e.position.Cursor = min(e.position.Cursor, x.version.LastModified-1)
+			e.position.Cursor = min(e.position.Cursor, alert.Oldest(x.raised, x.version.LastModified)-1)
 		}
 		aged := r.times.Now.Sub(x.version.LastModified) > max(r.cadence.interval, usualInterval)+decide.ClockError
-		c.unjudged = c.unjudged || x.cause == lookupLong || x.cause == lookupBrief && aged
+		c.unjudged = c.unjudged || x.cause == lookupLong && !x.missed || x.cause == lookupBrief && aged
 		if !x.late.IsZero() && (c.late.IsZero() || x.late.Before(c.late)) {
 			c.late = x.late
 		}

@@ -43,7 +43,7 @@ func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) 
 func (p *Policy) wasNew(a *alert.Alert, k Known, t *Times) bool {
 	raised, unseenFrom := alert.MillisOf(a.TimeAdded), t.Began
 	if t.Resumed && !t.Replay {
-		unseenFrom = t.BeganReach
+		unseenFrom = t.Judged + 1
 	}
 	return raised >= min(unseenFrom, t.Began) && !t.inFuture(raised) && t.Now.Sub(raised) < staysNew+p.Hold+k.Waited
 }

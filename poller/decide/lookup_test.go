@@ -9,7 +9,7 @@ import (
 
 func TestWhatAnUndecidedFilterDoesOnceTheWaitIsOver(t *testing.T) {
 	now := alert.MillisOf(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC))
-	restarted := Times{Now: now, Began: now.Add(-LookupWait), BeganReach: now.Add(-time.Hour), Recovered: now, Resumed: true}
+	restarted := Times{Now: now, Began: now.Add(-LookupWait), Judged: now.Add(-time.Hour), Recovered: now, Resumed: true}
 	first, rewound := restarted, restarted
 	first.Resumed, rewound.Replay = false, true
 	for name, c := range map[string]struct {

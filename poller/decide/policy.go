@@ -91,6 +91,8 @@ type Times struct {
 	Floor, LookbackFrom alert.Millis
 	// Reach is how far back a poll may read now. Began is when the pipeline began, and BeganReach its Reach then.
 	Reach, Began, BeganReach alert.Millis
+	// Judged: an earlier pipeline may have filtered out the alerts that were raised up to then.
+	Judged alert.Millis
 	// Recovered is when data may last have been lost: the delivered map may lack alerts that were sent before.
 	Recovered alert.Millis
 	// Rewound is up to when closes are read again because of some rewind.

@@ -110,6 +110,71 @@ func TestOlderAlertsWaitForTheirLookUpsAcrossAFailover(t *testing.T) {
 	})
 }
 
+func TestANewLeaderTakesOnlyUndecidedAlertsForNew(t *testing.T) {
+	for _, age := range []time.Duration{3 * time.Second, 20 * time.Second, 200 * time.Second} {
+		t.Run(age.String(), func(t *testing.T) {
+			inWorld(t, site{nodes: 3, settings: byPack}, func(w *world) {
+				w.pass(20 * time.Second)
+				filtered := w.raiseInPack("Web", 2)
+				w.pass(age)
+				w.failLookUps()
+				w.stop(w.leader())
+				ours, other := w.raiseBoth()
+				w.group.Repeat(filtered[0])
+				w.hasAfter(80*time.Second, w.lams[0], ours, other)
+			})
+		})
+	}
+}
+
+func TestAWaitingAlertStaysNewAcrossARestart(t *testing.T) {
+	inWorld(t, site{settings: byPack}, func(w *world) {
+		w.pass(20 * time.Second)
+		w.failLookUps()
+		id := strings.ToLower(w.raiseInPack("SQL", 1)[0])
+		w.pass(5 * time.Second)
+		w.group.Repeat(id)
+		w.pass(50 * time.Second)
+		w.stop("primary")
+		w.start("primary")
+		w.hasAfter(80*time.Second, w.lams[0], id)
+	})
+}
+
+func (w *world) verdictAfter(d time.Duration, level v1.Level, text string) {
+	w.t.Helper()
+	w.pass(d)
+	if v := w.status(w.leader()).Verdict; v.Level != level || !strings.Contains(fmt.Sprint(v), text) {
+		w.t.Errorf("got %+v, want %s with %q", v, level, text)
+	}
+}
+
+func TestTheStatusIsDegradedUntilLookUpsWorkAgain(t *testing.T) {
+	for name, settings := range map[string]string{"Filter": byPack, "Mapping": withHelp + quick} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{settings: settings}, func(w *world) {
+				w.pass(20 * time.Second)
+				w.failLookUps()
+				w.raiseBoth()
+				w.verdictAfter(15*time.Minute, v1.Degraded, "2 alerts were sent without")
+				w.consoles[0].Heal()
+				w.verdictAfter(40*time.Second, v1.OK, "")
+			})
+		})
+	}
+}
+
+func TestTheStatusNamesAWaitingAlertUntilItIsDeleted(t *testing.T) {
+	inWorld(t, site{settings: byPack}, func(w *world) {
+		w.failLookUps()
+		id := w.raiseInPack("SQL", 1)[0]
+		w.group.Update(id, onCall, func(a *scomtest.Alert) { a.TimeAdded = time.Now().Add(-time.Hour) })
+		w.verdictAfter(time.Minute, v1.Degraded, strings.ToLower(id))
+		w.group.Delete(id)
+		w.verdictAfter(40*time.Second, v1.OK, "")
+	})
+}
+
 func TestAMissingArticleDoesNotSendOtherTeamsAlerts(t *testing.T) {
 	inWorld(t, site{settings: byPack + withHelp + `"SendRepeatCounts": false,`}, func(w *world) {
 		w.pass(20 * time.Second)

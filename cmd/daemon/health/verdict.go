@@ -376,7 +376,8 @@ func pipelineFindings(p poller.Status) []finding {
 		out = append(out, degraded(Key{AreaOther, alert.CauseVanished, p.Name}, wording.Facts{Count: p.Vanished}))
 	}
 	if l := p.Lookups; l.Longest >= onTheWay {
-		out = append(out, degraded(Key{AreaOther, alert.CauseLookups, p.Name}, wording.Facts{Count: len(l.Waiting), Detail: l.Error}))
+		facts := wording.Facts{Count: len(l.Waiting), Sent: l.Missed, Alert: l.Example.String(), Detail: l.Error}
+		out = append(out, degraded(Key{AreaOther, alert.CauseLookups, p.Name}, facts))
 	}
 	if p.Unrepeated > 0 {
 		out = append(out, degraded(Key{AreaOther, alert.CauseUnrepeated, p.Name}, wording.Facts{Count: p.Unrepeated, Receiver: p.Receiver}))

@@ -46,7 +46,7 @@ type Facts struct {
 	Alert              string
 	Time, Duration     string
 	URL, File, Prefix  string
-	Count              int
+	Count, Sent        int
 	Version            uint64 // of the settings
 
 	More     bool // there are more than Count, or later versions than Version
