@@ -10,7 +10,7 @@ import (
 const confirmedFor = 30 * time.Second
 
 // withdrawn is the objection to a close that its destination no longer shows.
-const withdrawn = "the destination no longer shows this close"
+const withdrawn = "the destination no longer shows this close, or its SyncBack was removed"
 
 // confirmation is the last reading of a close that waits in the outbox.
 type confirmation struct {

@@ -57,6 +57,9 @@ func (w *Worker) noteOpen(id alert.ID, at time.Time) {
 	defer w.mu.Unlock()
 	if d := w.report.differences[id]; d.Action == Close && d.At.Sub(at) < precision {
 		delete(w.report.differences, id)
+		if d.why != "" {
+			w.reopened[d.ID] = id
+		}
 	}
 }
 

@@ -83,9 +83,12 @@ func (w *Worker) follow(ctx context.Context, id alert.ID, c Change, u Update) er
 		return nil
 	}
 	r := w.requestOf(id, c)
-	for problem, _ := w.Outbox.Result(r.ID); problem == withdrawn; problem, _ = w.Outbox.Result(r.ID) {
-		c.ID += "+" // it was reopened, and is closed again
+	for w.wasReopened(r.ID) {
+		c.ID += "+" // so this is another close
 		r = w.requestOf(id, c)
+	}
+	if earlier, waits := w.waiting[r.ID]; waits && !earlier.doubted {
+		c.Doubt = "" // a job has edited the alert since a person closed it
 	}
 	if why := w.failure(r); why != "" {
 		if _, settled := w.Outbox.Result(r.ID); settled {
@@ -111,6 +114,13 @@ func (w *Worker) follow(ctx context.Context, id alert.ID, c Change, u Update) er
 	}
 	w.waiting[r.ID] = r
 	return nil
+}
+
+// wasReopened reports whether the alert of a close request was open at the destination after that close.
+func (w *Worker) wasReopened(id string) bool {
+	problem, _ := w.Outbox.Result(id)
+	_, reopened := w.reopened[id]
+	return reopened || problem == withdrawn
 }
 
 func (w *Worker) requestOf(id alert.ID, c Change) Request {

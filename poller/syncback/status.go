@@ -88,6 +88,7 @@ func (w *Worker) notePoll(err error) {
 	r := &w.report
 	// An alert that a ticket has reopened may look ended until the next poll of SCOM.
 	maps.DeleteFunc(r.differences, func(id alert.ID, d difference) bool { return w.hasEnded(id) && time.Since(d.noted) > overdue })
+	maps.DeleteFunc(w.reopened, func(_ string, id alert.ID) bool { return w.hasEnded(id) })
 	if r.err = err; err != nil {
 		r.failures++
 		return

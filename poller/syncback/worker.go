@@ -66,7 +66,9 @@ type Worker struct {
 	queue   map[string]*queued   // by ID
 	done    map[string]time.Time // when each was read, by ID
 	waiting map[string]Request   // in the outbox, by ID
-	sample  sample
+	// reopened are skipped closes whose alert was open at the destination afterwards, by ID.
+	reopened map[string]alert.ID
+	sample   sample
 
 	mu     sync.Mutex              // guards what follows
 	closes map[string]confirmation // by request
@@ -83,7 +85,7 @@ func New(cfg Config, deps Deps) *Worker {
 	w := &Worker{
 		cfg: cfg, Deps: deps, since: time.Now().Add(-lookback),
 		queue: map[string]*queued{}, done: map[string]time.Time{}, waiting: map[string]Request{}, closes: map[string]confirmation{},
-		report: report{current: time.Now(), differences: map[alert.ID]difference{}},
+		reopened: map[string]alert.ID{}, report: report{current: time.Now(), differences: map[alert.ID]difference{}},
 	}
 	w.readFrom(deps.Outbox.Oldest())
 	if p := deps.Previous; p != nil {

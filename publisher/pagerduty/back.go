@@ -77,8 +77,9 @@ func (m *mark) UnmarshalJSON(text []byte) error {
 
 const (
 	resolved = "resolved"
-	// sameAction is how far apart the times of one resolve may be in the log, the incident and its alerts.
-	sameAction = 2 * time.Second
+	// groupWait postpones the resolve of a grouped incident. One of its alerts may have ended in the same second by our own delayed event,
+	// with the trigger of its reopening still behind that.
+	groupWait = 30 * time.Second
 )
 
 // Test is part of syncback.Source.
@@ -105,7 +106,8 @@ func alertsOf(ctx context.Context, api syncback.API, incident string, query url.
 
 // List is part of syncback.Source.
 func (s Source) List(ctx context.Context, api syncback.API, _ string, since time.Time) (updates []syncback.Update, err error) {
-	entries, err := appendLog(ctx, api, nil, since.Add(api.Ahead()), time.Now().Add(api.Ahead()+sameAction))
+	const rounding = 2 * time.Second // of the server's clock, and of the bound
+	entries, err := appendLog(ctx, api, nil, since.Add(api.Ahead()), time.Now().Add(api.Ahead()+rounding))
 	for _, e := range entries {
 		if action := e.action(); action != "" {
 			at := e.CreatedAt.Add(-api.Ahead())
@@ -159,6 +161,9 @@ func (s Source) read(ctx context.Context, api syncback.API, e *logEntry, at time
 	} else if err != nil {
 		return nil, false, err
 	}
+	if len(alerts) > 1 && e.action() == syncback.Close && time.Since(at) < groupWait {
+		return nil, false, nil
+	}
 	complete = true
 	for _, a := range s.ours(alerts) {
 		c := syncback.Change{Action: e.action(), Key: a.Key, ID: e.ID, At: at, Who: e.Agent.Summary, Ended: a.Status == resolved}
@@ -201,7 +206,7 @@ func (e *logEntry) doubt(a incidentAlert, alerts int) string {
 	switch {
 	case !e.byPerson():
 		return "PagerDuty's timer has resolved its incident"
-	case alerts > 1 && e.CreatedAt.Sub(a.ResolvedAt) > sameAction:
+	case alerts > 1 && a.ResolvedAt.Before(e.CreatedAt): // even a second earlier, it may have been our own delayed resolve
 		return "it was not resolved together with its incident, and PagerDuty does not show by whom"
 	}
 	return ""

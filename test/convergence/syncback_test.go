@@ -79,32 +79,11 @@ func (s *site) checkCloses() {
 				continue
 			}
 			posted := a.closePosted && !s.bySyncBack(v)
-			if !posted && !s.resolvedTogether(a, v) && !slices.ContainsFunc(a.deeds, func(d deed) bool { return s.asksToClose(d, i) }) {
+			if !posted && !slices.ContainsFunc(a.deeds, func(d deed) bool { return s.asksToClose(d, i) }) {
 				s.fail(a.name, "%s was closed at %s, and nobody had asked for that", a.name, clock(v.at))
 			}
 		}
 	}
-}
-
-// resolvedTogether reports whether a person has resolved an incident just after PagerDuty applied an earlier, delayed close of a.
-func (s *site) resolvedTogether(a *alert, closed version) bool {
-	const sameAction = 3 * time.Second // PagerDuty shows whole seconds
-	for _, other := range s.alerts {
-		for _, d := range other.deeds {
-			if other == a || d.to.dialect != pagerDuty || d.verb != toClose || d.byTimer || !d.wanted() || d.at.After(closed.at) {
-				continue
-			}
-			_, events := d.to.state(d.to.key(a))
-			delay := d.to.account.usual.EventDelay
-			if delay > 0 && slices.ContainsFunc(events, func(e event) bool {
-				gap := d.at.Sub(e.at.Add(delay))
-				return e.closes && gap >= 0 && gap < sameAction
-			}) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // asksToClose reports whether the deed justifies the close that has this index among its alert's versions.

@@ -291,6 +291,9 @@ func TestSyncBackWithdrawsAWaitingCloseWhoseIncidentIsReopened(t *testing.T) {
 			} else {
 				v.pager.Reopen(v.keyOf(reopened), responder)
 			}
+			if v.now != nil && !restart {
+				v.now.Annotate(v.keyOf(resolved), "")
+			}
 			v.pass(time.Minute)
 			if restart {
 				v.stop("primary")
@@ -319,6 +322,10 @@ func TestSyncBackTakesNoNoteForACloseAfterARestart(t *testing.T) {
 		v.start("primary")
 		v.scomShows(id, 0)
 		v.warnsOf(id, true)
+		v.now.Reopen(v.keyOf(id), responder)
+		v.scomShows(id, 0)
+		v.resolve(id)
+		v.scomShows(id, scomtest.Closed)
 	})
 }
 
