@@ -128,12 +128,14 @@ func (w *Worker) requestOf(id alert.ID, c Change) Request {
 	who, number := w.plain(c.Who), w.plain(c.Number)
 	r := Request{ID: idPrefix + hex.EncodeToString(sum[:7]), Alert: id, Action: c.Action, At: c.At}
 	r.From = fmt.Sprintf("%s (%s)", human.Join(" in ", who, w.cfg.Product), human.Join(", ", "destination "+w.cfg.Destination, number))
-	// The comment lacks the number, so that one write closes all that a person has resolved together.
+	// The comment lacks the number, so that one write closes all that a person has resolved together. The time keeps the outbox from
+	// taking a close after a reopening for one from before that still waits.
+	origin := w.cfg.Product + " by " + who + " at " + human.UTC(c.At)
 	switch c.Action {
 	case Close:
-		r.Comment = "Resolved in " + w.cfg.Product + " by " + who
+		r.Comment = "Resolved in " + origin
 	case Acknowledge:
-		r.Comment = "Acknowledged in " + w.cfg.Product + " by " + who
+		r.Comment = "Acknowledged in " + origin
 	default:
 		r.Ticket = number
 	}

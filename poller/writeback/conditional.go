@@ -93,8 +93,9 @@ func (n view) scomTime(t time.Time) alert.Millis {
 
 // overwrote reports whether a change of fields has set an alert back to the state that it had before: the web console takes fields only
 // together with a state. SCOM does not show which state was lost, so that is left to a person.
-func (w *Writer) overwrote(ctx context.Context, before *alert.Alert) bool {
+func (w *Writer) overwrote(ctx context.Context, before *alert.Alert, now view) bool {
 	v := before.Version()
-	setAgain, _ := w.target.StateSetBetween(ctx, v, v.LastModified.Add(clockError), 0) // if SCOM cannot be asked, its word stands
+	from, to := max(v.LastModified.Add(clockError), now.scomTime(now.began).Add(-clockError)), now.scomTime(time.Now()).Add(2*clockError)
+	setAgain, _ := w.target.StateSetBetween(ctx, v, from, to) // if SCOM cannot be asked, its word stands
 	return setAgain
 }

@@ -358,7 +358,7 @@ func (w *Writer) writeFields(ctx context.Context, q Request, now view) (settled 
 		}
 		p.fieldsDone, p.faults, p.doubt, p.unsure = true, 0, false, false
 	}
-	if q.Conditional && p.touched && w.overwrote(ctx, a) {
+	if q.Conditional && p.touched && w.overwrote(ctx, a, now) {
 		return []Settlement{{ID: q.ID, Outcome: Done, Reason: overwritten}}, true, nil
 	}
 	shows := !q.Keep && a != nil && a.ResolutionState == q.State && !w.stale(a)

@@ -139,7 +139,7 @@ func (s *site) hadItsMinute(d deed) bool {
 	if troubled || s.excused.overlap(minute) || s.lags.overlap(minute) || k.unreadable.overlap(minute) {
 		return false
 	}
-	if s.rewound.After(d.lastSent()) && d.alert.looksOlder() { // it waits to be sent again
+	if d.alert.looksOlder() { // such a row counts only after two minutes; checkAllFollowed still applies
 		return false
 	}
 	shown := d.at.Add(k.entryDelay)

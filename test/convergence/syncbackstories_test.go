@@ -89,7 +89,7 @@ func TestAResolveClosesAnAlertThatIsTwiceInItsIncident(t *testing.T) {
 		s.do(setState(scomtest.Closed), twice)
 		s.do(setState(0), twice)
 		s.resolveThere(to, first)
-		s.pass(moment)
+		s.pass(overdue)
 		s.expectState(twice, scomtest.Closed)
 	})
 }
