@@ -22,7 +22,7 @@ func FuzzAClauseExcludesItsAlert(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name string) {
 		kept, host := beginning(name), "sql07"
 		if !utf8.ValidString(name) || name == "other" { // the client repairs SCOM's texts
-			t.Skip()
+			return
 		}
 		clause := subject{name: &kept, host: &host, object: &kept}.clause()
 		filter := compile(t, clause, nil)
