@@ -15,13 +15,13 @@ import (
 
 // exceptions are all differences between SCOM and a destination that the promise allows, each with the code that applies it.
 var exceptions = []string{
-	"What the status shows",                               // difference.shownIn, unrepeated
-	"What the settings suppress or an operator confirmed", // difference.suppressed, leftOut
-	"What is closed at a receiver without our being told", // difference.untold
-	"Close requests whose every copy was destroyed",       // request.destroyed
-	"After a loss of data, closes that cannot be found",   // difference.lostWithData, unsentAfterLoss
-	"Closes that a webhook wrongly denies",                // difference.denied
-	"Changes other than closes while two nodes lead",      // difference.unordered
+	"What the status shows",                                  // difference.shownIn, unrepeated
+	"What the settings suppress or an operator confirmed",    // difference.suppressed, leftOut
+	"Alerts closed at a destination without a close request", // difference.untold
+	"Close requests whose every copy was destroyed",          // request.destroyed
+	"Closes and changes missed after a loss of data",         // difference.lostWithData, unsentAfterLoss
+	"Closes that a webhook wrongly answers with 404",         // difference.denied
+	"Changes other than closes while two nodes lead",         // difference.unordered
 }
 
 func TestTheManualListsTheSameExceptions(t *testing.T) {
@@ -30,10 +30,10 @@ func TestTheManualListsTheSameExceptions(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, section, _ := strings.Cut(string(page), "### Exceptions")
-	section, _, _ = strings.Cut(section, "\n#")
+	section, _, _ = strings.Cut(section, "\n## ")
 	var listed []string
-	for _, item := range strings.Split(section, "\n* **")[1:] {
-		title, _, _ := strings.Cut(item, ".**")
+	for _, item := range strings.Split(section, "\n#### ")[1:] {
+		title, _, _ := strings.Cut(item, "\n")
 		listed = append(listed, title)
 	}
 	if !slices.Equal(listed, exceptions) {
