@@ -41,11 +41,26 @@ soak:
 bench:
 	go test ./test/bench -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 
-# The figures of docs/performance.md. The long benchmarks run once; AfterAStorm also selects PageAfterAStorm.
-figures:
-	go test -run '^$$' -bench . -skip 'OldAndNew|LoadOnSCOM|AfterAStorm' -benchtime 3x -timeout 60m ./test/bench
-	go test -run '^$$' -bench 'LoadOnSCOM|AfterAStorm' -benchtime 1x -timeout 15m ./test/bench
-	go test -run '^$$' -bench . ./poller/... ./publisher/... ./cluster/...
+# The figures of docs/performance.md, with a target for each section. `make BenchmarkSteady` runs a single benchmark.
+figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-sdk figures-commands
+figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm
+figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput
+figures-memory: BenchmarkIdle BenchmarkSteady BenchmarkAnswerOf15000 BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges
+figures-scom: BenchmarkLoadOnSCOM BenchmarkRuleLookUps
+figures-failover: BenchmarkLeaderLost BenchmarkLeaderKilled BenchmarkHandover BenchmarkPairFollowerKilled BenchmarkPairLeaderKilled \
+	BenchmarkEtcdLeaderKilled BenchmarkEtcdHandover BenchmarkOverload
+figures-closes: BenchmarkCloses BenchmarkClosesDrained
+figures-sdk: BenchmarkSDKAnswerOf15000 BenchmarkEvents
+figures-commands: BenchmarkNoise BenchmarkAgentsList
+
+BenchmarkThroughput BenchmarkEtcdThroughput: RUNS = 3
+BenchmarkOverload: BENCHFLAGS = -overload 5m
+BenchmarkNoise: PACKAGE = ./cmd/daemon/trial
+BenchmarkAgentsList: PACKAGE = ./cmd/scomconnector
+
+# With SCOMCONNECTOR_REAL, a benchmark fails without its etcd or Mono, instead of leaving its figure out.
+Benchmark%:
+	SCOMCONNECTOR_REAL=1 go test $(or $(PACKAGE),./test/bench) -run '^$$' -bench '^$@$$' -benchtime $(or $(RUNS),1)x -timeout 20m $(BENCHFLAGS)
 
 lint:
 	.ci/lint

@@ -390,7 +390,7 @@ func TestTestsThatTheManualNamesExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := 0
-	for _, name := range []string{"docs/testing.md", "docs/performance.md", "cluster/raftnode/doc_test.go", "test/processes/doc.go"} {
+	for _, name := range []string{"Makefile", "CONTRIBUTING.md", "cluster/raftnode/doc_test.go", "test/processes/doc.go"} {
 		for _, test := range regexp.MustCompile(`\b(Test|Fuzz|Benchmark)[A-Z][A-Za-z0-9]*`).FindAllString(rig.ReadManualPage(t, name).Text, -1) {
 			if n++; !bytes.Contains(declared, []byte("\nfunc "+test)) {
 				t.Errorf("%s names %s, which is not there", name, test)
