@@ -137,9 +137,14 @@ func BenchmarkRecorded(b *testing.B) {
 }
 
 func benchBacklog(b *testing.B, o backlog) {
+	benchDrains(b, func() drained { return drain(b, o) })
+}
+
+// benchDrains reports the mean speed and the highest memory of the runs.
+func benchDrains(b *testing.B, run func() drained) {
 	var sum drained
 	for range b.N {
-		d := drain(b, o)
+		d := run()
 		sum.perSecond += d.perSecond
 		sum.perCPU += d.perCPU
 		sum.simulated += d.simulated

@@ -39,6 +39,8 @@ func BenchmarkEtcdHandover(b *testing.B) {
 
 // BenchmarkEtcdThroughput is BenchmarkThroughput with an etcd of one member on the same machine.
 func BenchmarkEtcdThroughput(b *testing.B) {
-	o := rig.EtcdPair(etcdrig.Installed.Start(b, 1), 5)
-	benchBacklog(b, backlog{nodes: o.Nodes, node: o.Node, alerts: backlogOf, destinations: 1})
+	benchDrains(b, func() drained {
+		o := rig.EtcdPair(etcdrig.Installed.Start(b, 1), 5) // a new etcd, since a cluster refuses the keys of the run before
+		return drain(b, backlog{nodes: o.Nodes, node: o.Node, alerts: backlogOf, destinations: 1})
+	})
 }
