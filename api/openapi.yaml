@@ -685,7 +685,7 @@ paths:
       summary: Start or end maintenance of a node; a node in maintenance does not become leader
       description: >-
         If the node is the leader, a planned failover comes first, and the response follows it within 10 seconds. The node may then be stopped.
-        409 if the other node cannot become leader. force overrides only that it cannot reach SCOM or a destination, or has a different password.
+        409 if stopping the node would stop delivery. force overrides that, unless no other node can become leader.
       security:
         - {}
         - operatorToken: []

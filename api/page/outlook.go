@@ -82,7 +82,7 @@ func refusedFor(obstacle *safety.Obstacle) string {
 }
 
 func failingOver(from, to string) string {
-	return fmt.Sprintf("%s finishes its work in progress, and %s becomes the leader. Nothing is lost or sent twice.", from, to)
+	return fmt.Sprintf("%s finishes its work in progress, and %s becomes the leader. Nothing is lost.", from, to)
 }
 
 func checkedFirst(node string) string {

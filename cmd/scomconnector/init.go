@@ -45,7 +45,8 @@ example: scomconnector init --install
 			"`METHOD` how to log on to the web consoles: network, windows or kerberos (default network; with --install, windows for Mixed mode)")
 		fs.Var(&lam, "lam", "`URL` Moogsoft's SCOM LAM, https://HOST/events/NAME; for several, repeat it, the preferred one first")
 		fs.StringVar(&o.Import, "import", "",
-			"`FILE` the SCOMConnectorConfig.json of Moogsoft's connector, to import its settings, last poll time and log levels")
+			"`FILE` the SCOMConnectorConfig.json of Moogsoft's connector, to import its settings, last poll time and log levels. "+
+				"--scom and --lam then add servers to those in the file")
 		fs.StringVar(&o.Out, "out", "",
 			"`DIR` where to create the nodes' folders; with --install, the files for other machines (default ./scomconnector-setup)")
 		fs.StringVar(&o.Name, "name", "", "`NAME` for a second connector on a machine: its folder and service are called scomconnector-NAME")

@@ -15,7 +15,7 @@ import (
 var maintenanceCommand = command{
 	group: operateGroup, name: "maintenance", short: "put a node into maintenance, so that it can be stopped",
 	about: `A node in maintenance is never the leader, so it can be stopped. If it is the leader, a planned failover to the standby
-comes first, in which nothing is lost or sent twice. The page /maintenance of each node does the same in a browser.
+comes first, in which nothing is lost. The page /maintenance of each node does the same in a browser.
 It is refused if stopping the node would stop delivery. NODE is a node's name or its host.`,
 	flags: asking(showMaintenance),
 	subs: []command{

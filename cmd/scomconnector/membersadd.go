@@ -81,7 +81,8 @@ func addMember(t terminal, nodeFile string, o members.Options, asJSON bool) erro
 		return err
 	})
 	if errors.Is(err, members.ErrNoCA) {
-		return hinted{err, "add --ca with the " + joinfile.CAFileName + " that init --install or the first members add wrote, or with init's folder nodes/ca"}
+		return hinted{err, "add --ca with the " + joinfile.CAFileName + " that init --install or the first members add wrote, or with init's folder nodes/ca; " +
+			"if it is lost, see docs/lost-disk.md"}
 	}
 	return err
 }

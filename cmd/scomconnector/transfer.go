@@ -11,8 +11,8 @@ import (
 
 var transferCommand = command{
 	group: operateGroup, name: "transfer", arg: "[NODE]", short: "make another node the leader (planned failover)",
-	about: `Makes another node the leader in a planned failover. It continues where the old leader stopped, so nothing is lost or
-sent twice. To keep the Primary on standby, use maintenance instead: after a transfer it becomes the leader again
+	about: `Makes another node the leader in a planned failover. It continues where the old leader stopped, so nothing is lost.
+To keep the Primary on standby, use maintenance instead: after a transfer it becomes the leader again
 automatically (Failback).`,
 	notes: `example: scomconnector transfer secondary
 exit code: 0 once that node is the leader; 1 if it was refused`,

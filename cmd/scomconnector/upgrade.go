@@ -196,7 +196,7 @@ func (u *upgrade) print(t terminal, s v1.Status) {
 	case u.Leads && len(safety.Workers(&s)) == 1:
 		fmt.Fprintf(t.out, "Stop next: %s. There is no standby: alerts wait in SCOM until it runs again, and arrive late.\n", v1.OneLine(u.Next))
 	case u.Leads:
-		fmt.Fprintf(t.out, "Stop next: %s. It is the leader, and fails over when it is stopped: nothing is lost or sent twice.\n", v1.OneLine(u.Next))
+		fmt.Fprintf(t.out, "Stop next: %s. It is the leader, and fails over when it is stopped: nothing is lost.\n", v1.OneLine(u.Next))
 	default:
 		fmt.Fprintf(t.out, "Stop next: %s. It is not the leader, so alerts are not affected.\n", v1.OneLine(u.Next))
 	}
