@@ -2,8 +2,10 @@ package simulated
 
 import (
 	"context"
+	"crypto/tls"
 	"flag"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -18,6 +20,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/browser"
+	"scomconnector/test/rig"
 )
 
 var (
@@ -51,9 +54,36 @@ func (w *world) scene(name, node string, level v1.Level) scene {
 const (
 	pagerKey          = "simulatedRoutingKey0123456789abc"
 	threeDestinations = `"Filter": "severity != 'Information'", "Destinations": [
-		{"Name": "on-call", "Type": "pagerduty", "Url": "http://pager:80", "RoutingKey": "plain:` + pagerKey + `", "Filter": "severity == 'Error'"},
-		{"Name": "tickets", "Type": "webhook", "Url": "http://hook:80/events/scom", "Body": "wrapped"}],`
+		{"Name": "on-call", "Type": "pagerduty", "Url": "https://pager", "CaFile": "ca.crt",
+			"RoutingKey": "plain:` + pagerKey + `", "Filter": "severity == 'Error'"},
+		{"Name": "tickets", "Type": "webhook", "Url": "https://hook/events/scom", "CaFile": "ca.crt", "Body": "wrapped"}],`
 )
+
+// useHTTPS gives each server, by its host name, a certificate that the nodes trust. Each http:// address would be a warning.
+func (w *world) useHTTPS(servers map[string]func(net.Listener)) {
+	w.t.Helper()
+	end := time.Now().AddDate(1, 0, 0)
+	ca, err := publishertest.NewCAUntil("site", end)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	for _, id := range w.members {
+		rig.WriteSecret(w.t, w.folder(id), "ca.crt", string(ca.PEM()))
+	}
+	for name, serve := range servers {
+		cert, err := ca.Issue(publishertest.Leaf{Hosts: []string{name}, NotBefore: time.Now(), NotAfter: end})
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		ln, err := w.net.Listen(name + ":443")
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		serve(tls.NewListener(ln, &tls.Config{Certificates: []tls.Certificate{cert.TLS}}))
+	}
+	w.consoleURL, w.server = "https://scom%d/OperationsManager", `, "CaFile": "ca.crt"`
+	w.lamAddress = `"MoogUrl": "https://lam%d/events/scom", "MoogPublicKey": "ca.crt"`
+}
 
 // playScenes takes three nodes through a history of that length, and then through one fault after another.
 func playScenes(w *world, history time.Duration) (scenes []scene) {
@@ -61,11 +91,12 @@ func playScenes(w *world, history time.Duration) (scenes []scene) {
 	defer tickets.Close()
 	pager := publishertest.NewPagerDuty(pagerKey)
 	defer pager.Close()
-	ln, err := w.net.Listen("pager:80")
-	if err != nil {
-		w.t.Fatal(err)
+	w.useHTTPS(map[string]func(net.Listener){
+		"scom1": w.consoles[0].Serve, "scom2": w.consoles[1].Serve, "lam1": w.lams[0].Serve, "pager": pager.Serve, "hook": tickets.Serve,
+	})
+	for _, id := range w.members {
+		w.start(id)
 	}
-	pager.Serve(ln)
 	w.formed()
 	live := func(d time.Duration, perMinute float64) {
 		ctx, cancel := context.WithTimeout(w.t.Context(), d)
@@ -84,6 +115,9 @@ func playScenes(w *world, history time.Duration) (scenes []scene) {
 	live(6*time.Minute, 9) // longer than any pause between retries
 	w.pass(5 * time.Second)
 	scenes = append(scenes, w.scene("healthy", "primary", v1.OK), w.scene("standby", "secondary", v1.OK))
+	if warnings := w.status("primary").Warnings; len(warnings) > 0 {
+		w.t.Errorf("the site in the README's picture has the warnings %q, want none", warnings)
+	}
 
 	tickets.Set(publishertest.Faults{Status: http.StatusServiceUnavailable})
 	live(2*time.Minute, 9)
@@ -131,11 +165,8 @@ func TestTheFirstScreen(t *testing.T) {
 	}
 	var scenes []scene
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, site{nodes: 3, consoles: 2, unnamed: true, node: `"Timing": "relaxed",`, settings: threeDestinations})
+		w := newWorld(t, site{nodes: 3, consoles: 2, unnamed: true, home: t.TempDir(), node: `"Timing": "relaxed",`, settings: threeDestinations})
 		defer w.close()
-		for _, id := range w.members {
-			w.start(id)
-		}
 		scenes = playScenes(w, history)
 	})
 	for _, s := range scenes {

@@ -54,6 +54,7 @@ type world struct {
 	severed  [][2]string // links of nodes to consoles and LAMs
 
 	consoleURL string // with %d for the console's number; empty: over HTTP
+	lamAddress string // the keys of a LAM's address, with %d for its number; empty: over HTTP
 }
 
 type running struct {
@@ -175,7 +176,8 @@ func (w *world) clusterText() string {
 			i+1, address, w.password, more))
 	}
 	for i := range w.lams {
-		moog = append(moog, fmt.Sprintf(`{"MoogUrl": "http://lam%d:80/events/scom", "MoogAddressDisplay": "lam%[1]d"}`, i+1))
+		address := fmt.Sprintf(cmp.Or(w.lamAddress, `"MoogUrl": "http://lam%d:80/events/scom"`), i+1)
+		moog = append(moog, fmt.Sprintf(`{%s, "MoogAddressDisplay": "lam%d"}`, address, i+1))
 	}
 	lams := ""
 	if moog != nil {
