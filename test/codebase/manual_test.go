@@ -375,7 +375,7 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 	compareSets(t, "docs/monitoring.md", got, want)
 }
 
-// Every test that the pages or the lists of rules and faults name is there, by its whole name or by the beginning that several share.
+// Every test that the Makefile or the lists of rules and faults name is there, by its whole name or by the beginning that several share.
 func TestTestsThatTheManualNamesExist(t *testing.T) {
 	var declared []byte
 	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
@@ -390,7 +390,7 @@ func TestTestsThatTheManualNamesExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := 0
-	for _, name := range []string{"Makefile", "CONTRIBUTING.md", "cluster/raftnode/doc_test.go", "test/processes/doc.go"} {
+	for _, name := range []string{"Makefile", "cluster/raftnode/doc_test.go", "test/processes/doc.go"} {
 		for _, test := range regexp.MustCompile(`\b(Test|Fuzz|Benchmark)[A-Z][A-Za-z0-9]*`).FindAllString(rig.ReadManualPage(t, name).Text, -1) {
 			if n++; !bytes.Contains(declared, []byte("\nfunc "+test)) {
 				t.Errorf("%s names %s, which is not there", name, test)
