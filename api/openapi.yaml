@@ -1837,6 +1837,9 @@ components:
         watched:
           type: boolean
           description: Its port is watched, and it is retried at once when the port is reachable again
+        onlyGroups:
+          type: boolean
+          description: The SCOM server works, but cannot select the Groups of the pipelines that wait for it
         account:
           type: string
           description: The account whose authentication failed, in which case at is the next logon; otherwise empty

@@ -44,6 +44,8 @@ type NextTry struct {
 	Account string `json:"account"`
 	// LogOn is the number that this log-on has with the same password. A directory that locks accounts counts them, too.
 	LogOn int `json:"logOn"`
+	// OnlyGroups: the console works, but cannot select the Groups of the pipelines that wait for it.
+	OnlyGroups bool `json:"onlyGroups,omitempty"`
 }
 
 // Words are the sentence about it, in two parts: the time belongs between them, unless it is zero. Page and command line say the same.

@@ -63,6 +63,9 @@ func TestADestinationCatchesUpWhenItsGroupIsBack(t *testing.T) {
 		if now := w.status("primary"); !strings.Contains(now.Verdict.Text, `"Contoso.SQL"`) || strings.Contains(fmt.Sprint(now.Warnings), "does not show") {
 			t.Errorf("the status is %q, with the warnings %q", now.Verdict.Text, now.Warnings)
 		}
+		if said := fmt.Sprint(w.trace("primary", short)); !strings.Contains(said, "hook waits, because SCOM cannot select") || strings.Contains(said, "is down") {
+			t.Errorf("trace says %s, want that only hook waits", said)
+		}
 		w.group.SetMembers("Contoso.SQL", []string{member})
 		w.await("the alert from that time", 10*time.Minute, func() bool { _, has := l.Latest(short); return has })
 	})

@@ -81,13 +81,14 @@ func nextTries(pipes []Pipeline, refused []scom.RefusedAccount) []v1.NextTry {
 		if p.ConsolesDownSince.IsZero() && p.UnansweredSince.IsZero() {
 			continue
 		}
-		next := v1.NextTry{What: v1.TrySCOM, Name: p.SCOMConsole, Pipeline: p.Name, At: p.SCOMNextTry, Try: p.SCOMTries + 1}
+		next := v1.NextTry{What: v1.TrySCOM, Name: p.SCOMConsole, Pipeline: p.Name, At: p.SCOMNextTry, Try: p.SCOMTries + 1, OnlyGroups: p.SCOMCause.OfGroups()}
 		if p.SCOMFault == alert.FaultAuth {
 			next = afterRefusal(next, refused)
 		}
 		// Pipelines share the consoles: the first question counts for all.
 		if i := slices.IndexFunc(out, func(o v1.NextTry) bool { return o.What == v1.TrySCOM && o.Name == next.Name }); i >= 0 {
 			out[i].At = earlier(out[i].At, next.At)
+			out[i].OnlyGroups = out[i].OnlyGroups && next.OnlyGroups
 			continue
 		}
 		out = append(out, next)

@@ -46,6 +46,7 @@ type Destination struct {
 	Cursor, Floor alert.Millis
 	Added         alert.Millis // when it first appeared in the settings; zero: not known
 	Restored      bool         // it is from a backup, so it existed before Added and Floor
+	WaitsForSCOM  bool
 	RateLimited   bool
 	Behind        bool // its changes wait, and SCOM may have more that it has not read
 	SendSkipped   bool // the open alerts from before Floor are sent after all

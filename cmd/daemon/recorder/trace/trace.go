@@ -226,10 +226,14 @@ func (in *inquiry) holdUp(d Destination) (clause, sentence string) {
 		if !n.Since.IsZero() {
 			state = " has been down since " + in.at(alert.MillisOf(n.Since))
 		}
-		if n.What == v1.TrySCOM {
+		switch {
+		case n.OnlyGroups:
+			if d.WaitsForSCOM {
+				return "SCOM cannot select its `Groups`", in.who(d.Pipeline) + " waits, because SCOM cannot select its `Groups`."
+			}
+		case n.What == v1.TrySCOM:
 			return "SCOM is down", "SCOM" + state + "."
-		}
-		if n.Pipeline == d.Pipeline {
+		case n.Pipeline == d.Pipeline:
 			return "the destination is down", human.Sentence(with(in.who(d.Pipeline)+state, n.Why))
 		}
 	}
