@@ -261,6 +261,27 @@ func TestTakeoverKeepsTheTokenFromOtherNodes(t *testing.T) {
 	mu.Unlock()
 }
 
+// primaryLeads is a scene in which the Primary leads after any takeover.
+type primaryLeads struct{ *scene }
+
+func (primaryLeads) TakeOver(context.Context, v1.TakeoverOrder, string) (v1.Leadership, error) {
+	return v1.Leadership{Leader: "primary"}, nil
+}
+
+func TestOnlyAWitnessTakesOverForAnotherNode(t *testing.T) {
+	for role, want := range map[string]int{"Witness": 0, "Secondary": 1} {
+		s := &scene{status: loneStatus("")}
+		s.status.Role = role
+		deps := api.Deps{Status: s.now, Office: primaryLeads{s}, Gatherer: prometheus.NewRegistry(), Log: hclog.NewNullLogger()}
+		node := httptest.NewServer(api.New(api.Config{}, deps))
+		t.Cleanup(node.Close)
+		var out bytes.Buffer
+		if code := dispatch([]string{"takeover", "--force", "--yes", "--url", node.URL}, terminal{strings.NewReader(""), &out, &out}); code != want {
+			t.Errorf("%s: exit code %d, want %d\n%s", role, code, want, &out)
+		}
+	}
+}
+
 // trying is a scene's api.Actions, of which the commands here need only Try.
 type trying struct {
 	api.Actions

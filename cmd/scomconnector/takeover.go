@@ -14,13 +14,15 @@ import (
 	"scomconnector/api/client"
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
 )
 
 var takeoverCommand = command{
 	group: operateGroup, name: "takeover", short: "make a node the leader without a majority",
 	about: `Makes a node the leader although it has no majority: the survivor of a pair without a witness, or the last node of a
 pair with a witness. It first contacts the other nodes. If one of them is the leader, the takeover is refused even with
---force; use transfer instead. It shows what may be lost, and asks for confirmation.`,
+--force; use transfer instead. It shows what may be lost, and asks for confirmation.
+A witness that takes over passes its data to the Primary or Secondary, which becomes the leader.`,
 	notes: `example: scomconnector takeover
          scomconnector takeover --force --yes --url http://scomc2:8085 --token-file operator-token
 exit code: 0 once the node is the leader, also if it already was; 1 if it was refused`,
@@ -47,8 +49,9 @@ func takeOver(t terminal, n *node, force bool) error {
 			return err
 		}
 	}
+	passedOn := s.Role == string(cluster.Witness) && l.Leader != "" // a witness only gives its data to a node that can lead
 	switch {
-	case l.Leader != s.Node:
+	case l.Leader != s.Node && !passedOn:
 		return hinted{fmt.Errorf("the takeover has finished, but the leader is %s, not %s", orNone(l.Leader), s.Node), "scomconnector status shows more"}
 	case n.json:
 		return printJSON(t, l)
