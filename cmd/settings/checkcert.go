@@ -37,14 +37,14 @@ func (c *checker) pairUntil(key, cert, private string, soon time.Duration) {
 
 // https checks the certificate of the pages. The cluster's is checked as ClusterTls, except for the host name, which other nodes ignore.
 func (c *checker) https(n *Node) {
+	cure := "cert renew adds the host of ClusterAddress; another name needs a certificate of your own"
 	if !n.ServesClusterCert() {
+		cure = "write the certificate's host name in AdvertiseUrl and in Members"
 		c.pair("Tls.CertFile", n.Tls.CertFile, n.Tls.KeyFile)
-		return
 	}
 	certs, unread := certfile.Certificates(n.Tls.CertFile)
 	if u, err := url.Parse(n.AdvertiseUrl); unread == nil && err == nil && certs[0].VerifyHostname(u.Hostname()) != nil {
-		c.warn("Tls.CertFile", "the certificate does not name %s, so clients reject it, unless that is a proxy: "+
-			"cert renew adds the host of ClusterAddress; another name needs a certificate of your own", u.Hostname())
+		c.warn("Tls.CertFile", "the certificate does not name %s, so clients reject it, unless that is a proxy: %s", u.Hostname(), cure)
 	}
 }
 
