@@ -118,7 +118,7 @@ func (s *signing) approved(t terminal, f *agentcert.Found) bool {
 	}
 	question, want := fmt.Sprintf("Sign for %s? [y/N] ", f.Name), []string{"y", "yes"}
 	if f.Ask != "" {
-		question, want = fmt.Sprintf("%s: to sign, type its name in full: ", f.Ask), []string{f.Name}
+		question, want = fmt.Sprintf("%q: %s: to sign, type the machine's name in full: ", f.File, f.Ask), []string{f.Name}
 	}
 	fmt.Fprint(t.out, question)
 	line, _ := s.answers.ReadString('\n') // its end counts as no
