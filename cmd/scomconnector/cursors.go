@@ -90,6 +90,7 @@ func sayRewind(t terminal, p v1.Cursor, to time.Time) {
 	}
 	fmt.Fprintf(t.out, "Everything that changed in SCOM since %s is sent again: %d of the alerts that are remembered,\n", stamp(to), p.Again)
 	fmt.Fprintln(t.out, "and those that were closed since and are no longer remembered. A destination that merges by signature shows no duplicates.")
+	fmt.Fprintln(t.out, "But a pager can page for these alerts, even those that FirstStart has skipped, and a chat posts them again.")
 }
 
 // oneCursor is that of the name; without one it is the only one there is of alerts.

@@ -292,7 +292,7 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, moves []v1.Mov
 			fmt.Fprintf(t.out, "%d of the %d %s would be sent, and %d filtered out.\n", d.SentThen, tried, what, tried-d.SentThen)
 		case d.StartsNow:
 			fmt.Fprintf(t.out, "None of these %d %s is sent at the start, because FirstStart is \"now\". If they were new, %d would be sent.\n", tried, what, d.SentThen)
-		case same && (d.HoldSeconds > 0 || mayMove):
+		case same && (d.HoldSeconds > 0 || mayMove || len(d.Warnings) > 0):
 			fmt.Fprintf(t.out, "%s selects the same %d %s as the settings in use.\n", name, d.SentThen, what)
 		case same:
 			fmt.Fprintf(t.out, "%s does the same as the settings in use to all %d %s.\n", name, tried, what)

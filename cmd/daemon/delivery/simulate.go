@@ -84,8 +84,11 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 	}
 	for i, d := range r.tried.OfAlerts() {
 		result := all[i].Result()
-		_, known := r.inUse.Predecessor(d)
+		before, known := r.inUse.Predecessor(d)
 		result.StartsNow = !known && r.tried.Sending(d).FirstStart == "now"
+		if known && r.inUse.Sending(before).FirstStart == "now" && r.tried.Sending(d).SendSkipped {
+			result.Warnings = append(result.Warnings, `FirstStart "open" sends all skipped alerts, and a pager pages for each. The status shows how many there are.`)
+		}
 		if source.affects(all[i].Encoders()...) {
 			result.Warnings = append(result.Warnings, source.warning())
 		}
