@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -43,6 +44,7 @@ func certificateFiles(t *testing.T) (files map[string]certificateFile, cert, key
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"primary"}, NotAfter: time.Now().AddDate(1, 0, 0)}
+	template.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)} // the host of the pages, or check warns of that
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
 	if err != nil {
 		t.Fatal(err)
