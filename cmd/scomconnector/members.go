@@ -19,7 +19,7 @@ is wrong with it. SAFE TO STOP says whether delivery would go on without that no
 	flags: asking(showMembers),
 	subs: []command{membersAddCommand, {
 		name: "remove", arg: "ID", about: "asks for confirmation, and removes a member that is no longer in any node.json. " +
-			"To remove a node permanently: stop it, remove it " +
+			"To remove a node permanently: stop it, and if only one node remains, wait until the stopped node has no VOTE. Remove it " +
 			"from Members in every other node.json, restart those nodes one at a time, the leader last, then run this",
 		flags: changing(removeMember),
 	}},

@@ -93,7 +93,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 			result.Warnings = append(result.Warnings, source.warning())
 		}
 		if len(d.Groups) > 0 {
-			result.Warnings = append(result.Warnings, "Groups was not applied: these are the alerts of all groups.")
+			result.Warnings = append(result.Warnings, "This preview ignores Groups, and does not check their names. It counts the alerts of all groups.")
 		}
 		out.Destinations = append(out.Destinations, result)
 	}
