@@ -231,6 +231,33 @@ func TestFiveThousandClosesWaitOutAnHourAndAreDrainedWithinTenSeconds(t *testing
 	})
 }
 
+// An outage halves the queries step by step, and may end at any of those sizes.
+func TestClosesShareTheirWritesAfterAnOutageOfAnyLength(t *testing.T) {
+	for failures := range 12 {
+		t.Run(fmt.Sprint(failures, " failed queries"), func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newRig(t)
+				for n := range 1000 {
+					r.scom.set(n, 0)
+					r.out.close(n)
+				}
+				r.scom.setFault(func(q alert.Query) error {
+					if r.scom.asked > failures {
+						return nil
+					}
+					return faultAll(alert.FaultTransport)(q)
+				})
+				r.begin()
+				r.pass(time.Hour)
+				if n := r.out.pending(); n != 0 || r.scom.writes > 20 {
+					t.Errorf("%d closes wait after %d writes, want none after at most 20", n, r.scom.writes)
+				}
+				r.end()
+			})
+		})
+	}
+}
+
 // A request that came while SCOM was away has not waited since before it was there.
 func TestARequestWaitsSinceItCame(t *testing.T) {
 	bubble(t, func(t *testing.T) {

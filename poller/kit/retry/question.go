@@ -27,6 +27,8 @@ type Portion struct {
 	most   int // the largest size
 	failed int // the size that was too much; zero: none is known
 	at     time.Time
+	// An outage also fails queries of some size. So failed is a limit only once a second attempt to reach that size has failed.
+	growing, confirmed bool
 }
 
 // NewPortion begins with the largest size.
@@ -35,6 +37,7 @@ func NewPortion(most int) Portion { return Portion{Size: most, most: most} }
 // Failed makes the next question smaller than one for n alerts, and reports whether that is
 // possible.
 func (p *Portion) Failed(n int, now time.Time) bool {
+	p.confirmed, p.growing = p.growing && p.failed != 0, false
 	p.Size, p.failed, p.at = max(n/2, 1), n, now
 	return n > 1
 }
@@ -44,7 +47,7 @@ func (p *Portion) Answered(n int, now time.Time) {
 	if n >= p.failed || now.Sub(p.at) >= LimitHolds { // the console was away, or under load
 		p.failed = 0
 	}
-	if p.failed == 0 || 2*p.Size < p.failed {
-		p.Size = min(2*p.Size, p.most)
+	if p.failed == 0 || !p.confirmed || 2*p.Size < p.failed {
+		p.Size, p.growing = min(2*p.Size, p.most), true
 	}
 }
