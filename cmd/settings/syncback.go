@@ -34,7 +34,7 @@ func (c *Cluster) SyncedBack() []Destination {
 // SyncBack reads the secrets of a destination that SyncsBack.
 func (c *Cluster) SyncBack(d Destination) (s SyncBack, err error) {
 	e, t := d.entry, typeNamed(d.Type)
-	s.Config = syncback.Config{Destination: d.Name, Product: t.product, SendsFields: e.Changes == "all"}
+	s.Config = syncback.Config{Destination: d.Name, Product: t.product, Server: e.apiURL(), SendsFields: e.Changes == "all"}
 	for _, action := range e.SyncBack {
 		s.Actions = append(s.Actions, syncback.Action(action))
 	}

@@ -124,7 +124,8 @@ func (w *Worker) wasReopened(id string) bool {
 }
 
 func (w *Worker) requestOf(id alert.ID, c Change) Request {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %q %q", c.Action, c.Key, c.ID))
+	// All destinations share the outbox, and two servers can have the same IDs, such as an instance and its clone.
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %q %q", w.cfg.Server, c.Action, c.Key, c.ID))
 	who, number := w.plain(c.Who), w.plain(c.Number)
 	r := Request{ID: idPrefix + hex.EncodeToString(sum[:7]), Alert: id, Action: c.Action, At: c.At}
 	r.From = fmt.Sprintf("%s (%s)", human.Join(" in ", who, w.cfg.Product), human.Join(", ", "destination "+w.cfg.Destination, number))

@@ -53,7 +53,7 @@ type Update struct {
 type Change struct {
 	Action Action
 	Key    string    // the alert's signature
-	ID     string    // tells this action from a later one of the same kind on the same alert
+	ID     string    // tells this action from others of the same kind on the same alert at this server
 	At     time.Time // by this node's clock
 	Who    string
 	Number string // of the incident

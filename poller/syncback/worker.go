@@ -28,6 +28,7 @@ const (
 type Config struct {
 	Destination string
 	Product     string // such as PagerDuty
+	Server      string // the API's address; unlike Destination, it stays the same after a rename
 	Source      Source
 	Actions     []Action
 	// SendsFields: the destination is sent a change of TicketId, which would reopen an alert that a person has ended there.

@@ -166,7 +166,8 @@ func (s Source) read(ctx context.Context, api syncback.API, e *logEntry, at time
 	}
 	complete = true
 	for _, a := range s.ours(alerts) {
-		c := syncback.Change{Action: e.action(), Key: a.Key, ID: e.ID, At: at, Who: e.Agent.Summary, Ended: a.Status == resolved}
+		// All accounts have the same server, so the mark keeps their IDs apart.
+		c := syncback.Change{Action: e.action(), Key: a.Key, ID: s.Mark + e.ID, At: at, Who: e.Agent.Summary, Ended: a.Status == resolved}
 		c.Number = strconv.FormatInt(e.Incident.Number, 10)
 		if closes := c.Action == syncback.Close; closes != c.Ended {
 			complete = complete && !closes // an alert may be resolved a moment after its incident
@@ -180,7 +181,7 @@ func (s Source) read(ctx context.Context, api syncback.API, e *logEntry, at time
 			}
 			c.Doubt = e.doubt(a, len(alerts))
 		}
-		ticket := syncback.Change{Action: syncback.Ticket, Key: a.Key, ID: e.Incident.ID, At: at, Number: c.Number, Ended: c.Ended}
+		ticket := syncback.Change{Action: syncback.Ticket, Key: a.Key, ID: s.Mark + e.Incident.ID, At: at, Number: c.Number, Ended: c.Ended}
 		changes = append(changes, ticket, c)
 	}
 	return changes, complete, nil

@@ -13,22 +13,31 @@ import (
 // syncBackStory runs once for each kind, with one destination that has all of SyncBack.
 func syncBackStory(t *testing.T, nodes int, kinds []*dialect, tell func(s *site, to destination)) {
 	for _, kind := range kinds {
-		t.Run(kind.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := newSite(t, 0)
-				d := destination{receiver: s.newReceiver(kind.name, kind), name: kind.name, filter: notInMaintenance, sending: *kind.vendor}
-				d.openAccount(allVerbs)
-				s.install(nodes, config{repeats: true, destinations: []destination{d}})
-				defer s.close()
-				for _, n := range s.nodes {
-					s.start(n)
-				}
-				s.pass(moment)
-				tell(s, d)
-				s.checkAllFollowed()
-			})
-		})
+		storyWithAccounts(t, nodes, kind, []string{kind.name}, func(s *site, to []destination) { tell(s, to[0]) })
 	}
+}
+
+// storyWithAccounts has such a destination for each name, with an account of its own.
+func storyWithAccounts(t *testing.T, nodes int, kind *dialect, names []string, tell func(s *site, to []destination)) {
+	t.Run(kind.name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t, 0)
+			var all []destination
+			for _, name := range names {
+				d := destination{receiver: s.newReceiver(name, kind), name: name, filter: notInMaintenance, sending: *kind.vendor}
+				d.openAccount(allVerbs)
+				all = append(all, d)
+			}
+			s.install(nodes, config{repeats: true, destinations: all})
+			defer s.close()
+			for _, n := range s.nodes {
+				s.start(n)
+			}
+			s.pass(moment)
+			tell(s, all)
+			s.checkAllFollowed()
+		})
+	})
 }
 
 var bothVendors = []*dialect{pagerDuty, serviceNow}
@@ -105,6 +114,22 @@ func TestAnEarlierResolveEndsNoWarningAfterARestart(t *testing.T) {
 		s.pass(overdue)
 		s.expectState(a, 0)
 	})
+}
+
+// Both accounts give their log entries or rows the same IDs, as a clone of a ServiceNow instance does.
+func TestATimerInOneAccountHidesNoResolveInAnother(t *testing.T) {
+	for _, kind := range bothVendors {
+		storyWithAccounts(t, 1, kind, []string{kind.name, "other"}, func(s *site, to []destination) {
+			a := s.delivered()
+			s.pass(historyTime)
+			s.timeOut(to[0], a)
+			s.pass(overdue)
+			s.expectState(a, 0)
+			s.resolveThere(to[1], a)
+			s.pass(overdue)
+			s.expectState(a, scomtest.Closed)
+		})
+	}
 }
 
 // Random histories have so many faults that they excuse most delays. Here only the vendor has some.
