@@ -8,8 +8,8 @@ import (
 	"scomconnector/cluster/state"
 )
 
-// RestoredName is a file next to node.json, which join leaves there with the backup of a node that had run. If that node then has to give
-// a cluster its first settings, the state of the earlier cluster is lost.
+// RestoredName is a file next to node.json, which join leaves there with the backup of a node that had run, or when it replaces a
+// Primary. If that node then has to give a cluster its first settings, the state of the earlier cluster is lost.
 const RestoredName = "restored"
 
 // backupAuthor begins the author of such first settings. So the same command records them and the loss, or neither.

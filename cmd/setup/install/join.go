@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/setup/joinfile"
@@ -24,7 +25,7 @@ var ErrForeign = errors.New("the file is not for the node that is installed here
 // originName is the file that says which join file or backup the folder came from.
 const originName = "joined-from"
 
-const restoredText = "This node was rebuilt from a backup. If it starts a new cluster, the status reports the open alerts that FirstStart now skips.\n"
+const restoredText = "This node was rebuilt. If it starts a new cluster, the status reports the open alerts that FirstStart now skips.\n"
 
 // Join writes the folder from a join file or a backup. With the same file as before it only adds what is missing. Another file of the
 // same node replaces the files of a node without data. It writes no bootstrap mark, so a member waits for its cluster.
@@ -47,7 +48,8 @@ func (d Folder) Join(f *joinfile.File) (*settings.Node, error) {
 	if err := d.create(); err != nil {
 		return nil, err
 	}
-	if f.Kind == joinfile.Backup && !f.Stopped {
+	replacesPrimary := f.NewMembers && theirs.Role == cluster.Primary
+	if f.Kind == joinfile.Backup && !f.Stopped || replacesPrimary {
 		if err := d.write(settings.RestoredName, []byte(restoredText)); err != nil {
 			return nil, err
 		}
