@@ -128,7 +128,7 @@ func (n *Node) outlook() cluster.Outlook {
 	case n.cfg.Role == cluster.Witness && !n.lastCopy():
 		o.Refusal = "a witness cannot become leader: take over on the Primary or the Secondary"
 	case len(n.peers) == 0:
-		o.Refusal = "this cluster has one node, which becomes leader automatically"
+		o.Refusal = "Members has one node, which needs no takeover; if it waits for a removed node, put that back into Members, restart, and take over"
 	case n.ident().Forced.Pending():
 		o.Refusal = "this node is taking over"
 	default:
