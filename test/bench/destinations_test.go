@@ -20,8 +20,9 @@ import (
 	"scomconnector/test/rig"
 )
 
-// usualGap is the time between two new alerts at a usual site: 40 a minute.
-const usualGap = 1500 * time.Millisecond
+// usualGap is the time between two new alerts at a usual site: about 40 a minute. With exactly 1.5 s, alerts would be raised at only
+// two points of the one-second poll cycle, and the measured latency would depend on when the run began.
+const usualGap = 1515 * time.Millisecond
 
 // BenchmarkFourDestinations is BenchmarkThroughput with one node and four LAMs, each of which gets every alert.
 func BenchmarkFourDestinations(b *testing.B) {
