@@ -208,7 +208,19 @@ func filled(t *testing.T, c *clustertest.Cluster) {
 			do(op)
 		}
 	}
+	// The third format. The Amend of d2 ends up in a base, because the pipeline is carried; that of d1 stays a delta.
+	amend := func(name string, p int) {
+		info, _ := c.Node("primary").View().State.Pipeline(name)
+		op := state.Amend{Pipeline: name, Rewinds: info.Rewinds, SetBack: alert.MillisOf(at.Add(-time.Minute))}
+		for k := range 20 {
+			op.Replaced = append(op.Replaced, alert.Version{ID: id(p*100_000 + k), LastModified: op.SetBack, State: uint8(k)})
+			op.Severities = append(op.Severities, alert.Rated{ID: id(p*100_000 + k), Severity: alert.Error - alert.Severity(k%3)})
+		}
+		do(op)
+	}
+	amend("alerts/d2", 2)
 	do(state.Rewind{Pipeline: "alerts/d1", To: alert.MillisOf(at.Add(10 * time.Minute)), Author: "anna", At: at})
+	amend("alerts/d1", 1)
 	for i := range 3 {
 		do(state.Send{Pipeline: "alerts/d1", Order: state.Order{Alert: id(800_000 + i), From: long("anna ü", 512), At: at}})
 	}
@@ -272,6 +284,11 @@ func TestAFullPrefixIsReadBack(t *testing.T) {
 		}
 		if read.damaged != "" || !bytes.Equal(clustertest.Bytes(t, read.state), clustertest.Bytes(t, c.Node("primary").View().State)) {
 			t.Errorf("it is another state; damaged %q", read.damaged)
+		}
+		for name, id := range map[string]string{"alerts/d1": "0000000000100000", "alerts/e2": "0000000000200000"} {
+			if got := read.state.Severity(name, alert.ID([]byte(id))); got != alert.Error {
+				t.Errorf("%s has the severity %v, want the one that was sent", name, got)
+			}
 		}
 		if *keepKeys == "" {
 			return

@@ -98,11 +98,13 @@ func keep(t *testing.T, name string) {
 	solo(t, dir, func(n *Node, term cluster.Term) {
 		commitN(t, term, 0, 200)
 		fillToLimits(t, n, term, "before")
+		amendToLimits(t, n, term, 'b')
 		if err := n.raft.inst.Load().raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
 		commitN(t, term, 200, 230)
 		fillToLimits(t, n, term, "after")
+		amendToLimits(t, n, term, 'a')
 		archiveNow(t, n)
 	})
 	pack(t, dir, name+".tar.gz")
@@ -194,6 +196,28 @@ func fillToLimits(t *testing.T, n *Node, term cluster.Term, part string) {
 	fillOutbox(part, at, do, ids, long)
 	if n := len(refused) - len(slices.DeleteFunc(refused, func(err error) bool { return err != nil })); n < 5 {
 		t.Errorf("%s: %d commands were refused, want one for each limit", part, n)
+	}
+}
+
+// amendToLimits gives the state the third format: as many severities and earlier times as one command may have, and a cursor that went back.
+func amendToLimits(t *testing.T, n *Node, term cluster.Term, part byte) {
+	at := alert.MillisOf(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC))
+	sent, amend := state.Commit{Pipeline: "p", Cursor: at}, state.Amend{Pipeline: "p", SetBack: at - 60_000}
+	for i := range state.MaxAmended {
+		id := alert.ID{part, byte(i >> 8), byte(i), 3}
+		sent.Sent = append(sent.Sent, alert.Version{ID: id, LastModified: at})
+		amend.Replaced = append(amend.Replaced, alert.Version{ID: id, LastModified: at - 60_000, State: uint8(i)})
+		amend.Severities = append(amend.Severities, alert.Rated{ID: id, Severity: alert.Error - alert.Severity(i%3)})
+	}
+	for _, op := range []state.Op{sent, amend} {
+		if res, err := term.Propose(t.Context(), op); err != nil || res.Err != nil {
+			t.Fatalf("%T: %v, %v", op, err, res.Err)
+		}
+	}
+	s, first := n.View().State, amend.Replaced[0]
+	p, _ := s.Pipeline("p")
+	if v, _ := s.Sent("p", first.ID); v != first || p.Cursor != amend.SetBack || s.Severity("p", first.ID) != alert.Error {
+		t.Errorf("the state lacks the amendment: %+v, %+v", p, v)
 	}
 }
 

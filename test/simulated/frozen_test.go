@@ -40,7 +40,22 @@ func TestANodeResumesFromTheFolderOfEveryRelease(t *testing.T) {
 	if *keepNode != "" {
 		freezeNode(t, filepath.Join("testdata", "nodes", *keepNode+".zip"))
 	}
-	paths, err := filepath.Glob(filepath.Join("testdata", "nodes", "*.zip"))
+	forFrozenFolders(t, filepath.Join("testdata", "nodes"), func(t *testing.T, dir string) {
+		onFolder(t, dir, func(w *world) {
+			w.playFrozenPast(false)
+			w.start("primary")
+			w.await("it leads", time.Minute, func() bool { return w.leads("primary") })
+			w.checkFrozenState()
+			w.checkFrozenRecord()
+			w.checkFrozenHistory()
+			w.checkFrozenWorkIsFinished()
+		})
+	})
+}
+
+// forFrozenFolders runs a subtest on a copy of each data folder that is kept in a folder of testdata.
+func forFrozenFolders(t *testing.T, kept string, test func(t *testing.T, dir string)) {
+	paths, err := filepath.Glob(filepath.Join(kept, "*.zip"))
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("there is no folder of any release: %v", err)
 	}
@@ -55,15 +70,7 @@ func TestANodeResumesFromTheFolderOfEveryRelease(t *testing.T) {
 			if err := os.CopyFS(dir, archive); err != nil {
 				t.Fatal(err)
 			}
-			onFolder(t, dir, func(w *world) {
-				w.playFrozenPast(false)
-				w.start("primary")
-				w.await("it leads", time.Minute, func() bool { return w.leads("primary") })
-				w.checkFrozenState()
-				w.checkFrozenRecord()
-				w.checkFrozenHistory()
-				w.checkFrozenWorkIsFinished()
-			})
+			test(t, dir)
 		})
 	}
 }
@@ -84,6 +91,10 @@ func freezeNode(t *testing.T, path string) {
 		w.start("primary")
 		w.playFrozenPast(true)
 	})
+	zipFolder(t, dir, path)
+}
+
+func zipFolder(t *testing.T, dir, path string) {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
 		t.Fatal(err)
@@ -173,7 +184,16 @@ func (w *world) checkFrozenState() {
 	}
 }
 
+// frozenEarly reports whether the subtest's folder is from a release up to 854f264.
+func (w *world) frozenEarly() bool {
+	return slices.Contains([]string{"v0-8674215.zip", "v0-854f264.zip"}, filepath.Base(w.t.Name()))
+}
+
 func (w *world) checkFrozenRecord() {
+	echo := v1.TracedDelivered
+	if w.frozenEarly() { // they did not send the echo of a close
+		echo = v1.TracedQuiet
+	}
 	for _, want := range []struct {
 		id, name, fate string
 		minute         int // in which it has a step
@@ -182,7 +202,7 @@ func (w *world) checkFrozenRecord() {
 		{frozenHeld, "held", v1.TracedHeld, 1},
 		{frozenParked, "poison", v1.TracedParked, 1},
 		{frozenLate, "late", v1.TracedLate, 20},
-		{frozenClosed, "closed", v1.TracedQuiet, 24},
+		{frozenClosed, "closed", echo, 24},
 	} {
 		found := w.trace("primary", want.id).Alerts
 		if len(found) != 1 {
@@ -205,8 +225,11 @@ func (w *world) checkFrozenHistory() {
 			got = append(got, [3]int{s.Delivered, s.HeldBack, s.Late})
 		}
 	}
-	// The second version of the settings holds the same two alerts back again.
-	if want := [][3]int{{14, 2, 0}, {1, 2, 1}}; !slices.Equal(got, want) || !h.Since.Equal(frozenMinute(0)) {
+	want := [][3]int{{14, 2, 0}, {2, 0, 1}}
+	if w.frozenEarly() { // they sent no echo, and counted the same two alerts as held back again under the second version of the settings
+		want[1] = [3]int{1, 2, 1}
+	}
+	if !slices.Equal(got, want) || !h.Since.Equal(frozenMinute(0)) {
 		w.t.Errorf("delivered, held back and late in each quarter of an hour since %v: got %v, want %v", h.Since, got, want)
 	}
 	if !slices.ContainsFunc(h.Faults, func(f v1.HistoryFault) bool {
