@@ -37,7 +37,7 @@ soak:
 
 # Is it as fast as it was, and as others? Delivers the same backlog with an older program, with this one and with Benthos, in turn, to
 # one destination and to four, and prints the medians: five rounds, at most 15 minutes.
-# `make bench ROUNDS=1` is the short way, OLD=COMMIT compares with another commit than the last release, 854f264.
+# `make bench ROUNDS=1` is the short way, OLD=COMMIT compares with another commit than the last release, 4abbe0e5.
 bench:
 	go test ./test/bench -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 

@@ -75,7 +75,7 @@
 //   - The advice of each leaderless state ends with a leader. test/simulated: TestFollowingTheAdviceEndsWithALeader; test/processes:
 //     TestFollowingTheAdviceOnAnEtcdEndsWithALeader.
 //   - The cures of upgrade-check --to let each release run again, and settings keep their meaning. test/processes:
-//     TestTheCuresOpenTheWayBackToEachRelease, TestCompactOpensTheWayBackToTheLastRelease, TestSettingsMeanWhatTheyMeantInTheLastRelease.
+//     TestTheCuresOpenTheWayBackToEachRelease, TestCompactOpensTheWayBackToTheThirdRelease, TestSettingsMeanWhatTheyMeantInTheLastRelease.
 //   - The winner may have the older copy. TestTheReturningPartnerHandsOverWhatTheOlderCopyLacks; cluster/state:
 //     TestTheSettingsOfTheOnlySideThatChangedThemWin; test/convergence: TestAlertsThatOnlyTheReturningNodeSentAreClosed.
 //   - availability: a node takes over that has a whole copy and can deliver, also after a restart or without a vote.

@@ -158,7 +158,7 @@ func TestHTTPSIsTurnedOnAsTheManualSaysAndNoCloseIsLost(t *testing.T) {
 	t.Run("three nodes", func(t *testing.T) { three(t).turnOnHTTPS(&moogfarmd{t: t, source: moobot(t)}) })
 	t.Run("the moobot of 854f264", func(t *testing.T) {
 		s := three(t)
-		s.turnOnHTTPS(&moogfarmd{t: t, lenient: true, source: string(s.Read(filepath.Join(rig.SourceOf(t, "854f264"), "deploy/moogsoft/AlertMgr.js")))})
+		s.turnOnHTTPS(&moogfarmd{t: t, lenient: true, source: string(s.Read(filepath.Join(rig.SourceOf(t, rig.ThirdRelease), "deploy/moogsoft/AlertMgr.js")))})
 	})
 	t.Run("a single node", func(t *testing.T) {
 		s, said := newHTTPSSite(t, "--primary", "127.0.0.1"), ""

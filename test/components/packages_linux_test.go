@@ -64,7 +64,7 @@ func (d *debian) put(from, to string) {
 
 // versions of the packages that the tests make; the first has the program of the last release.
 const (
-	olderPackage = "0.0.0~git20260101000000." + rig.LastRelease + "00000"
+	olderPackage = "0.0.0~git20260101000000." + rig.LastRelease + "0000"
 	newerPackage = "0.0.0~git20260601000000.abcdef123456"
 )
 

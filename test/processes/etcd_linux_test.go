@@ -15,6 +15,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
 )
 
 // onAnEtcd runs a test of real time with a real etcd.
@@ -151,7 +152,7 @@ func etcdPairReportsARestore(t *testing.T, v etcdrig.Version) {
 func TestAnEtcdPairIsUpgradedNodeByNode(t *testing.T) {
 	etcdrig.Need(t)
 	// TestTheCuresOpenTheWayBackToEachRelease upgrades the second release.
-	forReleases(t, []string{rig.FirstRelease, rig.LastRelease}, upgradeEtcdPair)
+	forReleases(t, testmain.Size([]string{rig.FirstRelease, rig.LastRelease}, []string{rig.FirstRelease, rig.ThirdRelease, rig.LastRelease}), upgradeEtcdPair)
 }
 
 func upgradeEtcdPair(t *testing.T, old string) {

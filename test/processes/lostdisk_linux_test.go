@@ -218,9 +218,10 @@ func TestALostDiskIsLockedOut(t *testing.T) {
 	installThree(newEmptySite(t), "", "--https", "--read-token").lockOutTheSecondary("operator-token", "callback-token", "read-token")
 }
 
+// Up to the third release, the witness was given the operator token of the other nodes.
 func TestALostDiskIsLockedOutAfterAnUpgrade(t *testing.T) {
 	testmain.Long(t)
-	s := installThree(newEmptySite(t), rig.ReleasedProgram(t, rig.LastRelease))
+	s := installThree(newEmptySite(t), rig.ReleasedProgram(t, rig.ThirdRelease))
 	for _, i := range []int{1, 0, 2} {
 		if i == 2 {
 			s.refuseTheOldWitness()

@@ -74,9 +74,9 @@ func TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover(t *testing.T) {
 	am.awaitOpen(p)
 }
 
-// A cluster with open incidents goes back to the last release, with compact as its only cure. The release pages for none of them again,
-// and resolves them all.
-func TestCompactOpensTheWayBackToTheLastRelease(t *testing.T) {
+// A cluster with open incidents goes back to the last release of the second format, with compact as its only cure. The release pages for
+// none of them again, and resolves them all.
+func TestCompactOpensTheWayBackToTheThirdRelease(t *testing.T) {
 	t.Parallel()
 	for shape, want := range map[string][]compat.Cause{ // the obstacles before compact, sorted
 		"pair": {compat.CauseLog, compat.CauseState},
@@ -84,7 +84,7 @@ func TestCompactOpensTheWayBackToTheLastRelease(t *testing.T) {
 	} {
 		t.Run(shape, func(t *testing.T) {
 			rig.Long(t)
-			older := rig.ReleasedProgram(t, rig.LastRelease)
+			older := rig.ReleasedProgram(t, rig.ThirdRelease)
 			newer, err := rig.Program()
 			if err != nil {
 				t.Fatal(err)
@@ -99,17 +99,17 @@ func TestCompactOpensTheWayBackToTheLastRelease(t *testing.T) {
 			s.begin()
 			closes := s.closesWait() // they are sent after the first errors were committed
 			leader := p.Assembled()
-			if _, found := obstacles(p, leader, rig.LastRelease); !slices.Equal(slices.Sorted(maps.Keys(found)), want) {
+			if _, found := obstacles(p, leader, rig.ThirdRelease); !slices.Equal(slices.Sorted(maps.Keys(found)), want) {
 				t.Errorf("the obstacles are %v, want %v", found, want)
 			}
 
 			mustRun(p, "compact", "--url", p.Procs[1].URL)
 			s.change() // pages after compact must not close the way again
 			s.agree()
-			if _, found := obstacles(p, leader, rig.LastRelease); len(found) > 0 {
+			if _, found := obstacles(p, leader, rig.ThirdRelease); len(found) > 0 {
 				t.Fatalf("after compact the obstacles are %v", found)
 			}
-			rollBy(p, older, newer, "--to", rig.LastRelease)
+			rollBy(p, older, newer, "--to", rig.ThirdRelease)
 			s.change()
 			p.FlowsBy(p.Assembled())
 			closesDone(p, closes)

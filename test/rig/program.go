@@ -66,14 +66,16 @@ const SampleSettings = "../../cmd/setup/testdata/original.json"
 const (
 	FirstRelease  = "7742a0b"
 	SecondRelease = "8674215"
-	LastRelease   = "854f264"
+	ThirdRelease  = "854f264"
+	LastRelease   = "4abbe0e5"
 )
 
 // releaseVersions are what the Makefile of each release calls it.
 var releaseVersions = map[string]string{
 	FirstRelease:  FirstRelease,
 	SecondRelease: "0.0.0~git20261225064113.86742157d03a",
-	LastRelease:   "0.0.0~git20261226184808.854f2645d6e0",
+	ThirdRelease:  "0.0.0~git20261226184808.854f2645d6e0",
+	LastRelease:   "0.0.0~git20261231012558.4abbe0e57e6e",
 }
 
 // ProgramOf builds the program of a commit from git's history.

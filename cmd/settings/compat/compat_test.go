@@ -13,6 +13,7 @@ const (
 	own        = "v2.0.0"
 	secondLong = "0.0.0~git20261225064113.86742157d03a"
 	thirdLong  = "0.0.0~git20261226184808.854f2645d6e0"
+	fourthLong = "0.0.0~git20261231012558.4abbe0e57e6e"
 )
 
 func with(keys string) []byte {
@@ -22,7 +23,7 @@ func with(keys string) []byte {
 
 func TestVersionsNameReleases(t *testing.T) {
 	for version, want := range map[string]string{
-		first: first, second: second, secondLong: second, thirdLong: third, first + "-dirty": first, "dev": "", own: "", "": "",
+		first: first, second: second, secondLong: second, thirdLong: third, fourthLong: fourth, first + "-dirty": first, "dev": "", own: "", "": "",
 	} {
 		if r, known := Find(version); r.Name != want || known != (want != "") {
 			t.Errorf("%q is the release %q, want %q", version, r.Name, want)
@@ -56,6 +57,7 @@ func TestObstacles(t *testing.T) {
 		"back after a rewind":                 {runs: own, to: second, stored: stored(2, v1.MemberStore{Command: 23}), want: []Cause{CauseLog}},
 		"back to the third after a rewind":    {runs: own, to: third, stored: stored(3, v1.MemberStore{Command: 23, Snapshot: 3})},
 		"back to the third with severities":   {runs: own, to: third, stored: stored(4, v1.MemberStore{Command: 24}), want: []Cause{CauseState, CauseLog}},
+		"back to the fourth with severities":  {runs: own, to: fourth, stored: stored(4, v1.MemberStore{Command: 25, Snapshot: 4})},
 		"the third on etcd 3.7":               {runs: secondLong, to: third, etcd: "3.7.0"},
 		"back with an order in the snapshot":  {runs: own, to: first, stored: stored(2, v1.MemberStore{Snapshot: 3}), want: []Cause{CauseLog}},
 		"back from a node that cannot say":    {runs: secondLong, to: first, want: []Cause{CauseUnknown}},
@@ -131,7 +133,8 @@ func TestARefusalShowsNoSecret(t *testing.T) {
 	}
 }
 
-func TestCombinationsThatOnlyThisReleaseAccepts(t *testing.T) {
+func TestCombinationsThatTheThirdReleaseRefuses(t *testing.T) {
+	later, _ := Find(fourth)
 	release, _ := Find(third)
 	for text, want := range map[string]string{
 		strings.Replace(string(with("")), `"UserId"`, `"Auth": "windows", "LoginForm": "(Network)", "UserId"`, 1):                    "LoginForm",
@@ -139,6 +142,9 @@ func TestCombinationsThatOnlyThisReleaseAccepts(t *testing.T) {
 	} {
 		if got := release.RefusedSettings([]byte(text)); len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("got %q, want one refusal of %s", got, want)
+		}
+		if got := later.RefusedSettings([]byte(text)); len(got) > 0 {
+			t.Errorf("%s refuses %q", fourth, got)
 		}
 	}
 }

@@ -29,13 +29,14 @@ const (
 	first  = "7742a0b"
 	second = "8674215"
 	third  = "854f264"
+	fourth = "4abbe0e5"
 )
 
 //go:embed releases/*.json
 var files embed.FS
 
 var releases = sync.OnceValue(func() []Release {
-	all := []Release{{Name: first}, {Name: second}, {Name: third}}
+	all := []Release{{Name: first}, {Name: second}, {Name: third}, {Name: fourth}}
 	for i := range all {
 		all[i].rank = i
 		text, err := files.ReadFile("releases/" + all[i].Name + ".json")
