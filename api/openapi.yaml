@@ -1358,7 +1358,10 @@ components:
           type: number
         startsNow:
           type: boolean
-          description: The destination is new, with FirstStart now, so it gets the alerts of sentThen only if they change.
+          description: The destination is new, with FirstStart now, so it does not get the alerts of sentThen at the start.
+        acknowledged:
+          type: integer
+          description: How many of freed do not page, because they are Acknowledged in SCOM.
         spared:
           type: integer
           description: How many of sentThen were closed within holdSeconds, and would not have been sent.
@@ -1407,6 +1410,9 @@ components:
         eventThen:
           type: string
           description: With the other settings
+        acknowledged:
+          type: boolean
+          description: The destination is a pager, and the alert opens no incident there while it is Acknowledged.
     SimulatedReason:
       type: object
       required: [part, count, name, host]

@@ -105,7 +105,8 @@ func (o *batcher) awaitSender(ctx context.Context) {
 
 // handOver gives the batch in hand, if there is one, and e to the sender. False: ctx has ended.
 func (o *batcher) handOver(ctx context.Context, e *end) bool {
-	o.p.live.skipped.Store(int64(len(o.skipped.shown)))
+	o.p.live.skipped.Store(int64(len(o.skipped.older)))
+	o.p.live.acknowledged.Store(int64(len(o.skipped.acknowledged)))
 	// While the last poll still waits for the sender, the batch in hand takes the next poll's rows too. With a batch for each poll, a destination
 	// that is slower than the polls would hold up its reader, which would then read SCOM by itself for good.
 	if e != nil && e.mayWait && o.endedLast && len(o.queue.work) > 0 {

@@ -28,12 +28,13 @@
 // was sent. It asks one query between two polls, so that it delays no new alert for longer.
 //
 // What becomes of a row is up to the package decide; known.go gathers its inputs. Alerts that need a decision when no poll shows them
-// are read again by id (reread.go). A pager's waiting events are pruned and reordered (pacer.go).
+// are read again by id (reread.go). A pager's waiting events are withdrawn (withdraw.go) and reordered (pacer.go).
 //
-// The map also says which alerts the destination may have, whose closes pass any Filter (mayhave.go).
+// The map also says which alerts the destination may have, whose closes pass any Filter (mayhave.go). For a pager or chat, it
+// also holds the baselines of alerts that were not sent (baselines.go).
 //
 // The delivered map has a limit. The cursor stays before the oldest alert that has no place there,
-// and new errors are sent all the same (room.go).
+// and the last places are kept for new errors (room.go).
 //
 // A destination that forgets open alerts is sent them again each minute, from memory (firing.go).
 //

@@ -52,23 +52,34 @@ func (s *filterCount) pass(id alert.ID) {
 	}
 }
 
-// skipped are the open alerts that FirstStart "now" leaves out, with when SCOM last showed each. Reconciles show them. The zero value is empty.
+// skipped are the open alerts that the Filter selects and that are not sent, with when SCOM last showed each. Reconciles show them.
+// The zero value is empty.
 type skipped struct {
-	shown map[alert.ID]time.Time
+	older        map[alert.ID]time.Time // FirstStart "now" leaves them out
+	acknowledged map[alert.ID]time.Time // a pager is not triggered for them
 }
 
-func (s *skipped) add(id alert.ID, at time.Time) {
-	if s.shown == nil {
-		s.shown = map[alert.ID]time.Time{}
+func (s *skipped) add(id alert.ID, at time.Time, acknowledged bool) {
+	if s.older == nil {
+		s.older, s.acknowledged = map[alert.ID]time.Time{}, map[alert.ID]time.Time{}
 	}
-	if _, again := s.shown[id]; again || len(s.shown) < maxCounted {
-		s.shown[id] = at
+	shown := s.older
+	if acknowledged {
+		shown = s.acknowledged
+	}
+	if len(shown) < maxCounted {
+		shown[id] = at
 	}
 }
 
-func (s *skipped) remove(id alert.ID) { delete(s.shown, id) }
+func (s *skipped) remove(id alert.ID) {
+	delete(s.older, id)
+	delete(s.acknowledged, id)
+}
 
 // compared forgets the alerts that a reconcile, which began then, has not shown.
 func (s *skipped) compared(began time.Time) {
-	maps.DeleteFunc(s.shown, func(_ alert.ID, at time.Time) bool { return at.Before(began) })
+	unshown := func(_ alert.ID, at time.Time) bool { return at.Before(began) }
+	maps.DeleteFunc(s.older, unshown)
+	maps.DeleteFunc(s.acknowledged, unshown)
 }

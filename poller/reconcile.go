@@ -91,10 +91,12 @@ func newReconciler(p *Pipeline, log hclog.Logger, f *inFlight, pos window.Positi
 	if now.Sub(merged) >= freshMerge {
 		c.merged = merged
 	}
-	// The pass counts the skipped alerts, and finds those in maintenance.
+	// The pass counts the skipped alerts, and finds those in maintenance. It also takes the baselines that an earlier release has not,
+	// which must come before the alerts change.
 	skips := !pos.Started && cfg.FirstStart == FirstNow
-	c.wanted = skips || pos.Floor != 0 || cfg.Maintenance || !merged.IsZero()
-	if skips || pos.Floor != 0 && cfg.SendSkipped || pos.Started && (cfg.Maintenance || cfg.Grouped) || p.firing.incomplete() {
+	c.wanted = skips || pos.Floor != 0 || cfg.Maintenance || cfg.LifeCycle.OnlyNews || !merged.IsZero()
+	atOnce := cfg.Maintenance || cfg.Grouped || cfg.LifeCycle.OnlyNews
+	if skips || pos.Floor != 0 && cfg.SendSkipped || pos.Started && atOnce || p.firing.incomplete() {
 		c.next = now
 	}
 	if n := c.vanished.inherited; n > 0 {

@@ -40,7 +40,9 @@ type SimulatedDestination struct {
 	// Spared is how many of SentThen were closed within the destination's HoldSeconds, and would not have been sent.
 	HoldSeconds float64 `json:"holdSeconds,omitempty"`
 	Spared      int     `json:"spared,omitempty"`
-	// StartsNow: the destination is new, with FirstStart "now". SentThen is what it selects, but it gets these alerts only if they change.
+	// Acknowledged is how many of Freed do not page, because they are Acknowledged in SCOM.
+	Acknowledged int `json:"acknowledged,omitempty"`
+	// StartsNow: the destination is new, with FirstStart "now". SentThen is what it selects, but it does not get these alerts at the start.
 	StartsNow bool `json:"startsNow,omitempty"`
 }
 
@@ -55,6 +57,8 @@ type SimulatedAlert struct {
 	Part      string `json:"part"`                // of the Filter that holds it back: of the new one, or else of the one in use
 	EventNow  string `json:"eventNow,omitempty"`  // as JSON, also of an alert that is held back; only of a single one
 	EventThen string `json:"eventThen,omitempty"` // with the other settings
+	// Acknowledged: the destination is a pager, and the alert opens no incident there while it is Acknowledged.
+	Acknowledged bool `json:"acknowledged,omitempty"`
 }
 
 // SimulatedReason is a part of the new Filter that would hold alerts back which are sent now.

@@ -183,6 +183,8 @@ func (s *simulation) outcome(result v1.Simulation) error {
 // fates are what becomes of an alert, by whether it is sent now and then.
 var fates = map[[2]bool]string{{true, true}: "sent", {false, false}: "filtered out", {true, false}: "NO LONGER SENT", {false, true}: "newly sent"}
 
+const opensNoIncident = "but it opens no incident while it is Acknowledged"
+
 func printSimulatedAlerts(t terminal, destinations []v1.SimulatedDestination, what string) {
 	for _, d := range destinations {
 		if len(d.Alerts) > 0 {
@@ -192,6 +194,9 @@ func printSimulatedAlerts(t terminal, destinations []v1.SimulatedDestination, wh
 			by := ""
 			if a.Part != "" {
 				by = "; filtered out by " + v1.OneLine(a.Part)
+			}
+			if a.Acknowledged {
+				by += "; " + opensNoIncident
 			}
 			fmt.Fprintf(t.out, "%-14s  %-36s  %s%s\n", fates[[2]bool{a.SentNow, a.SentThen}], v1.OneLine(a.Alert), v1.AlertTitle(a.Name, a.Host, a.Alert), by)
 		}
@@ -208,6 +213,9 @@ func printSimulatedEvent(t terminal, s v1.Simulation, file string) {
 			fmt.Fprintf(t.out, "%s\nDestination %s: %s", v1.AlertTitle(a.Name, a.Host, a.Alert), v1.OneLine(d.Name), fates[[2]bool{a.SentNow, a.SentThen}])
 			if a.Part != "" {
 				fmt.Fprintf(t.out, ", filtered out by %s", v1.OneLine(a.Part))
+			}
+			if a.Acknowledged {
+				fmt.Fprint(t.out, "; "+opensNoIncident)
 			}
 			if file == "" {
 				fmt.Fprintf(t.out, "\n\nIts event:\n%s\n", prettyEvent(a.EventThen))
@@ -301,6 +309,9 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, moves []v1.Mov
 			if whole {
 				printChanges(t, &d)
 			}
+		}
+		if d.Acknowledged > 0 && !d.StartsNow {
+			fmt.Fprintf(t.out, "Acknowledged alerts do not page: %d of the %d that are newly selected.\n", d.Acknowledged, d.Freed)
 		}
 		if d.HoldSeconds > 0 {
 			fmt.Fprintf(t.out, "HoldSeconds %g would have suppressed %d of the %d %s: SCOM had closed them by then.\n",

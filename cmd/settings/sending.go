@@ -79,12 +79,12 @@ func (c *Cluster) looksBack() bool {
 	})
 }
 
-// firstStart says what a new destination starts with.
+// firstStart says what a destination starts with that is added to a running cluster.
 func (c *Cluster) firstStart(d Destination) string {
 	switch s := c.Sending(d); {
 	case s.FirstStart == "now":
 		return "changes from now on"
-	case d.LifeCycle().ReadsEnds:
+	case d.LifeCycle().ReadsEnds, d.LifeCycle().SilentEnds:
 		return "all open alerts"
 	}
 	return "all open alerts and what changed in the last " + hours(c.InitialLookback)

@@ -107,7 +107,8 @@ func withheld(pipes []poller.Status) string {
 	}
 	return human.Join(", and ",
 		most(wording.ExceptOnHold, func(p poller.Status) int { return p.OnHold }),
-		most(wording.ExceptSkipped, func(p poller.Status) int { return p.Skipped }))
+		most(wording.ExceptSkipped, func(p poller.Status) int { return p.Skipped }),
+		most(wording.ExceptAcknowledged, func(p poller.Status) int { return p.Acknowledged }))
 }
 
 func backlog(p poller.Status) string {

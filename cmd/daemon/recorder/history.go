@@ -271,6 +271,9 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 		case alert.FateNeverOpened, alert.FateNoNews:
 			h.NothingNew++
 			quiet["already ended, or older than the destination"]++
+		case alert.FateAcknowledged:
+			h.NothingNew++
+			quiet["Acknowledged before they paged"]++
 		case alert.FateParked:
 			h.Parked++
 		default:

@@ -103,7 +103,7 @@ func (t *Trial) Follow(p decide.Policy) { t.policy, t.result.HoldSeconds = p, p.
 func (t *Trial) listed(a *alert.Alert, now, then bool) {
 	one := v1.SimulatedAlert{
 		Alert: a.ID.String(), Name: human.Clip(nameOf(a), maxShown), Host: human.Clip(normalise.HostOf(a), maxShown),
-		Severity: a.Severity.String(), SentNow: now, SentThen: then,
+		Severity: a.Severity.String(), SentNow: now, SentThen: then, Acknowledged: then && t.acknowledged(a),
 	}
 	judge := t.then
 	if then {
@@ -172,9 +172,16 @@ func (t *Trial) Add(row *alert.Alert) {
 		t.reason(a)
 	case then && !now:
 		r.Freed++
+		if t.acknowledged(a) {
+			r.Acknowledged++
+		}
 	case now && then:
 		t.compare(a, open)
 	}
+}
+
+func (t *Trial) acknowledged(a *alert.Alert) bool {
+	return t.policy.HeedsAcknowledged() && a.ResolutionState == alert.StateAcknowledged
 }
 
 // reason counts the first part of the new Filter that holds the alert back.

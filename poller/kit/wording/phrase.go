@@ -26,6 +26,7 @@ const (
 	Skipped              Phrase = "phrase: skipped"
 	ExceptOnHold         Phrase = "phrase: except on hold"
 	ExceptSkipped        Phrase = "phrase: except skipped"
+	ExceptAcknowledged   Phrase = "phrase: except acknowledged"
 	Backlog              Phrase = "phrase: backlog"
 	WaitsForDestination  Phrase = "phrase: waits for destination"
 	WaitsForPipelines    Phrase = "phrase: waits for pipelines"

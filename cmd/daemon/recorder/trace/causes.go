@@ -69,7 +69,7 @@ func (s *story) decided(out *v1.TracedAlert) {
 		out.Fate, out.Word = v1.TracedQuiet, "Nothing new"
 		out.Why = "Its change of " + s.at(e.LastModified) + " was the connector's own write to SCOM, and was not sent to this destination."
 	case e.Fate == alert.FateUnchanged, e.Fate == alert.FateEarlier, e.Fate == alert.FateHolding, e.Fate == alert.FateSpared,
-		e.Fate == alert.FateNoNews, e.Fate == alert.FateNeverOpened:
+		e.Fate == alert.FateNoNews, e.Fate == alert.FateNeverOpened, e.Fate == alert.FateAcknowledged:
 		s.withheld(out)
 	default:
 		out.Fate, out.Word, out.Why = v1.TracedNone, "Unknown", "Its last entry is of a kind that this release does not know."
@@ -122,6 +122,9 @@ func (s *story) noEntry(out *v1.TracedAlert) {
 	case at != 0 && at < s.dest.Floor && (!s.dest.SendSkipped || s.latest.State == alert.StateClosed):
 		s.skipped(out)
 		out.Why = "It was last changed before " + s.at(s.dest.Floor) + ", and `FirstStart` selects only later changes."
+		if s.dest.OnlyNews && s.latest.State != alert.StateClosed {
+			out.Why += " " + olderRule
+		}
 	case len(s.dest.Groups) > 0:
 		out.Why += " The destination gets only the `Groups` " + v1.OneLine(strings.Join(s.dest.Groups, ", ")) + "; other alerts are not recorded."
 	}
@@ -146,7 +149,7 @@ func (s *story) held(out *v1.TracedAlert) {
 	switch {
 	case s.stream == streamEvents:
 		out.Do = "to send such events, change " + s.holder(s.last) + "."
-	case s.latest.LastModified < s.dest.Floor && !s.dest.SendSkipped && s.latest.State != alert.StateClosed:
+	case s.latest.LastModified < s.dest.Floor && !s.dest.SendSkipped && !s.dest.OnlyNews && s.latest.State != alert.StateClosed:
 		out.Why += " It has not changed since the destination's first start, so `FirstStart` skips it, too."
 		out.Do = "to send it now: " + code(send)
 	case !computers && len(parts) == 1 && inMaintenance(parts[0]) && s.latest.State != alert.StateClosed:

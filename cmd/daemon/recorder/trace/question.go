@@ -135,7 +135,10 @@ var fates = map[string][]alert.Fate{
 	v1.TracedParked:    {alert.FateParked},
 	v1.TracedLate:      {alert.FateDelivered},
 	v1.TracedDelivered: {alert.FateDelivered},
-	v1.TracedQuiet:     {alert.FateRepeat, alert.FateEcho, alert.FateUnchanged, alert.FateEarlier, alert.FateSpared, alert.FateNoNews, alert.FateNeverOpened},
+	v1.TracedQuiet: {
+		alert.FateRepeat, alert.FateEcho, alert.FateUnchanged, alert.FateEarlier, alert.FateSpared, alert.FateNoNews, alert.FateNeverOpened,
+		alert.FateAcknowledged,
+	},
 }
 
 // outcomes are the words for what a search can be limited to.

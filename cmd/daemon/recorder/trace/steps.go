@@ -87,6 +87,8 @@ func (s *story) step(e *record.Entry) string {
 		return "skipped: it has ended, and was not open at the destination"
 	case alert.FateNoNews:
 		return "skipped: it is resolved, or from before the destination's first start"
+	case alert.FateAcknowledged:
+		return "skipped: it was Acknowledged before it paged"
 	case alert.FateNoRoom:
 		return "postponed: the limit of open alerts was reached"
 	}

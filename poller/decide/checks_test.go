@@ -1,0 +1,166 @@
+package decide
+
+import "scomconnector/poller/alert"
+
+// destination is what the receiver has, and what the checks remember of the history. They use none of the rules' inputs.
+type destination struct {
+	open, wasOpen bool
+	shownState    uint8
+	shownSeverity alert.Severity // the highest since it opened
+	shownVersion  alert.Millis
+	gotEnd        bool
+	hasClose      alert.Millis // the TimeResolved of a close that was accepted and committed, since the last rewind
+
+	disturbed   bool         // something has happened that allows a second notice
+	stepped     bool         // SCOM's clock was set back
+	tried       bool         // a post has begun
+	mayBeOpen   bool         // since the destination last accepted an end, a version that the settings select was to be sent, or one was parked
+	endedBefore bool         // an end was to be sent because of an earlier version, which may be the record of another end
+	lostClose   alert.Millis // the version whose close the receiver has lost
+	fault       string
+
+	// Of the rows that queries have shown:
+	shown        bool
+	needless     bool           // the last one is no reason to interrupt people
+	knownAt      alert.Severity // people know the alert up to this severity without being told; zero: they do not
+	knownRepeats int64
+	acknowledged bool // that is why they know it, and not its age
+}
+
+// selects reports whether the settings select the alert, as far as the pipeline can know.
+func (s *site) selects(w *world) bool { return !w.outside && s.Filter.Wants(s.row(w)) }
+
+// noteRow follows what people know of the alert.
+func (s *site) noteRow(w *world) {
+	if !s.OnlyNews {
+		return
+	}
+	if !w.shown && s.isOld() && (w.modified < w.floor || w.modified <= w.judged) && s.selects(w) {
+		w.knownAt, w.knownRepeats = w.severity, w.repeats
+	}
+	isNew := w.state == alert.StateNew
+	switch {
+	case w.state >= alert.StateResolved, w.acknowledged && isNew:
+		w.knownAt, w.acknowledged = 0, false
+	case w.acknowledged:
+	case w.state == alert.StateAcknowledged && s.SilentEnds && s.Changes != ChangesOpenClose:
+		if w.acknowledged = true; w.knownAt == 0 {
+			w.knownAt = w.severity
+		}
+	case w.severity > w.knownAt, isNew && w.repeats != w.knownRepeats, min(raised, w.modified) >= w.floor,
+		w.replay && w.floor <= w.modified && w.modified <= w.now:
+		w.knownAt = 0
+	}
+	w.shown, w.knownRepeats, w.needless = true, w.repeats, !s.isNews(w) || !s.selects(w)
+}
+
+// isNews reports whether the destination is to be told of an open, selected alert that it lacks.
+func (s *site) isNews(w *world) bool {
+	if !s.OnlyNews {
+		return w.modified >= w.floor
+	}
+	return w.state < alert.StateResolved && w.severity > w.knownAt
+}
+
+// checkSend judges a row that is to be sent.
+func (s *site) checkSend(w *world) {
+	ends, waited := s.Ends(w.state), w.wanted != 0 && w.now.Sub(w.wanted) >= LookupWait
+	w.mayBeOpen, w.endedBefore = w.mayBeOpen || s.selects(w), w.endedBefore || ends && (w.found || w.queued > 0)
+	switch {
+	case !w.mayBeOpen && !ends:
+		w.fault = "it is opened although the settings exclude it"
+	case s.variant == foundInPack && !ends:
+		w.fault = "another team's older alert is sent"
+	case s.looksUp() && !w.lookedUp && !waited && !ends && !w.tried && w.queued == 0:
+		w.fault = "it does not wait for its look-up"
+	case w.minor != 0 && w.open && w.shownVersion == w.beforeMinor && w.queued == 0 && !w.disturbed && !w.stepped:
+		w.fault = "a repeat or an own write is sent"
+	case s.Changes.Partial() && w.closed != 0 && w.closed == w.hasClose && !w.stepped && !s.SilentEnds && !s.Grouped && !s.looksUp():
+		w.fault = "an edit of a closed alert is sent"
+	case s.variant == closedEarlier && w.closed != 0 && w.closed < w.lookbackFrom && !w.stepped && !w.disturbed:
+		w.fault = "a close from before the first start is sent"
+	case w.onHold && w.closed != 0 && w.closed < raised.Add(s.Hold) && !w.stepped && !w.found:
+		w.fault = "an alert that has closed on hold is sent"
+	case s.isChat() && ends && !w.mayBeOpen && !w.tried && !w.endedBefore:
+		w.fault = "a chat is told of the close of an alert that its settings exclude"
+	}
+}
+
+// receive is the destination's side, with what must never happen there.
+func (s *site) receive(w *world, e *alert.Event) {
+	ends, opens, calm := s.Ends(e.State), !s.Ends(e.State) && !w.open, !w.disturbed && !w.stepped
+	// A pager ignores an acknowledge without an incident, and takes a severity only from a trigger.
+	triggers := !s.SilentEnds || !e.Follows || e.Pages || s.Changes == ChangesAll && e.State != alert.StateAcknowledged
+	silenced := s.SilentEnds && e.State == alert.StateAcknowledged && !e.Pages
+	switch {
+	case e.State == alert.StateClosed && s.EndsAt == 0 && !w.open && !e.Precaution && !e.Doubtful && !w.stepped && w.parked == alert.Version{}:
+		w.fault = "a close would be parked for a correct 404"
+	case s.OnlyNews && w.open && !ends && !e.Follows && !w.disturbed:
+		w.fault = "it is announced twice"
+	case s.OnlyNews && opens && e.Follows:
+		w.fault = "it is updated before it was announced"
+	case opens && !w.stepped && w.now < raised.Add(s.Hold) && s.variant != holdsAreFull:
+		w.fault = "it is opened during its hold"
+	case s.OnlyNews && opens && e.State == alert.StateResolved && !w.disturbed:
+		w.fault = "it is announced as Resolved"
+	case s.SilentEnds && opens && calm && w.needless && !w.wasOpen && !w.outside:
+		w.fault = "it pages although the last row was no reason to"
+	case s.isChat() && opens && calm && w.knownAt != 0:
+		w.fault = "an older alert is announced without news"
+	case silenced && calm && (opens || e.Facts.Severity > w.shownSeverity):
+		w.fault = "a page is acknowledged at once"
+	case s.SilentEnds && ends && calm && !w.tried && !w.endedBefore && !s.isOld():
+		w.fault = "an alert that was never posted costs a request"
+	}
+	if opens {
+		w.shownSeverity = e.Facts.Severity
+	} else if triggers {
+		w.shownSeverity = max(w.shownSeverity, e.Facts.Severity)
+	}
+	w.open, w.wasOpen, w.gotEnd, w.shownState = !ends, w.wasOpen || opens, w.gotEnd || ends, e.State
+	if s.variant == minorChanges {
+		w.shownVersion = e.LastModified
+	}
+}
+
+func (s *site) noteCommit(w *world, e *alert.Event) {
+	if newest := e.Version == s.row(w).Version(); newest && s.Ends(e.State) {
+		w.mayBeOpen, w.hasClose = false, w.closed
+	}
+}
+
+// checkSettled says what is wrong once the pipeline has nothing more to do.
+func (s *site) checkSettled(w *world) (fault string) {
+	ended, selected := s.Ends(w.state), s.selects(w)
+	hidesParked := w.parked != alert.Version{} && !s.Ends(w.parked.State) && w.parked != w.entry && w.entry.LastModified == w.modified
+	switch {
+	case w.fault != "":
+		return w.fault
+	case hidesParked && s.variant == plain && !w.stepped && w.rewound == 0:
+		return "a later change is recorded, although the destination has rejected the one before"
+	case w.parked != alert.Version{}: // the status shows it
+	case ended && w.open:
+		return "it stays open"
+	case w.lostClose == w.modified && w.hasClose == 0:
+		return "a rewind does not send its close again"
+	case !ended && !w.open && selected && s.isNews(w):
+		return "it is not opened"
+	case ended && !w.gotEnd && s.variant == ourPack && !s.SilentEnds && !w.disturbed:
+		return "an alert that has lived between two polls is not sent"
+	case w.entry.IsAttempt() && !selected: // nobody knows whether it arrived, so the settings still decide
+	case w.open && !s.SilentEnds && s.Changes != ChangesOpenClose && w.shownState != w.state:
+		return "it has an outdated state"
+	case w.open && s.Escalates && w.shownSeverity < w.severity:
+		return "it has too low a severity"
+	}
+	return ""
+}
+
+// checkWaitIsOver says what is wrong a minute after a look-up has begun to fail.
+func (s *site) checkWaitIsOver(w *world) (fault string) {
+	recent := w.now.Sub(raised) < staysNew && s.variant != foundInPack && w.cursor < raised
+	if w.fault == "" && recent && !w.lookedUp && !w.tried && w.state == alert.StateNew {
+		return "a new alert waits for its look-up for ever"
+	}
+	return w.fault
+}

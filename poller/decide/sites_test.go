@@ -1,0 +1,148 @@
+package decide
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+const (
+	raised = alert.Millis(1_700_000_000_000)
+	tick   = 10 * time.Minute
+	hold   = 15 * time.Minute
+	// slowAnswer is longer than the time of an alert may be ahead of the console's clock.
+	slowAnswer = clockSlack + 30*time.Second
+)
+
+// receivers are the life cycles of the types of destinations. ReadsEnds counts only if changes are left out.
+var receivers = map[string]LifeCycle{
+	"moogsoft":   {},
+	"webhook":    {ReadsEnds: true},
+	"pager":      {EndsAt: alert.StateResolved, OnlyNews: true, SilentEnds: true, Escalates: true},
+	"chat":       {OnlyNews: true, ReadsEnds: true, Escalates: true},
+	"servicenow": {EndsAt: alert.StateResolved, Escalates: true},
+}
+
+var filters = map[string]FilterFunc{
+	"none":        func(*alert.Alert) bool { return true },
+	"new":         func(a *alert.Alert) bool { return a.ResolutionState == alert.StateNew },
+	"errors":      func(a *alert.Alert) bool { return a.Severity == alert.Error },
+	"maintenance": func(a *alert.Alert) bool { return !a.InMaintenance },
+}
+
+// variant is what a site has besides its receiver, Changes and Filter.
+type variant string
+
+const (
+	plain variant = "plain"
+	held  variant = "hold"
+	old   variant = "old" // the alert was raised before a first start with FirstStart "now"
+
+	upgraded      variant = "upgraded"       // it is old, and an earlier release has skipped an edit of it
+	closedEarlier variant = "closed earlier" // than a first start with FirstStart "open"
+	holdsAreFull  variant = "holds are full"
+	slowAnswers   variant = "slow answers"  // with a hold
+	minorChanges  variant = "minor changes" // repeats and the connector's own writes are not sent
+	grouped       variant = "groups"
+	restarts      variant = "restarts"      // plain, but with the times at which each pipeline began
+	lostCloses    variant = "lost closes"   // a rewind follows a restore of the receiver
+	ourPack       variant = "our pack"      // the Filter needs a look-up, and then selects the alert
+	otherPack     variant = "other pack"    // and then excludes it
+	foundInPack   variant = "found in pack" // likewise, but the alert is older than the first read
+	article       variant = "needs article" // only the Mapping needs a look-up
+)
+
+// allSites are named "receiver/Changes/Filter/variant". Three variants are tried with every combination, and the others with a few.
+func allSites() (names []string) {
+	for _, receiver := range slices.Sorted(maps.Keys(receivers)) {
+		for _, changes := range []Changes{ChangesAll, ChangesState, ChangesOpenClose} {
+			for _, filter := range slices.Sorted(maps.Keys(filters)) {
+				for _, v := range []variant{plain, held, old} {
+					names = append(names, fmt.Sprint(receiver, "/", changes, "/", filter, "/", v))
+				}
+			}
+		}
+	}
+	for _, destination := range []string{"moogsoft/all", "webhook/state", "pager/state", "pager/all", "chat/open-close"} {
+		for _, v := range []variant{holdsAreFull, slowAnswers, minorChanges, grouped, restarts, ourPack, otherPack, foundInPack, article} {
+			names = append(names, destination+"/none/"+string(v))
+		}
+	}
+	return append(names,
+		"pager/state/none/upgraded", "chat/open-close/errors/upgraded", "webhook/state/none/closed earlier", "moogsoft/all/new/lost closes")
+}
+
+// site is one policy, and the circumstances of its destination.
+type site struct {
+	Policy
+	filter  string
+	variant variant
+	shown   alert.Alert // reused, since it is large
+	// blank is nil, or hides an input from the rules.
+	blank func(*Known, *Times)
+}
+
+func newSite(name string) *site {
+	part := strings.Split(name, "/")
+	s := &site{filter: part[2], variant: variant(part[3])}
+	s.Policy = Policy{LifeCycle: receivers[part[0]], Changes: Changes(part[1]), Filter: filters[s.filter], Lookback: 24 * time.Hour}
+	switch s.variant {
+	case held, holdsAreFull, slowAnswers:
+		s.Hold = hold
+	case grouped:
+		s.Grouped = true
+	}
+	if s.filtersByPack() {
+		s.Filter = FilterFunc(func(a *alert.Alert) bool { return a.Workflow == nil || s.variant == ourPack })
+		s.Surely = FilterFunc(func(a *alert.Alert) bool { return a.Workflow != nil && s.variant == ourPack })
+	} else {
+		s.Surely = s.Filter
+	}
+	s.ReadsEnds = s.ReadsEnds && s.Changes.Partial()
+	s.Selective = s.filter != "none" || s.Changes.Partial() || s.Hold > 0 || s.Grouped || s.filtersByPack()
+	return s
+}
+
+func (s *site) isOld() bool { return s.variant == old || s.variant == upgraded }
+
+func (s *site) filtersByPack() bool {
+	return s.variant == ourPack || s.variant == otherPack || s.variant == foundInPack
+}
+
+func (s *site) looksUp() bool { return s.filtersByPack() || s.variant == article }
+
+// queueLength is short where that leaves far fewer worlds.
+func (s *site) queueLength() int {
+	if s.variant == minorChanges {
+		return len(world{}.queue)
+	}
+	return 2
+}
+
+// tracksStart is false where each poll passes for the first one of its pipeline, which leaves far fewer worlds.
+func (s *site) tracksStart() bool { return s.looksUp() || s.variant == restarts }
+
+func (s *site) firstWorld() world {
+	w := world{now: raised, modified: raised, severity: alert.Warning, recovered: raised - 1, maintenance: s.filter == "maintenance"}
+	w.start = start{began: raised - 1, resumed: true}
+	switch s.variant {
+	case old:
+		w.now, w.floor = raised.Add(tick/2), raised.Add(tick/2)
+	case upgraded:
+		w.floor = raised.Add(tick / 2)
+		w.change(alert.StateNew)
+		w.cursor, w.judged, w.reconciles = w.now, w.now, true
+	case closedEarlier:
+		w.change(alert.StateClosed)
+		w.now = w.now.Add(tick / 2)
+		w.lookbackFrom, w.recovered = w.now, w.now
+	case foundInPack:
+		w.now = w.now.Add(time.Second)
+		w.start = start{began: w.now}
+	}
+	return w
+}
