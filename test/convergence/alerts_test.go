@@ -149,6 +149,12 @@ func (s *site) toggleMaintenance(a *alert) {
 	s.scom.Raise(row)
 }
 
+func (s *site) enterMaintenance(a *alert) {
+	if s.observe(a); !a.now().InMaintenance && !a.groomed {
+		s.toggleMaintenance(a)
+	}
+}
+
 // fade changes an alert so that most filters exclude it.
 func (s *site) fade(a *alert) {
 	s.scom.Update(a.id, person, func(row *scomtest.Alert) {

@@ -14,8 +14,8 @@
 //     healthy ones.
 //   - SCOM: alerts repeat, change severity, enter maintenance, are acknowledged, resolved, closed, reopened and groomed. Storms leave a
 //     slow receiver minutes behind. The console can be slow or down, also while one of another management group is listed, and can lag
-//     by up to a minute. Maintenance and the members of groups change without a new LastModified. A storm ends before a pager has had
-//     all of it. SCOM's clock steps back by up to 15 minutes, and forward by up to 60 days (clock_test.go). Some consoles have other
+//     by up to a minute. Maintenance and the members of groups change without a new LastModified. A storm ends, is acknowledged or
+//     enters maintenance before a pager has had all of it. SCOM's clock steps back by up to 15 minutes, and forward by up to 60 days (clock_test.go). Some consoles have other
 //     forms of times, dates or ids.
 //   - Operators: close requests, closes in Moogsoft while a repeat is under way, apply, rollback, rename, rewind, send, parked retry, maintenance,
 //     takeover.
@@ -27,9 +27,12 @@
 // LastModified only names a version. Its order and its age are the test's own (alerts_test.go).
 //
 // During the run, the leader's status and trace are compared with the receivers. Under the status OK a change may take a minute, one that no
-// poll shows two, and one that looks older than its predecessor three. No trigger may begin more than a second after a poll has shown its
-// sender the alert's end (pages_test.go). While SCOM and the nodes are well, a healthy receiver that lacks a new alert may be left idle for
-// at most a poll cycle and 2 s.
+// poll shows two, and one that looks older than its predecessor three. While SCOM and the nodes are well, a healthy receiver that
+// lacks a new alert may be left idle for at most a poll cycle and 2 s.
+//
+// No trigger may begin more than a second after a poll has shown its sender that the alert has ended. For a first trigger, the same holds
+// once it is Acknowledged or excluded by the Filter (pages_test.go). An older or Acknowledged alert must be sent if, and only if, it is
+// news (news_test.go).
 //
 // SCOM must follow a person within a minute in which all is well, and the connector may close no alert that nobody has asked to close since
 // it was reopened (syncback_test.go).

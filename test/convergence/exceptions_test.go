@@ -16,7 +16,7 @@ import (
 // exceptions are all differences between SCOM and a destination that the promise allows, each with the code that applies it.
 var exceptions = []string{
 	"What the status shows",                                  // difference.shownIn, unrepeated
-	"What the settings suppress or an operator confirmed",    // difference.suppressed, leftOut
+	"What the settings suppress or an operator confirmed",    // difference.suppressed, leftOut, knownToPeople
 	"Alerts closed at a destination without a close request", // difference.untold
 	"Close requests whose every copy was destroyed",          // request.destroyed
 	"Closes and changes missed after a loss of data",         // difference.lostWithData, unsentAfterLoss

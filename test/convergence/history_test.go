@@ -37,6 +37,8 @@ var actions = []action{
 	{5, 1, onOpen(update(func(a *scomtest.Alert) { a.Owner = person }))},
 	{8, 1, onOpen(setState(acknowledged))},
 	{4, 1, onOpen(setState(resolved))},
+	{3, 1, onOpen(setState(0))},
+	{8, 2, (*site).changeKnownAlert},
 	{20, 1, onOpen(setState(scomtest.Closed))},
 	{3, 2, onOpen((*site).closeByHand)},
 	{5, 1, onOpen((*site).closeInMoogsoft)},
@@ -108,6 +110,19 @@ func (s *site) live() {
 	s.pass(historyTime)
 }
 
+// changeKnownAlert changes an alert that is older than the history, or Acknowledged. Among all alerts, these would seldom be drawn.
+func (s *site) changeKnownAlert() {
+	known := slices.DeleteFunc(slices.Clone(s.alerts), func(a *alert) bool {
+		s.observe(a)
+		return a.groomed || a.untouched || a.closed() || !a.raised().Before(s.began) && a.now().ResolutionState != acknowledged
+	})
+	if len(known) > 0 {
+		a, worsen := pick(s, known...), update(func(a *scomtest.Alert) { a.Severity = scomtest.Error })
+		pick(s, worsen, worsen, (*site).repeat, setState(0), update(func(a *scomtest.Alert) { a.Owner = person }))(s, a)
+		s.observe(a)
+	}
+}
+
 func storm(alerts int) func(*site) {
 	return func(s *site) {
 		for range alerts {
@@ -124,17 +139,20 @@ func (s *site) largeStorm() {
 	}
 }
 
-// passingStorm raises alerts that end before a pager's rate limit has let all of them through.
+// passingStorm raises alerts that end, are acknowledged or enter maintenance before a pager's rate limit has let all of them through.
 func (s *site) passingStorm() {
-	const alerts = 25
-	if len(s.alerts) > 4*alerts || !slices.ContainsFunc(s.versions[0].destinations, func(d destination) bool { return d.dialect == pagerDuty }) {
+	if len(s.alerts) > 100 || !slices.ContainsFunc(s.versions[0].destinations, func(d destination) bool { return d.dialect == pagerDuty }) {
 		return
 	}
+	alerts, change := 25, pick(s, setState(scomtest.Closed), setState(resolved), setState(acknowledged), setState(acknowledged))
+	if s.oneIn(4) {
+		alerts, change = 100, (*site).enterMaintenance // its queue must outlast maintenanceSlack
+	}
 	storm(alerts)(s)
-	raised, end := s.alerts[len(s.alerts)-alerts:], pick(s, scomtest.Closed, scomtest.Closed, resolved)
+	raised := s.alerts[len(s.alerts)-alerts:]
 	s.after(s.between(time.Second, 10*time.Second), func() {
 		for _, a := range raised {
-			setState(end)(s, a)
+			change(s, a)
 			s.observe(a)
 		}
 	})

@@ -128,6 +128,7 @@ func (s *site) putSettings(n *node, verb string, c config, inUse uint64) {
 		_, err = s.nodes[0].api.ApplySettings(s.t.Context(), c.text(), inUse, 0)
 	}
 	s.applied = s.split.after(time.Now()) // the other node of a pair gets them with the merge
+	s.restarts = append(s.restarts, span{time.Now(), s.applied.Add(moment)})
 	s.note("", "operator: config %s (error: %v): %s", verb, err, c)
 }
 
@@ -140,6 +141,7 @@ func (s *site) rewind() {
 	d := s.someDestination()
 	d.excuse()
 	s.rewound = time.Now()
+	s.restarts.add(moment)
 	order := v1.RewindOrder{Pipeline: d.pipeline(), To: s.scom.Now().Add(-pick(s, time.Minute, 5*time.Minute, 6*time.Hour))}
 	s.command("", fmt.Sprintf("cursors rewind %s to %s", order.Pipeline, clock(order.To)), func(ctx context.Context, api *client.Client) error {
 		_, err := api.Rewind(ctx, order)

@@ -1,0 +1,104 @@
+package convergence
+
+import (
+	"slices"
+	"time"
+)
+
+// A pager or chat is not told of an alert that people know already: an older one, or an Acknowledged one. It must be told of news.
+
+// knownToPeople reports whether that may explain why the destination lacks an open alert.
+func (d difference) knownToPeople() bool {
+	now := d.alert.now()
+	if d.heedsAcknowledged() && now.ResolutionState == acknowledged {
+		return !d.roseWhileAcknowledged()
+	}
+	unchanged := d.alert.versions[d.alert.index(now.LastModified)]
+	return d.destination.startNow && (d.datedBeforeStart(d.alert.versions[0]) || d.datedBeforeStart(unchanged)) && !d.hasNews()
+}
+
+// surelySeen reports whether the destination's pipeline has had calm minutes to read what SCOM showed from one time to the other, and
+// has kept its data since.
+func (d difference) surelySeen(from, to time.Time) bool {
+	from = latest(from, d.destination.startedBy)
+	between := span{from, to}
+	calm := !d.excused.overlap(between) && !d.restarts.overlap(between) && !d.lags.overlap(between) && !d.packs.used
+	kept := !d.beforeStart(from) && !d.olderCopy.overlap(span{from, time.Now()}) && !d.split.overlap(span{from, time.Now()})
+	return calm && kept && to.Sub(from) > overdue && len(d.steps) == 0 && !d.everHad(func(o destination) bool { return o.groups != nil || o.removed })
+}
+
+// roseWhileAcknowledged reports whether the alert was seen as Acknowledged, and is now more severe than ever before.
+func (d difference) roseWhileAcknowledged() bool {
+	severe := func(v version) bool { return v.Severity >= d.alert.now().Severity }
+	acked, rose := d.alert.since(func(v version) bool { return v.ResolutionState == acknowledged }), d.alert.since(severe)
+	return d.surelySeen(acked.at, rose.at) && !slices.ContainsFunc(d.alert.versions, func(v version) bool { return severe(v) && v.at.Before(rose.at) })
+}
+
+// hasNews reports whether an older alert has surely become more severe, repeated while New, been reopened, or begun to match the Filter.
+func (d difference) hasNews() bool {
+	all, now := d.alert.versions, d.alert.now()
+	after := slices.IndexFunc(all, func(v version) bool { return !d.datedBeforeStart(v) })
+	if after < 1 || len(d.steps) > 0 || d.olderCopy.overlap(span{all[after].at, time.Now()}) || d.everHad(func(o destination) bool { return o.groups != nil }) {
+		return false
+	}
+	atStart := all[:after] // the pipeline may have begun with any of these
+	selected := func(v version) bool { return d.everHad(func(o destination) bool { return o.selects(v) }) }
+	switch {
+	case !slices.ContainsFunc(atStart, func(v version) bool { return v.Severity >= now.Severity }):
+		return true
+	case !slices.ContainsFunc(atStart, selected) && d.surelySeen(time.Time{}, all[after].at):
+		return true
+	}
+	for i := after; i < len(all); i++ {
+		before, v := all[i-1], all[i]
+		reopened := before.ResolutionState >= resolved || d.heedsAcknowledged() && before.ResolutionState == acknowledged && v.ResolutionState == 0
+		repeated := v.ResolutionState == 0 && v.RepeatCount > before.RepeatCount
+		if reopened && d.surelySeen(before.at, v.at) || repeated && i == d.alert.index(now.LastModified) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkOldAlerts looks for alerts from before the history that people were told of although they were no news.
+func (s *site) checkOldAlerts() {
+	if !s.rewound.IsZero() || len(s.steps) > 0 { // an old alert may look like a new one
+		return
+	}
+	for _, to := range s.versions[0].destinations {
+		for _, a := range s.alerts {
+			_, received := to.state(to.key(a))
+			if !to.news || !to.startNow || !a.raised().Before(s.began) || a.ordered[to.receiver] || len(received) == 0 {
+				continue
+			}
+			d := difference{site: s, config: s.versions[0], alert: a, destination: to}
+			switch first := slices.IndexFunc(received, func(e event) bool { return !e.closes }); {
+			case first != 0 && to.dialect != pagerDuty && !d.mayBeNews(received[0]): // or its announcement was tried
+				s.fail(a.name, "%s was told of the close of %s, which it had not announced", to.host, a.name)
+			case first >= 0 && !d.mayBeNews(received[first]):
+				s.fail(a.name, "%s announced %s, which is older than its first start and no news", to.host, a.name)
+			}
+		}
+	}
+}
+
+// mayBeNews reports whether an older alert's versions up to e's allow its announcement. So does any change that may have come before the
+// pipeline first read the alert.
+func (d difference) mayBeNews(e event) bool {
+	all := d.alert.upTo(e.modified)
+	if e.closes {
+		all = all[:d.alert.index(e.modified)]
+	}
+	if len(all) > 1 && !d.surelySeen(time.Time{}, all[1].at) {
+		return true
+	}
+	for i, v := range all {
+		before := all[max(i-1, 0)]
+		returned := d.heedsAcknowledged() && before.ResolutionState == acknowledged && v.ResolutionState == 0
+		excluded := d.everHad(func(o destination) bool { return !o.selects(v) })
+		if returned || excluded || v.Severity > all[0].Severity || v.RepeatCount > all[0].RepeatCount || v.ResolutionState >= resolved {
+			return true
+		}
+	}
+	return false
+}
