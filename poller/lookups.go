@@ -43,8 +43,9 @@ type lookup struct {
 	resumed   bool // that row's wait is over
 	missed    bool // it was sent without its workflow, so the calls go on and show when the fault ends
 	shown     time.Time
-	since     time.Time // of the first chance to ask
-	next      time.Time // no call before
+	since     time.Time     // of the first chance to ask
+	uncounted time.Duration // see decide.Known
+	next      time.Time     // no call before
 	asking    atomic.Bool
 }
 
@@ -55,11 +56,19 @@ func (x *lookup) waited() time.Duration {
 	return time.Since(x.since)
 }
 
+func (x *lookup) notCounted() time.Duration {
+	if x == nil {
+		return 0
+	}
+	return x.uncounted
+}
+
 // lookups belong to the reader, which waits for their calls. A call uses only the atomic fields and ended.
 type lookups struct {
 	of             map[alert.ID]*lookup
 	keptBytes      int
-	judged         alert.Millis // for judgedKey; zero once it is on its way
+	judged         alert.Millis  // for judgedKey; zero once it is on its way
+	successful     time.Duration // Workflows.SuccessfulTime at the last tendLookups
 	calls          sync.WaitGroup
 	urgent, others atomic.Int32  // calls under way
 	ended          chan struct{} // one slot; a call has
@@ -160,9 +169,14 @@ func (r *reader) lookUp(a *alert.Alert, need alert.Need, urgent bool) {
 func (r *reader) tendLookups(ctx context.Context) (query bool) {
 	c, now := &r.lookups, time.Now()
 	var ready, urgent, others []*lookup
+	before := c.successful
+	c.successful = r.p.workflows.SuccessfulTime()
 	for id, x := range c.of {
 		x.since = cmp.Or(x.since, now)
-		cause, expired := r.rereads.of[id].cause, x.waited() >= decide.LookupWait
+		if !r.p.workflows.Tried(id) { // it has queued behind these look-ups
+			x.uncounted = min(x.uncounted+c.successful-before, x.waited())
+		}
+		cause, expired := r.rereads.of[id].cause, x.waited()-x.uncounted >= decide.LookupWait
 		found := r.p.workflows.Workflow(id, x.need == alert.NeedKnowledge) != nil
 		x.missed = x.missed && !found && (x.waited() < unawaitedFor || r.p.policy.IsOpen(r.p.known(id)))
 		switch {

@@ -22,9 +22,14 @@ type Source interface {
 //
 // Workflow answers from memory, with nil for an unknown alert. LookUpWorkflows asks SCOM, and fills that memory as it goes, also if it
 // returns an error. It blocks until ctx ends or its own deadlines do. The caller decides when to try again.
+//
+// Tried reports whether an alert's own look-up is under way or has failed. SuccessfulTime grows by the time that each successful look-up
+// has taken. Neither blocks.
 type Workflows interface {
 	Workflow(id alert.ID, knowledge bool) *alert.Workflow
 	LookUpWorkflows(ctx context.Context, alerts []alert.WorkflowRef, knowledge bool) error
+	Tried(id alert.ID) bool
+	SuccessfulTime() time.Duration
 }
 
 // MaxLookups is how many alerts one call of LookUpWorkflows is given. Their results must fit into its memory.

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// LookupWait is how long LookUp lasts.
+	// LookupWait is how long LookUp lasts, apart from Known.Uncounted.
 	LookupWait = time.Minute
 	// staysNew is the age up to which an alert counts as new. It covers a failover or a restart, but not the backlog of a long outage.
 	staysNew = 10 * time.Minute
@@ -33,7 +33,7 @@ func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) 
 		return Decision{Action: LookUpFirst}
 	case !ended && !p.IsOpen(k) && !k.Last.IsAttempt() && !p.wasNew(a, k, t):
 		return Decision{Action: LookUpFirst}
-	case k.Waited < LookupWait:
+	case k.Waited-k.Uncounted < LookupWait:
 		return Decision{Action: LookUp}
 	}
 	return d

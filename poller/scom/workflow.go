@@ -33,6 +33,12 @@ func (c *Client) Workflow(id alert.ID, knowledge bool) *alert.Workflow {
 	return c.workflows.of(id, knowledge)
 }
 
+// Tried reports whether the look-up of this alert, or of its rule, is under way or has failed.
+func (c *Client) Tried(id alert.ID) bool { return c.workflows.triesOf(id) > 0 }
+
+// SuccessfulTime is the sum of the times that successful look-ups have taken.
+func (c *Client) SuccessfulTime() time.Duration { return time.Duration(c.workflows.worked.Load()) }
+
 // LookUpWorkflows fills the cache for Workflow as it goes, in the given order; alerts whose look-up has failed before come last.
 // Concurrent calls share their requests. It uses the session of the polls, and neither logs on nor changes the console.
 // The error is the first *alert.Fault, or ctx's. The caller repeats the call, after a pause, for the alerts that are still unknown.
@@ -43,7 +49,7 @@ func (c *Client) LookUpWorkflows(ctx context.Context, alerts []alert.WorkflowRef
 func (c *console) lookUp(ctx context.Context, into *workflowCache, alerts []alert.WorkflowRef, knowledge bool) error {
 	l := &lookUp{
 		ruleReader: ruleReader{c, c.sessions.present()}, cache: into, knowledge: knowledge,
-		begun: map[alert.ID]bool{}, slots: make(chan struct{}, mostSteps),
+		begun: map[alert.ID]bool{}, slots: make(chan struct{}, mostSteps), lastResult: time.Now(),
 	}
 	err := l.run(ctx, alerts)
 	if !slices.ContainsFunc(alerts, func(a alert.WorkflowRef) bool { return into.of(a.ID, knowledge) == nil }) {
@@ -69,6 +75,7 @@ type lookUp struct {
 	mu           sync.Mutex // guards what follows
 	firstError   error
 	failedInARow int
+	lastResult   time.Time // when a step last failed, or an alert got its workflow
 }
 
 func (l *lookUp) run(ctx context.Context, alerts []alert.WorkflowRef) error {
@@ -79,7 +86,7 @@ func (l *lookUp) run(ctx context.Context, alerts []alert.WorkflowRef) error {
 		return err
 	}
 	alerts = slices.Clone(alerts)
-	slices.SortStableFunc(alerts, func(a, b alert.WorkflowRef) int { return l.failuresOf(a) - l.failuresOf(b) })
+	slices.SortStableFunc(alerts, func(a, b alert.WorkflowRef) int { return l.cache.triesOf(a.ID) - l.cache.triesOf(b.ID) })
 	for batch := range slices.Chunk(alerts, siftedAtOnce) {
 		release, err := l.cache.claim(ctx, idsOf(l.withoutRule(batch))...)
 		if err != nil {
@@ -100,7 +107,7 @@ func (l *lookUp) batch(ctx context.Context, alerts []alert.WorkflowRef) {
 	var asked []alert.WorkflowRef // their steps may still be running
 	for _, a := range alerts {
 		if !l.hasRule(a) && !l.givenUp(ctx) {
-			l.step(ctx, a.ID, func() error { return l.identify(ctx, a) })
+			l.step(ctx, a.ID, a, func() error { return l.identify(ctx, a) })
 			asked = append(asked, a)
 		}
 		l.describe(ctx, a)
@@ -135,7 +142,7 @@ func (l *lookUp) describe(ctx context.Context, alerts ...alert.WorkflowRef) {
 		l.begun[rule] = true
 		switch known, _ := l.cache.rules.get(rule); {
 		case known.workflow(l.knowledge) == nil:
-			l.step(ctx, rule, func() error { return l.read(ctx, rule, a) })
+			l.step(ctx, rule, a, func() error { return l.read(ctx, rule, a) })
 		case time.Now().After(known.renewAt):
 			l.renew(ctx, rule, a)
 		}
@@ -198,18 +205,21 @@ func (l *lookUp) renew(ctx context.Context, rule alert.ID, a alert.WorkflowRef) 
 	<-patience.Done()
 }
 
-// step runs the requests about one alert or rule. It waits for them, since their answer may save others, unless they are slow or
+// step runs the requests about id, which is a or its rule. It waits for them, since their answer may save others, unless they are slow or
 // the console cannot sift.
-func (l *lookUp) step(ctx context.Context, id alert.ID, requests func() error) {
+func (l *lookUp) step(ctx context.Context, id alert.ID, a alert.WorkflowRef, requests func() error) {
 	l.slots <- struct{}{} // the running steps end with ctx
 	if l.givenUp(ctx) {
 		<-l.slots
 		return
 	}
+	before, _ := l.cache.tries.get(id)
+	l.cache.tries.put(id, before+1)
 	patience, done := context.WithTimeout(ctx, lookUpPatience)
 	l.steps.Go(func() {
 		defer done()
 		l.note(id, requests())
+		l.noteProgress(a)
 		<-l.slots
 	})
 	l.prompt.Go(func() { <-patience.Done() })
@@ -223,12 +233,22 @@ func (l *lookUp) note(id alert.ID, err error) {
 	defer l.mu.Unlock()
 	if err == nil {
 		l.failedInARow = 0
+		l.cache.tries.put(id, 0)
 		return
 	}
 	l.failedInARow++
-	l.firstError = cmp.Or(l.firstError, err)
-	before, _ := l.cache.failures.get(id)
-	l.cache.failures.put(id, before+1)
+	l.firstError, l.lastResult = cmp.Or(l.firstError, err), time.Now()
+}
+
+// noteProgress counts the time since the last result as successful if a has its workflow now. An answered request is not enough: a console
+// may name the rule of every alert, and then show none of these rules.
+func (l *lookUp) noteProgress(a alert.WorkflowRef) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.cache.of(a.ID, l.knowledge) != nil {
+		l.cache.worked.Add(int64(time.Since(l.lastResult)))
+		l.lastResult = time.Now()
+	}
 }
 
 func (l *lookUp) givenUp(ctx context.Context) bool {
@@ -244,12 +264,6 @@ func (l *lookUp) hasRule(a alert.WorkflowRef) bool {
 
 func (l *lookUp) withoutRule(alerts []alert.WorkflowRef) []alert.WorkflowRef {
 	return slices.DeleteFunc(slices.Clone(alerts), l.hasRule)
-}
-
-func (l *lookUp) failuresOf(a alert.WorkflowRef) int {
-	rule, _ := l.cache.ruleOf.get(a.ID)
-	n, _ := l.cache.failures.get(cmp.Or(rule, a.ID))
-	return n
 }
 
 func idsOf(alerts []alert.WorkflowRef) []alert.ID {

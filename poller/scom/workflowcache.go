@@ -1,6 +1,7 @@
 package scom
 
 import (
+	"cmp"
 	"context"
 	"hash/crc32"
 	"slices"
@@ -15,7 +16,7 @@ import (
 const (
 	cachedAlerts = 200_000 // some 50 bytes each
 	cachedRules  = 2_000   // up to 8 KB each
-	cachedHints  = 20_000  // names of alerts, and alerts whose look-up has failed
+	cachedHints  = 20_000  // names of alerts, and alerts whose look-up was tried
 )
 
 // recentRules is among how many rules an alert with an unknown name is searched. Twice as many cost one more query.
@@ -26,7 +27,8 @@ type workflowCache struct {
 	ruleOf   cache[alert.ID, alert.ID] // by alert; it never changes. Zero: SCOM has no such alert, or names no rule
 	rules    cache[alert.ID, knownRule]
 	byName   cache[uint32, alert.ID] // the last rule of an alert with this nameKey; only a guess
-	failures cache[alert.ID, int]    // by alert or rule
+	tries    cache[alert.ID, int]    // by alert or rule: those that have failed or are under way, since the last success
+	worked   atomic.Int64            // see Client.SuccessfulTime
 	renewing atomic.Bool             // an expired rule is being read
 
 	mu     sync.Mutex                 // guards what follows
@@ -49,7 +51,7 @@ func (r knownRule) workflow(knowledge bool) *alert.Workflow {
 
 func newWorkflowCache() *workflowCache {
 	w := &workflowCache{busy: map[alert.ID]chan struct{}{}}
-	w.ruleOf.size, w.rules.size, w.byName.size, w.failures.size = cachedAlerts, cachedRules, cachedHints, cachedHints
+	w.ruleOf.size, w.rules.size, w.byName.size, w.tries.size = cachedAlerts, cachedRules, cachedHints, cachedHints
 	return w
 }
 
@@ -60,6 +62,13 @@ func (w *workflowCache) of(id alert.ID, knowledge bool) *alert.Workflow {
 	}
 	r, _ := w.rules.get(rule)
 	return r.workflow(knowledge)
+}
+
+// triesOf counts those of the alert's rule, once that is known.
+func (w *workflowCache) triesOf(id alert.ID) int {
+	rule, _ := w.ruleOf.get(id)
+	n, _ := w.tries.get(cmp.Or(rule, id))
+	return n
 }
 
 func nameKey(a alert.WorkflowRef) uint32 { return crc32.ChecksumIEEE([]byte(a.Name)) }
