@@ -42,6 +42,7 @@ type lookup struct {
 	urgent    bool
 	resumed   bool // that row's wait is over
 	missed    bool // it was sent without its workflow, so the calls go on and show when the fault ends
+	unlimited bool // its row waits however long it takes. A Mapping's time begins after that
 	shown     time.Time
 	since     time.Time     // of the first chance to ask
 	uncounted time.Duration // see decide.Known
@@ -105,8 +106,9 @@ func (r *reader) awaitLookup(a *alert.Alert, k decide.Known, d decide.Decision) 
 	}
 	r.planLookup(a, k, d.Action)
 	r.unlooked = d.Action == decide.Send && r.p.policy.Misses(a, k)
-	if x := r.lookups.of[a.ID]; x != nil && r.unlooked {
-		x.missed = true
+	if x := r.lookups.of[a.ID]; x != nil {
+		x.missed = x.missed || r.unlooked
+		x.unlimited = d.Action == decide.LookUpFirst && r.p.policy.Undecided(a, k, &r.times)
 	}
 	byLookup := d.Action == decide.Filtered && r.p.needs.Filter != alert.NeedNothing && !k.FilterLacks
 	if raised := alert.MillisOf(a.TimeAdded); byLookup && raised > r.w.Reach() {
@@ -173,7 +175,10 @@ func (r *reader) tendLookups(ctx context.Context) (query bool) {
 	c.successful = r.p.workflows.SuccessfulTime()
 	for id, x := range c.of {
 		x.since = cmp.Or(x.since, now)
-		if !r.p.workflows.Tried(id) { // it has queued behind these look-ups
+		tried := r.p.workflows.Tried(id)
+		if x.unlimited {
+			x.uncounted = x.waited()
+		} else if !tried { // it has queued behind these look-ups
 			x.uncounted = min(x.uncounted+c.successful-before, x.waited())
 		}
 		cause, expired := r.rereads.of[id].cause, x.waited()-x.uncounted >= decide.LookupWait
@@ -183,10 +188,10 @@ func (r *reader) tendLookups(ctx context.Context) (query bool) {
 		case cause == 0 && !x.missed && (now.Sub(x.shown) > unawaitedFor || x.resumed):
 			c.keep(x, nil)
 			delete(c.of, id)
-		case !x.resumed && (found || cause == lookupBrief && expired):
+		case !x.resumed && (found || cause.isLookup() && expired):
 			ready = append(ready, x)
 		case found || x.asking.Load() || now.Before(x.next):
-		case x.urgent && !expired:
+		case x.urgent && !expired && (!x.unlimited || !tried): // a look-up that keeps failing must not take the calls of new changes
 			urgent = append(urgent, x)
 		default:
 			others = append(others, x)

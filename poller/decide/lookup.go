@@ -21,9 +21,7 @@ func (f FilterFunc) Wants(a *alert.Alert) bool { return f(a) }
 
 // withoutWorkflow has a row wait for its look-up if d, or its event, depends on that. d takes an undecided Filter for true.
 func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) Decision {
-	strict := *p
-	strict.Filter = p.Surely
-	undecided, ended := k.FilterLacks && strict.row(a, k, t) != d, p.Ends(a.ResolutionState)
+	undecided, ended, inTime := p.Undecided(a, k, t), p.Ends(a.ResolutionState), k.Waited-k.Uncounted < LookupWait
 	switch {
 	case d.Action == Skipped && undecided: // only selected alerts count as skipped
 		return Decision{Action: LookUpFirst}
@@ -31,12 +29,21 @@ func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) 
 		return d
 	case ended && (p.OnlyNews && !p.SilentEnds || p.ReadsEnds && !p.MayBeUntracked(a, t)): // people would read the closes of all other teams
 		return Decision{Action: LookUpFirst}
+	case !undecided && !inTime: // the alert is wanted, and only its Mapping lacks a field
+		return d
 	case !ended && !p.IsOpen(k) && !k.Last.IsAttempt() && !p.wasNew(a, k, t):
 		return Decision{Action: LookUpFirst}
-	case k.Waited-k.Uncounted < LookupWait:
+	case inTime:
 		return Decision{Action: LookUp}
 	}
 	return d
+}
+
+// Undecided reports whether the decision about a row depends on fields that its Filter lacks.
+func (p *Policy) Undecided(a *alert.Alert, k Known, t *Times) bool {
+	strict := *p
+	strict.Filter = p.Surely
+	return k.FilterLacks && strict.row(a, k, t) != p.row(a, k, t)
 }
 
 // wasNew reports whether a was new when its wait began. An old alert that has changed is not: it has probably been filtered out before.

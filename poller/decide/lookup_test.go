@@ -7,6 +7,27 @@ import (
 	"scomconnector/poller/alert"
 )
 
+func TestAMappingWaitsForItsCountedTimeWhateverTheAlertsAge(t *testing.T) {
+	now := alert.MillisOf(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC))
+	times := Times{Now: now, Began: now.Add(-24 * time.Hour)}
+	p := Policy{Filter: FilterFunc(func(*alert.Alert) bool { return true })}
+	for _, c := range []struct {
+		age, waited, uncounted time.Duration
+		want                   Action
+	}{
+		{time.Minute, LookupWait - 1, 0, LookUp},
+		{time.Minute, LookupWait, 0, Send},
+		{time.Hour, LookupWait - 1, 0, LookUpFirst},
+		{time.Hour, LookupWait, 0, Send},
+		{time.Hour, time.Hour, time.Hour - time.Second, LookUp}, // it was new when its wait began
+	} {
+		a := &alert.Alert{TimeAdded: now.Add(-c.age).Time(), LastModified: now.Time()}
+		if got := p.Row(a, Known{MappingLacks: true, Waited: c.waited, Uncounted: c.uncounted}, &times); got.Action != c.want {
+			t.Errorf("%+v: got action %d", c, got.Action)
+		}
+	}
+}
+
 func TestWhatAnUndecidedFilterDoesOnceTheWaitIsOver(t *testing.T) {
 	now := alert.MillisOf(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC))
 	restarted := Times{Now: now, Began: now.Add(-LookupWait), Judged: now.Add(-time.Hour), Recovered: now, Resumed: true}

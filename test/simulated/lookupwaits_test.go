@@ -77,3 +77,45 @@ func TestAHangingLookUpEndsAfterAMinuteAlthoughOthersSucceed(t *testing.T) {
 		w.hasAfter(15*time.Second, w.lams[0], id)
 	})
 }
+
+// raiseOld raises an alert that is too old to be sent while its Filter is undecided.
+func (w *world) raiseOld(pack string) string {
+	id := strings.ToLower(w.raiseInPack(pack, 1)[0])
+	w.group.Update(id, onCall, func(a *scomtest.Alert) { a.TimeAdded = time.Now().Add(-time.Hour) })
+	return id
+}
+
+func TestAnOlderAlertWaitsOnlyAMinuteForItsMapping(t *testing.T) {
+	for name, c := range map[string]struct{ settings, fails string }{
+		"no Filter":                   {quick, "knowledge"},
+		"the pack is known":           {byPack, "knowledge"},
+		"the rest of the Filter says": {`"Filter": "severity == 'Error' or managementPack == 'Web'",` + quick, scomtest.LookUps},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{settings: c.settings + withHelp}, func(w *world) {
+				w.pass(20 * time.Second)
+				w.consoles[0].Set(scomtest.Faults{Path: c.fails, Status: 500})
+				var ids []string
+				for range 150 { // so many are read again only every two minutes
+					ids = append(ids, w.raiseOld("SQL"))
+				}
+				w.hasAfter(58*time.Second, w.lams[0])
+				w.hasAfter(6*time.Second, w.lams[0], ids...)
+				w.verdictAfter(time.Minute, v1.Degraded, "150 alerts were sent without")
+			})
+		})
+	}
+}
+
+func TestAnOlderAlertGetsItsArticleAfterALongWaitForItsFilter(t *testing.T) {
+	inWorld(t, site{settings: byPack + withHelp}, func(w *world) {
+		w.pass(20 * time.Second)
+		w.failLookUps()
+		id := w.raiseOld("SQL")
+		w.hasAfter(5*time.Minute, w.lams[0])
+		w.consoles[0].Heal()
+		if w.hasAfter(35*time.Second, w.lams[0], id); !w.hasArticle(id) {
+			t.Error("the alert lacks its article")
+		}
+	})
+}
