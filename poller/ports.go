@@ -24,12 +24,13 @@ type Source interface {
 // returns an error. It blocks until ctx ends or its own deadlines do. The caller decides when to try again.
 //
 // Tried reports whether an alert's own look-up is under way or has failed. SuccessfulTime grows by the time that each successful look-up
-// has taken. Neither blocks.
+// has taken. ForgetMissingRules removes from the memory the rules that SCOM did not find. None of these blocks.
 type Workflows interface {
 	Workflow(id alert.ID, knowledge bool) *alert.Workflow
 	LookUpWorkflows(ctx context.Context, alerts []alert.WorkflowRef, knowledge bool) error
 	Tried(id alert.ID) bool
 	SuccessfulTime() time.Duration
+	ForgetMissingRules()
 }
 
 // MaxLookups is how many alerts one call of LookUpWorkflows is given. Their results must fit into its memory.

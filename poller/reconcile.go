@@ -161,6 +161,9 @@ func (c *reconciler) ask(ctx context.Context, ask askFunc, turn time.Duration) (
 		if c.p.cfg.Grouped {
 			c.p.live.showInterval(time.Since(c.began))
 		}
+		if c.p.needs != (alert.Needs{}) { // "not found" may have been a passing fault, and the pass judges those alerts again
+			c.p.workflows.ForgetMissingRules()
+		}
 		c.began = time.Now()
 		c.pass = &pass{began: c.began, sent: c.p.ledger.Open(), seen: make(map[alert.ID]struct{})}
 	}

@@ -39,6 +39,11 @@ func (c *Client) Tried(id alert.ID) bool { return c.workflows.triesOf(id) > 0 }
 // SuccessfulTime is the sum of the times that successful look-ups have taken.
 func (c *Client) SuccessfulTime() time.Duration { return time.Duration(c.workflows.worked.Load()) }
 
+// ForgetMissingRules has the rules that SCOM did not find count as not looked up.
+func (c *Client) ForgetMissingRules() {
+	c.workflows.rules.deleteFunc(func(_ alert.ID, r knownRule) bool { return r.withKnowledge == noWorkflow })
+}
+
 // LookUpWorkflows fills the cache for Workflow as it goes, in the given order; alerts whose look-up has failed before come last.
 // Concurrent calls share their requests. It uses the session of the polls, and neither logs on nor changes the console.
 // The error is the first *alert.Fault, or ctx's. The caller repeats the call, after a pause, for the alerts that are still unknown.

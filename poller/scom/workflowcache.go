@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"hash/crc32"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -148,6 +149,13 @@ func (c *cache[K, V]) put(key K, value V) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.store(key, value)
+}
+
+func (c *cache[K, V]) deleteFunc(unwanted func(K, V) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.young, unwanted)
+	maps.DeleteFunc(c.old, unwanted)
 }
 
 func (c *cache[K, V]) store(key K, value V) {

@@ -119,3 +119,38 @@ func TestAnOlderAlertGetsItsArticleAfterALongWaitForItsFilter(t *testing.T) {
 		}
 	})
 }
+
+func TestAReconcileAsksAgainForARuleThatSCOMDidNotFind(t *testing.T) {
+	for name, mapping := range map[string]string{"Filter": "", "Filter and Mapping": withHelp} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{settings: byPack + mapping + `"ReconcileMinutes": 5,`}, func(w *world) {
+				w.pass(2 * time.Minute) // the first reconcile is over
+				id := strings.ToLower(w.raiseInPack("SQL", 1)[0])
+				rule := scomtest.Rule{Name: "Disk", Pack: "SQL"}
+				rule, _ = w.group.Rule(rule.ID())
+				w.group.DeleteRule(rule.ID())
+				w.hasAfter(10*time.Second, w.lams[0])
+				w.group.SetRule(rule)
+				if w.hasAfter(5*time.Minute, w.lams[0], id); w.hasArticle(id) != (mapping != "") {
+					t.Errorf("with the article: got %t", w.hasArticle(id))
+				}
+			})
+		})
+	}
+}
+
+func TestARuleThatStaysDeletedCostsEachReconcileTwoRequests(t *testing.T) {
+	inWorld(t, site{settings: byPack + `"ReconcileMinutes": 5,`}, func(w *world) {
+		w.pass(2 * time.Minute)
+		w.raiseInPack("SQL", 5)
+		w.group.DeleteRule(scomtest.Rule{Name: "Disk", Pack: "SQL"}.ID())
+		w.pass(10 * time.Second)
+		before := w.consoles[0].Counters().LookUps
+		for range 60 {
+			w.verdictAfter(5*time.Second, v1.OK, "")
+		}
+		if got := w.consoles[0].Counters().LookUps - before; got != 2 || w.lams[0].IDs() != 0 {
+			t.Errorf("got %d requests and %d alerts, want 2 and none", got, w.lams[0].IDs())
+		}
+	})
+}
