@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -26,6 +27,8 @@ const (
 	vanishedMost = 5
 	// restartTime is how long a pipeline's alarm outlasts it: until its successor has had its first pass.
 	restartTime = 5 * time.Minute
+	// titlesTime bounds a search for the names of vanished alerts. It is less than the usual time between two passes.
+	titlesTime = 30 * time.Second
 )
 
 // absence is since when SCOM has not shown an alert, neither open nor by its id.
@@ -99,6 +102,10 @@ type vanished struct {
 	confirmed map[alert.ID]alert.Version
 	// inherited is Deps.Vanished, until a person confirms or no alert is missing. Until then, the status asks about even a few.
 	inherited int
+
+	untitled map[alert.ID]bool // the missed alerts whose names were last searched; read only
+	titles   atomic.Value      // map[alert.ID]alert.Facts: the result of the last search that has ended
+	searches sync.WaitGroup    // the reader waits for them
 }
 
 func newVanished(p *Pipeline, log hclog.Logger, f *inFlight) *vanished {
@@ -216,6 +223,38 @@ func (c *vanished) alarm(n, all int) (anyWaits bool) {
 	}
 	c.p.live.set(func(s *Status) { s.Vanished = n })
 	return c.p.shared.vanishing.set(c.p.cfg.Name, n > 0)
+}
+
+// searchTitles begins a search for the names of the missed alerts that this pipeline has never seen, unless these are the same as before.
+// A later pass closes them, so nothing waits for the result.
+func (c *vanished) searchTitles(ctx context.Context, identities map[alert.ID]string) {
+	ids := map[alert.ID]bool{}
+	for id := range c.missed {
+		if identities[id] == "" {
+			ids[id] = true
+		}
+	}
+	if c.p.titles == nil || maps.Equal(ids, c.untitled) {
+		return
+	}
+	c.untitled = ids
+	c.searches.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, titlesTime)
+		defer cancel()
+		c.titles.Store(c.p.titles(ctx, ids))
+	})
+}
+
+// recalled is the Encoder's Identity of an alert whose name a search has found; otherwise empty.
+func (c *vanished) recalled(v alert.Version) string {
+	titles, _ := c.titles.Load().(map[alert.ID]alert.Facts)
+	title, found := titles[v.ID]
+	if !found {
+		return ""
+	}
+	a := removed(v)
+	a.Name, a.Host = title.Name, title.Host
+	return c.p.encoder.Identity(a)
 }
 
 // groomed is the name of an alert whose own is not known any more.

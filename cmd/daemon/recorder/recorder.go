@@ -84,6 +84,11 @@ func (r *Recorder) Warnings() []string {
 	return []string{fmt.Sprintf("The record of alerts cannot be written (%v): alerts since %s cannot be searched.", f.Err, f.Since.Format("15:04 UTC"))}
 }
 
+// Titles is for poller.Deps. It also searches the copies of the other nodes' records.
+func (r *Recorder) Titles(ctx context.Context, ids map[alert.ID]bool) map[alert.ID]alert.Facts {
+	return r.record.Titles(ctx, ids)
+}
+
 // NoLeader notes that nobody led for some time, and why.
 func (r *Recorder) NoLeader(from, to time.Time, why string) {
 	r.record.Note(record.Entry{Change: alert.Change{
