@@ -41,7 +41,7 @@ type Deps struct {
 	Unusable error // why there is no API, such as an unreadable secret
 	Ledger   Ledger
 	Outbox   Outbox
-	Log      hclog.Logger
+	Log      hclog.Logger // must leave out no similar lines: only it names each alert that SCOM has not followed
 	// OpenInSCOM returns those of the alerts that SCOM shows as open; none if it cannot be asked.
 	OpenInSCOM func(ctx context.Context, ids []alert.ID) []alert.ID
 	// Previous is the ended Worker that this one replaces within a term, so that a new key loses nothing; nil: none.

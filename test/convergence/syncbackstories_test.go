@@ -1,6 +1,7 @@
 package convergence
 
 import (
+	"math/rand/v2"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -113,6 +114,24 @@ func TestAnEarlierResolveEndsNoWarningAfterARestart(t *testing.T) {
 		s.restart(s.nodes[0])
 		s.pass(overdue)
 		s.expectState(a, 0)
+	})
+}
+
+func TestTheLogNamesEachAlertThatATimerHasEnded(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
+		for range 10 {
+			s.rand = rand.New(rand.NewPCG(0, 0)) // ids that differ only in digits make the lines look repeated
+			s.raise(selectedByAll)
+		}
+		s.pass(historyTime)
+		s.timeOut(to, s.alerts[0])
+		s.pass(overdue)
+		_, status := s.leader()
+		for _, a := range s.alerts {
+			if !s.warnsOf(a.deeds[0], to.name, status) {
+				s.fail(a.name, "nothing warns of %s: %q", a.name, status.Warnings)
+			}
+		}
 	})
 }
 

@@ -41,7 +41,7 @@ func (c *crew) asSyncBack(w *worker) {
 	p := w.values.syncBack
 	deps := syncback.Deps{
 		Ledger: sentAlerts{p.lifeCycle, c.state, p.pipeline}, Outbox: syncBackOutbox{c.Runner, c.term},
-		Log: c.Log.Named("syncback").With("destination", p.Destination), OpenInSCOM: c.openInSCOM,
+		Log: c.Changes.Named("syncback").With("destination", p.Destination), OpenInSCOM: c.openInSCOM,
 	}
 	if before := c.workers[w.name]; before != nil {
 		deps.Previous = before.follower
