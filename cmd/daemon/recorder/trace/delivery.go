@@ -128,7 +128,7 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 	if s.found.Reached != 0 || s.found.Broken > 0 {
 		return "Part of the record was not searched."
 	}
-	if s.excludedFromTheStart() {
+	if s.excludedFromTheStart() && !s.endedUnrecorded() {
 		return ""
 	}
 	if !s.existedEarlier() {
@@ -159,6 +159,15 @@ func (s *story) excludedFromTheStart() bool {
 	}
 	_, handled := s.Handled(s.dest.Pipeline, s.id)
 	return s.excluded && s.stream == streamAlerts && since < max(s.dest.Added, s.dest.Floor) && !handled && !s.Leaderless && !s.existedEarlier()
+}
+
+// endedUnrecorded reports whether a destination has accepted the alert as open, and the cluster state no longer has it there. The state
+// forgets closed alerts, so it then says nothing about the other destinations either.
+func (s *story) endedUnrecorded() bool {
+	return s.latest.State != alert.StateClosed && slices.ContainsFunc(s.all, func(e record.Entry) bool {
+		_, handled := s.Handled(e.Pipeline, s.id)
+		return e.Receipt() && e.Version == s.latest && !handled
+	})
 }
 
 func sentToRemoved(pipeline string) string {
