@@ -41,3 +41,26 @@ func TestTheLastPlacesOfTheDeliveredMapAreForNewErrors(t *testing.T) {
 		r.wantOwn("full 5", "full 0")
 	})
 }
+
+func TestAnAlertThatOnlyAReconcileFindsIsNotLeftOutSilently(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.Reconcile = time.Minute })
+		r.state.room = 5
+		r.setRange(0, 5, 0)
+		r.begin()
+		r.pass(10 * time.Second)
+		r.scom.setAt(5, 0, r.scom.now().Add(-time.Hour), 0)
+		blocked := false
+		for range 2 * 60 * 10 {
+			r.pass(100 * time.Millisecond)
+			blocked = blocked || r.p.Status().Blocked != ""
+		}
+		if r.wantStates(5); !blocked {
+			t.Error("the status has never said that the delivered map is full")
+		}
+		r.state.get(func(s *fakeState) { s.room++ })
+		r.pass(2 * time.Minute)
+		r.end()
+		r.wantStates(5, 0)
+	})
+}

@@ -39,6 +39,7 @@ type fakeSCOM struct {
 	broken   []alert.Row                       // shown in every answer to a delta question
 	nameless alert.ID                          // shown without an id where it is asked for
 	again    func(alert.ID) *alert.Alert       // a second row of an alert that is asked for
+	outside  map[alert.ID]bool                 // of the groups: shown only to a query by id that ignores them
 	blind    bool                              // shows nothing, and answers all the same
 	fault    func(q alert.Query) error         // asked first; an error cuts the answer after cut rows
 	cut      int                               // rows shown before fault's error
@@ -186,6 +187,9 @@ func (s *fakeSCOM) Poll(ctx context.Context, q alert.Query, row func(alert.Row) 
 	}
 	date := s.now().Add(s.ahead).Truncate(time.Second)
 	rows := s.answer(q)
+	if len(q.IDs) == 0 || q.InGroups {
+		rows = slices.DeleteFunc(rows, func(a *alert.Alert) bool { return s.outside[a.ID] })
+	}
 	broken := slices.Clone(s.broken)
 	cut, twice, perPoll, perRow := s.cut, s.twice, s.perPoll, s.perRow
 	if s.takes != nil {
@@ -277,6 +281,35 @@ func faultAll(class alert.FaultClass) func(alert.Query) error {
 	}
 }
 
+// fakeWorkflows finds every alert's rule once found is closed. Until then a look-up hangs.
+type fakeWorkflows struct {
+	found chan struct{}
+	known sync.Map // by id
+}
+
+func (w *fakeWorkflows) Workflow(id alert.ID, _ bool) *alert.Workflow {
+	if _, known := w.known.Load(id); known {
+		return &alert.Workflow{}
+	}
+	return nil
+}
+
+func (*fakeWorkflows) Tried(alert.ID) bool           { return true }
+func (*fakeWorkflows) SuccessfulTime() time.Duration { return 0 }
+func (*fakeWorkflows) ForgetMissingRules()           {}
+
+func (w *fakeWorkflows) LookUpWorkflows(ctx context.Context, alerts []alert.WorkflowRef, _ bool) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-w.found:
+	}
+	for _, a := range alerts {
+		w.known.Store(a.ID, true)
+	}
+	return nil
+}
+
 // fakeLAM takes events, and remembers.
 type fakeLAM struct {
 	mu       sync.Mutex
@@ -289,6 +322,7 @@ type fakeLAM struct {
 	status   int           // of its refusals; 400 if 0
 	wants    time.Duration // Retry-After while away
 	mark     uint64        // accepted requests
+	merged   time.Time     // of the last request's options
 	requests int
 	posted   []int // events of each request
 	got      []taken
@@ -317,6 +351,7 @@ func (l *fakeLAM) Publish(ctx context.Context, batch []alert.Event, o alert.Publ
 		return d
 	}
 	l.requests++
+	l.merged = o.Merged
 	l.posted = append(l.posted, len(batch))
 	if l.away || l.every > 0 && l.requests%l.every == 0 {
 		d.Err = &alert.Away{LAM: "lam1", Back: l.back, RetryAfter: l.wants, Err: errors.New("502 bad gateway")}

@@ -182,3 +182,20 @@ func TestLateRowsFromBetweenTwoStepsOfTheClockArrive(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyPollsMeasureHowLateSCOMShowsChanges(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.Reconcile = time.Minute })
+		r.scom.set(0, 0, 0)
+		r.begin()
+		r.pass(10 * time.Minute)
+		r.scom.set(1, 0, 0) // moves the cursor
+		r.pass(time.Minute)
+		r.scom.setAt(2, 0, r.scom.now().Add(-8*time.Minute), 0)
+		r.pass(2 * time.Minute)
+		r.end()
+		if r.wantStates(2, 0); r.p.Status().Lateness > 0 {
+			t.Errorf("got a lateness of %s from an alert that a reconcile has found", r.p.Status().Lateness)
+		}
+	})
+}

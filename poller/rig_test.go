@@ -42,7 +42,8 @@ type rig struct {
 	shared  *Shared
 	sharing share.Config
 	pace    *retry.Pace
-	stop    func() error // ends the term and returns what Run did
+	lookups *fakeWorkflows // nil: the Filter needs none
+	stop    func() error   // ends the term and returns what Run did
 }
 
 func newRig(t *testing.T, change func(*Config)) *rig {
@@ -63,10 +64,14 @@ func (r *rig) begin() {
 		enc, r.lam.encoded = r.real, true
 	}
 	sink := cmp.Or[Sink](r.sink, &session{fakeLAM: r.lam})
-	r.p = New(r.cfg, Deps{
+	deps := Deps{
 		Source: r.scom, Sink: sink, Ledger: r.state.ledger(), Encoder: enc, Rand: seeded.Float64(1), Echo: r.echo, Alarms: r.alarms, Orders: r.orders,
 		Pace: r.pace, Log: hclog.New(&hclog.LoggerOptions{Output: &r.log}), Shared: r.shared, Sharing: r.sharing,
-	})
+	}
+	if r.lookups != nil {
+		deps.Needs, deps.Workflows, deps.Surely = alert.Needs{Filter: alert.NeedRule}, r.lookups, func(a *alert.Alert) bool { return a.Workflow != nil }
+	}
+	r.p = New(r.cfg, deps)
 	done := make(chan error, 1)
 	p := r.p
 	go func() { done <- p.Run(ctx) }()
