@@ -108,3 +108,21 @@ func TestPause(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowLogOnIsNotPacedLikeABacklog(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		const logOn = 35 * time.Second
+		s, loggedOn := newSite(t, 3), time.Now().Add(logOn)
+		s.scom.takes = func(alert.Query) time.Duration { return max(time.Until(loggedOn), 20*time.Millisecond) }
+		s.scom.set(0, 0, 0)
+		for i, r := range s.all {
+			r.cfg.Selective, r.sharing.Selection = true, string(rune('a'+i))
+			r.begin()
+		}
+		s.pass(2*logOn + 5*time.Second)
+		for _, r := range s.all {
+			r.end()
+			r.wantStates(0, 0)
+		}
+	})
+}

@@ -25,6 +25,7 @@ type fakeState struct {
 	room      int // ids the map may hold
 	term      int
 	rewinds   int
+	merged    time.Time
 	commits   []Commit
 	maxPark   int
 	slow      time.Duration
@@ -123,7 +124,11 @@ func (l *fakeLedger) Open() []alert.Version {
 	return open
 }
 
-func (l *fakeLedger) Merged() time.Time { return time.Time{} }
+func (l *fakeLedger) Merged() time.Time {
+	l.s.mu.Lock()
+	defer l.s.mu.Unlock()
+	return l.s.merged
+}
 
 func (l *fakeLedger) Recovered() time.Time { return time.Time{} }
 

@@ -107,3 +107,49 @@ func TestAHeldAlertThatWasPostedIsClosed(t *testing.T) {
 		r.wantStates(0, 255)
 	})
 }
+
+func TestAHoldIsKeptIfTheClockWasSetBackWhileTheReaderWaited(t *testing.T) {
+	for name, firstRead := range map[string]bool{"in the first read": true, "later": false} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newRig(t, func(c *Config) { c.Hold, c.MaxBatchEvents = 2*time.Minute, 1 })
+				if !firstRead {
+					r.begin()
+					r.pass(5 * time.Second)
+				}
+				r.lam.set(func(l *fakeLAM) { l.away = true })
+				r.setRange(1, 10, 0) // more than the pipeline holds
+				if firstRead {
+					r.begin()
+				}
+				r.pass(10 * time.Minute)
+				r.stepClock(-5 * time.Minute)
+				r.setRaised(0, 0, r.scom.now())
+				r.lam.set(func(l *fakeLAM) { l.away = false })
+				r.pass(time.Minute)
+				r.wantStates(0)
+				r.pass(2 * time.Minute)
+				r.end()
+				r.wantStates(0, 0)
+			})
+		})
+	}
+}
+
+func TestAnAlertThatIsRaisedWhileSCOMAnswersKeepsItsHold(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.Hold = 10 * time.Minute })
+		r.begin()
+		r.pass(5 * time.Second)
+		r.scom.change(func(s *fakeSCOM) { s.perPoll = 100 * time.Second })
+		added := r.scom.now().Add(90 * time.Second) // the fake chooses its rows before it waits
+		r.scom.put(alert.Alert{ID: id(0), LastModified: added, TimeAdded: added}, 0)
+		r.pass(5 * time.Second)
+		r.scom.change(func(s *fakeSCOM) { s.perPoll = 0 })
+		r.pass(10 * time.Minute)
+		r.wantStates(0)
+		r.pass(2 * time.Minute)
+		r.end()
+		r.wantStates(0, 0)
+	})
+}

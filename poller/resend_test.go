@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 )
 
 // shelve parks version v of an alert, as a LAM's refusal does.
@@ -152,5 +153,27 @@ func TestAResendOutlivesItsTermAsAnEntryThatIsStillParked(t *testing.T) {
 			t.Errorf("sent %d times, want twice: once by each leader", n)
 		}
 		r.end()
+	})
+}
+
+func TestTheRetryOfAParkedAlertPagesNobodyOnceItsEndIsRead(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.Changes, c.LifeCycle, c.Reconcile = decide.ChangesState, pager, 0 })
+		v := r.scom.set(0, alert.StateNew, 0)
+		r.begin()
+		r.pass(time.Minute)
+		key := r.shelve(v, nil)
+		r.lam.set(func(l *fakeLAM) { l.slow = 20 * time.Second })
+		for n := range 3 { // the end waits behind these
+			r.scom.set(1+n, alert.StateNew, 0)
+		}
+		r.pass(5 * time.Second)
+		time.AfterFunc(time.Second, func() { r.scom.set(0, alert.StateClosed, 0) }) // the retry has read the alert, and waits for the sender
+		if resent, err := r.p.Resend(t.Context(), key); resent.Outcome == Delivered {
+			t.Errorf("got %+v, %v; want no delivery", resent, err)
+		}
+		r.pass(2 * time.Minute)
+		r.end()
+		r.wantStates(0, 0, 255)
 	})
 }

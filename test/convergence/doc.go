@@ -48,4 +48,7 @@
 //	go test ./test/convergence -seed 17 -count 20 -log
 //	go test ./test/convergence -soak 5m -v   # new seeds
 //	go test ./test/convergence -soak 5m -syncback
+//
+// A seed that finds a fault is not kept, since any change of the draws gives it another history. It becomes a story (stories_test.go) or a
+// unit test that fails without the fix.
 package convergence

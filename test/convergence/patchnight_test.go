@@ -76,14 +76,14 @@ func (n night) expectSettings(want config, warned bool) {
 // The severity has fallen, so no precaution finds these closes.
 func TestAlertsThatOnlyTheReturningNodeSentAreClosed(t *testing.T) {
 	testmain.Long(t)
-	for _, renamedBy := range []string{"nobody", "primary", "secondary"} {
+	for _, renamedBy := range []string{"nobody", "primary", "primary, twice", "secondary"} {
 		t.Run("renamed by "+renamedBy, func(t *testing.T) {
 			patchNight(t, func(n night) {
 				shared := n.delivered()
 				n.losesSecondary()
 				early, late := n.delivered(), n.delivered()
 				n.do((*site).fade, early, late)
-				if renamedBy == "primary" {
+				for range map[string]int{"primary": 1, "primary, twice": 2}[renamedBy] {
 					n.change((*site).rename)
 				}
 				n.swaps()

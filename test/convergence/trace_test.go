@@ -87,3 +87,24 @@ func TestTraceIsDefiniteWithoutFaults(t *testing.T) {
 		}
 	})
 }
+
+// By its time the alert is younger than the restore, and no running pipeline has seen the clock that gave it this time.
+func TestTraceRemembersThatSCOMsClockWasAhead(t *testing.T) {
+	story(t, []*dialect{lam}, func(s *site, to []destination) {
+		s.stepClock(10 * time.Minute)
+		s.backUp(nil)
+		a := s.delivered()
+		s.kill(s.nodes[0])
+		s.fade(a)
+		s.setConsole(scomtest.Faults{Latency: time.Second}) // so that its first entry is younger than the restore, too
+		s.startAfter(0, s.nodes[0], oldData)
+		s.pass(moment)
+		s.stepClock(-10 * time.Minute)
+		apply(func(_ *site, d *destination) { d.shortText = true })(s) // restarts the pipeline
+		s.pass(moment)
+		s.expect(to[0], a, "open")
+		if line := s.traced(a); line.Delivery != v1.DeliveryUnconfirmed {
+			s.fail(a.name, "got %+v, want %s", line, v1.DeliveryUnconfirmed)
+		}
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/recorder/record"
 	"scomconnector/poller/alert"
 )
 
@@ -24,5 +25,34 @@ func TestASkippedAlertThatHasEndedInAGapMayHaveBeenSent(t *testing.T) {
 		if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != want {
 			t.Errorf("still open: %t; got %s, %q; want %s", stillOpen, a.Delivery, a.Answer, want)
 		}
+	}
+}
+
+// By its time the alert is younger than the gap, but SCOM's clock may have been ahead.
+func TestADeliveryThatOnlyTheClusterStateHasIsUnconfirmed(t *testing.T) {
+	now := time.Now()
+	k, v := oneLAM(), receipt(now).Version
+	k.Gaps = []Gap{{Node: "a", Until: now.Add(-time.Minute)}}
+	k.Handled = func(string, alert.ID) (alert.Version, bool) { return v, true }
+	k.Ask = func(alert.ID) Shown { return Shown{Known: true, Found: true, Version: v, Facts: receipt(now).Facts} }
+	if a := answerFor(t, k, v1.TraceQuery{Text: v.ID.String()}, recordOf(t)).Alerts[0]; a.Delivery != v1.DeliveryUnconfirmed {
+		t.Errorf("got %s, %q; want %s", a.Delivery, a.Answer, v1.DeliveryUnconfirmed)
+	}
+}
+
+func TestAVersionThatWasReplacedAfterTheClockWasSetBackIsNotTheLatest(t *testing.T) {
+	began := alert.MillisOf(time.Now().Add(-time.Hour))
+	accepted := func(pipeline string, modified, at time.Duration) record.Entry {
+		e := receipt(began.Add(modified).Time())
+		e.Pipeline, e.Read, e.At = pipeline, began.Add(at), began.Add(at)
+		return e
+	}
+	k := oneLAM()
+	k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/slow"})
+	newest := accepted("alerts/default", -5*time.Minute, 3*time.Minute)
+	r := recordOf(t, accepted("alerts/default", 0, 0), newest, accepted("alerts/slow", 0, 4*time.Minute))
+	lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts
+	if want := traced(newest.Version); len(lines) != 2 || lines[0].Latest != want || lines[1].Latest != want {
+		t.Errorf("got %+v, want the latest version %v at both destinations", lines, want)
 	}
 }
