@@ -240,7 +240,7 @@ func byVersion(a, b *lookup) int {
 // resume decides about the rows again, and reports whether some must be read for that.
 func (r *reader) resume(ctx context.Context, ready []*lookup) (query bool) {
 	r.member.SetInStep(false) // the destination may hold this up, and no other pipeline must wait for that
-	r.asked, r.steady, r.ordered.next, r.capacity.room = time.Now(), false, time.Time{}, 0
+	r.asked, r.ordered.next, r.capacity.room = time.Now(), time.Time{}, 0
 	r.setTimes()
 	before := r.capacity
 	slices.SortFunc(ready, byVersion)
