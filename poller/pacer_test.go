@@ -116,3 +116,27 @@ func TestAPacedBatchHasOneVersionOfAnAlert(t *testing.T) {
 		}
 	}
 }
+
+func TestAStormThatEndsDuringAPagersOutageLeavesRoomForNewAlerts(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		const storm = maxPaced * 6 / 10 // there is room for its triggers or its ends, but not for both
+		r := newPager(t, func(r *rig) { r.cfg.MinCycle, r.cfg.MaxBatchEvents = 5*time.Second, 1 })
+		r.lam.set(func(l *fakeLAM) { l.away = true })
+		r.setRaised(0, 0, r.scom.now()) // the sender keeps trying this one
+		r.pass(10 * time.Second)
+		added := r.scom.now()
+		for _, state := range []uint8{alert.StateNew, alert.StateClosed} {
+			r.raiseRange(storm, 2*storm, state, added)
+			r.pass(30 * time.Second)
+		}
+		r.raiseRange(1, 10, 0, r.scom.now()) // more than the batches hold
+		r.pass(10 * time.Second)
+		r.scom.setFault(faultAll(alert.FaultAnswer)) // only what was read by now can page
+		r.lam.set(func(l *fakeLAM) { l.away = false })
+		r.pass(time.Minute)
+		r.end()
+		if len(r.lam.taken()) != 10 {
+			t.Errorf("got %d requests, want those for the 10 open alerts", len(r.lam.taken()))
+		}
+	})
+}
