@@ -12,6 +12,7 @@ import (
 // SCOM's resolution states between New and Closed.
 const (
 	acknowledged = 249
+	assigned     = 250 // to engineering
 	resolved     = 254
 )
 

@@ -117,8 +117,8 @@ func (s *site) changeKnownAlert() {
 		return a.groomed || a.untouched || a.closed() || !a.raised().Before(s.began) && a.now().ResolutionState != acknowledged
 	})
 	if len(known) > 0 {
-		a, worsen := pick(s, known...), update(func(a *scomtest.Alert) { a.Severity = scomtest.Error })
-		pick(s, worsen, worsen, (*site).repeat, setState(0), update(func(a *scomtest.Alert) { a.Owner = person }))(s, a)
+		a := pick(s, known...)
+		pick(s, toError, toError, (*site).repeat, setState(0), setState(assigned), assign)(s, a)
 		s.observe(a)
 	}
 }

@@ -10,8 +10,8 @@ import (
 // knownToPeople reports whether that may explain why the destination lacks an open alert.
 func (d difference) knownToPeople() bool {
 	now := d.alert.now()
-	if d.heedsAcknowledged() && now.ResolutionState == acknowledged {
-		return !d.roseWhileAcknowledged()
+	if i := acknowledgedAt(d.alert.versions); i >= 0 && d.heedsAcknowledged() && !d.roseSinceAcknowledged(i) {
+		return true
 	}
 	unchanged := d.alert.versions[d.alert.index(now.LastModified)]
 	return d.destination.startNow && (d.datedBeforeStart(d.alert.versions[0]) || d.datedBeforeStart(unchanged)) && !d.hasNews()
@@ -27,11 +27,29 @@ func (d difference) surelySeen(from, to time.Time) bool {
 	return calm && kept && to.Sub(from) > overdue && len(d.steps) == 0 && !d.everHad(func(o destination) bool { return o.groups != nil || o.removed })
 }
 
-// roseWhileAcknowledged reports whether the alert was seen as Acknowledged, and is now more severe than ever before.
-func (d difference) roseWhileAcknowledged() bool {
+// acknowledgedAt is the first Acknowledged version of those since the alert was last New or had ended, or -1. If it has been
+// Assigned since, the polls may have missed that time, so an earlier one counts too.
+func acknowledgedAt(all []version) (first int) {
+	first = -1
+	for i, v := range slices.Backward(all) {
+		switch {
+		case v.ResolutionState == acknowledged:
+			first = i
+		case v.ResolutionState == assigned:
+		case first >= 0 || i == len(all)-1:
+			return first
+		}
+	}
+	return first
+}
+
+// roseSinceAcknowledged reports whether that version was seen, and the alert is now more severe than ever before.
+func (d difference) roseSinceAcknowledged(acked int) bool {
+	all := d.alert.versions
 	severe := func(v version) bool { return v.Severity >= d.alert.now().Severity }
-	acked, rose := d.alert.since(func(v version) bool { return v.ResolutionState == acknowledged }), d.alert.since(severe)
-	return d.surelySeen(acked.at, rose.at) && !slices.ContainsFunc(d.alert.versions, func(v version) bool { return severe(v) && v.at.Before(rose.at) })
+	rose := d.alert.since(severe)
+	changed := slices.IndexFunc(all[acked:], func(v version) bool { return severe(v) || v.ResolutionState != acknowledged })
+	return d.surelySeen(all[acked].at, all[acked+changed].at) && !slices.ContainsFunc(all, func(v version) bool { return severe(v) && v.at.Before(rose.at) })
 }
 
 // hasNews reports whether an older alert has surely become more severe, repeated while New, been reopened, or begun to match the Filter.
@@ -93,8 +111,7 @@ func (d difference) mayBeNews(e event) bool {
 		return true
 	}
 	for i, v := range all {
-		before := all[max(i-1, 0)]
-		returned := d.heedsAcknowledged() && before.ResolutionState == acknowledged && v.ResolutionState == 0
+		returned := d.heedsAcknowledged() && v.ResolutionState == 0 && acknowledgedAt(all[:i]) >= 0
 		excluded := d.everHad(func(o destination) bool { return !o.selects(v) })
 		if returned || excluded || v.Severity > all[0].Severity || v.RepeatCount > all[0].RepeatCount || v.ResolutionState >= resolved {
 			return true

@@ -192,12 +192,13 @@ func TestOnlyAReopeningPagesAgain(t *testing.T) {
 			v.awaitLevel(v1.OK)
 		}
 		v.group.SetState(id, 249, onCall)
-		v.sees("a reopening as acknowledged", "resolved acknowledged")
-		seen := diskFull
-		seen.ResolutionState = 249
+		v.pass(time.Minute)
+		v.sees("a reopening as acknowledged", "resolved")
+		v.group.SetState(id, 0, onCall)
+		v.sees("its return to New", "resolved triggered")
 		v.server.Set(publishertest.Faults{Every: 2, EveryStatus: http.StatusTooManyRequests})
-		v.group.RaiseAll([]scomtest.Alert{seen, seen})
-		v.sees("two alerts that are first seen as acknowledged", "resolved acknowledged acknowledged acknowledged")
+		v.group.SetState(id, 249, onCall)
+		v.sees("its acknowledgement, despite a rate limit", "resolved acknowledged")
 	})
 }
 
