@@ -64,7 +64,7 @@ func (s *site) isNews(w *world) bool {
 
 // checkSend judges a row that is to be sent.
 func (s *site) checkSend(w *world) {
-	ends, waited := s.Ends(w.state), w.wanted != 0 && w.now.Sub(w.wanted) >= LookupWait
+	ends, waited := s.Ends(w.state), w.wanted != 0 && w.now.Sub(w.wanted)-w.behindOthers >= LookupWait
 	w.mayBeOpen, w.endedBefore = w.mayBeOpen || s.selects(w), w.endedBefore || ends && (w.found || w.queued > 0)
 	switch {
 	case !w.mayBeOpen && !ends:
@@ -159,8 +159,8 @@ func (s *site) checkSettled(w *world) (fault string) {
 // checkWaitIsOver says what is wrong a minute after a look-up has begun to fail.
 func (s *site) checkWaitIsOver(w *world) (fault string) {
 	recent := w.now.Sub(raised) < staysNew && s.variant != foundInPack && w.cursor < raised
-	if w.fault == "" && recent && !w.lookedUp && !w.tried && w.state == alert.StateNew {
-		return "a new alert waits for its look-up for ever"
+	if w.fault == "" && (recent || s.variant == article) && !w.lookedUp && !w.tried && w.state == alert.StateNew {
+		return "a new or selected alert waits for its look-up for ever"
 	}
 	return w.fault
 }

@@ -23,6 +23,7 @@ var mattersAt = map[string]string{
 	"MappingLacks":  "moogsoft/all/none/needs article",
 	"InLookup":      "webhook/state/none/our pack",
 	"Waited":        "moogsoft/all/none/our pack",
+	"Uncounted":     "moogsoft/all/none/other pack",
 
 	"Now":          "moogsoft/all/none/hold",
 	"Elapsed":      "moogsoft/all/none/slow answers",

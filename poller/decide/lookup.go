@@ -27,7 +27,7 @@ func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) 
 		return Decision{Action: LookUpFirst}
 	case d.Action != Send, !undecided && (ended || !k.MappingLacks):
 		return d
-	case ended && (p.OnlyNews && !p.SilentEnds || p.ReadsEnds && !p.MayBeUntracked(a, t)): // people would read the closes of all other teams
+	case ended && (p.isChat() || p.ReadsEnds && !p.MayBeUntracked(a, t)): // people would read the closes of all other teams
 		return Decision{Action: LookUpFirst}
 	case !undecided && !inTime: // the alert is wanted, and only its Mapping lacks a field
 		return d
