@@ -210,7 +210,7 @@ func (s *site) look() {
 	}
 	for _, d := range s.differences(c, nil) {
 		if d.late(status) {
-s.fail(d.alert.name, "the status of %s is OK (%s), but %s", leader.id, status.Verdict.Text, d)
+			s.fail(d.alert.name, "the status of %s is OK (%s), but %s", leader.id, status.Verdict.Text, d)
 		}
 	}
 }

@@ -12,11 +12,11 @@
 //   - Receivers: a LAM, APEX AIOps, a pager, a ticket system that answers 404 to an unknown close, an append-only table. They can be slow,
 //     rate-limited or down, lose answers, refuse some texts, or answer 200 with a web page: for a while, or for the whole history next to
 //     healthy ones.
-//   - SCOM: alerts repeat, change severity, enter maintenance, are acknowledged, resolved, closed, reopened and groomed. Storms leave a
-//     slow receiver minutes behind. The console can be slow or down, also while one of another management group is listed, and can lag
-//     by up to a minute. Maintenance and the members of groups change without a new LastModified. A storm ends, is acknowledged or
-//     enters maintenance before a pager has had all of it. SCOM's clock steps back by up to 15 minutes, and forward by up to 60 days (clock_test.go). Some consoles have other
-//     forms of times, dates or ids.
+//   - SCOM: alerts repeat, change severity, enter maintenance, are acknowledged, resolved, closed, reopened and groomed. Storms leave a slow
+//     receiver minutes behind. The console can be slow or down, also while one of another management group is listed, and can lag by up to a
+//     minute. Maintenance and the members of groups change without a new LastModified. A storm ends, is acknowledged or enters maintenance
+//     before a pager has had all of it. SCOM's clock steps back by up to 15 minutes, and forward by up to 60 days (clock_test.go). Some
+//     consoles have other forms of times, dates or ids.
 //   - Operators: close requests, closes in Moogsoft while a repeat is under way, apply, rollback, rename, rewind, send, parked retry, maintenance,
 //     takeover.
 //   - SyncBack (people_test.go): people at PagerDuty and ServiceNow resolve, acknowledge and merge, timers end alerts, and other senders
@@ -27,8 +27,8 @@
 // LastModified only names a version. Its order and its age are the test's own (alerts_test.go).
 //
 // During the run, the leader's status and trace are compared with the receivers. Under the status OK a change may take a minute, one that no
-// poll shows two, and one that looks older than its predecessor three. While SCOM and the nodes are well, a healthy receiver that
-// lacks a new alert may be left idle for at most a poll cycle and 2 s.
+// poll shows two, and one that looks older than its predecessor three. While SCOM and the nodes are well, a healthy receiver that lacks a new
+// alert may be left idle for at most a poll cycle and 2 s.
 //
 // No trigger may begin more than a second after a poll has shown its sender that the alert has ended. For a first trigger, the same holds
 // once it is Acknowledged or excluded by the Filter (pages_test.go). An older or Acknowledged alert must be sent if, and only if, it is
