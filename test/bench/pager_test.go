@@ -11,59 +11,82 @@ import (
 	"scomconnector/test/rig"
 )
 
-// BenchmarkPageAfterAStorm is how long a new error takes to PagerDuty when a storm of 2,000 has just closed, 10 s after it was raised.
-// The manual's entry allows 120 requests a minute, so most of the storm has not been sent by then. It also counts the triggers that
-// arrive over 2 s after their alert's close, until the storm's last incident is resolved.
+// BenchmarkPageAfterAStorm is how long a new error takes to PagerDuty when a storm of 2,000 has just stopped needing anybody, 10 s after it
+// was raised. The manual's entry allows 120 requests a minute, so most of the storm has not been sent by then.
+//
+// It also counts the late incidents: those that the storm opens afterwards. A request may be sent before the next poll, so a few are
+// unavoidable. No poll shows maintenance mode, so that takes longer to notice, and it leaves the storm's incidents as they are.
 func BenchmarkPageAfterAStorm(b *testing.B) {
-	const (
-		storm, lasting = 2000, 10 * time.Second
-		grace          = 2 * time.Second // for the poll that shows the closes
-		limit          = time.Minute     // sending the whole storm would take half an hour
-	)
-	for range b.N {
-		p, pager := pagingNode(b)
-		ids := p.Group.RaiseAll(slices.Repeat([]scomtest.Alert{rig.AlertOf("storm")}, storm))
-		<-time.After(lasting)
-		for _, id := range ids {
-			p.Group.SetState(id, scomtest.Closed, "System")
-		}
-		closed := time.Now()
-		fresh := strings.ToLower(p.Group.Raise(rig.AlertOf("after the storm")))
-
-		var paged []time.Time
-		var stale, open int
-		rig.Await(b, "the limit has passed", 2*limit, func() bool {
-			triggers, statuses := pager.Triggers(), pager.Statuses()
-			paged, stale, open = triggers[fresh], 0, 0
-			for _, id := range ids {
-				id = strings.ToLower(id)
-				stale += len(slices.DeleteFunc(triggers[id], func(at time.Time) bool { return at.Sub(closed) <= grace }))
-				if slices.Contains(statuses[id], "triggered") {
-					open++
-				}
+	const acknowledged = 249
+	for _, c := range []struct {
+		name string
+		aim  time.Duration
+		calm func(g *scomtest.Group, id string)
+	}{
+		{"closed", 5 * time.Second, func(g *scomtest.Group, id string) { g.SetState(id, scomtest.Closed, "System") }},
+		{"acknowledged", 5 * time.Second, func(g *scomtest.Group, id string) { g.SetState(id, acknowledged, "operator") }},
+		{"maintenance", 30 * time.Second, func(g *scomtest.Group, id string) {
+			a, _ := g.Get(id)
+			a.InMaintenance = true
+			g.Raise(a) // unlike Update, this keeps LastModified, as SCOM does
+		}},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			var took time.Duration
+			var late int
+			for range b.N {
+				d, n := pageAfterAStorm(b, c.calm)
+				rig.CheckDuration(b, "the new error's page", d, c.aim)
+				took, late = took+d, late+n
 			}
-			return len(paged) > 0 && open == 0 || time.Since(closed) > limit
+			b.ReportMetric(took.Seconds()/float64(b.N), "page-s")
+			b.ReportMetric(float64(late)/float64(b.N), "late-incidents")
+			b.ReportMetric(0, "ns/op")
 		})
-		if len(paged) == 0 || open > 0 {
-			b.Fatalf("after %v the new error has %d triggers, %d incidents of the storm are open, and %d triggers came for closed alerts",
-				limit, len(paged), open, stale)
-		}
-		rig.CheckDuration(b, "the new error's page", paged[0].Sub(closed), 5*time.Second)
-		b.ReportMetric(paged[0].Sub(closed).Seconds(), "page-s")
-		b.ReportMetric(float64(stale), "stale-triggers")
-		b.ReportMetric(0, "ns/op")
-		p.End()
 	}
 }
 
-// pagingNode is a node whose pager has had its first read, before which it skips alerts.
+func pageAfterAStorm(b *testing.B, calm func(g *scomtest.Group, id string)) (took time.Duration, late int) {
+	const (
+		storm, lasting = 2000, 10 * time.Second
+		limit          = 2 * time.Minute // sending the whole storm would take over a quarter of an hour
+	)
+	p, pager := pagingNode(b)
+	defer p.End()
+	ids := p.Group.RaiseAll(slices.Repeat([]scomtest.Alert{rig.AlertOf("storm")}, storm))
+	<-time.After(lasting)
+	for _, id := range ids {
+		calm(p.Group, id)
+	}
+	calmed := time.Now()
+	fresh := strings.ToLower(p.Group.Raise(rig.AlertOf("after the storm")))
+
+	rig.Await(b, "the new error pages", limit, func() bool { return len(pager.Triggers()[fresh]) > 0 })
+	rig.Await(b, "only incidents of New alerts are still triggered", limit, func() bool {
+		statuses := pager.Statuses()
+		return !slices.ContainsFunc(ids, func(id string) bool {
+			a, _ := p.Group.Get(id)
+			return a.ResolutionState != 0 && slices.Contains(statuses[strings.ToLower(id)], "triggered")
+		})
+	})
+	triggers := pager.Triggers()
+	for _, id := range ids {
+		if times := triggers[strings.ToLower(id)]; len(times) > 0 && times[0].After(calmed) {
+			late++
+		}
+	}
+	return triggers[fresh][0].Sub(calmed), late
+}
+
+// pagingNode is a node that has polled a few times. It knows SCOM's clock only to a second, so an alert that is raised at once may count
+// as one from before the start. The pager would skip that, or get its resolve as a precaution.
 func pagingNode(b *testing.B) (*rig.Plant, *rig.Pager) {
 	pager := rig.NewPager(b)
 	p := rig.NewPlant(b, rig.PlantOptions{Node: rig.AsInitWrites, More: `"Destinations": [` + pager.Entry + "],"})
 	p.Procs[0].Start()
-	rig.Await(b, "the status is OK", time.Minute, func() bool {
+	rig.Await(b, "the pager has had four polls", time.Minute, func() bool {
 		s, err := p.Procs[0].Status()
-		return err == nil && s.Verdict.Level == v1.OK
+		return err == nil && slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Destination() == "pagerduty" && p.Flow.Polls.Count >= 4 })
 	})
 	return p, pager
 }
