@@ -1,0 +1,199 @@
+package processes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
+)
+
+const (
+	stateAcknowledged = 249
+	shortOverlap      = time.Second // so that polls soon stop showing a change, as they do at a site after a minute or two
+)
+
+// Three nodes of the last release get a pager while older alerts are open. They are upgraded and go back, and each time the leader is killed
+// while the others run the other program. The two programs tell older alerts from news in different ways, and neither may page for one.
+func TestNoOlderAlertPagesThroughAnUpgradeAndBack(t *testing.T) {
+	t.Parallel()
+	// A new leader reconciles at once if the Filter asks for maintenance mode, and otherwise only after up to 90 s.
+	filters := map[string]string{"the manual's filter": recipeFilter}
+	if testmain.Full() {
+		filters["all errors"] = "severity == 'Error'"
+	}
+	for name, filter := range filters {
+		t.Run(name, func(t *testing.T) {
+			rig.Long(t)
+			older := rig.ReleasedProgram(t, rig.LastRelease)
+			newer, err := rig.Program()
+			if err != nil {
+				t.Fatal(err)
+			}
+			s := newLatePagerSite(t, older, filter)
+			s.rollWithACrash("the upgrade", newer, newer)
+
+			seen := rig.AlertOf("raised as Acknowledged")
+			seen.ResolutionState = stateAcknowledged
+			withheld := s.Group.Raise(seen)
+			s.edit("while all nodes run the present program")
+			s.drain()
+			if got := s.pager.Statuses()[withheld]; len(got) > 0 {
+				t.Errorf("the present program has sent an alert that was raised as Acknowledged: %v", got)
+			}
+
+			s.rollWithACrash("the way back", older, newer, "--to", rig.LastRelease)
+			rig.Await(t, "the last release sends the Acknowledged alert", 2*time.Minute, func() bool {
+				return slices.Equal(s.pager.Statuses()[withheld], []string{"acknowledged"})
+			})
+			s.news = append(s.news, withheld)
+			s.drain()
+			s.checkPages()
+		})
+	}
+}
+
+const recipeFilter = "severity == 'Error' and !inMaintenance"
+
+// olderKinds are errors from before the pager was added, each with an edit that is no news to either program.
+var olderKinds = []struct {
+	name, owner string
+	state       int
+	edit        func(*scomtest.Alert)
+}{
+	{"New, and gets an owner", "", 0, func(a *scomtest.Alert) { a.Owner = "ann" }},
+	{"New, and is acknowledged", "", 0, func(a *scomtest.Alert) { a.ResolutionState = stateAcknowledged }},
+	{"with an owner, and gets a ticket", "tom", 0, func(a *scomtest.Alert) { a.TicketID = "INC1" }},
+	{"Acknowledged, and repeats", "", stateAcknowledged, func(a *scomtest.Alert) { a.RepeatCount++ }},
+}
+
+// latePagerSite is a plant whose pager was added with FirstStart now. Its steady flow is of warnings, which page nobody.
+type latePagerSite struct {
+	*rig.Plant
+	pager    *rig.Pager
+	added    time.Time         // by then, the pager had started
+	unedited [][]string        // sets of older alerts, each in the order of olderKinds
+	older    map[string]string // what happened to each older alert, by its id
+	news     []string          // the alerts that must page
+}
+
+func newLatePagerSite(t *testing.T, program, filter string) *latePagerSite {
+	more := rig.Haste + fmt.Sprintf(`"Failback": "manual", "SettleSeconds": 1, "OverlapSeconds": %d,`, shortOverlap/time.Second)
+	s := &latePagerSite{Plant: rig.NewPlant(t, rig.PlantOptions{Nodes: 3, More: more}), pager: rig.NewPager(t), older: map[string]string{}}
+	for range 12 { // more than are edited
+		var set []string
+		for _, kind := range olderKinds {
+			a := rig.AlertOf("older")
+			a.Owner, a.ResolutionState, a.LastModified = kind.owner, kind.state, time.Now().Add(-2*time.Hour)
+			id := s.Group.Raise(a)
+			set, s.older[id] = append(set, id), "never edited"
+		}
+		s.unedited = append(s.unedited, set)
+	}
+	for _, pr := range s.Procs {
+		pr.Runs = program
+	}
+	if !strings.Contains(s.pager.Entry, recipeFilter) {
+		t.Fatalf("the manual's entry has another Filter: %s", s.pager.Entry)
+	}
+	applyWith(s.Plant, s.Works(), `"Destinations": [`+strings.Replace(s.pager.Entry, recipeFilter, filter, 1)+"],")
+	s.awaitPipeline("the pager has had its first read", func(p v1.Pipeline) bool { return !unfinished(p) })
+	s.added = time.Now()
+	return s
+}
+
+// rollWithACrash replaces the program as rollBy does, but kills the leader before its turn.
+func (s *latePagerSite) rollWithACrash(way, program, checker string, flags ...string) {
+	s.T.Helper()
+	s.edit("before " + way)
+	for range len(s.Procs) - 1 {
+		replaceProgram(s.Plant, upgradeCheck(s.Plant, checker, flags...), program)
+	}
+	s.newErrorPages()
+	s.awaitCursor() // so no request is in flight, which the next leader would rightly repeat
+	leader := s.Assembled()
+	s.edit("just before the crash in " + way)
+	leader.Kill()
+	s.edit("while no node led in " + way)
+	behind := rig.AlertOf("only a reconcile finds it")
+	behind.LastModified = s.added
+	s.awaitPage(s.Group.Raise(behind))
+	s.edit("after the next leader's reconcile in " + way)
+	s.newErrorPages()
+
+	moved := leader.Runs == program // a pause of the machine had moved the leadership, so another node is left
+	leader.Runs = program
+	leader.Start()
+	if moved {
+		replaceProgram(s.Plant, upgradeCheck(s.Plant, checker, flags...), program)
+	}
+	if next := upgradeCheck(s.Plant, checker, flags...); next != "" {
+		s.T.Fatalf("after %s, %s is still to be replaced", way, next)
+	}
+}
+
+// edit changes one older alert of each kind.
+func (s *latePagerSite) edit(when string) {
+	for i, id := range s.unedited[0] {
+		s.Group.Update(id, "operator", olderKinds[i].edit)
+		s.older[id] = olderKinds[i].name + " " + when
+	}
+	s.unedited = s.unedited[1:]
+}
+
+func (s *latePagerSite) newErrorPages() {
+	s.T.Helper()
+	s.awaitPage(s.Group.Raise(rig.AlertOf("new")))
+}
+
+// drain waits until the pager has whatever it gets for the changes so far. The first error may share a poll with them, the second cannot.
+func (s *latePagerSite) drain() {
+	s.T.Helper()
+	s.newErrorPages()
+	s.newErrorPages()
+}
+
+func (s *latePagerSite) awaitPage(id string) {
+	s.T.Helper()
+	s.news = append(s.news, id)
+	a, _ := s.Group.Get(id)
+	rig.Await(s.T, fmt.Sprintf("the error %q pages", a.Name), 2*time.Minute, func() bool { return len(s.pager.Triggers()[id]) > 0 })
+}
+
+// awaitCursor waits until all changes up to now are dealt with and committed, and no poll for the pager shows them any more.
+func (s *latePagerSite) awaitCursor() {
+	s.T.Helper()
+	beyond := time.Now().Add(shortOverlap)
+	s.awaitPipeline("the pager's cursor passes the present", func(p v1.Pipeline) bool { return p.Cursor.After(beyond) })
+}
+
+func (s *latePagerSite) awaitPipeline(what string, cond func(v1.Pipeline) bool) {
+	s.T.Helper()
+	rig.Await(s.T, what, time.Minute, func() bool {
+		status, err := s.NewLeader(nil).Status()
+		return err == nil && slices.ContainsFunc(status.Pipelines, func(p v1.Pipeline) bool { return p.Destination() == "pagerduty" && cond(p) })
+	})
+}
+
+func (s *latePagerSite) checkPages() {
+	s.T.Helper()
+	triggers := s.pager.Triggers()
+	for _, id := range s.news {
+		if a, _ := s.Group.Get(id); len(triggers[id]) != 1 {
+			s.T.Errorf("the error %q has triggers at %v, want one", a.Name, triggers[id])
+		}
+		delete(triggers, id)
+	}
+	var paged []string
+	for id, times := range triggers {
+		paged = append(paged, fmt.Sprintf("%s %s: %s", times[0].Format(time.TimeOnly), id, s.older[id]))
+	}
+	if slices.Sort(paged); len(paged) > 0 {
+		s.T.Errorf("%d alerts have paged that are no news:\n%s", len(paged), strings.Join(paged, "\n"))
+	}
+}
