@@ -1361,7 +1361,10 @@ components:
           description: The destination is new, with FirstStart now, so it does not get the alerts of sentThen at the start.
         acknowledged:
           type: integer
-          description: How many of freed do not page, because they are Acknowledged in SCOM.
+          description: How many of sentThen open no incident at a pager, because they are Acknowledged in SCOM.
+        freedAcknowledged:
+          type: integer
+          description: The same for freed.
         spared:
           type: integer
           description: How many of sentThen were closed within holdSeconds, and would not have been sent.

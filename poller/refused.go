@@ -71,6 +71,11 @@ func (s *sender) retryAside(ctx context.Context) error {
 
 // retry posts events that were set aside. It reports whether the destination is down.
 func (s *sender) retry(ctx context.Context, events []alert.Event) (down bool, err error) {
+	if s.p.policy.SilentEnds { // the requests for a pager's event depend on the version that it has waited behind
+		for i := range events {
+			s.describe(&events[i])
+		}
+	}
 	rest, d := s.post(ctx, events)
 	actions, explained := s.refusals.Observe(events, rest, d, time.Now(), s.fails > 0)
 	if explained {

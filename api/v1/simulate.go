@@ -40,8 +40,9 @@ type SimulatedDestination struct {
 	// Spared is how many of SentThen were closed within the destination's HoldSeconds, and would not have been sent.
 	HoldSeconds float64 `json:"holdSeconds,omitempty"`
 	Spared      int     `json:"spared,omitempty"`
-	// Acknowledged is how many of Freed do not page, because they are Acknowledged in SCOM.
-	Acknowledged int `json:"acknowledged,omitempty"`
+	// Acknowledged is how many of SentThen open no incident at a pager, because they are Acknowledged. FreedAcknowledged is that of Freed.
+	Acknowledged      int `json:"acknowledged,omitempty"`
+	FreedAcknowledged int `json:"freedAcknowledged,omitempty"`
 	// StartsNow: the destination is new, with FirstStart "now". SentThen is what it selects, but it does not get these alerts at the start.
 	StartsNow bool `json:"startsNow,omitempty"`
 }

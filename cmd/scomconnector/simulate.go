@@ -311,7 +311,11 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, moves []v1.Mov
 			}
 		}
 		if d.Acknowledged > 0 && !d.StartsNow {
-			fmt.Fprintf(t.out, "Acknowledged alerts do not page: %d of the %d that are newly selected.\n", d.Acknowledged, d.Freed)
+			fmt.Fprintf(t.out, "Acknowledged alerts open no incident: %d of the %d that are selected", d.Acknowledged, d.SentThen)
+			if d.Freed > 0 {
+				fmt.Fprintf(t.out, ", and %d of the %d that are newly selected", d.FreedAcknowledged, d.Freed)
+			}
+			fmt.Fprintln(t.out, ".")
 		}
 		if d.HoldSeconds > 0 {
 			fmt.Fprintf(t.out, "HoldSeconds %g would have suppressed %d of the %d %s: SCOM had closed them by then.\n",

@@ -35,7 +35,8 @@ func (s *site) noteRow(w *world) {
 	if !s.OnlyNews {
 		return
 	}
-	if !w.shown && s.isOld() && (w.modified < w.floor || w.modified <= w.judged) && s.selects(w) {
+	skippedEarlier := w.modified <= w.judged || w.state != alert.StateNew && w.modified <= w.lastStart()
+	if !w.shown && s.isOld() && (w.modified < w.floor || skippedEarlier) && s.selects(w) {
 		w.knownAt, w.knownRepeats = w.severity, w.repeats
 	}
 	isNew := w.state == alert.StateNew
@@ -48,9 +49,10 @@ func (s *site) noteRow(w *world) {
 			w.knownAt = w.severity
 		}
 	case w.severity > w.knownAt, isNew && w.repeats != w.knownRepeats, min(raised, w.modified) >= w.floor,
-		w.replay && w.floor <= w.modified && w.modified <= w.now:
+		w.replay && w.floor <= w.modified && w.modified <= w.lastStart():
 		w.knownAt = 0
 	}
+	w.knownAt = min(w.knownAt, w.severity)
 	w.shown, w.knownRepeats, w.needless = true, w.repeats, !s.isNews(w) || !s.selects(w)
 }
 
@@ -147,7 +149,7 @@ func (s *site) checkSettled(w *world) (fault string) {
 		return "it is not opened"
 	case ended && !w.gotEnd && s.variant == ourPack && !s.SilentEnds && !w.disturbed:
 		return "an alert that has lived between two polls is not sent"
-	case w.entry.IsAttempt() && !selected: // nobody knows whether it arrived, so the settings still decide
+	case w.entry.IsAttempt() && (!selected || w.acknowledged && !s.isNews(w)): // nobody knows whether it arrived, so the settings still decide
 	case w.open && !s.SilentEnds && s.Changes != ChangesOpenClose && w.shownState != w.state:
 		return "it has an outdated state"
 	case w.open && s.Escalates && w.shownSeverity < w.severity:

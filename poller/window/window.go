@@ -38,7 +38,7 @@ type Config struct {
 
 	Events bool         // the rows are SCOM's events, so none is open
 	Since  alert.Millis // where a new cursor of events begins; zero: InitialLookback before the first answer
-	// FromNow begins a new cursor at the present, which becomes the floor. With ReadsBeforeFloor it begins InitialLookback earlier.
+	// FromNow begins a new cursor at the time of the first query, which becomes the floor. With ReadsBeforeFloor it begins InitialLookback earlier.
 	FromNow, ReadsBeforeFloor bool
 	// DateFirst reads SCOM's clock before any row: which closes are sent depends on the difference between the clocks.
 	DateFirst bool
@@ -95,8 +95,9 @@ const (
 type Window struct {
 	cfg Config
 
-	started bool
-	floor   alert.Millis
+	started    bool
+	floor      alert.Millis
+	firstAsked time.Time
 	// cursor is what the committed cursor will be once everything that was read is delivered.
 	cursor alert.Millis
 	// through is the server time up to which answers were read to their end; zero at the beginning of
@@ -179,6 +180,9 @@ func (w *Window) Reach() alert.Millis { return max(w.cursor.Add(-w.cfg.Overlap),
 
 // Next is the query to ask now. server is the estimate of the server's clock, zero if unknown.
 func (w *Window) Next(now time.Time, server alert.Millis) Plan {
+	if w.firstAsked.IsZero() {
+		w.firstAsked = now
+	}
 	p := w.next(now, server)
 	p.Old = w.completeAt.Add(-w.cfg.Overlap - w.cfg.Settle)
 	if now.Before(w.step.until) && (!w.catching || w.step.old < p.Old) {
@@ -337,7 +341,7 @@ func (w *Window) Answered(p Plan, s Answer, at time.Time) {
 	switch p.Kind {
 	case Date:
 		if !w.started && w.cfg.FromNow {
-			w.startAt(cmp.Or(s.Date, s.Local.Add(-unprovenBack)))
+			w.startAt(cmp.Or(s.Date, s.Local.Add(-unprovenBack)).Add(-at.Sub(w.firstAsked))) // SCOM may have been down since
 			if w.floor = w.cursor; w.cfg.ReadsBeforeFloor {
 				w.cursor = w.floor.Add(-w.cfg.InitialLookback) // see decide.Policy.Lookback
 			}

@@ -2,6 +2,7 @@ package convergence
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"scomconnector/poller/scom/scomtest"
@@ -27,7 +28,7 @@ var actions = []action{
 	{30, 1, func(s *site) { s.raise(s.drawAlert()) }},
 	{1, 5, storm(40)},
 	{1, 5, (*site).largeStorm},
-	{2, 2, (*site).passingStorm},
+	{2, 1, (*site).passingStorm},
 	{10, 1, (*site).probe},
 	{15, 1, onOpen((*site).repeat)},
 	{8, 1, onOpen(update(func(a *scomtest.Alert) { a.Severity = scomtest.Error + scomtest.Warning - a.Severity }))},
@@ -90,6 +91,7 @@ func (s *site) live() {
 	if s.oneIn(4) {
 		s.raiseFilteredOut()
 	}
+	s.planNews()
 	s.drawNeighbours(s.versions[0].destinations)
 	for _, n := range s.nodes {
 		s.start(n)
@@ -141,15 +143,15 @@ func (s *site) largeStorm() {
 
 // passingStorm raises alerts that end, are acknowledged or enter maintenance before a pager's rate limit has let all of them through.
 func (s *site) passingStorm() {
-	if len(s.alerts) > 100 || !slices.ContainsFunc(s.versions[0].destinations, func(d destination) bool { return d.dialect == pagerDuty }) {
+	pagers := slices.DeleteFunc(slices.Clone(s.versions[0].destinations), func(d destination) bool { return d.dialect != pagerDuty })
+	if len(s.alerts) > 100 || len(pagers) == 0 {
 		return
 	}
 	alerts, change := 25, pick(s, setState(scomtest.Closed), setState(resolved), setState(acknowledged), setState(acknowledged))
-	if s.oneIn(4) {
+	if strings.Contains(pagers[0].filter.text, "inMaintenance") {
 		alerts, change = 100, (*site).enterMaintenance // its queue must outlast maintenanceSlack
 	}
-	storm(alerts)(s)
-	raised := s.alerts[len(s.alerts)-alerts:]
+	raised := s.raiseMany(alerts, selectedByAll)
 	s.after(s.between(time.Second, 10*time.Second), func() {
 		for _, a := range raised {
 			change(s, a)

@@ -3,18 +3,51 @@ package convergence
 import (
 	"slices"
 	"time"
+
+	"scomconnector/poller/scom/scomtest"
 )
 
 // A pager or chat is not told of an alert that people know already: an older one, or an Acknowledged one. It must be told of news.
 
+// planNews gives a pager or chat one alert of each kind that people know, and later makes news of it. Random changes seldom do that, and
+// seldom leave the alert open until it is checked.
+func (s *site) planNews() {
+	if !slices.ContainsFunc(s.versions[0].destinations, func(d destination) bool { return d.news }) {
+		return
+	}
+	warning, inMaintenance := selectedByAll, selectedByAll
+	warning.Severity, inMaintenance.InMaintenance = scomtest.Warning, true
+	for _, news := range []struct {
+		row    scomtest.Alert
+		change func(*site, *alert)
+	}{
+		{warning, toError},
+		{selectedByAll, (*site).repeat},
+		{inMaintenance, (*site).toggleMaintenance},
+		{inState(selectedByAll, resolved), setState(0)},
+		{inState(warning, acknowledged), toError},
+		{inState(selectedByAll, acknowledged), setState(0)},
+	} {
+		news.row.LastModified = time.Now().Add(-time.Hour)
+		a := s.raise(news.row)
+		a.untouched = true
+		s.after(s.between(overdue+moment, 2*overdue), func() {
+			news.change(s, a)
+			s.observe(a)
+		})
+	}
+}
+
 // knownToPeople reports whether that may explain why the destination lacks an open alert.
 func (d difference) knownToPeople() bool {
-	now := d.alert.now()
-	if i := acknowledgedAt(d.alert.versions); i >= 0 && d.heedsAcknowledged() && !d.roseSinceAcknowledged(i) {
-		return true
-	}
-	unchanged := d.alert.versions[d.alert.index(now.LastModified)]
-	return d.destination.startNow && (d.datedBeforeStart(d.alert.versions[0]) || d.datedBeforeStart(unchanged)) && !d.hasNews()
+	unchanged := d.alert.versions[d.alert.index(d.alert.now().LastModified)]
+	older := d.destination.startNow && (d.datedBeforeStart(d.alert.versions[0]) || d.datedBeforeStart(unchanged))
+	return d.withheldAsAcknowledged() || older && !d.hasNews()
+}
+
+func (d difference) withheldAsAcknowledged() bool {
+	i := acknowledgedAt(d.alert.versions)
+	return i >= 0 && d.heedsAcknowledged() && !d.roseSinceAcknowledged(i)
 }
 
 // surelySeen reports whether the destination's pipeline has had calm minutes to read what SCOM showed from one time to the other, and
@@ -22,7 +55,7 @@ func (d difference) knownToPeople() bool {
 func (d difference) surelySeen(from, to time.Time) bool {
 	from = latest(from, d.destination.startedBy)
 	between := span{from, to}
-	calm := !d.excused.overlap(between) && !d.restarts.overlap(between) && !d.lags.overlap(between) && !d.packs.used
+	calm := !d.excused.overlap(between) && !d.restarts.overlap(between) && !d.lags.overlap(between) && !d.packs.failing.overlap(between)
 	kept := !d.beforeStart(from) && !d.olderCopy.overlap(span{from, time.Now()}) && !d.split.overlap(span{from, time.Now()})
 	return calm && kept && to.Sub(from) > overdue && len(d.steps) == 0 && !d.everHad(func(o destination) bool { return o.groups != nil || o.removed })
 }
@@ -62,6 +95,8 @@ func (d difference) hasNews() bool {
 	atStart := all[:after] // the pipeline may have begun with any of these
 	selected := func(v version) bool { return d.everHad(func(o destination) bool { return o.selects(v) }) }
 	switch {
+	case !d.surelySeen(time.Time{}, all[after].at) && slices.ContainsFunc(all, version.isWorkedOn):
+		return false // as during an upgrade
 	case !slices.ContainsFunc(atStart, func(v version) bool { return v.Severity >= now.Severity }):
 		return true
 	case !slices.ContainsFunc(atStart, selected) && d.surelySeen(time.Time{}, all[after].at):
@@ -76,6 +111,10 @@ func (d difference) hasNews() bool {
 		}
 	}
 	return false
+}
+
+func (v version) isWorkedOn() bool {
+	return v.ResolutionState != 0 || v.Owner != "" || v.TicketID != ""
 }
 
 // checkOldAlerts looks for alerts from before the history that people were told of although they were no news.
@@ -116,7 +155,7 @@ func (d difference) mayBeNews(e event) bool {
 	for i, v := range all {
 		returned := d.heedsAcknowledged() && v.ResolutionState == 0 && acknowledgedAt(all[:i]) >= 0
 		excluded := d.everHad(func(o destination) bool { return !o.selects(v) })
-		if returned || excluded || v.Severity > all[0].Severity || v.RepeatCount > all[0].RepeatCount || v.ResolutionState >= resolved {
+		if returned || excluded || v.Severity > all[max(i-1, 0)].Severity || v.RepeatCount > all[0].RepeatCount || v.ResolutionState >= resolved {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package convergence
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -59,6 +60,16 @@ func (s *site) edit(change func(*destination)) {
 	s.pass(moment)
 }
 
+// preview simulates such a change.
+func (s *site) preview(change func(*destination)) v1.SimulatedDestination {
+	c := s.versions[len(s.versions)-1]
+	c.destinations = slices.Clone(c.destinations)
+	change(&c.destinations[0])
+	all, err := s.awaitWhole().api.Simulate(s.t.Context(), c.text(), v1.SimulateQuery{})
+	s.must(err)
+	return all.Destinations[slices.IndexFunc(all.Destinations, func(d v1.SimulatedDestination) bool { return d.Name == c.destinations[0].name })]
+}
+
 func (s *site) crashLeader() {
 	leader, _ := s.leader()
 	s.kill(leader)
@@ -104,9 +115,10 @@ func (d destination) openedAfter(at time.Time, alerts []*alert) (n int) {
 }
 
 var (
-	aWarning = scomtest.Alert{PrincipalName: db1, Severity: scomtest.Warning}
-	toError  = update(func(a *scomtest.Alert) { a.Severity = scomtest.Error })
-	assign   = update(func(a *scomtest.Alert) { a.Owner = person })
+	aWarning  = scomtest.Alert{PrincipalName: db1, Severity: scomtest.Warning}
+	toError   = update(func(a *scomtest.Alert) { a.Severity = scomtest.Error })
+	toWarning = update(func(a *scomtest.Alert) { a.Severity = scomtest.Warning })
+	assign    = update(func(a *scomtest.Alert) { a.Owner = person })
 )
 
 func inState(row scomtest.Alert, state int) scomtest.Alert {
@@ -120,7 +132,7 @@ func TestAStormThatNeedsNobodyStopsPaging(t *testing.T) {
 		within time.Duration
 	}{
 		"acknowledged":   {setState(acknowledged), pollEvery + pageSlack},
-		"less severe":    {update(func(a *scomtest.Alert) { a.Severity = scomtest.Warning }), pollEvery + pageSlack},
+		"less severe":    {toWarning, pollEvery + pageSlack},
 		"in maintenance": {(*site).enterMaintenance, 15 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -173,7 +185,7 @@ func TestAnAcknowledgedAlertPagesOnlyForARiseOrAReturnToNew(t *testing.T) {
 			s.t.Errorf("the status is %+v, want it to count 2 alerts", status.Verdict)
 		}
 		trace, err := s.awaitWhole().api.Trace(s.t.Context(), v1.TraceQuery{Text: ordered.id})
-		if s.must(err); !slices.ContainsFunc(trace.Alerts, func(a v1.TracedAlert) bool { return strings.Contains(a.Answer, "is Acknowledged in SCOM") }) {
+		if s.must(err); !slices.ContainsFunc(trace.Alerts, func(a v1.TracedAlert) bool { return strings.Contains(a.Answer, "was Acknowledged in SCOM") }) {
 			s.t.Errorf("trace says %+v, want it to name the acknowledgement", trace.Alerts)
 		}
 		s.expectRequests(to, returns, "")
@@ -196,7 +208,12 @@ func TestAcknowledgementsAreIgnoredWithOpenClose(t *testing.T) {
 	peopleStory{kind: pagerDuty}.run(t, func(s *site, to destination) {
 		withheld := s.raise(inState(selectedByAll, acknowledged))
 		s.pass(moment)
-		s.edit(func(d *destination) { d.changes = "open-close" })
+		s.expectRequests(to, withheld, "")
+		change := func(d *destination) { d.changes = "open-close" }
+		if d := s.preview(change); !slices.ContainsFunc(d.Warnings, func(w string) bool { return strings.Contains(w, "page now") }) {
+			s.t.Errorf("the preview is %+v, want a warning", d)
+		}
+		s.edit(change)
 		later := s.raise(inState(selectedByAll, acknowledged))
 		s.pass(moment)
 		s.expectRequests(to, withheld, "trigger")
@@ -218,6 +235,81 @@ func TestARiseIsNotSilencedOrLostByAnOutageAndAFailover(t *testing.T) {
 		s.pass(time.Minute)
 		s.expectRequests(to, tried, "trigger")
 		s.expectRequests(to, waiting, "trigger")
+	})
+}
+
+func TestAnAlertThatIsAcknowledgedAndThenForwardedByItsStatePages(t *testing.T) {
+	peopleStory{kind: pagerDuty}.run(t, func(s *site, to destination) {
+		s.edit(func(d *destination) {
+			d.filter = filter{"resolutionState == 250", func(a scomtest.Alert) bool { return a.ResolutionState == assigned }}
+		})
+		a := s.delivered()
+		s.do(setState(acknowledged), a)
+		s.do(setState(assigned), a)
+		s.expectRequests(to, a, "trigger")
+	})
+}
+
+// In such an outage each waiting alert is tried in turn, and later versions wait behind it.
+func TestChangesDuringALongOutageOfThePager(t *testing.T) {
+	peopleStory{kind: pagerDuty}.run(t, func(s *site, to destination) {
+		s.edit(func(d *destination) { d.filter = notInMaintenance })
+		open := s.raise(aWarning)
+		s.pass(moment)
+		s.setFault(to, unavailable)
+		storm, rises := s.raiseMany(5, aWarning), s.raise(aWarning)
+		s.do(toError, open)
+		s.pass(5 * time.Minute)
+		s.do(setState(acknowledged), s.alerts...)
+		s.do(toError, rises)
+		s.pass(2 * time.Minute)
+		s.setFault(to, healthy)
+		s.pass(time.Minute)
+		s.expectRequests(to, open, "trigger trigger acknowledge")
+		s.expectRequests(to, rises, "trigger")
+		for _, a := range storm {
+			s.expectRequests(to, a, "")
+		}
+	})
+}
+
+func TestAKnownAlertThatImprovesAndWorsensPages(t *testing.T) {
+	before := func(s *site) {
+		s.raise(selectedByAll)
+		s.raise(inState(selectedByAll, acknowledged))
+	}
+	peopleStory{kind: pagerDuty, before: before}.run(t, func(s *site, to destination) {
+		s.do(toWarning, s.alerts...)
+		s.do(toError, s.alerts...)
+		for _, a := range s.alerts {
+			s.expectRequests(to, a, "trigger")
+		}
+	})
+}
+
+func TestAPagerThatIsAddedWhileSCOMIsDownGetsTheAlertsSince(t *testing.T) {
+	var older, newer *alert
+	before := func(s *site) {
+		older = s.raise(selectedByAll)
+		s.setConsole(scomtest.Faults{Status: http.StatusServiceUnavailable})
+	}
+	peopleStory{kind: pagerDuty, later: true, before: before}.run(t, func(s *site, to destination) {
+		newer = s.raise(selectedByAll)
+		s.pass(time.Minute)
+		s.setConsole(scomtest.Faults{})
+		s.pass(time.Minute)
+		s.expectRequests(to, older, "")
+		s.expectRequests(to, newer, "trigger")
+	})
+}
+
+func TestAnAcknowledgeGoesBeforePrecautionaryResolves(t *testing.T) {
+	var older []*alert
+	peopleStory{kind: pagerDuty, before: func(s *site) { older = s.raiseMany(200, selectedByAll) }}.run(t, func(s *site, to destination) {
+		a := s.delivered()
+		s.do(setState(scomtest.Closed), older...)
+		s.do(setState(acknowledged), a)
+		s.expectRequests(to, a, "trigger acknowledge")
 	})
 }
 
@@ -272,14 +364,10 @@ func TestThePreviewOfAWiderFilterSaysWhatPages(t *testing.T) {
 	peopleStory{kind: pagerDuty}.run(t, func(s *site, to destination) {
 		all := slices.Concat(s.raiseMany(2, aWarning), s.raiseMany(3, inState(aWarning, acknowledged)))
 		s.pass(moment)
-		wider := s.versions[0]
-		wider.destinations = slices.Clone(wider.destinations)
-		wider.destinations[0].filter = notInMaintenance
-		preview, err := s.awaitWhole().api.Simulate(s.t.Context(), wider.text(), v1.SimulateQuery{})
-		s.must(err)
-		d := preview.Destinations[slices.IndexFunc(preview.Destinations, func(d v1.SimulatedDestination) bool { return d.Name == to.name })]
-		s.edit(func(d *destination) { d.filter = notInMaintenance })
-		if paged := to.openedAfter(s.began, all); paged != 2 || d.Freed-d.Acknowledged != paged {
+		widen := func(d *destination) { d.filter = notInMaintenance }
+		d := s.preview(widen)
+		s.edit(widen)
+		if paged := to.openedAfter(s.began, all); paged != 2 || d.Freed-d.FreedAcknowledged != paged {
 			s.t.Errorf("%d have paged, want 2; the preview was %+v", paged, d)
 		}
 	})

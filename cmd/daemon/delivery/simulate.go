@@ -89,6 +89,9 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		if known && r.inUse.Sending(before).FirstStart == "now" && r.tried.Sending(d).SendSkipped {
 			result.Warnings = append(result.Warnings, `FirstStart "open" sends all skipped alerts, and a pager pages for each. The status shows how many there are.`)
 		}
+		if known && heedsAcknowledged(r.inUse, before) && !heedsAcknowledged(r.tried, d) {
+			result.Warnings = append(result.Warnings, "The Acknowledged alerts that PagerDuty was not sent page now. The status shows how many there are.")
+		}
 		if source.affects(all[i].Encoders()...) {
 			result.Warnings = append(result.Warnings, source.warning())
 		}
@@ -101,6 +104,11 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		out.Events, err = r.trialOfEvents(ctx, asked.List)
 	}
 	return out, err
+}
+
+func heedsAcknowledged(cfg *settings.Cluster, d settings.Destination) bool {
+	policy := pipelineConfig(cfg, d, 0).Policy(nil)
+	return policy.HeedsAcknowledged()
 }
 
 // reserve is the part of a trial's time that its events may not use, so that what is known of the alerts is told.

@@ -154,6 +154,11 @@ func (t *Trial) Add(row *alert.Alert) {
 	if then {
 		r.SentThen++
 	}
+	if then && t.acknowledged(a) {
+		if r.Acknowledged++; !now {
+			r.FreedAcknowledged++
+		}
+	}
 	if then && brief {
 		r.Spared++
 	}
@@ -172,9 +177,6 @@ func (t *Trial) Add(row *alert.Alert) {
 		t.reason(a)
 	case then && !now:
 		r.Freed++
-		if t.acknowledged(a) {
-			r.Acknowledged++
-		}
 	case now && then:
 		t.compare(a, open)
 	}
