@@ -90,6 +90,9 @@ func (w *Writer) carryOut(ctx context.Context, group []Request, now view) error 
 			settled = append(settled, p.done(q))
 		case p.doubt && (!q.Keep || q.Comment != ""): // otherwise no write of it carries a mark: see overtaken
 			doubtful = append(doubtful, q)
+		case p.doubt:
+			w.echoes.forget(q.Alert) // its write may never have arrived, so an unchanged row need not be stale
+			todo = append(todo, q)
 		default:
 			todo = append(todo, q)
 		}
@@ -107,6 +110,7 @@ func (w *Writer) carryOut(ctx context.Context, group []Request, now view) error 
 			settled = append(settled, p.done(q))
 		case known:
 			p.doubt = false
+			w.echoes.forget(q.Alert) // likewise
 			todo = append(todo, q)
 		}
 	}

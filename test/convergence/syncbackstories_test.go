@@ -163,3 +163,15 @@ func TestSCOMFollowsPeopleWithinAMinute(t *testing.T) {
 		s.pass(2 * overdue)
 	})
 }
+
+func TestACloseWhoseWriteWasLostIsWrittenAgain(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+		a := s.delivered()
+		s.pass(moment) // for its ticket
+		s.setConsole(scomtest.Faults{Hang: true, Path: "data/alertResolutionStates", Count: 1})
+		s.excused.add(overdue)
+		s.resolveThere(to, a)
+		s.pass(2 * overdue)
+		s.expectState(a, scomtest.Closed)
+	})
+}
