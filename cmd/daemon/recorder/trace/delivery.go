@@ -158,6 +158,7 @@ func (s *story) excludedFromTheStart() bool {
 		since = s.raised
 	}
 	_, handled := s.Handled(s.dest.Pipeline, s.id)
+	handled = handled || s.dest.EarlierCloses && s.latest.State == alert.StateClosed // the state has forgotten that by now
 	return s.excluded && s.stream == streamAlerts && since < max(s.dest.Added, s.dest.Floor) && !handled && !s.Leaderless && !s.existedEarlier()
 }
 

@@ -56,3 +56,19 @@ func TestAVersionThatWasReplacedAfterTheClockWasSetBackIsNotTheLatest(t *testing
 		t.Errorf("got %+v, want the latest version %v at both destinations", lines, want)
 	}
 }
+
+func TestAnEarlierCloseMayHaveReachedAPagerInAGap(t *testing.T) {
+	now := time.Now()
+	closed := receipt(now.Add(-time.Hour))
+	closed.State, closed.At = alert.StateClosed, alert.MillisOf(now.Add(-10*time.Minute))
+	r := recordOf(t, closed)
+	for earlierCloses, want := range map[bool]string{false: v1.DeliveryNone, true: v1.DeliveryUnconfirmed} {
+		k := oneLAM()
+		k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/pager", Added: closed.At, Floor: closed.At, EarlierCloses: earlierCloses})
+		k.Gaps = []Gap{{Node: "a", Until: now}}
+		lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts
+		if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != want {
+			t.Errorf("it gets earlier closes: %t; got %s, %q; want %s", earlierCloses, a.Delivery, a.Answer, want)
+		}
+	}
+}
