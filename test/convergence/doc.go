@@ -30,9 +30,9 @@
 // poll shows two, and one that looks older than its predecessor three. While SCOM and the nodes are well, a healthy receiver that lacks a new
 // alert may be left idle for at most a poll cycle and 2 s.
 //
-// No trigger may begin more than a second after a poll has shown its sender that the alert has ended. For a first trigger, the same holds
-// once it is Acknowledged or excluded by the Filter (pages_test.go). An older or Acknowledged alert must be sent if, and only if, it is
-// news (news_test.go).
+// No trigger may begin more than a second after its own poll has shown its sender that the alert has ended. For a first trigger,
+// the same holds once it is Acknowledged or excluded by the Filter (pages_test.go). An older or Acknowledged alert must be sent if,
+// and only if, it is news (news_test.go).
 //
 // SCOM must follow a person within a minute in which all is well, and the connector may close no alert that nobody has asked to close since
 // it was reopened (syncback_test.go).

@@ -139,7 +139,8 @@ func (s *site) hadItsMinute(d deed) bool {
 	if troubled || s.excused.overlap(minute) || s.lags.overlap(minute) || k.unreadable.overlap(minute) {
 		return false
 	}
-	if d.alert.looksOlder() { // such a row counts only after two minutes; checkAllFollowed still applies
+	earlier := alert{versions: slices.DeleteFunc(slices.Clone(d.alert.versions), func(v version) bool { return v.at.After(minute.from) })}
+	if d.alert.looksOlder() || len(earlier.versions) > 0 && earlier.looksOlder() { // such a row counts only after two minutes; checkAllFollowed still applies
 		return false
 	}
 	shown := d.at.Add(k.entryDelay)
