@@ -71,7 +71,10 @@ func (w *Writer) checkConditions(ctx context.Context, group []Request, now view)
 func (w *Writer) stateUnchanged(ctx context.Context, q Request, a *alert.Alert, now view) (bool, error) {
 	acted, added := now.scomTime(q.At).Add(-clockError), alert.MillisOf(a.TimeAdded)
 	if modified := alert.MillisOf(a.LastModified); modified < acted || modified == added {
-		return true, nil
+		// A change can be dated before the one it follows, if SCOM's clock was set back. Only a state that SCOM dates later casts doubt.
+		if setLater, _ := w.target.StateSetBetween(ctx, a.Version(), max(acted, modified.Add(clockError)), 0); !setLater {
+			return true, nil
+		}
 	}
 	before := acted
 	if a.ResolutionState == alert.StateAcknowledged {

@@ -175,3 +175,22 @@ func TestACloseWhoseWriteWasLostIsWrittenAgain(t *testing.T) {
 		s.expectState(a, scomtest.Closed)
 	})
 }
+
+func TestAnEditWithAnEarlierDateHidesNoReopening(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+		a := s.delivered()
+		s.pass(moment) // for its ticket
+		s.kill(s.nodes[0])
+		s.resolveThere(to, a)
+		s.pass(moment)
+		s.do(setState(scomtest.Closed), a)
+		s.do(setState(0), a)
+		s.stepClock(-10 * time.Minute)
+		s.do((*site).repeat, a)
+		s.stepClock(10 * time.Minute)
+		s.excused.add(moment)
+		s.start(s.nodes[0])
+		s.pass(2 * overdue)
+		s.expectState(a, 0)
+	})
+}
