@@ -143,7 +143,7 @@ func (s *site) checkOldAlerts() {
 // pipeline first read the alert.
 func (d difference) mayBeNews(e event) bool {
 	all := d.alert.upTo(e.modified)
-	if d.lags.has(e.at) { // the node may have seen later versions first
+	if d.lags.overlap(span{d.began, e.at}) { // the node may have seen later versions first
 		all = slices.DeleteFunc(slices.Clone(d.alert.versions), func(v version) bool { return v.at.After(e.at) })
 	}
 	if e.closes {

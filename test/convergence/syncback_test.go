@@ -136,6 +136,7 @@ func (s *site) checkFollowed(c config, status v1.Status, due func(deed) bool) {
 func (s *site) hadItsMinute(d deed) bool {
 	k, minute, troubled := d.to.account, span{time.Now().Add(-overdue), time.Now()}, false
 	d.to.change(func() { troubled = d.to.excused.overlap(minute) })
+	troubled = troubled || s.packs.failing.overlap(minute) // a ticket is written at the address of a look-up
 	if troubled || s.excused.overlap(minute) || s.lags.overlap(minute) || k.unreadable.overlap(minute) {
 		return false
 	}
