@@ -174,7 +174,7 @@ func (s Source) read(ctx context.Context, api syncback.API, e *logEntry, at time
 			continue
 		}
 		if c.Ended {
-			if open, err := isOpen(ctx, api, a.Key, e.Incident.Service.ID); err != nil {
+			if open, err := isOpen(ctx, api, a.Key, &e.Incident); err != nil {
 				return nil, false, err
 			} else if open {
 				continue
@@ -213,8 +213,21 @@ func (e *logEntry) doubt(a incidentAlert, alerts int) string {
 	return ""
 }
 
-// isOpen reports whether the service has an open incident for the key.
-func isOpen(ctx context.Context, api syncback.API, key, service string) (bool, error) {
+// isOpen reports whether the service of a resolved incident has the key open. An older incident may be open for other alerts that were
+// grouped or merged with an earlier life of this one.
+func isOpen(ctx context.Context, api syncback.API, key string, ended *incident) (bool, error) {
 	all, err := list[incident](ctx, api, "/incidents", url.Values{"incident_key": {key}, "date_range": {"all"}, "statuses[]": {"triggered", "acknowledged"}})
-	return slices.ContainsFunc(all, func(i incident) bool { return i.Status != resolved && (service == "" || i.Service.ID == service) }), err
+	for _, i := range all {
+		if i.Status == resolved || ended.Service.ID != "" && i.Service.ID != ended.Service.ID {
+			continue
+		}
+		if i.Number >= ended.Number {
+			return true, nil
+		}
+		alerts, err := alertsOf(ctx, api, i.ID, url.Values{"alert_key": {key}})
+		if err != nil || slices.ContainsFunc(alerts, func(a incidentAlert) bool { return a.Key == key && a.Status != resolved }) {
+			return err == nil, err
+		}
+	}
+	return false, err
 }

@@ -236,6 +236,10 @@ func (s *site) checkAllFollowed() {
 		s.pass(lookEvery)
 	}
 	leader, status := s.leader()
+	// A request waits for minutes if its alert looks older than a version that was sent, since the console may be behind.
+	for began := time.Now(); len(s.steps) > 0 && status.Outbox.Pending > 0 && time.Since(began) < 3*secondLook; leader, status = s.leader() {
+		s.pass(overdue)
+	}
 	if leader == nil {
 		s.fail("", "no node leads")
 	}

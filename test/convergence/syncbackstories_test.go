@@ -194,3 +194,16 @@ func TestAnEditWithAnEarlierDateHidesNoReopening(t *testing.T) {
 		s.expectState(a, 0)
 	})
 }
+
+func TestAnEarlierLifeInAnOpenIncidentHidesNoResolve(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+		a, other := s.raise(selectedByAll), s.delivered()
+		to.account.pager.Merge(to.key(a), to.key(other), responder)
+		s.do(setState(scomtest.Closed), a)
+		s.do(setState(0), a)
+		s.resolveThere(to, a)
+		s.pass(overdue)
+		s.expectState(a, scomtest.Closed)
+		s.expectState(other, 0)
+	})
+}
