@@ -72,3 +72,18 @@ func TestAnEarlierCloseMayHaveReachedAPagerInAGap(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatIsCutOffMayHaveSentAnOlderAlert(t *testing.T) {
+	now := time.Now()
+	sent := receipt(now.Add(-time.Hour))
+	k := oneLAM()
+	k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/pager", Added: alert.MillisOf(now), Floor: alert.MillisOf(now)})
+	k.Gaps = []Gap{{Node: "b"}}
+	k.Handled = func(pipeline string, _ alert.ID) (alert.Version, bool) {
+		return sent.Version, pipeline == sent.Pipeline
+	}
+	lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, sent)).Alerts
+	if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != v1.DeliveryUnconfirmed {
+		t.Errorf("got %s, %q; want it unconfirmed", a.Delivery, a.Answer)
+	}
+}
