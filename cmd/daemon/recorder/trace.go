@@ -153,7 +153,7 @@ func (t *Tracer) known(ctx context.Context) trace.Known {
 	versions := t.state.ConfigHistory()
 	renames, added := t.renames.in(versions, t.Node.Dir)
 	k := trace.Known{
-		Group: t.state.ManagementGroup(), Away: s.NextTries, Handled: t.state.Sent, Renames: renames, Leaderless: s.Leader == "",
+		Group: t.state.ManagementGroup(), Away: s.NextTries, Handled: t.state.Sent, Renames: renames, Leaderless: s.Leader == "", Pair: len(s.Members) == 2,
 		Parked: func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
 		Ask:    func(id alert.ID) trace.Shown { return t.lookup(ctx, lookupQuestion{Key: id.String()}) },
 	}

@@ -128,7 +128,7 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 	if s.found.Reached != 0 || s.found.Broken > 0 {
 		return "Part of the record was not searched."
 	}
-	cutOff := slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.IsZero() }) // such a node may lead too, with a state of its own
+	cutOff := s.Pair && slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.IsZero() }) // such a node may lead too, with a state of its own
 	if s.excludedFromTheStart() && !s.endedUnrecorded() && !cutOff {
 		return ""
 	}

@@ -78,7 +78,7 @@ func TestANodeThatIsCutOffMayHaveSentAnOlderAlert(t *testing.T) {
 	sent := receipt(now.Add(-time.Hour))
 	k := oneLAM()
 	k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/pager", Added: alert.MillisOf(now), Floor: alert.MillisOf(now)})
-	k.Gaps = []Gap{{Node: "b"}}
+	k.Gaps, k.Pair = []Gap{{Node: "b"}}, true
 	k.Handled = func(pipeline string, _ alert.ID) (alert.Version, bool) {
 		return sent.Version, pipeline == sent.Pipeline
 	}

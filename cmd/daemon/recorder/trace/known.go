@@ -28,6 +28,7 @@ type Known struct {
 	Handled func(pipeline string, id alert.ID) (alert.Version, bool)
 	// Leaderless: this node has no leader, so Handled may be out of date.
 	Leaderless bool
+	Pair       bool // without a witness, so both nodes can lead at once
 	// Away are the servers that fail now.
 	Away []v1.NextTry
 	// Ask asks SCOM for an alert that the record does not have.
