@@ -175,7 +175,7 @@ func (t *Tracer) known(ctx context.Context) trace.Known {
 			Pipeline: name, LAM: d.Type == settings.TypeLAM, Mapped: d.Mapping["signature"] != "", Groups: d.Groups, Selection: d.Selection(),
 			Cursor: position.Cursor, Floor: position.Floor, Repeats: cfg.Sending(d).SendRepeatCounts,
 			SendSkipped: cfg.Sending(d).SendSkipped, Vanished: vanished, Added: added[name], Restored: restored,
-			OnlyNews: d.LifeCycle().OnlyNews, EarlierCloses: d.LifeCycle().SilentEnds,
+			OnlyNews:     d.LifeCycle().OnlyNews,
 			RateLimited:  slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Phase == poller.PhaseRateLimited }),
 			WaitsForSCOM: slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Phase == poller.PhaseAwaySCOM }),
 			Behind:       slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting }),

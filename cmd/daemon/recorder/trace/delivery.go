@@ -151,22 +151,18 @@ func (s *story) existedEarlier() bool {
 	return s.dest.Restored || len(s.entries) > 0 && s.entries[0].At.Add(late) < s.dest.Added // the nodes' clocks may differ
 }
 
-// excludedFromTheStart reports whether an alert is older than the destination, and the cluster state shows that it was not sent since.
-// That state has an alert from before its first request until after its close, and has no gaps from restarts and failovers.
+// excludedFromTheStart reports whether an open alert has not changed since before the destination, and the cluster state shows that it
+// was not sent. That state has no gaps from restarts and failovers, but it forgets a close. So it proves nothing after a change.
 func (s *story) excludedFromTheStart() bool {
-	since := s.latest.LastModified
-	if s.latest.State != alert.StateClosed && s.raised != 0 {
-		since = s.raised
-	}
+	unchanged := s.latest.State != alert.StateClosed && s.latest.LastModified < max(s.dest.Added, s.dest.Floor)
 	_, handled := s.Handled(s.dest.Pipeline, s.id)
-	handled = handled || s.dest.EarlierCloses && s.latest.State == alert.StateClosed // the state has forgotten that by now
-	return s.excluded && s.stream == streamAlerts && since < max(s.dest.Added, s.dest.Floor) && !handled && !s.Leaderless && !s.existedEarlier()
+	return s.excluded && s.stream == streamAlerts && unchanged && !handled && !s.Leaderless && !s.existedEarlier()
 }
 
 // endedUnrecorded reports whether a destination has accepted the alert as open, and the cluster state no longer has it there. The state
 // forgets closed alerts, so it then says nothing about the other destinations either.
 func (s *story) endedUnrecorded() bool {
-	return s.latest.State != alert.StateClosed && slices.ContainsFunc(s.all, func(e record.Entry) bool {
+	return slices.ContainsFunc(s.all, func(e record.Entry) bool {
 		_, handled := s.Handled(e.Pipeline, s.id)
 		return e.Receipt() && e.Version == s.latest && !handled
 	})

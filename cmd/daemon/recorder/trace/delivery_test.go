@@ -57,18 +57,18 @@ func TestAVersionThatWasReplacedAfterTheClockWasSetBackIsNotTheLatest(t *testing
 	}
 }
 
-func TestAnEarlierCloseMayHaveReachedAPagerInAGap(t *testing.T) {
+func TestAnOlderAlertThatHasClosedOrChangedMayHaveBeenSentInAGap(t *testing.T) {
 	now := time.Now()
-	closed := receipt(now.Add(-time.Hour))
-	closed.State, closed.At = alert.StateClosed, alert.MillisOf(now.Add(-10*time.Minute))
-	r := recordOf(t, closed)
-	for earlierCloses, want := range map[bool]string{false: v1.DeliveryNone, true: v1.DeliveryUnconfirmed} {
+	added := alert.MillisOf(now.Add(-10 * time.Minute))
+	closed, changed := receipt(now.Add(-time.Hour)), receipt(now.Add(-time.Minute))
+	closed.State, closed.At = alert.StateClosed, added
+	changed.Raised, changed.Fate, changed.Pipeline = closed.LastModified, alert.FateHeld, "alerts/pager"
+	for _, e := range []record.Entry{closed, changed} {
 		k := oneLAM()
-		k.Destinations = append(k.Destinations, Destination{Pipeline: "alerts/pager", Added: closed.At, Floor: closed.At, EarlierCloses: earlierCloses})
-		k.Gaps = []Gap{{Node: "a", Until: now}}
-		lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts
-		if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != want {
-			t.Errorf("it gets earlier closes: %t; got %s, %q; want %s", earlierCloses, a.Delivery, a.Answer, want)
+		k.Destinations, k.Gaps = append(k.Destinations, Destination{Pipeline: "alerts/pager", Added: added, Floor: added}), []Gap{{Node: "a", Until: now}}
+		lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, e)).Alerts
+		if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != v1.DeliveryUnconfirmed {
+			t.Errorf("state %d: got %s, %q; want it unconfirmed", e.State, a.Delivery, a.Answer)
 		}
 	}
 }

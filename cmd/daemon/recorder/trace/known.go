@@ -52,7 +52,6 @@ type Destination struct {
 	Behind        bool // its changes wait, and SCOM may have more that it has not read
 	SendSkipped   bool // the open alerts from before Floor are sent after all
 	OnlyNews      bool // it is a pager or chat
-	EarlierCloses bool // it may be sent the closes from before Floor
 	Vanished      int  // open alerts that SCOM no longer shows, and that wait for a confirmation
 	removed       bool
 }
