@@ -147,12 +147,12 @@ func (s *site) passingStorm() {
 	if len(s.alerts) > 100 || len(pagers) == 0 {
 		return
 	}
-	alerts, change := 25, pick(s, setState(scomtest.Closed), setState(resolved), setState(acknowledged), setState(acknowledged))
+	alerts, change := 40, pick(s, setState(scomtest.Closed), setState(resolved), setState(acknowledged), setState(acknowledged))
 	if strings.Contains(pagers[0].filter.text, "inMaintenance") {
 		alerts, change = 100, (*site).enterMaintenance // its queue must outlast maintenanceSlack
 	}
 	raised := s.raiseMany(alerts, selectedByAll)
-	s.after(s.between(time.Second, 10*time.Second), func() {
+	s.after(s.between(time.Second, 6*time.Second), func() {
 		for _, a := range raised {
 			change(s, a)
 			s.observe(a)

@@ -50,14 +50,28 @@ func (d difference) withheldAsAcknowledged() bool {
 	return i >= 0 && d.heedsAcknowledged() && !d.roseSinceAcknowledged(i)
 }
 
-// surelySeen reports whether the destination's pipeline has had calm minutes to read what SCOM showed from one time to the other, and
+// surelySeen reports whether the destination's pipeline has had a calm while to read what SCOM showed from one time to the other, and
 // has kept its data since.
 func (d difference) surelySeen(from, to time.Time) bool {
 	from = latest(from, d.destination.startedBy)
-	between := span{from, to}
-	calm := !d.excused.overlap(between) && !d.restarts.overlap(between) && !d.lags.overlap(between) && !d.packs.failing.overlap(between)
 	kept := !d.beforeStart(from) && !d.olderCopy.overlap(span{from, time.Now()}) && !d.split.overlap(span{from, time.Now()})
-	return calm && kept && to.Sub(from) > overdue && len(d.steps) == 0 && !d.everHad(func(o destination) bool { return o.groups != nil || o.removed })
+	if !kept || len(d.steps) > 0 || d.everHad(func(o destination) bool { return o.groups != nil || o.removed }) {
+		return false
+	}
+	troubles := slices.Concat(d.excused, d.restarts, d.lags, d.packs.failing)
+	if r := d.destination.receiver; r.dialect != pagerDuty { // only a pager's pipeline reads on during an outage
+		r.change(func() {
+			if troubles = append(troubles, r.excused...); r.fault != healthy {
+				troubles = append(troubles, span{r.faultSince, time.Now()})
+			}
+		})
+	}
+	for ; to.Sub(from) > moment; from = from.Add(lookEvery) {
+		if !troubles.overlap(span{from, from.Add(moment)}) {
+			return true
+		}
+	}
+	return false
 }
 
 // acknowledgedAt is the first Acknowledged version of those since the alert was last New or had ended, or -1. If it has been
