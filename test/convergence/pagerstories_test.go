@@ -137,8 +137,11 @@ func TestAStormThatNeedsNobodyStopsPaging(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			peopleStory{kind: pagerDuty}.run(t, func(s *site, to destination) {
-				storm := s.raiseMany(200, selectedByAll)
-				s.pass(30 * time.Second) // there are then many incidents to acknowledge
+				storm := s.raiseMany(500, selectedByAll)
+				for range 6 { // these move the cursor, so that polls no longer show the storm. There are then many incidents to acknowledge
+					s.pass(30 * time.Second)
+					s.raise(aWarning)
+				}
 				for _, a := range storm {
 					c.change(s, a)
 					s.observe(a)
