@@ -37,5 +37,13 @@ const (
 	ObjectionPassing
 )
 
+// Why a close from SyncBack was skipped. Reasons are stored as text, also by earlier releases, so these words never change.
+const (
+	// SkippedUnhealthy is part of the reason if an unhealthy monitor has prevented the close, whatever SCOM's language.
+	SkippedUnhealthy = "still unhealthy"
+	// SkippedOld is the whole reason.
+	SkippedOld = "it was resolved more than 24 hours ago, and may have changed or repeated in SCOM since"
+)
+
 // ErrUnsupported: this version of SCOM's web console has no such call.
 var ErrUnsupported = errors.New("this version of SCOM's web console cannot do that")

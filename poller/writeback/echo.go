@@ -21,6 +21,16 @@ const (
 // that was sent last. It is safe to call at any time.
 func (w *Writer) Echo(a *alert.Alert, old alert.Version) bool { return w.echoes.match(a, old) }
 
+// WroteLast reports whether SCOM names the connector's account as the alert's last writer, or that account is not known.
+// It is safe to call at any time, also on a nil Writer.
+func (w *Writer) WroteLast(a *alert.Alert) bool {
+	if w == nil {
+		return true
+	}
+	account := w.target.Account()
+	return account == "" || strings.EqualFold(account, a.LastModifiedBy)
+}
+
 // echoes remembers what this term has written to SCOM, by alert.
 type echoes struct {
 	mu   sync.Mutex

@@ -159,6 +159,7 @@ type Writer struct {
 	outdated func(alert.Version) bool
 	board    board
 	origins  Origins
+	repeats  *repeats
 
 	mu   sync.Mutex           // guards what follows, but not a progress, which belongs to its request's worker
 	work map[string]*progress // by request
@@ -183,6 +184,7 @@ func New(cfg Config, deps Deps) *Writer {
 		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool), presence: newPresence(),
 		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1), origins: deps.Origins,
 	}
+	w.repeats = &repeats{w: w, changed: make(chan struct{}, 1)}
 	w.draining, w.drain = context.WithCancel(context.Background())
 	if deps.Previous != nil {
 		w.echoes = deps.Previous.echoes
@@ -226,12 +228,17 @@ func (w *Writer) Run(ctx context.Context) error {
 	if w.parked != nil {
 		watching.Go(func() { w.watchParked(ctx) })
 	}
-	errs := make([]error, 2)
-	for i, slow := range []bool{false, true} {
+	// Repeats have a Writer of their own, so that they delay no request and stay out of the status and the metrics.
+	again := New(Config{LowerBackoff: w.cfg.LowerBackoff, UpperBackoff: w.cfg.UpperBackoff},
+		Deps{Target: w.target, Outbox: w.repeats, Outdated: w.outdated, Origins: w.origins, Previous: w})
+	again.draining = w.draining
+	workers := []*worker{{w: w}, {w: w, slow: true}, {w: again}, {w: again, slow: true}}
+	errs := make([]error, len(workers))
+	for i, k := range workers {
 		wg.Go(func() {
-			k := &worker{w: w, slow: slow, ids: retry.NewPortion(maxGroup)}
+			k.ids = retry.NewPortion(maxGroup)
 			if errs[i] = k.run(ctx); errs[i] != nil {
-				cancel() // the term is over for the other one, too
+				cancel() // the term is over for the others, too
 			}
 		})
 	}
