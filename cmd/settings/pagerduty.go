@@ -24,7 +24,8 @@ func pagerDutyType() destinationType {
 		check: func(e *DestinationEntry, r *reader, path string) {
 			e.required(r, path, "RoutingKey", AcceptedSecret, !e.RoutingKey.IsZero())
 			if len(e.SyncBack) > 0 && e.ApiKey.IsZero() && !r.faulted(path+".ApiKey") {
-				r.fault(path+".ApiKey", AcceptedSecret, "is missing: SyncBack needs a read-only key of PagerDuty's REST API")
+				r.fault(path+".ApiKey", AcceptedSecret, "is missing: SyncBack needs a read-only key of PagerDuty's REST API. Name the key here; or, for a "+
+					`destination that is in use, run scomconnector secret set "Destinations[%s].ApiKey", then add SyncBack in a new config edit`, e.Name)
 			}
 		},
 		checkSecrets: (*DestinationEntry).checkRoutingKey,

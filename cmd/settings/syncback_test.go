@@ -17,7 +17,7 @@ func parseEntry(entry string) (*Cluster, Faults) {
 
 func TestSyncBackHasAnAddressOrAFault(t *testing.T) {
 	for entry, want := range map[string]string{
-		followedPager:                           "ApiKey: is missing",
+		followedPager:                           `secret set "Destinations[d].ApiKey"`,
 		followedPager + `, "ApiKey": "plain:k"`: "at https://api.pagerduty.com.",
 		followedPager + `, "ApiKey": "plain:k", "Url": "https://events.eu.pagerduty.com"`: "at https://api.eu.pagerduty.com.",
 		followedNow: "at https://now.",

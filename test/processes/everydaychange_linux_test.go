@@ -92,5 +92,11 @@ func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning(t *testing.T) {
 	run("try PagerDuty", "", 0, `pagerduty.*nothing to retry`)
 	run("config rollback --yes", "", 0, `Version 7.*cursors rewind alerts/default --to 20`)
 	p.FlowsBy(leader)
+
+	const addSyncBack = `s|"Type": "pagerduty"|&, "SyncBack": ["close"]|`
+	run(add+` --yes --name other --set SyncBack=["close"]`, key, 1, `ApiKey is missing.*--secret ApiKey=FILE`)
+	run("config edit --yes", addSyncBack, 1, `scomconnector secret set "Destinations\[pagerduty\].ApiKey"`)
+	run("secret set Destinations[pagerduty].ApiKey --yes", "a-read-key", 0, `Version 8`)
+	run("config edit --yes --force", addSyncBack, 0, `Version 9`)
 	p.Settled(rig.BatchSize)
 }
