@@ -1,7 +1,9 @@
 package publishertest
 
 import (
+	"bytes"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,27 +13,37 @@ import (
 // PagerDutyPath is where the Events API v2 takes events.
 const PagerDutyPath = "/v2/enqueue"
 
-// PagerDuty is the Events API v2 with one integration, which takes 120 events a minute.
+// maxPagerEvent is the largest event that it takes, in bytes.
+const maxPagerEvent = 512 << 10
+
+// PagerDuty is an account with the Events API v2, which takes 120 events a minute for each integration.
 // The same address serves the part of the REST API that reads log entries, incidents and alerts.
 type PagerDuty struct {
 	*LAM
+	*PagerService // the first
 	account
-	key       string
-	quota     quota
-	readQuota quota
+	number int // keeps the ids of several accounts apart
 
 	// Guarded by account.state.
-	setup      PagerSetup
-	incidents  []*pagerIncident
-	entries    []pagerEntry
-	newest     map[string]*pagerAlert // of the integration, by key
-	alertCount int
+	setup            PagerSetup
+	services         map[string]*PagerService // by routing key
+	otherAccounts    map[string]*PagerDuty    // by API key
+	incidents        []*pagerIncident
+	byID             map[string]*pagerIncident
+	byService        map[string][]*pagerIncident
+	byKey            map[string][]*pagerAlert
+	entries          []*pagerEntry
+	timers           []pagerTimer // the earliest first
+	alertCount       int
+	uses             map[string]keyUse // by API key
+	limited, busiest int
 }
 
 // Incident is what a responder sees. Each was a page. Key, payload and links are those of its first alert.
 type Incident struct {
 	Number      int
 	Key, Status string // triggered, acknowledged or resolved
+	Service     string // its id
 	PagerPayload
 	Links []string
 }
@@ -51,23 +63,57 @@ type pagerEvent struct {
 	Links      []struct{ Href string }
 }
 
-// NewPagerDuty makes one whose integration has this key.
-func NewPagerDuty(routingKey string) *PagerDuty {
-	p := &PagerDuty{key: routingKey, quota: quota{requests: 120, period: time.Minute}, readQuota: quota{requests: 960, period: time.Minute}}
-	p.LAM = New(Options{as: p, path: PagerDutyPath, most: 512 << 10})
-	p.account = account{inbox: p.LAM, process: p.processEvent, runJobs: func() {}}
-	p.newest = map[string]*pagerAlert{}
+// NewPagerDuty makes one with a service whose integration has this key.
+func NewPagerDuty(routingKey string) *PagerDuty { return newPagerAccount(0, routingKey) }
+
+func newPagerAccount(number int, routingKey string) *PagerDuty {
+	p := &PagerDuty{
+		number: number, services: map[string]*PagerService{}, otherAccounts: map[string]*PagerDuty{}, uses: map[string]keyUse{},
+		byID: map[string]*pagerIncident{}, byService: map[string][]*pagerIncident{}, byKey: map[string][]*pagerAlert{},
+	}
+	p.LAM = New(Options{as: p, path: PagerDutyPath, most: maxPagerEvent})
+	p.account = account{inbox: p.LAM, process: p.processEvent, runJobs: p.runTimers}
+	p.PagerService = p.AddService(routingKey)
 	return p
 }
 
+// OtherAccount adds an empty account of another customer at the same address. Reads with this API key go there, and no events do.
+func (p *PagerDuty) OtherAccount(apiKey string) *PagerDuty {
+	defer p.enter()()
+	other := newPagerAccount(len(p.otherAccounts)+1, "")
+	other.Configure(PagerSetup{APIKey: apiKey})
+	p.otherAccounts[apiKey] = other
+	return other
+}
+
 func (p *PagerDuty) admit(r *http.Request) (int, string) {
-	switch {
-	case r.URL.Path != PagerDutyPath:
+	if r.URL.Path != PagerDutyPath {
 		return http.StatusNotFound, "Not Found"
-	case !p.quota.take():
+	}
+	if s := p.serviceOf(peekRoutingKey(r)); s != nil && !s.quota.take() {
 		return http.StatusTooManyRequests, "Requests for this service are arriving too quickly"
 	}
 	return 0, ""
+}
+
+// peekRoutingKey leaves the body to be read again. Whatever is wrong with it is reported then.
+func peekRoutingKey(r *http.Request) string {
+	body, _ := io.ReadAll(io.LimitReader(r.Body, maxPagerEvent))
+	r.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(bytes.NewReader(body), r.Body), r.Body}
+	var e struct {
+		RoutingKey string `json:"routing_key"`
+	}
+	_ = decode(body, &e)
+	return e.RoutingKey
+}
+
+func (p *PagerDuty) serviceOf(routingKey string) *PagerService {
+	p.state.Lock()
+	defer p.state.Unlock()
+	return p.services[routingKey]
 }
 
 // unknownRoutingKey marks the fault that is answered as plain text.
@@ -80,7 +126,7 @@ func (p *PagerDuty) scan(body []byte) ([]scanned, error) {
 	case err != nil:
 	case len(e.RoutingKey) != 32:
 		err = errors.New("the length of 'routing_key' is incorrect")
-	case e.RoutingKey != p.key:
+	case p.serviceOf(e.RoutingKey) == nil:
 		err = errors.New(unknownRoutingKey)
 	case e.Action == "trigger":
 		err = e.checkTrigger()

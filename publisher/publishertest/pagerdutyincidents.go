@@ -1,7 +1,10 @@
 package publishertest
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"sort"
 	"time"
 )
 
@@ -12,43 +15,65 @@ const (
 	pagerResolved     = "resolved"
 )
 
-// The services of the account. Events arrive at the first.
-const (
-	ownService     = "PSCOM01"
-	foreignService = "POTHER1"
-)
+// maxAlerts is the most that one incident can have.
+const maxAlerts = 1000
 
-// PagerSetup is how an account behaves.
+// PagerSetup is how an account behaves. What concerns services applies to all that have a routing key.
 type PagerSetup struct {
-	APIKey       string        // of the REST API; "" admits nobody
-	Group        bool          // a new alert joins the service's newest open incident, without a log entry
-	NobodyOnCall bool          // triggers are accepted and dropped
-	EntryDelay   time.Duration // until a new log entry is listed; it keeps the time of its change
-	OldestFirst  bool          // the order of log entries, which the reference leaves open
+	APIKey      string   // of the REST API; "" admits nobody
+	MoreAPIKeys []string // of the same account; each has a limit of its own
+
+	Group        bool                                  // a new alert joins the service's newest open incident, without a log entry
+	NobodyOnCall bool                                  // triggers are accepted and dropped
+	Suppress     func(key string, p PagerPayload) bool // an event rule: the alert gets no incident; it must not call the account
+	ResolveAfter time.Duration                         // auto_resolve_timeout, for incidents that begin from now on; 0: off
+	AckTimeout   time.Duration                         // acknowledgement_timeout, for acknowledgements from now on; 0: off
+
+	// The reference leaves these open, so a client must be safe with each.
+	EntryDelay       time.Duration // until a new log entry is listed; it keeps the time of its change
+	OldestFirst      bool          // the order of log entries
+	TimerChannel     string        // in the log entries of timers; default "timeout"
+	NamesIntegration bool          // the agent of an event is its integration, and not its service
 }
 
 type pagerIncident struct {
 	Incident
-	service    string
-	created    time.Time
-	lastChange pagerEntry
-	alerts     []*pagerAlert
-	mergedInto *pagerIncident
+	id               string
+	created, updated time.Time
+	lastChange       *pagerEntry // of the status
+	entries          []*pagerEntry
+	alerts           []*pagerAlert
+	mergedInto       *pagerIncident
 }
+
+func (i *pagerIncident) open() bool { return i.Status != pagerResolved }
 
 type pagerAlert struct {
 	pagerEvent
 	number            int
+	service           string // stays when the incident moves
+	ofOtherTool       bool
 	created, resolved time.Time
 	incident          *pagerIncident
 }
 
 func (a *pagerAlert) open() bool { return a.resolved.IsZero() }
 
-// pagerAgent is who made a change, and how. Without a person it is the service.
-type pagerAgent struct{ person, channel string }
+// pagerAgent is who made a change, and how. Without a person it is the service or its integration.
+type pagerAgent struct {
+	person, channel string
+	integration     bool
+}
 
 func onWebsite(person string) pagerAgent { return pagerAgent{person: person, channel: "website"} }
+
+func (p *PagerDuty) byEvent() pagerAgent {
+	return pagerAgent{channel: "api", integration: p.setup.NamesIntegration}
+}
+
+func (p *PagerDuty) byTimer() pagerAgent {
+	return pagerAgent{channel: cmp.Or(p.setup.TimerChannel, "timeout")}
+}
 
 type pagerEntry struct {
 	pagerAgent
@@ -59,183 +84,170 @@ type pagerEntry struct {
 	listed   time.Time // by the test's clock
 }
 
+type pagerTimer struct {
+	due time.Time // by the test's clock
+	run func()
+}
+
 // Configure replaces the setup.
 func (p *PagerDuty) Configure(setup PagerSetup) {
 	defer p.enter()()
 	p.setup = setup
 }
 
-// Incidents lists the incidents of the integration's service, oldest first.
-func (p *PagerDuty) Incidents() []Incident {
-	defer p.enter()()
-	var all []Incident
-	for _, i := range p.incidents {
-		if i.service == ownService {
-			all = append(all, i.Incident)
-		}
-	}
-	return all
-}
-
-// IncidentOf returns the incident that has the newest alert with this key, and whether that alert is open.
-func (p *PagerDuty) IncidentOf(key string) (incident Incident, open bool) {
-	defer p.enter()()
-	if a := p.newest[key]; a != nil {
-		return a.incident.Incident, a.open()
-	}
-	return Incident{}, false
-}
-
-// Acknowledge has a person acknowledge the incident of an open alert. It returns the keys of the alerts that this affects.
-func (p *PagerDuty) Acknowledge(key, person string) []string {
-	return p.respond(key, pagerAcknowledged, onWebsite(person))
-}
-
-// Resolve has a person resolve the incident of an open alert. It returns the keys of the alerts that this resolves.
-func (p *PagerDuty) Resolve(key, person string) []string {
-	return p.respond(key, pagerResolved, onWebsite(person))
-}
-
-// AutoResolve is like Resolve, but the service's timeout does it.
-func (p *PagerDuty) AutoResolve(key string) []string {
-	return p.respond(key, pagerResolved, pagerAgent{channel: "timeout"})
-}
-
-func (p *PagerDuty) respond(key, status string, by pagerAgent) (keys []string) {
-	defer p.enter()()
-	named := p.openAlert(key)
-	if named == nil || named.incident.Status == status {
-		return nil
-	}
-	for _, a := range named.incident.alerts {
-		if a.open() {
-			keys = append(keys, a.Key)
-		}
-	}
-	p.setStatus(named.incident, status, by)
-	return keys
-}
-
-// ResolveAlert has a person resolve one alert, and reports whether it was open. Only an incident's last alert leaves a log entry.
-func (p *PagerDuty) ResolveAlert(key, person string) bool {
-	defer p.enter()()
-	a := p.openAlert(key)
-	if a != nil {
-		p.resolveAlert(a, onWebsite(person))
-	}
-	return a != nil
-}
-
-// Merge has a person merge the incident of one open alert into that of another, and reports whether that was possible.
-// The log entry looks like that of Resolve.
-func (p *PagerDuty) Merge(key, intoKey, person string) bool {
-	defer p.enter()()
-	from, into := p.openAlert(key), p.openAlert(intoKey)
-	if from == nil || into == nil || from.incident == into.incident {
-		return false
-	}
-	source, target := from.incident, into.incident
-	for _, a := range source.alerts {
-		a.incident = target
-	}
-	target.alerts = append(target.alerts, source.alerts...)
-	source.alerts, source.mergedInto = nil, target
-	p.setStatus(source, pagerResolved, onWebsite(person))
-	return true
-}
-
-// Reopen has a person reopen an alert's incident, and reports whether it was resolved.
-// The reference does not say what becomes of its alerts. Here they stay resolved.
-func (p *PagerDuty) Reopen(key, person string) bool {
-	defer p.enter()()
-	a := p.newest[key]
-	if a == nil || a.incident.Status != pagerResolved {
-		return false
-	}
-	p.setStatus(a.incident, pagerTriggered, onWebsite(person))
-	return true
-}
-
-// Foreign adds an incident of another service, whose key may equal one of the integration's. If resolvedBy is set, that person resolves it.
+// Foreign adds an incident of another team's service, whose key may equal one of an integration's. If resolvedBy is set, that person resolves it.
 func (p *PagerDuty) Foreign(key, resolvedBy string) {
 	defer p.enter()()
+	p.addForeign(p.teamService(0), key, resolvedBy)
+}
+
+// OtherTeams adds n incidents to 40 services of other teams. People have resolved nine in ten.
+func (p *PagerDuty) OtherTeams(n int) {
+	defer p.enter()()
+	for k := range n {
+		person := "somebody else"
+		if k%10 == 9 {
+			person = ""
+		}
+		p.addForeign(p.teamService(len(p.incidents)%40), fmt.Sprint("other-", len(p.incidents)), person)
+	}
+}
+
+func (p *PagerDuty) teamService(n int) string { return fmt.Sprintf("PT%d%04d", p.number, n) }
+
+func (p *PagerDuty) addForeign(service, key, resolvedBy string) *pagerIncident {
 	e := pagerEvent{Key: key, Payload: PagerPayload{Summary: "An alert of another tool", Severity: "error"}}
-	i := p.addIncident(foreignService, e)
-	p.addAlert(i, e)
+	i := p.addIncident(service, e)
+	p.addAlert(i, e).ofOtherTool = true
 	if resolvedBy != "" {
 		p.setStatus(i, pagerResolved, onWebsite(resolvedBy))
 	}
+	return i
 }
 
 func (p *PagerDuty) processEvent(body []byte) {
 	var e pagerEvent
 	_ = decode(body, &e) // scan has done so
-	a, by := p.openAlert(e.Key), pagerAgent{channel: "api"}
-	switch {
-	case a == nil && e.Action == "trigger" && !p.setup.NobodyOnCall:
-		p.newest[e.Key] = p.addAlert(p.incidentFor(e), e)
+	s := p.services[e.RoutingKey]
+	switch a := s.openAlert(e.Key); {
+	case a == nil && e.Action == "trigger":
+		if !p.setup.NobodyOnCall && (p.setup.Suppress == nil || !p.setup.Suppress(e.Key, e.Payload)) {
+			s.newest[e.Key] = p.addAlert(p.incidentFor(s, e), e)
+		}
 	case a != nil && e.Action == "acknowledge" && a.incident.Status == pagerTriggered:
-		p.setStatus(a.incident, pagerAcknowledged, by)
+		p.setStatus(a.incident, pagerAcknowledged, p.byEvent())
 	case a != nil && e.Action == "resolve":
-		p.resolveAlert(a, by)
+		p.resolveAlert(a, p.byEvent())
 	}
 }
 
-func (p *PagerDuty) openAlert(key string) *pagerAlert {
-	if a := p.newest[key]; a != nil && a.open() && key != "" {
-		return a
-	}
-	return nil
-}
-
-func (p *PagerDuty) incidentFor(e pagerEvent) *pagerIncident {
+func (p *PagerDuty) incidentFor(s *PagerService, e pagerEvent) *pagerIncident {
 	if p.setup.Group {
-		for _, i := range slices.Backward(p.incidents) {
-			if i.service == ownService && i.Status != pagerResolved {
+		for _, i := range slices.Backward(p.byService[s.id]) {
+			if i.open() && len(i.alerts) < maxAlerts {
 				return i
 			}
 		}
 	}
-	return p.addIncident(ownService, e)
+	i := p.addIncident(s.id, e)
+	s.pages = append(s.pages, i)
+	p.after(p.setup.ResolveAfter, func() {
+		if i.open() {
+			p.setStatus(i, pagerResolved, p.byTimer())
+		}
+	})
+	return i
 }
 
 func (p *PagerDuty) addIncident(service string, e pagerEvent) *pagerIncident {
-	i := &pagerIncident{Incident: Incident{Number: len(p.incidents) + 1, Key: e.Key, PagerPayload: e.Payload}, service: service, created: p.now()}
+	i := &pagerIncident{Incident: Incident{Number: len(p.incidents) + 1, Key: e.Key, Service: service, PagerPayload: e.Payload}, created: p.now()}
+	i.id = fmt.Sprintf("Q%d%012d", p.number, i.Number)
 	for _, l := range e.Links {
 		i.Links = append(i.Links, l.Href)
 	}
-	p.incidents = append(p.incidents, i)
-	p.setStatus(i, pagerTriggered, pagerAgent{channel: "api"})
+	p.incidents, p.byID[i.id], p.byService[service] = append(p.incidents, i), i, append(p.byService[service], i)
+	p.setStatus(i, pagerTriggered, p.byEvent())
 	p.log(i, "notify", pagerAgent{channel: "auto"})
 	return i
 }
 
 func (p *PagerDuty) addAlert(i *pagerIncident, e pagerEvent) *pagerAlert {
 	p.alertCount++
-	a := &pagerAlert{pagerEvent: e, number: p.alertCount, created: p.now(), incident: i}
-	i.alerts = append(i.alerts, a)
+	a := &pagerAlert{pagerEvent: e, number: p.alertCount, service: i.Service, created: p.now(), incident: i}
+	i.alerts, i.updated, p.byKey[e.Key] = append(i.alerts, a), p.now(), append(p.byKey[e.Key], a)
 	return a
 }
 
 func (p *PagerDuty) resolveAlert(a *pagerAlert, by pagerAgent) {
-	a.resolved = p.now()
+	a.resolved, a.incident.updated = p.now(), p.now()
 	if !slices.ContainsFunc(a.incident.alerts, (*pagerAlert).open) {
 		p.setStatus(a.incident, pagerResolved, by)
 	}
 }
 
+func (p *PagerDuty) merge(source, target *pagerIncident, person string) bool {
+	if source == target || len(source.alerts)+len(target.alerts) > maxAlerts {
+		return false
+	}
+	for _, a := range source.alerts {
+		a.incident = target
+	}
+	target.alerts, target.updated = append(target.alerts, source.alerts...), p.now()
+	source.alerts, source.mergedInto = nil, target
+	p.setStatus(source, pagerResolved, onWebsite(person))
+	return true
+}
+
+var pagerActions = map[string]string{pagerTriggered: "trigger", pagerAcknowledged: "acknowledge", pagerResolved: "resolve"}
+
 func (p *PagerDuty) setStatus(i *pagerIncident, status string, by pagerAgent) {
-	actions := map[string]string{pagerTriggered: "trigger", pagerAcknowledged: "acknowledge", pagerResolved: "resolve"}
-	i.Status, i.lastChange = status, p.log(i, actions[status], by)
-	for _, a := range i.alerts {
-		if status == pagerResolved && a.open() {
-			a.resolved = p.now()
+	entry := p.log(i, pagerActions[status], by)
+	i.Status, i.lastChange = status, entry
+	switch status {
+	case pagerResolved:
+		for _, a := range i.alerts {
+			if a.open() {
+				a.resolved = p.now()
+			}
 		}
+	case pagerAcknowledged:
+		p.after(p.setup.AckTimeout, func() {
+			if i.lastChange == entry {
+				p.triggerAgain(i, "unacknowledge", p.byTimer())
+			}
+		})
 	}
 }
 
-func (p *PagerDuty) log(i *pagerIncident, action string, by pagerAgent) pagerEntry {
-	e := pagerEntry{pagerAgent: by, number: len(p.entries) + 1, action: action, incident: i, created: p.now(), listed: p.reached.Add(p.setup.EntryDelay)}
-	p.entries = append(p.entries, e)
+// triggerAgain ends an acknowledgement, if there is one, and pages somebody.
+func (p *PagerDuty) triggerAgain(i *pagerIncident, action string, by pagerAgent) {
+	if entry := p.log(i, action, by); i.Status == pagerAcknowledged {
+		i.Status, i.lastChange = pagerTriggered, entry
+	}
+	p.log(i, "notify", pagerAgent{channel: "auto"})
+}
+
+func (p *PagerDuty) log(i *pagerIncident, action string, by pagerAgent) *pagerEntry {
+	e := &pagerEntry{pagerAgent: by, number: len(p.entries) + 1, action: action, incident: i, created: p.now(), listed: p.reached.Add(p.setup.EntryDelay)}
+	p.entries, i.entries, i.updated = append(p.entries, e), append(i.entries, e), e.created
 	return e
+}
+
+// after starts a timer, unless d is 0.
+func (p *PagerDuty) after(d time.Duration, run func()) {
+	if d > 0 {
+		due := p.reached.Add(d)
+		p.timers = slices.Insert(p.timers, sort.Search(len(p.timers), func(n int) bool { return p.timers[n].due.After(due) }), pagerTimer{due, run})
+	}
+}
+
+// runTimers gives each change the time at which it was due, however late somebody looks.
+func (p *PagerDuty) runTimers() {
+	now := p.reached
+	for len(p.timers) > 0 && !p.timers[0].due.After(now) {
+		t := p.timers[0]
+		p.timers, p.reached = p.timers[1:], t.due
+		t.run()
+	}
+	p.reached = now
 }

@@ -16,16 +16,20 @@ const (
 type NowSetup struct {
 	NoReadRole   bool                  // the user lacks evt_mgmt_user, and a read gets 403
 	HideRow      func(key string) bool // an access rule, which applies after the limit; it must not call the instance
-	HiddenFields []string              // are left out of rows, and conditions on them are dropped
+	HiddenFields []string              // are left out of rows, and conditions on them are dropped; "incident.*" is all of the incident's
+	NoConditions bool                  // every condition of a query is dropped, and only its order applies
 
 	AlwaysNewRow bool         // an event never reopens a closed row
 	OnReopen     IncidentRule // evt_mgmt.alert_reopens_incident
 	NoAckOnClose bool         // evt_mgmt.alert_ack_on_close is off
 
 	// The reference leaves these open, so a client must be safe with each.
-	JobUser          string // sys_updated_by for events and jobs; default "system"
-	ClearKeepsFields bool   // a closing event leaves description and additional_info as they were
-	PlatformTime     bool   // last_remote_time is the time of processing instead of time_of_event
+	JobUser              string // sys_updated_by for events and jobs; default "system"
+	ClearKeepsFields     bool   // a closing event leaves description and additional_info as they were
+	PlatformTime         bool   // last_remote_time is the time of processing instead of time_of_event
+	NoteOnClose          bool   // whoever closes an alert adds a work note to its resolved incident, and so becomes its last writer
+	JobClosesSecondaries bool   // in its own name, and not in that of whoever closed the primary
+	HiddenAreEmpty       bool   // HiddenFields are in the rows, without values
 }
 
 // IncidentRule says what becomes of a resolved incident when its alert reopens.
@@ -47,7 +51,7 @@ type nowUpdate struct {
 type nowRow struct {
 	last         NowAlert          // event
 	columns      map[string]string // those that events fill
-	number       int
+	id, number   string
 	state        string
 	acknowledged bool
 	updated      nowUpdate
@@ -58,10 +62,12 @@ type nowRow struct {
 func (r *nowRow) closed() bool { return r.state == "Closed" }
 
 type nowIncident struct {
-	number   string
-	resolved bool
-	updated  nowUpdate
+	number     string
+	resolution nowUpdate // zero while it is open
+	updated    nowUpdate
 }
+
+func (i *nowIncident) resolved() bool { return !i.resolution.at.IsZero() }
 
 // Configure replaces the setup.
 func (s *ServiceNow) Configure(setup NowSetup) {
@@ -101,11 +107,11 @@ func (r *nowRow) alert() NowAlert {
 func (s *ServiceNow) CloseAlert(key, person string) bool {
 	return s.changeOpen(key, func(r *nowRow) {
 		r.acknowledged = r.acknowledged || !s.setup.NoAckOnClose
-		r.close(s.updateBy(person))
+		s.closeRow(r, s.updateBy(person))
 	})
 }
 
-// Acknowledge has a person acknowledge an open alert.
+// Acknowledge has a person acknowledge an open alert. Without a person, a rule does it.
 func (s *ServiceNow) Acknowledge(key, person string) bool {
 	return s.changeOpen(key, func(r *nowRow) { r.acknowledged, r.updated = true, s.updateBy(person) })
 }
@@ -126,6 +132,18 @@ func (s *ServiceNow) OpenIncident(key, person string) (number string) {
 func (s *ServiceNow) ResolveIncident(key, person string) (done bool) {
 	s.changeOpen(key, func(r *nowRow) { done = r.resolveIncident(s.updateBy(person)) })
 	return done
+}
+
+// EditIncident saves the incident of the newest alert with this key again, or adds a work note to it. It reports whether there is one.
+// That changes the incident's last writer, but not who resolved it, nor the alert. Without a person, a job does it.
+func (s *ServiceNow) EditIncident(key, person string) bool {
+	defer s.enter()()
+	r := s.newest[key]
+	if r == nil || r.incident == nil {
+		return false
+	}
+	r.incident.updated = s.updateBy(person)
+	return true
 }
 
 // Group makes one open alert a secondary of another. Whatever closes the primary then closes both.
@@ -165,7 +183,7 @@ func (s *ServiceNow) CloseIdle(idle time.Duration) (keys []string) {
 	defer s.enter()()
 	for _, r := range s.rows {
 		if !r.closed() && s.now().Sub(r.updated.at) >= idle {
-			r.close(s.updateBy(""))
+			s.closeRow(r, s.updateBy(""))
 			keys = append(keys, r.columns["message_key"])
 		}
 	}
@@ -176,6 +194,19 @@ func (s *ServiceNow) CloseIdle(idle time.Duration) (keys []string) {
 func (s *ServiceNow) Foreign(key string) {
 	defer s.enter()()
 	s.apply(NowAlert{Fields: map[string]string{"message_key": key, "source": "Another tool", "severity": "2", "additional_info": "not JSON"}})
+}
+
+// OldRows adds n alerts that were closed so long ago. Their keys are the prefix and a number.
+func (s *ServiceNow) OldRows(n int, prefix string, age time.Duration) {
+	defer s.enter()()
+	now := s.reached
+	s.reached = now.Add(-age)
+	for range n {
+		key := fmt.Sprint(prefix, len(s.rows))
+		s.apply(NowAlert{Fields: map[string]string{"message_key": key, "severity": "2"}})
+		s.closeRow(s.newest[key], s.updateBy(""))
+	}
+	s.reached = now
 }
 
 func (s *ServiceNow) changeOpen(key string, change func(*nowRow)) bool {
@@ -204,9 +235,10 @@ func (s *ServiceNow) apply(event NowAlert) {
 	case event.Closed && r == nil:
 		return
 	case event.Closed:
-		r.close(s.updateBy(""))
+		s.closeRow(r, s.updateBy(""))
 	case r == nil, r.closed() && (s.setup.AlwaysNewRow || s.now().Sub(r.updated.at) > activeInterval):
-		r = &nowRow{number: len(s.rows) + 1, state: "Open", columns: map[string]string{"sys_created_on": s.now().Format(time.DateTime)}}
+		number := fmt.Sprintf("Alert%07d", 10_001+len(s.rows))
+		r = &nowRow{id: sysID(number), number: number, state: "Open", columns: map[string]string{"sys_created_on": s.now().Format(time.DateTime)}}
 		r.columns["sys_created_by"] = s.updateBy("").by
 		s.rows, s.newest[key] = append(s.rows, r), r
 	case r.closed():
@@ -238,23 +270,28 @@ func (s *ServiceNow) fill(columns map[string]string, event NowAlert) {
 	}
 }
 
-func (r *nowRow) close(u nowUpdate) {
+func (s *ServiceNow) closeRow(r *nowRow, u nowUpdate) {
 	if r.closed() {
 		return
 	}
 	r.state, r.updated = "Closed", u
-	r.resolveIncident(u)
+	if !r.resolveIncident(u) && r.incident != nil && s.setup.NoteOnClose {
+		r.incident.updated = u
+	}
+	if s.setup.JobClosesSecondaries {
+		u.by = s.updateBy("").by
+	}
 	for _, secondary := range r.secondaries {
-		secondary.close(u)
+		s.closeRow(secondary, u)
 	}
 	r.secondaries = nil
 }
 
 func (r *nowRow) resolveIncident(u nowUpdate) bool {
-	if r.incident == nil || r.incident.resolved {
+	if r.incident == nil || r.incident.resolved() {
 		return false
 	}
-	r.incident.resolved, r.incident.updated = true, u
+	r.incident.resolution, r.incident.updated = u, u
 	return true
 }
 
@@ -265,7 +302,7 @@ func (s *ServiceNow) reopen(r *nowRow, person string) {
 	case s.setup.OnReopen == NewIncident:
 		s.addIncident(r)
 	case s.setup.OnReopen == ReopenIncident:
-		r.incident.resolved, r.incident.updated = false, r.updated
+		r.incident.resolution, r.incident.updated = nowUpdate{}, r.updated
 	}
 }
 
@@ -277,14 +314,14 @@ func (s *ServiceNow) addIncident(r *nowRow) {
 // closeAfterIncidents is the job that closes the alerts of resolved incidents. Like the real one, it skips the severity 5.
 func (s *ServiceNow) closeAfterIncidents() {
 	for _, r := range s.rows {
-		if r.incident == nil || !r.incident.resolved || r.columns["severity"] == "5" {
+		if r.incident == nil || r.closed() || !r.incident.resolved() || r.columns["severity"] == "5" {
 			continue
 		}
-		quiet := min(s.now().Sub(r.updated.at), s.now().Sub(r.incident.updated.at))
+		quiet := min(s.now().Sub(r.updated.at), s.now().Sub(r.incident.resolution.at))
 		if overdue := quiet - incidentJobDelay; overdue >= 0 {
 			u := s.updateBy("")
 			u.at = u.at.Add(-overdue)
-			r.close(u)
+			s.closeRow(r, u)
 		}
 	}
 }

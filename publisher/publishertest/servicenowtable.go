@@ -16,9 +16,6 @@ import (
 // ServiceNowAlertsPath is where the Table API lists alerts.
 const ServiceNowAlertsPath = "/api/now/table/em_alert"
 
-// nowValues are the fields of a row that the user may read, including those reached through a reference.
-type nowValues map[string]string
-
 func (s *ServiceNow) front(w http.ResponseWriter, r *http.Request) bool {
 	s.setDate(w)
 	if r.Method != http.MethodGet || strings.Replace(r.URL.Path, "/now/v2/", "/now/", 1) != ServiceNowAlertsPath {
@@ -53,8 +50,8 @@ func (s *ServiceNow) read(h http.Header, r *http.Request) (int, object) {
 	}
 	result := []object{}
 	for _, row := range pageOf(found, offset, limit) {
-		if s.setup.HideRow == nil || !s.setup.HideRow(row["message_key"]) {
-			result = append(result, row.render(r.Host, q))
+		if s.setup.HideRow == nil || !s.setup.HideRow(row.columns["message_key"]) {
+			result = append(result, s.render(row, r.Host, q))
 		}
 	}
 	return http.StatusOK, object{"result": result}
@@ -85,35 +82,62 @@ func pageLinks(r *http.Request, offset, limit, total int) string {
 }
 
 // find applies an encoded query. Rows that it does not order are in the order of their ids, which is arbitrary.
-func (s *ServiceNow) find(query string) []nowValues {
-	var rows []nowValues
-	for _, r := range s.rows {
-		rows = append(rows, s.values(r))
-	}
+func (s *ServiceNow) find(query string) []*nowRow {
 	var orders []string
-	var clauses [][]string // a row must meet one condition of each
-	for part := range strings.SplitSeq(query, "^") {
+	var clauses [][]func(*nowRow) bool // a row must meet one condition of each
+	const caret = "\x00"               // stands for ^^, which is a ^ in a value
+	for part := range strings.SplitSeq(strings.ReplaceAll(query, "^^", caret), "^") {
 		if order, is := strings.CutPrefix(part, "ORDERBY"); is {
 			orders = append(orders, order)
-		} else if other, is := strings.CutPrefix(part, "OR"); is && len(clauses) > 0 {
-			clauses[len(clauses)-1] = append(clauses[len(clauses)-1], other)
-		} else {
-			clauses = append(clauses, []string{part})
+			continue
+		}
+		part, or := strings.CutPrefix(part, "OR")
+		if !or || len(clauses) == 0 {
+			clauses = append(clauses, nil)
+		}
+		if meets := s.condition(strings.ReplaceAll(part, caret, "^")); meets != nil {
+			clauses[len(clauses)-1] = append(clauses[len(clauses)-1], meets)
 		}
 	}
+	rows := slices.Clone(s.rows)
 	for _, clause := range clauses {
-		rows = slices.DeleteFunc(rows, func(row nowValues) bool { return row.fails(clause, s.now()) })
-	}
-	for _, order := range slices.Backward(append(orders, "sys_id")) {
-		field, descending := strings.CutPrefix(order, "DESC")
-		slices.SortStableFunc(rows, func(a, b nowValues) int {
-			if descending {
-				a, b = b, a
-			}
-			return strings.Compare(a[field], b[field])
+		rows = slices.DeleteFunc(rows, func(r *nowRow) bool {
+			return len(clause) > 0 && !slices.ContainsFunc(clause, func(meets func(*nowRow) bool) bool { return meets(r) })
 		})
 	}
+	s.order(rows, append(orders, "sys_id"))
 	return rows
+}
+
+// order reads each value once, so that a table of 60,000 rows stays quick.
+func (s *ServiceNow) order(rows []*nowRow, orders []string) {
+	var values [][]string
+	var signs []int
+	for _, order := range orders {
+		name, descending := strings.CutPrefix(order, "DESC")
+		if read := s.field(name); read != nil {
+			column := make([]string, len(rows))
+			for n, r := range rows {
+				column[n] = read(r)
+			}
+			values, signs = append(values, column), append(signs, map[bool]int{false: 1, true: -1}[descending])
+		}
+	}
+	places, unordered := make([]int, len(rows)), slices.Clone(rows)
+	for n := range places {
+		places[n] = n
+	}
+	slices.SortFunc(places, func(a, b int) int {
+		for n, column := range values {
+			if c := strings.Compare(column[a], column[b]); c != 0 {
+				return c * signs[n]
+			}
+		}
+		return a - b
+	})
+	for n, place := range places {
+		rows[n] = unordered[place]
+	}
 }
 
 var (
@@ -121,38 +145,32 @@ var (
 	nowRelative  = regexp.MustCompile(`^@(minute|hour)@ago@(\d+)$`)
 )
 
-// fails reports whether a row meets none of the conditions. Invalid ones are dropped, so they exclude no row.
-func (v nowValues) fails(conditions []string, now time.Time) bool {
-	failed := false
-	for _, condition := range conditions {
-		met, valid := v.meets(condition, now)
-		if met {
-			return false
+// condition returns nil for an invalid one. It is dropped, so it excludes no row.
+func (s *ServiceNow) condition(text string) func(*nowRow) bool {
+	parts := nowCondition.FindStringSubmatch(text)
+	if parts == nil || s.setup.NoConditions {
+		return nil
+	}
+	read, operator, want := s.field(parts[1]), parts[2], text[len(parts[0]):]
+	switch {
+	case read == nil:
+		return nil
+	case operator == "IN": // a value cannot contain a comma
+		list := strings.Split(want, ",")
+		slices.Sort(list)
+		return func(r *nowRow) bool {
+			_, found := slices.BinarySearch(list, read(r))
+			return found
 		}
-		failed = failed || valid
-	}
-	return failed
-}
-
-func (v nowValues) meets(condition string, now time.Time) (met, valid bool) {
-	parts := nowCondition.FindStringSubmatch(condition)
-	if parts == nil {
-		return false, false
-	}
-	got, known := v[parts[1]]
-	if !known {
-		return false, false
-	}
-	operator, want := parts[2], condition[len(parts[0]):]
-	if strings.HasPrefix(operator, "RELATIVE") {
+	case strings.HasPrefix(operator, "RELATIVE"):
 		span := nowRelative.FindStringSubmatch(want)
 		if span == nil {
-			return false, false
+			return nil
 		}
 		ago, _ := time.ParseDuration(span[2] + span[1][:1]) // such as 5m or 2h
-		want = now.Add(-ago).Format(time.DateTime)
+		want = s.now().Add(-ago).Format(time.DateTime)
 	}
-	return holds(got, operator, want), true
+	return func(r *nowRow) bool { return holds(read(r), operator, want) }
 }
 
 func holds(got, operator, want string) bool {
@@ -173,41 +191,90 @@ func holds(got, operator, want string) bool {
 		return strings.HasPrefix(got, want)
 	case "ENDSWITH":
 		return strings.HasSuffix(got, want)
-	case "LIKE":
-		return strings.Contains(got, want)
 	}
-	return slices.Contains(strings.Split(want, ","), got)
+	return strings.Contains(got, want) // LIKE
 }
 
-func (s *ServiceNow) values(r *nowRow) nowValues {
-	number := fmt.Sprintf("Alert%07d", 10_000+r.number)
-	v := nowValues{
-		"sys_id": sysID(number), "number": number, "state": r.state, "acknowledged": strconv.FormatBool(r.acknowledged),
-		"sys_updated_by": r.updated.by, "sys_updated_on": r.updated.at.Format(time.DateTime), "assigned_to": "", "assigned_to.name": "",
-		"incident": "", "incident.number": "", "incident.state": "", "incident.sys_updated_by": "", "incident.sys_updated_on": "",
-	}
-	maps.Copy(v, r.columns)
-	if i := r.incident; i != nil {
-		v["incident"], v["incident.number"], v["incident.state"] = sysID(i.number), i.number, "1"
-		v["incident.sys_updated_by"], v["incident.sys_updated_on"] = i.updated.by, i.updated.at.Format(time.DateTime)
-		if i.resolved {
-			v["incident.state"] = "6"
+// eventColumns are the fields that events fill.
+var eventColumns = []string{
+	"message_key", "source", "event_class", "node", "type", "resource", "metric_name", "description", "additional_info", "severity",
+	"last_event_time", "last_remote_time", "initial_event_time", "initial_remote_time", "sys_created_on", "sys_created_by",
+}
+
+// rowFields are the other fields of a row, including those reached through a reference.
+var rowFields = map[string]func(*nowRow) string{
+	"sys_id":           func(r *nowRow) string { return r.id },
+	"number":           func(r *nowRow) string { return r.number },
+	"state":            func(r *nowRow) string { return r.state },
+	"acknowledged":     func(r *nowRow) string { return strconv.FormatBool(r.acknowledged) },
+	"sys_updated_by":   func(r *nowRow) string { return r.updated.by },
+	"sys_updated_on":   func(r *nowRow) string { return r.updated.stamp() },
+	"assigned_to":      noValue,
+	"assigned_to.name": noValue,
+
+	"incident":                ofIncident(func(i *nowIncident) string { return sysID(i.number) }),
+	"incident.number":         ofIncident(func(i *nowIncident) string { return i.number }),
+	"incident.state":          ofIncident(func(i *nowIncident) string { return map[bool]string{false: "1", true: "6"}[i.resolved()] }),
+	"incident.sys_updated_by": ofIncident(func(i *nowIncident) string { return i.updated.by }),
+	"incident.sys_updated_on": ofIncident(func(i *nowIncident) string { return i.updated.stamp() }),
+	"incident.resolved_at":    ofIncident(func(i *nowIncident) string { return i.resolution.stamp() }),
+	"incident.resolved_by.user_name": ofIncident(func(i *nowIncident) string {
+		if i.resolution.by == "system" { // has no record in the table of users
+			return ""
 		}
+		return i.resolution.by
+	}),
+}
+
+func noValue(*nowRow) string { return "" }
+
+func ofIncident(read func(*nowIncident) string) func(*nowRow) string {
+	return func(r *nowRow) string {
+		if r.incident == nil {
+			return ""
+		}
+		return read(r.incident)
 	}
-	for _, name := range s.setup.HiddenFields {
-		delete(v, name)
+}
+
+func (u nowUpdate) stamp() string {
+	if u.at.IsZero() {
+		return ""
 	}
-	return v
+	return u.at.Format(time.DateTime)
+}
+
+// field returns nil for a field that does not exist, or is hidden.
+func (s *ServiceNow) field(name string) func(*nowRow) string {
+	switch {
+	case s.hides(name):
+		return nil
+	case slices.Contains(eventColumns, name):
+		return func(r *nowRow) string { return r.columns[name] }
+	}
+	return rowFields[name]
+}
+
+func (s *ServiceNow) hides(name string) bool {
+	return slices.ContainsFunc(s.setup.HiddenFields, func(hidden string) bool {
+		prefix, all := strings.CutSuffix(hidden, "*")
+		return name == hidden || all && strings.HasPrefix(name, prefix)
+	})
 }
 
 func sysID(number string) string { return fmt.Sprintf("%x", hashed([]byte(number))) }
 
-func (v nowValues) render(host string, q url.Values) object {
-	o, fields := object{}, q.Get("sysparm_fields")
-	wanted := strings.Split(fields, ",")
-	for name, value := range v {
-		if slices.Contains(wanted, name) || fields == "" && !strings.Contains(name, ".") {
-			o[name] = value
+func (s *ServiceNow) render(r *nowRow, host string, q url.Values) object {
+	o, wanted := object{}, strings.Split(q.Get("sysparm_fields"), ",")
+	if q.Get("sysparm_fields") == "" {
+		wanted = slices.AppendSeq(slices.Clone(eventColumns), maps.Keys(rowFields))
+		wanted = slices.DeleteFunc(wanted, func(name string) bool { return strings.Contains(name, ".") })
+	}
+	for _, name := range wanted {
+		if read := s.field(name); read != nil {
+			o[name] = read(r)
+		} else if s.setup.HiddenAreEmpty && s.hides(name) {
+			o[name] = ""
 		}
 	}
 	if task, _ := o["incident"].(string); task != "" && q.Get("sysparm_exclude_reference_link") != "true" {

@@ -1,7 +1,9 @@
 package publishertest
 
 import (
+	"encoding/json"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 )
@@ -10,6 +12,9 @@ import (
 type Conditions struct {
 	ReadStatus int           // answers every read; 200 is a page of HTML, as from a sleeping instance
 	ReadHangs  bool          // a read gets no answer until the client leaves
+	ReadTime   time.Duration // that each read takes; the records are read in the middle of it
+	FailEvery  int           // every nth read gets 502 from a gateway, and still counts against the limit
+	Padding    int           // every list has so many empty entries more, whatever the client's limit
 	ClockAhead time.Duration // of the vendor's clock, in new records and in the Date header; may be negative
 	EventDelay time.Duration // between the receipt for an event and its effect
 }
@@ -93,20 +98,46 @@ func (a *account) setDate(w http.ResponseWriter) {
 
 // serveRead calls read with the records locked, and writes afterwards: a client that does not read must not hold the lock.
 func (a *account) serveRead(w http.ResponseWriter, r *http.Request, read func(http.Header, *http.Request) (int, object)) {
+	a.travel(r)
 	leave := a.enter()
 	a.reads++
-	c := a.conditions
+	c, turn := a.conditions, a.reads
 	status, answer := read(w.Header(), r)
 	leave()
+	a.travel(r)
 	switch {
 	case c.ReadHangs:
 		<-r.Context().Done()
 		panic(http.ErrAbortHandler)
 	case c.ReadStatus == http.StatusOK:
 		w.Write([]byte("<html><body>Please log on</body></html>"))
+	case c.FailEvery > 0 && turn%c.FailEvery == 0:
+		clear(w.Header())
+		a.setDate(w)
+		http.Error(w, "Bad Gateway", http.StatusBadGateway)
 	default:
-		sayJSON(w, status, answer)
+		sayJSON(w, status, padded(answer, c.Padding))
 	}
+}
+
+// travel lets half of ReadTime pass.
+func (a *account) travel(r *http.Request) {
+	a.state.Lock()
+	d := a.conditions.ReadTime / 2
+	a.state.Unlock()
+	if d > 0 {
+		a.inbox.wait(r, d)
+	}
+}
+
+func padded(answer object, n int) object {
+	for name, member := range answer {
+		if list, is := member.([]object); is && n > 0 {
+			text, _ := json.Marshal(append(list, object{})) // texts, numbers and times
+			answer[name] = json.RawMessage(strings.TrimSuffix(string(text), "]") + strings.Repeat(",{}", n-1) + "]")
+		}
+	}
+	return answer
 }
 
 // object is an object of JSON.
