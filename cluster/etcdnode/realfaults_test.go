@@ -316,8 +316,9 @@ func realEtcdThatIsFull(t *testing.T, v etcdrig.Version) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
+	// The last value outlives the compaction, and later writes copy its page. A busy etcd frees the copies late, so many must fit the quota.
 	for err == nil {
-		_, err = cl.Put(t.Context(), "filler", strings.Repeat("x", 1000000))
+		_, err = cl.Put(t.Context(), "filler", strings.Repeat("x", 100000))
 	}
 	ids := []string{"primary", "secondary"}
 	w.Eventually(20*time.Second, "both say so", func() bool {
