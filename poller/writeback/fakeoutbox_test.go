@@ -1,6 +1,7 @@
 package writeback
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -89,7 +90,7 @@ func (o *fakeOutbox) ask(c Request) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.n++
-	c.ID, c.At = fmt.Sprintf("%016x", o.n), time.Now()
+	c.ID, c.At = fmt.Sprintf("%016x", o.n), cmp.Or(c.At, time.Now())
 	o.waiting = append(o.waiting, c)
 	select {
 	case o.changed <- struct{}{}:

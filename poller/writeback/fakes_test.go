@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,9 +46,11 @@ type fakeSCOM struct {
 	blind   bool                        // shows nothing, and answers all the same
 	fault   func(q alert.Query) error   // asked first
 	asked   int
+	stepped atomic.Int64  // the sum of all steps of its clock, in nanoseconds
+	ahead   time.Duration // how far the console's clock is ahead of the one that dates the alerts
 }
 
-func (s *fakeSCOM) now() time.Time { return time.Now().UTC() }
+func (s *fakeSCOM) now() time.Time { return time.Now().UTC().Add(time.Duration(s.stepped.Load())) }
 
 func (s *fakeSCOM) set(n int, state uint8) alert.Version {
 	return s.put(alert.Alert{ID: id(n), LastModified: s.now(), ResolutionState: state, Name: "disk full"})
@@ -57,7 +60,7 @@ func (s *fakeSCOM) put(a alert.Alert) alert.Version {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a.LastModified = a.LastModified.Truncate(time.Millisecond)
-	if all := s.alerts[a.ID]; len(all) > 0 && !a.LastModified.After(all[len(all)-1].LastModified) {
+	if all := s.alerts[a.ID]; len(all) > 0 && !a.LastModified.After(all[len(all)-1].LastModified) && s.stepped.Load() >= 0 {
 		a.LastModified = all[len(all)-1].LastModified.Add(4 * time.Millisecond) // the grain of SCOM's database
 	}
 	s.alerts[a.ID] = append(s.alerts[a.ID], a)
@@ -92,7 +95,7 @@ func faultAll(class alert.FaultClass) func(alert.Query) error {
 }
 
 func (s *fakeSCOM) Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
-	began := time.Now()
+	began, date := time.Now(), alert.MillisOf(s.now().Add(s.ahead).Truncate(time.Second))
 	var fault error
 	var rows []*alert.Alert
 	var perPoll time.Duration
@@ -123,7 +126,6 @@ func (s *fakeSCOM) Poll(ctx context.Context, q alert.Query, row func(alert.Row) 
 			return alert.Answer{}, err
 		}
 	}
-	date := alert.MillisOf(began.Truncate(time.Second))
 	return alert.Answer{ServerDate: date, Rows: len(rows), Duration: time.Since(began), Console: "scom1"}, nil
 }
 
@@ -145,6 +147,8 @@ type fakeTarget struct {
 	resetResult func() (ended bool, failure string)
 	// fieldFate decides about a change of fields; nil: all succeed.
 	fieldFate func(alert.ID) fate
+	// stateFate fails the question when a state was set; nil: it is answered.
+	stateFate func() error
 
 	wmu      sync.Mutex            // guards what follows
 	comments map[alert.ID][]string // of the histories
@@ -300,9 +304,21 @@ func (f *fakeTarget) ResetResult(context.Context, alert.ID) (ended bool, failure
 	return true, "", nil
 }
 
-// StateSetBetween is only for conditional requests, which test/simulated tries with a whole console.
-func (f *fakeTarget) StateSetBetween(context.Context, alert.Version, alert.Millis, alert.Millis) (bool, error) {
-	return false, alert.ErrUnsupported
+// StateSetBetween rounds its bounds down to seconds, as criteria do.
+func (f *fakeTarget) StateSetBetween(_ context.Context, v alert.Version, from, to alert.Millis) (bool, error) {
+	if f.stateFate != nil {
+		if err := f.stateFate(); err != nil {
+			return false, err
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var set time.Time
+	for all := f.alerts[v.ID]; len(all) > 0 && all[len(all)-1].ResolutionState == v.State; all = all[:len(all)-1] {
+		set = all[len(all)-1].LastModified
+	}
+	before := func(bound alert.Millis) bool { return set.Before(bound.Time().Truncate(time.Second)) }
+	return !set.IsZero() && (from == 0 || !before(from)) && (to == 0 || before(to)), nil
 }
 
 func (f *fakeTarget) Marked(_ context.Context, id alert.ID, marks []string) ([]string, error) {
@@ -338,6 +354,7 @@ type rig struct {
 	scom   *fakeTarget
 	out    *fakeOutbox
 	parked fakeParked
+	origin fakeOrigins
 	cfg    Config
 	log    logbuf.Buffer
 	w      *Writer
@@ -352,7 +369,8 @@ func newRig(t *testing.T) *rig {
 // begin starts a term.
 func (r *rig) begin() {
 	ctx, cancel := context.WithCancel(r.t.Context())
-	r.w = New(r.cfg, Deps{Target: r.scom, Outbox: r.out, Parked: &r.parked, Rand: seeded.Float64(1), Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
+	r.w = New(r.cfg, Deps{Target: r.scom, Outbox: r.out, Parked: &r.parked, Origins: &r.origin, Rand: seeded.Float64(1),
+		Log: hclog.New(&hclog.LoggerOptions{Output: &r.log})})
 	r.done = make(chan error, 1)
 	w, done := r.w, r.done
 	go func() { done <- w.Run(ctx) }()

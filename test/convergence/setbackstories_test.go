@@ -1,0 +1,50 @@
+package convergence
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+)
+
+func TestAReopeningWithTheDateOfTheAlertsBeginningIsNotClosed(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+		a := s.delivered()
+		s.pass(moment) // for its ticket
+		s.kill(s.nodes[0])
+		s.stepClock(a.now().TimeAdded.Sub(s.scom.Now()) - moment)
+		s.resolveThere(to, a)
+		s.after(moment+100*time.Millisecond, func() {
+			setState(scomtest.Closed)(s, a)
+			setState(0)(s, a)
+		})
+		s.pass(2 * moment)
+		s.excused.add(moment)
+		s.start(s.nodes[0])
+		s.pass(5 * overdue)
+		s.expectState(a, 0)
+	})
+}
+
+func TestAWriteThatFailsOnceWithHTTP500LosesNoClose(t *testing.T) {
+	for what, fault := range map[string]scomtest.Faults{
+		"close":  {Path: "data/alertResolutionStates"},
+		"ticket": {Path: "data/alertDetails", Every: 2}, // the details are read first
+	} {
+		fault.Status, fault.Count = http.StatusInternalServerError, 1
+		t.Run(what, func(t *testing.T) {
+			syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+				s.setConsole(fault)
+				a := s.delivered()
+				s.pass(moment)
+				s.resolveThere(to, a)
+				s.pass(overdue)
+				s.expectState(a, scomtest.Closed)
+				if s.console.Faults().Count > 0 {
+					s.fail(a.name, "no write has failed")
+				}
+			})
+		})
+	}
+}
