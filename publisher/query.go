@@ -2,13 +2,15 @@ package publisher
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"scomconnector/poller/syncback"
 )
@@ -73,17 +75,36 @@ func (q *Querier) Get(ctx context.Context, path string, query url.Values, into a
 	return header, nil
 }
 
+// decodeAnswer decodes while it reads, so that a list that is too long is refused before it takes memory.
 func decodeAnswer(from io.Reader, into any) error {
-	body, err := io.ReadAll(io.LimitReader(from, maxQueryAnswer+1))
+	body := &io.LimitedReader{R: from, N: maxQueryAnswer}
+	err := json.UnmarshalRead(body, into, json.MatchCaseInsensitiveNames(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
+		json.WithUnmarshalers(json.UnmarshalFromFunc(decodeText)))
+	_, syntax := errors.AsType[*jsontext.SyntacticError](err)
+	_, form := errors.AsType[*json.SemanticError](err)
 	switch {
-	case err != nil:
-		return fmt.Errorf("its response was cut: %w", err)
-	case len(body) > maxQueryAnswer:
+	case err == nil:
+		return nil
+	case errors.Is(err, syncback.ErrLongPage):
+		return syncback.ErrLongPage
+	case body.N == 0:
 		return fmt.Errorf("its response has more than %d MB", maxQueryAnswer>>20)
-	case json.Unmarshal(body, into) != nil:
-		return errors.New("its response is not the JSON of its API, but perhaps a login page")
+	case errors.Is(err, io.ErrUnexpectedEOF), !syntax && !form:
+		return errors.New("its response was cut")
 	}
-	return nil
+	return errors.New("its response is not the JSON of its API, but perhaps a login page")
+}
+
+// decodeText drops a text that is too long for a key, an id or a name, since those stay in memory. A clipped one could hold half a secret.
+func decodeText(d *jsontext.Decoder, into *string) error {
+	const maxBytes = 1024
+	token, err := d.ReadToken()
+	if err == nil && token.Kind() == '"' {
+		if text := token.String(); len(text) <= maxBytes {
+			*into = text
+		}
+	}
+	return err
 }
 
 // FailedQuery judges an error status that the vendor's own rules have not explained. The usual words would be about events.

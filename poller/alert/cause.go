@@ -160,3 +160,6 @@ const (
 	CauseEtcdPrefix    Cause = "etcd: prefix in use" // the keys are those of another cluster, and this node has none yet
 	CauseEtcdOther     Cause = "etcd: other"         // an error that is not known
 )
+
+// CauseNoneShown is about credentials of SyncBack that get empty lists and no error, such as the key of another account.
+const CauseNoneShown Cause = "sync back: none shown"

@@ -1,82 +1,69 @@
 package syncback
 
 import (
-	"context"
-	"slices"
 	"time"
+
+	"scomconnector/poller/alert"
 )
 
-// confirmedFor is how long a close may be written after it was read. While SCOM is down, a person may reopen the incident.
+// confirmedFor is how long a request may be written after its state was read. While SCOM is down, a person may undo the action.
 const confirmedFor = 30 * time.Second
 
-// withdrawn is the objection to a close that its destination no longer shows.
+// withdrawn is the objection to a request whose state is no longer shown. Earlier releases have stored this text too.
 const withdrawn = "the destination no longer shows this close, or its SyncBack was removed"
 
-// confirmation is the last reading of a close that waits in the outbox.
-type confirmation struct {
-	update    Update
-	at        time.Time
-	objection string
-	needed    bool // the writeback waits for a newer one
-}
-
-// Confirmed reports whether the close request with this ID may be written now, or why it never may. With neither, ask again later.
+// Confirmed reports whether a close or an acknowledgement may be written now, or why it never may. With neither, ask again later.
 // It may be called at any time.
-func Confirmed(workers []*Worker, id string) (ok bool, objection string) {
-	// Read this first, so that a close that is found meanwhile does not count as withdrawn.
-	starting := slices.ContainsFunc(workers, (*Worker).isStarting)
+func Confirmed(workers []*Worker, request string, id alert.ID) (ok bool, objection string) {
+	unknown := false
 	for _, w := range workers {
-		if c, known := w.confirmationOf(id); known {
-			return !c.needed && c.objection == "", c.objection
+		ok, objection = w.confirm(request, id)
+		if ok || objection != "" && objection != withdrawn {
+			return ok, objection
 		}
+		unknown = unknown || objection == ""
 	}
-	if starting {
+	if unknown {
 		return false, ""
 	}
 	return false, withdrawn
 }
 
-func (w *Worker) isStarting() bool {
+func (w *Worker) confirm(request string, id alert.ID) (ok bool, objection string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return !w.report.started
-}
-
-func (w *Worker) confirmationOf(id string) (c confirmation, known bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if c, known = w.closes[id]; known {
-		c.needed = c.objection == "" && time.Since(c.at) > confirmedFor
-		w.closes[id] = c
+	switch a := w.alerts[id]; {
+	case w.alerts == nil:
+		return false, ""
+	case a == nil, !a.read.IsZero() && (a.request == nil || a.request.ID != request):
+		return false, withdrawn
+	case a.read.IsZero() || a.read.Before(a.hold):
+	case a.request.doubt != Doubt{}:
+		return false, a.request.doubt.Why
+	case time.Since(a.read) <= confirmedFor && !w.wanted[id]:
+		return true, ""
 	}
-	return c, known
+	w.wanted[id] = true
+	return false, ""
 }
 
-func (w *Worker) confirm(id string, u Update, objection string) {
+// want has an alert looked up before all others.
+func (w *Worker) want(id alert.ID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.closes[id] = confirmation{update: u, at: time.Now(), objection: objection}
+	w.wanted[id] = true
 }
 
-func (w *Worker) needsConfirmation(id string) (Update, bool) {
+// urgent lists the wanted alerts.
+func (w *Worker) urgent() (alerts []*watched) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.closes[id].update, w.closes[id].needed
-}
-
-// confirmAgain reads the closes again that the writeback waits for.
-func (w *Worker) confirmAgain(ctx context.Context, until time.Time) error {
-	for id := range w.waiting {
-		u, needed := w.needsConfirmation(id)
-		if !needed || time.Now().After(until) {
-			continue
-		}
-		if _, err := w.read(ctx, u); err != nil {
-			return err
-		}
-		if _, needed = w.needsConfirmation(id); needed {
-			w.confirm(id, u, withdrawn)
+	for id := range w.wanted {
+		if a := w.alerts[id]; a != nil {
+			alerts = append(alerts, a)
+		} else {
+			delete(w.wanted, id)
 		}
 	}
-	return nil
+	return alerts
 }

@@ -1,86 +1,135 @@
 package syncback
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
-// difference is an action that SCOM has not followed. It lasts while its alert is open.
-type difference struct {
-	Request
-	why   string // empty: SCOM has followed a close, which the destination was not sent yet
-	noted time.Time
+// Difference is an alert that has ended at the destination, and is open in SCOM.
+type Difference struct {
+	Alert alert.ID
+	Cause EndCause
+	Why   string
+	At    time.Time // of its end
 }
 
-func (w *Worker) hasEnded(id alert.ID) bool {
-	v, found := w.Ledger.Sent(id)
-	return !found || w.Ledger.Ends(v.State)
+// EndCause is why SCOM has not followed an end. Its values are labels of a metric.
+type EndCause string
+
+// The causes.
+const (
+	Unhealthy EndCause = "unhealthy" // the monitor is
+	Timer     EndCause = "timer"
+	Old       EndCause = "old"
+	NoPerson  EndCause = "no_person"
+	Skipped   EndCause = "skipped" // SCOM's state has changed since, or SCOM has rejected the close
+)
+
+// EndCauses lists them.
+var EndCauses = []EndCause{Unhealthy, Timer, Old, NoPerson, Skipped}
+
+// NeedsDecision reports whether an operator has to close the alert or send it again. The other causes are daily life at an ordinary site.
+func (c EndCause) NeedsDecision() bool { return c == NoPerson || c == Skipped }
+
+// cause is empty while the request waits.
+func (r *request) cause() EndCause {
+	switch {
+	case r.doubt != Doubt{}:
+		return r.doubt.Cause
+	case r.settled.IsZero(), r.problem == withdrawn:
+		return ""
+	case strings.Contains(r.problem, alert.SkippedUnhealthy):
+		return Unhealthy
+	case r.problem == alert.SkippedOld:
+		return Old
+	}
+	return Skipped
 }
 
-// noteResult remembers why SCOM has not followed a request, or that it has.
-func (w *Worker) noteResult(r Request, problem string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	switch old := w.report.differences[r.Alert]; {
-	case old.ID == r.ID && (old.why != "" || problem == ""), old.Action == Close && old.why != "" && r.Action != Close:
-	case old.Action == r.Action && r.At.Before(old.At): // a new leader reads the newest first
-	case problem != "":
-		w.report.differences[r.Alert] = difference{r, problem, time.Now()}
-		if r.Action != Ticket { // an old console rejects each ticket
-			w.Log.Warn("SCOM does not follow the destination", "alert", r.Alert.String(), "action", r.Action, "from", r.From, "why", problem)
+// why is empty unless SCOM is known not to have followed. If a close was written and undone between two polls of SCOM, no event is sent.
+func (r *request) why() string {
+	switch {
+	case r.cause() == "":
+		return ""
+	case r.openInSCOM:
+		return cmp.Or(r.doubt.Why, r.problem, "it was closed, and then reopened in SCOM")
+	}
+	return cmp.Or(r.doubt.Why, r.problem)
+}
+
+// compare fills in the counts, the differences and their warnings.
+func (w *Worker) compare(ctx context.Context, s *Status) {
+	var requests []*request
+	overdueCloses := map[alert.ID]*request{}
+	for _, a := range w.alerts {
+		sent, open := w.lastSent(a.id)
+		r := a.request
+		if !open || r == nil || a.read.Before(a.hold) || r.Action == Acknowledge && sent.State != alert.StateNew {
+			continue
 		}
-	case r.Action == Close:
-		w.report.differences[r.Alert] = difference{Request: r, noted: time.Now()}
-	case old.Action == r.Action && r.Action != Ticket:
-		delete(w.report.differences, r.Alert)
-	}
-}
-
-// failure is why SCOM has not followed this very request; empty if that is not known.
-func (w *Worker) failure(r Request) string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if d := w.report.differences[r.Alert]; d.ID == r.ID {
-		return d.why
-	}
-	return ""
-}
-
-// noteOpen ends the difference of an alert that is open at the destination again.
-func (w *Worker) noteOpen(id alert.ID, at time.Time) {
-	const precision = 2 * time.Second
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if d := w.report.differences[id]; d.Action == Close && d.At.Sub(at) < precision {
-		delete(w.report.differences, id)
-		if d.why != "" {
-			w.reopened[d.ID] = id
+		if requests = append(requests, r); r.Action == Close && r.cause().NeedsDecision() && !r.openInSCOM && w.isOverdue(a) {
+			overdueCloses[a.id] = r
 		}
 	}
-}
-
-// checkReopened finds alerts that were closed for a person, and reopened before a poll of SCOM saw the close. The pipeline sees no change.
-func (w *Worker) checkReopened(ctx context.Context) {
-	due := map[alert.ID]Request{}
-	w.mu.Lock()
-	for id, d := range w.report.differences {
-		if d.why == "" && time.Since(d.noted) > overdue && !w.hasEnded(id) && len(due) < alert.MaxQueryIDs {
-			due[id] = d.Request
+	w.askSCOM(ctx, overdueCloses)
+	for id, r := range w.failedTickets {
+		if _, open := w.lastSent(id); open {
+			requests = append(requests, r)
+		} else if time.Since(r.settled) > overdue {
+			delete(w.failedTickets, id)
 		}
 	}
-	w.mu.Unlock()
-	if len(due) == 0 {
-		return
+
+	requests = slices.DeleteFunc(requests, func(r *request) bool { return r.why() == "" })
+	slices.SortFunc(requests, func(a, b *request) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.ID, b.ID)) })
+	warned := map[Action][]*request{}
+	for _, r := range requests {
+		if !r.logged && r.Action != Ticket { // an old console rejects each ticket
+			r.logged = true
+			w.Log.Warn("SCOM does not follow the destination", "alert", r.Alert.String(), "action", r.Action, "from", r.From, "why", r.why())
+		}
+		if r.Action == Close && (r.openInSCOM || !r.cause().NeedsDecision()) {
+			s.Ended = append(s.Ended, Difference{Alert: r.Alert, Cause: r.cause(), Why: r.why(), At: r.At})
+		}
+		if !r.openInSCOM { // otherwise the status is amber
+			warned[r.Action] = append(warned[r.Action], r)
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, interval)
+	what := map[Action]string{Close: "ended there, but still open in SCOM", Acknowledge: "acknowledged there, but not in SCOM", Ticket: "with a ticket problem"}
+	for _, action := range slices.Sorted(maps.Keys(warned)) {
+		all := warned[action]
+		s.Warnings = append(s.Warnings, fmt.Sprintf("destination %s: %s %s. The latest is %s: %s",
+			w.cfg.Destination, human.Count(len(all), "alert", "alerts"), what[action], all[0].Alert, all[0].why()))
+	}
+}
+
+// isOverdue reports whether an alert has differed for a minute. A new leader does not wait again for an end from before its time.
+func (w *Worker) isOverdue(a *watched) bool {
+	r := a.request
+	since := later(r.At, a.sent)
+	if r.doubt == (Doubt{}) && w.began.Sub(since) < overdue {
+		since = later(since, r.settled)
+	}
+	return a.isKnown() && time.Since(since) > overdue
+}
+
+// askSCOM notes which of the alerts are open in SCOM. The Ledger can be behind, as in an outage of the destination.
+func (w *Worker) askSCOM(ctx context.Context, closes map[alert.ID]*request) {
+	ctx, cancel := context.WithTimeout(ctx, interval/3)
 	defer cancel()
-	for _, id := range w.OpenInSCOM(ctx, slices.Collect(maps.Keys(due))) {
-		if r, asked := due[id]; asked {
-			w.noteResult(r, "it was closed, and then reopened in SCOM; `scomconnector send` opens it at the destination again")
+	for ids := range slices.Chunk(slices.Collect(maps.Keys(closes)), alert.MaxQueryIDs) {
+		for _, id := range w.OpenInSCOM(ctx, ids) {
+			if r := closes[id]; r != nil {
+				r.openInSCOM = true
+			}
 		}
 	}
 }

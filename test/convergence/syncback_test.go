@@ -7,6 +7,8 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	cause "scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -213,7 +215,7 @@ func (s *site) stateChangedSince(d deed) bool {
 	return false
 }
 
-// warnsOf reports whether the status has a warning about the destination of this name, and the log names the alert.
+// warnsOf reports whether the status has a warning about the destination of this name or is amber for such an alert, and the log names the alert.
 func (s *site) warnsOf(d deed, name string, status v1.Status) bool {
 	what := map[verb]string{toClose: "ended there", toAcknowledge: "acknowledged there"}[d.verb]
 	warning := func(text string) bool {
@@ -221,10 +223,36 @@ func (s *site) warnsOf(d deed, name string, status v1.Status) bool {
 	}
 	for line := range strings.Lines(s.log.String()) {
 		if strings.Contains(line, "SCOM does not follow") && strings.Contains(line, d.alert.id) {
-			return slices.ContainsFunc(status.Warnings, warning)
+			return slices.ContainsFunc(status.Warnings, warning) || d.verb == toClose && status.Verdict.Level != v1.OK
 		}
 	}
 	return false
+}
+
+// endedAlert is the alert that the status names as ended at a destination; nil: none.
+func (s *site) endedAlert(status v1.Status) *alert {
+	i := slices.IndexFunc(s.alerts, func(a *alert) bool { return strings.Contains(status.Verdict.Text, a.id) })
+	if i < 0 || !wordingtest.Says(status.Verdict.Text, cause.CauseEndedThere) {
+		return nil
+	}
+	return s.alerts[i]
+}
+
+// decideEnded closes the alert that the status names, if it has really ended at a destination. It reports whether it has.
+func (s *site) decideEnded(status v1.Status) bool {
+	a := s.endedAlert(status)
+	c, _ := s.shown()
+	if a == nil || a.groomed || !slices.ContainsFunc(c.syncedBack(), func(d destination) bool { return !d.screen(a).open }) {
+		return false
+	}
+	if s.observe(a); a.now().ResolutionState == scomtest.Closed {
+		return false
+	}
+	_ = s.scom.ResetMonitor(a.id)
+	s.scom.SetState(a.id, scomtest.Closed, person)
+	s.observe(a)
+	s.note(a.name, "operator: closes it, since it has ended at a destination")
+	return true
 }
 
 // checkAllFollowed is for the end of a history, when nothing excuses a delay. A late fail-back still gets its minute.

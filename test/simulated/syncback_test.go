@@ -91,6 +91,15 @@ func (v *vendorSite) warnsOf(text string, want bool) {
 	}
 }
 
+// asksAbout checks that the status is amber because an alert has ended at the destination.
+func (v *vendorSite) asksAbout(text string, want bool) {
+	v.t.Helper()
+	got := v.status(v.leader()).Verdict
+	if (got.Level == v1.Degraded && wordingtest.Says(got.Text, alert.CauseEndedThere) && strings.Contains(got.Text, text)) != want {
+		v.t.Fatalf("amber with %q: want %v, got %+v", text, want, got)
+	}
+}
+
 func (v *vendorSite) traceHas(id, text string) {
 	v.t.Helper()
 	if got := fmt.Sprint(v.trace(v.leader(), id)); !strings.Contains(got, text) {
@@ -144,7 +153,7 @@ func TestSyncBackDecidesWhenSCOMReturns(t *testing.T) {
 		v.consoles[0].Heal()
 		v.scomShows(acknowledged, scomtest.Closed)
 		v.scomShows(reopened, 0)
-		v.warnsOf("may have been reopened", true)
+		v.asksAbout("may have been reopened", true)
 	})
 }
 
@@ -320,8 +329,9 @@ func TestSyncBackTakesNoNoteForACloseAfterARestart(t *testing.T) {
 		v.scomShows(id, 0)
 		v.stop("primary")
 		v.start("primary")
+		v.pass(time.Minute)
 		v.scomShows(id, 0)
-		v.warnsOf(id, true)
+		v.asksAbout(id, true)
 		v.now.Reopen(v.keyOf(id), responder)
 		v.scomShows(id, 0)
 		v.resolve(id)
@@ -343,6 +353,6 @@ func TestSyncBackWarnsOfAReopeningThatNoPollHasSeen(t *testing.T) {
 		v.group.SetState(id, 0, onCall)
 		v.pass(time.Minute)
 		v.scomShows(id, 0)
-		v.warnsOf("reopened in SCOM", !strings.HasSuffix(v.seen(), "triggered") && v.seen() != "open")
+		v.asksAbout("reopened in SCOM", !strings.HasSuffix(v.seen(), "triggered") && v.seen() != "open")
 	})
 }

@@ -1,0 +1,48 @@
+package syncback
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// maxMissed is how many alerts in a row the API may miss before its credentials are in doubt.
+const maxMissed = 3
+
+// account is the evidence that the API belongs to the account that gets our alerts. Event rules may suppress all open alerts, so the Ledger
+// keeps one alert that the API has shown. If the API still shows that one, the credentials are right.
+type account struct {
+	missed  int       // alerts that the API did not show after their first minute, since it last showed one
+	stored  time.Time // when the Ledger was given a shown alert
+	doubted bool      // it has missed maxMissed, and the stored alert too
+}
+
+func (w *Worker) noteShown(ctx context.Context, a *watched) error {
+	switch {
+	case a.state.Phase == Absent && !a.missed && a.read.Sub(later(a.sent, w.began)) > overdue:
+		a.missed = true
+		w.account.missed++
+	case a.state.Phase >= Open:
+		a.missed, w.account.missed, w.account.doubted = false, 0, false
+		if time.Since(w.account.stored) > Memory { // a vendor deletes old alerts
+			w.account.stored = time.Now()
+			return w.Ledger.SetShown(ctx, a.id)
+		}
+	}
+	return nil
+}
+
+// lookUpShown looks up the stored alert.
+func (w *Worker) lookUpShown(ctx context.Context) (err error) {
+	var states []State
+	if id, found := w.Ledger.Shown(); found {
+		if states, err = w.reader.Look(ctx, []string{w.Ledger.Prefix() + id.String()}); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(states, func(s State) bool { return s.Phase != Absent && s.Phase != Unmarked }) {
+		w.account.missed = 0
+	}
+	w.account.doubted = w.account.missed >= maxMissed
+	return nil
+}

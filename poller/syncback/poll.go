@@ -1,0 +1,119 @@
+package syncback
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"scomconnector/poller/kit/retry"
+)
+
+const (
+	// spareLooks is how many look-ups of each poll go to all alerts in turn. They find what the lists miss.
+	spareLooks = 4
+	// maxErrors end a poll. It goes on after fewer, so that one unreadable incident does not hide the others.
+	maxErrors = 3
+)
+
+// round is the requests of one poll.
+type round struct {
+	began, until time.Time
+	errors       []error
+	incomplete   bool // a call has failed, or was left out
+}
+
+// do calls f unless the round is over.
+func (r *round) do(ctx context.Context, f func() error) {
+	if retry.Ended(ctx) || time.Now().After(r.until) || len(r.errors) >= maxErrors || retryAfter(r.err()) > 0 {
+		r.incomplete = true
+	} else if err := f(); err != nil {
+		r.errors, r.incomplete = append(r.errors, err), true
+	}
+}
+
+// err is the last error, which is the rate limit if there was one.
+func (r *round) err() error {
+	if len(r.errors) == 0 {
+		return nil
+	}
+	return r.errors[len(r.errors)-1]
+}
+
+// poll reads what people may have done, and then other alerts until the next poll is due.
+func (w *Worker) poll(ctx context.Context) error {
+	if w.Unusable != nil {
+		return w.Unusable
+	}
+	if w.reader == nil || len(w.alerts) == 0 { // with nothing to look up, a rejected key must still show
+		if err := w.cfg.Source.Test(ctx, w.API); err != nil {
+			return err
+		}
+		w.reader, w.batch = w.cfg.Source.Reader(w.API)
+	}
+	if len(w.alerts) == 0 {
+		w.noteCurrent()
+		return nil
+	}
+	r := &round{began: time.Now()}
+	changes, err := w.reader.Scan(ctx, w.Ledger.Prefix())
+	if err = cmp.Or(err, w.note(ctx, changes.States)); err != nil {
+		r.errors, r.incomplete = []error{err}, true
+	}
+	r.until = time.Now().Add(interval)
+
+	w.lookUp(ctx, r, w.urgent(), len(w.alerts))
+	for _, hint := range changes.Urgent {
+		w.readHint(ctx, r, hint)
+		w.lookUp(ctx, r, w.urgent(), len(w.alerts)) // a close waits for no further hint
+	}
+	if !r.incomplete {
+		w.noteCurrent()
+	}
+
+	for _, hint := range changes.Later {
+		w.readHint(ctx, r, hint)
+	}
+	all := slices.Collect(maps.Values(w.alerts))
+	w.lookUp(ctx, r, slices.DeleteFunc(slices.Clone(all), (*watched).isKnown), len(all))
+	w.lookUp(ctx, r, slices.DeleteFunc(all, func(a *watched) bool { return !a.read.Before(r.began) }), spareLooks)
+	if w.account.missed >= maxMissed {
+		r.do(ctx, func() error { return w.lookUpShown(ctx) })
+	}
+	return r.err()
+}
+
+// isKnown reports whether the state needs no look-up. In an alert's first minute, the vendor may not have processed its event.
+func (a *watched) isKnown() bool {
+	open := a.state.Phase == Open || a.state.Phase == Acknowledged
+	return !a.read.IsZero() && !a.outdated && (open || a.read.Sub(a.sent) > overdue)
+}
+
+func (w *Worker) readHint(ctx context.Context, r *round, hint Hint) {
+	r.do(ctx, func() error {
+		states, err := hint(ctx)
+		return cmp.Or(err, w.note(ctx, states))
+	})
+}
+
+// lookUp looks the alerts up, in at most so many calls. Those that have waited longest come first, and of those the newest.
+func (w *Worker) lookUp(ctx context.Context, r *round, alerts []*watched, calls int) {
+	alerts = slices.DeleteFunc(alerts, func(a *watched) bool {
+		_, open := w.lastSent(a.id)
+		return !open || !a.tried.Before(r.began)
+	})
+	slices.SortFunc(alerts, func(a, b *watched) int {
+		return cmp.Or(a.tried.Compare(b.tried), cmp.Compare(b.modified, a.modified), slices.Compare(a.id[:], b.id[:]))
+	})
+	for some := range slices.Chunk(alerts[:min(len(alerts), calls*w.batch)], w.batch) {
+		r.do(ctx, func() error {
+			var keys []string
+			for _, a := range some {
+				keys, a.tried = append(keys, w.Ledger.Prefix()+a.id.String()), time.Now()
+			}
+			states, err := w.reader.Look(ctx, keys)
+			return cmp.Or(err, w.note(ctx, states))
+		})
+	}
+}

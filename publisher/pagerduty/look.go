@@ -1,0 +1,126 @@
+package pagerduty
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"scomconnector/poller/syncback"
+)
+
+var (
+	byTimer = syncback.Doubt{Cause: syncback.Timer, Why: "PagerDuty's timer has resolved its incident"}
+	byTool  = syncback.Doubt{Cause: syncback.NoPerson, Why: "an event or another tool has resolved its incident"}
+	alone   = syncback.Doubt{Cause: syncback.NoPerson, Why: "it was not resolved together with its incident, and PagerDuty does not show by whom"}
+)
+
+// Look is part of syncback.Reader. After reopenings, groups and merges, a key has several alerts. An open one counts, or else the last to end.
+func (r *reader) Look(ctx context.Context, keys []string) ([]syncback.State, error) {
+	s, err := r.look(ctx, keys[0])
+	if err != nil {
+		return nil, err
+	}
+	return []syncback.State{s}, nil
+}
+
+func (r *reader) look(ctx context.Context, key string) (syncback.State, error) {
+	query := url.Values{"incident_key": {key}, "date_range": {"all"}, "sort_by": {"incident_number:desc"}}
+	found, _, err := page[incident](ctx, r.api, "/incidents", query, pageSize)
+	if err != nil || len(found) == 0 {
+		return syncback.State{Key: key, Phase: syncback.Absent}, err
+	}
+	slices.SortStableFunc(found, func(a, b incident) int { return b.latestEnd().Compare(a.latestEnd()) })
+	var last incidentAlert
+	var lastIn *contents
+	for _, i := range found {
+		if last.ResolvedAt.After(i.latestEnd()) {
+			break
+		}
+		c, err := r.contentsOf(ctx, i)
+		if err != nil {
+			return syncback.State{}, err
+		}
+		for _, a := range c.ours {
+			switch {
+			case a.Key != key:
+			case a.Status != resolved && i.Status == resolved: // an alert may be resolved a moment after its incident
+				delete(r.incidents, i.ID)
+				return syncback.State{Key: key, Urgent: true}, nil
+			case a.Status != resolved, i.Status != resolved && c.open == 0: // a reopened incident's alerts may stay resolved
+				return r.stateIn(i, key), nil
+			case lastIn == nil, a.ResolvedAt.After(last.ResolvedAt), a.ResolvedAt.Equal(last.ResolvedAt) && i.Number > lastIn.Number:
+				last, lastIn = a, c
+			}
+		}
+	}
+	if lastIn == nil {
+		return syncback.State{Key: key, Phase: syncback.Unmarked}, nil
+	}
+	return r.endOf(ctx, lastIn, last)
+}
+
+// latestEnd is a time after which none of the incident's alerts has ended, apart from a moment's delay.
+func (i *incident) latestEnd() time.Time {
+	if i.Status != resolved {
+		return time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+	}
+	return i.Changed
+}
+
+// stateIn is the state of an open alert in the incident.
+func (r *reader) stateIn(i incident, key string) syncback.State {
+	// All accounts have the same server, so the mark keeps their IDs apart.
+	s := syncback.State{Key: key, Phase: syncback.Open, Ticket: r.Mark + i.ID, At: r.ownTime(i.Changed), Who: i.By.Summary}
+	s.ID, s.Number = fmt.Sprint(s.Ticket, " ", i.Changed.Unix()), strconv.FormatInt(i.Number, 10)
+	if i.Status == acknowledged && i.byPerson() {
+		s.Phase = syncback.Acknowledged
+	}
+	return s
+}
+
+// endOf says who has ended an alert. A merge resolves an incident in a person's name.
+func (r *reader) endOf(ctx context.Context, c *contents, a incidentAlert) (s syncback.State, err error) {
+	s = r.stateIn(c.incident, a.Key)
+	s.Phase = syncback.Ended
+	switch {
+	case c.Status != resolved, c.Reason.Type == "merge_resolve_reason", c.all > 1 && a.ResolvedAt.Before(c.Changed):
+		// Even a second earlier, it may have been our own delayed resolve.
+		s.ID, s.At, s.Who, s.Doubt = fmt.Sprint(s.Ticket, " alone ", a.ResolvedAt.Unix()), r.ownTime(a.ResolvedAt), "", alone
+	case c.byPerson():
+		s.ID, s.Ambiguous = s.ID+" resolved", c.all > 1 // or in the same second
+		return s, nil
+	default:
+		s.Doubt = byTool
+	}
+	if r.began.Sub(s.At) > syncback.Memory {
+		s.Doubt = syncback.TooOld
+	}
+	if s.Doubt != byTool {
+		return s, nil
+	}
+	if c.timer == nil {
+		if c.timer, err = r.endedByTimer(ctx, c.incident); c.timer == nil {
+			return syncback.State{Key: a.Key}, err
+		}
+	}
+	if *c.timer {
+		s.Doubt = byTimer
+	}
+	return s, nil
+}
+
+// endedByTimer reads the log, because an incident names its service for a timer and for an event alike. It is nil until the log has the entry.
+func (r *reader) endedByTimer(ctx context.Context, i incident) (*bool, error) {
+	const entryDelay = 5 * time.Minute
+	near := func(d time.Duration) []string { return []string{i.Changed.Add(d).UTC().Format(time.RFC3339)} }
+	query := url.Values{"since": near(-time.Minute), "until": near(time.Minute)}
+	log, _, err := list[logEntry](ctx, r.api, "/incidents/"+url.PathEscape(i.ID)+"/log_entries", query)
+	log = slices.DeleteFunc(log, func(e logEntry) bool { return e.Type != "resolve_log_entry" })
+	if err != nil || len(log) == 0 && time.Since(r.ownTime(i.Changed)) < entryDelay {
+		return nil, err
+	}
+	return new(slices.ContainsFunc(log, func(e logEntry) bool { return e.Channel.Type == "timeout" || e.Channel.Type == "auto" })), nil
+}
