@@ -1,0 +1,407 @@
+package simulated
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
+)
+
+// configurePager keeps the recipe's API key.
+func (v *vendorSite) configurePager(setup publishertest.PagerSetup) {
+	setup.APIKey = recipeSecrets["pagerduty-api-key"]
+	v.pager.Configure(setup)
+}
+
+// keepsEscalating checks that the alert's incident is still triggered a minute later, and that no event has tried to silence it.
+func (v *vendorSite) keepsEscalating(id string) {
+	v.t.Helper()
+	v.pass(time.Minute)
+	if i, open := v.pager.IncidentOf(v.keyOf(id)); !open || i.Status != "triggered" {
+		v.t.Errorf("got the incident %d %s, want it triggered", i.Number, i.Status)
+	}
+	for _, e := range v.pager.Received() {
+		if strings.Contains(string(e.Body), `"event_action":"acknowledge"`) {
+			v.t.Errorf("PagerDuty got %s", e.Body)
+		}
+	}
+}
+
+// staysOK lets time pass, and fails as soon as the leader's status is anything else.
+func (w *world) staysOK(d time.Duration) {
+	w.t.Helper()
+	for end := time.Now().Add(d); time.Now().Before(end); w.pass(5 * time.Second) {
+		if got := w.status(w.leader()).Verdict; got.Level != v1.OK {
+			w.t.Fatalf("got %s, want OK throughout", got.Text)
+		}
+	}
+}
+
+// restarted returns when the only node leads again, and has had time for a poll.
+func (w *world) restarted() {
+	w.stop("primary")
+	w.start("primary")
+	w.pass(10 * time.Second)
+}
+
+// awaitState returns within a millisecond of the change.
+func (w *world) awaitState(id string, state int) {
+	w.t.Helper()
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); w.pass(time.Millisecond) {
+		if a, _ := w.group.Get(id); a.ResolutionState == state {
+			return
+		}
+	}
+	w.t.Fatalf("the alert did not get the state %d within a minute", state)
+}
+
+// endedThere checks that the alert stays open with an amber status, until somebody closes it in SCOM.
+func (v *vendorSite) endedThere(id string) {
+	v.t.Helper()
+	v.wantFinding("after it has ended there", alert.CauseEndedThere)
+	v.scomShows(id, 0)
+	v.group.SetState(id, scomtest.Closed, onCall)
+	v.wantFinding("after it was closed in SCOM", "")
+}
+
+func TestAnIncidentThatIsHandedOnIsNotAcknowledgedAgain(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		id := v.incident(diskFull)
+		v.acknowledge(id)
+		v.awaitState(id, 249)
+		v.pager.HandOn(v.keyOf(id), responder)
+		v.keepsEscalating(id)
+	})
+}
+
+func TestAnAcknowledgementThatExpiresWhileSCOMIsDownSilencesNothing(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		v.configurePager(publishertest.PagerSetup{AckTimeout: time.Minute})
+		expired := func(beforeSCOMReturns time.Duration) string {
+			id := v.incident(diskFull)
+			v.pass(30 * time.Second)
+			v.consoles[0].Set(scomtest.Faults{Down: true})
+			v.acknowledge(id)
+			v.pass(time.Minute + beforeSCOMReturns)
+			v.consoles[0].Heal()
+			v.keepsEscalating(id)
+			return id
+		}
+		v.scomShows(expired(20*time.Second), 0)
+		expired(time.Second) // no poll need have seen that, so SCOM may still get the acknowledgement
+	})
+}
+
+func TestAnAcknowledgedAlertThatGetsWorseAfterItsResolvePagesAgain(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		warning := unhealthyDisk()
+		warning.Severity = scomtest.Warning
+		id := v.incident(warning)
+		v.acknowledge(id)
+		v.scomShows(id, 249)
+		v.resolve(id)
+		v.scomShows(id, 249)
+		v.escalate(id)
+		v.keepsEscalating(id)
+		v.sees("the rise", "resolved triggered")
+	})
+}
+
+func TestAResolveThatWasTakenBackClosesNothingAfterTheTimer(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		v.configurePager(publishertest.PagerSetup{ResolveAfter: 2 * time.Minute})
+		id := v.incident(diskFull)
+		v.pass(40 * time.Second)
+		v.setConditions(publishertest.Conditions{ReadStatus: http.StatusBadGateway}) // so that no poll sees the resolve
+		v.resolve(id)
+		v.pass(2 * time.Second)
+		v.pager.Reopen(v.keyOf(id), responder)
+		v.setConditions(publishertest.Conditions{})
+		v.staysOK(3 * time.Minute)
+		v.sees("the timer", "resolved")
+		v.scomShows(id, 0)
+		v.restarted()
+		v.staysOK(2 * time.Minute)
+		v.scomShows(id, 0)
+		v.warnsOf(id, true)
+	})
+}
+
+func TestAResolveByAnotherToolIsAmber(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		for _, named := range []bool{false, true} {
+			v.configurePager(publishertest.PagerSetup{NamesIntegration: named})
+			id := v.incident(diskFull)
+			v.pager.ResolveByTool(v.keyOf(id))
+			v.endedThere(id)
+		}
+	})
+}
+
+func TestResolvingOneAlertOfAGroupIsAmber(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		v.configurePager(publishertest.PagerSetup{Group: true})
+		other, id := v.incident(diskFull), v.incident(diskFull)
+		v.pass(time.Minute)
+		v.pager.ResolveAlert(v.keyOf(id), responder)
+		v.endedThere(id)
+		v.scomShows(other, 0)
+	})
+}
+
+func TestAnAlertThatHasLeftItsGroupFollowsItsOwnIncident(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		v.configurePager(publishertest.PagerSetup{Group: true})
+		other, id := v.incident(diskFull), v.incident(diskFull)
+		v.group.SetState(id, scomtest.Closed, onCall)
+		v.pass(time.Minute)
+		v.configurePager(publishertest.PagerSetup{})
+		v.group.SetState(id, 0, onCall)
+		v.sees("the reopening", "triggered triggered")
+		v.resolve(id)
+		v.scomShows(id, scomtest.Closed)
+		v.scomShows(other, 0)
+	})
+}
+
+func TestSyncBackFollowsAnIncidentIntoAnotherTeamsService(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		moved, merged, untouched := v.incident(diskFull), v.incident(diskFull), v.incident(diskFull)
+		v.pass(time.Minute)
+		v.pager.Move(v.keyOf(moved), nil)
+		v.pager.MergeAway(v.keyOf(merged), responder)
+		v.pager.OtherTool(v.keyOf(untouched), responder)
+		v.staysOK(2 * time.Minute)
+		v.scomShows(merged, 0)
+		for _, id := range []string{moved, merged} {
+			v.resolve(id)
+			v.scomShows(id, scomtest.Closed)
+		}
+		v.scomShows(untouched, 0)
+	})
+}
+
+func TestTheKeyOfAnotherAccountIsAmber(t *testing.T) {
+	for name, incidents := range map[string]int{"empty": 0, "busy": 200} {
+		t.Run(name, func(t *testing.T) {
+			withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+				v.pager.OtherAccount(recipeSecrets["pagerduty-api-key"]).OtherTeams(incidents)
+				for range 3 {
+					v.incident(diskFull)
+				}
+				v.wantFinding("after three alerts", alert.CauseSyncBack)
+				v.restarted()
+				v.wantFinding("after a restart", alert.CauseSyncBack)
+			})
+		})
+	}
+}
+
+func TestAResolvedAlertClosesOnceItsMonitorIsHealthy(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		id := v.incident(unhealthyDisk())
+		v.resolve(id)
+		v.staysOK(3 * time.Minute)
+		v.scomShows(id, 0)
+		if err := v.group.ResetMonitor(id); err != nil {
+			v.t.Fatal(err)
+		}
+		v.staysOK(2 * time.Minute)
+		v.scomShows(id, scomtest.Closed)
+	})
+}
+
+func TestRetriesOfUnhealthyClosesLeaveOtherRequestsInTheOutbox(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		first := v.incident(diskFull)
+		unhealthy := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{unhealthyDisk()}, 40)) // three tries of each exceed the 100 that are listed
+		v.resolve(first)
+		v.scomShows(first, scomtest.Closed)
+		for _, id := range unhealthy {
+			v.resolve(id)
+		}
+		v.staysOK(8 * time.Minute)
+		list, err := v.operator("primary").Outbox(context.Background())
+		if err != nil || !slices.ContainsFunc(list.Settled, func(e v1.SettledEntry) bool { return e.Alert == first && e.Status == "closed" }) {
+			v.t.Errorf("got %d settled requests without the first close, and %v", len(list.Settled), err)
+		}
+	})
+}
+
+func TestALaterWriterOfAnIncidentDoesNotHideWhoResolvedIt(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		for _, note := range []bool{false, true} {
+			v.now.Configure(publishertest.NowSetup{NoteOnClose: note})
+			id := v.incident(diskFull)
+			v.pass(30 * time.Second)
+			v.now.ResolveIncident(v.keyOf(id), responder)
+			v.setConditions(publishertest.Conditions{ReadStatus: http.StatusBadGateway}) // so that no poll comes between the close and the edit
+			v.pass(18 * time.Second)
+			if !note {
+				v.now.EditIncident(v.keyOf(id), "colleague")
+			}
+			v.setConditions(publishertest.Conditions{})
+			v.scomShows(id, scomtest.Closed)
+			v.traceHas(id, responder+" in ")
+		}
+	})
+}
+
+func TestANoteDoesNotMakeARulesAcknowledgementAPersons(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		id := v.incident(diskFull)
+		v.now.Acknowledge(v.keyOf(id), "")
+		v.scomShows(id, 0)
+		v.now.Annotate(v.keyOf(id), responder)
+		v.scomShows(id, 0)
+	})
+}
+
+func TestASecondaryAlertThatEndsWithItsPrimary(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		group := func() (primary, secondary string) {
+			primary, secondary = v.incident(diskFull), v.incident(diskFull)
+			v.now.Group(v.keyOf(secondary), v.keyOf(primary))
+			v.pass(30 * time.Second)
+			return primary, secondary
+		}
+		primary, secondary := group()
+		v.group.SetState(primary, scomtest.Closed, onCall)
+		v.endedThere(secondary)
+
+		primary, secondary = group()
+		v.now.ResolveIncident(v.keyOf(primary), responder)
+		v.scomShows(primary, scomtest.Closed)
+		v.endedThere(secondary)
+
+		primary, secondary = group()
+		v.resolve(primary) // this closes the secondary in the person's name
+		v.scomShows(secondary, scomtest.Closed)
+	})
+}
+
+func TestOldRowsCostFewRequestsIfServiceNowIgnoresConditions(t *testing.T) {
+	testmain.Long(t)
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		v.now.OldRows(60_000, v.keyOf(""), 30*24*time.Hour)
+		v.now.Configure(publishertest.NowSetup{NoConditions: true})
+		id := v.incident(diskFull)
+		before := v.now.Reads()
+		v.staysOK(time.Minute)
+		if got := v.now.Reads() - before; got > 12 {
+			v.t.Errorf("got %d requests in a minute, want at most 12", got)
+		}
+		v.resolve(id)
+		v.scomShows(id, scomtest.Closed)
+	})
+}
+
+func TestAPageWithMoreEntriesThanAskedForIsRefused(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		id := v.incident(diskFull)
+		v.pass(30 * time.Second)
+		v.setConditions(publishertest.Conditions{Padding: 2000})
+		v.resolve(id)
+		v.wantFinding("with long pages", alert.CauseSyncBack)
+		v.scomShows(id, 0)
+		v.incident(diskFull) // delivery goes on
+		v.setConditions(publishertest.Conditions{})
+		v.scomShows(id, scomtest.Closed)
+		v.awaitLevel(v1.OK)
+	})
+}
+
+func TestPagesOfUnhealthyMonitorsThatPeopleResolveAreNeverAmber(t *testing.T) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		for range 4 {
+			v.resolve(v.incident(unhealthyDisk()))
+		}
+		v.staysOK(5 * time.Minute)
+		v.restarted()
+		v.staysOK(5 * time.Minute)
+		v.warnsOf("still unhealthy", true)
+	})
+}
+
+func TestPagerDutysTimerIsNeverAmber(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		var ids []string
+		for _, channel := range []string{"timeout", "auto"} {
+			v.configurePager(publishertest.PagerSetup{ResolveAfter: time.Minute, TimerChannel: channel, EntryDelay: 90 * time.Second})
+			ids = append(ids, v.incident(diskFull), v.incident(diskFull))
+			v.staysOK(4 * time.Minute)
+		}
+		v.restarted()
+		v.staysOK(3 * time.Minute)
+		v.sees("the timers", "resolved resolved resolved resolved")
+		for _, id := range ids {
+			v.scomShows(id, 0)
+		}
+	})
+}
+
+func TestSuppressedAlertsAreNeverAmber(t *testing.T) {
+	testmain.Long(t)
+	withSyncBack(t, "pagerduty", site{nodes: 3, node: fewHeartbeats()}, func(v *vendorSite) {
+		v.awaitVoters()
+		v.configurePager(publishertest.PagerSetup{Suppress: func(_ string, p publishertest.PagerPayload) bool { return strings.Contains(p.Summary, "Heartbeat") }})
+		paged := v.incident(diskFull)
+		v.raise(5)
+		v.staysOK(3 * time.Minute)
+		v.resolve(paged)
+		v.scomShows(paged, scomtest.Closed)
+		v.staysOK(5 * time.Minute) // until the cluster has forgotten the closed alert
+
+		v.crashAndStart(v.leader())
+		v.pass(30 * time.Second)
+		v.raise(5)
+		v.staysOK(4 * time.Minute)
+		v.sees("the suppressed alerts", "resolved")
+	})
+}
+
+func TestIncidentsFromBeforeSyncBackAreNeverAmber(t *testing.T) {
+	withRecipe(t, printedRecipe(t, "pagerduty"), site{}, func(v *vendorSite) {
+		var old []string
+		for range 5 {
+			old = append(old, v.incident(diskFull))
+		}
+		v.resolve(old[0])
+		v.change("primary", `"RoutingKey"`, `"ApiKey": "file:pagerduty-api-key", "SyncBack": ["close", "acknowledge", "ticket"], "RoutingKey"`)
+		v.pass(10 * time.Second)
+		v.resolve(old[1])
+		v.staysOK(4 * time.Minute)
+		v.restarted()
+		v.staysOK(4 * time.Minute)
+		id := v.incident(diskFull)
+		v.resolve(id)
+		v.scomShows(id, scomtest.Closed)
+		v.scomShows(old[1], 0)
+	})
+}
+
+func TestAResolveOlderThanADayClosesOnlyAnUnchangedAlert(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		unchanged, repeated := v.incident(diskFull), v.incident(diskFull)
+		v.pass(time.Minute)
+		v.stop("primary")
+		v.resolve(unchanged)
+		v.resolve(repeated)
+		v.pass(time.Hour)
+		v.group.Repeat(repeated)
+		v.pass(24 * time.Hour)
+		v.start("primary")
+		v.scomShows(unchanged, scomtest.Closed)
+		v.staysOK(2 * time.Minute)
+		v.scomShows(repeated, 0)
+		v.warnsOf(repeated, true)
+	})
+}
