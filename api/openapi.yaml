@@ -1786,6 +1786,9 @@ components:
         dryRun:
           type: boolean
           description: Only count the alerts
+        ended:
+          type: boolean
+          description: Only the alerts that SyncBack has found ended at the destination, and still open in SCOM
     OpenSent:
       type: object
       required: [open]
@@ -1794,8 +1797,13 @@ components:
           type: string
         dryRun:
           type: boolean
+        ended:
+          type: boolean
         open:
           type: integer
+        uncompared:
+          type: integer
+          description: In a dry run with ended, the open alerts that SyncBack has not compared yet
     Move:
       type: object
       description: A destination that gets other hosts, another UrlSecret or another RoutingKey
@@ -2179,6 +2187,11 @@ components:
         setAside:
           $ref: "#/components/schemas/SetAside"
           description: Alerts that a destination has rejected and that are retrying; they are not parked yet
+        syncBacks:
+          type: array
+          items:
+            $ref: "#/components/schemas/SyncBack"
+          description: One for each destination with SyncBack, as the leader reports it
         heldBack:
           type: array
           items:
@@ -2492,6 +2505,58 @@ components:
         detail:
           type: string
           description: The backlog, the last alert or the cause, for people
+    SyncBack:
+      type: object
+      required: [destination, compared, uncompared, unmatched, ended, undecided]
+      properties:
+        destination:
+          type: string
+        fault:
+          type: string
+          description: Why SCOM does not follow the destination; left out while it does
+        compared:
+          type: integer
+          description: Open alerts whose state at the destination is known
+        uncompared:
+          type: integer
+          description: Open alerts that a new leader has not looked up yet
+        unmatched:
+          type: integer
+          description: Open alerts that the destination does not show as ours, because they are suppressed or from before SyncBack was set
+        ended:
+          type: integer
+          description: Alerts that have ended at the destination and are open in SCOM
+        undecided:
+          type: integer
+          description: Those of them that need a decision, and make the status degraded
+        endedAlerts:
+          type: array
+          items:
+            $ref: "#/components/schemas/EndedAlert"
+          description: Up to 20 of them, first those that need a decision, then the newest
+        sampleKeys:
+          type: array
+          items:
+            type: string
+          description: Signatures of up to 20 open alerts that were sent over a minute ago, with which doctor tests the API key
+    EndedAlert:
+      type: object
+      required: [alert, cause, why, undecided]
+      properties:
+        alert:
+          type: string
+        cause:
+          type: string
+          description: unhealthy, timer, old, no_person or skipped. More may be added
+        why:
+          type: string
+          description: The cause for people
+        undecided:
+          type: boolean
+          description: It needs a decision
+        at:
+          type: string
+          format: date-time
     LAM:
       type: object
       required: [name, url, destination, type, inUse, state, latencyMs, lastError]

@@ -29,13 +29,17 @@ var (
 // sendOpen has the alerts that are open at a destination sent to it again.
 func (s *server) sendOpen(r *http.Request, _ string, o v1.OpenOrder) (done, error) {
 	sent, err := s.deps.Actions.SendOpen(r.Context(), o)
+	which := "open alerts"
+	if o.Ended {
+		which = "ended alerts"
+	}
 	switch {
 	case err != nil:
-		return done{what: "send the open alerts again to " + human.Clip(cmp.Or(o.Destination, "the destination"), 80)}, err
+		return done{what: "send the " + which + " again to " + human.Clip(cmp.Or(o.Destination, "the destination"), 80)}, err
 	case o.DryRun:
-		return done{body: sent, what: "open alerts of " + sent.Destination + " counted; nothing was sent"}, nil
+		return done{body: sent, what: which + " of " + sent.Destination + " counted; nothing was sent"}, nil
 	}
-	return done{body: sent, what: fmt.Sprintf("open alerts are sent again to %s: %d", sent.Destination, sent.Open)}, nil
+	return done{body: sent, what: fmt.Sprintf("%s are sent again to %s: %d", which, sent.Destination, sent.Open)}, nil
 }
 
 // sendAlert has an alert sent whatever the Filter says.

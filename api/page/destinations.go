@@ -13,7 +13,7 @@ func (p *Pages) Destinations(f Frame, hour v1.HistoryHour) (string, error) {
 	for _, r := range destinationRows(&f.Status) {
 		d := f.Destinations[slices.IndexFunc(f.Destinations, func(d v1.Destination) bool { return destinationURL(d) == r.URL })]
 		servers, pipelines := f.PartsOf(d.Name)
-		v.All = append(v.All, destinationView{d.Name, d.Product, r.state, servers, pipelines})
+		v.All = append(v.All, destinationView{d.Name, d.Product, r.state, servers, pipelines, f.SyncBackOf(d.Name)})
 	}
 	return p.render(f, layout{Page: "destinations", Title: "Destinations", Live: true}, v)
 }
@@ -30,6 +30,20 @@ type destinationView struct {
 	State         state
 	Servers       []v1.LAM
 	Pipelines     []v1.Pipeline
+	SyncBack      *v1.SyncBack
+}
+
+// SyncBackState needs a SyncBack.
+func (d destinationView) SyncBackState() state {
+	switch b := d.SyncBack; {
+	case b.Fault != "":
+		return state{toneWarning, "Failing"}
+	case b.Undecided > 0:
+		return state{toneWarning, "Needs a decision"}
+	case b.Uncompared > 0:
+		return state{toneIdle, "Comparing"}
+	}
+	return state{toneGood, "Working"}
 }
 
 // ServerState is the state of one of its servers.

@@ -24,12 +24,15 @@ type Sent struct {
 type OpenOrder struct {
 	Destination string `json:"destination,omitempty"` // its name; may be empty if there is only one
 	DryRun      bool   `json:"dryRun,omitempty"`      // only count them
+	// Ended limits it to the alerts that SyncBack has found ended there, and still open in SCOM.
+	Ended bool `json:"ended,omitempty"`
 }
 
 // OpenSent is the answer. Unless it is a dry run, the cluster keeps the request, and its leader carries it out.
 type OpenSent struct {
 	OpenOrder
-	Open int `json:"open"`
+	Open       int `json:"open"`
+	Uncompared int `json:"uncompared,omitempty"` // with Ended: more may have ended among these; see SyncBack
 }
 
 // Move is a destination to which other settings give another address or key. Its open alerts stay at the old receiver.

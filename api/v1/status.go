@@ -28,6 +28,8 @@ type Status struct {
 	LAMs      []LAM      `json:"lams"`
 	// Destinations are in the order of the settings; nil from releases up to 854f264.
 	Destinations []Destination `json:"destinations"`
+	// SyncBacks are those of the destinations that have SyncBack, as the leader reports them.
+	SyncBacks []SyncBack `json:"syncBacks,omitempty"`
 	// NextTries are the servers that are away and hold delivery up, and when each is tried again.
 	NextTries []NextTry  `json:"nextTries"`
 	Members   []Member   `json:"members"`

@@ -10,6 +10,8 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/health"
+	"scomconnector/poller/syncback"
 )
 
 // gauges exports what the cluster and the replicated state know, read at each scrape so that no
@@ -40,6 +42,8 @@ var (
 		"When the certificate of a SCOM server or destination expires, as seconds since 1970. Only on the leader.", "server")
 	descLease = desc("lease_left_seconds",
 		"Time until this node, the leader, steps down unless its lease in etcd is renewed; 0 otherwise, and with Coordination raft.")
+	descEnded = desc("syncback_ended_alerts",
+		"Alerts that have ended at the destination and are open in SCOM; 0 on a node that does not lead.", "destination", "cause")
 	descEtcdUp       = desc("etcd_endpoint_up", "1 while the endpoint of the etcd can be used. Only with Coordination etcd.", "endpoint")
 	descEtcdSize     = desc("etcd_database_bytes", "Size of the database of that member of the etcd. Only with Coordination etcd.", "endpoint")
 	handoverReasons  = []string{"transfer", "maintenance", "stop", "failback", "work", "witness"}
@@ -53,7 +57,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 func (g gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descIsLeader, descTerm, descEpoch, descVoters, descChanges, descPeer,
 		descCommitAge, descConfig, descParked, descOutbox, descOldest, descVerdict, descDisk, descBuild, descCursor, descCertExpiry,
-		descServerExpiry, descLease, descEtcdUp, descEtcdSize} {
+		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEnded} {
 		ch <- d
 	}
 }
@@ -62,13 +66,13 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	view, health := g.node.coord.View(), g.node.coord.Health()
+	view, coord := g.node.coord.View(), g.node.coord.Health()
 	gauge(descIsLeader, boolean(view.Leading))
 	gauge(descTerm, float64(view.Token.Term))
 	gauge(descEpoch, float64(view.Token.Epoch.Number))
-	gauge(descVoters, float64(health.Voters))
-	gauge(descLease, health.Lease.Left.Seconds())
-	for _, e := range health.Endpoints {
+	gauge(descVoters, float64(coord.Voters))
+	gauge(descLease, coord.Lease.Left.Seconds())
+	for _, e := range coord.Endpoints {
 		gauge(descEtcdUp, boolean(e.Fault == ""), e.URL)
 		gauge(descEtcdSize, float64(e.SizeBytes), e.URL)
 	}
@@ -78,7 +82,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			gauge(descPeer, age(m.LastContact), m.NodeID)
 		}
 	}
-	gauge(descCommitAge, age(health.LastCommit))
+	gauge(descCommitAge, age(coord.LastCommit))
 	version := view.State.ConfigNumber()
 	gauge(descConfig, float64(version))
 	parked := len(view.State.ParkedRequests())
@@ -98,6 +102,11 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	for _, c := range snapshot.ServerCertificates() {
 		gauge(descServerExpiry, seconds(c.End), c.Server)
 	}
+	for destination, counts := range endedAlerts(&snapshot) {
+		for _, cause := range syncback.EndCauses {
+			gauge(descEnded, counts[cause], destination, string(cause))
+		}
+	}
 	level := g.node.health.Status(snapshot).Verdict.Level
 	for _, l := range []v1.Level{v1.OK, v1.Degraded, v1.Stopped} {
 		gauge(descVerdict, boolean(l == level), string(l))
@@ -112,6 +121,25 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	gauge(descCertExpiry, expiry(g.node.opts.Node.Tls.CaFile), "api-ca")
 	gauge(descCertExpiry, expiry(g.node.opts.Node.ClusterTls.CaFile), "cluster-ca")
 	gauge(descBuild, 1, g.node.opts.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
+// endedAlerts has an entry for each destination with SyncBack in the settings in use.
+func endedAlerts(in *health.Snapshot) map[string]map[syncback.EndCause]float64 {
+	if in.Settings == nil {
+		return nil
+	}
+	all := map[string]map[syncback.EndCause]float64{}
+	for _, d := range in.Settings.SyncedBack() {
+		all[d.Name] = map[syncback.EndCause]float64{}
+	}
+	for _, s := range in.SyncBacks {
+		if counts, inUse := all[s.Destination]; inUse {
+			for _, d := range s.Ended {
+				counts[d.Cause]++
+			}
+		}
+	}
+	return all
 }
 
 // newCursors are the pipelines of the settings in use, with cursors that have not moved yet.

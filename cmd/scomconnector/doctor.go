@@ -22,7 +22,7 @@ var doctorCommand = command{
 what to do. It checks DNS, TCP, TLS and certificate expiry, logon, permissions, SCOM's version, clocks, a poll of the
 last hour, each destination, the other nodes, etcd if it is used, and the disk. It reads the open alerts, finds one again
 by its time and its id, and counts those of each entry of Groups. It works with or without a running node; a running
-node adds the cluster's state. It takes at most four minutes.
+node adds the cluster's state, and lets it test whether SyncBack finds the open alerts. It takes at most four minutes.
 
 The first line says which settings were tested: the file that --config names, else the settings in use, else the node's
 file. The last line counts failures, warnings and skipped checks. A skipped check shows "not tried".

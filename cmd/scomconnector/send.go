@@ -6,8 +6,10 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
 	"time"
 
+	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/human"
 )
@@ -20,16 +22,21 @@ any node. If SCOM or the destination is down, the cluster keeps the request and 
 failover.
 
 With --open, it sends every alert again that is open at the destination. Use it after the destination has got a new
-address or key, because the new receiver has none of them. A pager pages for each alert, and a chat posts each.`,
+address or key, because the new receiver has none of them. A pager pages for each alert, and a chat posts each.
+
+With --ended, it sends only the alerts that have ended at a destination with SyncBack and are still open in SCOM. The
+Destinations page lists them. They include those that a timer has ended, and those whose monitor is unhealthy.`,
 	notes: `example: scomconnector send 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
          scomconnector send --open --destination servicenow
-exit code: 0 if it is delivered, 1 if not or not yet; with --open, 0 once the cluster has saved the request`,
+         scomconnector send --ended --destination pagerduty
+exit code: 0 if it is delivered, 1 if not or not yet; with --open or --ended, 0 once the cluster has saved the request`,
 	flags: func(fs *flag.FlagSet) action {
 		to := fs.String("destination", "", "`NAME` where to send it; needed if the settings have several destinations")
 		open := fs.Bool("open", false, "instead of one alert, send all that are open at the destination; asks for confirmation")
+		ended := fs.Bool("ended", false, "instead of one alert, send all that have ended at the destination and are open in SCOM; asks for confirmation")
 		send := changes(fs, func(t terminal, n *node, id string) error {
-			if *open {
-				return sendOpen(t, n, *to)
+			if id == "" {
+				return sendOpen(t, n, v1.OpenOrder{Destination: *to, Ended: *ended, DryRun: true})
 			}
 			sent, err := n.Send(context.Background(), v1.SendOrder{Alert: id, Destination: *to})
 			if err != nil {
@@ -38,30 +45,40 @@ exit code: 0 if it is delivered, 1 if not or not yet; with --open, 0 once the cl
 			return conclude(t, n.json, sent, sent.Status == v1.SentDelivered, func() { fmt.Fprintln(t.out, v1.OneLine(sent.Text)) })
 		})
 		return func(t terminal, id string) error {
-			if *open == (id != "") {
-				return usageError{errors.New("send needs either ID or --open")}
+			if (*open || *ended) == (id != "") || *open && *ended {
+				return usageError{errors.New("send needs one of ID, --open and --ended")}
 			}
 			return send(t, id)
 		}
 	},
 }
 
-func sendOpen(t terminal, n *node, destination string) error {
-	sent, err := n.SendOpen(context.Background(), v1.OpenOrder{Destination: destination, DryRun: true})
-	switch {
+func sendOpen(t terminal, n *node, dryRun v1.OpenOrder) error {
+	sent, err := n.SendOpen(context.Background(), dryRun)
+	if sent.Uncompared > 0 {
+		fmt.Fprintf(t.err, "warning: SyncBack has %s left to compare, so more may have ended\n", human.Count(sent.Uncompared, "alert", "alerts"))
+	}
+	switch refusal, refused := errors.AsType[*client.Error](err); {
+	case dryRun.Ended && (notFound(err) || refused && refusal.Code == http.StatusBadRequest):
+		return hinted{errors.New("this node runs an earlier release, which has no send --ended"), "upgrade it, or name an upgraded node with --url"}
 	case notFound(err):
 		return hinted{errors.New("this node runs an earlier release, which has no send --open"), "upgrade it, or name an upgraded node with --url"}
 	case err != nil:
 		return err
+	case sent.Open == 0 && sent.Ended:
+		return n.say(t, sent, fmt.Sprintf("No alert is known to have ended at %s while it is open in SCOM: nothing was sent.", sent.Destination))
 	case sent.Open == 0:
 		return n.say(t, sent, fmt.Sprintf("No alert is open at %s: nothing was sent.", sent.Destination))
+	case !n.json && sent.Ended:
+		fmt.Fprintf(t.out, "%s ended at %s, but not in SCOM. This sends each again, whatever has ended it. A pager pages for each.\n",
+			human.Count(sent.Open, "alert has", "alerts have"), v1.OneLine(sent.Destination))
 	case !n.json:
 		fmt.Fprintf(t.out, "This sends %s to %s again. A pager pages for each, and a chat posts each.\n", openAlerts(sent.Open), v1.OneLine(sent.Destination))
 	}
 	if err := n.agreed(t, "Send them?"); err != nil {
 		return err
 	}
-	if sent, err = n.SendOpen(context.Background(), v1.OpenOrder{Destination: sent.Destination}); err != nil {
+	if sent, err = n.SendOpen(context.Background(), v1.OpenOrder{Destination: sent.Destination, Ended: dryRun.Ended}); err != nil {
 		return err
 	}
 	return n.say(t, sent, fmt.Sprintf("The request is saved: the leader reads %s from SCOM, and sends each to %s.", openAlerts(sent.Open), sent.Destination))

@@ -175,6 +175,16 @@ groups:
           description: "An alert that was closed at a destination is still open in SCOM. scomconnector outbox shows why: usually the SCOM server is unreachable, or the account has no permission to close alerts. Nothing is lost."
           runbook_url: "docs/alerts.md#scomconnectoroutboxold"
 
+      - alert: ScomconnectorEndedAtDestination
+        expr: max by (job, destination) (sum without (cause) (scomconnector_syncback_ended_alerts{cause=~"no_person|skipped"})) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} alerts have ended at {{ $labels.destination }}, but are open in SCOM"
+          description: "A tool or a job ended them there, or SCOM could not follow a person's resolve, so perhaps nobody is working on them. The Destinations page lists them with the cause. Close them in SCOM, or run scomconnector send --ended --destination {{ $labels.destination }}."
+          runbook_url: "docs/alerts.md#scomconnectorendedatdestination"
+
       - alert: ScomconnectorCertificateEnds
         expr: (scomconnector_cert_expiry_timestamp_seconds > 0) - time() < 30 * 86400
         for: 1h

@@ -46,6 +46,7 @@ tests:
       - {eval_time: 110m, alertname: ScomconnectorNoEvents}
       - {eval_time: 110m, alertname: ScomconnectorParked}
       - {eval_time: 110m, alertname: ScomconnectorOutboxOld}
+      - {eval_time: 110m, alertname: ScomconnectorEndedAtDestination}
       - {eval_time: 110m, alertname: ScomconnectorCertificateEnds}
       - {eval_time: 110m, alertname: ScomconnectorServerCertificateEnds}
       - {eval_time: 110m, alertname: ScomconnectorCertificateUnreadable}
@@ -431,6 +432,25 @@ tests:
               summary: "scomconnector: a close request has waited for SCOM for 17m 0s"
               description: "An alert that was closed at a destination is still open in SCOM. scomconnector outbox shows why: usually the SCOM server is unreachable, or the account has no permission to close alerts. Nothing is lost."
               runbook_url: "docs/alerts.md#scomconnectoroutboxold"
+  - name: three ended alerts need a decision; timers, unhealthy monitors and old resolves do not
+    interval: 1m
+    input_series:
+      - {series: 'scomconnector_syncback_ended_alerts{job="scomconnector", instance="a", destination="pager", cause="no_person"}', values: '0x9 2x20'}
+      - {series: 'scomconnector_syncback_ended_alerts{job="scomconnector", instance="a", destination="pager", cause="skipped"}', values: '0x9 1x20'}
+      - {series: 'scomconnector_syncback_ended_alerts{job="scomconnector", instance="b", destination="pager", cause="skipped"}', values: '0x30'}
+      - {series: 'scomconnector_syncback_ended_alerts{job="scomconnector", instance="a", destination="pager", cause="timer"}', values: '7x30'}
+      - {series: 'scomconnector_syncback_ended_alerts{job="scomconnector", instance="a", destination="now", cause="unhealthy"}', values: '5x30'}
+      - {series: 'scomconnector_syncback_ended_alerts{job="scomconnector", instance="a", destination="now", cause="old"}', values: '5x30'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: ScomconnectorEndedAtDestination}
+      - eval_time: 16m
+        alertname: ScomconnectorEndedAtDestination
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "scomconnector", destination: "pager"}
+            exp_annotations:
+              summary: "scomconnector: 3 alerts have ended at pager, but are open in SCOM"
+              description: "A tool or a job ended them there, or SCOM could not follow a person's resolve, so perhaps nobody is working on them. The Destinations page lists them with the cause. Close them in SCOM, or run scomconnector send --ended --destination pager."
+              runbook_url: "docs/alerts.md#scomconnectorendedatdestination"
   - name: a certificate expires in twenty days; one that is not set up does not
     interval: 1m
     input_series:

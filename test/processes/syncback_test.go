@@ -3,6 +3,7 @@ package processes
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,6 +23,7 @@ type syncBackSite struct {
 	name, product        string
 	incident             func(key string) (number string) // empty while the alert has not arrived
 	acknowledge, resolve func(key string)
+	timeOut              func(key string) // only at PagerDuty
 	id, ticket           string
 }
 
@@ -57,6 +59,7 @@ func newPagerDutySite(t *testing.T) *syncBackSite {
 		},
 		acknowledge: func(key string) { pager.Acknowledge(key, responder) },
 		resolve:     func(key string) { pager.Resolve(key, responder) },
+		timeOut:     func(key string) { pager.AutoResolve(key) },
 	}
 }
 
@@ -142,4 +145,28 @@ func (s *syncBackSite) checkEnd() {
 func (s *syncBackSite) run(command ...string) string {
 	out := s.Tool(append(command, "--node", s.Path("n1", "node.json"))...)
 	return strings.Join(strings.Fields(out), " ")
+}
+
+func TestSendEndedShowsTheCountAsksAndIsAudited(t *testing.T) {
+	rig.Long(t)
+	s := newPagerDutySite(t)
+	s.startAndRaise()
+	pr := s.Procs[0]
+	const command = "send --ended --destination pagerduty --node node.json"
+	prints(pr, "", command, "No alert is known to have ended")
+	s.timeOut(s.key())
+	rig.Await(t, "the end is known", 2*time.Minute, func() bool {
+		status, _ := pr.Status()
+		return len(status.SyncBacks) > 0 && status.SyncBacks[0].Ended == 1
+	})
+	prints(pr, "", command+" --open", "needs one of")
+	prints(pr, "", command, "1 alert has ended at pagerduty", "not confirmed", "--yes")
+	if s.incident(s.key()) != "" {
+		t.Error("it was sent without confirmation")
+	}
+	prints(pr, "", command+" --yes", "The request is saved")
+	rig.Await(t, "a new incident", time.Minute, func() bool { return s.incident(s.key()) != "" })
+	if log, _ := os.ReadFile(s.Path("n1", "log")); !strings.Contains(string(log), "ended alerts are sent again to pagerduty: 1") {
+		t.Error("the log has no line of the audit")
+	}
 }

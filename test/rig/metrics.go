@@ -58,8 +58,9 @@ var SeriesWithTheSettings = map[string]Labels{
 	"cursor_timestamp_seconds": {"pipeline": pipelines},
 }
 
-// SeriesOfSomeNodes are those of nodes that an etcd coordinates, and of a leader whose servers use TLS.
+// SeriesOfSomeNodes are those of nodes that an etcd coordinates, of a leader whose servers use TLS, and of nodes with SyncBack.
 var SeriesOfSomeNodes = map[string]Labels{
+	"syncback_ended_alerts":                {"destination": nil, "cause": {"unhealthy", "timer", "old", "no_person", "skipped"}},
 	"server_cert_expiry_timestamp_seconds": {"server": nil},
 	"etcd_endpoint_up":                     {"endpoint": nil},
 	"etcd_database_bytes":                  {"endpoint": nil},

@@ -185,6 +185,9 @@ func showScene(t *testing.T, s scene) {
 	if *screenshots != "" || s.name == "32-destinations" { // which has the most on every page
 		paths = allPages
 	}
+	if s.name == "ended" {
+		paths = []string{"/", "/destinations"}
+	}
 	for _, screen := range []browser.Screen{browser.Laptop, browser.Phone} {
 		for _, path := range paths {
 			t.Run(fmt.Sprint(screen.Width, path), func(t *testing.T) {
@@ -237,6 +240,7 @@ func checkFirstScreen(b *browser.Browser, s scene, path string, screen browser.S
 		"destination-down": "Connected, Standby, Leader, Standby, Witness, Down, Connected, Connected",
 		"scom-down":        "Down, Down, Leader, Not ready, Witness, Waiting for SCOM, Waiting for SCOM, Waiting for SCOM",
 		"32-destinations":  "Connected, Standby, Leader, Not ready, Witness, Down, Connected, Connected",
+		"ended":            "Connected, Leader, Connected, Connected",
 		"no-leader":        "Unknown, Unknown, Unreachable, Standby, Unreachable, Waiting, Waiting, Waiting",
 	}
 	if got := strings.Join(b.Texts(".rows .state"), ", "); got != states[s.name] {

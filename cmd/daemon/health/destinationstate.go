@@ -25,6 +25,9 @@ func Destinations(s *v1.Status) []v1.Destination {
 			d.Product = settings.ProductName(servers[0].Type)
 		}
 		d.Condition, d.State, d.Detail = destinationState(s, servers, progressOf(s, pipelines))
+		if back := s.SyncBackOf(name); back != nil && back.Uncompared > 0 {
+			d.Detail = human.Join(" · ", "SyncBack: "+human.Number(back.Uncompared)+" left to compare", d.Detail) // the Overview cuts off the end
+		}
 		all = append(all, d)
 	}
 	return all

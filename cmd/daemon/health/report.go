@@ -33,6 +33,7 @@ type Report struct {
 	HeldBack  []v1.HeldAlert `json:"heldBack"`
 	Outbox    v1.OutboxList  `json:"outbox"`
 	Warnings  []string       `json:"warnings"`
+	SyncBacks []v1.SyncBack  `json:"syncBacks,omitempty"`
 	// Leader is the leader as that node knew it then, Epoch and Term are the term that the report is about; zero from an older version.
 	Leader string `json:"leader"`
 	Epoch  uint64 `json:"epoch"`
@@ -75,7 +76,7 @@ func (m *Monitor) Report(s v1.Status) Report {
 		Level: s.Verdict.Level, Text: m.last.text, Cause: cause.wire(), Do: s.Verdict.Do, Since: s.Verdict.Since, Pipelines: s.Pipelines, SCOM: s.SCOM,
 		LAMs: s.LAMs, SetAside: s.SetAside, NextTries: s.NextTries, HeldBack: s.HeldBack, Outbox: s.Outbox, Warnings: s.Warnings,
 		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left, NotReady: notReady, Lacks: lacks,
-		Headline: s.Verdict.Headline, Explanation: s.Verdict.Explanation, Topic: s.Verdict.Cause,
+		Headline: s.Verdict.Headline, Explanation: s.Verdict.Explanation, Topic: s.Verdict.Cause, SyncBacks: s.SyncBacks,
 	}
 }
 
@@ -119,7 +120,7 @@ func (r Report) show(s *v1.Status) {
 		return
 	}
 	s.SCOM, s.LAMs = slices.Clone(r.SCOM), slices.Clone(r.LAMs)
-	s.SetAside, s.NextTries, s.HeldBack = r.SetAside, r.NextTries, r.HeldBack
+	s.SetAside, s.NextTries, s.HeldBack, s.SyncBacks = r.SetAside, r.NextTries, r.HeldBack, r.SyncBacks
 	for i, m := range s.Members {
 		s.Members[i].NotReady = r.NotReady[m.Node]
 	}

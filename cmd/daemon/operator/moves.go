@@ -10,6 +10,7 @@ import (
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/poller/kit/retry"
 )
@@ -17,6 +18,8 @@ import (
 const (
 	movesCall    rpc.Call[judgeQuestion, []v1.Move] = "moves"
 	sendOpenCall rpc.Call[v1.OpenOrder, openAnswer] = "send open"
+	// sendEndedCall has a name of its own, because a leader of an earlier release would ignore Ended, and page for every open alert.
+	sendEndedCall rpc.Call[v1.OpenOrder, openAnswer] = "send ended"
 )
 
 // moves are the destinations to which a text of the settings, without masks, gives another receiver. The leader can decrypt the secrets
@@ -51,8 +54,9 @@ func (c Cluster) openAt(d settings.Destination) (n int) {
 
 // openAnswer is the leader's answer to an order to send the open alerts.
 type openAnswer struct {
-	Open    int  `json:"open"`
-	Pending bool `json:"pending,omitempty"` // nothing was done: the pipeline does not run here with the settings in use
+	Open       int  `json:"open"`
+	Uncompared int  `json:"uncompared,omitempty"`
+	Pending    bool `json:"pending,omitempty"` // nothing was done: the pipeline does not run here with the settings in use
 }
 
 // SendOpen implements api.Actions. After a change of the settings, it waits until the old pipeline has finished its request. A question
@@ -68,14 +72,20 @@ func (a *Actions) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, er
 		return v1.OpenSent{}, err
 	}
 	o.Destination = d.Name
+	call := sendOpenCall
+	if o.Ended {
+		if call = sendEndedCall; !d.SyncsBack() {
+			return v1.OpenSent{}, fmt.Errorf("%w: %s has no SyncBack, so it is unknown which alerts have ended there", api.ErrDestination, d.Name)
+		}
+	}
 	for {
 		if leader := a.View().Leader; leader != "" {
-			answer, err := sendOpenCall.Ask(ctx, a.Peers, leader, o)
+			answer, err := call.Ask(ctx, a.Peers, leader, o)
 			if err != nil {
 				return v1.OpenSent{}, fmt.Errorf("%w: %w", api.ErrUnconfirmed, err)
 			}
 			if !answer.Pending {
-				return v1.OpenSent{OpenOrder: o, Open: answer.Open}, nil
+				return v1.OpenSent{OpenOrder: o, Open: answer.Open, Uncompared: answer.Uncompared}, nil
 			}
 		}
 		if !retry.Sleep(ctx, errandLook) {
@@ -91,13 +101,20 @@ func (a *Actions) serveSendOpen(ctx context.Context, o v1.OpenOrder) (openAnswer
 	}
 	p, done := a.delivery.HoldCurrent(d.Pipeline())
 	defer done()
+	back, follows := a.delivery.SyncBack(d.Name)
+	ended := map[alert.ID]bool{}
+	for _, e := range back.Ended {
+		ended[e.Alert] = true
+	}
 	switch {
-	case p == nil:
+	case p == nil, o.Ended && !follows:
 		return openAnswer{Pending: true}, nil
+	case o.DryRun && o.Ended:
+		return openAnswer{Open: len(ended), Uncompared: back.Uncompared}, nil
 	case o.DryRun:
 		return openAnswer{Open: a.openAt(d)}, nil
 	}
-	n, err := p.SendOpen(ctx)
+	n, err := p.SendOpen(ctx, func(id alert.ID) bool { return !o.Ended || ended[id] })
 	if errors.Is(err, poller.ErrTermOver) || errors.Is(err, poller.ErrRewound) {
 		return openAnswer{Pending: true}, nil
 	}

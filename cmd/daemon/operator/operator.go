@@ -20,6 +20,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/kit/retry"
+	"scomconnector/poller/syncback"
 )
 
 // Cluster is the cluster as the node sees it whose API takes the orders.
@@ -39,6 +40,8 @@ type Delivery interface {
 	Hold() (all []*poller.Pipeline, done func())
 	// HoldCurrent is Hold for one pipeline; nil unless it runs here with the settings and secrets that are in use now.
 	HoldCurrent(pipeline string) (p *poller.Pipeline, done func())
+	// SyncBack is the status of the destination's SyncBack, if that runs here.
+	SyncBack(destination string) (s syncback.Status, runs bool)
 	// TrySCOM ends the pauses of the consoles' client; unlocked: also those after a refused log-on.
 	TrySCOM(unlocked bool)
 	TryDestination(name string)
