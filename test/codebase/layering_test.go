@@ -38,7 +38,7 @@ var mayImport = map[string][]string{
 	"cmd/settings":        {"api/client", "api/v1", "cluster/", "poller/decide", "poller/scom", "poller/syncback", "publisher/", "cmd/system"},
 	"cmd/setup":           {"cluster", "poller/scom", "deploy/moogsoft", "cmd/system", "cmd/settings"},
 	"cmd/daemon":          {"api/", "cluster/", "poller/", "publisher/", "cmd/system", "cmd/settings"},
-	"cmd/tools":           {"api/", "cluster/", "poller/scom", "publisher/", "cmd/system", "cmd/settings", "cmd/daemon"},
+	"cmd/tools":           {"api/", "cluster/", "poller/scom", "poller/syncback", "publisher/", "cmd/system", "cmd/settings", "cmd/daemon"},
 	"cmd/scomconnector":   {"api/", "cluster/", "poller/", "publisher/", "cmd/"},
 	"deploy/moogsoft":     {},
 	"deploy/release":      {"poller/scom", "cmd/system"},

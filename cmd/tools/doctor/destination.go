@@ -67,22 +67,6 @@ func (p *part) destination(ctx context.Context, d settings.Destination, cfg publ
 	}
 }
 
-const stepSyncBack = "syncback"
-
-// syncBack tests the read access.
-func (p *part) syncBack(ctx context.Context, d settings.Destination) {
-	p.doing("SyncBack")
-	start, f := time.Now(), ok("its API can be read. Only a real alert shows whether SCOM follows")
-	s, err := p.exam.cluster.SyncBack(d)
-	if err == nil {
-		err = publisher.TestSource(ctx, s.API, s.Source)
-	}
-	if err != nil {
-		f = judgeAway(err)
-	}
-	p.timed(stepSyncBack, f, start)
-}
-
 // judgeAway is for a destination that would take nothing.
 func judgeAway(err error) finding {
 	f := finding{Fail, err.Error(), "check this destination in the settings"}

@@ -352,7 +352,7 @@ func conclude(hops []Hop, spare []bool) (fine bool, text string) {
 	switch {
 	case !fine && onlyGraze:
 		text = "Arrival in Moogsoft could not be verified. "
-	case !fine && slices.ContainsFunc(hops, func(h Hop) bool { return h.Result == Fail && h.Step != stepSyncBack }):
+	case !fine && slices.ContainsFunc(hops, func(h Hop) bool { return h.Result == Fail && !strings.HasPrefix(h.Step, stepSyncBack) }):
 		text = "The failures above prevent delivery. "
 	case n[Fail] > 0:
 		text = "Alerts can be delivered despite the failures above. "

@@ -1,0 +1,81 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/syncback"
+	"scomconnector/publisher"
+	"scomconnector/publisher/servicenow"
+)
+
+// stepSyncBack begins the name of each step about SyncBack.
+const stepSyncBack = "syncback"
+
+// syncBack tests the read access. The key of another account, or an access rule, gives empty answers and no error.
+func (p *part) syncBack(ctx context.Context, d settings.Destination) {
+	p.doing("SyncBack")
+	start := time.Now()
+	var api *publisher.Querier
+	s, err := p.exam.cluster.SyncBack(d)
+	if err == nil {
+		api, err = publisher.NewQuerier(s.API)
+	}
+	if err == nil {
+		defer api.Close()
+		err = s.Source.Test(ctx, api)
+	}
+	if err != nil {
+		p.timed(stepSyncBack, judgeAway(err), start)
+		return
+	}
+	p.timed(stepSyncBack, ok("its API can be read"), start)
+	p.add(stepSyncBack+" alerts", p.exam.live.lookUpOpen(ctx, s, api))
+	if d.Type == settings.TypeServiceNow {
+		p.add(stepSyncBack+" incidents", judgeHidden(servicenow.HiddenFields(ctx, api)))
+	}
+}
+
+// lookUpOpen asks the destination for the alerts that the leader names, until it shows one.
+func (r *running) lookUpOpen(ctx context.Context, s settings.SyncBack, api syncback.API) finding {
+	if r == nil {
+		return notTried("only a running node knows which alerts are open there")
+	}
+	back := r.status.SyncBackOf(s.Destination)
+	if back == nil {
+		return notTried("no leader reports SyncBack for this destination, so its open alerts are unknown")
+	}
+	if len(back.SampleKeys) == 0 {
+		return notTried("this needs an alert that has been open there for two minutes, under the same leader")
+	}
+	reader, batch := s.Source.Reader(api)
+	for keys := range slices.Chunk(back.SampleKeys, batch) {
+		states, err := reader.Look(ctx, keys)
+		if err != nil {
+			return judgeAway(err)
+		}
+		if slices.ContainsFunc(states, func(s syncback.State) bool { return s.Phase != syncback.Absent }) {
+			return ok("its API shows alerts that the connector has sent")
+		}
+	}
+	return finding{Fail, "its API shows none of the newest open alerts (" + human.Number(len(back.SampleKeys)) + " tried), such as " + back.SampleKeys[0],
+		alert.CauseNoneShown.Wording().Action.Fill(wording.Facts{Subject: s.Destination})}
+}
+
+func judgeHidden(fields []string, tried bool, err error) finding {
+	switch {
+	case err != nil:
+		return judgeAway(err)
+	case !tried:
+		return notTried("no alert has an incident there")
+	case len(fields) > 0:
+		return finding{Warning, "it hides " + human.List(fields, "and") + " from this user, so SCOM may miss ticket numbers and resolved incidents",
+			"in ServiceNow, let this user read these fields of the table incident"}
+	}
+	return ok("the fields of incidents can be read")
+}

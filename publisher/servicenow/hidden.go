@@ -1,0 +1,26 @@
+package servicenow
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"scomconnector/poller/syncback"
+)
+
+// HiddenFields are the fields of incidents that SyncBack needs, and that none of the newest alerts with an incident shows to this user.
+// An access rule leaves a field out or empty, and causes no error. tried is false if no alert has an incident.
+func HiddenFields(ctx context.Context, api syncback.API) (hidden []string, tried bool, err error) {
+	hidden = []string{"incident.number", "incident.state", "incident.sys_updated_on", "incident.sys_updated_by"}
+	var body struct{ Result []map[string]any }
+	_, err = api.Get(ctx, "/api/now/table/em_alert", url.Values{
+		"sysparm_query": {"incidentISNOTEMPTY^ORDERBYDESCsys_updated_on"}, "sysparm_limit": {"100"},
+		"sysparm_fields": {"incident," + strings.Join(hidden, ",")},
+	}, &body)
+	for _, r := range body.Result {
+		tried = tried || r["incident"] != "" // ServiceNow drops a condition that it does not understand
+		hidden = slices.DeleteFunc(hidden, func(field string) bool { return r[field] != nil && r[field] != "" })
+	}
+	return hidden, tried, err
+}
