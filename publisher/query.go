@@ -89,8 +89,8 @@ func decodeAnswer(from io.Reader, into any) error {
 		return syncback.ErrLongPage
 	case body.N == 0:
 		return fmt.Errorf("its response has more than %d MB", maxQueryAnswer>>20)
-	case errors.Is(err, io.ErrUnexpectedEOF), !syntax && !form:
-		return errors.New("its response was cut")
+	case !syntax && !form:
+		return fmt.Errorf("its response was cut: %w", err)
 	}
 	return errors.New("its response is not the JSON of its API, but perhaps a login page")
 }
@@ -98,13 +98,11 @@ func decodeAnswer(from io.Reader, into any) error {
 // decodeText drops a text that is too long for a key, an id or a name, since those stay in memory. A clipped one could hold half a secret.
 func decodeText(d *jsontext.Decoder, into *string) error {
 	const maxBytes = 1024
-	token, err := d.ReadToken()
-	if err == nil && token.Kind() == '"' {
-		if text := token.String(); len(text) <= maxBytes {
-			*into = text
-		}
+	value, err := d.ReadValue()
+	if err != nil || value.Kind() != '"' || len(value) > maxBytes {
+		return err
 	}
-	return err
+	return json.Unmarshal(value, into, jsontext.AllowInvalidUTF8(true))
 }
 
 // FailedQuery judges an error status that the vendor's own rules have not explained. The usual words would be about events.

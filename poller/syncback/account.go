@@ -19,7 +19,7 @@ type account struct {
 
 func (w *Worker) noteShown(ctx context.Context, a *watched) error {
 	switch {
-	case a.state.Phase == Absent && !a.missed && a.read.Sub(later(a.sent, w.began)) > overdue:
+	case a.state.Phase == Absent && !a.missed && !a.attempt && a.read.Sub(later(a.sent, w.began)) > overdue:
 		a.missed = true
 		w.account.missed++
 	case a.state.Phase >= Open:

@@ -57,7 +57,7 @@ func (r *request) cause() EndCause {
 // why is empty unless SCOM is known not to have followed. If a close was written and undone between two polls of SCOM, no event is sent.
 func (r *request) why() string {
 	switch {
-	case r.cause() == "":
+	case r.cause() == "", r.goneInSCOM:
 		return ""
 	case r.openInSCOM:
 		return cmp.Or(r.doubt.Why, r.problem, "it was closed, and then reopened in SCOM")
@@ -67,16 +67,15 @@ func (r *request) why() string {
 
 // compare fills in the counts, the differences and their warnings.
 func (w *Worker) compare(ctx context.Context, s *Status) {
-	var requests []*request
-	overdueCloses := map[alert.ID]*request{}
+	var requests, overdueCloses []*request
 	for _, a := range w.alerts {
 		sent, open := w.lastSent(a.id)
 		r := a.request
 		if !open || r == nil || a.read.Before(a.hold) || r.Action == Acknowledge && sent.State != alert.StateNew {
 			continue
 		}
-		if requests = append(requests, r); r.Action == Close && r.cause().NeedsDecision() && !r.openInSCOM && w.isOverdue(a) {
-			overdueCloses[a.id] = r
+		if requests = append(requests, r); r.Action == Close && r.cause().NeedsDecision() && w.isOverdue(a) {
+			overdueCloses = append(overdueCloses, r)
 		}
 	}
 	w.askSCOM(ctx, overdueCloses)
@@ -118,18 +117,33 @@ func (w *Worker) isOverdue(a *watched) bool {
 	if r.doubt == (Doubt{}) && w.began.Sub(since) < overdue {
 		since = later(since, r.settled)
 	}
-	return a.isKnown() && time.Since(since) > overdue
+	return !a.attempt && a.isKnown() && time.Since(since) > overdue
 }
 
-// askSCOM notes which of the alerts are open in SCOM. The Ledger can be behind, as in an outage of the destination.
-func (w *Worker) askSCOM(ctx context.Context, closes map[alert.ID]*request) {
+// askSCOM notes which of the alerts are open in SCOM. The Ledger can be minutes behind, as in an outage of the destination.
+// Of those that were open before, one query's worth is asked for again.
+func (w *Worker) askSCOM(ctx context.Context, closes []*request) {
 	ctx, cancel := context.WithTimeout(ctx, interval/3)
 	defer cancel()
-	for ids := range slices.Chunk(slices.Collect(maps.Keys(closes)), alert.MaxQueryIDs) {
-		for _, id := range w.OpenInSCOM(ctx, ids) {
-			if r := closes[id]; r != nil {
-				r.openInSCOM = true
-			}
+	again := 0
+	closes = slices.DeleteFunc(closes, func(r *request) bool {
+		if r.openInSCOM {
+			again++
+		}
+		return r.openInSCOM && again > alert.MaxQueryIDs
+	})
+	for some := range slices.Chunk(closes, alert.MaxQueryIDs) {
+		var ids []alert.ID
+		for _, r := range some {
+			ids = append(ids, r.Alert)
+		}
+		open, err := w.OpenInSCOM(ctx, ids)
+		if err != nil { // the pipelines report it
+			return
+		}
+		for _, r := range some {
+			r.openInSCOM = slices.Contains(open, r.Alert)
+			r.goneInSCOM = !r.openInSCOM
 		}
 	}
 }

@@ -86,8 +86,7 @@ func (w *Worker) poll(ctx context.Context) error {
 
 // isKnown reports whether the state needs no look-up. In an alert's first minute, the vendor may not have processed its event.
 func (a *watched) isKnown() bool {
-	open := a.state.Phase == Open || a.state.Phase == Acknowledged
-	return !a.read.IsZero() && !a.outdated && (open || a.read.Sub(a.sent) > overdue)
+	return !a.read.IsZero() && !a.outdated && (a.state.isOpen() || a.read.Sub(a.sent) > overdue)
 }
 
 func (w *Worker) readHint(ctx context.Context, r *round, hint Hint) {

@@ -50,7 +50,7 @@ func (r *reader) look(ctx context.Context, key string) (syncback.State, error) {
 				delete(r.incidents, i.ID)
 				return syncback.State{Key: key, Urgent: true}, nil
 			case a.Status != resolved, i.Status != resolved && c.open == 0: // a reopened incident's alerts may stay resolved
-				return r.stateIn(i, key), nil
+				return r.stateIn(i, a), nil
 			case lastIn == nil, a.ResolvedAt.After(last.ResolvedAt), a.ResolvedAt.Equal(last.ResolvedAt) && i.Number > lastIn.Number:
 				last, lastIn = a, c
 			}
@@ -71,11 +71,11 @@ func (i *incident) latestEnd() time.Time {
 }
 
 // stateIn is the state of an open alert in the incident.
-func (r *reader) stateIn(i incident, key string) syncback.State {
+func (r *reader) stateIn(i incident, a incidentAlert) syncback.State {
 	// All accounts have the same server, so the mark keeps their IDs apart.
-	s := syncback.State{Key: key, Phase: syncback.Open, Ticket: r.Mark + i.ID, At: r.ownTime(i.Changed), Who: i.By.Summary}
+	s := syncback.State{Key: a.Key, Phase: syncback.Open, Ticket: r.Mark + i.ID, At: r.ownTime(i.Changed), Who: i.By.Summary}
 	s.ID, s.Number = fmt.Sprint(s.Ticket, " ", i.Changed.Unix()), strconv.FormatInt(i.Number, 10)
-	if i.Status == acknowledged && i.byPerson() {
+	if i.Status == acknowledged && i.byPerson() && !a.CreatedAt.After(i.Changed) { // nobody has seen an alert that has joined since
 		s.Phase = syncback.Acknowledged
 	}
 	return s
@@ -83,7 +83,7 @@ func (r *reader) stateIn(i incident, key string) syncback.State {
 
 // endOf says who has ended an alert. A merge resolves an incident in a person's name.
 func (r *reader) endOf(ctx context.Context, c *contents, a incidentAlert) (s syncback.State, err error) {
-	s = r.stateIn(c.incident, a.Key)
+	s = r.stateIn(c.incident, a)
 	s.Phase = syncback.Ended
 	switch {
 	case c.Status != resolved, c.Reason.Type == "merge_resolve_reason", c.all > 1 && a.ResolvedAt.Before(c.Changed):

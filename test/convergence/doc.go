@@ -19,8 +19,8 @@
 //     consoles have other forms of times, dates or ids.
 //   - Operators: close requests, closes in Moogsoft while a repeat is under way, apply, rollback, rename, rewind, send, parked retry, maintenance,
 //     takeover.
-//   - SyncBack (people_test.go): people at PagerDuty and ServiceNow resolve, acknowledge and merge, timers end alerts, and other senders
-//     use the same ids. The vendor's API fails, its events and log entries are late, and its clock is wrong.
+//   - SyncBack (people_test.go): people at PagerDuty and ServiceNow resolve, acknowledge, take that back and merge. Timers and tools end
+//     alerts, and other senders use the same ids. The vendor's API fails, its events and log entries are late, and its clock is wrong.
 //   - Nodes: stop, crash, are cut off, far apart or behind a one-way firewall, and come back with their own, old or empty data; a pair is
 //     left with its older copy, or has two leaders, of which one may not reach SCOM.
 //
@@ -35,7 +35,7 @@
 // and only if, it is news (news_test.go).
 //
 // SCOM must follow a person within a minute in which all is well, and the connector may close no alert that nobody has asked to close since
-// it was reopened (syncback_test.go).
+// it was reopened. An alert that a tool has ended there must make the status amber (syncback_test.go).
 //
 // After the last fault the site gets a reconcile every minute. Two reconciles later, the receivers are compared with SCOM; a groomed alert
 // gets the ten minutes for which SCOM must not show it. Then the status must become OK, with an operator who deals only with what is really

@@ -143,6 +143,9 @@ var vendorActions = []struct {
 	{3, inTurn(inSCOM(setState(scomtest.Closed)), inSCOM(setState(0)), (*site).annotate)},
 	{3, (*site).merge},
 	{2, (*site).timeOut},
+	{2, (*site).resolveByTool},
+	{2, inTurn((*site).resolveThere, (*site).reopenThere)},
+	{2, inTurn((*site).acknowledgeThere, (*site).handOn)},
 	{2, (*site).resolveForeign},
 	{1, (*site).resolveUnhealthy},
 	{1, func(s *site, d destination, _ *alert) { s.breakReads(d, pick(s, readFaults...), s.faultTime()) }},
@@ -246,6 +249,30 @@ func (s *site) timeOut(d destination, a *alert) {
 		s.noteDeed(ended, d.account.pager.AutoResolve(d.key(a))...)
 	} else {
 		s.noteDeed(ended, d.account.instance.CloseIdle(historyTime/2)...)
+	}
+}
+
+// resolveByTool ends the alert in a way that is no person's wish. At ServiceNow, a job does it.
+func (s *site) resolveByTool(d destination, a *alert) {
+	ended := deed{to: d, verb: toClose, byTool: true}
+	if d.dialect == pagerDuty {
+		s.noteDeed(ended, d.account.pager.ResolveByTool(d.key(a))...)
+	} else if d.account.instance.CloseAlert(d.key(a), "") {
+		s.noteDeed(ended, d.key(a))
+	}
+}
+
+// reopenThere takes a close back at ServiceNow. A reopened incident of PagerDuty gets no more events, so it is left to a story.
+func (s *site) reopenThere(d destination, a *alert) {
+	if s.observe(a); d.dialect == serviceNow && !d.ends(a.now()) && d.account.instance.Reopen(d.key(a), responder) {
+		d.change(func() { d.open[d.key(a)] = true })
+		s.note(a.name, "somebody reopens it at %s", d.host)
+	}
+}
+
+func (s *site) handOn(d destination, a *alert) {
+	if d.dialect == pagerDuty && d.account.pager.HandOn(d.key(a), responder) {
+		s.note(a.name, "somebody hands it on at %s", d.host)
 	}
 }
 

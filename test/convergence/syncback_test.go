@@ -22,6 +22,7 @@ type deed struct {
 	to      destination
 	verb    verb
 	byTimer bool // nobody has asked for it
+	byTool  bool // likewise; or it has ended without its incident, and PagerDuty does not show by whom
 	byJob   bool // a person has resolved the incident, and ServiceNow closes the alert later
 
 	alert    *alert
@@ -31,8 +32,8 @@ type deed struct {
 }
 
 func (d deed) String() string {
-	return fmt.Sprintf("the %s of %s at %s at %s (incident %q, by a timer: %t, through the incident: %t)",
-		d.verb, d.alert.name, d.to.host, clock(d.at), d.incident, d.byTimer, d.byJob)
+	return fmt.Sprintf("the %s of %s at %s at %s (incident %q, by a timer: %t, by a tool: %t, through the incident: %t)",
+		d.verb, d.alert.name, d.to.host, clock(d.at), d.incident, d.byTimer, d.byTool, d.byJob)
 }
 
 // noteDeed notes that d has just been done to the alerts with these keys.
@@ -90,7 +91,7 @@ func (s *site) checkCloses() {
 
 // asksToClose reports whether the deed justifies the close that has this index among its alert's versions.
 func (s *site) asksToClose(d deed, closed int) bool {
-	if d.verb != toClose || d.byTimer || !d.wanted() || d.version >= closed {
+	if d.verb != toClose || d.byTimer || d.byTool || !d.wanted() || d.version >= closed {
 		return false
 	}
 	versions := d.alert.versions
@@ -129,14 +130,19 @@ func (s *site) checkFollowed(c config, status v1.Status, due func(deed) bool) {
 				if !s.warnsOf(d, to.name, status) {
 					s.fail(a.name, "nothing warns that SCOM has not followed %s: %q", d, status.Warnings)
 				}
+				if d.byTool && status.Verdict.Level == v1.OK && s.hadMinutes(d, 3) && s.isConfirmed(d) {
+					s.fail(a.name, "the status is OK although SCOM has not followed %s", d)
+				}
 			}
 		}
 	}
 }
 
 // hadItsMinute reports whether the vendor has shown the deed for a minute in which all was well.
-func (s *site) hadItsMinute(d deed) bool {
-	k, minute, troubled := d.to.account, span{time.Now().Add(-overdue), time.Now()}, false
+func (s *site) hadItsMinute(d deed) bool { return s.hadMinutes(d, 1) }
+
+func (s *site) hadMinutes(d deed, n time.Duration) bool {
+	k, minute, troubled := d.to.account, span{time.Now().Add(-n * time.Minute), time.Now()}, false
 	d.to.change(func() { troubled = d.to.excused.overlap(minute) })
 	troubled = troubled || s.packs.failing.overlap(minute) // a ticket is written at the address of a look-up
 	if troubled || s.excused.overlap(minute) || s.lags.overlap(minute) || k.unreadable.overlap(minute) {
@@ -192,7 +198,13 @@ func (s *site) mayDiffer(d deed) bool {
 	}
 	setBack := slices.ContainsFunc(s.steps, func(st step) bool { return st.by < 0 && st.at.After(d.alert.raised()) })
 	overtaken := d.byJob && d.lastEvent().After(d.at)
-	return setBack || overtaken || d.byTimer || d.verb == toClose && d.alert.now().Unhealthy || s.stateChangedSince(d)
+	return setBack || overtaken || d.byTimer || d.byTool || d.verb == toClose && (d.alert.now().Unhealthy || !s.isConfirmed(d)) || s.stateChangedSince(d)
+}
+
+// isConfirmed reports whether the connector must know that the deed's alert has arrived.
+func (s *site) isConfirmed(d deed) bool {
+	_, received := d.to.state(d.to.key(d.alert))
+	return difference{site: s, alert: d.alert, destination: d.to, received: received}.confirmed()
 }
 
 // stateChangedSince does not count an earlier acknowledgement that SyncBack has written late.

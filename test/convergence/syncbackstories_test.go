@@ -207,3 +207,55 @@ func TestAnEarlierLifeInAnOpenIncidentHidesNoResolve(t *testing.T) {
 		s.expectState(other, 0)
 	})
 }
+
+// The instance keeps the fields of the last open event, so after the note nothing shows that our own event has closed the row.
+func TestANoteClosesNothingWhileTheVendorProcessesTheReopening(t *testing.T) {
+	for _, closedFor := range []time.Duration{3 * time.Second, 5 * time.Minute} {
+		syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
+			to.account.instance.Configure(publishertest.NowSetup{ClearKeepsFields: true})
+			a := s.delivered()
+			s.pass(overdue)
+			setState(scomtest.Closed)(s, a)
+			s.pass(closedFor)
+			to.account.usual.EventDelay = 25 * time.Second
+			to.account.SetConditions(to.account.usual)
+			setState(0)(s, a)
+			s.pass(6 * time.Second)
+			s.annotate(to, a)
+			s.pass(2 * overdue)
+			s.expectState(a, 0)
+		})
+	}
+}
+
+func TestAnAlertThatJoinsAnAcknowledgedIncidentStaysNew(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+		to.account.pager.Configure(publishertest.PagerSetup{APIKey: readKey, Group: true})
+		first := s.delivered()
+		s.acknowledgeThere(to, first)
+		s.pass(moment)
+		joined := s.delivered()
+		s.pass(overdue)
+		s.expectState(first, acknowledged)
+		s.expectState(joined, 0)
+	})
+}
+
+// The Filter no longer selects the alert, so the new process never repeats the event.
+func TestAResolveClosesAnAlertWhoseEventIsUnconfirmed(t *testing.T) {
+	syncBackStory(t, 1, bothVendors, func(s *site, to destination) {
+		s.setFault(to, slow)
+		a := s.raise(selectedByAll)
+		for !to.screen(a).open {
+			s.pass(100 * time.Millisecond)
+		}
+		s.kill(s.nodes[0])
+		s.enterMaintenance(a)
+		s.setFault(to, healthy)
+		s.start(s.nodes[0])
+		s.pass(overdue)
+		s.resolveThere(to, a)
+		s.pass(overdue)
+		s.expectState(a, scomtest.Closed)
+	})
+}

@@ -101,7 +101,9 @@ func (r *Recorder) Settling(all []writeback.Settlement) (note func()) {
 	var entries []record.Entry
 	for _, s := range all {
 		request, known := r.state.Request(s.ID)
-		if !known {
+		if skipped, repeated := r.state.Settled(s.ID); repeated { // by SyncBack, for a monitor that was unhealthy
+			request = skipped.Request
+		} else if !known {
 			continue
 		}
 		e := requestEntry(request)
