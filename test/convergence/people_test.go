@@ -266,6 +266,11 @@ func (s *site) resolveByTool(d destination, a *alert) {
 func (s *site) reopenThere(d destination, a *alert) {
 	if s.observe(a); d.dialect == serviceNow && !d.ends(a.now()) && d.account.instance.Reopen(d.key(a), responder) {
 		d.change(func() { d.open[d.key(a)] = true })
+		for i, o := range a.deeds {
+			if o.to.receiver == d.receiver && o.undone.IsZero() {
+				a.deeds[i].undone = time.Now()
+			}
+		}
 		s.note(a.name, "somebody reopens it at %s", d.host)
 	}
 }

@@ -27,8 +27,9 @@ type deed struct {
 
 	alert    *alert
 	at       time.Time
-	version  int    // of the alert in SCOM at that time
-	incident string // likewise
+	version  int       // of the alert in SCOM at that time
+	incident string    // likewise
+	undone   time.Time // when a person reopened the alert there
 }
 
 func (d deed) String() string {
@@ -95,6 +96,9 @@ func (s *site) asksToClose(d deed, closed int) bool {
 		return false
 	}
 	versions := d.alert.versions
+	if !d.undone.IsZero() && versions[closed].at.Sub(d.undone) > overdue {
+		return false
+	}
 	for i := d.version + 1; i < closed; i++ {
 		reopened := d.to.ends(versions[i-1]) && !d.to.ends(versions[i])
 		if reopened && !s.hidden(versions[i], versions[closed]) && !s.setForward(versions[i], versions[closed]) {
@@ -180,7 +184,7 @@ func (d deed) lastEvent() time.Time { return d.lastSent().Add(d.to.account.usual
 func (d deed) stands() bool {
 	now := d.to.screen(d.alert)
 	if d.verb == toClose {
-		return !now.open && (d.byJob || !d.lastEvent().After(d.at))
+		return !now.open && d.undone.IsZero() && (d.byJob || !d.lastEvent().After(d.at))
 	}
 	if d.verb == toAcknowledge && d.to.dialect == serviceNow && now.lastWriter != responder {
 		return false
