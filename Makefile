@@ -42,7 +42,7 @@ bench:
 	go test ./test/bench -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 
 # The figures of docs/performance.md, with a target for each section. `make BenchmarkSteady` runs a single benchmark.
-figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-sdk figures-noise
+figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-syncback figures-sdk figures-noise
 figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm
 figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput
 figures-memory: BenchmarkIdle BenchmarkSteady BenchmarkAnswerOf15000 BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges
@@ -50,6 +50,8 @@ figures-scom: BenchmarkLoadOnSCOM BenchmarkRuleLookUps
 figures-failover: BenchmarkLeaderLost BenchmarkLeaderKilled BenchmarkHandover BenchmarkPairFollowerKilled BenchmarkPairLeaderKilled \
 	BenchmarkEtcdLeaderKilled BenchmarkEtcdHandover BenchmarkOverload
 figures-closes: BenchmarkCloses BenchmarkClosesDrained
+figures-syncback:
+	SCOMCONNECTOR_REAL=1 SCOMCONNECTOR_FULL=1 go test ./test/simulated -run '^TestSyncBackOnALargeAccount$$' -count 1 -v
 figures-sdk: BenchmarkSDKAnswerOf15000 BenchmarkEvents BenchmarkAgentsList
 figures-noise: BenchmarkNoise
 

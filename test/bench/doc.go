@@ -1,7 +1,7 @@
 // Package bench measures real processes from end to end.
 //
 // `make figures` runs the benchmarks for docs/performance.md, and `make bench` compares this tree with the last release and with Benthos.
-// A benchmark of a single package belongs in that package.
+// A benchmark of a single package belongs in that package. The figures of SyncBack come from test/simulated, in simulated time.
 //
 // To see where the time goes, this writes profiles of the leader and of the simulators:
 //

@@ -1,0 +1,158 @@
+package simulated
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+	"scomconnector/test/testmain"
+)
+
+// largeAccount is a company's PagerDuty account, in which five teams have a destination each, with the same API key.
+type largeAccount struct {
+	*world
+	pager    *publishertest.PagerDuty
+	services []*publishertest.PagerService
+	open     []string // oldest first; the nth belongs to team n % teams
+	resolves int
+	crashed  time.Time
+}
+
+const teams = 5
+
+func routingKeyOf(team int) string { return fmt.Sprintf("simulatedRoutingKey%013d", team) }
+
+// `make figures-syncback` prints this test's figures at full size for docs/performance.md. It is not a Benchmark, because those cannot
+// use simulated time.
+func TestSyncBackOnALargeAccount(t *testing.T) {
+	testmain.Long(t)
+	ours, others := testmain.Size(500, 2000), testmain.Size(5000, 20_000)
+	var entries []string
+	for team := range teams {
+		entries = append(entries, fmt.Sprintf(`{"Name": "team%d", "Type": "pagerduty", "Url": "http://pagerduty:80", "Filter": "name == 'Team %[1]d'",
+			"RoutingKey": "plain:%s", "ApiKey": "plain:shared", "SyncBack": ["close", "acknowledge", "ticket"]}`, team, routingKeyOf(team)))
+	}
+	s := site{nodes: 3, lams: noLAM, node: rig.AsInitWrites, scom: scomtest.Options{NoRecord: true}}
+	s.settings = quick + `"Destinations": [` + strings.Join(entries, ",") + "],"
+	inWorld(t, s, func(w *world) {
+		a := openLargeAccount(w, ours, others)
+		defer a.pager.Close()
+
+		before := a.pager.Reads()
+		w.staysOK(2 * time.Minute)
+		w.t.Logf("%d incidents among %d of other teams: %d requests a minute at rest", ours, others, (a.pager.Reads()-before)/2)
+
+		start, before := time.Now(), a.pager.Reads()
+		took := a.resolveUntil(func() bool { return time.Since(start) > 3*time.Minute })
+		a.report("steady", took, start, before)
+
+		start, before = time.Now(), a.pager.Reads()
+		a.crashed = start
+		w.crashAndStart(w.leader())
+		var compared time.Duration
+		took = a.resolveUntil(func() bool {
+			compared = time.Since(start)
+			return compared > time.Minute && a.allCompared() // at first, the witness may still show the old leader's report
+		})
+		a.report("after a failover", took, start, before)
+		w.t.Logf("the new leader had compared all alerts within %.0f s", compared.Seconds())
+		w.t.Logf("the busiest minute had %d requests; %d got 429", a.pager.BusiestMinute(), a.pager.Limited())
+		if a.pager.Limited() > 0 || a.pager.BusiestMinute() > 960 {
+			w.t.Error("want at most 960 requests in any minute, and no 429")
+		}
+	})
+}
+
+// openLargeAccount returns when each alert has its incident's number.
+func openLargeAccount(w *world, ours, others int) *largeAccount {
+	a := &largeAccount{world: w, pager: publishertest.NewPagerDuty(routingKeyOf(0))}
+	a.services = append(a.services, a.pager.PagerService)
+	for team := 1; team < teams; team++ {
+		a.services = append(a.services, a.pager.AddService(routingKeyOf(team)))
+	}
+	a.pager.Configure(publishertest.PagerSetup{APIKey: "shared"})
+	a.pager.SetConditions(publishertest.Conditions{ReadTime: 300 * time.Millisecond, FailEvery: 300})
+	ln, err := w.net.Listen("pagerduty:80")
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	a.pager.Serve(ln)
+	w.awaitVoters()
+	w.pass(20 * time.Second) // a pager gets what changes after its start
+	for n := range ours {
+		raised := diskFull
+		raised.Name = fmt.Sprint("Team ", n%teams)
+		a.open = append(a.open, w.group.Raise(raised))
+		a.pager.OtherTeams(others / ours)
+		w.pass(150 * time.Millisecond) // within each service's limit of events
+	}
+	for end := time.Now().Add(30 * time.Minute); slices.ContainsFunc(w.group.Snapshot(), func(a scomtest.Alert) bool { return a.TicketID == "" }); {
+		if w.staysOK(15 * time.Second); time.Now().After(end) {
+			w.t.Fatal("some alert has no TicketId after 30 minutes")
+		}
+	}
+	w.staysOK(time.Minute)
+	return a
+}
+
+// resolveUntil has people resolve an incident every 7 seconds, and returns how long SCOM took for each. It asks done until that is true.
+// They take the oldest incidents, which a new leader compares last.
+func (a *largeAccount) resolveUntil(done func() bool) (took []time.Duration) {
+	group, _ := a.group.Identity()
+	waiting, resolving := map[string]time.Time{}, true
+	for second := 0; resolving || len(waiting) > 0; second++ {
+		if resolving = resolving && !done(); resolving && second%7 == 0 {
+			id := a.open[a.resolves]
+			if len(a.services[a.resolves%teams].Resolve(group+"::"+id, responder)) != 1 {
+				a.t.Fatalf("%s has no open incident", id)
+			}
+			waiting[id], a.resolves = time.Now(), a.resolves+1
+			a.pager.OtherTeams(10)
+		}
+		a.pass(time.Second)
+		for id, since := range waiting {
+			if shown, _ := a.group.Get(id); shown.ResolutionState == scomtest.Closed {
+				took = append(took, time.Since(since).Round(time.Second))
+				delete(waiting, id)
+			}
+		}
+		// The crash itself is amber for a moment.
+		if got := a.status("witness").Verdict; got.Level != v1.OK && (time.Since(a.crashed) > 30*time.Second || blamesSyncBack(got)) || second > 30*60 {
+			a.t.Fatalf("after %d s, %d resolves wait: %s", second, len(waiting), got.Text)
+		}
+	}
+	return took
+}
+
+func blamesSyncBack(v v1.Verdict) bool {
+	return wordingtest.Says(v.Text, alert.CauseSyncBack) || wordingtest.Says(v.Text, alert.CauseEndedThere)
+}
+
+func (a *largeAccount) allCompared() bool {
+	all := a.status("witness").SyncBacks
+	for _, s := range all {
+		if s.Uncompared > 0 || s.Compared == 0 {
+			return false
+		}
+	}
+	return len(all) == teams
+}
+
+func (a *largeAccount) report(when string, took []time.Duration, start time.Time, readsBefore int) {
+	a.t.Helper()
+	slices.Sort(took)
+	reads, worst := a.pager.Reads()-readsBefore, took[len(took)-1]
+	a.t.Logf("%s: SCOM followed %d resolves in %v at the median and %v at worst; %d requests, %.0f a minute",
+		when, len(took), took[len(took)/2], worst, reads, float64(reads)/time.Since(start).Minutes())
+	if worst > time.Minute {
+		a.t.Error("want each within a minute")
+	}
+}
