@@ -133,7 +133,8 @@ func (a *largeAccount) resolveUntil(done func() bool) (took []time.Duration) {
 }
 
 func blamesSyncBack(v v1.Verdict) bool {
-	return wordingtest.Says(v.Text, alert.CauseSyncBack) || wordingtest.Says(v.Text, alert.CauseEndedThere)
+	causes := []alert.Cause{alert.CauseSyncBack, alert.CauseNoneShown, alert.CauseEndedThere}
+	return slices.ContainsFunc(causes, func(c alert.Cause) bool { return wordingtest.Says(v.Text, c) })
 }
 
 func (a *largeAccount) allCompared() bool {

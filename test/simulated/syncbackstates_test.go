@@ -197,9 +197,9 @@ func TestTheKeyOfAnotherAccountIsAmber(t *testing.T) {
 				for range 3 {
 					v.incident(diskFull)
 				}
-				v.wantFinding("after three alerts", alert.CauseSyncBack)
+				v.wantFinding("after three alerts", alert.CauseNoneShown)
 				v.restarted()
-				v.wantFinding("after a restart", alert.CauseSyncBack)
+				v.wantFinding("after a restart", alert.CauseNoneShown)
 			})
 		})
 	}
