@@ -14,7 +14,7 @@ type SyncBack struct {
 	Undecided int `json:"undecided"`
 	// EndedAlerts are up to 20 of them: first those that need a decision, then the newest.
 	EndedAlerts []EndedAlert `json:"endedAlerts,omitempty"`
-	// SampleKeys are the signatures of the newest open alerts that were sent over a minute ago, for testing an API key.
+	// SampleKeys are the signatures of up to 20 open alerts that the destination should show, for testing an API key.
 	SampleKeys []string `json:"sampleKeys,omitempty"`
 }
 

@@ -103,7 +103,7 @@ func (w *Worker) lookUp(ctx context.Context, r *round, alerts []*watched, calls 
 		return !open || !a.tried.Before(r.began)
 	})
 	slices.SortFunc(alerts, func(a, b *watched) int {
-		return cmp.Or(a.tried.Compare(b.tried), cmp.Compare(b.modified, a.modified), slices.Compare(a.id[:], b.id[:]))
+		return cmp.Or(a.tried.Compare(b.tried), newestFirst(a, b))
 	})
 	for some := range slices.Chunk(alerts[:min(len(alerts), calls*w.batch)], w.batch) {
 		r.do(ctx, func() error {

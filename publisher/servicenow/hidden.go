@@ -13,12 +13,12 @@ import (
 // An access rule leaves a field out or empty, and causes no error. tried is false if no alert has an incident.
 func HiddenFields(ctx context.Context, api syncback.API) (hidden []string, tried bool, err error) {
 	hidden = []string{"incident.number", "incident.state", "incident.sys_updated_on", "incident.sys_updated_by"}
-	var body struct{ Result []map[string]any }
+	body := struct{ Result syncback.Page[map[string]any] }{syncback.Page[map[string]any]{Limit: 100}}
 	_, err = api.Get(ctx, "/api/now/table/em_alert", url.Values{
 		"sysparm_query": {"incidentISNOTEMPTY^ORDERBYDESCsys_updated_on"}, "sysparm_limit": {"100"},
 		"sysparm_fields": {"incident," + strings.Join(hidden, ",")},
 	}, &body)
-	for _, r := range body.Result {
+	for _, r := range body.Result.Entries {
 		tried = tried || r["incident"] != "" // ServiceNow drops a condition that it does not understand
 		hidden = slices.DeleteFunc(hidden, func(field string) bool { return r[field] != nil && r[field] != "" })
 	}

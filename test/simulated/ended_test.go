@@ -135,11 +135,12 @@ func TestDoctorIsGivenOnlyOpenAlertsThatWereSentAMinuteAgo(t *testing.T) {
 				v.t.Errorf("got %q, want %q", v.status("primary").SyncBacks[0].SampleKeys, want)
 			}
 		}
-		id := v.incident(diskFull)
+		v.setConditions(publishertest.Conditions{EventDelay: time.Hour})
+		id := v.group.Raise(diskFull)
 		after(55 * time.Second)
-		after(70*time.Second, v.keyOf(id))
+		after(time.Minute, v.keyOf(id))
 		v.group.SetState(id, scomtest.Closed, onCall)
-		after(10 * time.Second)
+		after(30 * time.Second)
 	})
 }
 

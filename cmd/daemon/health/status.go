@@ -99,7 +99,6 @@ type Monitor struct {
 	answered   goodAnswers
 	overdueAt  map[string]time.Time // by pipeline: its last poller.Status.OverdueAt, here or on the leader
 	asking     map[string]time.Time // since when this term's pipelines ask for their first answer
-	samples    map[string]sample    // by destination; the map is replaced, and never changed
 }
 
 // New returns the Monitor of a process that started then.
@@ -139,7 +138,10 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 	if id := in.Elsewhere.Leader; id != "" {
 		s.Takeover.At, s.Takeover.Warnings = time.Time{}, append(s.Takeover.Warnings, id+" is the leader: after a takeover both nodes would deliver")
 	}
-	s.Pipelines, s.SyncBacks = m.pipelines(st, pipes), m.syncBacks(&in)
+	s.Pipelines = m.pipelines(st, pipes)
+	for _, back := range in.SyncBacks {
+		s.SyncBacks = append(s.SyncBacks, syncBack(back))
+	}
 	s.Parked.Newest, s.Parked.Count = ParkedEntries(st, newestParked, in.Titles)
 	s.SCOM, s.LAMs = in.endpoints()
 	nameReceivers(&s)

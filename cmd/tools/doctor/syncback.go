@@ -51,7 +51,7 @@ func (r *running) lookUpOpen(ctx context.Context, s settings.SyncBack, api syncb
 		return notTried("no leader reports SyncBack for this destination, so its open alerts are unknown")
 	}
 	if len(back.SampleKeys) == 0 {
-		return notTried("this needs an alert that has been open there for two minutes, under the same leader")
+		return notTried("this needs an alert that has been open there for a minute")
 	}
 	reader, batch := s.Source.Reader(api)
 	for keys := range slices.Chunk(back.SampleKeys, batch) {
@@ -63,7 +63,7 @@ func (r *running) lookUpOpen(ctx context.Context, s settings.SyncBack, api syncb
 			return ok("its API shows alerts that the connector has sent")
 		}
 	}
-	return finding{Fail, "its API shows none of the newest open alerts (" + human.Number(len(back.SampleKeys)) + " tried), such as " + back.SampleKeys[0],
+	return finding{Fail, "its API shows none of the open alerts (" + human.Number(len(back.SampleKeys)) + " tried), such as " + back.SampleKeys[0],
 		alert.CauseNoneShown.Wording().Action.Fill(wording.Facts{Subject: s.Destination})}
 }
 
