@@ -66,7 +66,6 @@ func (w *Worker) poll(ctx context.Context) error {
 	w.lookUp(ctx, r, w.urgent(), len(w.alerts))
 	for _, hint := range changes.Urgent {
 		w.readHint(ctx, r, hint)
-		w.lookUp(ctx, r, w.urgent(), len(w.alerts)) // a close waits for no further hint
 	}
 	if !r.incomplete {
 		w.noteCurrent()
@@ -94,6 +93,7 @@ func (w *Worker) readHint(ctx context.Context, r *round, hint Hint) {
 		states, err := hint(ctx)
 		return cmp.Or(err, w.note(ctx, states))
 	})
+	w.lookUp(ctx, r, w.urgent(), len(w.alerts)) // a close waits for no further hint
 }
 
 // lookUp looks the alerts up, in at most so many calls. Those that have waited longest come first, and of those the newest.

@@ -157,3 +157,40 @@ func (a *largeAccount) report(when string, took []time.Duration, start time.Time
 		a.t.Error("want each within a minute")
 	}
 }
+
+// manyIncidents raises alerts, oldest first, at a PagerDuty whose reads take the usual time.
+func (v *vendorSite) manyIncidents(n int) (ids []string) {
+	v.setConditions(publishertest.Conditions{ReadTime: 300 * time.Millisecond})
+	for range n {
+		ids = append(ids, v.group.Raise(diskFull))
+		v.pass(time.Second)
+	}
+	v.pass(time.Minute)
+	return ids
+}
+
+func TestAHundredResolvesAtOnceAreFollowedWithinAMinute(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		ids := v.manyIncidents(100)
+		for _, id := range ids {
+			v.resolve(id)
+		}
+		v.staysOK(55 * time.Second)
+		if slices.ContainsFunc(v.group.Snapshot(), func(a scomtest.Alert) bool { return a.ResolutionState != scomtest.Closed }) {
+			v.t.Error("some alert is still open")
+		}
+	})
+}
+
+func TestANewLeaderFollowsAResolveInAServiceThatItHasNotFoundYet(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		ids := v.manyIncidents(200)
+		v.pager.Move(v.keyOf(ids[0]), v.pager.AddService(routingKeyOf(1)))
+		v.pager.Move(v.keyOf(ids[199]), v.pager.AddService(routingKeyOf(2)))
+		v.pass(time.Minute)
+		v.stop("primary")
+		v.start("primary")
+		v.resolve(ids[0])
+		v.scomShows(ids[0], scomtest.Closed)
+	})
+}

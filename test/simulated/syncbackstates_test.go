@@ -389,12 +389,17 @@ func TestIncidentsFromBeforeSyncBackAreNeverAmber(t *testing.T) {
 }
 
 func TestAResolveOlderThanADayClosesOnlyAnUnchangedAlert(t *testing.T) {
-	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+	withSyncBack(t, "", site{}, func(v *vendorSite) {
 		unchanged, repeated := v.incident(diskFull), v.incident(diskFull)
 		v.pass(time.Minute)
 		v.stop("primary")
-		v.resolve(unchanged)
-		v.resolve(repeated)
+		for _, id := range []string{unchanged, repeated} {
+			if v.now != nil {
+				v.now.ResolveIncident(v.keyOf(id), responder)
+			} else {
+				v.resolve(id)
+			}
+		}
 		v.pass(time.Hour)
 		v.group.Repeat(repeated)
 		v.pass(24 * time.Hour)
