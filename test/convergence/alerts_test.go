@@ -29,6 +29,7 @@ type alert struct {
 	closedThere map[*receiver]time.Time
 	closePosted bool // a node was sent a request to close it, whatever it has answered
 	deeds       []deed
+	notedAt     []destination // where somebody has added a note to it
 }
 
 // version is one state of an alert. Its LastModified is only a name: it is by SCOM's clock, which makes steps.

@@ -238,6 +238,7 @@ func (s *site) merge(d destination, a *alert) {
 func (s *site) annotate(d destination, a *alert) {
 	if d.dialect == serviceNow && !slices.ContainsFunc(a.deeds, func(o deed) bool { return o.verb == toClose }) {
 		d.account.instance.Annotate(d.key(a), "erin")
+		a.notedAt = append(a.notedAt, d)
 		s.note(a.name, "somebody adds a note at %s", d.host)
 	}
 }

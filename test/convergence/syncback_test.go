@@ -83,11 +83,21 @@ func (s *site) checkCloses() {
 				continue
 			}
 			posted := a.closePosted && !s.bySyncBack(v)
-			if !posted && !slices.ContainsFunc(a.deeds, func(d deed) bool { return s.asksToClose(d, i) }) {
+			if !posted && !s.notedAfterForgottenClose(a, v) && !slices.ContainsFunc(a.deeds, func(d deed) bool { return s.asksToClose(d, i) }) {
 				s.fail(a.name, "%s was closed at %s, and nobody had asked for that", a.name, clock(v.at))
 			}
 		}
 	}
+}
+
+// notedAfterForgottenClose reports whether the leader may not know of the event that had closed the alert before a person's note.
+// It then sends no reopening, and the row looks as if that person had closed it.
+func (s *site) notedAfterForgottenClose(a *alert, written version) bool {
+	return slices.ContainsFunc(a.notedAt, func(to destination) bool {
+		_, events := to.state(to.key(a))
+		events = slices.DeleteFunc(events, func(e event) bool { return e.at.After(written.at) })
+		return len(events) > 0 && events[len(events)-1].closes && difference{site: s}.mayBeForgotten(events[len(events)-1])
+	})
 }
 
 // asksToClose reports whether the deed justifies the close that has this index among its alert's versions.
@@ -184,7 +194,8 @@ func (d deed) lastEvent() time.Time { return d.lastSent().Add(d.to.account.usual
 func (d deed) stands() bool {
 	now := d.to.screen(d.alert)
 	if d.verb == toClose {
-		return !now.open && d.undone.IsZero() && (d.byJob || !d.lastEvent().After(d.at))
+		_, events := d.to.state(d.to.key(d.alert))
+		return !now.open && d.undone.IsZero() && !events[len(events)-1].closes && (d.byJob || !d.lastEvent().After(d.at))
 	}
 	if d.verb == toAcknowledge && d.to.dialect == serviceNow && now.lastWriter != responder {
 		return false
