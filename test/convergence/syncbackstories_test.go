@@ -241,14 +241,11 @@ func TestAnAlertThatJoinsAnAcknowledgedIncidentStaysNew(t *testing.T) {
 	})
 }
 
-// The Filter no longer selects the alert, so the new process never repeats the event.
+// The Filter no longer selects the alert, so its event is never repeated.
 func TestAResolveClosesAnAlertWhoseEventIsUnconfirmed(t *testing.T) {
 	syncBackStory(t, 1, bothVendors, func(s *site, to destination) {
-		s.setFault(to, slow)
-		a := s.raise(selectedByAll)
-		for !to.screen(a).open {
-			s.pass(100 * time.Millisecond)
-		}
+		s.setFault(to, mute)
+		a := s.delivered()
 		s.kill(s.nodes[0])
 		s.enterMaintenance(a)
 		s.setFault(to, healthy)
