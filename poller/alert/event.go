@@ -30,9 +30,10 @@ type Event struct {
 	Escalated bool
 
 	// For a pager:
-	Pages bool   // it is the first trigger or a rise, so no acknowledge follows
-	Batch uint64 // the number of the batch that it was read into
-	Key   string // equal for alerts that Mapping gives the same key; empty if the id is the key
+	Ordered bool   // a person has asked for it with send
+	Pages   bool   // it is the first trigger, a rise or ordered, so no acknowledge follows
+	Batch   uint64 // the number of the batch that it was read into
+	Key     string // equal for alerts that Mapping gives the same key; empty if the id is the key
 }
 
 // Own is an event about the connector itself, before it is encoded.

@@ -84,7 +84,7 @@ func TestTheCommandsSayWhatStaysAtAnOldAddress(t *testing.T) {
 	prints(pr, "", "secret keygen --node node.json")
 	prints(pr, "/one", "secret set Destinations[hook].UrlSecret --yes --node node.json", "is in use", "!send --open")
 	prints(pr, "/two", "secret set Destinations[hook].UrlSecret --yes --node node.json", stay, "send --open --destination hook")
-	prints(pr, "", "send --node node.json", "either ID or --open")
+	prints(pr, "", "send --node node.json", "one of ID, --open and --ended")
 
 	if err := pr.Stop(); err != nil {
 		t.Fatal(err)

@@ -169,3 +169,27 @@ func TestTheFirstScreenWithEndedAlerts(t *testing.T) {
 	})
 	showScene(t, ended)
 }
+
+func TestAnAcknowledgedAlertThatIsSentAgainPages(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		ids := []string{v.incident(unhealthyDisk()), v.incident(unhealthyDisk())}
+		for _, id := range ids {
+			v.acknowledge(id)
+			v.scomShows(id, 249)
+			v.resolve(id)
+		}
+		v.group.Repeat(ids[0]) // so that the order finds a version that no poll has shown
+		if _, err := v.operator("primary").Send(v.t.Context(), v1.SendOrder{Alert: ids[0], Destination: "pagerduty"}); err != nil {
+			v.t.Fatal(err)
+		}
+		v.keepsEscalating(ids[0])
+
+		v.consoles[0].Set(scomtest.Faults{Down: true}) // so that the next leader has to send it
+		if sent, err := v.operator("primary").SendOpen(v.t.Context(), v1.OpenOrder{Destination: "pagerduty", Ended: true}); err != nil || sent.Open != 1 {
+			v.t.Fatalf("got %+v, %v", sent, err)
+		}
+		v.restarted()
+		v.consoles[0].Heal()
+		v.keepsEscalating(ids[1])
+	})
+}

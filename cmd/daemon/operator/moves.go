@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
@@ -103,8 +105,10 @@ func (a *Actions) serveSendOpen(ctx context.Context, o v1.OpenOrder) (openAnswer
 	defer done()
 	back, follows := a.delivery.SyncBack(d.Name)
 	ended := map[alert.ID]bool{}
-	for _, e := range back.Ended {
-		ended[e.Alert] = true
+	if o.Ended {
+		for _, e := range back.Ended {
+			ended[e.Alert] = true
+		}
 	}
 	switch {
 	case p == nil, o.Ended && !follows:
@@ -114,9 +118,31 @@ func (a *Actions) serveSendOpen(ctx context.Context, o v1.OpenOrder) (openAnswer
 	case o.DryRun:
 		return openAnswer{Open: a.openAt(d)}, nil
 	}
+	ordered, err := a.orderAcknowledged(ctx, d, ended)
+	if err != nil {
+		return openAnswer{}, err
+	}
 	n, err := p.SendOpen(ctx, func(id alert.ID) bool { return !o.Ended || ended[id] })
 	if errors.Is(err, poller.ErrTermOver) || errors.Is(err, poller.ErrRewound) {
 		return openAnswer{Pending: true}, nil
 	}
-	return openAnswer{Open: n}, err
+	return openAnswer{Open: ordered + n}, err
+}
+
+// orderAcknowledged takes a pager's Acknowledged alerts out of ended, and orders each as send ID does. SendOpen would acknowledge their new
+// incidents at once. Those beyond the limit of orders are not counted, and stay listed.
+func (a *Actions) orderAcknowledged(ctx context.Context, d settings.Destination, ended map[alert.ID]bool) (n int, err error) {
+	for id := range ended {
+		if v, _ := a.State.Sent(d.Pipeline(), id); v.State != alert.StateAcknowledged || !d.LifeCycle().SilentEnds {
+			continue
+		}
+		delete(ended, id)
+		order := state.Order{Alert: id, From: "send --ended", At: time.Now().UTC()}
+		if err := proposed(a.Propose(ctx, state.Send{Pipeline: d.Pipeline(), Order: order})); err == nil {
+			n++
+		} else if !errors.Is(err, state.ErrFull) {
+			return n, err
+		}
+	}
+	return n, nil
 }
