@@ -54,14 +54,23 @@ func (r *running) lookUpOpen(ctx context.Context, s settings.SyncBack, api syncb
 		return notTried("this needs an alert that has been open there for a minute")
 	}
 	reader, batch := s.Source.Reader(api)
+	unmarked := false
 	for keys := range slices.Chunk(back.SampleKeys, batch) {
 		states, err := reader.Look(ctx, keys)
 		if err != nil {
 			return judgeAway(err)
 		}
-		if slices.ContainsFunc(states, func(s syncback.State) bool { return s.Phase != syncback.Absent }) {
-			return ok("its API shows alerts that the connector has sent")
+		for _, s := range states {
+			if s.Phase == syncback.Unmarked {
+				unmarked = true
+			} else if s.Phase != syncback.Absent {
+				return ok("its API shows alerts that the connector has sent")
+			}
 		}
+	}
+	if unmarked {
+		return finding{Warning, "its API shows open alerts, but none with this destination's detail scomconnectorSyncBack, so SCOM cannot follow them",
+			"if SyncBack or RoutingKey is new, run doctor again after the next alert; otherwise check that event rules keep the custom details"}
 	}
 	return finding{Fail, "its API shows none of the open alerts (" + human.Number(len(back.SampleKeys)) + " tried), such as " + back.SampleKeys[0],
 		alert.CauseNoneShown.Wording().Action.Fill(wording.Facts{Subject: s.Destination})}

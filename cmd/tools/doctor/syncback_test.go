@@ -56,7 +56,7 @@ func TestAKeyThatSeesNoOpenAlertFails(t *testing.T) {
 	// It lacks the mark, as an incident from before SyncBack was set.
 	w.post(url, fmt.Sprintf(`{"routing_key": %q, "event_action": "trigger", "dedup_key": %q, "payload": {"summary": "s", "source": "h", "severity": "error"}}`,
 		routingKey, sentKey))
-	w.must(w.examine(), where, OK, "shows alerts")
+	w.must(w.examine(), where, Warning, "cannot follow")
 }
 
 func TestHiddenFieldsOfIncidentsAreAWarning(t *testing.T) {
