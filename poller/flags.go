@@ -14,7 +14,7 @@ const FlagPrefix = "flag:"
 // FlagReplay is set with a rewind, until a pipeline has caught up: the position alone does not say when the rewind was.
 const FlagReplay = FlagPrefix + "replay"
 
-// A CountFlag is the beginning of a flag that ends with a number of alerts. A new leader would need a reconcile to count them.
+// A CountFlag is the beginning of a flag that ends with a number, mostly of alerts that a new leader would need a reconcile to count.
 type CountFlag string
 
 const (

@@ -26,6 +26,11 @@ type SyncBack struct {
 // SyncsBack reports whether the destination has SyncBack.
 func (d Destination) SyncsBack() bool { return d.entry != nil && d.entry.apiURL() != "" }
 
+// SyncsClosesBack reports whether its SyncBack has close.
+func (d Destination) SyncsClosesBack() bool {
+	return d.SyncsBack() && slices.Contains(d.entry.SyncBack, string(syncback.Close))
+}
+
 // SyncedBack are the destinations that have it.
 func (c *Cluster) SyncedBack() []Destination {
 	return slices.DeleteFunc(c.AllDestinations(), func(d Destination) bool { return !d.SyncsBack() })

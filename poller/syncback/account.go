@@ -15,6 +15,8 @@ type account struct {
 	missed  int       // alerts that the API did not show after their first minute, since it last showed one
 	stored  time.Time // when the Ledger was given a shown alert
 	doubted bool      // it has missed maxMissed, and the stored alert too
+	// rerouted: the stored alert has become Unmarked, so events go elsewhere now, and Unmarked alerts prove nothing.
+	rerouted bool
 }
 
 func (w *Worker) noteShown(ctx context.Context, a *watched) error {
@@ -40,7 +42,8 @@ func (w *Worker) lookUpShown(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if slices.ContainsFunc(states, func(s State) bool { return s.Phase != Absent && s.Phase != Unmarked }) {
+	w.account.rerouted = slices.ContainsFunc(states, func(s State) bool { return s.Phase == Unmarked })
+	if !w.account.rerouted && slices.ContainsFunc(states, func(s State) bool { return s.Phase != Absent }) {
 		w.account.missed = 0
 	}
 	w.account.doubted = w.account.missed >= maxMissed

@@ -42,13 +42,15 @@ func (c EndCause) NeedsDecision() bool { return c == NoPerson || c == Skipped }
 // cause is empty while the request waits.
 func (r *request) cause() EndCause {
 	switch {
+	case r.early && r.doubt.Cause.NeedsDecision():
+		return Old
 	case r.doubt != Doubt{}:
 		return r.doubt.Cause
 	case r.settled.IsZero(), r.problem == withdrawn:
 		return ""
 	case strings.Contains(r.problem, alert.SkippedUnhealthy):
 		return Unhealthy
-	case r.problem == alert.SkippedOld:
+	case r.early, r.problem == alert.SkippedOld:
 		return Old
 	}
 	return Skipped

@@ -105,7 +105,11 @@ func (w *Worker) lookUp(ctx context.Context, r *round, alerts []*watched, calls 
 	slices.SortFunc(alerts, func(a, b *watched) int {
 		return cmp.Or(a.tried.Compare(b.tried), newestFirst(a, b))
 	})
+	began := time.Now()
 	for some := range slices.Chunk(alerts[:min(len(alerts), calls*w.batch)], w.batch) {
+		if some[0].read.After(began) { // with another alert of its group
+			continue
+		}
 		r.do(ctx, func() error {
 			var keys []string
 			for _, a := range some {

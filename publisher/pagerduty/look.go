@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"scomconnector/poller/syncback"
@@ -23,7 +24,26 @@ func (r *reader) Look(ctx context.Context, keys []string) ([]syncback.State, err
 	if err != nil {
 		return nil, err
 	}
-	return []syncback.State{s}, nil
+	return append(r.resolvedWith(s), s), nil
+}
+
+// largeGroup is the size from which a request for each alert of an incident would delay other resolves.
+const largeGroup = 20
+
+// resolvedWith returns the states of the other alerts that a person has resolved together with s, if they are a large group.
+func (r *reader) resolvedWith(s syncback.State) (others []syncback.State) {
+	c := r.incidents[strings.TrimPrefix(s.Ticket, r.Mark)]
+	if s.Phase != syncback.Ended || s.Doubt != (syncback.Doubt{}) || len(c.ours) < largeGroup {
+		return nil
+	}
+	for _, a := range c.ours {
+		if a.Key != s.Key && a.Status == resolved && !a.ResolvedAt.Before(c.Changed) {
+			other := s
+			other.Key, other.OfGroup = a.Key, true
+			others = append(others, other)
+		}
+	}
+	return others
 }
 
 func (r *reader) look(ctx context.Context, key string) (syncback.State, error) {

@@ -146,6 +146,14 @@ func (s *ServiceNow) EditIncident(key, person string) bool {
 	return true
 }
 
+// ReopenIncident has a person reopen the incident of the newest alert with this key. The alert stays as it is.
+func (s *ServiceNow) ReopenIncident(key, person string) {
+	defer s.enter()()
+	if r := s.newest[key]; r != nil && r.incident != nil {
+		r.incident.resolution, r.incident.updated = nowUpdate{}, s.updateBy(person)
+	}
+}
+
 // Group makes one open alert a secondary of another. Whatever closes the primary then closes both.
 func (s *ServiceNow) Group(key, primaryKey string) (done bool) {
 	s.changeOpen(key, func(r *nowRow) {

@@ -194,3 +194,25 @@ func TestANewLeaderFollowsAResolveInAServiceThatItHasNotFoundYet(t *testing.T) {
 		v.scomShows(ids[0], scomtest.Closed)
 	})
 }
+
+func TestTheResolveOfALargeGroupDelaysNoOtherResolve(t *testing.T) {
+	testmain.Long(t)
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		v.configurePager(publishertest.PagerSetup{Group: true})
+		grouped := v.manyIncidents(400)
+		v.configurePager(publishertest.PagerSetup{})
+		single := v.manyIncidents(1)[0]
+		v.resolve(grouped[0])
+		again := grouped[200]
+		if _, err := v.operator("primary").Send(v.t.Context(), v1.SendOrder{Alert: again, Destination: "pagerduty"}); err != nil {
+			v.t.Fatal(err)
+		}
+		v.staysOK(20 * time.Second)
+		v.resolve(single)
+		v.staysOK(35 * time.Second)
+		open := slices.DeleteFunc(v.group.Snapshot(), func(a scomtest.Alert) bool { return a.ResolutionState == scomtest.Closed })
+		if len(open) != 1 || open[0].ID != again {
+			v.t.Errorf("got %d open alerts, want only the one with a new incident", len(open))
+		}
+	})
+}

@@ -410,3 +410,53 @@ func TestAResolveOlderThanADayClosesOnlyAnUnchangedAlert(t *testing.T) {
 		v.warnsOf(repeated, true)
 	})
 }
+
+func TestOnlyAnEndSinceSCOMWasToFollowIsAmber(t *testing.T) {
+	for name, before := range map[string]string{"no SyncBack": `[]`, "no close": `["ticket"]`} {
+		t.Run(name, func(t *testing.T) {
+			withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+				without, with := `"SyncBack":`+before, `"SyncBack":["close","acknowledge","ticket"]`
+				v.change("primary", with, without)
+				earlier, later := v.incident(diskFull), v.incident(diskFull)
+				v.now.CloseAlert(v.keyOf(earlier), "system")
+				v.pass(time.Minute)
+				v.change("primary", without, with)
+				v.staysOK(2 * time.Minute)
+				v.restarted()
+				v.staysOK(2 * time.Minute)
+				v.warnsOf(earlier, true)
+				v.now.CloseAlert(v.keyOf(later), "system")
+				v.endedThere(later)
+			})
+		})
+	}
+}
+
+func TestAReopenedIncidentWithdrawsTheCloseAlthoughItsAlertStaysClosed(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		id := v.incident(unhealthyDisk())
+		v.pass(30 * time.Second)
+		v.now.ResolveIncident(v.keyOf(id), responder)
+		v.scomShows(id, 0)
+		v.now.ReopenIncident(v.keyOf(id), responder)
+		if err := v.group.ResetMonitor(id); err != nil {
+			v.t.Fatal(err)
+		}
+		v.pass(3 * time.Minute)
+		v.scomShows(id, 0)
+		v.endedThere(id)
+	})
+}
+
+func TestIncidentsOfAnEarlierRoutingKeyDoNotProveTheAPIKey(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		v.incident(diskFull)
+		v.pass(time.Minute)
+		v.pager.AddService(routingKeyOf(1))
+		v.configurePager(publishertest.PagerSetup{Suppress: func(string, publishertest.PagerPayload) bool { return true }}) // as if in another account
+		v.change("primary", "file:pagerduty-key", "plain:"+routingKeyOf(1))
+		v.pass(10 * time.Second)
+		v.raise(3)
+		v.wantFinding("after three alerts", alert.CauseNoneShown)
+	})
+}

@@ -84,7 +84,7 @@ func (c *crew) steer(ctx context.Context) {
 		c.setTrouble(health.TroubleOf(err))
 		return
 	}
-	if err := c.flagNewFilters(ctx, f); err != nil {
+	if err := errors.Join(c.flagNewFilters(ctx, f), c.flagNewSyncBacks(ctx, f)); err != nil {
 		c.Log.Debug("a flag was not recorded", "error", err) // it only matters to the status, so the settings do not wait for it
 	}
 	plans := c.plans(f)
