@@ -23,6 +23,8 @@ type alert struct {
 	written   int       // how many of them are rows of SCOM; the others are changes of a group
 	groomed   bool
 	untouched bool // no action changes it
+	// acknowledgedAt are the receivers where a person has acknowledged its incident, or merged it into an acknowledged one.
+	acknowledgedAt []*receiver
 	// ordered are the receivers for which an operator has overruled the Filter.
 	ordered map[*receiver]bool
 	// closedThere is when somebody last closed it at a receiver.

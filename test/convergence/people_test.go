@@ -231,6 +231,12 @@ func (s *site) giveTicket(d destination, a *alert) {
 func (s *site) merge(d destination, a *alert) {
 	if into := s.someOpenAt(d); d.dialect == pagerDuty && d.account.pager.Merge(d.key(a), d.key(into), responder) {
 		s.note(a.name, "somebody merges it into %s at %s", into.name, d.host)
+		target := d.screen(into)
+		for _, member := range s.alerts {
+			if target.acknowledged && d.screen(member) == target {
+				member.acknowledgedAt = append(member.acknowledgedAt, d.receiver)
+			}
+		}
 	}
 }
 

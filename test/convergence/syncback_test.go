@@ -47,6 +47,9 @@ func (s *site) noteDeed(d deed, keys ...string) {
 		d.alert, d.at, d.version, d.incident = a, time.Now(), len(a.versions)-1, d.to.screen(a).incident
 		a.deeds = append(a.deeds, d)
 		s.note(a.name, "%s", d)
+		if d.verb == toAcknowledge {
+			a.acknowledgedAt = append(a.acknowledgedAt, d.to.receiver)
+		}
 		if d.verb == toClose && !d.byJob {
 			s.closeAt(d.to, a)
 		}
@@ -110,7 +113,7 @@ func (s *site) asksToClose(d deed, closed int) bool {
 		return false
 	}
 	for i := d.version + 1; i < closed; i++ {
-		reopened := d.to.ends(versions[i-1]) && !d.to.ends(versions[i])
+		reopened := d.to.ends(versions[i-1]) && !d.to.ends(versions[i]) && !s.bySyncBack(versions[i]) // a late write is nobody's wish to reopen it
 		if reopened && !s.hidden(versions[i], versions[closed]) && !s.setForward(versions[i], versions[closed]) {
 			return false
 		}
@@ -157,7 +160,9 @@ func (s *site) hadItsMinute(d deed) bool { return s.hadMinutes(d, 1) }
 
 func (s *site) hadMinutes(d deed, n time.Duration) bool {
 	k, minute, troubled := d.to.account, span{time.Now().Add(-n * time.Minute), time.Now()}, false
-	d.to.change(func() { troubled = d.to.excused.overlap(minute) })
+	// An alert is not compared while an event of it waits to be repeated. A receiver's fault joins excused only when it has ended.
+	mayWait := d.alert.ordered[d.to.receiver] || s.rewound.After(d.lastSent()) || d.alert.now().at.After(d.lastSent())
+	d.to.change(func() { troubled = d.to.excused.overlap(minute) || d.to.fault != healthy && mayWait })
 	troubled = troubled || s.packs.failing.overlap(minute) // a ticket is written at the address of a look-up
 	if troubled || s.excused.overlap(minute) || s.lags.overlap(minute) || k.unreadable.overlap(minute) {
 		return false
