@@ -229,8 +229,8 @@ func (q *watcher) firing() []string {
 	return slices.Compact(names)
 }
 
-// silent are panels that have nothing to show as long as nothing of that kind has happened, or without an etcd.
-var silent = []string{"Certificates expire in", "Failovers", "Usable endpoints", "Leader's lease left", "etcd database size"}
+// silent are panels that have nothing to show as long as nothing of that kind has happened, or without an etcd or SyncBack.
+var silent = []string{"Certificates expire in", "Failovers", "Usable endpoints", "Leader's lease left", "etcd database size", "Ended, but open in SCOM"}
 
 // A real Prometheus scrapes two nodes and the witness: all are up, no series is missing, each panel of the dashboard shows
 // something, and nothing fires. Then the LAM breaks, and a machine; the alerts say so, and stop when all is well again.
