@@ -39,6 +39,7 @@ type account struct {
 	usual      publishertest.Conditions
 	entryDelay time.Duration
 	unreadable spans
+	handedOn   []deed
 }
 
 type standIn interface {
@@ -284,6 +285,7 @@ func (s *site) reopenThere(d destination, a *alert) {
 
 func (s *site) handOn(d destination, a *alert) {
 	if d.dialect == pagerDuty && d.account.pager.HandOn(d.key(a), responder) {
+		d.account.handedOn = append(d.account.handedOn, deed{at: time.Now(), incident: d.screen(a).incident})
 		s.note(a.name, "somebody hands it on at %s", d.host)
 	}
 }

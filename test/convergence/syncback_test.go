@@ -205,6 +205,9 @@ func (d deed) stands() bool {
 	if d.verb == toAcknowledge && d.to.dialect == serviceNow && now.lastWriter != responder {
 		return false
 	}
+	if d.verb == toAcknowledge && slices.ContainsFunc(d.to.account.handedOn, func(o deed) bool { return o.incident == d.incident && o.at.After(d.at) }) {
+		return false // an event for another alert of its group may have acknowledged the incident again
+	}
 	return now.open && now.incident == d.incident && (now.acknowledged || d.verb == toTicket)
 }
 
