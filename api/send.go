@@ -21,6 +21,9 @@ var (
 		"copy the id from SCOM's console again; if the console shows the alert, it is outside the scope of the account's role")
 	// ErrDestination: the wrapping names the destinations that there are.
 	ErrDestination = newRefusal(http.StatusUnprocessableEntity, "the destination is missing or unknown", "with scomconnector send, use --destination NAME")
+	// ErrNoSyncBack: the wrapping names the destination.
+	ErrNoSyncBack = newRefusal(http.StatusUnprocessableEntity, "it is unknown which alerts have ended at the destination",
+		"send single alerts with scomconnector send ID, or all open alerts with send --open")
 	// ErrUnconfirmed: the leader has not said that it sends the open alerts; the wrapping says why.
 	ErrUnconfirmed = newRefusal(http.StatusServiceUnavailable, "the leader has not confirmed the request",
 		"check the status page; repeat the request only if the alerts do not arrive, because each request sends all of them")

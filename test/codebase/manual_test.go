@@ -224,6 +224,8 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue // it has no editor that returns by itself
 			case slices.Contains(args, "--moogsoft"):
 				continue // it needs a Moogsoft: tested elsewhere
+			case what == "send --ended":
+				continue // it needs SyncBack: test/processes runs it with a stand-in
 			case what == "doctor --bundle":
 				args = []string{"doctor", "--bundle", filepath.Join(t.TempDir(), args[2]), "--node", node}
 			case what == "config show" && len(args) == 4 && args[2] == "--out":

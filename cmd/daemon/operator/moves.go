@@ -76,8 +76,8 @@ func (a *Actions) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, er
 	o.Destination = d.Name
 	call := sendOpenCall
 	if o.Ended {
-		if call = sendEndedCall; !d.SyncsBack() {
-			return v1.OpenSent{}, fmt.Errorf("%w: %s has no SyncBack, so it is unknown which alerts have ended there", api.ErrDestination, d.Name)
+		if call = sendEndedCall; !d.SyncsClosesBack() {
+			return v1.OpenSent{}, fmt.Errorf("%w: %s has no SyncBack with close", api.ErrNoSyncBack, d.Name)
 		}
 	}
 	for {
