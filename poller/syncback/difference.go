@@ -42,14 +42,14 @@ func (c EndCause) NeedsDecision() bool { return c == NoPerson || c == Skipped }
 // cause is empty while the request waits.
 func (r *request) cause() EndCause {
 	switch {
+	case strings.Contains(r.problem, alert.SkippedUnhealthy): // it was a person's wish, even if a later edit hides that
+		return Unhealthy
 	case r.early && r.doubt.Cause.NeedsDecision():
 		return Old
 	case r.doubt != Doubt{}:
 		return r.doubt.Cause
 	case r.settled.IsZero(), r.problem == withdrawn:
 		return ""
-	case strings.Contains(r.problem, alert.SkippedUnhealthy):
-		return Unhealthy
 	case r.early, r.problem == alert.SkippedOld:
 		return Old
 	}

@@ -74,11 +74,16 @@ func (v *vendorSite) endedThere(id string) {
 
 func TestAnIncidentThatIsHandedOnIsNotAcknowledgedAgain(t *testing.T) {
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
-		id := v.incident(diskFull)
-		v.acknowledge(id)
-		v.awaitState(id, 249)
-		v.pager.HandOn(v.keyOf(id), responder)
-		v.keepsEscalating(id)
+		for _, repeats := range []bool{false, true} {
+			id := v.incident(diskFull)
+			v.acknowledge(id)
+			v.awaitState(id, 249)
+			if repeats {
+				v.group.Repeat(id)
+			}
+			v.pager.HandOn(v.keyOf(id), responder)
+			v.keepsEscalating(id)
+		}
 	})
 }
 
@@ -442,9 +447,9 @@ func TestAReopenedIncidentWithdrawsTheCloseAlthoughItsAlertStaysClosed(t *testin
 		if err := v.group.ResetMonitor(id); err != nil {
 			v.t.Fatal(err)
 		}
-		v.pass(3 * time.Minute)
+		v.staysOK(3 * time.Minute)
 		v.scomShows(id, 0)
-		v.endedThere(id)
+		v.warnsOf(id, true)
 	})
 }
 
@@ -458,5 +463,17 @@ func TestIncidentsOfAnEarlierRoutingKeyDoNotProveTheAPIKey(t *testing.T) {
 		v.pass(10 * time.Second)
 		v.raise(3)
 		v.wantFinding("after three alerts", alert.CauseNoneShown)
+	})
+}
+
+func TestAJobsEditDoesNotMakeAnUnhealthyCloseAmber(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		id := v.incident(unhealthyDisk())
+		v.resolve(id)
+		v.staysOK(11 * time.Minute)
+		v.now.Annotate(v.keyOf(id), "")
+		v.restarted()
+		v.staysOK(2 * time.Minute)
+		v.warnsOf(id, true)
 	})
 }
