@@ -140,3 +140,26 @@ func TestAStormThatEndsDuringAPagersOutageLeavesRoomForNewAlerts(t *testing.T) {
 		}
 	})
 }
+
+func TestPacedRetriesThatSucceedLeaveTheStatusAtOnce(t *testing.T) {
+	withPace(t, 60, publisher.BodyObject, func(r *rig, h *tickets) {
+		r.scom.set(100, 0, 0)
+		r.pass(10 * time.Second)
+		h.with(func() {
+			for n := range 10 {
+				h.bad[id(n).String()] = http.StatusBadRequest
+			}
+		})
+		r.setRange(0, 10, 0)
+		r.pass(30 * time.Second)
+		h.with(func() { clear(h.bad) })
+		r.scom.set(101, 0, 0)
+		for range 120 {
+			r.pass(time.Second)
+			if s := r.p.Status(); s.SetAside > s.Undelivered {
+				t.Errorf("got %d retrying among %d undelivered", s.SetAside, s.Undelivered)
+			}
+		}
+		h.settled(r, 12, 0)
+	})
+}

@@ -54,6 +54,7 @@ func (s *sender) retryAside(ctx context.Context) error {
 		if down, err := s.retry(ctx, due); down || err != nil {
 			return err
 		}
+		s.showAside() // with a Pace this loop takes long, and an old count would hide the changes that wait behind it
 	}
 	for s.setAsideFull() && s.fails == 0 {
 		a, ok := s.refusals.Unproven()
