@@ -129,7 +129,7 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 		return "Part of the record was not searched."
 	}
 	cutOff := s.Pair && slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.IsZero() }) // such a node may lead too, with a state of its own
-	if s.excludedFromTheStart() && !s.endedUnrecorded() && !cutOff {
+	if s.excludedFromTheStart() && !s.endedUnrecorded() && !cutOff && !s.changedUnrecorded() {
 		return ""
 	}
 	if !s.existedEarlier() {
@@ -166,6 +166,16 @@ func (s *story) endedUnrecorded() bool {
 		_, handled := s.Handled(e.Pipeline, s.id)
 		return e.Receipt() && e.Version == s.latest && !handled
 	})
+}
+
+// changedUnrecorded reports whether SCOM has another version than the record, which a gap since the alert's first entry may hide.
+// SCOM is not asked for each alert of a list.
+func (s *story) changedUnrecorded() bool {
+	if len(s.found.Alerts) != 1 || len(s.all) == 0 || !slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.After(s.all[0].At.Time()) }) {
+		return false
+	}
+	shown := s.Ask(s.id)
+	return shown.Known && shown.Version != s.latest
 }
 
 func sentToRemoved(pipeline string) string {

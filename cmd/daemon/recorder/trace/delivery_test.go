@@ -87,3 +87,18 @@ func TestANodeThatIsCutOffMayHaveSentAnOlderAlert(t *testing.T) {
 		t.Errorf("got %s, %q; want it unconfirmed", a.Delivery, a.Answer)
 	}
 }
+
+func TestAFilteredAlertThatHasClosedInAGapMayHaveHadAPrecautionaryClose(t *testing.T) {
+	now := time.Now()
+	held := receipt(now.Add(-time.Hour))
+	held.Fate, held.At = alert.FateHeld, alert.MillisOf(now.Add(-10*time.Minute))
+	closed := alert.Version{ID: held.ID, LastModified: held.At.Add(time.Minute), State: alert.StateClosed}
+	for inSCOM, want := range map[alert.Version]string{held.Version: v1.DeliveryNone, closed: v1.DeliveryUnconfirmed} {
+		k := oneLAM()
+		k.Destinations[0].Added, k.Gaps = held.At, []Gap{{Node: "a", Until: now}}
+		k.Ask = func(alert.ID) Shown { return Shown{Known: true, Found: true, Version: inSCOM} }
+		if a := answerFor(t, k, v1.TraceQuery{Text: held.ID.String()}, recordOf(t, held)).Alerts[0]; a.Delivery != want {
+			t.Errorf("state %d in SCOM: got %s, %q; want %s", inSCOM.State, a.Delivery, a.Answer, want)
+		}
+	}
+}
