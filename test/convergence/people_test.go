@@ -213,6 +213,8 @@ func (s *site) acknowledgeThere(d destination, a *alert) {
 	switch k, key := d.account, d.key(a); {
 	case k.pager != nil:
 		s.noteDeed(deed{to: d, verb: toAcknowledge}, k.pager.Acknowledge(key, responder)...)
+		incident := d.screen(a)
+		s.after(time.Second, func() { s.noteMembers(d, incident) }) // PagerDuty's times are whole seconds
 	case !d.screen(a).acknowledged && k.instance.Acknowledge(key, responder):
 		s.noteDeed(deed{to: d, verb: toAcknowledge}, key)
 	}
@@ -232,11 +234,15 @@ func (s *site) giveTicket(d destination, a *alert) {
 func (s *site) merge(d destination, a *alert) {
 	if into := s.someOpenAt(d); d.dialect == pagerDuty && d.account.pager.Merge(d.key(a), d.key(into), responder) {
 		s.note(a.name, "somebody merges it into %s at %s", into.name, d.host)
-		target := d.screen(into)
-		for _, member := range s.alerts {
-			if target.acknowledged && d.screen(member) == target {
-				member.acknowledgedAt = append(member.acknowledgedAt, d.receiver)
-			}
+		s.noteMembers(d, d.screen(into))
+	}
+}
+
+// noteMembers notes that a person's acknowledgement of the incident also covers the alerts that it has now.
+func (s *site) noteMembers(d destination, incident screen) {
+	for _, member := range s.alerts {
+		if incident.acknowledged && d.screen(member) == incident {
+			member.acknowledgedAt = append(member.acknowledgedAt, d.receiver)
 		}
 	}
 }
