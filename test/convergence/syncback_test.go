@@ -198,9 +198,13 @@ func (d deed) lastEvent() time.Time { return d.lastSent().Add(d.to.account.usual
 // stands reports whether the vendor still shows the deed's result.
 func (d deed) stands() bool {
 	now := d.to.screen(d.alert)
+	_, events := d.to.state(d.to.key(d.alert))
 	if d.verb == toClose {
-		_, events := d.to.state(d.to.key(d.alert))
 		return !now.open && d.undone.IsZero() && !events[len(events)-1].closes && (d.byJob || !d.lastEvent().After(d.at))
+	}
+	endsLater := func(e event) bool { return e.closes && e.at.Add(d.to.account.usual.EventDelay).After(d.at) }
+	if d.verb == toAcknowledge && slices.ContainsFunc(events, endsLater) {
+		return false // it was for an earlier life, even if the next one has joined the same group
 	}
 	if d.verb == toAcknowledge && d.to.dialect == serviceNow && now.lastWriter != responder {
 		return false
