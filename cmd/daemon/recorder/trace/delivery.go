@@ -154,7 +154,11 @@ func (s *story) existedEarlier() bool {
 // excludedFromTheStart reports whether an open alert has not changed since before the destination, and the cluster state shows that it
 // was not sent. That state has no gaps from restarts and failovers, but it forgets a close. So it proves nothing after a change.
 func (s *story) excludedFromTheStart() bool {
-	unchanged := s.latest.State != alert.StateClosed && s.latest.LastModified < max(s.dest.Added, s.dest.Floor)
+	newest := max(s.raised, s.latest.LastModified) // after SCOM's clock was set back, the latest version may look the oldest
+	for i := range s.all {
+		newest = max(newest, s.all[i].LastModified)
+	}
+	unchanged := s.latest.State != alert.StateClosed && newest < max(s.dest.Added, s.dest.Floor)
 	_, handled := s.Handled(s.dest.Pipeline, s.id)
 	return s.excluded && s.stream == streamAlerts && unchanged && !handled && !s.Leaderless && !s.existedEarlier()
 }

@@ -63,7 +63,9 @@ func TestAnOlderAlertThatHasClosedOrChangedMayHaveBeenSentInAGap(t *testing.T) {
 	closed, changed := receipt(now.Add(-time.Hour)), receipt(now.Add(-time.Minute))
 	closed.State, closed.At = alert.StateClosed, added
 	changed.Raised, changed.Fate, changed.Pipeline = closed.LastModified, alert.FateHeld, "alerts/pager"
-	for _, e := range []record.Entry{closed, changed} {
+	backdated := changed // by a clock that was set back
+	backdated.Raised, backdated.LastModified = changed.LastModified, closed.LastModified
+	for _, e := range []record.Entry{closed, changed, backdated} {
 		k := oneLAM()
 		k.Destinations, k.Gaps = append(k.Destinations, Destination{Pipeline: "alerts/pager", Added: added, Floor: added}), []Gap{{Node: "a", Until: now}}
 		lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, e)).Alerts
