@@ -161,8 +161,11 @@ func (s *site) hadItsMinute(d deed) bool { return s.hadMinutes(d, 1) }
 func (s *site) hadMinutes(d deed, n time.Duration) bool {
 	k, minute, troubled := d.to.account, span{time.Now().Add(-n * time.Minute), time.Now()}, false
 	// An alert is not compared while an event of it waits to be repeated. A receiver's fault joins excused only when it has ended.
-	mayWait := d.alert.ordered[d.to.receiver] || s.rewound.After(d.lastSent()) || d.alert.now().at.After(d.lastSent())
+	mayWait := d.alert.ordered[d.to.receiver] || d.alert.now().at.After(d.lastSent())
 	d.to.change(func() { troubled = d.to.excused.overlap(minute) || d.to.fault != healthy && mayWait })
+	if s.rewound.After(d.alert.raised()) && (s.rewound.After(d.lastSent()) || d.lastSent().After(minute.from)) {
+		return false // likewise until a rewind has sent it again, which takes minutes at a pager; checkAllFollowed still applies
+	}
 	troubled = troubled || s.packs.failing.overlap(minute) // a ticket is written at the address of a look-up
 	if troubled || s.excused.overlap(minute) || s.lags.overlap(minute) || k.unreadable.overlap(minute) {
 		return false
