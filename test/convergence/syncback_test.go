@@ -175,6 +175,9 @@ func (s *site) hadMinutes(d deed, n time.Duration) bool {
 		return false
 	}
 	shown := d.at.Add(k.entryDelay)
+	if sent := d.lastSent(); d.to.dialect == serviceNow { // unconfirmed until its batch ends, and a search for refused alerts takes many requests
+		d.to.change(func() { shown = latest(shown, d.to.busy.after(sent)) })
+	}
 	if d.byJob {
 		shown = latest(shown, d.lastEvent()).Add(incidentJob)
 	}
