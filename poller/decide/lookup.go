@@ -50,7 +50,7 @@ func (p *Policy) Undecided(a *alert.Alert, k Known, t *Times) bool {
 func (p *Policy) wasNew(a *alert.Alert, k Known, t *Times) bool {
 	raised, unseenFrom := alert.MillisOf(a.TimeAdded), t.Began
 	if t.Resumed && !t.Replay {
-		unseenFrom = t.Judged + 1
+		unseenFrom = max(t.Judged+1, t.Floor)
 	}
 	return raised >= min(unseenFrom, t.Began) && !t.inFuture(raised) && t.Now.Sub(raised) < staysNew+p.Hold+k.Waited
 }

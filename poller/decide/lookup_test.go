@@ -55,3 +55,15 @@ func TestWhatAnUndecidedFilterDoesOnceTheWaitIsOver(t *testing.T) {
 		}
 	}
 }
+
+// Just after a first start, the cursor can still be before it.
+func TestAFailoverMakesNoAlertFromBeforeTheFirstStartNew(t *testing.T) {
+	start := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	floor := alert.MillisOf(start)
+	times := Times{Floor: floor, Judged: floor.Add(-time.Hour), Began: floor.Add(time.Minute), Now: floor.Add(time.Minute), Resumed: true}
+	for raised, want := range map[time.Duration]bool{-time.Minute: false, time.Second: true} {
+		if got := new(Policy).wasNew(&alert.Alert{TimeAdded: start.Add(raised)}, Known{}, &times); got != want {
+			t.Errorf("raised %v after the first start: got new %t, want %t", raised, got, want)
+		}
+	}
+}
