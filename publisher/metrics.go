@@ -1,7 +1,8 @@
 package publisher
 
 import (
-	"errors"
+	"slices"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -11,43 +12,48 @@ type Metrics struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
 	bytes    *prometheus.CounterVec
+
+	mu           sync.Mutex // guards destinations, and which series exist
+	destinations []string
 }
 
 // NewMetrics registers the metrics and creates the series of the named destinations at zero.
-// Settings are applied live, so a second call with the same registry goes on with the same metrics.
 func NewMetrics(reg prometheus.Registerer, destinations ...string) *Metrics {
 	m := &Metrics{
-		requests: register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
+		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "scomconnector_publish_total",
 			Help: "Requests to destinations, by outcome.",
-		}, []string{"destination", "outcome"})),
-		seconds: register(reg, prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		}, []string{"destination", "outcome"}),
+		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "scomconnector_publish_duration_seconds",
 			Help:    "Time from sending a request with events to the end of its response.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
-		}, []string{"destination"})),
-		bytes: register(reg, prometheus.NewCounterVec(prometheus.CounterOpts{
+		}, []string{"destination"}),
+		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "scomconnector_publish_bytes_total",
 			Help: "Bytes of request bodies that were accepted.",
-		}, []string{"destination"})),
+		}, []string{"destination"}),
 	}
-	for _, d := range destinations {
-		m.declare(d)
-	}
+	reg.MustRegister(m.requests, m.seconds, m.bytes)
+	m.SetDestinations(destinations)
 	return m
 }
 
-func register[C prometheus.Collector](reg prometheus.Registerer, c C) C {
-	err := reg.Register(c)
-	if have, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
-		if c, ok := have.ExistingCollector.(C); ok {
-			return c
+// SetDestinations creates the series of new destinations, and deletes those of all that are not named.
+func (m *Metrics) SetDestinations(names []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, name := range m.destinations {
+		if !slices.Contains(names, name) {
+			m.requests.DeletePartialMatch(prometheus.Labels{"destination": name})
+			m.seconds.DeleteLabelValues(name)
+			m.bytes.DeleteLabelValues(name)
 		}
 	}
-	if err != nil {
-		panic(err) // two different metrics of one name: a fault of the program
+	for _, name := range names {
+		m.declare(name)
 	}
-	return c
+	m.destinations = names
 }
 
 // declare creates the destination's series.
@@ -60,6 +66,11 @@ func (m *Metrics) declare(destination string) {
 }
 
 func (m *Metrics) observe(destination string, out outcome, size int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !slices.Contains(m.destinations, destination) { // the last request of a removed one
+		return
+	}
 	m.requests.WithLabelValues(destination, string(out.label)).Inc()
 	m.seconds.WithLabelValues(destination).Observe(out.took.Seconds())
 	if out.class == accepted {

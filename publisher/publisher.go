@@ -119,7 +119,6 @@ func New(cfg Config, log hclog.Logger, m *Metrics) (*Destination, error) {
 		ep.name = unique(taken, ep.name)
 		d.endpoints = append(d.endpoints, ep)
 	}
-	m.declare(cfg.Name)
 	ctx, stop := context.WithCancel(context.Background())
 	d.stop = stop
 	for _, ep := range d.endpoints {

@@ -290,9 +290,7 @@ func TestTheBatchMayBeReusedAfterPublish(t *testing.T) {
 func TestMetricsStartAtZeroAndCount(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	m := publisher.NewMetrics(reg, "default", "other")
-	if again := publisher.NewMetrics(reg, "third"); again == nil {
-		t.Fatal("a second NewMetrics must go on with the same metrics")
-	}
+	m.SetDestinations([]string{"default", "other", "third"})
 	l := lam(t, publishertest.Options{})
 	cfg := to(l)
 	cfg.Name, cfg.ProbeEvery = "default", time.Hour
@@ -314,6 +312,11 @@ func TestMetricsStartAtZeroAndCount(t *testing.T) {
 		if v, ok := got[series]; !ok || v != want {
 			t.Errorf("%s: got %v (there: %v), want %v", series, v, ok, want)
 		}
+	}
+	m.SetDestinations(nil)
+	d.Publish(t.Context(), events(5), noOptions)
+	if got := gather(t, reg); len(got) > 0 {
+		t.Errorf("removed destinations have the series %v", got)
 	}
 }
 

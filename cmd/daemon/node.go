@@ -101,7 +101,7 @@ func (n *node) assemble(c coordination) {
 	node := n.opts.Node
 	n.coord, n.live, n.peers = c, c.View().State, rpc.New(c, node.NodeID, n.opts.Version)
 	n.settings = settings.NewCurrent(n.live, node.Dir, func(cfg *settings.Cluster) {
-		publisher.NewMetrics(n.reg, destinationNames(cfg)...) // their series exist from now on
+		n.publishing.SetDestinations(destinationNames(cfg))
 	})
 	n.certs = newCertificates(node, c, n.peers)
 	n.recorder = recorder.New(recorder.Config{Node: node, Dir: n.opts.RecordDir, Cluster: c, Peers: n.peers, Log: n.log})
