@@ -22,8 +22,8 @@ type Settings interface {
 	Version(n uint64) (v1.Settings, error)
 	// Shorten leaves out of a version what only operators may see.
 	Shorten(whole v1.Settings) v1.Settings
-	// Preview returns the warnings about a change.
-	Preview(c Change) ([]string, error)
+	// Preview returns the warnings and notes about a change.
+	Preview(c Change) (v1.SettingsPreview, error)
 	// Versions lists those that are kept, newest first, without their texts.
 	Versions() []v1.SettingsVersion
 	// Values lists what the text of a version sets, and the defaults that it leaves in force.
@@ -131,9 +131,9 @@ func (s *server) previewConfig(r *http.Request, _ string) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	warnings, err := s.deps.Settings.Preview(change)
-	fill(&warnings)
-	return done{body: v1.SettingsPreview{Warnings: warnings}, what: "preview of settings; nothing was changed"}, err
+	preview, err := s.deps.Settings.Preview(change)
+	fill(&preview.Warnings)
+	return done{body: preview, what: "preview of settings; nothing was changed"}, err
 }
 
 // ErrNotTested: new addresses and secrets could not be tried; the wrapping says why.
@@ -145,20 +145,20 @@ func (s *server) testConfig(r *http.Request, _ string) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	warnings, err := s.deps.Settings.Preview(Change{Text: text})
+	preview, err := s.deps.Settings.Preview(Change{Text: text})
 	if err != nil {
 		return done{}, err
 	}
 	servers, err := s.deps.Actions.TestSettings(r.Context(), text)
 	if errors.Is(err, ErrInvalid) || errors.Is(err, ErrWitness) { // nothing was sent
-		warnings = nil
+		preview.Warnings = nil
 	}
 	what := "test of settings"
 	for _, t := range servers {
 		what += fmt.Sprintf("; %s: %s", t.Server, t.Result)
 	}
 	fill(&servers)
-	return done{body: v1.SettingsTested{Servers: servers, Warnings: warnings}, what: what, warnings: warnings}, err
+	return done{body: v1.SettingsTested{Servers: servers, Warnings: preview.Warnings}, what: what, warnings: preview.Warnings}, err
 }
 
 func settingsText(r *http.Request) ([]byte, error) {

@@ -1356,6 +1356,8 @@ components:
           type: integer
         holdSeconds:
           type: number
+        effect:
+          $ref: "#/components/schemas/SimulatedEffect"
         startsNow:
           type: boolean
           description: The destination is new, with FirstStart now, so it does not get the alerts of sentThen at the start.
@@ -1416,6 +1418,20 @@ components:
         acknowledged:
           type: boolean
           description: The destination is a pager, and the alert opens no incident there while it is Acknowledged.
+    SimulatedEffect:
+      type: object
+      description: What happens to the open alerts as soon as the settings are in use. Absent for a destination that is not affected.
+      required: [opened, pager, outdated]
+      properties:
+        opened:
+          type: integer
+          description: Open alerts that the destination lacks, and is sent.
+        pager:
+          type: boolean
+          description: Each of those pages.
+        outdated:
+          type: integer
+          description: Alerts that are open at the destination, and whose events would be different now. They are not sent again.
     SimulatedReason:
       type: object
       required: [part, count, name, host]
@@ -1549,6 +1565,11 @@ components:
         warnings:
           type: array
           description: One for each existing secret that goes to another host or proxy, and one if the text is shortened
+          items:
+            type: string
+        notes:
+          type: array
+          description: One for each destination that is new, continues another one, or is removed
           items:
             type: string
     ServerTest:

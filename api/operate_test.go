@@ -34,7 +34,7 @@ func (f *fakeSettings) Version(n uint64) (v1.Settings, error) {
 
 func (*fakeSettings) Shorten(whole v1.Settings) v1.Settings { return whole }
 
-func (*fakeSettings) Preview(Change) ([]string, error) { return nil, nil }
+func (*fakeSettings) Preview(Change) (v1.SettingsPreview, error) { return v1.SettingsPreview{}, nil }
 
 func (f *fakeSettings) Values(string) []page.Setting {
 	return []page.Setting{

@@ -14,6 +14,9 @@ const FlagPrefix = "flag:"
 // FlagReplay is set with a rewind, until a pipeline has caught up: the position alone does not say when the rewind was.
 const FlagReplay = FlagPrefix + "replay"
 
+// FlagNewFilter is set when the selection changes, until a reconcile has applied it to the open alerts and those are delivered.
+const FlagNewFilter = FlagPrefix + "new-filter"
+
 // A CountFlag is the beginning of a flag that ends with a number, mostly of alerts that a new leader would need a reconcile to count.
 type CountFlag string
 

@@ -45,6 +45,15 @@ type SimulatedDestination struct {
 	FreedAcknowledged int `json:"freedAcknowledged,omitempty"`
 	// StartsNow: the destination is new, with FirstStart "now". SentThen is what it selects, but it does not get these alerts at the start.
 	StartsNow bool `json:"startsNow,omitempty"`
+	// Effect is nil if the destination is not affected, or no running node of this release has made the trial.
+	Effect *SimulatedEffect `json:"effect,omitempty"`
+}
+
+// SimulatedEffect is what happens to SCOM's open alerts at one destination as soon as the other settings are in use.
+type SimulatedEffect struct {
+	Opened   int  `json:"opened"`   // the destination lacks them, and is sent them
+	Pager    bool `json:"pager"`    // each of those pages
+	Outdated int  `json:"outdated"` // it has them, and their events would be different now, but they are not sent again
 }
 
 // SimulatedAlert is what becomes of one alert.

@@ -146,13 +146,13 @@ func TestSettingsOfBothSidesStayInTheHistory(t *testing.T) {
 
 func TestAdoptedSettingsKeepTheirAuthorsAndTheLimit(t *testing.T) {
 	var texts []string
-	for i := range maxConfigVersions {
+	for i := range MaxConfigVersions {
 		texts = append(texts, fmt.Sprint("text ", i))
 	}
 	s := settings(t, texts...)
 	mustApply(t, s, 1, adoption(t, "text 0", "x"))
 	h := s.ConfigHistory()
-	if len(h) != maxConfigVersions || h[0].Version != 22 || string(h[0].Text) != "text 19" || h[0].Author != "here" || !h[0].At.Equal(t0) {
+	if len(h) != MaxConfigVersions || h[0].Version != 22 || string(h[0].Text) != "text 19" || h[0].Author != "here" || !h[0].At.Equal(t0) {
 		t.Errorf("got %d versions, in use %+v, want the last of 20 put back as version 22", len(h), h[0])
 	}
 	if string(h[1].Text) != "x" || h[1].Author != "there" || !h[1].At.Equal(t0.Add(time.Hour)) {

@@ -23,7 +23,7 @@ func (c ConfigVersion) Sum() uint64 { return crc64.Checksum(c.Text, sumTable) }
 
 func (c ConfigVersion) sum() ConfigSum { return ConfigSum{Version: c.Version, Sum: c.Sum()} }
 
-// configs are the versions of the settings: oldest first, without a gap, at most maxConfigVersions.
+// configs are the versions of the settings: oldest first, without a gap, at most MaxConfigVersions.
 type configs []ConfigVersion
 
 // Config is the current version of the settings; Version is 0 if there is none yet.
@@ -104,7 +104,7 @@ func (c *configs) add(v ConfigVersion) []Part {
 	v.Version = c.current().Version + 1
 	parts := []Part{{Kind: PartConfig, Version: v.Version}}
 	*c = append(*c, v)
-	if len(*c) > maxConfigVersions {
+	if len(*c) > MaxConfigVersions {
 		parts = append(parts, Part{Kind: PartConfig, Version: (*c)[0].Version})
 		*c = slices.Clone((*c)[1:])
 	}

@@ -160,7 +160,7 @@ func TestCommandsBeyondTheLimitsAreReadAndApplied(t *testing.T) {
 		SetPipelines{Names: make([]string, MaxPipelines+1), Carry: map[string]string{long: long}, At: t0},
 		SetMaintenance{Node: long, On: true, Unless: make([]string, maxMaintenance+1), At: t0},
 		AdoptPipeline{Node: long, Epoch: Epoch{1, long}, Pipeline: long, Raised: kinds[:2]},
-		AdoptSettings{Node: "n", Text: make([]byte, 2*MaxConfigText), At: t0, Known: make([]ConfigSum, 2*maxConfigVersions)},
+		AdoptSettings{Node: "n", Text: make([]byte, 2*MaxConfigText), At: t0, Known: make([]ConfigSum, 2*MaxConfigVersions)},
 		Accept{Request: large, MaxEntries: 2 * MaxOutbox, MaxBytes: 2 * MaxOutboxBytes},
 		Settle{Settled: []Settlement{{ID: long, Outcome: Done}}, At: t0},
 		Discard{IDs: []string{long}},
@@ -223,7 +223,7 @@ func TestASnapshotBeyondTheLimitsIsRestored(t *testing.T) {
 // Nodes of two versions apply the same log, and a log is applied again after a restart: another limit would make another state of it, on
 // that node alone.
 func TestLimitsOfWhatIsAppliedNeverChange(t *testing.T) {
-	got := fmt.Sprint(MaxRemembered, MaxParked, MaxParkedBytes, MaxOutbox, MaxOutboxBytes, MaxSettled, KeepSettled, MaxPipelines, maxKinds, maxConfigVersions,
+	got := fmt.Sprint(MaxRemembered, MaxParked, MaxParkedBytes, MaxOutbox, MaxOutboxBytes, MaxSettled, KeepSettled, MaxPipelines, maxKinds, MaxConfigVersions,
 		maxChanges, maxText, maxNotes, maxNoteText, maxReason, maxMaintenance, maxLogons, keepLogons, unknownOutcomes, KeepRemoved, bucketMillis)
 	const want = "500000 1000 16777216 1000000 1073741824 1000 24h0m0s 64 64 20 100 512 50 2048 1024 32 64 24h0m0s 2 168h0m0s 10000"
 	if got != want {

@@ -44,15 +44,16 @@ const (
 	KeepSettled = 24 * time.Hour
 	// MaxPipelines includes the removed ones that are still kept.
 	MaxPipelines = 64
+	// MaxConfigVersions of the settings are kept for a rollback.
+	MaxConfigVersions = 20
 
-	maxOrders         = 1000 // alerts to be sent whatever the Filter says, of a pipeline
-	maxKinds          = 64   // raised self-alerts of a pipeline; the kinds are a closed set of a few
-	maxConfigVersions = 20   // kept for roll-back
-	maxChanges        = 100  // leader changes kept for the page
-	maxText           = 512  // bytes kept of a reason or author: a sentence, not a document
-	maxNotes          = 50   // notes of merges kept for the page
-	maxNoteText       = 2048
-	maxReason         = 1 << 10 // bytes kept of SCOM's words about a request
+	maxOrders   = 1000 // alerts to be sent whatever the Filter says, of a pipeline
+	maxKinds    = 64   // raised self-alerts of a pipeline; the kinds are a closed set of a few
+	maxChanges  = 100  // leader changes kept for the page
+	maxText     = 512  // bytes kept of a reason or author: a sentence, not a document
+	maxNotes    = 50   // notes of merges kept for the page
+	maxNoteText = 2048
+	maxReason   = 1 << 10 // bytes kept of SCOM's words about a request
 	// maxMaintenance bounds the nodes with a flag. Their notes, and the three of Merge's own, fit in maxNotes.
 	maxMaintenance = 32
 	maxLogons      = 64             // accounts and their secrets

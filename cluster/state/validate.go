@@ -42,8 +42,8 @@ func validate(c Command) error {
 	case AdoptPipeline:
 		return errors.Join(checkYielded(op.Node, op.Epoch), checkName("pipeline", op.Pipeline), checkKinds(op.Raised), checkParkedTimes(op.Parked))
 	case AdoptSettings:
-		if len(op.Known) > maxConfigVersions {
-			return fmt.Errorf("%d known versions of the settings are more than the %d that are kept", len(op.Known), maxConfigVersions)
+		if len(op.Known) > MaxConfigVersions {
+			return fmt.Errorf("%d known versions of the settings are more than the %d that are kept", len(op.Known), MaxConfigVersions)
 		}
 		return errors.Join(checkYielded(op.Node, op.Epoch), checkText(op.Text), checkTime(op.At))
 	case AdoptNote:

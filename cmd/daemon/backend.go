@@ -8,7 +8,7 @@ import (
 	"scomconnector/cluster/etcdnode"
 	"scomconnector/cluster/peer"
 	"scomconnector/cluster/raftnode"
-	"scomconnector/cmd/daemon/delivery"
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 )
 
@@ -47,7 +47,10 @@ func (n *node) openBackend() (backend, error) {
 	cfg := raftConfig(n.opts.Node, n.opts.Version)
 	cfg.Listener, cfg.Dial, cfg.Memory, cfg.BeforeWrite = n.opts.ClusterListener, n.dialMember, n.opts.Memory, n.opts.BeforeWrite
 	cfg.MayTakeOver, cfg.Serve, cfg.OnHandover = n.mayTakeOver, n.serveAsk, n.countHandover
-	cfg.OtherNames, cfg.Pulse = delivery.OtherNames, n.opts.Pulse
+	cfg.Pulse = n.opts.Pulse
+	cfg.OtherNames = func(history []state.ConfigVersion, pipeline string) []string {
+		return settings.HistoryOf(history, n.opts.Node.Dir).OtherNames(pipeline)
+	}
 	b, err := raftnode.Open(cfg, log, n.reg)
 	if err != nil {
 		return nil, err

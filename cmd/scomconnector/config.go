@@ -243,14 +243,17 @@ func planned(n *node, file string) (*plan, error) {
 }
 
 func (p *plan) compare() error {
-	d, err := settings.Diff([]byte(p.current.Text), p.comparable(), p.earlier...)
+	d, err := settings.Diff([]byte(p.current.Text), p.comparable())
 	if err != nil {
 		return hinted{p.named(err), "nothing was changed; correct this line and try again"}
 	}
 	if p.current.Shortened {
 		d.Notes = append(d.Notes, "without the operator token, comments and secrets are not compared")
 	}
-	p.diff = d
+	if p.diff = d; p.current.Version > 0 && p.touches([]string{"Destinations", "MoogServers"}) {
+		preview, _ := p.node.PreviewSettings(context.Background(), p.text, p.from) // a reader gets none
+		p.diff.Notes = slices.Insert(d.Notes, 0, preview.Notes...)
+	}
 	return nil
 }
 
@@ -285,7 +288,7 @@ func (p *plan) print(t terminal) {
 		fmt.Fprintln(t.out, sealedText.ReplaceAllString(changeLine(c), "sealed:...$1"))
 	}
 	for _, note := range p.diff.Notes {
-		fmt.Fprintf(t.out, "note: %s\n", note)
+		fmt.Fprintf(t.out, "note: %s\n", v1.Harmless(note))
 	}
 }
 

@@ -89,7 +89,8 @@ func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
 	}{
 		{"no change", nil, "", "diff FILE", 0, `^\S+new.json is the same as version 1, which is in use\n$`, `^$`},
 		{"a comment", []string{`"ConnectorName"`, "// ours\n\"ConnectorName\""}, "", "diff FILE", 0, `differs from version 1 in comments and layout only\n$`, `^$`},
-		{"what would change", []string{`"ConnectorName"`, `"Filter": "true", "ConnectorName"`}, "", "diff FILE", 0, `new.json, against version 1:\n  \+ Filter: "true"\n$`, `^$`},
+		{"what would change", []string{`"ConnectorName"`, `"Filter": "true", "ConnectorName"`}, "", "diff FILE", 0,
+			`new.json, against version 1:\n  \+ Filter: "true"\ndefault: 0 open alerts are sent now.\n$`, `^$`},
 		{"as JSON", []string{`"demo"`, `"demo2"`}, "", "diff --json FILE", 0, `(?s)^{\n  "version": 1,\n  "changes": \[\n.*"key": "ConnectorName",\n.*"notes": \[\]\n}\n$`, `^$`},
 		{"no", []string{`"demo"`, `"demo2"`}, "n\n", "apply FILE", 1, `(?s)  ~ ConnectorName: "demo" -> "demo2"\n.*\[y/N\] Nothing was changed.\n$`, `^$`},
 		{"faults", []string{`"demo"`, "\"demo\",\n\"Filtr\": 1, \"HeartbeatSeconds\": 3"}, "", "apply --yes FILE", 1, `^$`,

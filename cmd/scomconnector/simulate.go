@@ -24,8 +24,9 @@ import (
 var simulateCommand = command{
 	group: operateGroup, name: "simulate", arg: "[FILE]", short: "preview what settings would do with the last day's alerts",
 	about: `Runs the settings in FILE, or else the node's own, on SCOM's alerts: all open ones, and all that changed in the last 24
-hours. It shows how many would be sent or filtered out, by which part of the Filter, and which event fields would
-change. If the settings read SCOM's events, it does the same with those of the last 24 hours and the EventFilter.
+hours. It first says how many open alerts each affected destination would be sent at once. It then shows how many
+would be sent or filtered out if they were new, by which part of the Filter, and which event fields would change.
+If the settings read SCOM's events, it does the same with those of the last 24 hours and the EventFilter.
 Nothing is sent and nothing is changed.
 
 A running node does this in up to 30 seconds. If this machine's node does not run, and always with --moogsoft or --noise,
@@ -165,6 +166,7 @@ func (s *simulation) print(t terminal, result v1.Simulation) {
 		printSimulatedEvent(t, result, s.file)
 		return
 	}
+	printEffects(t, result)
 	printSimulation(t, result, s.file, s.file != "")
 	printMoves(t.out, result.Moves)
 	printSimulatedAlerts(t, result.Destinations, "ALERT")
@@ -255,6 +257,29 @@ func sendsNothing(s v1.Simulation) bool {
 		all = slices.Concat(all, s.Events.Destinations)
 	}
 	return slices.ContainsFunc(all, func(d v1.SimulatedDestination) bool { return d.SentThen == 0 && d.SentNow > 0 })
+}
+
+// printEffects says what happens as soon as the settings are in use, in one line for each affected destination.
+func printEffects(t terminal, s v1.Simulation) {
+	for _, d := range s.Destinations {
+		e, name := d.Effect, v1.OneLine(d.Name)
+		if e == nil {
+			continue
+		}
+		count, one, many := openAlerts(e.Opened), "is sent", "are sent"
+		if e.Pager {
+			one, many = "pages", "page"
+		}
+		if s.More {
+			count = "at least " + count
+		}
+		fmt.Fprintf(t.out, "%s: %s %s now.", name, count, human.Plural(e.Opened, one, many))
+		if e.Outdated > 0 {
+			fmt.Fprintf(t.out, " The event of %s changes, but is not sent again until you run: scomconnector send --open --destination %s",
+				openAlerts(e.Outdated), name)
+		}
+		fmt.Fprintln(t.out)
+	}
 }
 
 // printSimulation prints the counts and the warnings or, in full, also why and what. An empty name: the settings in use were tried.
@@ -359,7 +384,9 @@ func printChanges(t terminal, d *v1.SimulatedDestination) {
 func shownValue(text string) string { return cmp.Or(v1.OneLine(text), "(none)") }
 
 // selects are the keys of the settings that decide what is sent, and how it looks.
-var selects = []string{"Filter", "Mapping", "SeverityMap", "Destinations", "EventFilter", "EventMapping"}
+var selects = []string{
+	"Filter", "Mapping", "SeverityMap", "Destinations", "EventFilter", "EventMapping", "ManagementGroup", "ConnectorUrl", "WebConsoleUrl",
+}
 
 // touches reports whether the plan changes a key with one of these beginnings.
 func (p *plan) touches(prefixes []string) bool {
@@ -373,7 +400,9 @@ func (p *plan) touches(prefixes []string) bool {
 func (p *plan) simulated(t terminal) (nothing bool) {
 	inUse, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{}) // masks do not hide the addresses
 	next, _ := settings.ParseCluster("", p.text, settings.Options{})
-	if !p.touches(selects) && !p.generated && len(inUse.Moves(next)) == 0 || p.current.Version == 0 {
+	origins := inUse.OriginsOf(next)
+	sameReceivers := len(origins.Moves(next)) == 0 && len(origins.Notes(inUse, next)) == 0
+	if !p.touches(selects) && !p.generated && sameReceivers || p.current.Version == 0 {
 		return false
 	}
 	s, err := p.node.Simulate(context.Background(), p.text, v1.SimulateQuery{})
@@ -388,10 +417,11 @@ func (p *plan) simulated(t terminal) (nothing bool) {
 			return slices.ContainsFunc(inUse.OfAlerts(), func(old settings.Destination) bool { return old.Name == d.Name })
 		})
 	}
-	if !p.node.json && (s.Tried > 0 || s.Events != nil) {
-		printSimulation(t, s, p.name, false)
-	}
 	if !p.node.json {
+		printEffects(t, s)
+		if s.Tried > 0 || s.Events != nil {
+			printSimulation(t, s, p.name, false)
+		}
 		printMoves(t.out, s.Moves)
 		p.movesShown = true
 	}

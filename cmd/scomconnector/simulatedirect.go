@@ -83,6 +83,9 @@ func (s *simulation) direct(t terminal, n *node, own *settings.Node, status *v1.
 			why = "This command has read SCOM itself, not through the running node"
 		}
 		fmt.Fprintf(t.out, "%s, with %s. Nothing was sent or changed.\n", why, name)
+		if s.file != "" {
+			fmt.Fprintln(t.out, "Only a running node can count the open alerts that this change would send at once.")
+		}
 		s.print(t, result.Simulation)
 		if result.Moogsoft != nil {
 			printCompared(t, result.Moogsoft, s)
@@ -169,7 +172,7 @@ func (s *simulation) read(ctx context.Context, shown *progress, own *settings.No
 	defer cancel()
 	result.Simulation, err = run.Simulate(ctx, s.query)
 	result.Moves = []v1.Move{}
-	for _, m := range inUse.Moves(tried) {
+	for _, m := range inUse.OriginsOf(tried).Moves(tried) {
 		result.Moves = append(result.Moves, v1.Move{Destination: m.To.Name})
 	}
 	return result, err

@@ -18,6 +18,7 @@ type Current struct {
 	cfg     *Cluster   // of the version that was read last
 	version uint64
 	text    []byte
+	parsed  map[uint64]func() *Cluster // the kept versions, by the sum of their text
 }
 
 // NewCurrent reads the settings in st. dir is the folder of node.json; onNew is called with each version that is read.
@@ -60,13 +61,24 @@ func (s *Current) Now() (*Cluster, error) {
 	}
 }
 
-// Earlier are the versions that are kept besides the one in use, newest first, as far as this program can read them.
-func (s *Current) Earlier() (all []*Cluster) {
-	for i, c := range s.state.ConfigHistory() {
-		if i > 0 {
-			cfg, _ := ParseCluster(InUse, c.Text, Options{Dir: s.dir})
-			all = append(all, cfg)
+// History is the versions that are kept.
+func (s *Current) History() History {
+	stored := s.state.ConfigHistory()
+	h, parsed := HistoryOf(stored, s.dir), map[uint64]func() *Cluster{}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, c := range stored {
+		sum := c.Sum()
+		if earlier := s.parsed[sum]; earlier != nil {
+			h[i].Settings = earlier
 		}
+		parsed[sum] = h[i].Settings
 	}
-	return all
+	s.parsed = parsed
+	return h
+}
+
+// OriginsOf says which pipelines the leader would continue if next came into use.
+func (s *Current) OriginsOf(next *Cluster) Origins {
+	return s.History().With(next).Origins(s.state.Pipelines())
 }

@@ -37,8 +37,8 @@ func (d *Difference) Keys() []string {
 }
 
 // Diff compares two texts of SCOMConnectorConfig.json key by key; an empty old text has no keys. It shows no secret. Either
-// text may be masked. The error says that one of them is not JSON. The versions before old show what a rollback renames.
-func Diff(old, text []byte, earlier ...[]byte) (Difference, error) {
+// text may be masked. The error says that one of them is not JSON.
+func Diff(old, text []byte) (Difference, error) {
 	d := Difference{Changes: []Change{}, Notes: []string{}}
 	if len(old) == 0 {
 		old = []byte("{}")
@@ -53,7 +53,7 @@ func Diff(old, text []byte, earlier ...[]byte) (Difference, error) {
 	}
 	w := differ{secrets: secretKeys(), to: &d}
 	w.object("", &a, &b)
-	d.Notes = append(d.Notes, consequences(old, text, earlier)...)
+	d.Notes = append(d.Notes, consequences(old, text)...)
 	return d, nil
 }
 
@@ -161,45 +161,16 @@ func addressOf(list string, v *hujson.Value) string {
 	return strings.Join(parts, " ")
 }
 
-// consequences are effects that the changed keys do not show.
-func consequences(old, text []byte, earlier [][]byte) []string {
+// consequences are effects that the changed keys do not show. Only a node can add those of Origins.Notes.
+func consequences(old, text []byte) []string {
 	a, _ := ParseCluster("", old, Options{})
 	b, _ := ParseCluster("", text, Options{})
-	before, after := map[string]bool{}, map[string]bool{}
-	for _, d := range a.AllDestinations() {
-		before[d.Name] = true
-	}
-	for _, d := range b.AllDestinations() {
-		after[d.Name] = true
-	}
 	var notes []string
-	versions := []*Cluster{a}
-	for _, text := range earlier {
-		c, _ := ParseCluster("", text, Options{})
-		versions = append(versions, c)
+	inUse := len(a.AllDestinations()) > 0
+	if inUse {
+		notes = eventNotes(a, b)
 	}
-	carried := map[string]bool{}
-	for _, d := range b.AllDestinations() {
-		previous := slices.DeleteFunc(OtherNames(d, versions), func(name string) bool { return !before[name] || after[name] })
-		switch {
-		case before[d.Name] || len(before) == 0:
-		case len(previous) > 0:
-			carried[previous[0]] = true
-			notes = append(notes, fmt.Sprintf("destination %s continues from the cursor of %s", d.Name, previous[0]))
-		default:
-			notes = append(notes, fmt.Sprintf("destination %s is new and starts with %s; if it is a renamed one, set PreviousName to its old name",
-				d.Name, b.firstStart(d)))
-		}
-	}
-	for _, d := range a.AllDestinations() {
-		if !after[d.Name] && !carried[d.Name] {
-			notes = append(notes, fmt.Sprintf("destination %s no longer receives anything; its cursor is kept for 7 days", d.Name))
-		}
-	}
-	if len(before) > 0 {
-		notes = append(notes, eventNotes(a, b)...)
-	}
-	if a.ManagementGroup != b.ManagementGroup && b.ManagementGroup != "" && len(before) > 0 {
+	if a.ManagementGroup != b.ManagementGroup && b.ManagementGroup != "" && inUse {
 		notes = append(notes, "ManagementGroup is part of every signature: if its value changes, alerts that are open at a destination will not be closed")
 	}
 	return append(notes, b.Warnings.others().without(a.Warnings)...)

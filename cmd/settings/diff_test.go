@@ -69,14 +69,6 @@ func TestDiffSaysWhatFollows(t *testing.T) {
 	}{
 		{"the same", old, named("", ""), ""},
 		{"the first settings", nil, named(""), ""},
-		{"renamed", old, named("", `, "Destination": "east"`),
-			"destination east is new and starts with all open alerts and what changed in the last 24h; if it is a renamed one, set PreviousName to its old name|" +
-				"destination default no longer receives anything; its cursor is kept for 7 days"},
-		{"renamed, said so", old, named("", `, "Destination": "east", "PreviousName": "default"`), "destination east continues from the cursor of default"},
-		{"a second one", old, named(`, "FirstStart": "now"`, "", `, "Destination": "east"`),
-			"destination east is new and starts with changes from now on; if it is a renamed one, set PreviousName to its old name"},
-		{"a copy of one that stays", old, named("", "", `, "Destination": "east", "PreviousName": "default"`),
-			"destination east is new and starts with all open alerts and what changed in the last 24h; if it is a renamed one, set PreviousName to its old name"},
 		{"management group", old, named(`, "ManagementGroup": "MG2"`, ""),
 			"ManagementGroup is part of every signature: if its value changes, alerts that are open at a destination will not be closed"},
 	} {

@@ -2,41 +2,35 @@ package settings
 
 import (
 	"net/url"
-	"slices"
 	"strings"
 )
 
 // Move is a destination that keeps its cursor and its list of sent alerts, although it may have become another receiver.
-type Move struct{ From, To Destination }
+type Move struct {
+	From Origin
+	To   Destination
+}
 
-// Moves are the destinations of alerts that have other receivers, another UrlSecret or another RoutingKey in next. A LAM that stays shows that
-// it is still the same Moogsoft. One that forgets alerts is left out, because it is sent all open alerts again and again anyway.
-func (c *Cluster) Moves(next *Cluster) (all []Move) {
+// Moves are the destinations of alerts that have another receiver in next. One that forgets alerts is left out, because it is sent all
+// open alerts again and again anyway.
+func (o Origins) Moves(next *Cluster) (all []Move) {
 	for _, to := range next.OfAlerts() {
-		from, known := c.Predecessor(to)
-		if !known || to.LifeCycle().Forgets {
-			continue
-		}
-		same := overlap(from.receivers(), to.receivers())
-		if a, b := from.entry, to.entry; same && a != nil && b != nil {
-			same = a.UrlSecret.sameAs(b.UrlSecret) && a.RoutingKey.sameAs(b.RoutingKey)
-		}
-		if !same {
+		if from, known := o.Of[to.Pipeline()]; known && !to.LifeCycle().Forgets && !to.SameReceiver(from.Destination) {
 			all = append(all, Move{from, to})
 		}
 	}
 	return all
 }
 
-// Predecessor is the destination of alerts whose pipeline d, of the next version of the settings, continues.
-func (c *Cluster) Predecessor(d Destination) (Destination, bool) {
-	all := c.OfAlerts()
-	for _, name := range append([]string{d.Name}, OtherNames(d, []*Cluster{c})...) {
-		if i := slices.IndexFunc(all, func(o Destination) bool { return o.Name == name }); i >= 0 {
-			return all[i], true
-		}
+// SameReceiver reports whether the alerts that were sent to one destination are open at the other: both have the same type, address and
+// account there. A LAM that stays shows that it is still the same Moogsoft.
+func (d Destination) SameReceiver(o Destination) bool {
+	if d.Type != o.Type || !overlap(d.receivers(), o.receivers()) {
+		return false
 	}
-	return Destination{}, false
+	a, b := d.entry, o.entry
+	return d.Type == TypeLAM || a.UrlSecret.sameAs(b.UrlSecret) && a.RoutingKey.sameAs(b.RoutingKey) && strings.EqualFold(a.RuleId, b.RuleId) &&
+		(d.Type != TypeApex || a.ApiKey.sameAs(b.ApiKey))
 }
 
 // receivers are the hosts, with a port other than the usual two: one machine may run a test instance next to the real one. A webhook's

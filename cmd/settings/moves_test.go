@@ -11,7 +11,7 @@ func TestAnotherPathIsAnotherWebhook(t *testing.T) {
 		return c
 	}
 	for url, want := range map[string]int{"https://hook/new": 1, "https://HOOK:443/old/": 0} {
-		if got := len(at("https://hook/old").Moves(at(url))); got != want {
+		if got := len(at("https://hook/old").OriginsOf(at(url)).Moves(at(url))); got != want {
 			t.Errorf("%s: got %d moves, want %d", url, got, want)
 		}
 	}

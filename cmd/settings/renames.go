@@ -2,12 +2,12 @@ package settings
 
 import "slices"
 
-// OtherNames are the names that d has in other versions of the settings, the nearest first. It follows PreviousName in both directions,
-// so that a rollback undoes a rename. A name that is used again for another address is a new destination, and has none.
-func OtherNames(d Destination, versions []*Cluster) []string {
+// otherNames are the names that d has in other versions of the settings, the nearest first. It follows PreviousName in both directions,
+// so that a rollback undoes a rename. A name that is used again for another receiver is a new destination, and has none.
+func otherNames(d Destination, versions History) []string {
 	var all []Destination
-	for _, c := range versions {
-		all = append(all, c.AllDestinations()...)
+	for _, v := range versions {
+		all = append(all, v.Settings().AllDestinations()...)
 	}
 	names := []string{d.Name}
 	add := func(name string) {
@@ -17,7 +17,7 @@ func OtherNames(d Destination, versions []*Cluster) []string {
 	}
 	add(d.PreviousName)
 	returns := slices.ContainsFunc(all, func(o Destination) bool {
-		return (o.Name == d.Name || o.PreviousName == d.Name) && d.sharesAddress(o)
+		return (o.Name == d.Name || o.PreviousName == d.Name) && d.SameReceiver(o)
 	})
 	next := 1
 	if returns {
@@ -34,10 +34,4 @@ func OtherNames(d Destination, versions []*Cluster) []string {
 		}
 	}
 	return names[1:]
-}
-
-func (d Destination) sharesAddress(o Destination) bool {
-	return slices.ContainsFunc(d.LAMs, func(a MoogServer) bool {
-		return slices.ContainsFunc(o.LAMs, func(b MoogServer) bool { return a.Address == b.Address })
-	})
 }

@@ -34,6 +34,16 @@ func (c *Cluster) Pipelines() []Destination {
 	return out
 }
 
+// pipeline is the destination whose pipeline has this name.
+func (c *Cluster) pipeline(name string) (Destination, bool) {
+	for _, d := range c.Pipelines() {
+		if d.Pipeline() == name {
+			return d, true
+		}
+	}
+	return Destination{}, false
+}
+
 // OfAlerts are those of the Pipelines that carry alerts.
 func (c *Cluster) OfAlerts() []Destination {
 	return slices.DeleteFunc(c.Pipelines(), func(d Destination) bool { return d.Stream == StreamEvents })

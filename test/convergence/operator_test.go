@@ -103,6 +103,9 @@ func apply(change func(*site, *destination)) func(*site) {
 func (s *site) rename(d *destination) {
 	if !d.removed {
 		d.previousName, d.name = d.name, fmt.Sprintf("%s-v%d", d.host, len(s.versions)+1)
+		if len(s.versions)%2 == 0 { // the receiver identifies it
+			d.previousName = ""
+		}
 	}
 }
 

@@ -370,7 +370,7 @@ func TestThePreviewOfAWiderFilterSaysWhatPages(t *testing.T) {
 		widen := func(d *destination) { d.filter = notInMaintenance }
 		d := s.preview(widen)
 		s.edit(widen)
-		if paged := to.openedAfter(s.began, all); paged != 2 || d.Freed-d.FreedAcknowledged != paged {
+		if paged := to.openedAfter(s.began, all); paged != 2 || d.Freed-d.FreedAcknowledged != paged || d.Effect.Opened != paged {
 			s.t.Errorf("%d have paged, want 2; the preview was %+v", paged, d)
 		}
 	})

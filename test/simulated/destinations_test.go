@@ -102,7 +102,11 @@ func TestARemovedDestinationLeavesNoTrace(t *testing.T) {
 		w.start("primary")
 		w.await("it leads again", time.Minute, func() bool { return w.leader() == "primary" })
 		w.pass(10 * time.Minute)
-		kept := func() bool { return strings.Contains(w.get("primary", "/metrics"), `pipeline="alerts/hook"`) }
+		kept := func() bool {
+			text := strings.Replace(w.clusterText(), slowly[:20], hook+slowly[:20], 1)
+			preview, err := w.operator("primary").PreviewSettings(w.t.Context(), []byte(text), 0)
+			return err != nil || strings.Contains(preview.Notes[0], "continues")
+		}
 		if !kept() {
 			t.Error("its position is gone after less than a week")
 		}

@@ -3,7 +3,6 @@ package simulated
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -100,20 +99,5 @@ func (w *world) loseRecord(id string) {
 	dir := filepath.Join(w.records, id)
 	w.await("the folder is gone, although the node writes into it", time.Minute, func() bool {
 		return errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600)) == nil
-	})
-}
-
-func TestThePreviewWarnsThatSkippedAlertsWillBeSent(t *testing.T) {
-	inWorld(t, site{settings: strings.Replace(hook, `"Type"`, `"FirstStart": "now", "Type"`, 1)}, func(w *world) {
-		defer w.openHook().Close()
-		w.raise(1)
-		w.awaitDelivered(time.Minute)
-		for firstStart, want := range map[string]int{`"now"`: 0, `"open"`: 1} {
-			text := strings.Replace(w.clusterText(), `"now"`, firstStart, 1)
-			s, err := w.operator("primary").Simulate(w.t.Context(), []byte(text), v1.SimulateQuery{})
-			if got := strings.Count(fmt.Sprint(s.Destinations), "sends all skipped alerts"); err != nil || got != want {
-				w.t.Errorf("FirstStart %s: got %d warnings and %v, want %d", firstStart, got, err, want)
-			}
-		}
 	})
 }

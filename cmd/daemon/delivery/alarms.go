@@ -49,10 +49,9 @@ func (r *Runner) orphans(f *feed, l *line) []string {
 	}
 	group, primary := r.state.ManagementGroup(), r.Node.Primary()
 	signature := func(c *settings.Cluster) string { return c.ClusterName(cmp.Or(c.ManagementGroup, group), primary) }
+	origins := f.cfg.OriginsOf(next)
 	continues := slices.ContainsFunc(next.Pipelines(), func(d settings.Destination) bool {
-		same := d.Stream == l.destination.Stream &&
-			(d.Name == l.destination.Name || slices.Contains(settings.OtherNames(d, []*settings.Cluster{f.cfg}), l.destination.Name))
-		return same && l.isPolled(next) && !pipelineConfig(next, d, 0).AlertsOnly
+		return origins.Of[d.Pipeline()].Pipeline == l.name && l.isPolled(next) && !pipelineConfig(next, d, 0).AlertsOnly
 	})
 	if continues && signature(next) == signature(f.cfg) {
 		return nil

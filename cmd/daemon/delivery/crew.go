@@ -104,14 +104,14 @@ func (c *crew) runs(name string) bool {
 }
 
 // due are the plans that have no running worker, and no predecessor to wait for.
-func (c *crew) due(plans []plan) (due []plan) {
-	earlier := sync.OnceValue(c.Settings.Earlier) // only a removed pipeline needs them
+func (c *crew) due(f *feed, plans []plan) (due []plan) {
+	origins := sync.OnceValue(func() settings.Origins { return c.origins(f) }) // only a draining pipeline needs them
 	for _, p := range plans {
 		if w := c.workers[p.name]; w != nil && (!w.retired || !isClosed(w.done)) {
 			continue
 		}
 		precedes := func(w *worker) bool {
-			return w.retired && !isClosed(w.done) && w.line != nil && w.line.precedes(p.line, !isPlanned(plans, w.name), earlier)
+			return w.retired && !isClosed(w.done) && w.line != nil && w.line.precedes(p.line, !isPlanned(plans, w.name), origins().Of[p.name])
 		}
 		if p.line == nil || !slices.ContainsFunc(c.shown, precedes) {
 			due = append(due, p)
@@ -123,19 +123,18 @@ func (c *crew) due(plans []plan) (due []plan) {
 // precedes reports whether the draining pipeline of l must end before that of next, which has another name, begins. After a rename
 // its last commit belongs to the position that is carried over. And where one destination's alarms pass to its other stream, a late
 // withdrawal would clear what the successor has raised.
-func (l *line) precedes(next *line, removed bool, earlier func() []*settings.Cluster) bool {
+func (l *line) precedes(next *line, removed bool, from settings.Origin) bool {
 	passesAlarms := !l.cfg.AlertsOnly && !next.cfg.AlertsOnly
 	if l.destination.Name == next.destination.Name {
 		return passesAlarms
 	}
-	sameKind := passesAlarms || l.events() == next.events()
-	return removed && sameKind && slices.Contains(settings.OtherNames(next.destination, earlier()), l.destination.Name)
+	return from.Pipeline == l.name || removed && passesAlarms && l.destination.SameReceiver(next.destination)
 }
 
 // start runs the worker of a plan, in place of the one that has ended.
 func (c *crew) start(ctx context.Context, f *feed, p plan) error {
 	if p.line != nil {
-		if err := c.flagRestored(ctx, p.line); err != nil {
+		if err := errors.Join(c.flagRestored(ctx, f, p.line), c.flagSelection(ctx, p.line)); err != nil {
 			return err
 		}
 	}

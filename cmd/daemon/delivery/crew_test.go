@@ -72,6 +72,7 @@ func TestASlowWebhookDoesNotDelayTheLAMDuringAChange(t *testing.T) {
 		"of the SCOM client":      add(`"MaxPollRetryAttempt": 7`),
 		"of the webhook":          {"hook:80/", "hook:80/v2"},
 		"of the webhook's name":   {`"Name": "hook"`, `"Name": "chat", "PreviousName": "hook"`},
+		"of only that name":       {`"Name": "hook"`, `"Name": "chat"`},
 		"of both names": {
 			`"Name": "hook"`, `"Name": "chat", "PreviousName": "hook"`, `"MoogUrl"`, `"Destination": "moog", "PreviousName": "default", "MoogUrl"`,
 		},
@@ -296,4 +297,29 @@ func TestAHandoverWaitsForATryOnlyIfTheDestinationAnswers(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestANameIsTakenWhileItsRemovedDestinationFinishesARequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, withHook)
+		other := publishertest.NewWebhook(publishertest.Webhook{Body: "object"})
+		ln, err := s.wire.Listen("other:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		other.Serve(ln)
+		defer other.Close()
+		defer s.lead()()
+		s.slowBacklog()
+		for _, entries := range []string{"", strings.Replace(withHook, "hook:80", "other:80", 1)} {
+			s.configure(entries)
+			s.pass(time.Millisecond)
+		}
+		s.await("all alerts at the other receiver", func() bool { return len(alertsAmong(other.Received())) == s.group.Len() })
+		for _, entries := range []string{"", withHook} {
+			s.configure(entries)
+			s.pass(time.Millisecond)
+		}
+		s.checkAllOnce()
+	})
 }

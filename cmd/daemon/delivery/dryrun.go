@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
@@ -19,13 +20,15 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-// DryRun tries settings on SCOM's alerts with the encoders of the pipelines. It only reads SCOM, and has neither destinations nor state.
+// DryRun tries settings on SCOM's alerts with the encoders of the pipelines. It only reads, and has no destinations.
 type DryRun struct {
 	node              *settings.Node
 	scom              *scom.Client
 	sdk               *sdk.Local // nil: scom is the leader's
-	inUse, tried      *settings.Cluster
-	groupInUse, group string // the management group's name with each of them
+	tried             *settings.Cluster
+	origins           settings.Origins // of tried
+	state             *state.State     // nil in a process that is no node
+	groupInUse, group string           // the management group's name with the settings in use, and with the tried ones
 }
 
 // OpenDryRun logs on to the SCOM that the tried settings name, for a process that is no node. The caller closes the result.
@@ -34,7 +37,7 @@ func OpenDryRun(ctx context.Context, node *settings.Node, inUse, tried *settings
 	if len(consoles.Consoles) == 0 {
 		return nil, cmp.Or(err, errors.New("ScomServers is empty"))
 	}
-	r := &DryRun{node: node, inUse: inUse, tried: tried, sdk: sdk.NewLocal(node.SDK("", hclog.NewNullLogger()))}
+	r := &DryRun{node: node, tried: tried, origins: inUse.OriginsOf(tried), sdk: sdk.NewLocal(node.SDK("", hclog.NewNullLogger()))}
 	consoles.SDK = r.sdk.Dial
 	if r.scom, err = scom.New(consoles, hclog.NewNullLogger()); err != nil {
 		return nil, err

@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
 	"scomconnector/cluster/state"
-	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 )
 
@@ -28,20 +27,22 @@ func (r *Runner) setFlags(ctx context.Context, propose func(context.Context, sta
 	return nil
 }
 
-// flagNewFilters flags the pipelines that select other alerts in the feed than they did before: what they have delivered no longer
-// shows that anything passes.
-func (c *crew) flagNewFilters(ctx context.Context, f *feed) error {
-	if c.feed == nil || c.feed.cfg == f.cfg {
+// flagSelectionSum is the checksum of the Filter, Groups and Computers with which a pipeline last began, if it has any.
+const flagSelectionSum poller.CountFlag = poller.FlagPrefix + "selection-"
+
+// flagSelection has a pipeline judge the open alerts again if its selection has changed, also under another leader.
+func (c *crew) flagSelection(ctx context.Context, l *line) error {
+	p, _ := c.state.Pipeline(l.name)
+	sum := int(crc32.ChecksumIEEE([]byte(l.destination.Selection())) >> 1)
+	flags, before := flagSelectionSum.In(p.Raised)
+	if sum == before || l.events() {
 		return nil
 	}
-	for _, d := range f.cfg.OfAlerts() {
-		if old, known := c.feed.cfg.Predecessor(d); known && d.Selection() != "" && d.Selection() != old.Selection() {
-			if err := c.setFlags(ctx, c.term.Propose, old.Pipeline(), []string{health.FlagNewFilter}, nil); err != nil {
-				return err
-			}
-		}
+	raise := []string{flagSelectionSum.With(sum)}
+	if p.Started {
+		raise = append(raise, poller.FlagNewFilter)
 	}
-	return nil
+	return c.setFlags(ctx, c.term.Propose, l.name, raise, flags)
 }
 
 // updateFlags records what the running pipelines have found out, for later terms.
@@ -52,9 +53,6 @@ func (c *crew) updateFlags(ctx context.Context) {
 		}
 		s := w.pipeline.Status()
 		err := c.setCount(ctx, w.name, poller.FlagVanished, max(s.Vanished, s.Confirmed))
-		if s.Filter.Passed > 0 {
-			err = cmp.Or(err, c.setFlags(ctx, c.term.Propose, w.name, nil, []string{health.FlagNewFilter}))
-		}
 		if err := cmp.Or(err, c.countSkipped(ctx, w), c.flagAdmissions(ctx, w)); err != nil { // the next call tries again
 			c.Log.Debug("a flag was not recorded", "error", err)
 		}
@@ -98,12 +96,12 @@ func (c *crew) flagAdmissions(ctx context.Context, w *worker) error {
 
 // flagRestored flags a pipeline that is about to skip the open alerts because its cluster was rebuilt from a backup. One that was added
 // since is an ordinary new destination.
-func (c *crew) flagRestored(ctx context.Context, l *line) error {
+func (c *crew) flagRestored(ctx context.Context, f *feed, l *line) error {
 	p, _ := c.state.Pipeline(l.name)
 	if flags, _ := poller.FlagSkipped.In(p.Raised); p.Started || len(flags) > 0 || l.events() || l.cfg.FirstStart != poller.FirstNow {
 		return nil
 	}
-	if _, restored := settings.Restored(c.state.ConfigHistory()).Predecessor(l.destination); !restored {
+	if !c.addedIn(f, l).Restored() {
 		return nil
 	}
 	return c.setFlags(ctx, c.term.Propose, l.name, []string{poller.FlagSkipped.With(0)}, nil)

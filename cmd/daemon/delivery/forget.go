@@ -3,9 +3,7 @@ package delivery
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"scomconnector/cluster/state"
@@ -15,6 +13,12 @@ import (
 // register tells the cluster which pipelines the settings want, unless it knows, and carries over the positions of renamed ones. What
 // else the state has is forgotten some time after it was last named.
 func (c *crew) register(ctx context.Context, f *feed) error {
+	if op := c.displacing(f); len(op.Carry) > 0 {
+		if res, err := c.term.Propose(ctx, op); err != nil || res.Err != nil {
+			return errors.Join(err, res.Err)
+		}
+		c.named = time.Time{}
+	}
 	op := c.wanted(f)
 	if !c.named.IsZero() && slices.Equal(op.Names, c.names) && len(op.Carry) == 0 && !c.mayForget() {
 		return nil
@@ -26,56 +30,40 @@ func (c *crew) register(ctx context.Context, f *feed) error {
 	return nil
 }
 
-// wanted names the pipelines of the feed, and those that they continue after a rename or its rollback.
-func (c *crew) wanted(f *feed) state.SetPipelines {
+func (c *crew) origins(f *feed) settings.Origins {
+	return c.Settings.History().UpTo(f.version).Origins(c.state.Pipelines())
+}
+
+// displacing renames the removed pipelines whose names other destinations have taken. That needs a command of its own, because a
+// pipeline is carried only from a name that is not wanted to one that is.
+func (c *crew) displacing(f *feed) state.SetPipelines {
 	op := state.SetPipelines{At: time.Now().UTC(), Carry: map[string]string{}}
-	for _, l := range f.lines {
-		op.Names = append(op.Names, l.name)
-	}
-	earlier := sync.OnceValue(c.Settings.Earlier) // most terms need none
-	for _, l := range f.lines {
-		if hasPosition(c.state, l.name) || c.runs(l.name) {
-			continue
-		}
-		for _, name := range settings.OtherNames(l.destination, earlier()) {
-			previous := settings.Destination{Name: name, Stream: l.destination.Stream}.Pipeline()
-			if _, known := c.state.Pipeline(previous); !known || slices.Contains(op.Names, previous) {
-				continue
-			}
-			if op.Carry[l.name] = previous; hasPosition(c.state, previous) {
-				break
-			}
+	displaced := c.origins(f).Displaced
+	for _, p := range c.state.Pipelines() {
+		if name, is := displaced[p.Name]; is && !c.runs(p.Name) {
+			op.Names, op.Carry[name] = append(op.Names, name), p.Name
+		} else if p.RemovedAt.IsZero() {
+			op.Names = append(op.Names, p.Name)
 		}
 	}
-	maps.DeleteFunc(op.Carry, func(_, previous string) bool { return c.runs(previous) }) // its last commit belongs to the position
 	return op
 }
 
-// OtherNames are the names that a pipeline has in other versions of the settings; see raftnode.Config.
-func OtherNames(history []state.ConfigVersion, pipeline string) (names []string) {
-	var versions []*settings.Cluster
-	for _, c := range history {
-		cfg, _ := settings.ParseCluster(settings.InUse, c.Text, settings.Options{}) // faults do not hide the names
-		versions = append(versions, cfg)
-	}
-	for _, cfg := range versions {
-		for _, d := range cfg.Pipelines() {
-			if d.Pipeline() != pipeline {
-				continue
-			}
-			for _, name := range settings.OtherNames(d, versions) {
-				names = append(names, settings.Destination{Name: name, Stream: d.Stream}.Pipeline())
-			}
-			return names
+// wanted names the pipelines of the feed, and those that they continue. A pipeline that still runs keeps its name, since its last
+// commit belongs to its position.
+func (c *crew) wanted(f *feed) state.SetPipelines {
+	op := state.SetPipelines{At: time.Now().UTC(), Carry: map[string]string{}}
+	origins := c.origins(f)
+	for _, l := range f.lines {
+		if _, occupied := origins.Displaced[l.name]; occupied {
+			continue
+		}
+		op.Names = append(op.Names, l.name)
+		if from, known := origins.Of[l.name]; known && from.Pipeline != l.name && !c.runs(l.name) && !c.runs(from.Pipeline) {
+			op.Carry[l.name] = from.Pipeline
 		}
 	}
-	return nil
-}
-
-// hasPosition is false for a pipeline that is not there, or has only what a node that rejoined has handed over.
-func hasPosition(st *state.State, pipeline string) bool {
-	p, _ := st.Pipeline(pipeline)
-	return p.Started || p.Remembered > 0
+	return op
 }
 
 // forgetEvery is how often a leader has pipelines forgotten, at most.

@@ -11,6 +11,7 @@ import (
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 	"scomconnector/publisher/normalise"
 )
 
@@ -28,14 +29,11 @@ func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQue
 		return v1.Simulation{}, err
 	}
 	group := r.state.ManagementGroup()
-	run := DryRun{node: r.Node, scom: f.scom, inUse: f.cfg, tried: cfg, groupInUse: group, group: group}
-	out, err := run.Simulate(ctx, asked)
-	for i, d := range out.Destinations {
-		if _, resumes := r.state.Pipeline(settings.Destination{Name: d.Name}.Pipeline()); resumes { // it was removed, and still has its cursor
-			out.Destinations[i].StartsNow = false
-		}
+	run := DryRun{
+		node: r.Node, scom: f.scom, tried: cfg, origins: r.Settings.OriginsOf(cfg), state: r.state,
+		groupInUse: group, group: cmp.Or(cfg.ManagementGroup, group),
 	}
-	return out, err
+	return run.Simulate(ctx, asked)
 }
 
 // Simulate asks SCOM once, for all open alerts and all that changed in the last day, and compares what the settings in use and the tried
@@ -59,6 +57,12 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		}
 		q = alert.Query{IDs: []alert.ID{id}}
 	}
+	effects, uncounted := make([]*effect, len(all)), make([]error, len(all))
+	for i, d := range r.tried.OfAlerts() {
+		if asked.Alert == "" {
+			effects[i], uncounted[i] = r.effectOn(ctx, d, all[i])
+		}
+	}
 	seen := map[alert.ID]bool{} // SCOM may show a row twice
 	_, err = source.Poll(ctx, q, func(row alert.Row) error {
 		if row.Alert == nil || seen[row.Alert.ID] { // nil: it cannot be understood, and would be parked
@@ -71,8 +75,10 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		if out.Tried++; !row.Alert.Closed() {
 			out.Open++
 		}
-		for _, t := range all {
-			t.Add(row.Alert)
+		for i, t := range all {
+			if t.Add(row.Alert); effects[i] != nil {
+				effects[i].add(row.Alert)
+			}
 		}
 		return nil
 	})
@@ -84,19 +90,19 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 	}
 	for i, d := range r.tried.OfAlerts() {
 		result := all[i].Result()
-		before, known := r.inUse.Predecessor(d)
+		_, known := r.origins.Of[d.Pipeline()]
 		result.StartsNow = !known && r.tried.Sending(d).FirstStart == "now"
-		if known && r.inUse.Sending(before).FirstStart == "now" && r.tried.Sending(d).SendSkipped {
-			result.Warnings = append(result.Warnings, `FirstStart "open" sends all skipped alerts, and a pager pages for each. The status shows how many there are.`)
+		if effects[i] != nil {
+			result.Effect = &effects[i].SimulatedEffect
 		}
-		if known && heedsAcknowledged(r.inUse, before) && !heedsAcknowledged(r.tried, d) {
-			result.Warnings = append(result.Warnings, "The Acknowledged alerts that PagerDuty was not sent page now. The status shows how many there are.")
+		if uncounted[i] != nil {
+			result.Warnings = append(result.Warnings, human.Sentence(uncounted[i].Error()))
 		}
 		if source.affects(all[i].Encoders()...) {
 			result.Warnings = append(result.Warnings, source.warning())
 		}
 		if len(d.Groups) > 0 {
-			result.Warnings = append(result.Warnings, "This preview ignores Groups, and does not check their names. It counts the alerts of all groups.")
+			result.Warnings = append(result.Warnings, "The figures for the last day ignore Groups: they count the alerts of all groups.")
 		}
 		out.Destinations = append(out.Destinations, result)
 	}
@@ -104,11 +110,6 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		out.Events, err = r.trialOfEvents(ctx, asked.List)
 	}
 	return out, err
-}
-
-func heedsAcknowledged(cfg *settings.Cluster, d settings.Destination) bool {
-	policy := pipelineConfig(cfg, d, 0).Policy(nil)
-	return policy.HeedsAcknowledged()
 }
 
 // reserve is the part of a trial's time that its events may not use, so that what is known of the alerts is told.
@@ -177,12 +178,9 @@ func (r *DryRun) trials(destinations []settings.Destination) ([]*trial.Trial, er
 			return nil, err
 		}
 		var now *normalise.Normaliser
-		before, _ := r.inUse.Predecessor(d) // it may be renamed
-		for _, used := range r.inUse.Pipelines() {
-			if used.Stream == d.Stream && used.Name == cmp.Or(before.Name, d.Name) {
-				if now, err = normalise.Compile(eventConfig(r.node, r.inUse, r.groupInUse, used, normalise.MaxEventBytes)); err != nil {
-					return nil, err
-				}
+		if from := r.origins.Of[d.Pipeline()]; from.Settings != nil {
+			if now, err = normalise.Compile(eventConfig(r.node, from.Settings, r.groupInUse, from.Destination, normalise.MaxEventBytes)); err != nil {
+				return nil, err
 			}
 		}
 		compare := trial.New

@@ -84,7 +84,7 @@ func (c *crew) steer(ctx context.Context) {
 		c.setTrouble(health.TroubleOf(err))
 		return
 	}
-	if err := errors.Join(c.flagNewFilters(ctx, f), c.flagNewSyncBacks(ctx, f)); err != nil {
+	if err := c.flagNewSyncBacks(ctx, f); err != nil {
 		c.Log.Debug("a flag was not recorded", "error", err) // it only matters to the status, so the settings do not wait for it
 	}
 	plans := c.plans(f)
@@ -119,7 +119,7 @@ func (c *crew) goesOn(f *feed, retired []string) {
 
 // startDue starts the planned workers that do not run and need not wait for another one.
 func (c *crew) startDue(ctx context.Context, f *feed, plans []plan) error {
-	due := c.due(plans)
+	due := c.due(f, plans)
 	if len(due) > 0 || c.unregistered || c.mayForget() {
 		if err := c.register(ctx, f); err != nil {
 			return err

@@ -37,8 +37,9 @@ func (c Cluster) moves(ctx context.Context, text []byte) []v1.Move {
 }
 
 func (c Cluster) serveMoves(_ context.Context, q judgeQuestion) (all []v1.Move, _ error) {
-	for _, m := range c.parse(c.State.Config().Text).Moves(c.parse(q.Settings)) {
-		all = append(all, v1.Move{Destination: m.To.Name, Open: new(c.openAt(m.From))})
+	next := c.parse(q.Settings)
+	for _, m := range c.InUse.OriginsOf(next).Moves(next) {
+		all = append(all, v1.Move{Destination: m.To.Name, Open: new(c.openAt(m.From.Destination))})
 	}
 	return all, nil
 }

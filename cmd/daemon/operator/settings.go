@@ -48,11 +48,12 @@ func (Settings) Shorten(whole v1.Settings) v1.Settings {
 }
 
 // Preview implements api.Settings.
-func (s Settings) Preview(c api.Change) (warnings []string, err error) {
+func (s Settings) Preview(c api.Change) (v1.SettingsPreview, error) {
 	text, err := s.unmasked(c)
 	if err != nil {
-		return nil, err
+		return v1.SettingsPreview{}, err
 	}
+	var warnings []string
 	if settings.IsShortened(c.Text) {
 		warnings = append(warnings, settings.ShortenedWarning)
 	}
@@ -64,10 +65,14 @@ func (s Settings) Preview(c api.Change) (warnings []string, err error) {
 	for _, f := range forbidden {
 		warnings = append(warnings, "this change will be refused: "+f.WithoutPlace())
 	}
-	for _, r := range next.NewReceivers(slices.Insert(s.InUse.Earlier(), 0, inUse)...) {
+	var kept []*settings.Cluster
+	for _, v := range s.InUse.History() {
+		kept = append(kept, v.Settings())
+	}
+	for _, r := range next.NewReceivers(kept...) {
 		warnings = append(warnings, r.String())
 	}
-	return warnings, nil
+	return v1.SettingsPreview{Warnings: warnings, Notes: s.InUse.OriginsOf(next).Notes(inUse, next)}, nil
 }
 
 // parse reads as much of a text as it can: faults hide neither addresses nor secrets.
@@ -139,7 +144,7 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 	if err != nil {
 		return api.Applied{}, err
 	}
-	warnings, err := s.Preview(c)
+	preview, err := s.Preview(c)
 	if err != nil {
 		return api.Applied{}, err
 	}
@@ -153,7 +158,7 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 		return api.Applied{}, err
 	}
 	s.awaitVersion(ctx, res.Version)
-	return api.Applied{Version: res.Version, Changed: changedKeys(current.Text, text), Unchecked: unchecked, Moves: moves, Warnings: warnings}, nil
+	return api.Applied{Version: res.Version, Changed: changedKeys(current.Text, text), Unchecked: unchecked, Moves: moves, Warnings: preview.Warnings}, nil
 }
 
 func stale(current, expected uint64) error {

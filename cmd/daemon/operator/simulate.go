@@ -34,6 +34,9 @@ type trialAnswer struct {
 
 // Simulate implements api.Actions: the leader tries the settings on SCOM's alerts.
 func (a *Actions) Simulate(ctx context.Context, text []byte, asked v1.SimulateQuery) (v1.Simulation, error) {
+	for _, c := range a.State.ConfigHistory() { // a rollback brings back the hidden secrets of an earlier version
+		text = settings.Unmasked(text, c.Text)
+	}
 	q := trialQuestion{errand{ID: newID(), Key: asked.Alert, List: asked.List}, text}
 	for {
 		answer, err := simulateCall.AskLeader(ctx, a.Peers, q)
@@ -43,7 +46,7 @@ func (a *Actions) Simulate(ctx context.Context, text []byte, asked v1.SimulateQu
 		case answer.Fault != "":
 			return v1.Simulation{}, &api.Unfit{Err: fmt.Errorf("%w: %s", api.ErrNotSimulated, answer.Fault), Cause: answer.Cause}
 		case answer.Result != nil:
-			answer.Result.Moves = a.moves(ctx, settings.Unmasked(text, a.State.Config().Text))
+			answer.Result.Moves = a.moves(ctx, text)
 			return *answer.Result, nil
 		}
 		if !retry.Sleep(ctx, errandLook) {

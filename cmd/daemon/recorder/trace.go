@@ -62,7 +62,6 @@ type Tracer struct {
 	searches chan struct{} // a slot for each search that may run
 	recent   recent
 	lookups  lookups
-	renames  renames
 }
 
 // NewTracer returns the node's Tracer, and serves the other nodes' searches. status returns the node's status.
@@ -150,12 +149,14 @@ func shortened(found v1.Trace) v1.Trace {
 // known is what the words of an answer need besides the record.
 func (t *Tracer) known(ctx context.Context) trace.Known {
 	s := t.status()
-	versions := t.state.ConfigHistory()
-	renames, added := t.renames.in(versions, t.Node.Dir)
+	renames, added := t.settings.History().Lineage()
 	k := trace.Known{
-		Group: t.state.ManagementGroup(), Away: s.NextTries, Handled: t.state.Sent, Renames: renames, Leaderless: s.Leader == "", Pair: len(s.Members) == 2,
+		Group: t.state.ManagementGroup(), Away: s.NextTries, Handled: t.state.Sent, Leaderless: s.Leader == "", Pair: len(s.Members) == 2,
 		Parked: func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
 		Ask:    func(id alert.ID) trace.Shown { return t.lookup(ctx, lookupQuestion{Key: id.String()}) },
+	}
+	for _, r := range renames {
+		k.Renames = append(k.Renames, trace.Rename(r))
 	}
 	for _, r := range t.state.Outbox(maxRequests) {
 		k.Requests = append(k.Requests, requestEntry(r))
@@ -165,16 +166,14 @@ func (t *Tracer) known(ctx context.Context) trace.Known {
 		return k
 	}
 	k.Account = account(cfg)
-	backup := settings.Restored(versions)
 	for _, d := range cfg.Pipelines() {
 		name := d.Pipeline()
 		position, _ := t.state.Pipeline(name)
 		_, vanished := poller.FlagVanished.In(position.Raised)
-		_, restored := backup.Predecessor(d)
 		k.Destinations = append(k.Destinations, trace.Destination{
 			Pipeline: name, LAM: d.Type == settings.TypeLAM, Mapped: d.Mapping["signature"] != "", Groups: d.Groups, Selection: d.Selection(),
 			Cursor: position.Cursor, Floor: position.Floor, Repeats: cfg.Sending(d).SendRepeatCounts,
-			SendSkipped: cfg.Sending(d).SendSkipped, Vanished: vanished, Added: added[name], Restored: restored,
+			SendSkipped: cfg.Sending(d).SendSkipped, Vanished: vanished, Added: alert.MillisOf(added[name].At), Restored: added[name].Restored(),
 			OnlyNews:     d.LifeCycle().OnlyNews,
 			RateLimited:  slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Phase == poller.PhaseRateLimited }),
 			WaitsForSCOM: slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Phase == poller.PhaseAwaySCOM }),

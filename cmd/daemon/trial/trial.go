@@ -96,6 +96,9 @@ func (t *Trial) Encoders() []*normalise.Normaliser {
 	return []*normalise.Normaliser{t.then, cmp.Or(t.now, t.then)}
 }
 
+// Filter is the tried one.
+func (t *Trial) Filter() decide.Filter { return t.then }
+
 // Follow has the trial apply a pipeline's rules, whose Filter must be the tried one.
 func (t *Trial) Follow(p decide.Policy) { t.policy, t.result.HoldSeconds = p, p.Hold.Seconds() }
 
@@ -200,12 +203,20 @@ func (t *Trial) reason(a *alert.Alert) {
 	r.Count++
 }
 
-// compare counts the fields of the event that change.
-func (t *Trial) compare(a *alert.Alert, open bool) {
+// Differs reports whether the tried settings give the alert another event.
+func (t *Trial) Differs(a *alert.Alert) bool {
+	if t.now == nil {
+		return false
+	}
 	var err [2]error
 	t.buf[0], err[0] = t.now.Append(t.buf[0][:0], a)
 	t.buf[1], err[1] = t.then.Append(t.buf[1][:0], a)
-	if err[0] != nil || err[1] != nil || bytes.Equal(t.buf[0], t.buf[1]) {
+	return err[0] == nil && err[1] == nil && !bytes.Equal(t.buf[0], t.buf[1])
+}
+
+// compare counts the fields of the event that change.
+func (t *Trial) compare(a *alert.Alert, open bool) {
+	if !t.Differs(a) {
 		return
 	}
 	old, changed := flat(t.buf[0]), flat(t.buf[1])

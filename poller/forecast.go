@@ -1,0 +1,36 @@
+package poller
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+)
+
+// Forecast judges open alerts as a pipeline would that begins now.
+type Forecast struct {
+	policy decide.Policy
+	times  decide.Times
+	sent   func(alert.ID) (alert.Version, bool)
+}
+
+// NewForecast is for a pipeline that begins at pos, with the delivered map that sent reads.
+func NewForecast(cfg Config, filter decide.Filter, pos Position, sent func(alert.ID) (alert.Version, bool)) *Forecast {
+	start := alert.MillisOf(time.Now().Add(24 * time.Hour)) // after all rows and holds, also if SCOM's clock is ahead
+	if !pos.Started && cfg.FirstStart == FirstNow {
+		pos.Floor = start
+	}
+	judged, _ := sent(judgedKey)
+	return &Forecast{cfg.Policy(filter), decide.Times{Now: start, Began: start, Floor: pos.Floor, Judged: max(pos.Cursor, judged.LastModified)}, sent}
+}
+
+// Of reports whether the destination has the alert open, and whether it would be sent the alert. Neither holds for one that has ended.
+func (f *Forecast) Of(a *alert.Alert, inGroups bool) (open, sent bool) {
+	if f.policy.Ends(a.ResolutionState) {
+		return false, false
+	}
+	baseline, _ := f.sent(baselineKey(a.ID))
+	k := decide.Known{Baseline: decodeBaseline(baseline.LastModified), OutsideGroups: !inGroups}
+	k.Last, k.Found = f.sent(a.ID)
+	return f.policy.IsOpen(k), f.policy.Row(a, k, &f.times).Action == decide.Send
+}
