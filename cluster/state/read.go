@@ -39,6 +39,11 @@ type PipelineInfo struct {
 	RemovedAt  time.Time // zero while the settings want it
 }
 
+// WantedPipelines are the Pipelines that are not removed.
+func (s *State) WantedPipelines() []PipelineInfo {
+	return slices.DeleteFunc(s.Pipelines(), func(p PipelineInfo) bool { return !p.RemovedAt.IsZero() })
+}
+
 // Token is the current term's, zero before the first term.
 func (s *State) Token() Token {
 	s.mu.RLock()

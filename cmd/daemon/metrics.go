@@ -87,7 +87,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	gauge(descConfig, float64(version))
 	parked := len(view.State.ParkedRequests())
 	cursors := g.node.newCursors(version)
-	for _, p := range view.State.Pipelines() {
+	for _, p := range view.State.WantedPipelines() {
 		parked += p.ParkedNow
 		cursors[p.Name] = seconds(p.Cursor.Time())
 	}

@@ -1,11 +1,13 @@
 package simulated
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 )
@@ -34,63 +36,26 @@ func (w *world) crashAndStart(id string) {
 	w.start(id)
 }
 
-func TestAFilterThatHasLetAlertsThroughIsNoFindingAfterARestart(t *testing.T) {
+func TestAFilterThatLetsNothingThroughIsOnlyAWarning(t *testing.T) {
 	inWorld(t, site{settings: onlyErrors}, func(w *world) {
-		w.raiseWarnings(30)
-		passed := w.raise(1)[0]
-		w.wantFinding("at first", "")
-		w.crashAndStart("primary")
-		w.wantFinding("with an open error", "")
-		w.group.SetState(passed, scomtest.Closed, onCall)
-		w.pass(10 * time.Minute)
-		w.raiseWarnings(1) // moves the cursor past the close
-		w.pass(10 * time.Minute)
-		w.crashAndStart("primary")
-		w.wantFinding("without an open error", "")
-	})
-}
-
-func TestAFilterThatLetsNothingThroughStaysAFinding(t *testing.T) {
-	inWorld(t, site{settings: onlyErrors}, func(w *world) {
-		warnings := w.raiseWarnings(30)
-		w.wantFinding("at first", alert.CauseAllFiltered)
-		w.crashAndStart("primary")
-		w.wantFinding("after a restart", alert.CauseAllFiltered)
-		if _, err := w.operator("primary").Send(w.t.Context(), v1.SendOrder{Alert: warnings[0]}); err != nil {
-			w.t.Fatal(err)
+		wantWarning := func(when string, want bool) {
+			w.wantFinding(when, "")
+			s := w.status("primary")
+			counts := s.Pipelines[0].Filter
+			text := wording.AllFiltered.Fill(wording.Facts{Subject: "default", Count: counts.Held, Time: counts.Since.UTC().Format("15:04 UTC")})
+			if slices.Contains(s.Warnings, text) != want {
+				w.t.Errorf("%s: got %q; the warning is wanted: %v", when, s.Warnings, want)
+			}
 		}
-		w.wantFinding("after one was sent by order", alert.CauseAllFiltered)
-		open := w.raise(1)[0]
-		w.wantFinding("after an error", "")
-
-		w.change("primary", "severity == 'Error'", "name == 'Rare'")
-		w.group.Repeat(open)
-		w.wantFinding("with another Filter", alert.CauseAllFiltered)
-		w.crashAndStart("primary")
-		w.wantFinding("with another Filter, after a restart", alert.CauseAllFiltered)
-		w.raiseNamed("Rare", 1)
-		w.wantFinding("after an alert has passed it", "")
-		w.crashAndStart("primary")
-		w.wantFinding("after the last restart", "")
-	})
-}
-
-func TestAFilterThatHasLetAlertsThroughIsNoFindingAfterAFailover(t *testing.T) {
-	inWorld(t, site{nodes: 3, settings: onlyErrors, node: fewHeartbeats()}, func(w *world) {
-		w.formed()
 		w.raiseWarnings(30)
+		wantWarning("at first", true)
 		w.raise(1)
-		w.wantFinding("at first", "")
-		for _, id := range w.members {
-			w.stop(id)
-		}
-		for _, id := range w.members {
-			w.start(id)
-		}
-		w.wantFinding("after a restart of all nodes", "")
-		if _, err := w.maintain("primary", "primary", "enter", true); err != nil {
-			w.t.Fatal(err)
-		}
-		w.wantFinding("after a failover", "")
+		wantWarning("after an error", false)
+		w.change("primary", "severity == 'Error'", "name == 'Rare'")
+		wantWarning("with another Filter", true)
+		w.crashAndStart("primary")
+		wantWarning("after a restart", true)
+		w.raiseNamed("Rare", 1)
+		wantWarning("after an alert has passed it", false)
 	})
 }

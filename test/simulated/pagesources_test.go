@@ -142,9 +142,8 @@ var sources = map[string]source{
 		w.change("secondary", `"MaxBatchEvents": 20`, `"Filter": "category == 'no such category'", "MaxBatchEvents": 20`)
 		w.pass(10 * time.Second)
 		w.raise(25)
-	}, "Degraded", []string{
-		explanation(alert.CauseAllFiltered, wording.Facts{Fresh: true, Time: anyText, Count: anyCount}),
-		"What to do: " + action(alert.CauseAllFiltered, wording.Facts{Version: 1}), "Examples, newest first",
+	}, "OK", []string{
+		wording.AllFiltered.Fill(wording.Facts{Subject: "default", Time: anyText, Count: anyCount}), "Examples, newest first",
 	},
 		func(w *world) {
 			w.change("secondary", `"Filter": "category == 'no such category'", `, "")

@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
@@ -17,73 +16,22 @@ import (
 	"scomconnector/poller/scom"
 )
 
-// configured are settings that have had these Filters, an hour apart, the first at 12:05 UTC.
-func configured(t *testing.T, filters ...string) (*settings.Cluster, *state.State, time.Time) {
-	first := time.Now().UTC().Truncate(24 * time.Hour).Add(12*time.Hour + 5*time.Minute)
-	var ops []state.Op
-	var text string
-	for i, filter := range filters {
-		text = `{"ScomServers": [{"ScomAddressHost": "scom", "Url": "http://scom:80/OperationsManager", "Domain": "D", "UserId": "u", "Password": "plain:p"}],
-			"MoogServers": [{"MoogUrl": "http://lam:80/events"}], "Filter": "` + filter + `", "MaxBatchEvents": ` + string(rune('1'+i)) + `}`
-		ops = append(ops, state.SetConfig{Expect: uint64(i), Text: []byte(text), At: first.Add(time.Duration(i) * time.Hour)})
-	}
-	cfg, faults := settings.ParseCluster("", []byte(text), settings.Options{})
-	if err := faults.Err(); err != nil {
-		t.Fatal(err)
-	}
-	return cfg, stateOf(t, ops...), first
-}
-
-// A Filter that no alert passes goes through every check, and nobody is woken: the first line says so, since when, and what undoes it.
-func TestAFilterThatLetsNothingThroughIsTold(t *testing.T) {
-	const nothing, others = "name == 'x'", "name != 'y'"
-	for name, c := range map[string]struct {
-		filters []string
-		since   time.Duration // of the counting, after the first settings
-		counts  poller.Filter
-		want    wording.Facts // zero: no finding
-	}{
-		"nothing passes": {[]string{others, nothing}, time.Hour + 5*time.Second, poller.Filter{Held: 212},
-			wording.Facts{Count: 212, Fresh: true, Time: "13:05 UTC", Version: 1}},
-		"since the first settings": {[]string{nothing}, 0, poller.Filter{Held: 20}, wording.Facts{Count: 20, Fresh: true, Time: "12:05 UTC"}},
-		"other settings since": {[]string{others, nothing, nothing}, time.Hour, poller.Filter{Held: 20},
-			wording.Facts{Count: 20, Fresh: true, Time: "13:05 UTC", Version: 1, More: true}},
-		"counted since later": {[]string{nothing}, 3 * time.Hour, poller.Filter{Held: 20}, wording.Facts{Count: 20, Time: "15:05 UTC"}},
-		"one has passed":      {[]string{nothing}, 0, poller.Filter{Held: 212, Passed: 1}, wording.Facts{}},
-		"too few to say":      {[]string{nothing}, 0, poller.Filter{Held: 19}, wording.Facts{}},
-		"no Filter":           {[]string{""}, 0, poller.Filter{Held: 20}, wording.Facts{}},
-	} {
-		cfg, st, first := configured(t, c.filters...)
-		m := New(time.Now())
-		use := m.filterInUse("", cfg, st)
-		if again := m.filterInUse("", cfg, st); again != use {
-			t.Errorf("%s: read again it is %+v, not %+v", name, again, use)
-		}
-		c.counts.Since = first.Add(c.since)
-		s := v1.Status{Pipelines: []v1.Pipeline{{Name: "alerts/default"}}}
-		m.countFiltered(&s, use, []poller.Status{{Name: "alerts/default", Filter: c.counts}})
-		found := m.filterFinding(&s, use, st)
-		if c.want.Count == 0 {
-			if len(found) > 0 {
-				t.Errorf("%s: got %+v", name, found)
-			}
-			continue
-		}
-		if len(found) != 1 || found[0].level != v1.Degraded {
-			t.Errorf("%s: got %+v", name, found)
-			continue
-		}
-		text := strings.ReplaceAll(found[0].text, first.Format("2006-01-02 "), "") // late in the day it is long ago
-		if want := degraded(Key{Cause: alert.CauseAllFiltered}, c.want); text != want.text || found[0].do != want.do {
-			t.Errorf("%s: got %s Do: %s\nwant %s Do: %s", name, text, found[0].do, want.text, want.do)
-		}
+func TestOnlyAFilterThatLetsNoneOfManyAlertsThroughHasAWarning(t *testing.T) {
+	got := filterWarnings([]v1.Pipeline{
+		{Name: "alerts/none", Filter: v1.Filtered{Held: 20}},
+		{Name: "alerts/one", Filter: v1.Filtered{Held: 212, Passed: 1}},
+		{Name: "alerts/few", Filter: v1.Filtered{Held: 19}},
+		{Name: "events/none", Filter: v1.Filtered{Held: 20}},
+	})
+	if want := wording.AllFiltered.Fill(wording.Facts{Subject: "none", Count: 20}); len(got) != 1 || got[0] != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
 func TestTheGreenSentenceNamesTheFilter(t *testing.T) {
 	in := judged{pipes: []poller.Status{{LastPoll: time.Now(), LastSent: time.Now()}}}
 	for filter, want := range map[string]bool{"": false, "true": true} {
-		in.filter.text = filter
+		in.filter = selectionsIn(&settings.Cluster{Filter: filter, MoogServers: []settings.MoogServer{{Address: "http://lam"}}})
 		if key, with := delivering(in); key != delivered || with.Filtered != want {
 			t.Errorf("Filter %q: got %v, %+v", filter, key, with)
 		}
@@ -123,7 +71,7 @@ func TestWhatAFilterHoldsBackIsCountedOverTerms(t *testing.T) {
 
 // An account to which SCOM shows nothing is not well, however well everything works.
 func TestAnAccountThatSeesNothingIsTold(t *testing.T) {
-	cfg, _, _ := configured(t, "")
+	cfg := &settings.Cluster{ScomServers: []settings.ScomServer{{Domain: "D", UserId: "u"}}}
 	m := New(time.Now())
 	ago := func(d time.Duration) time.Time { return time.Now().Add(-d) }
 	for name, c := range map[string]scom.ConsoleStatus{

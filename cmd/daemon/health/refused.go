@@ -18,14 +18,14 @@ const newestParked = 20
 // Titles finds the name and host of an alert that a pipeline retries or has parked. stored is its event, or else its row from SCOM.
 type Titles func(pipeline string, id alert.ID, stored io.Reader, isRow bool) (name, host string)
 
-// ParkedEntries lists the newest of what is parked in any pipeline, newest first, and counts all.
-func ParkedEntries(st *state.State, most int, titles Titles) (newest []v1.ParkedEntry, count int) {
+// ParkedEntries lists the newest of what is parked in these pipelines, newest first, and counts all.
+func ParkedEntries(st *state.State, pipelines []state.PipelineInfo, most int, titles Titles) (newest []v1.ParkedEntry, count int) {
 	type entry struct {
 		pipeline string
 		state.Parked
 	}
 	var all []entry
-	for _, p := range st.Pipelines() {
+	for _, p := range pipelines {
 		for _, e := range st.ParkedList(p.Name) {
 			all = append(all, entry{p.Name, e})
 		}
@@ -105,7 +105,7 @@ func retriedAlerts(s v1.SetAside) int {
 // parkedAlerts counts each alert once, too. A row without an id counts by its key.
 func parkedAlerts(st *state.State) int {
 	ids := map[alert.ID]bool{}
-	for _, p := range st.Pipelines() {
+	for _, p := range st.WantedPipelines() {
 		for _, e := range st.ParkedList(p.Name) {
 			ids[cmp.Or(e.Version.ID, e.Key)] = true
 		}

@@ -93,7 +93,6 @@ type Monitor struct {
 	leaders    Report                       // the leader's, while another node leads
 	mismatches map[string]failover.Mismatch // of the last status
 	outages    outages
-	filter     filterUse
 	filters    map[string]*filtered // by pipeline
 	before     []finding            // what stopped delivery when this node began to lead; nil: it does not
 	answered   goodAnswers
@@ -142,7 +141,7 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 	for _, back := range in.SyncBacks {
 		s.SyncBacks = append(s.SyncBacks, syncBack(back))
 	}
-	s.Parked.Newest, s.Parked.Count = ParkedEntries(st, newestParked, in.Titles)
+	s.Parked.Newest, s.Parked.Count = ParkedEntries(st, st.WantedPipelines(), newestParked, in.Titles)
 	s.SCOM, s.LAMs = in.endpoints()
 	nameReceivers(&s)
 	for _, p := range in.leading() {
@@ -151,9 +150,9 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 	leader := m.leadersReport(view)
 	leader.show(&s)
 	m.carry(&s)
-	filter := m.filterInUse(in.Node.Dir, in.Settings, st)
+	filter := selectionsIn(in.Settings)
 	m.countFiltered(&s, filter, pipes)
-	s.Warnings = in.warnings()
+	s.Warnings = append(in.warnings(), filterWarnings(s.Pipelines)...)
 	alerts, events := byStream(pipes)
 	s.Verdict = m.verdict(&s, judged{in, alerts, events, leader, filter})
 	s.Warnings = leader.others(s.Warnings)

@@ -28,7 +28,7 @@ type Cursors struct{ Cluster }
 func (c Cursors) List(to time.Time) []v1.Cursor {
 	now := time.Now()
 	var all []v1.Cursor
-	for _, p := range c.wanted() {
+	for _, p := range c.State.WantedPipelines() {
 		one := v1.Cursor{Pipeline: p.Name, Cursor: p.Cursor.Time(), Earliest: earliest(now), Rewinds: p.Rewinds, Remembered: p.Remembered}
 		if !to.IsZero() {
 			one.Again = c.State.DeliveredSince(p.Name, alert.MillisOf(to))
@@ -39,11 +39,6 @@ func (c Cursors) List(to time.Time) []v1.Cursor {
 }
 
 func earliest(now time.Time) time.Time { return now.Add(-rewindReach).UTC().Truncate(time.Second) }
-
-// wanted are the pipelines that the settings want: others are kept for a while and do nothing.
-func (c Cursors) wanted() []state.PipelineInfo {
-	return slices.DeleteFunc(c.State.Pipelines(), func(p state.PipelineInfo) bool { return !p.RemovedAt.IsZero() })
-}
 
 // Rewind implements api.Cursors.
 func (c Cursors) Rewind(ctx context.Context, o v1.RewindOrder, by string) (v1.Rewound, error) {
@@ -145,7 +140,7 @@ func (c Cursors) rewindInSteps(ctx context.Context, op state.Rewind, rewinds uin
 // named is the pipeline of that name; empty: the only one of alerts.
 func (c Cursors) named(name string) (state.PipelineInfo, error) {
 	var names []string
-	all := c.wanted()
+	all := c.State.WantedPipelines()
 	alerts := all
 	if len(all) > 1 {
 		alerts = slices.DeleteFunc(slices.Clone(all), func(p state.PipelineInfo) bool { return v1.Cursor{Pipeline: p.Name}.OfEvents() })

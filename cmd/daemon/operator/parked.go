@@ -22,7 +22,7 @@ type Parked struct {
 
 // List implements api.Parked.
 func (p Parked) List() []v1.ParkedEntry {
-	all, _ := health.ParkedEntries(p.State, math.MaxInt, p.Titles)
+	all, _ := health.ParkedEntries(p.State, p.State.Pipelines(), math.MaxInt, p.Titles)
 	return all
 }
 

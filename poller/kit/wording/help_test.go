@@ -26,7 +26,7 @@ func TestAGeneralTextNamesItsFacts(t *testing.T) {
 		`{.Count} {plural .Count "alert waits" "alerts wait"}`:   "‹n› alerts wait",
 		`{or .Advice "start it"}`:                                "start it",
 		`{if .Advice}{.Advice}{else}check {.Subject}{end}`:       "check ‹name›",
-		`{with .Version}undo {.}{if $.More} and more{end}{end}`:  "undo ‹version› and more",
+		`{with .Time}undo {.}{if $.More} and more{end}{end}`:     "undo ‹time› and more",
 		`{if eq .Count 1}once{else}{.Count} times{end} rejected`: "‹n› times rejected",
 		`{.Subject}: {.Detail}`:                                  "",
 	} {

@@ -23,6 +23,7 @@ const (
 	EventsFollow         Phrase = "phrase: events follow"
 	OnTheirWay           Phrase = "phrase: on their way"
 	MayBeBehind          Phrase = "phrase: may be behind"
+	AllFiltered          Phrase = "phrase: all filtered"
 	Skipped              Phrase = "phrase: skipped"
 	ExceptOnHold         Phrase = "phrase: except on hold"
 	ExceptSkipped        Phrase = "phrase: except skipped"

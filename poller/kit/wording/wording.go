@@ -47,13 +47,11 @@ type Facts struct {
 	Time, Duration     string
 	URL, File, Prefix  string
 	Count, Sent        int
-	Version            uint64 // of the settings
 
-	More     bool // there are more than Count, or later versions than Version
+	More     bool // there are more than Count
 	Alone    bool // no other node would take over
 	Leading  bool // this node leads
 	Filtered bool // a Filter is in use
-	Fresh    bool // the Filter came into use at Time
 	NotLAM   bool // some destination is no LAM
 }
 

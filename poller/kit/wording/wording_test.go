@@ -27,7 +27,7 @@ var samples = []wording.Facts{
 	{
 		Subject: "SUBJECT", Detail: "DETAIL", Answer: "ANSWER", Reason: "REASON", Advice: "ADVICE", Node: "NODE", Leader: "LEADER", Away: "AWAY",
 		Server: "SERVER", Receiver: "RECEIVER", Alert: "ALERT", Time: "TIME", Duration: "DURATION", URL: "URL", File: "FILE", Prefix: "PREFIX",
-		Count: 2, Sent: 4, Version: 3, More: true, Alone: true, Leading: true, Filtered: true, Fresh: true, NotLAM: true,
+		Count: 2, Sent: 4, More: true, Alone: true, Leading: true, Filtered: true, NotLAM: true,
 	},
 	{Answer: "ANSWER", Server: "SERVER", Alert: "ALERT", Time: "TIME", Duration: "DURATION", URL: "URL", File: "FILE", Prefix: "PREFIX", Count: 1},
 }
@@ -145,7 +145,7 @@ func TestFactsAreInsertedUnchanged(t *testing.T) {
 }
 
 func TestPatternsRecogniseTheirCauseOnly(t *testing.T) {
-	causes := []alert.Cause{alert.CauseDiskLow, alert.CauseParked, alert.CauseAllFiltered, alert.CauseMemberAway, alert.CauseClosesWait}
+	causes := []alert.Cause{alert.CauseDiskLow, alert.CauseParked, alert.CauseMemberAway, alert.CauseClosesWait}
 	for _, written := range causes {
 		for _, facts := range samples {
 			row := written.Wording()
