@@ -248,7 +248,7 @@ func scomTable(s *ScomServer) []key {
 		choice("Api", &s.Api, apiREST, apiSDK),
 		text("Domain", &s.Domain, 256),
 		text("UserId", &s.UserId, 256),
-		secret("Password", &s.Password).boundTo("ScomAddressHost", "Url", "Domain", "UserId"),
+		secret("Password", &s.Password),
 		text("Guid", &s.Guid, 64),
 		whole("Priority", &s.Priority, 1, 1000).or(0, "0 for last"),
 		link("Url", &s.Url),
@@ -259,7 +259,7 @@ func scomTable(s *ScomServer) []key {
 		text("LoginForm", &s.LoginForm, 64),
 		file("CaFile", &s.CaFile),
 		yesNo("InsecureSkipVerify", &s.InsecureSkipVerify),
-		secretLink("ProxyUrl", &s.ProxyUrl).boundTo("ScomAddressHost", "Url"),
+		secretLink("ProxyUrl", &s.ProxyUrl),
 	}
 }
 
@@ -274,7 +274,7 @@ func moogTable(m *MoogServer) []key {
 		yesNo("IsSslEnabled", &m.IsSslEnabled),
 		yesNo("IsProxyRequired", &m.IsProxyRequired),
 		text("ProxyUsername", &m.ProxyUsername, 256),
-		secret("ProxyPassword", &m.ProxyPassword).boundTo("MoogProxyIP", "MoogProxyPort", "ProxyUsername"),
+		secret("ProxyPassword", &m.ProxyPassword),
 		text("MoogProxyIP", &m.MoogProxyIP, 300),
 		port("MoogProxyPort", &m.MoogProxyPort),
 		text("Url", &m.Url, 1000),
@@ -282,7 +282,7 @@ func moogTable(m *MoogServer) []key {
 		name("Destination", &m.Destination),
 		name("PreviousName", &m.PreviousName),
 		text("Username", &m.Username, 256),
-		secret("Password", &m.Password).boundTo("MoogUrl", "MoogIp", "MoogPort", "Username"),
+		secret("Password", &m.Password),
 		file("ClientCertFile", &m.ClientCertFile),
 		file("ClientKeyFile", &m.ClientKeyFile),
 	}

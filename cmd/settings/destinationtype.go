@@ -82,23 +82,17 @@ func (e *DestinationEntry) addressKeys(more ...key) []key {
 		name("PreviousName", &e.PreviousName),
 		openLink("Url", &e.Url),
 		file("CaFile", &e.CaFile),
-		secretLink("ProxyUrl", &e.ProxyUrl).boundTo("Url"),
+		secretLink("ProxyUrl", &e.ProxyUrl),
 	}, more...)
 }
 
 // The keys that several types share.
 
-func (e *DestinationEntry) urlSecretKey() key {
-	return secret("UrlSecret", &e.UrlSecret).boundTo("Url")
-}
-func (e *DestinationEntry) apiKeyKey() key {
-	return secret("ApiKey", &e.ApiKey).boundTo("Url", "ApiUrl")
-}
+func (e *DestinationEntry) urlSecretKey() key  { return secret("UrlSecret", &e.UrlSecret) }
+func (e *DestinationEntry) apiKeyKey() key     { return secret("ApiKey", &e.ApiKey) }
 func (e *DestinationEntry) clientCertKey() key { return file("ClientCertFile", &e.ClientCertFile) }
 func (e *DestinationEntry) usernameKey() key   { return text("Username", &e.Username, 256) }
-func (e *DestinationEntry) passwordKey() key {
-	return secret("Password", &e.Password).boundTo("Url", "ApiUrl", "Username")
-}
+func (e *DestinationEntry) passwordKey() key   { return secret("Password", &e.Password) }
 
 // checkBasic checks the keys of Basic authentication.
 func (e *DestinationEntry) checkBasic(r *reader, path string) {

@@ -11,10 +11,7 @@ import (
 
 func (e *DestinationEntry) clientIDKey() key { return text("ClientId", &e.ClientId, 100) }
 
-// clientSecretKey is bound to the log-on server, which receives it.
-func (e *DestinationEntry) clientSecretKey() key {
-	return secret("ClientSecret", &e.ClientSecret).boundTo("Authority", "TokenUrl", "TenantId", "ClientId", "Url", "ApiUrl")
-}
+func (e *DestinationEntry) clientSecretKey() key { return secret("ClientSecret", &e.ClientSecret) }
 
 // oauthKeys are the keys of OAuth2's client credentials.
 func (e *DestinationEntry) oauthKeys() []key {

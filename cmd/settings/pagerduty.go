@@ -19,7 +19,7 @@ func pagerDutyType() destinationType {
 		sending:   Sending{Changes: "state", FirstStart: "now", MaxRequestsPerMinute: 120},
 		lifeCycle: pagerduty.LifeCycle,
 		keys: func(e *DestinationEntry) []key {
-			return append(e.addressKeys(secret("RoutingKey", &e.RoutingKey).boundTo("Url"), e.apiKeyKey()), e.syncBackKeys()...)
+			return append(e.addressKeys(secret("RoutingKey", &e.RoutingKey), e.apiKeyKey()), e.syncBackKeys()...)
 		},
 		check: func(e *DestinationEntry, r *reader, path string) {
 			e.required(r, path, "RoutingKey", AcceptedSecret, !e.RoutingKey.IsZero())

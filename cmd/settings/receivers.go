@@ -53,7 +53,7 @@ type secretUse struct {
 
 // against has no Before if none of the others is the same secret.
 func (u secretUse) against(others []secretUse) NewReceiver {
-	n := NewReceiver{Key: u.key, Receivers: slices.Clone(u.receivers)}
+	n := NewReceiver{Key: u.key, Receivers: u.receivers}
 	for _, other := range others {
 		if other.identity != u.identity {
 			continue
@@ -61,12 +61,16 @@ func (u secretUse) against(others []secretUse) NewReceiver {
 		if n.Before == "" || other.key == u.key {
 			n.Before = other.key
 		}
-		n.Receivers = slices.DeleteFunc(n.Receivers, func(r string) bool {
-			unencrypted := strings.Replace(r, "https://", "http://", 1) // turning TLS on adds no receiver, unlike turning it off
-			return slices.Contains(other.receivers, r) || slices.Contains(other.receivers, unencrypted)
-		})
+		n.Receivers = addedReceivers(n.Receivers, other.receivers)
 	}
 	return n
+}
+
+func addedReceivers(now, before []string) []string {
+	return slices.DeleteFunc(slices.Clone(now), func(r string) bool {
+		unencrypted := strings.Replace(r, "https://", "http://", 1) // turning TLS on adds no receiver, unlike turning it off
+		return slices.Contains(before, r) || slices.Contains(before, unencrypted)
+	})
 }
 
 func (c *Cluster) secretUses() (all []secretUse) {
@@ -75,10 +79,8 @@ func (c *Cluster) secretUses() (all []secretUse) {
 		if text, err := r.Secret.Resolve(); err == nil {
 			use.identity = "plain:" + secretPart(trimmed(text))
 		}
-		for _, receiver := range c.receiversOf(r) {
-			if receiver != "" && !slices.Contains(use.receivers, receiver) {
-				use.receivers = append(use.receivers, receiver)
-			}
+		if !c.ignores(r.Secret) {
+			use.receivers = c.ownerOf(r.Key).receivers(proxyIn)
 		}
 		all = append(all, use)
 	}
@@ -98,41 +100,6 @@ func secretPart(text string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(text, "Bearer "), "/")
 }
 
-// receiversOf may have empty and repeated entries.
-func (c *Cluster) receiversOf(r Ref) (all []string) {
-	if c.ignores(r.Secret) {
-		return nil
-	}
-	if strings.HasSuffix(r.Key, "].ProxyUrl") {
-		return []string{proxyIn(r.Secret)}
-	}
-	for _, s := range c.ScomServers {
-		if r.Secret == s.Password {
-			all = append(all, origin(s.Url), proxyIn(s.ProxyUrl))
-		}
-	}
-	for _, m := range c.MoogServers {
-		switch r.Secret {
-		case m.ProxyPassword:
-			all = append(all, proxyAt(m.Proxy))
-		case m.Password, c.AuthTokenCode:
-			all = append(all, origin(m.Address), proxyAt(m.Proxy))
-		}
-	}
-	for i, e := range c.Destinations {
-		if r.Secret == e.ClientSecret {
-			all = append(all, origin(e.TokenUrl), origin(e.Authority))
-		}
-		if strings.HasPrefix(r.Key, fmt.Sprintf("Destinations[%d].", i)) { // Url also gets the token for a ClientSecret
-			all = append(all, origin(e.Url), proxyIn(e.ProxyUrl))
-			if !strings.HasSuffix(r.Key, "].RoutingKey") {
-				all = append(all, origin(e.apiURL()))
-			}
-		}
-	}
-	return all
-}
-
 // origin is the scheme, host and port of an address; empty if it has no host.
 func origin(address string) string {
 	u, err := url.Parse(strings.TrimSpace(address))
@@ -143,11 +110,21 @@ func origin(address string) string {
 	return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), usualPort)
 }
 
-func proxyAt(hostPort string) string {
+func proxyAt(hostPort string) Secret {
 	if hostPort == "" {
-		return ""
+		return Secret{}
 	}
-	return "the proxy " + origin("http://"+hostPort)
+	return Secret{&reference{scheme: schemeAddress, rest: "http://" + hostPort}}
+}
+
+const secretProxy = "the proxy in ProxyUrl"
+
+// proxyAsWritten is proxyIn for a text that may be masked, or come from another machine. It reads no secret.
+func proxyAsWritten(s Secret) string {
+	if !s.IsZero() && s.ref.scheme != schemeAddress {
+		return secretProxy
+	}
+	return proxyIn(s)
 }
 
 // proxyIn shows no more of a secret ProxyUrl than its host.
@@ -159,5 +136,5 @@ func proxyIn(s Secret) string {
 	if proxy := parseProxy(address); proxy != nil {
 		return "the proxy " + origin(proxy.String())
 	}
-	return "the proxy in ProxyUrl"
+	return secretProxy
 }

@@ -23,9 +23,8 @@ type key struct {
 	unit     string // of a duration that is written as a number
 	required bool
 	secret   bool
-	named    bool     // an object of secrets, whose names the file chooses
-	owner    []string // of a secret in a list: see boundTo
-	sub      []key    // of an object, or of each element of a list
+	named    bool  // an object of secrets, whose names the file chooses
+	sub      []key // of an object, or of each element of a list
 	list     bool
 	// read stores the value, or reports why not. It is
 	// not called for null, which means "not given".
@@ -38,11 +37,6 @@ type key struct {
 
 // must marks a key that has no default.
 func (k key) must() key { k.required = true; return k }
-
-// boundTo names the keys of the same entry that say whose secret this is and who receives it. A hidden secret is filled in only
-// if all of these are unchanged. The index is not enough: a server that has moved up would get another server's password, and so
-// would a server with a new address.
-func (k key) boundTo(owner ...string) key { k.owner = owner; return k }
 
 // or admits one number outside the range, such as -1 for "no limit".
 func (k key) or(n float64, words string) key {

@@ -2,14 +2,17 @@ package settings
 
 import (
 	"cmp"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 )
 
-// secretOwner says whose a secret is, and who receives it.
+// secretOwner says whose a secret is, and who receives it. Hidden secrets, rollbacks and the warning of a new receiver all go by it.
 type secretOwner struct {
-	addresses []string // it is sent to
+	addresses []string // it was given for: whole, since a path may select another account
+	servers   []string // it is sent to; some may be empty
+	proxies   []Secret // it passes; some may be zero
 	user      string   // empty: the secret is a key, which names no account
 	// A Windows account is the same everywhere in its domain. Any other one is known only in its realms: a host, a Moogsoft instance, a tenant.
 	domain string
@@ -18,56 +21,108 @@ type secretOwner struct {
 	names []string
 }
 
-// ownedBy is a secret that is sent to the address for the user, who may be DOMAIN\user.
-func ownedBy(user, address string, realms ...string) secretOwner {
-	o := secretOwner{addresses: []string{strings.TrimRight(address, "/")}, user: user, realms: realms}
+// ownerOf takes a whole key, such as ScomServers[0].Password.
+func (c *Cluster) ownerOf(key string) secretOwner {
+	for _, s := range c.ScomServers {
+		if name, is := strings.CutPrefix(key, fmt.Sprintf("ScomServers[%d].", s.index)); is {
+			return s.ownerOf(name)
+		}
+	}
+	for i, e := range c.Destinations {
+		if name, is := strings.CutPrefix(key, fmt.Sprintf("Destinations[%d].", i)); is {
+			return e.ownerOf(name)
+		}
+	}
+	var allLAMs secretOwner // they share AuthTokenCode
+	for i, m := range c.MoogServers {
+		if name, is := strings.CutPrefix(key, fmt.Sprintf("MoogServers[%d].", i)); is {
+			return m.ownerOf(name)
+		}
+		allLAMs.servers, allLAMs.proxies = append(allLAMs.servers, m.Address), append(allLAMs.proxies, proxyAt(m.Proxy))
+	}
+	return allLAMs
+}
+
+func (s *ScomServer) ownerOf(key string) secretOwner {
+	if key == "ProxyUrl" {
+		return ofProxy(s.ProxyUrl, s.Url)
+	}
+	o := sentTo(s.ProxyUrl, s.Url)
+	if name, domain, is := strings.Cut(s.UserId, "@"); is {
+		return o.as(domain + `\` + name)
+	}
+	if strings.HasPrefix(s.Account(), `.\`) {
+		return o.as(s.Account(), hostOf(s.Url))
+	}
+	return o.as(s.Account(), "the management group")
+}
+
+func (m *MoogServer) ownerOf(key string) secretOwner {
+	if key == "ProxyPassword" {
+		proxy := hostPort(m.MoogProxyIP, m.MoogProxyPort)
+		return ofProxy(proxyAt(proxy), proxy).as(m.ProxyUsername, proxy)
+	}
+	return sentTo(proxyAt(m.Proxy), m.Address).as(m.Username, hostOf(m.Address), "destination "+m.Destination)
+}
+
+func (e *DestinationEntry) ownerOf(key string) secretOwner {
+	o := sentTo(e.ProxyUrl, e.Url, e.ApiUrl)
+	o.servers = []string{e.Url, e.apiURL()}
+	switch key {
+	case "ProxyUrl":
+		o = ofProxy(e.ProxyUrl, e.Url)
+	case "RoutingKey":
+		o = sentTo(e.ProxyUrl, e.Url)
+	case "Password":
+		o = o.as(e.Username, hostOf(e.Url))
+	case "ClientSecret": // the log-on server gets the secret, and the others get its token
+		o.addresses, o.servers = append(o.addresses, e.TokenUrl, e.Authority, e.TenantId), append(o.servers, e.TokenUrl, e.Authority)
+		o = o.as(e.ClientId, e.Authority+" "+cmp.Or(e.TenantId, e.TokenUrl, hostOf(e.Url)))
+	}
+	o.names = []string{e.Name, e.PreviousName}
+	return o
+}
+
+func sentTo(proxy Secret, addresses ...string) secretOwner {
+	return secretOwner{addresses: addresses, servers: addresses, proxies: []Secret{proxy}}
+}
+
+// ofProxy is a secret that only the proxy receives.
+func ofProxy(proxy Secret, address string) secretOwner {
+	return secretOwner{addresses: []string{address}, proxies: []Secret{proxy}}
+}
+
+// as adds the account. The user may be DOMAIN\user.
+func (o secretOwner) as(user string, realms ...string) secretOwner {
+	o.user, o.realms = user, realms
 	if domain, name, is := strings.Cut(user, `\`); is && domain != "." { // .\user is an account of that machine
 		o.domain, o.user = domain, name
 	}
 	return o
 }
 
-func (s *ScomServer) ownerOf(key string) secretOwner {
-	if key != "Password" {
-		return ownedBy("", s.Url)
+// receivers are the servers and proxies, each once.
+func (o secretOwner) receivers(nameProxy func(Secret) string) (all []string) {
+	for _, server := range o.servers {
+		all = append(all, origin(server))
 	}
-	if name, domain, is := strings.Cut(s.UserId, "@"); is {
-		return ownedBy(domain+`\`+name, s.Url)
+	for _, proxy := range o.proxies {
+		all = append(all, nameProxy(proxy))
 	}
-	if strings.HasPrefix(s.Account(), `.\`) {
-		return ownedBy(s.Account(), s.Url, hostOf(s.Url))
-	}
-	return ownedBy(s.Account(), s.Url, "the management group")
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), func(r string) bool { return r == "" })
 }
 
-func (m *MoogServer) ownerOf(key string) secretOwner {
-	if key == "ProxyPassword" {
-		proxy := hostPort(m.MoogProxyIP, m.MoogProxyPort)
-		return ownedBy(m.ProxyUsername, proxy, proxy)
-	}
-	return ownedBy(m.Username, m.Address, hostOf(m.Address), "destination "+m.Destination)
+func (o secretOwner) lacks(server string) bool {
+	return server != "" && !slices.ContainsFunc(o.servers, func(s string) bool { return sameAddress(s, server) })
 }
 
-// ownerOf AuthTokenCode are all LAMs.
-func (c *Cluster) ownerOf(string) secretOwner {
-	var o secretOwner
-	for _, m := range c.MoogServers {
-		o.addresses = append(o.addresses, m.Address)
-	}
-	return o
-}
-
-func (e *DestinationEntry) ownerOf(key string) secretOwner {
-	o := ownedBy("", e.Url)
-	switch key {
-	case "Password":
-		o = ownedBy(e.Username, e.Url, hostOf(e.Url))
-	case "ClientSecret":
-		logonServer := e.Authority + " " + cmp.Or(e.TenantId, e.TokenUrl, hostOf(e.Url))
-		o = ownedBy(e.ClientId, logonServer+" "+e.Url, logonServer)
-	}
-	o.names = []string{e.Name, e.PreviousName}
-	return o
+// sameAddress ignores a slash at the end, and letter case outside the path.
+func sameAddress(a, b string) bool {
+	a, b = strings.TrimRight(a, "/"), strings.TrimRight(b, "/")
+	u, errA := url.Parse(a)
+	v, errB := url.Parse(b)
+	return strings.EqualFold(a, b) && (errA != nil || errB != nil || u.Path == v.Path)
 }
 
 func hostOf(address string) string {
@@ -113,14 +168,19 @@ func (p SecretPlace) sameKey(other SecretPlace) bool {
 	return p.list == other.list && slices.Equal(p.path, other.path)
 }
 
-// sameOwner reports whether a place of another version of the settings is the same key, for the same address and account.
-func (p SecretPlace) sameOwner(other SecretPlace) bool {
-	a, b := p.owner, other.owner
+// mayInherit reports whether p may get the secret of a place in another version of the settings. It must be the same key, for the same
+// addresses and account, and add no receiver.
+func (p SecretPlace) mayInherit(from SecretPlace) bool {
+	a, b := p.owner, from.owner
 	switch {
-	case !p.sameKey(other) || !overlap(a.addresses, b.addresses):
+	case !p.sameKey(from) || !slices.EqualFunc(a.addresses, b.addresses, sameAddress):
+		return false
+	case p.list == "" && slices.ContainsFunc(a.servers, b.lacks): // AuthTokenCode stays if LAMs are only removed
+		return false
+	case p.path[0] != "ProxyUrl" && len(addedReceivers(a.receivers(proxyAsWritten), b.receivers(proxyAsWritten))) > 0: // ProxyUrl names its own
 		return false
 	case a.user != "" || b.user != "":
-		return a.sameAccount(b)
+		return a.account() == b.account() || a.sameAccount(b)
 	}
 	return a.names == nil || overlap(a.names, b.names)
 }

@@ -21,6 +21,7 @@ type SecretPlace struct {
 	index int
 	path  []string // in the entry: the key, and in an object of secrets the member, which is empty for a new one
 	owner secretOwner
+	value *hujson.Value // nil: not given
 }
 
 // secretPlaces lists the places of a text, which may be masked. Entries with faults are listed too.
@@ -29,15 +30,19 @@ func secretPlaces(text []byte) []SecretPlace {
 	if fault != nil {
 		return nil
 	}
-	c, _ := ParseCluster("", text, Options{})
+	return placesIn(&root)
+}
+
+func placesIn(root *hujson.Value) []SecretPlace {
+	c, _ := ParseCluster("", WithoutMasks(bytes.TrimSpace(root.Pack())), Options{})
 	var all []SecretPlace
-	add := func(p SecretPlace, table []key, owner func(key string) secretOwner) {
+	add := func(p SecretPlace, table []key) {
 		for _, k := range table {
 			if !k.secret {
 				continue
 			}
-			p.owner = owner(k.name)
-			given := members(p.entryIn(&root))[k.name]
+			p.owner = c.ownerOf(p.at(nil, k.name).Key)
+			given := members(p.entryIn(root))[k.name]
 			if !k.named {
 				all = append(all, p.at(given, k.name))
 				continue
@@ -49,21 +54,21 @@ func secretPlaces(text []byte) []SecretPlace {
 		}
 	}
 	for _, s := range slices.SortedFunc(slices.Values(c.ScomServers), func(a, b ScomServer) int { return a.index - b.index }) {
-		add(SecretPlace{list: "ScomServers", index: s.index, Entry: s.Name}, scomTable(new(ScomServer)), s.ownerOf)
+		add(SecretPlace{list: "ScomServers", index: s.index, Entry: s.Name}, scomTable(new(ScomServer)))
 	}
 	for i, m := range c.MoogServers {
-		add(SecretPlace{list: "MoogServers", index: i, Entry: m.Name}, moogTable(new(MoogServer)), m.ownerOf)
+		add(SecretPlace{list: "MoogServers", index: i, Entry: m.Name}, moogTable(new(MoogServer)))
 	}
-	add(SecretPlace{}, new(Cluster).table(), c.ownerOf)
+	add(SecretPlace{}, new(Cluster).table())
 	for i, e := range c.Destinations {
-		add(SecretPlace{list: "Destinations", index: i, Entry: e.Name}, typeNamed(e.Type).keys(new(DestinationEntry)), e.ownerOf)
+		add(SecretPlace{list: "Destinations", index: i, Entry: e.Name}, typeNamed(e.Type).keys(new(DestinationEntry)))
 	}
 	return all
 }
 
 // at is the place at that path of the same entry, with the value v.
 func (p SecretPlace) at(v *hujson.Value, path ...string) SecretPlace {
-	p.path, p.Reference = path, ""
+	p.path, p.value, p.Reference = path, v, ""
 	if kindOf(v) == '"' {
 		p.Reference = v.Value.(hujson.Literal).String()
 	}
@@ -83,7 +88,10 @@ func (p SecretPlace) entryIn(root *hujson.Value) *hujson.Value {
 	if p.list == "" {
 		return root
 	}
-	return elements(members(root)[p.list])[p.index]
+	if all := elements(members(root)[p.list]); p.index < len(all) {
+		return all[p.index]
+	}
+	return nil // the list is given twice, which is a fault
 }
 
 // String names the place for people.

@@ -206,6 +206,7 @@ func TestWhichSecretsARollbackKeeps(t *testing.T) {
 		"added by secret set":   {[]string{hook(`"K": "SET2"`), hook(`"K": "SET1"`), hook("")}, "Destinations[0].Headers.K", "", ""},
 		"added by config apply": {[]string{hook(`"K": "SET1"`), hook(`"K": "file:x"`), hook("")}, "", "", "Destinations[0].Headers.K"},
 		"one LAM more":          {[]string{token(lamA+lamB, "SET1"), token(lamA, "file:x")}, "AuthTokenCode", "", ""},
+		"one LAM fewer":         {[]string{token(lamA, "SET1"), token(lamA+lamB, "file:x")}, "", "AuthTokenCode", ""},
 		"other LAMs":            {[]string{token(lamB, "SET1"), token(lamA, "file:x")}, "", "AuthTokenCode", ""},
 	} {
 		var versions [][]byte

@@ -70,7 +70,7 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 			if p.isUnnamed() && p.path[0] == now.path[0] && !holds(old, p.at(nil, now.path...).Key) {
 				p = p.at(nil, now.path...)
 			}
-			if !p.sameOwner(now) || p.Reference == "" && !added {
+			if !p.mayInherit(now) || p.Reference == "" && !added {
 				continue
 			}
 			if housed = true; p.Reference != now.Reference && !holds(r.Kept, p.Key) {
@@ -83,7 +83,7 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 		}
 	}
 	for _, p := range old {
-		unchanged := slices.ContainsFunc(inUse, func(now SecretPlace) bool { return now.sameOwner(p) && now.Reference == p.Reference })
+		unchanged := slices.ContainsFunc(inUse, func(now SecretPlace) bool { return p.mayInherit(now) && now.Reference == p.Reference })
 		outdated := slices.ContainsFunc(inUse, func(now SecretPlace) bool {
 			return wasSet(now.Reference) && now.Reference != p.Reference && (now.sameKey(p) || now.owner.sameAccount(p.owner))
 		})
@@ -104,7 +104,7 @@ func holds(places []SecretPlace, key string) bool {
 // addedBySet reports whether the key got its first value from secret set. One that config apply has added is removed by a rollback.
 func addedBySet(now SecretPlace, newestFirst [][]SecretPlace) bool {
 	for _, version := range slices.Backward(newestFirst) {
-		if i := slices.IndexFunc(version, func(p SecretPlace) bool { return p.Reference != "" && p.sameOwner(now) }); i >= 0 {
+		if i := slices.IndexFunc(version, func(p SecretPlace) bool { return p.Reference != "" && p.mayInherit(now) }); i >= 0 {
 			return wasSet(version[i].Reference)
 		}
 	}

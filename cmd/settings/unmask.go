@@ -32,20 +32,8 @@ func hasMasks(text []byte) bool {
 // errMaskedSecret refuses "(hidden)", which would be
 // tried as a password until the account is locked.
 var errMaskedSecret = errors.New(hidden + " is shown instead of a secret: write where the secret is kept, or plain: and the secret itself. " +
-	"A hidden secret is kept only for the same address, account and destination; with the operator token, config show has the sealed: values")
-
-// boundSecrets are the secrets in the entries of a list, each with its owner.
-func boundSecrets(list string) map[string][]string {
-	owners := map[string][]string{}
-	if k, known := find(new(Cluster).table(), list); known {
-		for _, sub := range k.sub {
-			if sub.owner != nil {
-				owners[sub.name] = sub.owner
-			}
-		}
-	}
-	return owners
-}
+	"A hidden secret is kept only for the same addresses, proxy, account and destination (see PreviousName). " +
+	"A sealed: value is always kept: secret set makes one, and config show has it with the operator token")
 
 // Unmasked restores the secrets that Masked or Shortened has hidden in from. If nothing
 // else was changed, or only secrets were set, it starts with from itself; else it fills in each secret if it
@@ -68,28 +56,32 @@ func Unmasked(text, from []byte) []byte {
 	if fault != nil || oldFault != nil {
 		return text
 	}
-	filled := false
-	root, olds := members(&v), members(&old)
-	for name, m := range root {
-		if isMasked(m) && hiddenText(olds[name]) != "" {
-			m.Value = hujson.String(hiddenText(olds[name]))
-			filled = true
+	before := v.Pack()
+	restoreSecrets(&v, &old)
+	if after := v.Pack(); !bytes.Equal(after, before) {
+		return after
+	}
+	return text
+}
+
+// restoreSecrets leaves a secret hidden if several could be meant.
+func restoreSecrets(root, from *hujson.Value) {
+	olds := placesIn(from)
+	for _, p := range placesIn(root) {
+		found := where(olds, func(old SecretPlace) bool {
+			return isMasked(p.value) && hiddenText(old.value) != "" && p.mayInherit(old)
+		})
+		if named := where(found, func(old SecretPlace) bool { return slices.Contains(p.owner.names, old.Entry) }); len(named) > 0 {
+			found = named
 		}
-		for _, e := range elements(m) {
-			for secret, owner := range boundSecrets(name) {
-				for _, place := range placesOf(members(e), secret) {
-					if text := foundFor(members(e), place, owner, elements(olds[name])); text != "" {
-						inside(members(e), place).Value = hujson.String(text)
-						filled = true
-					}
-				}
-			}
+		if len(slices.CompactFunc(found, func(a, b SecretPlace) bool { return a.Reference == b.Reference })) == 1 {
+			p.value.Value = found[0].value.Value
 		}
 	}
-	if !filled {
-		return text
-	}
-	return v.Pack()
+}
+
+func where[T any](all []T, is func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(e T) bool { return !is(e) })
 }
 
 // onlySecretsSet is from with the sealed secrets that text has, if text differs in nothing else. Then every other mask is restored,
@@ -105,62 +97,6 @@ func onlySecretsSet(text, from []byte) ([]byte, bool) {
 	}
 	exact := WithSecrets(from, set)
 	return exact, bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(Masked(exact)))
-}
-
-// foundFor is the hidden secret of this element, empty if
-// there is none, or more than one that could be meant.
-func foundFor(e map[string]*hujson.Value, place, owner []string, olds []*hujson.Value) string {
-	if !isMasked(inside(e, place)) {
-		return ""
-	}
-	var found, named []string
-	for _, o := range olds {
-		old := members(o)
-		text := hiddenText(inside(old, place))
-		if text == "" || !sameValues(e, old, owner) {
-			continue
-		}
-		if name := compact(old["Name"]); name != "" && (name == compact(e["Name"]) || name == compact(e["PreviousName"])) {
-			named = append(named, text)
-		}
-		found = append(found, text)
-	}
-	if len(named) > 0 { // two chats or pagers have the same address
-		found = named
-	}
-	if len(slices.Compact(found)) != 1 {
-		return ""
-	}
-	return found[0]
-}
-
-// placesOf are the key of a secret, or those of each secret in it.
-func placesOf(e map[string]*hujson.Value, secret string) [][]string {
-	if kindOf(e[secret]) != '{' {
-		return [][]string{{secret}}
-	}
-	var all [][]string
-	for name := range members(e[secret]) {
-		all = append(all, []string{secret, name})
-	}
-	return all
-}
-
-func inside(e map[string]*hujson.Value, place []string) *hujson.Value {
-	v := e[place[0]]
-	for _, name := range place[1:] {
-		v = members(v)[name]
-	}
-	return v
-}
-
-func sameValues(a, b map[string]*hujson.Value, names []string) bool {
-	for _, name := range names {
-		if compact(a[name]) != compact(b[name]) {
-			return false
-		}
-	}
-	return true
 }
 
 // members are the values of an object by name, and empty for anything else. If a name is given

@@ -51,7 +51,7 @@ func TestVendorsBringTheirDefaults(t *testing.T) {
 		if s := cfg.Sending(d); fmt.Sprint(d.LAMs[0].Address, " ", s.Changes, " ", s.FirstStart, " ", s.MaxRequestsPerMinute) != want {
 			t.Errorf("%s: got %s and %+v, want %s", entry, d.LAMs[0].Address, s, want)
 		}
-		edited := strings.Replace(string(Masked(text)), `"Name": "d"`, `"Name": "e"`, 1)
+		edited := strings.Replace(string(Masked(text)), `"Name": "d"`, `"Name": "e", "PreviousName": "d"`, 1)
 		if strings.Contains(edited, "s3cret") || !strings.Contains(string(Unmasked([]byte(edited), text)), "s3cret") {
 			t.Errorf("%s: the secret is not hidden and restored", entry)
 		}

@@ -26,7 +26,7 @@ func (e *DestinationEntry) webhookKeys() []key {
 	return append(e.addressKeys(
 		e.urlSecretKey(), e.usernameKey(), e.passwordKey(), e.clientCertKey(),
 		e.headersKey(),
-		secrets("BodySecrets", &e.BodySecrets, 32).boundTo("Url"),
+		secrets("BodySecrets", &e.BodySecrets, 32),
 		statuses("Accept", &e.Accept),
 		choice("Body", &e.Body, publisher.BodyList, publisher.BodyObject, publisher.BodyWrapped),
 		name("WrapName", &e.WrapName),
@@ -51,7 +51,7 @@ func (e *DestinationEntry) checkWebhook(r *reader, path string) {
 	e.checkHeaders(r, path)
 }
 
-func (e *DestinationEntry) headersKey() key { return secrets("Headers", &e.Headers, 32).boundTo("Url") }
+func (e *DestinationEntry) headersKey() key { return secrets("Headers", &e.Headers, 32) }
 
 func (e *DestinationEntry) checkHeaders(r *reader, path string) {
 	for name := range e.Headers {
