@@ -182,10 +182,10 @@ func (p *plan) refused(t terminal, why string) error {
 	c, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithoutMasks(p.text), settings.Options{})
 	unchanged := c.Unchanged(func() []state.ConfigVersion { return settings.HistoryAt(context.Background(), p.node.Client) })
 	for _, f := range c.Useless() {
-		if slices.Contains(unchanged, f) {
-			fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(f.WithoutPlace()))
-		} else {
+		if !slices.Contains(unchanged, f) {
 			faults = append(faults, f)
+		} else if !f.OfMask() {
+			fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(f.WithoutPlace()))
 		}
 	}
 	if len(faults) == 0 {

@@ -55,6 +55,9 @@ func textBy(read func(*reader, string, string, *hujson.Value) (string, bool), na
 				r.fault(at, k.accepted, "has %d bytes, which is too long", len(s))
 				return
 			}
+			if strings.Contains(s, maskedAccount) {
+				r.useless(at, "", hasMaskedAccount)
+			}
 			*p = s
 		}
 	}

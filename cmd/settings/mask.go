@@ -17,9 +17,14 @@ func Masked(text []byte) []byte {
 	if fault != nil {
 		return []byte("// not shown: the text is not JSON\n")
 	}
-	mask(&v, secretKeys())
-	changeExtras(&v, maskComment)
+	maskAll(&v)
 	return v.Pack()
+}
+
+// maskAll keeps the number of values, and of lines in each comment.
+func maskAll(root *hujson.Value) {
+	mask(root, secretKeys())
+	changeExtras(root, maskComment)
 }
 
 // changeExtras replaces the comments and white space around each value in v.
@@ -73,20 +78,22 @@ func hide(v *hujson.Value) {
 			hide(&c.Elements[i])
 		}
 	case hujson.Literal:
-		v.Value = hujson.String(maskedReference(c.String()))
+		if shown := maskedReference(c.String()); shown != c.String() && c.Kind() != 'n' {
+			v.Value = hujson.String(shown)
+		}
 	}
 }
 
 // credentials matches user name and password in an
 // address. No key may have them, but some files do.
-var credentials = regexp.MustCompile(`(://)[^/?#"\s]*@`)
+var credentials = regexp.MustCompile(`://[^/?#"\s]*@`)
 
 // withoutSecrets hides secrets in a value that should have none.
 func withoutSecrets(s string) string {
 	if strings.HasPrefix(s, "plain:") {
 		return "plain:" + hidden
 	}
-	return credentials.ReplaceAllString(s, "${1}"+hidden+"@")
+	return credentials.ReplaceAllString(s, maskedAccount)
 }
 
 func maskedReference(s string) string {
@@ -110,8 +117,8 @@ func maskedReference(s string) string {
 	return hidden
 }
 
-// plainInComment ends at a quotation mark, at the end of the line, or at the end of the comment.
-var plainInComment = regexp.MustCompile(`plain:(?:[^"\r\n*]|\*+[^/*"\r\n])*`)
+// plainInComment is not part of a word such as "explain:". It ends at a quotation mark, at the end of the line, or at the end of the comment.
+var plainInComment = regexp.MustCompile(`(\PL)plain:(?:[^"\r\n*]|\*+[^/*"\r\n])*`)
 
 // secretInComment is a secret's key with its value, and textInComment a text in it, or the name of a key.
 var (
@@ -134,7 +141,7 @@ func maskComment(e hujson.Extra) hujson.Extra {
 			return []byte(`"` + maskedReference(string(text[1:len(text)-1])) + `"`)
 		})
 	})
-	return plainInComment.ReplaceAll(e, []byte("plain:"+hidden))
+	return plainInComment.ReplaceAll(e, []byte("${1}plain:"+hidden))
 }
 
 // secretKeys are the keys of both files that hold secrets.

@@ -58,10 +58,13 @@ func (n *NewEntry) appendTo(name string) {
 	if strings.Contains(string(n.Text()), "\r\n") {
 		newline = "\r\n"
 	}
-	comments, _ := cutSpace(list.AfterExtra) // they are about the last entry, and stay behind it
+	comments, closing := cutSpace(list.AfterExtra) // they are about the last entry, and stay behind it
+	if !slices.Contains(closing, '\n') {
+		closing = []byte(newline + "\t")
+	}
 	n.path = fmt.Sprintf("%s[%d]", name, len(list.Elements))
 	list.Elements = append(list.Elements, hujson.Value{BeforeExtra: slices.Concat(comments, []byte(newline+"\t\t")), Value: &hujson.Object{}})
-	list.AfterExtra, n.entry = []byte(newline+"\t"), &list.Elements[len(list.Elements)-1]
+	list.AfterExtra, n.entry = closing, &list.Elements[len(list.Elements)-1]
 }
 
 // Text is the settings with the entry.

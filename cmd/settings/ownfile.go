@@ -63,7 +63,7 @@ func (a *Active) Compare(n *Node) (FileState, Loaded) {
 		return file == Digest(v.Text) || file == Digest(Masked(v.Text)) || Digest(Unmasked(text, v.Text)) == Digest(v.Text)
 	}
 	switch {
-	case equals(a.version()):
+	case a.Loaded == Loaded{file, inUse} || equals(a.version()): // an earlier release may have masked the file differently
 		return FileInUse, Loaded{file, inUse}
 	case a.Loaded.Settings == inUse:
 		return FileEdited, a.Loaded

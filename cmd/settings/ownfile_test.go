@@ -31,6 +31,7 @@ func TestTheStateOfANodesFile(t *testing.T) {
 		{name: "saved by PowerShell", file: utf16, want: FileInUse},
 		{name: "from config show", file: masked, want: FileInUse},
 		{name: "from config show, with CRLF", file: strings.ReplaceAll(masked, "\n", "\r\n"), want: FileInUse},
+		{name: "masked by an earlier release", file: text("x"), loaded: Loaded{loaded("x").File, loaded("nine").Settings}, want: FileInUse},
 		{name: "edited", file: text("mine"), loaded: loaded("nine"), want: FileEdited},
 		{name: "only the password is edited", file: strings.Replace(text("nine"), "secret", "other", 1), loaded: loaded("nine"), want: FileEdited},
 		{name: "edited back to an older version", file: text("eight"), loaded: loaded("nine"), want: FileEdited},

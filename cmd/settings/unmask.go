@@ -35,7 +35,7 @@ var errMaskedSecret = errors.New(hidden + " is shown instead of a secret: write 
 	"A hidden secret is kept only for the same addresses, proxy, account and destination (see PreviousName). " +
 	"A sealed: value is always kept: secret set makes one, and config show has it with the operator token")
 
-// Unmasked restores the secrets that Masked or Shortened has hidden in from. If nothing
+// Unmasked restores what Masked or Shortened has hidden in from. If nothing
 // else was changed, or only secrets were set, it starts with from itself; else it fills in each secret if it
 // is clear which one is meant. ParseCluster refuses those that stay hidden, with
 // their lines. A text that does not parse is returned unchanged.
@@ -53,10 +53,11 @@ func Unmasked(text, from []byte) []byte {
 	}
 	v, fault := Parse("", text)
 	old, oldFault := Parse("", from)
-	if fault != nil || oldFault != nil {
+	if fault != nil || oldFault != nil || !bytes.Contains(text, []byte(hidden)) {
 		return text
 	}
 	before := v.Pack()
+	restorePassages(&v, &old)
 	restoreSecrets(&v, &old)
 	if after := v.Pack(); !bytes.Equal(after, before) {
 		return after
@@ -80,8 +81,13 @@ func restoreSecrets(root, from *hujson.Value) {
 	}
 }
 
-func where[T any](all []T, is func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(all), func(e T) bool { return !is(e) })
+func where[T any](all []T, is func(T) bool) (found []T) {
+	for _, e := range all {
+		if is(e) {
+			found = append(found, e)
+		}
+	}
+	return found
 }
 
 // onlySecretsSet is from with the sealed secrets that text has, if text differs in nothing else. Then every other mask is restored,

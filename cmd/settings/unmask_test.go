@@ -22,9 +22,7 @@ const inUse = `{ // ours
 func TestUnmaskedKeepsSecretsWhereTheyBelong(t *testing.T) {
 	masked := string(Masked([]byte(inUse)))
 	edit := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(masked) }
-	kept := func(pairs ...string) string { // the text in use, edited; its comment stays hidden
-		return strings.NewReplacer(append(pairs, `"plain:old"`, `"plain:(hidden)"`)...).Replace(inUse)
-	}
+	kept := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(inUse) }
 	const scom1 = `"ScomAddressHost": "scom1"`
 	for _, c := range []struct{ name, text, want string }{
 		{"nothing", masked, inUse},

@@ -82,7 +82,9 @@ func (v *Verdict) settings(c Cluster, target Release) {
 		v.add(Finding{Cause: CauseSettings, Text: f.String(), Cure: changeSettings})
 	}
 	for _, f := range cfg.Useless() {
-		v.Warnings = append(v.Warnings, f.String())
+		if !f.OfMask() {
+			v.Warnings = append(v.Warnings, f.String())
+		}
 	}
 	oldest, newest := target.rank, target.rank
 	for _, m := range c.Status.Members {

@@ -1,0 +1,129 @@
+package settings
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/tailscale/hujson"
+)
+
+// maskedAccount is what Masked leaves of the user name and password in an address.
+const maskedAccount = "://" + hidden + "@"
+
+const hasMaskedAccount = "contains " + maskedAccount + ", which is only shown in place of a user name or password: write the real text before the @"
+
+// OfMask reports whether the fault is about such a mask. In a text that a node has masked, that is no mistake.
+func (f Fault) OfMask() bool { return f.Message == hasMaskedAccount }
+
+// passage is a value that is not a secret, or a line of a comment. Masked hides whatever looks like a secret in these too.
+type passage struct {
+	key         string   // without indexes; inComment for a comment
+	names       []string // of its destination
+	text, shown string   // as written, and as Masked shows it
+}
+
+const inComment = "//"
+
+// restorePassages puts back each passage of from that is unedited. Hidden text never gets into an edited one, which might reveal it.
+func restorePassages(root, from *hujson.Value) {
+	masked := from.Clone()
+	maskAll(&masked)
+	olds, news := passagesIn(from), passagesIn(root)
+	for i, p := range passagesIn(&masked) {
+		olds[i].shown = p.shown
+		if old := &olds[i]; p.key == inComment { // the white space around the mask is not hidden, and may be edited
+			before, after, _ := strings.Cut(p.text, p.shown)
+			old.text = strings.TrimSuffix(strings.TrimPrefix(old.text, before), after)
+		}
+	}
+	i := -1
+	passage{}.walk(root, func(p passage) string {
+		if i++; !strings.Contains(p.shown, hidden) {
+			return p.text
+		}
+		return p.original(olds, news[:i], news[i+1:])
+	})
+}
+
+// original tells passages that look alike apart by their destination, then by their order. If that fails, p stays hidden.
+func (p passage) original(olds, before, after []passage) string {
+	alike := func(o passage) bool {
+		shortened := p.shown == "plain:"+hidden && strings.HasPrefix(trimmed(o.shown), "sealed:")
+		return o.key == p.key && (o.shown == p.shown || shortened)
+	}
+	inEntry := func(o passage) bool { return alike(o) && overlap(o.names, p.names) }
+	matches, ordered := alike, p.key == inComment // an expression must not be taken from a destination that had the same position
+	if slices.ContainsFunc(olds, inEntry) {
+		matches, ordered = inEntry, true
+	}
+	found := where(olds, matches)
+	if n := len(where(before, matches)); ordered && len(found) == n+1+len(where(after, matches)) {
+		found = found[n : n+1]
+	}
+	switch {
+	case len(slices.CompactFunc(found, func(a, b passage) bool { return a.text == b.text })) != 1:
+		return p.text
+	case p.key == inComment:
+		return strings.Replace(p.text, p.shown, found[0].text, 1)
+	}
+	return found[0].text
+}
+
+func passagesIn(root *hujson.Value) (all []passage) {
+	passage{}.walk(root, func(p passage) string {
+		all = append(all, p)
+		return p.text
+	})
+	return all
+}
+
+// walk replaces the text of each passage in v, in the order of the file. p says where v is.
+func (p passage) walk(v *hujson.Value, change func(passage) string) {
+	p.walkComments(&v.BeforeExtra, change)
+	switch c := v.Value.(type) {
+	case *hujson.Object:
+		inner := p
+		if p.key == "Destinations" {
+			inner.names = []string{compact(members(v)["Name"]), compact(members(v)["PreviousName"])}
+		}
+		for i := range c.Members {
+			m := &c.Members[i]
+			inner.key = join(p.key, m.Name.Value.(hujson.Literal).String())
+			inner.walkComments(&m.Name.BeforeExtra, change)
+			inner.walkComments(&m.Name.AfterExtra, change)
+			inner.walk(&m.Value, change)
+		}
+		inner.walkComments(&c.AfterExtra, change)
+	case *hujson.Array:
+		for i := range c.Elements {
+			p.walk(&c.Elements[i], change)
+		}
+		p.walkComments(&c.AfterExtra, change)
+	case hujson.Literal:
+		if p.text, p.shown = string(c), c.String(); !holdsSecret(clusterTable(), p.key) {
+			v.Value = hujson.Literal(change(p))
+		}
+	}
+	p.walkComments(&v.AfterExtra, change)
+}
+
+func (p passage) walkComments(e *hujson.Extra, change func(passage) string) {
+	lines := strings.Split(string(*e), "\n")
+	for i, line := range lines {
+		lines[i] = change(passage{inComment, p.names, line, strings.TrimSpace(line)})
+	}
+	changed := hujson.Extra(strings.Join(lines, "\n"))
+	// After an edit of the lines around it, a secret may end its comment, or no longer be recognised.
+	if !slices.Equal(changed, *e) && changed.IsValid() && slices.Equal(maskComment(changed), maskComment(*e)) {
+		*e = changed
+	}
+}
+
+var clusterTable = sync.OnceValue(func() []key { return new(Cluster).table() })
+
+func holdsSecret(table []key, path string) bool {
+	name, rest, _ := strings.Cut(path, ".")
+	k, known := find(table, name)
+	return known && (k.secret || holdsSecret(k.sub, rest))
+}
