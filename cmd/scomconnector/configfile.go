@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"runtime"
 
@@ -27,7 +28,9 @@ func (n *node) change(t terminal, text []byte, expect, from uint64) (v1.Settings
 	case state.Unapplied():
 		fmt.Fprintf(t.err, "warning: %s was edited and is not in use: %s\n", file, state.Advice(file))
 	case state == settings.FileOlder:
-		if err := n.updateUsualFile(&active); err != nil {
+		if err := n.updateUsualFile(&active); errors.Is(err, errFileDamaged) {
+			fmt.Fprintf(t.err, "warning: %v; scomconnector config show --out %s writes it again\n", err, v1.OneLine(file))
+		} else if err != nil {
 			fmt.Fprintf(t.err, "note: this node's file keeps the older version: %v\n", err)
 		}
 	}
@@ -45,7 +48,7 @@ func (n *node) updateUsualFile(active *settings.Active) error {
 		return err
 	}
 	defer folder.Close() //nolint:errcheck // only a handle
-	file, err := folder.OpenFile(settings.ClusterFileName, os.O_WRONLY, 0)
+	file, err := folder.OpenFile(settings.ClusterFileName, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
@@ -63,13 +66,37 @@ func (n *node) updateFile(file *os.File, active *settings.Active) error {
 	if runtime.GOOS != "windows" && info.Mode().Perm()&0o004 != 0 && active.HasPlainSecrets() {
 		text = settings.Masked(text) // every account can read the file
 	}
-	if _, err := file.Write(text); err != nil {
-		return err
-	}
-	if err := errors.Join(file.Truncate(int64(len(text))), file.Close()); err != nil {
+	if err := errors.Join(overwrite(file, text), file.Close()); err != nil {
 		return err
 	}
 	_, err = settings.ReadInUse(n.own) // returns once the node has seen the file, which may be edited again at once
+	return err
+}
+
+// rewritable is an open file.
+type rewritable interface {
+	io.Reader
+	io.WriterAt
+	Truncate(size int64) error
+}
+
+var errFileDamaged = errors.New("this node's file may be damaged")
+
+// overwrite puts the old text back after a failure. That fits on a full disk, since the file still has its blocks.
+func overwrite(file rewritable, text []byte) error {
+	old, err := io.ReadAll(file)
+	if err != nil {
+		return err
+	}
+	write := func(text []byte) error {
+		if _, err := file.WriteAt(text, 0); err != nil {
+			return err
+		}
+		return file.Truncate(int64(len(text)))
+	}
+	if err = write(text); err != nil && write(old) != nil {
+		return fmt.Errorf("%w: %w", errFileDamaged, err)
+	}
 	return err
 }
 
@@ -99,7 +126,7 @@ func (n *node) showIntoOwnFile(t terminal, out string) (bool, error) {
 		}
 		fmt.Fprintf(t.out, "The edit that was not in use is saved in %s.\n", kept.path)
 	}
-	named, err := os.OpenFile(out, os.O_WRONLY, 0)
+	named, err := os.OpenFile(out, os.O_RDWR, 0)
 	if err != nil {
 		return true, err
 	}
