@@ -94,11 +94,21 @@ func (d difference) confirmed() bool {
 }
 
 // recorded is a time by which e's batch is recorded. That follows its last request, and the search for refused alerts takes many.
-func (d difference) recorded(e event) (at time.Time) {
+func (d difference) recorded(e event) time.Time {
 	const longestBatch = 3 * time.Minute
-	r := d.destination.receiver
-	r.change(func() { at = r.busy.after(e.at) })
-	return e.at.Add(min(at.Sub(e.at), longestBatch) + 2*moment)
+	return e.at.Add(min(d.destination.batchEnd(e).Sub(e.at), longestBatch) + 2*moment)
+}
+
+// batchEnd is when the requests that follow e come to a stop. A search goes on through the pauses for MaxRequestsPerMinute.
+func (d destination) batchEnd(e event) time.Time {
+	var requests spans
+	d.change(func() { requests = slices.Clone(d.busy) })
+	if e.searched && d.perMinute > 0 {
+		for i := range requests {
+			requests[i].to = requests[i].to.Add(time.Minute / time.Duration(d.perMinute))
+		}
+	}
+	return requests.after(e.at)
 }
 
 // everHad reports whether is holds for the destination in some version of the settings.

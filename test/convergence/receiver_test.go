@@ -27,6 +27,7 @@ type event struct {
 	needsOpen  bool // it opens nothing, as a pager's acknowledge
 	unanswered bool // the connection was dropped after it was stored
 	dropped    bool // it needed an open alert, and there was none
+	searched   bool // it was in a refused request with others, so it arrived during the search for the refused ones
 }
 
 // fault is how a receiver misbehaves.
@@ -84,6 +85,7 @@ type receiver struct {
 	labelSets    labelSets
 	nextSlot     time.Time          // of the rate limit
 	deniedCloses map[string]bool    // by key: its close got a wrong 404
+	searched     map[string]bool    // by key: event.searched of its next event
 	accepted     int                // requests
 	denials      map[string][]int   // by key: accepted, at each wrong 404 to its close. Only different values are kept
 	names        map[string]string  // of SCOM's alerts, by key
@@ -94,7 +96,7 @@ type receiver struct {
 func (s *site) newReceiver(host string, d *dialect) *receiver {
 	r := &receiver{
 		dialect: d, host: host, journal: &s.journal, pages: &s.pages, usual: healthy, fault: healthy, firewall: s.oneIn(2),
-		deniedCloses: map[string]bool{}, denials: map[string][]int{},
+		deniedCloses: map[string]bool{}, denials: map[string][]int{}, searched: map[string]bool{},
 		names: map[string]string{}, stored: map[string][]event{}, open: map[string]bool{},
 	}
 	r.server = &http.Server{Handler: http.HandlerFunc(r.guarded)}
@@ -178,6 +180,9 @@ func (r *receiver) answer(method string, body []byte) (status int, answer string
 		switch {
 		case r.firewall && !e.closes && strings.Contains(e.text, poison):
 			r.note(e, "refuses")
+			for _, other := range events {
+				r.searched[other.key] = len(events) > 1
+			}
 			return http.StatusBadRequest, `{"message":"suspicious content"}`
 		case e.closes && !r.open[e.key] && r.unknownClose == refuseClose:
 			r.note(e, "answers 404 to")
@@ -223,6 +228,7 @@ func (r *receiver) store(e event) {
 		r.note(e, "stores")
 	}
 	e.at, e.dropped, e.unanswered = time.Now(), e.needsOpen && !r.open[e.key], r.fault == mute
+	e.searched, r.searched[e.key] = r.searched[e.key], false
 	r.stored[e.key], r.open[e.key] = append(r.stored[e.key], e), !e.closes && !e.dropped
 }
 

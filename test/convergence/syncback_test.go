@@ -175,8 +175,8 @@ func (s *site) hadMinutes(d deed, n time.Duration) bool {
 		return false
 	}
 	shown := d.at.Add(k.entryDelay)
-	if sent := d.lastSent(); d.to.dialect == serviceNow { // unconfirmed until its batch ends, and a search for refused alerts takes many requests
-		d.to.change(func() { shown = latest(shown, d.to.busy.after(sent)) })
+	if d.to.dialect == serviceNow { // unconfirmed until its batch ends, and a search for refused alerts takes many requests
+		shown = latest(shown, d.to.batchEnd(d.newestEvent()))
 	}
 	if d.byJob {
 		shown = latest(shown, d.lastEvent()).Add(incidentJob)
@@ -191,12 +191,15 @@ func (d deed) followed() bool {
 	})
 }
 
-// lastSent is when the vendor accepted the newest event that can open or close the alert.
-func (d deed) lastSent() time.Time {
+// newestEvent is the last one that can open or close the alert.
+func (d deed) newestEvent() event {
 	_, events := d.to.state(d.to.key(d.alert))
 	events = slices.DeleteFunc(events, func(e event) bool { return e.needsOpen })
-	return events[len(events)-1].at
+	return events[len(events)-1]
 }
+
+// lastSent is when the vendor accepted that event.
+func (d deed) lastSent() time.Time { return d.newestEvent().at }
 
 // lastEvent is when that event takes effect.
 func (d deed) lastEvent() time.Time { return d.lastSent().Add(d.to.account.usual.EventDelay) }
