@@ -114,7 +114,7 @@ func (s *site) asksToClose(d deed, closed int) bool {
 	}
 	for i := d.version + 1; i < closed; i++ {
 		reopened := d.to.ends(versions[i-1]) && !d.to.ends(versions[i]) && !s.bySyncBack(versions[i]) // a late write is nobody's wish to reopen it
-		if reopened && !s.hidden(versions[i], versions[closed]) && !s.setForward(versions[i], versions[closed]) {
+		if reopened && !s.hidden(versions[i], versions[closed]) && !s.setForward(versions[i:closed], versions[closed]) {
 			return false
 		}
 	}
@@ -127,9 +127,13 @@ func (s *site) hidden(v, written version) bool {
 	return age < time.Second || s.slowSCOM.overlap(check) && age < moment || s.lags.overlap(check) && age < mostLag
 }
 
-// setForward reports whether a step of SCOM's clock has made v look older before the connector's write.
-func (s *site) setForward(v, written version) bool {
-	return s.dateAt(written.at).Sub(s.dateAt(v.at)) > written.at.Sub(v.at)
+// setForward reports whether a step of SCOM's clock has made a reopening look older before the connector's write. since begins with the
+// reopening. SCOM dates only the last change of state, which therefore stands for it.
+func (s *site) setForward(since []version, written version) bool {
+	looksOlder := func(v version) bool { return s.dateAt(written.at).Sub(s.dateAt(v.at)) > written.at.Sub(v.at) }
+	dated := since[len(since)-1].TimeStateModified
+	last := slices.IndexFunc(since, func(v version) bool { return v.TimeStateModified.Equal(dated) })
+	return looksOlder(since[0]) || looksOlder(since[last])
 }
 
 // checkFollowed looks for deeds that SCOM has not followed although they are due.
