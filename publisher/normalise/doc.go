@@ -47,7 +47,8 @@
 //	not inMaintenance and (severity == "Error" or name contains "Backup")
 //
 // It decides only about alerts that the destination lacks, or a close would be lost. The caller ensures
-// that. It compares host names without regard to case (hostcase.go).
+// that. It compares host names and internal names without regard to case (hostcase.go), and displayed names without
+// regard to surplus white space (spaces.go).
 //
 // Mapping replaces fields of the event: signature, external_id, source, source_id, manager, agent,
 // agent_location, class, type, description (text), severity (0-5), agent_time (seconds), and any

@@ -147,7 +147,7 @@ func (l *language) compileFilter(text string) (*expression, error) {
 	if len(x.doubts) == 0 && !passes(tree) {
 		x.doubts = append(x.doubts, errors.New(`is false for every open alert, so nothing would be sent: does it say "and" where "or" is meant?`))
 	}
-	return l.compile(x, text, ignoreHostCase, expr.Env(l.filter), expr.AsBool())
+	return l.compile(x, text, []rewrite{ignoreSpaces, ignoreCase}, expr.Env(l.filter), expr.AsBool())
 }
 
 func (l *language) compileValue(text string) (*expression, error) {
@@ -162,13 +162,16 @@ func (l *language) compileValue(text string) (*expression, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.compile(x, text, func(*ast.Node) {}, expr.Env(l.value))
+	return l.compile(x, text, nil, expr.Env(l.value))
 }
 
-func (l *language) compile(x *expression, text string, rewrite func(*ast.Node), options ...expr.Option) (_ *expression, err error) {
+// rewrite changes a type-checked tree.
+type rewrite func(root *ast.Node)
+
+func (l *language) compile(x *expression, text string, rewrites []rewrite, options ...expr.Option) (_ *expression, err error) {
 	options = append(options, expr.DisableBuiltin("now"), expr.MaxNodes(maxExpressionNodes))
 	options = append(options, expr.Patch(visitor(renameVariable)), expr.Patch(&comparer{kinds: l.kinds()}))
-	x.program, err = build(text, rewrite, options)
+	x.program, err = build(text, rewrites, options)
 	switch {
 	case err != nil && len(x.doubts) > 0: // these say more than that types differ
 		return nil, x.doubts[0]
@@ -178,8 +181,8 @@ func (l *language) compile(x *expression, text string, rewrite func(*ast.Node), 
 	return x, nil
 }
 
-// build is expr.Compile with two more passes. They follow the type check, so that its messages are about what the user wrote.
-func build(text string, rewrite func(*ast.Node), options []expr.Option) (*vm.Program, error) {
+// build is expr.Compile with more passes. They follow the type check, so that its messages are about what the user wrote.
+func build(text string, rewrites []rewrite, options []expr.Option) (*vm.Program, error) {
 	config := conf.CreateNew()
 	for _, set := range options {
 		set(config)
@@ -191,14 +194,16 @@ func build(text string, rewrite func(*ast.Node), options []expr.Option) (*vm.Pro
 	if err != nil {
 		return nil, err
 	}
-	rewrite(&tree.Node)
+	for _, change := range rewrites {
+		change(&tree.Node)
+	}
 	if err := optimizer.Optimize(&tree.Node, config); err != nil {
 		if f, is := errors.AsType[*file.Error](err); is {
 			return nil, f.Bind(tree.Source)
 		}
 		return nil, err
 	}
-	if exceeds(&tree.Node, maxProgramSize, false) { // the optimizer has joined constant parts of patterns
+	if exceeds(&tree.Node, 3*maxProgramSize, false) { // the optimizer has joined constant parts of patterns, and ignoreSpaces has doubled searches
 		return nil, errComplex
 	}
 	meter(&tree.Node)
@@ -233,7 +238,7 @@ func (l *language) inspect(text string, known []string) (*expression, ast.Node, 
 	warnings := lostBackslashes(text, &tree.Node, uses)
 	c := &comparer{kinds: l.kinds()}
 	ast.Walk(&tree.Node, c)
-	return &expression{doubts: c.doubts, warnings: warnings, uses: uses}, tree.Node, nil
+	return &expression{doubts: c.doubts, warnings: append(warnings, c.warnings...), uses: uses}, tree.Node, nil
 }
 
 // unknownField explains a word that has probably lost its quotation marks.

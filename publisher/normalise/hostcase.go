@@ -13,27 +13,33 @@ import (
 	"github.com/expr-lang/expr/vm/runtime"
 )
 
-// hostFields are the fields of alerts and events that always hold the name of a host or of its domain.
-var hostFields = []string{"host", "principalName", "netbiosComputer", "netbiosDomain", "computer"}
+// caselessFields always hold the name of a host or of its domain, or the internal name of a rule or management pack.
+var caselessFields = []string{"host", "principalName", "netbiosComputer", "netbiosDomain", "computer", "ruleName", "managementPack"}
 
-// ignoreHostCase rewrites a type-checked filter so that comparisons with a host name, or with a value derived from one, ignore case.
+// ignoreCase rewrites a type-checked filter so that comparisons with such a name, or with a value derived from one, ignore case.
 // Mappings are not rewritten: a signature that changed would leave its alert open.
-func ignoreHostCase(root *ast.Node) {
-	h := hostValues{}
-	sources := bindings(root)
+func ignoreCase(root *ast.Node) {
+	h := derivedFrom(root, caselessFields)
+	for node := range h {
+		h.lowerOperands(node)
+	}
 	walk(root, func(node *ast.Node) {
-		if _, shared := h[*node]; !shared {
-			if source, bound := sources[*node]; bound {
-				h[*node] = h[source]
-			} else {
-				h[*node] = h.derived(*node)
-			}
-			h.lowerOperands(*node)
-		}
 		if x, is := (*node).(*ast.BinaryNode); is && (h[x.Left] || h[x.Right]) {
 			ast.Patch(node, caseless(x))
 		}
 	})
+}
+
+func derivedFrom(root *ast.Node, fields []string) derivation {
+	h, sources := derivation{}, bindings(root)
+	walk(root, func(node *ast.Node) {
+		if source, bound := sources[*node]; bound {
+			h[*node] = h[source]
+		} else {
+			h[*node] = h.derived(*node, fields)
+		}
+	})
+	return h
 }
 
 // bindings maps each use of a variable to its value, and each # to the list of its loop.
@@ -60,18 +66,21 @@ func bindings(root *ast.Node) map[ast.Node]ast.Node {
 	return sources
 }
 
-// hostValues says of each visited node whether its value is derived from a host name.
-type hostValues map[ast.Node]bool
+// derivation says of each node whether its value is derived from one of some fields.
+type derivation map[ast.Node]bool
 
-func (h hostValues) has(n ast.Node) bool { return h[n] }
+func (h derivation) has(n ast.Node) bool { return h[n] }
 
-func (h hostValues) derived(node ast.Node) bool {
+func (h derivation) derived(node ast.Node, fields []string) bool {
 	if isScalar(node) {
 		return false
 	}
 	switch x := node.(type) {
 	case *ast.IdentifierNode:
-		return slices.Contains(hostFields, x.Value)
+		return slices.Contains(fields, x.Value)
+	case *ast.CallNode:
+		_, own := x.Callee.(*ast.ConstantNode) // made by inOneLine
+		return own && h[x.Arguments[0]]
 	case *ast.SliceNode:
 		return h[x.Node]
 	case *ast.MemberNode:
@@ -98,8 +107,8 @@ func (h hostValues) derived(node ast.Node) bool {
 	return false
 }
 
-// lowerOperands handles the functions that search in a host name, and look-ups by one.
-func (h hostValues) lowerOperands(node ast.Node) {
+// lowerOperands handles the functions that search in such a name, and look-ups by one.
+func (h derivation) lowerOperands(node ast.Node) {
 	var operands []*ast.Node
 	switch x := node.(type) {
 	case *ast.MemberNode:
@@ -126,11 +135,11 @@ func caseless(x *ast.BinaryNode) ast.Node {
 	switch x.Operator {
 	case "==", "!=":
 		equal := x.Operator == "=="
-		return call(x, func(a, b any) bool { return equalHosts(a, b) == equal }, x.Left, x.Right)
+		return call(x, func(a, b any) bool { return equalLower(a, b) == equal }, x.Left, x.Right)
 	case "startsWith", "endsWith", "contains":
 		return call(x, func(a, b any) bool { return a != nil && b != nil && compareLower(x.Operator, a.(string), b.(string)) }, x.Left, x.Right)
 	case "in":
-		if isListed := hostList(x.Right); isListed != nil {
+		if isListed := caselessList(x.Right); isListed != nil {
 			return call(x, isListed, x.Left)
 		}
 		fallthrough
@@ -155,8 +164,8 @@ func caselessPattern(v any) any {
 	return v
 }
 
-// hostList returns the membership test of a list of constant names; nil for any other node.
-func hostList(node ast.Node) func(any) bool {
+// caselessList returns the membership test of a list of constant names; nil for any other node.
+func caselessList(node ast.Node) func(any) bool {
 	list, is := node.(*ast.ArrayNode)
 	if !is {
 		return nil
@@ -170,16 +179,16 @@ func hostList(node ast.Node) func(any) bool {
 		names[strings.ToLower(name.Value)] = true
 	}
 	return func(v any) bool {
-		var buf hostBuffer
+		var buf nameBuffer
 		name, is := v.(string)
 		return is && names[string(appendLower(buf[:0], name))]
 	}
 }
 
-// hostBuffer holds any DNS name on the stack.
-type hostBuffer [256]byte
+// nameBuffer holds any DNS name on the stack.
+type nameBuffer [256]byte
 
-func equalHosts(a, b any) bool {
+func equalLower(a, b any) bool {
 	if s, is := a.(string); is {
 		t, both := b.(string)
 		return both && compareLower("==", s, t)
@@ -188,7 +197,7 @@ func equalHosts(a, b any) bool {
 }
 
 func compareLower(operator, s, t string) bool {
-	var left, right hostBuffer
+	var left, right nameBuffer
 	a, b := appendLower(left[:0], s), appendLower(right[:0], t)
 	switch operator {
 	case "startsWith":
@@ -211,18 +220,20 @@ func appendLower(dst []byte, s string) []byte {
 	return dst
 }
 
-// lowerValue returns a text, the texts of a list, or the keys of a map in lower case.
-func lowerValue(v any) any {
+func lowerValue(v any) any { return mapTexts(v, strings.ToLower) }
+
+// mapTexts changes a text, the texts of a list, or the keys of a map.
+func mapTexts(v any, change func(string) string) any {
 	switch x := v.(type) {
 	case string:
-		if lower := strings.ToLower(x); lower != x {
-			return lower
+		if changed := change(x); changed != x {
+			return changed
 		}
 	case []string, []any:
 		list := reflect.ValueOf(v)
 		out := make([]any, list.Len())
 		for i := range out {
-			out[i] = lowerValue(list.Index(i).Interface())
+			out[i] = mapTexts(list.Index(i).Interface(), change)
 		}
 		return out
 	}
@@ -237,8 +248,8 @@ func lowerValue(v any) any {
 		}
 	}
 	out := reflect.MakeMap(m.Type())
-	for _, name := range slices.Sorted(maps.Keys(byName)) { // of keys that differ only in case, the same one must win on every node
-		out.SetMapIndex(reflect.ValueOf(strings.ToLower(name)), byName[name])
+	for _, name := range slices.Sorted(maps.Keys(byName)) { // of keys that become equal, the same one must win on every node
+		out.SetMapIndex(reflect.ValueOf(change(name)), byName[name])
 	}
 	return out.Interface()
 }

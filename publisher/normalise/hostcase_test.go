@@ -8,10 +8,10 @@ import (
 )
 
 func mixedCase() *alert.Alert {
-	return &alert.Alert{PrincipalName: "SQL09.EMEA.Contoso.com", NetbiosComputer: "SQL09", NetbiosDomain: "Emea", Name: "Disk of sql09"}
+	return &alert.Alert{PrincipalName: "SQL09.EMEA.Contoso.com", NetbiosComputer: "SQL09", NetbiosDomain: "Emea", Name: "Disk of sql09", Description: "full"}
 }
 
-func TestFiltersIgnoreTheCaseOfHostNamesOnly(t *testing.T) {
+func TestFiltersIgnoreTheCaseOfHostNames(t *testing.T) {
 	for _, filter := range []string{
 		`host == 'sql09.emea.contoso.COM'`, `'sql09' == netbiosComputer`, `not (netbiosDomain != 'EMEA')`, `host != 'sql09'`, `host != nil`,
 		`netbiosComputer in ['a', 'Sql09']`, `netbiosComputer not in ['sql0']`, `'sql09' in [host, netbiosComputer]`,
@@ -57,8 +57,8 @@ func TestIgnoringCaseAddsNoAllocation(t *testing.T) {
 			}
 		})
 	}
-	want := allocations(`name == 'x'`)
-	for _, filter := range []string{`host == 'X'`, `host in ['X', 'Y']`, `host endsWith 'X'`, `host contains 'X'`} {
+	want := allocations(`description == 'x'`)
+	for _, filter := range []string{`host == 'X'`, `host in ['X', 'Y']`, `host endsWith 'X'`, `host contains 'X'`, `name == 'x'`, `name in ['x', 'y']`} {
 		if got := allocations(filter); got > want {
 			t.Errorf("%s: got %v allocations, want %v", filter, got, want)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf16"
 
 	"scomconnector/poller/alert"
@@ -95,7 +96,12 @@ func (e *Event) Key(limit int) string {
 }
 
 // OneLine puts one space in place of any white space.
-func OneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
+func OneLine(s string) string {
+	if s == strings.TrimSpace(s) && !strings.Contains(s, "  ") && !strings.ContainsFunc(s, func(r rune) bool { return r != ' ' && unicode.IsSpace(r) }) {
+		return s // a Filter calls this for each comparison, which must not allocate
+	}
+	return strings.Join(strings.Fields(s), " ")
+}
 
 // ClipChars cuts s between characters, to at most limit of them. An emoji counts as two, as it does in Java and JavaScript.
 func ClipChars(s string, limit int) string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/expr-lang/expr/ast"
 
@@ -38,8 +39,9 @@ var states = map[string]int{
 
 // comparer rewrites comparisons of such fields with constants, and remembers those that can never be true.
 type comparer struct {
-	kinds  map[string]string // field -> Go's name of its type
-	doubts []error
+	kinds    map[string]string // field -> Go's name of its type
+	doubts   []error
+	warnings []string
 }
 
 // Visit implements ast.Visitor.
@@ -67,6 +69,8 @@ func (c *comparer) Visit(node *ast.Node) {
 		c.each(&b.Right, func(n *ast.Node) { c.state(b.Operator, n) })
 	case field == "id":
 		c.each(&b.Right, func(n *ast.Node) { c.id(b.Operator, n) })
+	case field == "managementPack", field == "ruleName":
+		c.each(&b.Right, func(n *ast.Node) { c.internalName(field, b.Operator, *n) })
 	case kind == "bool":
 		c.each(&b.Right, c.flag(field))
 	}
@@ -269,6 +273,21 @@ func (c *comparer) id(operator string, n *ast.Node) {
 		return
 	}
 	ast.Patch(n, &ast.StringNode{Value: id.String()})
+}
+
+// twoWords tells a display name from a pattern such as [^ ]+.
+var twoWords = regexp.MustCompile(`\w \w`)
+
+// internalName warns of a display name in its place. That is no doubt, which would refuse new settings.
+func (c *comparer) internalName(field, operator string, n ast.Node) {
+	x, is := n.(*ast.StringNode)
+	if !is || operator == "+" || operator == "??" || operator == "matches" && !twoWords.MatchString(x.Value) {
+		return
+	}
+	if strings.ContainsFunc(x.Value, unicode.IsSpace) {
+		c.warnings = append(c.warnings, fmt.Sprintf("%s is an internal name, which has no blanks, so a display name such as %s will not match: "+
+			"scomconnector trace ID shows an alert's internal names", field, x))
+	}
 }
 
 // flag accepts true and false in quotes, as the settings do.
