@@ -127,7 +127,8 @@ func (n *Noise) Add(row alert.Row, destinations []int) error {
 	}
 	r, known := n.alerts[a.ID]
 	if !known {
-		r.subject = subject{name: n.keep(a.Name), host: n.keep(strings.ToLower(normalise.HostOf(a))), object: n.keep(a.ObjectDisplayName)}
+		name, object := normalise.OneLine(a.Name), normalise.OneLine(a.ObjectDisplayName) // as a clause compares them
+		r.subject = subject{name: n.keep(name), host: n.keep(strings.ToLower(normalise.HostOf(a))), object: n.keep(object)}
 		r.severity = a.Severity
 		for i, hold := range suggestedHolds {
 			r.closedWithin[i] = closedInHold(a, hold)

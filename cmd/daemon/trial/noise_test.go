@@ -13,15 +13,17 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
+	"scomconnector/publisher/normalise"
 )
 
 func FuzzAClauseExcludesItsAlert(f *testing.F) {
 	for _, name := range []string{"", `'"\`, "a\r\nb\x00\x7f", "\u2028\ufffd\U0010ffff", strings.Repeat("\x01", 999), strings.Repeat("é", 128)} {
 		f.Add(name)
 	}
+	f.Add(strings.Repeat(" a ", 200))
 	f.Fuzz(func(t *testing.T, name string) {
-		kept, host := beginning(name), "sql07"
-		if !utf8.ValidString(name) || name == "other" { // the client repairs SCOM's texts
+		kept, host := beginning(normalise.OneLine(name)), "sql07"
+		if !utf8.ValidString(name) || kept == "other" { // the client repairs SCOM's texts
 			return
 		}
 		clause := subject{name: &kept, host: &host, object: &kept}.clause()
@@ -83,5 +85,17 @@ func BenchmarkNoise(b *testing.B) {
 			}
 			b.ReportMetric(float64(memory.HeapAlloc)/1e6, "MB-kept")
 		})
+	}
+}
+
+func TestNamesThatOneClauseExcludesAreCountedTogether(t *testing.T) {
+	n := NewNoise(time.Time{}, []Selection{{Policy: decide.Policy{Filter: everything{}}}})
+	for i, name := range []string{"Disk full", " Disk  full"} {
+		if err := n.Add(alert.Row{Alert: &alert.Alert{ID: alert.ID{byte(i)}, Name: name, ObjectDisplayName: name, PrincipalName: "sql07"}}, []int{0}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(n.texts) != 2 {
+		t.Errorf("got %v, want one name and one host", n.texts)
 	}
 }
