@@ -92,7 +92,7 @@ func TestDiffRefusesWhatIsNoJSON(t *testing.T) {
 func TestADiffSaysWhatIsNewlyOdd(t *testing.T) {
 	old := with(`"PollCriteriaDateFormat": "x"`)
 	d, err := Diff([]byte(old), []byte(strings.TrimSuffix(old, "}")+`, "Mapping": {"signature": "host"}}`))
-	if err != nil || len(d.Notes) != 1 || !strings.HasPrefix(d.Notes[0], "Mapping.signature: is made of host, which SCOM no longer shows") {
+	if err != nil || len(d.Notes) != 2 || !strings.HasPrefix(d.Notes[0], "Mapping.signature: is made of host, which SCOM no longer shows") {
 		t.Errorf("got %q, %v", d.Notes, err)
 	}
 }

@@ -66,6 +66,7 @@ var uselessValues = []broken{
 	{"", `"Mapping": {"signature": "host + name"}`, []string{
 		`warning: SCC.json:8: Mapping.signature: is made of host, name, which SCOM no longer shows once it has removed an alert: ` +
 			`if the leader has changed shortly before, a person must close such an alert at the destination; id and managementGroup are always known`,
+		`warning: SCC.json:8: Mapping.signature: lacks id, so several open alerts can share it: the first close ends all of them at the destination`,
 	}},
 	{"", `"ManagementGroup": "MG "`, []string{
 		`warning: SCC.json:8: ManagementGroup: begins or ends with a space, which becomes part of what identifies alerts at destinations`,

@@ -143,6 +143,8 @@ func TestMappedIdentityThatACloseLacks(t *testing.T) {
 		{"signature", `host + '::' + name`, "is made of host, name, which SCOM no longer shows once it has removed an alert", false},
 		{"signature", `event.source + id`, "is made of event.source, which", false},
 		{"signature", `host + string(closed)`, "is made of closed, which closing an alert changes", true},
+		{"signature", `host + name`, "lacks id, so several open alerts can share it: the first close ends all of them", false},
+		{"signature", `managementGroup`, "lacks id", false},
 		{"external_id", "id ", "", false},
 		{"external_id", `"SCOM-" + id`, "is what the destination sends back as the alert's id", false},
 		{"source", "name", "", false},
