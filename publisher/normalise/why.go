@@ -18,8 +18,8 @@ const (
 	// maxParts bounds the parts of a Filter that are looked at one by one, and maxFalse those that are named.
 	maxParts = 50
 	maxFalse = 3
-	// maxValue bounds a value that is shown, in bytes.
-	maxValue = 40
+	// maxValue is by how many bytes a value that is shown may be longer than its part, so that it is not cut before the two differ.
+	maxValue = 512
 )
 
 // part is one of the conditions that must all be true for a Filter to let an alert through.
@@ -64,13 +64,13 @@ func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 		if wanted, err := r.wants(p.x); err != nil || wanted || len(all) == maxFalse {
 			continue
 		}
-		all = append(all, False{Part: p.text, Values: r.values(p.x.uses)})
+		all = append(all, False{Part: p.text, Values: r.values(p.x.uses, len(p.text)+maxValue)})
 	}
 	return all
 }
 
 // values are the fields with what they are. Long texts are left out: they may be confidential.
-func (r *runner) values(names []string) []Value {
+func (r *runner) values(names []string, limit int) []Value {
 	var all []Value
 	fields := reflect.ValueOf(r.filter).Elem()
 	for i := range fields.NumField() {
@@ -79,8 +79,8 @@ func (r *runner) values(names []string) []Value {
 			continue
 		}
 		is := strings.ToValidUTF8(fmt.Sprint(fields.Field(i).Interface()), "\uFFFD")
-		if len(is) > maxValue {
-			is = human.Truncate(is, maxValue-len(ellipsis)) + ellipsis
+		if len(is) > limit {
+			is = human.Truncate(is, limit-len(ellipsis)) + ellipsis
 		}
 		all = append(all, Value{name, is})
 	}

@@ -18,7 +18,7 @@ func TestWhyTheFilterHoldsAnAlertBack(t *testing.T) {
 		`not (priority == "Low" or inMaintenance)`: {`"not (priority == \"Low\")" priority="Low"`, `"not inMaintenance" inMaintenance="true"`},
 		`description contains "other"`:             {`"description contains \"other\""`},
 		`not (name contains "CPU") and resolutionState > 3`: {
-			`"not (name contains \"CPU\")" name="CPU \"busy\"` + strings.Repeat("ü", 13) + `…"`, `"resolutionState > 3" resolutionState="0"`,
+			`"not (name contains \"CPU\")" name="CPU \"busy\"` + strings.Repeat("ü", 40) + `"`, `"resolutionState > 3" resolutionState="0"`,
 		},
 	} {
 		n, err := Compile(Config{ManagementGroup: "MG", Filter: filter})
@@ -38,5 +38,13 @@ func TestWhyTheFilterHoldsAnAlertBack(t *testing.T) {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s:\n got %q\nwant %q", filter, got, want)
 		}
+	}
+}
+
+func TestALongValueIsCutOnlyAfterItDiffers(t *testing.T) {
+	same := strings.Repeat("a", 2000)
+	why := compile(t, Config{Filter: "path == '" + same + "C'"}).WhyHeld(&alert.Alert{ObjectPath: same + "D" + same})
+	if got := why[0].Values[0].Is; !strings.HasPrefix(got, same+"D") || !strings.HasSuffix(got, ellipsis) {
+		t.Errorf("got %q", got)
 	}
 }

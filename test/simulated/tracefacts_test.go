@@ -141,3 +141,19 @@ func TestTraceFollowsARenameAndItsRollback(t *testing.T) {
 		}
 	})
 }
+
+func TestTraceOfAnIDShowsTheRuleAndTheWholeName(t *testing.T) {
+	const name = "The transaction log of the database cannot grow any more on drive "
+	inWorld(t, site{settings: quick + `"Filter": "name == '` + name + `C'",`}, func(w *world) {
+		rule := scomtest.Rule{Name: "Log.Full", DisplayName: "Log full", Pack: "Contoso.SQL"}
+		w.group.SetRule(rule)
+		row := rule.Alert(disk("sql07.contoso.com"))
+		row.Name = name + "D"
+		id := w.group.Raise(row)
+		w.pass(10 * time.Second)
+		line := w.checkLine("primary", id, "default", v1.DeliveryNone, row.Name)
+		if want := `managementPack "Contoso.SQL", ruleName "Log.Full", rule "Log full"`; !strings.HasSuffix(line.About, want) {
+			t.Errorf("got %q, want %s", line.About, want)
+		}
+	})
+}

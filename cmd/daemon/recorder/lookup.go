@@ -21,11 +21,12 @@ const (
 const lookupCall rpc.Call[lookupQuestion, trace.Shown] = "shown"
 
 type lookupQuestion struct {
-	Key string `json:"key,omitempty"` // the alert's id
-	Now bool   `json:"now,omitempty"` // SCOM is to be asked, however lately it was
+	Key  string `json:"key,omitempty"`  // the alert's id
+	Now  bool   `json:"now,omitempty"`  // SCOM is to be asked, however lately it was
+	Rule bool   `json:"rule,omitempty"` // the alert's rule is to be looked up too
 }
 
-// lookups are SCOM's answers about alerts that the record does not have. Searching needs no right to change anything, so it
+// lookups are SCOM's answers about single alerts. Searching needs no right to change anything, so it
 // must cost SCOM little. The zero value is ready.
 type lookups struct {
 	mu    sync.Mutex // guards what follows
@@ -62,6 +63,9 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 		return trace.Shown{Why: err.Error()}
 	}
 	s, at := &t.lookups, time.Now()
+	if q.Rule {
+		s = &t.rules
+	}
 	s.mu.Lock()
 	maps.DeleteFunc(s.known, func(_ string, a answer) bool { return q.Now || at.Sub(a.at) >= keepShown })
 	a, known := s.known[q.Key]
@@ -79,14 +83,21 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout-time.Second)
 	defer cancel()
 	out := trace.Shown{Known: true}
+	var ref alert.WorkflowRef
 	if _, err := scom.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
 		out.Found = out.Found || row.ID == id
 		if row.ID == id && row.Alert != nil {
-			out.Version, out.Facts = row.Alert.Version(), factsOf(row.Alert)
+			out.Version, out.Facts, ref = row.Alert.Version(), factsOf(row.Alert), row.Alert.WorkflowRef()
 		}
 		return nil
 	}); err != nil {
 		return trace.Shown{Why: "the query to SCOM failed: " + human.Clip(err.Error(), 200)}
+	}
+	if q.Rule && !ref.ID.IsZero() {
+		if err := scom.LookUpWorkflows(ctx, []alert.WorkflowRef{ref}, false); err != nil {
+			return trace.Shown{Why: human.Clip(err.Error(), 200)}
+		}
+		out.Workflow = scom.Workflow(id, false)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -21,6 +21,7 @@ import (
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/scom"
 )
 
 // member is one node of a pair, with a Recorder that runs in a bubble.
@@ -48,7 +49,7 @@ func (m *member) Ask(ctx context.Context, _ string, request []byte) ([]byte, err
 
 func (*member) Hold() ([]*poller.Pipeline, func()) { return nil, func() {} }
 func (*member) SCOMAhead() time.Duration           { return 0 }
-func (*member) SCOM() (poller.Source, error)       { return nil, errors.New("nothing runs") }
+func (*member) SCOM() (*scom.Client, error)        { return nil, errors.New("nothing runs") }
 
 func newMember(t *testing.T, id string) *member {
 	m := &member{live: state.New()}

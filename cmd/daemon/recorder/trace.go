@@ -21,6 +21,7 @@ import (
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
+	"scomconnector/poller/scom"
 	"scomconnector/publisher/normalise"
 )
 
@@ -47,7 +48,7 @@ type Delivery interface {
 	// Hold returns the pipelines that run here. The term does not end before done is called.
 	Hold() (all []*poller.Pipeline, done func())
 	// SCOM returns the leader's connection to SCOM, or why it must not be used now.
-	SCOM() (poller.Source, error)
+	SCOM() (*scom.Client, error)
 	// SCOMAhead is the most that SCOM's clock has been ahead of this node's.
 	SCOMAhead() time.Duration
 }
@@ -62,6 +63,7 @@ type Tracer struct {
 	searches chan struct{} // a slot for each search that may run
 	recent   recent
 	lookups  lookups
+	rules    lookups // apart, so that they do not use up the turn of an alert that the record lacks
 }
 
 // NewTracer returns the node's Tracer, and serves the other nodes' searches. status returns the node's status.
@@ -152,8 +154,9 @@ func (t *Tracer) known(ctx context.Context) trace.Known {
 	renames, added := t.settings.History().Lineage()
 	k := trace.Known{
 		Group: t.state.ManagementGroup(), Away: s.NextTries, Handled: t.state.Sent, Leaderless: s.Leader == "", Pair: len(s.Members) == 2,
-		Parked: func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
-		Ask:    func(id alert.ID) trace.Shown { return t.lookup(ctx, lookupQuestion{Key: id.String()}) },
+		Parked:  func(pipeline string, id alert.ID) (string, bool) { return parkedKey(t.state, pipeline, id) },
+		Ask:     func(id alert.ID) trace.Shown { return t.lookup(ctx, lookupQuestion{Key: id.String()}) },
+		AskRule: func(id alert.ID) trace.Shown { return t.lookup(ctx, lookupQuestion{Key: id.String(), Rule: true}) },
 	}
 	for _, r := range renames {
 		k.Renames = append(k.Renames, trace.Rename(r))

@@ -31,8 +31,8 @@ type Known struct {
 	Pair       bool // without a witness, so both nodes can lead at once
 	// Away are the servers that fail now.
 	Away []v1.NextTry
-	// Ask asks SCOM for an alert that the record does not have.
-	Ask func(id alert.ID) Shown
+	// Ask asks SCOM for an alert that the record does not have. AskRule also looks up its Workflow.
+	Ask, AskRule func(id alert.ID) Shown
 }
 
 // Destination is the receiving end of one pipeline.
@@ -98,8 +98,9 @@ type Shown struct {
 	Found bool
 	Why   string // why it was not asked
 	// Version and Facts are zero if the row cannot be read, or the leader runs an older release.
-	Version alert.Version
-	Facts   alert.Facts
+	Version  alert.Version
+	Facts    alert.Facts
+	Workflow *alert.Workflow `json:",omitempty"`
 }
 
 func (k *Known) configured(pipeline string) bool {

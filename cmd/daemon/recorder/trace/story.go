@@ -52,11 +52,32 @@ func (in *inquiry) lines(a record.Alert, shown Shown) []v1.TracedAlert {
 			others = append(others, line)
 		}
 	}
+	if len(lines) == 0 {
+		return nil
+	}
 	slices.SortStableFunc(lines, byRank)
-	if len(lines) > 0 && in.asked.AllDestinations {
+	if _, byID := in.wholeID(); byID && streamOf(lines[0].Pipeline) == streamAlerts {
+		lines[0].About = human.Join("; ", lines[0].About, in.rule(a.ID))
+	}
+	if in.asked.AllDestinations {
 		return append(lines, others...)
 	}
 	return lines
+}
+
+// rule names an alert's rule and management pack by the fields of a Filter. The search does not wait for a SCOM that is down.
+func (in *inquiry) rule(id alert.ID) string {
+	if in.Leaderless || slices.ContainsFunc(in.Away, func(n v1.NextTry) bool { return n.What == v1.TrySCOM && !n.OnlyGroups }) {
+		return ""
+	}
+	shown := in.AskRule(id)
+	switch w := shown.Workflow; {
+	case w != nil:
+		return fmt.Sprintf("managementPack %q, ruleName %q, rule %q", w.ManagementPack, w.RuleName, w.Rule)
+	case shown.Why != "":
+		return with("its rule was not looked up", shown.Why)
+	}
+	return ""
 }
 
 // stories are one for each configured destination, and for each removed one that has entries.

@@ -50,6 +50,7 @@ func oneLAM() Known {
 		Parked:       func(string, alert.ID) (string, bool) { return "", false },
 		Handled:      func(string, alert.ID) (alert.Version, bool) { return alert.Version{}, false },
 		Ask:          func(alert.ID) Shown { return Shown{} },
+		AskRule:      func(alert.ID) Shown { return Shown{} },
 	}
 }
 
