@@ -720,7 +720,7 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/config/test:
     post:
-      summary: Test the new addresses and secrets of other settings, without applying them
+      summary: Test the new addresses, secrets and groups of other settings, without applying them
       description: >-
         The body is the text of the settings, as for PUT /api/v1/config. A witness refuses this request; the leader tests within 30 seconds.
         It sends no alert, and logs on at most once with each account.

@@ -72,6 +72,7 @@ type pass struct {
 	found   bool // SCOM has answered a query by id
 	unknown int  // alerts for which it never does
 	skipped bool // some part could not be read
+	partial bool // a group was missing
 }
 
 // askFunc asks SCOM, hands over the rows, and also gives each to note.
@@ -171,6 +172,7 @@ func (c *reconciler) ask(ctx context.Context, ask askFunc, turn time.Duration) (
 	if p.part < len(c.parts) {
 		if ans, took, err = ask(ctx, c.parts[p.part].Query(), func(row alert.Row) { p.seen[row.ID] = struct{}{} }); err == nil {
 			c.parts[p.part].Rows = ans.Rows
+			p.partial = p.partial || ans.MissingGroups != ""
 			c.partRead()
 		}
 		return ans, took, err

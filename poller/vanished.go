@@ -117,6 +117,9 @@ func (c *vanished) toClose(p *pass) []alert.Version {
 	if c.p.cfg.Reconcile == 0 { // no later pass would end a finding
 		return nil
 	}
+	if p.partial { // the missing group may also be what let the account see these alerts
+		p.absent, p.unasked = nil, nil
+	}
 	c.noteMissed(p)
 	gone := c.absentTwice(p, time.Now())
 	n := 0

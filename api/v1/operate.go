@@ -48,12 +48,13 @@ type SettingsTested struct {
 	Warnings []string     `json:"warnings,omitempty"` // those of SettingsPreview
 }
 
-// ServerTest is the test of one console, LAM or other destination.
+// ServerTest is the test of one console, LAM or other destination, or of a new entry of Groups.
 type ServerTest struct {
 	Server string     `json:"server"`
 	Result TestResult `json:"result"`
 	Text   string     `json:"text"`
 	// NeedsForce says that the settings should not be applied: the secret is rejected, unlike the one in use, or could lock the account.
+	// An unknown group needs force too.
 	NeedsForce bool `json:"needsForce"`
 }
 
@@ -63,7 +64,7 @@ type TestResult string
 // The results.
 const (
 	TestPassed   TestResult = "passed"
-	TestRejected TestResult = "rejected" // the server refuses the secret or the account
+	TestRejected TestResult = "rejected" // the server refuses the secret or the account, or does not know the group
 	TestFailed   TestResult = "failed"   // it is unreachable, or has another fault
 	NotTested    TestResult = "not tested"
 )

@@ -183,3 +183,12 @@ func eventNotes(a, b *Cluster) []string {
 	}
 	return notes
 }
+
+// AllGroups are the entries of all destinations' Groups, sorted, each once.
+func (c *Cluster) AllGroups() (names []string) {
+	for _, d := range c.Pipelines() {
+		names = append(names, d.Groups...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -43,6 +43,8 @@ type Answer struct {
 	Bytes      int64
 	Duration   time.Duration // from sending the request to the last byte
 	Console    string        // who answered
+	// MissingGroups names the groups of a source that SCOM could not identify. The answer has the rows of the others.
+	MissingGroups string
 }
 
 // Fault is why an answer was not read to its end.

@@ -119,7 +119,9 @@ func (c *console) pollEvents(ctx context.Context, q alert.Query, row func(alert.
 		return alert.Answer{}, err
 	}
 	form := ofAlerts.lastTest().dates
-	return c.inSession(ctx, c.events, func(s *session) (alert.Answer, error) { return c.readEvents(ctx, s, form, q, row) })
+	answer, err := c.inSession(ctx, c.events, func(s *session) (alert.Answer, error) { return c.readEvents(ctx, s, form, q, row) })
+	ofAlerts.noteGroup(q, 0, err)
+	return answer, c.querier(ofAlerts).blameGroup(ctx, q, err)
 }
 
 // readEvents asks for events, with dates in this form.

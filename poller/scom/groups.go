@@ -64,19 +64,52 @@ func (s *session) noteGroup(q alert.Query, rows int, err error) {
 	})
 }
 
+// blameGroup returns the failure of an unknown group if that is why q was rejected, and otherwise err. The console is not at fault then.
+func (u *querier) blameGroup(ctx context.Context, q alert.Query, err error) error {
+	if q.Group == "" || !rest.Rejected(err) {
+		return err
+	}
+	_, again := u.groupID(ctx, q.Group)
+	if f, is := errors.AsType[*rest.Failure](again); is && f.Cause == alert.CauseUnknownGroup {
+		return f
+	}
+	return err
+}
+
+// GroupNames reads the list of groups again, so that one which was just made is found. It is empty if the console in use gives none.
+func (c *Client) GroupNames(ctx context.Context) (names []string) {
+	con := c.inUse()
+	s := con.sessions.present()
+	if s == nil || s.sdk != "" {
+		return nil
+	}
+	s.withGroups(func(g *groups) { g.listed = time.Time{} })
+	list, _ := con.querier(s).groupList(ctx) // a query for a group reports the error
+	for _, g := range list {
+		names = append(names, g.DisplayName, g.FullName)
+	}
+	return names
+}
+
 // pollGroup asks the other consoles about a group, since con cannot select it, which is f. That console is good enough
 // for all other questions, so it stays in use.
 func (c *Client) pollGroup(ctx context.Context, con *console, f *rest.Failure, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
+	fault := con.fault(f)
 	for _, other := range c.consoles {
-		if other == con || !other.usable(time.Now()) {
+		began, pause := time.Now(), other.groupPause.Load()
+		if other == con || !other.usable(began) || fault.Cause == alert.CauseUnknownGroup && pause != nil && began.Before(*pause) {
 			continue
 		}
 		answer, err := other.pollIfOurs(ctx, q, row)
-		if _, failed := errors.AsType[*rest.Failure](err); !failed {
+		switch failure, failed := errors.AsType[*rest.Failure](err); {
+		case !failed:
 			return answer, err
+		case !failure.Cause.OfGroups(): // a console that hangs must not hold up each poll of the remaining groups
+			other.groupPause.Store(new(time.Now().Add(10 * time.Since(began))))
+		case fault.Cause == alert.CauseGroups && failure.Cause == alert.CauseUnknownGroup:
+			fault = other.fault(failure)
 		}
 	}
-	fault := con.fault(f)
 	fault.All = true
 	return alert.Answer{}, fault
 }

@@ -99,3 +99,22 @@ func TestAGroupThatLosesAllItsAlertsIsLookedUpAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestADeletedGroupIsNoFaultOfTheConsoleAndDoesNotWaitForASilentOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{Groups: map[string][]string{"Contoso.SQL": nil}}, []scomtest.ConsoleOptions{{}, {}}, nil)
+		w.group.Raise(scomtest.Alert{Name: "out"})
+		q := alert.Query{Open: true, Group: "Contoso.SQL"}
+		if _, _, err := w.poll(q); err != nil {
+			t.Fatal(err)
+		}
+		w.group.DeleteGroup(q.Group)
+		w.consoles[1].Set(scomtest.Faults{Latency: time.Hour})
+		for i := range 2 {
+			began := time.Now()
+			if _, _, err := w.poll(q); alert.AsFault(err).Cause != alert.CauseUnknownGroup || i > 0 && time.Since(began) > 0 {
+				t.Errorf("poll %d: got %v after %s", i, err, time.Since(began))
+			}
+		}
+	})
+}

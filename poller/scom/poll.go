@@ -111,6 +111,7 @@ func (c *console) readTested(ctx context.Context, s *session, q alert.Query, rep
 		return odd.take(r)
 	})
 	s.noteGroup(q, answer.Rows, err)
+	err = u.blameGroup(ctx, q, err)
 	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Class == alert.FaultCriteria {
 		s.testAgain(alert.ID{})
 	}

@@ -72,6 +72,8 @@ type console struct {
 	standing standing // whether its alerts are those of our management group
 	compared bool     // it has shown the same alerts as the console in use
 	sampled  alert.ID // an alert that it has shown; zero: none yet
+
+	groupPause atomic.Pointer[time.Time] // until when it is not asked for a group that another console does not know
 }
 
 // New makes a client; it connects to nothing before the first Poll or Ping. cfg.Consoles may be

@@ -51,6 +51,7 @@ type failedLogon struct {
 }
 
 // TestSettings tries the new addresses and secrets of a text with clients of their own, so that the sessions in use are not touched.
+// It also looks for its new groups.
 func (r *Runner) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error) {
 	select {
 	case r.testTurn <- struct{}{}:
@@ -64,6 +65,8 @@ func (r *Runner) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest
 		return nil, faults
 	}
 	inUse, _ := settings.ParseCluster("", current, options) // an entry with a fault differs, and is tested
+	groups := make(chan []v1.ServerTest, 1)
+	go func() { groups <- r.testGroups(ctx, inUse, next) }() // a silent server must not use up their time
 	consoles, done := r.consoleCandidates(inUse, next)
 	defer done()
 	all := slices.Concat(consoles, r.destinationCandidates(inUse, next), r.syncBackCandidates(inUse, next))
@@ -82,7 +85,7 @@ func (r *Runner) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest
 		c.NeedsForce = c.NeedsForce || c.Result == v1.TestRejected && !c.repair
 		results = append(results, c.ServerTest)
 	}
-	return results, nil
+	return append(results, <-groups...), nil
 }
 
 // testEach runs a step for all candidates without a result at once, so that a silent server does not use up the time of the others.

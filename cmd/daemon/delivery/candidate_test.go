@@ -155,3 +155,20 @@ func TestAPasswordIsTestedAtTheLAMThatWorks(t *testing.T) {
 		s.wantTest("not tested, rejected!", 0, "right", "wrong")
 	})
 }
+
+func TestANewGroupIsTested(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, `"Destinations": [{"Name": "default", "Groups": ["Contoso.SQL", "Deleted"]}],`)
+		s.wantTest("not tested", 0, "Deleted", "Web Servers")
+		defer s.lead()()
+		s.group.Raise(scomtest.Alert{Name: "Disk full"})
+		s.pass(time.Minute)
+		s.wantTest("", 0)
+		s.wantTest("rejected!", 0, "Deleted", "web servers")
+		s.group.SetMembers("Web Servers", nil)
+		s.wantTest("passed", 0, "Deleted", "web servers")
+		if got, all := s.tested("Deleted", "Web Server"); got != "rejected!" || !strings.HasSuffix(all[0].Text, `(nearest: "Web Servers")`) {
+			t.Errorf("got %+v", all)
+		}
+	})
+}

@@ -1,10 +1,18 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
+	"strconv"
 
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+	"scomconnector/publisher/normalise"
 )
 
 // scomGroups reads the alerts of some of SCOM's groups, one after the other. An alert of an object in
@@ -29,19 +37,57 @@ func (g scomGroups) Poll(ctx context.Context, q alert.Query, row func(alert.Row)
 		return g.Source.Poll(ctx, q, row)
 	}
 	var all alert.Answer
-	for i, name := range g.names {
+	var missing []string
+	for _, name := range g.names {
 		q.Group = name
 		answer, err := g.Source.Poll(ctx, q, row)
+		if isUnknownGroup(err) && len(missing) < len(g.names)-1 { // with no group left, it is an outage
+			missing = append(missing, strconv.Quote(name))
+			continue
+		}
 		if err != nil {
 			return alert.Answer{}, err
 		}
-		if i == 0 { // the earliest clock: nothing that came later may be taken for read
-			all.ServerDate = answer.ServerDate
-		}
+		all.ServerDate = cmp.Or(all.ServerDate, answer.ServerDate) // the earliest clock: nothing that came later may be taken for read
 		all.Console = answer.Console
 		all.Rows += answer.Rows
 		all.Bytes += answer.Bytes
 		all.Duration += answer.Duration
 	}
+	slices.Sort(missing) // pipelines that share their queries may list the groups in any order
+	all.MissingGroups = human.List(missing, "and")
 	return all, nil
+}
+
+func isUnknownGroup(err error) bool {
+	f, is := alert.FaultOf(err)
+	return is && f.Cause == alert.CauseUnknownGroup
+}
+
+// testGroups looks for the new entries of Groups. It uses the session of the polls, so it costs no logon.
+func (r *Runner) testGroups(ctx context.Context, inUse, next *settings.Cluster) (all []v1.ServerTest) {
+	known := inUse.AllGroups()
+	added := slices.DeleteFunc(next.AllGroups(), func(name string) bool { return slices.Contains(known, name) })
+	if len(added) == 0 {
+		return nil
+	}
+	client, err := r.SCOM()
+	if err != nil {
+		return []v1.ServerTest{untestable("Groups", err).ServerTest}
+	}
+	listed := client.GroupNames(ctx)
+	for _, name := range added {
+		t := v1.ServerTest{Server: "group " + strconv.Quote(name), Result: v1.TestPassed, Text: "SCOM has it"}
+		switch _, err := client.Poll(ctx, alert.Query{IDs: []alert.ID{{}}, Group: name}, func(alert.Row) error { return nil }); {
+		case isUnknownGroup(err):
+			t.Result, t.Text, t.NeedsForce = v1.TestRejected, err.Error(), true
+			if nearest, typos := normalise.Nearest(name, listed); nearest != "" && typos > 0 {
+				t.Text += fmt.Sprintf(" (nearest: %q)", nearest)
+			}
+		case err != nil:
+			t.Result, t.Text = v1.TestFailed, err.Error()
+		}
+		all = append(all, t)
+	}
+	return all
 }

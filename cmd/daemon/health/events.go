@@ -62,6 +62,9 @@ func eventFindings(events, alerts []poller.Status) []finding {
 			f.Cause, f.level, f.but = alert.CauseEventsUndelivered, v1.Degraded, true
 			out = append(out, f.worded(wording.Facts{Detail: human.Sentence(p.LAMBrief)}))
 		}
+		if !slices.ContainsFunc(alerts, func(a poller.Status) bool { return destinationOf(a.Name) == destinationOf(p.Name) }) {
+			out = append(out, missingGroups(p)...)
+		}
 		if p.Blocked != "" {
 			f := finding{Key: Key{AreaOther, alert.CauseEventsBlocked, p.Name}, level: v1.Degraded, but: true}
 			f.reason = p.BlockedBy

@@ -25,6 +25,14 @@ func scomFault(p poller.Status, cause alert.Cause, level v1.Level, since time.Ti
 	return f
 }
 
+// missingGroups is for a pipeline that reads only some of its Groups.
+func missingGroups(p poller.Status) []finding {
+	if p.MissingGroups == "" {
+		return nil
+	}
+	return []finding{degraded(Key{AreaOther, alert.CauseGroupsMissing, p.Name}, wording.Facts{Detail: p.MissingGroups, Receiver: destinationOf(p.Name)})}
+}
+
 // Trouble is why a leader does not run all its pipelines. The zero value is none.
 type Trouble struct {
 	Cause   alert.Cause

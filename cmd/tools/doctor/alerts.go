@@ -171,12 +171,7 @@ func findAgain(ctx context.Context, client *scom.Client, i int, v alert.Version)
 
 // groups counts the open alerts of each group that a destination names.
 func (p *part) groups(ctx context.Context, client *scom.Client, i int) {
-	var names []string
-	for _, d := range p.exam.cluster.Pipelines() {
-		names = append(names, d.Groups...)
-	}
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
+	for _, name := range p.exam.cluster.AllGroups() {
 		p.doing("groups")
 		start := time.Now()
 		id, err := client.GroupAt(ctx, i, name)

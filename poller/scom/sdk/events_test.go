@@ -103,4 +103,8 @@ func TestEventsOfAGroup(t *testing.T) {
 	if err != nil || len(got) != 1 || !got[1] {
 		t.Errorf("got the events %v, %v; want only that of the member", got, err)
 	}
+	w.group.DeleteGroup("SQL servers")
+	if _, err := w.client.PollEvents(t.Context(), alert.Query{Group: "SQL servers"}, nil); alert.AsFault(err).Cause != alert.CauseUnknownGroup {
+		t.Errorf("a deleted group: got %v", err)
+	}
 }
