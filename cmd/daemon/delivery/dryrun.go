@@ -118,8 +118,11 @@ func (r *DryRun) Compare(ctx context.Context, old InMoogsoft) (*trial.Compared, 
 		}
 	}
 	source := &lookedUp{Source: r.scom, workflows: r.scom, encoders: []*normalise.Normaliser{ours}}
-	if _, err := ofGroups(source, d.Groups).Poll(ctx, alert.Query{Open: true, Slow: true}, take(skipped)); err != nil {
+	switch answer, err := ofGroups(source, d.Groups).Poll(ctx, alert.Query{Open: true, Slow: true}, take(skipped)); {
+	case err != nil:
 		return nil, fmt.Errorf("read SCOM's open alerts: %w", err)
+	case answer.MissingGroups != "":
+		return nil, fmt.Errorf("SCOM cannot identify %s in Groups", answer.MissingGroups)
 	}
 	if len(d.Groups) > 0 { // an open alert that was not in that answer
 		skipped = "filtered out by Groups"
