@@ -82,7 +82,7 @@ token, the text has neither comments nor sealed values.`,
 // forcing is for a command that changes the settings, and has the flag --force.
 func forcing(do func(t terminal, n *node, file string, force bool) error) func(*flag.FlagSet) action {
 	return func(fs *flag.FlagSet) action {
-		force := fs.Bool("force", false, "apply even if a new secret is rejected, or a destination would no longer receive anything")
+		force := fs.Bool("force", false, "apply even if a new secret or group is rejected, or a destination would no longer receive anything")
 		return changes(fs, func(t terminal, n *node, file string) error {
 			if err := n.refuseWitness(); err != nil {
 				return err
