@@ -62,11 +62,12 @@ func TestWithNoGroupLeftADestinationHasAnOutageAndCatchesUp(t *testing.T) {
 		s.scom.DeleteGroup(databases)
 		brief := s.raiseOnWebServer()
 		s.do(setState(scomtest.Closed), brief)
-		s.pass(10 * time.Minute)
+		s.pass(30 * time.Minute) // further than a new term reads back
 		if _, status := s.leader(); status.Verdict.Level != v1.Stopped {
 			t.Fatalf("the status is %+v", status.Verdict)
 		}
-		s.delivered() // it would move the cursor past the brief alert, if the cursor did not wait a little for the second group
+		s.moveOn() // these alerts would move the cursor past the brief one, if it did not wait a little for the second group
+		s.moveOn()
 
 		s.kill(s.nodes[0])
 		s.scom.SetMembers(databases, members[databases])
