@@ -113,6 +113,17 @@ func (o secretOwner) receivers(nameProxy func(Secret) string) (all []string) {
 	return slices.DeleteFunc(slices.Compact(all), func(r string) bool { return r == "" })
 }
 
+// addsReceiver is false for a proxy that only gets a password, if the text shows that.
+func (o secretOwner) addsReceiver(before secretOwner) bool {
+	known := before.receivers(proxyAsWritten)
+	return len(addedReceivers(o.receivers(func(proxy Secret) string {
+		if proxy.plain() && slices.Contains(known, proxyIn(proxy)) {
+			return ""
+		}
+		return proxyAsWritten(proxy)
+	}), known)) > 0
+}
+
 func (o secretOwner) lacks(server string) bool {
 	return server != "" && !slices.ContainsFunc(o.servers, func(s string) bool { return sameAddress(s, server) })
 }
@@ -177,7 +188,7 @@ func (p SecretPlace) mayInherit(from SecretPlace) bool {
 		return false
 	case p.list == "" && slices.ContainsFunc(a.servers, b.lacks): // AuthTokenCode stays if LAMs are only removed
 		return false
-	case p.path[0] != "ProxyUrl" && len(addedReceivers(a.receivers(proxyAsWritten), b.receivers(proxyAsWritten))) > 0: // ProxyUrl names its own
+	case p.path[0] != "ProxyUrl" && a.addsReceiver(b): // ProxyUrl names its own
 		return false
 	case a.user != "" || b.user != "":
 		return a.account() == b.account() || a.sameAccount(b)
