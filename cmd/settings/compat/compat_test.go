@@ -148,3 +148,10 @@ func TestCombinationsThatTheThirdReleaseRefuses(t *testing.T) {
 		}
 	}
 }
+
+func TestAFilterByPackChangesItsMeaningAfterTheFourthRelease(t *testing.T) {
+	text, rank := with(`"Filter": "managementPack == 'a'",`), rankOf(fourth)
+	if across, within := otherMeanings(text, rank, rank+1), otherMeanings(text, rank, rank); len(across) != 1 || len(within) != 0 {
+		t.Errorf("got %q and %q, want one warning and none", across, within)
+	}
+}

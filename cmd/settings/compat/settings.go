@@ -204,6 +204,9 @@ func otherMeanings(text []byte, oldest, newest int) (warnings []string) {
 		if passes(second) && x.filter && x.usesAny("host", "principalName", "netbiosComputer", "netbiosDomain", "computer") {
 			warnings = append(warnings, fmt.Sprintf("%s compares names of hosts, in which case matters only up to %s", x.key, second))
 		}
+		if passes(fourth) && x.filter && x.usesAny("managementPack", "ruleName") {
+			warnings = append(warnings, fmt.Sprintf("%s compares names of packs or rules, in which case matters only up to %s", x.key, fourth))
+		}
 	}
 	return warnings
 }
