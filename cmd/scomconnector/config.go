@@ -229,7 +229,11 @@ func planned(n *node, file string) (*plan, error) {
 	if err != nil {
 		return nil, hinted{fmt.Errorf("read the new settings: %w", err), "scomconnector config show --out FILE writes the settings in use to a file, which you can edit and apply"}
 	}
-	p := &plan{node: n, name: file, text: settings.AsUTF8(text)}
+	return plannedText(n, file, text)
+}
+
+func plannedText(n *node, file string, text []byte) (p *plan, err error) {
+	p = &plan{node: n, name: file, text: settings.AsUTF8(text)}
 	p.current, err = n.Settings(context.Background(), 0)
 	if notFound(err) {
 		err = nil // the cluster has none yet: these are the first
@@ -287,7 +291,11 @@ func (p *plan) print(t terminal) {
 	for _, c := range p.diff.Changes {
 		fmt.Fprintln(t.out, sealedText.ReplaceAllString(changeLine(c), "sealed:...$1"))
 	}
-	for _, note := range p.diff.Notes {
+	printNotes(t, p.diff)
+}
+
+func printNotes(t terminal, d settings.Difference) {
+	for _, note := range d.Notes {
 		fmt.Fprintf(t.out, "note: %s\n", v1.Harmless(note))
 	}
 }

@@ -147,6 +147,10 @@ func TestChangingTheSettingsOfARunningCluster(t *testing.T) {
 			t.Errorf("%s: %v: exit code %d, want %d; printed\n%s%s\nwant %s and %s", c.name, args, code, c.code, out, errs, c.out, c.errs)
 		}
 	}
+	write(`"ConnectorName"`, `"Filter": "managementPack == 'SQL Server'", "ConnectorName"`)
+	if out, errs, _ := typed("", "simulate", file, "--url", url); !strings.HasPrefix(out, "default: 0 open") || !strings.Contains(out, "display name") {
+		t.Errorf("simulate printed\n%s%s\nwant what is sent now, and a warning of the display name", out, errs)
+	}
 	// The password that was only ever shown hidden is still the one that works.
 	s.group.Raise(scomtest.Alert{Name: "after it all", Severity: scomtest.Error})
 	ctx, cancel := context.WithTimeout(context.Background(), patience)

@@ -151,10 +151,21 @@ func (s *simulation) throughNode(t terminal, n *node) error {
 	}
 	if !n.json {
 		s.print(t, result)
+		s.printNotes(t, n)
 	} else if err := printJSON(t, result); err != nil {
 		return err
 	}
 	return s.outcome(result)
+}
+
+// printNotes adds those of config diff, such as the warnings about a new Filter.
+func (s *simulation) printNotes(t terminal, n *node) {
+	if s.file == "" {
+		return
+	}
+	if p, err := plannedText(n, s.file, s.text); err == nil {
+		printNotes(t, p.diff)
+	}
 }
 
 func unusableSettings(faults settings.Faults) error {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	v1 "scomconnector/api/v1"
 )
 
 func TestAMistakeInSimulatedSettingsIsRecognisedByItsCauseOrItsReleasedText(t *testing.T) {
@@ -24,5 +26,19 @@ func TestAMistakeInSimulatedSettingsIsRecognisedByItsCauseOrItsReleasedText(t *t
 		if _, errs, _ := typed("", "simulate", file, "--url", srv.URL); !strings.Contains(errs, want) {
 			t.Errorf("%s: got %s, want %q in it", answer, errs, want)
 		}
+	}
+}
+
+func TestEachAffectedDestinationHasOneLine(t *testing.T) {
+	var out strings.Builder
+	printEffects(terminal{out: &out}, v1.Simulation{Destinations: []v1.SimulatedDestination{
+		{Name: "pagerduty", Effect: &v1.SimulatedEffect{Opened: 25, Pager: true}},
+		{Name: "unaffected"},
+		{Name: "hook", Effect: &v1.SimulatedEffect{Opened: 1, Outdated: 4}},
+	}})
+	want := "pagerduty: 25 open alerts page now.\nhook: 1 open alert is sent now. " +
+		"The event of 4 open alerts changes, but is not sent again until you run: scomconnector send --open --destination hook\n"
+	if out.String() != want {
+		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }

@@ -87,6 +87,8 @@ func (s *simulation) direct(t terminal, n *node, own *settings.Node, status *v1.
 			fmt.Fprintln(t.out, "Only a running node can count the open alerts that this change would send at once.")
 		}
 		s.print(t, result.Simulation)
+		diff, _ := settings.Diff(inUse.Text, tried.Text) // both were parsed
+		printNotes(t, diff)
 		if result.Moogsoft != nil {
 			printCompared(t, result.Moogsoft, s)
 		}
