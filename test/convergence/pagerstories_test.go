@@ -213,8 +213,8 @@ func TestAcknowledgementsAreIgnoredWithOpenClose(t *testing.T) {
 		s.pass(moment)
 		s.expectRequests(to, withheld, "")
 		change := func(d *destination) { d.changes = "open-close" }
-		if d := s.preview(change); !slices.ContainsFunc(d.Warnings, func(w string) bool { return strings.Contains(w, "page now") }) {
-			s.t.Errorf("the preview is %+v, want a warning", d)
+		if e := s.preview(change).Effect; e.Opened != 1 {
+			s.t.Errorf("the preview is %+v, want one page", e)
 		}
 		s.edit(change)
 		later := s.raise(inState(selectedByAll, acknowledged))

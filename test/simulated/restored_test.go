@@ -92,7 +92,7 @@ func TestSkippedAlertsAfterARestoreAreNoFindingOnceNoneIsLeft(t *testing.T) {
 
 func TestAPagerThatIsAddedAfterARestoreSkipsWithoutAFinding(t *testing.T) {
 	afterLoss(t, site{}, func(v *vendorSite, _ []string) {
-		v.change("primary", `"Name":"pagerduty"`, `"Name":"another"`)
+		v.change("primary", `"Name":"pagerduty"`, `"Name":"another"`, "file:pagerduty-key", "plain:"+strings.Repeat("a", 32))
 		v.wantFinding("with a new pager", "")
 	})
 }
@@ -103,7 +103,7 @@ func TestABackupInAClusterThatHasItsStateIsNoFinding(t *testing.T) {
 		v.formed()
 		v.raise(3)
 		v.pass(10 * time.Minute)
-		v.change("primary", `"Name":"pagerduty"`, `"Name":"another"`) // which skips them
+		v.change("primary", `"Name":"pagerduty"`, `"Name":"another"`, "file:pagerduty-key", "plain:"+strings.Repeat("a", 32)) // which skips them
 		v.stop("primary")
 		v.fromBackup("primary")
 		v.start("primary")
