@@ -23,7 +23,7 @@ type Settings interface {
 	// Shorten leaves out of a version what only operators may see.
 	Shorten(whole v1.Settings) v1.Settings
 	// Preview returns the warnings and notes about a change.
-	Preview(c Change) (v1.SettingsPreview, error)
+	Preview(ctx context.Context, c Change) (v1.SettingsPreview, error)
 	// Versions lists those that are kept, newest first, without their texts.
 	Versions() []v1.SettingsVersion
 	// Values lists what the text of a version sets, and the defaults that it leaves in force.
@@ -131,7 +131,7 @@ func (s *server) previewConfig(r *http.Request, _ string) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	preview, err := s.deps.Settings.Preview(change)
+	preview, err := s.deps.Settings.Preview(r.Context(), change)
 	fill(&preview.Warnings)
 	return done{body: preview, what: "preview of settings; nothing was changed"}, err
 }
@@ -145,7 +145,7 @@ func (s *server) testConfig(r *http.Request, _ string) (done, error) {
 	if err != nil {
 		return done{}, err
 	}
-	preview, err := s.deps.Settings.Preview(Change{Text: text})
+	preview, err := s.deps.Settings.Preview(r.Context(), Change{Text: text})
 	if err != nil {
 		return done{}, err
 	}

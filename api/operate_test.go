@@ -34,7 +34,9 @@ func (f *fakeSettings) Version(n uint64) (v1.Settings, error) {
 
 func (*fakeSettings) Shorten(whole v1.Settings) v1.Settings { return whole }
 
-func (*fakeSettings) Preview(Change) (v1.SettingsPreview, error) { return v1.SettingsPreview{}, nil }
+func (*fakeSettings) Preview(context.Context, Change) (v1.SettingsPreview, error) {
+	return v1.SettingsPreview{}, nil
+}
 
 func (f *fakeSettings) Values(string) []page.Setting {
 	return []page.Setting{

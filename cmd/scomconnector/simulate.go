@@ -336,10 +336,10 @@ func printDestinations(t terminal, all []v1.SimulatedDestination, moves []v1.Mov
 			fmt.Fprintf(t.out, "%d of the %d %s would be sent, and %d filtered out.\n", d.SentThen, tried, what, tried-d.SentThen)
 		case d.StartsNow:
 			fmt.Fprintf(t.out, "None of these %d %s is sent at the start, because FirstStart is \"now\". If they were new, %d would be sent.\n", tried, what, d.SentThen)
-		case same && (d.HoldSeconds > 0 || mayMove || len(d.Warnings) > 0):
+		case same && (d.HoldSeconds > 0 || mayMove || len(d.Warnings) > 0 || d.Effect != nil && d.Effect.Opened+d.Effect.Outdated > 0):
 			fmt.Fprintf(t.out, "%s selects the same %d %s as the settings in use.\n", name, d.SentThen, what)
 		case same:
-			fmt.Fprintf(t.out, "%s does the same as the settings in use to all %d %s.\n", name, tried, what)
+			fmt.Fprintf(t.out, "For %s, %s does the same as the settings in use to all %d %s.\n", v1.OneLine(d.Name), name, tried, what)
 		default:
 			printCounts(t, tried, &d, name)
 			if whole {
@@ -397,6 +397,7 @@ func shownValue(text string) string { return cmp.Or(v1.OneLine(text), "(none)") 
 // selects are the keys of the settings that decide what is sent, and how it looks.
 var selects = []string{
 	"Filter", "Mapping", "SeverityMap", "Destinations", "EventFilter", "EventMapping", "ManagementGroup", "ConnectorUrl", "WebConsoleUrl",
+	"IsActiveAlertPolling",
 }
 
 // touches reports whether the plan changes a key with one of these beginnings.

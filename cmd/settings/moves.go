@@ -33,13 +33,13 @@ func (d Destination) SameReceiver(o Destination) bool {
 		(d.Type != TypeApex || a.ApiKey.sameAs(b.ApiKey))
 }
 
-// receivers are the hosts, with a port other than the usual two: one machine may run a test instance next to the real one. A webhook's
-// path counts too, since one host mostly serves many.
+// receivers are the hosts, with a port other than the usual two: one machine may run a test instance next to the real one. The path of a webhook
+// or LAM counts too, since one host mostly serves many.
 func (d Destination) receivers() (all []string) {
 	for _, m := range d.LAMs {
 		if u, err := url.Parse(m.Address); err == nil {
 			receiver := strings.TrimSuffix(strings.TrimSuffix(u.Host, ":80"), ":443")
-			if d.Type == TypeWebhook {
+			if d.Type == TypeWebhook || d.Type == TypeLAM {
 				receiver += strings.TrimSuffix(u.Path, "/")
 			}
 			all = append(all, receiver)

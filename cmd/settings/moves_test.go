@@ -5,6 +5,13 @@ import (
 	"testing"
 )
 
+func TestAnotherPathIsAnotherLAM(t *testing.T) {
+	at := func(url string) Destination { return Destination{Type: TypeLAM, LAMs: []MoogServer{{Address: url}}} }
+	if at("https://moog/events/test").SameReceiver(at("https://moog/events/production")) {
+		t.Error("they are the same receiver")
+	}
+}
+
 func TestAnotherPathIsAnotherWebhook(t *testing.T) {
 	at := func(url string) *Cluster {
 		c, _ := ParseCluster("", fmt.Appendf(nil, `{"Destinations": [{"Name": "hook", "Type": "webhook", "Url": %q}]}`, url), Options{})

@@ -164,7 +164,10 @@ func (o Origins) Notes(inUse, next *Cluster) (notes []string) {
 	continued := map[string]bool{}
 	for _, d := range next.OfAlerts() {
 		from, known := o.Of[d.Pipeline()]
-		switch continued[from.Pipeline] = true; {
+		_, stays := inUse.pipeline(d.Pipeline())
+		continued[from.Pipeline], continued[d.Pipeline()] = true, true
+		switch {
+		case stays: // its origin differs only while the request from before an earlier change is finishing
 		case !known:
 			note("destination %s is new and starts with %s", d.Name, next.firstStart(d))
 		case !from.RemovedAt.IsZero():

@@ -1,6 +1,9 @@
 package settings
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // otherNames are the names that d has in other versions of the settings, the nearest first. It follows PreviousName in both directions,
 // so that a rollback undoes a rename. A name that is used again for another receiver is a new destination, and has none.
@@ -34,4 +37,18 @@ func otherNames(d Destination, versions History) []string {
 		}
 	}
 	return names[1:]
+}
+
+// BlockedRenames explains each PreviousName in next that cannot take effect, because another receiver still has the new name.
+func (c *Cluster) BlockedRenames(next *Cluster) (all []string) {
+	for _, d := range next.Pipelines() {
+		holder, taken := c.pipeline(d.Pipeline())
+		previous, _ := c.pipeline(Destination{Name: d.PreviousName, Stream: d.Stream}.Pipeline())
+		if taken && d.SameReceiver(previous) && !d.SameReceiver(holder) {
+			all = append(all, fmt.Sprintf("PreviousName: %s cannot be renamed to %s, which is in use: remove %[2]s first, and rename in a second change",
+				d.PreviousName, d.Name))
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }

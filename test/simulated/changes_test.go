@@ -42,6 +42,7 @@ func (e changedEntry) MarshalJSON() ([]byte, error) {
 type changedSettings struct {
 	entries       []changedEntry
 	errorSeverity int
+	from          uint64 // of a rollback. Any kept version will do, since no secret is hidden
 }
 
 // changeSite is a world whose destinations, apart from its LAM, come and go.
@@ -92,19 +93,23 @@ func (c *changeSite) opened() map[string]int {
 	return all
 }
 
-// apply checks that each receiver opens what the preview has named, and that the status is then OK. It returns the preview by destination.
-func (c *changeSite) apply(next changedSettings, meanwhile ...func()) map[string]v1.SimulatedEffect {
-	c.t.Helper()
+func (c *changeSite) text(next changedSettings) []byte {
 	entries, _ := json.Marshal(next.entries) // texts only
 	c.more = fmt.Sprintf(`%s "Destinations": %s,`, c.shared, entries)
 	if next.errorSeverity != 0 {
 		c.more += fmt.Sprintf(`"SeverityMap": {"Error+Low": %d, "Error+Normal": %[1]d, "Error+High": %[1]d},`, next.errorSeverity)
 	}
+	return []byte(c.clusterText())
+}
+
+// apply checks that each receiver opens what the preview has named, and that the status is then OK. It returns the preview by destination.
+func (c *changeSite) apply(next changedSettings, meanwhile ...func()) map[string]v1.SimulatedEffect {
+	c.t.Helper()
 	c.versions = append(c.versions, next)
-	via, text, want := c.operator("primary"), []byte(c.clusterText()), c.opened()
+	via, text, want := c.operator("primary"), c.text(next), c.opened()
 	preview, err := via.Simulate(c.t.Context(), text, v1.SimulateQuery{})
 	if err == nil {
-		_, err = via.ApplySettings(c.t.Context(), text, c.settingsOf("primary").Version, 0)
+		_, err = via.ApplySettings(c.t.Context(), text, c.settingsOf("primary").Version, next.from)
 	}
 	if err != nil {
 		c.t.Fatal(err)
@@ -143,7 +148,7 @@ func (c *changeSite) opens(want int, e changedEntry, meanwhile ...func()) {
 func (c *changeSite) randomChange(r *rand.Rand) changedSettings {
 	pick := func(all ...string) string { return all[r.IntN(len(all))] }
 	next, earlier := c.versions[len(c.versions)-1], c.versions[r.IntN(len(c.versions))]
-	next.entries = slices.Clone(next.entries)
+	next.entries, next.from = slices.Clone(next.entries), 0
 	for i := range next.entries {
 		next.entries[i].previous = ""
 	}
@@ -163,6 +168,7 @@ func (c *changeSite) randomChange(r *rand.Rand) changedSettings {
 	case "rename":
 		e.name, e.previous = pick(free...), pick("", e.name)
 	case "roll back":
+		earlier.from = c.settingsOf("primary").Version
 		return earlier
 	case "address":
 		e.receiver = fmt.Sprint(e.kind(), r.IntN(receiversOfAKind))
@@ -244,7 +250,7 @@ func TestThePreviewCountsSkippedAlertsAndChangedEvents(t *testing.T) {
 		c.opens(0, e)
 		e.firstStart = "open"
 		c.opens(29, e)
-		if got := c.apply(changedSettings{[]changedEntry{e}, 2})["default"]; got != (v1.SimulatedEffect{Outdated: 4}) {
+		if got := c.apply(changedSettings{entries: []changedEntry{e}, errorSeverity: 2})["default"]; got != (v1.SimulatedEffect{Outdated: 4}) {
 			c.t.Errorf("got %+v, want the 4 errors outdated", got)
 		}
 	})
@@ -279,6 +285,43 @@ func TestTraceDoesNotCreditADestinationWithTheDeliveriesOfItsNamesake(t *testing
 		}
 		if delivered["alerts/tickets"] || !delivered["alerts/tickets~3"] {
 			c.t.Errorf("got %v", delivered)
+		}
+	})
+}
+
+func TestARenameToANameInUseTakesTwoChanges(t *testing.T) {
+	withChanges(t, site{}, func(c *changeSite) {
+		test, production := changedEntry{name: "tickets", receiver: "webhook0"}, changedEntry{name: "new", receiver: "webhook1"}
+		renamed := changedEntry{name: "tickets", previous: "new", receiver: "webhook1"}
+		c.apply(changedSettings{entries: []changedEntry{test, production}})
+		_, err := c.operator("primary").ApplySettings(c.t.Context(), c.text(changedSettings{entries: []changedEntry{renamed}}), 2, 0)
+		c.refusedWith(err, 422, "remove tickets first")
+		c.opens(0, production)
+		c.opens(0, renamed)
+	})
+}
+
+func TestThePreviewCountsWhatPagesWhenPollingIsTurnedOn(t *testing.T) {
+	withChanges(t, site{}, func(c *changeSite) {
+		e := changedEntry{name: "pager", receiver: "pagerduty0"}
+		c.opens(0, e)
+		c.change("primary", `"Destinations"`, `"IsActiveAlertPolling": false, "Destinations"`)
+		c.pass(time.Minute)
+		c.raise(4)
+		c.opens(4, e)
+	})
+}
+
+func TestThePreviewCountsWhatAnAlertmanagerGetsAgain(t *testing.T) {
+	withAlertmanager(t, site{settings: quick}, func(w *world, am *alertmanager) {
+		w.warning("Disk")
+		am.shows(time.Minute, "Disk warning")
+		w.pass(time.Minute)
+		for old, next := range map[string]string{"localhost:9093": "next:9093", `"Type"`: `"Mapping": {"labels.team": "'x'"}, "Type"`} {
+			s, err := w.operator("primary").Simulate(w.t.Context(), w.edited(old, next), v1.SimulateQuery{})
+			if err != nil || *s.Destinations[len(s.Destinations)-1].Effect != (v1.SimulatedEffect{Opened: 1}) {
+				w.t.Errorf("%s: got %+v, %v; want one alert sent", next, s, err)
+			}
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/trial"
@@ -24,43 +25,58 @@ type effect struct {
 	noStates bool              // the earlier Changes has left out changes of state, unlike the tried one
 }
 
+// interrupted reports whether the settings in use send nothing to d's receiver.
+func interrupted(d settings.Destination, from settings.Origin) bool {
+	return !from.RemovedAt.IsZero() || !d.SameReceiver(from.Destination) || !from.Settings.IsActiveAlertPolling
+}
+
 // affects reports whether the tried settings change which alerts d gets, or their events.
 func (r *DryRun) affects(d settings.Destination, from settings.Origin) bool {
 	old := from.Destination
-	return from.Pipeline != d.Pipeline() || !from.RemovedAt.IsZero() || !d.SameReceiver(old) || d.Selection() != old.Selection() ||
+	return from.Pipeline != d.Pipeline() || interrupted(d, from) || d.Selection() != old.Selection() ||
 		r.tried.Sending(d) != from.Settings.Sending(old) ||
 		!reflect.DeepEqual(eventConfig(r.node, r.tried, r.group, d, 0), eventConfig(r.node, from.Settings, r.groupInUse, old, 0))
 }
 
-// effectOn is nil if d is not affected, or the lists of sent alerts are not at hand.
-func (r *DryRun) effectOn(ctx context.Context, d settings.Destination, t *trial.Trial) (*effect, error) {
+// effectOn is nil if d is not affected, or its alerts cannot be counted.
+func (r *DryRun) effectOn(ctx context.Context, d settings.Destination) (e *effect, warning error) {
 	from := r.origins.Of[d.Pipeline()]
 	if r.state == nil || !r.tried.IsActiveAlertPolling || !r.affects(d, from) {
 		return nil, nil
 	}
+	t, err := r.trial(d, from)
+	if err != nil {
+		return nil, err
+	}
 	cfg, book := pipelineConfig(r.tried, d, 0), &ledger{state: r.state, pipeline: from.Pipeline}
-	e := &effect{forecast: poller.NewForecast(cfg, t.Filter(), book.Position(), book.Sent), trial: t, repeats: cfg.LifeCycle.Forgets}
-	e.Pager, e.lacksAll = cfg.LifeCycle.SilentEnds, !from.RemovedAt.IsZero() || !d.SameReceiver(from.Destination)
+	e = &effect{forecast: poller.NewForecast(cfg, t.Filter(), book.Position(), book.Sent), trial: t, repeats: cfg.LifeCycle.Forgets}
+	e.Pager, e.lacksAll = cfg.LifeCycle.SilentEnds, interrupted(d, from)
 	if from.Settings != nil {
 		e.noStates = pipelineConfig(from.Settings, from.Destination, 0).Changes == decide.ChangesOpenClose && cfg.Changes != decide.ChangesOpenClose
 	}
 	if len(d.Groups) == 0 {
 		return e, nil
 	}
+	if !slices.Equal(d.Groups, from.Destination.Groups) {
+		r.scom.GroupNames(ctx) // a group may just have been made
+	}
 	e.inGroups = map[alert.ID]bool{}
-	_, err := ofGroups(r.scom, d.Groups).Poll(ctx, alert.Query{Open: true, Slow: true}, func(row alert.Row) error {
+	answer, err := ofGroups(r.scom, d.Groups).Poll(ctx, alert.Query{Open: true, Slow: true}, func(row alert.Row) error {
 		e.inGroups[row.ID] = true
 		return nil
 	})
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, fmt.Errorf("the alerts that would be sent now are not counted, because the Groups could not be read: %w", err)
+	case answer.MissingGroups != "":
+		return e, fmt.Errorf("SCOM cannot identify %s in Groups", answer.MissingGroups)
 	}
 	return e, nil
 }
 
 func (e *effect) add(a *alert.Alert) {
 	switch open, sent := e.forecast.Of(a, e.inGroups == nil || e.inGroups[a.ID]); {
-	case !open && sent, open && e.repeats && e.lacksAll:
+	case !open && sent, open && e.repeats && (e.lacksAll || e.trial.Differs(a)):
 		e.Opened++
 	case !open, sent, e.repeats:
 	case e.trial.Differs(a), e.noStates && a.ResolutionState != alert.StateNew:

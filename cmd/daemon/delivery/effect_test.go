@@ -3,6 +3,7 @@ package delivery
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +22,7 @@ func TestWhatAChangeDoesAtOnce(t *testing.T) {
 	}{
 		{`"Filter": "true"`, `"Filter": "true"`, nil},
 		{`"Filter": "false"`, `"Groups": ["Contoso.SQL"]`, &v1.SimulatedEffect{Opened: 1}},
+		{`"Filter": "false"`, `"Groups": ["Contoso.SQL", "Mistyped"]`, &v1.SimulatedEffect{Opened: 1}},
 		{`"Groups": ["Contoso.SQL"]`, `"HoldSeconds": 900`, &v1.SimulatedEffect{Opened: 2}},
 		{`"Changes": "open-close"`, `"Changes": "state"`, &v1.SimulatedEffect{Outdated: 1}},
 		{`"Filter": "true"`, `"Filter": "false", "Mapping": {"text": "name"}`, &v1.SimulatedEffect{Outdated: 3}},
@@ -36,6 +38,9 @@ func TestWhatAChangeDoesAtOnce(t *testing.T) {
 				got, err := s.Simulate(t.Context(), siteSettings(entry(c.after)), v1.SimulateQuery{})
 				if err != nil {
 					t.Fatal(err)
+				}
+				if w := fmt.Sprint(got.Destinations[1].Warnings); strings.Contains(w, "Mistyped") != strings.Contains(c.after, "Mistyped") {
+					t.Errorf("got the warnings %s", w)
 				}
 				if lam, hook := got.Destinations[0].Effect, got.Destinations[1].Effect; lam != nil || !reflect.DeepEqual(hook, c.want) {
 					t.Errorf("got %+v and %+v, want nil and %+v", lam, hook, c.want)

@@ -60,7 +60,10 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 	effects, uncounted := make([]*effect, len(all)), make([]error, len(all))
 	for i, d := range r.tried.OfAlerts() {
 		if asked.Alert == "" {
-			effects[i], uncounted[i] = r.effectOn(ctx, d, all[i])
+			effects[i], uncounted[i] = r.effectOn(ctx, d)
+		}
+		if effects[i] != nil {
+			source.encoders = append(source.encoders, effects[i].trial.Encoders()...)
 		}
 	}
 	seen := map[alert.ID]bool{} // SCOM may show a row twice
@@ -169,27 +172,40 @@ func (r *DryRun) trialOfEvents(ctx context.Context, list bool) (*v1.SimulatedEve
 	return out, nil
 }
 
-// trials are one for each of these destinations of the tried settings. Each has its own encoders: failures here are not a pipeline's.
+// trials compare each of these destinations of the tried settings with the settings in use.
 func (r *DryRun) trials(destinations []settings.Destination) ([]*trial.Trial, error) {
 	var all []*trial.Trial
 	for _, d := range destinations {
-		then, err := normalise.Compile(eventConfig(r.node, r.tried, r.group, d, normalise.MaxEventBytes))
+		from := r.origins.Of[d.Pipeline()]
+		if !from.RemovedAt.IsZero() {
+			from = settings.Origin{}
+		}
+		t, err := r.trial(d, from)
 		if err != nil {
 			return nil, err
 		}
-		var now *normalise.Normaliser
-		if from := r.origins.Of[d.Pipeline()]; from.Settings != nil {
-			if now, err = normalise.Compile(eventConfig(r.node, from.Settings, r.groupInUse, from.Destination, normalise.MaxEventBytes)); err != nil {
-				return nil, err
-			}
-		}
-		compare := trial.New
-		if d.Stream == settings.StreamEvents {
-			compare = trial.OfEvents
-		}
-		t := compare(d.Name, now, then)
-		t.Follow(pipelineConfig(r.tried, d, 0).Policy(then))
 		all = append(all, t)
 	}
 	return all, nil
+}
+
+// trial has its own encoders: failures here are not a pipeline's.
+func (r *DryRun) trial(d settings.Destination, from settings.Origin) (*trial.Trial, error) {
+	then, err := normalise.Compile(eventConfig(r.node, r.tried, r.group, d, normalise.MaxEventBytes))
+	if err != nil {
+		return nil, err
+	}
+	var now *normalise.Normaliser
+	if from.Settings != nil {
+		if now, err = normalise.Compile(eventConfig(r.node, from.Settings, r.groupInUse, from.Destination, normalise.MaxEventBytes)); err != nil {
+			return nil, err
+		}
+	}
+	compare := trial.New
+	if d.Stream == settings.StreamEvents {
+		compare = trial.OfEvents
+	}
+	t := compare(d.Name, now, then)
+	t.Follow(pipelineConfig(r.tried, d, 0).Policy(then))
+	return t, nil
 }

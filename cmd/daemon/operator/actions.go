@@ -47,6 +47,7 @@ func NewActions(c Cluster, delivery Delivery, alerts Alerts, status func() v1.St
 	testCall.Serve(c.Peers, a.serveTest)
 	sendOpenCall.Serve(c.Peers, a.serveSendOpen)
 	sendEndedCall.Serve(c.Peers, a.serveSendOpen)
+	notesCall.Serve(c.Peers, c.serveNotes)
 	movesCall.Serve(c.Peers, c.serveMoves)
 	judgeCall.Serve(c.Peers, c.serveJudge)
 	publicKeyCall.Serve(c.Peers, c.servePublicKey)

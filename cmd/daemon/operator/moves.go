@@ -19,6 +19,7 @@ import (
 
 const (
 	movesCall    rpc.Call[judgeQuestion, []v1.Move] = "moves"
+	notesCall    rpc.Call[judgeQuestion, []string]  = "notes"
 	sendOpenCall rpc.Call[v1.OpenOrder, openAnswer] = "send open"
 	// sendEndedCall has a name of its own, because a leader of an earlier release would ignore Ended, and page for every open alert.
 	sendEndedCall rpc.Call[v1.OpenOrder, openAnswer] = "send ended"
@@ -42,6 +43,23 @@ func (c Cluster) serveMoves(_ context.Context, q judgeQuestion) (all []v1.Move, 
 		all = append(all, v1.Move{Destination: m.To.Name, Open: new(c.openAt(m.From.Destination))})
 	}
 	return all, nil
+}
+
+// notes say which destinations a text adds, continues and removes. Only the leader's answer counts, since an earlier release goes by names.
+func (c Cluster) notes(ctx context.Context, text []byte) []string {
+	if own, _ := c.serveNotes(ctx, judgeQuestion{text}); len(own) == 0 { // never fails
+		return nil
+	}
+	notes, err := notesCall.AskLeader(ctx, c.Peers, judgeQuestion{text})
+	if err != nil {
+		return []string{"the leader does not say which destinations are new. If it runs an earlier release, finish the upgrade before this change"}
+	}
+	return notes
+}
+
+func (c Cluster) serveNotes(_ context.Context, q judgeQuestion) ([]string, error) {
+	next := c.parse(q.Settings)
+	return c.InUse.OriginsOf(next).Notes(c.parse(c.State.Config().Text), next), nil
 }
 
 // openAt counts the alerts that were delivered to the destination, and have not ended there.

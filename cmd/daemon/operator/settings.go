@@ -48,7 +48,7 @@ func (Settings) Shorten(whole v1.Settings) v1.Settings {
 }
 
 // Preview implements api.Settings.
-func (s Settings) Preview(c api.Change) (v1.SettingsPreview, error) {
+func (s Settings) Preview(ctx context.Context, c api.Change) (v1.SettingsPreview, error) {
 	text, err := s.unmasked(c)
 	if err != nil {
 		return v1.SettingsPreview{}, err
@@ -72,7 +72,7 @@ func (s Settings) Preview(c api.Change) (v1.SettingsPreview, error) {
 	for _, r := range next.NewReceivers(kept...) {
 		warnings = append(warnings, r.String())
 	}
-	return v1.SettingsPreview{Warnings: warnings, Notes: s.InUse.OriginsOf(next).Notes(inUse, next)}, nil
+	return v1.SettingsPreview{Warnings: warnings, Notes: s.notes(ctx, text)}, nil
 }
 
 // parse reads as much of a text as it can: faults hide neither addresses nor secrets.
@@ -140,11 +140,14 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 	if current.Version != c.Expect {
 		return api.Applied{}, stale(current.Version, c.Expect)
 	}
+	if blocked := s.parse(current.Text).BlockedRenames(s.parse(text)); len(blocked) > 0 && c.From == 0 { // a rollback's PreviousName is an old one
+		return api.Applied{}, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(blocked, "\n"))
+	}
 	unchecked, err := s.check(ctx, text)
 	if err != nil {
 		return api.Applied{}, err
 	}
-	preview, err := s.Preview(c)
+	preview, err := s.Preview(ctx, c)
 	if err != nil {
 		return api.Applied{}, err
 	}

@@ -72,6 +72,8 @@ func (in *inquiry) rule(id alert.ID) string {
 	}
 	shown := in.AskRule(id)
 	switch w := shown.Workflow; {
+	case w != nil && w.ManagementPack+w.RuleName+w.Rule == "":
+		return "SCOM does not show its rule"
 	case w != nil:
 		return fmt.Sprintf("managementPack %q, ruleName %q, rule %q", w.ManagementPack, w.RuleName, w.Rule)
 	case shown.Why != "":
