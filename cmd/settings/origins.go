@@ -171,7 +171,8 @@ func (o Origins) Notes(inUse, next *Cluster) (notes []string) {
 		case !known:
 			note("destination %s is new and starts with %s", d.Name, next.firstStart(d))
 		case !from.RemovedAt.IsZero():
-			note("destination %s continues from the cursor of %s, which was removed at %s, and gets the changes and closes since then",
+			note("destination %s continues from the cursor of %s, which was removed at %s, and gets the changes and closes since then; "+
+				"if the receiver lacks the earlier open alerts, run scomconnector send --open --destination %[1]s",
 				d.Name, from.Destination.Name, from.RemovedAt.UTC().Format("2006-01-02 15:04 UTC"))
 		case from.Pipeline != d.Pipeline():
 			note("destination %s continues from the cursor of %s", d.Name, from.Destination.Name)
@@ -179,7 +180,8 @@ func (o Origins) Notes(inUse, next *Cluster) (notes []string) {
 	}
 	for _, d := range inUse.OfAlerts() {
 		if !continued[d.Pipeline()] {
-			note("destination %s no longer receives alerts, and its open alerts stay open there; its cursor is kept for 7 days", d.Name)
+			note("destination %s no longer receives alerts, and its open alerts stay open there; its cursor is kept for 7 days. "+
+				"If you are renaming it, give this name in PreviousName", d.Name)
 		}
 	}
 	return notes
