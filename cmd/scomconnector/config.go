@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -182,10 +181,12 @@ func (p *plan) refused(t terminal, why string) error {
 	c, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithoutMasks(p.text), settings.Options{})
 	unchanged := c.Unchanged(func() []state.ConfigVersion { return settings.HistoryAt(context.Background(), p.node.Client) })
 	for _, f := range c.Useless() {
-		if !slices.Contains(unchanged, f) {
-			faults = append(faults, f)
-		} else if !f.OfMask() {
+		switch excused := slices.Contains(unchanged, f); {
+		case f.OfMask() && (excused || p.from > 0): // only the node can tell whether it hides a password
+		case excused:
 			fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(f.WithoutPlace()))
+		default:
+			faults = append(faults, f)
 		}
 	}
 	if len(faults) == 0 {
@@ -339,7 +340,7 @@ func rollbackConfig(t terminal, n *node, typed string, oldSecrets bool) error {
 		}
 	}
 	// Hidden secrets may differ, which only the node can tell.
-	if string(p.text) == p.current.Text && bytes.Equal(settings.WithoutMasks(p.text), p.text) {
+	if string(p.text) == p.current.Text && !settings.HidesText(p.text) {
 		return p.nothingToUndo()
 	}
 	return p.apply(t)

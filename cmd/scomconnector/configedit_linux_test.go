@@ -26,7 +26,7 @@ func arbitrarySettings(r *rand.Rand, base, hook string) string {
 	}
 	entry := func(name string) string {
 		return `#{#"Name": "` + name + `", "Type": "webhook", "Url": "` + hook + `", "Password": null, "Headers": {"K": #"plain:k\u0026` + name + `"#},
-			#"Filter"#: #"name != 'ssh://` + name + `@host'"#, "Mapping": {"custom_info.a": "'TEXT' + host"}#}`
+			#"Filter"#: #"name != 'ssh://u:` + name + `@host'"#, "Mapping": {"custom_info.a": "'TEXT' + host"}#}`
 	}
 	keys := `#"Version": "unedited",#"ConnectorDescription": "TEXT",#"Filter": "name != 'xTEXT'",
 		"Destinations": [` + entry("a") + "," + entry("b") + "#\n  ],#"

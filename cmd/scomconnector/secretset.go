@@ -147,7 +147,7 @@ func (p *plan) keepSecrets(t terminal) error {
 		fmt.Fprintf(notes, "note: %s keeps the secret from secret set; --old-secrets undoes that too\n", v1.OneLine(place.String()))
 	}
 	for _, place := range r.Old {
-		fmt.Fprintf(notes, "warning: %s gets its secret of version %d, because address or account differ from those in use; "+
+		fmt.Fprintf(notes, "warning: %s gets its secret of version %d, because destination, address or account differ from those in use; "+
 			"if it is outdated, run secret set for that key\n", v1.OneLine(place.String()), p.from)
 	}
 	for _, place := range r.Dropped {

@@ -11,16 +11,17 @@ import (
 
 // Unchanged are those of Useless whose key has the same value in a stored version of the settings. They are only warnings: a release
 // has accepted them, and a stricter check must not block a rollback or a change of another key. stored is called only if there are any.
+// It begins with the version in use. Only that one excuses a mask, which must not return after its repair.
 func (c *Cluster) Unchanged(stored func() []state.ConfigVersion) Faults {
 	useless := c.Useless()
 	if len(useless) == 0 {
 		return nil
 	}
 	known := map[uselessValue]bool{}
-	for _, version := range stored() {
+	for i, version := range stored() {
 		old, _ := ParseCluster("", WithoutMasks(version.Text), Options{})
-		for _, v := range old.uselessValues() {
-			known[v] = true
+		for f, v := range old.uselessValues() {
+			known[v] = known[v] || i == 0 || !f.OfMask()
 		}
 	}
 	values := c.uselessValues()

@@ -63,13 +63,13 @@ type differ struct {
 }
 
 func (w *differ) add(key string, old, new *hujson.Value, secret bool) {
-	c := Change{Key: key, Old: w.shown(old, secret), New: w.shown(new, secret)}
+	c := Change{Key: key, Old: w.shown(key, old, secret), New: w.shown(key, new, secret)}
 	c.Hidden = secret && c.Old == c.New
 	w.to.Changes = append(w.to.Changes, c)
 }
 
 // shown is a value as JSON, with its secrets hidden.
-func (w *differ) shown(v *hujson.Value, secret bool) string {
+func (w *differ) shown(key string, v *hujson.Value, secret bool) string {
 	if v == nil {
 		return ""
 	}
@@ -77,7 +77,7 @@ func (w *differ) shown(v *hujson.Value, secret bool) string {
 	if secret {
 		hide(&c)
 	}
-	mask(&c, w.secrets)
+	mask(&c, w.secrets, key)
 	return compact(&c)
 }
 

@@ -112,7 +112,7 @@ func kindWord(v *hujson.Value) string {
 }
 
 // Clip shortens a text for a message, and hides a password in it.
-func Clip(s string) string { return human.Clip(withoutSecrets(s), 60) }
+func Clip(s string) string { return human.Clip(withoutSecrets(s, anyAccount), 60) }
 
 const nameForm = `[A-Za-z0-9._-]{1,64}`
 

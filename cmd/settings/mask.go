@@ -23,7 +23,7 @@ func Masked(text []byte) []byte {
 
 // maskAll keeps the number of values, and of lines in each comment.
 func maskAll(root *hujson.Value) {
-	mask(root, secretKeys())
+	mask(root, secretKeys(), "")
 	changeExtras(root, maskComment)
 }
 
@@ -41,28 +41,44 @@ func changeExtras(v *hujson.Value, change func(hujson.Extra) hujson.Extra) {
 }
 
 // mask hides each value of a secret's key, at any depth: a key in the wrong place is a fault, but
-// its password is still a password.
-func mask(v *hujson.Value, secrets map[string]bool) {
+// its password is still a password. path is the key of v.
+func mask(v *hujson.Value, secrets map[string]bool, path string) {
 	switch c := v.Value.(type) {
 	case *hujson.Object:
 		for i := range c.Members {
 			m := &c.Members[i]
-			if secrets[m.Name.Value.(hujson.Literal).String()] {
+			name := m.Name.Value.(hujson.Literal).String()
+			if secrets[name] {
 				hide(&m.Value)
 				continue
 			}
-			mask(&m.Value, secrets)
+			mask(&m.Value, secrets, join(path, name))
 		}
 	case *hujson.Array:
 		for i := range c.Elements {
-			mask(&c.Elements[i], secrets)
+			mask(&c.Elements[i], secrets, path)
 		}
 	case hujson.Literal:
-		if c.Kind() == '"' {
-			if shown := withoutSecrets(c.String()); shown != c.String() {
-				v.Value = hujson.String(shown)
-			}
+		if strings.Contains(path, "Filter") || strings.Contains(path, "Mapping") {
+			maskText(v, accountWithPassword) // the operator must be able to read and edit an expression
+		} else {
+			maskText(v, anyAccount)
 		}
+	}
+}
+
+func maskText(v *hujson.Value, accounts *regexp.Regexp) {
+	if text, is := v.Value.(hujson.Literal); is {
+		if shown := withoutSecrets(text.String(), accounts); shown != text.String() {
+			v.Value = hujson.String(shown)
+		}
+	}
+}
+
+// HideAccounts hides the accounts that Masked leaves in expressions, for everybody but the operator.
+func HideAccounts(root *hujson.Value) {
+	for v := range root.All() {
+		maskText(v, anyAccount)
 	}
 }
 
@@ -84,16 +100,18 @@ func hide(v *hujson.Value) {
 	}
 }
 
-// credentials matches user name and password in an
-// address. No key may have them, but some files do.
-var credentials = regexp.MustCompile(`://[^/?#"\s]*@`)
+// Accounts in an address. One without a password may be a token.
+var (
+	anyAccount          = regexp.MustCompile(`://[^/?#"\s]*@`)
+	accountWithPassword = regexp.MustCompile(`://[^/?#"\s]*:[^/?#"\s]*@`)
+)
 
 // withoutSecrets hides secrets in a value that should have none.
-func withoutSecrets(s string) string {
+func withoutSecrets(s string, accounts *regexp.Regexp) string {
 	if strings.HasPrefix(s, "plain:") {
 		return "plain:" + hidden
 	}
-	return credentials.ReplaceAllString(s, maskedAccount)
+	return accounts.ReplaceAllString(s, maskedAccount)
 }
 
 func maskedReference(s string) string {

@@ -63,6 +63,8 @@ func (a *Active) Compare(n *Node) (FileState, Loaded) {
 		return file == Digest(v.Text) || file == Digest(Masked(v.Text)) || Digest(Unmasked(text, v.Text)) == Digest(v.Text)
 	}
 	switch {
+	case a.Loaded == Loaded{file, file} && file != inUse: // any mask in it was stored, and hides nothing
+		return FileOlder, a.Loaded
 	case a.Loaded == Loaded{file, inUse} || equals(a.version()): // an earlier release may have masked the file differently
 		return FileInUse, Loaded{file, inUse}
 	case a.Loaded.Settings == inUse:

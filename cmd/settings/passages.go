@@ -26,9 +26,12 @@ type passage struct {
 const inComment = "//"
 
 // restorePassages puts back each passage of from that is unedited. Hidden text never gets into an edited one, which might reveal it.
-func restorePassages(root, from *hujson.Value) {
+func restorePassages(root, from *hujson.Value, shortened bool) {
 	masked := from.Clone()
 	maskAll(&masked)
+	if shortened {
+		HideAccounts(&masked)
+	}
 	olds, news := passagesIn(from), passagesIn(root)
 	for i, p := range passagesIn(&masked) {
 		olds[i].shown = p.shown
@@ -53,12 +56,12 @@ func (p passage) original(olds, before, after []passage) string {
 		return o.key == p.key && (o.shown == p.shown || shortened)
 	}
 	inEntry := func(o passage) bool { return alike(o) && overlap(o.names, p.names) }
-	matches, ordered := alike, p.key == inComment // an expression must not be taken from a destination that had the same position
-	if slices.ContainsFunc(olds, inEntry) {
-		matches, ordered = inEntry, true
+	matches := inEntry // a value is never taken from another destination
+	if (p.names == nil || p.key == inComment) && !slices.ContainsFunc(olds, inEntry) {
+		matches = alike
 	}
 	found := where(olds, matches)
-	if n := len(where(before, matches)); ordered && len(found) == n+1+len(where(after, matches)) {
+	if n := len(where(before, matches)); len(found) == n+1+len(where(after, matches)) {
 		found = found[n : n+1]
 	}
 	switch {

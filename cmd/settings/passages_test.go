@@ -1,6 +1,8 @@
 package settings
 
 import (
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -9,7 +11,7 @@ import (
 
 func TestHiddenTextsStayWithTheirDestination(t *testing.T) {
 	entry := func(name string) string {
-		return `{"Name": "` + name + `", "Type": "webhook", "Url": "https://h", /* plain:` + name + `*/ "Filter": "name == 'ssh://` + name + `@h'"},`
+		return `{"Name": "` + name + `", "Type": "webhook", "Url": "https://h", /* plain:` + name + `*/ "Filter": "name == 'ssh://u:` + name + `@h'"},`
 	}
 	site := func(entries string) []byte { return []byte(`{"Destinations": [` + entries + "]}\n") }
 	a, b := entry("a"), entry("b")
@@ -18,7 +20,7 @@ func TestHiddenTextsStayWithTheirDestination(t *testing.T) {
 			t.Errorf("got %swant %s", got, site(edited))
 		}
 	}
-	if got := string(Unmasked(Masked(site(b+entry("c"))), site(a+b))); !strings.Contains(got, maskedAccount) {
+	if got := string(Unmasked(Masked(site(b+entry("c"))), site(b))); !strings.Contains(got, maskedAccount) {
 		t.Errorf("the Filter of c was guessed: %s", got)
 	}
 }
@@ -40,6 +42,34 @@ func TestHarmlessTextIsNotHidden(t *testing.T) {
 	}
 }
 
+func TestOnlyTheOperatorSeesAnAccountInAnExpression(t *testing.T) {
+	const text = `{"Filter": "name == 'ssh://svc@h'", "Mapping": {"class": "'ssh://svc@h'"}, "OverlapSeconds": 1}` + "\n"
+	if got := string(Masked([]byte("\ufeff" + text))); got != text {
+		t.Errorf("the operator sees %q", got)
+	}
+	short := string(Shortened([]byte(text)))
+	if got := fmt.Sprint(short, Values([]byte(text)), string(Masked([]byte(`{"Url": "https://svc@h"}`)))); strings.Contains(got, "svc") {
+		t.Errorf("the account is shown: %s", got)
+	}
+	if got := Unmasked([]byte(strings.Replace(short, "1", "2", 1)), []byte(text)); HidesText(got) {
+		t.Errorf("an edit of the shortened text is %s", got)
+	}
+}
+
+func TestARepairOutdatesTheNodesFile(t *testing.T) {
+	damaged := []byte(`{"Filter": "name == 'ssh://(hidden)@h'"}`)
+	n := &Node{Dir: t.TempDir()}
+	for _, account := range []string{"svc", "svc:pw"} {
+		a := Active{Text: []byte(strings.Replace(string(damaged), hidden, account, 1)), Loaded: Loaded{Digest(damaged), Digest(damaged)}}
+		if err := os.WriteFile(a.File(n), damaged, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := a.Compare(n); got != FileOlder {
+			t.Errorf("%s: state %d", account, got)
+		}
+	}
+}
+
 func TestCheckNamesAMaskInAFilter(t *testing.T) {
 	b := newBench(t)
 	b.cluster = strings.Replace(b.cluster, `"ScomServers"`, `"Filter": "name != 'ssh://(hidden)@h'", "ScomServers"`, 1)
@@ -54,6 +84,10 @@ func TestAStoredMaskIsAWarning(t *testing.T) {
 		excused := c.Unchanged(func() []state.ConfigVersion { return []state.ConfigVersion{{Text: c.Text}} })
 		if len(faults) > 0 || len(excused) != 1 || !excused[0].OfMask() {
 			t.Errorf("%s: got the faults %v and the warnings %v", keys, faults, excused)
+		}
+		repaired := []state.ConfigVersion{{Text: []byte(goodCluster)}, {Text: c.Text}}
+		if got := c.Unchanged(func() []state.ConfigVersion { return repaired }); len(got) > 0 {
+			t.Errorf("%s may return after its repair", keys)
 		}
 	}
 }

@@ -67,11 +67,11 @@ func (u secretUse) against(others []secretUse) NewReceiver {
 }
 
 func addedReceivers(now, before []string) []string {
-	return slices.DeleteFunc(slices.Clone(now), func(r string) bool {
-		unencrypted := strings.Replace(r, "https://", "http://", 1) // turning TLS on adds no receiver, unlike turning it off
-		return slices.Contains(before, r) || slices.Contains(before, unencrypted)
-	})
+	return where(now, func(r string) bool { return !slices.Contains(before, r) && !slices.Contains(before, withoutTLS(r)) })
 }
+
+// withoutTLS is for comparing with an earlier address: turning TLS on adds no receiver, unlike turning it off.
+func withoutTLS(address string) string { return strings.Replace(address, "https://", "http://", 1) }
 
 func (c *Cluster) secretUses() (all []secretUse) {
 	for _, r := range c.secrets {
@@ -119,9 +119,9 @@ func proxyAt(hostPort string) Secret {
 
 const secretProxy = "the proxy in ProxyUrl"
 
-// proxyAsWritten is proxyIn for a text that may be masked, or come from another machine. It reads no secret.
+// proxyAsWritten is proxyIn for a text that may be masked, or come from another machine. It reads nothing but the text.
 func proxyAsWritten(s Secret) string {
-	if !s.IsZero() && s.ref.scheme != schemeAddress {
+	if !s.IsZero() && s.ref.scheme != schemeAddress && !s.plain() {
 		return secretProxy
 	}
 	return proxyIn(s)

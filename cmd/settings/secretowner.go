@@ -13,6 +13,7 @@ type secretOwner struct {
 	addresses []string // it was given for: whole, since a path may select another account
 	servers   []string // it is sent to; some may be empty
 	proxies   []Secret // it passes; some may be zero
+	unused    bool     // it is sent nowhere at present
 	user      string   // empty: the secret is a key, which names no account
 	// A Windows account is the same everywhere in its domain. Any other one is known only in its realms: a host, a Moogsoft instance, a tenant.
 	domain string
@@ -33,7 +34,7 @@ func (c *Cluster) ownerOf(key string) secretOwner {
 			return e.ownerOf(name)
 		}
 	}
-	var allLAMs secretOwner // they share AuthTokenCode
+	allLAMs := secretOwner{unused: !c.AuthTokenRequired} // they share AuthTokenCode
 	for i, m := range c.MoogServers {
 		if name, is := strings.CutPrefix(key, fmt.Sprintf("MoogServers[%d].", i)); is {
 			return m.ownerOf(name)
@@ -66,7 +67,7 @@ func (m *MoogServer) ownerOf(key string) secretOwner {
 }
 
 func (e *DestinationEntry) ownerOf(key string) secretOwner {
-	o := sentTo(e.ProxyUrl, e.Url, e.ApiUrl)
+	o := sentTo(e.ProxyUrl, e.Url)
 	o.servers = []string{e.Url, e.apiURL()}
 	switch key {
 	case "ProxyUrl":
@@ -113,27 +114,20 @@ func (o secretOwner) receivers(nameProxy func(Secret) string) (all []string) {
 	return slices.DeleteFunc(slices.Compact(all), func(r string) bool { return r == "" })
 }
 
-// addsReceiver is false for a proxy that only gets a password, if the text shows that.
+// addsReceiver leaves a change of proxy to NewReceivers if the texts do not show both hosts.
 func (o secretOwner) addsReceiver(before secretOwner) bool {
 	known := before.receivers(proxyAsWritten)
-	return len(addedReceivers(o.receivers(func(proxy Secret) string {
-		if proxy.plain() && slices.Contains(known, proxyIn(proxy)) {
-			return ""
-		}
-		return proxyAsWritten(proxy)
-	}), known)) > 0
+	hadProxy := slices.ContainsFunc(before.proxies, func(proxy Secret) bool { return !proxy.IsZero() })
+	if hadProxy && slices.Contains(append(o.receivers(proxyAsWritten), known...), secretProxy) {
+		o.proxies = nil
+	}
+	return !o.unused && len(addedReceivers(o.receivers(proxyAsWritten), known)) > 0
 }
 
-func (o secretOwner) lacks(server string) bool {
-	return server != "" && !slices.ContainsFunc(o.servers, func(s string) bool { return sameAddress(s, server) })
-}
-
-// sameAddress ignores a slash at the end, and letter case outside the path.
-func sameAddress(a, b string) bool {
-	a, b = strings.TrimRight(a, "/"), strings.TrimRight(b, "/")
-	u, errA := url.Parse(a)
-	v, errB := url.Parse(b)
-	return strings.EqualFold(a, b) && (errA != nil || errB != nil || u.Path == v.Path)
+// sameAddress ignores letter case, a slash at the end, and TLS that is turned on.
+func sameAddress(now, before string) bool {
+	now, before = strings.TrimRight(now, "/"), strings.TrimRight(before, "/")
+	return strings.EqualFold(now, before) || strings.EqualFold(withoutTLS(now), before)
 }
 
 func hostOf(address string) string {
@@ -179,19 +173,8 @@ func (p SecretPlace) sameKey(other SecretPlace) bool {
 	return p.list == other.list && slices.Equal(p.path, other.path)
 }
 
-// mayInherit reports whether p may get the secret of a place in another version of the settings. It must be the same key, for the same
-// addresses and account, and add no receiver.
-func (p SecretPlace) mayInherit(from SecretPlace) bool {
+// sameOwner reports whether p is the same key as a place in the version that it replaces, for the same addresses and account.
+func (p SecretPlace) sameOwner(from SecretPlace) bool {
 	a, b := p.owner, from.owner
-	switch {
-	case !p.sameKey(from) || !slices.EqualFunc(a.addresses, b.addresses, sameAddress):
-		return false
-	case p.list == "" && slices.ContainsFunc(a.servers, b.lacks): // AuthTokenCode stays if LAMs are only removed
-		return false
-	case p.path[0] != "ProxyUrl" && a.addsReceiver(b): // ProxyUrl names its own
-		return false
-	case a.user != "" || b.user != "":
-		return a.account() == b.account() || a.sameAccount(b)
-	}
-	return a.names == nil || overlap(a.names, b.names)
+	return p.sameKey(from) && slices.EqualFunc(a.addresses, b.addresses, sameAddress) && (a.account() == b.account() || a.sameAccount(b))
 }

@@ -36,11 +36,11 @@ var ownerEdits = []struct {
 	{"Domain", `"C"`, `"D"`, "scom1", 0},
 	{"UserId", `"svc"`, `"new"`, "scom1", 0},
 	{"ProxyUrl", `"http://proxy1"`, `"http://new"`, "scom1", 1},
-	{"ProxyUrl", `"http://proxy1"`, `"env:SC_TEST_NOT_SET"`, "scom1", 1},
+	{"ProxyUrl", `"http://proxy1"`, `"env:SC_TEST_NOT_SET"`, "", 1},
 	{"ProxyUrl", `"http://proxy1"`, `""`, "", 0},
 	{"Url", `"https://scom2`, `"https://new`, "scom2 scom2proxy", 1},
 	{"MoogUrl", `"https://lam1`, `"https://new`, "lam1 token", 2},
-	{"MoogUrl", `"https://lam1/events`, `"https://lam1/other`, "lam1 token", 0},
+	{"MoogUrl", `"https://lam1/events`, `"https://lam1/other`, "lam1", 0},
 	{"Username", `"one"`, `"new"`, "lam1", 0},
 	{"MoogIp", `"lam2"`, `"new"`, "lam2 token", 2},
 	{"MoogPort", `8888`, `8889`, "lam2 token", 2},
@@ -50,14 +50,14 @@ var ownerEdits = []struct {
 	{"ProxyUsername", `"p"`, `"new"`, "lam2proxy", 0},
 	{"IsProxyRequired", `true`, `false`, "", 0},
 	{"Url", `"https://hook`, `"http://hook`, "body client header path", 4},
-	{"Url", `"https://hook/in`, `"https://hook/IN`, "body client header path", 0},
+	{"Url", `"https://hook/in`, `"https://hook/other`, "body client header path", 0},
 	{"ProxyUrl", `"http://proxy3"`, `"http://new"`, "body client header path", 4},
 	{"TokenUrl", `"https://idp`, `"https://new`, "client", 1},
 	{"ClientId", `"c"`, `"new"`, "client", 0},
 	{"ApiUrl", `"https://pd"`, `"https://new"`, "api", 1},
 	{"ApiUrl", `"https://pd"`, `""`, "api", 1},
 	{"Name", `"pd"`, `"pd", "Url": "https://new"`, "api routing", 2},
-	{"Name", `"pd"`, `"new"`, "api routing", 0},
+	{"Name", `"pd"`, `"new"`, "", 0},
 	{"Name", `"pd"`, `"new", "PreviousName": "pd"`, "", 0},
 	{"Name", `"now"`, `"now", "SyncBack": ["close"]`, "", 0},
 	{"Name", `"now"`, `"now", "SyncBack": ["close"], "ApiUrl": "https://new"`, "now", 1},
@@ -82,18 +82,49 @@ func TestNoSecretFollowsAChangedAddress(t *testing.T) {
 				t.Fatalf("the edit does not apply: %v", faults)
 			}
 			restored := secretsIn(Unmasked(Masked(text), []byte(ownedSecrets)))
-			for way, left := range map[string][]string{
-				"an edit":    where(secretsIn(text), func(s string) bool { return !slices.Contains(restored, s) }),
-				"a rollback": secretsIn(WithSecrets(text, RollBackSecrets([][]byte{allSet, Masked(text)}).Kept)),
-			} {
-				if got := strings.ReplaceAll(strings.Join(left, " "), "plain:", ""); got != c.left {
-					t.Errorf("%s leaves %q behind, want %q", way, got, c.left)
+			left := where(secretsIn(text), func(s string) bool { return !slices.Contains(restored, s) })
+			if got := strings.ReplaceAll(strings.Join(left, " "), "plain:", ""); got != c.left {
+				t.Errorf("an edit leaves %q behind, want %q", got, c.left)
+			}
+			for _, p := range RollBackSecrets([][]byte{allSet, Masked(text)}).Kept {
+				follows := slices.ContainsFunc(secretPlaces(text), func(o SecretPlace) bool { return o.Key == p.Key && slices.Contains(left, o.Reference) })
+				if follows && !slices.ContainsFunc(after.NewReceivers(before), func(n NewReceiver) bool { return n.Key == p.Key }) {
+					t.Errorf("a rollback keeps %s without a warning", p.Key)
 				}
 			}
 			if got := after.NewReceivers(before); len(got) != c.warnings {
 				t.Errorf("got %v, want %d warnings", got, c.warnings)
 			}
 		})
+	}
+}
+
+func TestAHiddenSecretStaysWithoutANewReceiver(t *testing.T) {
+	const stored = `{"AuthTokenCode": "plain:token", "MoogServers": [{"MoogIp": "lam", "MoogPort": 1, "IsSslEnabled": false, "Password": "plain:lam"}],
+"Destinations": [{"Name": "a", "Type": "webhook", "Url": "http://h", "UrlSecret": "plain:a", "ProxyUrl": "plain:http://u:pw@p"},
+{"Name": "b", "Type": "slack", "UrlSecret": "plain:b", "ProxyUrl": "http://p"}, {"Name": "c", "Type": "slack", "UrlSecret": "plain:c"}]}
+`
+	for _, c := range []struct {
+		old, edited string
+		stays       bool
+	}{
+		{`"a"`, `"new"`, true},
+		{`"b"`, `"B"`, true},
+		{"false", "true", true},
+		{"http://h", "https://h", true},
+		{"plain:http://u:pw@p", "http://p", true},
+		{"}],", `}, {"MoogUrl": "https://new"}],`, true},
+		{"}]}", `}, {"Name": "copy", "Type": "webhook", "Url": "http://h", "UrlSecret": "plain:a"}]}`, true},
+		{"}],", `}, {"MoogUrl": "https://new"}], "AuthTokenRequired": true,`, false},
+		{"plain:http://u:pw@p", "http://new", false},
+		{`"b"`, `"new"`, false},
+		{`"c"`, `"c", "ProxyUrl": "http://p"`, false},
+		{`"c"`, `"c", "ProxyUrl": "env:P"`, false},
+	} {
+		text := strings.Replace(stored, c.old, c.edited, 1)
+		if got := Unmasked(Masked([]byte(text)), []byte(stored)); c.stays != (string(got) == text) || c.stays == hasMasks(got) {
+			t.Errorf("%s -> %s: got %s", c.old, c.edited, got)
+		}
 	}
 }
 

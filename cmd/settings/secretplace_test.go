@@ -199,6 +199,14 @@ func TestWhichSecretsARollbackKeeps(t *testing.T) {
 			[]string{slack(`"Name": "b", "PreviousName": "a", "UrlSecret": "SET1"`), slack(`"Name": "a", "UrlSecret": "file:x"`)},
 			"Destinations[0].UrlSecret", "", "",
 		},
+		"renamed without PreviousName": {
+			[]string{slack(`"Name": "b", "UrlSecret": "SET2"`), slack(`"Name": "b", "UrlSecret": "SET1"`), slack(`"Name": "a", "UrlSecret": "SET1"`)},
+			"Destinations[0].UrlSecret", "", "",
+		},
+		"a proxy returns": {
+			[]string{slack(`"Name": "a", "UrlSecret": "SET1"`), slack(`"Name": "a", "UrlSecret": "file:x", "ProxyUrl": "http://p"`)},
+			"Destinations[0].UrlSecret", "", "",
+		},
 		"another channel": {
 			[]string{slack(`"Name": "b", "UrlSecret": "SET1"`), slack(`"Name": "a", "UrlSecret": "file:x"`)},
 			"", "Destinations[0].UrlSecret", "",
@@ -206,7 +214,7 @@ func TestWhichSecretsARollbackKeeps(t *testing.T) {
 		"added by secret set":   {[]string{hook(`"K": "SET2"`), hook(`"K": "SET1"`), hook("")}, "Destinations[0].Headers.K", "", ""},
 		"added by config apply": {[]string{hook(`"K": "SET1"`), hook(`"K": "file:x"`), hook("")}, "", "", "Destinations[0].Headers.K"},
 		"one LAM more":          {[]string{token(lamA+lamB, "SET1"), token(lamA, "file:x")}, "AuthTokenCode", "", ""},
-		"one LAM fewer":         {[]string{token(lamA, "SET1"), token(lamA+lamB, "file:x")}, "", "AuthTokenCode", ""},
+		"one LAM fewer":         {[]string{token(lamA, "SET1"), token(lamA+lamB, "file:x")}, "AuthTokenCode", "", ""},
 		"other LAMs":            {[]string{token(lamB, "SET1"), token(lamA, "file:x")}, "", "AuthTokenCode", ""},
 	} {
 		var versions [][]byte

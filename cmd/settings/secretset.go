@@ -65,12 +65,13 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 		if !wasSet(now.Reference) {
 			continue
 		}
+		now = withEarlierNames(now, places)
 		added, housed := addedBySet(now, places), false
 		for _, p := range old {
 			if p.isUnnamed() && p.path[0] == now.path[0] && !holds(old, p.at(nil, now.path...).Key) {
 				p = p.at(nil, now.path...)
 			}
-			if !p.mayInherit(now) || p.Reference == "" && !added {
+			if !p.keeps(now) || p.Reference == "" && !added {
 				continue
 			}
 			if housed = true; p.Reference != now.Reference && !holds(r.Kept, p.Key) {
@@ -83,7 +84,7 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 		}
 	}
 	for _, p := range old {
-		unchanged := slices.ContainsFunc(inUse, func(now SecretPlace) bool { return p.mayInherit(now) && now.Reference == p.Reference })
+		unchanged := slices.ContainsFunc(inUse, func(now SecretPlace) bool { return p.keeps(now) && now.Reference == p.Reference })
 		outdated := slices.ContainsFunc(inUse, func(now SecretPlace) bool {
 			return wasSet(now.Reference) && now.Reference != p.Reference && (now.sameKey(p) || now.owner.sameAccount(p.owner))
 		})
@@ -97,6 +98,31 @@ func RollBackSecrets(versions [][]byte) SecretRollback {
 	return r
 }
 
+// keeps reports whether p, of an earlier version, stands for the place in use. The preview warns if that adds a receiver.
+func (p SecretPlace) keeps(now SecretPlace) bool {
+	a, b := p.owner, now.owner
+	if p.list == "" { // AuthTokenCode: a LAM that stays shows that it is the same Moogsoft
+		return p.sameKey(now) && overlap(a.servers, b.servers)
+	}
+	return p.sameOwner(now) && (a.user != "" || a.names == nil || overlap(a.names, b.names))
+}
+
+// withEarlierNames follows renames without PreviousName: one change replaced the name, and left address and secret as they were.
+func withEarlierNames(now SecretPlace, newestFirst [][]SecretPlace) SecretPlace {
+	for i, before := range newestFirst[1:] {
+		after := where(newestFirst[i], now.sameKey)
+		renamed := where(before, func(old SecretPlace) bool {
+			gone := !slices.ContainsFunc(after, func(p SecretPlace) bool { return p.Entry == old.Entry })
+			return gone && old.Reference != "" && old.sameOwner(now) &&
+				slices.ContainsFunc(after, func(p SecretPlace) bool { return p.keeps(now) && p.Reference == old.Reference })
+		})
+		if len(renamed) == 1 && !slices.ContainsFunc(before, func(old SecretPlace) bool { return old.keeps(now) }) {
+			now.owner.names = append(slices.Clip(now.owner.names), renamed[0].Entry)
+		}
+	}
+	return now
+}
+
 func holds(places []SecretPlace, key string) bool {
 	return slices.ContainsFunc(places, func(p SecretPlace) bool { return p.Key == key })
 }
@@ -104,7 +130,7 @@ func holds(places []SecretPlace, key string) bool {
 // addedBySet reports whether the key got its first value from secret set. One that config apply has added is removed by a rollback.
 func addedBySet(now SecretPlace, newestFirst [][]SecretPlace) bool {
 	for _, version := range slices.Backward(newestFirst) {
-		if i := slices.IndexFunc(version, func(p SecretPlace) bool { return p.Reference != "" && p.mayInherit(now) }); i >= 0 {
+		if i := slices.IndexFunc(version, func(p SecretPlace) bool { return p.Reference != "" && p.keeps(now) }); i >= 0 {
 			return wasSet(version[i].Reference)
 		}
 	}

@@ -17,13 +17,14 @@ const ShortenedWarning = "this text was read without the operator token, and is 
 func IsShortened(text []byte) bool { return bytes.Contains(AsUTF8(text), []byte(shortenedMark)) }
 
 // Shortened is Masked for readers without the operator token. It also leaves out sealed values, which a lost key opens, and comments, in
-// which people note passwords. Sealed values get the mask of plain ones, which every release knows. A text without either gets no mark.
+// which people note passwords. Sealed values get the mask of plain ones, which every release knows. A text that loses nothing gets no mark.
 func Shortened(text []byte) []byte {
 	text = Masked(text)
 	root, fault := Parse("", text)
 	if fault != nil {
 		return text
 	}
+	HideAccounts(&root)
 	changeExtras(&root, withoutComments)
 	for v := range root.All() {
 		if hiddenText(v) != "" {

@@ -70,6 +70,9 @@ func Parse(file string, text []byte) (hujson.Value, *Fault) {
 	}
 	v, err := hujson.Parse(plainText)
 	if err == nil {
+		if bytes.HasPrefix(text, utf8BOM) {
+			v.BeforeExtra = v.BeforeExtra[len(utf8BOM):] // the blanks that plain has made of it
+		}
 		return v, nil
 	}
 	if i := bytes.IndexByte(text, 0); i >= 0 {

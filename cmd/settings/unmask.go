@@ -15,6 +15,9 @@ func WithoutMasks(text []byte) []byte {
 	return bytes.ReplaceAll(text, []byte("plain:"+hidden), []byte("plain:hidden"))
 }
 
+// HidesText reports whether anything is masked, even in an expression or a comment.
+func HidesText(text []byte) bool { return bytes.Contains(text, []byte(hidden)) }
+
 // hasMasks reports whether a secret is hidden in the text. Comments do not count.
 func hasMasks(text []byte) bool {
 	root, fault := Parse("", text)
@@ -32,8 +35,8 @@ func hasMasks(text []byte) bool {
 // errMaskedSecret refuses "(hidden)", which would be
 // tried as a password until the account is locked.
 var errMaskedSecret = errors.New(hidden + " is shown instead of a secret: write where the secret is kept, or plain: and the secret itself. " +
-	"A hidden secret is kept only for the same addresses, proxy, account and destination (see PreviousName). " +
-	"A sealed: value is always kept: secret set makes one, and config show has it with the operator token")
+	"It is kept only for the same addresses, proxy and account. Or seal it first, as in scomconnector secret set AuthTokenCode " +
+	"or secret set Destinations[NAME].ApiKey, and begin the change again with the operator token")
 
 // Unmasked restores what Masked or Shortened has hidden in from. If nothing
 // else was changed, or only secrets were set, it starts with from itself; else it fills in each secret if it
@@ -44,7 +47,8 @@ func Unmasked(text, from []byte) []byte {
 	if bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(Masked(from))) {
 		return from
 	}
-	if IsShortened(text) && Digest(text) == Digest(Shortened(from)) {
+	shortened := IsShortened(text)
+	if shortened && Digest(text) == Digest(Shortened(from)) {
 		return from
 	}
 	text = bytes.ReplaceAll(text, []byte(shortenedMark), nil) // its line stays, for the line numbers in messages
@@ -53,11 +57,11 @@ func Unmasked(text, from []byte) []byte {
 	}
 	v, fault := Parse("", text)
 	old, oldFault := Parse("", from)
-	if fault != nil || oldFault != nil || !bytes.Contains(text, []byte(hidden)) {
+	if fault != nil || oldFault != nil || !HidesText(text) {
 		return text
 	}
 	before := v.Pack()
-	restorePassages(&v, &old)
+	restorePassages(&v, &old, shortened)
 	restoreSecrets(&v, &old)
 	if after := v.Pack(); !bytes.Equal(after, before) {
 		return after
@@ -65,17 +69,18 @@ func Unmasked(text, from []byte) []byte {
 	return text
 }
 
-// restoreSecrets leaves a secret hidden if several could be meant.
+// restoreSecrets leaves a secret hidden if several could be meant, or if it would get a new receiver.
 func restoreSecrets(root, from *hujson.Value) {
 	olds := placesIn(from)
 	for _, p := range placesIn(root) {
 		found := where(olds, func(old SecretPlace) bool {
-			return isMasked(p.value) && hiddenText(old.value) != "" && p.mayInherit(old)
+			return isMasked(p.value) && hiddenText(old.value) != "" && p.sameOwner(old)
 		})
-		if named := where(found, func(old SecretPlace) bool { return slices.Contains(p.owner.names, old.Entry) }); len(named) > 0 {
+		if named := where(found, func(old SecretPlace) bool { return overlap(p.owner.names, []string{old.Entry}) }); len(named) > 0 {
 			found = named
 		}
-		if len(slices.CompactFunc(found, func(a, b SecretPlace) bool { return a.Reference == b.Reference })) == 1 {
+		known := slices.ContainsFunc(found, func(old SecretPlace) bool { return !p.owner.addsReceiver(old.owner) })
+		if known && len(slices.CompactFunc(found, func(a, b SecretPlace) bool { return a.Reference == b.Reference })) == 1 {
 			p.value.Value = found[0].value.Value
 		}
 	}

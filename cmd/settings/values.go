@@ -26,6 +26,7 @@ func Values(text []byte) []Value {
 	if fault != nil {
 		return nil
 	}
+	HideAccounts(&root)
 	c, _ := ParseCluster(ClusterFileName, text, Options{}) // a hidden secret is a fault, and all other keys are still read
 	all := givenValues("", "", &root, c.table())
 	for _, d := range storedValues(c.table()) {
