@@ -120,7 +120,7 @@ func TestSlowAnswersGetTheLongerDeadline(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if answer.ServerDate > read || answer.ServerDate < read.Add(-time.Minute) || answer.Duration != 50*time.Second {
+		if answer.ServerDate > read || answer.ServerDate < read.Add(-time.Second) || answer.Duration != 50*time.Second {
 			t.Errorf("rows were read at %v, the answer is dated %v and took %v", read, answer.ServerDate, answer.Duration)
 		}
 	})

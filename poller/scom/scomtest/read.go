@@ -43,8 +43,8 @@ func (c *Console) alerts(w http.ResponseWriter, r *request) {
 		return
 	}
 	found := c.group.find(where, objects, q.DisplayColumns, r.faults.Lag)
-	c.stamp(w, r.faults) // IIS dates an answer when it begins to send it
 	c.pause(r.Context(), r.faults.ReadThenWait)
+	c.stamp(w, r.faults) // IIS dates an answer when it begins to send it
 	if c.send(w, r, found) != nil {
 		return // the client has gone
 	}
