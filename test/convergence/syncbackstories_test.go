@@ -92,6 +92,21 @@ func TestAnOldResolveClosesNothingWhileTheVendorProcessesTheReopening(t *testing
 	})
 }
 
+func TestASlowLogOnDoesNotMakeAResolveLookLaterThanAReopening(t *testing.T) {
+	syncBackStory(t, 1, bothVendors, func(s *site, to destination) {
+		a := s.delivered()
+		s.pass(overdue)
+		s.resolveThere(to, a)
+		setState(scomtest.Closed)(s, a) // no poll shows this close
+		setState(0)(s, a)
+		s.console.Set(scomtest.Faults{Latency: 2 * moment, Path: "authenticate"})
+		s.console.DropSessions()
+		s.excused.add(2 * overdue)
+		s.pass(2 * overdue)
+		s.expectState(a, 0)
+	})
+}
+
 func TestAResolveClosesAnAlertThatIsTwiceInItsIncident(t *testing.T) {
 	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
 		to.account.pager.Configure(publishertest.PagerSetup{APIKey: readKey, Group: true})
