@@ -14,7 +14,7 @@ import (
 // arbitrarySettings adds texts and comments that look like secrets, many of them alike once they are masked.
 func arbitrarySettings(r *rand.Rand, base, hook string) string {
 	words := func(more ...string) (text string) {
-		all := append(more, "plain:", "complain: ", "sealed:", "https://svc@portal", "https://u:pw@portal", "a", "b", " ", "ü", "&", "$1", "(hidden)")
+		all := append([]string{"plain:", "complain: ", "sealed:", "https://svc@portal", "https://u:pw@portal", "a", "b", " ", "ü", "&", "$1", "(hidden)"}, more...)
 		for range 1 + r.IntN(3) {
 			text += all[r.IntN(len(all))]
 		}
