@@ -79,7 +79,7 @@ func (h History) match(appeared []Destination, removed []Origin, into map[string
 		return d.Stream == r.Destination.Stream && d.SameReceiver(r.Destination)
 	}
 	renamed := func(d Destination, r Origin) bool {
-		return d.Stream == r.Destination.Stream && slices.Contains(otherNames(d, h[1:]), r.Destination.Name)
+		return d.Stream == r.Destination.Stream && slices.Contains(linkedNames(d, h[1:]), r.Destination.Name)
 	}
 	byName := func(d Destination, r Origin) bool {
 		return (d.Name == r.Destination.Name || renamed(d, r)) && sameReceiver(d, r)

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// otherNames are the names that d has in other versions of the settings, the nearest first. It follows PreviousName in both directions,
+// linkedNames are the names that d has in other versions of the settings, the nearest first. It follows PreviousName in both directions,
 // so that a rollback undoes a rename. A name that is used again for another receiver is a new destination, and has none.
-func otherNames(d Destination, versions History) []string {
+func linkedNames(d Destination, versions History) []string {
 	var all []Destination
 	for _, v := range versions {
 		all = append(all, v.Settings().AllDestinations()...)

@@ -57,10 +57,10 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		}
 		q = alert.Query{IDs: []alert.ID{id}}
 	}
-	effects, uncounted := make([]*effect, len(all)), make([]error, len(all))
+	effects, warnings := make([]*effect, len(all)), make([]error, len(all))
 	for i, d := range r.tried.OfAlerts() {
 		if asked.Alert == "" {
-			effects[i], uncounted[i] = r.effectOn(ctx, d)
+			effects[i], warnings[i] = r.effectOn(ctx, d)
 		}
 		if effects[i] != nil {
 			source.encoders = append(source.encoders, effects[i].trial.Encoders()...)
@@ -98,8 +98,8 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		if effects[i] != nil {
 			result.Effect = &effects[i].SimulatedEffect
 		}
-		if uncounted[i] != nil {
-			result.Warnings = append(result.Warnings, human.Sentence(uncounted[i].Error()))
+		if warnings[i] != nil {
+			result.Warnings = append(result.Warnings, human.Sentence(warnings[i].Error()))
 		}
 		if source.affects(all[i].Encoders()...) {
 			result.Warnings = append(result.Warnings, source.warning())
