@@ -101,7 +101,7 @@ type Members interface {
 	// the person who asked for it. Refused with the reason if the cluster has a reachable leader
 	// (ErrLeaderAlive, also with force), or if Outlook has a warning and force is not set.
 	TakeOver(ctx context.Context, by string, force bool) error
-	// Remove drops a member that no node.json names any more.
+	// Remove drops a member that does not lead, and retires its machine. It may be repeated.
 	Remove(ctx context.Context, nodeID string) error
 }
 
@@ -247,6 +247,7 @@ type MemberView struct {
 	ClaimFault string
 	// MembersHash stands for the Members that it was started with; empty: unknown.
 	MembersHash string
+	Retired     Retirement
 }
 
 // Candidate reports whether the member may be made the leader, as far as votes or the like decide.

@@ -1,6 +1,10 @@
 package cluster
 
-import "time"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
 // Member returns the member with this NodeID, as this node sees it.
 func (v View) Member(nodeID string) (MemberView, bool) {
@@ -17,6 +21,25 @@ const fresh = 1500 * time.Millisecond
 
 // Present reports whether the member is in contact now.
 func (m MemberView) Present() bool { return m.Fault == "" && time.Since(m.LastContact) < fresh }
+
+// Retirement is how a machine has left its cluster for good; empty: it has not. The values are stored, and part of the API.
+type Retirement string
+
+// The ways to leave.
+const (
+	Removed  Retirement = "removed"
+	Replaced Retirement = "replaced"
+)
+
+// Founder is the NodeID of the only member that may form the cluster: the Primary, or else the first Secondary by name.
+func Founder(members []Member) string {
+	if len(members) == 0 {
+		return ""
+	}
+	return slices.MinFunc(members, func(a, b Member) int { // the names of the roles sort in that order
+		return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.NodeID, b.NodeID))
+	}).NodeID
+}
 
 // AlarmKind is a kind of fault in View.Alarm.
 type AlarmKind int

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"scomconnector/cluster/peer"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -17,7 +18,7 @@ func (f *follower) probe(ctx context.Context) {
 	for wait := every; retry.Sleep(ctx, wait); {
 		k := f.replica.keys()
 		actx, cancel := context.WithTimeout(ctx, every)
-		out, err := f.kv.Txn(actx, nil, []op{get(keyCluster), get(keyLeader), get(keyCommit), get(keyEpoch)}, nil)
+		out, err := f.kv.Txn(actx, nil, []op{get(keyCluster), get(keyLeader), get(keyCommit), get(keyEpoch), get(f.cfg.retiredKey())}, nil)
 		wait = f.cfg.patience(every, err)
 		if err != nil {
 			cancel()
@@ -25,6 +26,9 @@ func (f *follower) probe(ctx context.Context) {
 				f.contact.failed(err)
 			}
 			continue
+		}
+		if retired := out.Found[4]; retired != nil { // this machine may reach no member that could tell it
+			f.cfg.Machines.Add(decodeValue[peer.Machine](retired))
 		}
 		if f.lookAtLease(actx, out.Found[1]) < f.cfg.TTL/2 {
 			wait = lastLooks

@@ -9,4 +9,8 @@
 //
 // Contact with a member is judged over a connection that stays open, but requests need new ones. So a
 // Contact also knows whether a connection can be opened, and Explain says why not.
+//
+// A handshake also lists the machines that were removed or replaced. Refusing such a machine is not enough, since a node of a pair
+// takes over without a majority: it must be told. The list is not in the replicated state, which a restarted node cannot read before
+// there is a leader. It never overrides node.json, which stays the only list of members.
 package peer

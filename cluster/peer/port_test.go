@@ -22,6 +22,7 @@ func TestAPortFullOfCallersStillCalls(t *testing.T) {
 				Listener: ln, Dial: network.Dialer(id), Greet: func() Greeting { return Greeting{NodeID: id} },
 				Judge: func(byte, Greeting) string { return "" }, Take: func(_ byte, _ Greeting, c net.Conn) { c.Close() },
 			}
+			p.UseMachines(NewMachines(id), id, nil)
 			p.Serve(t.Context())
 			return p
 		}

@@ -60,6 +60,7 @@ func TestConnectionsEndOnceNobodyVouchesForTheOtherSide(t *testing.T) {
 						Judge: func(byte, peer.Greeting) string { return "" },
 						Take:  func(_ byte, _ peer.Greeting, conn net.Conn) { taken <- conn },
 					}
+					q.UseMachines(peer.NewMachines(m.NodeID), m.NodeID, nil)
 					q.Serve(t.Context())
 					t.Cleanup(q.Close)
 					return q

@@ -29,6 +29,9 @@ type common struct {
 	members string
 	// cleanStart is that the process before this one ended as planned.
 	cleanStart bool
+
+	// reconfiguring has one slot. It keeps reconcile from adding a member again between its removal and its retirement.
+	reconfiguring chan struct{}
 }
 
 // ident is the identity now; its map must not be changed.

@@ -26,7 +26,7 @@ func Export(cfg Config, log hclog.Logger, use func(folder.Copy) error) error {
 // first start on, in the epoch that is given, and adds the others. A start finds an import that
 // was interrupted, and empties the folder.
 func Import(cfg Config, log hclog.Logger, st *state.State, epoch state.Epoch) error {
-	if cfg.Role != cluster.Primary {
+	if cfg.NodeID != cluster.Founder(cfg.Members) {
 		return fmt.Errorf("%s is not the Primary: only the Primary forms a cluster and adds the others", cfg.NodeID)
 	}
 	return withStopped(cfg, log, func(f *folder.Folder) error { return f.Import(st, epoch) })

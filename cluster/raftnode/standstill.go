@@ -91,7 +91,9 @@ func (n *Node) standings(own greeting) (all []standing, away []string, led bool)
 			}
 		}
 		if !there {
-			away = append(away, m.Label())
+			if n.cfg.Machines.RetirementOf(m) == "" {
+				away = append(away, m.Label())
+			}
 			continue
 		}
 		for _, id := range g.Older {

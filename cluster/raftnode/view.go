@@ -48,6 +48,7 @@ func (n *Node) View() cluster.View {
 		v.Members = append(v.Members, mv)
 	}
 	v.Raise(cluster.AlarmShared, n.shareAlarms()...)
+	n.port.DescribeRetired(&v)
 	return v
 }
 

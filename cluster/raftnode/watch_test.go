@@ -176,8 +176,8 @@ func TestWitnessIsAddedLaterAndRemovedAgain(t *testing.T) {
 
 		leader := c.Leader(time.Second)
 		err := c.Node("witness").(cluster.Members).Remove(t.Context(), "witness")
-		if err == nil || !strings.Contains(err.Error(), "still in Members of the leader") {
-			t.Fatalf("remove a member that the leader's file names: got %v", err)
+		if err == nil || !strings.Contains(err.Error(), "a witness cannot remove a member") {
+			t.Fatalf("a witness removes a member that the leader's file names: got %v", err)
 		}
 		c.Stop("witness") //nolint:errcheck // as above
 		others := map[string]string{"primary": "secondary", "secondary": "primary"}
@@ -186,8 +186,8 @@ func TestWitnessIsAddedLaterAndRemovedAgain(t *testing.T) {
 			t.Fatalf("remove: %v", err)
 		}
 		c.Voters(2, 10*time.Second)
-		if err := c.Node("primary").(cluster.Members).Remove(t.Context(), "nobody"); err == nil {
-			t.Error("remove nobody: got no error")
+		if err := c.Node("primary").(cluster.Members).Remove(t.Context(), "witness"); err != nil {
+			t.Errorf("remove it again: %v", err)
 		}
 		mustSet(t, c.Node("secondary"), "without")
 		c.Agree(time.Second)

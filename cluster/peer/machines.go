@@ -1,0 +1,218 @@
+package peer
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/datadir"
+)
+
+// MachineFile is in DataDir. It is a file of its own, since an older release drops unknown fields from the other files.
+const MachineFile = "machine.json"
+
+// saveTime bounds a write of the file, so that a disk that hangs cannot keep the process from ending.
+const saveTime = 5 * time.Second
+
+// Machine is a node's DataDir, from its first start until a person empties it. Only ID identifies it: names and addresses are used
+// again, and raft's Incarnation changes at each automatic rejoin.
+type Machine struct {
+	ID string
+	cluster.Member
+	Partners  []string           `json:",omitempty"` // the ClusterAddress of each other Primary or Secondary in its node.json
+	Retired   cluster.Retirement `json:",omitempty"`
+	RetiredAt time.Time          `json:",omitzero"`
+}
+
+type machineFile struct {
+	ID, NodeID string
+	Seen       map[string]Machine // by NodeID: the last machine that has joined under that name
+	Retired    []Machine          // only grows
+}
+
+func (f *machineFile) retired(id string) (Machine, bool) {
+	if i := slices.IndexFunc(f.Retired, func(m Machine) bool { return m.ID == id }); i >= 0 {
+		return f.Retired[i], true
+	}
+	return Machine{}, false
+}
+
+// Machines is this machine's ID, and the machines that have left its cluster. Port.Announce saves each change.
+type Machines struct {
+	path string // empty: nothing is saved
+
+	saving chan struct{} // holds a token during a write, and guards saved
+	saved  []byte
+
+	mu      sync.Mutex // guards what follows; never held during I/O
+	file    machineFile
+	changed chan struct{} // closed and replaced at each change of file
+}
+
+// NewMachines is for a new machine that saves nothing.
+func NewMachines(nodeID string) *Machines {
+	return &Machines{
+		saving: make(chan struct{}, 1), changed: make(chan struct{}),
+		file: machineFile{ID: datadir.RandomID(), NodeID: nodeID, Seen: map[string]Machine{}},
+	}
+}
+
+// LoadMachines reads the DataDir, and changes nothing. Without a file, the machine is new.
+func LoadMachines(dir, nodeID string) (*Machines, error) {
+	ms := NewMachines(nodeID)
+	ms.path = filepath.Join(dir, MachineFile)
+	text, err := os.ReadFile(ms.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return ms, nil
+	}
+	if err != nil {
+		return nil, datadir.Unusable(dir, err)
+	}
+	var stored machineFile
+	if err := json.Unmarshal(text, &stored); err != nil || stored.ID == "" || stored.Seen == nil {
+		return nil, fmt.Errorf("%s is damaged: delete it, unless this machine was removed from its cluster or replaced", ms.path)
+	}
+	if stored.NodeID == nodeID { // two nodes must never share an ID, even if one was made from a copy of the other
+		ms.file, ms.saved = stored, text
+	}
+	return ms, nil
+}
+
+// Save writes the file if it has changed. The caller has locked the DataDir.
+func (ms *Machines) Save() error {
+	if ms.path == "" {
+		return nil
+	}
+	done := make(chan error, 1)
+	go func() { done <- ms.write() }()
+	if answered, err := datadir.Await(done, saveTime); answered {
+		return err
+	}
+	return fmt.Errorf("write %s: the disk does not respond", ms.path)
+}
+
+func (ms *Machines) write() error {
+	ms.saving <- struct{}{}
+	defer func() { <-ms.saving }()
+	ms.mu.Lock()
+	text, err := json.Marshal(ms.file)
+	ms.mu.Unlock()
+	if err != nil || bytes.Equal(text, ms.saved) {
+		return err
+	}
+	if err := datadir.Replace(ms.path, text); err != nil {
+		return err
+	}
+	ms.saved = text
+	return nil
+}
+
+// ID identifies this machine. It never changes.
+func (ms *Machines) ID() string { return ms.file.ID }
+
+// Retired lists the retired machines; callers must not change the list. The channel is closed when it may have grown.
+func (ms *Machines) Retired() (all []Machine, changed <-chan struct{}) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return slices.Clip(ms.file.Retired), ms.changed
+}
+
+// FindRetired returns the machine with this ID if it is retired.
+func (ms *Machines) FindRetired(id string) (Machine, bool) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return ms.file.retired(id)
+}
+
+// IsRetired reports whether the machine with this ID is retired.
+func (ms *Machines) IsRetired(id string) bool {
+	_, is := ms.FindRetired(id)
+	return is
+}
+
+// Seen is the last machine that has joined under this name.
+func (ms *Machines) Seen(nodeID string) (Machine, bool) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	m, seen := ms.file.Seen[nodeID]
+	return m, seen
+}
+
+// RetirementOf says how the member's machine has left. It is empty if none has, or if another machine has joined there since.
+func (ms *Machines) RetirementOf(member cluster.Member) cluster.Retirement {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	last, seen := ms.file.Seen[member.NodeID]
+	for _, m := range slices.Backward(ms.file.Retired) {
+		if m.NodeID == member.NodeID && m.ClusterAddress == member.ClusterAddress && (!seen || last.ID == m.ID) {
+			return m.Retired
+		}
+	}
+	return ""
+}
+
+// CheckRemoval refuses the removal of a running member that would not stop by itself.
+func (ms *Machines) CheckRemoval(k Known) error {
+	if last, seen := ms.Seen(k.NodeID); k.Reached() && (!seen || last.ID != k.Machine) {
+		return fmt.Errorf("%s runs an older version, or has not joined yet: stop it first", k.NodeID)
+	}
+	return nil
+}
+
+// Remove retires the last machine that has joined under this name. members are all that this node knows.
+func (ms *Machines) Remove(nodeID string, members []cluster.Member) error {
+	m, seen := ms.Seen(nodeID)
+	if !seen {
+		member, known := cluster.FindMember(members, nodeID)
+		if !known || ms.RetirementOf(member) != "" {
+			return nil
+		}
+		// No machine has this ID. The entry only tells the nodes which member was removed.
+		m = Machine{ID: datadir.RandomID(), Member: member, Partners: partnersOf(nodeID, members)}
+	}
+	m.Retired, m.RetiredAt = cluster.Removed, time.Now().UTC()
+	ms.Add(m)
+	return ms.Save()
+}
+
+// Add adds retired machines.
+func (ms *Machines) Add(retired ...Machine) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	for _, m := range retired {
+		if _, known := ms.file.retired(m.ID); !known && m.ID != "" {
+			ms.file.Retired = append(ms.file.Retired, m)
+			ms.notify()
+		}
+	}
+}
+
+func (ms *Machines) setSeen(m Machine) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	ms.file.Seen[m.NodeID] = m
+	ms.notify()
+}
+
+// notify wakes those who wait for a change. ms.mu is held.
+func (ms *Machines) notify() {
+	close(ms.changed)
+	ms.changed = make(chan struct{})
+}
+
+func partnersOf(nodeID string, members []cluster.Member) (addresses []string) {
+	for _, m := range members {
+		if m.NodeID != nodeID && m.Role != cluster.Witness {
+			addresses = append(addresses, m.ClusterAddress)
+		}
+	}
+	return addresses
+}
