@@ -652,7 +652,8 @@ paths:
           $ref: "#/components/responses/Refused"
   /api/v1/members/{id}:
     delete:
-      summary: Remove a member that no node.json lists any more
+      summary: Remove a member and retire its machine
+      description: This changes no node.json. The retired machine answers each request with 503 and the cause `retired`.
       security:
         - {}
         - operatorToken: []
@@ -2711,6 +2712,10 @@ components:
         claimFault:
           type: string
           description: Why it cannot use ClaimDir
+        retired:
+          type: string
+          enum: [removed, replaced]
+          description: How its machine has left the cluster, although the answering node still lists it
     Etcd:
       type: object
       description: Only with Coordination etcd

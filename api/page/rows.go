@@ -119,6 +119,8 @@ const inContact = 10 * time.Second
 
 func nodeState(s *v1.Status, m v1.Member) (state, string) {
 	switch {
+	case m.Retired != "":
+		return state{toneIdle, "Retired"}, m.Fault
 	case m.Fault != "" || m.Part == v1.PartAway || m.Node != s.Node && s.Time.Sub(m.LastContact) >= inContact:
 		unreachable := state{toneBad, "Unreachable"}
 		if m.Maintenance { // somebody has planned it

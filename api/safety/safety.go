@@ -28,6 +28,8 @@ const witness = "Witness"
 func Absent(s *v1.Status, m v1.Member) *Obstacle {
 	start := "start " + m.Node + " or fix the network between the nodes"
 	switch {
+	case m.Retired != "":
+		return &Obstacle{Why: m.Label() + " was " + m.Retired, Do: RetiredAdvice(m)}
 	case m.Fault != "":
 		return &Obstacle{Why: fmt.Sprintf("%s is unreachable (%s)", m.Label(), m.Fault), Do: start}
 	case m.Part == v1.PartAway, m.Node != s.Node && s.Time.Sub(m.LastContact) >= inContact:
@@ -38,6 +40,14 @@ func Absent(s *v1.Status, m v1.Member) *Obstacle {
 		return &Obstacle{Why: m.Label() + " has no vote yet: it is catching up", Do: "wait until it has a vote, usually for a few seconds"}
 	}
 	return nil
+}
+
+// RetiredAdvice is for a node that still lists the retired member.
+func RetiredAdvice(m v1.Member) string {
+	if m.Retired == "replaced" {
+		return "run scomconnector join here, with this node's file of the last members add"
+	}
+	return "run scomconnector members remove " + m.Node + " on each node that stays, and restart those nodes"
 }
 
 // Cut says that one member cannot reach the other, by its own report; nil: it can.

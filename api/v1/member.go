@@ -18,6 +18,9 @@ const (
 	PartAway    = "out of contact"
 )
 
+// CauseRetired is the Cause of each Error of a retired machine.
+const CauseRetired = "retired"
+
 // Member is one node of the cluster, as seen by the node that answers.
 type Member struct {
 	Node        string    `json:"node"`
@@ -44,6 +47,8 @@ type Member struct {
 	// ClaimFault is why it cannot use ClaimDir.
 	Unreached  string `json:"unreached,omitempty"`
 	ClaimFault string `json:"claimFault,omitempty"`
+	// Retired is "removed" or "replaced" if its machine has left the cluster, although the answering node still lists it.
+	Retired string `json:"retired,omitempty"`
 }
 
 // Machine is the member's host name; empty: it is unknown.

@@ -207,15 +207,13 @@ func TestRemovingAMember(t *testing.T) {
 	if err := o.RemoveMember(t.Context(), "other", "alice"); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("who is no member: got %v", err)
 	}
-	f.takeover = errors.New("witness is still in Members")
-	err := o.RemoveMember(t.Context(), "witness", "alice")
-	if u, ok := errors.AsType[*api.Unfit](err); !ok || !errors.Is(err, api.ErrUnfit) || err.Error() != "witness was not removed: witness is still in Members" || !strings.Contains(u.Hint, "every node.json") {
-		t.Errorf("who is in the file: got %v", err)
+	if err := o.RemoveMember(t.Context(), "primary", "alice"); !errors.Is(err, api.ErrUnfit) {
+		t.Errorf("itself: got %v", err)
 	}
-	o.Node.Coordination = "etcd"
-	if u, ok := errors.AsType[*api.Unfit](o.RemoveMember(t.Context(), "witness", "alice")); !ok ||
-		!strings.Contains(u.Hint, "with etcd there is nothing to remove") {
-		t.Errorf("who is in the file, with an etcd: got %v", u)
+	f.takeover = errors.New("secondary is unreachable")
+	err := o.RemoveMember(t.Context(), "witness", "alice")
+	if !errors.Is(err, api.ErrUnfit) || err.Error() != "witness was not removed: secondary is unreachable" {
+		t.Errorf("refused by the leader: got %v", err)
 	}
 	f.takeover = nil
 	if err := o.RemoveMember(t.Context(), "witness", "alice"); err != nil {

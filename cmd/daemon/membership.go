@@ -31,10 +31,11 @@ const (
 // and knows no other member, so the cluster port tells nothing. The others therefore introduce themselves at its /healthz. Anybody could
 // do that, so it only ever changes the status.
 type membership struct {
-	node  *settings.Node
-	hash  string // of its Members
-	view  func() cluster.View
-	visit func(ctx context.Context, url string, header http.Header) failover.Reply
+	node     *settings.Node
+	hash     string // of its Members
+	view     func() cluster.View
+	machines *peer.Machines
+	visit    func(ctx context.Context, url string, header http.Header) failover.Reply
 
 	mu     sync.Mutex              // guards what follows
 	heard  map[string]introduction // by NodeID
@@ -53,7 +54,9 @@ const introductionForm = "%q %q %q %q"
 
 func newMembership(n *node) *membership {
 	node := n.opts.Node
-	return &membership{node: node, hash: peer.MembersHash(node.Members), view: n.coord.View, visit: n.failover.Visit, heard: map[string]introduction{}}
+	return &membership{
+		node: node, hash: peer.MembersHash(node.Members), view: n.coord.View, machines: n.machines, visit: n.failover.Visit, heard: map[string]introduction{},
+	}
 }
 
 // run compares until ctx ends.
@@ -101,6 +104,7 @@ func (m *membership) disagreements(v cluster.View) health.Membership {
 	for _, other := range v.Members {
 		if other.Fault == "" && other.MembersHash != "" && other.MembersHash != m.hash {
 			found.OtherMembers = append(found.OtherMembers, other.Label())
+			found.Removed = m.removedIn(other.MembersHash)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.heard)) {
@@ -114,4 +118,15 @@ func (m *membership) disagreements(v cluster.View) health.Membership {
 		}
 	}
 	return found
+}
+
+// removedIn names a removed member if the hash stands for this node's Members and that one.
+func (m *membership) removedIn(hash string) string {
+	retired, _ := m.machines.Retired()
+	for _, r := range retired {
+		if r.Retired == cluster.Removed && peer.MembersHash(append(slices.Clip(m.node.Members), r.Member)) == hash {
+			return r.NodeID
+		}
+	}
+	return ""
 }

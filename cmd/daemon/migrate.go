@@ -69,8 +69,8 @@ func (m Migration) possible() error {
 	case len(m.Node.Etcd.Endpoints) == 0:
 		return fmt.Errorf("%s has no Etcd.Endpoints: add etcd's addresses there", m.Node.Path)
 	}
-	if m.To == "raft" && m.Node.Role != cluster.Primary {
-		return errors.New("run it on the Primary, which then adds the other nodes")
+	if m.To == "raft" && !m.Node.IsFounder() {
+		return errors.New("run it on the Primary, which then adds the other nodes; without a Primary, on the first Secondary by name")
 	}
 	return nil
 }

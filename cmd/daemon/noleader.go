@@ -71,7 +71,7 @@ type told struct {
 func newNoLeader(n *node) *noLeader {
 	return &noLeader{
 		opts: n.opts, cluster: n.coord, settings: n.settings, publishing: n.publishing, stopping: &n.stopping, log: n.log, recorder: n.recorder,
-		tried: map[string]time.Time{}, lookout: n.lookout, file: alarmFileOf(n.opts, "noleader.json"),
+		tried: map[string]time.Time{}, lookout: n.lookout, file: alarmFileOf(n.opts, noLeaderFileName),
 	}
 }
 

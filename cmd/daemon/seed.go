@@ -36,7 +36,7 @@ func (n *node) seed(ctx context.Context) {
 		case led.IsZero():
 			led = time.Now()
 		}
-		if !led.IsZero() && (n.opts.Node.Role == cluster.Primary || time.Since(led) >= secondarySeedsAfter) {
+		if !led.IsZero() && (n.opts.Node.IsFounder() || time.Since(led) >= secondarySeedsAfter) {
 			n.propose(ctx, state.SetConfig{Text: n.opts.ClusterText, Author: settings.SeedAuthor(n.opts.Node), At: time.Now().UTC()})
 		}
 		if !retry.Sleep(ctx, look) {

@@ -17,8 +17,7 @@ import (
 
 // server is the API's. Its certificate and its tokens are read again whenever their files change.
 func (n *node) server() (*http.Server, error) {
-	auth, log := n.opts.Node.Auth, n.log.Named("api")
-	cfg := api.Config{OperatorTokenFile: auth.OperatorTokenFile}
+	cfg := api.Config{OperatorTokenFile: n.opts.Node.Auth.OperatorTokenFile}
 	for key, to := range map[string]*api.Secret{tokens.Read: &cfg.ReadToken, tokens.Operator: &cfg.OperatorToken, tokens.Callback: &cfg.CallbackToken} {
 		var err error
 		if *to, err = n.tokens.Open(key); err != nil {
@@ -34,7 +33,11 @@ func (n *node) server() (*http.Server, error) {
 		Cursors:  operator.Cursors{Cluster: n.cluster},
 		Stores:   operator.Stores{Cluster: n.cluster},
 	})
-	server := api.Server(handler)
+	return n.serverOf(handler)
+}
+
+func (n *node) serverOf(handler http.Handler) (*http.Server, error) {
+	server, log := api.Server(handler), n.log.Named("api")
 	server.ConnState = n.handshakes.ConnState
 	server.ErrorLog = log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug})
 	if t := n.opts.Node.Tls; t.CertFile != "" {

@@ -41,6 +41,8 @@ type stopAlarm struct {
 	Node    string `json:"node"`
 }
 
+func (a stopAlarm) kind() string { return "stopped-" + a.Node }
+
 // stopAlarms raises an alarm when this node cannot go on, and clears such alarms once a leader works.
 //
 // A failed disk cannot record that the alarm was raised. So the alarm is on disk as possibly open while the node runs, and only a
@@ -229,7 +231,7 @@ func (s *stopAlarms) post(ctx context.Context, limit time.Duration, a stopAlarm,
 		group: n.live.ManagementGroup(), cluster: cmp.Or(a.Cluster, s.clusterName(cfg)), node: a.Node,
 	}
 	to := slices.DeleteFunc(slices.Clone(cfg.AllDestinations()), func(d settings.Destination) bool { return !d.TakesOwn() || slices.Contains(done, d.Name) })
-	for i, fault := range from.sendAll(ctx, limit, cfg, to, alert.Own{Kind: "stopped-" + a.Node, Severity: severity, Description: text}) {
+	for i, fault := range from.sendAll(ctx, limit, cfg, to, alert.Own{Kind: a.kind(), Severity: severity, Description: text}) {
 		if fault != nil {
 			err = errors.Join(err, fmt.Errorf("destination %s: %w", to[i].Name, fault))
 			continue

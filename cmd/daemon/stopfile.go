@@ -19,7 +19,7 @@ type stopFile struct {
 }
 
 func openStopFile(opts Options) *stopFile {
-	f := &stopFile{path: alarmFileOf(opts, "stopped.json"), log: opts.Log, writing: make(chan struct{}, 1)}
+	f := &stopFile{path: alarmFileOf(opts, stopFileName), log: opts.Log, writing: make(chan struct{}, 1)}
 	if err := f.path.read(&f.saved); err != nil {
 		f.log.Warn("it is not known whether an alarm about a stopped node is open; if so, close it by hand", "error", err)
 	}

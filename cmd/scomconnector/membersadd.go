@@ -30,8 +30,8 @@ var membersAddCommand = command{
 	flags: func(fs *flag.FlagSet) action {
 		var o members.Options
 		nodeFile, ca, asJSON := nodeFileFlag(fs), caFlag(fs), jsonFlag(fs)
-		role := fs.String("role", "", "`ROLE` secondary or witness; primary replaces the Primary")
-		fs.StringVar(&o.Witness, "witness", "", "`HOST` also add a witness there, which grows a single node to three; --role is then secondary")
+		role := fs.String("role", "", "`ROLE` primary, secondary or witness; a member that has the role is replaced")
+		fs.StringVar(&o.Witness, "witness", "", "`HOST` also add a witness there, which grows a single node to three; --role then defaults to secondary")
 		fs.StringVar(&o.OwnHost, "own-host", "", "`HOST` the name of this machine, for a single node whose address is localhost")
 		fs.StringVar(&o.Out, "out", "", "`DIR` the folder for the join files (default: a new one, such as add-secondary)")
 		return func(t terminal, host string) (err error) {
@@ -48,7 +48,7 @@ var membersAddCommand = command{
 
 func parseRole(text string, withWitness bool) (cluster.Role, error) {
 	if withWitness {
-		if text = cmp.Or(text, "secondary"); !strings.EqualFold(text, "secondary") {
+		if text = cmp.Or(text, "secondary"); strings.EqualFold(text, "witness") {
 			return "", usageError{errors.New("with --witness, the first host is the Secondary's: leave out --role")}
 		}
 	}
@@ -64,6 +64,9 @@ func addMember(t terminal, nodeFile string, o members.Options, asJSON bool) erro
 	own, faults := settings.LoadNode(nodeFile)
 	if err := faults.Err(); err != nil {
 		return hinted{fmt.Errorf("the settings are not usable:\n%w", err), "run members add as root or administrator, on the Primary or the Secondary"}
+	}
+	if notice, retired := own.Retired(); retired {
+		return hinted{errors.New(notice.Text), notice.Do}
 	}
 	o.Name, o.Running = service.ConnectorIn(own.Dir), runningMembers(own)
 	o.Settings = func() ([]byte, error) { return install.SettingsOf(own) }
@@ -122,6 +125,9 @@ func ownStatus(own *settings.Node) (v1.Status, error) {
 
 // takeMembers is join on a machine that has its node already. It restarts a service that runs with other Members.
 func takeMembers(t terminal, s *setup, installed *settings.Node, f *joinfile.File) error {
+	if notice, retired := installed.Retired(); retired {
+		return hinted{errors.New(notice.Text), notice.Do}
+	}
 	if err := s.CheckAge(f); err != nil && !s.force {
 		return hinted{err, "nothing was changed. Use the file of the last members add; if this is that file, a clock is wrong: add --force"}
 	}

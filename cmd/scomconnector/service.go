@@ -53,7 +53,8 @@ scomconnector gateway.`,
 			name: "restart", about: "stops and starts the service, as is needed after an edit of node.json",
 			flags: controls(restart, service.StopLimit+service.StartLimit, func(what string) string { return "Restarted: the " + what + " is running." }),
 		},
-		{name: "status", about: "says whether the service is running, and exits with 1 if not; scomconnector status shows the delivery", flags: serviceStatus},
+		{name: "status", about: "says whether the service is running, and exits with 1 if not, or if its machine is retired; " +
+			"scomconnector status shows the delivery", flags: serviceStatus},
 	},
 	notes: `example: scomconnector service install --dry-run
          sudo ./scomconnector service restart`,
@@ -195,6 +196,7 @@ func controls(do func(service.System, context.Context, string) error, limit time
 				return serviceHint(err)
 			}
 			fmt.Fprintln(t.out, done(what))
+			printRetired(t, *name)
 			return nil
 		}
 	}
@@ -216,6 +218,9 @@ func serviceStatus(fs *flag.FlagSet) action {
 		if err != nil {
 			return serviceHint(err)
 		}
+		if printRetired(t, *name) {
+			return errReported
+		}
 		if !running {
 			fmt.Fprintf(t.out, "The service %s is not running. Start it: %s\n", *name, startCommand(sudo()+typedProgram(), *name))
 			return errReported
@@ -223,6 +228,23 @@ func serviceStatus(fs *flag.FlagSet) action {
 		fmt.Fprintf(t.out, "The service %s is running.\n", *name)
 		return nil
 	}
+}
+
+// printRetired says so if the service's node is retired. Its process runs all the same.
+func printRetired(t terminal, name string) (retired bool) {
+	file := service.NodeFileOf(name)
+	if name == service.DefaultName {
+		file = cmp.Or(file, defaultNodeFile())
+	}
+	own, faults := settings.LoadNode(file)
+	if len(faults) > 0 {
+		return false
+	}
+	notice, retired := own.Retired()
+	if retired {
+		fmt.Fprintln(t.out, notice)
+	}
+	return retired
 }
 
 // placeHint is for a wrong place of the node's files, and for a wrong name of the service.

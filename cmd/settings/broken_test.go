@@ -204,7 +204,7 @@ var brokenNodes = []broken{
 		`node.json:9: Members[1].ClusterAddress: "127.0.0.1:8086" is also that of Members[0]`,
 	}},
 	{`"Role": "Secondary"`, `"Role": "Primary"`, []string{
-		`node.json:7: Members: exactly one member must have the Role Primary, here 2 have it`,
+		`node.json:7: Members: at most one member can have the Role Primary, here 2 have it`,
 	}},
 	{`"Role": "Secondary"`, `"Role": "Witness"`, []string{
 		`node.json:7: Members: at most one member can have the Role Witness, here 2 have it`,
@@ -214,7 +214,7 @@ var brokenNodes = []broken{
 		`node.json:9: Members[1].Role: is missing (accepted: Primary, Secondary, Witness)`,
 	}},
 	{`{"NodeID": "secondary", "Role": "Secondary", "ClusterAddress": "127.0.0.1:8088"},`, ``, []string{
-		`warning: node.json:7: Members: a witness with only one other node makes the cluster less safe, not safer: add a Secondary`,
+		`warning: node.json:7: Members: a witness with only one other node makes the cluster less safe, not safer: add a node, or remove the witness`,
 	}},
 	{`{"NodeID": "secondary", "Role": "Secondary", "ClusterAddress": "127.0.0.1:8088"},`, `7,`, []string{
 		`node.json:9: Members[1]: must be an object, not a number (accepted: an object: { ... })`,

@@ -206,7 +206,7 @@ func (r *Report) add(faults Faults, warnings Warnings) {
 // Only a new cluster needs it, and only the Primary's.
 func missingClusterFile(report *Report, n *Node, path string) {
 	f := Fault{File: path, Message: "there is no such file: this node uses the cluster's settings"}
-	if n.Role == cluster.Primary && !n.hasState() {
+	if n.IsFounder() && !n.hasState() {
 		f.Message = "there is no such file, and a new cluster takes its settings from the Primary's file"
 		report.Faults = append(report.Faults, f)
 		return

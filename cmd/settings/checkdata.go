@@ -1,10 +1,20 @@
 package settings
 
-import "scomconnector/cluster/raftnode/folder"
+import (
+	"errors"
+	"io/fs"
+
+	"scomconnector/cluster/peer"
+	"scomconnector/cluster/raftnode/folder"
+)
 
 // dataFolder checks that the node could start with its DataDir.
 func (c *checker) dataFolder(n *Node) {
 	c.folder("DataDir", n.DataDir)
+	_, err := peer.LoadMachines(n.DataDir, n.NodeID)
+	if _, unread := errors.AsType[*fs.PathError](err); err != nil && !unread { // access is checked above
+		c.fault("DataDir", "%v", err)
+	}
 	if owner, _ := n.dataOwner(); n.Coordination == "etcd" || owner.NodeID == "" && !n.hasState() {
 		return
 	}

@@ -17,7 +17,7 @@ func Members(view cluster.View, node *settings.Node) []v1.Member {
 		s := v1.Member{
 			Node: m.NodeID, Role: string(m.Role), URL: m.Url, Voter: m.Candidate(),
 			Leader: m.NodeID == view.Leader, LastContact: m.LastContact, Version: m.Version, Fault: m.Fault, Slow: m.Slow.Text,
-			Host: m.Host(), Unreached: strings.Join(m.Unreached, " "), ClaimFault: m.ClaimFault,
+			Host: m.Host(), Unreached: strings.Join(m.Unreached, " "), ClaimFault: m.ClaimFault, Retired: string(m.Retired),
 		}
 		if node.Coordination == "etcd" {
 			s.Voter = s.Voter && m.Present() // else it is what was last heard

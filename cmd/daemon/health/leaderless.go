@@ -94,6 +94,9 @@ func rollCallOf(v cluster.View) rollCall {
 		if m.Candidate() {
 			r.voters++
 		}
+		if m.Retired != "" {
+			continue // starting it would not help
+		}
 		if m.NodeID != v.NodeID && !m.Present() {
 			r.away = append(r.away, m.Label())
 			continue

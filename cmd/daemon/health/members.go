@@ -79,6 +79,10 @@ func etcdFindings(s *v1.Status, endpoints []cluster.Endpoint) []finding {
 func memberFinding(m v1.Member, pair, etcd bool) []finding {
 	f := finding{Key: Key{Subject: m.Node}, level: v1.Degraded, but: true}
 	switch {
+	case m.Retired != "":
+		return nil // see membershipFindings
+	case m.Role == "":
+		f.Cause = alert.CauseMemberUnlisted
 	case time.Since(m.LastContact) >= inContact || pair && !etcd && !m.Voter && m.Fault != "":
 		f.Cause, f.since, f.facts = alert.CauseMemberAway, m.LastContact, said(m.Fault)
 	case m.Part == v1.PartWithout:
@@ -114,7 +118,7 @@ func slowMachine(node string, slow cluster.Slowness) finding {
 func linkFindings(s *v1.Status, v cluster.View) []finding {
 	var out []finding
 	for _, m := range s.Members {
-		if v.Leading || v.Leader == "" || m.Node == s.Node || m.Node == v.Leader || m.Fault == "" {
+		if v.Leading || v.Leader == "" || m.Node == s.Node || m.Node == v.Leader || m.Fault == "" || m.Retired != "" {
 			continue
 		}
 		f := finding{Key: Key{AreaNode, alert.CauseLinkDown, m.Node}, level: v1.Degraded, facts: said(m.Fault)}

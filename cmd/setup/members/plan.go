@@ -92,7 +92,7 @@ func slot(n *settings.Node, members []cluster.Member, o Options) (int, error) {
 	case len(holders) > 1:
 		return 0, fmt.Errorf("two members have the role %s: run members add on the one that stays", o.Role)
 	case o.Role == n.Role:
-		return 0, fmt.Errorf("this node is the %s, and cannot replace itself: run members add on the other node, or first add one", n.Role)
+		return 0, fmt.Errorf("this node is the %s, and cannot replace itself: run members add on the other node, or give the other --role", n.Role)
 	case o.Role == cluster.Witness && n.Coordination == "etcd":
 		return 0, errors.New("etcd elects the leader, so this cluster needs no witness")
 	case o.Role == cluster.Witness && len(members) == 1:

@@ -46,14 +46,18 @@ func (r Result) String() string {
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
+	printSteps(w, r.Steps)
+	return w.String()
+}
+
+func printSteps(w *strings.Builder, steps []Step) {
 	fmt.Fprintln(w, "\nNext, in this order:")
-	for i, step := range r.Steps {
+	for i, step := range steps {
 		fmt.Fprintf(w, "%2d. %s\n", i+1, step.Text)
 		if step.Command != "" {
 			fmt.Fprintf(w, "      %s\n", step.Command)
 		}
 	}
-	return w.String()
 }
 
 // URLs is the Url of each member, by NodeID.
@@ -122,7 +126,8 @@ func (a *addition) result() Result {
 		r.Warnings = append(r.Warnings, "while only one of the new nodes has joined, delivery needs both that node and this one")
 	}
 	if listed && isNew {
-		add("If the old %s still runs, stop and uninstall it. Delivery may pause during each of the restarts below.", first.NodeID)
+		add("If the old %s still runs, stop and uninstall it. Its machine is retired once the new one has joined. "+
+			"Delivery may pause during each of the restarts below.", first.NodeID)
 	}
 	if a.node.ServesClusterCert() {
 		add("If --ca is a new CA, make Moogsoft and Prometheus trust it now (docs/https.md): HTTPS on %s uses it.", hosts)
@@ -181,11 +186,14 @@ func (a *addition) joinStep(f install.Handout) Step {
 }
 
 func (a *addition) restartStep() Step {
-	c, host := a.Commands, hostOf(a.self().ClusterAddress)
+	return a.Commands.restartStep(a.Name, hostOf(a.self().ClusterAddress))
+}
+
+func (c Commands) restartStep(connector, host string) Step {
 	if c.NoService {
 		return Step{"On this machine, stop the node, and start it as usual or with:", host, c.Program + " run" + c.NodeFlag}
 	}
-	return Step{"On this machine, restart the node:", host, c.Program + " service restart" + service.NameFlag(service.NameOf(a.Name))}
+	return Step{"On this machine, restart the node:", host, c.Program + " service restart" + service.NameFlag(service.NameOf(connector))}
 }
 
 // Commands says how to write the commands of the steps. The other machines are taken to be set up like this one.

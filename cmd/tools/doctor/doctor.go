@@ -106,17 +106,20 @@ func Run(ctx context.Context, opt Options) Report {
 	checked := e.read()
 	r := Report{Version: opt.Version, Time: time.Now().UTC()}
 	node := e.part("node", "")
+	var servers []*part
 	if e.node == nil {
 		node.add("", notTried("node.json cannot be used"))
 	} else {
 		r.Node, node.of = e.node.NodeID, e.node.NodeID
 		node.doing("status")
-		e.live = e.askNode(ctx, node)
+		if notice, retired := e.node.Retired(); retired { // its passwords may be outdated
+			node.add("status", finding{Fail, notice.Text, notice.Do})
+		} else {
+			e.live = e.askNode(ctx, node)
+			servers = e.lookAround(ctx, checked)
+		}
 	}
-	parts := []*part{e.settings(checked), node}
-	if e.node != nil {
-		parts = append(parts, e.lookAround(ctx, checked)...)
-	}
+	parts := append([]*part{e.settings(checked), node}, servers...)
 	works := map[string]bool{}
 	for _, p := range parts {
 		works[p.group] = works[p.group] || p.group != "" && p.works()

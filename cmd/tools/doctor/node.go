@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"scomconnector/api/client"
+	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/peer"
@@ -125,6 +126,11 @@ func judgeVerdict(s v1.Status) finding {
 
 // peer looks at another member: by the status of the node that runs here, and from this machine.
 func (p *part) peer(ctx context.Context, m cluster.Member) {
+	if live := p.exam.live; live.answers() && live.status.Member(m.NodeID).Retired != "" {
+		retired := live.status.Member(m.NodeID)
+		p.add("cluster", finding{Warning, retired.Fault, safety.RetiredAdvice(retired)})
+		return
+	}
 	p.doing("connection")
 	p.add("cluster", p.exam.live.member(m.NodeID))
 	host, _, err := net.SplitHostPort(m.ClusterAddress)

@@ -1,0 +1,22 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+
+	"scomconnector/api/page"
+	v1 "scomconnector/api/v1"
+)
+
+// Retired answers each request to a retired machine with 503, the reason, and what to do. It needs no token, so neither may hold a secret.
+func Retired(text, do string) http.Handler {
+	refusal := &Unfit{Err: newRefusal(http.StatusServiceUnavailable, text, do), Cause: v1.CauseRetired}
+	html, err := page.Retired(text, do)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet && strings.Contains(r.Header.Get("Accept"), "text/html") {
+			showPage(w, http.StatusServiceUnavailable, html, err)
+			return
+		}
+		turnAway(w, r, refusal)
+	})
+}

@@ -1,0 +1,56 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"scomconnector/api"
+	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/failover"
+)
+
+// RemoveMember implements api.Office.
+func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
+	_, seen := l.Machines.Seen(id) // also if it was taken out of Members by hand
+	m, listed := l.View().Member(id)
+	switch {
+	case !listed && !seen:
+		return fmt.Errorf("member %q: %w", id, api.ErrNotFound)
+	case id == l.Node.NodeID:
+		return failover.Refuse("run this on a Primary or Secondary that stays", "%s cannot remove itself", id)
+	case m.Retired == cluster.Replaced:
+		return failover.Refuse("first run scomconnector join here, with this node's file of the last members add",
+			"%s has another machine by now, which this node.json does not list", id)
+	case m.Retired == cluster.Removed && !m.Candidate():
+		return nil // needs no leader: another node may be restarting
+	}
+	if err := l.takeLeadershipFrom(ctx, id, by); err != nil {
+		return err
+	}
+	switch err := l.Members.Remove(ctx, id); {
+	case errors.Is(err, cluster.ErrNoLeader):
+		return fmt.Errorf("%w: only a leader can remove a member", api.ErrNoLeader)
+	case errors.Is(err, cluster.ErrUnknownOutcome), errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("%w: %w", api.ErrUnknownOutcome, err)
+	case err != nil:
+		return failover.Refuse("correct that, and run this again; if the leader runs an older version, upgrade it first", "%s was not removed: %v", id, err)
+	}
+	if !l.State.InMaintenance(id) {
+		return nil
+	}
+	_, err := l.leave(ctx, id, by) // nobody could end it later, and the next node of that name would inherit it
+	return err
+}
+
+// takeLeadershipFrom makes this node the leader if the member leads, and refuses if this node could not deliver.
+func (l Leadership) takeLeadershipFrom(ctx context.Context, id, by string) error {
+	if l.View().Leader != id || l.Node.Role == cluster.Witness {
+		return nil
+	}
+	if _, err := l.Failover.Ready(ctx, l.Node.NodeID, false); err != nil {
+		return fmt.Errorf("%s is the leader, and must hand over first (scomconnector transfer): %w", id, err)
+	}
+	why := cluster.Reason{Cause: cluster.CauseTransfer, Text: fmt.Sprintf("removal of %s, requested by %s", id, by)}
+	return l.Failover.HandOver(ctx, l.Node.NodeID, why)
+}

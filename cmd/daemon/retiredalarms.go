@@ -1,0 +1,124 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/retry"
+)
+
+// The files in DataDir with alarms that only this machine knows of.
+const (
+	noLeaderFileName = "noleader.json"
+	stopFileName     = "stopped.json"
+	unsharedFileName = "unshared-alarms.json"
+)
+
+// openAlarm is an alarm that may be open at a destination.
+type openAlarm struct {
+	Destination string `json:"destination"`
+	Cluster     string `json:"cluster"` // the name in the signature
+	Kind        string `json:"kind"`
+}
+
+// recordUnsharedAlarms keeps a file of the alarms that the pipelines raise while no other member is in contact, until ctx ends. If this
+// machine turns out to be retired, no other node will clear them. It must leave the earlier alarms open: the cluster knows those.
+func (n *node) recordUnsharedAlarms(ctx context.Context) {
+	file, node := alarmFileOf(n.opts, unsharedFileName), n.opts.Node
+	if file == "" || node.Coordination == "etcd" || len(node.Members) == 1 {
+		return
+	}
+	var shared, saved []openAlarm
+	_ = file.read(&saved) // a damaged file is replaced
+	for range retry.Every(ctx, time.Second) {
+		var unshared []openAlarm
+		switch v := n.coord.View(); {
+		case slices.ContainsFunc(v.Members, func(m cluster.MemberView) bool { return m.NodeID != v.NodeID && m.Present() }):
+			shared = n.pipelineAlarms()
+		case v.Leading:
+			unshared = slices.DeleteFunc(n.pipelineAlarms(), func(a openAlarm) bool { return slices.Contains(shared, a) })
+		default:
+			continue
+		}
+		if !slices.Equal(unshared, saved) && file.write(unshared, len(unshared)) == nil {
+			saved = unshared
+		}
+	}
+}
+
+func (n *node) pipelineAlarms() (open []openAlarm) {
+	cfg, err := n.settings.Now()
+	if err != nil {
+		return nil
+	}
+	for _, d := range cfg.Pipelines() {
+		info, _ := n.live.Pipeline(d.Pipeline())
+		for _, kind := range poller.OpenAlarms(info.Raised) {
+			open = append(open, openAlarm{d.Name, n.stopAlarms.clusterName(cfg), kind})
+		}
+	}
+	return open
+}
+
+// clearOwnAlarms is the last work of a retired machine. It gives up after a few attempts, since its credentials may be outdated.
+func (n *node) clearOwnAlarms(ctx context.Context) {
+	text := n.opts.ClusterText
+	if active, err := n.opts.Node.ReadActive(); err == nil {
+		text = active.Text
+	}
+	cfg, faults := settings.ParseCluster(settings.InUse, text, settings.Options{Dir: n.opts.Node.Dir})
+	if len(faults) > 0 {
+		return // it has never had a destination
+	}
+	open := n.storedAlarms(cfg)
+	for _, pause := range []time.Duration{0, time.Minute, 10 * time.Minute} {
+		if len(open) > 0 && !retry.Sleep(ctx, pause) {
+			return // the next start tries again
+		}
+		open = slices.DeleteFunc(open, func(a openAlarm) bool { return n.clearAlarm(ctx, cfg, a) == nil })
+	}
+	for _, a := range open {
+		n.log.Warn("an alarm of this machine was not cleared; if it is open, close it by hand", "destination", a.Destination, "kind", a.Kind)
+	}
+	for _, name := range []string{noLeaderFileName, stopFileName, unsharedFileName} {
+		_ = alarmFileOf(n.opts, name).write(nil, 0) // otherwise the next start repeats the clears
+	}
+}
+
+func (n *node) storedAlarms(cfg *settings.Cluster) (open []openAlarm) {
+	var noLeader told
+	if err := errors.Join(alarmFileOf(n.opts, unsharedFileName).read(&open), alarmFileOf(n.opts, noLeaderFileName).read(&noLeader)); err != nil {
+		n.log.Warn("it is not known whether this machine has open alarms; if so, close them by hand", "error", err)
+	}
+	stops := openStopFile(n.opts).saved
+	for _, d := range cfg.AllDestinations() {
+		if _, raised := noLeader.At[d.Name]; raised {
+			open = append(open, openAlarm{d.Name, noLeader.Cluster, noLeaderKind})
+		}
+		for _, a := range stops {
+			if d.TakesOwn() && a.Node == n.opts.Node.NodeID && a.Cluster != "" {
+				open = append(open, openAlarm{d.Name, a.Cluster, a.kind()})
+			}
+		}
+	}
+	return open
+}
+
+func (n *node) clearAlarm(ctx context.Context, cfg *settings.Cluster, a openAlarm) error {
+	from := ownSender{
+		opts: n.opts, publishing: n.publishing, log: hclog.NewNullLogger(),
+		group: cmp.Or(cfg.ManagementGroup, a.Cluster), cluster: a.Cluster, node: n.opts.Node.NodeID,
+	}
+	to := slices.DeleteFunc(slices.Clone(cfg.AllDestinations()), func(d settings.Destination) bool { return d.Name != a.Destination })
+	event := alert.Own{Kind: a.Kind, Description: "This alarm is withdrawn: the machine that raised it has left the cluster."}
+	return errors.Join(from.sendAll(ctx, stopClearTime, cfg, to, event)...)
+}

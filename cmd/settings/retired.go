@@ -1,0 +1,34 @@
+package settings
+
+import (
+	"fmt"
+
+	"scomconnector/cluster/peer"
+	"scomconnector/cmd/system/service"
+	"scomconnector/poller/kit/human"
+)
+
+// RetirementNotice says in a clause each what has happened to a retired machine, and what to do with it.
+type RetirementNotice struct{ Text, Do string }
+
+// String is the notice in sentences.
+func (r RetirementNotice) String() string { return human.Sentence(r.Text) + " " + human.Sentence(r.Do) }
+
+// RetirementNotice is for this node, whose machine is retired. The advice leaves the program, which other connectors may share.
+func (n *Node) RetirementNotice(self peer.Machine) RetirementNotice {
+	return RetirementNotice{
+		Text: fmt.Sprintf("this machine is retired, and delivers nothing: its node %s was %s on %s", n.NodeID, self.Retired, human.UTC(self.RetiredAt)),
+		Do: "run `scomconnector service uninstall" + service.NameFlag(service.NameOf(service.ConnectorIn(n.Dir))) + "`, and delete this node's folder " +
+			"and its DataDir. To use the machine again after that, run `scomconnector members add` on the cluster's Primary or Secondary",
+	}
+}
+
+// Retired reports whether DataDir says that this machine is retired.
+func (n *Node) Retired() (RetirementNotice, bool) {
+	machines, err := peer.LoadMachines(n.DataDir, n.NodeID)
+	if err != nil {
+		return RetirementNotice{}, false // check reports that
+	}
+	self, retired := machines.FindRetired(machines.ID())
+	return n.RetirementNotice(self), retired
+}

@@ -1,0 +1,60 @@
+package members
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tailscale/hujson"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/peer"
+	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/service"
+)
+
+// Without is the text of n's node.json without another member; nil: it lists no such member.
+func Without(n *settings.Node, nodeID string) ([]byte, error) {
+	i := slices.IndexFunc(n.Members, func(m cluster.Member) bool { return m.NodeID == nodeID })
+	if i < 0 || nodeID == n.NodeID {
+		return nil, nil
+	}
+	f, err := readNodeFile(n)
+	if err != nil {
+		return nil, err
+	}
+	list := f.root.Find("/Members").Value.(*hujson.Array) // the file was loaded without faults
+	list.Elements = slices.Delete(list.Elements, i, i+1)
+	return f.text(), f.check(n)
+}
+
+// HasSeen reports whether the node remembers a machine that has joined under this name.
+func HasSeen(n *settings.Node, nodeID string) bool {
+	machines, err := peer.LoadMachines(n.DataDir, n.NodeID)
+	if err != nil {
+		return false
+	}
+	_, seen := machines.Seen(nodeID)
+	return seen
+}
+
+// StepsAfterRemoval is what is left to do once n, a node of that connector, has removed the member.
+func StepsAfterRemoval(n *settings.Node, nodeID, connector string, c Commands) string {
+	var steps []Step
+	for _, m := range n.Members {
+		if m.NodeID != n.NodeID && m.NodeID != nodeID {
+			steps = append(steps, Step{Text: "Run the same command on " + m.Label() + " too, if you have not yet. Restart that node before or after this one."})
+		}
+	}
+	uninstall := Step{Text: "If the removed machine still exists, stop its node for good, and delete that node's folder and its DataDir."}
+	if !c.NoService {
+		uninstall.Command = c.Program + " service uninstall" + service.NameFlag(service.NameOf(connector))
+	}
+	steps = append(steps, c.restartStep(connector, hostOf(n.ClusterAddress)), uninstall,
+		Step{Text: "Take its address out of Prometheus, and out of everything that sends close requests."},
+		Step{Text: "Run scomconnector backup on each node: the earlier backups have the old Members."})
+	w := new(strings.Builder)
+	fmt.Fprintf(w, "%s no longer lists it.\n", n.Path)
+	printSteps(w, steps)
+	return strings.TrimSpace(w.String())
+}
