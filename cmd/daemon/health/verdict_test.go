@@ -83,7 +83,7 @@ func TestWhatAMemberOfAnEtcdCouldDo(t *testing.T) {
 		v1.PartWithout: func(m *cluster.MemberView) { m.Suffrage = "none" },
 		v1.PartAway:    func(m *cluster.MemberView) { m.Suffrage, m.Fault = "candidate", "connection refused" },
 	} {
-		m := cluster.MemberView{Member: cluster.Member{NodeID: "b"}, LastContact: time.Now()}
+		m := cluster.MemberView{Member: cluster.Member{NodeID: "b", Role: cluster.Secondary}, LastContact: time.Now()}
 		is(&m)
 		in := Snapshot{Node: &settings.Node{Coordination: "etcd"}, View: cluster.View{NodeID: "a", State: state.New(), Members: []cluster.MemberView{m}}}
 		got := in.members()[0]
@@ -96,7 +96,7 @@ func TestWhatAMemberOfAnEtcdCouldDo(t *testing.T) {
 			t.Errorf("%s: got %+v", part, list)
 		}
 		got.LastContact = time.Now().Add(-2 * inContact)
-		alone := explain(alert.CauseMemberAway, wording.Facts{Node: "b", Alone: true})
+		alone := explain(alert.CauseMemberAway, wording.Facts{Node: "secondary b", Alone: true})
 		if list := memberFinding(got, true, true); part == v1.PartAway && (len(list) != 1 || list[0].text != alone) {
 			t.Errorf("%s for long: got %+v", part, list)
 		}

@@ -69,7 +69,7 @@ func TestObstacles(t *testing.T) {
 		"away from the second on etcd 3.7":    {runs: secondLong, to: own, etcd: "3.7.0"},
 		"a version that nobody here knows of": {runs: own, to: "v3", keys: `"Later": 1,`},
 	} {
-		found := Cluster{Status: v1.Status{Members: []v1.Member{{Node: "a", Version: c.runs}}}, Settings: with(c.keys), Stored: c.stored}
+		found := Cluster{Status: v1.Status{Members: []v1.Member{{Node: "a", Role: "Primary", Version: c.runs}}}, Settings: with(c.keys), Stored: c.stored}
 		if c.etcd != "" {
 			found.Status.Etcd = &v1.Etcd{Endpoints: []v1.EtcdEndpoint{{Version: c.etcd}}}
 		}

@@ -1,0 +1,26 @@
+package compat
+
+import (
+	"testing"
+
+	v1 "scomconnector/api/v1"
+)
+
+func TestGoingBackNeedsAPrimary(t *testing.T) {
+	for name, c := range map[string]struct {
+		other     v1.Member
+		to        string
+		obstacles int
+	}{
+		"with a Primary":      {v1.Member{Role: "Primary"}, fourth, 0},
+		"without one":         {v1.Member{Role: "Secondary"}, fourth, 1},
+		"with a removed one":  {v1.Member{Role: "Primary", Retired: "removed"}, fourth, 1},
+		"to this one, always": {v1.Member{Role: "Secondary"}, "next", 0},
+	} {
+		c.other.Version = c.to
+		members := []v1.Member{{Node: "b", Role: "Secondary", Version: c.to}, c.other}
+		if got := Judge(Cluster{Status: v1.Status{Members: members}}, c.to, "next").Obstacles; len(got) != c.obstacles {
+			t.Errorf("%s: got %+v, want %d obstacles", name, got, c.obstacles)
+		}
+	}
+}
