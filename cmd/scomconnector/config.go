@@ -179,6 +179,9 @@ func diffConfig(t terminal, n *node, file string) error {
 // It warns of wrong values that a stored version has, too.
 func (p *plan) refused(t terminal, why string) error {
 	c, faults := settings.ParseCluster(settings.ClusterFileName, settings.WithoutMasks(p.text), settings.Options{})
+	if len(faults) == 0 {
+		faults = c.RemovesLastDestination(settings.ClusterFileName, []byte(p.current.Text))
+	}
 	unchanged := c.Unchanged(func() []state.ConfigVersion { return settings.HistoryAt(context.Background(), p.node.Client) })
 	for _, f := range c.Useless() {
 		switch excused := slices.Contains(unchanged, f); {
@@ -438,7 +441,7 @@ func (p *plan) apply(t terminal) error {
 		if p.from > 0 {
 			printRewinds(t.out, applied.Moves, p.leftAt)
 		}
-		if p.current.Version > 0 {
+		if before, _ := settings.ParseCluster("", []byte(p.current.Text), settings.Options{}); before.HasDestination() {
 			fmt.Fprintf(t.out, "To undo it: scomconnector config rollback %d\n", p.current.Version)
 		}
 	}

@@ -102,6 +102,9 @@ func oneCursor(list []v1.Cursor, name string) (v1.Cursor, error) {
 	if name == "" && len(alerts) == 1 {
 		return alerts[0], nil
 	}
+	if len(list) == 0 {
+		return v1.Cursor{}, usageError{errors.New("there is no pipeline yet: scomconnector status says why")}
+	}
 	names := ""
 	for _, p := range list {
 		if p.Pipeline == name {

@@ -32,11 +32,9 @@ var brokenClusters = []broken{
 	}},
 	{"all", `{"ScomServers": [], "MoogServers": []}`, []string{
 		`SCC.json:1: ScomServers: has 0 entries (accepted: a list of 1 to 16 objects: [ {...} ])`,
-		`SCC.json:1: MoogServers: has 0 entries (accepted: a list of 1 to 32 objects: [ {...} ])`,
 	}},
 	{"all", `{}`, []string{
 		`SCC.json:1: ScomServers: is missing (accepted: a list of 1 to 16 objects: [ {...} ])`,
-		`SCC.json:1: MoogServers: is missing (accepted: a list of 1 to 32 objects: [ {...} ]; or other receivers in Destinations)`,
 	}},
 	{`"ScomAddressHost": "scom1"`, `"SCOMAddressHost": "scom1"`, []string{
 		`SCC.json:3: ScomServers[0].SCOMAddressHost: unknown key; the nearest known key is ScomAddressHost`,

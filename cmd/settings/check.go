@@ -147,6 +147,8 @@ func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account
 	if unknown != nil { // the node would start with its own file
 		active.Text, _ = readFile(active.File(n))
 		active.History = active.onlyItself
+	} else if len(faults) == 0 {
+		faults = s.RemovesLastDestination(tested.name, active.Text)
 	}
 	faults = append(faults, n.OwnSecretsIn(s, tested.name, active.History)...) // with a fault, doctor logs on nowhere
 	r.add(faults, s.Warnings)
@@ -266,6 +268,9 @@ func (c *checker) node(n *Node) {
 func (c *checker) cluster(s *Cluster) {
 	c.note("%s: %s, %s", ClusterFileName,
 		human.Count(len(s.ScomServers), "SCOM server", "SCOM servers"), human.Count(len(s.AllDestinations()), "destination", "destinations"))
+	if !s.HasDestination() {
+		c.warn("Destinations", NoDestination)
+	}
 	for _, ref := range s.Refs() {
 		c.secret(s, ref)
 	}

@@ -185,7 +185,7 @@ func (c *Cluster) table() []key {
 	const day = 24 * time.Hour
 	return []key{
 		list("ScomServers", &c.ScomServers, 1, 16, scomTable).must(),
-		list("MoogServers", &c.MoogServers, 1, 32, moogTable),
+		list("MoogServers", &c.MoogServers, 0, 32, moogTable),
 		list("Destinations", &c.Destinations, 0, 32, destinationTable),
 		yesNo("IsActiveAlertPolling", &c.IsActiveAlertPolling),
 		span("AlertPollCycleTime", &c.AlertPollCycleTime, time.Second, time.Second, time.Hour),

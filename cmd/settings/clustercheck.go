@@ -230,17 +230,26 @@ func (c *Cluster) checkDestinations(r *reader) {
 		previous[m.Destination] = m.PreviousName
 	}
 	others := slices.ContainsFunc(c.Destinations, func(e DestinationEntry) bool { return e.Type != TypeLAM })
-	switch {
-	case usable > 0 || others:
-	case len(c.MoogServers) > 0:
+	if usable == 0 && !others && c.HasLAM() {
 		r.fault("MoogServers", "", "none has an address, so alerts could not be sent")
-	case r.given("MoogServers"):
-	case r.given("Destinations") && len(c.Destinations) == 0 && !r.faulted("Destinations"):
-		r.fault("Destinations", "", "is empty, so alerts could not be sent: add an entry, see docs/destinations.md")
-	default:
-		k, _ := find(r.table, "MoogServers")
-		r.fault("MoogServers", k.accepted+"; or other receivers in Destinations", "is missing")
 	}
+}
+
+// HasLAM reports whether alerts go to Moogsoft.
+func (c *Cluster) HasLAM() bool { return len(c.MoogServers) > 0 }
+
+// NoDestination is the warning of check and doctor about settings without one.
+const NoDestination = "there is none yet, so SCOM is not polled: run scomconnector destination add TYPE while the node is running"
+
+// HasDestination is false for a new cluster that waits for destination add.
+func (c *Cluster) HasDestination() bool { return c.HasLAM() || len(c.Destinations) > 0 }
+
+// RemovesLastDestination is a fault if these settings have no destination, and those in use have one. The name is for the message.
+func (c *Cluster) RemovesLastDestination(name string, inUse []byte) Faults {
+	if before, _ := ParseCluster("", inUse, Options{}); c.HasDestination() || !before.HasDestination() {
+		return nil
+	}
+	return Faults{{File: name, Key: "Destinations", Message: "the last destination cannot be removed: first add another with scomconnector destination add"}}
 }
 
 func (c *Cluster) checkPolling(r *reader) {

@@ -52,8 +52,10 @@ func TestASiteNeedsNoLAM(t *testing.T) {
 	if c, faults := ParseCluster("f", []byte(scom+`, "Destinations": [{"Name": "hook", "Type": "webhook", "Url": "https://h/x"}]}`), Options{}); len(faults) > 0 || len(c.AllDestinations()) != 1 {
 		t.Errorf("with a webhook: %v", faults)
 	}
-	if _, faults := ParseCluster("f", []byte(scom+"}"), Options{}); faults.Err() == nil || !strings.Contains(faults.Err().Error(), "MoogServers: is missing (accepted: a list of 1 to 32 objects") {
-		t.Errorf("with nothing: %v", faults)
+	for _, rest := range []string{`}`, `, "MoogServers": []}`, `, "Destinations": []}`} {
+		if c, faults := ParseCluster("f", []byte(scom+rest), Options{}); len(faults) > 0 || c.HasDestination() {
+			t.Errorf("with %s: %v", rest, faults)
+		}
 	}
 }
 

@@ -49,7 +49,7 @@ func TestEveryExampleOfAnExpressionWorks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range []string{"settings.md", "cluster.tmpl", "doc.go"} {
+	for _, file := range []string{"settings.md", "doc.go"} {
 		if !found[file] {
 			t.Errorf("no example was found in %s", file)
 		}

@@ -28,7 +28,7 @@ func (c *checker) exposure(n *Node) {
 	}
 	if n.Auth.CallbackTokenFile == "" && !n.Tls.RequireClientCert && !isLoopback(n.ListenAddress) {
 		c.warn("Auth.CallbackTokenFile", "is not set, so anybody who reaches %s can close alerts in SCOM: "+
-			"name a file with a token, and give that token to the moobot and to all others who send close requests", n.ListenAddress)
+			"name a file with a token, and give that token to all who send close requests", n.ListenAddress)
 	}
 }
 

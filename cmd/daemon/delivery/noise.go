@@ -16,6 +16,9 @@ const noiseSlice = 6 * time.Hour
 
 // Noise reports on the alerts that were raised in the last days. progress is told the share of that time and the alerts that are read.
 func (r *DryRun) Noise(ctx context.Context, days int, progress func(percent, alerts int)) (trial.NoiseReport, error) {
+	if !r.tried.HasDestination() {
+		return trial.NoiseReport{}, errors.New("the noise report needs a destination: add one with scomconnector destination add TYPE")
+	}
 	var selections []trial.Selection
 	byGroup := map[string][]int{} // the indexes of the destinations that get a group's alerts; "": all alerts
 	source := &lookedUp{Source: r.scom, workflows: r.scom}

@@ -52,6 +52,9 @@ func (f *feed) trouble() health.Trouble {
 	if f.fault != nil {
 		return health.Trouble{Cause: alert.CauseConsoleUnusable, Err: f.fault, Mild: true}
 	}
+	if !f.cfg.HasDestination() {
+		return health.Trouble{Cause: alert.CauseNoDestination, Mild: true}
+	}
 	if !f.cfg.IsActiveAlertPolling {
 		return health.Trouble{Cause: alert.CausePollingOff, Mild: true}
 	}

@@ -100,6 +100,9 @@ func (a *Actions) destination(name string) (settings.Destination, error) {
 		return settings.Destination{}, err
 	}
 	all := cfg.OfAlerts()
+	if !cfg.HasDestination() {
+		return settings.Destination{}, fmt.Errorf("%w: %s", api.ErrDestination, settings.NoDestination)
+	}
 	if name == "" && len(all) == 1 {
 		return all[0], nil
 	}

@@ -258,6 +258,9 @@ func (s Settings) check(ctx context.Context, text []byte) (unchecked []string, e
 	if len(own) > 0 { // mostly the same on all nodes: once is enough
 		return nil, fmt.Errorf("%w:\n%s", api.ErrInvalid, strings.Join(own, "\n"))
 	}
+	if faults := cfg.RemovesLastDestination(settings.ClusterFileName, s.State.Config().Text); len(faults) > 0 {
+		return nil, fmt.Errorf("%w:\n%w", api.ErrInvalid, faults)
+	}
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
 	v := s.View()

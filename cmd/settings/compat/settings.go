@@ -34,6 +34,9 @@ func (r Release) RefusedSettings(text []byte) []string {
 		return nil
 	}
 	refused := append(r.refusedText(r.Settings, text), r.laterFields(text)...)
+	if r.rank <= rankOf(fourth) {
+		refused = append(refused, emptyDestinations(text)...)
+	}
 	if r.rank <= rankOf(third) {
 		refused = append(refused, laterCombinations(parse(text))...)
 	}
@@ -61,6 +64,19 @@ func (r Release) laterFields(text []byte) (refused []string) {
 				refused = append(refused, fmt.Sprintf("%s uses the unknown field %s, so remove that", x.key, field))
 			}
 		}
+	}
+	return refused
+}
+
+// emptyDestinations is for the first four releases, which need a destination, and an entry in MoogServers if that list is given.
+func emptyDestinations(text []byte) (refused []string) {
+	c := parse(text)
+	if !c.HasDestination() {
+		refused = append(refused, "there is no destination, so add one with scomconnector destination add")
+	}
+	root, _ := settings.Parse("", text) // refusedText reports a fault
+	if list := root.Find("/MoogServers"); list != nil && list.Value.Kind() == '[' && !c.HasLAM() {
+		refused = append(refused, "MoogServers is empty, so remove it")
 	}
 	return refused
 }
