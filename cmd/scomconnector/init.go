@@ -14,10 +14,10 @@ var initCommand = command{
 	group: setUpGroup, name: "init", short: "install the first node, or write ready-to-copy files for each node",
 	about: `With --install it installs the Primary on this machine: it asks for what is missing, writes the node's folder, runs doctor,
 starts the service, and prints the address of the status page. It also writes a join file for each other node, the CA's
-encrypted key, and a moobot with the callback token. After a failure, run it again. With --import there is no callback token,
-and the service stays stopped until the cut-over. A script gives --scom, --scom-user and --lam, and the password on standard input.
+encrypted key, and for a LAM a moobot with the callback token. After a failure, run it again. With --import there is no callback
+token, and the service stays stopped until the cut-over. A script gives --scom and --scom-user, and the password on standard input.
 
-Without --install it writes a folder for each node, ready to copy to its machine: both settings files with comments, an
+Without --install it writes a folder for each node, ready to copy to its machine: both settings files, an
 operator token, for several nodes their certificates, and for the Primary the bootstrap file that lets it start first.
 An existing folder is not overwritten. On a terminal it asks for what is missing; else it needs --primary, --scom and
 --out.
@@ -25,7 +25,8 @@ An existing folder is not overwritten. On a terminal it asks for what is missing
 Without --https the pages and tokens are unencrypted, and without --read-token anybody who reaches the port can read alerts
 and settings. If init asks anything on a terminal, it also asks about these two.
 
-Without --lam, SCOMConnectorConfig.json has entries for other destinations, of which you complete one.`,
+Without --lam, the node starts without a destination. On a terminal, --install asks where alerts should go, and continues
+with destination add. With --dir or from a script, it prints that command.`,
 	notes: `The JSON of --install is {"node","folder","page","started","files":[{"kind","node","host","path","passphrase"}]}; kind is
 "node", "ca", "ca-certificate" or "moobot".
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -55,9 +56,6 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 	if err == nil {
 		err = s.doctor(allCurrent)
 	}
-	if errors.Is(err, errDoctor) && !hasDestination(node) {
-		return hinted{err, "complete one entry of Destinations in " + filepath.Join(s.Dir, settings.ClusterFileName) + ", and run this command again"}
-	}
 	if errors.Is(err, errDoctor) {
 		return hinted{err, "the node was not started. Correct the password, the flags or " + filepath.Join(s.Dir, settings.ClusterFileName) +
 			", and run this command again: with the same flags it keeps your edits. --force continues despite the failure"}
@@ -66,11 +64,6 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 		return err
 	}
 	return finishFirst(t, s, first, node, o)
-}
-
-func hasDestination(node *settings.Node) bool {
-	c, _ := settings.LoadCluster(filepath.Join(node.Dir, settings.ClusterFileName), settings.Options{Dir: node.Dir})
-	return len(c.MoogServers)+len(c.Destinations) > 0
 }
 
 // chooseDraft continues with the files of an unfinished run, unless the flags say something else.
@@ -193,7 +186,7 @@ func finishFirst(t terminal, s *setup, first *install.First, node *settings.Node
 		err = printJSON(t, result)
 	} else {
 		var text strings.Builder
-		printHandouts(&text, files, s.commands(), s.name)
+		printHandouts(&text, files, s.commands(), s.name, settingsOf(node).HasLAM())
 		if file := node.Auth.ReadTokenFile; file != "" {
 			fmt.Fprintf(&text, "\n%s\n", scaffold.ReadAdvice(file))
 		}
@@ -203,10 +196,30 @@ func finishFirst(t terminal, s *setup, first *install.First, node *settings.Node
 	if err != nil {
 		return err
 	}
-	return first.Finish()
+	if err := first.Finish(); err != nil || settingsOf(node).HasDestination() {
+		return err
+	}
+	return addFirstDestination(s, node, first.Draft.Destination, started)
 }
 
-func printHandouts(w io.Writer, files []install.Handout, c members.Commands, serviceName string) {
+// addFirstDestination runs destination add, or prints that command. The installation is finished by now, whatever becomes of this.
+func addFirstDestination(s *setup, own *settings.Node, typ string, started bool) error {
+	c := s.commands()
+	command := c.Program + " destination add " + cmp.Or(typ, "TYPE") + c.NodeFlag
+	if typ == "" || !started || !isTerminal(s.t.in) || *s.asJSON {
+		fmt.Fprintf(s.t.out, "\nAlerts have no destination yet. Add one while the node is running:\n    %s\n", command)
+		return nil
+	}
+	fmt.Fprintf(s.t.out, "\nThe node is installed. The next step adds the destination. If it fails or you cancel it, repeat only that step:\n    %s\n\n", command)
+	fs := flag.NewFlagSet("", flag.ContinueOnError)
+	add := addDestinationFlags(fs)
+	if err := cmp.Or(fs.Set("node", own.Path), awaitJoined(own)); err != nil {
+		return err
+	}
+	return add(s.t, typ)
+}
+
+func printHandouts(w io.Writer, files []install.Handout, c members.Commands, serviceName string, hasLAM bool) {
 	for _, h := range files {
 		switch h.Kind {
 		case string(joinfile.Node):
@@ -214,7 +227,7 @@ func printHandouts(w io.Writer, files []install.Handout, c members.Commands, ser
 		case string(joinfile.CA):
 			fmt.Fprintf(w, "\nMove %s to a safe place off the nodes. It has the CA's key, which members add and cert renew need.\n", h.Path)
 		case install.KindCACert:
-			fmt.Fprintf(w, "\n%s\n", scaffold.TrustAdvice(h.Path, serviceName))
+			fmt.Fprintf(w, "\n%s\n", scaffold.TrustAdvice(h.Path, serviceName, hasLAM))
 		case install.KindMoobot:
 			fmt.Fprintf(w, "\nInstall the moobot %s in Moogsoft (docs/moogsoft.md). It closes alerts in SCOM through these nodes.\n", h.Path)
 			fmt.Fprintln(w, "To retry closes while no node answers, also run it in Moogsoft's moolet Scheduler (scheduler.conf).")

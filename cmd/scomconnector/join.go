@@ -115,6 +115,17 @@ func startThenTest(s *setup, own *settings.Node) error {
 	if err := s.start(); err != nil {
 		return err
 	}
+	if err := awaitJoined(own); err != nil {
+		return err
+	}
+	if err := s.doctor(currencyOf(own)); errors.Is(err, errDoctor) {
+		return hinted{err, "the node has joined its cluster and is running. Correct that, and run scomconnector doctor"}
+	}
+	return nil
+}
+
+// awaitJoined waits until a node that was just started has a leader, a vote and the cluster's settings.
+func awaitJoined(own *settings.Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), catchUpLimit)
 	defer cancel()
 	why := "it does not respond"
@@ -122,7 +133,7 @@ func startThenTest(s *setup, own *settings.Node) error {
 		behind := folder.CatchingUp(own.DataDir) // the start of the log has this node's earlier vote, and earlier passwords
 		status, err := ownStatus(own)
 		if err == nil && !behind && hasJoined(status) && status.Config.Version > 0 {
-			break
+			return nil
 		}
 		if err == nil {
 			why = status.Verdict.Text
@@ -132,10 +143,6 @@ func startThenTest(s *setup, own *settings.Node) error {
 				"it keeps retrying. Start the other nodes, and open the ports between them; scomconnector doctor tests both"}
 		}
 	}
-	if err := s.doctor(currencyOf(own)); errors.Is(err, errDoctor) {
-		return hinted{err, "the node has joined its cluster and is running. Correct that, and run scomconnector doctor"}
-	}
-	return nil
 }
 
 // currencyOf is for a node that has caught up. Secrets in files are not replicated; the leader compares them without a logon.

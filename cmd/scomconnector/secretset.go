@@ -117,7 +117,8 @@ func publicKeys(t terminal, n *node) (to []age.Recipient, nodes []string, err er
 	}
 	for _, s := range silent {
 		fmt.Fprintf(t.err, "warning: %s. Unless it has the same %s as %s, it cannot decrypt the new secret and is not ready for failover: "+
-			"repeat this command once it is reachable and upgraded.\n", v1.OneLine(s), settings.SecretKeyName, v1.OneLine(nodes[0]))
+			"repeat this command once it is reachable and upgraded. A node that is not installed yet gets that key from its join file.\n",
+			v1.OneLine(s), settings.SecretKeyName, v1.OneLine(nodes[0]))
 	}
 	return to, nodes, nil
 }

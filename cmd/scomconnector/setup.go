@@ -140,7 +140,8 @@ func (s *setup) doctor(known currency) error {
 	shown.end()
 	report.Hops = slices.DeleteFunc(report.Hops, func(h doctor.Hop) bool {
 		absent := h.Part == "peer" && (h.Step != "tls" || h.Result != doctor.Fail)
-		return h.Result == doctor.OK || h.Result == doctor.NotTried || h.Part == "node" || absent
+		early := strings.HasSuffix(h.Seen, settings.NoDestination) // init adds one later, after it has written the join files
+		return h.Result == doctor.OK || h.Result == doctor.NotTried || h.Part == "node" || absent || early
 	})
 	for i, h := range report.Hops {
 		if known == noneCurrent && slices.Contains([]string{"scom", "lam", "destination"}, h.Part) {
@@ -217,8 +218,11 @@ func (s *setup) result(node *settings.Node, started bool) installed {
 
 // printState is the end of both commands' text. untilCutOver: Moogsoft's connector may still run.
 func (s *setup) printState(w io.Writer, node *settings.Node, started, untilCutOver bool) {
-	ports := portOf(node.ListenAddress)
-	fmt.Fprintf(w, "\nOpen port %s/tcp to Moogsoft, browsers and Prometheus", ports)
+	ports, closers := portOf(node.ListenAddress), "destinations that close alerts"
+	if settingsOf(node).HasLAM() {
+		closers = "Moogsoft"
+	}
+	fmt.Fprintf(w, "\nOpen port %s/tcp to %s, browsers and Prometheus", ports, closers)
 	if len(node.Members) > 1 {
 		ports += "," + portOf(node.ClusterAddress)
 		fmt.Fprintf(w, ", and %s/tcp to the other nodes", portOf(node.ClusterAddress))
@@ -240,6 +244,13 @@ func (s *setup) printState(w io.Writer, node *settings.Node, started, untilCutOv
 		fmt.Fprintf(w, "The node %s is ready. Start it:\n    %s\n", node.NodeID, s.startCommand())
 	}
 	fmt.Fprintf(w, "Status page: %s/\n", node.AdvertiseUrl)
+}
+
+// settingsOf only chooses advice, so settings that cannot be read count as empty. doctor has reported them.
+func settingsOf(node *settings.Node) *settings.Cluster {
+	text, _ := install.SettingsOf(node)
+	c, _ := settings.ParseCluster("", text, settings.Options{Dir: node.Dir})
+	return c
 }
 
 func portOf(address string) string { return address[strings.LastIndex(address, ":")+1:] }

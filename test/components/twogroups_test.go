@@ -49,10 +49,10 @@ func namedConnector(t *testing.T, name string, port int, lam *publishertest.LAM,
 		pr := &rig.Process{Plant: p, ID: id, Dir: p.Path("nodes", id), URL: fmt.Sprintf("http://127.0.0.1:%d", port+2*i)}
 		p.Procs = append(p.Procs, pr)
 		p.Put(filepath.Join(pr.Dir, "callback-token"), "callback-token-of-"+name)
-		p.Edit(filepath.Join(pr.Dir, "node.json"), `// "CallbackTokenFile": "",`, `"CallbackTokenFile": "callback-token",`)
+		p.Edit(filepath.Join(pr.Dir, "node.json"), `"Auth": {`, `"Auth": {"CallbackTokenFile": "callback-token",`)
 		if id != "witness" {
-			url := `"Url": "http://` + scom.Addr().String() + `/OperationsManager", // if`
-			p.Edit(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"), `// "Url": "", // if`, url)
+			url := `"Url": "http://` + scom.Addr().String() + `/OperationsManager", "Priority"`
+			p.Edit(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"), `"Priority"`, url)
 			p.Put(filepath.Join(pr.Dir, "scom-password"), "simulated\n")
 		}
 		pr.Start()

@@ -153,7 +153,7 @@ func (s *oddSite) install() (report doctor.Report) {
 	args := s.initArgs("a", s.servers()...)
 	s.run(1, "simulated", args, "CaFile")
 	s.trustConsole("a")
-	s.Edit(s.Path("a", "SCOMConnectorConfig.json"), `// "Destinations": [],`,
+	s.Edit(s.Path("a", "SCOMConnectorConfig.json"), "\n{", "\n{"+
 		fmt.Sprintf(`"Destinations": [{"Name": "sql", "Type": "webhook", "Url": "http://%s/events/scom", "Body": "wrapped", "Groups": ["SQL Servers"]}],`, ln.Addr()))
 	if s.command(args...).Run() == nil {
 		return doctor.Report{OK: true}

@@ -97,7 +97,7 @@ func (s *emptySite) servers() []string {
 }
 
 func (s *emptySite) trustConsole(dir string) {
-	s.Edit(s.Path(dir, "SCOMConnectorConfig.json"), `// "CaFile": "", // PEM; if the console's`, fmt.Sprintf(`"CaFile": %q, //`, s.scomCA))
+	s.Edit(s.Path(dir, "SCOMConnectorConfig.json"), `"Priority"`, fmt.Sprintf(`"CaFile": %q, "Priority"`, s.scomCA))
 }
 
 // handouts are the files in the JSON of init --install, by their node or kind.
@@ -150,7 +150,7 @@ func TestThreeNodesAreInstalledAfterTwoFailures(t *testing.T) {
 	}
 	s.run(1, "wrong\n", args, "fail ", "CaFile", "run this command again")
 	s.trustConsole("a")
-	s.Edit(s.Path("a", "node.json"), `// "RecordDays": 14,`, `"RecordDays": 3,`)
+	s.Edit(s.Path("a", "node.json"), `"DataDir"`, `"RecordDays": 3, "DataDir"`)
 	s.run(1, "", args, "Continuing", "authentication failed for")
 	if files := s.tree("a-setup"); len(files) > 0 {
 		t.Fatalf("handed out after a failure: %v", slices.Collect(maps.Keys(files)))
@@ -207,7 +207,7 @@ func TestAPairIsInstalledOnAnEtcdAndGetsANewPassword(t *testing.T) {
 	args := s.initArgs("a", append(s.servers(), "--secondary", s.host(1), "--etcd", endpoints)...)
 	s.run(1, "simulated", args, "CaFile")
 	s.trustConsole("a")
-	s.Edit(s.Path("a", "node.json"), `// "Prefix": "/scomconnector/",`, `"Prefix": "/by-hand/",`)
+	s.Edit(s.Path("a", "node.json"), `"Endpoints"`, `"Prefix": "/by-hand/", "Endpoints"`)
 	secondary := s.handouts(s.run(0, "", args, "gets your edits"))["secondary"]
 	primary := s.start("a", 0)
 	s.Group.Raise(rig.AlertOf("before"))
@@ -302,7 +302,7 @@ func TestASingleNodeIsRebuiltWithTheSettingsInUse(t *testing.T) {
 	testmain.Long(t)
 	s := newEmptySite(t)
 	withoutLAM := s.initArgs("a", s.servers()[:4]...)
-	s.run(1, "simulated", withoutLAM, "complete one entry of Destinations")
+	s.run(1, "simulated", withoutLAM, "CaFile")
 	s.trustConsole("a")
 	s.run(1, "", s.initArgs("a", s.servers()...), "kept as SCOMConnectorConfig.json.old")
 	s.trustConsole("a")
@@ -377,8 +377,8 @@ func TestTheInstallationAsksOnATerminalAndHidesThePassword(t *testing.T) {
 		}
 	}()
 	for _, turn := range [][2]string{
-		{"of this machine", s.host(0)}, {"Secondary", ""}, {"web console", s.scom}, {"Account", scomtest.DefaultAccount.User}, {"LAM", s.lam},
-		{"Use HTTPS?", ""}, {"token for reading", "y"},
+		{"of this machine", s.host(0)}, {"Secondary", ""}, {"web console", s.scom}, {"Account", scomtest.DefaultAccount.User},
+		{"Where should alerts go?", "Moogsoft"}, {"LAM", s.lam}, {"Use HTTPS?", ""}, {"token for reading", "y"},
 	} {
 		rig.Await(t, "it asks for: "+turn[0], time.Minute, func() bool { return strings.Contains(screen.String(), turn[0]) })
 		fmt.Fprintln(keyboard, turn[1])

@@ -85,7 +85,7 @@ func PlantFromInit(t testing.TB) *Plant {
 		p.Procs = append(p.Procs, pr)
 		p.Edit(filepath.Join(pr.Dir, "node.json"), ports...)
 		if id != "witness" {
-			p.Edit(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"), `// "Url": "", // if`, `"Url": "http://`+scom.Addr().String()+`/OperationsManager", // if`)
+			p.Edit(filepath.Join(pr.Dir, "SCOMConnectorConfig.json"), `"Priority"`, `"Url": "http://`+scom.Addr().String()+`/OperationsManager", "Priority"`)
 			p.Put(filepath.Join(pr.Dir, "scom-password"), "simulated\n")
 		}
 		if out := p.Tool("check", "--node", filepath.Join(pr.Dir, "node.json")); strings.Contains(out, "ClusterTls") {

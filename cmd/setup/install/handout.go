@@ -63,7 +63,7 @@ func (f *First) HandOut(node *settings.Node, name, out string) ([]Handout, error
 		return nil, err
 	}
 	all := f.handouts(out)
-	if c, _ := settings.ParseCluster("", text, settings.Options{}); len(c.MoogServers) == 0 {
+	if c, _ := settings.ParseCluster("", text, settings.Options{}); !c.HasLAM() {
 		all = all[:len(all)-1]
 	}
 	if err := errors.Join(f.CheckOut(out), f.TakeBack()); err != nil {

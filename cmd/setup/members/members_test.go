@@ -272,7 +272,7 @@ func TestARefusalOrAFailureChangesNothing(t *testing.T) {
 func TestTheNewNodeGetsWhatIsSharedAndNothingOfThisMachine(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, scaffold.Options{Primary: "c1.invalid", Secondary: "c2.invalid", Etcd: []string{"https://etcd.invalid:2379"}, Port: 18285})
-	s.edit("primary/node.json", `// "Prefix": "/scomconnector/",`, `"Prefix": "/emea/", "User": "u", "Password": "file:etcd-password", //`)
+	s.edit("primary/node.json", `"Endpoints"`, `"Prefix": "/emea/", "User": "u", "Password": "file:etcd-password", "Endpoints"`)
 	s.edit("primary/node.json", `"DataDir": "data",`,
 		`"DataDir": "big-disk", "Log": {"Level": "DEBUG", "File": "own.log"}, "Tls": {"CertFile": "page.crt", "KeyFile": "page.key"},`)
 	s.write("primary/etcd-password", "for etcd")

@@ -4,7 +4,10 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+
+	"scomconnector/cmd/settings"
 )
 
 // ask asks on a terminal for what the flags left out. It asks for optional values only if a
@@ -22,8 +25,8 @@ func ask(o *Options, in io.Reader, out io.Writer) error {
 			o.ScomUser = q.may(`Account that reads SCOM, DOMAIN\user (Enter: write it into the file later)`)
 		}
 	}
-	if guided && len(o.Lam) == 0 && o.Import == "" {
-		q.lam(o)
+	if guided && !o.HasLAM() {
+		q.destination(o)
 	}
 	if o.Out == "" {
 		o.Out = q.must("Folder for the nodes' folders")
@@ -37,8 +40,12 @@ func (q *questions) protection(o *Options) {
 	if !q.asked && !o.TypesPassword {
 		return
 	}
+	clients := "Browsers"
+	if o.HasLAM() {
+		clients = "Moogsoft"
+	}
 	// After an import, the original moobot may stay in use, and the open alerts name an address with http://.
-	o.HTTPS = o.HTTPS || q.whether("Use HTTPS? Moogsoft and Prometheus must then trust this connector's CA", o.Import == "")
+	o.HTTPS = o.HTTPS || q.whether("Use HTTPS? "+clients+" and Prometheus must then trust this connector's CA", o.Import == "")
 	o.ReadToken = o.ReadToken || q.whether("Require a token for reading the pages and metrics?", true)
 }
 
@@ -55,8 +62,20 @@ func (q *questions) scom(o *Options) {
 	o.Scom = split(q.must("Host name of the SCOM web console; several with commas, the preferred first"))
 }
 
-func (q *questions) lam(o *Options) {
-	o.Lam = split(q.may("Address of Moogsoft's SCOM LAM, https://HOST/events/NAME; several with commas, the preferred first (Enter: another destination)"))
+func (q *questions) destination(o *Options) {
+	others := slices.DeleteFunc(settings.TypeNames(), func(name string) bool { return name == settings.TypeLAM })
+	question := "Where should alerts go? One of moogsoft, " + strings.Join(others, ", ") + " (Enter: decide later)"
+	for range maxTries {
+		switch answer := strings.ToLower(q.may(question)); {
+		case answer == "moogsoft", answer == settings.TypeLAM:
+			o.Lam = split(q.must("Address of Moogsoft's SCOM LAM, https://HOST/events/NAME; several with commas, the preferred first"))
+			return
+		case answer == "", slices.Contains(others, answer):
+			o.Destination = answer
+			return
+		}
+	}
+	q.err = usage("no answer to: " + question)
 }
 
 type questions struct {

@@ -38,7 +38,7 @@ func (p *plan) chooseAuth() {
 	p.Config = root.Pack()
 }
 
-// addAuth makes Auth the first key of an entry, and removes the comment that shows its default.
+// addAuth makes Auth the first key of an entry.
 func addAuth(entry *hujson.Value, auth string) {
 	o, is := entry.Value.(*hujson.Object)
 	if !is || len(o.Members) == 0 {
@@ -50,5 +50,4 @@ func addAuth(entry *hujson.Value, auth string) {
 		Value: hujson.Value{BeforeExtra: hujson.Extra(" "), Value: hujson.String(auth)},
 	})
 	o.Members[1].Name.BeforeExtra = before[max(0, bytes.LastIndexByte(before, '\n')):] // the indentation without comments
-	o.AfterExtra = bytes.Replace(o.AfterExtra, []byte(`"Auth": "network", `), nil, 1)
 }

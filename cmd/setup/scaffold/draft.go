@@ -17,6 +17,8 @@ type Draft struct {
 	Imported bool
 	HTTPS    bool
 	Notes    []string // what the operator should know or has to do
+
+	Destination string // see Options
 }
 
 // HasCA reports whether the nodes get certificates.
@@ -44,7 +46,7 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 		return nil, usage(`init --install needs --scom-user DOMAIN\USER`)
 	}
 	p.CallbackToken = o.Import == "" // the old moobot sends none
-	d := &Draft{Settings: p.Config, Secrets: p.Secrets, Imported: o.Import != "", HTTPS: o.HTTPS}
+	d := &Draft{Settings: p.Config, Secrets: p.Secrets, Imported: o.Import != "", HTTPS: o.HTTPS, Destination: o.Destination}
 	for i := range p.Machines {
 		m := &p.Machines[i]
 		text, err := p.nodeText(m)
@@ -78,7 +80,7 @@ func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) err
 	q := questions{in: bufio.NewScanner(in), out: out}
 	guided := len(o.Scom) == 0 && (o.Import == "" || o.Primary+o.Secondary == "")
 	if guided && o.Primary == "" {
-		o.Primary = q.may("Host name of this machine, as Moogsoft and browsers know it (Enter: " + thisHost + ")")
+		o.Primary = q.may("Host name of this machine, as other machines know it (Enter: " + thisHost + ")")
 	}
 	if guided {
 		q.partners(o)
@@ -93,8 +95,8 @@ func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) err
 	if o.ScomUser == "" {
 		o.ScomUser = q.must(`Account that reads SCOM, DOMAIN\user`)
 	}
-	if guided && len(o.Lam) == 0 {
-		q.lam(o)
+	if (q.asked || o.TypesPassword) && !o.HasLAM() {
+		q.destination(o)
 	}
 	q.protection(o)
 	return q.err

@@ -36,7 +36,7 @@ func (p *plan) Access() (string, error) {
 	}
 	var lines []string
 	if p.HTTPS {
-		lines = append(lines, TrustAdvice(p.typed(filepath.Join(p.Out, authorityDir, pki.AuthorityCert)), p.Service()))
+		lines = append(lines, TrustAdvice(p.typed(filepath.Join(p.Out, authorityDir, pki.AuthorityCert)), p.Service(), p.HasLAM()))
 	}
 	if p.ReadToken {
 		lines = append(lines, ReadAdvice(p.typed(filepath.Join(p.Out, primary.ID, readTokenFile))))
@@ -49,13 +49,17 @@ func (p *plan) Access() (string, error) {
 }
 
 // TrustAdvice says how clients come to trust the CA certificate in the file. alias tells apart the CAs of several connectors.
-func TrustAdvice(file, alias string) string {
-	return fmt.Sprintf(`Copy the CA certificate %[1]s to all who use HTTPS (docs/https.md). It is not secret.
+func TrustAdvice(file, alias string, hasLAM bool) string {
+	advice := fmt.Sprintf("Copy the CA certificate %s to all who use HTTPS (docs/https.md). It is not secret.", file)
+	if hasLAM {
+		advice += fmt.Sprintf(`
     Moogsoft cannot close alerts without it. Run this with the keytool of moogfarmd's Java, then restart moogfarmd:
-        sudo keytool -importcert -cacerts -storepass changeit -noprompt -alias %[2]s -file %[3]s
+        sudo keytool -importcert -cacerts -storepass changeit -noprompt -alias %s -file %s`, alias, pki.AuthorityCert)
+	}
+	return advice + fmt.Sprintf(`
     Prometheus needs this in the job:
         scheme: https
-        tls_config: {ca_file: %[3]s}`, file, alias, pki.AuthorityCert)
+        tls_config: {ca_file: %s}`, pki.AuthorityCert)
 }
 
 // ReadAdvice says how clients send the read token in the file.

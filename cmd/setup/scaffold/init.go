@@ -43,6 +43,8 @@ type Options struct {
 	Port      int               // of the page; the nodes talk to each other on the next one. 0: that of the imported file, or the usual one
 	HTTPS     bool              // the pages and the API use the cluster's certificates
 	ReadToken bool              // reading needs a token
+	// Destination is the type that a person has chosen instead of a LAM, for destination add; may be empty.
+	Destination string
 	// TypesPassword: a person is about to type SCOM's password, so other questions hold up no script.
 	TypesPassword bool
 	// NeedsWindows asks the console at a URL whether it demands Windows authentication; nil: no console is asked.
@@ -56,6 +58,9 @@ type Options struct {
 	// Now is when the certificates begin; zero is the present.
 	Now time.Time
 }
+
+// HasLAM reports whether alerts go to Moogsoft.
+func (o *Options) HasLAM() bool { return len(o.Lam) > 0 || o.Import != "" }
 
 // ErrUsage marks errors in the flags.
 var ErrUsage = errors.New("wrong use of init")
@@ -277,9 +282,6 @@ type SecretFile struct{ File, What string }
 // like a real cluster, and a node can be moved to another machine.
 func (p *plan) Tls() bool { return len(p.Machines) > 1 || p.HTTPS }
 
-// NoDestination reports whether the operator has yet to write one into the file.
-func (p *plan) NoDestination() bool { return len(p.Lam) == 0 && p.Import == "" }
-
 // cluster makes the text of SCOMConnectorConfig.json, from the flags or from an imported file.
 func (p *plan) cluster() error {
 	var err error
@@ -295,9 +297,6 @@ func (p *plan) cluster() error {
 	p.chooseAuth()
 	c, faults := settings.ParseCluster(settings.ClusterFileName, p.Config, settings.Options{})
 	p.Faults = slices.Concat(faults, c.Useless())
-	if p.NoDestination() { // the explanation asks for one
-		p.Faults = slices.DeleteFunc(p.Faults, func(f settings.Fault) bool { return f.Key == "Destinations" })
-	}
 	if p.Import == "" && len(p.Faults) > 0 {
 		return fmt.Errorf("these hosts and addresses do not make valid settings: %w", p.Faults)
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"runtime"
 	"slices"
@@ -236,62 +235,9 @@ func loads(t *testing.T, dir string) {
 	}
 }
 
-// TestCommentedKeysAreReal puts every commented-out key in force: each must be known and show its default, and
-// none of the file's keys may be left out.
-func TestCommentedKeysAreReal(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "made")
-	o := three()
-	o.Out = dir
-	if err := Init(o, nil, new(bytes.Buffer)); err != nil {
-		t.Fatal(err)
-	}
-	inForce := regexp.MustCompile(`(?m)^(\s*)// ("[A-Za-z]+": )`)
-	folder := filepath.Join(dir, "primary")
-
-	text := read(t, folder, settings.ClusterFileName)
-	plain, _ := settings.ParseCluster("f", []byte(text), settings.Options{Dir: folder})
-	full, faults := settings.ParseCluster("f", inForce.ReplaceAll([]byte(text), []byte("$1$2")), settings.Options{Dir: folder})
-	if len(faults) > 0 {
-		t.Errorf("with all keys in force:\n%v", faults)
-	}
-	full.Text, full.SeverityMap, full.Mapping, full.EventMapping = plain.Text, plain.SeverityMap, plain.Mapping, plain.EventMapping
-	if !reflect.DeepEqual(full, plain) {
-		t.Errorf("a commented key does not show its default:\n%+v\n%+v", full, plain)
-	}
-	for _, v := range []any{settings.Cluster{}, settings.ScomServer{}, settings.MoogServer{}} {
-		mentions(t, text, v, "Text", "Warnings", "Name", "Address", "Proxy")
-	}
-
-	text = read(t, folder, "node.json")
-	n, _ := settings.ParseNode("f", []byte(text), folder)
-	all := inForce.ReplaceAll([]byte(text), []byte("$1$2"))
-	allNode, faults := settings.ParseNode("f", all, folder)
-	if len(faults) > 0 {
-		t.Errorf("with all keys in force:\n%v", faults)
-	}
-	allNode.Etcd.Endpoints = nil
-	if !reflect.DeepEqual(allNode, n) {
-		t.Errorf("a commented key does not show its default:\n%+v\n%+v", allNode, n)
-	}
-	for _, v := range []any{settings.Node{}, settings.Etcd{}, settings.Tls{}, settings.ClusterTls{}, settings.Auth{}, settings.Log{}} {
-		mentions(t, text, v, "Path", "Dir", "Warnings")
-	}
-}
-
-func mentions(t *testing.T, text string, v any, derived ...string) {
-	t.Helper()
-	typ := reflect.TypeOf(v)
-	for i := range typ.NumField() {
-		f := typ.Field(i)
-		if f.IsExported() && !slices.Contains(derived, f.Name) && !strings.Contains(text, `"`+f.Name+`": `) {
-			t.Errorf("%s.%s is not shown", typ, f.Name)
-		}
-	}
-}
-
 func TestInitAsksOnATerminalForWhatIsMissing(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "made")
-	answers := strings.Join([]string{"", "scomc1", "scomc2", "", "scom1, scom2", `CONTOSO\svc`, "https://moog/", dir, "", "n"}, "\n") + "\n"
+	answers := strings.Join([]string{"", "scomc1", "scomc2", "", "scom1, scom2", `CONTOSO\svc`, "moogsoft", "https://moog/", dir, "", "n"}, "\n") + "\n"
 	var out bytes.Buffer
 	if err := Init(Options{Random: zeros{}}, strings.NewReader(answers), &out); err != nil {
 		t.Fatal(err)

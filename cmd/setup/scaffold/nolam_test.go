@@ -10,28 +10,33 @@ import (
 	"scomconnector/cmd/settings"
 )
 
-func TestWithoutALAMOneEntryCompletesTheFile(t *testing.T) {
+func TestWithoutALAMTheFilesAreValidAndHoldOnlyKeysInUse(t *testing.T) {
 	o := three()
-	o.Lam, o.Witness, o.Out = nil, "", filepath.Join(t.TempDir(), "made")
+	o.Lam, o.HTTPS, o.Out = nil, true, filepath.Join(t.TempDir(), "made")
 	var out bytes.Buffer
 	if err := Init(o, strings.NewReader(""), &out); err != nil { // on a terminal, too, nothing is left to ask
 		t.Fatal(err)
 	}
 	text := read(t, o.Out, "primary", settings.ClusterFileName)
-	if found := regexp.MustCompile(`.*(Moogsoft|\bLAM).*`).FindAllString(out.String()+text+read(t, o.Out, "primary", "node.json"), -1); found != nil {
-		t.Errorf("these lines are about another destination: %q", found)
+	all := out.String() + text + read(t, o.Out, "primary", "node.json")
+	if found := regexp.MustCompile(`.*(Moog|\bLAM|moobot|// .*"\w+":).*`).FindAllString(all, -1); found != nil {
+		t.Errorf("these lines are about another destination, or an unused key: %q", found)
 	}
-	if _, faults := settings.ParseCluster("f", []byte(text), settings.Options{}); len(faults) != 1 || faults[0].Key != "Destinations" {
-		t.Errorf("got %v, want only that Destinations is empty", faults)
+	if _, faults := settings.ParseCluster("f", []byte(text), settings.Options{}); len(faults) > 0 {
+		t.Error(faults)
 	}
-	entries := regexp.MustCompile(`// (\{"Name".*)`).FindAllStringSubmatch(text, -1)
-	if len(entries) == 0 || !strings.Contains(out.String(), "Destinations") {
-		t.Fatalf("%d entries to choose from, and the explanation:\n%s", len(entries), &out)
+	if !strings.Contains(out.String(), " destination add TYPE\n") {
+		t.Errorf("the next step is not named:\n%s", &out)
 	}
-	for _, e := range entries {
-		c, faults := settings.ParseCluster("f", []byte(strings.Replace(text, e[0], e[1], 1)), settings.Options{})
-		if len(faults)+len(c.Warnings) > 0 || len(c.AllDestinations()) != 1 {
-			t.Errorf("with %s: %v %v", e[1], faults, c.Warnings)
+}
+
+func TestAPersonIsAskedWhereAlertsGo(t *testing.T) {
+	for answers, want := range map[string]string{"": "", "pager\n PagerDuty": "pagerduty", "Moogsoft\nhttps://moog/": "https://moog/"} {
+		o := three()
+		o.Lam, o.TypesPassword, o.HTTPS, o.ReadToken = nil, true, true, true
+		err := askForInstall(&o, "", strings.NewReader(answers+"\n"), new(bytes.Buffer))
+		if got := o.Destination + strings.Join(o.Lam, ","); err != nil || got != want {
+			t.Errorf("%q: got %q (%v), want %q", answers, got, err, want)
 		}
 	}
 }

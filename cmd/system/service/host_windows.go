@@ -17,7 +17,7 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-const description = "Forwards alerts from Microsoft SCOM to Moogsoft and other destinations, and close requests to SCOM."
+const description = "Forwards alerts from Microsoft SCOM to their destinations, and close requests to SCOM."
 
 // Host is this machine's service manager.
 func Host() System { return scm{} }

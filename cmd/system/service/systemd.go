@@ -192,7 +192,7 @@ func Unit(s Spec) string {
 
 // unit is the text of a unit that begins with the comment. conditions are more lines for [Unit], and prepare those for [Service].
 func (s *Spec) unit(comment, conditions, prepare string) string {
-	about := cmp.Or(s.About, "scomconnector: forwards alerts from Microsoft SCOM to Moogsoft and other destinations")
+	about := cmp.Or(s.About, "scomconnector: forwards alerts from Microsoft SCOM to their destinations")
 	var b strings.Builder
 	fmt.Fprintf(&b, `%s
 [Unit]

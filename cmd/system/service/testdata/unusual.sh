@@ -17,7 +17,7 @@ chown -R svc-moog: /var/lib/second
 cat > /etc/systemd/system/second.service <<'END'
 # Written by scomconnector service install.
 [Unit]
-Description=scomconnector: forwards alerts from Microsoft SCOM to Moogsoft and other destinations
+Description=scomconnector: forwards alerts from Microsoft SCOM to their destinations
 Wants=network-online.target
 After=network-online.target
 # Never stop restarting the service, however long the cause lasts.

@@ -17,7 +17,7 @@ chown -R scomconnector: /etc/scomconnector
 cat > /etc/systemd/system/scomconnector.service <<'END'
 # Written by scomconnector service install.
 [Unit]
-Description=scomconnector: forwards alerts from Microsoft SCOM to Moogsoft and other destinations
+Description=scomconnector: forwards alerts from Microsoft SCOM to their destinations
 Wants=network-online.target
 After=network-online.target
 # Never stop restarting the service, however long the cause lasts.
