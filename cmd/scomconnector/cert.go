@@ -155,7 +155,7 @@ func certCA(t terminal, out string) error {
 	}
 	fmt.Fprintf(t.out, "Created a CA in %s, valid until %s. Keep the folder safe, and not on a node: anyone with %s can\njoin the cluster. Next, "+
 		"for each node: scomconnector cert issue --ca %s --node ID --host HOST --out DIR\n"+
-		"If HTTPS uses the cluster's certificates, first make Moogsoft and Prometheus trust this CA too (docs/https.md).\n",
+		"If HTTPS uses the cluster's certificates, first make all its clients trust this CA too (docs/https.md).\n",
 		out, day(a.Ends()), pki.AuthorityKey, out)
 	return nil
 }

@@ -39,9 +39,9 @@ func (a Ability) Can(pipeline string) bool {
 	return slices.ContainsFunc(a.Lines, func(l Line) bool { return l.Pipeline == pipeline && l.Lacks == "" })
 }
 
-// Any reports whether the node could deliver to at least one destination.
+// Any reports whether the node could deliver to at least one destination, or there is none yet: adding one needs a leader.
 func (a Ability) Any() bool {
-	return slices.ContainsFunc(a.Lines, func(l Line) bool { return l.Lacks == "" })
+	return a.Version > 0 && len(a.Lines) == 0 || slices.ContainsFunc(a.Lines, func(l Line) bool { return l.Lacks == "" })
 }
 
 // Lacks says why the node cannot deliver everything; empty: it can.

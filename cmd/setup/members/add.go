@@ -81,6 +81,7 @@ type addition struct {
 	ownKeys  []pki.File // new files in this node's folder
 	files    []encryptedFile
 	lacks    []string // what the new node's file could not include
+	hasLAM   bool
 
 	interrupted string // the absolute Out of a first Add that did not finish; empty: none
 }
@@ -171,6 +172,8 @@ func (a *addition) collect() error {
 	if err != nil {
 		return err
 	}
+	c, _ := settings.ParseCluster("", inUse, settings.Options{}) // CollectFor reports faults
+	a.hasLAM = c.HasLAM()
 	for _, m := range a.joining() {
 		source, err := a.sourceOf(m)
 		if err != nil {

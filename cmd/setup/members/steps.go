@@ -116,6 +116,12 @@ func (a *addition) result() Result {
 	first := a.added[0]
 	r := Result{Node: first.NodeID, Host: a.Host, Witness: a.Witness, Warnings: a.lacks}
 	add := func(format string, args ...any) { r.Steps = append(r.Steps, Step{Text: fmt.Sprintf(format, args...)}) }
+	forLAM := func(text string) string {
+		if a.hasLAM {
+			return text
+		}
+		return ""
+	}
 	hosts := a.eachAdded(func(m cluster.Member) string { return hostOf(m.ClusterAddress) })
 	url, listed := a.known(a.node)[first.NodeID]
 	isNew := !listed || url != first.Url
@@ -130,7 +136,7 @@ func (a *addition) result() Result {
 			"Delivery may pause during each of the restarts below.", first.NodeID)
 	}
 	if a.node.ServesClusterCert() {
-		add("If --ca is a new CA, make Moogsoft and Prometheus trust it now (docs/https.md): HTTPS on %s uses it.", hosts)
+		add("If --ca is a new CA, make %sPrometheus trust it now (docs/https.md): HTTPS on %s uses it.", forLAM("Moogsoft and "), hosts)
 	}
 	add("Install this version of scomconnector on %s. Open %s there, and %s between the nodes.", hosts,
 		a.eachAdded(func(m cluster.Member) string { return fmt.Sprintf("%d/tcp", portOf(listenAddress(a.node, m))) }),
@@ -153,14 +159,14 @@ func (a *addition) result() Result {
 		add("Move %s to a safe place that is not a node, and keep its passphrase: it is the --ca of members add and cert renew.", ca.Path)
 	}
 	if a.node.Tls.CertFile != "" && !a.node.ServesClusterCert() {
-		add("On %s, HTTPS uses the cluster certificate, which browsers and Moogsoft do not trust: name yours in Tls of node.json there.", hosts)
+		add("On %s, HTTPS uses the cluster certificate, which browsers%s do not trust: name yours in Tls of node.json there.", hosts, forLAM(" and Moogsoft"))
 	}
 	if a.renamed() {
-		add("Other machines now reach this node at %s: correct its address in the moobot and in Prometheus.", a.self().Url)
+		add("Other machines now reach this node at %s: correct its address %sin Prometheus.", a.self().Url, forLAM("in the moobot and "))
 	}
 	if isNew {
-		add("Add %s to Prometheus, and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses.",
-			a.eachAdded(func(m cluster.Member) string { return m.Url }))
+		add("Add %s to Prometheus%s.", a.eachAdded(func(m cluster.Member) string { return m.Url }),
+			forLAM(", and to CONNECTORS in the moobot (AlertMgr.js), which sends its token only to those addresses"))
 	}
 	if listed {
 		add("The keys and tokens of the old %s stay valid. Unless its disk was erased, follow %s.", first.NodeID, lostDisk)
