@@ -120,7 +120,8 @@ func TestTheHistoryFitsItsAgeAndAgreesWithTheStatus(t *testing.T) {
 	}{
 		{"healthy", healthy(), young(5), "last 6 min · 100 % uptime History", "Last 6 min Uptime 100 %. No outage.", "ok1"},
 		{"just stopped", stopped, young(5), "90.1 % uptime, 1 outage", "30 s, ongoing Not delivering SCOM is unreachable", "bad1"},
-		{"still stopped", stopped, outage, "68 % uptime, 1 outage", "Uptime 68 %. Outage since 03:02. Delivery was stopped for 1 min 37 s.", "bad1"},
+		{"still stopped", stopped, outage, "68 % uptime, 1 outage",
+			"Uptime 68 %. Outage since 03:02. At least one destination got no alerts for 1 min 37 s.", "bad1"},
 		{"just recovered", healthy(), outage, "68 % uptime, 1 outage", "Uptime 68 %. Outage at 03:02.", "ok1"},
 		{"degraded", degraded, young(5), "100 % uptime, degraded for 2 min", "Uptime 100 %. Degraded now.", "warn1"},
 		{"a storm", healthy(), storm, "Peak 5,000, 02:47–02:48", "Peak 5,000, 02:47–02:48", "ok1"},

@@ -23,10 +23,11 @@ const (
 )
 
 const (
-	classConnector = "connector"
-	classHeartbeat = "heartbeat"
-	severityAlarm  = 5
-	severityClear  = 0
+	classConnector  = "connector"
+	classHeartbeat  = "heartbeat"
+	severityAlarm   = 5
+	severityWarning = 2
+	severityClear   = 0
 
 	// ownAgain is the pause after a LAM refuses an own event. It doubles each time, up to ownSeldom.
 	ownAgain  = time.Minute
@@ -121,34 +122,39 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	since, down, readOnce, text := s.p.live.outage(s.p.cfg, now)
 	var c Commit
 	var events []alert.Own
-	event := func(kind, class string, severity int, description string) bool {
+	event := func(kind, class string, severity int, headline, description string) bool {
 		refused := s.own.refused[kind]
 		if now.Before(refused.next) {
 			return false
 		}
 		if refused.times > 0 { // a web firewall may object to something that it quotes
-			description = "The connector has an update on " + kind + ", but its text was rejected. See the connector's status page."
+			headline, description = "", "The connector has an update on "+kind+", but its text was rejected. See the connector's status page."
 		}
-		events = append(events, alert.Own{Kind: kind, Class: class, Severity: severity, Description: description, At: now.UTC()})
+		events = append(events, alert.Own{Kind: kind, Class: class, Severity: severity, Headline: headline, Description: description, At: now.UTC()})
 		return true
 	}
-	level := func(kind string, on, off bool, raise, clear string) {
+	level := func(a Alarm, off bool) {
+		kind, severity := a.Kind, severityAlarm
+		if a.Warning {
+			severity = severityWarning
+		}
 		out, unknown := s.p.ledger.Raised(kind), s.p.ledger.Raised(unconfirmed(kind))
-		if on && (!out || unknown || s.p.firing.lacksAlarm(kind)) && event(kind, classConnector, severityAlarm, raise) {
+		if a.Raised && (!out || unknown || s.p.firing.lacksAlarm(kind)) && event(kind, classConnector, severity, a.Headline, a.Text) {
 			c.Raised = append(c.Raised, kind)
-		} else if off && (out || unknown) && event(kind, classConnector, severityClear, clear) {
+		} else if off && (out || unknown) && event(kind, classConnector, severityClear, a.Headline, a.Cleared) {
 			c.Cleared = append(c.Cleared, kind)
 		}
 	}
-	level(kindSCOM, down, since.IsZero() && readOnce,
-		fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: delivery resumes when a web console responds. "+
+	unread, blocked := s.p.live.headlines(s.p.cfg.Name)
+	level(Alarm{Kind: kindSCOM, Raised: down, Headline: unread,
+		Text: fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: delivery resumes when a web console responds. "+
 			"Check the web consoles and the connector's account. Last error: %s", human.UTC(since), text),
-		"SCOM can be read again; the backlog is being delivered.")
+		Cleared: "SCOM can be read again; the backlog is being delivered."}, since.IsZero() && readOnce)
 	why := s.p.live.blockedText()
-	level(kindFull, why != "", why == "" && readOnce,
-		"The connector delivers nothing new: "+why, "The connector delivers again.")
+	level(Alarm{Kind: kindFull, Raised: why != "", Headline: blocked,
+		Text: "The connector delivers nothing new: " + why, Cleared: "The connector delivers again."}, why == "" && readOnce)
 	for _, a := range s.p.alarms() {
-		level(a.Kind, a.Raised, !a.Raised, a.Text, a.Cleared)
+		level(a, !a.Raised)
 	}
 	// The report is an alarm that ends as soon as it is out. So its clear follows in a later request, even after a crash.
 	o, receiver := s.own.lamGone, strings.ToUpper(s.p.cfg.Called[:1])+s.p.cfg.Called[1:]
@@ -157,11 +163,11 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		s.own.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late, none was lost.",
 			receiver, human.UTC(o.from), human.UTC(o.to), o.late)
 	}
-	level(kindLAM, report, !report, s.own.report, cmp.Or(s.own.report, receiver+" accepts events again."))
+	level(Alarm{Kind: kindLAM, Raised: report, Text: s.own.report, Cleared: cmp.Or(s.own.report, receiver+" accepts events again.")}, !report)
 	works := readOnce && since.IsZero() && why == ""
 	beat := works && s.p.cfg.Heartbeat > 0 && now.Sub(s.own.beat) >= s.p.cfg.Heartbeat
 	if beat {
-		event(kindHeartbeat, classHeartbeat, severityClear, "The connector is alive and polls SCOM.")
+		event(kindHeartbeat, classHeartbeat, severityClear, "", "The connector is alive and polls SCOM.")
 	}
 	if len(events) == 0 {
 		return nil

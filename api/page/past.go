@@ -120,7 +120,7 @@ func (t *timeline) headline(a availability) string {
 func (a availability) details() string {
 	var all []string
 	if a.down > 0 {
-		all = append(all, "Delivery was stopped for "+human.Duration(a.down)+".")
+		all = append(all, "At least one destination got no alerts for "+human.Duration(a.down)+".")
 		if !slices.ContainsFunc(a.outages, func(f v1.HistoryFault) bool { return !noneLost(f) }) {
 			all = append(all, "No alert was lost.")
 		}

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -85,7 +86,9 @@ func (l *lookout) look(ctx context.Context, v cluster.View) (leader string) {
 			continue
 		}
 		asking.Go(func() {
-			if r, err := l.report(ctx, m.NodeID); err == nil && r.Level != v1.Stopped {
+			r, err := l.report(ctx, m.NodeID)
+			// A member also repeats its leader's red status. It then shows that leader's running pipelines, in every release.
+			if err == nil && (r.Level != v1.Stopped || slices.ContainsFunc(r.Pipelines, func(p v1.Pipeline) bool { return p.Phase != "" })) {
 				name(r.Leader)
 			}
 		})

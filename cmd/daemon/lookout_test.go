@@ -70,6 +70,10 @@ func (s *standby) wantAlarms(t *testing.T, when string, severities ...int) {
 func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
 	for name, leads := range map[string]func(s *standby, leads bool){
 		"by its API": func(s *standby, leads bool) { s.primaryLeads.Store(leads) },
+		"by a witness that repeats the leader's red status": func(s *standby, leads bool) {
+			pipeline := v1.Pipeline{Name: "alerts/pagerduty", Phase: map[bool]string{true: "polling"}[leads]}
+			s.fake.answer("witness", health.Report{Leader: "primary", Level: v1.Stopped, Pipelines: []v1.Pipeline{pipeline}})
+		},
 		"by the witness": func(s *standby, leads bool) {
 			s.fake.answer("witness", health.Report{Leader: "primary", Level: map[bool]v1.Level{true: v1.OK, false: v1.Stopped}[leads]})
 		},

@@ -22,6 +22,7 @@ type gauges struct {
 
 var (
 	descIsLeader   = desc("is_leader", "1 while this node's term is running.")
+	descHasLeader  = desc("has_leader", "1 while this node is the leader or follows one.")
 	descTerm       = desc("term", "Term of the newest token this node knows.")
 	descEpoch      = desc("epoch", "Epoch of the newest token this node knows.")
 	descVoters     = desc("voters", "Members that have a vote.")
@@ -57,7 +58,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 func (g gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descIsLeader, descTerm, descEpoch, descVoters, descChanges, descPeer,
 		descCommitAge, descConfig, descParked, descOutbox, descOldest, descVerdict, descDisk, descBuild, descCursor, descCertExpiry,
-		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEnded} {
+		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEnded, descHasLeader} {
 		ch <- d
 	}
 }
@@ -68,6 +69,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	}
 	view, coord := g.node.coord.View(), g.node.coord.Health()
 	gauge(descIsLeader, boolean(view.Leading))
+	gauge(descHasLeader, boolean(health.Working(view)))
 	gauge(descTerm, float64(view.Token.Term))
 	gauge(descEpoch, float64(view.Token.Epoch.Number))
 	gauge(descVoters, float64(coord.Voters))

@@ -226,7 +226,8 @@ func (a *noLeader) usable() *settings.Cluster {
 func (a *noLeader) post(ctx context.Context, cfg *settings.Cluster, to []settings.Destination, severity int, text string) (took []settings.Destination) {
 	from := ownSender{opts: a.opts, publishing: a.publishing, log: a.log, group: a.group(), cluster: a.told.Cluster, node: a.opts.Node.NodeID}
 	began := time.Now()
-	for i, err := range from.sendAll(ctx, noLeaderPost, cfg, to, alert.Own{Kind: noLeaderKind, Severity: severity, Description: text}) {
+	event := alert.Own{Kind: noLeaderKind, Severity: severity, Headline: alert.CauseNoLeader.Headline("", ""), Description: text}
+	for i, err := range from.sendAll(ctx, noLeaderPost, cfg, to, event) {
 		a.tried[to[i].Name] = began
 		if err == nil {
 			took = append(took, to[i])

@@ -231,7 +231,13 @@ func (s *stopAlarms) post(ctx context.Context, limit time.Duration, a stopAlarm,
 		group: n.live.ManagementGroup(), cluster: cmp.Or(a.Cluster, s.clusterName(cfg)), node: a.Node,
 	}
 	to := slices.DeleteFunc(slices.Clone(cfg.AllDestinations()), func(d settings.Destination) bool { return !d.TakesOwn() || slices.Contains(done, d.Name) })
-	for i, fault := range from.sendAll(ctx, limit, cfg, to, alert.Own{Kind: a.kind(), Severity: severity, Description: text}) {
+	event := alert.Own{Kind: a.kind(), Severity: severity, Headline: alert.CauseNodeStopped.Headline("", a.Node), Description: text}
+	for _, m := range n.opts.Node.Members {
+		if m.NodeID != a.Node { // a node that has stopped serves no page
+			event.Page = cmp.Or(event.Page, m.Url)
+		}
+	}
+	for i, fault := range from.sendAll(ctx, limit, cfg, to, event) {
 		if fault != nil {
 			err = errors.Join(err, fmt.Errorf("destination %s: %w", to[i].Name, fault))
 			continue

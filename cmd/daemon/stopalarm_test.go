@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/poller/alert"
 	"scomconnector/publisher/publishertest"
 )
 
@@ -43,6 +44,7 @@ func TestTheStopAlarmIsClearedThoughTheDiskCouldNotRecordIt(t *testing.T) {
 		n.stopAlarms.ending(t.Context(), errors.New("input/output error"))
 		end()
 		want("at the end", 5)
+		wantText(t, "the alarm", string(lam.Received()[0].Body), alert.CauseNodeStopped.Headline("", "primary"), "http://secondary:8085")
 
 		f.lead("", "")
 		runStopAlarms(nodeOf(f, wire.dial), unchanged)()

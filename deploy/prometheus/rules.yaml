@@ -8,23 +8,29 @@
 # scomconnector.
 #
 # With ReadTokenFile set, give it to Prometheus as authorization.credentials_file. Each alert has its steps in docs/alerts.md.
-# critical: alerts are not delivered, so page somebody. warning: delivery continues, so fix it in working hours.
+# critical: SCOM's alerts wake nobody, so page somebody by another route. warning: fix it in working hours.
 groups:
   - name: scomconnector
     rules:
       - alert: ScomconnectorNotDelivering
-        expr: max by (job) (scomconnector_verdict{level="stopped"} * on (job, instance) group_left () scomconnector_is_leader) == 1
+        # A node that has a leader repeats its verdict. Releases up to 4abbe0e5 lack has_leader.
+        expr: |
+          max by (job) (
+            scomconnector_verdict{level="stopped"} and on (job, instance) (scomconnector_is_leader == 1 or scomconnector_has_leader == 1)
+          ) == 1
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.job }}: alerts are not being delivered"
-          description: "The leader reports that delivery has stopped. The Overview page of any node shows the cause and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
+          summary: "{{ $labels.job }}: alerts are not reaching the people on call"
+          description: "The leader reports that a destination which pages people gets no alerts, or that no destination does. The Overview page of any node shows the cause and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
           runbook_url: "docs/alerts.md#scomconnectornotdelivering"
 
       - alert: ScomconnectorNoLeader
-        # Where only the leader cannot be scraped the other nodes' verdict says that it delivers: then ScomconnectorDown is enough.
-        expr: sum by (job) (scomconnector_is_leader) == 0 and on (job) max by (job) (scomconnector_verdict{level="stopped"}) == 1
+        # Where only the leader cannot be scraped the other nodes still have it: then ScomconnectorDown is enough.
+        expr: |
+          sum by (job) (scomconnector_is_leader) == 0
+            and on (job) max by (job) (scomconnector_verdict{level="stopped"} unless on (job, instance) scomconnector_has_leader == 1) == 1
         for: 1m
         labels:
           severity: critical
@@ -104,7 +110,7 @@ groups:
           runbook_url: "docs/alerts.md#scomconnectordegraded"
 
       - alert: ScomconnectorDestinationAway
-        # Where several are set up the others still get their alerts, and the page is red only for a LAM.
+        # Names the destination. If it pages people, ScomconnectorNotDelivering fires too.
         expr: |
           sum by (job, destination) (increase(scomconnector_publish_total{outcome!="accepted"}[15m])) > 0
             unless on (job, destination) sum by (job, destination) (increase(scomconnector_publish_total{outcome="accepted"}[15m])) > 0

@@ -70,12 +70,29 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: "scomconnector"}
             exp_annotations:
-              summary: "scomconnector: alerts are not being delivered"
-              description: "The leader reports that delivery has stopped. The Overview page of any node shows the cause and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
+              summary: "scomconnector: alerts are not reaching the people on call"
+              description: "The leader reports that a destination which pages people gets no alerts, or that no destination does. The Overview page of any node shows the cause and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
+              runbook_url: "docs/alerts.md#scomconnectornotdelivering"
+  - name: the pager is down, and only a standby can be scraped
+    interval: 1m
+    input_series:
+      - {series: 'scomconnector_is_leader{job="scomconnector", instance="b"}', values: '0x29'}
+      - {series: 'scomconnector_has_leader{job="scomconnector", instance="b"}', values: '1x29'}
+      - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="stopped"}', values: '0x9 1x20'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: ScomconnectorNoLeader}
+      - eval_time: 12m
+        alertname: ScomconnectorNotDelivering
+        exp_alerts:
+          - exp_labels: {severity: critical, job: "scomconnector"}
+            exp_annotations:
+              summary: "scomconnector: alerts are not reaching the people on call"
+              description: "The leader reports that a destination which pages people gets no alerts, or that no destination does. The Overview page of any node shows the cause and what to do. Nothing is lost: SCOM keeps the alerts, and they are sent once the cause is fixed."
               runbook_url: "docs/alerts.md#scomconnectornotdelivering"
   - name: nobody leads
     interval: 1m
     input_series:
+      - {series: 'scomconnector_has_leader{job="scomconnector", instance="b"}', values: '1x9 0x20'}
       - {series: 'scomconnector_is_leader{job="scomconnector", instance="a"}', values: '1x9 0x20'}
       - {series: 'scomconnector_is_leader{job="scomconnector", instance="b"}', values: '0x29'}
       - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="stopped"}', values: '0x9 1x20'}

@@ -3,6 +3,7 @@ package alert
 import (
 	"strings"
 
+	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
 )
 
@@ -30,3 +31,8 @@ func (c Cause) Wording() wording.Row {
 // Do is what a person can do about the cause: the same on the page, in the log, in Moogsoft and by doctor. It is empty where
 // nothing is known.
 func (c Cause) Do() string { return c.Wording().Action.Fill(wording.Facts{}) }
+
+// Headline is that of a finding with this cause, for an alarm. The underlying reason and the subject may be empty.
+func (c Cause) Headline(reason Cause, subject string) string {
+	return human.Join(": ", c.Wording().Headline.Fill(wording.Facts{Reason: reason.Wording().Headline.Fill(wording.Facts{})}), subject)
+}

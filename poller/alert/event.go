@@ -41,6 +41,8 @@ type Own struct {
 	Kind        string // "heartbeat", "scom-outage", ...: part of the signature, from a closed set
 	Class       string // "heartbeat" or "connector"
 	Severity    int    // Moogsoft's, 0 clears
+	Headline    string // of an alarm's finding; empty: the event has neither a summary nor a link
+	Page        string // the status page to link to; empty: that at the connector's address
 	Description string
 	At          time.Time
 }

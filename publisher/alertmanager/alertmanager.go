@@ -74,7 +74,7 @@ const (
 
 // Shape is an alert of API v2. Mapping may also set labels.NAME and annotations.NAME.
 var Shape = &normalise.Shape{
-	Append: appendAlert, OwnField: ownField, Identifies: isLabel, HasEnded: hasEnded, ForPeople: true,
+	Append: appendAlert, OwnField: ownField, Identifies: isLabel, HasEnded: hasEnded, ForPeople: true, HasSummary: true,
 	KeyField: "labels." + idLabel, FixedKey: true, NameField: "labels.alertname", HostField: "labels.instance",
 }
 
@@ -107,15 +107,18 @@ func hasEnded(event []byte) bool { return bytes.HasPrefix(event, []byte("{"+ends
 // appendAlert appends an alert of API v2. Only one that has ended has endsAt: firing.go sets both times at each post.
 func appendAlert(dst []byte, e *normalise.Event) []byte {
 	at := time.Unix(e.AgentTime, 0)
-	id, instance, began, severity := e.Text[normalise.Signature], cmp.Or(e.Config().Cluster, e.Config().ManagementGroup), at, 5 // any node may clear an own alarm
+	// Any node may clear an own alarm, so its instance is the cluster.
+	id, instance, began, severity := e.Text[normalise.Signature], cmp.Or(e.Config().Cluster, e.Config().ManagementGroup), at, e.Severity
 	ended := e.Severity == 0 || e.Ends()
-	notes := []normalise.Field{{"summary", e.Name() + " on " + e.Host()}, {"description", e.Details()}}
+	notes := []normalise.Field{{"summary", e.Summary() + " on " + e.Host()}, {"description", e.Details()}}
 	if e.Alert != nil {
 		id, instance, began, severity = e.ID.String(), e.Host(), e.Alert.TimeAdded, e.Severity
 		notes = append(notes, annotationsOf(e)...)
 		if ended {
 			severity = e.OpenSeverity()
 		}
+	} else if ended { // its start and severity are unknown: without a list of the firing alerts, every severity is resolved
+		began, severity = time.Time{}, 5
 	}
 	if e.Alert != nil && !began.IsZero() {
 		notes = append(notes, normalise.Field{"time_added", began.UTC().Format(time.RFC3339)})

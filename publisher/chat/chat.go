@@ -118,7 +118,9 @@ func (k *Kind) Compose(events []alert.Event) [][]byte {
 }
 
 // Shape is what a chat is told of an alert. It finds no alert again, and Mapping cannot change the link.
-var Shape = &normalise.Shape{Append: appendEvent, KeyField: "link", NameField: "name", HostField: "source", FixedKey: true, KeepsClose: true, ForPeople: true}
+var Shape = &normalise.Shape{
+	Append: appendEvent, KeyField: "link", NameField: "name", HostField: "source", FixedKey: true, KeepsClose: true, ForPeople: true, HasSummary: true,
+}
 
 // The limits of one alert in a chat, in characters. Together they fit into a message of Slack and of Teams.
 const (
@@ -139,7 +141,7 @@ func appendEvent(dst []byte, e *normalise.Event) []byte {
 		text = human.Join("\n", text, normalise.ClipChars(fieldLines(e), maxFields))
 	}
 	return normalise.AppendFields(dst, []normalise.Field{
-		{"name", normalise.ClipChars(e.Name(), maxName)}, {"source", e.Host()}, {"severity", severity}, {"text", text}, {"link", e.Link()},
+		{"name", normalise.ClipChars(e.Summary(), maxName)}, {"source", e.Host()}, {"severity", severity}, {"text", text}, {"link", e.Link()},
 	})
 }
 

@@ -49,11 +49,12 @@ type Event struct {
 	AgentTime int64 // seconds since 1970
 	Custom    []Custom
 
-	n            *Normaliser
-	tail         string // of the description: "<text>: <tail>"
-	hostRule     string
-	mappingError string
-	truncated    []string
+	n              *Normaliser
+	tail           string // of the description: "<text>: <tail>"
+	headline, page string // of an alarm
+	hostRule       string
+	mappingError   string
+	truncated      []string
 }
 
 // Config is what the event was made with.

@@ -13,6 +13,7 @@ import (
 	"github.com/expr-lang/expr/parser"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
 // MaxEventBytes is the largest event that Moogsoft keeps. It acknowledges larger ones, and then
@@ -185,6 +186,12 @@ func (n *Normaliser) AppendOwn(dst []byte, o alert.Own) ([]byte, error) {
 	cluster := cmp.Or(n.cfg.Cluster, n.cfg.ManagementGroup)
 	key := bounded("scomconnector::" + cluster + "::" + o.Kind)
 	e := Event{n: n, Severity: min(max(o.Severity, 0), 5), AgentTime: unixSeconds(o.At)}
+	if o.Headline != "" {
+		e.headline, e.page = ClipChars(OneLine(o.Headline), maxHeadline), cmp.Or(o.Page, n.cfg.ConnectorAddress)
+		if !n.cfg.Shape.HasSummary && !e.Ends() {
+			o.Description = human.Join(" Status page: ", e.headline+". "+o.Description, e.page)
+		}
+	}
 	e.Text = [texts]string{
 		Signature: key, ExternalID: key, Source: n.cfg.Node, SourceID: n.cfg.Node, Manager: "SCOM",
 		Agent: "scomconnector", AgentLocation: n.cfg.ManagementGroup, Class: o.Class, Type: o.Class,

@@ -8,6 +8,7 @@ import (
 	"unicode/utf16"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
 )
 
 // What the shapes have in common that people read: on a pager, in a chat, in a ticket.
@@ -34,6 +35,12 @@ func (e *Event) Name() string {
 	}
 	return cmp.Or(OneLine(e.Text[Type]), "SCOM alert")
 }
+
+// maxHeadline keeps an alarm's summary within every vendor's limit.
+const maxHeadline = 200
+
+// Summary is the name, followed by an alarm's headline. It may change while the alarm is open, so it must not identify it.
+func (e *Event) Summary() string { return human.Join(": ", e.Name(), e.headline) }
 
 // Host is the source in one line.
 func (e *Event) Host() string { return cmp.Or(ClipChars(OneLine(e.Text[Source]), maxHost), "unknown") }
@@ -147,11 +154,11 @@ func (e *Event) OwnDescription(name string) string {
 	return e.Text[Description]
 }
 
-// Link is the alert's page in SCOM's web console. It is empty without a console, and for one of SCOM's events or an event about
-// the connector itself, which have no page.
+// Link is the alert's page in SCOM's web console, or the status page for an alarm. It is empty without a console, and for one of
+// SCOM's events, which have no page.
 func (e *Event) Link() string {
 	if e.Alert == nil || e.n.cfg.Events || e.n.cfg.WebConsole == "" {
-		return ""
+		return e.page
 	}
 	return e.n.cfg.WebConsole + "/#/monitoring/drilldown/alert/" + e.Alert.ID.String()
 }

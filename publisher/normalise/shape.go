@@ -17,6 +17,8 @@ type Shape struct {
 	Omits []int
 	// HasNotes: Append calls AppendNotes.
 	HasNotes bool
+	// HasSummary: Append writes Summary and Link. Otherwise an alarm has both in its description.
+	HasSummary bool
 	// OwnField, which may be nil, reports whether an entry of Mapping names a field of this shape, and not one of Moogsoft's event.
 	// Its value is then in Event.Custom. The error says why there can be no such field.
 	OwnField func(name string) (bool, error)
@@ -133,6 +135,8 @@ func (n *Normaliser) applyOwn(e *Event, o alert.Own) {
 	}
 	if o.Severity == 0 {
 		a.ResolutionState, a.Severity = alert.StateClosed, alert.Information
+	} else if o.Severity < 5 {
+		a.Severity = alert.Warning
 	}
 	n.apply(e, &a)
 }

@@ -104,3 +104,12 @@ func TestComputers(t *testing.T) {
 		t.Errorf("a domain with a backslash: %v", err)
 	}
 }
+
+func TestAWebhooksMappingSeesAnAlarmsHeadlineAndSeverity(t *testing.T) {
+	mapping := map[string]string{"a": "name", "b": "severity", "c": "description"}
+	n := normalise.MustCompile(t, normalise.Config{Shape: normalise.Listed, Mapping: mapping, ConnectorAddress: "http://a:8085"})
+	got, err := n.AppendOwn(nil, alert.Own{Kind: "chat", Severity: 2, Headline: "Chat down", Description: "Fix it."})
+	if want := `{"a":"scomconnector","b":"Warning","c":"Chat down. Fix it. Status page: http://a:8085"}`; err != nil || string(got) != want {
+		t.Errorf("got %s, %v; want %s", got, err, want)
+	}
+}

@@ -100,7 +100,7 @@ func TestEverySeriesOfADestinationExistsBeforeTheFirstAlert(t *testing.T) {
 	if a, b := len(before.Values), len(after.Values); a != b {
 		t.Errorf("%d series before the first alert, %d after it", a, b)
 	}
-	if after.Values[`alerts_total{outcome="sent",stream="alerts"}`] != 30 || after.Values[`is_leader`] != 1 {
+	if after.Values[`alerts_total{outcome="sent",stream="alerts"}`] != 30 || after.Values[`is_leader`] != 1 || after.Values[`has_leader`] != 1 {
 		t.Errorf("the figures do not count:\n%s", after.Text)
 	}
 }

@@ -35,6 +35,7 @@ var SeriesFromTheStart = map[string]Labels{
 	"clock_offset_seconds":            {},
 	"disk_free_bytes":                 {},
 	"parked":                          {},
+	"has_leader":                      {},
 	"is_leader":                       {},
 	"term":                            {},
 	"epoch":                           {},

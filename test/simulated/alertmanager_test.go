@@ -227,3 +227,26 @@ func TestThePageIsAmberBeyondTheLimitOfRepeatedAlerts(t *testing.T) {
 		w.await("all are repeated", 5*time.Minute, func() bool { return w.status("primary").Verdict.Level == v1.OK })
 	})
 }
+
+// The next process does not know the alarm's severity, which is one of its labels.
+func TestTheWarningAboutAChatIsResolvedAfterARestart(t *testing.T) {
+	const chat = `{"Name": "chat", "Type": "teams", "Url": "http://localhost:81", "UrlSecret": "plain:/workflows/1?sig=abc", "FirstStart": "open"},`
+	settings := quick + `"OutageAlertAfter": 300, "Destinations": [` + chat + rig.DestinationEntry(t, "alertmanager") + "],"
+	inWorld(t, site{lams: noLAM, settings: settings}, func(w *world) {
+		am := &alertmanager{w: w}
+		am.postOnly.Store(true)
+		defer w.serve("localhost:9093", am)()
+		w.warning("disk")
+		am.shows(7*time.Minute, "disk warning", "scomconnector warning")
+		s := w.status("primary")
+		for _, a := range am.Firing() {
+			if a.Labels["alertname"] != "disk" && (!strings.Contains(a.Annotations["summary"], s.Verdict.Headline) || a.GeneratorURL != s.Members[0].URL) {
+				t.Errorf("got %+v, want the headline %q and a link to the status page", a, s.Verdict.Headline)
+			}
+		}
+		w.crashAndStart("primary")
+		w.pass(2 * time.Minute)
+		defer w.serve("localhost:81", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusAccepted) }))()
+		am.shows(time.Minute, "disk warning")
+	})
+}

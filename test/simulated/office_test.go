@@ -323,10 +323,10 @@ func TestNoLeaderIsToldInMoogsoft(t *testing.T) {
 		last := w.lams[0].Received()
 		text := string(last[len(last)-1].Body)
 		want := alert.CauseNoLeader.Wording().Alarm.Fill(wording.Facts{
-			Time: anyText, Node: anyText, Advice: anyText, URL: "http://127.0.0." + anyText,
+			Time: anyText, Node: anyText, Advice: anyText,
 			Detail: anyText + wording.NodesAway.Fill(wording.Facts{Node: anyText, Count: 2}) + anyText,
 		})
-		if !contains(text, want) {
+		if !contains(text, want+" Status page: http://127.0.0.") {
 			w.t.Errorf("the alert does not say %q: %s", want, text)
 		}
 		w.pass(14 * time.Minute)

@@ -280,7 +280,11 @@ func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
 		v.group.Raise(diskFull)
 		v.pass(3 * time.Minute)
 		s := v.status("primary")
-		if s.Verdict.Level != v1.Degraded || !wordingtest.Advises(s.Verdict.Do, c.cause) || s.Parked.Count+s.SetAside.Count > 0 {
+		level := v1.Degraded
+		if name == "pagerduty" {
+			level = v1.Stopped
+		}
+		if s.Verdict.Level != level || !wordingtest.Advises(s.Verdict.Do, c.cause) || s.Parked.Count+s.SetAside.Count > 0 {
 			v.t.Errorf("got %+v with %d parked and %d set aside, want the advice of %q", s.Verdict, s.Parked.Count, s.SetAside.Count, c.cause)
 		}
 		if strings.Contains(v.get("primary", "/api/v1/status")+v.page("primary")+v.log.String(), secret) {
@@ -304,8 +308,11 @@ func TestPeopleAreToldThatSCOMCannotBeRead(t *testing.T) {
 	atEach(t, vendors, site{settings: `"OutageAlertAfter": 30,`}, func(v *vendorSite, name string) {
 		v.consoles[0].Set(scomtest.Faults{Status: http.StatusServiceUnavailable})
 		v.await("the alarm", 5*time.Minute, func() bool { return v.seen() != "" })
-		if text, _ := v.shown(); !strings.Contains(text, "scomconnector on primary") || !strings.Contains(text, "SCOM cannot be read") {
-			v.t.Errorf("got %q", text)
+		s, text := v.status("primary"), fmt.Sprint(v.shown())
+		for _, want := range []string{"scomconnector", s.Verdict.Headline, "SCOM cannot be read", s.Members[0].URL} {
+			if !strings.Contains(text, want) {
+				v.t.Errorf("got %q, want %q in it", text, want)
+			}
 		}
 		v.consoles[0].Set(scomtest.Faults{})
 		v.pass(time.Minute)

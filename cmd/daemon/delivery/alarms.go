@@ -18,7 +18,7 @@ func (r *Runner) alarms(f *feed, pipeline string) []poller.Alarm {
 	all := append(r.Alarms(open), health.LogonAlarm(r.refusedAccounts()))
 	running := r.recent.statuses(r)
 	all = append(all, health.EventsAlarm(pipeline, running, f.cfg))
-	all = append(all, health.OutageAlarms(pipeline, running, open, f.cfg.OutageAlertAfter)...)
+	all = append(all, health.OutageAlarms(pipeline, running, open, f.cfg)...)
 	return all
 }
 

@@ -79,6 +79,8 @@ func (in *Snapshot) ServerCertificates() []ServerCertificate {
 func (c Certificate) Alarm(kind, node string, now time.Time) poller.Alarm {
 	a := poller.Alarm{Kind: kind, Raised: c.What != "" && c.End.Sub(now) < alarmBeforeEnd}
 	a.Cleared = wording.CertificatesRenewed.Fill(wording.Facts{Node: node})
+	key, _, _ := strings.Cut(c.What, " ")
+	a.Headline = settings.CauseOfEnd(key).Headline("", node)
 	if a.Raised {
 		a.Text = wording.CertificateAlarm.Fill(wording.Facts{Node: node, Detail: c.ends(now), Advice: c.howToRenew()})
 	}

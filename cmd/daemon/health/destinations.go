@@ -42,43 +42,53 @@ func beyondLAMs(cfg *settings.Cluster) bool {
 	return cfg != nil && slices.ContainsFunc(cfg.AllDestinations(), func(d settings.Destination) bool { return d.Type != settings.TypeLAM })
 }
 
-// downgrade lowers what stops only destinations that are no LAM, as long as others are delivered to:
-// the page turns amber, and nobody is woken.
-func downgrade(cfg *settings.Cluster, found []finding) []finding {
+// gradeOutages sets the level of the findings that stop a single destination: red if nobody is woken, and otherwise amber.
+func gradeOutages(cfg *settings.Cluster, found []finding) {
 	if cfg == nil || len(found) == 0 {
-		return found
+		return
 	}
-	all, stopped := cfg.OfAlerts(), map[string]bool{}
-	for _, f := range found {
-		if f.stopsOnePipeline() {
-			stopped[f.Subject] = true
-		}
-	}
-	if len(stopped) == len(all) {
-		return found
-	}
+	all := cfg.OfAlerts()
+	working := slices.DeleteFunc(slices.Clone(all), func(d settings.Destination) bool {
+		return slices.ContainsFunc(found, func(f finding) bool { return f.stopsOnly(d) })
+	})
 	for i := range found {
 		f := &found[i]
-		for _, d := range all {
-			if !f.stopsOnePipeline() || d.Pipeline() != f.Subject || d.Type == settings.TypeLAM {
-				continue
-			}
+		switch at := slices.IndexFunc(all, f.stopsOnly); {
+		case at < 0:
+		case len(working) == 0:
+			f.level, f.only = v1.Stopped, ""
+		case wakesNobody(all[at], all, working):
+			f.level, f.only = v1.Stopped, cmp.Or(f.destination, all[at].Name)
+		case f.level == v1.Stopped:
 			if f.Area == AreaSCOM {
-				f.text = explain(alert.CauseDestinationUnusable, wording.Facts{Subject: d.Name, Detail: f.text})
+				f.text = explain(alert.CauseDestinationUnusable, wording.Facts{Subject: all[at].Name, Detail: f.text})
 			}
-			f.level, f.but, f.text = v1.Degraded, true, human.Sentence(f.text)
+			f.level, f.only, f.but, f.text = v1.Degraded, "", true, human.Sentence(f.text)
 		}
 	}
-	return found
 }
 
-// stopsOnePipeline reports whether the finding stops the pipeline that is its subject, and no other.
-func (f finding) stopsOnePipeline() bool {
+// wakesNobody reports whether pages are missed while this destination is down, although others are working.
+func wakesNobody(down settings.Destination, all, working []settings.Destination) bool {
+	pagers := []string{settings.TypeLAM, settings.TypeApex, settings.TypePagerDuty, settings.TypeAlertmanager}
+	switch down.Type {
+	case settings.TypeAlertmanager: // each instance of a cluster is a destination, and one is enough
+		return !slices.ContainsFunc(working, func(d settings.Destination) bool { return d.Type == down.Type })
+	case settings.TypeServiceNow: // beside a pager, it only keeps the tickets
+		return !slices.ContainsFunc(all, func(d settings.Destination) bool { return slices.Contains(pagers, d.Type) })
+	}
+	return slices.Contains(pagers, down.Type)
+}
+
+// stopsOnly reports whether the finding stops the destination's pipeline, and no other destination.
+func (f finding) stopsOnly(d settings.Destination) bool {
 	switch f.Cause {
+	case alert.CauseDestinationUnusable:
+		return f.server == d.Name
 	case alert.CauseDestinationDown, alert.CauseBlocked:
-		return f.level == v1.Stopped
+		return f.Subject == d.Pipeline() && f.level == v1.Stopped
 	case alert.CauseSCOMDown: // SCOM answers, but cannot select this pipeline's groups
-		return f.level == v1.Stopped && f.reason.OfGroups()
+		return f.Subject == d.Pipeline() && f.reason.OfGroups()
 	}
 	return false
 }

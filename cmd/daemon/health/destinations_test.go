@@ -1,16 +1,118 @@
 package health
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
 )
 
 func TestAHeadlineNamesTheDestinationAndNotItsURL(t *testing.T) {
 	for pipeline, want := range map[string]string{"alerts/default": ": Moogsoft", "events/emea": ": emea"} {
 		if got := destinationDown(poller.Status{Name: pipeline, LAMName: "https://lam1:8888/events"}).headline; !strings.HasSuffix(got, want) {
 			t.Errorf("got %q, want it to end with %q", got, want)
+		}
+	}
+}
+
+// leaderOf has a destination of each type, named d0, d1 and so on. "-" before a type means that it is down, "~" that it is rate-limited.
+func leaderOf(t *testing.T, types string) judged {
+	cfg, since := &settings.Cluster{IsActiveAlertPolling: true}, time.Now().Add(-time.Hour)
+	in := judged{Snapshot: Snapshot{Settings: cfg, View: cluster.View{NodeID: "a", Leader: "a", Leading: true, State: stateOf(t)}}}
+	for i, word := range strings.Fields(types) {
+		name, typ := fmt.Sprint("d", i), strings.TrimLeft(word, "-~")
+		if typ == settings.TypeLAM {
+			cfg.MoogServers = append(cfg.MoogServers, settings.MoogServer{Address: "http://lam", Destination: name})
+		} else {
+			cfg.Destinations = append(cfg.Destinations, settings.DestinationEntry{Name: name, Type: typ, Streams: []string{settings.StreamAlerts}})
+		}
+		p := poller.Status{Name: "alerts/" + name, LastPoll: time.Now()}
+		switch word[0] {
+		case '-':
+			p.LAMAwaySince = since
+		case '~':
+			p.RateLimitedBy, p.RateLimitedSince = name, since
+		}
+		in.pipes = append(in.pipes, p)
+	}
+	return in
+}
+
+func verdictAndReport(in judged) (v1.Verdict, Report) {
+	m, s := New(time.Now()), v1.Status{Node: "a", Store: v1.Store{FreeBytes: -1}}
+	s.Verdict = m.verdict(&s, in)
+	return s.Verdict, m.Report(s)
+}
+
+func TestRedMeansThatNobodyIsWoken(t *testing.T) {
+	for types, want := range map[string]string{ // the level, and the only destination that it is about
+		"-lam pagerduty":                    "stopped d0",
+		"-apex-aiops lam":                   "stopped d0",
+		"-teams -pagerduty lam":             "stopped d1",
+		"-alertmanager alertmanager":        "degraded",
+		"-alertmanager -alertmanager lam":   "stopped d0",
+		"-servicenow teams webhook":         "stopped d0",
+		"-servicenow alertmanager":          "degraded",
+		"-slack -azure-logs -webhook teams": "degraded",
+		"-teams -webhook":                   "stopped",
+		"-pagerduty":                        "stopped",
+		"~pagerduty":                        "degraded",
+	} {
+		v, r := verdictAndReport(leaderOf(t, types))
+		if got := strings.TrimSpace(string(v.Level) + " " + r.Only); got != want || !strings.Contains(v.Text, r.Only) {
+			t.Errorf("%s: got %s (%s), want %s", types, got, v.Text, want)
+		}
+	}
+}
+
+func TestAPagerWhoseKeyCannotBeReadIsRedBeforeTheFirstAlert(t *testing.T) {
+	in := leaderOf(t, "pagerduty teams")
+	for name, want := range map[string]v1.Level{"d0": v1.Stopped, "d1": v1.Degraded} {
+		in.Trouble = Trouble{Cause: alert.CauseDestinationUnusable, Subject: name, Mild: true}
+		if v, _ := verdictAndReport(in); v.Level != want {
+			t.Errorf("%s: got %s, want %s", name, v.Level, want)
+		}
+	}
+}
+
+func TestAnOutageOfEverythingComesBeforeThatOfAPager(t *testing.T) {
+	in := leaderOf(t, "-pagerduty teams")
+	in.pipes[0].ConsolesDownSince, in.pipes[1].ConsolesDownSince = time.Now(), time.Now()
+	if _, r := verdictAndReport(in); r.Level != v1.Stopped || keyOf(r.Cause).Area != AreaSCOM {
+		t.Errorf("got %+v, want SCOM's outage", r)
+	}
+}
+
+func TestOlderNodesAreNotToldThatNothingIsDelivered(t *testing.T) {
+	_, r := verdictAndReport(leaderOf(t, "-pagerduty teams"))
+	standby := New(time.Now())
+	standby.Hear("a", r)
+	if f := standby.leaders.finding()[0]; r.Level != v1.Degraded || f.level != v1.Stopped || f.only != "d0" {
+		t.Errorf("sent as %s and shown as %s for %q, want degraded and stopped for d0", r.Level, f.level, f.only)
+	}
+}
+
+func TestAPagersOutageHidesNoOtherFaultInTheLog(t *testing.T) {
+	d, pager := newDiary(true), lamAway(400, 1)
+	pager.only = "pagerduty"
+	checkSteps(t,
+		step{d.pass(60, pager), line("ERROR", wording.NotDelivering, "pagerduty")},
+		step{d.pass(60, pager, spareFails()), line("WARN", "", "LAM two fails")})
+}
+
+func TestOnlyTheAlarmAboutAChatOrAzureIsAWarning(t *testing.T) {
+	for _, typ := range settings.TypeNames() {
+		in, warning := leaderOf(t, "pagerduty -"+typ), typ == "slack" || typ == "teams" || typ == "azure-logs"
+		v, _ := verdictAndReport(in)
+		if got := OutageAlarms("alerts/d0", in.pipes, nil, in.Settings); len(got) != 1 || got[0].Warning != warning || got[0].Headline != v.Headline {
+			t.Errorf("%s: got %+v, want Warning %v and the headline %q", typ, got, warning, v.Headline)
 		}
 	}
 }

@@ -97,13 +97,13 @@ const kindEvents = "events-outage"
 // settings allow. It is cleared, too, where events are no longer polled.
 func EventsAlarm(pipeline string, running []poller.Status, cfg *settings.Cluster) poller.Alarm {
 	row := alert.CauseEventsUnread.Wording()
-	a := poller.Alarm{Kind: kindEvents, Cleared: row.Cleared.Fill(wording.Facts{})}
+	a := poller.Alarm{Kind: kindEvents, Headline: alert.CauseEventsUnread.Headline("", ""), Cleared: row.Cleared.Fill(wording.Facts{})}
 	for _, p := range running {
 		since := eventsUnread(p)
 		if p.Stream != poller.StreamEvents || destinationOf(p.Name) != destinationOf(pipeline) || since.IsZero() || time.Since(since) < cfg.OutageAlertAfter {
 			continue
 		}
-		a.Raised = true
+		a.Raised, a.Headline = true, alert.CauseEventsUnread.Headline(p.SCOMCause, p.SCOMConsole)
 		a.Text = row.Alarm.Fill(wording.Facts{
 			Time: since.UTC().Format(alarmTime), Detail: human.Sentence(cmp.Or(p.SCOMBrief, p.SCOMError)), Advice: AboutConsole(p.SCOMCause),
 		})

@@ -100,6 +100,7 @@ type finding struct {
 type circumstances struct {
 	reason  alert.Cause // the underlying cause, from a lower layer
 	server  string
+	only    string          // the destination that a red finding stops while others work; empty: it stops all
 	status  int             // of the server's HTTP answer
 	impasse cluster.Impasse // the kind of a state without a leader that delivers
 	absent  string          // the nodes that are out of contact or in maintenance

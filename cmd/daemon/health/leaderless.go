@@ -36,7 +36,7 @@ func NoLeaderAlarm(v cluster.View, node *settings.Node, since time.Time) string 
 		what, do = what+". "+clause(f.text), f.do
 	}
 	return alert.CauseNoLeader.Wording().Alarm.Fill(wording.Facts{
-		Time: since.UTC().Format(alarmTime), Node: v.NodeID, Detail: what, Advice: do, URL: node.AdvertiseUrl,
+		Time: since.UTC().Format(alarmTime), Node: v.NodeID, Detail: what, Advice: do,
 	})
 }
 

@@ -37,6 +37,7 @@ type Found struct {
 	Cause string // stays the same for as long as that fault lasts
 	// Headline is a few words with the subject. They have no tense, so they also describe a past fault.
 	Headline string
+	only     string // of its verdict
 	leading  bool
 	leader   string
 	calm     finding // what is so where nothing is wrong
@@ -194,7 +195,7 @@ func own(p Found) []finding {
 			continue
 		}
 		all = append(all, f)
-		stopped[f.Area] = stopped[f.Area] || f.level == v1.Stopped
+		stopped[f.Area] = stopped[f.Area] || f.stopsAll()
 	}
 	slices.SortStableFunc(all, func(a, b finding) int { return rank[b.level] - rank[a.level] })
 	seen := map[Key]bool{}
@@ -328,7 +329,7 @@ func (m *matter) varying(p Found) string {
 	f := m.logged(p)
 	text := wording.Recurring.Fill(wording.Facts{Detail: clause(f.text)})
 	if f.level == v1.Stopped {
-		text = wording.NotDeliveringAtTimes.Fill(wording.Facts{Detail: text})
+		text = wording.NotDeliveringAtTimes.Fill(wording.Facts{Subject: f.only, Detail: text})
 	}
 	return v1.Verdict{Text: text, Do: f.do}.Sentence()
 }

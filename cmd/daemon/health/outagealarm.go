@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
@@ -30,9 +31,9 @@ func outageKind(destination string) string {
 	return kind[:poller.MaxAlarmKind-len(suffix)] + suffix
 }
 
-// OutageAlarms tell the pipeline's destination of the others that have accepted nothing for as long as after. raised are the
+// OutageAlarms tell the pipeline's destination of the others that have accepted nothing for OutageAlertAfter. raised are the
 // alarms that may be open there: one about a destination that was removed or renamed is cleared.
-func OutageAlarms(pipeline string, running []poller.Status, raised []string, after time.Duration) []poller.Alarm {
+func OutageAlarms(pipeline string, running []poller.Status, raised []string, cfg *settings.Cluster) []poller.Alarm {
 	open := slices.DeleteFunc(slices.Clone(raised), func(kind string) bool { return !strings.HasPrefix(kind, kindOutage) })
 	row := alert.CauseDestinationDown.Wording()
 	var alarms []poller.Alarm
@@ -45,7 +46,7 @@ func OutageAlarms(pipeline string, running []poller.Status, raised []string, aft
 		kind, away := outageKind(name), !p.LAMAwaySince.IsZero()
 		names[kind] = name
 		stays[kind] = stays[kind] || away || p.Starting && p.LastSent.IsZero() // a new pipeline does not know yet
-		if !away || time.Since(p.LAMAwaySince) < after || slices.ContainsFunc(alarms, func(a poller.Alarm) bool { return a.Kind == kind }) {
+		if !away || time.Since(p.LAMAwaySince) < cfg.OutageAlertAfter || slices.ContainsFunc(alarms, func(a poller.Alarm) bool { return a.Kind == kind }) {
 			continue
 		}
 		if !slices.Contains(open, kind) {
@@ -54,8 +55,9 @@ func OutageAlarms(pipeline string, running []poller.Status, raised []string, aft
 			}
 			open = append(open, kind)
 		}
-		with := wording.Facts{Subject: name, Time: p.LAMAwaySince.UTC().Format(alarmTime), Detail: human.Sentence(p.LAMBrief), Advice: destinationDown(p).do}
-		alarms = append(alarms, poller.Alarm{Kind: kind, Raised: true, Text: row.Alarm.Fill(with)})
+		f := destinationDown(p)
+		with := wording.Facts{Subject: name, Time: p.LAMAwaySince.UTC().Format(alarmTime), Detail: human.Sentence(p.LAMBrief), Advice: f.do}
+		alarms = append(alarms, poller.Alarm{Kind: kind, Raised: true, Warning: neverPages(cfg, name), Headline: f.headline, Text: row.Alarm.Fill(with)})
 	}
 	for _, kind := range open {
 		switch name, exists := names[kind]; {
@@ -63,8 +65,16 @@ func OutageAlarms(pipeline string, running []poller.Status, raised []string, aft
 			text := wording.DestinationRemoved.Fill(wording.Facts{Subject: strings.TrimPrefix(kind, kindOutage)})
 			alarms = append(alarms, poller.Alarm{Kind: kind, Cleared: text})
 		case !stays[kind]:
-			alarms = append(alarms, poller.Alarm{Kind: kind, Cleared: row.Cleared.Fill(wording.Facts{Subject: name})})
+			with := wording.Facts{Subject: name}
+			alarms = append(alarms, poller.Alarm{Kind: kind, Headline: alert.CauseDestinationDown.Headline("", lamsLabel(name)), Cleared: row.Cleared.Fill(with)})
 		}
 	}
 	return alarms
+}
+
+// neverPages reports whether the destination is a chat or a log, whose outage can wait for working hours. A webhook may be a pager.
+func neverPages(cfg *settings.Cluster, name string) bool {
+	return slices.ContainsFunc(cfg.Destinations, func(e settings.DestinationEntry) bool {
+		return e.Name == name && (e.Type == settings.TypeSlack || e.Type == settings.TypeTeams || e.Type == settings.TypeAzure)
+	})
 }

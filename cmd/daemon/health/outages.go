@@ -42,7 +42,7 @@ func (o outages) hear(r Report) {
 		with.Receiver = name
 	}
 	f := finding{Key: key, level: r.Level, since: r.Since}.worded(with)
-	f.text, f.do = r.Text, r.Do
+	f.text, f.do, f.only = r.Text, r.Do, r.Only
 	f.headline, f.topic = cmp.Or(r.Headline, f.headline), cmp.Or(r.Topic, f.topic) // the key lacks the underlying cause
 	o[key] = outage{since: r.Since, seen: r.at, finding: f}
 }

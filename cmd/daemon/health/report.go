@@ -47,6 +47,9 @@ type Report struct {
 	Headline    string `json:"headline,omitempty"`
 	Explanation string `json:"explanation,omitempty"`
 	Topic       string `json:"topic,omitempty"`
+	// Only is the destination for which the verdict is red while others work. Level is then sent as degraded: older versions
+	// take stopped to mean that nothing is delivered, and that there may be no leader.
+	Only string `json:"only,omitempty"`
 
 	from string    // the leader that said so
 	at   time.Time // keeps its monotonic reading; zero: there is none
@@ -72,17 +75,23 @@ func (m *Monitor) Report(s v1.Status) Report {
 			lacks[member.Node] = member.NotReady
 		}
 	}
+	if m.found.only != "" {
+		s.Verdict.Level = v1.Degraded
+	}
 	return Report{
 		Level: s.Verdict.Level, Text: m.last.text, Cause: cause.wire(), Do: s.Verdict.Do, Since: s.Verdict.Since, Pipelines: s.Pipelines, SCOM: s.SCOM,
 		LAMs: s.LAMs, SetAside: s.SetAside, NextTries: s.NextTries, HeldBack: s.HeldBack, Outbox: s.Outbox, Warnings: s.Warnings,
 		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left, NotReady: notReady, Lacks: lacks,
-		Headline: s.Verdict.Headline, Explanation: s.Verdict.Explanation, Topic: s.Verdict.Cause, SyncBacks: s.SyncBacks,
+		Headline: s.Verdict.Headline, Explanation: s.Verdict.Explanation, Topic: s.Verdict.Cause, SyncBacks: s.SyncBacks, Only: m.found.only,
 	}
 }
 
 // Hear takes the Report of the leader.
 func (m *Monitor) Hear(leader string, r Report) {
 	r.from, r.at = leader, time.Now()
+	if r.Only != "" {
+		r.Level = v1.Stopped
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.leaders, m.overdueAt = r, map[string]time.Time{}
@@ -180,6 +189,6 @@ func (r Report) finding() []finding {
 	}
 	f := finding{Key: relayed(alert.CauseLeaderReports, r.from, keyOf(r.Cause)), level: r.Level, since: r.Since, heard: true}
 	f = f.worded(wording.Facts{Node: r.from, Detail: cmp.Or(r.Explanation, r.Text), Advice: r.Do})
-	f.headline, f.topic = cmp.Or(r.Headline, f.headline), cmp.Or(r.Topic, f.topic)
+	f.headline, f.topic, f.only = cmp.Or(r.Headline, f.headline), cmp.Or(r.Topic, f.topic), r.Only
 	return []finding{f}
 }

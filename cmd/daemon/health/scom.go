@@ -83,17 +83,17 @@ const kindLogon = "scom-logon"
 // LogonAlarm tells Moogsoft at once that SCOM refuses log-ons: only a person can repair that.
 func LogonAlarm(refused []scom.RefusedAccount) poller.Alarm {
 	var all []string
-	remedy := alert.CauseNoVerdict
+	remedy, headline := alert.CauseNoVerdict, alert.CauseAccountRefused.Headline("", "")
 	for _, r := range refused {
 		cause, reason := logonCauses(r)
 		if reason == alert.CauseLogOn {
 			remedy = reason
 		}
 		with := wording.Facts{Subject: r.Account, Server: r.Console, Detail: r.Reason, Count: r.Number, Time: r.Until.UTC().Format("15:04:05 UTC")}
-		all = append(all, cause.Wording().Alarm.Fill(with))
+		all, headline = append(all, cause.Wording().Alarm.Fill(with)), cause.Headline(reason, r.Console)
 	}
 	return poller.Alarm{
-		Kind: kindLogon, Raised: len(refused) > 0, Cleared: alert.CauseAccountRefused.Wording().Cleared.Fill(wording.Facts{}),
+		Kind: kindLogon, Raised: len(refused) > 0, Headline: headline, Cleared: alert.CauseAccountRefused.Wording().Cleared.Fill(wording.Facts{}),
 		Text: wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: remedy.Do()}),
 	}
 }
