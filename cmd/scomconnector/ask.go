@@ -208,6 +208,25 @@ func (n *node) confirmed(t terminal, question string, words ...string) error {
 	return nil
 }
 
+// offer asks about an optional step, but only at a terminal and without --yes, so that no script meets a new question.
+func (n *node) offer(t terminal, question string, byDefault bool) bool {
+	if n.yes || n.json || !isTerminal(t.in) {
+		return false
+	}
+	for line := bufio.NewScanner(t.in); ; {
+		fmt.Fprint(t.err, question, map[bool]string{true: " [Y/n] ", false: " [y/N] "}[byDefault])
+		answered := line.Scan()
+		switch strings.ToLower(strings.TrimSpace(line.Text())) {
+		case "":
+			return answered && byDefault
+		case "y", "yes":
+			return true
+		case "n", "no":
+			return false
+		}
+	}
+}
+
 // say prints what a command has done: v as JSON, or text.
 func (n *node) say(t terminal, v any, text string) error {
 	if n.json {

@@ -15,6 +15,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/kit/human"
 )
 
@@ -32,7 +33,7 @@ var destinationCommand = command{
 		},
 	},
 	notes: `example: scomconnector destination add pagerduty --filter "severity == 'Error'"
-         scomconnector destination add servicenow --set 'SyncBack=["close","ticket"]'
+         scomconnector destination add servicenow --set SyncBack=close,ticket
          cat slack-address | scomconnector destination add slack --name ops --set HoldSeconds=300 --yes
          scomconnector destination add webhook --address https://events.contoso.com/scom --secret Headers.X-Key=key-file --yes`,
 }
@@ -56,10 +57,14 @@ func destinationTable(t terminal, all []v1.Destination) *tabwriter.Writer {
 	return w
 }
 
+// pagerFilter is that of the manual's recipe.
+const pagerFilter = "severity == 'Error' and !inMaintenance"
+
 // addition is one run of destination add.
 type addition struct {
-	name, address, filter string
-	values, secrets       []string // KEY=VALUE, and KEY or KEY=FILE
+	name, address   string
+	filter          *string  // nil: not given; an empty one selects all
+	values, secrets []string // KEY=VALUE, and KEY or KEY=FILE
 
 	entry     *settings.NewEntry
 	sealFor   []age.Recipient // nil until the first secret
@@ -70,8 +75,9 @@ func addDestinationFlags(fs *flag.FlagSet) action {
 	var a addition
 	fs.StringVar(&a.name, "name", "", "`NAME` of the destination (default: its type)")
 	fs.StringVar(&a.address, "address", "", "`URL` of the destination; --url is that of a node")
-	fs.StringVar(&a.filter, "filter", "", "`FILTER` selects its alerts, instead of the shared Filter")
-	fs.Func("set", "`KEY=VALUE` any other key of its entry, such as Username=scom; may be repeated",
+	fs.Func("filter", "`FILTER` selects its alerts, instead of the shared Filter; an empty one selects all",
+		func(s string) error { a.filter = &s; return nil })
+	fs.Func("set", "`KEY=VALUE` any other key of its entry, such as Username=scom or, for a list, SyncBack=close,ticket; may be repeated",
 		func(s string) error { a.values = append(a.values, s); return nil })
 	fs.Func("secret", "`KEY[=FILE]` a secret to ask for, or to read from FILE, such as Headers.X-Key; may be repeated",
 		func(s string) error { a.secrets = append(a.secrets, s); return nil })
@@ -82,7 +88,7 @@ func (a *addition) run(t terminal, n *node, typ string, force bool) error {
 	if typ = strings.ToLower(typ); !slices.Contains(settings.TypeNames(), typ) {
 		return usageError{fmt.Errorf("the type must be %s", human.List(settings.TypeNames(), "or"))}
 	}
-	if typ == settings.TypeLAM && a.filter != "" {
+	if typ == settings.TypeLAM && a.filter != nil && *a.filter != "" {
 		return usageError{errors.New("a LAM with a Filter of its own needs entries in both MoogServers and Destinations: use config edit")}
 	}
 	current, err := n.Settings(context.Background(), 0)
@@ -93,43 +99,79 @@ func (a *addition) run(t terminal, n *node, typ string, force bool) error {
 	if a.entry, err = settings.AddDestination([]byte(current.Text), typ, name); err != nil {
 		return hinted{err, "--name gives the new one another name; scomconnector secret set and config edit change an existing one"}
 	}
+	if a.filter != nil && typ != settings.TypeLAM {
+		a.entry.Set("Filter", *a.filter)
+	}
 	if err := a.setFlags(t, n); err != nil {
 		return err
 	}
-	if a.entry.OffersSyncBack() {
-		a.offerSyncBack(t, n, typ)
-	}
-	for key, accepted := a.entry.Missing(); key != ""; key, accepted = a.entry.Missing() {
-		if err := a.ask(t, n, key, accepted); err != nil {
-			return err
-		}
+	if err := a.askMissing(t, n, typ); err != nil {
+		return err
 	}
 	p := &plan{node: n, current: current, name: "destination " + name, text: a.entry.Text(), force: force, tests: true, generated: true}
 	if err := p.compare(); err != nil {
 		return err
 	}
-	return p.apply(t)
+	if err := p.apply(t); err != nil {
+		return err
+	}
+	if (typ == settings.TypeSlack || typ == settings.TypeTeams) && n.offer(t, "Post a test message into the channel now?", true) {
+		a.postTest(t, n)
+	}
+	return nil
 }
 
-// offerSyncBack asks only at a terminal and without --yes, so that no script meets a new question.
-func (a *addition) offerSyncBack(t terminal, n *node, typ string) {
-	if n.yes || n.json || !isTerminal(t.in) {
+func (a *addition) askMissing(t terminal, n *node, typ string) error {
+	product := settings.ProductName(typ)
+	syncBack := "Shall SCOM follow when people resolve or acknowledge in " + product + ", and get the incident's number? That needs read access there."
+	if a.entry.OffersSyncBack() && n.offer(t, syncBack, false) {
+		a.entry.Set("SyncBack", "close,acknowledge,ticket")
+	}
+	for key, accepted := a.entry.Missing(); key != ""; key, accepted = a.entry.Missing() {
+		if err := a.askUntilValid(t, key, func() error { return a.ask(t, n, key, accepted) }); err != nil {
+			return err
+		}
+	}
+	const filter = "Proposed Filter, instead of the shared one: " + pagerFilter + "\nPage only for errors (Critical in SCOM) outside maintenance mode?"
+	if typ == settings.TypePagerDuty && !a.entry.Has("Filter") && n.offer(t, filter, true) {
+		a.entry.Set("Filter", pagerFilter)
+	}
+	return nil
+}
+
+// askUntilValid asks a script only once: its answers are checked with the whole entry.
+func (a *addition) askUntilValid(t terminal, key string, ask func() error) error {
+	for {
+		undo := a.entry.Checkpoint()
+		if err := ask(); err != nil || !isTerminal(t.in) {
+			return err
+		}
+		fault := a.entry.Check(key)
+		if fault == nil {
+			return nil
+		}
+		fmt.Fprintf(t.err, "%s. Try again, or press Enter to stop.\n", v1.OneLine(fault.Error()))
+		undo()
+	}
+}
+
+// postTest only warns of a failure, since the destination has been added.
+func (a *addition) postTest(t terminal, n *node) {
+	own := cmp.Or(n.own, &settings.Node{NodeID: "an operator's machine"})
+	c, _ := a.entry.Parsed(own.Dir) // the nodes have accepted it
+	all := c.AllDestinations()
+	if err := doctor.PostTest(context.Background(), c, all[len(all)-1], own.NodeID); err != nil {
+		fmt.Fprintf(t.err, "warning: the test message from this machine has failed: %s\n", v1.OneLine(err.Error()))
+		fmt.Fprintln(t.err, "hint: the destination was added; scomconnector doctor --probe-event on a node posts another message")
 		return
 	}
-	fmt.Fprintf(t.err, "Shall SCOM follow when people resolve or acknowledge in %s, and get the incident's number? That needs read access there. [y/N] ",
-		settings.ProductName(typ))
-	if line := bufio.NewScanner(t.in); line.Scan() && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line.Text()))) {
-		a.entry.Set("SyncBack", `["close", "acknowledge", "ticket"]`)
-	}
+	fmt.Fprintln(t.out, "The test message was accepted: check that the channel shows it.")
 }
 
 // setFlags quotes no value in its errors, since a secret may have been given in the wrong place.
 func (a *addition) setFlags(t terminal, n *node) error {
 	if a.address != "" {
 		a.entry.Set(a.entry.AddressKey, a.address)
-	}
-	if a.filter != "" {
-		a.entry.Set("Filter", a.filter)
 	}
 	for _, pair := range a.values {
 		key, value, is := strings.Cut(pair, "=")
@@ -138,12 +180,25 @@ func (a *addition) setFlags(t terminal, n *node) error {
 		}
 		a.entry.Set(key, value)
 	}
+	for _, key := range []string{a.entry.AddressKey, "Filter"} { // before anybody types a secret in vain
+		if err := a.entry.Check(key); err != nil && a.entry.Has(key) {
+			return fmt.Errorf("nothing was changed: %w", err)
+		}
+	}
 	for _, pair := range a.secrets {
 		key, file, _ := strings.Cut(pair, "=")
 		if !a.entry.IsSecret(key) {
 			return usageError{errors.New("--secret needs the key of a secret that this type has, such as RoutingKey or Headers.X-Key")}
 		}
-		if err := a.setSecret(t, n, key, file); err != nil {
+		from := t
+		if file != "" {
+			content, err := settings.ReadBounded(file, maxSecret)
+			if err != nil {
+				return hinted{fmt.Errorf("the file of --secret %s cannot be read, or is too large", key), "after = comes the name of a file, and not the secret itself"}
+			}
+			from.in = strings.NewReader(string(content))
+		}
+		if err := a.askUntilValid(from, key, func() error { return a.setSecret(from, n, key, file != "") }); err != nil {
 			return err
 		}
 	}
@@ -152,10 +207,10 @@ func (a *addition) setFlags(t terminal, n *node) error {
 
 func (a *addition) ask(t terminal, n *node, key, accepted string) error {
 	if a.entry.IsSecret(key) {
-		return a.setSecret(t, n, key, "")
+		return a.setSecret(t, n, key, false)
 	}
 	if t.attended() {
-		fmt.Fprintf(t.err, "%s (%s): ", key, accepted)
+		fmt.Fprintf(t.err, "Enter the %s (%s): ", a.entry.Label(key), accepted)
 		if line := bufio.NewScanner(t.in); line.Scan() && strings.TrimSpace(line.Text()) != "" {
 			a.entry.Set(key, strings.TrimSpace(line.Text()))
 			return nil
@@ -164,27 +219,21 @@ func (a *addition) ask(t terminal, n *node, key, accepted string) error {
 	return hinted{fmt.Errorf("nothing was changed: %s is missing", key), fmt.Sprintf("add --set %s=... (accepted: %s)", key, accepted)}
 }
 
-func (a *addition) setSecret(t terminal, n *node, key, file string) (err error) {
+func (a *addition) setSecret(t terminal, n *node, key string, fromFile bool) (err error) {
 	if a.sealFor == nil {
 		if a.sealFor, _, err = publicKeys(t, n); err != nil {
 			return err
 		}
 	}
 	switch {
-	case file != "":
-		content, err := settings.ReadBounded(file, maxSecret)
-		if err != nil {
-			return hinted{fmt.Errorf("the file of --secret %s cannot be read, or is too large", key), "after = comes the name of a file, and not the secret itself"}
-		}
-		t.in = strings.NewReader(string(content))
-	case isTerminal(t.in):
-		fmt.Fprintf(t.err, "The destination needs its %s, which is not shown while you type or paste it.\n", key)
+	case fromFile, isTerminal(t.in):
 	case a.inputUsed:
 		return hinted{fmt.Errorf("nothing was changed: %s is missing", key), "standard input holds only one secret: add --secret " + key + "=FILE"}
 	default:
 		a.inputUsed = true
 	}
-	secret, err := askSecret(t)
+	// A key is pasted, so once is enough. With --yes, a script that drives a terminal enters it twice, as for earlier releases.
+	secret, err := secretInput{prompt: "Enter the " + a.entry.Label(key), twice: n.yes || strings.HasSuffix(key, "Password")}.require(t)
 	if err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}

@@ -116,7 +116,12 @@ func recipients(keyFile string, others list) ([]age.Recipient, error) {
 
 // askSecret reads a secret that cannot be looked at afterwards.
 func askSecret(t terminal) (string, error) {
-	secret, err := secretInput{prompt: "The secret", twice: true}.read(t)
+	return secretInput{prompt: "The secret", twice: true}.require(t)
+}
+
+// require is read for a secret that must not be empty.
+func (in secretInput) require(t terminal) (string, error) {
+	secret, err := in.read(t)
 	if err == nil && secret == "" {
 		err = hinted{errors.New("no secret was given"), "type it on the terminal, or pipe it into this command"}
 	}

@@ -37,6 +37,7 @@ func printNoise(w io.Writer, r trial.NoiseReport, settingsName string) {
 		fmt.Fprintf(w, "Not counted: at least %s that cannot be decoded.\n", human.Count(r.Unreadable, "alert", "alerts"))
 	}
 	fmt.Fprintln(w, "ALERTS and ERRORS are what a line would remove. Lines overlap, so their counts do not add up.")
+	fmt.Fprintln(w, "Clauses are escaped for the settings file (config edit), and are not for --filter.")
 	for _, d := range r.Destinations {
 		fmt.Fprintf(w, "\nDestination %s: %s would be sent, including %s.\n",
 			v1.OneLine(d.Name), human.Count(d.Sent.Alerts, "alert", "alerts"), human.Count(d.Sent.Errors, "error", "errors"))

@@ -13,7 +13,8 @@ const TypeApex = "apex-aiops"
 func apexType() destinationType {
 	return destinationType{
 		name: TypeApex, product: "APEX AIOps", shape: apex.Shape, moogsoft: true,
-		keys: func(e *DestinationEntry) []key { return e.addressKeys(e.apiKeyKey()) },
+		labels: map[string]string{"Url": "endpoint URL", "ApiKey": "API key"},
+		keys:   func(e *DestinationEntry) []key { return e.addressKeys(e.apiKeyKey()) },
 		check: func(e *DestinationEntry, r *reader, path string) {
 			e.required(r, path, "ApiKey", AcceptedSecret, !e.ApiKey.IsZero())
 		},

@@ -16,6 +16,10 @@ func azureType() destinationType {
 	return destinationType{
 		name: TypeAzure, product: "Azure Monitor Logs", shape: azure.Shape, ownCertificate: true, usualSecret: "ClientSecret",
 		keys: (*DestinationEntry).azureKeys, check: (*DestinationEntry).checkAzure, kind: (*DestinationEntry).azure,
+		labels: map[string]string{
+			"Url": "ingestion endpoint", "RuleId": "immutable ID of the data collection rule", "Stream": "stream name",
+			"TenantId": "Directory (tenant) ID", "ClientId": "Application (client) ID", "ClientSecret": "client secret value",
+		},
 	}
 }
 

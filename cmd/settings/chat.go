@@ -16,7 +16,7 @@ const (
 )
 
 func slackType() destinationType {
-	t := chatType(TypeSlack, "Slack", chat.Slack, 60)
+	t := chatType(TypeSlack, "Slack", "webhook URL", chat.Slack, 60)
 	t.url = "https://hooks.slack.com"
 	t.kind = func(e *DestinationEntry, _ string) (publisher.Kind, error) {
 		if e.postsTo(slackWorkflow) {
@@ -28,11 +28,11 @@ func slackType() destinationType {
 }
 
 // teamsType keeps to the 25 cards in five minutes of the bot that posts them. The workflow itself would take more, and lose them.
-func teamsType() destinationType { return chatType(TypeTeams, "Teams", chat.Teams, 5) }
+func teamsType() destinationType { return chatType(TypeTeams, "Teams", "workflow URL", chat.Teams, 5) }
 
-func chatType(name, product string, kind publisher.Kind, perMinute int) destinationType {
+func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute int) destinationType {
 	return destinationType{
-		name: name, product: product, shape: chat.Shape, usualSecret: "UrlSecret",
+		name: name, product: product, shape: chat.Shape, usualSecret: "UrlSecret", labels: map[string]string{"UrlSecret": addressLabel},
 		sending:      Sending{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
 		lifeCycle:    chat.LifeCycle,
 		keys:         func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey()) },

@@ -298,18 +298,22 @@ func (c *checker) cluster(s *Cluster) {
 		} else {
 			c.pair(path+".ClientCertFile", d.ClientCertFile, d.ClientCertFile)
 		}
-		if check := typeNamed(d.Type).checkSecrets; check != nil {
-			check(&d, c, path)
-		}
-		if _, err := d.UrlSecret.Resolve(); err != nil {
-			continue // which is reported as for any secret
-		}
-		_, err := d.urlSecret()
-		if why, ok := errors.AsType[publisher.URLSecretError](err); ok {
-			c.fault(path+".UrlSecret", "%s", string(why))
-		} else if err != nil {
-			c.fault(path+".UrlSecret", "%v", err)
-		}
+		c.destinationSecrets(&d, path)
+	}
+}
+
+func (c *checker) destinationSecrets(d *DestinationEntry, path string) {
+	if check := typeNamed(d.Type).checkSecrets; check != nil {
+		check(d, c, path)
+	}
+	if _, err := d.UrlSecret.Resolve(); err != nil {
+		return // which is reported as for any secret
+	}
+	_, err := d.urlSecret()
+	if why, ok := errors.AsType[publisher.URLSecretError](err); ok {
+		c.fault(path+".UrlSecret", "%s", string(why))
+	} else if err != nil {
+		c.fault(path+".UrlSecret", "%v", err)
 	}
 }
 

@@ -1,10 +1,15 @@
 package settings
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller/alert"
 	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
 )
 
 // client completes the configuration of a destination that is no LAM, with all secrets read.
@@ -60,4 +65,30 @@ func (e *DestinationEntry) proxy() (host, user, password string, err error) {
 	}
 	password, _ = u.User.Password()
 	return host, u.User.Username(), password, nil
+}
+
+// PostOwn posts one of the connector's own events without a pipeline, over a connection of its own. The error is about the settings.
+func (d Destination) PostOwn(ctx context.Context, to publisher.Config, from normalise.Config, own alert.Own, m *publisher.Metrics) (alert.Delivery, error) {
+	if from.Shape = d.Shape(); from.Shape == normalise.Listed {
+		from.Mapping = d.Mapping
+	}
+	encoder, err := normalise.Compile(from)
+	if err != nil {
+		return alert.Delivery{}, err
+	}
+	body, err := encoder.AppendOwn(nil, own)
+	if err != nil {
+		return alert.Delivery{}, err
+	}
+	dest, err := publisher.New(to, hclog.NewNullLogger(), m)
+	if err != nil {
+		return alert.Delivery{}, err
+	}
+	defer dest.Close()
+	events := []alert.Event{{Kind: own.Kind, Body: body}}
+	if own.Kind == alert.KindProbe { // it must be posted and accepted, although it clears nothing
+		return dest.Publish(ctx, events, alert.PublishOptions{}), nil
+	}
+	events[0].Precaution = own.Severity == 0
+	return dest.Tracked().Publish(ctx, events, alert.PublishOptions{}), nil
 }

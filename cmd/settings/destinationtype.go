@@ -19,6 +19,8 @@ type destinationType struct {
 	url     string // the default of Url; empty: it has none
 	// usualSecret is the key that destination add asks for if the type has several ways to log on.
 	usualSecret string
+	// labels are the vendor's words for the keys that destination add asks for.
+	labels map[string]string
 	// keys are the keys besides commonKeys. It may set their defaults. Types that share a key take it from one function below.
 	keys func(e *DestinationEntry) []key
 	// check applies the rules between the type's keys. Those of Url are applied before.

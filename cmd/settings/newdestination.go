@@ -1,7 +1,9 @@
 package settings
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -19,6 +21,7 @@ type NewEntry struct {
 	path  string        // of entry
 	keys  []key
 	typ   destinationType
+	plain []string // pairs of a secret's reference and its plain: form, in JSON
 }
 
 // AddDestination begins an entry at the end of its list. The text may be masked.
@@ -77,47 +80,100 @@ func (n *NewEntry) IsSecret(path string) bool {
 	return known && k.secret && k.named == inner
 }
 
-// Set gives a key its value, which is JSON unless the key takes a text. Mistakes show when Text is parsed.
+// Set gives a key its value, as typed: see typedValue. Mistakes show when Text is parsed.
 func (n *NewEntry) Set(path, value string) {
 	v := n.entry
 	for _, name := range strings.SplitN(path, ".", 2) {
 		v = memberOf(v, name)
 	}
 	v.Value = hujson.String(value)
-	if k, known := find(n.keys, path); known && !slices.Equal(k.schema().Type, []string{"string"}) && json.Valid([]byte(value)) {
-		parsed, _ := hujson.Parse([]byte(value)) // it is valid
-		v.Value = parsed.Value
+	if k, known := find(n.keys, path); known {
+		v.Value = typedValue(k.schema(), value)
 	}
 	if all := n.entry.Value.(*hujson.Object).Members; len(all) > 1 {
 		all[len(all)-1].Name.BeforeExtra = []byte(" ")
 	}
 }
 
+// typedValue reads JSON, unless the key takes a text. A list may also be a,b or [a,b], since Windows' shells drop quotation marks.
+func typedValue(s *jsonSchema, text string) hujson.ValueTrimmed {
+	isText, isList := slices.Equal(s.Type, []string{"string"}), s.Items != nil
+	if v, _ := hujson.Parse([]byte(text)); json.Valid([]byte(text)) && !isText && (!isList || v.Value.Kind() != '0') {
+		return v.Value
+	}
+	if !isList || strings.Contains(text, `"`) || strings.HasPrefix(text, "['") { // mistyped JSON must not become names that match nothing
+		return hujson.String(text)
+	}
+	if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
+		text = text[1 : len(text)-1]
+	}
+	list := new(hujson.Array)
+	for item := range strings.SplitSeq(text, ",") {
+		list.Elements = append(list.Elements, hujson.Value{Value: typedValue(s.Items, strings.TrimSpace(item))})
+	}
+	return list
+}
+
 // SetSecret is Set for the reference to a secret. A secret address also gives Url its host, so that nobody has to paste it visibly.
 func (n *NewEntry) SetSecret(path, secret, reference string) {
-	if u, err := url.Parse(trimmed(secret)); err == nil && path == "UrlSecret" && u.Host != "" && !n.has("Url") {
+	if u, err := url.Parse(trimmed(secret)); err == nil && path == "UrlSecret" && u.Host != "" && !n.Has("Url") {
 		n.Set("Url", u.Scheme+"://"+u.Host)
 	}
 	n.Set(path, reference)
+	n.plain = append(n.plain, string(hujson.String(reference)), string(hujson.String("plain:"+secret)))
 }
 
-func (n *NewEntry) has(name string) bool { return members(n.entry)[name] != nil }
+// Parsed is the settings with the entry, whose new secrets can be read without a node's key. Its files are in dir.
+func (n *NewEntry) Parsed(dir string) (*Cluster, Faults) {
+	return ParseCluster("", []byte(strings.NewReplacer(n.plain...).Replace(string(WithoutMasks(n.Text())))), Options{Dir: dir})
+}
+
+// Checkpoint returns a function that undoes all later changes.
+func (n *NewEntry) Checkpoint() (undo func()) {
+	before := n.entry.Clone()
+	return func() { *n.entry = before }
+}
+
+// Check says what is wrong with the value of a key, while other keys may still be missing.
+func (n *NewEntry) Check(name string) error {
+	c, faults := n.Parsed("")
+	report := Report{Faults: append(faults, c.Useless()...)}
+	if name == "UrlSecret" && !n.Has("Url") {
+		return errors.New(n.Label(name) + ": is not a whole address that begins with https://")
+	}
+	if last := len(c.Destinations) - 1; last >= 0 && n.typ.name != TypeLAM {
+		(&checker{report: &report, line: func(string) int { return 0 }}).destinationSecrets(&c.Destinations[last], n.path)
+	}
+	for _, f := range report.Faults {
+		if f.Key == n.path+"."+name || f.Key == n.path+".Url" && name == "UrlSecret" { // see SetSecret
+			f.Key = n.Label(name)
+			return errors.New(f.WithoutPlace())
+		}
+	}
+	return nil
+}
+
+// Label is what the vendor calls the value of a key.
+func (n *NewEntry) Label(name string) string { return cmp.Or(n.typ.labels[name], name) }
+
+// Has reports whether the key is set.
+func (n *NewEntry) Has(name string) bool { return members(n.entry)[name] != nil }
 
 // Missing is the next key that the entry needs, with its accepted values; empty if there is none. The type's own checks decide that.
 func (n *NewEntry) Missing() (name, accepted string) {
 	switch {
-	case n.typ.usualSecret == "UrlSecret" && !n.has("Url") && !n.has("UrlSecret"):
+	case n.typ.usualSecret == "UrlSecret" && !n.Has("Url") && !n.Has("UrlSecret"):
 		return "UrlSecret", ""
-	case n.typ.url == "" && !n.has(n.AddressKey):
+	case n.typ.url == "" && !n.Has(n.AddressKey):
 		return n.AddressKey, "an address that begins with http:// or https://"
 	}
-	_, faults := ParseCluster("", WithoutMasks(n.Text()), Options{})
+	_, faults := n.Parsed("")
 	for _, f := range faults {
 		name := strings.TrimPrefix(f.Key, n.path+".")
 		if f.Key == n.path { // it has no way to log on
 			name = n.typ.usualSecret
 		}
-		if _, known := find(n.keys, name); known && strings.HasPrefix(f.Key, n.path) && !n.has(name) {
+		if _, known := find(n.keys, name); known && strings.HasPrefix(f.Key, n.path) && !n.Has(name) {
 			return name, f.Accepted
 		}
 	}

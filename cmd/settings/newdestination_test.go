@@ -86,3 +86,27 @@ func TestATestFindsAWrongSecretAndClaimsNoMoreThanItKnows(t *testing.T) {
 		}
 	}
 }
+
+func TestAListTakesPlainValues(t *testing.T) {
+	for _, c := range []struct{ typ, key, typed, want string }{
+		{TypeServiceNow, "SyncBack", "close", `["close"]`},
+		{TypeServiceNow, "SyncBack", "close, ticket", `["close","ticket"]`},
+		{TypeServiceNow, "SyncBack", "[close,ticket]", `["close","ticket"]`},
+		{TypeServiceNow, "SyncBack", "[]", `[]`},
+		{TypeWebhook, "Groups", "[EU] SQL Servers", `["[EU] SQL Servers"]`},
+		{TypeWebhook, "Groups", "2022", `["2022"]`},
+		{TypeWebhook, "Groups", `["a, b"]`, `["a, b"]`},
+		{TypeWebhook, "Groups", "null", `null`},
+		{TypeWebhook, "Computers", "['a']", `"['a']"`},
+		{TypeWebhook, "Computers", `["a"`, `"[\"a\""`},
+		{TypeWebhook, "Accept", "200", `[200]`},
+		{TypeWebhook, "Accept", "200,409", `[200,409]`},
+		{TypeWebhook, "Username", "1,2", `"1,2"`},
+	} {
+		n, _ := AddDestination([]byte("{}"), c.typ, "new")
+		n.Set(c.key, c.typed)
+		if got := string(n.Text()); !strings.Contains(got, c.want+"}") {
+			t.Errorf("%s=%s: got %s, want %s", c.key, c.typed, got, c.want)
+		}
+	}
+}

@@ -18,6 +18,7 @@ func pagerDutyType() destinationType {
 		name: TypePagerDuty, product: "PagerDuty", shape: pagerduty.Shape, url: "https://events.pagerduty.com/v2/enqueue",
 		sending:   Sending{Changes: "state", FirstStart: "now", MaxRequestsPerMinute: 120},
 		lifeCycle: pagerduty.LifeCycle,
+		labels:    map[string]string{"RoutingKey": "Integration Key", "ApiKey": "read-only REST API key"},
 		keys: func(e *DestinationEntry) []key {
 			return append(e.addressKeys(secret("RoutingKey", &e.RoutingKey), e.apiKeyKey()), e.syncBackKeys()...)
 		},

@@ -87,4 +87,4 @@ func (c *Cluster) checkSyncBack(r *reader, path string, e *DestinationEntry) {
 }
 
 // OffersSyncBack reports whether the entry could have SyncBack, and does not set it.
-func (n *NewEntry) OffersSyncBack() bool { return n.typ.syncBack != nil && !n.has("SyncBack") }
+func (n *NewEntry) OffersSyncBack() bool { return n.typ.syncBack != nil && !n.Has("SyncBack") }

@@ -47,6 +47,9 @@ type Own struct {
 	At          time.Time
 }
 
+// KindProbe is the Kind of a test event that a person has asked for.
+const KindProbe = "doctor-test"
+
 // Verdict is what a destination decided about one event.
 type Verdict uint8
 

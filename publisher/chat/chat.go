@@ -39,6 +39,9 @@ func noticeOf(e *alert.Event, listed bool) notice {
 		f.Name, f.Source, f.Text = human.Clip(f.Name, listedName), human.Clip(f.Source, listedHost), ""
 	}
 	title := f.Name + " on " + f.Source
+	if e.Kind == alert.KindProbe {
+		return notice{"Test: " + title, f.Text, f.Link}
+	}
 	if f.Severity == "" {
 		return notice{"Closed: " + title, f.Text, f.Link}
 	}

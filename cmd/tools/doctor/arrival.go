@@ -80,7 +80,7 @@ func (e *exam) probeEvent(word string, severity int) alert.Event {
 	for _, field := range []string{"signature", "external_id", "source", "source_id", "class", "type", "agent_location"} {
 		event[field] = "test-" + word + "-" + field
 	}
-	return alert.Event{Kind: "doctor-test", Body: mustJSON(event)}
+	return alert.Event{Kind: alert.KindProbe, Body: mustJSON(event)}
 }
 
 // prove posts one event to a LAM, reads it back, compares it and clears it.

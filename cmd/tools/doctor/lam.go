@@ -41,7 +41,10 @@ func (e *exam) lams(ctx context.Context) (parts []*part, jobs []func()) {
 	for _, d := range e.cluster.AllDestinations() {
 		cfg, err := e.cluster.Publisher(d)
 		if err != nil {
-			p := e.part("lam", d.Name)
+			p := e.part("destination", d.Name)
+			if d.Type == settings.TypeLAM {
+				p.kind = "lam"
+			}
 			p.add("", notTried("%v", err))
 			parts = append(parts, p)
 			continue
@@ -257,7 +260,7 @@ func (e *exam) testEvent(size int) alert.Event {
 		event["custom_info"] = map[string]any{"test": true, "padding": strings.Repeat("x", fill)}
 		body = mustJSON(event)
 	}
-	return alert.Event{Kind: "doctor-test", Body: body}
+	return alert.Event{Kind: alert.KindProbe, Body: body}
 }
 
 func mustJSON(v any) []byte {

@@ -255,7 +255,7 @@ func (p *part) tokenInClear(link, token string) {
 
 func judgePage(at string, err error) finding {
 	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
-		return finding{Warning, at + " is reachable, but has a certificate that this machine does not trust", "moobots that check certificates must trust it"}
+		return finding{Warning, at + " is reachable, but has a certificate that this machine does not trust", "browsers and senders of close requests must trust it"}
 	}
 	return judgeDial(at, err)
 }

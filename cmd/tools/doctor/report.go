@@ -55,6 +55,9 @@ func (r *Report) Print(w io.Writer) {
 		for ; i+1 < len(r.Hops) && h.Result == NotTried && sameReason(h, r.Hops[i+1]); i++ {
 			h.Step += ", " + r.Hops[i+1].Step
 		}
+		if h.Part == "lam" && h.Name == "" { // without settings, nothing says that there is a LAM
+			h.Part = "destinations"
+		}
 		line := fmt.Sprintf("%-10s %s: %s", string(h.Result), stepWords.Replace(h.where()), h.Seen)
 		if h.Do != "" {
 			line = strings.TrimSuffix(line, ".") + ". Action: " + h.Do
