@@ -15,9 +15,10 @@ type Tested struct {
 	Proven   bool        // the receiver accepts address and credentials
 	Fault    *alert.Away // why it would take no events
 	Rejected bool        // that fault is about a secret
+	Limited  *alert.Away // a rate limit has prevented the test
 }
 
-// Test tries the first address of settings that are not in use yet, with a request that has no event. The error is about the settings.
+// Test tries the first address of a destination, for the leader and for doctor, with a request that has no event. The error is about the settings.
 func Test(ctx context.Context, cfg Config) (Tested, error) {
 	cfg.defaults()
 	f, err := formOf(cfg)
@@ -33,7 +34,11 @@ func Test(ctx context.Context, cfg Config) (Tested, error) {
 	defer ep.transport.CloseIdleConnections()
 	out, conclusive := ep.test(ctx, cfg, &f)
 	switch {
-	case !conclusive || out.rateLimited():
+	case out.rateLimited():
+		return Tested{Limited: ep.away(out)}, nil
+	case !conclusive && cfg.Kind != nil && out.refusesAll():
+		return Tested{Fault: ep.away(out)}, nil // such as 404 to a GET: likely a fault, but no reason to refuse the secret
+	case !conclusive:
 		return Tested{}, nil
 	case out.class == accepted:
 		return Tested{Proven: true}, nil
@@ -63,6 +68,11 @@ func (ep *endpoint) test(ctx context.Context, cfg Config, f *form) (out outcome,
 	}
 	out, answered := ep.get(ctx, nil, cfg.AnswerTimeout, nil)
 	return out, !answered || out.status == http.StatusUnauthorized // any other status may be about the method
+}
+
+// refusesAll reports whether the receiver has responded with an error that is not about the request's content.
+func (o outcome) refusesAll() bool {
+	return o.status != 0 && (o.class == away || o.class == lost || o.label == labelAuth)
 }
 
 // rejectsSecret reports whether the receiver at that address, its proxy or its token endpoint has refused a secret.

@@ -135,17 +135,15 @@ func TestAWebhooksSecretsAreNotShown(t *testing.T) {
 	if !strings.Contains(got.Err.Said, "wrong Authorization") || strings.Contains(got.Err.Error()+got.Err.Said, "0123") {
 		t.Errorf("got %s (%s)", got.Err.Said, got.Err)
 	}
-	if _, err := publisher.Examine(t.Context(), toHook(l, publisher.Webhook{})); err == nil || l.Counts().Events != 0 {
-		t.Errorf("a look with a wrong key: %v, %+v", err, l.Counts())
-	}
 }
 
-func TestAWebhookIsExaminedWithoutAnEvent(t *testing.T) {
-	l := hook(t, publishertest.Webhook{})
-	found, err := publisher.Examine(t.Context(), toHook(l, publisher.Webhook{}))
-	if err != nil || !strings.Contains(found, "405") || l.Counts().Events != 0 {
-		t.Errorf("got %q, %v, %+v", found, err, l.Counts())
+// faultOfTest is nil if publisher.Test finds nothing wrong.
+func faultOfTest(t *testing.T, cfg publisher.Config) error {
+	got, err := publisher.Test(t.Context(), cfg)
+	if got.Fault != nil {
+		return got.Fault
 	}
+	return err
 }
 
 func TestHeadersThatCannotBeSentAreRefused(t *testing.T) {

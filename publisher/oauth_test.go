@@ -44,14 +44,14 @@ func TestExamineSaysWhyThereIsNoToken(t *testing.T) {
 			{"/moved", clientSecret, publisher.CauseOAuthServer},
 			{"/page", clientSecret, publisher.CauseOAuthServer},
 		} {
-			_, err := publisher.Examine(t.Context(), oauthConfig(server.URL, c.path, c.secret))
+			err := faultOfTest(t, oauthConfig(server.URL, c.path, c.secret))
 			away, _ := errors.AsType[*alert.Away](err)
 			if (err == nil) != (c.want == "") || away != nil && (away.Cause != c.want || strings.Contains(fmt.Sprint(away, away.Said), "s3cret")) {
 				t.Errorf("%s with %q, in the form %t: %v, want the cause %q and no secret", c.path, c.secret, inForm, err, c.want)
 			}
 		}
 		server.Close()
-		_, err := publisher.Examine(t.Context(), oauthConfig(server.URL, "/token", clientSecret))
+		err := faultOfTest(t, oauthConfig(server.URL, "/token", clientSecret))
 		if away, _ := errors.AsType[*alert.Away](err); away == nil || away.Cause != publisher.CauseOAuthServer {
 			t.Errorf("without a server: %v, want the cause %q", err, publisher.CauseOAuthServer)
 		}

@@ -41,8 +41,8 @@ func TestATableOfServiceNowGivesNoReceipt(t *testing.T) {
 	} {
 		address, requests := answering(t, c.status, c.body)
 		cfg := publisher.Config{Name: "now", Kind: servicenow.Kind{Key: rightKey}, LAMs: []publisher.LAM{{URL: address + c.path}}}
-		if _, err := publisher.Examine(t.Context(), cfg); (err == nil) != (c.want == alert.Accepted) {
-			t.Errorf("%q: Examine returns %v", c.path, err)
+		if err := faultOfTest(t, cfg); (err == nil) != (c.want == alert.Accepted) {
+			t.Errorf("%q: Test finds %v", c.path, err)
 		}
 		got := destination(t, cfg).Publish(t.Context(), []alert.Event{{Body: []byte("{}")}}, noOptions)
 		if got.Verdicts[0] != c.want || got.Err != nil && got.Err.Cause != servicenow.CauseAddress || requests.Load() != c.requests {

@@ -67,7 +67,7 @@ func TestAVendorsWrongKeyOrAddressIsNamed(t *testing.T) {
 			c.server.Serve(ln)
 			defer c.server.Close()
 			cfg := publisher.Config{Name: "vendor", Kind: c.kind, LAMs: []publisher.LAM{{URL: "http://" + ln.Addr().String(), URLSecret: c.secret}}}
-			_, err := publisher.Examine(t.Context(), cfg)
+			err := faultOfTest(t, cfg)
 			if c.want == "" {
 				if _, isPager := c.kind.(pagerduty.Kind); err != nil || !isPager && c.server.Counts().Events > 0 {
 					t.Errorf("got %v and %d events, want neither", err, c.server.Counts().Events)

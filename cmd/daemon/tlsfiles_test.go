@@ -174,7 +174,11 @@ func loadAsANode(t *testing.T, dir, key string) error {
 			continue
 		}
 		// The log-on fails in any case: for the file, or later for the server, which speaks no TLS.
-		if _, err := publisher.Examine(t.Context(), cfg); strings.Contains(err.Error(), filepath.Join(dir, azurePair)) {
+		got, err := publisher.Test(t.Context(), cfg)
+		if got.Fault != nil {
+			err = got.Fault
+		}
+		if strings.Contains(err.Error(), filepath.Join(dir, azurePair)) {
 			note(nil, err)
 		}
 	}

@@ -28,7 +28,7 @@ The first line says which settings were tested: the file that --config names, el
 file. The last line counts failures, warnings and skipped checks. A skipped check shows "not tried".
 
 It changes nothing and sends no alert. It logs on once to each web console, and not at all while logons are paused to
-avoid a lockout.`,
+avoid a lockout. A password that a proxy or a destination rejects is not tried again.`,
 	notes: `The JSON is {"node","version","time","ok","text","hops":[{"part","name","step","result","seen","do","ms"}]}; result is
 "ok", "warning", "fail" or "not tried". Fields may be added, but are never renamed.
 

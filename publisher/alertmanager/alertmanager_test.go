@@ -3,7 +3,6 @@ package alertmanager_test
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"io"
 	"maps"
 	"net/http"
@@ -32,9 +31,9 @@ func TestExamineFindsAlertmanagerOrSaysThatTheAddressIsWrong(t *testing.T) {
 		"": alertmanager.CausePath, "/am/api/v1/alerts": alertmanager.CausePath, "/portal": alertmanager.CausePath,
 	} {
 		cfg := publisher.Config{Name: "am", Kind: alertmanager.Kind{}, LAMs: []publisher.LAM{{URL: server.URL + path}}}
-		_, err := publisher.Examine(t.Context(), cfg)
-		if away, _ := errors.AsType[*alert.Away](err); (err == nil) != (want == "") || away != nil && away.Cause != want {
-			t.Errorf("%q: %v, want the cause %q", path, err, want)
+		got, err := publisher.Test(t.Context(), cfg)
+		if err != nil || got.Proven != (want == "") || got.Fault != nil && got.Fault.Cause != want {
+			t.Errorf("%q: %+v, %v, want the cause %q", path, got, err, want)
 		}
 	}
 }

@@ -224,8 +224,8 @@ func TestWhatIsWrongWithAzureIsSaid(t *testing.T) {
 				c.cause != "" && got.Err.Cause != c.cause || !strings.Contains(got.Err.Said, c.said) {
 				t.Errorf("status %d\nwhat %s\ndo   %s\nsaid %s", got.Err.Status, got.Err.What, got.Err.Cause, got.Err.Said)
 			}
-			if found, err := publisher.Examine(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), c.what) {
-				t.Errorf("Examine: %q, %v", found, err)
+			if found, err := publisher.Test(t.Context(), cfg); !strings.Contains(fmt.Sprint(found.Fault, found.Limited), c.what) {
+				t.Errorf("Test: %+v, %v", found, err)
 			}
 			if n := a.Counts().Events; n != 0 {
 				t.Errorf("%d rows in the table", n)
@@ -285,11 +285,11 @@ func TestOneRefusedRowStopsNoOther(t *testing.T) {
 }
 
 // A wrong table and a daily cap are answered like success. Only the log of the rule tells.
-func TestExamineLeavesNoRow(t *testing.T) {
+func TestATestLeavesNoRow(t *testing.T) {
 	a, cfg := workspace(t, publishertest.Azure{})
-	found, err := publisher.Examine(t.Context(), cfg)
-	if err != nil || !strings.Contains(found, "are correct") {
-		t.Errorf("got %q, %v", found, err)
+	found, err := publisher.Test(t.Context(), cfg)
+	if err != nil || !found.Proven {
+		t.Errorf("got %+v, %v", found, err)
 	}
 	if c := a.Counts(); c.Requests != 1 || c.Events != 0 {
 		t.Errorf("got %+v, want one request and no row", c)

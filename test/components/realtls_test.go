@@ -264,14 +264,14 @@ func (f *fronts) ask(t *testing.T, address string) map[string]string {
 	return said
 }
 
-// doctor returns the failures and warnings that doctor finds if the server is the console, the LAM and a webhook.
+// doctor returns the failures and warnings that doctor finds if the server is the console, the LAM and APEX, which gets a GET.
 func (f *fronts) doctor(t *testing.T, p *rig.Plant, address string) map[string]string {
 	t.Helper()
 	dir := p.Procs[0].Dir
 	p.Put(filepath.Join(dir, "SCOMConnectorConfig.json"), fmt.Sprintf(`{
 		"ScomServers": [{"ScomAddressHost": "sim", "Url": "%s/OperationsManager", "CaFile": %q, "UserId": "alice", "Password": "plain:secret"}],
 		"MoogServers": [{"MoogUrl": "%[1]s/events/scom", "MoogPublicKey": %[2]q}],
-		"Destinations": [{"Name": "hook", "Type": "webhook", "Url": %[1]q, "CaFile": %[2]q}]}`, address, f.cert))
+		"Destinations": [{"Name": "apex", "Type": "apex-aiops", "ApiKey": "plain:k3y", "Url": %[1]q, "CaFile": %[2]q}]}`, address, f.cert))
 	_, out := rig.RunProgram(t, nil, "doctor", "--json", "--node", filepath.Join(dir, "node.json"))
 	var report doctor.Report
 	if err := json.NewDecoder(strings.NewReader(out)).Decode(&report); err != nil {

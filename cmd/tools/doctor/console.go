@@ -36,7 +36,7 @@ func (e *exam) consoles(ctx context.Context) ([]*part, func()) {
 		return nothing(err.Error())
 	}
 	local := sdk.NewLocal(e.node.SDK("", hclog.NewNullLogger()))
-	cfg.SDK, cfg.Capture = local.Dial, e.opt.capture
+	cfg.SDK, cfg.Capture, cfg.Lockout = local.Dial, e.opt.capture, e.lockout
 	client, err := scom.New(cfg, hclog.NewNullLogger())
 	if err != nil {
 		return nothing(err.Error())

@@ -11,6 +11,7 @@ import (
 	"scomconnector/api/client"
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/lockout"
 	"scomconnector/poller/scom/capture"
 	"scomconnector/poller/scom/rest"
 )
@@ -48,6 +49,7 @@ type exam struct {
 	cluster *settings.Cluster // nil: there are none that can be used
 	why     string            // why not
 	live    *running
+	lockout *lockout.Guard // for the accounts at proxies and destinations
 }
 
 // part collects the hops of one server; only its own goroutine touches it.
@@ -102,7 +104,7 @@ func (p *part) works() bool {
 func Run(ctx context.Context, opt Options) Report {
 	ctx, cancel := context.WithTimeout(ctx, all)
 	defer cancel()
-	e := &exam{opt: opt}
+	e := &exam{opt: opt, lockout: &lockout.Guard{Once: true}}
 	checked := e.read()
 	r := Report{Version: opt.Version, Time: time.Now().UTC()}
 	node := e.part("node", "")

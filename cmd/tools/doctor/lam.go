@@ -49,6 +49,7 @@ func (e *exam) lams(ctx context.Context) (parts []*part, jobs []func()) {
 			parts = append(parts, p)
 			continue
 		}
+		cfg.Lockout = e.lockout
 		if d.Type != settings.TypeLAM {
 			p := e.part("destination", d.Name)
 			parts, jobs = append(parts, p), append(jobs, func() { p.destination(ctx, d, cfg) })
@@ -125,7 +126,8 @@ const mostPage = 64 << 10
 func (p *part) get(ctx context.Context, r route, hasUser bool) {
 	ctx, cancel := context.WithTimeout(ctx, 2*step)
 	defer cancel()
-	tr := &http.Transport{TLSClientConfig: r.tls.Clone(), DisableKeepAlives: true, Proxy: http.ProxyURL(r.proxy)}
+	tr := &http.Transport{TLSClientConfig: r.tls.Clone(), DisableKeepAlives: true}
+	netfault.UseProxy(tr, r.proxy)
 	defer tr.CloseIdleConnections()
 	var lacked atomic.Bool // it asked for a client certificate, and there is none
 	tr.TLSClientConfig.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
@@ -140,10 +142,14 @@ func (p *part) get(ctx context.Context, r route, hasUser bool) {
 	}
 	req.Header.Set("User-Agent", "scomconnector doctor")
 	start := time.Now()
-	res, err := netfault.RoundTrip(tr, req)
+	res, err := netfault.RoundTrip(p.guarded(r, tr), req)
 	if err != nil {
 		what, do := publisher.Explain(err)
-		p.add("path", finding{Fail, "GET got no response: it " + what, cmp.Or(do, alert.CauseLAMServer.Do())})
+		f := finding{Fail, "GET got no response: it " + what, cmp.Or(do, alert.CauseLAMServer.Do())}
+		if netfault.ProxyRejects(err) {
+			f = p.judgeProxy(r, err)
+		}
+		p.add("path", f)
 		p.skip("there was no response", "clock")
 		return
 	}
@@ -153,14 +159,11 @@ func (p *part) get(ctx context.Context, r route, hasUser bool) {
 	html := strings.Contains(strings.ToLower(res.Header.Get("Content-Type")), "html") || strings.HasPrefix(strings.TrimSpace(string(body)), "<")
 	to := "elsewhere"
 	if u, err := res.Location(); err == nil {
-		to = u.Host + u.Path // a query may hold a key
+		to = netfault.ProxySecrets(r.proxy).Hide(u.Host + u.Path) // a query may hold a key
 	}
 	f := judgeGet(res.StatusCode, html, to, hasUser)
 	if lacked.Load() && html && netfault.RefusesStranger(res.StatusCode) {
 		f = finding{Warning, fmt.Sprintf("it asks for a TLS client certificate, and then rejects a GET (HTTP %d)", res.StatusCode), alert.CauseLAMMayWant.Do()}
-	}
-	if r.proxy != nil && res.StatusCode == http.StatusProxyAuthRequired {
-		f = judgeProxy(r, res)
 	}
 	p.timed("path", f, start)
 	date, err := http.ParseTime(res.Header.Get("Date"))

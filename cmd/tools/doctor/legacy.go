@@ -12,7 +12,7 @@ import (
 
 // legacy finds out why a server refuses the handshake, which Windows never says: it offers the versions and cipher suites that a
 // node does not use, and stops when the server has chosen. Nothing else is sent. The zero finding: these are not the reason.
-func legacy(ctx context.Context, r route) finding {
+func (p *part) legacy(ctx context.Context, r route) finding {
 	ctx, cancel := context.WithTimeout(ctx, step)
 	defer cancel()
 	first := r.target
@@ -24,7 +24,7 @@ func legacy(ctx context.Context, r route) finding {
 		return finding{}
 	}
 	defer conn.Close()
-	if r.proxy != nil && tunnel(ctx, conn, r).result != "" {
+	if r.proxy != nil && p.tunnel(ctx, conn, r) != nil {
 		return finding{}
 	}
 	var found finding

@@ -24,6 +24,7 @@ func (p *part) syncBack(ctx context.Context, d settings.Destination) {
 	var api *publisher.Querier
 	s, err := p.exam.cluster.SyncBack(d)
 	if err == nil {
+		s.API.Lockout = p.exam.lockout
 		api, err = publisher.NewQuerier(s.API)
 	}
 	if err == nil {

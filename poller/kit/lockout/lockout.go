@@ -28,6 +28,9 @@ const (
 
 // Guard counts the rejections of one node, in memory. The zero value is ready, and nil never pauses. It is safe for concurrent use.
 type Guard struct {
+	// Once stops all uses of an account at its first rejection. It is for a command, whose failures add to those of the nodes.
+	Once bool
+
 	mu      sync.Mutex // guards what follows, and the records
 	records map[use]*record
 	lifted  chan struct{} // see Paused
@@ -55,8 +58,8 @@ type record struct {
 
 // Paused is the error of a request that was not sent, or whose rejection has begun a pause.
 type Paused struct {
-	Until  time.Time
-	Err    error // the last rejection: a *Rejected, or that of a proxy
+	Until  time.Time // zero with Guard.Once
+	Err    error     // the last rejection: a *Rejected, or that of a proxy
 	Sent   bool
 	Lifted <-chan struct{} // closed when the pause may have ended early
 	owner  string
@@ -67,6 +70,9 @@ func (p *Paused) Unwrap() error { return p.Err }
 
 // Note follows the words for the rejection.
 func (p *Paused) Note() string {
+	if p.Until.IsZero() {
+		return "; the account was rejected for " + p.owner + ", and is not tried again, to avoid a lockout"
+	}
 	return "; logons are paused until " + p.Until.UTC().Format("15:04:05 UTC") + " to avoid a lockout (to retry now: scomconnector try " + p.owner + ")"
 }
 
@@ -90,6 +96,12 @@ func (g *Guard) paused(u use) *Paused {
 	for other, r := range g.records {
 		if other.account != u.account || r.count == 0 {
 			continue
+		}
+		if g.Once {
+			if other.proxy == "" && other != u {
+				return &Paused{Err: new(Rejected), owner: other.owner} // without the response, which may repeat secrets that only its owner can hide
+			}
+			return &Paused{Err: r.err, owner: other.owner}
 		}
 		if u.proxy != "" && other.proxy == u.proxy && !r.local {
 			atProxy, err = atProxy+1, cmp.Or(err, r.err)
@@ -135,7 +147,7 @@ func (g *Guard) admit(uses []use, mayWait bool) (end func(), _ *Paused, trying <
 		if u.password == "" {
 			continue
 		}
-		own := cmp.Or(g.records[u], &record{last: time.Now(), first: u.proxy != ""})
+		own := cmp.Or(g.records[u], &record{last: time.Now(), first: u.proxy != "" || g.Once})
 		g.records[u] = own
 		if p := g.paused(u); p != nil {
 			own.first = true

@@ -3,6 +3,7 @@ package lockout
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"io"
 	"net/http"
 	"net/http/httptrace"
@@ -40,8 +41,7 @@ func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		atServer = use{account{user, password}, t.Owner, req.Method + " " + t.Address, ""}
 	}
 	if t.Proxy != nil {
-		password, _ := t.Proxy.User.Password()
-		atProxy = use{account{t.Proxy.User.Username(), password}, t.Owner, req.URL.Host, t.Proxy.Host}
+		atProxy = t.proxyUse(req.URL.Host)
 	}
 	end, paused := g.begin(req.Context(), []use{atProxy, atServer})
 	if paused != nil {
@@ -62,6 +62,26 @@ func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		g.accept(atServer)
 	}
 	return res, err
+}
+
+func (t Transport) proxyUse(host string) use {
+	password, _ := t.Proxy.User.Password()
+	return use{account{t.Proxy.User.Username(), password}, t.Owner, host, t.Proxy.Host}
+}
+
+// Tunnel calls connect, which logs on at the proxy without Next, unless its account is paused.
+func (t Transport) Tunnel(ctx context.Context, host string, connect func() error) error {
+	g, u := cmp.Or(t.Guard, new(Guard)), t.proxyUse(host)
+	end, paused := g.begin(ctx, []use{u})
+	if paused != nil {
+		return paused
+	}
+	defer end()
+	err := connect()
+	if netfault.ProxyRejects(err) {
+		_ = g.reject(u, err) // the next caller gets the pause
+	}
+	return err
 }
 
 // throughProxy sends the request, and notes what the proxy has made of its account.
