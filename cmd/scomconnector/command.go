@@ -12,16 +12,15 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// group is a heading of --help.
+// group is a heading of help all.
 type group string
 
 const (
-	everydayGroup group = "Everyday"
-	runGroup      group = "Run"
-	setUpGroup    group = "Set up"
-	operateGroup  group = "Operate"
-	deliverGroup  group = "Fix deliveries"
-	agentsGroup   group = "For SCOM's administrators"
+	runGroup     group = "Run"
+	setUpGroup   group = "Set up"
+	operateGroup group = "Operate"
+	deliverGroup group = "Fix deliveries"
+	agentsGroup  group = "For SCOM's administrators"
 )
 
 // command is one command, or a subcommand such as "issue" of "cert".
@@ -113,25 +112,35 @@ func (c *command) noSub(args []string) error {
 	return usageError{fmt.Errorf("%s has no subcommand %q%s", c.name, clip(args[0], 40), cmp.Or(didYouMean(args[0], c.name, c.subs), ": it has "+all))}
 }
 
-func printHelp(w io.Writer) {
-	fmt.Fprint(w, `scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations.
+const (
+	helpHead    = "scomconnector forwards alerts from Microsoft SCOM to Moogsoft and other destinations.\n\nusage: scomconnector COMMAND [flags]\n"
+	commandLine = "  %-13s %s\n"
+)
 
-usage: scomconnector COMMAND [flags]
-`)
-	before := group("")
+// printHelp is plain --help, which fits one screen.
+func printHelp(w io.Writer) {
 	all := commands()
-	for _, name := range slices.Backward(everyday) {
-		if i := slices.IndexFunc(all, func(c command) bool { return c.name == name }); i >= 0 {
-			all[i].group = everydayGroup
-			all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
+	section := func(title string, names []string) {
+		fmt.Fprintf(w, "\n%s\n", title)
+		for _, name := range names {
+			fmt.Fprintf(w, commandLine, name, all[slices.IndexFunc(all, func(c command) bool { return c.name == name })].short)
 		}
 	}
-	for _, c := range all {
+	fmt.Fprint(w, helpHead)
+	section("The first day", firstDay)
+	section("Every day", everyday)
+	fmt.Fprint(w, "\nscomconnector COMMAND --help shows its own flags and an example.\nscomconnector help all lists all commands.\n")
+}
+
+func printAllHelp(w io.Writer) {
+	fmt.Fprint(w, helpHead)
+	before := group("")
+	for _, c := range commands() {
 		if c.group != before {
 			before = c.group
 			fmt.Fprintf(w, "\n%s\n", c.group)
 		}
-		fmt.Fprintf(w, "  %-13s %s\n", c.name, c.short)
+		fmt.Fprintf(w, commandLine, c.name, c.short)
 	}
 	fmt.Fprint(w, "\nFlags of all commands that connect to a running node\n")
 	addressFlags().VisitAll(func(f *flag.Flag) { printFlag(w, f, nil) })
@@ -191,7 +200,7 @@ func (c *command) printFlags(w io.Writer) {
 	type flagOf struct{ name, usage string }
 	var flags []*flag.Flag
 	owners := map[flagOf][]string{}
-	elsewhere := []*elsewhereFlags{{flags: addressFlags(), where: "the node to connect to, see scomconnector --help"}}
+	elsewhere := []*elsewhereFlags{{flags: addressFlags(), where: "the node to connect to, see scomconnector help all"}}
 	if c.name != gatewayCommand.name {
 		elsewhere = append(elsewhere, &elsewhereFlags{flags: flag.NewFlagSet("", flag.ContinueOnError), where: "of the SDK gateway, " +
 			"see scomconnector gateway --help"})

@@ -120,8 +120,11 @@ func complete(t terminal, words []string) {
 
 // candidates are all words that may follow the typed ones.
 func candidates(typed []string, word string) (all []string) {
-	if len(typed) == 0 || typed[0] == "help" {
+	if len(typed) == 0 {
 		return spellings("", commands())
+	}
+	if typed[0] == "help" {
+		return append(spellings("", commands()), "all\tlist all commands")
 	}
 	afterCommand := len(typed) == 1
 	typed = canonical(typed)

@@ -54,7 +54,7 @@ func isTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// commands in the order of --help. Each has a file of its own.
+// commands in the order of help all. Each has a file of its own.
 func commands() []command {
 	return []command{
 		runCommand, gatewayCommand, demoCommand, versionCommand,
@@ -66,8 +66,11 @@ func commands() []command {
 	}
 }
 
-// everyday are the commands that --help shows first.
-var everyday = []string{"status", "trace", "parked", "config", "secret", "destination", "maintenance", "doctor"}
+// The commands that plain --help shows.
+var (
+	firstDay = []string{"demo", "init", "destination", "doctor", "members", "join", "backup"}
+	everyday = []string{"status", "trace", "parked", "config", "secret", "maintenance"}
+)
 
 // usageError makes the process exit 2.
 type usageError struct{ err error }
@@ -89,6 +92,10 @@ var errReported = errors.New("already reported")
 
 func dispatch(args []string, t terminal) int {
 	if len(args) > 1 && args[0] == "help" {
+		if args[1] == "all" {
+			printAllHelp(t.out)
+			return exitOK
+		}
 		args = []string{args[1], "--help"}
 	}
 	args = canonical(args)
@@ -112,7 +119,7 @@ func dispatch(args []string, t terminal) int {
 			return report(t, &c, c.run(t, rest))
 		}
 	}
-	fmt.Fprintf(t.err, "error: there is no command %q%s\nhint: scomconnector --help lists them all\n", name, didYouMean(name, "", commands()))
+	fmt.Fprintf(t.err, "error: there is no command %q%s\nhint: scomconnector help all lists the commands\n", name, didYouMean(name, "", commands()))
 	return exitUsage
 }
 

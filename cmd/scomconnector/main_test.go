@@ -250,12 +250,18 @@ func words(line string) []string {
 	return out
 }
 
-// Every command is in the general help, explains each of its
+func TestPlainHelpFitsOneScreen(t *testing.T) {
+	if out, _, _ := typed("", "--help"); strings.Count(out, "\n") > 30 || !strings.Contains(out, "help all") {
+		t.Errorf("got\n%s\nwant at most 30 lines, which name help all", out)
+	}
+}
+
+// Every command is in help all, explains each of its
 // flags, shows an example, and has a transcript of its help.
 func TestEveryCommandExplainsItself(t *testing.T) {
 	var help bytes.Buffer
-	if code := dispatch([]string{"--help"}, terminal{strings.NewReader(""), &help, &help}); code != exitOK {
-		t.Errorf("--help exits %d, want %d", code, exitOK)
+	if code := dispatch([]string{"help", "all"}, terminal{strings.NewReader(""), &help, &help}); code != exitOK {
+		t.Errorf("help all exits %d, want %d", code, exitOK)
 	}
 	transcript, err := os.ReadFile("testdata/help.txt")
 	if err != nil {
@@ -263,7 +269,7 @@ func TestEveryCommandExplainsItself(t *testing.T) {
 	}
 	for _, c := range commands() {
 		if !strings.Contains(help.String(), "  "+c.name+" ") {
-			t.Errorf("--help does not name %s", c.name)
+			t.Errorf("help all does not name %s", c.name)
 		}
 		if !strings.Contains(c.notes, "example: scomconnector "+c.name) {
 			t.Errorf("%s --help shows no example", c.name)

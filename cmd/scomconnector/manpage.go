@@ -14,7 +14,7 @@ func printManual(out io.Writer) error {
 	b.WriteString(".SH NAME\nscomconnector \\- forward alerts from Microsoft SCOM to Moogsoft and other destinations\n" +
 		".SH SYNOPSIS\n.B scomconnector\n.I COMMAND\n[flags]\n")
 	var general bytes.Buffer
-	printHelp(&general)
+	printAllHelp(&general)
 	literal(&b, "DESCRIPTION", general.String())
 	for _, c := range commands() {
 		var help bytes.Buffer

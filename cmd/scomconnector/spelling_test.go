@@ -33,7 +33,7 @@ func TestOtherSpellingsDoTheSame(t *testing.T) {
 
 func TestTheCommandLineHelpsWithSpellings(t *testing.T) {
 	for line, want := range map[string]string{
-		"/?": "[flags]\n\nEveryday\n  status", "parked /?": "parked = parked list", "help restore": "usage: scomconnector join",
+		"/?": "[flags]\n\nThe first day\n  demo", "parked /?": "parked = parked list", "help restore": "usage: scomconnector join",
 		"stauts": "did you mean status?", "STATUS": "did you mean status?", "upgrade": "did you mean upgrade-check?",
 		"rollback": "did you mean config rollback?", "members lsit": "did you mean list?", "config eidt": "did you mean edit?",
 		"banana": "\"banana\"\nhint", "parked banana": "it has list", "members --json list": "write list before the flags",

@@ -112,12 +112,12 @@ func TestTheManualsLinksResolve(t *testing.T) {
 // commandLine finds the program's command and what follows it, whatever way the program is called.
 var commandLine = regexp.MustCompile(`(?:^|\s)(?:go run )?(?:\./cmd/|\./|\.\\)?scomconnector(?:\.exe)? ([a-z][a-z-]*)((?: .*)?)$`)
 
-// Every command line that the manual shows, in blocks and in the text, is one that the program knows: the command is in --help, its
+// Every command line that the manual shows, in blocks and in the text, is one that the program knows: the command is in help all, its
 // flags in the command's own help.
 func TestTheManualsCommandLinesAreReal(t *testing.T) {
 	rig.Parallel(t)
-	_, general := rig.RunProgram(t, nil, "--help")
-	commands := map[string]string{}
+	_, general := rig.RunProgram(t, nil, "help", "all")
+	commands := map[string]string{"help": general}
 	for _, m := range regexp.MustCompile(`(?m)^  ([a-z-]+) +\S`).FindAllStringSubmatch(general, -1) {
 		_, commands[m[1]] = rig.RunProgram(t, nil, m[1], "--help")
 	}

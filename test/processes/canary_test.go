@@ -261,7 +261,7 @@ func (a *aviary) lookEverywhere(t *testing.T) {
 	}
 	a.ask("GET", "/api/v1/config?version=1", "", "Authorization", "Bearer "+canaries["ReadTokenFile"])
 	a.ask("GET", "/maintenance?token="+canaries["OperatorTokenFile"], "", "Authorization", "Bearer "+canaries["ReadTokenFile"])
-	_, help := rig.RunProgram(t, nil, "--help")
+	_, help := rig.RunProgram(t, nil, "help", "all")
 	for _, args := range [][]string{
 		{"config", "show"}, {"config", "show", "--json"}, {"status"}, {"status", "--json"}, {"members"}, {"outbox"}, {"parked", "list"}, {"maintenance", "show"},
 		{"log-level"}, {"cursors", "show"}, {"trace", "--last", "1h", "--all"}, {"simulate", a.file("SCOMConnectorConfig.json"), "--list"}, {"simulate"},
