@@ -34,7 +34,7 @@ type Form struct {
 	Bare bool
 	// Strict says that the receiver may check events against its own state: 404 can mean an unknown alert, and a refused test event proves nothing.
 	Strict bool
-	// Trial is how Examine tests address and credentials. Without one, and without Bare, it sends a GET.
+	// Trial is how Test checks address and credentials. Without one, and without Bare, it sends a GET, except to a webhook.
 	Trial Trial
 }
 

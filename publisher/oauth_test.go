@@ -25,7 +25,7 @@ func oauthConfig(server, tokenPath, secret string) publisher.Config {
 	return publisher.Config{Name: "hook", Kind: kind, LAMs: []publisher.LAM{{URL: server + "/events"}}}
 }
 
-func TestExamineSaysWhyThereIsNoToken(t *testing.T) {
+func TestATestSaysWhyThereIsNoToken(t *testing.T) {
 	for _, inForm := range []bool{false, true} {
 		tokens := &publishertest.OAuth{Path: "/token", ClientID: "scom connector", Secret: clientSecret, InForm: inForm}
 		mux := http.NewServeMux()

@@ -25,7 +25,7 @@ func serviceNow(noRole bool) *publishertest.LAM {
 	return publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: loggedOn, NoRole: noRole}).LAM
 }
 
-// Examine leaves no trace, and finds the same fault as a delivery. A delivery blames no alert, and takes no close for done.
+// Test leaves no trace, and finds the same fault as a delivery. A delivery blames no alert, and takes no close for done.
 func TestAVendorsWrongKeyOrAddressIsNamed(t *testing.T) {
 	pager := func() *publishertest.LAM { return publishertest.NewPagerDuty(rightKey).LAM }
 	archived, asleep, other := publishertest.NewSlack(), serviceNow(false), func() *publishertest.LAM {

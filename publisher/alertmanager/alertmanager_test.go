@@ -20,7 +20,7 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-func TestExamineFindsAlertmanagerOrSaysThatTheAddressIsWrong(t *testing.T) {
+func TestATestFindsAlertmanagerOrSaysThatTheAddressIsWrong(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.Handle("/am/", http.StripPrefix("/am", &publishertest.Alertmanager{}))
 	mux.HandleFunc("/portal/", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "<html><body>Welcome</body></html>") })

@@ -55,7 +55,7 @@ func TestAProxysAccountFailsOnce(t *testing.T) {
 	w.opt.ProbeLAM = true
 	for run, hops := range [][]string{
 		{"scom scom1 proxy", "lam lam1 proxy", "destination d5 proxy"},
-		{"scom scom1 log-on", "lam lam1 path", "destination d5 event"},
+		{"scom scom1 log-on", "lam lam1 path"},
 	} {
 		r := w.examine()
 		for _, where := range hops {

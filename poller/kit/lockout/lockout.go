@@ -175,7 +175,7 @@ func (g *Guard) admit(uses []use, mayWait bool) (end func(), _ *Paused, trying <
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		for _, r := range tried {
-			r.trying, r.first = nil, false
+			r.trying, r.first = nil, g.Once // with Once, only accept lets requests overlap
 		}
 		close(done)
 	}, nil, nil

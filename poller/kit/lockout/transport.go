@@ -78,7 +78,9 @@ func (t Transport) Tunnel(ctx context.Context, host string, connect func() error
 	}
 	defer end()
 	err := connect()
-	if netfault.ProxyRejects(err) {
+	if err == nil {
+		g.accept(u)
+	} else if netfault.ProxyRejects(err) {
 		_ = g.reject(u, err) // the next caller gets the pause
 	}
 	return err
