@@ -101,7 +101,7 @@ func TestTheNoiseReportCountsWhatEachDestinationSelects(t *testing.T) {
 	rig.Parallel(t)
 	const member, day = "11111111-0000-0000-0000-000000000001", 24 * time.Hour
 	s := newOldSite(t, rig.PlantOptions{SCOM: scomtest.Options{DuplicateEvery: 1, Groups: map[string][]string{"SQL": {member}, "EMEA": {member}}}}, nil)
-	s.run("simulate --noise", 0, "Read 0 alerts")
+	s.run("simulate --noise", 0, "Read 0 alerts", "not for --filter")
 	sql := scomtest.Alert{Name: "log full", PrincipalName: "sql07.contoso.com", ObjectID: member, Severity: scomtest.Error}
 	web := scomtest.Alert{Name: "slow", PrincipalName: "web01.contoso.com", Severity: scomtest.Warning}
 	s.Group.RaiseAll([]scomtest.Alert{
