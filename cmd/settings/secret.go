@@ -41,7 +41,7 @@ const maxSecretBytes = 16 << 10
 const bareSecret = "must say where the secret is kept, and not be the secret itself"
 
 var (
-	errBareSecret  = errors.New(bareSecret + ". Text that Moogsoft's connector encrypted cannot be read: enter the password again")
+	errBareSecret  = errors.New(bareSecret + ". Text that another program encrypted cannot be read: enter the password again")
 	errEmptySecret = errors.New("has nothing after the colon")
 )
 
