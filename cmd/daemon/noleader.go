@@ -224,7 +224,7 @@ func (a *noLeader) usable() *settings.Cluster {
 
 // post sends the alarm to these destinations, and returns those that took it.
 func (a *noLeader) post(ctx context.Context, cfg *settings.Cluster, to []settings.Destination, severity int, text string) (took []settings.Destination) {
-	from := ownSender{opts: a.opts, publishing: a.publishing, log: a.log, group: a.group(), cluster: a.told.Cluster, node: a.opts.Node.NodeID}
+	from := ownSender{opts: a.opts, publishing: a.publishing, group: a.group(), cluster: a.told.Cluster, node: a.opts.Node.NodeID}
 	began := time.Now()
 	event := alert.Own{Kind: noLeaderKind, Severity: severity, Headline: alert.CauseNoLeader.Headline("", ""), Description: text}
 	for i, err := range from.sendAll(ctx, noLeaderPost, cfg, to, event) {

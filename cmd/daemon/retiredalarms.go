@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
 	"scomconnector/cluster"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
@@ -115,7 +113,7 @@ func (n *node) storedAlarms(cfg *settings.Cluster) (open []openAlarm) {
 
 func (n *node) clearAlarm(ctx context.Context, cfg *settings.Cluster, a openAlarm) error {
 	from := ownSender{
-		opts: n.opts, publishing: n.publishing, log: hclog.NewNullLogger(),
+		opts: n.opts, publishing: n.publishing,
 		group: cmp.Or(cfg.ManagementGroup, a.Cluster), cluster: a.Cluster, node: n.opts.Node.NodeID,
 	}
 	to := slices.DeleteFunc(slices.Clone(cfg.AllDestinations()), func(d settings.Destination) bool { return d.Name != a.Destination })

@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
-
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
@@ -227,7 +225,7 @@ func (s *stopAlarms) post(ctx context.Context, limit time.Duration, a stopAlarm,
 		return nil, err
 	}
 	from := ownSender{
-		opts: n.opts, publishing: n.publishing, log: hclog.NewNullLogger(),
+		opts: n.opts, publishing: n.publishing,
 		group: n.live.ManagementGroup(), cluster: cmp.Or(a.Cluster, s.clusterName(cfg)), node: a.Node,
 	}
 	to := slices.DeleteFunc(slices.Clone(cfg.AllDestinations()), func(d settings.Destination) bool { return !d.TakesOwn() || slices.Contains(done, d.Name) })

@@ -281,6 +281,8 @@ func (r *Runner) destinationCandidate(d settings.Destination, cfg publisher.Conf
 			return v1.TestFailed, t.Fault.Err.Error()
 		case t.Proven:
 			return v1.TestPassed, "it accepts a request without alerts"
+		case d.Type == settings.TypeTeams, d.Type == settings.TypeSlack:
+			return v1.NotTested, "it is reachable, but only a test message shows whether it works: scomconnector doctor --probe-event posts one"
 		}
 		return v1.NotTested, "it is reachable, but only a real alert shows whether it works: scomconnector send ID --destination " + d.Name
 	}
