@@ -193,6 +193,9 @@ func unreached(base string, err error) *Error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return &Error{Message: base + " does not respond in time", Hint: "is the machine overloaded, or is a firewall blocking it?", Err: err}
 	}
+	if errors.Is(err, http.ErrSchemeMismatch) {
+		return &Error{Message: base + " serves HTTP, not HTTPS", Hint: "write the address with http://", Err: err}
+	}
 	// The URL is in the message already.
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err
@@ -205,6 +208,9 @@ func refused(base string, code int, body []byte) *Error {
 	var e v1.Error
 	if json.Unmarshal(body, &e) == nil && e.Error != "" {
 		return &Error{Code: code, Message: e.Error, Hint: e.Hint, Cause: e.Cause}
+	}
+	if code == http.StatusBadRequest && bytes.HasPrefix(body, []byte("Client sent an HTTP request to an HTTPS server")) { // from net/http
+		return &Error{Code: code, Message: base + " serves HTTPS, not HTTP", Hint: "write the address with https://"}
 	}
 	return &Error{Code: code, Message: fmt.Sprintf("%s returned %d %s", base, code, http.StatusText(code)), Hint: stranger}
 }

@@ -115,3 +115,15 @@ func TestSilentNodeEndsWithinTheDeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestTheWrongSchemeIsNamed(t *testing.T) {
+	plain, secure := httptest.NewServer(http.NotFoundHandler()), httptest.NewTLSServer(http.NotFoundHandler())
+	defer plain.Close()
+	defer secure.Close()
+	for want, base := range map[string]string{"https://": "http://" + secure.Listener.Addr().String(), "http://": "https://" + plain.Listener.Addr().String()} {
+		_, err := New(base, "").Status(t.Context())
+		if e, is := errors.AsType[*Error](err); !is || !strings.Contains(e.Hint, want) {
+			t.Errorf("%s: got %#v, want a hint at %s", base, err, want)
+		}
+	}
+}
