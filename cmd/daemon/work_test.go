@@ -265,3 +265,27 @@ func TestAHandoverForLackOfWorkHasADeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestALeaderWithoutItsSecretHandsOverOnceTheStandbyIsReady(t *testing.T) {
+	for _, text := range []string{
+		strings.Replace(settingsText(""), "plain:p", "env:SC_TEST_NO_PASSWORD", 1),
+		settingsText(`"AuthTokenRequired": true, "AuthTokenCode": "env:SC_TEST_NO_TOKEN",`),
+		settingsText(`"KeyOfANewerRelease": 1,`),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster(t, 2, "primary", "primary")
+			f.Propose(t.Context(), state.SetConfig{Text: []byte(text), At: time.Now()})
+			f.answer("secondary", cut(1))
+			n := nodeOf(f, nil)
+			defer troubled(t, n, "unused")()
+			caretaken(t, n)
+			pass(3 * time.Second)
+			early := f.handedOver()
+			f.answer("secondary", fit(1))
+			pass(2 * time.Second)
+			if got := f.handedOver(); len(early) != 0 || len(got) != 1 {
+				t.Errorf("got %q before the standby was ready, and %q afterwards, with %s", early, got, text)
+			}
+		})
+	}
+}

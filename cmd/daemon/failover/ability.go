@@ -32,6 +32,14 @@ type Ability struct {
 type Line struct {
 	Pipeline string `json:"pipeline"`
 	Lacks    string `json:"lacks"` // in an operator's words; empty: the node could deliver
+	local    bool   // see localFault; known only of this node
+}
+
+// localFault is a lack that no waiting ends: this node cannot use its settings, or a secret or file that they name.
+type localFault struct{ error }
+
+func (a Ability) lacksLocally() bool {
+	return slices.ContainsFunc(a.Lines, func(l Line) bool { return l.Lacks != "" && l.local })
 }
 
 // Can reports whether the node could deliver to the pipeline.
@@ -137,7 +145,7 @@ func (c *Controller) abilityWith(ctx context.Context, q AbilityQuestion, version
 	}
 	cfg, err := read(version)
 	if err != nil {
-		return Ability{Version: version, Lines: []Line{{Lacks: "the settings in use cannot be read by " + c.cfg.Node.NodeID + ": " + err.Error()}}}
+		return Ability{Version: version, Lines: []Line{{Lacks: "the settings in use cannot be read by " + c.cfg.Node.NodeID + ": " + err.Error(), local: true}}}
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), ProbeTime) // the next one who asks gets the answer, too
 	defer cancel()
@@ -163,6 +171,7 @@ func (c *Controller) probe(ctx context.Context, version uint64, cfg *settings.Cl
 		l := Line{Pipeline: d.Pipeline()}
 		if err := errors.Join(consoles, lams[i]); err != nil {
 			l.Lacks = c.cfg.Node.NodeID + " " + strings.ReplaceAll(err.Error(), "\n", ", and ")
+			l.local = errors.As(err, new(localFault)) || cfg.LacksSDK(c.cfg.Node) != nil
 		}
 		a.Lines = append(a.Lines, l)
 	}
@@ -173,12 +182,12 @@ func (c *Controller) probe(ctx context.Context, version uint64, cfg *settings.Cl
 func (c *Controller) reachSCOM(ctx context.Context, cfg *settings.Cluster) error {
 	consoles, err := cfg.ReadableScom()
 	if err != nil && len(consoles.Consoles) == 0 {
-		return fmt.Errorf("could not log on to SCOM: %w", err)
+		return localFault{fmt.Errorf("could not log on to SCOM: %w", err)}
 	}
 	consoles.Dial, consoles.SDK, consoles.Lockout = c.cfg.Dial, c.cfg.SDK, c.cfg.Lockout
 	client, err := scom.New(consoles, hclog.NewNullLogger())
 	if err != nil {
-		return fmt.Errorf("cannot use the SCOM servers' settings: %w", err)
+		return localFault{fmt.Errorf("cannot use the SCOM servers' settings: %w", err)}
 	}
 	defer client.Close()
 	ctx, done := context.WithCancel(ctx)
@@ -206,7 +215,7 @@ func (c *Controller) reachSCOM(ctx context.Context, cfg *settings.Cluster) error
 func (c *Controller) reachLAM(ctx context.Context, cfg *settings.Cluster, d settings.Destination) error {
 	lams, err := cfg.ReadablePublisher(d)
 	if err != nil && len(lams.LAMs) == 0 {
-		return fmt.Errorf("could not post to destination %s: %w", d.Name, err)
+		return localFault{fmt.Errorf("could not post to destination %s: %w", d.Name, err)}
 	}
 	lams.Dial = c.cfg.Dial
 	if err := publisher.Reach(ctx, lams); err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// outageBefore is how long a leader must be unable to do its work before it hands over.
+	// outageBefore is how long a leader must be unable to do its work before it hands over, unless the fault is local.
 	outageBefore = 5 * time.Minute
 	// orderAgain is the pause after a handover that failed.
 	orderAgain = time.Minute
@@ -30,22 +30,18 @@ func (c *Controller) checkWork(ctx context.Context, v cluster.View, l *lack) {
 		*l = lack{}
 		return
 	}
-	l.next = time.Now().Add(probeAgain)
 	if l.since.IsZero() {
 		l.since = time.Now()
 	}
-	if time.Since(l.since) < outageBefore && !c.lacksSDK(mine.Version) {
-		return
+	if !mine.lacksLocally() {
+		l.next = time.Now().Add(probeAgain)
+		if time.Since(l.since) < outageBefore {
+			return
+		}
 	}
 	if err := c.giveWay(ctx, v, mine.Lacks(), func(_ cluster.MemberView, theirs Ability) bool { return theirs.exceeds(mine) }); err != nil {
 		l.next = time.Now().Add(orderAgain)
 	}
-}
-
-// lacksSDK reports an outage that no waiting ends: this node has nothing to ask SCOM with.
-func (c *Controller) lacksSDK(version uint64) bool {
-	cfg, err := c.cfg.Settings.Of(version)
-	return err == nil && cfg.LacksSDK(c.cfg.Node) != nil
 }
 
 // giveWay hands over to the first other node that fits.
