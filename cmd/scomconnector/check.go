@@ -14,7 +14,8 @@ error and warning with its line. It starts nothing, and logs on only to etcd. Ru
 tests whether the service's account can read the files.
 
 Its first line says which settings it tested: the file that --config names; else the node's file before the first start, or
-if it has an edit that config reload would apply; else the settings in use.`,
+if it has an edit that config reload would apply; else the settings in use. An edit of an outdated file is an error,
+because config reload would refuse it.`,
 	notes: `The JSON is {"tested", "ok", "errors", "warnings", "notes"}.
 
 example: scomconnector check --node /etc/scomconnector/node.json`,

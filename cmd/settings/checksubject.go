@@ -30,7 +30,11 @@ func (r *Report) chooseSubject(n *Node, named string, active *Active, unknown er
 	}
 	inUse := fmt.Sprintf("version %d", active.Version)
 	file, _ := active.Compare(n)
-	if file.Unapplied() {
+	switch {
+	// Releases without a NodeDigest had no reload, so their files may always have differed. That must not stop an upgrade.
+	case file == FileDiverged && named == "" && !r.lenient && active.NodeDigest != "":
+		r.Faults = append(r.Faults, Fault{File: own, Message: "it was edited, and a reload would refuse it: " + file.Advice(own)})
+	case file.Unapplied():
 		r.Warnings = append(r.Warnings, Fault{File: own, Message: "it was edited and is not in use: " + file.Advice(own)})
 	}
 	if named == "" && file == FileEdited && !r.lenient {

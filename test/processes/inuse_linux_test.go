@@ -176,6 +176,8 @@ func TestAnOlderFileIsHarmless(t *testing.T) {
 	}
 
 	p.Edit(second.file, "class-one", "class-four")
+	second.types("check", 1, "a reload would refuse it", "config edit")
+	second.types("doctor", 0, "was edited and is not in use")
 	second.types("config reload", 1, "is not based on version 3", "config edit")
 	if err := os.Chmod(second.file, 0o644); err != nil {
 		t.Fatal(err)
