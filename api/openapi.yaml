@@ -2984,7 +2984,7 @@ components:
           description: That term's name in the log
         cause:
           type: string
-          description: formed, elected, lost, takeover, alone, transfer, maintenance, stop, failback, work or witness
+          description: formed, elected, restart, lost, takeover, alone, transfer, maintenance, stop, failback, work or witness
         reason:
           type: string
     Settings:

@@ -65,10 +65,11 @@ type Reason struct {
 // Cause is the kind of a change of leadership.
 type Cause string
 
-// The causes. All but the first five are planned handovers.
+// The causes. All but the first six are planned handovers.
 const (
 	CauseFormed      Cause = "formed"   // the first leader of a new cluster
 	CauseElected     Cause = "elected"  // the same node again
+	CauseRestart     Cause = "restart"  // an election after a planned stop had left no leader
 	CauseLost        Cause = "lost"     // the leader before was lost
 	CauseTakeover    Cause = "takeover" // by force, in a new epoch
 	CauseAlone       Cause = "alone"    // the same node goes on alone, in a new epoch

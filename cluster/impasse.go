@@ -24,6 +24,8 @@ const (
 	ImpasseCutOff      Impasse = "cut-off"      // another node leads, and this one cannot follow it
 	ImpasseMembers     Impasse = "members"      // the nodes' files name different members
 	ImpasseTwoClusters Impasse = "two-clusters" // the data folders belong to different clusters
+	ImpasseCertificate Impasse = "certificate"  // the nodes run, and the dates of a certificate keep them from connecting
+	ImpasseVoteNeeded  Impasse = "vote-needed"  // a node was taken out of Members while the others needed its vote
 	ImpasseRejoining   Impasse = "rejoining"    // this node hands its data to a newer epoch
 
 	ImpasseClaimsUnread  Impasse = "claims-unread"  // ClaimDir does not answer

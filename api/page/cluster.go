@@ -54,7 +54,7 @@ func (clusterView) Kind(c v1.Change) string {
 	return cmp.Or(map[string]string{
 		"formed": "First leader", "elected": "Re-elected", "lost": "Failover", "takeover": "Takeover", "alone": "Continued alone",
 		"transfer": "Planned failover", "maintenance": "Maintenance", "stop": "Planned stop", "failback": "Failback",
-		"work": "Leader could not deliver", "witness": "Passed on by the witness",
+		"work": "Leader could not deliver", "witness": "Passed on by the witness", "restart": "Planned restart",
 	}[c.Cause], c.Cause)
 }
 

@@ -388,7 +388,7 @@ type Change struct {
 	Term   uint64    `json:"term"`
 	Epoch  uint64    `json:"epoch"`
 	Token  string    `json:"token"` // of that term, as the log writes it
-	Cause  string    `json:"cause"` // formed, elected, lost, takeover, alone, transfer, maintenance, stop, failback, work, witness
+	Cause  string    `json:"cause"` // formed, elected, restart, lost, takeover, alone, transfer, maintenance, stop, failback, work, witness
 	Reason string    `json:"reason"`
 }
 

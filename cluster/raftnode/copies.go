@@ -72,7 +72,11 @@ func (c *contacts) rival(g greeting) string {
 	if !c.rivals(g) {
 		return ""
 	}
-	c.peers[g.NodeID].noteRival(g)
+	p := c.peers[g.NodeID]
+	p.noteRival(g)
+	if _, both := p.twin(); !both { // after a quick restart, the last answer of the stopped process is still fresh
+		return "the previous process of " + g.NodeID + " was in contact a moment ago; retrying"
+	}
 	return "another process called " + g.NodeID + " is in contact: was the machine or its data folder cloned?"
 }
 

@@ -173,7 +173,7 @@ func (p *remote) twin() (from string, is bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	k := p.Now()
-	lately := !p.rivalAt.IsZero() && time.Since(p.rivalAt) < rivalFor
+	lately := !p.rivalAt.IsZero() && time.Since(p.rivalAt) < rivalFor && p.rival.Process != p.original // its first answer may overtake its call
 	return p.rival.From, lately && k.Process == p.original && k.Seen.After(p.rivalSince.Add(peer.StatusTimeout))
 }
 

@@ -103,8 +103,10 @@ func TestTimingIsChangedNodeByNode(t *testing.T) {
 					}
 					c.Agree(10 * time.Second)
 					v := c.Node("primary").View()
-					for _, change := range v.State.Changes() {
-						if cause := cluster.Cause(change.Cause); cause == cluster.CauseLost || cause == cluster.CauseTakeover {
+					changes := v.State.Changes()
+					for i, change := range changes {
+						cause, moved := cluster.Cause(change.Cause), i+1 < len(changes) && changes[i+1].Node != change.Node
+						if cause == cluster.CauseLost || cause == cluster.CauseTakeover || cause == cluster.CauseRestart && moved {
 							t.Errorf("an unplanned change of leader: %+v", change)
 						}
 					}

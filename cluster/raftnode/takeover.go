@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,7 @@ type takeoverWatch struct {
 	followed time.Time
 	// heard is when there was last a leader of any kind.
 	heard   time.Time
+	met     time.Time // the first value of heard
 	triedAt time.Time
 	refused string // why the last attempt by itself was not made; logged when it changes
 	// won is the epoch whose claim is this node's: it must be begun, even if the other node is back
@@ -133,7 +135,7 @@ func (o *takeover) noteLeader() seen {
 	w := &o.watching
 	present := id != "" && (leads || string(id) != o.cfg.NodeID)
 	if present && heard.After(w.heard) {
-		w.heard = heard
+		w.heard, w.met = heard, cmp.Or(w.met, heard)
 		if voter {
 			w.followed = heard
 		}

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,8 +20,8 @@ import (
 const (
 	// certsEvery is how often the leader asks the members for their certificates, and so how late an alarm is cleared.
 	certsEvery = 10 * time.Minute
-	// certsReread is how often the files are read for the page.
-	certsReread = time.Minute
+	// certsReread is how often the files are read for the page, and so how long it stays amber after a renewal.
+	certsReread = 5 * time.Second
 	// certificateAlarm is the kind of the alarm about a node's certificates, without its NodeID.
 	certificateAlarm = "certificate-"
 )
@@ -70,12 +69,19 @@ func (c *certificates) read(key, path string) {
 	if path == "" {
 		return
 	}
-	end, err := firstEnd(path)
+	certs, err := certfile.Certificates(path)
 	if err != nil {
 		c.unread = append(c.unread, fmt.Sprintf("%s cannot be used: %v", key, err))
 		return
 	}
-	c.ends = append(c.ends, health.Certificate{What: key + " " + path, End: end})
+	file := health.Certificate{What: key + " " + path, End: slices.MinFunc(certs, certfile.ByEnd).NotAfter.UTC()}
+	switch api := c.node.Tls; {
+	case path == api.CertFile: // clients may not need the rest of the chain
+		file.HTTPSEnd = certs[0].NotAfter.UTC()
+	case path == api.CaFile && api.RequireClientCert: // one valid authority is enough
+		file.HTTPSEnd = slices.MaxFunc(certs, certfile.ByEnd).NotAfter.UTC()
+	}
+	c.ends = append(c.ends, file)
 }
 
 func firstEnd(path string) (time.Time, error) {
@@ -83,7 +89,7 @@ func firstEnd(path string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	return slices.MinFunc(certs, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter.UTC(), nil
+	return slices.MinFunc(certs, certfile.ByEnd).NotAfter.UTC(), nil
 }
 
 // first is this node's certificate that ends first; the zero value without any.

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"os"
 	"path/filepath"
@@ -12,9 +13,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
@@ -176,6 +180,45 @@ func TestTheMetricHasTheEndOfEachFileOfCertificates(t *testing.T) {
 		got := expiry(c.path)
 		if math.IsNaN(got) != c.unreadable || !c.unreadable && (int64(got) < c.least || int64(got) > c.most) {
 			t.Errorf("%s: got %v, want %d to %d, unreadable %v", name, got, c.least, c.most, c.unreadable)
+		}
+	}
+}
+
+func TestOnlyAnExpiryThatEndsHTTPSDegradesTheStatus(t *testing.T) {
+	good, expired := certFile(t, 1), certFile(t, -1)
+	for name, c := range map[string]struct {
+		api     settings.Tls
+		cluster string
+		advice  alert.Cause // empty: the status is OK
+	}{
+		"its own":               {settings.Tls{CertFile: expired}, good, alert.CauseServerEnds},
+		"the cluster's":         {settings.Tls{CertFile: expired}, expired, alert.CauseNodeEnds},
+		"the clients' CA":       {settings.Tls{CertFile: good, CaFile: expired, RequireClientCert: true}, "", alert.CauseServerEnds},
+		"one of two CAs":        {settings.Tls{CertFile: good, CaFile: certFile(t, -1, 99), RequireClientCert: true}, "", ""},
+		"an optional CA":        {settings.Tls{CertFile: good, CaFile: expired}, "", ""},
+		"the rest of the chain": {settings.Tls{CertFile: certFile(t, 99, -1)}, "", ""},
+		"no HTTPS":              {settings.Tls{}, expired, ""},
+	} {
+		n := nodeOf(newFakeCluster(t, 1, "primary", "primary"), nil)
+		n.opts.Node.Tls, n.opts.Node.ClusterTls.CertFile = c.api, c.cluster
+		if got := n.status().Verdict; (got.Level == v1.Degraded) != (c.advice != "") || !strings.Contains(got.Do, c.advice.Do()) {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}
+
+func TestTheStatusWarnsOfAClientCertificateWhenCheckDoes(t *testing.T) {
+	for days, want := range map[int]int{29: 1, 31: 0} {
+		c, err := publishertest.SelfSigned(publishertest.Leaf{NotAfter: time.Now().AddDate(0, 0, days)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		file := filepath.Join(t.TempDir(), "client.pem")
+		os.WriteFile(file, slices.Concat(c.CertPEM, c.KeyPEM), 0o600)
+		hook := fmt.Sprintf(`"Destinations": [{"Name": "h", "Type": "webhook", "Url": "https://h/x", "ClientCertFile": %q}],`, file)
+		got, _ := nodeOf(newFakeCluster(t, 1, "primary", "primary").seeded(hook), nil).survey.serve(t.Context(), rpc.None{})
+		if len(got.Warnings) != want {
+			t.Errorf("%d days before: got %q, want %d warnings", days, got.Warnings, want)
 		}
 	}
 }

@@ -103,6 +103,10 @@ func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyAnswer, error) {
 	if _, err := own.Etcd.Password.Resolve(); err != nil && own.Coordination == "etcd" {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s would be unable to use etcd after a restart: Etcd.Password: %v", own.NodeID, err))
 	}
+	cfg, _ := n.settings.Now() // nil without usable settings, which is a finding
+	for _, e := range own.ExpiringClientCertificates(cfg) {
+		a.Warnings = append(a.Warnings, fmt.Sprintf("%s %s of %s is valid only until %s: renew it", e.Key, e.Path, own.NodeID, e.At.Format(time.DateOnly)))
+	}
 	if pki.Replacing(own.ClusterTls.CaFile) {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s trusts more than one CA, so the old certificates are still valid: "+
 			"once all nodes have new ones, remove the old CA from %s", own.NodeID, own.ClusterTls.CaFile))

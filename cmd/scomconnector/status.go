@@ -11,6 +11,7 @@ import (
 
 	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
 	"scomconnector/poller/kit/human"
 )
 
@@ -204,7 +205,7 @@ func printEtcd(t terminal, e *v1.Etcd) {
 
 // printOutlook shows, where there is no leader, whether this node can take over.
 func printOutlook(t terminal, s *v1.Status) {
-	if s.Leader != "" || !s.Takeover.Possible {
+	if s.Leader != "" || !s.Takeover.Possible || s.Verdict.Impasse == string(cluster.ImpasseCertificate) {
 		return
 	}
 	by := "scomconnector takeover"

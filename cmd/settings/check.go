@@ -51,7 +51,7 @@ type End struct {
 	Soon bool // or expired: there is a warning or a fault about it
 }
 
-// OK reports whether the node can be started with these files.
+// OK reports whether the node can be started with these files, and an edit of them applied.
 func (r *Report) OK() bool { return len(r.Faults) == 0 }
 
 // Print writes the report for a person, with the worst last, next to the prompt.
@@ -239,9 +239,11 @@ func (c *checker) node(n *Node) {
 	c.note("node.json: %s is the %s of %s", n.NodeID, n.Role, human.Count(len(n.Members), "member", "members"))
 	c.https(n)
 	c.firstCertificate("Tls.CaFile", n.Tls.CaFile)
-	c.pairUntil("ClusterTls.CertFile", n.ClusterTls.CertFile, n.ClusterTls.KeyFile, peerExpirySoon)
+	c.pairUntil("ClusterTls.CertFile", n.ClusterTls.CertFile, n.ClusterTls.KeyFile, NodeExpirySoon)
 	c.firstCertificate("ClusterTls.CaFile", n.ClusterTls.CaFile)
 	c.peer(n)
+	c.firstToEnd("Tls.CaFile", n.Tls.CaFile, NodeExpirySoon)
+	c.firstToEnd("ClusterTls.CaFile", n.ClusterTls.CaFile, NodeExpirySoon)
 	c.token("Auth.OperatorTokenFile", n.Auth.OperatorTokenFile)
 	c.token("Auth.CallbackTokenFile", n.Auth.CallbackTokenFile)
 	c.token("Auth.ReadTokenFile", n.Auth.ReadTokenFile)
@@ -283,21 +285,14 @@ func (c *checker) cluster(s *Cluster) {
 		c.kerberos(path, scom)
 	}
 	for i, m := range s.MoogServers {
-		if m.Address == "" {
-			continue
+		if m.Address != "" {
+			c.certificate(fmt.Sprintf("MoogServers[%d].MoogPublicKey", i), m.MoogPublicKey, "LAM's")
 		}
-		path := fmt.Sprintf("MoogServers[%d]", i)
-		c.certificate(path+".MoogPublicKey", m.MoogPublicKey, "LAM's")
-		c.pair(path+".ClientCertFile", m.ClientCertFile, m.ClientKeyFile)
 	}
+	c.clientPairs(s)
 	for i, d := range s.Destinations {
 		path := fmt.Sprintf("Destinations[%d]", i)
 		c.certificate(path+".CaFile", d.CaFile, "receiver's")
-		if typeNamed(d.Type).ownCertificate {
-			c.azurePair(path+".ClientCertFile", d.ClientCertFile)
-		} else {
-			c.pair(path+".ClientCertFile", d.ClientCertFile, d.ClientCertFile)
-		}
 		c.destinationSecrets(&d, path)
 	}
 }

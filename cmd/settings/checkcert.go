@@ -2,7 +2,9 @@ package settings
 
 import (
 	"crypto/x509"
+	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -13,10 +15,9 @@ import (
 const (
 	// expirySoon is when to warn that a certificate expires: a month is enough to get a new one.
 	expirySoon = 30 * 24 * time.Hour
-	// peerExpirySoon is the same for certificates between nodes. Nobody
-	// else watches these, and when they expire, all nodes lose contact on
-	// the same day. Two months are enough even during a change freeze.
-	peerExpirySoon = 60 * 24 * time.Hour
+	// NodeExpirySoon is the same for the files in Tls and ClusterTls. Nobody else watches these, and those of all nodes
+	// expire on the same day. Two months are enough even during a change freeze.
+	NodeExpirySoon = 60 * 24 * time.Hour
 )
 
 func (c *checker) pair(key, cert, private string) { c.pairUntil(key, cert, private, expirySoon) }
@@ -32,6 +33,7 @@ func (c *checker) pairUntil(key, cert, private string, soon time.Duration) {
 		return
 	}
 	c.expiry(key, cert, p.Leaf, soon)
+	c.firstToEnd(key, cert, soon)
 	c.private(key, private)
 }
 
@@ -40,7 +42,7 @@ func (c *checker) https(n *Node) {
 	cure := "cert renew adds the host of ClusterAddress; another name needs a certificate of your own"
 	if !n.ServesClusterCert() {
 		cure = "write the certificate's host name in AdvertiseUrl and in Members"
-		c.pair("Tls.CertFile", n.Tls.CertFile, n.Tls.KeyFile)
+		c.pairUntil("Tls.CertFile", n.Tls.CertFile, n.Tls.KeyFile, NodeExpirySoon)
 	}
 	certs, unread := certfile.Certificates(n.Tls.CertFile)
 	if u, err := url.Parse(n.AdvertiseUrl); unread == nil && err == nil && certs[0].VerifyHostname(u.Hostname()) != nil {
@@ -120,7 +122,7 @@ func (c *checker) authorityEnds(path string, leaf *x509.Certificate, roots, chai
 	if err != nil {
 		return // peer reports that
 	}
-	c.expiry("ClusterTls.CaFile", path, chains[0][len(chains[0])-1], peerExpirySoon)
+	c.expiry("ClusterTls.CaFile", path, chains[0][len(chains[0])-1], NodeExpirySoon)
 }
 
 // certificate checks the file by which a destination is trusted. For a pinned key the date does not matter.
@@ -128,6 +130,7 @@ func (c *checker) certificate(key, path, whose string) {
 	cert := c.firstCertificate(key, path)
 	if cert == nil || time.Until(cert.NotAfter) >= 0 {
 		c.expiry(key, path, cert, expirySoon)
+		c.firstToEnd(key, path, expirySoon)
 		return
 	}
 	c.report.Ends = append(c.report.Ends, End{key, path, cert.NotAfter.UTC(), true})
@@ -147,6 +150,47 @@ func (c *checker) expiry(key, path string, cert *x509.Certificate, soon time.Dur
 	case left < soon:
 		c.warn(key, "the certificate expires on %s%s", until, renewal(key))
 	}
+}
+
+// firstToEnd warns of the file's certificate that expires first, as the status does, unless the key has such a finding already.
+// That is never an error, since the file may work without it.
+func (c *checker) firstToEnd(key, path string, soon time.Duration) {
+	certs, err := certfile.Certificates(path)
+	if err != nil || slices.ContainsFunc(c.report.Ends, func(e End) bool { return e.Key == key && e.Soon }) {
+		return
+	}
+	if end := slices.MinFunc(certs, certfile.ByEnd).NotAfter.UTC(); time.Until(end) < soon {
+		c.report.Ends = append(c.report.Ends, End{key, path, end, true})
+		c.warn(key, "a certificate in the file is valid only until %s%s", end.Format(time.DateOnly), renewal(key))
+	}
+}
+
+// clientPairs checks the certificates with which a node logs on to destinations.
+func (c *checker) clientPairs(s *Cluster) {
+	for i, m := range s.MoogServers {
+		if m.Address != "" {
+			c.pair(fmt.Sprintf("MoogServers[%d].ClientCertFile", i), m.ClientCertFile, m.ClientKeyFile)
+		}
+	}
+	for i, d := range s.Destinations {
+		if key := fmt.Sprintf("Destinations[%d].ClientCertFile", i); typeNamed(d.Type).ownCertificate {
+			c.azurePair(key, d.ClientCertFile)
+		} else {
+			c.pair(key, d.ClientCertFile, d.ClientCertFile)
+		}
+	}
+}
+
+// ExpiringClientCertificates are those for etcd and for destinations that check warns of. s may be nil.
+func (n *Node) ExpiringClientCertificates(s *Cluster) []End {
+	c := &checker{report: &Report{}, line: func(string) int { return 0 }}
+	if n.Coordination == "etcd" {
+		c.pair("Etcd.CertFile", n.Etcd.CertFile, n.Etcd.KeyFile)
+	}
+	if s != nil {
+		c.clientPairs(s)
+	}
+	return slices.DeleteFunc(c.report.Ends, func(e End) bool { return !e.Soon })
 }
 
 // CauseOfEnd is what it means that the certificate which the key of node.json names ends; empty for other keys.

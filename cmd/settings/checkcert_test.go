@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,6 +42,20 @@ func TestCheckReadsCertificatesAsTheClientsDo(t *testing.T) {
 			b.clusterKeys(edit[0], edit[1])
 			if r, out := b.check(); r.OK() != (c.refusal == "") || !strings.Contains(out, c.refusal) {
 				t.Errorf("%s in %s: got\n%s", what, key, out)
+			}
+		}
+	}
+}
+
+func TestCheckWarnsOfTheHTTPSFilesWhenTheStatusDoes(t *testing.T) {
+	for _, left := range []time.Duration{NodeExpirySoon - time.Hour, NodeExpirySoon + time.Hour} {
+		b := newBench(t)
+		certificates(t, b.dir, "primary", left, time.Now().Add(left))
+		b.nodeKeys(`"Tls": {"CertFile": "cluster.crt", "KeyFile": "cluster.key", "CaFile": "cluster-ca.crt"},`)
+		r, out := b.check()
+		for _, key := range []string{"Tls.CertFile", "Tls.CaFile"} {
+			if warned := slices.ContainsFunc(r.Ends, func(e End) bool { return e.Key == key && e.Soon }); warned != (left < NodeExpirySoon) || !r.OK() {
+				t.Errorf("%s with %v left: got\n%s", key, left, out)
 			}
 		}
 	}

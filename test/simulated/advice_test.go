@@ -16,6 +16,7 @@ import (
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/pki"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/test/memdisk"
@@ -36,6 +37,7 @@ type advised struct {
 	page   string        // that node
 	share  string        // ClaimDir
 	spared *memdisk.Disk // a data folder that was replaced by an older copy
+	ca     *pki.Authority
 }
 
 func kinds(all ...cluster.Impasse) []cluster.Impasse { return all }
@@ -67,6 +69,19 @@ var (
 		o.stop(o.page)
 		o.disks[o.page] = memdisk.New()
 		o.start(o.page)
+	}}
+	renewCertificates = remedy{"renew", kinds(cluster.ImpasseCertificate),
+		func(named wording.Facts) bool { return strings.Contains(named.Detail, "cert renew") },
+		func(o *advised, _ wording.Facts) {
+			if strings.Contains(o.get(o.page, "/"), `data-key="takeover"`) {
+				o.t.Error("the Overview offers a takeover")
+			}
+			o.issue(time.Now())
+		}}
+	listAgain = remedy{"list the node again", kinds(cluster.ImpasseVoteNeeded), nil, func(o *advised, named wording.Facts) {
+		o.members = append(o.members, strings.Fields(named.Away)[0])
+		o.restartAll()
+		o.takeOver(o.page)
 	}}
 	mountShare = remedy{"mount the share", kinds(cluster.ImpasseClaimsUnread), nil, func(o *advised, _ wording.Facts) {
 		o.must(os.Rename(o.share+".away", o.share))

@@ -12,6 +12,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
+	"scomconnector/cluster/pki"
 	"scomconnector/cluster/raftnode/claims"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/scom/scomtest"
@@ -116,6 +117,18 @@ var leaderlessStates = []leaderless{
 		o.park(state.MaxParked)
 		o.start("primary")
 	}, either(dropParked)},
+	{"the certificates of three have expired", cluster.ImpasseCertificate, 3, "", "primary", (*advised).expire, either(renewCertificates)},
+	{"the certificates of a pair have expired", cluster.ImpasseCertificate, 2, "availability", "secondary", (*advised).expire, either(renewCertificates)},
+	{"a node was removed while it had a vote", cluster.ImpasseVoteNeeded, 2, "operator", "primary", func(o *advised) {
+		o.form()
+		o.crash("primary")
+		o.crash("secondary")
+		o.members = o.members[:1]
+		o.start("primary")
+		if got := o.status("primary").Verdict; got.Level != v1.Stopped {
+			o.t.Errorf("right after the start: got %+v", got)
+		}
+	}, either(listAgain)},
 	{"the share is gone", cluster.ImpasseClaimsUnread, 2, "claim", "primary", (*advised).loseShare, either(mountShare, takeOver)},
 	{"another cluster uses the share", cluster.ImpasseClaimsForeign, 2, "claim", "primary", func(o *advised) {
 		o.aloneAndDown()
@@ -223,6 +236,34 @@ func (o *advised) park(n int) {
 	for end := time.Now().Add(10 * time.Minute); o.status(leader).Refused.Count < n; o.pass(5 * time.Second) {
 		if time.Now().After(end) {
 			o.t.Fatalf("%d of %d close requests are parked", o.status(leader).Refused.Count, n)
+		}
+	}
+}
+
+// expire forms a cluster, and restarts it with expired certificates.
+func (o *advised) expire() {
+	var err error
+	then := time.Now().AddDate(-3, 0, 0)
+	o.ca, err = pki.NewAuthority(then)
+	o.must(err)
+	o.home = o.t.TempDir()
+	o.node += `"ClusterTls": {"CertFile": "cluster.crt", "KeyFile": "cluster.key", "CaFile": "cluster-ca.crt"},`
+	o.issue(time.Now())
+	o.form()
+	for _, id := range o.members {
+		o.crash(id)
+	}
+	o.issue(then)
+	o.startRest()
+}
+
+// issue gives each node a certificate that is valid for two years from then.
+func (o *advised) issue(then time.Time) {
+	for _, id := range o.members {
+		issued, err := o.ca.Issue(id, host(id), then)
+		o.must(err)
+		for _, f := range issued.Files {
+			rig.WriteSecret(o.t, o.folder(id), f.Name, string(f.Text))
 		}
 	}
 }

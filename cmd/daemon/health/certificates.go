@@ -15,16 +15,15 @@ import (
 	"scomconnector/poller/kit/wording"
 )
 
-const (
-	// warnBeforeEnd is when the page begins to warn of a certificate's end, alarmBeforeEnd when Moogsoft is told.
-	warnBeforeEnd  = 60 * 24 * time.Hour
-	alarmBeforeEnd = 14 * 24 * time.Hour
-)
+// alarmBeforeEnd is how long before a certificate's end Moogsoft is told.
+const alarmBeforeEnd = 14 * 24 * time.Hour
 
 // Certificate is the end of one that a node works with. Nodes send it to each other as JSON.
 type Certificate struct {
 	What string    `json:"what"` // key of node.json, a blank, and the file; empty: there is none
 	End  time.Time `json:"end"`
+	// HTTPSEnd is when the file stops working for the API port; zero: that port does not depend on it.
+	HTTPSEnd time.Time `json:"-"`
 }
 
 // certificates are those of this node, and why others cannot be read.
@@ -42,7 +41,7 @@ func (in *Snapshot) certificates() []v1.Certificate {
 func (in *Snapshot) certificateWarnings(now time.Time) []string {
 	out := slices.Clone(in.Unread)
 	for _, c := range in.Ends {
-		if c.End.Sub(now) < warnBeforeEnd {
+		if c.End.Sub(now) < settings.NodeExpirySoon {
 			out = append(out, fmt.Sprintf("%s; %s", c.ends(now), c.howToRenew()))
 		}
 	}
@@ -53,6 +52,18 @@ func (in *Snapshot) certificateWarnings(now time.Time) []string {
 		}
 	}
 	return out
+}
+
+// httpsFindings say that the API port's handshakes fail, and with them every close request.
+func (in *Snapshot) httpsFindings() []finding {
+	for _, c := range in.Ends {
+		if passed(c.HTTPSEnd) {
+			c.End = c.HTTPSEnd
+			f := finding{Key: Key{Cause: alert.CauseHTTPSExpired}, level: v1.Degraded, since: c.End, but: true}
+			return []finding{f.worded(wording.Facts{Node: in.Node.NodeID, Detail: c.ends(time.Now()), Advice: c.howToRenew()})}
+		}
+	}
+	return nil
 }
 
 // ServerCertificate is that of a SCOM server or destination.

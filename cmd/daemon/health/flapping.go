@@ -18,7 +18,7 @@ const (
 	flapOver = 4 * time.Minute
 )
 
-// flapFindings say that the leader keeps changing. Planned handovers do not count, nor do the restarts of a single node. They are on
+// flapFindings say that the leader keeps changing. Planned handovers and restarts do not count, nor does a single node. They are on
 // every node's page and in its log, since no leader may last long enough to report it.
 func flapFindings(v cluster.View, node *settings.Node) []finding {
 	times, newest := 0, time.Time{}

@@ -67,6 +67,8 @@ func impasseOf(v cluster.View) impasse {
 		i.what = cmp.Or(clause(v.Waiting), i.what)
 	}
 	switch {
+	case r.renewal != "" && slices.Contains(withoutContact, i.impasse):
+		i = advise(v.Alarm, cluster.Advice{Impasse: cluster.ImpasseCertificate, Detail: r.renewal})
 	case v.Leader == "" && v.WaitingIsAlarm:
 		i.what = v.Alarm
 	case v.Alarm != "":
@@ -76,6 +78,12 @@ func impasseOf(v cluster.View) impasse {
 	return i
 }
 
+// withoutContact are the kinds whose remedy is wrong if a certificate is why the nodes have no contact.
+var withoutContact = []cluster.Impasse{
+	cluster.ImpasseNodesDown, cluster.ImpasseLeaderLost, cluster.ImpasseTakeoverDue, cluster.ImpasseNoElection,
+	cluster.ImpasseDataLost, cluster.ImpasseClaimLost, cluster.ImpasseClaimOutdated,
+}
+
 // rollCall is who is there, as one node sees it.
 type rollCall struct {
 	self          cluster.Member
@@ -83,7 +91,12 @@ type rollCall struct {
 	barred        []string // in contact, and in maintenance
 	worker        bool     // a node that may lead is in contact
 	voters, votes int      // all, and those in contact
+	unlisted      []string // voters that are not in Members
+	renewal       string   // the remedy for a certificate whose dates keep this node from connecting to a member
 }
+
+// needsUnlisted reports that the listed members are no majority. No ordinary start passes through that state.
+func (r rollCall) needsUnlisted() bool { return len(r.unlisted) > 0 && 2*len(r.unlisted) >= r.voters }
 
 func rollCallOf(v cluster.View) rollCall {
 	var r rollCall
@@ -93,6 +106,12 @@ func rollCallOf(v cluster.View) rollCall {
 		}
 		if m.Candidate() {
 			r.voters++
+			if m.Role == "" {
+				r.unlisted = append(r.unlisted, m.Label())
+			}
+		}
+		if m.Unreachable.Cause == cluster.LinkCertificate {
+			r.renewal = m.Unreachable.Do
 		}
 		if m.Retired != "" {
 			continue // starting it would not help
@@ -145,6 +164,8 @@ func (r rollCall) unelected(o cluster.Outlook) impasse {
 		return advise("", cluster.Advice{Impasse: cluster.ImpasseNoElection})
 	case o.Possible:
 		return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseLeaderLost, Away: r.away, On: r.self})
+	case r.needsUnlisted():
+		return advise("", cluster.Advice{Impasse: cluster.ImpasseVoteNeeded, Away: r.unlisted})
 	}
 	return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseNodesDown, Away: r.away})
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/netfault"
@@ -66,8 +67,8 @@ func isTimeout(err error) bool {
 	return is && late.Timeout()
 }
 
-// expirySoon is when a server's certificate is worth a warning: a month is time to have a new one signed.
-const expirySoon = 30 * 24 * time.Hour
+// expirySoon is when to warn of the certificates of servers other than SCOM and destinations.
+var expirySoon = map[string]time.Duration{"peer": settings.NodeExpirySoon, "etcd": 30 * 24 * time.Hour}
 
 // judgeChain is for the certificates that a server showed, whether they were accepted or not. unchecked is why nobody looked at them.
 func judgeChain(server string, chain []*x509.Certificate, err error, unchecked string, now time.Time) finding {
@@ -87,7 +88,7 @@ func judgeChain(server string, chain []*x509.Certificate, err error, unchecked s
 		return finding{Warning, seen + "; not verified (" + unchecked + ")", "the password can be intercepted: set CaFile, and remove InsecureSkipVerify"}
 	case end.Sub(now) < 0: // a pin does not mind
 		return finding{Warning, seen, "it is still accepted because MoogPublicKey pins it; renew it when you can"}
-	case end.Sub(now) < expirySoon:
+	case end.Sub(now) < cmp.Or(expirySoon[server], netfault.ExpirySoon):
 		return finding{Warning, seen, "renew it: after that day nothing is delivered"}
 	}
 	return ok("%s", seen)

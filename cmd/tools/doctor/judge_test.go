@@ -155,3 +155,15 @@ func TestAdviceOnACertificateIsThatOfThePage(t *testing.T) {
 		}
 	}
 }
+
+func TestEachKindOfServerHasItsOwnDayForTheWarning(t *testing.T) {
+	now := time.Now()
+	for server, limit := range map[string]time.Duration{"scom": 14, "lam": 14, "destination": 14, "etcd": 30, "peer": 60} {
+		for _, off := range []time.Duration{-time.Hour, time.Hour} {
+			chain := []*x509.Certificate{{NotAfter: now.Add(limit*24*time.Hour + off)}}
+			if got := judgeChain(server, chain, nil, "", now); (got.result == Warning) != (off < 0) {
+				t.Errorf("%s, %v from its limit: got %+v", server, off, got)
+			}
+		}
+	}
+}

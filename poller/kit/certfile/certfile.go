@@ -131,3 +131,6 @@ func isDER(data []byte) bool {
 	const sequence = 0x30 // with which DER begins
 	return len(data) > 0 && data[0] == sequence && !isPEM(data)
 }
+
+// ByEnd orders certificates by when they expire.
+func ByEnd(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }

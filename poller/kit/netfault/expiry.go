@@ -11,13 +11,14 @@ import (
 	"time"
 )
 
-const warnBefore = 14 * 24 * time.Hour
+// ExpirySoon is how long before its end the status and doctor warn of a server's certificate.
+const ExpirySoon = 14 * 24 * time.Hour
 
 // Expiry is when a server's certificate stops being accepted. It is zero if that is unknown, or if dates do not count, as for a pinned one.
 type Expiry struct{ End time.Time }
 
 // Soon reports whether a renewal is due.
-func (e Expiry) Soon(now time.Time) bool { return !e.End.IsZero() && e.End.Sub(now) <= warnBefore }
+func (e Expiry) Soon(now time.Time) bool { return !e.End.IsZero() && e.End.Sub(now) <= ExpirySoon }
 
 // ServerCertificate remembers what the last handshake with one server has shown. It is safe for concurrent use.
 type ServerCertificate struct {

@@ -1,0 +1,31 @@
+package raftnode
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster"
+)
+
+func TestAQuickRestartIsNotCalledAClone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPeer(cluster.Member{NodeID: "secondary"}, hclog.NewNullLogger())
+		c := &contacts{common: &common{peers: map[string]*remote{"secondary": p}}}
+		p.note(greeting{NodeID: "secondary", Process: "old"})
+		restarted := greeting{NodeID: "secondary", Process: "new"}
+		if got := c.rival(restarted); got == "" || strings.Contains(got, "clone") {
+			t.Errorf("got %q, want a refusal that names no clone", got)
+		}
+		p.note(restarted)
+		p.noteRival(restarted) // its call was judged just before its answer came
+		time.Sleep(5 * time.Second)
+		p.note(restarted)
+		if _, is := p.twin(); is {
+			t.Error("the process counts as its own clone")
+		}
+	})
+}
