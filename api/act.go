@@ -59,7 +59,7 @@ var acts = map[string]act{
 			}, err
 		},
 		do: func(s *server, ctx context.Context, _ string, f fields) (page.Outcome, error) {
-			is := page.Outcome{Text: fmt.Sprintf("Request %s is in the outbox again.", f["id"]), Next: "Check its state on the Cluster page, under Close requests."}
+			is := page.Outcome{Text: fmt.Sprintf("Request %s is in the outbox again.", f["id"]), Next: "Check its state on the SCOM page, under Close requests."}
 			return is, s.deps.Closes.Retry(ctx, f["id"])
 		},
 	},

@@ -140,6 +140,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/api/v1/maintenance", s.reading(http.HandlerFunc(s.maintenance)))
 	get("/", s.reading(http.HandlerFunc(s.overviewPage)))
 	get("/destinations", s.reading(s.showLive("destinations")))
+	get("/scom", s.reading(s.showLive("scom")))
 	get("/cluster", s.reading(s.showLive("cluster")))
 	get("/page.js", s.reading(script(page.Script)))
 	get("/zone.js", s.reading(script(page.ZoneScript)))

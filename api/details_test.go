@@ -52,3 +52,13 @@ func TestLinksBetweenPagesFindTheirAnchors(t *testing.T) {
 		}
 	}
 }
+
+func TestWithoutADestinationThePagesSayHowToAddOne(t *testing.T) {
+	s := healthy()
+	s.LAMs, s.Pipelines, s.Destinations = nil, nil, nil
+	for _, path := range []string{"/", "/destinations"} {
+		if page := showAt(t, s, path); !strings.Contains(page, "scomconnector destination add") || strings.Contains(page, "MOOG") {
+			t.Errorf("%s: got %s", path, text(page))
+		}
+	}
+}

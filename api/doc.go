@@ -5,7 +5,7 @@
 //	go srv.Serve(listener)
 //
 //	GET /                the Overview, with /page.js to keep it up to date
-//	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /cluster, /settings, /help
+//	GET /alerts, ...     the other pages: /alerts, /history, /destinations, /scom, /cluster, /settings, /help
 //	GET /act/...         pages that say what an action would do (transfer, retry, remove), with a form; POST is that form
 //	GET /maintenance     a page that shows the leader and what maintenance would do, with a form; POST is that form
 //	GET /healthz         200 while the process can work, else 503 and a reason a line

@@ -106,7 +106,7 @@ func TestMaintenancePageSaysWhatWillHappen(t *testing.T) {
 			"Start maintenance of primary (scomc1.contoso.com) primary finishes its work in progress, and secondary becomes the leader",
 			"Start maintenance of secondary (scomc2.contoso.com)… primary remains the leader",
 			"If secondary cannot reach SCOM and a destination, this is refused unless forced"}},
-		"an only node": {alone, []string{"This is refused, even with force: this cluster has only one node"}},
+		"an only node": {alone, []string{"This is the only node."}},
 		"one in maintenance": {both, []string{"not safe to stop primary. This is refused, even with force: secondary (scomc2.contoso.com) is in maintenance",
 			"End maintenance of secondary (scomc2.contoso.com)… secondary can become leader again. primary remains the leader."}},
 		"no leader": {unknown, []string{"This is refused, even with force: the cluster has no leader"}},

@@ -26,9 +26,17 @@ paths:
           description: HTML
         "401":
           $ref: "#/components/responses/Refused"
+  /scom:
+    get:
+      summary: The page with the SCOM servers and the close requests
+      responses:
+        "200":
+          description: HTML
+        "401":
+          $ref: "#/components/responses/Refused"
   /cluster:
     get:
-      summary: The page with the members, SCOM servers, close requests and failovers
+      summary: The page with the members and failovers
       responses:
         "200":
           description: HTML
@@ -2355,6 +2363,12 @@ components:
         retrying:
           type: integer
           description: Alerts that the destination has rejected and that are not parked yet. Missing if there are none, or the leader is of an older release
+        paced:
+          type: boolean
+          description: Changes wait for MaxRequestsPerMinute. Missing if none do, during the first read, or if the leader is of an older release
+        finding:
+          type: string
+          description: The headline of a fault that affects this pipeline. Missing if there is none, or the leader is of an older release
         rereadSeconds:
           type: number
           description: How often maintenance or groups are read for the alerts that depend on them. Missing if there are none
@@ -2519,7 +2533,7 @@ components:
           description: Its type for people, such as PagerDuty; empty while its servers are unknown
         state:
           type: string
-          description: Up to date, Connected, Idle, Catching up, Retrying, Rejected, Rate-limited, Waiting, Waiting for SCOM, Blocked, Down or Unknown. More may be added
+          description: Up to date, Connected, Idle, Catching up, Retrying, Rejected, Degraded, Rate-limited, Waiting, Waiting for SCOM, Blocked, Down or Unknown. More may be added
         condition:
           type: string
           enum: [ok, unknown, caution, failing]

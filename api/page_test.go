@@ -17,7 +17,7 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden files")
 
 // statusPages show the status alone.
-var statusPages = []string{"/", "/destinations", "/cluster"}
+var statusPages = []string{"/", "/destinations", "/scom", "/cluster"}
 
 // showAt is the page at this address of a node with this status.
 func showAt(t testing.TB, s v1.Status, path string) string {
@@ -77,7 +77,7 @@ func TestThePageClaimsNoLagBeforeSCOMWasRead(t *testing.T) {
 		t.Errorf("the page claims to know how far behind it is:\n%s", page)
 	}
 	s.Pipelines = nil // not even begun
-	if page := string(show(t, s)); !strings.Contains(page, "Its pipeline has not started yet.") {
+	if page := string(show(t, s)); !strings.Contains(page, "Delivery has not started yet.") {
 		t.Errorf("the page claims to know how far behind it is:\n%s", page)
 	}
 }

@@ -29,7 +29,11 @@ func (s *server) livePage(ctx context.Context, name string, f page.Frame) (strin
 	case "history":
 		return s.pages.History(f, s.deps.Records.History(ctx))
 	case "destinations":
-		return s.pages.Destinations(f, s.deps.Records.History(ctx).Hour)
+		inUse, _ := s.deps.Settings.Version(0) // without settings there are no values
+		// All listeners share an update, so it has only what a reader without the operator token may see.
+		return s.pages.Destinations(f, s.deps.Records.History(ctx).Hour, s.deps.Settings.Values(s.deps.Settings.Shorten(inUse).Text))
+	case "scom":
+		return s.pages.SCOM(f)
 	case "cluster":
 		return s.pages.Cluster(f)
 	}

@@ -90,6 +90,7 @@ var unshown = map[string]string{
 	"scom[].lastFailed":                "of the first, which has not failed, it says nothing",
 	"scom[].nextTry":                   "of one that was never tried it says nothing",
 	"pipelines[].retrying":             "the state of its destination has it",
+	"pipelines[].finding":              "the state of its destination has it",
 	"lams[].brief":                     "the first line says it",
 	"takeover.refusal":                 "the maintenance page says it",
 	"nextTries[].logOn":                "the page to try it says it",

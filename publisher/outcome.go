@@ -89,6 +89,8 @@ type outcome struct {
 	notBefore  time.Time       // the end of a Judgement.Pause
 	lifted     <-chan struct{} // see lockout.Paused
 	took       time.Duration
+
+	server string // named by the advice for why
 }
 
 const (

@@ -71,7 +71,7 @@ func (ep *endpoint) judge(res *http.Response, body []byte) (out outcome, renewed
 	if j.Everything && (ep.user == "" || out.status != http.StatusUnauthorized) { // the repeats of one event must not pause an account
 		out.class = away
 	}
-	out.why = ep.cause(out.why)
+	out.why, out.server = ep.cause(out.why), ep.name
 	if j.Pause {
 		out.paused, out.retryAfter, out.notBefore = true, repeatPause, time.Now().Add(repeatPause)
 		out.text += "; to avoid duplicates, nothing is posted until " + out.notBefore.UTC().Format("15:04:05 UTC")
@@ -90,7 +90,7 @@ func (ep *endpoint) cause(c alert.Cause) alert.Cause {
 // explain describes a fault without an answer, or the pause of a rejected account.
 func (ep *endpoint) explain(err error) outcome {
 	out := explain(err, ep.connectTimeout)
-	out.why = ep.cause(out.why)
+	out.why, out.server = ep.cause(out.why), ep.name
 	if r, ok := errors.AsType[*lockout.Rejected](err); ok {
 		out, _ = ep.judge(&http.Response{StatusCode: http.StatusUnauthorized, Header: r.Header}, r.Body)
 		out.answer = quote(r.Body, out.page, out.status, ep.secrets())

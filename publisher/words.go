@@ -40,7 +40,7 @@ func (o outcome) said() string {
 
 // words are what is wrong and what to do.
 func (o outcome) words() string {
-	if do := o.why.Do(); do != "" {
+	if do := o.why.DoAt(o.server); do != "" {
 		return o.text + ": " + do
 	}
 	return o.text

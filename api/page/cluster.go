@@ -2,11 +2,9 @@ package page
 
 import (
 	"cmp"
-	"slices"
 
 	"scomconnector/api/safety"
 	v1 "scomconnector/api/v1"
-	"scomconnector/poller/kit/human"
 )
 
 // Cluster is the page with the details of the cluster.
@@ -25,11 +23,6 @@ func (v clusterView) MemberState(m v1.Member) row {
 		r.Detail = ""
 	}
 	return r
-}
-
-// ServerState is the Overview's state of a SCOM server.
-func (v clusterView) ServerState(c v1.Console) state {
-	return serverState(c.State, c.InUse, slices.ContainsFunc(v.SCOM, func(c v1.Console) bool { return c.InUse }))
 }
 
 // EndpointState is the state of an endpoint of etcd.
@@ -56,22 +49,4 @@ func (clusterView) Kind(c v1.Change) string {
 		"transfer": "Planned failover", "maintenance": "Maintenance", "stop": "Planned stop", "failback": "Failback",
 		"work": "Leader could not deliver", "witness": "Passed on by the witness", "restart": "Planned restart",
 	}[c.Cause], c.Cause)
-}
-
-// Requested is what a completed close request asked for.
-func (clusterView) Requested(e v1.SettledEntry) string {
-	return Asked(v1.OutboxEntry{State: e.State, Fields: e.Fields})
-}
-
-// Outcome is how a close request ended.
-func (clusterView) Outcome(e v1.SettledEntry) string {
-	switch e.Status {
-	case "already_closed", "already_done":
-		return cmp.Or(e.Reason, "no change needed")
-	case "closed":
-		return human.Join(": ", "done", e.Reason)
-	case "refused":
-		return human.Join(": ", "rejected", e.Reason)
-	}
-	return human.Join(": ", e.Status, e.Reason)
 }

@@ -7,13 +7,13 @@ import (
 	v1 "scomconnector/api/v1"
 )
 
-// Destinations is the page with the details of the destinations.
-func (p *Pages) Destinations(f Frame, hour v1.HistoryHour) (string, error) {
-	v := destinationsView{Frame: f, Hour: hour}
+// Destinations is the page with the details of the destinations. values are those of the settings in use.
+func (p *Pages) Destinations(f Frame, hour v1.HistoryHour, values []Setting) (string, error) {
+	v := destinationsView{Frame: f, Hour: hour, Values: byName(values)}
 	for _, r := range destinationRows(&f.Status) {
 		d := f.Destinations[slices.IndexFunc(f.Destinations, func(d v1.Destination) bool { return destinationURL(d) == r.URL })]
 		servers, pipelines := f.PartsOf(d.Name)
-		v.All = append(v.All, destinationView{d.Name, d.Product, r.state, servers, pipelines, f.SyncBackOf(d.Name)})
+		v.All = append(v.All, destinationView{d.Name, d.Product, d.Detail, r.state, servers, pipelines, f.SyncBackOf(d.Name)})
 	}
 	return p.render(f, layout{Page: "destinations", Title: "Destinations", Live: true}, v)
 }
@@ -21,16 +21,35 @@ func (p *Pages) Destinations(f Frame, hour v1.HistoryHour) (string, error) {
 // destinationsView is the value of destinations.html.
 type destinationsView struct {
 	Frame
-	Hour v1.HistoryHour
-	All  []destinationView // in the order of the Overview
+	Hour   v1.HistoryHour
+	Values []Setting         // see byName
+	All    []destinationView // in the order of the Overview
 }
 
 type destinationView struct {
-	Name, Product string
-	State         state
-	Servers       []v1.LAM
-	Pipelines     []v1.Pipeline
-	SyncBack      *v1.SyncBack
+	Name, Product, Detail string
+	State                 state
+	Servers               []v1.LAM
+	Pipelines             []v1.Pipeline
+	SyncBack              *v1.SyncBack
+}
+
+// Selection are the settings that select what a pipeline sends: its destination's own, or else the shared ones.
+func (v destinationsView) Selection(p v1.Pipeline) (set []Setting) {
+	filter := "Filter"
+	if p.OfEvents() {
+		filter = "EventFilter"
+	}
+	for _, key := range []string{filter, "Groups", "Computers"} {
+		i := slices.IndexFunc(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "Destinations["+p.Destination()+"]" })
+		if i < 0 {
+			i = slices.IndexFunc(v.Values, func(s Setting) bool { return s.Key == key && s.Entry == "" })
+		}
+		if i >= 0 && v.Values[i].Text != "" && v.Values[i].Text != "[]" {
+			set = append(set, v.Values[i])
+		}
+	}
+	return set
 }
 
 // SyncBackState needs a SyncBack.

@@ -191,7 +191,9 @@ func (t *timeline) drawCharts() template.HTML {
 		bars("Longest delay", "bar", 36, s)
 	}
 	row("State", "", 18, func(y int) { t.drawStates(&b, y, 18, t.from, t.to) })
-	row("Leader", t.formerLeader(), 17, func(y int) { t.drawLeaders(&b, y) })
+	if !t.single {
+		row("Leader", t.formerLeader(), 17, func(y int) { t.drawLeaders(&b, y) })
+	}
 	t.drawAxis(&b, y-8, y-3)
 	t.drawLinks(&b, y-8)
 	return template.HTML(fmt.Sprintf(`<svg height="%d" aria-hidden="true">%s</svg>`, y+12, b.String()))

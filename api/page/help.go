@@ -6,13 +6,20 @@ import (
 	"slices"
 	"strings"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
 )
 
 // Help is the page with the explanation and the action for each cause.
 func (p *Pages) Help(f Frame) (string, error) {
-	return p.render(f, layout{Page: "help", Title: "Help"}, helpGroups())
+	return p.render(f, layout{Page: "help", Title: "Help"}, helpView{f, helpGroups(HasLAM(f.Status))})
+}
+
+// helpView is the value of help.html.
+type helpView struct {
+	Frame
+	Groups []helpGroup
 }
 
 type helpGroup struct {
@@ -33,10 +40,11 @@ type helpCause struct {
 }
 
 // helpGroups are the causes in the order of the table.
-func helpGroups() []helpGroup {
+func helpGroups(hasLAM bool) []helpGroup {
 	var groups []helpGroup
 	for _, row := range wording.All() {
-		if row.Headline.Template == nil { // a phrase
+		onlyLAM := row.Name == string(alert.CauseSpareLAMDown) || row.Name == string(alert.CauseLAMUnusable)
+		if phrase := row.Headline.Template == nil; phrase || onlyLAM && !hasLAM {
 			continue
 		}
 		if len(groups) == 0 || groups[len(groups)-1].Title != row.Group {
@@ -48,7 +56,9 @@ func helpGroups() []helpGroup {
 			i, g.Topics = len(g.Topics), append(g.Topics, helpTopic{Headline: headline})
 		}
 		c := helpCause{Anchor: wording.Anchor(row.Name), Explanation: general(row.Explanation), Action: cmp.Or(general(row.Help), general(row.Action))}
-		if other := general(row.Elsewhere); other != c.Action {
+		if other := general(row.Elsewhere); !hasLAM {
+			c.Action = cmp.Or(other, c.Action)
+		} else if other != c.Action {
 			c.Elsewhere = other
 		}
 		g.Topics[i].Causes = append(g.Topics[i].Causes, c)

@@ -48,8 +48,8 @@ type tab struct{ Page, URL, Label string }
 func (framed) Tabs() []tab {
 	return []tab{
 		{"overview", "/", "Overview"}, {"alerts", "/alerts", "Alerts"}, {"history", "/history", "History"},
-		{"destinations", "/destinations", "Destinations"}, {"cluster", "/cluster", "Cluster"}, {"settings", "/settings", "Settings"},
-		{"help", "/help", "Help"},
+		{"destinations", "/destinations", "Destinations"}, {"scom", "/scom", "SCOM"}, {"cluster", "/cluster", "Cluster"},
+		{"settings", "/settings", "Settings"}, {"help", "/help", "Help"},
 	}
 }
 

@@ -23,7 +23,7 @@ func (p *Pages) Overview(f Frame, h v1.History) (string, error) {
 	s := &f.Status
 	return p.render(f, layout{Page: "overview", Live: true}, overview{
 		Frame: f, Chart: p.newChart(f, h),
-		Consoles:     newCard(scomRows(s), "/cluster#scom"),
+		Consoles:     newCard(scomRows(s), "/scom"),
 		Nodes:        newCard(nodeRows(s), "/cluster"),
 		Destinations: newCard(destinationRows(s), "/destinations"),
 	})
@@ -59,8 +59,7 @@ func newCard(rows []row, moreURL string) card {
 	return card{Rows: rows[:cardRows], More: human.Number(len(rows)-cardRows) + " more: " + strings.Join(words, ", "), MoreURL: moreURL}
 }
 
-// HasLAMs and HasOthers select the heading of the destinations. Sites with LAMs keep the one that they know from the old connector.
-func (o overview) HasLAMs() bool { return slices.ContainsFunc(o.LAMs, v1.LAM.IsLAM) }
+// HasOthers reports whether some destination is no LAM.
 func (o overview) HasOthers() bool {
 	return slices.ContainsFunc(o.LAMs, func(l v1.LAM) bool { return !l.IsLAM() })
 }

@@ -80,7 +80,7 @@ func scomRows(s *v1.Status) []row {
 	used := slices.ContainsFunc(s.SCOM, func(c v1.Console) bool { return c.InUse })
 	var rows []row
 	for _, c := range s.SCOM {
-		r := row{Name: c.Name, URL: "/cluster#scom", state: serverState(c.State, c.InUse, used)}
+		r := row{Name: c.Name, URL: "/scom", state: serverState(c.State, c.InUse, used)}
 		switch {
 		case r.state == stateDown:
 			r.Detail = cmp.Or(c.Brief, c.LastError)
@@ -156,8 +156,17 @@ func nodeState(s *v1.Status, m v1.Member) (state, string) {
 	return stateStandby, "ready for a failover"
 }
 
-// destinationState shows what the status says of a destination. The pages do not judge it again.
-func destinationState(d v1.Destination) state { return state{tone(d.Condition), d.State} }
+// destinationState shows what the status says of a destination. The pages do not judge it again, but they have one word for a healthy
+// destination, where the JSON has kept three.
+func destinationState(d v1.Destination) state {
+	switch {
+	case d.Condition == v1.ConditionOK || d.State == "Idle":
+		return state{toneGood, "Up to date"}
+	case d.State == "Connected": // one of its servers is down
+		return state{toneWarning, "Degraded"}
+	}
+	return state{tone(d.Condition), d.State}
+}
 
 // destinationRows has failing destinations first.
 func destinationRows(s *v1.Status) []row {

@@ -30,7 +30,7 @@ type Setting struct {
 
 // Settings is the page of the settings in use, or of an earlier version.
 func (p *Pages) Settings(s Settings) (string, error) {
-	s.Shown.Text = shortSeals(s.Shown.Text)
+	s.Shown.Text = shortSecrets(s.Shown.Text)
 	return p.render(s.Frame, layout{Page: "settings", Title: "Settings"}, s)
 }
 
@@ -63,10 +63,13 @@ func (s Settings) Defaults() []Setting {
 // ciphertext is a sealed secret. All begin alike, so only their ends tell them apart.
 var ciphertext = regexp.MustCompile(`sealed:[\w+/=-]{40,}([\w+/=-]{8})`)
 
-func shortSeals(text string) string { return ciphertext.ReplaceAllString(text, "sealed:…$1") }
+// shortSecrets also drops the scheme of a hidden secret: readers get plain: for an encrypted one too.
+func shortSecrets(text string) string {
+	return strings.ReplaceAll(ciphertext.ReplaceAllString(text, "sealed:…$1"), "plain:(hidden)", "(hidden)")
+}
 
 // Short is the value without most of its ciphertext.
-func (v Setting) Short() string { return shortSeals(v.Text) }
+func (v Setting) Short() string { return shortSecrets(v.Text) }
 
 var clientPort = regexp.MustCompile(`(, from \S+):\d+$`)
 

@@ -8,6 +8,17 @@ import (
 
 // The command line takes its state words from these functions, so that it agrees with the pages.
 
+// Single reports whether there is nothing to say about leaders and replication. A node in maintenance still needs the form that ends it.
+func Single(s v1.Status) bool {
+	return len(s.Members) == 1 && len(s.Maintenance) == 0 && !s.Takeover.Possible
+}
+
+// HasLAM reports whether the site uses Moogsoft. Other sites are not shown its terms, nor the labels of its connector.
+func HasLAM(s v1.Status) bool { return slices.ContainsFunc(s.LAMs, v1.LAM.IsLAM) }
+
+// DestinationState is the state of a destination in a word.
+func DestinationState(d v1.Destination) string { return destinationState(d).Word }
+
 // NodeState is the state of a member in a word.
 func NodeState(s *v1.Status, m v1.Member) string {
 	st, _ := nodeState(s, m)

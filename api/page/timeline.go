@@ -26,11 +26,13 @@ type timeline struct {
 	faults []v1.HistoryFault // newest first
 
 	nodeLabel func(node string) string
+	single    bool // see Single
 }
 
 // newTimeline returns nil if there is no history yet.
 func newTimeline(f Frame, h v1.History) *timeline {
 	t := &timeline{now: f.Time.In(f.Zone), level: f.Verdict.Level, since: h.Since, bars: h.Slots, step: 15 * time.Minute, nodeLabel: f.NodeLabel}
+	t.single = Single(f.Status)
 	if len(h.FineSlots) > 0 {
 		t.bars, t.step = h.FineSlots, time.Duration(h.FineMinutes)*time.Minute
 	}

@@ -31,7 +31,7 @@ func words(c *clock) template.FuncMap {
 
 		"fateSign": fateSign, "sending": sending,
 
-		"scomLine": scomLine, "asked": Asked,
+		"scomLine": scomLine, "asked": Asked, "single": Single, "hasLAM": HasLAM,
 	}
 }
 

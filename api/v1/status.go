@@ -143,6 +143,10 @@ type Pipeline struct {
 	OnHold int `json:"onHold,omitempty"`
 	// Retrying counts the alerts that the destination has rejected and that are not parked yet; 0 from releases up to 854f264.
 	Retrying int `json:"retrying,omitempty"`
+	// Paced: after the first read, changes wait for MaxRequestsPerMinute. False from releases up to 4abbe0e5.
+	Paced bool `json:"paced,omitempty"`
+	// Finding is the headline of a fault that affects it; empty from releases up to 4abbe0e5.
+	Finding string `json:"finding,omitempty"`
 	// RereadSeconds is how often maintenance or groups are read for the alerts that depend on them; 0: there are none.
 	RereadSeconds float64 `json:"rereadSeconds,omitempty"`
 }

@@ -13,6 +13,7 @@ import (
 
 	"filippo.io/age"
 
+	"scomconnector/api/page"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/tools/doctor"
@@ -52,7 +53,7 @@ func listDestinations(t terminal, n *node, _ string) error {
 func destinationTable(t terminal, all []v1.Destination) *tabwriter.Writer {
 	w := newTable(t.out, "DESTINATION\tTYPE\tSTATE\tDETAIL")
 	for _, d := range all {
-		row(w, d.Name, d.Product, d.State, strings.ReplaceAll(d.Detail, " · ", ", "))
+		row(w, d.Name, d.Product, page.DestinationState(d), strings.ReplaceAll(d.Detail, " · ", ", "))
 	}
 	return w
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -83,8 +84,15 @@ func listParked(t terminal, n *node, _ string) error {
 		fmt.Fprintln(t.out, "Nothing is parked.")
 	}
 	printParkedEvents(t, all.Entries)
-	if len(all.Entries) > 0 {
-		fmt.Fprint(t.out, "Once the cause is fixed: scomconnector parked retry KEY sends one again, parked remove KEY drops it.\n")
+	removed := slices.DeleteFunc(slices.Clone(all.Entries), func(e v1.ParkedEntry) bool {
+		return slices.ContainsFunc(now.Pipelines, func(p v1.Pipeline) bool { return p.Name == e.Pipeline })
+	})
+	if len(removed) < len(all.Entries) {
+		fmt.Fprintln(t.out, "Once the cause is fixed: scomconnector parked retry KEY sends one again, scomconnector parked remove KEY drops it.")
+	}
+	if len(removed) > 0 {
+		fmt.Fprintf(t.out, "An entry of a removed destination, such as %s, cannot be sent again: scomconnector parked remove KEY drops it.\n",
+			cell(removed[0].Pipeline, 40))
 	}
 	printSetAside(t, all.SetAside)
 	if len(all.Entries) > 0 && len(all.Requests) > 0 {

@@ -17,8 +17,9 @@ import (
 
 var statusCommand = command{
 	group: operateGroup, name: "status", short: "show the state of delivery, SCOM, the destinations and the nodes",
-	about: `Prints the status of a running node. The first line is OK, DEGRADED or STOPPED with a headline; the cause and the action
-follow. The tables show the destinations, the SCOM servers, the nodes and the pipelines. Times are in UTC.`,
+	about: `Prints the status of a running node. The first line is OK, DEGRADED or STOPPED (not delivering) with a headline; the
+cause and the action follow. The tables show the destinations, the SCOM servers, the nodes and the pipelines.
+Times are in UTC.`,
 	notes: `example: scomconnector status --url http://scomc1:8085
 exit code: 0 also if something is wrong; 1 if the node is unreachable`,
 	flags: asking(func(t terminal, n *node, _ string) error {
@@ -37,7 +38,8 @@ func printStatus(t terminal, s *v1.Status) error {
 	printVerdict(t, s)
 	for _, n := range s.NextTries {
 		now := "To retry now: scomconnector try " + n.What
-		if name := (v1.Pipeline{Name: n.Pipeline}).Destination(); n.What == v1.TryLAM && len(s.Destinations) > 1 && name != v1.TrySCOM {
+		onlyLAM := len(s.Destinations) <= 1 && page.HasLAM(*s)
+		if name := (v1.Pipeline{Name: n.Pipeline}).Destination(); n.What == v1.TryLAM && !onlyLAM && name != "" && name != v1.TrySCOM {
 			now = "To retry now: scomconnector try " + name
 		}
 		if n.Account != "" {
@@ -49,12 +51,21 @@ func printStatus(t terminal, s *v1.Status) error {
 	if s.Totals.Events > 0 {
 		events = fmt.Sprintf(" (%d of them events)", s.Totals.Events)
 	}
-	fmt.Fprintf(t.out, "\nnode %s (%s), leader %s, term %s, settings version %d\ntotal alerts processed: %d%s, parked: %d\n\n",
-		v1.OneLine(s.Node), v1.OneLine(s.Role), orNone(s.Leader), orNone(s.Token), s.Config.Version, s.Totals.Processed, events, s.Parked.Count+s.Refused.Count)
+	node, total := fmt.Sprintf("leader %s, term %s", orNone(s.Leader), orNone(s.Token)), "delivered in total"
+	if page.Single(*s) {
+		node = "version " + orNone(s.Version)
+	}
+	if page.HasLAM(*s) {
+		total = "total alerts processed"
+	}
+	fmt.Fprintf(t.out, "\nnode %s (%s), %s, settings version %d\n%s: %d%s, parked: %d\n\n",
+		v1.OneLine(s.Node), v1.OneLine(s.Role), node, s.Config.Version, total, s.Totals.Processed, events, s.Parked.Count+s.Refused.Count)
 	w := destinationTable(t, s.Destinations)
 	printServers(w, s)
-	fmt.Fprintln(w)
-	printMembers(w, s)
+	if !page.Single(*s) {
+		fmt.Fprintln(w)
+		printMembers(w, s)
+	}
 	fmt.Fprintln(w, "\nPIPELINE\tCURSOR\tLAG\tSENT\tPHASE\tLAST ERROR")
 	for _, p := range s.Pipelines {
 		row(w, p.Name, stamp(p.Cursor), behind(p), fmt.Sprint(p.Sent), p.Phase+" "+p.Progress, p.LastError)
@@ -89,7 +100,11 @@ func printVerdict(t terminal, s *v1.Status) {
 	v := s.Verdict
 	headline := cmp.Or(v.Headline, v.Text) // an earlier release has only the sentence
 	if v.Headline != "" && v.Level != v1.OK && !v.Since.IsZero() {
-		headline += fmt.Sprintf(" (for %s, since %s)", human.Duration(s.Time.Sub(v.Since)), stamp(v.Since))
+		state := ""
+		if v.Level == v1.Stopped { // the node itself runs
+			state = "not delivering "
+		}
+		headline += fmt.Sprintf(" (%sfor %s, since %s)", state, human.Duration(s.Time.Sub(v.Since)), stamp(v.Since))
 	}
 	fmt.Fprintf(t.out, "%s: %s\n", strings.ToUpper(v1.OneLine(string(v.Level))), v1.OneLine(headline))
 	if v.Explanation != "" {
@@ -106,9 +121,11 @@ func printServers(w io.Writer, s *v1.Status) {
 	if slices.ContainsFunc(s.LAMs, func(l v1.LAM) bool { return !l.IsLAM() }) {
 		what = "DESTINATION SERVER"
 	}
-	fmt.Fprintln(w, "\n"+what+"\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
-	for _, l := range s.LAMs {
-		row(w, l.Name, page.LAMState(s, l), yes(l.InUse), answered(l.LastOK), lastError(l.LastError, l.LastFailed))
+	if page.HasLAM(*s) { // any other destination has one server, and is in the first table
+		fmt.Fprintln(w, "\n"+what+"\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
+		for _, l := range s.LAMs {
+			row(w, l.Name, page.LAMState(s, l), yes(l.InUse), answered(l.LastOK), lastError(l.LastError, l.LastFailed))
+		}
 	}
 	fmt.Fprintln(w, "\nSCOM SERVER\tSTATE\tIN USE\tLAST SUCCESS\tLAST ERROR")
 	for _, c := range s.SCOM {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +17,24 @@ func TestStatusClaimsNoLagBeforeSCOMWasRead(t *testing.T) {
 	} {
 		if got := behind(p); got != want {
 			t.Errorf("%+v: got %q, want %q", p, got, want)
+		}
+	}
+}
+
+func TestStatusOfASingleNodeWithoutMoogsoft(t *testing.T) {
+	s := v1.Status{
+		Node: "primary", Leader: "primary", Members: []v1.Member{{Node: "primary"}},
+		LAMs:         []v1.LAM{{Name: "pager", Destination: "pager", Type: "pagerduty", InUse: true, State: "ok"}},
+		Destinations: []v1.Destination{{Name: "pager", State: "Connected", Condition: v1.ConditionOK}},
+		NextTries:    []v1.NextTry{{What: v1.TryLAM, Name: "pager", Pipeline: "alerts/pager"}},
+	}
+	var out strings.Builder
+	if err := printStatus(terminal{out: &out}, &s); err != nil {
+		t.Fatal(err)
+	}
+	for _, unwanted := range []string{"term", "MEMBER", "total alerts processed", "try lam", "Connected"} {
+		if strings.Contains(out.String(), unwanted) {
+			t.Errorf("got\n%s\nwant no %q", &out, unwanted)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func TestStatusBeginsWithHeadlineCauseAndAction(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	since := now.Add(-4 * time.Minute)
 	for want, v := range map[string]v1.Verdict{
-		"STOPPED: hook is down (for 4 min, since 2026-01-02 03:00:05Z)\nIt returns HTTP 503.\nAction: check it\n\n": {
+		"STOPPED: hook is down (not delivering for 4 min, since 2026-01-02 03:00:05Z)\nIt returns HTTP 503.\nAction: check it\n\n": {
 			Level: v1.Stopped, Text: "the sentence", Headline: "hook is down", Explanation: "It returns HTTP 503.", Do: "check it", Since: since,
 		},
 		"OK: Delivering\nAll is sent.\n\n": {Level: v1.OK, Text: "the sentence", Headline: "Delivering", Explanation: "All is sent.", Since: since},

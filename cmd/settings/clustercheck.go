@@ -87,7 +87,7 @@ func (s *ScomServer) check(r *reader, path string, winAuth bool) {
 	if why := notConsole(s.Url); why != "" {
 		r.useless(s.place(r, path), "such as https://scom1.contoso.com/OperationsManager", "%s", why)
 	}
-	if strings.HasPrefix(s.Url, "http://") {
+	if strings.HasPrefix(s.Url, "http://") && !isLoopbackLink(s.Url) {
 		what := "the password"
 		if s.Auth != scom.AuthNetwork && s.LoginForm == "" {
 			what = "alerts and the session"
@@ -136,7 +136,7 @@ func (m *MoogServer) check(r *reader, path string) {
 	}
 	m.Password.takesAnyBytes()
 	m.ProxyPassword.takesAnyBytes()
-	if strings.HasPrefix(m.Address, "http://") {
+	if strings.HasPrefix(m.Address, "http://") && !isLoopbackLink(m.Address) {
 		r.warn(path, "%s is not encrypted: others on the network can read alerts and the token", m.Address)
 	}
 	m.Name = cmp.Or(m.MoogAddressDisplay, m.Address)

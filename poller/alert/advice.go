@@ -30,7 +30,12 @@ func (c Cause) Wording() wording.Row {
 
 // Do is what a person can do about the cause: the same on the page, in the log, in Moogsoft and by doctor. It is empty where
 // nothing is known.
-func (c Cause) Do() string { return c.Wording().Action.Fill(wording.Facts{}) }
+func (c Cause) Do() string { return c.DoAt("") }
+
+// DoAt is Do with the name of the SCOM server or the destination in its commands.
+func (c Cause) DoAt(server string) string {
+	return c.Wording().Action.Fill(wording.Facts{Server: server})
+}
 
 // Headline is that of a finding with this cause, for an alarm. The underlying reason and the subject may be empty.
 func (c Cause) Headline(reason Cause, subject string) string {

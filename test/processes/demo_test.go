@@ -181,6 +181,9 @@ func TestDemoShowsTheLeadersPageFirstAndEndsCleanly(t *testing.T) {
 		t.Errorf("the first address answers %d and is not the Primary's status page:\n%s", code, page)
 	}
 	s.await("examples", 30*time.Second, lastExample)
+	if strings.Contains(page, "is not encrypted") {
+		t.Errorf("the demo warns of its own loopback addresses:\n%s", page)
+	}
 	node := client.New(url, "")
 	for host, want := range map[string]string{"sql07": v1.TracedDelivered, "web03": v1.TracedHeld} {
 		rig.Await(t, host+" is "+want+" for ServiceNow", 30*time.Second, func() bool {

@@ -109,7 +109,7 @@ func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
 	d.types("config reload", 1)
 	d.Start()
 	d.awaitVersion(1)
-	if _, page, err := d.Get("/cluster"); err != nil || !strings.Contains(page, "was edited and is not in use") {
+	if _, page, err := d.Get("/"); err != nil || !strings.Contains(page, "was edited and is not in use") {
 		t.Errorf("the page does not name the edited file: %v", err)
 	}
 	d.hangUp("reload done")

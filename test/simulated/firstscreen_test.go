@@ -30,7 +30,7 @@ var (
 
 const maintenanceLink = "/maintenance?node=primary&action=enter"
 
-var allPages = []string{"/", "/alerts", "/history", "/destinations", "/cluster", "/settings", "/help", maintenanceLink}
+var allPages = []string{"/", "/alerts", "/history", "/destinations", "/scom", "/cluster", "/settings", "/help", maintenanceLink}
 
 // scene is the pages of a node at one moment, by address.
 type scene struct {
@@ -211,7 +211,10 @@ func checkFirstScreen(b *browser.Browser, s scene, path string, screen browser.S
 			wanted = append(wanted, "#action")
 		}
 		if screen == browser.Laptop {
-			wanted = append(wanted, ".flow", ".totals", "main > :last-child", "footer")
+			wanted = append(wanted, ".flow", ".totals", "[aria-labelledby=h-chart]")
+			if !strings.Contains(s.pages[path], `id="warnings"`) {
+				wanted = append(wanted, "footer")
+			}
 		}
 	case path == maintenanceLink && s.name != "no-leader":
 		wanted = append(wanted, ".stateline", "form[method=post] button")
@@ -237,10 +240,10 @@ func checkFirstScreen(b *browser.Browser, s scene, path string, screen browser.S
 	states := map[string]string{
 		"healthy":          "Connected, Standby, Leader, Standby, Witness, Up to date, Up to date, Up to date",
 		"standby":          "Connected, Standby, Leader, Standby, Witness, Up to date, Up to date, Up to date",
-		"destination-down": "Connected, Standby, Leader, Standby, Witness, Down, Connected, Connected",
+		"destination-down": "Connected, Standby, Leader, Standby, Witness, Down, Up to date, Up to date",
 		"scom-down":        "Down, Down, Leader, Not ready, Witness, Waiting for SCOM, Waiting for SCOM, Waiting for SCOM",
-		"32-destinations":  "Connected, Standby, Leader, Not ready, Witness, Down, Connected, Connected",
-		"ended":            "Connected, Leader, Connected, Connected",
+		"32-destinations":  "Connected, Standby, Leader, Not ready, Witness, Down, Up to date, Up to date",
+		"ended":            "Connected, Leader, Degraded, Up to date",
 		"no-leader":        "Unknown, Unknown, Unreachable, Standby, Unreachable, Waiting, Waiting, Waiting",
 	}
 	if got := strings.Join(b.Texts(".rows .state"), ", "); got != states[s.name] {

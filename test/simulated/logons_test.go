@@ -163,14 +163,14 @@ func (w *world) checkRefusalIsTold() {
 	refusal := alert.CauseAccountRefused.Wording().Alarm.Fill(wording.Facts{
 		Subject: "CONTOSO" + anyText, Server: anyText, Detail: anyText, Time: anyText, Count: 1,
 	})
-	alarm := wording.WhatToDo.Fill(wording.Facts{Detail: refusal, Advice: alert.CauseLogOn.Do()})
+	alarm := wording.WhatToDo.Fill(wording.Facts{Detail: refusal, Advice: alert.CauseLogOn.DoAt("scom1")})
 	told := slices.ContainsFunc(w.lams[0].Received(), func(e publishertest.Event) bool {
-		return strings.HasSuffix(e.ExternalID, "::scom-logon") && contains(string(e.Body), alarm)
+		return strings.HasSuffix(e.ExternalID, "::scom-logon") && contains(strings.ReplaceAll(string(e.Body), `\"`, `"`), alarm)
 	})
 	if !told {
 		w.t.Error("Moogsoft was not told of the refused log-on")
 	}
-	if !contains(w.log.String(), `CONTOSO\svc-moogsoft`+anyText+alert.CauseLogOn.Do()) {
+	if !contains(w.log.String(), `CONTOSO\svc-moogsoft`+anyText+alert.CauseLogOn.DoAt("scom1")) {
 		w.t.Error("the log says nothing")
 	}
 }

@@ -120,7 +120,7 @@ var outages = map[string]outage{
 	}},
 	"SCOM refuses the log-on": {begin: refuseLogOn, end: healConsole, want: []string{
 		selfAlertLine("scom-logon", 5),
-		stopLine("primary", about("scom1", `CONTOSO\svc-moogsoft`, "401"), alert.CauseLogOn.Do(), scomURL+anySaid),
+		stopLine("primary", about("scom1", `CONTOSO\svc-moogsoft`, "401"), alert.CauseLogOn.DoAt("scom1"), scomURL+anySaid),
 		toldBegin, toldEnd, selfAlertLine("scom-logon", 0), scomEnds,
 	}},
 	// Its first sign is a poll that took too long, after which less is asked; when that has gone on for a minute it is an outage.
@@ -301,7 +301,7 @@ func TestGoldenOutageLogs(t *testing.T) {
 				for _, line := range lines {
 					line, _, _ = strings.Cut(line, ": url=")
 					line = duration.ReplaceAllString(clockTime.ReplaceAllString(line, "{time}"), "{long}")
-					if len(line) > 210 {
+					if len(line) > 250 { // there is room for advice with a whole command
 						w.t.Errorf("%d characters: %s", len(line), line)
 					}
 					got.WriteString(tries.ReplaceAllString(line, "${1}{n}") + "\n")

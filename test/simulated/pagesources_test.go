@@ -24,7 +24,7 @@ var anyTag = regexp.MustCompile(`<[^>]*>`)
 func (w *world) page(id string) string {
 	w.t.Helper()
 	body := ""
-	for _, path := range []string{"/", "/destinations", "/cluster"} {
+	for _, path := range []string{"/", "/destinations", "/scom", "/cluster"} {
 		_, part, _ := strings.Cut(w.get(id, path), `<div id="live"`)
 		body += "<div" + part
 	}

@@ -287,6 +287,9 @@ func TestWithAWrongKeyAlertsWaitAndNothingElseIsSent(t *testing.T) {
 		if s.Verdict.Level != level || !wordingtest.Advises(s.Verdict.Do, c.cause) || s.Parked.Count+s.SetAside.Count > 0 {
 			v.t.Errorf("got %+v with %d parked and %d set aside, want the advice of %q", s.Verdict, s.Parked.Count, s.SetAside.Count, c.cause)
 		}
+		if page := v.page("primary"); strings.Contains(page, "Destinations[NAME]") {
+			v.t.Errorf("the advice does not name the destination: %s", page)
+		}
 		if strings.Contains(v.get("primary", "/api/v1/status")+v.page("primary")+v.log.String(), secret) {
 			v.t.Error("the secret is shown")
 		}

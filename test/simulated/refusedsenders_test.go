@@ -42,8 +42,8 @@ func TestAWrongTokenShowsOnEveryNodeUntilARequestIsAccepted(t *testing.T) {
 			w.pass(15 * time.Second)
 		}
 		w.wantFinding("after a restart of each node", alert.CauseSenderBlocked)
-		if page := w.get("primary", "/cluster"); !strings.Contains(page, "wrong token") || !strings.Contains(page, "by witness") {
-			t.Errorf("the Cluster page lacks the sender:\n%s", page)
+		if page := w.get("primary", "/scom"); !strings.Contains(page, "wrong token") || !strings.Contains(page, "by witness") {
+			t.Errorf("the SCOM page lacks the sender:\n%s", page)
 		}
 		w.postWith(rightToken, "secondary", body, http.StatusOK)
 		w.awaitLevel(v1.OK)

@@ -182,8 +182,9 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.awaitDelivered(time.Minute)
 				w.pass(10 * time.Minute)
 				w.group.Repeat(id)
+				w.pass(time.Minute)
 				return "sql07", id
-			}, "Nothing new",
+			}, "Delivered",
 			"Moogsoft accepted it at TT, N s after it was raised. At TT only its repeat count changed, to 1. That is not sent while " +
 				"`SendRepeatCounts` is off. Do: to send each repeat, set `SendRepeatCounts` to true.",
 		},

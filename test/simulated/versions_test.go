@@ -62,7 +62,7 @@ func TestTheWholeJobWithEveryVersion(t *testing.T) {
 				if shows != c.shows || f.Version != c.version || f.Role != "Operator" || !strings.HasPrefix(f.Times, "UTC") {
 					t.Errorf("it shows %q of version %q, %+v", shows, f.Version, f)
 				}
-				if page := w.get("primary", "/cluster"); !strings.Contains(page, "SCOM "+c.version+";") {
+				if page := w.get("primary", "/scom"); !strings.Contains(page, "SCOM "+c.version+";") {
 					t.Error("the page does not say what the console is")
 				}
 			})

@@ -88,6 +88,17 @@ func usualWait(p poller.Status) time.Duration {
 	return onTheWay
 }
 
+// fewQueued changes may wait for MaxRequestsPerMinute at a destination that is up to date. After usualWait they are a finding all the same.
+const fewQueued = 20
+
+// queued counts the changes that wait only for the ordinary spacing of requests.
+func queued(p poller.Status) int {
+	if !p.Paced || p.Starting || p.Undelivered > fewQueued {
+		return 0
+	}
+	return p.Undelivered
+}
+
 // skippedWarning says how many open alerts FirstStart has left out, and how to send them.
 func skippedWarning(p poller.Status) string {
 	return wording.Skipped.Fill(wording.Facts{Subject: strings.TrimPrefix(p.Name, p.Stream+"/"), Count: p.Skipped})
@@ -106,6 +117,7 @@ func withheld(pipes []poller.Status) string {
 		return phrase.Fill(wording.Facts{Count: highest, More: sum > highest}) // several destinations may count the same alerts
 	}
 	return human.Join(", and ",
+		most(wording.ExceptQueued, queued),
 		most(wording.ExceptOnHold, func(p poller.Status) int { return p.OnHold }),
 		most(wording.ExceptSkipped, func(p poller.Status) int { return p.Skipped }),
 		most(wording.ExceptAcknowledged, func(p poller.Status) int { return p.Acknowledged }))

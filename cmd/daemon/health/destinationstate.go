@@ -1,12 +1,14 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
 
@@ -33,12 +35,40 @@ func Destinations(s *v1.Status) []v1.Destination {
 	return all
 }
 
-// destinationState says "Up to date" only under an OK verdict: some findings, such as alerts that have vanished from SCOM, show in no pipeline.
+// showFindings marks the leader's pipelines that a finding affects. Some faults, such as a missing group, show in no phase or counter.
+func showFindings(s *v1.Status, findings []finding) {
+	for i := range s.Pipelines {
+		p := &s.Pipelines[i]
+		if j := slices.IndexFunc(findings, func(f finding) bool { return f.affects(p) }); j >= 0 && s.Leader == s.Node {
+			p.Finding = findings[j].headline
+		}
+	}
+}
+
+// affects reports whether the pipeline's destination may differ from SCOM because of the finding.
+func (f finding) affects(p *v1.Pipeline) bool {
+	switch f.Cause {
+	case alert.CauseNoAlertsVisible, alert.CausePollingOff:
+		return !p.OfEvents()
+	case alert.CauseDestinationUnusable:
+		return f.server == p.Destination()
+	case alert.CauseSyncBack, alert.CauseNoneShown, alert.CauseEndedThere:
+		return f.Subject == p.Destination()
+	}
+	return f.Subject == p.Name
+}
+
+// destinationState has three values for a destination without a fault, because scripts may know them. The pages show them alike.
 func destinationState(s *v1.Status, servers []v1.LAM, g progress) (_ v1.Condition, state, detail string) {
 	failing := slices.DeleteFunc(slices.Clone(servers), func(l v1.LAM) bool { return l.State != "failing" })
 	last := "no alert sent yet"
 	if !g.lastSent.IsZero() {
 		last = "last alert " + human.Ago(s.Time, g.lastSent)
+	} else if g.everSent {
+		last = "no alert since the restart"
+	}
+	if g.queued > 0 {
+		last = human.Number(g.queued) + " queued · " + last
 	}
 	if g.onHold > 0 {
 		last = human.Number(g.onHold) + " on hold · " + last
@@ -64,6 +94,8 @@ func destinationState(s *v1.Status, servers []v1.LAM, g progress) (_ v1.Conditio
 		return v1.ConditionCaution, "Rejected", human.Number(g.parked) + " parked"
 	case g.phases[poller.PhaseFirst] || g.phases[poller.PhaseCatchingUp] || !g.lagKnown || g.moreWaiting || g.waiting > 0 && g.lag >= onTheWay:
 		return v1.ConditionUnknown, "Catching up", g.backlog()
+	case g.finding != "":
+		return v1.ConditionCaution, "Degraded", g.finding
 	case len(failing) > 0:
 		return v1.ConditionCaution, "Connected", failing[0].Name + " is down"
 	case s.Verdict.Level == v1.OK:
@@ -76,17 +108,25 @@ func destinationState(s *v1.Status, servers []v1.LAM, g progress) (_ v1.Conditio
 
 // progress sums up the pipelines of a destination.
 type progress struct {
-	running, lagKnown, moreWaiting, retrying bool
-	waiting, onHold, parked                  int
-	lag                                      time.Duration
-	lastSent                                 time.Time
-	phases                                   map[string]bool
+	running, lagKnown, moreWaiting, retrying, everSent bool
+	finding                                            string
+	waiting, queued, onHold, parked                    int
+	lag                                                time.Duration
+	lastSent                                           time.Time
+	phases                                             map[string]bool
 }
 
 func progressOf(s *v1.Status, pipelines []v1.Pipeline) progress {
 	hasAlerts := slices.ContainsFunc(pipelines, func(p v1.Pipeline) bool { return p.Phase != "" && !p.OfEvents() })
 	g := progress{lagKnown: true, phases: map[string]bool{}}
 	for _, p := range pipelines {
+		if p.Paced && p.Finding == "" && p.Phase == poller.PhaseRateLimited { // the settings' own limit is no fault
+			if p.Phase = poller.PhaseCatchingUp; p.Flow.Waiting <= fewQueued {
+				g.queued += p.Flow.Waiting
+				p.Phase, p.Flow = poller.PhaseIdle, v1.Flow{}
+			}
+		}
+		g.finding, g.everSent = cmp.Or(g.finding, p.Finding), g.everSent || p.Sent > 0
 		g.running, g.phases[p.Phase] = g.running || p.Phase != "", true
 		g.waiting, g.onHold, g.parked = g.waiting+p.Flow.Waiting, g.onHold+p.OnHold, g.parked+p.Parked
 		g.lastSent = later(g.lastSent, p.LastSent)

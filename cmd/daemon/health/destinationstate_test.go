@@ -27,6 +27,19 @@ func TestADestinationIsUpToDateOnlyIfThatIsKnown(t *testing.T) {
 	backlog := func(waiting int, seconds float64) func(*v1.Status) {
 		return func(s *v1.Status) { s.Pipelines[0].Flow.Waiting, s.Pipelines[0].LagSeconds = waiting, seconds }
 	}
+	paced := func(waiting int, finding string) func(*v1.Status) {
+		return func(s *v1.Status) {
+			backlog(waiting, 30)(s)
+			s.Pipelines[0].Phase, s.Pipelines[0].Paced, s.Pipelines[0].Finding = poller.PhaseRateLimited, true, finding
+		}
+	}
+	lacksGroup := func(pipeline string) func(*v1.Status) {
+		return func(s *v1.Status) {
+			found := missingGroups(poller.Status{Name: pipeline, MissingGroups: "SQL"})
+			found[0].headline = "no group"
+			showFindings(s, found)
+		}
+	}
 	events := func(phase string, waiting int) func(*v1.Status) {
 		return func(s *v1.Status) {
 			s.Pipelines = append(s.Pipelines, v1.Pipeline{Name: "events/default", Phase: phase, LagKnown: true, LagSeconds: 240, Flow: v1.Flow{Waiting: waiting}})
@@ -56,6 +69,14 @@ func TestADestinationIsUpToDateOnlyIfThatIsKnown(t *testing.T) {
 		"a rejected alert":  {func(s *v1.Status) { s.Pipelines[0].Retrying = 1 }, "Retrying: Moogsoft · nothing waiting"},
 		"an older leader's list": {
 			func(s *v1.Status) { s.SetAside.Oldest = []v1.RefusedAlert{{Pipeline: "alerts/default"}} }, "Retrying: Moogsoft · nothing waiting",
+		},
+		"ordinary spacing":   {paced(3, ""), "Up to date: Moogsoft · 3 queued · last alert 3 s ago"},
+		"a paced storm":      {paced(300, ""), "Catching up: Moogsoft · 300 waiting · oldest 30 s"},
+		"paced for too long": {paced(3, "limit"), "Rate-limited: Moogsoft · 3 waiting · oldest 30 s"},
+		"a missing group":    {lacksGroup("alerts/default"), "Degraded: Moogsoft · no group"},
+		"another's group":    {lacksGroup("alerts/hook"), "Up to date: Moogsoft · last alert 3 s ago"},
+		"a restart": {
+			func(s *v1.Status) { s.Pipelines[0].LastSent, s.Pipelines[0].Sent = time.Time{}, 1 }, "Up to date: Moogsoft · no alert since the restart",
 		},
 		"no leader":             {func(s *v1.Status) { s.Leader = "" }, "Waiting: Moogsoft · there is no leader"},
 		"no report of a leader": {func(s *v1.Status) { s.Leader, s.Pipelines[0].Phase = "b", "" }, "Unknown: Moogsoft · known to the leader, b"},
@@ -92,5 +113,12 @@ func TestADestinationIsRetryingEvenIfAnotherFillsTheListOfRejectedAlerts(t *test
 		if got := each(s.Destinations, func(d v1.Destination) string { return d.State }); !slices.Equal(got, []string{"Retrying", "Retrying"}) {
 			t.Errorf("node %s: got %q, want both retrying", s.Node, got)
 		}
+	}
+}
+
+func TestTheMoobotIsNamedOnlyWithALAM(t *testing.T) {
+	in := Snapshot{Senders: []v1.RefusedSender{{Blocked: true}}}
+	if with, without := in.senderFindings(true)[0].do, in.senderFindings(false)[0].do; without == "" || with == without {
+		t.Errorf("got %q with a LAM and %q without, want two different actions", with, without)
 	}
 }

@@ -111,7 +111,7 @@ type circumstances struct {
 // worded fills in the texts from the table. The key and the circumstances supply the facts that are not given.
 func (f finding) worded(with wording.Facts) finding {
 	with.Subject, with.Server = cmp.Or(with.Subject, f.Subject), cmp.Or(with.Server, f.server)
-	with.Reason, with.Advice = f.reason.Wording().Headline.Fill(with), cmp.Or(with.Advice, f.reason.Do())
+	with.Reason, with.Advice = f.reason.Wording().Headline.Fill(with), cmp.Or(with.Advice, f.reason.DoAt(cmp.Or(with.Server, with.Subject)))
 	row := f.Cause.Wording()
 	f.headline, f.text, f.do, f.line = row.Headline.Fill(with), row.Explanation.Fill(with), row.Action.Fill(with), row.Log.Fill(with)
 	f.topic = cmp.Or(f.reason.Wording().Name, f.impasse.Cause().Wording().Name, row.Name)

@@ -147,12 +147,16 @@ func titled(m v1.Member) string {
 }
 
 // senderFindings are about the last sender of close requests that lacks the right token.
-func (in *Snapshot) senderFindings() []finding {
+func (in *Snapshot) senderFindings(hasLAM bool) []finding {
 	i := slices.IndexFunc(in.Senders, func(s v1.RefusedSender) bool { return s.Blocked })
 	if i < 0 {
 		return nil
 	}
 	s := in.Senders[i]
 	f := finding{Key: Key{Cause: alert.CauseSenderBlocked}, level: v1.Degraded, but: true, warn: true}
-	return []finding{f.worded(wording.Facts{Server: s.Address, Count: s.Count, Detail: s.Cause.Words(), Node: s.Node})}
+	with := wording.Facts{Server: s.Address, Count: s.Count, Detail: s.Cause.Words(), Node: s.Node}
+	if f = f.worded(with); !hasLAM {
+		f.do = f.Cause.Wording().Elsewhere.Fill(with)
+	}
+	return []finding{f}
 }

@@ -83,18 +83,18 @@ const kindLogon = "scom-logon"
 // LogonAlarm tells Moogsoft at once that SCOM refuses log-ons: only a person can repair that.
 func LogonAlarm(refused []scom.RefusedAccount) poller.Alarm {
 	var all []string
-	remedy, headline := alert.CauseNoVerdict, alert.CauseAccountRefused.Headline("", "")
+	remedy, headline := alert.CauseNoVerdict.Do(), alert.CauseAccountRefused.Headline("", "")
 	for _, r := range refused {
 		cause, reason := logonCauses(r)
 		if reason == alert.CauseLogOn {
-			remedy = reason
+			remedy = reason.DoAt(r.Console)
 		}
 		with := wording.Facts{Subject: r.Account, Server: r.Console, Detail: r.Reason, Count: r.Number, Time: r.Until.UTC().Format("15:04:05 UTC")}
 		all, headline = append(all, cause.Wording().Alarm.Fill(with)), cause.Headline(reason, r.Console)
 	}
 	return poller.Alarm{
 		Kind: kindLogon, Raised: len(refused) > 0, Headline: headline, Cleared: alert.CauseAccountRefused.Wording().Cleared.Fill(wording.Facts{}),
-		Text: wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: remedy.Do()}),
+		Text: wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: remedy}),
 	}
 }
 
@@ -111,7 +111,8 @@ func logonFindings(refused []scom.RefusedAccount) []finding {
 	for _, r := range refused {
 		cause, reason := logonCauses(r)
 		f := finding{Key: Key{AreaSCOM, cause, r.Account}, level: v1.Degraded, tries: r.Number}
-		out = append(out, f.worded(wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: reason.Do()}))
+		with := wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: reason.DoAt(r.Console)}
+		out = append(out, f.worded(with))
 	}
 	return out
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +31,7 @@ func (in *Snapshot) endpoints() ([]v1.Console, []v1.LAM) {
 	for _, c := range in.Consoles {
 		do := ""
 		if c.LastError != "" {
-			do = AboutConsole(c.Cause)
+			do = cmp.Or(c.Cause.DoAt(c.Name), AboutConsole(c.Cause))
 		}
 		consoles = append(consoles, v1.Console{
 			Name: c.Name, URL: c.URL, Priority: c.Priority, InUse: c.InUse, State: tried(string(c.State), c.LastOK), LastOK: c.LastOK,
@@ -41,7 +42,7 @@ func (in *Snapshot) endpoints() ([]v1.Console, []v1.LAM) {
 	for _, l := range in.LAMs {
 		lams = append(lams, v1.LAM{
 			Name: l.Name, URL: l.URL, Destination: l.Destination, Type: l.Type, InUse: l.InUse, State: tried(l.State, l.LastOK),
-			LastOK: l.LastOK, LatencyMS: milliseconds(l.Latency), LastError: l.LastError, Brief: l.Brief, Do: l.Cause.Do(),
+			LastOK: l.LastOK, LatencyMS: milliseconds(l.Latency), LastError: l.LastError, Brief: l.Brief, Do: l.Cause.DoAt(l.Name),
 			LastFailed: l.LastFailed.UTC(), Warning: l.Warning,
 		})
 	}

@@ -282,7 +282,7 @@ func (m *Monitor) pipelines(st *state.State, running []poller.Status) []v1.Pipel
 		if s, ok := live[info.Name]; ok {
 			delete(live, info.Name)
 			p.LagSeconds, p.LagKnown, p.OnHold, p.Retrying = s.Lag.Seconds(), s.LagKnown, s.OnHold, s.SetAside
-			p.RereadSeconds = s.RereadEvery.Round(time.Second).Seconds()
+			p.RereadSeconds, p.Paced = s.RereadEvery.Round(time.Second).Seconds(), s.Paced && !s.Starting
 			p.LatenessSeconds, p.LastPoll, p.LastSent = s.Lateness.Seconds(), s.LastPoll, s.LastSent
 			p.Phase, p.Progress, p.LastError, p.Flow = s.Phase, s.Progress, s.LastError, m.flows.of(time.Now(), s)
 		}
@@ -355,7 +355,7 @@ func (in *Snapshot) clusterWarnings() []string {
 	}
 	if c, ok := in.View.State.Conflict(); ok && time.Since(c.Found) < conflictShown {
 		out = append(out, fmt.Sprintf("both nodes changed the settings while they were disconnected: version %d, by %s, is kept but not in use; "+
-			"`scomconnector config show --version %[1]d` shows it, and `config rollback %[1]d` applies it", c.Kept.Version, c.Kept.Author))
+			"`scomconnector config show --version %[1]d` shows it, and `scomconnector config rollback %[1]d` applies it", c.Kept.Version, c.Kept.Author))
 	}
 	n := in.Node
 	if len(n.Members) == 2 && len(n.Workers()) == 2 && n.Coordination == "raft" && n.PairTakeover == "availability" && in.View.Leading {

@@ -178,7 +178,7 @@ func (t *Tracer) known(ctx context.Context) trace.Known {
 			Cursor: position.Cursor, Floor: position.Floor, Repeats: cfg.Sending(d).SendRepeatCounts,
 			SendSkipped: cfg.Sending(d).SendSkipped, Vanished: vanished, Added: alert.MillisOf(added[name].At), Restored: added[name].Restored(),
 			OnlyNews:     d.LifeCycle().OnlyNews,
-			RateLimited:  slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Phase == poller.PhaseRateLimited }),
+			RateLimited:  slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && rateLimited(p) }),
 			WaitsForSCOM: slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Phase == poller.PhaseAwaySCOM }),
 			Behind:       slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Flow.Waiting > 0 && p.Flow.MoreWaiting }),
 		})
@@ -224,4 +224,9 @@ func parkedKey(st *state.State, pipeline string, id alert.ID) (string, bool) {
 		return all[i].Key.String(), true
 	}
 	return "", false
+}
+
+// rateLimited leaves out the ordinary spacing of requests, which the Alerts page would show as a fault.
+func rateLimited(p v1.Pipeline) bool {
+	return p.Phase == poller.PhaseRateLimited && (!p.Paced || p.Finding != "")
 }

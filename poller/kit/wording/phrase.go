@@ -25,6 +25,7 @@ const (
 	MayBeBehind          Phrase = "phrase: may be behind"
 	AllFiltered          Phrase = "phrase: all filtered"
 	Skipped              Phrase = "phrase: skipped"
+	ExceptQueued         Phrase = "phrase: except queued"
 	ExceptOnHold         Phrase = "phrase: except on hold"
 	ExceptSkipped        Phrase = "phrase: except skipped"
 	ExceptAcknowledged   Phrase = "phrase: except acknowledged"

@@ -13,7 +13,7 @@ import (
 // entries about its last change, and no others.
 //
 // No entry is later than the end of its block, so the search stops at the first block that ends before the oldest of the n changes.
-// Unlike Search, it usually reads one or two blocks, however large the record is.
+// Unlike Search, it usually reads one or two blocks, however large the record is. Only the search for receipts goes further back.
 func (r *Record) Recent(ctx context.Context, n int, prefix string) Found {
 	f := Found{Extent: r.extent()}
 	var u unpacker
@@ -42,11 +42,46 @@ func (r *Record) Recent(ctx context.Context, n int, prefix string) Found {
 			}
 		}
 	}
+	r.addReceipts(ctx, f.Alerts)
 	for _, a := range f.Alerts {
 		slices.Reverse(a.Entries)
 		slices.SortStableFunc(a.Entries, func(a, b Entry) int { return cmp.Compare(a.At, b.At) })
 	}
 	return f
+}
+
+// MinorUpdate reports whether the entry is about a change of an open alert that the destination does not take, such as a repeat.
+func (e *Entry) MinorUpdate() bool {
+	return (e.Fate == alert.FateRepeat || e.Fate == alert.FateUnchanged) && e.State < alert.StateResolved
+}
+
+// addReceipts adds the receipt before each minor update, as far as ctx allows. Only that shows that the destination has the alert.
+func (r *Record) addReceipts(ctx context.Context, alerts []Alert) {
+	c := collection{index: map[alert.ID]int{}}
+	var updates []Entry
+	for i, a := range alerts {
+		for _, e := range a.Entries {
+			if e.MinorUpdate() {
+				c.index[a.ID], updates = i, append(updates, e)
+			}
+		}
+	}
+	var u unpacker
+	for _, p := range r.places(0, 0) {
+		if len(updates) == 0 || ctx.Err() != nil {
+			return
+		}
+		entries, _, _ := r.unseen(&u, &p, &c) // a broken block confirms nothing
+		for _, e := range slices.Backward(entries) {
+			if !e.Receipt() {
+				continue
+			}
+			if i := slices.IndexFunc(updates, func(update Entry) bool { return update.ID == e.ID && update.Pipeline == e.Pipeline }); i >= 0 {
+				a := &alerts[c.index[e.ID]]
+				a.Entries, updates = append(a.Entries, e), slices.Delete(updates, i, i+1)
+			}
+		}
+	}
 }
 
 // NewestFirst is the order of Recent.

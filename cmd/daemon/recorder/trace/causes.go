@@ -32,6 +32,9 @@ func (s *story) cause(out *v1.TracedAlert) {
 		s.noEntry(out)
 	default:
 		s.decided(out)
+		if s.hasOpenAlert() { // the reader asks whether the alert has arrived; Fate and Why tell its last change
+			out.Word = "Delivered"
+		}
 	}
 	if s.dest.removed && out.Fate == v1.TracedWaiting {
 		out.Fate, out.Word = v1.TracedNone, "Removed"
@@ -39,6 +42,15 @@ func (s *story) cause(out *v1.TracedAlert) {
 	if out.Fate == v1.TracedWaiting && s.reason == "" {
 		s.reason, _ = s.holdUp(s.dest)
 	}
+}
+
+// hasOpenAlert reports whether the destination has accepted the alert, and lacks only a minor update.
+func (s *story) hasOpenAlert() bool {
+	if !s.last.MinorUpdate() || s.receipt == nil || s.receipt.State >= alert.StateResolved {
+		return false
+	}
+	_, parked := s.Parked(s.dest.Pipeline, s.id)
+	return !parked
 }
 
 // decided tells the destination's last entry.

@@ -79,3 +79,23 @@ func TestLatestDoesNotCountTheReceiptOfAnEarlierChange(t *testing.T) {
 		t.Errorf("got %+v, want the last change unconfirmed at the first destination", got)
 	}
 }
+
+func TestARepeatedAlertIsDeliveredOnlyWithAReceipt(t *testing.T) {
+	for before, want := range map[alert.Fate]string{alert.FateDelivered: "Delivered", alert.FateParked: "Nothing new"} {
+		k, first, repeat := oneLAM(), receipt(time.Now().Add(-time.Hour)), receipt(time.Now().Add(-time.Minute))
+		first.Fate, repeat.Fate = before, alert.FateUnchanged
+		r := recordOf(t, first, repeat)
+		q, err := Read(v1.TraceQuery{}, time.Now(), time.UTC)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, got := range []v1.Trace{Latest(q, k, Recent(t.Context(), r)), answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r)} {
+			if len(got.Alerts) != 1 || got.Alerts[0].Word != want || got.Alerts[0].Fate != v1.TracedQuiet {
+				t.Errorf("got %+v, want %s with the fate quiet", got.Alerts, want)
+			}
+		}
+		if got := answerFor(t, k, v1.TraceQuery{What: v1.TracedDelivered}, r); want == "Delivered" && got.Alerts[0].Word != want {
+			t.Errorf("got %+v, want it among the delivered alerts", got.Alerts)
+		}
+	}
+}

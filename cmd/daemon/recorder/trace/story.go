@@ -46,7 +46,7 @@ type story struct {
 func (in *inquiry) lines(a record.Alert, shown Shown) []v1.TracedAlert {
 	var lines, others []v1.TracedAlert
 	for _, s := range in.stories(a, shown) {
-		if line := s.tell(); s.wanted(line.Fate) {
+		if line := s.tell(); s.wanted(line.Fate) || line.Word == "Delivered" && in.asked.What == v1.TracedDelivered {
 			lines = append(lines, line)
 		} else {
 			others = append(others, line)

@@ -1,0 +1,40 @@
+package page
+
+import (
+	"cmp"
+	"slices"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
+)
+
+// SCOM is the page with the SCOM servers and the close requests.
+func (p *Pages) SCOM(f Frame) (string, error) {
+	return p.render(f, layout{Page: "scom", Title: "SCOM", Live: true}, scomView{f})
+}
+
+// scomView is the value of scom.html.
+type scomView struct{ Frame }
+
+// ServerState is the Overview's state of a SCOM server.
+func (v scomView) ServerState(c v1.Console) state {
+	return serverState(c.State, c.InUse, slices.ContainsFunc(v.SCOM, func(c v1.Console) bool { return c.InUse }))
+}
+
+// Requested is what a completed close request asked for.
+func (scomView) Requested(e v1.SettledEntry) string {
+	return Asked(v1.OutboxEntry{State: e.State, Fields: e.Fields})
+}
+
+// Outcome is how a close request ended.
+func (scomView) Outcome(e v1.SettledEntry) string {
+	switch e.Status {
+	case "already_closed", "already_done":
+		return cmp.Or(e.Reason, "no change needed")
+	case "closed":
+		return human.Join(": ", "done", e.Reason)
+	case "refused":
+		return human.Join(": ", "rejected", e.Reason)
+	}
+	return human.Join(": ", e.Status, e.Reason)
+}
