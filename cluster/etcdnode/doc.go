@@ -40,6 +40,8 @@
 //   - Only close requests are written by any node, without a leader, each as a key of its own;
 //     their order is that of revisions. So the leader's copy may lack some, and each node writes
 //     back those that only it has (missing.go).
+//   - A retired machine (package peer) may reach etcd and no member. So it has a key, which tells it,
+//     and whose absence is a condition of the leader's key (retired.go).
 //   - Deltas are folded into the base between the commands, a few pieces at a time: they may be
 //     applied twice.
 //   - Nothing waits for the local disk: the state is in etcd. A disk that hangs when a term is to

@@ -97,7 +97,9 @@ func (t *term) putBack() {
 	k := t.copy.replica.keys()
 	for _, key := range keys {
 		dir, rest, _ := strings.Cut(key, "/")
-		switch {
+		switch machine, retired := t.copy.cfg.Machines.FindRetired(rest); {
+		case dir+"/" == dirRetired && retired:
+			w.ops = append(w.ops, putRetired(machine)...)
 		case key == keyCluster && k.cluster != nil:
 			w.ops = append(w.ops, put(key, k.cluster.Value))
 		case key == keyEpoch && k.epoch != nil:

@@ -56,7 +56,7 @@ func (f *follower) create(ctx context.Context, rev int64) error {
 	case id.ClusterID != "":
 		text := fmt.Sprintf("the keys that begin with %s are missing; they held the state of this node's cluster, %s", f.cfg.Prefix, id.ClusterID)
 		return &trouble{lasting: true, text: text, advice: cluster.Advice{Impasse: cluster.ImpasseEtcdEmpty, Detail: f.record.path}}
-	case f.cfg.Role != cluster.Primary && time.Since(since) < primaryFirst:
+	case f.cfg.NodeID != cluster.Founder(f.cfg.Members) && time.Since(since) < primaryFirst:
 		return &trouble{text: "waiting for the Primary to form the cluster", advice: passing("without it, this node forms the cluster after %v", primaryFirst)}
 	}
 	fresh := state.New()
@@ -245,7 +245,8 @@ func (p upload) write(ctx context.Context, cfg Config, kv kv, process string, lo
 	}
 	begun := out.Revision
 	guard := []cond{leads(lease), modified(keyCluster, p.old)}
-	steps := p.steps()
+	retired, _ := cfg.Machines.Retired() // or one of them could win the first election
+	steps := append(p.steps(), inSteps(putRetired(retired...))...)
 	for i, ops := range steps {
 		if p.progress != nil {
 			p.progress(i, len(steps))

@@ -5,16 +5,18 @@ import (
 	"fmt"
 
 	"scomconnector/cluster"
+	"scomconnector/cluster/peer"
 )
 
 // Remove retires the member's machine; see cluster.Members.
 func (n *Node) Remove(_ context.Context, nodeID string) error {
-	switch leader, ok := n.copy.leader(); {
+	leader, ok := n.copy.leader()
+	switch k := n.members.others[leader].Now(); {
 	case !ok:
 		return cluster.ErrNoLeader
 	case leader == nodeID:
 		return fmt.Errorf("%s is the leader", nodeID)
-	case leader != n.cfg.NodeID && n.members.others[leader].Now().Machine == "": // it would not write the key
+	case leader != n.cfg.NodeID && (!k.Reached() || k.Machine == ""): // it would not write the key
 		return fmt.Errorf("%s, the leader, runs an older version or is unreachable", leader)
 	}
 	if err := n.cfg.Machines.CheckRemoval(n.members.others[nodeID].Now()); err != nil {
@@ -30,12 +32,15 @@ func (c Config) retiredKey() string { return dirRetired + c.Machines.ID() }
 // them: the nodes take any other write for a change by hand, and undo it.
 func (t *term) writeRetired() <-chan struct{} {
 	retired, changed := t.copy.cfg.Machines.Retired()
-	var ops []op
+	if len(retired) > 0 {
+		t.write(nil, putRetired(retired...))
+	}
+	return changed
+}
+
+func putRetired(retired ...peer.Machine) (ops []op) {
 	for _, m := range retired {
 		ops = append(ops, put(dirRetired+m.ID, encodeJSON(m)))
 	}
-	if len(ops) > 0 {
-		t.write(nil, ops)
-	}
-	return changed
+	return ops
 }

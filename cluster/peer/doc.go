@@ -13,4 +13,6 @@
 // A handshake also lists the machines that were removed or replaced. Refusing such a machine is not enough, since a node of a pair
 // takes over without a majority: it must be told. The list is not in the replicated state, which a restarted node cannot read before
 // there is a leader. It never overrides node.json, which stays the only list of members.
+//
+// A false retirement is worse than a missed one, so a node takes the list only from those that it believes (retirement.go).
 package peer

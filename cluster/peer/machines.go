@@ -77,7 +77,7 @@ func LoadMachines(dir, nodeID string) (*Machines, error) {
 		return nil, datadir.Unusable(dir, err)
 	}
 	var stored machineFile
-	if err := json.Unmarshal(text, &stored); err != nil || stored.ID == "" || stored.Seen == nil {
+	if err := json.Unmarshal(text, &stored); err != nil || stored.ID == "" || stored.NodeID == "" || stored.Seen == nil {
 		return nil, fmt.Errorf("%s is damaged: delete it, unless this machine was removed from its cluster or replaced", ms.path)
 	}
 	if stored.NodeID == nodeID { // two nodes must never share an ID, even if one was made from a copy of the other
@@ -151,8 +151,9 @@ func (ms *Machines) RetirementOf(member cluster.Member) cluster.Retirement {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	last, seen := ms.file.Seen[member.NodeID]
+	_, left := ms.file.retired(last.ID)
 	for _, m := range slices.Backward(ms.file.Retired) {
-		if m.NodeID == member.NodeID && m.ClusterAddress == member.ClusterAddress && (!seen || last.ID == m.ID) {
+		if m.NodeID == member.NodeID && m.ClusterAddress == member.ClusterAddress && (!seen || left) {
 			return m.Retired
 		}
 	}
@@ -169,17 +170,15 @@ func (ms *Machines) CheckRemoval(k Known) error {
 
 // Remove retires the last machine that has joined under this name. members are all that this node knows.
 func (ms *Machines) Remove(nodeID string, members []cluster.Member) error {
-	m, seen := ms.Seen(nodeID)
-	if !seen {
-		member, known := cluster.FindMember(members, nodeID)
-		if !known || ms.RetirementOf(member) != "" {
-			return nil
-		}
-		// No machine has this ID. The entry only tells the nodes which member was removed.
-		m = Machine{ID: datadir.RandomID(), Member: member, Partners: partnersOf(nodeID, members)}
+	now := time.Now().UTC()
+	if m, seen := ms.Seen(nodeID); seen {
+		m.Retired, m.RetiredAt = cluster.Removed, now
+		ms.Add(m)
 	}
-	m.Retired, m.RetiredAt = cluster.Removed, time.Now().UTC()
-	ms.Add(m)
+	if member, known := cluster.FindMember(members, nodeID); known && ms.RetirementOf(member) == "" {
+		// No machine has joined at that address, and none has this ID. The entry only tells the nodes which member was removed.
+		ms.Add(Machine{ID: datadir.RandomID(), Member: member, Partners: partnersOf(nodeID, members), Retired: cluster.Removed, RetiredAt: now})
+	}
 	return ms.Save()
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// announceEvery is less than the 10 s for which a restarted sole voter waits before it leads.
+	// announceEvery plus HandshakeTimeout is less than the 10 s for which a restarted sole voter waits before it leads.
 	announceEvery = 5 * time.Second
 	// announceFor is how long a retired machine is called. Its confirmation does not end that: an earlier snapshot may be put back.
 	announceFor = 90 * 24 * time.Hour
@@ -28,6 +28,7 @@ type retirements struct {
 	self     cluster.Member
 	members  []cluster.Member
 	hash     string // of members
+	started  time.Time
 
 	mu       sync.Mutex          // guards what follows
 	partners map[string]presence // by the ClusterAddress of a Primary or Secondary
@@ -46,7 +47,8 @@ func (p presence) within(d time.Duration) bool { return time.Since(p.last) < d }
 func (p *Port) UseMachines(machines *Machines, nodeID string, members []cluster.Member) {
 	self, _ := cluster.FindMember(members, nodeID)
 	p.retirements = &retirements{
-		machines: machines, self: self, members: members, hash: MembersHash(members), partners: map[string]presence{}, running: map[string]presence{},
+		machines: machines, self: self, members: members, hash: MembersHash(members), started: time.Now(),
+		partners: map[string]presence{}, running: map[string]presence{},
 	}
 }
 
@@ -62,7 +64,9 @@ func (p *Port) handshakeGreeting() Greeting {
 func (p *Port) checkRetired(theirs Greeting, called cluster.Member) (refusal string) {
 	r := p.retirements
 	if len(theirs.Retired) > 0 && r.believes(theirs, called) {
-		if own := p.Greet().ClusterID; own == "" || own == theirs.ClusterID {
+		// A node without a cluster may be another connector's, which is only called because it has a retired machine's address.
+		concerned := called.NodeID != "" || theirs.listsAsRetired(r.machines.ID())
+		if own := p.Greet().ClusterID; own == theirs.ClusterID || own == "" && concerned {
 			r.machines.Add(theirs.Retired...)
 		}
 	}
@@ -92,14 +96,18 @@ func (r *retirements) believes(theirs Greeting, called cluster.Member) bool {
 			return false
 		}
 	}
-	return true
+	return time.Since(r.started) >= HandshakeTimeout // until then a partner's first answer may be on its way
+}
+
+func (g Greeting) listsAsRetired(id string) bool {
+	return slices.ContainsFunc(g.Retired, func(m Machine) bool { return m.ID == id })
 }
 
 // noteRunning records a greeting of a retired machine.
 func (r *retirements) noteRunning(theirs Greeting) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if slices.ContainsFunc(theirs.Retired, func(m Machine) bool { return m.ID == theirs.Machine }) {
+	if theirs.listsAsRetired(theirs.Machine) {
 		delete(r.running, theirs.Machine) // it is stopping
 		return
 	}
@@ -146,13 +154,14 @@ func (p *Port) Announce(ctx context.Context, log hclog.Logger) {
 	ms := p.retirements.machines
 	announced, _ := ms.Retired()
 	for failing := false; ; {
+		ended := ctx.Err() != nil // before the save, which must include the retirement that has stopped this node
 		retired, changed := ms.Retired()
 		p.closeWhere(func(c *trackedConn) bool { return ms.IsRetired(c.machine) })
 		err := ms.Save()
 		if err != nil && !failing {
 			log.Warn("the list of retired machines cannot be saved; retrying", "error", err)
 		}
-		if failing = err != nil; ctx.Err() != nil {
+		if failing = err != nil; ended {
 			return
 		}
 		for _, m := range retired[len(announced):] {

@@ -34,8 +34,10 @@
 //
 // Why it is so:
 //
-//   - Only the Primary ever bootstraps, and a cluster of itself alone. A wiped voter that
+//   - Only cluster.Founder ever bootstraps, and a cluster of itself alone. A wiped voter that
 //     bootstrapped itself again elected a lagging node, and a committed close request was lost.
+//   - A removed member stays in the leader's Members until its restart. Only the retirement of its
+//     machine (package peer) keeps the leader from adding it again.
 //   - Pipelining is off (MaxRPCsInFlight 1): with it, a follower whose store fails slowly for a
 //     while is never replicated to again, while heartbeats go on.
 //   - A write that hangs past its deadline may still land, so that store is never used again: the

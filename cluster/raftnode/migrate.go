@@ -22,12 +22,12 @@ func Export(cfg Config, log hclog.Logger, use func(folder.Copy) error) error {
 	})
 }
 
-// Import makes an empty folder that of a cluster of this node alone, the Primary: it leads from its
+// Import makes an empty folder that of a cluster of this node alone, the founder: it leads from its
 // first start on, in the epoch that is given, and adds the others. A start finds an import that
 // was interrupted, and empties the folder.
 func Import(cfg Config, log hclog.Logger, st *state.State, epoch state.Epoch) error {
-	if cfg.NodeID != cluster.Founder(cfg.Members) {
-		return fmt.Errorf("%s is not the Primary: only the Primary forms a cluster and adds the others", cfg.NodeID)
+	if founder := cluster.Founder(cfg.Members); cfg.NodeID != founder {
+		return fmt.Errorf("%s is not the Primary: only %s forms the cluster and adds the others", cfg.NodeID, founder)
 	}
 	return withStopped(cfg, log, func(f *folder.Folder) error { return f.Import(st, epoch) })
 }

@@ -162,9 +162,9 @@ func TestSeveralMachinesNeedTLS(t *testing.T) {
 func TestSettingsFaultsAreReportedTogether(t *testing.T) {
 	c := newReal(t, clustertest.Pair, nil).config("primary")
 	c.Timing, c.DataDir, c.WriteDeadline, c.Role = "slow", "", -1, cluster.Witness
-	c.Members = []cluster.Member{{NodeID: "primary", Role: cluster.Secondary}, {NodeID: "primary", Role: cluster.Secondary, ClusterAddress: "127.0.0.1:1"}}
+	c.Members = []cluster.Member{{NodeID: "primary", Role: cluster.Primary}, {NodeID: "primary", Role: cluster.Primary, ClusterAddress: "127.0.0.1:1"}}
 	_, err := raftnode.Open(c, hclog.NewNullLogger(), prometheus.NewRegistry())
-	for _, part := range []string{"Timing", "DataDir", "WriteDeadline", "Role is", "used twice", "is empty or", "exactly one"} {
+	for _, part := range []string{"Timing", "DataDir", "WriteDeadline", "Role is", "used twice", "is empty or", "at most one"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("the refusal lacks %q: %v", part, err)
 		}

@@ -177,6 +177,12 @@ func (p *remote) twin() (from string, is bool) {
 	return p.rival.From, lately && k.Process == p.original && k.Seen.After(p.rivalSince.Add(peer.StatusTimeout))
 }
 
+func (p *remote) rivalMachine() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.rival.Machine
+}
+
 // hasNothing: the member is in contact and has no data, or an older copy of it. It does not lead,
 // and cannot be elected without this node.
 func (p *remote) hasNothing() bool {

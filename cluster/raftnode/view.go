@@ -23,7 +23,7 @@ func (n *Node) View() cluster.View {
 	v.Start, v.CleanStart = id.Start, n.cleanStart
 	v.Raise(cluster.AlarmMember, n.others.faults()...)
 	for _, p := range n.peers {
-		if from, is := p.twin(); is {
+		if from, is := p.twin(); is && !n.cfg.Machines.IsRetired(p.rivalMachine()) {
 			v.Raise(cluster.AlarmClone, fmt.Sprintf("%s: two processes of that name are running, on %s: stop the one that was cloned or replaced",
 				p.NodeID, human.Join(" and on ", p.Host(), from)))
 		}
@@ -49,6 +49,11 @@ func (n *Node) View() cluster.View {
 	}
 	v.Raise(cluster.AlarmShared, n.shareAlarms()...)
 	n.port.DescribeRetired(&v)
+	for i, m := range v.Members {
+		if at := string(addressOf(servers, m.NodeID)); m.Retired != "" && at != "" && at != m.ClusterAddress {
+			v.Members[i].Retired = cluster.Replaced // it was added again, so another removal would retire its new machine
+		}
+	}
 	return v
 }
 
