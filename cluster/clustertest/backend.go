@@ -95,6 +95,9 @@ func (b *Memory) Disk(nodeID string) *Disk { return b.disks[nodeID] }
 // SetDisk puts another disk into the node. It must not be running.
 func (b *Memory) SetDisk(nodeID string, d *Disk) { b.disks[nodeID] = d }
 
+// CopyDisk gives a host a copy of another's disk. Neither may be running.
+func (b *Memory) CopyDisk(from, to string) { b.disks[to] = b.disks[from].Clone() }
+
 // Wipe gives the node an empty disk. It must not be running.
 func (b *Memory) Wipe(nodeID string) { b.disks[nodeID] = newDisk() }
 
@@ -112,29 +115,30 @@ func (b *Memory) Open(nodeID string) (Node, error) {
 		if err != nil {
 			return nil, err
 		}
-		log := b.Log
-		if log == nil {
-			log = hclog.NewNullLogger()
-		}
-		b.disks[nodeID].begin()
-		cfg := b.config(m)
-		cfg.Listener = ln
-		n, err := raftnode.Open(cfg, log.Named(nodeID), prometheus.NewRegistry())
-		if err != nil {
-			ln.Close()
-			b.disks[nodeID].end() // a write may hang
-			return nil, err
-		}
-		return n, nil
+		return b.OpenOn(Setup{Member: m, Host: nodeID, Members: b.Shape, Listener: ln, Dial: b.Net.Dialer(cmp.Or(b.Host, nodeID))})
 	}
 	return nil, fmt.Errorf("the shape has no %q", nodeID)
 }
 
-func (b *Memory) config(m cluster.Member) raftnode.Config {
+// OpenOn starts a node on the host's disk.
+func (b *Memory) OpenOn(s Setup) (Node, error) {
+	log := cmp.Or(b.Log, hclog.NewNullLogger())
+	b.disks[s.Host].begin()
+	n, err := raftnode.Open(b.config(s), log.Named(s.Host), prometheus.NewRegistry())
+	if err != nil {
+		s.Listener.Close()
+		b.disks[s.Host].end() // a write may hang
+		return nil, err
+	}
+	return n, nil
+}
+
+func (b *Memory) config(m Setup) raftnode.Config {
+	disk := b.disks[m.Host]
 	return raftnode.Config{
-		NodeID: m.NodeID, Role: m.Role, Members: b.Shape, Timing: b.Timing, Version: "test",
-		Dial: b.Net.Dialer(cmp.Or(b.Host, m.NodeID)), Memory: b.disks[m.NodeID].data,
-		BeforeWrite: b.disks[m.NodeID].beforeWrite, Space: b.disks[m.NodeID].space, WriteDeadline: b.WriteDeadline,
+		NodeID: m.NodeID, Role: m.Role, Members: m.Members, Timing: b.Timing, Version: "test",
+		Listener: m.Listener, Dial: m.Dial, Machines: m.Machines, Memory: disk.data,
+		BeforeWrite: disk.beforeWrite, Space: disk.space, WriteDeadline: b.WriteDeadline,
 		PairTakeover: b.PairTakeover, Claims: b.Claims.of(m.NodeID),
 		Wall: func() time.Time { return b.wall(m.NodeID) }, Serve: Answers(m.NodeID),
 		MayTakeOver: func(context.Context, state.ConfigVersion) error {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -20,6 +22,7 @@ type Cluster struct {
 	paused  map[string]bool
 	real    bool // time is not simulated
 	watch   watch
+	site    *Site // opens the nodes; nil: the backend does
 }
 
 // running is one process.
@@ -28,6 +31,15 @@ type running struct {
 	stop func()        // ends Run's context
 	done chan struct{} // Run has returned
 	err  error         // of Run; set before done is closed
+
+	closing chan struct{} // one slot
+}
+
+// Close waits for another call on a channel: the node's own mutex would keep a bubble's time from going on.
+func (r *running) Close() error {
+	r.closing <- struct{}{}
+	defer func() { <-r.closing }()
+	return r.Node.Close()
 }
 
 // New is a cluster of raftnode nodes in memory; Start starts them. When the test ends all are closed.
@@ -45,10 +57,8 @@ func NewOver(t testing.TB, shape Shape, b Backend) *Cluster {
 			c.backend.Heal(m.NodeID)
 			c.Resume(m.NodeID)
 		}
-		for _, m := range shape {
-			if c.nodes[m.NodeID] != nil {
-				c.Crash(m.NodeID)
-			}
+		for _, id := range slices.Sorted(maps.Keys(c.nodes)) {
+			c.Crash(id)
 		}
 	})
 	return c
@@ -65,22 +75,29 @@ func (c *Cluster) Start(nodeIDs ...string) {
 	for _, id := range nodeIDs {
 		n := c.open(id)
 		ctx, stop := context.WithCancel(context.Background())
-		r := &running{Node: n, stop: stop, done: make(chan struct{})}
+		r := &running{Node: n, stop: stop, done: make(chan struct{}), closing: make(chan struct{}, 1)}
 		c.nodes[id] = r
 		go func() {
 			r.err = n.Run(ctx, func(ctx context.Context, term cluster.Term) error { return c.watch.lead(ctx, id, term) })
 			close(r.done)
 		}()
+		if c.site != nil {
+			go r.stopWhenRetired(c.site.Machines(id))
+		}
 	}
 }
 
 // open waits for the node's port. A child process of any test keeps a closed listener alive between its fork and its exec.
 func (c *Cluster) open(nodeID string) Node {
 	c.t.Helper()
-	n, err := c.backend.Open(nodeID)
+	open := c.backend.Open
+	if c.site != nil {
+		open = c.site.openOn
+	}
+	n, err := open(nodeID)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		c.Eventually(10*time.Second, "the port of "+nodeID+" is free", func() bool {
-			n, err = c.backend.Open(nodeID)
+			n, err = open(nodeID)
 			return !errors.Is(err, syscall.EADDRINUSE)
 		})
 	}

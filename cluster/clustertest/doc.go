@@ -11,5 +11,8 @@
 // cannot stop the goroutines of a suspended process, but no packet and no write gets out, and its
 // lead does not count.
 //
-// Conformance is the suite that each backend of cluster.Coordinator passes.
+// In a Site, machines keep their IDs, and can be copied, removed and replaced; a false retirement
+// fails the test. Turnover does that at random.
+//
+// Conformance and Retirement are the suites that each backend of cluster.Coordinator passes.
 package clustertest

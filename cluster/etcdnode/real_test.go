@@ -42,7 +42,9 @@ type realRig struct {
 
 func newRealRig(t testing.TB, shape clustertest.Shape, e *etcdrig.Etcd, prefix string) *realRig {
 	t.Helper()
-	r := &realRig{t: t, etcd: e, shape: slices.Clone(shape), dir: memoryDir(t), prefix: prefix, ttl: 3 * time.Second, proxies: map[string][]*etcdrig.Proxy{}}
+	r := &realRig{
+		t: t, etcd: e, shape: slices.Clone(shape), dir: clustertest.MemoryDir(t), prefix: prefix, ttl: 3 * time.Second, proxies: map[string][]*etcdrig.Proxy{},
+	}
 	// A failure in real time cannot be replayed, so it must show why terms ended.
 	var logged logbuf.Buffer
 	r.log = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: &logged})

@@ -3,7 +3,6 @@ package etcdnode
 import (
 	"cmp"
 	"errors"
-	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -77,7 +76,7 @@ func (d *disk) save(path string, data []byte) error {
 }
 
 func newRig(t testing.TB, shape clustertest.Shape) *rig {
-	r := &rig{t: t, etcd: newFake(), net: pipenet.New(), shape: shape, dir: memoryDir(t), log: hclog.NewNullLogger(), disks: map[string]*disk{}}
+	r := &rig{t: t, etcd: newFake(), net: pipenet.New(), shape: shape, dir: clustertest.MemoryDir(t), log: hclog.NewNullLogger(), disks: map[string]*disk{}}
 	for _, m := range shape {
 		r.disks[m.NodeID] = &disk{}
 	}
@@ -85,17 +84,6 @@ func newRig(t testing.TB, shape clustertest.Shape) *rig {
 		r.log = hclog.New(&hclog.LoggerOptions{Level: hclog.Debug, Output: testWriter{t}})
 	}
 	return r
-}
-
-// memoryDir is a folder that a test does not wait for: each node writes who it is, synced, at each start, stop and term.
-func memoryDir(t testing.TB) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("/dev/shm", "etcdnode")
-	if err != nil {
-		return t.TempDir() // there is none on this system
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
 }
 
 type testWriter struct{ t testing.TB }
@@ -116,22 +104,31 @@ func (r *rig) Open(nodeID string) (clustertest.Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r.OpenOn(clustertest.Setup{Member: m, Host: nodeID, Members: r.shape, DataDir: filepath.Join(r.dir, nodeID), Listener: ln, Dial: r.net.Dialer(nodeID)})
+}
+
+func (r *rig) OpenOn(s clustertest.Setup) (clustertest.Node, error) {
 	var wall func() time.Time
 	if r.wall != nil {
-		wall = func() time.Time { return r.wall(nodeID) }
+		wall = func() time.Time { return r.wall(s.Host) }
 	}
-	r.disks[nodeID].begin()
+	r.disks[s.Host].begin()
 	n, err := Open(Config{
-		Wall:   wall,
-		NodeID: nodeID, Role: m.Role, Members: r.shape, DataDir: filepath.Join(r.dir, nodeID), Version: "test", TTL: cmp.Or(r.ttl[nodeID], 5*time.Second),
-		Listener: ln, Dial: r.net.Dialer(nodeID), Serve: clustertest.Answers(nodeID), store: r.etcd.client(nodeID), save: r.disks[nodeID].save,
-	}, r.log.Named(nodeID), prometheus.NewRegistry())
+		Wall: wall, Machines: s.Machines,
+		NodeID: s.NodeID, Role: s.Role, Members: s.Members, DataDir: s.DataDir, Version: "test", TTL: cmp.Or(r.ttl[s.Host], 5*time.Second),
+		Listener: s.Listener, Dial: s.Dial, Serve: clustertest.Answers(s.NodeID), store: r.etcd.client(s.Host), save: r.disks[s.Host].save,
+	}, r.log.Named(s.Host), prometheus.NewRegistry())
 	if err != nil {
-		ln.Close()
+		s.Listener.Close()
 		return nil, err
 	}
 	return n, nil
 }
+
+func (r *rig) Wipe(host string) { r.disks[host] = &disk{} }
+
+// CopyDisk has nothing to do: a node keeps everything in its DataDir.
+func (r *rig) CopyDisk(_, _ string) {}
 
 // Crashed ends the process's connections to its siblings; a node that is closed asks etcd for nothing more by itself.
 func (r *rig) Crashed(nodeID string) {

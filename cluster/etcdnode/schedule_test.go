@@ -43,12 +43,15 @@ type schedule struct {
 	t     *testing.T
 	rng   *rand.Rand
 	r     *rig
-	c     *clustertest.Cluster
+	c     *clustertest.Site
 	ids   []string
 	down  map[string]bool
 	next  int
 	wg    sync.WaitGroup
 	quiet atomic.Bool // lead moves no cursor
+
+	turnover *clustertest.Turnover
+	copies   map[string]string // the host that keeps a snapshot of the node
 
 	saved   func() // restores the last backup; nil: there is none of this history
 	savedAt int64  // last revision of the commit's key in it
@@ -65,7 +68,14 @@ func newSchedule(t *testing.T, rng *rand.Rand) *schedule {
 		shape = clustertest.One
 	}
 	r := newRig(t, shape)
-	s := &schedule{t: t, rng: rng, r: r, c: clustertest.NewOver(t, shape, r), down: map[string]bool{}, live: map[string]clustertest.Node{}, acked: map[string]func(*state.State) bool{}}
+	s := &schedule{
+		t: t, rng: rng, r: r, c: clustertest.NewSite(t, shape, r.net, r), down: map[string]bool{}, copies: map[string]string{},
+		live: map[string]clustertest.Node{}, acked: map[string]func(*state.State) bool{},
+	}
+	s.turnover = &clustertest.Turnover{Site: s.c, Rand: rng, NeverLeads: true, Restart: func(id string) {
+		s.stop(id)
+		s.restart(id)
+	}}
 	for _, m := range shape {
 		s.ids = append(s.ids, m.NodeID)
 	}
@@ -117,6 +127,8 @@ var rough = append(append([]fault{}, gentle...),
 	fault{"wipe", func(s *schedule, _ string) { s.loses((*fake).wipe) }},
 	fault{"backup", (*schedule).backup}, fault{"backup restored", (*schedule).restoreBackup},
 	fault{"keys deleted", func(s *schedule, _ string) { s.loses(func(f *fake) { f.hand(op{kind: opDeleteAll}) }) }},
+	fault{"retire", (*schedule).retire}, fault{"an old machine boots", (*schedule).bootOld}, fault{"an old machine boots", (*schedule).bootOld},
+	fault{"another DataDir", (*schedule).swapDataDir},
 )
 
 // step does one thing, and lets the cluster be for a while.
@@ -221,7 +233,46 @@ func (s *schedule) repair() {
 	}
 	s.c.Leader(time.Minute)
 	s.c.Voters(len(s.ids), time.Minute)
+	s.turnover.Settle()
 	s.agree()
+}
+
+// retire removes or replaces the node's machine. A new one takes its place.
+func (s *schedule) retire(id string) {
+	if len(s.ids) < 2 {
+		return
+	}
+	s.repair()
+	s.c.Eventually(time.Minute, "the other node has met "+id, func() bool { return s.turnover.Met(id) })
+	s.crash(id)
+	s.c.Leader(time.Minute)
+	if s.rng.IntN(2) == 0 {
+		s.turnover.Remove(id, func() { s.ends(id, func() {}) })
+	} else {
+		s.turnover.Replace(id)
+	}
+	clear(s.copies) // they have the old Members
+}
+
+func (s *schedule) bootOld(string) { s.turnover.Boot() }
+
+// swapDataDir empties the node's DataDir, and the next time puts the original back.
+func (s *schedule) swapDataDir(id string) {
+	if len(s.ids) < 2 {
+		return
+	}
+	s.repair()
+	s.crash(id)
+	if original := s.copies[id]; original != "" {
+		s.c.Copy(original, id)
+		delete(s.copies, id)
+	} else {
+		s.copies[id] = id + "-snapshot"
+		s.c.Copy(id, s.copies[id])
+		s.c.Wipe(id)
+	}
+	s.repair()
+	s.turnover.AwaitLists()
 }
 
 func (s *schedule) agree() {
@@ -361,10 +412,11 @@ func (s *schedule) work(ctx context.Context, nodeID string, term cluster.Term) e
 }
 
 // TestRandomFaultsLoseNothing: under any faults a token has one owner, no two nodes lead at once, no cursor goes back, what was
-// acknowledged is on every node in the end, no close request waits for ever, and all nodes agree byte for byte and go on.
+// acknowledged is on every node in the end, no close request waits for ever, and all nodes agree byte for byte and go on. Only a
+// machine that was removed or replaced is retired. It never leads again, and it stops.
 func TestRandomFaultsLoseNothing(t *testing.T) {
 	first, n := seeds()
-	acked, terms := 0, 0
+	acked, terms, booted := 0, 0, 0
 	for seed := first; seed < first+uint64(n); seed++ {
 		ok := t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -388,15 +440,15 @@ func TestRandomFaultsLoseNothing(t *testing.T) {
 						}
 					}
 				}
-				acked, terms = acked+len(s.acked), terms+len(s.c.Leads())
+				acked, terms, booted = acked+len(s.acked), terms+len(s.c.Leads()), booted+s.turnover.Booted
 			})
 		})
 		if !ok {
 			t.Fatalf("run it again with: go test ./cluster/etcdnode -run TestRandomFaults -seed %d", seed)
 		}
 	}
-	t.Logf("%d schedules: %d acknowledged, %d terms", n, acked, terms)
-	if n > 10 && (acked < 10*n || terms < 2*n) {
+	t.Logf("%d schedules: %d acknowledged, %d terms, %d boots of old machines", n, acked, terms, booted)
+	if n > 10 && (acked < 10*n || terms < 2*n || booted == 0) {
 		t.Error("the faults leave too little to be acknowledged: this tests nothing")
 	}
 }

@@ -23,7 +23,7 @@ func TestWhoFindsNoLeaderWaitsForOneThatIsCutOff(t *testing.T) {
 		},
 		"started with an empty folder": func(r *rig, c *clustertest.Cluster) {
 			c.Crash("secondary")
-			r.dir = memoryDir(r.t)
+			r.dir = clustertest.MemoryDir(r.t)
 			c.Start("secondary")
 		},
 		"back from a cut": func(r *rig, c *clustertest.Cluster) { r.etcd.setCut("secondary", false) },

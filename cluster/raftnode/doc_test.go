@@ -2,7 +2,8 @@
 //
 // # Random fault schedules
 //
-// Each schedule kills, stops, cuts off and restarts nodes at random, and checks that nothing accepted is lost. Package etcdnode has the
+// Each schedule kills, stops, cuts off and restarts nodes at random, and checks that nothing accepted is lost. It also removes,
+// replaces and boots machines, and checks that exactly those are retired that have left. Package etcdnode has the
 // same test and the flags -schedules and -seed.
 //
 //	go test ./cluster/raftnode -run RandomFaults -schedules 10000 -keep-going   # the seeds 1 to 10,000
@@ -19,6 +20,8 @@
 //   - Only the Primary forms a cluster: once all nodes have answered "empty", or with the file bootstrap, which is used once.
 //     TestFormsOnceAllHaveAnsweredAndSaysWhomItWaitsFor, TestMarkFormsWhileOthersAreAwayAndIsUsedOnce,
 //     TestNobodyFormsAClusterWhileTheFilesDiffer, TestMarkBesideStateIsDeletedUnusedAtTheStart, TestEndedStartIsFinishedByTheNextOne.
+//   - Without a Primary, the first Secondary by name does. TestFirstSecondaryFormsAClusterWithoutAPrimary,
+//     TestFirstSecondaryImportsWithoutAPrimary.
 //   - A wiped Primary must not form a new cluster: a committed close request was lost that way. TestMemberWithStateForbidsBootstrap,
 //     TestNodeKilledWhileItTakesOverFormsNoClusterOfItsOwn.
 //   - A wiped voter has forgotten its votes, and raft's AddVoter makes a node a voter before it has caught up.
@@ -112,7 +115,13 @@
 //   - raft blocks while its notifications are not read; "true" twice in a row means two terms.
 //     TestRaftNeverWaitsForItsNotificationsToBeRead, TestLeadershipLostAndWonAgainUnnoticedIsAnotherOne.
 //   - raft's shutdown would wait for silent peers. TestCloseIsBoundedThoughPeersSwallowEverything.
-//   - A removed member keeps running, and may be added again. TestWitnessIsAddedLaterAndRemovedAgain.
+//   - A machine that was removed or replaced stops, and changes nothing before that. TestRetirement, TestRunningLeaderIsReplaced,
+//     TestNobodyYieldsToTheEpochOfARetiredMachine, TestRemovedRunningMemberIsNotAddedAgain, TestMachineKeepsItsIDWhenItRejoins,
+//     TestNodesRestartInAnyOrderAfterARemoval, TestWitnessIsAddedLaterAndRemovedAgain; cluster/etcdnode:
+//     TestRetiredMachineThatReachesNoMemberNeverLeads.
+//   - No other machine stops. TestCopyOfThePrimaryDoesNotStopTheSecondary, TestHalvesThatRemoveEachOtherBothContinueAndSaySo,
+//     TestRefusedRemovalsRetireNothing, TestNewMachineThatCannotJoinRetiresNothing, TestAnotherConnectorAtTheOldAddressIsLeftAlone;
+//     cluster/peer: TestWhoIsBelieved, TestOnlyAMachineThatHasJoinedElsewhereReplacesAnother.
 //   - The log stays small although raft looks at it rarely. TestLogGrowthIsBoundedBySnapshots.
 //   - A suspended process, or a clock that jumps, ends the term. TestClockJumpDropsTheTermAndAGreaterOneFollows,
 //     TestSmallClockStepsAreNoPause.

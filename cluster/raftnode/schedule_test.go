@@ -51,7 +51,8 @@ func scheduleCount(t *testing.T) (first uint64, n int) {
 }
 
 // TestRandomFaultsLoseNothing: whatever happens, a token has one owner, no two nodes lead at once but where that was chosen, no cursor
-// goes back, what was acknowledged is on every node in the end, and all nodes agree byte for byte and go on.
+// goes back, what was acknowledged is on every node in the end, and all nodes agree byte for byte and go on. Only a machine
+// that was removed or replaced is retired, and it stops once it is in contact.
 func TestRandomFaultsLoseNothing(t *testing.T) {
 	first, n := scheduleCount(t)
 	t.Logf("%d schedules from seed %d on", n, first)
@@ -59,6 +60,9 @@ func TestRandomFaultsLoseNothing(t *testing.T) {
 	t.Logf("%+v", total)
 	if *seedFlag == 0 && !t.Failed() && (total.Acked < 10*n || total.Terms < 2*n || total.Excused > total.Acked/5) {
 		t.Error("the faults leave too little to be acknowledged, or too much of it is excused: this tests nothing")
+	}
+	if n >= 40 && !t.Failed() && total.Booted == 0 {
+		t.Error("no old machine boots: retirement is not tested")
 	}
 }
 
@@ -97,7 +101,7 @@ func runSchedules(t *testing.T, first uint64, n int) (total tally) {
 
 // tally is what the schedules have done, to see that they do something.
 type tally struct {
-	Schedules, Acked, Excused, Terms, Takeovers, Wiped, Restored, ReturnedAlone int
+	Schedules, Acked, Excused, Terms, Takeovers, Wiped, Restored, ReturnedAlone, Removed, Replaced, Booted int
 }
 
 func (t *tally) add(o tally) {
@@ -109,6 +113,9 @@ func (t *tally) add(o tally) {
 	t.Wiped += o.Wiped
 	t.Restored += o.Restored
 	t.ReturnedAlone += o.ReturnedAlone
+	t.Removed += o.Removed
+	t.Replaced += o.Replaced
+	t.Booted += o.Booted
 }
 
 // askedFor is the reason of every handover that a test asks for.
@@ -116,21 +123,22 @@ var askedFor = cluster.Reason{Cause: cluster.CauseTransfer, Text: "asked for by 
 
 // schedule is one run of random faults.
 type schedule struct {
-	t      *testing.T
-	rng    *rand.Rand
-	c      *clustertest.Cluster
-	b      *clustertest.Memory
-	shape  clustertest.Shape
-	ids    []string
-	down   map[string]bool
-	resume map[string]time.Time         // when a suspended node goes on
-	copies map[string]*clustertest.Disk // of disks, as they were
-	forgot map[string]map[string]bool   // by copy: who has lost what it knew of that node since
-	next   int
-	wg     sync.WaitGroup
-	tally  tally
-	newest uint64      // the newest settings that were to be replaced
-	quiet  atomic.Bool // lead moves no cursor
+	t        *testing.T
+	rng      *rand.Rand
+	c        *clustertest.Site
+	turnover *clustertest.Turnover
+	b        *clustertest.Memory
+	shape    clustertest.Shape
+	ids      []string
+	down     map[string]bool
+	resume   map[string]time.Time       // when a suspended node goes on
+	copies   map[string]string          // the host that keeps a snapshot of the node
+	forgot   map[string]map[string]bool // by copy: who has lost what it knew of that node since
+	next     int
+	wg       sync.WaitGroup
+	tally    tally
+	newest   uint64      // the newest settings that were to be replaced
+	quiet    atomic.Bool // lead moves no cursor
 
 	mu    sync.Mutex                  // guards all below
 	live  map[string]clustertest.Node // that run
@@ -151,7 +159,9 @@ func runSchedule(t *testing.T, seed uint64) tally {
 	}
 	s.wg.Wait()
 	s.repair()
+	s.turnover.Settle()
 	s.check()
+	s.tally.Removed, s.tally.Replaced, s.tally.Booted = s.turnover.Removed, s.turnover.Replaced, s.turnover.Booted
 	s.tally.Schedules = 1
 	s.tally.Terms = len(s.c.Leads())
 	return s.tally
@@ -170,7 +180,8 @@ func newSchedule(t *testing.T, seed uint64) *schedule {
 }
 
 func newScheduleOf(t *testing.T, rng *rand.Rand, shape clustertest.Shape, takeover string) *schedule {
-	c, b := clustertest.New(t, shape)
+	b := clustertest.NewMemory(shape)
+	c := clustertest.NewSite(t, shape, b.Net, b)
 	b.PairTakeover = takeover
 	timings := []string{"lan", "relaxed", "fast"}
 	if takeover != "" {
@@ -185,9 +196,13 @@ func newScheduleOf(t *testing.T, rng *rand.Rand, shape clustertest.Shape, takeov
 	}
 	s := &schedule{
 		t: t, rng: rng, c: c, b: b, shape: shape,
-		down: map[string]bool{}, resume: map[string]time.Time{}, copies: map[string]*clustertest.Disk{}, forgot: map[string]map[string]bool{},
+		down: map[string]bool{}, resume: map[string]time.Time{}, copies: map[string]string{}, forgot: map[string]map[string]bool{},
 		live: map[string]clustertest.Node{}, all: map[string]clustertest.Node{}, moved: map[string]uint64{},
 	}
+	s.turnover = &clustertest.Turnover{Site: c, Rand: rng, Restart: func(id string) {
+		s.stop(id)
+		s.start(id)
+	}}
 	for _, m := range shape {
 		s.ids = append(s.ids, m.NodeID)
 	}

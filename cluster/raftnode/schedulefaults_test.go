@@ -33,6 +33,7 @@ var rough = append(slices.Clone(gentle),
 	fault{"take over", (*schedule).takeOver}, fault{"take over", (*schedule).takeOver},
 	fault{"only this one returns", (*schedule).returnAlone}, fault{"distance", (*schedule).distance}, fault{"firewall", (*schedule).firewall},
 	fault{"wipe", (*schedule).wipe}, fault{"copy disk", (*schedule).copyDisk}, fault{"restore", (*schedule).restore}, fault{"restore", (*schedule).restore},
+	fault{"retire", (*schedule).retire}, fault{"retire", (*schedule).retire}, fault{"an old machine boots", (*schedule).bootOld},
 )
 
 // step does one thing to the cluster.
@@ -245,14 +246,15 @@ func (s *schedule) share(id string) {
 // copyDisk makes a backup of a node that does not run.
 func (s *schedule) copyDisk(id string) {
 	s.crash(id)
-	s.copies[id], s.forgot[id] = s.b.Disk(id).Clone(), map[string]bool{}
+	s.copies[id], s.forgot[id] = id+"-snapshot", map[string]bool{}
+	s.c.Copy(id, s.copies[id])
 	s.restart(id)
 }
 
 func (s *schedule) wipe(id string) {
 	if s.spare(id) {
 		s.tally.Wiped++
-		s.b.Wipe(id)
+		s.c.Wipe(id)
 		s.forgets(id)
 		s.replaced(id)
 	}
@@ -261,13 +263,31 @@ func (s *schedule) wipe(id string) {
 // restore puts an older copy of its disk into a node.
 func (s *schedule) restore(id string) {
 	old := s.copies[id]
-	if old != nil && s.spare(id) {
+	if old != "" && s.spare(id) {
 		s.tally.Restored++
-		s.b.SetDisk(id, old.Clone())
+		s.c.Copy(old, id)
 		s.forgets(id)
 		s.replaced(id)
 	}
 }
+
+// retire removes or replaces the node's machine. A new one takes its place.
+func (s *schedule) retire(id string) {
+	if !s.spare(id) || !s.turnover.Met(id) {
+		return
+	}
+	s.heal(id)
+	if s.rng.IntN(2) == 0 {
+		s.turnover.Remove(id, func() { s.ended(id) })
+	} else {
+		s.turnover.Replace(id)
+	}
+	clear(s.copies) // they have the old Members
+	s.agree()
+	s.turnover.Boot()
+}
+
+func (s *schedule) bootOld(string) { s.turnover.Boot() }
 
 // forgets: a node on another disk knows nothing of the others' past. A copy that nobody but its own node remembers cannot be told
 // from the node itself.

@@ -65,17 +65,20 @@ var fakes = []string{
 
 // fakeMayImport are exceptions to "nothing of ours".
 var fakeMayImport = map[string][]string{
-	"cluster/clustertest": {"cluster", "cluster/state", "cluster/raftnode", "cluster/raftnode/folder", "cluster/raftnode/claims", "poller/alert", "test/pipenet", "test/memdisk"},
-	"test/browser":        {"test/rig"},
-	"test/pipenet":        {},
-	"test/memdisk":        {"cluster/raftnode/folder"},
-	"test/etcdrig":        {"test/freeport", "test/testmain"},
-	"test/freeport":       {},
-	"test/testmain":       {},
-	"test/logbuf":         {},
-	"test/seeded":         {},
-	"test/agenttools":     {},
-	"test/sdkrelay":       {},
+	"cluster/clustertest": {
+		"cluster", "cluster/peer", "cluster/state", "cluster/raftnode", "cluster/raftnode/folder", "cluster/raftnode/claims", "poller/alert",
+		"test/pipenet", "test/memdisk",
+	},
+	"test/browser":    {"test/rig"},
+	"test/pipenet":    {},
+	"test/memdisk":    {"cluster/raftnode/folder"},
+	"test/etcdrig":    {"test/freeport", "test/testmain"},
+	"test/freeport":   {},
+	"test/testmain":   {},
+	"test/logbuf":     {},
+	"test/seeded":     {},
+	"test/agenttools": {},
+	"test/sdkrelay":   {},
 
 	"poller/kit/wording/wordingtest": {"poller/alert", "poller/kit/wording"},
 

@@ -1,0 +1,215 @@
+package clustertest
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/peer"
+)
+
+// Retirement runs what every backend must keep when machines leave. onPair calls test in a bubble, with a healthy Site of the shape Pair.
+func Retirement(t *testing.T, onPair func(t *testing.T, test func(*testing.T, *Site))) {
+	for name, test := range map[string]func(*testing.T, *Site){
+		"ReplacedMachineStopsAtItsBoot":         replacedMachineBoots,
+		"MachineWithNobodyToAskIsCalled":        bothReplaced,
+		"RemovedMachineReturnsOnlyAsANewOne":    removedAndAddedAgain,
+		"NothingIsRetiredBeforeTheJoin":         addedWithoutJoin,
+		"RemovalAfterAnUnfinishedReplacement":   removedWithoutJoin,
+		"LeaderIsRemovedAfterItsHandover":       leaderRemoved,
+		"RestoresAndSnapshotsRetireNothing":     restoredInPlace,
+		"DataDirAtANewAddressIsTheSameMachine":  dataDirMoved,
+		"DeletedMachineFileUndoesTheRetirement": machineFileDeleted,
+	} {
+		t.Run(name, func(t *testing.T) {
+			onPair(t, test)
+		})
+	}
+}
+
+// Healthy waits until the running nodes are one cluster that commits, has met each other, and reports no fault.
+func (c *Cluster) Healthy() {
+	c.t.Helper()
+	c.Leader(2 * time.Minute)
+	c.Voters(len(c.nodes), 2*time.Minute)
+	time.Sleep(6 * time.Second) // a follower opens a new connection to its leader every 5 s
+	for id, r := range c.nodes {
+		c.must(time.Minute, 0, id)
+		v := r.View()
+		if v.Alarm != "" || c.Ended(id) {
+			c.t.Errorf("%s: got alarm %q, ended %v", id, v.Alarm, c.Ended(id))
+		}
+		for _, m := range v.Members {
+			if m.Retired != "" {
+				c.t.Errorf("%s shows %s as %s", id, m.NodeID, m.Retired)
+			}
+		}
+	}
+}
+
+// Snapshot copies a running host, which restarts for that.
+func (s *Site) Snapshot(host, to string) {
+	s.t.Helper()
+	s.check(s.Stop(host))
+	s.Copy(host, to)
+	s.Start(host)
+	s.Healthy()
+}
+
+// Replace stops a host of a pair, and has a new one join its partner under the same NodeID.
+func (s *Site) Replace(old, next, partner string) {
+	s.t.Helper()
+	s.check(s.Stop(old))
+	time.Sleep(5 * time.Second)
+	s.Leaves(old)
+	s.AddAt(s.hosts[old].nodeID, next, partner)
+	s.Healthy()
+}
+
+// AddAt gives a member of a pair a new host: it restarts the partner with that address, and starts the new machine.
+func (s *Site) AddAt(nodeID, host, partner string) {
+	s.t.Helper()
+	members := s.hosts[partner].members.At(nodeID, host)
+	s.Restart(members, partner)
+	s.Install(host, nodeID, members)
+	s.Start(host)
+}
+
+// StaysOut boots a retired machine, which must stop without having led.
+func (s *Site) StaysOut(host string, within time.Duration) {
+	s.t.Helper()
+	booted := time.Now()
+	s.Start(host)
+	s.Retires(host, within)
+	if s.Led(host, booted) {
+		s.t.Errorf("%s has led", host)
+	}
+}
+
+// Shows requires that a node's view has the member as retired in that way.
+func (c *Cluster) Shows(on, nodeID string, want cluster.Retirement) {
+	c.t.Helper()
+	c.Eventually(5*time.Second, on+" shows "+nodeID+" as retired: "+string(want), func() bool {
+		m, listed := c.Node(on).View().Member(nodeID)
+		return listed && m.Retired == want
+	})
+}
+
+func replacedMachineBoots(t *testing.T, s *Site) {
+	s.Snapshot("primary", "snapshot")
+	s.Replace("primary", "new", "secondary")
+	terms := len(s.Leads())
+	s.StaysOut("primary", time.Second)
+	s.Copy("snapshot", "primary")
+	s.StaysOut("primary", time.Second)
+	s.Healthy()
+	if got := len(s.Leads()); got != terms {
+		t.Errorf("got %d terms, want still %d", got, terms)
+	}
+}
+
+func bothReplaced(_ *testing.T, s *Site) {
+	s.Replace("primary", "new1", "secondary")
+	s.Copy("primary", "snapshot")
+	s.Replace("secondary", "new2", "new1")
+	for _, pause := range []time.Duration{0, 70 * time.Second} { // after a minute it no longer counts as running
+		time.Sleep(pause)
+		s.Copy("snapshot", "primary")
+		s.StaysOut("primary", 7*time.Second)
+	}
+	s.Healthy()
+}
+
+func removedAndAddedAgain(_ *testing.T, s *Site) {
+	s.Crash("secondary")
+	time.Sleep(5 * time.Second)
+	s.Leaves("secondary")
+	s.check(s.Remove("primary", "secondary"))
+	s.Restart(One, "primary")
+	s.Healthy()
+	s.Restart(Pair, "primary")
+	s.StaysOut("secondary", time.Second)
+	s.Shows("primary", "secondary", cluster.Removed)
+	s.Install("secondary", "secondary", Pair)
+	s.Start("secondary")
+	s.Healthy()
+	s.Crash("secondary")
+	time.Sleep(5 * time.Second)
+	s.Shows("primary", "secondary", "")
+}
+
+func addedWithoutJoin(_ *testing.T, s *Site) {
+	s.Restart(Pair.At("secondary", "new"), "primary")
+	time.Sleep(20 * time.Second)
+	s.Shows("primary", "secondary", "")
+	s.Restart(Pair, "primary")
+	s.Healthy()
+}
+
+func removedWithoutJoin(_ *testing.T, s *Site) {
+	s.Crash("secondary")
+	time.Sleep(5 * time.Second)
+	s.Restart(Pair.At("secondary", "new"), "primary")
+	s.Leader(time.Minute)
+	s.Leaves("secondary")
+	s.check(s.Remove("primary", "secondary"))
+	s.Shows("primary", "secondary", cluster.Removed)
+	s.StaysOut("secondary", time.Second)
+}
+
+func leaderRemoved(t *testing.T, s *Site) {
+	for _, through := range []string{"primary", "secondary"} {
+		if s.Remove(through, "primary") == nil {
+			t.Fatalf("%s has removed the leader", through)
+		}
+	}
+	s.check(s.Node("secondary").Transfer(t.Context(), "secondary", cluster.Reason{Cause: cluster.CauseTransfer}))
+	s.Leaves("primary")
+	s.check(s.Remove("secondary", "primary"))
+	s.Retires("primary", time.Second)
+	s.check(s.Remove("secondary", "primary"))
+	s.Shows("secondary", "primary", cluster.Removed)
+	s.Restart(Pair.Without("primary"), "secondary")
+	s.Healthy()
+}
+
+func restoredInPlace(_ *testing.T, s *Site) {
+	s.Snapshot("secondary", "snapshot")
+	for _, restore := range []func(){
+		func() { s.Copy("snapshot", "secondary") },
+		func() { s.Install("secondary", "secondary", Pair) },
+		func() { s.Copy("snapshot", "secondary") }, // the original returns after its successor
+	} {
+		s.Crash("secondary")
+		time.Sleep(5 * time.Second)
+		restore()
+		s.Start("secondary")
+		s.Healthy()
+	}
+}
+
+func dataDirMoved(_ *testing.T, s *Site) {
+	members := Pair.At("secondary", "new")
+	s.check(s.Stop("secondary"))
+	s.Copy("secondary", "new")
+	s.Configure(members, "new")
+	s.Restart(members, "primary")
+	s.Start("new")
+	s.Healthy()
+	s.check(s.Stop("new"))
+	time.Sleep(5 * time.Second)
+	s.Install("new", "secondary", members) // its address is the new one now, so this is a restore in place
+	s.Start("new")
+	s.Healthy()
+}
+
+func machineFileDeleted(_ *testing.T, s *Site) {
+	s.Leaves("secondary")
+	s.check(s.Remove("primary", "secondary"))
+	s.Retires("secondary", time.Second)
+	s.check(os.Remove(filepath.Join(s.dataDir("secondary"), peer.MachineFile)))
+	s.Start("secondary")
+	s.Healthy()
+}

@@ -1,0 +1,281 @@
+package raftnode_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/clustertest"
+	"scomconnector/cluster/raftnode"
+	"scomconnector/cluster/state"
+)
+
+// onSite runs a cluster whose machines keep their IDs. Any false retirement fails the test.
+func onSite(t *testing.T, shape clustertest.Shape, takeover string, f func(t *testing.T, s *clustertest.Site, b *clustertest.Memory)) {
+	t.Helper()
+	raftnode.InBubble(t, func(t *testing.T) {
+		b := clustertest.NewMemory(shape)
+		b.PairTakeover = takeover
+		if testing.Verbose() {
+			b.Log = hclog.New(&hclog.LoggerOptions{Output: testLog{t}})
+		}
+		s := clustertest.NewSite(t, shape, b.Net, b)
+		s.Start()
+		s.Healthy()
+		f(t, s, b)
+	})
+}
+
+func mustRemove(t *testing.T, s *clustertest.Site, through, nodeID string) {
+	t.Helper()
+	s.Leaves(nodeID)
+	if err := s.Remove(through, nodeID); err != nil {
+		t.Fatalf("remove %s through %s: %v", nodeID, through, err)
+	}
+}
+
+func mustNotRemove(t *testing.T, s *clustertest.Site, through, nodeID, want string) {
+	t.Helper()
+	if err := s.Remove(through, nodeID); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("remove %s through %s: got %v, want %q", nodeID, through, err, want)
+	}
+}
+
+func TestRetirement(t *testing.T) {
+	for _, takeover := range []string{"availability", "claim"} {
+		t.Run(takeover, func(t *testing.T) {
+			clustertest.Retirement(t, func(t *testing.T, test func(*testing.T, *clustertest.Site)) {
+				onSite(t, clustertest.Pair, takeover, func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) { test(t, s) })
+			})
+		})
+	}
+}
+
+func TestHalvesThatRemoveEachOtherBothContinueAndSaySo(t *testing.T) {
+	onSite(t, clustertest.Pair, "availability", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		s.AllowOverlap(true)
+		s.Isolate("secondary")
+		s.Leader(time.Minute, "primary")
+		mustRemove(t, s, "primary", "secondary")
+		mustRemove(t, s, "secondary", "primary")
+		s.Heal("secondary")
+		time.Sleep(30 * time.Second)
+		for _, id := range []string{"primary", "secondary"} {
+			if v := s.Node(id).View(); !v.Leading || !strings.Contains(v.Alarm, "keeps running") {
+				t.Errorf("%s: got leading %v, alarm %q", id, v.Leading, v.Alarm)
+			}
+		}
+		s.Crash("secondary")
+		s.Eventually(20*time.Second, "the alarm ends", func() bool { return s.Node("primary").View().Alarm == "" })
+	})
+}
+
+func TestCopyOfThePrimaryDoesNotStopTheSecondary(t *testing.T) {
+	onSite(t, clustertest.Pair, "availability", func(t *testing.T, s *clustertest.Site, b *clustertest.Memory) {
+		s.Snapshot("primary", "copy")
+		lab := s.Apart()
+		lab.Isolate("copy")
+		lab.Start("copy")
+		lab.Leader(2 * time.Minute)
+		s.Leaves("secondary")
+		if err := lab.Remove("copy", "secondary"); err != nil {
+			t.Fatal(err)
+		}
+		continues := func(when string) {
+			time.Sleep(40 * time.Second)
+			if s.Knows("secondary", "secondary") || s.Knows("primary", "secondary") {
+				t.Fatalf("the copy is believed %s", when)
+			}
+		}
+		lab.Heal("copy")
+		continues("beside the real Primary")
+		b.Net.Delay("primary", "secondary", 200*time.Millisecond) // so the copy is heard first
+		s.Restart(clustertest.Pair, "secondary")
+		continues("after a restart")
+		s.Crash("primary")
+		continues("without the real Primary")
+		s.Leader(time.Minute)
+	})
+}
+
+func TestNobodyYieldsToTheEpochOfARetiredMachine(t *testing.T) {
+	onSite(t, clustertest.Pair, "availability", func(t *testing.T, s *clustertest.Site, b *clustertest.Memory) {
+		s.AllowOverlap(true)
+		s.Isolate("secondary")
+		s.Leader(time.Minute, "primary")
+		mustRemove(t, s, "primary", "secondary")
+		before := s.Node("primary").View().Token
+		b.Net.Block("secondary", "primary") // it learns by the call that it answers with its epoch
+		b.Net.Heal("secondary", "primary")
+		s.Retires("secondary", 10*time.Second)
+		time.Sleep(10 * time.Second)
+		if v := s.Node("primary").View(); !v.Leading || v.Token != before {
+			t.Errorf("got leading %v in term %v, want term %v", v.Leading, v.Token, before)
+		}
+	})
+}
+
+func TestMachineKeepsItsIDWhenItRejoins(t *testing.T) {
+	onSite(t, clustertest.Pair, "availability", func(_ *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		s.Crash("primary")
+		s.Copy("primary", "snapshot")
+		s.Leader(time.Minute)
+		s.Start("primary") // it yields, and gets another Incarnation
+		s.Healthy()
+		s.Replace("primary", "new", "secondary")
+		s.Copy("snapshot", "primary")
+		s.StaysOut("primary", time.Second)
+	})
+}
+
+func TestRemovedRunningMemberIsNotAddedAgain(t *testing.T) {
+	for after := time.Duration(0); after < time.Second; after += 330 * time.Millisecond { // anywhere between two questions to it
+		onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+			time.Sleep(after)
+			mustRemove(t, s, "secondary", "witness")
+			s.Retires("witness", time.Second)
+			time.Sleep(3 * time.Second)
+			if m, _ := s.Node("primary").View().Member("witness"); m.Suffrage != "none" {
+				t.Errorf("its suffrage is %q", m.Suffrage)
+			}
+		})
+	}
+}
+
+func TestNodesRestartInAnyOrderAfterARemoval(t *testing.T) {
+	for _, m := range clustertest.Three {
+		stay := clustertest.Three.Without(m.NodeID)
+		for first := range stay {
+			onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+				s.Crash(m.NodeID)
+				s.Leader(time.Minute)
+				for _, through := range stay {
+					mustRemove(t, s, through.NodeID, m.NodeID)
+				}
+				s.Restart(stay, stay[first].NodeID, stay[1-first].NodeID)
+				s.StaysOut(m.NodeID, time.Second)
+				s.Healthy()
+			})
+		}
+	}
+}
+
+func TestRefusedRemovalsRetireNothing(t *testing.T) {
+	onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		mustNotRemove(t, s, "witness", "secondary", "a witness cannot")
+		mustNotRemove(t, s, "witness", "primary", "a witness cannot")
+		mustNotRemove(t, s, "secondary", "primary", "is the leader")
+		s.Crash("witness")
+		time.Sleep(3 * time.Second)
+		mustNotRemove(t, s, "primary", "secondary", "witness is unreachable")
+		s.Crash("secondary")
+		time.Sleep(3 * time.Second)
+		mustNotRemove(t, s, "primary", "secondary", cluster.ErrNoLeader.Error())
+	})
+}
+
+// If it showed the member as removed, its status would advise a removal, which would retire the new machine.
+func TestNodeThatWasLeftOutShowsAMemberThatWasAddedAgainAsReplaced(t *testing.T) {
+	onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		mustRemove(t, s, "primary", "witness")
+		s.Retires("witness", time.Second)
+		members := clustertest.Three.At("witness", "new")
+		s.Restart(members, "primary")
+		if err := s.Node("primary").Transfer(t.Context(), "primary", askedFor); err != nil {
+			t.Fatal(err)
+		}
+		s.Install("new", "witness", members)
+		s.Start("new")
+		s.Voters(3, time.Minute)
+		time.Sleep(3 * time.Second)
+		s.Shows("secondary", "witness", cluster.Replaced)
+	})
+}
+
+func TestNewMachineThatCannotJoinRetiresNothing(t *testing.T) {
+	onSite(t, clustertest.Pair, "operator", func(_ *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		s.Crash("primary")
+		s.AddAt("primary", "new", "secondary")
+		time.Sleep(20 * time.Second)
+		s.Shows("secondary", "primary", "")
+	})
+}
+
+func TestRunningLeaderIsReplaced(t *testing.T) {
+	eachTakeover(t, func(t *testing.T, takeover string) {
+		onSite(t, clustertest.Pair, takeover, func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+			s.AllowOverlap(takeover == "availability")
+			s.Leaves("primary")
+			s.AddAt("primary", "new", "secondary")
+			if takeover != "availability" { // the old machine continues alone, so nobody adds the new one
+				time.Sleep(20 * time.Second)
+				s.AllowOverlap(true)
+				if err := s.TakeOver(t.Context(), "secondary", "alice", true); err != nil {
+					t.Fatal(err)
+				}
+			}
+			s.Retires("primary", 30*time.Second)
+			s.Healthy()
+		})
+	})
+}
+
+func TestAnotherConnectorAtTheOldAddressIsLeftAlone(t *testing.T) {
+	onSite(t, clustertest.Pair, "availability", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		s.Replace("primary", "new1", "secondary")
+		s.Replace("secondary", "new2", "new1")
+		other, members := s.Apart(), clustertest.Pair.At("secondary", "other")
+		s.Install("primary", "primary", members)
+		s.Install("other", "secondary", members)
+		other.Start("primary")
+		time.Sleep(15 * time.Second) // it is called while it belongs to no cluster
+		other.Start("other")
+		other.Healthy()
+		s.Healthy()
+		if got, _ := s.Machines("primary").Retired(); len(got) > 0 {
+			t.Errorf("the other connector has taken the list: %v", got)
+		}
+	})
+}
+
+// The list is only in the DataDirs. This is a documented exception.
+func TestTotalLossForgetsTheRetiredMachines(t *testing.T) {
+	onSite(t, clustertest.Pair, "availability", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		s.Crash("secondary")
+		time.Sleep(5 * time.Second)
+		mustRemove(t, s, "primary", "secondary")
+		s.Crash("primary")
+		s.Install("primary", "primary", clustertest.Pair)
+		s.Start()
+		s.Leader(2*time.Minute, "primary")
+	})
+}
+
+var withoutPrimary = clustertest.Shape{
+	{NodeID: "a", Role: cluster.Witness, ClusterAddress: "a:8086"},
+	{NodeID: "c", Role: cluster.Secondary, ClusterAddress: "c:8086"},
+	{NodeID: "b", Role: cluster.Secondary, ClusterAddress: "b:8086"},
+}
+
+func TestFirstSecondaryFormsAClusterWithoutAPrimary(t *testing.T) {
+	onSite(t, withoutPrimary, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		if got := s.Leads()[0].Node; got != "b" {
+			t.Errorf("the first leader is %s, want b", got)
+		}
+	})
+}
+
+func TestFirstSecondaryImportsWithoutAPrimary(t *testing.T) {
+	t.Parallel()
+	cfg := stoppedPrimary(t)
+	cfg.Role, cfg.Members = cluster.Secondary, withoutPrimary.Without("a").At("b", "127.0.0.1").At("c", "127.0.0.2")
+	for _, cfg.NodeID = range []string{"c", "b"} {
+		err := raftnode.Import(cfg, hclog.NewNullLogger(), clustertest.Filled(t), state.Epoch{Number: 2, Node: cfg.NodeID})
+		if (err == nil) != (cfg.NodeID == "b") {
+			t.Errorf("import on %s: got %v", cfg.NodeID, err)
+		}
+	}
+}
