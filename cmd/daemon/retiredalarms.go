@@ -37,13 +37,17 @@ func (n *node) recordUnsharedAlarms(ctx context.Context) {
 	}
 	var shared, saved []openAlarm
 	_ = file.read(&saved) // a damaged file is replaced
-	for range retry.Every(ctx, time.Second) {
+	ledAlone := false     // since the last contact
+	for running := true; running; {
+		running = retry.Sleep(ctx, time.Second) // once more at the end, for an alarm of the last second
 		var unshared []openAlarm
 		switch v := n.coord.View(); {
 		case slices.ContainsFunc(v.Members, func(m cluster.MemberView) bool { return m.NodeID != v.NodeID && m.Present() }):
-			shared = n.pipelineAlarms()
-		case v.Leading:
-			unshared = slices.DeleteFunc(n.pipelineAlarms(), func(a openAlarm) bool { return slices.Contains(shared, a) })
+			ledAlone = false
+		case ledAlone:
+			unshared = n.pipelineAlarmsExcept(shared)
+		case v.Leading: // only now has a restarted node applied its log
+			ledAlone, shared, unshared = true, n.pipelineAlarmsExcept(saved), saved
 		default:
 			continue
 		}
@@ -53,7 +57,7 @@ func (n *node) recordUnsharedAlarms(ctx context.Context) {
 	}
 }
 
-func (n *node) pipelineAlarms() (open []openAlarm) {
+func (n *node) pipelineAlarmsExcept(known []openAlarm) (open []openAlarm) {
 	cfg, err := n.settings.Now()
 	if err != nil {
 		return nil
@@ -64,7 +68,7 @@ func (n *node) pipelineAlarms() (open []openAlarm) {
 			open = append(open, openAlarm{d.Name, n.stopAlarms.clusterName(cfg), kind})
 		}
 	}
-	return open
+	return slices.DeleteFunc(open, func(a openAlarm) bool { return slices.Contains(known, a) })
 }
 
 // clearOwnAlarms is the last work of a retired machine. It gives up after a few attempts, since its credentials may be outdated.

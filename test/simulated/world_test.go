@@ -245,7 +245,11 @@ func (w *world) start(id string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &running{cancel: cancel, done: make(chan error, 1)}
 	w.running[id] = r
-	go func() { r.done <- daemon.Run(ctx, opts) }()
+	go func() {
+		err := daemon.Run(ctx, opts)
+		port.Close() // a retired machine never uses it
+		r.done <- err
+	}()
 }
 
 // logsInto has a node log as the program does.
