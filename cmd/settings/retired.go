@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"strings"
 
 	"scomconnector/cluster/peer"
 	"scomconnector/cmd/system/service"
@@ -16,10 +17,15 @@ func (r RetirementNotice) String() string { return human.Sentence(r.Text) + " " 
 
 // RetirementNotice is for this node, whose machine is retired. The advice leaves the program, which other connectors may share.
 func (n *Node) RetirementNotice(self peer.Machine) RetirementNotice {
+	connector := service.ConnectorIn(n.Dir)
+	uninstall := "run `scomconnector service uninstall" + service.NameFlag(service.NameOf(connector)) + "`"
+	if !strings.EqualFold(n.Dir, service.HomeOf(connector)) { // that service may be another connector's
+		uninstall = "stop this node, uninstall its service if it has one"
+	}
 	return RetirementNotice{
 		Text: fmt.Sprintf("this machine is retired, and delivers nothing: its node %s was %s on %s", n.NodeID, self.Retired, human.UTC(self.RetiredAt)),
-		Do: "run `scomconnector service uninstall" + service.NameFlag(service.NameOf(service.ConnectorIn(n.Dir))) + "`, and delete this node's folder " +
-			"and its DataDir. To use the machine again after that, run `scomconnector members add` on the cluster's Primary or Secondary",
+		Do: uninstall + ", and delete this node's folder and its DataDir. " +
+			"To use the machine again after that, run `scomconnector members add` on the cluster's Primary or Secondary",
 	}
 }
 

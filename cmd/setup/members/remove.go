@@ -46,7 +46,7 @@ func StepsAfterRemoval(n *settings.Node, nodeID, connector string, c Commands) s
 			steps = append(steps, Step{Text: "Run the same command on " + m.Label() + " too, if you have not yet. Restart that node before or after this one."})
 		}
 	}
-	uninstall := Step{Text: "If the removed machine still exists, stop its node for good, and delete that node's folder and its DataDir."}
+	uninstall := Step{Text: "On the removed machine, if it still exists, stop the node for good. Then delete its folder and its DataDir."}
 	if !c.NoService {
 		uninstall.Command = c.Program + " service uninstall" + service.NameFlag(service.NameOf(connector))
 	}
