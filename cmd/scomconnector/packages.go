@@ -36,6 +36,9 @@ func awaitOthers(t terminal, name string) error {
 	if !isNode && name != service.DefaultName {
 		return nil // a gateway
 	}
+	if printRetired(t, name) {
+		return nil // no cluster needs it
+	}
 	n := node{file: unit.NodeFile}
 	var err error
 	if n.Client, err = n.connect(); err != nil {
