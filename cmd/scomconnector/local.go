@@ -72,6 +72,9 @@ func (o ownTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err == nil {
 		return resp, nil
 	}
+	if notice, retired := o.own.Retired(); retired {
+		return nil, hinted{errors.New(notice.Text), notice.Do}
+	}
 	if started, _ := o.own.ReadActive(); started.NeedsRestart(o.own) { // false without that record
 		return nil, hinted{err, "is the node running? If it is, " + o.restartHint("EARLIER-ADDRESS")}
 	}
