@@ -1,0 +1,218 @@
+package processes
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/cmd/settings/compat"
+	"scomconnector/cmd/setup/members"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording"
+	"scomconnector/test/etcdrig"
+	"scomconnector/test/rig"
+)
+
+// The three procedures of docs/operations.md follow each other, and after each the old machine boots.
+func TestMovedReplacedAndRemovedMachinesStayOut(t *testing.T) {
+	onBothBackends(t, 1, func(t *testing.T, o rig.PlantOptions) {
+		o.More += `"Failback": "manual",`
+		g := newGrowing(t, o)
+		first := g.Procs[0]
+		if len(g.sentBy(first, time.Time{})) == 0 {
+			t.Fatal("events do not name their machine: this tests nothing")
+		}
+		var urls []string
+		for _, host := range []string{"127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"} {
+			urls = append(urls, strings.Replace(first.URL, "127.0.0.1", host, 1))
+		}
+		finishCloses := g.keepClosing(urls...)
+
+		t.Log("move a single node")
+		g.add(first, "127.0.0.2", "--role", "secondary")
+		stays, copied := g.byHost["127.0.0.2"], g.snapshot(first)
+		g.awaitOK()
+		g.remove(first)
+		g.awaitRetired(first)
+		g.explains(first, retiredNotice)
+		g.staysOut(first, copied)
+		g.explains(first, retiredNotice) // also while it is stopped
+
+		t.Log("replace a machine")
+		g.add(stays, "127.0.0.3", "--role", "primary")
+		old := g.byHost["127.0.0.3"]
+		copied = g.snapshot(old)
+		g.leaves(old)
+		g.must(old.Stop()) // the first of the printed steps
+		g.add(stays, "127.0.0.4", "--role", "primary")
+		g.staysOut(old, copied)
+
+		t.Log("remove a node in maintenance")
+		old = g.byHost["127.0.0.4"]
+		g.Tool(onNode(stays, "maintenance", "enter", old.ID, "--yes")...)
+		copied = g.snapshot(old)
+		g.remove(old)
+		g.staysOut(old)
+		g.addAgain(stays, "127.0.0.4", copied)
+
+		finishCloses()
+		g.settledWithoutAlarm()
+	})
+}
+
+// addAgain adds a removed Primary's host. Neither its old folder nor a copy that was never told can join, but a new installation does.
+func (g *growing) addAgain(on *rig.Process, host string, copied *rig.Process) {
+	g.t.Helper()
+	var result members.Result
+	add := slices.Concat(onNode(on, "members", "add", host, "--role", "primary", "--json", "--out", g.t.TempDir()), g.ca)
+	g.must(json.Unmarshal([]byte(g.Tool(add...)), &result))
+	g.restart(on)
+	file := result.Files[0]
+	g.Put(file.Path+".passphrase", file.Passphrase)
+	join := []string{"join", file.Path, "--passphrase-file", file.Path + ".passphrase", "--dir"}
+	g.says(1, append(join, g.byHost[host].Dir), retiredNotice)
+	g.Tool(append(join, copied.Dir)...)
+	copied.Start()
+	g.awaitRetired(copied)
+	g.must(copied.Stop())
+
+	delete(g.byHost, host)
+	g.join(file)
+	g.Assembled()
+	g.awaitOK()
+	g.Tool(onNode(on, "transfer", file.Node, "--yes")...) // it has not inherited the maintenance
+	g.FlowsBy(g.byHost[host])
+}
+
+func TestTheLeadingPrimaryOfThreeIsRemoved(t *testing.T) {
+	rig.Long(t)
+	g := newGrowing(t, rig.Relaxed3)
+	primary, secondary, witness := g.Procs[0], g.Procs[1], g.Procs[2]
+	finishCloses := g.keepClosing(primary.URL, secondary.URL, witness.URL)
+	copied := g.snapshot(primary)
+	g.awaitOK()
+	g.says(1, onNode(primary, "members", "remove", primary.ID, "--yes"), "cannot remove itself")
+	g.says(1, onNode(witness, "members", "remove", primary.ID, "--yes"), "a witness cannot remove")
+
+	g.leaves(primary)
+	g.Tool(onNode(secondary, "members", "remove", primary.ID, "--yes")...)
+	g.restart(secondary)
+	g.FlowsBy(secondary)
+	awaitReport(alert.CauseMemberRemoved, witness) // it was left out
+	awaitReport(alert.CauseMembersDiffer, secondary)
+	g.explains(witness, "members remove "+primary.ID)
+	g.says(0, onNode(secondary, "status"), alert.CauseMembersDiffer.Wording().Action.Fill(wording.Facts{Subject: primary.ID, Away: "n3 (127.0.0.1)"}))
+	g.Tool(onNode(witness, "members", "remove", primary.ID, "--yes")...)
+	g.restart(witness)
+	g.staysOut(primary, copied)
+
+	g.remove(witness)
+	g.staysOut(witness)
+	finishCloses()
+	g.settledWithoutAlarm()
+}
+
+// Up to 4abbe0e5 the manual had these steps.
+func TestANodeIsRemovedAfterAnEditOfMembers(t *testing.T) {
+	onBothBackends(t, 2, func(t *testing.T, o rig.PlantOptions) {
+		g := newGrowing(t, o)
+		stays, gone := g.Procs[0], g.Procs[1]
+		g.leaves(gone)
+		g.must(gone.Stop())
+		rig.AwaitVoters(t, stays, 1)
+		keepMembers(stays, 1)
+		g.restart(stays)
+		g.FlowsBy(stays)
+		g.Tool(onNode(stays, "members", "remove", gone.ID, "--yes")...)
+		g.staysOut(gone)
+		g.settledWithoutAlarm()
+	})
+}
+
+// The release is the last one that knows no retired machines.
+func TestARemovalOutlastsGoingBack(t *testing.T) {
+	const release = "4abbe0e5"
+	onBothBackends(t, 2, func(t *testing.T, o rig.PlantOptions) {
+		older := rig.ReleasedProgram(t, release)
+		o.More += `"Failback": "manual",`
+		g := &growing{Plant: rig.NewPlant(t, o), t: t}
+		gone, stays := g.Procs[0], g.Procs[1]
+		gone.Runs, stays.Runs = older, older
+		g.Works()
+		finishCloses := g.keepClosing(gone.URL, stays.URL)
+		replace := func(pr *rig.Process, program string) {
+			pr.Runs = program
+			g.restart(pr)
+			agreed(g.Plant)
+			g.awaitOK()
+		}
+		replace(stays, "")
+		g.says(1, onNode(stays, "members", "remove", gone.ID, "--yes"), "runs an older version")
+		replace(gone, "")
+		copied := g.snapshot(gone)
+		g.awaitOK()
+		g.remove(gone)
+		g.staysOut(gone)
+
+		g.says(1, onNode(stays, "upgrade-check", "--to", release), "no member has the Role Primary")
+		g.Edit(filepath.Join(stays.Dir, "node.json"), `"Secondary"`, `"Primary"`)
+		g.restartAll()
+		if code, found := obstacles(g.Plant, stays, release); code != 0 || found[compat.CauseNodeFile] {
+			t.Fatalf("after the cure: exit code %d, obstacles %v", code, found)
+		}
+		replace(stays, older)
+		replace(stays, "")
+		g.staysOut(copied)
+		finishCloses()
+		g.settledWithoutAlarm()
+	})
+}
+
+func TestALeaderThatKnowsNoRetiredMachinesRemovesNoMember(t *testing.T) {
+	onBothBackends(t, 3, func(t *testing.T, o rig.PlantOptions) {
+		g := &growing{Plant: rig.NewPlant(t, o), t: t}
+		for _, pr := range g.Procs {
+			g.Edit(filepath.Join(pr.Dir, "node.json"), `"Witness"`, `"Secondary"`) // etcd has no witness
+		}
+		g.Procs[0].Runs = rig.ReleasedProgram(t, "4abbe0e5")
+		g.Works()
+		g.says(1, onNode(g.Procs[1], "members", "remove", "n3", "--yes"), "n3 was not removed", "upgrade it first")
+		g.awaitOK()
+	})
+}
+
+// The first start has empty data folders, as after a total loss.
+func TestAClusterWithoutAPrimaryFormsAndMigrates(t *testing.T) {
+	rig.Long(t)
+	p := rig.NewPlant(t, rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5))
+	for _, pr := range p.Procs {
+		p.Edit(filepath.Join(pr.Dir, "node.json"), `"Primary"`, `"Secondary"`, `"DataDir"`, rig.AsInitWrites+`"DataDir"`)
+	}
+	p.StopFlow = rig.StartFlow(p.Group)
+	t.Cleanup(p.StopFlow)
+	start := func() {
+		for _, pr := range p.Procs {
+			pr.Start()
+		}
+		p.FlowsBy(agreed(p))
+	}
+	start()
+	stopPair(p)
+	p.Tool(onNode(p.Procs[0], "migrate", "--to", "raft", "--yes")...)
+	coordinate(p, "etcd", "raft")
+	start()
+	p.Settled(rig.BatchSize)
+
+	for _, pr := range p.Procs {
+		pr.Kill()
+		if err := os.RemoveAll(filepath.Join(pr.Dir, "data")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Cleanup(rig.StartFlow(p.Group))
+	start()
+}
