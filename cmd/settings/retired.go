@@ -13,7 +13,9 @@ import (
 type RetirementNotice struct{ Text, Do string }
 
 // String is the notice in sentences.
-func (r RetirementNotice) String() string { return human.Sentence(r.Text) + " " + human.Sentence(r.Do) }
+func (r RetirementNotice) String() string {
+	return human.Sentence(strings.ToUpper(r.Text[:1])+r.Text[1:]) + " Action: " + human.Sentence(r.Do)
+}
 
 // RetirementNotice is for this node, whose machine is retired. The advice leaves the program, which other connectors may share.
 func (n *Node) RetirementNotice(self peer.Machine) RetirementNotice {
