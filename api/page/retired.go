@@ -1,12 +1,8 @@
 package page
 
-import (
-	"time"
-
-	"scomconnector/poller/kit/human"
-)
+import "time"
 
 // Retired is the only page of a retired machine. It takes a clause each.
 func Retired(text, do string) (string, error) {
-	return new(Pages).execute(Frame{Zone: time.UTC}, "retired", struct{ Text, Do string }{human.Sentence(text), human.Sentence(do)})
+	return new(Pages).execute(Frame{Zone: time.UTC}, "retired", struct{ Text, Do string }{text, do})
 }

@@ -221,7 +221,7 @@ func TestChangesThatAskFirst(t *testing.T) {
 		{"y\n", "cursors rewind --to 2026-01-02T01:00:00Z --url NODE/lone", 0,
 			"Rewound to 2026-01-02 01:00:00Z; cursors show and the status page show its progress.\n"},
 		{"no\n", "members remove witness --url NODE/pair", 1, "[y/N] Nothing was changed.\n"},
-		{"y\n", "members remove witness --url NODE/pair", 0, "[y/N] Removed witness.\n"},
+		{"y\n", "members remove witness --url NODE/pair", 0, "still lists the member.\n"},
 	} {
 		url := scenes(t, "http://"+freeport.Take(t))
 		out, errs, code := typed(c.answer, strings.Fields(strings.ReplaceAll(c.args, "NODE", url))...)

@@ -15,6 +15,9 @@ func (c *checker) dataFolder(n *Node) {
 	if _, unread := errors.AsType[*fs.PathError](err); err != nil && !unread { // access is checked above
 		c.fault("DataDir", "%v", err)
 	}
+	if notice, retired := n.Retired(); retired {
+		c.warn("DataDir", "%s", notice.Text)
+	}
 	if owner, _ := n.dataOwner(); n.Coordination == "etcd" || owner.NodeID == "" && !n.hasState() {
 		return
 	}

@@ -111,7 +111,8 @@ var outages = map[string]outage{
 	"the LAM is down": {begin: lamDown, end: healLAM, want: []string{lamBegins("primary"), lamEnds("primary")}},
 	"the LAM is down, then refuses the token": {begin: lamDown, middle: lamSet(publishertest.Faults{Status: 401}), end: healLAM, want: []string{
 		lamBegins("primary"),
-		stopLine("primary", about("lam1", "401"), alert.CauseLAMAccess.Do(), lamURL+` said="{\"success\":false,\"message\":\"Unauthorized\"}"`),
+		stopLine("primary", about("lam1", "401"), alert.CauseLAMAccess.DoAt("lam1"),
+			lamURL+` said="{\"success\":false,\"message\":\"Unauthorized\"}"`),
 		lamEnds("primary"),
 	}},
 	"SCOM is down": {begin: consoleSet(scomtest.Faults{Down: true}), end: healConsole, want: []string{scomBegins, toldBegin, toldEnd, scomEnds}},

@@ -73,7 +73,7 @@ var sources = map[string]source{
 			l.Set(publishertest.Faults{Status: 401})
 		}
 	}, "Not delivering", []string{"Not delivering for ", "401",
-		"What to do: " + alert.CauseLAMAccess.Do(), "waiting for the LAM", "MOOG Server Status Moogsoft Down"}, func(w *world) {
+		"What to do: " + alert.CauseLAMAccess.DoAt("lam1"), "waiting for the LAM", "MOOG Server Status Moogsoft Down"}, func(w *world) {
 		for _, l := range w.lams {
 			l.Set(publishertest.Faults{})
 		}
@@ -203,7 +203,7 @@ func TestOneAlertIsNoFaultOfTheCredentials(t *testing.T) {
 			}
 			w.pass(time.Second)
 			v := w.status("primary").Verdict
-			for _, blame := range []string{notDelivering, "credentials", alert.CauseLAMAccess.Do(), alert.CauseLAMFirewall.Do()} {
+			for _, blame := range []string{notDelivering, "credentials", alert.CauseLAMAccess.DoAt("lam1"), alert.CauseLAMFirewall.Do()} {
 				if line := v.Text + " " + v.Do; contains(line, blame) {
 					t.Fatalf("second %d: the first line says %q", second, line)
 				}

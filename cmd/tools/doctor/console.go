@@ -162,7 +162,7 @@ func judgeLogOn(err error) finding {
 	}
 	if r, refused := errors.AsType[*scom.RefusedError](err); refused { // when a node would try again does not matter here
 		if f.Cause == alert.CauseLogOn {
-			return finding{Fail, r.Said(), "correct Domain, UserId and Password (secret set changes it on all running nodes); " +
+			return finding{Fail, r.Said(), `correct Domain, UserId and Password (on a running node: scomconnector secret set "ScomServers[0].Password"); ` +
 				"do not retry with the same credentials, because more failures lock the account"}
 		}
 		return finding{Fail, r.Said(), health.AboutConsole(f.Cause)}
