@@ -52,6 +52,7 @@ type follower struct {
 	mu         sync.Mutex // guards what follows
 	seen       int64      // highest revision
 	older      bool       // etcd has gone back to an older state, which no node has repaired yet; its revision may pass the old one by then
+	olderIn    uint64     // the epoch in which that was noticed; the watch may have shown the next one since
 	emptySince time.Time  // since when etcd holds no cluster, or an older state of it
 	ledThen    bool       // this node was the leader then, without doubt
 	heldUntil  time.Time  // how long the lease of this node's last term kept others from leading; zero: it was given away

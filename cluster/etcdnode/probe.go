@@ -38,7 +38,7 @@ func (f *follower) probe(ctx context.Context) {
 			continue // follow is reading
 		}
 		if out.Revision < k.revision || out.Found[2] != nil && out.Found[2].Mod < modOf(k.commit) {
-			f.noteOlder()
+			f.noteOlder(decodeValue[epochValue](k.epoch).Number)
 			continue
 		}
 		if modOf(out.Found[0]) != modOf(k.cluster) || modOf(out.Found[3]) <= k.revision && !same(out.Found[3], k.epoch) {

@@ -75,7 +75,10 @@ func (f *follower) create(ctx context.Context, rev int64) error {
 func (f *follower) restore(ctx context.Context, rev int64, clusterID string, seen *replica) error {
 	epoch, k := decodeValue[epochValue](seen.epoch), f.replica.keys()
 	token := f.replica.state.Token()
-	if !f.replica.filled() || epoch.Number > token.Epoch.Number || f.goesOn(seen, k, token) {
+	f.mu.Lock()
+	writtenBack := epoch.Number > token.Epoch.Number || f.older && f.olderIn > 0 && epoch.Number > f.olderIn && epoch.Number == token.Epoch.Number
+	f.mu.Unlock()
+	if !f.replica.filled() || writtenBack || f.goesOn(seen, k, token) {
 		f.log.Warn("etcd counts from an earlier revision: it was restored from a backup, or set up again", "revision", rev, "seen", f.highestRevision())
 		f.mu.Lock()
 		f.seen, f.older, f.emptySince = 0, false, time.Time{}
@@ -89,7 +92,7 @@ func (f *follower) restore(ctx context.Context, rev int64, clusterID string, see
 	}
 	f.lacksSince()
 	f.mu.Lock()
-	f.older = true
+	f.older, f.olderIn = true, token.Epoch.Number
 	f.mu.Unlock()
 	if f.depose(errOtherHistory) { // the leader's key may be in the backup, with its lease, and the term go on
 		return &trouble{text: "etcd has reverted to an older state; this node ends its term, to write back what is newer", advice: waitForIt}
@@ -161,9 +164,9 @@ func (f *follower) goesOn(seen *replica, k keys, token state.Token) bool {
 
 // noteOlder records that etcd shows an older state than it did: reading it again would not show
 // that any longer once this node has written to it.
-func (f *follower) noteOlder() {
+func (f *follower) noteOlder(epoch uint64) {
 	f.mu.Lock()
-	f.older = true
+	f.older, f.olderIn = true, epoch
 	f.mu.Unlock()
 	f.again()
 }

@@ -235,3 +235,15 @@ func TestAnIdleLeaderWithALateWatchNoticesARestore(t *testing.T) {
 		holds(t, c, 10)
 	})
 }
+
+// The standby waited to write back its copy, if its watch showed the leader's repair before its own probe had reported the loss.
+func TestLateNewsOfARestoreDoesNotHoldUpTheStandby(t *testing.T) {
+	overFake(t, func(_ *testing.T, r *rig, c *clustertest.Cluster) {
+		standby := c.Node("secondary").(*Node)
+		r.etcd.wipe()
+		c.Eventually(time.Minute, "a term of the next epoch", func() bool { return standby.View().Token.Epoch.Number == 2 })
+		standby.copy.noteOlder(1)
+		time.Sleep(2 * time.Second)
+		c.Voters(2, time.Second)
+	})
+}
