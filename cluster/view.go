@@ -31,6 +31,13 @@ const (
 	Replaced Retirement = "replaced"
 )
 
+// MarkRetired shows the member as retired, unless how is empty, it is marked already, or another machine answers for it.
+func (m *MemberView) MarkRetired(how Retirement) {
+	if how != "" && m.Retired == "" && !m.Present() {
+		m.Retired, m.Fault = how, "its machine was "+string(how)
+	}
+}
+
 // Founder is the NodeID of the only member that may form the cluster: the Primary, or else the first Secondary by name.
 func Founder(members []Member) string {
 	if len(members) == 0 {

@@ -36,6 +36,7 @@ type machineFile struct {
 	ID, NodeID string
 	Seen       map[string]Machine // by NodeID: the last machine that has joined under that name
 	Retired    []Machine          // only grows
+	PartnerAt  time.Time          `json:",omitzero"` // when its last process that had a partner had had it for partnerAfter
 }
 
 func (f *machineFile) retired(id string) (Machine, bool) {
@@ -198,6 +199,19 @@ func (ms *Machines) setSeen(m Machine) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	ms.file.Seen[m.NodeID] = m
+	ms.notify()
+}
+
+func (ms *Machines) partnerAt() time.Time {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return ms.file.PartnerAt
+}
+
+func (ms *Machines) notePartner() {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	ms.file.PartnerAt = time.Now().UTC()
 	ms.notify()
 }
 

@@ -22,13 +22,17 @@ const (
 	partnerAfter = 30 * time.Second
 )
 
+// RetiredLately reports whether the retired machine's addresses are still called.
+func (m Machine) RetiredLately() bool { return time.Since(m.RetiredAt) < announceFor }
+
 // retirements is the part of a Port that passes on the list of retired machines, and decides whose list counts.
 type retirements struct {
-	machines *Machines
-	self     cluster.Member
-	members  []cluster.Member
-	hash     string // of members
-	started  time.Time
+	machines     *Machines
+	self         cluster.Member
+	members      []cluster.Member
+	hash         string // of members
+	started      time.Time
+	partnerNoted sync.Once
 
 	mu       sync.Mutex          // guards what follows
 	partners map[string]presence // by the ClusterAddress of a Primary or Secondary
@@ -96,7 +100,9 @@ func (r *retirements) believes(theirs Greeting, called cluster.Member) bool {
 			return false
 		}
 	}
-	return time.Since(r.started) >= HandshakeTimeout // until then a partner's first answer may be on its way
+	// A machine that has worked with a partner after its retirement was put back on purpose, as when a replacement is rolled back.
+	undone := slices.ContainsFunc(theirs.Retired, func(m Machine) bool { return m.ID == r.machines.ID() && m.RetiredAt.Before(r.machines.partnerAt()) })
+	return !undone && time.Since(r.started) >= HandshakeTimeout // until then a partner's first answer may be on its way
 }
 
 func (g Greeting) listsAsRetired(id string) bool {
@@ -128,6 +134,9 @@ func (p *Port) noteAnswer(member cluster.Member, theirs Greeting) {
 		first := cmp.Or(r.partners[member.ClusterAddress].first, time.Now())
 		r.partners[member.ClusterAddress] = presence{theirs.Process, first, time.Now()}
 		r.mu.Unlock()
+		if time.Since(first) >= partnerAfter {
+			r.partnerNoted.Do(r.machines.notePartner)
+		}
 	}
 	old, seen := r.machines.Seen(member.NodeID)
 	now := Machine{ID: theirs.Machine, Member: member}
@@ -199,7 +208,7 @@ func (p *Port) dueCalls(retired []Machine, announced int) (to []cluster.Member) 
 	}
 	for i, m := range retired {
 		uninformed := i >= announced || !slices.ContainsFunc(m.Partners, available)
-		if uninformed && time.Since(m.RetiredAt) < announceFor || r.running[m.ID].within(time.Minute) {
+		if uninformed && m.RetiredLately() || r.running[m.ID].within(time.Minute) {
 			to = append(to, m.Member)
 		}
 	}
@@ -213,10 +222,7 @@ func (p *Port) dueCalls(retired []Machine, announced int) (to []cluster.Member) 
 func (p *Port) DescribeRetired(v *cluster.View) {
 	r := p.retirements
 	for i := range v.Members {
-		m := &v.Members[i]
-		if how := r.machines.RetirementOf(m.Member); how != "" && !m.Present() {
-			m.Retired, m.Fault = how, "its machine was "+string(how)
-		}
+		v.Members[i].MarkRetired(r.machines.RetirementOf(v.Members[i].Member))
 	}
 	retired, _ := r.machines.Retired()
 	r.mu.Lock()

@@ -102,6 +102,38 @@ func TestWhoIsBelieved(t *testing.T) {
 	}
 }
 
+func TestAReplacementThatWasRolledBackRetiresNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, abandoned := t.TempDir(), joined("primary", "abandoned")
+		start := func() (*Port, *Machines) {
+			ms, err := LoadMachines(dir, "secondary")
+			if err != nil {
+				t.Fatal(err)
+			}
+			p, _ := portOf("secondary", ms)
+			return p, ms
+		}
+		p, ms := start()
+		abandoned.Retired = []Machine{{ID: ms.ID(), Member: secondaryMember, Retired: cluster.Replaced, RetiredAt: time.Now()}}
+		for range 2 {
+			p.noteAnswer(primaryMember, joined("primary", "real"))
+			time.Sleep(partnerAfter)
+		}
+		if err := ms.Save(); err != nil {
+			t.Fatal(err)
+		}
+		p, ms = start()
+		time.Sleep(time.Minute)
+		if p.checkRetired(abandoned, cluster.Member{}); ms.IsRetired(ms.ID()) {
+			t.Error("it believes a retirement from before its work with a partner")
+		}
+		abandoned.Retired[0].RetiredAt = time.Now()
+		if p.checkRetired(abandoned, cluster.Member{}); !ms.IsRetired(ms.ID()) {
+			t.Error("it does not believe a later retirement")
+		}
+	})
+}
+
 func TestOnlyAMachineThatHasJoinedElsewhereReplacesAnother(t *testing.T) {
 	for name, c := range map[string]struct {
 		on     string

@@ -40,6 +40,8 @@ type membership struct {
 	mu     sync.Mutex              // guards what follows
 	heard  map[string]introduction // by NodeID
 	edited bool                    // node.json has other Members by now
+	// retired is what the pages of unreachable members say, by NodeID. A node that was restored from a snapshot has no other source.
+	retired map[string]cluster.Retirement
 }
 
 // introduction is the content of api.MemberHeader.
@@ -66,12 +68,52 @@ func (m *membership) run(ctx context.Context) {
 		m.mu.Lock()
 		m.edited = len(faults) == 0 && peer.MembersHash(file.Members) != m.hash
 		m.mu.Unlock()
-		for _, other := range m.view().Members {
-			if other.Fault == "" || other.Url == "" {
-				continue
-			}
-			reply := m.visit(ctx, other.Url+"/healthz", http.Header{api.MemberHeader: {m.introduce(other.NodeID)}})
-			m.meet(reply.Header.Get(api.MemberHeader), other.Host())
+		m.visitUnreachable(ctx)
+		if len(m.node.Members) == 1 {
+			m.visitRemoved(ctx)
+		}
+	}
+}
+
+func (m *membership) visitUnreachable(ctx context.Context) {
+	retired := map[string]cluster.Retirement{}
+	for _, other := range m.view().Members {
+		if other.Fault != "" {
+			retired[other.NodeID] = cluster.Retirement(m.introduceAt(ctx, other.Member, other.NodeID).Get(api.RetiredHeader))
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.retired = retired
+}
+
+// visitRemoved finds a removed machine that runs as a single node too, as from a snapshot taken before a move. It has no cluster port.
+// The introduction is addressed to its machine's ID, since another connector may have its address and NodeID by now.
+func (m *membership) visitRemoved(ctx context.Context) {
+	retired, _ := m.machines.Retired()
+	for _, r := range retired {
+		if r.Retired == cluster.Removed && r.Role != cluster.Witness && r.RetiredLately() {
+			m.introduceAt(ctx, r.Member, r.ID)
+		}
+	}
+}
+
+func (m *membership) introduceAt(ctx context.Context, other cluster.Member, to string) http.Header {
+	if other.Url == "" {
+		return nil
+	}
+	reply := m.visit(ctx, other.Url+"/healthz", http.Header{api.MemberHeader: {m.introduce(to)}})
+	m.meet(reply.Header.Get(api.MemberHeader), other.Host())
+	return reply.Header
+}
+
+// markRetired adds what the pages of unreachable members say of their retirement.
+func (m *membership) markRetired(v *cluster.View) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range v.Members {
+		if how := m.retired[v.Members[i].NodeID]; how == cluster.Removed || how == cluster.Replaced {
+			v.Members[i].MarkRetired(how)
 		}
 	}
 }
@@ -83,7 +125,8 @@ func (m *membership) introduce(to string) string {
 // meet takes the introduction of a node on that host, and returns this node's; empty if another node was meant.
 func (m *membership) meet(header, host string) string {
 	i := introduction{host: host, at: time.Now()}
-	if _, err := fmt.Sscanf(header, introductionForm, &i.from, &i.to, &i.clusterID, &i.hash); err != nil || i.to != m.node.NodeID {
+	_, err := fmt.Sscanf(header, introductionForm, &i.from, &i.to, &i.clusterID, &i.hash)
+	if meant := i.to == m.node.NodeID || i.to == m.machines.ID() && len(m.node.Members) == 1; err != nil || !meant {
 		return ""
 	}
 	i.from = human.Clip(i.from, 64)

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"scomconnector/api"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
@@ -53,9 +54,9 @@ func (c *Controller) othersAnswer(ctx context.Context) error {
 		go func() {
 			refuses <- c.Visit(ctx, "https://"+m.ClusterAddress, nil).Answers
 		}()
-		answers := c.Visit(ctx, m.Url+"/healthz", nil).Answers
+		page := c.Visit(ctx, m.Url+"/healthz", nil)
 		switch refused := <-refuses; {
-		case answers:
+		case page.Answers && page.Header.Get(api.RetiredHeader) == "":
 			return fmt.Errorf("%s responds at %s: fix the network between the ClusterAddress of the nodes, or stop that node", m.NodeID, m.Url)
 		case refused:
 			return fmt.Errorf("%s responds at %s, but refuses this node: check ClusterTls on both, or stop that node", m.NodeID, m.ClusterAddress)
