@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
 	"scomconnector/cluster/pki"
 	"scomconnector/cmd/setup/members"
 	"scomconnector/cmd/system/service"
@@ -16,17 +19,32 @@ var membersRemoveCommand = command{
 	flags: changing(removeMember),
 }
 
+// memberToRemove finds the member that a person has named. inCluster is false if only this node.json knows it.
+func memberToRemove(n *node, name string) (one v1.Member, inCluster bool, err error) {
+	running, err := n.Members(context.Background())
+	if err != nil {
+		return one, false, err
+	}
+	if one, err = v1.FindMember(running.Members, name); n.own == nil {
+		return one, true, err
+	}
+	entry, listed := cluster.FindMember(n.own.Members, cmp.Or(one.Node, name))
+	switch {
+	case err == nil && listed && one.Host != "" && !strings.EqualFold(one.Host, entry.Host()):
+		return one, false, hinted{fmt.Errorf("nothing was changed: %s is being replaced by %s", one.Label(), entry.Host()),
+			"finish the steps of members add, which retire the old machine; to remove the node altogether, restart this node first"}
+	case err != nil && listed: // members add is undone before the restart
+		return v1.Member{Node: name}, false, nil
+	case err != nil && members.HasSeen(n.own, name): // it was taken out of Members by hand
+		return v1.Member{Node: name}, true, nil
+	}
+	return one, true, err
+}
+
 func removeMember(t terminal, n *node, name string) error {
-	m, err := n.Members(context.Background())
+	one, inCluster, err := memberToRemove(n, name)
 	if err != nil {
 		return err
-	}
-	one, err := v1.FindMember(m.Members, name)
-	if err != nil {
-		if n.own == nil || !members.HasSeen(n.own, name) {
-			return err
-		}
-		one = v1.Member{Node: name} // it was taken out of Members by hand
 	}
 	var nodeFile []byte // is checked before anything changes
 	next := "With --url no node.json is changed: run this without it on each node that still lists the member."
@@ -34,14 +52,19 @@ func removeMember(t terminal, n *node, name string) error {
 		if nodeFile, err = members.Without(n.own, one.Node); err != nil {
 			return err
 		}
+		if !members.HasSeen(n.own, one.Node) {
+			fmt.Fprintln(t.err, "warning: this node does not know that member's machine, and cannot retire it: if it is installed, uninstall it first")
+		}
 		connector := service.ConnectorIn(n.own.Dir)
 		next = members.StepsAfterRemoval(n.own, one.Node, connector, commandsFor(n.own.Path, hasService(n.own, connector)))
 	}
-	if err := n.agreed(t, "Remove "+one.Label()+" from the cluster? Its machine stops working, and can only return as a new installation."); err != nil {
+	if err := n.agreed(t, "Remove "+one.Label()+" from the cluster? Its machine can only return as a new installation."); err != nil {
 		return err
 	}
-	if err := n.RemoveMember(context.Background(), one.Node); err != nil {
-		return err
+	if inCluster {
+		if err := n.RemoveMember(context.Background(), one.Node); err != nil {
+			return err
+		}
 	}
 	if nodeFile != nil {
 		if err := pki.Replace(n.own.Path, nodeFile); err != nil {

@@ -70,6 +70,9 @@ func (g *growing) addAgain(on *rig.Process, host string, copied *rig.Process) {
 	var result members.Result
 	add := slices.Concat(onNode(on, "members", "add", host, "--role", "primary", "--json", "--out", g.t.TempDir()), g.ca)
 	g.must(json.Unmarshal([]byte(g.Tool(add...)), &result))
+	if first := result.Steps[0].Text; !strings.Contains(first, "is retired") {
+		g.t.Errorf("the first step is %q, want that the old node is uninstalled", first)
+	}
 	g.restart(on)
 	file := result.Files[0]
 	g.Put(file.Path+".passphrase", file.Passphrase)
@@ -86,6 +89,23 @@ func (g *growing) addAgain(on *rig.Process, host string, copied *rig.Process) {
 	g.awaitOK()
 	g.Tool(onNode(on, "transfer", file.Node, "--yes")...) // it has not inherited the maintenance
 	g.FlowsBy(g.byHost[host])
+}
+
+func TestRemoveUndoesAnAdditionButNoReplacement(t *testing.T) {
+	rig.Long(t)
+	g := newGrowing(t, rig.PlantOptions{Node: rig.AsInitWrites})
+	own := g.Procs[0]
+	g.add(own, "127.0.0.2", "--role", "secondary")
+	onlyAdd := func(role string) {
+		g.Tool(slices.Concat(onNode(own, "members", "add", "127.0.0.3", "--role", role, "--out", t.TempDir()), g.ca)...)
+	}
+	onlyAdd("witness")
+	g.says(0, onNode(own, "members", "remove", "witness", "--yes"), "cannot retire it")
+	onlyAdd("secondary")
+	g.says(1, onNode(own, "members", "remove", "127.0.0.2", "--yes"), "is being replaced")
+	if got := g.load(own).Members; len(got) != 2 || got[1].Host() != "127.0.0.3" {
+		t.Errorf("node.json lists %v, want this node and the new Secondary", got)
+	}
 }
 
 func TestTheLeadingPrimaryOfThreeIsRemoved(t *testing.T) {

@@ -18,10 +18,10 @@ func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
 	case !listed && !seen:
 		return fmt.Errorf("member %q: %w", id, api.ErrNotFound)
 	case id == l.Node.NodeID:
-		return failover.Refuse("run this on a Primary or Secondary that stays", "%s cannot remove itself", id)
+		return refuseRemoval(id, "run this on a Primary or Secondary that stays", "a node cannot remove itself")
 	case m.Retired == cluster.Replaced:
-		return failover.Refuse("first run scomconnector join here, with this node's file of the last members add",
-			"%s has another machine by now, which this node.json does not list", id)
+		return refuseRemoval(id, "first run scomconnector join here, with this node's file of the last members add",
+			"it has another machine by now, which this node.json does not list")
 	case m.Retired == cluster.Removed && !m.Candidate():
 		return nil // needs no leader: another node may be restarting
 	}
@@ -34,7 +34,7 @@ func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
 	case errors.Is(err, cluster.ErrUnknownOutcome), errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("%w: %w", api.ErrUnknownOutcome, err)
 	case err != nil:
-		return failover.Refuse("correct that, and run this again; if the leader runs an older version, upgrade it first", "%s was not removed: %v", id, err)
+		return refuseRemoval(id, "correct that, and run this again; if the leader runs an older version, upgrade it first", err.Error())
 	}
 	if !l.State.InMaintenance(id) {
 		return nil
@@ -43,13 +43,17 @@ func (l Leadership) RemoveMember(ctx context.Context, id, by string) error {
 	return err
 }
 
+func refuseRemoval(id, do, why string) error {
+	return &api.Unfit{Err: failover.As(api.ErrUnfit, fmt.Errorf("%s was not removed: %s", id, why)), Hint: do}
+}
+
 // takeLeadershipFrom makes this node the leader if the member leads, and refuses if this node could not deliver.
 func (l Leadership) takeLeadershipFrom(ctx context.Context, id, by string) error {
-	if l.View().Leader != id || l.Node.Role == cluster.Witness {
-		return nil
+	if v, err := l.awaitLeader(ctx); err != nil || v.Leader != id || l.Node.Role == cluster.Witness {
+		return err
 	}
 	if _, err := l.Failover.Ready(ctx, l.Node.NodeID, false); err != nil {
-		return fmt.Errorf("%s is the leader, and must hand over first (scomconnector transfer): %w", id, err)
+		return refuseRemoval(id, "correct that, or first run scomconnector transfer --force", "it is the leader, and there is "+err.Error())
 	}
 	why := cluster.Reason{Cause: cluster.CauseTransfer, Text: fmt.Sprintf("removal of %s, requested by %s", id, by)}
 	return l.Failover.HandOver(ctx, l.Node.NodeID, why)

@@ -38,6 +38,16 @@ func HasSeen(n *settings.Node, nodeID string) bool {
 	return seen
 }
 
+// wasRetired reports whether the node remembers a retired machine at the member's address.
+func wasRetired(n *settings.Node, m cluster.Member) bool {
+	machines, err := peer.LoadMachines(n.DataDir, n.NodeID)
+	if err != nil {
+		return false
+	}
+	retired, _ := machines.Retired()
+	return slices.ContainsFunc(retired, func(r peer.Machine) bool { return strings.EqualFold(r.ClusterAddress, m.ClusterAddress) })
+}
+
 // StepsAfterRemoval is what is left to do once n, a node of that connector, has removed the member.
 func StepsAfterRemoval(n *settings.Node, nodeID, connector string, c Commands) string {
 	var steps []Step

@@ -131,6 +131,9 @@ func (a *addition) result() Result {
 	if a.Witness != "" {
 		r.Warnings = append(r.Warnings, "while only one of the new nodes has joined, delivery needs both that node and this one")
 	}
+	if isNew && wasRetired(a.node, first) {
+		add("An earlier node on %s is retired. If it is still installed, uninstall it, and delete its folder and its DataDir.", a.Host)
+	}
 	if listed && isNew {
 		add("If the old %s still runs, stop and uninstall it. Its machine is retired once the new one has joined. "+
 			"Delivery may pause during each of the restarts below.", first.NodeID)
