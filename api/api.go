@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/mux"
@@ -233,6 +234,7 @@ type server struct {
 	waiting   chan struct{} // a slot for each that waits for SCOM's answer
 	listeners chan struct{} // a slot for each listener of the events
 	live      live
+	parsed    atomic.Pointer[parsedSettings]
 }
 
 func (s *server) confirmVanished(r *http.Request, _ string) (done, error) {

@@ -2363,6 +2363,10 @@ components:
         retrying:
           type: integer
           description: Alerts that the destination has rejected and that are not parked yet. Missing if there are none, or the leader is of an older release
+        lastAlert:
+          type: string
+          format: date-time
+          description: As lastSent, without heartbeats and alarms. Missing if the leader is of an older release
         paced:
           type: boolean
           description: Changes wait for MaxRequestsPerMinute. Missing if none do, during the first read, or if the leader is of an older release

@@ -3,8 +3,11 @@ package api
 import (
 	"context"
 	"net/http"
+	"slices"
+	"time"
 
 	"scomconnector/api/page"
+	v1 "scomconnector/api/v1"
 )
 
 // frame is what every page begins with. An address with a bad time zone gets the node's, with the error.
@@ -29,15 +32,31 @@ func (s *server) livePage(ctx context.Context, name string, f page.Frame) (strin
 	case "history":
 		return s.pages.History(f, s.deps.Records.History(ctx))
 	case "destinations":
-		inUse, _ := s.deps.Settings.Version(0) // without settings there are no values
-		// All listeners share an update, so it has only what a reader without the operator token may see.
-		return s.pages.Destinations(f, s.deps.Records.History(ctx).Hour, s.deps.Settings.Values(s.deps.Settings.Shorten(inUse).Text))
+		return s.pages.Destinations(f, s.deps.Records.History(ctx).Hour, s.readerValues(f.Config))
 	case "scom":
 		return s.pages.SCOM(f)
 	case "cluster":
 		return s.pages.Cluster(f)
 	}
 	return s.pages.StateLine(f)
+}
+
+// parsedSettings are the values of one version, which take longer to parse than a page to render.
+type parsedSettings struct {
+	version uint64
+	at      time.Time // two versions can have one number after a rejoin
+	values  []page.Setting
+}
+
+// readerValues are those of the settings in use. All listeners share an update, so they are as a reader without the operator token sees them.
+func (s *server) readerValues(c v1.ConfigState) []page.Setting {
+	p := s.parsed.Load()
+	if p == nil || p.version != c.Version || !p.at.Equal(c.At) {
+		inUse, _ := s.deps.Settings.Version(0) // without settings there are no values
+		p = &parsedSettings{inUse.Version, inUse.At, s.deps.Settings.Values(s.deps.Settings.Shorten(inUse).Text)}
+		s.parsed.Store(p)
+	}
+	return slices.Clone(p.values)
 }
 
 // showLive serves a live page.

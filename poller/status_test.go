@@ -396,7 +396,8 @@ func TestTextsNameCommandsThatExist(t *testing.T) {
 		r.scom.broken = []alert.Row{{ID: id(77), Raw: []byte(`{}`), Err: errors.New("no time")}}
 		r.begin()
 		r.pass(time.Minute)
-		if got := strings.Join(r.p.Status().Warnings, "\n"); !strings.Contains(got, "`scomconnector parked list`") || !strings.Contains(got, "`scomconnector parked retry`") {
+		got := strings.Join(r.p.Status().Warnings, "\n")
+		if !strings.Contains(got, "`scomconnector parked list`") || !strings.Contains(got, "`scomconnector parked retry KEY`") {
 			t.Errorf("got %q, want what the commands can do", got)
 		}
 		r.end()

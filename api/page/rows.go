@@ -109,6 +109,9 @@ func nodeRows(s *v1.Status) []row {
 		if r.Word != m.Role {
 			r.Detail = human.Join(" · ", m.Role, r.Detail)
 		}
+		if m.Leader && len(s.Members) == 1 && s.Store.Fault == "" { // nobody else could lead
+			r.Word, r.Detail = "Running", "this node"
+		}
 		rows = append(rows, r)
 	}
 	return rows

@@ -143,6 +143,8 @@ type Pipeline struct {
 	OnHold int `json:"onHold,omitempty"`
 	// Retrying counts the alerts that the destination has rejected and that are not parked yet; 0 from releases up to 854f264.
 	Retrying int `json:"retrying,omitempty"`
+	// LastAlert is LastSent without heartbeats and alarms; zero from releases up to 4abbe0e5.
+	LastAlert time.Time `json:"lastAlert,omitzero"`
 	// Paced: after the first read, changes wait for MaxRequestsPerMinute. False from releases up to 4abbe0e5.
 	Paced bool `json:"paced,omitempty"`
 	// Finding is the headline of a fault that affects it; empty from releases up to 4abbe0e5.
@@ -405,3 +407,11 @@ type Error struct {
 
 // CauseInvalidSettings is the Cause of a simulation that has failed by a mistake in the settings.
 const CauseInvalidSettings = "invalid settings"
+
+// LastDelivery is LastAlert, or LastSent if a leader of an earlier release has delivered alerts.
+func (p Pipeline) LastDelivery() time.Time {
+	if p.LastAlert.IsZero() && p.Flow.Accepted.Count > 0 {
+		return p.LastSent
+	}
+	return p.LastAlert
+}

@@ -86,7 +86,10 @@ func addDestinationFlags(fs *flag.FlagSet) action {
 }
 
 func (a *addition) run(t terminal, n *node, typ string, force bool) error {
-	if typ = strings.ToLower(typ); !slices.Contains(settings.TypeNames(), typ) {
+	if typ = strings.ToLower(typ); typ == "moogsoft" { // as init calls it
+		typ = settings.TypeLAM
+	}
+	if !slices.Contains(settings.TypeNames(), typ) {
 		return usageError{fmt.Errorf("the type must be %s", human.List(settings.TypeNames(), "or"))}
 	}
 	if typ == settings.TypeLAM && a.filter != nil && *a.filter != "" {

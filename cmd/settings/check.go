@@ -270,7 +270,7 @@ func (c *checker) node(n *Node) {
 func (c *checker) cluster(s *Cluster) {
 	c.note("%s: %s, %s", ClusterFileName,
 		human.Count(len(s.ScomServers), "SCOM server", "SCOM servers"), human.Count(len(s.AllDestinations()), "destination", "destinations"))
-	if !s.HasDestination() {
+	if !s.HasDestination() && len(s.ScomServers) > 0 { // a file that is not JSON has neither
 		c.warn("Destinations", NoDestination)
 	}
 	for _, ref := range s.Refs() {

@@ -101,7 +101,7 @@ func typedValue(s *jsonSchema, text string) hujson.ValueTrimmed {
 	if v, _ := hujson.Parse([]byte(text)); json.Valid([]byte(text)) && !isText && (!isList || v.Value.Kind() != '0') {
 		return v.Value
 	}
-	if !isList || strings.Contains(text, `"`) || strings.HasPrefix(text, "['") { // mistyped JSON must not become names that match nothing
+	if !isList || strings.Contains(text, `"`) || strings.HasPrefix(strings.TrimPrefix(text, "["), "'") { // mistyped JSON must not become names that match nothing
 		return hujson.String(text)
 	}
 	if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {

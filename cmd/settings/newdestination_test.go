@@ -97,6 +97,7 @@ func TestAListTakesPlainValues(t *testing.T) {
 		{TypeWebhook, "Groups", "2022", `["2022"]`},
 		{TypeWebhook, "Groups", `["a, b"]`, `["a, b"]`},
 		{TypeWebhook, "Groups", "null", `null`},
+		{TypeWebhook, "Computers", "'a','b'", `"'a','b'"`},
 		{TypeWebhook, "Computers", "['a']", `"['a']"`},
 		{TypeWebhook, "Computers", `["a"`, `"[\"a\""`},
 		{TypeWebhook, "Accept", "200", `[200]`},

@@ -177,7 +177,7 @@ func TestDemoShowsTheLeadersPageFirstAndEndsCleanly(t *testing.T) {
 	t.Logf("first address %s after %v", url, time.Since(s.start).Round(time.Millisecond))
 	leadsAt(t, url)
 	code, page := fetch(t, url+"/")
-	if code != http.StatusOK || !strings.Contains(page, "Total Alerts Processed") || !strings.Contains(page, "primary") {
+	if code != http.StatusOK || !strings.Contains(page, `data-page="overview"`) || !strings.Contains(page, "primary") {
 		t.Errorf("the first address answers %d and is not the Primary's status page:\n%s", code, page)
 	}
 	s.await("examples", 30*time.Second, lastExample)

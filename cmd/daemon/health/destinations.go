@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
@@ -47,17 +48,20 @@ func gradeOutages(cfg *settings.Cluster, found []finding) {
 	if cfg == nil || len(found) == 0 {
 		return
 	}
-	all := cfg.OfAlerts()
-	working := slices.DeleteFunc(slices.Clone(all), func(d settings.Destination) bool {
-		return slices.ContainsFunc(found, func(f finding) bool { return f.stopsOnly(d) })
-	})
+	all, ungraded := cfg.OfAlerts(), slices.Clone(found)
+	// The zero time means now.
+	workingAt := func(at time.Time) []settings.Destination {
+		return slices.DeleteFunc(slices.Clone(all), func(d settings.Destination) bool {
+			return slices.ContainsFunc(ungraded, func(f finding) bool { return f.stopsOnly(d) && (at.IsZero() || !f.since.After(at)) })
+		})
+	}
 	for i := range found {
 		f := &found[i]
 		switch at := slices.IndexFunc(all, f.stopsOnly); {
 		case at < 0:
-		case len(working) == 0:
+		case len(workingAt(time.Time{})) == 0:
 			f.level, f.only = v1.Stopped, ""
-		case wakesNobody(all[at], all, working):
+		case wakesNobody(all[at], all, workingAt(f.since)): // of several Alertmanagers, red begins with the last outage
 			f.level, f.only = v1.Stopped, cmp.Or(f.destination, all[at].Name)
 		case f.level == v1.Stopped:
 			if f.Area == AreaSCOM {

@@ -57,7 +57,6 @@ func TestRedMeansThatNobodyIsWoken(t *testing.T) {
 		"-apex-aiops lam":                   "stopped d0",
 		"-teams -pagerduty lam":             "stopped d1",
 		"-alertmanager alertmanager":        "degraded",
-		"-alertmanager -alertmanager lam":   "stopped d0",
 		"-servicenow teams webhook":         "stopped d0",
 		"-servicenow alertmanager":          "degraded",
 		"-slack -azure-logs -webhook teams": "degraded",
@@ -69,6 +68,14 @@ func TestRedMeansThatNobodyIsWoken(t *testing.T) {
 		if got := strings.TrimSpace(string(v.Level) + " " + r.Only); got != want || !strings.Contains(v.Text, r.Only) {
 			t.Errorf("%s: got %s (%s), want %s", types, got, v.Text, want)
 		}
+	}
+}
+
+func TestRedBeginsWithTheOutageOfTheLastAlertmanager(t *testing.T) {
+	in := leaderOf(t, "-alertmanager -alertmanager lam")
+	in.pipes[0].LAMAwaySince = in.pipes[1].LAMAwaySince.Add(-time.Hour)
+	if v, r := verdictAndReport(in); v.Level != v1.Stopped || r.Only != "d1" || !v.Since.Equal(in.pipes[1].LAMAwaySince) {
+		t.Errorf("got %+v, want red since the outage of d1", v)
 	}
 }
 

@@ -129,7 +129,7 @@ func progressOf(s *v1.Status, pipelines []v1.Pipeline) progress {
 		g.finding, g.everSent = cmp.Or(g.finding, p.Finding), g.everSent || p.Sent > 0
 		g.running, g.phases[p.Phase] = g.running || p.Phase != "", true
 		g.waiting, g.onHold, g.parked = g.waiting+p.Flow.Waiting, g.onHold+p.OnHold, g.parked+p.Parked
-		g.lastSent = later(g.lastSent, p.LastSent)
+		g.lastSent = later(g.lastSent, p.LastDelivery())
 		// Events are polled less often, so next to alerts their lag counts only if something holds them up.
 		routine := p.Phase == poller.PhaseIdle || p.Phase == poller.PhasePolling
 		if p.Phase != "" && (!p.OfEvents() || !hasAlerts || !routine) {

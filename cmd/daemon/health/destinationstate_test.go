@@ -18,7 +18,7 @@ func working() *v1.Status {
 	return &v1.Status{
 		Node: "a", Leader: "a", Time: now, Verdict: v1.Verdict{Level: v1.OK},
 		LAMs:      []v1.LAM{{Name: "moog1", Destination: "default", InUse: true, State: "ok"}, {Name: "moog2", Destination: "default", State: "unknown"}},
-		Pipelines: []v1.Pipeline{{Name: "alerts/default", Phase: "idle", LagKnown: true, LastSent: now.Add(-3 * time.Second)}},
+		Pipelines: []v1.Pipeline{{Name: "alerts/default", Phase: "idle", LagKnown: true, LastAlert: now.Add(-3 * time.Second)}},
 	}
 }
 
@@ -76,7 +76,7 @@ func TestADestinationIsUpToDateOnlyIfThatIsKnown(t *testing.T) {
 		"a missing group":    {lacksGroup("alerts/default"), "Degraded: Moogsoft · no group"},
 		"another's group":    {lacksGroup("alerts/hook"), "Up to date: Moogsoft · last alert 3 s ago"},
 		"a restart": {
-			func(s *v1.Status) { s.Pipelines[0].LastSent, s.Pipelines[0].Sent = time.Time{}, 1 }, "Up to date: Moogsoft · no alert since the restart",
+			func(s *v1.Status) { s.Pipelines[0].LastAlert, s.Pipelines[0].Sent = time.Time{}, 1 }, "Up to date: Moogsoft · no alert since the restart",
 		},
 		"no leader":             {func(s *v1.Status) { s.Leader = "" }, "Waiting: Moogsoft · there is no leader"},
 		"no report of a leader": {func(s *v1.Status) { s.Leader, s.Pipelines[0].Phase = "b", "" }, "Unknown: Moogsoft · known to the leader, b"},

@@ -146,6 +146,7 @@ func (m *Monitor) carry(s *v1.Status) {
 		p := &s.Pipelines[i]
 		latest(answerer{kind: "poll", name: p.Name}, &p.LastPoll)
 		latest(answerer{kind: "send", name: p.Name}, &p.LastSent)
+		latest(answerer{kind: "alert", name: p.Name}, &p.LastAlert)
 	}
 	for i := range s.SCOM {
 		latest(answerer{"console", s.SCOM[i].Name, place(s.SCOM[i].URL)}, &s.SCOM[i].LastOK)

@@ -283,7 +283,7 @@ func (m *Monitor) pipelines(st *state.State, running []poller.Status) []v1.Pipel
 			delete(live, info.Name)
 			p.LagSeconds, p.LagKnown, p.OnHold, p.Retrying = s.Lag.Seconds(), s.LagKnown, s.OnHold, s.SetAside
 			p.RereadSeconds, p.Paced = s.RereadEvery.Round(time.Second).Seconds(), s.Paced && !s.Starting
-			p.LatenessSeconds, p.LastPoll, p.LastSent = s.Lateness.Seconds(), s.LastPoll, s.LastSent
+			p.LatenessSeconds, p.LastPoll, p.LastSent, p.LastAlert = s.Lateness.Seconds(), s.LastPoll, s.LastSent, s.LastAlert
 			p.Phase, p.Progress, p.LastError, p.Flow = s.Phase, s.Progress, s.LastError, m.flows.of(time.Now(), s)
 		}
 		out = append(out, p)

@@ -74,6 +74,7 @@ func (q *questions) destination(o *Options) {
 			o.Destination = answer
 			return
 		}
+		fmt.Fprintln(q.out, "Type one of these words.")
 	}
 	q.err = usage("no answer to: " + question)
 }

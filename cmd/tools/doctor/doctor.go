@@ -65,6 +65,7 @@ type part struct {
 func (e *exam) part(kind, name string) *part { return &part{exam: e, kind: kind, of: name} }
 
 func (p *part) add(what string, f finding) {
+	f.do = strings.ReplaceAll(f.do, "s[NAME].", "s["+p.of+"].") // the key for secret set; the checks do not know the entry's name
 	p.hops = append(p.hops, Hop{Part: p.kind, Name: p.of, Step: what, Result: f.result, Seen: f.seen, Do: f.do})
 }
 
