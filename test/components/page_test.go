@@ -97,7 +97,7 @@ const isLive = `document.getElementById("pace").textContent.startsWith("Live")`
 // checkOverview reads the page as a person does who looks for a moment: how many, and whether both sides respond.
 func checkOverview(t *testing.T, b *browser.Browser) {
 	t.Helper()
-	if got, want := strings.Join(b.Texts(".rows .state"), ", "), "Connected, Leader, Rejected"; got != want {
+	if got, want := strings.Join(b.Texts(".rows .state"), ", "), "Connected, Running, Rejected"; got != want {
 		t.Errorf("SCOM, the node and the LAM are %s, want %s", got, want)
 	}
 	labels, totals := b.Texts(".totals h2"), b.Texts(".totals .big")

@@ -243,7 +243,7 @@ func checkFirstScreen(b *browser.Browser, s scene, path string, screen browser.S
 		"destination-down": "Connected, Standby, Leader, Standby, Witness, Down, Up to date, Up to date",
 		"scom-down":        "Down, Down, Leader, Not ready, Witness, Waiting for SCOM, Waiting for SCOM, Waiting for SCOM",
 		"32-destinations":  "Connected, Standby, Leader, Not ready, Witness, Down, Up to date, Up to date",
-		"ended":            "Connected, Leader, Degraded, Up to date",
+		"ended":            "Connected, Running, Degraded, Up to date",
 		"no-leader":        "Unknown, Unknown, Unreachable, Standby, Unreachable, Waiting, Waiting, Waiting",
 	}
 	if got := strings.Join(b.Texts(".rows .state"), ", "); got != states[s.name] {
