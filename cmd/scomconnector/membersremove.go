@@ -58,6 +58,9 @@ func removeMember(t terminal, n *node, name string) error {
 		connector := service.ConnectorIn(n.own.Dir)
 		next = members.StepsAfterRemoval(n.own, one.Node, connector, commandsFor(n.own.Path, hasService(n.own, connector)))
 	}
+	if s, err := n.Status(context.Background()); err == nil && s.Leader != "" && s.Verdict.Level == v1.Stopped {
+		fmt.Fprintf(t.err, "warning: the leader is not delivering (%s), and a removed node cannot take its place\n", v1.OneLine(s.Verdict.Headline))
+	}
 	if err := n.agreed(t, "Remove "+one.Label()+" from the cluster? Its machine can only return as a new installation."); err != nil {
 		return err
 	}

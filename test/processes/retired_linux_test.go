@@ -13,6 +13,7 @@ import (
 	"scomconnector/cmd/setup/members"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/publisher/publishertest"
 	"scomconnector/test/etcdrig"
 	"scomconnector/test/rig"
 )
@@ -106,6 +107,12 @@ func TestRemoveUndoesAnAdditionButNoReplacement(t *testing.T) {
 	if got := g.load(own).Members; len(got) != 2 || got[1].Host() != "127.0.0.3" {
 		t.Errorf("node.json lists %v, want this node and the new Secondary", got)
 	}
+	onlyAdd("witness")
+	g.LAM.Set(publishertest.Faults{Status: 503})
+	rig.Await(t, "a warning that the leader does not deliver", time.Minute, func() bool {
+		_, out := rig.RunProgram(t, nil, onNode(own, "members", "remove", "witness")...) // without a confirmation
+		return strings.Contains(out, "the leader is not delivering")
+	})
 }
 
 func TestTheLeadingPrimaryOfThreeIsRemoved(t *testing.T) {
