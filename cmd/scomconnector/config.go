@@ -209,16 +209,17 @@ func (p *plan) refused(t terminal, why string) error {
 
 // plan is a text that may replace the settings in use.
 type plan struct {
-	node    *node
-	current v1.Settings
-	name    string // of the text, for messages
-	text    []byte
-	from    uint64 // the version it was taken from; 0: it is a file
-	force   bool   // put it into use even if a secret is rejected, or a destination would be sent nothing any more
-	diff    settings.Difference
-	leftAt  time.Time // of a rollback: when that version was replaced
-	earlier [][]byte  // of a rollback: the versions from that one up to the one in use
-	warned  []string
+	node     *node
+	current  v1.Settings
+	name     string // of the text, for messages
+	text     []byte
+	from     uint64 // the version it was taken from; 0: it is a file
+	force    bool   // put it into use even if a secret is rejected, or a destination would be sent nothing any more
+	diff     settings.Difference
+	leftAt   time.Time // of a rollback: when that version was replaced
+	earlier  [][]byte  // of a rollback: the versions from that one up to the one in use
+	warned   []string
+	lastTest func() error // follows the leader's tests; may be nil
 
 	tests       bool // new addresses and secrets are tested first
 	generated   bool // by destination add, so its lines mean nothing to the person

@@ -63,6 +63,11 @@ func (p *plan) testAndChange(t terminal) (c testedChange, err error) {
 			return c, err
 		}
 	}
+	if p.lastTest != nil {
+		if err := p.lastTest(); err != nil {
+			return c, err
+		}
+	}
 	c.SettingsApplied, err = p.node.change(t, p.text, p.current.Version, p.from)
 	p.warnOnce(t, c.Warnings...)
 	return c, err

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -116,13 +117,24 @@ func (a *addition) run(t terminal, n *node, typ string, force bool) error {
 	if err := p.compare(); err != nil {
 		return err
 	}
-	if err := p.apply(t); err != nil {
-		return err
+	if typ == settings.TypeSlack || typ == settings.TypeTeams {
+		p.lastTest = func() error { return a.offerTestMessage(t, n, force) }
 	}
-	if (typ == settings.TypeSlack || typ == settings.TypeTeams) && n.offer(t, "Post a test message into the channel now?", true) {
-		a.postTest(t, n)
+	err = p.apply(t)
+	if err != nil && adviceToSetSecret.MatchString(err.Error()) {
+		return hinted{errors.New(adviseAdding(err)), "repeat the command with the right secret; --address gives another Url. If you are sure, --force adds it"}
 	}
-	return nil
+	if err == nil && typ == settings.TypeLAM && !n.json {
+		fmt.Fprintln(t.out, "To close alerts from Moogsoft, install the moobot (docs/moogsoft.md).")
+	}
+	return err
+}
+
+var adviceToSetSecret = regexp.MustCompile("`scomconnector secret set [^`]*`")
+
+// adviseAdding corrects the advice in an error: secret set needs a destination that exists.
+func adviseAdding(err error) string {
+	return adviceToSetSecret.ReplaceAllString(err.Error(), "`scomconnector destination add`")
 }
 
 func (a *addition) askMissing(t terminal, n *node, typ string) error {
@@ -159,17 +171,23 @@ func (a *addition) askUntilValid(t terminal, key string, ask func() error) error
 	}
 }
 
-// postTest only warns of a failure, since the destination has been added.
-func (a *addition) postTest(t terminal, n *node) {
+// offerTestMessage precedes the change: afterwards, a wrong URL would look healthy until the first alert.
+func (a *addition) offerTestMessage(t terminal, n *node, force bool) error {
+	if !n.offer(t, "Post a test message into the channel now?", true) {
+		return nil
+	}
 	own := cmp.Or(n.own, &settings.Node{NodeID: "an operator's machine"})
-	c, _ := a.entry.Parsed(own.Dir) // the nodes have accepted it
+	c, _ := a.entry.Parsed(own.Dir) // the plan has checked it
 	all := c.AllDestinations()
 	if err := doctor.PostTest(context.Background(), c, all[len(all)-1], own.NodeID); err != nil {
-		fmt.Fprintf(t.err, "warning: the test message from this machine has failed: %s\n", v1.OneLine(err.Error()))
-		fmt.Fprintln(t.err, "hint: the destination was added; scomconnector doctor --probe-event on a node posts another message")
-		return
+		fmt.Fprintf(t.err, "warning: the test message from this machine has failed: %s\n", v1.OneLine(adviseAdding(err)))
+		if force {
+			return nil
+		}
+		return n.confirmed(t, "Add the destination anyway? [y/N]", "y", "yes")
 	}
 	fmt.Fprintln(t.out, "The test message was accepted: check that the channel shows it.")
+	return nil
 }
 
 // setFlags quotes no value in its errors, since a secret may have been given in the wrong place.

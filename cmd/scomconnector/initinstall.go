@@ -208,6 +208,9 @@ func addFirstDestination(s *setup, own *settings.Node, typ string, started bool)
 	command := c.Program + " destination add " + cmp.Or(typ, "TYPE") + c.NodeFlag
 	if typ == "" || !started || !isTerminal(s.t.in) || *s.asJSON {
 		fmt.Fprintf(s.t.out, "\nAlerts have no destination yet. Add one while the node is running:\n    %s\n", command)
+		if started {
+			return awaitJoined(own) // that command may be a script's next line
+		}
 		return nil
 	}
 	fmt.Fprintf(s.t.out, "\nThe node is installed. The next step adds the destination. If it fails or you cancel it, repeat only that step:\n    %s\n\n", command)

@@ -3,6 +3,8 @@ package processes
 import (
 	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -85,6 +87,12 @@ func TestDestinationAddGuidesAPersonAtATerminal(t *testing.T) {
 	add("teams --name declined", `doctor --probe-event.*is in use`, askWorkflow, workflow+"&other=1", apply, "y", "Post a test", "n")
 	add("teams --name scripted --yes", `is in use`, askWorkflow, workflow, "Type it again", workflow)
 	add("teams --name wrong --force", `test message .* has failed`, askWorkflow, workflow+"x", apply, "y", "Post a test", "y")
+	add("teams --name rejected", "nothing was changed.*`scomconnector destination add`", askWorkflow, workflow+"y", apply, "y")
+	missing := httptest.NewServer(http.NotFoundHandler())
+	defer missing.Close()
+	add("teams --name missing", `has failed.*Nothing was changed`, askWorkflow, missing.URL+publishertest.TeamsPath+publishertest.TeamsQuery,
+		apply, "y", "change anyway", "y", "Post a test", "y", "destination anyway", "")
+	add("moogsoft --yes --address "+missing.URL+"/events/scom", `is in use.*moobot`)
 	if got := teams.Messages(); len(got) != 1 || !strings.Contains(fmt.Sprint(got), "Test: scomconnector on") {
 		t.Errorf("the channel has %+v, want one card that is titled as a test", got)
 	}

@@ -86,6 +86,14 @@ func TestOneCommandLeadsToACardInTeams(t *testing.T) {
 	m.checkNothingNamesMoogsoft()
 }
 
+func TestAScriptAddsTheDestinationInItsNextLine(t *testing.T) {
+	m := newEmptyMachine(t)
+	fmt.Fprintf(m.keyboard, "echo simulated | ./scomconnector init --install --primary scomc1 --scom scom1 --scom-user '%s' && "+
+		"echo %s | ./scomconnector destination add pagerduty --yes\n", scomtest.DefaultAccount.User, integrationKey)
+	m.await("Version 2 is in use")
+	m.awaitExit("0")
+}
+
 func TestACancelledDestinationLeavesTheNodeInstalled(t *testing.T) {
 	m := newEmptyMachine(t)
 	m.install("pagerduty", "")
