@@ -166,6 +166,7 @@ func TestRetiredMachineIsCalledForNinetyDaysWhileItHasNobodyToAsk(t *testing.T) 
 		ms := NewMachines("primary")
 		ms.Add(oldMachine(time.Now().Add(181*time.Second - 90*24*time.Hour)))
 		p, calls := portOf("primary", ms)
+		p.retirements.partnerNoted.Do(func() {}) // that save would move the calls to the instants at which they are counted
 		go p.Announce(t.Context(), hclog.NewNullLogger())
 		time.Sleep(time.Millisecond)
 		calls.Store(0)

@@ -56,7 +56,8 @@ var brokenClusters = []broken{
 		`SCC.json:3: ScomServers[0].UserId: is empty: name the account that reads alerts`,
 	}},
 	{`"env:SCOM"`, `"5wZmZrCfMPH2PJ5/gQmFLg=="`, []string{
-		`SCC.json:3: ScomServers[0].Password: must say where the secret is kept, and not be the secret itself. Text that another program encrypted cannot be read: enter the password again (accepted: env:NAME, file:PATH, sealed:..., plain:TEXT)`,
+		`SCC.json:3: ScomServers[0].Password: must say where the secret is kept, and not be the secret itself. ` +
+			`Text that another program encrypted cannot be read: enter the password again (accepted: env:NAME, file:PATH, sealed:..., plain:TEXT)`,
 	}},
 	{`"env:SCOM"`, `"env:"`, []string{
 		`SCC.json:3: ScomServers[0].Password: has nothing after the colon (accepted: env:NAME, file:PATH, sealed:..., plain:TEXT)`,

@@ -226,6 +226,8 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				continue // it needs a Moogsoft: tested elsewhere
 			case what == "send --ended":
 				continue // it needs SyncBack: test/processes runs it with a stand-in
+			case slices.Contains(args, "alerts/pagerduty"):
+				continue // it needs that destination: likewise
 			case what == "doctor --bundle":
 				args = []string{"doctor", "--bundle", filepath.Join(t.TempDir(), args[2]), "--node", node}
 			case what == "config show" && len(args) == 4 && args[2] == "--out":

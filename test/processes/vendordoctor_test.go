@@ -59,7 +59,7 @@ func TestDoctorFindsAVendorsWrongKeyAndShowsPeopleNothing(t *testing.T) {
 	}
 	code, out = doctor()
 	for _, v := range vendors {
-		if code != 1 || !strings.Contains(out, "fail destination "+v.name+" logon") || !strings.Contains(out, v.cause.Do()) || strings.Contains(out, wrong) {
+		if code != 1 || !strings.Contains(out, "fail destination "+v.name+" logon") || !strings.Contains(out, v.cause.DoAt(v.name)) || strings.Contains(out, wrong) {
 			t.Errorf("%s: got the exit code %d, want 1 and the advice of %q without the key:\n%s", v.name, code, v.cause, out)
 		}
 	}
