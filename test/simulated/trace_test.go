@@ -287,6 +287,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				}
 				w.start("primary")
 				w.await("it leads again", time.Minute, func() bool { return w.leader() == "primary" })
+				w.pass(time.Second) // it may lead at the instant of its start, when the new record covers no time yet
 				return id, id
 			}, "Not recorded",
 			"Delivery to Moogsoft is unconfirmed: no acceptance is recorded. The record has no entry for it at this destination. The cluster state " +
