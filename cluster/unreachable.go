@@ -16,6 +16,7 @@ const (
 	LinkName        LinkCause = "name"        // the member's host name has no address
 	LinkNetwork     LinkCause = "network"     // its port is silent, or refuses connections
 	LinkCertificate LinkCause = "certificate" // that of either node, or of their authority, has expired or is not valid yet
+	LinkRetired     LinkCause = "retired"     // the member takes this machine for retired, and is not believed
 	LinkOther       LinkCause = "other"
 )
 

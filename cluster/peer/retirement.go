@@ -100,8 +100,8 @@ func (r *retirements) believes(theirs Greeting, called cluster.Member) bool {
 			return false
 		}
 	}
-	// A machine that has worked with a partner after its retirement was put back on purpose, as when a replacement is rolled back.
-	undone := slices.ContainsFunc(theirs.Retired, func(m Machine) bool { return m.ID == r.machines.ID() && m.RetiredAt.Before(r.machines.partnerAt()) })
+	// If this node and its partner have worked together since a retirement without knowing of it, both were put back on purpose.
+	undone := slices.ContainsFunc(theirs.Retired, func(m Machine) bool { return !r.machines.IsRetired(m.ID) && m.RetiredAt.Before(r.machines.partnerAt()) })
 	return !undone && time.Since(r.started) >= HandshakeTimeout // until then a partner's first answer may be on its way
 }
 
@@ -224,13 +224,16 @@ func (p *Port) DescribeRetired(v *cluster.View) {
 	for i := range v.Members {
 		v.Members[i].MarkRetired(r.machines.RetirementOf(v.Members[i].Member))
 	}
+	otherwise := "only one of the two nodes if they have removed each other"
+	if r.self.Role == cluster.Witness {
+		otherwise = "empty this witness's DataDir if the other nodes were restored on purpose"
+	}
 	retired, _ := r.machines.Retired()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range retired {
 		if heard := r.running[m.ID]; heard.within(3*announceEvery) && heard.last.Sub(heard.first) >= announceEvery {
-			v.Raise(cluster.AlarmClone, fmt.Sprintf("%s was %s, but keeps running, and may deliver too: uninstall it, "+
-				"or only one of the two nodes if they have removed each other", m.Label(), m.Retired))
+			v.Raise(cluster.AlarmClone, fmt.Sprintf("%s was %s, but keeps running, and may deliver too: uninstall it, or %s", m.Label(), m.Retired, otherwise))
 		}
 	}
 }

@@ -103,35 +103,34 @@ func TestWhoIsBelieved(t *testing.T) {
 }
 
 func TestAReplacementThatWasRolledBackRetiresNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		dir, abandoned := t.TempDir(), joined("primary", "abandoned")
-		start := func() (*Port, *Machines) {
-			ms, err := LoadMachines(dir, "secondary")
-			if err != nil {
+	for _, replaced := range []cluster.Member{secondaryMember, primaryMember} { // this node, or its partner
+		synctest.Test(t, func(t *testing.T) {
+			dir, abandoned := t.TempDir(), joined("primary", "abandoned")
+			ms := mustLoad(t, dir, "secondary")
+			id := map[cluster.Member]string{secondaryMember: ms.ID(), primaryMember: "real"}[replaced]
+			known := oldMachine(time.Now())
+			ms.Add(known)
+			abandoned.Retired = []Machine{known, {ID: id, Member: replaced, Retired: cluster.Replaced, RetiredAt: time.Now()}}
+			p, _ := portOf("secondary", ms)
+			for range 2 {
+				p.noteAnswer(primaryMember, joined("primary", "real"))
+				time.Sleep(partnerAfter)
+			}
+			if err := ms.Save(); err != nil {
 				t.Fatal(err)
 			}
-			p, _ := portOf("secondary", ms)
-			return p, ms
-		}
-		p, ms := start()
-		abandoned.Retired = []Machine{{ID: ms.ID(), Member: secondaryMember, Retired: cluster.Replaced, RetiredAt: time.Now()}}
-		for range 2 {
-			p.noteAnswer(primaryMember, joined("primary", "real"))
-			time.Sleep(partnerAfter)
-		}
-		if err := ms.Save(); err != nil {
-			t.Fatal(err)
-		}
-		p, ms = start()
-		time.Sleep(time.Minute)
-		if p.checkRetired(abandoned, cluster.Member{}); ms.IsRetired(ms.ID()) {
-			t.Error("it believes a retirement from before its work with a partner")
-		}
-		abandoned.Retired[0].RetiredAt = time.Now()
-		if p.checkRetired(abandoned, cluster.Member{}); !ms.IsRetired(ms.ID()) {
-			t.Error("it does not believe a later retirement")
-		}
-	})
+			ms = mustLoad(t, dir, "secondary")
+			p, _ = portOf("secondary", ms)
+			time.Sleep(time.Minute)
+			if p.checkRetired(abandoned, cluster.Member{}); ms.IsRetired(id) {
+				t.Errorf("%s: it believes a retirement from before its work with a partner", replaced.NodeID)
+			}
+			abandoned.Retired[1].RetiredAt = time.Now()
+			if p.checkRetired(abandoned, cluster.Member{}); !ms.IsRetired(id) {
+				t.Errorf("%s: it does not believe a later retirement", replaced.NodeID)
+			}
+		})
+	}
 }
 
 func TestOnlyAMachineThatHasJoinedElsewhereReplacesAnother(t *testing.T) {

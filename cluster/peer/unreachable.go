@@ -89,6 +89,10 @@ func Explain(to cluster.Member, err error) cluster.Unreachable {
 	if e, is := errors.AsType[x509.CertificateInvalidError](err); is && e.Reason == x509.Expired && e.Cert != nil {
 		return outOfDate(to.NodeID, e.Cert)
 	}
+	if e, is := errors.AsType[*refusedError](err); is && e.retired {
+		do := "if this machine was restored on purpose, stop " + to.NodeID + ", empty its DataDir, and start it; otherwise uninstall this node"
+		return cluster.Unreachable{Cause: cluster.LinkRetired, Text: to.Label() + " refuses this machine as retired", Do: do}
+	}
 	if e, is := errors.AsType[*net.DNSError](err); is {
 		why := cluster.Unreachable{Cause: cluster.LinkName, Text: "no DNS server responds for " + e.Name, Do: "check this machine's DNS servers"}
 		if e.IsNotFound {
@@ -123,11 +127,11 @@ func outOfDate(owner string, cert *x509.Certificate) cluster.Unreachable {
 	return cluster.Unreachable{Cause: cluster.LinkCertificate, Text: what + " " + validity(cert), Do: do}
 }
 
-// AddAlarm adds a sentence to sorted alarms if a certificate keeps this node from connecting to the member: unlike a silent network, that
-// does not pass. This node's own certificate is named once for all members.
+// AddAlarm adds a sentence to sorted alarms if a certificate or a retirement keeps this node from connecting to the member: unlike a silent
+// network, that does not pass. This node's own certificate is named once for all members.
 func (c *Contact) AddAlarm(alarms []string) []string {
 	why := c.Now().Unreachable
-	if why.Cause != cluster.LinkCertificate {
+	if why.Cause != cluster.LinkCertificate && why.Cause != cluster.LinkRetired {
 		return alarms
 	}
 	alarms = append(alarms, "Nodes cannot connect, because "+why.Text+": "+why.Do)

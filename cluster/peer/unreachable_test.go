@@ -33,7 +33,7 @@ func TestWhyThereIsNoConnection(t *testing.T) {
 		"the authority":        {shown(&x509.Certificate{IsCA: true}), cluster.LinkCertificate, "CA certificate"},
 		"a wrong clock":        {shown(early), cluster.LinkCertificate, "clocks"},
 		"another authority":    {x509.UnknownAuthorityError{}, cluster.LinkOther, "not trusted"},
-		"the member's refusal": {&refusedError{"primary", "its reason"}, cluster.LinkOther, "its reason"},
+		"the member's refusal": {&refusedError{by: "primary", reason: "its reason"}, cluster.LinkOther, "its reason"},
 	} {
 		got := Explain(cluster.Member{NodeID: "primary", ClusterAddress: "host:1"}, errors.Join(ErrNotSent, fmt.Errorf("greet: %w", c.err)))
 		if got.Cause != c.cause || got.Do == "" || !strings.Contains(got.Text+" "+got.Do, c.names) {

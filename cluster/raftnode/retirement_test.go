@@ -118,6 +118,40 @@ func TestNobodyYieldsToTheEpochOfARetiredMachine(t *testing.T) {
 	})
 }
 
+func TestWitnessThatWasLeftOutOfARollbackIsNamed(t *testing.T) {
+	onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		for _, host := range []string{"primary", "secondary"} {
+			s.Crash(host)
+			s.Copy(host, host+"'s snapshot")
+		}
+		s.Start("primary", "secondary")
+		s.Healthy()
+		s.Crash("primary")
+		s.Leaves("primary")
+		s.Restart(clustertest.Three.At("primary", "new"), "witness")
+		s.AddAt("primary", "new", "secondary")
+		s.Healthy()
+		for _, host := range []string{"new", "secondary", "witness"} {
+			s.Crash(host)
+		}
+		s.Copy("primary's snapshot", "primary")
+		s.Copy("secondary's snapshot", "secondary")
+		s.Configure(clustertest.Three, "witness")
+		restored := s.Apart() // its terms go back
+		restored.Start("primary", "secondary", "witness")
+		time.Sleep(time.Minute)
+		for host, want := range map[string]string{"primary": "stop witness, empty its DataDir", "witness": "empty this witness's DataDir"} {
+			if got := restored.Node(host).View().Alarm; !strings.Contains(got, want) {
+				t.Errorf("%s: got the alarm %q, want %q", host, got, want)
+			}
+		}
+		restored.Crash("witness")
+		s.Wipe("witness")
+		restored.Start("witness")
+		restored.Healthy()
+	})
+}
+
 func TestMachineKeepsItsIDWhenItRejoins(t *testing.T) {
 	onSite(t, clustertest.Pair, "availability", func(_ *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
 		s.Crash("primary")
