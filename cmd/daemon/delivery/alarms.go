@@ -11,14 +11,18 @@ import (
 	"scomconnector/poller"
 )
 
-// alarms are the alarms that are not a pipeline's own.
+// alarms are the alarms that are not a pipeline's own. The pipeline may be older than the destinations that they are about.
 func (r *Runner) alarms(f *feed, pipeline string) []poller.Alarm {
+	cfg, err := r.Settings.Now()
+	if err != nil {
+		cfg = f.cfg
+	}
 	info, _ := r.state.Pipeline(pipeline)
 	open := poller.OpenAlarms(info.Raised)
 	all := append(r.Alarms(open), health.LogonAlarm(r.refusedAccounts()))
 	running := r.recent.statuses(r)
-	all = append(all, health.EventsAlarm(pipeline, running, f.cfg))
-	all = append(all, health.OutageAlarms(pipeline, running, open, f.cfg)...)
+	all = append(all, health.EventsAlarm(pipeline, running, cfg))
+	all = append(all, health.OutageAlarms(pipeline, running, open, cfg)...)
 	return all
 }
 
