@@ -83,9 +83,9 @@ func (o *ownEvents) late(v alert.Version) {
 
 func (o *ownEvents) caughtUp(began time.Time) { o.complete = began }
 
-// testEvent is an event that does no harm; nil if the destination gets none.
+// testEvent is an event that does no harm; nil if the destination gets none. At a pager it is the resolve of an unknown incident.
 func (s *sender) testEvent() []byte {
-	if s.p.policy.NoTests {
+	if s.p.policy.NoTests && !s.p.policy.SilentEnds {
 		return nil
 	}
 	body, err := s.p.encoder.AppendOwn(nil, alert.Own{

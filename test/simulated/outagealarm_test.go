@@ -1,0 +1,55 @@
+package simulated
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/publisher/publishertest"
+)
+
+// People acknowledge the waiting alerts in SCOM when they read the alarm. That says nothing about the pager.
+func TestAPagersOutageOutlastsItsWaitingAlerts(t *testing.T) {
+	const alarm = "destination-outage-pagerduty"
+	for _, status := range []int{http.StatusUnauthorized, http.StatusServiceUnavailable} {
+		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			withRecipe(t, printedRecipe(t, "pagerduty"), site{settings: `"OutageAlertAfter": 300,`}, func(v *vendorSite) {
+				v.server.Set(publishertest.Faults{Status: status})
+				for range 8 {
+					id := v.raise(1)[0]
+					v.pass(40 * time.Second)
+					v.group.SetState(id, int(alert.StateAcknowledged), onCall)
+				}
+				v.pass(5 * time.Minute)
+				if verdict := v.status("primary").Verdict; verdict.Level != v1.Stopped || !slices.Equal(v.own(alarm), []int{5}) {
+					v.t.Fatalf("got the alarms %v and %+v, want one open alarm and a red status", v.own(alarm), verdict)
+				}
+				v.server.Set(publishertest.Faults{})
+				v.sees("the recovery", "")
+				if verdict := v.status("primary").Verdict; verdict.Level != v1.OK || !slices.Equal(v.own(alarm), []int{5, 0}) {
+					v.t.Errorf("got the alarms %v and %+v, want a clear and OK", v.own(alarm), verdict)
+				}
+			})
+		})
+	}
+}
+
+func TestTheAlarmAboutAChatThatWasAddedLaterIsAWarning(t *testing.T) {
+	inWorld(t, site{settings: quick + `"OutageAlertAfter": 30,`}, func(w *world) {
+		w.pass(time.Minute)
+		w.more += `"Destinations": [{"Name": "chat", "Type": "teams", "Url": "http://localhost:81", "UrlSecret": "plain:/workflows/1?sig=abc"}],`
+		if _, err := w.operator("primary").ApplySettings(w.t.Context(), []byte(w.clusterText()), 1, 0); err != nil {
+			w.t.Fatal(err)
+		}
+		w.pass(10 * time.Second)
+		w.raise(1)
+		w.pass(2 * time.Minute)
+		if got := w.own("destination-outage-chat"); !slices.Equal(got, []int{2}) {
+			w.t.Errorf("got the severities %v, want one warning", got)
+		}
+	})
+}
