@@ -36,7 +36,7 @@ func (c LAM) Target() (*url.URL, error) {
 		return nil, URLSecretError("does not form a valid address together with Url")
 	}
 	if whole.Scheme != base.Scheme || !strings.EqualFold(address(whole), address(base)) {
-		return nil, URLSecretError("names another server than Url")
+		return nil, URLSecretError("names another server than Url: encrypt it with `scomconnector secret seal`, and change both in one `scomconnector config edit`")
 	}
 	if _, ok := secretPath(whole, base); !ok {
 		return nil, URLSecretError("is a whole address that does not begin with Url")

@@ -132,7 +132,7 @@ func TestAKeyInTheAddressBelongsInUrlSecret(t *testing.T) {
 		{`"Url": "https://hooks.slack.com/services/T0/B0/s3cret"`, "Url: has a key in its path, and is shown"},
 		{`"Url": "https://h/x?key=s3cret"`, "contains a ? or #: a webhook has that part of its address in UrlSecret"},
 		{`"Url": "https://h/x", "UrlSecret": "s3cret"`, "UrlSecret: must say where the secret is kept"},
-		{`"Url": "https://h/x", "UrlSecret": "plain:https://other/s3cret"`, "destination hook: UrlSecret names another server than Url f:4: Destinations[0].UrlSecret: names another server than Url"},
+		{`"Url": "https://h/x", "UrlSecret": "plain:https://other/s3cret"`, "f:4: Destinations[0].UrlSecret: names another server than Url: encrypt it"},
 		{`"Url": "https://hooks.slack.com/services", "UrlSecret": "plain:T0/B0/s3cret"`, ""},
 	} {
 		cfg, faults := ParseCluster("f", []byte(someDestinations(`{"Name": "hook", "Type": "webhook", `+c.entry+"}")), Options{})

@@ -171,7 +171,7 @@ func (r *running) member(id string) finding {
 		switch {
 		case m.Node != id:
 		case m.Fault != "":
-			return finding{Fail, "unreachable: " + m.Fault, "start it, or fix the network between the nodes"}
+			return finding{Fail, "unreachable: " + m.Fault, "follow the advice of the status, and of this member's other checks"}
 		case m.Part == v1.PartWithout:
 			return finding{Warning, "reachable, but it cannot use etcd", "run doctor there"}
 		case !m.Voter:
