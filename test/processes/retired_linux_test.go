@@ -37,6 +37,7 @@ func TestMovedReplacedAndRemovedMachinesStayOut(t *testing.T) {
 		g.add(first, "127.0.0.2", "--role", "secondary")
 		stays, copied := g.byHost["127.0.0.2"], g.snapshot(first)
 		g.awaitOK()
+		g.Tool(onNode(stays, "doctor", "--probe-event")...)
 		g.remove(first)
 		g.awaitRetired(first)
 		g.explains(first, retiredNotice)
