@@ -214,6 +214,11 @@ func (s *site) look() {
 		s.noteTerm(change.At)
 	}
 	c, version := s.settingsAt(leader, status.Config.Version)
+	if version != 0 && c.label() != s.inUse {
+		if s.inUse = c.label(); time.Since(s.applied) > lookEvery { // they have come with a takeover, or with a node that rejoined
+			s.applied = time.Now()
+		}
+	}
 	s.checkFollowed(c, status, s.hadItsMinute)
 	if s.noteStarts(c, status); status.Verdict.Level != v1.OK || version == 0 {
 		return
@@ -405,8 +410,8 @@ func (s *site) checkOtherKeys() {
 				s.fail(key, "%s got an event with the key %q, which no alert has", d.host, key)
 			case open && s.mustBeCleared(d, key):
 				s.fail(key, "the connector's alarm %s is still open at %s", key, d.host)
-			case strings.HasSuffix(key, "::test") && !d.moogsoft:
-				s.fail(key, "%s has its own Mapping and got a test event", d.host)
+			case strings.HasSuffix(key, "::test") && !d.moogsoft && (d.dialect != pagerDuty || open): // nobody sees a resolve there
+				s.fail(key, "%s got a test event that people may see", d.host)
 			}
 		}
 	}

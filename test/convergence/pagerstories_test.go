@@ -276,6 +276,23 @@ func TestChangesDuringALongOutageOfThePager(t *testing.T) {
 	})
 }
 
+func TestAPagerWithNothingWaitingIsDownUntilItAcceptsAResolve(t *testing.T) {
+	peopleStory{kind: pagerDuty}.run(t, func(s *site, to destination) {
+		s.setFault(to, unavailable)
+		a := s.raise(selectedByAll)
+		s.pass(time.Minute)
+		s.do(setState(acknowledged), a)
+		for _, want := range []v1.Level{v1.Stopped, v1.OK} {
+			s.pass(2 * time.Minute)
+			if _, status := s.leader(); status.Verdict.Level != want {
+				s.t.Errorf("got %+v, want %s", status.Verdict, want)
+			}
+			s.setFault(to, healthy)
+		}
+		s.expectRequests(to, a, "")
+	})
+}
+
 func TestAKnownAlertThatImprovesAndWorsensPages(t *testing.T) {
 	before := func(s *site) {
 		s.raise(selectedByAll)

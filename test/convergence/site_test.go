@@ -43,6 +43,7 @@ type site struct {
 	versions []config // all settings that were offered to the cluster, oldest first
 	began    time.Time
 	applied  time.Time
+	inUse    string    // the label of the leader's settings at the last look
 	rewound  time.Time // when a rewind was last ordered
 	dataLost time.Time // when the cluster last continued without its newest data
 	emptied  time.Time // and without any
