@@ -139,11 +139,10 @@ func TestWitnessThatWasLeftOutOfARollbackIsNamed(t *testing.T) {
 		s.Configure(clustertest.Three, "witness")
 		restored := s.Apart() // its terms go back
 		restored.Start("primary", "secondary", "witness")
-		time.Sleep(time.Minute)
+		time.Sleep(15 * time.Second) // later, the witness may be elected with its log from the abandoned history, as the manual warns
 		for host, want := range map[string]string{"primary": "stop witness, empty its DataDir", "witness": "empty this witness's DataDir"} {
-			if got := restored.Node(host).View().Alarm; !strings.Contains(got, want) {
-				t.Errorf("%s: got the alarm %q, want %q", host, got, want)
-			}
+			// A single handshake may end without a reason, since the witness closes a retired machine's connections every 5 s.
+			restored.Eventually(2*time.Second, host+" advises: "+want, func() bool { return strings.Contains(restored.Node(host).View().Alarm, want) })
 		}
 		restored.Crash("witness")
 		s.Wipe("witness")
