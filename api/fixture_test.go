@@ -33,7 +33,7 @@ func healthy() v1.Status {
 			{Name: "scom2.contoso.com", URL: "https://scom2.contoso.com/OperationsManager", Priority: 2, State: "unknown"},
 		},
 		LAMs: []v1.LAM{
-			{Name: "moog1", URL: "https://moog1.contoso.com/events/scom_lam_microsoftscom1", Destination: "default", InUse: true, State: "ok", LastOK: before(9 * time.Second), LatencyMS: 12},
+			{Name: "moog1", URL: "https://moog1.contoso.com/events/scom_lam_contoso", Destination: "default", InUse: true, State: "ok", LastOK: before(9 * time.Second), LatencyMS: 12},
 		},
 		Destinations: only(v1.ConditionOK, "Up to date", "last alert 9 s ago"),
 		Members: []v1.Member{
@@ -58,14 +58,14 @@ func broken() v1.Status {
 	s := healthy()
 	s.Verdict = v1.Verdict{
 		Level: v1.Stopped, Since: before(11 * time.Minute),
-		Text: "NOT DELIVERING since 03:53 CET (02:53 UTC): LAM moog1: HTTP 502 Bad Gateway from https://moog1.contoso.com/events/scom_lam_microsoftscom1",
+		Text: "NOT DELIVERING since 03:53 CET (02:53 UTC): LAM moog1: HTTP 502 Bad Gateway from https://moog1.contoso.com/events/scom_lam_contoso",
 		Do:   "start the LAM, or the web server in front of it; nothing is lost meanwhile: SCOM keeps the alerts",
 	}
 	s.Totals.Parked = 27
 	s.Destinations = only(v1.ConditionFailing, "Down", "at least 412 waiting · oldest 11 min")
 	p := &s.Pipelines[0]
 	p.LagSeconds, p.Parked, p.Phase, p.Progress = 673, 2, "waiting for the LAM", "412 alerts in hand"
-	p.LastError = "LAM moog1: HTTP 502 Bad Gateway from https://moog1.contoso.com/events/scom_lam_microsoftscom1; trying again in 42 s"
+	p.LastError = "LAM moog1: HTTP 502 Bad Gateway from https://moog1.contoso.com/events/scom_lam_contoso; trying again in 42 s"
 	s.SCOM[1].State, s.SCOM[1].LastError, s.SCOM[1].LastOK = "failing", "connect: no route to host", before(3*24*time.Hour)
 	s.SCOM[1].LastTry, s.SCOM[1].NextTry = before(12*time.Second), before(-18*time.Second)
 	s.LAMs[0].State, s.LAMs[0].LastError, s.LAMs[0].LastOK = "failing", "HTTP 502 Bad Gateway", before(11*time.Minute)

@@ -55,7 +55,7 @@ var brokenClusters = []broken{
 	{`"UserId": "reader"`, `"UserId": ""`, []string{
 		`SCC.json:3: ScomServers[0].UserId: is empty: name the account that reads alerts`,
 	}},
-	{`"env:SCOM"`, `"5wZmZrCfMPH2PJ5/gQmFLg=="`, []string{
+	{`"env:SCOM"`, `"bm90IGEgcGFzc3dvcmQg/w=="`, []string{
 		`SCC.json:3: ScomServers[0].Password: must say where the secret is kept, and not be the secret itself. ` +
 			`Text that another program encrypted cannot be read: enter the password again (accepted: env:NAME, file:PATH, sealed:..., plain:TEXT)`,
 	}},

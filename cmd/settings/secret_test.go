@@ -92,7 +92,7 @@ func TestSecretsAreResolvedWhenUsed(t *testing.T) {
 			t.Errorf("%s: got %q, %v, want %s", ref, got, err, want)
 		}
 	}
-	for _, bad := range []string{"hunter2", "5wZmZrCfMPH2PJ5/gQmFLg==", "ENV:X", "plain", "env:", "file:", "sealed:x", "vault:x"} {
+	for _, bad := range []string{"hunter2", "bm90IGEgcGFzc3dvcmQg/w==", "ENV:X", "plain", "env:", "file:", "sealed:x", "vault:x"} {
 		if _, err := ParseSecret(bad, dir); err == nil || strings.Contains(err.Error(), bad) {
 			t.Errorf("%s: got %v, want an error that does not show it", bad, err)
 		}
@@ -101,7 +101,7 @@ func TestSecretsAreResolvedWhenUsed(t *testing.T) {
 
 func TestPathsOfWindowsStayAsTheyAre(t *testing.T) {
 	for path, want := range map[string]string{
-		`C:\server.crt`: `C:\server.crt`, `\\share\x`: `\\share\x`, `d:/x`: `d:/x`, `\x\y`: `\x\y`, "/abs": "/abs", "": "",
+		`C:\moogsoft.crt`: `C:\moogsoft.crt`, `\\share\x`: `\\share\x`, `d:/x`: `d:/x`, `\x\y`: `\x\y`, "/abs": "/abs", "": "",
 		"x/y": filepath.Join("/etc/sc", "x", "y"), "c:x": filepath.Join("/etc/sc", "c:x"),
 	} {
 		if got := resolvePath(path, "/etc/sc"); got != want {

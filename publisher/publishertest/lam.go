@@ -107,7 +107,7 @@ func (l *LAM) URL() string {
 	if l.opts.TLS != nil {
 		scheme = "https"
 	}
-	return scheme + "://" + l.addr.String() + cmp.Or(l.opts.path, "/events/scom_lam_microsoftscom1")
+	return scheme + "://" + l.addr.String() + cmp.Or(l.opts.path, "/events/scom_lam_contoso")
 }
 
 // Close ends it at once, with every connection.

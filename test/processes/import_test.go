@@ -33,12 +33,12 @@ func secure(t *testing.T, dir, name string) (net.Listener, string) {
 	return tls.NewListener(rig.Listen(t), &tls.Config{Certificates: []tls.Certificate{cert.TLS}}), path
 }
 
-// The manual's own sample, with what the import asks for answered, becomes a node that delivers: the console
+// The sample of Moogsoft's format, with what the import asks for answered, becomes a node that delivers: the console
 // and the LAM over TLS, the LAM known by its pinned certificate alone.
-func TestTheManualsSampleRuns(t *testing.T) {
+func TestTheImportedSampleRuns(t *testing.T) {
 	rig.Parallel(t)
 	p := &rig.Plant{T: t, Dir: t.TempDir(), LAM: publishertest.New(publishertest.Options{}),
-		Group: scomtest.New(scomtest.Options{Accounts: []scomtest.Account{{User: "administrator", Password: "from the environment", Role: "Operator"}}})}
+		Group: scomtest.New(scomtest.Options{Accounts: []scomtest.Account{{User: "svc-alerts", Password: "from the environment", Role: "Operator"}}})}
 	p.Console = p.Group.Console(scomtest.ConsoleOptions{})
 	scom, scomCert := secure(t, p.Dir, "console.pem")
 	lam, lamCert := secure(t, p.Dir, "lam.pem")
@@ -53,7 +53,7 @@ func TestTheManualsSampleRuns(t *testing.T) {
 		"--answer", "ScomServers[0].Password=env:TEST_SCOM_PASSWORD",
 		"--answer", "ScomServers[0].Url=https://"+scom.Addr().String()+"/OperationsManager",
 		"--answer", "ScomServers[0].CaFile="+scomCert,
-		"--answer", "MoogServers[0].MoogUrl=https://"+lam.Addr().String()+"/events/scom_lam_microsoftscom1",
+		"--answer", "MoogServers[0].MoogUrl=https://"+lam.Addr().String()+"/events/scom_lam_contoso",
 		"--answer", "MoogServers[0].MoogPublicKey="+lamCert,
 		"--answer", "MoogServers[1].ProxyPassword=env:TEST_PROXY_PASSWORD")
 	if code != 0 {
@@ -80,7 +80,7 @@ func TestTheManualsSampleRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.Cluster != "SCOMConnectorv5" || len(s.LAMs) != 1 || s.LAMs[0].State != "ok" || s.SCOM[0].State != "ok" || s.Parked.Count != 0 {
+	if s.Cluster != "ContosoAlerts" || len(s.LAMs) != 1 || s.LAMs[0].State != "ok" || s.SCOM[0].State != "ok" || s.Parked.Count != 0 {
 		t.Errorf("the node says %+v", s)
 	}
 	if err := node.Stop(); err != nil {

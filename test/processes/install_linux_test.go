@@ -348,8 +348,8 @@ func TestASingleNodeIsRebuiltWithTheSettingsInUse(t *testing.T) {
 func TestAnImportHasNoCallbackTokenAndWaitsForTheCutOver(t *testing.T) {
 	s := newEmptySite(t)
 	s.Put(s.Path("old.json"), string(s.Read(rig.SampleSettings)))
-	s.Edit(s.Path("old.json"), "WIN-9R4CQNMLGCS", s.scom, `"Domain": ""`, `"Domain": "CONTOSO"`, "administrator", "svc-moogsoft",
-		"https://mandeepmoog63/events/scom_lam_microsoftscom1", s.lam, `C:\\server.crt`, "", `"IsSslEnabled": true`, `"IsSslEnabled": false`)
+	s.Edit(s.Path("old.json"), "CONTOSO-SCOM01", s.scom, `"Domain": ""`, `"Domain": "CONTOSO"`, "svc-alerts", "svc-moogsoft",
+		"https://moog.example.com/events/scom_lam_contoso", s.lam, `C:\\moogsoft.crt`, "", `"IsSslEnabled": true`, `"IsSslEnabled": false`)
 	args := s.initArgs("a", "--import", "old.json", "--secondary", s.host(1), "--name", "emea", "--answer", "ScomServers[0].CaFile="+s.scomCA)
 	files := s.handouts(s.run(0, "simulated", args)) // the example LAM's proxy password is not asked for
 	if moobot := s.Read(files[install.KindMoobot].Path); !bytes.Contains(moobot, []byte(`var TOKEN = "";`)) {

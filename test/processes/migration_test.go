@@ -50,7 +50,7 @@ func (s *oldSite) install(line string) (settingsFile string) {
 	}
 	old := s.Path("SCOMConnectorConfig.json")
 	s.Put(old, fmt.Sprintf(`{"ScomServers": [{"ScomAddressHost": "127.0.0.1", "Url": %q, "Domain": "CONTOSO", "UserId": "svc-moogsoft",
-		"Password": "5wZmZrCfMPH2PJ5/gQmFLg==", "Priority": 1}], "MoogServers": [{"MoogUrl": %q, "IsSslEnabled": false}],
+		"Password": "bm90IGEgcGFzc3dvcmQg/w==", "Priority": 1}], "MoogServers": [{"MoogUrl": %q, "IsSslEnabled": false}],
 		"IsPrimary": true, "SCOMConnectorRestUrl": %q, "AlertPollCycleTime": 45, "Version": "4.3 (Advanced)"}`,
 		plants.ScomServers[0].Url, plants.MoogServers[0].MoogUrl, s.oldURL))
 	s.Put(s.Path("scom-password"), "simulated\n")

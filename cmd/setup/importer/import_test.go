@@ -69,7 +69,7 @@ func TestImportListsWhatIsLeftToAnswer(t *testing.T) {
 	if !strings.Contains(strings.Join(lines, "\n"), "PollCriteriaDateFormat: is not used") {
 		t.Error("the date format is not named")
 	}
-	if strings.Contains(string(out), "5wZmZrCfMPH2PJ5") || strings.Contains(string(out), "MIg1FG7XrUWys9N") {
+	if strings.Contains(string(out), "bm90IGEgcGFzc3d") || strings.Contains(string(out), "bm9yIGlzIHRoaXM") {
 		t.Error("the encrypted passwords are still there")
 	}
 }
@@ -113,10 +113,10 @@ func TestImportAnsweredIsGood(t *testing.T) {
 	if len(faults) > 0 {
 		t.Fatal(faults)
 	}
-	if got := c.ScomServers[0]; got.Url != "https://WIN-9R4CQNMLGCS/OperationsManager" || got.Password.String() != "env:SCOM" || got.CaFile != filepath.Join("/etc/sc", "ca.pem") {
+	if got := c.ScomServers[0]; got.Url != "https://CONTOSO-SCOM01/OperationsManager" || got.Password.String() != "env:SCOM" || got.CaFile != filepath.Join("/etc/sc", "ca.pem") {
 		t.Errorf("the console became %+v", got)
 	}
-	if got := c.MoogServers[1]; got.Address != "https://moog2/events/scom" || got.Proxy != "10.0.0.9:808" || got.ProxyPassword.String() != "file:"+filepath.Join("/etc/sc", "proxy") {
+	if got := c.MoogServers[1]; got.Address != "https://moog2/events/scom" || got.Proxy != "10.0.0.9:3128" || got.ProxyPassword.String() != "file:"+filepath.Join("/etc/sc", "proxy") {
 		t.Errorf("the second LAM became %+v", got)
 	}
 	if c.MaxPayloadBytes() != 10<<20 || c.CriteriaDateForm != "space" || c.Version != "4.3 (Advanced)" {

@@ -65,7 +65,7 @@ func TestInitWritesTheGoldenFolders(t *testing.T) {
 	six := Options{Primary: "fe80::1", Scom: []string{"s"}, Lam: []string{"https://l/"}, Random: zeros{}}
 	imported := Options{Primary: "a", Import: original, Random: zeros{}}
 	more := Options{
-		Primary: "a", Import: original, Scom: []string{"WIN-9r4CQNMLGCS", "scom2"}, Lam: []string{"https://mandeepmoog63/events/scom_lam_microsoftscom1", "https://new/"},
+		Primary: "a", Import: original, Scom: []string{"Contoso-SCOM01", "scom2"}, Lam: []string{"https://moog.example.com/events/scom_lam_contoso", "https://new/"},
 		Answers: map[string]string{"ScomServers[0].Password": "env:SCOM"}, Random: zeros{},
 	}
 	made := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
