@@ -18,7 +18,7 @@ import (
 
 // documents are in each archive next to docs/ and
 // deploy/: the README and the files that it links to.
-var documents = []string{"README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md", "api/openapi.yaml"}
+var documents = []string{"README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "api/openapi.yaml"}
 
 // entry is one file of an archive.
 type entry struct {

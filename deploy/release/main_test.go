@@ -45,7 +45,7 @@ func TestWhatTheDocumentsLeadToIsInTheArchive(t *testing.T) {
 				t.Errorf("%s leads to %s, which is not in the archive", name, target)
 			}
 		}
-		if name == "CONTRIBUTING.md" || name == "docs/testing.md" || name == "docs/performance.md" {
+		if name == "CONTRIBUTING.md" || path.Dir(name) == "docs/development" || name == "docs/testing.md" || name == "docs/performance.md" {
 			continue // they speak of the sources
 		}
 		for _, m := range named.FindAllStringSubmatch(string(text), -1) {

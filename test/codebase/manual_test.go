@@ -17,15 +17,20 @@ import (
 	"scomconnector/test/rig"
 )
 
-// manualPages are README.md, CONTRIBUTING.md and docs/.
+// manualPages are README.md, CONTRIBUTING.md, SECURITY.md and docs/.
 func manualPages(t *testing.T) []rig.ManualPage {
 	t.Helper()
 	files, err := filepath.Glob("../../docs/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	development, err := filepath.Glob("../../docs/development/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files = append(files, development...)
 	var all []rig.ManualPage
-	for _, file := range append([]string{"../../README.md", "../../CONTRIBUTING.md", "../../deploy/moogsoft/README.md"}, files...) {
+	for _, file := range append([]string{"../../README.md", "../../CONTRIBUTING.md", "../../SECURITY.md", "../../deploy/moogsoft/README.md"}, files...) {
 		all = append(all, rig.ReadManualPage(t, strings.TrimPrefix(filepath.ToSlash(file), "../../")))
 	}
 	if len(all) < 15 {
@@ -311,7 +316,7 @@ func TestTheManualsKeysAreReal(t *testing.T) {
 	}
 	n := 0
 	for _, p := range manualPages(t) {
-		if p.Name == "CONTRIBUTING.md" || p.Name == "deploy/moogsoft/README.md" {
+		if strings.HasPrefix(p.Name, "docs/development/") || p.Name == "deploy/moogsoft/README.md" {
 			continue
 		}
 		for _, code := range p.Inline {
