@@ -130,17 +130,18 @@ func (s *server) events(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodHead || stream.send("retry: 2000\n\n") != nil {
 		return
 	}
-	s.tell(r.Context(), stream, wanted)
+	s.tell(r, stream, wanted)
 }
 
-// tell sends events until the listener disconnects or takes nothing, or the node stops.
-func (s *server) tell(ctx context.Context, to stream, wanted topic) {
+// tell sends events until the listener disconnects or takes nothing, its token is removed, or the node stops.
+func (s *server) tell(r *http.Request, to stream, wanted topic) {
+	ctx := r.Context()
 	closing := closingOf(ctx)
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	var told string
 	var last time.Time
-	for {
+	for s.mayRead(r) {
 		event := ":\n\n" // a heartbeat: proxies close silent connections, and a lost listener is noticed
 		if news, latest := s.latest(ctx, wanted); news != told || time.Since(last) >= paceEvery-lookEvery/2 {
 			var err error

@@ -2,11 +2,13 @@ package simulated
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -164,5 +166,29 @@ func TestTheLeaderWarnsOfASecretThatItCouldNotOpenAgain(t *testing.T) {
 		w.wantWarnings(topic)
 		os.Remove(filepath.Join(dir, "lam-token"))
 		w.wantWarnings(topic, "lam-token")
+	})
+}
+
+func TestAnEventStreamEndsWhenItsTokenIsRemoved(t *testing.T) {
+	inWorld(t, withTokenFiles(t, "ReadTokenFile"), func(w *world) {
+		w.wantWarnings("Auth.")
+		browser := http.Client{Transport: w.operator("witness").HTTP.Transport}
+		res, err := browser.Get("http://reader:first@" + host("witness") + ":8085/api/v1/events")
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		defer res.Body.Close()
+		var ended atomic.Bool
+		go func() {
+			io.Copy(io.Discard, res.Body)
+			ended.Store(true)
+		}()
+		for _, tokens := range []string{"second\nfirst", "second"} {
+			w.writeTokens(tokens, "witness")
+			w.pass(2 * time.Second)
+			if got, want := ended.Load(), tokens == "second"; got != want {
+				w.t.Errorf("with the tokens %q: got ended %t, want %t", tokens, got, want)
+			}
+		}
 	})
 }
