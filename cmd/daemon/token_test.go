@@ -77,6 +77,31 @@ func TestATokenIsReadAgainWhenItsFileChanges(t *testing.T) {
 	}
 }
 
+func TestAStraySecondLineIsATokenOnlyIfItWasOneBefore(t *testing.T) {
+	first := strings.Repeat("A", 64)
+	for _, second := range []string{"Zm8=", "for the moobot"} {
+		path := filepath.Join(t.TempDir(), "token")
+		both := first + "\n" + second
+		for _, c := range []struct{ atStart, valid, warning string }{
+			{both, first, "is ignored"},
+			{first, first, "is ignored"},
+			{second, both, "holds an old token"},
+		} {
+			os.WriteFile(path, []byte(c.atStart), 0o600)
+			files := tokens.New(settings.Auth{CallbackTokenFile: path}, hclog.NewNullLogger())
+			valid, err := files.Open(tokens.Callback)
+			if err != nil {
+				t.Fatal(err)
+			}
+			os.WriteFile(path, []byte(both), 0o600)
+			warnings := strings.Join(files.Warnings("primary"), "\n")
+			if got := valid(); got != c.valid || !strings.Contains(warnings, c.warning) || strings.Contains(warnings, second) {
+				t.Errorf("started with %q: got %q and %q, want %q and %q", c.atStart, got, warnings, c.valid, c.warning)
+			}
+		}
+	}
+}
+
 // What is the node's own fault stops /healthz; what others must mend stops /readyz alone.
 func TestWhatANodeCannotDoByItself(t *testing.T) {
 	f := newFakeCluster(t, 2, "secondary", "secondary").seeded("")

@@ -137,6 +137,11 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 			"The settings are valid; see the 1 warning above.", ""},
 		{"a token that is too short", func(b *bench) { b.nodeKeys(`"Auth": {"OperatorTokenFile": "pw"},`) },
 			"warning: node.json:5: Auth.OperatorTokenFile: pw has fewer than 16 characters, so the token can be guessed", ""},
+		{"a note below a token", func(b *bench) {
+			b.file("token", "long-enough-to-be-a-token\na note", 0o600)
+			b.nodeKeys(`"Auth": {"OperatorTokenFile": "token"},`)
+		},
+			"warning: node.json:5: Auth.OperatorTokenFile: a starting node ignores the second line of token, because it contains a space: remove that line", ""},
 		{"a token that is missing", func(b *bench) { b.nodeKeys(`"Auth": {"ReadTokenFile": "absent"},`) },
 			"error: node.json:5: Auth.ReadTokenFile: read the secret: open absent: " + absent + ": write it into that file, as its only line", ""},
 		{"half a certificate", func(b *bench) { b.nodeKeys(`"Tls": {"CertFile": "pw", "KeyFile": "pw"},`) },

@@ -88,6 +88,10 @@ func (c *checker) token(key, path string) {
 	if err == nil && !utf8.ValidString(strings.Join(tokens, "\n")) {
 		err = notUTF8(path)
 	}
+	if why := StrayLine(tokens); why != "" {
+		c.warn(key, "a starting node ignores the second line of %s, because %s: remove that line", path, why)
+		tokens = tokens[:1]
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		c.fault(key, "read the secret: %v: write it into that file, as its only line", err)

@@ -1,12 +1,15 @@
 package settings
 
 import (
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // ReadTokens reads a token file: the current token and, while that replaces another, the old one. Spaces and empty lines are ignored.
+// Ask StrayLine before accepting the second line.
 func ReadTokens(path string) ([]string, error) {
 	text, err := readLine(path)
 	if err != nil {
@@ -29,6 +32,23 @@ func ReadTokens(path string) ([]string, error) {
 		return nil, fmt.Errorf("%s has a comment, which would be accepted as a token: remove that line", path)
 	}
 	return tokens, nil
+}
+
+// StrayLine says why the second line of a token file is taken for an accident, which could be guessed; empty if it is not.
+// Its length alone says nothing, since an old token may be short.
+func StrayLine(lines []string) string {
+	if len(lines) < 2 {
+		return ""
+	}
+	if strings.ContainsFunc(lines[1], unicode.IsSpace) {
+		return "it contains a space"
+	}
+	width := len(lines[0])
+	wraps := width == 64 || width == 76 // as openssl and base64 do
+	if _, err := base64.StdEncoding.DecodeString(lines[1]); err == nil && wraps && len(lines[1]) < width {
+		return "it looks like the end of a wrapped token"
+	}
+	return ""
 }
 
 // ReadToken reads the current token of a token file, which is the one to send.

@@ -33,3 +33,26 @@ func TestATokenFileHoldsTheTokenAndOneOldToken(t *testing.T) {
 		}
 	}
 }
+
+func TestANoteAndTheEndOfAWrappedTokenAreStrayLines(t *testing.T) {
+	for _, c := range []struct {
+		width  int
+		second string
+		want   bool
+	}{
+		{40, "for the moobot", true},
+		{40, "a\tnote", true},
+		{64, "Zm8=", true},
+		{64, "Zm9v", true},
+		{76, "Zm9v+/9vZg==", true},
+		{40, "Zm8=", false},
+		{65, "Zm8=", false},
+		{64, "short", false},
+		{64, "s3cret!!", false},
+		{64, strings.Repeat("B", 64), false},
+	} {
+		if got := StrayLine([]string{strings.Repeat("A", c.width), c.second}); (got != "") != c.want {
+			t.Errorf("%q below %d characters: got %q, want stray %t", c.second, c.width, got, c.want)
+		}
+	}
+}

@@ -14,7 +14,7 @@ type Prints map[string][]uint16
 func (all Files) Prints(fingerprint func(token string) uint16) Prints {
 	prints := Prints{}
 	for key, f := range all {
-		valid, _ := f.read() // Warnings reports the error
+		valid, _, _ := f.read() // Warnings reports the error
 		for _, token := range valid {
 			prints[key] = append(prints[key], fingerprint(token))
 		}

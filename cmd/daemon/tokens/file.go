@@ -44,29 +44,32 @@ func (all Files) Open(key string) (api.Secret, error) {
 	if f == nil {
 		return nil, nil
 	}
-	if _, err := f.read(); err != nil {
+	if _, _, err := f.read(); err != nil {
 		return nil, fmt.Errorf("%s: read the token: %w", key, err)
 	}
 	return func() string {
-		valid, _ := f.read() // Warnings reports the error
+		valid, _, _ := f.read() // Warnings reports the error
 		return strings.Join(valid, "\n")
 	}, nil
 }
 
-// Warnings name the files that are unusable or hold an old token.
+// Warnings name the files that are unusable or have a second line.
 func (all Files) Warnings(node string) (out []string) {
 	for _, key := range keys {
 		f := all[key]
 		if f == nil {
 			continue
 		}
-		switch valid, err := f.read(); {
+		switch valid, stray, err := f.read(); {
 		case err != nil:
 			applies := "The token that it last held still applies"
 			if len(valid) > 1 {
 				applies = "Both tokens that it last held still apply"
 			}
 			out = append(out, fmt.Sprintf("%s of %s is unusable: %v. %s; repair the file, or the node will not start again", key, node, err, applies))
+		case stray != "":
+			out = append(out, fmt.Sprintf("%s of %s has a second line that is ignored, because %s: remove that line of %s, "+
+				"and send only the first as the token", key, node, stray, f.path))
 		case len(valid) > 1:
 			out = append(out, fmt.Sprintf("%s of %s holds an old token, which is still accepted: remove the second line of %s "+
 				`once no node's audit log has new "old token used" lines`, key, node, f.path))
@@ -87,7 +90,8 @@ type file struct {
 }
 
 // read returns the valid tokens, even with an error: while the file is unusable, its last good content applies.
-func (f *file) read() ([]string, error) {
+// stray says why the second line is ignored, if it is.
+func (f *file) read() (valid []string, stray string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now, err := settings.ReadTokens(f.path)
@@ -96,11 +100,15 @@ func (f *file) read() ([]string, error) {
 			f.fault = err.Error()
 			f.log.Warn("the token file cannot be used; the previous token stays in use", "error", err)
 		}
-		return f.good, err
+		return f.good, "", err
+	}
+	// A token that was valid until now is being replaced, whatever it looks like.
+	if why := settings.StrayLine(now); why != "" && !slices.Contains(f.good, now[1]) {
+		now, stray = now[:1], why
 	}
 	if f.good != nil && !slices.Equal(now, f.good) {
 		f.log.Info("the token file has changed and was reloaded")
 	}
 	f.good, f.fault = now, ""
-	return now, nil
+	return now, stray, nil
 }
