@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/cmd/daemon"
 	"scomconnector/test/freeport"
 	"scomconnector/test/testmain"
 )
@@ -27,6 +28,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("SCOMCONNECTOR_TEST_AS_PROGRAM") == "1" {
 		main()
 	}
+	daemon.TestTimingVariable = "SCOMCONNECTOR_TEST_TIMING"
 	os.Exit(testmain.Run(m))
 }
 

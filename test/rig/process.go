@@ -17,7 +17,6 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/daemon"
 )
 
 // Process is one node as an operating system sees it.
@@ -65,7 +64,7 @@ func (pr *Process) Begin(cmd *exec.Cmd) {
 	}
 	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(cmd.Environ(), pr.Env...)
 	if pr.Plant.KeepLeader {
-		cmd.Env = append(cmd.Env, daemon.TestTimingVariable+"=1")
+		cmd.Env = append(cmd.Env, timingVariable+"=1")
 	}
 	start := cmd.Start
 	if pr.Inside != nil {
