@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"slices"
 	"time"
@@ -47,7 +48,7 @@ func secretRotate(t terminal, n *node, _ string) error {
 	}
 	var result keyRotated
 	if result.PublicKey, err = settings.RotateKey(n.own.Dir, time.Now()); err != nil {
-		return hinted{fmt.Errorf("nothing was changed: %w", err), "run this command as root or administrator; move a damaged key file away first"}
+		return notRotated(err)
 	}
 	audit(t, n.own, "secret rotate: new key "+result.PublicKey)
 	err = result.reseal(t, n)
@@ -59,6 +60,18 @@ func secretRotate(t terminal, n *node, _ string) error {
 			"the earlier key still opens them; repeat this command"}
 	}
 	return conclude(t, n.json, result, len(result.Unreadable) == 0, func() { result.print(t, secretKeyFile(n.own.Path), others) })
+}
+
+// notRotated advises to move only a damaged file: an intact one may hold the only key.
+func notRotated(err error) error {
+	err = fmt.Errorf("nothing was changed: %w", err)
+	switch {
+	case errors.Is(err, settings.ErrDamagedKey):
+		return hinted{err, "move the damaged key file away, and repeat this command"}
+	case errors.Is(err, fs.ErrPermission):
+		return hinted{err, "run this command as root or administrator"}
+	}
+	return err
 }
 
 // otherKeyHolders are the other members that need secrets. One whose key is not known would lose all of them, so that is an error.

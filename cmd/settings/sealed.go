@@ -87,6 +87,9 @@ func unseal(rest, keyFile string) (string, error) {
 	return string(secret), nil
 }
 
+// ErrDamagedKey is for a key file that can be read, but not used.
+var ErrDamagedKey = errors.New("damaged key file")
+
 // ReadSecretKey reads the keys of a key file; the first is the one to seal for.
 func ReadSecretKey(path string) ([]*age.X25519Identity, error) {
 	text, err := ReadBounded(path, maxSecretBytes)
@@ -103,12 +106,12 @@ func ReadSecretKey(path string) ([]*age.X25519Identity, error) {
 		}
 		k, err := age.ParseX25519Identity(line)
 		if err != nil { // age's own error may quote the line
-			return nil, fmt.Errorf("key file %s holds something other than keys, which begin with AGE-SECRET-KEY-1", path)
+			return nil, fmt.Errorf("%w %s holds something other than keys, which begin with AGE-SECRET-KEY-1", ErrDamagedKey, path)
 		}
 		keys = append(keys, k)
 	}
 	if len(keys) == 0 {
-		return nil, fmt.Errorf("key file %s holds no key", path)
+		return nil, fmt.Errorf("%w %s holds no key", ErrDamagedKey, path)
 	}
 	return keys, nil
 }
