@@ -82,14 +82,14 @@ func newEndpoint(c LAM, d Config, w *wires) (*endpoint, error) {
 			ep.proxy.User = url.UserPassword(c.ProxyUsername, c.ProxyPassword)
 		}
 	}
-	ep.configured = secretsOf(d.AuthToken, target, c, ep.user, ep.password)
+	ep.configured = d.Secrets()
 	ep.trust = trustOf(c, d.Kind)
 	ep.trust.host = target.Hostname()
 	_, _ = ep.trust.refresh() // for the status; the first delivery reports a fault
 	ep.transport = ep.newTransport(d, target.Hostname())
 	ep.transport.guarded.Address = target.String()
 	if d.Kind != nil {
-		way := Way{URL: target, Transport: func(host string) *Transport { return ep.newTransport(d, host) }, Dial: w.dial}
+		way := Way{URL: target, Transport: func(host string) *Transport { return ep.newTransport(d, host) }, Dial: w.dial, Secrets: ep.configured}
 		if ep.session, err = d.Kind.Open(way); err != nil {
 			return nil, err
 		}
@@ -285,11 +285,16 @@ func (ep *endpoint) status(now time.Time) LAMStatus {
 	return s
 }
 
-// secretsOf are the configured secrets of one LAM and of its proxy.
-func secretsOf(token string, target *url.URL, c LAM, user, password string) redact.Set {
-	s := redact.Set{
-		Logins: []redact.Login{{User: user, Password: password}, {User: c.ProxyUsername, Password: c.ProxyPassword}},
-		Tokens: append(c.secretsIn(target), token),
+// Secrets are hidden in the text of each of the destination's servers, whichever of them was sent the secret. A Session adds its own.
+func (c Config) Secrets() redact.Set {
+	s := redact.Set{Tokens: c.Keys}.With(c.AuthToken)
+	for _, l := range c.LAMs {
+		s.Logins = append(s.Logins, redact.Login{User: l.Username, Password: l.Password}, redact.Login{User: l.ProxyUsername, Password: l.ProxyPassword})
+		if target, err := l.Target(); err == nil {
+			password, _ := target.User.Password()
+			s.Logins = append(s.Logins, redact.Login{User: target.User.Username(), Password: password})
+			s.Tokens = append(s.Tokens, l.secretsIn(target)...)
+		}
 	}
 	// As a token, an echoed Authorization header is masked, and the explanation around it stays.
 	for _, login := range s.Logins {

@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/redact"
 )
 
 // Kind is a sort of destination: how its requests are made, and what its answers mean. Everything
@@ -55,6 +56,8 @@ type Way struct {
 	Transport func(host string) *Transport
 	// Dial connects without a proxy.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Secrets are those of Config, for a Session that shortens a server's text.
+	Secrets redact.Set
 }
 
 // Session is what a Kind knows of one address, such as a token that runs out. Its calls do not

@@ -1,10 +1,12 @@
 package publisher
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
+	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -60,6 +62,7 @@ func (o OAuth2) Open(w Way) (Session, error) {
 	s := &oauthSession{
 		client:    clientcredentials.Config{TokenURL: server.String(), ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scopes: strings.Fields(o.Scope)},
 		transport: w.Transport(server.Hostname()),
+		secrets:   w.Secrets,
 		auths:     o.clientAuths(),
 	}
 	s.client.EndpointParams = url.Values{"audience": {o.Audience}, "resource": {o.Resource}}
@@ -84,6 +87,7 @@ type oauthSession struct {
 	Session
 	client    clientcredentials.Config
 	transport *Transport
+	secrets   redact.Set
 	auths     []clientAuth // to try in this order; after a log-on, only the one that worked
 	auth      clientAuth   // of the current request
 	token     Token
@@ -121,13 +125,23 @@ func (s *oauthSession) Judge(a Answer) Judgement {
 	return Judgement{Renewed: !again, Everything: true, What: "does not accept the access token", Why: CauseOAuthToken}
 }
 
-// RoundTrip is for the library's requests.
+// RoundTrip is for the library's requests. It reads the body itself, because the library reduces a timeout or a cut there to text.
 func (s *oauthSession) RoundTrip(req *http.Request) (*http.Response, error) {
 	if s.auth.unencoded {
 		req = req.Clone(req.Context())
 		req.SetBasicAuth(s.client.ClientID, s.client.ClientSecret)
 	}
-	return netfault.RoundTrip(s.transport, req)
+	res, err := netfault.RoundTrip(s.transport, req)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(res.Body, 1<<20)) // the library's own limit
+	if err != nil {
+		return nil, err
+	}
+	res.Body = io.NopCloser(bytes.NewReader(body))
+	return res, nil
 }
 
 // requestToken returns the first error, since the later way is only a guess.
@@ -182,7 +196,7 @@ func (s *oauthSession) explain(r *oauth2.RetrieveError) *Fault {
 	}
 	f.What = "cannot log on: " + f.What + " (HTTP " + statusText(status) + ")"
 	if r.ErrorCode != "" {
-		said := redact.Set{Tokens: s.Secrets()}.Hide(r.ErrorCode + " " + r.ErrorDescription) // before the cut, which could leave a part of a secret
+		said := s.secrets.With(s.Secrets()...).Hide(r.ErrorCode + " " + r.ErrorDescription) // before the cut, which could leave a part of a secret
 		f.Err = errors.New(human.Clip(strings.Join(strings.Fields(said), " "), maxQuote))
 	}
 	return f

@@ -122,3 +122,45 @@ func TestA403ForOneEventCostsOneTokenAndNeedsNoTokenServer(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnfinishedTokenIsAFaultOfTheConnection(t *testing.T) {
+	for want, stalls := range map[string]bool{"timed out": true, "closed the connection": false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, r.Body)
+			w.Header().Set("Content-Length", "100")
+			io.WriteString(w, `{"access_token": "`)
+			http.NewResponseController(w).Flush()
+			if stalls {
+				<-r.Context().Done()
+			}
+		}))
+		t.Cleanup(server.Close)
+		cfg := oauthConfig(server.URL, "/token", clientSecret)
+		kind := cfg.Kind.(publisher.OAuth2)
+		kind.InForm = true // a single request
+		cfg.Kind = kind
+		if stalls {
+			cfg.ConnectTimeout, cfg.AnswerTimeout = time.Second, time.Millisecond
+		}
+		if err := faultOfTest(t, cfg); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestATokenServersLongErrorShowsNoPartOfAnotherSecret(t *testing.T) {
+	const key = "ZZZZZZZZ"
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusBadRequest)
+		fmt.Fprintf(w, `{"error": %q, "error_description": %q}`, r.URL.Path, strings.Repeat(key+", ", 500))
+	}))
+	defer server.Close()
+	for _, path := range []string{"/a", "/longer"} { // one of them has the cut within a key
+		cfg := oauthConfig(server.URL, path, clientSecret)
+		cfg.LAMs[0].URLSecret = "?key=" + key
+		if got := fmt.Sprint(faultOfTest(t, cfg)); strings.Contains(got, "Z") || !strings.Contains(got, "***") {
+			t.Errorf("got %s, want every key hidden", got)
+		}
+	}
+}

@@ -25,6 +25,7 @@ type Config struct {
 	Kind            Kind          // nil: Moogsoft's LAMs
 	LAMs            []LAM         // addresses in order of preference; at least one
 	AuthToken       string        // sent in the body to a LAM; "" sends none
+	Keys            []string      // of all of the vendor's APIs, only to be hidden: one API may repeat the key of another
 	MaxPayloadBytes int           // hard cap on a request body; default 1 MiB
 	ConnectTimeout  time.Duration // TCP, proxy and TLS together; default 5 s
 	AnswerTimeout   time.Duration // without progress of the body or an answer; default 30 s

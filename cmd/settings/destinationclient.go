@@ -27,6 +27,11 @@ func (e *DestinationEntry) client(cfg publisher.Config, stream string) (publishe
 	if at.URLSecret, err = e.urlSecret(); err != nil {
 		return cfg, err
 	}
+	for _, key := range []Secret{e.ApiKey, e.RoutingKey} {
+		if text, _ := key.Resolve(); text != "" { // the Kind that needs a key reports its error
+			cfg.Keys = append(cfg.Keys, trimmed(text))
+		}
+	}
 	t := typeNamed(e.Type)
 	if !t.ownCertificate {
 		at.ClientCertFile, at.ClientKeyFile = e.ClientCertFile, e.ClientCertFile

@@ -56,7 +56,7 @@ func (e *DestinationEntry) pagerDutyReader() (publisher.Kind, syncback.Source, e
 		return nil, nil, fmt.Errorf("its ApiKey: %w", err)
 	}
 	routing, err := e.RoutingKey.Resolve()
-	return pagerduty.REST{Key: trimmed(key), RoutingKey: trimmed(routing)}, pagerduty.Source{Mark: pagerduty.Mark(trimmed(routing))}, err
+	return pagerduty.REST{Key: trimmed(key)}, pagerduty.Source{Mark: pagerduty.Mark(trimmed(routing))}, err
 }
 
 var routingKey = regexp.MustCompile(`^[0-9A-Za-z]{32}$`)

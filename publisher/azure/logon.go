@@ -24,7 +24,6 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/kit/netfault"
-	"scomconnector/poller/kit/redact"
 	"scomconnector/publisher"
 )
 
@@ -171,7 +170,7 @@ func (s *session) firstLine(body []byte, err error) string {
 		answer.Error = ""
 	}
 	text := cmp.Or(answer.Description, answer.Error, err.Error())
-	text = redact.Set{Tokens: s.Secrets()}.Hide(text) // before the cut, which could leave the beginning of one
+	text = s.way.Secrets.With(s.Secrets()...).Hide(text) // before the cut, which could leave the beginning of one
 	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	line, _, _ = strings.Cut(line, " Trace ID:")
 	return strings.TrimSpace(line)

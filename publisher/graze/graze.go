@@ -76,10 +76,10 @@ func New(cfg Config, destination publisher.Config) (*Client, error) {
 	}
 	way := publisher.LAM{URL: cfg.URL.String(), PublicKeyFile: cfg.CAFile}
 	// A LAM's mapping may copy the token into an alert.
-	secrets := redact.Set{Logins: []redact.Login{{User: cfg.User, Password: cfg.Password}}, Tokens: []string{destination.AuthToken}}
+	secrets := destination.Secrets()
+	secrets.Logins = append(secrets.Logins, redact.Login{User: cfg.User, Password: cfg.Password})
 	via, shared := destination.LAMs[0], false
 	for _, l := range destination.LAMs {
-		secrets.Logins = append(secrets.Logins, redact.Login{User: l.Username, Password: l.Password}, redact.Login{User: l.ProxyUsername, Password: l.ProxyPassword})
 		if u, err := l.Target(); err == nil && strings.EqualFold(u.Host, cfg.URL.Host) && !shared {
 			via, shared = l, true
 			way.PublicKeyFile, way.ClientCertFile, way.ClientKeyFile = cmp.Or(cfg.CAFile, l.PublicKeyFile), l.ClientCertFile, l.ClientKeyFile

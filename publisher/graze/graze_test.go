@@ -197,3 +197,10 @@ func TestAddressesWithSecretsAreRefusedUnseen(t *testing.T) {
 		}
 	}
 }
+
+func TestAKeyInTheAddressOfALAMIsHidden(t *testing.T) {
+	c := clientOf(t, "https://127.0.0.1", Config{}, publisher.LAM{URL: "https://127.0.0.1/events?key=k3y-in-the-query"})
+	if got, want := c.Hide("posted with k3y-in-the-query"), "posted with ***"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

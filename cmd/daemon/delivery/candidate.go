@@ -232,7 +232,7 @@ func addressesOf(cfg *settings.Cluster, d settings.Destination) (all []publisher
 		if whole.Kind != nil {
 			at.Name = ""
 		}
-		all = append(all, publisher.Config{Kind: whole.Kind, AuthToken: whole.AuthToken, LAMs: []publisher.LAM{at}})
+		all = append(all, publisher.Config{Kind: whole.Kind, AuthToken: whole.AuthToken, Keys: whole.Keys, LAMs: []publisher.LAM{at}})
 	}
 	return all, unreadable
 }
@@ -249,7 +249,11 @@ func (r *Runner) destinationCandidates(inUse, next *settings.Cluster) (all []*ca
 			all = append(all, untestable("destination "+d.Name, err))
 		}
 		for _, cfg := range addresses {
-			if !slices.ContainsFunc(known, func(k publisher.Config) bool { return reflect.DeepEqual(k, cfg) }) {
+			same := func(k publisher.Config) bool {
+				k.Keys = cfg.Keys // a key that is sent to this address is also in Kind
+				return reflect.DeepEqual(k, cfg)
+			}
+			if !slices.ContainsFunc(known, same) {
 				all = append(all, r.destinationCandidate(d, cfg))
 			}
 		}

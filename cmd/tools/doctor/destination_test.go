@@ -113,6 +113,27 @@ func TestASecretThatAServerRepeatsIsHidden(t *testing.T) {
 	}
 }
 
+func TestASecretIsHiddenAlsoIfItsRequestDidNotCarryIt(t *testing.T) {
+	const secret = "k3y-of-another-request"
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			http.Redirect(w, r, "/login/"+secret, http.StatusFound)
+			return
+		}
+		http.Error(w, "no access for "+secret, http.StatusInternalServerError)
+	}))
+	defer server.Close()
+	w := newWard(t, scomtest.Options{}, publishertest.Options{})
+	w.moog[0] = fmt.Sprintf(`{"MoogUrl": %q, "Username": "svc", "Password": "plain:%s"}`, server.URL, secret)
+	w.sixOf(`"Type": "pagerduty", "Url": %q, "RoutingKey": "plain:%032d", "ApiKey": "plain:%s", "SyncBack": ["close"]`, server.URL, 1, secret)
+	got := fmt.Sprint(w.examine())
+	for text, want := range map[string]bool{secret: false, "/login/***": true, "no access for ***": true} {
+		if strings.Contains(got, text) != want {
+			t.Errorf("%q is shown: got %t, want %t in %s", text, !want, want, got)
+		}
+	}
+}
+
 func TestASiteWithoutMoogsoftReadsNothingOfIt(t *testing.T) {
 	moogsoft := regexp.MustCompile(`(?i).*(moog|moobot|\blams?\b).*`)
 	for _, status := range []int{200, 302, 400, 401, 403, 404, 503} {

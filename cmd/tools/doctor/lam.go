@@ -20,6 +20,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/netfault"
+	"scomconnector/poller/kit/redact"
 	"scomconnector/publisher"
 )
 
@@ -90,7 +91,7 @@ func (p *part) lam(ctx context.Context, cfg publisher.Config, proof *arrival) {
 		return
 	}
 	p.doing("GET")
-	p.get(ctx, r, l.Username != "" || strings.Contains(l.URL, "@"))
+	p.get(ctx, r, cfg.Secrets(), l.Username != "" || strings.Contains(l.URL, "@"))
 	if !p.exam.opt.ProbeLAM {
 		p.add("event", notTried("nothing was posted, so the token and path are untested: --probe-lam posts an event marked as a test"))
 		p.add("size", notTried("requests of %s (MaxPayloadSizeInMB) are untested: --probe-lam posts a test event of that size",
@@ -123,7 +124,7 @@ func proxyOf(l publisher.LAM) *url.URL {
 const mostPage = 64 << 10
 
 // get shows what a GET shows, without a log-on: a LAM is made for POST, so that much stays open.
-func (p *part) get(ctx context.Context, r route, hasUser bool) {
+func (p *part) get(ctx context.Context, r route, secrets redact.Set, hasUser bool) {
 	ctx, cancel := context.WithTimeout(ctx, 2*step)
 	defer cancel()
 	tr := &http.Transport{TLSClientConfig: r.tls.Clone(), DisableKeepAlives: true}
@@ -159,7 +160,7 @@ func (p *part) get(ctx context.Context, r route, hasUser bool) {
 	html := strings.Contains(strings.ToLower(res.Header.Get("Content-Type")), "html") || strings.HasPrefix(strings.TrimSpace(string(body)), "<")
 	to := "elsewhere"
 	if u, err := res.Location(); err == nil {
-		to = netfault.ProxySecrets(r.proxy).Hide(u.Host + u.Path) // a query may hold a key
+		to = secrets.Hide(u.Host + u.Path) // a query may hold a key
 	}
 	f := judgeGet(res.StatusCode, html, to, hasUser)
 	if lacked.Load() && html && netfault.RefusesStranger(res.StatusCode) {

@@ -32,7 +32,8 @@ func UseProxy(t *http.Transport, proxy *url.URL) {
 // Tunnel asks the proxy on c for a connection to HOST:PORT. A refusal is a *ProxyError, and no error shows the proxy's password.
 func Tunnel(c net.Conn, proxy *url.URL, address string) error {
 	request := fmt.Sprintf("CONNECT %s HTTP/1.1\r\nHost: %[1]s\r\n", address)
-	if password, _ := proxy.User.Password(); proxy.User != nil {
+	password, _ := proxy.User.Password()
+	if proxy.User != nil {
 		request += "Proxy-Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(proxy.User.Username()+":"+password)) + "\r\n"
 	}
 	if _, err := c.Write([]byte(request + "\r\n")); err != nil {
@@ -40,21 +41,12 @@ func Tunnel(c net.Conn, proxy *url.URL, address string) error {
 	}
 	res, err := http.ReadResponse(bufio.NewReader(c), &http.Request{Method: http.MethodConnect})
 	if err != nil {
-		return ProxySecrets(proxy).HideError(err)
+		return redact.Set{Logins: []redact.Login{{User: proxy.User.Username(), Password: password}}}.HideError(err)
 	}
 	if res.Body.Close(); res.StatusCode != http.StatusOK {
 		return ProxyRefusal(proxy, res)
 	}
 	return nil
-}
-
-// ProxySecrets are those that a proxy may repeat. It may be nil.
-func ProxySecrets(proxy *url.URL) redact.Set {
-	if proxy == nil {
-		return redact.Set{}
-	}
-	password, _ := proxy.User.Password()
-	return redact.Set{Logins: []redact.Login{{User: proxy.User.Username(), Password: password}}}
 }
 
 // ProxyError is a proxy's refusal. Nothing has reached the server behind it.
