@@ -52,6 +52,8 @@ func TestTheLastLinesOfCINameWhatFailed(t *testing.T) {
 		{`step tests go test -vet=off -timeout 5s ./hangs`, "FAILED: tests", []string{"scratch/hangs", "timed out", "Test_hangs/seed=7"}},
 		{`enqueue lint sh -c 'echo "a finding"; exit 2'; enqueue vet true; start_queue; finish_queue`, "FAILED: lint", []string{"a finding"}},
 		{`enqueue slow sleep 600; start_queue; required early ls absent; step later false`, "FAILED: slow (not finished), early", []string{"absent"}},
+		{`step a echo NOT CHECKED: x; step b true; step c echo NOT CHECKED: y`, "PASSED: 1 of 3 steps; NOT CHECKED: a, c", nil},
+		{`step a echo NOT CHECKED: x; step b false`, "FAILED: b; NOT CHECKED: a", nil},
 		{`step a true; false`, "FAILED: ci itself, with exit status 1", nil},
 	} {
 		cmd := exec.Command("bash", "-c", `set -euo pipefail; . "$1"; `+c.script, "ci", steps)
@@ -69,6 +71,29 @@ func TestTheLastLinesOfCINameWhatFailed(t *testing.T) {
 			if !strings.Contains(report, name) {
 				t.Errorf("the report lacks %q", name)
 			}
+		}
+	}
+}
+
+// A copy of .ci/packages runs with its policy file in a scratch folder, and an apt-get that prints that file and fails.
+func TestAFailedInstallationRestoresTheServicePolicy(t *testing.T) {
+	script, err := os.ReadFile("../../.ci/packages")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const standIns = `command() { false; }; apt-get() { [ "$1" = update ] || { cat policy-rc.d >&2; false; }; }; `
+	for _, before := range []string{"", "the site's policy"} {
+		cmd := exec.Command("bash", "-c", standIns+strings.ReplaceAll(string(script), "/usr/sbin/", "./"))
+		cmd.Dir = t.TempDir()
+		policy := filepath.Join(cmd.Dir, "policy-rc.d")
+		if before != "" {
+			os.WriteFile(policy, []byte(before), 0o700)
+		}
+		if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "exit 101") {
+			t.Errorf("got %v, %s; want a failure while services may not start", err, out)
+		}
+		if after, _ := os.ReadFile(policy); string(after) != before {
+			t.Errorf("the policy is %q, want %q", after, before)
 		}
 	}
 }
