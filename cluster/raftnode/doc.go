@@ -35,7 +35,7 @@
 // Why it is so:
 //
 //   - Only cluster.Founder ever bootstraps, and a cluster of itself alone. A wiped voter that
-//     bootstrapped itself again elected a lagging node, and a committed close request was lost.
+//     bootstrapped itself again could elect a lagging node, which would lose committed requests.
 //   - A removed member stays in the leader's Members until its restart. Only the retirement of its
 //     machine (package peer) keeps the leader from adding it again.
 //   - Pipelining is off (MaxRPCsInFlight 1): with it, a follower whose store fails slowly for a
@@ -47,13 +47,13 @@
 //     leads.
 //   - raft blocks while its notifications are not read. One goroutine only reads them and ends the
 //     term's context; another one runs the term, and never begins one before the last has ended.
-//   - raft knows no epochs: after a takeover by force, once the link was back, the old leader won
-//     in the very same term and went on acknowledging. So nodes of different epochs exchange no
+//   - raft knows no epochs: after a takeover by force, once the link is back, the old leader can win
+//     in the very same term and go on acknowledging. So nodes of different epochs exchange no
 //     byte of raft's. Their greeting alone tells the lower one to rejoin, and a decision is on
 //     disk before it is carried out.
 //   - The beginning of a log names the members of long ago, perhaps only this node. So a node that
 //     has joined starts no election before it holds all that was committed by then.
-//   - With availability, a node takes over even with an older copy: waiting for a person cost more
+//   - With availability, a node takes over even with an older copy: waiting for a person costs more
 //     than the duplicates. Its partner hands over the rest when it rejoins.
 //   - A claim is used by the folder that set out to make it, and by no older copy of that folder.
 //     It is used only once every leader that this node has confirmed or elected must have stopped:

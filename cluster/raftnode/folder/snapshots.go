@@ -101,7 +101,7 @@ func (s sealedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, err
 }
 
 // sealedSink gives each write a deadline. A follower that receives a snapshot does nothing else
-// until that is written: on a disk that hung it fell silent, and its process went on.
+// until that is written: on a disk that hangs it would fall silent while its process goes on.
 type sealedSink struct {
 	raft.SnapshotSink
 	store *Store

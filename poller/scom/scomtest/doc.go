@@ -14,6 +14,7 @@
 // are refused, a missing CSRF header is refused, rows come in no order and some come twice, an empty
 // column is null, empty or left out, whichever the row happens to draw.
 //
+// docs/development/testing.md links to the sources.
 // [Assumptions] lists what the connector assumes without a source, with the switches for each plausible alternative.
 //
 // SCOM's database is slower than its clock: a row may become visible long after the LastModified it
