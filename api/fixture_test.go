@@ -33,7 +33,8 @@ func healthy() v1.Status {
 			{Name: "scom2.contoso.com", URL: "https://scom2.contoso.com/OperationsManager", Priority: 2, State: "unknown"},
 		},
 		LAMs: []v1.LAM{
-			{Name: "moog1", URL: "https://moog1.contoso.com/events/scom_lam_contoso", Destination: "default", InUse: true, State: "ok", LastOK: before(9 * time.Second), LatencyMS: 12},
+			{Name: "moog1", URL: "https://moog1.contoso.com/events/scom_lam_contoso", Destination: "default",
+				InUse: true, State: "ok", LastOK: before(9 * time.Second), LatencyMS: 12},
 		},
 		Destinations: only(v1.ConditionOK, "Up to date", "last alert 9 s ago"),
 		Members: []v1.Member{

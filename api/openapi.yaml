@@ -627,7 +627,7 @@ paths:
       parameters:
         - name: release
           in: query
-          description: An earlier release, such as 8674215, for the lists of what it refuses
+          description: An earlier release's number or commit, such as 0.2.0, for the lists of what it refuses
           schema:
             type: string
       responses:
@@ -2200,7 +2200,7 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Destination"
-          description: The state of each destination, in the order of the settings. Releases up to 854f264 do not send it
+          description: The state of each destination, in the order of the settings. Releases up to 0.3.0 do not send it
         nextTries:
           type: array
           items:

@@ -35,7 +35,7 @@ var (
 	descVerdict    = desc("verdict", "1 for the level that the status page shows, 0 for the others.", "level")
 	descDisk       = desc("disk_free_bytes", "Free space for this process on the disk that holds DataDir; NaN if unknown.")
 	descOutbox     = desc("outbox_pending", "Accepted close requests not yet settled.")
-	descBuild      = desc("build_info", "Always 1; the labels say what runs.", "version", "go", "os", "arch")
+	descBuild      = desc("build_info", "Always 1; the labels say what runs.", "version", "revision", "go", "os", "arch")
 	descCursor     = desc("cursor_timestamp_seconds", "SCOM's time up to which the pipeline has delivered, as seconds since 1970.", "pipeline")
 	descCertExpiry = desc("cert_expiry_timestamp_seconds", "When the first certificate in a file of this node or of its CA expires, "+
 		"as seconds since 1970; 0 where none is set up, NaN if the file cannot be read.", "certificate")
@@ -122,7 +122,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	gauge(descCertExpiry, expiry(g.node.opts.Node.ClusterTls.CertFile), "cluster")
 	gauge(descCertExpiry, expiry(g.node.opts.Node.Tls.CaFile), "api-ca")
 	gauge(descCertExpiry, expiry(g.node.opts.Node.ClusterTls.CaFile), "cluster-ca")
-	gauge(descBuild, 1, g.node.opts.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	gauge(descBuild, 1, g.node.opts.Version, g.node.opts.Revision, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
 // endedAlerts has an entry for each destination with SyncBack in the settings in use.

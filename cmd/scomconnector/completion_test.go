@@ -117,3 +117,13 @@ func TestAVersionFromTheBuildInformation(t *testing.T) {
 		t.Errorf("without build information: got %s", got)
 	}
 }
+
+func TestTheCommitFromTheBuildInformation(t *testing.T) {
+	info := &debug.BuildInfo{Settings: []debug.BuildSetting{{Key: "vcs", Value: "git"}, {Key: "vcs.revision", Value: "c0ffee"}}}
+	if got := builtRevision(info, true); got != "c0ffee" {
+		t.Errorf("got %q, want c0ffee", got)
+	}
+	if got := builtRevision(nil, false); got != "" {
+		t.Errorf("without build information: got %q", got)
+	}
+}

@@ -21,9 +21,15 @@ import (
 // version is set by the build: -ldflags "-X main.version=v1.2.3". Without that it comes from the build information.
 var version = "dev"
 
+// revision is the commit, set in the same ways; empty if the sources were no git checkout.
+var revision string
+
 func main() {
 	if version == "dev" {
 		version = builtVersion(debug.ReadBuildInfo())
+	}
+	if revision == "" {
+		revision = builtRevision(debug.ReadBuildInfo())
 	}
 	os.Exit(dispatch(os.Args[1:], terminal{os.Stdin, os.Stdout, os.Stderr}))
 }

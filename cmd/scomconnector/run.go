@@ -173,7 +173,7 @@ func loadOptions(f files, held bool) (daemon.Options, error) {
 	if err := nodeFaults.Err(); err != nil {
 		all = append(all, err.Error())
 	}
-	opts := daemon.Options{Node: node, ClusterFile: f.cluster, Version: version}
+	opts := daemon.Options{Node: node, ClusterFile: f.cluster, Version: version, Revision: revision}
 	text, err := os.ReadFile(f.cluster)
 	switch {
 	case node.Role == cluster.Witness: // it polls and posts nothing, and has no secrets

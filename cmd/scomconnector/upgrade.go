@@ -26,7 +26,7 @@ and last the leader, which fails over when it is stopped. It changes nothing. Ru
 that is running: it waits until the previous node has rejoined, caught up and got its vote.
 
 It also checks that the new version can read the stored state and the settings in use, and prints what to do if not. To
-downgrade, run the newer program with --to and the earlier release.`,
+downgrade, run the newer program with --to and the earlier release's number or commit, such as 0.4.0.`,
 	notes: `example: scomconnector upgrade-check --url http://scomc1.contoso.com:8085
 exit code: 0 if a node may be stopped now, or none is left to upgrade; 1 if it is too early, or the version is not compatible`,
 	flags: func(fs *flag.FlagSet) action {
@@ -180,8 +180,11 @@ func unreadyMembers(ctx context.Context, members []v1.Member) map[string]string 
 func (u *upgrade) print(t terminal, s v1.Status) {
 	for _, m := range s.Members {
 		mark := ""
+		if r, known := compat.Find(m.Version); known {
+			mark = " (release " + r.Name + ")"
+		}
 		if m.Node == s.Leader {
-			mark = ", leader"
+			mark += ", leader"
 		}
 		fmt.Fprintf(t.out, "  %-12s %s\n", v1.OneLine(m.Node), v1.OneLine(human.Join(", on ", cmp.Or(m.Version, "version unknown")+mark, m.Machine())))
 	}

@@ -22,6 +22,16 @@ func trio(versions ...string) v1.Status {
 	return s
 }
 
+func TestANodeThatNamesItsCommitIsShownWithItsRelease(t *testing.T) {
+	s := trio("primary=0.0.0~git20261231012558.4abbe0e57e6e")
+	u := nextUpgrade(s, nil, "0.4.0")
+	var out strings.Builder
+	u.print(terminal{out: &out}, s)
+	if want := "(release 0.4.0), leader"; len(u.Done) != 1 || !strings.Contains(out.String(), want) {
+		t.Errorf("got %+v\n%swant the node done, and %q", u, &out, want)
+	}
+}
+
 func TestTheLeaderIsUpgradedLast(t *testing.T) {
 	for _, c := range []struct {
 		name   string

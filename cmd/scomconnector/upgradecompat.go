@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,8 @@ func compatible(ctx context.Context, c *client.Client, s v1.Status, to string) (
 		return compat.Verdict{}, err
 	}
 	found.Settings = []byte(inUse.Text)
-	switch stored, err := c.Compatibility(ctx, to); {
+	release, _ := compat.Find(to)
+	switch stored, err := c.Compatibility(ctx, cmp.Or(release.Commit, to)); {
 	case err == nil:
 		found.Stored = &stored
 	case !notFound(err):

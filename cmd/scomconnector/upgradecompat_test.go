@@ -24,7 +24,7 @@ func (sceneStores) Compatibility(_ context.Context, release string) v1.Compatibi
 	c := v1.Compatibility{Snapshot: 3, Orders: 1, Members: []v1.MemberStore{
 		{Node: "primary", Command: 23}, {Node: "secondary", Command: 23}, {Node: "witness", Fault: "no answer"},
 	}}
-	if r, known := compat.Find(release); known {
+	if r, known := compat.Find(release); known && release == r.Commit { // as a node of 0.4.0
 		c.Refused, c.Members[0].Refused = r.RefusedSettings([]byte(sceneSettings)), r.RefusedNode([]byte(`{"RecordDays": 3}`))
 	}
 	return c

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"regexp"
@@ -10,15 +11,16 @@ import (
 
 var versionCommand = command{
 	group: runGroup, name: "version", short: "print the version",
-	about: `Prints the program's version, the Go version it was built with, and its platform.`,
+	about: `Prints the program's version, the Go version it was built with, its platform, and its commit.`,
 	notes: `example: scomconnector version`,
 	flags: func(fs *flag.FlagSet) action {
 		asJSON := jsonFlag(fs)
 		return func(t terminal, _ string) error {
+			platform := runtime.GOOS + "/" + runtime.GOARCH
 			if *asJSON {
-				return printJSON(t, map[string]string{"version": version, "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH})
+				return printJSON(t, map[string]string{"version": version, "revision": revision, "go": runtime.Version(), "platform": platform})
 			}
-			fmt.Fprintf(t.out, "scomconnector %s (%s, %s/%s)\n", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			fmt.Fprintf(t.out, "scomconnector %s (%s, %s) commit %s\n", version, runtime.Version(), platform, cmp.Or(revision, "unknown"))
 			return nil
 		}
 	},
@@ -33,4 +35,16 @@ func builtVersion(info *debug.BuildInfo, ok bool) string {
 		return "dev"
 	}
 	return untagged.ReplaceAllString(info.Main.Version, "0.0.0~git$1.$2$3")
+}
+
+func builtRevision(info *debug.BuildInfo, ok bool) string {
+	if !ok {
+		return ""
+	}
+	for _, s := range info.Settings {
+		if s.Key == "vcs.revision" {
+			return s.Value
+		}
+	}
+	return ""
 }

@@ -13,7 +13,7 @@ groups:
   - name: scomconnector
     rules:
       - alert: ScomconnectorNotDelivering
-        # A node that has a leader repeats its verdict. Releases up to 4abbe0e5 lack has_leader.
+        # A node that has a leader repeats its verdict. Releases up to 0.4.0 lack has_leader.
         expr: |
           max by (job) (
             scomconnector_verdict{level="stopped"} and on (job, instance) (scomconnector_is_leader == 1 or scomconnector_has_leader == 1)

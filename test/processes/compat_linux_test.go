@@ -60,9 +60,9 @@ func probe(t *testing.T, source string) []byte {
 func TestWhatEachReleaseKnowsIsOnFile(t *testing.T) {
 	rig.Long(t)
 	for _, r := range compat.Releases() {
-		file := filepath.Join("../..", "cmd", "settings", "compat", "releases", r.Name+".json")
-		got := probe(t, rig.SourceOf(t, r.Name))
-		if *keepRelease == r.Name {
+		file := filepath.Join("../..", "cmd", "settings", "compat", "releases", r.Commit+".json")
+		got := probe(t, rig.SourceOf(t, r.Commit))
+		if *keepRelease == r.Commit {
 			if err := os.WriteFile(file, got, 0o644); err != nil {
 				t.Fatal(err)
 			}
@@ -71,7 +71,7 @@ func TestWhatEachReleaseKnowsIsOnFile(t *testing.T) {
 			t.Errorf("%s is not what %s says (%v):\n%s", file, r.Name, err, got)
 		}
 	}
-	if !slices.EqualFunc(compat.Releases(), allReleases, func(r compat.Release, commit string) bool { return r.Name == commit }) {
+	if !slices.EqualFunc(compat.Releases(), allReleases, func(r compat.Release, commit string) bool { return r.Commit == commit }) {
 		t.Errorf("cmd/settings/compat knows other releases than the tests, which know %v", allReleases)
 	}
 }
@@ -88,7 +88,7 @@ func TestNoKeyAcceptsMoreThanInAReleaseUnnoticed(t *testing.T) {
 			for key, then := range file[0] {
 				hasRule := key == "(fields in expressions)" || // it reads this list
 					key == "MoogServers" && file[1][key] == "a list of 0 to 32 objects: [ {...} ]"
-				if file[1][key] != then && !hasRule && !slices.Contains(knownChanges[r.Name], [2]string{key, file[1][key]}) {
+				if file[1][key] != then && !hasRule && !slices.Contains(knownChanges[r.Commit], [2]string{key, file[1][key]}) {
 					t.Errorf("%s accepts %q, in %s %q: add a rule to cmd/settings/compat", key, file[1][key], r.Name, then)
 				}
 			}

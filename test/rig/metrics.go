@@ -48,7 +48,7 @@ var SeriesFromTheStart = map[string]Labels{
 	"config_version":                  {},
 	"lease_left_seconds":              {},
 	"cert_expiry_timestamp_seconds":   {"certificate": {"api", "cluster", "api-ca", "cluster-ca"}},
-	"build_info":                      {"version": nil, "go": nil, "os": nil, "arch": nil},
+	"build_info":                      {"version": nil, "revision": nil, "go": nil, "os": nil, "arch": nil},
 }
 
 // SeriesWithTheSettings are those that are named after what the settings name.

@@ -37,6 +37,9 @@ type storeQuestion struct {
 
 // Compatibility implements api.Stores.
 func (s Stores) Compatibility(ctx context.Context, release string) v1.Compatibility {
+	if r, known := compat.Find(release); known {
+		release = r.Commit // for members of an earlier release
+	}
 	return s.survey(ctx, storeQuestion{Release: release})
 }
 

@@ -23,13 +23,14 @@ func with(keys string) []byte {
 
 func TestVersionsNameReleases(t *testing.T) {
 	for version, want := range map[string]string{
-		first: first, second: second, secondLong: second, thirdLong: third, fourthLong: fourth, first + "-dirty": first, "dev": "", own: "", "": "",
+		first: first, second: second, secondLong: second, thirdLong: third, fourthLong: fourth, "dev": "", own: "", "": "",
+		"7742a0b-dirty": first, "4abbe0e5": "0.4.0", "v0.3.0": third, "0.4.1": "", "v0.4.0-3-gabcdef0": "",
 	} {
 		if r, known := Find(version); r.Name != want || known != (want != "") {
 			t.Errorf("%q is the release %q, want %q", version, r.Name, want)
 		}
 	}
-	if !Same(second, secondLong) || Same("dev", own) || Same(first, second) {
+	if !Same(second, secondLong) || !Same("2.0.0", own) || Same("dev", own) || Same(first, second) {
 		t.Error("Same is wrong")
 	}
 }

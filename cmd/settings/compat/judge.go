@@ -50,7 +50,7 @@ func Judge(c Cluster, to, own string) Verdict {
 	v := Verdict{Obstacles: []Finding{}, Warnings: []string{}}
 	target, earlier := Find(to)
 	if !earlier {
-		if to != own {
+		if !Same(to, own) {
 			return v
 		}
 		target = Release{Name: own, Formats: state.Known(), rank: len(releases())}

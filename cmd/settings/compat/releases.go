@@ -16,7 +16,8 @@ import (
 
 // Release is an earlier version of this program.
 type Release struct {
-	Name string `json:"-"` // its tag, or else its commit
+	Name   string `json:"-"` // its version number
+	Commit string `json:"-"` // nodes up to 0.4.0 know a release only by this
 	state.Formats
 	// Settings and Node have the keys of the two files, such as "MoogServers[].MoogUrl", with the values that each accepts.
 	Settings, Node map[string]string
@@ -24,22 +25,27 @@ type Release struct {
 	rank int // 0 is the oldest
 }
 
-// The releases. To add one, see "How to release" in CONTRIBUTING.md.
+// The releases. To add one, see docs/development/releasing.md.
 const (
-	first  = "7742a0b"
-	second = "8674215"
-	third  = "854f264"
-	fourth = "4abbe0e5"
+	first  = "0.1.0"
+	second = "0.2.0"
+	third  = "0.3.0"
+	fourth = "0.4.0"
 )
 
 //go:embed releases/*.json
 var files embed.FS
 
 var releases = sync.OnceValue(func() []Release {
-	all := []Release{{Name: first}, {Name: second}, {Name: third}, {Name: fourth}}
+	all := []Release{
+		{Name: first, Commit: "7742a0b"},
+		{Name: second, Commit: "8674215"},
+		{Name: third, Commit: "854f264"},
+		{Name: fourth, Commit: "4abbe0e5"},
+	}
 	for i := range all {
 		all[i].rank = i
-		text, err := files.ReadFile("releases/" + all[i].Name + ".json")
+		text, err := files.ReadFile("releases/" + all[i].Commit + ".json")
 		if err == nil {
 			err = json.Unmarshal(text, &all[i])
 		}
@@ -53,11 +59,11 @@ var releases = sync.OnceValue(func() []Release {
 // Releases are all earlier ones, oldest first.
 func Releases() []Release { return slices.Clone(releases()) }
 
-// Find is the release that a version names: by its commit, or as its program prints it, which may be 0.0.0~gitTIME.COMMIT.
+// Find is the release that a version names: by its number or commit, or as its program prints it, which may be 0.0.0~gitTIME.COMMIT.
 func Find(version string) (Release, bool) {
 	commit := version[strings.LastIndexByte(version, '.')+1:]
 	for _, r := range releases() {
-		if version == r.Name || strings.HasPrefix(commit, r.Name) {
+		if strings.TrimPrefix(version, "v") == r.Name || strings.HasPrefix(commit, r.Commit) {
 			return r, true
 		}
 	}
@@ -68,7 +74,7 @@ func Find(version string) (Release, bool) {
 func Same(a, b string) bool {
 	ra, known := Find(a)
 	rb, _ := Find(b)
-	return a == b || known && ra.Name == rb.Name
+	return strings.TrimPrefix(a, "v") == strings.TrimPrefix(b, "v") || known && ra.Name == rb.Name
 }
 
 // rankOf takes a version that is no earlier release for this one.
