@@ -2,16 +2,23 @@
 # A commit without a tag before it is 0.0.0~gitTIME.COMMIT, as `go install` names it too; packages compare that as older than any tag.
 VERSION ?= $(shell git describe --tags --dirty 2>/dev/null || \
 	TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format='0.0.0~git%cd.%h' 2>/dev/null || echo dev)
-LDFLAGS  = -s -w -X main.version=$(VERSION)
+REVISION ?= $(shell git rev-parse HEAD 2>/dev/null)
+LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(REVISION)
 
-.PHONY: build demo test check ci soak bench figures lint release scomsdk
+.PHONY: build demo test check ci soak bench figures lint samples release scomsdk
 
+# The program, and the licences that deploy/Dockerfile adds to it.
 build:
 	CGO_ENABLED=0 go build -trimpath -ldflags '$(LDFLAGS)' -o scomconnector ./cmd/scomconnector
+	CGO_ENABLED=0 GOOS= GOARCH= go run -trimpath ./deploy/release -licenses scomconnector
+
+# What a release writes to disk and to an etcd, for the tests of later versions: `make samples VERSION=v1.2.3`.
+samples:
+	go run ./deploy/release -samples -version $(VERSION)
 
 # Archives and packages for operators, with SHA256SUMS and bills of materials, in dist/; the same bytes wherever it is built.
 release:
-	go run ./deploy/release -version $(VERSION) -out dist
+	go run ./deploy/release -version $(VERSION) -revision '$(REVISION)' -out dist
 
 # The program that speaks to SCOM's SDK, for Windows, in dist/; needs mcs (Debian: mono-devel). make release includes it.
 scomsdk:
@@ -37,7 +44,7 @@ soak:
 
 # Is it as fast as it was, and as others? Delivers the same backlog with an older program, with this one and with Benthos, in turn, to
 # one destination and to four, and prints the medians: five rounds, at most 15 minutes.
-# `make bench ROUNDS=1` is the short way, OLD=COMMIT compares with another commit than the last release, 4abbe0e5.
+# `make bench ROUNDS=1` is the short way, OLD=COMMIT compares with another commit than the last release.
 bench:
 	go test ./test/bench -run '^$$' -bench '^BenchmarkOldAndNew$$' -benchtime 1x -timeout 20m $(if $(ROUNDS),-rounds $(ROUNDS)) $(if $(OLD),-old $(OLD))
 

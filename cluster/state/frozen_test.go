@@ -3,18 +3,22 @@ package state
 import (
 	"bytes"
 	"encoding/hex"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"scomconnector/poller/alert"
 )
 
-// What released versions have written lies in testdata/frozen, by the commit that they were built from. Nothing there is ever written again,
+var keepCommands = flag.String("keep-commands", "", "write testdata/frozen/`VERSION`/commands.txt, once for each release")
+
+// What released versions have written lies in testdata/frozen. Nothing there is ever written again,
 // not by -update either: it is in logs, snapshots and etcds in the field.
 
 // frozen reads a file of each version.
@@ -51,6 +55,15 @@ func undump(t *testing.T, text string) (all []byte) {
 
 // Nodes of two versions read each other's commands while a cluster is upgraded.
 func TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere(t *testing.T) {
+	if *keepCommands != "" {
+		text, err := os.ReadFile(filepath.Join("testdata", "commands.txt"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.CopyFS(filepath.Join("testdata", "frozen", *keepCommands), fstest.MapFS{"commands.txt": {Data: text}}); err != nil {
+			t.Fatal(err)
+		}
+	}
 	frozen(t, "commands.txt", func(t *testing.T, text string) {
 		for line := range strings.Lines(text) {
 			name, digits, _ := strings.Cut(strings.TrimSpace(line), " ")

@@ -18,6 +18,7 @@ type build struct {
 	goos, arch string
 	stamp      time.Time // of all files
 	name       string    // of the archive, without its ending
+	modules    []module  // that are linked into the program
 	*shared
 }
 
@@ -39,6 +40,9 @@ func (b *build) all(ctx context.Context) (files []string, err error) {
 		if b.goos == runtime.GOOS && b.arch == runtime.GOARCH {
 			b.speaker = b.program
 		}
+	}
+	if b.modules, err = linked(ctx, b.program); err != nil {
+		return nil, err
 	}
 	entries, err := b.entries()
 	if err != nil {
@@ -71,7 +75,8 @@ func (b *build) all(ctx context.Context) (files []string, err error) {
 
 // compile builds the program. The builder's own Go settings must not change the result.
 func (b *build) compile(ctx context.Context) error {
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -buildid= -X main.version="+b.version, "-o", b.program, "./cmd/scomconnector")
+	ldflags := "-s -w -buildid= -X main.version=" + b.version + " -X main.revision=" + b.revision
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", ldflags, "-o", b.program, "./cmd/scomconnector")
 	cmd.Env = append(os.Environ(), "GOOS="+b.goos, "GOARCH="+b.arch, "CGO_ENABLED=0", "GOFLAGS=", "GOAMD64=v1", "GOARM64=v8.0", "GOEXPERIMENT=")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build: %w\n%s", err, text)
@@ -85,7 +90,10 @@ func (b *build) entries() ([]entry, error) {
 	if b.goos == "windows" {
 		binary += ".exe"
 	}
-	entries := []entry{{binary, b.program, true}}
+	if err := writeLicenses(b.work, b.modules); err != nil {
+		return nil, err
+	}
+	entries := []entry{{binary, b.program, true}, {licensesFile, filepath.Join(b.work, licensesFile), false}}
 	for _, file := range documents {
 		entries = append(entries, entry{name: file, path: filepath.FromSlash(file)})
 	}

@@ -68,7 +68,7 @@ func (b *build) linuxPackage(ctx context.Context, kind string, entries []entry) 
 	const summary = "Forwards Microsoft SCOM alerts to Moogsoft and other destinations"
 	r := recipe{
 		Name: "scomconnector", Arch: b.arch, Platform: "linux", Version: packageVersion(b.version), Schema: "none", Release: "1",
-		Section: "net", Priority: "optional", Maintainer: "scomconnector <root@localhost>", License: "Apache-2.0", MTime: b.stamp, NoGlobbing: true,
+		Section: "net", Priority: "optional", Maintainer: "scomconnector <root@localhost>", License: ownLicense, MTime: b.stamp, NoGlobbing: true,
 		Description: summary + "\nSupports PagerDuty, ServiceNow, Alertmanager, Slack, Teams, Azure Monitor\n" +
 			"Logs and webhooks, and closes alerts in SCOM on request.\nRuns as one node, or as a cluster with automatic failover.",
 		Scripts: map[string]string{}, RPM: map[string]string{"buildhost": "localhost", "summary": summary},

@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -25,18 +24,26 @@ import (
 func main() {
 	var o options
 	flag.StringVar(&o.version, "version", "dev", "what scomconnector version says")
+	flag.StringVar(&o.revision, "revision", "", "the commit that scomconnector version names")
 	flag.StringVar(&o.out, "out", "dist", "folder for the results")
 	targets := flag.String("targets", "linux/amd64,linux/arm64,windows/amd64", "GOOS/GOARCH, with commas")
 	kinds := flag.String("kinds", strings.Join(everything, ","), "what to build, with commas")
 	flag.StringVar(&o.program, "program", "", "pack this program instead of building one; for tests of upgrades")
 	sdkOnly := flag.Bool("scomsdk", false, "build only scomsdk.exe")
+	licensesOf := flag.String("licenses", "", "only write "+licensesFile+" next to this program")
+	samplesOnly := flag.Bool("samples", false, "only write the samples that the sources keep of the version")
 	flag.Parse()
 	o.targets, o.kinds = strings.Split(*targets, ","), strings.Split(*kinds, ",")
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	var err error
-	if *sdkOnly {
+	switch {
+	case *sdkOnly:
 		err = bridgeAlone(ctx, o.out)
-	} else {
+	case *licensesOf != "":
+		err = licensesAlone(ctx, *licensesOf)
+	case *samplesOnly:
+		err = takeSamples(ctx, o.version)
+	default:
 		err = release(ctx, o)
 	}
 	stop()
@@ -50,41 +57,17 @@ func main() {
 var everything = []string{"archive", "sbom", "deb", "rpm", "msi"}
 
 type options struct {
-	version string
-	out     string
-	targets []string
-	kinds   []string
-	program string
+	version  string
+	revision string
+	out      string
+	targets  []string
+	kinds    []string
+	program  string
 }
 
 // released is a version that operators run for years;
 // others, such as "dev", are for trying things out.
 var released = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
-
-// frozen is what the sources keep of each release, since every later version must read it. The test
-// writes it if the flag is given, and reads that of all versions.
-var frozen = []struct{ dir, ext, test, flag string }{
-	{"cluster/raftnode/testdata/folders", ".tar.gz", "TestFoldersOfEveryReleaseOpenWhole", "-keep-folder"},
-	{"cluster/etcdnode/testdata/keys", ".json.gz", "TestAFullPrefixIsReadBack", "-keep-keys"},
-	{"cmd/daemon/recorder/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
-	{"test/simulated/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
-	{"cmd/settings/testdata/frozen", "", "TestSettingsOfEveryReleaseKeepTheirValues", "-keep-settings"},
-	{"test/processes/testdata/files", "", "TestJoinFilesAndBackupsOfEveryReleaseOpen", "-keep-files"},
-}
-
-// keeps reports which frozen data of the version is missing, and the commands that write it.
-func keeps(version string) error {
-	var missing []error
-	for _, f := range frozen {
-		file := path.Join(f.dir, version+f.ext)
-		if _, err := os.Stat(file); err != nil {
-			pkg, _, _ := strings.Cut(f.dir, "/testdata")
-			missing = append(missing, fmt.Errorf("%s is missing, by which later versions test that they read what %s wrote; this writes it:\n  go test ./%s -run %s %s %s",
-				file, version, pkg, f.test, f.flag, version))
-		}
-	}
-	return errors.Join(missing...)
-}
 
 func release(ctx context.Context, o options) error {
 	if released.MatchString(o.version) {

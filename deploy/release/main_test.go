@@ -76,16 +76,15 @@ func TestAReleaseKeepsWhatItWrites(t *testing.T) {
 	if err == nil {
 		t.Fatal("v9.9.9 is released, and none of its data is kept")
 	}
-	for _, want := range []string{
-		"go test ./cluster/raftnode -run TestFoldersOfEveryReleaseOpenWhole -keep-folder v9.9.9",
-		"go test ./cluster/etcdnode -run TestAFullPrefixIsReadBack -keep-keys v9.9.9",
-	} {
-		if !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v\nwant %s", err, want)
-		}
+	if want := "make samples VERSION=v9.9.9"; !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v\nwant %s", err, want)
 	}
-	for _, f := range frozen {
-		tests, err := filepath.Glob(path.Join(f.dir, "../../*_test.go"))
+	if err := takeSamples(t.Context(), "dev"); err == nil {
+		t.Error("samples are taken of a version that is no release")
+	}
+	for _, f := range samples {
+		pkg, _, _ := strings.Cut(f.dir, "/testdata")
+		tests, err := filepath.Glob(path.Join(pkg, "*_test.go"))
 		if err != nil || !slices.ContainsFunc(tests, func(file string) bool {
 			text, err := os.ReadFile(file)
 			return err == nil && strings.Contains(string(text), "func "+f.test+"(")

@@ -1,12 +1,8 @@
 package main
 
 import (
-	"debug/buildinfo"
 	"encoding/json"
-	"fmt"
 	"os"
-	"runtime/debug"
-	"strings"
 	"time"
 )
 
@@ -30,7 +26,11 @@ type (
 		Name       string     `json:"name"`
 		Version    string     `json:"version"`
 		PURL       string     `json:"purl,omitempty"`
+		Licenses   []license  `json:"licenses"`
 		Properties []property `json:"properties,omitempty"`
+	}
+	license struct {
+		Expression string `json:"expression"`
 	}
 	property struct {
 		Name  string `json:"name"`
@@ -44,43 +44,35 @@ type (
 
 // writeSBOM writes the bill of materials: the modules that are linked into the program, as the program itself says, and no others.
 func (b *build) writeSBOM(file string) error {
-	info, err := buildinfo.ReadFile(b.program)
-	if err != nil {
-		return fmt.Errorf("read what is linked into the program: %w", err)
-	}
-	text, err := json.MarshalIndent(b.bill(info), "", "  ")
+	text, err := json.MarshalIndent(b.bill(), "", "  ")
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(file, append(text, '\n'), 0o644)
 }
 
-func (b *build) bill(info *debug.BuildInfo) bom {
+func (b *build) bill() bom {
 	program := component{Type: "application", Ref: "scomconnector", Name: "scomconnector", Version: b.version, Properties: []property{
 		{"platform", b.goos + "/" + b.arch},
 	}}
-	all := []component{golang("stdlib", strings.TrimPrefix(info.GoVersion, "go"), "")}
-	for _, m := range info.Deps {
-		if m.Replace != nil {
-			m = m.Replace
-		}
-		all = append(all, golang(m.Path, m.Version, m.Sum))
-	}
-	linked := dependency{Ref: program.Ref}
-	for _, c := range all {
-		linked.DependsOn = append(linked.DependsOn, c.Ref)
+	program.Licenses = []license{{ownLicense}}
+	var all []component
+	needs := dependency{Ref: program.Ref}
+	for _, m := range b.modules {
+		c := golang(m)
+		all, needs.DependsOn = append(all, c), append(needs.DependsOn, c.Ref)
 	}
 	return bom{
 		Format: "CycloneDX", Spec: "1.5", Version: 1, Metadata: bomMetadata{Timestamp: b.stamp.Format(time.RFC3339), Component: program},
-		Components: all, Dependencies: []dependency{linked},
+		Components: all, Dependencies: []dependency{needs},
 	}
 }
 
-func golang(path, version, sum string) component {
-	purl := "pkg:golang/" + path + "@" + version
-	c := component{Type: "library", Ref: purl, Name: path, Version: version, PURL: purl}
-	if sum != "" {
-		c.Properties = []property{{"go.sum", sum}} // a hash over all files of the module, which CycloneDX has no name for
+func golang(m module) component {
+	purl := "pkg:golang/" + m.Path + "@" + m.Version
+	c := component{Type: "library", Ref: purl, Name: m.Path, Version: m.Version, PURL: purl, Licenses: []license{{m.expression()}}}
+	if m.Sum != "" {
+		c.Properties = []property{{"go.sum", m.Sum}} // a hash over all files of the module, which CycloneDX has no name for
 	}
 	return c
 }

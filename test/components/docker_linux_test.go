@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -31,16 +32,10 @@ func compose(t *testing.T) *composed {
 	t.Helper()
 	needDocker(t)
 	rig.Parallel(t)
-	c := &composed{t: t, dir: t.TempDir(), project: fmt.Sprintf("sctest%d", os.Getpid()), ports: map[string]string{}}
+	c := &composed{t: t, project: fmt.Sprintf("sctest%d", os.Getpid()), ports: map[string]string{}}
+	dist := release(t, "../..", "linux/"+runtime.GOARCH, "-kinds", "archive")
+	c.dir = unpack(t, filepath.Join(dist, "scomconnector-test-linux-"+runtime.GOARCH+".tar.gz"))
 	c.image = c.project + ":test"
-	build := exec.Command("go", "build", "-o", filepath.Join(c.dir, "scomconnector"), "scomconnector/cmd/scomconnector")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
-	if err := os.CopyFS(filepath.Join(c.dir, "deploy"), os.DirFS("../../deploy")); err != nil {
-		t.Fatal(err)
-	}
 	c.env = append(os.Environ(), "IMAGE="+c.image, "COMPOSE_PROJECT_NAME="+c.project)
 	for _, name := range []string{"primary", "secondary", "witness", "tally"} {
 		c.ports[name] = freeport.Take(t)
@@ -173,6 +168,9 @@ func TestContainersFailOver(t *testing.T) {
 	})
 
 	primary := c.id("primary")
+	if !strings.Contains(c.say("docker", "cp", primary+":/usr/share/doc/scomconnector/"+licensesFile, "-"), raftSource) {
+		t.Error("the image lacks the licences")
+	}
 	c.run("docker", "kill", primary)
 	c.awaitLeader("secondary")
 	c.awaitArrived(3)

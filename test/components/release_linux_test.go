@@ -5,6 +5,8 @@ import (
 	"archive/zip"
 	"bytes"
 	"compress/gzip"
+	"debug/buildinfo"
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -18,10 +20,11 @@ import (
 )
 
 // release builds archives of the sources in src, as of that hour.
-func release(t *testing.T, src, targets string) (dist string) {
+func release(t *testing.T, src, targets string, flags ...string) (dist string) {
 	t.Helper()
 	dist = t.TempDir()
-	cmd := exec.Command("go", "run", "./deploy/release", "-version", "test", "-out", dist, "-targets", targets)
+	args := []string{"run", "./deploy/release", "-version", "test", "-revision", "c0ffee", "-out", dist, "-targets", targets}
+	cmd := exec.Command("go", append(args, flags...)...)
 	cmd.Dir = src
 	cmd.Env = append(os.Environ(), "SOURCE_DATE_EPOCH=1767323045")
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -87,7 +90,7 @@ func TestReleasesAreReproducible(t *testing.T) {
 		return
 	}
 	out, err := exec.Command(filepath.Join(unpacked, "scomconnector"), "version").Output()
-	if err != nil || !strings.HasPrefix(string(out), "scomconnector test (") {
+	if err != nil || !strings.HasPrefix(string(out), "scomconnector test (") || !strings.HasSuffix(string(out), " commit c0ffee\n") {
 		t.Errorf("the program says %q, %v", out, err)
 	}
 	check := exec.Command("sha256sum", "--check", "SHA256SUMS")
@@ -98,6 +101,54 @@ func TestReleasesAreReproducible(t *testing.T) {
 	for _, kind := range []string{".tar.gz", ".zip", ".cdx.json", ".deb", ".rpm", ".msi"} {
 		if !strings.Contains(string(sums), kind+"\n") {
 			rig.Need(t, false, "program that builds a "+kind)
+		}
+	}
+	checkLicenses(t, one, unpacked)
+	if !zipped["scomconnector-test-windows-amd64/"+licensesFile] {
+		t.Error("the zip has no licences")
+	}
+}
+
+const (
+	licensesFile = "THIRD-PARTY-LICENSES.txt"
+	raftSource   = "Licence: MPL-2.0\nSource: https://pkg.go.dev/github.com/hashicorp/raft@v"
+)
+
+// checkLicenses wants a licence for each linked module, in the archive, the bill of materials and the packages.
+func checkLicenses(t *testing.T, dist, unpacked string) {
+	t.Helper()
+	var bill struct {
+		Components []struct {
+			Name, Version string
+			Licenses      []struct{ Expression string }
+		}
+	}
+	info, errInfo := buildinfo.ReadFile(filepath.Join(unpacked, "scomconnector"))
+	text, errText := os.ReadFile(filepath.Join(unpacked, licensesFile))
+	encoded, errBill := os.ReadFile(filepath.Join(dist, "scomconnector-test-linux-amd64.cdx.json"))
+	if err := errors.Join(errInfo, errText, errBill, json.Unmarshal(encoded, &bill)); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := len(bill.Components), len(info.Deps)+1; got != want {
+		t.Errorf("the bill has %d components, want %d with Go itself", got, want)
+	}
+	wanted := []string{raftSource, "Licence: BSD-3-Clause\nSource: https://go.dev/dl/\n\n--- LICENSE ---\n\nCopyright 2009 The Go Authors"}
+	for _, c := range bill.Components {
+		if len(c.Licenses) != 1 || c.Licenses[0].Expression == "" {
+			t.Fatalf("the bill has no licence for %s", c.Name)
+		}
+		wanted = append(wanted, c.Name+" "+c.Version+"\nLicence: "+c.Licenses[0].Expression)
+	}
+	for _, want := range wanted {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %q", licensesFile, want)
+		}
+	}
+	for _, list := range []string{"dpkg-deb --contents *.deb", "rpm -qlp *.rpm", "msiextract --list *.msi"} {
+		cmd := exec.Command("sh", "-c", list)
+		cmd.Dir = dist
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), licensesFile) {
+			t.Errorf("%s shows no licences: %v\n%s", list, err, out)
 		}
 	}
 }

@@ -1,0 +1,44 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+var (
+	apache  = &fstest.MapFile{Data: []byte("Apache License\n   Version 2.0, January 2004")}
+	mozilla = &fstest.MapFile{Data: []byte("Mozilla Public License, version 2.0")}
+	unfree  = &fstest.MapFile{Data: []byte("All rights reserved.")}
+)
+
+func TestAModuleWithoutAKnownLicenseIsRefused(t *testing.T) {
+	for name, files := range map[string]fstest.MapFS{
+		"none":                    {"main.go": apache},
+		"only a notice":           {"NOTICE": apache},
+		"only of copied code":     {"copied/LICENSE": apache},
+		"unknown":                 {"LICENSE": unfree},
+		"unknown, of copied code": {"LICENSE": apache, "copied/COPYING": unfree},
+	} {
+		var m module
+		if err := m.readLicenses(files); err == nil {
+			t.Errorf("%s: got %q, want an error", name, m.licenses)
+		}
+	}
+}
+
+func TestNoticesAndTheLicensesOfCopiedCodeAreKept(t *testing.T) {
+	files := fstest.MapFS{"LICENSE.txt": apache, "NOTICE": unfree, "a/LICENSE.md": mozilla, "b/LICENSE": apache}
+	var m module
+	if err := m.readLicenses(files); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := m.expression(), "Apache-2.0 AND MPL-2.0"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	for name, file := range files {
+		if !strings.Contains(m.texts, name+" ---\n\n"+string(file.Data)) {
+			t.Errorf("%s is missing in\n%s", name, m.texts)
+		}
+	}
+}

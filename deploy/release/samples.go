@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+)
+
+// sample is what the sources keep of each release, since every later version must read it. The test
+// writes it if the flag is given, and reads that of all versions.
+type sample struct{ dir, ext, test, flag string }
+
+var samples = []sample{
+	{"cluster/raftnode/testdata/folders", ".tar.gz", "TestFoldersOfEveryReleaseOpenWhole", "-keep-folder"},
+	{"cluster/etcdnode/testdata/keys", ".json.gz", "TestAFullPrefixIsReadBack", "-keep-keys"},
+	{"cluster/state/testdata/frozen", "", "TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere", "-keep-commands"},
+	{"cmd/daemon/recorder/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
+	{"test/simulated/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
+	{"test/simulated/testdata/nodes/pager", ".zip", "TestANodeResumesFromTheFolderOfEveryReleaseWithAPager", "-keep-node"},
+	{"cmd/settings/testdata/frozen", "", "TestSettingsOfEveryReleaseKeepTheirValues", "-keep-settings"},
+	{"test/processes/testdata/files", "", "TestJoinFilesAndBackupsOfEveryReleaseOpen", "-keep-files"},
+}
+
+func missingSamples(version string) []sample {
+	return slices.DeleteFunc(slices.Clone(samples), func(s sample) bool {
+		_, err := os.Stat(path.Join(s.dir, version+s.ext))
+		return err == nil
+	})
+}
+
+// keeps reports which samples of the version are missing.
+func keeps(version string) error {
+	var missing []error
+	for _, s := range missingSamples(version) {
+		missing = append(missing, fmt.Errorf("%s has no sample of this release: run make samples VERSION=%s", s.dir, version))
+	}
+	return errors.Join(missing...)
+}
+
+// takeSamples writes those that are missing, so it can be repeated after a failure.
+func takeSamples(ctx context.Context, version string) error {
+	if !released.MatchString(version) {
+		return fmt.Errorf("%s is not a release's version, such as v1.2.3", version)
+	}
+	for _, s := range missingSamples(version) {
+		pkg, _, _ := strings.Cut(s.dir, "/testdata")
+		cmd := exec.CommandContext(ctx, "go", "test", "./"+pkg, "-run", "^"+s.test+"$", s.flag, version)
+		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "SCOMCONNECTOR_REAL=1"), os.Stdout, os.Stderr
+		if err := cmd.Run(); err != nil {
+			return fmt.Errorf("%s: %w", s.test, err)
+		}
+	}
+	return keeps(version)
+}
