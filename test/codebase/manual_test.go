@@ -69,9 +69,9 @@ func TestTheReadmeIsShortAndBeginsWithTheCommands(t *testing.T) {
 	}
 }
 
-// Links lead to files of the repository and to headings of their pages, and every page is reached from the README.
+// Links lead to files of the repository and to headings of their pages, and every page is reached from the README or the index.
 func TestTheManualsLinksResolve(t *testing.T) {
-	pages := manualPages(t)
+	pages := append(manualPages(t), rig.ReadManualPage(t, "CHANGELOG.md"))
 	byName := map[string]rig.ManualPage{}
 	for _, p := range pages {
 		byName[p.Name] = p
@@ -95,7 +95,7 @@ func TestTheManualsLinksResolve(t *testing.T) {
 			if other, ok := byName[name]; anchor != "" && (!ok || !anchors(other)[anchor]) {
 				t.Errorf("%s links to %s: there is no such heading", p.Name, target)
 			}
-			if p.Name == "README.md" {
+			if p.Name == "README.md" || p.Name == "docs/README.md" {
 				reached[name] = true
 			}
 		}
@@ -109,7 +109,7 @@ func TestTheManualsLinksResolve(t *testing.T) {
 	}
 	for _, p := range pages {
 		if strings.HasPrefix(p.Name, "docs/") && !reached[p.Name] {
-			t.Errorf("the README does not link to %s", p.Name)
+			t.Errorf("neither the README nor the index links to %s", p.Name)
 		}
 	}
 }
@@ -358,7 +358,7 @@ func TestEachAlertHasItsSection(t *testing.T) {
 
 // The page of metrics has each one with its labels.
 func TestTheManualHasEveryMetric(t *testing.T) {
-	p := rig.ReadManualPage(t, "docs/monitoring.md")
+	p := rig.ReadManualPage(t, "docs/status-reference.md")
 	var got, want []string
 	for _, m := range regexp.MustCompile("(?m)^\\| ((?:`[a-z_]+`(?:, )?)+) \\| ([^|]*)\\| [^|]+ \\|$").FindAllStringSubmatch(p.Text, -1) {
 		for _, name := range regexp.MustCompile("`([a-z_]+)`").FindAllStringSubmatch(m[1], -1) {
@@ -371,7 +371,7 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 			}
 			for label := range series {
 				if !strings.Contains(m[2], "`"+label+"`") {
-					t.Errorf("docs/monitoring.md: %s lacks the label %s", name[1], label)
+					t.Errorf("docs/status-reference.md: %s lacks the label %s", name[1], label)
 				}
 			}
 		}
@@ -381,7 +381,7 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 			want = append(want, name)
 		}
 	}
-	compareSets(t, "docs/monitoring.md", got, want)
+	compareSets(t, "docs/status-reference.md", got, want)
 }
 
 // Every test that the Makefile or the lists of rules and faults name is there, by its whole name or by the beginning that several share.

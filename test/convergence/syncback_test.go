@@ -12,7 +12,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
-// The checks of SyncBack. They allow only the differences that docs/sync-back.md states.
+// The checks of SyncBack. They allow only the differences that docs/delivery.md states.
 
 // justBefore is how long before a person's action a change of state in SCOM may count as a later one.
 const justBefore = 5 * time.Second

@@ -9,7 +9,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
-// These are the limits that docs/design.md states.
+// These are the limits that docs/delivery.md states.
 func TestAChangeOfGroupArrivesWithinTwoMinutes(t *testing.T) {
 	const groups, each = 10, 200
 	members := map[string][]string{}
