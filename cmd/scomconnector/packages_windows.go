@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -13,7 +15,7 @@ import (
 // systemCommands are those that only this system's package runs.
 func systemCommands() []command {
 	return []command{
-		{name: "package-installed", flags: packageAction(service.PackageInstalled)},
+		{name: "package-installed", flags: packageAction(packageInstalled)},
 		{name: "package-removed", flags: packageAction(func(ctx context.Context, s service.Spec, tell func(string)) error {
 			return service.PackageLeaves(ctx, s, false, tell)
 		})},
@@ -21,6 +23,24 @@ func systemCommands() []command {
 			return service.PackageLeaves(ctx, s, true, tell)
 		})},
 	}
+}
+
+// packageInstalled also repeats service install for a node that has settings. That node has worked without it, so a failure
+// takes no upgrade back.
+func packageInstalled(ctx context.Context, s service.Spec, tell func(string)) error {
+	if err := service.PackageInstalled(ctx, s, tell); err != nil {
+		return err
+	}
+	nodeFile := cmp.Or(service.NodeFileOf(s.Name), s.NodeFile)
+	if _, err := os.Stat(nodeFile); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err := installNodeService(ctx, s.Name, nodeFile); err != nil {
+		err = fmt.Errorf("the access lists of the node's folders may not be set; correct this, and run scomconnector service install: %w", err)
+		tell(err.Error())
+		service.TellEventLog(s.Name, err) // Windows' installer shows no output
+	}
+	return nil
 }
 
 // packageAction does its work for the usual node: the service's own flags name another one.

@@ -94,6 +94,8 @@ func (f files) run(ctx context.Context, t terminal, s service.Starter) error {
 	}
 	if s.Manager && runtime.GOOS == "windows" {
 		opts.Node.Log.EventLog = true
+		// The log would create a missing DataDir with the drive's access list. The folder's first use reports a failure.
+		_ = datadir.MkdirAll(opts.Node.DataDir, 0o700)
 	}
 	log, err := logging.Open(logConfig(opts.Node.Log, s.Service), t.err)
 	if err != nil {
@@ -153,7 +155,7 @@ func startHint(err error, held bool) error {
 func ownerHint(system string, held bool) string {
 	switch {
 	case system == "windows":
-		return "give the account that runs scomconnector access to it (icacls shows who has it)"
+		return "give the account that runs scomconnector access to it (icacls shows who has it); scomconnector service install does so for the node's folders"
 	case held:
 		return "run sudo scomconnector service install again, with the same flags as the first time: it gives all of the node's files to the service's account"
 	}

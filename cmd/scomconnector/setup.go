@@ -96,28 +96,33 @@ func (s *setup) checkHost(node *settings.Node) error {
 	return nil
 }
 
-// installService installs the service, unless a package has. A node that has never run does not start with the machine yet.
+// installService installs the service, or adapts that of a package. A node that has never run does not start with the machine yet.
 func (s *setup) installService(node *settings.Node) error {
 	if s.dir != "" {
 		return nil
 	}
-	spec := service.Spec{Name: s.name}
-	if err := describe(&spec, files{node: node.Path}); err != nil {
+	ctx, cancel := context.WithTimeout(context.Background(), carryLimit)
+	defer cancel()
+	if err := installNodeService(ctx, s.name, node.Path); err != nil || install.HasRun(node.DataDir) {
+		return err
+	}
+	return service.Postpone(ctx, s.name)
+}
+
+// installNodeService is service install without further flags, and without output.
+func installNodeService(ctx context.Context, name, nodeFile string) error {
+	spec := service.Spec{Name: name}
+	if err := describe(&spec, files{node: nodeFile}); err != nil {
 		return err
 	}
 	plan, err := service.Host().Install(spec)
 	if err != nil {
 		return placeHint(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), carryLimit)
-	defer cancel()
-	if err := service.Host().Carry(ctx, plan, func(string) {}); err != nil && !errors.Is(err, service.ErrThere) {
+	if err := service.Host().Carry(ctx, plan, func(string) {}); err != nil {
 		return fmt.Errorf("install the service: %w", err)
 	}
-	if install.HasRun(node.DataDir) {
-		return nil
-	}
-	return service.Postpone(ctx, s.name)
+	return nil
 }
 
 var errDoctor = errors.New("the node cannot work yet: see the lines that begin with fail")

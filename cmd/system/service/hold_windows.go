@@ -75,7 +75,7 @@ func (h *held) Execute(args []string, orders <-chan svc.ChangeRequest, changes c
 		case err := <-ended:
 			why, failed := ending(ctx.Err() != nil, err)
 			if why != nil {
-				tellEventLog(name, why)
+				TellEventLog(name, why)
 			}
 			if failed {
 				// The recovery actions apply to a service that reports its end with an error only after the next start of Windows
@@ -87,15 +87,15 @@ func (h *held) Execute(args []string, orders <-chan svc.ChangeRequest, changes c
 	}
 }
 
-// tellEventLog says why the service has ended: settings that cannot be read name no log file yet.
-func tellEventLog(name string, why error) {
+// TellEventLog reports an error that has neither a terminal nor a log file, such as settings that the service cannot read.
+func TellEventLog(name string, why error) {
 	log, err := eventlog.Open(name)
 	if err != nil {
 		return // nobody is left to be told
 	}
 	defer log.Close() //nolint:errcheck // only a handle
-	_ = log.Error(eventEnded, why.Error())
+	_ = log.Error(eventError, why.Error())
 }
 
-// eventEnded is the event's number; eventcreate's own message file knows 1 to 1000.
-const eventEnded = 1
+// eventError is the event's number; eventcreate's own message file knows 1 to 1000.
+const eventError = 1

@@ -27,7 +27,7 @@ type scm struct{}
 // Install implements System.
 func (scm) Install(s Spec) (Plan, error) {
 	s.Computer = computerAccount()
-	return windowsInstall(s, servicesSee)
+	return windowsInstall(s, registeredAs(s.Name), servicesSee)
 }
 
 // Uninstall implements System.
@@ -63,32 +63,30 @@ func connect() (*mgr.Mgr, error) {
 
 func (p *windowsPlan) install(m *mgr.Mgr, tell func(string)) error {
 	s := p.spec
+	if p.exists {
+		tell(p.keeps())
+		return p.complete(tell)
+	}
 	tell("create the service " + s.Name)
 	made, err := m.CreateService(s.Name, s.Program, mgr.Config{
 		StartType: mgr.StartAutomatic, ErrorControl: mgr.ErrorNormal, DisplayName: s.Name,
 		ServiceStartName: p.account.name, Password: s.Password,
 	}, s.arguments()...)
-	if errors.Is(err, windows.ERROR_SERVICE_EXISTS) {
-		return fmt.Errorf("the service %s %w: stop it, put the new program in its place and start it, or uninstall it first", s.Name, ErrThere)
-	}
 	if err != nil {
 		return fmt.Errorf("create the service: %w", err)
 	}
 	defer made.Close() //nolint:errcheck // only a handle
-	if err := p.complete(made, tell); err != nil {
-		return errors.Join(err, made.Delete()) // half a service is worse than none
+	if err = p.configure(made, tell); err == nil {
+		err = p.complete(tell)
 	}
-	for _, line := range p.left() {
-		tell(line)
+	if err != nil {
+		return errors.Join(err, made.Delete()) // half a service is worse than none
 	}
 	return nil
 }
 
-// complete does the rest once there is a service.
-func (p *windowsPlan) complete(made *mgr.Service, tell func(string)) error {
-	if err := p.configure(made, tell); err != nil {
-		return err
-	}
+// complete does the steps that can be repeated, once there is a service.
+func (p *windowsPlan) complete(tell func(string)) error {
 	tell("create the event source " + p.spec.Name)
 	if err := eventlog.InstallAsEventCreate(p.spec.Name, eventlog.Error|eventlog.Warning|eventlog.Info); err != nil && !eventSourceThere(p.spec.Name) {
 		return fmt.Errorf("create the event source: %w", err)
@@ -102,6 +100,9 @@ func (p *windowsPlan) complete(made *mgr.Service, tell func(string)) error {
 		if err := restrict(dir, sid, serviceSID(p.spec.Name)); err != nil {
 			return fmt.Errorf("access list of %s: %w", dir, err)
 		}
+	}
+	for _, line := range p.left() {
+		tell(line)
 	}
 	return p.checkProgram(tell) // last, since the program may be in one of the folders
 }

@@ -55,12 +55,11 @@ func PackageInstalled(ctx context.Context, s Spec, tell func(string)) error {
 func installNode(ctx context.Context, m *mgr.Mgr, s Spec, tell func(string)) error {
 	there, err := m.OpenService(s.Name)
 	if errors.Is(err, windows.ERROR_SERVICE_DOES_NOT_EXIST) {
-		s.Computer = computerAccount()
-		plan, err := windowsInstall(s, servicesSee)
+		plan, err := Host().Install(s)
 		if err != nil {
 			return err
 		}
-		if err := plan.install(m, tell); err != nil {
+		if err := Host().Carry(ctx, plan, tell); err != nil {
 			return err
 		}
 		return with(s.Name, func(made *mgr.Service) error {
@@ -226,6 +225,13 @@ const unset = "Not set up yet: scomconnector init writes its settings, scomconne
 
 // startsByHand keeps Windows from starting a service that has no settings. Start makes it start with the machine.
 func startsByHand(s *mgr.Service, byHand bool) error {
+	config, err := configOf(s)
+	if err != nil {
+		return fmt.Errorf("query when %s starts: %w", s.Name, err)
+	}
+	if config.StartType == mgr.StartDisabled || byHand && config.StartType == mgr.StartManual {
+		return nil // an operator's choice stays
+	}
 	how, says := uint32(mgr.StartAutomatic), description
 	if byHand {
 		how, says = mgr.StartManual, unset

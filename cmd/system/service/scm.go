@@ -15,6 +15,7 @@ type windowsPlan struct {
 	remove  bool
 	spec    Spec
 	account account
+	exists  bool // the service is kept as it is, since an operator may have changed it
 	// folders get an access list of SYSTEM, Administrators and the service's account, and nobody else.
 	folders []string
 }
@@ -28,14 +29,36 @@ const recoveryReset = 24 * time.Hour
 // preshutdown is how long Windows waits at its own shutdown, in which a node hands over.
 const preshutdown = StopLimit
 
+// registered is a service that Windows already has. The zero value is none.
+type registered struct {
+	account   string
+	program   string
+	arguments []string
+}
+
+// satisfies reports whether the service has the account and the arguments that s asks for. It may have further arguments.
+func (r registered) satisfies(s Spec) bool {
+	for _, asked := range s.arguments() {
+		if !slices.ContainsFunc(r.arguments, func(has string) bool { return strings.EqualFold(has, asked) }) {
+			return false
+		}
+	}
+	return s.Account == "" || strings.EqualFold(accountOf(s.Account, "").name, accountOf(r.account, "").name)
+}
+
 // windowsInstall returns the steps of an installation; sees: whether a service sees the drive of a path.
-func windowsInstall(s Spec, sees func(path string) bool) (*windowsPlan, error) {
+func windowsInstall(s Spec, old registered, sees func(path string) bool) (*windowsPlan, error) {
 	if err := validName(s.Name); err != nil {
 		return nil, err
 	}
-	s.Account = cmp.Or(s.Account, virtualAccounts+s.Name)
-	p := &windowsPlan{spec: s, account: accountOf(s.Account, s.Computer)}
-	if s.Password == "" && p.account.password {
+	exists := old.program != ""
+	if exists && !old.satisfies(s) {
+		return nil, fmt.Errorf("the service %s already exists, with the account %s and the arguments %s: to change these, uninstall it first",
+			s.Name, old.account, strings.Join(old.arguments, " "))
+	}
+	s.Account, s.Program = cmp.Or(old.account, s.Account, virtualAccounts+s.Name), cmp.Or(old.program, s.Program)
+	p := &windowsPlan{spec: s, account: accountOf(s.Account, s.Computer), exists: exists}
+	if s.Password == "" && p.account.password && !exists {
 		return nil, fmt.Errorf("the account %s needs its password: --password-file FILE", s.Account)
 	}
 	for _, path := range slices.Concat([]string{s.Program, s.NodeFile, s.ConfigFile, s.DataDir}, s.Writable, s.Shared, s.Read) {
@@ -88,9 +111,13 @@ func (p *windowsPlan) String() string {
 		fmt.Fprintf(&b, "stop the service %s\nremove it, and its event source\n", p.spec.Name)
 		return b.String()
 	}
-	fmt.Fprintf(&b, "create the service %s, started with the machine, delayed\n  runs      %s\n  under     %s\n", p.spec.Name, p.commandLine(), p.spec.Account)
-	fmt.Fprintf(&b, "  restarts  after a failure: %v, %v, then every %v; the count starts again after %v\n", restarts[0], restarts[1], restarts[2], recoveryReset)
-	fmt.Fprintf(&b, "  shutdown  Windows waits %v for it\n", preshutdown)
+	if p.exists {
+		fmt.Fprintln(&b, p.keeps())
+	} else {
+		fmt.Fprintf(&b, "create the service %s, started with the machine, delayed\n  runs      %s\n  under     %s\n", p.spec.Name, p.commandLine(), p.spec.Account)
+		fmt.Fprintf(&b, "  restarts  after a failure: %v, %v, then every %v; the count starts again after %v\n", restarts[0], restarts[1], restarts[2], recoveryReset)
+		fmt.Fprintf(&b, "  shutdown  Windows waits %v for it\n", preshutdown)
+	}
 	if p.account.grant {
 		fmt.Fprintf(&b, "let %s log on as a service\n", p.spec.Account)
 	}
@@ -102,6 +129,10 @@ func (p *windowsPlan) String() string {
 		b.WriteString(line + "\n")
 	}
 	return b.String()
+}
+
+func (p *windowsPlan) keeps() string {
+	return fmt.Sprintf("keep the service %s with its program %s, its account %s, its password and its start type", p.spec.Name, p.spec.Program, p.spec.Account)
 }
 
 // left are the things that an administrator has to do.

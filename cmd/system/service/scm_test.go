@@ -31,7 +31,7 @@ func onWindows() Spec {
 func everywhere(string) bool { return true }
 
 func TestThePlanForWindows(t *testing.T) {
-	p, err := windowsInstall(onWindows(), everywhere)
+	p, err := windowsInstall(onWindows(), registered{}, everywhere)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,11 +64,11 @@ func TestAccountsWithAPasswordNeedIt(t *testing.T) {
 	} {
 		s := onWindows()
 		s.Account = account
-		if _, err := windowsInstall(s, everywhere); (err != nil) != needs {
+		if _, err := windowsInstall(s, registered{}, everywhere); (err != nil) != needs {
 			t.Errorf("%s: got %v, want an error: %v", account, err, needs)
 		}
 		s.Password = "secret"
-		if p, err := windowsInstall(s, everywhere); err != nil || strings.Contains(p.String(), "secret") {
+		if p, err := windowsInstall(s, registered{}, everywhere); err != nil || strings.Contains(p.String(), "secret") {
 			t.Errorf("%s: %v, or the plan shows the password", account, err)
 		}
 	}
@@ -79,7 +79,7 @@ func TestThePlanSaysWhoGetsTheRightToLogOn(t *testing.T) {
 	for account, granted := range map[string]bool{`CONTOSO\svc-moog`: true, `NT SERVICE\scomconnector`: false} {
 		s := onWindows()
 		s.Account, s.Password = account, "secret"
-		p, err := windowsInstall(s, everywhere)
+		p, err := windowsInstall(s, registered{}, everywhere)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -118,7 +118,7 @@ func TestAShareIsOpenedToAnAccountThatItsServerKnows(t *testing.T) {
 	} {
 		s := onWindows()
 		s.Account, s.Computer, s.Shared = c.account, c.computer, []string{`\\files\claims`}
-		p, err := windowsInstall(s, everywhere)
+		p, err := windowsInstall(s, registered{}, everywhere)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -137,11 +137,11 @@ func TestAMappedDriveIsRefused(t *testing.T) {
 	} {
 		s := onWindows()
 		change(&s)
-		if _, err := windowsInstall(s, sees); !errors.Is(err, ErrPlace) || !strings.Contains(err.Error(), `name the share itself, \\SERVER\SHARE`) {
+		if _, err := windowsInstall(s, registered{}, sees); !errors.Is(err, ErrPlace) || !strings.Contains(err.Error(), `name the share itself, \\SERVER\SHARE`) {
 			t.Errorf("%s: got %v", what, err)
 		}
 	}
-	if _, err := windowsInstall(onWindows(), sees); err != nil {
+	if _, err := windowsInstall(onWindows(), registered{}, sees); err != nil {
 		t.Error(err)
 	}
 }
@@ -175,10 +175,48 @@ func TestAnEndThatNobodyOrderedIsAFailure(t *testing.T) {
 	}
 }
 
+func TestARepeatedInstallKeepsTheServiceAndSetsTheAccessLists(t *testing.T) {
+	s := onWindows()
+	s.DataDir = `D:\scomdata`
+	for _, account := range []string{`CONTOSO\gmsa$`, `CONTOSO\has-a-password`, "LocalSystem"} {
+		old := registered{account: account, program: `D:\tools\scomconnector.exe`, arguments: append(s.arguments(), "--config", `D:\settings.json`)}
+		p, err := windowsInstall(s, old, everywhere)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []string{"keep the service scomconnector with its program " + old.program, account + " into " + s.Home, account + " into " + s.DataDir} {
+			if got := p.String(); !strings.Contains(got, want) || strings.Contains(got, "create the service") {
+				t.Errorf("got\n%swant %q, and no new service", got, want)
+			}
+		}
+	}
+}
+
+func TestARepeatedInstallRefusesFlagsThatItWouldIgnore(t *testing.T) {
+	for name, c := range map[string]struct {
+		change  func(*Spec)
+		refused bool
+	}{
+		"the account by another name": {func(s *Spec) { s.Account = `NT AUTHORITY\SYSTEM` }, false},
+		"node.json in capitals":       {func(s *Spec) { s.NodeFile = strings.ToUpper(s.NodeFile) }, false},
+		"another account":             {func(s *Spec) { s.Account = `CONTOSO\gmsa$` }, true},
+		"another node":                {func(s *Spec) { s.NodeFile = `D:\other\node.json` }, true},
+		"other settings":              {func(s *Spec) { s.ConfigFile = `D:\settings.json` }, true},
+		"a gateway":                   {func(s *Spec) { s.Arguments = []string{"gateway"} }, true},
+	} {
+		s := onWindows()
+		old := registered{account: "LocalSystem", program: s.Program, arguments: s.arguments()}
+		c.change(&s)
+		if _, err := windowsInstall(s, old, everywhere); (err != nil) != c.refused {
+			t.Errorf("%s: got %v, want an error: %v", name, err, c.refused)
+		}
+	}
+}
+
 func TestAWholeDriveIsNotTaken(t *testing.T) {
 	s := onWindows()
 	s.DataDir = `D:\`
-	if _, err := windowsInstall(s, everywhere); err == nil || !strings.Contains(err.Error(), "whole drive") {
+	if _, err := windowsInstall(s, registered{}, everywhere); err == nil || !strings.Contains(err.Error(), "whole drive") {
 		t.Errorf("got %v", err)
 	}
 }

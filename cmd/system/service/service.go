@@ -88,9 +88,6 @@ var ErrName = errors.New("not a valid name for a service")
 // ErrPackaged: a package has brought the service, so another program must not replace it.
 var ErrPackaged = errors.New("a package has installed scomconnector on this machine, and keeps its program and service up to date")
 
-// ErrThere: Windows has a service of this name already.
-var ErrThere = errors.New("already exists")
-
 // ErrPlace: a service cannot have its files there.
 var ErrPlace = errors.New("not a valid place for a service's files")
 

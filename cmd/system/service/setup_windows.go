@@ -1,9 +1,10 @@
 package service
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/windows"
 	"golang.org/x/sys/windows/svc/mgr"
@@ -18,20 +19,25 @@ func Available() error {
 	return m.Disconnect()
 }
 
-// NodeFileOf is the node.json in the named service's command line; empty: none.
-func NodeFileOf(name string) string {
+// registeredAs returns the named service. Only an administrator finds it.
+func registeredAs(name string) registered {
 	m, err := connect()
 	if err != nil {
-		return ""
+		return registered{}
 	}
 	defer m.Disconnect() //nolint:errcheck // only a handle
-	s, err := m.OpenService(name)
-	if err != nil {
-		return ""
+	command, account := startOf(m, name)
+	program, rest := cutProgram(command)
+	if program == "" {
+		return registered{}
 	}
-	defer s.Close() //nolint:errcheck // only a handle
-	command, _ := commandOf(s)
-	words, _ := windows.DecomposeCommandLine(command)
+	arguments, _ := windows.DecomposeCommandLine(strings.TrimSpace(rest)) // fails only at a NUL
+	return registered{account: cmp.Or(account, "LocalSystem"), program: program, arguments: arguments}
+}
+
+// NodeFileOf is the node.json in the named service's command line; empty: none.
+func NodeFileOf(name string) string {
+	words := registeredAs(name).arguments
 	if i := slices.Index(words, "--node"); i >= 0 && i+1 < len(words) {
 		return words[i+1]
 	}
@@ -40,17 +46,7 @@ func NodeFileOf(name string) string {
 
 // Protect lets only SYSTEM, Administrators and the account of the named service into a file or folder. The service need not exist yet.
 func Protect(name, file string) error {
-	a := accountOf(virtualAccounts+name, "")
-	err := with(name, func(s *mgr.Service) error {
-		config, err := configOf(s)
-		if err == nil {
-			a = accountOf(windows.UTF16PtrToString(config.ServiceStartName), "")
-		}
-		return err
-	})
-	if err != nil && !errors.Is(err, windows.ERROR_SERVICE_DOES_NOT_EXIST) {
-		return err
-	}
+	a := accountOf(cmp.Or(registeredAs(name).account, virtualAccounts+name), "")
 	if a.sid == "" {
 		found, err := lookUp(a.name)
 		if err != nil {
