@@ -27,8 +27,9 @@ type setup struct {
 	force  bool
 	asJSON *bool
 
-	t    terminal // its out is standard error with --json
-	name string   // of the service
+	t         terminal // its out is standard error with --json
+	name      string   // of the service
+	postponed bool     // the service starts with the machine only after its first start
 	install.Folder
 }
 
@@ -106,6 +107,7 @@ func (s *setup) installService(node *settings.Node) error {
 	if err := installNodeService(ctx, s.name, node.Path); err != nil || install.HasRun(node.DataDir) {
 		return err
 	}
+	s.postponed = true
 	return service.Postpone(ctx, s.name)
 }
 
@@ -180,6 +182,9 @@ func (s *setup) start() error {
 	err := service.Host().Start(ctx, s.name)
 	if err == nil {
 		return nil
+	}
+	if s.postponed { // on Windows, the attempt has ended that
+		err = errors.Join(err, service.Postpone(ctx, s.name))
 	}
 	if errors.Is(err, service.ErrLogon) || service.Host().Stop(ctx, s.name) != nil {
 		return serviceHint(err)

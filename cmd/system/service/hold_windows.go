@@ -15,7 +15,7 @@ import (
 // Hold runs f under what has started this process. Under the service control manager the context ends when the service is to stop,
 // or the machine to shut down.
 func Hold(f func(ctx context.Context, s Starter) error) error {
-	h := &held{run: f, states: make(chan svc.Status, 4)}
+	h := &held{run: f, reason: svc.DynamicStartReason, exit: os.Exit, states: make(chan svc.Status, 4)}
 	err := svc.Run("", h) // the name matters only where services share a process
 	// That is how Windows tells a person's process from a service. Package svc's own way looks for the session of services, which
 	// has another number in a container.
@@ -39,6 +39,8 @@ func inBackground() bool {
 type held struct {
 	Nobody
 	run    func(ctx context.Context, s Starter) error
+	reason func() (svc.StartReason, error)
+	exit   func(code int)
 	states chan svc.Status
 }
 
@@ -55,6 +57,9 @@ func (h *held) Execute(args []string, orders <-chan svc.ChangeRequest, changes c
 	name := DefaultName
 	if len(args) > 0 {
 		name = args[0]
+	}
+	if h.staysStopped(name) {
+		return false, 0
 	}
 	ended := make(chan error, 1)
 	go func() {
@@ -80,7 +85,7 @@ func (h *held) Execute(args []string, orders <-chan svc.ChangeRequest, changes c
 			if failed {
 				// The recovery actions apply to a service that reports its end with an error only after the next start of Windows
 				// (SERVICE_FAILURE_ACTIONS_FLAG). To a process that ends without a report they always apply.
-				os.Exit(1)
+				h.exit(1)
 			}
 			return false, 0
 		}

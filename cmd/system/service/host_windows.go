@@ -183,7 +183,7 @@ func (p *windowsPlan) uninstall(ctx context.Context, m *mgr.Mgr, tell func(strin
 	}
 	defer s.Close() //nolint:errcheck // only a handle
 	tell("stop the service " + p.spec.Name)
-	if err := stop(ctx, s); err != nil {
+	if err := stop(ctx, s.Name, s); err != nil {
 		return err
 	}
 	tell("remove it, and its event source")
@@ -204,6 +204,7 @@ func (scm) Start(ctx context.Context, name string) error {
 				return err
 			}
 		}
+		clearStopMark(name) // a queued restart may overtake this start
 		err := s.Start()
 		if errors.Is(err, windows.ERROR_SERVICE_LOGON_FAILED) {
 			return fmt.Errorf("start %s: %w", name, ErrLogon)
@@ -211,13 +212,13 @@ func (scm) Start(ctx context.Context, name string) error {
 		if err != nil && !errors.Is(err, windows.ERROR_SERVICE_ALREADY_RUNNING) {
 			return fmt.Errorf("start %s: %w", name, err)
 		}
-		return reach(ctx, s, svc.Running)
+		return reach(ctx, name, s, svc.Running)
 	})
 }
 
 // Stop implements System.
 func (scm) Stop(ctx context.Context, name string) error {
-	return with(name, func(s *mgr.Service) error { return stop(ctx, s) })
+	return with(name, func(s *mgr.Service) error { return keepStopped(ctx, name, s) })
 }
 
 // Running implements System.
@@ -244,30 +245,45 @@ func with(name string, f func(*mgr.Service) error) error {
 	return f(s)
 }
 
-func stop(ctx context.Context, s *mgr.Service) error {
-	if _, err := s.Control(svc.Stop); errors.Is(err, windows.ERROR_SERVICE_NOT_ACTIVE) {
-		return nil
-	} else if err != nil {
-		return fmt.Errorf("stop %s: %w", s.Name, err)
+// controlled is the part of mgr.Service that stops a service.
+type controlled interface {
+	Control(svc.Cmd) (svc.Status, error)
+	Query() (svc.Status, error)
+}
+
+const stateInterval = 200 * time.Millisecond
+
+// stop also waits for a service that is starting or stopping, which accepts no order.
+func stop(ctx context.Context, name string, s controlled) error {
+	for {
+		now, err := s.Control(svc.Stop)
+		pending := now.State == svc.StartPending || now.State == svc.StopPending
+		switch {
+		case err == nil:
+			return reach(ctx, name, s, svc.Stopped)
+		case now.State == svc.Stopped, errors.Is(err, windows.ERROR_SERVICE_NOT_ACTIVE):
+			return nil
+		case !pending || !retry.Sleep(ctx, stateInterval):
+			return fmt.Errorf("stop %s: %w", name, err)
+		}
 	}
-	return reach(ctx, s, svc.Stopped)
 }
 
 // reach waits for a state. A service that falls back to stopped will not come up any more.
-func reach(ctx context.Context, s *mgr.Service, want svc.State) error {
+func reach(ctx context.Context, name string, s controlled, want svc.State) error {
 	for {
 		now, err := s.Query()
 		if err != nil {
-			return fmt.Errorf("query the state of %s: %w", s.Name, err)
+			return fmt.Errorf("query the state of %s: %w", name, err)
 		}
 		switch {
 		case now.State == want:
 			return nil
 		case want == svc.Running && now.State == svc.Stopped:
-			return fmt.Errorf("%s exited at once: its log, and the event log Application, say why", s.Name)
+			return fmt.Errorf("%s exited at once: its log, and the event log Application, say why", name)
 		}
-		if !retry.Sleep(ctx, 200*time.Millisecond) {
-			return fmt.Errorf("%s is not there yet: %w", s.Name, ctx.Err())
+		if !retry.Sleep(ctx, stateInterval) {
+			return fmt.Errorf("%s is not there yet: %w", name, ctx.Err())
 		}
 	}
 }

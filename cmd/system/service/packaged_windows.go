@@ -88,7 +88,7 @@ func replaceProgram(ctx context.Context, there *mgr.Service, s Spec, tell func(s
 	runs := wasRunning(s, s.Name) || now.State != svc.Stopped
 	if command := withProgram(was, s.Program); command != was {
 		tell("the service now runs " + command)
-		if err := stop(ctx, there); err != nil {
+		if err := stop(ctx, there.Name, there); err != nil {
 			return err
 		}
 		line, err := windows.UTF16PtrFromString(command)
@@ -121,7 +121,7 @@ func startAgain(ctx context.Context, there *mgr.Service, s Spec, tell func(strin
 	if err := there.Start(); err != nil && !errors.Is(err, windows.ERROR_SERVICE_ALREADY_RUNNING) {
 		return fmt.Errorf("start %s: %w", there.Name, err)
 	}
-	if err := reach(ctx, there, svc.Running); err != nil {
+	if err := reach(ctx, there.Name, there, svc.Running); err != nil {
 		return err
 	}
 	_ = os.Remove(restartMark(s, there.Name)) // if it stays, it expires
@@ -152,7 +152,7 @@ func pause(ctx context.Context, there *mgr.Service, s Spec) error {
 			_ = windows.CloseHandle(process)
 		}()
 	}
-	return stop(ctx, there)
+	return stop(ctx, there.Name, there)
 }
 
 // eachOther calls f for the services besides the node's that run the package's program: gateways, and nodes with other names.
