@@ -183,7 +183,9 @@ func (s *setup) start() error {
 	if err == nil {
 		return nil
 	}
-	if s.postponed { // on Windows, the attempt has ended that
+	ctx, cancel = context.WithTimeout(context.Background(), service.StopLimit) // the start may have used all of its time
+	defer cancel()
+	if s.postponed { // on Windows, Start has already made the service automatic
 		err = errors.Join(err, service.Postpone(ctx, s.name))
 	}
 	if errors.Is(err, service.ErrLogon) || service.Host().Stop(ctx, s.name) != nil {
