@@ -26,7 +26,7 @@ scomconnector gateway.`,
 			name: "install", about: "installs the service and does not start it; node.json says which folders and ports it needs. On Linux: the program in " +
 				"/usr/local/bin, an account and folders of its own, and a hardened systemd unit; run it again after an upgrade. On Windows: a service with " +
 				"delayed start, restart after failures and an event source; only SYSTEM, Administrators and the service's account can read the node's " +
-				"folders; the firewall rule that you need is printed",
+				"folders; the firewall rule that you need is printed; run it again after a change of DataDir",
 			flags: installFlags,
 		},
 		{name: "uninstall", about: "stops and removes the service; settings and data stay", flags: func(fs *flag.FlagSet) action {
