@@ -45,6 +45,16 @@ func (w *wine) putOpen(name string) {
 	}
 }
 
+// secondDrive makes the drive S, and returns its name for path.
+func (w *wine) secondDrive() string {
+	w.t.Helper()
+	const name = "../drive_s"
+	if err := errors.Join(os.Mkdir(w.path(name), 0o700), os.Symlink(name, filepath.Join(w.dir, "dosdevices", "s:"))); err != nil {
+		w.t.Fatal(err)
+	}
+	return name
+}
+
 func TestAccessListsAndNamesUnderWine(t *testing.T) {
 	rig.Long(t)
 	w := newWine(t)
@@ -122,4 +132,15 @@ func (w *wine) ownsTheNodesFolder() {
 	w.wantClosed("nodes/primary")
 	w.wantOpen("open")
 	w.wantOpen("open/other")
+
+	// A repeated install keeps the account without its password, and the service even after a failure.
+	dataDir := w.secondDrive() + "/data"
+	w.putOpen(dataDir + "/open")
+	(&rig.Plant{T: w.t}).Edit(w.path("nodes/primary/node.json"), `"DataDir": "data"`, `"DataDir": "S:/data"`)
+	os.Link(w.path(dataDir+"/open"), w.path(dataDir+"/hard"))
+	refuses(`data\hard: it is a hard link`)
+	os.Remove(w.path(dataDir + "/hard"))
+	w.do(install...)
+	w.wantClosed(dataDir)
+	w.wantService("ObjectName", `.\`+user)
 }

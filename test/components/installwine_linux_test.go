@@ -1,6 +1,7 @@
 package components
 
 import (
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -38,9 +39,24 @@ func TestANodeIsInstalledAndRebuiltUnderWine(t *testing.T) {
 	}
 	// Wine keeps only the entries of SYSTEM, the owner and Everyone, so doctor would find the files closed to any other account.
 	w.do(program, "service", "uninstall")
-	w.do(program, "service", "install", "--account", "LocalSystem")
+	w.build("service.exe", "scomconnector/cmd/scomconnector")
+	w.do(`C:\service.exe`, "service", "install", "--account", "LocalSystem")
 	p.Put(p.Path("password"), scomtest.DefaultAccount.Password+"\r\n")
+
+	// The next run finds a DataDir on another drive, and fails to start. It lacks the program, since Wine would not notice an exit.
+	os.Remove(w.path("service.exe"))
+	dataDir := w.secondDrive() + "/data"
+	w.putOpen(dataDir + "/logs/open")
+	p.Edit(p.Path("ProgramData", "scomconnector", "node.json"), `"DataDir": "data"`, `"DataDir": "S:/data"`)
+	if said, err := w.try(install...); err == nil || !strings.Contains(said, "the service has been stopped now") {
+		t.Fatalf("with a start that fails: %v\n%s", err, said)
+	}
+	w.wantClosed(dataDir + "/logs/open")
+	w.wantService("Start", manual)
+	w.build("service.exe", "scomconnector/cmd/scomconnector")
 	w.do(install...)
+	w.wantService("Start", automatic)
+	w.wantService("ObjectName", "LocalSystem")
 	p.Group.Raise(rig.AlertOf("installed"))
 	p.AwaitAll(time.Minute)
 
@@ -48,10 +64,23 @@ func TestANodeIsInstalledAndRebuiltUnderWine(t *testing.T) {
 	w.do(program, "backup", `C:\primary.backup`, "--passphrase-file", `C:\passphrase`)
 	w.wantClosed("setup", "primary.backup", "ProgramData/scomconnector/secret.key")
 	w.do(program, "service", "stop")
-	if err := os.RemoveAll(p.Path("ProgramData", "scomconnector")); err != nil {
+	if err := errors.Join(os.RemoveAll(p.Path("ProgramData", "scomconnector")), os.RemoveAll(w.path(dataDir))); err != nil {
 		t.Fatal(err)
 	}
-	w.do(program, "join", `C:\primary.backup`, "--passphrase-file", `C:\passphrase`)
+	// The start type that an operator has chosen stays. Wine's sc.exe cannot change it, so the service is created again.
+	joinWith := func(startType string) (string, error) {
+		w.do(program, "service", "uninstall")
+		w.do("sc.exe", "create", "scomconnector", "start=", startType, "binPath=", program+` run --node C:\ProgramData\scomconnector\node.json`)
+		return w.try(program, "join", `C:\primary.backup`, "--passphrase-file", `C:\passphrase`)
+	}
+	if said, err := joinWith("disabled"); err == nil {
+		t.Fatalf("join starts a disabled service:\n%s", said)
+	}
+	w.wantService("Start", disabled)
+	if said, err := joinWith("demand"); err != nil {
+		t.Fatalf("%v\n%s", err, said)
+	}
+	w.wantService("Start", manual)
 	p.Group.Raise(rig.AlertOf("rebuilt"))
 	p.AwaitAll(time.Minute)
 }

@@ -45,13 +45,7 @@ func TestTheMSIUnderWine(t *testing.T) {
 	this := w.msiOf("this", "../..", "1798200000", "-program", program)
 	next := w.msiOf("next", "../..", "1798300000", "-program", other)
 
-	const installed, service = `C:\Program Files\scomconnector\scomconnector.exe`, `HKLM\System\CurrentControlSet\Services\scomconnector`
-	starts := func(how string) {
-		t.Helper()
-		if said := w.do("reg", "query", service, "/v", "Start"); !strings.Contains(said, how) {
-			t.Errorf("want a start of kind %s, got %s", how, said)
-		}
-	}
+	const installed = `C:\Program Files\scomconnector\scomconnector.exe`
 	windows := func(build string) {
 		w.do("reg", "add", `HKLM\SOFTWARE\Microsoft\Windows NT\CurrentVersion`, "/v", "CurrentBuildNumber", "/d", build, "/f")
 	}
@@ -62,7 +56,7 @@ func TestTheMSIUnderWine(t *testing.T) {
 	}
 	windows(server2016)
 	w.do("msiexec", "/i", this, "/qn")
-	starts("0x3") // by hand
+	w.wantService("Start", manual)
 	if said := w.do("reg", "query", `HKLM\System\CurrentControlSet\Control\Session Manager\Environment`, "/v", "PATH"); !strings.Contains(said, `;C:\Program Files\scomconnector\`) {
 		t.Errorf("the program is not in the PATH: %s", said)
 	}
@@ -74,6 +68,11 @@ func TestTheMSIUnderWine(t *testing.T) {
 	if out, err := exec.Command("cp", "-r", p.Procs[0].Dir+"/.", home).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	dataDir := w.secondDrive() + "/data"
+	if err := os.Rename(filepath.Join(home, "data"), w.path(dataDir)); err != nil {
+		t.Fatal(err)
+	}
+	p.Edit(settings, `"DataDir": "data"`, `"DataDir": "S:/data"`)
 	before := p.Read(settings)
 	w.awaitStart(installed)
 	p.Put(filepath.Join(drive, "second", "Microsoft.EnterpriseManagement.OperationsManager.dll"), "") // nobody logs on to the gateway
@@ -98,7 +97,7 @@ func TestTheMSIUnderWine(t *testing.T) {
 		is("scomconnector", "RUNNING")
 		is("gateway", "RUNNING")
 		is("resting", "STOPPED")
-		starts("0x2") // with the machine
+		w.wantService("Start", automatic)
 		log := p.Read(filepath.Join(drive, "ProgramData", "scomconnector-gateway", "logs", "gateway.log"))
 		if bytes.Count(log, []byte("gateway stopped")) != restarts {
 			t.Errorf("want %d restarts of the gateway, got\n%s", restarts, log)
@@ -111,7 +110,12 @@ func TestTheMSIUnderWine(t *testing.T) {
 	if err := errors.Join(os.Rename(inUse, aside), os.WriteFile(inUse, p.Read(aside), 0o755)); err != nil {
 		t.Fatal(err)
 	}
+	w.putOpen(dataDir + "/open")
 	upgrade(this, "this", 1)
+	w.wantClosed(dataDir + "/open")
+	if err := os.Link(w.path(dataDir+"/open"), w.path(dataDir+"/hard")); err != nil { // stops service install, but no upgrade
+		t.Fatal(err)
+	}
 	upgrade(next, "next", 2)
 
 	w.do("msiexec", "/x", next, "/qn")

@@ -118,6 +118,19 @@ func (w *wine) awaitStart(program string, flags ...string) (said string) {
 	return said
 }
 
+const serviceKey = `HKLM\System\CurrentControlSet\Services\scomconnector`
+
+// Values of a service's Start in the registry.
+const automatic, manual, disabled = "0x2", "0x3", "0x4"
+
+// wantService checks a value of the service in the registry.
+func (w *wine) wantService(value, want string) {
+	w.t.Helper()
+	if said := w.do("reg", "query", serviceKey, "/v", value); !strings.Contains(said, want) {
+		w.t.Errorf("got %s, want %s", said, want)
+	}
+}
+
 // build makes a program for Windows in drive C.
 func (w *wine) build(name, source string) {
 	w.t.Helper()
@@ -183,9 +196,26 @@ func TestTheWindowsServiceUnderWine(t *testing.T) {
 	if err != nil || !strings.Contains(string(log), "node stopped") {
 		t.Errorf("the service's log: %v\n%s", err, log)
 	}
+
+	// Any start but a queued restart clears the mark of service stop. A DataDir that the service creates is closed to others.
+	w.do("reg", "query", serviceKey+`\Stopped`)
+	p.Edit(filepath.Join(node.Dir, "node.json"), `"DataDir": "data"`, `"DataDir": "C:/moved"`)
+	w.do("sc.exe", "start", "scomconnector")
+	rig.Await(t, "the service runs", time.Minute, func() bool { return strings.Contains(w.do("sc.exe", "query", "scomconnector"), "RUNNING") })
+	if said, err := w.try("reg", "query", serviceKey+`\Stopped`); err == nil {
+		t.Errorf("the mark outlasts a start: %s", said)
+	}
+	if info, err := os.Stat(w.path("moved")); err != nil || info.Mode().Perm()&0o007 != 0 {
+		t.Errorf("the new DataDir is open to others: %v", err)
+	}
 	if said := w.do(`C:\scomconnector.exe`, "service", "uninstall"); !strings.Contains(said, "Removed.") {
 		t.Errorf("service uninstall: %s", said)
 	}
+}
+
+func TestQueuedRestartsUnderWine(t *testing.T) {
+	rig.Long(t)
+	newWine(t).passes("cmd/system/service", "Restart")
 }
 
 // changesTheSettings reloads, edits and checks the settings of the running service.
@@ -193,11 +223,18 @@ func (w *wine) changesTheSettings(p *rig.Plant, node string) {
 	w.t.Helper()
 	file := filepath.Join(p.Procs[0].Dir, "SCOMConnectorConfig.json")
 	p.Edit(file, `"test"`, `"reloaded"`)
-	p.Put(filepath.Join(w.dir, "drive_c", "new text.json"), strings.Replace(string(p.Read(file)), "reloaded", "edited", 1))
-	w.env = append(w.env, "VISUAL=", `EDITOR=cmd.exe /c copy /y "C:\new text.json"`)
+	p.Put(filepath.Join(w.dir, "drive_c", "new text.json"), strings.NewReplacer("reloaded", "edited", "\n", "\r\n").Replace(string(p.Read(file))))
+	p.Put(w.path("editor.cmd"), "copy /y %2 C:\\draft.json\r\ncopy /y %1 %2\r\n")
+	w.env = append(w.env, "VISUAL=", `EDITOR=cmd.exe /c C:\editor.cmd "C:\new text.json"`)
 	for _, c := range [][2]string{{"config reload", "Version 2 is in use"}, {"config edit --yes", "Version 3 is in use"}, {"check", "(version 3), which equal"}} {
 		if said := w.do(slices.Concat([]string{`C:\scomconnector.exe`}, strings.Fields(c[0]), []string{"--node", node})...); !strings.Contains(said, c[1]) {
 			w.t.Errorf("%s: %s", c[0], said)
 		}
+	}
+	if draft := string(p.Read(w.path("draft.json"))); strings.Count(draft, "\r\n") != max(1, strings.Count(draft, "\n")) {
+		w.t.Errorf("not all lines of the draft end with CRLF: %q", draft)
+	}
+	if stored := string(p.Read(file)); !strings.Contains(stored, "edited") || strings.Contains(stored, "\r") {
+		w.t.Errorf("want the edit with the former line ends, got %q", stored)
 	}
 }
