@@ -49,7 +49,7 @@ const (
 	CauseGroups       Cause = "groups"         // it does not know groups, and would show all alerts
 	CauseUnknownGroup Cause = "unknown group"  // it has no group of that name or id, or several
 	CauseRows         Cause = "rows"           // none of its rows can be read
-	CauseNoSearch     Cause = "no search"      // it understands no form of dates in queries, or of ids
+	CauseNoSearch     Cause = "no search"      // it understands no form of dates in queries
 	CauseNoEvents     Cause = "no events"      // it is a web console, and only SCOM's SDK has events
 	CauseTimes        Cause = "times"          // the times in its rows are not UTC
 	CauseDates        Cause = "dates"          // it takes dates in questions for local ones

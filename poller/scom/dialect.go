@@ -54,36 +54,12 @@ func (u *querier) query(ctx context.Context, q alert.Query, row func(alert.Row) 
 	return u.ask(ctx, rest.Criteria(q, u.dates), q, row)
 }
 
-// byIDs asks for the alerts q.IDs that also meet the criteria in and. Microsoft documents a list of ids only for the SDK. A console that
-// found nothing by it would make all alerts seem deleted, so a comparison with each id is tried too, until one form has shown an alert.
+// byIDs asks for the alerts q.IDs that also meet the criteria in and.
 func (u *querier) byIDs(ctx context.Context, q alert.Query, and string, row func(alert.Row) error) (alert.Answer, error) {
 	if len(q.IDs) > alert.MaxQueryIDs {
 		return alert.Answer{}, rest.Failf(alert.CauseQuery, "query for %d ids: the limit is %d", len(q.IDs), alert.MaxQueryIDs)
 	}
-	known := rest.IDForm(u.session.ids.Load())
-	shown := false
-	ask := func(form rest.IDForm) (alert.Answer, error) {
-		return u.ask(ctx, rest.IDCriteria(q.IDs, form, and), q, func(r alert.Row) error {
-			shown = true
-			u.session.ids.Store(int32(form))
-			return row(r)
-		})
-	}
-	if known != 0 || u.session.sdk != "" {
-		return ask(max(known, rest.IDList))
-	}
-	answer, err := ask(rest.IDList)
-	if shown || !rest.Rejected(err) && (err != nil || q.IDs[0].IsZero() && len(q.IDs) == 1) {
-		return answer, err
-	}
-	second, otherErr := ask(rest.EachID)
-	switch {
-	case otherErr == nil && err != nil:
-		u.session.ids.Store(int32(rest.EachID))
-	case rest.Rejected(otherErr) && !shown:
-		return answer, err
-	}
-	return second, otherErr
+	return u.ask(ctx, rest.IDCriteria(q.IDs, and), q, row)
 }
 
 // ask sends criteria, with q's group and deadline, and reads the rows to the answer's end.

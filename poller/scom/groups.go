@@ -212,7 +212,7 @@ func (u *querier) testGroups(ctx context.Context) error {
 		if err != nil || len(found.alerts) == 0 {
 			return err
 		}
-		criteria := rest.IDCriteria([]alert.ID{found.alerts[0].id}, rest.EachID, "")
+		criteria := rest.IDCriteria([]alert.ID{found.alerts[0].id}, "")
 		answer, err := u.ask(ctx, criteria, alert.Query{Group: noGroup}, skipRow)
 		if err != nil && !u.rejectsOnlyThat(ctx, err) {
 			return err

@@ -26,10 +26,7 @@ type session struct {
 	role       string   // what it may do, as SCOM names that
 	sdk        string   // the version of SCOM's SDK behind a gateway; empty: it is a web console
 
-	doubted atomic.Bool  // a new log-on may help
-	ids     atomic.Int32 // the rest.IDForm that is known to work; zero: none yet
-	// selectsByRule: the console is known not to ignore a rule in criteria.
-	selectsByRule atomic.Bool
+	doubted atomic.Bool // a new log-on may help
 	// readOnly: a change was forbidden right after this log-on, so another log-on does not help.
 	readOnly atomic.Bool
 	// lacks are the paths that this server is known not to have. What one console lacks another may
@@ -102,7 +99,6 @@ func (c *console) doubtUnlessGateway(s *session, a response) {
 // each further question may fail.
 func (s *session) inherit(old *session) {
 	test := old.lastTest()
-	s.ids.Store(old.ids.Load())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if slices.Equal(s.offered, old.offered) {

@@ -116,7 +116,6 @@ type tester struct {
 	querier
 	slow    bool
 	suspect alert.ID
-	absent  bool // SCOM did not find the last sample by its id
 	// despite is the result if no form finds the first sample, and that seems to be an odd row; nil: it does not.
 	despite *consoleTest
 }
@@ -134,10 +133,8 @@ func (t *tester) run(ctx context.Context) (consoleTest, error) {
 		switch {
 		case f != nil && f.Cause == alert.CauseDates:
 			shifted = cmp.Or(shifted, err)
-		case errors.Is(err, errNotFound), rest.Rejected(err) && t.rejects(ctx, rest.Criteria(alert.Query{From: alert.MillisOf(time.Now())}, form)):
+		case errors.Is(err, errNotFound), rest.Rejected(err) && t.rejectsDates(ctx):
 			misunderstood = cmp.Or(misunderstood, err)
-		case rest.Rejected(err) && t.rejects(ctx, rest.IDCriteria([]alert.ID{{}}, rest.EachID, "")):
-			return result, verdict(alert.CauseNoSearch, "cannot be queried by id", "it rejects queries for an alert's id, and is not used: %v", err)
 		case err == nil && !result.proven && (shifted != nil || t.despite != nil): // this form has found no alert, unlike one before
 		default:
 			return result, err
@@ -153,8 +150,9 @@ func (t *tester) run(ctx context.Context) (consoleTest, error) {
 		"it understands no form of dates in queries, and is not used: %v", misunderstood)
 }
 
-// rejects reports whether the console rejects these criteria. It asks for no alert, so that a row which SCOM cannot show is not the reason.
-func (t *tester) rejects(ctx context.Context, criteria string) bool {
+// rejectsDates reports whether the console rejects the present form. It asks for no alert, so that a row which SCOM cannot show is not the reason.
+func (t *tester) rejectsDates(ctx context.Context) bool {
+	criteria := rest.Criteria(alert.Query{From: alert.MillisOf(time.Now())}, t.dates)
 	_, err := t.ask(ctx, rest.NoAlerts+" AND "+criteria, alert.Query{}, skipRow)
 	return t.rejectsOnlyThat(ctx, err)
 }
@@ -175,9 +173,6 @@ func (t *tester) tryForm(ctx context.Context) (consoleTest, error) {
 		if result, done, err := t.compare(ctx, found.alerts); done {
 			return result, err
 		}
-	}
-	if t.absent {
-		return consoleTest{}, verdict(alert.CauseNoSearch, "cannot be queried by id", "it does not find its alerts by their ids, and is not used")
 	}
 	return consoleTest{}, rest.Failf(alert.CauseAnswer, "the times in its rows could not be tested: the alerts change too fast; retrying at the next poll")
 }
@@ -233,7 +228,6 @@ func (t *tester) compare(ctx context.Context, samples []sample) (result consoleT
 		if err != nil {
 			return result, true, err
 		}
-		t.absent = len(again.alerts) == 0
 		if !slices.Contains(again.alerts, one) {
 			continue
 		}
@@ -275,7 +269,7 @@ func (t *tester) shiftOf(ctx context.Context, one sample) (shift time.Duration, 
 
 // modified asks SCOM whether the alert was last modified within [from, to); a zero bound is none.
 func (t *tester) modified(ctx context.Context, id alert.ID, from, to alert.Millis) (bool, error) {
-	criteria := rest.IDCriteria([]alert.ID{id}, rest.EachID, rest.Criteria(alert.Query{From: from, To: to}, t.dates))
+	criteria := rest.IDCriteria([]alert.ID{id}, rest.Criteria(alert.Query{From: from, To: to}, t.dates))
 	answer, err := t.ask(ctx, criteria, alert.Query{Slow: t.slow}, skipRow)
 	return answer.Rows > 0, err
 }

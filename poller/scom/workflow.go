@@ -72,7 +72,7 @@ type lookUp struct {
 	cache     *workflowCache
 	knowledge bool
 	begun     map[alert.ID]bool // rules
-	noSifting bool              // a query has failed, or has missed an alert
+	noSifting bool              // a search by rule has failed
 	slots     chan struct{}     // holds a value for each running step
 	steps     sync.WaitGroup
 	prompt    sync.WaitGroup // the steps that are not slow yet
@@ -120,7 +120,6 @@ func (l *lookUp) batch(ctx context.Context, alerts []alert.WorkflowRef) {
 			if rule, _ := l.cache.ruleOf.get(asked[i].ID); !rule.IsZero() {
 				l.describe(ctx, asked[i])
 				l.siftAmong(ctx, alerts, []alert.ID{rule})
-				l.proveSifting(ctx, alerts, asked[i], rule)
 			}
 			asked = slices.Delete(asked, i, i+1)
 		}
@@ -211,7 +210,7 @@ func (l *lookUp) renew(ctx context.Context, rule alert.ID, a alert.WorkflowRef) 
 }
 
 // step runs the requests about id, which is a or its rule. It waits for them, since their answer may save others, unless they are slow or
-// the console cannot sift.
+// a search by rule has failed.
 func (l *lookUp) step(ctx context.Context, id alert.ID, a alert.WorkflowRef, requests func() error) {
 	l.slots <- struct{}{} // the running steps end with ctx
 	if l.givenUp(ctx) {

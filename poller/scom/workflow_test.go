@@ -111,17 +111,14 @@ func TestAStormOfTenRulesCostsAtMost100Requests(t *testing.T) {
 	}
 }
 
-func TestAConsoleThatCannotSiftIsAskedInParallel(t *testing.T) {
-	for _, how := range []string{"refused", "empty", "ignored"} {
-		withRules(t, how, scomtest.Options{RuleCriteria: how}, scomtest.ConsoleOptions{}, func(t *testing.T, w ruleWorld) {
-			w.consoles[0].Set(scomtest.Faults{Latency: 300 * time.Millisecond})
-			start := time.Now()
-			w.mustLookUp(w.raise(600, 10, ownName))
-			if t.Log(time.Since(start)); time.Since(start) >= time.Minute {
-				t.Error("want less than a minute")
-			}
-		})
-	}
+// The management server's limits on the length of criteria are unknown.
+func TestRulesAreFoundAlthoughASearchFails(t *testing.T) {
+	withUsualRules(t, "once", func(t *testing.T, w ruleWorld) {
+		w.mustLookUp(w.raise(10, 10, nameOfRule))
+		refs := w.raise(100, 10, nameOfRule)
+		w.consoles[0].Set(scomtest.Faults{Status: 500, Count: 1})
+		w.mustLookUp(refs)
+	})
 }
 
 func TestAServerErrorMeansADeletedRuleOnlyIfItSaysSo(t *testing.T) {

@@ -75,15 +75,12 @@ func (r ruleReader) article(ctx context.Context, rule, alertID alert.ID) (string
 
 // exists returns nil if SCOM has the alert. The status for an unknown alert is not documented, so only a query can tell.
 func (r ruleReader) exists(ctx context.Context, id alert.ID) error {
-	shown, err := r.selectIDs(ctx, rest.IDCriteria([]alert.ID{id}, cmp.Or(r.idForm(), rest.EachID), ""))
+	shown, err := r.selectIDs(ctx, rest.IDCriteria([]alert.ID{id}, ""))
 	if err == nil && !shown[id] {
 		return rest.Failf(alert.CauseAnswer, "%w", errAlertGone)
 	}
 	return err
 }
-
-// idForm is zero until a query by id has shown an alert.
-func (r ruleReader) idForm() rest.IDForm { return rest.IDForm(r.session.ids.Load()) }
 
 func (r ruleReader) selectIDs(ctx context.Context, criteria string) (map[alert.ID]bool, error) {
 	body, err := rest.AlertRequest(criteria, "", []string{"id"})

@@ -2,8 +2,6 @@ package scom
 
 import (
 	"context"
-	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -55,14 +53,6 @@ func (l *lookUp) siftAmong(ctx context.Context, alerts []alert.WorkflowRef, rule
 	}
 }
 
-// proveSifting searches for an alert whose rule is known, since a console that cannot search by rule may simply show nothing.
-func (l *lookUp) proveSifting(ctx context.Context, alerts []alert.WorkflowRef, known alert.WorkflowRef, rule alert.ID) {
-	if !l.session.selectsByRule.Load() && len(l.withoutRule(alerts)) >= worthSearching {
-		l.sift(ctx, []suspects{{[]alert.WorkflowRef{known}, []alert.ID{rule}}})
-		l.noSifting = !l.session.selectsByRule.Load()
-	}
-}
-
 // sift halves the rules of all groups with each query. An alert gets a rule only when SCOM shows it for that rule alone, so a missing row
 // cannot give it a wrong one. The alerts that remain are asked for one by one.
 func (l *lookUp) sift(ctx context.Context, groups []suspects) {
@@ -99,19 +89,7 @@ func (l *lookUp) inFirstHalves(ctx context.Context, groups []suspects) (map[aler
 	clauses := make([]string, len(groups))
 	for i, g := range groups {
 		first, _ := g.halves()
-		clauses[i] = rest.RuleCriteria(idsOf(g.alerts), l.idForm(), first)
+		clauses[i] = rest.RuleCriteria(idsOf(g.alerts), first)
 	}
-	shown, err := l.selectIDs(ctx, "("+strings.Join(clauses, " OR ")+")")
-	if err != nil || len(shown) == 0 || l.session.selectsByRule.Load() {
-		return shown, err
-	}
-	// A console that ignores the criterion would confirm every guess. It also shows these alerts for a rule that does not exist.
-	some := slices.Collect(maps.Keys(shown))[:min(len(shown), worthSearching)]
-	noRule := some[:1] // the id of an alert is not that of a rule
-	wrong, err := l.selectIDs(ctx, rest.RuleCriteria(some, l.idForm(), noRule))
-	if len(wrong) > 0 {
-		err = errors.New("the console ignores MonitoringRuleId in criteria")
-	}
-	l.session.selectsByRule.Store(err == nil)
-	return shown, err
+	return l.selectIDs(ctx, "("+strings.Join(clauses, " OR ")+")")
 }

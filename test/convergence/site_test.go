@@ -81,7 +81,7 @@ func newSite(t *testing.T, seed uint64) *site {
 	case 1:
 		scom.Shape.DisplayUTC = scomtest.DisplayUS
 	case 2:
-		scom.IDLists, scom.UnknownGroupIsEmpty = "empty", true
+		scom.UnknownGroupIsEmpty = true
 	case 3:
 		scom.DateForms, scom.RefusalStatus = "us", http.StatusInternalServerError
 	}

@@ -31,12 +31,11 @@ type consoleLimit struct {
 var (
 	withoutUTC = []string{"utc columns for display", "utc columns for display in German", "utc columns empty", "no utc columns"}
 	// triedAlone would hide the other alternatives of a combination, or only make it slow.
-	triedAlone = []string{"Windows authentication without delegation", "ids are refused", "ids match nothing", "slow log-on"}
+	triedAlone = []string{"Windows authentication without delegation", "slow log-on"}
 	localISO   = []string{"ISO dates are local, east", "ISO dates are local, west", "all dates are local"}
 
 	consoleLimits = []consoleLimit{
 		{needs: [][]string{{"Windows authentication without delegation"}}, cause: alert.CauseDelegation, cure: "LoginForm"},
-		{needs: [][]string{{"ids are refused", "ids match nothing"}}, cause: alert.CauseNoSearch, cure: "SDK gateway"},
 		{needs: [][]string{{"no form of dates"}}, cause: alert.CauseNoSearch, cure: "SDK gateway"},
 		{needs: [][]string{withoutUTC, {"plain times for display"}}, cause: alert.CauseRows, cure: "SDK gateway"},
 		{needs: [][]string{withoutUTC, {"plain times east of UTC", "plain times west of UTC"}}, cause: alert.CauseTimes, cure: "time zone"},

@@ -74,33 +74,18 @@ func criteriaTime(t time.Time, form string) string {
 	return t.Format("2006-01-02T15:04:05Z")
 }
 
-// IDForm is how criteria name several alerts.
-type IDForm int32
-
-// The forms of ids.
-const (
-	IDList IDForm = iota + 1 // Id IN ('a','b')
-	EachID                   // Id = 'a' OR Id = 'b'
-)
-
 // NoAlerts is criteria that no alert meets, made only of what Microsoft's examples show.
 const NoAlerts = "(ResolutionState < '0')"
 
 // IDCriteria selects the alerts with these ids that also meet the criteria in and, which may be empty.
-func IDCriteria(ids []alert.ID, form IDForm, and string) string {
+func IDCriteria(ids []alert.ID, and string) string {
 	quoted := make([]string, len(ids))
 	for i, id := range ids {
 		quoted[i] = "'" + id.String() + "'"
 	}
 	text := "Id IN (" + strings.Join(quoted, ",") + ")"
-	switch {
-	case form == EachID:
-		text = "(Id = " + strings.Join(quoted, " OR Id = ") + ")"
-	case and != "":
-		text = "(" + text + ")"
-	}
 	if and != "" {
-		text += " AND " + and
+		text = "(" + text + ") AND " + and
 	}
 	return text
 }

@@ -51,7 +51,7 @@ func EventRequest(criteria, group string) ([]byte, error) {
 // computer's own clock may be wrong, and its events hours late. Nothing about them is ever open.
 func EventCriteria(q alert.Query, dateForm string) string {
 	if len(q.IDs) > 0 {
-		return IDCriteria(q.IDs, IDList, "")
+		return IDCriteria(q.IDs, "")
 	}
 	q.Open, q.OpenOr = false, false
 	if q.From == 0 && q.To == 0 {

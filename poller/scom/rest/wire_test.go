@@ -38,9 +38,8 @@ func TestCriteriaLeavesNoGapBetweenSlices(t *testing.T) {
 	}
 	const a, b = `'d3140000-0000-0000-0000-000000000000'`, `'00000000-0000-0000-0000-000000000000'`
 	for want, got := range map[string]string{
-		`Id IN (` + a + `,` + b + `)`:                IDCriteria([]alert.ID{id, {}}, IDList, ""),
-		`(Id IN (` + a + `)) AND (x)`:                IDCriteria([]alert.ID{id}, IDList, "(x)"),
-		`(Id = ` + a + ` OR Id = ` + b + `) AND (x)`: IDCriteria([]alert.ID{id, {}}, EachID, "(x)"),
+		`Id IN (` + a + `,` + b + `)`: IDCriteria([]alert.ID{id, {}}, ""),
+		`(Id IN (` + a + `)) AND (x)`: IDCriteria([]alert.ID{id}, "(x)"),
 	} {
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)

@@ -102,12 +102,12 @@ func (n workflowNames) workflow() (alert.Workflow, error) {
 }
 
 // RuleCriteria selects those of the alerts that one of the rules or monitors has raised.
-func RuleCriteria(alerts []alert.ID, form IDForm, rules []alert.ID) string {
+func RuleCriteria(alerts []alert.ID, rules []alert.ID) string {
 	each := make([]string, len(rules))
 	for i, id := range rules {
 		each[i] = "MonitoringRuleId = '" + id.String() + "'"
 	}
-	return "(" + IDCriteria(alerts, form, "("+strings.Join(each, " OR ")+")") + ")"
+	return "(" + IDCriteria(alerts, "("+strings.Join(each, " OR ")+")") + ")"
 }
 
 // ParseIDs reads only the ids in an answer of PathAlerts.

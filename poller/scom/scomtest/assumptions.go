@@ -97,12 +97,6 @@ func aboutCriteria() []Assumption {
 		}},
 		{"A console that takes only local dates does not also show only local times, in the same zone.", nil},
 		{"TimeResolutionStateLastModified begins as TimeAdded or earlier, and changes only with the resolution state.", nil},
-		{"Criteria take a list of ids.", []Alternative{
-			ofGroup("lists of ids are refused", func(o *Options) { o.IDLists = "refused" }),
-			ofGroup("lists of ids match nothing", func(o *Options) { o.IDLists = "empty" }),
-			ofGroup("ids match nothing", func(o *Options) { o.IDsMatchNothing = true }),
-			ofGroup("ids are refused", func(o *Options) { o.NoIDs = true }),
-		}},
 	}
 }
 
@@ -160,11 +154,6 @@ func aboutErrors() []Assumption {
 
 func aboutRules() []Assumption {
 	return []Assumption{
-		{"Criteria take MonitoringRuleId, also for monitors, together with 500 ids.", []Alternative{
-			ofGroup("rules in criteria are refused", func(o *Options) { o.RuleCriteria = "refused" }),
-			ofGroup("rules in criteria match nothing", func(o *Options) { o.RuleCriteria = "empty" }),
-			ofGroup("rules in criteria are ignored", func(o *Options) { o.RuleCriteria = "ignored" }),
-		}},
 		{"An unknown rule is answered with 404 and SCOM's words.", []Alternative{
 			ofConsole("an unknown rule is an exception", func(c *ConsoleOptions) { c.UnknownRuleThrows = true }),
 		}},

@@ -1,7 +1,6 @@
 package scomtest
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -228,7 +227,7 @@ func (p *parser) comparison() (criteria, error) {
 		return criteria{}, fmt.Errorf("a property name is expected at position %d, not %q", name.pos, name.text)
 	}
 	prop, ok := properties[name.text]
-	if !ok || name.text == "Id" && p.rules.noIDs || name.text == "MonitoringRuleId" && p.rules.ruleCriteria == "refused" {
+	if !ok {
 		return criteria{}, fmt.Errorf("the property %q at position %d is not known", name.text, name.pos)
 	}
 	if p.keyword("IS") {
@@ -254,10 +253,6 @@ func (p *parser) comparison() (criteria, error) {
 		return criteria{}, err
 	}
 	switch {
-	case name.text == "MonitoringRuleId" && p.rules.ruleCriteria == "ignored":
-		return anything, nil
-	case name.text == "Id" && p.rules.idsMatchNothing, name.text == "MonitoringRuleId" && p.rules.ruleCriteria == "empty":
-		return nothing, nil
 	case name.text == "LastModified" && (operator == ">" || strings.Contains(operator, "=") && !strings.ContainsAny(operator, "<!")):
 		c.from = v.at
 	case name.text == "Id" && (operator == "=" || operator == "=="):
@@ -295,12 +290,6 @@ func (p *parser) in(name string, prop property) (criteria, error) {
 		}
 		t := p.peek()
 		return criteria{}, fmt.Errorf("a comma or a closing bracket is expected at position %d, not %q", t.pos, t.text)
-	}
-	switch {
-	case name == "Id" && p.rules.idLists == "refused":
-		return criteria{}, errors.New("the operator IN does not fit Id")
-	case name == "Id" && (p.rules.idLists == "empty" || p.rules.idsMatchNothing):
-		return nothing, nil
 	}
 	c := prop.in(values)
 	if name == "Id" {

@@ -48,12 +48,6 @@ type Options struct {
 	DateForms string
 	// OddDatesMatchNothing has a date in another form compare as NULL does, instead of being refused.
 	OddDatesMatchNothing bool
-	// IDLists is what becomes of Id IN (...): "refused", "empty" (it matches nothing), or by default what it says.
-	IDLists string
-	// RuleCriteria is what becomes of a comparison with MonitoringRuleId: "refused", "empty", "ignored", or by default what it says.
-	RuleCriteria string
-	// NoIDs refuses any criteria that name Id. With IDsMatchNothing they are accepted.
-	NoIDs, IDsMatchNothing bool
 	// RowLimit leaves out all but the oldest so many rows of an answer; 0: no limit.
 	RowLimit int
 	// ScopeAsText limits a query to its group by appending AND and a condition to the criteria's text.

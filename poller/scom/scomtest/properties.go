@@ -132,22 +132,19 @@ func (p *parser) value(k kind) (value, error) {
 
 // criteriaRules is which dates and ids criteria may hold.
 type criteriaRules struct {
-	ruleCriteria string
-	fractions    bool
-	iso          bool           // 2026-01-02T03:04:05Z
-	isoZone      *time.Location // see Options.ISOZone; nil: UTC
-	space        *time.Location // 2026-01-02 03:04:05, and where that is; nil: refused
-	us           bool           // 01/02/2026 03:04:05
+	fractions bool
+	iso       bool           // 2026-01-02T03:04:05Z
+	isoZone   *time.Location // see Options.ISOZone; nil: UTC
+	space     *time.Location // 2026-01-02 03:04:05, and where that is; nil: refused
+	us        bool           // 01/02/2026 03:04:05
 
-	oddDatesMatchNothing, noIDs, idsMatchNothing bool
-	idLists                                      string
+	oddDatesMatchNothing bool
 }
 
 func (o *Options) rules() criteriaRules {
 	r := criteriaRules{
-		ruleCriteria: o.RuleCriteria,
-		fractions:    o.DateFractions, iso: o.DateForms == "" || o.DateForms == "iso", isoZone: o.ISOZone, us: o.DateForms == "us",
-		oddDatesMatchNothing: o.OddDatesMatchNothing, noIDs: o.NoIDs, idsMatchNothing: o.IDsMatchNothing, idLists: o.IDLists,
+		fractions: o.DateFractions, iso: o.DateForms == "" || o.DateForms == "iso", isoZone: o.ISOZone, us: o.DateForms == "us",
+		oddDatesMatchNothing: o.OddDatesMatchNothing,
 	}
 	if o.DateForms == "" || o.DateForms == "space" {
 		r.space = cmp.Or(o.SpaceZone, time.UTC)
