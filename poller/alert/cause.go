@@ -43,7 +43,8 @@ const (
 	CausePath         Cause = "path"           // something else than a web console answers: usually the URL's path is wrong
 	CauseSlow         Cause = "slow"           // it takes the question and does not answer in time
 	CauseServer       Cause = "server"         // it answers with an error of its own, such as 500 or 503
-	CauseService      Cause = "SCOM's service" // it says that the service or the database behind it is away
+	CauseService      Cause = "SCOM's service" // it says that the Data Access service behind it is away
+	CauseDatabase     Cause = "database"       // it says that SCOM's database fails
 	CauseAnswer       Cause = "answer"         // what it sends is not SCOM's data, or breaks off
 	CauseQuery        Cause = "query"          // it refuses the question itself
 	CauseGroups       Cause = "groups"         // it does not know groups, and would show all alerts

@@ -109,6 +109,12 @@ func (c *Client) failed(con *console, f *rest.Failure, now time.Time) *alert.Fau
 	if all && fault.RetryAfter == 0 {
 		fault.Back = c.comeback()
 	}
+	// The caller's back-off must not add to the wait for the next log-on. An unreachable console keeps its looks.
+	if wait := con.sessions.wait(); all && wait > 0 && !f.Unsent {
+		over := make(chan struct{})
+		time.AfterFunc(wait, func() { close(over) })
+		fault.Back = over
+	}
 	return fault
 }
 

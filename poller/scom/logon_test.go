@@ -65,7 +65,7 @@ func TestWrongPasswordCostsOneBadLogOnThenMinutes(t *testing.T) {
 			if left := 5*time.Minute - time.Since(start); !f.All || f.RetryAfter != left {
 				t.Fatalf("got %+v, want one for all consoles to retry after %v", f, left)
 			}
-			if !strings.Contains(f.Error(), `authentication failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized: The user name or password is incorrect.)`) {
+			if !strings.Contains(f.Error(), `authentication failed for CONTOSO\svc-moogsoft (HTTP 401 Unauthorized: The user does not have sufficient permission`) {
 				t.Fatalf("got %v", f)
 			}
 			if !strings.Contains(f.Error(), "so that the account is not locked") {
@@ -334,7 +334,7 @@ func TestAnOutageAtTheLogOnIsNoVerdict(t *testing.T) {
 		cause alert.Cause
 	}{
 		"SCOM's service starts": {scomtest.Faults{Status: 500, Says: "The Data Access service is either not running or not yet initialized."}, alert.CauseService},
-		"its database is away":  {scomtest.Faults{Status: 500, Says: `Cannot open database "OperationsManager" requested by the login. The login failed.`}, alert.CauseService},
+		"its database is away":  {scomtest.Faults{Status: 500, Says: `Cannot open database "OperationsManager". The login failed.`}, alert.CauseDatabase},
 		"a wrong path":          {scomtest.Faults{Status: 404, Says: "No HTTP resource was found that matches the request URI."}, alert.CausePath},
 		"the pool is stopped":   {scomtest.Faults{Status: 503}, alert.CauseServer},
 		"an error page":         {scomtest.Faults{Status: 500}, alert.CauseServer},

@@ -154,7 +154,8 @@ func (c *console) ask(ctx context.Context, s *session, body []byte, slow bool) (
 
 // queryRefused is the error for a query that was answered with an error status.
 func queryRefused(a response, query string) error {
-	switch message := rest.Gist(a.body); {
+	message := rest.Gist(a.body)
+	switch {
 	case rest.Expired(a.status, message):
 		return &sessionError{a.status, a.said}
 	case rest.CriteriaRefused(a.status, message):
@@ -162,6 +163,9 @@ func queryRefused(a response, query string) error {
 		return &rest.Failure{Class: alert.FaultCriteria, Cause: alert.CauseQuery, Rejected: true, Err: err}
 	}
 	f := refused(a)
+	if rest.MeaningOf(message) == rest.NoPermission {
+		f.Cause = alert.CauseMayNotRead
+	}
 	f.Rejected = a.status == http.StatusBadRequest || a.status == http.StatusInternalServerError || a.status == http.StatusNotFound && a.said != ""
 	return f
 }
@@ -214,7 +218,8 @@ func (c *console) explainBody(ctx context.Context, rep *reply, err error) error 
 	if strings.Contains(err.Error(), "unexpected EOF") {
 		return unreadable("the response was cut after %d bytes", rep.bytes)
 	}
-	return rest.Failf(alert.CauseAnswer, "after %d bytes: %w", rep.bytes, err)
+	said, _ := errors.AsType[rest.SaidError](err)
+	return withOutage(rest.Failf(alert.CauseAnswer, "after %d bytes: %w", rep.bytes, err), string(said))
 }
 
 // unreadable is an answer that began and cannot be read to its end.

@@ -303,8 +303,22 @@ func causeSaid(a response) (cause alert.Cause, plain string) {
 	cause = alert.Cause(a.header.Get(rest.HeaderCause))
 	return cause, map[alert.Cause]string{
 		alert.CauseNoSDK: "cannot use SCOM's SDK", alert.CauseGatewaySDK: "is an SDK gateway that cannot use SCOM's SDK",
-		alert.CauseSDKTLS: "has no version of TLS in common with SCOM", alert.CauseService: "cannot reach SCOM's own service or database",
+		alert.CauseSDKTLS: "has no version of TLS in common with SCOM", alert.CauseService: outages[alert.CauseService],
 	}[cause]
+}
+
+// outages are the parts of SCOM that can be down behind a console, in words that follow the console's name.
+var outages = map[alert.Cause]string{
+	alert.CauseService:  "cannot reach SCOM's own service or database",
+	alert.CauseDatabase: "reports a fault of SCOM's database",
+}
+
+// withOutage gives f the cause of the outage that SCOM's error names, if it names one.
+func withOutage(f *rest.Failure, message string) *rest.Failure {
+	if cause := rest.MeaningOf(message).Outage(); cause != "" {
+		f.Cause, f.Plain = cause, outages[cause]
+	}
+	return f
 }
 
 // refused describes an answer with an error status.
@@ -320,6 +334,9 @@ func refused(a response) *rest.Failure {
 	f.Plain = briefStatus(a.status)
 	if cause, plain := causeSaid(a); plain != "" {
 		f.Cause, f.Plain = cause, plain
+	}
+	if f.Cause == alert.CauseServer || f.Cause == alert.CauseService {
+		f = withOutage(f, rest.Gist(a.body))
 	}
 	if seconds, err := strconv.Atoi(a.header.Get("Retry-After")); err == nil && seconds > 0 {
 		const most = 6 * time.Minute // the default of UpperTimeoutBound: no console decides more

@@ -135,6 +135,7 @@ func TestNoTextRepeatsASession(t *testing.T) {
 func TestOurOwnWordsAreShownWhateverThePassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, func(cfg *Config) { cfg.Consoles[0].Password = "correct" })
+		w.consoles[0].Set(scomtest.Faults{Path: "authenticate", Status: 401, Says: "The user name or password is incorrect."})
 		f := w.mustFail(alert.FaultAuth)
 		if !strings.Contains(f.Error(), redact.Withheld) || !strings.Contains(f.Error(), "correct user and password; the next retry is at") {
 			t.Errorf("got %v", f)

@@ -106,6 +106,12 @@ func (s *session) inherit(old *session) {
 	}
 }
 
+// repeatsPassword reports whether a log-on sends a password without asking the book, which limits only those that were not accepted yet.
+func (c *console) repeatsPassword() bool {
+	credentials := c.conf.credentials()
+	return credentials.SendsPassword() && c.account.Accepted()
+}
+
 // open logs on and asks what the server offers. The first request shows whether the console answers
 // at all: if the log-on itself hung, its outcome would be unknown.
 func (c *console) open(ctx context.Context) (*session, error) {
@@ -224,7 +230,7 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 		return nil, &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseClientCertificate, Away: true, Unsent: true,
 			Plain: "asks for a TLS client certificate, and then " + briefStatus(a.status),
 			Err:   fmt.Errorf("logon: the console asks for a TLS client certificate, and without one %s to every request", briefStatus(a.status))}
-	case a.status != http.StatusOK:
+	case a.status != http.StatusOK, rest.SCOMSays(a.body) != "":
 		v, cause := rest.JudgeLogOn(a.status, message, c.conf.User)
 		if _, said := causeSaid(a); said != "" {
 			v = rest.NotJudged
@@ -297,8 +303,8 @@ func (c *console) logOnFailed(a response, cause alert.Cause) *rest.Failure {
 	switch cause {
 	case alert.CausePath:
 		f.Plain = fmt.Sprintf("is not a web console at this URL (%d %s)", a.status, http.StatusText(a.status))
-	case alert.CauseService:
-		f.Plain = "cannot reach SCOM's own service or database"
+	case alert.CauseService, alert.CauseDatabase:
+		f.Plain = outages[cause]
 	case alert.CauseMayNotRead:
 		f.Class, f.Plain = alert.FaultAuth, "denies access to "+c.account.Name
 	case alert.CauseDelegation:

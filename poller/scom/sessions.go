@@ -3,6 +3,7 @@ package scom
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -13,9 +14,9 @@ import (
 // sessions keeps the session of one console and opens a new one when there is none. There is one
 // log-on for all who wait.
 type sessions struct {
-	life  *lifetime
-	open  func(context.Context) (*session, error) // logs on
-	pause func(number int) time.Duration          // after so many log-ons more that may have been refused
+	life            *lifetime
+	open            func(context.Context) (*session, error) // logs on
+	repeatsPassword func() bool
 
 	mu      sync.Mutex // guards what follows
 	session *session   // nil: not logged on
@@ -25,8 +26,18 @@ type sessions struct {
 	renewed time.Time  // when a session was last given up for an error that was not understood
 	erred   time.Time  // when there was last such an error
 	vain    int        // sessions renewed for such errors that have not ended them
-	unclear int        // log-ons in a row that may have been refused
+
+	unclear      int          // log-ons in a row that may have been refused
+	unclearAt    time.Time    // when the last of them ended; zero: a person has ended the wait
+	unclearError rest.Failure // its error
 }
+
+// The waits after the first, second and further log-ons that failed with an unknown error. That may be a changed password, which must not be
+// repeated quickly, or an outage, whose end must be noticed. A session in doubt may still work, so its renewal is less urgent.
+var (
+	logOnWaits   = []time.Duration{0, time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute}
+	renewalWaits = []time.Duration{5 * time.Minute, 10 * time.Minute}
+)
 
 // logOn is a running log-on, shared by all who wait for it.
 type logOn struct {
@@ -43,9 +54,18 @@ func (c *sessions) current(ctx context.Context, stale *session) (*session, error
 	if c.session == stale {
 		c.session = nil
 	}
-	if c.session != nil && !c.session.doubted.Load() {
+	wait := c.waitLocked()
+	if c.session != nil && (!c.session.doubted.Load() || wait > 0) {
 		defer c.mu.Unlock()
 		return c.session, nil
+	}
+	if wait > 0 {
+		defer c.mu.Unlock()
+		f := c.unclearError
+		next := time.Now().Add(wait).UTC().Format("15:04:05 UTC")
+		f.Plain = brief(&f) + " at the logon; next retry at " + next
+		f.Err = fmt.Errorf("%w; the password may have been rejected, so the next logon is at %s", f.Err, next)
+		return nil, &f
 	}
 	l := c.logOn
 	if l == nil {
@@ -73,6 +93,7 @@ func (c *sessions) run(ctx context.Context, l *logOn) {
 	c.mu.Lock()
 	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Unclear {
 		c.unclear++
+		c.unclearAt, c.unclearError = time.Now(), *f
 	} else if err == nil {
 		c.unclear = 0
 	}
@@ -95,8 +116,7 @@ func (c *sessions) run(ctx context.Context, l *logOn) {
 // doubt has a new log-on made before the next question, since an error that is not understood may be
 // about the session: after a restart of the management server its web console answers the old
 // sessions with errors of all kinds. There is at most one a minute, and fewer while new sessions do
-// not end the errors. If the log-on fails, the old session stays in use; and if it may have been
-// refused, the next one waits as long as after a refusal.
+// not end the errors. If the log-on fails, the old session stays in use.
 func (c *sessions) doubt(s *session) {
 	const most = 5 // doublings: some half an hour
 	c.mu.Lock()
@@ -106,13 +126,34 @@ func (c *sessions) doubt(s *session) {
 	}
 	c.erred = time.Now()
 	every := time.Minute << min(c.vain, most)
-	if c.unclear > 0 { // the password may have been changed, and refused in words that are not understood
-		every = c.pause(c.unclear - 1)
-	}
-	if c.session == s && time.Since(c.renewed) >= every {
+	if c.session == s && (time.Since(c.renewed) >= every || c.waitLocked() > 0) { // the wait limits log-ons by itself
 		c.renewed = time.Now()
 		s.doubted.Store(true)
 	}
+}
+
+// wait is how long no log-on is made, because the last ones may have been refused.
+func (c *sessions) wait() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.waitLocked()
+}
+
+func (c *sessions) waitLocked() time.Duration {
+	if c.unclear == 0 || c.session == nil && !c.repeatsPassword() {
+		return 0
+	}
+	waits := logOnWaits
+	if c.session != nil {
+		waits = renewalWaits
+	}
+	return max(0, time.Until(c.unclearAt.Add(waits[min(c.unclear, len(waits))-1])))
+}
+
+func (c *sessions) endWait() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unclearAt = time.Time{}
 }
 
 // drop forgets a session that turned out to be useless.

@@ -287,7 +287,7 @@ func (t *tester) notUTC(one sample, shift time.Duration) *rest.Failure {
 	}
 	return verdict(alert.CauseDates, "reads dates in queries not as UTC, and is not used",
 		"it reads dates in queries not as UTC but %s (tested on alert %s), so alerts would be left out: this console is not used. "+
-			"Set the time zone of its server to UTC", offset(shift), one.id)
+			"Set the time zone of its management server to UTC", offset(shift), one.id)
 }
 
 func verdict(cause alert.Cause, plain, format string, args ...any) *rest.Failure {

@@ -30,6 +30,10 @@ func (c *Client) Try(unlocked bool) bool {
 	}
 	ch.ordered = now
 	c.cfg.Lockout.Retry(lockoutOwner)
+	for _, con := range c.consoles {
+		con.sessions.endWait()
+		con.events.endWait()
+	}
 	if unlocked {
 		for _, con := range c.consoles {
 			con.account.Order(now)

@@ -278,11 +278,14 @@ func (c *console) refusedCall(s *session, r call, a response) error {
 		return c.mayNotChange(errors.New(rest.StatusText(a.status, a.said)))
 	case rest.Expired(a.status, message):
 		return &sessionError{a.status, a.said}
-	case (a.status == http.StatusBadRequest || a.status == http.StatusUnprocessableEntity) && message != "" && !rest.ServiceDown(message):
+	case (a.status == http.StatusBadRequest || a.status == http.StatusUnprocessableEntity) && message != "" && o.Kind != alert.ObjectionPassing:
 		return &rest.Failure{Class: alert.FaultCriteria, Cause: alert.CauseQuery, Unsent: true, Rejected: true, Err: errors.New(rest.StatusText(a.status, a.said))}
 	}
 	c.doubtUnlessGateway(s, a)
 	f := refused(a)
+	if r.effect && rest.MeaningOf(message) == rest.NoPermission {
+		f.Cause = alert.CauseMayNotChange
+	}
 	f.Unsent = a.status < 500
 	f.Rejected = o.Kind != alert.ObjectionPassing &&
 		slices.Contains([]int{http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusInternalServerError}, a.status)

@@ -187,6 +187,7 @@ func (s *site) breakSCOM() {
 		scomFault{"answers with rows that are 5 s old", scomtest.Faults{ReadThenWait: 5 * time.Second}},
 		scomFault{"answers 503", scomtest.Faults{Status: 503}},
 		scomFault{"hangs", scomtest.Faults{Hang: true}},
+		scomFault{"reports database errors", scomtest.Faults{Throws: "UnknownDatabaseException"}},
 	))
 	lasts := s.faultTime()
 	s.excused.add(lasts + recovery)

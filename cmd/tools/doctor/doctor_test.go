@@ -77,7 +77,7 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 		{name: "not verified", fault: func(w *ward) { w.scom[0] = swap(w.scom[0], `"CaFile": "ca.crt"`, `"InsecureSkipVerify": true`) },
 			hop: "scom scom1 tls", want: Warning, says: "not verified", fine: true},
 		{name: "wrong password", fault: func(w *ward) { w.put("scom-password", "wrong") },
-			hop: "scom scom1 log-on", want: Fail, says: "The user name or password is incorrect", skips: "scom scom1 poll"},
+			hop: "scom scom1 log-on", want: Fail, says: "sufficient permission", skips: "scom scom1 poll"},
 		{name: "wrong path", fault: func(w *ward) { w.scom[0] = swap(w.scom[0], "/OperationsManager", "/Reports") },
 			hop: "scom scom1 log-on", want: Fail, says: "HTTP 404", skips: "scom scom1 poll"},
 		{name: "a page", fault: func(w *ward) { w.consoles[0].Set(scomtest.Faults{HTML: true}) },

@@ -135,6 +135,13 @@ func (a *Account) Refused() RefusedAccount {
 	return RefusedAccount{a.Name, a.known}
 }
 
+// Accepted reports whether the last log-on with a known outcome was accepted.
+func (a *Account) Accepted() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.good
+}
+
 // Secret is what the book knows the password by.
 func (a *Account) Secret() Secret { return a.secret }
 
@@ -170,7 +177,7 @@ func (a *Account) Begin(ctx context.Context, now time.Time) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, bookTime)
 	defer cancel()
-	refused, err := a.book.Begin(ctx, a.Name, a.secret, now, a.Pause(0))
+	refused, err := a.book.Begin(ctx, a.Name, a.secret, now, a.pause(0))
 	if err != nil {
 		return &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseCluster, Unsent: true, Err: fmt.Errorf("the logon of %s is paused: %w", a.Name, err)}
 	}
@@ -221,7 +228,7 @@ func (a *Account) refuseOptional(r Refused) *rest.Failure {
 	if !a.good || a.optional == "" || a.optional != r.Console {
 		return nil
 	}
-	r.Until = r.At.Add(a.Pause(len(a.pauses)))
+	r.Until = r.At.Add(a.pause(len(a.pauses)))
 	a.noOptional = r.Until
 	return a.leftAlone(r)
 }
@@ -261,8 +268,8 @@ func (a *Account) refusedElsewhere(now time.Time) error {
 	return nil
 }
 
-// Pause is how long the account is left alone after one more refusal than number.
-func (a *Account) Pause(number int) time.Duration { return a.pauses[min(number, len(a.pauses)-1)] }
+// pause is how long the account is left alone after one more refusal than number.
+func (a *Account) pause(number int) time.Duration { return a.pauses[min(number, len(a.pauses)-1)] }
 
 // Refuse notes that a console has refused the log-on, and returns what to report: for how long the
 // account is left alone.
@@ -273,7 +280,7 @@ func (a *Account) Refuse(ctx context.Context, console string, cause alert.Cause,
 	}
 	a.mu.Lock()
 	a.good, a.booked = false, false
-	r.Until, r.Number = r.At.Add(a.Pause(a.known.Number)), a.known.Number+1
+	r.Until, r.Number = r.At.Add(a.pause(a.known.Number)), a.known.Number+1
 	a.known = r
 	a.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), noteTime) // the others must know, also if the caller has given up

@@ -22,7 +22,8 @@ type Failure struct {
 	Foreign bool
 	// Unclear: it was a log-on, and the password may have been refused.
 	Unclear bool
-	// Rejected: the error names no outage, so the console may have objected to this request, or to one of its alerts.
+	// Rejected: the console may have objected to this request, or to one of its alerts. For a query that includes a database error,
+	// which a misread date may cause: a second query tells.
 	Rejected bool
 	// Lasting: the console was reached and will answer the same until somebody repairs it; that it
 	// answers a look proves nothing.

@@ -4,10 +4,100 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"scomconnector/poller/alert"
 )
 
 // SCOM's errors are in the language of its server. So statuses and the names of exceptions decide where they can, and words only add to them.
 // An error that is not recognised must have a safe result: a log-on counts towards the pause, and a change is parked with the error's text.
+
+// Meaning is what an error of SCOM is about. It is the same for log-ons, queries and changes, through a web console or the SDK.
+type Meaning int
+
+// The meanings.
+const (
+	Unrecognised Meaning = iota
+	NoCommonTLS
+	MonitorUnhealthy
+	NoObject
+	BadCriteria
+	DatabaseDown
+	BadPassword
+	NoPermission // at a log-on, SCOM also says this of a wrong password
+	ServiceDown  // the Data Access service
+	Busy
+	NoMember    // this version of the SDK lacks a method
+	Interrupted // the request failed on its way, so a password may have been checked
+	Temporary   // the same request may work next time
+
+	// These rest on everyday words, so each counts only for the kind of request that it fits.
+	MentionsLogOn
+	MentionsExpiry
+	MentionsCriteria
+	MentionsAbsence
+)
+
+// meanings has parts of the names and texts of exceptions. The first row that fits counts, because one exception often wraps another:
+// SQL Server's complaint about a date comes as a database error, and a refused password as a lost connection.
+// The names and English texts of SCOM's own exceptions are those of its SDK. The translations were not seen in a real error.
+var meanings = []struct {
+	meaning Meaning
+	parts   []string
+}{
+	{NoCommonTLS, []string{"common algorithm", "gemeinsamen algorithmus", "algorithme commun", "algoritmo común", "共通のアルゴリズム"}}, //nolint:misspell // German
+	{MonitorUnhealthy, []string{"monitorunhealthy", "still unhealthy"}},
+	{NoObject, []string{"objectnotfound"}},
+	{BadCriteria, []string{"invalidcriteria", "formatexception", "conversion failed"}},
+	// Not "database" alone: that is also in the names of groups and accounts, and in Windows' refusals of a log-on.
+	{DatabaseDown, []string{
+		"databaseunavailable", "connect to the database", "unknowndatabase", "database errors", "database connectivity", "authorization store",
+		"sqlexception", "connection to sql server", "cannot open database", "transaction log for", "timeout expired", "deadlock",
+	}},
+	{BadPassword, []string{"invalidcredential", "authenticationexception", "securitynegotiation", "user name or password", "accountlocked"}},
+	{NoPermission, []string{"unauthorizedaccess", "sufficient permission", "securityaccessdenied", GatewayDenies}},
+	{ServiceDown, []string{
+		"servicenotrunning", "serverdisconnected", "notinitializedexception", "endpointnotfound",
+		"data access service", "sdk service", "not yet initialized", "disconnected from the server",
+		"datenzugriffsdienst", "data access-dienst", "service d'accès aux données", "servicio de acceso a datos", "servizio di accesso ai dati",
+		"serviço de acesso a dados", "доступа к данным", "データ アクセス サービス", "data access サービス", "数据访问服务", "資料存取服務", "데이터 액세스 서비스",
+	}},
+	{Busy, []string{"busyexception"}},
+	{NoMember, []string{"missingmember", "missingmethod"}},
+	{MentionsLogOn, []string{"password", "credential", "logon", "login", "user name"}},
+	{Interrupted, []string{
+		"unknownservice", "unknown exception", "channel exception", "timeoutexception", "socketexception",
+		"connectionexception", "communicationexception", "communicationobject",
+	}},
+	{Temporary, []string{
+		"concurren", "older than the version", "invalidreader", "does not exist or has expired", "disconnected", "timeout", "timed out", "unavailable",
+	}},
+	{MentionsExpiry, []string{"expired"}},
+	{MentionsCriteria, []string{"criteri", "kriteri", "critère", "critéri", "критери", "条件", "準則", "조건"}},
+	{MentionsAbsence, []string{"was not found", "does not exist"}},
+}
+
+// GatewayDenies is what an SDK gateway puts before SCOM's refusal of an account.
+const GatewayDenies = "SCOM does not give this account permission: "
+
+// MeaningOf judges the text of an error, together with the names of its exceptions.
+func MeaningOf(text string) Meaning {
+	for _, row := range meanings {
+		if mentions(text, row.parts...) {
+			return row.meaning
+		}
+	}
+	return Unrecognised
+}
+
+// Outage is the part of SCOM that is down; empty: the error names none.
+func (m Meaning) Outage() alert.Cause {
+	return map[Meaning]alert.Cause{DatabaseDown: alert.CauseDatabase, ServiceDown: alert.CauseService}[m]
+}
+
+// Passing reports whether the error says nothing against the request, which is therefore repeated.
+func (m Meaning) Passing() bool {
+	return slices.Contains([]Meaning{DatabaseDown, ServiceDown, Busy, Interrupted, Temporary}, m)
+}
 
 var exceptionName = regexp.MustCompile(`\b[A-Z]\w+Exception\b`)
 
@@ -23,20 +113,7 @@ func Gist(body []byte) string {
 // mentions ignores case, spaces, hyphens and the form of apostrophes, in which translations differ.
 func mentions(text string, words ...string) bool {
 	text = withoutSeparators.Replace(strings.ToLower(text))
-	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(text, withoutSeparators.Replace(w)) })
+	return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(text, withoutSeparators.Replace(strings.ToLower(w))) })
 }
 
 var withoutSeparators = strings.NewReplacer(" ", "", "-", "", "’", "'")
-
-// ServiceDown reports whether an error is about SCOM's Data Access service or its database. The translations were not seen in a real error.
-func ServiceDown(message string) bool {
-	return mentions(message, "servicenotrunning", "serverdisconnected", "notinitializedexception", "endpointnotfound",
-		"data access service", "sdk service", "not yet initialized", "disconnected from the server", "cannot open database",
-		"datenzugriffsdienst", "data access-dienst", "service d'accès aux données", "servicio de acceso a datos", "servizio di accesso ai dati",
-		"serviço de acesso a dados", "доступа к данным", "データ アクセス サービス", "data access サービス", "数据访问服务", "資料存取服務", "데이터 액세스 서비스")
-}
-
-// aboutCriteria reports whether an error names the criteria of a query.
-func aboutCriteria(message string) bool {
-	return mentions(message, "criteri", "kriteri", "critère", "critéri", "критери", "条件", "準則", "조건")
-}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -73,11 +72,14 @@ func ClipTo(s string, most int) string {
 // Expired reports whether an answer says that the session is over. 403 is among them, since a
 // missing CSRF token is answered with an undocumented status.
 func Expired(status int, message string) bool {
+	m := MeaningOf(message)
 	switch status {
-	case StatusLoginTimeout, http.StatusUnauthorized, http.StatusForbidden:
+	case StatusLoginTimeout, http.StatusUnauthorized:
 		return true
+	case http.StatusForbidden:
+		return m != DatabaseDown
 	}
-	return status >= 400 && strings.Contains(strings.ToLower(message), "expired")
+	return status >= 400 && m == MentionsExpiry
 }
 
 // Verdict is what the answer to a log-on says about the account.
@@ -89,26 +91,23 @@ const (
 	Refusal                  // another try may lock the account
 )
 
-// JudgeLogOn reads the answer to authenticate, which was not 200. Documented is only 403, for a
+// JudgeLogOn reads an error that authenticate has returned. Documented is only 403, for a
 // user without sufficient permission; a wrong password may be answered the same. What is about
 // SCOM's service, its database or the way to the console says nothing about the account, and must
 // not keep us from the next console.
 func JudgeLogOn(status int, message, user string) (Verdict, alert.Cause) {
-	m := strings.ToLower(message)
-	says := func(words ...string) bool {
-		return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(m, w) })
-	}
-	switch {
+	switch m := MeaningOf(message); {
 	case status == http.StatusUnauthorized:
 		return Refusal, alert.CauseLogOn
-	case status == http.StatusForbidden:
+	case m == DatabaseDown:
+		return NotJudged, alert.CauseDatabase
+	case status == http.StatusForbidden, m == NoPermission:
 		return Refusal, alert.CauseNoRole
-	case says("unauthorizedaccess", "invalidcredential", "securitynegotiation"): // exceptions, which may be within one about the service
-		return Refusal, alert.CauseLogOn
-	case ServiceDown(message), says("sql server", "sqlexception"),
-		says("login failed for user") && !says(strings.ToLower(user)): // SQL Server's word about SCOM's own account
+	case m == ServiceDown:
 		return NotJudged, alert.CauseService
-	case says("password", "credential", "logon", "log on", "login", "user name", "username"):
+	case m == MentionsLogOn && mentions(message, "login failed for user") && !mentions(message, user): // SQL Server refuses SCOM's own account
+		return NotJudged, alert.CauseDatabase
+	case m == BadPassword, m == MentionsLogOn:
 		return Refusal, alert.CauseLogOn
 	}
 	switch status {
@@ -121,7 +120,7 @@ func JudgeLogOn(status int, message, user string) (Verdict, alert.Cause) {
 		return NotJudged, alert.CauseServer
 	}
 	switch {
-	case status >= http.StatusInternalServerError:
+	case status >= http.StatusInternalServerError, status == http.StatusOK:
 		return Unclear, alert.CauseServer
 	case status >= http.StatusBadRequest && message != "": // SCOM itself says so, in any language
 		return Refusal, alert.CauseLogOn
@@ -146,7 +145,8 @@ func WindowsFirst(status int, header http.Header, message string) bool {
 
 // CriteriaRefused reports whether data/alert refused the question itself.
 func CriteriaRefused(status int, message string) bool {
-	return status == http.StatusBadRequest && message != "" || status >= 400 && aboutCriteria(message)
+	m := MeaningOf(message)
+	return status == http.StatusBadRequest && message != "" && !m.Passing() || status >= 400 && (m == BadCriteria || m == MentionsCriteria)
 }
 
 // ModeSaid is how the console wants to be logged on to, "Windows" or "Network", by the answer to

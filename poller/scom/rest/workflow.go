@@ -26,7 +26,7 @@ func NoSuchObject(asked string, status int, body []byte) bool {
 	said := SCOMSays(body)
 	noRule := strings.Contains(said, "ManagementPack") && mentions(said, path.Base(asked)) && mentions(said, "not found", "nicht gefunden",
 		"introuvable", "no se encontró", "non trovato", "não foi encontrado", "не найден", "見つかりません", "找不到", "未找到", "찾을 수 없")
-	return said != "" && (noRule || status == http.StatusNotFound || mentions(Gist(body), "objectnotfoundexception"))
+	return said != "" && (noRule || status == http.StatusNotFound || MeaningOf(Gist(body)) == NoObject)
 }
 
 // ParseRuleID reads the id of an alert's rule or monitor from PathDetails or PathInformation. It is zero if the alert has none.

@@ -139,7 +139,6 @@ const MaxReason = 1000
 
 // objection sorts a refusal by SCOM's exception, and where it names none by its words.
 func objection(message, exception string) alert.Objection {
-	all := strings.ToLower(exception + " " + message)
 	o := alert.Objection{Kind: alert.ObjectionOther, Text: ClipTo(message, MaxReason)}
 	switch {
 	case message == "" && exception == "":
@@ -147,16 +146,12 @@ func objection(message, exception string) alert.Objection {
 	case message == "":
 		o.Text = ClipTo(exception, MaxReason)
 	}
-	has := func(words ...string) bool {
-		return slices.ContainsFunc(words, func(w string) bool { return strings.Contains(all, w) })
-	}
-	switch {
-	case has("monitorunhealthy", "still unhealthy"):
+	switch m := MeaningOf(exception + " " + message); {
+	case m == MonitorUnhealthy:
 		o.Kind = alert.ObjectionUnhealthy
-	case has("objectnotfound", "was not found", "does not exist"):
+	case m == NoObject, m == MentionsAbsence:
 		o.Kind = alert.ObjectionNoAlert
-	case has("disconnected", "connectionexception", "communicationexception", "timeout", "timed out", "servicenotrunning",
-		"unavailable", "concurren", "deadlock"), ServiceDown(all):
+	case m.Passing():
 		o.Kind = alert.ObjectionPassing
 	}
 	return o
@@ -180,7 +175,8 @@ func SCOMSays(body []byte) string {
 // PermissionDenied reports whether SCOM refuses the account, not the session: another log-on would
 // change nothing.
 func PermissionDenied(status int, message string) bool {
-	return status == 403 && mentions(message, "permission", "unauthorizedaccess")
+	m := MeaningOf(message)
+	return status == 403 && (m == NoPermission || m == BadPassword)
 }
 
 // Member is one member of a JSON object, byte for byte.

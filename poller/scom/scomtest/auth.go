@@ -104,7 +104,7 @@ func (c *Console) authenticate(w http.ResponseWriter, r *request) {
 	}
 	if !ok {
 		c.count(func(n *Counters) { n.BadLogons++ })
-		c.refuse(w, c.opt.BadLogonStatus, "The user name or password is incorrect.")
+		c.refuse(w, c.opt.BadLogonStatus, noPermission)
 		return
 	}
 	s := c.open(account)

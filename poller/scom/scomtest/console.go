@@ -2,6 +2,7 @@ package scomtest
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -279,6 +280,11 @@ func (c *Console) misbehave(w http.ResponseWriter, r *request) bool {
 	case f.HTML || f.RedirectToLogin:
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		fmt.Fprintf(w, htmlPage, "Sign in")
+	case f.Throws != "":
+		if r.path == "authenticationmode" || r.path == "data/alertresolutionstates" && r.Method == http.MethodPost && f.Status == 0 {
+			return false
+		}
+		c.refuse(w, cmp.Or(f.Status, http.StatusInternalServerError), exceptionTexts[f.Throws])
 	case f.Status != 0 && f.Says != "":
 		refuse(w, f.Status, f.Says)
 	case f.ServiceDown && r.path != "authenticationmode":

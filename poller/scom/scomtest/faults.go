@@ -37,6 +37,10 @@ type Faults struct {
 	SessionGone     bool   // the session is forgotten and answered as expired; then the fault is over
 	WrongPassword   bool   // every log-on is refused, as if the password had been changed; with Count, set Path to authenticate
 
+	// Throws is one of exceptionTexts. A change of state gets it as the failure of each alert. Other requests, except authenticationMode,
+	// get its text with status 500. With Status, all get the text with that status.
+	Throws string
+
 	// Lag has data/alert show the alerts as they were so long ago, as a replica that is behind does. The Date header, the members of
 	// groups and all changes are of the present. It needs Options.KeepPast.
 	Lag time.Duration
@@ -98,7 +102,8 @@ func (c *Console) Counters() Counters {
 
 // infront reports whether all requests are hit before IIS looks at their log-on.
 func (f Faults) infront() bool {
-	return f.Path == "" && f.Every <= 1 && f.Count == 0 && (f.Down || f.Hang || f.HangBody || f.RedirectToLogin || f.HTML || f.Status != 0 || f.BadJSON)
+	return f.Path == "" && f.Every <= 1 && f.Count == 0 && f.Throws == "" &&
+		(f.Down || f.Hang || f.HangBody || f.RedirectToLogin || f.HTML || f.Status != 0 || f.BadJSON)
 }
 
 // take returns the faults that hit a request.

@@ -11,11 +11,24 @@ const (
 	noPermission = "The user does not have sufficient permission to perform the operation."
 )
 
+// exceptionTexts have the words by which the exceptions of SCOM's SDK differ. That a web console passes them on is assumed.
+var exceptionTexts = map[string]string{
+	"UnauthorizedAccessEnterpriseManagementException": noPermission,
+	"ServiceNotRunningException":                      serviceDown,
+	"DatabaseUnavailableException":                    "Unable to connect to the database.",
+	"UnknownDatabaseException":                        "The operation failed because of database errors.",
+	"AuthorizationStoreInitializationException":       "The start failed because of database connectivity errors.",
+	"UnknownAuthorizationStoreException":              "The operation failed because of authorization store errors.",
+	"UnknownServiceException":                         "The service threw an unknown exception.",
+	"UnknownChannelException":                         "There was a channel exception.",
+	"ConcurrentUpdateException":                       "The object is older than the version in the database.",
+	"InvalidReaderException":                          "The reader does not exist or has expired.",
+}
+
 // translations are SCOM's errors by a part of their English text. The wording is assumed: no sample is public.
 var translations = []struct{ part, de, ja string }{
 	{"Data Access", "Der Datenzugriffsdienst wird nicht ausgeführt oder wurde noch nicht initialisiert.", "データ アクセス サービスが実行されていないか、まだ初期化されていません。"},
 	{"permission", "Der Benutzer verfügt nicht über ausreichende Berechtigungen für den Vorgang.", "この操作を実行するための十分なアクセス許可がユーザーにありません。"},
-	{"password", "Der Benutzername oder das Kennwort ist falsch.", "ユーザー名またはパスワードが正しくありません。"},
 	{"session has expired", "Die Sitzung ist abgelaufen.", "セッションの有効期限が切れました。"},
 	{"session does not exist", "Die Sitzung ist nicht vorhanden.", "セッションが存在しません。"},
 	{"anti-forgery", "Das Fälschungssicherheitstoken fehlt oder ist falsch.", "偽造防止トークンがないか、正しくありません。"},

@@ -37,6 +37,10 @@ func (c *Console) setStates(w http.ResponseWriter, r *request) {
 	}
 	failures := []failure{}
 	for _, id := range q.AlertIDs {
+		if thrown := r.faults.Throws; thrown != "" {
+			failures = append(failures, *newFailure(id, exceptionTexts[thrown], thrown))
+			continue
+		}
 		if a, _ := c.group.Get(id); c.opt.SilentRefusal && a.Unhealthy {
 			continue
 		}

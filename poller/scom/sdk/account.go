@@ -40,7 +40,7 @@ func (c credentials) hide(v verdict) verdict {
 	v.message = redact.Set{Logins: []redact.Login{{User: c.user, Password: c.password}}}.Hide(v.message)
 	if _, read := rest.JudgeLogOn(v.status, v.message, c.user); read != meant {
 		v.message = map[alert.Cause]string{
-			alert.CauseLogOn: "SCOM refuses the credentials: ", alert.CauseService: "the Data Access Service of SCOM fails: ",
+			alert.CauseLogOn: "SCOM refuses the credentials: ", alert.CauseService: serviceDown, alert.CauseDatabase: databaseDown,
 		}[meant] + v.message
 	}
 	return v

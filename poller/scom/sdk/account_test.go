@@ -12,7 +12,7 @@ import (
 func TestRedactionDoesNotChangeTheVerdictOnALogOn(t *testing.T) {
 	c := credentials{user: "svc", password: "Tr0ub4dor&3-horse"}
 	for _, message := range []string{
-		"The password Tr0ub4dor&3-horse is wrong", "The password Tr0ub4dor&3-ho... is wrong", "SQL Server is down, for Tr0ub4dor&amp;3...", "Tr0ub4dor?",
+		"The password Tr0ub4dor&3-horse is wrong", "The password Tr0ub4dor&3-ho... is wrong", "Database errors, for Tr0ub4dor&amp;3...", "Tr0ub4dor?",
 	} {
 		got := c.hide(verdict{status: http.StatusInternalServerError, message: message})
 		wantVerdict, wantCause := rest.JudgeLogOn(got.status, message, c.user)

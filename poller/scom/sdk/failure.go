@@ -70,34 +70,31 @@ type verdict struct {
 	cause   alert.Cause // empty: status and message are all that the client is told
 }
 
-// kinds are what exceptions mean, by a part of their names or, for those that are too general, of
-// their messages. The first that fits counts: what is about the account goes before the rest, since
-// another try may lock it. The names are those of the SDK's own pages and of what public tools report.
-var kinds = []struct {
-	verdict // its message goes in front of SCOM's own words, which are in the language of its server
-	parts   []string
-}{
-	{verdict{status: http.StatusServiceUnavailable, cause: alert.CauseSDKTLS, message: "this machine and SCOM have no version of TLS in common: "},
-		[]string{"common algorithm", "gemeinsamen algorithmus", "algorithme commun", "algoritmo común", "共通のアルゴリズム"}}, //nolint:misspell // German
-	{verdict{status: http.StatusNotFound}, []string{"objectnotfound"}},
-	{verdict{status: http.StatusBadRequest, message: "SCOM does not understand the criteria: "}, []string{"invalidcriteria", "formatexception", "conversion failed"}},
-	{verdict{status: http.StatusForbidden, account: true, message: "SCOM does not give this account permission: "}, []string{
-		"unauthorizedaccess", "invalidcredential", "authenticationexception", "securitynegotiation", "securityaccessdenied", "user name or password", "accountlocked"}},
-	{verdict{status: http.StatusServiceUnavailable, cause: alert.CauseService, message: "the Data Access Service of SCOM does not answer: "}, []string{
-		"serverdisconnected", "servicenotrunning", "unknownservice", "unknownchannel", "timeoutexception", "unknowndatabase", "endpointnotfound",
-		"socketexception", "communicationobject"}},
-	{verdict{status: http.StatusTooManyRequests}, []string{"busyexception"}},
-	{verdict{status: http.StatusNotImplemented, message: "this version of SCOM's SDK cannot do that: "}, []string{"missingmember", "missingmethod"}},
+// What goes in front of SCOM's own words, which are in the language of its server.
+const (
+	serviceDown  = "the Data Access Service of SCOM does not answer: "
+	databaseDown = "SCOM reports database errors: "
+)
+
+// verdicts turn the meaning of exceptions into a web console's answer. A fault of the database has the cause of the service, which
+// nodes of all releases know.
+var verdicts = map[rest.Meaning]verdict{
+	rest.NoCommonTLS:  {status: http.StatusServiceUnavailable, cause: alert.CauseSDKTLS, message: "this machine and SCOM have no version of TLS in common: "},
+	rest.NoObject:     {status: http.StatusNotFound},
+	rest.BadCriteria:  {status: http.StatusBadRequest, message: "SCOM does not understand the criteria: "},
+	rest.DatabaseDown: {status: http.StatusServiceUnavailable, cause: alert.CauseService, message: databaseDown},
+	rest.BadPassword:  {status: http.StatusForbidden, account: true, message: rest.GatewayDenies},
+	rest.NoPermission: {status: http.StatusForbidden, account: true, message: rest.GatewayDenies},
+	rest.ServiceDown:  {status: http.StatusServiceUnavailable, cause: alert.CauseService, message: serviceDown},
+	rest.Interrupted:  {status: http.StatusServiceUnavailable, cause: alert.CauseService, message: serviceDown},
+	rest.Busy:         {status: http.StatusTooManyRequests},
+	rest.NoMember:     {status: http.StatusNotImplemented, message: "this version of SCOM's SDK cannot do that: "},
 }
 
 func (f *failure) judge() verdict {
-	all := strings.ToLower(types(f.Exceptions) + " " + words(f.Exceptions))
-	for _, k := range kinds {
-		if slices.ContainsFunc(k.parts, func(p string) bool { return strings.Contains(all, p) }) {
-			v := k.verdict
-			v.message += f.Error()
-			return v
-		}
+	if v, known := verdicts[rest.MeaningOf(types(f.Exceptions)+" "+f.Error())]; known {
+		v.message += f.Error()
+		return v
 	}
 	switch f.Step {
 	case stepCriteria:

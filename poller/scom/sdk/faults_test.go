@@ -223,6 +223,7 @@ func TestWhyALogOnFails(t *testing.T) {
 			"Exception", "The client and server cannot communicate, because they do not possess a common algorithm"}, alert.FaultTransport, "TLS"},
 		"not started": {[]string{"ServiceNotRunningException", "The Data Access service is either not running or not yet initialized."}, alert.FaultTransport, "Data Access"},
 		"database":    {[]string{"UnknownDatabaseException", "Cannot open database."}, alert.FaultTransport, "database"},
+		"no database": {[]string{"DatabaseUnavailableException", "Keine Verbindung."}, alert.FaultTransport, "database errors"},
 		"no right":    {[]string{"UnauthorizedAccessEnterpriseManagementException", outer}, alert.FaultAuth, "permission"},
 		"locked": {[]string{"ServerDisconnectedException", "The client has been disconnected from the server.",
 			"Exception", "The user name or password is incorrect."}, alert.FaultAuth, "incorrect"},

@@ -41,6 +41,7 @@ namespace Microsoft.EnterpriseManagement.Common
     public class ServerDisconnectedException : EnterpriseManagementException { public ServerDisconnectedException(string m, Exception e) : base(m, e) { } }
     public class ServiceNotRunningException : EnterpriseManagementException { public ServiceNotRunningException(string m, Exception e) : base(m, e) { } }
     public class UnknownDatabaseException : EnterpriseManagementException { public UnknownDatabaseException(string m, Exception e) : base(m, e) { } }
+    public class DatabaseUnavailableException : EnterpriseManagementException { public DatabaseUnavailableException(string m, Exception e) : base(m, e) { } }
     public class ConcurrentUpdateException : EnterpriseManagementException { public ConcurrentUpdateException(string m, Exception e) : base(m, e) { } }
     public class ObjectNotFoundException : EnterpriseManagementException { public ObjectNotFoundException(string m, Exception e) : base(m, e) { } }
     public class InvalidCriteriaException : EnterpriseManagementException { public InvalidCriteriaException(string m, Exception e) : base(m, e) { } }

@@ -1,0 +1,102 @@
+package scom
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/scomtest"
+)
+
+var databaseFaults = []string{
+	"DatabaseUnavailableException", "UnknownDatabaseException", "AuthorizationStoreInitializationException", "UnknownAuthorizationStoreException",
+}
+
+// withEachStatus runs a test for each exception, since the status that a console gives to one is not documented.
+func withEachStatus(t *testing.T, exceptions []string, statuses []int, test func(*testing.T, scomtest.Faults)) {
+	for _, thrown := range exceptions {
+		for _, status := range statuses {
+			t.Run(fmt.Sprint(thrown, status), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { test(t, scomtest.Faults{Throws: thrown, Status: status}) })
+			})
+		}
+	}
+}
+
+func TestAFaultOfTheDatabaseIsNamedAndPausesNothing(t *testing.T) {
+	withEachStatus(t, databaseFaults, []int{200, 400, 403, 500}, func(t *testing.T, fault scomtest.Faults) {
+		book := &countingBook{}
+		w := newWorld(t, scomtest.Options{}, single, func(c *Config) { c.Logons = book })
+		id := ids(t, w.group.Raise(scomtest.Alert{Name: "a"}))[0]
+		for _, step := range []string{"logon", "query"} {
+			w.consoles[0].Set(fault)
+			for range 3 {
+				if f := w.mustFail(alert.FaultTransport); f.Cause != alert.CauseDatabase || f.RetryAfter != 0 {
+					t.Errorf("%s: got %+v, cause %q", step, f, f.Cause)
+				}
+			}
+			if _, err := w.client.StateSetBetween(t.Context(), alert.Version{ID: id}, 0, 0); err == nil || alert.AsFault(err).Rejected {
+				t.Errorf("%s: %v does not count as an outage", step, err)
+			}
+			w.consoles[0].Heal()
+			w.mustPoll()
+		}
+		if book.ends[1] != "unjudged" {
+			t.Errorf("the logons ended as %v", book.ends)
+		}
+	})
+}
+
+func TestAPassingErrorIsNoRefusalOfAClose(t *testing.T) {
+	others := []string{"ServiceNotRunningException", "UnknownServiceException", "UnknownChannelException", "ConcurrentUpdateException", "InvalidReaderException"}
+	withEachStatus(t, slices.Concat(databaseFaults, others), []int{0, 400, 500}, func(t *testing.T, fault scomtest.Faults) {
+		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NoExceptionTypes: true}}, nil)
+		one := ids(t, w.group.Raise(scomtest.Alert{Name: "a"}))
+		w.mustPoll()
+		fault.Path = "alertResolutionStates"
+		w.consoles[0].Set(fault)
+		written, err := w.client.SetState(t.Context(), one, alert.StateClosed, "")
+		passing := written.Objections[one[0]].Kind == alert.ObjectionPassing
+		if f, failed := alert.FaultOf(err); failed {
+			passing = f.Class == alert.FaultTransport && !f.Rejected
+		}
+		if !passing {
+			t.Errorf("got %+v, %v", written, err)
+		}
+	})
+}
+
+func TestLackOfPermissionIsARefusedPasswordOnlyAtALogOn(t *testing.T) {
+	withEachStatus(t, []string{"UnauthorizedAccessEnterpriseManagementException"}, []int{403, 500}, func(t *testing.T, fault scomtest.Faults) {
+		w := newWorld(t, scomtest.Options{}, single, nil)
+		one := ids(t, w.group.Raise(scomtest.Alert{Name: "a"}))
+		w.mustPoll()
+		fault.Path = "data/alert"
+		w.consoles[0].Set(fault)
+		if _, err := w.client.SetState(t.Context(), one, alert.StateClosed, ""); alert.AsFault(err).Cause != alert.CauseMayNotChange {
+			t.Errorf("close: %v", err)
+		}
+		if _, _, err := w.poll(alert.Query{}); alert.AsFault(err).Cause != alert.CauseMayNotRead {
+			t.Errorf("query: %v", err)
+		}
+		if got := w.client.RefusedAccounts(); len(got) > 0 {
+			t.Errorf("paused: %v", got)
+		}
+	})
+}
+
+func TestTryEndsTheWaitAfterUnknownErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{}, single, nil)
+		w.mustPoll()
+		w.consoles[0].DropSessions()
+		w.consoles[0].Set(scomtest.Faults{Path: "authenticate", Status: 500, Count: 2})
+		for range 3 {
+			w.mustFail(alert.FaultTransport)
+		}
+		w.client.Try(false)
+		w.mustPoll()
+	})
+}

@@ -1,0 +1,81 @@
+package simulated
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
+)
+
+func TestARunningNodeDoesNotRepeatARefusedPassword(t *testing.T) {
+	for _, status := range []int{200, 500} {
+		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			inWorld(t, site{console: scomtest.ConsoleOptions{BadLogonStatus: status}}, func(w *world) {
+				w.raise(1)
+				w.awaitDelivered(time.Minute)
+				w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+				w.consoles[0].DropSessions()
+				w.pass(4 * time.Minute)
+				if n := w.group.BadLogons(scomtest.DefaultAccount.User); n != 1 {
+					t.Errorf("%d failed logons, want 1", n)
+				}
+			})
+		})
+	}
+}
+
+func TestAfterUnknownErrorsARunningNodeLogsOnEveryTenMinutes(t *testing.T) {
+	testmain.Long(t)
+	for name, endSessions := range map[string]func(*scomtest.Console){
+		"without a session":       (*scomtest.Console).DropSessions,
+		"with a session in doubt": func(c *scomtest.Console) { c.SpoilSessions(500, "Hiba.") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{}, func(w *world) {
+				w.raise(1)
+				w.awaitDelivered(time.Minute)
+				w.consoles[0].Set(scomtest.Faults{Path: "authenticate", Status: 500, Says: "Hiba."})
+				endSessions(w.consoles[0])
+				for i, most := range []int{5, 1, 1, 1} {
+					before := w.consoles[0].Counters().Faulted
+					w.pass(10 * time.Minute)
+					if n := w.consoles[0].Counters().Faulted - before; n < 1 || n > most {
+						t.Errorf("%d logons in the 10 minutes from minute %d, want 1 to %d", n, 10*i, most)
+					}
+				}
+				w.consoles[0].Heal()
+				w.raise(1)
+				w.awaitDelivered(10 * time.Minute)
+			})
+		})
+	}
+}
+
+func TestAFaultOfTheDatabaseIsAnOutage(t *testing.T) {
+	inWorld(t, site{settings: quick}, func(w *world) {
+		for _, node := range []string{"a new", "a running"} {
+			w.consoles[0].Set(scomtest.Faults{Throws: "DatabaseUnavailableException"})
+			w.pass(time.Minute)
+			if v := w.status("primary").Verdict; !wordingtest.Advises(v.Do, alert.CauseDatabase) {
+				t.Errorf("%s node says %q, do %q", node, v.Text, v.Do)
+			}
+			w.consoles[0].Heal()
+			w.raise(1)
+			w.awaitDelivered(90 * time.Second)
+		}
+		id := w.raise(1)[0]
+		w.awaitDelivered(time.Minute)
+		w.consoles[0].Set(scomtest.Faults{Throws: "UnknownDatabaseException", Path: "alertResolutionStates"})
+		w.ask("primary", id, "")
+		w.pass(time.Minute)
+		w.consoles[0].Heal()
+		w.await("the alert is closed", 2*time.Minute, func() bool {
+			a, _ := w.group.Get(id)
+			return a.ResolutionState == scomtest.Closed
+		})
+	})
+}
