@@ -108,6 +108,8 @@ func askAbout[T any](ctx context.Context, r ruleReader, ask request, parse func(
 	case a.status == http.StatusNotFound && r.session.sdk != "":
 		f.Cause, f.Plain = alert.CauseGatewaySDK, "is an SDK gateway that is too old to look up rules"
 		f.Err = errors.New("this SDK gateway is too old to look up rules: upgrade it")
+	case len(a.body) == maxLookUpAnswer:
+		f.Cause, f.Plain, f.Err = alert.CauseAnswer, "", fmt.Errorf("the response is larger than %d MB", maxLookUpAnswer>>20)
 	case a.status == http.StatusOK && a.said == "":
 		if result, f.Err = parse(a.body); f.Err == nil {
 			return result, nil

@@ -2,7 +2,9 @@ package rest
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +19,9 @@ import (
 // maxKnowledge bounds the text of a rule's articles, in bytes. It bounds the cache, and fits the descriptions of tickets.
 const maxKnowledge = 4000
 
+// maxArticles bounds the memory for an answer. A rule has one or two articles in each language.
+const maxArticles = 1000
+
 // article is a knowledge article in one language.
 type article struct {
 	IsProductKnowledge       bool
@@ -29,6 +34,10 @@ type article struct {
 func ParseKnowledge(body []byte, language string) (string, error) {
 	members, _ := ParseObject(body)
 	list := cmp.Or(find(members, "knowledgeArticleElements"), find(members, "rows"))
+	var count []struct{}
+	if list != nil && json.Unmarshal(list.value, &count, lenient) == nil && len(count) > maxArticles {
+		return "", fmt.Errorf("the response has more than %d articles", maxArticles)
+	}
 	var articles []article
 	if list == nil || json.Unmarshal(list.value, &articles, lenient) != nil {
 		return "", ErrUnreadable
@@ -106,11 +115,17 @@ type prose struct {
 
 const bullet = "•"
 
+// Relative links, such as those to views and tasks, and scripts work only in SCOM's console.
+var (
+	absoluteLink = regexp.MustCompile(`(?i)^([a-z][a-z0-9+-]*:|\\\\|www\.)`)
+	scriptLink   = regexp.MustCompile(`(?i)^(javascript|vbscript|data|about):`)
+)
+
 func localName(t html.Token) string { return t.Data[strings.IndexByte(t.Data, ':')+1:] }
 
 func (p *prose) write(text string) {
 	for line := range strings.Lines(text) {
-		p.line.WriteString(line)
+		p.add(line)
 		if p.inPre && strings.HasSuffix(line, "\n") {
 			p.endLine()
 		}
@@ -125,8 +140,8 @@ func (p *prose) open(t html.Token) {
 		p.hiddenBy = ""
 	case "a", "uri":
 		for _, a := range t.Attr {
-			if a.Key == "href" && (strings.HasPrefix(a.Val, "https://") || strings.HasPrefix(a.Val, "http://")) { // others work only in SCOM's console
-				p.link = a.Val
+			if address := strings.TrimSpace(a.Val); a.Key == "href" && absoluteLink.MatchString(address) && !scriptLink.MatchString(address) {
+				p.link = address
 			}
 		}
 	case "h1", "title", "tr", "row":
@@ -151,12 +166,12 @@ func (p *prose) open(t html.Token) {
 			mark = strconv.Itoa(p.lists[last]) + "."
 			p.lists[last]++
 		}
-		p.line.WriteString(mark + " ")
+		p.add(mark + " ")
 	case "td", "th", "entry", "headerentry":
 		if before := strings.TrimSpace(p.line.String()); before != "" && before != bullet { // a web console makes tables of lists
-			p.line.WriteString(" |")
+			p.add(" |")
 		}
-		p.line.WriteString(" ")
+		p.add(" ")
 	default:
 		p.separate(name)
 	}
@@ -168,7 +183,7 @@ func (p *prose) close(t html.Token) {
 		p.hiddenBy = ""
 	case "a", "navigationlink":
 		if !strings.HasSuffix(strings.TrimSpace(p.line.String()), p.link) {
-			p.line.WriteString(" (" + p.link + ")")
+			p.add(" (" + p.link + ")")
 		}
 		p.link = ""
 	case "h1", "title":
@@ -194,7 +209,7 @@ func (p *prose) separate(name string) {
 	switch {
 	case !slices.Contains(paragraphs, name):
 	case p.inRow && !p.inPre:
-		p.line.WriteString(" ")
+		p.add(" ")
 	default:
 		p.endLine()
 	}
@@ -211,8 +226,18 @@ func (p *prose) endLine() {
 	p.text.WriteString(line + "\n")
 }
 
+// add appends text to the line, with one space for each run of white space. So trimming the line takes no time, however many empty cells it has.
+func (p *prose) add(text string) {
+	for _, r := range text {
+		if !unicode.IsSpace(r) && !unicode.IsControl(r) {
+			p.line.WriteRune(r)
+		} else if !strings.HasSuffix(p.line.String(), " ") {
+			p.line.WriteByte(' ')
+		}
+	}
+}
+
 func (p *prose) takeLine() string {
-	words := strings.FieldsFunc(p.line.String(), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) })
-	p.line.Reset()
-	return strings.Join(words, " ")
+	defer p.line.Reset()
+	return strings.TrimSpace(p.line.String())
 }

@@ -2,9 +2,12 @@ package rest
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"golang.org/x/net/html"
 )
 
 var markups = map[string]string{
@@ -23,6 +26,10 @@ var markups = map[string]string{
 	"a<pre>\r\nnet stop <b>x</b>\r\nnet start x</pre>b\nc":                            "a\nnet stop x\nnet start x\nb c",
 	"<ol><li><pre>a\nb<br>c</pre><pre>d</pre></ol><m:example>e\nf</m:example>":        "1. a\nb\nc\nd\ne\nf",
 	`<o:p>a</o:p><xml><w:View>Normal</w:View></xml> b`:                                "a\nb",
+
+	`<a href="file:///\\files\ops\disk.docx">a</a> <a href="\\files\ops">b</a>`:                 `a (file:///\\files\ops\disk.docx) b (\\files\ops)`,
+	`<a href="mailto:ops@kb.example">a</a> <a href=" HTTPS://kb.example">b</a>`:                 "a (mailto:ops@kb.example) b (HTTPS://kb.example)",
+	`<a href="JavaScript:run()">a</a> <a href="#top">b</a> <a href="MOM.Console.Exe?a:b">c</a>`: "a b c",
 }
 
 func TestMarkupBecomesPlainText(t *testing.T) {
@@ -43,6 +50,35 @@ func TestKnowledgeIsTheCompanysThenTheProductsInOneLanguage(t *testing.T) {
 		if got, err := ParseKnowledge(body, language); got != want {
 			t.Errorf("%s: got %q, %v, want %q", language, got, err, want)
 		}
+	}
+}
+
+// Each cell trims the line, so white space that piled up would take quadratic time.
+func TestEmptyCellsDoNotLengthenTheLine(t *testing.T) {
+	var p prose
+	for range 1000 {
+		p.open(html.Token{Data: "td"})
+		p.write("\n\u00a0")
+	}
+	if p.line.Len() > 1 {
+		t.Errorf("the line has %d bytes", p.line.Len())
+	}
+}
+
+func TestTooManyArticlesAreRefused(t *testing.T) {
+	if _, err := ParseKnowledge([]byte(`{"rows":[`+strings.Repeat("{},", maxArticles)+`{}]}`), "ENU"); err == nil {
+		t.Error("got no error")
+	}
+}
+
+func BenchmarkEmptyCells(b *testing.B) {
+	for _, cells := range []int{40_000, 400_000} {
+		b.Run(fmt.Sprint(cells), func(b *testing.B) {
+			markup := "<tr>" + strings.Repeat("<td></td>", cells)
+			for b.Loop() {
+				markupText(markup)
+			}
+		})
 	}
 }
 
