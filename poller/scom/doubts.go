@@ -8,9 +8,32 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// A console that has passed its test may begin to answer polls with nothing, as when summer time begins. That looks like a quiet night. So
-// two things in an answer have the test repeated: a change that only a reconcile shows, and a time in the future. Both also have harmless
-// reasons, so that only the test decides.
+// A console that has passed its test may begin to misread dates, as when summer time begins. Its polls then show old rows, or nothing, which
+// looks like a quiet night. So the test is repeated after a row far outside the requested range, a change that only a reconcile shows, a time
+// in the future, and ten minutes without a row. All of these also have harmless reasons, so that only the test decides.
+
+// outsideRange reports whether a row misses q's range by more than rounding explains. It is then no change: a close from before the cursor
+// would be sent again. A row that is further off than any time zone has an odd date of its own, and is delivered.
+func outsideRange(q alert.Query, a *alert.Alert) bool {
+	if a == nil || len(q.IDs) > 0 || q.OpenOr && !a.Closed() {
+		return false
+	}
+	const rounding = 5 * time.Second // criteria have whole seconds
+	at := alert.MillisOf(a.LastModified)
+	far := func(d time.Duration) bool { return d > rounding && d <= widestZone }
+	return q.From != 0 && far(q.From.Sub(at)) || q.To != 0 && far(at.Sub(q.To))
+}
+
+// doubtDates has the test made before the next query, unless it has done that within the last minute.
+func (s *session) doubtDates() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.datesDoubted) < untestedEvery {
+		return false
+	}
+	s.datesDoubted, s.test.due = time.Now(), time.Time{}
+	return true
+}
 
 // seenTimes is what a console's answers have shown of times. Guarded by console.mu.
 type seenTimes struct {

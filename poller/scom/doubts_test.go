@@ -28,7 +28,7 @@ func TestBlindPollsHaveTheConsoleTestedAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, trigger := range []string{"reconcile", "hour"} {
+	for _, trigger := range []string{"reconcile", "quiet", "hour"} {
 		for _, forms := range []string{"", "iso"} {
 			synctest.Test(t, func(t *testing.T) {
 				sleepUntil(t, "2000-03-26")
@@ -38,18 +38,29 @@ func TestBlindPollsHaveTheConsoleTestedAgain(t *testing.T) {
 				time.Sleep(30 * time.Minute)
 				if forms == "iso" { // in the hour that the clocks skip, a shifted alert looks like an odd one
 					time.Sleep(time.Hour)
-					w.mustPoll()
 				}
+				w.mustPoll()
 				id := w.group.Raise(scomtest.Alert{Name: "summer"})
 				time.Sleep(time.Minute)
 				if rows, _, err := w.poll(since(10 * time.Minute)); err != nil || len(rows) > 0 {
 					t.Fatalf("the poll is not blind: %d rows, %v", len(rows), err)
 				}
-				if trigger == "hour" {
+				before := since(10 * time.Minute)
+				switch trigger {
+				case "reconcile":
+					before = alert.Query{Open: true}
+				case "quiet":
+					time.Sleep(quiet)
+				case "hour":
 					time.Sleep(time.Hour)
+				}
+				if trigger != "hour" {
+					if _, _, err := w.poll(before); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if trigger != "reconcile" {
 					id = w.group.Raise(scomtest.Alert{Name: "later"})
-				} else if _, _, err := w.poll(alert.Query{Open: true}); err != nil {
-					t.Fatal(err)
 				}
 				if forms == "" { // another form of dates is read as UTC
 					w.wantRow(id)
@@ -64,6 +75,28 @@ func TestBlindPollsHaveTheConsoleTestedAgain(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The other direction: after the clocks have gone forward, each poll also shows the hour before its range.
+func TestARowFarOutsideTheRangeIsNoChangeAndStartsTheTest(t *testing.T) {
+	london, err := time.LoadLocation("Europe/London")
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		sleepUntil(t, "2000-03-26")
+		w := newWorld(t, scomtest.Options{SpaceZone: london, DateForms: "space"}, single, nil)
+		w.group.Raise(scomtest.Alert{Name: "winter"})
+		time.Sleep(2 * time.Hour)
+		w.mustPoll() // the test passes on that alert
+		time.Sleep(time.Minute)
+		w.group.SetState(w.group.Raise(scomtest.Alert{Name: "summer"}), scomtest.Closed, "x")
+		time.Sleep(3 * time.Minute)
+		rows, _, err := w.poll(since(90 * time.Second))
+		if f, _ := alert.FaultOf(err); len(rows) > 0 || f == nil || f.Cause != alert.CauseDates {
+			t.Errorf("got %d rows and %v", len(rows), err)
+		}
+	})
 }
 
 // A late commit looks the same as a blind poll, and a repeated test may time out. Neither is a fault of the console.

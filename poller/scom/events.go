@@ -119,7 +119,14 @@ func (c *console) pollEvents(ctx context.Context, q alert.Query, row func(alert.
 		return alert.Answer{}, err
 	}
 	form := ofAlerts.lastTest().dates
-	answer, err := c.inSession(ctx, c.events, func(s *session) (alert.Answer, error) { return c.readEvents(ctx, s, form, q, row) })
+	inRange := func(r alert.Row) error {
+		if outsideRange(q, r.Alert) {
+			ofAlerts.doubtDates()
+			return nil
+		}
+		return row(r)
+	}
+	answer, err := c.inSession(ctx, c.events, func(s *session) (alert.Answer, error) { return c.readEvents(ctx, s, form, q, inRange) })
 	ofAlerts.noteGroup(q, 0, err)
 	return answer, c.querier(ofAlerts).blameGroup(ctx, q, err)
 }

@@ -69,7 +69,7 @@ func (e *sessionError) Error() string {
 }
 func (e *sessionError) Unwrap() error { return errSessionOver }
 
-// errUntested ends an answer whose rows came before there was an alert to test the console on.
+// errUntested ends an answer whose rows came before there was an alert to test the console on, or cast doubt on its test.
 var errUntested = errors.New("the console is not tested yet")
 
 // read asks the session's console for q and hands the rows over, after a test of the console if that is due.
@@ -105,6 +105,12 @@ func (c *console) readTested(ctx context.Context, s *session, q alert.Query, rep
 			s.testAgain(r.ID)
 			return errUntested
 		}
+		if outsideRange(q, r.Alert) {
+			if !repeated && s.doubtDates() { // the answer may also lack rows
+				return errUntested
+			}
+			return nil
+		}
 		if r.Alert != nil {
 			times.note(sampleOf(r.Alert), u.date)
 		}
@@ -124,7 +130,7 @@ func (c *console) readTested(ctx context.Context, s *session, q alert.Query, rep
 	if err := c.settleStates(ctx, s, odd); err != nil {
 		return alert.Answer{}, err
 	}
-	c.noteRows(ctx, s, q, answer.Rows)
+	c.noteRows(s, q, answer.Rows)
 	return answer, nil
 }
 
@@ -232,12 +238,12 @@ func unreadable(format string, args ...any) *rest.Failure {
 // An account whose role in SCOM is limited to some groups gets empty answers for all others, and no error. To the poller that is a SCOM
 // in which nothing happens, so it is looked at more closely.
 
-// quiet is for how long a console may show no alert before it is asked for any at all, and before
+// quiet is for how long a console may show no alert before it is tested again, and before
 // people are shown that there is none.
 const quiet = 10 * time.Minute
 
 // noteRows notes the number of rows in an answer.
-func (c *console) noteRows(ctx context.Context, s *session, q alert.Query, rows int) {
+func (c *console) noteRows(s *session, q alert.Query, rows int) {
 	c.mu.Lock()
 	if rows > 0 {
 		c.nothing = time.Time{}
@@ -248,7 +254,7 @@ func (c *console) noteRows(ctx context.Context, s *session, q alert.Query, rows 
 	}
 	c.mu.Unlock()
 	if due {
-		_, _ = c.querier(s).samples(ctx, q.Slow) // it notes that there is none; the next poll shows a fault, too
+		s.testAgain(alert.ID{}) // the test notes if there is no alert at all
 	}
 }
 

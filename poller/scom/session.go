@@ -39,6 +39,8 @@ type session struct {
 	features Features
 	test     consoleTest
 	groups   groups
+
+	datesDoubted time.Time // when a row outside its query's range last started a test
 }
 
 // sign adds the cookies to a request, and the CSRF token as a header where the server has one.
