@@ -148,7 +148,7 @@ func (s *setup) doctor(known currency) error {
 	report.Hops = slices.DeleteFunc(report.Hops, func(h doctor.Hop) bool {
 		absent := h.Part == "peer" && (h.Step != "tls" || h.Result != doctor.Fail)
 		early := strings.HasSuffix(h.Seen, settings.NoDestination) // init adds one later, after it has written the join files
-		return h.Result == doctor.OK || h.Result == doctor.NotTried || h.Part == "node" || absent || early
+		return h.Result == doctor.OK || h.Result == doctor.NotTried && h.Do == "" || h.Part == "node" || absent || early
 	})
 	for i, h := range report.Hops {
 		if known == noneCurrent && slices.Contains([]string{"scom", "lam", "destination"}, h.Part) {

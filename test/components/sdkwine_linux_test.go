@@ -100,6 +100,8 @@ func TestSCOMsSDKUnderWine(t *testing.T) {
 
 	file := filepath.Join(p.Procs[0].Dir, "SCOMConnectorConfig.json")
 	p.Put(file, rig.OfServers.ReplaceAllLiteralString(string(p.Read(file)), `"ScomServers": [{"ScomAddressHost": "`+service.Host+`", "Api": "sdk"}]`))
+	says(`logon: only the service can log on as NT SERVICE\scomconnector`,
+		"doctor", "--node", "Z:"+strings.ReplaceAll(filepath.Join(p.Procs[0].Dir, "node.json"), "/", `\`))
 	w.do("sc.exe", "create", "scomconnector", "binPath=", program+" run --node Z:"+strings.ReplaceAll(filepath.Join(p.Procs[0].Dir, "node.json"), "/", `\`))
 	w.awaitStart(program)
 	arrives(p)

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -90,6 +91,18 @@ func letLogOn(sid *windows.SID) error {
 		return windows.NTStatus(closed)
 	}
 	return nil
+}
+
+// NetworkAccount is the account as which other machines see the service of this node.json. The service need not exist yet.
+func NetworkAccount(nodeFile string) string {
+	var configured string
+	name := NameOf(ConnectorIn(filepath.Dir(nodeFile)))
+	if m, err := connect(); err == nil {
+		defer m.Disconnect() //nolint:errcheck // only a handle
+		_, configured = startOf(m, name)
+	}
+	configured = cmp.Or(configured, virtualAccounts+name)
+	return cmp.Or(accountOf(configured, computerAccount()).elsewhere, configured)
 }
 
 // computerAccount is this machine's account in its domain; empty where it is in none.

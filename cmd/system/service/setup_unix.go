@@ -68,3 +68,6 @@ func Postpone(ctx context.Context, name string) error {
 	}
 	return run(ctx, "systemctl", "disable", name) // which also reloads the units
 }
+
+// NetworkAccount is for Windows, where other machines know a service's account.
+func NetworkAccount(string) string { return "" }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/system/service"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom"
@@ -138,6 +139,11 @@ func (p *part) logOn(ctx context.Context, client *scom.Client, i int) bool {
 	}
 	start := time.Now()
 	err := client.LogOnAt(ctx, i)
+	// Windows logs on as the person who runs this. That still shows how the server answers, but nothing about the service's account.
+	if f, failed := alert.FaultOf(err); p.exam.cluster.WinAuthOverride && (err == nil || failed && f.Class == alert.FaultAuth) {
+		p.add("log-on", judgeOwnAccount(service.NetworkAccount(p.exam.opt.NodeFile), err))
+		return err == nil
+	}
 	if err != nil {
 		p.add("log-on", judgeLogOn(err))
 		return false
@@ -145,6 +151,16 @@ func (p *part) logOn(ctx context.Context, client *scom.Client, i int) bool {
 	f := client.Status()[i].Features
 	p.timed("log-on", ok("accepted%s", roleOf(f)), start)
 	return true
+}
+
+// judgeOwnAccount is for WinAuthOverride. yours is the result of the log-on with the caller's account.
+func judgeOwnAccount(account string, yours error) finding {
+	f := notTried("only the service can log on as %s (WinAuthOverride); the other checks of this server use your account", account)
+	if yours != nil {
+		f.seen += ", which failed: " + judgeLogOn(yours).seen
+	}
+	f.do = "make sure that " + account + " has SCOM's Operator role; once the service runs, `scomconnector status` shows whether it can log on"
+	return f
 }
 
 func roleOf(f scom.Features) string {
@@ -177,7 +193,11 @@ func judgeLogOn(err error) finding {
 func (p *part) console(ctx context.Context, client *scom.Client, i int) {
 	status := client.Status()[i]
 	p.gatewayMembers(ctx, client, i)
-	p.add("rights", judgeRights(status.Features.Role))
+	if p.exam.cluster.WinAuthOverride {
+		p.skip("the service's account may have another role than yours", "rights")
+	} else {
+		p.add("rights", judgeRights(status.Features.Role))
+	}
 	p.doing("poll of the last hour")
 	start := time.Now()
 	c, answer, err := count(ctx, client, i, alert.Query{From: alert.MillisOf(start.Add(-time.Hour))})
