@@ -170,14 +170,3 @@ func thisProgram() (string, error) {
 	}
 	return program, nil
 }
-
-// accountName is who runs the service.
-func accountName(s service.Spec) string {
-	switch {
-	case s.Account != "":
-		return s.Account
-	case runtime.GOOS == "windows":
-		return `NT SERVICE\` + s.Name
-	}
-	return service.DefaultName
-}

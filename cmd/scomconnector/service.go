@@ -113,9 +113,10 @@ func namedNodeFile(name string) string {
 }
 
 func installService(t terminal, s service.Spec, passwordFile string, dry bool) error {
+	account := cmp.Or(s.Account, service.DefaultAccount(s.Name))
 	if passwordFile != "" {
 		var err error
-		if s.Password, err = hiddenInput(t, passwordFile, "Password of "+accountName(s)); err != nil {
+		if s.Password, err = hiddenInput(t, passwordFile, "Password of "+account); err != nil {
 			return err
 		}
 	}
@@ -124,7 +125,7 @@ func installService(t terminal, s service.Spec, passwordFile string, dry bool) e
 		return placeHint(err)
 	}
 	for _, file := range s.Read {
-		fmt.Fprintf(t.err, "the service's account, %s, must be able to read %s\n", accountName(s), file)
+		fmt.Fprintf(t.err, "the service's account, %s, must be able to read %s\n", account, file)
 	}
 	return carry(t, plan, dry, "Installed. Start it: "+startCommand(typedProgram(), s.Name))
 }

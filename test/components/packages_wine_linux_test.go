@@ -118,6 +118,12 @@ func TestTheMSIUnderWine(t *testing.T) {
 	}
 	upgrade(next, "next", 2)
 
+	repeated := []string{installed, "service", "install", "--gateway", "--name", "repeated", "--sdk", `C:\second`, "--listen", freeport.Take(t)}
+	w.do(append(repeated, "--account", "LocalSystem")...)
+	if said := w.do(repeated...); !strings.Contains(said, "the service's account, LocalSystem, must be able to read") {
+		t.Errorf("a repeated install names another account:\n%s", said)
+	}
+
 	w.do("msiexec", "/x", next, "/qn")
 	if said, err := w.try("sc.exe", "query", "scomconnector"); err == nil && strings.Contains(said, "STATE") {
 		t.Errorf("after the removal there is still a service: %s", said)

@@ -34,6 +34,9 @@ func NodeFileOf(name string) string {
 	return f.NodeFile
 }
 
+// DefaultAccount runs a service unless --account is given.
+func DefaultAccount(string) string { return DefaultName }
+
 // Protect gives a new file or folder to the account of the named service. Before that account exists it stays root's.
 func Protect(_, file string) error {
 	account, err := user.Lookup(DefaultName)

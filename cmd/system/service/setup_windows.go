@@ -44,9 +44,14 @@ func NodeFileOf(name string) string {
 	return ""
 }
 
+// DefaultAccount runs the named service unless --account is given. An existing service keeps its account.
+func DefaultAccount(name string) string {
+	return cmp.Or(registeredAs(name).account, virtualAccounts+name)
+}
+
 // Protect lets only SYSTEM, Administrators and the account of the named service into a file or folder. The service need not exist yet.
 func Protect(name, file string) error {
-	a := accountOf(cmp.Or(registeredAs(name).account, virtualAccounts+name), "")
+	a := accountOf(DefaultAccount(name), "")
 	if a.sid == "" {
 		found, err := lookUp(a.name)
 		if err != nil {
