@@ -95,13 +95,7 @@ func letLogOn(sid *windows.SID) error {
 
 // NetworkAccount is the account as which other machines see the service of this node.json. The service need not exist yet.
 func NetworkAccount(nodeFile string) string {
-	var configured string
-	name := NameOf(ConnectorIn(filepath.Dir(nodeFile)))
-	if m, err := connect(); err == nil {
-		defer m.Disconnect() //nolint:errcheck // only a handle
-		_, configured = startOf(m, name)
-	}
-	configured = cmp.Or(configured, virtualAccounts+name)
+	configured := DefaultAccount(NameOf(ConnectorIn(filepath.Dir(nodeFile))))
 	return cmp.Or(accountOf(configured, computerAccount()).elsewhere, configured)
 }
 
