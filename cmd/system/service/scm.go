@@ -38,6 +38,9 @@ type registered struct {
 
 // satisfies reports whether the service has the account and the arguments that s asks for. It may have further arguments.
 func (r registered) satisfies(s Spec) bool {
+	if !slices.Contains(r.arguments, "--node") { // run then takes the usual file
+		r.arguments = append([]string{"--node", filepath.Join(HomeOf(""), "node.json")}, r.arguments...)
+	}
 	for _, asked := range s.arguments() {
 		if !slices.ContainsFunc(r.arguments, func(has string) bool { return strings.EqualFold(has, asked) }) {
 			return false

@@ -3,6 +3,7 @@ package service
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -209,6 +210,15 @@ func TestARepeatedInstallRefusesFlagsThatItWouldIgnore(t *testing.T) {
 		c.change(&s)
 		if _, err := windowsInstall(s, old, everywhere); (err != nil) != c.refused {
 			t.Errorf("%s: got %v, want an error: %v", name, err, c.refused)
+		}
+	}
+}
+
+func TestAServiceWithoutNodeFlagRunsTheUsualNode(t *testing.T) {
+	byHand := registered{arguments: []string{"run"}}
+	for connector, want := range map[string]bool{"": true, "emea": false} {
+		if got := byHand.satisfies(Spec{NodeFile: filepath.Join(HomeOf(connector), "node.json")}); got != want {
+			t.Errorf("connector %q: got %t, want %t", connector, got, want)
 		}
 	}
 }
