@@ -35,12 +35,25 @@ func packageInstalled(ctx context.Context, s service.Spec, tell func(string)) er
 	if _, err := os.Stat(nodeFile); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	if err := installNodeService(ctx, s.Name, nodeFile); err != nil {
+	if err := repeatInstall(ctx, s.Name, nodeFile); err != nil {
 		err = fmt.Errorf("the access lists of the node's folders may not be set; correct this, and run scomconnector service install: %w", err)
 		tell(err.Error())
 		service.TellEventLog(s.Name, err) // Windows' installer shows no output
 	}
 	return nil
+}
+
+// repeatInstall takes only a DataDir that a node has used. The service can edit node.json, and could otherwise have an unattended
+// upgrade give it any folder of the machine.
+func repeatInstall(ctx context.Context, name, nodeFile string) error {
+	spec := service.Spec{Name: name}
+	if err := describe(&spec, files{node: nodeFile}); err != nil {
+		return err
+	}
+	if _, err := os.Lstat(filepath.Join(spec.DataDir, "lock")); err != nil {
+		return fmt.Errorf("no node has used this DataDir: %w", err)
+	}
+	return installQuietly(ctx, spec)
 }
 
 // packageAction does its work for the usual node: the service's own flags name another one.

@@ -104,19 +104,19 @@ func (s *setup) installService(node *settings.Node) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), carryLimit)
 	defer cancel()
-	if err := installNodeService(ctx, s.name, node.Path); err != nil || install.HasRun(node.DataDir) {
+	spec := service.Spec{Name: s.name}
+	if err := describe(&spec, files{node: node.Path}); err != nil {
+		return err
+	}
+	if err := installQuietly(ctx, spec); err != nil || install.HasRun(node.DataDir) {
 		return err
 	}
 	s.postponed = true
 	return service.Postpone(ctx, s.name)
 }
 
-// installNodeService is service install without further flags, and without output.
-func installNodeService(ctx context.Context, name, nodeFile string) error {
-	spec := service.Spec{Name: name}
-	if err := describe(&spec, files{node: nodeFile}); err != nil {
-		return err
-	}
+// installQuietly is service install without output.
+func installQuietly(ctx context.Context, spec service.Spec) error {
 	plan, err := service.Host().Install(spec)
 	if err != nil {
 		return placeHint(err)

@@ -118,6 +118,12 @@ func TestTheMSIUnderWine(t *testing.T) {
 	}
 	upgrade(next, "next", 2)
 
+	p.Edit(settings, `"S:/data"`, `"C:/second"`)
+	if said := w.do(installed, "package-installed"); !strings.Contains(said, "no node has used this DataDir") {
+		t.Errorf("the package gives the service a folder that only node.json names:\n%s", said)
+	}
+	p.Put(settings, string(before))
+
 	repeated := []string{installed, "service", "install", "--gateway", "--name", "repeated", "--sdk", `C:\second`, "--listen", freeport.Take(t)}
 	w.do(append(repeated, "--account", "LocalSystem")...)
 	if said := w.do(repeated...); !strings.Contains(said, "the service's account, LocalSystem, must be able to read") {
