@@ -249,3 +249,14 @@ func TestARateLimitIsNamed(t *testing.T) {
 		t.Errorf("got %+v", a)
 	}
 }
+
+func TestAnAlertFromBeforeTheFirstStartHasNoDelay(t *testing.T) {
+	sent, k := receipt(time.Now()), oneLAM()
+	sent.Raised = sent.At.Add(-72 * time.Hour)
+	sent.LastModified, sent.Delay = sent.Raised, 5*time.Second
+	k.Destinations[0].Floor = sent.At.Add(-sent.Delay)
+	got := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, sent)).Alerts[0].Answer
+	if !strings.Contains(got, "accepted it at") || strings.Contains(got, " after ") {
+		t.Errorf("got %q, want only the time of the receipt", got)
+	}
+}
