@@ -168,16 +168,20 @@ func lastTry(c v1.Console) string {
 
 // printFilter says how many alerts are filtered out, if there is one.
 func printFilter(t terminal, s *v1.Status) {
-	filters := 0
+	filters, counted := 0, false
 	for _, p := range s.Pipelines {
 		if f := p.Filter; !f.Since.IsZero() {
 			filters++
+			counted = counted || f.Held > 0
 			by, what := "Filter", "alerts"
 			if p.OfEvents() {
 				by, what = "EventFilter", "events"
 			}
 			fmt.Fprintf(t.out, "\n%s of %s since %s: %d %s filtered out, %d passed\n", by, v1.OneLine(p.Name), stamp(f.Since), f.Held, what, f.Passed)
 		}
+	}
+	if !counted { // the examples may include older alerts, which the counts leave out
+		return
 	}
 	if filters > 1 && len(s.HeldBack) > 0 {
 		fmt.Fprintln(t.out, "\nFiltered out for at least one destination:")

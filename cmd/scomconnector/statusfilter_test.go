@@ -10,10 +10,19 @@ import (
 
 func TestExamplesOfSeveralFiltersHaveTheirOwnHeading(t *testing.T) {
 	var p v1.Pipeline
-	p.Filter.Since = time.Now()
+	p.Filter = v1.Filtered{Since: time.Now(), Held: 1}
 	var out strings.Builder
 	printFilter(terminal{out: &out}, &v1.Status{Pipelines: []v1.Pipeline{p, p}, HeldBack: []v1.HeldAlert{{Name: "Disk full"}}})
 	if want := "at least one destination:\n  such as"; !strings.Contains(out.String(), want) {
 		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestACountOfZeroHasNoExamples(t *testing.T) {
+	p := v1.Pipeline{Filter: v1.Filtered{Since: time.Now()}}
+	var out strings.Builder
+	printFilter(terminal{out: &out}, &v1.Status{Pipelines: []v1.Pipeline{p}, HeldBack: []v1.HeldAlert{{Name: "Disk full"}}})
+	if want := "0 alerts filtered out, 0 passed\n"; !strings.HasSuffix(out.String(), want) {
+		t.Errorf("got %q, want it to end with %q", &out, want)
 	}
 }
