@@ -194,14 +194,16 @@ func (s *simulation) outcome(result v1.Simulation) error {
 }
 
 // fates are what becomes of an alert, by whether it is sent now and then.
-var fates = map[[2]bool]string{{true, true}: "sent", {false, false}: "filtered out", {true, false}: "NO LONGER SENT", {false, true}: "newly sent"}
+var fates = map[[2]bool]string{{true, true}: "would be sent", {false, false}: "filtered out", {true, false}: "NO LONGER SENT", {false, true}: "newly sent"}
 
 const opensNoIncident = "but it opens no incident while it is Acknowledged"
 
 func printSimulatedAlerts(t terminal, destinations []v1.SimulatedDestination, what string) {
 	for _, d := range destinations {
+		heading := "DESTINATION " + v1.OneLine(d.Name)
+		width := max(len(heading), len("NO LONGER SENT"))
 		if len(d.Alerts) > 0 {
-			fmt.Fprintf(t.out, "\n%-14s  %-36s  %s\n", "DESTINATION "+v1.OneLine(d.Name), "ID", what)
+			fmt.Fprintf(t.out, "\n%-*s  %-36s  %s\n", width, heading, "ID", what)
 		}
 		for _, a := range d.Alerts {
 			by := ""
@@ -211,7 +213,8 @@ func printSimulatedAlerts(t terminal, destinations []v1.SimulatedDestination, wh
 			if a.Acknowledged {
 				by += "; " + opensNoIncident
 			}
-			fmt.Fprintf(t.out, "%-14s  %-36s  %s%s\n", fates[[2]bool{a.SentNow, a.SentThen}], v1.OneLine(a.Alert), v1.AlertTitle(a.Name, a.Host, a.Alert), by)
+			fate := fates[[2]bool{a.SentNow, a.SentThen}]
+			fmt.Fprintf(t.out, "%-*s  %-36s  %s%s\n", width, fate, v1.OneLine(a.Alert), v1.AlertTitle(a.Name, a.Host, a.Alert), by)
 		}
 		if d.More > 0 {
 			fmt.Fprintf(t.out, "And %d more.\n", d.More)

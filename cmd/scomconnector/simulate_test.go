@@ -42,3 +42,17 @@ func TestEachAffectedDestinationHasOneLine(t *testing.T) {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }
+
+func TestTheSimulatedListIsAlignedAndClaimsNoDelivery(t *testing.T) {
+	var out strings.Builder
+	alerts := []v1.SimulatedAlert{{Alert: "5d0c6c2e", SentNow: true, SentThen: true}}
+	printSimulatedAlerts(terminal{out: &out}, []v1.SimulatedDestination{{Name: "pagerduty", Alerts: alerts}}, "ALERT")
+	for _, want := range []string{
+		"\nDESTINATION pagerduty  ID",
+		"\nwould be sent          5d0c6c2e",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("got %q, want %q in it", &out, want)
+		}
+	}
+}
