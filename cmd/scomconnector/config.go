@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/poller/kit/human"
 )
 
@@ -114,6 +116,9 @@ func showConfig(t terminal, n *node, typed, out string) error {
 		}
 		if err != nil {
 			return err
+		}
+		if !own && filepath.Base(out) != settings.ClusterFileName { // a service must be able to read its settings file
+			joinfile.GiveToUser(out)
 		}
 		fmt.Fprintf(t.out, "Wrote version %d, by %s, %s, to %s.\n", s.Version, v1.OneLine(s.Author), stamp(s.At), out)
 		return nil

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"scomconnector/cluster/datadir"
+	"scomconnector/cmd/setup/joinfile"
 	"scomconnector/cmd/tools/doctor"
 )
 
@@ -35,5 +36,6 @@ func collectBundle(ctx context.Context, opt doctor.Options, path string) (*docto
 	if err := cmp.Or(bundle.WriteZip(file), file.Close()); err != nil {
 		return nil, errors.Join(fmt.Errorf("write the bundle: %w", err), os.Remove(path))
 	}
+	joinfile.GiveToUser(path)
 	return bundle, nil
 }

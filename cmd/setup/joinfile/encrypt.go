@@ -70,6 +70,12 @@ func WriteForUser(path string, text []byte) error {
 	if err := pki.Write(dir, []pki.File{{Name: filepath.Base(path), Text: text}}); err != nil {
 		return err
 	}
+	GiveToUser(made...)
+	return nil
+}
+
+// GiveToUser gives new files to the user who ran sudo, who has to edit them or pass them on.
+func GiveToUser(made ...string) {
 	uid, errUser := strconv.Atoi(os.Getenv("SUDO_UID"))
 	gid, errGroup := strconv.Atoi(os.Getenv("SUDO_GID"))
 	if os.Geteuid() == 0 && errUser == nil && errGroup == nil {
@@ -77,7 +83,6 @@ func WriteForUser(path string, text []byte) error {
 			_ = os.Lchown(name, uid, gid) // if it stays root's, it can still be copied with sudo
 		}
 	}
-	return nil
 }
 
 // ageStart begins a file that age has encrypted with a passphrase.
