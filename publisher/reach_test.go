@@ -49,7 +49,7 @@ func TestReachingALAMNeitherPostsNorLogsOn(t *testing.T) {
 		"another certificate, through a proxy":           {[]publisher.LAM{to(foreign.URL(), open.Addr())}, []string{"not trusted here"}},
 		"a proxy that does not reach it": {[]publisher.LAM{to("https://127.0.0.1:1/", open.Addr())},
 			[]string{"proxy that refuses the connection (HTTP 502"}},
-		"no proxy":        {[]publisher.LAM{to(secure.URL(), "127.0.0.1:1")}, []string{"refuses connections"}},
+		"no proxy":        {[]publisher.LAM{to(secure.URL(), "127.0.0.1:1")}, []string{"is behind a proxy that refuses connections"}},
 		"a wrong address": {[]publisher.LAM{to(plain.URL(), ""), to("ftp://moog/", "")}, []string{"must begin with http"}},
 		"none at all":     {nil, []string{"no address is configured"}},
 	} {

@@ -90,6 +90,9 @@ func (ep *endpoint) cause(c alert.Cause) alert.Cause {
 // explain describes a fault without an answer, or the pause of a rejected account.
 func (ep *endpoint) explain(err error) outcome {
 	out := explain(err, ep.connectTimeout)
+	if ep.proxy != nil && out.why == alert.CauseLAMPort { // only the proxy is dialled
+		out.text = "is behind a proxy that " + out.text
+	}
 	out.why, out.server = ep.cause(out.why), ep.name
 	if r, ok := errors.AsType[*lockout.Rejected](err); ok {
 		out, _ = ep.judge(&http.Response{StatusCode: http.StatusUnauthorized, Header: r.Header}, r.Body)
