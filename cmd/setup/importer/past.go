@@ -66,7 +66,7 @@ func ReadPast(importFile, namedPollTime, namedLogConfig string, now time.Time) (
 		}
 		return nil
 	}, func(file string, err error) {
-		find(logConfigFile, false, "%s: %v: the log has level INFO", file, err)
+		find(logConfigFile, false, "%v: the log has level INFO", err)
 	})
 	if err == nil && !found {
 		find(logConfigFile, false, "is neither next to the imported file nor in the folder above: the log has level INFO; --log-config names the file")

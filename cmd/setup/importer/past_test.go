@@ -190,6 +190,11 @@ func TestWhatStandsBesideTheOriginalsSettingsIsFound(t *testing.T) {
 	if _, err := ReadPast(file, "", filepath.Join(root, "absent"), importTime); err == nil {
 		t.Error("a named file that is not there is taken")
 	}
+	put(filepath.Join(root, logConfigFile), "<")
+	p, err = ReadPast(file, "", "", importTime)
+	if err != nil || p.Log != nil || strings.Count(p.findings[1].Key+p.findings[1].Text, logConfigFile) != 1 {
+		t.Errorf("got %+v, %v, want the damaged file named once", p, err)
+	}
 }
 
 func TestTheOtherFilesHaveALimit(t *testing.T) {
