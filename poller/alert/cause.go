@@ -77,6 +77,9 @@ const (
 	CauseCluster      Cause = "cluster"           // the cluster cannot say whether a log-on may be made
 )
 
+// Outage reports whether SCOM itself says that a part of it is down, so that neither a query nor an alert is to blame.
+func (c Cause) Outage() bool { return c == CauseService || c == CauseDatabase }
+
 // OfLogOn reports whether user and password were refused, or nobody knows: another log-on may lock the account.
 func (c Cause) OfLogOn() bool {
 	return c == CauseLogOn || c == CauseNoRole || c == CauseDelegation || c == CauseNoVerdict

@@ -51,7 +51,7 @@ func TestAFaultOfTheDatabaseIsNamedAndPausesNothing(t *testing.T) {
 
 func TestAPassingErrorIsNoRefusalOfAClose(t *testing.T) {
 	others := []string{"ServiceNotRunningException", "UnknownServiceException", "UnknownChannelException", "ConcurrentUpdateException", "InvalidReaderException"}
-	withEachStatus(t, slices.Concat(databaseFaults, others), []int{0, 400, 500}, func(t *testing.T, fault scomtest.Faults) {
+	withEachStatus(t, slices.Concat(databaseFaults, others), []int{0, 400, 404, 500}, func(t *testing.T, fault scomtest.Faults) {
 		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NoExceptionTypes: true}}, nil)
 		one := ids(t, w.group.Raise(scomtest.Alert{Name: "a"}))
 		w.mustPoll()

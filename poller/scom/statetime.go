@@ -27,7 +27,7 @@ func (c *Client) StateSetBetween(ctx context.Context, v alert.Version, from, to 
 	})
 	fault := con.faultOf(err)
 	if f, is := alert.FaultOf(fault); is {
-		f.All, f.Rejected = true, rest.Rejected(err) && outages[f.Cause] == ""
+		f.All, f.Rejected = true, rest.Rejected(err) && !f.Cause.Outage()
 	}
 	return found, fault
 }

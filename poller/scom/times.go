@@ -140,11 +140,13 @@ func (t *tester) run(ctx context.Context) (consoleTest, error) {
 			return result, err
 		}
 	}
-	switch {
+	switch f, _ := errors.AsType[*rest.Failure](misunderstood); {
 	case shifted != nil:
 		return consoleTest{}, shifted
 	case t.despite != nil:
 		return *t.despite, nil
+	case f != nil && f.Cause.Outage():
+		return consoleTest{}, f
 	}
 	return consoleTest{}, verdict(alert.CauseNoSearch, "cannot be queried by time",
 		"it understands no form of dates in queries, and is not used: %v", misunderstood)

@@ -268,7 +268,7 @@ func (c *console) refusedCall(s *session, r call, a response) error {
 	switch {
 	case o.Kind == alert.ObjectionUnhealthy:
 		return objection{o}
-	case a.status == http.StatusNotFound && rest.SCOMSays(a.body) != "":
+	case a.status == http.StatusNotFound && rest.SCOMSays(a.body) != "" && o.Kind != alert.ObjectionPassing:
 		o.Kind = alert.ObjectionNoAlert
 		return objection{o}
 	case r.optional && (a.status == http.StatusNotFound || a.status == http.StatusMethodNotAllowed || a.status == http.StatusNotImplemented):

@@ -117,7 +117,7 @@ const bullet = "•"
 
 // Relative links, such as those to views and tasks, and scripts work only in SCOM's console.
 var (
-	absoluteLink = regexp.MustCompile(`(?i)^([a-z][a-z0-9+-]*:|\\\\|www\.)`)
+	absoluteLink = regexp.MustCompile(`(?i)^([a-z][a-z0-9+-]*:|\\\\|//|www\.)`)
 	scriptLink   = regexp.MustCompile(`(?i)^(javascript|vbscript|data|about):`)
 )
 

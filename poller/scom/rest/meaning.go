@@ -31,7 +31,6 @@ const (
 	Temporary   // the same request may work next time
 
 	// These rest on everyday words, so each counts only for the kind of request that it fits.
-	MentionsLogOn
 	MentionsExpiry
 	MentionsCriteria
 	MentionsAbsence
@@ -52,6 +51,7 @@ var meanings = []struct {
 	{DatabaseDown, []string{
 		"databaseunavailable", "connect to the database", "unknowndatabase", "database errors", "database connectivity", "authorization store",
 		"sqlexception", "connection to sql server", "cannot open database", "transaction log for", "timeout expired", "deadlock",
+		"pre-login handshake", "database is read-only", "filegroup is full",
 	}},
 	{BadPassword, []string{"invalidcredential", "authenticationexception", "securitynegotiation", "user name or password", "accountlocked"}},
 	{NoPermission, []string{"unauthorizedaccess", "sufficient permission", "securityaccessdenied", GatewayDenies}},
@@ -63,7 +63,6 @@ var meanings = []struct {
 	}},
 	{Busy, []string{"busyexception"}},
 	{NoMember, []string{"missingmember", "missingmethod"}},
-	{MentionsLogOn, []string{"password", "credential", "logon", "login", "user name"}},
 	{Interrupted, []string{
 		"unknownservice", "unknown exception", "channel exception", "timeoutexception", "socketexception",
 		"connectionexception", "communicationexception", "communicationobject",
@@ -74,6 +73,11 @@ var meanings = []struct {
 	{MentionsExpiry, []string{"expired"}},
 	{MentionsCriteria, []string{"criteri", "kriteri", "critère", "critéri", "критери", "条件", "準則", "조건"}},
 	{MentionsAbsence, []string{"was not found", "does not exist"}},
+}
+
+// mentionsLogOn is the last resort for an error at a log-on that names no outage, since a missed refusal may lock the account.
+func mentionsLogOn(text string) bool {
+	return mentions(text, "password", "credential", "logon", "login", "user name")
 }
 
 // GatewayDenies is what an SDK gateway puts before SCOM's refusal of an account.

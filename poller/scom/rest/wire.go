@@ -77,7 +77,7 @@ func Expired(status int, message string) bool {
 	case StatusLoginTimeout, http.StatusUnauthorized:
 		return true
 	case http.StatusForbidden:
-		return m != DatabaseDown
+		return m.Outage() == ""
 	}
 	return status >= 400 && m == MentionsExpiry
 }
@@ -99,15 +99,13 @@ func JudgeLogOn(status int, message, user string) (Verdict, alert.Cause) {
 	switch m := MeaningOf(message); {
 	case status == http.StatusUnauthorized:
 		return Refusal, alert.CauseLogOn
-	case m == DatabaseDown:
-		return NotJudged, alert.CauseDatabase
+	case m.Outage() != "":
+		return NotJudged, m.Outage()
 	case status == http.StatusForbidden, m == NoPermission:
 		return Refusal, alert.CauseNoRole
-	case m == ServiceDown:
-		return NotJudged, alert.CauseService
-	case m == MentionsLogOn && mentions(message, "login failed for user") && !mentions(message, user): // SQL Server refuses SCOM's own account
+	case m != BadPassword && mentions(message, "login failed for user '") && !mentions(message, user+"'"): // SQL Server refuses SCOM itself
 		return NotJudged, alert.CauseDatabase
-	case m == BadPassword, m == MentionsLogOn:
+	case m == BadPassword, mentionsLogOn(message):
 		return Refusal, alert.CauseLogOn
 	}
 	switch status {

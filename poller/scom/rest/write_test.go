@@ -68,6 +68,7 @@ func TestObjectionsAreSortedByWhatCanBeDone(t *testing.T) {
 		{"The current alert cannot be closed as the monitor that has generated this alert is still unhealthy", "", alert.ObjectionUnhealthy},
 		{"The object with id x was not found.", "ObjectNotFoundException", alert.ObjectionNoAlert},
 		{"The client has been disconnected from the server. Please call ManagementGroup.Reconnect()", "ServerDisconnectedException", alert.ObjectionPassing},
+		{"Login timeout", "UnknownServiceException", alert.ObjectionPassing},
 		{"The operation timed out", "", alert.ObjectionPassing},
 		{"You may not", "UnauthorizedAccessEnterpriseManagementException", alert.ObjectionOther},
 	} {
