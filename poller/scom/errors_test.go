@@ -3,8 +3,10 @@ package scom
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
@@ -97,6 +99,39 @@ func TestTryEndsTheWaitAfterUnknownErrors(t *testing.T) {
 			w.mustFail(alert.FaultTransport)
 		}
 		w.client.Try(false)
+		w.mustPoll()
+	})
+}
+
+func TestUnknownErrorsOfAllConsolesCountTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unknown := scomtest.ConsoleOptions{Language: "de", BadLogonStatus: 500}
+		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{unknown, unknown, unknown}, nil)
+		w.mustPoll()
+		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+		w.consoles[0].DropSessions()
+		for i := range 48 {
+			if f := w.mustFail(alert.FaultTransport); i > 0 && !strings.Contains(f.What, "password") {
+				t.Fatalf("got %q", f.What)
+			}
+			time.Sleep(5 * time.Second)
+		}
+		if n := w.group.BadLogons(scomtest.DefaultAccount.User); n > 4 {
+			t.Errorf("%d failed logons in four minutes", n)
+		}
+	})
+}
+
+func TestADisconnectedSessionIsReplacedSoonAfterAFailedLogOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{}, single, nil)
+		w.mustPoll()
+		w.consoles[0].SpoilSessions(500, "The client has been disconnected from the server.")
+		w.consoles[0].Set(scomtest.Faults{Path: "authenticate", Throws: "UnknownServiceException", Count: 1})
+		for range 3 {
+			w.mustFail(alert.FaultTransport)
+			time.Sleep(30 * time.Second)
+		}
 		w.mustPoll()
 	})
 }

@@ -98,8 +98,8 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 			accounts[key] = auth.NewAccount(credentials, cfg.addresses(key), cfg.Logons, cfg.AuthPauses, log)
 		}
 		con.account = accounts[key]
-		con.sessions = &sessions{life: c.life, open: con.open, repeatsPassword: con.repeatsPassword}
-		con.events = &sessions{life: c.life, open: con.openForEvents, repeatsPassword: con.repeatsPassword}
+		con.sessions = &sessions{life: c.life, open: con.open, account: con.account}
+		con.events = &sessions{life: c.life, open: con.openForEvents, account: con.account}
 		con.transport = con.bare
 		if !conf.sdk() { // the SDK logs on by itself
 			con.transport, err = auth.NewTransport(con.endpoint(), credentials, con.account)

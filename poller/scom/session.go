@@ -27,6 +27,7 @@ type session struct {
 	sdk        string   // the version of SCOM's SDK behind a gateway; empty: it is a web console
 
 	doubted atomic.Bool // a new log-on may help
+	lost    atomic.Bool // its last error said that it has no connection to the management server
 	// readOnly: a change was forbidden right after this log-on, so another log-on does not help.
 	readOnly atomic.Bool
 	// lacks are the paths that this server is known not to have. What one console lacks another may
@@ -93,6 +94,7 @@ func (s *session) has(name string) bool {
 // console, or from IIS alone: a balancer with one dead server must not cost a log-on each time.
 func (c *console) doubtUnlessGateway(s *session, a response) {
 	if a.status < http.StatusBadGateway || a.status > http.StatusGatewayTimeout || rest.ErrorMessage(a.body) != "" {
+		s.lost.Store(rest.MeaningOf(rest.Gist(a.body)) == rest.ServiceDown)
 		c.sessions.doubt(s)
 	}
 }
@@ -106,12 +108,6 @@ func (s *session) inherit(old *session) {
 	if slices.Equal(s.offered, old.offered) {
 		s.test = test
 	}
-}
-
-// repeatsPassword reports whether a log-on sends a password without asking the book, which limits only those that were not accepted yet.
-func (c *console) repeatsPassword() bool {
-	credentials := c.conf.credentials()
-	return credentials.SendsPassword() && c.account.Accepted()
 }
 
 // open logs on and asks what the server offers. The first request shows whether the console answers
@@ -197,7 +193,7 @@ func (c *console) noteMode(mode response) {
 // unless the account is left alone for a while. Otherwise the connection was logged on
 // before, and only a refusal by SCOM itself is seen here.
 func (c *console) authenticate(ctx context.Context, events bool) (*session, error) {
-	credentials, unjudged := c.conf.credentials(), func() {}
+	credentials, unjudged, unclear := c.conf.credentials(), func() {}, func() {}
 	if credentials.SendsPassword() {
 		if err := c.account.Enter(ctx); err != nil {
 			return nil, err
@@ -206,7 +202,7 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 		if err := c.account.Begin(ctx, time.Now()); err != nil {
 			return nil, err
 		}
-		ctx, unjudged = auth.InLogOn(ctx), func() { c.account.Unjudged(ctx) }
+		ctx, unjudged, unclear = auth.InLogOn(ctx), func() { c.account.Unjudged(ctx) }, c.account.NoteUnclear
 	}
 	s := &session{}
 	a, err := c.sendLogOn(ctx, credentials, s, events)
@@ -218,6 +214,7 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 			unjudged()
 		} else if f, ok := errors.AsType[*rest.Failure](err); ok {
 			f.Unclear = true
+			unclear()
 		}
 		return nil, err
 	}
@@ -245,6 +242,8 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 		}
 		if v == rest.NotJudged {
 			unjudged()
+		} else {
+			unclear()
 		}
 		f := c.logOnFailed(a, cause)
 		f.Unclear = v == rest.Unclear

@@ -8,15 +8,16 @@ import (
 	"sync"
 	"time"
 
+	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )
 
 // sessions keeps the session of one console and opens a new one when there is none. There is one
 // log-on for all who wait.
 type sessions struct {
-	life            *lifetime
-	open            func(context.Context) (*session, error) // logs on
-	repeatsPassword func() bool
+	life    *lifetime
+	open    func(context.Context) (*session, error) // logs on
+	account *auth.Account
 
 	mu      sync.Mutex // guards what follows
 	session *session   // nil: not logged on
@@ -61,11 +62,7 @@ func (c *sessions) current(ctx context.Context, stale *session) (*session, error
 	}
 	if wait > 0 {
 		defer c.mu.Unlock()
-		f := c.unclearError
-		next := time.Now().Add(wait).UTC().Format("15:04:05 UTC")
-		f.Plain = brief(&f) + " at the logon; next retry at " + next
-		f.Err = fmt.Errorf("%w; the password may have been rejected, so the next logon is at %s", f.Err, next)
-		return nil, &f
+		return nil, c.waitError()
 	}
 	l := c.logOn
 	if l == nil {
@@ -94,6 +91,9 @@ func (c *sessions) run(ctx context.Context, l *logOn) {
 	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Unclear {
 		c.unclear++
 		c.unclearAt, c.unclearError = time.Now(), *f
+		if c.waitLocked() > 0 {
+			err = c.waitError()
+		}
 	} else if err == nil {
 		c.unclear = 0
 	}
@@ -140,14 +140,23 @@ func (c *sessions) wait() time.Duration {
 }
 
 func (c *sessions) waitLocked() time.Duration {
-	if c.unclear == 0 || c.session == nil && !c.repeatsPassword() {
+	waits, failures := logOnWaits, c.account.Unclear() // the directory counts those of all consoles together
+	if c.session != nil && !c.session.lost.Load() {
+		waits, failures = renewalWaits, c.unclear
+	}
+	if c.unclear == 0 || failures == 0 {
 		return 0
 	}
-	waits := logOnWaits
-	if c.session != nil {
-		waits = renewalWaits
-	}
-	return max(0, time.Until(c.unclearAt.Add(waits[min(c.unclear, len(waits))-1])))
+	return max(0, time.Until(c.unclearAt.Add(waits[min(failures, len(waits))-1])))
+}
+
+// waitError is the last log-on's error, with the reason for the wait. c.mu is held.
+func (c *sessions) waitError() *rest.Failure {
+	f := c.unclearError
+	next := time.Now().Add(c.waitLocked()).UTC().Format("15:04:05 UTC")
+	f.Plain = brief(&f) + " at the logon, perhaps for a wrong password; next logon at " + next
+	f.Err = fmt.Errorf("%w; the password may have been rejected, so the next logon is at %s", f.Err, next)
+	return &f
 }
 
 func (c *sessions) endWait() {

@@ -28,11 +28,12 @@ type Account struct {
 	// refusal before they make their own.
 	turn chan struct{}
 
-	mu     sync.Mutex // guards what follows
-	good   bool       // the last log-on of this client was accepted
-	known  Refused    // the last refusal
-	booked bool       // the book has it, too
-	begun  bool       // the book has the running log-on as being tried
+	mu      sync.Mutex // guards what follows
+	good    bool       // the last log-on of this client was accepted
+	unclear int        // see NoteUnclear
+	known   Refused    // the last refusal
+	booked  bool       // the book has it, too
+	begun   bool       // the book has the running log-on as being tried
 	// ordered is until when one log-on may be made in spite of the pause, since a person has said
 	// that the account was unlocked. The running log-on has used that permission if spent is set;
 	// it is given back if the secret was not checked.
@@ -135,11 +136,21 @@ func (a *Account) Refused() RefusedAccount {
 	return RefusedAccount{a.Name, a.known}
 }
 
-// Accepted reports whether the last log-on with a known outcome was accepted.
-func (a *Account) Accepted() bool {
+// NoteUnclear counts a log-on that sent the password, and failed with an unknown error. The book limits these only until the
+// password has been accepted.
+func (a *Account) NoteUnclear() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.good
+	if a.good {
+		a.unclear++
+	}
+}
+
+// Unclear is that count, at all consoles, since the last log-on that was accepted.
+func (a *Account) Unclear() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unclear
 }
 
 // Secret is what the book knows the password by.
@@ -298,7 +309,7 @@ func (a *Account) Refuse(ctx context.Context, console string, cause alert.Cause,
 func (a *Account) Accept(ctx context.Context) {
 	a.mu.Lock()
 	news := !a.good
-	a.good, a.known = true, Refused{}
+	a.good, a.known, a.unclear = true, Refused{}, 0
 	a.mu.Unlock()
 	if news {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), noteTime)
