@@ -65,6 +65,9 @@ func (p *windowsPlan) install(m *mgr.Mgr, tell func(string)) error {
 	s := p.spec
 	if p.exists {
 		tell(p.keeps())
+		if err := with(s.Name, p.setPassword); err != nil {
+			return fmt.Errorf("set the service's password: %w", err)
+		}
 		return p.complete(tell)
 	}
 	tell("create the service " + s.Name)
@@ -83,6 +86,16 @@ func (p *windowsPlan) install(m *mgr.Mgr, tell func(string)) error {
 		return errors.Join(err, made.Delete()) // half a service is worse than none
 	}
 	return nil
+}
+
+// setPassword replaces the password of an existing service, if one was given.
+func (p *windowsPlan) setPassword(s *mgr.Service) error {
+	password, err := windows.UTF16PtrFromString(p.spec.Password)
+	if err != nil || p.spec.Password == "" {
+		return err
+	}
+	const same = windows.SERVICE_NO_CHANGE
+	return windows.ChangeServiceConfig(s.Handle, same, same, same, nil, nil, nil, nil, nil, password, nil)
 }
 
 // complete does the steps that can be repeated, once there is a service.

@@ -135,7 +135,7 @@ func (p *windowsPlan) String() string {
 }
 
 func (p *windowsPlan) keeps() string {
-	return fmt.Sprintf("keep the service %s with its program %s, its account %s, its password and its start type", p.spec.Name, p.spec.Program, p.spec.Account)
+	return fmt.Sprintf("keep the service %s with its program %s, its account %s and its start type", p.spec.Name, p.spec.Program, p.spec.Account)
 }
 
 // left are the things that an administrator has to do.
