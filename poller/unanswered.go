@@ -36,6 +36,9 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 	there, narrowed := false, false
 	if !f.Cause.OfGroups() { // no smaller question helps with that, and no part of time may be skipped for it
 		there = r.w.AnswersSome()
+		if f.Cause.Outage() { // a smaller query may help an overloaded database, but no alert is at fault
+			r.w.ClearBlame()
+		}
 		var skipped window.Span
 		if narrowed, skipped = r.w.Failed(p, retry.TooMuch(f, r.unanswered), r.clock.now()); skipped != (window.Span{}) {
 			r.p.warnUnread(skipped, f)
@@ -54,7 +57,7 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 	switch {
 	case !f.All: // another console is next
 		return least
-	case there:
+	case there && (narrowed || !f.Cause.Outage()):
 		return max(least, min(took, r.p.cfg.LowerBackoff))
 	}
 	r.back = f.Back

@@ -110,6 +110,9 @@ func (w *Window) Failed(p Plan, tooMuch bool, server alert.Millis) (smaller bool
 	return smaller, skipped
 }
 
+// ClearBlame keeps the next Failed from skipping anything.
+func (w *Window) ClearBlame() { w.limit.blame = 0 }
+
 // AnswersSome reports whether the console answers some queries, so that another one may follow soon.
 func (w *Window) AnswersSome() bool { return w.limit.proven && w.limit.gaps < maxGaps }
 

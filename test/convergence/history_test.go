@@ -188,6 +188,7 @@ func (s *site) breakSCOM() {
 		scomFault{"answers 503", scomtest.Faults{Status: 503}},
 		scomFault{"hangs", scomtest.Faults{Hang: true}},
 		scomFault{"reports database errors", scomtest.Faults{Throws: "UnknownDatabaseException"}},
+		scomFault{"reports database errors instead of rows", scomtest.Faults{Throws: "UnknownDatabaseException", OnlyWithRows: true}},
 	))
 	lasts := s.faultTime()
 	s.excused.add(lasts + recovery)

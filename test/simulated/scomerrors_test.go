@@ -79,3 +79,22 @@ func TestAFaultOfTheDatabaseIsAnOutage(t *testing.T) {
 		})
 	})
 }
+
+func TestNoTimeIsSkippedForAFaultOfTheDatabase(t *testing.T) {
+	inWorld(t, site{settings: quick}, func(w *world) {
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		w.pass(3 * time.Minute)
+		w.consoles[0].Set(scomtest.Faults{Throws: "UnknownDatabaseException", OnlyWithRows: true})
+		w.group.SetState(w.raise(1)[0], scomtest.Closed, "x")
+		w.pass(5 * time.Minute)
+		for range 10 {
+			w.pass(7 * time.Second)
+			if v := w.status("primary").Verdict; !wordingtest.Advises(v.Do, alert.CauseDatabase) {
+				t.Fatalf("the page says %q, do %q", v.Text, v.Do)
+			}
+		}
+		w.consoles[0].Heal()
+		w.awaitDelivered(2 * time.Minute)
+	})
+}

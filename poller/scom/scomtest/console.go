@@ -281,7 +281,7 @@ func (c *Console) misbehave(w http.ResponseWriter, r *request) bool {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		fmt.Fprintf(w, htmlPage, "Sign in")
 	case f.Throws != "":
-		if r.path == "authenticationmode" || r.path == "data/alertresolutionstates" && r.Method == http.MethodPost && f.Status == 0 {
+		if f.OnlyWithRows || r.path == "authenticationmode" || r.path == "data/alertresolutionstates" && r.Method == http.MethodPost && f.Status == 0 {
 			return false
 		}
 		c.refuse(w, cmp.Or(f.Status, http.StatusInternalServerError), exceptionTexts[f.Throws])

@@ -40,6 +40,8 @@ type Faults struct {
 	// Throws is one of exceptionTexts. A change of state gets it as the failure of each alert. Other requests, except authenticationMode,
 	// get its text with status 500. With Status, all get the text with that status.
 	Throws string
+	// OnlyWithRows limits Throws to the queries that match an alert.
+	OnlyWithRows bool
 
 	// Lag has data/alert show the alerts as they were so long ago, as a replica that is behind does. The Date header, the members of
 	// groups and all changes are of the present. It needs Options.KeepPast.

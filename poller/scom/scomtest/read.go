@@ -43,6 +43,10 @@ func (c *Console) alerts(w http.ResponseWriter, r *request) {
 		return
 	}
 	found := c.group.find(where, objects, q.DisplayColumns, r.faults.Lag)
+	if r.faults.OnlyWithRows && len(found.rows) > 0 {
+		refuse(w, http.StatusInternalServerError, exceptionTexts[r.faults.Throws])
+		return
+	}
 	c.pause(r.Context(), r.faults.ReadThenWait)
 	c.stamp(w, r.faults) // IIS dates an answer when it begins to send it
 	if c.send(w, r, found) != nil {
