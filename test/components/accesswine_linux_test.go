@@ -142,5 +142,6 @@ func (w *wine) ownsTheNodesFolder() {
 	os.Remove(w.path(dataDir + "/hard"))
 	w.do(install...)
 	w.wantClosed(dataDir)
+	w.do(append(install, "--password-file", `C:\password`)...) // Wine accepts a new password, but stores none
 	w.wantService("ObjectName", `.\`+user)
 }
