@@ -135,3 +135,27 @@ func TestADisconnectedSessionIsReplacedSoonAfterAFailedLogOn(t *testing.T) {
 		w.mustPoll()
 	})
 }
+
+func TestADeadSessionIsReplacedSoonAfterALongOutage(t *testing.T) {
+	for thrown, then := range map[string]func(*world){
+		"UnknownDatabaseException": func(w *world) {
+			time.Sleep(time.Minute)
+			w.mustFail(alert.FaultTransport)
+		},
+		"UnknownServiceException": func(w *world) { w.client.Try(false) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, single, nil)
+			w.mustPoll()
+			w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Throws: thrown})
+			for range 40 {
+				time.Sleep(30 * time.Second)
+				w.mustFail(alert.FaultTransport)
+			}
+			w.consoles[0].Heal()
+			w.consoles[0].SpoilSessions(500, "The client has been disconnected from the server.")
+			then(w)
+			w.mustPoll()
+		})
+	}
+}

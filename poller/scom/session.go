@@ -26,8 +26,8 @@ type session struct {
 	role       string   // what it may do, as SCOM names that
 	sdk        string   // the version of SCOM's SDK behind a gateway; empty: it is a web console
 
-	doubted atomic.Bool // a new log-on may help
-	lost    atomic.Bool // its last error said that it has no connection to the management server
+	doubted atomic.Bool  // a new log-on may help
+	meaning atomic.Int64 // see lastError
 	// readOnly: a change was forbidden right after this log-on, so another log-on does not help.
 	readOnly atomic.Bool
 	// lacks are the paths that this server is known not to have. What one console lacks another may
@@ -94,10 +94,13 @@ func (s *session) has(name string) bool {
 // console, or from IIS alone: a balancer with one dead server must not cost a log-on each time.
 func (c *console) doubtUnlessGateway(s *session, a response) {
 	if a.status < http.StatusBadGateway || a.status > http.StatusGatewayTimeout || rest.ErrorMessage(a.body) != "" {
-		s.lost.Store(rest.MeaningOf(rest.Gist(a.body)) == rest.ServiceDown)
+		s.meaning.Store(int64(rest.MeaningOf(rest.Gist(a.body))))
 		c.sessions.doubt(s)
 	}
 }
+
+// lastError is the meaning of the last error status that has put the session in doubt.
+func (s *session) lastError() rest.Meaning { return rest.Meaning(s.meaning.Load()) }
 
 // inherit takes over what the session before has shown about times: the console is the same, and
 // each further question may fail.

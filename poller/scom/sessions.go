@@ -33,8 +33,12 @@ type sessions struct {
 	unclearError rest.Failure // its error
 }
 
+// errorsLast is the longest gap between errors that count as one fault.
+const errorsLast = 10 * time.Minute
+
 // The waits after the first, second and further log-ons that failed with an unknown error. That may be a changed password, which must not be
-// repeated quickly, or an outage, whose end must be noticed. A session in doubt may still work, so its renewal is less urgent.
+// repeated quickly, or an outage, whose end must be noticed. A session in doubt may still work, so its renewal is less urgent,
+// unless SCOM calls it disconnected.
 var (
 	logOnWaits   = []time.Duration{0, time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute}
 	renewalWaits = []time.Duration{5 * time.Minute, 10 * time.Minute}
@@ -121,7 +125,7 @@ func (c *sessions) doubt(s *session) {
 	const most = 5 // doublings: some half an hour
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.erred) > 10*time.Minute {
+	if time.Since(c.erred) > errorsLast || s.lastError() == rest.DatabaseDown { // no session could have ended a fault of the database
 		c.vain = 0
 	}
 	c.erred = time.Now()
@@ -141,7 +145,7 @@ func (c *sessions) wait() time.Duration {
 
 func (c *sessions) waitLocked() time.Duration {
 	waits, failures := logOnWaits, c.account.Unclear() // the directory counts those of all consoles together
-	if c.session != nil && !c.session.lost.Load() {
+	if c.session != nil && c.session.lastError() != rest.ServiceDown {
 		waits, failures = renewalWaits, c.unclear
 	}
 	if c.unclear == 0 || failures == 0 {
@@ -159,10 +163,14 @@ func (c *sessions) waitError() *rest.Failure {
 	return &f
 }
 
-func (c *sessions) endWait() {
+// retry ends that wait, and has a session renewed that has lately met an error.
+func (c *sessions) retry() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.unclearAt = time.Time{}
+	if c.session != nil && time.Since(c.erred) <= errorsLast {
+		c.session.doubted.Store(true)
+	}
 }
 
 // drop forgets a session that turned out to be useless.

@@ -31,8 +31,8 @@ func (c *Client) Try(unlocked bool) bool {
 	ch.ordered = now
 	c.cfg.Lockout.Retry(lockoutOwner)
 	for _, con := range c.consoles {
-		con.sessions.endWait()
-		con.events.endWait()
+		con.sessions.retry()
+		con.events.retry()
 	}
 	if unlocked {
 		for _, con := range c.consoles {
