@@ -201,7 +201,7 @@ func TestARepeatedInstallRefusesFlagsThatItWouldIgnore(t *testing.T) {
 		"the account by another name": {func(s *Spec) { s.Account = `NT AUTHORITY\SYSTEM` }, false},
 		"node.json in capitals":       {func(s *Spec) { s.NodeFile = strings.ToUpper(s.NodeFile) }, false},
 		"another account":             {func(s *Spec) { s.Account = `CONTOSO\gmsa$` }, true},
-		"another node":                {func(s *Spec) { s.NodeFile = `D:\other\node.json` }, true},
+		"another node":                {func(s *Spec) { s.NodeFile = `D:\second\node.json` }, true},
 		"other settings":              {func(s *Spec) { s.ConfigFile = `D:\settings.json` }, true},
 		"a gateway":                   {func(s *Spec) { s.Arguments = []string{"gateway"} }, true},
 	} {
