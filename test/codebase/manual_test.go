@@ -248,8 +248,6 @@ func TestTheManualsCommandsWork(t *testing.T) {
 				args = replaced(replaced(args, "$(hostname", "scomc1.contoso.com"), "-f)", "")
 				args = slices.DeleteFunc(args, func(a string) bool { return a == "" })
 				args = append(args, "--out", filepath.Join(t.TempDir(), "nodes"))
-			case args[0] == "upgrade-check":
-				args = replaced(args, "http://scomc1.contoso.com:8085", p.Procs[0].URL)
 			default:
 				args = append(args, "--node", node)
 			}
