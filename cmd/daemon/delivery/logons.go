@@ -30,6 +30,8 @@ type logonBook struct {
 	mu     sync.Mutex // guards what follows
 	prints map[scom.Secret]uint16
 	alone  bool // a member of an older version cannot be told
+	// unconfirmed is the last LogonBegun that failed. No log-on followed, but it may have been committed later.
+	unconfirmed state.NoteLogon
 }
 
 // print is what the state keeps of a secret: enough to see that it has changed. It is slow to make and has 16 bits, so that a
@@ -65,11 +67,17 @@ func (b *logonBook) Refusal(account string, s scom.Secret) scom.Refused {
 }
 
 func (b *logonBook) Begin(ctx context.Context, account string, s scom.Secret, now time.Time, pause time.Duration) (scom.Refused, error) {
+	if b.hasUnconfirmed(account, s) {
+		if err := b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonUnjudged, At: now.UTC()}); err != nil {
+			return scom.Refused{}, err
+		}
+	}
 	before := b.Refusal(account, s)
 	if before.Until.After(now) {
 		return before, nil
 	}
-	err := b.note(ctx, state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonBegun, At: now.UTC(), Until: now.Add(pause).UTC()})
+	begun := state.NoteLogon{Account: account, Secret: b.print(s), Event: state.LogonBegun, At: now.UTC(), Until: now.Add(pause).UTC()}
+	err := b.note(ctx, begun)
 	switch {
 	case errors.Is(err, state.ErrStale):
 		return b.Refusal(account, s), err // if it is not seen here yet, the error says to try again
@@ -82,8 +90,24 @@ func (b *logonBook) Begin(ctx context.Context, account string, s scom.Secret, no
 			b.log.Warn("failed SCOM logons are not shared with the other nodes until all have been upgraded", "reason", err)
 		}
 		return before, nil
+	case err != nil:
+		b.mu.Lock()
+		b.unconfirmed = begun
+		b.mu.Unlock()
 	}
 	return before, err
+}
+
+// hasUnconfirmed reports, once, that the state counts b.unconfirmed. Otherwise two short terms, as in a rolling restart, would start a pause.
+func (b *logonBook) hasUnconfirmed(account string, s scom.Secret) bool {
+	l, known := b.state.Logon(human.Truncate(account, state.MaxName), b.print(s))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !known || b.unconfirmed.Event != state.LogonBegun || !l.At.Equal(b.unconfirmed.At) && !l.Until.Equal(b.unconfirmed.Until) {
+		return false
+	}
+	b.unconfirmed = state.NoteLogon{}
+	return true
 }
 
 func (b *logonBook) Refuse(ctx context.Context, account string, s scom.Secret, r scom.Refused) error {

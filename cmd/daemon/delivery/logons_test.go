@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"strings"
 	"testing"
@@ -67,5 +68,30 @@ func TestAnOrderedLogOnIsATryAtTheEndOfThePause(t *testing.T) {
 	}
 	if got := book.Refusal(`C\svc`, scom.Secret{1}); got.Number != 2 || got.Next() != 3 {
 		t.Errorf("refused again: %+v, want the second refusal", got)
+	}
+}
+
+// deposed is a leader whose commands are committed only after its term has ended.
+type deposed struct{ *solo }
+
+func (d deposed) Propose(ctx context.Context, op state.Op) (state.Result, error) {
+	_, err := d.solo.Propose(ctx, op)
+	return state.Result{}, cmp.Or(err, cluster.ErrUnknownOutcome)
+}
+
+func TestLogOnsThatTheEndOfATermPreventedStartNoPause(t *testing.T) {
+	c := newSolo(t)
+	first, second := bookOf(c), bookOf(c)
+	for _, book := range []*logonBook{first, second} {
+		book.cluster = deposed{c}
+		if _, err := book.Begin(t.Context(), "u", scom.Secret{}, time.Now(), time.Hour); err == nil {
+			t.Fatal("a logon is permitted without a record")
+		}
+	}
+	second.cluster = c
+	for _, paused := range []bool{false, true} { // the logon that was permitted counts
+		if got, err := second.Begin(t.Context(), "u", scom.Secret{}, time.Now(), time.Hour); err != nil || got.NoVerdict != paused {
+			t.Errorf("got %+v, %v, want a pause: %t", got, err, paused)
+		}
 	}
 }
