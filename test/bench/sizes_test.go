@@ -41,12 +41,14 @@ func BenchmarkOpenAlerts(b *testing.B) {
 				arrived(open)
 				b.ReportMetric(time.Since(start).Seconds(), "first-s")
 				b.ReportMetric(float64(open)/(cpuOf(b, pr)-before).Seconds(), "alerts/cpu-s")
-				rig.RaiseOf741(p.Group, 1)
-				arrived(open + 1) // after a long answer SCOM is given some rest
-				start = time.Now()
-				rig.RaiseOf741(p.Group, storm)
-				arrived(open + 1 + storm)
-				b.ReportMetric(time.Since(start).Seconds(), "storm-s")
+				if open < state.MaxRemembered { // at the limit, further alerts wait in SCOM
+					rig.RaiseOf741(p.Group, 1)
+					arrived(open + 1) // after a long answer SCOM is given some rest
+					start = time.Now()
+					rig.RaiseOf741(p.Group, storm)
+					arrived(open + 1 + storm)
+					b.ReportMetric(time.Since(start).Seconds(), "storm-s")
+				}
 				<-time.After(20 * time.Second) // until the overlap is over it is read again
 				start, before = time.Now(), cpuOf(b, pr)
 				<-time.After(20 * time.Second)
