@@ -11,7 +11,7 @@ import (
 )
 
 func TestBundlesAndDraftsBelongToTheUserWhoRanSudo(t *testing.T) {
-	if os.Geteuid() != 0 {
+	if os.Geteuid() != 0 && os.Getenv("SCOMCONNECTOR_REAL") != "1" {
 		t.Skip("only root can give a file away")
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -36,7 +37,7 @@ type simulatedSCM struct {
 }
 
 func simulate(t *testing.T, test func(*simulatedSCM)) {
-	if err := Available(); err != nil {
+	if err := Available(); err != nil && os.Getenv("SCOMCONNECTOR_REAL") != "1" {
 		t.Skip("the test writes to the registry:", err)
 	}
 	t.Cleanup(func() {
