@@ -256,3 +256,22 @@ func TestATicketThatFailsOnceLosesNoLaterClose(t *testing.T) {
 		r.end()
 	})
 }
+
+func TestALostTicketIsWrittenAgainOnlyToAnEmptyField(t *testing.T) {
+	for meanwhile, want := range map[string]string{"": "17", "INC2": "INC2"} {
+		bubble(t, func(t *testing.T) {
+			r, next := newRig(t), failsOnce()
+			r.scom.fieldFate = func(alert.ID) fate { return next() }
+			r.begin()
+			r.tell("raise 1m")
+			r.out.ask(ticket(1))
+			r.pass(time.Second)
+			r.edit(1, "operator", func(a *alert.Alert) { a.Owner, a.TicketID = "dana", meanwhile })
+			r.pass(time.Minute)
+			if a, _ := r.scom.newest(id(1)); a.TicketID != want {
+				t.Errorf("the ticket is %q, want %q", a.TicketID, want)
+			}
+			r.end()
+		})
+	}
+}
