@@ -70,6 +70,14 @@ func (a *alert) looksOlder() bool {
 	return slices.ContainsFunc(a.versions, func(v version) bool { return v.LastModified.After(now) })
 }
 
+// goneBeforeSecondLook reports whether v looked like the row of a lagging console, was not sent, and was replaced before it had to be believed.
+func (d difference) goneBeforeSecondLook(v version) bool {
+	until := alert{versions: d.alert.upTo(v.LastModified)}
+	later := d.alert.versions[len(until.versions):]
+	sent := slices.ContainsFunc(d.received, func(e event) bool { return e.modified.Equal(v.LastModified) })
+	return until.looksOlder() && !sent && len(later) > 0 && later[0].at.Sub(v.at) < secondLook+moment
+}
+
 // missedStep reports whether v may be dated before the cursor because of a step that the pipeline could not see. Once the clock has caught
 // up, nothing tells how far it was behind, and only a reconcile finds v.
 func (d difference) missedStep(v version) bool {

@@ -27,6 +27,23 @@ func TestAReopeningWithTheDateOfTheAlertsBeginningIsNotClosed(t *testing.T) {
 	})
 }
 
+func TestACloseThatLooksOlderAndIsUndoneLeavesAResolvedIncidentAmber(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+		a := s.delivered()
+		s.pass(moment) // for its ticket
+		s.stepClock(-10 * time.Minute)
+		s.pass(moment)
+		s.resolveThere(to, a)
+		s.do(setState(scomtest.Closed), a)
+		s.do(setState(0), a)
+		s.pass(secondLook + 3*overdue)
+		s.expectState(a, 0)
+		if _, status := s.leader(); s.endedAlert(status) != a {
+			s.fail(a.name, "the status is %s: %s", status.Verdict.Level, status.Verdict.Text)
+		}
+	})
+}
+
 func TestAWriteThatFailsOnceWithHTTP500LosesNoClose(t *testing.T) {
 	for what, fault := range map[string]scomtest.Faults{
 		"close":  {Path: "data/alertResolutionStates"},
