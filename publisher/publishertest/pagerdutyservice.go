@@ -105,17 +105,6 @@ func (s *PagerService) HandOn(key, person string) bool {
 	})
 }
 
-// ExpireAcknowledgement has the service's timer trigger an acknowledged incident again, without waiting for AckTimeout.
-func (s *PagerService) ExpireAcknowledgement(key string) bool {
-	return s.changeOpen(key, func(a *pagerAlert) bool {
-		if a.incident.Status != pagerAcknowledged {
-			return false
-		}
-		s.owner.triggerAgain(a.incident, "unacknowledge", s.owner.byTimer())
-		return true
-	})
-}
-
 // Merge has a person merge the incident of one open alert into that of another. The log entry looks like that of Resolve.
 func (s *PagerService) Merge(key, intoKey, person string) bool {
 	return s.changeOpen(key, func(a *pagerAlert) bool {

@@ -19,7 +19,6 @@ type Proxy struct {
 	mu      sync.Mutex // guards what follows
 	held    bool
 	closed  bool
-	delay   time.Duration
 	changed chan struct{} // closed and replaced when held changes
 	conns   map[net.Conn]struct{}
 	wg      sync.WaitGroup
@@ -45,13 +44,6 @@ func (p *Proxy) Hold(on bool) {
 	p.held = on
 	close(p.changed)
 	p.changed = make(chan struct{})
-}
-
-// Delay holds each piece back for d.
-func (p *Proxy) Delay(d time.Duration) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.delay = d
 }
 
 // Cut closes all connections there are.
@@ -123,14 +115,13 @@ func (p *Proxy) carry(c net.Conn) {
 	p.mu.Unlock()
 }
 
-// await waits while everything is held, and for the delay.
+// await waits while everything is held.
 func (p *Proxy) await() {
 	for {
 		p.mu.Lock()
-		held, delay, changed := p.held, p.delay, p.changed
+		held, changed := p.held, p.changed
 		p.mu.Unlock()
 		if !held {
-			time.Sleep(delay)
 			return
 		}
 		<-changed

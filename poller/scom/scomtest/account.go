@@ -11,9 +11,8 @@ type Version struct {
 	LastModified time.Time
 	State        int
 	RepeatCount  int64
-	Visible      time.Time // when consoles began to show it
-	Shown        bool      // an answer that was written to its end held it
-	Confirmed    bool      // see Group.Confirmed
+	Shown        bool // an answer that was written to its end held it
+	Confirmed    bool // see Group.Confirmed
 }
 
 // HistoryRow is a line of an alert's history.
@@ -47,7 +46,7 @@ func (g *Group) account(which func(*note) bool) []Version {
 	for _, n := range g.store.notes {
 		if which(n) {
 			list = append(list, Version{ID: n.id, LastModified: n.lastModified, State: n.state, RepeatCount: n.repeats,
-				Visible: n.visible, Shown: n.shown, Confirmed: n.confirmed})
+				Shown: n.shown, Confirmed: n.confirmed})
 		}
 	}
 	return list

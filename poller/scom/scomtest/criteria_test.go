@@ -141,9 +141,6 @@ func TestCriteriaRefused(t *testing.T) {
 			t.Errorf("%.80s: got %v, want %q", tc.text, err, tc.want)
 		}
 	}
-	if _, err := parseCriteria(`LastModified > '2026-01-02T03:04:05.123Z'`, criteriaRules{fractions: true, iso: true, space: time.UTC}); err != nil {
-		t.Errorf("fractions allowed: %v", err)
-	}
 }
 
 // TestCriteriaBounds: what a read may skip never holds a match.

@@ -41,8 +41,6 @@ type Options struct {
 	ResetOnClose bool
 	// BracedFailures names alerts that could not be changed in braces and upper case, as .NET may print a GUID.
 	BracedFailures bool
-	// DateFractions accepts fractions of a second in criteria; whether SCOM does is not known.
-	DateFractions bool
 	// DateForms is which dates criteria may hold: "iso" (with T and Z), "space", "us" (month first) or "none". The default is the first
 	// two: Microsoft's own examples and public clients use either.
 	DateForms string

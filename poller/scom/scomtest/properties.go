@@ -132,18 +132,17 @@ func (p *parser) value(k kind) (value, error) {
 
 // criteriaRules is which dates and ids criteria may hold.
 type criteriaRules struct {
-	fractions bool
-	iso       bool           // 2026-01-02T03:04:05Z
-	isoZone   *time.Location // see Options.ISOZone; nil: UTC
-	space     *time.Location // 2026-01-02 03:04:05, and where that is; nil: refused
-	us        bool           // 01/02/2026 03:04:05
+	iso     bool           // 2026-01-02T03:04:05Z
+	isoZone *time.Location // see Options.ISOZone; nil: UTC
+	space   *time.Location // 2026-01-02 03:04:05, and where that is; nil: refused
+	us      bool           // 01/02/2026 03:04:05
 
 	oddDatesMatchNothing bool
 }
 
 func (o *Options) rules() criteriaRules {
 	r := criteriaRules{
-		fractions: o.DateFractions, iso: o.DateForms == "" || o.DateForms == "iso", isoZone: o.ISOZone, us: o.DateForms == "us",
+		iso: o.DateForms == "" || o.DateForms == "iso", isoZone: o.ISOZone, us: o.DateForms == "us",
 		oddDatesMatchNothing: o.OddDatesMatchNothing,
 	}
 	if o.DateForms == "" || o.DateForms == "space" {
@@ -154,7 +153,7 @@ func (o *Options) rules() criteriaRules {
 
 // parse takes the forms that the rules allow. Any other one depends on the server's culture and is refused here.
 func (r criteriaRules) parse(s string) (time.Time, error) {
-	if !r.fractions && strings.Contains(s, ".") {
+	if strings.Contains(s, ".") { // whether SCOM accepts fractions of a second is not known
 		return time.Time{}, fmt.Errorf("a fraction in %q", s)
 	}
 	if t, err := time.Parse("2006-01-02T15:04:05Z", s); err == nil && r.iso {

@@ -55,11 +55,11 @@ type encodedRow struct {
 
 // note is a version's line in the account: small, since all are kept.
 type note struct {
-	id                    string
-	lastModified, visible time.Time
-	repeats               int64
-	state                 int
-	shown, confirmed      bool
+	id               string
+	lastModified     time.Time
+	repeats          int64
+	state            int
+	shown, confirmed bool
 }
 
 // add commits a version that becomes visible at the given time, but never before an older one of its alert.
@@ -80,7 +80,7 @@ func (s *store) add(a Alert, now, visible time.Time) {
 		if len(s.notes) == maxRecords {
 			panic("scomtest: too many versions to keep account of; set Options.NoRecord")
 		}
-		v.note = &note{id: a.ID, lastModified: a.LastModified, visible: v.visible, repeats: a.RepeatCount, state: a.ResolutionState}
+		v.note = &note{id: a.ID, lastModified: a.LastModified, repeats: a.RepeatCount, state: a.ResolutionState}
 		s.notes = append(s.notes, v.note)
 	}
 	if v.visible.After(now) {

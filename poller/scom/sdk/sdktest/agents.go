@@ -10,7 +10,6 @@ import (
 type Server struct {
 	Name    string
 	Gateway bool
-	Down    bool // no agent reaches it
 }
 
 // Agent is a Windows computer that SCOM watches.
@@ -37,7 +36,7 @@ func (s *Service) SetAgents(servers []Server, agents []Agent) {
 }
 
 // Beat makes agents behave in time, with a heartbeat this often: they look for another server one heartbeat
-// after they were given one, and are silent four heartbeats after they have lost the last one that is up.
+// after they were given one.
 func (s *Service) Beat(every time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,22 +53,12 @@ func (s *Service) Agents() []Agent {
 
 // follow lets those agents that have had the time for it go to their new servers. The caller holds mu.
 func (s *Service) follow() {
-	down := map[string]bool{}
-	for _, server := range s.servers {
-		down[server.Name] = server.Down
-	}
 	for i := range s.agents {
 		a := &s.agents[i]
 		if a.told.IsZero() || time.Since(a.told) < s.beat {
 			continue
 		}
-		up := slices.DeleteFunc(append([]string{a.Primary}, a.Failover...), func(name string) bool { return down[name] })
-		switch {
-		case len(up) > 0:
-			a.Reports, a.Silent, a.told = up[0], false, time.Time{}
-		case time.Since(a.told) >= 4*s.beat:
-			a.Reports, a.Silent = "", true
-		}
+		a.Reports, a.Silent, a.told = a.Primary, false, time.Time{}
 	}
 }
 
