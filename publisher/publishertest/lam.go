@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net"
 	"net/http"
 	"strconv"
@@ -126,10 +127,7 @@ func (l *LAM) Counts() Counts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.counts
-	c.ByStatus = map[int]int{}
-	for k, v := range l.counts.ByStatus {
-		c.ByStatus[k] = v
-	}
+	c.ByStatus = maps.Clone(c.ByStatus)
 	return c
 }
 

@@ -152,14 +152,7 @@ func (s *scanner) expect(c byte) error {
 
 // object calls each with every key; each consumes the value.
 func (s *scanner) object(each func(key []byte) error) error {
-	if err := s.expect('{'); err != nil {
-		return err
-	}
-	if s.peek() == '}' {
-		s.i++
-		return nil
-	}
-	for {
+	return s.sequence('{', '}', func() error {
 		key, err := s.text()
 		if err != nil {
 			return err
@@ -167,25 +160,19 @@ func (s *scanner) object(each func(key []byte) error) error {
 		if err := s.expect(':'); err != nil {
 			return err
 		}
-		if err := each(key); err != nil {
-			return err
-		}
-		if s.peek() == '}' {
-			s.i++
-			return nil
-		}
-		if err := s.expect(','); err != nil {
-			return err
-		}
-	}
+		return each(key)
+	})
 }
 
 // list calls each before every value, which it consumes.
-func (s *scanner) list(each func() error) error {
-	if err := s.expect('['); err != nil {
+func (s *scanner) list(each func() error) error { return s.sequence('[', ']', each) }
+
+// sequence has each read the items between two brackets.
+func (s *scanner) sequence(opening, closing byte, each func() error) error {
+	if err := s.expect(opening); err != nil {
 		return err
 	}
-	if s.peek() == ']' {
+	if s.peek() == closing {
 		s.i++
 		return nil
 	}
@@ -193,7 +180,7 @@ func (s *scanner) list(each func() error) error {
 		if err := each(); err != nil {
 			return err
 		}
-		if s.peek() == ']' {
+		if s.peek() == closing {
 			s.i++
 			return nil
 		}
