@@ -78,6 +78,8 @@ func TestHiddenFieldsOfIncidentsAreAWarning(t *testing.T) {
 
 	now.OpenIncident(sentKey, "")
 	w.must(w.examine(), where, OK, "")
-	now.Configure(publishertest.NowSetup{HiddenFields: []string{"incident.number", "incident.sys_updated_by"}})
-	w.must(w.examine(), where, Warning, "hides incident.number and incident.sys_updated_by from")
+	for _, empty := range []bool{false, true} {
+		now.Configure(publishertest.NowSetup{HiddenFields: []string{"incident.number", "incident.sys_updated_by"}, HiddenAreEmpty: empty})
+		w.must(w.examine(), where, Warning, "hides incident.number and incident.sys_updated_by from")
+	}
 }
