@@ -143,7 +143,11 @@ func writeCertificateSettings(t *testing.T, write func(name string, content []by
 // loadAsANode reads all certificate files by the calls of a running node.
 func loadAsANode(t *testing.T, dir, key string) error {
 	n, faults := settings.LoadNode(filepath.Join(dir, "node.json"))
-	c, more := settings.LoadCluster(filepath.Join(dir, settings.ClusterFileName), settings.Options{Dir: dir})
+	text, unread := os.ReadFile(filepath.Join(dir, settings.ClusterFileName))
+	if unread != nil {
+		t.Fatal(unread)
+	}
+	c, more := settings.ParseCluster(settings.ClusterFileName, text, settings.Options{Dir: dir})
 	if len(faults)+len(more) > 0 {
 		t.Fatal(faults, more)
 	}

@@ -3,7 +3,6 @@ package settings
 import (
 	"cmp"
 	"maps"
-	"path/filepath"
 	"runtime"
 	"time"
 
@@ -286,19 +285,6 @@ func moogTable(m *MoogServer) []key {
 		file("ClientCertFile", &m.ClientCertFile),
 		file("ClientKeyFile", &m.ClientKeyFile),
 	}
-}
-
-// LoadCluster reads SCOMConnectorConfig.json. The Cluster is never nil; it is usable only if there are no faults.
-func LoadCluster(path string, opts Options) (*Cluster, Faults) {
-	if abs, err := filepath.Abs(path); err == nil {
-		path = abs
-	}
-	text, faults := readFile(path)
-	if len(faults) > 0 {
-		c := ClusterDefaults()
-		return &c, faults
-	}
-	return ParseCluster(path, text, opts)
 }
 
 // ParseCluster reads the text of a SCOMConnectorConfig.json, from a file or from the replicated

@@ -124,7 +124,8 @@ func TestEveryInputHasALimit(t *testing.T) {
 	_, err := ReadToken(huge)
 	_, keys := ReadSecretKey(huge)
 	_, node := LoadNode(huge)
-	_, cluster := LoadCluster(huge, Options{})
+	text, _ := readFile(huge)
+	_, cluster := ParseCluster(huge, text, Options{})
 	_, pair := certfile.LoadKeyPair(huge, huge)
 	for what, err := range map[string]error{
 		"token": err, "secret.key": keys, "node.json": node.Err(), "the cluster's file": cluster.Err(), "certificate": pair,

@@ -225,7 +225,7 @@ func loads(t *testing.T, dir string) {
 		if d.Name() == "witness" {
 			continue
 		}
-		c, faults := settings.LoadCluster(filepath.Join(folder, settings.ClusterFileName), settings.Options{Dir: folder})
+		c, faults := settings.ParseCluster(settings.ClusterFileName, []byte(read(t, folder, settings.ClusterFileName)), settings.Options{Dir: folder})
 		if len(faults) > 0 || len(c.AllDestinations()) == 0 {
 			t.Errorf("%s: %v", d.Name(), faults)
 		}
@@ -242,7 +242,7 @@ func TestInitAsksOnATerminalForWhatIsMissing(t *testing.T) {
 	if err := Init(Options{Random: zeros{}}, strings.NewReader(answers), &out); err != nil {
 		t.Fatal(err)
 	}
-	c, _ := settings.LoadCluster(filepath.Join(dir, "primary", settings.ClusterFileName), settings.Options{})
+	c, _ := settings.ParseCluster(settings.ClusterFileName, []byte(read(t, dir, "primary", settings.ClusterFileName)), settings.Options{})
 	if len(c.ScomServers) != 2 || c.ScomServers[1].Name != "scom2" || c.ScomServers[0].Domain != "CONTOSO" || c.ScomServers[0].UserId != "svc" {
 		t.Errorf("the consoles became %+v", c.ScomServers)
 	}
