@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/url"
 	"strings"
+
+	"scomconnector/poller/kit/netfault"
 )
 
 // leastPart is the length from which a part of an address may be a key by itself. Shorter ones, such as v1
@@ -35,7 +37,7 @@ func (c LAM) Target() (*url.URL, error) {
 	if err != nil {
 		return nil, URLSecretError("does not form a valid address together with Url")
 	}
-	if whole.Scheme != base.Scheme || !strings.EqualFold(address(whole), address(base)) {
+	if whole.Scheme != base.Scheme || !strings.EqualFold(netfault.HostPort(whole), netfault.HostPort(base)) {
 		return nil, URLSecretError("names another server than Url: encrypt it with `scomconnector secret seal`, and change both in one `scomconnector config edit`")
 	}
 	if _, ok := secretPath(whole, base); !ok {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/netfault"
 )
 
 // legacy finds out why a server refuses the handshake, which Windows never says: it offers the versions and cipher suites that a
@@ -19,7 +20,7 @@ func (p *part) legacy(ctx context.Context, r route) finding {
 	if r.proxy != nil {
 		first = r.proxy
 	}
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", address(first))
+	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", netfault.HostPort(first))
 	if err != nil {
 		return finding{}
 	}

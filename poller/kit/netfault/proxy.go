@@ -2,6 +2,7 @@ package netfault
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -27,6 +28,12 @@ func UseProxy(t *http.Transport, proxy *url.URL) {
 		}
 		return ProxyRefusal(proxy, res)
 	}
+}
+
+// HostPort is where the server or proxy of a URL is dialled.
+func HostPort(u *url.URL) string {
+	usual := map[string]string{"http": "80", "https": "443", "socks5": "1080"}
+	return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), usual[u.Scheme]))
 }
 
 // Tunnel asks the proxy on c for a connection to HOST:PORT. A refusal is a *ProxyError, and no error shows the proxy's password.
