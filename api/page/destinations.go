@@ -90,12 +90,10 @@ func (v destinationsView) NextRetry(d destinationView) *v1.NextTry {
 
 // LeaderURL is the address of the leader's pages, without a final slash. It is empty on the leader.
 func (v destinationsView) LeaderURL() string {
-	for _, m := range v.Members {
-		if m.Node == v.Leader && m.Node != v.Node {
-			return strings.TrimSuffix(m.URL, "/")
-		}
+	if v.Leader == v.Node {
+		return ""
 	}
-	return ""
+	return strings.TrimSuffix(v.Member(v.Leader).URL, "/")
 }
 
 // Filtering are the pipelines whose filter has seen anything.

@@ -137,10 +137,8 @@ func Happened(action, node string, sticky bool, result v1.Leadership, s v1.Statu
 
 // isSticky is what the cluster says, if this node knows it already.
 func isSticky(s v1.Status, node string, asked bool) bool {
-	for _, m := range s.Members {
-		if m.Node == node && m.Maintenance {
-			return m.Sticky
-		}
+	if m := s.Member(node); m.Maintenance {
+		return m.Sticky
 	}
 	return asked
 }

@@ -68,7 +68,7 @@ func (c *crew) retire(plans []plan) (names []string) {
 // dismiss drops the workers that have ended and get no successor of their name.
 func (c *crew) dismiss(plans []plan) {
 	for name, w := range c.workers {
-		if isClosed(w.done) && !isPlanned(plans, name) {
+		if retry.Closed(w.done) && !isPlanned(plans, name) {
 			delete(c.workers, name)
 			c.unregistered = true
 		}
@@ -100,18 +100,18 @@ func (c *crew) show(plans []plan) {
 // runs reports whether a worker of this name has not ended.
 func (c *crew) runs(name string) bool {
 	w := c.workers[name]
-	return w != nil && !isClosed(w.done)
+	return w != nil && !retry.Closed(w.done)
 }
 
 // due are the plans that have no running worker, and no predecessor to wait for.
 func (c *crew) due(f *feed, plans []plan) (due []plan) {
 	origins := sync.OnceValue(func() settings.Origins { return c.origins(f) }) // only a draining pipeline needs them
 	for _, p := range plans {
-		if w := c.workers[p.name]; w != nil && (!w.retired || !isClosed(w.done)) {
+		if w := c.workers[p.name]; w != nil && (!w.retired || !retry.Closed(w.done)) {
 			continue
 		}
 		precedes := func(w *worker) bool {
-			return w.retired && !isClosed(w.done) && w.line != nil && w.line.precedes(p.line, !isPlanned(plans, w.name), origins().Of[p.name])
+			return w.retired && !retry.Closed(w.done) && w.line != nil && w.line.precedes(p.line, !isPlanned(plans, w.name), origins().Of[p.name])
 		}
 		if p.line == nil || !slices.ContainsFunc(c.shown, precedes) {
 			due = append(due, p)
@@ -156,7 +156,7 @@ func (c *crew) start(ctx context.Context, f *feed, p plan) error {
 // failure is why a worker has ended by itself. A rewind is none: it changes the worker's plan.
 func (c *crew) failure() error {
 	for _, w := range c.shown {
-		if isClosed(w.done) && w.err != nil && !errors.Is(w.err, poller.ErrRewound) {
+		if retry.Closed(w.done) && w.err != nil && !errors.Is(w.err, poller.ErrRewound) {
 			return w.err
 		}
 	}

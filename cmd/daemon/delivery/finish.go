@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"scomconnector/cluster"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/publisher"
 )
 
@@ -44,7 +45,7 @@ func drain(ctx context.Context, workers []*worker) (unfinished []string) {
 		select {
 		case <-w.done:
 		case <-ctx.Done():
-			if !isClosed(w.done) {
+			if !retry.Closed(w.done) {
 				unfinished = append(unfinished, w.name)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"scomconnector/cluster"
@@ -117,12 +118,7 @@ func (l *ledger) Unpark(ctx context.Context, delivered []alert.Version) error {
 
 func (l *ledger) Raised(kind string) bool {
 	p, _ := l.state.Pipeline(l.pipeline)
-	for _, k := range p.Raised {
-		if k == kind {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(p.Raised, kind)
 }
 
 // Commit proposes c in as many commands as it takes. The cursor is in the last one, so that after a

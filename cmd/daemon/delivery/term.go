@@ -32,7 +32,7 @@ func (r *Runner) Lead(ctx context.Context, term cluster.Term) error {
 	tick := time.NewTicker(rereadSecrets)
 	defer tick.Stop()
 	for ctx.Err() == nil {
-		if isClosed(term.Finish) {
+		if retry.Closed(term.Finish) {
 			c.finish(ctx)
 			break
 		}
@@ -54,15 +54,6 @@ func (r *Runner) Lead(ctx context.Context, term cluster.Term) error {
 		}
 	}
 	return nil
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }
 
 // steer brings the workers into line with the settings, the secrets and the cursors, and shows what keeps it from that.
@@ -126,7 +117,7 @@ func (c *crew) startDue(ctx context.Context, f *feed, plans []plan) error {
 		}
 		c.unregistered = false
 	}
-	if c.stopping.Load() || isClosed(c.term.Finish) || isClosed(ctx.Done()) {
+	if c.stopping.Load() || retry.Closed(c.term.Finish) || retry.Closed(ctx.Done()) {
 		return nil
 	}
 	var errs []error
