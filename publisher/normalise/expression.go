@@ -224,7 +224,7 @@ func (l *language) inspect(text string, known []string) (*expression, ast.Node, 
 		return nil, nil, err
 	}
 	walk(&tree.Node, renameVariable)
-	v := &inspector{known: known}
+	v := &inspector{}
 	ast.Walk(&tree.Node, v)
 	for _, name := range v.names {
 		if name == "$env" || !slices.Contains(known, name) && !slices.Contains(v.declared, name) {
@@ -262,9 +262,9 @@ func unknownField(name string, known []string) error {
 
 // inspector collects the names in an expression.
 type inspector struct {
-	known, names, declared []string
-	event                  []string // fields of the event, as event.NAME
-	err                    error
+	names, declared []string
+	event           []string // fields of the event, as event.NAME
+	err             error
 }
 
 // Visit is called for the inner nodes first.
