@@ -173,11 +173,5 @@ func (t *trust) verify(host string, s tls.ConnectionState, now time.Time) ([][]*
 func (t *trust) expiry() time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var end time.Time
-	for _, c := range t.certs {
-		if end.IsZero() || c.NotAfter.Before(end) {
-			end = c.NotAfter
-		}
-	}
-	return end.UTC()
+	return certfile.FirstEnd(t.certs)
 }

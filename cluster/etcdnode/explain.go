@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/kit/netfault"
 )
 
@@ -198,7 +199,7 @@ func (c Config) explainTLS(err error) Fault {
 	case isWrongName && len(wrongName.Certificate.DNSNames)+len(wrongName.Certificate.IPAddresses) == 0:
 		return c.fault(alert.CauseEtcdHost, "its certificate has no subject alternative name, and so is not for %s", wrongName.Host)
 	case isWrongName:
-		return c.fault(alert.CauseEtcdHost, "its certificate is for %s and not for %s", namesOf(wrongName.Certificate), wrongName.Host)
+		return c.fault(alert.CauseEtcdHost, "its certificate is for %s and not for %s", strings.Join(certfile.Names(wrongName.Certificate), ", "), wrongName.Host)
 	case isInvalid:
 		return c.fault(alert.CauseEtcdTime, "its certificate cannot be used: %v", invalid)
 	case plain:
@@ -210,14 +211,6 @@ func (c Config) explainTLS(err error) Fault {
 		return c.fault(alert.CauseEtcdNoTLS, "it closes the connection at the start of the TLS handshake, as etcd without TLS does")
 	}
 	return c.fault(alert.CauseEtcdOther, "TLS failed: %v", err)
-}
-
-func namesOf(cert *x509.Certificate) string {
-	names := slices.Clone(cert.DNSNames)
-	for _, ip := range cert.IPAddresses {
-		names = append(names, ip.String())
-	}
-	return strings.Join(names, ", ")
 }
 
 // refuseOld asks an endpoint for its version; if it gives no answer, other calls will show what is

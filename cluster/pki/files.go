@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"scomconnector/cluster/datadir"
+	"scomconnector/poller/kit/certfile"
 )
 
 // File is one file to be written, for its owner only.
@@ -39,7 +40,7 @@ func certPEM(note string, cert *x509.Certificate) []byte {
 }
 
 func nodePEM(nodeID string, cert *x509.Certificate) []byte {
-	return certPEM(fmt.Sprintf(nodeCertNote, nodeID, day(cert.NotAfter), strings.Join(names(cert), ", ")), cert)
+	return certPEM(fmt.Sprintf(nodeCertNote, nodeID, day(cert.NotAfter), strings.Join(certfile.Names(cert), ", ")), cert)
 }
 
 func privatePEM(note string, key crypto.Signer) ([]byte, error) {
@@ -48,15 +49,6 @@ func privatePEM(note string, key crypto.Signer) ([]byte, error) {
 		return nil, fmt.Errorf("encode the key: %w", err)
 	}
 	return append([]byte(note), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})...), nil
-}
-
-// names are all names and addresses in the certificate.
-func names(cert *x509.Certificate) []string {
-	all := append([]string(nil), cert.DNSNames...)
-	for _, ip := range cert.IPAddresses {
-		all = append(all, ip.String())
-	}
-	return all
 }
 
 // ErrExists reports a file that would have been overwritten.

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"scomconnector/poller/kit/certfile"
 )
 
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -86,7 +88,7 @@ func TestANodesCertificate(t *testing.T) {
 		{strings.Repeat("n", 64), "", strings.Repeat("n", 64)},
 	} {
 		cert := leaf(t, issue(t, a, c.id, c.host, start), NodeCert)
-		if got := strings.Join(names(cert), ", "); got != c.names {
+		if got := strings.Join(certfile.Names(cert), ", "); got != c.names {
 			t.Errorf("%s at %s: it names %s, want %s", c.id, c.host, got, c.names)
 		}
 		if err := vouched(cert, []*x509.Certificate{a.cert}, start); err != nil || cert.VerifyHostname(c.id) != nil {

@@ -136,7 +136,7 @@ func Show(w io.Writer, file string, now time.Time) error {
 			what = "a CA certificate"
 		}
 		fmt.Fprintf(w, "%s: %s\n", c.Subject.CommonName, what)
-		if n := names(c); len(n) > 0 {
+		if n := certfile.Names(c); len(n) > 0 {
 			fmt.Fprintf(w, "  names      %s\n", strings.Join(n, ", "))
 		}
 		fmt.Fprintf(w, "  valid      %s to %s, %s\n", day(c.NotBefore), day(c.NotAfter), left(c, now))
@@ -169,7 +169,8 @@ func Describe(file string) ([]Described, error) {
 	out := make([]Described, 0, len(all))
 	for _, c := range all {
 		out = append(out, Described{
-			File: file, Subject: c.Subject.CommonName, Authority: c.IsCA, Names: append([]string{}, names(c)...), NotBefore: c.NotBefore.UTC(), NotAfter: c.NotAfter.UTC(),
+			File: file, Subject: c.Subject.CommonName, Authority: c.IsCA, Names: append([]string{}, certfile.Names(c)...),
+			NotBefore: c.NotBefore.UTC(), NotAfter: c.NotAfter.UTC(),
 			Issuer: c.Issuer.CommonName, Serial: fmt.Sprintf("%x", c.SerialNumber), SHA256: fmt.Sprintf("%x", sha256.Sum256(c.Raw)),
 		})
 	}

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"scomconnector/poller/kit/certfile"
 )
 
 func renew(a *Authority, dir, nodeID, host string, now time.Time) (Renewed, error) {
@@ -37,7 +39,7 @@ func TestRenewKeepsTheKeyAndTheFilesRights(t *testing.T) {
 		if !bytes.Equal(before.RawSubjectPublicKeyInfo, after.RawSubjectPublicKeyInfo) || text(t, dir, NodeKey) != key {
 			t.Errorf("%s: the key has changed", name)
 		}
-		if got := strings.Join(names(after), " "); got != "primary scomc9" {
+		if got := strings.Join(certfile.Names(after), " "); got != "primary scomc9" {
 			t.Errorf("%s: it names %s, want the host that node.json has now", name, got)
 		}
 		if after.SerialNumber.Cmp(before.SerialNumber) == 0 {

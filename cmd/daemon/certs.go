@@ -74,7 +74,7 @@ func (c *certificates) read(key, path string) {
 		c.unread = append(c.unread, fmt.Sprintf("%s cannot be used: %v", key, err))
 		return
 	}
-	file := health.Certificate{What: key + " " + path, End: slices.MinFunc(certs, certfile.ByEnd).NotAfter.UTC()}
+	file := health.Certificate{What: key + " " + path, End: certfile.FirstEnd(certs)}
 	switch api := c.node.Tls; {
 	case path == api.CertFile: // clients may not need the rest of the chain
 		file.HTTPSEnd = certs[0].NotAfter.UTC()
@@ -82,14 +82,6 @@ func (c *certificates) read(key, path string) {
 		file.HTTPSEnd = slices.MaxFunc(certs, certfile.ByEnd).NotAfter.UTC()
 	}
 	c.ends = append(c.ends, file)
-}
-
-func firstEnd(path string) (time.Time, error) {
-	certs, err := certfile.Certificates(path)
-	if err != nil {
-		return time.Time{}, err
-	}
-	return slices.MinFunc(certs, certfile.ByEnd).NotAfter.UTC(), nil
 }
 
 // first is this node's certificate that ends first; the zero value without any.

@@ -11,6 +11,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/syncback"
 )
 
@@ -163,11 +164,11 @@ func expiry(path string) float64 {
 	if path == "" {
 		return 0
 	}
-	end, err := firstEnd(path)
+	certs, err := certfile.Certificates(path)
 	if err != nil {
 		return math.NaN()
 	}
-	return float64(end.Unix())
+	return float64(certfile.FirstEnd(certs).Unix())
 }
 
 func boolean(b bool) float64 {

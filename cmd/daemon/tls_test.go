@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"io/fs"
+	"math"
 	"math/big"
 	"net"
 	"os"
@@ -247,8 +248,8 @@ func TestCertificatesSavedAsUTF16AreUsed(t *testing.T) {
 	if _, err := peer.FileTLS(at("crt"), at("key"), at("ca")).Client(); err != nil {
 		t.Errorf("between the nodes: %v", err)
 	}
-	if _, err := firstEnd(at("crt")); err != nil {
-		t.Errorf("its end: %v", err)
+	if math.IsNaN(expiry(at("crt"))) {
+		t.Error("the metric does not know when the certificate expires")
 	}
 }
 

@@ -159,7 +159,7 @@ func (c *checker) firstToEnd(key, path string, soon time.Duration) {
 	if err != nil || slices.ContainsFunc(c.report.Ends, func(e End) bool { return e.Key == key && e.Soon }) {
 		return
 	}
-	if end := slices.MinFunc(certs, certfile.ByEnd).NotAfter.UTC(); time.Until(end) < soon {
+	if end := certfile.FirstEnd(certs); time.Until(end) < soon {
 		c.report.Ends = append(c.report.Ends, End{key, path, end, true})
 		c.warn(key, "a certificate in the file is valid only until %s%s", end.Format(time.DateOnly), renewal(key))
 	}

@@ -15,6 +15,7 @@ import (
 
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom"
@@ -72,7 +73,7 @@ var expirySoon = map[string]time.Duration{"peer": settings.NodeExpirySoon, "etcd
 
 // judgeChain is for the certificates that a server showed, whether they were accepted or not. unchecked is why nobody looked at them.
 func judgeChain(server string, chain []*x509.Certificate, err error, unchecked string, now time.Time) finding {
-	end := firstEnd(chain)
+	end := certfile.FirstEnd(chain)
 	seen := ""
 	if len(chain) > 0 {
 		seen = fmt.Sprintf("%s, signed by %s, valid until %s (%s)", subject(chain[0]), issuer(chain[0]), end.Format(time.DateOnly), days(end.Sub(now)))
@@ -92,16 +93,6 @@ func judgeChain(server string, chain []*x509.Certificate, err error, unchecked s
 		return finding{Warning, seen, "renew it: after that day nothing is delivered"}
 	}
 	return ok("%s", seen)
-}
-
-func firstEnd(chain []*x509.Certificate) time.Time {
-	var end time.Time
-	for _, c := range chain {
-		if end.IsZero() || c.NotAfter.Before(end) {
-			end = c.NotAfter.UTC()
-		}
-	}
-	return end
 }
 
 func subject(c *x509.Certificate) string {

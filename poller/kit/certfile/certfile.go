@@ -11,7 +11,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -134,3 +136,20 @@ func isDER(data []byte) bool {
 
 // ByEnd orders certificates by when they expire.
 func ByEnd(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+// FirstEnd is when the first of the certificates expires; zero if there is none.
+func FirstEnd(certs []*x509.Certificate) time.Time {
+	if len(certs) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc(certs, ByEnd).NotAfter.UTC()
+}
+
+// Names are the host names and IP addresses that a certificate is for.
+func Names(cert *x509.Certificate) []string {
+	all := slices.Clone(cert.DNSNames)
+	for _, ip := range cert.IPAddresses {
+		all = append(all, ip.String())
+	}
+	return all
+}
