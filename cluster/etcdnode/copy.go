@@ -283,7 +283,7 @@ func (r *replica) fillOne(it keyValue, pipes map[string]string) error {
 	case isOwn(it.Key):
 		r.ownKey(it.Key, &it)
 		return nil
-	case strings.HasPrefix(it.Key, dirPipe):
+	case strings.HasPrefix(it.Key, dirPipe), strings.HasPrefix(it.Key, dirRetired):
 		return nil
 	case strings.HasPrefix(it.Key, dirBase), strings.HasPrefix(it.Key, dirDelta):
 		dir := it.Key[:strings.IndexByte(it.Key, '/')+1]

@@ -35,6 +35,7 @@ func TestWhatWasImportedIsExportedToTheByte(t *testing.T) {
 	if err := Import(t.Context(), cfg, log, st, second, nil); err != nil {
 		t.Fatal(err)
 	}
+	f.hand(put(dirRetired+"machine", []byte("{}"))) // no part of the state, and no sign of a newer release
 	c, err := Export(t.Context(), cfg, log)
 	if err != nil {
 		t.Fatal(err)
