@@ -176,7 +176,7 @@ func loadOptions(f files, held bool) (daemon.Options, error) {
 		all = append(all, err.Error())
 	}
 	opts := daemon.Options{Node: node, ClusterFile: f.cluster, Version: version, Revision: revision}
-	text, err := os.ReadFile(f.cluster)
+	text, err := settings.ReadBounded(f.cluster, settings.MaxFileBytes)
 	switch {
 	case node.Role == cluster.Witness: // it polls and posts nothing, and has no secrets
 	case errors.Is(err, os.ErrNotExist): // the cluster may have settings already
