@@ -157,6 +157,9 @@ func (a *addition) result() Result {
 	if a.restartsLast() {
 		r.Steps = append(r.Steps, a.restartStep())
 	}
+	if listed {
+		add("If the old %s was in maintenance, the new one is too: run scomconnector maintenance leave %[1]s%s.", first.NodeID, a.Commands.NodeFlag)
+	}
 	add("Check that scomconnector members%s shows yes under SAFE TO STOP for %d nodes. Then delete the join files.", a.Commands.NodeFlag, len(a.members))
 	if ca := a.files[0]; ca.content.Kind == joinfile.CA {
 		add("Move %s to a safe place that is not a node, and keep its passphrase: it is the --ca of members add and cert renew.", ca.Path)
