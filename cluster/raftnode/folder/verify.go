@@ -49,8 +49,9 @@ func explain(err error, dir string, members int) error {
 	if members > 1 {
 		return fmt.Errorf("%w; nothing was changed; move the folder %s away and start: the node rejoins from the others", err, dir)
 	}
-	return fmt.Errorf("%w; nothing was changed; move the folder %s away and start: the node begins again with its settings file and SCOM's open alerts; "+
-		"parked entries, pending close requests and settings that are not in that file are lost", err, dir)
+	return fmt.Errorf("%w; nothing was changed; move the folder %s away and start: the node begins again with its settings file; "+
+		"parked entries, pending close requests and settings that are not in that file are lost; "+
+		"pagers and chats skip the alerts of the outage until you run scomconnector cursors rewind", err, dir)
 }
 
 // Damage is what Open would find wrong with the store in dir. It changes nothing, and is nil for a store that is in use or may not be read.
