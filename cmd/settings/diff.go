@@ -170,7 +170,12 @@ func consequences(old, text []byte) []string {
 	if inUse {
 		notes = eventNotes(a, b)
 	}
-	if a.ManagementGroup != b.ManagementGroup && b.ManagementGroup != "" && inUse {
+	switch {
+	case a.ManagementGroup == b.ManagementGroup || !inUse:
+	case b.ManagementGroup == "":
+		notes = append(notes, fmt.Sprintf("signatures keep the name %q, and a console that reports another management group may be refused: "+
+			"to return to an earlier name, set ManagementGroup to it", a.ManagementGroup))
+	default:
 		notes = append(notes, "ManagementGroup is part of every signature: if its value changes, alerts that are open at a destination will not be closed")
 	}
 	return append(notes, b.Warnings.others().without(a.Warnings)...)

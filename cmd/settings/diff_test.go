@@ -71,6 +71,9 @@ func TestDiffSaysWhatFollows(t *testing.T) {
 		{"the first settings", nil, named(""), ""},
 		{"management group", old, named(`, "ManagementGroup": "MG2"`, ""),
 			"ManagementGroup is part of every signature: if its value changes, alerts that are open at a destination will not be closed"},
+		{"management group removed", named(`, "ManagementGroup": "MG2"`, ""), old,
+			`signatures keep the name "MG2", and a console that reports another management group may be refused: ` +
+				"to return to an earlier name, set ManagementGroup to it"},
 	} {
 		d, err := Diff(c.old, c.text)
 		if err != nil {

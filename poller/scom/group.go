@@ -3,6 +3,7 @@ package scom
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"scomconnector/poller/alert"
@@ -31,7 +32,10 @@ func (c *Client) Bind(group string) {
 func (c *Client) Expect(group string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.expected = group
+	c.expected, c.bound = group, false
+	if !slices.ContainsFunc(c.consoles, func(con *console) bool { return strings.EqualFold(con.knownGroup(), c.group) }) {
+		c.group = "" // only an earlier Bind has named it
+	}
 }
 
 // BindHost is Bind for a management group that is named after the host of a console, since SCOM did not name it. That console belongs to

@@ -283,3 +283,35 @@ func TestEveryNodeRefusesTheCloseOfAnotherConnectorsAlert(t *testing.T) {
 		}
 	})
 }
+
+// SCOM 2019 is named after its console. A new console of a later version names the group, and so looks foreign.
+func TestManagementGroupKeepsTheSignaturesWhenSCOMHasANewName(t *testing.T) {
+	inWorld(t, site{consoles: 1, scom: scom2019, settings: quick}, func(w *world) {
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		upgraded := scomtest.New(scomtest.Options{Seed: 9})
+		console := upgraded.Console(scomtest.ConsoleOptions{})
+		ln, err := w.net.Listen("scom9:80")
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		console.Serve(ln)
+		defer console.Close()
+
+		move := []string{"scom1", "scom9", `"Password": "plain:(hidden)"`, fmt.Sprintf(`"Password": %q`, w.password)}
+		text := strings.NewReplacer(move...).Replace(w.settingsOf("primary").Text)
+		tests, err := w.operator("primary").TestSettings(w.t.Context(), []byte(text))
+		if err != nil || len(tests) != 1 || tests[0].Result != v1.TestFailed || !strings.Contains(tests[0].Text, "CONTOSO-MG") {
+			w.t.Errorf("the test of a console that the leader refuses: got %+v, %v", tests, err)
+		}
+		w.change("primary", move...)
+		w.awaitAdvice(v1.Stopped, alert.CauseOtherGroup, time.Minute)
+
+		w.change("primary", `"ScomServers"`, `"ManagementGroup": "scom1", "ScomServers"`)
+		id := upgraded.Raise(scomtest.Alert{Name: "after the move", Severity: scomtest.Error})
+		w.pass(time.Minute)
+		if e, _ := w.lams[0].Latest(id); !strings.Contains(string(e.Body), "scom1::"+id) {
+			w.t.Errorf("the LAM got %q; the status is %+v", e.Body, w.status("primary").Verdict)
+		}
+	})
+}

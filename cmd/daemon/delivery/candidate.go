@@ -171,6 +171,9 @@ func (r *Runner) consoleCandidates(inUse, next *settings.Cluster) (all []*candid
 	if client == nil {
 		return all, func() {}
 	}
+	if group := r.state.ManagementGroup(); group != "" && next.ManagementGroup == "" {
+		bind(client, next, group)
+	}
 	before, _ := r.testClient(inUse) // without it all consoles are new
 	printsInUse := map[uint16]bool{}
 	if before != nil {

@@ -226,7 +226,7 @@ func (f *feed) managementGroup(ctx context.Context, propose func(context.Context
 		f.scom.Expect(want)
 	} else {
 		if known != "" {
-			f.bind(known)
+			bind(f.scom, f.cfg, known)
 			return known, nil
 		}
 		name, err := f.scom.ManagementGroup(ctx)
@@ -245,22 +245,22 @@ func (f *feed) managementGroup(ctx context.Context, propose func(context.Context
 		return "", fmt.Errorf("agree on the management group %q: %w", want, err)
 	}
 	if f.cfg.ManagementGroup == "" {
-		f.bind(want)
+		bind(f.scom, f.cfg, want)
 	}
 	return want, nil
 }
 
 // bind has consoles of other management groups refused. Where no console could name the group, a host's name is used instead, and
 // no name is bound: after an update of SCOM a console may name the group. (No group's name has a dot.)
-func (f *feed) bind(group string) {
+func bind(client *scom.Client, cfg *settings.Cluster, group string) {
 	isHost := strings.Contains(group, ".")
-	for _, s := range f.cfg.ScomServers {
+	for _, s := range cfg.ScomServers {
 		host, _, _ := strings.Cut(s.Name, ":")
 		isHost = isHost || strings.EqualFold(group, host)
 	}
 	if isHost {
-		f.scom.BindHost(group)
+		client.BindHost(group)
 	} else {
-		f.scom.Bind(group)
+		client.Bind(group)
 	}
 }
