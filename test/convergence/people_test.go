@@ -38,6 +38,7 @@ type account struct {
 	verbs      []verb
 	usual      publishertest.Conditions
 	entryDelay time.Duration
+	onReopen   publishertest.IncidentRule
 	unreadable spans
 	handedOn   []deed
 }
@@ -93,6 +94,7 @@ func (s *site) drawSetup(k *account) (text string) {
 		OnReopen: pick(s, publishertest.NewIncident, publishertest.ReopenIncident, publishertest.LeaveIncident),
 	}
 	k.instance.Configure(setup)
+	k.onReopen = setup.OnReopen
 	return fmt.Sprintf("%+v", setup)
 }
 

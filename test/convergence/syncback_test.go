@@ -10,6 +10,7 @@ import (
 	cause "scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
 )
 
 // The checks of SyncBack. They allow only the differences that docs/delivery.md states.
@@ -109,7 +110,8 @@ func (s *site) asksToClose(d deed, closed int) bool {
 		return false
 	}
 	versions := d.alert.versions
-	if !d.undone.IsZero() && versions[closed].at.Sub(d.undone) > overdue {
+	staysResolved := d.incident != "" && d.to.account.onReopen == publishertest.LeaveIncident // so ServiceNow closes the reopened alert again
+	if !d.undone.IsZero() && !staysResolved && versions[closed].at.Sub(d.undone) > overdue {
 		return false
 	}
 	for i := d.version + 1; i < closed; i++ {
