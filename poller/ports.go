@@ -83,7 +83,7 @@ type Ledger interface {
 	Position() Position
 	// Sent is the newest version of id that this pipeline has delivered and still remembers, or a mark: see alert.Version.Due and Attempt.
 	Sent(id alert.ID) (alert.Version, bool)
-	// Severity is the highest that was sent since the alert opened, where an Amendment has recorded it.
+	// Severity is what a rise must exceed, where an Amendment has recorded it.
 	Severity(id alert.ID) alert.Severity
 	// Open lists what was sent and not closed since; a copy.
 	Open() []alert.Version

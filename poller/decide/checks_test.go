@@ -154,6 +154,8 @@ func (s *site) checkSettled(w *world) (fault string) {
 		return "it has an outdated state"
 	case w.open && s.Escalates && w.shownSeverity < w.severity:
 		return "it has too low a severity"
+	case w.open && s.SilentEnds && w.sentSeverity > w.severity:
+		return "its next rise would not page"
 	}
 	return ""
 }

@@ -242,7 +242,11 @@ func TestARiseInSeverityIsNews(t *testing.T) {
 			for _, next := range []int{scomtest.Error, scomtest.Warning, scomtest.Error} {
 				s.do(severity(next), a)
 			}
-			s.expect(to, a, "open open")
+			want := "open open"
+			if kind == pagerDuty { // only there does each rise count
+				want += " open"
+			}
+			s.expect(to, a, want)
 			if _, events := to.state(to.key(a)); (kind == slack || kind == teams) && !events[1].escalated {
 				s.t.Errorf("%s does not say Escalated", to.host)
 			}
