@@ -119,7 +119,7 @@ func (d difference) hasNews() bool {
 	for i := after; i < len(all); i++ {
 		before, v := all[i-1], all[i]
 		reopened := before.ResolutionState >= resolved || d.heedsAcknowledged() && before.ResolutionState == acknowledged && v.ResolutionState == 0
-		repeated := v.ResolutionState == 0 && v.RepeatCount > before.RepeatCount
+		repeated := v.ResolutionState == 0 && v.RepeatCount > before.RepeatCount && !v.IsMonitorAlert
 		if reopened && d.surelySeen(before.at, v.at) || repeated && i == d.alert.index(now.LastModified) {
 			return true
 		}

@@ -41,3 +41,14 @@ func TestEachRiseIsATrigger(t *testing.T) {
 		})
 	}
 }
+
+func TestTheRepeatOfAnOlderMonitorAlertIsNoNews(t *testing.T) {
+	row := selectedByAll
+	row.IsMonitorAlert = true
+	for _, kind := range []*dialect{pagerDuty, slack} {
+		peopleStory{kind: kind, before: func(s *site) { s.raise(row) }}.run(t, func(s *site, to destination) {
+			s.do((*site).repeat, s.alerts[0])
+			s.expect(to, s.alerts[0], "")
+		})
+	}
+}
