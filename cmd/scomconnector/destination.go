@@ -139,7 +139,8 @@ func adviseAdding(err error) string {
 
 func (a *addition) askMissing(t terminal, n *node, typ string) error {
 	product := settings.ProductName(typ)
-	syncBack := "Shall SCOM follow when people resolve or acknowledge in " + product + ", and get the incident's number? That needs read access there."
+	syncBack := "If people resolve a rule's alert only in " + product + ", it stays open in SCOM, and its next failure notifies nobody.\n" +
+		"Shall SCOM follow when people resolve or acknowledge in " + product + ", and get the incident's number? That needs read access there."
 	if a.entry.OffersSyncBack() && n.offer(t, syncBack, false) {
 		a.entry.Set("SyncBack", "close,acknowledge,ticket")
 	}
