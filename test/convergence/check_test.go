@@ -135,7 +135,7 @@ func (d difference) late(status v1.Status) bool {
 		return false
 	case !runs && time.Since(d.applied) < lookEvery: // the destination has just been added
 		return false
-	case d.ended() && d.olderCopy.has(change.at):
+	case d.ended() && d.olderCopy.has(change.at), d.waitsAsPrecaution(status):
 		return false
 	case !d.ended() && (d.awaitsRepeat() || !change.at.After(d.applied) || !change.at.After(d.dataLost)): // other settings may select an unchanged alert
 		return false

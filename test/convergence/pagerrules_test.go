@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -49,6 +50,35 @@ func TestTheRepeatOfAnOlderMonitorAlertIsNoNews(t *testing.T) {
 		peopleStory{kind: kind, before: func(s *site) { s.raise(row) }}.run(t, func(s *site, to destination) {
 			s.do((*site).repeat, s.alerts[0])
 			s.expect(to, s.alerts[0], "")
+		})
+	}
+}
+
+func TestOnlyChangesThatAPagerNeedsAreABacklog(t *testing.T) {
+	for name, c := range map[string]struct {
+		precautions, resolves, triggers int
+		want                            v1.Level
+	}{
+		"a few among precautions":    {300, 5, 5, v1.OK},
+		"precautions wait in SCOM":   {1300, 0, 5, v1.OK},
+		"triggers wait":              {300, 0, 200, v1.Degraded},
+		"resolves wait":              {300, 200, 0, v1.Degraded},
+		"real resolves wait in SCOM": {1300, 40, 0, v1.Degraded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var older []*alert
+			before := func(s *site) { older = s.raiseMany(c.precautions, selectedByAll) }
+			peopleStory{kind: pagerDuty, before: before}.run(t, func(s *site, _ destination) {
+				sent := s.raiseMany(c.resolves, selectedByAll)
+				s.pass(2 * time.Minute)
+				s.do(setState(scomtest.Closed), older...)
+				s.do(setState(scomtest.Closed), sent...)
+				s.raiseMany(c.triggers, selectedByAll)
+				s.pass(overdue + moment)
+				if _, status := s.leader(); status.Verdict.Level != c.want {
+					s.t.Errorf("got %+v, want %s", status.Verdict, c.want)
+				}
+			})
 		})
 	}
 }

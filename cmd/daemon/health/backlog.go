@@ -29,8 +29,10 @@ func (m *Monitor) backlogFindings(in judged) []finding {
 		if !deadline.IsZero() {
 			m.overdueAt[p.Name] = deadline
 		}
+		// The settings' own limit makes changes wait every day, so it is a finding only once one of them is overdue.
+		throttled := !p.Paced && now.Sub(p.RateLimitedSince) >= onTheWay
 		switch {
-		case p.RateLimitedBy != "" && (now.Sub(p.RateLimitedSince) >= usualWait(p) || passed(deadline)):
+		case p.RateLimitedBy != "" && (throttled || passed(deadline) || passed(p.OverdueAt)):
 			f := finding{Key: Key{AreaOther, limitOf(p), p.Name}, level: v1.Degraded, but: true}
 			f.server, f.destination = p.RateLimitedBy, labelOf(p)
 			out = append(out, f.worded(wording.Facts{Detail: backlog(p)}))
@@ -80,15 +82,7 @@ func limitOf(p poller.Status) alert.Cause {
 	return alert.CauseRateLimited
 }
 
-// usualWait is how long a rate limit is no finding. The settings' own limit makes changes wait every day.
-func usualWait(p poller.Status) time.Duration {
-	if p.Paced {
-		return time.Minute
-	}
-	return onTheWay
-}
-
-// fewQueued changes may wait for MaxRequestsPerMinute at a destination that is up to date. After usualWait they are a finding all the same.
+// fewQueued changes may wait for MaxRequestsPerMinute at a destination that is up to date. Once overdue, they are a finding all the same.
 const fewQueued = 20
 
 // queued counts the changes that wait only for the ordinary spacing of requests.
