@@ -75,7 +75,7 @@ func (w *differ) shown(key string, v *hujson.Value, secret bool) string {
 	}
 	c := v.Clone()
 	if secret {
-		hide(&c)
+		hide(key[strings.LastIndex(key, ".")+1:], &c)
 	}
 	mask(&c, w.secrets, key)
 	return compact(&c)

@@ -49,7 +49,7 @@ func mask(v *hujson.Value, secrets map[string]bool, path string) {
 			m := &c.Members[i]
 			name := m.Name.Value.(hujson.Literal).String()
 			if secrets[name] {
-				hide(&m.Value)
+				hide(name, &m.Value)
 				continue
 			}
 			mask(&m.Value, secrets, join(path, name))
@@ -83,18 +83,18 @@ func HideAccounts(root *hujson.Value) {
 }
 
 // hide hides the secret that v is, and each one in it.
-func hide(v *hujson.Value) {
+func hide(key string, v *hujson.Value) {
 	switch c := v.Value.(type) {
 	case *hujson.Object:
 		for i := range c.Members {
-			hide(&c.Members[i].Value)
+			hide(key, &c.Members[i].Value)
 		}
 	case *hujson.Array:
 		for i := range c.Elements {
-			hide(&c.Elements[i])
+			hide(key, &c.Elements[i])
 		}
 	case hujson.Literal:
-		if shown := maskedReference(c.String()); shown != c.String() && c.Kind() != 'n' {
+		if shown := maskedReference(key, c.String()); shown != c.String() && c.Kind() != 'n' {
 			v.Value = hujson.String(shown)
 		}
 	}
@@ -114,7 +114,7 @@ func withoutSecrets(s string, accounts *regexp.Regexp) string {
 	return accounts.ReplaceAllString(s, maskedAccount)
 }
 
-func maskedReference(s string) string {
+func maskedReference(key, s string) string {
 	reference := strings.TrimLeftFunc(s, unseen) // as ParseSecret reads it
 	if sealed, ok := strings.CutPrefix(reference, "sealed:"); ok && checkSealed(trimmed(sealed)) != nil {
 		return hidden // somebody may have written the password itself after sealed:
@@ -129,10 +129,12 @@ func maskedReference(s string) string {
 		return s
 	case strings.HasPrefix(reference, "plain:"):
 		return "plain:" + hidden
-	case (strings.HasPrefix(s, "http://") || strings.HasPrefix(s, "https://")) && badLink(s) == "":
-		return s // a proxy without a password
+	case key != "ProxyUrl" || badLink(s) != "":
+		return hidden
+	case strings.Contains(s, "@"): // badLink takes user:123/password@host for a port and a path, but parseProxy does not
+		return "plain:" + hidden
 	}
-	return hidden
+	return s // a proxy without a password
 }
 
 // plainInComment is not part of a word such as "explain:". It ends at a quotation mark, at the end of the line, or at the end of the comment.
@@ -152,13 +154,15 @@ func maskComment(e hujson.Extra) hujson.Extra {
 		return e
 	}
 	e = secretInComment().ReplaceAllFunc(e, func(member []byte) []byte {
+		key, _, _ := strings.Cut(string(member[1:]), `"`)
 		return textInComment.ReplaceAllFunc(member, func(text []byte) []byte {
 			if text[len(text)-1] == ':' {
 				return text
 			}
-			return []byte(`"` + maskedReference(string(text[1:len(text)-1])) + `"`)
+			return []byte(`"` + maskedReference(key, string(text[1:len(text)-1])) + `"`)
 		})
 	})
+	e = accountWithPassword.ReplaceAll(e, []byte(maskedAccount))
 	return plainInComment.ReplaceAll(e, []byte("${1}plain:"+hidden))
 }
 

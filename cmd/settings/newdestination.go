@@ -183,8 +183,7 @@ func (n *NewEntry) Missing() (name, accepted string) {
 // TypedSecrets are the keys of a text that hold the secret itself, with plain: or without.
 func TypedSecrets(text []byte) (keys []string) {
 	for _, p := range secretPlaces(text) {
-		// Masking leaves an address as it is, for a proxy's sake; that of a chat is its key.
-		if maskedReference(p.Reference) != p.Reference || p.path[0] == "UrlSecret" && strings.HasPrefix(p.Reference, "http") {
+		if maskedReference(p.path[0], p.Reference) != p.Reference {
 			keys = append(keys, p.Key)
 		}
 	}

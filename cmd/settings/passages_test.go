@@ -91,3 +91,20 @@ func TestAStoredMaskIsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretsInAddressesAreHiddenAndRestored(t *testing.T) {
+	for _, line := range []string{
+		`// "UrlSecret": "https://chat/services/s3cret"`, `// "Url": "https://u:s3cret@h"`, `/* "Headers": {"K": "https://h/s3cret"} */`,
+		`"ProxyUrl": "http://u:123/s3cret@proxy"`, `"ProxyUrl": "http://proxy/wpad.dat"`,
+	} {
+		stored := `{"Destinations": [{"Name": "a", "Type": "webhook", "Url": "https://h", "HoldSeconds": 60, ` + line + "\n}]}\n"
+		shown := string(Masked([]byte(stored)))
+		if strings.Contains(shown, "s3cret") || !strings.Contains(stored, "s3cret") && shown != stored {
+			t.Errorf("shown as %s", shown)
+		}
+		edit := strings.NewReplacer("60", "90").Replace
+		if got := string(Unmasked([]byte(edit(shown)), []byte(stored))); got != edit(stored) {
+			t.Errorf("got %swant %s", got, edit(stored))
+		}
+	}
+}

@@ -74,7 +74,8 @@ func restoreSecrets(root, from *hujson.Value) {
 	olds := placesIn(from)
 	for _, p := range placesIn(root) {
 		found := where(olds, func(old SecretPlace) bool {
-			return isMasked(p.value) && hiddenText(old.value) != "" && p.sameOwner(old)
+			wasHidden := hiddenText(old.value) != "" || old.path[0] == "ProxyUrl" && strings.HasPrefix(maskedReference("ProxyUrl", old.Reference), "plain:")
+			return isMasked(p.value) && wasHidden && p.sameOwner(old)
 		})
 		if named := where(found, func(old SecretPlace) bool { return overlap(p.owner.names, []string{old.Entry}) }); len(named) > 0 {
 			found = named
