@@ -304,11 +304,7 @@ func checkExpressions(r *reader, prefix string, cfg normalise.Config) {
 	n, err := normalise.Compile(cfg)
 	if err == nil {
 		for _, remark := range n.Remarks() {
-			tell := r.warn
-			if remark.Useless {
-				tell = func(path, format string, args ...any) { r.useless(path, "", format, args...) }
-			}
-			tell(prefix+remark.Key, "%s", remark.Text)
+			r.addWarning(Fault{Key: prefix + remark.Key, Message: remark.Text, useless: remark.Useless, guess: remark.Guess})
 		}
 		return
 	}

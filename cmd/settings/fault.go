@@ -17,6 +17,7 @@ type Fault struct {
 	Message  string // says what to do; never contains a secret
 	Accepted string // what would be valid; may be empty
 	useless  bool   // of a warning: it can never work
+	guess    bool   // of a warning: the value is right at some sites
 	noKey    bool   // the secret is sealed, and this node cannot decrypt it
 }
 
@@ -92,6 +93,11 @@ func (w Warnings) useless() Faults {
 // others are the other warnings.
 func (w Warnings) others() Warnings {
 	return slices.DeleteFunc(slices.Clone(w), func(f Fault) bool { return f.useless })
+}
+
+// WithoutGuesses are those for the status, where a warning about a correct value would stay for good.
+func (w Warnings) WithoutGuesses() Warnings {
+	return slices.DeleteFunc(slices.Clone(w), func(f Fault) bool { return f.guess })
 }
 
 func sortByLine(f []Fault) {

@@ -145,8 +145,8 @@ func TestTheManualsExpressionsWorkAndItNamesEveryField(t *testing.T) {
 	}
 	_, examples, _ := strings.Cut(filters, "| to send |")
 	shown := regexp.MustCompile("(?m)^\\| [^|]+ \\| `(.+)` \\|$").FindAllStringSubmatch(examples, -1)
-	if len(shown) != 10 {
-		t.Errorf("%d examples of a Filter, want 10", len(shown))
+	if len(shown) != 11 {
+		t.Errorf("%d examples of a Filter, want 11", len(shown))
 	}
 	for _, m := range shown {
 		n, err := normalise.Compile(normalise.Config{Filter: strings.ReplaceAll(m[1], `\|`, "|")})

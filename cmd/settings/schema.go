@@ -207,20 +207,21 @@ func (r *reader) faultAt(offset int, path, accepted, format string, args ...any)
 }
 
 func (r *reader) warn(path, format string, args ...any) {
-	if len(r.warnings) == maxFaults || path != "" && r.faulted(path) { // one message about a value is enough
+	r.addWarning(Fault{Key: path, Message: fmt.Sprintf(format, args...)})
+}
+
+func (r *reader) addWarning(f Fault) {
+	if len(r.warnings) == maxFaults || f.Key != "" && r.faulted(f.Key) { // one message about a value is enough
 		return
 	}
-	r.warnings = append(r.warnings, Fault{File: r.file, Line: r.line(r.offset(path)), Key: path, Message: fmt.Sprintf(format, args...)})
+	f.File, f.Line = r.file, r.line(r.offset(f.Key))
+	r.warnings = append(r.warnings, f)
 }
 
 // useless reports a value that can never work. For a node's start it is a warning, since the node
 // may have run with it for years. For check and for new settings it is a fault.
 func (r *reader) useless(path, accepted, format string, args ...any) {
-	before := len(r.warnings)
-	r.warn(path, format, args...)
-	if len(r.warnings) > before {
-		r.warnings[before].Accepted, r.warnings[before].useless = accepted, true
-	}
+	r.addWarning(Fault{Key: path, Message: fmt.Sprintf(format, args...), Accepted: accepted, useless: true})
 }
 
 // offset finds the key, or else its nearest parent that is given.

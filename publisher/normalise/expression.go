@@ -36,6 +36,7 @@ type expression struct {
 	program  *vm.Program
 	doubts   []error  // comparisons that can never be true
 	warnings []string // probable mistakes
+	guesses  []string // see Remark.Guess
 	uses     []string // the fields in it; those of the event as event.NAME
 }
 
@@ -238,7 +239,7 @@ func (l *language) inspect(text string, known []string) (*expression, ast.Node, 
 	warnings := lostBackslashes(text, &tree.Node, uses)
 	c := &comparer{kinds: l.kinds()}
 	ast.Walk(&tree.Node, c)
-	return &expression{doubts: c.doubts, warnings: append(warnings, c.warnings...), uses: uses}, tree.Node, nil
+	return &expression{doubts: c.doubts, warnings: append(warnings, c.warnings...), guesses: c.guesses, uses: uses}, tree.Node, nil
 }
 
 // unknownField explains a word that has probably lost its quotation marks.

@@ -11,6 +11,8 @@ type Remark struct {
 	// Useless: it can never have an effect. Settings that are in use are accepted with it; new ones
 	// should not be.
 	Useless bool
+	// Guess: whether it is a mistake depends on the site's alerts.
+	Guess bool
 }
 
 // Remarks looks for comparisons that are never true, and for events whose close would not find them.
@@ -18,10 +20,13 @@ func (n *Normaliser) Remarks() []Remark {
 	var all []Remark
 	doubts := func(key string, x *expression) {
 		for _, d := range x.doubts {
-			all = append(all, Remark{key, d.Error(), true})
+			all = append(all, Remark{Key: key, Text: d.Error(), Useless: true})
 		}
 		for _, w := range x.warnings {
 			all = append(all, Remark{Key: key, Text: w})
+		}
+		for _, g := range x.guesses {
+			all = append(all, Remark{Key: key, Text: g, Guess: true})
 		}
 	}
 	if n.filter != nil {
@@ -66,8 +71,8 @@ func (m *mapped) identity(key string) []Remark {
 	}
 	switch {
 	case len(changed) > 0:
-		return []Remark{{key, "is made of " + strings.Join(changed, ", ") + ", which closing an alert changes: " +
-			"no close would find its alert at the destination", true}}
+		return []Remark{{Key: key, Useless: true, Text: "is made of " + strings.Join(changed, ", ") + ", which closing an alert changes: " +
+			"no close would find its alert at the destination"}}
 	case len(more) > 0:
 		return []Remark{{Key: key, Text: "is made of " + strings.Join(more, ", ") + ", which SCOM no longer shows once it has removed an alert: " +
 			"if the leader has changed shortly before, a person must close such an alert at the destination; id and managementGroup are always known"}}

@@ -42,6 +42,7 @@ type comparer struct {
 	kinds    map[string]string // field -> Go's name of its type
 	doubts   []error
 	warnings []string
+	guesses  []string
 }
 
 // Visit implements ast.Visitor.
@@ -62,6 +63,7 @@ func (c *comparer) Visit(node *ast.Node) {
 		c.none(field, kind, &b.Right)
 		return
 	}
+	c.guess(field, b)
 	switch {
 	case words[field] != nil:
 		c.word(node, b, field)
@@ -287,6 +289,36 @@ func (c *comparer) internalName(field, operator string, n ast.Node) {
 	if strings.ContainsFunc(x.Value, unicode.IsSpace) {
 		c.warnings = append(c.warnings, fmt.Sprintf("%s is an internal name, which has no blanks, so a display name such as %s will not match: "+
 			"scomconnector trace ID shows an alert's internal names", field, x))
+	}
+}
+
+// wildcard is how PowerShell and SCOM's criteria write a pattern. It does not match "% Processor Time" or "90%".
+var wildcard = regexp.MustCompile(`^\*|\*$|^%.+%$|\pL%$`)
+
+// guess notes texts that match nothing at most sites: wildcards, and host names without a domain.
+func (c *comparer) guess(field string, b *ast.BinaryNode) {
+	whole := slices.Contains([]string{"==", "!=", "in"}, b.Operator)
+	if !whole && !slices.Contains([]string{"contains", "startsWith", "endsWith"}, b.Operator) {
+		return
+	}
+	isHost := field == "host" || field == "principalName"
+	var patterns, short []string
+	c.each(&b.Right, func(n *ast.Node) {
+		switch x, isText := (*n).(*ast.StringNode); {
+		case !isText:
+		case wildcard.MatchString(x.Value), isHost && strings.ContainsAny(x.Value, "*%"):
+			patterns = append(patterns, x.String())
+		case whole && isHost && isLabel(x.Value):
+			short = append(short, x.String())
+		}
+	})
+	if len(patterns) > 0 {
+		c.guesses = append(c.guesses, fmt.Sprintf("* and %% are not wildcards in %s: leave them out and use contains, startsWith or endsWith, or use matches",
+			strings.Join(patterns, ", ")))
+	}
+	if len(short) > 0 {
+		c.guesses = append(c.guesses, fmt.Sprintf("%s is normally a full name, which does not match %s: add the domain, or compare split(%[1]s, '.')[0] instead",
+			field, strings.Join(short, ", ")))
 	}
 }
 

@@ -302,7 +302,7 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 func (in *Snapshot) warnings() []string {
 	out := append([]string{}, in.Node.Warnings.Strings()...)
 	if in.Settings != nil {
-		out = append(out, in.Settings.Warnings.Strings()...)
+		out = append(out, in.Settings.Warnings.WithoutGuesses().Strings()...)
 	}
 	// What the settings alone show of a server, such as http://, is in their own warnings.
 	for _, c := range in.Consoles {
