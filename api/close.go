@@ -68,7 +68,11 @@ func (s *server) close(w http.ResponseWriter, r *http.Request) {
 	}
 	if errors.Is(err, errMalformed) || errors.Is(err, errTooLarge) {
 		allowed := s.strangers.allow(r.RemoteAddr)
-		s.audit.strange(r, err, allowed)
+		logged := err
+		if id := o.id(); id != "" {
+			logged = fmt.Errorf("alert %s: %w", id, err)
+		}
+		s.audit.strange(r, logged, allowed)
 		if !allowed {
 			err = errTooMany
 		}

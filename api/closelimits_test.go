@@ -96,6 +96,15 @@ func TestOnlyMalformedRequestsAreLimited(t *testing.T) {
 	})
 }
 
+func TestAnInvalidCloseRequestIsAudited(t *testing.T) {
+	for want, body := range map[string]string{guid: `{"id":"` + guid + `","detail":7}`, "close request refused": strings.Repeat(" ", maxCloseBytes+1)} {
+		n := &node{}
+		if post(n.handler(""), "/event_post/", body); !strings.Contains(n.log.String(), want) {
+			t.Errorf("got the log %q, want %q in it", n.log.String(), want)
+		}
+	}
+}
+
 func TestStrangersTakeBoundedMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStrangers()

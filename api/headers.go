@@ -32,6 +32,7 @@ func (s *server) guarded(h http.Handler) http.Handler {
 		if r.ContentLength > most {
 			if isEventPost(r.URL.Path) {
 				s.countRefusal(w, r, errTooLarge)
+				s.audit.strange(r, errTooLarge, s.strangers.allow(r.RemoteAddr))
 			}
 			turnAway(w, r, errTooLarge)
 			return

@@ -101,7 +101,7 @@ func (j *Journal) outputs(cfg Config, console io.Writer) (io.Writer, hclog.Level
 		}
 		file := &logFile{Logger: &lumberjack.Logger{Filename: cfg.File, MaxSize: cfg.MaxSizeMB, MaxBackups: cfg.MaxBackups}}
 		j.closers = append(j.closers, file)
-		out = file
+		out = fallback{file, console}
 	}
 	if cfg.EventSource == "" {
 		return out, nil, nil
@@ -113,6 +113,16 @@ func (j *Journal) outputs(cfg Config, console io.Writer) (io.Writer, hclog.Level
 	}
 	j.closers = append(j.closers, events)
 	return out, events, nil
+}
+
+// fallback writes to the console what the file does not take, as on a full disk. The logger would drop it silently.
+type fallback struct{ file, console io.Writer }
+
+func (f fallback) Write(p []byte) (int, error) {
+	if n, err := f.file.Write(p); err == nil {
+		return n, nil
+	}
+	return f.console.Write(p)
 }
 
 // logFile is a file that rotates. The logger writes one line at a time.

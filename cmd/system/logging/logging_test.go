@@ -273,3 +273,16 @@ func TestLogrotateTakesNoLinesAway(t *testing.T) {
 		t.Errorf("%v, or the file does not begin with the next line: %d bytes, %.20q", err, len(text), text)
 	}
 }
+
+func TestALineThatTheFileDoesNotTakeGoesToTheConsole(t *testing.T) {
+	var console bytes.Buffer
+	dir := filepath.Join(t.TempDir(), "logs")
+	j, err := Open(Config{File: filepath.Join(dir, "log")}, &console)
+	if err := errors.Join(err, os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	defer j.Close()
+	if j.Audit().Info("close request"); !strings.Contains(console.String(), "close request") {
+		t.Errorf("got %q on the console, want the line", &console)
+	}
+}
