@@ -62,6 +62,17 @@ func destinationTable(t terminal, all []v1.Destination) *tabwriter.Writer {
 // pagerFilter is that of the manual's recipe.
 const pagerFilter = "severity == 'Error' and !inMaintenance"
 
+// proposedFilter repeats the shared Filter, because a destination's own replaces it.
+func proposedFilter(shared string) string {
+	if shared == "" {
+		return pagerFilter
+	}
+	if strings.Contains(shared, "//") { // it may end with a comment
+		shared += "\n"
+	}
+	return "(" + shared + ") and " + pagerFilter
+}
+
 // addition is one run of destination add.
 type addition struct {
 	name, address   string
@@ -149,9 +160,11 @@ func (a *addition) askMissing(t terminal, n *node, typ string) error {
 			return err
 		}
 	}
-	const filter = "Proposed Filter, instead of the shared one: " + pagerFilter + "\nPage only for errors (Critical in SCOM) outside maintenance mode?"
-	if typ == settings.TypePagerDuty && !a.entry.Has("Filter") && n.offer(t, filter, true) {
-		a.entry.Set("Filter", pagerFilter)
+	c, _ := a.entry.Parsed("") // the plan reports the faults
+	filter := proposedFilter(c.Filter)
+	question := "Proposed Filter: " + v1.OneLine(filter) + "\nPage only for errors (Critical in SCOM) outside maintenance mode?"
+	if typ == settings.TypePagerDuty && !a.entry.Has("Filter") && n.offer(t, question, true) {
+		a.entry.Set("Filter", filter)
 	}
 	return nil
 }
