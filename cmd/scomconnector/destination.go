@@ -269,7 +269,7 @@ func (a *addition) setSecret(t terminal, n *node, key string, fromFile bool) (er
 		a.inputUsed = true
 	}
 	// A key is pasted, so once is enough. With --yes, a script that drives a terminal enters it twice, as for earlier releases.
-	secret, err := secretInput{prompt: "Enter the " + a.entry.Label(key), twice: n.yes || strings.HasSuffix(key, "Password")}.require(t)
+	secret, err := secretInput{key: key, prompt: "Enter the " + a.entry.Label(key), twice: n.yes || strings.HasSuffix(key, "Password")}.require(t)
 	if err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}

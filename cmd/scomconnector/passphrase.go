@@ -47,8 +47,9 @@ const maxSecret = 16 << 10
 type secretInput struct {
 	file   string // empty or "-": the terminal, without showing it, else standard input
 	prompt string
-	twice  bool // on a terminal it is typed twice, since a typing error would show too late
-	opens  bool // it opens a file, for which an earlier release may have accepted what is refused now
+	key    string // in the settings; may be empty
+	twice  bool   // on a terminal it is typed twice, since a typing error would show too late
+	opens  bool   // it opens a file, for which an earlier release may have accepted what is refused now
 }
 
 // hiddenInput reads a secret that is typed once.
@@ -78,6 +79,7 @@ func (in secretInput) read(t terminal) (string, error) {
 // check refuses what cannot be the intended secret, and warns of what may not be.
 func (in secretInput) check(t terminal, b []byte) (string, error) {
 	secret := settings.SecretText(b)
+	used := settings.AsUsed(in.key, secret)
 	switch {
 	case len(b) > maxSecret:
 		return "", hinted{fmt.Errorf("the secret is larger than %d bytes", maxSecret), "no password or token is that long: is it the right file?"}
@@ -94,7 +96,7 @@ func (in secretInput) check(t terminal, b []byte) (string, error) {
 		return "", hinted{errors.New("PowerShell has passed the name of a type instead of the secret"),
 			"type it on the terminal, or pipe [Net.NetworkCredential]::new('', $secret).Password"}
 	}
-	if n := len(secret); strings.TrimSpace(secret) != secret || n > 2 && secret[0] == secret[n-1] && strings.ContainsAny(secret[:1], `"'`) {
+	if n := len(used); strings.TrimSpace(used) != used || n > 2 && used[0] == used[n-1] && strings.ContainsAny(used[:1], `"'`) {
 		fmt.Fprintln(t.err, "warning: the secret has a space or quotation marks around it, as echo leaves them in cmd.exe; they are taken as part of it")
 	}
 	if joinfile.Visible(secret) != secret {

@@ -81,7 +81,7 @@ func secretSeal(t terminal, keyFile string, others list) error {
 	if err != nil {
 		return err
 	}
-	secret, err := askSecret(t)
+	secret, err := askSecret(t, "")
 	if err != nil {
 		return err
 	}
@@ -115,8 +115,8 @@ func recipients(keyFile string, others list) ([]age.Recipient, error) {
 }
 
 // askSecret reads a secret that cannot be looked at afterwards.
-func askSecret(t terminal) (string, error) {
-	return secretInput{prompt: "The secret", twice: true}.require(t)
+func askSecret(t terminal, key string) (string, error) {
+	return secretInput{key: key, prompt: "The secret", twice: true}.require(t)
 }
 
 // require is read for a secret that must not be empty.

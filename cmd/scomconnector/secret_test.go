@@ -19,12 +19,12 @@ func TestSecretsAsPeopleSaveThem(t *testing.T) {
 		"\xef\xbb\xbfpw\r\n":                "pw", // Windows' editors
 		"\npw \n  \n":                       "pw ",
 	} {
-		if got, err := askSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}); got != want || err != nil {
+		if got, err := askSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}, ""); got != want || err != nil {
 			t.Errorf("%q: got %q, %v, want %q", in, got, err, want)
 		}
 	}
 	for in, want := range map[string]string{"p\xdf\r\n": "saved as ANSI", "p\x00w\x00\n\x00": "UTF-16", "a\nb": "more than one line"} {
-		if got, err := askSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}); err == nil || !strings.Contains(err.Error(), want) {
+		if got, err := askSecret(terminal{strings.NewReader(in), io.Discard, io.Discard}, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %q, %v, want %s", in, got, err, want)
 		}
 	}
@@ -32,7 +32,7 @@ func TestSecretsAsPeopleSaveThem(t *testing.T) {
 
 func TestEverySecretGetsTheSameWarningsAndRefusals(t *testing.T) {
 	readers := map[string]func(terminal) error{
-		"secret": func(t terminal) error { _, err := askSecret(t); return err },
+		"secret": func(t terminal) error { _, err := askSecret(t, ""); return err },
 		"backup": func(t terminal) error { _, err := chosenPassphrase(t, "-"); return err },
 		"init":   func(t terminal) error { _, err := askPasswords(t, "", []install.Password{{}}); return err },
 		"others": func(t terminal) error { _, err := hiddenInput(t, "", ""); return err },

@@ -46,7 +46,7 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 	if err := n.agreed(t, "Change it on all nodes?"); err != nil {
 		return err
 	}
-	secret, err := askSecret(t)
+	secret, err := askSecret(t, places[0].Key)
 	if err != nil {
 		return err
 	}

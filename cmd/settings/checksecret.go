@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -30,6 +31,7 @@ func (c *checker) reference(ref Ref) {
 		c.report.Faults[len(c.report.Faults)-1].noKey = errors.Is(err, errNoKey)
 		return
 	}
+	text = AsUsed(ref.Key, text)
 	path, inFile := ref.Secret.file()
 	if inFile {
 		c.private(ref.Key, path)
@@ -65,6 +67,16 @@ func (c *checker) reference(ref Ref) {
 			c.private(ref.Key, c.file)
 		}
 	}
+}
+
+var ignoresSpaces = regexp.MustCompile(`(^|\]\.)(RoutingKey|ApiKey|UrlSecret)$`)
+
+// AsUsed is the secret of a key without the spaces that are never sent, and so need no warning. Those of a password count.
+func AsUsed(key, secret string) string {
+	if ignoresSpaces.MatchString(key) {
+		return strings.Trim(secret, " \t")
+	}
+	return secret
 }
 
 // private warns if other accounts can read a secret's file. Windows has no such permission bits.
