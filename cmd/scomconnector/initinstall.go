@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -38,6 +39,10 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 		return err
 	}
 	o.TypesPassword = typesPassword(t, passwordFile)
+	oldCA := filepath.Join(o.Out, joinfile.CAFileName)
+	if _, err := os.Stat(oldCA); err == nil && first.Draft == nil && isTerminal(t.in) { // CheckOut needs the answers
+		fmt.Fprintf(t.err, "warning: %s is from an earlier installation: move its folder away first, or name another with --out\n", oldCA)
+	}
 	if err := chooseDraft(s, first, o); err != nil {
 		return err
 	}
@@ -69,7 +74,7 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 // chooseDraft continues with the files of an unfinished run, unless the flags say something else.
 func chooseDraft(s *setup, first *install.First, o scaffold.Options) error {
 	flags := describing(o)
-	if first.Draft != nil && (flags == first.Flags || flags == describing(scaffold.Options{})) && !startsOver(s, first) {
+	if first.Draft != nil && (flags == first.Flags || flags == describing(scaffold.Options{})) && !startsOver(s, first, o) {
 		s.Tell("Continuing the unfinished installation in %s.", s.Dir)
 		return nil
 	}
@@ -81,6 +86,7 @@ func chooseDraft(s *setup, first *install.First, o scaffold.Options) error {
 	if thisHost == "" {
 		thisHost = install.ThisHost()
 	}
+	o.Replaces = first.Draft != nil
 	o.NeedsWindows = func(url string) bool { return scom.NeedsWindows(context.Background(), url) }
 	draft, err := scaffold.NewDraft(o, thisHost, in, s.t.out)
 	if err != nil {
@@ -112,11 +118,13 @@ func describing(o scaffold.Options) string {
 }
 
 // startsOver lets somebody who has mistyped an answer give it again.
-func startsOver(s *setup, first *install.First) bool {
-	if !isTerminal(s.t.in) || !strings.HasPrefix(first.Flags, describing(scaffold.Options{})) {
+func startsOver(s *setup, first *install.First, o scaffold.Options) bool {
+	noFlags := strings.HasPrefix(first.Flags, describing(scaffold.Options{}))
+	typedAccount := describing(o) == first.Flags && o.ScomUser == "" && o.Import == ""
+	if !isTerminal(s.t.in) || !noFlags && !typedAccount {
 		return false
 	}
-	fmt.Fprintf(s.t.out, "Keep the earlier answers, and the files in %s? [Y/n] ", s.Dir)
+	fmt.Fprintf(s.t.out, "Keep the earlier answers, and the files in %s? Answer n to correct a host or the account. [Y/n] ", s.Dir)
 	answer, _ := bufio.NewReader(s.t.in).ReadString('\n') // no answer is yes
 	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
 }

@@ -79,10 +79,11 @@ func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, 
 func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) error {
 	q := questions{in: bufio.NewScanner(in), out: out}
 	guided := len(o.Scom) == 0 && (o.Import == "" || o.Primary+o.Secondary == "")
-	if guided && o.Primary == "" {
+	nodes := guided || o.Replaces && o.TypesPassword && o.Secondary == ""
+	if nodes && o.Primary == "" {
 		o.Primary = q.may("Host name of this machine, as other machines know it (Enter: " + thisHost + ")")
 	}
-	if guided {
+	if nodes {
 		q.partners(o)
 	}
 	if o.Import != "" {

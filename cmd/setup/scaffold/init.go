@@ -47,6 +47,8 @@ type Options struct {
 	Destination string
 	// TypesPassword: a person is about to type SCOM's password, so other questions hold up no script.
 	TypesPassword bool
+	// Replaces: the answers of an unfinished installation are discarded, so the nodes are asked for again.
+	Replaces bool
 	// NeedsWindows asks the console at a URL whether it demands Windows authentication; nil: no console is asked.
 	NeedsWindows func(url string) bool
 	// GOOS is the system that the commands are printed for; empty: this one.
