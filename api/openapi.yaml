@@ -1427,6 +1427,9 @@ components:
         acknowledged:
           type: boolean
           description: The destination is a pager, and the alert opens no incident there while it is Acknowledged.
+        ended:
+          type: boolean
+          description: Its state in SCOM closes it at the destination. It was judged as it was while it was new.
     SimulatedEffect:
       type: object
       description: What happens to the open alerts as soon as the settings are in use. Absent for a destination that is not affected.

@@ -69,6 +69,8 @@ type SimulatedAlert struct {
 	EventThen string `json:"eventThen,omitempty"` // with the other settings
 	// Acknowledged: the destination is a pager, and the alert opens no incident there while it is Acknowledged.
 	Acknowledged bool `json:"acknowledged,omitempty"`
+	// Ended: its state in SCOM closes it at the destination. It was judged as it was while it was new.
+	Ended bool `json:"ended,omitempty"`
 }
 
 // SimulatedReason is a part of the new Filter that would hold alerts back which are sent now.

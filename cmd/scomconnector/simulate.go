@@ -213,6 +213,9 @@ func printSimulatedAlerts(t terminal, destinations []v1.SimulatedDestination, wh
 			if a.Acknowledged {
 				by += "; " + opensNoIncident
 			}
+			if a.Ended {
+				by += "; it has ended in SCOM"
+			}
 			fate := fates[[2]bool{a.SentNow, a.SentThen}]
 			fmt.Fprintf(t.out, "%-*s  %-36s  %s%s\n", width, fate, v1.OneLine(a.Alert), v1.AlertTitle(a.Name, a.Host, a.Alert), by)
 		}

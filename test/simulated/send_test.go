@@ -61,6 +61,9 @@ func TestAnAlertThatWasHeldBackIsSentByOrder(t *testing.T) {
 		if sent, err = w.operator("secondary").Send(ctx, v1.SendOrder{Alert: id, Destination: "default"}); err != nil || sent.Status != v1.SentDelivered || w.duplicates() != before+1 {
 			t.Errorf("again: got %+v, %v and %d duplicates; want it sent once more", sent, err, w.duplicates()-before)
 		}
+		if !strings.Contains(sent.Text, "its close") {
+			t.Errorf("got %q, want to read that it was a close", sent.Text)
+		}
 		_, err = w.operator("secondary").Send(ctx, v1.SendOrder{Alert: "5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01"})
 		w.refusedWith(err, 404, "SCOM shows no alert with this id")
 		_, err = w.operator("secondary").Send(ctx, v1.SendOrder{Alert: id, Destination: "pager"})

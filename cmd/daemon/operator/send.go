@@ -63,11 +63,11 @@ func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, pipeline string, 
 			"events. The status page shows what is down."
 		return out, nil
 	}
-	var sent bool
+	var sent, closed bool
 	var entry state.Parked
 	awaitHere(ctx, func() bool {
 		v, known := a.State.Sent(pipeline, id)
-		sent = known && !v.IsAttempt()
+		sent, closed = known && !v.IsAttempt(), v.State == alert.StateClosed
 		entry = a.parked(pipeline, id)
 		return sent || !entry.At.IsZero()
 	})
@@ -75,6 +75,8 @@ func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, pipeline string, 
 	case !entry.At.IsZero() && (!entry.At.Equal(before.At) || entry.LAM == ""):
 		out.Status, out.Text = v1.SentParked, "It was rejected, and is parked: "+human.Sentence(v1.OneLine(entry.Reason))+
 			" See: scomconnector parked show "+entry.Key.String()
+	case sent && closed:
+		out.Status, out.Text = v1.SentDelivered, "It is closed in SCOM, so its close was delivered to "+o.Destination+"."
 	case sent:
 		out.Status, out.Text = v1.SentDelivered, "It was delivered to "+o.Destination+"."
 	default:

@@ -103,10 +103,10 @@ func (t *Trial) Filter() decide.Filter { return t.then }
 func (t *Trial) Follow(p decide.Policy) { t.policy, t.result.HoldSeconds = p, p.Hold.Seconds() }
 
 // listed notes what becomes of an alert.
-func (t *Trial) listed(a *alert.Alert, now, then bool) {
+func (t *Trial) listed(a *alert.Alert, now, then, ended bool) {
 	one := v1.SimulatedAlert{
 		Alert: a.ID.String(), Name: human.Clip(nameOf(a), maxShown), Host: human.Clip(normalise.HostOf(a), maxShown),
-		Severity: a.Severity.String(), SentNow: now, SentThen: then, Acknowledged: then && t.acknowledged(a),
+		Severity: a.Severity.String(), SentNow: now, SentThen: then, Acknowledged: then && t.acknowledged(a), Ended: ended,
 	}
 	judge := t.then
 	if then {
@@ -172,7 +172,7 @@ func (t *Trial) Add(row *alert.Alert) {
 		}
 	}
 	if t.list > 0 {
-		t.listed(a, now, then)
+		t.listed(a, now, then, t.policy.Ends(row.ResolutionState))
 	}
 	switch {
 	case now && !then:

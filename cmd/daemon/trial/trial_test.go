@@ -65,3 +65,13 @@ func TestWhatOtherSettingsWouldDo(t *testing.T) {
 		})
 	}
 }
+
+func TestTheListMarksEndedAlerts(t *testing.T) {
+	trial := New("default", nil, compile(t, "", nil))
+	trial.List(true, false, Listed)
+	trial.Add(&alert.Alert{})
+	trial.Add(&alert.Alert{ResolutionState: alert.StateClosed})
+	if got := trial.Result().Alerts; got[0].Ended || !got[1].Ended {
+		t.Errorf("got %+v, want only the second one ended", got)
+	}
+}
