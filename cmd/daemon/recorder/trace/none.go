@@ -42,10 +42,19 @@ func (in *inquiry) none(search Search, out *v1.Trace) {
 			out.Summary, out.Alerts = in.summary([][]v1.TracedAlert{lines}), lines
 			return
 		}
-	case slices.ContainsFunc(in.Destinations, func(d Destination) bool { return d.Floor != 0 }):
-		a.Why = "An alert that `FirstStart` has skipped at every destination is found only by its ID."
+	default:
+		a.Why = in.unsearchable()
 	}
 	out.Alerts = []v1.TracedAlert{a}
+}
+
+// unsearchable says which alerts a search for words cannot find; empty: none.
+func (in *inquiry) unsearchable() string {
+	skips := slices.ContainsFunc(in.Destinations, func(d Destination) bool { return d.Floor != 0 })
+	if _, whole := in.wholeID(); whole || len(in.words) == 0 || !skips {
+		return ""
+	}
+	return "An alert that FirstStart has skipped at every destination is found only by its ID."
 }
 
 // maxWider bounds the searches for a suggestion.

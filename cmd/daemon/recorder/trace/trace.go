@@ -49,7 +49,7 @@ func Answer(q Question, k Known, search Search) v1.Trace {
 		return out
 	}
 	slices.SortStableFunc(alerts, func(a, b []v1.TracedAlert) int { return byRank(a[0], b[0]) })
-	out.Summary = in.summary(alerts)
+	out.Summary, out.Searched = in.summary(alerts), sentences(out.Searched, in.unsearchable())
 	out.Alerts, out.More = slices.Concat(alerts[:min(len(alerts), listed)]...), max(len(alerts)-listed, 0)
 	return out
 }

@@ -260,3 +260,11 @@ func TestAnAlertFromBeforeTheFirstStartHasNoDelay(t *testing.T) {
 		t.Errorf("got %q, want only the time of the receipt", got)
 	}
 }
+
+func TestASearchWithMatchesSaysThatSkippedAlertsAreMissing(t *testing.T) {
+	sent, k := receipt(time.Now()), oneLAM()
+	k.Destinations[0].Floor = sent.At.Add(-time.Hour)
+	if got := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, sent)).Searched; !strings.Contains(got, "only by its ID") {
+		t.Errorf("got %q, want a remark about skipped alerts", got)
+	}
+}
