@@ -34,6 +34,11 @@ func readFile(path string) ([]byte, Faults) {
 	return text, nil // Parse checks the size
 }
 
+const mayNotRead = "this account may not read it"
+
+// OfAccess reports whether the file may be correct, and only closed to this account.
+func (f Fault) OfAccess() bool { return f.Message == mayNotRead }
+
 // fileTrouble is the error without the path, which the message already has.
 func fileTrouble(err error) string {
 	var pe *os.PathError
@@ -41,7 +46,7 @@ func fileTrouble(err error) string {
 	case errors.Is(err, os.ErrNotExist):
 		return "there is no such file"
 	case errors.Is(err, os.ErrPermission):
-		return "this account may not read it"
+		return mayNotRead
 	case errors.As(err, &pe):
 		return "cannot be read: " + pe.Err.Error()
 	}

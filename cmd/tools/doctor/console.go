@@ -118,7 +118,8 @@ func (p *part) consoleWire(ctx context.Context, client *scom.Client, i int, c sc
 		}
 	}
 	if r.proxy == nil {
-		r.elsewhere = "; if the console has another port, add it to ScomAddressHost, or set Url next to ScomAddressHost"
+		r.elsewhere = "; if the console has another port, add it to ScomAddressHost, or set Url next to ScomAddressHost" +
+			"; if it has no HTTPS, answer init with http://HOST, or begin Url with http://"
 	}
 	return p.wire(ctx, r)
 }
@@ -177,11 +178,12 @@ func judgeLogOn(err error) finding {
 		return finding{Fail, err.Error(), "try again"}
 	}
 	if r, refused := errors.AsType[*scom.RefusedError](err); refused { // when a node would try again does not matter here
-		if f.Cause == alert.CauseLogOn {
-			return finding{Fail, r.Said(), `correct Domain, UserId and Password (on a running node: scomconnector secret set "ScomServers[0].Password"); ` +
-				"do not retry with the same credentials, because more failures lock the account"}
+		do := health.AboutConsole(f.Cause)
+		if f.Cause == alert.CauseLogOn || f.Cause == alert.CauseNoRole {
+			do += ". During an installation, run init --install again instead of secret set. " +
+				"Do not retry before you have corrected something, because more failures lock the account"
 		}
-		return finding{Fail, r.Said(), health.AboutConsole(f.Cause)}
+		return finding{Fail, r.Said(), do}
 	}
 	if logOn, is := errors.AsType[auth.LogOnError](f.Err); is { // the check is called that already
 		return finding{Fail, logOn.Reason.Error(), health.AboutConsole(f.Cause)}

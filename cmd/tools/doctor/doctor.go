@@ -196,7 +196,11 @@ func (e *exam) settings(checked settings.Report) *part {
 		p.add("", finding{Warning, f.String(), ""})
 	}
 	for _, f := range checked.Faults {
-		p.add("", finding{Fail, f.String(), "fix it, then run this again; scomconnector check tests only the files"})
+		do := "fix it, then run this again; scomconnector check tests only the files"
+		if f.OfAccess() {
+			do = "run this with sudo, on Windows in an administrator's terminal"
+		}
+		p.add("", finding{Fail, f.String(), do})
 	}
 	return p
 }

@@ -83,6 +83,9 @@ func judgeChain(server string, chain []*x509.Certificate, err error, unchecked s
 		f := judgeHandshake(server, err)
 		if seen != "" {
 			f.seen += ": " + seen
+			if flaw := flawOf(chain[0], err); flaw != "" {
+				f.do = "have the certificate reissued, because " + flaw + orPin[server]
+			}
 		}
 		return f
 	case unchecked != "":
@@ -94,6 +97,21 @@ func judgeChain(server string, chain []*x509.Certificate, err error, unchecked s
 	}
 	return ok("%s", seen)
 }
+
+// flawOf is why a certificate is rejected even with the right CA and host name; empty if it has no such flaw.
+func flawOf(c *x509.Certificate, err error) string {
+	switch kind, _ := netfault.Of(err); {
+	case kind == netfault.WrongHost && len(certfile.Names(c)) == 0:
+		return "it has no Subject Alternative Name"
+	case kind == netfault.Untrusted && c.SignatureAlgorithm == x509.SHA1WithRSA:
+		return "it is signed with SHA-1"
+	}
+	return ""
+}
+
+const pinIn = "; or put the server's own certificate into "
+
+var orPin = map[string]string{"scom": pinIn + "CaFile", "destination": pinIn + "CaFile", "lam": pinIn + "MoogPublicKey"}
 
 func subject(c *x509.Certificate) string {
 	if len(c.DNSNames) > 0 {
@@ -175,11 +193,13 @@ var atEtcd = map[netfault.Kind]alert.Cause{
 
 // judgeRights is what SCOM's word for the account's role means for the job.
 func judgeRights(role string) finding {
-	switch r := strings.ToLower(role); {
+	switch r := strings.NewReplacer("-", "", " ", "").Replace(strings.ToLower(role)); {
 	case role == "":
 		return finding{NotTried, "SCOM does not report the account's role; reading is tested below, closing only with --probe-write ID", ""}
-	case strings.HasPrefix(r, "read-only"):
+	case strings.Contains(r, "readonly"):
 		return finding{Warning, "role " + role + ": it may read alerts, but not close them", "for close requests give the account the role Operator"}
+	case !slices.Contains([]string{"operator", "advancedoperator", "author", "administrator"}, r):
+		return ok("role %s; reading is tested below, closing only with --probe-write ID", role)
 	}
 	return ok("role %s: it may read and close alerts; closing is tested only with --probe-write ID", role)
 }

@@ -36,6 +36,8 @@ func TestJudgements(t *testing.T) {
 		{"no role", judgeRights(""), NotTried, "does not report"},
 		{"reader", judgeRights("Read-Only Operator"), Warning, "not close"},
 		{"reading administrator", judgeRights("Read-only Administrator"), Warning, "not close"},
+		{"reader, as the cmdlets spell it", judgeRights("ReadOnlyOperator"), Warning, "not close"},
+		{"unknown role", judgeRights("Report Operator"), OK, "reading is tested below"},
 		{"administrator", judgeRights("Administrator"), OK, "--probe-write"},
 		{"in step", judgeClock(1500*time.Millisecond, time.Second, true), OK, "to within 2s"},
 		{"seconds off", judgeClock(-40*time.Second, time.Second, true), Warning, "40s behind"},
@@ -164,6 +166,15 @@ func TestEachKindOfServerHasItsOwnDayForTheWarning(t *testing.T) {
 			if got := judgeChain(server, chain, nil, "", now); (got.result == Warning) != (off < 0) {
 				t.Errorf("%s, %v from its limit: got %+v", server, off, got)
 			}
+		}
+	}
+}
+
+func TestACertificateThatNoCAOrNameCanCureIsExplained(t *testing.T) {
+	c := &x509.Certificate{SignatureAlgorithm: x509.SHA1WithRSA}
+	for want, err := range map[string]error{"Alternative Name": x509.HostnameError{Certificate: c, Host: "scom1"}, "SHA-1": x509.UnknownAuthorityError{}} {
+		if got := judgeChain("scom", []*x509.Certificate{c}, err, "", time.Now()).do; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q in it", got, want)
 		}
 	}
 }

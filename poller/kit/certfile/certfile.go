@@ -64,6 +64,8 @@ func Inspect(path string) (certs []*x509.Certificate, skipped int, err error) {
 	switch {
 	case len(certs) > 0:
 		return certs, max(0, begun-len(certs)), nil
+	case strings.HasSuffix(strings.ToLower(path), ".p7b"):
+		return nil, 0, fmt.Errorf("%s is a PKCS #7 file, which is not supported: export its certificates as Base-64 X.509 (.cer)", path)
 	case err != nil:
 		return nil, 0, fmt.Errorf("%s holds a broken certificate: %w", path, err)
 	case begun > 0:
