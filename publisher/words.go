@@ -50,7 +50,7 @@ func (o outcome) words() string {
 func explain(err error, connect time.Duration) outcome {
 	out := outcome{label: labelTransport, err: err}
 	if e, ok := errors.AsType[*fileError](err); ok {
-		out.label, out.text, out.err = labelTLS, e.Error(), nil
+		out.label, out.text, out.why, out.err = labelTLS, e.Error(), alert.CauseLAMFile, nil
 		return out
 	}
 	if errors.Is(err, errNotPinned) {

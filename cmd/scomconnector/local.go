@@ -11,6 +11,7 @@ import (
 
 	"scomconnector/api/client"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/netfault"
 )
 
 // usualURL is asked where there is no node.json.
@@ -77,6 +78,9 @@ func (o ownTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	if started, _ := o.own.ReadActive(); started.NeedsRestart(o.own) { // false without that record
 		return nil, hinted{err, "is the node running? If it is, " + o.restartHint("EARLIER-ADDRESS")}
+	}
+	if kind, _ := netfault.Of(err); kind == netfault.Refused {
+		return nil, hinted{err, "is the node running? scomconnector service start starts its service; --url names another node to ask"}
 	}
 	return nil, err
 }

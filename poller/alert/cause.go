@@ -98,6 +98,7 @@ const (
 	CauseLAMHost     Cause = "LAM: certificate's name" // its certificate is for other names
 	CauseLAMExpired  Cause = "LAM: certificate's time" // its certificate has expired, or is not valid yet
 	CauseLAMChanged  Cause = "LAM: other certificate"  // its certificate is not the one that the settings name
+	CauseLAMFile     Cause = "LAM: certificate file"   // a certificate or key that the settings name cannot be read
 	CauseLAMMayWant  Cause = "LAM: handshake"          // it asks for a client certificate and then refuses us, perhaps for that reason
 	CauseLAMWants    Cause = "LAM: client certificate" // it demands a client certificate, and does not take ours
 	CauseLAMPath     Cause = "LAM: path"               // something answers, but no LAM: mostly the URL's path is wrong
