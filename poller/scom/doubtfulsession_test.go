@@ -121,3 +121,16 @@ func TestABalancerWithABrokenServerCostsItsShareOnly(t *testing.T) {
 		})
 	}
 }
+
+func TestARedirectRenewsTheSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{}, single, nil)
+		w.mustPoll()
+		w.consoles[0].Set(scomtest.Faults{Path: "data/alert", RedirectToLogin: true, Count: 1})
+		w.mustFail(alert.FaultTransport)
+		w.mustPoll()
+		if n := w.consoles[0].Counters().Logons; n != 2 {
+			t.Errorf("%d log-ons, want 2", n)
+		}
+	})
+}

@@ -137,7 +137,7 @@ func (c *console) readTested(ctx context.Context, s *session, q alert.Query, rep
 // ask sends data/alert and returns the answer once it is known to hold rows.
 func (c *console) ask(ctx context.Context, s *session, body []byte, slow bool) (*reply, error) {
 	rep, err := c.do(ctx, request{method: "POST", path: rest.PathAlerts, body: body, session: s, slow: slow, repeatable: true})
-	if errors.Is(err, rest.ErrHTML) {
+	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Foreign { // a logon page, or a redirect to one
 		c.sessions.doubt(s)
 	}
 	if err != nil {

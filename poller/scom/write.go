@@ -236,7 +236,7 @@ func (c *console) try(ctx context.Context, s *session, r call, read func(respons
 	}
 	rep, err := c.do(ctx, request{method: r.method, path: path, body: r.body, session: s, repeatable: !r.effect})
 	if err != nil {
-		if errors.Is(err, rest.ErrHTML) {
+		if f, ok := errors.AsType[*rest.Failure](err); ok && f.Foreign {
 			c.sessions.doubt(s)
 		}
 		return err
