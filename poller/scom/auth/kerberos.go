@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/client"
@@ -39,6 +39,8 @@ type tickets struct {
 	key     *keytab.Keytab // nil: the password
 	named   *client.Client // for the name in the messages; it makes no connection
 
+	renewing atomic.Bool // a ticket that is still good is being replaced
+
 	mu      sync.Mutex // guards what follows
 	granter ticket     // for further tickets; getting it is the log-on
 	console ticket     // for the console
@@ -59,17 +61,19 @@ func ticketOf(t messages.Ticket, d messages.EncKDCRepPart, now time.Time) ticket
 	return ticket{Ticket: t, key: d.Key, since: now, end: d.EndTime}
 }
 
-// defaultKrb5 is used where no krb5.conf is given. Addresses and reverse names do not work behind
-// NAT; TCP alone, since a ticket with many groups is too long for UDP.
-const defaultKrb5 = "[libdefaults]\ndns_lookup_kdc = true\n"
+// defaultKrb5 goes before krb5.conf: the distributions' files rely on this default of MIT Kerberos, which the library lacks.
+// The second section takes the lines before the file's first one, such as includedir.
+const defaultKrb5 = "[libdefaults]\ndns_lookup_kdc = true\n[ignored]\n"
+
+// unusedKrb5 are valid entries that no log-on needs. The library refuses Red Hat's value of the first, and panics at the second.
+var unusedKrb5 = regexp.MustCompile(`(?m)^\s*(dns_canonicalize_hostname\b.*|auth_to_local_names\s*=\s*\{[^}]*\})`)
 
 func newTickets(to Endpoint, c Credentials, a *Account) (*tickets, error) {
-	text := cmp.Or(c.Krb5Conf, defaultKrb5)
-	krb, err := config.NewFromString(text)
-	if _, partly := errors.AsType[config.UnsupportedDirective](err); err != nil && !partly { // such as includedir
+	krb, err := config.NewFromString(defaultKrb5 + unusedKrb5.ReplaceAllString(c.Krb5Conf, ""))
+	if _, partly := errors.AsType[config.UnsupportedDirective](err); err != nil && !partly { // such as those of Kerberos 4
 		return nil, fmt.Errorf("krb5.conf: %w", err)
 	}
-	krb.LibDefaults.UDPPreferenceLimit = 1
+	krb.LibDefaults.UDPPreferenceLimit = 1 // TCP alone, since a ticket with many groups is too long for UDP
 	// A web console on a server of its own forwards the ticket to the management server, which the
 	// KDC allows only for a forwardable one.
 	krb.LibDefaults.Forwardable = true
@@ -95,12 +99,12 @@ func realmIn(krb *config.Config, domain string) string {
 	return strings.ToUpper(domain)
 }
 
-func (t *tickets) newClient() *client.Client {
-	// Active Directory does not know the extension.
+func (t *tickets) newClient(options ...func(*client.Settings)) *client.Client {
+	options = append(options, client.DisablePAFXFAST(true)) // Active Directory does not know the extension
 	if t.key != nil {
-		return client.NewWithKeytab(t.who.User, t.realm, t.key, t.krb, client.DisablePAFXFAST(true))
+		return client.NewWithKeytab(t.who.User, t.realm, t.key, t.krb, options...)
 	}
-	return client.NewWithPassword(t.who.User, t.realm, t.who.Password, t.krb, client.DisablePAFXFAST(true))
+	return client.NewWithPassword(t.who.User, t.realm, t.who.Password, t.krb, options...)
 }
 
 // CloseIdleConnections closes the connections that no request uses.
@@ -187,7 +191,10 @@ func (t *tickets) ticket(ctx context.Context, renew bool) (ticket, error) {
 	have := t.console
 	t.mu.Unlock()
 	now := time.Now()
-	if have.fresh(now) && !renew {
+	if have.good(now) && !renew {
+		if !have.fresh(now) {
+			t.renewSoon(have)
+		}
 		return have, nil
 	}
 	// In a goroutine, since the library takes no ctx.
@@ -204,14 +211,23 @@ func (t *tickets) ticket(ctx context.Context, renew bool) (ticket, error) {
 	}
 	select {
 	case got := <-done:
-		if got.error != nil && have.good(now) && !renew { // which is good for a while
-			t.to.Log.Debug("cannot renew the Kerberos ticket", "console", t.to.Name, "error", got.error)
-			return have, nil
-		}
 		return got.ticket, got.error
 	case <-ctx.Done():
 		return ticket{}, ctx.Err()
 	}
+}
+
+// renewSoon replaces a ticket in the background: each KDC that is unreachable would delay a request by seconds.
+func (t *tickets) renewSoon(old ticket) {
+	if t.renewing.Swap(true) {
+		return
+	}
+	_ = t.to.Start(func(ctx context.Context) { // a closed client needs no ticket
+		defer t.renewing.Store(false)
+		if _, err := t.fetch(ctx, old); err != nil {
+			t.to.Log.Debug("cannot renew the Kerberos ticket", "console", t.to.Name, "error", err)
+		}
+	})
 }
 
 // fetch asks for a new ticket in place of old; by the account's turn one caller fetches it and the
@@ -231,7 +247,7 @@ func (t *tickets) fetch(ctx context.Context, old ticket) (ticket, error) {
 	defer krb.Destroy()
 	if !granter.fresh(time.Now()) {
 		var err error
-		if granter, err = t.logOn(ctx, krb); err != nil {
+		if granter, err = t.logOn(ctx); err != nil {
 			return ticket{}, err
 		}
 		t.mu.Lock()
@@ -253,7 +269,10 @@ func (t *tickets) fetch(ctx context.Context, old ticket) (ticket, error) {
 }
 
 // logOn shows password or key to the realm, once.
-func (t *tickets) logOn(ctx context.Context, krb *client.Client) (ticket, error) {
+func (t *tickets) logOn(ctx context.Context) (ticket, error) {
+	var settings *client.Settings // the library notes there that a KDC has asked for proof of the password
+	krb := t.newClient(func(s *client.Settings) { settings = s })
+	defer krb.Destroy()
 	if err := t.account.Begin(ctx, time.Now()); err != nil {
 		return ticket{}, err
 	}
@@ -268,7 +287,7 @@ func (t *tickets) logOn(ctx context.Context, krb *client.Client) (ticket, error)
 		return ticket{}, t.account.Refuse(ctx, t.to.Name, alert.CauseLogOn, t.realm+": "+kdcWords(err))
 	}
 	if err != nil {
-		if kdcError.MatchString(err.Error()) { // an answer about something else
+		if !settings.AssumePreAuthentication() || kdcError.MatchString(err.Error()) { // no proof was sent, or the answer is about something else
 			t.account.Unjudged(ctx)
 		}
 		return ticket{}, t.explainKDC(err)
@@ -282,6 +301,9 @@ func (t *tickets) logOn(ctx context.Context, krb *client.Client) (ticket, error)
 var kdcError = regexp.MustCompile(`K(?:DC|RB_AP)_ERR_[A-Z_]+`)
 
 const libraryRefused = "client password/keytab incorrect"
+
+// missingVersion is the library's complaint if the keytab lacks the key version that Active Directory names. kinit ignores the version.
+var missingVersion = regexp.MustCompile(`matching key not found in keytab.* kvno: ([1-9]\d*) etype: (\d+)`)
 
 // refusals are the answers that are about the account, in an operator's words.
 var refusals = map[string]string{
@@ -301,6 +323,9 @@ func kdcWords(err error) string {
 	code := kdcError.FindString(err.Error())
 	if words := refusals[code]; words != "" {
 		return words + " (" + code + ")"
+	}
+	if m := missingVersion.FindStringSubmatch(err.Error()); m != nil {
+		return fmt.Sprintf("the keytab lacks key version %s (write it again with that kvno, and encryption type %s)", m[1], m[2])
 	}
 	return "wrong password or key"
 }

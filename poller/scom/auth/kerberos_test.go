@@ -1,9 +1,14 @@
 package auth
 
 import (
+	"context"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/jcmturner/gokrb5/v8/iana/flags"
+	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 )
@@ -22,5 +27,65 @@ func TestTicketsAreForwardable(t *testing.T) {
 		if !types.IsFlagSet(&ask.ReqBody.KDCOptions, flags.Forwardable) {
 			t.Errorf("%s: the ticket asked for is not forwardable", name)
 		}
+	}
+}
+
+func TestKrb5ConfIsReadAsMITReadsIt(t *testing.T) {
+	for conf, usesDNS := range map[string]bool{
+		"": true,
+		"includedir /etc/krb5.conf.d/\n[libdefaults]\n rdns = false\n":    true,
+		"[libdefaults]\n dns_canonicalize_hostname = fallback\n":          true,
+		"[realms]\nA.TEST = {\n auth_to_local_names = {\n a = b\n }\n}\n": true,
+		"[libdefaults]\n dns_lookup_kdc = false\n":                        false,
+	} {
+		got, err := newTickets(Endpoint{}, Credentials{Auth: Kerberos, Domain: "a.test", User: "svc", Password: "p", Krb5Conf: conf}, nil)
+		if err != nil || got.krb.LibDefaults.DNSLookupKDC != usesDNS {
+			t.Errorf("%q: error %v, want none, and look-ups in DNS: %v", conf, err, usesDNS)
+		}
+	}
+}
+
+// withoutKDC are tickets of a realm for which no KDC is known.
+func withoutKDC(t *testing.T) *tickets {
+	who := Credentials{Auth: Kerberos, Domain: "a.test", User: "svc", Password: "p", Krb5Conf: "[libdefaults]\ndns_lookup_kdc = false\n"}
+	to := Endpoint{Log: hclog.NewNullLogger(), Hide: func(s string) string { return s }}
+	got, err := newTickets(to, who, NewAccount(who, nil, nil, []time.Duration{time.Minute}, to.Log))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got
+}
+
+func TestALogOnThatReachesNoKDCDoesNotCount(t *testing.T) {
+	k := withoutKDC(t)
+	if _, err := k.fetch(t.Context(), ticket{}); err == nil || k.account.begun {
+		t.Errorf("got %v; counted as a log-on without a result: %v", err, k.account.begun)
+	}
+}
+
+func TestAGoodTicketIsUsedWhileItIsRenewed(t *testing.T) {
+	k := withoutKDC(t)
+	k.console = ticket{since: time.Now().Add(-9 * time.Hour), end: time.Now().Add(time.Hour)}
+	var started []func(context.Context)
+	k.to.Start = func(f func(context.Context)) error {
+		started = append(started, f)
+		return nil
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel() // so that any wait is an error
+	for round := range 2 {
+		for range 3 {
+			if _, err := k.ticket(ended, false); err != nil || len(started) != round+1 {
+				t.Fatalf("got %v and %d renewals, want %d", err, len(started), round+1)
+			}
+		}
+		started[round](t.Context())
+	}
+}
+
+func TestAMissingKeyVersionIsNamed(t *testing.T) {
+	_, _, err := keytab.New().GetEncryptionKey(types.PrincipalName{NameString: []string{"svc"}}, "A.TEST", 3, 18)
+	if got := kdcWords(err); !strings.Contains(got, "key version 3") {
+		t.Errorf("got %q", got)
 	}
 }
