@@ -61,7 +61,7 @@ type Fault struct {
 	Unknown bool
 	// Rejected says that a call about some alerts was answered with an error that names no outage, so it may be about one of them.
 	Rejected bool
-	// Back is closed once a console that could not be reached answers again: a reason to try again
+	// Back is closed once a console answers again after an outage: a reason to try again
 	// before a back-off is over. It may be nil.
 	Back <-chan struct{}
 	// What is wrong, in a few words that follow the console's name; empty if only Err says it.

@@ -1,9 +1,11 @@
 package scom
 
 import (
+	"context"
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -12,9 +14,10 @@ type choice struct {
 	current  int
 	failures int  // of current, in a row
 	trial    bool // current was returned to after looks, and has not answered a poll yet
+	repeated bool // the last failure was not that console's first since any succeeded
 	watching bool // the prober runs; invariant: true whenever a console wants probes, but for a closed client
 	each     []candidate
-	// back is closed when a console that could not be reached answers again; nil: nobody waits for
+	// back is closed when a console answers again after an outage; nil: nobody waits for
 	// that. awaited are the consoles that are looked at for it, and whether each was away at the
 	// last look.
 	back    chan struct{}
@@ -31,6 +34,8 @@ type candidate struct {
 	down      bool      // it has failed since any last succeeded
 	notBefore time.Time // until when it has itself asked to be left alone
 	goodSince time.Time // since when the looks at it have been good while it is not in use; zero: the last one was not
+	outage    bool      // it has failed a look or the smallest query while it was awaited, and has answered no query since
+	queryAt   time.Time // that query is not repeated before
 	// penalty is how often in a row returning to it was a mistake: its looks must then be good for
 	// twice as long each time.
 	penalty int
@@ -41,6 +46,19 @@ func newChoice(n int) choice {
 }
 
 func (c *choice) awaitNone() { c.back, c.awaited = nil, nil }
+
+func (c *choice) leaveToBackOff(i int) {
+	if delete(c.awaited, i); len(c.awaited) == 0 {
+		c.awaitNone()
+	}
+}
+
+func (c *choice) endBackOff() {
+	if c.back != nil {
+		close(c.back)
+		c.awaitNone()
+	}
+}
 
 // choose is the console to ask now. It skips a console that would need a log-on while its account
 // is left alone; if all are like that, none is asked.
@@ -84,6 +102,7 @@ func (c *Client) failed(con *console, f *rest.Failure, now time.Time) *alert.Fau
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	ch := &c.choice
+	ch.repeated = ch.each[con.index].down
 	ch.each[con.index].down = true
 	ch.each[con.index].notBefore = now.Add(f.RetryAfter)
 	all := c.allDown(now)
@@ -111,8 +130,11 @@ func (c *Client) failed(con *console, f *rest.Failure, now time.Time) *alert.Fau
 	}
 	// The caller's back-off must not add to the wait for the next log-on. An unreachable console keeps its looks.
 	if wait := con.sessions.wait(); all && wait > 0 && !f.Unsent {
-		over := make(chan struct{})
-		time.AfterFunc(wait, func() { close(over) })
+		back, over := fault.Back, make(chan struct{})
+		_ = c.life.start(func(ctx context.Context) { // nobody waits for a closed client
+			retry.Sleep(ctx, wait, back) // the old session may work again meanwhile
+			close(over)
+		})
 		fault.Back = over
 	}
 	return fault
@@ -125,8 +147,11 @@ func (c *Client) succeeded(con *console, now time.Time) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.choice.each[con.index].outage { // the other callers do not know yet
+		c.choice.endBackOff()
+	}
 	for i := range c.choice.each {
-		c.choice.each[i].down = false
+		c.choice.each[i].down, c.choice.each[i].outage = false, false
 	}
 	c.choice.awaitNone()
 	c.choice.each[con.index].notBefore = time.Time{}

@@ -1,6 +1,7 @@
 package scom
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -59,13 +60,13 @@ func TestAConsoleThatAnswersAgainIsToldWithinSeconds(t *testing.T) {
 	}
 }
 
-// A console that answers, and refuses what it is asked, is not what is looked out for.
-func TestAConsoleThatAnswersLooksIsLeftToTheBackOff(t *testing.T) {
+// A console that answers the smallest query may be overloaded by the others.
+func TestAConsoleThatAnswersSmallQueriesIsLeftToTheBackOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, nil)
+		w.group.Raise(scomtest.Alert{Name: "a"})
 		w.mustPoll()
-		w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Status: 500})
-		f := w.mustFail(alert.FaultTransport)
+		f := w.failAll(scomtest.Faults{Path: "data/alert", Throws: "UnknownDatabaseException", OnlyWithRows: true})
 		if told(f, 10*time.Minute) {
 			t.Error("told that it is back while it was never away")
 		}
@@ -73,6 +74,101 @@ func TestAConsoleThatAnswersLooksIsLeftToTheBackOff(t *testing.T) {
 			t.Errorf("%d looks at a console that answers them", n)
 		}
 	})
+}
+
+// failAll polls until each console has failed twice.
+func (w *world) failAll(faults scomtest.Faults) (f *alert.Fault) {
+	for _, c := range w.consoles {
+		c.Set(faults)
+	}
+	for range 2 * len(w.consoles) {
+		_, _, err := w.poll(alert.Query{})
+		f = alert.AsFault(err)
+	}
+	return f
+}
+
+func TestTheEndOfAnOutageBehindAConsoleIsToldWithinSeconds(t *testing.T) {
+	for name, c := range map[string]struct {
+		faults     scomtest.Faults
+		oldSession string // its error afterwards
+	}{
+		"service":               {scomtest.Faults{ServiceDown: true}, "The client has been disconnected from the server."},
+		"database":              {scomtest.Faults{Throws: "UnknownDatabaseException"}, "An error has occurred."},
+		"database, logons work": {scomtest.Faults{Path: "data/alert", Throws: "UnknownDatabaseException"}, "An error has occurred."},
+		"unknown error":         {scomtest.Faults{Throws: "UnknownServiceException"}, ""},
+	} {
+		for _, outage := range []time.Duration{21 * time.Second, 266 * time.Second} {
+			for consoles := 1; consoles <= 2; consoles++ {
+				t.Run(fmt.Sprint(name, " ", outage, consoles), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						w := newWorld(t, scomtest.Options{}, make([]scomtest.ConsoleOptions, consoles), nil)
+						w.client.Use(consoles - 1)
+						w.mustPoll()
+						w.client.Use(0)
+						w.mustPoll()
+						f := w.failAll(c.faults)
+						if _, err := w.client.PollEvents(t.Context(), alert.Query{}, skipRow); alert.AsFault(err).Back == nil {
+							t.Error("the reader of events will not be told")
+						}
+						if told(f, outage) {
+							t.Fatal("told during the outage")
+						}
+						last := w.consoles[consoles-1]
+						if last.Heal(); c.oldSession != "" {
+							last.SpoilSessions(500, c.oldSession)
+						}
+						if !told(f, 15*time.Second) {
+							t.Fatal("not told within 15 s")
+						}
+						w.mustPoll()
+					})
+				})
+			}
+		}
+	}
+}
+
+func TestASlowSCOMIsAskedSeldomAndNoCallerMissesItsReturn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{}, single, nil)
+		w.mustPoll()
+		f := w.failAll(scomtest.Faults{Path: "data/alert", Latency: time.Hour})
+		before := w.consoles[0].Counters().Requests["data/alert"]
+		time.Sleep(10 * time.Minute)
+		if n := w.consoles[0].Counters().Requests["data/alert"] - before; n == 0 || n > 21 {
+			t.Errorf("%d queries in ten minutes, want two a minute", n)
+		}
+		hung := make(chan *alert.Fault)
+		go func() {
+			_, _, err := w.poll(alert.Query{})
+			hung <- alert.AsFault(err)
+		}()
+		time.Sleep(time.Second)
+		w.consoles[0].Heal()
+		w.mustPoll()
+		if paused, hanging := told(f, time.Second), told(<-hung, time.Second); !paused || !hanging {
+			t.Errorf("a caller in its pause is told: %v; one whose query hung: %v", paused, hanging)
+		}
+	})
+}
+
+func TestLookingOutRepeatsNoLogOnThatMayHaveBeenRefused(t *testing.T) {
+	for _, options := range []scomtest.ConsoleOptions{{}, {Language: "de", BadLogonStatus: 500}} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{options}, nil)
+			w.mustPoll()
+			w.consoles[0].DropSessions()
+			w.failAll(scomtest.Faults{Path: "authenticate", ServiceDown: true})
+			w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+			time.Sleep(time.Minute)
+			w.consoles[0].Heal()
+			time.Sleep(20 * time.Minute)
+			if n := w.group.BadLogons(scomtest.DefaultAccount.User); n > 1 {
+				t.Errorf("%+v: %d failed logons", options, n)
+			}
+		})
+	}
 }
 
 func TestNobodyLooksOutWhileAnAccountIsLeftAlone(t *testing.T) {

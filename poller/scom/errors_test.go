@@ -138,11 +138,8 @@ func TestADisconnectedSessionIsReplacedSoonAfterAFailedLogOn(t *testing.T) {
 
 func TestADeadSessionIsReplacedSoonAfterALongOutage(t *testing.T) {
 	for thrown, then := range map[string]func(*world){
-		"UnknownDatabaseException": func(w *world) {
-			time.Sleep(time.Minute)
-			w.mustFail(alert.FaultTransport)
-		},
-		"UnknownServiceException": func(w *world) { w.client.Try(false) },
+		"UnknownDatabaseException": func(w *world) { time.Sleep(15 * time.Second) },
+		"UnknownServiceException":  func(w *world) { w.client.Try(false) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, scomtest.Options{}, single, nil)

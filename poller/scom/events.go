@@ -19,6 +19,7 @@ func (c *Client) PollEvents(ctx context.Context, q alert.Query, row func(alert.R
 	if err := ctx.Err(); err != nil {
 		return alert.Answer{}, err
 	}
+	back := c.outageEnd()
 	con, err := c.chooseForEvents(ctx, time.Now())
 	if err != nil {
 		return alert.Answer{}, err
@@ -26,7 +27,7 @@ func (c *Client) PollEvents(ctx context.Context, q alert.Query, row func(alert.R
 	answer, err := con.pollEvents(ctx, q, row)
 	if f, ok := errors.AsType[*rest.Failure](err); ok {
 		fault := con.fault(f)
-		fault.All, fault.RetryAfter = true, f.RetryAfter
+		fault.All, fault.RetryAfter, fault.Back = true, f.RetryAfter, back
 		return alert.Answer{}, fault
 	}
 	return answer, err
@@ -79,7 +80,7 @@ func (c *Client) chooseForEvents(ctx context.Context, now time.Time) (*console, 
 	if first == nil { // a pause has just ended
 		return order[0], nil
 	}
-	first.All = true
+	first.All, first.Back = true, c.outageEnd()
 	return nil, first
 }
 

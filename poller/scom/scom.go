@@ -15,6 +15,7 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/redact"
+	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )
@@ -143,6 +144,7 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	if err != nil {
 		return alert.Answer{}, err
 	}
+	back := c.outageEnd()
 	answer, err := con.pollIfOurs(ctx, q, row)
 	f, failed := errors.AsType[*rest.Failure](err)
 	switch {
@@ -150,6 +152,9 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 		return c.pollGroup(ctx, con, f, q, row)
 	case failed:
 		fault := c.failed(con, f, time.Now())
+		if fault.Back != nil && retry.Closed(back) { // the outage has ended while this query hung
+			fault.Back = back
+		}
 		if fault.All && fault.Class != alert.FaultAuth && fault.Cause != alert.CauseGroupInDoubt {
 			fault = c.doubtInstead(fault)
 		}

@@ -94,7 +94,10 @@ func (s *session) has(name string) bool {
 // console, or from IIS alone: a balancer with one dead server must not cost a log-on each time.
 func (c *console) doubtUnlessGateway(s *session, a response) {
 	if a.status < http.StatusBadGateway || a.status > http.StatusGatewayTimeout || rest.ErrorMessage(a.body) != "" {
-		s.meaning.Store(int64(rest.MeaningOf(rest.Gist(a.body))))
+		meaning := rest.MeaningOf(rest.Gist(a.body))
+		if before := rest.Meaning(s.meaning.Swap(int64(meaning))); before == rest.DatabaseDown && meaning != before {
+			c.sessions.allowRenewal() // the database may be back, so that only the session is broken
+		}
 		c.sessions.doubt(s)
 	}
 }

@@ -98,6 +98,8 @@ func (c *sessions) run(ctx context.Context, l *logOn) {
 		if c.waitLocked() > 0 {
 			err = c.waitError()
 		}
+	} else if ok && f.Cause.Outage() { // no password was checked, and the old session may not survive the outage
+		c.renewed = time.Time{}
 	} else if err == nil {
 		c.unclear = 0
 	}
@@ -134,6 +136,13 @@ func (c *sessions) doubt(s *session) {
 		c.renewed = time.Now()
 		s.doubted.Store(true)
 	}
+}
+
+// allowRenewal lets the next doubt have its log-on, however recent the last one is.
+func (c *sessions) allowRenewal() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.renewed = time.Time{}
 }
 
 // wait is how long no log-on is made, because the last ones may have been refused.
@@ -203,6 +212,12 @@ func (c *sessions) mayBeRefused() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.unclear > 0
+}
+
+// mayLogOnUnasked reports whether a log-on may be made only to see whether an outage is over. None follows one that may have been refused.
+func (c *sessions) mayLogOnUnasked() bool {
+	const every = 10 * time.Second
+	return c.sinceLogOn() >= every && !c.mayBeRefused() && c.account.Unclear() == 0 && c.account.Refused().Number == 0
 }
 
 // sinceLogOn is how long ago the last log-on began.

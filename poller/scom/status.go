@@ -229,6 +229,12 @@ func (h *health) failing() bool {
 	return h.state == StateFailing
 }
 
+func (h *health) mayBeRestarting() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Contains(ofRestart, h.cause)
+}
+
 // inDoubt reports whether it failed in a way that a look does not judge, and has not worked since.
 func (h *health) inDoubt() bool {
 	h.mu.Lock()

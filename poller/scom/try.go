@@ -54,9 +54,6 @@ func (c *Client) Try(unlocked bool) bool {
 	if ch.watching {
 		retry.Wake(ch.order)
 	}
-	if ch.back != nil {
-		close(ch.back)
-		ch.awaitNone()
-	}
+	ch.endBackOff()
 	return true
 }

@@ -2,8 +2,10 @@ package scom
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -75,7 +77,9 @@ func (c *Client) watch(ctx context.Context) {
 				continue
 			}
 			err := c.Ping(ctx, i)
-			c.noteLook(i, err)
+			if c.noteLook(i, err) {
+				c.askAwaited(ctx, i)
+			}
 			if probe {
 				c.probe(ctx, i, err, ordered)
 			}
@@ -84,7 +88,7 @@ func (c *Client) watch(ctx context.Context) {
 	}
 }
 
-// comeback is closed once a console that could not be reached answers again. It is for callers who
+// comeback is closed once a console answers again after an outage. It is for callers who
 // would otherwise wait for the end of their back-off, many minutes after SCOM has come back. c.mu
 // is held.
 func (c *Client) comeback() <-chan struct{} {
@@ -98,26 +102,69 @@ func (c *Client) comeback() <-chan struct{} {
 	return c.choice.back
 }
 
+// outageEnd is the channel of comeback; nil: no console is awaited.
+func (c *Client) outageEnd() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.choice.back
+}
+
 // noteLook notes a look at a console that is awaited, and ends the callers' back-off if it did not
-// answer before and does now. One that answers at the first look is not what keeps SCOM away: it is
-// left to the back-off.
-func (c *Client) noteLook(i int, err error) {
+// answer before and does now. It reports whether a query is due, since SCOM behind the console may be down.
+func (c *Client) noteLook(i int, err error) (query bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	away, awaited := c.choice.awaited[i]
+	each, now := &c.choice.each[i], time.Now()
 	switch {
 	case !awaited:
 	case err != nil:
-		c.choice.awaited[i] = true
+		c.choice.awaited[i], each.outage = true, true
 	case away:
-		c.log.Debug("a web console is reachable again", "console", c.consoles[i].conf.Name)
-		close(c.choice.back)
-		c.choice.awaitNone()
+		c.resumeAt(i)
+	case each.outage || c.choice.repeated && c.consoles[i].health.mayBeRestarting(): // the first back-off is short
+		return !now.Before(each.queryAt) && !now.Before(each.notBefore)
 	default:
-		if delete(c.choice.awaited, i); len(c.choice.awaited) == 0 {
-			c.choice.awaitNone()
-		}
+		c.choice.leaveToBackOff(i)
 	}
+	return false
+}
+
+// askAwaited asks for an alert that does not exist, and ends the callers' back-off if that shows the end of an outage.
+// A console that has answered this query all along is overloaded, or fails for a reason that only the callers' queries show.
+func (c *Client) askAwaited(ctx context.Context, i int) {
+	con, began := c.consoles[i], time.Now()
+	var err error
+	s := con.sessions.present()
+	if con.sessions.mayLogOnUnasked() {
+		s, err = con.sessions.current(ctx, nil)
+	} else if s == nil {
+		return
+	}
+	if err == nil {
+		err = con.prove(ctx, s)
+	}
+	f, failed := errors.AsType[*rest.Failure](err)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, awaited := c.choice.awaited[i]
+	switch each := &c.choice.each[i]; {
+	case !awaited:
+	case failed && (f.Unclear || slices.Contains(ofRestart, f.Cause)):
+		each.outage = true
+		each.queryAt = time.Now().Add(max(2*time.Since(began), f.RetryAfter)) // a slow SCOM rests for most of the time
+	case each.outage: // also after an error of another kind, which the callers must report
+		each.outage = false
+		c.resumeAt(i)
+	default:
+		c.choice.leaveToBackOff(i)
+	}
+}
+
+// resumeAt has the callers ask console i now. At another one they might fail, and begin the next back-off. c.mu is held.
+func (c *Client) resumeAt(i int) {
+	c.use(i, "a web console responds again")
+	c.choice.endBackOff()
 }
 
 // probe follows a look at a console that is not in use, and asks a real question if only that can
@@ -225,6 +272,9 @@ func (c *Client) Ping(ctx context.Context, i int) error {
 	con.health.looked(time.Since(start), true)
 	return nil
 }
+
+// ofRestart are the causes with which a console fails while the management server or the database behind it restarts.
+var ofRestart = []alert.Cause{alert.CauseService, alert.CauseDatabase, alert.CauseServer, alert.CauseSlow}
 
 // byLook are the causes that are over when the console answers a look.
 var byLook = []alert.Cause{

@@ -187,6 +187,7 @@ func (s *site) breakSCOM() {
 		scomFault{"answers with rows that are 5 s old", scomtest.Faults{ReadThenWait: 5 * time.Second}},
 		scomFault{"answers 503", scomtest.Faults{Status: 503}},
 		scomFault{"hangs", scomtest.Faults{Hang: true}},
+		scomFault{"lacks its Data Access service", scomtest.Faults{ServiceDown: true}},
 		scomFault{"reports database errors", scomtest.Faults{Throws: "UnknownDatabaseException"}},
 		scomFault{"reports database errors instead of rows", scomtest.Faults{Throws: "UnknownDatabaseException", OnlyWithRows: true}},
 	))
