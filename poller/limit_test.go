@@ -155,10 +155,13 @@ func TestAnAlertThatSCOMCannotShowHoldsUpNoOthers(t *testing.T) {
 				if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "does not show the alerts last modified from") || s.SCOMError != "" {
 					t.Errorf("warnings %q, error %q; want the time that SCOM does not show", s.Warnings, s.SCOMError)
 				}
+				if r.pass(5 * time.Minute); r.p.Status().OverdueAt.After(time.Now()) {
+					t.Error("nothing is overdue, although an open alert is unread")
+				}
 				r.scom.setFault(nil)
-				r.pass(40 * time.Minute) // a reconcile
-				if s := r.p.Status(); len(s.Warnings) > 0 {
-					t.Errorf("once SCOM shows it: %q", s.Warnings)
+				r.pass(2 * time.Minute) // a reconcile
+				if s := r.p.Status(); len(s.Warnings) > 0 || s.OverdueAt.Before(time.Now()) {
+					t.Errorf("once SCOM shows it: %q, overdue at %v", s.Warnings, s.OverdueAt)
 				}
 				r.end()
 				r.delivered()

@@ -12,6 +12,9 @@ import (
 	"scomconnector/poller/window"
 )
 
+// lastTry is how long before the outage alarm SCOM is asked once more, so that no alarm rests on a failure that is minutes old.
+const lastTry = 2 * time.Second
+
 // failed decides how to go on after a poll that failed, and says how long to pause. took is how
 // long the poll took.
 func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, err error) time.Duration {
@@ -42,6 +45,9 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 		var skipped window.Span
 		if narrowed, skipped = r.w.Failed(p, retry.TooMuch(f, r.unanswered), r.clock.now()); skipped != (window.Span{}) {
 			r.p.warnUnread(skipped, f)
+			if r.p.cfg.Stream == StreamAlerts { // the status must not be OK while open alerts may be unread
+				r.recon.owe()
+			}
 		}
 	}
 	behind := max(r.w.Progress().Through, r.w.Position().Cursor)
@@ -61,7 +67,12 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 		return max(least, min(took, r.p.cfg.LowerBackoff))
 	}
 	r.back = f.Back
-	return retry.Backoff(r.p.cfg.LowerBackoff, r.p.cfg.UpperBackoff, r.tries-1, r.turn.Random, f.RetryAfter)
+	wait := retry.Backoff(r.p.cfg.LowerBackoff, r.p.cfg.UpperBackoff, r.tries-1, r.turn.Random, f.RetryAfter)
+	since, _, _, _ := r.p.live.outage(r.p.cfg, time.Now())
+	if left := r.p.cfg.OutageAlertAfter - lastTry - time.Since(since); left > 0 {
+		return min(wait, max(left, least))
+	}
+	return wait
 }
 
 // warnUnread warns of a part of time that SCOM does not show.

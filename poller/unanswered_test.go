@@ -3,6 +3,7 @@ package poller
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"scomconnector/poller/alert"
 )
@@ -16,4 +17,22 @@ func TestOnlyAResponseIsCalledInvalid(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+}
+
+func TestSCOMIsAskedOnceMoreBeforeTheAlarm(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.LowerBackoff = c.UpperBackoff })
+		r.begin()
+		r.pass(10 * time.Second)
+		r.scom.setFault(func(alert.Query) error { return &alert.Fault{Console: "scom1", All: true, Err: errors.New("HTTP 500")} })
+		r.pass(r.cfg.OutageAlertAfter - 5*time.Second)
+		r.scom.setFault(nil)
+		for range 30 {
+			if r.pass(time.Second); r.p.ledger.Raised(kindSCOM) {
+				t.Error("the alarm was raised after the outage")
+				break
+			}
+		}
+		r.end()
+	})
 }
