@@ -26,6 +26,9 @@ func TestNoCloseIsLostWhileSCOMShowsNothing(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
 				r := newRig(t)
+				for n := range c.closes {
+					r.parked.delivered = append(r.parked.delivered, id(n))
+				}
 				r.begin()
 				for n := range c.before {
 					r.scom.set(1000+n, 0)
@@ -56,9 +59,10 @@ func TestNoCloseIsLostWhileSCOMShowsNothing(t *testing.T) {
 	}
 }
 
-func TestClosesOfManyUnknownAlertsAreLeftToAPerson(t *testing.T) {
+func TestClosesAreLeftToAPersonIfSCOMHidesTheOpenAlerts(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t)
+		r.parked.delivered = []alert.ID{id(1000)}
 		r.begin()
 		var asked []string
 		for n := range 20 {
@@ -76,23 +80,35 @@ func TestClosesOfManyUnknownAlertsAreLeftToAPerson(t *testing.T) {
 	})
 }
 
-// Where SCOM shows others, a few that it does not know are settled as that, and so are many among more.
+// The alerts of removed servers can be the newest that are open at a destination.
 func TestUnknownAlertsAmongOthersAreSettled(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t)
-		r.begin()
 		var asked []string
 		for n := range 20 {
 			asked = append(asked, r.out.close(n))
+			r.parked.delivered = append(r.parked.delivered, id(n))
 		}
-		for n := range 120 {
-			r.scom.set(1000+n, 0)
-			r.out.close(1000 + n)
-			r.pass(6 * time.Second)
-		}
+		r.scom.set(1000, 0)
+		r.parked.delivered = append(r.parked.delivered, id(1000))
+		r.begin()
+		r.pass(goneAfter + lookAgain)
 		for _, q := range asked {
 			r.want(q, Already, "unknown to SCOM")
 		}
+		r.end()
+	})
+}
+
+func TestEachCloseOfTheMoobotEndsIfItsAlertIsDeleted(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t)
+		r.begin()
+		resolve := r.out.ask(Request{Alert: id(1), State: alert.StateResolved})
+		withTicket := r.out.ask(Request{Alert: id(2), State: alert.StateClosed, Fields: ticket(2).Fields})
+		r.pass(goneAfter + lookAgain)
+		r.want(resolve, Already, "unknown to SCOM")
+		r.want(withTicket, Already, "unknown to SCOM")
 		r.end()
 	})
 }

@@ -55,15 +55,13 @@ func (w *Writer) watchParked(ctx context.Context) {
 // As for a waiting request, that counts only after goneAfter, and not while SCOM seems to hide alerts from the account.
 func (w *Writer) reviewParked(ctx context.Context, before map[string]time.Time) (ended []ParkedRequest, absent map[string]time.Time) {
 	absent = map[string]time.Time{}
-	var gone []ParkedRequest
-	all := w.parked.List()
-	for some := range slices.Chunk(all, maxGroup) {
+	for some := range slices.Chunk(w.parked.List(), maxGroup) {
 		var ids, witnesses []alert.ID
 		for _, q := range some {
 			ids = append(ids, q.Alert)
 		}
 		if len(before) > 0 {
-			witnesses = slices.DeleteFunc(w.parked.Delivered(maxWitnesses), func(id alert.ID) bool { return slices.Contains(ids, id) })
+			witnesses = w.witnesses(ids)
 		}
 		now, err := w.read(ctx, ids, witnesses)
 		if err != nil { // the pipelines report SCOM's faults
@@ -81,14 +79,11 @@ func (w *Writer) reviewParked(ctx context.Context, before map[string]time.Time) 
 				absent[q.ID] = before[q.ID]
 			}
 			if now.began.Sub(absent[q.ID]) >= goneAfter {
-				gone = append(gone, q)
+				ended = append(ended, q)
 			}
 		}
 	}
-	if len(absent) > max(fewUnknown, len(all)-len(absent)) {
-		return ended, absent
-	}
-	return append(ended, gone...), absent
+	return ended, absent
 }
 
 // needless reports whether SCOM shows what the request asks for, or has closed its alert. A close from before the refusal does not end a

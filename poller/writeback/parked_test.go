@@ -37,7 +37,9 @@ func (p *fakeParked) Discard(_ context.Context, ids []string) error {
 	return nil
 }
 
-func (p *fakeParked) Delivered(int) []alert.ID { return slices.Clone(p.delivered) }
+func (p *fakeParked) Delivered(most int) []alert.ID {
+	return slices.Clone(p.delivered[:min(most, len(p.delivered))])
+}
 
 func (r *rig) wantParked(after time.Duration, want int) {
 	r.t.Helper()
@@ -94,10 +96,10 @@ func TestAParkedRequestEndsOnlyIfItsAlertIsGoneForGood(t *testing.T) {
 		r.scom.change(func(s *fakeSCOM) { s.blind = false })
 		r.wantParked(goneAfter-2*lookAgain, 1)
 		r.wantParked(3*lookAgain, 0)
-		for n := range fewUnknown + 1 {
+		for n := range 20 {
 			r.parked.park(Request{Alert: id(10 + n), State: alert.StateClosed})
 		}
-		r.wantParked(time.Hour, fewUnknown+1)
+		r.wantParked(goneAfter+2*lookAgain, 0)
 	})
 }
 

@@ -166,10 +166,9 @@ type Writer struct {
 	slow map[string]bool      // requests that belong to the slow worker
 	// settled are those that it has settled since the main worker began to read the outbox, which may
 	// still show them.
-	settled  map[string]bool
-	presence presence
-	answer   time.Time // when SCOM last answered anything
-	change   time.Time // when it last carried out a request
+	settled map[string]bool
+	answer  time.Time // when SCOM last answered anything
+	change  time.Time // when it last carried out a request
 
 	more     [2]chan struct{} // one slot each; there may be more to do for the main worker, or the slow one
 	wake     chan struct{}    // one slot; filled by Wake
@@ -181,7 +180,7 @@ type Writer struct {
 func New(cfg Config, deps Deps) *Writer {
 	w := &Writer{
 		cfg: cfg, target: deps.Target, outbox: deps.Outbox, parked: deps.Parked, log: deps.Log, metrics: deps.Metrics, rand: deps.Rand,
-		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool), presence: newPresence(),
+		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool),
 		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1), origins: deps.Origins,
 	}
 	w.repeats = &repeats{w: w, changed: make(chan struct{}, 1)}
@@ -287,7 +286,6 @@ func (w *Writer) forget(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.work, id)
-	delete(w.presence.gone, id)
 	if w.slow[id] {
 		delete(w.slow, id)
 		w.settled[id] = true
