@@ -74,7 +74,7 @@ func chaos(t *testing.T, seed uint64) {
 	// What was done was done in the order of asking, and the last one asked for is what SCOM shows.
 	last, ticket := map[alert.ID]uint8{}, map[alert.ID]string{}
 	for _, c := range asked {
-		if !c.Keep {
+		if !c.Keep && (last[c.Alert] != alert.StateClosed || c.State == alert.StateNew) {
 			last[c.Alert] = c.State
 		}
 		if len(c.Fields) > 0 {

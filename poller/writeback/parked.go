@@ -99,5 +99,5 @@ func (q ParkedRequest) needless(a *alert.Alert, now view) bool {
 	case q.Keep, with(a, q.Fields) != *a:
 		return false
 	}
-	return a.ResolutionState == q.State || a.Closed() && q.State != alert.StateNew
+	return q.reached(a)
 }

@@ -58,14 +58,14 @@ func TestCloseReopenCloseOfOneAlertArriveInOrderAndEachOnce(t *testing.T) {
 		r.scom.set(1, 0)
 		r.begin()
 		var asked []string
-		for _, state := range []uint8{255, 0, 255, 249, 255} {
+		for _, state := range []uint8{255, 0, 255, 0, 249, 255} {
 			asked = append(asked, r.out.ask(Request{Alert: id(1), State: state}))
 		}
 		r.pass(30 * time.Second)
 		for _, q := range asked {
 			r.want(q, Done)
 		}
-		r.wantStates(1, 255, 0, 255, 249, 255)
+		r.wantStates(1, 255, 0, 255, 0, 249, 255)
 		r.end()
 	})
 }
@@ -382,4 +382,21 @@ func TestEveryRequestIsSettledOrWaitsWhateverScomDoes(t *testing.T) {
 	for seed := range uint64(200) {
 		bubble(t, func(t *testing.T) { chaos(t, seed) })
 	}
+}
+
+func TestOnlyARequestForNewReopensAClosedAlert(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t)
+		r.scom.set(1, alert.StateClosed)
+		r.begin()
+		resolve := r.out.ask(Request{Alert: id(1), State: alert.StateResolved})
+		r.out.ask(Request{Alert: id(1), State: alert.StateAcknowledged})
+		withTicket := r.out.ask(Request{Alert: id(1), State: alert.StateResolved, Fields: ticket(1).Fields})
+		r.out.ask(Request{Alert: id(1), State: alert.StateNew})
+		r.pass(time.Minute)
+		r.want(resolve, Already)
+		r.want(withTicket, Done)
+		r.wantStates(1, 0)
+		r.end()
+	})
 }

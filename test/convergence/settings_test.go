@@ -148,6 +148,7 @@ func (c config) text() []byte {
 	file := object{
 		"ScomServers":  c.scomServers(),
 		"Destinations": entries, "SendRepeatCounts": c.repeats, "SendOwnChanges": c.ownChanges,
+		"CallbackActions":  map[string]int{"Closed": 255, "Resolved": 254, "Acknowledged": 249, "New": 0},
 		"ReconcileMinutes": c.reconcile.minutes(), "MinPollCycleTime": pollEvery.Seconds(), "UpperTimeoutBound": 20, "OutageAlertAfter": 60,
 		"ConnectorDescription": c.label(),
 	}

@@ -263,7 +263,10 @@ func TestAnEchoThatReopensAnAlertIsSent(t *testing.T) {
 	story(t, []*dialect{lam}, func(s *site, to []destination) {
 		a := s.delivered()
 		s.do(setState(scomtest.Closed), a)
-		s.post(a, "Acknowledged")
+		s.post(a, "Resolved")
+		s.pass(moment)
+		s.expect(to[0], a, "open close")
+		s.post(a, "New")
 		s.pass(moment)
 		s.expect(to[0], a, "open close open")
 	})
