@@ -249,14 +249,14 @@ func (s *site) isConfirmed(d deed) bool {
 	return difference{site: s, alert: d.alert, destination: d.to, received: received}.confirmed()
 }
 
-// stateChangedSince does not count an earlier acknowledgement that SyncBack has written late.
+// stateChangedSince does not count an acknowledgement that SyncBack has written, unless it is a minute later than the deed.
 func (s *site) stateChangedSince(d deed) bool {
 	acted, acknowledgedLater := d.at, false
 	for _, o := range d.alert.deeds {
 		if o.byJob && o.incident == d.incident && o.at.Before(acted) { // ServiceNow cannot show that a later edit was a second close
 			acted = o.at
 		}
-		acknowledgedLater = acknowledgedLater || o.verb == toAcknowledge && o.at.After(acted)
+		acknowledgedLater = acknowledgedLater || o.verb == toAcknowledge && o.at.Sub(acted) > time.Minute-justBefore
 	}
 	versions := d.alert.versions
 	for i := 1; i < len(versions); i++ {

@@ -477,3 +477,30 @@ func TestAJobsEditDoesNotMakeAnUnhealthyCloseAmber(t *testing.T) {
 		v.warnsOf(id, true)
 	})
 }
+
+func TestAnAcknowledgementThatOvertakesAResolveDoesNotPreventTheClose(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		pager := publishertest.NewPagerDuty(routingKeyOf(0))
+		pager.Configure(publishertest.PagerSetup{APIKey: "shared"})
+		ln, err := v.net.Listen("team:80")
+		if err != nil {
+			v.t.Fatal(err)
+		}
+		pager.Serve(ln)
+		defer pager.Close()
+		v.change("primary", `"Destinations": [`, `"Destinations": [{"Name": "team", "Type": "pagerduty", "Url": "http://team:80",
+			"RoutingKey": "plain:`+routingKeyOf(0)+`", "ApiKey": "plain:shared", "SyncBack": ["close"]},`)
+		v.pass(20 * time.Second)
+		for later, want := range map[time.Duration]int{10 * time.Second: scomtest.Closed, 2 * time.Minute: 249} {
+			id := v.incident(diskFull)
+			v.pass(30 * time.Second)
+			pager.SetConditions(publishertest.Conditions{ReadStatus: http.StatusBadGateway})
+			pager.Resolve(v.keyOf(id), responder)
+			v.pass(later)
+			v.acknowledge(id)
+			v.scomShows(id, 249)
+			pager.SetConditions(publishertest.Conditions{})
+			v.scomShows(id, want)
+		}
+	})
+}
