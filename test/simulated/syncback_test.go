@@ -243,16 +243,21 @@ func TestSyncBackTellsServiceNowsIdleCloseFromAResolvedIncident(t *testing.T) {
 	})
 }
 
-func TestSyncBackWarnsIfTheAccountShowsNoneOfTheAlerts(t *testing.T) {
+func TestSyncBackNamesADroppedAlertUntilItIsSentAgain(t *testing.T) {
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.pager.Configure(publishertest.PagerSetup{APIKey: recipeSecrets["pagerduty-api-key"], NobodyOnCall: true})
-		v.group.Raise(diskFull)
-		v.pass(5 * time.Minute)
-		v.warnsOf("finds none", true)
+		dropped := v.group.Raise(diskFull)
+		v.staysOK(2 * time.Minute)
+		v.warnsOf(dropped, true)
 		v.pager.Configure(publishertest.PagerSetup{APIKey: recipeSecrets["pagerduty-api-key"]})
 		v.incident(diskFull)
-		v.pass(5 * time.Minute)
-		v.warnsOf("finds none", false)
+		v.staysOK(2 * time.Minute)
+		v.warnsOf(dropped, true)
+		if _, err := v.operator("primary").Send(v.t.Context(), v1.SendOrder{Alert: dropped, Destination: "pagerduty"}); err != nil {
+			v.t.Fatal(err)
+		}
+		v.staysOK(time.Minute)
+		v.warnsOf(dropped, false)
 	})
 }
 

@@ -386,6 +386,7 @@ func TestIncidentsFromBeforeSyncBackAreNeverAmber(t *testing.T) {
 		v.staysOK(4 * time.Minute)
 		v.restarted()
 		v.staysOK(4 * time.Minute)
+		v.warnsOf("finds none", true)
 		id := v.incident(diskFull)
 		v.resolve(id)
 		v.scomShows(id, scomtest.Closed)
