@@ -13,6 +13,8 @@ import (
 const (
 	// spareLooks is how many look-ups of each poll go to all alerts in turn. They find what the lists miss.
 	spareLooks = 4
+	// lookCost is how many hints take as many requests as one look-up.
+	lookCost = 2
 	// maxErrors end a poll. It goes on after fewer, so that one unreadable incident does not hide the others.
 	maxErrors = 3
 )
@@ -67,6 +69,15 @@ func (w *Worker) poll(ctx context.Context) error {
 	for _, hint := range changes.Urgent {
 		w.readHint(ctx, r, hint)
 	}
+	// Of our alerts, only those without a known state can be in Acted. In another tool's storm, it is cheaper to look these up.
+	all := slices.Collect(maps.Values(w.alerts))
+	if unknown := slices.DeleteFunc(slices.Clone(all), (*watched).isKnown); lookCost*len(unknown) < len(changes.Acted) {
+		w.lookUp(ctx, r, unknown, len(all))
+		changes.Acted, changes.Later = nil, append(changes.Acted, changes.Later...)
+	}
+	for _, hint := range changes.Acted {
+		w.readHint(ctx, r, hint)
+	}
 	if !r.incomplete {
 		w.noteCurrent()
 	}
@@ -74,7 +85,6 @@ func (w *Worker) poll(ctx context.Context) error {
 	for _, hint := range changes.Later {
 		w.readHint(ctx, r, hint)
 	}
-	all := slices.Collect(maps.Values(w.alerts))
 	w.lookUp(ctx, r, slices.DeleteFunc(slices.Clone(all), (*watched).isKnown), len(all))
 	w.lookUp(ctx, r, slices.DeleteFunc(all, func(a *watched) bool { return !a.read.Before(r.began) }), spareLooks)
 	if w.account.missed >= maxMissed {

@@ -154,6 +154,14 @@ func (s *PagerService) OtherTool(key, resolvedBy string) {
 	s.owner.addForeign(s.id, key, resolvedBy)
 }
 
+// OtherToolsStorm adds n incidents of another tool, which the person has acknowledged.
+func (s *PagerService) OtherToolsStorm(n int, person string) {
+	defer s.owner.enter()()
+	for range n {
+		s.owner.setStatus(s.owner.addForeign(s.id, "storm", ""), pagerAcknowledged, onWebsite(person))
+	}
+}
+
 func (s *PagerService) changeOpen(key string, change func(*pagerAlert) bool) bool {
 	defer s.owner.enter()()
 	a := s.openAlert(key)

@@ -216,3 +216,16 @@ func TestTheResolveOfALargeGroupDelaysNoOtherResolve(t *testing.T) {
 		}
 	})
 }
+
+func TestAnotherToolsStormInOneOfOurServicesDelaysNothing(t *testing.T) {
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		known := v.manyIncidents(2)[0]
+		fresh := v.incident(diskFull)
+		v.acknowledge(fresh)
+		v.pager.OtherToolsStorm(600, responder)
+		v.scomShows(fresh, 249)
+		v.resolve(known)
+		v.scomShows(known, scomtest.Closed)
+		v.staysOK(2 * time.Minute)
+	})
+}
