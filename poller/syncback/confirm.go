@@ -38,6 +38,8 @@ func (w *Worker) confirm(request string, id alert.ID) (ok bool, objection string
 	case a == nil, !a.read.IsZero() && (a.request == nil || a.request.ID != request):
 		return false, withdrawn
 	case a.read.IsZero() || a.read.Before(a.hold):
+	case a.request.renewal != "":
+		return false, a.request.renewal
 	case a.request.doubt != Doubt{}:
 		return false, a.request.doubt.Why
 	case time.Since(a.read) <= confirmedFor && !w.wanted[id]:

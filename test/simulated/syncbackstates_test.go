@@ -505,3 +505,28 @@ func TestAnAcknowledgementThatOvertakesAResolveDoesNotPreventTheClose(t *testing
 		}
 	})
 }
+
+func TestAnUnhealthyCloseStaysAWarningAfterTheOutboxHasForgottenIt(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		assigned, edited, healed := v.incident(unhealthyDisk()), v.incident(unhealthyDisk()), v.incident(unhealthyDisk())
+		for _, id := range []string{assigned, edited, healed} {
+			v.resolve(id)
+		}
+		others := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 1000))
+		v.pass(time.Minute)
+		v.group.SetState(assigned, 248, onCall)
+		v.now.Annotate(v.keyOf(edited), "")
+		for _, id := range others {
+			v.resolve(id)
+		}
+		v.staysOK(3 * time.Minute)
+		if err := v.group.ResetMonitor(healed); err != nil {
+			v.t.Fatal(err)
+		}
+		v.staysOK(3 * time.Minute)
+		v.scomShows(healed, scomtest.Closed)
+		v.restarted()
+		v.staysOK(2 * time.Minute)
+		v.warnsOf("2 alerts ended there", true)
+	})
+}
