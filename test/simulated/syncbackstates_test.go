@@ -530,3 +530,15 @@ func TestAnUnhealthyCloseStaysAWarningAfterTheOutboxHasForgottenIt(t *testing.T)
 		v.warnsOf("2 alerts ended there", true)
 	})
 }
+
+func TestRejectedCredentialsAreNamedAfterThreeFailedPolls(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		v.incident(diskFull)
+		v.setConditions(publishertest.Conditions{ReadStatus: http.StatusUnauthorized})
+		v.staysOK(30 * time.Second)
+		v.pass(20 * time.Second)
+		if got := v.status("primary").Verdict; got.Level != v1.Degraded || !strings.Contains(got.Text, "does not accept the credentials") {
+			v.t.Errorf("got %+v", got)
+		}
+	})
+}
