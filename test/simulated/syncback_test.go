@@ -361,3 +361,67 @@ func TestSyncBackWarnsOfAReopeningThatNoPollHasSeen(t *testing.T) {
 		v.asksAbout("reopened in SCOM", !strings.HasSuffix(v.seen(), "triggered") && v.seen() != "open")
 	})
 }
+
+func TestAnAcknowledgementThatOvertakesAResolveDoesNotPreventTheClose(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		pager := publishertest.NewPagerDuty(routingKeyOf(0))
+		pager.Configure(publishertest.PagerSetup{APIKey: "shared"})
+		ln, err := v.net.Listen("team:80")
+		if err != nil {
+			v.t.Fatal(err)
+		}
+		pager.Serve(ln)
+		defer pager.Close()
+		v.change("primary", `"Destinations": [`, `"Destinations": [{"Name": "team", "Type": "pagerduty", "Url": "http://team:80",
+			"RoutingKey": "plain:`+routingKeyOf(0)+`", "ApiKey": "plain:shared", "SyncBack": ["close"]},`)
+		v.pass(20 * time.Second)
+		for later, want := range map[time.Duration]int{10 * time.Second: scomtest.Closed, 2 * time.Minute: 249} {
+			id := v.incident(diskFull)
+			v.pass(30 * time.Second)
+			pager.SetConditions(publishertest.Conditions{ReadStatus: http.StatusBadGateway})
+			pager.Resolve(v.keyOf(id), responder)
+			v.pass(later)
+			v.acknowledge(id)
+			v.scomShows(id, 249)
+			pager.SetConditions(publishertest.Conditions{})
+			v.scomShows(id, want)
+		}
+	})
+}
+
+func TestAnUnhealthyCloseStaysAWarningAfterTheOutboxHasForgottenIt(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		assigned, edited, healed := v.incident(unhealthyDisk()), v.incident(unhealthyDisk()), v.incident(unhealthyDisk())
+		for _, id := range []string{assigned, edited, healed} {
+			v.resolve(id)
+		}
+		others := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 1000))
+		v.pass(time.Minute)
+		v.group.SetState(assigned, 248, onCall)
+		v.now.Annotate(v.keyOf(edited), "")
+		for _, id := range others {
+			v.resolve(id)
+		}
+		v.staysOK(3 * time.Minute)
+		if err := v.group.ResetMonitor(healed); err != nil {
+			v.t.Fatal(err)
+		}
+		v.staysOK(3 * time.Minute)
+		v.scomShows(healed, scomtest.Closed)
+		v.restarted()
+		v.staysOK(2 * time.Minute)
+		v.warnsOf("2 alerts ended there", true)
+	})
+}
+
+func TestRejectedCredentialsAreNamedAfterThreeFailedPolls(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		v.incident(diskFull)
+		v.setConditions(publishertest.Conditions{ReadStatus: http.StatusUnauthorized})
+		v.staysOK(30 * time.Second)
+		v.pass(20 * time.Second)
+		if got := v.status("primary").Verdict; got.Level != v1.Degraded || !strings.Contains(got.Text, "does not accept the credentials") {
+			v.t.Errorf("got %+v", got)
+		}
+	})
+}
