@@ -263,6 +263,7 @@ func (ep *endpoint) status(now time.Time) LAMStatus {
 	ep.mu.Unlock()
 	s := LAMStatus{Name: ep.name, URL: ep.shown, State: h.state(), LastOK: h.lastOK, Latency: h.latency, LastError: h.err}
 	s.LastFailed, s.reachable, s.Certificate = h.failedAt, h.reachable(now), ep.trust.seen.Expiry()
+	s.UnreachableSince, s.onlyTestFailed = h.unreachableSince(now), !h.open && h.probeErr != ""
 	out := h.failure
 	if s.LastError == "" {
 		s.LastError, out = h.probeErr, h.probeFail

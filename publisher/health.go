@@ -30,6 +30,7 @@ type health struct {
 	failedAt  time.Time
 	probeErr  string // of the last connection test
 	probeFail outcome
+	probeLost time.Time // since when all connection tests have failed; zero: the last one succeeded
 	everTried bool
 }
 
@@ -40,6 +41,8 @@ const (
 	longestWait = 6 * time.Minute
 	// stableAfter is how long a LAM must work before its past failures no longer count.
 	stableAfter = 5 * time.Minute
+	// unreachableAfter is how long connection tests must fail to show an outage. It outlasts the restart of a server or a proxy.
+	unreachableAfter = 2 * time.Minute
 )
 
 // failed records a failed delivery. It reports whether the fault is a new one.
@@ -88,9 +91,22 @@ func (h *health) tested(now time.Time, err string, out outcome) {
 	h.everTried = true
 	h.probeErr, h.probeFail = err, out
 	h.probed = err == ""
+	if h.probed {
+		h.probeLost = time.Time{}
+	} else if h.probeLost.IsZero() {
+		h.probeLost = now
+	}
 	if h.err == "" && err != "" {
 		h.failedAt = now
 	}
+}
+
+// unreachableSince is the start of an outage that the connection tests show, or zero. They show none if a request was accepted while they failed.
+func (h *health) unreachableSince(now time.Time) time.Time {
+	if now.Sub(h.probeLost) < unreachableAfter || h.lastOK.After(h.probeLost) {
+		return time.Time{}
+	}
+	return h.probeLost
 }
 
 func (h *health) waiting(now time.Time) bool { return now.Before(h.waitUntil) }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -204,7 +205,9 @@ type LAMStatus struct {
 	HTTPStatus  int
 	LastFailed  time.Time
 	Certificate netfault.Expiry
-	reachable   bool
+	// UnreachableSince is set once the connection tests have failed for long enough to show an outage.
+	UnreachableSince          time.Time
+	reachable, onlyTestFailed bool
 	// Warning is what should be repaired some day and stops nothing.
 	Warning string
 	// Found is the part of Warning that does not follow from the LAM's address alone.
@@ -220,8 +223,16 @@ func (d *Destination) Status() []LAMStatus {
 	all := make([]LAMStatus, len(d.endpoints))
 	for i, ep := range d.endpoints {
 		all[i] = ep.status(now)
-		all[i].InUse = i == inUse
 	}
+	// A failing LAM in use means that the destination is down, for which one failed connection test is not enough.
+	if used := &all[inUse]; used.onlyTestFailed {
+		if used.UnreachableSince.IsZero() {
+			used.State = "unknown"
+		} else if spare := slices.IndexFunc(all, func(l LAMStatus) bool { return l.State == "ok" || l.reachable }); spare >= 0 {
+			inUse, all[spare].State = spare, "ok" // the next event will go there
+		}
+	}
+	all[inUse].InUse = true
 	// Of a spare a connection is all there is to know until it is needed; one before the one in use
 	// is tried.
 	for i := inUse + 1; i < len(all); i++ {

@@ -38,6 +38,18 @@ func destinationDown(p poller.Status) finding {
 	return f.worded(wording.Facts{Detail: p.LAMBrief, Receiver: p.Receiver})
 }
 
+// withIdleOutage adds an outage that only the connection tests show, because the pipeline has nothing to post. It is for the verdict
+// alone: while no alert waits, there is no reason for an alarm or a failover.
+func (in *Snapshot) withIdleOutage(p poller.Status) poller.Status {
+	for _, l := range in.LAMs {
+		if l.Destination == destinationOf(p.Name) && l.InUse && !l.UnreachableSince.IsZero() && p.LAMAwaySince.IsZero() {
+			p.LAMAwaySince, p.LAMName, p.LAMCause, p.LAMSaid = l.UnreachableSince.UTC(), l.Name, l.Cause, l.Said
+			p.LAMBrief = whatIs(l.Type) + " " + l.Name + " " + cmp.Or(l.Brief, "is down: "+l.LastError)
+		}
+	}
+	return p
+}
+
 // beyondLAMs reports whether some destination is no LAM.
 func beyondLAMs(cfg *settings.Cluster) bool {
 	return cfg != nil && slices.ContainsFunc(cfg.AllDestinations(), func(d settings.Destination) bool { return d.Type != settings.TypeLAM })

@@ -153,7 +153,7 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 	filter := selectionsIn(in.Settings)
 	m.countFiltered(&s, filter, pipes)
 	s.Warnings = append(in.warnings(), filterWarnings(s.Pipelines)...)
-	alerts, events := byStream(pipes)
+	alerts, events := byStream(each(pipes, in.withIdleOutage))
 	s.Verdict = m.verdict(&s, judged{in, alerts, events, leader, filter})
 	s.Warnings = leader.others(s.Warnings)
 	s.Destinations = Destinations(&s)
