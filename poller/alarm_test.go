@@ -73,3 +73,20 @@ func TestAnAlarmIsClearedAfterACrash(t *testing.T) {
 		})
 	}
 }
+
+func TestAnOutageThatOutlastsARejectedLogonGetsItsOwnAlarm(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, func(c *Config) { c.OutageAlertAfter = time.Minute })
+		var accepted atomic.Bool
+		r.alarms = func() []Alarm { return []Alarm{{Kind: "logon", Raised: !accepted.Load(), StopsPolls: true}} }
+		r.scom.setFault(faultAll(alert.FaultTransport))
+		r.begin()
+		r.pass(5 * time.Minute)
+		accepted.Store(true)
+		r.pass(30 * time.Second)
+		r.wantOwn("logon 5", "logon 0")
+		r.pass(time.Minute)
+		r.wantOwn("logon 5", "logon 0", "scom-outage 5")
+		r.end()
+	})
+}

@@ -45,6 +45,7 @@ type ownEvents struct {
 	lamGone  *lamOutage            // an outage that has ended and is not reported yet
 	report   string                // the text of the last report, which its clear repeats
 	complete time.Time             // when the last read began that reached the present
+	covered  time.Time             // when another alarm last explained why SCOM cannot be read
 	pending  bool                  // the last post of own events failed, and they are still due
 }
 
@@ -145,6 +146,12 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 			c.Cleared = append(c.Cleared, kind)
 		}
 	}
+	others := s.p.alarms()
+	if slices.ContainsFunc(others, func(a Alarm) bool { return a.Raised && a.StopsPolls }) {
+		s.own.covered = now
+	}
+	// The outage counts from the end of such an alarm, since the first poll after it takes time.
+	down = down && (since.After(s.own.covered) || now.Sub(s.own.covered) >= s.p.cfg.OutageAlertAfter || s.p.ledger.Raised(kindSCOM))
 	unread, blocked := s.p.live.headlines(s.p.cfg.Name)
 	level(Alarm{Kind: kindSCOM, Raised: down, Headline: unread,
 		Text: fmt.Sprintf("SCOM cannot be read since %s. No alert is lost: delivery resumes when a web console responds. "+
@@ -153,7 +160,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	why := s.p.live.blockedText()
 	level(Alarm{Kind: kindFull, Raised: why != "", Headline: blocked,
 		Text: "The connector delivers nothing new: " + why, Cleared: "The connector delivers again."}, why == "" && readOnce)
-	for _, a := range s.p.alarms() {
+	for _, a := range others {
 		level(a, !a.Raised)
 	}
 	// The report is an alarm that ends as soon as it is out. So its clear follows in a later request, even after a crash.

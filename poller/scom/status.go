@@ -143,6 +143,16 @@ func (c *Client) RefusedAccounts() []auth.RefusedAccount {
 	return all
 }
 
+// AllRefused reports whether the account of every console is among RefusedAccounts.
+func (c *Client) AllRefused() bool {
+	for _, con := range c.consoles {
+		if con.account.Refused().Number == 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // modeOf is the console's mode that belongs to a way of logging on.
 func modeOf(way string) string {
 	if way == auth.Network {

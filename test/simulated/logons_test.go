@@ -139,6 +139,9 @@ func neverLocksTheAccount(t *testing.T, windows bool) {
 		if len(l.at) != before {
 			t.Errorf("%d more bad log-ons with the right password", len(l.at)-before)
 		}
+		if got := w.own("scom-outage"); len(got) > 0 {
+			t.Errorf("got a second alarm for the same fault: %v", got)
+		}
 		if got, want := fmt.Sprint(w.own("scom-logon")), "[5 0]"; got != want {
 			t.Errorf("self-alerts: severities %s, want %s", got, want)
 		}

@@ -19,7 +19,9 @@ func (r *Runner) alarms(f *feed, pipeline string) []poller.Alarm {
 	}
 	info, _ := r.state.Pipeline(pipeline)
 	open := poller.OpenAlarms(info.Raised)
-	all := append(r.Alarms(open), health.LogonAlarm(r.refusedAccounts()))
+	logon := health.LogonAlarm(r.refusedAccounts())
+	logon.StopsPolls = f.scom.AllRefused()
+	all := append(r.Alarms(open), logon)
 	running := r.recent.statuses(r)
 	all = append(all, health.EventsAlarm(pipeline, running, cfg))
 	all = append(all, health.OutageAlarms(pipeline, running, open, cfg)...)
