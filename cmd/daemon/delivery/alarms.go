@@ -47,7 +47,7 @@ func (c *recentStatuses) statuses(r *Runner) []poller.Status {
 }
 
 // orphans are the line's open alarms if the settings now in use leave no pipeline that can clear them: its destination gets no
-// alarms through it any more, or their signatures change.
+// alarms through it any more, its receiver changes, or their signatures change.
 func (r *Runner) orphans(f *feed, l *line) []string {
 	next, err := r.Settings.Now()
 	if err != nil || next == f.cfg {
@@ -57,7 +57,7 @@ func (r *Runner) orphans(f *feed, l *line) []string {
 	signature := func(c *settings.Cluster) string { return c.ClusterName(cmp.Or(c.ManagementGroup, group), primary) }
 	origins := f.cfg.OriginsOf(next)
 	continues := slices.ContainsFunc(next.Pipelines(), func(d settings.Destination) bool {
-		return origins.Of[d.Pipeline()].Pipeline == l.name && l.isPolled(next) && !pipelineConfig(next, d, 0).AlertsOnly
+		return origins.Of[d.Pipeline()].Pipeline == l.name && d.SameReceiver(l.destination) && l.isPolled(next) && !pipelineConfig(next, d, 0).AlertsOnly
 	})
 	if continues && signature(next) == signature(f.cfg) {
 		return nil

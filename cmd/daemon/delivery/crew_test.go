@@ -192,6 +192,20 @@ func TestARemovedWebhookGetsTheClearsOfAllItsAlarms(t *testing.T) {
 	})
 }
 
+func TestAnOpenAlarmMovesToANewReceiver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, withHook)
+		s.Alarms = func([]string) []poller.Alarm { return []poller.Alarm{{Kind: "first", Raised: true, Text: "1"}} }
+		defer s.lead()()
+		s.pass(10 * time.Second)
+		s.edit("http://hook:80/", "http://hook:80/other")
+		s.pass(10 * time.Second)
+		if hook, lam := alarms(s.hook, "first"), alarms(s.lam, "first"); !slices.Equal(hook, []int{5, 0, 5}) || !slices.Equal(lam, []int{5}) {
+			t.Errorf("the webhook got the severities %v and the LAM %v, want it cleared and raised again only at the webhook", hook, lam)
+		}
+	})
+}
+
 // With alerts switched off and on, the alarms pass to the pipeline of events and back.
 func TestAnAlarmStaysRaisedWhenItPassesToAnotherStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
