@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -122,15 +123,19 @@ func (c *certificates) hear(id string, first health.Certificate) {
 	c.members[id] = first
 }
 
+func (c *certificates) ofMembers() map[string]health.Certificate {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.members)
+}
+
 // alarms are those of all members. raised are the alarms that are out: one about a former member is cleared.
 func (c *certificates) alarms(raised []string) []poller.Alarm {
 	now := time.Now()
 	var all []poller.Alarm
-	c.mu.Lock()
-	for id, first := range c.members {
+	for id, first := range c.ofMembers() {
 		all = append(all, first.Alarm(certificateAlarm+id, id, now))
 	}
-	c.mu.Unlock()
 	slices.SortFunc(all, func(a, b poller.Alarm) int { return strings.Compare(a.Kind, b.Kind) })
 	for _, kind := range raised {
 		id, ok := strings.CutPrefix(kind, certificateAlarm)

@@ -78,6 +78,16 @@ func TestThePageWarnsBeforeACertificateEnds(t *testing.T) {
 	}
 }
 
+func TestTheLeaderWarnsOfAnotherMembersCertificate(t *testing.T) {
+	n := nodeOf(newFakeCluster(t, 3, "primary", "primary"), nil)
+	for id, days := range map[string]int{"secondary": 61, "witness": 59} {
+		n.certs.hear(id, health.Certificate{What: "ClusterTls.CertFile c.crt", End: time.Now().AddDate(0, 0, days)})
+	}
+	if got := n.status().Warnings; len(got) != 1 || !strings.Contains(got[0], "witness") {
+		t.Errorf("got %q, want one warning, about the witness", got)
+	}
+}
+
 // Moogsoft is told fourteen days before a member's certificate ends, and again once it was renewed; a member that was dropped is cleared.
 func TestMoogsoftIsToldBeforeAMembersCertificateEnds(t *testing.T) {
 	const day = 24 * time.Hour

@@ -45,6 +45,11 @@ func (in *Snapshot) certificateWarnings(now time.Time) []string {
 			out = append(out, fmt.Sprintf("%s; %s", c.ends(now), c.howToRenew()))
 		}
 	}
+	for _, m := range in.View.Members {
+		if c := in.MemberEnds[m.NodeID]; m.NodeID != in.View.NodeID && c.What != "" && c.End.Sub(now) < settings.NodeExpirySoon {
+			out = append(out, fmt.Sprintf("node %s: %s; %s", m.NodeID, c.ends(now), c.howToRenew()))
+		}
+	}
 	for _, s := range in.ServerCertificates() {
 		if s.Soon(now) {
 			c := Certificate{What: "the certificate of " + s.Server, End: s.End}

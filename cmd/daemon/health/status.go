@@ -61,6 +61,7 @@ type Snapshot struct {
 	Return    failover.Return
 
 	Mismatches map[string]failover.Mismatch // by standby
+	MemberEnds map[string]Certificate       // by member: its first certificate to end
 	Lacks      map[string]failover.Lack     // by standby
 }
 
