@@ -65,6 +65,8 @@ func TestVerdictOnTheCluster(t *testing.T) {
 			v1.OK, alert.CauseDelivering, wording.FailbackDue.Fill(wording.Facts{Node: "primary", Time: "12:00:05 UTC"})},
 		"the other one is in maintenance": {3, "primary", "primary", flagged, failover.Return{},
 			v1.OK, alert.CauseDelivering, wording.OtherInMaintenance.Fill(wording.Facts{Node: "secondary"})},
+		"the other one is stopped for maintenance": {3, "primary", "primary", both(flagged, away("secondary")), failover.Return{},
+			v1.Degraded, alert.CauseMemberMaintained, "secondary"},
 		"in maintenance": {3, "secondary", "primary", flagged, failover.Return{}, v1.OK, alert.CauseInMaintenance, "primary"},
 		"the witness":    {3, "witness", "primary", nil, failover.Return{}, v1.OK, alert.CauseWitness, "primary"},
 		"only the witness is left": {3, "witness", "witness", both(away("primary"), away("secondary")), failover.Return{},

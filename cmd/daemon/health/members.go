@@ -85,6 +85,9 @@ func memberFinding(m v1.Member, pair, etcd bool) []finding {
 		f.Cause = alert.CauseMemberUnlisted
 	case time.Since(m.LastContact) >= inContact || pair && !etcd && !m.Voter && m.Fault != "":
 		f.Cause, f.since, f.facts = alert.CauseMemberAway, m.LastContact, said(m.Fault)
+		if m.Maintenance {
+			f.Cause = alert.CauseMemberMaintained
+		}
 	case m.Part == v1.PartWithout:
 		f.Cause = alert.CauseMemberWithoutEtcd
 	case pair && !etcd && !m.Voter:
