@@ -16,17 +16,17 @@ import (
 // watchCommits proves, while the term lasts, that this leader can still commit. A leader whose disk
 // hangs keeps its leadership, since heartbeats need no disk; and raft's VerifyLeader asks for no
 // more than they do. If nothing was committed for a while, it commits a barrier. If that takes
-// longer than twice the write deadline, it hands over, or the process ends.
+// one write deadline longer than a write may hang, it hands over, or the process ends.
 func (t *term) watchCommits(ctx context.Context) {
-	limit := 2 * t.cfg.WriteDeadline
+	limit, every := t.cfg.hangLimit()+t.cfg.WriteDeadline, t.cfg.WriteDeadline/2
 	last, seen := time.Now(), t.inst.raft.CommitIndex()
-	for retry.Sleep(ctx, limit/4) {
+	for retry.Sleep(ctx, every) {
 		if at := t.inst.raft.CommitIndex(); at != seen {
 			last, seen = time.Now(), at
 			continue
 		}
-		tick, cancel := context.WithTimeout(ctx, limit/4)
-		err := t.raft.settle(tick, t.inst.raft.Barrier(limit/4))
+		tick, cancel := context.WithTimeout(ctx, every)
+		err := t.raft.settle(tick, t.inst.raft.Barrier(every))
 		cancel()
 		t.noteProposal(err)
 		if err == nil {

@@ -93,6 +93,26 @@ func TestIdentityThatHangsEndsTheProcess(t *testing.T) {
 	}
 }
 
+func TestASingleNodeOutlastsAShortStall(t *testing.T) {
+	for stall, ends := range map[time.Duration]bool{25 * time.Second: false, 35 * time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			var stalls atomic.Bool
+			n := inMemoryWith(t, pipenet.New(), Config{NodeID: "primary", Role: cluster.Primary, Members: alone, BeforeWrite: func(string) error {
+				if stalls.Swap(false) {
+					time.Sleep(stall)
+				}
+				return nil
+			}})
+			until(t, 10*time.Second, "it leads", func() bool { return n.View().Leading })
+			stalls.Store(true)
+			time.Sleep(time.Minute)
+			if err := n.Failure(); (err != nil) != ends || n.View().Leading == ends {
+				t.Errorf("a stall of %v: got the failure %v, want one: %v", stall, err, ends)
+			}
+		})
+	}
+}
+
 func TestStartOnADiskThatHangsEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := newHangs()

@@ -25,12 +25,10 @@ const (
 	stopPostTime = 5 * time.Second
 	stopTellTime = time.Second
 	// stopStuck is how long the store may have failed before the alarm is raised although the node has not ended.
-	stopStuck = 20 * time.Second
+	stopStuck = 15 * time.Second
 	// stopClearTime bounds the post of a clear, stopClearRetry is the pause after one that failed.
 	stopClearTime  = 15 * time.Second
 	stopClearRetry = 30 * time.Second
-	// stopLoop: a node that fails again within this time is in a loop of restarts.
-	stopLoop = 15 * time.Minute
 )
 
 // stopAlarm identifies the alarm that a node has stopped. Both fields are part of its signature.
@@ -41,18 +39,17 @@ type stopAlarm struct {
 
 func (a stopAlarm) kind() string { return "stopped-" + a.Node }
 
-// stopAlarms raises an alarm when this node cannot go on, and clears such alarms once a leader works.
+// stopAlarms raises an alarm when the last working node cannot go on, and clears such alarms once a leader works.
 //
 // A failed disk cannot record that the alarm was raised. So the alarm is on disk as possibly open while the node runs, and only a
 // planned stop removes it: a crash costs a needless clear. The other nodes are told too, since this one may never return.
 type stopAlarms struct {
 	node *node
 
-	mu        sync.Mutex // guards what follows; never held during I/O
-	own       stopAlarm  // what this node would raise
-	open      map[stopAlarm]*clearing
-	failed    bool      // this node is ending by a fault
-	recovered time.Time // when this node started after an unplanned end
+	mu     sync.Mutex // guards what follows; never held during I/O
+	own    stopAlarm  // what this node would raise
+	open   map[stopAlarm]*clearing
+	failed bool // this node is ending by a fault
 }
 
 // clearing is the progress of an alarm's clear. Only the goroutine of run uses it.
@@ -68,12 +65,16 @@ type clearStop struct {
 	Stopped stopAlarm `json:"stopped,omitzero"`
 }
 
+// remainsCall asks whether a node keeps running. It then delivers, or sends the no-leader alarm, or later its own stop alarm.
+const remainsCall rpc.Call[rpc.None, bool] = "remains"
+
 func newStopAlarms(n *node) *stopAlarms {
 	s := &stopAlarms{node: n, own: stopAlarm{Node: n.opts.Node.NodeID}, open: map[stopAlarm]*clearing{}}
 	clearStopCall.Serve(n.peers, func(_ context.Context, q clearStop) (bool, error) {
 		s.add(q.Stopped)
 		return true, nil
 	})
+	remainsCall.Serve(n.peers, func(context.Context, rpc.None) (bool, error) { return s.remains(), nil })
 	return s
 }
 
@@ -86,11 +87,6 @@ func (s *stopAlarms) run(ctx context.Context) {
 	file := openStopFile(n.opts)
 	for _, a := range file.saved {
 		s.add(a)
-		if a.Node == n.opts.Node.NodeID {
-			s.mu.Lock()
-			s.recovered = time.Now()
-			s.mu.Unlock()
-		}
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -157,13 +153,35 @@ func (s *stopAlarms) anotherLeads() bool {
 func (s *stopAlarms) ending(ctx context.Context, fault error) {
 	s.mu.Lock()
 	s.failed = true
-	looping := time.Since(s.recovered) < stopLoop
 	s.mu.Unlock()
-	// Neither stops delivery, and both would page somebody at each restart.
-	if looping && s.anotherLeads() || errors.Is(fault, state.ErrUnknownCommand) {
+	// An unknown command comes from a newer leader, which delivers.
+	if errors.Is(fault, state.ErrUnknownCommand) || s.anotherRemains(ctx) {
 		return
 	}
 	s.raise(ctx, fault.Error())
+}
+
+// anotherRemains asks the other nodes, since a failed node's view may be outdated. Of nodes that fail together, the last one gets no yes.
+func (s *stopAlarms) anotherRemains(ctx context.Context) bool {
+	v := s.node.coord.View()
+	for _, m := range v.Members {
+		if m.NodeID == v.NodeID || m.Role == cluster.Witness || !m.Present() {
+			continue
+		}
+		if remains, err := remainsCall.Ask(ctx, s.node.peers, m.NodeID, rpc.None{}); remains && err == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// remains tests the disk first: an idle standby would not know that it hangs, and the no-leader alarm is saved before it is sent.
+func (s *stopAlarms) remains() bool {
+	test := alarmFileOf(s.node.opts, "write-test.json")
+	works := test.write(nil, 1) == nil && test.write(nil, 0) == nil && len(s.node.failing()) == 0
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return works && !s.failed
 }
 
 // raise posts the alarm, and then asks the other nodes to clear it. It logs last, since the log may hang.

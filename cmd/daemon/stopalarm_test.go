@@ -63,6 +63,22 @@ func TestTheStopAlarmIsClearedThoughTheDiskCouldNotRecordIt(t *testing.T) {
 	})
 }
 
+func TestTheNextLeaderClearsTheAlarmOfANodeThatNeverReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wire, lam := newPipes(), publishertest.New(publishertest.Options{})
+		lam.Serve(wire)
+		defer lam.Close()
+		n := nodeOf(newFakeCluster(t, 3, "secondary", "secondary").seeded(""), wire.dial)
+		if _, err := clearStopCall.Ask(t.Context(), n.peers, "secondary", clearStop{stopAlarm{Node: "primary"}}); err != nil {
+			t.Fatal(err)
+		}
+		runStopAlarms(n, "")()
+		if got, _ := alarmsAt(lam); !slices.Equal(got, []int{0}) {
+			t.Errorf("got %v, want one clear", got)
+		}
+	})
+}
+
 type hungStore struct{ *fakeCluster }
 
 func (hungStore) Health() cluster.Health { return cluster.Health{StoreFault: "a write hangs"} }

@@ -7,14 +7,39 @@ import (
 	"time"
 )
 
-func TestTheNextLeaderClearsTheAlarmOfANodeThatNeverReturns(t *testing.T) {
+func TestOnlyTheLastNodeToStopSendsTheAlarm(t *testing.T) {
 	for _, nodes := range []int{2, 3} {
 		t.Run(strconv.Itoa(nodes), func(t *testing.T) {
 			inWorld(t, site{nodes: nodes, settings: quick}, func(w *world) {
 				w.formed()
 				w.breakDisk("primary")
-				w.await("the alarm is raised and cleared", time.Minute, func() bool { return slices.Equal(w.own("stopped-primary"), []int{5, 0}) })
+				w.raise(1)
+				w.awaitDelivered(time.Minute)
+				w.breakDisk("secondary")
+				if first, last := w.own("stopped-primary"), w.own("stopped-secondary"); len(first) > 0 || !slices.Equal(last, []int{5}) {
+					t.Errorf("got %v of the first node and %v of the last, want only an alarm of the last", first, last)
+				}
 			})
 		})
 	}
+}
+
+func TestAStandbyThatStopsSendsNoAlarm(t *testing.T) {
+	inWorld(t, site{nodes: 2, settings: quick}, func(w *world) {
+		w.formed()
+		w.breakDisk("secondary")
+		w.pass(2 * time.Minute)
+		if got := slices.Concat(w.own("stopped-secondary"), w.own("noleader")); len(got) > 0 {
+			t.Errorf("got the alarms %v, want none", got)
+		}
+	})
+}
+
+func TestAStandbyThatCannotTakeOverFromAStoppedNodeSendsAnAlarm(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		w.stop("witness")
+		w.breakDisk("primary")
+		w.awaitOwn("noleader", 5)
+	})
 }

@@ -86,7 +86,7 @@ func (s *Store) close() {
 // fullPatience is how long a full disk is waited for. raft survives a failed append, and an
 // operator who frees space within this time need do nothing else; a node that stays longer without
 // a store only looks alive.
-func (s *Store) fullPatience() time.Duration { return 2 * s.deadline }
+const fullPatience = 10 * time.Second
 
 // noteFull remembers a full disk from its first failed append until an append succeeds. A node that
 // cannot append is not asked to again, so that a timer has to look.
@@ -99,9 +99,9 @@ func (s *Store) noteFull(err error) {
 	if !datadir.IsDiskFull(err) || !s.full.CompareAndSwap(nil, mine) {
 		return
 	}
-	time.AfterFunc(s.fullPatience(), func() {
+	time.AfterFunc(fullPatience, func() {
 		if p := s.full.Load(); p == mine {
-			s.giveUp(fmt.Errorf("%w: the disk that holds DataDir has been full for %v; free space there and start this node again", *p, s.fullPatience()))
+			s.giveUp(fmt.Errorf("%w: the disk that holds DataDir has been full for %v; free space there and start this node again", *p, fullPatience))
 		}
 	})
 }
