@@ -5,6 +5,9 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"scomconnector/cmd/daemon"
+	"scomconnector/cmd/system/service"
 )
 
 func TestOnlyTheLastNodeToStopSendsTheAlarm(t *testing.T) {
@@ -41,5 +44,32 @@ func TestAStandbyThatCannotTakeOverFromAStoppedNodeSendsAnAlarm(t *testing.T) {
 		w.stop("witness")
 		w.breakDisk("primary")
 		w.awaitOwn("noleader", 5)
+	})
+}
+
+// hungSupervisor keeps one of a node's goroutines from ending, as a disk that hangs does.
+type hungSupervisor struct {
+	service.Nobody
+	over chan struct{}
+}
+
+func (h hungSupervisor) Beat() { <-h.over }
+
+func TestAFailedLeaderThatCannotExitLetsTheStandbyTakeOver(t *testing.T) {
+	inWorld(t, site{nodes: 2, settings: quick}, func(w *world) {
+		w.formed()
+		hung := hungSupervisor{over: make(chan struct{})}
+		w.adjust = func(o *daemon.Options) { o.Supervisor = hung }
+		w.stop("primary")
+		w.start("primary")
+		defer w.breakDisk("primary")
+		defer close(hung.over)
+		w.await("the Primary leads again", 20*time.Minute, func() bool { return w.status("secondary").Leader == "primary" })
+		w.pass(10 * time.Second)
+		w.broken["primary"].Store(true)
+		w.pass(time.Minute)
+		if got := w.status("secondary").Leader; got != "secondary" {
+			w.t.Errorf("got the leader %q, want secondary", got)
+		}
 	})
 }

@@ -38,6 +38,7 @@ type world struct {
 	lams     []*publishertest.LAM
 	disks    map[string]*memdisk.Disk
 	broken   map[string]*atomic.Bool // disks whose writes fail
+	adjust   func(*daemon.Options)   // of each node that starts; may be nil
 	records  string                  // folder of the nodes' records of alerts
 	dataDir  string                  // a real data folder for a single node, in place of disks and records
 	home     string                  // see site
@@ -239,6 +240,9 @@ func (w *world) start(id string) {
 		node.DataDir, opts.Memory, opts.RecordDir = w.dataDir, nil, ""
 	}
 	w.logsInto(&opts, id)
+	if w.adjust != nil {
+		w.adjust(&opts)
+	}
 	if id != "witness" {
 		opts.ClusterText = []byte(w.clusterText())
 	}
