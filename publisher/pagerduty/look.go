@@ -96,7 +96,7 @@ func (r *reader) stateIn(i incident, a incidentAlert) syncback.State {
 	s := syncback.State{Key: a.Key, Phase: syncback.Open, Ticket: r.Mark + i.ID, At: r.ownTime(i.Changed), Who: i.By.Summary}
 	s.ID, s.Number = fmt.Sprint(s.Ticket, " ", i.Changed.Unix()), strconv.FormatInt(i.Number, 10)
 	if i.Status == acknowledged && i.byPerson() && !a.CreatedAt.After(i.Changed) { // nobody has seen an alert that has joined since
-		s.Phase = syncback.Acknowledged
+		s.Phase, s.Dated = syncback.Acknowledged, true
 	}
 	return s
 }

@@ -271,3 +271,18 @@ func TestAResolveClosesAnAlertWhoseEventIsUnconfirmed(t *testing.T) {
 		s.expectState(a, scomtest.Closed)
 	})
 }
+
+func TestASecondAcknowledgementBetweenTwoPollsIsFollowed(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
+		a := s.delivered()
+		s.acknowledgeThere(to, a)
+		s.pass(moment)
+		s.do(setState(0), a)
+		s.pass(overdue)
+		s.expectState(a, 0)
+		s.handOn(to, a)
+		s.acknowledgeThere(to, a)
+		s.pass(overdue)
+		s.expectState(a, acknowledged)
+	})
+}
