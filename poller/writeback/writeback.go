@@ -169,6 +169,8 @@ type Writer struct {
 	settled map[string]bool
 	answer  time.Time // when SCOM last answered anything
 	change  time.Time // when it last carried out a request
+	// stateDates has the alerts whose state was set shortly before we acknowledged them. Only a later resolve may close them.
+	stateDates map[alert.ID]time.Time
 
 	more     [2]chan struct{} // one slot each; there may be more to do for the main worker, or the slow one
 	wake     chan struct{}    // one slot; filled by Wake
@@ -180,7 +182,7 @@ type Writer struct {
 func New(cfg Config, deps Deps) *Writer {
 	w := &Writer{
 		cfg: cfg, target: deps.Target, outbox: deps.Outbox, parked: deps.Parked, log: deps.Log, metrics: deps.Metrics, rand: deps.Rand,
-		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool),
+		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool), stateDates: make(map[alert.ID]time.Time),
 		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1), origins: deps.Origins,
 	}
 	w.repeats = &repeats{w: w, changed: make(chan struct{}, 1)}

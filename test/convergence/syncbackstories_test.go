@@ -92,6 +92,31 @@ func TestAnOldResolveClosesNothingWhileTheVendorProcessesTheReopening(t *testing
 	})
 }
 
+func TestAnAcknowledgementAtAnotherPagerHidesNoReopening(t *testing.T) {
+	storyWithAccounts(t, 1, pagerDuty, []string{"ops", "dba"}, func(s *site, to []destination) {
+		reopen := func(a *alert) { // no poll shows this close
+			setState(scomtest.Closed)(s, a)
+			setState(0)(s, a)
+		}
+		earlier, later := s.delivered(), s.delivered()
+		s.pass(overdue)
+		s.breakReads(to[0], publishertest.Conditions{ReadStatus: http.StatusServiceUnavailable}, time.Minute)
+		reopen(earlier)
+		s.after(10*time.Second, func() {
+			s.resolveThere(to[0], earlier)
+			s.resolveThere(to[0], later)
+			reopen(later)
+		})
+		s.after(20*time.Second, func() {
+			s.acknowledgeThere(to[1], earlier)
+			s.acknowledgeThere(to[1], later)
+		})
+		s.pass(2 * overdue)
+		s.expectState(earlier, scomtest.Closed)
+		s.expectState(later, acknowledged)
+	})
+}
+
 func TestASlowLogOnDoesNotMakeAResolveLookLaterThanAReopening(t *testing.T) {
 	syncBackStory(t, 1, bothVendors, func(s *site, to destination) {
 		a := s.delivered()

@@ -1,0 +1,42 @@
+package writeback
+
+import (
+	"context"
+	"maps"
+	"sort"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// Overtakes is how much later than a resolve an acknowledgement at another destination may be, and yet be read first.
+const Overtakes = time.Minute
+
+// keepStateDate notes a change of a's state within Overtakes before the acknowledgement q. Writing q erases the date of that
+// change, which may be a reopening that an unread resolve must not undo. SCOM's rows lack the date, so queries search for it.
+func (w *Writer) keepStateDate(ctx context.Context, q Request, a *alert.Alert, now view) {
+	acted, raised := now.scomTime(q.At).Add(-clockError), alert.MillisOf(a.TimeAdded).Add(time.Second)
+	setWithin := func(seconds int) bool {
+		from := max(raised, acted.Add(-time.Duration(seconds)*time.Second))
+		if from >= acted || from > alert.MillisOf(a.LastModified) {
+			return false
+		}
+		set, err := w.target.StateSetBetween(ctx, a.Version(), from, acted)
+		return set && err == nil
+	}
+	const most = int(Overtakes / time.Second)
+	if q.State != alert.StateAcknowledged || !setWithin(most) {
+		return
+	}
+	age := time.Duration(sort.Search(most, setWithin)-1) * time.Second
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.DeleteFunc(w.stateDates, func(_ alert.ID, at time.Time) bool { return time.Since(at) > oldAfter })
+	w.stateDates[a.ID] = q.At.Add(-age)
+}
+
+func (w *Writer) stateDate(id alert.ID) time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.stateDates[id]
+}
