@@ -100,6 +100,7 @@ func (c *certificates) watch(ctx context.Context) {
 		v := c.cluster.View()
 		if !v.Leading {
 			asked = time.Time{}
+			c.forget()
 			continue
 		}
 		if !asked.IsZero() && time.Since(asked) < certsEvery {
@@ -121,6 +122,13 @@ func (c *certificates) hear(id string, first health.Certificate) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.members[id] = first
+}
+
+// forget drops the members' answers, because their certificates may be renewed before this node leads again.
+func (c *certificates) forget() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clear(c.members)
 }
 
 func (c *certificates) ofMembers() map[string]health.Certificate {

@@ -169,6 +169,15 @@ func TestTheLeaderAsksForEveryMembersCertificates(t *testing.T) {
 		if got := raised(); len(got) > 0 {
 			t.Errorf("once it was renewed: raised %q", got)
 		}
+		f.answer("secondary", ends(15))
+		pass(12 * time.Minute)
+		f.lead("secondary", cluster.CauseTransfer)
+		f.answer("secondary", ends(700))
+		pass(48 * time.Hour)
+		f.lead("primary", cluster.CauseTransfer)
+		if got := raised(); len(got) > 0 {
+			t.Errorf("renewed between two terms: raised %q", got)
+		}
 		cancel()
 		<-done
 	})
