@@ -53,29 +53,38 @@ func (c *certificates) own() (ends []health.Certificate, unread []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.at.IsZero() || time.Since(c.at) >= certsReread {
+		previous := c.ends
 		c.at, c.ends, c.unread = time.Now(), nil, nil
 		if !c.node.ServesClusterCert() { // which has other advice: cert renew
-			c.read("Tls.CertFile", c.node.Tls.CertFile)
+			c.read("Tls.CertFile", c.node.Tls.CertFile, c.node.Tls.KeyFile, previous)
 		}
-		c.read("Tls.CaFile", c.node.Tls.CaFile)
-		c.read("ClusterTls.CertFile", c.node.ClusterTls.CertFile)
-		c.read("ClusterTls.CaFile", c.node.ClusterTls.CaFile)
+		c.read("Tls.CaFile", c.node.Tls.CaFile, "", previous)
+		c.read("ClusterTls.CertFile", c.node.ClusterTls.CertFile, c.node.ClusterTls.KeyFile, previous)
+		c.read("ClusterTls.CaFile", c.node.ClusterTls.CaFile, "", previous)
 		slices.SortStableFunc(c.ends, func(a, b health.Certificate) int { return a.End.Compare(b.End) })
 	}
 	return c.ends, c.unread
 }
 
-// read takes the first end of all certificates in a file. c.mu is held.
-func (c *certificates) read(key, path string) {
+// read takes the first end of all certificates in a file. An unusable file keeps its previous entry, because the connections keep the
+// previous certificates. c.mu is held.
+func (c *certificates) read(key, path, keyFile string, previous []health.Certificate) {
 	if path == "" {
 		return
 	}
+	what := key + " " + path
 	certs, err := certfile.Certificates(path)
+	if err == nil && keyFile != "" {
+		_, err = certfile.LoadKeyPair(path, keyFile)
+	}
 	if err != nil {
 		c.unread = append(c.unread, fmt.Sprintf("%s cannot be used: %v", key, err))
+		if i := slices.IndexFunc(previous, func(p health.Certificate) bool { return p.What == what }); i >= 0 {
+			c.ends = append(c.ends, previous[i])
+		}
 		return
 	}
-	file := health.Certificate{What: key + " " + path, End: certfile.FirstEnd(certs)}
+	file := health.Certificate{What: what, End: certfile.FirstEnd(certs)}
 	switch api := c.node.Tls; {
 	case path == api.CertFile: // clients may not need the rest of the chain
 		file.HTTPSEnd = certs[0].NotAfter.UTC()

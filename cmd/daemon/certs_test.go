@@ -241,3 +241,36 @@ func TestTheStatusWarnsOfAClientCertificateWhenCheckDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestARenewalWithoutTheKeyLeavesThePreviousCertificateInTheStatus(t *testing.T) {
+	for _, ofCluster := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			ca, d := newIssuer(t, "ca"), &tlsDesk{t: t, dir: t.TempDir()}
+			n := nodeOf(newFakeCluster(t, 1, "primary", "primary"), nil)
+			own := n.opts.Node
+			own.Tls = settings.Tls{CertFile: filepath.Join(d.dir, "crt"), KeyFile: filepath.Join(d.dir, "key")}
+			if ofCluster {
+				own.ClusterTls.CertFile, own.ClusterTls.KeyFile = own.Tls.CertFile, own.Tls.KeyFile
+			}
+			cert, key := ca.leaf("primary")
+			d.put("crt", cert)
+			d.put("key", key)
+			served := n.certs.first()
+			pass(2 * time.Hour)
+
+			cert, key = ca.leaf("primary")
+			d.put("crt", cert)
+			s := n.status()
+			if got := n.certs.first(); got != served || s.Verdict.Level != v1.Degraded {
+				t.Errorf("with the old key: got %+v and %+v, want %+v and a degraded status", got, s.Verdict, served)
+			}
+			wantText(t, "with the old key", strings.Join(s.Warnings, "\n"), "does not match")
+
+			d.put("key", key)
+			pass(certsReread)
+			if ends, unread := n.certs.own(); len(unread) > 0 || len(ends) != 1 || !ends[0].End.After(served.End) {
+				t.Errorf("with the new key: got %+v, %q", ends, unread)
+			}
+		})
+	}
+}

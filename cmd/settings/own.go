@@ -53,7 +53,7 @@ func (n *Node) OwnTLS() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true} // replaced by the comparison
 	conf.VerifyConnection = func(s tls.ConnectionState) error {
 		if len(s.PeerCertificates) == 0 || !s.PeerCertificates[0].Equal(certs[0]) {
-			return errors.New("its certificate is not the one in Tls.CertFile: is it another program, or was the file just renewed?")
+			return errors.New("its certificate is not the one in Tls.CertFile: is it another program, or was the file renewed without Tls.KeyFile?")
 		}
 		return nil
 	}
