@@ -85,19 +85,29 @@ func (c *certificates) read(key, path, keyFile string, previous []health.Certifi
 		return
 	}
 	file := health.Certificate{What: what, End: certfile.FirstEnd(certs)}
+	leafEnd, lastEnd := certs[0].NotAfter.UTC(), slices.MaxFunc(certs, certfile.ByEnd).NotAfter.UTC()
 	switch api := c.node.Tls; {
 	case path == api.CertFile: // clients may not need the rest of the chain
-		file.HTTPSEnd = certs[0].NotAfter.UTC()
+		file.HTTPSEnd = leafEnd
 	case path == api.CaFile && api.RequireClientCert: // one valid authority is enough
-		file.HTTPSEnd = slices.MaxFunc(certs, certfile.ByEnd).NotAfter.UTC()
+		file.HTTPSEnd = lastEnd
+	}
+	switch key {
+	case "Tls.CertFile":
+		file.AlarmEnd = leafEnd
+	case "Tls.CaFile":
+		file.AlarmEnd = lastEnd
+	default: // a member may depend on any certificate in ClusterTls
+		file.AlarmEnd = file.End
 	}
 	c.ends = append(c.ends, file)
 }
 
-// first is this node's certificate that ends first; the zero value without any.
+// first is the certificate that this node's alarm is about; the zero value without any.
 func (c *certificates) first() health.Certificate {
 	if all, _ := c.own(); len(all) > 0 {
-		return all[0]
+		file := slices.MinFunc(all, func(a, b health.Certificate) int { return a.AlarmEnd.Compare(b.AlarmEnd) })
+		return health.Certificate{What: file.What, End: file.AlarmEnd}
 	}
 	return health.Certificate{}
 }

@@ -274,3 +274,24 @@ func TestARenewalWithoutTheKeyLeavesThePreviousCertificateInTheStatus(t *testing
 		})
 	}
 }
+
+func TestACertificateThatHTTPSCanDoWithoutRaisesNoAlarm(t *testing.T) {
+	for name, c := range map[string]struct {
+		api       settings.Tls
+		clusterCA string
+		want      bool
+	}{
+		"the rest of the chain":   {settings.Tls{CertFile: certFile(t, 99, -1)}, "", false},
+		"one of two CAs":          {settings.Tls{CaFile: certFile(t, -1, 99)}, "", false},
+		"both CAs":                {settings.Tls{CaFile: certFile(t, -1, 9)}, "", true},
+		"the node's own":          {settings.Tls{CertFile: certFile(t, 9, 99), CaFile: certFile(t, -1, 99)}, "", true},
+		"one of the cluster's CA": {settings.Tls{}, certFile(t, 9, 99), true},
+	} {
+		n := nodeOf(newFakeCluster(t, 1, "primary", "primary"), nil)
+		n.opts.Node.Tls, n.opts.Node.ClusterTls.CaFile = c.api, c.clusterCA
+		n.certs.hear("primary", n.certs.first())
+		if got, warnings := n.certs.alarms(nil)[0], n.status().Warnings; got.Raised != c.want || len(warnings) == 0 {
+			t.Errorf("%s: got %+v and %q, want a warning, and raised %v", name, got, warnings, c.want)
+		}
+	}
+}

@@ -24,6 +24,8 @@ type Certificate struct {
 	End  time.Time `json:"end"`
 	// HTTPSEnd is when the file stops working for the API port; zero: that port does not depend on it.
 	HTTPSEnd time.Time `json:"-"`
+	// AlarmEnd is End without the certificates that the file can do without.
+	AlarmEnd time.Time `json:"-"`
 }
 
 // certificates are those of this node, and why others cannot be read.
