@@ -68,6 +68,15 @@ func (n *Node) OwnTLS() (*tls.Config, error) {
 	return conf, nil
 }
 
+// MemberCertificates are the client certificates for another member's API port. check reports files that cannot be read.
+func (n *Node) MemberCertificates() []tls.Certificate {
+	pair, err := certfile.LoadKeyPair(n.ClusterTls.CertFile, n.ClusterTls.KeyFile)
+	if err != nil || !n.Tls.RequireClientCert {
+		return nil
+	}
+	return []tls.Certificate{pair}
+}
+
 // OwnTransport connects to this machine's own node. It ignores
 // a certificate that cannot be read, since check reports that.
 func (n *Node) OwnTransport() *http.Transport {

@@ -52,7 +52,7 @@ func (c *Controller) othersAnswer(ctx context.Context) error {
 	for _, m := range c.others() {
 		refuses := make(chan bool, 1)
 		go func() {
-			refuses <- c.Visit(ctx, "https://"+m.ClusterAddress, nil).Answers
+			refuses <- c.visit(ctx, "https://"+m.ClusterAddress, nil, nil).Answers // a certificate would prevent the refusal
 		}()
 		page := c.Visit(ctx, m.Url+"/healthz", nil)
 		switch refused := <-refuses; {
@@ -87,6 +87,10 @@ type Reply struct {
 
 // Visit asks another node's API. Nothing secret is sent, so nothing has to be verified.
 func (c *Controller) Visit(ctx context.Context, url string, header http.Header) Reply {
+	return c.visit(ctx, url, header, c.cfg.Node.MemberCertificates())
+}
+
+func (c *Controller) visit(ctx context.Context, url string, header http.Header, own []tls.Certificate) Reply {
 	ctx, cancel := context.WithTimeout(ctx, visitTime)
 	defer cancel()
 	dial := c.cfg.Dial
@@ -97,7 +101,7 @@ func (c *Controller) Visit(ctx context.Context, url string, header http.Header) 
 		// The transport's own context outlives the request, which would leave a connection attempt to a lost machine behind each time.
 		DialContext:       func(_ context.Context, network, addr string) (net.Conn, error) { return dial(ctx, network, addr) },
 		DisableKeepAlives: true, ResponseHeaderTimeout: visitTime, TLSHandshakeTimeout: visitTime,
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12},
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12, Certificates: own},
 	}
 	client := http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)

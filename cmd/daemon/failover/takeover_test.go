@@ -1,16 +1,58 @@
 package failover
 
 import (
+	"crypto/tls"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
+
+	"scomconnector/cluster"
+	"scomconnector/cmd/settings"
+	"scomconnector/publisher/publishertest"
 )
 
 // While HTTPS is turned on node by node, a pair must not take the partner for dead.
 func TestANodeThatStillServesHTTPAnswers(t *testing.T) {
 	partner := httptest.NewServer(http.NotFoundHandler())
 	defer partner.Close()
-	if reply := new(Controller).Visit(t.Context(), "https://"+partner.Listener.Addr().String(), nil); !reply.Answers {
+	c := &Controller{cfg: Config{Node: &settings.Node{}}}
+	if reply := c.Visit(t.Context(), "https://"+partner.Listener.Addr().String(), nil); !reply.Answers {
 		t.Errorf("got %+v, want an answer", reply)
+	}
+}
+
+func TestALeaderThatRequiresClientCertificatesIsFound(t *testing.T) {
+	cert, err := publishertest.SelfSigned(publishertest.Leaf{Client: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "cluster.pem")
+	if err := os.WriteFile(file, slices.Concat(cert.CertPEM, cert.KeyPEM), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	partner := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	partner.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
+	partner.StartTLS()
+	defer partner.Close()
+	node := &settings.Node{NodeID: "secondary", Members: []cluster.Member{{NodeID: "primary", Url: partner.URL}}}
+	node.Tls.RequireClientCert, node.ClusterTls.CertFile, node.ClusterTls.KeyFile = true, file, file
+	c := &Controller{cfg: Config{Node: node}}
+	if got := c.LeadingElsewhere(t.Context()); got != "primary" {
+		t.Errorf("got %q, want primary", got)
+	}
+
+	// A cluster port speaks no HTTP, so only its refusal shows that the node runs.
+	port := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	port.TLS = partner.TLS
+	port.StartTLS()
+	defer port.Close()
+	partner.Close()
+	node.Members[0].ClusterAddress = port.Listener.Addr().String()
+	if err := c.othersAnswer(t.Context()); err == nil || !strings.Contains(err.Error(), "refuses") {
+		t.Errorf("with only the cluster port: got %v, want its refusal", err)
 	}
 }

@@ -107,7 +107,7 @@ func (b *Bundle) addStatuses(ctx context.Context, node *settings.Node, own *clie
 		default:
 			c := client.New(m.Url, token)
 			// This machine may not know the CA of the other's page. That matters only if a token is sent.
-			c.Trust(&tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pageCAs(node), InsecureSkipVerify: token == ""})
+			c.Trust(&tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pageCAs(node), InsecureSkipVerify: token == "", Certificates: node.MemberCertificates()})
 			wg.Go(func() { all[i], faults[i] = c.Status(ctx) })
 		}
 	}

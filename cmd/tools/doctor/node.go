@@ -206,7 +206,8 @@ func (p *part) page(ctx context.Context, m cluster.Member) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, step)
 	defer cancel()
-	tr := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pageCAs(p.exam.node)}}
+	conf := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pageCAs(p.exam.node), Certificates: p.exam.node.MemberCertificates()}
+	tr := &http.Transport{DisableKeepAlives: true, TLSClientConfig: conf}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(m.Url, "/")+"/healthz", nil)
 	if err != nil {
 		p.add("page", finding{Fail, err.Error(), "correct its Url in Members"})
