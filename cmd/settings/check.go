@@ -82,6 +82,8 @@ type checker struct {
 	file    string
 	line    func(key string) int
 	dataDir string // empty: not known
+	// ofChange makes an expired certificate a warning: one destination's must not block a change such as that of SCOM's password.
+	ofChange bool
 }
 
 func (c *checker) fault(key, format string, args ...any) {
@@ -121,7 +123,7 @@ func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account
 		r.Node = n
 		active, unknown = n.InUse(ask)
 		text, _ := readFile(n.Path)
-		c := &checker{r, n.Path, linesOf(text, new(Node).table()), n.DataDir}
+		c := &checker{report: r, file: n.Path, line: linesOf(text, new(Node).table()), dataDir: n.DataDir}
 		c.node(n)
 		c.asService(account, active.Running, n.files())
 		if active.Running && active.NeedsRestart(n) {
@@ -157,7 +159,7 @@ func (r *Report) check(nodePath, clusterPath string, ask *client.Client, account
 	}
 	if len(faults) == 0 {
 		r.Cluster = s
-		c := &checker{r, tested.name, linesOf(s.Text, new(Cluster).table()), n.DataDir}
+		c := &checker{report: r, file: tested.name, line: linesOf(s.Text, new(Cluster).table()), dataDir: n.DataDir}
 		c.cluster(s)
 		c.sdk(n, s)
 		files := s.files()
@@ -181,7 +183,7 @@ func (c *Cluster) Examine(name string) Faults {
 }
 
 func (c *Cluster) examined(name string) (report Report) {
-	(&checker{&report, name, linesOf(c.Text, new(Cluster).table()), ""}).cluster(c)
+	(&checker{report: &report, file: name, line: linesOf(c.Text, new(Cluster).table()), ofChange: true}).cluster(c)
 	return report
 }
 

@@ -145,6 +145,8 @@ func (c *checker) expiry(key, path string, cert *x509.Certificate, soon time.Dur
 	c.report.Ends = append(c.report.Ends, End{key, path, cert.NotAfter.UTC(), time.Until(cert.NotAfter) < soon})
 	until := cert.NotAfter.UTC().Format(time.DateOnly)
 	switch left := time.Until(cert.NotAfter); {
+	case left < 0 && c.ofChange:
+		c.warn(key, "the certificate expired on %s", until)
 	case left < 0:
 		c.fault(key, "the certificate expired on %s%s", until, renewal(key))
 	case left < soon:

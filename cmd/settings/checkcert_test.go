@@ -60,3 +60,20 @@ func TestCheckWarnsOfTheHTTPSFilesWhenTheStatusDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestAnExpiredClientCertificateFailsCheckAndBlocksNoChange(t *testing.T) {
+	b := newBench(t)
+	before, _ := b.check()
+	certificates(t, b.dir, "primary", time.Hour, time.Now().Add(-time.Hour))
+	b.clusterKeys(`"MoogUrl"`, `"ClientCertFile": "cluster.crt", "ClientKeyFile": "cluster.key", "MoogUrl"`)
+	r, out := b.check()
+	if r.OK() || !strings.Contains(out, "expired") {
+		t.Fatalf("check: got\n%s", out)
+	}
+	if got := r.Cluster.Examine("f"); len(got) > 0 {
+		t.Errorf("a change is refused: %v", got)
+	}
+	if got := r.Cluster.NewWarnings(before.Cluster); len(got) != 1 || !strings.Contains(got[0], "expired") {
+		t.Errorf("the change that adds the file: got %q, want a warning", got)
+	}
+}
