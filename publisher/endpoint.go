@@ -186,9 +186,13 @@ func (ep *endpoint) read(w *watch, res *http.Response) (out outcome, again bool)
 		return out, false
 	}
 	out, again = ep.judge(res, body)
-	if out.class != accepted && out.page && netfault.RefusesStranger(out.status) && ep.trust.lacks() {
-		out.text = "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
-		out.why = ep.cause(alert.CauseLAMMayWant)
+	if out.class != accepted && out.page && netfault.RefusesStranger(out.status) {
+		rejects := "asks for a TLS client certificate, and then rejects the request (HTTP " + statusText(out.status) + ")"
+		if ep.trust.lacks() {
+			out.text, out.why = rejects, ep.cause(alert.CauseLAMMayWant)
+		} else if err := ep.trust.expired(); err != nil {
+			out.text, out.why = rejects+"; "+err.Error(), ep.cause(alert.CauseLAMWants)
+		}
 	}
 	if out.class != accepted {
 		out.answer = quote(body, out.page, out.status, ep.secrets())

@@ -2,6 +2,8 @@ package publisher_test
 
 import (
 	"crypto/tls"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -278,5 +280,33 @@ func TestTwoLAMsOfOneNameAreToldApart(t *testing.T) {
 	s := destination(t, cfg).Status()
 	if s[0].Name != "moog" || s[1].Name != "moog (2)" {
 		t.Errorf("got %q and %q", s[0].Name, s[1].Name)
+	}
+}
+
+// nginx completes the handshake with an expired client certificate, and refuses each request with a page.
+func TestAnExpiredClientCertificateIsNamedIfTheServerAsksForOne(t *testing.T) {
+	own := must(publishertest.SelfSigned(publishertest.Leaf{}))
+	expired := must(publishertest.SelfSigned(publishertest.Leaf{Client: true, NotAfter: time.Now().Add(-time.Minute)}))
+	caFile, certFile := filepath.Join(t.TempDir(), "ca.crt"), filepath.Join(t.TempDir(), "client.pem")
+	write(t, caFile, own.CertPEM)
+	write(t, certFile, append(expired.CertPEM, expired.KeyPEM...))
+	for auth, want := range map[tls.ClientAuthType]bool{tls.RequestClientCert: true, tls.NoClientCert: false} {
+		nginx := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusBadRequest)
+			w.Write([]byte("<html><body>Bad request</body></html>"))
+		}))
+		nginx.TLS = server(own)
+		nginx.TLS.ClientAuth = auth
+		nginx.StartTLS()
+		t.Cleanup(nginx.Close)
+		cfg := to(lam(t, publishertest.Options{}))
+		cfg.LAMs[0] = publisher.LAM{Name: "lam", URL: nginx.URL, PublicKeyFile: caFile, ClientCertFile: certFile, ClientKeyFile: certFile}
+		if err := publisher.Reach(t.Context(), cfg); (err != nil) != want {
+			t.Errorf("%v: a standby got %v, want an error: %v", auth, err, want)
+		}
+		got := destination(t, cfg).Publish(t.Context(), events(1), noOptions)
+		if got.Err == nil || strings.Contains(got.Err.Error(), "expired on") != want {
+			t.Errorf("%v: got %v, want the expiry named: %v", auth, got.Err, want)
+		}
 	}
 }

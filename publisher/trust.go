@@ -134,6 +134,17 @@ func (t *trust) config(host string) *tls.Config {
 // lacks reports whether the server has asked for a client certificate, and the settings name none.
 func (t *trust) lacks() bool { return t.certFile == "" && t.asked.Load() }
 
+// expired is an error if the server has asked for a client certificate, and ours has expired. Requests are still sent, because some
+// servers ignore the dates.
+func (t *trust) expired() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.client == nil || !t.asked.Load() || time.Now().Before(t.client.Leaf.NotAfter) {
+		return nil
+	}
+	return &fileError{fmt.Errorf("ClientCertFile %s expired on %s", t.certFile, t.client.Leaf.NotAfter.UTC().Format(time.DateOnly))}
+}
+
 var errNotPinned = errors.New("the server's certificate is not the one in the settings")
 
 // verify returns no chains for a pinned certificate.
