@@ -108,7 +108,8 @@ func LoadCertificate(path string) (chain []*x509.Certificate, key *rsa.PrivateKe
 		}
 	}
 	err = cmp.Or(err, errors.New("it has no RSA key that belongs to a certificate in it"))
-	return nil, nil, fmt.Errorf("%s cannot be used: %w; it must be PEM with certificate and RSA key, or PFX without a password", path, err)
+	return nil, nil, fmt.Errorf("%s cannot be used: %w; it must be PEM with certificate and RSA key, "+
+		"or PFX without a password in the legacy format (openssl pkcs12 -legacy)", path, err)
 }
 
 // recorder keeps how the last request ended: the library's errors hold it as text only.
