@@ -243,6 +243,31 @@ func TestSyncBackTellsServiceNowsIdleCloseFromAResolvedIncident(t *testing.T) {
 	})
 }
 
+func TestSyncBackTellsAPersonsCloseOfAnOldAlertFromTheIdleClose(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		const day = 24 * time.Hour
+		idle, byPerson, byAdmin := v.incident(diskFull), v.incident(diskFull), v.incident(diskFull)
+		v.setConditions(publishertest.Conditions{ClockAhead: 3*day + 5*time.Hour})
+		v.now.Annotate(v.keyOf(idle), responder) // this restarts the timer
+		v.pass(time.Minute)
+
+		v.setConditions(publishertest.Conditions{ClockAhead: 10*day + 5*time.Hour})
+		v.resolve(byPerson)
+		v.now.CloseAlert(v.keyOf(byAdmin), "admin")
+		v.now.Configure(publishertest.NowSetup{JobUser: "scheduler"})
+		v.now.CloseIdle(7 * day)
+		v.scomShows(byPerson, scomtest.Closed)
+		v.warnsOf("2 alerts ended there", true)
+
+		v.stop("primary")
+		v.pass(day + 2*time.Hour) // the outbox forgets the skipped close
+		v.now.Annotate(v.keyOf(idle), responder)
+		v.start("primary")
+		v.scomShows(idle, 0)
+		v.warnsOf("idle", true)
+	})
+}
+
 func TestSyncBackNamesADroppedAlertUntilItIsSentAgain(t *testing.T) {
 	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
 		v.pager.Configure(publishertest.PagerSetup{APIKey: recipeSecrets["pagerduty-api-key"], NobodyOnCall: true})
