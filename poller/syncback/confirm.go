@@ -1,6 +1,7 @@
 package syncback
 
 import (
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -49,15 +50,21 @@ func (w *Worker) confirm(request string, id alert.ID) (ok bool, objection string
 	return false, ""
 }
 
-// want has an alert looked up before all others.
+// want has an alert looked up again before its request is written.
 func (w *Worker) want(id alert.ID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.wanted[id] = true
 }
 
-// urgent lists the wanted alerts.
-func (w *Worker) urgent() (alerts []*watched) {
+// urgent leaves out the retries of unhealthy closes. Those of a storm take minutes, and must not delay new actions or make the status amber.
+func (w *Worker) urgent() []*watched {
+	return slices.DeleteFunc(w.wantedAlerts(), func(a *watched) bool {
+		return a.request != nil && a.request.cause() == Unhealthy && !w.waiting[a.request]
+	})
+}
+
+func (w *Worker) wantedAlerts() (alerts []*watched) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id := range w.wanted {

@@ -86,6 +86,7 @@ func (w *Worker) poll(ctx context.Context) error {
 		w.readHint(ctx, r, hint)
 	}
 	w.lookUp(ctx, r, slices.DeleteFunc(slices.Clone(all), (*watched).isKnown), len(all))
+	w.lookUp(ctx, r, w.wantedAlerts(), len(all))
 	w.lookUp(ctx, r, slices.DeleteFunc(all, func(a *watched) bool { return !a.read.Before(r.began) }), spareLooks)
 	if w.account.missed >= maxMissed {
 		r.do(ctx, func() error { return w.lookUpShown(ctx) })

@@ -229,3 +229,27 @@ func TestAnotherToolsStormInOneOfOurServicesDelaysNothing(t *testing.T) {
 		v.staysOK(2 * time.Minute)
 	})
 }
+
+func TestRetriesOfAStormOfUnhealthyClosesAreNotAmber(t *testing.T) {
+	testmain.Long(t)
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		other := v.incident(diskFull)
+		storm := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{unhealthyDisk()}, 300))
+		v.pass(5 * time.Minute)
+		v.setConditions(publishertest.Conditions{ReadTime: 300 * time.Millisecond})
+		for _, id := range storm {
+			v.resolve(id)
+		}
+		v.pass(210 * time.Second) // each resolve is read once
+		v.resolve(other)
+		v.staysOK(30 * time.Second)
+		v.scomShows(other, scomtest.Closed)
+		for _, id := range storm {
+			if err := v.group.ResetMonitor(id); err != nil {
+				v.t.Fatal(err)
+			}
+		}
+		v.staysOK(8 * time.Minute)
+		v.warnsOf("ended there", false)
+	})
+}
