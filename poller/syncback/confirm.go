@@ -14,17 +14,18 @@ const confirmedFor = 30 * time.Second
 const withdrawn = "the destination no longer shows this close, or its SyncBack was removed"
 
 // Confirmed reports whether a close or an acknowledgement may be written now, or why it never may. With neither, ask again later.
-// It may be called at any time.
-func Confirmed(workers []*Worker, request string, id alert.ID) (ok bool, objection string) {
-	unknown := false
+// All workers are asked, since the destination in from may have been renamed. It may be called at any time.
+func Confirmed(workers []*Worker, request, from string, id alert.ID) (ok bool, objection string) {
+	unknown, withdrawnAtOrigin := false, false
 	for _, w := range workers {
 		ok, objection = w.confirm(request, id)
 		if ok || objection != "" && objection != withdrawn {
 			return ok, objection
 		}
 		unknown = unknown || objection == ""
+		withdrawnAtOrigin = withdrawnAtOrigin || objection == withdrawn && ComesFrom(from, w.cfg.Destination)
 	}
-	if unknown {
+	if unknown && !withdrawnAtOrigin {
 		return false, ""
 	}
 	return false, withdrawn

@@ -387,19 +387,42 @@ func TestSyncBackWarnsOfAReopeningThatNoPollHasSeen(t *testing.T) {
 	})
 }
 
+// addPager adds a second destination. The caller closes it.
+func (v *vendorSite) addPager(syncBack string) *publishertest.PagerDuty {
+	pager := publishertest.NewPagerDuty(routingKeyOf(0))
+	pager.Configure(publishertest.PagerSetup{APIKey: "shared"})
+	ln, err := v.net.Listen("team:80")
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	pager.Serve(ln)
+	v.change("primary", `"Destinations": [`, `"Destinations": [{"Name": "team", "Type": "pagerduty", "Url": "http://team:80",
+		"RoutingKey": "plain:`+routingKeyOf(0)+`", "ApiKey": "plain:shared", "SyncBack": `+syncBack+`},`)
+	v.pass(20 * time.Second)
+	return pager
+}
+
+func TestAnUnreadableDestinationDelaysNoCloseFromAnother(t *testing.T) {
+	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
+		pager := v.addPager(`["close", "acknowledge"]`)
+		defer pager.Close()
+		v.setConditions(publishertest.Conditions{ReadStatus: http.StatusForbidden})
+		id := v.incident(diskFull)
+		v.pass(30 * time.Second)
+		v.consoles[0].Set(scomtest.Faults{Down: true})
+		pager.Acknowledge(v.keyOf(id), responder)
+		v.pass(30 * time.Second)
+		pager.Resolve(v.keyOf(id), responder)
+		v.pass(30 * time.Second)
+		v.consoles[0].Heal()
+		v.scomShows(id, scomtest.Closed)
+	})
+}
+
 func TestAnAcknowledgementThatOvertakesAResolveDoesNotPreventTheClose(t *testing.T) {
 	withSyncBack(t, "servicenow", site{}, func(v *vendorSite) {
-		pager := publishertest.NewPagerDuty(routingKeyOf(0))
-		pager.Configure(publishertest.PagerSetup{APIKey: "shared"})
-		ln, err := v.net.Listen("team:80")
-		if err != nil {
-			v.t.Fatal(err)
-		}
-		pager.Serve(ln)
+		pager := v.addPager(`["close"]`)
 		defer pager.Close()
-		v.change("primary", `"Destinations": [`, `"Destinations": [{"Name": "team", "Type": "pagerduty", "Url": "http://team:80",
-			"RoutingKey": "plain:`+routingKeyOf(0)+`", "ApiKey": "plain:shared", "SyncBack": ["close"]},`)
-		v.pass(20 * time.Second)
 		for later, want := range map[time.Duration]int{10 * time.Second: scomtest.Closed, 2 * time.Minute: 249} {
 			id := v.incident(diskFull)
 			v.pass(30 * time.Second)
