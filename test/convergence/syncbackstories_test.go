@@ -311,3 +311,16 @@ func TestASecondAcknowledgementBetweenTwoPollsIsFollowed(t *testing.T) {
 		s.expectState(a, acknowledged)
 	})
 }
+
+func TestAPersonsCloseIsFollowedAfterTenDaysWithoutAnEvent(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
+		a := s.delivered()
+		s.pass(overdue)
+		to.account.usual.ClockAhead = 245 * time.Hour
+		to.account.SetConditions(to.account.usual)
+		to.account.instance.CloseAlert(to.key(a), responder)
+		s.noteDeed(deed{to: to, verb: toClose}, to.key(a))
+		s.pass(overdue)
+		s.expectState(a, scomtest.Closed)
+	})
+}
