@@ -213,6 +213,8 @@ func (o outcome) blame(who string) (what string, why alert.Cause) {
 		return "it is too large for " + who + " or for what is in front of it (" + said + ")", alert.CauseEventSize
 	case o.class == lost:
 		return who + " does not respond to it (" + o.text + ")", alert.CauseEventLost
+	case o.why == alert.CauseLAMWants.Elsewhere():
+		return who + " " + o.text, o.why
 	case o.page && o.status < 500:
 		return "a web firewall or proxy in front of " + who + " rejects it (" + said + ")", alert.CauseEventFirewall
 	case o.status >= 500:

@@ -308,5 +308,10 @@ func TestAnExpiredClientCertificateIsNamedIfTheServerAsksForOne(t *testing.T) {
 		if got.Err == nil || strings.Contains(got.Err.Error(), "expired on") != want {
 			t.Errorf("%v: got %v, want the expiry named: %v", auth, got.Err, want)
 		}
+		cfg.Kind = publisher.NewWebhook(publisher.Webhook{})
+		got = destination(t, cfg).Publish(t.Context(), events(1), noOptions)
+		if len(got.Refusals) != 1 || strings.Contains(got.Refusals[0].What, "expired on") != want {
+			t.Errorf("%v: a webhook got %+v, want the expiry named: %v", auth, got, want)
+		}
 	}
 }
