@@ -73,6 +73,9 @@ func (c *Custom) Text() string { return c.text + strings.Trim(c.raw, `"`) }
 // event is the alert's event without a mapping.
 func (n *Normaliser) event(a *alert.Alert) Event {
 	host, rule := hostOf(a)
+	if n.keys.byID { // any other key may contain the host, and must still close the alerts that release 0.4.0 has opened
+		host = HostOf(a)
+	}
 	e := Event{n: n, Alert: a, ID: a.ID, hostRule: rule, Severity: n.severity.of(a), AgentTime: unixSeconds(a.LastModified), tail: a.Description}
 	e.Text[Source] = host
 	e.Text[SourceID] = a.ObjectID

@@ -1,6 +1,8 @@
 package normalise
 
 import (
+	"cmp"
+	"strings"
 	"testing"
 
 	"scomconnector/poller/alert"
@@ -83,5 +85,35 @@ func TestHostLadder(t *testing.T) {
 		if host != c.host || rule != c.rule {
 			t.Errorf("%s: got %q by %s, want %q by %s", c.what, host, rule, c.host, c.rule)
 		}
+	}
+}
+
+func TestOnlyAnInstanceOfSQLServerIsCutFromAHost(t *testing.T) {
+	for name, cut := range map[string]string{
+		"sql01.contoso.de.MSSQLSERVER": "sql01.contoso.de", "SQL01.CONTOSO.COM.INST1": "SQL01.CONTOSO.COM", "db.corp.local.SQLPROD": "db.corp.local",
+		"SRV.CONTOSO.COM": "", "srv.contoso.LOCAL": "", "srv.contoso.com.AU": "", "srv.contoso.com.LOCAL": "", "srv.hq.ad.CORP1": "",
+		"srv.local.CORP1": "", "db.contoso.SQLLAB": "", "10.1.2.100": "",
+	} {
+		for _, a := range []*alert.Alert{{ObjectPath: name}, {ObjectPath: name + ";Sales"}, {ObjectName: name}} {
+			if got, want := MustCompile(t, Config{}).event(a).Text[Source], cmp.Or(cut, name); got != want {
+				t.Errorf("%s: got %s, want %s", name, got, want)
+			}
+		}
+	}
+}
+
+func TestFiltersAndSignaturesWithAnInstanceKeepWorking(t *testing.T) {
+	a := &alert.Alert{ObjectPath: "sql01.contoso.com.INST1"}
+	for filter, want := range map[string]bool{
+		"host endsWith '.contoso.com'": true, "host != 'sql01.contoso.com'": false,
+		"host endsWith '.inst1'": true, "host != 'sql01.contoso.com.INST1'": false,
+	} {
+		if got := MustCompile(t, Config{Filter: filter}).Wants(a); got != want {
+			t.Errorf("%s: got %t", filter, got)
+		}
+	}
+	event, err := MustCompile(t, Config{Mapping: map[string]string{"signature": "host"}}).Append(nil, a)
+	if !strings.Contains(string(event), `"signature":"sql01.contoso.com.INST1"`) {
+		t.Errorf("got %s, %v", event, err)
 	}
 }

@@ -144,8 +144,7 @@ func (n *Normaliser) verdicts(a *alert.Alert) answers {
 	if n.filter == nil && n.computers == nil {
 		return yes
 	}
-	host, _ := hostOf(a)
-	if n.computers != nil && !isOneOf(n.computers, a, host) {
+	if n.computers != nil && !isOneOf(n.computers, a) {
 		return no
 	}
 	if n.filter == nil {
@@ -153,7 +152,7 @@ func (n *Normaliser) verdicts(a *alert.Alert) answers {
 	}
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
-	r.load(a, host, n.cfg.ManagementGroup)
+	r.load(a, n.filterHost(a), n.cfg.ManagementGroup)
 	if a.Workflow == nil && n.undecided != nil {
 		return n.undecided(r)
 	}

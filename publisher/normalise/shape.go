@@ -162,10 +162,12 @@ func compileComputers(all []string) ([]computer, []error) {
 }
 
 // isOneOf reports whether the alert is about one of the computers.
-func isOneOf(all []computer, a *alert.Alert, host string) bool {
+func isOneOf(all []computer, a *alert.Alert) bool {
+	host, _ := hostOf(a)
+	server, _ := cutInstance(a)
 	short, _, _ := strings.Cut(host, ".")
 	for _, c := range all {
-		if c.name.MatchString(host) || c.name.MatchString(a.PrincipalName) && a.PrincipalName != "" {
+		if c.name.MatchString(host) || server != host && c.name.MatchString(server) || c.name.MatchString(a.PrincipalName) && a.PrincipalName != "" {
 			return true
 		}
 		if c.short && (c.name.MatchString(short) || a.NetbiosComputer != "" && c.name.MatchString(a.NetbiosComputer)) {

@@ -37,12 +37,6 @@ type False struct {
 // Value is a field of an alert as the Filter sees it.
 type Value struct{ Field, Is string }
 
-// HostOf is the host that an alert is about, as the Filter sees it.
-func HostOf(a *alert.Alert) string {
-	host, _ := hostOf(a)
-	return host
-}
-
 // PartComputers is the Part of a False for an alert of a host that Computers does not list. It is kept in records.
 const PartComputers = "Computers"
 
@@ -51,10 +45,9 @@ func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 	n.cut.Do(func() { n.parts = n.language.partsOf(n.cfg.Filter) })
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
-	host, _ := hostOf(a)
-	r.load(a, host, n.cfg.ManagementGroup)
+	r.load(a, n.filterHost(a), n.cfg.ManagementGroup)
 	var all []False
-	if n.computers != nil && !isOneOf(n.computers, a, host) {
+	if n.computers != nil && !isOneOf(n.computers, a) {
 		all = append(all, False{Part: PartComputers})
 	}
 	for _, p := range n.parts {
