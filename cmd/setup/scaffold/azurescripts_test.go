@@ -244,3 +244,27 @@ func TestSetupGivesUpOnATableThatIsNeverReady(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
+
+func TestARenewalChangesOnlyTheSecret(t *testing.T) {
+	testmain.Long(t)
+	s := newSite(t)
+	dir := s.scripts(workspace)
+	s.setUp(dir)
+	s.change(func(t *aztest.Tenant) {
+		for _, r := range t.Resources {
+			r["properties"].(object)["retentionInDays"] = 730
+		}
+	})
+	if out, code := s.run(dir, "setup.sh", ""); code != 0 || !strings.Contains(out, "scomconnector secret set") {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+	s.change(func(t *aztest.Tenant) { t.Fails = "get --url " + workspace + "/tables/" })
+	if out, code := s.run(dir, "setup.sh", ""); code != 1 {
+		t.Errorf("when a table cannot be read: exit code %d:\n%s", code, out)
+	}
+	for id, r := range s.tenant().Resources {
+		if r["properties"].(object)["retentionInDays"] == nil {
+			t.Errorf("%s was replaced", id)
+		}
+	}
+}
