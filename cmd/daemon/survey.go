@@ -107,6 +107,11 @@ func (s *survey) serve(ctx context.Context, _ rpc.None) (surveyAnswer, error) {
 	for _, e := range own.ExpiringClientCertificates(cfg) {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s %s of %s is valid only until %s: renew it", e.Key, e.Path, own.NodeID, e.At.Format(time.DateOnly)))
 	}
+	if cfg != nil {
+		for _, conflict := range cfg.PasswordConflicts() {
+			a.Warnings = append(a.Warnings, fmt.Sprintf("on %s, %s", own.NodeID, conflict))
+		}
+	}
 	if pki.Replacing(own.ClusterTls.CaFile) {
 		a.Warnings = append(a.Warnings, fmt.Sprintf("%s trusts more than one CA, so the old certificates are still valid: "+
 			"once all nodes have new ones, remove the old CA from %s", own.NodeID, own.ClusterTls.CaFile))

@@ -60,7 +60,7 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 	}
 	text := settings.WithSecrets([]byte(current.Text), places)
 	if n.warnOfText(t, text) { // the person may have pasted another secret
-		if err := n.agreed(t, "Send it there?"); err != nil {
+		if err := n.agreed(t, "Change it anyway?"); err != nil {
 			return err
 		}
 	}

@@ -291,6 +291,9 @@ func (c *checker) cluster(s *Cluster) {
 			c.certificate(fmt.Sprintf("MoogServers[%d].MoogPublicKey", i), m.MoogPublicKey, "LAM's")
 		}
 	}
+	for _, conflict := range s.PasswordConflicts() {
+		c.warn("", "%s", conflict)
+	}
 	c.clientPairs(s)
 	for i, d := range s.Destinations {
 		path := fmt.Sprintf("Destinations[%d]", i)

@@ -49,13 +49,18 @@ func (s *ScomServer) ownerOf(key string) secretOwner {
 		return ofProxy(s.ProxyUrl, s.Url)
 	}
 	o := sentTo(s.ProxyUrl, s.Url)
-	if name, domain, is := strings.Cut(s.UserId, "@"); is {
-		return o.as(domain + `\` + name)
-	}
 	if strings.HasPrefix(s.Account(), `.\`) {
 		return o.as(s.Account(), hostOf(s.Url))
 	}
-	return o.as(s.Account(), "the management group")
+	return o.as(domainFirst(s.Account()), "the management group")
+}
+
+// domainFirst turns user@domain into domain\user.
+func domainFirst(user string) string {
+	if name, domain, is := strings.Cut(user, "@"); is {
+		return domain + `\` + name
+	}
+	return user
 }
 
 func (m *MoogServer) ownerOf(key string) secretOwner {
@@ -177,4 +182,47 @@ func (p SecretPlace) sameKey(other SecretPlace) bool {
 func (p SecretPlace) sameOwner(from SecretPlace) bool {
 	a, b := p.owner, from.owner
 	return p.sameKey(from) && slices.EqualFunc(a.addresses, b.addresses, sameAddress) && (a.account() == b.account() || a.sameAccount(b))
+}
+
+// Logon is a secret that holds the password of an account.
+type Logon struct {
+	Key, ProxyUser string // ProxyUser is set for a ProxyUrl
+	owner          secretOwner
+	password       Secret
+}
+
+// PasswordConflicts are the pairs of secrets in which one account has different passwords, if at least one of them is a ProxyUrl.
+// secret set cannot change these together, since only a node can read the account in a ProxyUrl.
+func (c *Cluster) PasswordConflicts() (all []PasswordConflict) {
+	if !slices.ContainsFunc(c.secrets, func(r Ref) bool { return strings.HasSuffix(r.Key, ".ProxyUrl") }) {
+		return nil // without decrypting every secret
+	}
+	var earlier []Logon
+	for _, r := range c.secrets {
+		text, err := r.Secret.Resolve()
+		if err != nil || c.ignores(r.Secret) {
+			continue
+		}
+		l := Logon{Key: r.Key, owner: c.ownerOf(r.Key), password: asSecret(text)}
+		if proxy := parseProxy(text); proxy != nil && strings.HasSuffix(r.Key, ".ProxyUrl") {
+			password, _ := proxy.User.Password()
+			l.ProxyUser, l.password = proxy.User.Username(), asSecret(password)
+			l.owner = l.owner.as(domainFirst(l.ProxyUser), proxy.Host)
+		}
+		for _, other := range earlier {
+			if (l.ProxyUser != "" || other.ProxyUser != "") && l.owner.sameAccount(other.owner) && !l.password.sameAs(other.password) {
+				all = append(all, PasswordConflict{other, l})
+			}
+		}
+		earlier = append(earlier, l)
+	}
+	return all
+}
+
+// PasswordConflict is two logons of which one must fail.
+type PasswordConflict struct{ A, B Logon }
+
+// String is the warning.
+func (p PasswordConflict) String() string {
+	return p.A.Key + " and " + p.B.Key + " have different passwords for one account, which can lock it: run scomconnector secret set for the outdated key"
 }

@@ -148,3 +148,18 @@ func TestAListThatIsGivenTwiceIsLeftToTheParser(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestAnOutdatedPasswordInAProxyUrlIsNamed(t *testing.T) {
+	for address, want := range map[string]string{
+		`c\\SVC:s3cret@other`: "ScomServers[0].Password", "svc@c.example:s3cret@other": "ScomServers[0].Password", "web:s3cret@proxy": "ScomServers[0].ProxyUrl",
+		`C\\svc:n%65w@proxy`: "", `D\\svc:s3cret@proxy`: "", "web:s3cret@other": "", "web:word@proxy": "", "proxy": "",
+	} {
+		c, faults := ParseCluster("f", []byte(`{
+			"ScomServers": [{"ScomAddressHost": "s", "UserId": "C\\svc", "Password": "plain:new", "ProxyUrl": "plain:http://web:word@proxy"}],
+			"Destinations": [{"Name": "d", "Type": "webhook", "Url": "https://hook", "ProxyUrl": "plain:http://`+address+`"}]}`), Options{})
+		got := strings.Join(c.NewWarnings(new(Cluster)), "\n")
+		if len(faults) > 0 || !strings.Contains(got, want) || strings.Contains(got, "Destinations[0].ProxyUrl") != (want != "") || strings.Contains(got, "s3cret") {
+			t.Errorf("%s: got %q and %v, want %q", address, got, faults, want)
+		}
+	}
+}
