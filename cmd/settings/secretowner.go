@@ -226,3 +226,9 @@ type PasswordConflict struct{ A, B Logon }
 func (p PasswordConflict) String() string {
 	return p.A.Key + " and " + p.B.Key + " have different passwords for one account, which can lock it: run scomconnector secret set for the outdated key"
 }
+
+// TwoPasswords reports whether a proxy's user has a PasswordConflict in the settings in use.
+func (s *Current) TwoPasswords(user string) bool {
+	c, err := s.Now()
+	return err == nil && slices.ContainsFunc(c.PasswordConflicts(), func(p PasswordConflict) bool { return p.A.ProxyUser == user || p.B.ProxyUser == user })
+}

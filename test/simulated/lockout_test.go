@@ -76,6 +76,22 @@ func TestARejectedProxyPasswordIsPaused(t *testing.T) {
 	}
 }
 
+func TestAForgottenProxyPasswordDoesNotLockTheAccount(t *testing.T) {
+	r := printedRecipe(t, "pagerduty")
+	r["ProxyUrl"], r["HoldSeconds"] = "plain:http://svc:outdated@proxy:8080", 0
+	withRecipe(t, r, site{server: `, "ProxyUrl": "plain:http://svc:current@proxy:8080"`}, func(v *vendorSite) {
+		proxy := v.serveProxy(&publishertest.Proxy{User: "svc", Password: "current"})
+		v.pass(time.Minute)
+		if got := v.status("primary").Warnings; !strings.Contains(fmt.Sprint(got), "different passwords") {
+			v.t.Errorf("got the warnings %q", got)
+		}
+		v.group.Raise(diskFull)
+		if v.pass(37 * time.Minute); proxy.Refused() != 4 {
+			v.t.Errorf("got %d rejections, want 4", proxy.Refused())
+		}
+	})
+}
+
 func TestARejectedPasswordOfAConsolesProxyIsPaused(t *testing.T) {
 	inWorld(t, site{settings: quick, server: `, "ProxyUrl": "plain:http://svc:outdated@proxy:8080"`}, func(w *world) {
 		proxy := w.serveProxy(&publishertest.Proxy{User: "svc", Password: "current"})

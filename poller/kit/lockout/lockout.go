@@ -17,7 +17,10 @@ import (
 
 const (
 	mostRejections = 3
-	pause          = 5 * time.Minute
+	// pause is short, since a server may reject the right password for a while, and nobody is paged meanwhile.
+	pause = 5 * time.Minute
+	// longPause outlasts the half hour in which most directories count failed logons. Many lock an account at the fifth.
+	longPause = 35 * time.Minute
 	// giveWay lets the uses of an account take turns after a pause, so that one that always fails cannot keep the others paused.
 	giveWay = 20 * time.Second
 	// patience is how long a request waits for the result of another one. It is below the time allowed for a connection.
@@ -30,6 +33,9 @@ const (
 type Guard struct {
 	// Once stops all uses of an account at its first rejection. It is for a command, whose failures add to those of the nodes.
 	Once bool
+	// TwoPasswords reports whether the settings have different passwords for a proxy's user. One that is still rejected after a pause
+	// is then outdated, and gets longPause. It may be nil.
+	TwoPasswords func(user string) bool
 
 	mu      sync.Mutex // guards what follows, and the records
 	records map[use]*record
@@ -116,6 +122,9 @@ func (g *Guard) paused(u use) *Paused {
 	}
 	if own.count > 0 && atProxy > 1 { // to the uses that were not rejected themselves
 		wait += giveWay
+	}
+	if err != nil && count > mostRejections && g.TwoPasswords != nil && g.TwoPasswords(u.user) {
+		wait += longPause - pause
 	}
 	if own.count == 0 && atProxy < 2 || count < mostRejections || own.ordered || time.Since(last) >= wait {
 		return nil
