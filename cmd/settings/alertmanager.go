@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"reflect"
 	"slices"
 
 	"scomconnector/publisher"
@@ -27,5 +28,15 @@ func alertmanagerType() destinationType {
 			headers, err := resolved("header", e.Headers)
 			return alertmanager.Kind{Headers: headers}, err
 		},
+	}
+}
+
+// checkOwnAlertmanager only warns, since the entries' Filters may never overlap. Headers or a user may select separate tenants.
+func (e *DestinationEntry) checkOwnAlertmanager(r *reader, path string, earlier []DestinationEntry) {
+	for _, o := range earlier {
+		sameTenant := e.Username == o.Username && reflect.DeepEqual(e.Headers, o.Headers)
+		if e.Type == TypeAlertmanager && o.Type == e.Type && sameAddress(e.Url, o.Url) && sameTenant {
+			r.warn(path+".Url", "is also that of destination %s: if both select an alert, each resolves the other's copy. Use one entry", o.Name)
+		}
 	}
 }

@@ -36,6 +36,7 @@ func (c *Cluster) checkEntries(r *reader) {
 		case e.Type != TypeLAM:
 			e.checkAddress(r, path)
 			c.checkSyncBack(r, path, e)
+			e.checkOwnAlertmanager(r, path, c.Destinations[:i])
 		case !known && len(e.ownKeys(r, path)) > 0:
 			r.fault(path+".Type", strings.Join(TypeNames()[1:], ", "), "is missing")
 		case !has:

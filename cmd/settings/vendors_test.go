@@ -83,3 +83,12 @@ func TestCheckExplainsAChatsAddressOfTheWrongKind(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoEntriesForOneAlertmanagerLoadWithAWarning(t *testing.T) {
+	for second, want := range map[string]int{`"https://AM/"`: 1, `"https://am2"`: 0, `"https://am", "Headers": {"X-Scope-OrgID": "plain:dba"}`: 0} {
+		entries := `{"Name": "a", "Type": "alertmanager", "Url": "https://am"}, {"Name": "b", "Type": "alertmanager", "Url": ` + second + "}"
+		if cfg, faults := ParseCluster("f", []byte(someDestinations(entries)), Options{}); len(faults) > 0 || len(cfg.Warnings.others()) != want {
+			t.Errorf("%s: got %v and %v, want no fault and %d warnings", second, faults, cfg.Warnings, want)
+		}
+	}
+}
