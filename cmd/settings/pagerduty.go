@@ -3,6 +3,7 @@ package settings
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"scomconnector/poller/syncback"
@@ -24,6 +25,9 @@ func pagerDutyType() destinationType {
 		},
 		check: func(e *DestinationEntry, r *reader, path string) {
 			e.required(r, path, "RoutingKey", AcceptedSecret, !e.RoutingKey.IsZero())
+			if strings.Contains(e.Url, "/integration/") && slices.ContainsFunc(strings.Split(e.Url, "/"), routingKey.MatchString) {
+				r.useless(path+".Url", "an address that ends with /v2/enqueue", "has the key in its path, and would be shown on the pages and in the log")
+			}
 			if len(e.SyncBack) > 0 && e.ApiKey.IsZero() && !r.faulted(path+".ApiKey") {
 				r.fault(path+".ApiKey", AcceptedSecret, "is missing: SyncBack needs a read-only key of PagerDuty's REST API. Name the key here; or, for a "+
 					`destination that is in use, run scomconnector secret set "Destinations[%s].ApiKey", then add SyncBack in a new config edit`, e.Name)

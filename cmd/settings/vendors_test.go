@@ -92,3 +92,11 @@ func TestTwoEntriesForOneAlertmanagerLoadWithAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestPagerDutysIntegrationURLIsRefusedButStillLoads(t *testing.T) {
+	entry := `{"Name": "d", "Type": "pagerduty", "RoutingKey": "env:KEY", "Url": "https://pd/integration/` + aRoutingKey + `/enqueue"}`
+	cfg, faults := ParseCluster("f", []byte(someDestinations(entry)), Options{})
+	if got := cfg.Useless(); len(faults) > 0 || len(got) != 1 || strings.Contains(fmt.Sprint(got), "s3cret") {
+		t.Errorf("got %v and %v, want no fault and one useless value", faults, got)
+	}
+}
