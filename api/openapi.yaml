@@ -1579,6 +1579,10 @@ components:
           description: One for each existing secret that goes to another host or proxy, and one if the text is shortened
           items:
             type: string
+        moves:
+          type: array
+          items:
+            $ref: "#/components/schemas/Move"
         notes:
           type: array
           description: One for each destination that is new, continues another one, or is removed

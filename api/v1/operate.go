@@ -40,6 +40,7 @@ type SettingsPreview struct {
 	Warnings []string `json:"warnings"`
 	// Notes say which destinations are new, continue another one, or are removed.
 	Notes []string `json:"notes,omitempty"`
+	Moves []Move   `json:"moves,omitempty"`
 }
 
 // SettingsTested answers POST /api/v1/config/test.

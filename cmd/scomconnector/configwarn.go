@@ -18,13 +18,13 @@ func (n *node) refuseWitness() error {
 	return nil
 }
 
-// warnOfText prints the node's warnings about a text of the settings, and reports whether there are any.
-func (n *node) warnOfText(t terminal, text []byte) bool {
+// warnOfText prints the node's warnings about a text of the settings, and returns its preview.
+func (n *node) warnOfText(t terminal, text []byte) v1.SettingsPreview {
 	preview, _ := n.PreviewSettings(context.Background(), text, 0) // earlier releases have none, and the command's own request reports other errors
 	for _, w := range preview.Warnings {
 		fmt.Fprintln(t.err, "warning:", v1.OneLine(w))
 	}
-	return len(preview.Warnings) > 0
+	return preview
 }
 
 // warnOnce prints the warnings that the preview has not printed already.

@@ -59,7 +59,11 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 		places[i].Reference, result.Keys = sealed, append(result.Keys, p.Key)
 	}
 	text := settings.WithSecrets([]byte(current.Text), places)
-	if n.warnOfText(t, text) { // the person may have pasted another secret
+	preview := n.warnOfText(t, text)
+	if !n.json {
+		printMoves(t.out, preview.Moves)
+	}
+	if len(preview.Warnings)+len(preview.Moves) > 0 { // the person may have pasted another secret
 		if err := n.agreed(t, "Change it anyway?"); err != nil {
 			return err
 		}
@@ -74,7 +78,7 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 	for _, warning := range diff.Notes {
 		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
 	}
-	if !n.json {
+	if !n.json && len(preview.Moves) == 0 { // the preview of an earlier release has none
 		printMoves(t.out, result.Moves)
 	}
 	return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret.", result.Version))

@@ -83,6 +83,7 @@ func TestTheCommandsSayWhatStaysAtAnOldAddress(t *testing.T) {
 
 	prints(pr, "", "secret keygen --node node.json")
 	prints(pr, "/one", "secret set Destinations[hook].UrlSecret --yes --node node.json", "is in use", "!send --open")
+	prints(pr, "https://127.0.0.1:1/refused", "secret set Destinations[hook].UrlSecret --yes --node node.json", stay, "!with the new secret")
 	prints(pr, "/two", "secret set Destinations[hook].UrlSecret --yes --node node.json", stay, "send --open --destination hook")
 	prints(pr, "", "send --node node.json", "one of ID, --open and --ended")
 

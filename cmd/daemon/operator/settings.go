@@ -72,7 +72,7 @@ func (s Settings) Preview(ctx context.Context, c api.Change) (v1.SettingsPreview
 	for _, r := range next.NewReceivers(kept...) {
 		warnings = append(warnings, r.String())
 	}
-	return v1.SettingsPreview{Warnings: warnings, Notes: s.notes(ctx, text)}, nil
+	return v1.SettingsPreview{Warnings: warnings, Notes: s.notes(ctx, text), Moves: s.moves(ctx, text)}, nil
 }
 
 // parse reads as much of a text as it can: faults hide neither addresses nor secrets.
@@ -151,7 +151,6 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 	if err != nil {
 		return api.Applied{}, err
 	}
-	moves := s.moves(ctx, text)
 	res, err := s.Propose(ctx, state.SetConfig{Expect: c.Expect, Text: text, Author: c.Author, At: time.Now().UTC()})
 	if errors.Is(res.Err, state.ErrStale) { // this node did not know yet
 		s.awaitVersion(ctx, res.Version) // so that the client can start again at once
@@ -161,7 +160,7 @@ func (s Settings) Apply(ctx context.Context, c api.Change) (api.Applied, error) 
 		return api.Applied{}, err
 	}
 	s.awaitVersion(ctx, res.Version)
-	return api.Applied{Version: res.Version, Changed: changedKeys(current.Text, text), Unchecked: unchecked, Moves: moves, Warnings: preview.Warnings}, nil
+	return api.Applied{Version: res.Version, Changed: changedKeys(current.Text, text), Unchecked: unchecked, Moves: preview.Moves, Warnings: preview.Warnings}, nil
 }
 
 func stale(current, expected uint64) error {
