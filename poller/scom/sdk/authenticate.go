@@ -28,7 +28,8 @@ func (g *Gateway) authenticate(w http.ResponseWriter, r *request) {
 		return
 	case c.own && !g.cfg.OwnAccount:
 		// Not in words about the account: the client would leave it alone for a while.
-		refuse(w, http.StatusUnsupportedMediaType, `This gateway needs the account itself, not a Windows handshake: set "Auth" of this server to network.`)
+		refuse(w, http.StatusUnsupportedMediaType,
+			`This gateway needs the account itself, not a Windows handshake: set "Auth" of this server to network, without WinAuthOverride.`)
 		return
 	}
 	c.events = r.Header.Get(rest.HeaderEvents) != ""
