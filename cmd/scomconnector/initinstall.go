@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -71,10 +72,11 @@ func installFirst(t terminal, s *setup, o scaffold.Options, passwordFile string)
 	return finishFirst(t, s, first, node, o)
 }
 
-// chooseDraft continues with the files of an unfinished run, unless the flags say something else.
+// chooseDraft continues with the files of an unfinished run, unless the flags or the imported file say something else.
 func chooseDraft(s *setup, first *install.First, o scaffold.Options) error {
-	flags := describing(o)
-	if first.Draft != nil && (flags == first.Flags || flags == describing(scaffold.Options{})) && !startsOver(s, first, o) {
+	flags, sum := describing(o), importSum(o.Import, s.Dir)
+	edited := sum != "" && first.ImportSum != "" && sum != first.ImportSum
+	if first.Draft != nil && !edited && (flags == first.Flags || flags == describing(scaffold.Options{})) && !startsOver(s, first, o) {
 		s.Tell("Continuing the unfinished installation in %s.", s.Dir)
 		return nil
 	}
@@ -99,7 +101,18 @@ func chooseDraft(s *setup, first *install.First, o scaffold.Options) error {
 	for _, note := range draft.Notes {
 		s.Tell("%s", note)
 	}
-	return first.Start(flags, draft)
+	return first.Start(flags, sum, draft)
+}
+
+// importSum is empty if the file cannot be read, or has been replaced by the settings that init wrote into dir.
+func importSum(file, dir string) string {
+	text, err := settings.ReadBounded(file, settings.MaxFileBytes)
+	imported, _ := os.Stat(file)
+	written, _ := os.Stat(filepath.Join(dir, settings.ClusterFileName))
+	if err != nil || os.SameFile(imported, written) {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(text))
 }
 
 // describing are the flags that the settings are made from, in a form that can be compared.

@@ -351,6 +351,11 @@ func TestAnImportHasNoCallbackTokenAndWaitsForTheCutOver(t *testing.T) {
 	s.Edit(s.Path("old.json"), "CONTOSO-SCOM01", s.scom, `"Domain": ""`, `"Domain": "CONTOSO"`, "svc-alerts", "svc-moogsoft",
 		"https://moog.example.com/events/scom_lam_contoso", s.lam, `C:\\moogsoft.crt`, "", `"IsSslEnabled": true`, `"IsSslEnabled": false`)
 	args := s.initArgs("a", "--import", "old.json", "--secondary", s.host(1), "--name", "emea", "--answer", "ScomServers[0].CaFile="+s.scomCA)
+	noConsole := freeport.Take(t)
+	s.Edit(s.Path("old.json"), s.scom, noConsole)
+	s.run(1, "simulated", args, noConsole)
+	s.run(1, "simulated", args, "Continuing")
+	s.Edit(s.Path("old.json"), noConsole, s.scom)
 	files := s.handouts(s.run(0, "simulated", args)) // the example LAM's proxy password is not asked for
 	if moobot := s.Read(files[install.KindMoobot].Path); !bytes.Contains(moobot, []byte(`var TOKEN = "";`)) {
 		t.Error("the moobot has a token")

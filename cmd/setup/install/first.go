@@ -25,10 +25,11 @@ const journalName = "install-unfinished.json"
 
 // journal is what the next run needs to know.
 type journal struct {
-	Flags   string // as they were given
-	Draft   *scaffold.Draft
-	Sealed  map[string]string // the references in the settings file, by the File of the draft's secret
-	Written []string          // for other machines, and not handed out
+	Flags     string // as they were given
+	ImportSum string // of the imported file; empty: not known
+	Draft     *scaffold.Draft
+	Sealed    map[string]string // the references in the settings file, by the File of the draft's secret
+	Written   []string          // for other machines, and not handed out
 }
 
 // First is the installation of a cluster's first node. Its steps are Begin, Start or neither, Write, HandOut, Finish.
@@ -62,12 +63,12 @@ func (d Folder) Begin() (*First, error) {
 }
 
 // Start replaces the draft of an earlier run, if there was one. That fails once the node has run, since it then ignores its files.
-func (f *First) Start(flags string, draft *scaffold.Draft) error {
+func (f *First) Start(flags, importSum string, draft *scaffold.Draft) error {
 	if f.hasRun() {
 		return fmt.Errorf("%s %w, which has run with the first flags: run init --install without them to finish", f.Dir, ErrInstalled)
 	}
 	previous := f.journal
-	f.previous, f.Flags, f.Draft = &previous, flags, draft
+	f.previous, f.Flags, f.ImportSum, f.Draft = &previous, flags, importSum, draft
 	return nil
 }
 
