@@ -177,6 +177,7 @@ func (t *Tracer) known(ctx context.Context) trace.Known {
 			Pipeline: name, LAM: d.Type == settings.TypeLAM, Mapped: d.Mapping["signature"] != "", Groups: d.Groups, Selection: d.Selection(),
 			Cursor: position.Cursor, Floor: position.Floor, Repeats: cfg.Sending(d).SendRepeatCounts,
 			SendSkipped: cfg.Sending(d).SendSkipped, Vanished: vanished, Added: alert.MillisOf(added[name].At), Restored: added[name].Restored(),
+			Pager:        d.LifeCycle().SilentEnds,
 			OnlyNews:     d.LifeCycle().OnlyNews,
 			RateLimited:  slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && rateLimited(p) }),
 			WaitsForSCOM: slices.ContainsFunc(s.Pipelines, func(p v1.Pipeline) bool { return p.Name == name && p.Phase == poller.PhaseAwaySCOM }),

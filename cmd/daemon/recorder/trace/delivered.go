@@ -3,6 +3,7 @@ package trace
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -31,6 +32,14 @@ func (s *story) delivered(out *v1.TracedAlert) {
 		out.Do = "if it is missing at the destination, search there for the " + s.key()
 	}
 	out.Why = sentences(out.Why, s.again(), s.closed())
+}
+
+const resolveOnly = "Resolve only"
+
+// pagerGotOnlyResolves reports whether the alert has ended with no recorded trigger. A pager gets the resolve even after a failed trigger.
+func (s *story) pagerGotOnlyResolves() bool {
+	triggered := slices.ContainsFunc(s.entries, func(e record.Entry) bool { return e.Receipt() && e.State < alert.StateResolved })
+	return s.dest.Pager && s.first != nil && !triggered && s.latest.State >= alert.StateResolved
 }
 
 // key is what to look for at the destination.

@@ -2,6 +2,7 @@ package trace
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -101,6 +102,19 @@ func TestAFilteredAlertThatHasClosedInAGapMayHaveHadAPrecautionaryClose(t *testi
 		k.Ask = func(alert.ID) Shown { return Shown{Known: true, Found: true, Version: inSCOM} }
 		if a := answerFor(t, k, v1.TraceQuery{Text: held.ID.String()}, recordOf(t, held)).Alerts[0]; a.Delivery != want {
 			t.Errorf("state %d in SCOM: got %s, %q; want %s", inSCOM.State, a.Delivery, a.Answer, want)
+		}
+	}
+}
+
+func TestAResolveWithoutATriggerIsNotCalledDelivered(t *testing.T) {
+	trigger, resolve := receipt(time.Now().Add(-time.Minute)), receipt(time.Now())
+	resolve.State = alert.StateClosed
+	k := oneLAM()
+	k.Destinations[0] = Destination{Pipeline: trigger.Pipeline, Pager: true}
+	for want, entries := range map[string][]record.Entry{"Resolve only": {resolve}, "Delivered": {trigger, resolve}} {
+		got := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, entries...))
+		if got.Alerts[0].Word != want || strings.Contains(got.Summary, "was delivered") != (want == "Delivered") {
+			t.Errorf("got %q, %q; want %q", got.Alerts[0].Word, got.Summary, want)
 		}
 	}
 }

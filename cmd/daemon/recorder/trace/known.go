@@ -51,6 +51,7 @@ type Destination struct {
 	RateLimited   bool
 	Behind        bool // its changes wait, and SCOM may have more that it has not read
 	SendSkipped   bool // the open alerts from before Floor are sent after all
+	Pager         bool
 	OnlyNews      bool // it is a pager or chat
 	Vanished      int  // open alerts that SCOM no longer shows, and that wait for a confirmation
 	removed       bool

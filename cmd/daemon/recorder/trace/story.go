@@ -225,6 +225,10 @@ func (s *story) tell() v1.TracedAlert {
 	out := s.heading()
 	out.About, out.Steps = s.about(), s.steps()
 	s.cause(&out)
+	if s.pagerGotOnlyResolves() {
+		out.Word, out.Why = resolveOnly, sentences("A resolve pages nobody.", out.Why)
+		out.Do = "look on the History page for an outage while the alert was open."
+	}
 	doubt := s.delivery(&out)
 	out.Why = sentences(out.Why, doubt)
 	if s.first != nil && (s.first.NoWorkflow || s.receipt.NoWorkflow) {

@@ -107,7 +107,7 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 		return sentences(text, lacking[0].Answer)
 	}
 	to := "Moogsoft"
-	var denied, filtered, unconfirmed, outdated int
+	var unpaged, denied, filtered, unconfirmed, outdated int
 	for _, lines := range alerts {
 		some := func(is func(v1.TracedAlert) bool) bool {
 			return slices.ContainsFunc(lines, func(a v1.TracedAlert) bool { return !a.Removed && is(a) })
@@ -118,6 +118,8 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 		switch {
 		case !some(func(v1.TracedAlert) bool { return true }):
 			return text // no destination takes its stream any more
+		case some(func(a v1.TracedAlert) bool { return a.Word == resolveOnly }):
+			unpaged++
 		case some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryNone }):
 			denied++
 		case some(func(a v1.TracedAlert) bool { return a.Delivery == v1.DeliveryUnconfirmed && a.Fate == v1.TracedHeld }) &&
@@ -140,6 +142,9 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 	if denied > 0 {
 		text += " " + count(denied) + " not sent to " + to + "."
 	}
+	if unpaged > 0 {
+		text += " No page is recorded for " + human.Count(unpaged, "alert", "alerts") + ", only the resolve."
+	}
 	if filtered > 0 {
 		where := " for at least one destination"
 		if len(alerts[0]) == 1 {
@@ -154,7 +159,7 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 		text += " The last change of " + human.Count(outdated, "alert", "alerts") + " is not known to be delivered."
 	}
 	switch {
-	case denied+filtered+unconfirmed+outdated > 0:
+	case unpaged+denied+filtered+unconfirmed+outdated > 0:
 	case len(alerts) > 1 && !in.found.More:
 		text += " All were delivered to " + to + "."
 	default:
