@@ -80,7 +80,7 @@ func TestThePastIsToldInTheReadersTime(t *testing.T) {
 		w := ask(h, "GET", "/history"+zone)
 		want := outage.In(time.FixedZone("", hours*3600+map[int]int{5: 1800}[hours])).Format("15:04")
 		got := text("<main>" + w.Body.String())
-		if !strings.Contains(got, "Uptime 98.1 %. 2 outages, the longest at "+want) || !strings.Contains(got, "No alert was lost.") {
+		if !strings.Contains(got, "Uptime 98.1 %. 2 outages, the longest at "+want) || strings.Contains(got, "No alert") {
 			t.Errorf("%s: got %s, want the outage from %s on", zone, got, want)
 		}
 	}
@@ -121,11 +121,11 @@ func TestTheHistoryFitsItsAgeAndAgreesWithTheStatus(t *testing.T) {
 		{"healthy", healthy(), young(5), "last 6 min · 100 % uptime History", "Last 6 min Uptime 100 %. No outage.", "ok1"},
 		{"just stopped", stopped, young(5), "90.1 % uptime, 1 outage", "30 s, ongoing Not delivering SCOM is unreachable", "bad1"},
 		{"still stopped", stopped, outage, "68 % uptime, 1 outage",
-			"Uptime 68 %. Outage since 03:02. At least one destination got no alerts for 1 min 37 s.", "bad1"},
+			"Uptime 68 %. Outage since 03:02. Total outage time: 1 min 37 s.", "bad1"},
 		{"just recovered", healthy(), outage, "68 % uptime, 1 outage", "Uptime 68 %. Outage at 03:02.", "ok1"},
 		{"degraded", degraded, young(5), "100 % uptime, degraded for 2 min", "Uptime 100 %. Degraded now.", "warn1"},
 		{"a storm", healthy(), storm, "Peak 5,000, 02:47–02:48", "Peak 5,000, 02:47–02:48", "ok1"},
-		{"a night", healthy(), night(), "last 24 hours · 98.1 % uptime, 2 outages", "From 01:54: Authentication to SCOM failed", "ok1"},
+		{"a night", healthy(), night(), "last 24 hours · 98.1 % uptime, 2 outages", "Also at 01:54: Authentication to SCOM failed", "ok1"},
 	} {
 		h := (&node{status: c.status, past: c.past}).handler("")
 		for path, want := range map[string]string{"/": c.overview, "/history": c.history} {

@@ -120,19 +120,13 @@ func (t *timeline) headline(a availability) string {
 func (a availability) details() string {
 	var all []string
 	if a.down > 0 {
-		all = append(all, "At least one destination got no alerts for "+human.Duration(a.down)+".")
-		if !slices.ContainsFunc(a.outages, func(f v1.HistoryFault) bool { return !noneLost(f) }) {
-			all = append(all, "No alert was lost.")
-		}
+		all = append(all, "Total outage time: "+human.Duration(a.down)+".")
 	}
 	if a.degraded > 0 {
 		all = append(all, "The connector was degraded for "+human.Duration(a.degraded)+".")
 	}
 	return strings.Join(all, " ")
 }
-
-// noneLost reports whether it is known that all alerts of a fault's time have been delivered since.
-func noneLost(f v1.HistoryFault) bool { return f.CaughtUp && !f.Now }
 
 // totals are the sums of the bars.
 func (t *timeline) totals() []pastTotal {
@@ -159,17 +153,18 @@ func (t *timeline) faultRow(f v1.HistoryFault) pastFault {
 	if len(f.Causes) > 1 {
 		row.Causes[0] = f.Causes[0].Why
 		for _, c := range f.Causes[1:] {
-			row.Causes = append(row.Causes, "From "+t.began(c.From)+": "+c.Why)
+			row.Causes = append(row.Causes, "Also at "+t.began(c.From)+": "+c.Why)
 		}
 	}
+	caughtUp := f.CaughtUp && !f.Now // not "none lost": an alert that has ended meanwhile pages nobody
 	switch {
 	case f.Late > 0:
 		row.Effect = human.Count(f.Late, "alert", "alerts") + " late by up to " + delayText(f.DelaySeconds)
-		if noneLost(f) {
-			row.Effect += "; none lost"
+		if caughtUp {
+			row.Effect += "; caught up"
 		}
-	case f.Level != v1.Degraded && noneLost(f):
-		row.Effect = "No alert late or lost"
+	case f.Level != v1.Degraded && caughtUp:
+		row.Effect = "Caught up"
 	}
 	return row
 }

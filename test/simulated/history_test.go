@@ -75,7 +75,7 @@ func TestEveryNodeKnowsHowTheNightWent(t *testing.T) {
 				t.Errorf("%s: the last hour does not add up: %+v", node, c)
 			}
 			page := w.get(node, "/history")
-			for _, want := range []string{"Uptime ", "4 alerts late by up to ", "; none lost", "Moogsoft (HTTP 502)"} {
+			for _, want := range []string{"Uptime ", "4 alerts late by up to ", "; caught up", "Moogsoft (HTTP 502)"} {
 				if !strings.Contains(page, want) {
 					t.Errorf("%s: the page does not say %q of %+v", node, want, h.Faults)
 				}
