@@ -763,7 +763,8 @@ paths:
       description: >-
         The body is the text of the settings, as for PUT /api/v1/config. Any node accepts this request; the leader queries SCOM once, within
         30 seconds. One simulation runs at a time.
-        With list=true the response has up to 1,000 alerts. With alert=ID only that alert is simulated, and the response has its event before and after.
+        With list=true the response has up to 50,000 alerts on the leader, and 1,000 on other nodes.
+        With alert=ID only that alert is simulated, and the response has its event before and after.
       security:
         - {}
         - operatorToken: []

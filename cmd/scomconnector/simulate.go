@@ -181,6 +181,9 @@ func (s *simulation) print(t terminal, result v1.Simulation) {
 	printSimulation(t, result, s.file, s.file != "")
 	printMoves(t.out, result.Moves)
 	printSimulatedAlerts(t, result.Destinations, "ALERT")
+	if slices.ContainsFunc(result.Destinations, func(d v1.SimulatedDestination) bool { return d.More > 0 }) {
+		fmt.Fprintf(t.out, "The list has up to %s lines on the leader, and %s on other nodes.\n", human.Number(trial.ListedLocally), human.Number(trial.Listed))
+	}
 	if result.Events != nil {
 		printSimulatedAlerts(t, result.Events.Destinations, "EVENT")
 	}

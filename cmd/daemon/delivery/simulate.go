@@ -48,7 +48,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 	source := &lookedUp{Source: r.scom, workflows: r.scom}
 	for _, t := range all {
 		source.encoders = append(source.encoders, t.Encoders()...)
-		t.List(asked.List, asked.Alert != "", trial.Listed/len(all))
+		t.List(asked.List, asked.Alert != "", trial.ListedLocally/len(all))
 	}
 	if asked.Alert != "" {
 		id, err := alert.ParseID(asked.Alert)

@@ -10,6 +10,7 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/retry"
 )
@@ -22,6 +23,7 @@ const simulateCall rpc.Call[trialQuestion, trialAnswer] = "simulate"
 type trialQuestion struct {
 	errand
 	Settings []byte `json:"settings,omitempty"`
+	Local    bool   `json:"local,omitempty"` // the leader asks itself
 }
 
 // trialAnswer is how far a trial is.
@@ -37,7 +39,7 @@ func (a *Actions) Simulate(ctx context.Context, text []byte, asked v1.SimulateQu
 	for _, c := range a.State.ConfigHistory() { // a rollback brings back the hidden secrets of an earlier version
 		text = settings.Unmasked(text, c.Text)
 	}
-	q := trialQuestion{errand{ID: newID(), Key: asked.Alert, List: asked.List}, text}
+	q := trialQuestion{errand{ID: newID(), Key: asked.Alert, List: asked.List}, text, a.View().Leader == a.Node.NodeID}
 	for {
 		answer, err := simulateCall.AskLeader(ctx, a.Peers, q)
 		switch {
@@ -71,6 +73,11 @@ func (a *Actions) serveSimulate(_ context.Context, q trialQuestion) (trialAnswer
 			}
 			if err != nil {
 				return trialAnswer{Fault: cmp.Or(err.Error(), "it failed")}
+			}
+			for i := range result.Destinations {
+				if d, most := &result.Destinations[i], trial.Listed/len(result.Destinations); !q.Local && len(d.Alerts) > most {
+					d.Alerts, d.More = d.Alerts[:most], d.More+len(d.Alerts)-most
+				}
 			}
 			return trialAnswer{Result: &result}
 		}, trialAnswer{}

@@ -34,7 +34,7 @@ func (a *Actions) TestSettings(ctx context.Context, text []byte) ([]v1.ServerTes
 		return nil, err
 	}
 	awaitHere(ctx, func() bool { return a.View().Leader != "" })
-	leader, q := a.View().Leader, trialQuestion{errand{ID: newID()}, text}
+	leader, q := a.View().Leader, trialQuestion{errand: errand{ID: newID()}, Settings: text}
 	if leader == "" {
 		return nil, fmt.Errorf("%w: no leader is known", api.ErrNotTested)
 	}

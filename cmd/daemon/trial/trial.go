@@ -27,7 +27,9 @@ const (
 	// maxListed bounds the reasons and the fields of an answer, and maxShown a value in bytes.
 	maxListed = 20
 	maxShown  = 100
-	// Listed bounds the alerts that one answer lists, and maxEvent an event in it: an answer between nodes holds 1 MiB.
+	// ListedLocally bounds the alerts of an answer that does not pass between nodes: the client reads 64 MiB.
+	ListedLocally = 50_000
+	// Listed bounds the alerts of other answers and SCOM's events, and maxEvent an alert's event: an answer between nodes holds 1 MiB.
 	Listed   = 1000
 	maxEvent = 32 << 10
 )
