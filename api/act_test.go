@@ -71,7 +71,7 @@ func TestActsSayWhatWillHappenAndDoIt(t *testing.T) {
 			func(n *node) []string { return n.closes.called }, "discard 00c0ffee00c0fff0", "done Request 00c0ffee00c0fff0 is removed.", `page: remove-request id=\"00c0ffee00c0fff0\"`},
 		{"/act/rewind?pipeline=alerts%2Fdefault&to=2026-01-01T21:04:05Z", nil,
 			[]string{"The cursor of alerts/default goes back from 2026-01-02 04:04:05 to 2026-01-01 22:04:05, 6 h.",
-				"6 alerts that changed after that time are sent again", "shows no duplicates"},
+				"6 open alerts that changed after that time are sent again", "shows no duplicates"},
 			func(n *node) []string { return n.cursors.asked }, "alerts/default 2026-01-01T21:04:05Z somebody on this machine",
 			"done The cursor of alerts/default is at 2026-01-01 22:04:05 again", `page: rewind pipeline=\"alerts/default\" to=\"2026-01-01T21:04:05Z\"`},
 		{"/act/retry-alert?pipeline=alerts%2Fdefault&key=k", nil, []string{"sends parked entry k of alerts/default again", "The reason was: refused", "stays parked"},

@@ -1310,8 +1310,8 @@ components:
         again:
           type: integer
           description: >-
-            How many of these changed at or after the time in the query, and would be sent again. Closed alerts that are
-            no longer tracked are sent in addition. 0 without a time
+            How many of these are open, changed at or after the time in the query, and would be sent again. Closed and skipped
+            alerts are sent in addition. 0 without a time.
     Simulation:
       type: object
       required: [tried, open, hours, more, destinations, moves]

@@ -18,8 +18,8 @@ type Cursor struct {
 	Earliest   time.Time `json:"earliest"`   // how far back it may be put
 	Rewinds    uint64    `json:"rewinds"`    // how often it was put back
 	Remembered int       `json:"remembered"` // alerts whose last sent state is known
-	// Again is how many alerts, of those remembered, were sent with a state from ?to=TIME on, and would be sent again; closed ones that
-	// were forgotten already come on top of them. 0 without ?to.
+	// Again is how many open alerts were sent with a state from ?to=TIME on, and would be sent again; closed and skipped
+	// ones come on top of them. 0 without ?to.
 	Again int `json:"again"`
 }
 

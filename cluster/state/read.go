@@ -99,14 +99,15 @@ func (s *State) Pipeline(name string) (info PipelineInfo, ok bool) {
 	return s.pipes.get(name).info(name), s.pipes[name] != nil
 }
 
-// DeliveredSince counts the alerts with a remembered version that was last modified at or after to.
+// DeliveredSince counts the open alerts with a remembered version that was last modified at or after to.
 // A Rewind to that time has them sent again. It takes time in proportion to all that are remembered.
+// Closed entries are left out, because pipelines also store baselines and other marks in that form.
 func (s *State) DeliveredSince(pipeline string, to alert.Millis) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	n := 0
 	s.pipes.get(pipeline).delivered.each(func(v alert.Version) {
-		if v.LastModified >= to {
+		if v.LastModified >= to && v.State != alert.StateClosed {
 			n++
 		}
 	})

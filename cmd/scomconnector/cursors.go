@@ -88,9 +88,9 @@ func sayRewind(t terminal, p v1.Cursor, to time.Time) {
 		fmt.Fprintf(t.out, "All events that SCOM has collected since %s are sent again. The destination counts them again.\n", stamp(to))
 		return
 	}
-	fmt.Fprintf(t.out, "Everything that changed in SCOM since %s is sent again: %d of the alerts that are remembered,\n", stamp(to), p.Again)
-	fmt.Fprintln(t.out, "and those that were closed since and are no longer remembered. A destination that merges by signature shows no duplicates.")
-	fmt.Fprintln(t.out, "But a pager can page for these alerts, even those that FirstStart has skipped, and a chat posts them again.")
+	fmt.Fprintf(t.out, "Everything that changed in SCOM since %s is sent again: %d of the open alerts that were sent before,\n", stamp(to), p.Again)
+	fmt.Fprintln(t.out, "and the alerts that were closed since. A destination that merges by signature shows no duplicates.")
+	fmt.Fprintln(t.out, "But a pager can page for these alerts, and a chat posts them again. Alerts of that time that FirstStart has skipped are also sent.")
 }
 
 // oneCursor is that of the name; without one it is the only one there is of alerts.
