@@ -43,6 +43,11 @@ func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error)
 	r := Question{asked: q, zone: zone, now: now.In(zone), from: q.From, to: q.To}
 	for _, word := range fields(q.Text) {
 		word = strings.TrimPrefix(word, "event::") // as Moogsoft has the id of an event
+		if _, id, isSignature := strings.Cut(word, "::"); isSignature {
+			if _, err := alert.ParseID(id); err == nil {
+				word = id
+			}
+		}
 		at, isTime, err := r.time(word)
 		switch {
 		case err != nil:

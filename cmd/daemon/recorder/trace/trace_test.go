@@ -268,3 +268,10 @@ func TestASearchWithMatchesSaysThatSkippedAlertsAreMissing(t *testing.T) {
 		t.Errorf("got %q, want a remark about skipped alerts", got)
 	}
 }
+
+func TestASignatureFindsItsAlert(t *testing.T) {
+	sent := receipt(time.Now())
+	if got := recorded(t, v1.TraceQuery{Text: "CONTOSO-MG::" + sent.ID.String()}, sent); got.Alerts[0].Word != "Delivered" {
+		t.Errorf("got %q, want the alert", got.Summary)
+	}
+}
