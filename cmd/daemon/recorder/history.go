@@ -10,6 +10,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/recorder/history"
 	"scomconnector/cmd/daemon/recorder/record"
@@ -135,10 +136,10 @@ func (r *Recorder) behindSince() time.Time {
 	return oldest
 }
 
-// whyLeaderless is the reason of the change of leaders that ended it.
+// whyLeaderless is the reason of the change of leaders that ended it. A failback soon after a takeover is not that change.
 func (r *Recorder) whyLeaderless(from, to time.Time) string {
 	for _, c := range r.state.Changes() {
-		if !c.At.Before(from) && c.At.Before(to.Add(time.Minute)) && c.Reason != "" {
+		if !c.At.Before(from) && c.At.Before(to.Add(time.Minute)) && c.Reason != "" && c.Cause != string(cluster.CauseFailback) {
 			return ": " + v1.OneLine(c.Reason)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/recorder/history"
 	"scomconnector/cmd/settings"
 )
@@ -57,4 +58,24 @@ func TestTheLastHourCountsAChangeOnceAndHasItsMedianDelay(t *testing.T) {
 			t.Errorf("got %+v, want 3 changes, 6 outcomes, 2 of them late, and a median of 2 s", h)
 		}
 	})
+}
+
+func TestAFailbackIsNotTheCauseOfTheOutageBeforeIt(t *testing.T) {
+	m, crash := newMember(t, "primary"), time.Now()
+	for i, op := range []state.TermStart{
+		{Node: "secondary", ClusterID: "c", Cause: "lost", Reason: "primary was lost", At: crash.Add(30 * time.Second)},
+		{Node: "primary", ClusterID: "c", Cause: "failback", Reason: "primary has been healthy", At: crash.Add(100 * time.Second)},
+	} {
+		term := uint64(i + 1)
+		command, err := state.Encode(state.Command{Token: state.Token{Epoch: state.Epoch{Number: 1, Node: "primary"}, Term: term}, Op: op})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if res, _, err := m.live.Apply(term, 0, command); err != nil || res.Err != nil {
+			t.Fatal(err, res.Err)
+		}
+	}
+	if got, want := m.whyLeaderless(crash, crash.Add(time.Minute)), ": primary was lost"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
