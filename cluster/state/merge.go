@@ -118,12 +118,12 @@ func (m *merger) noteTerms() {
 			}
 		}
 	}
-	what, since := "led apart from this cluster", m.fork
+	what, since := "from", m.fork
 	if !m.forked {
-		what, since = "led before this cluster went on without it, last", last
+		what, since = "last from", last
 	}
-	text := fmt.Sprintf("Epoch %d of %s was given up. In it %s %s from %s",
-		m.epoch.Number, m.epoch.Node, strings.Join(leaders, " and "), what, stamp(since.At))
+	text := fmt.Sprintf("It has rejoined with its state of epoch %d, which was led by %s, %s %s",
+		m.epoch.Number, strings.Join(leaders, " and then "), what, stamp(since.At))
 	if since.Reason != "" {
 		text += " (" + since.Reason + ")"
 	}
@@ -164,7 +164,7 @@ func (m *merger) noteRewinds() {
 		}
 	}
 	if len(rewound) > 0 {
-		m.note("No rewind that was made there is carried over; rewind again here if it is still wanted. " +
+		m.note("A finished rewind needs no action. Repeat a rewind only if it had not finished on this node. " +
 			"How often each pipeline had ever been rewound there: " + strings.Join(rewound, ", ") + ".")
 	}
 }

@@ -85,7 +85,7 @@ func TestMergeHandsOverWhatOnlyTheYieldingNodeHas(t *testing.T) {
 	}
 	want := []string{
 		"witness was put into maintenance there by bob at 2026-01-02T04:05:05Z; set it again if it is still wanted.",
-		"Epoch 2 of primary was given up. In it primary led apart from this cluster from 2026-01-02T04:04:05Z (secondary was lost)." +
+		"It has rejoined with its state of epoch 2, which was led by primary, from 2026-01-02T04:04:05Z (secondary was lost)." +
 			" Delivered were: q up to 2026-01-02T03:04:06.000Z.",
 	}
 	if !slices.Equal(notes, want) {
@@ -147,7 +147,8 @@ func TestMergeOfTheFirstEpochLeavesNothingOut(t *testing.T) {
 		notes = append(notes, op.(AdoptNote).Text)
 	}
 	want := []string{
-		"Epoch 1 of primary was given up. In it primary and secondary led before this cluster went on without it, last from 2026-01-02T04:04:05Z. Nothing had been delivered.",
+		"It has rejoined with its state of epoch 1, which was led by primary and then secondary, last from 2026-01-02T04:04:05Z. " +
+			"Nothing had been delivered.",
 		"witness was put into maintenance there by somebody at 2026-01-02T02:04:05Z; set it again if it is still wanted.",
 	}
 	if !slices.Equal(notes, want) {
