@@ -146,7 +146,7 @@ func (s *setup) doctor(known currency) error {
 	})
 	shown.end()
 	report.Hops = slices.DeleteFunc(report.Hops, func(h doctor.Hop) bool {
-		absent := h.Part == "peer" && (h.Step != "tls" || h.Result != doctor.Fail)
+		absent := h.Part == "peer" && (h.Step != "tls" && h.Step != "name" || h.Result != doctor.Fail)
 		early := strings.HasSuffix(h.Seen, settings.NoDestination) // init adds one later, after it has written the join files
 		return h.Result == doctor.OK || h.Result == doctor.NotTried && h.Do == "" || h.Part == "node" || absent || early
 	})
@@ -154,7 +154,9 @@ func (s *setup) doctor(known currency) error {
 		if known == noneCurrent && slices.Contains([]string{"scom", "lam", "destination"}, h.Part) {
 			report.Hops[i].Result = doctor.Warning
 		}
-		if h.Part == "peer" {
+		if h.Part == "peer" && h.Step == "name" { // a typing error, or a machine that does not exist yet
+			report.Hops[i].Result = doctor.Warning
+		} else if h.Part == "peer" {
 			report.Hops[i].Do += ". If the cluster's CA was replaced after this file was written, get a new file from members add"
 		}
 	}

@@ -366,6 +366,12 @@ func TestAnImportHasNoCallbackTokenAndWaitsForTheCutOver(t *testing.T) {
 	s.run(0, files["secondary"].Passphrase, []string{"join", files["secondary"].Path, "--dir", "b"}, "stays stopped")
 }
 
+func TestTheInstallationWarnsOfANodeWhoseNameDoesNotResolve(t *testing.T) {
+	s := newEmptySite(t)
+	host := strings.Repeat("x", 64) + ".invalid" // too long for DNS, so no server is asked
+	s.run(0, "simulated", s.initArgs("a", append(s.servers(), "--secondary", host, "--force")...), "warning    peer secondary name")
+}
+
 func TestTheInstallationAsksOnATerminalAndHidesThePassword(t *testing.T) {
 	s := newEmptySite(t)
 	keyboard, tty := newTerminal(t)
