@@ -23,7 +23,8 @@ import (
 
 var destinationCommand = command{
 	group: operateGroup, name: "destination", short: "list the destinations, or add one",
-	about: `Lists the destinations with their state, or adds one on all nodes. scomconnector config edit changes or removes one.`,
+	about: `Lists the destinations with their state, or adds one on all nodes. scomconnector config edit changes or removes one,
+and scomconnector doctor --probe-event tests them.`,
 	flags: asking(listDestinations),
 	subs: []command{
 		{name: "list", about: "lists the destinations", flags: asking(listDestinations)},

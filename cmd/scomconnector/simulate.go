@@ -307,7 +307,7 @@ func printSimulation(t terminal, s v1.Simulation, name string, whole bool) {
 	if s.Tried == 0 {
 		fmt.Fprintf(t.out, "SCOM shows no alert that is open or changed in the last %d hours: there is nothing to simulate.\n", s.Hours)
 	} else {
-		fmt.Fprintf(t.out, "Simulated %d alerts, as if each were new: %d that are open, and %d that changed in the last %d hours.\n",
+		fmt.Fprintf(t.out, "Simulated %d alerts, as if each were new: %d that are open, and %d that were closed in the last %d hours.\n",
 			s.Tried, s.Open, s.Tried-s.Open, s.Hours)
 		if s.More {
 			fmt.Fprintln(t.out, "SCOM has more than these.")

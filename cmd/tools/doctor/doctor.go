@@ -198,7 +198,7 @@ func (e *exam) settings(checked settings.Report) *part {
 	for _, f := range checked.Faults {
 		do := "fix it, then run this again; scomconnector check tests only the files"
 		if f.OfAccess() {
-			do = "run this with sudo, on Windows in an administrator's terminal"
+			do = useSudo
 		}
 		p.add("", finding{Fail, f.String(), do})
 	}

@@ -351,6 +351,8 @@ func short(d time.Duration) time.Duration {
 	return d.Round(100 * time.Microsecond)
 }
 
+const useSudo = "run this with sudo, on Windows in an administrator's terminal"
+
 // conclude makes the summary. spare marks checks whose failure stops nothing, since another server of the kind works.
 func conclude(hops []Hop, spare []bool) (fine bool, text string) {
 	n := map[Result]int{}
@@ -362,6 +364,8 @@ func conclude(hops []Hop, spare []bool) (fine bool, text string) {
 		onlyGraze = onlyGraze && (h.Result != Fail || h.Part == partGraze || h.Step == partGraze)
 	}
 	switch {
+	case slices.ContainsFunc(hops, func(h Hop) bool { return h.Do == useSudo }):
+		text = "This account cannot read the node's files. "
 	case !fine && onlyGraze:
 		text = "Arrival in Moogsoft could not be verified. "
 	case !fine && slices.ContainsFunc(hops, func(h Hop) bool { return h.Result == Fail && !strings.HasPrefix(h.Step, stepSyncBack) }):

@@ -86,6 +86,7 @@ func TestTheConclusionIsTheWorstThatNothingMakesUpFor(t *testing.T) {
 		{[]Hop{good, none, none}, []bool{false, false, false}, true, "0 failed, 0 warnings, 2 skipped"},
 		{[]Hop{good, warn}, []bool{false, false}, true, "0 failed, 1 warning, 0 skipped"},
 		{[]Hop{good, fail}, []bool{false, true}, true, "Alerts can be delivered despite the failures above. 1 failed, 0 warnings, 0 skipped"},
+		{[]Hop{{Result: Fail, Do: useSudo}}, []bool{false}, false, "This account cannot read the node's files. 1 failed, 0 warnings, 0 skipped"},
 		{[]Hop{fail, fail}, []bool{false, true}, false, "The failures above prevent delivery. 2 failed, 0 warnings, 0 skipped"},
 	} {
 		if fine, text := conclude(c.hops, c.spare); fine != c.fine || text != c.text {

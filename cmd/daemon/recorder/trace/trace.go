@@ -106,14 +106,14 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 	if len(alerts) == 1 && len(lacking) == 1 && lacking[0].Delivery == v1.DeliveryNone {
 		return sentences(text, lacking[0].Answer)
 	}
-	to := "Moogsoft"
+	to, notTo := "Moogsoft", "Moogsoft"
 	var unpaged, denied, filtered, unconfirmed, outdated int
 	for _, lines := range alerts {
 		some := func(is func(v1.TracedAlert) bool) bool {
 			return slices.ContainsFunc(lines, func(a v1.TracedAlert) bool { return !a.Removed && is(a) })
 		}
 		if some(func(a v1.TracedAlert) bool { return !in.isMoogsoft(a.Pipeline) }) {
-			to = "all destinations"
+			to, notTo = "all destinations", "one or more destinations"
 		}
 		switch {
 		case !some(func(v1.TracedAlert) bool { return true }):
@@ -140,7 +140,7 @@ func (in *inquiry) summary(alerts [][]v1.TracedAlert) string {
 		return human.Count(n, "was", "were")
 	}
 	if denied > 0 {
-		text += " " + count(denied) + " not sent to " + to + "."
+		text += " " + count(denied) + " not sent to " + notTo + "."
 	}
 	if unpaged > 0 {
 		text += " No page is recorded for " + human.Count(unpaged, "alert", "alerts") + ", only the resolve."
