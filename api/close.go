@@ -9,6 +9,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 )
 
@@ -49,7 +50,7 @@ func (s *server) close(w http.ResponseWriter, r *http.Request) {
 	caller, err := s.caller(r)
 	if err != nil {
 		logged := err
-		if named := s.countRefusal(w, r, err); len(named) > 0 { // somebody may have to close it by hand
+		if named := s.countRefusal(w, r, alert.ID{}, err); len(named) > 0 { // somebody may have to close it by hand
 			logged = fmt.Errorf("alert %s: %w", named[0], err)
 		}
 		s.audit.strange(r, logged, s.strangers.allow(r.RemoteAddr))
@@ -64,7 +65,7 @@ func (s *server) close(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if err != nil {
-		s.countRefusal(w, r, err)
+		s.countRefusal(w, r, o.alert, err)
 	}
 	if errors.Is(err, errMalformed) || errors.Is(err, errTooLarge) {
 		allowed := s.strangers.allow(r.RemoteAddr)
@@ -93,12 +94,12 @@ func (s *server) answerClose(w http.ResponseWriter, r *http.Request, caller stri
 	a := v1.CloseAnswer{Success: true, ID: o.id(), Status: "already_closed", Ignored: o.ignored}
 	var err error
 	if o.own {
-		s.deps.Senders.Accepted(hostOf(r.RemoteAddr))
+		s.deps.Senders.Accepted(hostOf(r.RemoteAddr), o.alert)
 	} else {
 		a, err = s.submit(w, r, o)
 	}
 	if err != nil {
-		s.countRefusal(w, r, err)
+		s.countRefusal(w, r, o.alert, err)
 		s.audit.close(r, caller, o, "not accepted", err)
 		refuseClose(w, o.id(), err)
 		return
@@ -150,7 +151,7 @@ func (s *server) submit(w http.ResponseWriter, r *http.Request, o closeOrder) (v
 	if err != nil {
 		return v1.CloseAnswer{}, err
 	}
-	s.deps.Senders.Accepted(hostOf(r.RemoteAddr))
+	s.deps.Senders.Accepted(hostOf(r.RemoteAddr), o.alert)
 	a := v1.CloseAnswer{Success: true, ID: o.id(), Request: id, Status: "queued", Ignored: o.ignored}
 	if verdict, settled := s.await(r.Context(), id, o.wait); settled {
 		a.Status, a.Reason = o.word(verdict.Status), verdict.Reason

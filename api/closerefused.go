@@ -14,22 +14,23 @@ import (
 
 // Senders learns what became of each close request. Calls may overlap and must not block.
 type Senders interface {
-	// Refused gets the alerts that the request names, if its token is the cause.
-	Refused(address string, cause v1.CloseRefusal, withoutToken []alert.ID)
-	Accepted(address string)
+	// Refused gets the alerts that the request names, if it lacks the token or is malformed.
+	Refused(address string, cause v1.CloseRefusal, named []alert.ID)
+	Accepted(address string, id alert.ID)
 }
 
 // noSenders stands in where Deps has none.
 type noSenders struct{}
 
 func (noSenders) Refused(string, v1.CloseRefusal, []alert.ID) {}
-func (noSenders) Accepted(string)                             {}
+func (noSenders) Accepted(string, alert.ID)                   {}
 
 // errWrongCallback is answered like errCallback.
 var errWrongCallback = fmt.Errorf("%w, and the one that was sent does not match", errCallback)
 
-// countRefusal tells Senders of a close request that was not accepted. It returns the alerts that one without the token names.
-func (s *server) countRefusal(w http.ResponseWriter, r *http.Request, err error) (named []alert.ID) {
+// countRefusal tells Senders of a close request that was not accepted; id is zero if none was read.
+// It returns the alerts that one without the token names.
+func (s *server) countRefusal(w http.ResponseWriter, r *http.Request, id alert.ID, err error) (named []alert.ID) {
 	cause := v1.RefusedUnavailable
 	switch {
 	case errors.Is(err, errMisdirected): // routine where connectors share a moobot
@@ -41,7 +42,7 @@ func (s *server) countRefusal(w http.ResponseWriter, r *http.Request, err error)
 	case errors.Is(err, errForeignPage):
 		cause = v1.RefusedForeignPage
 	case errors.Is(err, errMalformed):
-		cause = v1.RefusedMalformed
+		cause, named = v1.RefusedMalformed, []alert.ID{id}
 	case errors.Is(err, errTooLarge):
 		cause = v1.RefusedTooLarge
 	case errors.Is(err, ErrUnknownAlert), errors.Is(err, ErrOtherGroup):

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"scomconnector/api/page"
+	"scomconnector/poller/alert"
 )
 
 // guards are headers of every answer. They tell browsers to do nothing with it but show it. A page that needs more sets its own value, as
@@ -31,7 +32,7 @@ func (s *server) guarded(h http.Handler) http.Handler {
 		}
 		if r.ContentLength > most {
 			if isEventPost(r.URL.Path) {
-				s.countRefusal(w, r, errTooLarge)
+				s.countRefusal(w, r, alert.ID{}, errTooLarge)
 				s.audit.strange(r, errTooLarge, s.strangers.allow(r.RemoteAddr))
 			}
 			turnAway(w, r, errTooLarge)

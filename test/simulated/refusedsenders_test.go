@@ -10,6 +10,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/rig"
 )
 
@@ -85,6 +86,32 @@ func TestOnlyARefusalForAnOpenAlertDegradesTheStatus(t *testing.T) {
 		}
 		w.pass(57 * time.Minute)
 		w.wantFinding("after 59 minutes", alert.CauseSenderBlocked)
-		w.wantFinding("after 61 minutes", "")
+		w.wantFinding("after 61 minutes", alert.CauseClosesLost)
+	})
+}
+
+func TestARefusedCloseShowsUntilItsOwnAlertIsDealtWith(t *testing.T) {
+	inWorld(t, withCallbackToken(t, 3), func(w *world) {
+		w.formed()
+		ids := w.raise(3)
+		w.awaitDelivered(time.Minute)
+		w.pass(time.Second)
+		w.postWith("old", "primary", `{"id": "`+ids[0]+`"}`, http.StatusUnauthorized)
+		w.postWith(rightToken, "witness", `{"id": "`+ids[1]+`", "detail": "Close"}`, http.StatusBadRequest)
+		w.postWith(rightToken, "primary", `{"id": "`+ids[2]+`"}`, http.StatusOK)
+		w.pass(15 * time.Second)
+		w.stop("witness")
+		w.start("witness")
+		w.wantFinding("after the close of another alert", alert.CauseClosesLost)
+		for _, id := range ids[:2] {
+			if got := w.status("witness").Verdict.Text; !strings.Contains(got, strings.ToLower(id)) {
+				t.Errorf("got %q, want it to name %s", got, id)
+			}
+		}
+		w.group.SetState(ids[0], scomtest.Closed, "somebody")
+		w.postWith(rightToken, "secondary", `{"id": "`+ids[1]+`", "detail": "Update", "owner": "somebody"}`, http.StatusOK)
+		w.wantFinding("after both were dealt with", "")
+		w.group.SetState(ids[0], 0, "somebody")
+		w.wantFinding("after a reopening", "")
 	})
 }

@@ -130,7 +130,10 @@ func TestACloseAcceptedElsewhereDoesNotHideANodeWithAnotherToken(t *testing.T) {
 		w.pass(time.Second)
 		lost, other := fmt.Sprintf(`{"id": %q}`, ids[0]), fmt.Sprintf(`{"id": %q}`, ids[1])
 		for _, repair := range []func(){
-			func() { w.writeTokens("first", "witness") },
+			func() {
+				w.writeTokens("first", "witness")
+				w.postWith("first", "primary", fmt.Sprintf(`{"id": %q, "detail": "Resolved"}`, ids[0]), http.StatusOK)
+			},
 			func() { w.postWith("second", "witness", lost, http.StatusOK) },
 		} {
 			w.writeTokens("second", "witness")

@@ -163,3 +163,16 @@ func (in *Snapshot) senderFindings(hasLAM bool) []finding {
 	}
 	return []finding{f}
 }
+
+// lostCloseFindings outlast the repair of the sender.
+func (in *Snapshot) lostCloseFindings() []finding {
+	if len(in.LostCloses) == 0 {
+		return nil
+	}
+	var latest []string
+	for _, id := range in.LostCloses[:min(3, len(in.LostCloses))] {
+		latest = append(latest, id.String())
+	}
+	f := finding{Key: Key{Cause: alert.CauseClosesLost}, level: v1.Degraded, but: true, warn: true}
+	return []finding{f.worded(wording.Facts{Count: len(in.LostCloses), Detail: strings.Join(latest, ", ")})}
+}

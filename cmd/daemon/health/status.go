@@ -17,6 +17,7 @@ import (
 	"scomconnector/cmd/daemon/failover"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/syncback"
@@ -46,6 +47,7 @@ type Snapshot struct {
 	Outbox        v1.OutboxList
 	RefusedCloses []v1.ParkedRequest
 	Senders       []v1.RefusedSender
+	LostCloses    []alert.ID // see senders.List.Lost
 	Handshakes    []v1.FailedHandshakes
 	Credentials   []string              // warnings about the tokens and secrets of all members
 	Unreadable    error                 // why this node could not use the settings as leader

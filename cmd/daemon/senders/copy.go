@@ -1,6 +1,8 @@
 package senders
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -10,6 +12,7 @@ import (
 type Copy struct {
 	Refused  []copied                 `json:"refused,omitempty"`
 	Accepted map[string]time.Duration `json:"accepted,omitempty"`
+	Requests []request                `json:"requests,omitempty"` // with dates, which do not drift when they are passed on
 }
 
 type copied struct {
@@ -22,7 +25,7 @@ type copied struct {
 func (l *List) Copy() Copy {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c := Copy{Accepted: map[string]time.Duration{}}
+	c := Copy{Accepted: map[string]time.Duration{}, Requests: slices.Collect(maps.Values(l.requests))}
 	for _, e := range l.refused {
 		if !time.Now().Before(e.shown) {
 			c.Refused = append(c.Refused, copied{e.RefusedSender, time.Since(e.last), e.atNode})
@@ -39,6 +42,9 @@ func (l *List) Copy() Copy {
 func (l *List) Merge(c Copy, asked time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	for _, r := range c.Requests {
+		l.keepLater(r)
+	}
 	for _, theirs := range c.Refused {
 		ours, known := l.refused[route{theirs.Address, theirs.Node}]
 		switch last := asked.Add(-theirs.Age); {

@@ -37,6 +37,7 @@ type List struct {
 	mu       sync.Mutex // guards what follows
 	refused  map[route]entry
 	accepted map[string]time.Time // by address: when this node last accepted a request
+	requests map[alert.ID]request
 }
 
 // route is a sender's way to one node. Only that node counts its refusals.
@@ -67,15 +68,18 @@ func New(node string, isOpen func(alert.ID) bool, reg prometheus.Registerer) *Li
 		counter.WithLabelValues(string(cause))
 	}
 	reg.MustRegister(counter)
-	return &List{node: node, isOpen: isOpen, counter: counter, refused: map[route]entry{}, accepted: map[string]time.Time{}}
+	return &List{node: node, isOpen: isOpen, counter: counter, refused: map[route]entry{}, accepted: map[string]time.Time{}, requests: map[alert.ID]request{}}
 }
 
 // Refused implements api.Senders.
-func (l *List) Refused(address string, cause v1.CloseRefusal, withoutToken []alert.ID) {
+func (l *List) Refused(address string, cause v1.CloseRefusal, named []alert.ID) {
 	l.counter.WithLabelValues(string(cause)).Inc()
-	namesOpen := slices.ContainsFunc(withoutToken, l.isOpen)
+	namesOpen := cause != v1.RefusedMalformed && slices.ContainsFunc(named, l.isOpen) // a malformed request has the token
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if i := slices.IndexFunc(named, l.isOpen); i >= 0 { // a request is for one alert
+		l.note(named[i], true)
+	}
 	e, now := l.refused[route{address, l.node}], time.Now()
 	if namesOpen && !e.strict().blocked() && cause == v1.RefusedMissingToken {
 		e.shown = now.Add(challengeTime)
@@ -90,9 +94,10 @@ func (l *List) Refused(address string, cause v1.CloseRefusal, withoutToken []ale
 }
 
 // Accepted implements api.Senders.
-func (l *List) Accepted(address string) {
+func (l *List) Accepted(address string, id alert.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.note(id, false)
 	l.accepted[address] = time.Now()
 	l.unblock(address, time.Now(), true)
 	if len(l.accepted) > mostKept {

@@ -32,7 +32,7 @@ func TestAScanDisplacesNoBlockedSender(t *testing.T) {
 	l.Refused("moogsoft", v1.RefusedWrongToken, open)
 	for i := range 3 * mostKept {
 		l.Refused(fmt.Sprint("scanner", i), v1.RefusedMissingToken, nil)
-		l.Accepted(fmt.Sprint("other", i))
+		l.Accepted(fmt.Sprint("other", i), alert.ID{})
 	}
 	got, kept := l.Newest(false), l.Copy()
 	if len(got) != mostShown || !got[0].Blocked || got[1].Blocked || len(kept.Refused) != mostKept || len(kept.Accepted) != mostKept {
@@ -63,7 +63,7 @@ func TestAnAcceptanceElsewhereEndsOnlyEarlierRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b, c := listOf("a"), listOf("b"), listOf("c")
 		a.Refused("moogsoft", v1.RefusedWrongToken, open)
-		b.Accepted("moogsoft")
+		b.Accepted("moogsoft", open[0])
 		hear(c, a)
 		hear(a, b)
 		hear(c, a)
@@ -75,6 +75,24 @@ func TestAnAcceptanceElsewhereEndsOnlyEarlierRefusals(t *testing.T) {
 		hear(a, b)
 		if !a.Newest(false)[0].Blocked || !b.Newest(false)[0].Blocked {
 			t.Errorf("after another refusal: got %+v and %+v", a.Newest(false), b.Newest(false))
+		}
+	})
+}
+
+func TestLostClosesAreLimitedInNumberAndAge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New("a", func(id alert.ID) bool { return id[0] == 1 }, prometheus.NewRegistry())
+		if l.Refused("stranger", v1.RefusedWrongToken, []alert.ID{{2}}); len(l.Copy().Requests) != 0 {
+			t.Error("a made-up id is kept")
+		}
+		for i := range 2 * mostAlerts {
+			l.Refused("stranger", v1.RefusedWrongToken, []alert.ID{{1, byte(i), byte(i >> 8)}})
+		}
+		for _, want := range []int{mostAlerts, 0} {
+			<-time.After(lostFor / 2)
+			if lost, kept := len(l.Lost()), len(l.Copy().Requests); lost != want || kept != want {
+				t.Errorf("got %d listed and %d kept, want %d", lost, kept, want)
+			}
 		}
 	})
 }

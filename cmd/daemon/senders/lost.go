@@ -1,0 +1,59 @@
+package senders
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+const (
+	// lostFor outlasts a weekend. There is a limit because anybody who knows an alert's id can cause a refusal.
+	lostFor = 72 * time.Hour
+	// mostAlerts bounds the open alerts whose last request is kept.
+	mostAlerts = 1000
+)
+
+// request is the last close request for an alert. Accepted ones are kept too, since they overrule a refusal that another node has.
+type request struct {
+	Alert   alert.ID  `json:"alert"`
+	At      time.Time `json:"at"`
+	Refused bool      `json:"refused,omitempty"`
+}
+
+// Lost lists the open alerts whose last request was refused, newest first. Most senders do not repeat a request.
+// It also drops what is beyond the limits; the node calls it each second.
+func (l *List) Lost() (ids []alert.ID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i, r := range slices.SortedFunc(maps.Values(l.requests), newestFirst) {
+		if age := time.Since(r.At); i >= mostAlerts || age >= lostFor || !l.isOpen(r.Alert) {
+			delete(l.requests, r.Alert)
+		} else if r.Refused && age >= challengeTime {
+			ids = append(ids, r.Alert)
+		}
+	}
+	return ids
+}
+
+func newestFirst(a, b request) int {
+	return cmp.Or(b.At.Compare(a.At), slices.Compare(a.Alert[:], b.Alert[:]))
+}
+
+// note records a request to this node. It is dated after the known one, whose node's clock may be ahead. l.mu is held.
+func (l *List) note(id alert.ID, refused bool) {
+	at := time.Now().UTC()
+	if known := l.requests[id].At; !at.After(known) {
+		at = known.Add(time.Nanosecond)
+	}
+	l.keepLater(request{id, at, refused})
+}
+
+// keepLater stores r if it is the last request for an open alert, so made-up ids take no memory. l.mu is held.
+func (l *List) keepLater(r request) {
+	if r.At.After(l.requests[r.Alert].At) && l.isOpen(r.Alert) {
+		l.requests[r.Alert] = r
+	}
+}
