@@ -43,6 +43,8 @@ var RETRY_MOST = 10000;
 var SHARED = "scomconnector/";  // the prefix of our keys in Constants
 var ownQueue = null;            // in AlertMgr: this thread's queue to Scheduler, as { key, written }
 var waiting = [];               // in Scheduler, which has one thread: the requests to retry
+var unanswered = [];            // the addresses that have lately given this thread no response, as { address, at }
+var ASK_LAST_SECONDS = 300;     // for how long the other addresses are asked before those
 
 if (typeof Bot !== "undefined" && Bot.getMooletName && String(Bot.getMooletName()) === "Scheduler") {
     MooBot.loadModule('Scheduler').scheduleJob(this, "retryWaiting", RETRY_SECONDS, RETRY_SECONDS, true); // true: also after a failed run
@@ -203,7 +205,7 @@ function route(request) {
     var silent = [];     // addresses that may be the right connector's, and have not said so
     var unaware = [];    // the answers 421
     var senderIsGone = false;
-    var addresses = without(request.addresses, request.takenBy);
+    var addresses = unansweredLast(without(request.addresses, request.takenBy));
     for (var i = 0; i < addresses.length; i++) {
         var isSender = addresses[i] === request.sender;
         var answer = post(request, addresses[i], !isSender);
@@ -231,6 +233,13 @@ function route(request) {
         silent = without(silent, [request.sender]);
     }
     return silent.length > 0 ? "waiting" : offerToAll(request, unaware);
+}
+
+// unansweredLast keeps a machine that is switched off from costing a time-out for each of its alerts.
+function unansweredLast(addresses) {
+    unanswered = unanswered.filter(function (entry) { return now() - entry.at < ASK_LAST_SECONDS * 1000; });
+    var first = without(addresses, unanswered.map(function (entry) { return entry.address; }));
+    return first.concat(without(addresses, first));
 }
 
 // offerToAll is for an alert that no connector knows, such as one of Moogsoft's own connector. Each connector gets the request once, at
@@ -269,6 +278,10 @@ function offerToAll(request, unaware) {
 function post(request, address, onlyIfSent) {
     request.payload.onlyIfSent = onlyIfSent || undefined;
     var reply = send(address, request.payload);
+    unanswered = unanswered.filter(function (entry) { return entry.address !== address; });
+    if (reply.status === 0) {
+        unanswered.push({ address: address, at: now() });
+    }
     // The page of a proxy or of a log-on is not an answer of the connector, whatever its status.
     var says = parsed(reply.text);
     var status = says ? reply.status : 0;

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"scomconnector/api"
 	"scomconnector/test/freeport"
@@ -173,5 +174,18 @@ func TestMoobotDoesNotWaitForTheOtherSchemeOfANode(t *testing.T) {
 	}
 	if len(node.took) != 8 {
 		t.Errorf("the connector got %d requests, want 8", len(node.took))
+	}
+}
+
+func TestMoobotAsksANodeLastThatHasNotResponded(t *testing.T) {
+	off, node := "http://"+freeport.Take(t), &counter{sent: []string{alertID}}
+	m := load(t, moobot(t, "CONNECTORS", fmt.Sprintf("[%q, %q]", off, node.serve(t, ""))))
+	for i, want := range []int{2, 1, 1, 2} {
+		m.posts = nil
+		m.expect(m.closeIn(m.threads[0], m.raise(alertID, sentBy(off))), "successful")
+		if len(m.posts) != want {
+			t.Errorf("after %d minutes: got %d posts, want %d", 2*i, len(m.posts), want)
+		}
+		m.now = m.now.Add(2 * time.Minute)
 	}
 }
