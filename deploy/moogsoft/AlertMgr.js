@@ -380,7 +380,8 @@ function requestOf(alert, payload, key) {
         key: key,
         sender: sender,
         // Moogsoft's own connector writes no Node. Once it is replaced, its address may never answer again.
-        senderMayBeGone: !connector.Node && !has(listed, sender),
+        // Nor may that of a replaced node. No connector remembers a cleared alert for long, and SCOM has normally closed it.
+        senderMayBeGone: (!connector.Node || String(alert.value("severity")) === "0") && !has(listed, sender),
         addresses: without([sender].concat(without(listed, [sender])), [""]),
         takenBy: []      // addresses that have accepted it, and may be of the wrong connector
     };

@@ -189,3 +189,12 @@ func TestMoobotAsksANodeLastThatHasNotResponded(t *testing.T) {
 		m.now = m.now.Add(2 * time.Minute)
 	}
 }
+
+func TestMoobotDoesNotWaitForTheReplacedSenderOfAClearedAlert(t *testing.T) {
+	m := load(t, moobot(t, "CONNECTORS", fmt.Sprintf("[%q]", (&counter{}).serve(t, ""))))
+	for severity, want := range map[int]string{0: "successful", 4: "waiting"} {
+		a := m.raise(alertID, `{"MoogConnector": {"ConnectorAddress": "http://`+freeport.Take(t)+`", "Node": "primary"}}`)
+		a.fields["severity"] = severity
+		m.expect(m.close(a), want)
+	}
+}
