@@ -17,7 +17,7 @@ const (
 // there and no other destination can have asked for it. A repeat that was under way may have opened it again after an operator's close.
 func (c *Cluster) Echoes(d Destination) Echoes {
 	others := slices.DeleteFunc(c.OfAlerts(), func(o Destination) bool { return o.Name == d.Name })
-	send := c.SendOwnChanges || !d.isMoogsoft() || slices.ContainsFunc(others, Destination.isMoogsoft)
+	send := c.SendOwnChanges || !d.IsMoogsoft() || slices.ContainsFunc(others, Destination.IsMoogsoft)
 	for i := range c.Destinations {
 		if e := &c.Destinations[i]; e.Name == d.Name && e.setsOwnChanges {
 			send = e.SendOwnChanges
@@ -32,4 +32,5 @@ func (c *Cluster) Echoes(d Destination) Echoes {
 	return NoEchoes
 }
 
-func (d Destination) isMoogsoft() bool { return typeNamed(d.Type).moogsoft }
+// IsMoogsoft reports whether it is a LAM or APEX AIOps.
+func (d Destination) IsMoogsoft() bool { return typeNamed(d.Type).moogsoft }

@@ -21,5 +21,5 @@
 //
 // A request that SCOM refuses is parked. It is removed once SCOM shows that it is no longer needed (parked.go).
 // A request from SyncBack is skipped instead, as it is if the alert has changed since the person acted (conditional.go).
-// SyncBack repeats a close that an unhealthy monitor has prevented without the outbox (repeat.go).
+// A close that an unhealthy monitor has prevented is repeated without the outbox (repeat.go).
 package writeback

@@ -3,6 +3,7 @@ package writeback
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -12,10 +13,14 @@ import (
 // ownWrite is how much later than a refusal the same request's write may seem to be: a console tells its time in whole seconds.
 const ownWrite = 5 * time.Second
 
+// unhealthyAgain is how often a close is repeated that an unhealthy monitor has prevented.
+const unhealthyAgain = 15 * time.Minute
+
 // ParkedRequest is a request that SCOM has refused.
 type ParkedRequest struct {
 	Request
 	Refused time.Time
+	Reason  string
 }
 
 // Parked is the parked requests, bound to the term.
@@ -47,6 +52,18 @@ func (w *Writer) watchParked(ctx context.Context) {
 		for _, q := range ended {
 			_, gone := absent[q.ID]
 			w.log.Info("a parked close request is no longer needed, and was removed", "request", q.ID, "alert", q.Alert.String(), "unknown_to_scom", gone)
+		}
+	}
+}
+
+// repeatUnhealthy is for monitors that recover without closing their alerts. A request stays parked until watchParked sees the close.
+func (w *Writer) repeatUnhealthy(ctx context.Context) {
+	for retry.Sleep(ctx, unhealthyAgain) {
+		for _, q := range w.parked.List() {
+			if q.State == alert.StateClosed && strings.Contains(q.Reason, alert.SkippedUnhealthy) {
+				q.Fields = nil // they were written before the refusal, and a person may have changed them since
+				w.Repeat(q.Request)
+			}
 		}
 	}
 }

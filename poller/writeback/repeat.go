@@ -9,7 +9,7 @@ import (
 	"scomconnector/poller/kit/retry"
 )
 
-// Repeat tries a Conditional close once more that has left the outbox, and never resets a monitor for it. It is held in memory
+// Repeat tries a close once more that has left the outbox, and never resets a monitor for it. It is held in memory
 // only, and its result reaches the Outbox only if it is Done. Repeat never blocks, and is safe to call at any time.
 func (w *Writer) Repeat(q Request) {
 	r := w.repeats

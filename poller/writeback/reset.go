@@ -31,7 +31,7 @@ func (w *Writer) resetMonitor(ctx context.Context, q Request, o alert.Objection,
 	p := w.progressOf(q.ID)
 	r := &p.reset
 	refuse := func(why string) ([]Settlement, error) {
-		return []Settlement{refusal(q, q.unhealthy(o.Text+" ("+why+")"))}, nil
+		return []Settlement{refusal(q, unhealthyReason(o.Text+" ("+why+")"))}, nil
 	}
 	if !r.wanted {
 		r.wanted = true

@@ -228,6 +228,7 @@ func (w *Writer) Run(ctx context.Context) error {
 	defer cancel()
 	if w.parked != nil {
 		watching.Go(func() { w.watchParked(ctx) })
+		watching.Go(func() { w.repeatUnhealthy(ctx) })
 	}
 	// Repeats have a Writer of their own, so that they delay no request and stay out of the status and the metrics.
 	again := New(Config{LowerBackoff: w.cfg.LowerBackoff, UpperBackoff: w.cfg.UpperBackoff},

@@ -142,3 +142,30 @@ func TestAPacedDestinationIsRateLimitedAndNotDown(t *testing.T) {
 		}
 	})
 }
+
+func TestTheParkedCloseOfAnUnhealthyMonitorEndsWithARecoveryOrASend(t *testing.T) {
+	story(t, []*dialect{lam}, func(s *site, to []destination) {
+		wantParked := func(after time.Duration, want int) {
+			s.t.Helper()
+			s.pass(after)
+			if _, status := s.leader(); status.Refused.Count != want {
+				s.t.Errorf("got %d parked closes, want %d", status.Refused.Count, want)
+			}
+		}
+		row := selectedByAll
+		row.IsMonitorAlert, row.Unhealthy = true, true
+		recovers, sentAgain := s.raise(row), s.raise(row)
+		s.pass(moment)
+		s.post(recovers, "Closed")
+		s.post(sentAgain, "Closed")
+		wantParked(20*time.Minute, 2)
+		s.send(sentAgain)
+		wantParked(moment, 1)
+		for _, a := range []*alert{recovers, sentAgain} {
+			s.scom.Update(a.id, "System", func(row *scomtest.Alert) { row.Unhealthy = false })
+		}
+		wantParked(17*time.Minute, 0)
+		s.expect(to[0], recovers, "open open close")
+		s.expect(to[0], sentAgain, "open open open")
+	})
+}

@@ -142,7 +142,7 @@ type parkedRequests struct {
 // List implements writeback.Parked.
 func (p parkedRequests) List() (all []writeback.ParkedRequest) {
 	for _, q := range p.state.ParkedRequests() {
-		all = append(all, writeback.ParkedRequest{Request: closesOf([]state.Request{q.Request})[0], Refused: q.At})
+		all = append(all, writeback.ParkedRequest{Request: closesOf([]state.Request{q.Request})[0], Refused: q.At, Reason: q.Reason})
 	}
 	return all
 }

@@ -51,7 +51,23 @@ func (a *Actions) Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent,
 	waiting, cancel := context.WithTimeout(ctx, sendTime)
 	defer cancel()
 	await(waiting, func() bool { return !a.State.Ordered(pipeline, id) })
-	return a.outcome(ctx, o, pipeline, id, before)
+	out, err := a.outcome(ctx, o, pipeline, id, before)
+	if out.Status == v1.SentDelivered && d.IsMoogsoft() && a.withdrawCloses(ctx, id) {
+		out.Text += " Its parked close request was removed."
+	}
+	return out, err
+}
+
+// withdrawCloses reports whether it has removed parked closes of an alert that an operator has opened again in Moogsoft.
+// An ordinary update removes none: the request may be a script's, and nobody would see that it had failed.
+func (a *Actions) withdrawCloses(ctx context.Context, id alert.ID) bool {
+	var op state.Discard
+	for _, p := range a.State.ParkedRequests() {
+		if p.Request.Alert == id && p.Request.State == alert.StateClosed {
+			op.IDs = append(op.IDs, p.Request.ID)
+		}
+	}
+	return len(op.IDs) > 0 && proposed(a.Propose(ctx, op)) == nil // after an error, the status still shows them
 }
 
 // outcome says how an order has ended, as this node's copy of the state shows it.
