@@ -42,7 +42,7 @@ func TestAllIsWell(t *testing.T) {
 	w.must(r, "scom scom1 lateness", NotTried, "only the leader measures it")
 	w.must(r, "scom scom1 close", NotTried, "--probe-write")
 	w.must(r, "lam lam1 path", OK, "HTTP 405")
-	w.must(r, "lam lam1 event", NotTried, "nothing was posted")
+	w.must(r, "lam lam1 event", NotTried, "no event was posted")
 	w.must(r, "lam lam1 size", NotTried, "1 MB")
 	w.must(r, "node primary status", NotTried, "no node runs here")
 	w.must(r, "certificate MoogServers[0].MoogPublicKey", Warning, "ca.crt expires on")
@@ -141,7 +141,8 @@ func TestEachFaultShowsAtItsHop(t *testing.T) {
 		{name: "lam: nothing listens", fault: func(w *ward) { w.lam.Close() }, hop: "lam lam1 tcp", want: Fail, says: "refuses the connection", skips: "lam lam1 event"},
 		{name: "lam: unknown authority", fault: func(w *ward) { w.moog[0] = swap(w.moog[0], `, "MoogPublicKey": "ca.crt"`, "") },
 			hop: "lam lam1 tls", want: Fail, says: "not signed by a CA", skips: "lam lam1 path"},
-		{name: "lam: log-in page", fault: func(w *ward) { w.lam.Set(publishertest.Faults{HTMLLogin: true}) }, hop: "lam lam1 path", want: Warning, says: "web page", fine: true},
+		{name: "lam: log-in page", fault: func(w *ward) { w.lam.Set(publishertest.Faults{HTMLLogin: true}) }, hop: "lam lam1 path", want: Warning, says: "web page"},
+		{name: "lam: 401", fault: func(w *ward) { w.lam.Set(publishertest.Faults{Status: 401}) }, hop: "lam lam1 log-on", want: Fail, says: "HTTP 401"},
 		{name: "lam: 503", fault: func(w *ward) { w.lam.Set(publishertest.Faults{Status: 503}) }, hop: "lam lam1 path", want: Fail, says: "HTTP 503"},
 		{name: "lam: log-in page, posted", fault: func(w *ward) { w.opt.ProbeLAM = true; w.lam.Set(publishertest.Faults{HTMLLogin: true}) },
 			hop: "lam lam1 event", want: Fail, says: "wrong path", skips: "lam lam1 size"},

@@ -93,7 +93,8 @@ func (p *part) lam(ctx context.Context, cfg publisher.Config, proof *arrival) {
 	p.doing("GET")
 	p.get(ctx, r, cfg.Secrets(), l.Username != "" || strings.Contains(l.URL, "@"))
 	if !p.exam.opt.ProbeLAM {
-		p.add("event", notTried("nothing was posted, so the token and path are untested: --probe-lam posts an event marked as a test"))
+		p.lamLogOn(ctx, cfg)
+		p.add("event", notTried("no event was posted: --probe-lam posts an event marked as a test"))
 		p.add("size", notTried("requests of %s (MaxPayloadSizeInMB) are untested: --probe-lam posts a test event of that size",
 			human.Size(cfg.MaxPayloadBytes)))
 		return
@@ -107,6 +108,17 @@ func (p *part) lam(ctx context.Context, cfg publisher.Config, proof *arrival) {
 	default:
 		p.post(ctx, cfg)
 	}
+}
+
+// lamLogOn posts an empty list of events, since a GET tests neither the password nor the token.
+func (p *part) lamLogOn(ctx context.Context, cfg publisher.Config) {
+	if p.exam.opt.NoLogOn {
+		p.skip("the secret may be outdated", "log-on")
+		return
+	}
+	p.doing("log-on")
+	start := time.Now()
+	p.timed("log-on", test(ctx, cfg), start)
 }
 
 // proxyOf is nil for a server that is reached directly.
