@@ -45,6 +45,9 @@ func (n *Normaliser) Remarks() []Remark {
 		if m.field == "signature" && !m.usesID() && !n.cfg.Shape.FixedKey {
 			all = append(all, Remark{Key: key, Text: "lacks id, so several open alerts can share it: the first close ends all of them at the destination"})
 		}
+		if m.field == "agent" && n.cfg.Shape == Moogsoft && !slices.Contains([]string{"SCOM", "event.agent"}, strings.Trim(n.cfg.Mapping[m.field], `'" `)) {
+			all = append(all, Remark{Key: key, Text: "is how the moobot recognises SCOM's alerts: it passes on no close unless its filter has the same agent"})
+		}
 		if m.field == "external_id" && !slices.Contains([]string{"id", "event.external_id"}, strings.TrimSpace(n.cfg.Mapping[m.field])) {
 			all = append(all, Remark{Key: key, Text: "is what the destination sends back as the alert's id when a person closes it there: " +
 				"with anything but id, SCOM's alert is not found and stays open"})

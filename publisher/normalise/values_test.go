@@ -147,6 +147,8 @@ func TestMappedIdentityThatACloseLacks(t *testing.T) {
 		{"signature", `managementGroup`, "lacks id", false},
 		{"external_id", "id ", "", false},
 		{"external_id", `"SCOM-" + id`, "is what the destination sends back as the alert's id", false},
+		{"agent", `"SCOM"`, "", false},
+		{"agent", `"SCOM-PROD"`, "is how the moobot recognises", false},
 		{"source", "name", "", false},
 		{"class", `severity == 'Fatal' ? 'a' : 'b'`, `severity is never "Fatal"`, true},
 	} {
