@@ -220,6 +220,9 @@ func (s *server) caller(r *http.Request) (string, error) {
 			return "", errWrongCallback
 		}
 	}
+	if s.callers.is(name) { // readers see the name
+		name = ""
+	}
 	host := hostOf(r.RemoteAddr)
 	if name = human.Truncate(withoutControls(name), 64); name != "" {
 		return name + " from " + host, nil

@@ -34,6 +34,7 @@ func TestCallbackToken(t *testing.T) {
 		{"the reader's", header("Authorization", "Bearer r3ader"), 401, ""},
 		{"bearer", header("Authorization", "Bearer s3cret"), 200, "192.0.2.20"},
 		{"basic", func(r *http.Request) { r.SetBasicAuth("moog\n1", "s3cret") }, 200, "moog 1 from 192.0.2.20"},
+		{"basic, also as the name", func(r *http.Request) { r.SetBasicAuth("s3cret", "s3cret") }, 200, "192.0.2.20"},
 		{"basic, wrong", func(r *http.Request) { r.SetBasicAuth("s3cret", "moog") }, 401, ""},
 	} {
 		w := post(h, "/event_post/", `{"id":"`+guid+`"}`, c.change)
