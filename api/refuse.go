@@ -72,7 +72,7 @@ var (
 	errForeignHost = newRefusal(http.StatusForbidden, "this is not a name of this node",
 		"address the node as localhost, by one of its IP addresses, or as AdvertiseUrl, Members or ConnectorUrl name it")
 	errForeignPage = newRefusal(http.StatusForbidden, "changes are not accepted from another site's page",
-		"use the command line, or a page of this node")
+		"use the command line, or a page of this node; a proxy must pass on the Host header (nginx: proxy_set_header Host $http_host)")
 	errTooLarge = newRefusal(http.StatusRequestEntityTooLarge, "the request body is too large",
 		"send at most 64 KiB, to /event_post/ 512 KiB; the settings may have 60 KiB")
 	errNoMatch = newRefusal(http.StatusPreconditionRequired, "If-Match is missing",
