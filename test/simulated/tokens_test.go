@@ -195,3 +195,10 @@ func TestAnEventStreamEndsWhenItsTokenIsRemoved(t *testing.T) {
 		}
 	})
 }
+
+func TestACallbackTokenThatIsTheOperatorTokenIsAWarning(t *testing.T) {
+	s := withTokenFiles(t, "CallbackTokenFile")
+	s.nodes, s.node = 1, rig.AsInitWrites+`"Auth": {"CallbackTokenFile": "token", "OperatorTokenFile": "copy"},`
+	rig.WriteSecret(t, filepath.Join(s.home, "primary"), "copy", "first")
+	inWorld(t, s, func(w *world) { w.wantWarnings("Auth.", "OperatorTokenFile of primary holds the callback token") })
+}

@@ -53,14 +53,17 @@ func (all Files) Open(key string) (api.Secret, error) {
 	}, nil
 }
 
-// Warnings name the files that are unusable or have a second line.
+// Warnings name the files that are unusable, have a second line, or give the operator token to senders of close requests.
 func (all Files) Warnings(node string) (out []string) {
+	validOf := map[string][]string{}
 	for _, key := range keys {
 		f := all[key]
 		if f == nil {
 			continue
 		}
-		switch valid, stray, err := f.read(); {
+		valid, stray, err := f.read()
+		validOf[key] = valid
+		switch {
 		case err != nil:
 			applies := "The token that it last held still applies"
 			if len(valid) > 1 {
@@ -74,6 +77,10 @@ func (all Files) Warnings(node string) (out []string) {
 			out = append(out, fmt.Sprintf("%s of %s holds an old token, which is still accepted: remove the second line of %s "+
 				`once no node's audit log has new "old token used" lines`, key, node, f.path))
 		}
+	}
+	shared := slices.ContainsFunc(validOf[Callback], func(token string) bool { return slices.Contains(validOf[Operator], token) })
+	if shared && all[Callback].path != all[Operator].path { // the check of node.json warns of one file for both
+		out = append(out, fmt.Sprintf("%s of %s holds the callback token, so senders of close requests can change the settings: give it a new token", Operator, node))
 	}
 	return out
 }
