@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/datadir"
-	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/kit/retry"
 )
@@ -38,8 +38,11 @@ const stampTick = 2 * time.Second
 func newLocalFile(opts Options) *localFile {
 	f := &localFile{node: opts.Node, path: opts.ClusterFile, changed: make(chan struct{}, 1)}
 	if opts.Memory == nil && opts.Node.DataDir != "" {
-		before, _ := opts.Node.ReadActive() // without it the file is judged by the stored versions
-		f.active.Loaded = before.Loaded
+		if before, err := opts.Node.ReadActive(); err == nil { // without it the file is judged by the stored versions
+			f.active = before
+			f.active.ConfigFlag, f.active.NodeDigest = "", ""
+			retry.Wake(f.changed) // to save those of this process
+		}
 	}
 	if opts.ClusterFile != filepath.Join(opts.Node.Dir, settings.ClusterFileName) {
 		f.active.ConfigFlag = opts.ClusterFile
@@ -51,21 +54,30 @@ func newLocalFile(opts Options) *localFile {
 }
 
 // compare returns the state of the file and the advice on it. It reads the file only after it or the settings have changed.
-func (f *localFile) compare(st *state.State) (settings.FileState, string) {
+func (f *localFile) compare(v cluster.View) (settings.FileState, string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	before := f.active
-	if f.active.Use(st); f.active.Version == 0 {
+	// Until there is a leader, a restarted node has only the state of its last snapshot. That must not replace a newer copy.
+	if version := v.State.ConfigNumber(); version == 0 || v.Leader == "" && version < before.Version {
 		return settings.FileAbsent, ""
 	}
+	f.active.Use(v.State)
 	newer := before.Version != f.active.Version || !before.At.Equal(f.active.At)
 	if f.path != "" && (f.touched() || newer || f.state == settings.FileAbsent) {
 		f.state, f.active.Loaded = f.active.Compare(f.node)
 	}
-	if newer || before.Loaded != f.active.Loaded {
+	if newer || before.Loaded != f.active.Loaded || before.ManagementGroup != f.active.ManagementGroup {
 		retry.Wake(f.changed)
 	}
 	return f.state, f.state.Advice(f.path)
+}
+
+// lastKnown returns the settings that this process or an earlier one last saw in use.
+func (f *localFile) lastKnown() settings.Active {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.active
 }
 
 // touched reports whether the file may have changed since the last call.
@@ -106,9 +118,7 @@ func (n *node) keepCopy(ctx context.Context) {
 
 // save waits only briefly once ctx has ended, so that a disk that hangs cannot keep the process from ending.
 func (f *localFile) save(ctx context.Context) error {
-	f.mu.Lock()
-	active := f.active
-	f.mu.Unlock()
+	active := f.lastKnown()
 	done := make(chan error, 1)
 	go func() { done <- f.node.SaveActive(&active) }()
 	select {

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"sync/atomic"
@@ -38,6 +39,7 @@ type noLeader struct {
 	opts       Options
 	cluster    cluster.Coordinator
 	settings   *settings.Current
+	local      *localFile
 	publishing *publisher.Metrics
 	stopping   *atomic.Bool
 	log        hclog.Logger
@@ -71,7 +73,7 @@ type told struct {
 func newNoLeader(n *node) *noLeader {
 	return &noLeader{
 		opts: n.opts, cluster: n.coord, settings: n.settings, publishing: n.publishing, stopping: &n.stopping, log: n.log, recorder: n.recorder,
-		tried: map[string]time.Time{}, lookout: n.lookout, file: alarmFileOf(n.opts, noLeaderFileName),
+		tried: map[string]time.Time{}, lookout: n.lookout, local: n.file, file: alarmFileOf(n.opts, noLeaderFileName),
 	}
 }
 
@@ -203,19 +205,25 @@ func (a *noLeader) clear(ctx context.Context) {
 	a.save()
 }
 
-// usable are the settings in use; before there are any, those of this node's own file. nil: none that this node understands.
+// usable are the settings in use, or their copy in DataDir while the state of a restarted node is behind it. Before there are any, they
+// are those of this node's own file. nil: none that this node understands.
 func (a *noLeader) usable() *settings.Cluster {
-	if a.cluster.View().State.ConfigNumber() > 0 {
+	saved := a.local.lastKnown()
+	if version := a.cluster.View().State.ConfigNumber(); version > 0 && version >= saved.Version {
 		cfg, err := a.settings.Now()
 		if err != nil {
 			return nil
 		}
 		return cfg
 	}
-	if len(a.opts.ClusterText) == 0 {
+	name, text := settings.InUse, saved.Text
+	if saved.Version == 0 {
+		name, text = a.opts.ClusterFile, a.opts.ClusterText
+	}
+	if len(text) == 0 {
 		return nil
 	}
-	cfg, faults := settings.ParseCluster(a.opts.ClusterFile, a.opts.ClusterText, settings.Options{Dir: a.opts.Node.Dir})
+	cfg, faults := settings.ParseCluster(name, text, settings.Options{Dir: a.opts.Node.Dir})
 	if len(faults) > 0 {
 		return nil
 	}
@@ -238,7 +246,9 @@ func (a *noLeader) post(ctx context.Context, cfg *settings.Cluster, to []setting
 	return took
 }
 
-func (a *noLeader) group() string { return a.cluster.View().State.ManagementGroup() }
+func (a *noLeader) group() string {
+	return cmp.Or(a.cluster.View().State.ManagementGroup(), a.local.lastKnown().ManagementGroup)
+}
 
 // save writes told to the disk. If that fails the alarm is raised anyway.
 func (a *noLeader) save() {

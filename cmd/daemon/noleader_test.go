@@ -115,6 +115,49 @@ func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 	})
 }
 
+// Without a leader, a restarted node has the state of its last snapshot, or none.
+func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings(t *testing.T) {
+	for _, snapshot := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			wire, lam, dir := newPipes(), publishertest.New(publishertest.Options{}), t.TempDir()
+			lam.Serve(wire)
+			defer lam.Close()
+			live := func(f *fakeCluster, d time.Duration) *node {
+				n := nodeOf(f, wire.dial)
+				n.opts.Node.DataDir = dir
+				n.file = newLocalFile(n.opts)
+				n.status()
+				ctx, cancel := context.WithTimeout(t.Context(), d)
+				defer cancel()
+				go n.keepCopy(ctx)
+				newNoLeader(n).run(ctx)
+				return n
+			}
+			before := newFakeCluster(t, 3, "secondary", "primary").seeded("")
+			unnamed := strings.Replace(settingsText(""), `"ConnectorName": "test"`, "", 1)
+			before.apply(state.SetConfig{Expect: 1, Text: []byte(unnamed), At: time.Now()})
+			before.apply(state.SetManagementGroup{Name: "LEARNED"})
+			live(before, time.Second)
+
+			after := newFakeCluster(t, 3, "secondary", "primary")
+			if snapshot {
+				after.seeded("")
+			}
+			after.lead("", "")
+			live(after, time.Second)
+			live(after, 2*time.Minute)
+			if got, ids := alarmsAt(lam); !slices.Equal(ids, []string{"scomconnector::LEARNED::noleader"}) {
+				t.Errorf("snapshot %v: got %v of %q, want an alarm with the management group's name", snapshot, got, ids)
+			}
+
+			restored := live(newFakeCluster(t, 3, "secondary", "primary").seeded(""), time.Second)
+			if saved, err := restored.opts.Node.ReadActive(); saved.Version != 1 {
+				t.Errorf("under a leader with older settings: got the copy of version %d (%v), want 1", saved.Version, err)
+			}
+		})
+	}
+}
+
 // The file as version 7742a0b wrote it: a node that is upgraded during an outage clears the alarm that the old version raised.
 func TestTheAlarmsFileOfAnOlderVersionIsRead(t *testing.T) {
 	const old = `{"cluster":"prod","at":{"default":"2026-11-30T23:59:58.123456789Z","east":"0001-01-01T00:00:00Z"}}`

@@ -59,7 +59,7 @@ func (n *node) compareFile(c state.ConfigVersion) {
 		n.warnOf(cfg.Warnings)
 	}
 	n.changes().Info("cluster-wide settings in use", "version", c.Version, "author", c.Author)
-	if file, advice := n.file.compare(n.live); file.Unapplied() {
+	if file, advice := n.file.compare(n.coord.View()); file.Unapplied() {
 		n.changes().Warn("the settings file was edited and is not in use", "file", n.opts.ClusterFile, "hint", advice)
 	}
 }

@@ -34,6 +34,8 @@ type Active struct {
 	At      time.Time `json:"at"`
 	Text    []byte    `json:"text"` // with plain: secrets; never show it without Masked
 
+	ManagementGroup string `json:"managementGroup,omitempty"` // as fixed in the cluster state
+
 	ConfigFlag string `json:"configFlag,omitempty"` // the node's file, if run --config names another than the usual one
 	Loaded     Loaded `json:"loaded"`
 	NodeDigest string `json:"nodeDigest,omitempty"` // of node.json when the node started
@@ -110,12 +112,16 @@ func (n *Node) whileRunning(c *client.Client, config v1.ConfigState) (Active, er
 	defer stop()
 	a, _ := n.ReadActive() // without a copy the node's answer has to do
 	history := sync.OnceValue(func() []state.ConfigVersion { return HistoryAt(context.Background(), c) })
-	current := func() bool { return a.Version == shown.Version && a.At.Equal(shown.At) }
+	keepsCopy := config.FileEdited != nil
+	current := func() bool {
+		ahead := keepsCopy && a.Version > shown.Version && a.At.After(shown.At) // a restarted node shows its last snapshot until there is a leader
+		return ahead || a.Version == shown.Version && a.At.Equal(shown.At)
+	}
 	ready := func() bool {
 		a.History = history
 		return current() && a.noticed(n)
 	}
-	for keepsCopy := config.FileEdited != nil; keepsCopy && !ready() && retry.Sleep(wait, 20*time.Millisecond); {
+	for keepsCopy && !ready() && retry.Sleep(wait, 20*time.Millisecond) {
 		if a, err = n.ReadActive(); errors.Is(err, fs.ErrPermission) {
 			break
 		}
@@ -178,6 +184,7 @@ func (n *Node) peek() (*state.State, error) {
 func (a *Active) Use(s *state.State) {
 	c := s.Config()
 	a.Version, a.Author, a.At, a.Text, a.History = c.Version, c.Author, c.At, c.Text, s.ConfigHistory
+	a.ManagementGroup = cmp.Or(s.ManagementGroup(), a.ManagementGroup)
 }
 
 // HasPlainSecrets reports whether Text has secrets that must not be shown.
