@@ -96,7 +96,7 @@ func (s *sender) noteOutage(away *alert.Away) time.Duration {
 	s.p.live.setError(errorOfLAM, text)
 	s.p.live.set(func(st *Status) {
 		st.LAMAwaySince, st.LAMBrief, st.LAMCause, st.LAMName, st.LAMSaid, st.LAMTries = s.awaySince.UTC(), brief, away.Cause, away.LAM, away.Said, s.fails
-		st.LAMHTTPStatus, st.LAMNextTry = away.Status, now.Add(d).UTC()
+		st.LAMHTTPStatus, st.LAMLastTry, st.LAMNextTry = away.Status, s.posted, now.Add(d).UTC()
 	})
 	return d
 }
@@ -146,7 +146,7 @@ func (s *sender) lamAnswered(taken bool) {
 	if now.Sub(s.awaySince) >= s.p.cfg.OutageAlertAfter && !s.p.policy.NoTests {
 		s.own.lamWasAway(s.awaySince, now, s.clock.now())
 	}
-	s.awaySince = time.Time{}
+	s.awaySince, s.own.recovered = time.Time{}, now
 	s.openGate()
 	s.p.live.setError(errorOfLAM, "")
 	s.p.live.set(func(st *Status) {

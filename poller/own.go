@@ -40,13 +40,14 @@ const (
 // ownEvents are the pipeline's own alarms. At each tick the alarms that should be out are compared
 // with those that the ledger says are out, so a crash or a change of leaders makes no difference.
 type ownEvents struct {
-	beat     time.Time             // last heartbeat
-	refused  map[string]refusedOwn // by kind
-	lamGone  *lamOutage            // an outage that has ended and is not reported yet
-	report   string                // the text of the last report, which its clear repeats
-	complete time.Time             // when the last read began that reached the present
-	covered  time.Time             // when another alarm last explained why SCOM cannot be read
-	pending  bool                  // the last post of own events failed, and they are still due
+	beat      time.Time             // last heartbeat
+	refused   map[string]refusedOwn // by kind
+	lamGone   *lamOutage            // an outage that has ended and is not reported yet
+	report    string                // the text of the last report, which its clear repeats
+	complete  time.Time             // when the last read began that reached the present
+	covered   time.Time             // when another alarm last explained why SCOM cannot be read
+	recovered time.Time             // when the destination's last outage ended
+	pending   bool                  // the last post of own events failed, and they are still due
 }
 
 // refusedOwn is a kind of own event that a LAM refuses while it takes others.
@@ -161,7 +162,9 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	level(Alarm{Kind: kindFull, Raised: why != "", Headline: blocked,
 		Text: "The connector delivers nothing new: " + why, Cleared: "The connector delivers again."}, why == "" && readOnce)
 	for _, a := range others {
-		level(a, !a.Raised)
+		if !s.mayBeOver(a) {
+			level(a, !a.Raised)
+		}
 	}
 	// The report is an alarm that ends as soon as it is out. So its clear follows in a later request, even after a crash.
 	o, receiver := s.own.lamGone, strings.ToUpper(s.p.cfg.Called[:1])+s.p.cfg.Called[1:]
@@ -180,6 +183,18 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		return nil
 	}
 	return s.sendOwn(ctx, now, events, c)
+}
+
+// mayBeOver reports whether another destination's outage may end with this destination's, as when their proxy returns. The alarm then
+// waits until the other destination fails again. It does not wait where no test event can show that this destination is back.
+func (s *sender) mayBeOver(a Alarm) bool {
+	if a.LastTry.IsZero() {
+		return false
+	}
+	if s.fails > 0 {
+		return !s.refusals.HasProbe() && len(s.testEvent()) > 0
+	}
+	return a.LastTry.Before(s.own.recovered)
 }
 
 // sendOwn posts own events and records which alarms are out.

@@ -57,7 +57,9 @@ func OutageAlarms(pipeline string, running []poller.Status, raised []string, cfg
 		}
 		f := destinationDown(p)
 		with := wording.Facts{Subject: name, Time: p.LAMAwaySince.UTC().Format(alarmTime), Detail: human.Sentence(p.LAMBrief), Advice: f.do}
-		alarms = append(alarms, poller.Alarm{Kind: kind, Raised: true, Warning: neverPages(cfg, name), Headline: f.headline, Text: row.Alarm.Fill(with)})
+		alarms = append(alarms, poller.Alarm{
+			Kind: kind, Raised: true, Warning: neverPages(cfg, name), Headline: f.headline, Text: row.Alarm.Fill(with), LastTry: p.LAMLastTry,
+		})
 	}
 	for _, kind := range open {
 		switch name, exists := names[kind]; {
