@@ -47,3 +47,29 @@ func TestAfterASharedOutageOnlyADestinationThatStaysDownIsReported(t *testing.T)
 		})
 	}
 }
+
+func TestTheWarningAboutOneAlertmanagerEndsAtTheOtherAfterARestart(t *testing.T) {
+	story(t, []*dialect{alertmanager, alertmanager}, func(s *site, to []destination) {
+		expect := func(want ...string) {
+			s.t.Helper()
+			var got []string
+			for _, a := range to[0].labelSets.Firing() {
+				if strings.Contains(keyOfLabels(a), "destination-outage") {
+					got = append(got, a.Labels["severity"])
+				}
+			}
+			if !slices.Equal(got, want) {
+				s.t.Fatalf("got alarms of the severities %q, want %q", got, want)
+			}
+		}
+		s.setFault(to[1], unavailable)
+		s.raise(selectedByAll)
+		s.pass(2 * time.Minute)
+		expect("warning")
+		s.kill(s.nodes[0])
+		s.setFault(to[1], healthy)
+		s.start(s.nodes[0])
+		s.pass(time.Minute)
+		expect()
+	})
+}

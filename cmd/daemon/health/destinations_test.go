@@ -114,12 +114,26 @@ func TestAPagersOutageHidesNoOtherFaultInTheLog(t *testing.T) {
 		step{d.pass(60, pager, spareFails()), line("WARN", "", "LAM two fails")})
 }
 
-func TestOnlyTheAlarmAboutAChatOrAzureIsAWarning(t *testing.T) {
+func TestTheAlarmAboutADestinationThatDoesNotPageIsAWarning(t *testing.T) {
 	for _, typ := range settings.TypeNames() {
-		in, warning := leaderOf(t, "pagerduty -"+typ), typ == "slack" || typ == "teams" || typ == "azure-logs"
+		in, warning := leaderOf(t, "pagerduty -"+typ), typ == "slack" || typ == "teams" || typ == "azure-logs" || typ == "servicenow"
 		v, _ := verdictAndReport(in)
 		if got := OutageAlarms("alerts/d0", in.pipes, nil, in.Settings); len(got) != 1 || got[0].Warning != warning || got[0].Headline != v.Headline {
 			t.Errorf("%s: got %+v, want Warning %v and the headline %q", typ, got, warning, v.Headline)
+		}
+	}
+}
+
+func TestAnOutageAlarmIsCriticalOnlyIfPagesAreMissed(t *testing.T) {
+	for types, warning := range map[string]bool{
+		"pagerduty -alertmanager alertmanager":  true,
+		"alertmanager -alertmanager":            true,
+		"pagerduty -alertmanager -alertmanager": false,
+		"teams -servicenow":                     false,
+	} {
+		in := leaderOf(t, types)
+		if got := OutageAlarms("alerts/d0", in.pipes, nil, in.Settings); len(got) == 0 || got[len(got)-1].Warning != warning {
+			t.Errorf("%s: got %+v, want Warning %v", types, got, warning)
 		}
 	}
 }

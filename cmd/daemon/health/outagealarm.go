@@ -58,7 +58,7 @@ func OutageAlarms(pipeline string, running []poller.Status, raised []string, cfg
 		f := destinationDown(p)
 		with := wording.Facts{Subject: name, Time: p.LAMAwaySince.UTC().Format(alarmTime), Detail: human.Sentence(p.LAMBrief), Advice: f.do}
 		alarms = append(alarms, poller.Alarm{
-			Kind: kind, Raised: true, Warning: neverPages(cfg, name), Headline: f.headline, Text: row.Alarm.Fill(with), LastTry: p.LAMLastTry,
+			Kind: kind, Raised: true, Warning: canWait(cfg, name, running), Headline: f.headline, Text: row.Alarm.Fill(with), LastTry: p.LAMLastTry,
 		})
 	}
 	for _, kind := range open {
@@ -74,9 +74,15 @@ func OutageAlarms(pipeline string, running []poller.Status, raised []string, cfg
 	return alarms
 }
 
-// neverPages reports whether the destination is a chat or a log, whose outage can wait for working hours. A webhook may be a pager.
-func neverPages(cfg *settings.Cluster, name string) bool {
-	return slices.ContainsFunc(cfg.Destinations, func(e settings.DestinationEntry) bool {
-		return e.Name == name && (e.Type == settings.TypeSlack || e.Type == settings.TypeTeams || e.Type == settings.TypeAzure)
+// canWait reports whether no page is missed during the destination's outage, by the rule of the status. But a webhook may be a pager.
+func canWait(cfg *settings.Cluster, name string, running []poller.Status) bool {
+	all := cfg.OfAlerts()
+	working := slices.DeleteFunc(slices.Clone(all), func(d settings.Destination) bool {
+		return !slices.ContainsFunc(running, func(p poller.Status) bool {
+			return p.Name == d.Pipeline() && p.LAMAwaySince.IsZero() && p.Blocked == ""
+		})
+	})
+	return slices.ContainsFunc(cfg.AllDestinations(), func(d settings.Destination) bool {
+		return d.Name == name && d.Type != settings.TypeWebhook && !wakesNobody(d, all, working)
 	})
 }
