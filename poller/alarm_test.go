@@ -90,3 +90,29 @@ func TestAnOutageThatOutlastsARejectedLogonGetsItsOwnAlarm(t *testing.T) {
 		r.end()
 	})
 }
+
+func TestAnOutageOfSCOMEndsWhileTheDestinationIsDown(t *testing.T) {
+	for _, backlog := range []int{1, 500} {
+		bubble(t, func(t *testing.T) {
+			r := newRig(t, func(c *Config) { c.OutageAlertAfter, c.MaxBatchEvents = 2*time.Minute, 10 })
+			r.begin()
+			r.pass(time.Minute)
+			r.lam.set(func(l *fakeLAM) { l.away, l.slow = true, 8*time.Second })
+			r.scom.set(1, 0, 0)
+			r.until(func() bool { return r.p.Status().Undelivered > 0 })
+			r.scom.setFault(faultAll(alert.FaultTransport))
+			r.pass(25 * time.Second)
+			r.setRange(2, 2+backlog, 0)
+			r.scom.setFault(nil)
+			r.pass(5 * time.Minute)
+			if s := r.p.Status(); !s.ConsolesDownSince.IsZero() || s.LAMAwaySince.IsZero() {
+				t.Errorf("backlog %d: SCOM is down since %v and the LAM since %v, want only the LAM", backlog, s.ConsolesDownSince, s.LAMAwaySince)
+			}
+			r.lam.set(func(l *fakeLAM) { l.away, l.slow = false, 0 })
+			r.pass(2 * time.Minute)
+			r.delivered()
+			r.wantOwn("lam-outage 5", "lam-outage 0")
+			r.end()
+		})
+	}
+}

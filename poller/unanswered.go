@@ -22,11 +22,15 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 	if ctx.Err() != nil {
 		return 0
 	}
+	stuck := errors.Is(err, share.ErrStuck)
+	if stuck && r.unanswered > 0 { // SCOM returns rows again, and the next poll waits for the destination
+		r.recovered(time.Now())
+	}
 	// What was read is valid, so it is sent now.
 	if !r.out.handOver(ctx, nil) {
 		return 0
 	}
-	if errors.Is(err, share.ErrStuck) {
+	if stuck {
 		r.out.awaitSender(ctx)
 		return took
 	}
