@@ -25,7 +25,8 @@ const (
 	stopPostTime = 5 * time.Second
 	stopTellTime = time.Second
 	// stopStuck is how long the store may have failed before the alarm is raised although the node has not ended.
-	stopStuck = 15 * time.Second
+	// It outlasts the 10 seconds for which a node waits for space on a full disk, and the exit that follows.
+	stopStuck = 30 * time.Second
 	// stopClearTime bounds the post of a clear, stopClearRetry is the pause after one that failed.
 	stopClearTime  = 15 * time.Second
 	stopClearRetry = 30 * time.Second

@@ -96,6 +96,21 @@ func TestANodeThatCannotEndRaisesTheStopAlarm(t *testing.T) {
 	})
 }
 
+func TestANodeThatWaitsForDiskSpaceAndThenExitsDoesNotCountAsStuck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		wire, lam := newPipes(), publishertest.New(publishertest.Options{})
+		lam.Serve(wire)
+		defer lam.Close()
+		f := newFakeCluster(t, 2, "primary", "primary").seeded("")
+		life, cancel := context.WithTimeout(t.Context(), 10*time.Second+leaveTime)
+		defer cancel()
+		nodeIn(hungStore{f}, f.View(), wire.dial).stopAlarms.watchStore(life)
+		if got, _ := alarmsAt(lam); len(got) > 0 {
+			t.Errorf("got %v, want no alarm", got)
+		}
+	})
+}
+
 func TestADestinationThatHangsDoesNotKeepANodeFromEnding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodeOf(newFakeCluster(t, 3, "primary", "primary").seeded(""), func(context.Context, string, string) (net.Conn, error) {
