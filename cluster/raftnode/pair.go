@@ -150,8 +150,8 @@ type progress struct {
 // lostFollower says how the follower was lost; empty: it was not.
 func (t *term) lostFollower(p *remote, last *progress) string {
 	now := time.Now()
-	if acked := p.lastAck(); now.Sub(later(acked, t.since)) > t.pair.silence {
-		return fmt.Sprintf("it has not responded for %v", now.Sub(acked).Round(time.Millisecond))
+	if silent := now.Sub(later(p.lastAck(), t.since)); silent > t.pair.silence {
+		return fmt.Sprintf("it has not responded for %v", silent.Round(time.Millisecond))
 	}
 	r := t.inst.raft
 	commit := r.CommitIndex()
