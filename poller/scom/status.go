@@ -73,7 +73,7 @@ func (c *Client) Status() []ConsoleStatus {
 		if each[i].notBefore.After(now) {
 			list[i].NextTry = each[i].notBefore
 		}
-		list[i].LogOn = con.account.Next(now)
+		list[i].LogOn = con.account.Refused().Next()
 	}
 	for i, con := range c.consoles {
 		if i == current || list[current].State != StateOK || !con.health.reachable() {

@@ -277,3 +277,35 @@ func TestDyingInTheLogOnDoesNotLockTheAccount(t *testing.T) {
 		}
 	})
 }
+
+func TestAFormerLeaderForgetsFaultsThatHaveEnded(t *testing.T) {
+	testmain.Long(t)
+	for alarms, begin := range map[string]func(*world){"[5 0]": refuseLogOn, "[]": lamSet(publishertest.Faults{Status: 503})} {
+		t.Run("alarms "+alarms, func(t *testing.T) {
+			inWorld(t, site{nodes: 2, node: fewHeartbeats(), settings: quick + `"Failback": "manual",`}, func(w *world) {
+				transfer := func() {
+					if _, err := w.operator(w.leader()).Transfer(context.Background(), v1.TransferOrder{}); err != nil {
+						w.t.Fatal(err)
+					}
+					w.pass(20 * time.Second)
+				}
+				w.formed()
+				begin(w)
+				w.raise(1)
+				w.pass(30 * time.Second)
+				transfer()
+				healConsole(w)
+				healLAM(w)
+				w.pass(6 * time.Minute)
+				if v := w.status("primary").Verdict; v.Level != v1.OK {
+					t.Errorf("the standby says %q", v.Text)
+				}
+				w.consoles[0].Set(scomtest.Faults{Latency: 3 * time.Second, Path: "authenticate"})
+				transfer()
+				if got, lam := fmt.Sprint(w.own("scom-logon")), w.status("primary").LAMs[0]; got != alarms || lam.State == "failing" {
+					t.Errorf("got alarms %s, want %s; the LAM is %s", got, alarms, lam.State)
+				}
+			})
+		})
+	}
+}

@@ -155,6 +155,10 @@ func newLine(r *Runner, cfg *settings.Cluster, d settings.Destination, before *f
 	return l, nil
 }
 
+func (l *line) failing() bool {
+	return slices.ContainsFunc(l.dest.Status(), func(s publisher.LAMStatus) bool { return s.InUse && s.State == "failing" })
+}
+
 // open gives the line its destination: that of the old line, if there is one and it was made of the same.
 func (l *line) open(r *Runner, p publisher.Config, old *line) (err error) {
 	if l.opened = p; old != nil && reflect.DeepEqual(p, old.opened) {

@@ -165,7 +165,7 @@ func TestNoTypeOfDestinationIsRestartedByAnUnrelatedChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, `"Destinations": [`+strings.Join(entries, ",")+`],`)
 		plans := func() []plan {
-			f, err := s.feedOf(s.state.ConfigNumber())
+			f, err := s.feedOf(s.state.ConfigNumber(), false)
 			if err != nil || f.trouble().Cause != "" || f.stale() {
 				t.Fatalf("the feed is not usable as it is: %v, %+v", err, f)
 			}

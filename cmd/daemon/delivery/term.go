@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -65,7 +66,7 @@ func (c *crew) steer(ctx context.Context) {
 		}
 		return
 	}
-	f, err := c.feedOf(version)
+	f, err := c.feedOf(version, c.feed == nil)
 	if c.state.ConfigNumber() != version {
 		return // Lead is told of that change
 	}
@@ -128,17 +129,22 @@ func (c *crew) startDue(ctx context.Context, f *feed, plans []plan) error {
 	return errors.Join(errs...)
 }
 
-// feedOf returns the feed of this version of the settings, made once and kept for later terms.
-func (r *Runner) feedOf(version uint64) (*feed, error) {
+// feedOf returns the feed of this version of the settings, made once and kept for later terms. A new term opens failing
+// destinations anew: their outage may have ended while another node led, and only the next alert would show that.
+func (r *Runner) feedOf(version uint64, newTerm bool) (*feed, error) {
 	old := r.currentFeed()
 	cfg, err := r.Settings.Of(version)
 	if err != nil {
 		return nil, err
 	}
-	if old != nil && old.version == version && old.cfg == cfg && !old.stale() {
+	kept := old
+	if newTerm && old != nil && slices.ContainsFunc(old.lines, (*line).failing) {
+		kept = new(*old)
+		kept.lines = slices.DeleteFunc(slices.Clone(old.lines), (*line).failing)
+	} else if old != nil && old.version == version && old.cfg == cfg && !old.stale() {
 		return old, nil
 	}
-	f, err := newFeed(r, version, cfg, old)
+	f, err := newFeed(r, version, cfg, kept)
 	if err != nil {
 		return nil, err
 	}

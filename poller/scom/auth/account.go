@@ -133,7 +133,16 @@ func NewAccount(c Credentials, addresses []string, book LogonBook, pauses []time
 func (a *Account) Refused() RefusedAccount {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.forgetIfAccepted()
 	return RefusedAccount{a.Name, a.known}
+}
+
+// forgetIfAccepted drops the refusal if another node has logged on since. The book also shows no NoVerdict after its pause. a.mu is held.
+func (a *Account) forgetIfAccepted() {
+	expired := a.known.NoVerdict && !time.Now().Before(a.known.Until)
+	if a.known.Number > 0 && a.booked && !expired && a.Recorded().Number == 0 {
+		a.known = Refused{}
+	}
 }
 
 // NoteUnclear counts a log-on that sent the password, and failed with an unknown error. The book limits these only until the
@@ -345,20 +354,8 @@ func (a *Account) Left(now time.Time) time.Duration {
 	if now.Before(a.ordered) {
 		return 0
 	}
-	left := a.known.Until.Sub(now)
-	if left > 0 && a.booked && a.book.Refusal(a.Name, a.secret).Number == 0 { // another node has logged on since
-		a.known = Refused{}
-		return 0
-	}
-	return max(0, left)
-}
-
-// Next is the number of the next log-on with the same secret.
-func (a *Account) Next(now time.Time) int {
-	a.Left(now) // learns of other nodes' log-ons
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.known.Next()
+	a.forgetIfAccepted()
+	return max(0, a.known.Until.Sub(now))
 }
 
 // LeftAlone ends the words of each failure that is caused by the pause after a refused log-on, and
