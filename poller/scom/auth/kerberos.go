@@ -125,10 +125,10 @@ func (t *tickets) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 }
 
-// ticketRefused reports whether the web server in front of SCOM has refused the ticket.
+// ticketRefused reports whether the web server in front of SCOM has refused the ticket. IIS adds a token with the Kerberos error.
 func ticketRefused(resp *http.Response) bool {
-	token, negotiates := offered(resp).token("Negotiate")
-	return negotiates && token == nil && !scomSpeaks(resp)
+	_, negotiates := offered(resp).token("Negotiate")
+	return negotiates && !scomSpeaks(resp)
 }
 
 // explain finds out whether a 401 is about the ticket, or SCOM's own, to which IIS has added its

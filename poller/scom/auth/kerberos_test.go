@@ -2,6 +2,8 @@ package auth
 
 import (
 	"context"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -87,5 +89,17 @@ func TestAMissingKeyVersionIsNamed(t *testing.T) {
 	_, _, err := keytab.New().GetEncryptionKey(types.PrincipalName{NameString: []string{"svc"}}, "A.TEST", 3, 18)
 	if got := kdcWords(err); !strings.Contains(got, "key version 3") {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestARefusalOfTheTicketMayHaveAToken(t *testing.T) {
+	for _, offer := range []string{"Negotiate", "Negotiate ZXJyb3I="} {
+		for body, want := range map[string]bool{"<html>401</html>": true, `{"errorMessage":"The session has expired."}`: false} {
+			resp := &http.Response{StatusCode: http.StatusUnauthorized, Header: http.Header{"Www-Authenticate": {offer}}}
+			resp.Body = io.NopCloser(strings.NewReader(body))
+			if got := ticketRefused(resp); got != want {
+				t.Errorf("%s with %s: got %t, want %t", offer, body, got, want)
+			}
+		}
 	}
 }
