@@ -260,3 +260,19 @@ func TestConnectionsAreReleasedAfterEveryFault(t *testing.T) {
 		})
 	}
 }
+
+func TestAWrongPasswordIsPausedWhereTheModeIsToldToAnybody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &scomtest.NTLMOptions{}, ModeForm: "anonymous"}}, windowsAuth)
+		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+		for range 40 {
+			w.mustFail(alert.FaultAuth)
+			time.Sleep(time.Minute)
+		}
+		if got := w.group.BadLogons(scomtest.DefaultAccount.User); got != 2 {
+			t.Errorf("%d bad log-ons in 40 minutes, want 2", got)
+		}
+		w.group.SetPassword(scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
+		w.mustPoll()
+	})
+}

@@ -47,6 +47,7 @@ const maxConns = 16
 type conn struct {
 	transport *http.Transport
 	conn      net.Conn // that was logged on last; nil: none
+	unchecked bool     // the last handshake was answered before it had proved the password
 }
 
 func newPool(to Endpoint, p proof, a *Account) *pool {
@@ -159,8 +160,9 @@ func (p *pool) send(c *conn, req *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	// Logged on a moment ago, and asked again: either a log-on does not outlast a request here, or
-	// the 401 is SCOM's own, to which IIS has added its schemes. The account is good either way.
-	resp, err = p.handshake(c, req, scheme, false)
+	// the 401 is SCOM's own, to which IIS has added its schemes. The account is good either way,
+	// unless the console has answered the request of no effect without checking the password.
+	resp, err = p.handshake(c, req, scheme, c.unchecked)
 	if err == nil && resp.StatusCode != http.StatusUnauthorized {
 		p.noKeep.Store(true)
 	}
@@ -218,8 +220,9 @@ func (p *pool) handshake(c *conn, req *http.Request, scheme string, judge bool) 
 		return nil, err
 	}
 	resp, err := p.retryHandshake(c, req, scheme)
-	if err != nil && (rest.Unseen(err) || errors.Is(err, errMoved)) {
+	if err == nil && c.unchecked || rest.Unseen(err) || errors.Is(err, errMoved) {
 		p.account.Unjudged(ctx)
+		return resp, err
 	}
 	if err != nil || !judge {
 		return resp, err
@@ -270,7 +273,8 @@ func (p *pool) handshakeOnce(c *conn, req *http.Request, scheme string) (*http.R
 		if err != nil {
 			return nil, p.lost(req.Context(), err, conn == nil)
 		}
-		c.conn = on
+		_, needsChallenge := h.(*ntlm)
+		c.conn, c.unchecked = on, needsChallenge && challenge == nil && resp.StatusCode != http.StatusUnauthorized
 		next, _ := offered(resp).token(scheme)
 		if next == nil && resp.StatusCode == http.StatusUnauthorized && !scomSpeaks(resp) {
 			on.Close() // some servers take no other handshake on a connection where one has failed; the answer is read already
