@@ -108,12 +108,12 @@ func (c *Client) compareStandbys(ctx context.Context, inUse *console) {
 }
 
 // wantsComparison reports whether the console is still to be compared, and that cannot lock its account: a log-on that was refused, or may
-// have been, is not repeated for this.
+// have been, is not repeated for this. With NTLM, a console that has a session needs log-ons too.
 func (c *console) wantsComparison() bool {
 	c.mu.Lock()
 	settled := c.compared || c.foreign != ""
 	c.mu.Unlock()
-	return !settled && (c.sessions.present() != nil || c.account.MayTryOptional(time.Now()) && !c.sessions.mayBeRefused())
+	return !settled && c.account.MayTryOptional(time.Now()) && (c.sessions.present() != nil || !c.sessions.mayBeRefused())
 }
 
 // compareStandby notes only what it learns about the management group, and a refused log-on. Other faults of a standby are shown when polls
@@ -125,7 +125,7 @@ func (c *Client) compareStandby(ctx context.Context, inUse, standby *console) {
 	if f, ok := errors.AsType[*rest.Failure](err); ok && (refused || f.Cause == alert.CauseOtherGroup) {
 		standby.noteFailure(f, time.Now())
 	}
-	if err != nil {
+	if err != nil || !standby.account.MayTryOptional(time.Now()) { // a refused renewal returns the old session
 		return
 	}
 	switch likeness, err := compareAlerts(ctx, inUse, standby); {

@@ -147,6 +147,9 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 	start := time.Now()
 	resp, err := netfault.RoundTrip(c.guarded(c.carrierOf(r)), req) //nolint:bodyclose // reply.close does it
 	dog.rest()
+	if _, refused := errors.AsType[*RefusedError](err); refused && r.session != nil {
+		r.session.doubted.Store(true) // IIS may answer an ended session as it answers a wrong password
+	}
 	if err != nil {
 		defer dog.end()
 		return nil, c.explain(ctx, reqCtx, err, !connected)

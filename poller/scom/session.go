@@ -257,12 +257,14 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 	case rest.LooksHTML(a.body):
 		unjudged()
 		return nil, &rest.Failure{Class: alert.FaultTransport, Cause: alert.CausePath, Err: rest.ErrHTML}
-	case !s.has(rest.CookieSession):
+	}
+	if credentials.SendsPassword() { // a connection or a ticket may be older than a change of the password
 		c.account.Accept(ctx)
+	}
+	if !s.has(rest.CookieSession) {
 		return nil, rest.Failf(alert.CauseAnswer, "logon: the console accepted it but sent no %s cookie: is there a proxy in between that removes it?",
 			rest.CookieSession)
 	}
-	c.account.Accept(ctx)
 	c.sessions.remember(s)
 	s.role, s.sdk = c.client.hide(rest.ParseRole(a.body)), c.client.hide(rest.ParseSDK(a.body))
 	if s.user = c.client.hide(rest.ParseUser(a.body)); s.user == "" {

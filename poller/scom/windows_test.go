@@ -276,3 +276,20 @@ func TestAWrongPasswordIsPausedWhereTheModeIsToldToAnybody(t *testing.T) {
 		w.mustPoll()
 	})
 }
+
+func TestTheSessionIsReplacedAfterARefusedHandshake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: &scomtest.NTLMOptions{EachRequest: true}}}, windowsAuth)
+		w.mustPoll()
+		w.consoles[0].Set(scomtest.Faults{WrongPassword: true})
+		for range 5 {
+			w.mustFail(alert.FaultAuth)
+			time.Sleep(time.Minute)
+		}
+		w.consoles[0].Heal()
+		w.mustPoll()
+		if n := w.consoles[0].Counters(); n.Logons != 2 || n.BadLogons != 1 {
+			t.Errorf("%d sessions and %d bad log-ons, want 2 and 1", n.Logons, n.BadLogons)
+		}
+	})
+}

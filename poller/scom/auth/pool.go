@@ -147,6 +147,9 @@ func (p *pool) send(c *conn, req *http.Request) (*http.Response, error) {
 		return p.sendInLogOn(c, req)
 	}
 	resp, scheme, err := p.plain(c, req)
+	if err == nil && resp.StatusCode == http.StatusOK { // a log-on has outlasted a request after all
+		p.noKeep.Store(false)
+	}
 	if err != nil || scheme == "" {
 		return resp, err
 	}
