@@ -143,10 +143,10 @@ func (c *Client) RefusedAccounts() []auth.RefusedAccount {
 	return all
 }
 
-// AllRefused reports whether the account of every console is among RefusedAccounts.
+// AllRefused reports whether SCOM is known to refuse the account of every console.
 func (c *Client) AllRefused() bool {
 	for _, con := range c.consoles {
-		if con.account.Refused().Number == 0 {
+		if r := con.account.Refused(); r.Number == 0 || r.NoVerdict {
 			return false
 		}
 	}

@@ -309,3 +309,15 @@ func TestAFormerLeaderForgetsFaultsThatHaveEnded(t *testing.T) {
 		})
 	}
 }
+
+func TestLogOnsWithoutAResultAreAnOutage(t *testing.T) {
+	inWorld(t, site{settings: quick + `"OutageAlertAfter": 900,`}, func(w *world) {
+		w.consoles[0].Set(scomtest.Faults{Status: 500, Path: "authenticate"})
+		for _, want := range []string{"[] []", "[] [5]"} {
+			w.pass(10 * time.Minute)
+			if got := fmt.Sprint(w.own("scom-logon"), w.own("scom-outage")); got != want {
+				t.Errorf("scom-logon and scom-outage: got %s, want %s", got, want)
+			}
+		}
+	})
+}

@@ -80,36 +80,33 @@ func unable(why error) finding {
 // kindLogon is part of the signature of the self-alert.
 const kindLogon = "scom-logon"
 
-// LogonAlarm tells Moogsoft at once that SCOM refuses log-ons: only a person can repair that.
+// LogonAlarm says that SCOM refuses log-ons: only a person can repair that. Log-ons without a result are left to the outage alarm.
 func LogonAlarm(refused []scom.RefusedAccount) poller.Alarm {
+	const cause, reason = alert.CauseAccountRefused, alert.CauseLogOn
 	var all []string
-	remedy, headline := alert.CauseNoVerdict.Do(), alert.CauseAccountRefused.Headline("", "")
+	remedy, headline := "", cause.Headline("", "")
 	for _, r := range refused {
-		cause, reason := logonCauses(r)
-		if reason == alert.CauseLogOn {
-			remedy = reason.DoAt(r.Console)
+		if r.NoVerdict {
+			continue
 		}
+		remedy = reason.DoAt(r.Console)
 		with := wording.Facts{Subject: r.Account, Server: r.Console, Detail: r.Reason, Count: r.Number, Time: r.Until.UTC().Format("15:04:05 UTC")}
 		all, headline = append(all, cause.Wording().Alarm.Fill(with)), cause.Headline(reason, r.Console)
 	}
 	return poller.Alarm{
-		Kind: kindLogon, Raised: len(refused) > 0, Headline: headline, Cleared: alert.CauseAccountRefused.Wording().Cleared.Fill(wording.Facts{}),
+		Kind: kindLogon, Raised: len(all) > 0, Headline: headline, Cleared: cause.Wording().Cleared.Fill(wording.Facts{}),
 		Text: wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: remedy}),
 	}
-}
-
-func logonCauses(r scom.RefusedAccount) (cause, reason alert.Cause) {
-	if r.NoVerdict {
-		return alert.CauseAccountUnanswered, alert.CauseNoVerdict
-	}
-	return alert.CauseAccountRefused, alert.CauseLogOn
 }
 
 // logonFindings are about refused log-ons. They need not stop delivery: another account or an open session may still work.
 func logonFindings(refused []scom.RefusedAccount) []finding {
 	var out []finding
 	for _, r := range refused {
-		cause, reason := logonCauses(r)
+		cause, reason := alert.CauseAccountRefused, alert.CauseLogOn
+		if r.NoVerdict {
+			cause, reason = alert.CauseAccountUnanswered, alert.CauseNoVerdict
+		}
 		f := finding{Key: Key{AreaSCOM, cause, r.Account}, level: v1.Degraded, tries: r.Number}
 		with := wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: reason.DoAt(r.Console)}
 		out = append(out, f.worded(with))
