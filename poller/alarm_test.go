@@ -78,7 +78,9 @@ func TestAnOutageThatOutlastsARejectedLogonGetsItsOwnAlarm(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, func(c *Config) { c.OutageAlertAfter = time.Minute })
 		var accepted atomic.Bool
-		r.alarms = func() []Alarm { return []Alarm{{Kind: "logon", Raised: !accepted.Load(), StopsPolls: true}} }
+		r.alarms = func() []Alarm {
+			return []Alarm{{Kind: "logon", Raised: !accepted.Load(), StopsPolls: !accepted.Load()}}
+		}
 		r.scom.setFault(faultAll(alert.FaultTransport))
 		r.begin()
 		r.pass(5 * time.Minute)

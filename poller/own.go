@@ -148,7 +148,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		}
 	}
 	others := s.p.alarms()
-	if slices.ContainsFunc(others, func(a Alarm) bool { return a.Raised && a.StopsPolls }) {
+	if slices.ContainsFunc(others, func(a Alarm) bool { return a.StopsPolls }) {
 		s.own.covered = now
 	}
 	// The outage counts from the end of such an alarm, since the first poll after it takes time.

@@ -65,7 +65,7 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 	r.failedAt = f.Console
 	least := max(r.p.cfg.MinCycle, min(f.RetryAfter, r.p.cfg.UpperBackoff))
 	switch {
-	case !f.All: // another console is next
+	case !f.All, f.Class == alert.FaultAuth && f.RetryAfter > 0: // another console is next, or the log-on at the end of its pause
 		return least
 	case there && (narrowed || !f.Cause.Outage()):
 		return max(least, min(took, r.p.cfg.LowerBackoff))

@@ -129,7 +129,12 @@ func (c *Client) failed(con *console, f *rest.Failure, now time.Time) *alert.Fau
 		fault.Back = c.comeback()
 	}
 	// The caller's back-off must not add to the wait for the next log-on. An unreachable console keeps its looks.
-	if wait := con.sessions.wait(); all && wait > 0 && !f.Unsent {
+	wait := con.sessions.wait()
+	paused := f.Class == alert.FaultAuth && f.Unsent && fault.RetryAfter == 0 // with NTLM, a console that has a session needs log-ons too
+	if paused {
+		wait = con.account.Left(now)
+	}
+	if all && wait > 0 && (paused || !f.Unsent) {
 		back, over := fault.Back, make(chan struct{})
 		_ = c.life.start(func(ctx context.Context) { // nobody waits for a closed client
 			retry.Sleep(ctx, wait, back) // the old session may work again meanwhile

@@ -124,6 +124,11 @@ func (c *console) found() []string {
 
 // noteFailure logs a failure when it is a new one.
 func (c *console) noteFailure(f *rest.Failure, now time.Time) {
+	if f.Class == alert.FaultAuth && f.Unsent { // a paused log-on: at a standby, only another comparison ends this failure
+		c.mu.Lock()
+		c.compared = false
+		c.mu.Unlock()
+	}
 	if c.health.fail(f, c.causeOf(f), now) {
 		c.client.log.Debug("web console failed", "console", c.conf.Name, "error", f.Error())
 	}

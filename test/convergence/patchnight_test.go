@@ -137,3 +137,15 @@ func TestACloseThatTheReturningNodeAcceptedIsCarriedOut(t *testing.T) {
 		n.checkRequests()
 	})
 }
+
+func TestChangesArriveWhenThePauseOfLogOnsEnds(t *testing.T) {
+	story(t, []*dialect{lam}, func(s *site, to []destination) {
+		a := s.delivered()
+		s.console.Set(scomtest.Faults{WrongPassword: true})
+		s.console.DropSessions()
+		s.do(setState(scomtest.Closed), a)
+		s.console.Heal()
+		s.pass(5 * time.Minute)
+		s.expect(to[0], a, "open close")
+	})
+}

@@ -93,7 +93,7 @@ func (l *lockWatch) upheaval(i int) {
 }
 
 // A password that is wrong costs one bad log-on, and then minutes of quiet for all nodes together, whatever is restarted, handed
-// over or probed: no directory may see three bad log-ons within half an hour. Moogsoft is told at once, and a password
+// over or probed: no directory may see three bad log-ons within half an hour. Moogsoft gets one alarm, and a password
 // that was corrected is used at once.
 func TestTheClusterNeverLocksTheAccount(t *testing.T) {
 	testmain.Long(t)
@@ -122,7 +122,12 @@ func neverLocksTheAccount(t *testing.T, windows bool) {
 		if changes := len(w.status("witness").Changes); changes < 4 {
 			t.Errorf("only %d changes of leaders: this proves little", changes)
 		}
-		w.checkRefusalIsTold()
+		refusals := 1
+		if windows {
+			refusals = 2
+			l.pass(time.Until(begin.Add(6 * time.Minute)))
+		}
+		w.checkRefusalIsTold(refusals)
 		for i := 0; time.Since(begin) < 45*time.Minute; i++ {
 			l.upheaval(i)
 			l.pass(7 * time.Minute)
@@ -153,7 +158,7 @@ func neverLocksTheAccount(t *testing.T, windows bool) {
 var namesNextTry = regexp.MustCompile(`CONTOSO\\svc-moogsoft.*\d\d:\d\d UTC`)
 
 // checkRefusalIsTold looks for plain words on the leader's page, in Moogsoft and in the log.
-func (w *world) checkRefusalIsTold() {
+func (w *world) checkRefusalIsTold(refusals int) {
 	w.t.Helper()
 	var v v1.Verdict
 	w.await("the page names the account", time.Minute, func() bool {
@@ -164,9 +169,9 @@ func (w *world) checkRefusalIsTold() {
 		w.t.Errorf("the page says %q, do %q", v.Text, v.Do)
 	}
 	refusal := alert.CauseAccountRefused.Wording().Alarm.Fill(wording.Facts{
-		Subject: "CONTOSO" + anyText, Server: anyText, Detail: anyText, Time: anyText, Count: 1,
+		Subject: "CONTOSO" + anyText, Server: anyText, Detail: anyText, Time: anyText, Count: refusals,
 	})
-	alarm := wording.WhatToDo.Fill(wording.Facts{Detail: refusal, Advice: alert.CauseLogOn.DoAt("scom1")})
+	alarm := wording.WhatToDo.Fill(wording.Facts{Detail: refusal, Advice: alert.CauseLogOn.DoAt(fmt.Sprint("scom", refusals))}) // the consoles take turns
 	told := slices.ContainsFunc(w.lams[0].Received(), func(e publishertest.Event) bool {
 		return strings.HasSuffix(e.ExternalID, "::scom-logon") && contains(strings.ReplaceAll(string(e.Body), `\"`, `"`), alarm)
 	})
@@ -320,4 +325,37 @@ func TestLogOnsWithoutAResultAreAnOutage(t *testing.T) {
 			}
 		}
 	})
+}
+
+// IIS refuses the right password while a domain controller restarts.
+func TestOnlyARefusalByIISThatLastsIsAnAlarm(t *testing.T) {
+	for name, c := range map[string]struct {
+		then scomtest.Faults
+		want string
+	}{
+		"it ends":              {scomtest.Faults{}, "[] []"},
+		"it lasts":             {scomtest.Faults{WrongPassword: true}, "[5] []"},
+		"the consoles go down": {scomtest.Faults{Down: true}, "[5] []"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{windows: true, consoles: 2}, func(w *world) {
+				w.raise(1)
+				w.pass(3 * time.Minute) // the standby's connection has ended
+				refuseLogOn(w)
+				w.await("a refusal", time.Minute, func() bool { return w.consoles[0].Counters().BadLogons == 1 })
+				for _, console := range w.consoles {
+					console.Set(c.then)
+				}
+				if w.raise(1); c.then == (scomtest.Faults{}) {
+					w.awaitDelivered(5*time.Minute + 5*time.Second)
+					w.pass(time.Minute)
+					w.checkWell(0)
+				}
+				w.pass(7 * time.Minute)
+				if got := fmt.Sprint(w.own("scom-logon"), w.own("scom-outage")); got != c.want {
+					t.Errorf("scom-logon and scom-outage: got %s, want %s", got, c.want)
+				}
+			})
+		})
+	}
 }

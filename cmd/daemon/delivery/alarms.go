@@ -19,7 +19,7 @@ func (r *Runner) alarms(f *feed, pipeline string) []poller.Alarm {
 	}
 	info, _ := r.state.Pipeline(pipeline)
 	open := poller.OpenAlarms(info.Raised)
-	logon := health.LogonAlarm(r.refusedAccounts())
+	logon := health.LogonAlarm(r.refusedAccounts(), open, cfg.OutageAlertAfter)
 	logon.StopsPolls = f.scom.AllRefused()
 	all := append(r.Alarms(open), logon)
 	running := r.recent.statuses(r)

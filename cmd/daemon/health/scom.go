@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -81,12 +82,14 @@ func unable(why error) finding {
 const kindLogon = "scom-logon"
 
 // LogonAlarm says that SCOM refuses log-ons: only a person can repair that. Log-ons without a result are left to the outage alarm.
-func LogonAlarm(refused []scom.RefusedAccount) poller.Alarm {
+// An unconfirmed refusal waits as long as an outage, and a minute more for the next log-on's result. It keeps an open alarm open.
+func LogonAlarm(refused []scom.RefusedAccount, open []string, outageAfter time.Duration) poller.Alarm {
 	const cause, reason = alert.CauseAccountRefused, alert.CauseLogOn
 	var all []string
 	remedy, headline := "", cause.Headline("", "")
 	for _, r := range refused {
-		if r.NoVerdict {
+		waits := r.Unconfirmed() && time.Since(r.At) < outageAfter+time.Minute && !slices.Contains(open, kindLogon)
+		if r.NoVerdict || waits {
 			continue
 		}
 		remedy = reason.DoAt(r.Console)

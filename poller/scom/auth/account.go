@@ -86,6 +86,14 @@ func (r Refused) Next() int {
 	return r.Number + 1
 }
 
+// atHandshake ends the Reason of a refusal by IIS. The book keeps it, so other nodes and releases read it.
+const atHandshake = " at the end of the handshake"
+
+// Unconfirmed reports whether it is a first refusal by IIS, which gives the same answer while a domain controller restarts.
+func (r Refused) Unconfirmed() bool {
+	return r.Number == 1 && strings.HasSuffix(r.Reason, atHandshake)
+}
+
 // Brief is the reason in a word or two: the status alone, or what the realm has against the account.
 func (r Refused) Brief() string {
 	if status, ok := strings.CutPrefix(r.Reason, "HTTP "); ok {

@@ -242,7 +242,7 @@ func (p *pool) refusal(ctx context.Context, resp *http.Response) error {
 	if resp.StatusCode != http.StatusUnauthorized || scomSpeaks(resp) {
 		return nil
 	}
-	return p.account.Refuse(ctx, p.to.Name, alert.CauseLogOn, rest.StatusText(resp.StatusCode, "")+" at the end of the handshake")
+	return p.account.Refuse(ctx, p.to.Name, alert.CauseLogOn, rest.StatusText(resp.StatusCode, "")+atHandshake)
 }
 
 func (p *pool) retryHandshake(c *conn, req *http.Request, scheme string) (*http.Response, error) {
