@@ -335,6 +335,7 @@ func TestAnOutageAtTheLogOnIsNoVerdict(t *testing.T) {
 	}{
 		"SCOM's service starts": {scomtest.Faults{Status: 500, Says: "The Data Access service is either not running or not yet initialized."}, alert.CauseService},
 		"its database is away":  {scomtest.Faults{Status: 500, Says: `Cannot open database "OperationsManager". The login failed.`}, alert.CauseDatabase},
+		"no domain controller":  {scomtest.Faults{Status: 500, Says: "No logon servers are available."}, alert.CauseServer},
 		"a wrong path":          {scomtest.Faults{Status: 404, Says: "No HTTP resource was found that matches the request URI."}, alert.CausePath},
 		"the pool is stopped":   {scomtest.Faults{Status: 503}, alert.CauseServer},
 		"an error page":         {scomtest.Faults{Status: 500}, alert.CauseServer},

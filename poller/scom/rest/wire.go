@@ -99,6 +99,8 @@ func JudgeLogOn(status int, message, user string) (Verdict, alert.Cause) {
 	switch m := MeaningOf(message); {
 	case status == http.StatusUnauthorized:
 		return Refusal, alert.CauseLogOn
+	case mentions(message, "no logon servers"): // Windows has reached no domain controller
+		return NotJudged, alert.CauseServer
 	case m.Outage() != "":
 		return NotJudged, m.Outage()
 	case status == http.StatusForbidden, m == NoPermission:
