@@ -155,6 +155,16 @@ func TestTricklingAnswerIsReadToItsEnd(t *testing.T) {
 	})
 }
 
+func TestAnAnswerOfAFewBytesASecondTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, scomtest.Options{}, single, nil)
+		w.group.Populate(10, time.Hour)
+		w.mustPoll()
+		w.consoles[0].Set(scomtest.Faults{BytesPerSecond: 10, Path: "data/alert"})
+		w.mustFail(alert.FaultTimeout)
+	})
+}
+
 func TestCancelledPollIsNobodysFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, nil)

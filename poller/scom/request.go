@@ -80,16 +80,23 @@ type reply struct {
 	bytes  int64
 	most   int64         // of readResponse
 	waited time.Duration // until the head came
+	behind time.Duration // how far the body lags behind the least rate
 
 	afterClose func() // may be nil
 }
 
-// Read reads the body under the stall deadline.
+// Read reads the body under the stall deadline. It also gives up a body that arrives too slowly ever to end.
 func (r *reply) Read(p []byte) (int, error) {
+	const leastPerSecond = 100 // bytes
+	if r.behind > time.Minute {
+		r.dog.cancel(&rest.Timeout{Text: "timed out: almost no data", After: time.Minute})
+	}
+	began := time.Now()
 	r.dog.arm(r.stall)
 	n, err := r.Body.Read(p)
 	r.dog.rest()
 	r.bytes += int64(n)
+	r.behind = max(0, r.behind+time.Since(began)-time.Duration(n)*time.Second/leastPerSecond)
 	return n, err
 }
 
