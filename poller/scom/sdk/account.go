@@ -307,5 +307,8 @@ func (g *Gateway) startBridge(c credentials) (*bridge, managementGroup, error) {
 		return fail(judge(err, false))
 	}
 	crashed = time.Now()
+	if errors.As(err, new(*hungError)) {
+		return fail(verdict{status: http.StatusServiceUnavailable, message: "SCOM does not respond: " + err.Error(), cause: alert.CauseService})
+	}
 	return fail(unusable(b.explain(err)))
 }

@@ -31,6 +31,7 @@ func TestBridgesThatMakeNoSense(t *testing.T) {
 	}{
 		"good":                         {hello + `echo '{"id":1}'; echo '+{"rows":1}'; read c`, 200, `"rows":[{"id":1}]`},
 		"does not start":               {`echo 'Unhandled Exception: System.TypeLoadException: secret' >&2; exit 1`, 503, "TypeLoadException"},
+		"hangs while it connects":      {`read a; read b`, 503, "SCOM does not respond"},
 		"ends at once":                 {hello + `exit`, 440, "ended"},
 		"hangs in the middle of a row": {hello + `printf '{"id":'; read c`, 504, "did not return"},
 		"nonsense":                     {hello + `echo '-nonsense'; read c`, 440, "ended"},
