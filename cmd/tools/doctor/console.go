@@ -107,7 +107,7 @@ func (p *part) consoleWire(ctx context.Context, client *scom.Client, i int, c sc
 	if target.Scheme == "sdk" {
 		return p.sdkWire(ctx, target.Hostname())
 	}
-	r := route{target: target, tls: client.TLS(i), plain: "the password is sent unencrypted"}
+	r := route{target: target, tls: client.TLS(i), plain: "the logon and the alerts are sent unencrypted"}
 	if c.InsecureSkipVerify {
 		r.unchecked = "InsecureSkipVerify"
 	}
