@@ -3,6 +3,7 @@ package writeback
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -54,6 +55,10 @@ func (k *worker) step(ctx context.Context) (pause, error) {
 		return pause{d: retry.Forever, more: true}, nil
 	case len(heads) == 0:
 		return pause{d: max(time.Until(next), time.Millisecond), more: true}, nil
+	}
+	// A change of state goes first. Each ticket number needs calls of its own, so those of a storm take minutes.
+	if first := slices.IndexFunc(heads, func(q Request) bool { return !q.Keep }); first > 0 {
+		heads = heads[first:]
 	}
 	if verdict, _ := w.known(heads[0]); verdict != nil {
 		return pause{}, w.settle(ctx, []Settlement{*verdict})

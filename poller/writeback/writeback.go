@@ -352,7 +352,7 @@ func (w *Writer) headsOf(waiting []Request, now time.Time, slow bool) (ready []R
 	return ready, next
 }
 
-// group chooses what is carried out together: the oldest request, and all that the same write can
+// group chooses what is carried out together: the first request, and all that the same write can
 // do.
 func (w *Writer) group(heads []Request) []Request {
 	first := heads[0]

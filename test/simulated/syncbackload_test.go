@@ -271,3 +271,27 @@ func TestALargeGroupsAcknowledgementIsConfirmedByOneLookUp(t *testing.T) {
 		v.staysOK(time.Minute)
 	})
 }
+
+// Each of the storm's closes waits for its own ticket number, which needs several calls.
+func TestAStormThatIsResolvedBeforeItsTicketsAreWrittenDelaysNoOtherClose(t *testing.T) {
+	testmain.Long(t)
+	withSyncBack(t, "pagerduty", site{}, func(v *vendorSite) {
+		other := v.incident(diskFull)
+		v.pass(time.Minute)
+		v.consoles[0].Set(scomtest.Faults{Latency: time.Second})
+		storm := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 100))
+		v.pass(90 * time.Second)
+		for _, id := range storm {
+			v.resolve(id)
+		}
+		v.pass(30 * time.Second)
+		v.resolve(other)
+		v.scomShows(other, scomtest.Closed)
+		v.pass(15 * time.Minute)
+		for _, a := range v.group.Snapshot() {
+			if a.TicketID == "" || a.ResolutionState != scomtest.Closed {
+				v.t.Fatalf("got the TicketId %q and the state %d, want a closed alert with a number", a.TicketID, a.ResolutionState)
+			}
+		}
+	})
+}
