@@ -20,11 +20,27 @@ var (
 
 // Look is part of syncback.Reader. After reopenings, groups and merges, a key has several alerts. An open one counts, or else the last to end.
 func (r *reader) Look(ctx context.Context, keys []string) ([]syncback.State, error) {
-	s, err := r.look(ctx, keys[0])
+	query := url.Values{"incident_key": {keys[0]}, "date_range": {"all"}, "sort_by": {"incident_number:desc"}}
+	found, _, err := page[incident](ctx, r.api, "/incidents", query, pageSize)
 	if err != nil {
 		return nil, err
 	}
-	return append(r.changedWith(s), s), nil
+	// Scan will not notice a change that is seen here first, and it also concerns the other alerts of a group.
+	var states []syncback.State
+	for _, i := range found {
+		if c := r.incidents[i.ID]; c != nil && len(c.ours) > 0 && !c.sameState(i) {
+			changed, err := r.readChanged(ctx, i)
+			if err != nil {
+				return states, err
+			}
+			states = append(states, changed...)
+		}
+	}
+	s, err := r.stateOf(ctx, keys[0], found)
+	if err != nil {
+		return states, err
+	}
+	return append(slices.Concat(states, r.changedWith(s)), s), nil
 }
 
 // largeGroup is the size from which a request for each alert of an incident would delay other resolves.
@@ -50,11 +66,10 @@ func (r *reader) changedWith(s syncback.State) (others []syncback.State) {
 	return others
 }
 
-func (r *reader) look(ctx context.Context, key string) (syncback.State, error) {
-	query := url.Values{"incident_key": {key}, "date_range": {"all"}, "sort_by": {"incident_number:desc"}}
-	found, _, err := page[incident](ctx, r.api, "/incidents", query, pageSize)
-	if err != nil || len(found) == 0 {
-		return syncback.State{Key: key, Phase: syncback.Absent}, err
+// stateOf is the state of a key, given the incidents that have it.
+func (r *reader) stateOf(ctx context.Context, key string, found []incident) (syncback.State, error) {
+	if len(found) == 0 {
+		return syncback.State{Key: key, Phase: syncback.Absent}, nil
 	}
 	slices.SortStableFunc(found, func(a, b incident) int { return b.latestEnd().Compare(a.latestEnd()) })
 	var last incidentAlert
