@@ -146,8 +146,11 @@ func (l *List) dropReplaced(x *entry, next *alert.Event) (dropped []alert.Versio
 		if !x.awaitsRecovery || !l.cfg.Replaces(next, &e) {
 			return dropped
 		}
-		if e.Unseen && next.State == alert.StateClosed { // a 404 to it is right, and must not wait for proof
-			next.Precaution, next.Doubtful = true, false
+		if e.Unseen && next.State == alert.StateClosed {
+			if !l.trusts404(x) { // only the opening can show whether the address is still wrong
+				return dropped
+			}
+			next.Precaution, next.Doubtful = true, false // a 404 to it is right, and must not wait for proof
 		}
 		x.events, dropped = x.events[:i], append(dropped, e.Version)
 		l.events--

@@ -171,12 +171,14 @@ func (l *List) refusedAgain(x *entry, why alert.Refusal, now time.Time) (actions
 	switch {
 	case x.proofs < proofsWanted(why):
 		return actions
-	case e.Doubtful && why.Status == http.StatusNotFound && x.since.Sub(l.false404) > distrust404:
+	case e.Doubtful && why.Status == http.StatusNotFound && l.trusts404(x):
 		l.Remove(e.ID)
 		return append(actions, Action{Unneeded, e, why, 0})
 	}
 	return append(actions, Action{Park, e, why, x.tries})
 }
+
+func (l *List) trusts404(x *entry) bool { return x.since.Sub(l.false404) > distrust404 }
 
 // proofsWanted is how often an event must be refused alone, each time after the same endpoint has taken others, before it is parked. Once
 // is enough if the answer judges the content. A fault that may be anyone's must happen again: good alerts must not be parked because an

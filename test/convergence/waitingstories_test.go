@@ -102,3 +102,19 @@ func TestAPagersOutageKeepsARiseAndOnlyTheLastRepeat(t *testing.T) {
 		})
 	}
 }
+
+func TestAWrongAddressStaysAnOutageWhenItsOnlyAlertCloses(t *testing.T) {
+	plainStory(t, 1, tickets, nil, func(s *site, to destination) {
+		s.setFault(to, notFound)
+		a := s.delivered()
+		s.pass(2 * time.Minute)
+		s.do(setState(scomtest.Closed), a)
+		s.pass(2 * time.Minute)
+		if _, status := s.leader(); status.Verdict.Level == v1.OK {
+			s.t.Errorf("the status is %+v", status.Verdict)
+		}
+		s.setFault(to, healthy)
+		s.pass(time.Minute)
+		s.expect(to, a, "open close")
+	})
+}
