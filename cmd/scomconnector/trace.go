@@ -86,7 +86,7 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 	}
 	fmt.Fprintf(t.out, "%s\n", folded(found.Summary, 0))
 	for _, a := range found.Alerts {
-		fmt.Fprintf(t.out, "\n%-*s%s\n", traceIndent, strings.ToUpper(v1.OneLine(a.Word)), folded(a.Name, traceIndent))
+		fmt.Fprintf(t.out, "\n%-*s %s\n", traceIndent-1, strings.ToUpper(v1.OneLine(a.Word)), folded(a.Name, traceIndent))
 		line := func(text string) {
 			if text != "" {
 				fmt.Fprintf(t.out, "%*s%s\n", traceIndent, "", folded(text, traceIndent))

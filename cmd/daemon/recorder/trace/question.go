@@ -36,13 +36,17 @@ var (
 	clock  = regexp.MustCompile(`^([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d)?$`)
 	twelve = regexp.MustCompile(`(?i)^(\d\d?)((?::\d\d){0,2})([ap])\.?m\.?$`)
 	moment = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T_]\d?\d:\d\d(:\d\d)?)?$`)
+	inUTC  = regexp.MustCompile(`(\d:\d\d)(?:Z| UTC)\b`) // as alarms and status print a time
 )
 
 // Read takes what was typed. node is the zone for readers who do not say theirs.
 func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error) {
 	zone := zoneOf(q, node)
+	if inUTC.MatchString(q.Text) {
+		zone = time.UTC
+	}
 	r := Question{asked: q, zone: zone, now: now.In(zone), from: q.From, to: q.To}
-	for _, word := range withDatesJoined(fields(q.Text)) {
+	for _, word := range withDatesJoined(fields(inUTC.ReplaceAllString(q.Text, "$1"))) {
 		word = strings.TrimPrefix(word, "event::") // as Moogsoft has the id of an event
 		if _, id, isSignature := strings.Cut(word, "::"); isSignature {
 			if _, err := alert.ParseID(id); err == nil {
