@@ -314,7 +314,12 @@ func (s *site) checkAllFollowed() {
 	if len(s.versions[0].syncedBack()) == 0 {
 		return
 	}
-	for s.excused.overlap(span{time.Now().Add(-overdue), time.Now()}) || time.Since(s.applied) < overdue {
+	wait := overdue
+	// An alert is not compared until a rewind has sent it again, which takes a second look if it looks older.
+	if !s.rewound.IsZero() && slices.ContainsFunc(s.alerts, (*alert).looksOlder) {
+		wait += secondLook + incidentJob
+	}
+	for s.excused.overlap(span{time.Now().Add(-wait), time.Now()}) || time.Since(s.applied) < wait {
 		s.pass(lookEvery)
 	}
 	leader, status := s.leader()
