@@ -169,7 +169,7 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	o, receiver := s.own.lamGone, strings.ToUpper(s.p.cfg.Called[:1])+s.p.cfg.Called[1:]
 	report := o != nil && (s.own.complete.After(o.to) || now.Sub(o.to) >= reportAnyway) && !s.p.ledger.Raised(kindLAM)
 	if report {
-		s.own.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late, none was lost.",
+		s.own.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late.",
 			receiver, human.UTC(o.from), human.UTC(o.to), o.late)
 	}
 	level(Alarm{Kind: kindLAM, Raised: report, Text: s.own.report, Cleared: cmp.Or(s.own.report, receiver+" accepts events again.")}, !report)

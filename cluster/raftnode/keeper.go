@@ -74,7 +74,8 @@ func (k *keeper) look(ctx context.Context) error {
 		return k.form()
 	}
 	if k.raft.mixed.Load() {
-		k.log.Error("this node has applied what its leader does not have; archiving it and rejoining", "do", "report this as a bug; no other action is needed")
+		k.log.Error("this node has applied what its leader does not have; archiving it and rejoining",
+			"do", "nothing if nodes were restored from snapshots; otherwise report this as a bug")
 		return k.replaceCopy()
 	}
 	if k.abandoned() {
