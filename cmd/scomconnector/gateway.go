@@ -136,7 +136,7 @@ func describeGateway(s *service.Spec, g *gatewayOptions) error {
 	}
 	s.About = "SDK gateway: lets scomconnector nodes on other machines use SCOM's SDK"
 	if g.logFile != "" {
-		s.Writable = append(s.Writable, filepath.Dir(g.logFile))
+		s.LogFile, s.Writable = g.logFile, append(s.Writable, filepath.Dir(g.logFile))
 	} else if runtime.GOOS == "windows" { // named here, since a service need not have the variables that a person has
 		g.logFile = gatewayLog()
 	}

@@ -152,7 +152,7 @@ func describe(s *service.Spec, f files) error {
 		s.ConfigFile = f.cluster // made absolute
 	}
 	if node.Log.File != "" {
-		s.Writable = append(s.Writable, filepath.Dir(node.Log.File))
+		s.LogFile, s.Writable = node.Log.File, append(s.Writable, filepath.Dir(node.Log.File))
 	}
 	if node.ClaimDir != "" {
 		s.Shared = append(s.Shared, node.ClaimDir)

@@ -20,12 +20,14 @@ func (s *Spec) checkExclusive(dir string) error {
 		return nil
 	}
 	named := slices.Concat([]string{s.Home, s.DataDir}, s.Writable, s.Shared)
-	entries, _ := os.ReadDir(dir) // a missing folder has none
+	logs := strings.TrimSuffix(s.LogFile, filepath.Ext(s.LogFile)) // also begins the rotated ones
+	entries, _ := os.ReadDir(dir)                                  // a missing folder has none
 	for _, e := range entries {
 		switch {
 		case !e.IsDir() && inside(dir, s.DataDir):
 		case slices.ContainsFunc(ownNames, func(own string) bool { return strings.HasPrefix(e.Name(), own) }):
 		case slices.ContainsFunc(named, func(own string) bool { return inside(own, filepath.Join(dir, e.Name())) }):
+		case logs != "" && strings.HasPrefix(filepath.Join(dir, e.Name()), logs):
 		default:
 			return fmt.Errorf("%s also holds %q, and the service needs a folder of its own: use one such as %s", dir, e.Name(), filepath.Join(dir, s.Name))
 		}

@@ -11,11 +11,11 @@ func TestAFolderThatOthersUseIsRefused(t *testing.T) {
 	for file, refused := range map[string]bool{
 		"data/pg/db": true, "log/other.log": true,
 		"data/identity.json": false, "data/raft.old/raft.db": false, "data/lost+found/1": false, "data/claims/claim-1": false,
-		"log/scomconnector.log": false, "home/notes/plan.txt": false,
+		"log/scomconnector.log": false, "home/notes/plan.txt": false, "log/node.log": false, "log/node-2026-01-31T07-17-04.000.log": false,
 	} {
 		root := t.TempDir()
 		at := func(name string) string { return filepath.Join(root, name) }
-		s := Spec{Home: at("home"), DataDir: at("data"), Writable: []string{at("log")}, Shared: []string{at("data/claims")}}
+		s := Spec{Home: at("home"), DataDir: at("data"), LogFile: at("log/node.log"), Writable: []string{at("log")}, Shared: []string{at("data/claims")}}
 		if err := errors.Join(os.MkdirAll(filepath.Dir(at(file)), 0o755), os.WriteFile(at(file), nil, 0o600)); err != nil {
 			t.Fatal(err)
 		}

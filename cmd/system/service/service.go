@@ -20,6 +20,7 @@ type Spec struct {
 	Home       string // folder of NodeFile: settings and secrets
 	DataDir    string
 	Writable   []string // further folders of its own that the node writes to, such as the log's
+	LogFile    string   // empty: the usual one
 	Shared     []string // folders that others write to as well: their owner and rights are not changed
 	Ports      []string // that it listens on
 	Computer   string   // Windows: this machine's own account, DOMAIN\MACHINE$; empty where it is in no domain
