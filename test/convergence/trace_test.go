@@ -116,3 +116,19 @@ func TestTraceRemembersThatSCOMsClockWasAhead(t *testing.T) {
 		}
 	})
 }
+
+// By its time the alert is older than the destination, and the restored state lacks it.
+func TestTraceDoesNotDenyTheForgottenPageOfAnAcknowledgedAlert(t *testing.T) {
+	plainStory(t, 1, pagerDuty, nil, func(s *site, to destination) {
+		s.backUp(nil)
+		s.stepClock(-10 * time.Minute)
+		s.pass(time.Minute)
+		a := s.delivered()
+		s.do(setState(acknowledged), a)
+		s.expectRequests(to, a, "trigger acknowledge")
+		s.kill(s.nodes[0])
+		s.startAfter(0, s.nodes[0], oldData)
+		s.pass(time.Minute)
+		s.checkTrace(s.nodes[0], a)
+	})
+}

@@ -171,7 +171,9 @@ func (s *story) excludedFromTheStart() bool {
 	for i := range s.all {
 		newest = max(newest, s.all[i].LastModified)
 	}
-	unchanged := s.latest.State != alert.StateClosed && newest < max(s.dest.Added, s.dest.Floor)
+	// An Acknowledged alert was New before, and may have paged then.
+	acknowledged := s.last != nil && s.last.Fate == alert.FateAcknowledged
+	unchanged := s.latest.State != alert.StateClosed && !acknowledged && newest < max(s.dest.Added, s.dest.Floor)
 	_, handled := s.Handled(s.dest.Pipeline, s.id)
 	return s.excluded && s.stream == streamAlerts && unchanged && !handled && !s.Leaderless && !s.existedEarlier()
 }
