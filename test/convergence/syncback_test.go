@@ -132,7 +132,10 @@ func (s *site) hidden(v, written version) bool {
 // setForward reports whether a step of SCOM's clock has made a reopening look older before the connector's write. since begins with the
 // reopening. SCOM dates only the last change of state, which therefore stands for it.
 func (s *site) setForward(since []version, written version) bool {
-	looksOlder := func(v version) bool { return s.dateAt(written.at).Sub(s.dateAt(v.at)) > written.at.Sub(v.at) }
+	looksOlder := func(v version) bool {
+		from := v.at.Add(-time.Nanosecond) // the step can follow in the same instant
+		return s.dateAt(written.at).Sub(s.dateAt(from)) > written.at.Sub(from)
+	}
 	dated := since[len(since)-1].TimeStateModified
 	last := slices.IndexFunc(since, func(v version) bool { return v.TimeStateModified.Equal(dated) })
 	return looksOlder(since[0]) || looksOlder(since[last])
