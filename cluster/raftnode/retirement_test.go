@@ -312,3 +312,21 @@ func TestFirstSecondaryImportsWithoutAPrimary(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovalIsRefusedRightAfterTheOtherVoterCrashed(t *testing.T) {
+	onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		s.Crash("secondary")
+		mustNotRemove(t, s, "primary", "witness", "secondary is unreachable")
+	})
+}
+
+func TestRemovalIsAcceptedRightAfterTheOtherVoterStarted(t *testing.T) {
+	onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+		s.Crash("secondary")
+		time.Sleep(time.Second)
+		s.Start("secondary")
+		mustRemove(t, s, "primary", "witness")
+		s.Retires("witness", 10*time.Second)
+		s.Voters(2, 10*time.Second)
+	})
+}
