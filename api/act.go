@@ -165,7 +165,8 @@ func rewinding(s *server, _ v1.Status, f fields) ([]string, error) {
 	}
 	return []string{
 		back,
-		human.Number(at.Again) + " open alerts that changed after that time are sent again, as well as closed and skipped alerts of that time. " +
+		human.Count(at.Again, "open alert", "open alerts") + " that changed after that time " + human.Plural(at.Again, "is", "are") +
+			" sent again, as well as closed and skipped alerts of that time. " +
 			"A destination that deduplicates by signature shows no duplicates, but a pager can page.",
 		"Nothing is lost. The oldest alerts are sent first; new alerts wait until then.",
 	}, nil
