@@ -330,3 +330,24 @@ func TestRemovalIsAcceptedRightAfterTheOtherVoterStarted(t *testing.T) {
 		s.Voters(2, 10*time.Second)
 	})
 }
+
+func TestRemovalIsRefusedRightAfterTheOtherVoterLostData(t *testing.T) {
+	for name, lose := range map[string]func(*clustertest.Site){
+		"wiped":    func(s *clustertest.Site) { s.Wipe("witness") },
+		"restored": func(s *clustertest.Site) { s.Copy("snapshot", "witness") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, clustertest.Three, "", func(t *testing.T, s *clustertest.Site, _ *clustertest.Memory) {
+				s.Snapshot("witness", "snapshot")
+				s.Healthy()
+				s.Crash("witness")
+				time.Sleep(time.Second)
+				s.Leaves("witness")
+				lose(s)
+				s.Start("witness")
+				mustNotRemove(t, s, "primary", "secondary", "delivery would stop, since witness")
+				s.Healthy()
+			})
+		})
+	}
+}
