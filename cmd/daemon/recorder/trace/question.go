@@ -36,7 +36,7 @@ var (
 	clock  = regexp.MustCompile(`^([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d)?$`)
 	twelve = regexp.MustCompile(`(?i)^(\d\d?)((?::\d\d){0,2})([ap])\.?m\.?$`)
 	moment = regexp.MustCompile(`^\d{4}-\d\d-\d\d([T_]\d?\d:\d\d(:\d\d)?)?$`)
-	inUTC  = regexp.MustCompile(`(\d:\d\d)(?:Z| UTC)\b`) // as alarms and status print a time
+	inUTC  = regexp.MustCompile(`(?i)(\d:\d\d(?: ?[ap]m)?)(?:\.\d+)?(?:Z| UTC)\b`) // as alarms, status and the log print a time
 )
 
 // Read takes what was typed. node is the zone for readers who do not say theirs.

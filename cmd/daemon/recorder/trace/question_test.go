@@ -18,7 +18,9 @@ func TestAQuestionTakesNamesAndTimesAsThePagesPrintThem(t *testing.T) {
 
 func TestAQuestionTakesTimesAsAlarmsPrintThem(t *testing.T) {
 	at := time.Date(2026, 1, 31, 7, 17, 4, 0, time.UTC)
-	for _, text := range []string{"2026-01-31 07:17:04 UTC", "2026-01-31 07:17:04Z", "2026-01-31T07:17:04Z", "07:17:04 UTC"} {
+	for _, text := range []string{
+		"2026-01-31 07:17:04 UTC", "2026-01-31 07:17:04Z", "2026-01-31T07:17:04Z", "2026-01-31T07:17:04.041Z", "07:17:04 UTC", "7:17:04 am utc",
+	} {
 		q, err := Read(v1.TraceQuery{Text: text + " sql07"}, at.Add(time.Hour), time.FixedZone("PST", -8*3600))
 		if err != nil || !slices.Equal(q.Words(), []string{"sql07"}) || !q.from.Equal(at.Add(-around)) {
 			t.Errorf("%s: got %q from %v, %v; want sql07 around %v", text, q.Words(), q.from, err, at)
