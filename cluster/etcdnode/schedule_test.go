@@ -221,7 +221,7 @@ func (s *schedule) toggleMaintenance(id string) {
 	})
 }
 
-// repair removes all faults, and waits until the cluster works.
+// repair heals and starts all nodes, and waits until the cluster works.
 func (s *schedule) repair() {
 	s.wg.Wait()
 	for _, id := range s.ids {
@@ -229,12 +229,27 @@ func (s *schedule) repair() {
 		s.restart(id)
 	}
 	for _, id := range s.ids { // one alone would go on without working
-		must(s.t, s.c.Node(s.ids[0]), state.SetMaintenance{Node: id, Author: "the test", At: time.Now().UTC()})
+		s.endMaintenance(id)
 	}
 	s.c.Leader(time.Minute)
 	s.c.Voters(len(s.ids), time.Minute)
 	s.turnover.Settle()
 	s.agree()
+}
+
+// endMaintenance repeats its command, since writes that land late outlast a repair and can end one more term.
+func (s *schedule) endMaintenance(id string) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+	defer cancel()
+	for {
+		res, err := s.c.Node(s.ids[0]).Propose(ctx, state.SetMaintenance{Node: id, Author: "the test", At: time.Now().UTC()})
+		if err = errors.Join(err, res.Err); err == nil {
+			return
+		}
+		if !errors.Is(err, cluster.ErrUnknownOutcome) || ctx.Err() != nil {
+			s.t.Fatalf("end the maintenance of %s: %v", id, err)
+		}
+	}
 }
 
 // retire removes or replaces the node's machine. A new one takes its place.
