@@ -226,6 +226,7 @@ func (s *schedule) repair() {
 	s.wg.Wait()
 	for _, id := range s.ids {
 		s.heal(id)
+		synctest.Wait() // the deadline of a hung write can pass in this very instant, which ends the node
 		s.restart(id)
 	}
 	for _, id := range s.ids { // one alone would go on without working
