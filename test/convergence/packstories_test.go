@@ -30,3 +30,25 @@ func TestAnOlderAlertThatIsAssignedDuringItsFirstLookUpPagesNobody(t *testing.T)
 		s.expectRequests(to, other, "trigger") // it did not match at first
 	})
 }
+
+func TestARestartMakesNoAlertFromBeforeTheFirstReadRecent(t *testing.T) {
+	var ours, other *alert
+	peopleStory{kind: serviceNow, before: func(s *site) {
+		s.scom.SetRule(sqlRule)
+		s.scom.SetRule(webRule)
+		s.versions[0].destinations[0].filter = onlySQL(onlyErrors)
+		row := selectedByAll
+		row.RepeatCount++ // see ruleOf
+		// A close that waits for its look-up keeps the cursor before the other alerts.
+		s.do(setState(scomtest.Closed), s.raise(row))
+		ours, other = s.raise(row), s.raise(row)
+		s.setConsole(scomtest.Faults{Path: scomtest.LookUps, Status: 503})
+	}}.run(t, func(s *site, to destination) {
+		s.crashLeader()
+		s.pass(time.Minute)
+		s.setConsole(scomtest.Faults{})
+		s.pass(2 * time.Minute)
+		s.expect(to, ours, "open")
+		s.expect(to, other, "")
+	})
+}
