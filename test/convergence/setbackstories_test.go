@@ -61,6 +61,22 @@ func TestACloseThatLooksOlderAndIsUndoneLeavesAResolvedIncidentAmber(t *testing.
 	})
 }
 
+func TestATicketOutlastsASecondLookThatNewSettingsBeginAgain(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
+		a := s.delivered()
+		s.stepClock(-10 * time.Minute)
+		s.pass(moment)
+		setState(acknowledged)(s, a)
+		s.giveTicket(to, a)
+		s.pass(secondLook - moment)
+		s.edit(func(d *destination) { d.filter = onlyErrors })
+		s.pass(secondLook + overdue)
+		if s.observe(a); a.now().TicketID == "" {
+			s.fail(a.name, "%s has no ticket number", a.name)
+		}
+	})
+}
+
 func TestAWriteThatFailsOnceWithHTTP500LosesNoClose(t *testing.T) {
 	for what, fault := range map[string]scomtest.Faults{
 		"close":  {Path: "data/alertResolutionStates"},
