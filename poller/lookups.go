@@ -119,8 +119,10 @@ func (r *reader) awaitLookup(a *alert.Alert, k decide.Known, d decide.Decision) 
 
 // recordJudged brings the entry of judgedKey up to date.
 func (r *reader) recordJudged(ctx context.Context) error {
-	// Without a Floor, nothing else tells the next term which alerts are from before the first read.
-	if t := &r.times; r.p.needs.Filter != alert.NeedNothing && !t.Resumed && t.Floor == 0 && len(r.lookups.of) > 0 && t.Began > t.Reach {
+	// Nothing else tells the next term which alerts are from before a rewind, or before a first read without a Floor.
+	t := &r.times
+	readsOld := t.Replay || !t.Resumed && t.Floor == 0
+	if readsOld && r.p.needs.Filter != alert.NeedNothing && len(r.lookups.of) > 0 && t.Began > t.Reach {
 		r.lookups.judged = max(r.lookups.judged, t.Began-1)
 	}
 	v := alert.Version{ID: judgedKey, LastModified: r.lookups.judged, State: alert.StateClosed}

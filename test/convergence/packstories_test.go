@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/poller/scom/scomtest"
 )
 
@@ -49,6 +50,29 @@ func TestARestartMakesNoAlertFromBeforeTheFirstReadRecent(t *testing.T) {
 		s.setConsole(scomtest.Faults{})
 		s.pass(2 * time.Minute)
 		s.expect(to, ours, "open")
+		s.expect(to, other, "")
+	})
+}
+
+func TestARestartMakesNoAlertFromBeforeARewindRecent(t *testing.T) {
+	peopleStory{kind: serviceNow, before: func(s *site) {
+		s.scom.SetRule(sqlRule)
+		s.scom.SetRule(webRule)
+		s.versions[0].destinations[0].filter = onlySQL(onlyErrors)
+	}}.run(t, func(s *site, to destination) {
+		row := selectedByAll
+		row.RepeatCount++ // see ruleOf
+		s.do(setState(scomtest.Closed), s.raise(row))
+		s.delivered()
+		other := s.raise(row)
+		s.pass(moment)
+		s.setConsole(scomtest.Faults{Path: scomtest.LookUps, Status: 503})
+		s.crashLeader() // which forgets the rules
+		_, err := s.nodes[0].api.Rewind(s.t.Context(), v1.RewindOrder{Pipeline: "alerts/" + to.name, To: time.Now().Add(-5 * time.Minute)})
+		s.must(err)
+		s.pass(moment)
+		s.crashLeader()
+		s.pass(time.Minute)
 		s.expect(to, other, "")
 	})
 }
