@@ -171,6 +171,7 @@ type Writer struct {
 	change  time.Time // when it last carried out a request
 	// stateDates has the alerts whose state was set shortly before we acknowledged them. Only a later resolve may close them.
 	stateDates map[alert.ID]time.Time
+	staleRows  map[alert.ID]staleRow
 
 	more     [2]chan struct{} // one slot each; there may be more to do for the main worker, or the slow one
 	wake     chan struct{}    // one slot; filled by Wake
@@ -184,6 +185,7 @@ func New(cfg Config, deps Deps) *Writer {
 		cfg: cfg, target: deps.Target, outbox: deps.Outbox, parked: deps.Parked, log: deps.Log, metrics: deps.Metrics, rand: deps.Rand,
 		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool), stateDates: make(map[alert.ID]time.Time),
 		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1), origins: deps.Origins,
+		staleRows: make(map[alert.ID]staleRow),
 	}
 	w.repeats = &repeats{w: w, changed: make(chan struct{}, 1)}
 	w.draining, w.drain = context.WithCancel(context.Background())
@@ -261,7 +263,6 @@ type progress struct {
 	gone    time.Time // since when SCOM does not show the alert; zero: it does
 	tries   int       // objections of an unknown kind
 	passing int       // temporary objections, in a row
-	stale   int       // reads that showed an outdated version
 	reset   reset
 	// rejected is since when its calls have ended with nothing but faults that are Rejected.
 	rejected time.Time

@@ -77,6 +77,27 @@ func TestATicketOutlastsASecondLookThatNewSettingsBeginAgain(t *testing.T) {
 	})
 }
 
+func TestTheRequestsOfAnAlertThatLooksOlderShareOneWait(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
+		a := s.delivered()
+		s.stepClock(-10 * time.Minute)
+		s.do(setState(acknowledged), a)
+		s.giveTicket(to, a)
+		s.pass(moment)
+		to.account.instance.CloseAlert(to.key(a), responder)
+		for _, want := range []int{2, 0} {
+			for _, f := range []filter{onlyErrors, notInMaintenance} { // each begins the second look again
+				s.edit(func(d *destination) { d.filter = f })
+				s.pass(time.Minute)
+			}
+			if _, status := s.leader(); status.Outbox.Pending != want {
+				s.fail(a.name, "%d requests wait, want %d", status.Outbox.Pending, want)
+			}
+		}
+		s.do(setState(scomtest.Closed), a)
+	})
+}
+
 func TestAWriteThatFailsOnceWithHTTP500LosesNoClose(t *testing.T) {
 	for what, fault := range map[string]scomtest.Faults{
 		"close":  {Path: "data/alertResolutionStates"},
