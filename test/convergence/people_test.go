@@ -251,11 +251,18 @@ func (s *site) noteMembers(d destination, incident screen) {
 
 // annotate makes a person the last writer of an alert at ServiceNow. On one that was closed there, that cannot be told from a close.
 func (s *site) annotate(d destination, a *alert) {
-	if d.dialect == serviceNow && !slices.ContainsFunc(a.deeds, func(o deed) bool { return o.verb == toClose }) {
+	if d.dialect == serviceNow && !slices.ContainsFunc(a.deeds, func(o deed) bool { return o.verb == toClose }) && !d.closedAgain(a) {
 		d.account.instance.Annotate(d.key(a), "erin")
 		a.notedAt = append(a.notedAt, d)
 		s.note(a.name, "somebody adds a note at %s", d.host)
 	}
+}
+
+// closedAgain reports whether ServiceNow has closed a reopened alert because its incident has stayed resolved.
+func (d destination) closedAgain(a *alert) bool {
+	_, events := d.state(d.key(a))
+	now := d.screen(a)
+	return d.account.onReopen == publishertest.LeaveIncident && !now.open && now.incident != "" && !events[len(events)-1].closes
 }
 
 // timeOut ends the alert's incident at PagerDuty, or all idle alerts at ServiceNow.
