@@ -256,7 +256,8 @@ func (s *site) isConfirmed(d deed) bool {
 func (s *site) stateChangedSince(d deed) bool {
 	acted, acknowledgedLater := d.at, false
 	for _, o := range d.alert.deeds {
-		if o.byJob && o.incident == d.incident && o.at.Before(acted) { // ServiceNow cannot show that a later edit was a second close
+		// ServiceNow cannot show that a later edit was a second close.
+		if o.at.Before(acted) && (o.byJob && o.incident == d.incident || s.reopenedUnread(o, d)) {
 			acted = o.at
 		}
 		acknowledgedLater = acknowledgedLater || o.verb == toAcknowledge && o.at.Sub(acted) > time.Minute-justBefore
@@ -270,6 +271,16 @@ func (s *site) stateChangedSince(d deed) bool {
 		}
 	}
 	return false
+}
+
+// reopenedUnread reports whether no poll may have shown that the alert was reopened at the destination between two closes.
+func (s *site) reopenedUnread(first, second deed) bool {
+	if first.to.receiver != second.to.receiver || first.verb != toClose || second.verb != toClose || first.undone.IsZero() {
+		return false
+	}
+	to, open, troubled := second.to, span{first.undone, second.at}, false
+	to.change(func() { troubled = to.excused.overlap(open) })
+	return second.at.Sub(first.undone) < moment || troubled || to.account.unreadable.overlap(open)
 }
 
 // warnsOf reports whether the status has a warning about the destination of this name or is amber for such an alert, and the log names the alert.
