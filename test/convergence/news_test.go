@@ -160,8 +160,9 @@ func (d difference) mayBeNews(e event) bool {
 	if d.lags.overlap(span{d.began, e.at}) { // the node may have seen later versions first
 		all = slices.DeleteFunc(slices.Clone(d.alert.versions), func(v version) bool { return v.at.After(e.at) })
 	}
-	if e.closes {
-		all = all[:d.alert.index(e.modified)]
+	// The close of a vanished alert has the date of an open version, which may itself have been the news.
+	if i := d.alert.index(e.modified); e.closes && d.alert.versions[i].ResolutionState >= resolved {
+		all = all[:i]
 	}
 	if len(all) > 1 && !d.surelySeen(time.Time{}, all[1].at) {
 		return true
