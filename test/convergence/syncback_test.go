@@ -46,6 +46,11 @@ func (s *site) noteDeed(d deed, keys ...string) {
 		}
 		s.observe(a)
 		d.alert, d.at, d.version, d.incident = a, time.Now(), len(a.versions)-1, d.to.screen(a).incident
+		if d.verb == toTicket && d.to.dialect == pagerDuty { // the number has been there since the trigger
+			for d.version > 0 && a.versions[d.version].at.After(d.lastSent()) {
+				d.version--
+			}
+		}
 		a.deeds = append(a.deeds, d)
 		s.note(a.name, "%s", d)
 		if d.verb == toAcknowledge {
