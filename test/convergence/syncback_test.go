@@ -116,7 +116,8 @@ func (s *site) asksToClose(d deed, closed int) bool {
 	}
 	versions := d.alert.versions
 	staysResolved := d.incident != "" && d.to.account.onReopen == publishertest.LeaveIncident // so ServiceNow closes the reopened alert again
-	if !d.undone.IsZero() && !staysResolved && versions[closed].at.Sub(d.undone) > overdue {
+	unread := slices.ContainsFunc(d.alert.deeds, func(next deed) bool { return next.at.After(d.at) && s.reopenedUnread(d, next) })
+	if !d.undone.IsZero() && !staysResolved && !unread && versions[closed].at.Sub(d.undone) > overdue {
 		return false
 	}
 	for i := d.version + 1; i < closed; i++ {
