@@ -77,6 +77,10 @@ func (s *sender) retry(ctx context.Context, events []alert.Event) (down bool, er
 			s.describe(&events[i])
 		}
 	}
+	// An event may need a mark now that the version before it is recorded. The copy keeps an event's own mark from changing its text.
+	if err := s.beforePost(ctx, slices.Clone(events)); err != nil {
+		return false, err
+	}
 	rest, d := s.post(ctx, events)
 	actions, explained := s.refusals.Observe(events, rest, d, time.Now(), s.fails > 0)
 	if explained {

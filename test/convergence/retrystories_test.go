@@ -1,0 +1,51 @@
+package convergence
+
+import (
+	"testing"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+)
+
+// crashBeforeResponse kills the only node once the slow destination has stored n events of a. It starts the node again after meanwhile.
+func (s *site) crashBeforeResponse(to destination, a *alert, n int, meanwhile func()) {
+	if _, events := to.state(to.key(a)); len(events) < n {
+		s.after(time.Second, func() { s.crashBeforeResponse(to, a, n, meanwhile) })
+		return
+	}
+	s.kill(s.nodes[0])
+	meanwhile()
+	s.startAfter(time.Second, s.nodes[0], ownData)
+}
+
+func TestAReopeningThatHasWaitedBehindItsCloseIsKnownAfterACrash(t *testing.T) {
+	adjust := func(d *destination) { d.changes, d.groups = "all", []string{webServers, databases} }
+	adjustedStory(t, 1, serviceNow, adjust, func(s *site, to destination) {
+		a := s.raiseOnWebServer()
+		s.pass(moment)
+		s.setFault(to, noSuccess)
+		s.delivered()
+		s.do(setState(scomtest.Closed), a)
+		s.do(setState(0), a)
+		s.setFault(to, slow)
+		s.crashBeforeResponse(to, a, 3, func() {
+			s.scom.SetMembers(webServers, nil)
+			setState(scomtest.Closed)(s, a)
+		})
+		s.pass(5 * time.Minute)
+		s.expect(to, a, "open close open close")
+	})
+}
+
+func TestAStateThatHasWaitedBehindItsOpeningIsKnownAfterACrash(t *testing.T) {
+	adjustedStory(t, 1, serviceNow, func(d *destination) { d.changes = "state" }, func(s *site, to destination) {
+		s.setFault(to, noSuccess)
+		s.delivered()
+		a := s.delivered()
+		s.do(setState(acknowledged), a)
+		s.setFault(to, slow)
+		s.crashBeforeResponse(to, a, 2, func() { setState(0)(s, a) })
+		s.pass(5 * time.Minute)
+		s.expect(to, a, "open open open")
+	})
+}
