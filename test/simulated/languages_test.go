@@ -65,7 +65,7 @@ func TestOnlyAnErrorThatNamesNoOutageParksTheOnlyClose(t *testing.T) {
 				if s := w.status("primary"); s.Outbox.Pending != 1 {
 					t.Errorf("%d requests wait within the first hour, want 1", s.Outbox.Pending)
 				}
-				w.pass(20 * time.Minute)
+				w.pass(23 * time.Minute) // after the hour, the last try and its record may each wait for UpperTimeoutBound
 				if s := w.status("primary"); (s.Refused.Count == 1) != c.parked || (s.Outbox.Pending == 0) != c.parked {
 					t.Errorf("%d requests wait and %d are parked", s.Outbox.Pending, s.Refused.Count)
 				}
