@@ -8,12 +8,17 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
+// filterByPack has the first destination select only the errors of sqlRule.
+func (s *site) filterByPack() {
+	s.scom.SetRule(sqlRule)
+	s.scom.SetRule(webRule)
+	s.versions[0].destinations[0].filter = onlySQL(onlyErrors)
+}
+
 func TestAnOlderAlertThatIsAssignedDuringItsFirstLookUpPagesNobody(t *testing.T) {
 	var ours, other *alert
 	peopleStory{kind: pagerDuty, before: func(s *site) {
-		s.scom.SetRule(sqlRule)
-		s.scom.SetRule(webRule)
-		s.versions[0].destinations[0].filter = onlySQL(onlyErrors)
+		s.filterByPack()
 		row := selectedByAll
 		row.RepeatCount++ // see ruleOf
 		other, ours = s.raise(row), s.raise(row)
@@ -35,9 +40,7 @@ func TestAnOlderAlertThatIsAssignedDuringItsFirstLookUpPagesNobody(t *testing.T)
 func TestARestartMakesNoAlertFromBeforeTheFirstReadRecent(t *testing.T) {
 	var ours, other *alert
 	peopleStory{kind: serviceNow, before: func(s *site) {
-		s.scom.SetRule(sqlRule)
-		s.scom.SetRule(webRule)
-		s.versions[0].destinations[0].filter = onlySQL(onlyErrors)
+		s.filterByPack()
 		row := selectedByAll
 		row.RepeatCount++ // see ruleOf
 		// A close that waits for its look-up keeps the cursor before the other alerts.
@@ -55,11 +58,7 @@ func TestARestartMakesNoAlertFromBeforeTheFirstReadRecent(t *testing.T) {
 }
 
 func TestARestartMakesNoAlertFromBeforeARewindRecent(t *testing.T) {
-	peopleStory{kind: serviceNow, before: func(s *site) {
-		s.scom.SetRule(sqlRule)
-		s.scom.SetRule(webRule)
-		s.versions[0].destinations[0].filter = onlySQL(onlyErrors)
-	}}.run(t, func(s *site, to destination) {
+	peopleStory{kind: serviceNow, before: (*site).filterByPack}.run(t, func(s *site, to destination) {
 		row := selectedByAll
 		row.RepeatCount++ // see ruleOf
 		s.do(setState(scomtest.Closed), s.raise(row))
