@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +39,20 @@ func TestTraceDoubtsNothingFromBeforeADestinationExisted(t *testing.T) {
 		for path, want := range map[string]string{"/": `from=1h">2</a>`, "/destinations": `from=1h"><b>2</b>`, "/history": "Filtered out</dt><dd>2<"} {
 			if _, page, _ := strings.Cut(w.get("primary", path), "<main"); !strings.Contains(page, want) || strings.Contains(page, "several leaders") {
 				t.Errorf("%s lacks %s: %s", path, want, page)
+			}
+		}
+	})
+}
+
+func TestTraceQueriesSCOMForTwelveAlertsAMinute(t *testing.T) {
+	inWorld(t, site{nodes: 1}, func(w *world) {
+		for minute := range 2 {
+			w.pass(time.Minute)
+			for i := range 14 {
+				got := w.trace("primary", fmt.Sprintf("11111111-2222-3333-4444-%06d%06d", minute, i)).Alerts[0]
+				if queried := got.Word == "Not in SCOM"; queried != (i < 12) {
+					t.Errorf("search %d in minute %d: got %+v", i, minute, got)
+				}
 			}
 		}
 	})

@@ -3,6 +3,7 @@ package recorder
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,9 +14,9 @@ import (
 )
 
 const (
-	// askAgain is how soon SCOM is asked for another alert that somebody searches, keepShown how long its answer is kept.
-	askAgain  = 5 * time.Second
-	keepShown = time.Minute
+	// queriesPerMinute limits how many alerts SCOM is asked for because somebody searches them. keepShown is how long an answer is kept.
+	queriesPerMinute = 12
+	keepShown        = time.Minute
 )
 
 const lookupCall rpc.Call[lookupQuestion, trace.Shown] = "shown"
@@ -29,8 +30,8 @@ type lookupQuestion struct {
 // lookups are SCOM's answers about single alerts. Searching needs no right to change anything, so it
 // must cost SCOM little. The zero value is ready.
 type lookups struct {
-	mu    sync.Mutex // guards what follows
-	asked time.Time
+	mu    sync.Mutex  // guards what follows
+	asked []time.Time // in the last minute
 	known map[string]answer
 }
 
@@ -69,16 +70,17 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 	s.mu.Lock()
 	maps.DeleteFunc(s.known, func(_ string, a answer) bool { return q.Now || at.Sub(a.at) >= keepShown })
 	a, known := s.known[q.Key]
-	soon := !q.Now && !s.asked.IsZero() && at.Sub(s.asked) < askAgain
-	if !known && !soon {
-		s.asked = at
+	s.asked = slices.DeleteFunc(s.asked, func(asked time.Time) bool { return at.Sub(asked) >= time.Minute })
+	soon := !q.Now && len(s.asked) >= queriesPerMinute
+	if !known && !soon && !q.Now {
+		s.asked = append(s.asked, at)
 	}
 	s.mu.Unlock()
 	switch {
 	case known:
 		return a.Shown
 	case soon:
-		return trace.Shown{Why: "SCOM was queried for another alert less than 5 seconds ago; repeat the search"}
+		return trace.Shown{Why: "too many other alerts were searched just now; repeat the search in a minute"}
 	}
 	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout-time.Second)
 	defer cancel()

@@ -187,14 +187,14 @@ func (s *story) endedUnrecorded() bool {
 	})
 }
 
-// changedUnrecorded reports whether SCOM has another version than the record, which a gap since the alert's first entry may hide.
+// changedUnrecorded reports whether SCOM may have another version than the record, which a gap since the alert's first entry may hide.
 // SCOM is not asked for each alert of a list.
 func (s *story) changedUnrecorded() bool {
 	if len(s.found.Alerts) != 1 || len(s.all) == 0 || !slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.After(s.all[0].At.Time()) }) {
 		return false
 	}
 	shown := s.Ask(s.id)
-	return shown.Known && shown.Version != s.latest
+	return !shown.Known || shown.Version != s.latest
 }
 
 func sentToRemoved(pipeline string) string {

@@ -22,6 +22,7 @@ func TestASkippedAlertThatHasEndedInAGapMayHaveBeenSent(t *testing.T) {
 		k.Handled = func(pipeline string, _ alert.ID) (alert.Version, bool) {
 			return sent.Version, stillOpen && pipeline == sent.Pipeline
 		}
+		k.Ask = func(alert.ID) Shown { return Shown{Known: true, Found: true, Version: sent.Version} }
 		lines := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts
 		if a := lines[slices.IndexFunc(lines, func(a v1.TracedAlert) bool { return a.Pipeline == "alerts/pager" })]; a.Delivery != want {
 			t.Errorf("still open: %t; got %s, %q; want %s", stillOpen, a.Delivery, a.Answer, want)
@@ -96,10 +97,13 @@ func TestAFilteredAlertThatHasClosedInAGapMayHaveHadAPrecautionaryClose(t *testi
 	held := receipt(now.Add(-time.Hour))
 	held.Fate, held.At = alert.FateHeld, alert.MillisOf(now.Add(-10*time.Minute))
 	closed := alert.Version{ID: held.ID, LastModified: held.At.Add(time.Minute), State: alert.StateClosed}
-	for inSCOM, want := range map[alert.Version]string{held.Version: v1.DeliveryNone, closed: v1.DeliveryUnconfirmed} {
+	var noAnswer alert.Version
+	for inSCOM, want := range map[alert.Version]string{held.Version: v1.DeliveryNone, closed: v1.DeliveryUnconfirmed, noAnswer: v1.DeliveryUnconfirmed} {
 		k := oneLAM()
 		k.Destinations[0].Added, k.Gaps = held.At, []Gap{{Node: "a", Until: now}}
-		k.Ask = func(alert.ID) Shown { return Shown{Known: true, Found: true, Version: inSCOM} }
+		k.Ask = func(alert.ID) Shown {
+			return Shown{Known: inSCOM != noAnswer, Found: inSCOM != noAnswer, Version: inSCOM}
+		}
 		if a := answerFor(t, k, v1.TraceQuery{Text: held.ID.String()}, recordOf(t, held)).Alerts[0]; a.Delivery != want {
 			t.Errorf("state %d in SCOM: got %s, %q; want %s", inSCOM.State, a.Delivery, a.Answer, want)
 		}

@@ -235,6 +235,7 @@ func TestAGapCastsDoubtOnlyWhereTheAlertMayHaveBeenSent(t *testing.T) {
 	} {
 		k := oneLAM()
 		k.Destinations[0].Added, k.Gaps = held.At, []Gap{{Node: "a", Until: now}}
+		k.Ask = func(alert.ID) Shown { return Shown{Known: true, Found: true, Version: held.Version} }
 		c.change(&k)
 		if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, r).Alerts[0]; a.Delivery != c.want || !strings.Contains(a.Answer, "excluded by") {
 			t.Errorf("%s: got %s, %q; want %s, and the cause first", name, a.Delivery, a.Answer, c.want)
