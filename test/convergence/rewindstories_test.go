@@ -37,3 +37,22 @@ func TestAnAlertThatWasOpenedDuringARewindIsUpdatedWhateverTheFilter(t *testing.
 		})
 	}
 }
+
+func TestARewindAtANodeThatWasCutOffKnowsWhichAlertsHaveEnded(t *testing.T) {
+	plainStory(t, 3, serviceNow, nil, func(s *site, to destination) {
+		a, behind := s.delivered(), s.nodes[1]
+		s.cutOff(behind, 2*moment+time.Second)
+		setState(resolved)(s, a)
+		s.after(moment, func() { s.fade(a) })
+		s.after(2*moment, func() {
+			s.commands.Go(func() { // it waits for the links
+				if _, err := behind.api.Rewind(s.t.Context(), v1.RewindOrder{Pipeline: to.pipeline(), To: time.Now().Add(-time.Minute)}); err != nil {
+					s.t.Error(err)
+				}
+			})
+		})
+		s.pass(4 * moment)
+		s.commands.Wait()
+		s.expect(to, a, "open close")
+	})
+}

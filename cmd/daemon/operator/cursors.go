@@ -85,6 +85,12 @@ func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, auth
 
 // prepare records that people have asked for the rewind, and which of its alerts have ended at the destination.
 func (c Cursors) prepare(ctx context.Context, op state.Rewind, rewinds uint64) error {
+	commit := state.Commit{Pipeline: op.Pipeline, Rewinds: rewinds, Raised: []string{poller.FlagReplay}}
+	// This node's state may be out of date, as after a partition. It is current once it shows the flag.
+	if err := proposed(c.Propose(ctx, commit)); err != nil {
+		return err
+	}
+	awaitHere(ctx, func() bool { return c.State.Raised(op.Pipeline, poller.FlagReplay) })
 	var lifeCycle decide.LifeCycle
 	if cfg, err := c.InUse.Now(); err == nil { // a node that cannot read the settings can still rewind
 		for _, d := range cfg.OfAlerts() {
@@ -97,7 +103,6 @@ func (c Cursors) prepare(ctx context.Context, op state.Rewind, rewinds uint64) e
 	for _, e := range c.State.ParkedList(op.Pipeline) {
 		parked[e.Version] = true
 	}
-	commit := state.Commit{Pipeline: op.Pipeline, Rewinds: rewinds, Raised: []string{poller.FlagReplay}}
 	for _, v := range c.State.Open(op.Pipeline) {
 		if mark, needed := lifeCycle.BeforeRewind(decide.Known{Last: v, Found: true, Parked: parked[v]}); needed && v.LastModified >= op.To {
 			commit.Handled = append(commit.Handled, mark)
