@@ -41,7 +41,7 @@ func (w *Writer) keepStateDate(ctx context.Context, q Request, a *alert.Alert, n
 		if from >= acted || from > alert.MillisOf(a.LastModified) {
 			return false
 		}
-		set, err := w.stateSetBetween(ctx, a, now, from, acted)
+		set, err := w.stateSetBetween(ctx, a, now, from, acted.Add(time.Second)) // a query cuts its bounds to whole seconds
 		return set && err == nil
 	}
 	const most = int(Overtakes / time.Second)

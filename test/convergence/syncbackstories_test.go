@@ -117,6 +117,26 @@ func TestAnAcknowledgementAtAnotherPagerHidesNoReopening(t *testing.T) {
 	})
 }
 
+// SCOM's rows have milliseconds, and its queries whole seconds.
+func TestAnAcknowledgementHidesNoReopeningFromJustBefore(t *testing.T) {
+	storyWithAccounts(t, 1, pagerDuty, []string{"ops", "dba"}, func(s *site, to []destination) {
+		alerts := s.raiseMany(25, selectedByAll)
+		s.pass(overdue)
+		s.breakReads(to[0], publishertest.Conditions{ReadStatus: http.StatusServiceUnavailable}, time.Minute)
+		for i, a := range alerts {
+			s.resolveThere(to[0], a)
+			s.after(moment-time.Duration(i)*200*time.Millisecond, func() { // no poll shows this close
+				setState(scomtest.Closed)(s, a)
+				setState(0)(s, a)
+			})
+			s.after(moment, func() { s.acknowledgeThere(to[1], a) })
+		}
+		s.pass(2 * overdue)
+		s.expectState(alerts[len(alerts)-1], acknowledged)
+		s.checkCloses()
+	})
+}
+
 func TestASlowLogOnDoesNotMakeAResolveLookLaterThanAReopening(t *testing.T) {
 	syncBackStory(t, 1, bothVendors, func(s *site, to destination) {
 		a := s.delivered()
