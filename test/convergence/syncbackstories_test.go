@@ -288,6 +288,23 @@ func TestANoteClosesNothingWhileTheVendorProcessesTheReopening(t *testing.T) {
 	}
 }
 
+func TestANewLeaderTakesNoNoteForACloseWhileTheVendorProcessesTheReopening(t *testing.T) {
+	syncBackStory(t, 3, []*dialect{serviceNow}, func(s *site, to destination) {
+		to.account.instance.Configure(publishertest.NowSetup{ClearKeepsFields: true})
+		a := s.delivered()
+		s.do(setState(scomtest.Closed), a)
+		s.do(update(func(row *scomtest.Alert) { row.ResolutionState, row.InMaintenance = 0, true }), a)
+		s.annotate(to, a)
+		s.pass(overdue)
+		to.account.usual.EventDelay = 25 * time.Second
+		to.account.SetConditions(to.account.usual)
+		update(func(row *scomtest.Alert) { row.InMaintenance = false })(s, a)
+		s.after(5*time.Second, func() { s.kill(s.nodes[0]) })
+		s.pass(2 * overdue)
+		s.expectState(a, 0)
+	})
+}
+
 func TestAnAlertThatJoinsAnAcknowledgedIncidentStaysNew(t *testing.T) {
 	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
 		to.account.pager.Configure(publishertest.PagerSetup{APIKey: readKey, Group: true})
