@@ -153,7 +153,11 @@ func (s *story) doubt(began, oldest alert.Millis) string {
 			return "The current record of " + g.Node + " is not available."
 		}
 		if until := alert.MillisOf(g.Until); from <= until {
-			return fmt.Sprintf("The record of %s is complete only since %s, so an earlier delivery cannot be ruled out.", g.Node, s.at(until))
+			text := fmt.Sprintf("The record of %s is complete only since %s, so an earlier delivery cannot be ruled out.", g.Node, s.at(until))
+			if s.shown != nil && s.shown.Why != "" {
+				text += " " + human.Sentence(with("SCOM could not be checked", s.shown.Why))
+			}
+			return text
 		}
 	}
 	return ""
@@ -193,7 +197,7 @@ func (s *story) changedUnrecorded() bool {
 	if len(s.found.Alerts) != 1 || len(s.all) == 0 || !slices.ContainsFunc(s.Gaps, func(g Gap) bool { return g.Until.After(s.all[0].At.Time()) }) {
 		return false
 	}
-	shown := s.Ask(s.id)
+	shown := s.ask(s.id)
 	return !shown.Known || shown.Version != s.latest
 }
 

@@ -122,3 +122,18 @@ func TestAResolveWithoutATriggerIsNotCalledDelivered(t *testing.T) {
 		}
 	}
 }
+
+func TestASearchAsksAFailingSCOMOnceAndSaysSo(t *testing.T) {
+	now := time.Now()
+	held := receipt(now.Add(-time.Hour))
+	held.Fate, held.At = alert.FateHeld, alert.MillisOf(now.Add(-10*time.Minute))
+	k, queries := oneLAM(), 0
+	k.Destinations[0].Added, k.Gaps = held.At, []Gap{{Node: "a", Until: now}}
+	k.Ask = func(alert.ID) Shown {
+		queries++
+		return Shown{Why: "it hangs"}
+	}
+	if a := answerFor(t, k, v1.TraceQuery{Text: "sql07"}, recordOf(t, held)).Alerts[0]; queries != 1 || !strings.Contains(a.Why, "it hangs") {
+		t.Errorf("got %d queries and %q; want one, and its failure", queries, a.Why)
+	}
+}

@@ -84,7 +84,7 @@ func (in *inquiry) wider(search Search) string {
 
 // askSCOM is for an id that the record does not have. It returns the alert's lines if SCOM or the cluster knows it, and else fills a.
 func (in *inquiry) askSCOM(id alert.ID, a *v1.TracedAlert) []v1.TracedAlert {
-	shown := in.Ask(id)
+	shown := in.ask(id)
 	handled := slices.ContainsFunc(in.of(streamAlerts), func(d Destination) bool {
 		_, ok := in.Handled(d.Pipeline, id)
 		return ok

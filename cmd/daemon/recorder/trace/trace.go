@@ -29,6 +29,15 @@ type inquiry struct {
 	Question
 	Known
 	found record.Found
+	shown *Shown // SCOM's answer, once ask has been called
+}
+
+// ask queries SCOM for the only alert of a search. It does so once, since a failure can take seconds.
+func (in *inquiry) ask(id alert.ID) Shown {
+	if in.shown == nil {
+		in.shown = new(in.Ask(id))
+	}
+	return *in.shown
 }
 
 // Answer searches, and makes sentences of what was found.
