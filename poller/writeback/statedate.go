@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"sync"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -49,14 +50,25 @@ func (w *Writer) keepStateDate(ctx context.Context, q Request, a *alert.Alert, n
 		return
 	}
 	age := time.Duration(sort.Search(most, setWithin)-1) * time.Second
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	maps.DeleteFunc(w.stateDates, func(_ alert.ID, at time.Time) bool { return time.Since(at) > oldAfter })
-	w.stateDates[a.ID] = q.At.Add(-age)
+	w.stateDates.set(a.ID, q.At.Add(-age))
 }
 
-func (w *Writer) stateDate(id alert.ID) time.Time {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.stateDates[id]
+// stateDates has the alerts whose state was set shortly before we acknowledged them. Only a later resolve may close them.
+// The Writers of a term share it.
+type stateDates struct {
+	mu sync.Mutex
+	of map[alert.ID]time.Time
+}
+
+func (d *stateDates) set(id alert.ID, date time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	maps.DeleteFunc(d.of, func(_ alert.ID, at time.Time) bool { return time.Since(at) > oldAfter })
+	d.of[id] = date
+}
+
+func (d *stateDates) get(id alert.ID) time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.of[id]
 }

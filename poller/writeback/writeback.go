@@ -124,7 +124,7 @@ type Deps struct {
 	Outdated func(v alert.Version) bool
 	// Origins is needed only for Conditional requests.
 	Origins Origins
-	// Previous is the Writer that this one replaces within a term, so that Echo still knows its writes; nil: none.
+	// Previous is the Writer that this one replaces within a term, so that its writes are still known; nil: none.
 	Previous *Writer
 }
 
@@ -166,12 +166,12 @@ type Writer struct {
 	slow map[string]bool      // requests that belong to the slow worker
 	// settled are those that it has settled since the main worker began to read the outbox, which may
 	// still show them.
-	settled map[string]bool
-	answer  time.Time // when SCOM last answered anything
-	change  time.Time // when it last carried out a request
-	// stateDates has the alerts whose state was set shortly before we acknowledged them. Only a later resolve may close them.
-	stateDates map[alert.ID]time.Time
-	staleRows  map[alert.ID]staleRow
+	settled   map[string]bool
+	answer    time.Time // when SCOM last answered anything
+	change    time.Time // when it last carried out a request
+	staleRows map[alert.ID]staleRow
+
+	stateDates *stateDates
 
 	more     [2]chan struct{} // one slot each; there may be more to do for the main worker, or the slow one
 	wake     chan struct{}    // one slot; filled by Wake
@@ -183,16 +183,16 @@ type Writer struct {
 func New(cfg Config, deps Deps) *Writer {
 	w := &Writer{
 		cfg: cfg, target: deps.Target, outbox: deps.Outbox, parked: deps.Parked, log: deps.Log, metrics: deps.Metrics, rand: deps.Rand,
-		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool), stateDates: make(map[alert.ID]time.Time),
+		work: make(map[string]*progress), slow: make(map[string]bool), settled: make(map[string]bool),
 		more: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}, wake: make(chan struct{}, 1), origins: deps.Origins,
 		staleRows: make(map[alert.ID]staleRow),
 	}
 	w.repeats = &repeats{w: w, changed: make(chan struct{}, 1)}
 	w.draining, w.drain = context.WithCancel(context.Background())
 	if deps.Previous != nil {
-		w.echoes = deps.Previous.echoes
+		w.echoes, w.stateDates = deps.Previous.echoes, deps.Previous.stateDates
 	} else {
-		w.echoes = &echoes{}
+		w.echoes, w.stateDates = &echoes{}, &stateDates{of: map[alert.ID]time.Time{}}
 		w.echoes.init()
 	}
 	if w.outdated = deps.Outdated; w.outdated == nil {

@@ -111,6 +111,11 @@ func TestAnAcknowledgementAtAnotherPagerHidesNoReopening(t *testing.T) {
 			s.acknowledgeThere(to[1], earlier)
 			s.acknowledgeThere(to[1], later)
 		})
+		s.after(45*time.Second, func() { // other consoles replace the writeback
+			c, inUse := s.settingsAt(s.nodes[0], 0)
+			c.foreignPriority = 3
+			s.putSettings(s.nodes[0], "apply", c, inUse)
+		})
 		s.pass(2 * overdue)
 		s.expectState(earlier, scomtest.Closed)
 		s.expectState(later, acknowledged)
