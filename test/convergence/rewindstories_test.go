@@ -1,6 +1,7 @@
 package convergence
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -54,5 +55,21 @@ func TestARewindAtANodeThatWasCutOffKnowsWhichAlertsHaveEnded(t *testing.T) {
 		s.pass(4 * moment)
 		s.commands.Wait()
 		s.expect(to, a, "open close")
+	})
+}
+
+func TestANodeThatHasMissedARewindAsksToRepeatTheNext(t *testing.T) {
+	plainStory(t, 3, lam, nil, func(s *site, to destination) {
+		behind := s.nodes[1]
+		s.cutOff(behind, time.Second)
+		s.rewindAMinute(to)
+		s.commands.Go(func() {
+			_, err := behind.api.Rewind(s.t.Context(), v1.RewindOrder{Pipeline: to.pipeline(), To: time.Now().Add(-time.Minute)})
+			if err == nil || !strings.Contains(err.Error(), "repeat the command") {
+				s.t.Errorf("got %v", err)
+			}
+		})
+		s.pass(moment)
+		s.commands.Wait()
 	})
 }

@@ -90,6 +90,8 @@ func proposed(res state.Result, err error) error {
 		return fmt.Errorf("%w: %w", api.ErrStalled, err)
 	case errors.Is(err, cluster.ErrWitnessSettings):
 		return api.ErrWitness
+	case errors.Is(err, state.ErrRewound):
+		return fmt.Errorf("%w: %w; repeat the command", api.ErrRewind, err)
 	case errors.Is(err, state.ErrUnknown):
 		return api.ErrNotFound
 	}
