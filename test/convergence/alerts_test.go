@@ -25,6 +25,7 @@ type alert struct {
 	untouched bool // no action changes it
 	// acknowledgedAt are the receivers where a person has acknowledged its incident, or merged it into an acknowledged one.
 	acknowledgedAt []*receiver
+	lastCovered    time.Time // by such an acknowledgement in PagerDuty, which need not be one of its deeds
 	// ordered are the receivers for which an operator has overruled the Filter.
 	ordered map[*receiver]bool
 	// closedThere is when somebody last closed it at a receiver.

@@ -87,6 +87,9 @@ func (d difference) missedStep(v version) bool {
 		r.change(func() { away = r.excused.overlap(around) || r.fault != healthy })
 		away = away || d.excused.overlap(around) || d.dataLost.After(st.at) || d.olderCopy.overlap(span{st.at, time.Now()})
 		away = away || st.at.Before(d.applied) && d.everHad(func(o destination) bool { return o.removed })
+		if st.by > 0 && !v.at.After(st.at) { // to a first read after the step, a lagging console shows v that much later
+			return d.dataLost.After(st.at) && d.shownFrom(v).After(d.dataLost)
+		}
 		return away && v.at.After(st.at) && v.LastModified.Before(st.peak)
 	})
 }

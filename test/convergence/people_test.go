@@ -244,7 +244,7 @@ func (s *site) merge(d destination, a *alert) {
 func (s *site) noteMembers(d destination, incident screen) {
 	for _, member := range s.alerts {
 		if incident.acknowledged && d.screen(member) == incident {
-			member.acknowledgedAt = append(member.acknowledgedAt, d.receiver)
+			member.acknowledgedAt, member.lastCovered = append(member.acknowledgedAt, d.receiver), time.Now()
 		}
 	}
 }

@@ -181,6 +181,9 @@ func (s *site) hadMinutes(d deed, n time.Duration) bool {
 	if s.rewound.After(d.alert.raised()) && (s.rewound.After(d.lastSent()) || d.lastSent().After(minute.from)) {
 		return false // likewise until a rewind has sent it again, which takes minutes at a pager; checkAllFollowed still applies
 	}
+	if s.dataLost.After(d.alert.raised()) && d.lastSent().After(minute.from) {
+		return false // likewise after a loss of data
+	}
 	troubled = troubled || s.packs.failing.overlap(minute) // a ticket is written at the address of a look-up
 	if troubled || s.excused.overlap(minute) || s.lags.overlap(minute) || k.unreadable.overlap(minute) {
 		return false
@@ -268,6 +271,7 @@ func (s *site) stateChangedSince(d deed) bool {
 		}
 		acknowledgedLater = acknowledgedLater || o.verb == toAcknowledge && o.at.Sub(acted) > time.Minute-justBefore
 	}
+	acknowledgedLater = acknowledgedLater || d.alert.lastCovered.Sub(acted) > time.Minute-justBefore
 	versions := d.alert.versions
 	for i := 1; i < len(versions); i++ {
 		v := versions[i]
