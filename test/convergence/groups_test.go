@@ -81,8 +81,10 @@ func (d destination) inGroups(v version) bool {
 }
 
 // outsideGroups reports whether Groups may have kept the destination's polls from showing the alert's present LastModified.
-func (d difference) outsideGroups() bool {
-	return slices.ContainsFunc(d.alert.versions[d.alert.index(d.alert.now().LastModified):], func(v version) bool {
+func (d difference) outsideGroups() bool { return d.outsideGroupsSince(d.alert.now().LastModified) }
+
+func (d difference) outsideGroupsSince(modified time.Time) bool {
+	return slices.ContainsFunc(d.alert.versions[d.alert.index(modified):], func(v version) bool {
 		return d.everHad(func(o destination) bool { return !o.inGroups(v) })
 	})
 }
