@@ -287,6 +287,9 @@ func (s *site) resolveByTool(d destination, a *alert) {
 
 // reopenThere takes a close back at ServiceNow. A reopened incident of PagerDuty gets no more events, so it is left to a story.
 func (s *site) reopenThere(d destination, a *alert) {
+	if _, events := d.state(d.key(a)); len(events) > 0 && events[len(events)-1].closes {
+		return // the connector has closed it too, and no longer watches it
+	}
 	if s.observe(a); d.dialect == serviceNow && !d.ends(a.now()) && d.account.instance.Reopen(d.key(a), responder) {
 		d.change(func() { d.open[d.key(a)] = true })
 		for i, o := range a.deeds {
