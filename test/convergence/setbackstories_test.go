@@ -98,6 +98,44 @@ func TestTheRequestsOfAnAlertThatLooksOlderShareOneWait(t *testing.T) {
 	})
 }
 
+func TestACloseWaitsFiveMinutesAlthoughItsDestinationIsAskedAgain(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
+		a := s.delivered()
+		s.raiseMany(500, selectedByAll) // so that a poll seldom looks it up unasked
+		s.pass(overdue)
+		s.stepClock(-10 * time.Minute)
+		s.do(setState(acknowledged), a)
+		to.account.instance.CloseAlert(to.key(a), responder)
+		for i := range 4 { // each begins the second look again
+			s.edit(func(d *destination) { d.filter = []filter{onlyErrors, notInMaintenance}[i%2] })
+			s.pass(time.Minute)
+		}
+		s.pass(moment)
+		if _, status := s.leader(); status.Outbox.Pending != 0 {
+			s.fail(a.name, "the close still waits")
+		}
+	})
+}
+
+func TestAnUnconfirmedEventFromBeforeTheClockWasSetBackBlocksNoTicket(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
+		s.setFault(to, slow)
+		a := s.raise(selectedByAll)
+		<-time.After(slow.latency() - time.Second) // its request is under way
+		s.kill(s.nodes[0])
+		s.setFault(to, healthy)
+		s.stepClock(-10 * time.Minute)
+		s.fade(a)
+		s.startAfter(moment, s.nodes[0], ownData)
+		s.pass(2 * moment)
+		s.giveTicket(to, a)
+		s.pass(overdue)
+		if s.observe(a); a.now().TicketID == "" {
+			s.fail(a.name, "%s has no ticket number", a.name)
+		}
+	})
+}
+
 func TestAWriteThatFailsOnceWithHTTP500LosesNoClose(t *testing.T) {
 	for what, fault := range map[string]scomtest.Faults{
 		"close":  {Path: "data/alertResolutionStates"},

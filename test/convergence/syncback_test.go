@@ -248,21 +248,11 @@ func (s *site) forgotten(d deed) bool { return !d.lastSent().After(s.dataLost) }
 // mayDiffer is the table "When SCOM does not follow".
 func (s *site) mayDiffer(d deed) bool {
 	if d.verb == toTicket {
-		return s.staysOutdated(d.alert)
+		return false
 	}
 	setBack := slices.ContainsFunc(s.steps, func(st step) bool { return st.by < 0 && st.at.After(d.alert.raised()) })
 	overtaken := d.byJob && d.lastEvent().After(d.at)
 	return setBack || overtaken || d.byTimer || d.byTool || d.verb == toClose && (d.alert.now().Unhealthy || !s.isConfirmed(d)) || s.stateChangedSince(d)
-}
-
-// staysOutdated reports whether a destination has a version with a later date than SCOM's, in another state, and need not be updated.
-func (s *site) staysOutdated(a *alert) bool {
-	return slices.ContainsFunc(s.versions[0].destinations, func(to destination) bool {
-		open, received := to.state(to.key(a))
-		d := difference{site: s, alert: a, destination: to, received: received}
-		return open && !d.confirmed() && d.last().modified.After(a.now().LastModified) &&
-			a.versions[a.index(d.last().modified)].ResolutionState != a.now().ResolutionState
-	})
 }
 
 // isConfirmed reports whether the connector must know that the deed's alert has arrived.
@@ -305,12 +295,9 @@ func (s *site) reopenedUnread(first, second deed) bool {
 
 // warnsOf reports whether the status has a warning about the destination of this name or is amber for such an alert, and the log names the alert.
 func (s *site) warnsOf(d deed, name string, status v1.Status) bool {
-	what := map[verb]string{toClose: "ended there", toAcknowledge: "acknowledged there", toTicket: "ticket problem"}[d.verb]
+	what := map[verb]string{toClose: "ended there", toAcknowledge: "acknowledged there"}[d.verb]
 	warning := func(text string) bool {
 		return strings.HasPrefix(text, "destination "+name+":") && strings.Contains(text, what)
-	}
-	if d.verb == toTicket { // it is not logged
-		return slices.ContainsFunc(status.Warnings, warning)
 	}
 	for line := range strings.Lines(s.log.String()) {
 		if strings.Contains(line, "SCOM does not follow") && strings.Contains(line, d.alert.id) {

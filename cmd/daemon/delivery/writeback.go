@@ -41,6 +41,10 @@ func (c *crew) asWriteback(w *worker) {
 func (r *Runner) outdated(v alert.Version) bool {
 	return slices.ContainsFunc(r.state.Pipelines(), func(p state.PipelineInfo) bool {
 		sent, _ := r.state.Sent(p.Name, v.ID)
+		// After SCOM's clock was set back, nothing corrects the date of an attempt while the Filter excludes the open alert.
+		if sent.IsAttempt() && v.State < alert.StateResolved {
+			return false
+		}
 		return p.RemovedAt.IsZero() && sent.Modified() > v.LastModified && sent.State != v.State
 	})
 }
