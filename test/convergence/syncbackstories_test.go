@@ -310,6 +310,26 @@ func TestANewLeaderTakesNoNoteForACloseWhileTheVendorProcessesTheReopening(t *te
 	})
 }
 
+func TestACloseThatWasUndoneAtOnceStaysAmberAfterARestart(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
+		a := s.delivered()
+		s.pass(overdue)
+		to.account.instance.CloseAlert(to.key(a), responder)
+		s.noteDeed(deed{to: to, verb: toClose}, to.key(a))
+		for began := time.Now(); !a.closed() && time.Since(began) < overdue; s.observe(a) {
+			<-time.After(10 * time.Millisecond)
+		}
+		setState(0)(s, a) // no poll shows the close
+		<-time.After(2 * overdue)
+		s.kill(s.nodes[0])
+		s.start(s.nodes[0])
+		<-time.After(moment)
+		if _, status := s.leader(); s.endedAlert(status) != a {
+			s.fail(a.name, "the status is %s: %s", status.Verdict.Level, status.Verdict.Text)
+		}
+	})
+}
+
 func TestAnAlertThatJoinsAnAcknowledgedIncidentStaysNew(t *testing.T) {
 	syncBackStory(t, 1, []*dialect{pagerDuty}, func(s *site, to destination) {
 		to.account.pager.Configure(publishertest.PagerSetup{APIKey: readKey, Group: true})
