@@ -117,6 +117,24 @@ func TestACloseWaitsFiveMinutesAlthoughItsDestinationIsAskedAgain(t *testing.T) 
 	})
 }
 
+func TestAnOutageOfSCOMDoesNotUseUpTheWaitOfATicket(t *testing.T) {
+	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
+		a := s.delivered()
+		s.stepClock(-10 * time.Minute)
+		s.do(setState(acknowledged), a)
+		s.giveTicket(to, a)
+		s.pass(moment)
+		s.setConsole(scomtest.Faults{ServiceDown: true})
+		s.pass(6 * time.Minute)
+		s.edit(func(d *destination) { d.filter = onlyErrors }) // so that the writeback reads the row before the second look
+		s.setConsole(scomtest.Faults{})
+		s.pass(secondLook + overdue)
+		if s.observe(a); a.now().TicketID == "" {
+			s.fail(a.name, "%s has no ticket number", a.name)
+		}
+	})
+}
+
 func TestAnUnconfirmedEventFromBeforeTheClockWasSetBackBlocksNoTicket(t *testing.T) {
 	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
 		s.setFault(to, slow)
