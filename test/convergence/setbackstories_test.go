@@ -77,13 +77,19 @@ func TestATicketOutlastsASecondLookThatNewSettingsBeginAgain(t *testing.T) {
 	})
 }
 
+// withWaitingTicket returns an alert whose ticket number waits, because its row looks older than its delivered event.
+func (s *site) withWaitingTicket(to destination) *alert {
+	a := s.delivered()
+	s.stepClock(-10 * time.Minute)
+	s.do(setState(acknowledged), a)
+	s.giveTicket(to, a)
+	s.pass(moment)
+	return a
+}
+
 func TestTheRequestsOfAnAlertThatLooksOlderShareOneWait(t *testing.T) {
 	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
-		a := s.delivered()
-		s.stepClock(-10 * time.Minute)
-		s.do(setState(acknowledged), a)
-		s.giveTicket(to, a)
-		s.pass(moment)
+		a := s.withWaitingTicket(to)
 		to.account.instance.CloseAlert(to.key(a), responder)
 		for _, want := range []int{2, 0} {
 			for _, f := range []filter{onlyErrors, notInMaintenance} { // each begins the second look again
@@ -119,11 +125,7 @@ func TestACloseWaitsFiveMinutesAlthoughItsDestinationIsAskedAgain(t *testing.T) 
 
 func TestAnOutageOfSCOMDoesNotUseUpTheWaitOfATicket(t *testing.T) {
 	syncBackStory(t, 1, []*dialect{serviceNow}, func(s *site, to destination) {
-		a := s.delivered()
-		s.stepClock(-10 * time.Minute)
-		s.do(setState(acknowledged), a)
-		s.giveTicket(to, a)
-		s.pass(moment)
+		a := s.withWaitingTicket(to)
 		s.setConsole(scomtest.Faults{ServiceDown: true})
 		s.pass(6 * time.Minute)
 		s.edit(func(d *destination) { d.filter = onlyErrors }) // so that the writeback reads the row before the second look
