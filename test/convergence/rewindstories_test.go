@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
 )
 
 func (s *site) rewindAMinute(d destination) {
@@ -71,5 +72,29 @@ func TestANodeThatHasMissedARewindAsksToRepeatTheNext(t *testing.T) {
 		})
 		s.pass(moment)
 		s.commands.Wait()
+	})
+}
+
+// The Primary cannot know of the reopening, and sends the close that has waited.
+func TestARewindReopensAnAlertThatOneOfTwoLeadersHasClosed(t *testing.T) {
+	plainStory(t, 2, serviceNow, nil, func(s *site, to destination) {
+		const away = 3 * time.Minute
+		a, backlogBegan := s.delivered(), time.Now()
+		s.setFault(to, slow)
+		s.raiseMany(500, selectedByAll) // the close waits behind them
+		<-time.After(slow.latency())
+		setState(scomtest.Closed)(s, a)
+		<-time.After(slow.latency())
+		s.split.add(away + moment)
+		s.cutFromSCOM(s.nodes[0], away+moment)
+		s.cutOff(s.nodes[0], away)
+		setState(0)(s, a)
+		s.pass(away + 2*time.Minute)
+		s.setFault(to, healthy)
+		s.expectOpen(to, a, false)
+		_, err := s.nodes[0].api.Rewind(s.t.Context(), v1.RewindOrder{Pipeline: to.pipeline(), To: backlogBegan})
+		s.must(err)
+		s.pass(moment)
+		s.expectOpen(to, a, true)
 	})
 }
