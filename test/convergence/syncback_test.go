@@ -204,6 +204,12 @@ func (s *site) hadMinutes(d deed, n time.Duration) bool {
 
 // followed reports whether SCOM has got the deed's result since, or has not needed it.
 func (d deed) followed() bool {
+	for _, o := range d.alert.deeds {
+		// An incident's number is requested once, also if the incident is reopened.
+		if d.verb == toTicket && o.verb == toTicket && o.to.receiver == d.to.receiver && o.incident == d.incident {
+			d.version = min(d.version, o.version)
+		}
+	}
 	return slices.ContainsFunc(d.alert.versions[d.version:], func(v version) bool {
 		return d.to.ends(v) || d.verb == toAcknowledge && v.ResolutionState != 0 || d.verb == toTicket && v.TicketID != ""
 	})
