@@ -74,6 +74,7 @@ func (b *bench) run(env []string, name string, args ...string) {
 }
 
 // serve starts a server in the foreground and waits until it listens. It ends with the test; its log is shown if that fails.
+// A server opens its ports one by one, so address must be the last in its configuration.
 func (b *bench) serve(env []string, address, name string, args ...string) {
 	b.t.Helper()
 	log, err := os.Create(b.path(filepath.Base(name) + "-" + address[strings.LastIndex(address, ":")+1:] + ".log"))
@@ -300,7 +301,7 @@ SSLCertificateKeyFile %[6]s
 		location("krb", "GssapiAllowedMech krb5", "GssapiCredStore keytab:"+b.path("http.keytab"))+
 		location("both", "GssapiAllowedMech krb5", "GssapiAllowedMech ntlmssp", "GssapiConnectionBound On"))
 	env := slices.Concat(r.env, []string{"NTLM_USER_FILE=" + users, "KRB5_KTNAME=" + b.path("http.keytab")})
-	b.serve(env, a.plain, "apache2", "-f", conf, "-D", "FOREGROUND")
+	b.serve(env, a.secure, "apache2", "-f", conf, "-D", "FOREGROUND")
 	return a
 }
 
