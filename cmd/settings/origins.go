@@ -59,7 +59,17 @@ func (h History) Origins(stored []state.PipelineInfo) Origins {
 		return o
 	}
 	removed := h.removed(stored)
-	h.match(slices.Clone(unsettled), slices.Clone(removed), o.Of)
+	// A command that arrives after a rename leaves an unused pipeline under the former name. It must not compete with the renamed one.
+	var preferred, unused []Origin
+	for _, r := range removed {
+		if p := storedAs(stored, r.Pipeline); p.Started || p.Accepted > 0 || r.removedIn == h[0].Number {
+			preferred = append(preferred, r)
+		} else {
+			unused = append(unused, r)
+		}
+	}
+	unsettled = h.match(unsettled, preferred, o.Of)
+	h.match(unsettled, unused, o.Of)
 	for _, r := range removed {
 		if _, reused := h.at(0).pipeline(r.Pipeline); !reused || o.Of[r.Pipeline].Pipeline == r.Pipeline {
 			continue
@@ -74,7 +84,8 @@ func (h History) Origins(stored []state.PipelineInfo) Origins {
 }
 
 // match pairs destinations with removed pipelines, which are given newest first. Each rule is tried on all before the next.
-func (h History) match(appeared []Destination, removed []Origin, into map[string]Origin) {
+// It returns the destinations that are left.
+func (h History) match(appeared []Destination, removed []Origin, into map[string]Origin) []Destination {
 	sameReceiver := func(d Destination, r Origin) bool {
 		return d.Stream == r.Destination.Stream && d.SameReceiver(r.Destination)
 	}
@@ -104,6 +115,7 @@ func (h History) match(appeared []Destination, removed []Origin, into map[string
 		}
 		appeared = left
 	}
+	return appeared
 }
 
 func storedAs(stored []state.PipelineInfo, name string) state.PipelineInfo {

@@ -98,6 +98,23 @@ func TestAPipelineWhoseRemovalIsNotKept(t *testing.T) {
 	}
 }
 
+func TestAnUnusedPipelineIsContinuedOnlyIfNoOtherFits(t *testing.T) {
+	for what, c := range map[string]struct{ versions, want string }{ // a is unused, b is not
+		"a second rename":               {"a:x | b:x | c:x", "alerts/b"},
+		"a rename back":                 {"a:x | b:x | a:x", "alerts/b"},
+		"a rollback to another key":     {"a:x | b<a:y | a:x", "alerts/b"},
+		"the renamed one returns":       {"a:x | b:x | | a:x", "alerts/b"},
+		"the unused one returns":        {"a:x b:y | | a:x", "alerts/a"},
+		"a rename before its first use": {"a:x b:x | a:x | c<a:x", "alerts/a"},
+	} {
+		h := pagerHistory(c.versions)
+		stored := []state.PipelineInfo{{Name: "alerts/a", RemovedAt: h[0].At}, {Name: "alerts/b", Started: true}}
+		if got := h.Origins(stored).Of[h.at(0).Pipelines()[0].Pipeline()].Pipeline; got != c.want {
+			t.Errorf("%s: it continues %q, want %q", what, got, c.want)
+		}
+	}
+}
+
 func TestOtherNames(t *testing.T) {
 	h := pagerHistory("a:x | b:x | c<b:y")
 	for name, want := range map[string][]string{"alerts/a": {"alerts/b", "alerts/c"}, "alerts/c": {"alerts/b", "alerts/a"}, "alerts/d": nil} {
