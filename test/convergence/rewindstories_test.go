@@ -75,6 +75,41 @@ func TestANodeThatHasMissedARewindAsksToRepeatTheNext(t *testing.T) {
 	})
 }
 
+func TestARewindThatArrivesAfterARenameFailsAndLosesNoClose(t *testing.T) {
+	for _, last := range []string{"fourth", "first"} {
+		t.Run("finally renamed to "+last, func(t *testing.T) {
+			plainStory(t, 3, pager, nil, func(s *site, to destination) {
+				rename := func(name string) {
+					c, inUse := s.settingsAt(s.nodes[0], 0)
+					to.name = name
+					c.destinations = []destination{to}
+					s.putSettings(s.nodes[0], "apply", c, inUse)
+					s.pass(moment)
+				}
+				a, behind := s.delivered(), s.nodes[1]
+				s.do((*site).fade, a)
+				rename("first")
+				order := v1.RewindOrder{Pipeline: to.pipeline(), To: time.Now().Add(-time.Minute)}
+				s.cutOff(behind, moment+time.Second)
+				s.after(moment, func() {
+					s.commands.Go(func() { // it waits for the links
+						if _, err := behind.api.Rewind(s.t.Context(), order); err == nil || !strings.Contains(err.Error(), "new name") {
+							s.t.Errorf("the rewind returns %v, want advice to use the new name", err)
+						}
+					})
+				})
+				rename("second")
+				s.pass(moment)
+				s.commands.Wait()
+				rename("third")
+				rename(last)
+				s.do(setState(scomtest.Closed), a)
+				s.expect(to, a, "open open close")
+			})
+		})
+	}
+}
+
 // The Primary cannot know of the reopening, and sends the close that has waited.
 func TestARewindReopensAnAlertThatOneOfTwoLeadersHasClosed(t *testing.T) {
 	plainStory(t, 2, serviceNow, nil, func(s *site, to destination) {

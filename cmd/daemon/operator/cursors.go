@@ -80,6 +80,9 @@ func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, auth
 		p, known := c.State.Pipeline(pipeline)
 		return !known || p.Rewinds > before.Rewinds
 	})
+	if p, known := c.State.Pipeline(pipeline); known && !p.Started { // prepare has created it
+		return fmt.Errorf("%w: %s has just been renamed; repeat the command with its new name", api.ErrRewind, pipeline)
+	}
 	return nil
 }
 
