@@ -59,17 +59,8 @@ func (h History) Origins(stored []state.PipelineInfo) Origins {
 		return o
 	}
 	removed := h.removed(stored)
-	// A command that arrives after a rename leaves an unused pipeline under the former name. It must not compete with the renamed one.
-	var preferred, unused []Origin
-	for _, r := range removed {
-		if p := storedAs(stored, r.Pipeline); p.Started || p.Accepted > 0 || r.removedIn == h[0].Number {
-			preferred = append(preferred, r)
-		} else {
-			unused = append(unused, r)
-		}
-	}
-	unsettled = h.match(unsettled, preferred, o.Of)
-	h.match(unsettled, unused, o.Of)
+	candidates := slices.DeleteFunc(slices.Clone(removed), func(r Origin) bool { return h.isRecreated(storedAs(stored, r.Pipeline), r.removedIn) })
+	h.match(unsettled, candidates, o.Of)
 	for _, r := range removed {
 		if _, reused := h.at(0).pipeline(r.Pipeline); !reused || o.Of[r.Pipeline].Pipeline == r.Pipeline {
 			continue
@@ -83,9 +74,19 @@ func (h History) Origins(stored []state.PipelineInfo) Origins {
 	return o
 }
 
+// isRecreated reports whether a removed pipeline exists only because a command for its name arrived after a rename.
+// It has no position, and must not compete with the renamed pipeline.
+func (h History) isRecreated(p state.PipelineInfo, removedIn uint64) bool {
+	if p.Started || p.Accepted > 0 {
+		return false
+	}
+	name, _, _ := strings.Cut(p.Name, displacedMark)
+	renames, _ := h[1:].Lineage()
+	return slices.ContainsFunc(renames, func(r Rename) bool { return r.From == name && r.Settings == removedIn })
+}
+
 // match pairs destinations with removed pipelines, which are given newest first. Each rule is tried on all before the next.
-// It returns the destinations that are left.
-func (h History) match(appeared []Destination, removed []Origin, into map[string]Origin) []Destination {
+func (h History) match(appeared []Destination, removed []Origin, into map[string]Origin) {
 	sameReceiver := func(d Destination, r Origin) bool {
 		return d.Stream == r.Destination.Stream && d.SameReceiver(r.Destination)
 	}
@@ -115,7 +116,6 @@ func (h History) match(appeared []Destination, removed []Origin, into map[string
 		}
 		appeared = left
 	}
-	return appeared
 }
 
 func storedAs(stored []state.PipelineInfo, name string) state.PipelineInfo {

@@ -98,13 +98,14 @@ func TestAPipelineWhoseRemovalIsNotKept(t *testing.T) {
 	}
 }
 
-func TestAnUnusedPipelineIsContinuedOnlyIfNoOtherFits(t *testing.T) {
+func TestAnUnusedPipelineCountsUnlessItWasRenamed(t *testing.T) {
 	for what, c := range map[string]struct{ versions, want string }{ // a is unused, b is not
 		"a second rename":               {"a:x | b:x | c:x", "alerts/b"},
 		"a rename back":                 {"a:x | b:x | a:x", "alerts/b"},
 		"a rollback to another key":     {"a:x | b<a:y | a:x", "alerts/b"},
 		"the renamed one returns":       {"a:x | b:x | | a:x", "alerts/b"},
-		"the unused one returns":        {"a:x b:y | | a:x", "alerts/a"},
+		"the unused one returns":        {"a:x b:x | | a:x", "alerts/a"},
+		"it returns beside a rename":    {"a:x b:x | b:x | c:x a:x", "alerts/b"},
 		"a rename before its first use": {"a:x b:x | a:x | c<a:x", "alerts/a"},
 	} {
 		h := pagerHistory(c.versions)

@@ -76,8 +76,8 @@ func TestANodeThatHasMissedARewindAsksToRepeatTheNext(t *testing.T) {
 }
 
 func TestARewindThatArrivesAfterARenameFailsAndLosesNoClose(t *testing.T) {
-	for _, last := range []string{"fourth", "first"} {
-		t.Run("finally renamed to "+last, func(t *testing.T) {
+	for _, later := range []string{"fourth", "first"} {
+		t.Run("later renamed to "+later, func(t *testing.T) {
 			plainStory(t, 3, pager, nil, func(s *site, to destination) {
 				rename := func(name string) {
 					c, inUse := s.settingsAt(s.nodes[0], 0)
@@ -102,7 +102,8 @@ func TestARewindThatArrivesAfterARenameFailsAndLosesNoClose(t *testing.T) {
 				s.pass(moment)
 				s.commands.Wait()
 				rename("third")
-				rename(last)
+				rename(later)
+				rename("last")
 				s.do(setState(scomtest.Closed), a)
 				s.expect(to, a, "open open close")
 			})
