@@ -99,10 +99,16 @@ func (h History) match(appeared []Destination, removed []Origin, into map[string
 	byPreviousName := func(d Destination, r Origin) bool { // or by its rollback; the address may change with the name
 		return (d.PreviousName != "" || r.removedIn == h[0].Number) && !strings.Contains(r.Pipeline, displacedMark) && renamed(d, r)
 	}
+	// A destination that stays is among those that appeared until its first read. It does not compete with an added one.
+	competes := func(other, d Destination) bool {
+		_, otherStays := h.at(1).pipeline(other.Pipeline())
+		_, stays := h.at(1).pipeline(d.Pipeline())
+		return other.Name != d.Name && (stays || !otherStays)
+	}
 	byReceiver := func(d Destination, r Origin) bool {
 		return sameReceiver(d, r) &&
 			!slices.ContainsFunc(removed, func(other Origin) bool { return other.Pipeline != r.Pipeline && sameReceiver(d, other) }) &&
-			!slices.ContainsFunc(appeared, func(other Destination) bool { return other.Name != d.Name && sameReceiver(other, r) })
+			!slices.ContainsFunc(appeared, func(other Destination) bool { return competes(other, d) && sameReceiver(other, r) })
 	}
 	for _, rule := range []func(Destination, Origin) bool{byName, byPreviousName, byReceiver} {
 		var left []Destination

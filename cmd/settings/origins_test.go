@@ -116,6 +116,13 @@ func TestAnUnusedPipelineCountsUnlessItWasRenamed(t *testing.T) {
 	}
 }
 
+func TestARenameBesideADestinationThatHasNotStarted(t *testing.T) {
+	o := pagerHistory("a:x | b:x a:x | b:x c:x").Origins([]state.PipelineInfo{{Name: "alerts/a", Started: true}})
+	if b, c := o.Of["alerts/b"].Pipeline, o.Of["alerts/c"].Pipeline; b != "alerts/b" || c != "alerts/a" {
+		t.Errorf("b continues %q and c continues %q, want alerts/b and alerts/a", b, c)
+	}
+}
+
 func TestOtherNames(t *testing.T) {
 	h := pagerHistory("a:x | b:x | c<b:y")
 	for name, want := range map[string][]string{"alerts/a": {"alerts/b", "alerts/c"}, "alerts/c": {"alerts/b", "alerts/a"}, "alerts/d": nil} {
