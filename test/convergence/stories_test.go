@@ -118,6 +118,25 @@ func TestARollbackUndoesRenames(t *testing.T) {
 	})
 }
 
+func TestSendSaysThatItsRequestFollowsARename(t *testing.T) {
+	plainStory(t, 1, pager, nil, func(s *site, to destination) {
+		a := s.heldBack()
+		s.setFault(to, down)
+		s.commands.Go(func() {
+			sent, err := s.nodes[0].api.Send(s.t.Context(), v1.SendOrder{Alert: a.id, Destination: to.name})
+			if err != nil || sent.Status != v1.SentWaiting || !strings.Contains(sent.Text, "renamed") {
+				s.t.Errorf("got %+v, %v; want a request that waits under the new name", sent, err)
+			}
+		})
+		<-time.After(time.Second) // the command waits for the delivery
+		apply((*site).rename)(s)
+		s.commands.Wait()
+		s.setFault(to, healthy)
+		s.pass(time.Minute)
+		s.expect(to, a, "open")
+	})
+}
+
 func TestAfterALossOfDataClosesPassTheFilter(t *testing.T) {
 	for _, with := range []comeback{oldData, emptyData} {
 		for _, behind := range []time.Duration{0, time.Hour} {

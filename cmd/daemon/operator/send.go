@@ -87,7 +87,7 @@ func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, d settings.Destin
 		entry = a.parked(pipeline, id)
 		return sent || !entry.At.IsZero()
 	})
-	switch {
+	switch _, known := a.State.Pipeline(pipeline); {
 	case !entry.At.IsZero() && (!entry.At.Equal(before.At) || entry.LAM == ""):
 		out.Status, out.Text = v1.SentParked, "It was rejected, and is parked: "+human.Sentence(v1.OneLine(entry.Reason))+
 			" See: scomconnector parked show "+entry.Key.String()
@@ -95,6 +95,8 @@ func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, d settings.Destin
 		out.Status, out.Text = v1.SentDelivered, "It is resolved or closed in SCOM, so only its close was delivered to "+o.Destination+"."
 	case sent:
 		out.Status, out.Text = v1.SentDelivered, "It was delivered to "+o.Destination+"."
+	case !known:
+		out.Status, out.Text = v1.SentWaiting, "The destination has just been renamed. The request is saved under its new name."
 	default:
 		return v1.Sent{}, fmt.Errorf("%w: %s", api.ErrNotShown, id)
 	}
