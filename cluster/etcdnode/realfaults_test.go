@@ -59,13 +59,19 @@ func overEtcd(t *testing.T, members int, f func(t *testing.T, w *world)) {
 func (w *world) whole() {
 	w.t.Helper()
 	w.Voters(2, time.Minute)
+	w.primaryLeads()
+	w.Leader(time.Minute)
+}
+
+// primaryLeads does not wait for the Secondary, which a test may have isolated.
+func (w *world) primaryLeads() {
+	w.t.Helper()
 	w.Eventually(time.Minute, "the Primary leads", func() bool {
 		if !w.Node("primary").View().Leading {
 			w.Node("primary").Transfer(w.t.Context(), "primary", reasonOfTest) //nolint:errcheck // it is tried again
 		}
 		return w.Node("primary").View().Leading
 	})
-	w.Leader(time.Minute)
 }
 
 // commit commits n more entries, each once.
@@ -89,7 +95,7 @@ func (w *world) committed(c state.Commit) bool {
 	if errors.Is(err, cluster.ErrUnknownOutcome) && !w.unknown {
 		w.unknown = true
 		w.t.Log(err)
-		w.whole()
+		w.primaryLeads()
 		_, ok := w.Node("primary").View().State.Sent(c.Pipeline, c.Sent[0].ID)
 		return ok
 	}
