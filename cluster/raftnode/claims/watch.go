@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/poller/kit/retry"
 )
 
 const (
@@ -21,6 +23,9 @@ const (
 	// placeFile tells one folder from another: the node that looks first makes it, with random
 	// content.
 	placeFile = "scomconnector-claims"
+	// placeWriteTime is how long the other node may take to write that content. It is less than shareTime,
+	// so that an incomplete file is not reported as a share that does not respond.
+	placeWriteTime = time.Second
 )
 
 // Watch tells people early that the claims' folder is unusable: it is out of reach, or not the one
@@ -84,7 +89,7 @@ func (f *Share) place(ctx context.Context) (name string, err error) {
 	found := make(chan string, 1)
 	err = awaitShare(ctx, f.dir, func() error {
 		defer func() { <-f.looking }()
-		name, err := f.findPlace()
+		name, err := f.findPlace(ctx)
 		found <- name
 		return err
 	})
@@ -94,7 +99,7 @@ func (f *Share) place(ctx context.Context) (name string, err error) {
 	return <-found, nil
 }
 
-func (f *Share) findPlace() (string, error) {
+func (f *Share) findPlace(ctx context.Context) (string, error) {
 	if err := isFolder(f.dir); err != nil {
 		return "", err
 	}
@@ -102,12 +107,24 @@ func (f *Share) findPlace() (string, error) {
 	if err := writeClaim(path, []byte(rand.Text())); err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", unwritable(f.dir, err)
 	}
-	text, err := readClaim(path)
-	if err == nil && len(text) < len(rand.Text()) {
-		err = errors.New("it is not completely written: while neither node writes it, it may be deleted")
-	}
+	name, err := readPlace(ctx, path)
 	if err != nil {
 		return "", fmt.Errorf("read %s: %w", path, err)
 	}
-	return string(text), nil
+	return name, nil
+}
+
+// readPlace waits for the file's content: if both nodes start together, the other one may still be writing it.
+func readPlace(ctx context.Context, path string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, placeWriteTime)
+	defer cancel()
+	for {
+		text, err := readClaim(path)
+		if err != nil || len(text) >= len(rand.Text()) {
+			return string(text), err
+		}
+		if !retry.Sleep(ctx, claimReread) {
+			return "", errors.New("it is not completely written: while neither node writes it, it may be deleted")
+		}
+	}
 }

@@ -1,0 +1,45 @@
+package claims
+
+import (
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+)
+
+func writePlace(t *testing.T, dir, name string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(dir, placeFile), []byte(name), 0o600); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestALookWaitsWhileTheOtherNodeNamesTheFolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, name := t.TempDir(), rand.Text()
+		writePlace(t, dir, "")
+		time.AfterFunc(placeWriteTime/2, func() { writePlace(t, dir, name) })
+		w := Watch{Share: OnShare(dir), Log: hclog.NewNullLogger()}
+		w.Look(t.Context())
+		if w.Fault() != "" || w.Place() != name {
+			t.Errorf("got the name %q and the fault %q, want %q and none", w.Place(), w.Fault(), name)
+		}
+	})
+}
+
+func TestAFolderNameThatStaysIncompleteIsAFault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		writePlace(t, dir, "ABC")
+		w := Watch{Share: OnShare(dir), Log: hclog.NewNullLogger()}
+		w.Look(t.Context())
+		if !strings.Contains(w.Fault(), "it may be deleted") || w.Place() != "" {
+			t.Errorf("got the name %q and the fault %q, want no name, and what to do", w.Place(), w.Fault())
+		}
+	})
+}
