@@ -137,6 +137,27 @@ func TestSendSaysThatItsRequestFollowsARename(t *testing.T) {
 	})
 }
 
+func TestSendStillWaitsAfterARenameIsRolledBack(t *testing.T) {
+	plainStory(t, 1, pager, nil, func(s *site, to destination) {
+		a := s.delivered()
+		s.setFault(to, down)
+		s.commands.Go(func() {
+			sent, err := s.nodes[0].api.Send(s.t.Context(), v1.SendOrder{Alert: a.id, Destination: to.name})
+			if err != nil || sent.Status != v1.SentWaiting {
+				s.t.Errorf("got %+v, %v; want a request that waits for the receiver", sent, err)
+			}
+		})
+		<-time.After(time.Second) // the command waits for the delivery
+		apply((*site).rename)(s)
+		<-time.After(time.Second)
+		s.putSettings(s.nodes[0], "rollback", s.versions[0], 2)
+		s.commands.Wait()
+		s.setFault(to, healthy)
+		s.pass(time.Minute)
+		s.expect(to, a, "open open")
+	})
+}
+
 func TestAfterALossOfDataClosesPassTheFilter(t *testing.T) {
 	for _, with := range []comeback{oldData, emptyData} {
 		for _, behind := range []time.Duration{0, time.Hour} {

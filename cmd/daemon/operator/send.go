@@ -73,21 +73,20 @@ func (a *Actions) withdrawCloses(ctx context.Context, id alert.ID) bool {
 // outcome says how an order has ended, as this node's copy of the state shows it.
 func (a *Actions) outcome(ctx context.Context, o v1.SendOrder, d settings.Destination, id alert.ID, before state.Parked) (v1.Sent, error) {
 	out, pipeline := v1.Sent{SendOrder: o}, d.Pipeline()
-	if a.State.Ordered(pipeline, id) {
-		out.Status = v1.SentWaiting
-		out.Text = "It is not sent yet. The request is saved: the alert is sent as soon as SCOM is reachable and " + o.Destination + " accepts " +
-			"events. The status page shows what is down."
-		return out, nil
-	}
-	var sent, closed bool
+	var sent, closed, waiting bool
 	var entry state.Parked
 	awaitHere(ctx, func() bool {
 		v, known := a.State.Sent(pipeline, id)
 		sent, closed = known && !v.IsAttempt(), d.LifeCycle().Ends(v.State)
+		waiting = a.State.Ordered(pipeline, id) // the rollback of a rename brings the order back
 		entry = a.parked(pipeline, id)
-		return sent || !entry.At.IsZero()
+		return waiting || sent || !entry.At.IsZero()
 	})
 	switch _, known := a.State.Pipeline(pipeline); {
+	case waiting:
+		out.Status = v1.SentWaiting
+		out.Text = "It is not sent yet. The request is saved: the alert is sent as soon as SCOM is reachable and " + o.Destination + " accepts " +
+			"events. The status page shows what is down."
 	case !entry.At.IsZero() && (!entry.At.Equal(before.At) || entry.LAM == ""):
 		out.Status, out.Text = v1.SentParked, "It was rejected, and is parked: "+human.Sentence(v1.OneLine(entry.Reason))+
 			" See: scomconnector parked show "+entry.Key.String()
