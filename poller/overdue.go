@@ -18,7 +18,7 @@ type deadlines struct{ behind, overdue time.Time }
 
 // deadlines are those of the poll that has just been answered; zero if it did not reach the present.
 func (r *reader) deadlines(began time.Time) deadlines {
-	incomplete := r.recon.owed || r.rereads.unjudged || r.p.firing.incomplete() || r.recon.late && r.recon.needsPasses()
+	incomplete := r.recon.owed || r.rereads.unjudged || r.p.firing.incomplete() || r.recon.late
 	if !r.upToDate() || r.w.Progress().LastFull.IsZero() || incomplete {
 		return deadlines{}
 	}

@@ -47,7 +47,7 @@ type reconciler struct {
 	next   time.Time     // no query before
 	polled bool          // the last query was a poll, and was answered
 	whole  time.Time     // when a pass last compared everything, or the term began
-	late   bool          // the log has a warning that this is long ago
+	late   bool          // that is long ago, so the polls do not vouch for the destination
 	fails  int           // queries in a row that were not answered
 	gaps   int           // queries skipped since the last answer
 	parts  []window.Part // of the open alerts; several if one answer cannot hold all
@@ -73,6 +73,9 @@ type pass struct {
 	unknown int  // alerts for which it never does
 	skipped bool // some part could not be read
 	partial bool // a group was missing
+
+	gap      window.Span  // the parts that were skipped since the last answer
+	gapFault *alert.Fault // why; nil: there are none
 }
 
 // askFunc asks SCOM, hands over the rows, and also gives each to note.
@@ -173,6 +176,7 @@ func (c *reconciler) ask(ctx context.Context, ask askFunc, turn time.Duration) (
 		if ans, took, err = ask(ctx, c.parts[p.part].Query(), func(row alert.Row) { p.seen[row.ID] = struct{}{} }); err == nil {
 			c.parts[p.part].Rows = ans.Rows
 			p.partial = p.partial || ans.MissingGroups != ""
+			c.reportGap()
 			c.partRead()
 		}
 		return ans, took, err
@@ -226,6 +230,9 @@ func (c *reconciler) interval() time.Duration {
 	}
 	if len(c.vanished.absent) > 0 {
 		d = min(d, goneAfter)
+	}
+	if c.late { // the status is amber until a pass succeeds
+		d = min(d, leastInterval)
 	}
 	return d + time.Duration(c.p.rand()*float64(d)/10)
 }
@@ -290,9 +297,7 @@ func (c *reconciler) failed(f *alert.Fault, server alert.Millis) {
 	c.fails++
 	c.log.Debug("a reconcile query failed", "console", f.Console, "class", f.Class.String(), "error", f.Err)
 	if time.Since(c.whole) > reconcileLate*max(c.interval(), watchEvery) {
-		c.p.live.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
-			"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
-			human.UTC(c.whole), faultText(f)))
+		c.warnFailing(f)
 		if !c.late {
 			c.log.Warn("the reconcile keeps failing", "since", human.UTC(c.whole), "console", f.Console, "error", f.Err)
 		}
@@ -310,10 +315,10 @@ func (c *reconciler) failed(f *alert.Fault, server alert.Millis) {
 			p.skipped, c.fails = true, 0
 			if c.gaps++; c.gaps > maxGaps { // SCOM answers no such query: the next pass begins with the whole
 				c.pass, c.parts = nil, []window.Part{{}}
+				c.warnFailing(f)
 				return
 			}
-			c.p.warnUnread(halves[0], f)
-			c.partRead()
+			c.skipPart(f)
 		}
 		return
 	}
@@ -324,4 +329,30 @@ func (c *reconciler) failed(f *alert.Fault, server alert.Millis) {
 			p.missing, p.unasked, p.skipped = nil, append(p.unasked, p.missing...), true
 		}
 	}
+}
+
+// skipPart goes on without the present part. Its alerts are blamed only once the next part is answered, since SCOM may answer none.
+func (c *reconciler) skipPart(f *alert.Fault) {
+	p := c.pass
+	if p.gapFault == nil {
+		p.gap.From = c.parts[p.part].From
+	}
+	p.gap.To, p.gapFault = c.parts[p.part].To, f
+	if c.partRead(); p.part == len(c.parts) {
+		c.reportGap()
+	}
+}
+
+func (c *reconciler) reportGap() {
+	if p := c.pass; p.gapFault != nil {
+		c.p.warnUnread(p.gap, p.gapFault)
+		p.gapFault = nil
+	}
+}
+
+// warnFailing warns until a pass has compared everything.
+func (c *reconciler) warnFailing(f *alert.Fault) {
+	c.p.live.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
+		"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
+		human.UTC(c.whole), faultText(f)))
 }

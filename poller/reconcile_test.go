@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/window"
 )
 
 func TestReconcileFindsWhatTheDeltasNeverShowed(t *testing.T) {
@@ -276,20 +277,47 @@ func TestAReconcileThatDoesNotSucceedIsAWarning(t *testing.T) {
 			return nil
 		})
 		r.pass(50 * time.Minute)
-		if s := r.p.Status(); strings.Contains(strings.Join(s.Warnings, "\n"), "could not be compared") {
-			t.Errorf("after one interval: %q", s.Warnings)
+		if s := r.p.Status(); len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], "could not be compared") {
+			t.Errorf("after a pass that was given up: %q", s.Warnings)
+		}
+		if r.p.Status().OverdueAt.Before(time.Now()) {
+			t.Error("overdue after a single failed pass")
 		}
 		r.pass(time.Hour)
 		if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "could not be compared") || s.SCOMError != "" {
 			t.Errorf("after two intervals: %q, error %q", s.Warnings, s.SCOMError)
 		}
+		if r.p.Status().OverdueAt.After(time.Now()) {
+			t.Error("nothing is overdue, although the open alerts were not compared")
+		}
 		r.scom.setFault(nil)
-		r.pass(time.Hour)
-		if s := r.p.Status(); len(s.Warnings) > 0 {
-			t.Errorf("once it succeeds: %q", s.Warnings)
+		r.pass(7 * time.Minute)
+		if s := r.p.Status(); len(s.Warnings) > 0 || s.OverdueAt.Before(time.Now()) {
+			t.Errorf("once it succeeds: %q, overdue at %v", s.Warnings, s.OverdueAt)
 		}
 		if n := strings.Count(r.log.String(), "the reconcile keeps failing"); n != 1 {
 			t.Errorf("the log says so %d times", n)
+		}
+		if strings.Contains(r.log.String(), "does not show some") {
+			t.Errorf("the log blames single alerts, although every query failed:\n%s", r.log.String())
+		}
+		r.end()
+	})
+}
+
+func TestAReconcileNamesAdjacentUnreadableSecondsOnce(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, nil)
+		from := r.scom.now().Add(-48 * time.Hour).Truncate(time.Second)
+		r.scom.setAt(1, 0, from, 0)
+		r.scom.setAt(2, 0, from.Add(time.Second), 0)
+		r.begin()
+		r.pass(2 * time.Minute)
+		r.scom.failOn(alert.FaultTransport, func(rows []*alert.Alert) bool { return len(rows) > 0 })
+		r.pass(50 * time.Minute)
+		want := window.Span{From: alert.MillisOf(from), To: alert.MillisOf(from.Add(2 * time.Second))}.String()
+		if log := r.log.String(); strings.Count(log, "does not show some") != 1 || !strings.Contains(log, want) {
+			t.Errorf("want one line about the alerts %s:\n%s", want, log)
 		}
 		r.end()
 	})
