@@ -262,6 +262,7 @@ func (s *site) settle() {
 		d.change(func() { d.firewall = false })
 	}
 	s.note("", "the firewalls are mended")
+	s.pass(lookEvery) // the operator may use a standby, which lists a new entry a little later than the leader
 	s.retryParked()
 	s.commands.Wait()
 	s.checkAgreement()
