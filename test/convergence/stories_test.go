@@ -217,6 +217,23 @@ func TestParkedRetryUsesThePresentMapping(t *testing.T) {
 	})
 }
 
+func TestAReopeningFollowsACloseThatOnlyARetryHasSeen(t *testing.T) {
+	for _, changes := range []string{"state", "open-close"} {
+		adjustedStory(t, 1, table, func(d *destination) { d.changes = changes }, func(s *site, to destination) {
+			a := s.parked()
+			to.change(func() { to.firewall = false })
+			<-time.After(2 * time.Second) // between two polls
+			setState(scomtest.Closed)(s, a)
+			s.retryParked()
+			s.commands.Wait()
+			s.do(setState(0), a)
+			if _, got := to.state(to.key(a)); len(got) < 2 || got[len(got)-1].closes {
+				s.fail(a.name, "with Changes %s, the reopening did not follow the close", changes)
+			}
+		})
+	}
+}
+
 func TestACloseRemovesTheParkedAlert(t *testing.T) {
 	for _, kind := range []*dialect{lam, tickets} {
 		story(t, []*dialect{kind}, func(s *site, _ []destination) {
