@@ -100,6 +100,9 @@ func (ps pipelines) adapt(theirs Commit, otherNames []string) Op {
 		case known && own.State >= alert.StateResolved && v.State < own.State:
 			// The other side may have posted or repeated it after this side's close, so the close is sent again.
 			missing.Handled = append(missing.Handled, own.Unsure())
+		case known && own.IsAttempt() && !v.IsAttempt():
+			// The other side knows that it is open, so the Filter must no longer hold back its updates.
+			missing.Handled = append(missing.Handled, v.Due())
 		}
 	}
 	if len(missing.Handled) == 0 {

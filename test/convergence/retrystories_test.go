@@ -49,3 +49,21 @@ func TestAStateThatHasWaitedBehindItsOpeningIsKnownAfterACrash(t *testing.T) {
 		s.expect(to, a, "open open open")
 	})
 }
+
+func TestUpdatesFollowAnAttemptThatTheOtherLeaderHasCompleted(t *testing.T) {
+	plainStory(t, 2, table, nil, func(s *site, to destination) {
+		s.setFault(to, down)
+		a := s.raise(selectedByAll)
+		s.pass(moment)
+		s.kill(s.nodes[1])
+		s.setFault(to, healthy)
+		s.pass(2 * time.Minute)
+		s.expect(to, a, "open")
+		s.kill(s.nodes[0])
+		s.fade(a) // the Filter excludes it from now on
+		s.startAfter(time.Second, s.nodes[1], ownData)
+		s.startAfter(3*time.Minute, s.nodes[0], ownData)
+		s.pass(5 * time.Minute)
+		s.expect(to, a, "open open")
+	})
+}
