@@ -40,9 +40,11 @@ func (t *lateRows) judge(shown, limit time.Duration) lateness {
 }
 
 // late measures how long SCOM took, at least, to show a new version. Time that passed before our
-// question, be it seconds or an outage, does not count. Neither does an alert that has waited here, or may have just joined a group.
-func (r *reader) late(v alert.Version) (shown time.Duration) {
-	if _, waited := r.rereads.of[v.ID]; !r.steady || waited || r.p.cfg.Grouped && !r.p.known(v.ID).Found {
+// question, be it seconds or an outage, does not count. Neither does an alert that has waited here, is marked in last to be sent again,
+// or may have just joined a group.
+func (r *reader) late(v, last alert.Version) (shown time.Duration) {
+	_, waited := r.rereads.of[v.ID]
+	if !r.steady || waited || last.State == alert.StateDue || r.p.cfg.Grouped && !r.p.known(v.ID).Found {
 		return 0
 	}
 	now := r.clock.now()

@@ -199,3 +199,27 @@ func TestOnlyPollsMeasureHowLateSCOMShowsChanges(t *testing.T) {
 		}
 	})
 }
+
+func TestAnAlertThatIsSentAgainIsNotLate(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, nil)
+		r.begin()
+		r.pass(10 * time.Second)
+		r.scom.set(1, 0, 0)
+		r.pass(time.Hour)
+		r.scom.setFault(func(q alert.Query) error { // so a poll finds it, and not the reconcile
+			if q.Open {
+				return faultAll(alert.FaultTransport)(q)
+			}
+			return nil
+		})
+		if n, err := r.p.SendOpen(t.Context(), func(alert.ID) bool { return true }); n != 1 || err != nil {
+			t.Fatalf("SendOpen returns %d, %v", n, err)
+		}
+		r.pass(2 * time.Minute)
+		if s := r.p.Status(); s.Lateness > time.Minute {
+			t.Errorf("lateness %v, warnings %q", s.Lateness, s.Warnings)
+		}
+		r.end()
+	})
+}
