@@ -75,7 +75,7 @@ func rewindCursor(t terminal, n *node, pipeline, typed string) error {
 	if err := n.agreed(t, "Rewind "+clip(p.Pipeline, 80)+"?"); err != nil {
 		return err
 	}
-	back, err := n.Rewind(context.Background(), v1.RewindOrder{Pipeline: p.Pipeline, To: to})
+	back, err := n.Rewind(context.Background(), v1.RewindOrder{Pipeline: pipeline, To: to}) // as typed: the node knows if a name is needed
 	if err != nil {
 		return err
 	}

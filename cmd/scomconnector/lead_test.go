@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -134,7 +135,7 @@ func (s *scene) Rewind(_ context.Context, o v1.RewindOrder, _ string) (v1.Rewoun
 	if err := s.List(o.To)[0].Accepts(o.To, sceneTime); err != nil {
 		return v1.Rewound{}, fmt.Errorf("%w: %w", api.ErrRewind, err)
 	}
-	return v1.Rewound{Pipeline: o.Pipeline, From: sceneTime, To: o.To, Again: 33}, s.err
+	return v1.Rewound{Pipeline: cmp.Or(o.Pipeline, "alerts/default"), From: sceneTime, To: o.To, Again: 33}, s.err
 }
 
 func (s *scene) RemoveMember(_ context.Context, id, _ string) error {

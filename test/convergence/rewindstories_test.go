@@ -134,3 +134,31 @@ func TestARewindReopensAnAlertThatOneOfTwoLeadersHasClosed(t *testing.T) {
 		s.expectOpen(to, a, true)
 	})
 }
+
+func TestCommandsWhileARenamedDestinationFinishesItsRequest(t *testing.T) {
+	story(t, []*dialect{table, pager}, func(s *site, to []destination) {
+		a, leader := s.delivered(), s.nodes[0]
+		s.setFault(to[0], slow)
+		underWay := s.raise(selectedByAll)
+		for open := false; !open; open, _ = to[1].state(to[1].key(underWay)) {
+			<-time.After(healthy.latency())
+		}
+		c, inUse := s.settingsAt(leader, 0)
+		renamed := to[0]
+		s.rename(&renamed)
+		c.destinations = []destination{renamed, to[1]}
+		s.putSettings(leader, "apply", c, inUse)
+		<-time.After(time.Second)
+
+		back, err := leader.api.Rewind(s.t.Context(), v1.RewindOrder{To: time.Now().Add(-time.Minute)})
+		if err == nil || !strings.Contains(err.Error(), "name the pipeline") {
+			s.t.Errorf("a rewind without a name returns %+v, %v; want it refused", back, err)
+		}
+		_, err = leader.api.Send(s.t.Context(), v1.SendOrder{Alert: a.id, Destination: renamed.name})
+		if err == nil || strings.Contains(err.Error(), "no leader") || !strings.Contains(err.Error(), "renamed") {
+			s.t.Errorf("send returns %v, want the rename as the cause", err)
+		}
+		s.setFault(to[0], healthy)
+		s.pass(time.Minute)
+	})
+}

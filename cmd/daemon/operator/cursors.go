@@ -73,7 +73,10 @@ func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, auth
 	if errors.Is(err, cluster.ErrOldMember) {
 		res, err = c.rewindInSteps(ctx, op, before.Rewinds)
 	}
-	if err := proposed(res, err); err != nil {
+	const renamed = "%w: %s has just been renamed; repeat the command with its new name"
+	if err := proposed(res, err); errors.Is(err, api.ErrNotFound) {
+		return fmt.Errorf(renamed, err, pipeline)
+	} else if err != nil {
 		return err
 	}
 	awaitHere(ctx, func() bool {
@@ -81,7 +84,7 @@ func (c Cursors) rewind(ctx context.Context, pipeline string, to time.Time, auth
 		return !known || p.Rewinds > before.Rewinds
 	})
 	if p, known := c.State.Pipeline(pipeline); known && !p.Started { // prepare has created it
-		return fmt.Errorf("%w: %s has just been renamed; repeat the command with its new name", api.ErrRewind, pipeline)
+		return fmt.Errorf(renamed, api.ErrRewind, pipeline)
 	}
 	return nil
 }
@@ -147,6 +150,14 @@ func (c Cursors) rewindInSteps(ctx context.Context, op state.Rewind, rewinds uin
 
 // named is the pipeline of that name; empty: the only one of alerts.
 func (c Cursors) named(name string) (state.PipelineInfo, error) {
+	// The state lacks a renamed destination until its last request has ended, so only the settings show that there are several.
+	if cfg, err := c.InUse.Now(); name == "" && err == nil && len(cfg.OfAlerts()) > 1 {
+		var names []string
+		for _, d := range cfg.Pipelines() {
+			names = append(names, d.Pipeline())
+		}
+		return state.PipelineInfo{}, fmt.Errorf("%w: name the pipeline: there are %s", api.ErrRewind, strings.Join(names, ", "))
+	}
 	var names []string
 	all := c.State.WantedPipelines()
 	alerts := all

@@ -41,7 +41,7 @@ func (a *Actions) Send(ctx context.Context, o v1.SendOrder, by string) (v1.Sent,
 	res, err := a.Propose(ctx, state.Send{Pipeline: pipeline, Order: state.Order{Alert: id, From: by, At: time.Now().UTC()}})
 	switch err := proposed(res, err); {
 	case errors.Is(err, api.ErrNotFound):
-		return v1.Sent{}, fmt.Errorf("%w: nothing was read for destination %s yet; the status page says why", api.ErrNoLeader, d.Name)
+		return v1.Sent{}, fmt.Errorf("%w: destination %s is still being renamed, or nothing was read for it yet", api.ErrStalled, d.Name)
 	case errors.Is(err, state.ErrFull):
 		return v1.Sent{}, fmt.Errorf("%w: too many alerts wait to be sent to %s already", api.ErrAway, d.Name)
 	case err != nil:
