@@ -67,3 +67,22 @@ func TestUpdatesFollowAnAttemptThatTheOtherLeaderHasCompleted(t *testing.T) {
 		s.expect(to, a, "open open")
 	})
 }
+
+func TestARiseFollowsTheSeverityThatAParkedRetryHasSent(t *testing.T) {
+	severity := func(to int) func(*site, *alert) { return update(func(a *scomtest.Alert) { a.Severity = to }) }
+	for _, kind := range []*dialect{pagerDuty, serviceNow, slack} {
+		plainStory(t, 1, kind, nil, func(s *site, to destination) {
+			a := s.parked()
+			s.pass(2 * time.Minute) // a reconcile records the parked severity
+			s.do(severity(scomtest.Warning), a)
+			s.delivered()
+			s.delivered() // the fall is parked, too
+			to.change(func() { to.firewall = false })
+			s.retryParked()
+			s.commands.Wait()
+			s.expect(to, a, "open")
+			s.do(severity(scomtest.Error), a)
+			s.expect(to, a, "open open")
+		})
+	}
+}
