@@ -82,6 +82,7 @@ type receiver struct {
 	excused      spans // when its own faults or settings may have delayed it
 	busy         spans // its requests
 	firewall     bool
+	checksCloses bool // the firewall also refuses closes
 	labelSets    labelSets
 	nextSlot     time.Time          // of the rate limit
 	deniedCloses map[string]bool    // by key: its close got a wrong 404
@@ -178,7 +179,7 @@ func (r *receiver) answer(method string, body []byte) (status int, answer string
 	}
 	for _, e := range events {
 		switch {
-		case r.firewall && !e.closes && strings.Contains(e.text, poison):
+		case r.firewall && (!e.closes || r.checksCloses) && strings.Contains(e.text, poison):
 			r.note(e, "refuses")
 			for _, other := range events {
 				r.searched[other.key] = len(events) > 1

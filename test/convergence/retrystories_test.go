@@ -86,3 +86,22 @@ func TestARiseFollowsTheSeverityThatAParkedRetryHasSent(t *testing.T) {
 		})
 	}
 }
+
+func TestTheRetryOfAParkedEndOpensNoExcludedAlert(t *testing.T) {
+	for _, end := range []int{resolved, scomtest.Closed} {
+		adjustedStory(t, 1, serviceNow, func(d *destination) { d.filter = onlyErrors }, func(s *site, to destination) {
+			a := s.delivered()
+			to.change(func() { to.checksCloses = true })
+			s.do(update(func(row *scomtest.Alert) { row.Description, row.ResolutionState = poison, end }), a)
+			s.delivered()
+			s.delivered()
+			s.expectParked(1)
+			s.do(update(func(row *scomtest.Alert) { row.Severity, row.ResolutionState = scomtest.Warning, 0 }), a)
+			to.change(func() { to.firewall = false })
+			s.retryParked()
+			s.commands.Wait()
+			s.pass(time.Minute)
+			s.expect(to, a, "open close")
+		})
+	}
+}
