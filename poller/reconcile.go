@@ -208,6 +208,7 @@ func (c *reconciler) end(p *pass) {
 	// One alert that SCOM never answers for must not hide that all others were compared.
 	if !p.skipped && (p.found || p.unknown < 2) {
 		c.whole, c.late, c.owed, c.wanted = time.Now(), false, false, false
+		c.p.live.set(func(s *Status) { s.ReconcileFails = false })
 		c.p.firing.passEnded()
 		c.p.record.Note(alert.Change{Fate: alert.FateCompared, At: alert.MillisOf(c.whole)})
 		c.p.live.warn(warnReconcile, "")
@@ -302,6 +303,7 @@ func (c *reconciler) failed(f *alert.Fault, server alert.Millis) {
 			c.log.Warn("the reconcile keeps failing", "since", human.UTC(c.whole), "console", f.Console, "error", f.Err)
 		}
 		c.late = true
+		c.p.live.set(func(s *Status) { s.ReconcileFails = true })
 	}
 	if !retry.TooMuch(f, c.fails) {
 		return

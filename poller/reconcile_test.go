@@ -287,12 +287,12 @@ func TestAReconcileThatDoesNotSucceedIsAWarning(t *testing.T) {
 		if s := r.p.Status(); !strings.Contains(strings.Join(s.Warnings, "\n"), "could not be compared") || s.SCOMError != "" {
 			t.Errorf("after two intervals: %q, error %q", s.Warnings, s.SCOMError)
 		}
-		if r.p.Status().OverdueAt.After(time.Now()) {
+		if s := r.p.Status(); s.OverdueAt.After(time.Now()) || !s.ReconcileFails {
 			t.Error("nothing is overdue, although the open alerts were not compared")
 		}
 		r.scom.setFault(nil)
 		r.pass(7 * time.Minute)
-		if s := r.p.Status(); len(s.Warnings) > 0 || s.OverdueAt.Before(time.Now()) {
+		if s := r.p.Status(); len(s.Warnings) > 0 || s.ReconcileFails || s.OverdueAt.Before(time.Now()) {
 			t.Errorf("once it succeeds: %q, overdue at %v", s.Warnings, s.OverdueAt)
 		}
 		if n := strings.Count(r.log.String(), "the reconcile keeps failing"); n != 1 {

@@ -132,6 +132,8 @@ func delayOf(p poller.Status) string {
 		return wording.WaitsForDestination.Fill(wording.Facts{Detail: backlog(p)})
 	case p.Progress != "" && !p.LastPoll.IsZero():
 		return p.Phase + " " + p.Progress
+	case p.ReconcileFails:
+		return wording.WaitsForReconcile.Fill(wording.Facts{})
 	}
 	return wording.WaitsForSCOM.Fill(wording.Facts{})
 }

@@ -32,6 +32,7 @@ const (
 	Backlog              Phrase = "phrase: backlog"
 	WaitsForDestination  Phrase = "phrase: waits for destination"
 	WaitsForPipelines    Phrase = "phrase: waits for pipelines"
+	WaitsForReconcile    Phrase = "phrase: waits for reconcile"
 	WaitsForSCOM         Phrase = "phrase: waits for scom"
 	NodesInMaintenance   Phrase = "phrase: nodes in maintenance"
 	NodesAway            Phrase = "phrase: nodes away"
