@@ -218,8 +218,8 @@ func TestParkedRetryUsesThePresentMapping(t *testing.T) {
 }
 
 func TestAReopeningFollowsACloseThatOnlyARetryHasSeen(t *testing.T) {
-	for _, changes := range []string{"state", "open-close"} {
-		adjustedStory(t, 1, table, func(d *destination) { d.changes = changes }, func(s *site, to destination) {
+	for _, changes := range []string{"state", "open-close", "all"} {
+		adjustedStory(t, 1, table, func(d *destination) { d.changes, d.noRepeats = changes, true }, func(s *site, to destination) {
 			a := s.parked()
 			to.change(func() { to.firewall = false })
 			<-time.After(2 * time.Second) // between two polls
