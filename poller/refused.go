@@ -243,7 +243,11 @@ func (s *sender) parkRows(ctx context.Context) (err error) {
 func (s *sender) settled() []alert.Version {
 	s.overtaking = append(s.overtaking[:0], s.sent...)
 	for _, v := range s.quiet {
-		if v.State == alert.StateClosed {
+		if v.State != alert.StateClosed {
+			continue
+		}
+		// An unsent edit of a closed alert settles nothing: the parked entry may be its close, which the delivered map has forgotten.
+		if last, known := s.p.ledger.Sent(v.ID); known && last.State != alert.StateClosed || slices.Contains(s.ends.versions, v) {
 			s.overtaking = append(s.overtaking, v)
 		}
 	}

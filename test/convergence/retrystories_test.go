@@ -105,3 +105,25 @@ func TestTheRetryOfAParkedEndOpensNoExcludedAlert(t *testing.T) {
 		})
 	}
 }
+
+func TestEditsOfAClosedAlertKeepItsParkedClose(t *testing.T) {
+	plainStory(t, 1, serviceNow, nil, func(s *site, to destination) {
+		s.pass(10 * time.Minute) // the closes of alerts from about the first start are sent as a precaution
+		a := s.delivered()
+		to.change(func() { to.checksCloses = true })
+		s.do(update(func(row *scomtest.Alert) { row.Description = poison }), a)
+		s.do(setState(scomtest.Closed), a)
+		for range 15 { // these move the cursor, so that the close is forgotten
+			s.delivered()
+		}
+		for _, ticket := range []string{"1", "2"} {
+			s.do(update(func(row *scomtest.Alert) { row.TicketID = ticket }), a)
+			s.expectParked(1)
+		}
+		to.change(func() { to.firewall = false })
+		s.retryParked()
+		s.commands.Wait()
+		s.expect(to, a, "open close")
+		s.expectParked(0)
+	})
+}
