@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v1 "scomconnector/api/v1"
@@ -114,4 +115,39 @@ func TestARefusedCloseShowsUntilItsOwnAlertIsDealtWith(t *testing.T) {
 		w.group.SetState(ids[0], 0, "somebody")
 		w.wantFinding("after a reopening", "")
 	})
+}
+
+func TestARefusedCloseOutlastsTheRestartOfAllNodes(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, withCallbackToken(t, nodes))
+			defer w.close()
+			startAll := func() {
+				for _, id := range w.members {
+					w.startOnDisk(id)
+				}
+			}
+			restartAll := func() {
+				w.pass(5 * time.Second) // for the nodes to copy from each other
+				for _, id := range w.members {
+					w.stop(id)
+				}
+				startAll()
+			}
+			startAll()
+			w.formed()
+			id := w.raise(1)[0]
+			w.awaitDelivered(time.Minute)
+			w.pass(time.Second)
+			w.postWith("old", w.members[nodes-1], `{"id": "`+id+`"}`, http.StatusUnauthorized)
+			for range 2 {
+				restartAll()
+				w.wantFinding("after a restart", alert.CauseClosesLost)
+			}
+			w.postWith(rightToken, "primary", `{"id": "`+id+`", "detail": "Update", "owner": "somebody"}`, http.StatusOK)
+			restartAll()
+			w.wantFinding("after an accepted request and a restart", "")
+		})
+	}
 }

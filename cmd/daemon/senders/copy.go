@@ -12,7 +12,7 @@ import (
 type Copy struct {
 	Refused  []copied                 `json:"refused,omitempty"`
 	Accepted map[string]time.Duration `json:"accepted,omitempty"`
-	Requests []request                `json:"requests,omitempty"` // with dates, which do not drift when they are passed on
+	Requests []Request                `json:"requests,omitempty"` // with dates, which do not drift when they are passed on
 }
 
 type copied struct {

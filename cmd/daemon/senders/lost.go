@@ -16,8 +16,8 @@ const (
 	mostAlerts = 1000
 )
 
-// request is the last close request for an alert. Accepted ones are kept too, since they overrule a refusal that another node has.
-type request struct {
+// Request is the last close request for an alert. Accepted ones are kept too, since they overrule a refusal that another node has.
+type Request struct {
 	Alert   alert.ID  `json:"alert"`
 	At      time.Time `json:"at"`
 	Refused bool      `json:"refused,omitempty"`
@@ -38,7 +38,14 @@ func (l *List) Lost() (ids []alert.ID) {
 	return ids
 }
 
-func newestFirst(a, b request) int {
+// RefusedRequests lists the last requests that were refused, newest first. Merge takes them back after a restart.
+func (l *List) RefusedRequests() []Request {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.DeleteFunc(slices.SortedFunc(maps.Values(l.requests), newestFirst), func(r Request) bool { return !r.Refused })
+}
+
+func newestFirst(a, b Request) int {
 	return cmp.Or(b.At.Compare(a.At), slices.Compare(a.Alert[:], b.Alert[:]))
 }
 
@@ -48,11 +55,11 @@ func (l *List) note(id alert.ID, refused bool) {
 	if known := l.requests[id].At; !at.After(known) {
 		at = known.Add(time.Nanosecond)
 	}
-	l.keepLater(request{id, at, refused})
+	l.keepLater(Request{id, at, refused})
 }
 
 // keepLater stores r if it is the last request for an open alert, so made-up ids take no memory. l.mu is held.
-func (l *List) keepLater(r request) {
+func (l *List) keepLater(r Request) {
 	if r.At.After(l.requests[r.Alert].At) && l.isOpen(r.Alert) {
 		l.requests[r.Alert] = r
 	}

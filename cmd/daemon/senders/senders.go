@@ -1,7 +1,7 @@
 // Package senders remembers whose close requests were refused, so that a broken way back shows in the status.
 //
 // The nodes copy the entries from each other, and so they outlive the restart of one node. They are not in the replicated state: anybody
-// can cause a refusal, and must not cause a write to each disk.
+// can cause refusals, and must not cause a commit with each one.
 package senders
 
 import (
@@ -37,7 +37,7 @@ type List struct {
 	mu       sync.Mutex // guards what follows
 	refused  map[route]entry
 	accepted map[string]time.Time // by address: when this node last accepted a request
-	requests map[alert.ID]request
+	requests map[alert.ID]Request
 }
 
 // route is a sender's way to one node. Only that node counts its refusals.
@@ -68,7 +68,7 @@ func New(node string, isOpen func(alert.ID) bool, reg prometheus.Registerer) *Li
 		counter.WithLabelValues(string(cause))
 	}
 	reg.MustRegister(counter)
-	return &List{node: node, isOpen: isOpen, counter: counter, refused: map[route]entry{}, accepted: map[string]time.Time{}, requests: map[alert.ID]request{}}
+	return &List{node: node, isOpen: isOpen, counter: counter, refused: map[route]entry{}, accepted: map[string]time.Time{}, requests: map[alert.ID]Request{}}
 }
 
 // Refused implements api.Senders.
