@@ -29,6 +29,9 @@ func Latest(q Question, k Known, recent record.Found) v1.Trace {
 			if line.Fate == v1.TracedLate && s.latest.LastModified.Sub(s.raised) > late { // an alert is late only by its first delivery
 				line.Fate, line.Word = v1.TracedDelivered, "Delivered"
 			}
+			if s.pagerGotOnlyResolves() { // whether a trigger came before is in the earlier entries
+				line.Word = "Resolve sent"
+			}
 			if line.Fate == v1.TracedDelivered && !s.accepted(s.latest) { // the receipt is that of an earlier change
 				line.LatestDelivery = v1.DeliveryUnconfirmed
 			}

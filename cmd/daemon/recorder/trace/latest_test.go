@@ -99,3 +99,23 @@ func TestARepeatedAlertIsDeliveredOnlyWithAReceipt(t *testing.T) {
 		}
 	}
 }
+
+func TestLatestDoesNotCallAPagersResolveADeliveredAlert(t *testing.T) {
+	q, err := Read(v1.TraceQuery{}, time.Now(), time.UTC)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		pager, closed bool
+		want          string
+	}{{true, true, "Resolve sent"}, {true, false, "Delivered"}, {false, true, "Delivered"}} {
+		e, k := receipt(time.Now()), oneLAM()
+		if c.closed {
+			e.State = alert.StateClosed
+		}
+		k.Destinations[0] = Destination{Pipeline: e.Pipeline, Pager: c.pager}
+		if got := Latest(q, k, Recent(t.Context(), recordOf(t, e))).Alerts[0].Word; got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
