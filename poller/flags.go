@@ -17,6 +17,9 @@ const FlagReplay = FlagPrefix + "replay"
 // FlagNewFilter is set when the selection changes, until a reconcile has applied it to the open alerts and those are delivered.
 const FlagNewFilter = FlagPrefix + "new-filter"
 
+// FlagReconcileFails keeps Status.ReconcileFails for the next pipeline, since a restart does not repair the reconcile.
+const FlagReconcileFails = FlagPrefix + "reconcile-fails"
+
 // A CountFlag is the beginning of a flag that ends with a number, mostly of alerts that a new leader would need a reconcile to count.
 type CountFlag string
 

@@ -69,10 +69,10 @@ type pass struct {
 	missing []alert.Version // not seen; to be asked for by id
 	unasked []alert.Version // missing alerts that the next pass asks for
 	absent  []alert.Version
-	found   bool // SCOM has answered a query by id
-	unknown int  // alerts for which it never does
-	skipped bool // some part could not be read
-	partial bool // a group was missing
+	found   bool       // SCOM has answered a query by id
+	unknown []alert.ID // alerts for which it never does
+	skipped bool       // some part could not be read
+	partial bool       // a group was missing
 
 	gap      window.Span  // the parts that were skipped since the last answer
 	gapFault *alert.Fault // why; nil: there are none
@@ -102,6 +102,9 @@ func newReconciler(p *Pipeline, log hclog.Logger, f *inFlight, pos window.Positi
 	atOnce := cfg.Maintenance || cfg.Grouped || cfg.LifeCycle.OnlyNews
 	if skips || pos.Floor != 0 && cfg.SendSkipped || pos.Started && atOnce || p.firing.incomplete() {
 		c.next = now
+	}
+	if p.Status().ReconcileFails {
+		c.late, c.next = true, now
 	}
 	if n := c.vanished.inherited; n > 0 {
 		c.vanished.alarm(n, len(open))
@@ -206,12 +209,12 @@ func (c *reconciler) pause(d time.Duration) (complete bool) {
 // end plans the pass after p, whose closes are handed over.
 func (c *reconciler) end(p *pass) {
 	// One alert that SCOM never answers for must not hide that all others were compared.
-	if !p.skipped && (p.found || p.unknown < 2) {
+	if !p.skipped && (p.found || len(p.unknown) < 2) {
 		c.whole, c.late, c.owed, c.wanted = time.Now(), false, false, false
 		c.p.live.set(func(s *Status) { s.ReconcileFails = false })
 		c.p.firing.passEnded()
 		c.p.record.Note(alert.Change{Fate: alert.FateCompared, At: alert.MillisOf(c.whole)})
-		c.p.live.warn(warnReconcile, "")
+		c.p.live.warn(warnReconcile, unknownWarning(p.unknown))
 		c.p.live.warn(warnUnread, "")
 	}
 	c.parts = window.Merge(c.parts)
@@ -297,7 +300,7 @@ func (c *reconciler) askForMissing(ctx context.Context, ask askFunc) (alert.Answ
 func (c *reconciler) failed(f *alert.Fault, server alert.Millis) {
 	c.fails++
 	c.log.Debug("a reconcile query failed", "console", f.Console, "class", f.Class.String(), "error", f.Err)
-	if time.Since(c.whole) > reconcileLate*max(c.interval(), watchEvery) {
+	if c.late || time.Since(c.whole) > reconcileLate*max(c.interval(), watchEvery) {
 		c.warnFailing(f)
 		if !c.late {
 			c.log.Warn("the reconcile keeps failing", "since", human.UTC(c.whole), "console", f.Console, "error", f.Err)
@@ -325,8 +328,8 @@ func (c *reconciler) failed(f *alert.Fault, server alert.Millis) {
 		return
 	}
 	if !c.ids.Failed(min(c.ids.Size, len(p.missing)), time.Now()) && c.fails >= retry.SameQuestion {
-		p.missing, c.fails = p.missing[1:], 0 // it may be gone, or not
-		p.unknown++
+		p.unknown = append(p.unknown, p.missing[0].ID) // it may be gone, or not
+		p.missing, c.fails = p.missing[1:], 0
 		if c.gaps++; c.gaps > maxGaps { // SCOM answers no such query: the next read of open alerts must not wait
 			p.missing, p.unasked, p.skipped = nil, append(p.unasked, p.missing...), true
 		}
@@ -357,4 +360,13 @@ func (c *reconciler) warnFailing(f *alert.Fault) {
 	c.p.live.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
 		"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
 		human.UTC(c.whole), faultText(f)))
+}
+
+// unknownWarning names a missing alert that SCOM could not be asked for; empty if there is none.
+func unknownWarning(ids []alert.ID) string {
+	if len(ids) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("SCOM no longer lists alert %s as open, but the query for it fails, so it stays open at the destination. "+
+		"Check it in the Operations console.", ids[0])
 }

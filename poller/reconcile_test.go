@@ -257,7 +257,8 @@ func TestReconcileAsksForFewerIdsWhereTheConsoleIsSlow(t *testing.T) {
 		if closed != 19 || open > 5 {
 			t.Errorf("after an hour %d vanished alerts are closed, want 19; all open alerts were read %d times", closed, open)
 		}
-		if s := r.p.Status(); len(s.Warnings) > 0 || s.SCOMError != "" || !s.ConsolesDownSince.IsZero() {
+		s := r.p.Status()
+		if len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], id(7).String()) || s.SCOMError != "" || !s.ConsolesDownSince.IsZero() {
 			t.Errorf("the status says %+v", s)
 		}
 		r.end()
@@ -430,5 +431,32 @@ func TestAfterAnUnfinishedFirstReadNothingIsVouchedForBeforeAPass(t *testing.T) 
 			r.pass(10 * time.Millisecond)
 		}
 		r.delivered()
+	})
+}
+
+func TestAMissingAlertThatCannotBeAskedForIsNamed(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, nil)
+		r.scom.set(1, 0, 0)
+		r.scom.set(2, 0, 0)
+		r.begin()
+		r.pass(2 * time.Minute)
+		r.scom.setFault(func(q alert.Query) error {
+			if len(q.IDs) > 0 {
+				return faultAll(alert.FaultTransport)(q)
+			}
+			return nil
+		})
+		r.scom.groom(1)
+		r.pass(3 * time.Hour)
+		if s := r.p.Status(); len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], id(1).String()) || s.ReconcileFails {
+			t.Errorf("got the warnings %q, and ReconcileFails %t; want only a warning with the id", s.Warnings, s.ReconcileFails)
+		}
+		r.scom.setFault(nil)
+		r.pass(time.Hour)
+		r.end()
+		if s := r.p.Status(); len(s.Warnings) > 0 || len(r.lam.taken()) != 3 {
+			t.Errorf("once SCOM answers: warnings %q, %d events; want the close", s.Warnings, len(r.lam.taken()))
+		}
 	})
 }

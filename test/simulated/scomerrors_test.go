@@ -2,9 +2,11 @@ package simulated
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
@@ -96,5 +98,32 @@ func TestNoTimeIsSkippedForAFaultOfTheDatabase(t *testing.T) {
 		}
 		w.consoles[0].Heal()
 		w.awaitDelivered(2 * time.Minute)
+	})
+}
+
+func TestAFailingReconcileStaysAmberUntilOneSucceeds(t *testing.T) {
+	inWorld(t, site{settings: `"ReconcileMinutes": 10,` + hook}, func(w *world) {
+		defer w.openHook().Close()
+		w.raise(1)
+		w.wantFinding("at first", "")
+		w.consoles[0].Set(scomtest.Faults{FailsCriteria: "ResolutionState <> '255'"})
+		w.pass(45 * time.Minute)
+		w.wantFinding("after two intervals", alert.CauseOverdue)
+		w.crashAndStart("primary")
+		for range 120 {
+			w.pass(time.Second)
+			if v := w.status("primary").Verdict; v.Level == v1.OK {
+				t.Fatalf("after a restart: got %+v", v)
+			}
+		}
+		if got := w.status("primary").Warnings; strings.Count(strings.Join(got, "\n"), "could not be compared") != 1 {
+			t.Errorf("got %q, want one warning for both destinations", got)
+		}
+		w.consoles[0].Heal()
+		w.pass(5 * time.Minute)
+		w.wantFinding("after the repair", "")
+		w.consoles[0].Set(scomtest.Faults{FailsCriteria: "ResolutionState <> '255'"})
+		w.crashAndStart("primary")
+		w.wantFinding("after one more failure", "")
 	})
 }

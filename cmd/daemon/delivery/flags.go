@@ -53,6 +53,7 @@ func (c *crew) updateFlags(ctx context.Context) {
 		}
 		s := w.pipeline.Status()
 		err := c.setCount(ctx, w.name, poller.FlagVanished, max(s.Vanished, s.Confirmed))
+		err = cmp.Or(err, c.setFlag(ctx, w.name, poller.FlagReconcileFails, s.ReconcileFails))
 		if err := cmp.Or(err, c.countSkipped(ctx, w), c.flagAdmissions(ctx, w)); err != nil { // the next call tries again
 			c.Log.Debug("a flag was not recorded", "error", err)
 		}
@@ -116,6 +117,13 @@ func (c *crew) countSkipped(ctx context.Context, w *worker) error {
 		return nil
 	}
 	return c.setCount(ctx, w.name, poller.FlagSkipped, w.pipeline.Status().Skipped)
+}
+
+func (c *crew) setFlag(ctx context.Context, pipeline, flag string, raised bool) error {
+	if raised {
+		return c.setFlags(ctx, c.term.Propose, pipeline, []string{flag}, nil)
+	}
+	return c.setFlags(ctx, c.term.Propose, pipeline, nil, []string{flag})
 }
 
 // setCount clears the flag if n is zero.

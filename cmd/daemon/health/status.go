@@ -325,7 +325,12 @@ func (in *Snapshot) warnings() []string {
 		}
 	}
 	for _, p := range in.Pipelines {
-		if out = append(out, p.Warnings...); p.Skipped > 0 {
+		for _, warning := range p.Warnings {
+			if !slices.Contains(out, warning) { // each pipeline meets the same faults of SCOM
+				out = append(out, warning)
+			}
+		}
+		if p.Skipped > 0 {
 			out = append(out, skippedWarning(p.Status))
 		}
 	}

@@ -42,6 +42,8 @@ type Faults struct {
 	Throws string
 	// OnlyWithRows limits Throws to the queries that match an alert.
 	OnlyWithRows bool
+	// FailsCriteria gives status 500 to the queries whose criteria contain this text.
+	FailsCriteria string
 
 	// Lag has data/alert show the alerts as they were so long ago, as a replica that is behind does. The Date header, the members of
 	// groups and all changes are of the present. It needs Options.KeepPast.

@@ -42,6 +42,10 @@ func (c *Console) alerts(w http.ResponseWriter, r *request) {
 		refuse(w, c.group.opt.RefusalStatus, err.Error())
 		return
 	}
+	if text := r.faults.FailsCriteria; text != "" && q.Criteria != nil && strings.Contains(*q.Criteria, text) {
+		refuse(w, http.StatusInternalServerError, "An error has occurred.")
+		return
+	}
 	found := c.group.find(where, objects, q.DisplayColumns, r.faults.Lag)
 	if r.faults.OnlyWithRows && len(found.rows) > 0 {
 		refuse(w, http.StatusInternalServerError, exceptionTexts[r.faults.Throws])
