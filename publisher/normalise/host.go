@@ -62,6 +62,20 @@ func (n *Normaliser) filterHost(a *alert.Alert) string {
 	return host
 }
 
+// serverInNamedDomain is the host without its possible instance, if the Filter names that server's domain and not the instance; else empty.
+func (n *Normaliser) serverInNamedDomain(a *alert.Alert) string {
+	server, instance := cutInstance(a)
+	if instance == "" || HostOf(a) == server || strings.Count(server, ".") < 2 {
+		return ""
+	}
+	filter, labels := strings.ToUpper(n.cfg.Filter), strings.Split(strings.ToUpper(server), ".")
+	endsText := func(s string) bool { return strings.Contains(filter, s+"'") || strings.Contains(filter, s+`"`) }
+	if endsText(instance) || !endsText(strings.Join(labels[len(labels)-2:], ".")) {
+		return ""
+	}
+	return server
+}
+
 // findHost goes through the rules. Agents fill the fields of the first two. They are empty for a
 // database or cluster group, but its path begins with the server.
 func findHost(a *alert.Alert) (host, rule string) {

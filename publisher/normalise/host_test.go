@@ -117,3 +117,28 @@ func TestFiltersAndSignaturesWithAnInstanceKeepWorking(t *testing.T) {
 		t.Errorf("got %s, %v", event, err)
 	}
 }
+
+func TestAFilterThatNamesTheDomainAlsoGetsItsInstances(t *testing.T) {
+	for _, c := range []struct {
+		path, filter string
+		want         bool
+	}{
+		{"sql01.contoso.de.SALES", "host endsWith '.contoso.de'", true},
+		{"sql01.emea.contoso.de.SALES;Orders", `host in ["SQL01.emea.contoso.de"]`, true},
+		{"sql01.contoso.de.PROD", "host endsWith '.contoso.de' && !(host startsWith 'prodtest')", true},
+		{"sql01.prod.contoso.de.PROD", "host endsWith '.prod.contoso.de'", true},
+		// No alert is lost, so none can fall between two teams.
+		{"sql01.contoso.de.PROD", "!(host endsWith '.contoso.de')", true},
+		{"sql01.contoso.de.PROD2", "host contains '.contoso.de' && host matches 'PROD[0-9]$'", true},
+		{"sql01.contoso.de.TEST", "host contains '.contoso.de' && !(host endsWith 'test')", false},
+		{"sql01.contoso.de.SALES", "host contains '.contoso.de' && host endsWith 'sales'", true},
+		{"SRV01.CONTOSO.COM.AU", "host endsWith '.contoso.com'", false},
+		{"SRV01.CORP.LOCAL", "host endsWith '.corp'", false},
+		{"SRV01.EMEA.CONTOSO.LOCAL", "!(host contains '.emea.contoso.')", false},
+		{"srv01.contoso.de.LOCAL", "!(host endsWith '.local')", false},
+	} {
+		if got := MustCompile(t, Config{Filter: c.filter}).Wants(&alert.Alert{ObjectPath: c.path}); got != c.want {
+			t.Errorf("%s with %s: got %t", c.path, c.filter, got)
+		}
+	}
+}

@@ -150,9 +150,23 @@ func (n *Normaliser) verdicts(a *alert.Alert) answers {
 	if n.filter == nil {
 		return yes
 	}
+	got := n.filterVerdicts(a, n.filterHost(a))
+	if got == yes {
+		return yes
+	}
+	// The instance is a guess, so it only adds matches. Otherwise an alert could pass neither of two complementary Filters.
+	if server := n.serverInNamedDomain(a); server != "" {
+		if other := n.filterVerdicts(a, server); other != no {
+			return other
+		}
+	}
+	return got
+}
+
+func (n *Normaliser) filterVerdicts(a *alert.Alert, host string) answers {
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
-	r.load(a, n.filterHost(a), n.cfg.ManagementGroup)
+	r.load(a, host, n.cfg.ManagementGroup)
 	if a.Workflow == nil && n.undecided != nil {
 		return n.undecided(r)
 	}

@@ -1,6 +1,7 @@
 package normalise
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -45,7 +46,7 @@ func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 	n.cut.Do(func() { n.parts = n.language.partsOf(n.cfg.Filter) })
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
-	r.load(a, n.filterHost(a), n.cfg.ManagementGroup)
+	r.load(a, cmp.Or(n.serverInNamedDomain(a), n.filterHost(a)), n.cfg.ManagementGroup)
 	var all []False
 	if n.computers != nil && !isOneOf(n.computers, a) {
 		all = append(all, False{Part: PartComputers})
