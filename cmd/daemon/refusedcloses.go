@@ -31,8 +31,8 @@ func (n *node) keepRefusedCloses(ctx context.Context) {
 	n.senders.Merge(senders.Copy{Requests: saved}, time.Now())
 	for running := true; running; {
 		running = retry.Sleep(ctx, time.Second) // once more at the end, for a refusal of the last second
-		if refused := n.senders.RefusedRequests(); !slices.Equal(refused, saved) && file.write(refused, len(refused)) == nil {
-			saved = refused
+		if requests := n.senders.ToSave(saved); !slices.Equal(requests, saved) && file.write(requests, len(requests)) == nil {
+			saved = requests
 		}
 	}
 }

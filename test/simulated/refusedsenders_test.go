@@ -128,9 +128,9 @@ func TestARefusedCloseOutlastsTheRestartOfAllNodes(t *testing.T) {
 					w.startOnDisk(id)
 				}
 			}
-			restartAll := func() {
+			restartAll := func(running []string) {
 				w.pass(5 * time.Second) // for the nodes to copy from each other
-				for _, id := range w.members {
+				for _, id := range running {
 					w.stop(id)
 				}
 				startAll()
@@ -142,11 +142,14 @@ func TestARefusedCloseOutlastsTheRestartOfAllNodes(t *testing.T) {
 			w.pass(time.Second)
 			w.postWith("old", w.members[nodes-1], `{"id": "`+id+`"}`, http.StatusUnauthorized)
 			for range 2 {
-				restartAll()
+				restartAll(w.members)
 				w.wantFinding("after a restart", alert.CauseClosesLost)
 			}
+			if nodes == 3 {
+				w.stop("witness") // its file keeps the refusal
+			}
 			w.postWith(rightToken, "primary", `{"id": "`+id+`", "detail": "Update", "owner": "somebody"}`, http.StatusOK)
-			restartAll()
+			restartAll(w.members[:min(nodes, 2)])
 			w.wantFinding("after an accepted request and a restart", "")
 		})
 	}

@@ -38,11 +38,16 @@ func (l *List) Lost() (ids []alert.ID) {
 	return ids
 }
 
-// RefusedRequests lists the last requests that were refused, newest first. Merge takes them back after a restart.
-func (l *List) RefusedRequests() []Request {
+// ToSave lists the requests that Merge should get after a restart, newest first: the refused ones, and those that overrule a saved one,
+// which a stopped node may still have. So accepted requests alone cause no write.
+func (l *List) ToSave(saved []Request) []Request {
+	wasSaved := make(map[alert.ID]bool, len(saved))
+	for _, r := range saved {
+		wasSaved[r.Alert] = true
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.DeleteFunc(slices.SortedFunc(maps.Values(l.requests), newestFirst), func(r Request) bool { return !r.Refused })
+	return slices.DeleteFunc(slices.SortedFunc(maps.Values(l.requests), newestFirst), func(r Request) bool { return !r.Refused && !wasSaved[r.Alert] })
 }
 
 func newestFirst(a, b Request) int {
