@@ -357,7 +357,7 @@ func (c *reconciler) reportGap() {
 
 // warnFailing warns until a pass has compared everything.
 func (c *reconciler) warnFailing(f *alert.Fault) {
-	c.p.live.warn(warnReconcile, fmt.Sprintf("since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
+	c.p.live.warn(warnReconcile, fmt.Sprintf("at least since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
 		"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
 		human.UTC(c.whole), faultText(f)))
 }

@@ -110,9 +110,9 @@ func TestAFailingReconcileStaysAmberUntilOneSucceeds(t *testing.T) {
 		w.pass(45 * time.Minute)
 		w.wantFinding("after two intervals", alert.CauseOverdue)
 		w.crashAndStart("primary")
-		for range 120 {
+		for second := range 120 {
 			w.pass(time.Second)
-			if v := w.status("primary").Verdict; v.Level == v1.OK {
+			if v := w.status("primary").Verdict; v.Level == v1.OK || second > 20 && !wordingtest.Says(v.Text, alert.CauseOverdue) {
 				t.Fatalf("after a restart: got %+v", v)
 			}
 		}

@@ -37,7 +37,7 @@ func (m *Monitor) backlogFindings(in judged) []finding {
 			f.server, f.destination = p.RateLimitedBy, labelOf(p)
 			out = append(out, f.worded(wording.Facts{Detail: backlog(p)}))
 		case p.SetAside > 0 || len(pipelineFindings(p)) > 0: // these name the cause
-		case p.Starting && !now.Before(deadline) && (p.OverdueAt.IsZero() || now.Before(p.OverdueAt)):
+		case p.Starting && !p.ReconcileFails && !now.Before(deadline) && (p.OverdueAt.IsZero() || now.Before(p.OverdueAt)):
 			out = append(out, firstRead(p))
 		case passed(deadline), p.Starting && deadline.IsZero():
 			f := finding{Key: Key{AreaOther, alert.CauseOverdue, p.Name}, level: v1.Degraded, but: true, destination: labelOf(p)}
