@@ -29,10 +29,18 @@ func (n *node) keepRefusedCloses(ctx context.Context) {
 	}
 	// Only the leader has surely applied its log. Another node may still take an alert for closed, and then copies its refusal later.
 	n.senders.Merge(senders.Copy{Requests: saved}, time.Now())
+	warned := false
 	for running := true; running; {
 		running = retry.Sleep(ctx, time.Second) // once more at the end, for a refusal of the last second
-		if requests := n.senders.ToSave(saved); !slices.Equal(requests, saved) && file.write(requests, len(requests)) == nil {
-			saved = requests
+		requests := n.senders.ToSave(saved)
+		if slices.Equal(requests, saved) {
+			continue
+		}
+		if err := file.write(requests, len(requests)); err == nil {
+			saved, warned = requests, false
+		} else if !warned {
+			warned = true
+			n.log.Warn("the refused close requests cannot be saved, so the status may lack them after a restart", "error", err)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 const (
 	// lostFor outlasts a weekend. There is a limit because anybody who knows an alert's id can cause a refusal.
 	lostFor = 72 * time.Hour
-	// mostAlerts bounds the open alerts whose last request is kept.
+	// mostAlerts bounds the refused requests, and the accepted ones apart from them, so that these displace no refusal.
 	mostAlerts = 1000
 )
 
@@ -28,8 +28,10 @@ type Request struct {
 func (l *List) Lost() (ids []alert.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, r := range slices.SortedFunc(maps.Values(l.requests), newestFirst) {
-		if age := time.Since(r.At); i >= mostAlerts || age >= lostFor || !l.isOpen(r.Alert) {
+	count := map[bool]int{} // by Refused
+	for _, r := range slices.SortedFunc(maps.Values(l.requests), newestFirst) {
+		count[r.Refused]++
+		if age := time.Since(r.At); count[r.Refused] > mostAlerts || age >= lostFor || !l.isOpen(r.Alert) {
 			delete(l.requests, r.Alert)
 		} else if r.Refused && age >= challengeTime {
 			ids = append(ids, r.Alert)

@@ -96,3 +96,17 @@ func TestLostClosesAreLimitedInNumberAndAge(t *testing.T) {
 		}
 	})
 }
+
+func TestAcceptedRequestsDisplaceNoRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, refused := New("a", func(alert.ID) bool { return true }, prometheus.NewRegistry()), alert.ID{1}
+		l.Refused("sender", v1.RefusedWrongToken, []alert.ID{refused})
+		time.Sleep(challengeTime)
+		for i := range 2 * mostAlerts {
+			l.Accepted("sender", alert.ID{2, byte(i), byte(i >> 8)})
+		}
+		if got, kept := l.Lost(), len(l.Copy().Requests); len(got) != 1 || got[0] != refused || kept != mostAlerts+1 {
+			t.Errorf("got %v, with %d requests kept", got, kept)
+		}
+	})
+}
