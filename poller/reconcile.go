@@ -48,6 +48,7 @@ type reconciler struct {
 	polled bool          // the last query was a poll, and was answered
 	whole  time.Time     // when a pass last compared everything, or the term began
 	late   bool          // that is long ago, so the polls do not vouch for the destination
+	logged bool          // this pipeline has logged why it is late
 	fails  int           // queries in a row that were not answered
 	gaps   int           // queries skipped since the last answer
 	parts  []window.Part // of the open alerts; several if one answer cannot hold all
@@ -210,7 +211,8 @@ func (c *reconciler) pause(d time.Duration) (complete bool) {
 func (c *reconciler) end(p *pass) {
 	// One alert that SCOM never answers for must not hide that all others were compared.
 	if !p.skipped && (p.found || len(p.unknown) < 2) {
-		c.whole, c.late, c.owed, c.wanted = time.Now(), false, false, false
+		c.whole, c.late, c.logged = time.Now(), false, false
+		c.owed, c.wanted = false, false
 		c.p.live.set(func(s *Status) { s.ReconcileFails = false })
 		c.p.firing.passEnded()
 		c.p.record.Note(alert.Change{Fate: alert.FateCompared, At: alert.MillisOf(c.whole)})
@@ -302,10 +304,10 @@ func (c *reconciler) failed(f *alert.Fault, server alert.Millis) {
 	c.log.Debug("a reconcile query failed", "console", f.Console, "class", f.Class.String(), "error", f.Err)
 	if c.late || time.Since(c.whole) > reconcileLate*max(c.interval(), watchEvery) {
 		c.warnFailing(f)
-		if !c.late {
+		if !c.logged {
 			c.log.Warn("the reconcile keeps failing", "since", human.UTC(c.whole), "console", f.Console, "error", f.Err)
 		}
-		c.late = true
+		c.late, c.logged = true, true
 		c.p.live.set(func(s *Status) { s.ReconcileFails = true })
 	}
 	if !retry.TooMuch(f, c.fails) {
@@ -357,9 +359,8 @@ func (c *reconciler) reportGap() {
 
 // warnFailing warns until a pass has compared everything.
 func (c *reconciler) warnFailing(f *alert.Fault) {
-	c.p.live.warn(warnReconcile, fmt.Sprintf("at least since %s the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
-		"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s",
-		human.UTC(c.whole), faultText(f)))
+	c.p.live.warn(warnReconcile, fmt.Sprintf("the open alerts could not be compared with what was sent: changes that SCOM showed late, "+
+		"and closes of alerts that it has removed, may be missing at the destination. Check the web console's load. %s", faultText(f)))
 }
 
 // unknownWarning names a missing alert that SCOM could not be asked for; empty if there is none.

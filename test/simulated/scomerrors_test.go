@@ -109,6 +109,7 @@ func TestAFailingReconcileStaysAmberUntilOneSucceeds(t *testing.T) {
 		w.consoles[0].Set(scomtest.Faults{FailsCriteria: "ResolutionState <> '255'"})
 		w.pass(45 * time.Minute)
 		w.wantFinding("after two intervals", alert.CauseOverdue)
+		logged := len(w.log.String())
 		w.crashAndStart("primary")
 		for second := range 120 {
 			w.pass(time.Second)
@@ -118,6 +119,9 @@ func TestAFailingReconcileStaysAmberUntilOneSucceeds(t *testing.T) {
 		}
 		if got := w.status("primary").Warnings; strings.Count(strings.Join(got, "\n"), "could not be compared") != 1 {
 			t.Errorf("got %q, want one warning for both destinations", got)
+		}
+		if !strings.Contains(w.log.String()[logged:], "the reconcile keeps failing:") {
+			t.Errorf("the new process does not log the cause: %s", w.log.String()[logged:])
 		}
 		w.consoles[0].Heal()
 		w.pass(5 * time.Minute)
