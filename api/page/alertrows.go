@@ -124,6 +124,8 @@ func (a Alerts) alertRowOf(lines []v1.TracedAlert, names []string) alertRow {
 			r.State = "Event"
 		case l.Latest.State == alert.StateClosed:
 			r.State = "Closed"
+		case l.Latest.State == alert.StateResolved && r.State != "Closed":
+			r.State = "Resolved"
 		case !l.Latest.LastModified.IsZero():
 			r.State = cmp.Or(r.State, "Open")
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
 )
 
 // tracedAt is an alert with these fates at the destinations d0, d1 and so on.
@@ -47,5 +48,14 @@ func TestManyDestinationsAreCountedAndProblemsNamed(t *testing.T) {
 	want := []string{"parked d31", "waiting d1, d2, d3 and 2 more", "delivered 25", "held 1"}
 	if got := cellsOf(table.Rows[0]); table.Columns != nil || !slices.Equal(got, want) || len(table.Rows[0].Lines) != 32 {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// Beside a pager's "Resolve sent", "Open" would look like a disagreement.
+func TestAResolvedAlertIsListedAsResolved(t *testing.T) {
+	lines := tracedAt("a", v1.TracedDelivered)
+	lines[0].Latest.State = alert.StateResolved
+	if got := (Alerts{Trace: v1.Trace{Alerts: lines}}).Table().Rows[0].State; got != "Resolved" {
+		t.Errorf("got %q, want Resolved", got)
 	}
 }
