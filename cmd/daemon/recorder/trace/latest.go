@@ -3,9 +3,11 @@ package trace
 import (
 	"context"
 	"slices"
+	"strings"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon/recorder/record"
+	"scomconnector/poller/alert"
 )
 
 // latest is how many alerts Latest lists.
@@ -29,8 +31,8 @@ func Latest(q Question, k Known, recent record.Found) v1.Trace {
 			if line.Fate == v1.TracedLate && s.latest.LastModified.Sub(s.raised) > late { // an alert is late only by its first delivery
 				line.Fate, line.Word = v1.TracedDelivered, "Delivered"
 			}
-			if s.pagerGotOnlyResolves() { // whether a trigger came before is in the earlier entries
-				line.Word = "Resolve sent"
+			if s.dest.Pager && s.latest.State >= alert.StateResolved { // whether a trigger came before is in the earlier entries
+				line.Word = strings.Replace(line.Word, "Delivered", "Resolve sent", 1)
 			}
 			if line.Fate == v1.TracedDelivered && !s.accepted(s.latest) { // the receipt is that of an earlier change
 				line.LatestDelivery = v1.DeliveryUnconfirmed

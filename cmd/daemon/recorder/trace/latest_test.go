@@ -106,12 +106,24 @@ func TestLatestDoesNotCallAPagersResolveADeliveredAlert(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		pager, closed bool
-		want          string
-	}{{true, true, "Resolve sent"}, {true, false, "Delivered"}, {false, true, "Delivered"}} {
-		e, k := receipt(time.Now()), oneLAM()
+		pager, closed, late, nextWaits bool
+		want                           string
+	}{
+		{pager: true, want: "Delivered"},
+		{closed: true, want: "Delivered"},
+		{pager: true, closed: true, want: "Resolve sent"},
+		{pager: true, closed: true, late: true, want: "Resolve sent late"},
+		{pager: true, closed: true, nextWaits: true, want: "Waiting"},
+	} {
+		e, k := receipt(time.Now().Add(-time.Hour)), oneLAM()
 		if c.closed {
 			e.State = alert.StateClosed
+		}
+		if c.late {
+			e.Delay, e.At = 2*late, e.LastModified.Add(2*late)
+		}
+		if c.nextWaits {
+			k.Waiting = []Waiting{{Pipeline: e.Pipeline, Version: alert.Version{ID: e.ID, State: e.State, LastModified: alert.MillisOf(time.Now())}}}
 		}
 		k.Destinations[0] = Destination{Pipeline: e.Pipeline, Pager: c.pager}
 		if got := Latest(q, k, Recent(t.Context(), recordOf(t, e))).Alerts[0].Word; got != c.want {
