@@ -3,6 +3,7 @@ package simulated
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -144,6 +145,9 @@ func TestARefusedCloseOutlastsTheRestartOfAllNodes(t *testing.T) {
 			for range 2 {
 				restartAll(w.members)
 				w.wantFinding("after a restart", alert.CauseClosesLost)
+			}
+			if file, err := os.ReadFile(filepath.Join(w.dataDir, "refused-closes.json")); !strings.Contains(string(file), strings.ToLower(id)) {
+				t.Errorf("got %s, %v; want a file that names %s", file, err, id)
 			}
 			if nodes == 3 {
 				w.stop("witness") // its file keeps the refusal

@@ -18,9 +18,19 @@ const (
 
 // Request is the last close request for an alert. Accepted ones are kept too, since they overrule a refusal that another node has.
 type Request struct {
-	Alert   alert.ID  `json:"alert"`
+	Alert   guid      `json:"alert"`
 	At      time.Time `json:"at"`
 	Refused bool      `json:"refused,omitempty"`
+}
+
+// guid is an id that is a text in JSON, so that an operator can read the saved requests.
+type guid struct{ alert.ID }
+
+func (g guid) MarshalText() ([]byte, error) { return []byte(g.String()), nil }
+
+func (g *guid) UnmarshalText(text []byte) (err error) {
+	g.ID, err = alert.ParseID(string(text))
+	return err
 }
 
 // Lost lists the open alerts whose last request was refused, newest first. Most senders do not repeat a request.
@@ -31,10 +41,10 @@ func (l *List) Lost() (ids []alert.ID) {
 	count := map[bool]int{} // by Refused
 	for _, r := range slices.SortedFunc(maps.Values(l.requests), newestFirst) {
 		count[r.Refused]++
-		if age := time.Since(r.At); count[r.Refused] > mostAlerts || age >= lostFor || !l.isOpen(r.Alert) {
-			delete(l.requests, r.Alert)
+		if age := time.Since(r.At); count[r.Refused] > mostAlerts || age >= lostFor || !l.isOpen(r.Alert.ID) {
+			delete(l.requests, r.Alert.ID)
 		} else if r.Refused && age >= challengeTime {
-			ids = append(ids, r.Alert)
+			ids = append(ids, r.Alert.ID)
 		}
 	}
 	return ids
@@ -45,15 +55,15 @@ func (l *List) Lost() (ids []alert.ID) {
 func (l *List) ToSave(saved []Request) []Request {
 	wasSaved := make(map[alert.ID]bool, len(saved))
 	for _, r := range saved {
-		wasSaved[r.Alert] = true
+		wasSaved[r.Alert.ID] = true
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.DeleteFunc(slices.SortedFunc(maps.Values(l.requests), newestFirst), func(r Request) bool { return !r.Refused && !wasSaved[r.Alert] })
+	return slices.DeleteFunc(slices.SortedFunc(maps.Values(l.requests), newestFirst), func(r Request) bool { return !r.Refused && !wasSaved[r.Alert.ID] })
 }
 
 func newestFirst(a, b Request) int {
-	return cmp.Or(b.At.Compare(a.At), slices.Compare(a.Alert[:], b.Alert[:]))
+	return cmp.Or(b.At.Compare(a.At), slices.Compare(a.Alert.ID[:], b.Alert.ID[:]))
 }
 
 // note records a request to this node. It is dated after the known one, whose node's clock may be ahead. l.mu is held.
@@ -62,12 +72,12 @@ func (l *List) note(id alert.ID, refused bool) {
 	if known := l.requests[id].At; !at.After(known) {
 		at = known.Add(time.Nanosecond)
 	}
-	l.keepLater(Request{id, at, refused})
+	l.keepLater(Request{guid{id}, at, refused})
 }
 
 // keepLater stores r if it is the last request for an open alert, so made-up ids take no memory. l.mu is held.
 func (l *List) keepLater(r Request) {
-	if r.At.After(l.requests[r.Alert].At) && l.isOpen(r.Alert) {
-		l.requests[r.Alert] = r
+	if r.At.After(l.requests[r.Alert.ID].At) && l.isOpen(r.Alert.ID) {
+		l.requests[r.Alert.ID] = r
 	}
 }
