@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 )
 
 // mergeInNextPost has a pair merge between the next request and its commit, and calls also then.
@@ -71,6 +72,30 @@ func TestACloseWithATimeFromTheFutureIsSentAsAPrecaution(t *testing.T) {
 				r.pass(5 * time.Second)
 				r.end()
 				r.wantStates(0, c.want...)
+			})
+		})
+	}
+}
+
+func TestSendOpenIsNotLostToAChangeThatIsOnlyRecorded(t *testing.T) {
+	for delay := time.Duration(0); delay < 3*time.Second; delay += 130 * time.Millisecond {
+		t.Run(delay.String(), func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newRig(t, func(c *Config) { c.Changes, c.Cycle = decide.ChangesState, time.Second })
+				r.state.slow = 400 * time.Millisecond
+				r.scom.set(1, 0, 0)
+				r.begin()
+				r.pass(10 * time.Second)
+				r.scom.set(1, 0, 0) // such as a ticket number
+				r.pass(delay)
+				if n, err := r.p.SendOpen(t.Context(), func(alert.ID) bool { return true }); n != 1 || err != nil {
+					t.Fatalf("got %d, %v; want 1", n, err)
+				}
+				r.pass(time.Minute)
+				r.end()
+				if got := len(r.lam.taken()); got != 2 {
+					t.Errorf("got %d events, want 2", got)
+				}
 			})
 		})
 	}
