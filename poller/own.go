@@ -121,6 +121,8 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 		return nil
 	}
 	s.own.pending = false
+	// In this order: if SCOM answers in between, its outage must count as ended. Otherwise another alarm is tried in place of its clear.
+	unread, blocked := s.p.live.alarms(s.p.cfg.Name)
 	since, down, readOnce := s.p.live.outage(s.p.cfg, now)
 	var c Commit
 	var events []alert.Own
@@ -153,7 +155,6 @@ func (s *sender) sendDueOwn(ctx context.Context) error {
 	}
 	// The outage counts from the end of such an alarm, since the first poll after it takes time.
 	down = down && (since.After(s.own.covered) || now.Sub(s.own.covered) >= s.p.cfg.OutageAlertAfter || s.p.ledger.Raised(kindSCOM))
-	unread, blocked := s.p.live.alarms(s.p.cfg.Name)
 	unread.Raised = down && !unread.LastTry.IsZero() && !s.mayBeOver(unread, false)
 	if down && !unread.Raised && s.fails == 0 { // the alarm must not wait for the end of a long pause
 		s.p.TrySCOM()
