@@ -73,6 +73,11 @@ func (o *takeover) claimAndBegin(ctx context.Context, w seen, why cluster.Reason
 		o.useClaim(0)
 		return fmt.Errorf("the claim of epoch %d can no longer be used: the cluster is past it", w.won)
 	}
+	// While the share or the disk was slow, this node may have been elected, and have used the same claim in goOnAlone.
+	if id := o.ident(); id.Forced.Pending() || id.Epoch.Number >= next {
+		o.useClaim(0)
+		return nil
+	}
 	return o.begin(next, why)
 }
 

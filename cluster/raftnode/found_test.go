@@ -156,6 +156,28 @@ func TestClaimThatIsWonLateWaitsForTheLeaderOfTheMeantimeToStop(t *testing.T) {
 	}
 }
 
+// While the keeper waits for the share, its node is elected, loses the follower, and uses the same claim as the leader.
+func TestClaimThatTheLeaderHasUsedCausesNoTakeover(t *testing.T) {
+	for d := time.Duration(0); d < 4*time.Second; d += 100 * time.Millisecond {
+		pair(t, "claim", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
+			b.Claims.Unreachable("primary", true)
+			b.Claims.Unreachable("secondary", true)
+			c.Isolate("primary")
+			time.Sleep(4*time.Second + d)
+			c.Heal("primary")
+			leader := c.Leader(time.Minute)
+			c.Isolate(leader)
+			b.Claims.Unreachable(leader, false)
+			c.Eventually(30*time.Second, "the claim is used", func() bool { return c.Node(leader).View().Token.Epoch.Number > 1 })
+			first := c.Node(leader).View().Token
+			time.Sleep(15 * time.Second)
+			if v := c.Node(leader).View(); !v.Leading || v.Token != first {
+				t.Errorf("got term %s (leading: %v), want term %s to last", v.Token, v.Leading, first)
+			}
+		})
+	}
+}
+
 // A node that is killed between the end of one raft and the start of the next is not an empty one, whatever its sibling holds.
 func TestNodeKilledWhileItTakesOverFormsNoClusterOfItsOwn(t *testing.T) {
 	for d := 100 * time.Millisecond; d < 3*time.Second; d += 100 * time.Millisecond {
