@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"crypto/rand"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -9,26 +10,32 @@ import (
 	"scomconnector/test/pipenet"
 )
 
+// openPort accepts every caller at id:8086 until the test ends.
+func openPort(t *testing.T, network *pipenet.Net, id string, take func(net.Conn)) *Port {
+	t.Helper()
+	ln, err := network.Listen(id + ":8086")
+	if err != nil {
+		t.Fatal(err)
+	}
+	own := Greeting{NodeID: id, Process: rand.Text()}
+	p := &Port{
+		Listener: ln, Dial: network.Dialer(id), Greet: func() Greeting { return own },
+		Judge: func(byte, Greeting) string { return "" }, Take: func(_ byte, _ Greeting, c net.Conn) { take(c) },
+	}
+	p.UseMachines(NewMachines(id), id, nil)
+	p.Serve(t.Context())
+	t.Cleanup(p.Close)
+	return p
+}
+
+func hangUp(c net.Conn) { c.Close() }
+
 // Others who connect and say nothing do not keep this node from calling its members.
 func TestAPortFullOfCallersStillCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := pipenet.New()
-		open := func(id string) *Port {
-			ln, err := network.Listen(id + ":8086")
-			if err != nil {
-				t.Fatal(err)
-			}
-			p := &Port{
-				Listener: ln, Dial: network.Dialer(id), Greet: func() Greeting { return Greeting{NodeID: id} },
-				Judge: func(byte, Greeting) string { return "" }, Take: func(_ byte, _ Greeting, c net.Conn) { c.Close() },
-			}
-			p.UseMachines(NewMachines(id), id, nil)
-			p.Serve(t.Context())
-			return p
-		}
-		primary, secondary := open("primary"), open("secondary")
-		defer primary.Close()
-		defer secondary.Close()
+		primary := openPort(t, network, "primary", hangUp)
+		openPort(t, network, "secondary", hangUp)
 		for range maxCallers {
 			conn, err := network.Dialer("stranger")(t.Context(), "tcp", "primary:8086")
 			if err != nil {
