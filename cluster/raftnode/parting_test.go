@@ -55,6 +55,25 @@ func TestFollowerIsGivenNoVoteWhileItIsLeftBehind(t *testing.T) {
 	})
 }
 
+// The keeper can read the time of the leader's last message before it sees the vote that the message gave.
+func TestFollowerThatGotItsVoteWithTheLastMessageTakesOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net, claims := pipenet.New(), &slowClaims{during: func() {}}
+		leader := inMemoryWith(t, net, Config{NodeID: "primary", Role: cluster.Primary, Members: two, PairTakeover: takeoverClaim, Claims: claims})
+		n := inMemoryWith(t, net, Config{NodeID: "secondary", Role: cluster.Secondary, Members: two, PairTakeover: takeoverClaim, Claims: claims})
+		until(t, 10*time.Second, "the secondary votes", func() bool { return n.raft.votes("secondary") })
+		net.Cut("primary", "secondary")
+		synctest.Wait()
+		n.takeover.mu.Lock()
+		n.takeover.watching = takeoverWatch{heard: n.raft.inst.Load().raft.LastContact()}
+		n.takeover.mu.Unlock()
+		if err := leader.Close(); err != nil {
+			t.Fatal(err)
+		}
+		until(t, 30*time.Second, "the secondary leads", func() bool { return n.term.Load() != nil })
+	})
+}
+
 // A leader that was stopped after the other node said of a witness that it never leads, and of a pair's other node that it must catch up.
 func TestALeaderWithoutAnHeirSaysThatTheOtherOneIsAway(t *testing.T) {
 	withWitness := append(slices.Clone(two), cluster.Member{NodeID: "witness", Role: cluster.Witness, ClusterAddress: "witness:8086"})

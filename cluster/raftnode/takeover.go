@@ -134,7 +134,7 @@ func (o *takeover) noteLeader() seen {
 	defer o.mu.Unlock()
 	w := &o.watching
 	present := id != "" && (leads || string(id) != o.cfg.NodeID)
-	if present && heard.After(w.heard) {
+	if present && !heard.Before(w.heard) { // the last look may have seen this contact, but not the vote that came with it
 		w.heard, w.met = heard, cmp.Or(w.met, heard)
 		if voter {
 			w.followed = heard
