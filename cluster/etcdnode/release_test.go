@@ -8,12 +8,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"scomconnector/cluster"
 	"scomconnector/cluster/clustertest"
+	"scomconnector/cluster/peer"
 	"scomconnector/cluster/state"
 	"scomconnector/poller/alert"
 )
@@ -83,6 +86,29 @@ func TestKeysOfEachReleaseOpenWhole(t *testing.T) {
 	})
 }
 
+// keptRetired is in the prefixes from 0.5.0 on.
+var keptRetired = peer.Machine{
+	ID: "0123456789abcdef", Member: cluster.Member{NodeID: "third", Role: cluster.Secondary, ClusterAddress: "third:8086"},
+	Partners: []string{"primary:8086", "secondary:8086"}, Retired: cluster.Removed, RetiredAt: time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC),
+}
+
+// A retired machine that reaches no member learns of its retirement only from its key.
+func TestAMachineThatAReleaseHasRetiredFindsItsKey(t *testing.T) {
+	eachRelease(t, func(t *testing.T, k kept) {
+		if strings.HasPrefix(filepath.Base(t.Name()), "v0-") { // the releases up to 0.4.0 retire no machines
+			return
+		}
+		items := k.items()
+		i := slices.IndexFunc(items, func(it keyValue) bool { return it.Key == dirRetired+keptRetired.ID })
+		if i < 0 {
+			t.Fatal("the machine has no key")
+		}
+		if got := decodeValue[peer.Machine](&items[i]); !reflect.DeepEqual(got, keptRetired) {
+			t.Errorf("got %+v, want %+v", got, keptRetired)
+		}
+	})
+}
+
 // Nodes of a release go on reading what later ones write next to them: the same state is stored in the same bytes.
 func TestPartsAreWrittenAsEachReleaseReadsThem(t *testing.T) {
 	eachRelease(t, func(t *testing.T, k kept) {
@@ -101,6 +127,8 @@ func TestPartsAreWrittenAsEachReleaseReadsThem(t *testing.T) {
 			switch dir + "/" {
 			case keyCluster + "/", keyEpoch + "/", keyLeader + "/", keyHandover + "/", keyCommit + "/":
 				continue
+			case dirRetired: // no part of the state
+				now = encodeJSON(keptRetired)
 			case dirBase:
 				store, shard, err := splitStored(dirBase, it.Key)
 				if err != nil {
@@ -184,6 +212,7 @@ func filled(t *testing.T, c *clustertest.Cluster) {
 	do := func(op state.Op) { t.Helper(); must(t, c.Node("primary"), op) }
 	long := func(s string, n int) string { return s + strings.Repeat("x", n-len(s)) }
 	id := func(n int) (id alert.ID) { copy(id[:], fmt.Sprintf("%016d", n)); return id }
+	c.Node("primary").(*Node).cfg.Machines.Add(keptRetired)
 	do(state.SetManagementGroup{Name: long("Größe ", 255)})
 	for i := range 21 {
 		do(state.SetConfig{Expect: uint64(i), Text: []byte(long(fmt.Sprintf(`{"ConnectorName": "c%d"} //`, i), 60<<10)), Author: long("anna ü", 512), At: at})

@@ -15,15 +15,26 @@ import (
 // writes it if the flag is given, and reads that of all versions.
 type sample struct{ dir, ext, test, flag string }
 
-var samples = []sample{
+var samples = append([]sample{
 	{"cluster/raftnode/testdata/folders", ".tar.gz", "TestFoldersOfEveryReleaseOpenWhole", "-keep-folder"},
 	{"cluster/etcdnode/testdata/keys", ".json.gz", "TestAFullPrefixIsReadBack", "-keep-keys"},
+	{"cluster/peer/testdata/machines", "", "TestMachineFilesOfEveryReleaseOpenWhole", "-keep-machines"},
 	{"cluster/state/testdata/frozen", "", "TestCommandsOfReleasedVersionsAreReadAndWrittenAsTheyWere", "-keep-commands"},
 	{"cmd/daemon/recorder/record/testdata/frozen", ".zip", "TestRecordsOfEveryReleaseOpenWhole", "-keep-record"},
 	{"test/simulated/testdata/nodes", ".zip", "TestANodeResumesFromTheFolderOfEveryRelease", "-keep-node"},
 	{"test/simulated/testdata/nodes/pager", ".zip", "TestANodeResumesFromTheFolderOfEveryReleaseWithAPager", "-keep-node"},
 	{"cmd/settings/testdata/frozen", "", "TestSettingsOfEveryReleaseKeepTheirValues", "-keep-settings"},
 	{"test/processes/testdata/files", "", "TestJoinFilesAndBackupsOfEveryReleaseOpen", "-keep-files"},
+}, factSamples()...)
+
+// factSamples are the data folders with a pager's baselines, and with each flag of a pipeline.
+func factSamples() (all []sample) {
+	for _, fact := range []string{
+		"baselines", "replay", "selection", "new-filter", "reconcile-fails", "vanished", "skipped", "console", "shown", "closes-since",
+	} {
+		all = append(all, sample{"test/simulated/testdata/nodes/" + fact, ".zip", "TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect", "-keep-node"})
+	}
+	return all
 }
 
 func missingSamples(version string) []sample {

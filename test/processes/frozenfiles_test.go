@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,6 +54,9 @@ func TestJoinFilesAndBackupsOfEveryReleaseOpen(t *testing.T) {
 			a, err := (&settings.Node{DataDir: dir}).ReadActive()
 			if err != nil || a.Version != 1 || a.At.IsZero() || a.NodeDigest == "" || !bytes.Equal(a.Text, backup.Files[settings.ClusterFileName]) {
 				t.Errorf("settings.json: got %+v, %v; want version 1, with the text in the backup", a, err)
+			}
+			if a.ManagementGroup == "" && !strings.HasPrefix(filepath.Base(dir), "v0-") { // the releases up to 0.4.0 did not save it
+				t.Error("settings.json lacks the management group")
 			}
 		})
 	}
@@ -106,7 +110,7 @@ func freezeFiles(t *testing.T, dir string) {
 	pr.Start()
 	rig.Await(t, "the node has saved the settings in use", time.Minute, func() bool {
 		a, err := (&settings.Node{DataDir: filepath.Dir(active)}).ReadActive()
-		return err == nil && a.Version == 1
+		return err == nil && a.Version == 1 && a.ManagementGroup != ""
 	})
 	keep := func(path string) { p.Put(filepath.Join(dir, filepath.Base(path)), string(p.Read(path))) }
 	keep(active)

@@ -40,7 +40,11 @@ func TestANodeResumesFromTheFolderOfEveryReleaseWithAPager(t *testing.T) {
 			for id, times := range pager.Triggers() {
 				got[id] = len(times)
 			}
-			if want := map[string]int{frozenWarning: 1}; !maps.Equal(got, want) {
+			want := map[string]int{frozenWarning: 1, frozenRisen: 1}
+			if filepath.Base(t.Name()) == "v0-4abbe0e5.zip" { // it kept the highest severity that was sent, and did not record the fall
+				delete(want, frozenRisen)
+			}
+			if !maps.Equal(got, want) {
 				t.Errorf("triggers: got %v, want %v", got, want)
 			}
 			if _, sent := w.lams[0].Latest(frozenSetBack); sent {

@@ -1,0 +1,361 @@
+package simulated
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/rig"
+)
+
+// A frozenFact is a baseline or flag in a data folder. Each has its own folder, since one flag's fault would hide the effect of another.
+// Only effect may change: the other fields describe the hour that the folders record.
+type frozenFact struct {
+	name       string // of its folder in testdata/nodes
+	stored     string // a text that a folder must have to be frozen
+	site       site
+	serviceNow bool                // the destination is ServiceNow instead of PagerDuty
+	keys       string              // further keys of the destination, each with a comma behind it
+	before     func(v *vendorSite) // at minute 0; may be nil
+	past       func(v *vendorSite) // at minute 11, a minute after the node's start; may be nil
+	effect     func(v *vendorSite) // at minute 61, with the node stopped on a release's folder
+}
+
+// The state stores baselines and flags without understanding them, so a folder would still open after their spelling has changed. Only
+// their effect shows that they are read. The files in testdata/nodes are never written again.
+func TestBaselinesAndFlagsOfEveryReleaseKeepTheirEffect(t *testing.T) {
+	for _, f := range []frozenFact{
+		frozenBaselines, frozenReplay, frozenSelection, frozenNewFilter, frozenReconcileFails,
+		frozenVanished, frozenSkipped, frozenConsole, frozenShown, frozenClosesSince,
+	} {
+		t.Run(f.name, func(t *testing.T) {
+			t.Parallel()
+			kept := filepath.Join("testdata", "nodes", f.name)
+			if *keepNode != "" {
+				f.freeze(t, filepath.Join(kept, *keepNode+".zip"))
+			}
+			forFrozenFolders(t, kept, func(t *testing.T, dir string) {
+				f.afterPast(t, "", func(v *vendorSite) {
+					v.dataDir = dir
+					f.effect(v)
+				})
+			})
+		})
+	}
+}
+
+// afterPast plays the hour with the present program, which brings SCOM and the destination to where the release has left them.
+// Without a dataDir the node has its disk in memory, which is faster.
+func (f frozenFact) afterPast(t *testing.T, dataDir string, then func(v *vendorSite)) {
+	vendor := "pagerduty"
+	access := `"RoutingKey": "plain:` + recipeSecrets["pagerduty-key"] + `"`
+	if f.serviceNow {
+		vendor = "servicenow"
+		access = `"Username": "scom", "Password": "plain:` + recipeSecrets["servicenow-password"] + `"`
+	}
+	s := f.site
+	s.lams = noLAM
+	s.home = t.TempDir()
+	s.settings += fmt.Sprintf(`"Destinations": [{"Name": "d", "Type": %q, "Url": "http://127.0.0.9", %s %s}],`, vendor, f.keys, access)
+	synctest.Test(t, func(t *testing.T) {
+		v := &vendorSite{world: newWorld(t, s)}
+		v.standIn(recipe{"Name": vendor})
+		ln, err := v.net.Listen("127.0.0.9:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		v.server.Serve(ln)
+		defer v.server.Close()
+		defer v.close()
+		v.dataDir = dataDir
+		if f.before != nil {
+			f.before(v)
+		}
+		v.untilMinute(10)
+		v.start("primary")
+		v.untilMinute(11)
+		if f.past != nil {
+			f.past(v)
+		}
+		v.untilMinute(60)
+		v.stop("primary")
+		v.untilMinute(61)
+		then(v)
+	})
+}
+
+// freeze leaves an existing sample alone, so that make samples can be repeated after another fact has failed.
+func (f frozenFact) freeze(t *testing.T, path string) {
+	if _, err := os.Stat(path); err == nil {
+		return
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	f.afterPast(t, t.TempDir(), func(v *vendorSite) {
+		found := false
+		err := filepath.WalkDir(v.dataDir, func(file string, d fs.DirEntry, err error) error {
+			if err != nil || d.IsDir() {
+				return err
+			}
+			content, err := os.ReadFile(file)
+			found = found || bytes.Contains(content, []byte(f.stored))
+			return err
+		})
+		if err != nil || !found {
+			v.t.Fatalf("the folder lacks %q: %v", f.stored, err)
+		}
+		zipFolder(v.t, v.dataDir, path)
+	})
+}
+
+func (w *world) untilMinute(n int) { w.pass(time.Until(frozenMinute(n))) }
+
+func frozenID(n int) string { return fmt.Sprintf("f0000000-0000-4000-8000-0000000003%02d", n) }
+
+// raiseFrozen raises a warning like a for each number.
+func (w *world) raiseFrozen(a scomtest.Alert, numbers ...int) {
+	a.Name = "disk full"
+	a.Severity = scomtest.Warning
+	a.PrincipalName = "sql07.contoso.com"
+	for _, n := range numbers {
+		a.ID = frozenID(n)
+		w.group.Raise(a)
+	}
+}
+
+// startsAndHasPaged starts the node, and checks for which alerts the pager has got a trigger since minute 0.
+func (v *vendorSite) startsAndHasPaged(numbers ...int) {
+	v.t.Helper()
+	v.start("primary")
+	v.pass(10 * time.Minute)
+	var want []string
+	for _, n := range numbers {
+		want = append(want, frozenID(n))
+	}
+	pager := rig.Pager{PagerDuty: v.pager}
+	if got := slices.Sorted(maps.Keys(pager.Triggers())); !slices.Equal(got, want) {
+		v.t.Errorf("triggers: got %v, want %v", got, want)
+	}
+}
+
+// The alerts of frozenBaselines, by their baseline and by what happens while the node is stopped.
+const (
+	olderEdited = iota
+	olderRisen
+	olderRepeated
+	acknowledgedEdited
+	acknowledgedRisen
+	voidSelected
+)
+
+var frozenBaselines = frozenFact{
+	name: "baselines",
+	keys: `"Filter": "owner != 'lab'",`,
+	before: func(v *vendorSite) {
+		v.raiseFrozen(scomtest.Alert{RepeatCount: 165}, olderEdited)
+		v.raiseFrozen(scomtest.Alert{Owner: "ann"}, olderRisen, olderRepeated) // without a baseline, an owner keeps these from paging
+		v.raiseFrozen(scomtest.Alert{Owner: "lab"}, voidSelected)
+	},
+	past: func(v *vendorSite) {
+		v.raiseFrozen(scomtest.Alert{ResolutionState: int(alert.StateAcknowledged)}, acknowledgedEdited, acknowledgedRisen)
+	},
+	effect: func(v *vendorSite) {
+		v.editFrozen(olderEdited)
+		v.editFrozen(acknowledgedEdited)
+		v.escalate(frozenID(olderRisen))
+		v.escalate(frozenID(acknowledgedRisen))
+		v.group.Update(frozenID(olderRepeated), "System", func(a *scomtest.Alert) { a.RepeatCount++ })
+		v.group.Update(frozenID(voidSelected), onCall, func(a *scomtest.Alert) { a.Owner = "ann" })
+		v.startsAndHasPaged(olderRisen, olderRepeated, acknowledgedRisen, voidSelected)
+	},
+}
+
+// editFrozen makes a change that is no news to a pager.
+func (w *world) editFrozen(n int) {
+	w.group.Update(frozenID(n), onCall, func(a *scomtest.Alert) { a.Description = "edited" })
+}
+
+// A rewind that had to wait for SCOM still sends the older alert that has changed in its period.
+var frozenReplay = frozenFact{
+	name:   "replay",
+	stored: "flag:replay",
+	before: func(v *vendorSite) { v.raiseFrozen(scomtest.Alert{}, 1, 2) },
+	past: func(v *vendorSite) {
+		v.untilMinute(30)
+		v.editFrozen(1)
+		v.untilMinute(59)
+		v.consoles[0].Set(scomtest.Faults{Status: 503})
+		if _, err := v.operator("primary").Rewind(v.t.Context(), v1.RewindOrder{To: frozenMinute(20)}); err != nil {
+			v.t.Fatal(err)
+		}
+	},
+	effect: func(v *vendorSite) {
+		v.consoles[0].Heal()
+		v.startsAndHasPaged(1)
+	},
+}
+
+// An unchanged Filter is not taken for a new one, which would have all open alerts read although reconciles are off.
+var frozenSelection = frozenFact{
+	name:       "selection",
+	stored:     "flag:selection-",
+	site:       site{settings: `"ReconcileMinutes": 0,`},
+	serviceNow: true, // a pager reconciles at each start anyway
+	keys:       `"Filter": "owner != 'lab'", "Computers": ["sql07.contoso.com", "sql08.contoso.com"],`,
+	past: func(v *vendorSite) {
+		v.raiseFrozen(scomtest.Alert{}, 1, 2)
+		v.untilMinute(50)
+		v.raiseFrozen(scomtest.Alert{}, 3)
+	},
+	effect: func(v *vendorSite) {
+		v.group.StepClock(-40 * time.Minute) // only a reconcile would notice a close behind the cursor
+		v.group.SetState(frozenID(1), scomtest.Closed, onCall)
+		v.group.StepClock(40 * time.Minute)
+		v.start("primary")
+		v.pass(5 * time.Minute)
+		v.sees("the start", "open open open")
+	},
+}
+
+// A wider Filter that had to wait for SCOM still reaches an open alert behind the cursor.
+var frozenNewFilter = frozenFact{
+	name:       "new-filter",
+	stored:     "flag:new-filter",
+	site:       site{settings: `"ReconcileMinutes": 0,`},
+	serviceNow: true, // a pager reconciles at each start anyway
+	keys:       `"Filter": "owner != 'lab'",`,
+	past: func(v *vendorSite) {
+		v.raiseFrozen(scomtest.Alert{Owner: "lab"}, 1)
+		v.untilMinute(50)
+		v.raiseFrozen(scomtest.Alert{}, 2)
+		v.untilMinute(59)
+		v.consoles[0].Set(scomtest.Faults{Status: 503})
+		v.change("primary", `"Filter": "owner != 'lab'",`, "")
+	},
+	effect: func(v *vendorSite) {
+		v.consoles[0].Heal()
+		v.start("primary")
+		v.pass(5 * time.Minute)
+		v.sees("the start", "open open")
+	},
+}
+
+// A reconcile that has long failed is a finding at once.
+var frozenReconcileFails = frozenFact{
+	name:   "reconcile-fails",
+	stored: "flag:reconcile-fails",
+	site:   site{settings: `"ReconcileMinutes": 10,`},
+	past: func(v *vendorSite) {
+		v.raiseFrozen(scomtest.Alert{}, 1)
+		v.untilMinute(13)
+		v.consoles[0].Set(scomtest.Faults{FailsCriteria: "ResolutionState <> '255'"})
+	},
+	effect: func(v *vendorSite) {
+		v.start("primary")
+		v.wantFinding("after the start", alert.CauseOverdue)
+	},
+}
+
+// Vanished alerts still wait for a confirmation, although no reconcile can count them again.
+var frozenVanished = frozenFact{
+	name:   "vanished",
+	stored: "flag:vanished-5",
+	site:   site{settings: `"ReconcileMinutes": 10,`},
+	past: func(v *vendorSite) {
+		v.raiseFrozen(scomtest.Alert{}, 0, 1, 2, 3, 4, 5)
+		v.untilMinute(15)
+		for n := range 5 {
+			v.group.Delete(frozenID(n))
+		}
+	},
+	effect: func(v *vendorSite) {
+		v.consoles[0].Set(scomtest.Faults{FailsCriteria: "ResolutionState <> '255'"})
+		v.start("primary")
+		v.wantFinding("after the start", alert.CauseVanished)
+	},
+}
+
+// Alerts that were skipped after a restore still wait to be accepted.
+var frozenSkipped = frozenFact{
+	name:   "skipped",
+	stored: "flag:skipped-3",
+	before: func(v *vendorSite) {
+		v.raiseFrozen(scomtest.Alert{}, 1, 2, 3)
+		rig.WriteSecret(v.t, v.folder("primary"), settings.RestoredName, "")
+	},
+	effect: func(v *vendorSite) {
+		v.start("primary")
+		v.wantFinding("after the start", alert.CauseSkippedAfterLoss)
+		if got, err := v.operator("primary").Confirm(v.t.Context()); err != nil || got.Skipped != 3 {
+			v.t.Errorf("got %+v, %v; want 3 skipped alerts accepted", got, err)
+		}
+	},
+}
+
+// The console that was in use is trusted, although the alert that proved its management group is gone.
+var frozenConsole = frozenFact{
+	name:   "console",
+	stored: "flag:console-",
+	site:   site{consoles: 2, scom: scom2019, settings: named},
+	before: func(v *vendorSite) { v.consoles[1].Set(scomtest.Faults{Status: 503}) },
+	past:   func(v *vendorSite) { v.raiseFrozen(scomtest.Alert{}, 1) },
+	effect: func(v *vendorSite) {
+		v.group.Delete(frozenID(1))
+		v.raiseFrozen(scomtest.Alert{}, 2)
+		v.startsAndHasPaged(1, 2)
+	},
+}
+
+// An incident that the API has once shown proves the API key, although all later alerts are suppressed.
+var frozenShown = frozenFact{
+	name:   "shown",
+	stored: "flag:shown-" + frozenID(1),
+	keys:   `"SyncBack": ["close"], "ApiUrl": "http://127.0.0.9", "ApiKey": "plain:` + recipeSecrets["pagerduty-api-key"] + `",`,
+	past: func(v *vendorSite) {
+		v.raiseFrozen(scomtest.Alert{}, 1)
+		v.untilMinute(20)
+		v.group.SetState(frozenID(1), scomtest.Closed, onCall)
+	},
+	effect: func(v *vendorSite) {
+		v.configurePager(publishertest.PagerSetup{Suppress: func(string, publishertest.PagerPayload) bool { return true }})
+		v.start("primary")
+		v.pass(time.Minute)
+		v.raiseFrozen(scomtest.Alert{}, 2, 3, 4)
+		v.staysOK(10 * time.Minute)
+	},
+}
+
+// Only an alert that has ended at the destination since SCOM was to follow is a finding.
+var frozenClosesSince = frozenFact{
+	name:       "closes-since",
+	stored:     "flag:closes-since-",
+	serviceNow: true,
+	keys:       `"SyncBack": [],`,
+	past: func(v *vendorSite) {
+		v.raiseFrozen(scomtest.Alert{}, 1, 2)
+		v.untilMinute(55)
+		v.now.CloseAlert(v.keyOf(frozenID(1)), "system")
+		v.untilMinute(57)
+		v.change("primary", `"SyncBack": []`, `"SyncBack": ["close"]`)
+	},
+	effect: func(v *vendorSite) {
+		v.start("primary")
+		v.pass(time.Minute)
+		v.staysOK(2 * time.Minute)
+		v.now.CloseAlert(v.keyOf(frozenID(2)), "system")
+		v.endedThere(frozenID(2))
+	},
+}
