@@ -152,7 +152,8 @@ func etcdPairReportsARestore(t *testing.T, v etcdrig.Version) {
 func TestAnEtcdPairIsUpgradedNodeByNode(t *testing.T) {
 	etcdrig.Need(t)
 	// TestTheCuresOpenTheWayBackToEachRelease upgrades the second release.
-	forReleases(t, testmain.Size([]string{rig.FirstRelease, rig.LastRelease}, []string{rig.FirstRelease, rig.ThirdRelease, rig.LastRelease}), upgradeEtcdPair)
+	full := []string{rig.FirstRelease, rig.ThirdRelease, rig.FourthRelease, rig.LastRelease}
+	forReleases(t, testmain.Size([]string{rig.FirstRelease, rig.LastRelease}, full), upgradeEtcdPair)
 }
 
 func upgradeEtcdPair(t *testing.T, old string) {

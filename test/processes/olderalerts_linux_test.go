@@ -18,7 +18,7 @@ const (
 	shortOverlap      = time.Second // so that polls soon stop showing a change, as they do at a site after a minute or two
 )
 
-// Three nodes of the last release get a pager while older alerts are open. They are upgraded and go back, and each time the leader is killed
+// Three nodes of the fourth release get a pager while older alerts are open. They are upgraded and go back, and each time the leader is killed
 // while the others run the other program. The two programs tell older alerts from news in different ways, and neither may page for one.
 func TestNoOlderAlertPagesThroughAnUpgradeAndBack(t *testing.T) {
 	t.Parallel()
@@ -30,7 +30,7 @@ func TestNoOlderAlertPagesThroughAnUpgradeAndBack(t *testing.T) {
 	for name, filter := range filters {
 		t.Run(name, func(t *testing.T) {
 			rig.Long(t)
-			older := rig.ReleasedProgram(t, rig.LastRelease)
+			older := rig.ReleasedProgram(t, rig.FourthRelease)
 			newer, err := rig.Program()
 			if err != nil {
 				t.Fatal(err)
@@ -47,8 +47,8 @@ func TestNoOlderAlertPagesThroughAnUpgradeAndBack(t *testing.T) {
 				t.Errorf("the present program has sent an alert that was raised as Acknowledged: %v", got)
 			}
 
-			s.rollWithACrash("the way back", older, newer, "--to", rig.LastRelease)
-			rig.Await(t, "the last release sends the Acknowledged alert", 2*time.Minute, func() bool {
+			s.rollWithACrash("the way back", older, newer, "--to", rig.FourthRelease)
+			rig.Await(t, "the fourth release sends the Acknowledged alert", 2*time.Minute, func() bool {
 				return slices.Equal(s.pager.Statuses()[withheld], []string{"acknowledged"})
 			})
 			s.news = append(s.news, withheld)

@@ -163,7 +163,7 @@ func TestANodeIsRemovedAfterAnEditOfMembers(t *testing.T) {
 
 // The release is the last one that knows no retired machines.
 func TestARemovalOutlastsGoingBack(t *testing.T) {
-	const release = "4abbe0e5"
+	const release = rig.FourthRelease
 	onBothBackends(t, 2, func(t *testing.T, o rig.PlantOptions) {
 		older := rig.ReleasedProgram(t, release)
 		o.More += `"Failback": "manual",`
@@ -206,7 +206,7 @@ func TestALeaderThatKnowsNoRetiredMachinesRemovesNoMember(t *testing.T) {
 		for _, pr := range g.Procs {
 			g.Edit(filepath.Join(pr.Dir, "node.json"), `"Witness"`, `"Secondary"`) // etcd has no witness
 		}
-		g.Procs[0].Runs = rig.ReleasedProgram(t, "4abbe0e5")
+		g.Procs[0].Runs = rig.ReleasedProgram(t, rig.FourthRelease)
 		g.Works()
 		g.says(1, onNode(g.Procs[1], "members", "remove", "n3", "--yes"), "n3 was not removed", "upgrade it first")
 		g.awaitOK()

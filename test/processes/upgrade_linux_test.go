@@ -34,7 +34,7 @@ func commitOf(program string) string {
 }
 
 var (
-	allReleases = []string{rig.FirstRelease, rig.SecondRelease, rig.ThirdRelease, rig.LastRelease}
+	allReleases = []string{rig.FirstRelease, rig.SecondRelease, rig.ThirdRelease, rig.FourthRelease, rig.LastRelease}
 	// earlyReleases know no rewind, tell no public key and cannot compare passwords.
 	earlyReleases = []string{rig.FirstRelease, rig.SecondRelease}
 )
@@ -63,6 +63,7 @@ var rolledShapes = map[string]map[string]int{
 	rig.FirstRelease:  testmain.Size(map[string]int{"pair": 2}, map[string]int{"pair": 2, "pair with a witness": 3}),
 	rig.SecondRelease: {"pair with a witness": 3},
 	rig.ThirdRelease:  {"pair": 2},
+	rig.FourthRelease: {"pair": 2},
 	rig.LastRelease:   {"pair": 2},
 }
 

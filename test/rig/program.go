@@ -70,7 +70,8 @@ const (
 	FirstRelease  = "7742a0b"
 	SecondRelease = "8674215"
 	ThirdRelease  = "854f264"
-	LastRelease   = "4abbe0e5"
+	FourthRelease = "4abbe0e5"
+	LastRelease   = "ede64c4e"
 )
 
 // releaseVersions are what the Makefile of each release calls it.
@@ -78,7 +79,8 @@ var releaseVersions = map[string]string{
 	FirstRelease:  FirstRelease,
 	SecondRelease: "0.0.0~git20261225064113.86742157d03a",
 	ThirdRelease:  "0.0.0~git20261226184808.854f2645d6e0",
-	LastRelease:   "0.0.0~git20261231012558.4abbe0e57e6e",
+	FourthRelease: "0.0.0~git20261231012558.4abbe0e57e6e",
+	LastRelease:   "0.0.0~git20270102204304.ede64c4e0176",
 }
 
 // ProgramOf builds the program of a commit from git's history.

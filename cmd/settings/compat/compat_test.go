@@ -14,6 +14,7 @@ const (
 	secondLong = "0.0.0~git20261225064113.86742157d03a"
 	thirdLong  = "0.0.0~git20261226184808.854f2645d6e0"
 	fourthLong = "0.0.0~git20261231012558.4abbe0e57e6e"
+	fifthLong  = "0.0.0~git20270102204304.ede64c4e0176"
 )
 
 func with(keys string) []byte {
@@ -23,7 +24,7 @@ func with(keys string) []byte {
 
 func TestVersionsNameReleases(t *testing.T) {
 	for version, want := range map[string]string{
-		first: first, second: second, secondLong: second, thirdLong: third, fourthLong: fourth, "dev": "", own: "", "": "",
+		first: first, second: second, secondLong: second, thirdLong: third, fourthLong: fourth, fifthLong: fifth, "dev": "", own: "", "": "",
 		"7742a0b-dirty": first, "4abbe0e5": "0.4.0", "v0.3.0": third, "0.4.1": "", "v0.4.0-3-gabcdef0": "",
 	} {
 		if r, known := Find(version); r.Name != want || known != (want != "") {
@@ -59,6 +60,7 @@ func TestObstacles(t *testing.T) {
 		"back to the third after a rewind":    {runs: own, to: third, stored: stored(3, v1.MemberStore{Command: 23, Snapshot: 3})},
 		"back to the third with severities":   {runs: own, to: third, stored: stored(4, v1.MemberStore{Command: 24}), want: []Cause{CauseState, CauseLog}},
 		"back to the fourth with severities":  {runs: own, to: fourth, stored: stored(4, v1.MemberStore{Command: 25, Snapshot: 4})},
+		"back to the fifth with severities":   {runs: own, to: fifth, stored: stored(4, v1.MemberStore{Command: 25, Snapshot: 4})},
 		"the third on etcd 3.7":               {runs: secondLong, to: third, etcd: "3.7.0"},
 		"back with an order in the snapshot":  {runs: own, to: first, stored: stored(2, v1.MemberStore{Snapshot: 3}), want: []Cause{CauseLog}},
 		"back from a node that cannot say":    {runs: secondLong, to: first, want: []Cause{CauseUnknown}},

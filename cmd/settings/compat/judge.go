@@ -58,7 +58,8 @@ func Judge(c Cluster, to, own string) Verdict {
 	v.Checked = true
 	v.settings(c, target)
 	v.etcd(c.Status.Etcd, target)
-	if earlier && !slices.ContainsFunc(c.Status.Members, func(m v1.Member) bool { return m.Role == "Primary" && m.Retired != "removed" }) {
+	hasPrimary := slices.ContainsFunc(c.Status.Members, func(m v1.Member) bool { return m.Role == "Primary" && m.Retired != "removed" })
+	if !hasPrimary && target.rank <= rankOf(fourth) {
 		v.add(Finding{
 			Cause: CauseNodeFile, Text: "no member has the Role Primary, and " + target.Name + " does not start without one",
 			Cure: "set a Secondary's Role to Primary, in its own node.json and in Members of every node.json, and restart the nodes one at a time",

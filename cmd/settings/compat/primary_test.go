@@ -15,6 +15,7 @@ func TestGoingBackNeedsAPrimary(t *testing.T) {
 		"with a Primary":      {v1.Member{Role: "Primary"}, fourth, 0},
 		"without one":         {v1.Member{Role: "Secondary"}, fourth, 1},
 		"with a removed one":  {v1.Member{Role: "Primary", Retired: "removed"}, fourth, 1},
+		"to the fifth":        {v1.Member{Role: "Secondary"}, fifth, 0},
 		"to this one, always": {v1.Member{Role: "Secondary"}, "next", 0},
 	} {
 		c.other.Version = c.to

@@ -31,6 +31,7 @@ const (
 	second = "0.2.0"
 	third  = "0.3.0"
 	fourth = "0.4.0"
+	fifth  = "0.5.0"
 )
 
 //go:embed releases/*.json
@@ -42,6 +43,7 @@ var releases = sync.OnceValue(func() []Release {
 		{Name: second, Commit: "8674215"},
 		{Name: third, Commit: "854f264"},
 		{Name: fourth, Commit: "4abbe0e5"},
+		{Name: fifth, Commit: "ede64c4e"},
 	}
 	for i := range all {
 		all[i].rank = i

@@ -27,8 +27,12 @@ func TestALaterFieldOfAlertsPreventsGoingBack(t *testing.T) {
 func TestNoDestinationOrAnEmptyListOfLAMsPreventsGoingBack(t *testing.T) {
 	const hook = `"Destinations": [{"Name": "d", "Type": "webhook", "Url": "https://d"}],`
 	r, _ := Find(fourth)
+	later, _ := Find(fifth)
 	for keys, want := range map[string]int{"": 1, `"MoogServers": [],`: 2, hook: 0, hook + `"MoogServers": [],`: 1, hook + `"MoogServers": null,`: 0} {
 		text := `{` + keys + `"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}]}`
+		if refused := later.RefusedSettings([]byte(text)); len(refused) > 0 {
+			t.Errorf("%s: %s refuses %q", keys, fifth, refused)
+		}
 		if refused := r.RefusedSettings([]byte(text)); len(refused) != want {
 			t.Errorf("%s: got %q, want %d", keys, refused, want)
 		}
