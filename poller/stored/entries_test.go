@@ -1,0 +1,45 @@
+package stored
+
+import (
+	"testing"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+)
+
+func TestABaselineSurvivesItsEncodingAndRewinds(t *testing.T) {
+	after := alert.MillisOf(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	for kind := decide.BaselineOlder; kind <= decide.BaselineVoid; kind++ {
+		for severity := alert.SeverityUnknown; severity <= alert.Error; severity++ {
+			for _, repeats := range []uint8{0, 1, 255} {
+				want := decide.Baseline{Kind: kind, Severity: severity, Repeats: repeats}
+				entry := alert.Version{LastModified: EncodeBaseline(want, after), State: alert.StateClosed}
+				if entry.LastModified <= after {
+					t.Errorf("the entry of %+v does not supersede the one before", want)
+				}
+				after = entry.LastModified
+				for range baselineSpare {
+					entry = entry.Due()
+				}
+				if got := DecodeBaseline(entry.LastModified); got != want {
+					t.Errorf("got %+v, want %+v", got, want)
+				}
+			}
+		}
+	}
+}
+
+// Later releases must find the baselines that this one has stored.
+func TestTheStoredFormOfABaselineStays(t *testing.T) {
+	packed := EncodeBaseline(decide.Baseline{Kind: decide.BaselineOlder, Severity: alert.Warning, Repeats: 3}, 1<<40)
+	if key := BaselineKey(alert.ID{}).String(); key != "62617365-6c69-6e65-206f-662074686973" || packed != 1<<40|0b1_01_10_00000011_111111 {
+		t.Errorf("got the key %s and the time %b", key, packed)
+	}
+}
+
+func TestTheKeyOfTheLookUpsStays(t *testing.T) {
+	if got, want := JudgedKey.String(), "66696c74-6572-6564-2d74-68726f756768"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
