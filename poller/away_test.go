@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 )
 
@@ -90,7 +91,7 @@ func TestAnOutageThatOnlyAnOwnEventHasShownEnds(t *testing.T) {
 		r := newRig(t, func(c *Config) { c.Reconcile = 0 })
 		var raised atomic.Bool
 		raised.Store(true)
-		r.alarms = func() []Alarm { return []Alarm{{Kind: "odd", Raised: raised.Load(), Text: "x"}} }
+		r.alarms = func() []alarms.Alarm { return []alarms.Alarm{{Kind: "odd", Raised: raised.Load(), Text: "x"}} }
 		r.lam.away = true
 		r.begin()
 		r.pass(5 * time.Second)
@@ -120,8 +121,8 @@ func TestAnOutageThatOnlyAnOwnEventHasShownEnds(t *testing.T) {
 func TestAnAlarmIsToldOnceIfTheLAMRefusesAnother(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, func(c *Config) { c.Reconcile = 0 })
-		r.alarms = func() []Alarm {
-			return []Alarm{{Kind: "good", Raised: true, Text: "x"}, {Kind: "odd", Raised: true, Text: "DROP TABLE"}}
+		r.alarms = func() []alarms.Alarm {
+			return []alarms.Alarm{{Kind: "good", Raised: true, Text: "x"}, {Kind: "odd", Raised: true, Text: "DROP TABLE"}}
 		}
 		r.lam.refuse = func(e alert.Event) bool { return e.Kind == "odd" }
 		r.begin()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/share"
@@ -36,7 +37,7 @@ type rig struct {
 	state   *fakeState
 	log     logbuf.Buffer
 	p       *Pipeline
-	alarms  func() []Alarm
+	alarms  func() []alarms.Alarm
 	echo    func(*alert.Alert, alert.Version) bool
 	orders  Orders
 	shared  *Shared

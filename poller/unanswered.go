@@ -72,7 +72,7 @@ func (r *reader) failed(ctx context.Context, p window.Plan, took time.Duration, 
 	}
 	r.back = f.Back
 	wait := retry.Backoff(r.p.cfg.LowerBackoff, r.p.cfg.UpperBackoff, r.tries-1, r.turn.Random, f.RetryAfter)
-	since, _, _ := r.p.live.outage(r.p.cfg, time.Now())
+	since := r.p.live.failingSince()
 	if left := r.p.cfg.OutageAlertAfter - lastTry - time.Since(since); left > 0 {
 		return min(wait, max(left, least))
 	}

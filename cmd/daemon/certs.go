@@ -13,7 +13,7 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/kit/retry"
 )
@@ -151,17 +151,17 @@ func (c *certificates) ofMembers() map[string]health.Certificate {
 }
 
 // alarms are those of all members. raised are the alarms that are out: one about a former member is cleared.
-func (c *certificates) alarms(raised []string) []poller.Alarm {
+func (c *certificates) alarms(raised []string) []alarms.Alarm {
 	now := time.Now()
-	var all []poller.Alarm
+	var all []alarms.Alarm
 	for id, first := range c.ofMembers() {
 		all = append(all, first.Alarm(certificateAlarm+id, id, now))
 	}
-	slices.SortFunc(all, func(a, b poller.Alarm) int { return strings.Compare(a.Kind, b.Kind) })
+	slices.SortFunc(all, func(a, b alarms.Alarm) int { return strings.Compare(a.Kind, b.Kind) })
 	for _, kind := range raised {
 		id, ok := strings.CutPrefix(kind, certificateAlarm)
 		if ok && !slices.ContainsFunc(c.node.Members, func(m cluster.Member) bool { return m.NodeID == id }) {
-			all = append(all, poller.Alarm{Kind: kind, Cleared: id + " is no longer a member."})
+			all = append(all, alarms.Alarm{Kind: kind, Cleared: id + " is no longer a member."})
 		}
 	}
 	return all

@@ -19,7 +19,7 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
 	"scomconnector/poller/kit/wording/wordingtest"
@@ -98,7 +98,7 @@ func TestMoogsoftIsToldBeforeAMembersCertificateEnds(t *testing.T) {
 	n := nodeOf(f, nil)
 	n.certs.hear("primary", health.Certificate{What: "ClusterTls.CertFile c.crt", End: time.Now().Add(15 * day)})
 	n.certs.hear("secondary", health.Certificate{What: "ClusterTls.CertFile c.crt", End: time.Now().Add(13 * day)})
-	got := map[string]poller.Alarm{}
+	got := map[string]alarms.Alarm{}
 	info, _ := n.live.Pipeline("alerts/default")
 	for _, a := range n.certs.alarms(info.Raised) {
 		got[a.Kind] = a

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"scomconnector/cluster/state"
-	"scomconnector/poller"
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
@@ -52,8 +52,8 @@ func alertsAmong(events []publishertest.Event) []publishertest.Event {
 	return slices.DeleteFunc(events, func(e publishertest.Event) bool { return e.ResolutionState < 0 })
 }
 
-// alarms are the severities that a receiver got for the connector's own alarms of a kind.
-func alarms(l *publishertest.LAM, kind string) (severities []int) {
+// severitiesOf returns the severities that a receiver got for the connector's own alarms of a kind.
+func severitiesOf(l *publishertest.LAM, kind string) (severities []int) {
 	for _, e := range l.Received() {
 		if strings.Contains(e.ExternalID, kind) {
 			var event struct{ Severity int }
@@ -174,15 +174,15 @@ func TestARemovedWebhookGetsTheClearsOfAllItsAlarms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		paced := strings.Replace(withHook, `"Body"`, `"MaxRequestsPerMinute": 60, "Body"`, 1)
 		s := newSite(t, paced)
-		s.Alarms = func([]string) []poller.Alarm {
-			return []poller.Alarm{{Kind: "first", Raised: true, Text: "1"}, {Kind: "second", Raised: true, Text: "2"}}
+		s.Alarms = func([]string) []alarms.Alarm {
+			return []alarms.Alarm{{Kind: "first", Raised: true, Text: "1"}, {Kind: "second", Raised: true, Text: "2"}}
 		}
 		defer s.lead()()
 		s.pass(10 * time.Second)
 		s.edit(paced, "")
 		s.pass(10 * time.Second)
 		for _, kind := range []string{"first", "second"} {
-			if hook, lam := alarms(s.hook, kind), alarms(s.lam, kind); !slices.Equal(hook, []int{5, 0}) || !slices.Equal(lam, []int{5}) {
+			if hook, lam := severitiesOf(s.hook, kind), severitiesOf(s.lam, kind); !slices.Equal(hook, []int{5, 0}) || !slices.Equal(lam, []int{5}) {
 				t.Errorf("%s: the webhook got the severities %v and the LAM %v, want it cleared only at the webhook", kind, hook, lam)
 			}
 		}
@@ -195,12 +195,12 @@ func TestARemovedWebhookGetsTheClearsOfAllItsAlarms(t *testing.T) {
 func TestAnOpenAlarmMovesToANewReceiver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, withHook)
-		s.Alarms = func([]string) []poller.Alarm { return []poller.Alarm{{Kind: "first", Raised: true, Text: "1"}} }
+		s.Alarms = func([]string) []alarms.Alarm { return []alarms.Alarm{{Kind: "first", Raised: true, Text: "1"}} }
 		defer s.lead()()
 		s.pass(10 * time.Second)
 		s.edit("http://hook:80/", "http://hook:80/other")
 		s.pass(10 * time.Second)
-		if hook, lam := alarms(s.hook, "first"), alarms(s.lam, "first"); !slices.Equal(hook, []int{5, 0, 5}) || !slices.Equal(lam, []int{5}) {
+		if hook, lam := severitiesOf(s.hook, "first"), severitiesOf(s.lam, "first"); !slices.Equal(hook, []int{5, 0, 5}) || !slices.Equal(lam, []int{5}) {
 			t.Errorf("the webhook got the severities %v and the LAM %v, want it cleared and raised again only at the webhook", hook, lam)
 		}
 	})
@@ -210,7 +210,7 @@ func TestAnOpenAlarmMovesToANewReceiver(t *testing.T) {
 func TestAnAlarmStaysRaisedWhenItPassesToAnotherStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, `"IsActiveEventPolling": true, "IsActiveAlertPolling": true,`)
-		s.Alarms = func([]string) []poller.Alarm { return []poller.Alarm{{Kind: "first", Raised: true, Text: "1"}} }
+		s.Alarms = func([]string) []alarms.Alarm { return []alarms.Alarm{{Kind: "first", Raised: true, Text: "1"}} }
 		defer s.lead()()
 		s.pass(10 * time.Second)
 		s.lam.Set(publishertest.Faults{Delay: slowAnswer})
@@ -221,7 +221,7 @@ func TestAnAlarmStaysRaisedWhenItPassesToAnotherStream(t *testing.T) {
 		s.pass(time.Minute)
 		s.edit(`"IsActiveAlertPolling": false`, `"IsActiveAlertPolling": true`)
 		s.pass(time.Minute)
-		if got := alarms(s.lam, "first"); !slices.Equal(got, []int{5, 0, 5, 0, 5}) {
+		if got := severitiesOf(s.lam, "first"); !slices.Equal(got, []int{5, 0, 5, 0, 5}) {
 			t.Errorf("the LAM got the severities %v, want each withdrawal before the next raise", got)
 		}
 	})
@@ -236,7 +236,7 @@ func TestTheAlarmAboutADestinationOutlastsItsRestart(t *testing.T) {
 		s.pass(2 * time.Minute)
 		s.edit("hook:80/", "hook:80/v2")
 		s.pass(2 * time.Minute)
-		if got := alarms(s.lam, "hook"); !slices.Equal(got, []int{5}) {
+		if got := severitiesOf(s.lam, "hook"); !slices.Equal(got, []int{5}) {
 			t.Errorf("the LAM got the severities %v about the webhook, want one raise", got)
 		}
 	})

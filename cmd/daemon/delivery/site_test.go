@@ -18,7 +18,7 @@ import (
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher"
 	"scomconnector/publisher/publishertest"
@@ -105,7 +105,7 @@ func newSite(t *testing.T, more string) *site {
 	s.Runner = New(Config{
 		Node: node, Cluster: s.cluster, Settings: settings.NewCurrent(s.cluster.state, "", func(*settings.Cluster) {}),
 		Recorder: recorder.New(recorder.Config{Node: node, Cluster: s.cluster, Peers: rpc.New(s.cluster, "primary", "test"), Log: log}),
-		Health:   health.New(time.Now()), Alarms: func([]string) []poller.Alarm { return nil }, Dial: wire.Dialer("primary"),
+		Health:   health.New(time.Now()), Alarms: func([]string) []alarms.Alarm { return nil }, Dial: wire.Dialer("primary"),
 		Log: log, Changes: hclog.New(&hclog.LoggerOptions{Output: &s.changes}), Registry: reg, Publishing: publisher.NewMetrics(reg),
 	})
 	t.Cleanup(func() { s.Close(); console.Close(); s.lam.Close(); s.hook.Close() })

@@ -9,7 +9,7 @@ import (
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
-	"scomconnector/poller"
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/kit/wording"
@@ -94,8 +94,8 @@ func (in *Snapshot) ServerCertificates() []ServerCertificate {
 }
 
 // Alarm tells Moogsoft before the certificate ends, which is the first of the node's to end.
-func (c Certificate) Alarm(kind, node string, now time.Time) poller.Alarm {
-	a := poller.Alarm{Kind: kind, Raised: c.What != "" && c.End.Sub(now) < alarmBeforeEnd}
+func (c Certificate) Alarm(kind, node string, now time.Time) alarms.Alarm {
+	a := alarms.Alarm{Kind: kind, Raised: c.What != "" && c.End.Sub(now) < alarmBeforeEnd}
 	a.Cleared = wording.CertificatesRenewed.Fill(wording.Facts{Node: node})
 	key, _, _ := strings.Cut(c.What, " ")
 	a.Headline = settings.CauseOfEnd(key).Headline("", node)

@@ -9,6 +9,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
@@ -95,16 +96,16 @@ const kindEvents = "events-outage"
 
 // EventsAlarms tell a destination that its events cannot be read although its alerts can. The alarm is cleared, too, where events are
 // no longer polled. With an empty result it stays as it is.
-func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluster) []poller.Alarm {
+func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluster) []alarms.Alarm {
 	row := alert.CauseEventsUnread.Wording()
-	a := poller.Alarm{Kind: kindEvents, Headline: alert.CauseEventsUnread.Headline("", ""), Cleared: row.Cleared.Fill(wording.Facts{})}
+	a := alarms.Alarm{Kind: kindEvents, Headline: alert.CauseEventsUnread.Headline("", ""), Cleared: row.Cleared.Fill(wording.Facts{})}
 	own, p := statusOf(pipeline, running), statusOf(poller.StreamEvents+"/"+destinationOf(pipeline), running)
 	since := eventsUnread(p)
 	switch {
 	case own.Name == "":
 		return nil
 	case p.Name == "", p.SCOMTries == 0 && !p.LastPoll.IsZero():
-		return []poller.Alarm{a}
+		return []alarms.Alarm{a}
 	case since.IsZero(), time.Since(since) < cfg.OutageAlertAfter:
 		return nil
 	case own.SCOMTries > 0, p.SCOMLastTry.Before(own.SCOMRecovered): // an outage of all of SCOM has its own alarm
@@ -114,7 +115,7 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 	a.Text = row.Alarm.Fill(wording.Facts{
 		Time: since.UTC().Format(alarmTime), Detail: human.Sentence(cmp.Or(p.SCOMBrief, p.SCOMError)), Advice: AboutConsole(p.SCOMCause),
 	})
-	return []poller.Alarm{a}
+	return []alarms.Alarm{a}
 }
 
 // eventsFollow says how far events are behind, if they are; empty: they are not.

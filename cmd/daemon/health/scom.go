@@ -10,6 +10,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/wording"
@@ -83,7 +84,7 @@ const kindLogon = "scom-logon"
 
 // LogonAlarm says that SCOM refuses log-ons: only a person can repair that. Log-ons without a result are left to the outage alarm.
 // An unconfirmed refusal waits as long as an outage, and a minute more for the next log-on's result. It keeps an open alarm open.
-func LogonAlarm(refused []scom.RefusedAccount, open []string, outageAfter time.Duration) poller.Alarm {
+func LogonAlarm(refused []scom.RefusedAccount, open []string, outageAfter time.Duration) alarms.Alarm {
 	const cause, reason = alert.CauseAccountRefused, alert.CauseLogOn
 	var all []string
 	remedy, headline := "", cause.Headline("", "")
@@ -96,7 +97,7 @@ func LogonAlarm(refused []scom.RefusedAccount, open []string, outageAfter time.D
 		with := wording.Facts{Subject: r.Account, Server: r.Console, Detail: r.Reason, Count: r.Number, Time: r.Until.UTC().Format("15:04:05 UTC")}
 		all, headline = append(all, cause.Wording().Alarm.Fill(with)), cause.Headline(reason, r.Console)
 	}
-	return poller.Alarm{
+	return alarms.Alarm{
 		Kind: kindLogon, Raised: len(all) > 0, Headline: headline, Cleared: cause.Wording().Cleared.Fill(wording.Facts{}),
 		Text: wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: remedy}),
 	}

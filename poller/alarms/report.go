@@ -1,0 +1,56 @@
+package alarms
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+)
+
+// reportAnyway is how long after an outage of the destination it is reported, even if SCOM's changes are not all read yet.
+const reportAnyway = time.Hour
+
+// outage is one of the destination itself. It is reported afterwards, since no event arrives while it lasts.
+type outage struct {
+	from, to time.Time
+	server   alert.Millis // SCOM's time at its end
+	late     int          // versions delivered since that were modified before
+}
+
+// WasDown notes that the destination accepts events again. server is SCOM's time.
+func (t *Tracker) WasDown(from, to time.Time, server alert.Millis) {
+	t.recovered = to
+	if t.cfg.NoReports || to.Sub(from) < t.cfg.OutageAfter {
+		return
+	}
+	if t.unreported == nil { // otherwise two outages get one report
+		t.unreported = &outage{from: from}
+	}
+	t.unreported.to = to
+	t.unreported.server = server
+}
+
+// Late counts a delivered version if the outage has delayed it.
+func (t *Tracker) Late(v alert.Version) {
+	if t.unreported != nil && v.LastModified < t.unreported.server {
+		t.unreported.late++
+	}
+}
+
+// CaughtUp notes when a read began that has reached the present.
+func (t *Tracker) CaughtUp(began time.Time) { t.complete = began }
+
+// outageReport is an alarm that ends as soon as it is out. So its clear follows in a later request, even after a crash.
+func (t *Tracker) outageReport(in Input) Alarm {
+	o := t.unreported
+	name := strings.ToUpper(t.cfg.Destination[:1]) + t.cfg.Destination[1:]
+	counted := o != nil && (t.complete.After(o.to) || in.Now.Sub(o.to) >= reportAnyway)
+	due := counted && !in.Of(KindOutageReport).Open
+	if due {
+		t.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late.", name, human.UTC(o.from), human.UTC(o.to), o.late)
+	}
+	return Alarm{Kind: KindOutageReport, Raised: due, Text: t.report, Cleared: cmp.Or(t.report, name+" accepts events again.")}
+}
