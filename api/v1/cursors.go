@@ -17,7 +17,7 @@ type Cursor struct {
 	Cursor     time.Time `json:"cursor"`     // SCOM's time up to which all was delivered
 	Earliest   time.Time `json:"earliest"`   // how far back it may be put
 	Rewinds    uint64    `json:"rewinds"`    // how often it was put back
-	Remembered int       `json:"remembered"` // alerts whose last sent state is known
+	Remembered int       `json:"remembered"` // stored entries, also of alerts that were not sent
 	// Again is how many open alerts were sent with a state from ?to=TIME on, and would be sent again; closed and skipped
 	// ones come on top of them. 0 without ?to.
 	Again int `json:"again"`
