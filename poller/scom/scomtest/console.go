@@ -64,8 +64,8 @@ type ConsoleOptions struct {
 	// Gzip compresses answers for clients that accept it.
 	Gzip bool
 	// OnPoll is called when the last row of an answer has been written to the client's connection, unless the query named ids.
-	// Calls may overlap, and must not change the rows.
-	OnPoll func(client string, rows []*Alert)
+	// group is the query's groupId, or empty. Calls may overlap, and must not change the rows.
+	OnPoll func(client, group string, rows []*Alert)
 }
 
 // Console is one web console: an http.Handler with its own sessions, faults and counters.

@@ -31,7 +31,7 @@ func TestAfterTheClockIsSetBackALaterVersionLooksOlder(t *testing.T) {
 func TestALaggingConsoleShowsThePast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, polls := scomtest.New(quiet(scomtest.Options{KeepPast: true})), 0
-		c := g.Console(scomtest.ConsoleOptions{OnPoll: func(string, []*scomtest.Alert) { polls++ }})
+		c := g.Console(scomtest.ConsoleOptions{OnPoll: func(string, string, []*scomtest.Alert) { polls++ }})
 		p := inBubble(t, c)
 		p.logOn(goodLogOn)
 		id := g.Raise(scomtest.Alert{})

@@ -69,7 +69,11 @@ func (c *Console) alerts(w http.ResponseWriter, r *request) {
 		for i, v := range found.rows {
 			rows[i] = &v.alert
 		}
-		c.opt.OnPoll(r.RemoteAddr, rows)
+		groupID := ""
+		if q.GroupID != nil {
+			groupID = *q.GroupID
+		}
+		c.opt.OnPoll(r.RemoteAddr, groupID, rows)
 	}
 }
 
