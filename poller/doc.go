@@ -36,6 +36,8 @@
 // The delivered map has a limit. The cursor stays before the oldest alert that has no place there,
 // and the last places are kept for new errors (room.go).
 //
+// With RemindMinutes, an alert is sent again while its fault lasts, and when it comes back (remind.go).
+//
 // A destination that forgets open alerts is sent them again each minute, from memory (firing.go).
 //
 // The way back, from Moogsoft to SCOM, is the package writeback.

@@ -14,6 +14,8 @@ type Metrics struct {
 	lag      prometheus.Histogram
 	lateness prometheus.Histogram
 	offset   prometheus.Gauge
+
+	reminders prometheus.Counter
 }
 
 // The labels, closed sets. Streams are those that a pipeline may carry.
@@ -44,6 +46,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		offset: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "scomconnector_clock_offset_seconds",
 			Help: "This machine's clock minus that of the SCOM console that responded last, exact to about a second; 0 before any response."}),
+		reminders: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "scomconnector_reminders_total", Help: "Reminders of alerts that a destination has accepted."}),
 	}
 	for _, stream := range metricStreams {
 		for _, o := range pollOutcomes {
@@ -54,7 +58,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		}
 	}
 	if reg != nil {
-		reg.MustRegister(m.polls, m.pollTime, m.alerts, m.lag, m.lateness, m.offset)
+		reg.MustRegister(m.polls, m.pollTime, m.alerts, m.lag, m.lateness, m.offset, m.reminders)
 	}
 	return m
 }

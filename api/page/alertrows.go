@@ -101,7 +101,7 @@ func outcomeOf(l *v1.TracedAlert) outcome {
 	if o.Fate == v1.TracedDelivered && !l.Removed && (l.LatestDelivery == v1.DeliveryUnconfirmed || l.LatestDelivery == v1.DeliveryNone) {
 		o.Fate, o.Word = v1.TracedWaiting, "Unconfirmed"
 	}
-	if o.Word == "Delivered" { // also if a repeat has followed
+	if o.Word == v1.WordDelivered || o.Word == v1.WordReminded { // also if a repeat has followed
 		o.Fate = v1.TracedDelivered
 	}
 	o.problem = o.Fate == v1.TracedParked || o.Fate == v1.TracedWaiting || o.Fate == v1.TracedLate

@@ -49,6 +49,12 @@ type Trace struct {
 	Since    time.Time     `json:"since,omitzero"` // the beginning of the record
 }
 
+// The values of TracedAlert.Word for an alert that has arrived in time, even if a later change was not sent.
+const (
+	WordDelivered = "Delivered"
+	WordReminded  = "Reminder sent" // the last event was a reminder
+)
+
 // TracedAlert is one of them, at one destination.
 type TracedAlert struct {
 	Alert    string       `json:"alert"` // id; empty if there is none

@@ -3,6 +3,7 @@ package main
 import (
 	"testing"
 
+	v1 "scomconnector/api/v1"
 	"scomconnector/poller/alert"
 	"scomconnector/publisher/normalise"
 )
@@ -16,6 +17,14 @@ func TestTheProposedFilterOnlyNarrowsTheSharedOne(t *testing.T) {
 		pages := func(name string, s alert.Severity) bool { return n.Wants(&alert.Alert{Name: name, Severity: s}) }
 		if !pages("a", alert.Error) || pages("a", alert.Warning) || pages("lab", alert.Error) {
 			t.Errorf("%s selects other alerts than the errors of the shared Filter", proposedFilter(shared))
+		}
+	}
+}
+
+func TestOnlyAMemberOfAnEarlierReleaseKeepsRemindersOut(t *testing.T) {
+	for version, want := range map[string]bool{"0.4.0": true, "0.0.0~git20270102204304.ede64c4e0176": true, "v0.6.0": false, "": false} {
+		if got := lacksReminders(v1.Member{Version: version}); got != want {
+			t.Errorf("%q: got %t, want %t", version, got, want)
 		}
 	}
 }

@@ -299,6 +299,7 @@ func (c *checker) cluster(s *Cluster) {
 		path := fmt.Sprintf("Destinations[%d]", i)
 		c.certificate(path+".CaFile", d.CaFile, "receiver's")
 		c.destinationSecrets(&d, path)
+		c.suggestReminders(s, &d, path)
 	}
 }
 

@@ -31,6 +31,8 @@ type destinationType struct {
 	kind func(e *DestinationEntry, stream string) (publisher.Kind, error)
 	// syncBack is nil if the type has no SyncBack.
 	syncBack *syncBackType
+	// remindMinutes is what destination add writes; 0: the type has no reminders.
+	remindMinutes int
 
 	sending            Sending          // its defaults
 	lifeCycle          decide.LifeCycle // see Destination.LifeCycle

@@ -44,6 +44,9 @@ type Alert struct {
 
 	Logged *LogEntry // set for an event; valid as long as the alert
 
+	// Reminded is set in a row that is sent as a reminder: when it was read, by SCOM's clock.
+	Reminded time.Time `json:"-"`
+
 	// Host is the host that the alert is about, and HostRule how it was found. They are not SCOM's:
 	// the first who needs them works them out, and keeps them here for the others.
 	Host, HostRule string

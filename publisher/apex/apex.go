@@ -49,6 +49,7 @@ func judge(a publisher.Answer) publisher.Judgement {
 // Shape is an event of APEX AIOps.
 var Shape = &normalise.Shape{
 	Append: appendEvent, Omits: []int{normalise.SourceID, normalise.Agent}, KeyField: "deduplication_key", NameField: "check", HostField: "source",
+	DatesReminders: true, // the time becomes the alert's last event time, and an old one might have it closed as idle
 }
 
 // severities are Moogsoft's severities in the words of its cloud.

@@ -77,6 +77,9 @@ func (n *Normaliser) event(a *alert.Alert) Event {
 		host = HostOf(a)
 	}
 	e := Event{n: n, Alert: a, ID: a.ID, hostRule: rule, Severity: n.severity.of(a), AgentTime: unixSeconds(a.LastModified), tail: a.Description}
+	if n.cfg.Shape.DatesReminders && !a.Reminded.IsZero() {
+		e.AgentTime = max(e.AgentTime, unixSeconds(a.Reminded))
+	}
 	e.Text[Source] = host
 	e.Text[SourceID] = a.ObjectID
 	e.Text[Manager] = "SCOM"

@@ -19,6 +19,8 @@ type Shape struct {
 	HasNotes bool
 	// HasSummary: Append writes Summary and Link. Otherwise an alarm has both in its description.
 	HasSummary bool
+	// DatesReminders: a reminder has its own time, and not that of the alert's last change.
+	DatesReminders bool
 	// OwnField, which may be nil, reports whether an entry of Mapping names a field of this shape, and not one of Moogsoft's event.
 	// Its value is then in Event.Custom. The error says why there can be no such field.
 	OwnField func(name string) (bool, error)

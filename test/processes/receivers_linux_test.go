@@ -25,7 +25,8 @@ import (
 func TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover(t *testing.T) {
 	rig.Long(t)
 	pager, am := rig.NewPager(t), newAlertmanager(t)
-	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 3, More: rig.Haste + `"Failback": "manual", "Destinations": [` + pager.Entry + "," + am.entry + "],"})
+	entry := strings.Replace(pager.Entry, `, "RemindMinutes": 60`, "", 1) // the last release lacks the key
+	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 3, More: rig.Haste + `"Failback": "manual", "Destinations": [` + entry + "," + am.entry + "],"})
 	am.start(p)
 	older := rig.ReleasedProgram(t, rig.LastRelease)
 	newer, err := rig.Program()

@@ -24,6 +24,7 @@ var SeriesFromTheStart = map[string]Labels{
 	"poll_total":                      {"stream": streams, "outcome": {"ok", "timeout", "transport", "auth", "criteria", "cancelled"}},
 	"poll_duration_seconds":           {},
 	"alerts_total":                    {"stream": streams, "outcome": {"sent", "duplicate", "filtered", "parked", "broken", "older"}},
+	"reminders_total":                 {},
 	"delivery_lag_seconds":            {},
 	"lateness_seconds":                {},
 	"outbox_pending":                  {},

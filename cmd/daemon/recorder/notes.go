@@ -87,7 +87,7 @@ func (n *Notes) count(c *alert.Change) {
 	if c.Fate == alert.FateCompared {
 		n.compared.Store(true)
 	}
-	if c.Fate != alert.FateDelivered || c.Status == http.StatusNotFound {
+	if c.Fate != alert.FateDelivered || c.Status == http.StatusNotFound || c.Reminder {
 		return
 	}
 	delay := c.Delay

@@ -58,7 +58,7 @@ func readHead(b []byte) (head, error) {
 
 // span is the time that an entry belongs to: from the change to the decision.
 func (e *Entry) span() (from, to alert.Millis) {
-	if e.LastModified == 0 {
+	if e.LastModified == 0 || e.Reminder { // a reminder has not waited since its alert's last change
 		return e.At, e.At
 	}
 	return min(e.LastModified, e.At), max(e.LastModified, e.At)

@@ -60,10 +60,11 @@ var numbers = []number{
 	{func(e *Entry) int64 { return int64(e.Severity) }, func(e *Entry, v int64) { e.Severity = alert.Severity(v) }},
 	{func(e *Entry) int64 { return int64(e.Priority) }, func(e *Entry, v int64) { e.Priority = alert.Priority(v) }},
 	{func(e *Entry) int64 {
-		return flags(e.InMaintenance, e.Gone, e.First, e.Written, e.Unneeded, e.FieldsOnly, e.NoWorkflow)
+		return flags(e.InMaintenance, e.Gone, e.First, e.Written, e.Unneeded, e.FieldsOnly, e.NoWorkflow, e.Reminder)
 	}, func(e *Entry, v int64) {
 		e.InMaintenance, e.Gone, e.First = v&1 != 0, v&2 != 0, v&4 != 0
 		e.Written, e.Unneeded, e.FieldsOnly, e.NoWorkflow = v&8 != 0, v&16 != 0, v&32 != 0, v&64 != 0
+		e.Reminder = v&128 != 0
 	}},
 	{func(e *Entry) int64 { return e.Repeats }, func(e *Entry, v int64) { e.Repeats = v }},
 	{func(e *Entry) int64 { return int64(e.As) }, func(e *Entry, v int64) { e.As = int(v) }},

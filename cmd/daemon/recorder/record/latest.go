@@ -48,6 +48,9 @@ func (r *Record) Latest(ctx context.Context, since alert.Millis, each func(*Entr
 			if e.At < since || e.ID.IsZero() || e.Fate == alert.FateClosed || e.Fate == alert.FateCloseRefused || e.Fate == alert.FateOrdered {
 				continue
 			}
+			if e.Reminder { // it would hide the delivery of the same version
+				continue
+			}
 			sum := maphash.Comparable(seed, change{e.Version, e.Pipeline})
 			if _, again := seen[sum]; !again {
 				seen[sum] = struct{}{}

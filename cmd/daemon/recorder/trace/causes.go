@@ -33,7 +33,7 @@ func (s *story) cause(out *v1.TracedAlert) {
 	default:
 		s.decided(out)
 		if s.hasOpenAlert() { // the reader asks whether the alert has arrived; Fate and Why tell its last change
-			out.Word = "Delivered"
+			out.Word = s.deliveredWord()
 		}
 	}
 	if s.dest.removed && out.Fate == v1.TracedWaiting {

@@ -20,7 +20,8 @@ const unlooked = "It was sent although the look-up of its rule or article had no
 
 // delivered is for a destination whose last entry is a receipt.
 func (s *story) delivered(out *v1.TracedAlert) {
-	out.Fate, out.Word = v1.TracedDelivered, "Delivered"
+	out.Fate = v1.TracedDelivered
+	out.Word = s.deliveredWord()
 	switch e := s.first; {
 	case e.Delay > late && !e.Gone: // the close of a vanished alert has the time of the change before it
 		out.Fate, out.Word = v1.TracedLate, "Delivered late"
@@ -32,6 +33,24 @@ func (s *story) delivered(out *v1.TracedAlert) {
 		out.Do = "if it is missing at the destination, search there for the " + s.key()
 	}
 	out.Why = sentences(out.Why, s.again(), s.closed())
+}
+
+// deliveredWord is for a destination that has the alert.
+func (s *story) deliveredWord() string {
+	if s.receipt.Reminder {
+		return v1.WordReminded
+	}
+	return v1.WordDelivered
+}
+
+// reminders tells the last one; empty: there was none.
+func (s *story) reminders() string {
+	for _, e := range slices.Backward(s.entries) {
+		if e.Reminder {
+			return "The last reminder was accepted at " + s.at(e.At) + "."
+		}
+	}
+	return ""
 }
 
 const resolveOnly = "Resolve only"
@@ -124,6 +143,7 @@ func (s *story) again() (text string) {
 		switch {
 		case !e.Receipt():
 			continue
+		case e.Reminder:
 		case seen[e.Version] && order != nil:
 			text = fmt.Sprintf("It was resent by %s at %s.", cmp.Or(v1.OneLine(order.By), "somebody"), s.at(order.LastModified))
 		case seen[e.Version]:

@@ -68,6 +68,8 @@ func (s *story) since() string {
 		return fmt.Sprintf("%s accepted its close at %s; no earlier delivery is recorded.", who, s.at(e.At))
 	case s.stream == streamAlerts && s.receipt.State >= alert.StateResolved && e.State == alert.StateResolved:
 		return fmt.Sprintf("%s accepted it as Resolved at %s; no earlier delivery is recorded.", who, s.at(e.At))
+	case e.Reminder:
+		return fmt.Sprintf("%s accepted a reminder at %s; no earlier delivery is recorded.", who, s.at(e.At))
 	case s.last.NotFound() || s.dest.removed,
 		e.LastModified < s.dest.Floor && !s.afterHold(): // its Delay counts from the destination's first start
 		return fmt.Sprintf("%s accepted it at %s.", who, s.at(e.At))

@@ -29,7 +29,8 @@ func Latest(q Question, k Known, recent record.Found) v1.Trace {
 			s.cause(&full)
 			line.Fate, line.Word = full.Fate, full.Word
 			if line.Fate == v1.TracedLate && s.latest.LastModified.Sub(s.raised) > late { // an alert is late only by its first delivery
-				line.Fate, line.Word = v1.TracedDelivered, "Delivered"
+				line.Fate = v1.TracedDelivered
+				line.Word = s.deliveredWord()
 			}
 			if s.dest.Pager && s.latest.State >= alert.StateResolved { // whether a trigger came before is in the earlier entries
 				line.Word = strings.Replace(line.Word, "Delivered", "Resolve sent", 1)

@@ -59,6 +59,9 @@ func (s *story) step(e *record.Entry) string {
 		if e.State == alert.StateClosed && s.stream != streamEvents {
 			what = "its close was accepted"
 		}
+		if e.Reminder {
+			what = "a reminder was accepted"
+		}
 		if !s.dest.LAM {
 			return what + " by " + destination(e.Pipeline)
 		}

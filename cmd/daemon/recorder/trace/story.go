@@ -46,7 +46,9 @@ type story struct {
 func (in *inquiry) lines(a record.Alert, shown Shown) []v1.TracedAlert {
 	var lines, others []v1.TracedAlert
 	for _, s := range in.stories(a, shown) {
-		if line := s.tell(); s.wanted(line.Fate) || line.Word == "Delivered" && in.asked.What == v1.TracedDelivered {
+		line := s.tell()
+		arrived := line.Word == v1.WordDelivered || line.Word == v1.WordReminded
+		if s.wanted(line.Fate) || arrived && in.asked.What == v1.TracedDelivered {
 			lines = append(lines, line)
 		} else {
 			others = append(others, line)
@@ -230,7 +232,7 @@ func (s *story) tell() v1.TracedAlert {
 		out.Do = "look on the History page for an outage while the alert was open."
 	}
 	doubt := s.delivery(&out)
-	out.Why = sentences(out.Why, doubt)
+	out.Why = sentences(out.Why, s.reminders(), doubt)
 	if s.first != nil && (s.first.NoWorkflow || s.receipt.NoWorkflow) {
 		out.Why = sentences(out.Why, unlooked)
 	}
