@@ -273,6 +273,7 @@ func (s *site) settle() {
 	s.checkOtherKeys()
 	s.checkStatusRecovers()
 	s.checkAllFollowed()
+	s.checkReminders()
 	for range 10 {
 		s.checkTrace(pick(s, s.nodes...), pick(s, s.alerts...))
 	}

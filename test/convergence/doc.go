@@ -21,6 +21,8 @@
 //     takeover.
 //   - SyncBack (people_test.go): people at PagerDuty and ServiceNow resolve, acknowledge, take that back and merge. Timers and tools end
 //     alerts, and other senders use the same ids. The vendor's API fails, its events and log entries are late, and its clock is wrong.
+//   - Reminders (remind_test.go): RemindMinutes, alerts of monitors, resolves that SCOM does not follow, and maintenance windows that drop
+//     triggers.
 //   - Nodes: stop, crash, are cut off, far apart or behind a one-way firewall, and come back with their own, old or empty data; a pair is
 //     left with its older copy, or has two leaders, of which one may not reach SCOM.
 //
@@ -40,6 +42,9 @@
 // After the last fault the site gets a reconcile every minute. Two reconciles later, the receivers are compared with SCOM; a groomed alert
 // gets the ten minutes for which SCOM must not show it. Then the status must become OK, with an operator who deals only with what is really
 // wrong (amber_test.go).
+//
+// With reminders, each monitor's alert that is due for them must be open at the receiver after two more intervals. A rule's alert may never
+// have been sent again without a repeat.
 //
 // A feature that affects delivery joins this test with a setting in drawSettings, a row in actions, or a dialect of receiver.
 //

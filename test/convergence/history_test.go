@@ -109,6 +109,7 @@ func (s *site) live() {
 		s.after(s.between(0, historyTime), func() { do(s) })
 	}
 	s.planPeople(peopleSize)
+	s.planForgetting()
 	s.pass(historyTime)
 }
 

@@ -27,6 +27,7 @@ type event struct {
 	needsOpen  bool // it opens nothing, as a pager's acknowledge
 	unanswered bool // the connection was dropped after it was stored
 	dropped    bool // it needed an open alert, and there was none
+	inWindow   bool // a maintenance window has kept it from opening its alert
 	searched   bool // it was in a refused request with others, so it arrived during the search for the refused ones
 }
 
@@ -82,6 +83,7 @@ type receiver struct {
 	excused      spans // when its own faults or settings may have delayed it
 	busy         spans // its requests
 	firewall     bool
+	inWindow     bool // of maintenance
 	checksCloses bool // the firewall also refuses closes
 	labelSets    labelSets
 	nextSlot     time.Time          // of the rate limit
@@ -190,7 +192,7 @@ func (r *receiver) answer(method string, body []byte) (status int, answer string
 			return http.StatusNotFound, `{"message":"no such ticket"}`
 		}
 	}
-	if r.account != nil {
+	if r.account != nil && !slices.ContainsFunc(events, r.windowDrops) {
 		if err := r.account.Take(body); err != nil {
 			return http.StatusBadRequest, fmt.Sprintf(`{"message":%q}`, err)
 		}
@@ -219,8 +221,16 @@ func (r *receiver) noteDenial(body []byte) {
 	}
 }
 
+// windowDrops leaves out resolves: an incident that stays open for lack of one is a stated limit. r.mu is held.
+func (r *receiver) windowDrops(e event) bool {
+	return r.inWindow && !e.closes && !e.needsOpen && !r.open[e.key]
+}
+
 func (r *receiver) store(e event) {
+	e.inWindow = r.windowDrops(e)
 	switch {
+	case e.inWindow:
+		r.note(e, "drops in its window")
 	case !r.open[e.key] && (e.needsOpen || e.closes && r.unknownClose == ignoreClose):
 		r.note(e, "accepts and ignores")
 	case !e.closes && !r.open[e.key]:
@@ -230,7 +240,8 @@ func (r *receiver) store(e event) {
 	}
 	e.at, e.dropped, e.unanswered = time.Now(), e.needsOpen && !r.open[e.key], r.fault == mute
 	e.searched, r.searched[e.key] = r.searched[e.key], false
-	r.stored[e.key], r.open[e.key] = append(r.stored[e.key], e), !e.closes && !e.dropped
+	r.stored[e.key] = append(r.stored[e.key], e)
+	r.open[e.key] = !e.closes && !e.dropped && !e.inWindow
 }
 
 func (r *receiver) note(e event, verb string) {

@@ -37,6 +37,7 @@ type site struct {
 	packs        packs
 
 	filteredOut bool // there are many old alerts that most filters exclude
+	monitors    bool // they raise a third of the alerts
 
 	alerts   []*alert
 	requests []request

@@ -232,6 +232,10 @@ func (d deed) lastEvent() time.Time { return d.lastSent().Add(d.to.account.usual
 func (d deed) stands() bool {
 	now := d.to.screen(d.alert)
 	_, events := d.to.state(d.to.key(d.alert))
+	timedOutLater := func(o deed) bool { return o.to.receiver == d.to.receiver && o.byTimer && o.at.After(d.at) }
+	if d.verb == toClose && slices.ContainsFunc(d.alert.deeds, timedOutLater) {
+		return false // it was open again, so this is the timer's end
+	}
 	if d.verb == toClose {
 		return !now.open && d.undone.IsZero() && !events[len(events)-1].closes && (d.byJob || !d.lastEvent().After(d.at))
 	}
