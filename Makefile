@@ -50,7 +50,7 @@ bench:
 
 # The figures of docs/performance.md, with a target for each section. `make BenchmarkSteady` runs a single benchmark.
 figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-syncback figures-sdk figures-noise
-figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm
+figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm BenchmarkReminders
 figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput
 figures-memory: BenchmarkIdle BenchmarkSteady BenchmarkAnswerOf15000 BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges
 figures-scom: BenchmarkLoadOnSCOM BenchmarkRuleLookUps
