@@ -84,6 +84,7 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 		"Acknowledged with open-close": {edits{acknowledged, func(r *row) { r.Changes = ChangesOpenClose }}, true},
 		"Acknowledged elsewhere":       {edits{acknowledged, noPager}, true},
 		"just Acknowledged":            {edits{syncBack, func(r *row) { r.alert.ResolutionState = alert.StateAcknowledged }}, false},
+		"a state that names a team":    {edits{inState(10)}, true},
 		"Scheduled":                    {edits{inState(scheduled)}, false},
 		"Resolved, and still open":     {edits{inState(alert.StateResolved), noPager}, false},
 		"in maintenance":               {edits{func(r *row) { r.alert.InMaintenance = true }}, false},
