@@ -69,3 +69,20 @@ func TestTooManyRemindersStretchTheIntervalAndLeaveNobodyOut(t *testing.T) {
 		}
 	})
 }
+
+func TestRemindersOfRulesThatFillTheQueueLeaveNoMonitorOut(t *testing.T) {
+	r := reminding(t, "pagerduty", 1)
+	r["MaxRequestsPerMinute"] = 24
+	withRecipe(t, r, site{}, func(v *vendorSite) {
+		rules := v.group.RaiseAll(slices.Repeat([]scomtest.Alert{diskFull}, 40))
+		v.pass(2 * time.Minute)
+		monitor := v.incident(unhealthyMonitor())
+		for _, id := range slices.Repeat(rules, 4) {
+			v.group.Repeat(id)
+			v.pass(1600 * time.Millisecond)
+		}
+		if got := v.triggers()[strings.ToLower(monitor)]; len(got) < 3 {
+			v.t.Errorf("the monitor's alert got triggers at %v, want reminders", got)
+		}
+	})
+}
