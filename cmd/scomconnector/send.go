@@ -101,7 +101,7 @@ func printMoves(w io.Writer, moves []v1.Move) {
 			open = openAlerts(*m.Open)
 		}
 		fmt.Fprintf(w, "Warning: destination %s gets a new address or key. The old receiver keeps %s, which the connector will not close there.\n"+
-			"Nothing is sent again automatically. Once the change is in use, this sends each of them to the new receiver:\n"+
+			"They do not move with the destination. Once the change is in use, this sends each of them to the new receiver:\n"+
 			"  scomconnector send --open --destination %[1]s\n", name, open)
 	}
 }

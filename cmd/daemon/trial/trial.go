@@ -101,6 +101,9 @@ func (t *Trial) Encoders() []*normalise.Normaliser {
 // Filter is the tried one.
 func (t *Trial) Filter() decide.Filter { return t.then }
 
+// FilterInUse is that of the settings in use, if the destination is in them.
+func (t *Trial) FilterInUse() (decide.Filter, bool) { return t.now, t.now != nil }
+
 // Follow has the trial apply a pipeline's rules, whose Filter must be the tried one.
 func (t *Trial) Follow(p decide.Policy) { t.policy, t.result.HoldSeconds = p, p.Hold.Seconds() }
 
