@@ -25,7 +25,7 @@ import (
 func TestThreeReceiversAgreeWithSCOMThroughAnUpgradeAndAFailover(t *testing.T) {
 	rig.Long(t)
 	pager, am := rig.NewPager(t), newAlertmanager(t)
-	entry := strings.Replace(pager.Entry, `, "RemindMinutes": 60`, "", 1) // the last release lacks the key
+	entry := pager.EntryWithoutReminders()
 	p := rig.NewPlant(t, rig.PlantOptions{Nodes: 3, More: rig.Haste + `"Failback": "manual", "Destinations": [` + entry + "," + am.entry + "],"})
 	am.start(p)
 	older := rig.ReleasedProgram(t, rig.LastRelease)
@@ -94,7 +94,7 @@ func TestCompactOpensTheWayBackToTheThirdRelease(t *testing.T) {
 			if shape == "etcd" {
 				o = rig.EtcdPair(etcdrig.Installed.Start(t, 1), 5)
 			}
-			o.More += `"Destinations": [` + pager.Entry + "],"
+			o.More += `"Destinations": [` + pager.EntryWithoutReminders() + "],"
 			p := rig.NewPlant(t, o)
 			s := &pagedSite{Plant: p, pager: pager}
 			s.begin()

@@ -27,6 +27,11 @@ func NewPager(t testing.TB) *Pager {
 	return &Pager{pager, strings.Replace(entry, "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)}
 }
 
+// EntryWithoutReminders is for releases up to 0.5.0, which refuse that key.
+func (p *Pager) EntryWithoutReminders() string {
+	return strings.Replace(p.Entry, `, "RemindMinutes": 60`, "", 1)
+}
+
 // Triggers are the times at which triggers have arrived, by the alert's id in lower case. The connector's own alarms are left out.
 func (p *Pager) Triggers() map[string][]time.Time {
 	all := map[string][]time.Time{}

@@ -3,6 +3,7 @@ package simulated
 import (
 	"context"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -397,7 +398,15 @@ func TestIncidentsFromBeforeSyncBackAreNeverAmber(t *testing.T) {
 }
 
 func TestAResolveOlderThanADayClosesOnlyAnUnchangedAlert(t *testing.T) {
+	t.Run("with reminders", func(t *testing.T) { resolveADayAgo(t, true) })
+	t.Run("without reminders", func(t *testing.T) { resolveADayAgo(t, false) })
+}
+
+func resolveADayAgo(t *testing.T, reminders bool) {
 	withSyncBack(t, "", site{}, func(v *vendorSite) {
+		if !reminders {
+			v.change("primary", regexp.MustCompile(`"RemindMinutes":\d+`).FindString(v.more), `"RemindMinutes":0`)
+		}
 		unchanged, repeated := v.incident(diskFull), v.incident(diskFull)
 		v.pass(time.Minute)
 		v.stop("primary")
@@ -415,7 +424,10 @@ func TestAResolveOlderThanADayClosesOnlyAnUnchangedAlert(t *testing.T) {
 		v.scomShows(unchanged, scomtest.Closed)
 		v.staysOK(2 * time.Minute)
 		v.scomShows(repeated, 0)
-		v.warnsOf(repeated, true)
+		v.warnsOf(repeated, !reminders)
+		if seen := v.seen(); reminders != (strings.Contains(seen, "triggered") || strings.Contains(seen, "open")) {
+			v.t.Errorf("got %q, want the repeated alert open there only with reminders", seen)
+		}
 	})
 }
 
