@@ -13,7 +13,7 @@ const TypeAlertmanager = "alertmanager"
 
 func alertmanagerType() destinationType {
 	return destinationType{
-		name: TypeAlertmanager, product: "Alertmanager", shape: alertmanager.Shape, lifeCycle: alertmanager.LifeCycle,
+		name: TypeAlertmanager, product: "Alertmanager", paging: PagesAsCluster, shape: alertmanager.Shape, lifeCycle: alertmanager.LifeCycle,
 		keys: func(e *DestinationEntry) []key {
 			return e.addressKeys(e.usernameKey(), e.passwordKey(), e.clientCertKey(), e.headersKey())
 		},

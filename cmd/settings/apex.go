@@ -12,7 +12,7 @@ const TypeApex = "apex-aiops"
 
 func apexType() destinationType {
 	return destinationType{
-		name: TypeApex, product: "APEX AIOps", shape: apex.Shape, moogsoft: true, remindMinutes: 1440,
+		name: TypeApex, product: "APEX AIOps", paging: PagesByRules, shape: apex.Shape, moogsoft: true, remindMinutes: 1440,
 		labels: map[string]string{"Url": "endpoint URL", "ApiKey": "API key"},
 		keys:   func(e *DestinationEntry) []key { return e.addressKeys(e.apiKeyKey(), e.remindKey()) },
 		check: func(e *DestinationEntry, r *reader, path string) {

@@ -14,7 +14,7 @@ const TypeAzure = "azure-logs"
 
 func azureType() destinationType {
 	return destinationType{
-		name: TypeAzure, product: "Azure Monitor Logs", shape: azure.Shape, ownCertificate: true, usualSecret: "ClientSecret",
+		name: TypeAzure, product: "Azure Monitor Logs", paging: NeverPages, shape: azure.Shape, ownCertificate: true, usualSecret: "ClientSecret",
 		keys: (*DestinationEntry).azureKeys, check: (*DestinationEntry).checkAzure, kind: (*DestinationEntry).azure,
 		labels: map[string]string{
 			"Url": "ingestion endpoint", "RuleId": "immutable ID of the data collection rule", "Stream": "stream name",

@@ -32,7 +32,8 @@ func teamsType() destinationType { return chatType(TypeTeams, "Teams", "workflow
 
 func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute int) destinationType {
 	return destinationType{
-		name: name, product: product, shape: chat.Shape, usualSecret: "UrlSecret", labels: map[string]string{"UrlSecret": addressLabel},
+		name: name, product: product, paging: NeverPages, shape: chat.Shape, usualSecret: "UrlSecret",
+		labels:       map[string]string{"UrlSecret": addressLabel},
 		sending:      Sending{Changes: "open-close", FirstStart: "now", MaxRequestsPerMinute: perMinute},
 		lifeCycle:    chat.LifeCycle,
 		keys:         func(e *DestinationEntry) []key { return e.addressKeys(e.urlSecretKey()) },

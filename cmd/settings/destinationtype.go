@@ -17,6 +17,7 @@ type destinationType struct {
 	name    string
 	product string // its name for people
 	url     string // the default of Url; empty: it has none
+	paging  Paging // required
 	// usualSecret is the key that destination add asks for if the type has several ways to log on.
 	usualSecret string
 	// labels are the vendor's words for the keys that destination add asks for.
@@ -45,7 +46,7 @@ type destinationType struct {
 // destinationTypes are in the order in which messages list them.
 func destinationTypes() []destinationType {
 	return []destinationType{
-		{name: TypeLAM, product: "Moogsoft", shape: normalise.Moogsoft, keys: func(*DestinationEntry) []key { return nil }, moogsoft: true},
+		{name: TypeLAM, product: "Moogsoft", paging: PagesByRules, shape: normalise.Moogsoft, keys: func(*DestinationEntry) []key { return nil }, moogsoft: true},
 		webhookType(),
 		apexType(),
 		azureType(),

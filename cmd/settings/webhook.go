@@ -16,7 +16,7 @@ const TypeWebhook = "webhook"
 
 func webhookType() destinationType {
 	return destinationType{
-		name: TypeWebhook, product: "Webhook", shape: normalise.Moogsoft, mappingListsFields: true, lifeCycle: decide.LifeCycle{ReadsEnds: true},
+		name: TypeWebhook, product: "Webhook", paging: MayPage, shape: normalise.Moogsoft, mappingListsFields: true, lifeCycle: decide.LifeCycle{ReadsEnds: true},
 		keys: (*DestinationEntry).webhookKeys, check: (*DestinationEntry).checkWebhook, kind: (*DestinationEntry).webhook,
 	}
 }

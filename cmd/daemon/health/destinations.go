@@ -86,14 +86,14 @@ func gradeOutages(cfg *settings.Cluster, found []finding) {
 
 // wakesNobody reports whether pages are missed while this destination is down, although others are working.
 func wakesNobody(down settings.Destination, all, working []settings.Destination) bool {
-	pagers := []string{settings.TypeLAM, settings.TypeApex, settings.TypePagerDuty, settings.TypeAlertmanager}
-	switch down.Type {
-	case settings.TypeAlertmanager: // each instance of a cluster is a destination, and one is enough
+	switch down.Paging() {
+	case settings.PagesAsCluster:
 		return !slices.ContainsFunc(working, func(d settings.Destination) bool { return d.Type == down.Type })
-	case settings.TypeServiceNow: // beside a pager, it only keeps the tickets
-		return !slices.ContainsFunc(all, func(d settings.Destination) bool { return slices.Contains(pagers, d.Type) })
+	case settings.PagesWithoutPager:
+		return !slices.ContainsFunc(all, settings.Destination.Pages)
+	default:
+		return down.Pages()
 	}
-	return slices.Contains(pagers, down.Type)
 }
 
 // stopsOnly reports whether the finding stops the destination's pipeline, and no other destination.
