@@ -145,7 +145,7 @@ func (a *noLeader) raise(ctx context.Context, v cluster.View) {
 	var due []settings.Destination
 	fresh := map[string]bool{}
 	for _, d := range cfg.AllDestinations() {
-		if !d.TakesOwn() {
+		if !d.GetsAlarms() {
 			continue
 		}
 		last, known := a.told.At[d.Name]

@@ -15,6 +15,7 @@ import (
 	"scomconnector/cmd/daemon/health"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/alarms"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/kit/wording"
@@ -236,7 +237,7 @@ func (s *stopAlarms) clear(ctx context.Context) {
 	}
 }
 
-// post sends the alarm to all destinations that take own events, except those that are done, and returns those that took it.
+// post sends the alarm or its clear to all destinations that get it, except those that are done, and returns those that took it.
 func (s *stopAlarms) post(ctx context.Context, limit time.Duration, a stopAlarm, severity int, text string, done []string) (took []string, err error) {
 	n := s.node
 	cfg, err := n.settings.Now()
@@ -248,6 +249,9 @@ func (s *stopAlarms) post(ctx context.Context, limit time.Duration, a stopAlarm,
 		group: n.live.ManagementGroup(), cluster: cmp.Or(a.Cluster, s.clusterName(cfg)), node: a.Node,
 	}
 	to := slices.DeleteFunc(slices.Clone(cfg.AllDestinations()), func(d settings.Destination) bool { return !d.TakesOwn() || slices.Contains(done, d.Name) })
+	if severity != alarms.SeverityClear {
+		to = slices.DeleteFunc(to, func(d settings.Destination) bool { return !d.GetsAlarms() })
+	}
 	event := alert.Own{Kind: a.kind(), Severity: severity, Headline: alert.CauseNodeStopped.Headline("", a.Node), Description: text}
 	for _, m := range n.opts.Node.Members {
 		if m.NodeID != a.Node { // a node that has stopped serves no page

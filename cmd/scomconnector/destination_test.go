@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
 	"scomconnector/publisher/normalise"
 )
@@ -21,10 +22,12 @@ func TestTheProposedFilterOnlyNarrowsTheSharedOne(t *testing.T) {
 	}
 }
 
-func TestOnlyAMemberOfAnEarlierReleaseKeepsRemindersOut(t *testing.T) {
+func TestOnlyAMemberOfAnEarlierReleaseLacksTheNewKeys(t *testing.T) {
 	for version, want := range map[string]bool{"0.4.0": true, "0.0.0~git20270102204304.ede64c4e0176": true, "v0.6.0": false, "": false} {
-		if got := lacksReminders(v1.Member{Version: version}); got != want {
-			t.Errorf("%q: got %t, want %t", version, got, want)
+		for _, key := range []string{settings.RemindKey, settings.AlarmsKey} {
+			if got := lacksKey(key)(v1.Member{Version: version}); got != want {
+				t.Errorf("%s in %q: got %t, want %t", key, version, got, want)
+			}
 		}
 	}
 }

@@ -275,6 +275,7 @@ func (c *checker) cluster(s *Cluster) {
 	if !s.HasDestination() && len(s.ScomServers) > 0 { // a file that is not JSON has neither
 		c.warn("Destinations", NoDestination)
 	}
+	c.warnOfNoAlarms(s)
 	for _, ref := range s.Refs() {
 		c.secret(s, ref)
 	}

@@ -84,7 +84,7 @@ func TestEveryKeyOfTheClusterFileHasItsRange(t *testing.T) {
 		"Destinations[].SendOwnChanges: true, false", "Destinations[].Changes: all, state, open-close", "Destinations[].FirstStart: open, now",
 		"Destinations[].SendRepeatCounts: true, false", "Destinations[].MaxRequestsPerMinute: 0 to 60000", "Destinations[].HoldSeconds: 0 to 900 seconds",
 		"Destinations[].Url: " + aLink, `Destinations[].Headers: an object such as {"X-Key": "file:hook-key"}, each value ` + aSecret,
-		"Destinations[].RemindMinutes: 0 to 1440 minutes, that is 24h",
+		"Destinations[].Alarms: true, false", "Destinations[].RemindMinutes: 0 to 1440 minutes, that is 24h",
 		"Destinations[].UrlSecret: " + aSecret, "Destinations[].RoutingKey: " + aSecret,
 		"Destinations[].SyncBack: a list of close, acknowledge, ticket", "Destinations[].ApiUrl: " + aLink,
 		`Destinations[].BodySecrets: an object such as {"X-Key": "file:hook-key"}, each value ` + aSecret,

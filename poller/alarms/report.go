@@ -52,5 +52,5 @@ func (t *Tracker) outageReport(in Input) Alarm {
 	if due {
 		t.report = fmt.Sprintf("%s accepted no events from %s to %s; %d alert changes arrived late.", name, human.UTC(o.from), human.UTC(o.to), o.late)
 	}
-	return Alarm{Kind: KindOutageReport, Raised: due, Text: t.report, Cleared: cmp.Or(t.report, name+" accepts events again.")}
+	return Alarm{Kind: KindOutageReport, Raised: due, OfDestination: true, Text: t.report, Cleared: cmp.Or(t.report, name+" accepts events again.")}
 }

@@ -420,6 +420,11 @@ func (s *site) checkOtherKeys() {
 				s.fail(key, "%s got a test event that people may see", d.host)
 			}
 		}
+		for _, kind := range []string{"destination-outage", "scom-logon", "noleader", "stopped-"} { // scom-outage may be about its own groups
+			if d.noAlarms && d.gotAlarm(kind) {
+				s.fail(kind, "%s got the alarm %s, although its Alarms is false", d.host, kind)
+			}
+		}
 	}
 }
 

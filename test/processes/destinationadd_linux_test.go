@@ -80,7 +80,14 @@ func TestDestinationAddGuidesAPersonAtATerminal(t *testing.T) {
 	const askKey, askWorkflow, apply = "Enter the Integration Key", "Enter the workflow URL", "Apply this"
 	add("pagerduty --address "+pager, `not 32 letters.*\+ .*!inMaintenance.*is in use`,
 		"Shall SCOM follow", "", askKey, "short", askKey, key, "Page only", "what?", "Page only", "", apply, "y")
-	add("pagerduty --name all --filter= --address "+pager, `Filter"?: ?"".*is in use`, "Shall SCOM follow", "n", askKey, key, apply, "y")
+	add("pagerduty --name all --filter= --address "+pager, `Filter"?: ?"".*is in use`,
+		"Shall SCOM follow", "n", askKey, key, "Turn those alarms off for all?", "", apply, "y")
+	add("pagerduty --name team --filter= --address "+pager, `Destination pagerduty already gets.*Alarms"?: ?false.*is in use`,
+		"Shall SCOM follow", "n", askKey, key, "Turn those alarms off for team?", "y", apply, "y")
+	add("pagerduty --name unasked --yes --address "+pager, `is in use`, askKey, key, "Type it again", key)
+	if _, shown := runCommand(p.Procs[0], "config", "show"); strings.Count(shown, `"Alarms"`) != 1 {
+		t.Errorf("want Alarms only in the entry of team:\n%s", shown)
+	}
 	add("servicenow --set SyncBack=close", `Try again.*Url is missing`, "Enter the instance URL", "127.0.0.1", "Enter the instance URL", "")
 	add("servicenow --address 127.0.0.1", `^error: nothing was changed`)
 	add("teams", `test message was accepted`, askWorkflow, "workflows/1", askWorkflow, "ftp://127.0.0.1/1", askWorkflow, workflow, apply, "y", "Post a test", "")

@@ -425,13 +425,19 @@ func (w *world) duplicates() int {
 func (w *world) own(kind string) []int {
 	var all []int
 	for _, l := range w.lams {
-		for _, e := range l.Received() {
-			if strings.HasSuffix(e.ExternalID, "::"+kind) && strings.HasPrefix(e.ExternalID, "scomconnector::") {
-				all = append(all, e.Severity)
-			}
-		}
+		all = append(all, ownAt(l, kind)...)
 	}
 	return all
+}
+
+// ownAt is own for one receiver.
+func ownAt(l *publishertest.LAM, kind string) (severities []int) {
+	for _, e := range l.Received() {
+		if strings.HasSuffix(e.ExternalID, "::"+kind) && strings.HasPrefix(e.ExternalID, "scomconnector::") {
+			severities = append(severities, e.Severity)
+		}
+	}
+	return severities
 }
 
 // leader is the node that leads now, by its own word; empty if none does.

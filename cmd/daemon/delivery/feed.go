@@ -187,6 +187,7 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 	c.LowerBackoff, c.UpperBackoff = cfg.LowerTimeoutBound, cfg.UpperTimeoutBound
 	c.AmountOfTimeouts, c.OutageAlertAfter = cfg.AmountOfTimeouts, cfg.OutageAlertAfter
 	c.AlertsOnly, c.LifeCycle = !d.TakesOwn(), d.LifeCycle()
+	c.NoSharedAlarms = !d.GetsAlarms()
 	if c.Called = "Moogsoft"; d.Type != settings.TypeLAM {
 		c.Receiver, c.Called = d.Name, "destination "+d.Name
 	}

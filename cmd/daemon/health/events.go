@@ -112,6 +112,8 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 		return nil
 	}
 	a.Raised, a.Headline, a.LastTry = true, alert.CauseEventsUnread.Headline(p.SCOMCause, p.SCOMConsole), p.SCOMLastTry
+	// Only a destination with events gets this alarm, so there may be no other one to tell.
+	a.OfDestination = p.SCOMCause.OfGroups() || !slices.ContainsFunc(cfg.OfEvents(), settings.Destination.GetsAlarms)
 	a.Text = row.Alarm.Fill(wording.Facts{
 		Time: since.UTC().Format(alarmTime), Detail: human.Sentence(cmp.Or(p.SCOMBrief, p.SCOMError)), Advice: AboutConsole(p.SCOMCause),
 	})

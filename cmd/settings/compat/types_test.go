@@ -38,3 +38,11 @@ func TestNoDestinationOrAnEmptyListOfLAMsPreventsGoingBack(t *testing.T) {
 		}
 	}
 }
+
+func TestTheKeyAlarmsPreventsGoingBack(t *testing.T) {
+	release, _ := Find("0.5.0")
+	got := release.RefusedSettings([]byte(`{"Destinations": [{"Name": "hook", "Type": "webhook", "Url": "https://events.contoso.com", "Alarms": false}]}`))
+	if want := "Destinations[0].Alarms is unknown, so remove it"; len(got) != 1 || got[0] != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

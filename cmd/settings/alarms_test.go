@@ -1,0 +1,49 @@
+package settings
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestOnlyCheckWarnsIfNoDestinationGetsAlarms(t *testing.T) {
+	const hook = `{"Name": "hook", "Type": "webhook", "Url": "https://events.contoso.com/scom"`
+	for entries, want := range map[string]int{
+		`{"Name": "default"}`:                                                  0,
+		`{"Name": "default", "Alarms": false}`:                                 1,
+		`{"Name": "default", "Alarms": false}, ` + hook + `}`:                  0,
+		`{"Name": "default", "Alarms": false}, ` + hook + `, "Alarms": false}`: 1,
+	} {
+		b := newBench(t)
+		b.clusterKeys(`"ScomServers"`, `"Destinations": [`+entries+`], "ScomServers"`)
+		r, out := b.check()
+		if !r.OK() || strings.Count(out, "no destination gets the connector's own alarms") != want {
+			t.Errorf("with %s, want %d warnings and no error:\n%s", entries, want, out)
+		}
+		if len(r.Cluster.Warnings) > 0 {
+			t.Errorf("with %s, the status would show %v", entries, r.Cluster.Warnings)
+		}
+	}
+}
+
+func TestOnlyASecondPagerIsAskedAboutAlarms(t *testing.T) {
+	const pager = `{"Name": "ops", "Type": "pagerduty", "RoutingKey": "file:key"`
+	for _, c := range []struct{ name, entries, typ, own, want string }{
+		{name: "the first pager", typ: TypePagerDuty},
+		{name: "the second pager", entries: pager + `}`, typ: TypePagerDuty, want: "ops"},
+		{name: "the first has no alarms", entries: pager + `, "Alarms": false}`, typ: TypePagerDuty},
+		{name: "the key is given", entries: pager + `}`, typ: TypePagerDuty, own: "true"},
+		{name: "a chat", entries: pager + `}`, typ: TypeSlack},
+	} {
+		text := strings.Replace(goodCluster, `"ScomServers"`, `"Destinations": [`+c.entries+`], "ScomServers"`, 1)
+		entry, err := AddDestination([]byte(text), c.typ, "new")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c.own != "" {
+			entry.Set(AlarmsKey, c.own)
+		}
+		if got := entry.PagerWithAlarms(); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}
