@@ -168,7 +168,9 @@ func TestSinceWhenItHasBeenSo(t *testing.T) {
 			return time.Since(n.status().Verdict.Since).Round(time.Second)
 		}
 		look(10 * time.Second)
-		f.change("witness", func(m *cluster.MemberView) { m.Slow = cluster.Slowness{Text: "is too slow", Do: "x"} })
+		f.mu.Lock()
+		f.view.Alarm = "a disk is nearly full"
+		f.mu.Unlock()
 		look(time.Minute)
 		recovered := troubled(t, n, "SCOM does not answer")
 		if got := look(time.Minute); got != time.Minute-time.Second {
@@ -176,7 +178,7 @@ func TestSinceWhenItHasBeenSo(t *testing.T) {
 		}
 		recovered()
 		if got := look(time.Second); got < 2*time.Minute {
-			t.Errorf("a machine that was slow before and after has been so for %v, want two minutes", got)
+			t.Errorf("an alarm that was there before and after has lasted %v, want two minutes", got)
 		}
 		time.Sleep(time.Hour) // suspended
 		if got := look(time.Minute); got > time.Minute {

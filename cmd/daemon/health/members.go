@@ -13,7 +13,7 @@ import (
 )
 
 func clusterFindings(s *v1.Status, in judged) []finding {
-	out := slowFindings(s, in.View)
+	var out []finding
 	for _, m := range s.Members {
 		if m.Node == s.Node || !in.View.Leading {
 			continue
@@ -98,22 +98,23 @@ func memberFinding(m v1.Member, pair, etcd bool) []finding {
 	return []finding{f.worded(wording.Facts{Node: titled(m), Alone: pair && !etcd || m.Part == v1.PartWithout || m.Part == v1.PartAway})}
 }
 
-// slowFindings show the slow machines of other nodes on the leader's page; they are in those nodes' own logs. They come before
-// the lost members, since they explain the loss.
-func slowFindings(s *v1.Status, v cluster.View) []finding {
-	var out []finding
-	for _, m := range v.Members {
-		if m.NodeID != s.Node && v.Leading && m.Slow.Text != "" {
-			out = append(out, slowMachine(m.NodeID, m.Slow))
+// slowWarnings are about this node's machine and, on the leader, those of the others. Delivery is normal between the stalls, and what a
+// stall breaks has a finding of its own.
+func (in *Snapshot) slowWarnings() []string {
+	var out []string
+	warn := func(node string, slow cluster.Slowness) {
+		if slow.Text != "" {
+			text := explain(alert.CauseSlowMachine, wording.Facts{Subject: node, Detail: slow.Text})
+			out = append(out, v1.Verdict{Text: text, Do: slow.Do}.Sentence())
+		}
+	}
+	warn("", in.Cluster.Slow)
+	for _, m := range in.View.Members {
+		if in.View.Leading && m.NodeID != in.View.NodeID {
+			warn(m.NodeID, m.Slow)
 		}
 	}
 	return out
-}
-
-// slowMachine is about the machine of another node, or this one's if node is empty. The cluster logs it.
-func slowMachine(node string, slow cluster.Slowness) finding {
-	f := finding{Key: Key{AreaOther, alert.CauseSlowMachine, node}, level: v1.Degraded, heard: true, but: node != ""}
-	return f.worded(wording.Facts{Detail: slow.Text, Advice: slow.Do})
 }
 
 // linkFindings are for the log of a follower. The leader says what it means that two followers do not reach each other; why they do

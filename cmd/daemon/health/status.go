@@ -351,7 +351,7 @@ const conflictShown = 7 * 24 * time.Hour
 
 // clusterWarnings are what may happen between the nodes one day, what they have lost, and what a leader that is not the Primary waits for.
 func (in *Snapshot) clusterWarnings() []string {
-	out := in.certificateWarnings(time.Now())
+	out := append(in.certificateWarnings(time.Now()), in.slowWarnings()...)
 	for _, e := range in.Cluster.Endpoints {
 		if e.Warning != "" {
 			out = append(out, "etcd "+e.URL+": "+e.Warning)

@@ -28,10 +28,7 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 	down.UnansweredSince, down.ConsolesDownSince, down.SCOMError = time.Now(), time.Now(), "no answer in 60 s"
 	first := pipe
 	first.UnansweredSince = time.Now()
-	besideSlow, behindSlow := leading, following
-	besideSlow.Members = []cluster.MemberView{{Member: cluster.Member{NodeID: "b"}, Slow: cluster.Slowness{Text: "is too slow for Timing lan", Do: "more CPU"}}}
-	behindSlow.Members = []cluster.MemberView{{Member: cluster.Member{NodeID: "c"}, Slow: besideSlow.Members[0].Slow}}
-	slow, noSpace := cluster.Health{Slow: besideSlow.Members[0].Slow}, cluster.Health{StoreFault: "no space"}
+	noSpace := cluster.Health{StoreFault: "no space"}
 	on := func(v cluster.View, h cluster.Health) judged { return judged{Snapshot: Snapshot{View: v, Cluster: h}} }
 	running := func(p poller.Status) judged {
 		return judged{Snapshot: Snapshot{View: leading}, pipes: []poller.Status{p}}
@@ -41,17 +38,14 @@ func TestVerdictSaysOnlyWhatIsSo(t *testing.T) {
 		level v1.Level
 		cause alert.Cause
 	}{
-		"a leader that SCOM has not answered yet":   {running(pipe), v1.OK, alert.CauseStarting},
-		"a leader in the middle of its first read":  {running(sending), v1.OK, alert.CauseCatchingUp},
-		"a leader that waits for the next poll":     {running(late), v1.Degraded, alert.CauseLastPollFailed},
-		"a leader whose first poll has failed":      {running(first), v1.Degraded, alert.CauseLastPollFailed},
-		"a leader whose first polls have failed":    {running(down), v1.Stopped, alert.CauseSCOMDown},
-		"a leader whose store has failed":           {on(leading, noSpace), v1.Stopped, alert.CauseStoreFailed},
-		"a leader on a machine that is too slow":    {on(leading, slow), v1.Degraded, alert.CauseSlowMachine},
-		"a leader next to a machine that is slow":   {on(besideSlow, cluster.Health{}), v1.Degraded, alert.CauseSlowMachine},
-		"a follower next to a machine that is slow": {on(behindSlow, cluster.Health{}), v1.OK, alert.CauseStandby},
-		"a follower whose store has failed":         {on(following, noSpace), v1.Degraded, alert.CauseStandbyStoreFailed},
-		"a follower":                                {on(following, cluster.Health{}), v1.OK, alert.CauseStandby},
+		"a leader that SCOM has not answered yet":  {running(pipe), v1.OK, alert.CauseStarting},
+		"a leader in the middle of its first read": {running(sending), v1.OK, alert.CauseCatchingUp},
+		"a leader that waits for the next poll":    {running(late), v1.Degraded, alert.CauseLastPollFailed},
+		"a leader whose first poll has failed":     {running(first), v1.Degraded, alert.CauseLastPollFailed},
+		"a leader whose first polls have failed":   {running(down), v1.Stopped, alert.CauseSCOMDown},
+		"a leader whose store has failed":          {on(leading, noSpace), v1.Stopped, alert.CauseStoreFailed},
+		"a follower whose store has failed":        {on(following, noSpace), v1.Degraded, alert.CauseStandbyStoreFailed},
+		"a follower":                               {on(following, cluster.Health{}), v1.OK, alert.CauseStandby},
 	} {
 		m := New(time.Now())
 		got := m.verdict(&v1.Status{Node: c.in.View.NodeID, Store: v1.Store{FreeBytes: -1}}, c.in)
@@ -171,6 +165,34 @@ func TestAParagraphBeginsWithACapitalUnlessItBeginsWithAName(t *testing.T) {
 	} {
 		if got := paragraph(text, s); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestASlowMachineIsOnlyAWarning(t *testing.T) {
+	slow := cluster.Slowness{Text: "is too slow for Timing lan", Do: "give it more CPU"}
+	other := []cluster.MemberView{{Member: cluster.Member{NodeID: "c"}, Slow: slow}}
+	about := func(node string) []string {
+		text := explain(alert.CauseSlowMachine, wording.Facts{Subject: node, Detail: slow.Text})
+		return []string{v1.Verdict{Text: text, Do: slow.Do}.Sentence()}
+	}
+	for name, c := range map[string]struct {
+		in   Snapshot
+		want []string
+	}{
+		"its own":             {in: Snapshot{View: cluster.View{NodeID: "a", Leading: true}, Cluster: cluster.Health{Slow: slow}}, want: about("")},
+		"beside the leader":   {in: Snapshot{View: cluster.View{NodeID: "a", Leading: true, Members: other}}, want: about("c")},
+		"beside another node": {in: Snapshot{View: cluster.View{NodeID: "b", Members: other}}},
+	} {
+		c.in.Node = &settings.Node{}
+		c.in.View.Leader = "a"
+		c.in.View.State = stateOf(t)
+		if got := c.in.clusterWarnings(); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got the warnings %q, want %q", name, got, c.want)
+		}
+		status := &v1.Status{Node: c.in.View.NodeID, Store: v1.Store{FreeBytes: -1}}
+		if got := New(time.Now()).verdict(status, judged{Snapshot: c.in}); got.Level != v1.OK {
+			t.Errorf("%s: got %+v, want OK", name, got)
 		}
 	}
 }
