@@ -130,7 +130,7 @@ func TestADestinationThatHangsDelaysNoAlarmElsewhere(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan struct{})
 		go func() { defer close(done); newNoLeader(nodeOf(f, wire.Dialer("secondary"))).run(ctx) }()
-		pass(noLeaderAfter + 5*time.Second)
+		pass(defaultPatience + 5*time.Second)
 		if got, _ := alarmsAt(works); len(got) != 1 {
 			t.Errorf("it was told %d times, want once", len(got))
 		}

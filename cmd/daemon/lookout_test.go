@@ -83,7 +83,7 @@ func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
 				leads(s, true)
 				s.fake.change("primary", func(m *cluster.MemberView) { m.Fault = "certificate has expired" })
 				s.fake.lead("", "")
-				for range 300 {
+				for range 700 { // longer than OutageAlertAfter
 					if got := s.status().Verdict; got.Level != v1.Degraded {
 						t.Fatalf("while the Primary leads: %s %q, want degraded", got.Level, got.Text)
 					}
@@ -94,13 +94,13 @@ func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
 				s.wantAlarms(t, "while the Primary leads")
 
 				leads(s, false)
-				pass(noLeaderAfter - time.Second)
+				pass(defaultPatience - time.Second)
 				if got := s.status().Verdict; got.Level != v1.Stopped {
 					t.Errorf("once nobody leads: %s %q, want stopped", got.Level, got.Text)
 				}
-				s.wantAlarms(t, "within a minute")
+				s.wantAlarms(t, "within OutageAlertAfter")
 				pass(5 * time.Second)
-				s.wantAlarms(t, "a minute after the Primary has stopped", 5)
+				s.wantAlarms(t, "OutageAlertAfter after the Primary has stopped", 5)
 
 				leads(s, true)
 				pass(lastingTerm + 3*time.Second)
@@ -110,16 +110,16 @@ func TestANodeThatSeesAnotherOneLeadReportsNoOutage(t *testing.T) {
 	}
 }
 
-func TestShortTermsDoNotRestartTheMinuteOfTheAlarm(t *testing.T) {
+func TestShortTermsDoNotRestartTheWaitForTheAlarm(t *testing.T) {
 	withStandby(t, 3, func(t *testing.T, s *standby) {
 		s.opts.Node.Timing = "lan"
-		for range 20 {
+		for range 60 {
 			s.fake.lead("", "")
 			pass(3 * time.Second)
 			s.fake.lead("primary", cluster.CauseLost)
 			pass(3 * time.Second)
 		}
-		s.wantAlarms(t, "after two minutes of short terms", 5)
+		s.wantAlarms(t, "after six minutes of short terms", 5)
 		for _, e := range s.lam.Received() {
 			var event struct{ Description string }
 			if err := json.Unmarshal(e.Body, &event); err != nil || !wordingtest.Advises(event.Description, alert.CauseFlapping) {
@@ -170,7 +170,7 @@ func TestALeaderWhoseEtcdRefusesWritesSendsTheAlarm(t *testing.T) {
 		s.fake.mu.Lock()
 		s.fake.view.Stall = cluster.Stall{Text: "etcd is full", Do: "free it"}
 		s.fake.mu.Unlock()
-		pass(noLeaderAfter + 5*time.Second)
-		s.wantAlarms(t, "after a minute", 5)
+		pass(defaultPatience + 5*time.Second)
+		s.wantAlarms(t, "after OutageAlertAfter", 5)
 	})
 }

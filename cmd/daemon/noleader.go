@@ -23,8 +23,9 @@ import (
 const (
 	// noLeaderKind is part of the signature of the self-alert.
 	noLeaderKind = "noleader"
-	// noLeaderAfter is how long no term must have lasted before a node tells Moogsoft, noLeaderAgain how often it repeats that.
-	noLeaderAfter = 60 * time.Second
+	// noLeaderLeast is the shortest wait for the alarm, whatever OutageAlertAfter says: an ordinary takeover may take that long.
+	noLeaderLeast = 60 * time.Second
+	// noLeaderAgain is how often a node repeats the alarm.
 	noLeaderAgain = 15 * time.Minute
 	// lastingTerm is how long a term that delivers nothing must go on to count: a shorter one may end before its first post does.
 	lastingTerm = 10 * time.Second
@@ -99,7 +100,7 @@ func (a *noLeader) run(ctx context.Context) {
 	}
 }
 
-// led notes a second with a leader. The alarm's minute and the alarm itself end only once its term has lasted or delivered, or a
+// led notes a second with a leader. The wait for the alarm and the alarm itself end only once its term has lasted or delivered, or a
 // leader that keeps changing would hide an outage of any length.
 func (a *noLeader) led(ctx context.Context, leader string, st *state.State) {
 	if !a.gap.IsZero() {
@@ -131,17 +132,18 @@ func (a *noLeader) unled(ctx context.Context, v cluster.View, asking bool) {
 		a.since = a.gap
 		clear(a.tried)
 	}
-	if time.Since(a.since) >= noLeaderAfter && !asking {
-		a.raise(ctx, v)
+	lasted := time.Since(a.since)
+	if lasted < noLeaderLeast || asking {
+		return
+	}
+	// Without settings the destinations are not known; page and log say what is wrong.
+	if cfg := a.usable(); cfg != nil && lasted >= cfg.OutageAlertAfter {
+		a.raise(ctx, cfg, v)
 	}
 }
 
 // raise tells every destination that was not told, or not for a while.
-func (a *noLeader) raise(ctx context.Context, v cluster.View) {
-	cfg := a.usable()
-	if cfg == nil {
-		return // the LAMs are not known; page and log say what is wrong
-	}
+func (a *noLeader) raise(ctx context.Context, cfg *settings.Cluster, v cluster.View) {
 	var due []settings.Destination
 	fresh := map[string]bool{}
 	for _, d := range cfg.AllDestinations() {

@@ -18,6 +18,9 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
+// defaultPatience is the default of OutageAlertAfter.
+const defaultPatience = 5 * time.Minute
+
 // pipes is a listener in memory: in a bubble real sockets do not settle.
 type pipes struct {
 	queue chan net.Conn
@@ -85,7 +88,7 @@ func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 		}
 		end := life()
 		lam.Set(publishertest.Faults{Status: 503})
-		pass(2 * time.Minute)
+		pass(defaultPatience + time.Minute)
 		want("while the LAM is away")
 		lam.Set(publishertest.Faults{})
 		pass(40 * time.Second)
@@ -95,8 +98,8 @@ func TestTheNoLeaderAlarmOutlivesTheProcess(t *testing.T) {
 		end = life()
 		pass(30 * time.Second)
 		want("after a restart", 5)
-		pass(40 * time.Second)
-		want("a minute after a restart, within a quarter of an hour", 5)
+		pass(defaultPatience)
+		want("OutageAlertAfter after a restart, within a quarter of an hour", 5)
 		end()
 		f.lead("primary", cluster.CauseElected)
 		f.seeded(`"ConnectorDescription": "x",`)
@@ -134,7 +137,7 @@ func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings(t *testing.T) {
 				return n
 			}
 			before := newFakeCluster(t, 3, "secondary", "primary").seeded("")
-			unnamed := strings.Replace(settingsText(""), `"ConnectorName": "test"`, "", 1)
+			unnamed := strings.Replace(settingsText(""), `"ConnectorName": "test"`, `"OutageAlertAfter": 900`, 1)
 			before.apply(state.SetConfig{Expect: 1, Text: []byte(unnamed), At: time.Now()})
 			before.apply(state.SetManagementGroup{Name: "LEARNED"})
 			live(before, time.Second)
@@ -145,7 +148,11 @@ func TestARestartedNodeSendsTheNoLeaderAlarmWithTheLastSettings(t *testing.T) {
 			}
 			after.lead("", "")
 			live(after, time.Second)
-			live(after, 2*time.Minute)
+			live(after, 14*time.Minute)
+			if got, _ := alarmsAt(lam); len(got) > 0 {
+				t.Errorf("snapshot %v: got %v before the last OutageAlertAfter was over", snapshot, got)
+			}
+			live(after, 16*time.Minute)
 			if got, ids := alarmsAt(lam); !slices.Equal(ids, []string{"scomconnector::LEARNED::noleader"}) {
 				t.Errorf("snapshot %v: got %v of %q, want an alarm with the management group's name", snapshot, got, ids)
 			}
@@ -182,7 +189,35 @@ func TestTheAlarmsFileOfAnOlderVersionIsRead(t *testing.T) {
 	}
 }
 
-// A node that stops, or a leader that is lost for less than a minute, is no alarm.
+func TestTheNoLeaderAlarmWaitsForOutageAlertAfterAndAtLeastAMinute(t *testing.T) {
+	for more, want := range map[string]time.Duration{
+		``:                          defaultPatience,
+		`"OutageAlertAfter": 10,`:   time.Minute,
+		`"OutageAlertAfter": 7200,`: 2 * time.Hour,
+		`"AmountOfTimeouts": 1,`:    defaultPatience,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			wire, lam := newPipes(), publishertest.New(publishertest.Options{})
+			lam.Serve(wire)
+			defer lam.Close()
+			f := newFakeCluster(t, 3, "secondary", "primary").seeded(more)
+			f.lead("", "")
+			ctx, cancel := context.WithCancel(t.Context())
+			done := make(chan struct{})
+			go func() { defer close(done); newNoLeader(nodeOf(f, wire.dial)).run(ctx) }()
+			pass(want - time.Second)
+			before, _ := alarmsAt(lam)
+			pass(3 * time.Second)
+			if after, _ := alarmsAt(lam); len(before) > 0 || !slices.Equal(after, []int{5}) {
+				t.Errorf("with %q: got %v before %v and %v after it, want one alarm after it", more, before, want, after)
+			}
+			cancel()
+			<-done
+		})
+	}
+}
+
+// A node that stops, or a leader that is lost for less than OutageAlertAfter, is no alarm.
 func TestAShortLackOfALeaderIsNotTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wire, lam := newPipes(), publishertest.New(publishertest.Options{})
@@ -195,13 +230,13 @@ func TestAShortLackOfALeaderIsNotTold(t *testing.T) {
 		go func() { defer close(done); newNoLeader(n).run(ctx) }()
 		for range 5 {
 			f.lead("", "")
-			pass(50 * time.Second)
+			pass(defaultPatience - 10*time.Second)
 			f.lead("primary", cluster.CauseElected)
 			pass(lastingTerm + 2*time.Second)
 		}
 		n.stopping.Store(true)
 		f.lead("", "")
-		pass(5 * time.Minute)
+		pass(2 * defaultPatience)
 		if got, _ := alarmsAt(lam); len(got) > 0 {
 			t.Errorf("the LAM has got %v", got)
 		}
@@ -232,7 +267,11 @@ func TestWhatALeaderlessNodeSays(t *testing.T) {
 	}
 	advice := func(kind cluster.Impasse, away ...string) string {
 		self := cluster.Member{NodeID: "secondary", Url: "http://secondary:8085"}
-		return cluster.Advice{Impasse: kind, Away: away, On: self, Barred: "primary", At: at}.String()
+		a := cluster.Advice{Impasse: kind, Away: away, On: self, At: at}
+		if kind == cluster.ImpasseMaintenance {
+			a.Barred = "primary"
+		}
+		return a.String()
 	}
 	passing, startPrimary, noElection := cluster.ImpassePassing, advice(cluster.ImpasseNodesDown, "primary"), cluster.ImpasseNoElection
 	for name, c := range map[string]struct {

@@ -303,7 +303,7 @@ func TestRefusedLogOnIsNoReasonToHandOver(t *testing.T) {
 	})
 }
 
-// Nodes that have known no leader for a minute tell Moogsoft, repeat it every quarter of an hour, and clear it when there is one.
+// Nodes that have known no leader for OutageAlertAfter tell Moogsoft, repeat it every quarter of an hour, and clear it when there is one.
 func TestNoLeaderIsToldInMoogsoft(t *testing.T) {
 	testmain.Long(t)
 	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
@@ -312,13 +312,13 @@ func TestNoLeaderIsToldInMoogsoft(t *testing.T) {
 		w.cut("primary", "witness")
 		w.cut("secondary", "witness")
 		w.await("nobody leads", 10*time.Second, func() bool { return w.leader() == "" })
-		w.pass(50 * time.Second)
+		w.pass(290 * time.Second)
 		if got := w.own("noleader"); len(got) > 0 {
-			w.t.Errorf("told before a minute was over: %v", got)
+			w.t.Errorf("told before OutageAlertAfter was over: %v", got)
 		}
 		w.pass(25 * time.Second)
 		if got := w.own("noleader"); !slices.Equal(got, []int{5, 5}) { // each of the two that have a LAM
-			w.t.Errorf("after 75 s Moogsoft has got %v, want 5 from each of the two nodes", got)
+			w.t.Errorf("after 315 s Moogsoft has got %v, want 5 from each of the two nodes", got)
 		}
 		last := w.lams[0].Received()
 		text := string(last[len(last)-1].Body)
@@ -361,7 +361,7 @@ func TestSurvivorTakesOverOnceItCanWork(t *testing.T) {
 		if v := w.status("secondary").Verdict; v.Level != v1.Stopped || !contains(v.Text, away) || !wordingtest.Advises(v.Do, due) {
 			w.t.Errorf("while it is patient the survivor's page says %+v", v)
 		}
-		w.pass(90 * time.Second)
+		w.pass(330 * time.Second)
 		if w.leads("secondary") {
 			w.t.Fatal("the survivor took over although it does not reach SCOM")
 		}

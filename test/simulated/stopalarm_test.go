@@ -31,7 +31,7 @@ func TestAStandbyThatStopsSendsNoAlarm(t *testing.T) {
 	inWorld(t, site{nodes: 2, settings: quick}, func(w *world) {
 		w.formed()
 		w.breakDisk("secondary")
-		w.pass(2 * time.Minute)
+		w.pass(6 * time.Minute)
 		if got := slices.Concat(w.own("stopped-secondary"), w.own("noleader")); len(got) > 0 {
 			t.Errorf("got the alarms %v, want none", got)
 		}
@@ -39,7 +39,7 @@ func TestAStandbyThatStopsSendsNoAlarm(t *testing.T) {
 }
 
 func TestAStandbyThatCannotTakeOverFromAStoppedNodeSendsAnAlarm(t *testing.T) {
-	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+	inWorld(t, site{nodes: 3, settings: quick + `"OutageAlertAfter": 60,`}, func(w *world) {
 		w.formed()
 		w.stop("witness")
 		w.breakDisk("primary")
