@@ -218,6 +218,8 @@ type Outlook struct {
 	Warnings []string
 	// At is when this node takes over by itself if nothing changes; zero: it will not.
 	At time.Time
+	// InMaintenance: its data folder has this node in maintenance, so it does not take over by itself. After a restart, State may lack that.
+	InMaintenance bool
 }
 
 // Archive is a copy of the state that a node has put aside before it took over another one's.

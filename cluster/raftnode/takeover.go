@@ -175,11 +175,18 @@ func (o *takeover) mayGoAlone(w seen) bool {
 	if o.cfg.PairTakeover == takeoverClaim {
 		return o.raft.votes(o.cfg.NodeID) && !w.followed.IsZero() && w.followed.Equal(w.heard) && !o.state.InMaintenance(o.cfg.NodeID)
 	}
-	barred := slices.ContainsFunc(w.stored.maintenance, func(m state.Maintenance) bool {
+	// A third member without a vote may have got one since. The only voter leads without a takeover.
+	return o.isCurrent(w.stored) && !o.inMaintenance(w.stored) && len(o.raft.known()) == 2 && !o.raft.soleVoter()
+}
+
+// isCurrent reports whether s was read, and the log has not changed since.
+func (o *takeover) isCurrent(s stored) bool { return s.index > 0 && s.index == o.raft.lastIndex() }
+
+// inMaintenance reports whether s has this node in a maintenance that its restart has not ended.
+func (o *takeover) inMaintenance(s stored) bool {
+	return slices.ContainsFunc(s.maintenance, func(m state.Maintenance) bool {
 		return m.Node == o.cfg.NodeID && !m.EndedByRestart(o.ident().Start, o.cleanStart, time.Since(o.opened))
 	})
-	// A third member without a vote may have got one since. The only voter leads without a takeover.
-	return w.stored.index > 0 && w.stored.index == o.raft.lastIndex() && !barred && len(o.raft.known()) == 2 && !o.raft.soleVoter()
 }
 
 // takeoverAt is when the patience ends. It restarts after a pause, since the network may come back

@@ -145,6 +145,7 @@ func (n *Node) outlook() cluster.Outlook {
 	}
 	o.Warnings = n.takeoverWarnings(w)
 	o.At = n.takeover.aloneAt(w)
+	o.InMaintenance = n.takeover.isCurrent(w.stored) && n.takeover.inMaintenance(w.stored)
 	return o
 }
 

@@ -38,7 +38,7 @@ example: scomconnector init --install
 		var scom, lam, etcd list
 		fs.StringVar(&o.Primary, "primary", "", "`HOST` the Primary's machine (default with --install: this one)")
 		fs.StringVar(&o.Secondary, "secondary", "", "`HOST` the Secondary's machine")
-		fs.StringVar(&o.Witness, "witness", "", "`HOST` the witness's machine, such as the SCOM server")
+		fs.StringVar(&o.Witness, "witness", "", "`HOST` the witness's machine; never patch it together with another node")
 		fs.Var(&etcd, "etcd", "`URL` an etcd endpoint, to use etcd instead of a witness; for several, repeat it or use commas")
 		fs.Var(&scom, "scom", "`HOST` the SCOM web console; for several, repeat it or use commas, the preferred one first")
 		fs.StringVar(&o.ScomUser, "scom-user", "", "`USER` the account that reads SCOM, as DOMAIN\\user")

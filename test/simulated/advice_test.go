@@ -59,6 +59,9 @@ var (
 		kinds(cluster.ImpasseLeaderLost, cluster.ImpasseDataLost, cluster.ImpasseClaimsUnread, cluster.ImpasseClaimOutdated, cluster.ImpasseClaimLost),
 		nil, func(o *advised, named wording.Facts) { o.takeOver(o.nodeAt(named.URL)) }}
 	takeOverOnNewest = remedy{"take over on the newest", kinds(cluster.ImpasseDataLost), nil, takeOver.do}
+	takeOverOnBarred = remedy{"take over on the node in maintenance", kinds(cluster.ImpasseLeaderLost),
+		func(named wording.Facts) bool { return named.Subject != "" },
+		func(o *advised, named wording.Facts) { o.takeOver(named.Subject) }}
 	leaveMaintenance = remedy{"leave maintenance", kinds(cluster.ImpasseMaintenance), nil, func(o *advised, named wording.Facts) {
 		if _, err := o.maintain(o.nodeAt(named.URL), named.Subject, "leave", false); err != nil {
 			o.t.Fatalf("leave maintenance: %v", err)
@@ -121,8 +124,9 @@ func (r remedy) offered(v v1.Verdict) (wording.Facts, bool) {
 func factsOf(kind cluster.Impasse, advice string) (wording.Facts, bool) {
 	groups := strings.NewReplacer("<away>", `(?P<away>\w+ \([\d.]+\)(?: and \w+ \([\d.]+\))*)`,
 		"<detail>", `(?P<detail>.+)`, "<subject>", `(?P<subject>\w+)`, "<url>", `(?P<url>\S+)`)
-	for _, form := range []wording.Facts{{}, {Away: "<away>"}, {Detail: "<detail>"}} {
-		form.Subject, form.URL, form.Node, form.Time = "<subject>", "<url>", anyText, anyText
+	forms := []wording.Facts{{Subject: "<subject>"}, {Subject: "<subject>", Away: "<away>"}, {Subject: "<subject>", Detail: "<detail>"}, {}, {Away: "<away>"}}
+	for _, form := range forms {
+		form.URL, form.Node, form.Time = "<url>", anyText, anyText
 		plain := action(kind.Cause(), form)
 		framed := action(alert.CauseLeaderElsewhere, wording.Facts{Advice: plain}) // on a node that knows of a leader
 		re := regexp.MustCompile("^(?:" + groups.Replace(pattern(framed+orElse+plain)) + ")$")

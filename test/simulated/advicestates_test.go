@@ -35,7 +35,7 @@ var leaderlessStates = []leaderless{
 	{"a pair has lost its leader", cluster.ImpasseLeaderLost, 2, "operator", "secondary",
 		func(o *advised) { o.form(); o.crash("primary") }, either(startNodes, takeOver)},
 	{"the survivor is in maintenance", cluster.ImpasseLeaderLost, 2, "availability", "primary",
-		func(o *advised) { o.form(); o.enter("primary"); o.crash("secondary") }, either(startNodes, takeOver)},
+		func(o *advised) { o.form(); o.enter("primary"); o.crash("secondary") }, either(startNodes, takeOver, takeOverOnBarred)},
 	{"the last of three is in maintenance", cluster.ImpasseLeaderLost, 3, "", "primary",
 		func(o *advised) { o.form(); o.enter("primary"); o.crash("witness"); o.crash("secondary") }, either(startNodes, takeOver)},
 	{"the survivor has an unrelated alarm", cluster.ImpasseLeaderLost, 2, "operator", "secondary", func(o *advised) {

@@ -125,7 +125,7 @@ func rollCallOf(v cluster.View) rollCall {
 		}
 		switch {
 		case m.Role == cluster.Witness:
-		case v.State.InMaintenance(m.NodeID):
+		case v.State.InMaintenance(m.NodeID), m.NodeID == v.NodeID && v.Outlook.InMaintenance:
 			r.barred = append(r.barred, m.NodeID)
 		default:
 			r.worker = true
@@ -136,9 +136,6 @@ func rollCallOf(v cluster.View) rollCall {
 
 // elected is the state in which a node holds the leadership and does not deliver. Only then can the end of a maintenance be committed.
 func (r rollCall) elected(leader string) impasse {
-	nobodyMay := func(why string) string {
-		return explain(cluster.ImpasseMaintenance.Cause(), wording.Facts{Detail: why})
-	}
 	switch {
 	case slices.Contains(r.barred, leader), !r.worker && len(r.barred) > 0:
 		return advise(nobodyMay(r.missing()), cluster.Advice{Impasse: cluster.ImpasseMaintenance, Barred: r.barred[0], On: r.self})
@@ -147,6 +144,11 @@ func (r rollCall) elected(leader string) impasse {
 	}
 	// A witness leads until another node has caught up.
 	return advise(explain(cluster.ImpassePassing.Cause(), wording.Facts{Leader: leader}), cluster.Advice{Impasse: cluster.ImpassePassing})
+}
+
+// nobodyMay explains a state in which none of the nodes in contact may lead.
+func nobodyMay(why string) string {
+	return explain(cluster.ImpasseMaintenance.Cause(), wording.Facts{Detail: why})
 }
 
 // electing is how long an election may take before something is wrong.
@@ -162,6 +164,8 @@ func (r rollCall) unelected(o cluster.Outlook) impasse {
 		return advise("", cluster.Advice{Impasse: cluster.ImpassePassing, Detail: "this takes a second or two"})
 	case majority, len(r.away) == 0:
 		return advise("", cluster.Advice{Impasse: cluster.ImpasseNoElection})
+	case o.Possible && slices.Contains(r.barred, r.self.NodeID): // `maintenance leave` needs a majority
+		return advise(nobodyMay(r.missing()), cluster.Advice{Impasse: cluster.ImpasseLeaderLost, Away: r.away, On: r.self, Barred: r.self.NodeID})
 	case o.Possible:
 		return advise(r.missing(), cluster.Advice{Impasse: cluster.ImpasseLeaderLost, Away: r.away, On: r.self})
 	case r.needsUnlisted():
