@@ -4,6 +4,7 @@ import (
 	"math"
 	"runtime"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -42,7 +43,8 @@ var (
 		"as seconds since 1970; 0 where none is set up, NaN if the file cannot be read.", "certificate")
 	descServerExpiry = desc("server_cert_expiry_timestamp_seconds",
 		"When the certificate of a SCOM server or destination expires, as seconds since 1970. Only on the leader.", "server")
-	descLease = desc("lease_left_seconds",
+	descMaintenance = desc("maintenance", "1 while the member is in maintenance; self says whether that member is this node.", "member", "self")
+	descLease       = desc("lease_left_seconds",
 		"Time until this node, the leader, steps down unless its lease in etcd is renewed; 0 otherwise, and with Coordination raft.")
 	descEnded = desc("syncback_ended_alerts",
 		"Alerts that have ended at the destination and are open in SCOM; 0 on a node that does not lead.", "destination", "cause")
@@ -59,7 +61,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 func (g gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descIsLeader, descTerm, descEpoch, descVoters, descChanges, descPeer,
 		descCommitAge, descConfig, descParked, descOutbox, descOldest, descVerdict, descDisk, descBuild, descCursor, descCertExpiry,
-		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEnded, descHasLeader} {
+		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEnded, descHasLeader, descMaintenance} {
 		ch <- d
 	}
 }
@@ -81,6 +83,7 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	}
 	ch <- prometheus.MustNewConstMetric(descChanges, prometheus.CounterValue, float64(g.node.leaderChanges.Load()))
 	for _, m := range view.Members {
+		gauge(descMaintenance, boolean(view.State.InMaintenance(m.NodeID)), m.NodeID, strconv.FormatBool(m.NodeID == view.NodeID))
 		if m.NodeID != view.NodeID {
 			gauge(descPeer, age(m.LastContact), m.NodeID)
 		}

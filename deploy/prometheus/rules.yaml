@@ -9,6 +9,7 @@
 #
 # With ReadTokenFile set, give it to Prometheus as authorization.credentials_file. Each alert has its steps in docs/alerts.md.
 # critical: SCOM's alerts wake nobody, so page somebody by another route. warning: fix it in working hours.
+# The critical rules wait five minutes, as the connector's own alarms do. If you change OutageAlertAfter, change their "for" too.
 groups:
   - name: scomconnector
     rules:
@@ -18,7 +19,7 @@ groups:
           max by (job) (
             scomconnector_verdict{level="stopped"} and on (job, instance) (scomconnector_is_leader == 1 or scomconnector_has_leader == 1)
           ) == 1
-        for: 1m
+        for: 5m
         labels:
           severity: critical
         annotations:
@@ -31,7 +32,7 @@ groups:
         expr: |
           sum by (job) (scomconnector_is_leader) == 0
             and on (job) max by (job) (scomconnector_verdict{level="stopped"} unless on (job, instance) scomconnector_has_leader == 1) == 1
-        for: 1m
+        for: 5m
         labels:
           severity: critical
         annotations:
@@ -62,7 +63,7 @@ groups:
 
       - alert: ScomconnectorAllDown
         expr: max by (job) (up{job=~"scomconnector.*"} or up and on (job, instance) last_over_time(scomconnector_build_info[7d])) == 0
-        for: 2m
+        for: 5m
         labels:
           severity: critical
         annotations:
@@ -71,7 +72,12 @@ groups:
           runbook_url: "docs/alerts.md#scomconnectoralldown"
 
       - alert: ScomconnectorDown
-        expr: (up{job=~"scomconnector.*"} or up and on (job, instance) last_over_time(scomconnector_build_info[7d])) == 0
+        # The other nodes say that it is in maintenance, since it may stop before the next scrape. That excuses it for a day.
+        expr: |
+          (up{job=~"scomconnector.*"} or up and on (job, instance) last_over_time(scomconnector_build_info[7d])) == 0
+            unless on (job, instance) (
+              last_over_time(scomconnector_maintenance{self="true"}[1d]) and on (job, member) scomconnector_maintenance == 1
+            )
         for: 2m
         labels:
           severity: warning
@@ -81,11 +87,18 @@ groups:
           runbook_url: "docs/alerts.md#scomconnectordown"
 
       - alert: ScomconnectorNoRedundancy
+        # Members in maintenance do not count. Releases up to 0.5.0 lack that metric.
         expr: |
           (
-              count by (job, instance) (scomconnector_peer_last_contact_seconds unless (scomconnector_peer_last_contact_seconds <= 30)) > 0
+              count by (job, instance) (
+                scomconnector_peer_last_contact_seconds unless (scomconnector_peer_last_contact_seconds <= 30)
+                  unless on (job, instance, peer) label_replace(scomconnector_maintenance == 1, "peer", "$1", "member", "(.+)")
+              ) > 0
             or
-              scomconnector_voters < on (job, instance) (count by (job, instance) (scomconnector_peer_last_contact_seconds) + 1)
+              scomconnector_voters < on (job, instance) (1 + count by (job, instance) (
+                scomconnector_peer_last_contact_seconds
+                  unless on (job, instance, peer) label_replace(scomconnector_maintenance == 1, "peer", "$1", "member", "(.+)")
+              ))
           )
           and on (job, instance) (scomconnector_is_leader == 1)
         for: 5m

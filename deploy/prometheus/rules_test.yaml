@@ -64,8 +64,8 @@ tests:
       - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="stopped"}', values: '1x29'}
       - {series: 'scomconnector_is_leader{job="scomconnector", instance="b"}', values: '0x29'}
     alert_rule_test:
-      - {eval_time: 9m, alertname: ScomconnectorNotDelivering}
-      - eval_time: 12m
+      - {eval_time: 14m, alertname: ScomconnectorNotDelivering}
+      - eval_time: 15m
         alertname: ScomconnectorNotDelivering
         exp_alerts:
           - exp_labels: {severity: critical, job: "scomconnector"}
@@ -80,8 +80,8 @@ tests:
       - {series: 'scomconnector_has_leader{job="scomconnector", instance="b"}', values: '1x29'}
       - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="stopped"}', values: '0x9 1x20'}
     alert_rule_test:
-      - {eval_time: 12m, alertname: ScomconnectorNoLeader}
-      - eval_time: 12m
+      - {eval_time: 15m, alertname: ScomconnectorNoLeader}
+      - eval_time: 15m
         alertname: ScomconnectorNotDelivering
         exp_alerts:
           - exp_labels: {severity: critical, job: "scomconnector"}
@@ -97,8 +97,8 @@ tests:
       - {series: 'scomconnector_is_leader{job="scomconnector", instance="b"}', values: '0x29'}
       - {series: 'scomconnector_verdict{job="scomconnector", instance="b", level="stopped"}', values: '0x9 1x20'}
     alert_rule_test:
-      - {eval_time: 9m, alertname: ScomconnectorNoLeader}
-      - eval_time: 12m
+      - {eval_time: 14m, alertname: ScomconnectorNoLeader}
+      - eval_time: 15m
         alertname: ScomconnectorNoLeader
         exp_alerts:
           - exp_labels: {severity: critical, job: "scomconnector"}
@@ -132,8 +132,8 @@ tests:
       - {series: 'scomconnector_verdict{job="scomconnector", instance="a", level="stopped"}', values: '0x9 stale'}
       - {series: 'up{job="other", instance="x"}', values: '0x29'}
     alert_rule_test:
-      - {eval_time: 10m, alertname: ScomconnectorAllDown}
-      - eval_time: 13m
+      - {eval_time: 14m, alertname: ScomconnectorAllDown}
+      - eval_time: 15m
         alertname: ScomconnectorAllDown
         exp_alerts:
           - exp_labels: {severity: critical, job: "scomconnector"}
@@ -171,8 +171,8 @@ tests:
       - {series: 'scomconnector_build_info{job="moogsoft-connector", instance="b", version="v1"}', values: '1x9 stale'}
       - {series: 'up{job="other", instance="x"}', values: '0x29'}
     alert_rule_test:
-      - {eval_time: 10m, alertname: ScomconnectorAllDown}
-      - eval_time: 13m
+      - {eval_time: 14m, alertname: ScomconnectorAllDown}
+      - eval_time: 15m
         alertname: ScomconnectorAllDown
         exp_alerts:
           - exp_labels: {severity: critical, job: "moogsoft-connector"}
@@ -232,6 +232,78 @@ tests:
       - {series: 'scomconnector_peer_last_contact_seconds{job="scomconnector", instance="a", peer="b"}', values: '0.2x29'}
     alert_rule_test:
       - eval_time: 15m
+        alertname: ScomconnectorNoRedundancy
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "scomconnector", instance: "a"}
+            exp_annotations:
+              summary: "scomconnector: a node is missing, and the next failure may stop delivery"
+              description: "The leader a delivers, but has lost a member or waits for it to catch up; its Cluster page shows which. Start that node, or repair the network between them. If the node is permanently lost, replace it with scomconnector members add, or remove it with members remove."
+              runbook_url: "docs/alerts.md#scomconnectornoredundancy"
+  - name: a node stops before its maintenance is scraped, and is still down when that maintenance is ended
+    interval: 1m
+    input_series:
+      - {series: 'up{job="scomconnector", instance="a"}', values: '1x9 0x40'}
+      - {series: 'up{job="scomconnector", instance="b"}', values: '1x50'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="a", member="primary", self="true"}', values: '0x9 stale'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="b", member="primary", self="false"}', values: '0x9 1x19 0x20'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="b", member="secondary", self="true"}', values: '0x50'}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: ScomconnectorDown}
+      - eval_time: 33m
+        alertname: ScomconnectorDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "scomconnector", instance: "a"}
+            exp_annotations:
+              summary: "a is unreachable from Prometheus"
+              description: "The node is stopped, its machine is down, or port 8085 is closed to Prometheus. Check the service on the machine, then the end of its log. Another node continues, if there is one: see whether ScomconnectorNoLeader or ScomconnectorAllDown fires too."
+              runbook_url: "docs/alerts.md#scomconnectordown"
+  - name: the maintenance of another node does not excuse one that is down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="scomconnector", instance="a"}', values: '1x9 0x20'}
+      - {series: 'up{job="scomconnector", instance="b"}', values: '1x29'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="a", member="primary", self="true"}', values: '0x9 stale'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="a", member="secondary", self="false"}', values: '1x9 stale'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="b", member="primary", self="false"}', values: '0x29'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="b", member="secondary", self="true"}', values: '1x29'}
+    alert_rule_test:
+      - eval_time: 13m
+        alertname: ScomconnectorDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "scomconnector", instance: "a"}
+            exp_annotations:
+              summary: "a is unreachable from Prometheus"
+              description: "The node is stopped, its machine is down, or port 8085 is closed to Prometheus. Check the service on the machine, then the end of its log. Another node continues, if there is one: see whether ScomconnectorNoLeader or ScomconnectorAllDown fires too."
+              runbook_url: "docs/alerts.md#scomconnectordown"
+  - name: the partner is down for maintenance and has no vote, until that maintenance is ended
+    interval: 1m
+    input_series:
+      - {series: 'scomconnector_is_leader{job="scomconnector", instance="a"}', values: '1x40'}
+      - {series: 'scomconnector_voters{job="scomconnector", instance="a"}', values: '1x40'}
+      - {series: 'scomconnector_peer_last_contact_seconds{job="scomconnector", instance="a", peer="b"}', values: '60+60x40'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="a", member="b", self="false"}', values: '1x19 0x20'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: ScomconnectorNoRedundancy}
+      - eval_time: 26m
+        alertname: ScomconnectorNoRedundancy
+        exp_alerts:
+          - exp_labels: {severity: warning, job: "scomconnector", instance: "a"}
+            exp_annotations:
+              summary: "scomconnector: a node is missing, and the next failure may stop delivery"
+              description: "The leader a delivers, but has lost a member or waits for it to catch up; its Cluster page shows which. Start that node, or repair the network between them. If the node is permanently lost, replace it with scomconnector members add, or remove it with members remove."
+              runbook_url: "docs/alerts.md#scomconnectornoredundancy"
+  - name: one of three is down for maintenance, and later another is lost
+    interval: 1m
+    input_series:
+      - {series: 'scomconnector_is_leader{job="scomconnector", instance="a"}', values: '1x40'}
+      - {series: 'scomconnector_voters{job="scomconnector", instance="a"}', values: '3x40'}
+      - {series: 'scomconnector_peer_last_contact_seconds{job="scomconnector", instance="a", peer="b"}', values: '60+60x40'}
+      - {series: 'scomconnector_peer_last_contact_seconds{job="scomconnector", instance="a", peer="c"}', values: '0.2x19 60+60x20'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="a", member="b", self="false"}', values: '1x40'}
+      - {series: 'scomconnector_maintenance{job="scomconnector", instance="a", member="c", self="false"}', values: '0x40'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: ScomconnectorNoRedundancy}
+      - eval_time: 26m
         alertname: ScomconnectorNoRedundancy
         exp_alerts:
           - exp_labels: {severity: warning, job: "scomconnector", instance: "a"}

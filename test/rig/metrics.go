@@ -44,6 +44,7 @@ var SeriesFromTheStart = map[string]Labels{
 	"leader_changes_total":            {},
 	"handover_total":                  {"reason": nil, "outcome": {"ok", "failed"}},
 	"peer_last_contact_seconds":       {"peer": {"n2", "n3"}},
+	"maintenance":                     {"member": {"n1", "n2", "n3"}, "self": {"true", "false"}},
 	"commit_age_seconds":              {},
 	"store_write_duration_seconds":    {},
 	"config_version":                  {},

@@ -32,6 +32,8 @@ func TestTheNoLeaderAlarmNamesAMaintenanceAndItsCommand(t *testing.T) {
 					w.t.Fatal(err)
 				}
 				w.pass(5 * time.Second)
+				w.serves("secondary", "/metrics",
+					`scomconnector_maintenance{member="primary",self="false"} 1`, `scomconnector_maintenance{member="secondary",self="true"} 0`)
 				w.crash("secondary")
 				if c.restarted {
 					w.stop("primary")
