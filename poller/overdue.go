@@ -46,6 +46,10 @@ func (s *sender) showDeadlines() {
 		}
 	}
 	if !d.overdue.IsZero() && s.setAsideCount() == 0 {
-		s.p.live.set(func(st *Status) { st.Starting, st.BehindAt, st.OverdueAt = false, d.behind, d.overdue })
+		s.p.live.set(func(st *Status) {
+			st.Starting = st.Untested
+			st.BehindAt = d.behind
+			st.OverdueAt = d.overdue
+		})
 	}
 }

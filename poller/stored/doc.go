@@ -2,7 +2,8 @@
 //
 // Every release stores two containers for a pipeline: a set of at most 64 strings, meant for open alarms, and the delivered map of alert
 // versions. The facts below are encoded into them, so that earlier releases keep them without a new format. Release 0.5.0 has written all
-// of these encodings, so none may change. Give a new fact a field of its own instead, as state.Amend does for the severity.
+// of these encodings but flag:posts-fail, so none may change. Give a new fact a flag or a field of its own instead, as state.Amend does for
+// the severity.
 //
 // # In the set
 //
@@ -18,6 +19,7 @@
 //	flag:selection-N       Flags.Selection                 keeps it unchanged
 //	flag:closes-since-N    Flags.ClosesSince               keeps it unchanged
 //	flag:shown-ID          Flags.Shown                     keeps it unchanged
+//	flag:posts-fail        Flags.PostsFail                 keeps it unchanged, as 0.5.0 does
 //
 // A rewind sets flag:replay, and changes no other string. A merge unites the sets of both nodes. Of a flag's several numbers the highest
 // then counts, and of several ids the first. The next change of that flag removes them all.

@@ -16,6 +16,8 @@ type Flags struct {
 	NewFilter bool
 	// ReconcileFails is kept for the next pipeline, since a restart does not repair the reconcile.
 	ReconcileFails bool
+	// PostsFail has the next pipeline test the destination, even if no alert waits.
+	PostsFail bool
 	// Vanished counts the vanished alerts that wait for an operator's confirmation, or whose closes wait after it. It does not say
 	// which they are, so the next pipeline asks again.
 	Vanished int
@@ -42,6 +44,7 @@ const (
 	Replay         = prefix + "replay"
 	NewFilter      = prefix + "new-filter"
 	ReconcileFails = prefix + "reconcile-fails"
+	PostsFail      = prefix + "posts-fail"
 )
 
 // The beginnings of the flags that end with a value.
@@ -60,6 +63,7 @@ func FlagsIn(set []string) Flags {
 		Replay:         slices.Contains(set, Replay),
 		NewFilter:      slices.Contains(set, NewFilter),
 		ReconcileFails: slices.Contains(set, ReconcileFails),
+		PostsFail:      slices.Contains(set, PostsFail),
 		Vanished:       highest(set, vanished),
 		Restored:       len(values(set, skipped)) > 0,
 		Skipped:        highest(set, skipped),
@@ -85,6 +89,7 @@ func (f Flags) encode() map[string][]string {
 		Replay:         when(f.Replay, ""),
 		NewFilter:      when(f.NewFilter, ""),
 		ReconcileFails: when(f.ReconcileFails, ""),
+		PostsFail:      when(f.PostsFail, ""),
 		vanished:       when(f.Vanished > 0, strconv.Itoa(f.Vanished)),
 		skipped:        when(f.Restored, strconv.Itoa(f.Skipped)),
 		selection:      when(f.Selection > 0, strconv.Itoa(f.Selection)),

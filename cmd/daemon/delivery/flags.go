@@ -51,6 +51,7 @@ func (c *crew) updateFlags(ctx context.Context) {
 		}
 		s := w.pipeline.Status()
 		err := c.setFlags(ctx, c.term.Propose, w.name, func(f *stored.Flags) {
+			f.PostsFail = s.Untested || !s.LAMAwaySince.IsZero()
 			f.Vanished = max(s.Vanished, s.Confirmed)
 			f.ReconcileFails = s.ReconcileFails
 			f.Consoles = c.feed.scom.Admissions(f.Consoles) // the alerts that prove their management group may be gone after a restart
