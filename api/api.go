@@ -160,6 +160,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle("/api/v1/parked-requests/{id}", s.writing(writeDeadline, s.discardRequest)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/config", s.writing(writeDeadline, s.applyConfig)).Methods(http.MethodPut)
 	r.Handle("/api/v1/config/preview", s.writing(writeDeadline, s.previewConfig)).Methods(http.MethodPost)
+	r.Handle("/api/v1/config/proxy-passwords", s.writing(tryDeadline, ordered(s.proxyPasswords))).Methods(http.MethodPost)
 	r.Handle("/api/v1/config/test", s.writing(tryDeadline, s.testConfig)).Methods(http.MethodPost)
 	r.Handle(parkedPath+"/retry", s.writing(resendDeadline, s.retryParked)).Methods(http.MethodPost)
 	r.Handle(parkedPath, s.writing(writeDeadline, s.removeParked)).Methods(http.MethodDelete)

@@ -30,6 +30,8 @@ type Settings interface {
 	Values(text string) []page.Setting
 	// PublicKeys asks the members that need secrets for their public keys. It blocks until they have answered or ctx ends.
 	PublicKeys(ctx context.Context) []v1.MemberKey
+	// ProxyPasswords makes new values for the ProxyUrls that have a SCOM server's account. It changes nothing, and blocks as PublicKeys does.
+	ProxyPasswords(ctx context.Context, o v1.ProxyPasswordOrder) ([]v1.ProxyPassword, error)
 	// Apply puts the text into use if c.Expect is still the current version. It returns when this node knows the new version. A text
 	// that is in use already makes no new version and is no error, whatever c.Expect is: a client that repeats a request whose answer
 	// was lost must not be told that somebody else was faster.
@@ -134,6 +136,13 @@ func (s *server) previewConfig(r *http.Request, _ string) (done, error) {
 	preview, err := s.deps.Settings.Preview(r.Context(), change)
 	fill(&preview.Warnings)
 	return done{body: preview, what: "preview of settings; nothing was changed"}, err
+}
+
+// proxyPasswords tells which secrets have an account, so it needs the right to change the settings.
+func (s *server) proxyPasswords(r *http.Request, _ string, o v1.ProxyPasswordOrder) (done, error) {
+	proxies, err := s.deps.Settings.ProxyPasswords(r.Context(), o)
+	fill(&proxies)
+	return done{body: v1.ProxyPasswords{Proxies: proxies}, what: "preview of the proxies' passwords; nothing was changed"}, err
 }
 
 // ErrNotTested: new addresses and secrets could not be tried; the wrapping says why.

@@ -52,6 +52,10 @@ func (f *fakeSettings) PublicKeys(context.Context) []v1.MemberKey {
 	return []v1.MemberKey{{Node: "primary", PublicKey: "age1x"}, {Node: "secondary", Unanswered: "away"}}
 }
 
+func (*fakeSettings) ProxyPasswords(context.Context, v1.ProxyPasswordOrder) ([]v1.ProxyPassword, error) {
+	return nil, nil
+}
+
 func (f *fakeSettings) Apply(_ context.Context, c Change) (Applied, error) {
 	f.got = c
 	if f.err != nil {

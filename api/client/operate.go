@@ -32,6 +32,12 @@ func (c *Client) PublicKeys(ctx context.Context) ([]v1.MemberKey, error) {
 	return k.Members, err
 }
 
+// ProxyPasswords has the node make new values for the ProxyUrls that have a SCOM server's account. It changes nothing.
+func (c *Client) ProxyPasswords(ctx context.Context, o v1.ProxyPasswordOrder) ([]v1.ProxyPassword, error) {
+	p, err := fetch[v1.ProxyPasswords](ctx, c, call{method: http.MethodPost, path: "/api/v1/config/proxy-passwords", payload: o, deadline: tryDeadline})
+	return p.Proxies, err
+}
+
 // ApplySettings puts the text into use in place of the version that was changed, and returns the version in use then, and which
 // members could not check it. Where the text was taken from an older version, from names it, so that its hidden secrets are kept; else it is 0.
 func (c *Client) ApplySettings(ctx context.Context, text []byte, changed, from uint64) (v1.SettingsApplied, error) {

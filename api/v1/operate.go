@@ -86,6 +86,24 @@ type MemberKey struct {
 	Replaced   bool   `json:"replaced,omitempty"`   // another member had the same key, and has replaced it
 }
 
+// ProxyPasswordOrder is the body of POST /api/v1/config/proxy-passwords.
+type ProxyPasswordOrder struct {
+	Key      string `json:"key"`                // of a SCOM server's password
+	Password string `json:"password,omitempty"` // the new one, as sealed:...; without it, the answer has no references
+}
+
+// ProxyPasswords answers a ProxyPasswordOrder.
+type ProxyPasswords struct {
+	Proxies []ProxyPassword `json:"proxies"`
+}
+
+// ProxyPassword is a ProxyUrl that has the SCOM server's account, or that the node cannot read.
+type ProxyPassword struct {
+	Key       string `json:"key"`
+	Reference string `json:"reference,omitempty"` // its value with the new password, as sealed:...
+	Unchanged string `json:"unchanged,omitempty"` // why it cannot be given the new password
+}
+
 // ParkedList is all that is parked.
 type ParkedList struct {
 	Count   int           `json:"count"`

@@ -40,8 +40,12 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 	if err != nil {
 		return err
 	}
+	proxies, err := planProxies(t, n, []byte(current.Text), places)
+	if err != nil {
+		return err
+	}
 	if !n.json {
-		printSecretPlan(t, places, nodes)
+		printSecretPlan(t, slices.Concat(places, proxies.places), nodes)
 	}
 	if err := n.agreed(t, "Change it on all nodes?"); err != nil {
 		return err
@@ -54,9 +58,16 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 	if err != nil {
 		return err
 	}
+	for i := range places {
+		places[i].Reference = sealed
+	}
+	if err := proxies.setPassword(n, sealed); err != nil {
+		return err
+	}
+	places = append(places, proxies.places...)
 	result := secretChanged{EncryptedFor: nodes}
-	for i, p := range places {
-		places[i].Reference, result.Keys = sealed, append(result.Keys, p.Key)
+	for _, p := range places {
+		result.Keys = append(result.Keys, p.Key)
 	}
 	text := settings.WithSecrets([]byte(current.Text), places)
 	preview := n.warnOfText(t, text)
@@ -85,6 +96,61 @@ func secretSet(t terminal, n *node, key string, force bool) error {
 		return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret. But that secret was rejected: check it.", result.Version))
 	}
 	return n.say(t, result, fmt.Sprintf("Version %d is in use, with the new secret.", result.Version))
+}
+
+// accountProxies are the ProxyUrls that get a SCOM server's new password too.
+type accountProxies struct {
+	key    string // of that password
+	places []settings.SecretPlace
+}
+
+// planProxies asks the node, since only a node can read the account in a ProxyUrl. It warns of those that must stay as they are.
+func planProxies(t terminal, n *node, text []byte, changed []settings.SecretPlace) (accountProxies, error) {
+	i := slices.IndexFunc(changed, settings.SecretPlace.IsScomPassword)
+	if i < 0 {
+		return accountProxies{}, nil
+	}
+	plan := accountProxies{key: changed[i].Key}
+	all, err := n.ProxyPasswords(context.Background(), v1.ProxyPasswordOrder{Key: plan.key})
+	if notFound(err) { // an earlier release, whose preview warns of the two passwords
+		return plan, nil
+	}
+	if err != nil {
+		return plan, err
+	}
+	for _, p := range all {
+		if p.Unchanged != "" {
+			fmt.Fprintf(t.err, "warning: %s is not changed, because %s\n", v1.OneLine(p.Key), v1.OneLine(p.Unchanged))
+			continue
+		}
+		found, err := settings.SecretPlacesOf(text, p.Key)
+		if err != nil {
+			return plan, errProxiesChanged
+		}
+		plan.places = append(plan.places, found[0])
+	}
+	return plan, nil
+}
+
+var errProxiesChanged = hinted{errors.New("nothing was changed: a ProxyUrl or a node has changed meanwhile"), "repeat this command"}
+
+// setPassword gives each place its new Reference.
+func (a accountProxies) setPassword(n *node, sealed string) error {
+	if len(a.places) == 0 {
+		return nil
+	}
+	all, err := n.ProxyPasswords(context.Background(), v1.ProxyPasswordOrder{Key: a.key, Password: sealed})
+	if err != nil {
+		return err
+	}
+	for i, place := range a.places {
+		j := slices.IndexFunc(all, func(p v1.ProxyPassword) bool { return p.Key == place.Key && p.Reference != "" })
+		if j < 0 {
+			return errProxiesChanged
+		}
+		a.places[i].Reference = all[j].Reference
+	}
+	return nil
 }
 
 // publicKeys are the keys to encrypt for, and whose they are. It warns of the nodes that do not answer.

@@ -191,23 +191,33 @@ type Logon struct {
 	password       Secret
 }
 
+// logonAt reads the secret, since a ProxyUrl has its account in it.
+func (c *Cluster) logonAt(r Ref) (Logon, error) {
+	text, err := r.Secret.Resolve()
+	if err != nil {
+		return Logon{}, err
+	}
+	l := Logon{Key: r.Key, owner: c.ownerOf(r.Key), password: asSecret(text)}
+	if proxy := parseProxy(text); proxy != nil && strings.HasSuffix(r.Key, ".ProxyUrl") {
+		password, _ := proxy.User.Password()
+		l.ProxyUser = proxy.User.Username()
+		l.password = asSecret(password)
+		l.owner = l.owner.as(domainFirst(l.ProxyUser), proxy.Host)
+	}
+	return l, nil
+}
+
 // PasswordConflicts are the pairs of secrets in which one account has different passwords, if at least one of them is a ProxyUrl.
-// secret set cannot change these together, since only a node can read the account in a ProxyUrl.
+// secret set changes these together only for a SCOM server's account, and only if all nodes read the same ProxyUrl.
 func (c *Cluster) PasswordConflicts() (all []PasswordConflict) {
 	if !slices.ContainsFunc(c.secrets, func(r Ref) bool { return strings.HasSuffix(r.Key, ".ProxyUrl") }) {
 		return nil // without decrypting every secret
 	}
 	var earlier []Logon
 	for _, r := range c.secrets {
-		text, err := r.Secret.Resolve()
+		l, err := c.logonAt(r)
 		if err != nil || c.ignores(r.Secret) {
 			continue
-		}
-		l := Logon{Key: r.Key, owner: c.ownerOf(r.Key), password: asSecret(text)}
-		if proxy := parseProxy(text); proxy != nil && strings.HasSuffix(r.Key, ".ProxyUrl") {
-			password, _ := proxy.User.Password()
-			l.ProxyUser, l.password = proxy.User.Username(), asSecret(password)
-			l.owner = l.owner.as(domainFirst(l.ProxyUser), proxy.Host)
 		}
 		for _, other := range earlier {
 			if (l.ProxyUser != "" || other.ProxyUser != "") && l.owner.sameAccount(other.owner) && !l.password.sameAs(other.password) {

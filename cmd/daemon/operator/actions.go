@@ -51,6 +51,7 @@ func NewActions(c Cluster, delivery Delivery, alerts Alerts, status func() v1.St
 	movesCall.Serve(c.Peers, c.serveMoves)
 	judgeCall.Serve(c.Peers, c.serveJudge)
 	publicKeyCall.Serve(c.Peers, c.servePublicKey)
+	hasSecretCall.Serve(c.Peers, c.serveHasSecret)
 	storeCall.Serve(c.Peers, c.serveStore)
 	return a
 }
