@@ -112,3 +112,12 @@ func TestAnAlarmFromBeforeTheKeyGetsItsClearAndNoReminder(t *testing.T) {
 		v.await("the resolve", 10*time.Minute, func() bool { return v.seen() == "resolved" })
 	})
 }
+
+func TestADestinationWithoutAlarmsHearsThatItsRejectedAlertsBlockIt(t *testing.T) {
+	inWorld(t, site{settings: alarmsOff("")}, func(w *world) {
+		defer w.openHook().Close()
+		w.lams[0].Set(publishertest.Faults{Rejects: []publishertest.Reject{publishertest.MappingFails("poison", http.StatusBadRequest)}})
+		w.group.RaiseAll(slices.Repeat([]scomtest.Alert{{Name: "poison", Severity: scomtest.Error}}, 1500))
+		w.await("the alarm", 10*time.Minute, func() bool { return slices.Contains(w.own("full"), 5) })
+	})
+}

@@ -86,3 +86,20 @@ func TestMoogsoftIsToldThatEventsAreNotRead(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadEventsAreToldDespiteAlarmsFalseIfNobodyElseIsTold(t *testing.T) {
+	running := []poller.Status{{Name: "alerts/team"}, {
+		Name: "events/team", Stream: poller.StreamEvents, ConsolesDownSince: time.Now().Add(-time.Hour), SCOMTries: 9, SCOMLastTry: time.Now(),
+	}}
+	both := []string{settings.StreamAlerts, settings.StreamEvents}
+	for _, othersStreams := range [][]string{both, {settings.StreamAlerts}} {
+		cfg := settings.Cluster{IsActiveEventPolling: true, Destinations: []settings.DestinationEntry{
+			{Name: "team", Type: settings.TypeWebhook, Streams: both, Alarms: false},
+			{Name: "other", Type: settings.TypeWebhook, Streams: othersStreams, Alarms: true},
+		}}
+		got, alone := EventsAlarms("alerts/team", running, &cfg), len(othersStreams) == 1
+		if len(got) != 1 || !got[0].Raised || got[0].OfDestination != alone {
+			t.Errorf("beside a destination of %v: got %+v, want an alarm with OfDestination %t", othersStreams, got, alone)
+		}
+	}
+}
