@@ -245,7 +245,7 @@ func TestNodeRejoinsAnOlderCopyThatLeadsWithoutIt(t *testing.T) {
 	}
 }
 
-// The longer wait after a start would end together with the minute after which the alarm noleader is sent.
+// The longer wait after a start would end together with the shortest wait for the alarm noleader.
 func TestPairFromTwoSnapshotsDoesNotWaitForItsPartnerToBoot(t *testing.T) {
 	pair(t, "availability", func(t *testing.T, c *clustertest.Cluster, b *clustertest.Memory) {
 		back(c, b, snapshots(c, b, 2, "secondary", "primary"))

@@ -54,7 +54,7 @@ func (q *questions) partners(o *Options) {
 		o.Secondary = q.may("Host name of the Secondary (leave empty if there is none)")
 	}
 	if o.Secondary != "" && o.Witness == "" && len(o.Etcd) == 0 {
-		o.Witness = q.may("Host name of the witness, such as the SCOM server (leave empty if there is none)")
+		o.Witness = q.may("Host name of the witness, which must not be patched together with another node (leave empty if there is none)")
 	}
 }
 
