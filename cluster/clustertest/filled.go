@@ -34,6 +34,7 @@ func Filled(t testing.TB) *state.State {
 	}
 	do(state.SetMaintenance{Node: "secondary", On: true, Sticky: true, Author: "anna", At: at})
 	do(state.NoteLogon{Account: `CONTOSO\svc`, Secret: 7, Event: state.LogonRefused, At: at, Until: at.Add(time.Hour), Reason: "wrong password", Console: "scom1", Node: "primary"})
+	do(state.PasswordMark{Account: `CONTOSO\svc`, Secret: 8, At: at})
 	do(state.AdoptNote{Node: "secondary", Epoch: state.Epoch{Number: 1, Node: "secondary"}, Text: "it had gone on alone", At: at})
 	for p, name := range []string{"default", "second"} {
 		for i := range 40 {

@@ -2,7 +2,6 @@ package state
 
 import (
 	"errors"
-	"maps"
 	"slices"
 
 	"scomconnector/poller/alert"
@@ -26,7 +25,7 @@ type Amend struct {
 // MaxAmended is how many entries each list of an Amend may have, so that it fits into a command.
 const MaxAmended = 1000
 
-// Downgrade forgets all severities, so that the state has the second format again. Times that were set back stay as they are.
+// Downgrade forgets all severities and marks of passwords, so that the state has the second format again. Times that were set back stay as they are.
 type Downgrade struct{}
 
 // Severity is the highest that was sent since the alert opened, if the pipeline records that.
@@ -35,13 +34,6 @@ func (s *State) Severity(pipeline string, id alert.ID) alert.Severity {
 	defer s.mu.RUnlock()
 	e, _ := s.pipes.get(pipeline).delivered.entry(id)
 	return e.severity()
-}
-
-// Amended reports whether the state has the third format.
-func (s *State) Amended() bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return slices.ContainsFunc(slices.Collect(maps.Values(s.pipes)), func(p *pipeline) bool { return p.amended })
 }
 
 func (ps pipelines) amend(op *Amend) (Result, Parts) {
@@ -60,9 +52,13 @@ func (ps pipelines) amend(op *Amend) (Result, Parts) {
 	return Result{}, partsOf(Part{Kind: PartPipe, Pipeline: op.Pipeline}, Part{Kind: PartDelta, Pipeline: op.Pipeline})
 }
 
-func (ps pipelines) downgrade() (Result, Parts) {
+func (s *State) downgrade() (Result, Parts) {
 	var parts []Part
-	for name, p := range ps {
+	if len(s.marks) > 0 {
+		s.marks = nil
+		parts = append(parts, Part{Kind: PartPasswordMarks})
+	}
+	for name, p := range s.pipes {
 		if p.amended {
 			p.amended = false
 			p.delivered.forgetSeverities()

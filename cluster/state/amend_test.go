@@ -38,7 +38,7 @@ func TestADowngradeLeavesTheBytesOfTheSecondFormat(t *testing.T) {
 	mustApply(t, s, 1, Amend{
 		Pipeline: "p", SetBack: early.LastModified, Replaced: []alert.Version{early}, Severities: []alert.Rated{{ID: late.ID, Severity: alert.Error}},
 	})
-	if !s.Amended() || s.Format() != snapshotVersion {
+	if !s.NeedsDowngrade() || s.Format() != withAmendments {
 		t.Errorf("an amended state has the format %d", s.Format())
 	}
 	mustApply(t, s, 1, Downgrade{})

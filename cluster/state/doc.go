@@ -34,7 +34,7 @@
 // what it asks, if nothing else has been asked of that alert since.
 //
 // A Commit moves times only forward. What must go back, because SCOM's clock did, and the severity that was sent, are an Amend
-// (amend.go). That is the third format, which a Downgrade leaves again.
+// (amend.go). That is the third format. The fourth adds the PasswordMark. A Downgrade leaves both again.
 //
 // A backend without snapshots stores parts: Apply says which have changed, Stored and Delta write
 // them, Install and InstallDelta are the other side. A new kind of part is a row of storedParts.

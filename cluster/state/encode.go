@@ -39,11 +39,12 @@ const (
 	kindRewindKeeping      kind = 23 // a Rewind with Keep
 	kindAmend              kind = 24
 	kindDowngrade          kind = 25
+	kindPasswordMark       kind = 26
 )
 
 // MaxKind is the highest number of an op that this program knows. A leader proposes an op (KindOf) only if
 // every member knows it, since a member that does not must stop.
-const MaxKind = byte(kindDowngrade)
+const MaxKind = byte(kindPasswordMark)
 
 // KindOf is the number of the op in commands.
 func KindOf(op Op) byte { return byte(op.kind()) }
@@ -67,6 +68,7 @@ func (Send) kind() kind               { return kindSend }
 func (CancelSend) kind() kind         { return kindCancelSend }
 func (Amend) kind() kind              { return kindAmend }
 func (Downgrade) kind() kind          { return kindDowngrade }
+func (PasswordMark) kind() kind       { return kindPasswordMark }
 
 // kind makes a difference so that logs from before there were rewinds are understood.
 func (c Commit) kind() kind {

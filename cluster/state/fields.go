@@ -181,8 +181,9 @@ var ops = map[kind]func(*fields, Op) Op{
 		f.string(&x.Pipeline)
 		each(f, &x.Alerts, len(alert.ID{}), (*fields).id)
 	}),
-	kindAmend:     opOf((*fields).amend),
-	kindDowngrade: opOf(func(*fields, *Downgrade) {}),
+	kindAmend:        opOf((*fields).amend),
+	kindDowngrade:    opOf(func(*fields, *Downgrade) {}),
+	kindPasswordMark: opOf((*fields).passwordMark),
 }
 
 // opOf appends op, or returns the one that was read.

@@ -55,9 +55,10 @@ const (
 	maxNoteText = 2048
 	maxReason   = 1 << 10 // bytes kept of SCOM's words about a request
 	// maxMaintenance bounds the nodes with a flag. Their notes, and the three of Merge's own, fit in maxNotes.
-	maxMaintenance = 32
-	maxLogons      = 64             // accounts and their secrets
-	keepLogons     = 24 * time.Hour // without news
+	maxMaintenance   = 32
+	maxLogons        = 64             // accounts and their secrets
+	maxPasswordMarks = 64             // one for each account
+	keepLogons       = 24 * time.Hour // without news
 	// unknownOutcomes is how many tries to log on in a row may end with an unknown outcome: a node
 	// was killed in the middle.
 	unknownOutcomes = 2

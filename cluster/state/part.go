@@ -28,6 +28,7 @@ const (
 	PartOutbox                        // one request that waits
 	PartParkedRequest                 // one parked request
 	PartSettled                       // one request that has been settled
+	PartPasswordMarks                 // the passwords that SCOM has accepted last
 )
 
 // Part names one part of the state, so that a backend without snapshots can store what changed.
@@ -53,6 +54,8 @@ func (p Part) String() string {
 		return "notes"
 	case PartLogons:
 		return "logons"
+	case PartPasswordMarks:
+		return "password-marks"
 	case PartConfig:
 		return fmt.Sprintf("config/%d", p.Version)
 	case PartPipe:

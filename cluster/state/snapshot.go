@@ -17,8 +17,9 @@ const (
 	snapshotMagic = "scomconnector state\n"
 	// A new version is written only by a state that needs it, see doc.go. In version 1 neither rewinds were counted, nor was it known which
 	// requests were begun, or which log-ons refused. Version 3 has orders to send alerts; mostly there are none. Version 4 has amended
-	// pipelines, in which a severity follows each version.
-	snapshotVersion = 4
+	// pipelines, in which a severity follows each version. Version 5 has marks of passwords.
+	snapshotVersion = 5
+	withAmendments  = 4
 	withOrders      = 3
 	withoutOrders   = 2
 	chunk           = 1024 // versions in a record
@@ -32,6 +33,7 @@ const (
 	recordNote     = 'N'
 	recordConfig   = 'C'
 	recordLogon    = 'G'
+	recordMark     = 'W'
 	recordRequest  = 'O'
 	recordRefused  = 'Q'
 	recordSettled  = 'E'
@@ -67,7 +69,7 @@ func (s *State) Snapshot() *Snapshot {
 	snap := &Snapshot{data: data{
 		token: s.token, leader: s.leader, clusterID: s.clusterID, group: s.group, retired: s.retired,
 		changes: slices.Clone(s.changes), configs: slices.Clone(s.configs),
-		flags: slices.Clone(s.flags), notes: slices.Clone(s.notes), logons: s.logons,
+		flags: slices.Clone(s.flags), notes: slices.Clone(s.notes), logons: s.logons, marks: s.marks,
 	}, outbox: s.outbox.snapshot()}
 	for _, name := range slices.Sorted(maps.Keys(s.pipes)) {
 		snap.pipes = append(snap.pipes, s.pipes[name].snapshot(name))
@@ -83,12 +85,15 @@ func (p *pipeline) snapshot(name string) pipeSnapshot {
 }
 
 // counts is how many records of each kind follow the first one.
-type counts struct{ changes, flags, notes, configs, logons, requests, refused, settled, pipes int }
+type counts struct{ changes, flags, notes, configs, logons, marks, requests, refused, settled, pipes int }
 
 func (f *fields) counts(x *counts, version byte) {
 	f.size(&x.changes, &x.flags, &x.notes, &x.configs)
 	if version > 1 {
 		f.size(&x.logons)
+	}
+	if version > withAmendments {
+		f.size(&x.marks)
 	}
 	f.size(&x.requests, &x.refused, &x.settled, &x.pipes)
 }
@@ -101,7 +106,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	f := fields{b: o.body()}
 	f.meta(&s.data)
 	f.counts(&counts{
-		changes: len(s.changes), flags: len(s.flags), notes: len(s.notes), configs: len(s.configs), logons: len(s.logons),
+		changes: len(s.changes), flags: len(s.flags), notes: len(s.notes), configs: len(s.configs), logons: len(s.logons), marks: len(s.marks),
 		requests: s.outbox.n, refused: len(s.outbox.parked), settled: len(s.outbox.settled), pipes: len(s.pipes),
 	}, version)
 	o.record(recordMeta, f.b)
@@ -110,6 +115,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	writeRecords(o, recordNote, s.notes, (*fields).note)
 	writeRecords(o, recordConfig, s.configs, (*fields).config)
 	writeRecords(o, recordLogon, s.logons, (*fields).logon)
+	writeRecords(o, recordMark, s.marks, (*fields).passwordMark)
 	s.outbox.write(o)
 	for i := range s.pipes {
 		s.pipes[i].write(o, version)
@@ -120,7 +126,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 
 // version is the oldest format that has a place for everything.
 func (s *Snapshot) version() byte {
-	version := byte(withoutOrders)
+	version := s.marks.format()
 	for i := range s.pipes {
 		version = max(version, s.pipes[i].format())
 	}
@@ -131,9 +137,17 @@ func (s *Snapshot) version() byte {
 func (p *position) format() byte {
 	switch {
 	case p.amended:
-		return snapshotVersion
+		return withAmendments
 	case len(p.orders) > 0:
 		return withOrders
+	}
+	return withoutOrders
+}
+
+// format is the oldest version of a snapshot that has a place for the marks.
+func (ms passwordMarks) format() byte {
+	if len(ms) > 0 {
+		return snapshotVersion
 	}
 	return withoutOrders
 }

@@ -29,6 +29,7 @@ type data struct {
 	flags     flags
 	notes     notes
 	logons    logons
+	marks     passwordMarks
 	pipes     pipelines
 	retired   Totals // of pipelines that were dropped
 	outbox    outbox
@@ -73,7 +74,7 @@ func (s *State) apply(raftTerm uint64, c Command) (Result, Parts) {
 	case Amend:
 		return s.pipes.amend(&op)
 	case Downgrade:
-		return s.pipes.downgrade()
+		return s.downgrade()
 	case SetConfig:
 		return s.steered(s.configs.set(op))
 	case SetManagementGroup:
@@ -106,6 +107,8 @@ func (s *State) apply(raftTerm uint64, c Command) (Result, Parts) {
 		return s.notes.adopt(op)
 	case NoteLogon:
 		return s.logons.note(&op)
+	case PasswordMark:
+		return s.marks.put(op)
 	}
 	res, parts := s.outbox.apply(c.Op)
 	if len(parts) > 0 {

@@ -21,6 +21,8 @@ func validate(c Command) error {
 		return validateCommit(&op)
 	case Amend:
 		return validateAmend(&op)
+	case PasswordMark:
+		return validatePasswordMark(&op)
 	case Downgrade:
 		return nil
 	case SetConfig:

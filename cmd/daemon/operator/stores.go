@@ -46,11 +46,11 @@ func (s Stores) Compatibility(ctx context.Context, release string) v1.Compatibil
 // Compact implements api.Stores. Orders for a destination that was removed would otherwise stay for as long as its position does.
 func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
 	s.survey(ctx, storeQuestion{Pause: true}) // first, or the next delivery would undo the downgrade
-	if s.State.Amended() {
+	if s.State.NeedsDowngrade() {
 		if err := proposed(s.Propose(ctx, state.Downgrade{})); err != nil {
 			return v1.Compatibility{}, err
 		}
-		awaitHere(ctx, func() bool { return !s.State.Amended() })
+		awaitHere(ctx, func() bool { return !s.State.NeedsDowngrade() })
 	}
 	for _, p := range s.State.Pipelines() {
 		cancel := state.CancelSend{Pipeline: p.Name}

@@ -132,7 +132,7 @@ func (v *Verdict) state(s v1.Compatibility, target Release) {
 		})
 	case s.Snapshot <= state.Known().Snapshot:
 		v.add(Finding{
-			Cause: CauseState, Text: "the state has severities that were sent, or was corrected after SCOM's clock went back",
+			Cause: CauseState, Text: "the state has the mark of a password that has worked, severities that were sent, or a correction after SCOM's clock went back",
 			Cure: "run scomconnector compact, and start the first node of the earlier release within an hour",
 		})
 	default:
