@@ -7,7 +7,7 @@ import "strings"
 
 // LogOn checks an account as a domain controller does, and counts bad log-ons.
 func (g *Group) LogOn(user, password string) (Account, bool) {
-	return g.logOn(user, func(right string) bool { return password == right })
+	return g.logOn(user, false, func(right string) bool { return password == right })
 }
 
 // Select reads the database as data/alert does: in no order, and some alerts twice. objects limits it

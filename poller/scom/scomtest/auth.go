@@ -23,56 +23,6 @@ type session struct {
 // memory. The one that expires first goes.
 const maxSessions = 1000
 
-type badLogons struct{ inARow, total int }
-
-// BadLogons counts the refused log-ons of an account at all consoles: what a domain controller sees.
-func (g *Group) BadLogons(user string) int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if b := g.badLogons[strings.ToLower(user)]; b != nil {
-		return b.total
-	}
-	return 0
-}
-
-// SetPassword changes an account's password; sessions that exist stay.
-func (g *Group) SetPassword(user, password string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	accounts := append([]Account(nil), g.opt.Accounts...)
-	for i := range accounts {
-		if strings.EqualFold(accounts[i].User, user) {
-			accounts[i].Password = password
-		}
-	}
-	g.opt.Accounts = accounts
-}
-
-// logOn checks a log-on as a domain controller does, and locks accounts as one does; right is asked about the password.
-func (g *Group) logOn(user string, right func(password string) bool) (Account, bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	name := strings.ToLower(user)
-	b := g.badLogons[name]
-	if b == nil {
-		b = &badLogons{}
-		if len(g.badLogons) < 1000 { // beyond, somebody is guessing names
-			g.badLogons[name] = b
-		}
-	}
-	for _, a := range g.opt.Accounts {
-		locked := g.opt.LockAfter > 0 && b.inARow >= g.opt.LockAfter
-		if strings.EqualFold(a.User, user) && right(a.Password) && !locked {
-			b.inARow = 0
-			a.Role = cmp.Or(a.Role, "Operator")
-			return a, true
-		}
-	}
-	b.inARow++
-	b.total++
-	return Account{}, false
-}
-
 // authenticate takes the four spellings that public clients use: the body is a JSON string of the
 // base64 of Windows, (Network):DOMAIN\user:password, AuthenticationMode:DOMAIN\user:password or
 // Network:DOMAIN\user:password.
@@ -98,13 +48,13 @@ func (c *Console) authenticate(w http.ResponseWriter, r *request) {
 	user, password, _ := strings.Cut(rest, ":") // a password may hold colons
 	switch {
 	case string(text) == "Windows" && c.opt.FrontHeader != "" && r.Header.Get(c.opt.FrontHeader) != "":
-		account, ok = c.group.logOn(r.Header.Get(c.opt.FrontHeader), func(string) bool { return !r.faults.WrongPassword })
+		account, ok = c.group.logOn(r.Header.Get(c.opt.FrontHeader), r.faults.WrongPassword, func(string) bool { return true })
 	case split && (c.opt.LoginForm == "" || c.opt.LoginForm == form):
-		account, ok = c.group.logOn(user, func(right string) bool { return password == right && !r.faults.WrongPassword })
+		account, ok = c.group.logOn(user, r.faults.WrongPassword, func(right string) bool { return password == right })
 	}
 	if !ok {
 		c.count(func(n *Counters) { n.BadLogons++ })
-		c.refuse(w, c.opt.BadLogonStatus, noPermission)
+		c.refuse(w, c.opt.BadLogonStatus, cmp.Or(c.opt.BadLogonSays, noPermission))
 		return
 	}
 	s := c.open(account)

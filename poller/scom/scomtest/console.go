@@ -52,6 +52,8 @@ type ConsoleOptions struct {
 	// Statuses where the documentation is silent: an expired session (440), none (401), a wrong
 	// password (401), a missing CSRF token (403).
 	ExpiredStatus, NoSessionStatus, BadLogonStatus, NoTokenStatus int
+	// BadLogonSays replaces the words with which a wrong password is refused.
+	BadLogonSays string
 	// UnknownRuleThrows answers for an unknown rule with 500 and the name of the exception, instead of 404.
 	// NoArticleIsError answers for a rule without knowledge as for an unknown one.
 	UnknownRuleThrows, NoArticleIsError bool

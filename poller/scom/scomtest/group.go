@@ -21,8 +21,12 @@ type Options struct {
 	Name    string // of the management group, default CONTOSO-MG
 	// Accounts may log on at each console; default is DefaultAccount alone.
 	Accounts []Account
-	// LockAfter locks an account after so many bad log-ons in a row; 0: never.
-	LockAfter int
+	// LockAfter locks an account after so many counted bad log-ons in a row; 0: never. The count starts again after
+	// LockWindow without one, by default 30 minutes.
+	LockAfter  int
+	LockWindow time.Duration
+	// NoPasswordHistory counts the two previous passwords too.
+	NoPasswordHistory bool
 	// SessionLife is how long a log-on lasts, default 24 h.
 	SessionLife time.Duration
 
@@ -110,17 +114,17 @@ type Group struct {
 	rules   sync.Map     // of Rule, by id
 	stepped atomic.Int64 // the sum of all steps of the clock, in nanoseconds
 
-	mu        sync.Mutex // guards all below
-	rnd       *rand.Rand
-	shape     Shape
-	states    map[int]string // names of resolution states
-	scope     func(*Alert) bool
-	store     store
-	answers   uint64                // rows are shuffled by the number of the answer
-	plans     map[string]*plan      // by what was asked and shape
-	badLogons map[string]*badLogons // by lower-case user
-	members   map[string][]string   // by group; replaced, never changed
-	past      archive
+	mu      sync.Mutex // guards all below
+	rnd     *rand.Rand
+	shape   Shape
+	states  map[int]string // names of resolution states
+	scope   func(*Alert) bool
+	store   store
+	answers uint64                 // rows are shuffled by the number of the answer
+	plans   map[string]*plan       // by what was asked and shape
+	users   map[string]*userRecord // by lower-case user
+	members map[string][]string    // by group; replaced, never changed
+	past    archive
 }
 
 // New makes an empty management group. It panics on an unknown version: that is a typo in a test.
@@ -146,11 +150,11 @@ func New(opt Options) *Group {
 	opt.CacheBytes = cmp.Or(opt.CacheBytes, 64<<20)
 	g := &Group{
 		opt: opt, release: release, shape: opt.Shape,
-		rnd:       rand.New(rand.NewPCG(opt.Seed, 0x5c0)),
-		plans:     map[string]*plan{},
-		states:    maps.Clone(opt.States),
-		badLogons: map[string]*badLogons{},
-		members:   opt.Groups,
+		rnd:     rand.New(rand.NewPCG(opt.Seed, 0x5c0)),
+		plans:   map[string]*plan{},
+		states:  maps.Clone(opt.States),
+		users:   map[string]*userRecord{},
+		members: opt.Groups,
 	}
 	g.store = store{alerts: map[string]*entry{}, record: !opt.NoRecord, cacheLimit: opt.CacheBytes}
 	g.id = newGUID(g.rnd)

@@ -24,6 +24,8 @@ type NTLMOptions struct {
 	// Offers are the schemes in WWW-Authenticate, by default Negotiate and then NTLM. Under Negotiate plain NTLM messages are taken
 	// as well, as IIS does.
 	Offers []string
+	// KerberosOnly answers the first message of NTLM with a 401 that has no challenge.
+	KerberosOnly bool
 	// NoKeepAlive closes the connection after every answer but those of a handshake.
 	NoKeepAlive bool
 	// EachRequest forgets the log-on after each request (authPersistSingleRequest).
@@ -59,7 +61,7 @@ func (c *Console) gate(w http.ResponseWriter, r *http.Request) bool {
 	}
 	scheme, message, shown := shownBy(r)
 	switch {
-	case shown && !slices.ContainsFunc(o.Offers, func(s string) bool { return strings.EqualFold(s, scheme) }), g.broken:
+	case shown && !slices.ContainsFunc(o.Offers, func(s string) bool { return strings.EqualFold(s, scheme) }), g.broken, shown && o.KerberosOnly:
 		c.refuseConn(w, "")
 		return false
 	case shown && len(message) > 12 && bytes.HasPrefix(message, ntlmSignature) && message[8] == 1:
@@ -225,9 +227,9 @@ func (c *Console) answerOf(g *gateState, m []byte) (string, error) {
 		return "", errors.New("that is version 1, or nobody")
 	}
 	name := fromUTF16(domain) + `\` + fromUTF16(user)
-	_, ok := c.group.logOn(name, func(password string) bool {
+	_, ok := c.group.logOn(name, c.Faults().WrongPassword, func(password string) bool {
 		key := hmacMD5(ntHash(password), utf16le(strings.ToUpper(fromUTF16(user))+fromUTF16(domain)))
-		return subtle.ConstantTimeCompare(hmacMD5(key, challenge, proof[16:]), proof[:16]) == 1 && !c.Faults().WrongPassword
+		return subtle.ConstantTimeCompare(hmacMD5(key, challenge, proof[16:]), proof[:16]) == 1
 	})
 	if !ok {
 		c.count(func(n *Counters) { n.BadLogons++ })
