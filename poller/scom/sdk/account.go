@@ -154,9 +154,9 @@ type refusal struct {
 }
 
 const (
-	refusedFor  = time.Minute // less than the pause of any client of ours, so that its next try is a real one
-	maxRefused  = 1000        // beyond, somebody is guessing passwords
-	maxAccounts = 8           // two processes each, of some 100 MB; one for events
+	refusedFor  = 45 * time.Second // less than the pause of any client of ours, so that its next try is a real one
+	maxRefused  = 1000             // beyond, somebody is guessing passwords
+	maxAccounts = 8                // two processes each, of some 100 MB; one for events
 )
 
 // logOn returns the account once SCOM has accepted it. If ctx ends before, the log-on goes on, and the

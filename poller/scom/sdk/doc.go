@@ -19,8 +19,8 @@
 // # Accounts
 //
 // SCOM decides who may log on. The gateway keeps no password: when a process has to be replaced, it
-// ends the session, and the client logs on again by itself. What SCOM refused is not tried again for a
-// minute for anybody, so that callers who do not know of each other do not lock an account together.
+// ends the session, and the client logs on again by itself. What SCOM refused is not tried again for
+// 45 seconds for anybody, so that callers who do not know of each other do not lock an account together.
 //
 // # What is not known
 //
