@@ -22,7 +22,7 @@ retry.
 exit code: 0 if it works, 1 if it fails or could not be retried`,
 	flags: func(fs *flag.FlagSet) action {
 		unlocked := fs.Bool("unlocked", false, "with scom: confirm that the account was unlocked, or its password corrected in the directory. "+
-			"Without this flag, a failed logon is not retried, to avoid a lockout")
+			"Without this flag, only a password that has worked is retried, to avoid a lockout")
 		return asks(fs, func(t terminal, n *node, what string) error {
 			order := v1.TryOrder{What: what, Unlocked: *unlocked}
 			if what != v1.TryLAM && what != v1.TrySCOM {

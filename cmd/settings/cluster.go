@@ -31,6 +31,7 @@ type Cluster struct {
 	AmountOfTimeouts     int // -1: no limit
 	OutageAlertAfter     time.Duration
 	MaxPollRetryAttempt  int
+	QuickLogonRetry      bool // false: no password gets the mark "has worked"
 	WinAuthOverride      bool
 	AuthTokenRequired    bool
 	AuthTokenCode        Secret
@@ -158,6 +159,7 @@ func ClusterDefaults() Cluster {
 		AmountOfTimeouts:      -1,
 		OutageAlertAfter:      300 * time.Second,
 		MaxPollRetryAttempt:   3,
+		QuickLogonRetry:       true,
 		MaxPayloadSizeInMB:    1,
 		CriteriaDateForm:      "iso",
 		SdkLanguage:           rest.DefaultLanguage,
@@ -199,6 +201,7 @@ func (c *Cluster) table() []key {
 		whole("AmountOfTimeouts", &c.AmountOfTimeouts, 1, 1_000_000).or(-1, "-1 for no limit"),
 		span("OutageAlertAfter", &c.OutageAlertAfter, time.Second, 10*time.Second, day),
 		whole("MaxPollRetryAttempt", &c.MaxPollRetryAttempt, 1, 100),
+		yesNo("QuickLogonRetry", &c.QuickLogonRetry),
 		yesNo("WinAuthOverride", &c.WinAuthOverride),
 		yesNo("AuthTokenRequired", &c.AuthTokenRequired),
 		secret("AuthTokenCode", &c.AuthTokenCode),

@@ -63,18 +63,21 @@ const (
 
 // Causes of a log-on that does not succeed.
 const (
-	CauseLogOn        Cause = "log-on"            // user and password are refused
-	CauseNoRole       Cause = "no role"           // the same, or the account has no role in SCOM: SCOM has one answer for both
-	CauseDelegation   Cause = "delegation"        // IIS accepts the account, and cannot pass it on to the management server
-	CauseNoVerdict    Cause = "no verdict"        // it is not known whether the last log-ons were refused
-	CauseWantsWindows Cause = "wants Windows"     // the console wants Windows authentication
-	CauseWantsNetwork Cause = "wants Network"     // the console is set to Network authentication
-	CauseNoWindows    Cause = "no Windows"        // IIS offers neither NTLM nor Negotiate
-	CauseServiceName  Cause = "service principal" // the directory knows no service of that name, or the console cannot read its tickets
-	CauseRealm        Cause = "realm"             // no KDC of the realm is known, or none answers
-	CauseClock        Cause = "clock"             // this machine's clock is too far from the KDC's
-	CauseEncryption   Cause = "encryption"        // the KDC offers no encryption that we speak
-	CauseCluster      Cause = "cluster"           // the cluster cannot say whether a log-on may be made
+	CauseLogOn        Cause = "log-on"             // user and password are refused
+	CauseNoRole       Cause = "no role"            // the same, or the account has no role in SCOM: SCOM has one answer for both
+	CauseNoLonger     Cause = "no longer accepted" // CauseNoRole for a password that has worked
+	CauseHandshake    Cause = "log-on: handshake"  // IIS refuses the proof of the password, perhaps for its own settings
+	CauseNoNTLM       Cause = "no NTLM"            // IIS refuses NTLM before it has asked for the password
+	CauseDelegation   Cause = "delegation"         // IIS accepts the account, and cannot pass it on to the management server
+	CauseNoVerdict    Cause = "no verdict"         // it is not known whether the last log-ons were refused
+	CauseWantsWindows Cause = "wants Windows"      // the console wants Windows authentication
+	CauseWantsNetwork Cause = "wants Network"      // the console is set to Network authentication
+	CauseNoWindows    Cause = "no Windows"         // IIS offers neither NTLM nor Negotiate
+	CauseServiceName  Cause = "service principal"  // the directory knows no service of that name, or the console cannot read its tickets
+	CauseRealm        Cause = "realm"              // no KDC of the realm is known, or none answers
+	CauseClock        Cause = "clock"              // this machine's clock is too far from the KDC's
+	CauseEncryption   Cause = "encryption"         // the KDC offers no encryption that we speak
+	CauseCluster      Cause = "cluster"            // the cluster cannot say whether a log-on may be made
 )
 
 // Outage reports whether SCOM itself says that a part of it is down, so that neither a query nor an alert is to blame.
@@ -82,7 +85,12 @@ func (c Cause) Outage() bool { return c == CauseService || c == CauseDatabase }
 
 // OfLogOn reports whether user and password were refused, or nobody knows: another log-on may lock the account.
 func (c Cause) OfLogOn() bool {
-	return c == CauseLogOn || c == CauseNoRole || c == CauseDelegation || c == CauseNoVerdict
+	return c.Rejection() || c == CauseDelegation || c == CauseNoVerdict
+}
+
+// Rejection reports whether user and password were refused.
+func (c Cause) Rejection() bool {
+	return c == CauseLogOn || c == CauseNoRole || c == CauseNoLonger || c == CauseHandshake
 }
 
 // OfGroups reports whether a console answers, but cannot select a group.

@@ -19,7 +19,7 @@ type Query struct {
 	Group string
 	// InGroups limits a query by id to the groups of a source that has some, as its other queries are.
 	InGroups bool
-	// Slow grants the answer the longer first-byte deadline: slices and full reads.
+	// Slow marks a query that may keep SCOM busy, so that pipelines run few of them at a time: slices and full reads.
 	Slow bool
 }
 
@@ -43,6 +43,8 @@ type Answer struct {
 	Bytes      int64
 	Duration   time.Duration // from sending the request to the last byte
 	Console    string        // who answered
+	// Overtaken is how long the read had waited for another console, which did not answer. That time says nothing of SCOM's load.
+	Overtaken time.Duration
 	// MissingGroups names the groups of a source that SCOM could not identify. The answer has the rows of the others.
 	MissingGroups string
 }

@@ -85,7 +85,7 @@ func (c *console) fault(f *rest.Failure) *alert.Fault {
 func (c *console) causeOf(f *rest.Failure) alert.Cause {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	refused := f.Cause == alert.CauseLogOn || f.Cause == alert.CauseNoRole || f.Cause == alert.CauseDelegation
+	refused := f.Cause.Rejection() || f.Cause == alert.CauseDelegation
 	switch {
 	case !refused || c.mode == "" || c.mode == modeOf(c.conf.Auth):
 		return f.Cause

@@ -76,7 +76,7 @@ func (c *Client) ReachAt(ctx context.Context, i int) error {
 func (c *Client) TestAt(ctx context.Context, i int, again bool) error {
 	con := c.consoles[i]
 	if again && con.account.Recorded().Number == 1 {
-		con.account.Order(time.Now())
+		con.account.Order(time.Now(), true)
 	}
 	s, err := con.sessions.current(ctx, nil)
 	if err == nil {

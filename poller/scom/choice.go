@@ -75,12 +75,15 @@ func (c *Client) choose(now time.Time) (*console, error) {
 	if con.usable(now) {
 		return con, nil
 	}
-	f := con.account.Paused(now)
+	f := con.account.Paused(con.conf.Name, now)
 	if f == nil { // the pause has just ended
 		return con, nil
 	}
 	fault := con.fault(f)
 	fault.All, fault.RetryAfter = true, c.wait(now)
+	if c.expectLogOns() {
+		fault.Back = c.comeback()
+	}
 	return nil, fault
 }
 
@@ -93,7 +96,24 @@ func (c *Client) inUse() *console {
 
 // usable reports whether the console could be asked without a log-on that might lock the account.
 func (c *console) usable(now time.Time) bool {
-	return c.sessions.present() != nil || c.account.Left(now) == 0
+	return c.sessions.present() != nil || c.wait(now) == 0
+}
+
+// wait is how long no log-on may be made at the console.
+func (c *console) wait(now time.Time) time.Duration { return c.account.Left(c.conf.Name, now) }
+
+func (c *console) mayLogOnUnasked() bool { return c.account.MayLogOnUnasked(c.conf.Name, time.Now()) }
+
+// expectLogOns has the watcher repeat the failed log-ons of a password that has worked, so that the callers' back-off does not add to
+// their wait. It reports whether there is one. c.mu is held.
+func (c *Client) expectLogOns() (expected bool) {
+	for i, con := range c.consoles {
+		if con.account.RetriesAt(con.conf.Name) {
+			c.choice.each[i].outage = true
+			expected = true
+		}
+	}
+	return expected
 }
 
 // failed notes a failure of con and makes it a Fault.
@@ -125,16 +145,12 @@ func (c *Client) failed(con *console, f *rest.Failure, now time.Time) *alert.Fau
 	if all {
 		fault.RetryAfter = c.wait(now)
 	}
-	if all && fault.RetryAfter == 0 {
+	if all && (c.expectLogOns() || fault.RetryAfter == 0) {
 		fault.Back = c.comeback()
 	}
-	// The caller's back-off must not add to the wait for the next log-on. An unreachable console keeps its looks.
-	wait := con.sessions.wait()
-	paused := f.Class == alert.FaultAuth && f.Unsent && fault.RetryAfter == 0 // with NTLM, a console that has a session needs log-ons too
-	if paused {
-		wait = con.account.Left(now)
-	}
-	if all && wait > 0 && (paused || !f.Unsent) {
+	// With NTLM, a console that has a session needs log-ons too. The caller's back-off must not add to the pause of these.
+	paused := f.Class == alert.FaultAuth && f.Unsent && fault.RetryAfter == 0
+	if wait := con.wait(now); all && paused && wait > 0 {
 		back, over := fault.Back, make(chan struct{})
 		_ = c.life.start(func(ctx context.Context) { // nobody waits for a closed client
 			retry.Sleep(ctx, wait, back) // the old session may work again meanwhile
@@ -182,7 +198,7 @@ func (c *Client) wait(now time.Time) time.Duration {
 	for i, con := range c.consoles {
 		wait := max(0, c.choice.each[i].notBefore.Sub(now))
 		if !con.usable(now) {
-			wait = max(wait, con.account.Left(now))
+			wait = max(wait, con.wait(now))
 		}
 		if least < 0 || wait < least {
 			least = wait

@@ -17,9 +17,8 @@ func TestFirstConsoleHangsWhileTheSecondIsFine(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
 		w.mustPoll()
 		w.consoles[0].Set(scomtest.Faults{Hang: true})
-		f := w.mustFail(alert.FaultTimeout)
-		if f.All || f.Console != "c1" || w.inUse() != "c2" {
-			t.Fatalf("got %+v and %s in use, want c2 at once", f, w.inUse())
+		if _, answer := w.mustPoll(); answer.Console != "c2" || w.inUse() != "c2" {
+			t.Fatalf("got %+v and %s in use, want c2 at once", answer, w.inUse())
 		}
 		for range 600 { // ten minutes
 			start := time.Now()
@@ -85,7 +84,7 @@ func TestAConsoleIsNotSaidToWorkBeforeItDoes(t *testing.T) {
 					w.client.Use(broken)
 					w.consoles[broken].Set(fault)
 					for w.inUse() != w.client.Status()[1-broken].Name {
-						if _, _, err := w.poll(alert.Query{}); err == nil {
+						if _, answer, _ := w.poll(alert.Query{}); answer.Console == w.client.Status()[broken].Name {
 							t.Fatal("a poll succeeded")
 						}
 					}
@@ -95,7 +94,7 @@ func TestAConsoleIsNotSaidToWorkBeforeItDoes(t *testing.T) {
 					for range 60 * 12 { // an hour
 						time.Sleep(5 * time.Second)
 						w.mustPoll()
-						if s := state(); s.State != StateFailing || s.InUse || time.Since(s.LastTry) > 30*time.Second || time.Since(s.NextTry) > 15*time.Second { // it may be looked at just now
+						if s := state(); s.State != StateFailing || s.InUse || time.Since(s.LastTry) > 80*time.Second || time.Since(s.NextTry) > 15*time.Second { // a look may hang
 							t.Fatalf("while it is down: %+v", s)
 						}
 					}

@@ -263,7 +263,6 @@ func TestCloseSignsOut(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
 		w.mustPoll()
 		w.consoles[0].Set(scomtest.Faults{Hang: true})
-		w.mustFail(alert.FaultTimeout)
 		w.mustPoll()
 		start := time.Now()
 		w.client.Close()

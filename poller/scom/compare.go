@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -13,7 +14,7 @@ import (
 // A standby console is not asked for alerts while another one works. If it belongs to another management group, that group's alerts would be
 // missing without any sign. So each standby is compared with the console in use, until they have shown the same alert.
 
-// compareEvery is how often a standby is tried again whose comparison failed or showed a difference.
+// compareEvery is how often the standbys are checked, and a comparison is repeated that failed or showed a difference.
 const compareEvery = 5 * time.Minute
 
 // Likeness is the result of comparing the alerts of two consoles.
@@ -57,7 +58,7 @@ func compareAlerts(ctx context.Context, a, b *console) (Likeness, error) {
 func (c *console) anyAlert(ctx context.Context) (alert.ID, error) {
 	var id alert.ID
 	_, err := c.inSession(ctx, c.sessions, func(s *session) (alert.Answer, error) {
-		t := tester{querier: *c.querier(s), slow: true}
+		t := tester{querier: *c.querier(s)}
 		found, err := t.samplesInBestColumns(ctx)
 		if len(found.alerts) > 0 {
 			id = found.alerts[0].id
@@ -95,42 +96,44 @@ func (c *Client) compareSoon(now time.Time) {
 	c.comparing = c.life.start(func(ctx context.Context) { c.compareStandbys(ctx, inUse) }) == nil
 }
 
-// compareStandbys leaves out better consoles than the one in use: they are checked when the client returns to them.
+// compareStandbys compares no better console than the one in use: that is done when the client returns to it.
 func (c *Client) compareStandbys(ctx context.Context, inUse *console) {
-	for _, standby := range c.consoles[inUse.index+1:] {
-		if inUse.stands() == admitted && standby.wantsComparison() {
+	var wg sync.WaitGroup
+	for _, standby := range c.consoles {
+		switch {
+		case standby.index > inUse.index && inUse.stands() == admitted && standby.wantsComparison():
 			c.compareStandby(ctx, inUse, standby)
+		case standby != inUse:
+			wg.Go(func() { c.checkStandby(ctx, standby) })
 		}
 	}
+	wg.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.comparing, c.compareAt = false, time.Now().Add(compareEvery)
 }
 
-// wantsComparison reports whether the console is still to be compared, and that cannot lock its account: a log-on that was refused, or may
-// have been, is not repeated for this. With NTLM, a console that has a session needs log-ons too.
+// wantsComparison reports whether the console is still to be compared, and may be logged on to for that.
 func (c *console) wantsComparison() bool {
 	c.mu.Lock()
 	settled := c.compared || c.foreign != ""
 	c.mu.Unlock()
-	return !settled && c.account.MayTryOptional(time.Now()) && (c.sessions.present() != nil || !c.sessions.mayBeRefused())
+	return !settled && c.mayLogOnUnasked()
 }
 
-// compareStandby notes only what it learns about the management group, and a refused log-on. Other faults of a standby are shown when polls
-// meet them.
+// compareStandby notes what it learns about the management group, and a failed log-on.
 func (c *Client) compareStandby(ctx context.Context, inUse, standby *console) {
-	defer standby.account.Optional(standby.conf.Name)()
 	_, err := standby.sessions.current(ctx, nil)
-	_, refused := errors.AsType[*RefusedError](err)
-	if f, ok := errors.AsType[*rest.Failure](err); ok && (refused || f.Cause == alert.CauseOtherGroup) {
-		standby.noteFailure(f, time.Now())
+	if f, ok := errors.AsType[*rest.Failure](err); ok {
+		c.standbyFailed(standby, f)
 	}
-	if err != nil || !standby.account.MayTryOptional(time.Now()) { // a refused renewal returns the old session
+	if err != nil || !standby.mayLogOnUnasked() { // a failed renewal returns the old session
 		return
 	}
 	switch likeness, err := compareAlerts(ctx, inUse, standby); {
 	case err != nil:
 		c.log.Debug("a standby console could not be compared with the one in use", "console", standby.conf.Name, "error", err)
+		c.checkStandby(ctx, standby)
 	case likeness == SameAlerts:
 		standby.setStanding(admitted)
 		standby.mu.Lock()

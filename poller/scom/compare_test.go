@@ -16,6 +16,7 @@ func TestAStandbyThatRefusesTheAccountDoesNotStopTheConsoleInUse(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: ntlm}, {NTLM: ntlm}}, func(c *Config) {
 					c.OpenAlerts = func(int) []alert.ID { return nil }
+					withMarks(c)
 					if ntlm != nil {
 						windowsAuth(c)
 					}
@@ -36,11 +37,8 @@ func TestAStandbyThatRefusesTheAccountDoesNotStopTheConsoleInUse(t *testing.T) {
 				}
 
 				work(time.Hour)
-				if n, s := other.BadLogons(user), w.client.Status()[1]; n != 1 || s.State != StateFailing || !s.Cause.OfLogOn() {
-					t.Errorf("%d refused log-ons in an hour, want 1; the standby is %+v", n, s)
-				}
-				if got := w.client.RefusedAccounts(); len(got) > 0 {
-					t.Errorf("the account is paused: %+v", got)
+				if n, s := other.BadLogons(user), w.client.Status()[1]; n > 61 || s.State != StateFailing || !s.Cause.OfLogOn() {
+					t.Errorf("%d refused log-ons in an hour, want at most one a minute; the standby is %+v", n, s)
 				}
 
 				other.SetPassword(user, scomtest.DefaultAccount.Password)

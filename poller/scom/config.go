@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/certfile"
 	"scomconnector/poller/kit/lockout"
@@ -34,11 +36,11 @@ type Config struct {
 	SDKLanguage string
 
 	ConnectTimeout time.Duration // name look-up, TCP, proxy and TLS together
-	FirstByte      time.Duration // from being connected to the answer's head
-	FirstByteSlow  time.Duration // the same for log-ons, slices and full reads: SCOM collects all rows before it answers
+	FirstByte      time.Duration // from being connected to the answer's head: SCOM collects all rows before it answers
+	Prompt         time.Duration // an answer that takes longer to begin is slow, or the console hangs; see hedge.go
 	Stall          time.Duration // an answer that stops for this long is given up
 
-	// AuthPauses are how long an account is left alone after the first refused log-on, the second
+	// AuthPauses are how long a password without the mark "has worked" is left alone after the first failed log-on, the second
 	// in a row, and so on; the last one counts for all further ones. A directory locks an account
 	// after a few bad log-ons within some time, mostly three to ten within half an hour, and starts
 	// counting again when that time has passed without one.
@@ -46,6 +48,11 @@ type Config struct {
 	// Logons is where the nodes of a cluster share refused log-ons; nil: this client remembers them
 	// by itself.
 	Logons auth.LogonBook
+	// Marks is where they share which passwords have worked. With nil or NoMarks, no password has that mark.
+	Marks   auth.MarkBook
+	NoMarks bool
+	// OneOff is for the client of one command, which tests each console: an unknown error of a log-on starts no pause.
+	OneOff bool
 	// Lockout pauses the requests through a proxy that rejects its account; nil: nothing does.
 	Lockout *lockout.Guard
 	// OpenAlerts returns some alerts that were delivered and are still open, by which consoles of the same management group are recognised.
@@ -104,10 +111,10 @@ func Defaults() Config {
 		MaxPollRetryAttempt: 3,
 		DateForm:            "iso",
 		ConnectTimeout:      5 * time.Second,
-		FirstByte:           10 * time.Second,
-		FirstByteSlow:       60 * time.Second,
+		FirstByte:           60 * time.Second,
+		Prompt:              10 * time.Second,
 		Stall:               10 * time.Second,
-		AuthPauses:          []time.Duration{5 * time.Minute, 35 * time.Minute, 65 * time.Minute},
+		AuthPauses:          []time.Duration{5 * time.Minute, 35 * time.Minute},
 		LookEvery:           5 * time.Second,
 		ProbeEvery:          15 * time.Second,
 		ReturnAfter:         5 * time.Minute,
@@ -121,7 +128,7 @@ func (cfg Config) complete() (Config, error) {
 	cfg.DateForm = cmp.Or(cfg.DateForm, def.DateForm)
 	cfg.ConnectTimeout = cmp.Or(cfg.ConnectTimeout, def.ConnectTimeout)
 	cfg.FirstByte = cmp.Or(cfg.FirstByte, def.FirstByte)
-	cfg.FirstByteSlow = cmp.Or(cfg.FirstByteSlow, def.FirstByteSlow)
+	cfg.Prompt = cmp.Or(cfg.Prompt, def.Prompt)
 	cfg.Stall = cmp.Or(cfg.Stall, def.Stall)
 	if len(cfg.AuthPauses) == 0 {
 		cfg.AuthPauses = def.AuthPauses
@@ -140,7 +147,7 @@ func (cfg Config) complete() (Config, error) {
 	if cfg.MaxPollRetryAttempt < 1 {
 		faults = append(faults, fmt.Errorf("poll retry attempts %d: must be 1 or more", cfg.MaxPollRetryAttempt))
 	}
-	for _, d := range append([]time.Duration{cfg.ConnectTimeout, cfg.FirstByte, cfg.FirstByteSlow, cfg.Stall, cfg.LookEvery, cfg.ProbeEvery, cfg.ReturnAfter}, cfg.AuthPauses...) {
+	for _, d := range append([]time.Duration{cfg.ConnectTimeout, cfg.FirstByte, cfg.Prompt, cfg.Stall, cfg.LookEvery, cfg.ProbeEvery, cfg.ReturnAfter}, cfg.AuthPauses...) {
 		if d < 0 {
 			faults = append(faults, fmt.Errorf("duration %v: must be positive", d))
 		}
@@ -239,6 +246,20 @@ func (cfg *Config) addresses(key string) []string {
 		}
 	}
 	return all
+}
+
+// accountConfig is for the account with this key. Only Active Directory lets an outdated password be repeated.
+func (cfg *Config) accountConfig(key string, log hclog.Logger) auth.AccountConfig {
+	local := slices.ContainsFunc(cfg.Consoles, func(c Console) bool {
+		credentials := c.credentials()
+		u, _ := url.Parse(c.URL) // complete has parsed it
+		return credentials.Key() == key && !credentials.InDomain(u.Hostname())
+	})
+	account := auth.AccountConfig{Book: cfg.Logons, Pauses: cfg.AuthPauses, OneOff: cfg.OneOff, Log: log}
+	if !local && !cfg.NoMarks {
+		account.Marks = cfg.Marks
+	}
+	return account
 }
 
 func (c *Console) credentials() auth.Credentials {

@@ -62,13 +62,13 @@ func (u *querier) byIDs(ctx context.Context, q alert.Query, and string, row func
 	return u.ask(ctx, rest.IDCriteria(q.IDs, and), q, row)
 }
 
-// ask sends criteria, with q's group and deadline, and reads the rows to the answer's end.
+// ask sends criteria, with q's group, and reads the rows to the answer's end.
 func (u *querier) ask(ctx context.Context, criteria string, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
 	body, err := rest.AlertRequest(criteria, q.Group, u.columns)
 	if err != nil {
 		return alert.Answer{}, rest.Failf(alert.CauseQuery, "compose the query: %w", err)
 	}
-	rep, err := u.console.ask(ctx, u.session, body, q.Slow)
+	rep, err := u.console.ask(ctx, u.session, body)
 	if err != nil {
 		return alert.Answer{}, err
 	}

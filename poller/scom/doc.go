@@ -14,14 +14,15 @@
 //
 // Web consoles cannot be load-balanced (their sessions are their own), so the client holds a list.
 // One is in use. If it does not answer, or answers with a server error, the next one is asked at
-// once; if its answers cannot be used, after MaxPollRetryAttempt of them. The others are looked at
+// once; if its answers cannot be used, after MaxPollRetryAttempt of them. A read that is late also goes to
+// another console (hedge.go). The others are checked (standby.go) and looked at
 // (watch.go), and a better one is used again after some good minutes. A person can have all of them
 // tried at once (try.go).
 //
 // All consoles must belong to one management group. One of another group is recognised by the name that it gives (group.go), or by its
 // alerts (admit.go, compare.go), and is asked for nothing else.
 //
-// Only an answer that judges the account silences it (rest.JudgeLogOn): a service that is still
+// Package auth has the rule for failed log-ons. An error that names an outage is none (rest.JudgeLogOn): a service that is still
 // starting must not keep us from the next console.
 //
 // What consoles say goes into the log, the page and the replicated state only as far as it repeats no secret (secrets.go).

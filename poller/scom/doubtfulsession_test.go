@@ -11,7 +11,7 @@ import (
 	"scomconnector/test/testmain"
 )
 
-// SCOM may lose a session and say so in words that nobody has listed: a new log-on follows, at most one a minute, and fewer if they do not help.
+// SCOM may lose a session and say so in words that nobody has listed: a new log-on follows within the same poll, at most one a minute.
 func TestASessionInDoubtIsRenewed(t *testing.T) {
 	testmain.Long(t)
 	for _, c := range []struct {
@@ -29,9 +29,6 @@ func TestASessionInDoubtIsRenewed(t *testing.T) {
 				w.group.Raise(scomtest.Alert{Name: "a"})
 				w.mustPoll()
 				w.consoles[0].SpoilSessions(c.status, c.message)
-				if _, _, err := w.poll(alert.Query{}); err == nil {
-					t.Fatal("a lost session is answered")
-				}
 				w.mustPoll()
 				if n := w.consoles[0].Counters().Logons; n != 2 {
 					t.Errorf("%d log-ons, want 2", n)
@@ -48,8 +45,8 @@ func TestASessionInDoubtIsRenewed(t *testing.T) {
 					}
 					time.Sleep(time.Second)
 				}
-				if n := w.consoles[0].Counters().Logons; n < 3 || n > 6 {
-					t.Errorf("%d log-ons in ten minutes, want one after a minute, and then fewer and fewer", n)
+				if n := w.consoles[0].Counters().Logons; n != 11 {
+					t.Errorf("%d log-ons in ten minutes, want the first, and one each minute", n)
 				}
 			})
 		})
@@ -62,8 +59,8 @@ func TestASessionInDoubtGoesOnWhereNoLogOnSucceeds(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, nil)
 		w.mustPoll()
 		w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Status: 500, Says: "odd", Count: 1})
-		w.mustFail(alert.FaultTransport)
 		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+		w.mustFail(alert.FaultAuth)
 		for range 5 {
 			w.mustPoll()
 		}
@@ -76,8 +73,8 @@ func TestASessionInDoubtGoesOnWhereNoLogOnSucceeds(t *testing.T) {
 	})
 }
 
-// A console may answer a wrong password with an error that nobody can read. A session in doubt must then not cost a bad log-on each minute:
-// directories lock accounts after five within half an hour.
+// A console may answer a wrong password with an error that nobody can read. Without the mark, a session in doubt must then not cost a bad
+// log-on each minute: directories lock accounts after five within half an hour.
 func TestRenewingASessionNeverLocksTheAccount(t *testing.T) {
 	for broken := range 2 {
 		synctest.Test(t, func(t *testing.T) {
@@ -127,7 +124,6 @@ func TestARedirectRenewsTheSession(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, nil)
 		w.mustPoll()
 		w.consoles[0].Set(scomtest.Faults{Path: "data/alert", RedirectToLogin: true, Count: 1})
-		w.mustFail(alert.FaultTransport)
 		w.mustPoll()
 		if n := w.consoles[0].Counters().Logons; n != 2 {
 			t.Errorf("%d log-ons, want 2", n)

@@ -3,7 +3,6 @@ package scom
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -91,10 +90,10 @@ func TestLackOfPermissionIsARefusedPasswordOnlyAtALogOn(t *testing.T) {
 
 func TestTryEndsTheWaitAfterUnknownErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+		w := newWorld(t, scomtest.Options{}, single, withMarks)
 		w.mustPoll()
 		w.consoles[0].DropSessions()
-		w.consoles[0].Set(scomtest.Faults{Path: "authenticate", Status: 500, Count: 2})
+		w.consoles[0].Set(scomtest.Faults{Path: "authenticate", Status: 500, Count: 1})
 		for range 3 {
 			w.mustFail(alert.FaultTransport)
 		}
@@ -110,13 +109,13 @@ func TestUnknownErrorsOfAllConsolesCountTogether(t *testing.T) {
 		w.mustPoll()
 		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
 		w.consoles[0].DropSessions()
-		for i := range 48 {
-			if f := w.mustFail(alert.FaultTransport); i > 0 && !strings.Contains(f.What, "password") {
+		for range 48 {
+			if f := w.mustFail(alert.FaultAuth); f.Cause != alert.CauseNoVerdict {
 				t.Fatalf("got %q", f.What)
 			}
 			time.Sleep(5 * time.Second)
 		}
-		if n := w.group.BadLogons(scomtest.DefaultAccount.User); n > 4 {
+		if n := w.group.BadLogons(scomtest.DefaultAccount.User); n != 1 {
 			t.Errorf("%d failed logons in four minutes", n)
 		}
 	})
@@ -124,11 +123,11 @@ func TestUnknownErrorsOfAllConsolesCountTogether(t *testing.T) {
 
 func TestADisconnectedSessionIsReplacedSoonAfterAFailedLogOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, scomtest.Options{}, single, nil)
+		w := newWorld(t, scomtest.Options{}, single, withMarks)
 		w.mustPoll()
 		w.consoles[0].SpoilSessions(500, "The client has been disconnected from the server.")
 		w.consoles[0].Set(scomtest.Faults{Path: "authenticate", Throws: "UnknownServiceException", Count: 1})
-		for range 3 {
+		for range 2 {
 			w.mustFail(alert.FaultTransport)
 			time.Sleep(30 * time.Second)
 		}

@@ -56,7 +56,7 @@ func (c *Client) chooseForEvents(ctx context.Context, now time.Time) (*console, 
 	var first *alert.Fault
 	for _, con := range order {
 		if !con.usable(now) {
-			if f := con.account.Paused(now); f != nil {
+			if f := con.account.Paused(con.conf.Name, now); f != nil {
 				first = firstOf(first, con.fault(f))
 			}
 			continue
@@ -112,8 +112,8 @@ func (c *console) pollEvents(ctx context.Context, q alert.Query, row func(alert.
 	if ofAlerts.sdk == "" {
 		return alert.Answer{}, noEvents()
 	}
-	err = c.testIfDue(ctx, ofAlerts, q.Slow) // a date means the same for both
-	if errors.Is(err, errSessionOver) {      // the next poll of alerts opens another
+	err = c.testIfDue(ctx, ofAlerts)    // a date means the same for both
+	if errors.Is(err, errSessionOver) { // the next poll of alerts opens another
 		err = rest.Failf(alert.CauseSession, "test its dates: %w", err)
 	}
 	if err != nil {
@@ -138,7 +138,7 @@ func (c *console) readEvents(ctx context.Context, s *session, form string, q ale
 	if err != nil {
 		return alert.Answer{}, rest.Failf(alert.CauseQuery, "compose the query: %w", err)
 	}
-	rep, err := c.do(ctx, request{method: http.MethodPost, path: rest.PathEvents, body: body, session: s, slow: q.Slow, repeatable: true})
+	rep, err := c.do(ctx, request{method: http.MethodPost, path: rest.PathEvents, body: body, session: s, repeatable: true})
 	if err != nil {
 		return alert.Answer{}, err
 	}

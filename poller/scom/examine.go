@@ -22,7 +22,7 @@ func (c *Client) LogOnAt(ctx context.Context, i int) error {
 }
 
 // LeftAlone reports whether no log-on may be made at a console now, since its account was refused there or elsewhere.
-func (c *Client) LeftAlone(i int) bool { return c.consoles[i].account.Left(time.Now()) > 0 }
+func (c *Client) LeftAlone(i int) bool { return c.consoles[i].wait(time.Now()) > 0 }
 
 // PollAt asks a console once, as Poll does the one in use.
 func (c *Client) PollAt(ctx context.Context, i int, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {

@@ -26,10 +26,10 @@ func TestFaultsOfASingleConsole(t *testing.T) {
 		took   time.Duration
 	}{
 		{"down", scomtest.Faults{Down: true}, alert.FaultTransport, alert.CauseUnreachable, "connection", 0},
-		{"hanging from the start", scomtest.Faults{Hang: true}, alert.FaultTimeout, alert.CauseSlow, "no response within 10 s", 10 * time.Second},
+		{"hanging from the start", scomtest.Faults{Hang: true}, alert.FaultTimeout, alert.CauseSlow, "no response within 60 s", time.Minute},
 		{"hanging at the log-on", scomtest.Faults{Hang: true, Path: "authenticate"}, alert.FaultTimeout, alert.CauseSlow, "no response within 60 s",
 			time.Minute},
-		{"hanging at the rows", scomtest.Faults{Hang: true, Path: "data/alert"}, alert.FaultTimeout, alert.CauseSlow, "no response within 10 s", 10 * time.Second},
+		{"hanging at the rows", scomtest.Faults{Hang: true, Path: "data/alert"}, alert.FaultTimeout, alert.CauseSlow, "no response within 60 s", time.Minute},
 		{"hanging after the head", scomtest.Faults{HangBody: true, Path: "data/alert"}, alert.FaultTimeout, alert.CauseSlow,
 			"the response stopped: no data within 10 s", 10 * time.Second},
 		{"503", scomtest.Faults{Status: 503}, alert.FaultTransport, alert.CauseServer, "HTTP 503 Service Unavailable", 0},
@@ -50,9 +50,6 @@ func TestFaultsOfASingleConsole(t *testing.T) {
 				w.consoles[0].Set(c.faults)
 				for i := range 4 {
 					start := time.Now()
-					if c.faults.Path == "authenticate" && i > 0 { // the outcome of the first log-on is not known, so the next one gets time
-						c.says, c.took = "no response within 60 s", time.Minute
-					}
 					f := w.mustFail(c.class)
 					if !strings.Contains(f.Error(), c.says) || f.Cause != c.cause || !f.All || f.Console != "c1" || f.RetryAfter != 0 {
 						t.Errorf("got %+v: %v, want one for all consoles, with cause %q, that says %q", f, f, c.cause, c.says)
@@ -110,12 +107,11 @@ func TestUnreachableConsoleTimesOutAfterConnectTimeout(t *testing.T) {
 	})
 }
 
-func TestSlowAnswersGetTheLongerDeadline(t *testing.T) {
+func TestASlowAnswerIsDatedWhenItsRowsWereRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, single, nil)
 		w.consoles[0].Set(scomtest.Faults{ReadThenWait: 50 * time.Second, Path: "data/alert"})
-		w.mustFail(alert.FaultTimeout)
-		_, answer, err := w.poll(alert.Query{Slow: true})
+		_, answer, err := w.poll(alert.Query{})
 		read := alert.MillisOf(time.Now().Add(-50 * time.Second))
 		if err != nil {
 			t.Fatal(err)

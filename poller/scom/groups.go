@@ -164,7 +164,7 @@ func (u *querier) checkGroup(ctx context.Context, name, key string, isID bool) e
 	case err != nil || u.session.sdk != "":
 		return err
 	}
-	err = u.probe(ctx, alert.Query{Open: true, Group: key, Slow: true}, func(alert.Row) error { return errEnough })
+	err = u.probe(ctx, alert.Query{Open: true, Group: key}, func(alert.Row) error { return errEnough })
 	if errors.Is(err, errEnough) { // any other error is left to the polls, which cope with a group that is too large
 		return nil
 	}
@@ -190,7 +190,7 @@ func (u *querier) groupList(ctx context.Context) (list []rest.Group, err error) 
 		return list, nil
 	}
 	a, err := u.console.fetch(ctx, request{
-		method: http.MethodPost, path: rest.PathGroups, body: []byte(rest.AllGroups), session: u.session, slow: true, repeatable: true, most: maxGroupList,
+		method: http.MethodPost, path: rest.PathGroups, body: []byte(rest.AllGroups), session: u.session, repeatable: true, most: maxGroupList,
 	})
 	switch {
 	case err != nil:
@@ -212,7 +212,7 @@ func (u *querier) testGroups(ctx context.Context) error {
 	var limited, ignored bool
 	u.session.withGroups(func(g *groups) { limited, ignored = g.limited, g.ignored })
 	if !limited && !ignored && u.session.sdk == "" {
-		found, err := u.samples(ctx, false)
+		found, err := u.samples(ctx)
 		if err != nil || len(found.alerts) == 0 {
 			return err
 		}

@@ -76,7 +76,7 @@ func TestWrongPasswordCostsOneBadLogOnThenMinutes(t *testing.T) {
 		if got := bad(); got != 1 {
 			t.Fatalf("%d bad log-ons within 5 minutes at two consoles, want 1", got)
 		}
-		for i, pause := range []time.Duration{35 * time.Minute, 65 * time.Minute, 65 * time.Minute} {
+		for i, pause := range []time.Duration{35 * time.Minute, 35 * time.Minute, 35 * time.Minute} {
 			if f := w.mustFail(alert.FaultAuth); f.RetryAfter != pause || bad() != i+2 {
 				t.Fatalf("got %+v and %d bad log-ons, want a pause of %v after %d", f, bad(), pause, i+2)
 			}
@@ -210,9 +210,6 @@ func TestErrorBesideStatus200LeadsToANewLogOn(t *testing.T) {
 				http.NotFound(w, r)
 			}
 		})
-		if f := w.mustFail(alert.FaultTransport); !strings.Contains(f.Error(), "SCOM says: Session timed out") {
-			t.Errorf("got %v", f)
-		}
 		w.mustPoll()
 		if logons != 2 {
 			t.Errorf("%d log-ons, want 2", logons)
@@ -298,7 +295,7 @@ func TestEachOutcomeOfALogOnIsNoted(t *testing.T) {
 		}, "begun unjudged"},
 		"no cookie":  {func(w http.ResponseWriter) { fmt.Fprint(w, `{"name":"u"}`) }, "begun accepted"},
 		"401":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusUnauthorized) }, "begun refused"},
-		"502":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusBadGateway) }, "begun"},
+		"502":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusBadGateway) }, "begun refused"},
 		"503":        {func(w http.ResponseWriter) { w.WriteHeader(http.StatusServiceUnavailable) }, "begun unjudged"},
 		"broken off": {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, "begun"},
 	} {
@@ -338,8 +335,6 @@ func TestAnOutageAtTheLogOnIsNoVerdict(t *testing.T) {
 		"no domain controller":  {scomtest.Faults{Status: 500, Says: "No logon servers are available."}, alert.CauseServer},
 		"a wrong path":          {scomtest.Faults{Status: 404, Says: "No HTTP resource was found that matches the request URI."}, alert.CausePath},
 		"the pool is stopped":   {scomtest.Faults{Status: 503}, alert.CauseServer},
-		"an error page":         {scomtest.Faults{Status: 500}, alert.CauseServer},
-		"a gateway":             {scomtest.Faults{Status: 502}, alert.CauseServer},
 	} {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -367,6 +362,20 @@ func TestAnOutageAtTheLogOnIsNoVerdict(t *testing.T) {
 				w.consoles[0].Heal()
 				w.mustPoll()
 			})
+		})
+	}
+}
+
+// A command that examines the consoles must get to the second one, whatever the first one answers.
+func TestAnUnknownErrorStartsNoPauseForOneCommand(t *testing.T) {
+	for _, status := range []int{500, 502} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, func(c *Config) { c.OneOff = true })
+			w.consoles[0].Set(scomtest.Faults{Status: status, Path: "authenticate"})
+			if f := w.mustFail(alert.FaultTransport); f.Cause != alert.CauseServer || f.All {
+				t.Errorf("got %+v: %v; want an error of the server, and another console left", f, f)
+			}
+			w.mustPoll()
 		})
 	}
 }

@@ -17,7 +17,7 @@ type (
 	RefusedError   = auth.RefusedError
 )
 
-// NoVerdict is the reason given for a pause after log-ons that SCOM did not answer.
+// NoVerdict begins the reason for a pause after log-ons that SCOM has neither accepted nor rejected.
 const NoVerdict = auth.NoVerdict
 
 // CheckKerberos looks at what a log-on to the realm needs, without one.

@@ -20,13 +20,25 @@ func (c *console) poll(ctx context.Context, q alert.Query, row func(alert.Row) e
 	return c.inSession(ctx, c.sessions, func(s *session) (alert.Answer, error) { return c.read(ctx, s, q, row) })
 }
 
-// inSession calls read with the current session, and once more with a new one if that has ended.
+// inSession calls read with the current session, and once more with a new one if that has ended or is in doubt.
 func (c *console) inSession(ctx context.Context, from *sessions, read func(*session) (alert.Answer, error)) (alert.Answer, error) {
 	s, err := from.current(ctx, nil)
 	if err != nil {
 		return alert.Answer{}, err
 	}
 	answer, err := read(s)
+	if _, failed := errors.AsType[*rest.Failure](err); failed && s.doubted.Load() {
+		switch renewed, logOnErr := from.renewed(ctx, s); {
+		case renewed != nil:
+			s = renewed
+			answer, err = read(s)
+		case isRejection(logOnErr): // that explains more than the query's error
+			err = logOnErr
+		}
+	}
+	if err == nil {
+		s.doubted.Store(false)
+	}
 	if errors.Is(err, errSessionOver) {
 		if s, err = from.current(ctx, s); err != nil {
 			return alert.Answer{}, err
@@ -41,6 +53,11 @@ func (c *console) inSession(ctx context.Context, from *sessions, read func(*sess
 		return alert.Answer{}, own.Err
 	}
 	return answer, err
+}
+
+func isRejection(err error) bool {
+	_, is := errors.AsType[*RefusedError](err)
+	return is
 }
 
 // sessionRefused is the failure when a session is refused right after it was opened.
@@ -75,7 +92,7 @@ var errUntested = errors.New("the console is not tested yet")
 // read asks the session's console for q and hands the rows over, after a test of the console if that is due.
 func (c *console) read(ctx context.Context, s *session, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
 	for try := range 3 { // the first alert of all may come between test and poll
-		if err := c.testIfDue(ctx, s, q.Slow); err != nil {
+		if err := c.testIfDue(ctx, s); err != nil {
 			return alert.Answer{}, err
 		}
 		if err := c.learnStates(ctx, s, time.Hour); err != nil {
@@ -135,10 +152,10 @@ func (c *console) readTested(ctx context.Context, s *session, q alert.Query, rep
 }
 
 // ask sends data/alert and returns the answer once it is known to hold rows.
-func (c *console) ask(ctx context.Context, s *session, body []byte, slow bool) (*reply, error) {
-	rep, err := c.do(ctx, request{method: "POST", path: rest.PathAlerts, body: body, session: s, slow: slow, repeatable: true})
+func (c *console) ask(ctx context.Context, s *session, body []byte) (*reply, error) {
+	rep, err := c.do(ctx, request{method: "POST", path: rest.PathAlerts, body: body, session: s, repeatable: true})
 	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Foreign { // a logon page, or a redirect to one
-		c.sessions.doubt(s)
+		s.doubt()
 	}
 	if err != nil {
 		return nil, err
@@ -192,7 +209,7 @@ func (c *console) consume(ctx context.Context, s *session, rep *reply, row func(
 			err = rest.SaidError(c.client.hide(string(said)))
 		}
 		if speaks || errors.Is(err, rest.ErrHTML) {
-			c.sessions.doubt(s)
+			s.doubt()
 		}
 		return alert.Answer{}, c.explainBody(ctx, rep, err)
 	}

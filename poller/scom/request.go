@@ -113,7 +113,6 @@ type request struct {
 	method, path string
 	body         []byte
 	session      *session // nil before log-on
-	slow         bool     // may take FirstByteSlow
 	logOn        bool     // may take as long as a log-on through the SDK, at a gateway
 	repeatable   bool     // has no effect, so a connection that died idle is replaced silently
 	anonymous    bool     // never logs on, not even the connection
@@ -131,11 +130,8 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 	cfg := &c.client.cfg
 	connect := &rest.Timeout{Text: noConnection, After: cfg.ConnectTimeout}
 	answer := &rest.Timeout{Text: noAnswer, After: cfg.FirstByte}
-	if r.slow {
-		answer.After = cfg.FirstByteSlow
-	}
 	if r.logOn && c.gateway.Load() {
-		answer.After = rest.SDKLogOn + cfg.FirstByte // the gateway gives up first, and says why
+		answer.After = rest.SDKLogOn + cfg.Prompt // the gateway gives up first, and says why
 	}
 	connected, moved := false, false // only touched by RoundTrip's goroutine
 	traced := httptrace.WithClientTrace(reqCtx, &httptrace.ClientTrace{
@@ -152,10 +148,12 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 	}
 	c.headers(req, r)
 	start := time.Now()
+	stopChecks := c.checkReach(reqCtx, dog)
 	resp, err := netfault.RoundTrip(c.guarded(c.carrierOf(r)), req) //nolint:bodyclose // reply.close does it
+	stopChecks()
 	dog.rest()
-	if _, refused := errors.AsType[*RefusedError](err); refused && r.session != nil {
-		r.session.doubted.Store(true) // IIS may answer an ended session as it answers a wrong password
+	if isRejection(err) && r.session != nil {
+		r.session.doubt() // IIS may answer an ended session as it answers a wrong password
 	}
 	if err != nil {
 		defer dog.end()
@@ -246,7 +244,11 @@ func (c *console) explain(ctx, reqCtx context.Context, err error, unconnected bo
 		return f
 	}
 	if late, ok := errors.AsType[*rest.Timeout](errors.Join(context.Cause(reqCtx), err)); ok {
-		return tooSlow(late, unconnected)
+		f := tooSlow(late, unconnected)
+		if late.Text == noConnection {
+			f.Cause = alert.CauseUnreachable
+		}
+		return f
 	}
 	if late, ok := errors.AsType[interface {
 		error

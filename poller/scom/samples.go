@@ -19,13 +19,13 @@ type samples struct {
 }
 
 // samples looks among the latest alerts, since few of them are asked for, else among the open ones, else among all.
-func (u *querier) samples(ctx context.Context, slow bool) (samples, error) {
+func (u *querier) samples(ctx context.Context) (samples, error) {
 	now := alert.MillisOf(time.Now())
 	var best samples
 	for _, q := range []alert.Query{
-		{From: now.Add(-15 * time.Minute), Slow: slow},
-		{From: now.Add(-75 * time.Minute), Slow: true}, // the same, for a console that has begun to read dates as summer time
-		{From: now.Add(-24 * time.Hour), Slow: true}, {Open: true, Slow: true}, {Slow: true},
+		{From: now.Add(-15 * time.Minute)},
+		{From: now.Add(-75 * time.Minute)}, // the same, for a console that has begun to read dates as summer time
+		{From: now.Add(-24 * time.Hour)}, {Open: true}, {},
 	} {
 		found, err := u.samplesOf(ctx, q)
 		if len(found.alerts) > 0 { // also of an answer that broke off

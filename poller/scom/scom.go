@@ -57,6 +57,7 @@ type console struct {
 	health    health
 	gateway   atomic.Bool            // it has said that it speaks with SCOM's SDK
 	denied    atomic.Pointer[denial] // the first refusal to name its management group; nil: none that counts
+	looks     atomic.Int32           // of the watcher, that are under way
 	asked     atomic.Bool            // it has asked for a client certificate
 
 	certificate netfault.ServerCertificate
@@ -96,11 +97,11 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 		credentials := conf.credentials()
 		key := credentials.Key()
 		if accounts[key] == nil {
-			accounts[key] = auth.NewAccount(credentials, cfg.addresses(key), cfg.Logons, cfg.AuthPauses, log)
+			accounts[key] = auth.NewAccount(credentials, cfg.addresses(key), cfg.accountConfig(key, log))
 		}
 		con.account = accounts[key]
-		con.sessions = &sessions{life: c.life, open: con.open, account: con.account}
-		con.events = &sessions{life: c.life, open: con.openForEvents, account: con.account}
+		con.sessions = &sessions{life: c.life, open: con.open, wait: con.wait}
+		con.events = &sessions{life: c.life, open: con.openForEvents, wait: con.wait}
 		con.transport = con.bare
 		if !conf.sdk() { // the SDK logs on by itself
 			con.transport, err = auth.NewTransport(con.endpoint(), credentials, con.account)
@@ -119,7 +120,7 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 
 func (c *console) endpoint() auth.Endpoint {
 	return auth.Endpoint{
-		Name: c.conf.Name, Service: c.conf.spn(), Transport: c.bare, Log: c.client.log, MaxWait: c.client.cfg.FirstByteSlow,
+		Name: c.conf.Name, Service: c.conf.spn(), Transport: c.bare, Log: c.client.log, MaxWait: c.client.cfg.FirstByte,
 		Hello: func(ctx context.Context) (*http.Request, error) {
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.conf.address(rest.PathMode), http.NoBody)
 			if err == nil {
@@ -131,7 +132,7 @@ func (c *console) endpoint() auth.Endpoint {
 	}
 }
 
-// Poll asks the console in use once and calls row for each row as it arrives, in no order,
+// Poll asks the console in use, and a second one if the answer is late (hedge.go). It calls row for each row of one answer as it arrives, in no order,
 // possibly with the same id twice, and possibly with rows up to a second outside [q.From, q.To):
 // the console compares whole seconds. The answer counts only if err is nil. Otherwise err is an
 // *alert.Fault, row's own error, or ctx's.
@@ -145,7 +146,17 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 		return alert.Answer{}, err
 	}
 	back := c.outageEnd()
-	answer, err := con.pollIfOurs(ctx, q, row)
+	answers := make([]alert.Answer, len(c.consoles))
+	first := con
+	con, err = c.hedged(ctx, first, func(ctx context.Context, con *console, claim func() error) (err error) {
+		answers[con.index], err = con.pollIfOurs(ctx, q, func(r alert.Row) error {
+			if err := claim(); err != nil {
+				return err
+			}
+			return row(r)
+		})
+		return err
+	})
 	f, failed := errors.AsType[*rest.Failure](err)
 	switch {
 	case failed && f.Cause.OfGroups():
@@ -164,6 +175,13 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	}
 	c.succeeded(con, time.Now())
 	c.compareSoon(time.Now())
+	if con.account.WantsLogOn(con.conf.Name, time.Now()) {
+		con.sessions.renewSoon()
+	}
+	answer := answers[con.index]
+	if con != first {
+		answer.Overtaken = c.cfg.Prompt
+	}
 	return answer, nil
 }
 
@@ -175,28 +193,33 @@ func (c *Client) ManagementGroup(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	s, err := con.sessions.current(ctx, nil)
-	if err == nil {
-		if group := con.knownGroup(); group != "" {
-			return group, nil
-		}
-		// It was not known at log-on: is it never shown, or was that a passing fault? The name is
-		// part of all signatures, so a passing fault must not decide it.
-		var group string
-		if group, err = con.settleGroup(ctx, s); err == nil {
-			err = c.sameGroup(con, group)
-		}
-		if err == nil {
-			return group, nil
-		}
-	}
-	if s == nil {
-		con.denied.Store(nil) // the console fails: its refusals before do not count
-	}
+	groups := make([]string, len(c.consoles))
+	con, err = c.hedged(ctx, con, func(ctx context.Context, con *console, _ func() error) (err error) {
+		groups[con.index], err = con.managementGroup(ctx)
+		return err
+	})
 	if f, ok := errors.AsType[*rest.Failure](err); ok {
 		return "", c.failed(con, f, time.Now())
 	}
-	return "", err
+	return groups[con.index], err
+}
+
+func (c *console) managementGroup(ctx context.Context) (string, error) {
+	s, err := c.sessions.current(ctx, nil)
+	if err != nil {
+		c.denied.Store(nil) // the console fails: its refusals before do not count
+		return "", err
+	}
+	if group := c.knownGroup(); group != "" {
+		return group, nil
+	}
+	// It was not known at log-on: is it never shown, or was that a passing fault? The name is
+	// part of all signatures, so a passing fault must not decide it.
+	group, err := c.settleGroup(ctx, s)
+	if err != nil {
+		return "", err
+	}
+	return group, c.client.sameGroup(c, group)
 }
 
 func (c *console) knownGroup() string {

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/netfault"
 	"scomconnector/poller/scom/auth"
@@ -26,8 +28,9 @@ type session struct {
 	role       string   // what it may do, as SCOM names that
 	sdk        string   // the version of SCOM's SDK behind a gateway; empty: it is a web console
 
-	doubted atomic.Bool  // a new log-on may help
-	meaning atomic.Int64 // see lastError
+	doubted atomic.Bool // a new log-on may help
+	// databaseDown: its last error named a fault of the database.
+	databaseDown atomic.Bool
 	// readOnly: a change was forbidden right after this log-on, so another log-on does not help.
 	readOnly atomic.Bool
 	// lacks are the paths that this server is known not to have. What one console lacks another may
@@ -94,16 +97,17 @@ func (s *session) has(name string) bool {
 // console, or from IIS alone: a balancer with one dead server must not cost a log-on each time.
 func (c *console) doubtUnlessGateway(s *session, a response) {
 	if a.status < http.StatusBadGateway || a.status > http.StatusGatewayTimeout || rest.ErrorMessage(a.body) != "" {
-		meaning := rest.MeaningOf(rest.Gist(a.body))
-		if before := rest.Meaning(s.meaning.Swap(int64(meaning))); before == rest.DatabaseDown && meaning != before {
+		down := rest.MeaningOf(rest.Gist(a.body)) == rest.DatabaseDown
+		if wasDown := s.databaseDown.Swap(down); wasDown && !down {
 			c.sessions.allowRenewal() // the database may be back, so that only the session is broken
 		}
-		c.sessions.doubt(s)
+		s.doubt()
 	}
 }
 
-// lastError is the meaning of the last error status that has put the session in doubt.
-func (s *session) lastError() rest.Meaning { return rest.Meaning(s.meaning.Load()) }
+// doubt has the session renewed, since an error that is not understood may be about it: after a restart of the management server,
+// its web console answers the old sessions with errors of all kinds.
+func (s *session) doubt() { s.doubted.Store(true) }
 
 // inherit takes over what the session before has shown about times: the console is the same, and
 // each further question may fail.
@@ -147,7 +151,11 @@ func (c *console) open(ctx context.Context) (*session, error) {
 	s.test.dialect = s.firstDialect(c.client.cfg.DateForm)
 	c.learnFeatures(ctx, s)
 	f := s.knownFeatures(group)
-	c.client.log.Info("logged on to SCOM", "console", c.conf.Name, "user", s.user, "role", f.Role, "scom", f.Version(), "group", group)
+	level := hclog.Info
+	if c.sessions.present() != nil { // renewals come each minute while errors last
+		level = hclog.Debug
+	}
+	c.client.log.Log(level, "logged on to SCOM", "console", c.conf.Name, "user", s.user, "role", f.Role, "scom", f.Version(), "group", group)
 	return s, nil
 }
 
@@ -171,7 +179,7 @@ func onlyAway(err error) error {
 
 // askMode finds out how the console wants to be logged on to, which decides only a warning, and
 // whether it answers at all. If it breaks the connection, shows a page or answers with an error,
-// the outcome of a log-on would be unknown, and two of these silence the account on all nodes.
+// a log-on would fail too, and start a wait.
 func (c *console) askMode(ctx context.Context) error {
 	mode, err := c.fetch(ctx, modeRequest)
 	if err != nil {
@@ -199,67 +207,38 @@ func (c *console) noteMode(mode response) {
 // unless the account is left alone for a while. Otherwise the connection was logged on
 // before, and only a refusal by SCOM itself is seen here.
 func (c *console) authenticate(ctx context.Context, events bool) (*session, error) {
-	credentials, unjudged, unclear := c.conf.credentials(), func() {}, func() {}
+	credentials := c.conf.credentials()
+	var attempt *auth.Attempt // nil: the body has no password
 	if credentials.SendsPassword() {
-		if err := c.account.Enter(ctx); err != nil {
+		var err error
+		if attempt, err = c.account.Begin(ctx, c.conf.Name); err != nil {
 			return nil, err
 		}
-		defer c.account.Leave()
-		if err := c.account.Begin(ctx, time.Now()); err != nil {
-			return nil, err
-		}
-		ctx, unjudged, unclear = auth.InLogOn(ctx), func() { c.account.Unjudged(ctx) }, c.account.NoteUnclear
+		defer attempt.End(ctx)
+		ctx = auth.InLogOn(ctx, attempt)
 	}
 	s := &session{}
 	a, err := c.sendLogOn(ctx, credentials, s, events)
-	if _, noted := errors.AsType[*RefusedError](err); noted { // by the handshake
-		return nil, err
-	}
 	if err != nil {
-		if rest.Unseen(err) {
-			unjudged()
-		} else if f, ok := errors.AsType[*rest.Failure](err); ok {
-			f.Unclear = true
-			unclear()
+		if attempt != nil && rest.Unseen(err) && !isRejection(err) { // the handshake has noted a rejection
+			attempt.Unjudged(ctx)
 		}
 		return nil, err
 	}
-	message := rest.Gist(a.body)
+	verdict, f := c.judgeLogOn(ctx, a, attempt != nil)
 	switch {
-	case c.conf.Auth == auth.Network && rest.WindowsFirst(a.status, a.header, message):
-		unjudged()
-		return nil, &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseWantsWindows, Away: true, Plain: "requires Windows authentication",
-			Err: errors.New(`logon: the console requires Windows authentication: set "Auth" of this server to windows or kerberos, or use another console`)}
-	case c.wantsCertificate(ctx, a):
-		unjudged()
-		return nil, &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseClientCertificate, Away: true, Unsent: true,
-			Plain: "asks for a TLS client certificate, and then " + briefStatus(a.status),
-			Err:   fmt.Errorf("logon: the console asks for a TLS client certificate, and without one %s to every request", briefStatus(a.status))}
-	case a.status != http.StatusOK, rest.SCOMSays(a.body) != "":
-		v, cause := rest.JudgeLogOn(a.status, message, c.conf.User)
-		if _, said := causeSaid(a); said != "" {
-			v = rest.NotJudged
-		}
-		if v == rest.Refusal && !credentials.SendsPassword() { // no password was sent; IIS has judged the account before
-			v, cause = rest.NotJudged, c.conf.behindAccepted()
-		}
-		if v == rest.Refusal {
-			return nil, c.account.Refuse(ctx, c.conf.Name, cause, c.logOnReason(a))
-		}
-		if v == rest.NotJudged {
-			unjudged()
-		} else {
-			unclear()
-		}
-		f := c.logOnFailed(a, cause)
-		f.Unclear = v == rest.Unclear
-		return nil, f
-	case rest.LooksHTML(a.body):
-		unjudged()
-		return nil, &rest.Failure{Class: alert.FaultTransport, Cause: alert.CausePath, Err: rest.ErrHTML}
+	case attempt == nil: // a connection or a ticket may be older than a change of the password
+	case f == nil:
+		attempt.Accept(ctx)
+	case verdict == rest.Refusal:
+		f = attempt.Reject(ctx, f.Cause, c.logOnReason(a))
+	case verdict == rest.Unclear:
+		f = attempt.Unclear(ctx, f, c.logOnReason(a))
+	default:
+		attempt.Unjudged(ctx)
 	}
-	if credentials.SendsPassword() { // a connection or a ticket may be older than a change of the password
-		c.account.Accept(ctx)
+	if f != nil {
+		return nil, f
 	}
 	if !s.has(rest.CookieSession) {
 		return nil, rest.Failf(alert.CauseAnswer, "logon: the console accepted it but sent no %s cookie: is there a proxy in between that removes it?",
@@ -273,17 +252,41 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 	return s, nil
 }
 
-// sendLogOn waits long: the console has just answered, and has to make its own connection to the management server. A log-on that is
-// given up has no known outcome, and two of these silence the account.
+// judgeLogOn says what the answer to a log-on means for the account. The failure is nil if the log-on was accepted.
+func (c *console) judgeLogOn(ctx context.Context, a response, sentPassword bool) (rest.Verdict, *rest.Failure) {
+	message := rest.Gist(a.body)
+	switch {
+	case c.conf.Auth == auth.Network && rest.WindowsFirst(a.status, a.header, message):
+		return rest.NotJudged, &rest.Failure{Class: alert.FaultAuth, Cause: alert.CauseWantsWindows, Away: true, Plain: "requires Windows authentication",
+			Err: errors.New(`logon: the console requires Windows authentication: set "Auth" of this server to windows or kerberos, or use another console`)}
+	case c.wantsCertificate(ctx, a):
+		return rest.NotJudged, &rest.Failure{Class: alert.FaultTransport, Cause: alert.CauseClientCertificate, Away: true, Unsent: true,
+			Plain: "asks for a TLS client certificate, and then " + briefStatus(a.status),
+			Err:   fmt.Errorf("logon: the console asks for a TLS client certificate, and without one %s to every request", briefStatus(a.status))}
+	case a.status != http.StatusOK, rest.SCOMSays(a.body) != "":
+		v, cause := rest.JudgeLogOn(a.status, message, c.conf.User)
+		if _, said := causeSaid(a); said != "" {
+			v = rest.NotJudged
+		}
+		if v == rest.Refusal && !sentPassword { // IIS has judged the account before
+			v, cause = rest.NotJudged, c.conf.behindAccepted()
+		}
+		return v, c.logOnFailed(a, cause)
+	case rest.LooksHTML(a.body):
+		return rest.NotJudged, &rest.Failure{Class: alert.FaultTransport, Cause: alert.CausePath, Err: rest.ErrHTML}
+	}
+	return rest.NotJudged, nil
+}
+
 func (c *console) sendLogOn(ctx context.Context, credentials auth.Credentials, s *session, events bool) (response, error) {
 	password := credentials.SendsPassword()
 	if password && c.conf.Auth == auth.Windows { // NTLM tests the password before it is sent
-		if _, err := c.fetch(ctx, request{method: "GET", path: rest.PathMode, slow: true, repeatable: true}); err != nil {
+		if _, err := c.fetch(ctx, request{method: "GET", path: rest.PathMode, repeatable: true}); err != nil {
 			return response{}, err
 		}
 	}
 	return c.fetch(ctx, request{
-		method: "POST", path: rest.PathLogOn, body: credentials.Body(), session: s, slow: true, logOn: true, events: events,
+		method: "POST", path: rest.PathLogOn, body: credentials.Body(), session: s, logOn: true, events: events,
 		repeatable: !password, // without a password it cannot lock the account
 	})
 }
@@ -300,7 +303,7 @@ func (c *console) wantsCertificate(ctx context.Context, logOn response) bool {
 	return err == nil && barred(mode)
 }
 
-// logOnFailed is a log-on that failed for another reason than the account. The next console is
+// logOnFailed describes a log-on that was answered with an error. The next console is
 // asked at once: this one cannot be used without a log-on.
 func (c *console) logOnFailed(a response, cause alert.Cause) *rest.Failure {
 	f := refused(a)
@@ -393,6 +396,9 @@ func (c *console) settleGroup(ctx context.Context, s *session) (string, error) {
 // prove asks for an alert that does not exist: nil shows that the session may read alerts.
 func (c *console) prove(ctx context.Context, s *session) error {
 	_, err := c.querier(s).query(ctx, alert.Query{IDs: []alert.ID{{}}}, skipRow)
+	if err == nil {
+		s.doubted.Store(false)
+	}
 	if errors.Is(err, errSessionOver) {
 		c.sessions.drop(s)
 		return rest.Failf(alert.CauseSession, "query the management group: %w", err)

@@ -209,6 +209,6 @@ func (c *console) byIDs(ctx context.Context, s *session, ids []alert.ID, and str
 	if len(ids) == 0 {
 		return nil
 	}
-	_, err := c.querier(s).byIDs(ctx, alert.Query{IDs: ids, Slow: true}, and, row)
+	_, err := c.querier(s).byIDs(ctx, alert.Query{IDs: ids}, and, row)
 	return err
 }

@@ -16,7 +16,7 @@ func (c *Client) StateSetBetween(ctx context.Context, ids []alert.ID, state uint
 		return nil, err
 	}
 	_, err = con.inSession(ctx, con.sessions, func(s *session) (alert.Answer, error) {
-		if err := con.testIfDue(ctx, s, false); err != nil {
+		if err := con.testIfDue(ctx, s); err != nil {
 			return alert.Answer{}, err
 		}
 		u := con.querier(s)

@@ -2,6 +2,7 @@ package scom
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -148,10 +149,10 @@ func (c *Client) RefusedAccounts() []auth.RefusedAccount {
 	return all
 }
 
-// AllRefused reports whether SCOM is known to refuse the account of every console.
+// AllRefused reports whether SCOM has rejected the password of every console, and none of these is known to have worked.
 func (c *Client) AllRefused() bool {
 	for _, con := range c.consoles {
-		if r := con.account.Refused(); r.Number == 0 || r.NoVerdict {
+		if r := con.account.Refused(); r.Number == 0 || r.NoVerdict || r.HasWorked {
 			return false
 		}
 	}
@@ -177,6 +178,8 @@ type health struct {
 	brief      string
 	cause      alert.Cause
 	lasting    bool      // a look proves nothing against lastError
+	ofLook     bool      // a look has found lastError, so a look can end it
+	slowAt     time.Time // when it last took longer than Config.Prompt to answer a read
 	pinged     time.Time // when a look succeeded last
 	missed     time.Time // when a look failed last
 	proved     time.Time // when a real question was last answered while it was not in use
@@ -212,6 +215,25 @@ func (h *health) acquit() {
 	}
 }
 
+// endByLook lets a good look end the last failure.
+func (h *health) endByLook() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.ofLook = true
+}
+
+func (h *health) noteSlow() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.slowAt = time.Now()
+}
+
+func (h *health) isSlow() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return time.Since(h.slowAt) < slowLasts
+}
+
 func (h *health) took(d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -225,7 +247,11 @@ func (h *health) fail(f *rest.Failure, cause alert.Cause, now time.Time) bool {
 	text := f.Error()
 	news := h.state != StateFailing || h.lastError != text
 	h.state, h.lastError, h.lastFailed, h.tried, h.cause = StateFailing, text, now, now, cause
-	h.brief, h.lasting = brief(f), f.Lasting || f.Class == alert.FaultAuth || f.Class == alert.FaultCriteria
+	h.ofLook = false
+	h.brief = brief(f)
+	refused, _ := errors.AsType[*RefusedError](f)
+	retried := refused != nil && refused.HasWorked // the probes may log on again
+	h.lasting = !retried && (f.Lasting || f.Class == alert.FaultAuth || f.Class == alert.FaultCriteria)
 	return news
 }
 
@@ -270,7 +296,7 @@ func (h *health) works() bool {
 	if h.proved.After(h.lastFailed) && !h.missed.After(h.proved) {
 		return true
 	}
-	return h.pinged.After(h.lastFailed) && h.pinged.After(h.missed) && (h.missed.After(h.lastFailed) || slices.Contains(byLook, h.cause))
+	return h.pinged.After(h.lastFailed) && h.pinged.After(h.missed) && (h.ofLook || h.missed.After(h.lastFailed) || slices.Contains(byLook, h.cause))
 }
 
 // into puts what is known into a console's status.

@@ -82,12 +82,12 @@ func (s *session) beginTest() (last consoleTest, due bool) {
 }
 
 // testIfDue returns an error if the console's answers cannot be used.
-func (c *console) testIfDue(ctx context.Context, s *session, slow bool) error {
+func (c *console) testIfDue(ctx context.Context, s *session) error {
 	last, due := s.beginTest()
 	if !due {
 		return nil
 	}
-	t := tester{querier: querier{dialect: s.firstDialect(last.dates), console: c, session: s}, slow: slow, suspect: last.suspect}
+	t := tester{querier: querier{dialect: s.firstDialect(last.dates), console: c, session: s}, suspect: last.suspect}
 	result, err := t.run(ctx)
 	f, failed := errors.AsType[*rest.Failure](err)
 	switch {
@@ -114,7 +114,6 @@ func (c *console) testIfDue(ctx context.Context, s *session, slow bool) error {
 // tester makes one test.
 type tester struct {
 	querier
-	slow    bool
 	suspect alert.ID
 	// despite is the result if no form finds the first sample, and that seems to be an odd row; nil: it does not.
 	despite *consoleTest
@@ -196,11 +195,11 @@ func (t *tester) samplesInBestColumns(ctx context.Context) (samples, error) {
 
 func (t *tester) suspectOrSamples(ctx context.Context) (found samples, err error) {
 	if !t.suspect.IsZero() {
-		if found, err = t.samplesOf(ctx, alert.Query{IDs: []alert.ID{t.suspect}, Slow: t.slow}); err != nil {
+		if found, err = t.samplesOf(ctx, alert.Query{IDs: []alert.ID{t.suspect}}); err != nil {
 			return found, err
 		}
 	}
-	others, err := t.samples(ctx, t.slow)
+	others, err := t.samples(ctx)
 	if len(found.alerts) == 0 && len(others.alerts)+len(others.unreadable) > 0 {
 		return others, err
 	}
@@ -226,7 +225,7 @@ func (t *tester) compare(ctx context.Context, samples []sample) (result consoleT
 			t.despite = cmp.Or(t.despite, &consoleTest{dialect: t.dialect, usable: true, proven: true})
 			return result, true, errNotFound
 		}
-		again, err := t.samplesOf(ctx, alert.Query{IDs: []alert.ID{one.id}, Slow: t.slow})
+		again, err := t.samplesOf(ctx, alert.Query{IDs: []alert.ID{one.id}})
 		if err != nil {
 			return result, true, err
 		}
@@ -272,7 +271,7 @@ func (t *tester) shiftOf(ctx context.Context, one sample) (shift time.Duration, 
 // modified asks SCOM whether the alert was last modified within [from, to); a zero bound is none.
 func (t *tester) modified(ctx context.Context, id alert.ID, from, to alert.Millis) (bool, error) {
 	criteria := rest.IDCriteria([]alert.ID{id}, rest.Criteria(alert.Query{From: from, To: to}, t.dates))
-	answer, err := t.ask(ctx, criteria, alert.Query{Slow: t.slow}, skipRow)
+	answer, err := t.ask(ctx, criteria, alert.Query{}, skipRow)
 	return answer.Rows > 0, err
 }
 

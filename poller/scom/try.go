@@ -13,7 +13,7 @@ const tryEvery = 5 * time.Second
 // to be left alone for a while, are asked again, the best one first; a better one than that in use is used again as soon as it answers a
 // probe. It reports false, and does nothing, within five seconds of the order before.
 //
-// A refused log-on is tried again only with unlocked: the person confirms that the account was
+// A password that has worked is tried again at once, and any other only with unlocked: the person confirms that the account was
 // unlocked, or its password corrected in the directory. That permits one log-on with each account
 // within the next minute, and each may be the last before the directory locks the account: show its
 // number (Refused.Next) before asking for the confirmation. A password that was changed in the
@@ -31,15 +31,11 @@ func (c *Client) Try(unlocked bool) bool {
 	ch.ordered = now
 	c.cfg.Lockout.Retry(lockoutOwner)
 	for _, con := range c.consoles {
-		con.sessions.retry()
-		con.events.retry()
+		con.sessions.allowRenewal()
+		con.events.allowRenewal()
+		con.account.Order(now, unlocked)
 	}
-	if unlocked {
-		for _, con := range c.consoles {
-			con.account.Order(now)
-		}
-		c.compareAt = now // a standby may have refused it
-	}
+	c.compareAt = now             // a standby may have refused the account
 	if ch.each[ch.current].down { // none is in use that works
 		for i, con := range c.consoles {
 			if con.usable(now) {

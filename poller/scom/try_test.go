@@ -39,7 +39,6 @@ func TestAnOrderedTryReturnsToABetterConsole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{}, {}}, nil)
 		w.consoles[0].Set(scomtest.Faults{Hang: true})
-		w.mustFail(alert.FaultTimeout)
 		w.mustPoll()
 		s := w.client.Status()[0]
 		if s.NextTry.Before(time.Now()) || s.LastTry.IsZero() {
@@ -51,6 +50,7 @@ func TestAnOrderedTryReturnsToABetterConsole(t *testing.T) {
 			t.Fatal("the console is in use again while it hangs")
 		}
 		w.consoles[0].Heal()
+		time.Sleep(time.Millisecond) // the probes that hung have failed
 		w.client.Try(false)
 		synctest.Wait()
 		if _, answer := w.mustPoll(); answer.Console != "c1" {

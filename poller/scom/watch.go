@@ -12,7 +12,7 @@ import (
 	"scomconnector/poller/scom/rest"
 )
 
-// One goroutine looks at the consoles that are not in use. Better ones are looked at to return to
+// The watcher looks at the consoles that are not in use. Better ones are looked at to return to
 // them, failed ones to show people whether they work again, and all of them while none works, so
 // that callers need not wait for the end of their back-off.
 //
@@ -71,21 +71,30 @@ func (c *Client) watch(ctx context.Context) {
 			}
 		}
 		c.mu.Unlock()
-		for i := range c.consoles {
-			probe, looked := due[i]
-			if !looked {
-				continue
-			}
-			err := c.Ping(ctx, i)
-			if c.noteLook(i, err) {
-				c.askAwaited(ctx, i)
-			}
-			if probe {
-				c.probe(ctx, i, err, ordered)
-			}
+		for i, probe := range due {
+			c.lookSoon(i, probe, ordered)
+		}
+	}
+}
+
+// lookSoon looks at a console in the background, so that one which hangs does not hide another's return.
+func (c *Client) lookSoon(i int, probe, ordered bool) {
+	con := c.consoles[i]
+	if con.looks.Load() > 0 && !ordered {
+		return
+	}
+	con.looks.Add(1)
+	_ = c.life.start(func(ctx context.Context) { // a closed client needs no look
+		defer con.looks.Add(-1)
+		err := c.Ping(ctx, i)
+		if c.noteLook(i, err) {
+			c.askAwaited(ctx, i)
+		}
+		if probe {
+			c.probe(ctx, i, err, ordered)
 		}
 		c.returnToBetter(ordered)
-	}
+	})
 }
 
 // comeback is closed once a console answers again after an outage. It is for callers who
@@ -133,10 +142,11 @@ func (c *Client) noteLook(i int, err error) (query bool) {
 // askAwaited asks for an alert that does not exist, and ends the callers' back-off if that shows the end of an outage.
 // A console that has answered this query all along is overloaded, or fails for a reason that only the callers' queries show.
 func (c *Client) askAwaited(ctx context.Context, i int) {
-	con, began := c.consoles[i], time.Now()
+	const logOnEvery = 10 * time.Second // while errors name an outage
+	con := c.consoles[i]
 	var err error
 	s := con.sessions.present()
-	if con.sessions.mayLogOnUnasked() {
+	if con.sessions.sinceLogOn() >= logOnEvery && con.mayLogOnUnasked() {
 		s, err = con.sessions.current(ctx, nil)
 	} else if s == nil {
 		return
@@ -150,9 +160,9 @@ func (c *Client) askAwaited(ctx context.Context, i int) {
 	_, awaited := c.choice.awaited[i]
 	switch each := &c.choice.each[i]; {
 	case !awaited:
-	case failed && (f.Unclear || slices.Contains(ofRestart, f.Cause)):
+	case failed && (con.account.RetriesAt(con.conf.Name) || slices.Contains(ofRestart, f.Cause)):
 		each.outage = true
-		each.queryAt = time.Now().Add(max(2*time.Since(began), f.RetryAfter)) // a slow SCOM rests for most of the time
+		each.queryAt = time.Now().Add(f.RetryAfter)
 	case each.outage: // also after an error of another kind, which the callers must report
 		each.outage = false
 		c.resumeAt(i)
@@ -188,8 +198,8 @@ func (c *Client) probe(ctx context.Context, i int, looked error, ordered bool) {
 	}
 	s := con.sessions.present()
 	if s == nil || s.doubted.Load() {
-		// A log-on that judges nobody locks no account, and may be made each minute.
-		due := patient || !con.sessions.mayBeRefused() && con.sessions.sinceLogOn() >= time.Minute
+		// A log-on that cannot lock the account may be made each minute.
+		due := patient || con.mayLogOnUnasked() && con.sessions.sinceLogOn() >= time.Minute
 		if con.usable(now) && (ordered || due) {
 			s = nil
 		} else if s == nil {
@@ -202,7 +212,7 @@ func (c *Client) probe(ctx context.Context, i int, looked error, ordered bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	*since = time.Time{}
-	if s == nil && con.sessions.mayBeRefused() {
+	if s == nil && !con.account.HasWorked() && !con.mayLogOnUnasked() {
 		c.choice.each[i].penalty++
 	}
 }
@@ -211,12 +221,16 @@ func (c *Client) probe(ctx context.Context, i int, looked error, ordered bool) {
 func (c *console) askAgain(ctx context.Context, s *session) error {
 	var err error
 	if s == nil {
-		if s, err = c.sessions.current(ctx, nil); err != nil {
-			return err
-		}
+		s, err = c.sessions.current(ctx, nil)
 	}
-	if err = c.prove(ctx, s); err == nil {
+	if err == nil {
+		err = c.prove(ctx, s)
+	}
+	if err == nil {
 		c.health.prove()
+	}
+	if f, failed := errors.AsType[*rest.Failure](err); failed && isRejection(f) { // it names the time of the next log-on
+		c.noteFailure(f, time.Now())
 	}
 	return err
 }
@@ -249,15 +263,23 @@ func (c *Client) returnToBetter(ordered bool) {
 // Ping asks the i-th console of Status whether it is there, without a log-on. Any answer of the web
 // application counts, also one that wants Windows authentication first.
 func (c *Client) Ping(ctx context.Context, i int) error {
-	con := c.consoles[i]
+	err := c.consoles[i].look(ctx)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("console %s: %w", c.consoles[i].conf.Name, err)
+	}
+	return err
+}
+
+// look is Ping. The error is a *rest.Failure, or ctx's.
+func (c *console) look(ctx context.Context) error {
 	start := time.Now()
-	a, err := con.fetch(ctx, modeRequest)
+	a, err := c.fetch(ctx, modeRequest)
 	switch {
 	case err != nil:
 	case a.status == http.StatusOK && rest.LooksHTML(a.body):
-		err = rest.ErrHTML
+		err = &rest.Failure{Class: alert.FaultTransport, Cause: alert.CausePath, Err: rest.ErrHTML}
 	case a.status == http.StatusOK, a.status == http.StatusUnauthorized:
-		con.noteMode(a)
+		c.noteMode(a)
 	case a.status == http.StatusForbidden, a.status == rest.StatusLoginTimeout:
 	default:
 		err = refused(a)
@@ -266,10 +288,10 @@ func (c *Client) Ping(ctx context.Context, i int) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		con.health.looked(0, false)
-		return fmt.Errorf("console %s: %w", con.conf.Name, err)
+		c.health.looked(0, false)
+		return err
 	}
-	con.health.looked(time.Since(start), true)
+	c.health.looked(time.Since(start), true)
 	return nil
 }
 

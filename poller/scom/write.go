@@ -237,7 +237,7 @@ func (c *console) try(ctx context.Context, s *session, r call, read func(respons
 	rep, err := c.do(ctx, request{method: r.method, path: path, body: r.body, session: s, repeatable: !r.effect})
 	if err != nil {
 		if f, ok := errors.AsType[*rest.Failure](err); ok && f.Foreign {
-			c.sessions.doubt(s)
+			s.doubt()
 		}
 		return err
 	}
@@ -256,7 +256,7 @@ func (c *console) try(ctx context.Context, s *session, r call, read func(respons
 		return c.refusedCall(s, r, a)
 	}
 	if rest.LooksHTML(a.body) {
-		c.sessions.doubt(s)
+		s.doubt()
 		return &rest.Failure{Class: alert.FaultTransport, Cause: alert.CausePath, Err: rest.ErrHTML}
 	}
 	return read(a)

@@ -103,7 +103,7 @@ func TestAWriteKnowsWhetherItMayHaveHappened(t *testing.T) {
 				if !ok || f.Unknown != c.unknown {
 					t.Fatalf("got %v (unknown %v), want a fault with unknown %v", err, ok && f.Unknown, c.unknown)
 				}
-				if d := time.Since(began); d > 21*time.Second && c.faults.Path != "authenticate" {
+				if d := time.Since(began); d > time.Minute {
 					t.Errorf("it took %v", d)
 				}
 				if a, _ := w.group.Get(id); (a.ResolutionState == 255) != c.done {

@@ -179,7 +179,7 @@ func TestTheVerdictTellsOfASCOMThatHangs(t *testing.T) {
 func TestWrongPasswordCostsOneLogOn(t *testing.T) { inBothModes(t, wrongPasswordCostsOneLogOn) }
 
 func wrongPasswordCostsOneLogOn(t *testing.T, windows bool) {
-	inWorld(t, site{windows: windows, consoles: 2, settings: quick}, func(w *world) {
+	inWorld(t, site{windows: windows, consoles: 2, settings: quick + noMarks}, func(w *world) {
 		w.raise(3)
 		w.awaitDelivered(30 * time.Second)
 		before := w.group.BadLogons(scomtest.DefaultAccount.User)
@@ -192,7 +192,7 @@ func wrongPasswordCostsOneLogOn(t *testing.T, windows bool) {
 			t.Errorf("%d bad log-ons in 4 minutes on two consoles, want 1", got)
 		}
 		v := w.status("primary").Verdict
-		if !contains(v.Text, notDelivering) || !wordingtest.Advises(v.Do, alert.CauseLogOn) {
+		if !contains(v.Text, notDelivering) || !wordingtest.Advises(v.Do, rejection(windows)) {
 			t.Errorf("the page says %q, do %q; want it to point to the password", v.Text, v.Do)
 		}
 		w.raise(5)

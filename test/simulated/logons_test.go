@@ -3,6 +3,7 @@ package simulated
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -92,7 +93,10 @@ func (l *lockWatch) upheaval(i int) {
 	}
 }
 
-// A password that is wrong costs one bad log-on, and then minutes of quiet for all nodes together, whatever is restarted, handed
+// noMarks is for a domain without a password history.
+const noMarks = `"QuickLogonRetry": false,`
+
+// Without the mark, a password that is wrong costs one bad log-on, and then minutes of quiet for all nodes together, whatever is restarted, handed
 // over or probed: no directory may see three bad log-ons within half an hour. Moogsoft gets one alarm, and a password
 // that was corrected is used at once.
 func TestTheClusterNeverLocksTheAccount(t *testing.T) {
@@ -102,7 +106,9 @@ func TestTheClusterNeverLocksTheAccount(t *testing.T) {
 
 func neverLocksTheAccount(t *testing.T, windows bool) {
 	file, _ := passwordFiles(t, scomtest.DefaultAccount.Password, "")
-	inWorld(t, site{windows: windows, nodes: 3, consoles: 2, node: fewHeartbeats(), password: "file:" + file, settings: quick}, func(w *world) {
+	s := site{windows: windows, nodes: 3, consoles: 2, node: fewHeartbeats(), password: "file:" + file, settings: quick + noMarks}
+	s.scom = scomtest.Options{NoPasswordHistory: true}
+	inWorld(t, s, func(w *world) {
 		w.formed()
 		l := &lockWatch{world: w}
 		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
@@ -122,12 +128,7 @@ func neverLocksTheAccount(t *testing.T, windows bool) {
 		if changes := len(w.status("witness").Changes); changes < 4 {
 			t.Errorf("only %d changes of leaders: this proves little", changes)
 		}
-		refusals := 1
-		if windows {
-			refusals = 2
-			l.pass(time.Until(begin.Add(6 * time.Minute)))
-		}
-		w.checkRefusalIsTold(refusals)
+		w.checkRefusalIsTold(windows)
 		for i := 0; time.Since(begin) < 45*time.Minute; i++ {
 			l.upheaval(i)
 			l.pass(7 * time.Minute)
@@ -154,31 +155,107 @@ func neverLocksTheAccount(t *testing.T, windows bool) {
 	})
 }
 
+// With a password history, the outdated password is tried each minute, whatever is restarted, and the directory counts none of that.
+func TestAPasswordThatHasWorkedLocksNoAccount(t *testing.T) {
+	testmain.Long(t)
+	inBothModes(t, func(t *testing.T, windows bool) {
+		file, _ := passwordFiles(t, scomtest.DefaultAccount.Password, "")
+		s := site{windows: windows, nodes: 3, consoles: 2, node: fewHeartbeats(), password: "file:" + file, settings: quick}
+		s.scom = scomtest.Options{LockAfter: 1}
+		inWorld(t, s, func(w *world) {
+			w.formed()
+			l := &lockWatch{world: w}
+			w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+			for _, c := range w.consoles {
+				c.DropSessions()
+			}
+			w.raise(5)
+			l.pass(290 * time.Second)
+			if got := w.incidents(); len(got) > 0 {
+				t.Errorf("got the alarms %v before OutageAlertAfter", got)
+			}
+			for i := range 5 {
+				l.pass(time.Minute)
+				l.upheaval(i)
+			}
+			l.pass(time.Minute)
+			if err := os.WriteFile(file, []byte("changed"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			w.awaitDelivered(20 * time.Second)
+			l.pass(2 * time.Minute)
+			if got, want := fmt.Sprint(w.incidents()), "map[scom-logon:[5 0]]"; got != want || len(l.at) < 15 {
+				t.Errorf("got the alarms %s after %d failed logons, want %s after about two a minute", got, len(l.at), want)
+			}
+			w.checkWell(0)
+		})
+	})
+}
+
+// Only the password that was accepted last has the mark, wherever and by whom that was.
+func TestTheMarkStaysWithTheLastAcceptedPassword(t *testing.T) {
+	first, second := passwordFiles(t, scomtest.DefaultAccount.Password, "second")
+	changes := maps.Clone(newPipelines)
+	changes["a new address"] = func(w *world) { w.change("primary", "scom1:80/OperationsManager", "scom1/OperationsManager") }
+	for name, change := range changes {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{nodes: 2, node: fewHeartbeats(), password: "file:" + first, settings: quick}, func(w *world) {
+				w.formed()
+				refuseLogOn(w)
+				change(w)
+				w.pass(90 * time.Second)
+				healConsole(w)
+				w.raise(1)
+				w.awaitDelivered(65 * time.Second)
+
+				w.group.SetPassword(scomtest.DefaultAccount.User, "second")
+				w.change(w.leader(), first, second)
+				w.pass(20 * time.Second)
+				before := w.group.BadLogons(scomtest.DefaultAccount.User)
+				w.change(w.leader(), second, first)
+				w.pass(4 * time.Minute)
+				if n := w.group.BadLogons(scomtest.DefaultAccount.User) - before; n != 1 {
+					t.Errorf("%d logons with the password before the last, want 1", n)
+				}
+			})
+		})
+	}
+}
+
+// rejection is the cause of a wrong password.
+func rejection(windows bool) alert.Cause {
+	if windows {
+		return alert.CauseHandshake
+	}
+	return alert.CauseLogOn
+}
+
 // namesNextTry matches the account, followed by a time.
 var namesNextTry = regexp.MustCompile(`CONTOSO\\svc-moogsoft.*\d\d:\d\d UTC`)
 
 // checkRefusalIsTold looks for plain words on the leader's page, in Moogsoft and in the log.
-func (w *world) checkRefusalIsTold(refusals int) {
+func (w *world) checkRefusalIsTold(windows bool) {
 	w.t.Helper()
+	cause := rejection(windows)
 	var v v1.Verdict
 	w.await("the page names the account", time.Minute, func() bool {
 		v = w.status(w.leader()).Verdict
 		return strings.Contains(v.Text, `CONTOSO\svc-moogsoft`)
 	})
-	if !contains(v.Text, notDelivering) || !namesNextTry.MatchString(v.Text) || !wordingtest.Advises(v.Do, alert.CauseLogOn) {
+	if !contains(v.Text, notDelivering) || !namesNextTry.MatchString(v.Text) || !wordingtest.Advises(v.Do, cause) {
 		w.t.Errorf("the page says %q, do %q", v.Text, v.Do)
 	}
 	refusal := alert.CauseAccountRefused.Wording().Alarm.Fill(wording.Facts{
-		Subject: "CONTOSO" + anyText, Server: anyText, Detail: anyText, Time: anyText, Count: refusals,
+		Subject: "CONTOSO" + anyText, Server: anyText, Detail: anyText, Time: anyText, Count: 1,
 	})
-	alarm := wording.WhatToDo.Fill(wording.Facts{Detail: refusal, Advice: alert.CauseLogOn.DoAt(fmt.Sprint("scom", refusals))}) // the consoles take turns
+	alarm := wording.WhatToDo.Fill(wording.Facts{Detail: refusal, Advice: cause.DoAt("scom1")})
 	told := slices.ContainsFunc(w.lams[0].Received(), func(e publishertest.Event) bool {
 		return strings.HasSuffix(e.ExternalID, "::scom-logon") && contains(strings.ReplaceAll(string(e.Body), `\"`, `"`), alarm)
 	})
 	if !told {
 		w.t.Error("Moogsoft was not told of the refused log-on")
 	}
-	if !contains(w.log.String(), `CONTOSO\svc-moogsoft`+anyText+alert.CauseLogOn.DoAt("scom1")) {
+	if !contains(w.log.String(), `CONTOSO\svc-moogsoft`+anyText+cause.DoAt("scom1")) {
 		w.t.Error("the log says nothing")
 	}
 }
@@ -287,7 +364,7 @@ func TestAFormerLeaderForgetsFaultsThatHaveEnded(t *testing.T) {
 	testmain.Long(t)
 	for alarms, begin := range map[string]func(*world){"[5 0]": refuseLogOn, "[]": lamSet(publishertest.Faults{Status: 503})} {
 		t.Run("alarms "+alarms, func(t *testing.T) {
-			inWorld(t, site{nodes: 2, node: fewHeartbeats(), settings: quick + `"Failback": "manual",`}, func(w *world) {
+			inWorld(t, site{nodes: 2, node: fewHeartbeats(), settings: quick + noMarks + `"Failback": "manual",`}, func(w *world) {
 				transfer := func() {
 					if _, err := w.operator(w.leader()).Transfer(context.Background(), v1.TransferOrder{}); err != nil {
 						w.t.Fatal(err)
@@ -335,7 +412,7 @@ func TestOnlyARefusalByIISThatLastsIsAnAlarm(t *testing.T) {
 	}{
 		"it ends":              {scomtest.Faults{}, "[] []"},
 		"it lasts":             {scomtest.Faults{WrongPassword: true}, "[5] []"},
-		"the consoles go down": {scomtest.Faults{Down: true}, "[5] []"},
+		"the consoles go down": {scomtest.Faults{Down: true}, "[] [5]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{windows: true, consoles: 2}, func(w *world) {
@@ -347,7 +424,7 @@ func TestOnlyARefusalByIISThatLastsIsAnAlarm(t *testing.T) {
 					console.Set(c.then)
 				}
 				if w.raise(1); c.then == (scomtest.Faults{}) {
-					w.awaitDelivered(5*time.Minute + 5*time.Second)
+					w.awaitDelivered(5 * time.Second) // from the standby
 					w.pass(time.Minute)
 					w.checkWell(0)
 				}

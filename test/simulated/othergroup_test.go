@@ -237,13 +237,13 @@ func TestAStandbyIsComparedOnceAndLocksNoAccount(t *testing.T) {
 			w.raise(1)
 			w.pass(20 * time.Minute)
 			asked := w.consoles[1].Counters().Requests
-			if v := w.status("primary").Verdict; v.Level != v1.OK || asked["authenticate"] != 1 || asked["data/alert"] != 1 {
+			if v := w.status("primary").Verdict; v.Level != v1.OK || asked["authenticate"] != 1 || asked["data/alert"] > 5 { // the comparison, and a check every 5 minutes
 				t.Errorf("the status is %+v, and the standby was asked %v", v, asked)
 			}
 		})
 	})
 	t.Run("refuses the account", func(t *testing.T) {
-		inWorld(t, site{consoles: 2, scom: scom2019, settings: quick}, func(w *world) {
+		inWorld(t, site{consoles: 2, scom: scom2019, settings: quick + noMarks}, func(w *world) {
 			w.replaceConsole(1, scomtest.Options{Accounts: []scomtest.Account{{User: scomtest.DefaultAccount.User, Password: "another"}}}, 1)
 			w.raise(1)
 			w.pass(45 * time.Minute)
@@ -251,6 +251,9 @@ func TestAStandbyIsComparedOnceAndLocksNoAccount(t *testing.T) {
 			w.awaitDelivered(time.Minute)
 			if v, n := w.status("primary").Verdict, w.consoles[1].Counters().Requests["authenticate"]; v.Level != v1.Degraded || n != 1 {
 				t.Errorf("the status is %+v after %d log-ons at the standby, want it degraded after one", v, n)
+			}
+			if got := w.incidents(); len(got) > 0 {
+				t.Errorf("got the alarms %v, although SCOM is read", got)
 			}
 		})
 	})

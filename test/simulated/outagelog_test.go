@@ -120,13 +120,10 @@ var outages = map[string]outage{
 		stopLine("primary", about("scom1", "503"), alert.CauseServer.Do(), scomURL+anySaid), toldBegin, toldEnd, scomEnds,
 	}},
 	"SCOM refuses the log-on": {begin: refuseLogOn, end: healConsole, want: []string{
-		selfAlertLine("scom-logon", 5),
 		stopLine("primary", about("scom1", `CONTOSO\svc-moogsoft`, "401"), alert.CauseLogOn.DoAt("scom1"), scomURL+anySaid),
-		selfAlertLine("scom-logon", 0), scomEnds,
+		selfAlertLine("scom-logon", 5), selfAlertLine("scom-logon", 0), scomEnds,
 	}},
-	// Its first sign is a poll that took too long, after which less is asked; when that has gone on for a minute it is an outage.
 	"SCOM hangs": {begin: consoleSet(scomtest.Faults{Hang: true}), end: healConsole, perhaps: hangByChance, want: []string{
-		warnLine("primary", explanation(alert.CauseLastPollFailed, wording.Facts{Detail: about("scom1")}), alert.CauseSlow.Do(), scomURL+anySaid),
 		stopLine("primary", about("scom1"), alert.CauseSlow.Do(), scomURL+anySaid),
 		toldBegin, toldEnd, scomEnds,
 	}},

@@ -13,10 +13,10 @@ import (
 	"scomconnector/test/testmain"
 )
 
-func TestARunningNodeDoesNotRepeatARefusedPassword(t *testing.T) {
+func TestWithoutTheMarkARunningNodeDoesNotRepeatARefusedPassword(t *testing.T) {
 	for _, status := range []int{200, 500} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
-			inWorld(t, site{console: scomtest.ConsoleOptions{BadLogonStatus: status}}, func(w *world) {
+			inWorld(t, site{console: scomtest.ConsoleOptions{BadLogonStatus: status}, settings: noMarks}, func(w *world) {
 				w.raise(1)
 				w.awaitDelivered(time.Minute)
 				w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
@@ -30,7 +30,7 @@ func TestARunningNodeDoesNotRepeatARefusedPassword(t *testing.T) {
 	}
 }
 
-func TestAfterUnknownErrorsARunningNodeLogsOnEveryTenMinutes(t *testing.T) {
+func TestAfterUnknownErrorsARunningNodeLogsOnEachMinute(t *testing.T) {
 	testmain.Long(t)
 	for name, endSessions := range map[string]func(*scomtest.Console){
 		"without a session":       (*scomtest.Console).DropSessions,
@@ -42,16 +42,13 @@ func TestAfterUnknownErrorsARunningNodeLogsOnEveryTenMinutes(t *testing.T) {
 				w.awaitDelivered(time.Minute)
 				w.consoles[0].Set(scomtest.Faults{Path: "authenticate", Status: 500, Says: "Hiba."})
 				endSessions(w.consoles[0])
-				for i, most := range []int{5, 1, 1, 1} {
-					before := w.consoles[0].Counters().Faulted
-					w.pass(10 * time.Minute)
-					if n := w.consoles[0].Counters().Faulted - before; n < 1 || n > most {
-						t.Errorf("%d logons in the 10 minutes from minute %d, want 1 to %d", n, 10*i, most)
-					}
+				w.pass(20 * time.Minute)
+				if n := w.consoles[0].Counters().Faulted; n < 19 || n > 21 {
+					t.Errorf("%d logons in 20 minutes, want one each minute", n)
 				}
 				w.consoles[0].Heal()
 				w.raise(1)
-				w.awaitDelivered(10 * time.Minute)
+				w.awaitDelivered(70 * time.Second)
 			})
 		})
 	}

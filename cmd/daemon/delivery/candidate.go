@@ -158,6 +158,8 @@ func untestable(server string, why error) *candidate {
 func (r *Runner) testClient(cfg *settings.Cluster) (*scom.Client, error) {
 	consoles, unreadable := cfg.ReadableScom()
 	consoles.Dial, consoles.SDK, consoles.Logons, consoles.Lockout = r.Dial, r.SDK, r.logons, new(lockout.Guard)
+	consoles.Marks = r.marks
+	consoles.OneOff = true
 	client, err := scom.New(consoles, hclog.NewNullLogger())
 	return client, cmp.Or(unreadable, err)
 }
@@ -214,6 +216,9 @@ func (r *Runner) testConsole(ctx context.Context, c *candidate, client *scom.Cli
 		if refused.Cause != "" { // otherwise the answer is from the logonBook
 			said = refused.Said()
 			r.noteFailure(c.user)
+		}
+		if refused.HasWorked {
+			return v1.TestRejected, said
 		}
 		return v1.TestRejected, said + "; to avoid a lockout, this password is not tried again before " + human.UTC(refused.Until)
 	}

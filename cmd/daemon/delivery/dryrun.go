@@ -39,6 +39,7 @@ func OpenDryRun(ctx context.Context, node *settings.Node, inUse, tried *settings
 	}
 	r := &DryRun{node: node, tried: tried, origins: inUse.OriginsOf(tried), sdk: sdk.NewLocal(node.SDK("", hclog.NewNullLogger()))}
 	consoles.SDK = r.sdk.Dial
+	consoles.OneOff = true
 	if r.scom, err = scom.New(consoles, hclog.NewNullLogger()); err != nil {
 		return nil, err
 	}
@@ -118,7 +119,7 @@ func (r *DryRun) Compare(ctx context.Context, old InMoogsoft) (*trial.Compared, 
 		}
 	}
 	source := &lookedUp{Source: r.scom, workflows: r.scom, encoders: []*normalise.Normaliser{ours}}
-	switch answer, err := ofGroups(source, d.Groups).Poll(ctx, alert.Query{Open: true, Slow: true}, take(skipped)); {
+	switch answer, err := ofGroups(source, d.Groups).Poll(ctx, alert.Query{Open: true}, take(skipped)); {
 	case err != nil:
 		return nil, fmt.Errorf("read SCOM's open alerts: %w", err)
 	case answer.MissingGroups != "":

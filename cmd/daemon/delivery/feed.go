@@ -79,6 +79,7 @@ func (f *feed) openScom(r *Runner, before *feed) (err error) {
 	consoles := f.asked
 	consoles.Dial, consoles.SDK, consoles.Logons, consoles.OpenAlerts = r.Dial, r.SDK, r.logons, r.openAlerts
 	consoles.Admissions = r.admissions
+	consoles.Marks = r.marks
 	consoles.Lockout, consoles.LookUp = r.Lockout, r.LookUp
 	if f.scom, err = scom.New(consoles, r.Log.Named("scom")); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -60,6 +61,7 @@ func (b *logonBook) Refusal(account string, s scom.Secret) scom.Refused {
 		return scom.Refused{}
 	}
 	r := scom.Refused{At: l.At, Until: l.Until, Number: int(l.Refused), Reason: l.Reason, Console: l.Console}
+	r.NoVerdict = strings.HasPrefix(l.Reason, scom.NoVerdict)
 	if l.Refused == 0 && l.Until.After(time.Now()) {
 		r.Number, r.Reason, r.NoVerdict = 1, scom.NoVerdict, true
 	}

@@ -95,3 +95,37 @@ func TestLogOnsThatTheEndOfATermPreventedStartNoPause(t *testing.T) {
 		}
 	}
 }
+
+func TestAMarkStaysInMemoryUntilItMayBeStored(t *testing.T) {
+	const account = `C\svc`
+	for _, obstacle := range []string{"an older member", "compact"} {
+		c, held := newSolo(t), true
+		logons := bookOf(c)
+		if obstacle == "an older member" {
+			logons.cluster = mixed{c}
+		}
+		own := newMarkBook(logons, func() bool { return held && obstacle == "compact" })
+		other := newMarkBook(bookOf(c), func() bool { return false })
+		marked := func(b *markBook) bool {
+			_, is := b.Mark(account, scom.Secret{1})
+			return is
+		}
+		own.Worked(t.Context(), account, scom.Secret{1})
+		own.store(t.Context())
+		if !marked(own) || c.state.NeedsDowngrade() {
+			t.Errorf("with %s: known here: %t, stored: %t; want it in memory alone", obstacle, marked(own), c.state.NeedsDowngrade())
+		}
+		held = false
+		logons.cluster = c
+		own.store(t.Context())
+		if !marked(other) {
+			t.Errorf("after %s, another node does not know the mark", obstacle)
+		}
+		other.Worked(t.Context(), account, scom.Secret{2})
+		own.Failed(t.Context(), account, scom.Secret{1}, time.Now())
+		own.store(t.Context())
+		if marked(own) || marked(other) {
+			t.Errorf("after %s, the mark stays with a password that was not accepted last", obstacle)
+		}
+	}
+}

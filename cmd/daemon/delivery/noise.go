@@ -44,7 +44,7 @@ func (r *DryRun) Noise(ctx context.Context, days int, progress func(percent, ale
 read:
 	for step := range steps {
 		progress(100*step/steps, noise.Len())
-		q := alert.Query{From: alert.MillisOf(since).Add(time.Duration(step) * noiseSlice), Slow: true}
+		q := alert.Query{From: alert.MillisOf(since).Add(time.Duration(step) * noiseSlice)}
 		if step < steps-1 {
 			q.To = q.From.Add(noiseSlice)
 		}

@@ -44,7 +44,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 	if err != nil {
 		return out, err
 	}
-	q := alert.Query{Open: true, OpenOr: true, From: alert.MillisOf(time.Now().Add(-trial.Hours * time.Hour)), Slow: true}
+	q := alert.Query{Open: true, OpenOr: true, From: alert.MillisOf(time.Now().Add(-trial.Hours * time.Hour))}
 	source := &lookedUp{Source: r.scom, workflows: r.scom}
 	for _, t := range all {
 		source.encoders = append(source.encoders, t.Encoders()...)
@@ -141,7 +141,7 @@ func (r *DryRun) trialOfEvents(ctx context.Context, list bool) (*v1.SimulatedEve
 	now := time.Now()
 	seen := map[alert.ID]bool{} // SCOM compares whole seconds, so two hours overlap
 	for hour := range trial.Hours {
-		q := alert.Query{From: alert.MillisOf(now.Add(-time.Duration(hour+1) * time.Hour)), Slow: true}
+		q := alert.Query{From: alert.MillisOf(now.Add(-time.Duration(hour+1) * time.Hour))}
 		if hour > 0 { // SCOM's clock may be ahead
 			q.To = alert.MillisOf(now.Add(-time.Duration(hour) * time.Hour))
 		}

@@ -45,6 +45,7 @@ func (r *Runner) Lead(ctx context.Context, term cluster.Term) error {
 		}
 		changed := r.state.SteeringChanged()
 		c.updateFlags(ctx)
+		r.marks.store(ctx)
 		c.steer(ctx)
 		select {
 		case <-ctx.Done():

@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -79,40 +78,34 @@ func unable(why error) finding {
 	return f.worded(wording.Facts{Detail: human.Sentence(why.Error())})
 }
 
-// kindLogon is part of the signature of the self-alert.
-const kindLogon = "scom-logon"
-
-// LogonAlarm says that SCOM refuses log-ons: only a person can repair that. Log-ons without a result are left to the outage alarm.
-// An unconfirmed refusal waits as long as an outage, and a minute more for the next log-on's result. It keeps an open alarm open.
-func LogonAlarm(refused []scom.RefusedAccount, open []string, outageAfter time.Duration) alarms.Alarm {
-	const cause, reason = alert.CauseAccountRefused, alert.CauseLogOn
+// LogonAlarm says that SCOM rejects log-ons. A pipeline raises it in place of the alarm about SCOM's outage. Only if no password is known
+// to have worked does it not wait for OutageAlertAfter: that is atOnce.
+func LogonAlarm(refused []scom.RefusedAccount, atOnce bool) alarms.Alarm {
+	const cause = alert.CauseAccountRefused
+	a := alarms.Alarm{Kind: alarms.KindLogon, Raised: atOnce, Cleared: cause.Wording().Cleared.Fill(wording.Facts{})}
 	var all []string
-	remedy, headline := "", cause.Headline("", "")
 	for _, r := range refused {
-		waits := r.Unconfirmed() && time.Since(r.At) < outageAfter+time.Minute && !slices.Contains(open, kindLogon)
-		if r.NoVerdict || waits {
+		if r.NoVerdict {
 			continue
 		}
-		remedy = reason.DoAt(r.Console)
 		with := wording.Facts{Subject: r.Account, Server: r.Console, Detail: r.Reason, Count: r.Number, Time: r.Until.UTC().Format("15:04:05 UTC")}
-		all, headline = append(all, cause.Wording().Alarm.Fill(with)), cause.Headline(reason, r.Console)
+		all = append(all, cause.Wording().Alarm.Fill(with))
+		a.Headline = cause.Headline(r.Advice(), r.Console)
+		a.Text = wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: r.Advice().DoAt(r.Console)})
 	}
-	return alarms.Alarm{
-		Kind: kindLogon, Raised: len(all) > 0, Headline: headline, Cleared: cause.Wording().Cleared.Fill(wording.Facts{}),
-		Text: wording.WhatToDo.Fill(wording.Facts{Detail: strings.Join(all, " "), Advice: remedy}),
-	}
+	return a
 }
 
 // logonFindings are about refused log-ons. They need not stop delivery: another account or an open session may still work.
 func logonFindings(refused []scom.RefusedAccount) []finding {
 	var out []finding
 	for _, r := range refused {
-		cause, reason := alert.CauseAccountRefused, alert.CauseLogOn
+		cause := alert.CauseAccountRefused
 		if r.NoVerdict {
-			cause, reason = alert.CauseAccountUnanswered, alert.CauseNoVerdict
+			cause = alert.CauseAccountUnanswered
 		}
 		f := finding{Key: Key{AreaSCOM, cause, r.Account}, level: v1.Degraded, tries: r.Number}
-		with := wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: reason.DoAt(r.Console)}
+		with := wording.Facts{Server: r.Console, Detail: r.Brief(), Time: r.Until.UTC().Format("15:04 UTC"), Advice: r.Advice().DoAt(r.Console)}
 		out = append(out, f.worded(with))
 	}
 	return out

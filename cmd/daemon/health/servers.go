@@ -100,8 +100,10 @@ func nextTries(pipes []Pipeline, refused []scom.RefusedAccount) []v1.NextTry {
 // earlier of two times of tries; zero is now.
 func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
 
-// afterRefusal names the account whose log-on is refused, which is left alone for a while.
+// afterRefusal names the account whose log-on is refused, which is left alone for a while. A password that has worked needs no
+// such care, and may be tried by hand at any time.
 func afterRefusal(next v1.NextTry, refused []scom.RefusedAccount) v1.NextTry {
+	refused = slices.DeleteFunc(slices.Clone(refused), func(r scom.RefusedAccount) bool { return r.HasWorked })
 	if len(refused) == 0 {
 		return next
 	}

@@ -30,7 +30,7 @@ type Cluster struct {
 	State *state.State
 	InUse *settings.Current
 	Peers *rpc.Peers
-	// KeepOldFormat keeps this node, if it leads, from amending the state for a while.
+	// KeepOldFormat keeps this node, if it leads, from amending the state and from storing marks of passwords for a while.
 	KeepOldFormat func(time.Duration)
 }
 

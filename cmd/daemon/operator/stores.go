@@ -28,7 +28,7 @@ const goingBackTime = time.Hour
 // storeQuestion asks a member about its own files.
 type storeQuestion struct {
 	Release string `json:"release,omitempty"`
-	// Pause: the member does not use the third format for goingBackTime.
+	// Pause: the member does not use the third and fourth formats for goingBackTime.
 	Pause bool `json:"pause,omitempty"`
 	// Compact: the member compacts its log first, once it has applied as much as the node that asks.
 	Compact bool   `json:"compact,omitempty"`

@@ -33,7 +33,6 @@ func (c *alertCount) alerts() int { return c.open + c.closed }
 func count(ctx context.Context, client *scom.Client, i int, q alert.Query) (alertCount, alert.Answer, error) {
 	c := alertCount{modified: map[alert.ID]alert.Millis{}}
 	seen := map[alert.ID]bool{}
-	q.Slow = true
 	answer, err := client.PollAt(ctx, i, q, func(r alert.Row) error {
 		switch {
 		case r.Err != nil:
@@ -152,7 +151,7 @@ func findAgain(ctx context.Context, client *scom.Client, i int, v alert.Version)
 	for _, by := range []struct {
 		what string
 		q    alert.Query
-	}{{"its id", alert.Query{IDs: []alert.ID{v.ID}}}, {"its time", alert.Query{From: v.LastModified, Slow: true}}} {
+	}{{"its id", alert.Query{IDs: []alert.ID{v.ID}}}, {"its time", alert.Query{From: v.LastModified}}} {
 		_, err := client.PollAt(ctx, i, by.q, func(r alert.Row) error {
 			if r.ID == v.ID {
 				return errFound

@@ -38,6 +38,7 @@ func (e *exam) consoles(ctx context.Context) ([]*part, func()) {
 	}
 	local := sdk.NewLocal(e.node.SDK("", hclog.NewNullLogger()))
 	cfg.SDK, cfg.Capture, cfg.Lockout = local.Dial, e.opt.capture, e.lockout
+	cfg.OneOff = true
 	client, err := scom.New(cfg, hclog.NewNullLogger())
 	if err != nil {
 		return nothing(err.Error())
@@ -179,7 +180,7 @@ func judgeLogOn(err error) finding {
 	}
 	if r, refused := errors.AsType[*scom.RefusedError](err); refused { // when a node would try again does not matter here
 		do := health.AboutConsole(f.Cause)
-		if f.Cause == alert.CauseLogOn || f.Cause == alert.CauseNoRole {
+		if f.Cause.Rejection() {
 			do += ". During an installation, run init --install again instead of secret set. " +
 				"Do not retry before you have corrected something, because more failures lock the account"
 		}

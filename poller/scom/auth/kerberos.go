@@ -39,7 +39,8 @@ type tickets struct {
 	key     *keytab.Keytab // nil: the password
 	named   *client.Client // for the name in the messages; it makes no connection
 
-	renewing atomic.Bool // a ticket that is still good is being replaced
+	renewing atomic.Bool   // a ticket that is still good is being replaced
+	fetching chan struct{} // holds a value during fetch
 
 	mu      sync.Mutex // guards what follows
 	granter ticket     // for further tickets; getting it is the log-on
@@ -91,7 +92,7 @@ func newTickets(to Endpoint, c Credentials, a *Account) (*tickets, error) {
 	// A web console on a server of its own forwards the ticket to the management server, which the
 	// KDC allows only for a forwardable one.
 	krb.LibDefaults.Forwardable = true
-	t := &tickets{to: to, who: c, account: a, krb: krb, realm: realmIn(krb, c.Domain)}
+	t := &tickets{to: to, who: c, account: a, krb: krb, realm: realmIn(krb, c.Domain), fetching: make(chan struct{}, 1)}
 	krb.LibDefaults.DefaultRealm = t.realm
 	if len(c.Keytab) > 0 {
 		t.key = keytab.New()
@@ -244,13 +245,14 @@ func (t *tickets) renewSoon(old ticket) {
 	})
 }
 
-// fetch asks for a new ticket in place of old; by the account's turn one caller fetches it and the
-// others find it.
+// fetch asks for a new ticket in place of old. One caller fetches it, and the others find it.
 func (t *tickets) fetch(ctx context.Context, old ticket) (ticket, error) {
-	if err := t.account.Enter(ctx); err != nil {
-		return ticket{}, err
+	select {
+	case t.fetching <- struct{}{}:
+		defer func() { <-t.fetching }()
+	case <-ctx.Done():
+		return ticket{}, ctx.Err()
 	}
-	defer t.account.Leave()
 	t.mu.Lock()
 	have, granter := t.console, t.granter
 	t.mu.Unlock()
@@ -287,26 +289,28 @@ func (t *tickets) logOn(ctx context.Context) (ticket, error) {
 	var settings *client.Settings // the library notes there that a KDC has asked for proof of the password
 	krb := t.newClient(func(s *client.Settings) { settings = s })
 	defer krb.Destroy()
-	if err := t.account.Begin(ctx, time.Now()); err != nil {
+	attempt, err := t.account.Begin(ctx, t.to.Name)
+	if err != nil {
 		return ticket{}, err
 	}
+	defer attempt.End(ctx)
 	now := time.Now()
 	ask, err := messages.NewASReqForTGT(t.realm, t.krb, krb.Credentials.CName())
 	if err != nil {
-		t.account.Unjudged(ctx)
+		attempt.Unjudged(ctx)
 		return ticket{}, logOnFailure(alert.CauseRealm, "%w", err)
 	}
 	got, err := krb.ASExchange(t.realm, ask, 0)
 	if err != nil && accountRefused(err) {
-		return ticket{}, t.account.Refuse(ctx, t.to.Name, alert.CauseLogOn, t.realm+": "+kdcWords(err))
+		return ticket{}, attempt.Reject(ctx, alert.CauseLogOn, t.realm+": "+kdcWords(err))
 	}
 	if err != nil {
 		if !settings.AssumePreAuthentication() || kdcError.MatchString(err.Error()) { // no proof was sent, or the answer is about something else
-			t.account.Unjudged(ctx)
+			attempt.Unjudged(ctx)
 		}
 		return ticket{}, t.explainKDC(err)
 	}
-	t.account.Accept(ctx)
+	attempt.Accept(ctx)
 	return ticketOf(got.Ticket, got.DecryptedEncPart, now), nil
 }
 

@@ -70,7 +70,7 @@ func TestARealmOnOneLineIsAnError(t *testing.T) {
 func withoutKDC(t *testing.T) *tickets {
 	who := Credentials{Auth: Kerberos, Domain: "a.test", User: "svc", Password: "p", Krb5Conf: "[libdefaults]\ndns_lookup_kdc = false\n"}
 	to := Endpoint{Log: hclog.NewNullLogger(), Hide: func(s string) string { return s }}
-	got, err := newTickets(to, who, NewAccount(who, nil, nil, []time.Duration{time.Minute}, to.Log))
+	got, err := newTickets(to, who, NewAccount(who, nil, AccountConfig{Pauses: []time.Duration{time.Minute}, Log: to.Log}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,8 +79,8 @@ func withoutKDC(t *testing.T) *tickets {
 
 func TestALogOnThatReachesNoKDCDoesNotCount(t *testing.T) {
 	k := withoutKDC(t)
-	if _, err := k.fetch(t.Context(), ticket{}); err == nil || k.account.begun {
-		t.Errorf("got %v; counted as a log-on without a result: %v", err, k.account.begun)
+	if _, err := k.fetch(t.Context(), ticket{}); err == nil || len(k.account.failed) > 0 {
+		t.Errorf("got %v; counted as a log-on without a result: %v", err, k.account.failed)
 	}
 }
 

@@ -24,8 +24,8 @@ import (
 // forever. So each connection has a transport of its own, and belongs to one request until the end
 // of that request's answer. (Measured: without either rule 97 of 100 requests failed under load.)
 //
-// A bad log-on is a step towards a locked account. So there is one handshake at a time for an
-// account, and none while it is left alone. The verdict comes from a request of no effect that
+// A bad log-on is a step towards a locked account. So each handshake is an Attempt of
+// the account. The verdict comes from a request of no effect that
 // needs no session: its answer is about the log-on and nothing else.
 type pool struct {
 	to      Endpoint
@@ -123,10 +123,12 @@ type inLogOnKey struct{}
 
 // InLogOn marks the requests of a caller that has begun a log-on of the account, and notes its outcome. Their handshakes are part of that
 // log-on, and note only a refusal: if they counted as accepted, the pauses after SCOM's refusals of the password would never grow.
-func InLogOn(ctx context.Context) context.Context { return context.WithValue(ctx, inLogOnKey{}, true) }
+func InLogOn(ctx context.Context, t *Attempt) context.Context {
+	return context.WithValue(ctx, inLogOnKey{}, t)
+}
 
 // sendInLogOn lets SCOM see req once, since it may hold the password. It takes a new connection, so that the handshake tests that password.
-func (p *pool) sendInLogOn(c *conn, req *http.Request) (*http.Response, error) {
+func (p *pool) sendInLogOn(c *conn, req *http.Request, attempt *Attempt) (*http.Response, error) {
 	c.transport.CloseIdleConnections()
 	resp, scheme, err := p.plain(c, req)
 	if err != nil || scheme == "" || scomSpeaks(resp) {
@@ -135,7 +137,7 @@ func (p *pool) sendInLogOn(c *conn, req *http.Request) (*http.Response, error) {
 	if resp, err = p.retryHandshake(c, req, scheme); err != nil {
 		return nil, err
 	}
-	if err := p.refusal(req.Context(), resp); err != nil {
+	if err := refusal(req.Context(), attempt, resp); err != nil {
 		return nil, err
 	}
 	return resp, nil
@@ -143,8 +145,8 @@ func (p *pool) sendInLogOn(c *conn, req *http.Request) (*http.Response, error) {
 
 // send sends req, and logs the connection on if the server asks for it.
 func (p *pool) send(c *conn, req *http.Request) (*http.Response, error) {
-	if req.Context().Value(inLogOnKey{}) != nil {
-		return p.sendInLogOn(c, req)
+	if attempt, ok := req.Context().Value(inLogOnKey{}).(*Attempt); ok {
+		return p.sendInLogOn(c, req, attempt)
 	}
 	resp, scheme, err := p.plain(c, req)
 	if err == nil && resp.StatusCode == http.StatusOK { // a log-on has outlasted a request after all
@@ -215,34 +217,33 @@ var errMoved = errors.New("the console dropped the connection during the logon")
 func (p *pool) handshake(c *conn, req *http.Request, scheme string, judge bool) (*http.Response, error) {
 	ctx := req.Context()
 	p.to.StopClock(ctx) // what follows may be a wait for others' log-ons
-	if err := p.account.Enter(ctx); err != nil {
+	attempt, err := p.account.Begin(ctx, p.to.Name)
+	if err != nil {
 		return nil, err
 	}
-	defer p.account.Leave()
-	if err := p.account.Begin(ctx, time.Now()); err != nil {
-		return nil, err
-	}
+	defer attempt.End(ctx)
 	resp, err := p.retryHandshake(c, req, scheme)
-	if err == nil && c.unchecked || rest.Unseen(err) || errors.Is(err, errMoved) {
-		p.account.Unjudged(ctx)
+	noVerdict := err == nil && (c.unchecked || !judge)
+	if noVerdict || rest.Unseen(err) || errors.Is(err, errMoved) {
+		attempt.Unjudged(ctx)
 		return resp, err
 	}
-	if err != nil || !judge {
-		return resp, err
-	}
-	if err := p.refusal(ctx, resp); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	p.account.Accept(ctx)
+	if err := refusal(ctx, attempt, resp); err != nil {
+		return nil, err
+	}
+	attempt.Accept(ctx)
 	return resp, nil
 }
 
 // refusal notes and returns the refusal of the account, if the last answer of a handshake is one.
-func (p *pool) refusal(ctx context.Context, resp *http.Response) error {
+func refusal(ctx context.Context, attempt *Attempt, resp *http.Response) error {
 	if resp.StatusCode != http.StatusUnauthorized || scomSpeaks(resp) {
 		return nil
 	}
-	return p.account.Refuse(ctx, p.to.Name, alert.CauseLogOn, rest.StatusText(resp.StatusCode, "")+atHandshake)
+	return attempt.Reject(ctx, alert.CauseLogOn, rest.StatusText(resp.StatusCode, "")+atHandshake)
 }
 
 func (p *pool) retryHandshake(c *conn, req *http.Request, scheme string) (*http.Response, error) {
@@ -277,10 +278,14 @@ func (p *pool) handshakeOnce(c *conn, req *http.Request, scheme string) (*http.R
 			return nil, p.lost(req.Context(), err, conn == nil)
 		}
 		_, needsChallenge := h.(*ntlm)
-		c.conn, c.unchecked = on, needsChallenge && challenge == nil && resp.StatusCode != http.StatusUnauthorized
+		c.conn = on
+		c.unchecked = needsChallenge && challenge == nil
 		next, _ := offered(resp).token(scheme)
 		if next == nil && resp.StatusCode == http.StatusUnauthorized && !scomSpeaks(resp) {
 			on.Close() // some servers take no other handshake on a connection where one has failed; the answer is read already
+			if c.unchecked {
+				return nil, noChallenge()
+			}
 		}
 		if next == nil {
 			return resp, nil
@@ -288,6 +293,13 @@ func (p *pool) handshakeOnce(c *conn, req *http.Request, scheme string) (*http.R
 		challenge, conn = next, on
 	}
 	return nil, rest.Failf(alert.CauseNoWindows, "logon: the console still asks for a logon after %d messages", most)
+}
+
+// noChallenge is a console that refuses NTLM itself. No proof of the password was sent.
+func noChallenge() *rest.Failure {
+	f := logOnFailure(alert.CauseNoNTLM, `the console sends no NTLM challenge, so the password was not checked: set "Auth" of this server to kerberos`)
+	f.Plain = "does not accept NTLM"
+	return f
 }
 
 // lost marks a connection that ended before anything was proved, which may be tried again, with

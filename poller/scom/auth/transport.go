@@ -43,6 +43,19 @@ func (c *Credentials) windowsName() string {
 	return c.User
 }
 
+// InDomain reports whether the account is one of a domain, and not a local one of the server with this host name.
+func (c *Credentials) InDomain(host string) bool {
+	if c.Own || c.Auth == Kerberos {
+		return true
+	}
+	domain, _, qualified := strings.Cut(c.windowsName(), `\`)
+	if !qualified {
+		return strings.Contains(c.User, "@")
+	}
+	machine, _, _ := strings.Cut(host, ".")
+	return domain != "." && !strings.EqualFold(domain, machine) && !strings.EqualFold(domain, host)
+}
+
 // Key distinguishes accounts by all that a log-on shows to the directory. Windows ignores case in
 // names.
 func (c *Credentials) Key() string {

@@ -20,8 +20,6 @@ type Failure struct {
 	Unsent bool
 	// Foreign: the answer is not from SCOM.
 	Foreign bool
-	// Unclear: it was a log-on, and the password may have been refused.
-	Unclear bool
 	// Rejected: the console may have objected to this request, or to one of its alerts. For a query that includes a database error,
 	// which a misread date may cause: a second query tells.
 	Rejected bool

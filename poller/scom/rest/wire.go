@@ -87,7 +87,7 @@ type Verdict int
 
 const (
 	NotJudged Verdict = iota // the password was not checked, or what failed came after that
-	Unclear                  // it may have been refused: two of these in a row count as a refusal
+	Unclear                  // it may have been refused, so it counts as a failed log-on
 	Refusal                  // another try may lock the account
 )
 

@@ -1,0 +1,140 @@
+package scom
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/rest"
+)
+
+// A console may take Config.FirstByte to answer, since slow is not failed. One that hangs looks the same at first. So a read that has
+// waited for Config.Prompt is hedged: it also goes to another console, and the first answer counts. A write is never hedged.
+
+// slowLasts is how long a console is known to be slow. It outlasts the slowest answer and the pause that follows it.
+const slowLasts = 3 * time.Minute
+
+// consoleRead asks one console. It calls claim before it hands anything over, and stops if that returns an error.
+type consoleRead func(ctx context.Context, con *console, claim func() error) error
+
+// errOvertaken ends a read because another console has answered it first.
+var errOvertaken = errors.New("another console has answered first")
+
+// hedgedRead is one read at up to two consoles.
+type hedgedRead struct {
+	read   consoleRead
+	winner atomic.Pointer[console]
+}
+
+// leg is the part of a hedgedRead at one console.
+type leg struct {
+	con    *console
+	cancel context.CancelFunc
+	waited time.Duration // until its answer began
+	err    error
+}
+
+// hedged reads from con, and from a second console if con is late. It returns the console whose result counts.
+func (c *Client) hedged(ctx context.Context, con *console, read consoleRead) (*console, error) {
+	if len(c.consoles) == 1 {
+		return con, read(ctx, con, func() error { return nil })
+	}
+	h := &hedgedRead{read: read}
+	firstCtx, cancelFirst := context.WithCancel(ctx)
+	defer cancelFirst()
+	secondCtx, cancelSecond := context.WithCancel(ctx)
+	defer cancelSecond()
+	first := &leg{con: con, cancel: cancelFirst}
+	second := &leg{cancel: cancelSecond}
+
+	secondDone := make(chan struct{})
+	timer := time.AfterFunc(c.cfg.Prompt, func() {
+		defer close(secondDone)
+		if h.winner.Load() != nil {
+			return
+		}
+		if second.con = c.hedgeFor(con); second.con != nil {
+			h.run(secondCtx, second, first)
+		}
+	})
+	h.run(firstCtx, first, second)
+	if !timer.Stop() {
+		<-secondDone
+	}
+	if first.waited > c.cfg.Prompt {
+		con.health.noteSlow()
+	}
+	if second.con == nil {
+		return con, first.err
+	}
+	if h.winner.Load() == second.con {
+		c.overtaken(first, second)
+		return second.con, second.err
+	}
+	if f, failed := errors.AsType[*rest.Failure](second.err); !failed {
+		second.con.health.noteSlow() // it was no quicker
+	} else if !f.Cause.OfGroups() {
+		_ = c.failed(second.con, f, time.Now()) // the caller gets the result of the console in use
+	}
+	return con, first.err
+}
+
+// run reads at one console, and cancels the other leg as soon as the answer begins.
+func (h *hedgedRead) run(ctx context.Context, own, other *leg) {
+	began, claimed := time.Now(), false
+	claim := func() error {
+		if claimed {
+			return nil
+		}
+		if claimed = h.winner.CompareAndSwap(nil, own.con); !claimed {
+			return errOvertaken
+		}
+		own.waited = time.Since(began)
+		other.cancel()
+		return nil
+	}
+	own.err = h.read(ctx, own.con, claim)
+	if own.err == nil { // the answer may have had no rows
+		own.err = claim()
+	}
+}
+
+// hedgeFor is the console that also gets a read which is late at con; nil: none does. The consoles share one database, so a
+// second query would only add to its load while both are slow.
+func (c *Client) hedgeFor(con *console) (best *console) {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, other := range c.consoles {
+		bothSlow := con.health.isSlow() && other.health.isSlow()
+		available := other.usable(now) && !c.choice.each[other.index].notBefore.After(now) && other.stands() != foreign
+		if other == con || bothSlow || !available {
+			continue
+		}
+		if best == nil || best.health.inDoubt() && !other.health.inDoubt() {
+			best = other
+		}
+	}
+	return best
+}
+
+// overtaken changes to the console that has answered first. The other one has failed only if that answer was prompt.
+func (c *Client) overtaken(first, second *leg) {
+	f, failed := errors.AsType[*rest.Failure](first.err)
+	if second.waited > c.cfg.Prompt {
+		first.con.health.noteSlow()
+		second.con.health.noteSlow()
+	} else if !failed {
+		f = &rest.Failure{Class: alert.FaultTimeout, Cause: alert.CauseSlow, Away: true, Err: &rest.Timeout{Text: noAnswer, After: c.cfg.Prompt}}
+	}
+	if f != nil {
+		_ = c.failed(first.con, f, time.Now()) // the caller gets the other console's answer
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.choice.current != second.con.index {
+		c.use(second.con.index, "switching to another web console")
+	}
+}

@@ -1,0 +1,247 @@
+package scom
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/auth"
+	"scomconnector/poller/scom/scomtest"
+)
+
+// memoryMarks is the MarkBook of one account.
+type memoryMarks struct {
+	mu           sync.Mutex // guards what follows
+	password     auth.Secret
+	failingSince time.Time
+}
+
+func (m *memoryMarks) Mark(_ string, password auth.Secret) (time.Time, bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.failingSince, m.password == password
+}
+
+func (m *memoryMarks) Worked(_ context.Context, _ string, password auth.Secret) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.password = password
+	m.failingSince = time.Time{}
+}
+
+func (m *memoryMarks) Failed(_ context.Context, _ string, password auth.Secret, at time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.password == password && m.failingSince.IsZero() {
+		m.failingSince = at
+	}
+}
+
+// withMarks is a client in a cluster. Without it, no password has the mark.
+func withMarks(c *Config) { c.Marks = &memoryMarks{} }
+
+func (w *world) badLogons() int { return w.group.BadLogons(scomtest.DefaultAccount.User) }
+
+// keepPolling polls for so long, whatever the result.
+func (w *world) keepPolling(d, every time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(every) {
+		_, _, _ = w.poll(alert.Query{})
+	}
+}
+
+// wrongPasswords are the ways in which a console may report one.
+var wrongPasswords = map[string]scomtest.ConsoleOptions{
+	"rejected":      {},
+	"forbidden":     {BadLogonStatus: 403},
+	"unknown error": {BadLogonStatus: 500, Language: "de"},
+	"by IIS":        {NTLM: &scomtest.NTLMOptions{}},
+}
+
+func markedWorld(t *testing.T, opt scomtest.Options, consoles int, o scomtest.ConsoleOptions, more ...func(*Config)) *world {
+	all := make([]scomtest.ConsoleOptions, consoles)
+	for i := range all {
+		all[i] = o
+	}
+	w := newWorld(t, opt, all, func(c *Config) {
+		withMarks(c)
+		if o.NTLM != nil {
+			windowsAuth(c)
+		}
+		for _, change := range more {
+			change(c)
+		}
+	})
+	w.group.Raise(scomtest.Alert{Name: "a"})
+	w.mustPoll()
+	return w
+}
+
+func TestAPasswordThatHasWorkedWaitsAMinuteAtThatConsoleOnly(t *testing.T) {
+	for name, o := range wrongPasswords {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := markedWorld(t, scomtest.Options{}, 2, o)
+				w.consoles[0].Set(scomtest.Faults{WrongPassword: true})
+				w.consoles[0].DropSessions()
+				if _, _, err := w.poll(alert.Query{}); err == nil || alert.AsFault(err).All {
+					t.Fatalf("got %v, want a fault of the first console alone", err)
+				}
+				if _, answer := w.mustPoll(); answer.Console != "c2" {
+					t.Errorf("%s answered, want the standby at once", answer.Console)
+				}
+			})
+			synctest.Test(t, func(t *testing.T) {
+				w := markedWorld(t, scomtest.Options{}, 1, o)
+				w.consoles[0].Set(scomtest.Faults{WrongPassword: true})
+				w.consoles[0].DropSessions()
+				w.keepPolling(10*time.Minute, time.Second)
+				if n := w.badLogons(); n < 10 || n > 11 {
+					t.Errorf("%d failed log-ons in ten minutes, want one each minute", n)
+				}
+				w.consoles[0].Heal()
+				time.Sleep(time.Minute)
+				w.mustPoll()
+			})
+		})
+	}
+}
+
+func TestTheMinuteCountsFromTheStartOfTheLogOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := markedWorld(t, scomtest.Options{}, 1, scomtest.ConsoleOptions{SlowLogon: 40 * time.Second})
+		w.consoles[0].Set(scomtest.Faults{WrongPassword: true})
+		w.consoles[0].DropSessions()
+		if f := w.mustFail(alert.FaultAuth); f.RetryAfter != 20*time.Second {
+			t.Errorf("got a wait of %v after a log-on of 40 s, want 20 s", f.RetryAfter)
+		}
+		w.consoles[0].Heal()
+		w.client.Try(false) // a person need not confirm anything
+		w.mustPoll()
+	})
+}
+
+// The strictest usual policy locks at the third bad log-on within half an hour.
+func TestAChangedPasswordLocksNoAccount(t *testing.T) {
+	for name, o := range wrongPasswords {
+		for _, history := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, ", history ", history), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					domain := scomtest.Options{LockAfter: 3, NoPasswordHistory: !history}
+					w := markedWorld(t, domain, 2, o, func(c *Config) { c.NoMarks = !history })
+					for day := range 4 { // a vault changes it daily
+						w.group.SetPassword(scomtest.DefaultAccount.User, fmt.Sprint("day ", day))
+						w.consoles[0].DropSessions()
+						w.keepPolling(2*time.Hour, 2*time.Minute)
+						w.keepPolling(22*time.Hour, 20*time.Minute)
+					}
+					if w.group.Locked(scomtest.DefaultAccount.User) {
+						t.Errorf("the account is locked after %d failed log-ons", w.badLogons())
+					}
+				})
+			})
+		}
+	}
+}
+
+// This is why the mark can be turned off.
+func TestWithoutAPasswordHistoryTheMarkLocksTheAccount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := markedWorld(t, scomtest.Options{LockAfter: 5, NoPasswordHistory: true}, 1, scomtest.ConsoleOptions{})
+		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+		w.consoles[0].DropSessions()
+		w.keepPolling(5*time.Minute, time.Second)
+		if !w.group.Locked(scomtest.DefaultAccount.User) {
+			t.Errorf("the account is not locked after %d failed log-ons", w.badLogons())
+		}
+	})
+}
+
+func TestALocalAccountGetsNoMark(t *testing.T) {
+	for domain, want := range map[string]time.Duration{"CONTOSO": time.Minute, "C1": 5 * time.Minute, ".": 5 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			account := scomtest.Account{User: domain + `\svc-moogsoft`, Password: "simulated"}
+			w := markedWorld(t, scomtest.Options{Accounts: []scomtest.Account{account}}, 1, scomtest.ConsoleOptions{}, func(c *Config) {
+				c.Consoles[0].Domain = domain
+			})
+			w.group.SetPassword(account.User, "changed")
+			w.consoles[0].DropSessions()
+			if f := w.mustFail(alert.FaultAuth); f.RetryAfter != want {
+				t.Errorf("%s waits %v, want %v", account.User, f.RetryAfter, want)
+			}
+		})
+	}
+}
+
+func TestAStandbyThatKeepsRejectingDoesNotEndTheMark(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := markedWorld(t, scomtest.Options{SessionLife: 72 * time.Hour}, 2, scomtest.ConsoleOptions{}, func(c *Config) {
+			c.OpenAlerts = func(int) []alert.ID { return nil }
+			c.LookEvery = time.Hour // looks would be most of this test's time
+		})
+		w.consoles[1].Set(scomtest.Faults{WrongPassword: true})
+		w.keepPolling(26*time.Hour, 10*time.Minute)
+		if !w.client.consoles[0].account.HasWorked() {
+			t.Error("the mark has ended, although the console in use accepts the password")
+		}
+	})
+}
+
+func TestARejectedRenewalIsRepeatedWhileTheOldSessionWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := markedWorld(t, scomtest.Options{}, 1, scomtest.ConsoleOptions{})
+		w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+		w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Status: 500, Says: "odd", Count: 1})
+		w.mustFail(alert.FaultAuth)
+		w.group.SetPassword(scomtest.DefaultAccount.User, scomtest.DefaultAccount.Password)
+		w.keepPolling(62*time.Second, time.Second)
+		if got := w.client.RefusedAccounts(); len(got) > 0 {
+			t.Errorf("a minute after the fault, %+v is still shown", got)
+		}
+	})
+}
+
+func TestTheAdviceFitsTheRejection(t *testing.T) {
+	for name, c := range map[string]struct {
+		console scomtest.ConsoleOptions
+		worked  bool
+		begins  string
+		names   []string
+	}{
+		"no role":                {console: wrongPasswords["forbidden"], begins: "give the account a SCOM role"},
+		"no role, after a while": {console: wrongPasswords["forbidden"], worked: true, begins: "run `scomconnector secret set", names: []string{"role"}},
+		"after a challenge":      {console: wrongPasswords["by IIS"], begins: "run `scomconnector secret set", names: []string{"Extended Protection", "blocks NTLM"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := markedWorld(t, scomtest.Options{}, 1, c.console, func(cfg *Config) { cfg.NoMarks = !c.worked })
+			w.group.SetPassword(scomtest.DefaultAccount.User, "changed")
+			w.consoles[0].DropSessions()
+			advice := w.mustFail(alert.FaultAuth).Cause.Do()
+			if !strings.HasPrefix(advice, c.begins) {
+				t.Errorf("%s: got %q, want it to begin with %q", name, advice, c.begins)
+			}
+			for _, cause := range c.names {
+				if !strings.Contains(advice, cause) {
+					t.Errorf("%s: %q does not name %s", name, advice, cause)
+				}
+			}
+		})
+	}
+}
+
+func TestAConsoleWithoutNTLMIsNoRejectionOfThePassword(t *testing.T) {
+	for _, change := range []func(*Config){windowsAuth, windowsWithForm} {
+		synctest.Test(t, func(t *testing.T) {
+			iis := &scomtest.NTLMOptions{Offers: []string{"Negotiate"}, KerberosOnly: true}
+			w := newWorld(t, scomtest.Options{}, []scomtest.ConsoleOptions{{NTLM: iis}}, change)
+			f := w.mustFail(alert.FaultAuth)
+			if f.Cause != alert.CauseNoNTLM || f.RetryAfter != 0 || len(w.client.RefusedAccounts()) > 0 {
+				t.Errorf("got %+v: %v; want the advice to use Kerberos, and no pause", f, f)
+			}
+		})
+	}
+}

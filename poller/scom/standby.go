@@ -1,0 +1,42 @@
+package scom
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"scomconnector/poller/scom/auth"
+	"scomconnector/poller/scom/rest"
+)
+
+// checkStandby finds a fault of a console that is not in use, before that console is needed. A healthy one gets no log-on for this.
+// Once it has failed, watch.go looks at it.
+func (c *Client) checkStandby(ctx context.Context, standby *console) {
+	if s := standby.describe().State; s == StateFailing && !standby.health.reachable() {
+		return
+	}
+	err := standby.look(ctx)
+	if f, failed := errors.AsType[*rest.Failure](err); failed {
+		c.standbyFailed(standby, f)
+		standby.health.endByLook()
+		return
+	}
+	s := standby.sessions.present()
+	if err != nil || s == nil || standby.conf.Auth != auth.Network { // IIS would log the query's connection on
+		return
+	}
+	err = standby.prove(ctx, s)
+	if err != nil && s.doubted.Load() && standby.mayLogOnUnasked() { // only the session may be broken
+		err = standby.askAgain(ctx, nil)
+	}
+	if f, failed := errors.AsType[*rest.Failure](err); failed && !errors.Is(err, errSessionOver) {
+		c.standbyFailed(standby, f)
+	}
+}
+
+func (c *Client) standbyFailed(standby *console, f *rest.Failure) {
+	standby.noteFailure(f, time.Now())
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.watchOthers()
+}
