@@ -14,7 +14,8 @@
 //     healthy ones.
 //   - SCOM: alerts repeat, change severity, enter maintenance, are acknowledged, resolved, closed, reopened and groomed. Storms leave a slow
 //     receiver minutes behind. The console can be slow or down, also while one of another management group is listed, and can lag by up to a
-//     minute. Maintenance and the members of groups change without a new LastModified. A storm ends, is acknowledged or enters maintenance
+//     minute. It rejects logons, or answers them with unknown errors.
+//     Maintenance and the members of groups change without a new LastModified. A storm ends, is acknowledged or enters maintenance
 //     before a pager has had all of it. SCOM's clock steps back by up to 15 minutes, and forward by up to 60 days (clock_test.go). Some
 //     consoles have other forms of times, dates or ids.
 //   - Operators: close requests, closes in Moogsoft while a repeat is under way, apply, rollback, rename, rewind, send, parked retry, maintenance,

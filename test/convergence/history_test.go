@@ -180,12 +180,19 @@ func (s *site) breakSCOM() {
 	}
 	set := func(f scomFault) {
 		s.setConsole(f.faults)
+		if f.faults.WrongPassword || f.faults.Path == "authenticate" { // only a new logon meets such a fault
+			s.console.DropSessions()
+		}
 		s.note("", "SCOM %s", f.text)
 	}
 	set(pick(s,
 		scomFault{"gives 1,000 rows a second", scomtest.Faults{BytesPerSecond: 1000 * rowBytes}},
 		scomFault{"gives 5 rows a second", scomtest.Faults{BytesPerSecond: 5 * rowBytes}}, // as long an answer as a large site gets
 		scomFault{"answers with rows that are 5 s old", scomtest.Faults{ReadThenWait: 5 * time.Second}},
+		scomFault{"answers after 12 s", scomtest.Faults{Latency: 12 * time.Second}},
+		scomFault{"answers with rows that are 45 s old", scomtest.Faults{ReadThenWait: 45 * time.Second}},
+		scomFault{"rejects logons", scomtest.Faults{WrongPassword: true}},
+		scomFault{"answers logons with an unknown error", scomtest.Faults{Path: "authenticate", Status: 500}},
 		scomFault{"answers 503", scomtest.Faults{Status: 503}},
 		scomFault{"hangs", scomtest.Faults{Hang: true}},
 		scomFault{"lacks its Data Access service", scomtest.Faults{ServiceDown: true}},

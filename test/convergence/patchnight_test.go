@@ -145,7 +145,7 @@ func TestChangesArriveWhenThePauseOfLogOnsEnds(t *testing.T) {
 		s.console.DropSessions()
 		s.do(setState(scomtest.Closed), a)
 		s.console.Heal()
-		s.pass(5 * time.Minute)
+		s.pass(time.Minute)
 		s.expect(to[0], a, "open close")
 	})
 }

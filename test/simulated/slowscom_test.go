@@ -1,0 +1,61 @@
+package simulated
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
+)
+
+func TestASlowSCOMKeepsAlertsAndClosesMoving(t *testing.T) {
+	testmain.Long(t)
+	for _, latency := range []time.Duration{12 * time.Second, 45 * time.Second} {
+		for _, c := range []struct{ consoles, slow int }{{consoles: 1, slow: 1}, {consoles: 2, slow: 1}, {consoles: 2, slow: 2}} {
+			t.Run(fmt.Sprintf("%v at %d of %d", latency, c.slow, c.consoles), func(t *testing.T) {
+				inWorld(t, site{consoles: c.consoles}, func(w *world) {
+					toClose := w.raise(40)
+					w.awaitDelivered(time.Minute)
+					w.pass(time.Minute)
+					for _, console := range w.consoles[:c.slow] {
+						console.Set(scomtest.Faults{Path: "data/alert", Latency: latency})
+					}
+					w.keepMoving(toClose, latency)
+				})
+			})
+		}
+	}
+}
+
+// keepMoving raises an alert and asks for a close every 30 s. Each may wait for a few answers of SCOM.
+func (w *world) keepMoving(toClose []string, latency time.Duration) {
+	const step = 30 * time.Second
+	alertLag, closeLag := int(3*latency/step)+1, int(5*latency/step)+1
+	var raised []string
+	for i, id := range toClose {
+		raised = append(raised, w.raise(1)...)
+		asked := make(chan posted)
+		go func() { asked <- w.ask("primary", id, "") }()
+		for range step / time.Second {
+			w.pass(time.Second)
+			if v := w.status("primary").Verdict; v.Level == v1.Stopped {
+				w.t.Errorf("after %v: %s", time.Duration(i)*step, v.Text)
+				break
+			}
+		}
+		if p := <-asked; !p.accepted() {
+			w.t.Fatalf("a close request got %v", p)
+		}
+		if due := i - alertLag; due >= 0 && w.sentAs(raised[due], 0) != 1 {
+			w.t.Fatalf("alert %d was sent %d times within %v", due, w.sentAs(raised[due], 0), time.Duration(alertLag+1)*step)
+		}
+		if due := i - closeLag; due >= 0 && w.closedIn(toClose[due:due+1]) != 1 {
+			w.t.Fatalf("close %d has not reached SCOM within %v", due, time.Duration(closeLag+1)*step)
+		}
+	}
+	if got := w.incidents(); len(got) > 0 {
+		w.t.Errorf("got the alarms %v", got)
+	}
+}
