@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/poller"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/test/testmain"
 )
@@ -40,8 +41,10 @@ func (w *world) keepMoving(toClose []string, latency time.Duration) {
 		go func() { asked <- w.ask("primary", id, "") }()
 		for range step / time.Second {
 			w.pass(time.Second)
-			if v := w.status("primary").Verdict; v.Level == v1.Stopped {
-				w.t.Errorf("after %v: %s", time.Duration(i)*step, v.Text)
+			s := w.status("primary")
+			rereads := s.Pipelines[0].Phase == poller.PhaseCatchingUp
+			if s.Verdict.Level == v1.Stopped || rereads {
+				w.t.Errorf("after %v the pipeline is %s: %s", time.Duration(i)*step, s.Pipelines[0].Phase, s.Verdict.Text)
 				break
 			}
 		}
@@ -57,5 +60,33 @@ func (w *world) keepMoving(toClose []string, latency time.Duration) {
 	}
 	if got := w.incidents(); len(got) > 0 {
 		w.t.Errorf("got the alarms %v", got)
+	}
+}
+
+// A new leader tests the console first, which takes several queries.
+func TestANodeThatStartsBesideASlowSCOMRaisesNoAlarm(t *testing.T) {
+	for consoles := 1; consoles <= 2; consoles++ {
+		t.Run(fmt.Sprint(consoles), func(t *testing.T) {
+			inWorld(t, site{consoles: consoles}, func(w *world) {
+				w.raise(1)
+				w.awaitDelivered(time.Minute)
+				w.stop("primary")
+				for _, console := range w.consoles {
+					console.Set(scomtest.Faults{Path: "data/alert", Latency: 45 * time.Second})
+				}
+				w.raise(1)
+				w.start("primary")
+				w.await("the alert arrives", 4*time.Minute, func() bool {
+					if v := w.status("primary").Verdict; v.Level == v1.Stopped {
+						w.t.Fatal(v.Text)
+					}
+					return len(w.undelivered()) == 0
+				})
+				w.pass(5 * time.Minute)
+				if got := w.incidents(); len(got) > 0 {
+					w.t.Errorf("got the alarms %v", got)
+				}
+			})
+		})
 	}
 }

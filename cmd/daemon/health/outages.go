@@ -106,7 +106,7 @@ func overAgain(s *v1.Status, pipes, events []poller.Status) map[Key]bool {
 // works reports whether the server has shown that it works, as far as it can.
 func works(state string) bool { return state == "ok" || state == "reachable" }
 
-// unread is the finding before a term's first answer from SCOM, which may take a minute: the outage of the term before, until it has
+// unread is the finding before a term's first answer from SCOM, which may take minutes: the outage of the term before, until it has
 // ended, or that nothing was read yet. m.mu is held.
 func (m *Monitor) unread(p poller.Status, now time.Time) []finding {
 	if !p.LastPoll.IsZero() || !p.LastSent.IsZero() || !p.ConsolesDownSince.IsZero() || !p.UnansweredSince.IsZero() || !p.LAMAwaySince.IsZero() || p.Blocked != "" {
@@ -145,8 +145,9 @@ func (m *Monitor) unsent(p poller.Status, now time.Time) []finding {
 	return []finding{old.finding}
 }
 
-// longUnread is how long SCOM may take for the first answer before that is an outage.
-const longUnread = time.Minute
+// longUnread is how long the first poll may take before that is an outage. It begins with the console's test, which is several
+// queries that may each be slow. A console that hangs fails the poll much sooner.
+const longUnread = 5 * time.Minute
 
 // lasting are the findings of the pipelines, each since it began, in any term. m.mu is held.
 func (m *Monitor) lasting(v cluster.View, leader Report, pipes []poller.Status) []finding {
