@@ -205,6 +205,7 @@ func (p *part) console(ctx context.Context, client *scom.Client, i int) {
 	start := time.Now()
 	c, answer, err := count(ctx, client, i, alert.Query{From: alert.MillisOf(start.Add(-time.Hour))})
 	status = client.Status()[i] // the poll has shown more
+	asked := time.Now().Add(-answer.Duration) // the console's test has come before the query
 	p.add("version", judgeVersion(status.Features, status.Group))
 	if err != nil {
 		p.skip("the poll below failed", "clock")
@@ -214,7 +215,7 @@ func (p *part) console(ctx context.Context, client *scom.Client, i int) {
 		return
 	}
 	// The date is that of the answer's head, less what that took: so of about the beginning, in whole seconds, rounded down.
-	p.add("clock", judgeClock(answer.ServerDate.Time().Add(time.Second/2).Sub(start), time.Second+answer.Duration, answer.ServerDate != 0))
+	p.add("clock", judgeClock(answer.ServerDate.Time().Add(time.Second/2).Sub(asked), time.Second+answer.Duration, answer.ServerDate != 0))
 	f := judgePoll(c)
 	if since := client.Status()[i].NothingSince; f.result == OK && !since.IsZero() {
 		f = finding{Warning, "SCOM shows this account no alert at all: none is open, and none was changed in the last 24 hours",

@@ -1,0 +1,17 @@
+package doctor
+
+import (
+	"testing"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/publisher/publishertest"
+	"scomconnector/test/testmain"
+)
+
+func TestASlowTestOfTheConsoleIsNoDifferenceOfClocks(t *testing.T) {
+	testmain.Long(t)
+	w := newWard(t, scomtest.Options{}, publishertest.Options{})
+	w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Latency: 4 * time.Second, Count: 3})
+	w.must(w.examine(), "scom scom1 clock", OK, "in sync")
+}
