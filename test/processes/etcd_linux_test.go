@@ -239,6 +239,7 @@ func seriesOfAnEtcd(t *testing.T, v etcdrig.Version) {
 func fromTheStartOfAPair() map[string]rig.Labels {
 	pair := maps.Clone(rig.SeriesFromTheStart)
 	pair["peer_last_contact_seconds"] = rig.Labels{"peer": nil}
+	pair["maintenance"] = rig.Labels{"member": {"n1", "n2"}, "self": {"true", "false"}}
 	return pair
 }
 

@@ -31,8 +31,9 @@ func TestTheCuresOpenTheWayBackToEachRelease(t *testing.T) {
 	}{
 		{rig.FirstRelease, "witness", []compat.Cause{compat.CauseLog, compat.CauseNodeFile, compat.CauseSettings, compat.CauseState}},
 		{rig.FirstRelease, "etcd", []compat.Cause{compat.CauseNodeFile, compat.CauseSettings, compat.CauseState}},
-		{rig.SecondRelease, "pair", []compat.Cause{compat.CauseLog, compat.CauseSettings}},
-		{rig.SecondRelease, "etcd", []compat.Cause{compat.CauseSettings}},
+		{rig.SecondRelease, "pair", []compat.Cause{compat.CauseLog, compat.CauseSettings, compat.CauseState}},
+		{rig.SecondRelease, "etcd", []compat.Cause{compat.CauseSettings, compat.CauseState}},
+		{rig.LastRelease, "etcd", []compat.Cause{compat.CauseState}},
 	} {
 		t.Run(c.release+"/"+c.shape, func(t *testing.T) {
 			rig.Long(t)

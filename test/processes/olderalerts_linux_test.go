@@ -111,6 +111,7 @@ func newLatePagerSite(t *testing.T, program, filter string) *latePagerSite {
 func (s *latePagerSite) rollWithACrash(way, program, checker string, flags ...string) {
 	s.T.Helper()
 	s.edit("before " + way)
+	compactFor(s.Plant, program)
 	for range len(s.Procs) - 1 {
 		replaceProgram(s.Plant, upgradeCheck(s.Plant, checker, flags...), program)
 	}

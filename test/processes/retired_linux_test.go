@@ -189,6 +189,7 @@ func TestARemovalOutlastsGoingBack(t *testing.T) {
 		g.says(1, onNode(stays, "upgrade-check", "--to", release), "no member has the Role Primary")
 		g.Edit(filepath.Join(stays.Dir, "node.json"), `"Secondary"`, `"Primary"`)
 		g.restartAll()
+		g.says(0, onNode(stays, "compact"), "compacted")
 		if code, found := obstacles(g.Plant, stays, release); code != 0 || found[compat.CauseNodeFile] {
 			t.Fatalf("after the cure: exit code %d, obstacles %v", code, found)
 		}

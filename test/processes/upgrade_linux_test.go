@@ -107,8 +107,11 @@ func takeOverFolder(t *testing.T, older string) {
 		}
 		if program == "" {
 			node.Kill()
-		} else if err := node.Stop(); err != nil {
-			t.Error(err)
+		} else {
+			compactFor(p, program)
+			if err := node.Stop(); err != nil {
+				t.Error(err)
+			}
 		}
 		node.Runs = program
 		node.Start()
@@ -199,6 +202,7 @@ func roll(p *rig.Plant, program string) {
 func rollBy(p *rig.Plant, program, checker string, flags ...string) {
 	p.T.Helper()
 	first := p.Assembled()
+	compactFor(p, program)
 	var order []string
 	for {
 		leader := p.NewLeader(nil) // a pause of the machine may have changed it
@@ -219,6 +223,18 @@ func rollBy(p *rig.Plant, program, checker string, flags ...string) {
 	if len(order) != len(p.Procs) || *rig.Timed && order[len(order)-1] != first.ID {
 		p.T.Errorf("replaced %v, want all, and %s, which led, last", order, first.ID)
 	}
+}
+
+// compactFor is the step before going back to a release, none of which reads the mark of a password.
+func compactFor(p *rig.Plant, program string) {
+	p.T.Helper()
+	if !slices.Contains(allReleases, commitOf(program)) {
+		return
+	}
+	rig.Await(p.T, "all members have compacted", time.Minute, func() bool {
+		code, _ := rig.RunProgram(p.T, nil, "compact", "--url", p.Procs[0].URL)
+		return code == 0
+	})
 }
 
 // replaceProgram stops a node in good order and starts another program in its place.
