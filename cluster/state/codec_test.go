@@ -68,7 +68,7 @@ func everyOp() []Op {
 			Severities: []alert.Rated{{ID: testID(1), Severity: alert.Error}, {ID: testID(2)}}},
 		Amend{Pipeline: "p"},
 		Downgrade{},
-		PasswordMark{Account: `CONTOSO\svc`, Secret: 1<<16 - 1, At: t0, FailingSince: t0.Add(-time.Hour)},
+		PasswordMark{Account: `CONTOSO\svc`, Secret: 1<<16 - 1, At: t0, WorkedAt: t0.Add(-2 * time.Hour), FailingSince: t0.Add(-time.Hour)},
 		PasswordMark{Account: "a"},
 	}
 }

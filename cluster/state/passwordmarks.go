@@ -16,6 +16,8 @@ type PasswordMark struct {
 	Secret  uint16 // as in Logon, but independent of the servers' addresses
 	// At is when the mark was changed last.
 	At time.Time
+	// WorkedAt is when SCOM accepted the password. Not each logon is recorded, so there may have been later ones.
+	WorkedAt time.Time
 	// FailingSince is the first failed logon since the last accepted one; zero: there is none.
 	FailingSince time.Time
 }
@@ -65,13 +67,14 @@ func (ms *passwordMarks) put(m PasswordMark) (Result, Parts) {
 }
 
 func validatePasswordMark(m *PasswordMark) error {
-	return errors.Join(checkName("account", m.Account), checkTime(m.At), checkTime(m.FailingSince))
+	return errors.Join(checkName("account", m.Account), checkTime(m.At), checkTime(m.WorkedAt), checkTime(m.FailingSince))
 }
 
 func (f *fields) passwordMark(x *PasswordMark) {
 	f.string(&x.Account)
 	f.secret(&x.Secret)
 	f.time(&x.At)
+	f.time(&x.WorkedAt)
 	f.time(&x.FailingSince)
 }
 

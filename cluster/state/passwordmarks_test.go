@@ -35,7 +35,7 @@ func TestAMarkIsStoredUntilADowngrade(t *testing.T) {
 		return b.Bytes()
 	}
 	before, part := snapshot(), Part{Kind: PartPasswordMarks}
-	want := PasswordMark{Account: `CONTOSO\svc`, Secret: 7, At: t0, FailingSince: t0}
+	want := PasswordMark{Account: `CONTOSO\svc`, Secret: 7, At: t0, WorkedAt: t0, FailingSince: t0}
 	mustApply(t, s, 1, want)
 
 	restored, installed := New(), New()

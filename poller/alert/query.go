@@ -43,8 +43,9 @@ type Answer struct {
 	Bytes      int64
 	Duration   time.Duration // from sending the request to the last byte
 	Console    string        // who answered
-	// Overtaken is how long the read had waited for another console, which did not answer. That time says nothing of SCOM's load.
-	Overtaken time.Duration
+	// Preparation is the time before that request: for a log-on, the console's test, or another console that did not answer.
+	// The next query does not need it again, so it must not lengthen the pause.
+	Preparation time.Duration
 	// MissingGroups names the groups of a source that SCOM could not identify. The answer has the rows of the others.
 	MissingGroups string
 }

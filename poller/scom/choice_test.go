@@ -94,7 +94,9 @@ func TestAConsoleIsNotSaidToWorkBeforeItDoes(t *testing.T) {
 					for range 60 * 12 { // an hour
 						time.Sleep(5 * time.Second)
 						w.mustPoll()
-						if s := state(); s.State != StateFailing || s.InUse || time.Since(s.LastTry) > 80*time.Second || time.Since(s.NextTry) > 15*time.Second { // a look may hang
+						s := state()
+						watched := time.Since(s.LastTry) <= 80*time.Second && time.Since(s.NextTry) <= 15*time.Second // a look may hang
+						if s.State != StateFailing || s.InUse || !watched {
 							t.Fatalf("while it is down: %+v", s)
 						}
 					}

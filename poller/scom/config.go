@@ -147,7 +147,8 @@ func (cfg Config) complete() (Config, error) {
 	if cfg.MaxPollRetryAttempt < 1 {
 		faults = append(faults, fmt.Errorf("poll retry attempts %d: must be 1 or more", cfg.MaxPollRetryAttempt))
 	}
-	for _, d := range append([]time.Duration{cfg.ConnectTimeout, cfg.FirstByte, cfg.Prompt, cfg.Stall, cfg.LookEvery, cfg.ProbeEvery, cfg.ReturnAfter}, cfg.AuthPauses...) {
+	durations := []time.Duration{cfg.ConnectTimeout, cfg.FirstByte, cfg.Prompt, cfg.Stall, cfg.LookEvery, cfg.ProbeEvery, cfg.ReturnAfter}
+	for _, d := range append(durations, cfg.AuthPauses...) {
 		if d < 0 {
 			faults = append(faults, fmt.Errorf("duration %v: must be positive", d))
 		}

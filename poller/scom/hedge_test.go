@@ -23,6 +23,9 @@ func (w *world) queries(console int) int {
 }
 
 func TestTheFirstAnswerCounts(t *testing.T) {
+	after := func(seconds int) scomtest.Faults {
+		return scomtest.Faults{Latency: time.Duration(seconds) * time.Second}
+	}
 	for name, c := range map[string]struct {
 		first, second scomtest.Faults
 		answers       string
@@ -30,10 +33,10 @@ func TestTheFirstAnswerCounts(t *testing.T) {
 		failing       string
 	}{
 		"the first hangs":          {first: scomtest.Faults{Hang: true}, answers: "c2", took: 10 * time.Second, failing: "c1"},
-		"and the second is slow":   {first: scomtest.Faults{Hang: true}, second: scomtest.Faults{Latency: 20 * time.Second}, answers: "c2", took: 30 * time.Second},
-		"both are slow":            {first: scomtest.Faults{Latency: 45 * time.Second}, second: scomtest.Faults{Latency: 45 * time.Second}, answers: "c1", took: 45 * time.Second},
-		"the second is down":       {first: scomtest.Faults{Latency: 45 * time.Second}, second: scomtest.Faults{Status: 503}, answers: "c1", took: 45 * time.Second, failing: "c2"},
-		"both begin in one moment": {first: scomtest.Faults{Latency: 22 * time.Second}, second: scomtest.Faults{Latency: 12 * time.Second}, took: 22 * time.Second},
+		"and the second is slow":   {first: scomtest.Faults{Hang: true}, second: after(20), answers: "c2", took: 30 * time.Second},
+		"both are slow":            {first: after(45), second: after(45), answers: "c1", took: 45 * time.Second},
+		"the second is down":       {first: after(45), second: scomtest.Faults{Status: 503}, answers: "c1", took: 45 * time.Second, failing: "c2"},
+		"both begin in one moment": {first: after(22), second: after(12), took: 22 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

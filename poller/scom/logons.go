@@ -12,6 +12,7 @@ const (
 // What callers see of the log-ons; package auth describes it.
 type (
 	Secret         = auth.Secret
+	Mark           = auth.Mark
 	Refused        = auth.Refused
 	RefusedAccount = auth.RefusedAccount
 	RefusedError   = auth.RefusedError

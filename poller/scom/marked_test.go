@@ -12,34 +12,27 @@ import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/testmain"
 )
 
 // memoryMarks is the MarkBook of one account.
 type memoryMarks struct {
-	mu           sync.Mutex // guards what follows
-	password     auth.Secret
-	failingSince time.Time
+	mu       sync.Mutex // guards what follows
+	password auth.Secret
+	mark     auth.Mark
 }
 
-func (m *memoryMarks) Mark(_ string, password auth.Secret) (time.Time, bool) {
+func (m *memoryMarks) Mark(_ string, password auth.Secret) (auth.Mark, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.failingSince, m.password == password
+	return m.mark, m.password == password
 }
 
-func (m *memoryMarks) Worked(_ context.Context, _ string, password auth.Secret) {
+func (m *memoryMarks) SetMark(_ context.Context, _ string, password auth.Secret, mark auth.Mark) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.password = password
-	m.failingSince = time.Time{}
-}
-
-func (m *memoryMarks) Failed(_ context.Context, _ string, password auth.Secret, at time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.password == password && m.failingSince.IsZero() {
-		m.failingSince = at
-	}
+	m.mark = mark
 }
 
 // withMarks is a client in a cluster. Without it, no password has the mark.
@@ -177,16 +170,37 @@ func TestALocalAccountGetsNoMark(t *testing.T) {
 	}
 }
 
-func TestAStandbyThatKeepsRejectingDoesNotEndTheMark(t *testing.T) {
+// The session and the connection in use last for days here, so that no log-on renews the mark by itself.
+func TestTheMarkLastsWhileTheConsoleInUseAcceptsThePassword(t *testing.T) {
+	testmain.Long(t)
+	for _, mode := range []string{"rejected", "by IIS"} {
+		for _, standby := range []scomtest.Faults{{}, {WrongPassword: true}} {
+			synctest.Test(t, func(t *testing.T) {
+				w := markedWorld(t, scomtest.Options{SessionLife: 72 * time.Hour}, 2, wrongPasswords[mode], func(c *Config) {
+					c.OpenAlerts = func(int) []alert.ID { return nil }
+					c.LookEvery = time.Hour // looks would be most of this test's time
+				})
+				w.consoles[1].Set(standby)
+				w.keepPolling(50*time.Hour, 80*time.Second)
+				counted := w.consoles[0].Counters()
+				if logOns := counted.Logons + counted.Handshakes; !w.client.consoles[0].account.HasWorked() || logOns > 55 {
+					t.Errorf("%s, standby %+v: marked: %t, after %d log-ons", mode, standby, w.client.consoles[0].account.HasWorked(), logOns)
+				}
+			})
+		}
+	}
+}
+
+func TestAnOldMarkLocksNoAccount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := markedWorld(t, scomtest.Options{SessionLife: 72 * time.Hour}, 2, scomtest.ConsoleOptions{}, func(c *Config) {
-			c.OpenAlerts = func(int) []alert.ID { return nil }
-			c.LookEvery = time.Hour // looks would be most of this test's time
-		})
-		w.consoles[1].Set(scomtest.Faults{WrongPassword: true})
-		w.keepPolling(26*time.Hour, 10*time.Minute)
-		if !w.client.consoles[0].account.HasWorked() {
-			t.Error("the mark has ended, although the console in use accepts the password")
+		w := markedWorld(t, scomtest.Options{LockAfter: 3}, 2, scomtest.ConsoleOptions{})
+		for month := range 3 { // the node is switched off, or is a snapshot
+			time.Sleep(30 * 24 * time.Hour)
+			w.group.SetPassword(scomtest.DefaultAccount.User, fmt.Sprint("month ", month))
+		}
+		w.keepPolling(time.Hour, 10*time.Second)
+		if w.group.Locked(scomtest.DefaultAccount.User) {
+			t.Errorf("the account is locked after %d failed log-ons", w.badLogons())
 		}
 	})
 }

@@ -75,6 +75,8 @@ type console struct {
 	compared bool     // it has shown the same alerts as the console in use
 	sampled  alert.ID // an alert that it has shown; zero: none yet
 
+	passwordTested time.Time // when testPassword last began a handshake
+
 	groupPause atomic.Pointer[time.Time] // until when it is not asked for a group that another console does not know
 }
 
@@ -147,8 +149,8 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	}
 	back := c.outageEnd()
 	answers := make([]alert.Answer, len(c.consoles))
-	first := con
-	con, err = c.hedged(ctx, first, func(ctx context.Context, con *console, claim func() error) (err error) {
+	began := time.Now()
+	con, err = c.hedged(ctx, con, func(ctx context.Context, con *console, claim func() error) (err error) {
 		answers[con.index], err = con.pollIfOurs(ctx, q, func(r alert.Row) error {
 			if err := claim(); err != nil {
 				return err
@@ -176,12 +178,10 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	c.succeeded(con, time.Now())
 	c.compareSoon(time.Now())
 	if con.account.WantsLogOn(con.conf.Name, time.Now()) {
-		con.sessions.renewSoon()
+		con.testPassword()
 	}
 	answer := answers[con.index]
-	if con != first {
-		answer.Overtaken = c.cfg.Prompt
-	}
+	answer.Preparation = time.Since(began) - answer.Duration
 	return answer, nil
 }
 

@@ -87,7 +87,7 @@ func (f *fanOut) read(ctx context.Context, from Reader, t Turn) {
 		return f.awaitRoom(ctx)
 	})
 	t.Ended = time.Now()
-	t.Took = max(t.Ended.Sub(f.began)-f.waited-answer.Overtaken, 0)
+	t.Took = max(t.Ended.Sub(f.began)-f.waited-answer.Preparation, 0)
 	from.Polled(ctx, err, t.Took)
 	if c != nil { // also after an error: what was read is valid
 		f.publish(c)

@@ -145,7 +145,7 @@ func (m *Member) Poll(ctx context.Context, req Request, row func(alert.Row) erro
 	answer, err := m.reader.Poll(ctx, rd.Query, row)
 	t := rd.turn
 	t.Ended = time.Now()
-	t.Took = max(t.Ended.Sub(began)-blocked()-answer.Overtaken, 0)
+	t.Took = max(t.Ended.Sub(began)-blocked()-answer.Preparation, 0)
 	m.reader.Polled(ctx, err, t.Took)
 	return answer, t, err
 }

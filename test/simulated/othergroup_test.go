@@ -237,7 +237,8 @@ func TestAStandbyIsComparedOnceAndLocksNoAccount(t *testing.T) {
 			w.raise(1)
 			w.pass(20 * time.Minute)
 			asked := w.consoles[1].Counters().Requests
-			if v := w.status("primary").Verdict; v.Level != v1.OK || asked["authenticate"] != 1 || asked["data/alert"] > 5 { // the comparison, and a check every 5 minutes
+			const queries = 5 // the comparison, and a check every 5 minutes
+			if v := w.status("primary").Verdict; v.Level != v1.OK || asked["authenticate"] != 1 || asked["data/alert"] > queries {
 				t.Errorf("the status is %+v, and the standby was asked %v", v, asked)
 			}
 		})

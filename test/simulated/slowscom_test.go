@@ -90,3 +90,19 @@ func TestANodeThatStartsBesideASlowSCOMRaisesNoAlarm(t *testing.T) {
 		})
 	}
 }
+
+func TestASlowLogonDoesNotLengthenThePauseAfterIt(t *testing.T) {
+	inWorld(t, site{}, func(w *world) {
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		w.stop("primary")
+		w.consoles[0].Set(scomtest.Faults{Latency: 45 * time.Second})
+		w.start("primary")
+		w.pass(170 * time.Second)
+		w.consoles[0].Heal()
+		for range 3 {
+			w.raise(1)
+			w.awaitDelivered(50 * time.Second)
+		}
+	})
+}

@@ -110,7 +110,7 @@ func TestAMarkStaysInMemoryUntilItMayBeStored(t *testing.T) {
 			_, is := b.Mark(account, scom.Secret{1})
 			return is
 		}
-		own.Worked(t.Context(), account, scom.Secret{1})
+		own.SetMark(t.Context(), account, scom.Secret{1}, scom.Mark{WorkedAt: time.Now()})
 		own.store(t.Context())
 		if !marked(own) || c.state.NeedsDowngrade() {
 			t.Errorf("with %s: known here: %t, stored: %t; want it in memory alone", obstacle, marked(own), c.state.NeedsDowngrade())
@@ -121,8 +121,7 @@ func TestAMarkStaysInMemoryUntilItMayBeStored(t *testing.T) {
 		if !marked(other) {
 			t.Errorf("after %s, another node does not know the mark", obstacle)
 		}
-		other.Worked(t.Context(), account, scom.Secret{2})
-		own.Failed(t.Context(), account, scom.Secret{1}, time.Now())
+		other.SetMark(t.Context(), account, scom.Secret{2}, scom.Mark{WorkedAt: time.Now()})
 		own.store(t.Context())
 		if marked(own) || marked(other) {
 			t.Errorf("after %s, the mark stays with a password that was not accepted last", obstacle)

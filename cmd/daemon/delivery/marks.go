@@ -39,33 +39,21 @@ func (b *markBook) newest(account string) (m state.PasswordMark, ok bool) {
 }
 
 // Mark implements auth.MarkBook.
-func (b *markBook) Mark(account string, password scom.Secret) (failingSince time.Time, marked bool) {
+func (b *markBook) Mark(account string, password scom.Secret) (scom.Mark, bool) {
 	b.mu.Lock()
 	m, ok := b.newest(human.Truncate(account, state.MaxName))
 	b.mu.Unlock()
 	if !ok || m.Secret != b.logons.print(password) {
-		return time.Time{}, false
+		return scom.Mark{}, false
 	}
-	return m.FailingSince, true
+	return scom.Mark{WorkedAt: m.WorkedAt, FailingSince: m.FailingSince}, true
 }
 
-// Worked implements auth.MarkBook.
-func (b *markBook) Worked(ctx context.Context, account string, password scom.Secret) {
-	if failingSince, marked := b.Mark(account, password); !marked || !failingSince.IsZero() {
-		b.set(ctx, account, password, time.Time{})
-	}
-}
-
-// Failed implements auth.MarkBook.
-func (b *markBook) Failed(ctx context.Context, account string, password scom.Secret, at time.Time) {
-	if failingSince, marked := b.Mark(account, password); marked && failingSince.IsZero() {
-		b.set(ctx, account, password, at.UTC())
-	}
-}
-
-func (b *markBook) set(ctx context.Context, account string, password scom.Secret, failingSince time.Time) {
+// SetMark implements auth.MarkBook.
+func (b *markBook) SetMark(ctx context.Context, account string, password scom.Secret, mark scom.Mark) {
 	m := state.PasswordMark{
-		Account: human.Truncate(account, state.MaxName), Secret: b.logons.print(password), At: time.Now().UTC(), FailingSince: failingSince,
+		Account: human.Truncate(account, state.MaxName), Secret: b.logons.print(password),
+		At: time.Now().UTC(), WorkedAt: mark.WorkedAt.UTC(), FailingSince: mark.FailingSince.UTC(),
 	}
 	b.mu.Lock()
 	if before, _ := b.newest(m.Account); !m.At.After(before.At) { // another node's clock is ahead

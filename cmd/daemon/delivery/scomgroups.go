@@ -53,6 +53,7 @@ func (g scomGroups) Poll(ctx context.Context, q alert.Query, row func(alert.Row)
 		all.Rows += answer.Rows
 		all.Bytes += answer.Bytes
 		all.Duration += answer.Duration
+		all.Preparation += answer.Preparation
 	}
 	slices.Sort(missing) // pipelines that share their queries may list the groups in any order
 	all.MissingGroups = human.List(missing, "and")

@@ -17,6 +17,10 @@ const (
 	markedWait = time.Minute
 	// markLasts is how long log-ons may fail before the mark ends. A vault may change the password daily, and the third change counts.
 	markLasts = 24 * time.Hour
+	// markAges is how long the mark lasts without an accepted log-on. A restored snapshot may hold a password that is many changes old.
+	markAges = 48 * time.Hour
+	// refreshAfter is the age at which the mark is renewed, by a log-on if need be.
+	refreshAfter = 12 * time.Hour
 	// confirmAfter is how long log-ons may fail at other consoles before the one in use tests the password.
 	confirmAfter = time.Hour
 )
@@ -87,12 +91,14 @@ func (a *Account) HasWorked() bool {
 	return marked
 }
 
-func (a *Account) mark() (failingSince time.Time, marked bool) {
-	failingSince, marked = a.Marks.Mark(a.Name, a.password)
-	if !marked || !failingSince.IsZero() && time.Since(failingSince) >= markLasts {
-		return time.Time{}, false
+// mark is zero if the password has none, or it has ended.
+func (a *Account) mark() (m Mark, marked bool) {
+	m, marked = a.Marks.Mark(a.Name, a.password)
+	failsTooLong := !m.FailingSince.IsZero() && time.Since(m.FailingSince) >= markLasts
+	if !marked || failsTooLong || time.Since(m.WorkedAt) >= markAges {
+		return Mark{}, false
 	}
-	return failingSince, true
+	return m, true
 }
 
 // Refused is the last failure that pauses all consoles, or else the last rejection of a password with the mark.
@@ -102,10 +108,10 @@ func (a *Account) Refused() RefusedAccount {
 	defer a.mu.Unlock()
 	a.forgetIfAccepted()
 	last := a.known
-	if failingSince, _ := a.mark(); !failingSince.IsZero() {
+	if m, _ := a.mark(); !m.FailingSince.IsZero() {
 		for _, f := range a.failed {
 			rejected := f.HasWorked && !f.NoVerdict
-			if rejected && !f.At.Before(failingSince) && f.At.After(last.At) {
+			if rejected && !f.At.Before(m.FailingSince) && f.At.After(last.At) {
 				last = f.Refused
 			}
 		}
@@ -169,17 +175,20 @@ func (a *Account) RetriesAt(console string) bool {
 	return a.failed[console].HasWorked && a.HasWorked()
 }
 
-// WantsLogOn reports whether a console whose session works should log on again, since the account's last log-on has failed.
-// Otherwise a passing fault, or one of a standby, would be shown for as long as that session lasts, and could end the mark.
+// WantsLogOn reports whether a console whose session works should test the password. Otherwise a passing fault, or one of a standby,
+// would be shown for as long as that session lasts. The mark could also end meanwhile.
 func (a *Account) WantsLogOn(console string, now time.Time) bool {
-	failingSince, marked := a.mark()
+	m, marked := a.mark()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	_, failedHere := a.failed[console]
-	if marked {
-		return !failingSince.IsZero() && (failedHere || now.Sub(failingSince) >= confirmAfter)
+	switch {
+	case !marked:
+		return a.known.Number > 0 && !failedHere && a.known.Console != console
+	case m.FailingSince.IsZero():
+		return now.Sub(m.WorkedAt) >= refreshAfter
 	}
-	return a.known.Number > 0 && !failedHere && a.known.Console != console
+	return failedHere || now.Sub(m.FailingSince) >= confirmAfter
 }
 
 // Order ends the waits of a password with the mark. With unlocked, it permits any other password one log-on within the next minute.

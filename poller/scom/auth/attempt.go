@@ -114,7 +114,9 @@ func (t *Attempt) Accept(ctx context.Context) {
 	a.mu.Unlock()
 	ctx, cancel := noting(ctx)
 	defer cancel()
-	a.Marks.Worked(ctx, a.Name, a.password)
+	if m, _ := a.mark(); !m.FailingSince.IsZero() || time.Since(m.WorkedAt) >= refreshAfter {
+		a.Marks.SetMark(ctx, a.Name, a.password, Mark{WorkedAt: time.Now()})
+	}
 	if news {
 		a.Book.Accept(ctx, a.Name, a.secret)
 	}
@@ -190,7 +192,10 @@ func (t *Attempt) waitHere(ctx context.Context, r Refused, unknown *rest.Failure
 	r.HasWorked = true
 	ctx, cancel := noting(ctx)
 	defer cancel()
-	a.Marks.Failed(ctx, a.Name, a.password, r.At)
+	if m, marked := a.mark(); marked && m.FailingSince.IsZero() {
+		m.FailingSince = r.At
+		a.Marks.SetMark(ctx, a.Name, a.password, m)
+	}
 
 	a.mu.Lock()
 	defer a.mu.Unlock()

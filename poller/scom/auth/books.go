@@ -29,12 +29,16 @@ type LogonBook interface {
 // MarkBook is where all nodes keep the mark "has worked": the password of each domain account that was accepted last.
 // Calls may overlap; those with a ctx may block until it ends.
 type MarkBook interface {
-	// Mark reports whether the account's mark is on this password, and when the first log-on failed since the last accepted one.
-	Mark(account string, password Secret) (failingSince time.Time, marked bool)
-	// Worked moves the mark to this password, and ends its failures.
-	Worked(ctx context.Context, account string, password Secret)
-	// Failed notes a failed log-on, if the password has the mark.
-	Failed(ctx context.Context, account string, password Secret, at time.Time)
+	// Mark is the account's mark, if it is on this password.
+	Mark(account string, password Secret) (m Mark, ok bool)
+	// SetMark moves the account's mark to this password.
+	SetMark(ctx context.Context, account string, password Secret, m Mark)
+}
+
+// Mark is what is known of a password that has worked.
+type Mark struct {
+	WorkedAt     time.Time // a later log-on may have been accepted, too
+	FailingSince time.Time // the first failed log-on since the last accepted one; zero: there is none
 }
 
 // Secret is a hash of a password or key, and of what else a book distinguishes. It shows only whether that has changed.
@@ -61,8 +65,7 @@ func (noBook) Refuse(context.Context, string, Secret, Refused) error { return er
 func (noBook) Accept(context.Context, string, Secret)                {}
 func (noBook) Unjudged(context.Context, string, Secret)              {}
 func (noBook) Refusal(string, Secret) Refused                        { return Refused{} }
-func (noBook) Mark(string, Secret) (time.Time, bool)                 { return time.Time{}, false }
-func (noBook) Worked(context.Context, string, Secret)                {}
-func (noBook) Failed(context.Context, string, Secret, time.Time)     {}
+func (noBook) Mark(string, Secret) (Mark, bool)                      { return Mark{}, false }
+func (noBook) SetMark(context.Context, string, Secret, Mark)         {}
 
 var errNoBook = errors.New("there is no book")

@@ -64,7 +64,7 @@ func (p *pool) acquire(ctx context.Context) (*conn, error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := len(p.idle); n > 0 {
+	if n := len(p.idle); n > 0 && !wantsNewConnection(ctx) {
 		c := p.idle[n-1]
 		p.idle = p.idle[:n-1]
 		return c, nil
@@ -74,12 +74,25 @@ func (p *pool) acquire(ctx context.Context) (*conn, error) {
 	return &conn{transport: t}, nil
 }
 
-func (p *pool) release(c *conn) {
+func (p *pool) release(ctx context.Context, c *conn) {
+	defer func() { <-p.places }()
+	if wantsNewConnection(ctx) {
+		c.transport.CloseIdleConnections()
+		return
+	}
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.idle = append(p.idle, c)
-	p.mu.Unlock()
-	<-p.places
 }
+
+type newConnectionKey struct{}
+
+// OnNewConnection gives requests a connection of their own, so that NTLM tests the password. Those that are logged on stay in use.
+func OnNewConnection(ctx context.Context) context.Context {
+	return context.WithValue(ctx, newConnectionKey{}, true)
+}
+
+func wantsNewConnection(ctx context.Context) bool { return ctx.Value(newConnectionKey{}) != nil }
 
 // CloseIdleConnections closes the connections that no request uses.
 func (p *pool) CloseIdleConnections() {
@@ -99,10 +112,10 @@ func (p *pool) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	resp, err := p.send(c, req)
 	if err != nil {
-		p.release(c)
+		p.release(req.Context(), c)
 		return nil, err
 	}
-	resp.Body = &pooledBody{ReadCloser: resp.Body, release: func() { p.release(c) }}
+	resp.Body = &pooledBody{ReadCloser: resp.Body, release: func() { p.release(req.Context(), c) }}
 	return resp, nil
 }
 
