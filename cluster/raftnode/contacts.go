@@ -200,7 +200,10 @@ func (c *contacts) allKnow(op state.Op) error {
 		if k.Protocol == 0 {
 			knows, version = s.Knows, s.Version
 		}
-		if knows != 0 && knows < state.KindOf(op) && suffrage(c.raft.servers(), p.NodeID) != "none" {
+		older := knows != 0 && knows < state.KindOf(op)
+		// After a takeover the log has no other server. A mark can wait for it, and must not keep it from rejoining.
+		_, canWait := op.(state.PasswordMark)
+		if older && (canWait || suffrage(c.raft.servers(), p.NodeID) != "none") {
 			return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first", cluster.ErrOldMember, p.NodeID, version)
 		}
 	}

@@ -225,6 +225,30 @@ func TestCommandIsNotProposedForAnOldMemberThatIsAway(t *testing.T) {
 	})
 }
 
+// A takeover leaves the partner out of the log's configuration, but it will return.
+func TestNoMarkIsStoredAfterATakeoverFromAnOlderPartner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := pipenet.New()
+		old, n := inMemory(t, net, "primary", two...), inMemory(t, net, "secondary", two...)
+		until(t, 10*time.Second, "both vote", func() bool { return old.Health().Voters == 2 })
+		time.Sleep(5 * time.Second)
+		mark, partner := state.PasswordMark{Account: "svc", At: time.Now()}, n.peers["primary"]
+		greeting := partner.Now().Greeting
+		net.Cut("primary", "secondary")
+		defer net.Heal("primary", "secondary")
+		time.Sleep(time.Minute)
+		if err := n.TakeOver(t.Context(), "alice", true); err != nil && !n.View().Leading {
+			t.Fatal(err)
+		}
+		until(t, 10*time.Second, "the secondary leads", func() bool { return n.View().Leading })
+		greeting.Knows = state.KindOf(mark) - 1
+		partner.note(greeting)
+		if _, err := n.Propose(t.Context(), mark); !errors.Is(err, cluster.ErrOldMember) {
+			t.Errorf("got %v, want it refused for the older partner", err)
+		}
+	})
+}
+
 func archiveNow(t *testing.T, n *Node) {
 	t.Helper()
 	c, err := n.folder.Read()
