@@ -101,7 +101,7 @@ func (w *Window) Failed(p Plan, tooMuch bool, server alert.Millis) (smaller bool
 	case p.Kind == Probe:
 		w.limit.silent()
 		return false, Span{}
-	case tooMuch:
+	case tooMuch && !w.limit.away: // else an outage would leave tiny slices, each of which a slow console takes long to answer
 		smaller = w.halve(p, server)
 	}
 	if w.limit.failed(tooMuch, smaller) {

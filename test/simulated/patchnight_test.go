@@ -90,6 +90,8 @@ func (w *world) checkMorning(incidents map[string][]int) {
 		w.t.Errorf("a close request got %v", p)
 	}
 	w.await("the close reaches SCOM", 15*time.Second, func() bool { return w.closedIn([]string{id}) == 1 })
+	w.raise(1)
+	w.awaitDelivered(time.Minute) // after the pause that follows a slow answer
 	w.pass(3 * time.Minute)
 	if got := w.incidents(); !maps.EqualFunc(got, incidents, slices.Equal) {
 		w.t.Errorf("got the alarms %v, want %v", got, incidents)

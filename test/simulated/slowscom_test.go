@@ -106,3 +106,24 @@ func TestASlowLogonDoesNotLengthenThePauseAfterIt(t *testing.T) {
 		}
 	})
 }
+
+func TestASCOMThatReturnsSlowlyRaisesNoAlarm(t *testing.T) {
+	for _, latency := range []time.Duration{12 * time.Second, 45 * time.Second} {
+		for _, down := range []time.Duration{20 * time.Second, 3 * time.Minute, 4 * time.Minute} {
+			t.Run(fmt.Sprint(latency, " after ", down), func(t *testing.T) {
+				inWorld(t, site{}, func(w *world) {
+					w.raise(1)
+					w.pass(5 * time.Minute)
+					w.shutDown("SCOM")
+					w.pass(down)
+					w.consoles[0].Set(scomtest.Faults{Latency: latency})
+					w.raise(1)
+					w.awaitDelivered(12 * latency) // a logon, the console's test, and the poll
+					if got := w.incidents(); len(got) > 0 {
+						w.t.Errorf("got the alarms %v", got)
+					}
+				})
+			})
+		}
+	}
+}

@@ -105,7 +105,7 @@ func TestACallThatNeverReturns(t *testing.T) {
 	if _, err := w.client.SetState(t.Context(), []alert.ID{id}, 247, ""); err != nil {
 		t.Errorf("a close while a poll hangs: %v", err)
 	}
-	if err := <-done; err == nil || !strings.Contains(err.Error(), "did not return") {
+	if err := <-done; err != nil { // it is repeated in a new session
 		t.Errorf("the hanging poll: %v", err)
 	}
 	if got, err := w.poll(alert.Query{Open: true}); err != nil || len(got) != 1 {
