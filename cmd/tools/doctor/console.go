@@ -204,7 +204,7 @@ func (p *part) console(ctx context.Context, client *scom.Client, i int) {
 	p.doing("poll of the last hour")
 	start := time.Now()
 	c, answer, err := count(ctx, client, i, alert.Query{From: alert.MillisOf(start.Add(-time.Hour))})
-	status = client.Status()[i] // the poll has shown more
+	status = client.Status()[i]               // the poll has shown more
 	asked := time.Now().Add(-answer.Duration) // the console's test has come before the query
 	p.add("version", judgeVersion(status.Features, status.Group))
 	if err != nil {
