@@ -94,7 +94,8 @@ func (c *sessions) startLocked() *logOn {
 		c.renewedAt = time.Now()
 	}
 	l := &logOn{done: make(chan struct{})}
-	if l.err = c.life.start(func(ctx context.Context) { c.run(ctx, l) }); l.err != nil {
+	if err := c.life.start(func(ctx context.Context) { c.run(ctx, l) }); err != nil {
+		l.err = err
 		close(l.done)
 		return l
 	}
