@@ -66,6 +66,7 @@ func TestAPairWithAWitnessFromPackages(t *testing.T) {
 	s.startFlow()
 	rig.Await(t, "the Primary leads", time.Minute, func() bool { return s.leader() == "scomc1" })
 	s.awaitDelivery()
+	s.on("scomc1", "scomconnector compact", "") // the last release cannot read the mark of a password
 	s.upgraded(olderPackage)
 	s.upgraded(newerPackage)
 	s.awaitNoneLost()
