@@ -120,12 +120,16 @@ func TestTheMinuteCountsFromTheStartOfTheLogOn(t *testing.T) {
 
 // The strictest usual policy locks at the third bad log-on within half an hour.
 func TestAChangedPasswordLocksNoAccount(t *testing.T) {
+	testmain.Long(t)
 	for name, o := range wrongPasswords {
 		for _, history := range []bool{true, false} {
 			t.Run(fmt.Sprint(name, ", history ", history), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					domain := scomtest.Options{LockAfter: 3, NoPasswordHistory: !history}
-					w := markedWorld(t, domain, 2, o, func(c *Config) { c.NoMarks = !history })
+					w := markedWorld(t, domain, 2, o, func(c *Config) {
+						c.NoMarks = !history
+						c.LookEvery = testmain.Size(8*time.Minute, c.LookEvery) // looks are most of this test's time
+					})
 					for day := range 4 { // a vault changes it daily
 						w.group.SetPassword(scomtest.DefaultAccount.User, fmt.Sprint("day ", day))
 						w.consoles[0].DropSessions()
