@@ -251,7 +251,8 @@ func (h *health) fail(f *rest.Failure, cause alert.Cause, now time.Time) bool {
 	h.brief = brief(f)
 	refused, _ := errors.AsType[*RefusedError](f)
 	retried := refused != nil && refused.HasWorked // the probes may log on again
-	h.lasting = !retried && (f.Lasting || f.Class == alert.FaultAuth || f.Class == alert.FaultCriteria)
+	needsRepair := f.Lasting || f.Class == alert.FaultAuth || f.Class == alert.FaultCriteria
+	h.lasting = needsRepair && !retried
 	return news
 }
 
@@ -296,7 +297,9 @@ func (h *health) works() bool {
 	if h.proved.After(h.lastFailed) && !h.missed.After(h.proved) {
 		return true
 	}
-	return h.pinged.After(h.lastFailed) && h.pinged.After(h.missed) && (h.ofLook || h.missed.After(h.lastFailed) || slices.Contains(byLook, h.cause))
+	answersLooks := h.pinged.After(h.lastFailed) && h.pinged.After(h.missed)
+	lookSuffices := h.ofLook || h.missed.After(h.lastFailed) || slices.Contains(byLook, h.cause)
+	return answersLooks && lookSuffices
 }
 
 // into puts what is known into a console's status.
