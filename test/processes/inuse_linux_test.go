@@ -283,11 +283,13 @@ func TestTheSettingsInUseAreKnownAfterGoingBack(t *testing.T) {
 			if _, err := settings.ReadInUse(node); !errors.Is(err, settings.ErrNoneInUse) {
 				t.Errorf("before the first start: %v", err)
 			}
-			d.Start()
+			p.Works() // so that the password has its mark in every run
 			d.awaitVersion(1)
 			inUse(1, "class-one")
+			older := rig.ReleasedProgram(t, rig.SecondRelease)
+			compactFor(p, older)
 			d.Kill()
-			d.Runs = rig.ReleasedProgram(t, rig.SecondRelease)
+			d.Runs = older
 			d.Start()
 			d.awaitVersion(1)
 			p.Put(p.Path("new.json"), strings.Replace(string(p.Read(d.file)), "class-one", "class-two", 1))
