@@ -17,6 +17,8 @@ type Query struct {
 	// Group limits the answer to alerts of the objects in a group of SCOM: its id or its name. Empty: no
 	// limit.
 	Group string
+	// Watchers limits the answer to the alerts of the agents' watchers, which report dead servers. It excludes Group.
+	Watchers bool
 	// InGroups limits a query by id to the groups of a source that has some, as its other queries are.
 	InGroups bool
 	// Slow marks a query that may keep SCOM busy, so that pipelines run few of them at a time: slices and full reads.
