@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -48,8 +49,13 @@ func (u *querier) believed() bool { return u.utc || u.session.sdk != "" }
 
 // query asks for q, whose Group the console takes as it is. An error of row is returned as a rest.CallbackError.
 func (u *querier) query(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
-	if len(q.IDs) > 0 {
+	switch {
+	case len(q.IDs) > 0 && q.Watchers:
+		return u.byIDs(ctx, q, rest.OfWatchers, row)
+	case len(q.IDs) > 0:
 		return u.byIDs(ctx, q, "", row)
+	case q.Watchers:
+		return u.ask(ctx, rest.Criteria(q, u.dates)+" AND "+rest.OfWatchers, q, row)
 	}
 	return u.ask(ctx, rest.Criteria(q, u.dates), q, row)
 }
@@ -100,7 +106,7 @@ func (u *querier) rejectsOnlyThat(ctx context.Context, err error) bool {
 		return false
 	}
 	_, err = u.ask(ctx, rest.NoAlerts, alert.Query{}, skipRow)
-	if err == nil {
+	if err == nil && !auth.IsOptional(ctx) {
 		u.session.doubted.Store(false) // the error is explained, so no new log-on is needed
 	}
 	return err == nil

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )
 
@@ -135,14 +136,16 @@ func (c *console) readTested(ctx context.Context, s *session, q alert.Query, rep
 	})
 	s.noteGroup(q, answer.Rows, err)
 	err = u.blameGroup(ctx, q, err)
-	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Class == alert.FaultCriteria {
+	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Class == alert.FaultCriteria && !q.Watchers {
 		s.testAgain(alert.ID{})
 	}
 	if err != nil {
 		return alert.Answer{}, err
 	}
-	if suspect := c.suspectIn(times, q, answer.ServerDate); !suspect.IsZero() {
-		s.testAgain(suspect)
+	if !q.Watchers { // a failed query for them leaves a gap, which would look like a missed change
+		if suspect := c.suspectIn(times, q, answer.ServerDate); !suspect.IsZero() {
+			s.testAgain(suspect)
+		}
 	}
 	if err := c.settleStates(ctx, s, odd); err != nil {
 		return alert.Answer{}, err
@@ -154,13 +157,16 @@ func (c *console) readTested(ctx context.Context, s *session, q alert.Query, rep
 // ask sends data/alert and returns the answer once it is known to hold rows.
 func (c *console) ask(ctx context.Context, s *session, body []byte) (*reply, error) {
 	rep, err := c.do(ctx, request{method: "POST", path: rest.PathAlerts, body: body, session: s, repeatable: true})
-	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Foreign { // a logon page, or a redirect to one
+	optional := auth.IsOptional(ctx)
+	if f, ok := errors.AsType[*rest.Failure](err); ok && f.Foreign && !optional { // a logon page, or a redirect to one
 		s.doubt()
 	}
 	if err != nil {
 		return nil, err
 	}
-	c.health.took(rep.waited)
+	if !optional {
+		c.health.took(rep.waited)
+	}
 	if rep.StatusCode == http.StatusOK {
 		return rep, nil
 	}
@@ -169,7 +175,7 @@ func (c *console) ask(ctx context.Context, s *session, body []byte) (*reply, err
 	if err != nil {
 		return nil, err
 	}
-	if err = queryRefused(said, "query"); !errors.Is(err, errSessionOver) {
+	if err = queryRefused(said, "query"); !errors.Is(err, errSessionOver) && !optional {
 		c.doubtUnlessGateway(s, said)
 	}
 	return nil, err
@@ -208,7 +214,7 @@ func (c *console) consume(ctx context.Context, s *session, rep *reply, row func(
 		if speaks {
 			err = rest.SaidError(c.client.hide(string(said)))
 		}
-		if speaks || errors.Is(err, rest.ErrHTML) {
+		if noRows := speaks || errors.Is(err, rest.ErrHTML); noRows && !auth.IsOptional(ctx) {
 			s.doubt()
 		}
 		return alert.Answer{}, c.explainBody(ctx, rep, err)

@@ -23,7 +23,7 @@ import (
 	"scomconnector/poller/scom/rest"
 )
 
-// maxResponse bounds every answer but those of data/alert and data/scomGroups: errors, columns, log-on.
+// maxResponse bounds every answer but those of data/alert, data/state and data/scomGroups: errors, columns, log-on.
 const maxResponse = 256 << 10
 
 // Stages of a request.
@@ -152,7 +152,7 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 	resp, err := netfault.RoundTrip(c.guarded(c.carrierOf(r)), req) //nolint:bodyclose // reply.close does it
 	stopChecks()
 	dog.rest()
-	if isRejection(err) && r.session != nil {
+	if isRejection(err) && r.session != nil && !auth.IsOptional(ctx) {
 		r.session.doubt() // IIS may answer an ended session as it answers a wrong password
 	}
 	if err != nil {
@@ -171,7 +171,9 @@ func (c *console) do(ctx context.Context, r request) (*reply, error) {
 		out.close()
 		return nil, f
 	}
-	r.session.update(resp)
+	if resp.StatusCode == http.StatusOK || !auth.IsOptional(ctx) { // a refusal may delete the session's cookies
+		r.session.update(resp)
+	}
 	return out, nil
 }
 

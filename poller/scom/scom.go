@@ -137,10 +137,13 @@ func (c *console) endpoint() auth.Endpoint {
 // Poll asks the console in use, and a second one if the answer is late (hedge.go). It calls row for each row of one answer as it arrives, in no order,
 // possibly with the same id twice, and possibly with rows up to a second outside [q.From, q.To):
 // the console compares whole seconds. The answer counts only if err is nil. Otherwise err is an
-// *alert.Fault, row's own error, or ctx's.
+// *alert.Fault, row's own error, or ctx's. A query for Watchers is an optional read (optional.go).
 func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
 	if err := ctx.Err(); err != nil {
 		return alert.Answer{}, err
+	}
+	if q.Watchers {
+		return c.pollWatchers(ctx, q, row)
 	}
 	c.upkeepSoon(time.Now())
 	con, err := c.choose(time.Now())

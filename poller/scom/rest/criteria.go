@@ -24,7 +24,7 @@ func DateForms(first string) []string {
 	return append([]string{first}, slices.DeleteFunc([]string{DatesISO, DatesSpace, DatesUS}, func(f string) bool { return f == first })...)
 }
 
-// Criteria is q without its IDs and its Group.
+// Criteria is q without its IDs, its Group and Watchers.
 //
 // Whether fractions of a second are understood is not documented, so both bounds move outwards to
 // whole seconds: adjacent slices overlap by up to a second, and never leave a gap.
@@ -73,6 +73,9 @@ func criteriaTime(t time.Time, form string) string {
 	}
 	return t.Format("2006-01-02T15:04:05Z")
 }
+
+// OfWatchers selects the alerts of the agents' watchers. Criteria has no OR outside brackets, so AND can join the two.
+const OfWatchers = "(MonitoringObjectPath = '" + alert.WatchersPath + "')"
 
 // NoAlerts is criteria that no alert meets, made only of what Microsoft's examples show.
 const NoAlerts = "(ResolutionState < '0')"

@@ -71,6 +71,11 @@ func (e CallbackError) Unwrap() error { return e.Err }
 // Read calls row for each row of the answer and returns how many there were. It succeeds only if
 // the document ended properly and nothing but blanks follow.
 func (r *RowsReader) Read(body io.Reader, row func(alert.Row) error) (int, error) {
+	return r.table(body, func() (int, error) { return r.alertRows(row) })
+}
+
+// table reads an answer of any kind of rows. It calls rows behind the bracket that opens their list, to read them and the closing bracket.
+func (r *RowsReader) table(body io.Reader, rows func() (int, error)) (int, error) {
 	r.in.Reset(body)
 	defer r.in.Reset(nil)
 	if err := r.skipPreamble(); err != nil {
@@ -86,7 +91,7 @@ func (r *RowsReader) Read(body io.Reader, row func(alert.Row) error) (int, error
 			return 0, err
 		}
 	}
-	n, err := r.object(row)
+	n, err := r.object(rows)
 	if err != nil {
 		return n, err
 	}
@@ -145,7 +150,7 @@ func (r *RowsReader) mark(most int64) {
 }
 
 // object reads the answer's object, whose members may come in any order.
-func (r *RowsReader) object(row func(alert.Row) error) (n int, err error) {
+func (r *RowsReader) object(rows func() (int, error)) (n int, err error) {
 	if kind := r.peek(); kind != '{' {
 		_, err := r.dec.ReadToken()
 		return 0, cmp.Or(err, errors.New("the response is not a JSON object"))
@@ -162,7 +167,7 @@ func (r *RowsReader) object(row func(alert.Row) error) (n int, err error) {
 		}
 		switch name := token.String(); {
 		case strings.EqualFold(name, "rows"):
-			got, err := r.array(row)
+			got, err := r.array(rows)
 			n += got
 			if err != nil {
 				return n, err
@@ -194,7 +199,7 @@ func (r *RowsReader) object(row func(alert.Row) error) (n int, err error) {
 }
 
 // array reads the rows. null is an empty list: that is how .NET prints one that was never filled.
-func (r *RowsReader) array(row func(alert.Row) error) (n int, err error) {
+func (r *RowsReader) array(rows func() (int, error)) (int, error) {
 	switch kind := r.peek(); kind {
 	case 'n':
 		_, err := r.dec.ReadToken()
@@ -207,6 +212,10 @@ func (r *RowsReader) array(row func(alert.Row) error) (n int, err error) {
 	if _, err := r.dec.ReadToken(); err != nil {
 		return 0, err
 	}
+	return rows()
+}
+
+func (r *RowsReader) alertRows(row func(alert.Row) error) (n int, err error) {
 	for {
 		plain, err := r.plainRows(row, n > 0)
 		if n += plain; err != nil {

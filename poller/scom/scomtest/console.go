@@ -330,6 +330,8 @@ func (c *Console) route(w http.ResponseWriter, r *request) {
 		c.signOut(w, r)
 	case key == "POST data/alert":
 		c.alerts(w, r)
+	case key == "POST "+ComputersPath:
+		c.state(w, r)
 	case key == "POST data/alertresolutionstates":
 		c.setStates(w, r)
 	case key == "GET data/alertinformation":

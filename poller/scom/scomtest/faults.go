@@ -1,6 +1,7 @@
 package scomtest
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"net/http"
@@ -12,11 +13,14 @@ import (
 // Changes of fields and, before 2022, searches of a history use some of the same paths.
 const LookUps = "look-ups"
 
+// Watchers as Faults.Path selects the queries for alerts whose criteria name MonitoringObjectPath.
+const Watchers = "watchers"
+
 // Faults are what is wrong with a console. The zero value is a healthy one. Several may be set at
 // once; of those that answer instead of SCOM the first in this list wins.
 type Faults struct {
 	// Path limits the faults to requests whose path contains it ("data/alert", "authenticate");
-	// empty: all requests. It may also be LookUps, or the id with which a path ends.
+	// empty: all requests. It may also be LookUps, Watchers, or the id with which a path ends.
 	Path string
 	// Every limits them to each n-th of those; 0 and 1: all.
 	Every int
@@ -68,6 +72,7 @@ type Counters struct {
 	// Requests by path below the base path, lower case, without ids: "data/alert".
 	Requests   map[string]int
 	LookUps    int // requests that the path LookUps selects
+	Watchers   int // requests that the path Watchers selects
 	Logons     int // successful ones
 	BadLogons  int
 	Handshakes int   // connections that were logged on
@@ -119,6 +124,10 @@ func (c *Console) take(r *request) Faults {
 	if r.isLookUp() {
 		c.counters.LookUps++
 		selected = selected || f.Path == LookUps
+	}
+	if path == "data/alert" && bytes.Contains(r.body, []byte("MonitoringObjectPath")) {
+		c.counters.Watchers++
+		selected = selected || f.Path == Watchers
 	}
 	if f == (Faults{}) || !selected {
 		return Faults{}

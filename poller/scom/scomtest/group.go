@@ -76,6 +76,11 @@ type Options struct {
 	GroupsByIDOnly, UnknownGroupIsEmpty bool
 	// NoGroupList leaves out data/scomGroups.
 	NoGroupList bool
+	// Computers are the names that data/state lists, in addition to ManagementServer and those in GroupComputers.
+	Computers []string
+	// GroupComputers are the names of the computers in each group, by its key in Groups. A group that is only here has no alerts.
+	GroupComputers map[string][]string
+	ComputersForm  ComputersForm
 
 	// CacheBytes bounds the encoded rows that are kept, default 64 MiB; negative: none.
 	CacheBytes int64
@@ -125,6 +130,8 @@ type Group struct {
 	users   map[string]*userRecord // by lower-case user
 	members map[string][]string    // by group; replaced, never changed
 	past    archive
+
+	computers computers
 }
 
 // New makes an empty management group. It panics on an unknown version: that is a typo in a test.
@@ -158,6 +165,10 @@ func New(opt Options) *Group {
 	}
 	g.store = store{alerts: map[string]*entry{}, record: !opt.NoRecord, cacheLimit: opt.CacheBytes}
 	g.id = newGUID(g.rnd)
+	g.computers = computers{all: opt.Computers, form: opt.ComputersForm}
+	for name, members := range opt.GroupComputers {
+		g.SetGroupComputers(name, members...)
+	}
 	for i := range packs {
 		g.SetRule(packs[i].rule())
 	}

@@ -20,17 +20,17 @@ func GroupID(name string) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// membersOf finds the group that a query's groupId means.
-func (g *Group) membersOf(key string) ([]string, error) {
-	for name, members := range g.Groups() {
+// groupCalled finds the group that a query's groupId means; "": an unknown one, which counts as empty.
+func (g *Group) groupCalled(key string) (string, error) {
+	for name := range g.Groups() {
 		if strings.EqualFold(GroupID(name), key) || name == key && !g.opt.GroupsByIDOnly {
-			return members, nil
+			return name, nil
 		}
 	}
 	if g.opt.UnknownGroupIsEmpty {
-		return nil, nil
+		return "", nil
 	}
-	return nil, fmt.Errorf("groupId: there is no group %q", key)
+	return "", fmt.Errorf("groupId: there is no group %q", key)
 }
 
 var displayNameLike = regexp.MustCompile(`^DisplayName LIKE '%([^'%]*)%?'$`)
@@ -63,4 +63,6 @@ func (g *Group) DeleteGroup(name string) {
 	defer g.mu.Unlock()
 	g.members = maps.Clone(g.members)
 	delete(g.members, name)
+	g.computers.byGroup = maps.Clone(g.computers.byGroup)
+	delete(g.computers.byGroup, name)
 }

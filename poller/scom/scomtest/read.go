@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// alertQuery is the body of data/alert. What it does not know is ignored, as WCF does.
+// alertQuery is the body of data/alert and data/state. What it does not know is ignored, as WCF does.
 type alertQuery struct {
 	ClassID        *string        `json:"classId"` // matters only for state data
 	GroupID        *string        `json:"groupId"` // 2022 and later
@@ -168,12 +168,12 @@ func (g *Group) objects(q *alertQuery) (map[string]bool, error) {
 	if q.GroupID == nil || *q.GroupID == "" || !g.atLeast("2022") {
 		return set, nil
 	}
-	members, err := g.membersOf(*q.GroupID)
+	name, err := g.groupCalled(*q.GroupID)
 	if err != nil {
 		return nil, err
 	}
 	in := map[string]bool{}
-	for _, id := range members {
+	for _, id := range groups[name] {
 		if id = strings.ToLower(id); set == nil || set[id] {
 			in[id] = true
 		}

@@ -1,0 +1,14 @@
+package auth
+
+import "context"
+
+type optionalKey struct{}
+
+// Optional marks requests that a healthy console may refuse, with any status. Their failures say nothing about the console, the session or
+// the account.
+func Optional(ctx context.Context) context.Context {
+	return context.WithValue(ctx, optionalKey{}, true)
+}
+
+// IsOptional reports whether ctx comes from Optional.
+func IsOptional(ctx context.Context) bool { return ctx.Value(optionalKey{}) != nil }

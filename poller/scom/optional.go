@@ -1,0 +1,83 @@
+package scom
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/auth"
+	"scomconnector/poller/scom/rest"
+)
+
+// No real console has answered the queries for computers and for the watchers' alerts, so the polls must not depend on them. These optional
+// reads share the session of the polls, and leave it to the polls to renew that session, to judge the console and to choose another one.
+
+// optionalRead sends its requests with the ctx that it is given.
+type optionalRead func(ctx context.Context, con *console, s *session) error
+
+// readOptional reads at the console in use. It returns the console that was asked last.
+func (c *Client) readOptional(ctx context.Context, read optionalRead) (*console, error) {
+	con := c.inUse()
+	err := con.readOptional(ctx, read)
+	if _, failed := errors.AsType[*rest.Failure](err); failed && c.inUse() != con { // the polls have left it meanwhile
+		con = c.inUse()
+		err = con.readOptional(ctx, read)
+	}
+	return con, err
+}
+
+// readOptional logs on only if there is no session. Errors are as poll's.
+func (c *console) readOptional(ctx context.Context, read optionalRead) (err error) {
+	if c.client.life.ctx.Err() != nil {
+		return ErrClosed
+	}
+	s := c.sessions.present()
+	if s == nil {
+		if s, err = c.sessions.current(ctx, nil); err != nil {
+			return err
+		}
+	}
+	ctx = auth.Optional(ctx)
+	if err := c.admit(ctx); err != nil {
+		return err
+	}
+	err = read(ctx, c, s)
+	if renewed := c.sessions.present(); errors.Is(err, errSessionOver) && renewed != nil && renewed != s {
+		err = read(ctx, c, renewed)
+	}
+	if errors.Is(err, errSessionOver) {
+		return rest.Failf(alert.CauseSession, "the query was refused: %w", err)
+	}
+	if own, ok := errors.AsType[rest.CallbackError](err); ok {
+		return own.Err
+	}
+	return err
+}
+
+// optionalFault is faultOf without a note in the console's status.
+func (c *console) optionalFault(err error) error {
+	if f, ok := errors.AsType[*rest.Failure](err); ok {
+		return c.fault(f)
+	}
+	return err
+}
+
+// pollWatchers is Poll for the alerts of the agents' watchers.
+func (c *Client) pollWatchers(ctx context.Context, q alert.Query, row func(alert.Row) error) (answer alert.Answer, err error) {
+	began := time.Now()
+	con, err := c.readOptional(ctx, readWatchers(q, row, &answer))
+	if err != nil {
+		return alert.Answer{}, con.optionalFault(err)
+	}
+	answer.Preparation = time.Since(began) - answer.Duration
+	return answer, nil
+}
+
+func readWatchers(q alert.Query, row func(alert.Row) error, answer *alert.Answer) optionalRead {
+	q.Group = ""
+	return func(ctx context.Context, con *console, s *session) (err error) {
+		*answer, err = con.read(ctx, s, q, row)
+		return err
+	}
+}
