@@ -75,7 +75,8 @@ const (
 // Shape is an alert of API v2. Mapping may also set labels.NAME and annotations.NAME.
 var Shape = &normalise.Shape{
 	Append: appendAlert, OwnField: ownField, Identifies: isLabel, HasEnded: hasEnded, ForPeople: true, HasSummary: true,
-	KeyField: "labels." + idLabel, FixedKey: true, NameField: "labels.alertname", HostField: "labels.instance",
+	KeyField: "labels." + idLabel, FixedKey: true,
+	NameField: "labels.alertname", HostField: "labels.instance", ObjectField: "annotations.object", PathField: "annotations.path",
 }
 
 // severities are the words that routes and dashboards commonly match. SCOM's console calls an Error critical, too.
@@ -110,7 +111,7 @@ func appendAlert(dst []byte, e *normalise.Event) []byte {
 	// Any node may clear an own alarm, so its instance is the cluster.
 	id, instance, began, severity := e.Text[normalise.Signature], cmp.Or(e.Config().Cluster, e.Config().ManagementGroup), at, e.Severity
 	ended := e.Severity == 0 || e.Ends()
-	notes := []normalise.Field{{"summary", e.Summary() + " on " + e.Host()}, {"description", e.Details()}}
+	notes := []normalise.Field{{"summary", e.Title(maxAnnotation)}, {"description", e.Details()}}
 	if e.Alert != nil {
 		id, instance, began, severity = e.ID.String(), e.Host(), e.Alert.TimeAdded, e.Severity
 		notes = append(notes, annotationsOf(e)...)
@@ -153,7 +154,7 @@ func annotationsOf(e *normalise.Event) []normalise.Field {
 	return []normalise.Field{
 		{"category", e.Text[normalise.Class]}, {"path", e.Text[normalise.Path]}, {"owner", e.Text[normalise.Owner]}, {"ticket_id", e.Text[normalise.TicketID]},
 		{"resolution_state", strconv.Itoa(int(e.Alert.ResolutionState))}, {"repeat_count", strconv.FormatInt(e.Alert.RepeatCount, 10)},
-		{"last_modified", e.LastModified()},
+		{"last_modified", e.LastModified()}, {"object", e.Text[normalise.Object]},
 	}
 }
 

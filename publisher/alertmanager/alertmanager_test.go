@@ -56,7 +56,7 @@ func TestMappingSetsLabelsAndAnnotations(t *testing.T) {
 	if !maps.Equal(got.Labels, want) || got.Annotations["summary"] != a.Name || got.Annotations["on_call"] != "true" {
 		t.Errorf("got %s, want the labels %v, and the mapped annotations", event, want)
 	}
-	if name, host := alertmanager.Shape.Title(bytes.NewReader(event), nil); name != "Disk" || host != "db1" {
+	if name, host, _ := alertmanager.Shape.Title(bytes.NewReader(event), nil); name != "Disk" || host != "db1" {
 		t.Errorf("its title is %q on %q", name, host)
 	}
 }

@@ -48,7 +48,8 @@ func judge(a publisher.Answer) publisher.Judgement {
 
 // Shape is an event of APEX AIOps.
 var Shape = &normalise.Shape{
-	Append: appendEvent, Omits: []int{normalise.SourceID, normalise.Agent}, KeyField: "deduplication_key", NameField: "check", HostField: "source",
+	Append: appendEvent, Omits: []int{normalise.SourceID, normalise.Agent}, KeyField: "deduplication_key",
+	NameField: "check", HostField: "source", ObjectField: "tags.scomObject", PathField: "tags.path",
 	DatesReminders: true, // the time becomes the alert's last event time, and an old one might have it closed as idle
 }
 
@@ -84,7 +85,9 @@ func appendEvent(dst []byte, e *normalise.Event) []byte {
 		dst = normalise.AppendString(append(dst, `,"path":`...), e.Text[normalise.Path])
 		dst = normalise.AppendString(append(dst, `,"owner":`...), e.Text[normalise.Owner])
 		dst = normalise.AppendString(append(dst, `,"ticketId":`...), e.Text[normalise.TicketID])
+		dst = e.AppendUnlessMapped(dst, "scomLink", e.Link())
 	}
+	dst = e.AppendUnlessMapped(dst, "scomObject", e.Text[normalise.Object])
 	for _, c := range e.Custom {
 		dst = append(normalise.AppendString(append(dst, ','), c.Name), ':')
 		dst = normalise.AppendString(dst, c.Text())

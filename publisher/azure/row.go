@@ -9,7 +9,7 @@ import (
 // Shape is a row of a table.
 var Shape = &normalise.Shape{
 	Append: appendRow, Omits: []int{normalise.AgentLocation, normalise.Agent, normalise.Manager}, HasNotes: true,
-	KeyField: "AlertId", NameField: "AlertName", HostField: "Computer", FixedKey: true, AlertsOnly: true,
+	KeyField: "AlertId", NameField: "AlertName", HostField: "Computer", ObjectField: "Details.Object", PathField: "Path", FixedKey: true, AlertsOnly: true,
 }
 
 // appendRow appends a row of Azure's table ScomAlerts_CL. Without an alert it is an empty one, which is
@@ -41,7 +41,8 @@ func appendRow(dst []byte, e *normalise.Event) []byte {
 	dst = strconv.AppendBool(append(dst, `,"InMaintenance":`...), a.InMaintenance)
 	dst = normalise.AppendString(append(dst, `,"Node":`...), e.Config().Node)
 	dst = normalise.AppendString(append(dst, `,"Details":{"ObjectId":`...), e.Text[normalise.SourceID])
-	dst = normalise.AppendString(append(dst, `,"Object":`...), a.ObjectDisplayName)
+	dst = normalise.AppendString(append(dst, `,"Object":`...), e.Text[normalise.Object])
+	dst = e.AppendUnlessMapped(dst, "Link", e.Link())
 	return append(e.AppendNotes(e.AppendCustom(dst)), "}}"...)
 }
 
@@ -62,7 +63,7 @@ func appendEntryRow(dst []byte, e *normalise.Event) []byte {
 	dst = normalise.AppendString(append(dst, `,"ManagementGroup":`...), e.Config().ManagementGroup)
 	dst = normalise.AppendString(append(dst, `,"Node":`...), e.Config().Node)
 	dst = normalise.AppendString(append(dst, `,"Details":{"ObjectId":`...), e.Text[normalise.SourceID])
-	dst = normalise.AppendString(append(dst, `,"Object":`...), e.Alert.ObjectDisplayName)
+	dst = normalise.AppendString(append(dst, `,"Object":`...), e.Text[normalise.Object])
 	dst = normalise.AppendString(append(dst, `,"RuleId":`...), l.RuleID)
 	dst = normalise.AppendString(append(dst, `,"Data":`...), e.Text[normalise.EventData])
 	return append(e.AppendNotes(e.AppendCustom(dst)), "}}"...)

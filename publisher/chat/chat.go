@@ -122,7 +122,8 @@ func (k *Kind) Compose(events []alert.Event) [][]byte {
 
 // Shape is what a chat is told of an alert. It finds no alert again, and Mapping cannot change the link.
 var Shape = &normalise.Shape{
-	Append: appendEvent, KeyField: "link", NameField: "name", HostField: "source", FixedKey: true, KeepsClose: true, ForPeople: true, HasSummary: true,
+	Append: appendEvent, KeyField: "link", FixedKey: true, KeepsClose: true, ForPeople: true, HasSummary: true,
+	NameField: "name", HostField: "source", ObjectField: "object",
 }
 
 // The limits of one alert in a chat, in characters. Together they fit into a message of Slack and of Teams.
@@ -145,6 +146,7 @@ func appendEvent(dst []byte, e *normalise.Event) []byte {
 	}
 	return normalise.AppendFields(dst, []normalise.Field{
 		{"name", normalise.ClipChars(e.Summary(), maxName)}, {"source", e.Host()}, {"severity", severity}, {"text", text}, {"link", e.Link()},
+		{"object", e.Object()},
 	})
 }
 

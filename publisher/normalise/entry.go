@@ -84,7 +84,7 @@ func (n *Normaliser) eventOfEntry(a *alert.Alert) Event {
 	e.Text = [texts]string{
 		Signature:  bounded(n.signature + EventPrefix + l.Channel + "::" + l.Publisher + "::" + number + "::" + host),
 		ExternalID: EventPrefix + a.ID.String(), Source: host, SourceID: a.ObjectID, Manager: "SCOM", Agent: "SCOM",
-		AgentLocation: n.cfg.ManagementGroup, Class: l.Channel, Type: name, Description: name, Path: a.ObjectPath, EventData: l.Data,
+		AgentLocation: n.cfg.ManagementGroup, Class: l.Channel, Type: name, Description: name, Path: a.ObjectPath, Object: objectName(a), EventData: l.Data,
 	}
 	return e
 }
@@ -104,5 +104,6 @@ func appendEntry(dst []byte, e *Event) []byte {
 	dst = AppendString(append(dst, `,"managementGroup":`...), e.n.cfg.ManagementGroup)
 	dst = appendOrNull(append(dst, `,"ruleId":`...), l.RuleID)
 	dst = appendOrNull(append(dst, `,"data":`...), e.Text[EventData])
+	dst = appendOrNull(append(dst, `,"object":`...), e.Text[Object])
 	return append(e.AppendNotes(dst), '}')
 }

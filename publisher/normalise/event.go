@@ -28,6 +28,7 @@ const (
 	Type
 	Description
 	Path
+	Object
 	Owner
 	TicketID
 	EventData
@@ -37,7 +38,7 @@ const (
 // textNames are the fields as the LAM and the operator know them; Mapping takes those before Path.
 var textNames = [texts]string{
 	"signature", "external_id", "source", "source_id", "manager", "agent", "agent_location", "class", "type",
-	"description", "path", "owner", "ticketId", "data",
+	"description", "path", "object", "owner", "ticketId", "data",
 }
 
 // Event is what a Shape writes: the fields of Moogsoft's event, after Mapping and shortening.
@@ -94,6 +95,7 @@ func (n *Normaliser) event(a *alert.Alert) Event {
 		e.Text[Description] = "SCOM alert without name and description"
 	}
 	e.Text[Path] = a.ObjectPath
+	e.Text[Object] = objectName(a)
 	e.Text[Owner] = a.Owner
 	e.Text[TicketID] = a.TicketID
 	return e
@@ -182,6 +184,8 @@ func appendSCOM(dst []byte, e *Event) []byte {
 	dst = appendOrNull(append(dst, `,"owner":`...), e.Text[Owner])
 	dst = appendOrNull(append(dst, `,"ticketId":`...), e.Text[TicketID])
 	dst = strconv.AppendBool(append(dst, `,"inMaintenance":`...), a.InMaintenance)
+	dst = appendOrNull(append(dst, `,"object":`...), e.Text[Object])
+	dst = e.appendLink(append(dst, `,"link":`...))
 	return append(e.AppendNotes(dst), '}')
 }
 

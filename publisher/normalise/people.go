@@ -2,6 +2,7 @@ package normalise
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -45,6 +46,26 @@ func (e *Event) Summary() string { return human.Join(": ", e.Name(), e.headline)
 // Host is the source in one line.
 func (e *Event) Host() string { return cmp.Or(ClipChars(OneLine(e.Text[Source]), maxHost), "unknown") }
 
+// maxObject leaves room for the name in every vendor's title.
+const maxObject = 255
+
+// Object is the object for the title, as ObjectOf describes it.
+func (e *Event) Object() string {
+	if e.Alert == nil {
+		return ""
+	}
+	return ClipChars(objectBeside(e.Host(), e.Alert), maxObject)
+}
+
+// Title has at most limit characters, which must exceed maxHost and maxObject together. The name is cut, so that host and object remain.
+func (e *Event) Title(limit int) string {
+	host, object := e.Host(), e.Object()
+	for _, r := range alert.Title("", host, object) {
+		limit -= utf16.RuneLen(r)
+	}
+	return alert.Title(ClipChars(e.Summary(), limit), host, object)
+}
+
 // Details is the description without the name.
 func (e *Event) Details() string {
 	if e.Alert == nil {
@@ -71,6 +92,14 @@ func (e *Event) MappedFields(limit int) []Field {
 		all[i] = Field{c.Name, ClipChars(c.Text(), limit)}
 	}
 	return all
+}
+
+// AppendUnlessMapped appends a comma and a member, unless its text is empty or Mapping has a field of that name.
+func (e *Event) AppendUnlessMapped(dst []byte, name, text string) []byte {
+	if text == "" || slices.ContainsFunc(e.Custom, func(c Custom) bool { return c.Name == name }) {
+		return dst
+	}
+	return AppendString(append(AppendString(append(dst, ','), name), ':'), text)
 }
 
 // AppendFields appends an object without the empty texts. Of two fields with one name the last counts, so that Mapping replaces ours.
@@ -160,5 +189,24 @@ func (e *Event) Link() string {
 	if e.Alert == nil || e.n.cfg.Events || e.n.cfg.WebConsole == "" {
 		return e.page
 	}
-	return e.n.cfg.WebConsole + "/#/monitoring/drilldown/alert/" + e.Alert.ID.String()
+	return e.n.cfg.WebConsole + alertPage + e.Alert.ID.String()
+}
+
+const alertPage = "/#/monitoring/drilldown/alert/"
+
+// appendLink appends an alert's Link, or null, without making a string of it.
+func (e *Event) appendLink(dst []byte) []byte {
+	if e.n.cfg.WebConsole == "" {
+		return append(dst, "null"...)
+	}
+	dst = append(appendEscaped(append(dst, '"'), e.n.cfg.WebConsole), alertPage...)
+	return append(e.ID.Append(dst), '"')
+}
+
+// LinkLabel is the name of a Link.
+func LinkLabel(ofAlarm bool) string {
+	if ofAlarm {
+		return "Open the status page"
+	}
+	return "Open in SCOM"
 }

@@ -29,8 +29,8 @@ type Shape struct {
 	KeyField string
 	// Identifies, which may be nil, reports whether an entry of Mapping, other than the signature, is part of an alert's identity there.
 	Identifies func(field string) bool
-	// NameField and HostField are where it has the alert's name and host, for Title.
-	NameField, HostField string
+	// These are where it has the alert's name, host, object and the object's path, for Title. It may lack the path.
+	NameField, HostField, ObjectField, PathField string
 	// FixedKey: the key is made of the alert's id, whatever Mapping says.
 	FixedKey bool
 	// KeepsClose: the close of an alert shows more than its key, and is therefore remembered whole in case the alert vanishes.
@@ -47,7 +47,10 @@ type Shape struct {
 // The shapes that belong to no single type of destination.
 var (
 	// Moogsoft is the section "What an event is" of doc.go.
-	Moogsoft = &Shape{Append: appendMoogsoft, HasNotes: true, KeyField: "signature", NameField: "type", HostField: "source"}
+	Moogsoft = &Shape{
+		Append: appendMoogsoft, HasNotes: true, KeyField: "signature",
+		NameField: "type", HostField: "source", ObjectField: "custom_info.scom.object", PathField: "custom_info.scom.path",
+	}
 	// Listed has the fields that Mapping lists, and no others. A dot in a name makes an object: "payload.summary".
 	Listed = &Shape{Append: appendListed, OwnField: listedField, KeepsClose: true, ForPeople: true}
 )

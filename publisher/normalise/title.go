@@ -7,15 +7,19 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"scomconnector/poller/alert"
 )
 
-// Title reads an alert's name and host from a stored event. In a Listed event they are the fields to which the mapping gives just these
-// values: the names of a webhook's fields say nothing.
-func (s *Shape) Title(event io.Reader, mapping map[string]string) (name, host string) {
+// Title reads the parts of an alert's title from a stored event. In a Listed event they are the fields to which the mapping gives just
+// these values: the names of a webhook's fields say nothing.
+func (s *Shape) Title(event io.Reader, mapping map[string]string) (name, host, object string) {
 	var fields map[string]any
 	decodeStart(event, &fields)
 	if s != Listed {
-		return fieldText(fields, s.NameField), fieldText(fields, s.HostField)
+		host = fieldText(fields, s.HostField)
+		a := alert.Alert{Host: host, ObjectDisplayName: fieldText(fields, s.ObjectField), ObjectPath: fieldText(fields, s.PathField)}
+		return fieldText(fields, s.NameField), host, objectBeside(host, &a)
 	}
 	for field, expression := range mapping {
 		switch strings.TrimSpace(expression) {
@@ -23,16 +27,26 @@ func (s *Shape) Title(event io.Reader, mapping map[string]string) (name, host st
 			name = cmp.Or(name, fieldText(fields, field))
 		case "host", "event.source":
 			host = cmp.Or(host, fieldText(fields, field))
+		case "displayName":
+			object = cmp.Or(object, fieldText(fields, field))
 		}
 	}
-	return name, host
+	return name, host, withoutHost(OneLine(object), host)
 }
 
 // RowTitle is the same for a row of SCOM that has not become an event.
-func RowTitle(row io.Reader) (name, host string) {
-	var r struct{ Name, PrincipalName, NetbiosComputerName, MonitoringObjectDisplayName string }
+func RowTitle(row io.Reader) (name, host, object string) {
+	var r struct{ Name, PrincipalName, NetbiosComputerName, MonitoringObjectDisplayName, MonitoringObjectName, MonitoringObjectPath string }
 	decodeStart(row, &r)
-	return r.Name, cmp.Or(r.PrincipalName, r.NetbiosComputerName, r.MonitoringObjectDisplayName)
+	a := alert.Alert{
+		PrincipalName: r.PrincipalName, NetbiosComputer: r.NetbiosComputerName,
+		ObjectDisplayName: r.MonitoringObjectDisplayName, ObjectName: r.MonitoringObjectName, ObjectPath: r.MonitoringObjectPath,
+	}
+	host = HostOf(&a)
+	if a.HostRule == ruleUnknown {
+		return r.Name, objectName(&a), ""
+	}
+	return r.Name, host, ObjectOf(&a)
 }
 
 // decodeStart keeps what it has decoded before an error, since a stored text may be truncated or broken.

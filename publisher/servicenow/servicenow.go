@@ -97,7 +97,9 @@ func judge(a publisher.Answer) publisher.Judgement {
 }
 
 // Shape is a record of Event Management.
-var Shape = &normalise.Shape{Append: appendRecord, KeyField: "message_key", NameField: "metric_name", HostField: "node", KeepsClose: true, ForPeople: true}
+var Shape = &normalise.Shape{
+	Append: appendRecord, KeyField: "message_key", NameField: "metric_name", HostField: "node", ObjectField: "resource", KeepsClose: true, ForPeople: true,
+}
 
 // ServiceNow's limits, in characters.
 const (
@@ -113,14 +115,10 @@ func appendRecord(dst []byte, e *normalise.Event) []byte {
 	if e.Ends() || e.Severity == 0 || e.Alert != nil && e.Alert.ResolutionState == alert.StateResolved {
 		severity, state = 0, "Closing"
 	}
-	object := ""
-	if e.Alert != nil {
-		object = e.Alert.ObjectDisplayName
-	}
 	label := func(s string) string { return normalise.ClipChars(s, maxLabel) }
 	return normalise.AppendFields(dst, []normalise.Field{
 		{"node", label(e.Host())}, {"metric_name", label(e.Name())}, {"source", label(e.Text[normalise.Manager])},
-		{"event_class", label(e.Text[normalise.AgentLocation])}, {"resource", label(object)}, {"type", label(e.Text[normalise.Class])},
+		{"event_class", label(e.Text[normalise.AgentLocation])}, {"resource", label(e.Text[normalise.Object])}, {"type", label(e.Text[normalise.Class])},
 		{"message_key", e.Key(maxKey)}, {"severity", strconv.Itoa(severity)}, {"resolution_state", state},
 		{"description", normalise.ClipChars(e.WholeDescription(), maxText)}, {"time_of_event", e.TimeAs(time.DateTime)}, {"additional_info", additionalInfo(e)},
 	})

@@ -15,7 +15,8 @@ import (
 )
 
 func titleInEvent(_ string, _ alert.ID, stored io.Reader, _ bool) (name, host string) {
-	return normalise.Moogsoft.Title(stored, nil)
+	name, host, _ = normalise.Moogsoft.Title(stored, nil)
+	return name, host
 }
 
 func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {
