@@ -34,17 +34,17 @@ type demoOptions struct {
 }
 
 var demoCommand = command{
-	group: runGroup, name: "demo", short: "try it out: three nodes with a simulated SCOM, Moogsoft and ServiceNow",
+	group: runGroup, name: "demo", short: "try it out: three nodes with a simulated SCOM, Moogsoft, pager and chat",
 	about: `Runs a cluster of three nodes (Primary, Secondary, witness) on this machine, and prints the address of its pages.
-A simulated SCOM keeps raising and closing alerts. A simulated Moogsoft receives all of them, and closes one in SCOM.
-A simulated ServiceNow receives only errors; the other alerts are filtered out. The nodes' files are in a temporary
-folder that is removed at the end. Ctrl-C stops the demo.`,
+A simulated SCOM keeps raising and closing alerts. Moogsoft and Slack receive all of them, and PagerDuty and
+ServiceNow only errors. These are simulated too. The nodes' files are in a temporary folder that is removed at the
+end. Ctrl-C stops the demo.`,
 	notes: `example: scomconnector demo --storm 20000
          scomconnector demo --fault lam
          scomconnector demo --azure`,
 	flags: func(fs *flag.FlagSet) action {
 		var o demoOptions
-		fs.BoolVar(&o.azure, "azure", false, "add a simulated workspace of Azure Monitor Logs as a third destination")
+		fs.BoolVar(&o.azure, "azure", false, "add a simulated workspace of Azure Monitor Logs as another destination")
 		fs.Func("fault", "`WHAT` simulate a fault, to see how the pages report it: "+faultNames(), func(s string) (err error) {
 			o.fault, err = faultNamed(s)
 			return err
@@ -63,7 +63,7 @@ folder that is removed at the end. Ctrl-C stops the demo.`,
 			}
 			return nil
 		})
-		fs.Func("storm", "`N` also raise N alerts at once, and show how fast they are delivered", func(s string) (err error) {
+		fs.Func("storm", "`N` also raise N alerts at once, and show how fast they are delivered; PagerDuty and Slack do not get them", func(s string) (err error) {
 			if o.storm, err = strconv.Atoi(s); err != nil || o.storm < 0 || o.storm > maxStorm {
 				return fmt.Errorf("accepted are 0 to %d", maxStorm)
 			}
@@ -112,6 +112,7 @@ func demo(ctx context.Context, to io.Writer, o demoOptions) (err error) {
 	if o.azure {
 		others = append(others, (*stage).openWorkspace)
 	}
+	others = append(others, (*stage).openPager, (*stage).openChat)
 	stage, err := newStage(dir, cmp.Or(o.listen, netip.MustParseAddrPort("127.0.0.1:8085")), others...)
 	if err != nil {
 		return err

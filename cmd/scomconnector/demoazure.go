@@ -34,7 +34,7 @@ func (s *stage) openWorkspace(dir string, ip netip.Addr) (entry string, err erro
 	if err != nil {
 		return "", err
 	}
-	s.others = append(s.others, demoReceiver{"Azure", workspace.LAM})
+	s.others = append(s.others, demoReceiver{name: "Azure", demoSimulator: workspace.LAM})
 	url := strings.TrimSuffix(workspace.URL(), "/")
 	return fmt.Sprintf(`{"Name": "workspace", "Type": "azure-logs", "Url": %q, "RuleId": "dcr-%s", "Stream": "Custom-ScomAlerts",
     "TenantId": %q, "ClientId": %q, "ClientSecret": "plain:simulated", "Authority": %[1]q, "CaFile": %[5]q}`,

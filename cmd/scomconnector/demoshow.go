@@ -14,6 +14,7 @@ import (
 
 	"scomconnector/api/client"
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/demo/site"
 	"scomconnector/poller/kit/human"
 	"scomconnector/poller/kit/retry"
 	"scomconnector/poller/scom/scomtest"
@@ -23,20 +24,20 @@ import (
 const (
 	// demoPatience is how long the demo waits for each thing that it shows.
 	demoPatience = 30 * time.Second
-	// maxDemoEvents is when a simulated destination forgets, so that a demo may run for days.
-	maxDemoEvents = 250_000
+	// demoMemory is how long the simulators keep what is over, so that a demo may run for days.
+	demoMemory = time.Hour
 )
 
 // show prints the addresses and what the examples did, and then keeps SCOM busy until ctx ends. With all flags that takes fewer
 // than 24 lines of 80 characters, so the addresses stay on the screen.
 func (s *stage) show(ctx context.Context, out *demoScreen, o demoOptions) error {
-	s.group.Populate(10, 6*time.Hour)
+	servers := site.New(s.group)
 	if err := s.awaitLeader(ctx, s.nodes[0].url); err != nil {
 		return err
 	}
 	out.line("\nOpen %s in a browser. Ctrl-C stops the demo.", s.nodes[0].url)
 	out.line("That is the Primary, which is the leader. The other nodes are at\n%s (Secondary) and %s (witness).", s.nodes[1].url, s.nodes[2].url)
-	if err := s.examples(ctx, out); err != nil {
+	if err := s.examples(ctx, out, servers); err != nil {
 		return err
 	}
 	if o.storm > 0 {
@@ -48,32 +49,38 @@ func (s *stage) show(ctx context.Context, out *demoScreen, o demoOptions) error 
 		o.fault.begin(s)
 		out.line("Simulated fault: %s.", o.fault.what)
 	}
-	var counting sync.WaitGroup
-	defer counting.Wait()
-	counting.Go(func() { s.count(ctx, out) })
-	return s.group.Live(ctx, scomtest.LifeOptions{PerMinute: 30})
+	var wg sync.WaitGroup
+	wg.Go(func() { s.count(ctx, out) })
+	wg.Go(func() { s.groom(ctx) })
+	servers.Live(ctx)
+	wg.Wait()
+	return nil
 }
 
-// examples raises three alerts, and says what became of each once the simulators show it.
-func (s *stage) examples(ctx context.Context, out *demoScreen) error {
-	raise := func(host, name string, severity int) string {
-		rule := scomtest.Rule{Name: "Contoso.Demo." + host, DisplayName: name, Pack: "Contoso.Demo", Target: "Windows Computer", Unsealed: true}
-		rule.Articles = []scomtest.Article{{Company: true, HTML: "<p>Call the owner of the server.</p>"}}
-		s.group.SetRule(rule)
-		return s.group.Raise(rule.Alert(scomtest.Alert{Description: "A demo alert.", Severity: severity, Priority: 1, PrincipalName: host + ".contoso.com"}))
+// examples raises the first alerts, and says what became of three once the simulators show it.
+func (s *stage) examples(ctx context.Context, out *demoScreen, servers *site.Site) error {
+	var warning, failure string
+	for _, f := range site.First {
+		switch id := servers.Raise(f); {
+		case f.Is(site.DiskLow):
+			warning = id
+		case f.Is(site.SalesOffline):
+			failure = id
+		}
 	}
-	warning := raise("web03", "Certificate expires in 20 days", scomtest.Warning)
-	failure := raise("sql07", "Database log is full", scomtest.Error)
-	closed := raise("app12", "Backup job failed", scomtest.Error)
+	if err := awaitDelivery(ctx, failure, s.receivers()); err != nil {
+		return err
+	}
+	if err := awaitDelivery(ctx, warning, s.receivers()[:1]); err != nil {
+		return err
+	}
+	closed := servers.Raise(site.BackupFailed)
+	if err := awaitDelivery(ctx, closed, s.receivers()); err != nil {
+		return err
+	}
 	var names []string
 	for _, r := range s.receivers() {
 		names = append(names, r.name)
-		if err := demoAwait(ctx, "no alert reached "+r.name, func(context.Context) bool { return r.has(failure) && r.has(closed) }); err != nil {
-			return err
-		}
-	}
-	if err := demoAwait(ctx, "the warning did not reach Moogsoft", func(context.Context) bool { return s.receivers()[0].has(warning) }); err != nil {
-		return err
 	}
 	out.line("\nSCOM and the destinations are simulated. Find these on the Alerts page:")
 	out.line("  sql07  an error, delivered to %s", human.List(names, "and"))
@@ -82,6 +89,15 @@ func (s *stage) examples(ctx context.Context, out *demoScreen) error {
 		return err
 	}
 	out.line("  app12  closed in Moogsoft; the connector has closed it in SCOM too\n")
+	return nil
+}
+
+func awaitDelivery(ctx context.Context, id string, to []demoReceiver) error {
+	for _, r := range to {
+		if err := demoAwait(ctx, "an alert did not reach "+r.name, func(context.Context) bool { return r.has(id) }); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -126,24 +142,38 @@ func (s *stage) storm(ctx context.Context, out *demoScreen, n int) error {
 
 // count keeps the totals on the last line until ctx ends.
 func (s *stage) count(ctx context.Context, out *demoScreen) {
-	forgotten := map[string]int{} // Forget also resets the totals
 	for range retry.Every(ctx, time.Second) {
 		var totals []string
 		for _, r := range s.receivers() {
-			n := r.Counts().Events
-			totals = append(totals, human.Number(forgotten[r.name]+n)+" to "+r.name)
-			if n > maxDemoEvents {
-				r.Forget()
-				forgotten[r.name] += n
-			}
+			totals = append(totals, human.Number(r.Counts().Events)+" to "+r.name)
 		}
-		out.progress("Delivered: " + strings.Join(totals, ", "))
+		out.progress(totalsLine(totals))
+	}
+}
+
+// totalsLine leaves out the last totals if they do not fit into 80 columns: a line that wraps cannot be replaced.
+func totalsLine(totals []string) string {
+	line := "Delivered: " + strings.Join(totals, ", ")
+	if len(line) >= 80 {
+		return totalsLine(totals[:len(totals)-1])
+	}
+	return line
+}
+
+// groom has the simulators drop what is over, until ctx ends.
+func (s *stage) groom(ctx context.Context) {
+	for retry.Sleep(ctx, demoMemory) {
+		before := time.Now().Add(-demoMemory)
+		s.group.Groom(before)
+		for _, r := range s.receivers() {
+			r.Groom(before)
+		}
 	}
 }
 
 // receivers are the simulators of all destinations, Moogsoft first.
 func (s *stage) receivers() []demoReceiver {
-	return append([]demoReceiver{{"Moogsoft", s.lam}}, s.others...)
+	return append([]demoReceiver{{name: "Moogsoft", demoSimulator: s.lam}}, s.others...)
 }
 
 // has reports whether the destination has accepted an event of the alert. Each type of destination has its id in another field.

@@ -24,6 +24,9 @@ const (
 	simTallyPort = "8082"
 )
 
+// maxDemoEvents is how many events the LAM may keep with --simulators.
+const maxDemoEvents = 250_000
+
 // simulators runs only the simulators, for nodes that run elsewhere, until ctx ends.
 func simulators(ctx context.Context, out io.Writer, host string) error {
 	s := &stage{group: scomtest.New(scomtest.Options{Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoRecord: true})}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -25,14 +24,23 @@ type stage struct {
 	group   *scomtest.Group
 	console *scomtest.Console
 	lam     *publishertest.LAM
-	others  []demoReceiver // the destinations besides Moogsoft
+	pager   *publishertest.PagerDuty // nil before openPager
+	chat    *publishertest.Slack     // nil before openChat
+	others  []demoReceiver           // the destinations besides Moogsoft
 	nodes   []*demoNode
 }
 
 // demoReceiver is the simulator of a destination.
 type demoReceiver struct {
 	name string
-	*publishertest.LAM
+	demoSimulator
+}
+
+type demoSimulator interface {
+	Counts() publishertest.Counts
+	Received() []publishertest.Event
+	Groom(before time.Time)
+	Close()
 }
 
 // demoDestination starts a simulator, adds it to the stage, and returns its entry of Destinations.
@@ -49,7 +57,10 @@ type demoNode struct {
 // newStage starts the simulators and writes the nodes' files. The Primary's pages are at listen, all else at free ports of its address.
 func newStage(dir string, listen netip.AddrPort, others ...demoDestination) (*stage, error) {
 	ip := listen.Addr()
-	s := &stage{group: scomtest.New(scomtest.Options{Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoRecord: true})}
+	s := &stage{group: scomtest.New(scomtest.Options{
+		Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoRecord: true,
+		ResetOnClose: true, // otherwise SCOM would refuse a visitor's close of any monitor's alert
+	})}
 	s.console = s.group.Console(scomtest.ConsoleOptions{})
 	s.lam = publishertest.New(publishertest.Options{})
 	scom, err := loopback(ip, 0)
@@ -91,21 +102,6 @@ func newStage(dir string, listen netip.AddrPort, others ...demoDestination) (*st
 		}
 	}
 	return s, nil
-}
-
-// openServiceNow is the demoDestination whose Filter lets only errors through. Unlike a pager or a chat it has no limit of
-// requests, so it keeps up with --storm.
-func (s *stage) openServiceNow(_ string, ip netip.Addr) (string, error) {
-	ln, err := loopback(ip, 0)
-	if err != nil {
-		return "", err
-	}
-	hasKey := func(r *http.Request) bool { return r.Header.Get("X-Sn-Apikey") == "simulated" }
-	instance := publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: hasKey})
-	instance.Serve(ln)
-	s.others = append(s.others, demoReceiver{"ServiceNow", instance.LAM})
-	return fmt.Sprintf(`{"Name": "servicenow", "Type": "servicenow", "Url": "http://%s", "ApiKey": "plain:simulated",
-      "Filter": "severity == 'Error'"}`, ln.Addr()), nil
 }
 
 // Close ends the simulators.

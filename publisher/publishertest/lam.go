@@ -47,6 +47,7 @@ type LAM struct {
 	addr    net.Addr
 	store   store
 	counts  Counts
+	watch   func(Event)   // nil: nobody watches
 	turns   int           // requests seen, for Faults.Every
 	grown   chan struct{} // closed and replaced when a total changes
 }
@@ -331,6 +332,9 @@ func (l *LAM) record(env envelope, size int) {
 		l.counts.Events++
 		if l.store.add(&env.events[i], l.counts.Requests, now) {
 			l.counts.Duplicates++
+		}
+		if l.watch != nil {
+			l.watch(l.store.event(len(l.store.rows) - 1))
 		}
 	}
 	l.counts.Bytes += int64(size)

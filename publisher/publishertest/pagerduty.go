@@ -35,6 +35,8 @@ type PagerDuty struct {
 	entries          []*pagerEntry
 	timers           []pagerTimer // the earliest first
 	alertCount       int
+	incidentCount    int
+	entryCount       int
 	uses             map[string]keyUse // by API key
 	limited, busiest int
 }

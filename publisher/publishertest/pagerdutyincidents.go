@@ -160,7 +160,8 @@ func (p *PagerDuty) incidentFor(s *PagerService, e pagerEvent) *pagerIncident {
 }
 
 func (p *PagerDuty) addIncident(service string, e pagerEvent) *pagerIncident {
-	i := &pagerIncident{Incident: Incident{Number: len(p.incidents) + 1, Key: e.Key, Service: service, PagerPayload: e.Payload}, created: p.now()}
+	p.incidentCount++
+	i := &pagerIncident{Incident: Incident{Number: p.incidentCount, Key: e.Key, Service: service, PagerPayload: e.Payload}, created: p.now()}
 	i.id = fmt.Sprintf("Q%d%012d", p.number, i.Number)
 	for _, l := range e.Links {
 		i.Links = append(i.Links, l.Href)
@@ -228,7 +229,8 @@ func (p *PagerDuty) triggerAgain(i *pagerIncident, action string, by pagerAgent)
 }
 
 func (p *PagerDuty) log(i *pagerIncident, action string, by pagerAgent) *pagerEntry {
-	e := &pagerEntry{pagerAgent: by, number: len(p.entries) + 1, action: action, incident: i, created: p.now(), listed: p.reached.Add(p.setup.EntryDelay)}
+	p.entryCount++
+	e := &pagerEntry{pagerAgent: by, number: p.entryCount, action: action, incident: i, created: p.now(), listed: p.reached.Add(p.setup.EntryDelay)}
 	p.entries, i.entries, i.updated = append(p.entries, e), append(i.entries, e), e.created
 	return e
 }

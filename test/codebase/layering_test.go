@@ -41,6 +41,7 @@ var mayImport = map[string][]string{
 	"cmd/setup":           {"cluster", "poller/scom", "deploy/moogsoft", "cmd/system", "cmd/settings"},
 	"cmd/daemon":          {"api/", "cluster/", "poller/", "publisher/", "cmd/system", "cmd/settings"},
 	"cmd/tools":           {"api/", "cluster/", "poller/scom", "poller/syncback", "publisher/", "cmd/system", "cmd/settings", "cmd/daemon"},
+	"cmd/demo":            {},
 	"cmd/scomconnector":   {"api/", "cluster/", "poller/", "publisher/", "cmd/"},
 	"deploy/moogsoft":     {},
 	"deploy/release":      {"poller/scom", "cmd/system"},
@@ -149,7 +150,7 @@ func checkImport(t *testing.T, from, imp string) {
 			t.Errorf("%s imports %s: only the standard library is allowed there", from, imp)
 		}
 	case slices.Contains(fakes, to):
-		if from != "cmd/scomconnector" {
+		if own != "cmd/scomconnector" && own != "cmd/demo" {
 			t.Errorf("%s imports the fake %s: only tests and the demo may", from, to)
 		}
 	case !slices.ContainsFunc(slices.Concat(mayImport[own], []string{own, "poller/alert", "poller/kit"}), covers):
