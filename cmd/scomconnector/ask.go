@@ -10,6 +10,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -63,7 +64,7 @@ func asks(fs *flag.FlagSet, do func(t terminal, n *node, arg string) error) acti
 	asJSON := jsonFlag(fs)
 	return func(t terminal, arg string) (err error) {
 		n.json = *asJSON
-		if n.Client, err = n.connect(); err != nil {
+		if n.Client, err = n.connect(t); err != nil {
 			return err
 		}
 		if n.tokenFile != "" && settings.Unencrypted(n.url) {
@@ -91,11 +92,11 @@ func changing(do func(t terminal, n *node, arg string) error) func(*flag.FlagSet
 	return func(fs *flag.FlagSet) action { return changes(fs, do) }
 }
 
-func (n *node) connect() (*client.Client, error) {
+func (n *node) connect(t terminal) (*client.Client, error) {
 	token := ""
 	if n.tokenFile != "" {
 		var err error
-		token, err = settings.ReadToken(n.tokenFile)
+		token, err = readTokenFile(t, n.tokenFile)
 		if err != nil {
 			return nil, hinted{fmt.Errorf("read the token: %w", err), "--token-file names the file that the node's OperatorTokenFile names"}
 		}
@@ -117,6 +118,15 @@ func (n *node) connect() (*client.Client, error) {
 	}
 	c.Trust(config)
 	return c, nil
+}
+
+// readTokenFile reads the file of --token-file.
+func readTokenFile(t terminal, path string) (string, error) {
+	token, err := settings.ReadToken(path)
+	if why := settings.StrayText(token); why != "" {
+		fmt.Fprintf(t.err, "warning: the whole first line of %s is sent as the token, although %s\n", v1.OneLine(path), why)
+	}
+	return token, err
 }
 
 // tls trusts the authority of --ca and no other, and shows the certificate of --cert.
@@ -213,8 +223,13 @@ func (n *node) offer(t terminal, question string, byDefault bool) bool {
 	if n.yes || n.json || !isTerminal(t.in) {
 		return false
 	}
-	for line := bufio.NewScanner(t.in); ; {
-		fmt.Fprint(t.err, question, map[bool]string{true: " [Y/n] ", false: " [y/N] "}[byDefault])
+	return yesOrNo(t.in, t.err, question, byDefault)
+}
+
+// yesOrNo asks until it understands the answer. The end of the input is no.
+func yesOrNo(in io.Reader, out io.Writer, question string, byDefault bool) bool {
+	for line := bufio.NewScanner(in); ; {
+		fmt.Fprint(out, question, map[bool]string{true: " [Y/n] ", false: " [y/N] "}[byDefault])
 		answered := line.Scan()
 		switch strings.ToLower(strings.TrimSpace(line.Text())) {
 		case "":

@@ -58,6 +58,7 @@ func (c *command) run(t terminal, args []string) error {
 	} else if len(args) > 0 && args[0] != "--help" && args[0] != "-h" {
 		return c.noSub(args)
 	}
+	watchFlags(fs, t.err)
 	arg, err := c.parse(fs, args)
 	if err != nil {
 		return err

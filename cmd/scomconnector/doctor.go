@@ -11,7 +11,6 @@ import (
 	"syscall"
 
 	v1 "scomconnector/api/v1"
-	"scomconnector/cmd/settings"
 	"scomconnector/cmd/tools/doctor"
 	"scomconnector/poller/alert"
 )
@@ -69,7 +68,7 @@ func runDoctor(t terminal, opt doctor.Options, tokenFile, bundleFile string, asJ
 	}
 	if tokenFile != "" {
 		var err error
-		opt.Token, err = settings.ReadToken(tokenFile)
+		opt.Token, err = readTokenFile(t, tokenFile)
 		if err != nil {
 			return hinted{fmt.Errorf("read the token: %w", err), "--token-file names the file that the node's ReadTokenFile names"}
 		}

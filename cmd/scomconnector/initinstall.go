@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -137,9 +136,7 @@ func startsOver(s *setup, first *install.First, o scaffold.Options) bool {
 	if !isTerminal(s.t.in) || !noFlags && !typedAccount {
 		return false
 	}
-	fmt.Fprintf(s.t.out, "Keep the earlier answers, and the files in %s? Answer n to correct a host or the account. [Y/n] ", s.Dir)
-	answer, _ := bufio.NewReader(s.t.in).ReadString('\n') // no answer is yes
-	return strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
+	return !yesOrNo(s.t.in, s.t.out, "Keep the earlier answers, and the files in "+s.Dir+"? Answer n to correct a host or the account.", true)
 }
 
 func typesPassword(t terminal, file string) bool {

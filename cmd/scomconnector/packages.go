@@ -41,7 +41,7 @@ func awaitOthers(t terminal, name string) error {
 	}
 	n := node{file: unit.NodeFile}
 	var err error
-	if n.Client, err = n.connect(); err != nil {
+	if n.Client, err = n.connect(t); err != nil {
 		fmt.Fprintln(t.err, "The other nodes were not asked:", v1.Harmless(err.Error()))
 		return nil
 	}

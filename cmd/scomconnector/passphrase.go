@@ -96,7 +96,10 @@ func (in secretInput) check(t terminal, b []byte) (string, error) {
 		return "", hinted{errors.New("PowerShell has passed the name of a type instead of the secret"),
 			"type it on the terminal, or pipe [Net.NetworkCredential]::new('', $secret).Password"}
 	}
-	if n := len(used); strings.TrimSpace(used) != used || n > 2 && used[0] == used[n-1] && strings.ContainsAny(used[:1], `"'`) {
+	if settings.HasSeveralWords(in.key, secret) {
+		fmt.Fprintln(t.err, "warning:", settings.SeveralWordsWarning)
+	}
+	if strings.TrimSpace(used) != used || settings.InQuotes(used) {
 		fmt.Fprintln(t.err, "warning: the secret has a space or quotation marks around it, as echo leaves them in cmd.exe; they are taken as part of it")
 	}
 	if joinfile.Visible(secret) != secret {

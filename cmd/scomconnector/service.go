@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -64,7 +65,10 @@ func serviceName(fs *flag.FlagSet) (name *string, ofGateway *bool) {
 	name, ofGateway = new(string), new(bool)
 	fs.StringVar(name, "name", service.DefaultName, "`NAME` the service's name (default "+service.DefaultName+"); that of init --name emea is "+
 		service.NameOf("emea"))
-	fs.BoolFunc("gateway", "manage the SDK gateway's service, by default called "+service.GatewayName, func(string) error {
+	fs.BoolFunc("gateway", "manage the SDK gateway's service, by default called "+service.GatewayName, func(value string) error {
+		if on, err := strconv.ParseBool(value); err == nil && !on {
+			return nil
+		}
 		if *ofGateway = true; *name == service.DefaultName {
 			*name = service.GatewayName
 		}

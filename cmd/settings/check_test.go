@@ -142,6 +142,17 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 			b.nodeKeys(`"Auth": {"OperatorTokenFile": "token"},`)
 		},
 			"warning: node.json:5: Auth.OperatorTokenFile: a starting node ignores the second line of token, because it contains a space: remove that line", ""},
+		{"a note behind a token", func(b *bench) {
+			b.file("token", "long-enough-to-be-a-token # new", 0o600)
+			b.nodeKeys(`"Auth": {"OperatorTokenFile": "token"},`)
+		},
+			"Auth.OperatorTokenFile: the whole first line of token is the token, although it contains a space, as before a note: leave only the token in that line", ""},
+		{"a word before a key", func(b *bench) {
+			b.file("key", "Bearer s3cret", 0o600)
+			b.clusterKeys(`"MoogServers"`, `"AuthTokenRequired": true, "AuthTokenCode": "file:key", "MoogServers"`)
+		}, "AuthTokenCode: " + SeveralWordsWarning, ""},
+		{"an account in quotation marks", func(b *bench) { b.clusterKeys(`"reader"`, `"\"reader\""`) },
+			"ScomServers[0].UserId: SCOM gets the account with the quotation marks in Domain or UserId: remove them", ""},
 		{"a token that is missing", func(b *bench) { b.nodeKeys(`"Auth": {"ReadTokenFile": "absent"},`) },
 			"error: node.json:5: Auth.ReadTokenFile: read the secret: open absent: " + absent + ": write it into that file, as its only line", ""},
 		{"half a certificate", func(b *bench) { b.nodeKeys(`"Tls": {"CertFile": "pw", "KeyFile": "pw"},`) },

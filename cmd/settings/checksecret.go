@@ -43,7 +43,10 @@ func (c *checker) reference(ref Ref) {
 	default:
 		c.warn(ref.Key, "the secret begins or ends with a space: remove it, unless it is part of the secret")
 	}
-	if n := len(text); n > 2 && text[0] == text[n-1] && (text[0] == '"' || text[0] == '\'') {
+	if HasSeveralWords(ref.Key, text) {
+		c.warn(ref.Key, SeveralWordsWarning)
+	}
+	if InQuotes(text) {
 		c.warn(ref.Key, "the secret begins and ends with a quotation mark, which `echo \"WORD\" > FILE` keeps in cmd.exe: remove them, unless they are part of the secret")
 	}
 	if !utf8.ValidString(text) {
@@ -99,6 +102,9 @@ func (c *checker) token(key, path string) {
 	tokens, err := ReadTokens(path)
 	if err == nil && !utf8.ValidString(strings.Join(tokens, "\n")) {
 		err = notUTF8(path)
+	}
+	if err == nil && StrayText(tokens[0]) != "" {
+		c.warn(key, "the whole first line of %s is the token, although %s: leave only the token in that line", path, StrayText(tokens[0]))
 	}
 	if why := StrayLine(tokens); why != "" {
 		c.warn(key, "a starting node ignores the second line of %s, because %s: remove that line", path, why)

@@ -15,6 +15,7 @@ import (
 // NewEntry is a destination that is being added to a text of the settings, whose comments and layout stay.
 type NewEntry struct {
 	AddressKey string // Url, or MoogUrl
+	NameKey    string // Name, or Destination
 
 	root  hujson.Value
 	entry *hujson.Value // in root
@@ -38,13 +39,15 @@ func AddDestination(text []byte, typeName, name string) (*NewEntry, error) {
 	if typeName == TypeLAM {
 		n.AddressKey, n.keys = "MoogUrl", moogTable(new(MoogServer))
 		n.appendTo("MoogServers")
-		n.Set("Destination", name)
+		n.NameKey = "Destination"
+		n.Set(n.NameKey, name)
 		return n, nil
 	}
 	e := new(DestinationEntry)
 	n.AddressKey, n.keys = "Url", append(e.commonKeys(), n.typ.keys(e)...)
 	n.appendTo("Destinations")
-	n.Set("Name", name)
+	n.NameKey = "Name"
+	n.Set(n.NameKey, name)
 	n.Set("Type", typeName)
 	return n, nil
 }
@@ -72,6 +75,19 @@ func (n *NewEntry) appendTo(name string) {
 
 // Text is the settings with the entry.
 func (n *NewEntry) Text() []byte { return n.root.Pack() }
+
+// Knows reports whether the type has a key, such as Url or Mapping.text.
+func (n *NewEntry) Knows(path string) bool {
+	name, _, _ := strings.Cut(path, ".")
+	_, known := find(n.keys, name)
+	return known
+}
+
+// IsList reports whether a key takes a list.
+func (n *NewEntry) IsList(name string) bool {
+	k, known := find(n.keys, name)
+	return known && k.schema().Items != nil
+}
 
 // IsSecret reports whether a key, such as ApiKey or Headers.X-Key, holds a secret.
 func (n *NewEntry) IsSecret(path string) bool {

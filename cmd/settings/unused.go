@@ -9,6 +9,8 @@ import (
 
 // Values that work, but not as somebody may expect. They are always warnings.
 
+const sentWithQuotes = "is sent with its quotation marks: remove them"
+
 func (c *Cluster) checkUnused(r *reader) {
 	seen := map[string]int{}
 	for _, s := range c.ScomServers {
@@ -23,6 +25,9 @@ func (c *Cluster) checkUnused(r *reader) {
 		if strings.Contains(s.UserId, "@") && s.Domain != "" && s.Auth != "kerberos" {
 			r.warn(path+".UserId", `SCOM gets %s\%s: write the account's name without the @, or leave Domain empty`, Clip(s.Domain), Clip(s.UserId))
 		}
+		if InQuotes(s.Domain+s.UserId) || InQuotes(s.Domain) || InQuotes(s.UserId) {
+			r.warn(path+".UserId", "SCOM gets the account with the quotation marks in Domain or UserId: remove them")
+		}
 	}
 	for i, m := range c.MoogServers {
 		path := fmt.Sprintf("MoogServers[%d]", i)
@@ -31,6 +36,14 @@ func (c *Cluster) checkUnused(r *reader) {
 		}
 		if m.Address != "" && m.Username == "" && !m.Password.IsZero() {
 			r.warn(path+".Password", "is not sent, since there is no Username")
+		}
+		if InQuotes(m.Username) {
+			r.warn(path+".Username", sentWithQuotes)
+		}
+	}
+	for i, e := range c.Destinations {
+		if InQuotes(e.Username) {
+			r.warn(fmt.Sprintf("Destinations[%d].Username", i), sentWithQuotes)
 		}
 	}
 	if look := c.InitialLookback; r.given("InitialLookback") && look > 0 && look <= LongestLookback/3600 {

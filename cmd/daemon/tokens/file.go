@@ -53,7 +53,7 @@ func (all Files) Open(key string) (api.Secret, error) {
 	}, nil
 }
 
-// Warnings name the files that are unusable, have a second line, or give the operator token to senders of close requests.
+// Warnings name the files that are unusable, have more than the token, or give the operator token to senders of close requests.
 func (all Files) Warnings(node string) (out []string) {
 	validOf := map[string][]string{}
 	for _, key := range keys {
@@ -63,6 +63,10 @@ func (all Files) Warnings(node string) (out []string) {
 		}
 		valid, stray, err := f.read()
 		validOf[key] = valid
+		if len(valid) > 0 && settings.StrayText(valid[0]) != "" {
+			out = append(out, fmt.Sprintf("%s of %s uses its whole first line as the token, although %s: leave only the token in that line of %s",
+				key, node, settings.StrayText(valid[0]), f.path))
+		}
 		switch {
 		case err != nil:
 			applies := "The token that it last held still applies"

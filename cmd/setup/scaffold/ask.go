@@ -16,20 +16,20 @@ func ask(o *Options, in io.Reader, out io.Writer) error {
 	q := questions{in: bufio.NewScanner(in), out: out}
 	guided := o.Primary == "" || len(o.Scom) == 0 || o.Out == ""
 	if o.Primary == "" {
-		o.Primary = q.must("Host name of the Primary")
+		o.Primary = q.must("Host name of the Primary", checkHost)
 		q.partners(o)
 	}
 	if len(o.Scom) == 0 && o.Import == "" {
 		q.scom(o)
 		if o.ScomUser == "" {
-			o.ScomUser = q.may(`Account that reads SCOM, DOMAIN\user (Enter: write it into the file later)`)
+			o.ScomUser = q.may(`Account that reads SCOM, DOMAIN\user (Enter: write it into the file later)`, checkAccount)
 		}
 	}
 	if guided && !o.HasLAM() {
 		q.destination(o)
 	}
 	if o.Out == "" {
-		o.Out = q.must("Folder for the nodes' folders")
+		o.Out = q.must("Folder for the nodes' folders", checkFolder)
 	}
 	q.protection(o)
 	return q.err
@@ -51,22 +51,22 @@ func (q *questions) protection(o *Options) {
 
 func (q *questions) partners(o *Options) {
 	if o.Secondary == "" {
-		o.Secondary = q.may("Host name of the Secondary (leave empty if there is none)")
+		o.Secondary = q.may("Host name of the Secondary (leave empty if there is none)", checkPartner)
 	}
 	if o.Secondary != "" && o.Witness == "" && len(o.Etcd) == 0 {
-		o.Witness = q.may("Host name of the witness, which must not be patched together with another node (leave empty if there is none)")
+		o.Witness = q.may("Host name of the witness, which must not be patched together with another node (leave empty if there is none)", checkPartner)
 	}
 }
 
 func (q *questions) scom(o *Options) {
-	o.Scom = split(q.must("Host name of the SCOM web console; several with commas, the preferred first"))
+	o.Scom = split(q.must("Host name of the SCOM web console; several with commas, the preferred first", checkConsoles))
 }
 
 func (q *questions) destination(o *Options) {
 	others := slices.DeleteFunc(settings.TypeNames(), func(name string) bool { return name == settings.TypeLAM })
 	question := "Where should alerts go? One of moogsoft, " + strings.Join(others, ", ") + " (Enter: decide later)"
 	for range maxTries {
-		switch answer := strings.ToLower(q.may(question)); {
+		switch answer := strings.ToLower(q.read(question)); {
 		case answer == "moogsoft", answer == settings.TypeLAM:
 			q.lam(o)
 			return
@@ -79,15 +79,8 @@ func (q *questions) destination(o *Options) {
 	q.err = usage("no answer to: " + question)
 }
 
-// lam asks again at once, because an error after the last question discards all answers.
 func (q *questions) lam(o *Options) {
-	for range maxTries {
-		o.Lam = split(q.must("Address of Moogsoft's SCOM LAM, https://HOST/events/NAME; several with commas, the preferred first"))
-		if !slices.ContainsFunc(o.Lam, func(address string) bool { return !webAddress(address) }) {
-			return
-		}
-		fmt.Fprintln(q.out, "Type the whole address, with https:// or http://.")
-	}
+	o.Lam = split(q.must("Address of Moogsoft's SCOM LAM, https://HOST/events/NAME; several with commas, the preferred first", checkLAMs))
 }
 
 type questions struct {
@@ -97,7 +90,7 @@ type questions struct {
 	err   error // the first one; later questions are not asked
 }
 
-func (q *questions) may(question string) string {
+func (q *questions) read(question string) string {
 	if q.err != nil {
 		return ""
 	}
@@ -114,13 +107,33 @@ func (q *questions) may(question string) string {
 	return strings.TrimSpace(q.in.Text())
 }
 
-// maxTries is how often a question without an answer is repeated.
+// maxTries is how often a question without a usable answer is repeated.
 const maxTries = 3
 
-func (q *questions) must(question string) string {
+// may accepts an empty answer.
+func (q *questions) may(question string, check answerCheck) string {
+	return q.checked(question, check, true)
+}
+
+func (q *questions) must(question string, check answerCheck) string {
+	return q.checked(question, check, false)
+}
+
+// checked asks again at once, because an error after the last question discards all answers.
+func (q *questions) checked(question string, check answerCheck, optional bool) string {
 	for range maxTries {
-		if a := q.may(question); a != "" || q.err != nil {
-			return a
+		switch answer := q.read(question); {
+		case q.err != nil, answer == "" && optional:
+			return ""
+		case answer == "":
+		case settings.InQuotes(answer):
+			fmt.Fprintln(q.out, "Type it without quotation marks.")
+		default:
+			advice := check(answer)
+			if advice == "" {
+				return answer
+			}
+			fmt.Fprintln(q.out, advice)
 		}
 	}
 	q.err = usage("no answer to: " + question)
@@ -133,7 +146,7 @@ func (q *questions) whether(question string, usually bool) bool {
 		choices = " [Y/n]"
 	}
 	for range maxTries {
-		switch strings.ToLower(q.may(question + choices)) {
+		switch strings.ToLower(q.read(question + choices)) {
 		case "":
 			return usually
 		case "y", "yes":

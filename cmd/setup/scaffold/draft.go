@@ -33,6 +33,9 @@ type DraftNode struct {
 // NewDraft renders the settings. thisHost is the default for the Primary. If in is not nil, it asks there for what is missing.
 func NewDraft(o Options, thisHost string, in io.Reader, out io.Writer) (*Draft, error) {
 	if in != nil {
+		if err := o.validateGiven(); err != nil {
+			return nil, err
+		}
 		if err := askForInstall(&o, thisHost, in, out); err != nil {
 			return nil, err
 		}
@@ -81,7 +84,7 @@ func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) err
 	guided := len(o.Scom) == 0 && (o.Import == "" || o.Primary+o.Secondary == "")
 	nodes := guided || o.Replaces && o.TypesPassword && o.Secondary == ""
 	if nodes && o.Primary == "" {
-		o.Primary = q.may("Host name of this machine, as other machines know it (Enter: " + thisHost + ")")
+		o.Primary = q.may("Host name of this machine, as other machines know it (Enter: "+thisHost+")", checkHost)
 	}
 	if nodes {
 		q.partners(o)
@@ -94,7 +97,7 @@ func askForInstall(o *Options, thisHost string, in io.Reader, out io.Writer) err
 		q.scom(o)
 	}
 	if o.ScomUser == "" {
-		o.ScomUser = q.must(`Account that reads SCOM, DOMAIN\user`)
+		o.ScomUser = q.must(`Account that reads SCOM, DOMAIN\user`, checkAccount)
 	}
 	if (q.asked || o.TypesPassword) && !o.HasLAM() {
 		q.destination(o)

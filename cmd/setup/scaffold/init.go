@@ -106,6 +106,9 @@ type machine struct {
 // do. If in is not nil, it asks there for what is missing.
 func Init(o Options, in io.Reader, out io.Writer) error {
 	if in != nil {
+		if err := o.validateGiven(); err != nil {
+			return err
+		}
 		if err := ask(&o, in, out); err != nil {
 			return err
 		}
@@ -158,6 +161,14 @@ func (o *Options) validate() error {
 	if len(missing) > 0 {
 		return usage("init needs " + strings.Join(missing, ", "))
 	}
+	if o.Witness != "" && o.Secondary == "" {
+		return usage("a witness only helps a Primary and a Secondary: add --secondary, or leave out --witness")
+	}
+	return o.validateGiven()
+}
+
+// validateGiven finds the mistakes that no later answer can correct.
+func (o *Options) validateGiven() error {
 	for _, h := range []string{o.Primary, o.Secondary, o.Witness} {
 		if h != "" && !hostName.MatchString(h) && net.ParseIP(h) == nil {
 			return usage(fmt.Sprintf("%q is not a host name: give only the name or the IP address, without port", h))
@@ -191,14 +202,14 @@ func (o *Options) validate() error {
 	if o.Auth != "" && o.Api == "sdk" {
 		return usage("--auth is only for web consoles: leave it out with --api sdk")
 	}
-	if o.Witness != "" && o.Secondary == "" {
-		return usage("a witness only helps a Primary and a Secondary: add --secondary, or leave out --witness")
-	}
 	if o.Witness != "" && len(o.Etcd) > 0 {
 		return usage("etcd replaces the witness: use only one of --etcd and --witness")
 	}
 	if n := len(o.ScomUser); n > 1 && o.ScomUser[0] == '\'' && o.ScomUser[n-1] == '\'' {
 		return usage(fmt.Sprintf("--scom-user %s: cmd.exe keeps single quotes; leave them out, or use double quotes", o.ScomUser))
+	}
+	if settings.InQuotes(o.ScomUser) {
+		return usage(fmt.Sprintf("--scom-user %s: the quotation marks would become part of the account; leave them out", o.ScomUser))
 	}
 	return nil
 }
