@@ -226,7 +226,7 @@ func TestAChatIsToldOfAStormWithin90Seconds(t *testing.T) {
 				lines, links = append(lines, strings.Split(m.Text, "\n")...), append(links, m.Links...)
 			}
 			lines = slices.DeleteFunc(lines, func(line string) bool {
-				return !strings.HasPrefix(line, word+": Health Service Heartbeat Failure on srv0")
+				return !strings.Contains(line, " "+word+": Health Service Heartbeat Failure on srv0")
 			})
 			unlinked := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return slices.Contains(links, linkTo(id)) })
 			if len(lines) != len(ids) || len(unlinked) > 0 || len(v.messages()) > 16 {

@@ -169,7 +169,8 @@ func (v *vendorSite) seen() string {
 		}
 	case v.messages != nil:
 		for _, m := range v.messages() {
-			word, _, _ := strings.Cut(m.Text, ":")
+			signed, _, _ := strings.Cut(m.Text, ":")
+			_, word, _ := strings.Cut(signed, " ")
 			words = append(words, word)
 		}
 	default:

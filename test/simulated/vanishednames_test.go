@@ -71,7 +71,7 @@ func TestAChatGetsTheCloseOfAVanishedAlertWithoutARecord(t *testing.T) {
 		v.group.Delete(id)
 		v.start("primary")
 		v.pass(15 * time.Minute)
-		if all := v.messages(); !strings.HasPrefix(all[len(all)-1].Text, "Closed: closed in SCOM (groomed)") {
+		if all := v.messages(); !strings.HasPrefix(all[len(all)-1].Text, "✅ Closed: closed in SCOM (groomed)") {
 			v.t.Errorf("got %+v, want a close without a name", all)
 		}
 	})

@@ -1,0 +1,87 @@
+package chat
+
+import (
+	"encoding/json"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+	"scomconnector/publisher/normalise"
+)
+
+// In a list, these many characters of each part of a title keep a storm within a few messages.
+const listedName, listedHost, listedObject = 100, 64, 100
+
+// notice is what a chat is told of one event. All of it is plain text.
+type notice struct {
+	title, text     string
+	link, linkLabel string
+	look
+}
+
+// look shows the severity at a glance. The title names it too, for those who cannot tell the colours apart.
+type look struct {
+	sign      string
+	cardStyle string // of a container in Teams
+}
+
+func lookOf(severity string) look {
+	switch severity {
+	case "":
+		return look{sign: "✅", cardStyle: "good"}
+	case "info":
+		return look{sign: "🔵", cardStyle: "accent"}
+	case "warning":
+		return look{sign: "🟡", cardStyle: "warning"}
+	}
+	return look{sign: "🔴", cardStyle: "attention"}
+}
+
+func (n notice) signedTitle() string { return n.sign + " " + n.title }
+
+// noticeOf reads an event of Shape. One that release 0.5.0 has parked has its object in the text.
+func noticeOf(e *alert.Event, listed bool) notice {
+	var f struct{ Name, Source, Object, Severity, Text, Link string }
+	if json.Unmarshal(e.Body, &f) != nil || f.Name == "" { // parked under another Type
+		f.Name = "alert " + e.ID.String()
+		f.Source = "unknown"
+	}
+	n := notice{title: alert.Title(f.Name, f.Source, f.Object), text: f.Text, link: f.Link, linkLabel: normalise.LinkLabel(e.Kind != ""), look: lookOf(f.Severity)}
+	if listed {
+		n.title = alert.Title(human.Clip(f.Name, listedName), human.Clip(f.Source, listedHost), human.Clip(f.Object, listedObject))
+		n.text = ""
+	}
+	switch {
+	case e.Kind == alert.KindProbe:
+		n.title = "Test: " + n.title
+	case f.Severity == "":
+		n.title = "Closed: " + n.title
+	default:
+		n.title = whatHappened(e) + ": " + n.title + " (" + f.Severity + ")"
+	}
+	return n
+}
+
+func whatHappened(e *alert.Event) string {
+	switch {
+	case e.Logged:
+		return "Event"
+	case !e.Follows:
+		return "New"
+	case e.Escalated:
+		return "Escalated"
+	case e.State == e.Previous:
+	case e.State == alert.StateAcknowledged:
+		return "Acknowledged"
+	case e.State == alert.StateResolved:
+		return "Resolved"
+	}
+	return "Changed"
+}
+
+func notices(events []alert.Event, listed bool) []notice {
+	all := make([]notice, len(events))
+	for i := range events {
+		all[i] = noticeOf(&events[i], listed)
+	}
+	return all
+}

@@ -1,0 +1,122 @@
+package chat
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+	"scomconnector/publisher"
+	"scomconnector/publisher/normalise"
+)
+
+// Causes of Slack.
+const (
+	CauseSlackAddress alert.Cause = "Slack: address"
+	CauseSlackChannel alert.Cause = "Slack: channel"
+)
+
+const (
+	// maxSlackBytes is below the 40,000 characters at which Slack cuts a text.
+	maxSlackBytes = 39_000
+	// maxBlocksBytes is below the size at which Slack is reported to refuse all blocks of a message, about 13,000 characters.
+	maxBlocksBytes = 12_000
+	// maxBlockText is the limit of one text object, in characters.
+	maxBlockText = 3000
+)
+
+// Slack is an incoming webhook. Its address is the key.
+var Slack = &Kind{
+	limit: maxSlackBytes, list: slackList, blocks: slackBlocks, judge: judgeSlack,
+	trial: publisher.Trial{Body: "{}", Refusal: http.StatusBadRequest, Shows: "it knows the address. No message was posted"},
+}
+
+// SlackWorkflow is a trigger of Slack's Workflow Builder, which takes only flat variables. It has no trial, since every POST runs the workflow.
+var SlackWorkflow = &Kind{limit: maxSlackBytes, list: workflowList, blocks: workflowBlocks, judge: judgeSlack}
+
+// slackEscaper replaces the characters with which a text could notify a channel, or hide a link behind a label.
+var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+
+// slackPost switches off the rest of the markup, which has no escapes.
+func slackPost(text string) object {
+	return object{"text": text, "mrkdwn": false, "unfurl_links": false, "unfurl_media": false}
+}
+
+// slackText has the addresses in full, because a workflow or a relay may show it as it is.
+func slackText(all []notice) string {
+	texts := make([]string, len(all))
+	for i, n := range all {
+		separator := "\n"
+		if n.text == "" {
+			separator = " "
+		}
+		texts[i] = slackEscaper.Replace(human.Join(separator, n.title, n.text, n.link))
+	}
+	return strings.Join(texts, "\n")
+}
+
+func workflowList(all []notice) []byte { return publisher.Compact(slackPost(slackText(all))) }
+
+func workflowBlocks(all []notice) (body []byte, fits bool) {
+	body = workflowList(all)
+	return body, len(body) <= maxSlackBytes
+}
+
+// slackLink is empty without a link.
+func slackLink(n notice) string {
+	if n.link == "" {
+		return ""
+	}
+	return "<" + slackEscaper.Replace(strings.ReplaceAll(n.link, "|", "%7C")) + "|" + n.linkLabel + ">"
+}
+
+// slackList has no blocks, since a message takes only 50.
+func slackList(all []notice) []byte {
+	lines := make([]string, len(all))
+	for i, n := range all {
+		lines[i] = human.Join(" ", slackEscaper.Replace(n.signedTitle()), slackLink(n))
+	}
+	return publisher.Compact(slackPost(strings.Join(lines, "\n")))
+}
+
+// slackBlocks replaces the text in the channel, so that the text is only the notification. Attachments could have a coloured bar, but
+// Slack would show the text above them, and so each alert twice.
+func slackBlocks(all []notice) (body []byte, fits bool) {
+	var blocks []object
+	fits = true
+	for i, n := range all {
+		if i > 0 {
+			blocks = append(blocks, object{"type": "divider"})
+		}
+		for _, text := range []string{n.signedTitle(), n.text} {
+			if text = slackEscaper.Replace(text); text != "" {
+				blocks = append(blocks, object{"type": "section", "text": object{"type": "plain_text", "text": text, "emoji": false}})
+				fits = fits && normalise.ClipChars(text, maxBlockText) == text
+			}
+		}
+		if link := slackLink(n); link != "" {
+			blocks = append(blocks, object{"type": "context", "elements": []object{{"type": "mrkdwn", "text": link, "verbatim": true}}})
+			fits = fits && len(link) <= maxBlockText
+		}
+	}
+	encoded := publisher.Compact(blocks)
+	post := slackPost(slackText(all))
+	post["blocks"] = json.RawMessage(encoded)
+	return publisher.Compact(post), fits && len(encoded) <= maxBlocksBytes
+}
+
+func judgeSlack(a publisher.Answer) publisher.Judgement {
+	word := string(bytes.TrimSpace(a.Body))
+	var workflow struct{ OK bool }
+	switch {
+	case a.Status == http.StatusOK && word == "ok", a.Status/100 == 2 && json.Unmarshal(a.Body, &workflow) == nil && workflow.OK:
+		return publisher.Judgement{Accepted: true}
+	case a.Status/100 == 4 && a.Text && (strings.Contains(word, "channel") || word == "action_prohibited"):
+		return publisher.Judgement{Everything: true, What: "cannot post into the webhook's channel", Why: CauseSlackChannel}
+	case a.DeniesAccess(), a.Status == http.StatusBadRequest && word == "invalid_token":
+		return publisher.Judgement{Everything: true, What: "does not accept the webhook's address", Why: CauseSlackAddress}
+	}
+	return noReceipt(a, "Slack", CauseSlackAddress)
+}

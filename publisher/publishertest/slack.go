@@ -1,0 +1,175 @@
+package publishertest
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// SlackPath is the secret part of the simulated webhook's address.
+const SlackPath = "/services/T0SIMULATED/B0SIMULATED/simulatedSlackSecret0000"
+
+// Slack is an incoming webhook that takes a message a second, and bursts of three.
+type Slack struct {
+	*LAM
+	noFront
+	Archived atomic.Bool // its channel is
+	quota    quota
+}
+
+// NewSlack makes a webhook.
+func NewSlack() *Slack {
+	s := &Slack{quota: quota{requests: 3, period: 3 * time.Second}}
+	s.LAM = New(Options{as: s, path: SlackPath})
+	return s
+}
+
+// Messages lists the channel, oldest first.
+func (s *Slack) Messages() []Message {
+	var all []Message
+	for _, e := range s.Received() {
+		m, _ := ReadSlackPost(e.Body) // scan has accepted it
+		m.At = e.At
+		all = append(all, m)
+	}
+	return all
+}
+
+// Slack's limits, in characters. That of all blocks together is not documented, but reported by users.
+const (
+	slackTextChars     = 40_000
+	slackObjectChars   = 3000
+	slackAllBlockChars = 13_000
+	slackBlocks        = 50
+	slackContextItems  = 10
+)
+
+// ReadSlackPost is what a channel shows of a request. Blocks replace the text. The error is Slack's word for the fault.
+func ReadSlackPost(body []byte) (m Message, err error) {
+	var post struct {
+		Text   string
+		Mrkdwn any
+		Blocks json.RawMessage
+	}
+	if decode(body, &post) != nil {
+		return m, errors.New("invalid_payload")
+	}
+	if post.Text == "" && post.Blocks == nil {
+		return m, errors.New("no_text")
+	}
+	text := []rune(post.Text)
+	m.addSlackText(string(text[:min(len(text), slackTextChars)]), post.Mrkdwn != false)
+	if post.Blocks == nil {
+		return m, nil
+	}
+	m = Message{Markup: m.Markup} // a mention in the text still notifies
+	var blocks []slackBlock
+	if decodeKnown(post.Blocks, &blocks) != nil || len(blocks) > slackBlocks || within("blocks", string(post.Blocks), slackAllBlockChars) != nil {
+		return m, errors.New("invalid_blocks")
+	}
+	for _, b := range blocks {
+		if !m.addSlackBlock(b) {
+			return m, errors.New("invalid_blocks")
+		}
+	}
+	return m, nil
+}
+
+type slackBlock struct {
+	Type     string
+	Text     *slackObject
+	Elements []slackObject
+}
+
+type slackObject struct {
+	Type, Text      string
+	Emoji, Verbatim *bool
+}
+
+func (o slackObject) faulty() bool {
+	plain := o.Type == "plain_text" && o.Verbatim == nil
+	styled := o.Type == "mrkdwn" && o.Emoji == nil
+	known := plain || styled
+	return !known || o.Text == "" || within("text", o.Text, slackObjectChars) != nil
+}
+
+// addSlackBlock reports whether the block is valid.
+func (m *Message) addSlackBlock(b slackBlock) bool {
+	texts := b.Elements
+	switch {
+	case b.Type == "divider" && b.Text == nil && b.Elements == nil:
+	case b.Type == "section" && b.Text != nil && b.Elements == nil:
+		texts = []slackObject{*b.Text}
+	case b.Type == "context" && b.Text == nil && len(texts) > 0 && len(texts) <= slackContextItems:
+	default:
+		return false
+	}
+	for _, o := range texts {
+		m.addSlackText(o.Text, o.Type == "mrkdwn")
+	}
+	return !slices.ContainsFunc(texts, slackObject.faulty)
+}
+
+var (
+	slackControl  = regexp.MustCompile(`<[^>]*>`)
+	slackStyle    = regexp.MustCompile("\\*[^*\n]+\\*|_[^_\n]+_|~[^~\n]+~|`[^`]+`")
+	slackLink     = regexp.MustCompile(`<(https?://[^|>]+)\|([^>]+)>|https?://\S+`)
+	slackEntities = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
+)
+
+// addSlackText shows a named link as its name.
+func (m *Message) addSlackText(text string, styled bool) {
+	text = slackLink.ReplaceAllStringFunc(text, func(link string) string {
+		address, shown := link, link
+		if parts := slackLink.FindStringSubmatch(link); parts[1] != "" {
+			address = parts[1]
+			shown = parts[2]
+		}
+		m.Links = append(m.Links, slackEntities.Replace(address))
+		return shown
+	})
+	hasStyle := styled && slackStyle.MatchString(text)
+	m.Markup = m.Markup || hasStyle || slackControl.MatchString(text)
+	m.addLine(slackEntities.Replace(text))
+}
+
+func (s *Slack) admit(r *http.Request) (int, string) {
+	switch team := SlackPath[:strings.LastIndex(SlackPath, "/")+1]; {
+	case !strings.HasPrefix(r.URL.Path, team):
+		return http.StatusNotFound, "no_service"
+	case r.URL.Path != SlackPath:
+		return http.StatusForbidden, "invalid_token"
+	case s.Archived.Load():
+		return http.StatusGone, "channel_is_archived"
+	case !s.quota.take():
+		return http.StatusTooManyRequests, "rate_limited"
+	}
+	return 0, ""
+}
+
+func (s *Slack) scan(body []byte) ([]scanned, error) {
+	if _, err := ReadSlackPost(body); err != nil {
+		return nil, err
+	}
+	return single(body, ""), nil
+}
+
+// say answers one word, labelled as a web page.
+func (s *Slack) say(w http.ResponseWriter, status int, message string) int {
+	w.Header().Set("Content-Type", "text/html")
+	switch status {
+	case http.StatusOK:
+		message = "ok"
+	case http.StatusTooManyRequests:
+		w.Header().Set("Retry-After", "1")
+	}
+	w.WriteHeader(status)
+	io.WriteString(w, message[strings.LastIndex(message, " ")+1:])
+	return status
+}

@@ -1,0 +1,165 @@
+package publishertest
+
+import (
+	"encoding/json"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// The secret part of the simulated workflow's address.
+const (
+	TeamsPath      = "/powerautomate/automations/direct/workflows/0123456789abcdef0123456789abcdef/triggers/manual/paths/invoke"
+	TeamsSignature = "simulatedTeamsSignature"
+	TeamsQuery     = "?api-version=1&sp=%2Ftriggers%2Fmanual%2Frun&sv=1.0&sig=" + TeamsSignature
+)
+
+// Teams is a workflow that posts cards. It answers 202 to any JSON. A card that is faulty, larger than 28 KB, or beyond the 25 that the
+// bot may post in five minutes is lost afterwards.
+type Teams struct {
+	*LAM
+	noFront
+}
+
+// NewTeams makes a workflow.
+func NewTeams() *Teams {
+	t := &Teams{}
+	t.LAM = New(Options{as: t, path: TeamsPath + TeamsQuery})
+	return t
+}
+
+// Messages lists the channel, oldest first.
+func (t *Teams) Messages() []Message {
+	var all []Message
+	for _, e := range t.Received() {
+		m, ok := ReadCard(e.Body)
+		if m.At = e.At; ok && (len(all) < 25 || e.At.Sub(all[len(all)-25].At) >= 5*time.Minute) {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+var markdown = regexp.MustCompile(`\*[^*\n]+\*|_[^_\n]+_|\[[^\]]*\]\([^)]*\)`)
+
+// fitsTeams applies the limit of 28 KB to both forms that Teams is reported to measure: the card quoted in another message, and UTF-16.
+func fitsTeams(body []byte) bool {
+	const limit = 28 << 10
+	return len(strconv.Quote(string(body))) <= limit && within("the card", string(body), limit/2) == nil
+}
+
+// ReadCard is what a workflow of Teams shows of a request, and whether it shows anything.
+func ReadCard(body []byte) (m Message, ok bool) {
+	var post struct {
+		Type        string
+		Attachments []struct {
+			ContentType string
+			Content     struct {
+				Type, Version string
+				Body          json.RawMessage
+			}
+		}
+	}
+	if decode(body, &post) != nil || !fitsTeams(body) || post.Type != "message" || len(post.Attachments) != 1 {
+		return m, false
+	}
+	card := post.Attachments[0]
+	var elements []cardElement
+	isCard := card.ContentType == "application/vnd.microsoft.card.adaptive" && card.Content.Type == "AdaptiveCard" && card.Content.Version != ""
+	ok = isCard && decodeKnown(card.Content.Body, &elements) == nil && m.addElements(elements)
+	return m, ok && m.Text != ""
+}
+
+// cardElement has those members of Adaptive Cards 1.4 that the stand-in knows. A card with any other is faulty.
+type cardElement struct {
+	Type, Text, Style string
+	Items             []cardElement
+	Inlines           []textRun
+	Actions           []cardAction
+}
+
+type textRun struct {
+	Type, Text, Weight string
+	SelectAction       *cardAction
+}
+
+type cardAction struct{ Type, Title, URL string }
+
+var (
+	containerStyles = []string{"", "default", "emphasis", "good", "attention", "warning", "accent"}
+	fontWeights     = []string{"", "default", "lighter", "bolder"}
+)
+
+// addElements reports whether all are valid.
+func (m *Message) addElements(all []cardElement) bool {
+	for _, e := range all {
+		valid := false
+		switch e.Type {
+		case "Container":
+			valid = e.Items != nil && slices.Contains(containerStyles, strings.ToLower(e.Style)) && m.addElements(e.Items)
+		case "TextBlock":
+			valid = e.Text != ""
+			m.Markup = m.Markup || markdown.MatchString(e.Text)
+			m.addLine(e.Text)
+		case "RichTextBlock":
+			valid = e.Inlines != nil && m.addRuns(e.Inlines)
+		case "ActionSet":
+			valid = e.Actions != nil
+			for _, a := range e.Actions {
+				valid = valid && m.addLink(a)
+				m.addLine(a.Title)
+			}
+		}
+		if !valid {
+			return false
+		}
+	}
+	return true
+}
+
+func (m *Message) addRuns(runs []textRun) bool {
+	var line strings.Builder
+	for _, run := range runs {
+		badLink := run.SelectAction != nil && !m.addLink(*run.SelectAction)
+		if badLink || run.Type != "TextRun" || !slices.Contains(fontWeights, strings.ToLower(run.Weight)) {
+			return false
+		}
+		line.WriteString(run.Text)
+	}
+	m.addLine(line.String())
+	return true
+}
+
+func (m *Message) addLink(a cardAction) bool {
+	m.Links = append(m.Links, a.URL)
+	return a.Type == "Action.OpenUrl" && a.URL != ""
+}
+
+func (t *Teams) admit(r *http.Request) (int, string) {
+	switch {
+	case r.URL.Path != TeamsPath:
+		return http.StatusNotFound, "WorkflowNotFound"
+	case r.URL.Query().Get("sig") != TeamsSignature, r.Header.Get("Authorization") != "":
+		return http.StatusUnauthorized, "AuthorizationFailed for " + r.URL.RawQuery
+	case r.Method != http.MethodPost:
+		return http.StatusBadRequest, "TriggerRequestMethodNotValid"
+	case postsOtherThanJSON(r):
+		return http.StatusBadRequest, "TriggerInputSchemaMismatch"
+	}
+	return 0, ""
+}
+
+func (t *Teams) scan(body []byte) ([]scanned, error) {
+	return single(body, ""), decode(body, new(any))
+}
+
+func (t *Teams) say(w http.ResponseWriter, status int, message string) int {
+	if status == http.StatusOK {
+		w.WriteHeader(http.StatusAccepted)
+		return http.StatusAccepted
+	}
+	return sayJSON(w, status, map[string]any{"error": map[string]string{"code": message}})
+}
