@@ -169,8 +169,7 @@ func (v *vendorSite) seen() string {
 		}
 	case v.messages != nil:
 		for _, m := range v.messages() {
-			signed, _, _ := strings.Cut(m.Text, ":")
-			_, word, _ := strings.Cut(signed, " ")
+			word, _, _ := strings.Cut(strings.TrimLeft(m.Text, "🔴🟡🔵✅ "), ":")
 			words = append(words, word)
 		}
 	default:
