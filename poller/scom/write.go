@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -90,6 +91,20 @@ func (c *Client) ResetResult(ctx context.Context, id alert.ID) (ended bool, fail
 		return nil
 	})
 	return result.Ended, c.hide(rest.ClipTo(result.Failure, rest.MaxReason)), err
+}
+
+// NeedsResetFirst reports whether the console in use is the SDK of a SCOM before 2019, whose versions begin with 7. That closes the alert of
+// an unhealthy monitor. So do the web consoles of 1801 and 1807, but they cannot reset one. Errors are as SetState's.
+func (c *Client) NeedsResetFirst(ctx context.Context) (bool, error) {
+	con := c.inUse()
+	s, err := con.sessions.current(ctx, nil)
+	if f, ok := errors.AsType[*rest.Failure](err); ok {
+		return false, c.failed(con, f, time.Now())
+	}
+	if err != nil {
+		return false, err
+	}
+	return strings.HasPrefix(s.sdk, "7."), nil
 }
 
 func objected(id alert.ID, o alert.Objection) alert.Written {

@@ -22,4 +22,5 @@
 // A request that SCOM refuses is parked. It is removed once SCOM shows that it is no longer needed (parked.go).
 // A request from SyncBack is skipped instead, as it is if the alert has changed since the person acted (conditional.go).
 // A close that an unhealthy monitor has prevented is repeated without the outbox (repeat.go).
+// A monitor is reset after SCOM has refused the close (reset.go), or before the close if SCOM refuses none (resetfirst.go).
 package writeback

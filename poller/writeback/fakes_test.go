@@ -135,13 +135,14 @@ type fakeTarget struct {
 	perWrite time.Duration
 	hangs    time.Duration // how long nobody answers a write that is lost
 	// fate decides about a write; nil: all succeed.
-	fate     func(ids []alert.ID, state uint8) fate
-	object   map[alert.ID][]alert.Objection // the next answers for an alert, in turn; the last one stays
-	vague    bool                           // objections do not name the alert
-	noReset  bool
-	noFields bool
-	noMarks  bool
-	lookFate func(alert.ID) error
+	fate       func(ids []alert.ID, state uint8) fate
+	object     map[alert.ID][]alert.Objection // the next answers for an alert, in turn; the last one stays
+	vague      bool                           // objections do not name the alert
+	noReset    bool
+	before2019 bool // and it is asked through the SDK
+	noFields   bool
+	noMarks    bool
+	lookFate   func(alert.ID) error
 	// resetFate answers a reset, and resetResult the question how it has ended; nil: it succeeds at once.
 	resetFate   func(context.Context) error
 	resetResult func() (ended bool, failure string)
@@ -303,6 +304,8 @@ func (f *fakeTarget) ResetResult(context.Context, alert.ID) (ended bool, failure
 	}
 	return true, "", nil
 }
+
+func (f *fakeTarget) NeedsResetFirst(context.Context) (bool, error) { return f.before2019, nil }
 
 // StateSetBetween rounds its bounds down to seconds, as criteria do.
 func (f *fakeTarget) StateSetBetween(_ context.Context, ids []alert.ID, state uint8, from, to alert.Millis) ([]alert.ID, error) {

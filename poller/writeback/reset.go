@@ -15,6 +15,8 @@ const (
 	resetTime = 6 * time.Minute
 	// resetPause is the longest pause between two closes while a reset runs.
 	resetPause = 30 * time.Second
+
+	resetFailed = "the reset of its monitor has failed: "
 )
 
 // reset is how far the reset of a request's monitor has come. It is sent once in a term, also if its
@@ -24,6 +26,11 @@ type reset struct {
 	sent       time.Time // zero: not yet
 	unanswered error     // why nobody knows whether SCOM has it; then only a close shows its result
 	closes     int       // refused since it has succeeded
+
+	// These are of a reset before the close (resetfirst.go).
+	firstTry time.Time // to send it
+	over     bool      // the close may follow
+	warning  string    // empty unless it is over and has failed
 }
 
 // resetMonitor goes on with a close that SCOM refuses because the monitor is unhealthy.
@@ -41,6 +48,7 @@ func (w *Writer) resetMonitor(ctx context.Context, q Request, o alert.Objection,
 		why, err := w.sendReset(ctx, q, p)
 		switch {
 		case err != nil:
+			w.unanswered(q, 1, err)
 			return nil, err
 		case why != "":
 			return refuse(why)
@@ -57,7 +65,7 @@ func (w *Writer) resetMonitor(ctx context.Context, q Request, o alert.Objection,
 	waited := time.Since(r.sent)
 	switch {
 	case failure != "":
-		return refuse("the reset of its monitor has failed: " + failure)
+		return refuse(resetFailed + failure)
 	case ended:
 		if r.closes++; r.closes >= maxResets {
 			return refuse("its monitor was reset, and is unhealthy again")
@@ -68,9 +76,18 @@ func (w *Writer) resetMonitor(ctx context.Context, q Request, o alert.Objection,
 	case waited >= resetTime:
 		return refuse(fmt.Sprintf("a reset of its monitor was sent, and has had no effect within %g minutes: look at the agent", resetTime.Minutes()))
 	}
-	p.after = time.Now().Add(min(max(waited/4, tryAgain), resetPause))
-	w.board.note(q.ID, "its monitor is being reset, since "+r.sent.UTC().Format("15:04:05 UTC"))
+	w.waitForReset(q, p)
 	return nil, nil
+}
+
+// waitForReset makes a request pause while its reset runs.
+func (w *Writer) waitForReset(q Request, p *progress) {
+	p.after = time.Now().Add(resetPauseAfter(time.Since(p.reset.sent)))
+	w.board.note(q.ID, "its monitor is being reset, since "+p.reset.sent.UTC().Format("15:04:05 UTC"))
+}
+
+func resetPauseAfter(waited time.Duration) time.Duration {
+	return min(max(waited/4, tryAgain), resetPause)
 }
 
 // sendReset returns why the monitor cannot be reset, if it cannot. p.reset.sent stays zero if another try is needed.
@@ -86,7 +103,6 @@ func (w *Writer) sendReset(ctx context.Context, q Request, p *progress) (why str
 	case isFault && f.Class == alert.FaultCriteria:
 		return "its monitor cannot be reset: " + f.Err.Error(), nil
 	case err != nil:
-		w.unanswered(q, 1, err)
 		return "", err
 	case objects && o.Kind == alert.ObjectionPassing:
 		return "", nil

@@ -19,6 +19,8 @@ type Status struct {
 	Since time.Time
 	// Blocked is why refusals cannot be parked, and what to do; otherwise empty. Other requests go on.
 	Blocked string
+	// Warning is about alerts that were closed lately without the resets of their monitors; otherwise empty.
+	Warning string
 }
 
 // Status is safe to call at any time.
@@ -26,7 +28,7 @@ func (w *Writer) Status() Status {
 	b := &w.board
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s := Status{Error: b.error, Cause: b.cause, Blocked: b.blocked}
+	s := Status{Error: b.error, Cause: b.cause, Blocked: b.blocked, Warning: w.unreset.warning()}
 	if b.log != "" {
 		s.Error, s.Cause = b.log, ""
 	}

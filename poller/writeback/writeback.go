@@ -95,6 +95,8 @@ type Target interface {
 	ResetMonitor(ctx context.Context, id alert.ID) (alert.Written, error)
 	// ResetResult reports whether a reset that ResetMonitor has accepted has ended, and why it has failed if it has.
 	ResetResult(ctx context.Context, id alert.ID) (ended bool, failure string, err error)
+	// NeedsResetFirst reports whether SCOM can reset a monitor, and would close its alert without that.
+	NeedsResetFirst(ctx context.Context) (bool, error)
 	// Marked returns those of the marks that are in the alert's history. alert.ErrUnsupported on
 	// servers without a history.
 	Marked(ctx context.Context, id alert.ID, marks []string) ([]string, error)
@@ -108,7 +110,7 @@ type Target interface {
 type Config struct {
 	LowerBackoff, UpperBackoff time.Duration
 	// ResetMonitors closes the alert of an unhealthy monitor by resetting the monitor; otherwise
-	// SCOM's refusal is reported.
+	// SCOM's refusal is reported. Where SCOM refuses none, the reset comes first (resetfirst.go).
 	ResetMonitors bool
 }
 
@@ -172,6 +174,7 @@ type Writer struct {
 	staleRows map[alert.ID]staleRow
 
 	stateDates *stateDates
+	unreset    *unreset
 
 	more     [2]chan struct{} // one slot each; there may be more to do for the main worker, or the slow one
 	wake     chan struct{}    // one slot; filled by Wake
@@ -191,9 +194,11 @@ func New(cfg Config, deps Deps) *Writer {
 	w.draining, w.drain = context.WithCancel(context.Background())
 	if deps.Previous != nil {
 		w.echoes, w.stateDates = deps.Previous.echoes, deps.Previous.stateDates
+		w.unreset = deps.Previous.unreset
 	} else {
 		w.echoes, w.stateDates = &echoes{}, &stateDates{of: map[alert.ID]time.Time{}}
 		w.echoes.init()
+		w.unreset = &unreset{}
 	}
 	if w.outdated = deps.Outdated; w.outdated == nil {
 		w.outdated = func(alert.Version) bool { return false }

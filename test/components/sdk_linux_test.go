@@ -80,15 +80,12 @@ func TestASlowSCOMBehindAGateway(t *testing.T) {
 		More: `"MinPollCycleTime": 0.5, "SdkLanguage": "deu", "CloseUnhealthyMonitor": "reset", "Filter": "name == 'Datenträger ist voll'",`,
 	})
 	service := sdktest.Serve(t, p.Group)
+	service.SetVersion("10.22.10118.0")
 	service.Translate("DEU", "Disk is full", "Datenträger ist voll")
 	service.Set(sdktest.Faults{Request: "connect", Count: 1, Wait: 12 * time.Second})
 	service.Then(sdktest.Faults{Request: "task", Count: 1, Wait: time.Hour})
-	node, gateway := p.Procs[0], p.Gateway(built, service)
-	p.Procs = p.Procs[:1]
-	p.ThroughSDK(built, `{`+gateway.Server()+`}`)
-	p.Procs = append(p.Procs, gateway)
-	gateway.Start()
-	rig.Await(t, "the gateway listens", time.Minute, func() bool { return strings.Contains(string(p.Read(gateway.Log.Name())), "gateway started") })
+	behindGateway(p, built, service, "")
+	node := p.Procs[0]
 	rule := p.Group.Raise(scomtest.Alert{Name: "Disk is full"})
 	monitor := p.Group.Raise(scomtest.Alert{Name: "Disk is full", IsMonitorAlert: true, Unhealthy: true,
 		ObjectID: "11111111-0000-0000-0000-000000000001", RuleID: "22222222-0000-0000-0000-000000000002"})

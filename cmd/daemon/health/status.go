@@ -337,6 +337,9 @@ func (in *Snapshot) warnings() []string {
 	for _, s := range in.SyncBacks {
 		out = append(out, s.Warnings...)
 	}
+	if in.Closes.Warning != "" {
+		out = append(out, in.Closes.Warning)
+	}
 	out = append(out, in.secretWarnings()...)
 	out = append(out, in.Credentials...)
 	out = append(out, in.clusterWarnings()...)

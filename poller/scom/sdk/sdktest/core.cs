@@ -276,7 +276,7 @@ namespace Microsoft.EnterpriseManagement
         public bool IsConnected { get { return service.IsOpen; } }
         public string Name { get { return service.Greeting[0]; } }
         public Guid Id { get { return new Guid(service.Greeting[1]); } }
-        public Version Version { get { return new Version(7, 2, 11719, 0); } }
+        public Version Version { get { return new Version(service.Greeting[2]); } }
         public IEntityTypeManagement EntityTypes { get { return new Types(service); } }
         public IMonitoringConfigurationManagement Monitoring { get { return new Monitors(service); } }
         public IEntityObjectsManagement EntityObjects { get { return new Objects(this); } }

@@ -39,6 +39,7 @@ type Service struct {
 	agents   []Agent
 	agentAt  map[string]int // indexes of agents, by id
 	latency  time.Duration
+	version  string
 	away     map[string]bool      // objects whose agents do not answer, by id
 	names    map[[2]string]string // by language and English name
 	beat     time.Duration        // between two heartbeats of an agent
@@ -65,7 +66,7 @@ type Faults struct {
 func Serve(t testing.TB, group *scomtest.Group) *Service {
 	t.Helper()
 	s := &Service{group: group, events: scomtest.New(scomtest.Options{NoRecord: true}), conns: map[net.Conn]int{}, changed: make(chan struct{}),
-		asked: map[string]int{}, latency: time.Millisecond, away: map[string]bool{}, names: map[[2]string]string{}}
+		asked: map[string]int{}, latency: time.Millisecond, version: "7.2.11719.0", away: map[string]bool{}, names: map[[2]string]string{}}
 	for range 100 { // the whole of 127/8 is this machine
 		s.Host = fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(254), rand.IntN(256), 1+rand.IntN(254))
 		if s.Start() == nil {
@@ -138,6 +139,13 @@ func (s *Service) SetLatency(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.latency = d
+}
+
+// SetVersion sets the version that later log-ons show; at first that of SCOM 2016. Whether a close is refused is up to the group's version.
+func (s *Service) SetVersion(version string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.version = version
 }
 
 // SetUnavailable says that the agent of the object with this id does not answer.
@@ -364,7 +372,8 @@ func (c *client) connect(user, password, pid string) ([][]string, error) {
 	c.pid, _ = strconv.Atoi(pid)
 	c.mu.Lock()
 	c.conns[c.conn] = c.pid
+	version := c.version
 	c.mu.Unlock()
 	name, id := c.group.Identity()
-	return [][]string{{name, id}}, nil
+	return [][]string{{name, id, version}}, nil
 }

@@ -1,0 +1,177 @@
+package writeback
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// newOldRig has a SCOM that refuses no close, with a monitor's alert (1) and a rule's (2).
+func newOldRig(t *testing.T) *rig {
+	r := newRig(t)
+	r.cfg.ResetMonitors = true
+	r.scom.before2019 = true
+	r.scom.put(alert.Alert{ID: id(1), LastModified: r.scom.now(), IsMonitorAlert: true})
+	r.scom.set(2, 0)
+	return r
+}
+
+func (r *rig) wantResets(n, want int) {
+	r.t.Helper()
+	r.scom.get(func() {
+		if got := r.scom.resets[id(n)]; got != want {
+			r.t.Errorf("alert %d: got %d resets, want %d", n, got, want)
+		}
+	})
+}
+
+func TestBefore2019ACloseWaitsForItsResetAndHoldsUpNoOther(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newOldRig(t)
+		ends := time.Now().Add(3 * time.Minute)
+		r.scom.resetResult = func() (bool, string) { return time.Now().After(ends), "" }
+		r.begin()
+		monitor, rule := r.out.close(1), r.out.close(2)
+		r.pass(100 * time.Millisecond)
+		r.want(rule, Done)
+		r.pass(2 * time.Minute)
+		r.wantStates(1)
+		if s := r.w.Explain(r.out.Waiting(1)); len(s) != 1 || !strings.Contains(s[0], "being reset") {
+			t.Errorf("while it waits: %q", s)
+		}
+		r.pass(2 * time.Minute)
+		r.wantStates(1, 255)
+		r.wantResets(1, 1)
+		r.wantResets(2, 0)
+		if got, warning := r.out.outcome(monitor), r.w.Status().Warning; got.Outcome != Done || got.Reason != "" || warning != "" {
+			t.Errorf("got %+v and the warning %q", got, warning)
+		}
+		r.end()
+	})
+}
+
+func TestBefore2019AFailedResetStillClosesWithAWarning(t *testing.T) {
+	fails := func(f alert.Fault) func(context.Context) error {
+		f.Err = errors.New("switched off")
+		return func(context.Context) error { return &f }
+	}
+	runs := func() (bool, string) { return false, "" }
+	for name, c := range map[string]struct {
+		fate   func(context.Context) error
+		result func() (bool, string)
+		within time.Duration
+		says   string
+	}{
+		"fails":       {result: func() (bool, string) { return true, "the task ended as Failed" }, within: 2 * time.Second, says: "ended as Failed"},
+		"refused":     {fate: fails(alert.Fault{Class: alert.FaultCriteria}), within: time.Second, says: "cannot be reset: switched off"},
+		"never ends":  {result: runs, within: 7 * time.Minute, says: "no result within 6 minutes"},
+		"no answer":   {fate: fails(alert.Fault{Class: alert.FaultTimeout, Unknown: true}), result: runs, within: 7 * time.Minute, says: "no result"},
+		"never taken": {fate: fails(alert.Fault{Class: alert.FaultTransport, Rejected: true}), within: 7 * time.Minute, says: "switched off"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newOldRig(t)
+				r.scom.resetFate = c.fate
+				r.scom.resetResult = c.result
+				r.begin()
+				q := r.out.close(1)
+				r.pass(c.within)
+				r.want(q, Done, "raises no new alert", c.says)
+				r.wantStates(1, 255)
+				for where, text := range map[string]string{"status": r.w.Status().Warning, "log": r.log.String()} {
+					if !strings.Contains(text, id(1).String()) || !strings.Contains(text, c.says) {
+						t.Errorf("the %s lacks the alert or the reason: %q", where, text)
+					}
+				}
+				r.pass(unresetShown)
+				if warning := r.w.Status().Warning; warning != "" {
+					t.Errorf("a day later: %q", warning)
+				}
+				r.end()
+			})
+		})
+	}
+}
+
+func TestBefore2019AResetThatSCOMDoesNotTakeAtOnceIsRepeated(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newOldRig(t)
+		busyUntil := time.Now().Add(time.Second)
+		r.scom.resetFate = func(context.Context) error {
+			if time.Now().Before(busyUntil) {
+				return &alert.Fault{Class: alert.FaultTransport, Err: errors.New("busy")}
+			}
+			return nil
+		}
+		r.begin()
+		q := r.out.close(1)
+		r.pass(time.Minute)
+		r.wantResets(1, 2)
+		if got := r.out.outcome(q); got.Outcome != Done || got.Reason != "" {
+			t.Errorf("got %+v", got)
+		}
+		r.end()
+	})
+}
+
+// Most monitors close their alerts when they turn healthy.
+func TestBefore2019AnAlertThatItsResetClosesIsNotWritten(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newOldRig(t)
+		r.scom.resetFate = func(context.Context) error {
+			r.scom.set(1, alert.StateClosed)
+			return nil
+		}
+		r.begin()
+		q := r.out.close(1)
+		r.pass(time.Minute)
+		r.want(q, Done)
+		r.wantStates(1)
+		r.end()
+	})
+}
+
+func TestNoResetComesFirstWithReportOrSince2019(t *testing.T) {
+	for name, change := range map[string]func(*rig){
+		"report":     func(r *rig) { r.cfg.ResetMonitors = false },
+		"since 2019": func(r *rig) { r.scom.before2019 = false },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newOldRig(t)
+				change(r)
+				r.begin()
+				q := r.out.close(1)
+				r.pass(100 * time.Millisecond)
+				r.want(q, Done)
+				r.wantResets(1, 0)
+				r.end()
+			})
+		})
+	}
+}
+
+func TestBefore2019OnlyARecentResolveResetsAMonitor(t *testing.T) {
+	for story, resets := range map[string]int{"raise 1m resolve": 1, "raise 1m resolve 25h": 0} {
+		bubble(t, func(t *testing.T) {
+			r := newRig(t)
+			r.cfg.ResetMonitors = true
+			r.scom.before2019 = true
+			r.begin()
+			q := r.tell(story)
+			r.scom.change(func(s *fakeSCOM) { s.alerts[id(1)][0].IsMonitorAlert = true })
+			request := r.out.ask(q)
+			r.pass(time.Minute)
+			r.end()
+			r.want(request, Done)
+			r.wantResets(1, resets)
+			if warning := r.w.Status().Warning; strings.Contains(warning, "older than 24 hours") != (resets == 0) {
+				t.Errorf("%s: got the warning %q", story, warning)
+			}
+		})
+	}
+}

@@ -1,0 +1,73 @@
+package components
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/poller/scom/sdk/sdktest"
+	"scomconnector/test/rig"
+)
+
+// behindGateway makes the plant's only node use a gateway, and starts that. An empty program is the one that is tested.
+func behindGateway(p *rig.Plant, built sdktest.Built, service *sdktest.Service, program string) {
+	gateway := p.Gateway(built, service)
+	gateway.Runs = program
+	p.Procs = p.Procs[:1]
+	p.ThroughSDK(built, `{`+gateway.Server()+`}`)
+	p.Procs = append(p.Procs, gateway)
+	gateway.Start()
+	rig.Await(p.T, "the gateway listens", time.Minute, func() bool { return strings.Contains(string(p.Read(gateway.Log.Name())), "gateway started") })
+}
+
+// SCOM 2016 closes the alert of an unhealthy monitor, so nothing but its version asks for the reset.
+func TestAMonitorOfSCOM2016IsResetBeforeItsAlertIsClosed(t *testing.T) {
+	for _, way := range []string{"own SDK", "gateway", "gateway of the last release"} {
+		t.Run(way, func(t *testing.T) {
+			rig.Long(t)
+			built := sdktest.Build(t)
+			p := rig.NewPlant(t, rig.PlantOptions{
+				SCOM: scomtest.Options{Version: "1801"}, More: `"MinPollCycleTime": 0.5, "CloseUnhealthyMonitor": "reset",`,
+			})
+			service := sdktest.Serve(t, p.Group)
+			switch way {
+			case "own SDK":
+				p.ThroughSDK(built, `{"ScomAddressHost": "`+service.Host+`", "Api": "sdk", `+rig.SCOMAccount+`}`, 0)
+			case "gateway":
+				behindGateway(p, built, service, "")
+			default:
+				behindGateway(p, built, service, rig.ReleasedProgram(t, rig.LastRelease))
+			}
+			const here, away = "11111111-0000-0000-0000-000000000001", "11111111-0000-0000-0000-000000000002"
+			service.SetUnavailable(away)
+			raise := func(object string) string {
+				return p.Group.Raise(scomtest.Alert{Name: "Disk is full", IsMonitorAlert: true, Unhealthy: true, ObjectID: object,
+					RuleID: "22222222-0000-0000-0000-000000000002"})
+			}
+			reset, unreset := raise(here), raise(away)
+			node := p.Procs[0]
+			node.Start()
+			p.AwaitAll(2 * time.Minute)
+
+			for id, fails := range map[string]bool{reset: false, unreset: true} {
+				code, body := postTo(node, "/event_post/?wait=30s", `{"id": "`+id+`"}`)
+				if code != http.StatusOK || !strings.Contains(body, `"closed"`) || strings.Contains(body, "the agent does not answer") != fails {
+					t.Errorf("the reset fails: %v; the close request: %d %s", fails, code, body)
+				}
+				if a, _ := p.Group.Get(id); a.ResolutionState != scomtest.Closed || a.Unhealthy != fails {
+					t.Errorf("the reset fails: %v; got the state %d, unhealthy %v", fails, a.ResolutionState, a.Unhealthy)
+				}
+			}
+			status, err := node.Status()
+			warns := func(w string) bool {
+				return strings.HasPrefix(w, "1 alert was closed without a reset") && strings.Contains(w, unreset)
+			}
+			if err != nil || !slices.ContainsFunc(status.Warnings, warns) {
+				t.Errorf("got the warnings %q, %v", status.Warnings, err)
+			}
+		})
+	}
+}
