@@ -76,6 +76,7 @@ func ReadCard(body []byte) (m Message, ok bool) {
 // cardElement has those members of Adaptive Cards 1.4 that the stand-in knows. A card with any other is faulty.
 type cardElement struct {
 	Type, Text, Style string
+	Wrap              bool
 	Items             []cardElement
 	Inlines           []textRun
 	Actions           []cardAction
