@@ -94,8 +94,30 @@ func (c *console) testGroupComputers(ctx context.Context, s *session) error {
 	return nil
 }
 
-// askComputers sends one request. The console takes groupID as it is.
-func (c *console) askComputers(ctx context.Context, s *session, groupID string) ([]string, error) {
+// askComputers asks in the session s of the polls, unless that is a gateway's: its process for polls answers one request at a time.
+func (c *console) askComputers(ctx context.Context, s *session, groupID string) (names []string, err error) {
+	if s.sdk == "" {
+		return c.requestComputers(ctx, s, groupID)
+	}
+	var own *session
+	for range 2 { // once more if the session has ended
+		if own, err = c.computers.current(ctx, own); err != nil {
+			return nil, err
+		}
+		if names, err = c.requestComputers(ctx, own, groupID); !errors.Is(err, errSessionOver) {
+			break
+		}
+	}
+	return names, err
+}
+
+// openForComputers logs on once more. A gateway then makes a connection to SCOM that is for computers alone.
+func (c *console) openForComputers(ctx context.Context) (*session, error) {
+	return c.authenticate(ctx, rest.HeaderComputers)
+}
+
+// requestComputers sends one request. The console takes groupID as it is.
+func (c *console) requestComputers(ctx context.Context, s *session, groupID string) ([]string, error) {
 	body, err := rest.ComputersRequest(groupID)
 	if err != nil {
 		return nil, rest.Failf(alert.CauseQuery, "compose the query for computers: %w", err)

@@ -100,7 +100,7 @@ func noEvents() *rest.Failure {
 
 // openForEvents logs on once more. A gateway then makes a connection to SCOM that is for events alone.
 func (c *console) openForEvents(ctx context.Context) (*session, error) {
-	return c.authenticate(ctx, true)
+	return c.authenticate(ctx, rest.HeaderEvents)
 }
 
 // pollEvents asks this console once, and once more if the session has ended.

@@ -116,7 +116,7 @@ type request struct {
 	logOn        bool     // may take as long as a log-on through the SDK, at a gateway
 	repeatable   bool     // has no effect, so a connection that died idle is replaced silently
 	anonymous    bool     // never logs on, not even the connection
-	events       bool     // says that events will be asked for
+	purpose      string   // the header that tells a gateway what a log-on is for; empty: alerts
 	most         int64    // bytes of an answer that is read whole; zero: maxResponse
 }
 
@@ -205,8 +205,8 @@ func (c *console) headers(req *http.Request, r request) {
 		// An empty list says to net/http "safe to repeat", and sends nothing.
 		req.Header["X-Idempotency-Key"] = []string{}
 	}
-	if r.events {
-		req.Header.Set(rest.HeaderEvents, "yes")
+	if r.purpose != "" {
+		req.Header.Set(r.purpose, "yes")
 	}
 	if r.logOn && c.gateway.Load() && c.client.cfg.SDKLanguage != "" {
 		req.Header.Set(rest.HeaderLanguage, c.client.cfg.SDKLanguage)

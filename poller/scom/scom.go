@@ -54,6 +54,7 @@ type console struct {
 	account   *auth.Account
 	sessions  *sessions
 	events    *sessions // for events alone; opened when there is a question about them
+	computers *sessions // likewise for computers, at a gateway
 	health    health
 	gateway   atomic.Bool            // it has said that it speaks with SCOM's SDK
 	denied    atomic.Pointer[denial] // the first refusal to name its management group; nil: none that counts
@@ -104,6 +105,7 @@ func New(cfg Config, log hclog.Logger) (*Client, error) {
 		con.account = accounts[key]
 		con.sessions = &sessions{life: c.life, open: con.open, wait: con.wait}
 		con.events = &sessions{life: c.life, open: con.openForEvents, wait: con.wait}
+		con.computers = &sessions{life: c.life, open: con.openForComputers, wait: con.wait}
 		con.transport = con.bare
 		if !conf.sdk() { // the SDK logs on by itself
 			con.transport, err = auth.NewTransport(con.endpoint(), credentials, con.account)

@@ -126,7 +126,7 @@ func (c *console) open(ctx context.Context) (*session, error) {
 	if err := c.askMode(ctx); err != nil {
 		return nil, err
 	}
-	s, err := c.authenticate(ctx, false)
+	s, err := c.authenticate(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +206,7 @@ func (c *console) noteMode(mode response) {
 // authenticate opens SCOM's session. If its body has the password, that is the log-on: it is sent once,
 // unless the account is left alone for a while. Otherwise the connection was logged on
 // before, and only a refusal by SCOM itself is seen here.
-func (c *console) authenticate(ctx context.Context, events bool) (*session, error) {
+func (c *console) authenticate(ctx context.Context, purpose string) (*session, error) {
 	credentials := c.conf.credentials()
 	var attempt *auth.Attempt // nil: the body has no password
 	if credentials.SendsPassword() {
@@ -218,7 +218,7 @@ func (c *console) authenticate(ctx context.Context, events bool) (*session, erro
 		ctx = auth.InLogOn(ctx, attempt)
 	}
 	s := &session{}
-	a, err := c.sendLogOn(ctx, credentials, s, events)
+	a, err := c.sendLogOn(ctx, credentials, s, purpose)
 	if err != nil {
 		if attempt != nil && rest.Unseen(err) && !isRejection(err) { // the handshake has noted a rejection
 			attempt.Unjudged(ctx)
@@ -278,7 +278,7 @@ func (c *console) judgeLogOn(ctx context.Context, a response, sentPassword bool)
 	return rest.NotJudged, nil
 }
 
-func (c *console) sendLogOn(ctx context.Context, credentials auth.Credentials, s *session, events bool) (response, error) {
+func (c *console) sendLogOn(ctx context.Context, credentials auth.Credentials, s *session, purpose string) (response, error) {
 	password := credentials.SendsPassword()
 	if password && c.conf.Auth == auth.Windows { // NTLM tests the password before it is sent
 		if _, err := c.fetch(ctx, request{method: "GET", path: rest.PathMode, repeatable: true}); err != nil {
@@ -286,7 +286,7 @@ func (c *console) sendLogOn(ctx context.Context, credentials auth.Credentials, s
 		}
 	}
 	return c.fetch(ctx, request{
-		method: "POST", path: rest.PathLogOn, body: credentials.Body(), session: s, logOn: true, events: events,
+		method: "POST", path: rest.PathLogOn, body: credentials.Body(), session: s, logOn: true, purpose: purpose,
 		repeatable: !password, // without a password it cannot lock the account
 	})
 }
@@ -408,7 +408,7 @@ func (c *console) prove(ctx context.Context, s *session) error {
 
 // signOut ends the session at the console, if there is one.
 func (c *console) signOut(ctx context.Context) {
-	for _, all := range []*sessions{c.sessions, c.events} {
+	for _, all := range []*sessions{c.sessions, c.events, c.computers} {
 		if s := all.take(); s != nil {
 			_, _ = c.fetch(ctx, request{method: "GET", path: rest.PathSignOut, session: s}) // an error does not matter: a session ends by itself
 		}

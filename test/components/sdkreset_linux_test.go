@@ -13,7 +13,7 @@ import (
 )
 
 // behindGateway makes the plant's only node use a gateway, and starts that. An empty program is the one that is tested.
-func behindGateway(p *rig.Plant, built sdktest.Built, service *sdktest.Service, program string) {
+func behindGateway(p *rig.Plant, built sdktest.Built, service *sdktest.Service, program string) *rig.Process {
 	gateway := p.Gateway(built, service)
 	gateway.Runs = program
 	p.Procs = p.Procs[:1]
@@ -21,6 +21,7 @@ func behindGateway(p *rig.Plant, built sdktest.Built, service *sdktest.Service, 
 	p.Procs = append(p.Procs, gateway)
 	gateway.Start()
 	rig.Await(p.T, "the gateway listens", time.Minute, func() bool { return strings.Contains(string(p.Read(gateway.Log.Name())), "gateway started") })
+	return gateway
 }
 
 // SCOM 2016 closes the alert of an unhealthy monitor, so nothing but its version asks for the reset.

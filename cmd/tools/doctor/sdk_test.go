@@ -97,6 +97,7 @@ func TestMembersOfTheSDKAreResolvedWithoutCalls(t *testing.T) {
 			Warning, "the method Monitoring.MonitoringObject.ResetMonitoringState(Guid)"},
 		{"another type", []string{"public string ManagementServerName", "public object ManagementServerName"}, Warning, "needed for agents"},
 		{"no knowledge", []string{"IKnowledgeManagement", "IArticles"}, Warning, "needed for knowledge"},
+		{"no computers", []string{"GetRelatedMonitoringObjects", "GetRelated"}, Warning, "needed for the list of computers"},
 		{"a column", []string{"string SiteName", "string Site"}, Warning, "Monitoring.MonitoringAlert.sitename"},
 		{"no closes", []string{"UpdateMonitoringAlerts", "UpdateAlerts"}, Fail, "needed for closes"},
 	} {

@@ -8,6 +8,8 @@ const (
 	HeaderGateway = "Scomconnector-Gateway"
 	// HeaderLanguage in a log-on is the language of names, such as DEU.
 	HeaderLanguage = "Scomconnector-Language"
+	// HeaderComputers in a log-on asks for a session that is for PathState alone. Gateways up to 0.5.0 ignore it.
+	HeaderComputers = "Scomconnector-Computers"
 
 	PathResetResult = "/data/monitorResetResult" // and the alert's id; see ResetResult
 	PathSDKCheck    = "/resources/sdkCheck"      // see SDKCheck

@@ -21,8 +21,8 @@ import (
 // no password, and asks the caller for it again when a process has to be replaced.
 type credentials struct {
 	domain, user, password string
-	own                    bool   // the account that this program runs under
-	events                 bool   // it is for events
+	own                    bool // the account that this program runs under
+	purpose                purpose
 	language               string // of names
 }
 
@@ -46,17 +46,26 @@ func (c credentials) hide(v verdict) verdict {
 	return v
 }
 
-// identity is what the gateway knows accounts by: a hash that only this process can make. Who asks for
-// events has a process of its own, so that neither a slow answer nor a crash holds up an alert.
+// purpose is what a log-on is for. Events and computers each have a process of their own, so that neither a slow answer nor a crash
+// holds up an alert.
+type purpose int
+
+const (
+	forAlerts purpose = iota
+	forEvents
+	forComputers
+)
+
+// identity is what the gateway knows accounts by. Only this process can make the hash.
 type identity struct {
-	hash   [sha256.Size]byte
-	events bool
+	hash    [sha256.Size]byte
+	purpose purpose
 }
 
 func (g *Gateway) identify(c credentials) identity {
 	h := hmac.New(sha256.New, g.key[:])
 	_ = json.NewEncoder(h).Encode([]any{c.own, strings.ToLower(c.domain), strings.ToLower(c.user), c.password, c.language})
-	return identity{[sha256.Size]byte(h.Sum(nil)), c.events}
+	return identity{[sha256.Size]byte(h.Sum(nil)), c.purpose}
 }
 
 // account is what one user with one password has at the gateway. One process polls, which may take
@@ -64,8 +73,8 @@ func (g *Gateway) identify(c credentials) identity {
 type account struct {
 	name     string
 	polls    slot
-	singles  slot // empty for events
-	events   bool
+	singles  slot // empty unless it is for alerts
+	purpose  purpose
 	expires  time.Time // then SCOM is asked about the password again
 	deserted time.Time // since when there is no session; zero: there is one
 }
@@ -156,27 +165,46 @@ type refusal struct {
 const (
 	refusedFor  = 45 * time.Second // less than the pause of any client of ours, so that its next try is a real one
 	maxRefused  = 1000             // beyond, somebody is guessing passwords
-	maxAccounts = 8                // two processes each, of some 100 MB; one for events
+	maxAccounts = 8                // two processes each, of some 100 MB; one for events. Those for computers count separately
 )
 
-// logOn returns the account once SCOM has accepted it. If ctx ends before, the log-on goes on, and the
+// logOn returns a connection of the account once SCOM has accepted it. If ctx ends before, the log-on goes on, and the
 // next one with the same password finds it done.
-func (g *Gateway) logOn(ctx context.Context, c credentials) (*account, *connection, error) {
+func (g *Gateway) logOn(ctx context.Context, c credentials) (*connection, error) {
 	id := g.identify(c)
+	if c.purpose == forComputers {
+		return g.logOnForComputers(id, c)
+	}
 	g.mu.Lock()
 	a, err := g.open(id, c, time.Now())
 	if err != nil {
 		g.mu.Unlock()
-		return nil, nil, err
+		return nil, err
 	}
 	polls := a.polls.connection
 	g.mu.Unlock()
 	select {
 	case <-polls.ready:
-		return a, polls, polls.err
+		return polls, polls.err
 	case <-ctx.Done():
-		return nil, nil, ctx.Err()
+		return nil, ctx.Err()
 	}
+}
+
+// logOnForComputers starts their process and does not wait for it, since SCOM has accepted this password for the polls. A client logs on
+// one at a time, and pauses its account after an unclear failure, so a slow or failed start would delay its next log-on for alerts.
+func (g *Gateway) logOnForComputers(id identity, c credentials) (*connection, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	var polls *connection
+	if a := g.accounts[identity{id.hash, forAlerts}]; a != nil {
+		polls = a.polls.connection
+	}
+	if polls == nil || !polls.isReady() || polls.err != nil {
+		return nil, logOnError{verdict: verdict{status: http.StatusTooManyRequests, message: "computers are listed only while the account is connected for alerts"}}
+	}
+	_, err := g.open(id, c, time.Now())
+	return polls, err
 }
 
 // logOnError is a log-on that failed, in the web console's terms.
@@ -210,11 +238,11 @@ func (g *Gateway) open(id identity, c credentials, now time.Time) (*account, err
 	}
 	a := g.accounts[id]
 	if a == nil {
-		if len(g.accounts) >= maxAccounts {
+		if g.accountsLike(id) >= maxAccounts {
 			return nil, logOnError{verdict: verdict{status: http.StatusServiceUnavailable,
 				message: fmt.Sprintf("the SDK gateway serves %d accounts at most", maxAccounts)}}
 		}
-		a = &account{name: c.name(), deserted: now, events: c.events}
+		a = &account{name: c.name(), deserted: now, purpose: c.purpose}
 		g.accounts[id] = a
 		g.sweepLater()
 	}
@@ -244,9 +272,19 @@ func (g *Gateway) open(id identity, c credentials, now time.Time) (*account, err
 	return a, nil
 }
 
+// accountsLike counts the accounts that share a limit with this one: those for computers must not take the place of others. The caller holds mu.
+func (g *Gateway) accountsLike(id identity) (n int) {
+	for other := range g.accounts {
+		if (other.purpose == forComputers) == (id.purpose == forComputers) {
+			n++
+		}
+	}
+	return n
+}
+
 // slots are those that the account needs.
 func (a *account) slots() []*slot {
-	if a.events {
+	if a.purpose != forAlerts {
 		return []*slot{&a.polls}
 	}
 	return []*slot{&a.polls, &a.singles}

@@ -32,12 +32,17 @@ func (g *Gateway) authenticate(w http.ResponseWriter, r *request) {
 			`This gateway needs the account itself, not a Windows handshake: set "Auth" of this server to network, without WinAuthOverride.`)
 		return
 	}
-	c.events = r.Header.Get(rest.HeaderEvents) != ""
+	switch {
+	case r.Header.Get(rest.HeaderEvents) != "":
+		c.purpose = forEvents
+	case r.Header.Get(rest.HeaderComputers) != "":
+		c.purpose = forComputers
+	}
 	if c.language = cmp.Or(r.Header.Get(rest.HeaderLanguage), rest.DefaultLanguage); !rest.IsLanguage(c.language) {
 		refuse(w, http.StatusBadRequest, "The request is invalid: a language has three capitals, such as DEU.")
 		return
 	}
-	_, scom, err := g.logOn(r.Context(), c)
+	scom, err := g.logOn(r.Context(), c)
 	if err != nil {
 		g.answer(w, verdictOf(err))
 		return

@@ -14,7 +14,7 @@
 //
 // A call to the SDK cannot be cancelled, and may never return. So each account has processes of its
 // own, which can be killed: one for polls and one for everything about single alerts, since a close
-// must not wait for a poll (account.go, bridge.go).
+// must not wait for a poll (account.go, bridge.go). Events and the lists of computers each get another.
 //
 // # Accounts
 //

@@ -87,8 +87,9 @@ func (g *Gateway) refuse(id identity, v verdict) {
 		clear(g.refused)
 	}
 	g.refused[id.hash] = refusal{v, now.Add(refusedFor)}
-	g.forget(identity{id.hash, false})
-	g.forget(identity{id.hash, true})
+	for _, p := range []purpose{forAlerts, forEvents, forComputers} {
+		g.forget(identity{id.hash, p})
+	}
 }
 
 // forget ends an account's processes and sessions. The caller holds mu.
@@ -109,12 +110,14 @@ func (g *Gateway) note(c credentials, scom managementGroup, err error, pollable 
 		user = "the account of this program"
 	}
 	refused, failed := errors.AsType[logOnError](err)
-	g.mu.Lock()
-	g.away, g.awayAt = nil, time.Now()
-	if failed && !refused.account && !pollable {
-		g.away = err
+	if c.purpose != forComputers { // polls must not move to another server because of that process
+		g.mu.Lock()
+		g.away, g.awayAt = nil, time.Now()
+		if failed && !refused.account && !pollable {
+			g.away = err
+		}
+		g.mu.Unlock()
 	}
-	g.mu.Unlock()
 	if failed {
 		g.complain("connect "+user, "no connection to SCOM's SDK", err.Error(), "server", g.cfg.Server, "user", user)
 		return

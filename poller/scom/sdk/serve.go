@@ -56,6 +56,7 @@ var routes = map[string]route{
 	"data/managementgroup":            {serve: methods{http.MethodGet: (*Gateway).managementGroup}},
 	"data/alert":                      {serve: methods{http.MethodPost: (*Gateway).alerts}},
 	"data/event":                      {serve: methods{http.MethodPost: (*Gateway).events}},
+	"data/state":                      {serve: methods{http.MethodPost: (*Gateway).computers}},
 	"data/alertresolutionstates":      {serve: methods{http.MethodPost: (*Gateway).setStates}},
 	"data/alerthistory/":              {hasID: true, serve: methods{http.MethodGet: (*Gateway).history}},
 	"data/alertdetails/":              {hasID: true, serve: methods{http.MethodGet: (*Gateway).details}},
@@ -111,7 +112,7 @@ func (g *Gateway) admit(r *request) bool {
 	r.session, r.account = cookie.Value, id
 	g.mu.Lock()
 	r.polls, r.singles = a.polls.connection, a.singles.connection
-	if a.events {
+	if a.purpose != forAlerts {
 		r.singles = r.polls
 	}
 	g.mu.Unlock()

@@ -6,7 +6,7 @@ static class Members
 {
     // What does not work without a member, in the words that doctor shows.
     const string Polls = "polls", Closes = "closes", Groups = "Groups", Events = "events", Resets = "resets of monitors", Agents = "agents";
-    const string MonitorNames = "monitorName", Workflows = "the fields of rules", Articles = "knowledge";
+    const string MonitorNames = "monitorName", Workflows = "the fields of rules", Articles = "knowledge", Computers = "the list of computers";
 
     public const string Alert = "Monitoring.MonitoringAlert", Event = "Monitoring.MonitoringEvent";
     public const string Agent = "Administration.AgentManagedComputer", Server = "Administration.ManagementServer";
@@ -76,17 +76,21 @@ static class Members
         GetGroupEvents = Method(Events, ListOf(Event), Data, "GetMonitoringEvents", "Guid", Event + "Criteria", "Common.TraversalDepth"), // server
 
         GetGroupAlerts = Method(Groups, ListOf(Alert), Data, "GetMonitoringAlerts", "Guid", Alert + "Criteria", "Common.TraversalDepth", "DateTime?"), // server
-        EntityTypes = Getter(Groups, "IEntityTypeManagement", Group, "EntityTypes"),
-        NewClassCriteria = Constructor(Groups, Class + "Criteria", "String"),
-        GetClasses = Method(Groups, ListOf(Class), "IEntityTypeManagement", "GetClasses", Class + "Criteria"), // server
+        EntityTypes = Getter(Groups + ", " + Computers, "IEntityTypeManagement", Group, "EntityTypes"),
+        NewClassCriteria = Constructor(Groups + ", " + Computers, Class + "Criteria", "String"),
+        GetClasses = Method(Groups + ", " + Computers, ListOf(Class), "IEntityTypeManagement", "GetClasses", Class + "Criteria"), // server
         NewObjectCriteria = Constructor(Groups, Monitored + "GenericCriteria", "String"),
         GetObjectReader = Method(Groups, ListOf(Monitored), Objects, "GetObjectReader<" + Monitored + ">",
             "Common.EnterpriseManagementObjectGenericCriteria", Class, Options), // server
         ObjectId = Getter(Groups, "Guid", Monitored, "Id"),
-        EntityObjects = Getter(Groups + ", " + Resets, Objects, Group, "EntityObjects"),
-        NewOptions = Constructor(Groups + ", " + Resets, Options),
+        EntityObjects = Getter(Groups + ", " + Resets + ", " + Computers, Objects, Group, "EntityObjects"),
+        NewOptions = Constructor(Groups + ", " + Resets + ", " + Computers, Options),
 
-        GetObject = Method(Resets, Monitored, Objects, "GetObject<" + Monitored + ">", "Guid", Options), // server
+        GetInstances = Method(Computers, ListOf(Monitored), Objects, "GetObjectReader<" + Monitored + ">", Class, Options), // server
+        GetContained = Method(Computers, ListOf(Monitored), Monitored, "GetRelatedMonitoringObjects", Class, "Common.TraversalDepth"), // server
+        ObjectDisplayName = Getter(Computers, "String", Monitored, "DisplayName"),
+
+        GetObject = Method(Resets + ", " + Computers, Monitored, Objects, "GetObject<" + Monitored + ">", "Guid", Options), // server
         ObjectIsAvailable = Getter(Resets, "Boolean", Monitored, "IsAvailable"),
         // server: runs a task on the agent and waits for it. After 5 minutes it returns null. Without an id it would reset all monitors.
         ResetMonitor = Method(Resets, Task, Monitored, "ResetMonitoringState", "Guid"),

@@ -22,6 +22,7 @@ partial class Sdk
             case "connect": Connect(r[1], r[2], r[3], r[4], r[5], last); return; // server, domain, user, password, language
             case "alerts": Rows(Alerts(r[1], r[2]), r, 3, last); return; // group, criteria, columns
             case "events": Rows(Events(r[1], r[2]), r, 3, last); return; // group, criteria, columns
+            case "computers": Computers(r[1]); break; // group
             case "states": Rows(List(Members.OperationalData, Members.GetStates), r, 1, last); return; // columns
             case "history": Rows(History(r[1]), r, 2, last); return; // id, columns
             case "rule": Workflow(Members.GetRule, Members.RuleTarget, r[1]); break; // id

@@ -252,6 +252,7 @@ namespace Microsoft.EnterpriseManagement
     public interface IEntityObjectsManagement
     {
         T GetObject<T>(Guid id, ObjectQueryOptions queryOptions) where T : EnterpriseManagementObject;
+        IObjectReader<T> GetObjectReader<T>(ManagementPackClass managementPackClass, ObjectQueryOptions queryOptions) where T : EnterpriseManagementObject;
         IObjectReader<T> GetObjectReader<T>(ICollection<Guid> ids, ObjectQueryOptions queryOptions) where T : EnterpriseManagementObject;
         IObjectReader<T> GetObjectReader<T>(EnterpriseManagementObjectGenericCriteria criteria, ObjectQueryOptions queryOptions) where T : EnterpriseManagementObject;
         IObjectReader<T> GetObjectReader<T>(EnterpriseManagementObjectGenericCriteria criteria, ManagementPackClass type, ObjectQueryOptions queryOptions) where T : EnterpriseManagementObject;
@@ -303,8 +304,9 @@ namespace Microsoft.EnterpriseManagement
         IList<ManagementPackClass> IEntityTypeManagement.GetClasses(ManagementPackClassCriteria criteria)
         {
             service.Ask("classes");
-            if (criteria.Criteria != "Name = 'System.Group'") throw new InvalidCriteriaException("unknown class: " + criteria.Criteria, null);
-            return new ManagementPackClass[] { new ManagementPackClass { Name = "System.Group" } };
+            foreach (string name in new string[] { "System.Group", "System.Computer" })
+                if (criteria.Criteria == "Name = '" + name + "'") return new ManagementPackClass[] { new ManagementPackClass { Name = name } };
+            throw new InvalidCriteriaException("unknown class: " + criteria.Criteria, null);
         }
     }
 
@@ -360,6 +362,20 @@ namespace Microsoft.EnterpriseManagement
             T found = Make<T>(id, null);
             found.available = group.service.Ask("object", id.ToString())[0][0] == "1";
             return found;
+        }
+
+        // Instances are those of a class within the object with this id; empty: anywhere.
+        public List<T> Instances<T>(ManagementPackClass type, string container, bool recursive) where T : EnterpriseManagementObject
+        {
+            return group.service.Ask("instances", type.Name, container, recursive ? "1" : "0").ConvertAll(f => Make<T>(new Guid(f[0]), f[1]));
+        }
+
+        IObjectReader<T> IEntityObjectsManagement.GetObjectReader<T>(ManagementPackClass managementPackClass, ObjectQueryOptions queryOptions)
+        {
+            if (queryOptions == null) throw new ArgumentNullException("queryOptions");
+            Reader<T> all = new Reader<T>();
+            all.AddRange(Instances<T>(managementPackClass, "", true));
+            return all;
         }
 
         IObjectReader<T> IEntityObjectsManagement.GetObjectReader<T>(ICollection<Guid> ids, ObjectQueryOptions queryOptions) { throw new NotSupportedException(); }

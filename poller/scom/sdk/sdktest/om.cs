@@ -144,7 +144,21 @@ namespace Microsoft.EnterpriseManagement.Monitoring
     }
     public class MonitoringObjectGenericCriteria : EnterpriseManagementObjectGenericCriteria { public MonitoringObjectGenericCriteria(string criteria) : base(criteria) { } }
 
-    public class PartialMonitoringObject : EnterpriseManagementObject
+    public abstract class PartialMonitoringObjectBase : EnterpriseManagementObject
+    {
+        public ReadOnlyCollection<MonitoringObject> GetRelatedMonitoringObjects(ManagementPackClass type) { return Related(type, false); }
+        public ReadOnlyCollection<MonitoringObject> GetRelatedMonitoringObjects(ManagementPackClass type, TraversalDepth depth)
+        {
+            return Related(type, depth == TraversalDepth.Recursive);
+        }
+
+        ReadOnlyCollection<MonitoringObject> Related(ManagementPackClass type, bool recursive)
+        {
+            return new Objects(ManagementGroup).Instances<MonitoringObject>(type, Id.ToString(), recursive).AsReadOnly();
+        }
+    }
+
+    public class PartialMonitoringObject : PartialMonitoringObjectBase
     {
         public Runtime.TaskResult ResetMonitoringState() { throw new InvalidOperationException("this resets all monitors of the object"); }
         public bool IsAvailable { get { return available; } }

@@ -48,7 +48,7 @@ type Service struct {
 
 // Faults are what is wrong with the service. The zero value is a healthy one.
 type Faults struct {
-	Request string // such as connect, alerts, update, rule, monitor, knowledge, or task for the agent's part of a reset: see answer. Empty: all
+	Request string // such as connect, alerts, instances (computers), update, rule, monitor, knowledge, or task for the agent's part of a reset: see answer. Empty: all
 	Count   int    // ends the faults after so many requests; 0: they stay
 
 	Wait  time.Duration // before the request is looked at
@@ -336,6 +336,8 @@ func (c *client) answer(f []string, stopAt int) ([][]string, error) {
 		return rows, nil
 	case "groups":
 		return c.groups(f[1]), nil
+	case "instances":
+		return c.instances(f[1], f[2], f[3] == "1")
 	case "rule", "monitor":
 		return c.workflow(f[0], f[1])
 	case "knowledge":
