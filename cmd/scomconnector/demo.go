@@ -37,8 +37,9 @@ var demoCommand = command{
 	group: runGroup, name: "demo", short: "try it out: three nodes with a simulated SCOM, Moogsoft, pager and chat",
 	about: `Runs a cluster of three nodes (Primary, Secondary, witness) on this machine, and prints the address of its pages.
 A simulated SCOM keeps raising and closing alerts. Moogsoft and Slack receive all of them, and PagerDuty and
-ServiceNow only errors. These are simulated too. The nodes' files are in a temporary folder that is removed at the
-end. Ctrl-C stops the demo.`,
+ServiceNow only errors. These are simulated too. A second address shows what people would see in Moogsoft,
+PagerDuty and Slack. Close an alert there, and SCOM and the others follow. The nodes' files are in a temporary
+folder that is removed at the end. Ctrl-C stops the demo.`,
 	notes: `example: scomconnector demo --storm 20000
          scomconnector demo --fault lam
          scomconnector demo --azure`,
@@ -118,19 +119,24 @@ func demo(ctx context.Context, to io.Writer, o demoOptions) (err error) {
 		return err
 	}
 	defer stage.Close()
+	stage.openPage()
 	out.line("Starting the demo. Its files and logs are in %s", dir)
 
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	faults := make(chan error, len(stage.nodes))
-	for _, n := range stage.nodes {
+	faults := make(chan error, len(stage.nodes)+1)
+	start := func(what string, run func(context.Context) error) {
 		wg.Go(func() {
-			if err := n.run(ctx); err != nil {
-				faults <- fmt.Errorf("node %s: %w", n.id, err)
+			if err := run(ctx); err != nil {
+				faults <- fmt.Errorf("%s: %w", what, err)
 				cancel()
 			}
 		})
 	}
+	for _, n := range stage.nodes {
+		start("node "+n.id, n.run)
+	}
+	start("the demo's page", stage.servePage)
 	if err = stage.show(ctx, out, o); ctx.Err() != nil {
 		err = nil
 	}

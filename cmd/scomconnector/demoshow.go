@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -37,6 +36,7 @@ func (s *stage) show(ctx context.Context, out *demoScreen, o demoOptions) error 
 	}
 	out.line("\nOpen %s in a browser. Ctrl-C stops the demo.", s.nodes[0].url)
 	out.line("That is the Primary, which is the leader. The other nodes are at\n%s (Secondary) and %s (witness).", s.nodes[1].url, s.nodes[2].url)
+	out.line("\nOpen %s to see what Moogsoft, PagerDuty and Slack show.\nClose an alert there, and SCOM and the others follow.", s.pageURL())
 	if err := s.examples(ctx, out, servers); err != nil {
 		return err
 	}
@@ -101,20 +101,12 @@ func awaitDelivery(ctx context.Context, id string, to []demoReceiver) error {
 	return nil
 }
 
-// closeFromMoogsoft sends the request that the moobot sends when an operator closes an alert, and waits until SCOM has closed it.
+// closeFromMoogsoft closes an alert as an operator does, and waits until SCOM has closed it.
 func (s *stage) closeFromMoogsoft(ctx context.Context, id string) error {
-	body := fmt.Sprintf(`{"id": %q, "detail": "Closed"}`, id)
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.nodes[0].url+"/event_post/", strings.NewReader(body))
-	if err != nil {
+	if err := s.page.Moogsoft.Close(ctx, id); err != nil {
 		return err
 	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return fmt.Errorf("send the close request: %w", err)
-	}
-	resp.Body.Close()
-	return demoAwait(ctx, "the close request was answered with HTTP "+resp.Status+", but SCOM did not close the alert", func(context.Context) bool {
+	return demoAwait(ctx, "the close request was accepted, but SCOM did not close the alert", func(context.Context) bool {
 		a, _ := s.group.Get(id)
 		return a.ResolutionState == scomtest.Closed
 	})

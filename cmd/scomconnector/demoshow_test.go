@@ -19,3 +19,10 @@ func TestTheDemosProgressScrollsNothingAway(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDemosTotalsFitIntoOneRow(t *testing.T) {
+	totals := []string{"200,000 to Moogsoft", "190,000 to ServiceNow", "200,000 to Azure", "7 to PagerDuty", "9 to Slack"}
+	if got, want := totalsLine(totals), "Delivered: "+strings.Join(totals[:3], ", "); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

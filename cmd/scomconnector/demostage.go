@@ -13,6 +13,7 @@ import (
 
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon"
+	"scomconnector/cmd/demo/receiving"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/logging"
 	"scomconnector/poller/scom/scomtest"
@@ -28,6 +29,9 @@ type stage struct {
 	chat    *publishertest.Slack     // nil before openChat
 	others  []demoReceiver           // the destinations besides Moogsoft
 	nodes   []*demoNode
+
+	page         *receiving.Page // nil before openPage
+	pageListener net.Listener    // opened early, because the nodes' links lead there
 }
 
 // demoReceiver is the simulator of a destination.
@@ -73,6 +77,9 @@ func newStage(dir string, listen netip.AddrPort, others ...demoDestination) (*st
 		return nil, err
 	}
 	s.lam.Serve(lam)
+	if s.pageListener, err = loopback(ip, 0); err != nil {
+		return nil, err
+	}
 	for i, m := range []demoNode{{id: "primary", role: cluster.Primary}, {id: "secondary", role: cluster.Secondary}, {id: "witness", role: cluster.Witness}} {
 		port := uint16(0)
 		if i == 0 {
@@ -108,6 +115,9 @@ func newStage(dir string, listen netip.AddrPort, others ...demoDestination) (*st
 func (s *stage) Close() {
 	s.console.Close()
 	s.lam.Close()
+	if s.pageListener != nil {
+		s.pageListener.Close()
+	}
 	for _, r := range s.others {
 		r.Close()
 	}
@@ -154,8 +164,9 @@ func (s *stage) write(n *demoNode, scom, lam, others string) error {
     "Domain": "CONTOSO", "UserId": "svc-moogsoft", "Password": "plain:simulated", "Priority": 1}],
   "MoogServers": [{"MoogUrl": %q, "MoogAddressDisplay": "simulated LAM"}],
   "ConnectorName": "demo", "Destinations": [%s],
+  "WebConsoleUrl": %q,
 }
-`, "http://"+scom+"/OperationsManager", "http://"+lam+"/events/scom_lam", others))
+`, "http://"+scom+"/OperationsManager", "http://"+lam+"/events/scom_lam", others, s.pageURL()+receiving.ConsolePath))
 }
 
 func (n *demoNode) run(ctx context.Context) error {

@@ -1,0 +1,46 @@
+package site_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/cmd/demo/site"
+	"scomconnector/poller/scom/scomtest"
+)
+
+// Whatever a visitor closes, the site keeps a few alerts open, none of them twice, and every fault comes back.
+func TestTheSiteKeepsAFewDifferentAlertsOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		group := scomtest.New(scomtest.Options{})
+		s := site.New(group)
+		for _, f := range site.First {
+			group.SetState(s.Raise(f), scomtest.Closed, "a visitor")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		s.Live(ctx)
+
+		raised, open := map[string]int{}, map[string]int{}
+		for _, a := range group.Snapshot() {
+			fault := a.Name + " " + a.ObjectPath + " " + a.ObjectDisplayName
+			raised[fault]++
+			if a.ResolutionState != scomtest.Closed {
+				open[fault]++
+			}
+			if !slices.Contains(site.Servers(), a.PrincipalName) && !slices.Contains(site.Servers(), a.ObjectDisplayName) {
+				t.Errorf("%s is on none of %v", fault, site.Servers())
+			}
+		}
+		if len(open) < 5 || len(open) > 10 || len(raised) <= len(open) {
+			t.Errorf("%d of %d faults are open, want 5 to 10, and not all", len(open), len(raised))
+		}
+		for fault, n := range raised {
+			if n < 2 || open[fault] > 1 {
+				t.Errorf("%s was raised %d times, and is open %d times", fault, n, open[fault])
+			}
+		}
+	})
+}
