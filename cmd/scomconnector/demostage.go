@@ -14,6 +14,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/demo/receiving"
+	"scomconnector/cmd/demo/site"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/logging"
 	"scomconnector/poller/scom/scomtest"
@@ -62,7 +63,7 @@ type demoNode struct {
 func newStage(dir string, listen netip.AddrPort, others ...demoDestination) (*stage, error) {
 	ip := listen.Addr()
 	s := &stage{group: scomtest.New(scomtest.Options{
-		Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoRecord: true,
+		Name: "DEMO-MG", Seed: uint64(time.Now().UnixNano()), NoRecord: true, Computers: site.Servers(),
 		ResetOnClose: true, // otherwise SCOM would refuse a visitor's close of any monitor's alert
 	})}
 	s.console = s.group.Console(scomtest.ConsoleOptions{})
