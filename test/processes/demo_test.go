@@ -71,6 +71,16 @@ func demo(t *testing.T, args ...string) *show {
 	return begin(t, bin, append([]string{"demo"}, args...)...)
 }
 
+// steadyDemo keeps its leader through a pause of the machine, after which a new leader would repeat a batch.
+func steadyDemo(t *testing.T, args ...string) *show {
+	t.Helper()
+	bin, err := rig.Program()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return begin(t, "env", append([]string{rig.TimingVariable + "=1", bin, "demo"}, args...)...)
+}
+
 func (s *show) read(r io.ReadCloser) {
 	defer close(s.done)
 	defer r.Close()
@@ -251,7 +261,7 @@ func TestTwoDemosAtOnce(t *testing.T) { // not parallel: other demos take and fr
 func TestDemoDrainsAStormAndFitsAScreen(t *testing.T) {
 	rig.Long(t)
 	skipWithoutSignals(t)
-	s := demo(t, "--storm", "2000", "--azure", "--fault", "alert")
+	s := steadyDemo(t, "--storm", "2000", "--azure", "--fault", "alert")
 	m := s.await("end of the storm", 60*time.Second, regexp.MustCompile(`Storm: 2,000 alerts delivered .*, (\d+) duplicate`))
 	if m[1] != "0" {
 		t.Errorf("%s alerts came twice, want none", m[1])

@@ -30,7 +30,7 @@ var closedEverywhere = regexp.MustCompile(`(?s)class="closed" data-system="SCOM"
 func TestAVisitorsCloseReachesSCOMAndTheOthers(t *testing.T) {
 	rig.Parallel(t)
 	skipWithoutSignals(t)
-	s := demo(t, "--storm", "500")
+	s := steadyDemo(t, "--storm", "500")
 	page := s.demoPage()
 	s.await("end of the storm", time.Minute, regexp.MustCompile(`Storm: 500 alerts delivered`))
 	_, shown := fetch(t, page)
@@ -72,7 +72,7 @@ func TestTheDemosPageInABrowser(t *testing.T) {
 	rig.Long(t)
 	skipWithoutSignals(t)
 	b := browser.New(t)
-	s := demo(t)
+	s := steadyDemo(t)
 	page := s.demoPage()
 	const closedSystems = `document.querySelectorAll("#followed .closed").length`
 	for screen, column := range map[browser.Screen]string{browser.Laptop: "#pagerduty", browser.Phone: "#moogsoft"} {

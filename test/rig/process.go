@@ -64,7 +64,7 @@ func (pr *Process) Begin(cmd *exec.Cmd) {
 	}
 	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, append(cmd.Environ(), pr.Env...)
 	if pr.Plant.KeepLeader {
-		cmd.Env = append(cmd.Env, timingVariable+"=1")
+		cmd.Env = append(cmd.Env, TimingVariable+"=1")
 	}
 	start := cmd.Start
 	if pr.Inside != nil {

@@ -14,12 +14,12 @@ import (
 	"time"
 )
 
-// timingVariable is the switch for Plant.KeepLeader, and all that Program has beyond a release.
-const timingVariable = "SCOMCONNECTOR_TEST_TIMING"
+// TimingVariable is the switch for Plant.KeepLeader, and all that Program has beyond a release.
+const TimingVariable = "SCOMCONNECTOR_TEST_TIMING"
 
 // Program is the program of this tree, built once for all packages of a run.
 var Program = sync.OnceValues(func() (string, error) {
-	return Build("scomconnector", nil, "-ldflags=-s -w -X scomconnector/cmd/daemon.TestTimingVariable="+timingVariable, "scomconnector/cmd/scomconnector")
+	return Build("scomconnector", nil, "-ldflags=-s -w -X scomconnector/cmd/daemon.TestTimingVariable="+TimingVariable, "scomconnector/cmd/scomconnector")
 })
 
 // Build runs `go build` once for each name in all packages of a run, since Go links anew each time. Nobody may change the file.

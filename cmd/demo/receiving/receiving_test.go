@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -176,13 +177,19 @@ func TestAnAlertsTextStaysText(t *testing.T) {
 }
 
 func TestSlackShowsBlocksInPlaceOfTheText(t *testing.T) {
-	for post, want := range map[string]string{
-		`{"text": "a <http://s/1?x&amp;y|Open>\nb http://s/2"}`: `[[{"a " ""} {"Open" "http://s/1?x&y"} {"" ""}] [{"b " ""} {"http://s/2" "http://s/2"} {"" ""}]]`,
-		`{"text": "unseen", "blocks": [{"type": "section", "text": {"text": "a"}}, {"type": "context", "elements": [{"text": "<http://s/1|Open>"}]},
-			{"type": "divider"}, {"type": "section", "text": {"text": "b &amp; c"}}]}`: `[[{"a\n" ""} {"Open" "http://s/1"} {"" ""}] [{"b & c" ""}]]`,
+	for post, want := range map[string][]part{
+		`{"text": "🟡 a <http://s/1?x&amp;y|Open>\nb http://s/2"}`: {
+			{Sign: "warn", Spans: []span{{Text: "a "}, {Text: "Open", URL: "http://s/1?x&y"}, {}}},
+			{Spans: []span{{Text: "b "}, {Text: "http://s/2", URL: "http://s/2"}, {}}},
+		},
+		`{"text": "unseen", "blocks": [{"type": "section", "text": {"text": "✅ a"}}, {"type": "context", "elements": [{"text": "<http://s/1|Open>"}]},
+			{"type": "divider"}, {"type": "section", "text": {"text": "b &amp; c"}}]}`: {
+			{Sign: "closed", Spans: []span{{Text: "a\n"}, {Text: "Open", URL: "http://s/1"}, {}}},
+			{Spans: []span{{Text: "b & c"}}},
+		},
 	} {
-		if got := fmt.Sprintf("%q", partsOf([]byte(post))); got != want {
-			t.Errorf("%s:\ngot  %s\nwant %s", post, got, want)
+		if got := partsOf([]byte(post)); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s:\ngot  %q\nwant %q", post, got, want)
 		}
 	}
 }

@@ -29,7 +29,13 @@ type message struct {
 }
 
 // part is text, with links in it.
-type part []span
+type part struct {
+	Sign  string // the tone of the sign that it begins with, if any
+	Spans []span
+}
+
+// signTones let the page draw the signs. Slack draws them too, so it needs no font that has them, which servers often lack.
+var signTones = map[string]string{"🔴": "bad", "🟡": "warn", "🔵": "info", "✅": "closed"}
 
 type span struct {
 	Text string
@@ -62,13 +68,9 @@ func (c *channel) stateOf(id string) state {
 	linksToAlert := func(s span) bool { return strings.HasSuffix(s.URL, "/"+id) }
 	for _, m := range c.messages {
 		for _, p := range slices.Backward(m.Parts) {
-			if slices.ContainsFunc(p, linksToAlert) {
-				word, _, _ := strings.Cut(p[0].Text, ":")
-				s := state{System: "Slack", Text: word + " at " + m.At.Format(time.TimeOnly)}
-				if strings.HasSuffix(word, "Closed") {
-					s.Tone = "closed"
-				}
-				return s
+			if slices.ContainsFunc(p.Spans, linksToAlert) {
+				word, _, _ := strings.Cut(p.Spans[0].Text, ":")
+				return state{System: "Slack", Text: word + " at " + m.At.Format(time.TimeOnly), Tone: p.Sign}
 			}
 		}
 	}
@@ -103,7 +105,11 @@ func partsOf(body []byte) []part {
 	}
 	parts := make([]part, len(texts))
 	for i, text := range texts {
-		parts[i] = spansOf(strings.TrimSuffix(text, "\n"))
+		if sign, rest, _ := strings.Cut(text, " "); signTones[sign] != "" {
+			parts[i].Sign = signTones[sign]
+			text = rest
+		}
+		parts[i].Spans = spansOf(strings.TrimSuffix(text, "\n"))
 	}
 	return parts
 }
@@ -114,12 +120,12 @@ var (
 	slackEntities = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">")
 )
 
-func spansOf(text string) part {
-	var p part
+func spansOf(text string) []span {
+	var spans []span
 	for {
 		found := slackLink.FindStringSubmatch(text)
 		if found == nil {
-			return append(p, span{Text: slackEntities.Replace(text)})
+			return append(spans, span{Text: slackEntities.Replace(text)})
 		}
 		address, name := found[1], found[2]
 		if address == "" {
@@ -127,7 +133,7 @@ func spansOf(text string) part {
 			name = found[0]
 		}
 		before, after, _ := strings.Cut(text, found[0])
-		p = append(p, span{Text: slackEntities.Replace(before)}, span{Text: slackEntities.Replace(name), URL: slackEntities.Replace(address)})
+		spans = append(spans, span{Text: slackEntities.Replace(before)}, span{Text: slackEntities.Replace(name), URL: slackEntities.Replace(address)})
 		text = after
 	}
 }
