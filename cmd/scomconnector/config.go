@@ -235,6 +235,7 @@ type plan struct {
 	generated   bool // by destination add, so its lines mean nothing to the person
 	keptSecrets bool // of a rollback: without them it would change more
 	shortened   bool // the file was read without the operator token
+	logged      bool // the output goes to a log, which must have no alert's description
 	movesShown  bool // by the preview, which needs SCOM
 }
 

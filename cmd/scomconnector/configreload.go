@@ -53,6 +53,7 @@ func reloadConfig(t terminal, n *node, _ string) error {
 		}
 	}
 	n.yes = true
+	p.logged = !isTerminal(t.out) // as with systemctl reload and SIGHUP
 	if err = p.apply(t); errors.Is(err, errSendsNothing) {
 		return hinted{errSendsNothing, "correct the Filter; if it is meant, use scomconnector config apply --force " + file}
 	}

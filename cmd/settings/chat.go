@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 
+	"scomconnector/poller/alert"
 	"scomconnector/publisher"
 	"scomconnector/publisher/chat"
 )
@@ -40,6 +41,7 @@ func chatType(name, product, addressLabel string, kind publisher.Kind, perMinute
 		check:        (*DestinationEntry).checkChat,
 		checkSecrets: (*DestinationEntry).checkChatAddress,
 		kind:         func(*DestinationEntry, string) (publisher.Kind, error) { return kind, nil },
+		message:      func(e alert.Event) Message { return Message{Chat: chat.Plain(&e)} },
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
@@ -30,6 +31,8 @@ type destinationType struct {
 	checkSecrets func(e *DestinationEntry, c *checker, path string)
 	// kind makes the sender, with all secrets read.
 	kind func(e *DestinationEntry, stream string) (publisher.Kind, error)
+	// message is for Destination.MessageOf; nil: the destination gets the event as it is.
+	message func(e alert.Event) Message
 	// syncBack is nil if the type has no SyncBack.
 	syncBack *syncBackType
 	// remindMinutes is what destination add writes; 0: the type has no reminders.

@@ -168,7 +168,7 @@ func consequences(old, text []byte) []string {
 	var notes []string
 	inUse := len(a.AllDestinations()) > 0
 	if inUse {
-		notes = eventNotes(a, b)
+		notes = append(eventNotes(a, b), unaffected(a, b)...)
 	}
 	switch {
 	case a.ManagementGroup == b.ManagementGroup || !inUse:
@@ -179,6 +179,27 @@ func consequences(old, text []byte) []string {
 		notes = append(notes, "ManagementGroup is part of every signature: if its value changes, alerts that are open at a destination will not be closed")
 	}
 	return append(notes, b.Warnings.others().without(a.Warnings)...)
+}
+
+// unaffected names the destinations that a changed shared Filter or Mapping does not reach.
+func unaffected(a, b *Cluster) (notes []string) {
+	for _, shared := range []struct {
+		key     string
+		changed bool
+		own     func(*DestinationEntry) bool
+	}{
+		{key: "Filter", changed: a.Filter != b.Filter, own: func(e *DestinationEntry) bool { return e.ownFilter }},
+		{key: "Mapping", changed: !maps.Equal(a.Mapping, b.Mapping), own: func(e *DestinationEntry) bool { return e.ownMapping }},
+		{key: "EventFilter", changed: a.EventFilter != b.EventFilter, own: func(e *DestinationEntry) bool { return e.ownEventFilter }},
+		{key: "EventMapping", changed: !maps.Equal(a.EventMapping, b.EventMapping), own: func(e *DestinationEntry) bool { return e.ownEventMapping }},
+	} {
+		for i := range b.Destinations {
+			if e := &b.Destinations[i]; shared.changed && shared.own(e) {
+				notes = append(notes, fmt.Sprintf("%s has its own %s, so the change of the shared %[2]s does not affect it", e.Name, shared.key))
+			}
+		}
+	}
+	return notes
 }
 
 // without lists the warnings that are not known, whatever their lines.

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -97,5 +98,30 @@ func TestADiffSaysWhatIsNewlyOdd(t *testing.T) {
 	d, err := Diff([]byte(old), []byte(strings.TrimSuffix(old, "}")+`, "Mapping": {"signature": "host"}}`))
 	if err != nil || len(d.Notes) != 2 || !strings.HasPrefix(d.Notes[0], "Mapping.signature: is made of host, which SCOM no longer shows") {
 		t.Errorf("got %q, %v", d.Notes, err)
+	}
+}
+
+func TestAChangeOfASharedKeyNamesTheDestinationsWithTheirOwn(t *testing.T) {
+	text := func(shared string) []byte {
+		return []byte(`{` + shared + `"MoogServers": [{"MoogUrl": "http://lam/events"}], "Destinations": [
+			{"Name": "default", "Filter": ""},
+			{"Name": "pager", "Type": "pagerduty", "RoutingKey": "env:KEY", "Filter": "severity == 'Error'"},
+			{"Name": "hook", "Type": "webhook", "Url": "http://hook/", "Mapping": {"text": "name"}}]}`)
+	}
+	for shared, want := range map[string][]string{
+		`"Filter": "name != 'noisy'",`:          {"default has its own Filter", "pager has its own Filter"},
+		`"Mapping": {"custom_info.a": "name"},`: {"hook has its own Mapping"},
+		`"ConnectorName": "other",`:             nil,
+	} {
+		d, err := Diff(text(""), text(shared))
+		var got []string
+		for _, note := range d.Notes {
+			if start, _, _ := strings.Cut(note, ","); strings.Contains(start, "has its own") {
+				got = append(got, start)
+			}
+		}
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, %v, want %q", shared, got, err, want)
+		}
 	}
 }

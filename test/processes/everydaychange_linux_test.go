@@ -63,7 +63,7 @@ func TestNoChangeStopsDeliveryWithoutARefusalOrAWarning(t *testing.T) {
 	run("config edit --yes", entry, 1, `kept edit holds .* unencrypted.*destination add`)
 	run(add+" --yes --set RoutingKey="+key, "", 1, `--secret`)
 	run("destination add webhook --yes", "", 1, `Url is missing`)
-	run(add, key, 1, `None of these \d+ alerts is sent at the start.*not confirmed`)
+	run(add, key, 1, `None of these \d+ alerts is sent at the start.*routing_key: "\(hidden\)".*not confirmed`)
 	p.Put(filepath.Join(leader.Dir, "only-here"), key)
 	run("config edit --yes", strings.Replace(entry, wrong, "file:only-here", 1), 1, `not usable.*only-here`)
 	if n := pager.Counts().Requests; n != 0 {

@@ -57,10 +57,12 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		}
 		q = alert.Query{IDs: []alert.ID{id}}
 	}
+	examples := make([]*trial.Example, len(all))
 	effects, warnings := make([]*effect, len(all)), make([]error, len(all))
 	for i, d := range r.tried.OfAlerts() {
 		if asked.Alert == "" {
 			effects[i], warnings[i] = r.effectOn(ctx, d)
+			examples[i] = r.exampleFor(d)
 		}
 		if effects[i] != nil {
 			source.encoders = append(source.encoders, effects[i].trial.Encoders()...)
@@ -82,6 +84,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 			if t.Add(row.Alert); effects[i] != nil {
 				effects[i].add(row.Alert)
 			}
+			examples[i].Add(row.Alert, effects[i] == nil || effects[i].isInGroups(row.Alert))
 		}
 		return nil
 	})
@@ -93,6 +96,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 	}
 	for i, d := range r.tried.OfAlerts() {
 		result := all[i].Result()
+		result.Message = examples[i].Message()
 		_, known := r.origins.Of[d.Pipeline()]
 		result.StartsNow = !known && r.tried.Sending(d).FirstStart == "now"
 		if effects[i] != nil {
@@ -129,8 +133,10 @@ func (r *DryRun) trialOfEvents(ctx context.Context, list bool) (*v1.SimulatedEve
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range all {
+	examples := make([]*trial.Example, len(all))
+	for i, t := range all {
 		t.List(list, false, trial.Listed/len(all))
+		examples[i] = r.exampleFor(lines[i])
 	}
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
@@ -154,8 +160,9 @@ func (r *DryRun) trialOfEvents(ctx context.Context, list bool) (*v1.SimulatedEve
 			}
 			seen[row.Alert.ID] = true
 			out.Tried++
-			for _, t := range all {
+			for i, t := range all {
 				t.Add(row.Alert)
+				examples[i].Add(row.Alert, true)
 			}
 			return nil
 		})
@@ -166,8 +173,10 @@ func (r *DryRun) trialOfEvents(ctx context.Context, list bool) (*v1.SimulatedEve
 	if out.More = err != nil && out.Tried > 0; err != nil && !out.More {
 		out.Fault = v1.OneLine(err.Error())
 	}
-	for _, t := range all {
-		out.Destinations = append(out.Destinations, t.Result())
+	for i, t := range all {
+		result := t.Result()
+		result.Message = examples[i].Message()
+		out.Destinations = append(out.Destinations, result)
 	}
 	return out, nil
 }
@@ -176,17 +185,34 @@ func (r *DryRun) trialOfEvents(ctx context.Context, list bool) (*v1.SimulatedEve
 func (r *DryRun) trials(destinations []settings.Destination) ([]*trial.Trial, error) {
 	var all []*trial.Trial
 	for _, d := range destinations {
-		from := r.origins.Of[d.Pipeline()]
-		if !from.RemovedAt.IsZero() {
-			from = settings.Origin{}
-		}
-		t, err := r.trial(d, from)
+		t, err := r.trial(d, r.inUse(d))
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, t)
 	}
 	return all, nil
+}
+
+// inUse is d in the settings in use; zero if they lack it.
+func (r *DryRun) inUse(d settings.Destination) settings.Origin {
+	if from := r.origins.Of[d.Pipeline()]; from.RemovedAt.IsZero() {
+		return from
+	}
+	return settings.Origin{}
+}
+
+// exampleFor is nil if d's messages keep their form.
+func (r *DryRun) exampleFor(d settings.Destination) *trial.Example {
+	if !r.origins.HasNewMessages(d) {
+		return nil
+	}
+	from := r.inUse(d)
+	t, err := r.trial(d, from)
+	if err != nil { // trials has reported it
+		return nil
+	}
+	return trial.NewExample(t, from.Destination, d)
 }
 
 // trial has its own encoders: failures here are not a pipeline's.

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	v1 "scomconnector/api/v1"
+)
+
+func TestThePreviewShowsEachMessageOnce(t *testing.T) {
+	message := &v1.SimulatedMessage{Alert: "id", Name: "Disk", Host: "web01", Text: "one\x1b[2J\nApply? y", GoneFields: []string{"a", "b"}, MoreGoneFields: 3}
+	var out strings.Builder
+	printMessages(&out, v1.Simulation{Destinations: []v1.SimulatedDestination{
+		{Name: "hook", Message: message}, {Name: "unchanged"}, {Name: "twin", Message: message},
+		{Name: "quiet", Message: &v1.SimulatedMessage{Text: "two"}},
+	}})
+	want := `
+The message to hook for "Disk" on web01 would be:
+  | one` + "\uFFFD" + `[2J
+  | Apply? y
+Warning: hook would no longer get these fields: a, b and 3 more.
+
+The message to twin is the same as that to hook.
+
+SCOM has no recent alert. For an invented one, the message to quiet would be:
+  | two
+
+`
+	if out.String() != want {
+		t.Errorf("got:\n%s\nwant:\n%s", &out, want)
+	}
+}
+
+func TestALogGetsTheFieldsThatGoWithoutTheMessage(t *testing.T) {
+	message := &v1.SimulatedMessage{Alert: "id", Text: "confidential", GoneFields: []string{"source"}}
+	var out strings.Builder
+	(&plan{logged: true}).printMessages(terminal{out: &out}, v1.Simulation{Destinations: []v1.SimulatedDestination{{Name: "hook", Message: message}}}, true)
+	if want := "Warning: hook would no longer get these fields: source.\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+}
+
+func TestThePreviewSaysWhyAnEarlierReleaseShowsNoMessage(t *testing.T) {
+	for _, expected := range []bool{true, false} {
+		var out strings.Builder
+		new(plan).printMessages(terminal{out: &out}, v1.Simulation{Destinations: []v1.SimulatedDestination{{Name: "hook"}}}, expected)
+		if strings.Contains(out.String(), "earlier release") != expected {
+			t.Errorf("expected %t: got %q", expected, &out)
+		}
+	}
+}
