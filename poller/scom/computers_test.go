@@ -1,8 +1,10 @@
 package scom
 
 import (
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -66,4 +68,103 @@ func TestAConsoleThatIgnoresTheGroupGivesItNoComputers(t *testing.T) {
 			t.Errorf("got %q, %v", got, err)
 		}
 	})
+}
+
+func TestAListOfComputersTakesOneRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, withPrinters(), single, nil)
+		w.group.Raise(scomtest.Alert{Name: "any"})
+		w.wantComputers("Print Servers", printers)
+		want := w.consoles[0].Counters().Requests
+		want[scomtest.ComputersPath] += 2
+		w.wantComputers("", everyComputer)
+		w.wantComputers("Print Servers", printers)
+		if got := w.consoles[0].Counters().Requests; !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}
+
+func TestErrorsAboutComputersAreReadableAndHaveNoSecret(t *testing.T) {
+	for says, c := range map[string]struct {
+		form   scomtest.ComputersForm
+		faults scomtest.Faults
+	}{
+		"lists no computers":           {form: scomtest.ComputersEmpty},
+		"/data/state: HTTP 404":        {form: scomtest.ComputersMissing},
+		"An error has occurred":        {form: scomtest.ComputersError},
+		"refused: it said HTTP 403":    {faults: scomtest.Faults{Status: 403}},
+		"the response was cut":         {faults: scomtest.Faults{CutAfter: 500, CutCleanly: true}},
+		"SCOM says: wrong password":    {faults: scomtest.Faults{Status: 200, Says: "wrong password simulated"}},
+		"Server Error: wrong password": {faults: scomtest.Faults{Status: 500, Says: "wrong password simulated"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, withPrinters(), single, nil)
+			w.group.SetComputersForm(c.form)
+			c.faults.Path = scomtest.ComputersPath
+			w.consoles[0].Set(c.faults)
+			names, err := w.client.Computers(t.Context(), "")
+			if _, isFault := alert.FaultOf(err); names != nil || !isFault || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "simulated") {
+				t.Errorf("got %q, %v, want %q", names, err, says)
+			}
+		})
+	}
+}
+
+func TestComputersNoticeThatTheirGroupWasDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, withPrinters(), single, nil)
+		w.wantComputers("Print Servers", printers)
+		w.group.DeleteGroup("Contoso.Print")
+		if _, err := w.client.Computers(t.Context(), "Print Servers"); alert.AsFault(err).Cause != alert.CauseUnknownGroup {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestAGroupsComputersComeFromAConsoleThatSupportsGroups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old := withPrinters()
+		old.Version = "2019UR1"
+		w := newWorld(t, old, single, func(c *Config) {
+			second := c.Consoles[0]
+			second.Name = "c2"
+			second.URL = "http://c2:80/OperationsManager"
+			second.Priority = 2
+			c.Consoles = append(c.Consoles, second)
+		})
+		w.group.Raise(scomtest.Alert{Name: "any"})
+		if _, err := w.client.Computers(t.Context(), "Print Servers"); alert.AsFault(err).Cause != alert.CauseGroups {
+			t.Errorf("without such a console: got %v", err)
+		}
+		w.serve("c2", scomtest.New(withPrinters()).Console(scomtest.ConsoleOptions{}))
+		w.wantComputers("Print Servers", printers)
+		if got := w.inUse(); got != "c1" {
+			t.Errorf("%s is in use", got)
+		}
+	})
+}
+
+func TestComputersAreReadWhileAPollWaitsForThem(t *testing.T) {
+	for _, windows := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			consoles, change := single, func(*Config) {}
+			if windows {
+				consoles = []scomtest.ConsoleOptions{{NTLM: &scomtest.NTLMOptions{}}}
+				change = windowsAuth
+			}
+			w := newWorld(t, withPrinters(), consoles, change)
+			w.group.Raise(scomtest.Alert{Name: "any"})
+			answer, err := w.client.Poll(t.Context(), alert.Query{}, func(alert.Row) error {
+				var reads sync.WaitGroup
+				reads.Go(func() { w.wantComputers("", everyComputer) })
+				reads.Go(func() { w.wantComputers("Print Servers", printers) })
+				reads.Wait()
+				return nil
+			})
+			if err != nil || answer.Rows != 1 {
+				t.Errorf("got %+v, %v", answer, err)
+			}
+		})
+	}
 }

@@ -31,6 +31,10 @@
 //
 // The rule or monitor of an alert is looked up only on demand, and cached (workflow.go).
 //
+// # Computers
+//
+// The list of computers (computers.go) and the alerts of the agents' watchers are optional reads: their errors change nothing else (optional.go).
+//
 // # Changes
 //
 // Changes (write.go) use the same session and the same pauses, and are never repeated here: a fault says whether the change may have

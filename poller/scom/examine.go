@@ -27,8 +27,20 @@ func (c *Client) LeftAlone(i int) bool { return c.consoles[i].wait(time.Now()) >
 // PollAt asks a console once, as Poll does the one in use.
 func (c *Client) PollAt(ctx context.Context, i int, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
 	con := c.consoles[i]
+	if q.Watchers {
+		var answer alert.Answer
+		err := con.readOptional(ctx, readWatchers(q, row, &answer))
+		return answer, con.optionalFault(err)
+	}
 	answer, err := con.poll(ctx, q, row)
 	return answer, con.faultOf(err)
+}
+
+// ComputersAt asks a console as Computers does the one in use.
+func (c *Client) ComputersAt(ctx context.Context, i int, group string) (names []string, err error) {
+	con := c.consoles[i]
+	err = con.readOptional(ctx, readComputers(group, &names))
+	return names, con.optionalFault(err)
 }
 
 // GroupAt is the id of a group at a console; empty if the console takes its name, and does not tell the id.

@@ -11,7 +11,7 @@ import (
 )
 
 // No real console has answered the queries for computers and for the watchers' alerts, so the polls must not depend on them. These optional
-// reads share the session of the polls, and leave it to the polls to renew that session, to judge the console and to choose another one.
+// reads share the session of the polls, and leave it to the polls to doubt that session, to judge the console and to choose another one.
 
 // optionalRead sends its requests with the ctx that it is given.
 type optionalRead func(ctx context.Context, con *console, s *session) error
@@ -27,7 +27,7 @@ func (c *Client) readOptional(ctx context.Context, read optionalRead) (*console,
 	return con, err
 }
 
-// readOptional logs on only if there is no session. Errors are as poll's.
+// readOptional logs on only if there is no session, or it has ended. Errors are as poll's.
 func (c *console) readOptional(ctx context.Context, read optionalRead) (err error) {
 	if c.client.life.ctx.Err() != nil {
 		return ErrClosed
@@ -43,8 +43,11 @@ func (c *console) readOptional(ctx context.Context, read optionalRead) (err erro
 		return err
 	}
 	err = read(ctx, c, s)
-	if renewed := c.sessions.present(); errors.Is(err, errSessionOver) && renewed != nil && renewed != s {
-		err = read(ctx, c, renewed)
+	if errors.Is(err, errSessionOver) && c.hasEnded(ctx, s) {
+		if s, err = c.sessions.current(ctx, s); err != nil {
+			return err
+		}
+		err = read(ctx, c, s)
 	}
 	if errors.Is(err, errSessionOver) {
 		return rest.Failf(alert.CauseSession, "the query was refused: %w", err)
@@ -53,6 +56,12 @@ func (c *console) readOptional(ctx context.Context, read optionalRead) (err erro
 		return own.Err
 	}
 	return err
+}
+
+// hasEnded reports whether the console also refuses the session for the simplest query, so that the next poll would log on anyway.
+func (c *console) hasEnded(ctx context.Context, s *session) bool {
+	_, err := c.querier(s).ask(ctx, rest.NoAlerts, alert.Query{}, skipRow)
+	return errors.Is(err, errSessionOver)
 }
 
 // optionalFault is faultOf without a note in the console's status.

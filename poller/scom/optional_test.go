@@ -2,6 +2,7 @@ package scom
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -45,4 +46,97 @@ func TestAQueryForWatchersKeepsItsOtherConditions(t *testing.T) {
 			}
 		}
 	})
+}
+
+// optionalReads are by the path that selects their requests for a fault.
+var optionalReads = map[string]func(*world) error{
+	scomtest.ComputersPath: func(w *world) error {
+		_, err := w.client.Computers(w.t.Context(), "")
+		return err
+	},
+	scomtest.Watchers: func(w *world) error {
+		_, _, err := w.poll(alert.Query{Open: true, Watchers: true})
+		return err
+	},
+}
+
+func TestAFailedOptionalReadLeavesThePollsAlone(t *testing.T) {
+	for path, read := range optionalReads {
+		for _, faults := range []scomtest.Faults{
+			{Status: 400, Says: "The criteria could not be parsed."}, {Status: 401}, {Status: 403}, {Status: 404}, {Status: 440}, {Status: 503},
+			{Status: 200, Says: "An error has occurred."}, {ServiceDown: true}, {Down: true}, {Hang: true}, {HangBody: true},
+			{HTML: true}, {RedirectToLogin: true}, {BadJSON: true}, {CutAfter: 50},
+		} {
+			faults.Path = path
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, withPrinters(), []scomtest.ConsoleOptions{{}, {}}, nil)
+				w.group.Raise(scomtest.Alert{Name: "dead", ObjectPath: alert.WatchersPath})
+				w.mustPoll()
+				before, session := w.client.Status(), w.client.consoles[0].sessions.present()
+				test := session.lastTest()
+				w.consoles[0].Set(faults)
+				for range 3 {
+					if f, failed := alert.FaultOf(read(w)); !failed || f.All {
+						t.Fatalf("%+v: got %v", faults, f)
+					}
+				}
+				if got := w.client.Status()[0]; !reflect.DeepEqual(got, before[0]) {
+					t.Errorf("%+v: the status is %+v, want %+v", faults, got, before[0])
+				}
+				if session.doubted.Load() || session.lastTest().due != test.due {
+					t.Errorf("%+v: the session or the console is in doubt", faults)
+				}
+				_, answer := w.mustPoll()
+				if logons := w.consoles[0].Counters().Logons; answer.Console != "c1" || logons != 1 {
+					t.Errorf("%+v: %s answers, after %d logons", faults, answer.Console, logons)
+				}
+			})
+		}
+	}
+}
+
+func TestIISMayRefuseTheRouteOfComputersWithoutPausingTheAccount(t *testing.T) {
+	for name, front := range frontends {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, withPrinters(), []scomtest.ConsoleOptions{{NTLM: &front}}, windowsAuth)
+			w.mustPoll()
+			w.wantComputers("", everyComputer)
+			w.consoles[0].Set(scomtest.Faults{Path: scomtest.ComputersPath, Status: 401})
+			if _, err := w.client.Computers(t.Context(), ""); err == nil || w.client.LeftAlone(0) {
+				t.Errorf("%s: got %v; logons are paused: %v", name, err, w.client.LeftAlone(0))
+			}
+			w.mustPoll()
+		})
+	}
+}
+
+func TestAnOptionalReadOutlivesTheEndOfASession(t *testing.T) {
+	for path, read := range optionalReads {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, withPrinters(), single, nil)
+			w.mustPoll()
+			w.consoles[0].DropSessions()
+			err := read(w)
+			w.mustPoll()
+			if logons := w.consoles[0].Counters().Logons; err != nil || logons != 2 {
+				t.Errorf("%s: got %v, after %d logons", path, err, logons)
+			}
+		})
+	}
+}
+
+func TestAnOptionalReadFollowsAFailover(t *testing.T) {
+	for path, read := range optionalReads {
+		synctest.Test(t, func(t *testing.T) {
+			w := twoConsoles(t, scomtest.ConsoleOptions{})
+			w.consoles[0].Set(scomtest.Faults{Hang: true})
+			result := make(chan error)
+			go func() { result <- read(w) }()
+			synctest.Wait()
+			w.mustPoll()
+			if err := <-result; err != nil {
+				t.Errorf("%s: %v", path, err)
+			}
+		})
+	}
 }

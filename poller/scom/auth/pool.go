@@ -168,7 +168,7 @@ func (p *pool) send(c *conn, req *http.Request) (*http.Response, error) {
 	if err != nil || scheme == "" {
 		return resp, err
 	}
-	if p.noKeep.Load() {
+	if p.noKeep.Load() && !IsOptional(req.Context()) { // IIS may refuse an optional route alone, which is no verdict on the account
 		return p.handshake(c, req, scheme, true)
 	}
 	if err := p.logOn(req.Context(), c, scheme); err != nil {

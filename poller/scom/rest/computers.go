@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -74,7 +73,7 @@ func (r *RowsReader) computerRows(names *[]string) (rows int, err error) {
 			return rows, err
 		}
 		if rows >= maxComputerRows || len(*names) >= maxComputerRows {
-			return rows, errors.New("the response has more than 200,000 rows")
+			return rows, fmt.Errorf("the response has more than %d rows", maxComputerRows)
 		}
 		row = ComputerRow{}
 		if json.Unmarshal(raw, &row, lenient) != nil {

@@ -32,7 +32,7 @@ func ofConsole(name string, apply func(*ConsoleOptions)) Alternative {
 
 // Assumptions lists them all. Alternatives of different assumptions can be combined.
 func Assumptions() []Assumption {
-	return slices.Concat(aboutTimes(), aboutColumns(), aboutCriteria(), aboutGroups(), aboutLogOns(), aboutErrors(), aboutRules())
+	return slices.Concat(aboutTimes(), aboutColumns(), aboutCriteria(), aboutGroups(), aboutLogOns(), aboutErrors(), aboutRules(), aboutComputers())
 }
 
 func aboutTimes() []Assumption {
@@ -162,5 +162,17 @@ func aboutRules() []Assumption {
 		}},
 		{"An operator may read rules, and a rule's identifier has the same form in each language.", nil}, // doctor shows one
 		{"All alerts of a rule have the same knowledge, and product knowledge is that of sealed packs.", nil},
+	}
+}
+
+// aboutComputers has no alternative for the forms that list no computers, since a node then only warns.
+func aboutComputers() []Assumption {
+	return []Assumption{
+		{"data/state lists computers in the form of Microsoft's sample, which shows a group.", []Alternative{
+			ofGroup("computers in another form", func(o *Options) { o.ComputersForm = ComputersOtherForm }),
+		}},
+		{"A computer's display name is its DNS name, and the display name of its watcher.", nil},
+		{"The computers of a group include those of its subgroups.", nil},                      // doctor counts them
+		{"MonitoringObjectPath in criteria finds the watchers' alerts in each language.", nil}, // doctor counts them
 	}
 }

@@ -292,6 +292,9 @@ func (c *Console) misbehave(w http.ResponseWriter, r *request) bool {
 	case f.ServiceDown && r.path != "authenticationmode":
 		c.refuse(w, http.StatusInternalServerError, serviceDown)
 	case f.Status != 0:
+		if f.Status == http.StatusUnauthorized && c.opt.NTLM != nil && f.Path != "" { // IIS denies an account the path
+			c.offer(w.Header(), "")
+		}
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.WriteHeader(f.Status)
 		fmt.Fprintf(w, htmlPage, http.StatusText(f.Status))
