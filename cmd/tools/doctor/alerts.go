@@ -168,8 +168,8 @@ func findAgain(ctx context.Context, client *scom.Client, i int, v alert.Version)
 	return ok("alert %s was found again by its time and by its id", v.ID)
 }
 
-// groups counts the open alerts of each group that a destination names.
-func (p *part) groups(ctx context.Context, client *scom.Client, i int) {
+// groups counts the open alerts of each group that a destination names. It returns the groups that the console knows.
+func (p *part) groups(ctx context.Context, client *scom.Client, i int) (known []string) {
 	for _, name := range p.exam.cluster.AllGroups() {
 		p.doing("groups")
 		start := time.Now()
@@ -178,6 +178,7 @@ func (p *part) groups(ctx context.Context, client *scom.Client, i int) {
 			p.timed("groups", judgePollFault(err), start)
 			continue
 		}
+		known = append(known, name)
 		open, _, err := count(ctx, client, i, alert.Query{Open: true, Group: name})
 		f := ok("%q has the id %s, and %s", name, id, human.Count(open.open, "open alert", "open alerts"))
 		switch {
@@ -189,4 +190,5 @@ func (p *part) groups(ctx context.Context, client *scom.Client, i int) {
 		}
 		p.timed("groups", f, start)
 	}
+	return known
 }

@@ -223,9 +223,13 @@ func (p *part) console(ctx context.Context, client *scom.Client, i int) {
 	}
 	p.timed("poll", f, start)
 	p.openAlerts(ctx, client, i, c)
-	p.groups(ctx, client, i)
+	groups := p.groups(ctx, client, i)
 	p.lateness()
 	p.events(ctx, client, i)
+	p.computers(ctx, client, i, groups) // late, so that long lists do not crowd other answers out of a bundle
+	if len(groups) > 0 {
+		p.watchers(ctx, client, i)
+	}
 }
 
 func judgePollFault(err error) finding {

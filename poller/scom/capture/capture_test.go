@@ -44,6 +44,7 @@ func TestOnlyTheShapeIsKept(t *testing.T) {
 		{path: rest.PathColumns, body: `[{"id":"name","text":"Name"}]`, want: `[{"id":"name","text":"xxxx"}]`},
 		{path: rest.PathGroup, body: `{"name":"CONTOSO"}`, want: `{"name":"xxxxxxx"}`},
 		{path: rest.PathAlerts, body: `[{"rows":[{"a":1},{"a":1,"b":"sql`, want: `[{"rows":[{"a":1}]}]`, note: "not valid JSON after 28 bytes"},
+		{path: rest.PathState, body: `[{"rows":[{"displayname":"sql07"},{"di`, want: `[{"rows":[{"displayname":"xxxxx"}]}]`, note: "not valid JSON after 35 bytes"},
 		{body: `<html>scom1</html>`, note: "HTML"},
 		{body: `no access for bob`, note: "not valid JSON after 0 bytes"},
 		{body: `{} bob`, want: `{}`, note: "more follows the JSON value"},

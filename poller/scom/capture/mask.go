@@ -135,7 +135,9 @@ func (m *masker) member() error {
 
 // element leaves out a row that is not whole, which a decoder would blame on SCOM. A list around the whole answer keeps its part.
 func (m *masker) element(key string) error {
-	before, outermost := len(m.out), m.dec.StackDepth() == 1 && m.path == rest.PathAlerts
+	before := len(m.out)
+	isTable := m.path == rest.PathAlerts || m.path == rest.PathState
+	outermost := isTable && m.dec.StackDepth() == 1
 	err := m.value(key)
 	if err != nil && !outermost {
 		m.out = m.out[:before]

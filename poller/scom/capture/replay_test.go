@@ -51,6 +51,9 @@ func decodeAll(t *testing.T, answers []Answer) (rows int) {
 			understood = rest.ModeSaid(a.Status, nil, a.Body) != ""
 		case rest.PathGroup:
 			understood = rest.ParseGroup(a.Body) != ""
+		case rest.PathState:
+			_, err := rest.NewRowsReader().ReadComputers(bytes.NewReader(a.Body))
+			understood = err == nil
 		case rest.PathStateList:
 			states[a.Server] = rest.ParseStateNames(a.Body)
 			understood = states[a.Server] != nil
