@@ -17,7 +17,8 @@ var parts embed.FS
 
 // Source is the program, in C# 5, as the one file that a release ships. program.cs comes first, since
 // it has the using directives of all parts.
-var Source = join("program.cs", "members.cs", "library.cs", "sdk.cs", "rows.cs", "alerts.cs", "computers.cs", "workflows.cs", "resets.cs", "agents.cs", "json.cs")
+var Source = join("program.cs", "members.cs", "library.cs", "sdk.cs", "rows.cs", "alerts.cs",
+	"computers.cs", "workflows.cs", "resets.cs", "agents.cs", "json.cs")
 
 func join(names ...string) []byte {
 	var texts [][]byte

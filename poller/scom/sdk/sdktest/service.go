@@ -48,7 +48,7 @@ type Service struct {
 
 // Faults are what is wrong with the service. The zero value is a healthy one.
 type Faults struct {
-	Request string // such as connect, alerts, instances (computers), update, rule, monitor, knowledge, or task for the agent's part of a reset: see answer. Empty: all
+	Request string // such as connect, alerts, instances (computers), update, rule, or task for the agent's part of a reset: see answer. Empty: all
 	Count   int    // ends the faults after so many requests; 0: they stay
 
 	Wait  time.Duration // before the request is looked at
