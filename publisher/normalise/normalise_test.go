@@ -429,6 +429,7 @@ func FuzzAppend(f *testing.F) {
 }
 
 func benchmark(b *testing.B, cfg Config) {
+	cfg.WebConsole = "https://scom.contoso.com/OperationsManager"
 	n := compile(b, cfg)
 	a := typical()
 	buf := make([]byte, 0, 4096)
