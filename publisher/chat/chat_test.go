@@ -128,3 +128,15 @@ func TestAnAlarmLinksToTheStatusPage(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCloseOfAVanishedAlertNamesItsObject(t *testing.T) {
+	n, err := normalise.Compile(normalise.Config{Shape: chat.Shape})
+	if err != nil {
+		t.Fatal(err)
+	}
+	open := alert.Alert{Name: "Offline", ObjectPath: "sql07;SALES", ObjectDisplayName: "HR", Severity: alert.Error}
+	body, _ := n.AppendVanished(nil, &alert.Alert{ResolutionState: alert.StateClosed}, n.Identity(&open))
+	if got := shown(t, chat.Slack, []alert.Event{{Body: body}}).Text; !strings.HasPrefix(got, "✅ Closed: Offline on sql07: HR (SALES)") {
+		t.Errorf("got %q", got)
+	}
+}

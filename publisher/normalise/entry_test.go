@@ -44,7 +44,8 @@ func TestAnEventNamesWhatRepeatsAndNotItself(t *testing.T) {
 			`"type":"Application Error 1000","severity":4,"description":"Application Error 1000: Faulting application name: w3wp.exe","agent_time":1767323039,` +
 			`"custom_info":{"MoogConnector":{"ConnectorAddress":"http://scomc1.contoso.com:8085","Node":"primary"},"scomEvent":{"timeAdded":"2026-01-02T03:04:05.123Z",` +
 			`"timeGenerated":"2026-01-02T03:03:59.000Z","number":1000,"source":"Application Error","channel":"Application","level":"Error","user":"CONTOSO\\web",` +
-			`"path":"web07.contoso.com","hostRule":"principalname","managementGroup":"CONTOSO-MG","ruleId":"7c1d3b0e-3a40-4c8e-9a0e-111122223333","data":"<DataItem/>","object":"web07.contoso.com"}}}`},
+			`"path":"web07.contoso.com","hostRule":"principalname","managementGroup":"CONTOSO-MG",` +
+			`"ruleId":"7c1d3b0e-3a40-4c8e-9a0e-111122223333","data":"<DataItem/>","object":"web07.contoso.com"}}}`},
 		"a row": {forEvents(func(c *normalise.Config) { c.Shape = azure.Shape }), `{"TimeAdded":"2026-01-02T03:04:05.123Z",` +
 			`"TimeLogged":"2026-01-02T03:03:59.000Z","EventId":"d3144ac9-4316-45ce-94b9-f50936219e24",` +
 			`"Number":1000,"Source":"Application Error","Channel":"Application","Level":"Error","Description":"Faulting application name: w3wp.exe","Computer":"web07.contoso.com",` +
@@ -53,7 +54,8 @@ func TestAnEventNamesWhatRepeatsAndNotItself(t *testing.T) {
 		"APEX": {forEvents(func(c *normalise.Config) { c.Shape = apex.Shape }), `{"source":"web07.contoso.com","check":"Application Error 1000","severity":"major",` +
 			`"description":"Application Error 1000: Faulting application name: w3wp.exe","deduplication_key":"CONTOSO-MG::event::Application::Application Error::1000::web07.contoso.com",` +
 			`"time":1767323039,"manager":"SCOM","manager_id":"CONTOSO-MG","class":"Application","tags":{"connector":"http://scomc1.contoso.com:8085","node":"primary",` +
-			`"scomEventId":"event::d3144ac9-4316-45ce-94b9-f50936219e24","timeAdded":"2026-01-02T03:04:05.123Z","number":"1000","level":"Error","user":"CONTOSO\\web","path":"web07.contoso.com","scomObject":"web07.contoso.com"}}`},
+			`"scomEventId":"event::d3144ac9-4316-45ce-94b9-f50936219e24","timeAdded":"2026-01-02T03:04:05.123Z","number":"1000","level":"Error",` +
+			`"user":"CONTOSO\\web","path":"web07.contoso.com","scomObject":"web07.contoso.com"}}`},
 		"listed": {forEvents(func(c *normalise.Config) {
 			c.Shape, c.Mapping = normalise.Listed, map[string]string{
 				"key": "event.signature", "id": "event.external_id", "what": "source + ' ' + string(number)", "at": "timeGenerated",
