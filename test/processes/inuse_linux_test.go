@@ -135,7 +135,8 @@ func TestAnEditedFileIsNamedUntilItIsReloaded(t *testing.T) {
 
 	p.Put(d.file, "\ufeff"+strings.NewReplacer("class-one", "class-two", "\n", "\r\n").Replace(good))
 	p.Edit(d.node, `"DataDir"`, `"RecordDays": 3, "DataDir"`)
-	d.types("config reload", 0, "Version 3 is in use", "node.json was edited", "restart")
+	d.types("config diff "+d.file, 0, `| class: "class-two"`)
+	d.types("config reload", 0, "Version 3 is in use", "node.json was edited", "restart", "!| description:") // its output may go to a log
 	d.delivers("class-two")
 }
 
