@@ -91,6 +91,7 @@ var unshown = map[string]string{
 	"scom[].nextTry":                   "of one that was never tried it says nothing",
 	"pipelines[].retrying":             "the state of its destination has it",
 	"pipelines[].finding":              "the state of its destination has it",
+	"destinations[].pager":             "it puts the count of open alerts first, and is named on the Alerts page",
 	"lams[].brief":                     "the first line says it",
 	"takeover.refusal":                 "the maintenance page says it",
 	"nextTries[].logOn":                "the page to try it says it",

@@ -22,7 +22,7 @@ var (
 	ErrBusy = newRefusal(http.StatusTooManyRequests, "two searches are already running", "try again in a few seconds")
 	// ErrQuestion: the wrapping says what is wrong with what was typed.
 	ErrQuestion = newRefusal(http.StatusBadRequest, "the search is not valid",
-		"enter part of a host or alert name, or an alert ID, and optionally a time such as 02:10 or 2026-01-31T02:10")
+		"enter part of a host, alert name or object, or an alert ID, and optionally a time such as 02:10 or 2026-01-31T02:10")
 	// ErrNoRecord: the wrapping says why, and whom to ask instead.
 	ErrNoRecord = newRefusal(http.StatusNotFound, "this node keeps no record of alerts", "search on another node")
 )
@@ -49,6 +49,7 @@ func (s *server) trace(w http.ResponseWriter, r *http.Request) {
 func traceQuery(form url.Values) (v1.TraceQuery, error) {
 	q := v1.TraceQuery{Text: strings.TrimSpace(form.Get("q")), What: form.Get("what"), Zone: form.Get("zone")}
 	q.AllDestinations = form.Get("allDestinations") == "true"
+	q.Open = form.Get("open") == "true"
 	if n := utf8.RuneCountInString(q.Text); n > maxQuestion {
 		return q, fmt.Errorf("%w: it has %d characters; the limit is %d", ErrQuestion, n, maxQuestion)
 	}
@@ -77,13 +78,13 @@ func traceQuery(form url.Values) (v1.TraceQuery, error) {
 func (s *server) alertsPage(w http.ResponseWriter, r *http.Request) {
 	f, form := s.lenientFrame(r), r.URL.Query()
 	q, err := traceQuery(form)
-	if err == nil && q.Text == "" && q.What == "" && q.From.IsZero() && q.To.IsZero() {
+	if err == nil && q.Text == "" && q.What == "" && !q.Open && q.From.IsZero() && q.To.IsZero() {
 		text, err := s.latestAlerts(r.Context(), f)
 		showPage(w, http.StatusOK, text, err)
 		return
 	}
 	v := page.Alerts{Frame: f, Query: url.Values{}, Typed: human.Clip(form.Get("q"), maxQuestion)}
-	for _, name := range []string{"q", "what", "from", "to", "zone", "offset"} {
+	for _, name := range []string{"q", "what", "open", "from", "to", "zone", "offset"} {
 		if text := form.Get(name); text != "" {
 			v.Query.Set(name, human.Truncate(text, 4*maxQuestion))
 		}

@@ -256,7 +256,9 @@ func (c *vanished) recalled(v alert.Version) string {
 		return ""
 	}
 	a := removed(v)
-	a.Name, a.Host = title.Name, title.Host
+	a.Name = title.Name
+	a.Host = title.Host
+	a.ObjectDisplayName = title.Object
 	return c.p.encoder.Identity(a)
 }
 

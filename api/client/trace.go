@@ -18,6 +18,9 @@ func (c *Client) Trace(ctx context.Context, q v1.TraceQuery) (v1.Trace, error) {
 			form.Set(name, value)
 		}
 	}
+	if q.Open {
+		form.Set("open", "true")
+	}
 	if q.AllDestinations {
 		form.Set("allDestinations", "true")
 	}

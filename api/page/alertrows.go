@@ -26,16 +26,19 @@ type alertTable struct {
 }
 
 // Span is the number of columns.
-func (t alertTable) Span() int { return 5 + max(len(t.Columns), 1) }
+func (t alertTable) Span() int { return 4 + max(len(t.Columns), 1) }
 
 type alertRow struct {
-	ID, Name, Host, Severity, About string
-	Changed                         time.Time
-	State                           string        // open or closed
-	Cells                           []outcome     // one for each column, or for each outcome in the shared column
-	Lines                           []outcomeLine // problems first
-	Expanded                        bool
+	ID, Title, Severity, About string
+	Changed                    time.Time
+	State                      string        // open or closed
+	Cells                      []outcome     // one for each column, or for each outcome in the shared column
+	Lines                      []outcomeLine // problems first
+	Expanded                   bool
 }
+
+// Ended reports whether the alert is resolved or closed.
+func (r alertRow) Ended() bool { return r.State == "Closed" || r.State == "Resolved" }
 
 // outcome is the state of an alert at one or more destinations.
 type outcome struct {
@@ -48,6 +51,7 @@ type outcome struct {
 type outcomeLine struct {
 	outcome
 	Label    string // of the destination
+	pager    bool
 	Traced   v1.TracedAlert
 	Expanded bool
 }
@@ -111,11 +115,12 @@ func outcomeOf(l *v1.TracedAlert) outcome {
 // alertRowOf makes a row of the lines of one alert. names are all destinations in the table.
 func (a Alerts) alertRowOf(lines []v1.TracedAlert, names []string) alertRow {
 	first := &lines[0]
-	r := alertRow{ID: first.Alert, Name: cmp.Or(first.Name, first.Alert), Host: first.Host, Severity: first.Severity, About: first.About}
+	r := alertRow{ID: first.Alert, Title: first.Title(), Severity: first.Severity, About: first.About}
 	for i := range lines {
 		l := &lines[i]
 		o := outcomeOf(l)
-		r.Lines = append(r.Lines, outcomeLine{outcome: o, Label: a.DestinationLabel(o.Where), Traced: *l})
+		pager := slices.ContainsFunc(a.Destinations, func(d v1.Destination) bool { return d.Name == o.Where && d.Pager })
+		r.Lines = append(r.Lines, outcomeLine{outcome: o, Label: a.DestinationLabel(o.Where), pager: pager, Traced: *l})
 		if l.Latest.LastModified.After(r.Changed) {
 			r.Changed = l.Latest.LastModified
 		}
@@ -153,25 +158,30 @@ func (a Alerts) alertRowOf(lines []v1.TracedAlert, names []string) alertRow {
 	return r
 }
 
-// countedOutcomes has each outcome once: a problem with the names of its destinations, any other with their number.
+// countedOutcomes has each outcome once. It names all pagers, and the first destinations with a problem. The others are counted.
 func countedOutcomes(lines []outcomeLine) []outcome {
 	var all []outcome
+	counts := map[string]int{}
 	names := map[string][]string{}
 	for i := range lines {
-		o := lines[i].outcome
-		if names[o.Word] == nil {
-			all = append(all, o)
+		l := &lines[i]
+		if counts[l.Word]++; counts[l.Word] == 1 {
+			all = append(all, l.outcome)
 		}
-		names[o.Word] = append(names[o.Word], lines[i].Label)
+		earlyProblem := l.problem && counts[l.Word] <= maxNamed
+		if l.pager || earlyProblem {
+			names[l.Word] = append(names[l.Word], l.Label)
+		}
 	}
 	for i, o := range all {
-		switch list := names[o.Word]; {
-		case !o.problem:
-			all[i].Where = human.Number(len(list))
-		case len(list) > maxNamed:
-			all[i].Where = strings.Join(list[:maxNamed], ", ") + " and " + human.Number(len(list)-maxNamed) + " more"
+		named := names[o.Word]
+		switch others := counts[o.Word] - len(named); {
+		case len(named) == 0:
+			all[i].Where = human.Number(others)
+		case others > 0:
+			all[i].Where = strings.Join(named, ", ") + " and " + human.Number(others) + " more"
 		default:
-			all[i].Where = strings.Join(list, ", ")
+			all[i].Where = strings.Join(named, ", ")
 		}
 	}
 	// The counts have the same order in every row.

@@ -51,6 +51,18 @@ func TestManyDestinationsAreCountedAndProblemsNamed(t *testing.T) {
 	}
 }
 
+func TestManyDestinationsStillNameEachPager(t *testing.T) {
+	fates := slices.Concat(slices.Repeat([]string{v1.TracedWaiting}, 5), slices.Repeat([]string{v1.TracedDelivered}, 4), []string{v1.TracedHeld, v1.TracedQuiet})
+	a := Alerts{Trace: v1.Trace{Alerts: tracedAt("a", fates...)}}
+	for _, name := range []string{"d4", "d7", "d8", "d9"} {
+		a.Destinations = append(a.Destinations, v1.Destination{Name: name, Pager: true})
+	}
+	want := []string{"waiting d0, d1, d2, d4 and 1 more", "delivered d7, d8 and 2 more", "held d9", "quiet 1"}
+	if got := cellsOf(a.Table().Rows[0]); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // Beside a pager's "Resolve sent", "Open" would look like a disagreement.
 func TestAResolvedAlertIsListedAsResolved(t *testing.T) {
 	lines := tracedAt("a", v1.TracedDelivered)

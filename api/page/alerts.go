@@ -28,7 +28,7 @@ func (p *Pages) Alerts(a Alerts) (string, error) {
 	return p.render(a.Frame, layout{Page: "alerts", Title: human.Join(": ", a.Typed, "Alerts"), Typed: a.Typed, Live: a.Query == nil}, a)
 }
 
-// filter is a link to the same search with another outcome.
+// filter is a link to the same search with another state or outcome.
 type filter struct {
 	link
 	Current bool
@@ -41,14 +41,24 @@ func (a Alerts) Filters() []filter {
 		{"", "All"}, {v1.TracedDelivered, "Delivered"}, {v1.TracedLate, "Delivered late"}, {v1.TracedWaiting, "Waiting"},
 		{v1.TracedParked, "Parked"}, {v1.TracedHeld, "Filtered out"}, {v1.TracedQuiet, "Nothing new"},
 	} {
-		form := url.Values{}
-		maps.Copy(form, a.Query)
-		if form.Set("what", o.what); o.what == "" {
-			form.Del("what")
-		}
-		all = append(all, filter{link{human.Join("?", "/alerts", form.Encode()), o.text}, o.what == a.Query.Get("what")})
+		all = append(all, a.filterBy("what", o.what, o.text))
 	}
 	return all
+}
+
+// StateFilters choose between all alerts and the open ones.
+func (a Alerts) StateFilters() []filter {
+	return []filter{a.filterBy("open", "", "Any"), a.filterBy("open", "true", "Open")}
+}
+
+// filterBy sets one parameter of the search, or removes it if the value is empty.
+func (a Alerts) filterBy(name, value, text string) filter {
+	form := url.Values{}
+	maps.Copy(form, a.Query)
+	if form.Set(name, value); value == "" {
+		form.Del(name)
+	}
+	return filter{link: link{URL: human.Join("?", "/alerts", form.Encode()), Text: text}, Current: value == a.Query.Get(name)}
 }
 
 // Keepers are links to this page on the other nodes that can have a record.
@@ -85,7 +95,7 @@ var plainWords = regexp.MustCompile(`^[\p{L}\p{N}._:][\p{L}\p{N}._:-]*( +[\p{L}\
 
 // Command is the same search on the command line; empty: it needs flags, or a shell could take what was typed for something else.
 func (a Alerts) Command() string {
-	if !plainWords.MatchString(a.Typed) || a.Query.Get("what")+a.Query.Get("from")+a.Query.Get("to") != "" {
+	if !plainWords.MatchString(a.Typed) || a.Query.Get("what")+a.Query.Get("open")+a.Query.Get("from")+a.Query.Get("to") != "" {
 		return ""
 	}
 	return "scomconnector trace " + a.Typed

@@ -117,6 +117,37 @@ func (o overview) Busiest() *deliveries {
 	return &most
 }
 
+// openShown is how many counts of open alerts fit on one line of a laptop. The others are folded away.
+const openShown = 8
+
+// openAlerts are the counts of open alerts by destination, those of pagers first.
+type openAlerts struct{ First, More []openAt }
+
+type openAt struct {
+	Label, URL string
+	Count      int
+}
+
+// OpenAlerts leaves out destinations whose count is not known, and those that get only events.
+func (o overview) OpenAlerts() openAlerts {
+	var pagers, others []openAt
+	for _, d := range o.Status.Destinations {
+		i := slices.IndexFunc(o.Pipelines, func(p v1.Pipeline) bool { return p.Open != nil && p.Destination() == d.Name })
+		if i < 0 {
+			continue
+		}
+		at := openAt{Label: d.Label(), URL: destinationURL(d), Count: *o.Pipelines[i].Open}
+		if d.Pager {
+			pagers = append(pagers, at)
+		} else {
+			others = append(others, at)
+		}
+	}
+	all := slices.Concat(pagers, others)
+	n := min(len(all), openShown)
+	return openAlerts{First: all[:n], More: all[n:]}
+}
+
 // ParkedNow counts alerts and close requests.
 func (o overview) ParkedNow() int { return o.Parked.Count + o.Refused.Count }
 

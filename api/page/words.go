@@ -27,9 +27,8 @@ func words(c *clock) template.FuncMap {
 
 		"coded":    func(text string) template.HTML { return coded(c.local(text)) },
 		"contains": strings.Contains, "local": c.local, "sentence": human.Sentence, "brief": Brief, "level": level, "levelSign": levelSign, "icon": icon,
-		"alertTitle": v1.AlertTitle,
 
-		"fateSign": fateSign, "sending": sending,
+		"deref": func(n *int) int { return *n }, "fateSign": fateSign, "sending": sending,
 
 		"scomLine": scomLine, "asked": Asked, "single": Single, "hasLAM": HasLAM,
 	}

@@ -151,6 +151,11 @@ type Pipeline struct {
 	Finding string `json:"finding,omitempty"`
 	// RereadSeconds is how often maintenance or groups are read for the alerts that depend on them; 0: there are none.
 	RereadSeconds float64 `json:"rereadSeconds,omitempty"`
+	// Open counts the alerts that were sent or parked, and whose end was not. It is nil for events, on a node without settings, and from
+	// releases up to 0.5.0.
+	Open *int `json:"open,omitempty"`
+	// Skipped counts the open alerts that FirstStart has left out; 0 from releases up to 0.5.0.
+	Skipped int `json:"skipped,omitempty"`
 }
 
 // OfEvents reports whether it carries SCOM's events, and not its alerts.
@@ -168,7 +173,8 @@ type Destination struct {
 	Product   string    `json:"product"` // its type for people; empty while its servers are unknown
 	State     string    `json:"state"`   // "Up to date", "Catching up", "Retrying", "Down", ...
 	Condition Condition `json:"condition"`
-	Detail    string    `json:"detail"` // the backlog, the last alert or the cause, as of the status' Time
+	Detail    string    `json:"detail"`          // the backlog, the last alert or the cause, as of the status' Time
+	Pager     bool      `json:"pager,omitempty"` // it is a PagerDuty destination; false from releases up to 0.5.0
 }
 
 // Condition is how much attention a destination needs.
@@ -195,6 +201,7 @@ type HeldAlert struct {
 	Alert    string `json:"alert"` // its id in SCOM
 	Name     string `json:"name"`
 	Host     string `json:"host"`
+	Object   string `json:"object,omitempty"` // as in TracedAlert
 	Severity string `json:"severity"`
 }
 
@@ -332,8 +339,9 @@ type ParkedEntry struct {
 	Key      string    `json:"key"`
 	Pipeline string    `json:"pipeline"`
 	Alert    string    `json:"alert"`
-	Name     string    `json:"name"` // of the alert, from the record or else from the event; empty where neither tells
-	Host     string    `json:"host"` // likewise
+	Name     string    `json:"name"`             // of the alert, from the record or else from the event; empty where neither tells
+	Host     string    `json:"host"`             // likewise
+	Object   string    `json:"object,omitempty"` // as in TracedAlert
 	At       time.Time `json:"at"`
 	Reason   string    `json:"reason"`
 	LAM      string    `json:"lam"`
@@ -354,6 +362,7 @@ type RefusedAlert struct {
 	Alert    string    `json:"alert"` // its id in SCOM
 	Name     string    `json:"name"`
 	Host     string    `json:"host"`
+	Object   string    `json:"object,omitempty"` // as in TracedAlert
 	Since    time.Time `json:"since"`
 	Reason   string    `json:"reason"` // who refuses it, in a sentence
 	Do       string    `json:"do"`     // what to do about it; may be empty

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
 
@@ -36,15 +37,31 @@ func turning(r rune) bool { return '\u202a' <= r && r <= '\u202e' || '\u2066' <=
 
 // AlertTitle names an alert in a sentence, "Disk is full" on sql07.contoso.com, as far as its name and host are known.
 func AlertTitle(name, host, id string) string {
-	const most = 80
-	name, host = Clip(OneLine(name), most), Clip(OneLine(host), most)
-	switch {
-	case name != "" && host != "":
-		return `"` + name + `" on ` + host
-	case name != "":
-		return `"` + name + `"`
+	return quotedTitle(name, host, "", id)
+}
+
+// quotedTitle is the alert's title with the name in quotation marks, which set it off from the sentence.
+func quotedTitle(name, host, object, id string) string {
+	if name == "" {
+		return cmp.Or(OneLine(id), "a row without an id")
 	}
-	return cmp.Or(OneLine(id), "a row without an id")
+	short := func(text string) string { return Clip(OneLine(text), 80) }
+	return alert.Title(`"`+short(name)+`"`, short(host), short(object))
+}
+
+// Title is AlertTitle, followed by the object.
+func (h HeldAlert) Title() string { return quotedTitle(h.Name, h.Host, h.Object, h.Alert) }
+
+// Title is AlertTitle, followed by the object.
+func (r RefusedAlert) Title() string { return quotedTitle(r.Name, r.Host, r.Object, r.Alert) }
+
+// Title is AlertTitle, followed by the object.
+func (e ParkedEntry) Title() string { return quotedTitle(e.Name, e.Host, e.Object, e.Alert) }
+
+// Title is the alert's title as pagers and chats have it. The id stands in for an unknown name.
+func (a *TracedAlert) Title() string {
+	short := func(text string) string { return Clip(OneLine(text), alert.MaxTitle) }
+	return alert.Title(short(cmp.Or(a.Name, a.Alert)), short(a.Host), short(a.Object))
 }
 
 // Clip is the beginning of a text, in whole characters, and shows where it was cut.

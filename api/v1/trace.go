@@ -25,11 +25,13 @@ var Traces = []string{TracedHeld, TracedWaiting, TracedParked, TracedLate, Trace
 
 // TraceQuery asks what became of alerts.
 type TraceQuery struct {
-	// Text is what a person types: parts of a host, of a name or of an id, and a time such as 02:10 or 2026-01-31T02:10.
+	// Text is what a person types: parts of a host, name, object or id, and a time such as 02:10 or 2026-01-31T02:10.
 	Text string    `json:"text,omitempty"`
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
 	What string    `json:"what,omitempty"` // one of Traces; empty: all
+	// Open leaves out resolved and closed alerts, and events. Releases up to 0.5.0 ignore it.
+	Open bool `json:"open,omitempty"`
 	// AllDestinations adds the other destinations of each alert that What finds.
 	AllDestinations bool `json:"allDestinations,omitempty"`
 	// Zone is the reader's time zone, for times that are typed and shown, and Offset how many minutes it is east of UTC. An empty Zone
@@ -63,6 +65,7 @@ type TracedAlert struct {
 	Word     string       `json:"word"` // that for people
 	Name     string       `json:"name"`
 	Host     string       `json:"host"`
+	Object   string       `json:"object,omitempty"`   // empty where it only repeats the host, or is not known
 	Severity string       `json:"severity,omitempty"` // in SCOM; empty: not known
 	About    string       `json:"about"`              // severity, priority, when it was raised, and whether it is open
 	Answer   string       `json:"answer"`             // whether and since when the destination has it

@@ -149,6 +149,18 @@ func (s *State) Open(pipeline string) []alert.Version {
 	return out
 }
 
+// Count is how many versions in the pipeline's delivered map meet the condition, which must not use the State.
+func (s *State) Count(pipeline string, condition func(alert.Version) bool) (n int) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	s.pipes.get(pipeline).delivered.each(func(v alert.Version) {
+		if condition(v) {
+			n++
+		}
+	})
+	return n
+}
+
 // Room is how many more ids fit into the pipeline's delivered map.
 func (s *State) Room(pipeline string) int {
 	s.mu.RLock()

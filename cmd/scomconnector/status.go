@@ -187,7 +187,7 @@ func printFilter(t terminal, s *v1.Status) {
 		fmt.Fprintln(t.out, "\nFiltered out for at least one destination:")
 	}
 	for _, h := range s.HeldBack[:min(len(s.HeldBack), 3)] {
-		fmt.Fprintf(t.out, "  such as %s, %s\n", v1.AlertTitle(h.Name, h.Host, h.Alert), v1.OneLine(h.Severity))
+		fmt.Fprintf(t.out, "  such as %s, %s\n", h.Title(), v1.OneLine(h.Severity))
 	}
 }
 

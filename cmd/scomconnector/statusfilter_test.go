@@ -12,8 +12,8 @@ func TestExamplesOfSeveralFiltersHaveTheirOwnHeading(t *testing.T) {
 	var p v1.Pipeline
 	p.Filter = v1.Filtered{Since: time.Now(), Held: 1}
 	var out strings.Builder
-	printFilter(terminal{out: &out}, &v1.Status{Pipelines: []v1.Pipeline{p, p}, HeldBack: []v1.HeldAlert{{Name: "Disk full"}}})
-	if want := "at least one destination:\n  such as"; !strings.Contains(out.String(), want) {
+	printFilter(terminal{out: &out}, &v1.Status{Pipelines: []v1.Pipeline{p, p}, HeldBack: []v1.HeldAlert{{Name: "Disk full", Host: "sql07", Object: "C:"}}})
+	if want := "at least one destination:\n  such as \"Disk full\" on sql07: C:,"; !strings.Contains(out.String(), want) {
 		t.Errorf("got %q, want %q", &out, want)
 	}
 }

@@ -17,8 +17,8 @@ import (
 var traceCommand = command{
 	group: deliverGroup, name: "trace", arg: "[TEXT...]", short: "find an alert: delivered, filtered out or late, and why",
 	about: `Finds alerts and shows their outcome at each destination: delivered, not delivered or unconfirmed, with the recorded cause.
-TEXT is part of a host or alert name, or an alert ID from SCOM, in any letter case. * matches any text, and all words must
-match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 searches 30 minutes before and after it. Times are in this
+TEXT is part of a host, alert name or object, or an alert ID from SCOM, in any letter case. * matches any text, and all words
+must match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 searches 30 minutes before and after it. Times are in this
 terminal's time zone. The command works on any node.`,
 	notes: `outcomes: filtered or held (filtered out), waiting or on-hold (queued, retrying or on hold), parked,
           late (by more than a minute), delivered, quiet (skipped, or nothing new to send)
@@ -54,7 +54,7 @@ exit code: 0 if the search ran, even if nothing matched`,
 				*f.at = at
 			}
 			if q.Text == "" && q.What == "" && q.From.IsZero() && q.To.IsZero() {
-				return usageError{fmt.Errorf("trace needs something to search for: part of a host or alert name, an ID, a time, or --last")}
+				return usageError{fmt.Errorf("trace needs something to search for: part of a host, alert name or object, an ID, a time, or --last")}
 			}
 			zone, offset := time.Now().Zone()
 			q.Zone, q.Offset = zone, offset/60
@@ -86,15 +86,13 @@ func printTrace(t terminal, found v1.Trace, all bool) {
 	}
 	fmt.Fprintf(t.out, "%s\n", folded(found.Summary, 0))
 	for _, a := range found.Alerts {
-		fmt.Fprintf(t.out, "\n%-*s %s\n", traceIndent-1, strings.ToUpper(v1.OneLine(a.Word)), folded(a.Name, traceIndent))
+		fmt.Fprintf(t.out, "\n%-*s %s\n", traceIndent-1, strings.ToUpper(v1.OneLine(a.Word)), folded(a.Title(), traceIndent))
 		line := func(text string) {
 			if text != "" {
 				fmt.Fprintf(t.out, "%*s%s\n", traceIndent, "", folded(text, traceIndent))
 			}
 		}
-		if a.About != "" {
-			line(human.Join(", ", a.Host, a.About))
-		}
+		line(a.About)
 		if a.Alert != "" {
 			line("ID " + a.Alert)
 		}

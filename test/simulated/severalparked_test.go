@@ -36,7 +36,7 @@ func TestAnAlertThatSeveralDestinationsRejectCountsOnce(t *testing.T) {
 	withFourHooks(t, func(w *world, _ *publishertest.LAM, id string) {
 		countsOne := func(cause alert.Cause, reason string) {
 			t.Helper()
-			want := explanation(cause, wording.Facts{Count: 1, Alert: v1.AlertTitle(diskFull.Name, diskFull.PrincipalName, ""), Detail: reason})
+			want := explanation(cause, wording.Facts{Count: 1, Alert: v1.AlertTitle(diskFull.Name, diskFull.PrincipalName, "") + ": C:", Detail: reason})
 			if got := w.status("primary").Verdict.Text; !strings.Contains(got, want) {
 				t.Errorf("got %q, want %q", got, want)
 			}

@@ -57,7 +57,7 @@ func TestARejectedAlertKeepsItsNameWhateverAWebhookMaps(t *testing.T) {
 	for name, c := range map[string]struct{ mapping, node string }{
 		"constants, from the record": {`"type": "'incident'", "source": "'SCOM'"`, ""},
 		"own names, from the record": {`"title": "upper(name)", "server": "upper(host)"`, ""},
-		"own names, from the event":  {`"title": "name", "server": "host", "type": "'incident'", "source": "'SCOM'"`, noRecord},
+		"own names, from the event":  {`"title": "name", "server": "host", "disk": "displayName", "type": "'incident'", "source": "'SCOM'"`, noRecord},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, site{nodes: 3, lams: noLAM, node: c.node, settings: quick + `"Destinations": [` + hookEntry("hook", c.mapping) + `],`}, func(w *world) {
@@ -78,6 +78,9 @@ func TestARejectedAlertKeepsItsNameWhateverAWebhookMaps(t *testing.T) {
 				w.crash("primary")
 				w.await("the Secondary leads", time.Minute, func() bool { return w.leader() == "secondary" })
 				w.showsDiskFull("after a failover", "secondary")
+				if e := w.status("secondary").Parked.Newest[0]; e.Object != "C:" || !strings.Contains(w.status("secondary").Verdict.Text, e.Host+": C:") {
+					t.Errorf("got the object %q, and the verdict %q", e.Object, w.status("secondary").Verdict.Text)
+				}
 
 				w.start("primary")
 				w.pass(10 * time.Second)

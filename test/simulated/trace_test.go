@@ -116,7 +116,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(3 * time.Minute) // the first reconcile
 				return "sql99", "no id"
 			}, "No match",
-			"Every word must be part of the alert's host, name or ID. Do: use fewer words, or search for the alert's ID from the SCOM console, " +
+			"Every word must be part of the alert's host, name, object or ID. Do: use fewer words, or search for the alert's ID from the SCOM console, " +
 				"which also queries SCOM",
 		},
 		"3 SCOM showed it late": {
@@ -235,7 +235,7 @@ func TestWhyWasNobodyWoken(t *testing.T) {
 				w.pass(time.Minute)
 				return "sql07", "no id"
 			}, "No match",
-			"Every word must be part of the alert's host, name or ID. Do: use fewer words, or search for the alert's ID from the SCOM console, " +
+			"Every word must be part of the alert's host, name, object or ID. Do: use fewer words, or search for the alert's ID from the SCOM console, " +
 				"which also queries SCOM",
 		},
 		"9 in SCOM, and not read yet": {

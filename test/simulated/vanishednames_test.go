@@ -27,7 +27,7 @@ func (v *vendorSite) hasCloses(n int) {
 		all += m.Text + "\n"
 	}
 	for i := range n {
-		if want := fmt.Sprint("Closed: Disk ", i, " full on sql", i); strings.Count(all, want) != 1 {
+		if want := fmt.Sprint("Closed: Disk ", i, " full on sql", i, ".contoso.com: C:"); strings.Count(all, want) != 1 {
 			v.t.Fatalf("got %q, want %q once", all, want)
 		}
 	}

@@ -25,6 +25,7 @@ func Destinations(s *v1.Status) []v1.Destination {
 		servers, pipelines := s.PartsOf(name)
 		if len(servers) > 0 {
 			d.Product = settings.ProductName(servers[0].Type)
+			d.Pager = servers[0].Type == settings.TypePagerDuty
 		}
 		d.Condition, d.State, d.Detail = destinationState(s, servers, progressOf(s, pipelines))
 		if back := s.SyncBackOf(name); back != nil && back.Uncompared > 0 {

@@ -15,8 +15,8 @@ import (
 // newestParked is how many parked entries of each kind a status has; lists of their own have the rest.
 const newestParked = 20
 
-// Titles finds the name and host of an alert that a pipeline retries or has parked. stored is its event, or else its row from SCOM.
-type Titles func(pipeline string, id alert.ID, stored io.Reader, isRow bool) (name, host string)
+// Titles finds the name, host and object of an alert that a pipeline retries or has parked. stored is its event, or else its row from SCOM.
+type Titles func(pipeline string, id alert.ID, stored io.Reader, isRow bool) (name, host, object string)
 
 // ParkedEntries lists the newest of what is parked in these pipelines, newest first, and counts all.
 func ParkedEntries(st *state.State, pipelines []state.PipelineInfo, most int, titles Titles) (newest []v1.ParkedEntry, count int) {
@@ -47,7 +47,7 @@ func ParkedEntry(pipeline string, e state.Parked, titles Titles) v1.ParkedEntry 
 		entry.Alert = e.Version.ID.String()
 		entry.Close = e.Version.State == alert.StateClosed && !v1.Pipeline{Name: pipeline}.OfEvents()
 	}
-	entry.Name, entry.Host = titles(pipeline, e.Version.ID, state.Inflating(e.Payload), e.LAM == "")
+	entry.Name, entry.Host, entry.Object = titles(pipeline, e.Version.ID, state.Inflating(e.Payload), e.LAM == "")
 	return entry
 }
 
@@ -60,7 +60,7 @@ func setAside(pipes []Pipeline, titles Titles) v1.SetAside {
 			one := v1.RefusedAlert{
 				Pipeline: p.Name, Alert: r.ID.String(), Since: r.Since, LAM: r.LAM, Status: r.HTTPStatus, Answer: r.Said, Reason: r.What, Do: r.Do,
 			}
-			one.Name, one.Host = titles(p.Name, r.ID, bytes.NewReader(r.Event), false)
+			one.Name, one.Host, one.Object = titles(p.Name, r.ID, bytes.NewReader(r.Event), false)
 			s.Oldest = append(s.Oldest, one)
 		}
 	}
@@ -77,7 +77,7 @@ func refusedFindings(s *v1.Status, st *state.State, leading bool) []finding {
 		r, n := s.SetAside.Oldest[0], retriedAlerts(s.SetAside)
 		f := finding{Key: Key{Cause: alert.CauseSetAside}, level: v1.Degraded, but: true}
 		f.facts = []any{"alert", r.Alert, "name", r.Name, "host", r.Host, "reason", r.Reason, "said", r.Answer, "do", r.Do}
-		out = append(out, f.worded(wording.Facts{Count: n, Alert: v1.AlertTitle(r.Name, r.Host, r.Alert), Detail: r.Reason, Advice: r.Do}))
+		out = append(out, f.worded(wording.Facts{Count: n, Alert: r.Title(), Detail: r.Reason, Advice: r.Do}))
 	}
 	if n := s.Parked.Count; n > 0 {
 		e := s.Parked.Newest[0]
@@ -85,7 +85,7 @@ func refusedFindings(s *v1.Status, st *state.State, leading bool) []finding {
 		f.facts = []any{
 			"count", n, "alert", e.Alert, "name", e.Name, "host", e.Host, "reason", e.Reason, "lam", e.LAM, "status", e.Status, "said", e.Answer, "key", e.Key,
 		}
-		out = append(out, f.worded(wording.Facts{Count: parkedAlerts(st), Alert: v1.AlertTitle(e.Name, e.Host, e.Alert), Detail: e.Reason}))
+		out = append(out, f.worded(wording.Facts{Count: parkedAlerts(st), Alert: e.Title(), Detail: e.Reason}))
 	}
 	return out
 }

@@ -14,9 +14,8 @@ import (
 	"scomconnector/publisher/normalise"
 )
 
-func titleInEvent(_ string, _ alert.ID, stored io.Reader, _ bool) (name, host string) {
-	name, host, _ = normalise.Moogsoft.Title(stored, nil)
-	return name, host
+func titleInEvent(_ string, _ alert.ID, stored io.Reader, _ bool) (name, host, object string) {
+	return normalise.Moogsoft.Title(stored, nil)
 }
 
 func TestARefusedAlertIsNamedBeforeItIsParked(t *testing.T) {

@@ -70,6 +70,7 @@ type Snapshot struct {
 // Pipeline is one that runs, with what is known at its ends.
 type Pipeline struct {
 	poller.Status
+	Added    bool           // its destination is not known from the cluster's first settings
 	Watched  bool           // its destination is away, and is tried as soon as its port answers
 	Held     []v1.HeldAlert // by the Filter
 	Failures uint64         // of expressions
@@ -86,6 +87,7 @@ type LAM struct {
 type Monitor struct {
 	started time.Time
 	flows   flows
+	open    openCounts
 
 	mu         sync.Mutex // guards what follows
 	sawLeader  bool       // since the start of this process
@@ -152,11 +154,12 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 	}
 	leader := m.leadersReport(view)
 	leader.show(&s)
+	m.open.show(s.Pipelines, st, in.Settings)
 	m.carry(&s)
 	filter := selectionsIn(in.Settings)
 	m.countFiltered(&s, filter, pipes)
 	s.Warnings = append(in.warnings(), filterWarnings(s.Pipelines)...)
-	alerts, events := byStream(each(pipes, in.withIdleOutage))
+	alerts, events := byStream(each(each(in.Pipelines, Pipeline.toJudge), in.withIdleOutage))
 	s.Verdict = m.verdict(&s, judged{in, alerts, events, leader, filter})
 	s.Warnings = leader.others(s.Warnings)
 	s.Destinations = Destinations(&s)
@@ -285,6 +288,7 @@ func (m *Monitor) pipelines(st *state.State, running []poller.Status) []v1.Pipel
 		if s, ok := live[info.Name]; ok {
 			delete(live, info.Name)
 			p.LagSeconds, p.LagKnown, p.OnHold, p.Retrying = s.Lag.Seconds(), s.LagKnown, s.OnHold, s.SetAside
+			p.Skipped = s.Skipped
 			p.RereadSeconds, p.Paced = s.RereadEvery.Round(time.Second).Seconds(), s.Paced && !s.Starting
 			p.LatenessSeconds, p.LastPoll, p.LastSent, p.LastAlert = s.Lateness.Seconds(), s.LastPoll, s.LastSent, s.LastAlert
 			p.Phase, p.Progress, p.LastError, p.Flow = s.Phase, s.Progress, s.LastError, m.flows.of(time.Now(), s)
@@ -330,7 +334,7 @@ func (in *Snapshot) warnings() []string {
 				out = append(out, warning)
 			}
 		}
-		if p.Skipped > 0 {
+		if p.toJudge().Skipped > 0 {
 			out = append(out, skippedWarning(p.Status))
 		}
 	}

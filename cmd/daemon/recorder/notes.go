@@ -59,12 +59,12 @@ func factsOf(a *alert.Alert) alert.Facts {
 	if a.Logged != nil {
 		return alert.Facts{
 			Host: normalise.HostOf(a), Name: normalise.EventName(a.Logged), By: a.Logged.User, Severity: a.Severity,
-			Raised: alert.MillisOf(a.Logged.Generated),
+			Object: normalise.ObjectOf(a), Raised: alert.MillisOf(a.Logged.Generated),
 		}
 	}
 	return alert.Facts{
 		Host: normalise.HostOf(a), Name: a.Name, By: a.LastModifiedBy, Severity: a.Severity, Priority: a.Priority, InMaintenance: a.InMaintenance,
-		Repeats: a.RepeatCount, Raised: alert.MillisOf(a.TimeAdded),
+		Object: normalise.ObjectOf(a), Repeats: a.RepeatCount, Raised: alert.MillisOf(a.TimeAdded),
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 const (
 	// gatherTime is how long a search waits for the other nodes and for the disk. With searchTime it stays below rpc.Timeout.
 	gatherTime = 1500 * time.Millisecond
-	// maxWaiting bounds the waiting changes in an answer between nodes, and maxSubject their hosts and names.
+	// maxWaiting bounds the waiting changes in an answer between nodes, and maxSubject their hosts, names and objects.
 	maxWaiting = 300
 	maxSubject = 200
 )
@@ -54,7 +54,9 @@ func (t *Tracer) unrecorded(ctx context.Context, words []string) unrecorded {
 		}
 		for i, c := range waiting {
 			if q.Matches(&record.Entry{Change: c}) {
-				c.Host, c.Name = human.Clip(c.Host, maxSubject), human.Clip(c.Name, maxSubject)
+				c.Host = human.Clip(c.Host, maxSubject)
+				c.Name = human.Clip(c.Name, maxSubject)
+				c.Object = human.Clip(c.Object, maxSubject)
 				u.Waiting = append(u.Waiting, trace.Waiting{Pipeline: status.Name, Version: c.Version, Facts: c.Facts, Lookup: i >= queued})
 			}
 		}

@@ -69,7 +69,7 @@ type packer struct {
 	storm bool // time matters more than space
 	plain []byte
 	words map[string]uint64
-	rows  [][7]uint64 // the texts of each entry
+	rows  []textRow // the texts of each entry
 }
 
 // pack appends a block of these entries to dst.
@@ -83,8 +83,8 @@ func (p *packer) pack(dst []byte, entries []Entry, first uint64) []byte {
 	h.from, h.to = entries[0].span()
 	clear(p.words)
 	p.plain, p.rows = p.plain[:0], p.rows[:0]
-	var last [7]string
-	var row [7]uint64
+	var last [len(textRow{})]string
+	var row textRow
 	for i := range entries {
 		e := &entries[i]
 		from, to := e.span()
@@ -118,9 +118,12 @@ func (p *packer) pack(dst []byte, entries []Entry, first uint64) []byte {
 		}
 	}
 	for i := range p.rows {
-		for _, at := range p.rows[i] {
+		for _, at := range p.rows[i][:objectColumn] {
 			p.plain = binary.AppendUvarint(p.plain, at)
 		}
+	}
+	for i := range p.rows {
+		p.plain = binary.AppendUvarint(p.plain, p.rows[i][objectColumn])
 	}
 	dst = p.deflate(dst)
 	h.size = len(dst) - start
@@ -181,7 +184,7 @@ type unpacker struct {
 	words   [][]byte // of texts
 	has     []uint64 // which terms each of them has
 	places  []int    // of the entries that are wanted
-	spelled [][7]uint64
+	spelled []textRow
 }
 
 func (u *unpacker) inflate(into *bytes.Buffer, b []byte) error {
@@ -217,7 +220,7 @@ func (u *unpacker) readTexts(h *head, b []byte) error {
 
 // unpack returns the entries of a block whose texts were read, or only those that want names by their place.
 // Most of a search is here: what is not wanted is passed over, and costs no memory.
-func (u *unpacker) unpack(h *head, b []byte, want func(i int, host, name uint64) bool) ([]Entry, error) {
+func (u *unpacker) unpack(h *head, b []byte, want func(i int, row textRow) bool) ([]Entry, error) {
 	if err := u.inflate(&u.rest, b[headBytes+h.count*len(alert.ID{})+h.texts:]); err != nil {
 		return nil, err
 	}
@@ -227,16 +230,26 @@ func (u *unpacker) unpack(h *head, b []byte, want func(i int, host, name uint64)
 	columns := u.rest.Bytes()
 	texts := after(columns, len(numbers)*h.count)
 	u.places, u.spelled = u.places[:0], u.spelled[:0]
-	var row [7]uint64
+	objects := after(texts, objectColumn*h.count)
+	hasObjects := len(objects) > 0
+	row := textRow{objectColumn: uint64(len(u.words) - 1)}
 	for i := range h.count {
-		for column := range row {
+		for column := range objectColumn {
 			v, used := binary.Uvarint(texts)
 			if used <= 0 || v >= uint64(len(u.words)) {
 				return nil, fmt.Errorf("%w: its texts are missing", errBroken)
 			}
 			row[column], texts = v, texts[used:]
 		}
-		if want == nil || want(i, row[0], row[1]) {
+		if hasObjects {
+			v, used := binary.Uvarint(objects)
+			if used <= 0 || v >= uint64(len(u.words)) {
+				return nil, fmt.Errorf("%w: its objects are missing", errBroken)
+			}
+			row[objectColumn] = v
+			objects = objects[used:]
+		}
+		if want == nil || want(i, row) {
 			u.places, u.spelled = append(u.places, i), append(u.spelled, row)
 		}
 	}
@@ -276,7 +289,7 @@ func (u *unpacker) unpack(h *head, b []byte, want func(i int, host, name uint64)
 	return entries, nil
 }
 
-// split finds the texts of a block.
+// split finds the texts of a block. It adds an empty one at the end, which is the object in a block without objects.
 func (u *unpacker) split() error {
 	u.words = u.words[:0]
 	for all := u.texts.Bytes(); len(all) > 0; {
@@ -287,6 +300,7 @@ func (u *unpacker) split() error {
 		u.words = append(u.words, all[used:used+int(n)])
 		all = all[used+int(n):]
 	}
+	u.words = append(u.words, nil)
 	return nil
 }
 

@@ -34,9 +34,20 @@ func (e *Entry) NotFound() bool {
 // Receipt reports whether the destination has accepted the entry's version.
 func (e *Entry) Receipt() bool { return e.Fate == alert.FateDelivered && !e.NotFound() }
 
-// texts are the entry's texts, in the order in which a block has them. Host and name come first.
-func (e *Entry) texts() [7]*string {
-	return [...]*string{&e.Host, &e.Name, &e.By, &e.LAM, &e.Said, &e.Pipeline, &e.Why}
+// textRow says which of a block's texts an entry has, in the order of texts.
+type textRow [8]uint64
+
+// The columns of a textRow that a search looks at.
+const (
+	hostColumn   = 0
+	nameColumn   = 1
+	objectColumn = 7
+)
+
+// texts are the entry's texts. A block has those before objectColumn row by row, and then all objects: releases up to 0.5.0 stop reading
+// after the rows, and their own blocks end there.
+func (e *Entry) texts() [len(textRow{})]*string {
+	return [...]*string{&e.Host, &e.Name, &e.By, &e.LAM, &e.Said, &e.Pipeline, &e.Why, &e.Object}
 }
 
 // number is a column of a block. Each value is stored as its difference to the one before.

@@ -204,7 +204,7 @@ func (h *history) add(entries []Entry, first uint64) {
 	}
 	number := v.next()
 	v.tail = append(slices.Grow(v.tail, len(entries)), entries...)
-	var last [7]string
+	var last [len(textRow{})]string
 	for i := range entries {
 		e := &v.tail[len(v.tail)-len(entries)+i]
 		e.Number, e.Node = number+uint64(i), ""

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"hash/maphash"
 	"strings"
 	"sync"
@@ -21,7 +22,7 @@ type Memory struct {
 	titles map[alert.ID]title
 }
 
-type title struct{ name, host string }
+type title struct{ name, host, object string }
 
 // NewMemory returns one that knows nothing.
 func NewMemory() *Memory {
@@ -49,7 +50,7 @@ func (m *Memory) First(v alert.Version, fate alert.Fate, pipeline string, settin
 	return true
 }
 
-// KeepTitle remembers the name and host of an alert that is rejected or parked. The close of a vanished alert has neither.
+// KeepTitle remembers the name, host and object of an alert that is rejected or parked. The close of a vanished alert has none.
 func (m *Memory) KeepTitle(c *alert.Change) {
 	if c.Fate != alert.FateRefused && c.Fate != alert.FateParked || c.Gone || c.Name+c.Host == "" {
 		return
@@ -59,16 +60,16 @@ func (m *Memory) KeepTitle(c *alert.Change) {
 	if len(m.titles) >= maxTitles {
 		clear(m.titles)
 	}
-	// Copies, so that no row or block stays in memory.
-	m.titles[c.ID] = title{strings.Clone(human.Clip(c.Name, alert.MaxTitle)), strings.Clone(human.Clip(c.Host, alert.MaxTitle))}
+	kept := func(text string) string { return strings.Clone(human.Clip(text, alert.MaxTitle)) } // a copy, so that no row or block stays in memory
+	m.titles[c.ID] = title{name: kept(c.Name), host: kept(c.Host), object: kept(cmp.Or(c.Object, m.titles[c.ID].object))}
 }
 
 // Title is what KeepTitle has remembered.
-func (m *Memory) Title(id alert.ID) (name, host string, known bool) {
+func (m *Memory) Title(id alert.ID) (name, host, object string, known bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t, known := m.titles[id]
-	return t.name, t.host, known
+	return t.name, t.host, t.object, known
 }
 
 // learn remembers the entry's title, and the entry if its fate is noted once for each change, however often it is decided.

@@ -36,6 +36,7 @@ func some(r *rand.Rand, n int, now time.Time) []Entry {
 		e.Read, e.Raised, e.Delay, e.Shown = at-20, at-6000, time.Duration(r.IntN(9000))*time.Millisecond, time.Duration(r.IntN(900))*time.Millisecond
 		e.Repeats, e.As, e.Status, e.Tries, e.Settings = r.Int64N(100), r.IntN(7), r.IntN(600), r.IntN(4), r.Uint64N(20)
 		e.LAM, e.Pipeline, e.By = "lam1", "alerts/default", "System"
+		e.Object = []string{"", "C:", "D:", fmt.Sprint("Database ", e.ID[0])}[e.ID[1]%4]
 		if e.Fate == alert.FateHeld {
 			e.Why = `"priority != \"Low\"" priority="Low"`
 		}

@@ -16,13 +16,15 @@ import (
 
 // Query says which entries to find. Zero bounds mean any time.
 type Query struct {
-	Words    []string // each is a part of a host or a name, or of an id from 8 digits on; case does not matter, * is any text
+	Words    []string // each is a part of a host, name or object, or of an id from 8 digits on; case does not matter, * is any text
 	From, To alert.Millis
 	Fates    []alert.Fate // none: any
 	// Late is for what was decided longer than this after its change; zero: for anything.
 	Late time.Duration
 	// NotFound adds to Fates the closes of alerts that a destination did not have.
 	NotFound bool
+	// Open leaves out alerts whose end the search meets, so that they do not use up MaxAlerts. Others may have ended too: see their Entries.
+	Open bool
 	// Also are alerts to be in the answer whether or not an entry matches.
 	Also []alert.ID
 }
@@ -104,9 +106,16 @@ func (r *Record) Search(ctx context.Context, q Query) Found {
 			f.Alerts = append(f.Alerts, Alert{ID: id})
 		}
 	}
+	ended := ends{}
 	looking, stop := context.WithTimeout(ctx, searchTime)
 	defer stop()
 	f.Reached, f.Broken = r.scan(looking, &q, func(e *Entry) bool {
+		if q.Open && ended.covers(e) {
+			if len(ended) >= maxEnds {
+				c.reached = e.At
+			}
+			return c.reached == 0
+		}
 		fate := len(q.Fates) == 0 || slices.Contains(q.Fates, e.Fate) || q.NotFound && e.NotFound()
 		if e.ID.IsZero() || !fate || q.Late > 0 && e.Delay <= q.Late || !q.inOrder(e) {
 			return true
@@ -132,6 +141,22 @@ func (r *Record) Search(ctx context.Context, q Query) Found {
 	r.complete(ctx, &c)
 	slices.SortStableFunc(f.Alerts, func(a, b Alert) int { return cmp.Compare(b.Match.At, a.Match.At) })
 	return f
+}
+
+// maxEnds bounds the ends that a search remembers, some 25 MB.
+const maxEnds = 500_000
+
+// ends are the times of the last changes of resolved and closed alerts.
+type ends map[alert.ID]alert.Millis
+
+// covers reports whether the entry is of an end, which it then remembers, or from before one.
+func (all ends) covers(e *Entry) bool {
+	last, known := all[e.ID]
+	if e.State >= alert.StateResolved {
+		all[e.ID] = max(last, e.LastModified)
+		return true
+	}
+	return known && e.LastModified <= last
 }
 
 // collection is what a search has found so far.
@@ -244,7 +269,7 @@ func (r *Record) unseen(u *unpacker, p *place, c *collection) (rest, marks []Ent
 	if err := u.readTexts(&p.head, b); err != nil {
 		return nil, nil, err
 	}
-	entries, err := u.unpack(&p.head, b, func(i int, _, _ uint64) bool {
+	entries, err := u.unpack(&p.head, b, func(i int, _ textRow) bool {
 		id := alert.ID(each[i*len(alert.ID{}):])
 		_, wanted := c.index[id]
 		return wanted && !all || id.IsZero()
@@ -337,12 +362,12 @@ func (r *Record) scan(ctx context.Context, q *Query, visit func(*Entry) bool) (r
 // matcher remembers which texts have which terms: a block has each text many times.
 type matcher struct{ known map[string]uint64 }
 
-// has reports whether each term is in the host, in the name or in the id.
+// has reports whether each term is in the host, the name, the object or the id.
 func (m *matcher) has(e *Entry, terms []term) bool {
 	if len(terms) == 0 {
 		return true
 	}
-	in := m.in(e.Host, terms) | m.in(e.Name, terms)
+	in := m.in(e.Host, terms) | m.in(e.Name, terms) | m.in(e.Object, terms)
 	for i, t := range terms {
 		if in&(1<<i) == 0 && (t.id == "" || !strings.Contains(hex.EncodeToString(e.ID[:]), t.id)) {
 			return false
@@ -415,7 +440,7 @@ func (p *place) read() ([]byte, error) {
 	return b, check(&p.head, b)
 }
 
-// matching returns the entries of a block that have all terms, each in the host, the name or the id.
+// matching returns the entries of a block that have all terms, each in the host, the name, the object or the id.
 func (u *unpacker) matching(h *head, b []byte, terms []term) ([]Entry, error) {
 	if err := u.readTexts(h, b); err != nil {
 		return nil, err
@@ -435,8 +460,8 @@ func (u *unpacker) matching(h *head, b []byte, terms []term) ([]Entry, error) {
 	}
 	u.spell(terms)
 	each := ids(h, b)
-	return u.unpack(h, b, func(i int, host, name uint64) bool {
-		in := u.has[host] | u.has[name]
+	return u.unpack(h, b, func(i int, row textRow) bool {
+		in := u.has[row[hostColumn]] | u.has[row[nameColumn]] | u.has[row[objectColumn]]
 		for k, t := range terms {
 			if in&(1<<k) == 0 && !hasID(each[i*len(alert.ID{}):(i+1)*len(alert.ID{})], t.id) {
 				return false

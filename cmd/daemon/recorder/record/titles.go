@@ -7,7 +7,7 @@ import (
 	"scomconnector/poller/alert"
 )
 
-// Titles finds the newest name and host of each of the alerts. It reads back until it has all of them, or ctx ends.
+// Titles finds the newest name, host and object of each of the alerts. It reads back until it has all of them, or ctx ends.
 func (r *Record) Titles(ctx context.Context, ids map[alert.ID]bool) map[alert.ID]alert.Facts {
 	if r == nil || len(ids) == 0 {
 		return nil
@@ -15,7 +15,7 @@ func (r *Record) Titles(ctx context.Context, ids map[alert.ID]bool) map[alert.ID
 	found := map[alert.ID]alert.Facts{}
 	r.scan(ctx, &Query{}, func(e *Entry) bool {
 		if _, has := found[e.ID]; ids[e.ID] && !has && !e.Gone && e.Name != "" {
-			found[e.ID] = alert.Facts{Name: strings.Clone(e.Name), Host: strings.Clone(e.Host)} // so that no block stays in memory
+			found[e.ID] = alert.Facts{Name: strings.Clone(e.Name), Host: strings.Clone(e.Host), Object: strings.Clone(e.Object)} // so that no block stays in memory
 		}
 		return len(found) < len(ids)
 	})

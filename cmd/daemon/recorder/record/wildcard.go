@@ -13,13 +13,13 @@ func literals(word string) []string {
 	return strings.FieldsFunc(strings.ToLower(word), func(r rune) bool { return r == '*' })
 }
 
-// inOrder reports whether the literals of each word follow each other in the host, the name or the id. Terms only find each alone.
+// inOrder reports whether the literals of each word follow each other in the host, the name, the object or the id. Terms only find each alone.
 func (q *Query) inOrder(e *Entry) bool {
 	for _, word := range q.Words {
 		if !strings.Contains(strings.Trim(word, "*"), "*") {
 			continue
 		}
-		if parts := literals(word); !follow(e.Host, parts) && !follow(e.Name, parts) && !follow(e.ID.String(), parts) {
+		if parts := literals(word); !follow(e.Host, parts) && !follow(e.Name, parts) && !follow(e.Object, parts) && !follow(e.ID.String(), parts) {
 			return false
 		}
 	}

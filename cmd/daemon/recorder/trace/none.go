@@ -21,7 +21,7 @@ func (in *inquiry) none(search Search, out *v1.Trace) {
 	a := v1.TracedAlert{
 		Fate: v1.TracedNone, Word: "No match", Name: v1.OneLine(strings.Join(in.words, " ")), Steps: []v1.TracedStep{},
 		Delivery: v1.DeliveryUnconfirmed, LatestDelivery: v1.DeliveryUnconfirmed,
-		Answer: "Every word must be part of the alert's host, name or ID.",
+		Answer: "Every word must be part of the alert's host, name, object or ID.",
 		Do:     "use fewer words, or search for the alert's ID from the SCOM console, which also queries SCOM",
 	}
 	id, whole := in.wholeID()

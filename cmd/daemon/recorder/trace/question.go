@@ -67,6 +67,7 @@ func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error)
 			r.words = append(r.words, word)
 		}
 	}
+	r.words = withoutTitleJoints(r.words)
 	if n := len(strings.Fields(strings.ReplaceAll(strings.Join(r.words, " "), "*", " "))); n > maxWords {
 		return r, fmt.Errorf("it has %d words; the limit is %d", n, maxWords)
 	}
@@ -108,6 +109,20 @@ func withDatesJoined(words []string) []string {
 		if joined := words[i-1] + "T" + words[i]; moment.MatchString(joined) {
 			words = slices.Replace(words, i-1, i+1, joined)
 		}
+	}
+	return words
+}
+
+// withoutTitleJoints leaves out what alert.Title puts between name, host and object, so that a title from a page or a chat finds its alert.
+func withoutTitleJoints(words []string) []string {
+	for i := len(words) - 2; i > 0; i-- {
+		if words[i] != "on" {
+			continue
+		}
+		if hasObject := i+2 < len(words); hasObject {
+			words[i+1] = strings.TrimSuffix(words[i+1], ":")
+		}
+		words = slices.Delete(words, i, i+1)
 	}
 	return words
 }
@@ -172,7 +187,7 @@ func (q *Question) Words() []string { return q.words }
 
 // query is the question to the record.
 func (q *Question) query() record.Query {
-	r := record.Query{Words: q.words, From: alert.MillisOf(q.from), To: alert.MillisOf(q.to), Fates: fates[q.asked.What]}
+	r := record.Query{Words: q.words, From: alert.MillisOf(q.from), To: alert.MillisOf(q.to), Fates: fates[q.asked.What], Open: q.asked.Open}
 	if q.asked.What == v1.TracedLate {
 		r.Late = late
 	}
@@ -199,13 +214,18 @@ func (q *Question) describe(preposition string) string {
 	return preposition + quoted(q.words) + q.limits()
 }
 
-func (q *Question) limited() bool { return q.asked.What != "" || !q.from.IsZero() || !q.to.IsZero() }
+func (q *Question) limited() bool {
+	return q.asked.What != "" || q.asked.Open || !q.from.IsZero() || !q.to.IsZero()
+}
 
-// limits are the fate and the span that were asked for.
+// limits are the state, the fate and the span that were asked for.
 func (q *Question) limits() string {
 	text := ""
+	if q.asked.Open {
+		text = " still open in SCOM"
+	}
 	if q.asked.What != "" {
-		text = ` with the outcome "` + outcomes[q.asked.What] + `"`
+		text += ` with the outcome "` + outcomes[q.asked.What] + `"`
 	}
 	zone := " " + cmp.Or(q.from, q.to).In(q.zone).Format("MST")
 	switch {

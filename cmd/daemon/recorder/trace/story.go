@@ -21,6 +21,7 @@ type subject struct {
 	facts    alert.Facts    // of newest
 	newest   alert.Version  // that SCOM has shown
 	raised   alert.Millis
+	object   string // the last that is known: a leader of an earlier release records none
 }
 
 // story is what happened to one alert on its way to one destination.
@@ -45,7 +46,11 @@ type story struct {
 // lines are those of an alert that the question asks for.
 func (in *inquiry) lines(a record.Alert, shown Shown) []v1.TracedAlert {
 	var lines, others []v1.TracedAlert
-	for _, s := range in.stories(a, shown) {
+	stories := in.stories(a, shown)
+	if in.asked.Open && slices.ContainsFunc(stories, (*story).notOpen) {
+		return nil
+	}
+	for _, s := range stories {
 		line := s.tell()
 		arrived := line.Word == v1.WordDelivered || line.Word == v1.WordReminded
 		if s.wanted(line.Fate) || arrived && in.asked.What == v1.TracedDelivered {
@@ -146,6 +151,7 @@ func (s *subject) see(v alert.Version, f alert.Facts) {
 		return
 	}
 	s.raised = cmp.Or(s.raised, f.Raised)
+	s.object = cmp.Or(f.Object, s.object)
 	if v.LastModified < s.newest.LastModified {
 		return
 	}
@@ -193,6 +199,11 @@ func (in *inquiry) storyOf(sub *subject, d Destination) *story {
 	return s
 }
 
+// notOpen reports whether it is of an event, or of an alert that is resolved, closed or no longer in SCOM.
+func (s *story) notOpen() bool {
+	return s.stream == streamEvents || s.latest.State >= alert.StateResolved
+}
+
 // wanted reports whether the question asks for a line of this fate. A span with an end also finds what had that fate then.
 func (s *story) wanted(fate string) bool {
 	what := s.asked.What
@@ -214,7 +225,7 @@ func (s *story) wanted(fate string) bool {
 func (s *story) heading() v1.TracedAlert {
 	out := v1.TracedAlert{
 		Alert: s.id.String(), Pipeline: s.dest.Pipeline, Removed: s.dest.removed,
-		Name: v1.OneLine(s.facts.Name), Host: v1.OneLine(s.facts.Host), Latest: traced(s.latest),
+		Name: v1.OneLine(s.facts.Name), Host: v1.OneLine(s.facts.Host), Object: v1.OneLine(s.object), Latest: traced(s.latest),
 	}
 	if s.facts != (alert.Facts{}) {
 		out.Severity = s.facts.Severity.String()
