@@ -19,7 +19,7 @@ import (
 type benchRecord struct{ *record.Record }
 
 func (r benchRecord) Facts(a *alert.Alert) alert.Facts {
-	return alert.Facts{Host: normalise.HostOf(a), Name: a.Name, Severity: a.Severity}
+	return alert.Facts{Host: normalise.HostOf(a), Name: a.Name, Object: normalise.ObjectOf(a), Severity: a.Severity}
 }
 func (r benchRecord) Note(c alert.Change) {
 	r.Record.Note(record.Entry{Change: c, Pipeline: "alerts/default"})
