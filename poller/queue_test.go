@@ -1,6 +1,7 @@
 package poller
 
 import (
+	"reflect"
 	"testing"
 
 	"scomconnector/poller/alert"
@@ -12,5 +13,12 @@ func TestAnAlertInFlightAllocatesNothing(t *testing.T) {
 	versions := []alert.Version{{ID: id(1), LastModified: 1}}
 	if n := testing.AllocsPerRun(100, func() { f.add(versions[0], 1); f.landed(versions) }); n != 0 {
 		t.Errorf("got %v allocations, want none", n)
+	}
+}
+
+// A map allocates each larger value separately.
+func TestAnAlertInFlightFitsIntoItsMap(t *testing.T) {
+	if size := reflect.TypeFor[pending]().Size(); size > 128 {
+		t.Errorf("got %d bytes, want at most 128", size)
 	}
 }
