@@ -71,6 +71,7 @@ func (r *repeats) sum(a *alert.Alert) uint64 {
 	c := *a
 	c.RepeatCount, c.LastModifiedBy = 0, ""
 	c.Host, c.HostRule, c.Workflow = "", "", nil // somebody may have worked them out since
+	c.Computer = ""
 	c.LastModified, c.TimeAdded, c.TimeResolved = time.Time{}, time.Time{}, time.Time{}
 	return maphash.Comparable(r.seed, c)
 }

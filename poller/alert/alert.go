@@ -50,6 +50,8 @@ type Alert struct {
 	// Host is the host that the alert is about, and HostRule how it was found. They are not SCOM's:
 	// the first who needs them works them out, and keeps them here for the others.
 	Host, HostRule string
+	// Computer is the entry of SCOM's list of computers that the alert is about. It is looked up only where Host is in doubt.
+	Computer string `json:"-"`
 }
 
 // Version is the key of the state that the row shows.

@@ -25,6 +25,9 @@
 // installation has. custom_info.scom.hostRule says which rule applied: principalname,
 // netbioscomputername, path, objectname, url, displayname, unknown.
 //
+// A path or a name may end with an instance of SQL Server. The caller looks such a name up in SCOM's list of computers (listed.go), and
+// sets Alert.Computer. Without that, guess.go decides by the spelling.
+//
 // # Filter and Mapping
 //
 // Both are expressions of github.com/expr-lang/expr over the alert's fields:
@@ -48,7 +51,7 @@
 //
 // It decides only about alerts that the destination lacks, or a close would be lost. The caller ensures
 // that. It compares host names and internal names without regard to case (hostcase.go), and displayed names without
-// regard to surplus white space (spaces.go).
+// regard to surplus white space (spaces.go). A host name without a dot matches in any domain (shortname.go).
 //
 // Mapping replaces fields of the event: signature, external_id, source, source_id, manager, agent,
 // agent_location, class, type, description (text), severity (0-5), agent_time (seconds), and any

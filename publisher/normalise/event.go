@@ -76,6 +76,9 @@ func (n *Normaliser) event(a *alert.Alert) Event {
 	host, rule := hostOf(a)
 	if n.keys.byID { // any other key may contain the host, and must still close the alerts that release 0.4.0 has opened
 		host = HostOf(a)
+		if a.Computer != "" {
+			rule = listedRule(a)
+		}
 	}
 	e := Event{n: n, Alert: a, ID: a.ID, hostRule: rule, Severity: n.severity.of(a), AgentTime: unixSeconds(a.LastModified), tail: a.Description}
 	if n.cfg.Shape.DatesReminders && !a.Reminded.IsZero() {

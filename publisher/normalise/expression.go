@@ -38,6 +38,8 @@ type expression struct {
 	warnings []string // probable mistakes
 	guesses  []string // see Remark.Guess
 	uses     []string // the fields in it; those of the event as event.NAME
+	// shortHosts are the guesses about host names without a domain, which only a Filter matches in any domain.
+	shortHosts []string
 }
 
 // fields is what an expression sees: the alert, and for a mapping also the event as it would be.
@@ -148,7 +150,7 @@ func (l *language) compileFilter(text string) (*expression, error) {
 	if len(x.doubts) == 0 && !passes(tree) {
 		x.doubts = append(x.doubts, errors.New(`is false for every open alert, so nothing would be sent: does it say "and" where "or" is meant?`))
 	}
-	return l.compile(x, text, []rewrite{ignoreSpaces, ignoreCase}, expr.Env(l.filter), expr.AsBool())
+	return l.compile(x, text, []rewrite{l.inAnyDomain, ignoreSpaces, ignoreCase}, expr.Env(l.filter), expr.AsBool())
 }
 
 func (l *language) compileValue(text string) (*expression, error) {
@@ -163,6 +165,7 @@ func (l *language) compileValue(text string) (*expression, error) {
 	if err != nil {
 		return nil, err
 	}
+	x.guesses = append(x.guesses, x.shortHosts...)
 	return l.compile(x, text, nil, expr.Env(l.value))
 }
 
@@ -239,7 +242,7 @@ func (l *language) inspect(text string, known []string) (*expression, ast.Node, 
 	warnings := lostBackslashes(text, &tree.Node, uses)
 	c := &comparer{kinds: l.kinds()}
 	ast.Walk(&tree.Node, c)
-	return &expression{doubts: c.doubts, warnings: append(warnings, c.warnings...), guesses: c.guesses, uses: uses}, tree.Node, nil
+	return &expression{doubts: c.doubts, warnings: append(warnings, c.warnings...), guesses: c.guesses, shortHosts: c.shortHosts, uses: uses}, tree.Node, nil
 }
 
 // unknownField explains a word that has probably lost its quotation marks.
@@ -411,6 +414,12 @@ func (r *runner) value(x *expression) (any, error) {
 		return strings.Clone(s), nil // a slice of a large text would keep all of it in memory
 	}
 	return out, nil
+}
+
+// HasShortHost reports whether a Filter compares host with a name without a dot, which matches in any domain.
+func HasShortHost(filter string) bool {
+	x, _, err := ofAlerts.inspect(filter, ofAlerts.names())
+	return err == nil && len(x.shortHosts) > 0 && slices.Contains(x.uses, "host")
 }
 
 // Reading says how an expression about alerts is understood. uses are its fields, those of the event as event.NAME. literal is the

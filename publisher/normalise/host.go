@@ -22,7 +22,7 @@ const (
 	ruleUnknown     = "unknown"
 )
 
-// hostOf is the host as the alert names it, and the rule by which it was found.
+// hostOf is the host as the alert names it, perhaps with an instance of SQL Server, and the rule by which it was found.
 func hostOf(a *alert.Alert) (host, rule string) {
 	if a.Host == "" {
 		a.Host, a.HostRule = findHost(a)
@@ -30,50 +30,12 @@ func hostOf(a *alert.Alert) (host, rule string) {
 	return a.Host, a.HostRule
 }
 
-// cutInstance splits a host at what may be an instance of SQL Server, whose pack names objects such as sql01.contoso.com.SALES.
-// Instances are in capitals. Two letters are more likely a country.
-func cutInstance(a *alert.Alert) (server, instance string) {
-	host, rule := hostOf(a)
-	dot := strings.LastIndexByte(host, '.')
-	last := host[dot+1:]
-	if rule != rulePath && rule != ruleObjectName || dot < 0 || len(last) <= 2 || strings.ContainsFunc(last, unicode.IsLower) || !isHostName(host[:dot]) {
-		return host, ""
-	}
-	return host[:dot], last
-}
-
-// surelyInstance matches only endings that no domain has. Capitals prove nothing, as in srv01.contoso.LOCAL.
-var surelyInstance = regexp.MustCompile(`(?i)\.(MSSQLSERVER|SQLEXPRESS|.+\.(com|local)\.\w*(\d|_|SQL)\w*)$`)
-
 // HostOf is the host that an alert is about, without an instance of SQL Server.
 func HostOf(a *alert.Alert) string {
-	if server, instance := cutInstance(a); instance != "" && surelyInstance.MatchString(a.Host) {
-		return server
+	if a.Computer != "" {
+		return a.Computer
 	}
-	return a.Host
-}
-
-// filterHost keeps an instance that the Filter names, because up to release 0.4.0 a Filter had to name it to match.
-func (n *Normaliser) filterHost(a *alert.Alert) string {
-	host := HostOf(a)
-	if ending := a.Host[len(host):]; ending != "" && strings.Contains(strings.ToUpper(n.cfg.Filter), ending) {
-		return a.Host
-	}
-	return host
-}
-
-// serverInNamedDomain is the host without its possible instance, if the Filter names that server's domain and not the instance; else empty.
-func (n *Normaliser) serverInNamedDomain(a *alert.Alert) string {
-	server, instance := cutInstance(a)
-	if instance == "" || HostOf(a) == server || strings.Count(server, ".") < 2 {
-		return ""
-	}
-	filter, labels := strings.ToUpper(n.cfg.Filter), strings.Split(strings.ToUpper(server), ".")
-	endsText := func(s string) bool { return strings.Contains(filter, s+"'") || strings.Contains(filter, s+`"`) }
-	if endsText(instance) || !endsText(strings.Join(labels[len(labels)-2:], ".")) {
-		return ""
-	}
-	return server
+	return guessHost(a)
 }
 
 // findHost goes through the rules. Agents fill the fields of the first two. They are empty for a

@@ -13,7 +13,7 @@ func mixedCase() *alert.Alert {
 
 func TestFiltersIgnoreTheCaseOfHostNames(t *testing.T) {
 	for _, filter := range []string{
-		`host == 'sql09.emea.contoso.COM'`, `'sql09' == netbiosComputer`, `not (netbiosDomain != 'EMEA')`, `host != 'sql09'`, `host != nil`,
+		`host == 'sql09.emea.contoso.COM'`, `'sql09' == netbiosComputer`, `not (netbiosDomain != 'EMEA')`, `host != 'sql0'`, `host != nil`,
 		`netbiosComputer in ['a', 'Sql09']`, `netbiosComputer not in ['sql0']`, `'sql09' in [host, netbiosComputer]`,
 		`netbiosComputer in split('a,Sql09', ',')`, `netbiosComputer in {'Sql09': 1}`, `{'Sql09': 'A'}[netbiosComputer] == 'A'`,
 		`host startsWith 'sql'`, `principalName endsWith '.emea.contoso.com'`, `host contains '.emea.'`, `name contains netbiosComputer`,
@@ -52,13 +52,13 @@ func TestIgnoringCaseAddsNoAllocation(t *testing.T) {
 		x, r := compile(t, Config{Filter: filter}).filter, ofAlerts.newRunner()
 		r.load(mixedCase(), "SQL09", "")
 		return testing.AllocsPerRun(10, func() {
-			if _, err := r.wants(x); err != nil {
+			if _, err := r.wants(x.expression); err != nil {
 				t.Fatal(err)
 			}
 		})
 	}
 	want := allocations(`description == 'x'`)
-	for _, filter := range []string{`host == 'X'`, `host in ['X', 'Y']`, `host endsWith 'X'`, `host contains 'X'`, `name == 'x'`, `name in ['x', 'y']`} {
+	for _, filter := range []string{`host == 'X.Y'`, `host in ['X.Y', 'Y.Z']`, `host endsWith 'X'`, `host contains 'X'`, `name == 'x'`, `name in ['x', 'y']`} {
 		if got := allocations(filter); got > want {
 			t.Errorf("%s: got %v allocations, want %v", filter, got, want)
 		}

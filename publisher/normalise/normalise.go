@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"unicode/utf8"
 
-	"github.com/expr-lang/expr/parser"
-
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
 )
@@ -60,8 +58,8 @@ type Normaliser struct {
 	language  *language
 	signature string // what comes before an alert's id in its signature
 	severity  severities
-	filter    *expression
-	undecided partial // in place of a filter that needs the workflow, while that is unknown
+	filter    *filter
+	usesHost  bool // the filter does
 	needs     alert.Needs
 	mapping   []mapped
 	keys      keys
@@ -95,7 +93,7 @@ func Compile(cfg Config) (*Normaliser, error) {
 	var faults, ofMapping, ofComputers []error
 	n.severity, faults = compileSeverities(cfg.SeverityMap)
 	if strings.TrimSpace(cfg.Filter) != "" {
-		x, err := n.language.compileFilter(cfg.Filter)
+		x, err := n.language.newFilter(cfg.Filter)
 		if err != nil {
 			faults = append(faults, &Fault{"Filter", err})
 		}
@@ -110,9 +108,9 @@ func Compile(cfg Config) (*Normaliser, error) {
 	for _, m := range n.mapping {
 		n.needs.Mapping = max(n.needs.Mapping, m.expr.need())
 	}
-	if n.filter != nil && n.filter.need() != alert.NeedNothing {
-		tree, _ := parser.Parse(cfg.Filter) // it has been compiled
-		n.needs.Filter, n.undecided = n.filter.need(), n.language.withoutWorkflow(tree.Node)
+	if n.filter != nil {
+		n.needs.Filter = n.filter.need()
+		n.usesHost = slices.Contains(n.filter.uses, "host")
 	}
 	return n, nil
 }
@@ -150,32 +148,22 @@ func (n *Normaliser) verdicts(a *alert.Alert) answers {
 	if n.filter == nil {
 		return yes
 	}
-	got := n.filterVerdicts(a, n.filterHost(a))
-	if got == yes {
-		return yes
+	if a.Computer == "" {
+		return n.guessVerdicts(a)
 	}
-	// The instance is a guess, so it only adds matches. Otherwise an alert could pass neither of two complementary Filters.
-	if server := n.serverInNamedDomain(a); server != "" {
-		if other := n.filterVerdicts(a, server); other != no {
-			return other
-		}
-	}
-	return got
+	return n.filterVerdicts(a, n.listedNames(a))
 }
 
-func (n *Normaliser) filterVerdicts(a *alert.Alert, host string) answers {
+func (n *Normaliser) filterVerdicts(a *alert.Alert, names hostNames) answers {
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
-	r.load(a, host, n.cfg.ManagementGroup)
-	if a.Workflow == nil && n.undecided != nil {
-		return n.undecided(r)
-	}
-	wanted, err := r.wants(n.filter)
+	r.load(a, names.host, n.cfg.ManagementGroup)
+	got, err := r.judge(n.filter, subject{hostNames: names, lacksWorkflow: a.Workflow == nil})
 	if err != nil {
 		n.count("Filter", err)
 		return yes
 	}
-	return answer(wanted)
+	return got
 }
 
 // Append appends the alert's event, at most MaxEventBytes of JSON. If it would be longer, its

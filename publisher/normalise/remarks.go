@@ -30,7 +30,8 @@ func (n *Normaliser) Remarks() []Remark {
 		}
 	}
 	if n.filter != nil {
-		doubts("Filter", n.filter)
+		doubts("Filter", n.filter.expression)
+		all = append(all, n.agentOnlyFields()...)
 	}
 	for i := range n.mapping {
 		m := &n.mapping[i]
@@ -51,6 +52,16 @@ func (n *Normaliser) Remarks() []Remark {
 		if m.field == "external_id" && !slices.Contains([]string{"id", "event.external_id"}, strings.TrimSpace(n.cfg.Mapping[m.field])) {
 			all = append(all, Remark{Key: key, Text: "is what the destination sends back as the alert's id when a person closes it there: " +
 				"with anything but id, SCOM's alert is not found and stays open"})
+		}
+	}
+	return all
+}
+
+// agentOnlyFields warns of the fields that pass a trial with an agent's alerts, and then miss the dead server.
+func (n *Normaliser) agentOnlyFields() (all []Remark) {
+	for _, field := range []string{"netbiosComputer", "principalName"} {
+		if !n.cfg.Events && slices.Contains(n.filter.uses, field) {
+			all = append(all, Remark{Key: "Filter", Guess: true, Text: field + " is empty in the alerts of dead servers and of SQL Server: use host instead"})
 		}
 	}
 	return all

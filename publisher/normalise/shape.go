@@ -1,7 +1,6 @@
 package normalise
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -144,40 +143,4 @@ func (n *Normaliser) applyOwn(e *Event, o alert.Own) {
 		a.Severity = alert.Warning
 	}
 	n.apply(e, &a)
-}
-
-// computer is one entry of Computers.
-type computer struct {
-	name  *regexp.Regexp
-	short bool // without a dot: it also names the host of that name in any domain
-}
-
-func compileComputers(all []string) ([]computer, []error) {
-	var out []computer
-	for i, text := range all {
-		text = strings.TrimSpace(text)
-		if text == "" || strings.ContainsAny(text, `\/ ,;`) {
-			return nil, []error{&Fault{fmt.Sprintf("Computers[%d]", i),
-				errors.New("is not a host name: give one name, without a domain and backslash; * may replace any part")}}
-		}
-		x := "(?i)^" + strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") + "$"
-		out = append(out, computer{regexp.MustCompile(x), !strings.Contains(text, ".")})
-	}
-	return out, nil
-}
-
-// isOneOf reports whether the alert is about one of the computers.
-func isOneOf(all []computer, a *alert.Alert) bool {
-	host, _ := hostOf(a)
-	server, _ := cutInstance(a)
-	short, _, _ := strings.Cut(host, ".")
-	for _, c := range all {
-		if c.name.MatchString(host) || server != host && c.name.MatchString(server) || c.name.MatchString(a.PrincipalName) && a.PrincipalName != "" {
-			return true
-		}
-		if c.short && (c.name.MatchString(short) || a.NetbiosComputer != "" && c.name.MatchString(a.NetbiosComputer)) {
-			return true
-		}
-	}
-	return false
 }

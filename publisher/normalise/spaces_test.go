@@ -64,16 +64,19 @@ func TestADisplayNameInPlaceOfAnInternalOneIsAWarning(t *testing.T) {
 	}
 }
 
-func TestShortHostNamesAndWildcardsAreWarnings(t *testing.T) {
+func TestWildcardsAndShortNamesInAMappingAreWarnings(t *testing.T) {
 	for filter, want := range map[string]int{
-		`host != 'sql07'`: 1, `host not in ['web01', 'web02', 'a.contoso.com']`: 1, `'a1' == lower(principalName)`: 1,
+		`host != 'sql07'`: 0, `host not in ['web01', 'web02', 'a.contoso.com']`: 0,
 		`host == 'sql*.contoso.com'`: 1, `name contains '%SQL%'`: 1, `name == 'SQL*'`: 1,
-		`host in ['', 'unknown', '10.0.0.1', 'Web Shop']`: 0, `host startsWith 'sql'`: 0, `netbiosComputer == 'sql07'`: 0,
+		`host in ['', 'unknown', '10.0.0.1', 'Web Shop']`: 0, `host startsWith 'sql'`: 0,
 		`host matches 'sql.*'`: 0, `name in ['% Processor Time', 'Over 90%']`: 0,
 	} {
 		if got := compile(t, Config{Filter: filter}).Remarks(); len(got) != want || want > 0 && got[0].Useless {
 			t.Errorf("%s: got %+v", filter, got)
 		}
+	}
+	if got := compile(t, Config{Mapping: map[string]string{"custom_info.dba": `host == 'sql07'`}}).Remarks(); len(got) != 1 {
+		t.Errorf("a Mapping: got %+v", got)
 	}
 	advised := compile(t, Config{Filter: `split(host, '.')[0] in ['sql07']`})
 	for host, want := range map[string]bool{"SQL07": true, "SQL07.contoso.com": true, "sql070.contoso.com": false} {

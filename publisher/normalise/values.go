@@ -43,6 +43,8 @@ type comparer struct {
 	doubts   []error
 	warnings []string
 	guesses  []string
+	// shortHosts: see expression.
+	shortHosts []string
 }
 
 // Visit implements ast.Visitor.
@@ -317,7 +319,7 @@ func (c *comparer) guess(field string, b *ast.BinaryNode) {
 			strings.Join(patterns, ", ")))
 	}
 	if len(short) > 0 {
-		c.guesses = append(c.guesses, fmt.Sprintf("%s is normally a full name, which does not match %s: add the domain, or compare split(%[1]s, '.')[0] instead",
+		c.shortHosts = append(c.shortHosts, fmt.Sprintf("%s is normally a full name, which does not match %s: add the domain, or compare split(%[1]s, '.')[0] instead",
 			field, strings.Join(short, ", ")))
 	}
 }

@@ -26,7 +26,7 @@ const (
 // part is one of the conditions that must all be true for a Filter to let an alert through.
 type part struct {
 	text string
-	x    *expression
+	x    *filter
 }
 
 // False is a part of the Filter that was false for an alert, and the values that made it so.
@@ -46,7 +46,11 @@ func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 	n.cut.Do(func() { n.parts = n.language.partsOf(n.cfg.Filter) })
 	r := n.runners.Get().(*runner)
 	defer n.runners.Put(r)
-	r.load(a, cmp.Or(n.serverInNamedDomain(a), n.filterHost(a)), n.cfg.ManagementGroup)
+	names := hostNames{host: cmp.Or(n.serverInNamedDomain(a), n.guessFilterHost(a))}
+	if a.Computer != "" {
+		names = n.listedNames(a)
+	}
+	r.load(a, names.host, n.cfg.ManagementGroup)
 	var all []False
 	if n.computers != nil && !isOneOf(n.computers, a) {
 		all = append(all, False{Part: PartComputers})
@@ -55,7 +59,7 @@ func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 		if a.Workflow == nil && p.x.need() != alert.NeedNothing {
 			continue
 		}
-		if wanted, err := r.wants(p.x); err != nil || wanted || len(all) == maxFalse {
+		if got, err := r.judge(p.x, subject{hostNames: names}); err != nil || got != no || len(all) == maxFalse {
 			continue
 		}
 		all = append(all, False{Part: p.text, Values: r.values(p.x.uses, len(p.text)+maxValue)})
@@ -90,12 +94,12 @@ func (l *language) partsOf(filter string) []part {
 	var all []part
 	for _, node := range conjuncts(tree.Node, false, nil) {
 		text := node.String()
-		if x, err := l.compileFilter(text); err == nil && len(all) < maxParts {
+		if x, err := l.newFilter(text); err == nil && len(all) < maxParts {
 			all = append(all, part{text, x})
 		}
 	}
 	if len(all) == 0 {
-		if x, err := l.compileFilter(filter); err == nil {
+		if x, err := l.newFilter(filter); err == nil {
 			all = []part{{strings.Join(strings.Fields(filter), " "), x}}
 		}
 	}

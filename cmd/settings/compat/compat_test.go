@@ -102,6 +102,7 @@ func TestExpressionsThatChangeTheirMeaningAreNamed(t *testing.T) {
 		{second, third, host, "Filter"},
 		{third, own, host, ""},
 		{own, own, host, ""},
+		{own, fifth, `"Filter": "host in ['sql07', 'web1']",`, "Filter"},
 		{second, own, `"Destinations": [{"Name": "default", ` + host + `}],`, "Destinations[0].Filter"},
 		{first, own, `"Filter": "severity == 'Error' and name contains 'host'",`, ""},
 	} {

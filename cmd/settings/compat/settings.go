@@ -180,11 +180,13 @@ type expression struct {
 	shared  bool // the Filter or Mapping of all destinations, which every release has
 	uses    []string
 	literal string // see normalise.Reading
+	short   bool   // see normalise.HasShortHost
 }
 
 func expressionsIn(text []byte) (all []expression) {
 	add := func(x expression, text string) {
 		x.uses, x.literal = normalise.Reading(text)
+		x.short = x.filter && normalise.HasShortHost(text)
 		all = append(all, x)
 	}
 	c := parse(text)
@@ -222,6 +224,9 @@ func otherMeanings(text []byte, oldest, newest int) (warnings []string) {
 		}
 		if passes(fourth) && x.filter && x.usesAny("managementPack", "ruleName") {
 			warnings = append(warnings, fmt.Sprintf("%s compares names of packs or rules, in which case matters only up to %s", x.key, fourth))
+		}
+		if passes(fifth) && x.short {
+			warnings = append(warnings, fmt.Sprintf("%s has a host name without a dot, which matches in any domain only after %s", x.key, fifth))
 		}
 	}
 	return warnings

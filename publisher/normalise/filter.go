@@ -1,0 +1,148 @@
+package normalise
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/parser"
+
+	"scomconnector/poller/alert"
+)
+
+// filter is a Filter, or a part of one.
+type filter struct {
+	*expression
+	// byOperands evaluates the operands of its logical operators one by one. Few alerts need that, so it is compiled on demand.
+	byOperands func() partial
+}
+
+func (l *language) newFilter(text string) (*filter, error) {
+	x, err := l.compileFilter(text)
+	if err != nil {
+		return nil, err
+	}
+	return &filter{expression: x, byOperands: sync.OnceValue(func() partial {
+		tree, _ := parser.Parse(text) // it has been compiled
+		return l.takeApart(tree.Node)
+	})}, nil
+}
+
+// judge evaluates c for the alert that r has loaded.
+func (r *runner) judge(c *filter, s subject) (answers, error) {
+	lacksFields := s.lacksWorkflow && c.need() != alert.NeedNothing
+	if lacksFields || s.withInstance != "" {
+		if got := c.byOperands()(r, s); got != either || lacksFields {
+			return got, nil
+		}
+	}
+	wanted, err := r.wants(c.expression)
+	return answer(wanted), err
+}
+
+// subject is what a condition must know besides the alert's fields.
+type subject struct {
+	hostNames
+	lacksWorkflow bool
+}
+
+// partial is a condition whose result may be open.
+type partial func(*runner, subject) answers
+
+// takeApart cuts a condition at its logical operators.
+func (l *language) takeApart(node ast.Node) partial {
+	switch x := node.(type) {
+	case *ast.UnaryNode:
+		if x.Operator == "not" || x.Operator == "!" {
+			return choice(l.takeApart(x.Node), always(no), always(yes))
+		}
+	case *ast.ConditionalNode:
+		return choice(l.takeApart(x.Cond), l.takeApart(x.Exp1), l.takeApart(x.Exp2))
+	case *ast.BinaryNode:
+		switch x.Operator {
+		case "and", "&&":
+			return choice(l.takeApart(x.Left), l.takeApart(x.Right), always(no))
+		case "or", "||":
+			return choice(l.takeApart(x.Left), always(yes), l.takeApart(x.Right))
+		}
+	}
+	x, err := l.compileFilter(node.String())
+	if err != nil || !printsExactly(node) {
+		return always(either)
+	}
+	evaluate := func(r *runner, s subject) answers {
+		if s.lacksWorkflow && x.need() != alert.NeedNothing {
+			return either
+		}
+		wanted, err := r.wants(x)
+		if err != nil {
+			return either
+		}
+		return answer(wanted)
+	}
+	if !slices.Contains(x.uses, "host") {
+		return evaluate
+	}
+	return alsoWithInstance(node, evaluate)
+}
+
+// alsoWithInstance keeps the Filters working that name an instance: a comparison matches if it does with or without the instance.
+// Each comparison still has one result, so a Filter and its negation never both select an alert. A second try of the whole Filter would.
+func alsoWithInstance(node ast.Node, evaluate partial) partial {
+	match, isComparison := resultOfMatch(node)
+	text := strings.ToUpper(node.String())
+	return func(r *runner, s subject) answers {
+		got := evaluate(r, s)
+		matches := isComparison && got == match
+		if s.withInstance == "" || matches {
+			return got
+		}
+		if instance := s.withInstance[len(s.host)+1:]; !isComparison && !strings.Contains(text, strings.ToUpper(instance)) {
+			return got
+		}
+		r.env.Host = s.withInstance
+		got = evaluate(r, s)
+		r.env.Host = s.host
+		return got
+	}
+}
+
+// resultOfMatch is the result of a comparison whose operands match.
+func resultOfMatch(node ast.Node) (match answers, isComparison bool) {
+	name := ""
+	switch x := node.(type) {
+	case *ast.BinaryNode:
+		name = x.Operator
+	case *ast.BuiltinNode:
+		name = x.Name
+	}
+	switch name {
+	case "==", "in", "contains", "startsWith", "endsWith", "matches", "hasPrefix", "hasSuffix", "any":
+		return yes, true
+	case "!=", "none":
+		return no, true
+	}
+	return 0, false
+}
+
+// printsExactly guards against expr's printer, which may drop brackets or digits.
+func printsExactly(node ast.Node) bool {
+	tree, err := parser.Parse(node.String())
+	return err == nil && ast.Dump(tree.Node) == ast.Dump(node)
+}
+
+func always(a answers) partial { return func(*runner, subject) answers { return a } }
+
+func choice(test, then, otherwise partial) partial {
+	return func(r *runner, s subject) (possible answers) {
+		tested := test(r, s)
+		if tested&yes != 0 {
+			possible = then(r, s)
+		}
+		if tested&no != 0 {
+			possible |= otherwise(r, s)
+		}
+		return possible
+	}
+}
