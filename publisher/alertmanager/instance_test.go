@@ -1,0 +1,38 @@
+package alertmanager_test
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"testing"
+
+	"scomconnector/poller/alert"
+	"scomconnector/publisher/publishertest"
+)
+
+func TestAFiringAlertKeepsItsInstanceWhenItsServerBecomesKnown(t *testing.T) {
+	const server, instance = "sql07.contoso.corp", "sql07.contoso.corp.SALES"
+	for _, c := range []struct{ first, next, want string }{
+		{instance, server, instance},
+		{server, instance, server},
+		{server, "sql07", "sql07"}, // another Mapping
+	} {
+		am := &publishertest.Alertmanager{}
+		address := httptest.NewServer(am)
+		post := func(host, severity, end string) {
+			body := fmt.Sprintf(`{%s"labels":{"scom_alert_id":"1","instance":%q,"server":%[2]q,"severity":%q}}`, end, host, severity)
+			leader(t, address.URL).Publish(t.Context(), []alert.Event{{Body: []byte(body)}}, alert.PublishOptions{})
+		}
+		post(c.first, "warning", "")
+		for _, severity := range []string{"warning", "critical"} {
+			post(c.next, severity, "")
+			if got := am.Firing(); len(got) != 1 || got[0].Labels["instance"] != c.want || got[0].Labels["server"] != c.want {
+				t.Errorf("%s, then %s: %+v is firing, want only %s", c.first, c.next, got, c.want)
+			}
+		}
+		post(c.next, "critical", `"endsAt":"2020-01-01T00:00:00Z",`)
+		if got := am.Firing(); len(got) > 0 {
+			t.Errorf("%s, then %s: %+v is firing after the end", c.first, c.next, got)
+		}
+		address.Close()
+	}
+}
