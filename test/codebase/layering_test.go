@@ -22,6 +22,7 @@ var mayImport = map[string][]string{
 	"poller/window":       {"poller/decide"},
 	"poller/stored":       {"poller/decide"},
 	"poller/alarms":       {},
+	"poller/computers":    {},
 	"poller/share":        {"poller/window"},
 	"poller":              {"poller/decide", "poller/refusals", "poller/window", "poller/share", "poller/stored", "poller/alarms"},
 	"poller/scom":         {},
