@@ -50,6 +50,20 @@ type Answer struct {
 	Preparation time.Duration
 	// MissingGroups names the groups of a source that SCOM could not identify. The answer has the rows of the others.
 	MissingGroups string
+	// Incomplete: rows were left out that cannot be judged yet, so the query must be repeated. That lasts for less than 30 s.
+	// It is never set for a query by id.
+	Incomplete bool
+	Hosts      Hosts
+}
+
+// Hosts is how well a source can tell the server of an alert.
+type Hosts struct {
+	// Revision changes when the list of computers has changed the host of an alert that was shown.
+	Revision uint64
+	// ListFault is why there is no list of all computers, although an alert has needed it.
+	ListFault string
+	// WatchersFault is why the answer lacks the alerts of the dead servers in the source's groups.
+	WatchersFault string
 }
 
 // Fault is why an answer was not read to its end.

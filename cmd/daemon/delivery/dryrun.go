@@ -13,7 +13,9 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller"
 	"scomconnector/poller/alert"
+	"scomconnector/poller/computers"
 	"scomconnector/poller/scom"
 	"scomconnector/poller/scom/sdk"
 	"scomconnector/publisher/graze"
@@ -24,6 +26,7 @@ import (
 type DryRun struct {
 	node              *settings.Node
 	scom              *scom.Client
+	computers         *computers.Lists
 	sdk               *sdk.Local // nil: scom is the leader's
 	tried             *settings.Cluster
 	origins           settings.Origins // of tried
@@ -43,6 +46,7 @@ func OpenDryRun(ctx context.Context, node *settings.Node, inUse, tried *settings
 	if r.scom, err = scom.New(consoles, hclog.NewNullLogger()); err != nil {
 		return nil, err
 	}
+	r.computers = computers.New(r.scom, hclog.NewNullLogger())
 	// After a failure the client moves on to the next console, unless that one has an account which was just refused.
 	for range consoles.Consoles {
 		err = r.logOn(ctx)
@@ -74,8 +78,19 @@ func (r *DryRun) logOn(ctx context.Context) error {
 
 // Close logs off.
 func (r *DryRun) Close() {
+	r.computers.Close()
 	r.scom.Close()
 	r.sdk.Close() //nolint:errcheck // it has nobody to tell
+}
+
+// alerts shows SCOM's alerts with the hosts that the pipelines see.
+func (r *DryRun) alerts() poller.Source {
+	return withHosts{Source: r.scom, lists: r.computers, blockFor: dryRunWaits}
+}
+
+// ofGroups limits a source as the pipeline of a destination with these groups does.
+func (r *DryRun) ofGroups(s poller.Source, names []string) poller.Source {
+	return ofGroups(s, names, &watchers{lists: r.computers, blockFor: dryRunWaits})
 }
 
 // InMoogsoft are the alerts that Graze has shown.
@@ -118,8 +133,8 @@ func (r *DryRun) Compare(ctx context.Context, old InMoogsoft) (*trial.Compared, 
 			return nil
 		}
 	}
-	source := &lookedUp{Source: r.scom, workflows: r.scom, encoders: []*normalise.Normaliser{ours}}
-	switch answer, err := ofGroups(source, d.Groups).Poll(ctx, alert.Query{Open: true}, take(skipped)); {
+	source := &lookedUp{Source: r.alerts(), workflows: r.scom, encoders: []*normalise.Normaliser{ours}}
+	switch answer, err := r.ofGroups(source, d.Groups).Poll(ctx, alert.Query{Open: true}, take(skipped)); {
 	case err != nil:
 		return nil, fmt.Errorf("read SCOM's open alerts: %w", err)
 	case answer.MissingGroups != "":

@@ -24,11 +24,11 @@ func (l *line) events() bool { return l.destination.Stream == settings.StreamEve
 func (l *line) isPolled(cfg *settings.Cluster) bool { return l.events() || cfg.IsActiveAlertPolling }
 
 // source is what the line's pipeline reads.
-func (l *line) source(c *scom.Client) poller.Source {
+func (f *feed) source(l *line) poller.Source {
 	if l.events() {
-		return ofGroups(eventSource{c}, l.destination.Groups)
+		return ofGroups(eventSource{f.scom}, l.destination.Groups, nil)
 	}
-	return ofGroups(c, l.destination.Groups)
+	return ofGroups(withHosts{Source: f.scom, lists: f.computers}, l.destination.Groups, f.watchers[l.selection()])
 }
 
 // asEvents changes the settings of a pipeline of alerts to those of one of events. Heartbeats and alarms are
@@ -37,6 +37,7 @@ func asEvents(c *poller.Config, cfg *settings.Cluster, d settings.Destination) {
 	c.Stream = poller.StreamEvents
 	c.Cycle, c.MinCycle = cfg.EventPollCycleTime, min(cfg.MinPollCycleTime, cfg.EventPollCycleTime)
 	c.Reconcile, c.SendRepeatCounts, c.Selective, c.Grouped = 0, true, false, false
+	c.ByHost = false
 	now := time.Now()
 	if back, set := cfg.EventsSince(now); set {
 		c.FirstStart, c.Since = poller.FirstOpen, alert.MillisOf(now.Add(-back)) // SCOM may answer much later

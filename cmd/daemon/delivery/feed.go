@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
+	"scomconnector/poller/computers"
 	"scomconnector/poller/scom"
 	"scomconnector/publisher"
 	"scomconnector/publisher/normalise"
@@ -27,6 +28,9 @@ type feed struct {
 	asked   scom.Config // what scom was made of: without the consoles whose secrets could not be read
 	fault   error       // why these could not be read
 	lines   []*line
+
+	computers *computers.Lists     // of scom
+	watchers  map[string]*watchers // by the selection of a line
 }
 
 // line is one destination of a feed and its pipeline's settings.
@@ -45,7 +49,7 @@ type line struct {
 // newFeed reads secrets and certificates and connects to nothing. It takes over each client of the feed before whose settings have not
 // changed, so that its workers keep running. Nor must another change cost a log-on, or shorten the pause after a refused one.
 func newFeed(r *Runner, version uint64, cfg *settings.Cluster, before *feed) (*feed, error) {
-	f := &feed{version: version, cfg: cfg}
+	f := &feed{version: version, cfg: cfg, watchers: map[string]*watchers{}}
 	if err := f.openScom(r, before); err != nil {
 		return nil, err
 	}
@@ -56,6 +60,7 @@ func newFeed(r *Runner, version uint64, cfg *settings.Cluster, before *feed) (*f
 			return nil, err
 		}
 		f.lines = append(f.lines, l)
+		f.watchers[l.selection()] = &watchers{lists: f.computers}
 	}
 	if !slices.ContainsFunc(f.lines, func(l *line) bool { return !l.unusable }) && len(f.lines) > 0 {
 		f.close()
@@ -74,6 +79,7 @@ func (f *feed) openScom(r *Runner, before *feed) (err error) {
 	}
 	if before != nil && reflect.DeepEqual(f.asked, before.asked) {
 		f.scom, f.users = before.scom, before.users.join()
+		f.computers = before.computers
 		return nil
 	}
 	consoles := f.asked
@@ -87,7 +93,12 @@ func (f *feed) openScom(r *Runner, before *feed) (err error) {
 	if name := r.failedConsole.Swap(nil); name != nil {
 		f.scom.Skip(*name)
 	}
-	f.users = firstUser(f.scom.Close)
+	client, lists := f.scom, computers.New(f.scom, r.Log.Named("scom"))
+	f.computers = lists
+	f.users = firstUser(func() {
+		lists.Close()
+		client.Close()
+	})
 	return nil
 }
 
@@ -198,6 +209,7 @@ func pipelineConfig(cfg *settings.Cluster, d settings.Destination, batchBytes in
 	applySending(&c, cfg.Sending(d), d.Stream)
 	uses, _ := normalise.Reading(d.Filter)
 	c.Selective, c.Grouped, c.Maintenance = d.Selection() != "", len(d.Groups) > 0, slices.Contains(uses, "inMaintenance")
+	c.ByHost = len(d.Computers) > 0 || slices.Contains(uses, "host")
 	if d.Stream == settings.StreamEvents {
 		asEvents(&c, cfg, d)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/daemon/trial"
+	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/publisher/normalise"
 )
@@ -21,7 +22,7 @@ func (r *DryRun) Noise(ctx context.Context, days int, progress func(percent, ale
 	}
 	var selections []trial.Selection
 	byGroup := map[string][]int{} // the indexes of the destinations that get a group's alerts; "": all alerts
-	source := &lookedUp{Source: r.scom, workflows: r.scom}
+	source := &lookedUp{Source: r.alerts(), workflows: r.scom}
 	for i, d := range r.tried.OfAlerts() {
 		d.Mapping = nil // it selects nothing, so its fields need no look-up
 		filter, err := normalise.Compile(eventConfig(r.node, r.tried, r.group, d, normalise.MaxEventBytes))
@@ -37,6 +38,10 @@ func (r *DryRun) Noise(ctx context.Context, days int, progress func(percent, ale
 			byGroup[group] = append(byGroup[group], i)
 		}
 	}
+	sources := map[string]poller.Source{"": source}
+	for _, group := range r.tried.AllGroups() {
+		sources[group] = r.ofGroups(source, []string{group})
+	}
 	since := time.Now().UTC().Truncate(time.Second).AddDate(0, 0, -days)
 	noise := trial.NewNoise(since, selections)
 	// The oldest slice is first and the last has no end, so an alert that changes meanwhile moves to one that is still to be read.
@@ -49,8 +54,7 @@ read:
 			q.To = q.From.Add(noiseSlice)
 		}
 		for group, destinations := range byGroup {
-			q.Group = group
-			_, err := source.Poll(ctx, q, func(row alert.Row) error {
+			_, err := sources[group].Poll(ctx, q, func(row alert.Row) error {
 				if rows++; rows%1000 == 0 { // a storm is all in one slice
 					progress(100*step/steps, noise.Len())
 				}

@@ -19,15 +19,16 @@ import (
 // two groups comes twice, which the pipeline expects of any answer.
 type scomGroups struct {
 	poller.Source
-	names []string
+	names    []string
+	watchers *watchers // nil for events
 }
 
 // ofGroups limits a source to these groups; without any it is the source itself.
-func ofGroups(s poller.Source, names []string) poller.Source {
+func ofGroups(s poller.Source, names []string, w *watchers) poller.Source {
 	if len(names) == 0 {
 		return s
 	}
-	return scomGroups{s, names}
+	return scomGroups{Source: s, names: names, watchers: w}
 }
 
 // Poll implements poller.Source. Most queries by id are about alerts that the destination has already:
@@ -37,7 +38,7 @@ func (g scomGroups) Poll(ctx context.Context, q alert.Query, row func(alert.Row)
 		return g.Source.Poll(ctx, q, row)
 	}
 	var all alert.Answer
-	var missing []string
+	var found, missing []string
 	for _, name := range g.names {
 		q.Group = name
 		answer, err := g.Source.Poll(ctx, q, row)
@@ -54,6 +55,14 @@ func (g scomGroups) Poll(ctx context.Context, q alert.Query, row func(alert.Row)
 		all.Bytes += answer.Bytes
 		all.Duration += answer.Duration
 		all.Preparation += answer.Preparation
+		all.Incomplete = all.Incomplete || answer.Incomplete
+		all.Hosts = answer.Hosts
+		found = append(found, name)
+	}
+	if g.watchers != nil {
+		if err := g.watchers.add(ctx, g.Source, found, q, row, &all); err != nil {
+			return alert.Answer{}, err
+		}
 	}
 	slices.Sort(missing) // pipelines that share their queries may list the groups in any order
 	all.MissingGroups = human.List(missing, "and")

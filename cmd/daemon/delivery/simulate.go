@@ -30,7 +30,7 @@ func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQue
 	}
 	group := r.state.ManagementGroup()
 	run := DryRun{
-		node: r.Node, scom: f.scom, tried: cfg, origins: r.Settings.OriginsOf(cfg), state: r.state,
+		node: r.Node, scom: f.scom, computers: f.computers, tried: cfg, origins: r.Settings.OriginsOf(cfg), state: r.state,
 		groupInUse: group, group: cmp.Or(cfg.ManagementGroup, group),
 	}
 	return run.Simulate(ctx, asked)
@@ -45,7 +45,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		return out, err
 	}
 	q := alert.Query{Open: true, OpenOr: true, From: alert.MillisOf(time.Now().Add(-trial.Hours * time.Hour))}
-	source := &lookedUp{Source: r.scom, workflows: r.scom}
+	source := &lookedUp{Source: r.alerts(), workflows: r.scom}
 	for _, t := range all {
 		source.encoders = append(source.encoders, t.Encoders()...)
 		t.List(asked.List, asked.Alert != "", trial.ListedLocally/len(all))
@@ -69,7 +69,7 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		}
 	}
 	seen := map[alert.ID]bool{} // SCOM may show a row twice
-	_, err = source.Poll(ctx, q, func(row alert.Row) error {
+	answer, err := source.Poll(ctx, q, func(row alert.Row) error {
 		if row.Alert == nil || seen[row.Alert.ID] { // nil: it cannot be understood, and would be parked
 			return nil
 		}
@@ -107,6 +107,9 @@ func (r *DryRun) Simulate(ctx context.Context, asked v1.SimulateQuery) (v1.Simul
 		}
 		if source.affects(all[i].Encoders()...) {
 			result.Warnings = append(result.Warnings, source.warning())
+		}
+		if fault := answer.Hosts.ListFault; fault != "" && pipelineConfig(r.tried, d, 0).ByHost {
+			result.Warnings = append(result.Warnings, human.Sentence("The servers of SQL instances are guessed, without SCOM's list of computers: "+fault))
 		}
 		if len(d.Groups) > 0 {
 			result.Warnings = append(result.Warnings, "The figures for the last day ignore Groups: they count the alerts of all groups.")

@@ -34,6 +34,18 @@ func missingGroups(p poller.Status) []finding {
 	return []finding{degraded(Key{AreaOther, alert.CauseGroupsMissing, p.Name}, wording.Facts{Detail: p.MissingGroups, Receiver: destinationOf(p.Name)})}
 }
 
+// unknownHosts is for a pipeline that cannot tell the server of some alerts, and selects by it.
+func unknownHosts(p poller.Status) (out []finding) {
+	add := func(cause alert.Cause, fault string) {
+		if fault != "" {
+			out = append(out, degraded(Key{AreaOther, cause, p.Name}, wording.Facts{Detail: fault, Receiver: destinationOf(p.Name)}))
+		}
+	}
+	add(alert.CauseNoWatchers, p.Hosts.WatchersFault)
+	add(alert.CauseNoComputers, p.Hosts.ListFault)
+	return out
+}
+
 // Trouble is why a leader does not run all its pipelines. The zero value is none.
 type Trouble struct {
 	Cause   alert.Cause

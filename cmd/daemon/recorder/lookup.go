@@ -63,6 +63,10 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 	if err != nil {
 		return trace.Shown{Why: err.Error()}
 	}
+	alerts, err := t.delivery.Alerts()
+	if err != nil {
+		return trace.Shown{Why: err.Error()}
+	}
 	s, at := &t.lookups, time.Now()
 	if q.Rule {
 		s = &t.rules
@@ -86,7 +90,7 @@ func (t *Tracer) serveLookup(ctx context.Context, q lookupQuestion) trace.Shown 
 	defer cancel()
 	out := trace.Shown{Known: true}
 	var ref alert.WorkflowRef
-	if _, err := scom.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
+	if _, err := alerts.Poll(ctx, alert.Query{IDs: []alert.ID{id}}, func(row alert.Row) error {
 		out.Found = out.Found || row.ID == id
 		if row.ID == id && row.Alert != nil {
 			out.Version, out.Facts, ref = row.Alert.Version(), factsOf(row.Alert), row.Alert.WorkflowRef()

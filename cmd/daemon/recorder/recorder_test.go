@@ -49,6 +49,7 @@ func (m *member) Ask(ctx context.Context, _ string, request []byte) ([]byte, err
 
 func (*member) Hold() ([]*poller.Pipeline, func()) { return nil, func() {} }
 func (*member) SCOMAhead() time.Duration           { return 0 }
+func (*member) Alerts() (poller.Source, error)     { return nil, errors.New("nothing runs") }
 func (*member) SCOM() (*scom.Client, error)        { return nil, errors.New("nothing runs") }
 
 func newMember(t *testing.T, id string) *member {
