@@ -53,6 +53,7 @@ func TestConvergence(t *testing.T) {
 func runSeed(t *testing.T, seed uint64, byPack bool) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, seed)
+		s.allForms = seed%2 == 0
 		c := s.drawSettings()
 		if byPack {
 			s.drawPacks(c.destinations)

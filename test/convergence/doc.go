@@ -15,6 +15,7 @@
 //   - SCOM: alerts repeat, change severity, enter maintenance, are acknowledged, resolved, closed, reopened and groomed. Storms leave a slow
 //     receiver minutes behind. The console can be slow or down, also while one of another management group is listed, and can lag by up to a
 //     minute. It rejects logons, or answers them with unknown errors.
+//     Some alerts are of dead servers and named instances, and the lists of computers can fail (servers_test.go).
 //     Maintenance and the members of groups change without a new LastModified. A storm ends, is acknowledged or enters maintenance
 //     before a pager has had all of it. SCOM's clock steps back by up to 15 minutes, and forward by up to 60 days (clock_test.go). Some
 //     consoles have other forms of times, dates or ids.

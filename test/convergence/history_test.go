@@ -110,6 +110,9 @@ func (s *site) live() {
 	}
 	s.planPeople(peopleSize)
 	s.planForgetting()
+	if s.allForms {
+		s.after(pick(s, 0, s.between(0, historyTime)), s.breakLists)
+	}
 	s.pass(historyTime)
 }
 

@@ -38,6 +38,7 @@ type site struct {
 
 	filteredOut bool // there are many old alerts that most filters exclude
 	monitors    bool // they raise a third of the alerts
+	allForms    bool // some alerts are of dead servers and named instances
 
 	alerts   []*alert
 	requests []request
@@ -77,7 +78,7 @@ type appointment struct {
 
 func newSite(t *testing.T, seed uint64) *site {
 	s := &site{t: t, seed: seed, rand: rand.New(rand.NewPCG(seed, 0)), net: pipenet.New(), began: time.Now()}
-	scom := scomtest.Options{Seed: seed, Groups: members, KeepPast: true}
+	scom := scomtest.Options{Seed: seed, Groups: members, GroupComputers: groupComputers, KeepPast: true}
 	switch seed % 8 { // consoles that the client must adapt to
 	case 1:
 		scom.Shape.DisplayUTC = scomtest.DisplayUS

@@ -1,0 +1,116 @@
+package convergence
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	cause "scomconnector/poller/alert"
+	"scomconnector/poller/scom/scomtest"
+)
+
+// The test knows each alert's server as its PrincipalName. SCOM's row may name the server only as these forms do.
+type form int
+
+const (
+	ofAgent    form = iota
+	ofWatcher       // a dead server
+	ofInstance      // of SQL Server
+)
+
+// instance has so few letters that no guess from its spelling finds the server.
+const instance = ".HR"
+
+// groupComputers do not change with regroup: the connector reads them less often than a history lasts.
+var groupComputers = map[string][]string{databases: {db1}, backends: {db1, app2}, webServers: {web3}}
+
+// formOf gives half of the drawn alerts another form, at a site that has such alerts.
+func (s *site) formOf(row scomtest.Alert) form {
+	if !s.allForms || row.RepeatCount == selectedByAll.RepeatCount {
+		return ofAgent
+	}
+	return [...]form{ofAgent, ofWatcher, ofAgent, ofInstance}[len(s.alerts)%4]
+}
+
+// inSCOM is the row as SCOM has it.
+func (a *alert) inSCOM(row scomtest.Alert) scomtest.Alert {
+	switch a.form {
+	case ofAgent:
+		return row
+	case ofWatcher:
+		row.ObjectPath = cause.WatchersPath
+		row.ObjectID = "00000000-0000-4000-a000-0000000000aa"
+	case ofInstance:
+		row.ObjectPath = a.server + instance
+		row.ObjectDisplayName = "Orders"
+	}
+	row.PrincipalName = ""
+	return row
+}
+
+// namedHost is host in a mapped key.
+func (a *alert) namedHost() string {
+	if a.form == ofInstance {
+		return a.server + instance
+	}
+	return a.server
+}
+
+// groupsOfAlert are the groups whose destinations must get the alert now.
+func (s *site) groupsOfAlert(a *alert, object string) (groups []string) {
+	if a.form != ofWatcher {
+		return s.groupsOf(object)
+	}
+	for group, computers := range groupComputers {
+		if slices.Contains(computers, a.server) {
+			groups = append(groups, group)
+		}
+	}
+	return groups
+}
+
+// breakLists has the queries for computers, or those for the watchers' alerts, fail for a while.
+func (s *site) breakLists() {
+	if s.console.Faults() != (scomtest.Faults{}) {
+		return
+	}
+	f, lasts := scomtest.Faults{Status: 500, Path: pick(s, scomtest.ComputersPath, scomtest.Watchers)}, s.faultTime()
+	s.setConsole(f)
+	s.note("", "the queries for %s fail for %v", f.Path, lasts)
+	s.after(lasts, func() {
+		if s.console.Faults() == f {
+			s.setConsole(scomtest.Faults{})
+		}
+	})
+}
+
+func TestDeadServersAndInstancesReachTheirGroupAcrossAFailover(t *testing.T) {
+	adjust := func(d *destination) {
+		d.groups = []string{backends}
+		d.filter = filter{"host endsWith '.emea.contoso.com'", inEMEA}
+	}
+	for _, kind := range []*dialect{lam, pagerDuty} {
+		adjustedStory(t, 3, kind, adjust, func(s *site, to destination) {
+			raise := func(f form, server string) *alert {
+				return s.raiseAs(f, scomtest.Alert{PrincipalName: server, Severity: scomtest.Error})
+			}
+			dead, database, foreign := raise(ofWatcher, db1), raise(ofInstance, app2), raise(ofWatcher, web3)
+			s.pass(moment)
+			s.expect(to, dead, "open")
+			s.expect(to, database, "open")
+
+			leader, _ := s.leader()
+			s.console.Set(scomtest.Faults{Path: scomtest.ComputersPath, Latency: 15 * time.Second})
+			s.kill(leader)
+			late := []*alert{raise(ofWatcher, app2), raise(ofInstance, db1)}
+			s.do(setState(scomtest.Closed), dead, database)
+			s.pass(time.Minute)
+			s.expect(to, dead, "open close")
+			s.expect(to, database, "open close")
+			for _, a := range late {
+				s.expect(to, a, "open")
+			}
+			s.expect(to, foreign, "")
+		})
+	}
+}

@@ -1,0 +1,206 @@
+package simulated
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/wording/wordingtest"
+	"scomconnector/poller/scom/scomtest"
+)
+
+const (
+	printServers = "Print Servers"
+	onePrinter   = "00000000-0000-4000-a000-000000000001"
+	sqlServer    = "sql07.contoso.corp"
+	ofOurDomain  = `"Filter": "host endsWith '.corp'",`
+	ofPrinters   = `"Destinations": [{"Name": "default", "Groups": ["Print Servers"]}],`
+)
+
+func withComputers(form scomtest.ComputersForm) scomtest.Options {
+	return scomtest.Options{
+		Computers: []string{sqlServer}, ComputersForm: form, Groups: map[string][]string{printServers: {onePrinter}},
+		GroupComputers: map[string][]string{printServers: {"prn1.contoso.corp", "PRN2.contoso.corp"}},
+	}
+}
+
+func (w *world) serverDies(host string) string {
+	return w.group.Raise(scomtest.Alert{
+		Name: "Fehler beim Takt des Integritätsdiensts", Severity: scomtest.Error, ObjectPath: alert.WatchersPath, ObjectDisplayName: host,
+	})
+}
+
+func (w *world) databaseFails(path string) string {
+	return w.group.Raise(scomtest.Alert{Name: "Database is offline", Severity: scomtest.Error, ObjectPath: path, ObjectDisplayName: "Orders"})
+}
+
+func (w *world) printerFails() string {
+	return w.group.Raise(scomtest.Alert{Name: "Spooler stopped", Severity: scomtest.Error, PrincipalName: "prn1.contoso.corp", ObjectID: onePrinter})
+}
+
+// eventsOf are the source and the resolution state of each event that the LAM has got for an alert.
+func (w *world) eventsOf(id string) (all []string) {
+	for _, e := range w.lams[0].Received() {
+		var event struct{ Source string }
+		if strings.EqualFold(e.ExternalID, id) && json.Unmarshal(e.Body, &event) == nil {
+			all = append(all, fmt.Sprint(event.Source, " ", e.ResolutionState))
+		}
+	}
+	return all
+}
+
+func (w *world) awaitEvents(id string, limit time.Duration, want ...string) {
+	w.t.Helper()
+	w.await(fmt.Sprint("the events ", want), limit, func() bool { return len(w.eventsOf(id)) >= len(want) })
+	if got := w.eventsOf(id); !slices.Equal(got, want) {
+		w.t.Fatalf("got the events %v, want %v", got, want)
+	}
+}
+
+func (w *world) awaitWarning(cause alert.Cause, limit time.Duration) {
+	w.t.Helper()
+	w.await(string(cause), limit, func() bool {
+		v := w.status("primary").Verdict
+		return v.Level == v1.Degraded && wordingtest.Says(v.Text, cause)
+	})
+}
+
+func (w *world) awaitLevelOK(limit time.Duration) {
+	w.t.Helper()
+	w.await("the status OK", limit, func() bool { return w.status("primary").Verdict.Level == v1.OK })
+}
+
+func (w *world) listsRead() int { return w.consoles[0].Counters().Requests[scomtest.ComputersPath] }
+
+func TestADeadServersAlertReachesTheGroupThatHasTheComputer(t *testing.T) {
+	for _, form := range []scomtest.ComputersForm{scomtest.ComputersDocumented, scomtest.ComputersOtherForm} {
+		t.Run(fmt.Sprint("form ", form), func(t *testing.T) {
+			inWorld(t, site{scom: withComputers(form), settings: ofPrinters}, func(w *world) {
+				w.awaitLevelOK(time.Minute)
+				ours, other := w.serverDies("prn2.contoso.corp"), w.serverDies(sqlServer)
+				w.awaitEvents(ours, 5*time.Second, "prn2.contoso.corp 0")
+				w.group.SetState(ours, scomtest.Closed, "System")
+				w.awaitEvents(ours, 5*time.Second, "prn2.contoso.corp 0", "prn2.contoso.corp 255")
+				w.awaitEvents(other, 0)
+
+				w.group.SetGroupComputers(printServers, sqlServer)
+				w.awaitEvents(other, 12*time.Minute, sqlServer+" 0")
+				w.group.SetGroupComputers(printServers)
+				w.pass(11 * time.Minute)
+				w.group.SetState(other, scomtest.Closed, "System")
+				w.awaitEvents(other, 2*time.Minute, sqlServer+" 0", sqlServer+" 255")
+				w.awaitLevelOK(0)
+			})
+		})
+	}
+}
+
+func TestAFailingQueryForWatchersIsOnlyAWarning(t *testing.T) {
+	for name, f := range map[string]scomtest.Faults{
+		"error": {Path: scomtest.Watchers, Status: 500}, "hang": {Path: scomtest.Watchers, Hang: true}, "no list": {Path: scomtest.ComputersPath, Status: 404},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
+				w.consoles[0].Set(f)
+				dead := w.serverDies("prn2.contoso.corp")
+				w.awaitWarning(alert.CauseNoWatchers, time.Minute)
+				for range 20 {
+					w.awaitEvents(w.printerFails(), 15*time.Second, "prn1.contoso.corp 0")
+					w.pass(30 * time.Second)
+					w.awaitWarning(alert.CauseNoWatchers, 0)
+				}
+				if got := w.own("scom-outage"); len(got) > 0 {
+					t.Errorf("got the alarms %v", got)
+				}
+				w.consoles[0].Set(scomtest.Faults{})
+				w.awaitEvents(dead, 18*time.Minute, "prn2.contoso.corp 0")
+				w.awaitLevelOK(time.Minute)
+			})
+		})
+	}
+}
+
+func TestAPassingErrorOfTheWatchersQueryLosesNoShortAlert(t *testing.T) {
+	inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
+		w.awaitLevelOK(time.Minute)
+		w.consoles[0].Set(scomtest.Faults{Path: scomtest.Watchers, Status: 500})
+		dead := w.serverDies("prn2.contoso.corp")
+		w.group.SetState(dead, scomtest.Closed, "System")
+		for range 15 {
+			w.printerFails()
+			w.pass(time.Second)
+			w.awaitLevelOK(0)
+		}
+		w.consoles[0].Set(scomtest.Faults{})
+		w.awaitEvents(dead, 5*time.Second, "prn2.contoso.corp 255")
+	})
+}
+
+func TestTheListOfComputersIsReadOnlyForAnAlertInDoubtAndThenSixTimesAnHour(t *testing.T) {
+	inWorld(t, site{scom: withComputers(0), settings: ofOurDomain + `"MinPollCycleTime": 5, "ReconcileMinutes": 0,`}, func(w *world) {
+		w.printerFails()
+		w.serverDies(sqlServer)
+		w.pass(15 * time.Minute)
+		if got := w.listsRead(); got > 0 {
+			t.Errorf("the list was read %d times, although no host was in doubt", got)
+		}
+		id := w.databaseFails(sqlServer + ".SALES")
+		w.awaitEvents(id, time.Minute, sqlServer+" 0")
+		for i := range 58 {
+			w.group.SetComputers(sqlServer, fmt.Sprint("new", i))
+			w.pass(time.Minute)
+		}
+		if got := w.listsRead(); got != 6 {
+			t.Errorf("the list was read %d times in an hour, want 6", got)
+		}
+		if trace := w.get("primary", "/api/v1/trace?q="+id); !strings.Contains(trace, `"host":"`+sqlServer+`"`) {
+			t.Errorf("the trace lacks the host: %s", trace)
+		}
+	})
+}
+
+func TestOnlyAnAlertInDoubtWaitsForTheFirstListAndAtMost30Seconds(t *testing.T) {
+	inWorld(t, site{scom: withComputers(0)}, func(w *world) {
+		w.awaitLevelOK(time.Minute)
+		w.consoles[0].Set(scomtest.Faults{Path: scomtest.ComputersPath, Hang: true})
+		inDoubt := w.databaseFails(sqlServer + ".SALES")
+		for range 4 {
+			w.awaitEvents(w.printerFails(), 3*time.Second, "prn1.contoso.corp 0")
+			w.pass(2 * time.Second)
+		}
+		w.awaitEvents(inDoubt, 0)
+		w.awaitEvents(inDoubt, 18*time.Second, sqlServer+".SALES 0")
+		w.awaitEvents(w.databaseFails(sqlServer+".SALES"), 3*time.Second, sqlServer+".SALES 0")
+		w.pass(time.Minute)
+		w.awaitLevelOK(0) // nothing selects by host
+	})
+}
+
+func TestWithoutAListThereIsAWarningAndThenTheAlertsAreJudgedAgain(t *testing.T) {
+	for _, form := range []scomtest.ComputersForm{scomtest.ComputersEmpty, scomtest.ComputersMissing, scomtest.ComputersError} {
+		t.Run(fmt.Sprint("form ", form), func(t *testing.T) {
+			inWorld(t, site{scom: withComputers(form), settings: ofOurDomain + `"ReconcileMinutes": 0,`}, func(w *world) {
+				id := w.databaseFails(sqlServer + ".SALES")
+				w.awaitWarning(alert.CauseNoComputers, time.Minute)
+				for range 4 { // the cursor passes the alert
+					w.printerFails()
+					w.pass(time.Minute)
+				}
+				w.awaitEvents(id, 0)
+				w.group.SetComputersForm(scomtest.ComputersDocumented)
+				w.awaitEvents(id, 5*time.Minute, sqlServer+" 0")
+				w.awaitLevelOK(time.Minute)
+
+				w.group.SetComputersForm(form)
+				w.pass(15 * time.Minute)
+				w.awaitEvents(w.databaseFails(sqlServer+".HR"), time.Minute, sqlServer+" 0")
+				w.awaitLevelOK(0)
+			})
+		})
+	}
+}
