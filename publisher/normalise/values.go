@@ -319,8 +319,8 @@ func (c *comparer) guess(field string, b *ast.BinaryNode) {
 			strings.Join(patterns, ", ")))
 	}
 	if len(short) > 0 {
-		c.shortHosts = append(c.shortHosts, fmt.Sprintf("%s is normally a full name, which does not match %s: add the domain, or compare split(%[1]s, '.')[0] instead",
-			field, strings.Join(short, ", ")))
+		const text = "%s is normally a full name, which does not match %s: add the domain, or compare split(%[1]s, '.')[0] instead"
+		c.shortHosts = append(c.shortHosts, fmt.Sprintf(text, field, strings.Join(short, ", ")))
 	}
 }
 
