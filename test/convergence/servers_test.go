@@ -78,7 +78,7 @@ func (s *site) breakLists() {
 	s.setConsole(f)
 	s.note("", "the queries for %s fail for %v", f.Path, lasts)
 	s.after(lasts, func() {
-		if s.console.Faults() == f {
+		if s.console.Faults().Path == f.Path {
 			s.setConsole(scomtest.Faults{})
 		}
 	})
