@@ -117,7 +117,7 @@ func TestANodeThatKeepsAReplacedOperatorTokenIsAWarning(t *testing.T) {
 			w.start(id)
 			w.wantWarnings("Auth.", shared)
 		}
-		w.writeTokens("its own", "witness")
+		w.writeTokens("its-own", "witness")
 		w.wantWarnings("Auth.")
 	})
 }
