@@ -53,7 +53,7 @@ figures: figures-latency figures-throughput figures-memory figures-scom figures-
 figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm BenchmarkReminders
 figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput
 figures-memory: BenchmarkIdle BenchmarkSteady BenchmarkAnswerOf15000 BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges
-figures-scom: BenchmarkLoadOnSCOM BenchmarkRuleLookUps
+figures-scom: BenchmarkLoadOnSCOM BenchmarkRuleLookUps BenchmarkALargeListOfComputers
 figures-failover: BenchmarkLeaderLost BenchmarkLeaderKilled BenchmarkHandover BenchmarkPairFollowerKilled BenchmarkPairLeaderKilled \
 	BenchmarkEtcdLeaderKilled BenchmarkEtcdHandover BenchmarkOverload
 figures-closes: BenchmarkCloses BenchmarkClosesDrained
@@ -64,6 +64,8 @@ figures-noise: BenchmarkNoise
 
 BenchmarkThroughput BenchmarkEtcdThroughput: RUNS = 3
 BenchmarkOverload: BENCHFLAGS = -overload 5m
+BenchmarkALargeListOfComputers: PACKAGE = ./cmd/daemon/delivery
+BenchmarkALargeListOfComputers: RUNS = 10
 BenchmarkNoise: PACKAGE = ./cmd/daemon/trial
 BenchmarkAgentsList: PACKAGE = ./cmd/scomconnector
 
