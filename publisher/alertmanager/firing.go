@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"scomconnector/poller/alert"
@@ -105,7 +104,7 @@ func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet
 		return event, "", nil // a parked event of another type; Alertmanager says what is wrong with it
 	}
 	id = labels[idLabel]
-	if keepInstance(labels, f.sets[id]) {
+	if keepHost(labels, f.sets[id], string(p.Annotations)) {
 		p.Labels = json.RawMessage(setOf(labels))
 	}
 	own, now := setOf(labels), time.Now().Add(f.session.ahead).UTC().Truncate(time.Millisecond)
@@ -152,34 +151,6 @@ func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet
 		return event, "", nil
 	}
 	return list[1 : len(list)-1], id, active
-}
-
-// keepInstance gives labels the host with which their alert is firing, if the two differ only by an instance of SQL Server. Whether
-// the host has that depends on the release, and on SCOM's list of computers. Other labels would notify people again.
-func keepInstance(labels map[string]string, firing []labelSet) (changed bool) {
-	host := labels["instance"]
-	for _, set := range firing {
-		var before map[string]string
-		if json.Unmarshal([]byte(set), &before) != nil {
-			continue
-		}
-		kept := before["instance"]
-		if !addsOneLabel(host, kept) && !addsOneLabel(kept, host) {
-			continue
-		}
-		for name, value := range labels { // Mapping may repeat the host
-			if value == host && before[name] == kept {
-				labels[name] = kept
-			}
-		}
-		return true
-	}
-	return false
-}
-
-func addsOneLabel(host, longer string) bool {
-	last, adds := strings.CutPrefix(longer, host+".")
-	return adds && !strings.Contains(last, ".")
 }
 
 // everySeverity is the best guess of an alert's label sets, where Alertmanager cannot be asked.
