@@ -170,3 +170,11 @@ func TestExactlyOneOfAFilterAndItsNegationSelectsEachAlertOfAListedServer(t *tes
 		t.Errorf("the Filters select %d of %d alerts, so they test little", selected, all)
 	}
 }
+
+func TestTheReasonShowsTheNameThatHasDecided(t *testing.T) {
+	for filter, want := range map[string]string{"not (host contains 'test')": "sql07.contoso.corp.TEST", "host endsWith '.com'": "sql07.contoso.corp"} {
+		if why := MustCompile(t, Config{Filter: filter}).WhyHeld(database("sql07.contoso.corp.TEST")); len(why) != 1 || why[0].Values[0].Is != want {
+			t.Errorf("%s: got %v, want the host %s", filter, why, want)
+		}
+	}
+}

@@ -62,7 +62,11 @@ func (n *Normaliser) WhyHeld(a *alert.Alert) []False {
 		if got, err := r.judge(p.x, subject{hostNames: names}); err != nil || got != no || len(all) == maxFalse {
 			continue
 		}
+		if byServer, _ := r.wants(p.x.expression); byServer { // so the instance has decided
+			r.env.Host = names.withInstance
+		}
 		all = append(all, False{Part: p.text, Values: r.values(p.x.uses, len(p.text)+maxValue)})
+		r.env.Host = names.host
 	}
 	return all
 }
