@@ -4,10 +4,16 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
 )
 
-// groupGoneAfter is how long the cursor waits for a missing group: a console's passing errors can look the same.
-const groupGoneAfter = 30 * time.Second
+const (
+	// groupGoneAfter is how long the cursor waits for a missing group: a console's passing errors can look the same.
+	groupGoneAfter = 30 * time.Second
+	// keepVerdictsFor spans five tries to read the list of computers. It ends, because some consoles may never give one, and an
+	// alert can leave maintenance or join a group without a change.
+	keepVerdictsFor = 20 * time.Minute
+)
 
 // lacksRows shows what a poll's answer lacks, and reports whether the cursor still waits for that.
 func (r *reader) lacksRows(ans alert.Answer) bool {
@@ -31,9 +37,27 @@ func (r *reader) noteHosts(h alert.Hosts) {
 	if !r.p.cfg.ByHost {
 		h = alert.Hosts{WatchersFault: h.WatchersFault}
 	}
-	if r.hosts != nil && r.hosts.Revision != h.Revision {
+	revised := r.hosts != nil && r.hosts.Revision != h.Revision
+	keptEnough := r.verdictKept && (h.ListFault == "" || time.Since(r.outset.at) >= keepVerdictsFor)
+	if revised || keptEnough {
+		r.verdictKept = false
 		r.recon.owe()
 	}
 	r.hosts = &h
 	r.p.live.set(func(s *Status) { s.Hosts = h })
+}
+
+// keepsEarlierVerdict reports whether a is left alone while there is no list of computers: an earlier pipeline has not sent it, perhaps
+// because it had a list. Otherwise one failed read after a restart would page the wrong team for every open alert of a named instance.
+func (r *reader) keepsEarlierVerdict(a *alert.Alert, k decide.Known) bool {
+	if !a.NoList || !r.p.cfg.ByHost || k.Found {
+		return false
+	}
+	o := &r.outset
+	sameSelection := o.resumed && !o.changed && !o.replay
+	if !sameSelection || alert.MillisOf(a.LastModified) > o.judged || time.Since(o.at) >= keepVerdictsFor {
+		return false
+	}
+	r.verdictKept = true
+	return true
 }

@@ -52,6 +52,8 @@ type Alert struct {
 	Host, HostRule string
 	// Computer is the entry of SCOM's list of computers that the alert is about. It is looked up only where Host is in doubt.
 	Computer string `json:"-"`
+	// NoList: Host is in doubt, and there is no such list.
+	NoList bool `json:"-"`
 }
 
 // Version is the key of the state that the row shows.

@@ -121,6 +121,14 @@ func (c *Lists) Await(ctx context.Context, group string, most time.Duration) {
 	}
 }
 
+// IsRead reports whether there is a list of the group.
+func (c *Lists) IsRead(group string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := c.lists[group]
+	return l != nil && l.names != nil
+}
+
 // Has reports whether the group's list has the computer, in any letter case.
 func (c *Lists) Has(group, name string) bool {
 	c.mu.Lock()
@@ -205,6 +213,11 @@ func (c *Lists) keep(group string, l *list, names map[string]bool, err error) {
 	}
 	if err != nil && l.err == nil {
 		c.log.Warn("the list of computers cannot be read", "group", group, "error", err)
+	}
+	if group == All && err == nil && l.err != nil { // the same fault may have made a group seem empty
+		for _, other := range c.lists {
+			other.next = time.Time{}
+		}
 	}
 	l.reading = false
 	l.err = err

@@ -32,6 +32,7 @@ func (s withHosts) Poll(ctx context.Context, q alert.Query, row func(alert.Row) 
 		} else if s.lists.Want(computers.All) && len(q.IDs) == 0 { // an alert that is missing from a query by id would count as deleted
 			return postpone
 		}
+		a.NoList = !s.lists.IsRead(computers.All)
 		a.Computer = normalise.ListedComputer(name, isListed)
 		return show
 	})
