@@ -108,9 +108,9 @@ func TestAFailingQueryForWatchersIsOnlyAWarning(t *testing.T) {
 			inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
 				w.consoles[0].Set(f)
 				dead := w.serverDies("prn2.contoso.corp")
-				w.awaitWarning(alert.CauseNoWatchers, time.Minute)
+				w.awaitWarning(alert.CauseNoWatchers, 2*time.Minute)
 				for range 20 {
-					w.awaitEvents(w.printerFails(), 15*time.Second, "prn1.contoso.corp 0")
+					w.awaitEvents(w.printerFails(), 35*time.Second, "prn1.contoso.corp 0")
 					w.pass(30 * time.Second)
 					w.awaitWarning(alert.CauseNoWatchers, 0)
 				}
@@ -203,4 +203,53 @@ func TestWithoutAListThereIsAWarningAndThenTheAlertsAreJudgedAgain(t *testing.T)
 			})
 		})
 	}
+}
+
+func TestAConsoleThatListsNoComputersAtAllIsAWarningForGroups(t *testing.T) {
+	inWorld(t, site{scom: withComputers(scomtest.ComputersEmpty), settings: ofPrinters}, func(w *world) {
+		w.printerFails()
+		dead := w.serverDies("prn2.contoso.corp")
+		w.awaitWarning(alert.CauseNoWatchers, time.Minute)
+		w.group.SetComputersForm(scomtest.ComputersDocumented)
+		w.awaitEvents(dead, 2*time.Minute, "prn2.contoso.corp 0")
+		w.group.SetGroupComputers(printServers)
+		w.pass(11 * time.Minute)
+		w.awaitLevelOK(0) // a group may have no computers
+	})
+}
+
+func TestASlowQueryForWatchersSucceeds(t *testing.T) {
+	inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
+		w.consoles[0].Set(scomtest.Faults{Path: scomtest.Watchers, Latency: 12 * time.Second})
+		w.pass(2 * time.Minute)
+		w.awaitEvents(w.serverDies("prn2.contoso.corp"), time.Minute, "prn2.contoso.corp 0")
+	})
+}
+
+func TestAMissingListAfterARestartSendsNoOldAlertOfAnotherTeam(t *testing.T) {
+	const filter = `"Filter": "not (host endsWith '.corp') and not inMaintenance",`
+	inWorld(t, site{scom: withComputers(0), settings: filter}, func(w *world) {
+		restartWithoutList := func() {
+			w.pass(5 * time.Minute)
+			w.stop("primary")
+			w.group.SetComputersForm(scomtest.ComputersError)
+			w.start("primary")
+			w.pass(5 * time.Minute)
+		}
+		theirs := w.databaseFails(sqlServer + ".SALES")
+		row := scomtest.Alert{Name: "Database is offline", ObjectPath: "sql09.contoso.de", ObjectDisplayName: "Orders", InMaintenance: true}
+		row.ID = w.group.Raise(row)
+		row.LastModified = time.Now()
+		w.pass(time.Minute)
+		w.printerFails()
+		restartWithoutList()
+		w.group.SetComputersForm(scomtest.ComputersDocumented)
+		w.awaitLevelOK(5 * time.Minute)
+		w.awaitEvents(theirs, 0)
+
+		restartWithoutList() // and none comes
+		row.InMaintenance = false
+		w.group.Raise(row)
+		w.awaitEvents(row.ID, 17*time.Minute, "sql09.contoso.de 0")
+	})
 }

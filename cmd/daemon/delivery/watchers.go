@@ -20,7 +20,9 @@ import (
 
 const (
 	// watchersSilence is how long that query may show nothing, beyond twice the time of the groups' own. Their rows wait meanwhile.
-	watchersSilence = 10 * time.Second
+	watchersSilence = 30 * time.Second
+	// openWarnsAfter spans two reconciles, so that one failed query for the open alerts is no warning.
+	openWarnsAfter = time.Minute
 	// watchersRest is how many times as long as a failed query the next one waits, and longestWatchersRest the limit of that.
 	watchersRest        = 10
 	longestWatchersRest = 10 * time.Minute
@@ -31,10 +33,20 @@ type watchers struct {
 	lists    *computers.Lists
 	blockFor time.Duration // as in withHosts
 
-	mu      sync.Mutex // guards what follows
-	err     error      // of the last query that has failed
-	failing time.Time  // since then no poll's query has succeeded; zero: the last one has
-	next    time.Time  // no query before
+	mu sync.Mutex // guards what follows
+	// The query for all open alerts costs SCOM more than that for changes, so either may fail alone.
+	changes, open watchersQuery
+}
+
+// watchersQuery is how one kind of query has gone.
+type watchersQuery struct {
+	err     error     // of the last one; nil: it has succeeded
+	failing time.Time // since then none has
+	next    time.Time // none before
+}
+
+func (k *watchersQuery) failsFor(d time.Duration) bool {
+	return k.err != nil && time.Since(k.failing) >= d
 }
 
 // add completes all, which is the answer for the groups.
@@ -42,35 +54,51 @@ func (w *watchers) add(ctx context.Context, s poller.Source, groups []string, q 
 	if !w.anyComputers(ctx, groups, &all.Hosts) {
 		return nil
 	}
-	began := time.Now()
-	isPoll := !q.Open && len(q.IDs) == 0
-	answered := false
-	if w.isDue() {
+	kind := &w.changes
+	if q.Open {
+		kind = &w.open
+	}
+	if w.isDue(kind) {
+		began := time.Now()
 		answer, fault, err := w.poll(ctx, s, groups, q, row, watchersSilence+2*all.Duration)
 		if err != nil {
 			return err
 		}
-		w.note(fault, time.Since(began), isPoll)
-		answered = fault == nil
+		took := time.Since(began)
+		w.note(kind, fault, took)
 		all.Rows += answer.Rows
 		all.Bytes += answer.Bytes
-		all.Duration += time.Since(began)
-		if !answered { // the next polls go without it
-			all.Preparation += time.Since(began)
-		}
+		all.Duration += took
 		all.Incomplete = all.Incomplete || answer.Incomplete
+		if fault != nil { // the next polls go without it
+			all.Preparation += took
+		}
 	}
-	if answered {
-		return nil
-	}
+	w.report(q, all)
+	return nil
+}
+
+// report has a poll's cursor wait at first, so that a passing error loses no short-lived alert. After that, the failure is a warning.
+func (w *watchers) report(q alert.Query, all *alert.Answer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.blockFor == 0 && time.Since(w.failing) < computers.FirstWait { // the cursor waits, so that a passing error loses no short-lived alert
-		all.Incomplete = all.Incomplete || isPoll
-	} else {
-		all.Hosts.WatchersFault = "the query for them fails: " + w.err.Error()
+	var fault error
+	switch {
+	case w.blockFor > 0:
+		fault = cmp.Or(w.changes.err, w.open.err)
+	case w.changes.failsFor(computers.FirstWait):
+		fault = w.changes.err
+	case w.open.failsFor(openWarnsAfter):
+		fault = w.open.err
 	}
-	return nil
+	if fault != nil {
+		all.Hosts.WatchersFault = "the query for them fails: " + fault.Error()
+	}
+	isPoll := !q.Open && len(q.IDs) == 0
+	justFailed := w.changes.err != nil && !w.changes.failsFor(computers.FirstWait)
+	if isPoll && justFailed {
+		all.Incomplete = true
+	}
 }
 
 // anyComputers reports whether the groups may have a computer, and notes a group whose list is missing.
@@ -79,11 +107,11 @@ func (w *watchers) anyComputers(ctx context.Context, groups []string, hosts *ale
 		w.lists.Want(group)
 	}
 	for _, group := range slices.Sorted(slices.Values(groups)) {
-		if w.blockFor > 0 {
-			w.lists.Await(ctx, group, w.blockFor)
-		}
-		list := w.lists.Renew(group)
+		list := w.list(ctx, group)
 		found = found || list.Pending || list.Computers > 0
+		if list.Computers == 0 && list.Fault == nil { // only a console that lists other computers shows that the group has none
+			list = w.list(ctx, computers.All)
+		}
 		if fault := faultOf(list, w.blockFor); fault != "" {
 			hosts.WatchersFault = cmp.Or(hosts.WatchersFault, fmt.Sprintf("the computers of the group %q cannot be read: %s", group, fault))
 		}
@@ -91,22 +119,33 @@ func (w *watchers) anyComputers(ctx context.Context, groups []string, hosts *ale
 	return found
 }
 
-func (w *watchers) isDue() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return !time.Now().Before(w.next)
+func (w *watchers) list(ctx context.Context, group string) computers.State {
+	w.lists.Want(group)
+	if w.blockFor > 0 {
+		w.lists.Await(ctx, group, w.blockFor)
+	}
+	return w.lists.Renew(group)
 }
 
-func (w *watchers) note(fault error, took time.Duration, isPoll bool) {
+func (w *watchers) isDue(kind *watchersQuery) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if fault != nil {
-		w.err = fault
-		w.failing = cmp.Or(w.failing, time.Now())
-		w.next = time.Now().Add(min(watchersRest*took, longestWatchersRest))
-	} else if isPoll {
-		w.failing = time.Time{}
+	if kind == &w.open && w.changes.err != nil { // it would fail too, and hold up the other alerts once more
+		return false
 	}
+	return !time.Now().Before(kind.next)
+}
+
+func (w *watchers) note(kind *watchersQuery, fault error, took time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if fault == nil {
+		*kind = watchersQuery{}
+		return
+	}
+	kind.err = fault
+	kind.failing = cmp.Or(kind.failing, time.Now().Add(-took))
+	kind.next = time.Now().Add(min(watchersRest*took, longestWatchersRest))
 }
 
 var errWatchersSilent = errors.New("SCOM does not answer it in time")
