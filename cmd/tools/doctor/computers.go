@@ -13,8 +13,8 @@ import (
 // optionalReads bounds the reads that delivery does not depend on, so that the checks after them keep their time.
 const optionalReads = 30 * time.Second
 
-const reportAnswers = "make sure that the account's role is not limited to groups, and upgrade an SDK gateway; " +
-	"if that does not help, report it with the result of doctor --bundle"
+const reportAnswers = "if the account's role is limited to groups, or this is an older SDK gateway, change that; " +
+	"otherwise report it with the result of doctor --bundle"
 
 // computers counts all computers, and those of the groups that the console knows. A node delivers without them, so an error is a warning.
 func (p *part) computers(ctx context.Context, client *scom.Client, i int, groups []string) {
@@ -23,6 +23,10 @@ func (p *part) computers(ctx context.Context, client *scom.Client, i int, groups
 	p.doing("computers")
 	start := time.Now()
 	names, err := client.ComputersAt(ctx, i, "")
+	if err != nil && ctx.Err() != nil {
+		p.timed("computers", finding{Warning, "SCOM has not listed them in time", "a node waits longer, so check that its status has no warning about them"}, start)
+		return
+	}
 	if err != nil {
 		effect := "the hosts of named SQL instances are guessed"
 		if len(groups) > 0 {
