@@ -32,14 +32,14 @@ const (
 	// readTime bounds a read, so that one which hangs is tried again.
 	readTime = 5 * time.Minute
 	// outdatedAfter is when a list that cannot be renewed counts as a fault: it lacks the servers that were added since.
-	outdatedAfter = 12 * time.Hour
+	outdatedAfter = time.Hour
 	// unusedAfter is when the list of a group is forgotten that nobody renews.
 	unusedAfter = 24 * time.Hour
 	// maxAsked bounds the names that are remembered for Revision. Beyond it, every change counts.
 	maxAsked = 50_000
 )
 
-// Source is SCOM. Calls may overlap, and block until ctx ends or their own deadlines do.
+// Source is SCOM. Calls may overlap, and block until ctx ends. An empty list of All is an error.
 type Source interface {
 	Computers(ctx context.Context, group string) ([]string, error)
 }
@@ -181,8 +181,12 @@ func (c *Lists) readIfDue(group string, l *list) {
 		return
 	}
 	l.reading = true
+	wasEmpty := l.names != nil && len(l.names) == 0
 	c.start(func(ctx context.Context) {
 		names, err := c.read(ctx, group)
+		if err == nil && len(names) == 0 && !wasEmpty { // only a console that lists other computers shows that the group has none
+			_, err = c.read(ctx, All)
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -213,11 +217,6 @@ func (c *Lists) keep(group string, l *list, names map[string]bool, err error) {
 	}
 	if err != nil && l.err == nil {
 		c.log.Warn("the list of computers cannot be read", "group", group, "error", err)
-	}
-	if group == All && err == nil && l.err != nil { // the same fault may have made a group seem empty
-		for _, other := range c.lists {
-			other.next = time.Time{}
-		}
 	}
 	l.reading = false
 	l.err = err

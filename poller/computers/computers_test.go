@@ -89,11 +89,11 @@ func TestAfterAFailureTheLastListStaysAndTheRetriesSlowDown(t *testing.T) {
 	atSite(t, func(t *testing.T, s *site) {
 		s.Await(t.Context(), computers.All, time.Minute)
 		s.set(func() { s.err = errors.New("refused") })
-		if state := s.poll(time.Hour); state.Fault != nil || !s.Has(computers.All, "web1") {
+		if state := s.poll(59 * time.Minute); state.Fault != nil || !s.Has(computers.All, "web1") {
 			t.Errorf("the list is gone: %+v", state)
 		}
 		s.expectRequests(t, 0, 10, 11, 13, 17, 25, 41, 57)
-		if state := s.poll(12 * time.Hour); state.Fault == nil || !s.Has(computers.All, "web1") {
+		if state := s.poll(2 * time.Minute); state.Fault == nil || !s.Has(computers.All, "web1") {
 			t.Errorf("got %+v, want the old list and a fault", state)
 		}
 		s.set(func() { s.err = nil })

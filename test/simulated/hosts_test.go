@@ -212,17 +212,27 @@ func TestAConsoleThatListsNoComputersAtAllIsAWarningForGroups(t *testing.T) {
 		w.awaitWarning(alert.CauseNoWatchers, time.Minute)
 		w.group.SetComputersForm(scomtest.ComputersDocumented)
 		w.awaitEvents(dead, 2*time.Minute, "prn2.contoso.corp 0")
+		w.group.SetComputersForm(scomtest.ComputersEmpty)
+		w.pass(15 * time.Minute)
+		w.awaitEvents(w.serverDies("prn1.contoso.corp"), time.Minute, "prn1.contoso.corp 0") // by the last list
+
+		w.group.SetComputersForm(scomtest.ComputersDocumented)
 		w.group.SetGroupComputers(printServers)
 		w.pass(11 * time.Minute)
 		w.awaitLevelOK(0) // a group may have no computers
 	})
 }
 
-func TestASlowQueryForWatchersSucceeds(t *testing.T) {
+func TestASlowQueryForWatchersSucceedsAndLengthensNoPause(t *testing.T) {
 	inWorld(t, site{scom: withComputers(0), settings: ofPrinters}, func(w *world) {
 		w.consoles[0].Set(scomtest.Faults{Path: scomtest.Watchers, Latency: 12 * time.Second})
 		w.pass(2 * time.Minute)
 		w.awaitEvents(w.serverDies("prn2.contoso.corp"), time.Minute, "prn2.contoso.corp 0")
+		w.consoles[0].Set(scomtest.Faults{Path: scomtest.Watchers, Latency: 4 * time.Second})
+		for range 10 {
+			w.pass(13 * time.Second)
+			w.awaitEvents(w.printerFails(), 12*time.Second, "prn1.contoso.corp 0")
+		}
 	})
 }
 

@@ -68,11 +68,9 @@ func (w *watchers) add(ctx context.Context, s poller.Source, groups []string, q 
 		w.note(kind, fault, took)
 		all.Rows += answer.Rows
 		all.Bytes += answer.Bytes
+		all.Preparation += max(took-all.Duration, 0) // so it at most doubles the pause after the groups' own queries
 		all.Duration += took
 		all.Incomplete = all.Incomplete || answer.Incomplete
-		if fault != nil { // the next polls go without it
-			all.Preparation += took
-		}
 	}
 	w.report(q, all)
 	return nil
@@ -107,24 +105,16 @@ func (w *watchers) anyComputers(ctx context.Context, groups []string, hosts *ale
 		w.lists.Want(group)
 	}
 	for _, group := range slices.Sorted(slices.Values(groups)) {
-		list := w.list(ctx, group)
-		found = found || list.Pending || list.Computers > 0
-		if list.Computers == 0 && list.Fault == nil { // only a console that lists other computers shows that the group has none
-			list = w.list(ctx, computers.All)
+		if w.blockFor > 0 {
+			w.lists.Await(ctx, group, w.blockFor)
 		}
+		list := w.lists.Renew(group)
+		found = found || list.Pending || list.Computers > 0
 		if fault := faultOf(list, w.blockFor); fault != "" {
 			hosts.WatchersFault = cmp.Or(hosts.WatchersFault, fmt.Sprintf("the computers of the group %q cannot be read: %s", group, fault))
 		}
 	}
 	return found
-}
-
-func (w *watchers) list(ctx context.Context, group string) computers.State {
-	w.lists.Want(group)
-	if w.blockFor > 0 {
-		w.lists.Await(ctx, group, w.blockFor)
-	}
-	return w.lists.Renew(group)
 }
 
 func (w *watchers) isDue(kind *watchersQuery) bool {
