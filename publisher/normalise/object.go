@@ -2,7 +2,10 @@ package normalise
 
 import (
 	"cmp"
+	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"scomconnector/poller/alert"
 )
@@ -10,31 +13,42 @@ import (
 // defaultInstance is the name of the instance of SQL Server that people do not name.
 const defaultInstance = "MSSQLSERVER"
 
-// maxInstance is the longest name that SQL Server gives an instance.
-const maxInstance = 16
+const (
+	// maxPathParts bounds the work for one path. SQL Server's deepest has an instance, a database and a file group.
+	maxPathParts = 6
+	// maxPartBytes is the longest name of a database, in bytes.
+	maxPartBytes = 128
+	// shortestKey is the length from which hexadecimal digits are a key, and not a name such as DB1.
+	shortestKey = 16
+)
 
 // objectName is what SCOM's console shows as the alert's source.
 func objectName(a *alert.Alert) string { return cmp.Or(a.ObjectDisplayName, a.ObjectName) }
 
-// ObjectOf is the object for an alert's title, with its instance if it has one: "Orders (SALES)". It is empty where it would only
-// repeat the host.
+// ObjectOf is the object for an alert's title, with what contains it on its host: "Orders_log (SALES, Orders)". It is empty where it
+// would only repeat the host.
 func ObjectOf(a *alert.Alert) string { return objectBeside(HostOf(a), a) }
 
 // objectBeside is ObjectOf for a title that shows this host, which Mapping may have chosen.
 func objectBeside(host string, a *alert.Alert) string {
-	object, instance := OneLine(objectName(a)), instanceOf(a)
-	if instance == "" || object == "" || strings.EqualFold(object, host) {
-		return withoutHost(object, host)
+	name := OneLine(objectName(a))
+	if name == "" || strings.EqualFold(name, host) {
+		return ""
 	}
-	if endsWithName(object, ".", instance) || endsWithName(object, `\`, instance) {
-		return withoutHost(object, host)
-	}
-	// From here on the object is within the instance, so it is not the host even if it has the host's name.
-	named := endsWithName(host, ".", instance) || endsWithName(strings.TrimSuffix(object, ")"), "(", instance)
-	if named || strings.EqualFold(instance, defaultInstance) || strings.EqualFold(instance, object) {
+	ownHost := HostOf(a)
+	parts := appendParts(make([]string, 0, maxPathParts), a.ObjectPath, ownHost)
+	object := withoutHost(name, host)
+	if len(parts) == 0 {
 		return object
 	}
-	return object + " (" + instance + ")"
+	object = cmp.Or(object, name) // it is within something, so it is not the host even if it has the host's short name
+	parts = slices.DeleteFunc(parts, func(part string) bool {
+		return strings.EqualFold(part, defaultInstance) || strings.EqualFold(part, labelAfter(host, ownHost)) || hasWord(object, part)
+	})
+	if len(parts) == 0 {
+		return object
+	}
+	return object + " (" + strings.Join(parts, ", ") + ")"
 }
 
 // withoutHost is what the object's name says beyond the host: nothing of a computer, and the instance of sql07.contoso.com.SALES.
@@ -48,19 +62,44 @@ func withoutHost(object, host string) string {
 	return cmp.Or(labelAfter(object, host), object)
 }
 
-// instanceOf is the name that follows the host in the object's path; empty if no instance could have that name.
-func instanceOf(a *alert.Alert) string {
-	host := HostOf(a)
-	first, rest := cutPath(strings.TrimLeft(a.ObjectPath, `\ `))
-	instance := labelAfter(first, host)
-	if instance == "" && rest != "" && sameHost(first, host) {
-		instance, _ = cutPath(rest)
+// appendParts appends the readable parts of a path. The first part is the host or a group such as the watchers', so only an instance
+// at its end counts.
+func appendParts(parts []string, path, host string) []string {
+	first, rest := cutPath(strings.TrimLeft(path, `\ `))
+	if instance := labelAfter(first, host); isReadable(instance) {
+		parts = append(parts, OneLine(instance))
 	}
-	foreign := func(r rune) bool { return !isLabelRune(r) && r != '$' && r != '#' }
-	if len(instance) > maxInstance || strings.ContainsFunc(instance, foreign) {
-		return ""
+	for rest != "" && len(parts) < maxPathParts {
+		var part string
+		part, rest = cutPath(rest)
+		if isReadable(part) && !strings.EqualFold(part, host) && !strings.EqualFold(part, alert.WatchersPath) {
+			parts = append(parts, OneLine(part))
+		}
 	}
-	return instance
+	return parts
+}
+
+// isReadable is false for a number, and for a key such as a GUID.
+func isReadable(part string) bool {
+	if len(part) > maxPartBytes || !strings.ContainsFunc(part, unicode.IsLetter) {
+		return false
+	}
+	return len(part) < shortestKey || strings.Trim(part, "0123456789abcdefABCDEF-{}") != ""
+}
+
+// hasWord reports whether the text has the word, in any case, and not only as a part of a longer name.
+func hasWord(text, word string) bool {
+	continuesName := func(r rune, _ int) bool { return r == '_' || r == '-' || unicode.IsLetter(r) || unicode.IsDigit(r) }
+	for start := 0; start+len(word) <= len(text); start++ {
+		end := start + len(word)
+		if !strings.EqualFold(text[start:end], word) {
+			continue
+		}
+		if !continuesName(utf8.DecodeLastRuneInString(text[:start])) && !continuesName(utf8.DecodeRuneInString(text[end:])) {
+			return true
+		}
+	}
+	return false
 }
 
 // cutPath cuts at the first separator, which is SCOM's semicolon or its consoles' backslash.
@@ -78,11 +117,6 @@ func labelAfter(name, host string) string {
 		return ""
 	}
 	return name[dot+1:]
-}
-
-func endsWithName(text, separator, name string) bool {
-	i := strings.LastIndex(text, separator)
-	return i >= 0 && strings.EqualFold(text[i+len(separator):], name)
 }
 
 // sameHost reports whether two names are equal, or one is the other without its domain.
