@@ -175,3 +175,27 @@ func TestAWebhooksOwnMappingIsAllThatItGets(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+// Most shapes show only the beginning of some texts, so that cutting those saves nothing.
+func TestNoLengthOfItsTextsParksAnAlert(t *testing.T) {
+	for name, m := range messageTypes {
+		for _, limit := range []int{10_000, normalise.MaxEventBytes} {
+			n := must(normalise.Compile(normalise.Config{Shape: m.shape, MaxEventBytes: limit, WebConsole: "https://scom.contoso.com"}))
+			for _, c := range []struct{ name, object, description, path int }{
+				{name: 1, object: 70_000, description: 65_000},
+				{name: 1, object: 1_000_000, description: 65_000},
+				{name: 1, object: 180_000, description: 100_000, path: 50_000},
+				{name: 180_000, object: 180_000, description: 100_000, path: 50_000},
+			} {
+				a := alert.Alert{
+					Name: strings.Repeat("n", c.name), ObjectDisplayName: strings.Repeat("o", c.object), Description: strings.Repeat("x", c.description),
+					ObjectPath: strings.Repeat("p", c.path), PrincipalName: "sql07.contoso.com", Severity: alert.Error,
+				}
+				event, err := n.Append(nil, &a)
+				if err != nil || len(event) > limit || !bytes.Contains(event, []byte(a.PrincipalName)) {
+					t.Errorf("%s, %+v: got %d bytes and %v, want at most %d with the host", name, c, len(event), err, limit)
+				}
+			}
+		}
+	}
+}

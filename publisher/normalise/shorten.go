@@ -11,9 +11,9 @@ type piece struct {
 	text *string
 }
 
-// shortenRounds is enough: the first cut is exact but for the names that it adds to truncated, and
-// each later one makes room for the names of the one before.
-const shortenRounds = 8
+// exactRounds is enough for a shape that writes each text once and whole: the first cut is exact but for the names that it adds to
+// truncated, and each later one makes room for the names of the one before.
+const exactRounds = 8
 
 // shorten appends e with its longest texts cut to one common length, so that it fits. Shorter texts
 // are unchanged. The identity (signature, external_id) is never cut: a close must find its alert.
@@ -21,10 +21,11 @@ func (n *Normaliser) shorten(dst []byte, size int, e Event) ([]byte, bool) {
 	start := len(dst)
 	e.Text[Description], e.tail = e.WholeDescription(), ""
 	pieces := e.pieces(n.cfg.Shape)
-	for range shortenRounds {
-		limit, ok := commonLength(pieces, size-n.cfg.MaxEventBytes)
-		if !ok {
-			break
+	for round, limit := 0, n.cfg.MaxEventBytes; limit > 0; round++ {
+		if exact, ok := commonLength(pieces, size-n.cfg.MaxEventBytes); ok && round < exactRounds {
+			limit = exact
+		} else { // the shape writes a text twice or only its beginning, so that a cut does not save what was calculated
+			limit = min(limit, n.cfg.MaxEventBytes) * 3 / 4
 		}
 		for _, p := range pieces {
 			if escapedLen(*p.text) <= limit {
