@@ -4,7 +4,6 @@ package chat
 import (
 	"scomconnector/poller/alert"
 	"scomconnector/poller/decide"
-	"scomconnector/poller/kit/human"
 	"scomconnector/publisher"
 )
 
@@ -65,7 +64,7 @@ func (k *Kind) Compose(events []alert.Event) [][]byte {
 		all := notices(events, false)
 		for limit := maxText + len("\n") + maxFields; limit >= shortestText; limit = limit * 3 / 4 {
 			for i := range all {
-				all[i].text = human.Clip(all[i].text, limit)
+				all[i].shorten(limit)
 			}
 			if body, fits := k.blocks(all); fits {
 				return [][]byte{body}

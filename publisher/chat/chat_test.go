@@ -140,3 +140,13 @@ func TestTheCloseOfAVanishedAlertNamesItsObject(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestTheFieldsOfMappingOutlastLongDescriptions(t *testing.T) {
+	a := alert.Alert{Name: "Offline", Description: strings.Repeat("漢 ", 2000), Owner: "RUNBOOK", PrincipalName: "sql07", Severity: alert.Error}
+	for name, kind := range chats {
+		text := shown(t, kind, events(t, 5, a)).Text
+		if got := strings.Count(text, "…\nnote: RUNBOOK"); got != 5 {
+			t.Errorf("%s: %d of 5 alerts have the field after their description", name, got)
+		}
+	}
+}

@@ -19,19 +19,22 @@ const (
 )
 
 // appendEvent appends what a chat is told of an alert; Compose makes messages of it. A close has no severity.
+// The text ends with the fields, since release 0.5.0 shows only the text of a parked event.
 func appendEvent(dst []byte, e *normalise.Event) []byte {
 	severity, text := e.SeverityWord(), normalise.ClipChars(e.Details(), maxText)
+	fields := ""
 	switch ends := e.Ends(); {
 	case ends && e.Alert != nil && !e.Alert.TimeAdded.IsZero(): // the channel has the description already
 		severity, text = "", ""
 	case ends:
 		severity = ""
 	default:
-		text = human.Join("\n", text, normalise.ClipChars(fieldLines(e), maxFields))
+		fields = normalise.ClipChars(fieldLines(e), maxFields)
+		text = human.Join("\n", text, fields)
 	}
 	return normalise.AppendFields(dst, []normalise.Field{
 		{"name", normalise.ClipChars(e.Summary(), maxName)}, {"source", e.Host()}, {"severity", severity}, {"text", text}, {"link", e.Link()},
-		{"object", e.Object()},
+		{"object", e.Object()}, {"fields", fields},
 	})
 }
 

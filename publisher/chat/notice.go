@@ -2,6 +2,8 @@ package chat
 
 import (
 	"encoding/json"
+	"strings"
+	"unicode/utf8"
 
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/human"
@@ -14,6 +16,7 @@ const listedName, listedHost, listedObject = 100, 64, 100
 // notice is what a chat is told of one event. All of it is plain text.
 type notice struct {
 	title, text     string
+	fields          string // of Mapping; the end of the text
 	link, linkLabel string
 	look
 }
@@ -38,17 +41,29 @@ func lookOf(severity string) look {
 
 func (n notice) signedTitle() string { return n.sign + " " + n.title }
 
+// shorten cuts the text to limit characters. The fields of Mapping, such as a runbook's address, may take most of them.
+func (n *notice) shorten(limit int) {
+	if utf8.RuneCountInString(n.text) <= limit {
+		return
+	}
+	description := strings.TrimSuffix(strings.TrimSuffix(n.text, n.fields), "\n")
+	n.fields = human.Clip(n.fields, limit*3/4)
+	n.text = human.Join("\n", human.Clip(description, limit-utf8.RuneCountInString(n.fields)-len("\n")), n.fields)
+}
+
 // noticeOf reads an event of Shape. One that release 0.5.0 has parked has its object in the text.
 func noticeOf(e *alert.Event, listed bool) notice {
-	var f struct{ Name, Source, Object, Severity, Text, Link string }
+	var f struct{ Name, Source, Object, Severity, Text, Fields, Link string }
 	if json.Unmarshal(e.Body, &f) != nil || f.Name == "" { // parked under another Type
 		f.Name = "alert " + e.ID.String()
 		f.Source = "unknown"
 	}
 	n := notice{title: alert.Title(f.Name, f.Source, f.Object), text: f.Text, link: f.Link, linkLabel: normalise.LinkLabel(e.Kind != ""), look: lookOf(f.Severity)}
+	n.fields = f.Fields
 	if listed {
 		n.title = alert.Title(human.Clip(f.Name, listedName), human.Clip(f.Source, listedHost), human.Clip(f.Object, listedObject))
 		n.text = ""
+		n.fields = ""
 	}
 	switch {
 	case e.Kind == alert.KindProbe:
