@@ -14,6 +14,9 @@ import (
 // none answers a search without a match. That says nothing about SCOM or a destination.
 func (in *inquiry) none(search Search, out *v1.Trace) {
 	out.Summary = "No match" + in.describe(" for ") + "."
+	if in.asked.Open {
+		out.Summary = "No alert" + in.quotedWords(" matching ") + " is" + in.limits() + "."
+	}
 	if in.found.More || in.found.Reached != 0 {
 		out.Summary += " Only part of the record was searched."
 	}
@@ -55,6 +58,14 @@ func (in *inquiry) unsearchable() string {
 		return ""
 	}
 	return "An alert that FirstStart has skipped at every destination is found only by its ID."
+}
+
+// unrecordedOpen keeps a search for open alerts from passing for SCOM's own list. It is empty for other searches.
+func (in *inquiry) unrecordedOpen() string {
+	if !in.asked.Open {
+		return ""
+	}
+	return "SCOM may have more: the record lacks the alerts that FirstStart has skipped, and those that have not changed for RecordDays."
 }
 
 // maxWider bounds the searches for a suggestion.

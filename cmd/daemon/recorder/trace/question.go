@@ -67,7 +67,7 @@ func Read(q v1.TraceQuery, now time.Time, node *time.Location) (Question, error)
 			r.words = append(r.words, word)
 		}
 	}
-	r.words = withoutTitleJoints(r.words)
+	r.words = withoutTitleJoints(withoutChatWords(r.words))
 	if n := len(strings.Fields(strings.ReplaceAll(strings.Join(r.words, " "), "*", " "))); n > maxWords {
 		return r, fmt.Errorf("it has %d words; the limit is %d", n, maxWords)
 	}
@@ -111,6 +111,19 @@ func withDatesJoined(words []string) []string {
 		}
 	}
 	return words
+}
+
+// chatTitle is a title with what a chat puts around it: a sign, which Slack copies as :its_name:, what has happened, the severity and a link.
+var chatTitle = regexp.MustCompile(`^(?:(?:[\p{So}\x{FE0F}]+|:[a-z_]+:) ?)?(?:(?:New|Escalated|Acknowledged|Resolved|Changed|Closed|Event|Test): )?` +
+	`(.+ on .+?)(?: \((?:info|warning|error|critical)\))?(?: Open in SCOM)?$`)
+
+// withoutChatWords leaves the title of a line from a chat, without the marks of its shortened parts.
+func withoutChatWords(words []string) []string {
+	m := chatTitle.FindStringSubmatch(strings.Join(words, " "))
+	if m == nil {
+		return words
+	}
+	return strings.Fields(strings.ReplaceAll(m[1], "…", ""))
 }
 
 // withoutTitleJoints leaves out what alert.Title puts between name, host and object, so that a title from a page or a chat finds its alert.
@@ -208,10 +221,14 @@ func (q *Question) wholeID() (alert.ID, bool) {
 func (q *Question) wording() string { return q.describe(" matching ") }
 
 func (q *Question) describe(preposition string) string {
+	return q.quotedWords(preposition) + q.limits()
+}
+
+func (q *Question) quotedWords(preposition string) string {
 	if len(q.words) == 0 {
-		return q.limits()
+		return ""
 	}
-	return preposition + quoted(q.words) + q.limits()
+	return preposition + quoted(q.words)
 }
 
 func (q *Question) limited() bool {
@@ -222,7 +239,7 @@ func (q *Question) limited() bool {
 func (q *Question) limits() string {
 	text := ""
 	if q.asked.Open {
-		text = " still open in SCOM"
+		text = " recorded as open"
 	}
 	if q.asked.What != "" {
 		text += ` with the outcome "` + outcomes[q.asked.What] + `"`

@@ -55,10 +55,12 @@ func Answer(q Question, k Known, search Search) v1.Trace {
 	}
 	if len(alerts) == 0 {
 		in.none(search, &out)
+		out.Summary = sentences(out.Summary, in.unrecordedOpen())
 		return out
 	}
 	slices.SortStableFunc(alerts, func(a, b []v1.TracedAlert) int { return byRank(a[0], b[0]) })
-	out.Summary, out.Searched = in.summary(alerts), sentences(out.Searched, in.unsearchable())
+	out.Summary = sentences(in.summary(alerts), in.unrecordedOpen())
+	out.Searched = sentences(out.Searched, in.unsearchable())
 	out.Alerts, out.More = slices.Concat(alerts[:min(len(alerts), listed)]...), max(len(alerts)-listed, 0)
 	return out
 }

@@ -276,3 +276,32 @@ func TestASignatureFindsItsAlert(t *testing.T) {
 		t.Errorf("got %q, want the alert", got.Summary)
 	}
 }
+
+func TestASearchForOpenAlertsSpeaksOfTheRecord(t *testing.T) {
+	for text, want := range map[string]string{
+		"": "1 alert recorded as open.", "sql07": `1 alert matching "sql07" recorded as open.`, "web01": `No alert matching "web01" is recorded as open.`,
+	} {
+		got := recorded(t, v1.TraceQuery{Text: text, Open: true}, receipt(time.Now())).Summary
+		if !strings.HasPrefix(got, want) || !strings.Contains(got, "FirstStart") || !strings.Contains(got, "RecordDays") {
+			t.Errorf("got %q, want %q and what the record lacks", got, want)
+		}
+	}
+	if got := recorded(t, v1.TraceQuery{Open: true}).Summary; !strings.HasPrefix(got, "No alert is recorded as open. SCOM may have more") {
+		t.Errorf("got %q from an empty record", got)
+	}
+}
+
+func TestATitleFromAChatFindsItsAlert(t *testing.T) {
+	sent := receipt(time.Now())
+	sent.Name = "File group is full"
+	sent.Object = "PRIMARY (SALES, Orders)"
+	const title = "File group is full on sql07.contoso.com: PRIMARY (SALES, Orders)"
+	for _, text := range []string{
+		title, "New: " + title + " (error)", "Closed: " + title, "✅ Closed: " + title, "🟡 Acknowledged: " + title + " (warning)",
+		":red_circle: Escalated: " + title + " (critical) Open in SCOM", "🔵 Changed: File gro… on sql07.contoso.com: PRIMARY (SA… (info)",
+	} {
+		if got := recorded(t, v1.TraceQuery{Text: text}, sent); got.Alerts[0].Alert != sent.ID.String() {
+			t.Errorf("%q: got %q", text, got.Summary)
+		}
+	}
+}
