@@ -126,6 +126,9 @@ func TestTheSkippedAlertsOfAnAddedDestinationAreOnlyCounted(t *testing.T) {
 			}
 		}
 		check("primary", "secondary")
+		if said := w.status("primary").Verdict.Text; !strings.Contains(said, "all new alerts have reached") {
+			t.Errorf("got %q, want it to speak only of new alerts", said)
+		}
 		w.crash("primary")
 		check("secondary")
 	})

@@ -52,6 +52,7 @@ type Facts struct {
 	Alone    bool // no other node would take over
 	Leading  bool // this node leads
 	Filtered bool // a Filter is in use
+	OnlyNew  bool // FirstStart has skipped open alerts that the text does not count
 	NotLAM   bool // some destination is no LAM
 }
 

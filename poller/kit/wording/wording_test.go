@@ -27,7 +27,7 @@ var samples = []wording.Facts{
 	{
 		Subject: "SUBJECT", Detail: "DETAIL", Answer: "ANSWER", Reason: "REASON", Advice: "ADVICE", Node: "NODE", Leader: "LEADER", Away: "AWAY",
 		Server: "SERVER", Receiver: "RECEIVER", Alert: "ALERT", Time: "TIME", Duration: "DURATION", URL: "URL", File: "FILE", Prefix: "PREFIX",
-		Count: 2, Sent: 4, More: true, Alone: true, Leading: true, Filtered: true, NotLAM: true,
+		Count: 2, Sent: 4, More: true, Alone: true, Leading: true, Filtered: true, OnlyNew: true, NotLAM: true,
 	},
 	{Answer: "ANSWER", Server: "SERVER", Alert: "ALERT", Time: "TIME", Duration: "DURATION", URL: "URL", File: "FILE", Prefix: "PREFIX", Count: 1},
 }
