@@ -58,6 +58,12 @@ func (r RefusedAlert) Title() string { return quotedTitle(r.Name, r.Host, r.Obje
 // Title is AlertTitle, followed by the object.
 func (e ParkedEntry) Title() string { return quotedTitle(e.Name, e.Host, e.Object, e.Alert) }
 
+// Title is AlertTitle, followed by the object.
+func (a SimulatedAlert) Title() string { return quotedTitle(a.Name, a.Host, a.Object, a.Alert) }
+
+// Title is AlertTitle, followed by the object.
+func (m SimulatedMessage) Title() string { return quotedTitle(m.Name, m.Host, m.Object, m.Alert) }
+
 // Title is the alert's title as pagers and chats have it. The id stands in for an unknown name.
 func (a *TracedAlert) Title() string {
 	short := func(text string) string { return Clip(OneLine(text), alert.MaxTitle) }

@@ -56,3 +56,13 @@ func TestTheSimulatedListIsAlignedAndClaimsNoDelivery(t *testing.T) {
 		}
 	}
 }
+
+func TestASimulatedAlertIsNamedWithItsObject(t *testing.T) {
+	all := []v1.SimulatedDestination{{Name: "pagerduty", Alerts: []v1.SimulatedAlert{{Alert: "id", Name: "Offline", Host: "sql07", Object: "HR"}}}}
+	var out strings.Builder
+	printSimulatedAlerts(terminal{out: &out}, all, "ALERT")
+	printSimulatedEvent(terminal{out: &out}, v1.Simulation{Destinations: all}, "")
+	if strings.Count(out.String(), `"Offline" on sql07: HR`) != 2 {
+		t.Errorf("got %q, want the object in the list and above the event", &out)
+	}
+}

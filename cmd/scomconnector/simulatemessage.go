@@ -30,7 +30,7 @@ func printMessages(w io.Writer, s v1.Simulation) {
 			fmt.Fprintf(w, "\nThe message to %s is the same as that to %s.\n", name, v1.OneLine(all[first].Name))
 			continue
 		}
-		title := v1.AlertTitle(m.Name, m.Host, m.Alert)
+		title := m.Title()
 		switch {
 		case m.Alert == "":
 			fmt.Fprintf(w, "\nSCOM has no recent alert. For an invented one, the message to %s would be:\n", name)

@@ -8,14 +8,16 @@ import (
 )
 
 func TestThePreviewShowsEachMessageOnce(t *testing.T) {
-	message := &v1.SimulatedMessage{Alert: "id", Name: "Disk", Host: "web01", Text: "one\x1b[2J\nApply? y", GoneFields: []string{"a", "b"}, MoreGoneFields: 3}
+	message := &v1.SimulatedMessage{
+		Alert: "id", Name: "Disk", Host: "web01", Object: "C:", Text: "one\x1b[2J\nApply? y", GoneFields: []string{"a", "b"}, MoreGoneFields: 3,
+	}
 	var out strings.Builder
 	printMessages(&out, v1.Simulation{Destinations: []v1.SimulatedDestination{
 		{Name: "hook", Message: message}, {Name: "unchanged"}, {Name: "twin", Message: message},
 		{Name: "quiet", Message: &v1.SimulatedMessage{Text: "two"}},
 	}})
 	want := `
-The message to hook for "Disk" on web01 would be:
+The message to hook for "Disk" on web01: C: would be:
   | one` + "\uFFFD" + `[2J
   | Apply? y
 Warning: hook would no longer get these fields: a, b and 3 more.

@@ -76,6 +76,13 @@ func TestTheMessageIsThatOfTheLatestAlertThatShowsTheChange(t *testing.T) {
 	}
 }
 
+func TestTheMessageHasTheObjectForItsHeading(t *testing.T) {
+	m := previewed(t, "", `{`+hookKeys+`}`, scomtest.Alert{Name: "Offline", PrincipalName: "sql07", ObjectDisplayName: "HR"})
+	if m == nil || m.Title() != `"Offline" on sql07: HR` {
+		t.Errorf("got %+v, want the object HR", m)
+	}
+}
+
 func TestAWebhooksFirstMappingNamesTheFieldsThatGo(t *testing.T) {
 	for _, alerts := range [][]scomtest.Alert{{{Name: "Backup failed"}}, nil} {
 		m := previewed(t, `{`+hookKeys+`}`, `{`+hookKeys+`, "Mapping": {"source": "'here'", "custom_info.n": "1"}}`, alerts...)

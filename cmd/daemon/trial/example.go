@@ -70,7 +70,7 @@ func (x *Example) Add(row *alert.Alert, inGroups bool) {
 	x.event = alert.Event{Version: a.Version(), Body: body, Logged: a.Logged != nil}
 	x.best = &v1.SimulatedMessage{
 		Alert: a.ID.String(), Name: strings.Clone(human.Clip(nameOf(a), maxShown)), Host: strings.Clone(human.Clip(normalise.HostOf(a), maxShown)),
-		FilteredOut: !selected,
+		Object: strings.Clone(human.Clip(normalise.ObjectOf(a), maxShown)), FilteredOut: !selected,
 	}
 	if t.now != nil {
 		x.before, _ = t.now.Append(nil, a) // without an event, no field goes
@@ -91,7 +91,7 @@ func (x *Example) Message() *v1.SimulatedMessage {
 	}
 	shown := *x.best
 	if invents {
-		shown = v1.SimulatedMessage{Name: shown.Name, Host: shown.Host}
+		shown = v1.SimulatedMessage{Name: shown.Name, Host: shown.Host, Object: shown.Object}
 	}
 	message := x.then.MessageOf(x.event)
 	text := settings.WithoutPasswords(message.Chat)

@@ -111,6 +111,7 @@ func (t *Trial) Follow(p decide.Policy) { t.policy, t.result.HoldSeconds = p, p.
 func (t *Trial) listed(a *alert.Alert, now, then, ended bool) {
 	one := v1.SimulatedAlert{
 		Alert: a.ID.String(), Name: human.Clip(nameOf(a), maxShown), Host: human.Clip(normalise.HostOf(a), maxShown),
+		Object:   human.Clip(normalise.ObjectOf(a), maxShown),
 		Severity: a.Severity.String(), SentNow: now, SentThen: then, Acknowledged: then && t.acknowledged(a), Ended: ended,
 	}
 	judge := t.then

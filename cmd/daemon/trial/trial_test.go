@@ -75,3 +75,12 @@ func TestTheListMarksEndedAlerts(t *testing.T) {
 		t.Errorf("got %+v, want only the second one ended", got)
 	}
 }
+
+func TestTheListHasTheObjectOfTheTitle(t *testing.T) {
+	trial := New("default", nil, compile(t, "", nil))
+	trial.List(true, false, Listed)
+	trial.Add(&alert.Alert{PrincipalName: "sql07", ObjectPath: "sql07;MSSQLSERVER;HR", ObjectDisplayName: "PRIMARY"})
+	if got := trial.Result().Alerts[0].Object; got != "PRIMARY (HR)" {
+		t.Errorf("got %q, want PRIMARY (HR)", got)
+	}
+}
