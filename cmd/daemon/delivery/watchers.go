@@ -90,7 +90,7 @@ func (w *watchers) report(q alert.Query, all *alert.Answer) {
 		fault = w.open.err
 	}
 	if fault != nil {
-		all.Hosts.WatchersFault = "the query for them fails: " + fault.Error()
+		all.Hosts.WatchersFault = "their query fails: " + fault.Error()
 	}
 	isPoll := !q.Open && len(q.IDs) == 0
 	justFailed := w.changes.err != nil && !w.changes.failsFor(computers.FirstWait)
