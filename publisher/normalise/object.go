@@ -31,6 +31,9 @@ func ObjectOf(a *alert.Alert) string { return objectBeside(HostOf(a), a) }
 
 // objectBeside is ObjectOf for a title that shows this host, which Mapping may have chosen.
 func objectBeside(host string, a *alert.Alert) string {
+	if objectName(a) == host { // as in each alert about a computer
+		return ""
+	}
 	name := OneLine(objectName(a))
 	if name == "" || strings.EqualFold(name, host) {
 		return ""

@@ -133,10 +133,27 @@ func (e *Event) Key(limit int) string {
 
 // OneLine puts one space in place of any white space.
 func OneLine(s string) string {
+	if isPlainLine(s) {
+		return s
+	}
 	if s == strings.TrimSpace(s) && !strings.Contains(s, "  ") && !strings.ContainsFunc(s, func(r rune) bool { return r != ' ' && unicode.IsSpace(r) }) {
 		return s // a Filter calls this for each comparison, which must not allocate
 	}
 	return strings.Join(strings.Fields(s), " ")
+}
+
+// isPlainLine is the quick test for the usual text: printable ASCII, with single blanks between its words.
+func isPlainLine(s string) bool {
+	before := byte(' ')
+	for i := range len(s) {
+		c := s[i]
+		surplusBlank := c == ' ' && before == ' '
+		if c < ' ' || c > '~' || surplusBlank {
+			return false
+		}
+		before = c
+	}
+	return before != ' '
 }
 
 // ClipChars cuts s between characters, to at most limit of them. An emoji counts as two, as it does in Java and JavaScript.
