@@ -109,11 +109,12 @@ func slackBlocks(all []notice) (body []byte, fits bool) {
 
 func judgeSlack(a publisher.Answer) publisher.Judgement {
 	word := string(bytes.TrimSpace(a.Body))
+	aboutChannel := strings.Contains(word, "channel") || word == "action_prohibited"
 	var workflow struct{ OK bool }
 	switch {
 	case a.Status == http.StatusOK && word == "ok", a.Status/100 == 2 && json.Unmarshal(a.Body, &workflow) == nil && workflow.OK:
 		return publisher.Judgement{Accepted: true}
-	case a.Status/100 == 4 && a.Text && (strings.Contains(word, "channel") || word == "action_prohibited"):
+	case a.Status/100 == 4 && a.Text && aboutChannel:
 		return publisher.Judgement{Everything: true, What: "cannot post into the webhook's channel", Why: CauseSlackChannel}
 	case a.DeniesAccess(), a.Status == http.StatusBadRequest && word == "invalid_token":
 		return publisher.Judgement{Everything: true, What: "does not accept the webhook's address", Why: CauseSlackAddress}
