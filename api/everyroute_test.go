@@ -67,6 +67,16 @@ func (s served) ask(h http.Handler, change ...func(*http.Request)) *httptest.Res
 	return w
 }
 
+// formWith sends the token as a page's form does, if the route takes a form.
+func (s served) formWith(token string) func(*http.Request) {
+	return func(r *http.Request) {
+		if s.path == "/maintenance" || strings.HasPrefix(s.path, "/act/") {
+			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+			r.Body, r.ContentLength = io.NopCloser(strings.NewReader("token="+token)), -1
+		}
+	}
+}
+
 // openToAll are the addresses that tell everybody how a node fares, since a load balancer cannot log on.
 var openToAll = []string{"/healthz", "/readyz", "/leader"}
 
@@ -168,12 +178,7 @@ func TestEveryRouteThatChangesIsAudited(t *testing.T) {
 			continue
 		}
 		n := &node{status: healthy(), operators: "s3cret"}
-		w := s.ask(n.handler(""), header("Authorization", "Bearer s3cret"), header(OperatorHeader, "alice"), func(r *http.Request) {
-			if s.path == "/maintenance" || strings.HasPrefix(s.path, "/act/") {
-				r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-				r.Body, r.ContentLength = io.NopCloser(strings.NewReader("token=s3cret")), -1
-			}
-		})
+		w := s.ask(n.handler(""), header("Authorization", "Bearer s3cret"), header(OperatorHeader, "alice"), s.formWith("s3cret"))
 		log := n.log.String()
 		if !strings.Contains(log, "from=192.0.2.9:50000") || s.path != eventPost && !strings.Contains(log, "alice (operator token)") || strings.Contains(log, "s3cret") {
 			t.Errorf("%s %s, answered %d: the audit is %q", s.method, s.path, w.Code, log)
