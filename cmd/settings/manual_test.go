@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"scomconnector/poller/alert"
 	"scomconnector/publisher/normalise"
 )
 
@@ -133,8 +134,9 @@ func TestTheManualsExpressionsWorkAndItNamesEveryField(t *testing.T) {
 	text, _ := manual(t)
 	_, filters, _ := strings.Cut(text, "\n## Filter\n")
 	filters, mappings, _ := strings.Cut(filters, "\n## Mapping\n")
+	inRange := regexp.MustCompile(`^customField[2-9]$`) // the manual names the first and the last
 	for _, name := range normalise.FieldNames() {
-		if !strings.Contains(filters, "`"+name+"`") {
+		if !strings.Contains(filters, "`"+name+"`") && !inRange.MatchString(name) {
 			t.Errorf("the section on Filter does not name the field %s", name)
 		}
 	}
@@ -145,8 +147,8 @@ func TestTheManualsExpressionsWorkAndItNamesEveryField(t *testing.T) {
 	}
 	_, examples, _ := strings.Cut(filters, "| to send |")
 	shown := regexp.MustCompile("(?m)^\\| [^|]+ \\| `(.+)` \\|$").FindAllStringSubmatch(examples, -1)
-	if len(shown) != 11 {
-		t.Errorf("%d examples of a Filter, want 11", len(shown))
+	if len(shown) != 5 {
+		t.Errorf("%d examples of a Filter, want 5", len(shown))
 	}
 	for _, m := range shown {
 		n, err := normalise.Compile(normalise.Config{Filter: strings.ReplaceAll(m[1], `\|`, "|")})
@@ -161,5 +163,37 @@ func TestTheManualsExpressionsWorkAndItNamesEveryField(t *testing.T) {
 	file := `{"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}], "MoogServers": [{"MoogUrl": "https://m/e"}], ` + block + "}"
 	if _, faults := ParseCluster("settings.md", []byte(file), Options{}); len(faults) > 0 || block == "" {
 		t.Errorf("%v in\n%s", faults, block)
+	}
+}
+
+// A destination's own Filter replaces the shared one, so the recipe has to change both.
+func TestTheManualsRecipeSilencesAnAlertAtEveryDestination(t *testing.T) {
+	page, err := os.ReadFile("../../docs/noise.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	recipe := regexp.MustCompile("(?s)# Silence a noisy alert for good.*?```jsonc(.*?)```").FindSubmatch(page)
+	if recipe == nil {
+		t.Fatal("docs/noise.md has no such recipe")
+	}
+	const servers = `"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}], "MoogServers": [{"MoogUrl": "https://m/e"}],`
+	c, faults := ParseCluster("noise.md", []byte("{"+servers+string(recipe[1])+"}"), Options{Dir: t.TempDir()})
+	if len(faults) > 0 {
+		t.Fatal(faults)
+	}
+	destinations := c.AllDestinations()
+	if len(destinations) != 2 {
+		t.Fatalf("got %d destinations, want the LAM and the pager", len(destinations))
+	}
+	for _, d := range destinations {
+		n, err := normalise.Compile(normalise.Config{Filter: d.Filter})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, want := range map[string]bool{"Power Shell Script failed to run": false, "Disk is full": true} {
+			if got := n.Wants(&alert.Alert{Name: name, Severity: alert.Error}); got != want {
+				t.Errorf("%s gets %q: got %v, want %v", d.Name, name, got, want)
+			}
+		}
 	}
 }

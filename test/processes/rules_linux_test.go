@@ -41,7 +41,10 @@ func runRuleRecipes(t *testing.T, connect func(*rig.Plant)) {
 	}
 	dba, ops := publishertest.NewSlack(), publishertest.NewSlack()
 	tickets := publishertest.NewServiceNow(publishertest.ServiceNowAccess{LoggedOn: func(r *http.Request) bool { return r.Header.Get("x-sn-apikey") != "" }})
-	entries := strings.Join(rig.ReadManualPage(t, "docs/rules.md").Blocks, "")
+	usesNoRule := func(block string) bool {
+		return !strings.Contains(block, "managementPack") && !strings.Contains(block, "knowledge")
+	}
+	entries := strings.Join(slices.DeleteFunc(rig.ReadManualPage(t, "docs/noise.md").Blocks, usesNoRule), "")
 	toDBA, toOps := serve(dba.LAM), serve(ops.LAM)
 	entries = strings.NewReplacer(`"dba",`, `"dba", "Url": "`+toDBA+`",`, `"ops",`, `"ops", "Url": "`+toOps+`",`,
 		"]\n\"Destinations\": [", "", "https://INSTANCE.service-now.com", serve(tickets.LAM)).Replace(entries)
