@@ -4,33 +4,56 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"scomconnector/poller/alert"
 )
 
-// computer is one entry of Computers.
-type computer struct {
-	name  *regexp.Regexp
-	short bool // without a dot: it also names the host of that name in any domain
+// Computer is one entry of Computers, or the host of a mute.
+type Computer struct {
+	name   *regexp.Regexp
+	short  bool // without a dot: it also names the host of that name in any domain
+	single bool // without a wildcard
 }
 
-func compileComputers(all []string) ([]computer, []error) {
-	var out []computer
+// ParseComputer reads a host's name, in which * replaces any part. The error follows the name in a sentence.
+func ParseComputer(text string) (Computer, error) {
+	text = strings.TrimSpace(text)
+	invalid := errors.New("is not a host name: give one name, without a domain and backslash; * may replace any part")
+	if text == "" || strings.ContainsAny(text, `\/ ,;`) {
+		return Computer{}, invalid
+	}
+	name, err := regexp.Compile("(?i)^" + strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") + "$")
+	if err != nil { // it is not UTF-8
+		return Computer{}, invalid
+	}
+	return Computer{name: name, short: !strings.Contains(text, "."), single: !strings.Contains(text, "*")}, nil
+}
+
+func compileComputers(all []string) ([]Computer, []error) {
+	var out []Computer
 	for i, text := range all {
-		text = strings.TrimSpace(text)
-		if text == "" || strings.ContainsAny(text, `\/ ,;`) {
-			return nil, []error{&Fault{fmt.Sprintf("Computers[%d]", i),
-				errors.New("is not a host name: give one name, without a domain and backslash; * may replace any part")}}
+		c, err := ParseComputer(text)
+		if err != nil {
+			return nil, []error{&Fault{fmt.Sprintf("Computers[%d]", i), err}}
 		}
-		x := "(?i)^" + strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") + "$"
-		out = append(out, computer{regexp.MustCompile(x), !strings.Contains(text, ".")})
+		out = append(out, c)
 	}
 	return out, nil
 }
 
-// isOneOf reports whether the alert is about one of the computers. An entry may also name the instance.
-func isOneOf(all []computer, a *alert.Alert) bool {
+// IsSingle reports whether c has no wildcard. It then has only alerts with its name among their ComputerNames.
+func (c Computer) IsSingle() bool { return c.single }
+
+// Has reports whether the alert is about the computer.
+func (c Computer) Has(a *alert.Alert) bool { return c.isAmong(ComputerNames(a)) }
+
+// fullNames is how many of the ComputerNames any entry is compared with. The rest are for entries without a domain.
+const fullNames = 3
+
+// ComputerNames are the names by which an entry can select the alert. One may name the instance, and some may be empty.
+func ComputerNames(a *alert.Alert) [5]string {
 	named, _ := hostOf(a)
 	server := a.Computer
 	if server == "" {
@@ -39,15 +62,19 @@ func isOneOf(all []computer, a *alert.Alert) bool {
 	if server == named {
 		named = ""
 	}
-	for _, c := range all {
-		if c.matches(server) || c.matches(named) || c.matches(a.PrincipalName) {
-			return true
-		}
-		if c.short && (c.matches(withoutDomain(server)) || c.matches(a.NetbiosComputer)) {
-			return true
-		}
-	}
-	return false
+	return [...]string{server, named, a.PrincipalName, withoutDomain(server), a.NetbiosComputer}
 }
 
-func (c computer) matches(name string) bool { return name != "" && c.name.MatchString(name) }
+// isOneOf reports whether the alert is about one of the computers.
+func isOneOf(all []Computer, a *alert.Alert) bool {
+	names := ComputerNames(a)
+	return slices.ContainsFunc(all, func(c Computer) bool { return c.isAmong(names) })
+}
+
+func (c Computer) isAmong(names [5]string) bool {
+	compared := names[:fullNames]
+	if c.short {
+		compared = names[:]
+	}
+	return slices.ContainsFunc(compared, func(name string) bool { return name != "" && c.name.MatchString(name) })
+}

@@ -63,7 +63,7 @@ type Normaliser struct {
 	needs     alert.Needs
 	mapping   []mapped
 	keys      keys
-	computers []computer
+	computers []Computer
 	cut       sync.Once // makes parts of filter when they are first needed
 	parts     []part
 
