@@ -17,6 +17,7 @@ type Cluster struct {
 	MoogServers []MoogServer // in the file's order, including those without an address
 	// Destinations are those of other kinds, and what single ones are sent; AllDestinations has all.
 	Destinations []DestinationEntry
+	MuteWindows  []MuteWindow
 
 	IsActiveAlertPolling bool
 	AlertPollCycleTime   time.Duration
@@ -188,6 +189,7 @@ func (c *Cluster) table() []key {
 		list("ScomServers", &c.ScomServers, 1, 16, scomTable).must(),
 		list("MoogServers", &c.MoogServers, 0, 32, moogTable),
 		list("Destinations", &c.Destinations, 0, 32, destinationTable),
+		list("MuteWindows", &c.MuteWindows, 0, maxMuteWindows, muteWindowTable),
 		yesNo("IsActiveAlertPolling", &c.IsActiveAlertPolling),
 		span("AlertPollCycleTime", &c.AlertPollCycleTime, time.Second, time.Second, time.Hour),
 		span("MinPollCycleTime", &c.MinPollCycleTime, time.Second, time.Second/2, time.Hour),

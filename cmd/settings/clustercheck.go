@@ -31,6 +31,7 @@ func (c *Cluster) check(r *reader, opts Options) {
 	checkExpressions(r, "", normalise.Config{SeverityMap: c.SeverityMap, Filter: c.Filter, Mapping: c.Mapping})
 	c.checkEvents(r)
 	c.checkEntries(r)
+	c.checkMuteWindows(r)
 	c.checkUnused(r)
 	if why := notOurs(c.ConnectorUrl); why != "" {
 		r.useless("ConnectorUrl", "such as http://scomc.contoso.com:8085", "%s", why)

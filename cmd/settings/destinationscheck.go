@@ -106,6 +106,12 @@ func (e *DestinationEntry) required(r *reader, path, key, accepted string, is bo
 	}
 }
 
+const foreignWildcard = "matches no host name: the only wildcard is *, as in sql* or *.contoso.com"
+
+func hasForeignWildcard(host string) bool {
+	return strings.ContainsAny(host, "%?!$[") || strings.HasPrefix(host, ".")
+}
+
 // checkSelection compiles the entry's own expressions.
 func (c *Cluster) checkSelection(r *reader, path string, e *DestinationEntry) {
 	if events := (normalise.Config{Events: true, Shape: e.shape(StreamEvents)}); e.ownEventFilter || e.ownEventMapping {
@@ -113,8 +119,8 @@ func (c *Cluster) checkSelection(r *reader, path string, e *DestinationEntry) {
 		checkExpressions(r, path+".Event", events)
 	}
 	for i, name := range e.Computers {
-		if strings.ContainsAny(name, "%?!$[") || strings.HasPrefix(name, ".") {
-			r.warn(fmt.Sprintf("%s.Computers[%d]", path, i), "matches no host name: the only wildcard is *, as in sql* or *.contoso.com")
+		if hasForeignWildcard(name) {
+			r.warn(fmt.Sprintf("%s.Computers[%d]", path, i), foreignWildcard)
 		}
 	}
 	cfg := normalise.Config{Computers: e.Computers, Shape: e.shape(StreamAlerts)}

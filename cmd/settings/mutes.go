@@ -1,0 +1,142 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"scomconnector/cmd/settings/weekly"
+	"scomconnector/poller/kit/human"
+	"scomconnector/publisher/normalise"
+)
+
+// Limits of a mute's texts, in bytes. SCOM allows 256 characters for an alert's name.
+const (
+	MaxMuteHost    = 256
+	MaxMuteAlert   = 768
+	MaxMuteComment = 256
+	maxMuteWindows = 50
+)
+
+// MuteSelection is what a mute or a window covers. An alert must match each of Host, Alert and Destination that is given.
+type MuteSelection struct {
+	Host        string // as an entry of Computers
+	Alert       string // the whole name, in any letter case
+	Destination string
+	All         bool // every alert is meant
+	Alarms      bool // it covers the alarms that SCOM cannot be read, and that there is no leader
+}
+
+// MutesAlerts is false for a selection of alarms alone.
+func (s MuteSelection) MutesAlerts() bool {
+	onlyDestination := s.Destination != "" && !s.Alarms
+	return s.All || s.Host != "" || s.Alert != "" || onlyDestination
+}
+
+// EveryAlert reports whether neither the host nor the name leaves an alert out.
+func (s MuteSelection) EveryAlert() bool {
+	return s.MutesAlerts() && s.Alert == "" && strings.Trim(s.Host, "*.") == ""
+}
+
+// CheckMuteHost says why a mute cannot have this host. The error follows the quoted host in a sentence.
+func CheckMuteHost(host string) error {
+	if hasForeignWildcard(host) {
+		return errors.New(foreignWildcard)
+	}
+	_, err := normalise.ParseComputer(host)
+	return err
+}
+
+// CheckMuteDestination says why a mute cannot have this destination. The error follows the quoted name in a sentence.
+func (c *Cluster) CheckMuteDestination(name string) error {
+	var names []string
+	for _, d := range c.OfAlerts() {
+		names = append(names, d.Name)
+	}
+	switch {
+	case slices.Contains(names, name):
+		return nil
+	case len(names) == 0:
+		return errors.New("is not a destination of alerts: there is none")
+	}
+	return fmt.Errorf("is not a destination of alerts: choose %s", human.List(names, "or"))
+}
+
+// MuteWindow is a mute that returns each week.
+type MuteWindow struct {
+	MuteSelection
+	Days, Hours, TimeZone string
+	Comment               string
+
+	// Week is made of Days, Hours and TimeZone; nil if one of them has a fault.
+	Week *weekly.Window
+}
+
+// Schedule is the window's times as its author wrote them.
+func (w MuteWindow) Schedule() string { return w.Days + " " + w.Hours + " " + w.TimeZone }
+
+func muteWindowTable(w *MuteWindow) []key {
+	return []key{
+		parsedText("Days", `days such as "Mon-Fri" or "Sat,Sun"`, &w.Days, weekly.ParseDays).must(),
+		parsedText("Hours", `hours such as "08:00-18:00" or "22:00-06:00"`, &w.Hours, weekly.ParseHours).must(),
+		parsedText("TimeZone", "a zone such as Europe/Berlin, America/New_York or UTC", &w.TimeZone, weekly.ParseZone).must(),
+		text("Host", &w.Host, MaxMuteHost),
+		text("Alert", &w.Alert, MaxMuteAlert),
+		name("Destination", &w.Destination),
+		yesNo("All", &w.All),
+		yesNo("Alarms", &w.Alarms),
+		text("Comment", &w.Comment, MaxMuteComment),
+	}
+}
+
+// parsedText keeps a text as written, if parse understands it.
+func parsedText[T any](name, accepted string, p *string, parse func(string) (T, error)) key {
+	return worded(name, accepted, p, func(s string) (string, string) {
+		if _, err := parse(s); err != nil {
+			return "", fmt.Sprintf("%q %v", Clip(s), err)
+		}
+		return s, ""
+	})
+}
+
+func (c *Cluster) checkMuteWindows(r *reader) {
+	for i := range c.MuteWindows {
+		w, path := &c.MuteWindows[i], fmt.Sprintf("MuteWindows[%d]", i)
+		c.checkMuteSelection(r, path, w.MuteSelection)
+		days, daysErr := weekly.ParseDays(w.Days)
+		hours, hoursErr := weekly.ParseHours(w.Hours)
+		zone, zoneErr := weekly.ParseZone(w.TimeZone)
+		if errors.Join(daysErr, hoursErr, zoneErr) != nil { // the key has its fault already
+			continue
+		}
+		w.Week = &weekly.Window{Days: days, Hours: hours, Zone: zone}
+		if w.Week.Endless() {
+			r.fault(path, "", "never ends: to exclude alerts for good, use a Filter")
+		}
+	}
+}
+
+func (c *Cluster) checkMuteSelection(r *reader, path string, s MuteSelection) {
+	if s.Host != "" {
+		if err := CheckMuteHost(s.Host); err != nil {
+			r.fault(path+".Host", "", "%q %v", Clip(s.Host), err)
+		}
+	}
+	if s.Destination != "" {
+		if err := c.CheckMuteDestination(s.Destination); err != nil {
+			r.fault(path+".Destination", "", "%q %v", s.Destination, err)
+		}
+	}
+	refused := slices.ContainsFunc([]string{"Host", "Alert", "Destination", "All", "Alarms"}, func(k string) bool { return r.faulted(path + "." + k) })
+	everything := s.EveryAlert() && s.Destination == ""
+	switch {
+	case refused:
+	case !s.MutesAlerts() && !s.Alarms:
+		r.fault(path, "", `mutes nothing: give a Host, an Alert or a Destination, or set "Alarms" or "All" to true`)
+	case everything && !s.All:
+		r.fault(path, "", `would mute every alert: if you mean that, set "All" to true`)
+	case s.All && !s.EveryAlert():
+		r.fault(path+".All", "", "means every alert, so it cannot be combined with a Host or an Alert")
+	}
+}
