@@ -39,6 +39,8 @@ type Status struct {
 	SetAside SetAside `json:"setAside"`
 	// HeldBack are some of the alerts that the Filter holds back, the newest first; each pipeline counts them.
 	HeldBack []HeldAlert `json:"heldBack"`
+	// Mutes are those that have not ended, and the weekly windows; nil from releases up to 0.5.0.
+	Mutes []Mute `json:"mutes"`
 	// Refused are the close requests that SCOM has refused permanently: how many, and the newest 20.
 	Refused     ParkedRequestList `json:"parkedRequests"`
 	Maintenance []string          `json:"maintenance"`

@@ -30,6 +30,7 @@ type data struct {
 	notes     notes
 	logons    logons
 	marks     passwordMarks
+	mutes     mutes
 	pipes     pipelines
 	retired   Totals // of pipelines that were dropped
 	outbox    outbox

@@ -1,0 +1,56 @@
+package v1
+
+import (
+	"time"
+)
+
+// MuteSelection is what a mute covers. An alert must match each of Host, Alert and Destination that is given.
+type MuteSelection struct {
+	Host        string `json:"host,omitempty"`  // as an entry of Computers
+	Alert       string `json:"alert,omitempty"` // the whole name, in any letter case
+	Destination string `json:"destination,omitempty"`
+	All         bool   `json:"all,omitempty"` // every alert is meant
+	// Alarms covers scom-outage, scom-logon and noleader. With nothing but a Destination, the mute then covers no alert.
+	Alarms bool `json:"alarms,omitempty"`
+}
+
+// String says what is muted, such as `alerts on web01 at pagerduty`.
+func (s MuteSelection) String() string {
+	const alarms = "the alarms about SCOM and the leader"
+	text := "all alerts"
+	if s.Host != "" || s.Alert != "" {
+		text = "alerts"
+	}
+	if s.Alert != "" {
+		text += ` named "` + s.Alert + `"`
+	}
+	if s.Host != "" {
+		text += " on " + s.Host
+	}
+	onlyAlarms := s == MuteSelection{Destination: s.Destination, Alarms: true}
+	if onlyAlarms {
+		text = alarms
+	} else if s.Alarms {
+		text += ", and " + alarms
+	}
+	if s.Destination != "" {
+		text += " at " + s.Destination
+	}
+	return OneLine(text)
+}
+
+// Mute is an operator's mute, or a weekly window of the settings.
+type Mute struct {
+	ID string `json:"id"`
+	MuteSelection
+	// From and Until are of a window's present period, or else of its next one.
+	From     time.Time `json:"from"`
+	Until    time.Time `json:"until"`
+	Active   bool      `json:"active"`             // it has begun
+	Schedule string    `json:"schedule,omitempty"` // set for a window, such as "Mon-Fri 08:00-18:00 Europe/Berlin"
+	By       string    `json:"by,omitempty"`
+	Comment  string    `json:"comment,omitempty"`
+	// HeldBack counts the open alerts that are sent at its end. An alert under several mutes counts for the one that ends last.
+	// It is nil if the leader has not told.
+	HeldBack *int `json:"heldBack,omitempty"`
+}

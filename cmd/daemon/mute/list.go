@@ -1,0 +1,134 @@
+package mute
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
+)
+
+// Book has the List of a node's state. It is safe for concurrent use.
+type Book struct {
+	state    *state.State
+	settings *settings.Current
+
+	mu      sync.Mutex // guards what follows
+	list    *List
+	stored  []state.Mute // of which list was made
+	version state.ConfigSum
+}
+
+// NewBook reads nothing yet.
+func NewBook(st *state.State, current *settings.Current) *Book {
+	return &Book{state: st, settings: current}
+}
+
+// List is the same value until a mute or the settings change.
+func (b *Book) List() *List {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	stored, version := b.state.Mutes(), b.state.ConfigSum()
+	if b.list == nil || version != b.version || !sameList(stored, b.stored) {
+		b.list = NewList(stored, b.settings.History())
+		b.stored = stored
+		b.version = version
+	}
+	return b.list
+}
+
+func sameList(a, b []state.Mute) bool {
+	if len(a) == 0 || len(b) == 0 {
+		return len(a) == len(b)
+	}
+	return &a[0] == &b[0]
+}
+
+// List is all mutes and windows, also those that have ended. It is safe for concurrent use.
+type List struct {
+	Rules []Rule // not to be changed
+
+	renames func() []settings.Rename
+	sets    sync.Map // a *Set for each destination, by its present name
+}
+
+// NewList takes the windows from the history, and follows the destinations through its renames.
+func NewList(stored []state.Mute, h settings.History) *List {
+	l := &List{renames: sync.OnceValue(func() []settings.Rename {
+		renames, _ := h.Lineage()
+		return renames
+	})}
+	for _, m := range stored {
+		destination := l.presentName(m.Destination, m.Settings)
+		r, err := NewRule(settings.MuteSelection{Host: m.Host, Alert: m.Alert, Destination: destination, All: m.All, Alarms: m.Alarms})
+		if err != nil { // another release has accepted its host. A needless page is better than a missed one
+			continue
+		}
+		r.ID = m.ID
+		r.From, r.Until = m.From, m.Until
+		r.By, r.Comment = m.By, m.Comment
+		l.Rules = append(l.Rules, r)
+	}
+	l.addWindows(h)
+	return l
+}
+
+// WindowPrefix begins the ID of each window. The rest is its place in MuteWindows, from 1.
+const WindowPrefix = "window-"
+
+// addWindows also adds those of earlier versions, which end with their removal.
+func (l *List) addWindows(h settings.History) {
+	for age, v := range h {
+		if age > 0 && h[0].At.Sub(h[age-1].At) > Keep {
+			return
+		}
+		for i, w := range v.Settings().MuteWindows {
+			w.Destination = l.presentName(w.Destination, v.Number)
+			r, err := NewRule(w.MuteSelection)
+			same := func(later Rule) bool { return later.MuteSelection == w.MuteSelection && later.Schedule == w.Schedule() }
+			if err != nil || w.Week == nil || slices.ContainsFunc(l.Rules, same) {
+				continue
+			}
+			r.ID = fmt.Sprint(WindowPrefix, i+1)
+			r.Comment = w.Comment
+			r.Schedule = w.Schedule()
+			r.week = w.Week
+			if age > 0 {
+				r.ID = fmt.Sprintf("%s-of-version-%d", r.ID, v.Number)
+				r.Until = h[age-1].At
+			}
+			l.Rules = append(l.Rules, r)
+		}
+	}
+}
+
+// presentName is what a destination is called now that had this name in that version of the settings.
+func (l *List) presentName(destination string, version uint64) string {
+	if destination == "" {
+		return ""
+	}
+	pipeline := settings.Destination{Name: destination}.Pipeline()
+	for _, r := range l.renames() {
+		if r.Settings > version && r.From == pipeline {
+			pipeline = r.To
+		}
+	}
+	_, name, _ := strings.Cut(pipeline, "/")
+	return name
+}
+
+// At is the mutes of the destination that has this name in that version of the settings: a pipeline keeps its old name until its
+// request has ended. The result is nil if there are none, and is the same value at each call.
+func (l *List) At(destination string, version uint64) *Set {
+	if len(l.Rules) == 0 {
+		return nil
+	}
+	name := l.presentName(destination, version)
+	set, made := l.sets.Load(name)
+	if !made {
+		set, _ = l.sets.LoadOrStore(name, newSet(l.Rules, name))
+	}
+	return set.(*Set)
+}

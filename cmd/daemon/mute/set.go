@@ -1,0 +1,109 @@
+package mute
+
+import (
+	"time"
+	"unicode/utf8"
+
+	"scomconnector/poller/alert"
+	"scomconnector/publisher/normalise"
+)
+
+// Set is the mutes of one destination. It is a poller.Mutes, and never changes.
+type Set struct {
+	all []*Rule
+	// Each rule about alerts is in one of these two, so that the mutes of single hosts cost a row the same, however many they are.
+	byHost map[string][]*Rule // in lower case
+	others []*Rule
+}
+
+// newSet is nil if no rule is for the destination.
+func newSet(rules []Rule, destination string) *Set {
+	s := &Set{byHost: map[string][]*Rule{}}
+	for i := range rules {
+		r := &rules[i]
+		if r.Destination != "" && r.Destination != destination {
+			continue
+		}
+		s.all = append(s.all, r)
+		key, ascii := appendLower(nil, r.Host)
+		if r.host != nil && r.host.IsSingle() && ascii {
+			s.byHost[string(key)] = append(s.byHost[string(key)], r)
+		} else if r.MutesAlerts() {
+			s.others = append(s.others, r)
+		}
+	}
+	if len(s.all) == 0 {
+		return nil
+	}
+	return s
+}
+
+// appendLower stops at a character that is not ASCII: lower case does not tell which of those are equal.
+func appendLower(b []byte, name string) (_ []byte, ascii bool) {
+	for _, c := range []byte(name) {
+		switch {
+		case c >= utf8.RuneSelf:
+			return b, false
+		case 'A' <= c && c <= 'Z':
+			c += 'a' - 'A'
+		}
+		b = append(b, c)
+	}
+	return b, true
+}
+
+// Last implements poller.Mutes.
+func (s *Set) Last(a *alert.Alert, t time.Time) (last alert.Muting) {
+	consider := func(rules []*Rule) {
+		for _, r := range rules {
+			if !r.Matches(a) {
+				continue
+			}
+			if end := r.lastEnd(t); end.After(last.End) {
+				last = alert.Muting{ID: r.ID, End: end}
+			}
+		}
+	}
+	consider(s.others)
+	if len(s.byHost) == 0 {
+		return last
+	}
+	var buffer [64]byte
+	for _, name := range normalise.ComputerNames(a) {
+		if key, ascii := appendLower(buffer[:0], name); ascii && name != "" {
+			consider(s.byHost[string(key)])
+		}
+	}
+	return last
+}
+
+// AlarmsEnd implements poller.Mutes. The Set may be nil.
+func (s *Set) AlarmsEnd(t time.Time) (end time.Time) {
+	if s == nil {
+		return end
+	}
+	for _, r := range s.all {
+		if r.Alarms && r.lastEnd(t).After(end) {
+			end = r.lastEnd(t)
+		}
+	}
+	return end
+}
+
+// NextChange implements poller.Mutes.
+func (s *Set) NextChange(t time.Time) (next time.Time) {
+	for _, r := range s.all {
+		p, exists := r.Period(t)
+		if !exists || !r.MutesAlerts() {
+			continue
+		}
+		change := p.Until
+		if t.Before(p.From) {
+			change = p.From
+		}
+		if next.IsZero() || change.Before(next) {
+			next = change
+		}
+	}
+	return next
+}

@@ -1,0 +1,40 @@
+package mute
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	v1 "scomconnector/api/v1"
+)
+
+// Shown are the mutes that have not ended, the first to end first, and the active ones before the others. The result is not nil.
+// heldBack has the counts by ID; nil: they are not known.
+func (l *List) Shown(now time.Time, heldBack map[string]int) []v1.Mute {
+	all := []v1.Mute{}
+	for i := range l.Rules {
+		r := &l.Rules[i]
+		p, exists := r.Period(now)
+		if !exists {
+			continue
+		}
+		m := v1.Mute{
+			ID: r.ID, MuteSelection: v1.MuteSelection(r.MuteSelection), From: p.From.UTC(), Until: p.Until.UTC(), Active: r.Active(now),
+			Schedule: r.Schedule, By: r.By, Comment: r.Comment,
+		}
+		if heldBack != nil {
+			m.HeldBack = new(heldBack[r.ID])
+		}
+		all = append(all, m)
+	}
+	slices.SortFunc(all, func(a, b v1.Mute) int {
+		switch {
+		case a.Active && !b.Active:
+			return -1
+		case b.Active && !a.Active:
+			return 1
+		}
+		return cmp.Or(a.Until.Compare(b.Until), cmp.Compare(a.ID, b.ID))
+	})
+	return all
+}
