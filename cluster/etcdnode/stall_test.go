@@ -98,7 +98,7 @@ func TestNobodyCanLeadWhereEtcdTakesNoWrites(t *testing.T) {
 
 // The manual has the commands that the status page shows, as they are typed.
 func TestTheManualFreesAnEtcd(t *testing.T) {
-	book, err := os.ReadFile("../../docs/etcd.md")
+	book, err := os.ReadFile("../../docs/high-availability.md")
 	if err != nil {
 		t.Fatal(err)
 	}

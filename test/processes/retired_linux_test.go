@@ -18,7 +18,7 @@ import (
 	"scomconnector/test/rig"
 )
 
-// The three procedures of docs/nodes.md follow each other, and after each the old machine boots.
+// Replacing, removing and moving a node, as in docs/high-availability.md, follow each other, and after each the old machine boots.
 func TestMovedReplacedAndRemovedMachinesStayOut(t *testing.T) {
 	onBothBackends(t, 1, func(t *testing.T, o rig.PlantOptions) {
 		o.More += `"Failback": "manual",`

@@ -99,7 +99,7 @@ func (g *growing) leaves(pr *rig.Process) {
 	})
 }
 
-// remove follows "Remove a node" in docs/nodes.md.
+// remove follows "Remove a node" in docs/high-availability.md.
 func (g *growing) remove(gone *rig.Process) {
 	g.t.Helper()
 	g.leaves(gone)
