@@ -356,7 +356,7 @@ func TestEachAlertHasItsSection(t *testing.T) {
 
 // The page of metrics has each one with its labels.
 func TestTheManualHasEveryMetric(t *testing.T) {
-	p := rig.ReadManualPage(t, "docs/status-reference.md")
+	p := rig.ReadManualPage(t, "docs/monitoring.md")
 	var got, want []string
 	for _, m := range regexp.MustCompile("(?m)^\\| ((?:`[a-z_]+`(?:, )?)+) \\| ([^|]*)\\| [^|]+ \\|$").FindAllStringSubmatch(p.Text, -1) {
 		for _, name := range regexp.MustCompile("`([a-z_]+)`").FindAllStringSubmatch(m[1], -1) {
@@ -369,7 +369,7 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 			}
 			for label := range series {
 				if !strings.Contains(m[2], "`"+label+"`") {
-					t.Errorf("docs/status-reference.md: %s lacks the label %s", name[1], label)
+					t.Errorf("docs/monitoring.md: %s lacks the label %s", name[1], label)
 				}
 			}
 		}
@@ -379,7 +379,7 @@ func TestTheManualHasEveryMetric(t *testing.T) {
 			want = append(want, name)
 		}
 	}
-	compareSets(t, "docs/status-reference.md", got, want)
+	compareSets(t, "docs/monitoring.md", got, want)
 }
 
 // Every test that the Makefile or the lists of rules and faults name is there, by its whole name or by the beginning that several share.

@@ -14,19 +14,21 @@ import (
 // linkSubjects has texts of each page that a release names, one for each subject that its messages promise there.
 var linkSubjects = map[string][]string{
 	"alerts.md":            {"# Prometheus alerts"},
+	"api.md":               {"# Close an alert"},
 	"destinations.md":      {"# Add a destination", "# Recipes", "(settings.md#destinations)", "`Filter`", "# Azure Monitor Logs", "Logs Rows Dropped"},
 	"high-availability.md": {"# Undo a retirement"},
 	"https.md":             {"# Turn on HTTPS", "# Trust the CA", "# Require a token for reading", "--host"},
 	"install.md":           {"# Install the first node"},
 	"lost-disk.md":         {"# After losing a disk, backup or join file", "# Replace the credentials", "# The CA's passphrase or file"},
 	"migrate.md":           {"--import", "Cut over", "If the signature differs", "the old address"},
-	"moogsoft.md":          {"# Close alerts from Moogsoft", "AlertMgr.js"},
+	"moogsoft.md":          {"# Close alerts from Moogsoft", "# Retry closes", "AlertMgr.js"},
 	"noise.md":             {"CLAUSE"},
-	"scom.md":              {"# Events", "SDK gateway", "SystemDefaultTlsVersions", "SchUseStrongCrypto"},
-	"settings.md":          {"# node.json", "# SCOMConnectorConfig.json", "# Completion in an editor"},
+	"scom.md":              {"# Events", "# Several management groups", "SDK gateway", "SystemDefaultTlsVersions", "SchUseStrongCrypto"},
+	"settings.md":          {"# node.json", "# SCOMConnectorConfig.json", "# Completion in an editor", "# Events"},
+	"upgrade-notes.md":     {"older `.msi`", "`upgrade-check` warns of a `Filter` or `Mapping`"},
 }
 
-// Installed programs, their settings files and loaded rules keep their links when the manual changes. The first release has no links.
+// Installed programs, their settings files and loaded rules keep their links when the manual changes.
 func TestTheLinksOfEveryReleaseLeadToTheirSubject(t *testing.T) {
 	link := regexp.MustCompile(`docs[/\\]([a-z-]+\.md)(?:#([a-z0-9-]+))?`)
 	for _, commit := range []string{rig.SecondRelease, rig.ThirdRelease, rig.FourthRelease, rig.LastRelease, "HEAD"} {
@@ -38,11 +40,38 @@ func TestTheLinksOfEveryReleaseLeadToTheirSubject(t *testing.T) {
 			if err != nil || len(links) < 20 {
 				t.Fatalf("only %d links found: %v", len(links), err)
 			}
+			// This page is copied to Moogsoft's servers with the files beside it.
+			moogsoftReadme, err := exec.Command("git", "show", commit+":deploy/moogsoft/README.md").Output()
+			if err != nil {
+				t.Fatal(err)
+			}
+			links = append(links, link.FindAllStringSubmatch(string(moogsoftReadme), -1)...)
 			for _, m := range links {
 				checkSubject(t, m[1], m[2])
 			}
 		})
 	}
+}
+
+// The first release's only links are those of its Prometheus rules, which name the runbooks by the page's former name.
+func TestTheRunbooksOfTheFirstReleaseCanBeFound(t *testing.T) {
+	rig.Need(t, exec.Command("git", "cat-file", "-e", rig.FirstRelease).Run() == nil, "git history with the commit "+rig.FirstRelease)
+	rules, err := exec.Command("git", "show", rig.FirstRelease+":deploy/prometheus/rules.yaml").Output()
+	links := regexp.MustCompile(`RUNBOOK\.md#([a-z]+)`).FindAllStringSubmatch(string(rules), -1)
+	if err != nil || len(links) < 15 {
+		t.Fatalf("only %d links found: %v", len(links), err)
+	}
+	for _, m := range links {
+		checkSubject(t, "alerts.md", m[1])
+	}
+	if want := "`RUNBOOK.md` is now [alerts.md](alerts.md)"; !strings.Contains(rig.ReadManualPage(t, "docs/upgrade-notes.md").Text, want) {
+		t.Errorf("the upgrade notes do not say %q", want)
+	}
+}
+
+// upgrade-check cites the upgrade notes by their title: for going back, also with an .msi, and for expressions whose meaning has changed.
+func TestTheUpgradeNotesHaveWhatUpgradeCheckCites(t *testing.T) {
+	checkSubject(t, "upgrade-notes.md", "going-back")
 }
 
 func checkSubject(t *testing.T, name, anchor string) {
