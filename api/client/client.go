@@ -1,4 +1,8 @@
 // Package client speaks to a node's API. The command line uses it, and so may anybody's program.
+//
+// Point your module at a clone, and import scomconnector/api/client:
+//
+//	go mod edit -require scomconnector@v0.0.0 -replace scomconnector=../scomconnector
 package client
 
 import (

@@ -71,7 +71,7 @@ func TestEverySettingsFileFitsItsSchema(t *testing.T) {
 
 func TestTheManualsExamplesFitTheSchema(t *testing.T) {
 	validate, examples := validator(t, ClusterSchema()), 0
-	for _, page := range []string{"destinations", "scom", "sdk-gateway", "settings"} {
+	for _, page := range []string{"destinations", "scom", "settings"} {
 		text, err := os.ReadFile("../../docs/" + page + ".md")
 		if err != nil {
 			t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 
 // OwnSecretsIn refuses the file: values that would send this node's own keys or tokens to a server. A value that a stored version has
 // under the same key is accepted, since a release has run with it. stored is called only if there are any.
+// A copy of such a file, or a pasted token, is not recognised. The settings with which a new cluster first starts are not checked.
 func (n *Node) OwnSecretsIn(c *Cluster, name string, stored func() []state.ConfigVersion) (faults Faults) {
 	own := slices.Clone(n.named)
 	for _, path := range []string{n.Path, filepath.Join(n.Dir, SecretKeyName), filepath.Join(n.Dir, ClusterFileName), filepath.Join(n.DataDir, activeName)} {

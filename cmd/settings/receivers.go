@@ -25,7 +25,7 @@ func (n NewReceiver) String() string {
 }
 
 // NewReceivers compares each secret with the newest of the versions that has it, so that one which was removed in between counts too.
-// The versions begin with the one in use.
+// The versions begin with the one in use. It notices neither a secret inside a longer value, nor an edit of the file that a file: value names.
 func (c *Cluster) NewReceivers(versions ...*Cluster) (all []NewReceiver) {
 	open := c.secretUses()
 	for _, version := range versions {

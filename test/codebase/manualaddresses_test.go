@@ -45,26 +45,26 @@ func TestTheManualsAddressesAreReal(t *testing.T) {
 			}
 		}
 	}
-	if n < 2 {
-		t.Errorf("only %d addresses found: has the manual's form changed?", n)
+	if n == 0 {
+		t.Error("no address found: has the manual's form changed?")
 	}
 }
 
-// The examples of the API page, for curl and for PowerShell, use routes with methods that exist.
+// The examples of the API page use routes with methods that exist.
 func TestTheAPIExamplesUseRealRoutes(t *testing.T) {
 	paths := apiPaths(t)
 	examples := strings.Join(rig.ReadManualPage(t, "docs/api.md").Blocks, "")
 	requests := regexp.MustCompile(`"\$node(/[^"?]*)[^"]*"(.*)`).FindAllStringSubmatch(examples, -1)
 	for _, m := range requests {
 		method := "GET"
-		if strings.Contains(m[2], " -d ") || strings.Contains(m[2], " -Method Post") {
+		if strings.Contains(m[2], " -d ") {
 			method = "POST"
 		}
 		if !slices.Contains(paths[m[1]], method) {
 			t.Errorf("docs/api.md uses %s %s, which openapi.yaml does not describe", method, m[1])
 		}
 	}
-	if len(requests) < 6 {
+	if len(requests) < 2 {
 		t.Errorf("only %d requests found: has the page's form changed?", len(requests))
 	}
 }

@@ -306,7 +306,7 @@ func unitQuoted(w string) string {
 
 // hardening is what a program needs that opens sockets and writes to its own folders, and nothing more. AF_NETLINK tells it the
 // machine's own addresses. ProtectSystem leaves some folders in memory writable, which all share. @privileged is not taken away: a
-// rotated log file is given the owner of the one before.
+// rotated log file is given the owner of the one before. systemd before 247, as in Red Hat 8 and Ubuntu 20.04, ignores some of these keys.
 const hardening = `NoNewPrivileges=yes
 ProtectSystem=strict
 InaccessiblePaths=-/dev/shm -/dev/mqueue -/run/lock

@@ -67,7 +67,7 @@ func ticketOf(t messages.Ticket, d messages.EncKDCRepPart, now time.Time) ticket
 const defaultKrb5 = "[libdefaults]\ndns_lookup_kdc = true\n[ignored]\n"
 
 var (
-	// unusedKrb5 are valid entries that no log-on needs, and that the library refuses in some forms.
+	// unusedKrb5 are valid entries that no log-on needs, and that the library refuses in some forms. Included files are not read.
 	unusedKrb5 = regexp.MustCompile(`(?m)^\s*((dns_canonicalize_hostname|forwardable|include|includedir)\b.*|auth_to_local_names\s*=\s*\{[^}]*\})`)
 	// encryptionTypes are lists that the library reads only in lower case and without commas.
 	encryptionTypes = regexp.MustCompile(`_enctypes\s*=.*`)
