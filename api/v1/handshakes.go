@@ -16,11 +16,11 @@ type HandshakeFault string
 
 // The causes.
 const (
-	HandshakeUntrusted         HandshakeFault = "untrusted"
-	HandshakeAborted           HandshakeFault = "aborted"
+	HandshakeUntrusted         HandshakeFault = "untrusted" // the sender rejects the CA, or the certificate's name or dates
+	HandshakeAborted           HandshakeFault = "aborted"   // it disconnected, as some clients do that do not trust the CA
 	HandshakePlainHTTP         HandshakeFault = "plain_http"
-	HandshakeClientCertificate HandshakeFault = "client_certificate"
-	HandshakeOther             HandshakeFault = "other"
+	HandshakeClientCertificate HandshakeFault = "client_certificate" // missing, expired, or not signed by Tls.CaFile
+	HandshakeOther             HandshakeFault = "other"              // such as TLS before 1.2; the log has the error at level DEBUG
 )
 
 // HandshakeFaults are all causes.

@@ -277,6 +277,7 @@ groups:
           runbook_url: "docs/alerts.md#scomconnectoretcdleasenotrenewed"
 
       - alert: ScomconnectorEtcdDatabaseLarge
+        # etcd 3.4 from 3.4.42, 3.5.28 to 3.5.31, and 3.6 before 3.6.12 report their size only to the root user.
         expr: max by (job, endpoint) (scomconnector_etcd_database_bytes) > 1024 * 1024 * 1024
         for: 10m
         labels:

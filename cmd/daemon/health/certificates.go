@@ -79,7 +79,7 @@ type ServerCertificate struct {
 	netfault.Expiry
 }
 
-// ServerCertificates are those whose dates count, one for each name. Only the leader has any.
+// ServerCertificates are those whose dates count, one for each name. Only the leader has any. Token servers are not among them.
 func (in *Snapshot) ServerCertificates() []ServerCertificate {
 	var all []ServerCertificate
 	for _, c := range in.Consoles {

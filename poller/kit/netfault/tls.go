@@ -20,6 +20,8 @@ func ClientTLS(own func() *tls.Certificate) *tls.Config {
 		// IIS and Azure API Management ask for a client certificate by renegotiating, even for an optional one. Once is not
 		// enough: the setting belongs to a path, so a kept connection can be asked again, in a log-on or a write that must not be
 		// repeated. crypto/tls insists on the server's first certificate each time, and the request's deadline bounds the time.
+		// Without "Negotiate Client Certificate" on its binding, IIS rejects requests above 48 KB (uploadReadAheadSize) over TLS 1.2.
+		// Over TLS 1.3, Windows Server 2022 then resets the connection, and 2025 responds with 500.
 		Renegotiation: tls.RenegotiateFreelyAsClient,
 		GetClientCertificate: func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			if p, ok := request.Context().Value(progressKey{}).(*progress); ok {
