@@ -25,12 +25,12 @@ type CloseRefusal string
 const (
 	RefusedMissingToken CloseRefusal = "missing_token"
 	RefusedWrongToken   CloseRefusal = "wrong_token"
-	RefusedForeignPage  CloseRefusal = "foreign_page"
+	RefusedForeignPage  CloseRefusal = "foreign_page" // a browser sent it for another site
 	RefusedMalformed    CloseRefusal = "malformed"
 	RefusedTooLarge     CloseRefusal = "too_large"
-	RefusedUnknownAlert CloseRefusal = "unknown_alert"
+	RefusedUnknownAlert CloseRefusal = "unknown_alert" // it names another management group, or CloseUnknownIds refuses it
 	RefusedOutboxFull   CloseRefusal = "outbox_full"
-	RefusedUnavailable  CloseRefusal = "unavailable"
+	RefusedUnavailable  CloseRefusal = "unavailable" // there is no leader, or the node is busy
 )
 
 // CloseRefusals are all causes.

@@ -98,7 +98,8 @@ func (m *membership) visitRemoved(ctx context.Context) {
 	}
 }
 
-// introduceAt cannot find a second cluster whose node listens only on localhost, or rejects this node's client certificate.
+// introduceAt exchanges introductions at the Url of a member, which reveals a second cluster. That fails if the other node listens
+// only on localhost, or rejects this node's client certificate.
 func (m *membership) introduceAt(ctx context.Context, other cluster.Member, to string) http.Header {
 	if other.Url == "" {
 		return nil

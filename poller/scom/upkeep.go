@@ -36,6 +36,7 @@ func (c *Client) upkeepSoon(now time.Time) {
 	}
 }
 
+// upkeep looks up only the proxy, if there is one. A tunnel to a console that has moved lasts until the old server or this node stops.
 func (c *console) upkeep(ctx context.Context) {
 	server, _ := url.Parse(c.conf.URL) // complete has parsed both
 	proxy, _ := c.conf.proxy()

@@ -51,7 +51,7 @@ func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	res, err := t.throughProxy(g, atProxy, req)
 	switch {
 	case err != nil || atServer == use{}:
-	case res.StatusCode == http.StatusUnauthorized:
+	case res.StatusCode == http.StatusUnauthorized: // a 403 is not counted, so a server that uses it can lock the account
 		body, _ := io.ReadAll(io.LimitReader(res.Body, maxBody)) // the status says enough
 		res.Body.Close()
 		if paused := g.reject(atServer, &Rejected{res.Header, body}); paused != nil {
