@@ -35,6 +35,9 @@ func Filled(t testing.TB) *state.State {
 	do(state.SetMaintenance{Node: "secondary", On: true, Sticky: true, Author: "anna", At: at})
 	do(state.NoteLogon{Account: `CONTOSO\svc`, Secret: 7, Event: state.LogonRefused, At: at, Until: at.Add(time.Hour), Reason: "wrong password", Console: "scom1", Node: "primary"})
 	do(state.PasswordMark{Account: `CONTOSO\svc`, Secret: 8, At: at})
+	for _, host := range []string{"web01", "db*"} {
+		do(state.SetMute{Mute: state.Mute{ID: fmt.Sprintf("%x", host), From: at, Until: at.Add(time.Hour), Host: host, By: "anna", Comment: "disk swap"}})
+	}
 	do(state.AdoptNote{Node: "secondary", Epoch: state.Epoch{Number: 1, Node: "secondary"}, Text: "it had gone on alone", At: at})
 	for p, name := range []string{"default", "second"} {
 		for i := range 40 {

@@ -25,8 +25,21 @@ type Amend struct {
 // MaxAmended is how many entries each list of an Amend may have, so that it fits into a command.
 const MaxAmended = 1000
 
-// Downgrade forgets all severities and marks of passwords, so that the state has the second format again. Times that were set back stay as they are.
+// Downgrade forgets all severities and marks of passwords, so that a state without mutes has the second format again.
+// Times that were set back stay as they are.
 type Downgrade struct{}
+
+// NeedsDowngrade reports whether a Downgrade would change the state.
+func (s *State) NeedsDowngrade() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, p := range s.pipes {
+		if p.amended {
+			return true
+		}
+	}
+	return len(s.marks) > 0
+}
 
 // Severity is the highest that was sent since the alert opened, if the pipeline records that.
 func (s *State) Severity(pipeline string, id alert.ID) alert.Severity {

@@ -70,6 +70,10 @@ func everyOp() []Op {
 		Downgrade{},
 		PasswordMark{Account: `CONTOSO\svc`, Secret: 1<<16 - 1, At: t0, WorkedAt: t0.Add(-2 * time.Hour), FailingSince: t0.Add(-time.Hour)},
 		PasswordMark{Account: "a"},
+		SetMute{Forget: t0.AddDate(0, 0, -7), Mute: Mute{ID: "3f9a", From: t0, Until: t0.Add(8 * time.Hour), Host: "web01", Alert: "Disk full",
+			Destination: "pager", Settings: 4, Alarms: true, By: "ann", Comment: "disk swap"}},
+		SetMute{Mute: Mute{ID: "a", All: true}},
+		SetMute{Forget: t0},
 	}
 }
 

@@ -34,7 +34,8 @@
 // what it asks, if nothing else has been asked of that alert since.
 //
 // A Commit moves times only forward. What must go back, because SCOM's clock did, and the severity that was sent, are an Amend
-// (amend.go). That is the third format. The fourth adds the PasswordMark. A Downgrade leaves both again.
+// (amend.go). That is the third format. The fourth adds the PasswordMark and the Mute. A Downgrade leaves both formats again,
+// once a SetMute has forgotten the last mute.
 //
 // A backend without snapshots stores parts: Apply says which have changed, Stored and Delta write
 // them, Install and InstallDelta are the other side. A new kind of part is a row of storedParts.

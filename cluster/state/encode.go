@@ -40,11 +40,12 @@ const (
 	kindAmend              kind = 24
 	kindDowngrade          kind = 25
 	kindPasswordMark       kind = 26
+	kindSetMute            kind = 27
 )
 
 // MaxKind is the highest number of an op that this program knows. A leader proposes an op (KindOf) only if
 // every member knows it, since a member that does not must stop.
-const MaxKind = byte(kindPasswordMark)
+const MaxKind = byte(kindSetMute)
 
 // KindOf is the number of the op in commands.
 func KindOf(op Op) byte { return byte(op.kind()) }
@@ -69,6 +70,7 @@ func (CancelSend) kind() kind         { return kindCancelSend }
 func (Amend) kind() kind              { return kindAmend }
 func (Downgrade) kind() kind          { return kindDowngrade }
 func (PasswordMark) kind() kind       { return kindPasswordMark }
+func (SetMute) kind() kind            { return kindSetMute }
 
 // kind makes a difference so that logs from before there were rewinds are understood.
 func (c Commit) kind() kind {

@@ -184,6 +184,7 @@ var ops = map[kind]func(*fields, Op) Op{
 	kindAmend:        opOf((*fields).amend),
 	kindDowngrade:    opOf(func(*fields, *Downgrade) {}),
 	kindPasswordMark: opOf((*fields).passwordMark),
+	kindSetMute:      opOf((*fields).setMute),
 }
 
 // opOf appends op, or returns the one that was read.

@@ -20,9 +20,10 @@ const (
 	// MaxName bounds the names of pipelines, nodes, clusters and management groups.
 	MaxName = 255
 
-	maxKindName  = 64 // bytes
-	maxRequestID = 64 // bytes; it is part of a comment in SCOM
-	maxFields    = 32 // of a request; SCOM has twelve that may be changed
+	maxKindName  = 64      // bytes
+	maxRequestID = 64      // bytes; it is part of a comment in SCOM
+	maxFields    = 32      // of a request; SCOM has twelve that may be changed
+	maxMuteText  = 4 << 10 // bytes of host, alert, author and comment together; the commands allow less
 )
 
 // Limits that commands are applied with. They are replicated behaviour: nodes of all versions must
@@ -46,6 +47,9 @@ const (
 	MaxPipelines = 64
 	// MaxConfigVersions of the settings are kept for a rollback.
 	MaxConfigVersions = 20
+
+	// maxMutes has room for the 500 active mutes of each side of a split pair, and for as many that have ended.
+	maxMutes = 2000
 
 	maxOrders   = 1000 // alerts to be sent whatever the Filter says, of a pipeline
 	maxKinds    = 64   // raised self-alerts of a pipeline; the kinds are a closed set of a few

@@ -13,7 +13,7 @@ import (
 )
 
 // Merge is what node, which yields the epoch of its state, hands over to the cluster that went on
-// in a higher one: its settings, notes for people, for each pipeline the self-alerts that are out
+// in a higher one: its settings, notes for people, its mutes, for each pipeline the self-alerts that are out
 // and the parked entries, and the close requests that wait or are parked. Each op fits into a
 // command under any token. The order is always the same, and what may be refused for lack of room
 // comes last.
@@ -33,6 +33,7 @@ func Merge(node string, yielded *State, at time.Time) []Op {
 	m.noteMaintenance()
 	m.orders()
 	m.logons()
+	m.mutes()
 	pipes := yielded.Pipelines()
 	for _, p := range pipes {
 		if len(p.Raised) > 0 {

@@ -1,6 +1,15 @@
 package state
 
-import "time"
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A state with a Mute has the fourth format, which releases up to 0.5.0 refuse. A Downgrade keeps mutes: it has no time by which to tell
+// those that have ended.
 
 // Mute keeps alerts or alarms from being sent for a while. Package mute says what its fields mean.
 type Mute struct {
@@ -14,7 +23,14 @@ type Mute struct {
 	By, Comment string
 }
 
-// mutes are sorted by ID. The list is replaced, and never changed.
+// SetMute forgets the mutes that ended before Forget, and then adds the mute, if it has an ID. Of a known ID it can only bring Until
+// forward. So it may be repeated, and the two sides of a pair merge in any order.
+type SetMute struct {
+	Mute
+	Forget time.Time // zero: nothing is forgotten
+}
+
+// mutes are sorted by ID, at most maxMutes. The list is replaced, and never changed.
 type mutes []Mute
 
 // Mutes also lists those that have ended. The caller must not change the list. Another list has another first element, so the
@@ -23,4 +39,132 @@ func (s *State) Mutes() []Mute {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.mutes
+}
+
+// Mute is the mute with this ID, which may have ended.
+func (s *State) Mute(id string) (m Mute, ok bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	i, ok := s.mutes.find(id)
+	if !ok {
+		return Mute{}, false
+	}
+	return s.mutes[i], true
+}
+
+func (ms mutes) find(id string) (int, bool) {
+	return slices.BinarySearchFunc(ms, id, func(m Mute, id string) int { return strings.Compare(m.ID, id) })
+}
+
+func (ms *mutes) set(op SetMute) (Result, Parts) {
+	var parts []Part
+	list := make(mutes, 0, len(*ms)+1)
+	for _, m := range *ms {
+		if !op.Forget.IsZero() && m.Until.Before(op.Forget) {
+			parts = append(parts, mutePart(m.ID))
+		} else {
+			list = append(list, m)
+		}
+	}
+	switch i, known := list.find(op.ID); {
+	case op.ID == "":
+	case !known:
+		list = slices.Insert(list, i, op.Mute)
+		parts = append(parts, mutePart(op.ID))
+	case op.Until.Before(list[i].Until):
+		list[i].Until = op.Until
+		parts = append(parts, mutePart(op.ID))
+	}
+	// A refusal would keep a node from rejoining. Whatever the time is, a mute that has ended has an earlier end than one that has not.
+	if len(list) > maxMutes {
+		earliest := slices.MinFunc(list, func(a, b Mute) int { return a.Until.Compare(b.Until) })
+		i, _ := list.find(earliest.ID)
+		list = slices.Delete(list, i, i+1)
+		parts = append(parts, mutePart(earliest.ID))
+	}
+	if len(parts) > 0 {
+		*ms = list
+	}
+	return Result{}, partsOf(parts...)
+}
+
+// format is the oldest version of a snapshot that has a place for the mutes.
+func (ms mutes) format() byte {
+	if len(ms) > 0 {
+		return snapshotVersion
+	}
+	return withoutOrders
+}
+
+// mutes also hands over those that have ended, since this side may have ended them early.
+func (m *merger) mutes() {
+	for _, mute := range m.state.Mutes() {
+		m.add(SetMute{Mute: mute})
+	}
+}
+
+func validateMute(op *SetMute) error {
+	if size := len(op.Host) + len(op.Alert) + len(op.By) + len(op.Comment); size > maxMuteText {
+		return fmt.Errorf("a mute's texts of %d bytes are more than the %d they may have", size, maxMuteText)
+	}
+	return errors.Join(checkOptionalName("mute", op.ID), checkOptionalName("destination", op.Destination),
+		checkTime(op.From), checkTime(op.Until), checkTime(op.Forget))
+}
+
+func (f *fields) mute(x *Mute) {
+	f.string(&x.ID)
+	f.time(&x.From)
+	f.time(&x.Until)
+	f.string(&x.Host, &x.Alert, &x.Destination)
+	f.number(&x.Settings)
+	f.bool(&x.All)
+	f.bool(&x.Alarms)
+	f.string(&x.By, &x.Comment)
+}
+
+func (f *fields) setMute(x *SetMute) {
+	f.mute(&x.Mute)
+	f.time(&x.Forget)
+}
+
+// mutePart is a part for each mute: the whole list could exceed the size of a request to etcd.
+func mutePart(id string) Part { return Part{Kind: PartMute, Mute: id} }
+
+func muteName(p *Part, rest string) error {
+	p.Mute = rest
+	return nil
+}
+
+func listMutes(s *State) (out []Part) {
+	for _, m := range s.mutes {
+		out = append(out, mutePart(m.ID))
+	}
+	return out
+}
+
+func findMute(s *State, p Part) *Mute {
+	i, known := s.mutes.find(p.Mute)
+	if !known {
+		return nil
+	}
+	return &s.mutes[i]
+}
+
+func putMute(s *State, p Part, _ uint64, m Mute) error {
+	if m.ID != p.Mute {
+		return errRecord
+	}
+	i, known := s.mutes.find(m.ID)
+	later := s.mutes[i:]
+	if known {
+		later = later[1:]
+	}
+	s.mutes = slices.Concat(s.mutes[:i], mutes{m}, later)
+	return nil
+}
+
+func removeMute(s *State, p Part) {
+	if i, known := s.mutes.find(p.Mute); known {
+		s.mutes = slices.Concat(s.mutes[:i], s.mutes[i+1:])
+	}
 }

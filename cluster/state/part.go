@@ -29,6 +29,7 @@ const (
 	PartParkedRequest                 // one parked request
 	PartSettled                       // one request that has been settled
 	PartPasswordMarks                 // the passwords that SCOM has accepted last
+	PartMute                          // one mute
 )
 
 // Part names one part of the state, so that a backend without snapshots can store what changed.
@@ -39,6 +40,7 @@ type Part struct {
 	Key      alert.ID // PartParked; PartOrder: the alert
 	Version  uint64   // PartConfig
 	Request  string   // PartOutbox, PartParkedRequest, PartSettled: the request's ID
+	Mute     string   // PartMute: the mute's ID
 }
 
 // String is the part's name as a path, such as "parked/default/<key>".
@@ -56,6 +58,8 @@ func (p Part) String() string {
 		return "logons"
 	case PartPasswordMarks:
 		return "password-marks"
+	case PartMute:
+		return "mute/" + p.Mute
 	case PartConfig:
 		return fmt.Sprintf("config/%d", p.Version)
 	case PartPipe:
@@ -80,7 +84,7 @@ func (p Part) String() string {
 
 func (p Part) compare(q Part) int {
 	return cmp.Or(cmp.Compare(p.Kind, q.Kind), strings.Compare(p.Pipeline, q.Pipeline),
-		cmp.Compare(p.Version, q.Version), compareIDs(p.Key, q.Key), strings.Compare(p.Request, q.Request))
+		cmp.Compare(p.Version, q.Version), compareIDs(p.Key, q.Key), strings.Compare(p.Request, q.Request), strings.Compare(p.Mute, q.Mute))
 }
 
 // Parts is a set of parts, sorted, each once. It may name a part whose content came out the same.

@@ -33,9 +33,6 @@ func (s *State) PasswordMark(account string) (m PasswordMark, ok bool) {
 	return s.marks[i], true
 }
 
-// NeedsDowngrade reports whether the state has the third or the fourth format.
-func (s *State) NeedsDowngrade() bool { return s.Format() > withOrders }
-
 // passwordMarks are sorted by account, at most maxPasswordMarks. The list is replaced, never changed: a snapshot may have it.
 type passwordMarks []PasswordMark
 

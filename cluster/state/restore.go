@@ -57,20 +57,21 @@ func (in *recordReader) state() (data, error) {
 	if err != nil {
 		return d, err
 	}
-	var e [6]error
+	var e [7]error
 	d.changes, e[0] = readRecords(in, recordChange, n.changes, (*fields).change, nil)
 	d.flags, e[1] = readRecords(in, recordFlag, n.flags, (*fields).flag, func(a, b *Maintenance) bool { return a.Node < b.Node })
 	d.notes, e[2] = readRecords(in, recordNote, n.notes, (*fields).note, nil)
 	d.configs, e[3] = readRecords(in, recordConfig, n.configs, (*fields).config, func(a, b *ConfigVersion) bool { return a.Version+1 == b.Version })
 	d.logons, e[4] = readRecords(in, recordLogon, n.logons, (*fields).logon, func(a, b *Logon) bool { return compareLogons(*a, *b) < 0 })
 	d.marks, e[5] = readRecords(in, recordMark, n.marks, (*fields).passwordMark, func(a, b *PasswordMark) bool { return compareMarks(*a, *b) < 0 })
+	d.mutes, e[6] = readRecords(in, recordMute, n.mutes, (*fields).mute, func(a, b *Mute) bool { return a.ID < b.ID })
 	if err := cmp.Or(e[:]...); err != nil {
 		return d, err
 	}
 	if err := in.outbox(&d.outbox, &n); err != nil {
 		return d, err
 	}
-	last, needed := "", d.marks.format()
+	last, needed := "", max(d.marks.format(), d.mutes.format())
 	for i := range n.pipes {
 		name, p, err := in.pipeline()
 		if err != nil {

@@ -17,7 +17,7 @@ const (
 	snapshotMagic = "scomconnector state\n"
 	// A new version is written only by a state that needs it, see doc.go. In version 1 neither rewinds were counted, nor was it known which
 	// requests were begun, or which log-ons refused. Version 3 has orders to send alerts; mostly there are none. Version 4 has amended
-	// pipelines, in which a severity follows each version. Version 5 has marks of passwords.
+	// pipelines, in which a severity follows each version. Version 5 has marks of passwords, and mutes.
 	snapshotVersion = 5
 	withAmendments  = 4
 	withOrders      = 3
@@ -34,6 +34,7 @@ const (
 	recordConfig   = 'C'
 	recordLogon    = 'G'
 	recordMark     = 'W'
+	recordMute     = 'U'
 	recordRequest  = 'O'
 	recordRefused  = 'Q'
 	recordSettled  = 'E'
@@ -69,7 +70,7 @@ func (s *State) Snapshot() *Snapshot {
 	snap := &Snapshot{data: data{
 		token: s.token, leader: s.leader, clusterID: s.clusterID, group: s.group, retired: s.retired,
 		changes: slices.Clone(s.changes), configs: slices.Clone(s.configs),
-		flags: slices.Clone(s.flags), notes: slices.Clone(s.notes), logons: s.logons, marks: s.marks,
+		flags: slices.Clone(s.flags), notes: slices.Clone(s.notes), logons: s.logons, marks: s.marks, mutes: s.mutes,
 	}, outbox: s.outbox.snapshot()}
 	for _, name := range slices.Sorted(maps.Keys(s.pipes)) {
 		snap.pipes = append(snap.pipes, s.pipes[name].snapshot(name))
@@ -85,7 +86,7 @@ func (p *pipeline) snapshot(name string) pipeSnapshot {
 }
 
 // counts is how many records of each kind follow the first one.
-type counts struct{ changes, flags, notes, configs, logons, marks, requests, refused, settled, pipes int }
+type counts struct{ changes, flags, notes, configs, logons, marks, mutes, requests, refused, settled, pipes int }
 
 func (f *fields) counts(x *counts, version byte) {
 	f.size(&x.changes, &x.flags, &x.notes, &x.configs)
@@ -93,7 +94,7 @@ func (f *fields) counts(x *counts, version byte) {
 		f.size(&x.logons)
 	}
 	if version > withAmendments {
-		f.size(&x.marks)
+		f.size(&x.marks, &x.mutes)
 	}
 	f.size(&x.requests, &x.refused, &x.settled, &x.pipes)
 }
@@ -107,7 +108,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	f.meta(&s.data)
 	f.counts(&counts{
 		changes: len(s.changes), flags: len(s.flags), notes: len(s.notes), configs: len(s.configs), logons: len(s.logons), marks: len(s.marks),
-		requests: s.outbox.n, refused: len(s.outbox.parked), settled: len(s.outbox.settled), pipes: len(s.pipes),
+		mutes: len(s.mutes), requests: s.outbox.n, refused: len(s.outbox.parked), settled: len(s.outbox.settled), pipes: len(s.pipes),
 	}, version)
 	o.record(recordMeta, f.b)
 	writeRecords(o, recordChange, s.changes, (*fields).change)
@@ -116,6 +117,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	writeRecords(o, recordConfig, s.configs, (*fields).config)
 	writeRecords(o, recordLogon, s.logons, (*fields).logon)
 	writeRecords(o, recordMark, s.marks, (*fields).passwordMark)
+	writeRecords(o, recordMute, s.mutes, (*fields).mute)
 	s.outbox.write(o)
 	for i := range s.pipes {
 		s.pipes[i].write(o, version)
@@ -126,7 +128,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 
 // version is the oldest format that has a place for everything.
 func (s *Snapshot) version() byte {
-	version := s.marks.format()
+	version := max(s.marks.format(), s.mutes.format())
 	for i := range s.pipes {
 		version = max(version, s.pipes[i].format())
 	}

@@ -110,6 +110,8 @@ func (s *State) apply(raftTerm uint64, c Command) (Result, Parts) {
 		return s.logons.note(&op)
 	case PasswordMark:
 		return s.marks.put(op)
+	case SetMute:
+		return s.mutes.set(op)
 	}
 	res, parts := s.outbox.apply(c.Op)
 	if len(parts) > 0 {

@@ -23,6 +23,8 @@ func validate(c Command) error {
 		return validateAmend(&op)
 	case PasswordMark:
 		return validatePasswordMark(&op)
+	case SetMute:
+		return validateMute(&op)
 	case Downgrade:
 		return nil
 	case SetConfig:
