@@ -12,6 +12,7 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
+	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
@@ -47,6 +48,7 @@ type noLeader struct {
 	recorder   *recorder.Recorder
 	lookout    *lookout
 	file       alarmFile // of told
+	mutes      alarmMutes
 
 	term  sighting  // the zero value: nobody leads
 	gap   time.Time // since when nobody leads; zero: somebody does
@@ -75,6 +77,7 @@ func newNoLeader(n *node) *noLeader {
 	return &noLeader{
 		opts: n.opts, cluster: n.coord, settings: n.settings, publishing: n.publishing, stopping: &n.stopping, log: n.log, recorder: n.recorder,
 		tried: map[string]time.Time{}, lookout: n.lookout, local: n.file, file: alarmFileOf(n.opts, noLeaderFileName),
+		mutes: alarmMutes{book: mute.NewBook(n.coord.View().State, n.settings), file: alarmFileOf(n.opts, alarmMutesFileName), log: n.log},
 	}
 }
 
@@ -86,11 +89,13 @@ func (a *noLeader) run(ctx context.Context) {
 	if err := a.file.read(&a.told); err != nil { // the alarm may stay in Moogsoft then
 		a.log.Warn("it is not known whether a destination received the no-leader alarm; clear that alert by hand if it is open", "error", err)
 	}
+	a.mutes.load()
 	for range retry.Every(ctx, time.Second) {
 		v, elsewhere := a.cluster.View(), a.lookout.now()
 		switch {
 		case a.stopping.Load():
 		case health.Working(v):
+			a.mutes.save()
 			a.led(ctx, v.Leader, v.State)
 		case elsewhere.Leader != "":
 			a.led(ctx, elsewhere.Leader, v.State)
@@ -152,6 +157,9 @@ func (a *noLeader) raise(ctx context.Context, cfg *settings.Cluster, v cluster.V
 		}
 		last, known := a.told.At[d.Name]
 		if known && !last.IsZero() && time.Since(last) < noLeaderAgain || time.Since(a.tried[d.Name]) < noLeaderRetry {
+			continue
+		}
+		if a.mutes.covers(cfg, d.Name) {
 			continue
 		}
 		if a.told.Cluster == "" {

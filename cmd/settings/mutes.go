@@ -76,6 +76,17 @@ type MuteWindow struct {
 // Schedule is the window's times as its author wrote them.
 func (w MuteWindow) Schedule() string { return w.Days + " " + w.Hours + " " + w.TimeZone }
 
+// WindowsOf describes the windows that mute the destination's alerts, for a comparison with other settings.
+func (c *Cluster) WindowsOf(d Destination) (all []string) {
+	for _, w := range c.MuteWindows {
+		applies := w.Destination == "" || w.Destination == d.Name
+		if applies && w.MutesAlerts() {
+			all = append(all, fmt.Sprintf("%s %q %q", w.Schedule(), w.Host, w.Alert))
+		}
+	}
+	return all
+}
+
 func muteWindowTable(w *MuteWindow) []key {
 	return []key{
 		parsedText("Days", `days such as "Mon-Fri" or "Sat,Sun"`, &w.Days, weekly.ParseDays).must(),

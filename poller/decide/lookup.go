@@ -25,6 +25,8 @@ func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) 
 	switch {
 	case d.Action == Skipped && undecided: // only selected alerts count as skipped
 		return Decision{Action: LookUpFirst}
+	case d.Fate == alert.FateMuted && undecided && !ended && inTime: // likewise as held back, unless the look-up fails
+		return Decision{Action: LookUp}
 	case d.Action != Send, !undecided && (ended || !k.MappingLacks):
 		return d
 	case ended && (p.isChat() || p.ReadsEnds && !p.MayBeUntracked(a, t)): // people would read the closes of all other teams

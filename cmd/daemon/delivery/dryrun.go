@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller"
@@ -31,6 +32,8 @@ type DryRun struct {
 	tried             *settings.Cluster
 	origins           settings.Origins // of tried
 	state             *state.State     // nil in a process that is no node
+	mutes             *mute.List       // with the tried settings; nil likewise
+	triedVersion      uint64           // the number that they have in mutes
 	groupInUse, group string           // the management group's name with the settings in use, and with the tried ones
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/trial"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
@@ -29,9 +30,11 @@ func (r *Runner) Simulate(ctx context.Context, text []byte, asked v1.SimulateQue
 		return v1.Simulation{}, err
 	}
 	group := r.state.ManagementGroup()
+	history := r.Settings.History().With(cfg)
 	run := DryRun{
 		node: r.Node, scom: f.scom, computers: f.computers, tried: cfg, origins: r.Settings.OriginsOf(cfg), state: r.state,
 		groupInUse: group, group: cmp.Or(cfg.ManagementGroup, group),
+		mutes: mute.NewList(r.state.Mutes(), history), triedVersion: history[0].Number,
 	}
 	return run.Simulate(ctx, asked)
 }

@@ -1,0 +1,76 @@
+package daemon
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/mute"
+	"scomconnector/cmd/settings"
+)
+
+const alarmMutesFileName = "alarm-mutes.json"
+
+// alarmMutes keeps the mutes of alarms on disk. A node that restarts without a leader cannot complete its replicated state, and on
+// patch night it would raise the alarm that the operator has muted.
+type alarmMutes struct {
+	book  *mute.Book
+	file  alarmFile
+	log   hclog.Logger
+	saved []savedMute
+}
+
+// savedMute is an entry of the file.
+type savedMute struct {
+	ID          string    `json:"id"`
+	Destination string    `json:"destination,omitempty"`
+	From        time.Time `json:"from"`
+	Until       time.Time `json:"until"`
+}
+
+func (m *alarmMutes) load() {
+	if err := m.file.read(&m.saved); err != nil {
+		m.log.Warn("the saved mutes of alarms cannot be read; until there is a leader, the no-leader alarm may be sent despite a mute", "error", err)
+	}
+}
+
+// save is called while the state is that of a leader.
+func (m *alarmMutes) save() {
+	present := m.ofState()
+	present = slices.DeleteFunc(present, func(s savedMute) bool { return s.Until.Before(time.Now()) })
+	if slices.Equal(present, m.saved) {
+		return
+	}
+	m.saved = present
+	if err := m.file.write(present, len(present)); err != nil {
+		m.log.Warn("the mutes of alarms cannot be saved; after a restart of this node, the no-leader alarm may be sent despite a mute", "error", err)
+	}
+}
+
+func (m *alarmMutes) ofState() (all []savedMute) {
+	for _, r := range m.book.List().Rules {
+		if r.Alarms && r.Schedule == "" {
+			all = append(all, savedMute{ID: r.ID, Destination: r.Destination, From: r.From.UTC(), Until: r.Until.UTC()})
+		}
+	}
+	return all
+}
+
+// covers reports whether the alarms to a destination of cfg are muted now.
+func (m *alarmMutes) covers(cfg *settings.Cluster, destination string) bool {
+	history := settings.History{}.With(cfg)
+	version := history[0].Number
+	byID := map[string]state.Mute{}
+	for _, s := range slices.Concat(m.saved, m.ofState()) {
+		// Either copy may be the older one, and an end can only become earlier.
+		if other, known := byID[s.ID]; !known || s.Until.Before(other.Until) {
+			byID[s.ID] = state.Mute{ID: s.ID, Destination: s.Destination, Settings: version, From: s.From, Until: s.Until, Alarms: true}
+		}
+	}
+	now := time.Now()
+	mutes := mute.NewList(slices.Collect(maps.Values(byID)), history).At(destination, version)
+	return now.Before(mutes.AlarmsEnd(now))
+}

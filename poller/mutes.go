@@ -1,0 +1,159 @@
+package poller
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+	"scomconnector/poller/decide"
+)
+
+// The reader's part in mutes. A muted alert leaves nothing in the delivered map, and holds no cursor back: a reconcile finds it again.
+
+// Mutes are a destination's mutes, also those that have ended. Times are by this node's clock. A value is comparable and never changes.
+// Calls may overlap, and do not block.
+type Mutes interface {
+	// Last is the period that ends last, among those that cover the alert and had begun by t.
+	Last(a *alert.Alert, t time.Time) alert.Muting
+	// AlarmsEnd is the same for the alarm that SCOM cannot be read.
+	AlarmsEnd(t time.Time) time.Time
+	// NextChange is the first time after t at which a mute of alerts begins or ends; zero: none does.
+	NextChange(t time.Time) time.Time
+}
+
+// closeTimeError is how far the time of a close may be off, once it is converted to this node's clock.
+const closeTimeError = decide.ClockError + time.Second
+
+// lostReminderWithin is how long before a pipeline began a mute may have ended whose reminders the one before has not sent.
+const lostReminderWithin = 5 * time.Minute
+
+// muteStamp differs from an earlier one if a mute has been added, has begun or has ended since. It is the zero value without mutes.
+type muteStamp struct {
+	mutes      Mutes
+	nextChange alert.Millis
+}
+
+func (p *Pipeline) muteStamp() muteStamp {
+	mutes := p.alertMutes()
+	if mutes == nil {
+		return muteStamp{}
+	}
+	return muteStamp{mutes: mutes, nextChange: alert.MillisOf(mutes.NextChange(time.Now()))}
+}
+
+// alertMutes is nil for events: they cannot be read again after a mute.
+func (p *Pipeline) alertMutes() Mutes {
+	if p.cfg.Stream != StreamAlerts {
+		return nil
+	}
+	return p.mutes()
+}
+
+func (p *Pipeline) alarmsMutedUntil(now time.Time) time.Time {
+	if mutes := p.mutes(); mutes != nil {
+		return mutes.AlarmsEnd(now)
+	}
+	return time.Time{}
+}
+
+func (r *reader) lastMuting(a *alert.Alert, t time.Time) alert.Muting {
+	if r.mutes == nil {
+		return alert.Muting{}
+	}
+	return r.mutes.Last(a, t)
+}
+
+// muting is the mute that covers a now, or covered it when it ended: polls show an end again and again, also after the mute.
+func (r *reader) muting(a *alert.Alert) (_ alert.Muting, muted bool) {
+	if r.mutes == nil {
+		return alert.Muting{}, false
+	}
+	earliest, latest := r.asked, r.asked
+	if r.p.policy.Ends(a.ResolutionState) {
+		ended := r.localTime(a.ClosedAt())
+		earliest, latest = ended.Add(-closeTimeError), ended.Add(closeTimeError)
+	}
+	m := r.mutes.Last(a, latest)
+	return m, m.End.After(earliest)
+}
+
+func (r *reader) isMuted(a *alert.Alert) bool {
+	_, muted := r.muting(a)
+	return muted
+}
+
+// localTime converts a past time of SCOM to this node's clock.
+func (r *reader) localTime(m alert.Millis) time.Time {
+	now := r.times.Now
+	if now == 0 {
+		now = alert.MillisOf(r.asked)
+	}
+	return r.asked.Add(min(m.Sub(now), 0))
+}
+
+// released is when a's last mute ended, by SCOM's clock; zero if none has.
+func (r *reader) released(a *alert.Alert) alert.Millis {
+	m := r.lastMuting(a, r.asked)
+	if m.ID == "" || m.End.After(r.asked) {
+		return 0
+	}
+	return r.clock.at(m.End)
+}
+
+// noteMuted records that a is not sent, and counts it while it is open.
+func (r *reader) noteMuted(a *alert.Alert, k decide.Known) {
+	if k.Last.IsAttempt() { // the destination may have it, and its close needs the key
+		r.identities.remember(a)
+	}
+	m, _ := r.muting(a)
+	c := r.change(a, alert.FateMuted)
+	c.Said = m.ID
+	c.Delay = r.clock.at(m.End).Sub(c.LastModified)
+	r.p.record.Note(c)
+	if !r.p.policy.Ends(a.ResolutionState) {
+		r.heldBack.add(a.ID, m.ID, r.asked)
+	}
+}
+
+// heldBack are the open alerts that mutes keep from one destination. Reconciles show them.
+type heldBack struct {
+	counts *mutedCounts
+	of     map[alert.ID]heldAlert
+}
+
+type heldAlert struct {
+	mute  string
+	shown time.Time // by SCOM, last
+}
+
+func (h *heldBack) add(id alert.ID, mute string, shown time.Time) {
+	if h.of[id].mute != mute {
+		h.remove(id)
+		if len(h.of) >= maxCounted {
+			return
+		}
+		h.counts.add(mutedAlert{mute: mute, alert: id})
+	}
+	h.of[id] = heldAlert{mute: mute, shown: shown}
+}
+
+func (h *heldBack) remove(id alert.ID) {
+	if held, is := h.of[id]; is {
+		delete(h.of, id)
+		h.counts.remove(mutedAlert{mute: held.mute, alert: id})
+	}
+}
+
+// compared forgets the alerts that a reconcile, which began then, has not shown.
+func (h *heldBack) compared(began time.Time) {
+	for id, held := range h.of {
+		if held.shown.Before(began) {
+			h.remove(id)
+		}
+	}
+}
+
+func (h *heldBack) clear() {
+	for id := range h.of {
+		h.remove(id)
+	}
+}
