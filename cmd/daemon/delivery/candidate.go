@@ -293,12 +293,19 @@ func (r *Runner) destinationCandidate(d settings.Destination, cfg publisher.Conf
 			return v1.TestFailed, t.Fault.Err.Error()
 		case t.Proven:
 			return v1.TestPassed, "it accepts a request without alerts"
-		case d.Type == settings.TypeTeams, d.Type == settings.TypeSlack:
-			return v1.NotTested, "it is reachable, but only a test message shows whether it works: scomconnector doctor --probe-event posts one"
 		}
-		return v1.NotTested, "it is reachable, but only a real alert shows whether it works: scomconnector send ID --destination " + d.Name
+		return v1.NotTested, "it is reachable, but " + remainingTest(d)
 	}
 	return c
+}
+
+// remainingTest says what proves a destination that a request without events has not. PagerDuty may accept a test event for any key, and
+// a table of alerts takes none.
+func remainingTest(d settings.Destination) string {
+	if d.Type == settings.TypePagerDuty || !d.TakesOwn() {
+		return "only a real alert shows whether it works: scomconnector send ID --destination " + d.Name
+	}
+	return "only a test message shows whether it works: scomconnector doctor --probe-event posts one"
 }
 
 // userAt may be an account of the same directory as SCOM's.

@@ -172,3 +172,29 @@ func TestANewGroupIsTested(t *testing.T) {
 		}
 	})
 }
+
+func TestAnUnprovenDestinationIsToldWhichTestRemains(t *testing.T) {
+	const testMessage, realAlert = "doctor --probe-event posts one", "send ID --destination new"
+	const key = "simulatedRoutingKey0123456789abc"
+	for typ, c := range map[string]struct {
+		keys     string
+		receiver func() *publishertest.LAM
+		want     string
+	}{
+		"webhook": {want: testMessage, receiver: func() *publishertest.LAM { return publishertest.NewWebhook(publishertest.Webhook{}) }},
+		"pagerduty": {
+			keys: `"RoutingKey": "plain:` + key + `",`, want: realAlert,
+			receiver: func() *publishertest.LAM { return publishertest.NewPagerDuty(key).LAM },
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, receiver := newSite(t, `"Destinations": [],`), c.receiver()
+			defer receiver.Close()
+			s.serveBroken(receiver.Serve)
+			entry := fmt.Sprintf(`"Destinations": [{"Name": "new", "Type": %q, %s "Url": "http://broken:80"}]`, typ, c.keys)
+			if got, all := s.tested(`"Destinations": []`, entry); got != "not tested" || !strings.HasSuffix(all[0].Text, c.want) {
+				t.Errorf("%s: got %+v, want not tested, and %q", typ, all, c.want)
+			}
+		})
+	}
+}

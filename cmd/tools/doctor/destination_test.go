@@ -156,3 +156,31 @@ func TestASiteWithoutMoogsoftReadsNothingOfIt(t *testing.T) {
 		}
 	}
 }
+
+// destination add names --probe-event for these types, whose own test proves nothing.
+func TestTheProbeEventShowsWhetherAnUnprovenDestinationWorks(t *testing.T) {
+	for typ, c := range map[string]struct {
+		path     string
+		keys     string
+		receiver *publishertest.LAM
+	}{
+		"webhook":    {receiver: publishertest.NewWebhook(publishertest.Webhook{})},
+		"apex-aiops": {path: "/v1/integrations/events", keys: `"ApiKey": "plain:apex-key",`, receiver: publishertest.NewApex(publishertest.Apex{Key: "apex-key"})},
+		"teams":      {keys: `"UrlSecret": "plain:` + publishertest.TeamsPath + publishertest.TeamsQuery + `",`, receiver: publishertest.NewTeams().LAM},
+	} {
+		t.Run(typ, func(t *testing.T) {
+			w := newWard(t, scomtest.Options{}, publishertest.Options{})
+			ln := w.listen()
+			c.receiver.Serve(ln)
+			defer c.receiver.Close()
+			w.more = fmt.Sprintf(`"Destinations": [{"Name": "new", "Type": %q, %s "Url": "http://%s%s"}],`, typ, c.keys, ln.Addr(), c.path)
+			w.opt.ProbeLAM = true
+			w.must(w.examine(), "destination new event", OK, "")
+			if got := c.receiver.Counts().Events; got != 1 {
+				t.Errorf("got %d events, want 1", got)
+			}
+			c.receiver.Set(publishertest.Faults{Status: http.StatusBadRequest})
+			w.must(w.examine(), "destination new event", Fail, "")
+		})
+	}
+}
