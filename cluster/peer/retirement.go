@@ -26,6 +26,8 @@ const (
 func (m Machine) RetiredLately() bool { return time.Since(m.RetiredAt) < announceFor }
 
 // retirements is the part of a Port that passes on the list of retired machines, and decides whose list counts.
+// A retired machine is not told, and can lead, if it reaches no member that it believes, if its ID is unknown or shared with a clone,
+// or if all members have lost their DataDir: backups lack the list.
 type retirements struct {
 	machines     *Machines
 	self         cluster.Member
@@ -85,6 +87,7 @@ func (p *Port) checkRetired(theirs Greeting, called cluster.Member) (refusal str
 
 // believes reports whether the other side's list counts. A node that has a partner, or has had one since its start, believes only the
 // processes at the addresses in its Members: a copy of a machine, as in a test of a restore, must not stop a healthy node.
+// A copy on which a member was removed can still retire the real member, if that starts without its partner.
 func (r *retirements) believes(theirs Greeting, called cluster.Member) bool {
 	member, listed := cluster.FindMember(r.members, theirs.NodeID)
 	if !listed || member.Role == cluster.Witness || r.machines.IsRetired(theirs.Machine) {

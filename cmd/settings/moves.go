@@ -49,6 +49,7 @@ func (d Destination) receivers() (all []string) {
 }
 
 // sameAs compares the secrets themselves if this process can read both, and else their references.
+// So a key that was replaced inside its file is the same.
 func (s Secret) sameAs(other Secret) bool {
 	a, errA := s.Resolve()
 	b, errB := other.Resolve()

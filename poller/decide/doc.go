@@ -1,4 +1,4 @@
-// Package decide holds the rules for one alert at one destination. docs/delivery.md has them as tables.
+// Package decide holds the rules for one alert at one destination. docs/design.md has the main ones, under "What is sent".
 //
 // It has no clock, lock or I/O: the caller passes the alert's entry in the delivered map (Known) and the times that matter (Times). So
 // history_test.go can try every history of an alert, where the convergence test only samples them.

@@ -20,6 +20,7 @@ type FilterFunc func(*alert.Alert) bool
 func (f FilterFunc) Wants(a *alert.Alert) bool { return f(a) }
 
 // withoutWorkflow has a row wait for its look-up if d, or its event, depends on that. d takes an undecided Filter for true.
+// An alert that is sent that way stays open at the destination until it ends in SCOM, whatever the look-up shows later.
 func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) Decision {
 	undecided, ended, inTime := p.Undecided(a, k, t), p.Ends(a.ResolutionState), k.Waited-k.Uncounted < LookupWait
 	switch {

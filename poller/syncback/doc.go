@@ -10,4 +10,7 @@
 //   - The Worker takes only alerts that were sent to this destination, and whose end was not.
 //   - Package writeback leaves an alert alone if its state in SCOM has changed since the person acted. That check is made just
 //     before the write, since a request may wait for hours.
+//
+// So a resolve that SCOM has not followed yet is dropped with a rewind, or when SyncBack is removed. Beyond the 1,000 requests that the
+// outbox remembers, the closes of a burst can be skipped.
 package syncback

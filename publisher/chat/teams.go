@@ -18,6 +18,7 @@ const (
 const maxCardBytes = 14_000
 
 // Teams is a workflow that posts cards into a channel or a chat. Its address is the key. It has no trial, since every POST runs the workflow.
+// It accepts a card before it posts it, so only its run history shows a lost one.
 var Teams = &Kind{limit: maxCardBytes, list: teamsList, blocks: teamsBlocks, judge: judgeTeams}
 
 func card(body ...object) []byte {

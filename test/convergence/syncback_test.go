@@ -13,7 +13,7 @@ import (
 	"scomconnector/publisher/publishertest"
 )
 
-// The checks of SyncBack. They allow only the differences that docs/delivery.md states.
+// The checks of SyncBack. They allow only the differences that docs/design.md and the comments of poller/syncback state.
 
 // justBefore is how long before a person's action a change of state in SCOM may count as a later one.
 const justBefore = 5 * time.Second

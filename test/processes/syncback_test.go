@@ -17,7 +17,7 @@ import (
 	"scomconnector/test/rig"
 )
 
-// syncBackSite is a node with one recipe of docs/sync-back.md, and one alert.
+// syncBackSite is a node with one of the manual's entries with SyncBack, and one alert.
 type syncBackSite struct {
 	*rig.Plant
 	name, product        string
@@ -29,23 +29,13 @@ type syncBackSite struct {
 
 const responder = "dana.lee"
 
-// syncBackRecipe is the entry of this Type, as printed.
-func syncBackRecipe(t *testing.T, typeName string) string {
-	blocks := rig.ReadManualPage(t, "docs/sync-back.md").Blocks
-	i := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, `"Type": "`+typeName+`"`) })
-	if i < 0 {
-		t.Fatalf("the page has no recipe for %s", typeName)
-	}
-	return blocks[i]
-}
-
 func newPagerDutySite(t *testing.T) *syncBackSite {
 	const routingKey, apiKey = "simulatedRoutingKey0123456789abc", "simulated-read-key"
 	pager, ln := publishertest.NewPagerDuty(routingKey), rig.Listen(t)
 	pager.Configure(publishertest.PagerSetup{APIKey: apiKey})
 	pager.Serve(ln)
 	t.Cleanup(pager.Close)
-	entry := strings.Replace(syncBackRecipe(t, "pagerduty"), "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)
+	entry := strings.Replace(rig.SyncBackEntry(t, "pagerduty"), "{", fmt.Sprintf(`{"Url": "http://%s", `, ln.Addr()), 1)
 	p := rig.NewPlant(t, rig.PlantOptions{More: `"Destinations": [` + entry + "],"})
 	p.Put(p.Path("n1", "pagerduty-key"), routingKey+"\n")
 	p.Put(p.Path("n1", "pagerduty-api-key"), apiKey+"\n")
@@ -69,7 +59,7 @@ func newServiceNowSite(t *testing.T) *syncBackSite {
 	instance, ln := publishertest.NewServiceNow(access), rig.Listen(t)
 	instance.Serve(ln)
 	t.Cleanup(instance.Close)
-	p := rig.NewPlant(t, rig.PlantOptions{More: `"Destinations": [` + syncBackRecipe(t, "servicenow") + "],"})
+	p := rig.NewPlant(t, rig.PlantOptions{More: `"Destinations": [` + rig.SyncBackEntry(t, "servicenow") + "],"})
 	p.Edit(p.Path("n1", "SCOMConnectorConfig.json"), "https://INSTANCE.service-now.com", "http://"+ln.Addr().String())
 	p.Put(p.Path("n1", "servicenow-key"), apiKey+"\n")
 	return &syncBackSite{

@@ -39,11 +39,22 @@ func ReadManualPage(t testing.TB, name string) ManualPage {
 // DestinationEntry is the first entry of this Type in docs/destinations.md, as printed.
 func DestinationEntry(t testing.TB, typeName string) string {
 	t.Helper()
+	return entryWith(t, typeName, "Name")
+}
+
+// SyncBackEntry is the entry of this Type that has SyncBack, as printed.
+func SyncBackEntry(t testing.TB, typeName string) string {
+	t.Helper()
+	return entryWith(t, typeName, "SyncBack")
+}
+
+func entryWith(t testing.TB, typeName, key string) string {
+	t.Helper()
 	for _, block := range ReadManualPage(t, "docs/destinations.md").Blocks {
-		if strings.HasPrefix(block, "{") && strings.Contains(block, `"Type": "`+typeName+`"`) {
+		if strings.HasPrefix(block, "{") && strings.Contains(block, `"Type": "`+typeName+`"`) && strings.Contains(block, `"`+key+`":`) {
 			return strings.TrimSpace(block)
 		}
 	}
-	t.Fatalf("the manual has no entry of the type %s", typeName)
+	t.Fatalf("the manual has no entry of the type %s with %s", typeName, key)
 	return ""
 }

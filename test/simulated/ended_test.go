@@ -13,7 +13,6 @@ import (
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/browser"
-	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
 )
 
@@ -162,7 +161,7 @@ func TestTheFirstScreenWithEndedAlerts(t *testing.T) {
 	testmain.Long(t)
 	browser.Need(t)
 	var ended scene
-	r := parseRecipes(t, "["+rig.ReadManualPage(t, "docs/sync-back.md").Blocks[0]+"]")[0]
+	r := syncBackRecipe(t, "pagerduty")
 	withRecipe(t, r, site{unnamed: true}, func(v *vendorSite) {
 		v.endSome()
 		ended = v.scene("ended", "primary", v1.Degraded)

@@ -9,7 +9,7 @@ import (
 	"scomconnector/poller/scom/scomtest"
 )
 
-// These are the limits that docs/delivery.md states.
+// The two minutes of docs/design.md hold up to these numbers of groups and alerts, if SCOM answers a query in 100 ms.
 func TestAChangeOfGroupArrivesWithinTwoMinutes(t *testing.T) {
 	const groups, each = 10, 200
 	members := map[string][]string{}

@@ -36,7 +36,7 @@ func parseRecipes(t *testing.T, list string) (all []recipe) {
 	return all
 }
 
-// printedRecipes are all entries in docs/destinations.md.
+// printedRecipes are the entries in docs/destinations.md, except those with SyncBack.
 func printedRecipes(t *testing.T) (all []recipe) {
 	for _, block := range rig.ReadManualPage(t, "docs/destinations.md").Blocks {
 		if list, is := strings.CutPrefix(block, `"Destinations":`); is {
@@ -45,7 +45,11 @@ func printedRecipes(t *testing.T) (all []recipe) {
 			all = append(all, parseRecipes(t, "["+block+"]")...)
 		}
 	}
-	return all
+	return slices.DeleteFunc(all, func(r recipe) bool { return r["SyncBack"] != nil })
+}
+
+func syncBackRecipe(t *testing.T, typeName string) recipe {
+	return parseRecipes(t, "["+rig.SyncBackEntry(t, typeName)+"]")[0]
 }
 
 func printedRecipe(t *testing.T, name string) recipe {

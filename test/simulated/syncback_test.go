@@ -13,7 +13,6 @@ import (
 	"scomconnector/poller/kit/wording/wordingtest"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
-	"scomconnector/test/rig"
 	"scomconnector/test/testmain"
 )
 
@@ -22,8 +21,8 @@ const responder = "responder"
 // withSyncBack runs f for the printed recipe of one type, or of each if that is empty.
 func withSyncBack(t *testing.T, typ string, s site, f func(v *vendorSite)) {
 	t.Parallel()
-	for _, block := range rig.ReadManualPage(t, "docs/sync-back.md").Blocks {
-		r := parseRecipes(t, "["+block+"]")[0]
+	for _, name := range []string{"pagerduty", "servicenow"} {
+		r := syncBackRecipe(t, name)
 		if typ != "" && r["Type"] != typ {
 			continue
 		}

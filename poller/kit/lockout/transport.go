@@ -34,6 +34,7 @@ const maxBody = 64 << 10
 func (*Rejected) Error() string { return "the user name and password are rejected" }
 
 // RoundTrip implements http.RoundTripper.
+// Only 401 and 407 count as rejections. Firewalls use 403 to refuse single alerts, so a server that uses it for a password can lock the account.
 func (t Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	g := cmp.Or(t.Guard, new(Guard))
 	var atServer, atProxy use
