@@ -84,6 +84,13 @@ type Actions interface {
 	// Confirm confirms that the alerts which SCOM no longer shows are really gone, and that those skipped after a restore need not be
 	// sent. It returns how many were waiting for that. ErrElsewhere, wrapped, on a node that does not poll; those of any write.
 	Confirm(ctx context.Context) (v1.Vanished, error)
+	// Mute adds a mute. An order that repeats one of a moment ago returns the mute of that one. ErrMute and those of any write, wrapped.
+	Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute, error)
+	// EndMute ends a mute now, and returns it with the number of alerts that it held back. A mute that has ended stays as it is.
+	// ErrNoMute, ErrMuteWindow and those of any write, wrapped.
+	EndMute(ctx context.Context, id, by string) (v1.Mute, error)
+	// PreviewMute checks an order as Mute does, and says which alerts match. It waits up to 10 s for SCOM, and does not fail without SCOM.
+	PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error)
 }
 
 // Limits of a request.

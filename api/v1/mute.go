@@ -14,6 +14,11 @@ type MuteSelection struct {
 	Alarms bool `json:"alarms,omitempty"`
 }
 
+// MutesAlerts is false for a selection of alarms alone.
+func (s MuteSelection) MutesAlerts() bool {
+	return s != MuteSelection{Destination: s.Destination, Alarms: true}
+}
+
 // String says what is muted, such as `alerts on web01 at pagerduty`.
 func (s MuteSelection) String() string {
 	const alarms = "the alarms about SCOM and the leader"
@@ -27,8 +32,7 @@ func (s MuteSelection) String() string {
 	if s.Host != "" {
 		text += " on " + s.Host
 	}
-	onlyAlarms := s == MuteSelection{Destination: s.Destination, Alarms: true}
-	if onlyAlarms {
+	if !s.MutesAlerts() {
 		text = alarms
 	} else if s.Alarms {
 		text += ", and " + alarms
@@ -53,4 +57,18 @@ type Mute struct {
 	// HeldBack counts the open alerts that are sent at its end. An alert under several mutes counts for the one that ends last.
 	// It is nil if the leader has not told.
 	HeldBack *int `json:"heldBack,omitempty"`
+}
+
+// MuteList is the mutes that have not ended, the active ones first.
+type MuteList struct {
+	Mutes []Mute `json:"mutes"`
+}
+
+// MuteOrder asks for a mute. It has either Until or Seconds.
+type MuteOrder struct {
+	MuteSelection
+	Comment string    `json:"comment,omitempty"`
+	From    time.Time `json:"from,omitzero"` // zero: now, by the leader's clock
+	Until   time.Time `json:"until,omitzero"`
+	Seconds int64     `json:"seconds,omitempty"` // counted from From
 }

@@ -11,6 +11,7 @@ import (
 	"scomconnector/api"
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/recorder/trace"
 	"scomconnector/poller/alert"
 )
@@ -34,13 +35,24 @@ type Actions struct {
 	tries   jobs[tryAnswer]
 	tests   jobs[testAnswer]
 
+	mutes       *mute.Book
+	muteTurn    chan struct{} // holds a value while a mute is checked and stored, so that each order sees the mutes before it
+	previews    jobs[muteAnswer]
+	previewTurn chan struct{} // holds a value while a preview reads SCOM
+
 	mu      sync.Mutex // guards triedAt
 	triedAt time.Time  // when something was last tried by hand
 }
 
 // NewActions returns this node's Actions, and serves all calls of this package. status returns the node's status.
 func NewActions(c Cluster, delivery Delivery, alerts Alerts, status func() v1.Status) *Actions {
-	a := &Actions{Cluster: c, delivery: delivery, alerts: alerts, status: status}
+	a := &Actions{
+		Cluster: c, delivery: delivery, alerts: alerts, status: status,
+		mutes: mute.NewBook(c.State, c.InUse), muteTurn: make(chan struct{}, 1), previewTurn: make(chan struct{}, 1),
+	}
+	muteCall.Serve(c.Peers, a.serveMute)
+	endMuteCall.Serve(c.Peers, a.serveEndMute)
+	previewMuteCall.Serve(c.Peers, a.servePreviewMute)
 	resendCall.Serve(c.Peers, a.serveResend)
 	tryCall.Serve(c.Peers, a.serveTry)
 	simulateCall.Serve(c.Peers, a.serveSimulate)

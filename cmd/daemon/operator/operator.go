@@ -53,6 +53,10 @@ type Delivery interface {
 	Simulate(ctx context.Context, text []byte, q v1.SimulateQuery) (v1.Simulation, error)
 	// TestSettings tries the new addresses and secrets in such a text.
 	TestSettings(ctx context.Context, text []byte) ([]v1.ServerTest, error)
+	// Alerts is SCOM for a person's question. It fails unless this node leads.
+	Alerts() (poller.Source, error)
+	// HeldBack counts the open alerts that each mute holds back, by its ID. It is nil unless this node leads.
+	HeldBack() map[string]int
 	// CloseProgress says for each waiting close request how far it is, and what holds all of them up; only a leader knows.
 	CloseProgress(waiting []state.Request) (each []string, fault string, known bool)
 }

@@ -1,0 +1,30 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	v1 "scomconnector/api/v1"
+)
+
+// Mutes lists the mutes that have not ended, and the weekly windows of the settings.
+func (c *Client) Mutes(ctx context.Context) ([]v1.Mute, error) {
+	list, err := get[v1.MuteList](ctx, c, "/api/v1/mutes")
+	return list.Mutes, err
+}
+
+// Mute adds a mute. After a lost answer it is safe to repeat at once.
+func (c *Client) Mute(ctx context.Context, o v1.MuteOrder) (v1.Mute, error) {
+	return fetch[v1.Mute](ctx, c, call{method: http.MethodPost, path: "/api/v1/mutes", payload: o})
+}
+
+// EndMute ends a mute now. The open alerts that it held back are then sent.
+func (c *Client) EndMute(ctx context.Context, id string) (v1.Mute, error) {
+	return fetch[v1.Mute](ctx, c, call{method: http.MethodDelete, path: "/api/v1/mutes/" + url.PathEscape(id)})
+}
+
+// PreviewMute refuses what Mute would refuse, and says which of SCOM's alerts match. It changes nothing.
+func (c *Client) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
+	return fetch[v1.MutePreview](ctx, c, call{method: http.MethodPost, path: "/api/v1/mutes/preview", payload: o, deadline: tryDeadline})
+}

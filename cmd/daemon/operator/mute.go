@@ -1,0 +1,145 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"scomconnector/api"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/mute"
+	"scomconnector/poller/kit/human"
+)
+
+const (
+	// muteIDLength is short enough to type. Two of 500 mutes get the same ID too rarely to matter, and the second is then refused.
+	muteIDLength = 8
+	maxMuteBy    = 200 // bytes
+)
+
+// Mute implements api.Actions. The leader does the work, since its clock ends the mute.
+func (a *Actions) Mute(ctx context.Context, o v1.MuteOrder, by string) (v1.Mute, error) {
+	if err := checkMuteTexts(o); err != nil { // JSON would replace what is not UTF-8
+		return v1.Mute{}, err
+	}
+	by = strings.Replace(by, api.LocalOperator, "somebody on "+a.Node.NodeID, 1) // it is read on others
+	q := muteQuestion{ID: newID()[:muteIDLength], Order: o, By: human.Clip(v1.OneLine(by), maxMuteBy)}
+	return a.changeMute(ctx, muteCall, q)
+}
+
+// EndMute implements api.Actions.
+func (a *Actions) EndMute(ctx context.Context, id, _ string) (v1.Mute, error) {
+	return a.changeMute(ctx, endMuteCall, muteQuestion{ID: id})
+}
+
+func (a *Actions) serveMute(ctx context.Context, q muteQuestion) (muteAnswer, error) {
+	return a.inMuteTurn(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) { return a.addMute(ctx, q, now) }), nil
+}
+
+func (a *Actions) serveEndMute(ctx context.Context, q muteQuestion) (muteAnswer, error) {
+	return a.inMuteTurn(ctx, func(ctx context.Context, now time.Time) (v1.Mute, error) { return a.endMute(ctx, q.ID, now) }), nil
+}
+
+func (a *Actions) addMute(ctx context.Context, q muteQuestion, now time.Time) (v1.Mute, error) {
+	if known, found := a.storedMute(q.ID); found {
+		if !sameAuthor(known, q.By, q.Order.Comment) {
+			return v1.Mute{}, fmt.Errorf("%w: its random ID is taken: try again", api.ErrMute)
+		}
+		return a.shownMute(known, now), nil // the answer was lost
+	}
+	m, err := a.plannedMute(q.Order, now)
+	if err != nil {
+		return v1.Mute{}, err
+	}
+	m.ID = q.ID
+	m.By = q.By
+	stored := a.State.Mutes()
+	if i := slices.IndexFunc(stored, func(earlier state.Mute) bool { return repeats(m, earlier, q.Order, now) }); i >= 0 {
+		return a.shownMute(stored[i], now), nil
+	}
+	if err := checkMuteRoom(stored, now); err != nil {
+		return v1.Mute{}, err
+	}
+	if err := a.storeMute(ctx, m, now); err != nil {
+		return v1.Mute{}, err
+	}
+	return a.shownMute(m, now), nil
+}
+
+// plannedMute is the mute that the order asks for, without its ID and author.
+func (a *Actions) plannedMute(o v1.MuteOrder, now time.Time) (state.Mute, error) {
+	version := a.State.ConfigNumber()
+	cfg, err := a.InUse.Of(version)
+	if err != nil {
+		return state.Mute{}, fmt.Errorf("%w: %w", api.ErrStalled, err)
+	}
+	m, err := muteOf(o, cfg, now)
+	if m.Destination != "" {
+		m.Settings = version
+	}
+	return m, err
+}
+
+func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mute, error) {
+	m, found := a.storedMute(id)
+	if !found {
+		return v1.Mute{}, a.notStored(id, now)
+	}
+	shown := a.shownMute(m, now) // while it still has its count
+	if !now.Before(m.Until) {
+		return shown, nil
+	}
+	m.Until = now
+	shown.Until = now
+	shown.Active = false
+	return shown, a.storeMute(ctx, m, now)
+}
+
+// notStored says why no command can end the mute of this ID.
+func (a *Actions) notStored(id string, now time.Time) error {
+	for _, w := range a.mutes.List().Shown(now, nil) {
+		place, err := strconv.Atoi(strings.TrimPrefix(w.ID, mute.WindowPrefix))
+		if w.ID == id && err == nil {
+			return fmt.Errorf("%w: %s is entry %d of MuteWindows (%s)", api.ErrMuteWindow, id, place, w.Schedule)
+		}
+	}
+	return fmt.Errorf("%w: %q", api.ErrNoMute, human.Clip(id, 40))
+}
+
+func (a *Actions) storeMute(ctx context.Context, m state.Mute, now time.Time) error {
+	return proposed(a.Propose(ctx, state.SetMute{Mute: m, Forget: now.Add(-mute.Keep)}))
+}
+
+func (a *Actions) storedMute(id string) (_ state.Mute, found bool) {
+	all := a.State.Mutes()
+	i := slices.IndexFunc(all, func(m state.Mute) bool { return m.ID == id })
+	if i < 0 {
+		return state.Mute{}, false
+	}
+	return all[i], true
+}
+
+// shownMute is the mute as the list has it, with its count and its destination's present name. One that is not listed has neither.
+func (a *Actions) shownMute(m state.Mute, now time.Time) v1.Mute {
+	for _, listed := range a.mutes.List().Shown(now, a.delivery.HeldBack()) {
+		if listed.ID == m.ID {
+			return listed
+		}
+	}
+	return wireMute(m, now)
+}
+
+func wireMute(m state.Mute, now time.Time) v1.Mute {
+	return v1.Mute{
+		ID: m.ID, MuteSelection: selectionOf(m), From: m.From.UTC(), Until: m.Until.UTC(), Active: !now.Before(m.From) && now.Before(m.Until),
+		By: m.By, Comment: m.Comment,
+	}
+}
+
+func selectionOf(m state.Mute) v1.MuteSelection {
+	return v1.MuteSelection{Host: m.Host, Alert: m.Alert, Destination: m.Destination, All: m.All, Alarms: m.Alarms}
+}

@@ -1,0 +1,162 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"scomconnector/api"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/poller/kit/retry"
+)
+
+const (
+	muteCall        rpc.Call[muteQuestion, muteAnswer] = "mute"
+	endMuteCall     rpc.Call[muteQuestion, muteAnswer] = "end mute"
+	previewMuteCall rpc.Call[muteQuestion, muteAnswer] = "preview mute"
+)
+
+// muteQuestion is safe to ask again, also of the next leader.
+type muteQuestion struct {
+	ID    string       `json:"id"` // of the mute, or of the preview's errand
+	Order v1.MuteOrder `json:"order,omitzero"`
+	By    string       `json:"by,omitempty"`
+}
+
+// muteAnswer has at most one field. With none, the node does not lead, or is not done yet: the question is asked again.
+type muteAnswer struct {
+	Mute    *v1.Mute        `json:"mute,omitempty"`
+	Preview *v1.MutePreview `json:"preview,omitempty"`
+	Refusal *muteRefusal    `json:"refusal,omitempty"`
+}
+
+// muteRefusal carries an error of the API from the leader to the node that was asked.
+type muteRefusal struct {
+	Code string `json:"code,omitempty"` // a key of muteFaults
+	Text string `json:"text"`
+	Hint string `json:"hint,omitempty"`
+}
+
+var muteFaults = map[string]error{
+	"order": api.ErrMute, "no mute": api.ErrNoMute, "window": api.ErrMuteWindow, "witness": api.ErrWitnessMute, "stalled": api.ErrStalled,
+	faultTermOver: api.ErrNoLeader, faultUnknown: api.ErrUnknownOutcome,
+}
+
+func (r *muteRefusal) Error() string { return r.Text }
+func (r *muteRefusal) Unwrap() error { return muteFaults[r.Code] }
+
+const upgradeFirst = "finish the upgrade of all members first; scomconnector members shows their versions"
+
+func refusedMute(err error) muteAnswer {
+	r := muteRefusal{Text: err.Error()}
+	for code, fault := range muteFaults {
+		if errors.Is(err, fault) {
+			r.Code = code
+		}
+	}
+	if unfit, is := errors.AsType[*api.Unfit](err); is {
+		r.Hint = unfit.Hint
+	}
+	if errors.Is(err, cluster.ErrOldMember) {
+		r.Hint = upgradeFirst
+	}
+	return muteAnswer{Refusal: &r}
+}
+
+// changeMute has the leader add or end a mute, and returns once this node's list shows that.
+func (a *Actions) changeMute(ctx context.Context, call rpc.Call[muteQuestion, muteAnswer], q muteQuestion) (v1.Mute, error) {
+	answer, err := a.askAboutMute(ctx, call, q)
+	if err != nil {
+		return v1.Mute{}, err
+	}
+	awaitHere(ctx, func() bool {
+		m, found := a.storedMute(answer.Mute.ID)
+		return found && !m.Until.After(answer.Mute.Until)
+	})
+	return *answer.Mute, nil
+}
+
+// askAboutMute asks the leader until it has a result or a refusal.
+func (a *Actions) askAboutMute(ctx context.Context, call rpc.Call[muteQuestion, muteAnswer], q muteQuestion) (muteAnswer, error) {
+	if a.Node.Role == cluster.Witness {
+		return muteAnswer{}, api.ErrWitnessMute
+	}
+	mayBeDone := false
+	for {
+		leader := a.View().Leader
+		answer, err := call.AskLeader(ctx, a.Peers, q)
+		refusal := cmp.Or(answer.Refusal, &muteRefusal{})
+		switch {
+		case err != nil && strings.Contains(err.Error(), "does not know the request"): // the words of every earlier release
+			return answer, &api.Unfit{Err: fmt.Errorf("%w: %s", api.ErrStalled, a.oldLeader(leader)), Hint: upgradeFirst}
+		case err != nil:
+			mayBeDone = mayBeDone || leader != ""
+		case refusal.Code == faultUnknown:
+			mayBeDone = true
+		case refusal.Code == faultTermOver:
+		case answer.Refusal != nil:
+			return answer, &api.Unfit{Err: refusal, Hint: refusal.Hint}
+		case answer.Mute != nil, answer.Preview != nil:
+			return answer, nil
+		}
+		if retry.Sleep(ctx, errandLook) {
+			continue
+		}
+		if mayBeDone && call != previewMuteCall {
+			return answer, &api.Unfit{
+				Err:  fmt.Errorf("%w: the leader has not confirmed it", api.ErrUnknownOutcome),
+				Hint: "see scomconnector mute list, or send the same request again at once: it is not done twice",
+			}
+		}
+		return answer, api.ErrNoLeader
+	}
+}
+
+func (a *Actions) oldLeader(leader string) string {
+	version := "an earlier release"
+	for _, m := range a.View().Members {
+		if m.NodeID == leader {
+			version = cmp.Or(m.Version, version)
+		}
+	}
+	return fmt.Sprintf("the leader, %s, runs %s, which has no mutes", leader, version)
+}
+
+// inMuteTurn makes one change at a time, on the leader, and within the time of a call between nodes.
+func (a *Actions) inMuteTurn(ctx context.Context, change func(ctx context.Context, now time.Time) (v1.Mute, error)) muteAnswer {
+	if a.calledByWitness(ctx) {
+		return refusedMute(api.ErrWitnessMute)
+	}
+	if !a.View().Leading {
+		return muteAnswer{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, rpc.Timeout-time.Second)
+	defer cancel()
+	select {
+	case a.muteTurn <- struct{}{}:
+		defer func() { <-a.muteTurn }()
+	case <-ctx.Done():
+		return muteAnswer{}
+	}
+	m, err := change(ctx, muteClock())
+	if err != nil {
+		return refusedMute(err)
+	}
+	return muteAnswer{Mute: &m}
+}
+
+func (a *Actions) calledByWitness(ctx context.Context) bool {
+	for _, m := range a.View().Members {
+		if m.NodeID == rpc.Caller(ctx) {
+			return m.Role == cluster.Witness
+		}
+	}
+	return false
+}
+
+func muteClock() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }

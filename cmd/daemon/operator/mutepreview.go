@@ -1,0 +1,194 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"scomconnector/api"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/daemon/mute"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+	"scomconnector/poller/kit/human"
+	"scomconnector/publisher/normalise"
+)
+
+// Limits of a preview.
+const (
+	// previewTime is short, because a mute is most wanted while SCOM is being patched.
+	previewTime   = 8 * time.Second
+	previewRecent = 24 * time.Hour
+	previewListed = 10
+	// previewCounted bounds the IDs that are kept, because SCOM may send an alert twice.
+	previewCounted = 100_000
+)
+
+// PreviewMute implements api.Actions.
+func (a *Actions) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error) {
+	if err := checkMuteTexts(o); err != nil { // JSON would replace what is not UTF-8
+		return v1.MutePreview{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, previewTime+resendPatience)
+	defer cancel()
+	answer, err := a.askAboutMute(ctx, previewMuteCall, muteQuestion{ID: newID(), Order: o})
+	if err != nil {
+		return v1.MutePreview{}, err
+	}
+	return *answer.Preview, nil
+}
+
+// servePreviewMute begins a preview, or says how far it is.
+func (a *Actions) servePreviewMute(ctx context.Context, q muteQuestion) (muteAnswer, error) {
+	if a.calledByWitness(ctx) {
+		return refusedMute(api.ErrWitnessMute), nil
+	}
+	if !a.View().Leading {
+		return muteAnswer{}, nil
+	}
+	answer, _ := a.previews.ask(q.ID, func() (func() muteAnswer, muteAnswer) {
+		now := muteClock()
+		m, err := a.plannedMute(q.Order, now)
+		if err == nil {
+			err = checkMuteRoom(a.State.Mutes(), now)
+		}
+		if err != nil {
+			return nil, refusedMute(err)
+		}
+		return func() muteAnswer { return a.previewOf(wireMute(m, now), now) }, muteAnswer{}
+	})
+	return answer, nil
+}
+
+func (a *Actions) previewOf(m v1.Mute, now time.Time) muteAnswer {
+	matches, err := newMuteMatches(m)
+	if err != nil {
+		return refusedMute(notMuted("%w", err))
+	}
+	if !m.MutesAlerts() {
+		return muteAnswer{Preview: &matches.preview}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), previewTime)
+	defer cancel()
+	switch err := a.readRecent(ctx, now, matches.add); {
+	case err == nil:
+	case ctx.Err() != nil:
+		matches.preview.Unread = "SCOM has not sent its alerts within " + human.Duration(previewTime)
+	default:
+		matches.preview.Unread = human.Clip(err.Error(), 400)
+	}
+	return muteAnswer{Preview: &matches.preview}
+}
+
+// readRecent shows the open alerts, and those that changed lately. One preview reads at a time, to spare SCOM.
+func (a *Actions) readRecent(ctx context.Context, now time.Time, row func(alert.Row) error) error {
+	select {
+	case a.previewTurn <- struct{}{}:
+		defer func() { <-a.previewTurn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	source, err := a.delivery.Alerts()
+	if err != nil {
+		return err
+	}
+	answer, err := source.Poll(ctx, alert.Query{From: alert.MillisOf(now.Add(-previewRecent)), Open: true, OpenOr: true}, row)
+	switch {
+	case errors.Is(err, errTooManyMatches):
+		return errTooManyMatches
+	case err != nil:
+		return fmt.Errorf("SCOM cannot be read: %w", err)
+	case answer.Incomplete:
+		return errors.New("SCOM's list of computers is still being read")
+	}
+	return nil
+}
+
+var errTooManyMatches = fmt.Errorf("the count stopped at %s", human.Number(previewCounted))
+
+// muteMatches makes a preview of SCOM's rows.
+type muteMatches struct {
+	preview v1.MutePreview
+	rule    mute.Rule
+	short   *mute.Rule // the same with the host's name alone; nil if the host has no domain
+	seen    map[alert.ID]bool
+}
+
+func newMuteMatches(m v1.Mute) (*muteMatches, error) {
+	s := settings.MuteSelection(m.MuteSelection)
+	rule, err := mute.NewRule(s)
+	if err != nil {
+		return nil, err
+	}
+	matches := &muteMatches{preview: v1.MutePreview{Mute: m, Alerts: []v1.MuteMatch{}}, rule: rule, seen: map[alert.ID]bool{}}
+	name, _, hasDomain := strings.Cut(s.Host, ".")
+	_, notAddress := netip.ParseAddr(s.Host)
+	if !hasDomain || notAddress == nil || strings.Trim(name, "*") == "" {
+		return matches, nil
+	}
+	s.Host = name
+	short, err := mute.NewRule(s)
+	matches.short = &short
+	return matches, err
+}
+
+func (m *muteMatches) add(row alert.Row) error {
+	a := row.Alert
+	if a == nil || m.seen[a.ID] {
+		return nil
+	}
+	switch {
+	case m.rule.Matches(a):
+		m.count(a)
+	case m.lacksDomain(a):
+		m.preview.Missed++
+		m.preview.ShortHost = m.short.Host
+	default:
+		return nil
+	}
+	m.seen[a.ID] = true
+	if len(m.seen) == previewCounted {
+		return errTooManyMatches
+	}
+	return nil
+}
+
+// lacksDomain leaves out the alerts of a host with the same name in another domain, which the mute is meant to miss.
+func (m *muteMatches) lacksDomain(a *alert.Alert) bool {
+	return m.short != nil && m.short.Matches(a) && !strings.Contains(normalise.HostOf(a), ".")
+}
+
+func (m *muteMatches) count(a *alert.Alert) {
+	p := &m.preview
+	match := v1.MuteMatch{Alert: a.ID.String(), Severity: a.Severity.String(), Open: a.ResolutionState != alert.StateClosed, Modified: a.LastModified}
+	if match.Open {
+		p.Open++
+	} else {
+		p.Closed++
+	}
+	place, _ := slices.BinarySearchFunc(p.Alerts, match, openAndNewestFirst)
+	if place == previewListed {
+		return
+	}
+	kept := func(text string) string { return strings.Clone(human.Clip(text, alert.MaxTitle)) } // the row's memory is used again
+	match.Name = kept(a.Name)
+	match.Host = kept(normalise.HostOf(a))
+	match.Object = kept(normalise.ObjectOf(a))
+	p.Alerts = slices.Insert(p.Alerts, place, match)
+	p.Alerts = p.Alerts[:min(len(p.Alerts), previewListed)]
+}
+
+func openAndNewestFirst(a, b v1.MuteMatch) int {
+	switch {
+	case a.Open && !b.Open:
+		return -1
+	case b.Open && !a.Open:
+		return 1
+	}
+	return cmp.Or(b.Modified.Compare(a.Modified), cmp.Compare(a.Alert, b.Alert))
+}
