@@ -89,7 +89,7 @@ type Actions interface {
 	// EndMute ends a mute now, and returns it with the number of alerts that it held back. A mute that has ended stays as it is.
 	// ErrNoMute, ErrMuteWindow and those of any write, wrapped.
 	EndMute(ctx context.Context, id, by string) (v1.Mute, error)
-	// PreviewMute checks an order as Mute does, and says which alerts match. It waits up to 10 s for SCOM, and does not fail without SCOM.
+	// PreviewMute checks an order as Mute does, and says which alerts match. It waits up to 8 s for SCOM, and does not fail without SCOM.
 	PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePreview, error)
 }
 
@@ -142,6 +142,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/api/v1/outbox", s.reading(http.HandlerFunc(s.outbox)))
 	get("/api/v1/parked-requests", s.reading(http.HandlerFunc(s.parkedRequests)))
 	get("/api/v1/cursors", s.reading(http.HandlerFunc(s.cursors)))
+	get("/api/v1/mutes", s.reading(http.HandlerFunc(s.mutes)))
 	get("/api/v1/members", s.reading(http.HandlerFunc(s.members)))
 	get("/api/v1/compatibility", s.reading(http.HandlerFunc(s.compatibility)))
 	get("/api/v1/loglevel", s.reading(http.HandlerFunc(s.logLevel)))
@@ -177,6 +178,9 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	r.Handle("/api/v1/simulate", s.writing(tryDeadline, s.simulate)).Methods(http.MethodPost)
 	r.Handle("/api/v1/alerts/{id}/send", s.writing(tryDeadline, s.sendAlert)).Methods(http.MethodPost)
 	r.Handle("/api/v1/alerts/send-open", s.writing(tryDeadline, ordered(s.sendOpen))).Methods(http.MethodPost)
+	r.Handle("/api/v1/mutes", s.writing(writeDeadline, ordered(s.addMute))).Methods(http.MethodPost)
+	r.Handle("/api/v1/mutes/preview", s.writing(tryDeadline, ordered(s.previewMute))).Methods(http.MethodPost)
+	r.Handle("/api/v1/mutes/{id}", s.writing(writeDeadline, s.endMute)).Methods(http.MethodDelete)
 	r.Handle("/api/v1/try", s.writing(tryDeadline, ordered(s.try))).Methods(http.MethodPost)
 	r.Handle("/api/v1/maintenance", s.writing(writeDeadline, ordered(s.maintain))).Methods(http.MethodPost)
 	r.Handle("/api/v1/transfer", s.writing(writeDeadline, ordered(s.transferTo))).Methods(http.MethodPost)
@@ -306,6 +310,7 @@ func filled(s v1.Status) v1.Status {
 	fill(&s.Parked.Newest)
 	fill(&s.SetAside.Oldest)
 	fill(&s.HeldBack)
+	fill(&s.Mutes)
 	fill(&s.Refused.Requests)
 	fill(&s.Outbox.Entries)
 	fill(&s.Outbox.Settled)

@@ -1,7 +1,13 @@
 package api
 
 import (
+	"fmt"
 	"net/http"
+
+	"github.com/gorilla/mux"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
 )
 
 // Errors of Actions.Mute, EndMute and PreviewMute.
@@ -16,3 +22,44 @@ var (
 	// ErrWitnessMute: a mute can silence as much as the settings, which a witness cannot change either.
 	ErrWitnessMute = newRefusal(http.StatusForbidden, "a witness cannot change mutes", "use the Primary or the Secondary; nothing was changed")
 )
+
+func (s *server) mutes(w http.ResponseWriter, _ *http.Request) {
+	list := v1.MuteList{Mutes: s.deps.Status().Mutes}
+	fill(&list.Mutes)
+	answerJSON(w, http.StatusOK, list)
+}
+
+func (s *server) addMute(r *http.Request, by string, o v1.MuteOrder) (done, error) {
+	m, err := s.deps.Actions.Mute(r.Context(), o, by)
+	if err != nil {
+		return done{what: "mute " + orderedSelection(o)}, err
+	}
+	what := fmt.Sprintf("mute %s set: %s, from %s until %s", m.ID, m.MuteSelection, human.UTC(m.From), human.UTC(m.Until))
+	if m.Comment != "" {
+		what += "; comment: " + v1.OneLine(m.Comment)
+	}
+	return done{body: m, what: what}, nil
+}
+
+func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (done, error) {
+	p, err := s.deps.Actions.PreviewMute(r.Context(), o)
+	fill(&p.Alerts)
+	return done{body: p, what: "preview of a mute of " + orderedSelection(o) + "; nothing was changed"}, err
+}
+
+func (s *server) endMute(r *http.Request, by string) (done, error) {
+	id := mux.Vars(r)["id"]
+	m, err := s.deps.Actions.EndMute(r.Context(), id, by)
+	if err != nil {
+		return done{what: "end mute " + human.Clip(v1.OneLine(id), 40)}, err
+	}
+	return done{body: m, what: fmt.Sprintf("mute %s ended at %s: %s", m.ID, human.UTC(m.Until), m.MuteSelection)}, nil
+}
+
+// orderedSelection is for the audit of an order that nobody has checked yet.
+func orderedSelection(o v1.MuteOrder) string {
+	if o.MuteSelection == (v1.MuteSelection{}) {
+		return "nothing"
+	}
+	return human.Clip(o.String(), 200)
+}

@@ -151,12 +151,7 @@ func (a *Actions) inMuteTurn(ctx context.Context, change func(ctx context.Contex
 }
 
 func (a *Actions) calledByWitness(ctx context.Context) bool {
-	for _, m := range a.View().Members {
-		if m.NodeID == rpc.Caller(ctx) {
-			return m.Role == cluster.Witness
-		}
-	}
-	return false
+	return !cluster.MayChangeSettings(a.Node.Members, rpc.Caller(ctx))
 }
 
 func muteClock() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
