@@ -70,7 +70,8 @@ SDK gateway (--url).`,
 		},
 	},
 	notes: `To retire a server, run balance --exclude SERVER --apply. Run it again when the agents have moved, to remove the server
-from their failover lists too. Agents that cannot be moved are listed, and stay on the server.
+from their failover lists too. Agents that cannot be moved are listed, and stay on the server: those whose health is
+critical or unknown, those without a heartbeat, and those whose servers Active Directory assigns.
 
 example: scomconnector agents balance --scom ms1.contoso.com --exclude ms3.contoso.com
 exit code: 0 success, 1 failure; with --apply, 1 also if it was stopped`,

@@ -75,7 +75,16 @@ token, the text has neither comments nor sealed values.`,
 		},
 		configSchemaCommand,
 	},
-	notes: `example: scomconnector config edit
+	notes: `The test takes up to 30 seconds and pages nobody; reload and rollback make none. A rejected secret needs --force, unless the
+one in use is rejected too. An unreachable server needs another confirmation. "not tested" is normal where only an alert
+could prove delivery, as with PagerDuty, Teams, APEX AIOps and webhooks. To avoid a lockout, an account is not tested after
+several failed logons: wait until the time that is printed, or add --force. A mistake that an earlier release accepted
+in the settings, such as severity == 'Fatal', causes only a warning.
+
+A change also updates this node's file, unless you give --url or the file has edits. An outdated file is harmless;
+config show --out FILE refreshes it. Only the pipelines that use a changed setting restart, and their counts start again.
+
+example: scomconnector config edit
          scomconnector config show --out new.json     then edit new.json
          scomconnector config apply new.json --url http://scomc1:8085 --token-file operator-token
          scomconnector config rollback --yes

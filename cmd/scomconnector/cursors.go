@@ -29,7 +29,9 @@ database was restored, rewind the cursor to send them again.`,
 			},
 		},
 	},
-	notes: `example: scomconnector cursors show
+	notes: `A rewind begins OverlapSeconds before --to. An Acknowledged alert that PagerDuty never had stays unsent.
+
+example: scomconnector cursors show
          scomconnector cursors rewind --to 6h`,
 }
 

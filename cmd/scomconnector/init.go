@@ -26,7 +26,10 @@ Without --https the pages and tokens are unencrypted, and without --read-token a
 and settings. If init asks anything on a terminal, it also asks about these two.
 
 Without --lam, the node starts without a destination. On a terminal, --install asks where alerts should go, and continues
-with destination add. With --dir or from a script, it prints that command.`,
+with destination add. With --dir or from a script, it prints that command.
+
+--scom takes a host, with an optional port, or the console's URL. If its path is not /OperationsManager, set Url in the
+settings. To replace a server of an imported file, edit ScomAddressHost in your copy of that file first.`,
 	notes: `The JSON of --install is {"node","folder","page","started","files":[{"kind","node","host","path","passphrase"}]}; kind is
 "node", "ca", "ca-certificate" or "moobot".
 

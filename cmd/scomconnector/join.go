@@ -21,7 +21,8 @@ var joinCommand = command{
 It asks for the file's passphrase, writes the node's folder, runs doctor, starts the service, and prints the address of the
 status page. After a failure, run it again: it keeps your edits. It never replaces another node, or one that has data:
 from a file of members add, such a node takes only the new Members, and is restarted. While another node runs, it never logs
-on with a password from the file, which may be outdated.`,
+on with a password from the file, which may be outdated. From a backup, it keeps and lists the files that are newer in the
+node's folder.`,
 	notes: `The JSON is {"node","folder","page","started"}.
 
 example: scomconnector join secondary.join`,

@@ -34,7 +34,10 @@ It is refused if stopping the node would stop delivery. NODE is a node's name or
 			return changeMaintenance(fs, &v1.MaintenanceOrder{Action: "leave"})
 		}},
 	},
-	notes: `example: scomconnector maintenance enter primary --url http://scomc1:8085 --token-file operator-token
+	notes: `--force does not help if there is no leader, or if the standby is down, catching up or in maintenance. If you repeat enter,
+repeat --sticky too. A node that was restored from a snapshot stays in maintenance until you end it.
+
+example: scomconnector maintenance enter primary --url http://scomc1:8085 --token-file operator-token
          scomconnector maintenance leave primary
 exit code: 0 once another node is the leader and the cluster has recorded it; 1 if it was refused`,
 }

@@ -41,7 +41,11 @@ rejects.`,
 		},
 		{name: "remove", arg: "KEY", about: "asks for confirmation, and removes the entry; it is not sent again", flags: changing(removeParked)},
 	},
-	notes: `example: scomconnector parked list
+	notes: `If several pipelines have the same KEY, write the pipeline before it, as in alerts/default/KEY. The parked copy is sent for
+an event, and for an alert that SCOM no longer has. A row that could not be parsed cannot be retried: fix the cause, remove
+the entry, and rewind the cursor if scomconnector trace shows no delivery.
+
+example: scomconnector parked list
          scomconnector parked show 00c0ffee00c0ffee
          scomconnector parked retry 00c0ffee00c0ffee --token-file operator-token
          scomconnector parked remove 00c0ffee00c0ffee --token-file operator-token --yes`,

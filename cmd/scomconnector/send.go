@@ -25,7 +25,8 @@ With --open, it sends every alert again that is open at the destination. Use it 
 address or key, because the new receiver has none of them. A pager pages for each alert, and a chat posts each.
 
 With --ended, it sends only the alerts that have ended at a destination with SyncBack and are still open in SCOM. The
-Destinations page lists them. They include those that a timer has ended, and those whose monitor is unhealthy.`,
+Destinations page lists them. They include those that a timer has ended, and those whose monitor is unhealthy.
+Such a timer starts again. One run sends a pager at most 1,000 Acknowledged alerts; the others stay listed.`,
 	notes: `example: scomconnector send 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01
          scomconnector send --open --destination servicenow
          scomconnector send --ended --destination pagerduty
