@@ -29,6 +29,7 @@ func (s *State) Adapt(op Op, otherNames []string) Op {
 }
 
 // adapt puts the other side's settings into use if only that side has changed them. If both have, it keeps them in the history.
+// So it does if the other side has made as many changes as its history holds, since the common version is gone from it.
 func (c configs) adapt(theirs AdoptSettings) Op {
 	used := c.current()
 	if bytes.Equal(used.Text, theirs.Text) || slices.ContainsFunc(c, theirs.is) {

@@ -5,7 +5,8 @@
 // again and carries it out.
 //
 // A node finds out what it could do as leader without logging on and without posting. A console that answers everybody
-// with errors, or that refuses the account, must not send leadership back and forth.
+// with errors, or that refuses the account, must not send leadership back and forth. So the probe misses a password that was
+// changed during the leader's session, and an unreachable Kerberos KDC or token server. Those neither prevent nor cause a handover.
 package failover
 
 import (

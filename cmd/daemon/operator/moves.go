@@ -81,7 +81,7 @@ type openAnswer struct {
 }
 
 // SendOpen implements api.Actions. After a change of the settings, it waits until the old pipeline has finished its request. A question
-// without an answer is not repeated, since people would be paged twice.
+// without an answer is not repeated, since people would be paged twice. An alert whose event is being posted at that moment may be left out.
 func (a *Actions) SendOpen(ctx context.Context, o v1.OpenOrder) (v1.OpenSent, error) {
 	var d settings.Destination
 	var err error

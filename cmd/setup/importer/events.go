@@ -10,7 +10,7 @@ import (
 )
 
 // events goes on with SCOM's events where Moogsoft's connector stopped, if a server has any: that one read
-// them through the SDK, and a web console has none.
+// them through the SDK, and a web console has none. An address with a port could be an SDK gateway, so the key stays true for it.
 func (im *importer) events(position time.Time) {
 	const key = "IsActiveEventPolling"
 	if !strings.EqualFold(im.textOf(key), "true") {
