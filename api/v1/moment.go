@@ -19,24 +19,31 @@ func Moment(text string, now time.Time) (time.Time, error) {
 	if t, err := time.Parse(time.RFC3339Nano, text); err == nil {
 		return t.UTC(), nil
 	}
+	ago, valid := ParseLength(text)
+	if !valid {
+		return time.Time{}, errMoment
+	}
+	return now.Add(-ago).UTC().Truncate(time.Second), nil
+}
+
+// ParseLength reads a positive length of time, such as 90m or 1d12h, where d is 24 hours.
+func ParseLength(text string) (length time.Duration, valid bool) {
 	const mostDays = 36500 // far from where a Duration ends
-	ago, rest := time.Duration(0), text
+	rest := text
 	if days, behind, found := strings.Cut(text, "d"); found {
 		n, err := strconv.ParseUint(days, 10, 32)
 		if err != nil || n > mostDays {
-			return time.Time{}, errMoment
+			return 0, false
 		}
-		ago, rest = time.Duration(n)*24*time.Hour, behind //nolint:gosec // bounded just above
+		length = time.Duration(n) * 24 * time.Hour //nolint:gosec // bounded just above
+		rest = behind
 	}
 	if rest != "" {
 		d, err := time.ParseDuration(rest)
 		if err != nil || d < 0 || d > mostDays*24*time.Hour {
-			return time.Time{}, errMoment
+			return 0, false
 		}
-		ago += d
+		length += d
 	}
-	if ago <= 0 {
-		return time.Time{}, errMoment
-	}
-	return now.Add(-ago).UTC().Truncate(time.Second), nil
+	return length, length > 0
 }

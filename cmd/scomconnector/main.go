@@ -65,8 +65,8 @@ func commands() []command {
 	return []command{
 		runCommand, gatewayCommand, demoCommand, versionCommand,
 		initCommand, joinCommand, backupCommand, checkCommand, doctorCommand, certCommand, secretCommand, serviceCommand, completionCommand, migrateCommand,
-		statusCommand, configCommand, destinationCommand, simulateCommand, membersCommand, maintenanceCommand, transferCommand, takeoverCommand, upgradeCommand,
-		compactCommand, logsCommand, logLevelCommand,
+		statusCommand, muteCommand, configCommand, destinationCommand, simulateCommand, membersCommand, maintenanceCommand, transferCommand, takeoverCommand,
+		upgradeCommand, compactCommand, logsCommand, logLevelCommand,
 		traceCommand, sendCommand, tryCommand, parkedCommand, outboxCommand, cursorsCommand, reconcileCommand,
 		agentsCommand, agentCertCommand,
 	}
@@ -75,7 +75,7 @@ func commands() []command {
 // The commands that plain --help shows.
 var (
 	firstDay = []string{"demo", "init", "destination", "doctor", "members", "join", "backup"}
-	everyday = []string{"status", "trace", "parked", "config", "secret", "maintenance"}
+	everyday = []string{"status", "trace", "mute", "parked", "config", "secret", "maintenance"}
 )
 
 // usageError makes the process exit 2.

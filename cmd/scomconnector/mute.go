@@ -1,0 +1,176 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
+)
+
+var muteCommand = command{
+	group: operateGroup, name: "mute", short: "keep a server's alerts, or one alert, from being sent for a while",
+	about: `A muted alert is not sent. If it is still open when the mute ends, it is sent then. An alert that was sent before is
+still updated and closed. An alert must match each of --host, --alert and --destination that is given. The command shows
+the open and recent alerts that match, and asks for confirmation. It works through any Primary or Secondary.
+
+A mute ends within 30 days. For one that returns each week, use MuteWindows in the settings.`,
+	subs: []command{
+		{name: "list", about: "lists the mutes and weekly windows, and how many open alerts are sent when each ends", flags: asking(listMutes)},
+		{name: "remove", arg: "ID", about: "asks for confirmation, and ends the mute now; the open alerts that it holds back are sent", flags: changing(removeMute)},
+	},
+	notes: `example: scomconnector mute --host web01 --for 8h --comment "disk swap"
+         scomconnector mute --alert "Logical Disk Free Space is low" --destination pagerduty --until 07:00
+         scomconnector mute --alarms --from 22:00 --until 02:00 --comment "patching SCOM"
+         scomconnector mute remove 1a2b3c4d`,
+	flags: func(fs *flag.FlagSet) action {
+		var typed muteFlags
+		var order v1.MuteOrder
+		typed.define(fs)
+		add := changes(fs, func(t terminal, n *node, _ string) error { return addMute(t, n, order) })
+		return func(t terminal, _ string) (err error) {
+			if order, err = typed.order(time.Now()); err != nil {
+				return usageError{err}
+			}
+			return add(t, "")
+		}
+	},
+}
+
+// muteFlags are as they were typed.
+type muteFlags struct {
+	hosts, alerts, destinations texts
+	all, alarms                 bool
+	length, from, until         texts
+	comment                     string
+}
+
+func (f *muteFlags) define(fs *flag.FlagSet) {
+	fs.Var(&f.hosts, "host", "`HOST` the server, as in Computers: a name without a domain matches in any domain, and * replaces any part")
+	fs.Var(&f.alerts, "alert", "`NAME` the alert's whole name, in any letter case")
+	fs.Var(&f.destinations, "destination", "`NAME` only at this destination; alone, it selects all alerts there")
+	fs.BoolVar(&f.all, "all", false, "every alert")
+	fs.BoolVar(&f.alarms, "alarms", false,
+		"the alarms that SCOM cannot be read or that there is no leader; no alert is muted unless --host, --alert or --all is given too")
+	fs.Var(&f.length, "for", "`DURATION` how long, such as 90m, 8h, 2d or 1d12h")
+	fs.Var(&f.from, "from", "`TIME` when it begins, written as for --until; the default is now")
+	fs.Var(&f.until, "until", "`TIME` when it ends, instead of --for: "+muteTimeForms)
+	fs.StringVar(&f.comment, "comment", "", "`TEXT` why, for the other operators")
+}
+
+// order reads times in the zone of now.
+func (f *muteFlags) order(now time.Time) (v1.MuteOrder, error) {
+	o := v1.MuteOrder{MuteSelection: v1.MuteSelection{All: f.all, Alarms: f.alarms}, Comment: f.comment}
+	var length, from, until string
+	err := errors.Join(
+		onlyValue("--host", f.hosts, &o.Host), onlyValue("--alert", f.alerts, &o.Alert), onlyValue("--destination", f.destinations, &o.Destination),
+		onlyValue("--for", f.length, &length), onlyValue("--from", f.from, &from), onlyValue("--until", f.until, &until),
+	)
+	switch {
+	case err != nil:
+		return o, err
+	case o.MuteSelection == v1.MuteSelection{}:
+		return o, errors.New("mute needs --host, --alert, --destination, --alarms or --all; mute list shows the mutes")
+	case length == "" && until == "":
+		return o, errors.New("mute needs --for or --until, such as --for 8h")
+	case length != "" && until != "":
+		return o, errors.New("--for and --until cannot be used together")
+	}
+	start := now
+	if from != "" {
+		if o.From, err = parseMuteTime(from, now); err != nil {
+			return o, fmt.Errorf("--from %q: %w", clip(from, 60), err)
+		}
+		start = o.From.In(now.Location())
+	}
+	if until != "" {
+		if o.Until, err = parseMuteTime(until, start); err != nil {
+			return o, fmt.Errorf("--until %q: %w", clip(until, 60), err)
+		}
+		return o, nil
+	}
+	if o.Seconds, err = parseMuteSeconds(length); err != nil {
+		return o, fmt.Errorf("--for %q: %w", clip(length, 60), err)
+	}
+	return o, nil
+}
+
+// onlyValue refuses a second value, which would be dropped, and an empty one: a script's unset variable must not widen the mute.
+func onlyValue(name string, given texts, value *string) error {
+	switch {
+	case len(given) == 0:
+		return nil
+	case len(given) > 1:
+		return fmt.Errorf("%s is given more than once, but a mute has only one: run the command for each", name)
+	case strings.TrimSpace(given[0]) == "":
+		return fmt.Errorf("%s is empty", name)
+	}
+	*value = given[0]
+	return nil
+}
+
+func addMute(t terminal, n *node, o v1.MuteOrder) error {
+	preview, err := n.PreviewMute(context.Background(), o)
+	if notFound(err) {
+		return withoutMutes(n)
+	}
+	if err != nil {
+		return err
+	}
+	if !n.json {
+		printMutePreview(t.out, preview, time.Now())
+	}
+	for _, warning := range preview.Warnings() {
+		fmt.Fprintf(t.err, "warning: %s\n", v1.OneLine(warning))
+	}
+	if err := n.agreed(t, "Set this mute?"); err != nil {
+		return err
+	}
+	m, err := n.Mute(context.Background(), o)
+	if err != nil {
+		return err
+	}
+	return n.say(t, m, fmt.Sprintf("Mute %s is set %s. To end it earlier: scomconnector mute remove %[1]s", m.ID, mutePeriod(m)))
+}
+
+func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
+	m := p.Mute
+	fmt.Fprintf(w, "This mutes %s %s (%s).\n", m.MuteSelection, mutePeriod(m), muteLength(m))
+	if !m.Active { // --from 22:00 means tomorrow once it is 22:01
+		fmt.Fprintf(w, "It begins in %s. Until then it mutes nothing.\n", human.Duration(m.From.Sub(now)))
+	}
+	for _, effect := range p.Effects() {
+		fmt.Fprintln(w, human.Wrap(effect, 0, helpWidth))
+	}
+	if len(p.Alerts) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "\n%s\n", p.Matches())
+	table := newTable(w, "STATE\tSEVERITY\tCHANGED\tALERT")
+	for _, a := range p.Alerts {
+		state := "closed"
+		if a.Open {
+			state = "open"
+		}
+		row(table, state, a.Severity, human.Ago(now, a.Modified), a.Title())
+	}
+	table.Flush()
+	if more := p.Open + p.Closed - len(p.Alerts); more > 0 {
+		fmt.Fprintf(w, "and %s more\n", human.Number(more))
+	}
+	fmt.Fprintln(w)
+}
+
+// withoutMutes is the error for a node that does not know the routes of mutes.
+func withoutMutes(n *node) error {
+	s, err := n.Status(context.Background())
+	if err != nil {
+		return err
+	}
+	return hinted{fmt.Errorf("%s runs %s, which has no mutes", s.Node, s.Version), "finish the upgrade of all members first; scomconnector members shows their versions"}
+}
