@@ -45,7 +45,7 @@ func (a *Actions) serveEndMute(ctx context.Context, q muteQuestion) (muteAnswer,
 }
 
 func (a *Actions) addMute(ctx context.Context, q muteQuestion, now time.Time) (v1.Mute, error) {
-	if known, found := a.storedMute(q.ID); found {
+	if known, found := a.State.Mute(q.ID); found {
 		if !sameAuthor(known, q.By, q.Order.Comment) {
 			return v1.Mute{}, fmt.Errorf("%w: its random ID is taken: try again", api.ErrMute)
 		}
@@ -85,7 +85,7 @@ func (a *Actions) plannedMute(o v1.MuteOrder, now time.Time) (state.Mute, error)
 }
 
 func (a *Actions) endMute(ctx context.Context, id string, now time.Time) (v1.Mute, error) {
-	m, found := a.storedMute(id)
+	m, found := a.State.Mute(id)
 	if !found {
 		return v1.Mute{}, a.notStored(id, now)
 	}
@@ -112,15 +112,6 @@ func (a *Actions) notStored(id string, now time.Time) error {
 
 func (a *Actions) storeMute(ctx context.Context, m state.Mute, now time.Time) error {
 	return proposed(a.Propose(ctx, state.SetMute{Mute: m, Forget: now.Add(-mute.Keep)}))
-}
-
-func (a *Actions) storedMute(id string) (_ state.Mute, found bool) {
-	all := a.State.Mutes()
-	i := slices.IndexFunc(all, func(m state.Mute) bool { return m.ID == id })
-	if i < 0 {
-		return state.Mute{}, false
-	}
-	return all[i], true
 }
 
 // shownMute is the mute as the list has it, with its count and its destination's present name. One that is not listed has neither.

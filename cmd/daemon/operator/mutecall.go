@@ -75,7 +75,7 @@ func (a *Actions) changeMute(ctx context.Context, call rpc.Call[muteQuestion, mu
 		return v1.Mute{}, err
 	}
 	awaitHere(ctx, func() bool {
-		m, found := a.storedMute(answer.Mute.ID)
+		m, found := a.State.Mute(answer.Mute.ID)
 		return found && !m.Until.After(answer.Mute.Until)
 	})
 	return *answer.Mute, nil

@@ -1,0 +1,192 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/api"
+	v1 "scomconnector/api/v1"
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/mute"
+	"scomconnector/cmd/daemon/rpc"
+	"scomconnector/cmd/settings"
+)
+
+// mutePair is a leader, primary, and a standby that share one state.
+type mutePair struct {
+	cluster.Coordinator
+	t       *testing.T
+	state   *state.State
+	leader  *rpc.Peers
+	standby *Actions
+
+	lostAnswers int   // so many answers of the leader do not arrive
+	refusal     error // of each proposal
+}
+
+var pairMembers = []cluster.Member{{NodeID: "primary", Role: cluster.Primary}, {NodeID: "secondary", Role: cluster.Secondary}}
+
+// noPipelines is the Delivery of a leader that holds nothing back.
+type noPipelines struct{ Delivery }
+
+func (noPipelines) HeldBack() map[string]int { return map[string]int{} }
+
+func inMutePair(t *testing.T, test func(t *testing.T, p *mutePair)) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &mutePair{t: t, state: state.New()}
+		p.commit(state.TermStart{Node: "primary", ClusterID: "c", At: time.Now()})
+		p.commit(state.SetConfig{Text: []byte(twoDestinations), Author: "ann", At: time.Now()})
+		p.leader = p.node("primary").Peers
+		p.standby = p.node("secondary")
+		test(t, p)
+	})
+}
+
+func (p *mutePair) node(id string) *Actions {
+	inUse := settings.NewCurrent(p.state, p.t.TempDir(), func(*settings.Cluster) {})
+	node := &settings.Node{NodeID: id, Members: pairMembers}
+	return NewActions(Cluster{Coordinator: p, Node: node, State: p.state, InUse: inUse, Peers: rpc.New(p, id, "test")}, noPipelines{}, nil, nil)
+}
+
+func (p *mutePair) commit(op state.Op) state.Result {
+	p.t.Helper()
+	data, err := state.Encode(state.Command{Token: state.Token{Epoch: state.Epoch{Number: 1, Node: "primary"}, Term: 1}, Op: op})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	res, _, err := p.state.Apply(0, 0, data)
+	if err := errors.Join(err, res.Err); err != nil {
+		p.t.Fatal(err)
+	}
+	return res
+}
+
+func (p *mutePair) Propose(_ context.Context, op state.Op) (state.Result, error) {
+	if p.refusal != nil {
+		return state.Result{}, p.refusal
+	}
+	return p.commit(op), nil
+}
+
+func (p *mutePair) View() cluster.View {
+	return cluster.View{Leader: "primary", Leading: true, Members: []cluster.MemberView{{Member: pairMembers[0], Version: "0.5.0"}}}
+}
+
+func (p *mutePair) Ask(ctx context.Context, _ string, request []byte) ([]byte, error) {
+	answer, err := p.leader.Answer(ctx, "secondary", request)
+	if p.lostAnswers > 0 {
+		p.lostAnswers--
+		return nil, errors.New("the connection broke")
+	}
+	return answer, err
+}
+
+func (p *mutePair) mute(o v1.MuteOrder) (v1.Mute, error) {
+	ctx, cancel := context.WithTimeout(p.t.Context(), 10*time.Second)
+	defer cancel()
+	return p.standby.Mute(ctx, o, "ann")
+}
+
+func (p *mutePair) mustMute(o v1.MuteOrder) v1.Mute {
+	p.t.Helper()
+	m, err := p.mute(o)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return m
+}
+
+func muteOfHost(host string, length time.Duration) v1.MuteOrder {
+	return v1.MuteOrder{MuteSelection: v1.MuteSelection{Host: host}, Seconds: int64(length / time.Second)}
+}
+
+func TestALostAnswerAddsNoSecondMute(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		p.lostAnswers = 30 // for longer than a repeat of so short a mute is tolerated
+		m := p.mustMute(muteOfHost("web01", 10*time.Second))
+		if all := p.state.Mutes(); len(all) != 1 || all[0].ID != m.ID {
+			t.Errorf("got %+v, want only %s", all, m.ID)
+		}
+		p.lostAnswers = 1
+		if ended, err := p.standby.EndMute(t.Context(), m.ID, "ann"); err != nil || ended.Active {
+			t.Errorf("got %+v, %v; want it ended", ended, err)
+		}
+	})
+}
+
+func TestARepeatedOrderAddsNoSecondMute(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		order := muteOfHost("web01", 8*time.Hour)
+		p.lostAnswers = 1000
+		if _, err := p.mute(order); !errors.Is(err, api.ErrUnknownOutcome) {
+			t.Fatalf("got %v, want an unknown outcome", err)
+		}
+		p.lostAnswers = 0
+		p.mustMute(order)
+		if all := p.state.Mutes(); len(all) != 1 {
+			t.Errorf("got %+v, want one mute", all)
+		}
+	})
+}
+
+func TestAnOrderThatIsNoRepeatAddsAMute(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		order := muteOfHost("web01", time.Minute)
+		first := p.mustMute(order)
+		<-time.After(30 * time.Second)
+		extended := p.mustMute(order)
+		if got := extended.Until.Sub(first.Until); got != 30*time.Second {
+			t.Errorf("the second mute ends %v later, want 30 s", got)
+		}
+		if _, err := p.standby.EndMute(t.Context(), extended.ID, "ann"); err != nil {
+			t.Fatal(err)
+		}
+		if again := p.mustMute(order); again.ID == extended.ID || !again.Active {
+			t.Errorf("after a removal: got %+v, want a new mute", again)
+		}
+	})
+}
+
+func TestTheMutesThatHaveNotEndedAreLimited(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		for i := range mute.MaxActive {
+			p.commit(state.SetMute{Mute: state.Mute{ID: fmt.Sprint("m", i), Host: "web01", From: time.Now(), Until: time.Now().Add(time.Hour)}})
+		}
+		order := muteOfHost("sql07", time.Hour)
+		_, err := p.mute(order)
+		checkRefusal(t, order, err, "500 is the limit")
+		<-time.After(time.Hour)
+		p.mustMute(order)
+		if got := len(p.state.Mutes()); got != mute.MaxActive+1 {
+			t.Errorf("got %d mutes, want the ended ones kept", got)
+		}
+		<-time.After(mute.Keep + time.Minute)
+		p.mustMute(order)
+		if got := len(p.state.Mutes()); got != 2 {
+			t.Errorf("got %d mutes, want those forgotten that ended more than a week ago", got)
+		}
+	})
+}
+
+func TestAMemberWithAnEarlierReleaseIsNamed(t *testing.T) {
+	inMutePair(t, func(t *testing.T, p *mutePair) {
+		refusedFor := func(want string) {
+			t.Helper()
+			_, err := p.mute(muteOfHost("web01", time.Hour))
+			unfit, is := errors.AsType[*api.Unfit](err)
+			if !is || !errors.Is(err, api.ErrStalled) || !strings.Contains(err.Error(), want) || unfit.Hint != upgradeFirst {
+				t.Errorf("got %v, want %q and the advice to upgrade", err, want)
+			}
+		}
+		p.refusal = fmt.Errorf("%w: witness runs 0.5.0", cluster.ErrOldMember)
+		refusedFor("witness runs 0.5.0")
+		p.leader = rpc.New(p, "primary", "0.5.0")
+		refusedFor("the leader, primary, runs 0.5.0")
+	})
+}
