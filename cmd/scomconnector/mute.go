@@ -172,5 +172,8 @@ func withoutMutes(n *node) error {
 	if err != nil {
 		return err
 	}
-	return hinted{fmt.Errorf("%s runs %s, which has no mutes", s.Node, s.Version), "finish the upgrade of all members first; scomconnector members shows their versions"}
+	return hinted{
+		err:  fmt.Errorf("%s runs %s, which has no mutes", s.Node, s.Version),
+		hint: "finish the upgrade of all members first; scomconnector members shows their versions",
+	}
 }

@@ -52,7 +52,10 @@ func TestAMutesEndIsTheNextAfterItsStart(t *testing.T) {
 }
 
 func TestAMutesLengthMayHaveDays(t *testing.T) {
-	for text, want := range map[string]int64{"90m": 5400, "8H": 28800, "2d": 172800, "1d12h": 129600, "1h 30m": 5400, "8": 0, "-1h": 0, "0s": 0, "5ms": 0, "1w": 0} {
+	for text, want := range map[string]int64{
+		"90m": 5400, "8H": 28800, "2d": 172800, "1d12h": 129600, "1h 30m": 5400,
+		"8": 0, "-1h": 0, "0s": 0, "5ms": 0, "1w": 0,
+	} {
 		if got, err := parseMuteSeconds(text); got != want || (err == nil) != (want > 0) {
 			t.Errorf("%q: got %d, %v; want %d", text, got, err, want)
 		}
