@@ -87,11 +87,18 @@ func (c *Cluster) WindowsOf(d Destination) (all []string) {
 	return all
 }
 
+// These forms are for an editor's schema, and accept more than package weekly does.
+const (
+	daysForm  = `([Mm][Oo][Nn]|[Tt][Uu][Ee]|[Ww][Ee][Dd]|[Tt][Hh][Uu]|[Ff][Rr][Ii]|[Ss][Aa][Tt]|[Ss][Uu][Nn]).*`
+	hoursForm = `\d\d?:\d\d.+\d:\d\d`
+	zoneForm  = `UTC|[A-Z][A-Za-z]+/.+`
+)
+
 func muteWindowTable(w *MuteWindow) []key {
 	return []key{
-		parsedText("Days", `days such as "Mon-Fri" or "Sat,Sun"`, &w.Days, weekly.ParseDays).must(),
-		parsedText("Hours", `hours such as "08:00-18:00" or "22:00-06:00"`, &w.Hours, weekly.ParseHours).must(),
-		parsedText("TimeZone", "a zone such as Europe/Berlin, America/New_York or UTC", &w.TimeZone, weekly.ParseZone).must(),
+		parsedText("Days", `days such as "Mon-Fri" or "Sat,Sun"`, &w.Days, weekly.ParseDays).matching(daysForm).must(),
+		parsedText("Hours", `hours such as "08:00-18:00" or "22:00-06:00"`, &w.Hours, weekly.ParseHours).matching(hoursForm).must(),
+		parsedText("TimeZone", "a zone such as Europe/Berlin, America/New_York or UTC", &w.TimeZone, weekly.ParseZone).matching(zoneForm).must(),
 		text("Host", &w.Host, MaxMuteHost),
 		text("Alert", &w.Alert, MaxMuteAlert),
 		name("Destination", &w.Destination),

@@ -141,6 +141,9 @@ func (d difference) late(status v1.Status) bool {
 		return false
 	}
 	shown := d.shownFrom(change)
+	if !d.ended() && !d.confirmed() {
+		shown = latest(shown, d.mutedUntil(d.alert, d.destination.receiver))
+	}
 	switch {
 	case d.alert.looksOlder():
 		return time.Since(latest(shown, d.okSince, d.restarted(status))) >= secondLook+overdue
@@ -244,6 +247,7 @@ func (s *site) settle() {
 		s.setUsual(d, healthy)
 	}
 	s.pass(time.Until(s.chatsResume))
+	s.awaitMutes()
 	s.note("", "the faults have ended")
 	s.commands.Wait()
 	s.awaitWhole()
@@ -269,6 +273,7 @@ func (s *site) settle() {
 	s.checkRetryWorked()
 	s.checkNothingExcludedWasSent()
 	s.checkHolds()
+	s.checkMutes()
 	s.checkOldAlerts()
 	s.checkOtherKeys()
 	s.checkStatusRecovers()

@@ -25,6 +25,7 @@
 //     alerts, and other senders use the same ids. The vendor's API fails, its events and log entries are late, and its clock is wrong.
 //   - Reminders (remind_test.go): RemindMinutes, alerts of monitors, resolves that SCOM does not follow, and maintenance windows that drop
 //     triggers.
+//   - Mutes (mutes_test.go): of a server, a name, a destination or everything, some of which are removed early; a weekly window.
 //   - Nodes: stop, crash, are cut off, far apart or behind a one-way firewall, and come back with their own, old or empty data; a pair is
 //     left with its older copy, or has two leaders, of which one may not reach SCOM.
 //
@@ -37,6 +38,8 @@
 // No trigger may begin more than a second after its own poll has shown its sender that the alert has ended. For a first trigger,
 // the same holds once it is Acknowledged or excluded by the Filter (pages_test.go). An older or Acknowledged alert must be sent if,
 // and only if, it is news (news_test.go).
+//
+// An alert that is raised during a mute may not be opened before its end, and a chat may not hear of one that closes before that.
 //
 // SCOM must follow a person within a minute in which all is well, and the connector may close no alert that nobody has asked to close since
 // it was reopened. An alert that a tool has ended there must make the status amber (syncback_test.go).

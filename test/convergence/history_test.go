@@ -110,6 +110,7 @@ func (s *site) live() {
 	}
 	s.planPeople(peopleSize)
 	s.planForgetting()
+	s.planMutes()
 	if s.allForms {
 		s.after(pick(s, 0, s.between(0, historyTime)), s.breakLists)
 	}

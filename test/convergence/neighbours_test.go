@@ -91,7 +91,8 @@ func (s *site) checkPromptness() (judged int) {
 				excused = d.excused.overlap(span{p.raised, due}) || d.fault != healthy && d.faultSince.Before(due)
 			})
 			hidden := s.lags.overlap(span{p.raised, due}) || s.steppedIn(span{p.raised.Add(-moment), due})
-			if excused || hidden || d.delays() || s.excused.overlap(span{p.raised, due}) {
+			muted := s.mayHaveBeenMuted(p.alert, d.receiver, span{p.raised, due})
+			if excused || hidden || muted || d.delays() || s.excused.overlap(span{p.raised, due}) {
 				continue
 			}
 			if judged++; wait.to.After(due) {

@@ -35,6 +35,7 @@ type site struct {
 	slowSCOM     spans  // when it was slow or failed
 	pages        pages
 	packs        packs
+	mutings      []*muting
 
 	filteredOut bool // there are many old alerts that most filters exclude
 	monitors    bool // they raise a third of the alerts

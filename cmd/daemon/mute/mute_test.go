@@ -1,0 +1,150 @@
+package mute
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"scomconnector/cluster/state"
+	"scomconnector/cmd/settings"
+	"scomconnector/poller/alert"
+)
+
+// noon is on a Monday.
+var noon = time.Date(2027, 1, 4, 12, 0, 0, 0, time.UTC)
+
+func hour(n int) time.Time { return noon.Add(time.Duration(n-12) * time.Hour) }
+
+// history has a version of the settings for each of these further keys, oldest first. Version n is from n o'clock.
+func history(t *testing.T, keys ...string) (h settings.History) {
+	t.Helper()
+	for i, more := range keys {
+		text := `{"ScomServers": [{"ScomAddressHost": "scom", "Domain": "D", "UserId": "u", "Password": "plain:p"}], ` + more + `}`
+		c, faults := settings.ParseCluster("f", []byte(text), settings.Options{})
+		if err := faults.Err(); err != nil {
+			t.Fatal(err)
+		}
+		h = h.With(c)
+		h[0].At = hour(i + 1)
+	}
+	return h
+}
+
+func hooks(first, second string) string {
+	return fmt.Sprintf(`"Destinations": [{"Name": %q, "Type": "webhook", "Url": "https://one"}, {"Name": %q, "Type": "webhook", "Url": "https://two"}]`,
+		first, second)
+}
+
+func tonight(m state.Mute) state.Mute {
+	m.ID, m.From, m.Until = "m", noon, hour(20)
+	return m
+}
+
+func isMuted(s *Set, a alert.Alert, t time.Time) bool { return s != nil && s.Last(&a, t).End.After(t) }
+
+var diskFull = alert.Alert{Name: "Disk full", PrincipalName: "WEB01.contoso.com", NetbiosComputer: "WEB01"}
+
+func TestAMuteSelectsByHostNameAndDestination(t *testing.T) {
+	h := history(t, hooks("a", "b"))
+	for m, want := range map[state.Mute]bool{
+		{Host: "web01"}:                     true,
+		{Host: "web01.CONTOSO.com"}:         true,
+		{Host: "web*"}:                      true,
+		{Host: "web0"}:                      false,
+		{Host: "web01.fabrikam.com"}:        false,
+		{Alert: "DISK FULL"}:                true,
+		{Alert: "Disk"}:                     false,
+		{Host: "web01", Alert: "Other"}:     false,
+		{Host: "web01", Destination: "b"}:   false,
+		{Destination: "a"}:                  true,
+		{All: true}:                         true,
+		{Alarms: true}:                      false,
+		{Alarms: true, Destination: "a"}:    false,
+		{Alarms: true, Host: "web01"}:       true,
+		{Host: "a later release's pattern"}: false,
+	} {
+		set := NewList([]state.Mute{tonight(m)}, h).At("a", 1)
+		if got := isMuted(set, diskFull, noon); got != want {
+			t.Errorf("%+v: got %t, want %t", m, got, want)
+		}
+		if got := noon.Before(set.AlarmsEnd(noon)); got != m.Alarms {
+			t.Errorf("%+v: the alarms are muted: %t", m, got)
+		}
+	}
+}
+
+func TestTheIndexOfHostsFindsWhatTheRulesMatch(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	names := []string{"", "web01", "WEB01", "web01.contoso.com", "Web01.Contoso.com", "web01.contoso.com.HR", "sql01.contoso.com", "büro1", "BÜRO1.contoso.com", "web*"}
+	name := func() string { return names[random.IntN(len(names))] }
+	matches := 0
+	for range 2000 {
+		list := NewList([]state.Mute{tonight(state.Mute{Host: name(), Alert: "x"})}, nil)
+		a := alert.Alert{Name: "x", PrincipalName: name(), NetbiosComputer: name(), ObjectPath: name()}
+		want := list.Rules[0].Matches(&a)
+		if got := isMuted(list.At("a", 1), a, noon); got != want {
+			t.Fatalf("%q and %+v: got %t, want %t", list.Rules[0].Host, a, got, want)
+		}
+		if want {
+			matches++
+		}
+	}
+	if matches < 200 || matches > 1800 {
+		t.Errorf("%d pairs match: the draws prove little", matches)
+	}
+}
+
+func TestThePastKeepsItsAnswers(t *testing.T) {
+	set := NewList([]state.Mute{
+		{ID: "short", All: true, From: hour(1), Until: hour(3)},
+		{ID: "long", Host: "web01", From: hour(2), Until: hour(5)},
+		{ID: "removed before it began", All: true, From: hour(7), Until: hour(6)},
+		{ID: "later", All: true, From: hour(8), Until: hour(9)},
+	}, nil).At("a", 1)
+	for at, want := range map[int]struct {
+		last string
+		next time.Time
+	}{0: {"", hour(1)}, 1: {"short", hour(2)}, 2: {"long", hour(3)}, 5: {"long", hour(8)}, 7: {"long", hour(8)}, 9: {"later", time.Time{}}} {
+		a := diskFull
+		if last, next := set.Last(&a, hour(at)).ID, set.NextChange(hour(at)); last != want.last || !next.Equal(want.next) {
+			t.Errorf("at %d: got %q and %v, want %v", at, last, next, want)
+		}
+	}
+}
+
+func TestAMuteFollowsItsDestinationThroughRenames(t *testing.T) {
+	h := history(t, hooks("a", "b"), hooks("c", "b"), hooks("c", "a"))
+	list := NewList([]state.Mute{tonight(state.Mute{Destination: "a", Settings: 1})}, h)
+	for _, c := range []struct {
+		name    string
+		version uint64
+		want    bool
+	}{{"c", 3, true}, {"a", 3, false}, {"a", 1, true}, {"b", 1, false}} {
+		if got := isMuted(list.At(c.name, c.version), diskFull, noon); got != c.want {
+			t.Errorf("%s of version %d: got %t, want %t", c.name, c.version, got, c.want)
+		}
+	}
+	if got := list.Shown(noon, nil); len(got) != 1 || got[0].Destination != "c" {
+		t.Errorf("got %+v, want the present name", got)
+	}
+}
+
+func TestAWindowEndsWithItsRemoval(t *testing.T) {
+	window := `, "MuteWindows": [{"Days": "Sun,Mon", "Hours": "00:00-06:00", "TimeZone": "UTC", "Host": "web01"}]`
+	without := hooks("a", "b")
+	kept := NewList(nil, history(t, without+window, without+window))
+	removed := NewList(nil, history(t, without+window, without+window, without))
+	for at, want := range map[int][2]bool{-20: {true, true}, -10: {false, false}, 2: {true, true}, 3: {true, false}, 6: {false, false}, 145: {true, false}} {
+		if got := [2]bool{isMuted(kept.At("a", 2), diskFull, hour(at)), isMuted(removed.At("a", 3), diskFull, hour(at))}; got != want {
+			t.Errorf("at %d: got %v, want %v", at, got, want)
+		}
+	}
+	shown := kept.Shown(noon, map[string]int{})
+	if len(shown) != 1 || shown[0].ID != "window-1" || shown[0].Active || !shown[0].From.Equal(hour(144)) {
+		t.Errorf("got %+v, want one window with its next period", shown)
+	}
+	if shown := removed.Shown(hour(4), nil); len(shown) > 0 {
+		t.Errorf("got %+v after its removal", shown)
+	}
+}
