@@ -48,6 +48,8 @@ var (
 		"Time until this node, the leader, steps down unless its lease in etcd is renewed; 0 otherwise, and with Coordination raft.")
 	descEnded = desc("syncback_ended_alerts",
 		"Alerts that have ended at the destination and are open in SCOM; 0 on a node that does not lead.", "destination", "cause")
+	descMutes        = desc("mutes_active", "Mutes and weekly windows that are active.")
+	descMuted        = desc("muted_alerts", "Open alerts that mutes hold back; NaN while the leader has not told.")
 	descEtcdUp       = desc("etcd_endpoint_up", "1 while the endpoint of the etcd can be used. Only with Coordination etcd.", "endpoint")
 	descEtcdSize     = desc("etcd_database_bytes", "Size of the database of that member of the etcd. Only with Coordination etcd.", "endpoint")
 	handoverReasons  = []string{"transfer", "maintenance", "stop", "failback", "work", "witness"}
@@ -61,7 +63,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 func (g gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descIsLeader, descTerm, descEpoch, descVoters, descChanges, descPeer,
 		descCommitAge, descConfig, descParked, descOutbox, descOldest, descVerdict, descDisk, descBuild, descCursor, descCertExpiry,
-		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEnded, descHasLeader, descMaintenance} {
+		descServerExpiry, descLease, descEtcdUp, descEtcdSize, descEnded, descHasLeader, descMaintenance, descMutes, descMuted} {
 		ch <- d
 	}
 }
@@ -113,9 +115,12 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 			gauge(descEnded, counts[cause], destination, string(cause))
 		}
 	}
-	level := g.node.health.Status(snapshot).Verdict.Level
+	status := g.node.health.Status(snapshot)
+	active := v1.ActiveMutes(status.Mutes)
+	gauge(descMutes, float64(len(active)))
+	gauge(descMuted, mutedAlerts(active))
 	for _, l := range []v1.Level{v1.OK, v1.Degraded, v1.Stopped} {
-		gauge(descVerdict, boolean(l == level), string(l))
+		gauge(descVerdict, boolean(l == status.Verdict.Level), string(l))
 	}
 	free := math.NaN()
 	if space, err := g.node.space(g.node.opts.Node.DataDir, nil); err == nil {
@@ -127,6 +132,14 @@ func (g gauges) Collect(ch chan<- prometheus.Metric) {
 	gauge(descCertExpiry, expiry(g.node.opts.Node.Tls.CaFile), "api-ca")
 	gauge(descCertExpiry, expiry(g.node.opts.Node.ClusterTls.CaFile), "cluster-ca")
 	gauge(descBuild, 1, g.node.opts.Version, g.node.opts.Revision, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
+func mutedAlerts(active []v1.Mute) float64 {
+	count, known := v1.HeldBackBy(active)
+	if !known {
+		return math.NaN()
+	}
+	return float64(count)
 }
 
 // endedAlerts has an entry for each destination with SyncBack in the settings in use.

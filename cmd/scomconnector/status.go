@@ -47,6 +47,7 @@ func printStatus(t terminal, s *v1.Status) error {
 		}
 		fmt.Fprintf(t.out, "%s %s\n", v1.OneLine(page.NextTry(n, s.Time)), v1.OneLine(now))
 	}
+	printActiveMutes(t, s)
 	events := ""
 	if s.Totals.Events > 0 {
 		events = fmt.Sprintf(" (%d of them events)", s.Totals.Events)

@@ -36,6 +36,8 @@ var SeriesFromTheStart = map[string]Labels{
 	"clock_offset_seconds":            {},
 	"disk_free_bytes":                 {},
 	"parked":                          {},
+	"mutes_active":                    {},
+	"muted_alerts":                    {},
 	"has_leader":                      {},
 	"is_leader":                       {},
 	"term":                            {},

@@ -34,6 +34,8 @@ type Report struct {
 	Outbox    v1.OutboxList  `json:"outbox"`
 	Warnings  []string       `json:"warnings"`
 	SyncBacks []v1.SyncBack  `json:"syncBacks,omitempty"`
+	// Muted is v1.Mute.HeldBack by the mute's ID.
+	Muted map[string]int `json:"muted,omitempty"`
 	// Leader is the leader as that node knew it then, Epoch and Term are the term that the report is about; zero from an older version.
 	Leader string `json:"leader"`
 	Epoch  uint64 `json:"epoch"`
@@ -81,7 +83,7 @@ func (m *Monitor) Report(s v1.Status) Report {
 	return Report{
 		Level: s.Verdict.Level, Text: m.last.text, Cause: cause.wire(), Do: s.Verdict.Do, Since: s.Verdict.Since, Pipelines: s.Pipelines, SCOM: s.SCOM,
 		LAMs: s.LAMs, SetAside: s.SetAside, NextTries: s.NextTries, HeldBack: s.HeldBack, Outbox: s.Outbox, Warnings: s.Warnings,
-		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left, NotReady: notReady, Lacks: lacks,
+		Leader: s.Leader, Epoch: s.Epoch, Term: s.Term, OverdueIn: left, NotReady: notReady, Lacks: lacks, Muted: mutedCounts(s.Mutes),
 		Headline: s.Verdict.Headline, Explanation: s.Verdict.Explanation, Topic: s.Verdict.Cause, SyncBacks: s.SyncBacks, Only: m.found.only,
 	}
 }
@@ -130,6 +132,7 @@ func (r Report) show(s *v1.Status) {
 	}
 	s.SCOM, s.LAMs = slices.Clone(r.SCOM), slices.Clone(r.LAMs)
 	s.SetAside, s.NextTries, s.HeldBack, s.SyncBacks = r.SetAside, r.NextTries, r.HeldBack, r.SyncBacks
+	r.showMuted(s.Mutes)
 	for i, m := range s.Members {
 		s.Members[i].NotReady = r.NotReady[m.Node]
 	}

@@ -52,6 +52,7 @@ type Snapshot struct {
 	Credentials   []string              // warnings about the tokens and secrets of all members
 	Unreadable    error                 // why this node could not use the settings as leader
 	Accounts      []scom.RefusedAccount // whose log-on SCOM refuses
+	Mutes         []v1.Mute             // with counts only on the leader
 
 	// The rest is empty on a node that does not lead.
 	Pipelines []Pipeline
@@ -137,7 +138,7 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 		Cluster: in.clusterName(), ClusterID: st.ClusterID(), Outbox: in.Outbox, RefusedSenders: in.Senders, FailedHandshakes: in.Handshakes,
 		Refused: v1.ParkedRequestList{Count: len(in.RefusedCloses), Requests: in.RefusedCloses[:min(len(in.RefusedCloses), newestParked)]},
 		Members: in.members(), Etcd: in.etcd(), Changes: each(st.Changes(), change),
-		SetAside: setAside(in.Pipelines, in.Titles), NextTries: nextTries(in.leading(), in.Accounts),
+		SetAside: setAside(in.Pipelines, in.Titles), NextTries: nextTries(in.leading(), in.Accounts), Mutes: append([]v1.Mute{}, in.Mutes...),
 	}
 	if id := in.Elsewhere.Leader; id != "" {
 		s.Takeover.At, s.Takeover.Warnings = time.Time{}, append(s.Takeover.Warnings, id+" is the leader: after a takeover both nodes would deliver")

@@ -27,6 +27,7 @@ const (
 	Skipped              Phrase = "phrase: skipped"
 	ExceptQueued         Phrase = "phrase: except queued"
 	ExceptOnHold         Phrase = "phrase: except on hold"
+	ExceptMuted          Phrase = "phrase: except muted"
 	ExceptSkipped        Phrase = "phrase: except skipped"
 	ExceptAcknowledged   Phrase = "phrase: except acknowledged"
 	Backlog              Phrase = "phrase: backlog"

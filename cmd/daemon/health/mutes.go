@@ -1,0 +1,41 @@
+package health
+
+import (
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/wording"
+)
+
+// exceptMuted is the exception that keeps the verdict true while alerts are muted. It counts mutes, and not the alerts that they hold
+// back: those that came and went have not arrived either.
+func exceptMuted(mutes []v1.Mute) string {
+	active := 0
+	for _, m := range mutes {
+		if m.Active && m.MutesAlerts() {
+			active++
+		}
+	}
+	if active == 0 {
+		return ""
+	}
+	return wording.ExceptMuted.Fill(wording.Facts{Count: active})
+}
+
+// mutedCounts are the known counts of the mutes, by ID.
+func mutedCounts(mutes []v1.Mute) map[string]int {
+	counts := map[string]int{}
+	for _, m := range mutes {
+		if m.HeldBack != nil {
+			counts[m.ID] = *m.HeldBack
+		}
+	}
+	return counts
+}
+
+// showMuted adds the leader's counts to this node's mutes. A mute that is newer than the report has none.
+func (r Report) showMuted(mutes []v1.Mute) {
+	for i := range mutes {
+		if count, told := r.Muted[mutes[i].ID]; told {
+			mutes[i].HeldBack = &count
+		}
+	}
+}

@@ -1,0 +1,29 @@
+package main
+
+import (
+	"fmt"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
+)
+
+// mutesInStatus leave the rest of the status on the screen.
+const mutesInStatus = 10
+
+// printActiveMutes follows the verdict, whatever its level: a mute may be why nobody has been told of a fault.
+func printActiveMutes(t terminal, s *v1.Status) {
+	active := v1.ActiveMutes(s.Mutes)
+	if len(active) == 0 {
+		return
+	}
+	fmt.Fprintln(t.out)
+	listed := min(len(active), mutesInStatus)
+	for _, m := range active[:listed] {
+		until := fmt.Sprintf("%s, until %s (%s)", m.MuteSelection, stamp(m.Until), human.Ago(s.Time, m.Until))
+		fmt.Fprintf(t.out, "mute %s: %s\n", v1.OneLine(m.ID), human.Join("; ", until, v1.HeldBackText(m)))
+	}
+	if others := active[listed:]; len(others) > 0 {
+		more := human.Count(len(others), "more active mute", "more active mutes")
+		fmt.Fprintf(t.out, "%s: scomconnector mute list\n", human.Join("; ", more, v1.HeldBackText(others...)))
+	}
+}
