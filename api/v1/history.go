@@ -61,13 +61,14 @@ type HistoryCause struct {
 }
 
 // HistoryHour has the outcomes of the last hour's changes. Each change counts once for each destination, and Read is the sum of the
-// five outcomes.
+// six outcomes.
 type HistoryHour struct {
 	Known      bool           `json:"known"` // the node that answers keeps a record
 	More       bool           `json:"more"`  // there were more than could be counted
 	Read       int            `json:"read"`
 	Delivered  int            `json:"delivered"`
 	HeldBack   int            `json:"heldBack"`
+	Muted      int            `json:"muted,omitempty"`
 	NothingNew int            `json:"nothingNew"`
 	Parked     int            `json:"parked"`
 	Waiting    int            `json:"waiting"`

@@ -5,6 +5,7 @@ import "time"
 // What became of an alert, in a word for programs.
 const (
 	TracedHeld      = "held"      // the Filter or Computers holds it back
+	TracedMuted     = "muted"     // a mute holds it back, or it ended during one
 	TracedWaiting   = "waiting"   // its destination is slow, away or refuses it at present, or there is no room for it
 	TracedParked    = "parked"    // it was refused for good
 	TracedLate      = "late"      // delivered more than a minute after its time
@@ -21,7 +22,7 @@ const (
 )
 
 // Traces are the words that a search can be limited to.
-var Traces = []string{TracedHeld, TracedWaiting, TracedParked, TracedLate, TracedDelivered, TracedQuiet}
+var Traces = []string{TracedHeld, TracedMuted, TracedWaiting, TracedParked, TracedLate, TracedDelivered, TracedQuiet}
 
 // TraceQuery asks what became of alerts.
 type TraceQuery struct {

@@ -20,8 +20,8 @@ var traceCommand = command{
 TEXT is part of a host, alert name or object, or an alert ID from SCOM, in any letter case. * matches any text, and all words
 must match. A time such as 02:10, 2:10 PM or 2026-01-31T02:10 searches 30 minutes before and after it. Times are in this
 terminal's time zone. The command works on any node.`,
-	notes: `outcomes: filtered or held (filtered out), waiting or on-hold (queued, retrying or on hold), parked,
-          late (by more than a minute), delivered, quiet (skipped, or nothing new to send)
+	notes: `outcomes: filtered or held (filtered out), waiting or on-hold (queued, retrying or on hold), muted,
+          parked, late (by more than a minute), delivered, quiet (skipped, or nothing new to send)
 example: scomconnector trace sql07 02:10
          scomconnector trace 5d0c6c2e-8d0f-4a27-9c36-6a86b2ec7a01 --all
          scomconnector trace --last 1h --what filtered

@@ -257,6 +257,8 @@ func (r *Recorder) lastHour(ctx context.Context, now time.Time) v1.HistoryHour {
 			heldFrom[destination]++
 			first, _, _ := strings.Cut(e.Why, "\n")
 			by[cmp.Or(normalise.ReadFalse(first).Part, "the settings")]++
+		case alert.FateMuted:
+			h.Muted++
 		case alert.FateRepeat:
 			h.NothingNew++
 			quiet["only the repeat count changed"]++

@@ -74,8 +74,9 @@ func (n *Notes) Note(c alert.Change) {
 		n.count(&c)
 	}
 	n.recorder.seen.KeepTitle(&c)
-	if !c.Fate.Repeats() || n.recorder.seen.First(c.Version, c.Fate, n.pipeline, n.settings.Load()) {
-		n.recorder.record.Note(record.Entry{Change: c, Pipeline: n.pipeline, Settings: n.settings.Load()})
+	e := record.Entry{Change: c, Pipeline: n.pipeline, Settings: n.settings.Load()}
+	if n.recorder.seen.IsNews(&e) {
+		n.recorder.record.Note(e)
 	}
 }
 

@@ -13,20 +13,24 @@ import (
 // maxSeen and maxTitles bound a Memory. A pipeline retries and parks at most 1,000 entries each.
 const maxSeen, maxTitles = 500_000, 50_000
 
+// maxMutings bounds the muted changes in a Memory. They take more room than the others.
+const maxMutings = 200_000
+
 // Memory knows which changes were noted, since SCOM shows a change that is held back again and again. It also knows the titles of
 // rejected alerts, which each status needs.
 type Memory struct {
-	seed   maphash.Seed
-	mu     sync.Mutex // guards what follows
-	seen   map[uint64]struct{}
-	titles map[alert.ID]title
+	seed    maphash.Seed
+	mu      sync.Mutex // guards what follows
+	seen    map[uint64]struct{}
+	titles  map[alert.ID]title
+	mutings map[uint64]muting
 }
 
 type title struct{ name, host, object string }
 
 // NewMemory returns one that knows nothing.
 func NewMemory() *Memory {
-	return &Memory{seed: maphash.MakeSeed(), seen: map[uint64]struct{}{}, titles: map[alert.ID]title{}}
+	return &Memory{seed: maphash.MakeSeed(), seen: map[uint64]struct{}{}, titles: map[alert.ID]title{}, mutings: map[uint64]muting{}}
 }
 
 // First reports whether a change of this fate is new, and remembers it.
@@ -48,6 +52,14 @@ func (m *Memory) First(v alert.Version, fate alert.Fate, pipeline string, settin
 	}
 	m.seen[sum] = struct{}{}
 	return true
+}
+
+// IsNews reports whether the record needs the entry, and remembers it.
+func (m *Memory) IsNews(e *Entry) bool {
+	if e.Fate == alert.FateMuted {
+		return m.newMuting(e)
+	}
+	return !e.Fate.Repeats() || m.First(e.Version, e.Fate, e.Pipeline, e.Settings)
 }
 
 // KeepTitle remembers the name, host and object of an alert that is rejected or parked. The close of a vanished alert has none.
@@ -75,9 +87,7 @@ func (m *Memory) Title(id alert.ID) (name, host, object string, known bool) {
 // learn remembers the entry's title, and the entry if its fate is noted once for each change, however often it is decided.
 func (m *Memory) learn(e *Entry) {
 	m.KeepTitle(&e.Change)
-	if e.Fate.Repeats() {
-		m.First(e.Version, e.Fate, e.Pipeline, e.Settings)
-	}
+	m.IsNews(e)
 	if e.Fate == alert.FateHeld { // the history has counted it, under whichever settings
 		m.First(e.Version, e.Fate, e.Pipeline, 0)
 	}
@@ -86,5 +96,5 @@ func (m *Memory) learn(e *Entry) {
 func (m *Memory) full() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.seen) >= maxSeen || len(m.titles) >= maxTitles
+	return len(m.seen) >= maxSeen || len(m.titles) >= maxTitles || len(m.mutings) >= maxMutings
 }

@@ -63,6 +63,8 @@ func (s *story) decided(out *v1.TracedAlert) {
 		out.Why = "Its close was sent at " + s.at(e.At) + ". The destination did not have the alert (HTTP 404)."
 	case e.Fate == alert.FateHeld:
 		s.held(out)
+	case e.Fate == alert.FateMuted:
+		s.muted(out)
 	case e.Fate == alert.FateNoRoom:
 		s.reason = "too many alerts are open"
 		out.Why = "At " + s.at(e.At) + " the limit of open alerts was reached."

@@ -32,7 +32,7 @@ func (s *story) delivered(out *v1.TracedAlert) {
 	default:
 		out.Do = "if it is missing at the destination, search there for the " + s.key()
 	}
-	out.Why = sentences(out.Why, s.again(), s.closed())
+	out.Why = sentences(out.Why, s.earlierMute(), s.again(), s.closed())
 }
 
 // deliveredWord is for a destination that has the alert.
@@ -96,6 +96,7 @@ func (s *story) before(receipt *record.Entry) string {
 		switch e := &s.entries[i]; {
 		case e.Fate == alert.FateOrdered:
 			order = fmt.Sprintf("It was sent manually by %s at %s.", cmp.Or(v1.OneLine(e.By), "somebody"), s.at(e.LastModified))
+		case e.Fate == alert.FateMuted: // the delay counts from its end
 		case e.Version == receipt.Version:
 			why = human.Sentence(fmt.Sprintf("At %s it was %s", s.at(e.At), s.step(e)))
 		}

@@ -71,11 +71,13 @@ func (s *story) since() string {
 	case e.Reminder:
 		return fmt.Sprintf("%s accepted a reminder at %s; no earlier delivery is recorded.", who, s.at(e.At))
 	case s.last.NotFound() || s.dest.removed,
-		e.LastModified < s.dest.Floor && !s.afterHold(): // its Delay counts from the destination's first start
+		e.LastModified < s.dest.Floor && s.lastWait() == nil: // its Delay counts from the destination's first start
 		return fmt.Sprintf("%s accepted it at %s.", who, s.at(e.At))
 	}
 	delay, after := e.Delay, "its change"
-	if age := e.LastModified.Sub(s.raised); s.afterHold() {
+	if age := e.LastModified.Sub(s.raised); s.afterMute() {
+		after = "its mute ended"
+	} else if s.lastWait() != nil {
 		after = "its hold expired"
 	} else if s.raised != 0 && age >= 0 && age <= late {
 		delay, after = delay+age, "it was raised"

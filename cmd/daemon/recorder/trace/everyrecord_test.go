@@ -21,7 +21,7 @@ func TestEveryRecordHasAnAnswer(t *testing.T) {
 		return alert.MillisOf(now.Add(-time.Duration(rnd.Int64N(int64(48 * time.Hour)))))
 	}
 	entry := func(id alert.ID) record.Entry {
-		c := alert.Change{Fate: alert.Fate(rnd.IntN(17)), At: some(), LAM: pick("", "lam1"), Said: pick("", "no"), Status: rnd.IntN(600)}
+		c := alert.Change{Fate: alert.Fate(rnd.IntN(int(alert.FateMuted) + 2)), At: some(), LAM: pick("", "lam1"), Said: pick("", "no"), Status: rnd.IntN(600)}
 		c.ID, c.LastModified, c.State, c.Delay = id, some(), uint8(255*rnd.IntN(2)), time.Duration(rnd.Int64N(int64(time.Hour)))
 		c.Host, c.Name, c.By, c.Gone, c.As, c.Raised, c.Read = pick("", "sql07"), pick("", "disk"), pick("", "ann"), rnd.IntN(5) == 0, rnd.IntN(9), some(), some()
 		return record.Entry{

@@ -33,6 +33,8 @@ type Known struct {
 	Away []v1.NextTry
 	// Ask asks SCOM for an alert that the record does not have. AskRule also looks up its Workflow.
 	Ask, AskRule func(id alert.ID) Shown
+	// Mute is the mute of an entry with FateMuted, while the node has it. A window has an Until only if it was active at the entry's time.
+	Mute func(e *record.Entry) (_ v1.Mute, known bool)
 }
 
 // Destination is the receiving end of one pipeline.

@@ -179,6 +179,7 @@ func (q *Question) time(word string) (at time.Time, is bool, err error) {
 // fates are what the record calls what a person asks for.
 var fates = map[string][]alert.Fate{
 	v1.TracedHeld:      {alert.FateHeld},
+	v1.TracedMuted:     {alert.FateMuted},
 	v1.TracedWaiting:   {alert.FateRefused, alert.FateNoRoom, alert.FateOrdered, alert.FateHolding},
 	v1.TracedParked:    {alert.FateParked},
 	v1.TracedLate:      {alert.FateDelivered},
@@ -192,7 +193,7 @@ var fates = map[string][]alert.Fate{
 // outcomes are the words for what a search can be limited to.
 var outcomes = map[string]string{
 	v1.TracedHeld: "filtered out", v1.TracedWaiting: "waiting", v1.TracedParked: "parked", v1.TracedLate: "delivered late",
-	v1.TracedDelivered: "delivered", v1.TracedQuiet: "nothing new",
+	v1.TracedDelivered: "delivered", v1.TracedQuiet: "nothing new", v1.TracedMuted: "muted",
 }
 
 // Words are what was typed, without the time.

@@ -84,6 +84,8 @@ func (s *story) step(e *record.Entry) string {
 		return "skipped: it was closed before the destination's first start"
 	case alert.FateHolding:
 		return "on hold until " + s.at(holdEnd(e))
+	case alert.FateMuted:
+		return mutedStep(e)
 	case alert.FateSpared:
 		return "skipped: it was closed while on hold"
 	case alert.FateNeverOpened:

@@ -40,7 +40,7 @@ type story struct {
 
 	// Set by cause.
 	reason   string // why the destination lacks the alert, as a short clause; empty: not known
-	excluded bool   // by Filter, Computers or FirstStart
+	excluded bool   // by Filter, Computers, FirstStart or a mute
 }
 
 // lines are those of an alert that the question asks for.
@@ -173,14 +173,17 @@ func (in *inquiry) storyOf(sub *subject, d Destination) *story {
 			s.order = e
 			continue
 		}
-		if e.Fate != alert.FateHeld {
+		heldBack := e.Fate == alert.FateHeld || e.Fate == alert.FateMuted
+		if !heldBack {
 			s.order = nil
 		}
 		if e.Receipt() && (s.receipt == nil || e.LastModified >= s.receipt.LastModified || setBack(e, s.receipt)) {
 			s.first, s.receipt = cmp.Or(s.first, e), e
 		}
-		// After a rewind a changed Filter may hold back a version that the destination has.
-		if (s.last == nil || e.LastModified >= s.last.LastModified || setBack(e, s.last)) && (e.Fate != alert.FateHeld || !s.accepted(e.Version)) {
+		// After a rewind a changed Filter or a mute may hold back a version that the destination has.
+		newer := s.last == nil || e.LastModified >= s.last.LastModified || setBack(e, s.last)
+		arrivedAnyway := heldBack && s.accepted(e.Version)
+		if newer && !arrivedAnyway {
 			s.last = e
 		}
 	}
@@ -241,6 +244,9 @@ func (s *story) tell() v1.TracedAlert {
 	if s.pagerGotOnlyResolves() {
 		out.Word, out.Why = resolveOnly, sentences("A resolve pages nobody.", out.Why)
 		out.Do = "look on the History page for an outage while the alert was open."
+		if s.muteBeforeReceipt() != nil {
+			out.Do = ""
+		}
 	}
 	doubt := s.delivery(&out)
 	out.Why = sentences(out.Why, s.reminders(), doubt)

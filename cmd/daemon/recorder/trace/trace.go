@@ -95,7 +95,7 @@ func (in *inquiry) find(search Search) {
 }
 
 // ranks is the order of an answer: what needs attention comes first.
-var ranks = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedHeld, v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
+var ranks = []string{v1.TracedParked, v1.TracedWaiting, v1.TracedMuted, v1.TracedHeld, v1.TracedLate, v1.TracedDelivered, v1.TracedQuiet, v1.TracedNone}
 
 func byRank(a, b v1.TracedAlert) int {
 	rank := func(l v1.TracedAlert) int {

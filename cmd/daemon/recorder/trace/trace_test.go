@@ -51,6 +51,7 @@ func oneLAM() Known {
 		Handled:      func(string, alert.ID) (alert.Version, bool) { return alert.Version{}, false },
 		Ask:          func(alert.ID) Shown { return Shown{} },
 		AskRule:      func(alert.ID) Shown { return Shown{} },
+		Mute:         func(*record.Entry) (v1.Mute, bool) { return v1.Mute{}, false },
 	}
 }
 

@@ -42,7 +42,10 @@ func as(f *alert.Facts) string {
 }
 
 // code is text to type or to recognise, between backticks.
-func code(text string) string { return "`" + strings.ReplaceAll(v1.OneLine(text), "`", "'") + "`" }
+func code(text string) string { return "`" + plain(text) + "`" }
+
+// plain is a user's text on one line, without the backticks that would mark code.
+func plain(text string) string { return strings.ReplaceAll(v1.OneLine(text), "`", "'") }
 
 // inMaintenance reports whether a part of the Filter was false for maintenance mode alone.
 func inMaintenance(f normalise.False) bool {

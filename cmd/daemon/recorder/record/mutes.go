@@ -1,0 +1,46 @@
+package record
+
+import (
+	"hash/maphash"
+	"strings"
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// endJitter is more than the end of one mute differs between two reads: each converts it to SCOM's clock anew.
+const endJitter = time.Minute
+
+// muting is the newest entry with FateMuted about one change at one destination.
+type muting struct {
+	mute     string
+	settings uint64 // the ID of a window is its place in that version
+	end      alert.Millis
+	at       alert.Millis
+}
+
+// newMuting reports whether an entry with FateMuted has another mute or end than the one before it, and remembers the entry.
+// First would not do: a change returns to an earlier mute when a longer one is removed, and a window returns each week.
+func (m *Memory) newMuting(e *Entry) bool {
+	type change struct {
+		alert.Version
+		pipeline string
+	}
+	key := maphash.Comparable(m.seed, change{Version: e.Version, pipeline: e.Pipeline})
+	end := e.LastModified.Add(e.Delay)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	last, known := m.mutings[key]
+	sameMute := known && last.mute == e.Said && last.settings == e.Settings
+	if sameMute && end.Sub(last.end).Abs() < endJitter {
+		return false
+	}
+	if e.At < last.at { // the record is read backwards after a start
+		return true
+	}
+	if len(m.mutings) >= maxMutings {
+		clear(m.mutings)
+	}
+	m.mutings[key] = muting{mute: strings.Clone(e.Said), settings: e.Settings, end: end, at: e.At} // a copy, so that no block stays in memory
+	return true
+}
