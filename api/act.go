@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"time"
 
 	"scomconnector/api/page"
@@ -21,12 +22,16 @@ type act struct {
 	ask func(s *server, f fields, zone *time.Location) page.Choice
 	// outlook is what would happen, a sentence each; an error says why it cannot be done.
 	outlook func(s *server, now v1.Status, f fields) ([]string, error)
+	// details are shown above the outlook of a mute; nil: none. They may take some seconds.
+	details func(s *server, ctx context.Context, now v1.Status, f fields) (*page.MuteForm, error)
 	// choices are further fields of the form; nil: none.
 	choices func(now v1.Status, f fields) []page.Choice
 	button  string
 	limit   time.Duration // how long it may take; 0: as long as any write
 	// do carries it out and returns what has happened and what to look at next.
 	do func(s *server, ctx context.Context, by string, f fields) (page.Outcome, error)
+	// write takes the place of do if the audit log needs more than the target.
+	write func(s *server, r *http.Request, by string, f fields) (done, page.Outcome, error)
 }
 
 // fields are the fields of a form or of an address.
@@ -34,7 +39,9 @@ type fields map[string]string
 
 // acts by the name in their address.
 var acts = map[string]act{
-	"send": sendAct,
+	"send":     sendAct,
+	"mute":     muteAct,
+	"end-mute": endMuteAct,
 	"transfer": {
 		title: "Planned failover", button: "Fail over now", outlook: handingOver, choices: whoMayLead,
 		do: func(s *server, ctx context.Context, by string, f fields) (page.Outcome, error) {

@@ -268,7 +268,8 @@ func TestSettingsPageShowsEveryVersion(t *testing.T) {
 func TestActsAreWhole(t *testing.T) {
 	described := at(t, readYAML(t, "openapi.yaml"), "components", "parameters", "act", "schema")["enum"]
 	for name, d := range acts {
-		if d.title == "" || d.button == "" || d.outlook == nil || d.do == nil {
+		oneWay := (d.do == nil) != (d.write == nil)
+		if d.title == "" || d.button == "" || d.outlook == nil || !oneWay {
 			t.Errorf("%s lacks something: %+v", name, d)
 		}
 		if !strings.Contains(fmt.Sprint(described), name) {

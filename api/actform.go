@@ -50,7 +50,15 @@ func (s *server) actForm(w http.ResponseWriter, r *http.Request) {
 			return what, err
 		}
 		var err error
-		is, err = a.do(s, r.Context(), by, f)
+		if a.write == nil {
+			is, err = a.do(s, r.Context(), by, f)
+			return what, err
+		}
+		var written done
+		written, is, err = a.write(s, r, by, f)
+		if written.what != "" {
+			what.what = "page: " + written.what
+		}
 		return what, err
 	})
 	if err != nil {
@@ -81,7 +89,13 @@ func (a act) target(f fields) string {
 }
 
 // form is what a code is valid for: this action with this target.
-func (a act) form(f fields) string { return a.title + "\x00" + a.target(f) }
+func (a act) form(f fields) string {
+	form := a.title
+	for _, name := range a.names {
+		form += fmt.Sprintf("\x00%q", f[name])
+	}
+	return form
+}
 
 // refuseForm has show answer with the form's page. A client that may not read the page gets the reason alone.
 func (s *server) refuseForm(w http.ResponseWriter, r *http.Request, token string, err error, show func(code int, is *page.Outcome)) {
@@ -121,6 +135,9 @@ func (s *server) showAct(w http.ResponseWriter, r *http.Request, code int, a act
 	}
 	if asked := v.Ask == nil || f[v.Ask.Name] != ""; asked && (is == nil || is.Refused) {
 		text, err := a.outlook(s, v.Status, f)
+		if err == nil && a.details != nil {
+			v.Mute, err = a.details(s, r.Context(), v.Status, f)
+		}
 		if v.Outlook = text; err == nil {
 			v.Button, v.Code = a.button, s.codes.issue(a.form(f), r.RemoteAddr)
 			if a.choices != nil {

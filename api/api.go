@@ -149,6 +149,7 @@ func routes(s *server, metrics http.Handler) *mux.Router {
 	get("/api/v1/maintenance", s.reading(http.HandlerFunc(s.maintenance)))
 	get("/", s.reading(http.HandlerFunc(s.overviewPage)))
 	get("/destinations", s.reading(s.showLive("destinations")))
+	get("/mutes", s.reading(s.showLive("mutes")))
 	get("/scom", s.reading(s.showLive("scom")))
 	get("/cluster", s.reading(s.showLive("cluster")))
 	get("/page.js", s.reading(script(page.Script)))
@@ -246,6 +247,7 @@ type server struct {
 	waiting   chan struct{} // a slot for each that waits for SCOM's answer
 	listeners chan struct{} // a slot for each listener of the events
 	live      live
+	previews  previewLimit
 	parsed    atomic.Pointer[parsedSettings]
 }
 

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 
@@ -48,8 +49,11 @@ func (s *server) previewMute(r *http.Request, _ string, o v1.MuteOrder) (done, e
 }
 
 func (s *server) endMute(r *http.Request, by string) (done, error) {
-	id := mux.Vars(r)["id"]
-	m, err := s.deps.Actions.EndMute(r.Context(), id, by)
+	return s.endMuteByID(r.Context(), mux.Vars(r)["id"], by)
+}
+
+func (s *server) endMuteByID(ctx context.Context, id, by string) (done, error) {
+	m, err := s.deps.Actions.EndMute(ctx, id, by)
 	if err != nil {
 		return done{what: "end mute " + human.Clip(v1.OneLine(id), 40)}, err
 	}

@@ -33,6 +33,8 @@ func (s *server) livePage(ctx context.Context, name string, f page.Frame) (strin
 		return s.pages.History(f, s.deps.Records.History(ctx))
 	case "destinations":
 		return s.pages.Destinations(f, s.deps.Records.History(ctx).Hour, s.readerValues(f.Config))
+	case "mutes":
+		return s.pages.Mutes(f)
 	case "scom":
 		return s.pages.SCOM(f)
 	case "cluster":

@@ -87,7 +87,7 @@ var sendAct = act{
 		}
 		return []string{
 			to + " receives alert " + id + " in its current state in SCOM.",
-			"Later changes to this alert, including its close, are sent too. The Filter does not change, so similar alerts are still filtered out.",
+			"Later changes to this alert, including its close, are sent too. Similar alerts are still filtered out or muted.",
 		}, nil
 	},
 	do: func(s *server, ctx context.Context, by string, f fields) (page.Outcome, error) {

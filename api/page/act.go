@@ -27,6 +27,7 @@ type Choice struct {
 	Options     []string // none: a box, or a text
 	Selected    string
 	Hint        string // of a text
+	MaxLength   int    // of a text that may stay empty, in characters; 0 for the other fields
 	Required    bool   // of a box: it must be ticked
 }
 
@@ -51,8 +52,9 @@ func (a Access) Field(id string) *tokenField {
 type Form struct {
 	Frame
 	Title   string
-	Outcome *Outcome // nil: nothing was sent yet
-	Outlook []string // what would happen
+	Outcome *Outcome  // nil: nothing was sent yet
+	Outlook []string  // what would happen
+	Mute    *MuteForm // nil on the pages of other actions
 	Hidden  map[string]string
 	Ask     *Choice // what has to be known first
 	Choices []Choice

@@ -26,7 +26,7 @@ type alertTable struct {
 }
 
 // Span is the number of columns.
-func (t alertTable) Span() int { return 4 + max(len(t.Columns), 1) }
+func (t alertTable) Span() int { return 5 + max(len(t.Columns), 1) }
 
 type alertRow struct {
 	ID, Title, Severity, About string
@@ -35,6 +35,7 @@ type alertRow struct {
 	Cells                      []outcome     // one for each column, or for each outcome in the shared column
 	Lines                      []outcomeLine // problems first
 	Expanded                   bool
+	MuteURL                    string // empty: it cannot be muted
 }
 
 // Ended reports whether the alert is resolved or closed.
@@ -135,7 +136,8 @@ func (a Alerts) alertRowOf(lines []v1.TracedAlert, names []string) alertRow {
 			r.State = cmp.Or(r.State, "Open")
 		}
 	}
-	urgency := []string{v1.TracedQuiet, v1.TracedNone, v1.TracedHeld, v1.TracedLate, v1.TracedWaiting, v1.TracedParked}
+	r.MuteURL = a.muteURL(&r)
+	urgency := []string{v1.TracedQuiet, v1.TracedNone, v1.TracedHeld, v1.TracedMuted, v1.TracedLate, v1.TracedWaiting, v1.TracedParked}
 	slices.SortFunc(r.Lines, func(a, b outcomeLine) int {
 		return cmp.Or(slices.Index(urgency, b.Fate)-slices.Index(urgency, a.Fate), slices.Index(names, a.Where)-slices.Index(names, b.Where))
 	})

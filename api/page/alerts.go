@@ -39,7 +39,7 @@ func (a Alerts) Filters() []filter {
 	var all []filter
 	for _, o := range []struct{ what, text string }{
 		{"", "All"}, {v1.TracedDelivered, "Delivered"}, {v1.TracedLate, "Delivered late"}, {v1.TracedWaiting, "Waiting"},
-		{v1.TracedParked, "Parked"}, {v1.TracedHeld, "Filtered out"}, {v1.TracedQuiet, "Nothing new"},
+		{v1.TracedParked, "Parked"}, {v1.TracedMuted, "Muted"}, {v1.TracedHeld, "Filtered out"}, {v1.TracedQuiet, "Nothing new"},
 	} {
 		all = append(all, a.filterBy("what", o.what, o.text))
 	}
@@ -115,6 +115,8 @@ func sending(a v1.TracedAlert) *link {
 	switch {
 	case a.Fate == v1.TracedHeld, lacksOpenAlert && (a.Fate == v1.TracedNone || a.Fate == v1.TracedQuiet):
 		l.Text = "Send now…"
+	case a.Fate == v1.TracedMuted && a.Latest.State < alert.StateResolved:
+		l.Text = "Send now…"
 	case a.Fate == v1.TracedDelivered, a.Fate == v1.TracedLate, a.Fate == v1.TracedQuiet:
 		l.Text = "Send again…"
 	default:
@@ -127,7 +129,7 @@ func sending(a v1.TracedAlert) *link {
 func fateSign(fate string) template.HTML {
 	shape := `M1 6H15V10H1z` // a dash
 	switch fate {
-	case v1.TracedHeld:
+	case v1.TracedHeld, v1.TracedMuted:
 		shape = `M2 2H6V14H2zM10 2H14V14H10z`
 	case v1.TracedLate, v1.TracedWaiting:
 		shape = `M8 1 15 14H1z`

@@ -47,7 +47,7 @@ type tab struct{ Page, URL, Label string }
 // Tabs are the navigation.
 func (framed) Tabs() []tab {
 	return []tab{
-		{"overview", "/", "Overview"}, {"alerts", "/alerts", "Alerts"}, {"history", "/history", "History"},
+		{"overview", "/", "Overview"}, {"alerts", "/alerts", "Alerts"}, {"mutes", "/mutes", "Mutes"}, {"history", "/history", "History"},
 		{"destinations", "/destinations", "Destinations"}, {"scom", "/scom", "SCOM"}, {"cluster", "/cluster", "Cluster"},
 		{"settings", "/settings", "Settings"}, {"help", "/help", "Help"},
 	}

@@ -214,6 +214,9 @@ func outcomesOfTheHour(h v1.HistoryHour) []pastOutcome {
 		row(v1.TracedQuiet, "Nothing new", h.NothingNew, list(h.Quiet, false)),
 		row(v1.TracedParked, "Parked", h.Parked, nil),
 	}
+	if h.Muted > 0 {
+		all = append(all, row(v1.TracedMuted, "Muted", h.Muted, []string{"held back by a mute, or ended during one"}))
+	}
 	if h.Waiting > 0 {
 		all = append(all, row(v1.TracedWaiting, "Waiting", h.Waiting, []string{"on hold, retrying, or beyond the limit of open alerts"}))
 	}

@@ -30,7 +30,7 @@ var (
 
 const maintenanceLink = "/maintenance?node=primary&action=enter"
 
-var allPages = []string{"/", "/alerts", "/history", "/destinations", "/scom", "/cluster", "/settings", "/help", maintenanceLink}
+var allPages = []string{"/", "/alerts", "/mutes", "/history", "/destinations", "/scom", "/cluster", "/settings", "/help", maintenanceLink}
 
 // scene is the pages of a node at one moment, by address.
 type scene struct {

@@ -1,0 +1,79 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"scomconnector/api/page"
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/kit/human"
+)
+
+// endMuteAct ends a mute before its time.
+var endMuteAct = act{
+	title: "End a mute", names: []string{"id"}, button: "End it now", outlook: endingMute,
+	details: func(_ *server, _ context.Context, now v1.Status, f fields) (*page.MuteForm, error) {
+		m, err := endableMute(now, f["id"])
+		return &page.MuteForm{What: m.MuteSelection.String(), Comment: m.Comment}, err
+	},
+	write: func(s *server, r *http.Request, by string, f fields) (done, page.Outcome, error) {
+		d, err := s.endMuteByID(r.Context(), f["id"], by)
+		if err != nil {
+			return d, page.Outcome{}, err
+		}
+		m := d.body.(v1.Mute)
+		is := page.Outcome{Text: fmt.Sprintf("Mute `%s` has ended.", m.ID)}
+		if count, _ := v1.HeldBackBy([]v1.Mute{m}); count > 0 {
+			is.Text += " It held back " + human.Count(count, "open alert", "open alerts") + "."
+			is.Next = "Check the delivery on the Alerts page."
+		}
+		return d, is, nil
+	},
+}
+
+func endableMute(now v1.Status, id string) (v1.Mute, error) {
+	i := slices.IndexFunc(now.Mutes, func(m v1.Mute) bool { return m.ID == id })
+	if i < 0 {
+		return v1.Mute{}, &Unfit{Err: fmt.Errorf("%w: %q", ErrNoMute, human.Clip(id, 40)), Hint: "it may have ended already; the Mutes page lists the others"}
+	}
+	if now.Mutes[i].Schedule != "" {
+		return v1.Mute{}, fmt.Errorf("%w: it is in MuteWindows", ErrMuteWindow)
+	}
+	return now.Mutes[i], mayChangeMutes(now)
+}
+
+// endingMute says what is sent if the mute ends now.
+func endingMute(_ *server, now v1.Status, f fields) ([]string, error) {
+	m, err := endableMute(now, f["id"])
+	if err != nil {
+		return nil, err
+	}
+	if !m.Active {
+		return []string{fmt.Sprintf("Mute `%s` would begin at %s. It is cancelled, and no alert is sent because of that.", m.ID, page.InText(m.From))}, nil
+	}
+	text := []string{fmt.Sprintf("Mute `%s` ends now, instead of at %s.", m.ID, page.InText(m.Until))}
+	if m.MutesAlerts() {
+		text = append(text, releasedBy(m, now.Mutes), "Reminders that fell due during the mute are sent, too.")
+	}
+	if m.Alarms {
+		text = append(text, "If SCOM cannot be read, its alarm may be sent at once.")
+	}
+	return text, nil
+}
+
+// releasedBy says how many alerts the end of an active mute sends. Its count may include alerts that a shorter mute covers, too.
+func releasedBy(m v1.Mute, all []v1.Mute) string {
+	unless := ""
+	if slices.ContainsFunc(all, func(other v1.Mute) bool { return other.ID != m.ID && other.Active && other.MutesAlerts() }) {
+		unless = ", except any that another mute covers"
+	}
+	switch {
+	case m.HeldBack == nil:
+		return "The open alerts that it holds back are then sent" + unless + ". The leader has not told how many they are."
+	case *m.HeldBack == 0:
+		return "No open alert waits for this mute to end, so none is then sent."
+	}
+	return human.Count(*m.HeldBack, "open alert is", "open alerts are") + " then sent" + unless + ". That may page somebody."
+}

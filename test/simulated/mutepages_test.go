@@ -1,0 +1,284 @@
+package simulated
+
+import (
+	"fmt"
+	"html"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/api/page"
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+	"scomconnector/test/browser"
+)
+
+var (
+	hiddenField = regexp.MustCompile(`<input type="hidden" name="(\w+)" value="([^"]*)">`)
+	pageMain    = regexp.MustCompile(`(?s)<main.*</main>`)
+	pageTag     = regexp.MustCompile(`<[^>]*>`)
+)
+
+// mainText is what a reader sees of a page, without its header.
+func mainText(page string) string {
+	return strings.Join(strings.Fields(html.UnescapeString(pageTag.ReplaceAllString(pageMain.FindString(page), ""))), " ")
+}
+
+func (w *world) textHas(text string, all ...string) {
+	w.t.Helper()
+	for _, want := range all {
+		if !strings.Contains(text, want) {
+			w.t.Errorf("got %s\nwant %q in it", text, want)
+		}
+	}
+}
+
+// linkTo is the first address on the page that matches.
+func (w *world) linkTo(page, pattern string) string {
+	w.t.Helper()
+	found := regexp.MustCompile(`href="(` + pattern + `[^"]*)"`).FindStringSubmatch(page)
+	if found == nil {
+		w.t.Fatalf("there is no link to %s in %s", pattern, mainText(page))
+	}
+	return html.UnescapeString(found[1])
+}
+
+// submitAct opens the page of an action on the node's machine, and sends its form with these further fields.
+func (w *world) submitAct(node, address string, typed url.Values) (form, result string) {
+	w.t.Helper()
+	read := func(resp *http.Response, err error) string {
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		return string(body)
+	}
+	client, origin := w.operator(node).HTTP, "http://"+host(node)+":8085"
+	form = read(client.Get(origin + address))
+	for _, field := range hiddenField.FindAllStringSubmatch(form, -1) {
+		typed.Set(field[1], html.UnescapeString(field[2]))
+	}
+	path, _, _ := strings.Cut(address, "?")
+	return mainText(form), mainText(read(client.PostForm(origin+path, typed)))
+}
+
+func (w *world) orderMute(s v1.MuteSelection, length time.Duration, comment string) v1.Mute {
+	w.t.Helper()
+	m, err := w.operator("primary").Mute(w.t.Context(), v1.MuteOrder{MuteSelection: s, Seconds: int64(length.Seconds()), Comment: comment})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return m
+}
+
+func (w *world) awaitHeldBack(node string, want int) {
+	w.t.Helper()
+	w.await(fmt.Sprint(node, " counts ", want, " muted alerts"), time.Minute, func() bool {
+		got, known := v1.HeldBackBy(w.status(node).Mutes)
+		return known && got == want
+	})
+}
+
+func TestAnOperatorMutesAndEndsOnAStandbysPages(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		w.textHas(w.get("secondary", "/api/v1/status"), `"mutes":[]`)
+		sent := w.group.Raise(disk("sql07.contoso.com"))
+		w.awaitDelivered(time.Minute)
+		w.pass(5 * time.Second)
+
+		button := w.linkTo(w.get("secondary", "/alerts"), `/act/mute\?[^"]*sql07`)
+		wholeHost := w.linkTo(w.get("secondary", button), `/act/mute\?[^"]*scope=host`)
+		form, result := w.submitAct("secondary", wholeHost, url.Values{"for": {"8 hours"}, "comment": {"<i>disk</i> swap"}})
+		w.textHas(form, "It matches 1 open alert.", "does not withdraw it or its page", "a rise in severity and its close are still sent")
+		w.textHas(result, "is active until")
+		m := w.status("secondary").Mutes[0]
+		if m.MuteSelection != (v1.MuteSelection{Host: "sql07.contoso.com"}) || m.Until.Sub(m.From) != 8*time.Hour {
+			t.Fatalf("got %+v, want the host for 8 hours", m)
+		}
+		w.textHas(w.log.String(), "page: mute "+m.ID+" set: alerts on sql07.contoso.com")
+
+		held := w.group.Raise(disk("sql07.contoso.com"))
+		for _, node := range []string{"primary", "secondary"} {
+			w.awaitHeldBack(node, 1)
+			w.textHas(mainText(w.get(node, "/")), "except those that are muted (1 active mute)", "alerts on sql07.contoso.com until", "1 alert held back")
+			w.textHas(w.get(node, "/metrics"), "scomconnector_mutes_active 1\n", "scomconnector_muted_alerts 1\n")
+			if got := w.status(node).Verdict.Level; got != v1.OK {
+				t.Errorf("%s: got %s, want ok", node, got)
+			}
+		}
+		w.pass(time.Minute)
+		w.textHas(mainText(w.get("secondary", "/history")), "Muted1held back by a mute")
+		if found := w.get("secondary", "/alerts?what=muted&open=true"); !strings.Contains(found, strings.ToLower(held)) || strings.Contains(found, strings.ToLower(sent)) {
+			t.Errorf("got %s, want only the muted alert", mainText(found))
+		}
+
+		list := w.get("secondary", "/mutes")
+		w.textHas(mainText(list), "<i>disk</i> swap", "somebody on secondary")
+		form, result = w.submitAct("secondary", w.linkTo(list, "/act/end-mute"), url.Values{})
+		w.textHas(form, "1 open alert is then sent.")
+		w.textHas(result, "has ended. It held back 1 open alert.")
+		w.awaitDelivered(10 * time.Second)
+		w.textHas(mainText(w.get("secondary", "/mutes")), "No mute is active.")
+	})
+}
+
+func TestTheButtonMutesAlertsWithUnusualHostsAndNames(t *testing.T) {
+	for name, c := range map[string]struct {
+		alert scomtest.Alert
+		host  string
+	}{
+		"a host with blanks":    {alert: scomtest.Alert{Name: "Slow <b>checkout</b> & `more` + 100%", ObjectDisplayName: "Order Processing"}},
+		"no host":               {alert: scomtest.Alert{Name: "Licence expires"}},
+		"a name beyond a title": {alert: scomtest.Alert{Name: strings.Repeat("語", 256), PrincipalName: "web01"}, host: "web01"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{settings: quick}, func(w *world) {
+				w.group.Raise(c.alert)
+				w.awaitDelivered(time.Minute)
+				w.pass(5 * time.Second)
+				form, _ := w.submitAct("primary", w.linkTo(w.get("primary", "/alerts"), "/act/mute"), url.Values{"for": {"1 hour"}})
+				w.textHas(form, "It matches 1 open alert.", c.alert.Name)
+				want := v1.MuteSelection{Host: c.host, Alert: c.alert.Name}
+				if got := w.status("primary").Mutes; len(got) != 1 || got[0].MuteSelection != want {
+					t.Fatalf("got %+v, want %+v", got, want)
+				}
+				w.group.Raise(c.alert)
+				w.awaitHeldBack("primary", 1)
+			})
+		})
+	}
+}
+
+func TestTraceFollowsAnAlertThroughItsMutes(t *testing.T) {
+	inWorld(t, site{settings: quick}, func(w *world) {
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		short := w.orderMute(v1.MuteSelection{Host: "sql07"}, 10*time.Minute, "disk swap")
+		var open, brief, urgent string
+		for _, id := range []*string{&open, &brief, &urgent} {
+			*id = strings.ToLower(w.group.Raise(disk("sql07.contoso.com")))
+		}
+		want := "Not sent to Moogsoft: it is muted. It is held back by mute `" + short.ID + "` until TT, and is sent if it is still open then. " +
+			`That mute is for alerts on sql07, and was set by somebody on primary: "disk swap". ` +
+			"Do: to end the mute: `scomconnector mute remove " + short.ID + "`. To send only this alert now: `scomconnector send ID`"
+		w.textHas(w.traced(open, open, "Muted"), want)
+
+		long := w.orderMute(v1.MuteSelection{Host: "sql*"}, time.Hour, "")
+		w.pass(time.Minute)
+		w.textHas(w.traced(open, open, "Muted"), "mute remove "+long.ID)
+		if _, err := w.operator("primary").EndMute(w.t.Context(), long.ID); err != nil {
+			t.Fatal(err)
+		}
+		w.pass(4 * time.Minute)
+		w.textHas(w.traced(open, open, "Muted"), want)
+		if got := strings.Count(fmt.Sprint(w.trace("primary", open).Alerts[0].Steps), "held back by mute"); got != 3 {
+			t.Errorf("got %d steps with a mute, want one for each change of mute", got)
+		}
+
+		w.group.SetState(brief, scomtest.Closed, `CONTOSO\ann`)
+		if _, err := w.operator("primary").Send(w.t.Context(), v1.SendOrder{Alert: urgent}); err != nil {
+			t.Fatal(err)
+		}
+		w.pass(6 * time.Minute)
+		w.textHas(w.traced(brief, brief, "Ended while muted"), "It ended in SCOM during mute `"+short.ID)
+		w.textHas(w.traced(urgent, urgent, "Delivered late"), "It was sent manually", "mute `"+short.ID)
+		w.textHas(w.traced(open, open, "Delivered"), "after its mute ended.", "It was held back by mute `"+short.ID+"`, and sent when that ended.")
+		w.textHas(w.get("primary", "/api/v1/history"), `"waiting":0,"late":1,`) // the one that was sent by order
+	})
+}
+
+func TestTraceNamesAWindowAsItWasAtTheTime(t *testing.T) {
+	const window = `"MuteWindows": [{"Days": "Mon-Sun", "Hours": "00:00-00:05", "TimeZone": "UTC", "Host": "sql07", "Comment": "backup"}],`
+	inWorld(t, site{settings: window + quick}, func(w *world) {
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		id := strings.ToLower(w.group.Raise(disk("sql07.contoso.com")))
+		w.textHas(w.traced(id, id, "Muted"), "the weekly mute `window-1` until TT", "each `Mon-Sun TT-TT UTC`: \"backup\".", "edit `MuteWindows`")
+		w.textHas(w.trace("primary", id).Alerts[0].Why, "until 00:05:00")
+		if list := w.get("primary", "/mutes"); strings.Contains(list, "/act/end-mute") || !strings.Contains(list, "Weekly: Mon-Sun") {
+			t.Errorf("got %s, want the window without a button", mainText(list))
+		}
+		w.pass(6 * time.Minute)
+		w.change("primary", `"sql07"`, `"web01"`, `"backup"`, `"another"`)
+		w.textHas(w.traced(id, id, "Delivered"), "after its mute ended.", "alerts on sql07, each", `"backup".`)
+	})
+}
+
+// mutedPages are those of a node with 500 mutes whose SCOM is down, by name.
+func mutedPages(w *world) map[string]string {
+	wide := disk("sql07.contoso.com")
+	wide.Name = "<script>alert(1)</script> " + strings.Repeat("W", 200)
+	w.group.Raise(wide)
+	w.raise(4)
+	w.awaitDelivered(time.Minute)
+	for i := range 497 {
+		w.orderMute(v1.MuteSelection{Host: fmt.Sprintf("web%03d.contoso.com", i)}, time.Hour, "patch night")
+	}
+	m := w.orderMute(v1.MuteSelection{Alert: wide.Name}, 8*time.Hour, strings.Repeat("W", 256))
+	w.orderMute(v1.MuteSelection{Alarms: true}, 9*time.Hour, "")
+	held := w.group.Raise(wide)
+	w.awaitHeldBack("primary", 1)
+	w.pass(5 * time.Second)
+	pages := map[string]string{
+		"alerts": w.get("primary", "/alerts"), "trace": w.get("primary", "/alerts?q="+held), "mutes": w.get("primary", "/mutes"),
+		"end": w.get("primary", "/act/end-mute?id="+m.ID),
+	}
+	pages["mute"] = w.get("primary", w.linkTo(pages["alerts"], `/act/mute\?[^"]*sql07[^"]*sent=true`))
+	w.consoles[0].Set(scomtest.Faults{Status: http.StatusServiceUnavailable})
+	w.await("the status is red", 5*time.Minute, func() bool { return w.status("primary").Verdict.Level == v1.Stopped })
+	pages["overview"] = w.get("primary", "/")
+	return pages
+}
+
+func TestThePagesOf500MutesFitALaptopAndAPhone(t *testing.T) {
+	t.Parallel()
+	browser.Need(t)
+	const window = `"MuteWindows": [{"Days": "Wed", "Hours": "02:00-06:00", "TimeZone": "Europe/Berlin", "Host": "sql*"}],`
+	var pages map[string]string
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, site{settings: window + quick})
+		defer w.close()
+		w.start("primary")
+		pages = mutedPages(w)
+	})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Security-Policy", page.LivePolicy)
+		w.Write([]byte(pages[r.URL.Path[1:]]))
+	}))
+	t.Cleanup(server.Close)
+	b := browser.New(t)
+	for name, c := range map[string]struct{ selector, want string }{
+		"overview": {".muting li", "alarms about SCOM and the leader"},
+		"mutes":    {"#active tbody tr", "alarms about SCOM and the leader"},
+		"alerts":   {".alert-list .mute a", "Mute…"},
+		"trace":    {".alert-list tbody th", "<script>alert(1)</script>"},
+		"mute":     {".scopes [aria-current]", "<script>alert(1)</script>"},
+		"end":      {"main section p", "<script>alert(1)</script>"},
+	} {
+		for _, screen := range []browser.Screen{browser.Laptop, browser.Phone} {
+			t.Run(fmt.Sprint(name, screen.Width), func(t *testing.T) {
+				b.T = t
+				b.LoadOn(server.URL+"/"+name, screen)
+				if got := b.Texts(c.selector); !b.OnFirstScreen(c.selector) || !strings.Contains(got[0], c.want) {
+					t.Errorf("got %.200q, want %q on the first screen", got[:min(len(got), 1)], c.want)
+				}
+				b.CheckAccess()
+				if *screenshots != "" {
+					b.Shoot(filepath.Join(*screenshots, fmt.Sprintf("muted-%s-%d.png", name, screen.Width)), screen.Width, 2*screen.Height)
+				}
+			})
+		}
+	}
+}
