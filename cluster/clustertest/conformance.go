@@ -41,6 +41,7 @@ func Conformance(t *testing.T, s Suite) {
 	}{
 		{"OneLeaderWhoseTermIsCommitted", oneLeader},
 		{"ProposalsFromEveryNodeReachAll", proposalsReachAll},
+		{"MutesReachAllAndAWitnessOnlyEndsThem", mutesReachAll},
 		{"CommittedStateSurvivesCrashOfAll", crashOfAll},
 		{"SameNodeLeadsAgainWithGreaterToken", leadsAgain},
 		{"ProposalOfAnEarlierTermChangesNothing", staleProposal},

@@ -122,13 +122,24 @@ func (m *members) ask(ctx context.Context, nodeID string, r peer.Request) (peer.
 // allKnow refuses a command with parts that a member could not read: that member would have to stop. For one that this process has not
 // heard from, what an earlier process has heard counts.
 func (m *members) allKnow(op state.Op) error {
-	seen := m.record.now().Seen
 	for id := range m.others {
-		if s, ok := seen[id]; ok && s.Knows < state.KindOf(op) {
-			return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first", cluster.ErrOldMember, id, s.Version)
+		if err := m.knows(id, op); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// knows is allKnow for one member. One that was removed does not return.
+func (m *members) knows(nodeID string, op state.Op) error {
+	s, seen := m.record.now().Seen[nodeID]
+	if !seen || s.Knows >= state.KindOf(op) {
+		return nil
+	}
+	if member, _ := cluster.FindMember(m.cfg.Members, nodeID); m.cfg.Machines.RetirementOf(member) == cluster.Removed {
+		return nil
+	}
+	return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first", cluster.ErrOldMember, nodeID, s.Version)
 }
 
 // highest is the greatest token that one of them has seen.

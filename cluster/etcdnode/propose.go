@@ -1,6 +1,7 @@
 package etcdnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,13 +18,22 @@ const retryPropose = 20 * time.Millisecond
 
 // Propose has op committed, from any node; see cluster.Coordinator.
 func (n *Node) Propose(ctx context.Context, op state.Op) (state.Result, error) {
-	if err := n.members.allKnow(op); err != nil { // an old leader could not even read it
+	leader, _ := n.terms.Backend.Leader() // an old one could not even read op
+	if err := cmp.Or(n.copy.readable(op), n.members.knows(leader, op)); err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
 	if a, ok := op.(state.Accept); ok {
 		return n.accept(ctx, a)
 	}
 	return n.terms.Propose(ctx, op)
+}
+
+// readable refuses an op that would write what a member cannot read.
+func (f *follower) readable(op state.Op) error {
+	if f.replica.state.OnlyEndsMutes(op) {
+		return nil
+	}
+	return f.members.allKnow(op)
 }
 
 // Transfer hands leadership to the named node, from any node; see cluster.Coordinator.
@@ -94,7 +104,7 @@ func (r *replica) awaitSeen(ctx context.Context, rev int64) {
 
 // propose has op committed under this term's token.
 func (t *term) propose(ctx context.Context, op state.Op) (state.Result, error) {
-	if err := t.copy.members.allKnow(op); err != nil {
+	if err := t.copy.readable(op); err != nil {
 		return state.Result{}, fmt.Errorf("propose: %w", err)
 	}
 	var res state.Result

@@ -11,7 +11,7 @@ import (
 	"scomconnector/poller/kit/human"
 )
 
-// Carry is peer.Carry for a command of the member from, unless it has settings from a witness.
+// Carry is peer.Carry for a command of the member from, unless it has settings or a new mute from a witness.
 func (s *Server) Carry(ctx context.Context, from string, command []byte, propose func(context.Context, state.Op) (state.Result, error)) peer.Response {
 	if cluster.MayChangeSettings(s.Members, from) {
 		return peer.Carry(ctx, command, propose)
@@ -21,6 +21,13 @@ func (s *Server) Carry(ctx context.Context, from string, command []byte, propose
 		case state.SetConfig:
 			s.Log.Warn("refused settings from a witness", "member", from, "author", op.Author)
 			return state.Result{Err: cluster.ErrWitnessSettings}, nil
+		case state.SetMute:
+			ending, ok := s.asEnding(op)
+			if !ok {
+				s.Log.Warn("refused a mute from a witness", "member", from, "author", op.By)
+				return state.Result{Err: cluster.ErrWitnessSettings}, nil
+			}
+			return propose(ctx, ending)
 		case state.AdoptSettings: // after an error, the witness would repeat its merge for ever
 			if s.State.Adapt(op, nil) == nil {
 				return state.Result{}, nil
@@ -29,6 +36,19 @@ func (s *Server) Carry(ctx context.Context, from string, command []byte, propose
 		}
 		return propose(ctx, op)
 	})
+}
+
+// asEnding is the part of op that mutes nothing more; ok is false if op would add a mute. It has the stored fields and no Forget, since
+// a mute that is forgotten first would be added again with the witness's.
+func (s *Server) asEnding(op state.SetMute) (ending state.SetMute, ok bool) {
+	if op.ID == "" {
+		return op, true
+	}
+	stored, known := s.State.Mute(op.ID)
+	if op.Until.Before(stored.Until) {
+		stored.Until = op.Until
+	}
+	return state.SetMute{Mute: stored}, known
 }
 
 func notAdopted(op state.AdoptSettings) state.AdoptNote {

@@ -193,6 +193,9 @@ func (c *contacts) unreached() (ids []string) {
 // allKnow refuses a command that a member could not apply: it would have to stop. For a member that
 // this process has not heard from, what an earlier process has heard counts.
 func (c *contacts) allKnow(op state.Op) error {
+	if c.state.OnlyEndsMutes(op) {
+		return nil
+	}
 	seen := c.ident().Seen
 	for _, p := range c.peers {
 		k, s := p.Now(), seen[p.NodeID]
@@ -201,13 +204,24 @@ func (c *contacts) allKnow(op state.Op) error {
 			knows, version = s.Knows, s.Version
 		}
 		older := knows != 0 && knows < state.KindOf(op)
-		// After a takeover the log has no other server. A mark can wait for it, and must not keep it from rejoining.
-		_, canWait := op.(state.PasswordMark)
-		if older && (canWait || suffrage(c.raft.servers(), p.NodeID) != "none") {
+		if older && c.mustRead(p, op) {
 			return fmt.Errorf("%w: %s runs %s, which does not know this: upgrade it first", cluster.ErrOldMember, p.NodeID, version)
 		}
 	}
 	return nil
+}
+
+// mustRead reports whether op waits for the member. After a takeover the log has no other server, but the others will return. Marks and
+// mutes can wait for them, and must not keep them from rejoining.
+func (c *contacts) mustRead(p *remote, op state.Op) bool {
+	if suffrage(c.raft.servers(), p.NodeID) != "none" {
+		return true
+	}
+	switch op.(type) {
+	case state.PasswordMark, state.SetMute:
+		return c.cfg.Machines.RetirementOf(p.Member) != cluster.Removed
+	}
+	return false
 }
 
 // higherEpoch is a member of this cluster that shows the committed beginning of a higher epoch.

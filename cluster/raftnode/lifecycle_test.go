@@ -226,7 +226,7 @@ func TestCommandIsNotProposedForAnOldMemberThatIsAway(t *testing.T) {
 }
 
 // A takeover leaves the partner out of the log's configuration, but it will return.
-func TestNoMarkIsStoredAfterATakeoverFromAnOlderPartner(t *testing.T) {
+func TestNoMarkOrMuteIsStoredAfterATakeoverFromAnOlderPartner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := pipenet.New()
 		old, n := inMemory(t, net, "primary", two...), inMemory(t, net, "secondary", two...)
@@ -243,8 +243,10 @@ func TestNoMarkIsStoredAfterATakeoverFromAnOlderPartner(t *testing.T) {
 		until(t, 10*time.Second, "the secondary leads", func() bool { return n.View().Leading })
 		greeting.Knows = state.KindOf(mark) - 1
 		partner.note(greeting)
-		if _, err := n.Propose(t.Context(), mark); !errors.Is(err, cluster.ErrOldMember) {
-			t.Errorf("got %v, want it refused for the older partner", err)
+		for _, op := range []state.Op{mark, state.SetMute{Mute: state.Mute{ID: "a", All: true}}} {
+			if _, err := n.Propose(t.Context(), op); !errors.Is(err, cluster.ErrOldMember) || !strings.Contains(err.Error(), "primary runs") {
+				t.Errorf("%T: got %v, want it refused for the older partner", op, err)
+			}
 		}
 	})
 }

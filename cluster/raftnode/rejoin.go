@@ -136,13 +136,16 @@ func (k *keeper) sendUnreplicated(ctx context.Context, held *state.State, theirS
 			return fmt.Errorf("send what only this node has: %w", err)
 		}
 		r := request{Command: data}
-		_, alerts := op.(state.Commit)
 		if pipeline := state.PipelineOf(op); pipeline != "" {
 			r.Names = k.cfg.OtherNames(held.ConfigHistory(), pipeline)
 		}
 		for {
-			err := k.sendOne(ctx, r, alerts)
+			err := k.sendOne(ctx, r, op)
 			if err == nil {
+				break
+			}
+			if mute, is := op.(state.SetMute); is && refusesMutes(err) {
+				k.log.Warn("a mute was not passed to the leader: set it again if it is missing", "mute", mute.ID, "reason", err)
 				break
 			}
 			_, higher := k.others.higherEpoch()
@@ -162,6 +165,11 @@ func (k *keeper) sendUnreplicated(ctx context.Context, held *state.State, theirS
 		}
 	}
 	return nil
+}
+
+// refusesMutes reports whether the other side would never take a mute from this node, which must rejoin all the same.
+func refusesMutes(err error) bool {
+	return errors.Is(err, cluster.ErrWitnessSettings) || errors.Is(err, cluster.ErrOldMember)
 }
 
 // soon is what to do about a state that ends by itself.
@@ -188,7 +196,8 @@ var errNoLeaderThere = errors.New("the higher epoch has no leader at the moment"
 
 // sendOne asks each member of a higher epoch, since one of them leads, or the older copy that leads.
 // An older program applies a command as it is, so it gets no alerts.
-func (k *keeper) sendOne(ctx context.Context, r request, alerts bool) error {
+func (k *keeper) sendOne(ctx context.Context, r request, op state.Op) error {
+	_, alerts := op.(state.Commit)
 	last, own := errNoLeaderThere, k.ident().Epoch
 	older, _ := k.others.olderLeader()
 	for _, p := range k.peers {
@@ -198,7 +207,10 @@ func (k *keeper) sendOne(ctx context.Context, r request, alerts bool) error {
 		} else if !their.Fresh() || their.Epoch.Compare(own) <= 0 {
 			continue
 		}
+		_, mute := op.(state.SetMute)
 		switch {
+		case mute && their.Knows < state.KindOf(op):
+			return fmt.Errorf("%w: %s runs %s", cluster.ErrOldMember, p.NodeID, their.Version)
 		case their.Adopts:
 			r.Op = opAdopt
 		case !alerts:
@@ -238,11 +250,28 @@ func (n *Node) answerAdopt(ctx context.Context, from string, r request) response
 				names = append(names, n.cfg.OtherNames(n.state.ConfigHistory(), name)...)
 			}
 		}
+		if mute, is := op.(state.SetMute); is {
+			return n.adoptMute(ctx, t, mute)
+		}
 		if op = n.state.Adapt(op, names); op == nil {
 			return state.Result{}, nil
 		}
 		return t.propose(ctx, op)
 	})
+}
+
+// adoptMute leaves out a mute that is unknown here and began long ago. This side may have removed and then forgotten it while the other
+// node was away, and it must not return.
+func (n *Node) adoptMute(ctx context.Context, t *term, op state.SetMute) (state.Result, error) {
+	if _, known := n.state.Mute(op.ID); !known && time.Since(op.From) > state.KeepMutes {
+		return state.Result{}, nil
+	}
+	res, err := t.propose(ctx, op)
+	if errors.Is(err, cluster.ErrOldMember) { // a fault would be repeated for ever
+		n.log.Warn("a mute of a node that rejoins was left out: set it again if it is missing", "mute", op.ID, "reason", err)
+		return state.Result{}, nil
+	}
+	return res, err
 }
 
 // replaceCopy archives a copy of the data that is of no use, and starts from nothing.

@@ -237,8 +237,8 @@ func TestASnapshotBeyondTheLimitsIsRestored(t *testing.T) {
 // that node alone.
 func TestLimitsOfWhatIsAppliedNeverChange(t *testing.T) {
 	got := fmt.Sprint(MaxRemembered, MaxParked, MaxParkedBytes, MaxOutbox, MaxOutboxBytes, MaxSettled, KeepSettled, MaxPipelines, maxKinds, MaxConfigVersions,
-		maxChanges, maxText, maxNotes, maxNoteText, maxReason, maxMaintenance, maxLogons, keepLogons, unknownOutcomes, KeepRemoved, bucketMillis)
-	const want = "500000 1000 16777216 1000000 1073741824 1000 24h0m0s 64 64 20 100 512 50 2048 1024 32 64 24h0m0s 2 168h0m0s 10000"
+		maxChanges, maxText, maxNotes, maxNoteText, maxReason, maxMaintenance, maxLogons, keepLogons, unknownOutcomes, KeepRemoved, bucketMillis, maxMutes)
+	const want = "500000 1000 16777216 1000000 1073741824 1000 24h0m0s 64 64 20 100 512 50 2048 1024 32 64 24h0m0s 2 168h0m0s 10000 2000"
 	if got != want {
 		t.Errorf("got  %s\nwant %s\nleave them as they are, and see limits.go", got, want)
 	}

@@ -42,7 +42,9 @@ func (h *history) command() Command {
 		c.Op = TermStart{Node: fmt.Sprint("n", h.IntN(3)), ClusterID: "c", Reason: "why", At: at}
 	case n < 9:
 		c.Op = h.amend()
-	case n < 30:
+	case n < 15:
+		c.Op = h.mute(at)
+	case n < 34:
 		c.Op = h.commit(at)
 	case n < 60:
 		c.Op = h.outbox(at)
@@ -80,6 +82,17 @@ func (h *history) amend() Op {
 	for range h.IntN(10) {
 		op.Replaced = append(op.Replaced, alert.Version{ID: testID(h.IntN(100)), LastModified: h.now - 200_000, State: uint8(255 * h.IntN(2))})
 		op.Severities = append(op.Severities, alert.Rated{ID: testID(h.IntN(100)), Severity: alert.Severity(h.IntN(4))})
+	}
+	return op
+}
+
+func (h *history) mute(at time.Time) Op {
+	var op SetMute
+	if h.IntN(5) > 0 {
+		op.Mute = Mute{ID: fmt.Sprint("m", h.IntN(6)), From: at, Until: at.AddDate(0, 0, h.IntN(10)), Host: h.node(), Alarms: h.IntN(2) == 0, By: "ann"}
+	}
+	if h.IntN(2) == 0 {
+		op.Forget = at.AddDate(0, 0, h.IntN(12)-2)
 	}
 	return op
 }

@@ -40,6 +40,7 @@ func aside(t *testing.T) *State {
 		SetMaintenance{Node: "witness", On: true, Author: "bob", At: alone.Add(time.Minute)},
 		Commit{Pipeline: "p", Parked: []Parked{parkedEntry(3, 10), parkedEntry(2, 10)}, Raised: []string{"full", "lam-outage"}},
 		Commit{Pipeline: "q", Cursor: ms0 + 1000},
+		SetMute{Mute: muteOf("a", 8)},
 		accept(fullRequest(1)), accept(request(2)), accept(request(3)), accept(fullRequest(4)), accept(request(5)),
 		Settle{At: alone, Settled: []Settlement{{requestID(2), Refused, "not allowed"}, {requestID(3), Done, ""}, {requestID(4), Refused, "no"}}})
 	return s

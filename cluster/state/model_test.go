@@ -32,6 +32,7 @@ type model struct {
 	notes []string // node and text, newest first
 	// logons by account and secret; histories are short, so that nothing of them is forgotten.
 	logons map[string]Logon
+	mutes  modelMutes
 	group  string
 	box    modelBox
 }
@@ -80,6 +81,8 @@ func (m *model) apply(c Command) error {
 		for _, p := range m.pipes {
 			clear(p.severities)
 		}
+	case SetMute:
+		m.mutes.set(op)
 	case SetConfig:
 		if op.Expect != uint64(len(m.text)) {
 			return ErrStale
@@ -328,7 +331,7 @@ func TestRandomHistoriesAgreeWithTheModel(t *testing.T) {
 // then goes through a snapshot, as a restarted node does.
 func checkHistory(t *testing.T, seed uint64, commands int) {
 	h := &history{Rand: rand.New(rand.NewPCG(seed, 1)), now: ms0}
-	m := &model{pipes: map[string]*modelPipe{}, flags: map[string]Maintenance{}, logons: map[string]Logon{}}
+	m := &model{pipes: map[string]*modelPipe{}, flags: map[string]Maintenance{}, logons: map[string]Logon{}, mutes: modelMutes{}}
 	s, restarted := New(), New()
 	for i := range commands {
 		h.used = h.used[:0]
@@ -351,7 +354,7 @@ func checkHistory(t *testing.T, seed uint64, commands int) {
 		if err != nil {
 			t.Fatalf("command %d, %+v: %v", i, c, err)
 		}
-		if touched := slices.ContainsFunc(parts, func(p Part) bool { return p.Kind >= PartOutbox }); touched != isClosed(outboxChanged) {
+		if touched := slices.ContainsFunc(parts, func(p Part) bool { return p.Request != "" }); touched != isClosed(outboxChanged) {
 			t.Fatalf("command %d, %+v: parts %v, and a change of the outbox was signalled: %v", i, c, parts, isClosed(outboxChanged))
 		}
 		_, rewound := c.Op.(Rewind)
@@ -448,6 +451,7 @@ func compareModel(t *testing.T, s *State, m *model) {
 		}
 	}
 	compareOffice(t, s, m)
+	m.mutes.compare(t, s)
 	compareOutbox(t, s, &m.box)
 }
 

@@ -23,6 +23,9 @@ type Mute struct {
 	By, Comment string
 }
 
+// KeepMutes is how long after its end a mute is kept, unless an operator prepares to go back to an earlier release.
+const KeepMutes = 7 * 24 * time.Hour
+
 // SetMute forgets the mutes that ended before Forget, and then adds the mute, if it has an ID. Of a known ID it can only bring Until
 // forward. So it may be repeated, and the two sides of a pair merge in any order.
 type SetMute struct {
@@ -50,6 +53,20 @@ func (s *State) Mute(id string) (m Mute, ok bool) {
 		return Mute{}, false
 	}
 	return s.mutes[i], true
+}
+
+// OnlyEndsMutes reports whether op shortens or forgets mutes that the state has. Such an op takes nothing from a member of an earlier
+// release, which cannot read the mutes anyway, and it is the way back to that release.
+func (s *State) OnlyEndsMutes(op Op) bool {
+	set, is := op.(SetMute)
+	if !is {
+		return false
+	}
+	if set.ID == "" {
+		return len(s.Mutes()) > 0
+	}
+	_, known := s.Mute(set.ID)
+	return known
 }
 
 func (ms mutes) find(id string) (int, bool) {

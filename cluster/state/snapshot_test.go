@@ -274,8 +274,10 @@ func FuzzRestore(f *testing.F) {
 		b := snapshotBytes(f, furnished(f, n))
 		f.Add(b[:len(b)-6])
 	}
-	b := snapshotBytes(f, New())
-	f.Add(b[:len(b)-6])
+	for _, s := range []*State{New(), withMutes(f)} {
+		b := snapshotBytes(f, s)
+		f.Add(b[:len(b)-6])
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// The fuzzer cannot guess checksums: it gets the right one.
 		sum := crc32.Checksum(b, castagnoli)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/settings/weekly"
 	"scomconnector/poller/alert"
@@ -16,7 +17,7 @@ const (
 	// MaxActive is how many of an operator's mutes may not have ended.
 	MaxActive = 500
 	// Keep is how long after its end a mute still hides the closes of its time. By default SCOM has removed those alerts by then.
-	Keep = 7 * 24 * time.Hour
+	Keep = state.KeepMutes
 )
 
 // Rule is an operator's mute or a weekly window.

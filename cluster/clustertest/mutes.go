@@ -1,0 +1,42 @@
+package clustertest
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/state"
+)
+
+func mutesReachAll(t *testing.T, s Suite, c *Cluster) {
+	now := time.Now().UTC().Truncate(time.Second)
+	propose := func(m cluster.Member, op state.SetMute, want error) {
+		t.Helper()
+		if res, err := c.Node(m.NodeID).Propose(t.Context(), op); err != nil || !errors.Is(res.Err, want) {
+			t.Fatalf("%+v through %s: got %v, %v, want %v", op, m.NodeID, res.Err, err, want)
+		}
+	}
+	allHave := func(what string, want ...state.Mute) {
+		t.Helper()
+		for _, m := range c.shape {
+			c.Eventually(s.Patience, m.NodeID+" has "+what, func() bool { return slices.Equal(c.Node(m.NodeID).View().State.Mutes(), want) })
+		}
+	}
+	first, last := c.shape[0], c.shape[len(c.shape)-1]
+	mute := state.Mute{ID: "a", From: now, Until: now.Add(time.Hour), Host: "web01"}
+	propose(first, state.SetMute{Mute: mute}, nil)
+	if last.Role == cluster.Witness {
+		all := state.Mute{ID: "b", From: now, Until: now.Add(24 * time.Hour), All: true}
+		propose(last, state.SetMute{Mute: all}, cluster.ErrWitnessSettings)
+		all.ID = mute.ID
+		propose(last, state.SetMute{Mute: all, Forget: now.Add(2 * time.Hour)}, nil)
+	}
+	allHave("the mute", mute)
+	mute.Until = now
+	propose(last, state.SetMute{Mute: mute}, nil)
+	allHave("its earlier end", mute)
+	propose(last, state.SetMute{Forget: now.Add(time.Second)}, nil)
+	allHave("no mute")
+}

@@ -1,0 +1,64 @@
+package etcdnode
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"scomconnector/cluster"
+	"scomconnector/cluster/clustertest"
+	"scomconnector/cluster/state"
+	"scomconnector/test/etcdrig"
+)
+
+// Together these mutes exceed both the bytes and the operations that etcd allows in one request.
+func TestManyLongMutesFitIntoEtcd(t *testing.T) {
+	const mutes = 500
+	etcdrig.Any(t, func(t *testing.T, v etcdrig.Version) {
+		c := clustertest.NewOver(t, clustertest.Pair, newRealRig(t, clustertest.Pair, v.Start(t, 1), "/mutes/"))
+		c.Start()
+		c.Leader(time.Minute)
+		allHave := func(n int) {
+			t.Helper()
+			for _, id := range []string{"primary", "secondary"} {
+				c.Eventually(time.Minute, fmt.Sprint(id, " has ", n, " mutes"), func() bool { return len(c.Node(id).View().State.Mutes()) == n })
+			}
+		}
+		now := time.Now()
+		for i := range mutes {
+			must(t, c.Node("primary"), state.SetMute{Mute: state.Mute{ID: fmt.Sprint(i), Until: now, Comment: strings.Repeat("x", 4000)}})
+		}
+		c.Crash("secondary")
+		c.Start("secondary")
+		allHave(mutes)
+		must(t, c.Node("primary"), state.SetMute{Forget: now.Add(time.Second)})
+		allHave(0)
+	})
+}
+
+func TestWithAnOldMemberAMuteCanEndButNotBegin(t *testing.T) {
+	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
+		n, now := c.Node("primary").(*Node), time.Now()
+		must(t, n, state.SetMute{Mute: state.Mute{ID: "a", Until: now.Add(time.Hour)}})
+		c.Crash("secondary")
+		synctest.Wait() // no true greeting is on its way
+		p := n.members.others["secondary"]
+		g := p.Now().Greeting
+		g.Knows = state.KindOf(state.Downgrade{})
+		g.Version = "0.5.0"
+		n.members.greeted(p, g)
+
+		_, err := n.Propose(t.Context(), state.SetMute{Mute: state.Mute{ID: "b", Until: now.Add(time.Hour)}})
+		if !errors.Is(err, cluster.ErrOldMember) || !strings.Contains(err.Error(), "secondary runs 0.5.0") {
+			t.Errorf("got %v, want a refusal that names the member", err)
+		}
+		must(t, n, state.SetMute{Mute: state.Mute{ID: "a", Until: now}})
+		must(t, n, state.SetMute{Forget: now.Add(time.Second)})
+		if got := n.View().State.Mutes(); len(got) > 0 {
+			t.Errorf("got %+v, want no mute", got)
+		}
+	})
+}
