@@ -17,8 +17,8 @@ import (
 var backupCommand = command{
 	group: setUpGroup, name: "backup", arg: "FILE", short: "back up this node's settings and secrets to an encrypted file",
 	about: `Writes node.json, the settings in use, secret.key, and every file that the settings name into one encrypted file, from which
-scomconnector join rebuilds this node. DataDir is not included. The node may be running or stopped. It prints a new passphrase,
-unless you give one. An existing file is not overwritten.`,
+scomconnector join rebuilds this node. DataDir is not included, and neither are mutes. The node may be running or stopped.
+It prints a new passphrase, unless you give one. An existing file is not overwritten.`,
 	notes: `The JSON is {"node","path","passphrase","lacks"}; lacks says what the file cannot hold, such as env: secrets.
 
 example: scomconnector backup primary.backup`,

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -52,6 +53,9 @@ func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
 		}
 		awaitHere(ctx, func() bool { return !s.State.NeedsDowngrade() })
 	}
+	if err := s.forgetEndedMutes(ctx); err != nil {
+		return v1.Compatibility{}, err
+	}
 	for _, p := range s.State.Pipelines() {
 		cancel := state.CancelSend{Pipeline: p.Name}
 		for _, o := range s.State.Orders(p.Name) {
@@ -66,6 +70,21 @@ func (s Stores) Compact(ctx context.Context) (v1.Compatibility, error) {
 		awaitHere(ctx, func() bool { return len(s.State.Orders(p.Name)) == 0 })
 	}
 	return s.survey(ctx, storeQuestion{Compact: true, Applied: s.Health().Applied}), nil
+}
+
+func (s Stores) forgetEndedMutes(ctx context.Context) error {
+	now := time.Now()
+	forgotten := func() bool {
+		return !slices.ContainsFunc(s.State.Mutes(), func(m state.Mute) bool { return m.Until.Before(now) })
+	}
+	if forgotten() { // a member of an earlier release would make the op fail
+		return nil
+	}
+	if err := proposed(s.Propose(ctx, state.SetMute{Forget: now})); err != nil {
+		return err
+	}
+	awaitHere(ctx, forgotten)
+	return nil
 }
 
 func (s Stores) survey(ctx context.Context, q storeQuestion) v1.Compatibility {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
@@ -157,5 +158,25 @@ func TestAFilterByPackChangesItsMeaningAfterTheFourthRelease(t *testing.T) {
 	text, rank := with(`"Filter": "managementPack == 'a'",`), rankOf(fourth)
 	if across, within := otherMeanings(text, rank, rank+1), otherMeanings(text, rank, rank); len(across) != 1 || len(within) != 0 {
 		t.Errorf("got %q and %q, want one warning and none", across, within)
+	}
+}
+
+func TestMutesAndWindowsPreventGoingBack(t *testing.T) {
+	until := time.Date(2027, 1, 4, 6, 0, 0, 0, time.UTC)
+	found := Cluster{Status: v1.Status{Members: []v1.Member{{Role: "Primary", Version: fifth}}, Mutes: []v1.Mute{
+		{ID: "3f9a", MuteSelection: v1.MuteSelection{Host: "web01"}, Until: until},
+		{ID: "window-1", Schedule: "Sun 02:00-06:00 UTC"},
+	}}}
+	got := Judge(found, fifth, own).Obstacles
+	if len(got) != 1 || got[0].Cause != CauseMute || !strings.Contains(got[0].Text, "mute 3f9a") || !strings.Contains(got[0].Cure, "mute remove") {
+		t.Errorf("got %+v, want the operator's mute and its cure", got)
+	}
+	if got := Judge(found, own, own).Obstacles; len(got) > 0 {
+		t.Errorf("for this program: got %+v, want no obstacle", got)
+	}
+	release, _ := Find(fifth)
+	refused := release.RefusedSettings(with(`"MuteWindows": [{"Days": "Sun", "Hours": "02:00-06:00", "TimeZone": "UTC", "Alarms": true}],`))
+	if len(refused) != 1 || !strings.HasPrefix(refused[0], "MuteWindows ") {
+		t.Errorf("got %q, want the key MuteWindows", refused)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/settings"
+	"scomconnector/poller/kit/human"
 )
 
 // Cluster is what a running node has said.
@@ -40,6 +41,7 @@ const (
 	CauseSettings Cause = "settings"
 	CauseNodeFile Cause = "node.json"
 	CauseState    Cause = "state"
+	CauseMute     Cause = "mute"
 	CauseLog      Cause = "log"
 	CauseEtcd     Cause = "etcd"
 	CauseUnknown  Cause = "unknown" // a member cannot say what it has stored
@@ -65,6 +67,7 @@ func Judge(c Cluster, to, own string) Verdict {
 			Cure: "set a Secondary's Role to Primary, in its own node.json and in Members of every node.json, and restart the nodes one at a time",
 		})
 	}
+	v.mutes(c.Status.Mutes, target)
 	if c.Stored != nil {
 		v.state(*c.Stored, target)
 	}
@@ -119,6 +122,22 @@ func (v *Verdict) etcd(e *v1.Etcd, target Release) {
 	}
 }
 
+// mutes names those that compact would keep. A window is a key of the settings, and is refused as that.
+func (v *Verdict) mutes(shown []v1.Mute, target Release) {
+	if target.Command >= state.KindOf(state.SetMute{}) {
+		return
+	}
+	for _, m := range shown {
+		if m.Schedule != "" {
+			continue
+		}
+		v.add(Finding{
+			Cause: CauseMute, Text: fmt.Sprintf("%s knows no mutes, and mute %s lasts until %s: %s", target.Name, m.ID, human.UTC(m.Until), m.MuteSelection),
+			Cure: "end each mute with scomconnector mute remove ID, which sends the alerts that it holds back; then run scomconnector compact",
+		})
+	}
+}
+
 func (v *Verdict) state(s v1.Compatibility, target Release) {
 	for _, text := range s.Refused {
 		v.add(Finding{Cause: CauseSettings, Text: settings.InUse + ": " + text, Cure: changeSettings})
@@ -132,8 +151,9 @@ func (v *Verdict) state(s v1.Compatibility, target Release) {
 		})
 	case s.Snapshot <= state.Known().Snapshot:
 		v.add(Finding{
-			Cause: CauseState, Text: "the state has the mark of a password that has worked, severities that were sent, or a correction after SCOM's clock went back",
-			Cure: "run scomconnector compact, and start the first node of the earlier release within an hour",
+			Cause: CauseState,
+			Text:  "the state has mutes, the mark of a password that has worked, severities that were sent, or a correction after SCOM's clock went back",
+			Cure:  "run scomconnector compact, and start the first node of the earlier release within an hour",
 		})
 	default:
 		v.add(Finding{Cause: CauseState, Text: "the state uses a feature of a later release", Cure: `see "Going back" in that release's upgrade notes`})
