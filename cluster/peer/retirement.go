@@ -28,6 +28,7 @@ func (m Machine) RetiredLately() bool { return time.Since(m.RetiredAt) < announc
 // retirements is the part of a Port that passes on the list of retired machines, and decides whose list counts.
 // A retired machine is not told, and can lead, if it reaches no member that it believes, if its ID is unknown or shared with a clone,
 // or if all members have lost their DataDir: backups lack the list.
+// Nor is it told if it boots from a snapshot of a single node, which has no cluster port, or if a split pair's nodes remove each other and restart.
 type retirements struct {
 	machines     *Machines
 	self         cluster.Member

@@ -148,6 +148,7 @@ func (h History) removed(stored []state.PipelineInfo) (all []Origin) {
 }
 
 // removal finds the destination of a removed pipeline.
+// If no kept version has it, its receiver is unknown, so an entry that is added again is a new destination.
 func (h History) removal(p state.PipelineInfo) Origin {
 	name, _, displaced := strings.Cut(p.Name, displacedMark)
 	for i, v := range h {

@@ -55,6 +55,7 @@ func (w *Writer) keepStateDate(ctx context.Context, q Request, a *alert.Alert, n
 
 // stateDates has the alerts whose state was set shortly before we acknowledged them. Only a later resolve may close them.
 // The Writers of a term share it.
+// So a failover between the acknowledgement and the unread resolve can close the reopened alert again.
 type stateDates struct {
 	mu sync.Mutex
 	of map[alert.ID]time.Time

@@ -73,6 +73,7 @@ func slackLink(n notice) string {
 }
 
 // slackList has no blocks, since a message takes only 50.
+// maxSlackBytes hold about 180 alerts. Slack may split the list into messages of about 4,000 characters.
 func slackList(all []notice) []byte {
 	lines := make([]string, len(all))
 	for i, n := range all {
