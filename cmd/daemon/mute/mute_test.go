@@ -76,7 +76,9 @@ func TestAMuteSelectsByHostNameAndDestination(t *testing.T) {
 
 func TestTheIndexOfHostsFindsWhatTheRulesMatch(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	names := []string{"", "web01", "WEB01", "web01.contoso.com", "Web01.Contoso.com", "web01.contoso.com.HR", "sql01.contoso.com", "büro1", "BÜRO1.contoso.com", "web*"}
+	names := []string{
+		"", "web01", "WEB01", "web01.contoso.com", "Web01.Contoso.com", "web01.contoso.com.HR", "sql01.contoso.com", "büro1", "BÜRO1.contoso.com", "web*",
+	}
 	name := func() string { return names[random.IntN(len(names))] }
 	matches := 0
 	for range 2000 {
