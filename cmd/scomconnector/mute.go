@@ -140,7 +140,7 @@ func addMute(t terminal, n *node, o v1.MuteOrder) error {
 
 func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
 	m := p.Mute
-	fmt.Fprintf(w, "This mutes %s %s (%s).\n", m.MuteSelection, mutePeriod(m), muteLength(m))
+	fmt.Fprintf(w, "This mutes %s.\nIt lasts %s (%s).\n", m.MuteSelection, mutePeriod(m), muteLength(m))
 	if !m.Active { // --from 22:00 means tomorrow once it is 22:01
 		fmt.Fprintf(w, "It begins in %s. Until then it mutes nothing.\n", human.Duration(m.From.Sub(now)))
 	}

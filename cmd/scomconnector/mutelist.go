@@ -70,7 +70,8 @@ func removeMute(t terminal, n *node, id string) error {
 	m := all[i]
 	if m.Schedule == "" { // there is nothing to confirm about a window: the node refuses, and says where it is in the settings
 		if !n.json {
-			fmt.Fprintf(t.out, "Mute %s covers %s %s.\n%s\n", v1.OneLine(m.ID), m.MuteSelection, mutePeriod(m), human.Wrap(endingEffect(m), 0, helpWidth))
+			fmt.Fprintf(t.out, "Mute %s covers %s.\nIt lasts %s.\n", v1.OneLine(m.ID), m.MuteSelection, mutePeriod(m))
+			fmt.Fprintln(t.out, human.Wrap(endingEffect(m, all), 0, helpWidth))
 		}
 		if err := n.agreed(t, "End it now?"); err != nil {
 			return err
@@ -82,13 +83,13 @@ func removeMute(t terminal, n *node, id string) error {
 	}
 	text := "Mute " + ended.ID + " has ended."
 	if ended.HeldBack != nil && *ended.HeldBack > 0 {
-		text += " The leader now sends " + openAlerts(*ended.HeldBack) + "."
+		text += " The leader now sends " + openAlerts(*ended.HeldBack) + exceptStillMuted(m, all) + "."
 	}
 	return n.say(t, ended, text)
 }
 
 // endingEffect says what is sent if the mute ends now.
-func endingEffect(m v1.Mute) string {
+func endingEffect(m v1.Mute, all []v1.Mute) string {
 	var alerts, alarms string
 	switch {
 	case !m.Active:
@@ -99,10 +100,19 @@ func endingEffect(m v1.Mute) string {
 	case *m.HeldBack == 0:
 		alerts = "It holds back no open alert that would be sent."
 	default:
-		alerts = "Ending it sends " + openAlerts(*m.HeldBack) + ". " + heldBackAdvice
+		alerts = "Ending it sends " + openAlerts(*m.HeldBack) + exceptStillMuted(m, all) + ". " + heldBackAdvice
 	}
 	if m.Alarms {
 		alarms = "If SCOM cannot be read, or there is no leader, that alarm is sent."
 	}
 	return human.Join(" ", alerts, alarms)
+}
+
+// exceptStillMuted qualifies the count of m, which includes the alerts that a shorter mute covers too.
+func exceptStillMuted(m v1.Mute, all []v1.Mute) string {
+	mayOverlap := func(other v1.Mute) bool { return other.ID != m.ID && other.Active && other.MutesAlerts() }
+	if slices.ContainsFunc(all, mayOverlap) {
+		return ", except any that another mute covers"
+	}
+	return ""
 }

@@ -22,9 +22,11 @@ import (
 // Limits of a preview.
 const (
 	// previewTime is short, because a mute is most wanted while SCOM is being patched.
-	previewTime   = 8 * time.Second
-	previewRecent = 24 * time.Hour
-	previewListed = 10
+	previewTime = 8 * time.Second
+	// previewPatience allows for an election, after which the next leader reads again.
+	previewPatience = 20 * time.Second
+	previewRecent   = 24 * time.Hour
+	previewListed   = 10
 	// previewCounted bounds the IDs that are kept, because SCOM may send an alert twice.
 	previewCounted = 100_000
 )
@@ -34,7 +36,7 @@ func (a *Actions) PreviewMute(ctx context.Context, o v1.MuteOrder) (v1.MutePrevi
 	if err := checkMuteTexts(o); err != nil { // JSON would replace what is not UTF-8
 		return v1.MutePreview{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, previewTime+resendPatience)
+	ctx, cancel := context.WithTimeout(ctx, previewPatience)
 	defer cancel()
 	answer, err := a.askAboutMute(ctx, previewMuteCall, muteQuestion{ID: newID(), Order: o})
 	if err != nil {
