@@ -1,0 +1,187 @@
+package simulated
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	v1 "scomconnector/api/v1"
+	"scomconnector/poller/scom/scomtest"
+)
+
+func hourOfQuiet(s v1.MuteSelection) v1.MuteOrder {
+	return v1.MuteOrder{MuteSelection: s, Seconds: 3600, Comment: "disk swap"}
+}
+
+func (w *world) previewedMute(node string, s v1.MuteSelection) v1.MutePreview {
+	w.t.Helper()
+	p, err := w.operator(node).PreviewMute(w.t.Context(), hourOfQuiet(s))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return p
+}
+
+func (w *world) orderedMute(node string, s v1.MuteSelection) v1.Mute {
+	w.t.Helper()
+	m, err := w.operator(node).Mute(w.t.Context(), hourOfQuiet(s))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return m
+}
+
+func (w *world) listedMutes(node string) []v1.Mute {
+	w.t.Helper()
+	all, err := w.operator(node).Mutes(w.t.Context())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return all
+}
+
+func TestAMuteIsSetListedAndEndedThroughTheStandby(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		m := w.orderedMute("secondary", v1.MuteSelection{Host: "web01"})
+		if all := w.listedMutes("secondary"); len(all) != 1 || all[0].ID != m.ID || all[0].By != "somebody on secondary" {
+			w.t.Fatalf("got %+v, want %s at once, with its author", all, m.ID)
+		}
+		id := w.group.Raise(disk("web01.contoso.com"))
+		w.await("the standby lists the alert as held back", time.Minute, func() bool {
+			held := w.listedMutes("secondary")[0].HeldBack
+			return held != nil && *held == 1
+		})
+		if _, came := w.lams[0].Latest(id); came {
+			w.t.Error("the muted alert was sent")
+		}
+
+		ended, err := w.operator("secondary").EndMute(w.t.Context(), m.ID)
+		if err != nil || ended.HeldBack == nil || *ended.HeldBack != 1 {
+			w.t.Fatalf("got %+v, %v; want the leader's count of 1", ended, err)
+		}
+		if all := w.listedMutes("secondary"); len(all) != 0 {
+			w.t.Errorf("got %+v, want no mute", all)
+		}
+		w.await("the alert is sent", 10*time.Second, func() bool { _, came := w.lams[0].Latest(id); return came })
+		for _, want := range []string{"mute " + m.ID + " set: alerts on web01", "comment: disk swap", "mute " + m.ID + " ended at"} {
+			if !strings.Contains(w.log.String(), want) {
+				w.t.Errorf("the audit lacks %q", want)
+			}
+		}
+	})
+}
+
+func TestARefusedMuteChangesNothing(t *testing.T) {
+	const window = `"MuteWindows": [{"Days": "Sun", "Hours": "02:00-06:00", "TimeZone": "UTC", "Host": "sql07"}],`
+	inWorld(t, site{nodes: 3, settings: window + quick}, func(w *world) {
+		w.formed()
+		standby := w.operator("secondary")
+		_, err := standby.Mute(w.t.Context(), hourOfQuiet(v1.MuteSelection{Destination: "pager"}))
+		w.refusedWith(err, 422, `"pager" is not a destination of alerts: choose default`)
+		_, err = standby.PreviewMute(w.t.Context(), hourOfQuiet(v1.MuteSelection{Destination: "default"}))
+		w.refusedWith(err, 422, "default is the only destination")
+		_, err = w.operator("witness").Mute(w.t.Context(), hourOfQuiet(v1.MuteSelection{All: true}))
+		w.refusedWith(err, 403, "a witness cannot change mutes")
+		_, err = standby.EndMute(w.t.Context(), "window-1")
+		w.refusedWith(err, 409, "entry 1 of MuteWindows (Sun 02:00-06:00 UTC)")
+		_, err = standby.EndMute(w.t.Context(), "window-2")
+		w.refusedWith(err, 404, "there is no such mute")
+		if all := w.listedMutes("primary"); len(all) != 1 || all[0].ID != "window-1" {
+			w.t.Errorf("got %+v, want only the window", all)
+		}
+	})
+}
+
+func TestAMuteOrderedDuringAFailoverIsSetOnce(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		w.crash("primary")
+		m := w.orderedMute("secondary", v1.MuteSelection{Host: "web01"})
+		if all := w.listedMutes("secondary"); len(all) != 1 || all[0].ID != m.ID {
+			w.t.Errorf("got %+v, want only %s", all, m.ID)
+		}
+	})
+}
+
+func TestAMuteKeepsItsDestinationAfterARename(t *testing.T) {
+	inWorld(t, site{settings: hook + quick}, func(w *world) {
+		defer w.openHook().Close()
+		w.raise(1)
+		w.awaitDelivered(time.Minute)
+		m := w.orderedMute("primary", v1.MuteSelection{Destination: "hook"})
+		w.change("primary", `"Name": "hook"`, `"Name": "tickets"`)
+		w.pass(time.Minute)
+		if ended, err := w.operator("primary").EndMute(w.t.Context(), m.ID); err != nil || ended.Destination != "tickets" {
+			w.t.Errorf("got %+v, %v; want the new name", ended, err)
+		}
+	})
+}
+
+func TestThePreviewOfAMuteShowsOpenAndRecentAlerts(t *testing.T) {
+	inWorld(t, site{settings: quick}, func(w *world) {
+		old := disk("web01.contoso.com")
+		old.LastModified = time.Now().Add(-25 * time.Hour)
+		for range 11 {
+			w.group.Raise(old)
+		}
+		old.ResolutionState = scomtest.Closed
+		w.group.Raise(old)
+		recent := w.group.Raise(disk("web01.contoso.com"))
+		w.group.SetState(recent, scomtest.Closed, "System")
+		w.group.Raise(disk("web02.contoso.com"))
+		w.pass(time.Minute)
+
+		p := w.previewedMute("primary", v1.MuteSelection{Host: "WEB01"})
+		if p.Open != 11 || p.Closed != 1 || len(p.Alerts) != 10 || !p.Alerts[9].Open || len(p.Warnings()) > 0 {
+			w.t.Errorf("got %+v, want 11 open and 1 closed, and 10 open ones listed", p)
+		}
+		if p = w.previewedMute("primary", v1.MuteSelection{Host: "wbe01"}); !strings.Contains(fmt.Sprint(p.Warnings()), "No alert matches") {
+			w.t.Errorf("a typo: got %q", p.Warnings())
+		}
+		if all := w.listedMutes("primary"); len(all) != 0 {
+			w.t.Errorf("got %+v, want no mute", all)
+		}
+	})
+}
+
+func TestThePreviewOfAMuteSuggestsTheNameWithoutTheDomain(t *testing.T) {
+	inWorld(t, site{nodes: 2, settings: quick}, func(w *world) {
+		w.group.Raise(disk("web02.contoso.com"))
+		w.group.Raise(disk("web02.fabrikam.com"))
+		w.group.Raise(scomtest.Alert{Name: "Service stopped", Severity: scomtest.Error, NetbiosComputer: "WEB02"})
+		w.awaitDelivered(time.Minute)
+		p := w.previewedMute("secondary", v1.MuteSelection{Host: "web02.contoso.com"})
+		if p.Open != 1 || p.Missed != 1 || !strings.Contains(fmt.Sprint(p.Warnings()), "give the host as web02.") {
+			w.t.Errorf("got %+v and %q, want one match, and one missed", p, p.Warnings())
+		}
+		if p = w.previewedMute("secondary", v1.MuteSelection{Host: "*.contoso.com"}); p.Missed != 0 {
+			w.t.Errorf("got %+v, want no advice to mute every host", p)
+		}
+	})
+}
+
+func TestAMuteIsSetWhileSCOMCannotBeRead(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]scomtest.Faults{"down": {Down: true}, "hanging": {Hang: true}} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+				w.formed()
+				w.consoles[0].Set(fault)
+				start := time.Now()
+				p := w.previewedMute("secondary", v1.MuteSelection{Host: "web01"})
+				if took := time.Since(start); took > 9*time.Second || !strings.Contains(fmt.Sprint(p.Warnings()), "It is not known which alerts match") {
+					w.t.Errorf("got %q after %v, want to read soon that the matches are unknown", p.Warnings(), took)
+				}
+				start = time.Now()
+				if p = w.previewedMute("secondary", v1.MuteSelection{Alarms: true}); time.Since(start) > time.Second || len(p.Warnings()) > 0 {
+					w.t.Errorf("alarms alone: got %q after %v, want no wait for SCOM", p.Warnings(), time.Since(start))
+				}
+				if m := w.orderedMute("secondary", v1.MuteSelection{Host: "web01", Alarms: true}); !m.Active {
+					w.t.Errorf("got %+v, want it active", m)
+				}
+			})
+		})
+	}
+}
