@@ -57,6 +57,9 @@ func endingMute(_ *server, now v1.Status, f fields) ([]string, error) {
 	if m.MutesAlerts() {
 		text = append(text, releasedBy(m, now.Mutes), "Reminders that fell due during the mute are sent, too.")
 	}
+	if m.MutesAlerts() && now.Verdict.Level == v1.Stopped {
+		text = append(text, "Delivery is stopped at present, so more alerts may be waiting, and they are sent only when it resumes.")
+	}
 	if m.Alarms {
 		text = append(text, "If SCOM cannot be read, its alarm may be sent at once.")
 	}

@@ -120,7 +120,8 @@ func TestAnOperatorMutesAndEndsOnAStandbysPages(t *testing.T) {
 		}
 		w.pass(time.Minute)
 		w.textHas(mainText(w.get("secondary", "/history")), "Muted1held back by a mute")
-		if found := w.get("secondary", "/alerts?what=muted&open=true"); !strings.Contains(found, strings.ToLower(held)) || strings.Contains(found, strings.ToLower(sent)) {
+		found := w.get("secondary", "/alerts?what=muted&open=true")
+		if !strings.Contains(found, strings.ToLower(held)) || strings.Contains(found, strings.ToLower(sent)) {
 			t.Errorf("got %s, want only the muted alert", mainText(found))
 		}
 
@@ -131,6 +132,23 @@ func TestAnOperatorMutesAndEndsOnAStandbysPages(t *testing.T) {
 		w.textHas(result, "has ended. It held back 1 open alert.")
 		w.awaitDelivered(10 * time.Second)
 		w.textHas(mainText(w.get("secondary", "/mutes")), "No mute is active.")
+	})
+}
+
+func TestANewLeaderThatCannotReadSCOMDoesNotCountZeroMutedAlerts(t *testing.T) {
+	inWorld(t, site{nodes: 3, settings: quick}, func(w *world) {
+		w.formed()
+		m := w.orderMute(v1.MuteSelection{Host: "sql07"}, time.Hour, "")
+		w.group.Raise(disk("sql07.contoso.com"))
+		w.awaitHeldBack("secondary", 1)
+		w.consoles[0].Set(scomtest.Faults{Status: http.StatusServiceUnavailable})
+		w.crash("primary")
+		w.pass(time.Minute)
+		w.textHas(mainText(w.get("secondary", "/")), "not known how many alerts are held back")
+		w.textHas(mainText(w.get("secondary", "/act/end-mute?id="+m.ID)), "has not told how many", "Delivery is stopped")
+		w.textHas(w.get("secondary", "/metrics"), "scomconnector_muted_alerts NaN\n")
+		w.consoles[0].Heal()
+		w.awaitHeldBack("secondary", 1)
 	})
 }
 

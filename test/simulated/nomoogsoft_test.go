@@ -27,7 +27,7 @@ func TestASiteWithoutMoogsoftIsNeverToldOfIt(t *testing.T) {
 			w.t.Helper()
 			w.pass(45 * time.Second)
 			paths := []string{"/", "/api/v1/status", "/metrics", "/maintenance", "/history", "/api/v1/history", "/api/v1/parked", "/alerts?from=1h",
-				"/destinations", "/scom", "/cluster", "/settings", "/help", "/act/try?what=lam", "/act/transfer", "/act/rewind?pipeline=alerts/default&to=1m"}
+				"/destinations", "/mutes", "/scom", "/cluster", "/settings", "/help", "/act/try?what=lam", "/act/transfer", "/act/rewind?pipeline=alerts/default&to=1m"}
 			for _, id := range ids {
 				paths = append(paths, "/alerts?q="+id, "/api/v1/trace?q="+id, "/act/send?destination=default&id="+id)
 			}

@@ -1,9 +1,23 @@
 package health
 
 import (
+	"slices"
+
 	v1 "scomconnector/api/v1"
 	"scomconnector/poller/kit/wording"
 )
+
+// mutes has no counts until a pipeline has read SCOM. A new leader would otherwise say that the end of a mute sends nothing.
+func (in *Snapshot) mutes() []v1.Mute {
+	all := append([]v1.Mute{}, in.Mutes...)
+	if slices.ContainsFunc(in.leading(), func(p Pipeline) bool { return !p.Starting || p.Untested }) {
+		return all
+	}
+	for i := range all {
+		all[i].HeldBack = nil
+	}
+	return all
+}
 
 // exceptMuted is the exception that keeps the verdict true while alerts are muted. It counts mutes, and not the alerts that they hold
 // back: those that came and went have not arrived either.

@@ -138,7 +138,7 @@ func (m *Monitor) Status(in Snapshot) v1.Status {
 		Cluster: in.clusterName(), ClusterID: st.ClusterID(), Outbox: in.Outbox, RefusedSenders: in.Senders, FailedHandshakes: in.Handshakes,
 		Refused: v1.ParkedRequestList{Count: len(in.RefusedCloses), Requests: in.RefusedCloses[:min(len(in.RefusedCloses), newestParked)]},
 		Members: in.members(), Etcd: in.etcd(), Changes: each(st.Changes(), change),
-		SetAside: setAside(in.Pipelines, in.Titles), NextTries: nextTries(in.leading(), in.Accounts), Mutes: append([]v1.Mute{}, in.Mutes...),
+		SetAside: setAside(in.Pipelines, in.Titles), NextTries: nextTries(in.leading(), in.Accounts), Mutes: in.mutes(),
 	}
 	if id := in.Elsewhere.Leader; id != "" {
 		s.Takeover.At, s.Takeover.Warnings = time.Time{}, append(s.Takeover.Warnings, id+" is the leader: after a takeover both nodes would deliver")
