@@ -112,7 +112,7 @@ func TestAnOperatorMutesAndEndsOnAStandbysPages(t *testing.T) {
 		held := w.group.Raise(disk("sql07.contoso.com"))
 		for _, node := range []string{"primary", "secondary"} {
 			w.awaitHeldBack(node, 1)
-			w.textHas(mainText(w.get(node, "/")), "except those that are muted (1 active mute)", "alerts on sql07.contoso.com until", "1 alert held back")
+			w.textHas(mainText(w.get(node, "/")), "except those that are muted.", "alerts on sql07.contoso.com until", "1 alert held back")
 			w.textHas(w.get(node, "/metrics"), "scomconnector_mutes_active 1\n", "scomconnector_muted_alerts 1\n")
 			if got := w.status(node).Verdict.Level; got != v1.OK {
 				t.Errorf("%s: got %s, want ok", node, got)

@@ -19,19 +19,13 @@ func (in *Snapshot) mutes() []v1.Mute {
 	return all
 }
 
-// exceptMuted is the exception that keeps the verdict true while alerts are muted. It counts mutes, and not the alerts that they hold
-// back: those that came and went have not arrived either.
+// exceptMuted is the exception that keeps the verdict true while alerts are muted. It does not depend on what the mutes hold back:
+// the alerts that came and went have not arrived either.
 func exceptMuted(mutes []v1.Mute) string {
-	active := 0
-	for _, m := range mutes {
-		if m.Active && m.MutesAlerts() {
-			active++
-		}
-	}
-	if active == 0 {
+	if !slices.ContainsFunc(mutes, func(m v1.Mute) bool { return m.Active && m.MutesAlerts() }) {
 		return ""
 	}
-	return wording.ExceptMuted.Fill(wording.Facts{Count: active})
+	return wording.ExceptMuted.Fill(wording.Facts{})
 }
 
 // mutedCounts are the known counts of the mutes, by ID.
