@@ -18,7 +18,10 @@ func muteOf(id string, hours time.Duration) Mute {
 func withMutes(t testing.TB) *State {
 	t.Helper()
 	s := started(t)
-	full := Mute{ID: "b", From: t0, Until: t0.Add(time.Hour), Host: "db*", Alert: "Disk full", Destination: "pager", Settings: 3, Alarms: true, By: "bob", Comment: "swap"}
+	full := Mute{
+		ID: "b", From: t0, Until: t0.Add(time.Hour), Host: "db*", Alert: "Disk full", Destination: "pager", Settings: 3, Alarms: true,
+		By: "bob", Comment: "swap",
+	}
 	mustApply(t, s, 1, SetMute{Mute: full})
 	mustApply(t, s, 1, SetMute{Mute: Mute{ID: "a", From: t0, Until: t0.Add(2 * time.Hour), All: true}})
 	return s
