@@ -51,11 +51,11 @@ bench:
 # The figures of docs/performance.md, with a target for each section. `make BenchmarkSteady` runs a single benchmark.
 figures: figures-latency figures-throughput figures-memory figures-scom figures-failover figures-closes figures-syncback figures-sdk figures-noise
 figures-latency: BenchmarkLoadOnSCOM BenchmarkSteady BenchmarkChangeOfSettings BenchmarkAfterAStorm BenchmarkPageAfterAStorm BenchmarkReminders
-figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput
+figures-throughput: bench BenchmarkThroughput BenchmarkEtcdThroughput BenchmarkMutes
 figures-memory: BenchmarkIdle BenchmarkSteady BenchmarkAnswerOf15000 BenchmarkLoadOnSCOM BenchmarkOpenAlerts BenchmarkTwoMillionChanges
 figures-scom: BenchmarkLoadOnSCOM BenchmarkRuleLookUps BenchmarkALargeListOfComputers
 figures-failover: BenchmarkLeaderLost BenchmarkLeaderKilled BenchmarkHandover BenchmarkPairFollowerKilled BenchmarkPairLeaderKilled \
-	BenchmarkEtcdLeaderKilled BenchmarkEtcdHandover BenchmarkOverload
+	BenchmarkEtcdLeaderKilled BenchmarkEtcdHandover BenchmarkOverload BenchmarkPageAfterAMute
 figures-closes: BenchmarkCloses BenchmarkClosesDrained
 figures-syncback:
 	SCOMCONNECTOR_REAL=1 SCOMCONNECTOR_FULL=1 go test ./test/simulated -run '^TestSyncBackOnALargeAccount$$' -count 1 -v

@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"scomconnector/api/client"
+	v1 "scomconnector/api/v1"
 	"scomconnector/cmd/daemon"
 	"scomconnector/cmd/settings"
 	"scomconnector/cmd/system/logging"
@@ -164,6 +166,7 @@ type backlog struct {
 	alerts       int
 	destinations int           // each gets all alerts
 	delay        time.Duration // of each write to the store; only for the program that is tested
+	mutes        int           // of single hosts that have no alert
 	program      string        // another program than the one that is tested
 }
 
@@ -208,6 +211,7 @@ func drain(b *testing.B, o backlog) drained {
 		startHere(pr, o.delay)
 	}
 	rig.Await(b, "a leader", time.Minute, p.Procs[0].Leads)
+	muteIdleHosts(b, p.Procs[0], o.mutes)
 	profiled := profileSimulators(b)
 	p.Console.Heal()
 	d.measure(b, lams, p.Procs[0], o.alerts)
@@ -221,6 +225,22 @@ func drain(b *testing.B, o backlog) drained {
 		}
 	}
 	return d
+}
+
+// muteIdleHosts mutes hosts that the backlog does not have, half of them by their short names.
+func muteIdleHosts(b *testing.B, pr *rig.Process, hosts int) {
+	b.Helper()
+	c := client.New(pr.URL, "")
+	for i := range hosts {
+		host := fmt.Sprintf("idle%06d", i)
+		if i%2 == 0 {
+			host += ".emea.contoso.com"
+		}
+		rig.Await(b, "the mute of "+host, time.Minute, func() bool { // a new leader has no settings yet
+			_, err := c.Mute(b.Context(), v1.MuteOrder{MuteSelection: v1.MuteSelection{Host: host}, Seconds: 3600})
+			return err == nil
+		})
+	}
 }
 
 // measure waits until so many alerts are at each LAM. The time runs from the first at any of them to the last.
