@@ -72,6 +72,7 @@ func (r *reader) keepHidden(a *alert.Alert, k decide.Known, d decide.Decision) d
 
 // skipped are the open alerts that the Filter selects and that are not sent, with when SCOM last showed each. Reconciles show them.
 // The zero value is empty.
+// It is not stored, so after a restart, failover or rewind the count can be missing or wrong for about two minutes.
 type skipped struct {
 	older        map[alert.ID]time.Time // FirstStart "now" leaves them out
 	acknowledged map[alert.ID]time.Time // a pager is not triggered for them

@@ -9,6 +9,7 @@ import (
 )
 
 // Remove retires the member's machine; see cluster.Members.
+// A copy of a machine on which a member was removed retires the real member if that copy becomes leader in the real etcd.
 func (n *Node) Remove(_ context.Context, nodeID string) error {
 	leader, ok := n.copy.leader()
 	switch k := n.members.others[leader].Now(); {

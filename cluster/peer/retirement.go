@@ -29,6 +29,9 @@ func (m Machine) RetiredLately() bool { return time.Since(m.RetiredAt) < announc
 // A retired machine is not told, and can lead, if it reaches no member that it believes, if its ID is unknown or shared with a clone,
 // or if all members have lost their DataDir: backups lack the list.
 // Nor is it told if it boots from a snapshot of a single node, which has no cluster port, or if a split pair's nodes remove each other and restart.
+// An ID is unknown if the machine runs 0.4.0 or older, or if no remaining Primary or Secondary has met it since the upgrade.
+// It is also unknown if the others were restored from before they met it, or if it starts without its machine.json and so gets a new one.
+// Without etcd, a machine that boots together with its former partner believes no member.
 type retirements struct {
 	machines     *Machines
 	self         cluster.Member
@@ -200,6 +203,8 @@ func (p *Port) Announce(ctx context.Context, log hclog.Logger) {
 
 // dueCalls are those to call now. After the first call, a retired machine normally learns by its own call when it boots, so that its
 // old address is called only while it has nobody to ask.
+// So without etcd, one whose partners are all gone is not told if it boots after announceFor.
+// Nor is one that boots from a snapshot whose node.json lists only machines that are gone: the members expect its call.
 func (p *Port) dueCalls(retired []Machine, announced int) (to []cluster.Member) {
 	r := p.retirements
 	if r.self.Role == cluster.Witness {

@@ -72,6 +72,7 @@ const (
 )
 
 // KeepRemoved is how long a removed pipeline is kept: one taken out by mistake comes back where it was.
+// Its parked entries are kept as long, and do not affect the status.
 const KeepRemoved = 7 * 24 * time.Hour
 
 // The times that commands may carry are those that can be printed: years 0 to 9999. A version's

@@ -158,6 +158,8 @@ func (l *List) resetRefusals(x *entry) {
 }
 
 // refusedAgain counts a refusal of x's first event.
+// After a restart, a failover or a change of the destination, a refused alert can count as one whose answer was lost.
+// A 404 to its close then keeps the status amber until another alert is accepted, or the close is parked.
 func (l *List) refusedAgain(x *entry, why alert.Refusal, now time.Time) (actions []Action) {
 	e := x.events[0]
 	if x.awaitsRecovery && x.tries == 0 {

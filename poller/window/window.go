@@ -340,6 +340,7 @@ func (w *Window) Answered(p Plan, s Answer, at time.Time) {
 	}
 	switch p.Kind {
 	case Date:
+		// If SCOM is down at the first start, a restart, failover or rename before it is back moves the floor on. Newer alerts are then skipped too.
 		if !w.started && w.cfg.FromNow {
 			w.startAt(cmp.Or(s.Date, s.Local.Add(-unprovenBack)).Add(-at.Sub(w.firstAsked))) // SCOM may have been down since
 			if w.floor = w.cursor; w.cfg.ReadsBeforeFloor {

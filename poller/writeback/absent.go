@@ -62,5 +62,6 @@ func (w *Writer) absent(q Request, o alert.Objection, now view) []Settlement {
 		w.log.Info("a close request for an alert that SCOM does not know", "request", q.ID, "alert", q.Alert.String(), "says", o.Text)
 		return []Settlement{{ID: q.ID, Outcome: Already, Reason: unknownToSCOM}}
 	}
+	// So a ticket number is parked when the moobot offers it to the connectors of other management groups.
 	return []Settlement{refusal(q, "SCOM no longer shows this alert: "+o.Text)}
 }

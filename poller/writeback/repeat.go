@@ -11,6 +11,7 @@ import (
 
 // Repeat tries a close once more that has left the outbox, and never resets a monitor for it. It is held in memory
 // only, and its result reaches the Outbox only if it is Done. Repeat never blocks, and is safe to call at any time.
+// If the alert's state has changed in SCOM meanwhile, it is not closed, and the warning about its unhealthy monitor stays.
 func (w *Writer) Repeat(q Request) {
 	r := w.repeats
 	r.mu.Lock()

@@ -97,6 +97,7 @@ func (f *firing) publish(ctx context.Context, batch []alert.Event, o alert.Publi
 }
 
 // expand makes of an event the alerts to post, with commas between. active is what fires once they are accepted.
+// Alertmanager shows as startsAt when the alert first reached it since its last restart. The annotation time_added has SCOM's time.
 func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet) {
 	var p posted
 	var labels map[string]string
@@ -154,6 +155,7 @@ func (f *firing) expand(event []byte) (body []byte, id string, active []labelSet
 }
 
 // everySeverity is the best guess of an alert's label sets, where Alertmanager cannot be asked.
+// After a change of any other label, the old alert then fires until it expires.
 func everySeverity(labels map[string]string) []labelSet {
 	sets, other := []labelSet{setOf(labels)}, maps.Clone(labels)
 	for _, severity := range []string{"critical", "warning", "info"} {

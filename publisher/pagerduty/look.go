@@ -121,6 +121,8 @@ func (r *reader) stateIn(i incident, a incidentAlert) syncback.State {
 }
 
 // endOf says who has ended an alert. A merge resolves an incident in a person's name.
+// The merged alerts follow the other incident.
+// If a grouped incident is reopened and resolved again before SCOM has followed, its alerts can count as resolved alone, and stay open in SCOM.
 func (r *reader) endOf(ctx context.Context, c *contents, a incidentAlert) (s syncback.State, err error) {
 	s = r.stateIn(c.incident, a)
 	s.Phase = syncback.Ended
