@@ -154,6 +154,7 @@ func (a accountProxies) setPassword(n *node, sealed string) error {
 }
 
 // publicKeys are the keys to encrypt for, and whose they are. It warns of the nodes that do not answer.
+// Without Tls, somebody on the network could swap these keys, so the manual says to run the command on a node or over HTTPS.
 func publicKeys(t terminal, n *node) (to []age.Recipient, nodes []string, err error) {
 	members, err := n.PublicKeys(context.Background())
 	if notFound(err) {

@@ -46,7 +46,7 @@ type Config struct {
 	// counting again when that time has passed without one.
 	AuthPauses []time.Duration
 	// Logons is where the nodes of a cluster share refused log-ons; nil: this client remembers them
-	// by itself.
+	// by itself. doctor has none, so its failed log-on starts no wait on the nodes.
 	Logons auth.LogonBook
 	// Marks is where they share which passwords have worked. With nil or NoMarks, no password has that mark.
 	Marks   auth.MarkBook

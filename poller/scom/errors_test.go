@@ -26,6 +26,7 @@ func withEachStatus(t *testing.T, exceptions []string, statuses []int, test func
 	}
 }
 
+// It is unknown with which HTTP status a web console passes on the SDK's errors, so several are tested.
 func TestAFaultOfTheDatabaseIsNamedAndPausesNothing(t *testing.T) {
 	withEachStatus(t, databaseFaults, []int{200, 400, 403, 500}, func(t *testing.T, fault scomtest.Faults) {
 		book := &countingBook{}

@@ -15,6 +15,7 @@ const CrashName = "crash.log"
 const maxCrash = 4 << 20
 
 // KeepCrashes makes a crash of this process write its stack into a file in dir as well.
+// A stack has only the addresses of texts, so it shows no secret.
 func KeepCrashes(dir string) error {
 	path := filepath.Join(dir, CrashName)
 	if info, err := os.Stat(path); err == nil && info.Size() > maxCrash {

@@ -23,6 +23,8 @@ func restrict(dir string, sids ...string) error {
 //
 // Any user can create a folder in ProgramData. What such a user has put there is refused, and not taken over: the user
 // would still know a token or a key in it, and an open handle would still let that user change the list.
+//
+// A junction or symbolic link of an administrator is not followed, so the files behind it are not checked.
 func own(root string, sids ...string) error {
 	caller, err := windows.GetCurrentProcessToken().GetTokenUser()
 	if err != nil {

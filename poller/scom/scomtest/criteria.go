@@ -9,6 +9,7 @@ import (
 
 // criteria is a parsed text of the SDK's MonitoringAlertCriteria. Names are case-sensitive, key words
 // are not; a comparison with NULL is never true, as in SQL.
+// The parser in Microsoft's assemblies of 2012 R2 and 2016 rejects an unknown name, and ignores none. A web console presumably uses it too.
 type criteria struct {
 	match func(*Alert) bool
 	// from is a lower bound of LastModified, and ids, if not nil, are the only ids that can match:

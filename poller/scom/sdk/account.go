@@ -70,6 +70,7 @@ func (g *Gateway) identify(c credentials) identity {
 
 // account is what one user with one password has at the gateway. One process polls, which may take
 // minutes; another one does what is about single alerts, so that a close does not wait for a poll.
+// Look-ups of rules share these processes, so one that hangs delays polls and closes until its process is ended.
 type account struct {
 	name     string
 	polls    slot

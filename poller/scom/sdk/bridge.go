@@ -75,6 +75,7 @@ type callerError struct{ error }
 func (e callerError) Unwrap() error { return e.error }
 
 // start runs the program, which waits for its first request.
+// The password follows through the pipe, and is never an argument, which other users could read.
 func start(command []string, folder string, l limits) (*bridge, error) {
 	b := &bridge{limits: l, turn: make(chan struct{}, 1), gone: make(chan struct{}), said: &errorOutput{}}
 	b.cmd = exec.Command(command[0], append(command[1:len(command):len(command)], folder)...) //nolint:noctx // it outlives the request that starts it; end ends it
