@@ -50,6 +50,7 @@ func (s *server) countRefusal(w http.ResponseWriter, r *http.Request, id alert.I
 	case errors.Is(err, ErrOutboxFull):
 		cause = v1.RefusedOutboxFull
 	}
+	// Behind a load balancer, all senders have its address.
 	s.deps.Senders.Refused(hostOf(r.RemoteAddr), cause, named)
 	return named
 }

@@ -32,6 +32,7 @@ const (
 )
 
 // absence is since when SCOM has not shown an alert, neither open nor by its id.
+// It is kept only in memory, so a restart or a failover begins the wait again.
 type absence struct {
 	since time.Time
 	v     alert.Version // as sent

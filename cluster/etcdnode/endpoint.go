@@ -117,6 +117,7 @@ func (c *client) connect(e *endpoint) (*clientv3.Client, error) {
 		}
 	}
 	if c.cfg.User != "" {
+		// The password and the certificates are read for each new client, so new ones need no restart.
 		password, err := c.cfg.Password()
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", errPassword, err)

@@ -176,6 +176,7 @@ func (n *node) newCursors(version uint64) map[string]float64 {
 }
 
 // expiry reads the file at each scrape, since a renewed one is used without a restart.
+// The labels cluster and api stand for the certificates in ClusterTls and Tls, and cluster-ca and api-ca for their CaFile.
 func expiry(path string) float64 {
 	if path == "" {
 		return 0

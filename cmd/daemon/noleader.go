@@ -68,6 +68,7 @@ type sighting struct {
 }
 
 // told is who has received the alarm. It is kept on disk, so that a node clears the alarm after a restart, too.
+// No other node clears it. If this one stays off, or has missed a new address or key, a person must close the alarm.
 type told struct {
 	Cluster string               `json:"cluster"` // the name in the signature
 	At      map[string]time.Time `json:"at"`      // by destination: when it was told; zero: it was tried

@@ -41,6 +41,7 @@ type survey struct {
 	answers map[string]surveyAnswer // by member, this node included
 	// operators has the fingerprint of each operator token that Primary or Secondary has had. They copy it from each other, so that it
 	// outlives the restart of one.
+	// If both restart together, no warning names a former token that the witness still holds and accepts.
 	operators map[uint16]bool
 	unopened  error          // why the leader would be unable to use the settings after a restart
 	keys      []v1.MemberKey // known to the leader, if any secret is sealed

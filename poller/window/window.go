@@ -15,6 +15,7 @@ import (
 
 const (
 	// FullEvery is how often the whole overlap is read; polls in between read only what is new.
+	// Those cover a few seconds, which SCOM's database finds by an index.
 	FullEvery = 15 * time.Second
 	// hintBack is how far before the newest known change a fast poll begins at first.
 	hintBack = 5 * time.Second
@@ -401,6 +402,7 @@ func (w *Window) advance(s Answer, complete bool, at time.Time) {
 	}
 	w.completeAt = s.Date
 	to := w.seen // even if this answer was empty: earlier rows may be old enough now
+	// A term begins with a step, so its first polls of the whole overlap also read up to maxBehind of the backlog again.
 	if at.Before(w.step.until) {
 		to = min(s.NewestOld, w.step.old).Add(-maxBehind) // the step may have undone one backward
 	}

@@ -11,6 +11,7 @@ import (
 var displayFields = []string{"name", "displayName", "objectName", "monitorName", "alertSource", "siteName", "rule", "targetClass"}
 
 // ignoreSpaces rewrites a type-checked filter so that comparisons with such a name, or with a value derived from one, ignore that white space.
+// With ==, != and in, both sides are trimmed. A function such as split or len gets SCOM's exact spelling.
 func ignoreSpaces(root *ast.Node) {
 	names := derivedFrom(root, displayFields)
 	walk(root, func(node *ast.Node) {

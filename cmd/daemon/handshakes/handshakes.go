@@ -1,4 +1,5 @@
 // Package handshakes counts the failed TLS handshakes on the API's port. Their senders never get to send a request, so nothing else shows them.
+// The counts do not degrade the status, because browsers and scanners cause such failures too.
 package handshakes
 
 import (

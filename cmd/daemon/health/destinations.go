@@ -56,6 +56,7 @@ func beyondLAMs(cfg *settings.Cluster) bool {
 }
 
 // gradeOutages sets the level of the findings that stop a single destination: red if nobody is woken, and otherwise amber.
+// The level has no effect on failover.
 func gradeOutages(cfg *settings.Cluster, found []finding) {
 	if cfg == nil || len(found) == 0 {
 		return

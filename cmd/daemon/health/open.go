@@ -17,6 +17,7 @@ import (
 const keepPerEntry = 20 * time.Microsecond
 
 // openCounts are the numbers of open alerts at the destinations. The zero value is ready.
+// They include parked alerts.
 type openCounts struct {
 	mu   sync.Mutex           // guards last
 	last map[string]openCount // by pipeline

@@ -91,6 +91,7 @@ func (n *Notes) count(c *alert.Change) {
 	if c.Fate != alert.FateDelivered || c.Status == http.StatusNotFound || c.Reminder {
 		return
 	}
+	// The delay counts from the change in SCOM, also after send or a rewind.
 	delay := c.Delay
 	c.First = n.inFirstRead(c)
 	if c.Gone || c.First { // the time of one that is gone is that of its last change, and not of its close

@@ -17,6 +17,7 @@ const (
 )
 
 // Request is the last close request for an alert. Accepted ones are kept too, since they overrule a refusal that another node has.
+// Any accepted request does that, even an Update of the owner, which leaves the alert open.
 type Request struct {
 	Alert   guid      `json:"alert"`
 	At      time.Time `json:"at"`

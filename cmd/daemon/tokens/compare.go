@@ -23,6 +23,7 @@ func (all Files) Prints(fingerprint func(token string) uint16) Prints {
 }
 
 // Member is a node whose fingerprints are known.
+// One that is unreachable, or runs release 0.3.0 or earlier, is not compared, so a warning can be missing.
 type Member struct {
 	Node    string
 	Witness bool

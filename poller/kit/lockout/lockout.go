@@ -18,6 +18,7 @@ import (
 const (
 	mostRejections = 3
 	// pause is short, since a server may reject the right password for a while, and nobody is paged meanwhile.
+	// So it only delays a lockout: the fifth rejection comes after 5 to 11 minutes.
 	pause = 5 * time.Minute
 	// longPause outlasts the half hour in which most directories count failed logons. Many lock an account at the fifth.
 	longPause = 35 * time.Minute
