@@ -253,6 +253,7 @@ func (l *List) HasUntriedProbe() bool {
 }
 
 // DefersOwn reports whether own events must wait: in an ambiguous outage they keep its pauses, and alerts are the better probes.
+// So a destination that counts as down may get alarms only once it accepts an alert again.
 func (l *List) DefersOwn(now time.Time) bool {
 	return l.probing && (now.Before(l.nextProbe) || slices.ContainsFunc(l.entries, func(x *entry) bool { return x.awaitsRecovery }))
 }
