@@ -58,7 +58,7 @@ func (ep *endpoint) test(ctx context.Context, cfg Config, f *form) (out outcome,
 	}
 	switch cfg.Kind.(type) {
 	case Webhook, OAuth2: // even a GET may start whatever is behind a webhook, so only its proxy and its token endpoint are asked
-		if ep.proxy != nil {
+		if ep.proxy != nil { // an http:// address needs no tunnel, so its proxy password stays untested
 			if err := netfault.Connect(ctx, ep.target, ep.transport); netfault.ProxyRejects(err) {
 				return ep.explain(err), true
 			}

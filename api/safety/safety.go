@@ -74,6 +74,7 @@ func TakeOver(s *v1.Status, m v1.Member) *Obstacle {
 }
 
 // Stop says why delivery would end if the member were stopped now; nil: it would go on.
+// It is cautious: while a link between two nodes is broken, it can name an obstacle although delivery would go on.
 func Stop(s *v1.Status, m v1.Member) *Obstacle {
 	next, exists := Successor(s, m.Node)
 	switch {

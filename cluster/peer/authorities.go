@@ -16,6 +16,7 @@ const authoritiesEvery = 10 * time.Second
 // watchAuthorities ends the connections to members that no authority vouches for any longer, once
 // the file of the authorities has changed: an authority is mostly replaced because a key was
 // stolen, and a connection may last for months. A certificate that was only renewed ends none.
+// The members then connect again, so over a slow link one may show as unreachable for a second.
 func (p *Port) watchAuthorities(ctx context.Context) {
 	var known *x509.CertPool
 	for {

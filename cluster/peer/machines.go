@@ -17,6 +17,7 @@ import (
 )
 
 // MachineFile is in DataDir. It is a file of its own, since an older release drops unknown fields from the other files.
+// So the list of retired machines outlasts a downgrade, and counts again after the next upgrade.
 const MachineFile = "machine.json"
 
 // saveTime bounds a write of the file, so that a disk that hangs cannot keep the process from ending.

@@ -114,6 +114,7 @@ func (c *configs) add(v ConfigVersion) []Part {
 // adopt never takes away settings that this cluster has made for itself: those stay in use, and the
 // others go before them in the history. The two sides have the same version where number and text
 // agree; the number counts, since a text that was rolled back to is a change, too.
+// After MaxConfigVersions changes on one side, no common version is left, which looks as if both sides had made changes.
 func (c *configs) adopt(op AdoptSettings) (Result, []Part) {
 	used := c.current()
 	if c.hasText(op.Text) {

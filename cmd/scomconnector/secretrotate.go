@@ -25,6 +25,7 @@ type keyRotated struct {
 }
 
 // secretRotate first adds the key and then changes the settings. Each is one atomic step, after which all nodes can open all secrets.
+// No private key leaves its node: each seals for the public keys of the others.
 func secretRotate(t terminal, n *node, _ string) error {
 	if n.own == nil {
 		return usageError{errors.New("secret rotate is for this machine's node: run it with sudo, name its node.json with --node, and leave out --url")}

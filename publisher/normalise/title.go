@@ -12,7 +12,7 @@ import (
 )
 
 // Title reads the parts of an alert's title from a stored event. In a Listed event they are the fields to which the mapping gives just
-// these values: the names of a webhook's fields say nothing.
+// these values: the names of a webhook's fields say nothing. So a mapping that combines name and host leaves a parked entry without them.
 func (s *Shape) Title(event io.Reader, mapping map[string]string) (name, host, object string) {
 	var fields map[string]any
 	decodeStart(event, &fields)
