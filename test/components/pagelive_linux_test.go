@@ -122,13 +122,13 @@ func TestThePageLives(t *testing.T) {
 	part("by keyboard", func(t *testing.T) {
 		b.Load(n1.URL+"/", 1920)
 		var stops []string
-		for range 11 {
+		for range 12 {
 			b.Press("Tab", 9)
 			var stop string
 			b.Ask(`(e => (e.textContent || e.name) + ": " + getComputedStyle(e).outlineStyle)(document.activeElement)`, &stop)
 			stops = append(stops, strings.TrimSuffix(stop, ": solid"))
 		}
-		want := "Skip to the content, scomconnector, Overview, Alerts, History, Destinations, SCOM, Cluster, Settings, Help, q"
+		want := "Skip to the content, scomconnector, Overview, Alerts, Mutes, History, Destinations, SCOM, Cluster, Settings, Help, q"
 		if got := strings.Join(stops, ", "); got != want {
 			t.Errorf("Tab leads to %s, want %s, each with an outline", got, want)
 		}
