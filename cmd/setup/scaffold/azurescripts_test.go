@@ -73,8 +73,8 @@ func (s *site) scripts(workspace string) (dir string) {
 func (s *site) released(workspace string) (dir string) {
 	dir = s.scripts(workspace)
 	group, _, _ := strings.Cut(workspace, "/providers/")
-	var text bytes.Buffer
-	s.must(template.Must(template.ParseFiles("testdata/azure-setup-8674215.sh.tmpl")).Execute(&text, map[string]string{
+	text := bytes.NewBufferString("export MSYS_NO_PATHCONV=1\n") // that release lacks it, and Git's bash would turn the ids into paths
+	s.must(template.Must(template.ParseFiles("testdata/azure-setup-8674215.sh.tmpl")).Execute(text, map[string]string{
 		"Workspace": workspace, "Rule": group + "/providers/Microsoft.Insights/dataCollectionRules/scom-alerts",
 		"Table": AzureTable, "Stream": AzureStream, "EventTable": AzureEventTable, "EventStream": AzureEventStream,
 	}))
@@ -84,7 +84,8 @@ func (s *site) released(workspace string) (dir string) {
 
 // run runs a script and answers its question. Its pauses take no time; a script that never stops pausing ends with code 99.
 func (s *site) run(dir, script, answer string) (out string, code int) {
-	cmd := exec.CommandContext(s.t.Context(), "bash", "-c", `sleep() { [ $((++pauses)) -lt 100 ] || exit 99; }; pauses=0; . "$0"`, filepath.Join(dir, script))
+	path := filepath.ToSlash(filepath.Join(dir, script))
+	cmd := exec.CommandContext(s.t.Context(), "bash", "-c", `sleep() { [ $((++pauses)) -lt 100 ] || exit 99; }; pauses=0; . "$0"`, path)
 	cmd.Env = append(os.Environ(), "PATH="+s.bin+string(os.PathListSeparator)+os.Getenv("PATH"), "AZ_TENANT="+filepath.Join(s.bin, "tenant"))
 	cmd.Stdin = strings.NewReader(answer + "\n")
 	text, _ := cmd.CombinedOutput()
