@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -60,7 +61,7 @@ func TestATokenIsReadAgainWhenItsFileChanges(t *testing.T) {
 	write("\xef\xbb\xbfthird \r\n") // as Windows' editors write it
 	want("third")
 	text := log.String()
-	if strings.Count(text, "has changed and was reloaded") != 2 || strings.Count(text, "is empty") != 1 || strings.Count(text, "no such file") > 1 {
+	if strings.Count(text, "has changed and was reloaded") != 2 || strings.Count(text, "is empty") != 1 || strings.Count(text, syscall.ENOENT.Error()) > 1 {
 		t.Errorf("it logs\n%s", text)
 	}
 	for _, secret := range []string{"first-one", "the-second", "third"} {

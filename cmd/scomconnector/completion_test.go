@@ -56,12 +56,13 @@ func TestCompletionKnowsCommandsAndTheirFlags(t *testing.T) {
 // The shells themselves run the scripts and ask this program.
 func TestShellsComplete(t *testing.T) {
 	dir := t.TempDir()
-	program := "#!/bin/sh\nSCOMCONNECTOR_TEST_AS_PROGRAM=1 exec " + os.Args[0] + " \"$@\"\n"
+	program := "#!/bin/sh\nSCOMCONNECTOR_TEST_AS_PROGRAM=1 exec \"$SCOMCONNECTOR_TEST_BINARY\" \"$@\"\n"
 	if err := os.WriteFile(filepath.Join(dir, "scomconnector"), []byte(program), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 	t.Setenv("HOME", dir)
+	t.Setenv("SCOMCONNECTOR_TEST_BINARY", filepath.ToSlash(os.Args[0])) // in the script's text, a space or backslash would be syntax
 	for shell, script := range map[string]string{
 		"bash": `source <(scomconnector completion bash)
 			COMP_WORDS=(scomconnector maintenance ent); COMP_CWORD=2; _scomconnector; echo "${COMPREPLY[@]}"`,

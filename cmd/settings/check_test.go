@@ -111,6 +111,8 @@ The settings are valid.
 func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 	absent := syscall.ENOENT.Error() // in the system's words
 	_, noFolder := os.Stat("absent")
+	const noClaimDir = "error: node.json:5: ClaimDir: the folder absent is not there: mount the share, and make the folder if it is new"
+	const mapped = `; a service does not see the drive letters that people have mapped: if {drive} is one, name the share itself, \\SERVER\SHARE`
 	for _, c := range []struct {
 		name    string
 		do      func(*bench)
@@ -164,7 +166,7 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 		{"a claim folder that is not there", func(b *bench) {
 			b.node = strings.Replace(b.node, `"}],`, `"}, {"NodeID": "secondary", "Role": "Secondary", "ClusterAddress": "127.0.0.1:1"}],`, 1)
 			b.nodeKeys(`"PairTakeover": "claim", "ClaimDir": "absent",`)
-		}, "error: node.json:5: ClaimDir: the folder absent is not there: mount the share, and make the folder if it is new: " + noFolder.Error(), ""},
+		}, noClaimDir + ": " + noFolder.Error(), noClaimDir + mapped + ": " + noFolder.Error()},
 		{"an address of another machine", func(b *bench) { b.node = strings.Replace(b.node, "127.0.0.1", "192.0.2.1", 1) },
 			"bind: " + syscall.EADDRNOTAVAIL.Error(), "bind: " + syscall.Errno(10049).Error()},
 		{"no cluster file", func(b *bench) { b.cluster = "" },
@@ -205,7 +207,7 @@ func TestCheckFindsWhatTheFilesPointTo(t *testing.T) {
 		b := newBench(t)
 		c.do(b)
 		r, out := b.check()
-		c.want = strings.ReplaceAll(c.want, "{dir}", b.dir)
+		c.want = strings.NewReplacer("{dir}", b.dir, "{drive}", filepath.VolumeName(b.dir)).Replace(c.want)
 		if !strings.Contains(out, c.want+"\n") {
 			t.Errorf("%s: got\n%s\nwant in it\n%s", c.name, out, c.want)
 		}

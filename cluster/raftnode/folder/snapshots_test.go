@@ -31,7 +31,8 @@ func (s faultySink) Close() error {
 	return errors.Join(err, errFaulty)
 }
 
-func (s faultySink) Cancel() error { return errFaulty } // it removes nothing then
+// Cancel removes nothing. It does close the file, since Windows cannot remove an open one.
+func (s faultySink) Cancel() error { return s.Close() }
 
 func TestSnapshotThatFailsLeavesNothing(t *testing.T) {
 	for name, c := range map[string]struct {

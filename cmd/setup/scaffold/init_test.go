@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"scomconnector/cmd/settings"
+	"scomconnector/cmd/system/service"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -77,7 +78,7 @@ func TestInitWritesTheGoldenFolders(t *testing.T) {
 			if err := Init(o, nil, &out); err != nil {
 				t.Fatal(err)
 			}
-			golden(t, filepath.Join(name, "output.txt"), strings.NewReplacer(dir, "OUT", filepath.ToSlash(dir), "OUT").Replace(out.String()))
+			golden(t, filepath.Join(name, "output.txt"), withOUT(out.String(), dir))
 			golden(t, filepath.Join(name, "files.txt"), listing(t, dir))
 			golden(t, filepath.Join(name, "node.json"), read(t, dir, "primary", "node.json"))
 			golden(t, filepath.Join(name, settings.ClusterFileName), read(t, dir, "primary", settings.ClusterFileName))
@@ -85,6 +86,16 @@ func TestInitWritesTheGoldenFolders(t *testing.T) {
 			private(t, dir)
 		})
 	}
+}
+
+// withOUT puts OUT for dir, and drops the quotes that only dir's own name calls for, as a short name of Windows does: RUNNER~1.
+func withOUT(text, dir string) string {
+	slashed := filepath.ToSlash(dir)
+	text = strings.NewReplacer(dir, "OUT", slashed, "OUT").Replace(text)
+	if service.Quote("linux", slashed) == slashed {
+		return text
+	}
+	return regexp.MustCompile(`'(OUT[^']*)'`).ReplaceAllString(text, "$1")
 }
 
 // Printed commands can be typed as they are, where the program was unpacked.
