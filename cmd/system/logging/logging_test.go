@@ -254,8 +254,10 @@ func TestLogrotateTakesNoLinesAway(t *testing.T) {
 	j := open(t, Config{File: file, MaxSizeMB: 1, MaxBackups: 1}, io.Discard)
 	log := j.Audit()
 	log.Info("first")
-	if err := os.Rename(file, file+".1"); err != nil {
-		t.Fatal(err)
+	if runtime.GOOS != "windows" { // which lets nobody rename the open file
+		if err := os.Rename(file, file+".1"); err != nil {
+			t.Fatal(err)
+		}
 	}
 	log.Info("after the rename")
 	if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), "after the rename") {
