@@ -44,16 +44,16 @@ A mute ends within 30 days. For one that returns each week, use MuteWindows in t
 
 // muteFlags are as they were typed.
 type muteFlags struct {
-	hosts, alerts, destinations texts
-	all, alarms                 bool
-	length, from, until         texts
-	comment                     string
+	host, alert, destination onlyText
+	all, alarms              bool
+	length, from, until      onlyText
+	comment                  string
 }
 
 func (f *muteFlags) define(fs *flag.FlagSet) {
-	fs.Var(&f.hosts, "host", "`HOST` the server, as in Computers: a name without a domain matches in any domain, and * replaces any part")
-	fs.Var(&f.alerts, "alert", "`NAME` the alert's whole name, in any letter case")
-	fs.Var(&f.destinations, "destination", "`NAME` only at this destination; alone, it selects all alerts there")
+	fs.Var(&f.host, "host", "`HOST` the server, as in Computers: a name without a domain matches in any domain, and * replaces any part")
+	fs.Var(&f.alert, "alert", "`NAME` the alert's whole name, in any letter case")
+	fs.Var(&f.destination, "destination", "`NAME` only at this destination; alone, it selects all alerts there")
 	fs.BoolVar(&f.all, "all", false, "every alert")
 	fs.BoolVar(&f.alarms, "alarms", false,
 		"the alarms that SCOM cannot be read or that there is no leader; no alert is muted unless --host, --alert or --all is given too")
@@ -64,16 +64,11 @@ func (f *muteFlags) define(fs *flag.FlagSet) {
 }
 
 // order reads times in the zone of now.
-func (f *muteFlags) order(now time.Time) (v1.MuteOrder, error) {
-	o := v1.MuteOrder{MuteSelection: v1.MuteSelection{All: f.all, Alarms: f.alarms}, Comment: f.comment}
-	var length, from, until string
-	err := errors.Join(
-		onlyValue("--host", f.hosts, &o.Host), onlyValue("--alert", f.alerts, &o.Alert), onlyValue("--destination", f.destinations, &o.Destination),
-		onlyValue("--for", f.length, &length), onlyValue("--from", f.from, &from), onlyValue("--until", f.until, &until),
-	)
+func (f *muteFlags) order(now time.Time) (o v1.MuteOrder, err error) {
+	selection := v1.MuteSelection{Host: string(f.host), Alert: string(f.alert), Destination: string(f.destination), All: f.all, Alarms: f.alarms}
+	o = v1.MuteOrder{MuteSelection: selection, Comment: f.comment}
+	length, from, until := string(f.length), string(f.from), string(f.until)
 	switch {
-	case err != nil:
-		return o, err
 	case o.MuteSelection == v1.MuteSelection{}:
 		return o, errors.New("mute needs --host, --alert, --destination, --alarms or --all; mute list shows the mutes")
 	case length == "" && until == "":
@@ -100,17 +95,19 @@ func (f *muteFlags) order(now time.Time) (v1.MuteOrder, error) {
 	return o, nil
 }
 
-// onlyValue refuses a second value, which would be dropped, and an empty one: a script's unset variable must not widen the mute.
-func onlyValue(name string, given texts, value *string) error {
+// onlyText refuses a second value, which would be dropped, and an empty one: a script's unset variable must not widen the mute.
+type onlyText string
+
+func (t *onlyText) String() string { return string(*t) }
+
+func (t *onlyText) Set(value string) error {
 	switch {
-	case len(given) == 0:
-		return nil
-	case len(given) > 1:
-		return fmt.Errorf("%s is given more than once, but a mute has only one: run the command for each", name)
-	case strings.TrimSpace(given[0]) == "":
-		return fmt.Errorf("%s is empty", name)
+	case *t != "":
+		return errors.New("it is given more than once, but a mute has only one: run the command for each")
+	case strings.TrimSpace(value) == "":
+		return errors.New("it is empty")
 	}
-	*value = given[0]
+	*t = onlyText(value)
 	return nil
 }
 

@@ -44,7 +44,7 @@ func TestAMutesTimesAreReadAsPeopleTypeThem(t *testing.T) {
 }
 
 func TestAMutesEndIsTheNextAfterItsStart(t *testing.T) {
-	typed := muteFlags{alarms: true, from: texts{"22:00"}, until: texts{"23:00"}}
+	typed := muteFlags{alarms: true, from: "22:00", until: "23:00"}
 	o, err := typed.order(time.Date(2026, 1, 2, 22, 30, 0, 0, time.UTC))
 	if err != nil || o.From.Day() != 3 || o.Until.Sub(o.From) != time.Hour {
 		t.Errorf("got %+v, %v; want one hour on the next day", o, err)
