@@ -23,9 +23,6 @@ type Mutes interface {
 // closeTimeError is how far the time of a close may be off, once it is converted to this node's clock.
 const closeTimeError = decide.ClockError + time.Second
 
-// lostReminderWithin is how long before a pipeline began a mute may have ended whose reminders the one before has not sent.
-const lostReminderWithin = 5 * time.Minute
-
 // muteStamp differs from an earlier one if a mute has been added, has begun or has ended since. It is the zero value without mutes.
 type muteStamp struct {
 	mutes      Mutes

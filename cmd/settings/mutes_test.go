@@ -50,7 +50,8 @@ func TestTheManualsWindowMutesThePagerByDay(t *testing.T) {
 	if recipe == nil {
 		t.Fatal("docs/noise.md has no such recipe")
 	}
-	c, faults := ParseCluster("noise.md", []byte(with(string(recipe[1]))), Options{Dir: t.TempDir()})
+	const pager = `"Destinations": [{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "file:key"}], `
+	c, faults := ParseCluster("noise.md", []byte(with(pager+string(recipe[1]))), Options{Dir: t.TempDir()})
 	if len(faults) > 0 {
 		t.Fatal(faults)
 	}

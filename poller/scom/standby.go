@@ -10,7 +10,8 @@ import (
 )
 
 // checkStandby finds a fault of a console that is not in use, before that console is needed. A healthy one gets no log-on for this.
-// Once it has failed, watch.go looks at it.
+// Once it has failed, watch.go looks at it. With Windows authentication, or without a session, only faults of IIS and the web console
+// are found.
 func (c *Client) checkStandby(ctx context.Context, standby *console) {
 	if s := standby.describe().State; s == StateFailing && !standby.health.reachable() {
 		return

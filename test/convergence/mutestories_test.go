@@ -171,3 +171,29 @@ func TestAMuteOfAlarmsHoldsBackThatThereIsNoLeader(t *testing.T) {
 		s.expectAlarm(to, "noleader", "open")
 	})
 }
+
+// A job that fails each day within the window would otherwise never page again.
+func TestAWindowPostponesARulesFailure(t *testing.T) {
+	for _, crash := range []bool{false, true} {
+		adjust := func(d *destination) { d.remind = time.Hour }
+		adjustedStory(t, 1, pagerDuty, adjust, func(s *site, to destination) {
+			fails, quiet := s.delivered(), s.delivered()
+			leader := s.awaitWhole()
+			c, inUse := s.settingsAt(leader, 0)
+			from := time.Now().Add(2 * time.Minute).Truncate(time.Minute)
+			c.window = weeklyWindow{server: db1, span: span{from, from.Add(10 * time.Minute)}}
+			s.putSettings(leader, "apply", c, inUse)
+			s.pass(time.Until(from) + time.Minute)
+			s.do((*site).repeat, fails)
+			if crash {
+				s.crashLeader()
+			}
+			s.expectRequests(to, fails, "trigger")
+			s.pass(time.Until(c.window.to) + moment)
+			s.expectRequests(to, fails, "trigger trigger")
+			s.pass(10 * time.Minute)
+			s.expectRequests(to, fails, "trigger trigger")
+			s.expectRequests(to, quiet, "trigger")
+		})
+	}
+}

@@ -161,5 +161,7 @@ func (d difference) mayLookRepeated(before, e event) bool {
 	sent := d.alert.versions[max(d.alert.index(e.modified), 0)]
 	unsent := span{sent.at, e.at}
 	restarted := d.restarts.overlap(unsent) || d.excused.overlap(unsent)
-	return sent.RepeatCount > 0 && !e.modified.Equal(before.modified) && restarted
+	inWindow := d.window.server == d.alert.server && d.window.to.Add(moment).After(sent.at) // there, a recorded change counts too
+	unrecorded := !e.modified.Equal(before.modified)
+	return sent.RepeatCount > 0 && restarted && (unrecorded || inWindow)
 }

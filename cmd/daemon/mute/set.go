@@ -60,7 +60,7 @@ func (s *Set) Last(a *alert.Alert, t time.Time) (last alert.Muting) {
 				continue
 			}
 			if end := r.lastEnd(t); end.After(last.End) {
-				last = alert.Muting{ID: r.ID, End: end}
+				last = alert.Muting{ID: r.ID, End: end, Weekly: r.week != nil}
 			}
 		}
 	}
