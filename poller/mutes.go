@@ -68,6 +68,10 @@ func (r *reader) muting(a *alert.Alert) (_ alert.Muting, muted bool) {
 	if r.p.policy.Ends(a.ResolutionState) {
 		ended := r.localTime(a.ClosedAt())
 		earliest, latest = ended.Add(-closeTimeError), ended.Add(closeTimeError)
+		// A chat is not told of an alert that is Resolved when its mute ends, so it must not get a later close either.
+		if r.p.policy.IsChat() && !r.times.MayBeForgotten(a) {
+			earliest = r.localTime(alert.MillisOf(a.TimeAdded)).Add(-closeTimeError)
+		}
 	}
 	m := r.mutes.Last(a, latest)
 	return m, m.End.After(earliest)

@@ -85,7 +85,8 @@ func (p MutePreview) Effects() (all []string) {
 	if p.Mute.MutesAlerts() {
 		all = append(all,
 			"A muted alert is not sent. If it is still open when the mute ends, it is sent then.",
-			"Alerts already sent stay open, and are still updated and closed. A mute does not withdraw a page that was made.")
+			"Alerts already sent stay open, and are still updated and closed. A mute does not withdraw a page that was made.",
+			"Alerts that are already queued for a slow destination are still sent, except to PagerDuty.")
 	}
 	if p.Mute.Alarms {
 		all = append(all, "The alarms scom-outage, scom-logon and noleader are not sent. If the fault outlasts the mute, its alarm is sent then.")

@@ -14,16 +14,20 @@ import (
 const heldBackAdvice = "Alerts of rules do not close themselves. To keep an alert from being sent, close it in SCOM first; " +
 	"for a pager, acknowledging it is normally enough."
 
-func allMutes(n *node) ([]v1.Mute, error) {
+// allMutes warns if the list may be incomplete: a node that restarts gets the newest state only from a leader.
+func allMutes(t terminal, n *node) ([]v1.Mute, error) {
 	all, err := n.Mutes(context.Background())
 	if notFound(err) {
 		return nil, withoutMutes(n)
+	}
+	if s, statusErr := n.Status(context.Background()); statusErr == nil && s.Leader == "" {
+		fmt.Fprintln(t.err, "warning: there is no leader, so this node may not know all mutes")
 	}
 	return all, err
 }
 
 func listMutes(t terminal, n *node, _ string) error {
-	all, err := allMutes(n)
+	all, err := allMutes(t, n)
 	switch {
 	case err != nil:
 		return err
@@ -59,7 +63,7 @@ func listMutes(t terminal, n *node, _ string) error {
 }
 
 func removeMute(t terminal, n *node, id string) error {
-	all, err := allMutes(n)
+	all, err := allMutes(t, n)
 	if err != nil {
 		return err
 	}

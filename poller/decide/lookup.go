@@ -30,7 +30,7 @@ func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) 
 		return Decision{Action: LookUp}
 	case d.Action != Send, !undecided && (ended || !k.MappingLacks):
 		return d
-	case ended && (p.isChat() || p.ReadsEnds && !p.MayBeUntracked(a, t)): // people would read the closes of all other teams
+	case ended && (p.IsChat() || p.ReadsEnds && !p.MayBeUntracked(a, t)): // people would read the closes of all other teams
 		return Decision{Action: LookUpFirst}
 	case !undecided && !inTime: // the alert is wanted, and only its Mapping lacks a field
 		return d

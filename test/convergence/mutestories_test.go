@@ -66,6 +66,17 @@ func TestAChatNeverHearsOfAnAlertThatClosedJustBeforeTheEndOfItsMute(t *testing.
 	})
 }
 
+func TestAChatNeverHearsOfAnAlertThatWasResolvedDuringItsMute(t *testing.T) {
+	peopleStory{kind: slack}.run(t, func(s *site, to destination) {
+		s.muteFor(time.Minute, onDB1)
+		a := s.delivered()
+		s.do(setState(resolved), a)
+		s.pass(2 * time.Minute)
+		s.do(setState(scomtest.Closed), a)
+		s.expect(to, a, "")
+	})
+}
+
 func TestAMuteWithdrawsAPagersQueueAndItsRemovalResumesIt(t *testing.T) {
 	peopleStory{kind: pagerDuty}.run(t, func(s *site, to destination) {
 		storm := s.raiseMany(100, selectedByAll)
@@ -183,7 +194,7 @@ func TestAWindowPostponesARulesFailure(t *testing.T) {
 			from := time.Now().Add(2 * time.Minute).Truncate(time.Minute)
 			c.window = weeklyWindow{server: db1, span: span{from, from.Add(10 * time.Minute)}}
 			s.putSettings(leader, "apply", c, inUse)
-			s.pass(time.Until(from) + time.Minute)
+			s.pass(time.Until(from) + 5*time.Minute)
 			s.do((*site).repeat, fails)
 			if crash {
 				s.crashLeader()

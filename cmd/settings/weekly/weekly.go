@@ -25,7 +25,7 @@ type Period struct{ From, Until time.Time }
 // Last is the last period that began at or before t.
 func (w *Window) Last(t time.Time) Period {
 	for day := w.dateOf(t); ; day = day.AddDate(0, 0, -1) {
-		if !w.Days[day.Weekday()] {
+		if !w.beginsOn(day) {
 			continue
 		}
 		if p := w.on(day); !p.From.After(t) {
@@ -37,7 +37,7 @@ func (w *Window) Last(t time.Time) Period {
 // Next is the first period that begins after t. It leaves out one that lies wholly in the hour that summer time skips.
 func (w *Window) Next(t time.Time) Period {
 	for day := w.dateOf(t); ; day = day.AddDate(0, 0, 1) {
-		if !w.Days[day.Weekday()] {
+		if !w.beginsOn(day) {
 			continue
 		}
 		if p := w.on(day); p.From.After(t) && p.Until.After(p.From) {
@@ -57,8 +57,21 @@ func (w *Window) dateOf(t time.Time) time.Time {
 	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
 }
 
+// continues reports whether the date's hours follow those of the day before without a gap. They then belong to the same period.
+func (w *Window) continues(date time.Time) bool {
+	wholeDays := w.Hours.Until-w.Hours.From == 24*time.Hour
+	return wholeDays && !w.Endless() && w.Days[date.Weekday()] && w.Days[date.AddDate(0, 0, -1).Weekday()]
+}
+
+func (w *Window) beginsOn(date time.Time) bool { return w.Days[date.Weekday()] && !w.continues(date) }
+
+// on is the period that begins on the date.
 func (w *Window) on(date time.Time) Period {
-	return Period{From: w.instant(date.Add(w.Hours.From)), Until: w.instant(date.Add(w.Hours.Until))}
+	last := date
+	for w.continues(last.AddDate(0, 0, 1)) {
+		last = last.AddDate(0, 0, 1)
+	}
+	return Period{From: w.instant(date.Add(w.Hours.From)), Until: w.instant(last.Add(w.Hours.Until))}
 }
 
 // instant is when the zone's clocks first show wall, or jump over it. For both cases time.Date picks a side that depends on the zone.

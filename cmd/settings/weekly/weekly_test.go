@@ -26,6 +26,7 @@ func TestPeriodsFollowTheWallClock(t *testing.T) {
 		{"its first instant", "Mon 08:00-18:00 UTC", "2027-01-04 08:00", "01-04 08:00 to 01-04 18:00", "01-11 08:00 to 01-11 18:00"},
 		{"after midnight", "Sat 22:00-06:00 Europe/Berlin", "2027-01-03 02:00", "01-02 21:00 to 01-03 05:00", "01-09 21:00 to 01-10 05:00"},
 		{"another date than in UTC", "Mon 00:00-24:00 Pacific/Auckland", "2027-01-03 12:00", "01-03 11:00 to 01-04 11:00", "01-10 11:00 to 01-11 11:00"},
+		{"whole days are one period", "Sat-Mon 00:00-24:00 UTC", "2027-01-03 12:00", "01-02 00:00 to 01-05 00:00", "01-09 00:00 to 01-12 00:00"},
 		{"summer time begins", "Sat 22:00-06:00 Europe/Berlin", "2027-03-28 02:00", "03-27 21:00 to 03-28 04:00", "04-03 20:00 to 04-04 04:00"},
 		{"summer time ends", "Sat 22:00-06:00 Europe/Berlin", "2027-10-31 02:00", "10-30 20:00 to 10-31 05:00", "11-06 21:00 to 11-07 05:00"},
 		{"a skipped beginning", "Sun 02:30-04:00 Europe/Berlin", "2027-03-28 01:10", "03-28 01:00 to 03-28 02:00", "04-04 00:30 to 04-04 02:00"},
