@@ -55,7 +55,7 @@ func endingMute(_ *server, now v1.Status, f fields) ([]string, error) {
 	}
 	text := []string{fmt.Sprintf("Mute `%s` ends now, instead of at %s.", m.ID, page.InText(m.Until))}
 	if m.MutesAlerts() {
-		text = append(text, releasedBy(m, now.Mutes), "Reminders that fell due during the mute are sent, too.")
+		text = append(text, releasedBy(m, now.Mutes), "Reminders of monitors that fell due during the mute are sent, too.")
 	}
 	if m.MutesAlerts() && now.Verdict.Level == v1.Stopped {
 		text = append(text, "Delivery is stopped at present, so more alerts may be waiting, and they are sent only when it resumes.")

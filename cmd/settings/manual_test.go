@@ -172,12 +172,13 @@ func TestTheManualsRecipeSilencesAnAlertAtEveryDestination(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	recipe := regexp.MustCompile("(?s)# Silence a noisy alert for good.*?```jsonc(.*?)```").FindSubmatch(page)
+	recipe := regexp.MustCompile("(?s)# Silence a noisy alert for good.*?```jsonc(.*?)```.*?```jsonc(.*?)```").FindSubmatch(page)
 	if recipe == nil {
 		t.Fatal("docs/noise.md has no such recipe")
 	}
 	const servers = `"ScomServers": [{"ScomAddressHost": "s", "UserId": "u", "Password": "plain:x"}], "MoogServers": [{"MoogUrl": "https://m/e"}],`
-	c, faults := ParseCluster("noise.md", []byte("{"+servers+string(recipe[1])+"}"), Options{Dir: t.TempDir()})
+	pager := `, "Destinations": [{"Name": "pagerduty", "Type": "pagerduty", "RoutingKey": "file:key", ` + string(recipe[2]) + "}]"
+	c, faults := ParseCluster("noise.md", []byte("{"+servers+string(recipe[1])+pager+"}"), Options{Dir: t.TempDir()})
 	if len(faults) > 0 {
 		t.Fatal(faults)
 	}
