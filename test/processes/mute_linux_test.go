@@ -102,11 +102,11 @@ func TestAMuteBetweenARollingUpgradeAndTheWayBack(t *testing.T) {
 		if err := primary.Stop(); err != nil {
 			t.Error(err)
 		}
-		p.NewLeader(primary)
+		next := p.NewLeader(primary)
 		s.muteIsRefused(secondary, primary) // which is down
 		primary.Runs = newer
 		primary.Start()
-		p.Assembled()
+		p.Follows(primary, next)
 
 		mute := s.muteWeb01(primary, "8h")
 		open, gone := s.raiseOnWeb01("stays open"), s.raiseOnWeb01("came and went")
