@@ -16,7 +16,7 @@ var endMuteAct = act{
 	title: "End a mute", names: []string{"id"}, button: "End it now", outlook: endingMute,
 	details: func(_ *server, _ context.Context, now v1.Status, f fields) (*page.MuteForm, error) {
 		m, err := endableMute(now, f["id"])
-		return &page.MuteForm{What: m.MuteSelection.String(), Comment: m.Comment}, err
+		return &page.MuteForm{What: m.String(), Comment: m.Comment}, err
 	},
 	write: func(s *server, r *http.Request, by string, f fields) (done, page.Outcome, error) {
 		d, err := s.endMuteByID(r.Context(), f["id"], by)

@@ -32,7 +32,7 @@ type muteRow struct {
 func (f Frame) muteRows(mutes []v1.Mute) []muteRow {
 	rows := make([]muteRow, len(mutes))
 	for i, m := range mutes {
-		rows[i] = muteRow{Mute: m, What: m.MuteSelection.String(), Held: v1.HeldBackText(m)}
+		rows[i] = muteRow{Mute: m, What: m.String(), Held: v1.HeldBackText(m)}
 		if m.Schedule == "" && f.CanMute() {
 			rows[i].EndURL = "/act/end-mute?id=" + url.QueryEscape(m.ID)
 		}

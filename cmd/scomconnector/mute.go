@@ -156,7 +156,7 @@ func printMutePreview(w io.Writer, p v1.MutePreview, now time.Time) {
 		}
 		row(table, state, a.Severity, human.Ago(now, a.Modified), a.Title())
 	}
-	table.Flush()
+	_ = table.Flush() // the question follows on the same terminal, and fails too
 	if more := p.Open + p.Closed - len(p.Alerts); more > 0 {
 		fmt.Fprintf(w, "and %s more\n", human.Number(more))
 	}

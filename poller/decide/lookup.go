@@ -23,6 +23,7 @@ func (f FilterFunc) Wants(a *alert.Alert) bool { return f(a) }
 // An alert that is sent that way stays open at the destination until it ends in SCOM, whatever the look-up shows later.
 func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) Decision {
 	undecided, ended, inTime := p.Undecided(a, k, t), p.Ends(a.ResolutionState), k.Waited-k.Uncounted < LookupWait
+	closeIsRead := p.IsChat() || p.ReadsEnds && !p.MayBeUntracked(a, t)
 	switch {
 	case d.Action == Skipped && undecided: // only selected alerts count as skipped
 		return Decision{Action: LookUpFirst}
@@ -30,7 +31,7 @@ func (p *Policy) withoutWorkflow(a *alert.Alert, k Known, t *Times, d Decision) 
 		return Decision{Action: LookUp}
 	case d.Action != Send, !undecided && (ended || !k.MappingLacks):
 		return d
-	case ended && (p.IsChat() || p.ReadsEnds && !p.MayBeUntracked(a, t)): // people would read the closes of all other teams
+	case ended && closeIsRead: // people would read the closes of all other teams
 		return Decision{Action: LookUpFirst}
 	case !undecided && !inTime: // the alert is wanted, and only its Mapping lacks a field
 		return d

@@ -26,7 +26,8 @@ type muting struct {
 func (m *muting) selects(a *alert, to *receiver) bool {
 	onServer := m.server == "" || m.server == a.server
 	named := m.name == "" || m.name == a.name
-	return onServer && named && (m.to == nil || m.to == to)
+	there := m.to == nil || m.to == to
+	return onServer && named && there
 }
 
 // weeklyWindow mutes one server for whole minutes of the history. The zero value is none.

@@ -162,6 +162,6 @@ func (d difference) mayLookRepeated(before, e event) bool {
 	unsent := span{sent.at, e.at}
 	restarted := d.restarts.overlap(unsent) || d.excused.overlap(unsent)
 	inWindow := d.window.server == d.alert.server && d.window.to.Add(moment).After(sent.at) // there, a recorded change counts too
-	unrecorded := !e.modified.Equal(before.modified)
-	return sent.RepeatCount > 0 && restarted && (unrecorded || inWindow)
+	counts := !e.modified.Equal(before.modified) || inWindow
+	return sent.RepeatCount > 0 && restarted && counts
 }

@@ -70,7 +70,7 @@ func (s *story) aboutMute(e *record.Entry) string {
 	if !known {
 		return ""
 	}
-	text := "That mute is for " + plain(m.MuteSelection.String())
+	text := "That mute is for " + plain(m.String())
 	if m.Schedule != "" {
 		text += ", each " + code(m.Schedule) // as code, so that no page moves its hours into another zone
 	}
