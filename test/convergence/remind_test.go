@@ -89,6 +89,9 @@ func (s *site) checkReminders() {
 	}
 	s.note("", "two quiet intervals of %v begin", interval)
 	s.pass(2 * interval)
+	if slices.ContainsFunc(s.alerts, (*alert).looksOlder) { // its reminders wait until that row is believed
+		s.pass(secondLook)
+	}
 	for _, d := range c.reminded() {
 		for _, a := range s.lastingFaults(c, d) {
 			open, _ := d.state(d.key(a))
