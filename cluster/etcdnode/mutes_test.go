@@ -39,6 +39,33 @@ func TestManyLongMutesFitIntoEtcd(t *testing.T) {
 	})
 }
 
+// The leader hears of the first transaction by its answer, and of the last one by the watch.
+func TestTheLeadersCopyHasAllStepsOfALongWrite(t *testing.T) {
+	overFake(t, func(t *testing.T, r *rig, c *clustertest.Cluster) {
+		n, now := c.Node("primary"), time.Now()
+		for i := range maxOps + 50 {
+			must(t, n, state.SetMute{Mute: state.Mute{ID: fmt.Sprint(i), Until: now}})
+		}
+		synctest.Wait()
+		const callTakes = 100 * time.Millisecond
+		r.etcd.change(func() {
+			r.etcd.slow = callTakes
+			r.etcd.blind = map[string]bool{"primary": true}
+		})
+		time.AfterFunc(callTakes*3/2, func() {
+			r.etcd.change(func() {
+				r.etcd.blind = nil
+				r.etcd.lose = 1
+			})
+		})
+		must(t, n, state.SetMute{Forget: now.Add(time.Second)})
+		<-time.After(time.Second)
+		if left := len(n.View().State.Mutes()); left > 0 {
+			t.Errorf("the leader's copy keeps %d mutes that etcd has deleted", left)
+		}
+	})
+}
+
 func TestWithAnOldMemberAMuteCanEndButNotBegin(t *testing.T) {
 	overFake(t, func(t *testing.T, _ *rig, c *clustertest.Cluster) {
 		n, now := c.Node("primary").(*Node), time.Now()
