@@ -251,7 +251,7 @@ func TestTheManualsCommandsWork(t *testing.T) {
 			default:
 				args = append(args, "--node", node)
 			}
-			if what == "cursors rewind" {
+			if what == "cursors rewind" || args[0] == "mute" && slices.Contains(args, "--for") {
 				args = append(args, "--yes")
 			}
 			ran[line] = true
@@ -265,15 +265,14 @@ func TestTheManualsCommandsWork(t *testing.T) {
 	}
 }
 
-// fields splits a line as a shell does, with single quotes.
+// shellWord is a word in single or double quotes, or one without blanks.
+var shellWord = regexp.MustCompile(`'([^']*)'|"([^"]*)"|(\S+)`)
+
+// fields splits a line as a shell does.
 func fields(line string) []string {
 	var all []string
-	for i, part := range strings.Split(line, "'") {
-		if i%2 == 1 {
-			all = append(all, part)
-			continue
-		}
-		all = append(all, strings.Fields(part)...)
+	for _, m := range shellWord.FindAllStringSubmatch(line, -1) {
+		all = append(all, m[1]+m[2]+m[3])
 	}
 	return all
 }
