@@ -251,7 +251,8 @@ func TestTheManualsCommandsWork(t *testing.T) {
 			default:
 				args = append(args, "--node", node)
 			}
-			if what == "cursors rewind" || args[0] == "mute" && slices.Contains(args, "--for") {
+			setsMute := args[0] == "mute" && slices.Contains(args, "--for")
+			if what == "cursors rewind" || setsMute {
 				args = append(args, "--yes")
 			}
 			ran[line] = true
