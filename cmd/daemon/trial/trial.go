@@ -273,12 +273,33 @@ func flat(event []byte) map[string]string {
 	return all
 }
 
+// inListOrder groups the alerts by outcome, those whose outcome changes first, and sorts each group by title.
+func inListOrder(a, b v1.SimulatedAlert) int {
+	return cmp.Or(
+		cmp.Compare(outcomeRank(a), outcomeRank(b)),
+		strings.Compare(a.Name, b.Name), strings.Compare(a.Host, b.Host), strings.Compare(a.Object, b.Object),
+	)
+}
+
+func outcomeRank(a v1.SimulatedAlert) int {
+	switch {
+	case a.SentNow && !a.SentThen:
+		return 0
+	case !a.SentNow && a.SentThen:
+		return 1
+	case a.SentThen:
+		return 2
+	}
+	return 3
+}
+
 // Result is the comparison, with what is probably a mistake.
 func (t *Trial) Result() v1.SimulatedDestination {
 	r := t.result
 	r.Name, r.Reasons, r.Fields, r.Warnings = t.name, []v1.SimulatedReason{}, []v1.SimulatedField{}, []string{}
 	r.Alerts = append(append([]v1.SimulatedAlert{}, t.other...), t.alike...)
 	r.Alerts = r.Alerts[:min(len(r.Alerts), t.list)]
+	slices.SortStableFunc(r.Alerts, inListOrder)
 	if t.list > 0 {
 		r.More = t.tried - len(r.Alerts)
 	}

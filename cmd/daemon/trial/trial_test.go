@@ -2,6 +2,7 @@ package trial
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 
 	"scomconnector/poller/alert"
@@ -73,6 +74,21 @@ func TestTheListMarksEndedAlerts(t *testing.T) {
 	trial.Add(&alert.Alert{ResolutionState: alert.StateClosed})
 	if got := trial.Result().Alerts; got[0].Ended || !got[1].Ended {
 		t.Errorf("got %+v, want only the second one ended", got)
+	}
+}
+
+func TestTheListIsSortedByOutcomeAndTitle(t *testing.T) {
+	trial := New("default", compile(t, "name != 'new' and name != 'never'", nil), compile(t, "name != 'old' and name != 'never'", nil))
+	trial.List(true, false, Listed)
+	for _, title := range [][2]string{{"never", "a"}, {"disk", "b"}, {"new", "a"}, {"disk", "a"}, {"old", "a"}, {"cpu", "c"}} {
+		trial.Add(&alert.Alert{Name: title[0], PrincipalName: title[1]})
+	}
+	var got []string
+	for _, a := range trial.Result().Alerts {
+		got = append(got, a.Name+" "+a.Host)
+	}
+	if want := []string{"old a", "new a", "cpu c", "disk a", "disk b", "never a"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
