@@ -74,6 +74,8 @@ func (s *story) lateness(e *record.Entry) (why, do string) {
 	why = sentences(s.before(e), s.outage(e))
 	if e.First {
 		why = sentences("It was part of this destination's initial sync with SCOM.", why)
+	} else if due := s.dueSince(e); due.Sub(e.At.Add(-e.Delay)) > late {
+		why = sentences("This destination was only added at "+s.at(due)+".", why)
 	}
 	switch began := s.found.Extent.Since; {
 	case why != "", e.NoWorkflow:
@@ -87,6 +89,15 @@ func (s *story) lateness(e *record.Entry) (why, do string) {
 		return "It was read at " + s.at(e.Read) + ". No cause of the delay is recorded.", ""
 	}
 	return "No cause of the delay is recorded.", ""
+}
+
+// dueSince is when the wait for a receipt began: at the change, or when the destination was added.
+func (s *story) dueSince(receipt *record.Entry) alert.Millis {
+	changed := receipt.At.Add(-receipt.Delay)
+	if s.existedEarlier() {
+		return changed
+	}
+	return max(changed, s.dest.Added)
 }
 
 // before is the last decision about the same version before its receipt, and who ordered it to be sent.
@@ -109,7 +120,7 @@ func (s *story) outage(e *record.Entry) string {
 	var longest record.Entry
 	var most alert.Millis
 	for _, o := range s.found.Outages {
-		overlap := min(o.At, e.At) - max(o.LastModified, e.At.Add(-e.Delay))
+		overlap := min(o.At, e.At) - max(o.LastModified, s.dueSince(e))
 		if overlap > most && (o.Pipeline == "" || s.current(o.Pipeline, o.Settings) == s.dest.Pipeline) {
 			longest, most = o, overlap
 		}
