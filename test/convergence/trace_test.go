@@ -34,6 +34,7 @@ func (s *site) checkTrace(n *node, a *alert) {
 			line.LatestDelivery == v1.DeliveryConfirmed && !a.hasVersion(received, line.Latest):
 			s.fail(a.name, "trace on %s claims a delivery of %s that %s lacks: %+v", n.id, a.name, d.host, line)
 		case s.aheadUnseen(a):
+		case line.Fate == v1.TracedHeld && s.behindUnseen(a):
 		case line.Delivery == v1.DeliveryNone && len(before) > 0,
 			line.LatestDelivery == v1.DeliveryNone && !a.groomed && a.hasVersion(before, line.Latest):
 			s.fail(a.name, "trace on %s denies a delivery of %s to %s: %+v", n.id, a.name, d.host, line)
@@ -49,6 +50,14 @@ func (s *site) aheadUnseen(a *alert) bool {
 			return st.behind > 0 && st.at.After(v.at) && s.nodeFaults.overlap(span{st.at, time.Now()})
 		})
 	})
+}
+
+// behindUnseen reports whether the alert's last change has a time from before the first start, because the clock was set back, and a
+// crash may have lost the record of its earlier changes. Then it looks like an alert that has not changed since the destination began.
+func (s *site) behindUnseen(a *alert) bool {
+	last := a.now()
+	looksUnchanged := last.at.After(s.began) && last.LastModified.Before(s.began)
+	return looksUnchanged && s.nodeFaults.overlap(span{a.versions[0].at, time.Now()})
 }
 
 // hasVersion reports whether v is one of the events. The close of a groomed alert has no time of its own.

@@ -174,6 +174,7 @@ func (s *story) existedEarlier() bool {
 
 // excludedFromTheStart reports whether an open alert has not changed since before the destination, and the cluster state shows that it
 // was not sent. That state has no gaps from restarts and failovers, but it forgets a close. So it proves nothing after a change.
+// A change goes unnoticed if SCOM's clock was set back to before the destination, and a crash has lost the entries of the versions before.
 func (s *story) excludedFromTheStart() bool {
 	newest := max(s.raised, s.latest.LastModified) // after SCOM's clock was set back, the latest version may look the oldest
 	for i := range s.all {
