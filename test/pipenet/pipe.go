@@ -1,6 +1,7 @@
 package pipenet
 
 import (
+	"bytes"
 	"io"
 	"net"
 	"os"
@@ -8,8 +9,8 @@ import (
 	"time"
 )
 
-// stream is one direction of a connection. As with net.Pipe, nothing is buffered: a write returns once it is read. net.Pipe itself makes
-// two timers for each deadline, which is a good part of what a simulated hour of heartbeats costs.
+// stream is one direction of a connection. As with net.Pipe, a write returns once it is read; only a TLS alert is buffered. net.Pipe
+// itself makes two timers for each deadline, which is a good part of what a simulated hour of heartbeats costs.
 type stream struct {
 	mu      sync.Mutex // guards what follows
 	cut     bool       // no write begins
@@ -111,7 +112,7 @@ func (s *stream) write(p []byte) (int, error) {
 		}
 		s.wait(&s.writer)
 	}
-	if s.delay > 0 || len(s.flying) > 0 {
+	if s.delay > 0 || len(s.flying) > 0 || isTLSAlert(p) {
 		s.launch(p)
 		return len(p), nil
 	}
@@ -128,6 +129,16 @@ func (s *stream) write(p []byte) (int, error) {
 		s.wait(&s.writer)
 	}
 	return len(p), nil
+}
+
+// isTLSAlert reports whether p is a record like the one that closes TLS. If both ends close at once, neither reads the other's, and
+// each would wait for its deadline. An http.Server closes under a mutex, and simulated time stands still while anybody waits for one.
+func isTLSAlert(p []byte) bool {
+	const (
+		alertOfTLS12 = "\x15\x03\x03"
+		alertOfTLS13 = "\x17\x03\x03\x00\x13" // it looks like two bytes of data
+	)
+	return bytes.HasPrefix(p, []byte(alertOfTLS12)) || bytes.HasPrefix(p, []byte(alertOfTLS13))
 }
 
 func (s *stream) writeFault() error {
