@@ -70,8 +70,11 @@ func replay(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	s := newMachine(t)
-	if filepath.Base(path) == "doctor.txt" {
+	switch filepath.Base(path) {
+	case "doctor.txt":
 		s.more = clinic(t)
+	case "service.txt":
+		s.dir = folderInTmp(t)
 	}
 	var got strings.Builder
 	head, rest, _ := strings.Cut("\n"+string(want), "\n$ ")
@@ -94,6 +97,17 @@ func replay(t *testing.T, path string) {
 	if text != string(want) {
 		t.Errorf("%s differs (-update rewrites it); got\n%s", path, text)
 	}
+}
+
+// folderInTmp is one that "service install" refuses, wherever TMPDIR is. With another one, root would get a real service.
+func folderInTmp(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/tmp", "transcript")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
 }
 
 // machine is the machine on which a transcript runs.
