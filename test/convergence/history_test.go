@@ -184,7 +184,7 @@ func (s *site) breakSCOM() {
 	}
 	set := func(f scomFault) {
 		s.setConsole(f.faults)
-		if f.faults.WrongPassword || f.faults.Path == "authenticate" { // only a new logon meets such a fault
+		if failsLogons(f.faults) { // only a new logon meets such a fault
 			s.console.DropSessions()
 		}
 		s.note("", "SCOM %s", f.text)
@@ -206,5 +206,16 @@ func (s *site) breakSCOM() {
 	lasts := s.faultTime()
 	s.excused.add(lasts + recovery)
 	s.slowSCOM.add(lasts)
-	s.after(lasts, func() { set(scomFault{text: "works"}) })
+	began := time.Now()
+	s.after(lasts, func() {
+		if failsLogons(s.console.Faults()) && s.dataLost.After(began.Add(-moment)) {
+			s.excused.add(unmarkedLogonWait + recovery)
+		}
+		set(scomFault{text: "works"})
+	})
 }
+
+// unmarkedLogonWait follows a failed logon, if the cluster has lost the mark that the password has worked.
+const unmarkedLogonWait = 5 * time.Minute
+
+func failsLogons(f scomtest.Faults) bool { return f.WrongPassword || f.Path == "authenticate" }

@@ -146,7 +146,7 @@ func (d difference) changedBetween(before, e event) bool {
 	since := d.alert.versions[max(d.alert.index(before.modified), 0):]
 	return !d.destination.some() && !e.modified.Equal(before.modified) || slices.ContainsFunc(since, func(v version) bool {
 		same := v.RepeatCount == since[0].RepeatCount && v.ResolutionState == since[0].ResolutionState && v.Severity == since[0].Severity
-		return !same && v.at.Before(e.at)
+		return !same && !v.at.After(e.at) // a pipeline that restarts polls and sends in no time
 	})
 }
 
