@@ -32,7 +32,8 @@ func (r *reader) awaitsGroups(missing string) (waits bool) {
 	return waits
 }
 
-// noteHosts has the open alerts judged again once some have another host.
+// noteHosts has the open alerts judged again once some have another host. If the list fails at a pager's first start, an older alert of a
+// named instance can then begin to match the Filter, and page as news.
 func (r *reader) noteHosts(h alert.Hosts) {
 	if !r.p.cfg.ByHost {
 		h = alert.Hosts{WatchersFault: h.WatchersFault}
