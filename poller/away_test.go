@@ -66,7 +66,10 @@ func TestTheOldestEventIsTriedWhileTheLAMIsAway(t *testing.T) {
 func TestALAMMaySilenceTheConnectorForTheUpperBoundOnly(t *testing.T) {
 	for wish, want := range map[time.Duration]time.Duration{2 * time.Minute: 2 * time.Minute, time.Hour: 6 * time.Minute, time.Second: 10 * time.Second} {
 		bubble(t, func(t *testing.T) {
-			r := newRig(t, func(c *Config) { c.Reconcile = 0 })
+			r := newRig(t, func(c *Config) {
+				c.Reconcile = 0
+				c.OutageAlertAfter = time.Hour // there is one more try before the alarm
+			})
 			r.begin()
 			r.pass(time.Minute)
 			r.lam.set(func(l *fakeLAM) { l.away, l.wants, l.posted = true, wish, nil })

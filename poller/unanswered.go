@@ -12,7 +12,7 @@ import (
 	"scomconnector/poller/window"
 )
 
-// lastTry is how long before the outage alarm SCOM is asked once more, so that no alarm rests on a failure that is minutes old.
+// lastTry is how long before an outage alarm the server is tried once more, so that no alarm rests on a failure that is minutes old.
 const lastTry = 2 * time.Second
 
 // failed decides how to go on after a poll that failed, and says how long to pause. took is how

@@ -207,6 +207,7 @@ func (a *attempt) delivery(ctx context.Context) alert.Delivery {
 		out.Err.LAM, out.Err.Who, out.Err.Status = f.endpoint.name, f.endpoint.who(), f.out.status
 		out.Err.What, out.Err.Cause, out.Err.Said = f.out.text, f.out.why, f.out.said()
 		out.Err.Back = f.out.lifted
+		out.Err.OwnPause = f.out.paused
 		if out.Err.RetryAfter, out.Err.Err = a.why(); out.Err.RetryAfter == 0 {
 			out.Err.Back = a.back
 		}

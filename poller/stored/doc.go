@@ -2,8 +2,8 @@
 //
 // Every release stores two containers for a pipeline: a set of at most 64 strings, meant for open alarms, and the delivered map of alert
 // versions. The facts below are encoded into them, so that earlier releases keep them without a new format. Release 0.5.0 has written all
-// of these encodings but flag:posts-fail, so none may change. Give a new fact a flag or a field of its own instead, as state.Amend does for
-// the severity.
+// of these encodings but the last three flags, so none may change. Give a new fact a flag or a field of its own instead, as state.Amend
+// does for the severity.
 //
 // # In the set
 //
@@ -20,6 +20,10 @@
 //	flag:closes-since-N    Flags.ClosesSince               keeps it unchanged
 //	flag:shown-ID          Flags.Shown                     keeps it unchanged
 //	flag:posts-fail        Flags.PostsFail                 keeps it unchanged, as 0.5.0 does
+//	flag:unread-for-N      Flags.UnreadSeconds             keeps it unchanged, as 0.5.0 does
+//	flag:away-for-N        Flags.AwaySeconds               keeps it unchanged, as 0.5.0 does
+//
+// So the last two can outlast their outage under an older leader. The alarm then comes early if the next pipeline's first try fails.
 //
 // A rewind sets flag:replay, and changes no other string. A merge unites the sets of both nodes. Of a flag's several numbers the highest
 // then counts, and of several ids the first. The next change of that flag removes them all.

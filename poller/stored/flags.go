@@ -18,6 +18,9 @@ type Flags struct {
 	ReconcileFails bool
 	// PostsFail has the next pipeline test the destination, even if no alert waits.
 	PostsFail bool
+	// UnreadSeconds and AwaySeconds are how long pipelines have seen the present outage of SCOM, and of the destination. They are no points
+	// in time: an outage may have ended and begun again while no node was running, and the nodes' clocks may differ.
+	UnreadSeconds, AwaySeconds int
 	// Vanished counts the vanished alerts that wait for an operator's confirmation, or whose closes wait after it. It does not say
 	// which they are, so the next pipeline asks again.
 	Vanished int
@@ -55,6 +58,8 @@ const (
 	closesSince = prefix + "closes-since-"
 	shown       = prefix + "shown-"
 	console     = prefix + "console-"
+	unreadFor   = prefix + "unread-for-"
+	awayFor     = prefix + "away-for-"
 )
 
 // FlagsIn decodes a pipeline's set. A merge may have left several values of one flag: the highest counts.
@@ -64,6 +69,8 @@ func FlagsIn(set []string) Flags {
 		NewFilter:      slices.Contains(set, NewFilter),
 		ReconcileFails: slices.Contains(set, ReconcileFails),
 		PostsFail:      slices.Contains(set, PostsFail),
+		UnreadSeconds:  highest(set, unreadFor),
+		AwaySeconds:    highest(set, awayFor),
 		Vanished:       highest(set, vanished),
 		Restored:       len(values(set, skipped)) > 0,
 		Skipped:        highest(set, skipped),
@@ -90,6 +97,8 @@ func (f Flags) encode() map[string][]string {
 		NewFilter:      when(f.NewFilter, ""),
 		ReconcileFails: when(f.ReconcileFails, ""),
 		PostsFail:      when(f.PostsFail, ""),
+		unreadFor:      when(f.UnreadSeconds > 0, strconv.Itoa(f.UnreadSeconds)),
+		awayFor:        when(f.AwaySeconds > 0, strconv.Itoa(f.AwaySeconds)),
 		vanished:       when(f.Vanished > 0, strconv.Itoa(f.Vanished)),
 		skipped:        when(f.Restored, strconv.Itoa(f.Skipped)),
 		selection:      when(f.Selection > 0, strconv.Itoa(f.Selection)),

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"time"
 
 	"scomconnector/cluster/state"
 	"scomconnector/poller"
@@ -52,6 +53,8 @@ func (c *crew) updateFlags(ctx context.Context) {
 		s := w.pipeline.Status()
 		err := c.setFlags(ctx, c.term.Propose, w.name, func(f *stored.Flags) {
 			f.PostsFail = s.Untested || !s.LAMAwaySince.IsZero()
+			f.UnreadSeconds = outageSeconds(f.UnreadSeconds, s.UnreadFor())
+			f.AwaySeconds = outageSeconds(f.AwaySeconds, s.AwayFor())
 			f.Vanished = max(s.Vanished, s.Confirmed)
 			f.ReconcileFails = s.ReconcileFails
 			f.Consoles = c.feed.scom.Admissions(f.Consoles) // the alerts that prove their management group may be gone after a restart
@@ -60,6 +63,20 @@ func (c *crew) updateFlags(ctx context.Context) {
 			c.Log.Debug("a flag was not recorded", "error", err)
 		}
 	}
+}
+
+// outageSeconds is what to store of an outage that has lasted so long. The stored value may lag by a tenth, and by at most a minute, so
+// that a long outage costs few commits.
+func outageSeconds(recorded int, lasted time.Duration) int {
+	seconds := int(lasted / time.Second)
+	if seconds > recorded && seconds-recorded < min(recorded/10, 60) {
+		return recorded
+	}
+	return seconds
+}
+
+func earlierOutages(f stored.Flags) poller.EarlierOutages {
+	return poller.EarlierOutages{Unread: time.Duration(f.UnreadSeconds) * time.Second, Away: time.Duration(f.AwaySeconds) * time.Second}
 }
 
 // admissions are the consoles that any pipeline has a flag for.

@@ -106,7 +106,7 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 		return nil
 	case p.Name == "", p.SCOMTries == 0 && !p.LastPoll.IsZero():
 		return []alarms.Alarm{a}
-	case since.IsZero(), time.Since(since) < cfg.OutageAlertAfter:
+	case since.IsZero(), p.UnreadFor() < cfg.OutageAlertAfter:
 		return nil
 	case own.SCOMTries > 0, p.SCOMLastTry.Before(own.SCOMRecovered): // an outage of all of SCOM has its own alarm
 		return nil
@@ -115,7 +115,8 @@ func EventsAlarms(pipeline string, running []poller.Status, cfg *settings.Cluste
 	// Only a destination with events gets this alarm, so there may be no other one to tell.
 	a.OfDestination = p.SCOMCause.OfGroups() || !slices.ContainsFunc(cfg.OfEvents(), settings.Destination.GetsAlarms)
 	a.Text = row.Alarm.Fill(wording.Facts{
-		Time: since.UTC().Format(alarmTime), Detail: human.Sentence(cmp.Or(p.SCOMBrief, p.SCOMError)), Advice: AboutConsole(p.SCOMCause),
+		Time:   since.Add(-p.Earlier.Unread).UTC().Format(alarmTime),
+		Detail: human.Sentence(cmp.Or(p.SCOMBrief, p.SCOMError)), Advice: AboutConsole(p.SCOMCause),
 	})
 	return []alarms.Alarm{a}
 }

@@ -1,0 +1,39 @@
+package poller
+
+import (
+	"cmp"
+	"time"
+)
+
+// An alarm waits for OutageAlertAfter. A restart, a failover and new settings each begin another pipeline, which must not begin that wait
+// again: a patch night with one of them every few minutes would hide an outage of any length. So each pipeline continues the count.
+
+// EarlierOutages is how long the pipelines before this one have seen the outages that had not ended.
+type EarlierOutages struct {
+	Unread time.Duration // of SCOM; zero from the first successful poll on
+	Away   time.Duration // of the destination; zero from the end of that outage on
+}
+
+// UnreadFor is how long all pipelines together have seen the present outage of SCOM; zero: there is none.
+func (s Status) UnreadFor() time.Duration {
+	return s.Earlier.Unread + elapsed(cmp.Or(s.ConsolesDownSince, s.UnansweredSince))
+}
+
+// AwayFor is the same for the destination.
+func (s Status) AwayFor() time.Duration { return s.Earlier.Away + elapsed(s.LAMAwaySince) }
+
+func elapsed(since time.Time) time.Duration {
+	if since.IsZero() {
+		return 0
+	}
+	return max(0, time.Since(since))
+}
+
+// unreadSince is when the wait for the alarm about SCOM began; zero: the last poll has not failed. The earlier pipelines count only once
+// no console is left to ask, since this node may reach one that the last leader did not. live.mu is held.
+func (live *liveStatus) unreadSince() time.Time {
+	if !live.noOther {
+		return live.failing
+	}
+	return live.failing.Add(-live.status.Earlier.Unread)
+}
