@@ -219,6 +219,9 @@ func (u *querier) testGroups(ctx context.Context) error {
 		}
 		criteria := rest.IDCriteria([]alert.ID{found.alerts[0].id}, "")
 		answer, err := u.ask(ctx, criteria, alert.Query{Group: noGroup}, skipRow)
+		if rest.Rejected(err) { // that is expected. While the next query is slow, other callers would renew a session in doubt.
+			u.session.doubted.Store(false)
+		}
 		if err != nil && !u.rejectsOnlyThat(ctx, err) {
 			return err
 		}

@@ -134,3 +134,25 @@ func TestAServerErrorForTheListOfGroupsIsNotRemembered(t *testing.T) {
 		})
 	}
 }
+
+func TestTheExpectedRefusalInTheTestOfGroupsCostsNoLogOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, withPrinters(), single, nil)
+		w.group.Raise(scomtest.Alert{Name: "a"})
+		w.mustPoll()
+		w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Latency: 45 * time.Second})
+		tested := make(chan error)
+		go func() {
+			_, err := w.client.Poll(t.Context(), alert.Query{Group: scomtest.GroupID("Contoso.Print")}, skipRow)
+			tested <- err
+		}()
+		<-time.After(100 * time.Second) // the refusal has come, and the query that explains it has not
+		w.mustPoll()
+		if err := <-tested; err != nil {
+			t.Fatal(err)
+		}
+		if got := w.consoles[0].Counters().Logons; got != 1 {
+			t.Errorf("got %d log-ons, want 1", got)
+		}
+	})
+}

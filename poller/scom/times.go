@@ -214,6 +214,8 @@ func (t *tester) compare(ctx context.Context, samples []sample) (result consoleT
 	for _, one := range samples {
 		shift, found, err := t.shiftOf(ctx, one)
 		switch {
+		case errors.Is(err, errChanged):
+			continue
 		case err != nil:
 			return result, true, err
 		case found && shift != 0:
@@ -225,12 +227,11 @@ func (t *tester) compare(ctx context.Context, samples []sample) (result consoleT
 			t.despite = cmp.Or(t.despite, &consoleTest{dialect: t.dialect, usable: true, proven: true})
 			return result, true, errNotFound
 		}
-		again, err := t.samplesOf(ctx, alert.Query{IDs: []alert.ID{one.id}})
-		if err != nil {
-			return result, true, err
-		}
-		if !slices.Contains(again.alerts, one) {
+		switch err := t.checkUnchanged(ctx, one); {
+		case errors.Is(err, errChanged):
 			continue
+		case err != nil:
+			return result, true, err
 		}
 		// However odd its time is, it is later than this.
 		if dated, err := t.modified(ctx, one.id, alert.MillisOf(time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC)), 0); !dated {
@@ -244,12 +245,26 @@ func (t *tester) compare(ctx context.Context, samples []sample) (result consoleT
 	return result, missed > 0, errNotFound
 }
 
+var errChanged = errors.New("the alert has changed since it was read")
+
+// checkUnchanged reads the sample again, and returns errChanged if it has another time.
+func (t *tester) checkUnchanged(ctx context.Context, one sample) error {
+	again, err := t.samplesOf(ctx, alert.Query{IDs: []alert.ID{one.id}})
+	if err == nil && !slices.Contains(again.alerts, one) {
+		return errChanged
+	}
+	return err
+}
+
 // shiftOf finds by how much the time that SCOM compares is later than the one in the row: zones differ by quarters of an hour.
 func (t *tester) shiftOf(ctx context.Context, one sample) (shift time.Duration, found bool, err error) {
 	const quarter = 15 * time.Minute
 	at := one.at.Add(-time.Duration(one.at%1000) * time.Millisecond)
 	if found, err = t.modified(ctx, one.id, at, at.Add(time.Second)); found || err != nil {
 		return 0, found, err
+	}
+	if err := t.checkUnchanged(ctx, one); err != nil { // the search takes eight queries, which is minutes at a slow console
+		return 0, false, err
 	}
 	low, high := -widestZone, widestZone // SCOM's time is at least low later than the row's, and less than high
 	for high-low > quarter {

@@ -263,3 +263,26 @@ func with(f Features, change func(*Features)) Features {
 	change(&f)
 	return f
 }
+
+func TestASampleThatHasChangedStartsNoSearchForAZone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const latency = 45 * time.Second
+		w := newWorld(t, scomtest.Options{}, single, nil)
+		id := w.group.Raise(scomtest.Alert{Name: "a"})
+		w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Latency: latency})
+		var changeDuringTest func()
+		changeDuringTest = func() {
+			if w.queries(0) < 2 {
+				time.AfterFunc(time.Second, changeDuringTest)
+				return
+			}
+			w.group.Repeat(id)
+		}
+		changeDuringTest()
+		w.mustPoll()
+		// The sample, its test, and the sample again; a new sample and its test; the poll.
+		if got := w.queries(0); got != 6 {
+			t.Errorf("got %d queries, want 6", got)
+		}
+	})
+}
