@@ -16,6 +16,7 @@ type choice struct {
 	trial    bool // current was returned to after looks, and has not answered a poll yet
 	repeated bool // the last failure was not that console's first since any succeeded
 	watching bool // the prober runs; invariant: true whenever a console wants probes, but for a closed client
+	idle     bool // no console is looked at until the next question; see Idle
 	each     []candidate
 	// back is closed when a console answers again after an outage; nil: nobody waits for
 	// that. awaited are the consoles that are looked at for it, and whether each was away at the
@@ -68,6 +69,10 @@ func (c *Client) choose(now time.Time) (*console, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.choice.idle {
+		c.choice.idle = false
+		c.watchOthers()
+	}
 	if next := c.next(now); next >= 0 && !c.consoles[c.choice.current].usable(now) {
 		c.use(next, "switching to another web console")
 	}

@@ -28,8 +28,19 @@ func (c *Client) watchOthers() {
 	}
 }
 
+// Idle ends the looks until the next question. They include log-ons, which a former leader would add to those of the next one.
+func (c *Client) Idle() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.choice.idle = true
+	c.choice.endBackOff()
+}
+
 // probed are the consoles that are looked at while another one works. c.mu is held.
 func (c *Client) probed() []int {
+	if c.choice.idle {
+		return nil
+	}
 	var all []int
 	for i, con := range c.consoles {
 		if i < c.choice.current || i > c.choice.current && con.health.failing() {

@@ -392,6 +392,28 @@ func TestAFormerLeaderForgetsFaultsThatHaveEnded(t *testing.T) {
 	}
 }
 
+func TestAFormerLeaderMakesNoLogOns(t *testing.T) {
+	for consoles := 1; consoles <= 2; consoles++ {
+		t.Run(fmt.Sprint(consoles), func(t *testing.T) {
+			inWorld(t, site{nodes: 2, consoles: consoles, node: fewHeartbeats(), settings: `"Failback": "manual",`}, func(w *world) {
+				w.formed()
+				w.consoles[0].DropSessions()
+				w.consoles[0].Set(scomtest.Faults{WrongPassword: true})
+				w.pass(30 * time.Second)
+				if _, err := w.operator("primary").Transfer(context.Background(), v1.TransferOrder{Force: true}); err != nil {
+					w.t.Fatal(err)
+				}
+				w.pass(30 * time.Second)
+				before := w.consoles[0].Counters().BadLogons
+				w.pass(4 * time.Minute)
+				if got := w.consoles[0].Counters().BadLogons - before; got < 3 || got > 4 {
+					w.t.Errorf("got %d log-ons in four minutes, want one a minute", got)
+				}
+			})
+		})
+	}
+}
+
 func TestLogOnsWithoutAResultAreAnOutage(t *testing.T) {
 	inWorld(t, site{settings: quick + `"OutageAlertAfter": 900,`}, func(w *world) {
 		w.consoles[0].Set(scomtest.Faults{Status: 500, Path: "authenticate"})

@@ -29,6 +29,7 @@ const (
 func (r *Runner) Lead(ctx context.Context, term cluster.Term) error {
 	c := newCrew(r, term)
 	defer r.setTrouble(health.Trouble{})
+	defer r.idleSCOM()
 	defer c.abort()
 	tick := time.NewTicker(rereadSecrets)
 	defer tick.Stop()
@@ -56,6 +57,12 @@ func (r *Runner) Lead(ctx context.Context, term cluster.Term) error {
 		}
 	}
 	return nil
+}
+
+func (r *Runner) idleSCOM() {
+	if f := r.currentFeed(); f != nil {
+		f.scom.Idle()
+	}
 }
 
 // steer brings the workers into line with the settings, the secrets and the cursors, and shows what keeps it from that.
