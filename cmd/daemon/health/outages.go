@@ -12,6 +12,7 @@ import (
 	"scomconnector/poller"
 	"scomconnector/poller/alert"
 	"scomconnector/poller/kit/wording"
+	"scomconnector/poller/scom"
 )
 
 // outageGap is how long an outage may be out of sight, over a change of leader or settings, and still count as the same one: a new term's first question to a console that hangs may take a minute.
@@ -108,7 +109,7 @@ func works(state string) bool { return state == "ok" || state == "reachable" }
 
 // unread is the finding before a term's first answer from SCOM, which may take minutes: the outage of the term before, until it has
 // ended, or that nothing was read yet. m.mu is held.
-func (m *Monitor) unread(p poller.Status, now time.Time) []finding {
+func (m *Monitor) unread(p poller.Status, answered, now time.Time) []finding {
 	if !p.LastPoll.IsZero() || !p.LastSent.IsZero() || !p.ConsolesDownSince.IsZero() || !p.UnansweredSince.IsZero() || !p.LAMAwaySince.IsZero() || p.Blocked != "" {
 		delete(m.asking, p.Name)
 		return nil
@@ -129,7 +130,7 @@ func (m *Monitor) unread(p poller.Status, now time.Time) []finding {
 	switch asked := now.Sub(began); {
 	case asked < settling:
 		return nil
-	case asked >= longUnread:
+	case asked >= longUnread && now.Sub(answered) >= longUnread:
 		f.level, f.Cause = v1.Stopped, alert.CauseFirstPollUnanswered
 	}
 	return []finding{f.worded(wording.Facts{Advice: alert.CauseSlow.Do()})}
@@ -145,12 +146,22 @@ func (m *Monitor) unsent(p poller.Status, now time.Time) []finding {
 	return []finding{old.finding}
 }
 
-// longUnread is how long the first poll may take before that is an outage. It begins with the console's test, which is several
-// queries that may each be slow. A console that hangs fails the poll much sooner.
+// longUnread is how long the first poll may go without any result before that is an outage. The tests of the console and of Groups
+// are several queries each, which may all be slow. A console that hangs fails the poll much sooner.
 const longUnread = 5 * time.Minute
 
-// lasting are the findings of the pipelines, each since it began, in any term. m.mu is held.
-func (m *Monitor) lasting(v cluster.View, leader Report, pipes []poller.Status) []finding {
+func lastAnswer(consoles []scom.ConsoleStatus) (last time.Time) {
+	for _, c := range consoles {
+		if c.LastOK.After(last) {
+			last = c.LastOK
+		}
+	}
+	return last
+}
+
+// lasting are the findings of the pipelines, each since it began, in any term. answered is when a console last completed a query.
+// m.mu is held.
+func (m *Monitor) lasting(v cluster.View, leader Report, pipes []poller.Status, answered time.Time) []finding {
 	if m.outages == nil {
 		m.outages = outages{}
 	}
@@ -165,7 +176,7 @@ func (m *Monitor) lasting(v cluster.View, leader Report, pipes []poller.Status) 
 		m.outages.heal(p)
 		found := pipelineFindings(p)
 		if v.Leading {
-			found = append(found, m.unread(p, time.Now())...)
+			found = append(found, m.unread(p, answered, time.Now())...)
 			found = append(found, m.unsent(p, time.Now())...)
 		}
 		for _, f := range found {

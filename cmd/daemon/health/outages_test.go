@@ -40,19 +40,19 @@ func TestAnOutageIsDatedOverTerms(t *testing.T) {
 				away := poller.Status{Name: name, ConsolesDownSince: began}
 				time.Sleep(time.Hour)
 				if c.own {
-					n.lasting(leading, Report{}, []poller.Status{away})
+					n.lasting(leading, Report{}, []poller.Status{away}, time.Time{})
 				} else {
 					c.before.Since, c.before.at = began, time.Now()
-					n.lasting(following, c.before, nil)
+					n.lasting(following, c.before, nil, time.Time{})
 				}
-				n.lasting(leading, Report{}, []poller.Status{{Name: name}}) // begins, and knows nothing
+				n.lasting(leading, Report{}, []poller.Status{{Name: name}}, time.Time{}) // begins, and knows nothing
 				if c.read {
-					n.lasting(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}})
+					n.lasting(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}}, time.Time{})
 				}
 				time.Sleep(c.gap)
 				again := time.Now()
 				for range 3 { // minutes later still
-					found := n.lasting(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: again}})
+					found := n.lasting(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: again}}, time.Time{})
 					want := again
 					if c.kept {
 						want = began
@@ -73,7 +73,7 @@ func TestATermThatHasReadNothingIsNotWell(t *testing.T) {
 	leading := cluster.View{NodeID: "b", Leader: "b", Leading: true}
 	fresh := []poller.Status{{Name: name}}
 	levels := func(n *Monitor) (all []v1.Level) {
-		for _, f := range n.lasting(leading, Report{}, fresh) {
+		for _, f := range n.lasting(leading, Report{}, fresh, time.Time{}) {
 			all = append(all, f.level)
 		}
 		return all
@@ -89,28 +89,28 @@ func TestATermThatHasReadNothingIsNotWell(t *testing.T) {
 				t.Errorf("after another %v: got %v, want %v", want.after, got, want.levels)
 			}
 		}
-		if got := n.lasting(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}}); len(got) != 0 {
+		if got := n.lasting(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now()}}, time.Time{}); len(got) != 0 {
 			t.Errorf("with an answer: got %+v", got)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
 		n, began := &Monitor{}, time.Now()
 		time.Sleep(time.Hour)
-		n.lasting(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: began, SCOMBrief: "SCOM console scom1 hangs"}})
+		n.lasting(leading, Report{}, []poller.Status{{Name: name, ConsolesDownSince: began, SCOMBrief: "SCOM console scom1 hangs"}}, time.Time{})
 		for range 5 {
 			time.Sleep(time.Second)
-			got := n.lasting(leading, Report{}, fresh)
+			got := n.lasting(leading, Report{}, fresh, time.Time{})
 			if len(got) != 1 || got[0].level != v1.Stopped || got[0].text != "SCOM console scom1 hangs" || !got[0].since.Equal(began) {
 				t.Fatalf("got %+v", got)
 			}
 		}
 		// The next leader has not spoken yet.
-		got := n.lasting(cluster.View{NodeID: "b", Leader: "c"}, Report{}, nil)
+		got := n.lasting(cluster.View{NodeID: "b", Leader: "c"}, Report{}, nil, time.Time{})
 		if len(got) != 1 || got[0].level != v1.Degraded || !got[0].heard || got[0].Cause != alert.CauseEarlierOutage ||
 			!strings.Contains(got[0].text, "SCOM console scom1 hangs") {
 			t.Errorf("under another leader: got %+v", got)
 		}
-		got = n.lasting(cluster.View{NodeID: "b", Leader: "c"}, Report{from: "c", Level: v1.OK, Cause: "delivering", at: time.Now()}, nil)
+		got = n.lasting(cluster.View{NodeID: "b", Leader: "c"}, Report{from: "c", Level: v1.OK, Cause: "delivering", at: time.Now()}, nil, time.Time{})
 		if len(got) != 0 {
 			t.Errorf("once it has spoken: got %+v", got)
 		}
@@ -125,18 +125,18 @@ func TestAnOutageOfTheLAMOutlivesShortTerms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, began := &Monitor{}, time.Now()
 		time.Sleep(time.Minute)
-		n.lasting(leading, Report{}, []poller.Status{{Name: name, LAMAwaySince: began, LAMBrief: "LAM lam1 hangs"}})
+		n.lasting(leading, Report{}, []poller.Status{{Name: name, LAMAwaySince: began, LAMBrief: "LAM lam1 hangs"}}, time.Time{})
 		time.Sleep(time.Second)
-		n.lasting(cluster.View{NodeID: "a", Leader: "b"}, Report{from: "b", Level: v1.OK, Cause: "starting", Since: time.Now(), at: time.Now()}, nil)
+		n.lasting(cluster.View{NodeID: "a", Leader: "b"}, Report{from: "b", Level: v1.OK, Cause: "starting", Since: time.Now(), at: time.Now()}, nil, time.Time{})
 		time.Sleep(time.Second)
 		for i, p := range []poller.Status{{}, {LastPoll: time.Now(), Undelivered: 3}, {LastPoll: time.Now(), LAMAwaySince: time.Now(), LAMBrief: "LAM lam1 hangs"}} {
 			p.Name = name
-			found := n.lasting(leading, Report{}, []poller.Status{p})
+			found := n.lasting(leading, Report{}, []poller.Status{p}, time.Time{})
 			if len(found) != 1 || found[0].level != v1.Stopped || found[0].text != "LAM lam1 hangs" || !found[0].since.Equal(began) {
 				t.Errorf("step %d: got %+v, want the outage since %v", i, found, began)
 			}
 		}
-		if found := n.lasting(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now(), LastSent: time.Now()}}); len(found) > 0 {
+		if found := n.lasting(leading, Report{}, []poller.Status{{Name: name, LastPoll: time.Now(), LastSent: time.Now()}}, time.Time{}); len(found) > 0 {
 			t.Errorf("once it has taken something: got %+v", found)
 		}
 	})
@@ -159,8 +159,8 @@ func TestANewLeaderKeepsTheHeadlineOfAnOutage(t *testing.T) {
 	row, m := alert.CauseLogOn.Wording(), &Monitor{}
 	r := Report{from: "a", at: time.Now(), Level: v1.Stopped, Since: time.Now(), Cause: "scom " + name}
 	r.Headline, r.Topic = row.Headline.Fill(wording.Facts{}), row.Name
-	m.lasting(cluster.View{NodeID: "b", Leader: "a"}, r, nil)
-	got := m.lasting(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, []poller.Status{{Name: name}})
+	m.lasting(cluster.View{NodeID: "b", Leader: "a"}, r, nil, time.Time{})
+	got := m.lasting(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, []poller.Status{{Name: name}}, time.Time{})
 	if len(got) != 1 || got[0].headline != r.Headline || got[0].topic != r.Topic {
 		t.Errorf("got %+v, want the headline %q and the topic %q", got, r.Headline, r.Topic)
 	}

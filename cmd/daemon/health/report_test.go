@@ -117,10 +117,10 @@ func TestALeaderThatHandsOverEndsNoOutage(t *testing.T) {
 		s.Verdict = old.verdict(&s, in)
 		heard := old.Report(s)
 		heard.from, heard.at = "a", time.Now()
-		next.lasting(cluster.View{NodeID: "b", Leader: "a"}, heard, nil)
+		next.lasting(cluster.View{NodeID: "b", Leader: "a"}, heard, nil, time.Time{})
 		in.View.Leading, in.pipes = false, nil
 	}
-	next.lasting(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, nil)
+	next.lasting(cluster.View{NodeID: "b", Leader: "b", Leading: true}, Report{}, nil, time.Time{})
 	if len(next.before) != 1 || next.before[0].Key != lamKey("alerts/default") {
 		t.Errorf("the next leader knows of %+v, want the outage", next.before)
 	}
