@@ -7,17 +7,35 @@ import (
 	"time"
 
 	"scomconnector/poller/alert"
+	"scomconnector/poller/scom/auth"
 	"scomconnector/poller/scom/rest"
 )
 
 // A console may take Config.FirstByte to answer, since slow is not failed. One that hangs looks the same at first. So a read that has
 // waited for Config.Prompt is hedged: it also goes to another console, and the first answer counts. A write is never hedged.
 
-// slowLasts is how long a console is known to be slow. It outlasts the slowest answer and the pause that follows it.
-const slowLasts = 3 * time.Minute
+const (
+	// slowLasts is how long a console is known to be slow. It outlasts the slowest answer and the pause that follows it.
+	slowLasts = 3 * time.Minute
+	// promptPollsEndSlow is how many prompt polls end that sooner. One does not: a busy database may answer small time ranges promptly.
+	promptPollsEndSlow = 10
+)
 
 // consoleRead asks one console. It calls claim before it hands anything over, and stops if that returns an error.
 type consoleRead func(ctx context.Context, con *console, claim func() error) error
+
+// unhedged is the claim of a read that only one console gets.
+func unhedged() error { return nil }
+
+// claiming hands rows over only if this console has answered first.
+func claiming(claim func() error, row func(alert.Row) error) func(alert.Row) error {
+	return func(r alert.Row) error {
+		if err := claim(); err != nil {
+			return err
+		}
+		return row(r)
+	}
+}
 
 // errOvertaken ends a read because another console has answered it first.
 var errOvertaken = errors.New("another console has answered first")
@@ -39,7 +57,7 @@ type leg struct {
 // hedged reads from con, and from a second console if con is late. It returns the console whose result counts.
 func (c *Client) hedged(ctx context.Context, con *console, read consoleRead) (*console, error) {
 	if len(c.consoles) == 1 {
-		return con, read(ctx, con, func() error { return nil })
+		return con, read(ctx, con, unhedged)
 	}
 	h := &hedgedRead{read: read}
 	firstCtx, cancelFirst := context.WithCancel(ctx)
@@ -62,6 +80,12 @@ func (c *Client) hedged(ctx context.Context, con *console, read consoleRead) (*c
 	h.run(firstCtx, first, second)
 	if !timer.Stop() {
 		<-secondDone
+	}
+	if auth.IsOptional(ctx) { // it says nothing about either console
+		if second.con != nil && h.winner.Load() == second.con {
+			return second.con, second.err
+		}
+		return con, first.err
 	}
 	if first.waited > c.cfg.Prompt {
 		con.health.noteSlow()

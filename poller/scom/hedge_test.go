@@ -141,3 +141,60 @@ func TestAStandbyThatFailsLaterIsShownWithoutLogOns(t *testing.T) {
 		})
 	}
 }
+
+func TestPromptPollsEndTheSlownessOfOneQuery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := twoConsoles(t, scomtest.ConsoleOptions{})
+		for _, c := range w.consoles {
+			c.Set(scomtest.Faults{Path: "data/alert", Latency: 12 * time.Second})
+		}
+		w.mustPoll()
+		for _, c := range w.consoles {
+			c.Heal()
+		}
+		w.keepPolling(30*time.Second, time.Second)
+		w.consoles[0].Set(scomtest.Faults{Hang: true})
+		began := time.Now()
+		w.mustPoll()
+		if took := time.Since(began); took != 10*time.Second {
+			t.Errorf("the console that hangs was left after %v, want 10 s", took)
+		}
+	})
+}
+
+func TestALateQueryForWatchersGoesToTheStandbyOnceAndJudgesNoConsole(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, second scomtest.Faults
+		took          time.Duration
+	}{
+		"the first hangs":       {first: scomtest.Faults{Hang: true}, took: 10 * time.Second},
+		"the second rejects it": {first: scomtest.Faults{Latency: 45 * time.Second}, second: scomtest.Faults{Status: 500}, took: 45 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := twoConsoles(t, scomtest.ConsoleOptions{})
+				w.consoles[0].Set(c.first)
+				w.consoles[1].Set(c.second)
+				began := time.Now()
+				_, err := w.client.Poll(t.Context(), alert.Query{Watchers: true}, skipRow)
+				if took := time.Since(began); err != nil || took != c.took {
+					t.Fatalf("got %v after %v, want an answer after %v", err, took, c.took)
+				}
+				for _, s := range w.client.Status() {
+					if s.State != StateOK || s.InUse != (s.Name == "c1") {
+						t.Errorf("%s is %s, in use: %v", s.Name, s.State, s.InUse)
+					}
+				}
+
+				w.consoles[0].Set(scomtest.Faults{Latency: 45 * time.Second})
+				before := w.consoles[1].Counters().Bytes
+				if _, err := w.client.Poll(t.Context(), alert.Query{Watchers: true}, skipRow); err != nil {
+					t.Fatal(err)
+				}
+				if w.consoles[1].Counters().Bytes != before {
+					t.Error("the standby also got the next slow query")
+				}
+			})
+		})
+	}
+}

@@ -73,14 +73,32 @@ func (c *console) optionalFault(err error) error {
 }
 
 // pollWatchers is Poll for the alerts of the agents' watchers.
-func (c *Client) pollWatchers(ctx context.Context, q alert.Query, row func(alert.Row) error) (answer alert.Answer, err error) {
+func (c *Client) pollWatchers(ctx context.Context, q alert.Query, row func(alert.Row) error) (alert.Answer, error) {
 	began := time.Now()
-	con, err := c.readOptional(ctx, readWatchers(q, row, &answer))
+	answers := make([]alert.Answer, len(c.consoles))
+	read := func(ctx context.Context, con *console, claim func() error) error {
+		return con.readOptional(ctx, readWatchers(q, claiming(claim, row), &answers[con.index]))
+	}
+	con, err := c.hedgedWatchers(ctx, read)
+	if _, failed := errors.AsType[*rest.Failure](err); failed && c.inUse() != con { // the polls have left it meanwhile
+		con, err = c.hedgedWatchers(ctx, read)
+	}
 	if err != nil {
 		return alert.Answer{}, con.optionalFault(err)
 	}
+	answer := answers[con.index]
 	answer.Preparation = time.Since(began) - answer.Duration
 	return answer, nil
+}
+
+// hedgedWatchers is hedged only after a prompt query. This query may be slow at all consoles while the polls are not.
+func (c *Client) hedgedWatchers(ctx context.Context, read consoleRead) (*console, error) {
+	began, con := time.Now(), c.inUse()
+	defer func() { c.watchersSlow.Store(time.Since(began) >= c.cfg.Prompt) }()
+	if c.watchersSlow.Load() {
+		return con, read(ctx, con, unhedged)
+	}
+	return c.hedged(auth.Optional(ctx), con, read)
 }
 
 func readWatchers(q alert.Query, row func(alert.Row) error, answer *alert.Answer) optionalRead {

@@ -74,7 +74,9 @@ func TestAFailedOptionalReadLeavesThePollsAlone(t *testing.T) {
 				w.mustPoll()
 				before, session := w.client.Status(), w.client.consoles[0].sessions.present()
 				test := session.lastTest()
-				w.consoles[0].Set(faults)
+				for _, c := range w.consoles { // a late query for watchers also goes to the standby
+					c.Set(faults)
+				}
 				for range 3 {
 					if f, failed := alert.FaultOf(read(w)); !failed || f.All {
 						t.Fatalf("%+v: got %v", faults, f)

@@ -31,6 +31,8 @@ type Client struct {
 
 	life      *lifetime
 	workflows *workflowCache
+	// watchersSlow: the last query for the watchers' alerts took at least Config.Prompt.
+	watchersSlow atomic.Bool
 
 	mu     sync.Mutex // guards what follows; taken before any console's
 	choice choice
@@ -156,12 +158,7 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 	answers := make([]alert.Answer, len(c.consoles))
 	began := time.Now()
 	con, err = c.hedged(ctx, con, func(ctx context.Context, con *console, claim func() error) (err error) {
-		answers[con.index], err = con.pollIfOurs(ctx, q, func(r alert.Row) error {
-			if err := claim(); err != nil {
-				return err
-			}
-			return row(r)
-		})
+		answers[con.index], err = con.pollIfOurs(ctx, q, claiming(claim, row))
 		return err
 	})
 	f, failed := errors.AsType[*rest.Failure](err)
@@ -181,6 +178,9 @@ func (c *Client) Poll(ctx context.Context, q alert.Query, row func(alert.Row) er
 		return alert.Answer{}, err
 	}
 	c.succeeded(con, time.Now())
+	if len(q.IDs) == 0 && time.Since(began) <= c.cfg.Prompt {
+		con.health.notePromptPoll()
+	}
 	c.compareSoon(time.Now())
 	if con.account.WantsLogOn(con.conf.Name, time.Now()) {
 		con.testPassword()

@@ -180,6 +180,7 @@ type health struct {
 	lasting    bool      // a look proves nothing against lastError
 	ofLook     bool      // a look has found lastError, so a look can end it
 	slowAt     time.Time // when it last took longer than Config.Prompt to answer a read
+	prompt     int       // polls that it has answered promptly since
 	pinged     time.Time // when a look succeeded last
 	missed     time.Time // when a look failed last
 	proved     time.Time // when a real question was last answered while it was not in use
@@ -226,12 +227,19 @@ func (h *health) noteSlow() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.slowAt = time.Now()
+	h.prompt = 0
+}
+
+func (h *health) notePromptPoll() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.prompt++
 }
 
 func (h *health) isSlow() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return time.Since(h.slowAt) < slowLasts
+	return time.Since(h.slowAt) < slowLasts && h.prompt < promptPollsEndSlow
 }
 
 func (h *health) took(d time.Duration) {

@@ -114,3 +114,22 @@ func TestDeadServersAndInstancesReachTheirGroupAcrossAFailover(t *testing.T) {
 		})
 	}
 }
+
+func TestADeadServerReachesItsGroupAfterALateQueryForWatchers(t *testing.T) {
+	for _, kind := range []*dialect{lam, pagerDuty} {
+		for _, latency := range []time.Duration{45 * time.Second, time.Hour} {
+			adjustedStory(t, 3, kind, func(d *destination) { d.groups = []string{backends} }, func(s *site, to destination) {
+				s.pass(moment)
+				s.console.Set(scomtest.Faults{Path: scomtest.Watchers, Latency: latency, Count: 1})
+				s.excused.add(time.Minute + recovery)
+				s.pass(moment)
+				dead := s.raiseAs(ofWatcher, scomtest.Alert{PrincipalName: db1, Severity: scomtest.Error})
+				s.pass(2 * time.Minute)
+				s.expect(to, dead, "open")
+				s.do(setState(scomtest.Closed), dead)
+				s.pass(time.Minute)
+				s.expect(to, dead, "open close")
+			})
+		}
+	}
+}

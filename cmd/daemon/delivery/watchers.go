@@ -20,12 +20,16 @@ import (
 
 const (
 	// watchersSilence is how long that query may show nothing, beyond twice the time of the groups' own. Their rows wait meanwhile.
-	watchersSilence = 30 * time.Second
+	// It is what any answer of SCOM may take. After a failure it is failingWatchersSilence, since a console may never answer this query.
+	watchersSilence        = time.Minute
+	failingWatchersSilence = 30 * time.Second
 	// openWarnsAfter spans two reconciles, so that one failed query for the open alerts is no warning.
 	openWarnsAfter = time.Minute
 	// watchersRest is how many times as long as a failed query the next one waits, and longestWatchersRest the limit of that.
 	watchersRest        = 10
 	longestWatchersRest = 10 * time.Minute
+	// firstWatchersRest is the limit after a single failure, which may have been one of all of SCOM. It lets the groups' own rows through.
+	firstWatchersRest = 5 * time.Second
 )
 
 // watchers adds the alerts of dead servers to the answers for some groups. It is safe for concurrent use.
@@ -42,6 +46,7 @@ type watchers struct {
 type watchersQuery struct {
 	err     error     // of the last one; nil: it has succeeded
 	failing time.Time // since then none has
+	fails   int       // in a row
 	next    time.Time // none before
 }
 
@@ -60,7 +65,7 @@ func (w *watchers) add(ctx context.Context, s poller.Source, groups []string, q 
 	}
 	if w.isDue(kind) {
 		began := time.Now()
-		answer, fault, err := w.poll(ctx, s, groups, q, row, watchersSilence+2*all.Duration)
+		answer, fault, err := w.poll(ctx, s, groups, q, row, w.silence()+2*all.Duration)
 		if err != nil {
 			return err
 		}
@@ -94,7 +99,8 @@ func (w *watchers) report(q alert.Query, all *alert.Answer) {
 	}
 	isPoll := !q.Open && len(q.IDs) == 0
 	justFailed := w.changes.err != nil && !w.changes.failsFor(computers.FirstWait)
-	if isPoll && justFailed {
+	firstFailure := w.changes.fails == 1 // it may have taken longer than that
+	if isPoll && (justFailed || firstFailure) {
 		all.Incomplete = true
 	}
 }
@@ -126,6 +132,15 @@ func (w *watchers) isDue(kind *watchersQuery) bool {
 	return !time.Now().Before(kind.next)
 }
 
+func (w *watchers) silence() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.changes.err != nil || w.open.err != nil {
+		return failingWatchersSilence
+	}
+	return watchersSilence
+}
+
 func (w *watchers) note(kind *watchersQuery, fault error, took time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -135,7 +150,12 @@ func (w *watchers) note(kind *watchersQuery, fault error, took time.Duration) {
 	}
 	kind.err = fault
 	kind.failing = cmp.Or(kind.failing, time.Now().Add(-took))
-	kind.next = time.Now().Add(min(watchersRest*took, longestWatchersRest))
+	kind.fails++
+	longest := longestWatchersRest
+	if kind.fails == 1 {
+		longest = firstWatchersRest
+	}
+	kind.next = time.Now().Add(min(watchersRest*took, longest))
 }
 
 var errWatchersSilent = errors.New("SCOM does not answer it in time")
