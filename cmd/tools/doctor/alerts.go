@@ -83,7 +83,7 @@ func (p *part) openAlerts(ctx context.Context, client *scom.Client, i int, recen
 	if open.alerts() == 0 {
 		f := notTried("there is no readable alert, so it is not proven that alerts can be read, or found by time and by id; run doctor again later")
 		if _, _, err := count(ctx, client, i, alert.Query{IDs: []alert.ID{{}}}); err != nil {
-			f = judgePollFault(err)
+			f = judgeFurtherQuery(err)
 		}
 		p.add("search", f)
 		return
@@ -128,7 +128,7 @@ func judgeOpen(open, recent alertCount, err error) finding {
 	case isFault && f.Cause != alert.CauseQuery:
 		return finding{Warning, "they could not be read in one query: " + f.Err.Error(), "a node reads them in parts; check its status after the start"}
 	case err != nil:
-		return judgePollFault(err)
+		return judgeFurtherQuery(err)
 	case open.alerts()+recent.alerts() == 0 && open.broken+recent.broken > 0:
 		return finding{Fail, "SCOM returns rows, and none can be read: " + cmp.Or(open.firstError, recent.firstError), alert.CauseRows.Do()}
 	case open.broken > 0:
@@ -142,6 +142,14 @@ func judgeOpen(open, recent alertCount, err error) finding {
 		return finding{Warning, seen + "; none shows when it was raised, so HoldSeconds holds nothing", alert.CauseRows.Do()}
 	}
 	return ok("%s", seen)
+}
+
+// judgeFurtherQuery is for the error of a query after a poll that has worked. A slow SCOM can use up the time of the whole run.
+func judgeFurtherQuery(err error) finding {
+	if _, isFault := alert.FaultOf(err); !isFault && errors.Is(err, context.DeadlineExceeded) {
+		return finding{Warning, "SCOM responds so slowly that doctor has no time left for this check", alert.CauseSlow.Do()}
+	}
+	return judgePollFault(err)
 }
 
 var errFound = errors.New("found")
@@ -162,7 +170,7 @@ func findAgain(ctx context.Context, client *scom.Client, i int, v alert.Version)
 		case err == nil:
 			return finding{Fail, fmt.Sprintf("SCOM shows alert %s, but does not find it by %s", v.ID, by.what), alert.CauseNoSearch.Do()}
 		case !errors.Is(err, errFound):
-			return judgePollFault(err)
+			return judgeFurtherQuery(err)
 		}
 	}
 	return ok("alert %s was found again by its time and by its id", v.ID)
@@ -175,7 +183,7 @@ func (p *part) groups(ctx context.Context, client *scom.Client, i int) (known []
 		start := time.Now()
 		id, err := client.GroupAt(ctx, i, name)
 		if err != nil {
-			p.timed("groups", judgePollFault(err), start)
+			p.timed("groups", judgeFurtherQuery(err), start)
 			continue
 		}
 		known = append(known, name)

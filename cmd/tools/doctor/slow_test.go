@@ -1,9 +1,11 @@
 package doctor
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"scomconnector/poller/alert"
 	"scomconnector/poller/scom/scomtest"
 	"scomconnector/publisher/publishertest"
 	"scomconnector/test/testmain"
@@ -14,4 +16,13 @@ func TestASlowTestOfTheConsoleIsNoDifferenceOfClocks(t *testing.T) {
 	w := newWard(t, scomtest.Options{}, publishertest.Options{})
 	w.consoles[0].Set(scomtest.Faults{Path: "data/alert", Latency: 4 * time.Second, Count: 3})
 	w.must(w.examine(), "scom scom1 clock", OK, "in sync")
+}
+
+func TestARunThatHasNoTimeLeftBlamesNoConsole(t *testing.T) {
+	if got := judgeOpen(alertCount{}, alertCount{}, context.DeadlineExceeded); got.result != Warning {
+		t.Errorf("at the end of the run's time: got %+v, want a warning", got)
+	}
+	if got := judgeFurtherQuery(&alert.Fault{Class: alert.FaultTimeout, Err: context.DeadlineExceeded}); got.result != Fail {
+		t.Errorf("after the console's own timeout: got %+v, want a failure", got)
+	}
 }
