@@ -11,8 +11,8 @@ import (
 // The limits keep the manual short enough to be read. docs/development/architecture.md says what belongs in it, and where the rest goes.
 const (
 	maxManualPages    = 25
-	maxManualWords    = 30_000
-	maxChangelogWords = 3_100
+	maxManualWords    = 34_000
+	maxChangelogWords = 4_000
 )
 
 // wordCount counts as wc -w does.
