@@ -4,10 +4,12 @@ import (
 	"time"
 )
 
-// MuteSelection is what a mute covers. An alert must match each of Host, Alert and Destination that is given.
+// MuteSelection is what a mute covers. An alert must match each of Host, Alert, Object and
+// Destination that is given.
 type MuteSelection struct {
-	Host        string `json:"host,omitempty"`  // as an entry of Computers
-	Alert       string `json:"alert,omitempty"` // the whole name, in any letter case
+	Host        string `json:"host,omitempty"`   // as an entry of Computers
+	Alert       string `json:"alert,omitempty"`  // the whole name, in any letter case
+	Object      string `json:"object,omitempty"` // the whole object as an alert's title shows it, in any letter case
 	Destination string `json:"destination,omitempty"`
 	All         bool   `json:"all,omitempty"` // every alert is meant
 	// Alarms covers scom-outage, scom-logon and noleader. With nothing but a Destination, the mute then covers no alert.
@@ -23,11 +25,14 @@ func (s MuteSelection) MutesAlerts() bool {
 func (s MuteSelection) String() string {
 	const alarms = "the alarms about SCOM and the leader"
 	text := "all alerts"
-	if s.Host != "" || s.Alert != "" {
+	if s.Host != "" || s.Alert != "" || s.Object != "" {
 		text = "alerts"
 	}
 	if s.Alert != "" {
 		text += ` named "` + s.Alert + `"`
+	}
+	if s.Object != "" {
+		text += ` of "` + s.Object + `"`
 	}
 	if s.Host != "" {
 		text += " on " + s.Host
@@ -43,6 +48,16 @@ func (s MuteSelection) String() string {
 	return OneLine(text)
 }
 
+// AtEnd says which of the open alerts that a mute has held back are sent when the mute ends.
+type AtEnd string
+
+// The choices of AtEnd. The empty string means AtEndAll.
+const (
+	AtEndAll AtEnd = "all"
+	// AtEndMonitors sends a pager only the alerts of monitors. A rule pages at its next failure.
+	AtEndMonitors AtEnd = "monitors"
+)
+
 // Mute is an operator's mute, or a weekly window of the settings.
 type Mute struct {
 	ID string `json:"id"`
@@ -51,12 +66,15 @@ type Mute struct {
 	From     time.Time `json:"from"`
 	Until    time.Time `json:"until"`
 	Active   bool      `json:"active"`             // it has begun
+	AtEnd    AtEnd     `json:"atEnd,omitempty"`    // left out for AtEndAll
 	Schedule string    `json:"schedule,omitempty"` // set for a window, such as "Mon-Fri 08:00-18:00 Europe/Berlin"
 	By       string    `json:"by,omitempty"`
 	Comment  string    `json:"comment,omitempty"`
 	// HeldBack counts the open alerts that are sent at its end. An alert under several mutes counts for the one that ends last.
 	// It is nil if the leader has not told.
 	HeldBack *int `json:"heldBack,omitempty"`
+	// Warnings are set only in the response to a change, such as for a node that has not received it.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // MuteList is the mutes that have not ended, the active ones first.
@@ -71,4 +89,5 @@ type MuteOrder struct {
 	From    time.Time `json:"from,omitzero"` // zero: now, by the leader's clock
 	Until   time.Time `json:"until,omitzero"`
 	Seconds int64     `json:"seconds,omitempty"` // counted from From
+	AtEnd   AtEnd     `json:"atEnd,omitempty"`
 }

@@ -19,7 +19,7 @@ func (m Mute) reach() int {
 	switch {
 	case m.Alarms:
 		return 2
-	case m.Host == "" && m.Alert == "":
+	case m.Host == "" && m.Alert == "" && m.Object == "":
 		return 1
 	}
 	return 0

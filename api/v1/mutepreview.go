@@ -18,6 +18,8 @@ type MutePreview struct {
 	// Missed counts the alerts that do not match because they name the host without a domain. ShortHost would match them.
 	Missed    int    `json:"missed,omitempty"`
 	ShortHost string `json:"shortHost,omitempty"`
+	// HostListed is set if SCOM's list of computers has a computer that the mute's host matches.
+	HostListed bool `json:"hostListed,omitempty"`
 }
 
 // MuteMatch is an alert that a mute selects.

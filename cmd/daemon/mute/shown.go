@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "scomconnector/api/v1"
+	"scomconnector/cmd/settings"
 )
 
 // Shown are the mutes that have not ended, the first to end first, and the active ones before the others. The result is not nil.
@@ -21,6 +22,9 @@ func (l *List) Shown(now time.Time, heldBack map[string]int) []v1.Mute {
 		m := v1.Mute{
 			ID: r.ID, MuteSelection: v1.MuteSelection(r.MuteSelection), From: p.From.UTC(), Until: p.Until.UTC(), Active: r.Active(now),
 			Schedule: r.Schedule, By: r.By, Comment: r.Comment,
+		}
+		if r.AtEnd == settings.AtEndMonitors {
+			m.AtEnd = v1.AtEndMonitors
 		}
 		if heldBack != nil {
 			m.HeldBack = new(heldBack[r.ID])
