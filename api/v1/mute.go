@@ -73,8 +73,9 @@ type Mute struct {
 	// HeldBack counts the open alerts that are sent at its end. An alert under several mutes counts for the one that ends last.
 	// It is nil if the leader has not told.
 	HeldBack *int `json:"heldBack,omitempty"`
-	// Warnings are set only in the response to a change, such as for a node that has not received it.
-	Warnings []string `json:"warnings,omitempty"`
+	// Warning is set only in the response to a change, such as for a node that has not received it.
+	// It is a string and not a list, because a Mute must stay comparable.
+	Warning string `json:"warning,omitempty"`
 }
 
 // MuteList is the mutes that have not ended, the active ones first.
