@@ -92,3 +92,6 @@ type MuteOrder struct {
 	Seconds int64     `json:"seconds,omitempty"` // counted from From
 	AtEnd   AtEnd     `json:"atEnd,omitempty"`
 }
+
+// IsExtended reports whether the order needs a field that nodes of 0.6.0 do not know.
+func (o MuteOrder) IsExtended() bool { return o.Object != "" || o.AtEnd == AtEndMonitors }

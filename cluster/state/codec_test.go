@@ -74,6 +74,8 @@ func everyOp() []Op {
 			Destination: "pager", Settings: 4, Alarms: true, By: "ann", Comment: "disk swap"}},
 		SetMute{Mute: Mute{ID: "a", All: true}},
 		SetMute{Forget: t0},
+		SetMute{Forget: t0, Mute: Mute{ID: "a", Host: "sql07", Object: "Sales"}},
+		SetMute{Mute: Mute{ID: "a", All: true, AtEndMonitors: true}},
 	}
 }
 
@@ -144,6 +146,7 @@ func TestEncodeRefusesWhatIsOutOfBounds(t *testing.T) {
 		{SetMute{Mute: Mute{ID: long}}, "mute: a name must"},
 		{SetMute{Mute: Mute{ID: "a", Destination: long}}, "destination: a name must"},
 		{SetMute{Mute: Mute{ID: "a", Host: "h", Comment: strings.Repeat("x", maxMuteText)}}, "a mute's texts of 4097 bytes"},
+		{SetMute{Mute: Mute{ID: "a", Host: "h", Object: strings.Repeat("x", maxMuteText)}}, "a mute's texts of 4097 bytes"},
 		{SetMute{Mute: Mute{ID: "a", Until: far}}, "not within the years 0 to 9999"},
 		{SetMute{Forget: far}, "not within the years 0 to 9999"},
 		{Commit{}, "pipeline: a name must"},

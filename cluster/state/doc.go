@@ -35,7 +35,8 @@
 //
 // A Commit moves times only forward. What must go back, because SCOM's clock did, and the severity that was sent, are an Amend
 // (amend.go). That is the third format. The fourth adds the PasswordMark and the Mute. A Downgrade leaves both formats again,
-// once a SetMute has forgotten the last mute.
+// once a SetMute has forgotten the last mute. The fifth format adds a mute's object and its choice for the end. It
+// lasts until a SetMute has forgotten the last mute that uses one of them.
 //
 // A backend without snapshots stores parts: Apply says which have changed, Stored and Delta write
 // them, Install and InstallDelta are the other side. A new kind of part is a row of storedParts.

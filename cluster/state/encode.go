@@ -41,11 +41,12 @@ const (
 	kindDowngrade          kind = 25
 	kindPasswordMark       kind = 26
 	kindSetMute            kind = 27
+	kindSetExtendedMute    kind = 28
 )
 
 // MaxKind is the highest number of an op that this program knows. A leader proposes an op (KindOf) only if
 // every member knows it, since a member that does not must stop.
-const MaxKind = byte(kindSetMute)
+const MaxKind = byte(kindSetExtendedMute)
 
 // KindOf is the number of the op in commands.
 func KindOf(op Op) byte { return byte(op.kind()) }
@@ -70,7 +71,6 @@ func (CancelSend) kind() kind         { return kindCancelSend }
 func (Amend) kind() kind              { return kindAmend }
 func (Downgrade) kind() kind          { return kindDowngrade }
 func (PasswordMark) kind() kind       { return kindPasswordMark }
-func (SetMute) kind() kind            { return kindSetMute }
 
 // kind makes a difference so that logs from before there were rewinds are understood.
 func (c Commit) kind() kind {
@@ -94,6 +94,14 @@ func (r Rewind) kind() kind {
 		return kindRewindKeeping
 	}
 	return kindRewind
+}
+
+// kind differs for an extended mute, so that a member of 0.6.0 cannot take it for a wider one.
+func (op SetMute) kind() kind {
+	if op.IsExtended() {
+		return kindSetExtendedMute
+	}
+	return kindSetMute
 }
 
 // Encode is c as bytes for the log. The error names the field that is out of bounds, or says that

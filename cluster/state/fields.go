@@ -181,10 +181,11 @@ var ops = map[kind]func(*fields, Op) Op{
 		f.string(&x.Pipeline)
 		each(f, &x.Alerts, len(alert.ID{}), (*fields).id)
 	}),
-	kindAmend:        opOf((*fields).amend),
-	kindDowngrade:    opOf(func(*fields, *Downgrade) {}),
-	kindPasswordMark: opOf((*fields).passwordMark),
-	kindSetMute:      opOf((*fields).setMute),
+	kindAmend:           opOf((*fields).amend),
+	kindDowngrade:       opOf(func(*fields, *Downgrade) {}),
+	kindPasswordMark:    opOf((*fields).passwordMark),
+	kindSetMute:         opOf((*fields).setMute),
+	kindSetExtendedMute: opOf((*fields).setExtendedMute),
 }
 
 // opOf appends op, or returns the one that was read.

@@ -90,6 +90,8 @@ func (h *history) mute(at time.Time) Op {
 	var op SetMute
 	if h.IntN(5) > 0 {
 		op.Mute = Mute{ID: fmt.Sprint("m", h.IntN(6)), From: at, Until: at.AddDate(0, 0, h.IntN(10)), Host: h.node(), Alarms: h.IntN(2) == 0, By: "ann"}
+		op.Object = map[string]string{"m0": "Sales", "m1": "C:"}[op.ID]
+		op.AtEndMonitors = op.ID == "m1" || op.ID == "m2"
 	}
 	if h.IntN(2) == 0 {
 		op.Forget = at.AddDate(0, 0, h.IntN(12)-2)

@@ -23,7 +23,7 @@ const (
 	maxKindName  = 64      // bytes
 	maxRequestID = 64      // bytes; it is part of a comment in SCOM
 	maxFields    = 32      // of a request; SCOM has twelve that may be changed
-	maxMuteText  = 4 << 10 // bytes of host, alert, author and comment together; the commands allow less
+	maxMuteText  = 4 << 10 // bytes of host, alert, object, author and comment together; the commands allow less
 )
 
 // Limits that commands are applied with. They are replicated behaviour: nodes of all versions must

@@ -10,6 +10,9 @@ import (
 
 // A state with a Mute has the fourth format, which releases up to 0.5.0 refuse. A Downgrade keeps mutes: it has no time by which to tell
 // those that have ended.
+//
+// A state with an extended Mute has the fifth format, which releases up to 0.6.0 refuse. All other
+// mutes keep the bytes of the fourth format.
 
 // Mute keeps alerts or alarms from being sent for a while. Package mute says what its fields mean.
 type Mute struct {
@@ -21,7 +24,14 @@ type Mute struct {
 	Settings    uint64 // the version in which Destination had this name
 	All, Alarms bool
 	By, Comment string
+
+	// The extension.
+	Object        string
+	AtEndMonitors bool
 }
+
+// IsExtended reports whether the mute uses a field that 0.6.0 does not know.
+func (m Mute) IsExtended() bool { return m.Object != "" || m.AtEndMonitors }
 
 // KeepMutes is how long after its end a mute is kept, unless an operator prepares to go back to an earlier release.
 const KeepMutes = 7 * 24 * time.Hour
@@ -65,8 +75,9 @@ func (s *State) OnlyEndsMutes(op Op) bool {
 	if set.ID == "" {
 		return len(s.Mutes()) > 0
 	}
-	_, known := s.Mute(set.ID)
-	return known
+	stored, known := s.Mute(set.ID)
+	needsNewerFormat := set.IsExtended() && !stored.IsExtended()
+	return known && !needsNewerFormat
 }
 
 func (ms mutes) find(id string) (int, bool) {
@@ -107,8 +118,11 @@ func (ms *mutes) set(op SetMute) (Result, Parts) {
 
 // format is the oldest version of a snapshot that has a place for the mutes.
 func (ms mutes) format() byte {
-	if len(ms) > 0 {
-		return snapshotVersion
+	switch {
+	case slices.ContainsFunc(ms, Mute.IsExtended):
+		return withExtendedMutes
+	case len(ms) > 0:
+		return withMarksAndMutes
 	}
 	return withoutOrders
 }
@@ -121,7 +135,7 @@ func (m *merger) mutes() {
 }
 
 func validateMute(op *SetMute) error {
-	if size := len(op.Host) + len(op.Alert) + len(op.By) + len(op.Comment); size > maxMuteText {
+	if size := len(op.Host) + len(op.Alert) + len(op.Object) + len(op.By) + len(op.Comment); size > maxMuteText {
 		return fmt.Errorf("a mute's texts of %d bytes are more than the %d they may have", size, maxMuteText)
 	}
 	return errors.Join(checkOptionalName("mute", op.ID), checkOptionalName("destination", op.Destination),
@@ -142,6 +156,41 @@ func (f *fields) mute(x *Mute) {
 func (f *fields) setMute(x *SetMute) {
 	f.mute(&x.Mute)
 	f.time(&x.Forget)
+}
+
+func (f *fields) setExtendedMute(x *SetMute) {
+	f.setMute(x)
+	f.muteExtension(&x.Mute)
+}
+
+func (f *fields) muteExtension(x *Mute) {
+	f.string(&x.Object)
+	f.bool(&x.AtEndMonitors)
+}
+
+// muteExtensionMark precedes the extension of a stored mute. Any other byte in its place begins the
+// fields of a later release.
+const muteExtensionMark = 1
+
+// storedMute lists a mute that is a whole part, or a whole record of a snapshot. The extension is
+// left out while it is zero.
+func (f *fields) storedMute(x *Mute) {
+	f.mute(x)
+
+	hasExtension := x.IsExtended()
+	if f.r != nil {
+		hasExtension = len(f.r.b) > 0 && f.r.b[0] == muteExtensionMark
+	}
+	if !hasExtension {
+		return
+	}
+
+	mark := byte(muteExtensionMark)
+	f.byte(&mark)
+	f.muteExtension(x)
+	if f.r != nil && !x.IsExtended() {
+		f.r.fail(errNumber) // a mute has only one encoding
+	}
 }
 
 // mutePart is a part for each mute: the whole list could exceed the size of a request to etcd.

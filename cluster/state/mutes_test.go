@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -116,11 +117,78 @@ func TestMutesKeepTheirBytes(t *testing.T) {
 func TestForgottenMutesLeaveNoTrace(t *testing.T) {
 	s, never := withMutes(t), started(t)
 	mustApply(t, s, 1, Downgrade{})
-	if len(s.Mutes()) != 2 || s.NeedsDowngrade() || s.Format() != snapshotVersion {
-		t.Errorf("after a downgrade: got %+v in format %d, want both mutes in the newest", s.Mutes(), s.Format())
+	if len(s.Mutes()) != 2 || s.NeedsDowngrade() || s.Format() != withMarksAndMutes {
+		t.Errorf("after a downgrade: got %+v in format %d, want both mutes in the fourth", s.Mutes(), s.Format())
 	}
 	mustApply(t, s, 1, SetMute{Forget: t0.Add(3 * time.Hour)})
 	if !bytes.Equal(snapshotBytes(t, s), snapshotBytes(t, never)) || !slices.Equal(s.StoredParts(), never.StoredParts()) {
 		t.Errorf("got format %d and the parts %v, want those of a state that never had a mute", s.Format(), s.StoredParts())
+	}
+}
+
+// withExtensions adds a mute for each field of the extension to those of withMutes. Both end first.
+func withExtensions(t testing.TB) *State {
+	t.Helper()
+	s := withMutes(t)
+	mustApply(t, s, 1, SetMute{Mute: Mute{ID: "c", From: t0, Until: t0.Add(time.Minute), Object: "Sales"}})
+	mustApply(t, s, 1, SetMute{Mute: Mute{ID: "d", From: t0, Until: t0.Add(time.Minute), All: true, AtEndMonitors: true}})
+	return s
+}
+
+func TestExtendedMutesSurviveSnapshotsPartsAndMerges(t *testing.T) {
+	s := withExtensions(t)
+	golden(t, "extendedmutes.txt", hex.Dump(snapshotBytes(t, s)))
+
+	restored := New()
+	if err := restored.Restore(bytes.NewReader(snapshotBytes(t, s))); err != nil {
+		t.Fatal(err)
+	}
+	fromParts, err := s.Clone()
+	if err != nil {
+		t.Fatal(err)
+	}
+	merged := started(t)
+	keep(t, merged, Merge("primary", s, t0))
+
+	for way, copied := range map[string]*State{"snapshot": restored, "parts": fromParts, "merge": merged} {
+		if got := copied.Mutes(); !slices.Equal(got, s.Mutes()) {
+			t.Errorf("%s: got %+v, want %+v", way, got, s.Mutes())
+		}
+	}
+}
+
+func TestOnlyAnExtendedMuteUsesTheFifthFormat(t *testing.T) {
+	s, plain := withExtensions(t), withMutes(t)
+	if got := s.Format(); got != withExtendedMutes {
+		t.Errorf("got the snapshot version %d, want %d", got, withExtendedMutes)
+	}
+	if part := mutePart("b"); !bytes.Equal(s.Stored(part).Content, plain.Stored(part).Content) {
+		t.Error("a plain mute is stored differently beside an extended one")
+	}
+
+	mustApply(t, s, 1, SetMute{Forget: t0.Add(2 * time.Minute)})
+	if !bytes.Equal(snapshotBytes(t, s), snapshotBytes(t, plain)) {
+		t.Errorf("after the extended mutes were forgotten: got version %d, want the earlier snapshot", s.Format())
+	}
+}
+
+func TestAMuteWithTheFieldsOfALaterReleaseIsRecognised(t *testing.T) {
+	s := withExtensions(t)
+	for _, m := range s.Mutes() {
+		part := s.Stored(mutePart(m.ID))
+		part.Content = append(part.Content, muteExtensionMark+1, 0)
+		if err := New().Install(part); !errors.Is(err, ErrUnknownCommand) {
+			t.Errorf("mute %s: got %v, want %v", m.ID, err, ErrUnknownCommand)
+		}
+	}
+}
+
+// The command would be in the log of a member that can read the stored mute, but not the extension.
+func TestAnExtendedCommandDoesNotCountAsTheEndOfAPlainMute(t *testing.T) {
+	s := withExtensions(t)
+	for id, want := range map[string]bool{"b": false, "c": true, "unknown": false} {
+		if got := s.OnlyEndsMutes(SetMute{Mute: Mute{ID: id, Object: "Sales"}}); got != want {
+			t.Errorf("mute %s: got %t, want %t", id, got, want)
+		}
 	}
 }

@@ -64,9 +64,12 @@ func (in *recordReader) state() (data, error) {
 	d.configs, e[3] = readRecords(in, recordConfig, n.configs, (*fields).config, func(a, b *ConfigVersion) bool { return a.Version+1 == b.Version })
 	d.logons, e[4] = readRecords(in, recordLogon, n.logons, (*fields).logon, func(a, b *Logon) bool { return compareLogons(*a, *b) < 0 })
 	d.marks, e[5] = readRecords(in, recordMark, n.marks, (*fields).passwordMark, func(a, b *PasswordMark) bool { return compareMarks(*a, *b) < 0 })
-	d.mutes, e[6] = readRecords(in, recordMute, n.mutes, (*fields).mute, func(a, b *Mute) bool { return a.ID < b.ID })
+	d.mutes, e[6] = readRecords(in, recordMute, n.mutes, (*fields).storedMute, func(a, b *Mute) bool { return a.ID < b.ID })
 	if err := cmp.Or(e[:]...); err != nil {
 		return d, err
+	}
+	if d.mutes.format() > max(in.version, withoutOrders) {
+		return d, errRecord
 	}
 	if err := in.outbox(&d.outbox, &n); err != nil {
 		return d, err

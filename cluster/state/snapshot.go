@@ -18,11 +18,14 @@ const (
 	// A new version is written only by a state that needs it, see doc.go. In version 1 neither rewinds were counted, nor was it known which
 	// requests were begun, or which log-ons refused. Version 3 has orders to send alerts; mostly there are none. Version 4 has amended
 	// pipelines, in which a severity follows each version. Version 5 has marks of passwords, and mutes.
-	snapshotVersion = 5
-	withAmendments  = 4
-	withOrders      = 3
-	withoutOrders   = 2
-	chunk           = 1024 // versions in a record
+	// Version 6 has extended mutes.
+	snapshotVersion   = withExtendedMutes
+	withExtendedMutes = 6
+	withMarksAndMutes = 5
+	withAmendments    = 4
+	withOrders        = 3
+	withoutOrders     = 2
+	chunk             = 1024 // versions in a record
 )
 
 // The kinds of records, in their order.
@@ -117,7 +120,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	writeRecords(o, recordConfig, s.configs, (*fields).config)
 	writeRecords(o, recordLogon, s.logons, (*fields).logon)
 	writeRecords(o, recordMark, s.marks, (*fields).passwordMark)
-	writeRecords(o, recordMute, s.mutes, (*fields).mute)
+	writeRecords(o, recordMute, s.mutes, (*fields).storedMute)
 	s.outbox.write(o)
 	for i := range s.pipes {
 		s.pipes[i].write(o, version)
@@ -149,7 +152,7 @@ func (p *position) format() byte {
 // format is the oldest version of a snapshot that has a place for the marks.
 func (ms passwordMarks) format() byte {
 	if len(ms) > 0 {
-		return snapshotVersion
+		return withMarksAndMutes
 	}
 	return withoutOrders
 }

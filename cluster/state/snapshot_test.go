@@ -274,7 +274,7 @@ func FuzzRestore(f *testing.F) {
 		b := snapshotBytes(f, furnished(f, n))
 		f.Add(b[:len(b)-6])
 	}
-	for _, s := range []*State{New(), withMutes(f)} {
+	for _, s := range []*State{New(), withMutes(f), withExtensions(f)} {
 		b := snapshotBytes(f, s)
 		f.Add(b[:len(b)-6])
 	}

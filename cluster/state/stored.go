@@ -43,7 +43,7 @@ var storedParts = []storedPart{
 	single(PartNotes, "notes", func(f *fields, s *State) { each(f, (*[]Note)(&s.notes), 1, (*fields).note) }),
 	single(PartLogons, "logons", func(f *fields, s *State) { each(f, (*[]Logon)(&s.logons), 1, (*fields).logon) }),
 	storedPasswordMarks(),
-	several(PartMute, "mute/", muteName, listMutes, findMute, (*fields).mute, putMute, removeMute),
+	several(PartMute, "mute/", muteName, listMutes, findMute, (*fields).storedMute, putMute, removeMute),
 	several(PartConfig, "config/", versionName, listConfigs, findConfig, (*fields).config, putConfig, removeConfig),
 	{PartPipe, "pipe/", pipelineName, listPipes, writePipe, putPipe, func(s *State, p Part) { delete(s.pipes, p.Pipeline) }},
 	several(PartParked, "parked/", parkedName, listParked, findParked, (*fields).parked, putParked, removeParked),

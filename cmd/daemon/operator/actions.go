@@ -51,8 +51,10 @@ func NewActions(c Cluster, delivery Delivery, alerts Alerts, status func() v1.St
 		mutes: mute.NewBook(c.State, c.InUse), muteTurn: make(chan struct{}, 1), previewTurn: make(chan struct{}, 1),
 	}
 	muteCall.Serve(c.Peers, a.serveMute)
+	extendedCalls[muteCall].Serve(c.Peers, a.serveMute)
 	endMuteCall.Serve(c.Peers, a.serveEndMute)
 	previewMuteCall.Serve(c.Peers, a.servePreviewMute)
+	extendedCalls[previewMuteCall].Serve(c.Peers, a.servePreviewMute)
 	resendCall.Serve(c.Peers, a.serveResend)
 	tryCall.Serve(c.Peers, a.serveTry)
 	simulateCall.Serve(c.Peers, a.serveSimulate)

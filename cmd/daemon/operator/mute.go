@@ -125,12 +125,28 @@ func (a *Actions) shownMute(m state.Mute, now time.Time) v1.Mute {
 }
 
 func wireMute(m state.Mute, now time.Time) v1.Mute {
-	return v1.Mute{
-		ID: m.ID, MuteSelection: selectionOf(m), From: m.From.UTC(), Until: m.Until.UTC(), Active: !now.Before(m.From) && now.Before(m.Until),
-		By: m.By, Comment: m.Comment,
+	wire := v1.Mute{
+		ID:            m.ID,
+		MuteSelection: selectionOf(m),
+		From:          m.From.UTC(),
+		Until:         m.Until.UTC(),
+		Active:        !now.Before(m.From) && now.Before(m.Until),
+		By:            m.By,
+		Comment:       m.Comment,
 	}
+	if m.AtEndMonitors {
+		wire.AtEnd = v1.AtEndMonitors
+	}
+	return wire
 }
 
 func selectionOf(m state.Mute) v1.MuteSelection {
-	return v1.MuteSelection{Host: m.Host, Alert: m.Alert, Destination: m.Destination, All: m.All, Alarms: m.Alarms}
+	return v1.MuteSelection{
+		Host:        m.Host,
+		Alert:       m.Alert,
+		Object:      m.Object,
+		Destination: m.Destination,
+		All:         m.All,
+		Alarms:      m.Alarms,
+	}
 }

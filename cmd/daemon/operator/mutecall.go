@@ -21,6 +21,13 @@ const (
 	previewMuteCall rpc.Call[muteQuestion, muteAnswer] = "preview mute"
 )
 
+// extendedCalls replace the calls for an order with an object or with AtEndMonitors. A leader of
+// 0.6.0 would ignore those fields and mute more than was ordered, but it rejects an unknown call.
+var extendedCalls = map[rpc.Call[muteQuestion, muteAnswer]]rpc.Call[muteQuestion, muteAnswer]{
+	muteCall:        "extended mute",
+	previewMuteCall: "preview extended mute",
+}
+
 // muteQuestion is safe to ask again, also of the next leader.
 type muteQuestion struct {
 	ID    string       `json:"id"` // of the mute, or of the preview's errand
@@ -50,7 +57,11 @@ var muteFaults = map[string]error{
 func (r *muteRefusal) Error() string { return r.Text }
 func (r *muteRefusal) Unwrap() error { return muteFaults[r.Code] }
 
-const upgradeFirst = "finish the upgrade of all members first; scomconnector members shows their versions"
+const (
+	upgradeFirst = "finish the upgrade of all members first; scomconnector members shows their versions"
+	// lacksExtension follows the version of a member.
+	lacksExtension = "which knows neither --object nor --at-end monitors"
+)
 
 func refusedMute(err error) muteAnswer {
 	r := muteRefusal{Text: err.Error()}
@@ -86,6 +97,11 @@ func (a *Actions) askAboutMute(ctx context.Context, call rpc.Call[muteQuestion, 
 	if a.Node.Role == cluster.Witness {
 		return muteAnswer{}, api.ErrWitnessMute
 	}
+	isPreview := call == previewMuteCall
+	if q.Order.IsExtended() {
+		call = extendedCalls[call]
+	}
+
 	mayBeDone := false
 	for {
 		leader := a.View().Leader
@@ -93,7 +109,7 @@ func (a *Actions) askAboutMute(ctx context.Context, call rpc.Call[muteQuestion, 
 		refusal := cmp.Or(answer.Refusal, &muteRefusal{})
 		switch {
 		case err != nil && strings.Contains(err.Error(), "does not know the request"): // the words of every earlier release
-			return answer, &api.Unfit{Err: fmt.Errorf("%w: %s", api.ErrStalled, a.oldLeader(leader)), Hint: upgradeFirst}
+			return answer, &api.Unfit{Err: fmt.Errorf("%w: %s", api.ErrStalled, a.oldLeader(leader, q.Order)), Hint: upgradeFirst}
 		case err != nil:
 			mayBeDone = mayBeDone || leader != ""
 		case refusal.Code == faultUnknown:
@@ -107,7 +123,7 @@ func (a *Actions) askAboutMute(ctx context.Context, call rpc.Call[muteQuestion, 
 		if retry.Sleep(ctx, errandLook) {
 			continue
 		}
-		if mayBeDone && call != previewMuteCall {
+		if mayBeDone && !isPreview {
 			return answer, &api.Unfit{
 				Err:  fmt.Errorf("%w: the leader has not confirmed it", api.ErrUnknownOutcome),
 				Hint: "see scomconnector mute list, or send the same request again at once: it is not done twice",
@@ -117,12 +133,15 @@ func (a *Actions) askAboutMute(ctx context.Context, call rpc.Call[muteQuestion, 
 	}
 }
 
-func (a *Actions) oldLeader(leader string) string {
+func (a *Actions) oldLeader(leader string, o v1.MuteOrder) string {
 	version := "an earlier release"
 	for _, m := range a.View().Members {
 		if m.NodeID == leader {
 			version = cmp.Or(m.Version, version)
 		}
+	}
+	if o.IsExtended() {
+		return fmt.Sprintf("the leader, %s, runs %s, %s", leader, version, lacksExtension)
 	}
 	return fmt.Sprintf("the leader, %s, runs %s, which has no mutes", leader, version)
 }

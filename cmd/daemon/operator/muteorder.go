@@ -31,16 +31,29 @@ func muteOf(o v1.MuteOrder, cfg *settings.Cluster, now time.Time) (state.Mute, e
 	s := settings.MuteSelection(o.MuteSelection)
 	s.Host = strings.TrimSpace(s.Host)
 	s.Alert = strings.TrimSpace(s.Alert)
+	s.Object = strings.TrimSpace(s.Object)
 	if err := checkMuteSelection(s, cfg); err != nil {
 		return state.Mute{}, err
 	}
+	if err := checkAtEnd(o.AtEnd, s); err != nil {
+		return state.Mute{}, err
+	}
+
 	from, until, err := mutePeriod(o, now)
 	if err != nil {
 		return state.Mute{}, err
 	}
 	return state.Mute{
-		From: from, Until: until, Host: s.Host, Alert: s.Alert, Destination: s.Destination, All: s.All, Alarms: s.Alarms,
-		Comment: strings.TrimSpace(o.Comment),
+		From:          from,
+		Until:         until,
+		Host:          s.Host,
+		Alert:         s.Alert,
+		Object:        s.Object,
+		Destination:   s.Destination,
+		All:           s.All,
+		Alarms:        s.Alarms,
+		AtEndMonitors: o.AtEnd == v1.AtEndMonitors,
+		Comment:       strings.TrimSpace(o.Comment),
 	}, nil
 }
 
@@ -52,6 +65,7 @@ func checkMuteTexts(o v1.MuteOrder) error {
 	}{
 		{name: "the host", text: o.Host, maxBytes: settings.MaxMuteHost, selects: true},
 		{name: "the alert's name", text: o.Alert, maxBytes: settings.MaxMuteAlert, selects: true},
+		{name: "the object", text: o.Object, maxBytes: settings.MaxMuteObject, selects: true},
 		{name: "the destination", text: o.Destination, maxBytes: settings.MaxMuteHost, selects: true},
 		{name: "the comment", text: o.Comment, maxBytes: settings.MaxMuteComment},
 	} {
@@ -81,17 +95,29 @@ func checkMuteSelection(s settings.MuteSelection, cfg *settings.Cluster) error {
 			return notMuted("%q %w", settings.Clip(s.Destination), err)
 		}
 	}
-	narrowed := s.Host != "" || s.Alert != ""
+	narrowed := s.Host != "" || s.Alert != "" || s.Object != ""
 	unmeant := s.EveryAlert() && !s.All
 	switch {
 	case !s.MutesAlerts() && !s.Alarms:
-		return notMuted("it selects nothing: give a host, an alert's name or a destination, or --alarms or --all")
+		return notMuted("it selects nothing: give a host, an alert's name, an object or a destination, or --alarms or --all")
 	case s.All && narrowed:
-		return notMuted("--all means every alert, so it cannot be combined with a host or an alert's name")
+		return notMuted("--all means every alert, so it cannot be combined with a host, an alert's name or an object")
 	case unmeant && s.Destination == "":
 		return notMuted("the host %q matches every alert: if you mean that, use --all instead", settings.Clip(s.Host))
 	case unmeant && len(cfg.OfAlerts()) == 1:
 		return notMuted("%s is the only destination of alerts, so no alert would be sent anywhere: if you mean that, use --all", s.Destination)
+	}
+	return nil
+}
+
+func checkAtEnd(atEnd v1.AtEnd, s settings.MuteSelection) error {
+	switch {
+	case atEnd == "", atEnd == v1.AtEndAll:
+		return nil
+	case atEnd != v1.AtEndMonitors:
+		return notMuted("%q is no choice for its end: give all or monitors", settings.Clip(string(atEnd)))
+	case !s.MutesAlerts():
+		return notMuted("it mutes only alarms, so --at-end monitors would have no effect: leave that out, or select alerts too")
 	}
 	return nil
 }
@@ -149,7 +175,8 @@ func checkMuteRoom(stored []state.Mute, now time.Time) error {
 // repeats reports whether the order for m only repeats that of an earlier mute. A duration that counts from now ends a little later
 // the second time. That is ignored only where it is a small part of the mute: somebody may be extending a short one.
 func repeats(m, earlier state.Mute, o v1.MuteOrder, now time.Time) bool {
-	same := selectionOf(m) == selectionOf(earlier) && m.Settings == earlier.Settings && sameAuthor(earlier, m.By, m.Comment)
+	sameSelection := selectionOf(m) == selectionOf(earlier) && m.Settings == earlier.Settings
+	same := sameSelection && m.AtEndMonitors == earlier.AtEndMonitors && sameAuthor(earlier, m.By, m.Comment)
 	if !same || !now.Before(earlier.Until) {
 		return false
 	}
