@@ -22,6 +22,15 @@ func (s Status) UnreadFor() time.Duration {
 // AwayFor is the same for the destination.
 func (s Status) AwayFor() time.Duration { return s.Earlier.Away + elapsed(s.LAMAwaySince) }
 
+// AlarmsMutedUntil returns the end of the last mute of alarms that had begun by now and applies to
+// the pipeline's destination, or zero. It is safe to call at any time.
+func (p *Pipeline) AlarmsMutedUntil(now time.Time) time.Time {
+	if mutes := p.mutes(); mutes != nil {
+		return mutes.AlarmsEnd(now)
+	}
+	return time.Time{}
+}
+
 func elapsed(since time.Time) time.Duration {
 	if since.IsZero() {
 		return 0

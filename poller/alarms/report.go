@@ -20,9 +20,12 @@ type outage struct {
 	late     int          // versions delivered since that were modified before
 }
 
-// WasDown notes that the destination accepts events again. server is SCOM's time.
-func (t *Tracker) WasDown(from, to time.Time, server alert.Millis) {
-	t.recovered = to
+// MarkRecovered records when the destination began to accept events again.
+func (t *Tracker) MarkRecovered(at time.Time) { t.recovered = at }
+
+// ScheduleReport has a finished outage reported to the destination, unless the outage was short.
+// server is SCOM's time at the end of the outage.
+func (t *Tracker) ScheduleReport(from, to time.Time, server alert.Millis) {
 	if t.cfg.NoReports || to.Sub(from) < t.cfg.OutageAfter {
 		return
 	}

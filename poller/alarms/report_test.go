@@ -13,9 +13,9 @@ func TestTwoOutagesToldAsOneAddTheirLateChanges(t *testing.T) {
 	tracker := New(Config{Destination: "hook", OutageAfter: time.Minute})
 	from := now.Add(-time.Hour)
 	late := alert.Version{LastModified: 5}
-	tracker.WasDown(from, from.Add(time.Minute), 10)
+	tracker.ScheduleReport(from, from.Add(time.Minute), 10)
 	tracker.Late(late)
-	tracker.WasDown(from.Add(2*time.Minute), from.Add(3*time.Minute), 20)
+	tracker.ScheduleReport(from.Add(2*time.Minute), from.Add(3*time.Minute), 20)
 	tracker.Late(late)
 	tracker.CaughtUp(now)
 	events := tracker.Due(Input{Now: now, Of: func(string) Known { return Known{} }}).Events
