@@ -35,6 +35,52 @@ func TestOnlyARepeatIsAFailure(t *testing.T) {
 	}
 }
 
+func TestOnlyANewFaultIsAFailureOfAnAcknowledgedAlertOrAtAChat(t *testing.T) {
+	pager := Policy{LifeCycle: receivers["pager"], Changes: ChangesState, Remind: time.Hour}
+	chat := Policy{LifeCycle: receivers["chat"], Changes: ChangesOpenClose, Remind: time.Hour}
+	synced := pager
+	synced.SyncsAcknowledged = true
+	for name, c := range map[string]struct {
+		policy     Policy
+		state      uint8
+		pause      time.Duration
+		unreported bool
+		want       Failure
+	}{
+		"an hourly job that is late": {policy: pager, state: alert.StateAcknowledged, pause: 65 * time.Minute, want: NoFailure},
+		"after the quiet interval":   {policy: pager, state: alert.StateAcknowledged, pause: 66 * time.Minute, want: FailsAgain},
+		"after a muted new fault":    {policy: pager, state: alert.StateAcknowledged, pause: time.Minute, unreported: true, want: FailsAgain},
+		"acknowledged by SyncBack":   {policy: synced, state: alert.StateAcknowledged, pause: 10 * time.Minute, want: FailsAgain},
+		"an hourly job at a chat":    {policy: chat, pause: 65 * time.Minute, want: NoFailure},
+		"a daily job at a chat":      {policy: chat, pause: 24 * time.Hour, want: FailsAgain},
+	} {
+		before := Sighting{Raised: raisedAt, Repeats: 1, Repeated: raisedAt.Add(time.Hour), Unreported: c.unreported}
+		now := before.Repeated.Add(c.pause)
+		a := &alert.Alert{ResolutionState: c.state, RepeatCount: 2, TimeAdded: raisedAt.Time(), LastModified: now.Time()}
+		if got := c.policy.FailureOf(a, before, now); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+// 0.6.0 stores no repeat count for an Acknowledged alert.
+func TestOldRepeatsPageNobodyAtAnUpgrade(t *testing.T) {
+	p := Policy{LifeCycle: receivers["pager"], Changes: ChangesState, Filter: filters["none"], Remind: time.Hour}
+	a := &alert.Alert{ResolutionState: alert.StateAcknowledged, Severity: alert.Error, RepeatCount: 7, TimeAdded: raisedAt.Time()}
+	k := Known{Baseline: Baseline{Kind: BaselineAcknowledged, Severity: alert.Error}}
+	a.LastModified = a.TimeAdded.Add(48 * time.Hour)
+	if d := p.Row(a, k, &Times{}); d.Action != Skipped {
+		t.Errorf("the old repeats give %+v", d)
+	}
+
+	k.Baseline = p.NextBaseline(a, k, &Times{})
+	a.RepeatCount++
+	a.LastModified = a.LastModified.Add(24 * time.Hour)
+	if d := p.Row(a, k, &Times{}); d.Action != Send {
+		t.Errorf("the next day's failure gives %+v", d)
+	}
+}
+
 func TestIntervalsCountFromWhenTheAlertWasRaised(t *testing.T) {
 	p := Policy{Remind: time.Hour}
 	for age, want := range map[time.Duration]time.Duration{
@@ -72,6 +118,8 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 	syncBack := func(r *row) { r.SyncsAcknowledged = true }
 	allChanges := func(r *row) { r.Changes = ChangesAll }
 	noPager := func(r *row) { r.LifeCycle = LifeCycle{} }
+	chat := func(r *row) { r.LifeCycle = receivers["chat"] }
+	ofRule := func(r *row) { r.alert.IsMonitorAlert = false }
 	type edits []func(*row)
 	for name, c := range map[string]struct {
 		edits edits
@@ -79,6 +127,11 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 	}{
 		"New":                          {nil, true},
 		"Acknowledged":                 {edits{acknowledged}, false},
+		"a rule's, Acknowledged":       {edits{acknowledged, ofRule}, true},
+		"at a chat":                    {edits{chat}, false},
+		"a rule's, at a chat":          {edits{chat, ofRule}, true},
+		"there with all changes":       {edits{chat, ofRule, allChanges}, true},
+		"a rule's, Scheduled":          {edits{inState(scheduled), ofRule}, false},
 		"Acknowledged with SyncBack":   {edits{acknowledged, syncBack}, true},
 		"the same with all changes":    {edits{acknowledged, syncBack, allChanges}, true},
 		"Acknowledged with open-close": {edits{acknowledged, func(r *row) { r.Changes = ChangesOpenClose }}, true},
@@ -101,7 +154,7 @@ func TestWhichRowsMayBeReminders(t *testing.T) {
 				LifeCycle: LifeCycle{EndsAt: alert.StateResolved, OnlyNews: true, SilentEnds: true, Escalates: true},
 				Filter:    FilterFunc(func(a *alert.Alert) bool { return a.Name != "excluded" }), Changes: ChangesState,
 			},
-			alert: alert.Alert{Severity: alert.Warning, LastModified: raisedAt.Add(time.Hour).Time()},
+			alert: alert.Alert{IsMonitorAlert: true, Severity: alert.Warning, LastModified: raisedAt.Add(time.Hour).Time()},
 			known: Known{Found: true, Last: alert.Version{LastModified: raisedAt}, Severity: alert.Warning},
 		}
 		for _, edit := range c.edits {

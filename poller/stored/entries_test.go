@@ -30,6 +30,25 @@ func TestABaselineSurvivesItsEncodingAndRewinds(t *testing.T) {
 	}
 }
 
+func TestADroppedBaselineAndItsLastRepeatAreReadBack(t *testing.T) {
+	id := alert.ID{1}
+	want := decide.Baseline{Kind: decide.BaselineDropped, Severity: alert.Error, Repeats: 3, Repeated: 1 << 39}
+	entries := map[alert.ID]alert.Millis{BaselineKey(id): EncodeBaseline(want, 1<<40), RepeatedKey(id): EncodeRepeated(want.Repeated)}
+	sent := func(key alert.ID) (alert.Version, bool) {
+		at, found := entries[key]
+		return alert.Version{LastModified: at}, found
+	}
+	if got := ReadBaseline(id, sent); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	if packed := entries[BaselineKey(id)]; packed != 1<<40|0b1_00_11_00000011_111111 {
+		t.Errorf("the baseline is stored as %b, which is not the form that earlier releases ignore", packed)
+	}
+	if key := RepeatedKey(alert.ID{}).String(); key != "6c617374-2072-6570-6561-742074696d65" {
+		t.Errorf("got the key %s", key)
+	}
+}
+
 // Later releases must find the baselines that this one has stored.
 func TestTheStoredFormOfABaselineStays(t *testing.T) {
 	packed := EncodeBaseline(decide.Baseline{Kind: decide.BaselineOlder, Severity: alert.Warning, Repeats: 3}, 1<<40)

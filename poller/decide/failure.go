@@ -1,0 +1,85 @@
+package decide
+
+import (
+	"time"
+
+	"scomconnector/poller/alert"
+)
+
+// SCOM leaves a rule's alert open when its fault ends, so only a repeat shows that the rule has
+// failed again. This file classifies the repeats of an alert that the destination has. The repeats
+// of other alerts are compared with their Baseline.
+
+// newFailureAfter is the pause after which a repeat is a separate failure, and is sent without
+// waiting for the end of the reminder interval.
+const newFailureAfter = 5 * time.Minute
+
+// Failure is what a row of a rule's alert says about its fault.
+type Failure uint8
+
+// The failures.
+const (
+	NoFailure    Failure = iota // none that needs a reminder
+	FailsAgain                  // its first repeat, or one after a pause
+	KeepsFailing                // any other repeat, once its interval has ended
+)
+
+// FailureOf compares a with the sighting before. A monitor never fails again: its count rises
+// without a new fault, as when it is initialised again.
+func (p *Policy) FailureOf(a *alert.Alert, s Sighting, now alert.Millis) Failure {
+	if s.Monitor || a.RepeatCount <= s.Repeats {
+		return NoFailure
+	}
+	if s.Unreported {
+		return FailsAgain
+	}
+	if p.remindsOnlyOfNewFaults(a) {
+		if p.followsQuietInterval(a, s.Repeated) {
+			return FailsAgain
+		}
+		return NoFailure
+	}
+
+	pause := alert.MillisOf(a.LastModified).Sub(s.Repeated).Abs()
+	switch {
+	case pause >= min(newFailureAfter, p.Remind):
+		return FailsAgain
+	case p.IntervalEnded(s, now):
+		return KeepsFailing
+	}
+	return NoFailure
+}
+
+// QuietInterval is the pause after which a rule's repeat is a new fault. It is a tenth longer than
+// Remind, or jitter would decide for an hourly job with hourly reminders.
+func (p *Policy) QuietInterval() time.Duration { return p.Remind + p.Remind/10 }
+
+// followsQuietInterval reports whether a repeat at a.LastModified is a new fault. previous is the
+// time of the repeat before, or zero if there was none.
+//
+// SCOM shows only the latest repeat, so a time in which no node has polled looks like a pause.
+func (p *Policy) followsQuietInterval(a *alert.Alert, previous alert.Millis) bool {
+	lastFailure := max(previous, alert.MillisOf(a.TimeAdded))
+	return p.tracksFailures(a) && alert.MillisOf(a.LastModified).Sub(lastFailure) >= p.QuietInterval()
+}
+
+// tracksFailures reports whether a is a rule's alert at a destination with reminders.
+func (p *Policy) tracksFailures(a *alert.Alert) bool { return p.Remind > 0 && !a.IsMonitorAlert }
+
+// remindsOnlyOfNewFaults is true at a chat, where people read each message, and for an alert that a
+// person has acknowledged.
+func (p *Policy) remindsOnlyOfNewFaults(a *alert.Alert) bool {
+	return p.IsChat() || p.IsAcknowledgedByPerson(a)
+}
+
+// IsAcknowledgedByPerson reports whether a's state tells a pager that somebody knows of the present
+// fault.
+func (p *Policy) IsAcknowledgedByPerson(a *alert.Alert) bool {
+	return a.ResolutionState == alert.StateAcknowledged && !p.asksForPerson(a)
+}
+
+// admitsNewFault reports whether a's state lets a new fault through. Acknowledged does, because it
+// covers only the fault that a person has seen.
+func (p *Policy) admitsNewFault(a *alert.Alert) bool {
+	return a.ResolutionState == alert.StateAcknowledged || p.asksForPerson(a)
+}
