@@ -12,7 +12,6 @@ import (
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
 	"scomconnector/cmd/daemon/health"
-	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/recorder"
 	"scomconnector/cmd/settings"
 	"scomconnector/poller/alert"
@@ -78,7 +77,7 @@ func newNoLeader(n *node) *noLeader {
 	return &noLeader{
 		opts: n.opts, cluster: n.coord, settings: n.settings, publishing: n.publishing, stopping: &n.stopping, log: n.log, recorder: n.recorder,
 		tried: map[string]time.Time{}, lookout: n.lookout, local: n.file, file: alarmFileOf(n.opts, noLeaderFileName),
-		mutes: alarmMutes{book: mute.NewBook(n.coord.View().State, n.settings), file: alarmFileOf(n.opts, alarmMutesFileName), log: n.log},
+		mutes: alarmMutes{book: n.delivery.Mutes, file: alarmFileOf(n.opts, alarmMutesFileName), log: n.log},
 	}
 }
 

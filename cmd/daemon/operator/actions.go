@@ -48,7 +48,7 @@ type Actions struct {
 func NewActions(c Cluster, delivery Delivery, alerts Alerts, status func() v1.Status) *Actions {
 	a := &Actions{
 		Cluster: c, delivery: delivery, alerts: alerts, status: status,
-		mutes: mute.NewBook(c.State, c.InUse), muteTurn: make(chan struct{}, 1), previewTurn: make(chan struct{}, 1),
+		mutes: c.Mutes, muteTurn: make(chan struct{}, 1), previewTurn: make(chan struct{}, 1),
 	}
 	muteCall.Serve(c.Peers, a.serveMute)
 	extendedCalls[muteCall].Serve(c.Peers, a.serveMute)

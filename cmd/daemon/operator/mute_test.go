@@ -51,7 +51,8 @@ func inMutePair(t *testing.T, test func(t *testing.T, p *mutePair)) {
 func (p *mutePair) node(id string) *Actions {
 	inUse := settings.NewCurrent(p.state, p.t.TempDir(), func(*settings.Cluster) {})
 	node := &settings.Node{NodeID: id, Members: pairMembers}
-	return NewActions(Cluster{Coordinator: p, Node: node, State: p.state, InUse: inUse, Peers: rpc.New(p, id, "test")}, noPipelines{}, nil, nil)
+	c := Cluster{Coordinator: p, Node: node, State: p.state, InUse: inUse, Mutes: mute.NewBook(p.state, inUse), Peers: rpc.New(p, id, "test")}
+	return NewActions(c, noPipelines{}, nil, nil)
 }
 
 func (p *mutePair) commit(op state.Op) state.Result {

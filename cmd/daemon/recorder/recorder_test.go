@@ -16,6 +16,7 @@ import (
 	v1 "scomconnector/api/v1"
 	"scomconnector/cluster"
 	"scomconnector/cluster/state"
+	"scomconnector/cmd/daemon/mute"
 	"scomconnector/cmd/daemon/recorder/history"
 	"scomconnector/cmd/daemon/rpc"
 	"scomconnector/cmd/settings"
@@ -56,7 +57,8 @@ func newMember(t *testing.T, id string) *member {
 	m := &member{live: state.New()}
 	node := &settings.Node{NodeID: id, Role: cluster.Primary, RecordDays: 1, RecordMB: 16}
 	r := New(Config{Node: node, Dir: t.TempDir(), Cluster: m, Peers: rpc.New(m, id, "test"), Log: hclog.NewNullLogger()})
-	m.Tracer = NewTracer(r, settings.NewCurrent(m.live, "", func(*settings.Cluster) {}), m, func() v1.Status { return v1.Status{} })
+	inUse := settings.NewCurrent(m.live, "", func(*settings.Cluster) {})
+	m.Tracer = NewTracer(r, inUse, mute.NewBook(m.live, inUse), m, func() v1.Status { return v1.Status{} })
 	return m
 }
 
