@@ -2,6 +2,8 @@ package normalise
 
 import (
 	"cmp"
+	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"unicode"
@@ -14,6 +16,8 @@ import (
 const defaultInstance = "MSSQLSERVER"
 
 const (
+	// maxObject leaves room for the name in every vendor's title. It counts characters.
+	maxObject = 255
 	// maxPathParts bounds the work for one path. SQL Server's deepest has an instance, a database and a file group.
 	maxPathParts = 6
 	// maxPartBytes is the longest name of a database, in bytes.
@@ -25,12 +29,41 @@ const (
 // objectName is what SCOM's console shows as the alert's source.
 func objectName(a *alert.Alert) string { return cmp.Or(a.ObjectDisplayName, a.ObjectName) }
 
-// ObjectOf is the object for an alert's title, with what contains it on its host: "Orders_log (SALES, Orders)". It is empty where it
-// would only repeat the host.
+// ObjectOf is the object for an alert's title, with its containers: "Orders_log (SALES, Orders)".
+// It is empty where it would only repeat the host, and has at most maxObject characters.
 func ObjectOf(a *alert.Alert) string { return objectBeside(HostOf(a), a) }
+
+// SelectableObject is the text that a mute's object is compared with. That is the title's object,
+// or the title's host if the host is itself the object, as a distributed application is.
+func SelectableObject(a *alert.Alert) string {
+	if object := ObjectOf(a); object != "" {
+		return object
+	}
+	return OneLine(HostOf(a))
+}
 
 // objectBeside is ObjectOf for a title that shows this host, which Mapping may have chosen.
 func objectBeside(host string, a *alert.Alert) string {
+	if !namesComputer(a) {
+		if object := objectWithContainers(a); object != "" {
+			return clipObject(object)
+		}
+	}
+	return clipObject(objectOnHost(host, a))
+}
+
+// clipObject shortens an object to maxObject characters. A checksum replaces the end, so that
+// objects that differ only there keep different titles, and a mute can select one of them.
+func clipObject(object string) string {
+	if len(object) <= maxObject || ClipChars(object, maxObject) == object {
+		return object
+	}
+	checksum := fmt.Sprintf(" #%08x", crc32.ChecksumIEEE([]byte(object)))
+	return ClipChars(object, maxObject-len(checksum)) + checksum
+}
+
+// objectOnHost is the object with the readable names of its containers on the host.
+func objectOnHost(host string, a *alert.Alert) string {
 	if objectName(a) == host { // as in each alert about a computer
 		return ""
 	}

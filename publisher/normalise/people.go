@@ -46,15 +46,12 @@ func (e *Event) Summary() string { return human.Join(": ", e.Name(), e.headline)
 // Host is the source in one line.
 func (e *Event) Host() string { return cmp.Or(ClipChars(OneLine(e.Text[Source]), maxHost), "unknown") }
 
-// maxObject leaves room for the name in every vendor's title.
-const maxObject = 255
-
 // Object is the object for the title, as ObjectOf describes it.
 func (e *Event) Object() string {
 	if e.Alert == nil {
 		return ""
 	}
-	return ClipChars(objectBeside(e.Host(), e.Alert), maxObject)
+	return objectBeside(e.Host(), e.Alert)
 }
 
 // Title has at most limit characters, which must exceed maxHost and maxObject together. The name is cut, so that host and object remain.

@@ -18,7 +18,10 @@ func (s *Shape) Title(event io.Reader, mapping map[string]string) (name, host, o
 	decodeStart(event, &fields)
 	if s != Listed {
 		host = fieldText(fields, s.HostField)
-		a := alert.Alert{Host: host, ObjectDisplayName: fieldText(fields, s.ObjectField), ObjectPath: fieldText(fields, s.PathField)}
+		a := alert.Alert{ObjectDisplayName: fieldText(fields, s.ObjectField), ObjectPath: fieldText(fields, s.PathField)}
+		if HostOf(&a) != host { // the host came from a field that the event does not have
+			a.Host, a.HostRule = host, rulePrincipal
+		}
 		return fieldText(fields, s.NameField), host, objectBeside(host, &a)
 	}
 	for field, expression := range mapping {
@@ -44,7 +47,7 @@ func RowTitle(row io.Reader) (name, host, object string) {
 	}
 	host = HostOf(&a)
 	if a.HostRule == ruleUnknown {
-		return r.Name, objectName(&a), ""
+		return r.Name, ObjectOf(&a), ""
 	}
 	return r.Name, host, ObjectOf(&a)
 }
