@@ -31,7 +31,7 @@ var moogsoftPatchMutes = map[string]v1.MuteSelection{
 func withMoogsoftAndPager(t *testing.T, f func(v *vendorSite)) {
 	pager := printedRecipe(t, "pagerduty")
 	pager["RemindMinutes"] = 10
-	withRecipe(t, pager, site{nodes: 2, settings: `"OutageAlertAfter": 60,`}, func(v *vendorSite) {
+	withRecipe(t, pager, site{nodes: 2, node: fewHeartbeats(), settings: `"OutageAlertAfter": 60,`}, func(v *vendorSite) {
 		v.awaitVoters()
 		f(v)
 	})

@@ -39,7 +39,7 @@ func destinationDown(p poller.Status) finding {
 }
 
 // withIdleOutage adds an outage that only the connection tests show, because the pipeline has nothing to post. It is for the verdict
-// alone: while no alert waits, there is no reason for an alarm or a failover.
+// alone: an alarm or a failover needs a failed post, which only a pager's pipeline then provokes with a test event.
 func (in *Snapshot) withIdleOutage(p poller.Status) poller.Status {
 	for _, l := range in.LAMs {
 		if l.Destination == destinationOf(p.Name) && l.InUse && !l.UnreachableSince.IsZero() && p.LAMAwaySince.IsZero() {
